@@ -23,16 +23,22 @@ const (
 // those of lower tiers only. What a tier is for stands in the packages' own
 // comments.
 var tiers = [][]string{
-	{"internal/vfs", "internal/poll", "internal/wire", "internal/jute", "internal/znode", "internal/config", "internal/pemstore"},
+	{"internal/textfile", "internal/javaregex", "internal/stats"},
+	{"internal/properties"},
+	{"internal/vfs", "internal/poll", "internal/wire", "internal/jute", "internal/znode", "internal/config", "internal/pemstore", "internal/keystore"},
+	{"internal/acl", "internal/quota"},
 	{"internal/record", "internal/peer", "internal/zookeeper"},
 	{"internal/storage", "internal/keeper"},
 	{"internal/metadata", "internal/replica"},
 	{"internal/coordinator", "internal/controller"},
 	{"internal/security"},
+	{"internal/dynconfig", "internal/membership"},
 	{"internal/api"},
-	{"internal/server"},
+	{"internal/server", "internal/interbroker"},
+	{"internal/metrics"},
 	{"internal/broker"},
 	{"internal/tool"},
+	{"internal/ui"},
 	{"cmd/barnabas"},
 }
 
@@ -65,7 +71,7 @@ var notCalled = map[string][]string{
 
 // free are folders outside the tiers: the public client, and what only tests
 // and benchmarks use.
-var free = []string{"client", "test", "bench", "internal/lint"}
+var free = []string{"client", "barnabastest", "packaging", "test", "bench", "internal/lint"}
 
 type source struct {
 	path string // slashes, from the root of the tree
