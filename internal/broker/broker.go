@@ -15,12 +15,15 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/controller"
 	"barnabas/internal/coordinator/markers"
+	"barnabas/internal/interbroker"
 	"barnabas/internal/keeper"
 	"barnabas/internal/metadata"
+	"barnabas/internal/peer"
 	"barnabas/internal/replica"
 	"barnabas/internal/security"
 	"barnabas/internal/server"
 	"barnabas/internal/storage"
+	"barnabas/internal/vfs"
 	"barnabas/internal/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/sasl"
@@ -35,6 +38,33 @@ type Options struct {
 	Config *config.Broker
 	Logger *slog.Logger
 	Level  *slog.LevelVar // optional: the logger's, which AlterConfigs of BROKER_LOGGER changes
+
+	// The broker reaches its data files and the network only through these.
+	// They default to the operating system's. Addresses must be *net.TCPAddr.
+	FS     vfs.FS
+	Listen func(network, addr string) (net.Listener, error)
+	Dial   func(ctx context.Context, network, addr string) (net.Conn, error)
+	// BootID changes whenever FS may have lost writes that were not fsynced.
+	// It defaults to the kernel's boot id, and stays empty where there is none.
+	BootID string
+}
+
+func (o *Options) fill() {
+	if o.Logger == nil {
+		o.Logger = slog.Default()
+	}
+	if o.FS == nil {
+		o.FS = vfs.OS
+	}
+	if o.Listen == nil {
+		o.Listen = net.Listen
+	}
+	if o.Dial == nil {
+		o.Dial = peer.DialTCP
+	}
+	if o.BootID == "" {
+		o.BootID = vfs.BootID()
+	}
 }
 
 // Info is what a started broker tells of itself.
@@ -55,6 +85,11 @@ type Broker struct {
 	info    Info
 	started time.Time
 
+	fs     vfs.FS
+	listen func(network, addr string) (net.Listener, error)
+	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
+	bootID string
+
 	descriptors descriptors
 
 	keeper   *keeper.Server // nil with an ensemble
@@ -69,20 +104,15 @@ type Broker struct {
 	markers      *markers.Writer
 	sasl         map[string]*security.Listener // by the name of a listener that has SASL
 	users        *security.Credentials
-	tls          map[string]*transport     // the same for TLS
-	logins       map[string]sasl.Mechanism // how this broker authenticates to others, by the listener's name
-	markerConns  markerConns
-	verifier     *verifier
+	tls          map[string]*transport      // the same for TLS
+	logins       map[string]sasl.Mechanism  // how this broker authenticates to others, by the listener's name
 	handlers     atomic.Pointer[api.Broker] // api, once it is there
 
 	controller *controller.Controller
-	link       *controllerLink
-	kin        kin
+	peers      *interbroker.Client
 	api        *api.Broker
 	server     *server.Server
 	configs    *configWatcher
-
-	unsafeSaid atomic.Int64 // see loud
 
 	again <-chan time.Time // of watch: the registration is looked at once more; nil: it was not refused
 
@@ -110,10 +140,9 @@ type closer struct {
 // Start starts a broker and returns when it serves. With an error nothing of it
 // is left running. ctx ends the start early, not the broker.
 func Start(ctx context.Context, o Options) (*Broker, error) {
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.fill()
 	b := &Broker{log: o.Logger, level: o.Level, config: config.NewDynamic(o.Config), started: time.Now(),
+		fs: o.FS, listen: o.Listen, dial: o.Dial, bootID: o.BootID,
 		built: make(chan struct{}), failed: make(chan error, 1)}
 	b.descriptors = ownDescriptors(o.Config.EmbeddedKeeper())
 	b.ctx, b.cancel = context.WithCancel(context.Background())
@@ -188,7 +217,7 @@ func (b *Broker) bind(context.Context) error {
 	}
 	bound := map[string]int{}
 	for _, l := range c.Listeners() {
-		socket, err := net.Listen("tcp", l.Address())
+		socket, err := b.listen("tcp", l.Address())
 		if err != nil {
 			return fmt.Errorf("listeners: %s: %w", l, err)
 		}

@@ -40,6 +40,7 @@ func (b *Broker) readDynamicConfig(ctx context.Context) error {
 
 func (b *Broker) openStorage(context.Context) error {
 	manager, err := storage.Open(storage.Options{
+		FS: b.fs, BootID: b.bootID,
 		Dirs: b.info.LogDirs, Config: b.config.Load(), BrokerID: b.info.ID, ClusterID: b.info.ClusterID,
 		Topic:        b.configs.topic,
 		OnDirFailure: b.dirFailed,
@@ -90,10 +91,9 @@ func (b *Broker) dirFailed(dir string, cause error) {
 func (b *Broker) build(context.Context) error {
 	c := b.config.Load()
 	b.metadata = metadata.New()
+	b.peers = b.newPeers()
 	b.groups = b.newGroups(c)
 	b.newTransactions(c)
-	b.link = &controllerLink{b: b}
-	b.kin.b = b
 	b.replicas = replica.NewManager(replica.Options{
 		BrokerID: b.info.ID, Storage: b.storage, Topic: b.configs.shown, BrokerEpoch: b.epoch.Load,
 		LagTime:     func() time.Duration { return b.config.Load().Duration("replica.lag.time.max.ms") },
@@ -111,9 +111,9 @@ func (b *Broker) build(context.Context) error {
 			if id == b.info.ID {
 				return local{b}
 			}
-			return b.remoteTarget(endpoints)
+			return b.peers.Target(endpoints)
 		},
-		Identify:               b.identifyPeer,
+		Identify:               b.peers.Identify,
 		DeleteTopicEnable:      c.Bool("delete.topic.enable"),
 		UncleanElectionEnable:  c.Bool("unclean.leader.election.enable"),
 		AutoRebalanceEnable:    c.Bool("auto.leader.rebalance.enable"),
@@ -121,7 +121,7 @@ func (b *Broker) build(context.Context) error {
 		ImbalanceCheckInterval: c.Duration("leader.imbalance.check.interval.seconds"),
 		Logger:                 b.log.With("part", "controller"),
 	})
-	b.onClose("way to the controller", func() error { b.link.Close(); return nil })
+	b.onClose("inter-broker connections", func() error { b.peers.Close(); return nil })
 	b.configs.apply = b.replicas.SetTopicConfig
 	b.configs.changed = b.controller.TopicConfigChanged
 	cancel := b.config.Subscribe(func(old, now *config.Broker) {
@@ -143,7 +143,7 @@ func (b *Broker) startController(context.Context) error {
 	b.controller.Start() // before watch: it is to hear of a session's end
 	b.running.Add(3)
 	go func() { defer b.running.Done(); b.watch() }()
-	go func() { defer b.running.Done(); b.kin.run(b.ctx) }()
+	go func() { defer b.running.Done(); b.peers.Run() }()
 	go func() { defer b.running.Done(); b.configs.run(b.ctx) }()
 	b.onClose("watchers", func() error { b.running.Wait(); return nil })
 	b.onClose("controller", b.controller.Close)
@@ -169,9 +169,26 @@ const lastAnswers = 2 * time.Second
 func (b *Broker) serve(ctx context.Context) error {
 	c := b.config.Load()
 	b.api = &api.Broker{
-		ID: b.info.ID, ClusterID: b.info.ClusterID, Config: b.config, Metadata: b.metadata,
-		ZooKeeper: zkView{b.zk}, Controller: b.controller, Services: b.controller, Controlled: local{b}, Replicas: b.replicas, Groups: b.groups, Transactions: b.transactions, OpenTransactions: b.open, VerifyTransaction: b.verifier.ask, Fetches: api.NewFetchSessions(c.Int("max.incremental.fetch.session.cache.slots"), time.Now),
-		Storage: b.storage, AllocateProducerIDs: b.link.allocateProducerIDs, AllOurs: b.kin.all, Log: b.log.With("part", "api"), LogLevel: b.level, Now: time.Now,
+		ID:                  b.info.ID,
+		ClusterID:           b.info.ClusterID,
+		Config:              b.config,
+		Metadata:            b.metadata,
+		ZooKeeper:           zkView{b.zk},
+		Controller:          b.controller,
+		Services:            b.controller,
+		Controlled:          local{b},
+		Replicas:            b.replicas,
+		Groups:              b.groups,
+		Transactions:        b.transactions,
+		OpenTransactions:    b.open,
+		VerifyTransaction:   b.peers.VerifyTransaction,
+		Fetches:             api.NewFetchSessions(c.Int("max.incremental.fetch.session.cache.slots"), time.Now),
+		Storage:             b.storage,
+		AllocateProducerIDs: b.peers.AllocateProducerIDs,
+		AllOurs:             b.peers.AllBarnabas,
+		Log:                 b.log.With("part", "api"),
+		LogLevel:            b.level,
+		Now:                 time.Now,
 	}
 	b.api.RackAware = c.String("replica.selector.class") == "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 	b.handlers.Store(b.api)

@@ -11,16 +11,8 @@ import (
 
 func TestEveryBrokerLearnsThatTheOthersAreBarnabas(t *testing.T) {
 	c := startCluster(t, 3, nil)
-	for i, b := range c.brokers {
+	for _, b := range c.brokers {
 		until(t, "the others are known", func() bool { return len(b.metadata.Cluster().Brokers) == 3 && b.api.AllOurs() })
-		for id := int32(1); id <= 3; id++ {
-			b.kin.mu.Lock()
-			r, known := b.kin.mu.known[id]
-			b.kin.mu.Unlock()
-			if own := int(id) == i+1; known == own || !own && !r.ours {
-				t.Errorf("broker %d of %d: known %t, %+v", i+1, id, known, r)
-			}
-		}
 	}
 	first := c.brokers[0]
 	c.stop(2)

@@ -3,12 +3,6 @@ package broker
 import (
 	"context"
 	"time"
-
-	"barnabas/internal/config"
-	"barnabas/internal/peer"
-	"barnabas/internal/wire"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // controlledShutdown asks the active controller to move leadership away from
@@ -29,7 +23,7 @@ func (b *Broker) controlledShutdown() {
 			tries, limit = 1, min(limit, withoutZooKeeper)
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), limit)
-		rest, err := b.askForShutdown(ctx, c)
+		rest, err := b.peers.ControlledShutdown(ctx)
 		cancel()
 		switch {
 		case err == nil && rest == 0:
@@ -49,34 +43,6 @@ func (b *Broker) controlledShutdown() {
 // withoutZooKeeper is how long a stop waits for the controller while this
 // broker has no connection to ZooKeeper.
 const withoutZooKeeper = 2 * time.Second
-
-// lastWords is how long a controller that stops waits until every broker has
-// heard who leads now.
-const lastWords = 500 * time.Millisecond
-
-func (b *Broker) askForShutdown(ctx context.Context, c *config.Broker) (rest int, err error) {
-	if b.link.own() {
-		parts, err := b.controller.ControlledShutdown(ctx, b.info.ID, b.epoch.Load())
-		if err == nil {
-			ctx, cancel := context.WithTimeout(ctx, lastWords)
-			defer cancel()
-			b.controller.Delivered(ctx)
-		}
-		return len(parts), err
-	}
-	request := kmsg.NewPtrControlledShutdownRequest()
-	request.SetVersion(c.IBP().ControlledShutdown()) // never negotiated
-	request.BrokerID, request.BrokerEpoch = b.info.ID, b.epoch.Load()
-	response, err := b.link.ask(ctx, func(*peer.Versions) (kmsg.Request, error) { return request, nil })
-	if err != nil {
-		return 0, err
-	}
-	r := response.(*kmsg.ControlledShutdownResponse)
-	if code := wire.Code(r.ErrorCode); code != wire.None {
-		return 0, code
-	}
-	return len(r.PartitionsRemaining), nil
-}
 
 // waitForOtherController waits before another try: less than the whole time
 // when another controller speaks.

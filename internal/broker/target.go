@@ -4,13 +4,9 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
-	"time"
 
-	"barnabas/internal/controller"
 	"barnabas/internal/jute"
 	"barnabas/internal/metadata"
-	"barnabas/internal/peer"
 	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -79,46 +75,4 @@ func sameBrokers(a, b *metadata.Cluster) bool {
 
 func (l local) StopReplica(_ context.Context, r *kmsg.StopReplicaRequest) (*kmsg.StopReplicaResponse, error) {
 	return l.b.replicas.StopReplica(r), nil
-}
-
-// controlPause bounds the pauses between tries to reach a broker for the
-// controller, who itself waits 100 ms after each.
-const controlPause = 100 * time.Millisecond
-
-// remote is another broker. Its calls come from one sender, with one context,
-// which ends when the broker's registration goes or the controller's term does.
-type remote struct {
-	conn *peer.Conn
-	once sync.Once
-}
-
-// remoteTarget returns the way to a broker by the endpoints of its registration.
-func (b *Broker) remoteTarget(endpoints []controller.Endpoint) *remote {
-	c := b.config.Load()
-	address, found := addressIn(endpoints, controlListener(c))
-	return &remote{conn: peer.New(peer.Options{
-		Address:  func() (string, bool) { return address, found },
-		ClientID: b.clientID(), Timeout: c.Duration("controller.socket.timeout.ms"), MaxPause: controlPause, Dialer: b.dialerTo(controlListener(c)),
-	})}
-}
-
-func ask[R kmsg.Response](ctx context.Context, r *remote, request kmsg.Request) (answer R, err error) {
-	r.once.Do(func() { context.AfterFunc(ctx, r.conn.Close) })
-	response, err := r.conn.Request(ctx, request)
-	if err != nil {
-		return answer, err
-	}
-	return response.(R), nil
-}
-
-func (r *remote) LeaderAndISR(ctx context.Context, q *kmsg.LeaderAndISRRequest) (*kmsg.LeaderAndISRResponse, error) {
-	return ask[*kmsg.LeaderAndISRResponse](ctx, r, q)
-}
-
-func (r *remote) UpdateMetadata(ctx context.Context, q *kmsg.UpdateMetadataRequest) (*kmsg.UpdateMetadataResponse, error) {
-	return ask[*kmsg.UpdateMetadataResponse](ctx, r, q)
-}
-
-func (r *remote) StopReplica(ctx context.Context, q *kmsg.StopReplicaRequest) (*kmsg.StopReplicaResponse, error) {
-	return ask[*kmsg.StopReplicaResponse](ctx, r, q)
 }

@@ -1,4 +1,4 @@
-package broker
+package interbroker
 
 import (
 	"context"
@@ -18,7 +18,7 @@ const kinTimeout = 5 * time.Second
 // UpdateMetadata tells of it, and again when it may be another process. One
 // goroutine, run, follows the metadata; each question has one of its own.
 type kin struct {
-	b  *Broker
+	c  *Client
 	mu struct {
 		sync.Mutex
 		known map[int32]relation // all but this broker
@@ -36,12 +36,12 @@ type relation struct {
 
 // all tells whether every live broker has said that it is Barnabas.
 func (k *kin) all() bool {
-	cluster := k.b.metadata.Cluster()
+	cluster := k.c.o.Metadata.Cluster()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return len(cluster.Brokers) > 0 && !slices.ContainsFunc(cluster.Brokers, func(b *metadata.Broker) bool {
 		r := k.mu.known[b.ID]
-		return b.ID != k.b.info.ID && !(r.ours && r.since == b.Since)
+		return b.ID != k.c.o.BrokerID && !(r.ours && r.since == b.Since)
 	})
 }
 
@@ -53,8 +53,8 @@ func (k *kin) run(ctx context.Context) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	for {
-		changed := k.b.metadata.Changed()
-		k.follow(ctx, k.b.metadata.Cluster(), &asking)
+		changed := k.c.o.Metadata.Changed()
+		k.follow(ctx, k.c.o.Metadata.Cluster(), &asking)
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -76,7 +76,7 @@ func (k *kin) follow(ctx context.Context, cluster *metadata.Cluster, asking *syn
 	for _, broker := range cluster.Brokers {
 		r, known := k.mu.known[broker.ID]
 		same := known && r.since == broker.Since
-		if broker.ID == k.b.info.ID || same && r.epoch == cluster.ControllerEpoch {
+		if broker.ID == k.c.o.BrokerID || same && r.epoch == cluster.ControllerEpoch {
 			continue
 		}
 		if known {
@@ -93,8 +93,8 @@ func (k *kin) follow(ctx context.Context, cluster *metadata.Cluster, asking *syn
 
 // ask asks a broker until it answers.
 func (k *kin) ask(ctx context.Context, broker *metadata.Broker) {
-	conn := k.b.kinConn(func() (string, bool) {
-		e := broker.Endpoint(k.b.config.Load().InterBrokerListener())
+	conn := k.c.kinConn(func() (string, bool) {
+		e := broker.Endpoint(k.c.o.Config.Load().InterBrokerListener())
 		if e == nil {
 			return "", false
 		}
@@ -116,14 +116,14 @@ func (k *kin) ask(ctx context.Context, broker *metadata.Broker) {
 	}
 }
 
-func (b *Broker) kinConn(address func() (string, bool)) *peer.Conn {
-	return peer.New(peer.Options{Address: address, ClientID: b.clientID(), Negotiate: true, Timeout: kinTimeout, Dialer: b.dialer()})
+func (c *Client) kinConn(address func() (string, bool)) *peer.Conn {
+	return peer.New(peer.Options{Address: address, ClientID: c.clientID(), Negotiate: true, Timeout: kinTimeout, Dialer: c.Dialer()})
 }
 
-// identifyPeer asks for the controller whether a broker is Barnabas, by the
+// Identify asks for the controller whether a broker is Barnabas, by the
 // endpoints of its registration.
-func (b *Broker) identifyPeer(ctx context.Context, endpoints []controller.Endpoint) (bool, error) {
-	conn := b.kinConn(func() (string, bool) { return addressIn(endpoints, controlListener(b.config.Load())) })
+func (c *Client) Identify(ctx context.Context, endpoints []controller.Endpoint) (bool, error) {
+	conn := c.kinConn(func() (string, bool) { return addressIn(endpoints, controlListener(c.o.Config.Load())) })
 	defer conn.Close()
 	versions, err := conn.Versions(ctx)
 	return err == nil && versions.Kin() > 0, err

@@ -1,4 +1,4 @@
-package broker
+package interbroker
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 // there is one request at a time, which holds all questions that have come
 // meanwhile; a goroutine runs while there are some.
 type verifier struct {
-	b       *Broker
+	c       *Client
 	running sync.WaitGroup
 
 	mu struct {
@@ -43,14 +43,16 @@ type verification struct {
 // verificationVersion is the least version of AddPartitionsToTxn that asks only.
 const verificationVersion = 4
 
-func newVerifier(b *Broker) *verifier {
-	v := &verifier{b: b}
+func newVerifier(c *Client) *verifier {
+	v := &verifier{c: c}
 	v.mu.brokers = map[int32]*verifierQueue{}
 	return v
 }
 
-// ask is api.Broker.VerifyTransaction.
-func (v *verifier) ask(ctx context.Context, broker int32, question api.Verification) ([]wire.Code, error) {
+// VerifyTransaction asks the coordinator on another broker whether a transaction
+// includes the partitions.
+func (c *Client) VerifyTransaction(ctx context.Context, broker int32, question api.Verification) ([]wire.Code, error) {
+	v := c.verifier
 	q := &verification{Verification: question, done: make(chan struct{})}
 	v.mu.Lock()
 	if v.mu.closed {
@@ -60,9 +62,9 @@ func (v *verifier) ask(ctx context.Context, broker int32, question api.Verificat
 	to := v.mu.brokers[broker]
 	if to == nil {
 		to = &verifierQueue{conn: peer.New(peer.Options{
-			Address:  func() (string, bool) { return v.b.address(broker) },
-			ClientID: "broker-" + v.b.clientID() + "-add-partitions-to-txn-manager", Negotiate: true,
-			Timeout: v.b.config.Load().Duration("request.timeout.ms"), Dialer: v.b.dialer(),
+			Address:  func() (string, bool) { return v.c.Address(broker) },
+			ClientID: "broker-" + v.c.clientID() + "-add-partitions-to-txn-manager", Negotiate: true,
+			Timeout: v.c.o.Config.Load().Duration("request.timeout.ms"), Dialer: v.c.Dialer(),
 		})}
 		v.mu.brokers[broker] = to
 	}
@@ -77,7 +79,7 @@ func (v *verifier) ask(ctx context.Context, broker int32, question api.Verificat
 		return q.codes, q.err
 	case <-ctx.Done():
 		return nil, ctx.Err()
-	case <-v.b.ctx.Done():
+	case <-v.c.ctx.Done():
 		return nil, peer.ErrClosed
 	}
 }
@@ -107,7 +109,7 @@ func (v *verifier) work(to *verifierQueue) {
 }
 
 func (v *verifier) send(conn *peer.Conn, all []*verification) {
-	response, err := conn.RequestFor(v.b.ctx, func(versions *peer.Versions) (kmsg.Request, error) {
+	response, err := conn.RequestFor(v.c.ctx, func(versions *peer.Versions) (kmsg.Request, error) {
 		version, err := versions.Best(int16(kmsg.AddPartitionsToTxn), 5)
 		if err == nil && version < verificationVersion {
 			err = api.ErrNotVerified

@@ -1,0 +1,123 @@
+package interbroker
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/controller"
+	"barnabas/internal/metadata"
+	"barnabas/internal/peer"
+)
+
+// Options are the arguments of [New].
+type Options struct {
+	BrokerID    int32
+	BrokerEpoch func() int64
+	Config      *config.Dynamic
+	Metadata    *metadata.Cache
+	// Controller returns this broker's controller, active or not. It is first
+	// called when a request is sent.
+	Controller func() *controller.Controller
+	// Dialer returns the transport, including TLS and SASL, to the named
+	// listener of other brokers.
+	Dialer func(listener string) peer.Dialer
+	Logger *slog.Logger
+}
+
+// Client sends a broker's requests to other brokers. It is safe for concurrent use.
+type Client struct {
+	o   Options
+	ctx context.Context
+
+	link        controllerLink
+	kin         kin
+	verifier    *verifier
+	markerConns markerConns
+
+	lastAuthWarning atomic.Int64 // Unix nanoseconds
+}
+
+// New returns a client that connects on demand. Its background work ends with
+// ctx; Close must be called afterwards.
+func New(ctx context.Context, o Options) *Client {
+	c := &Client{o: o, ctx: ctx}
+	c.link.c, c.kin.c = c, c
+	c.verifier = newVerifier(c)
+	c.markerConns.byBroker = map[int32]*peer.Conn{}
+	return c
+}
+
+// Run identifies the live brokers for AllBarnabas until the context of New ends.
+func (c *Client) Run() { c.kin.run(c.ctx) }
+
+// AllBarnabas reports whether every live broker has identified itself as Barnabas.
+func (c *Client) AllBarnabas() bool { return c.kin.all() }
+
+// Close closes the connections. Requests in flight fail.
+func (c *Client) Close() {
+	c.link.Close()
+	c.verifier.Close()
+	c.markerConns.mu.Lock()
+	defer c.markerConns.mu.Unlock()
+	c.markerConns.closed = true
+	for _, conn := range c.markerConns.byBroker {
+		conn.Close()
+	}
+}
+
+func hostPort(host string, port int32) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }
+
+// controlListener is the listener of other brokers that the controller's
+// requests, and those to the controller, go to.
+func controlListener(c *config.Broker) string {
+	if name := c.ControlPlaneListener(); name != "" {
+		return name
+	}
+	return c.InterBrokerListener()
+}
+
+// clientID is how this broker's requests to others are signed, as Kafka's are.
+func (c *Client) clientID() string { return strconv.Itoa(int(c.o.BrokerID)) }
+
+// Dialer connects to the inter-broker listener of other brokers.
+func (c *Client) Dialer() peer.Dialer { return c.dialerTo(c.o.Config.Load().InterBrokerListener()) }
+
+func (c *Client) dialerTo(listener string) peer.Dialer { return loggingDialer{c.o.Dialer(listener), c} }
+
+// loggingDialer logs TLS and SASL failures, which retries do not fix, at most
+// once per authWarningInterval.
+type loggingDialer struct {
+	peer.Dialer
+	c *Client
+}
+
+const authWarningInterval = 10 * time.Second
+
+func (d loggingDialer) Dial(ctx context.Context, address string) (net.Conn, error) {
+	nc, err := d.Dialer.Dial(ctx, address)
+	if errors.Is(err, peer.ErrUnsafe) && ctx.Err() == nil {
+		last, now := d.c.lastAuthWarning.Load(), time.Now().UnixNano()
+		if now-last >= int64(authWarningInterval) && d.c.lastAuthWarning.CompareAndSwap(last, now) {
+			d.c.o.Logger.Warn("another broker can't be asked", "err", err)
+		}
+	}
+	return nc, err
+}
+
+// Address returns where a live broker's inter-broker listener is.
+func (c *Client) Address(id int32) (string, bool) {
+	return c.addressOn(id, c.o.Config.Load().InterBrokerListener())
+}
+
+func (c *Client) addressOn(id int32, listener string) (string, bool) {
+	if e := c.o.Metadata.Cluster().Endpoint(id, listener); e != nil {
+		return hostPort(e.Host, e.Port), true
+	}
+	return "", false
+}

@@ -1,0 +1,88 @@
+package interbroker
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"barnabas/internal/coordinator/markers"
+	"barnabas/internal/peer"
+	"barnabas/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// MarkerBackoff is the pause after a leader refused transaction markers, or while
+// a partition has no leader.
+const MarkerBackoff = 100 * time.Millisecond
+
+// markerConns are the connections for transaction markers, one a broker.
+type markerConns struct {
+	mu       sync.Mutex
+	closed   bool
+	byBroker map[int32]*peer.Conn
+}
+
+// WriteMarkers sends WriteTxnMarkers to another broker, and returns an error code
+// for each partition of each transaction.
+func (c *Client) WriteMarkers(ctx context.Context, broker int32, ends []markers.End) ([][]wire.Code, error) {
+	request := kmsg.NewPtrWriteTxnMarkersRequest()
+	request.Version = c.o.Config.Load().IBP().WriteTxnMarkers()
+	for _, e := range ends {
+		m := kmsg.WriteTxnMarkersRequestMarker{ProducerID: e.ID, ProducerEpoch: e.Epoch, Committed: e.Commit, CoordinatorEpoch: e.CoordinatorEpoch}
+		for _, p := range e.Partitions {
+			if n := len(m.Topics); n == 0 || m.Topics[n-1].Topic != p.Topic {
+				m.Topics = append(m.Topics, kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: p.Topic})
+			}
+			last := &m.Topics[len(m.Topics)-1]
+			last.Partitions = append(last.Partitions, p.Partition)
+		}
+		request.Markers = append(request.Markers, m)
+	}
+	response, err := c.markerConn(broker).Request(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	// Kafka answers markers and partitions in any order.
+	type place struct {
+		producer int64
+		wire.TopicPartition
+	}
+	found := map[place]wire.Code{}
+	for _, m := range response.(*kmsg.WriteTxnMarkersResponse).Markers {
+		for _, t := range m.Topics {
+			for _, p := range t.Partitions {
+				found[place{m.ProducerID, wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}}] = wire.Code(p.ErrorCode)
+			}
+		}
+	}
+	codes := make([][]wire.Code, len(ends))
+	for i, e := range ends {
+		for _, p := range e.Partitions {
+			code, ok := found[place{e.ID, p}]
+			if !ok {
+				code = wire.UnknownServerError
+			}
+			codes[i] = append(codes[i], code)
+		}
+	}
+	return codes, nil
+}
+
+func (c *Client) markerConn(broker int32) *peer.Conn {
+	c.markerConns.mu.Lock()
+	defer c.markerConns.mu.Unlock()
+	conn := c.markerConns.byBroker[broker]
+	if conn == nil {
+		conn = peer.New(peer.Options{
+			Address:  func() (string, bool) { return c.Address(broker) },
+			ClientID: "broker-" + c.clientID() + "-txn-marker-sender", Timeout: c.o.Config.Load().Duration("request.timeout.ms"),
+			MaxPause: MarkerBackoff, Dialer: c.Dialer(),
+		})
+		c.markerConns.byBroker[broker] = conn
+		if c.markerConns.closed {
+			conn.Close()
+		}
+	}
+	return conn
+}

@@ -1,0 +1,54 @@
+package interbroker
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"barnabas/internal/controller"
+	"barnabas/internal/peer"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// controlPause bounds the pauses between tries to reach a broker for the
+// controller, who itself waits 100 ms after each.
+const controlPause = 100 * time.Millisecond
+
+// remote is another broker. Its calls come from one sender, with one context,
+// which ends when the broker's registration goes or the controller's term does.
+type remote struct {
+	conn *peer.Conn
+	once sync.Once
+}
+
+// Target returns the controller's connection to a broker, given the endpoints of its registration.
+func (c *Client) Target(endpoints []controller.Endpoint) controller.Target {
+	conf := c.o.Config.Load()
+	address, found := addressIn(endpoints, controlListener(conf))
+	return &remote{conn: peer.New(peer.Options{
+		Address:  func() (string, bool) { return address, found },
+		ClientID: c.clientID(), Timeout: conf.Duration("controller.socket.timeout.ms"), MaxPause: controlPause, Dialer: c.dialerTo(controlListener(conf)),
+	})}
+}
+
+func ask[R kmsg.Response](ctx context.Context, r *remote, request kmsg.Request) (answer R, err error) {
+	r.once.Do(func() { context.AfterFunc(ctx, r.conn.Close) })
+	response, err := r.conn.Request(ctx, request)
+	if err != nil {
+		return answer, err
+	}
+	return response.(R), nil
+}
+
+func (r *remote) LeaderAndISR(ctx context.Context, q *kmsg.LeaderAndISRRequest) (*kmsg.LeaderAndISRResponse, error) {
+	return ask[*kmsg.LeaderAndISRResponse](ctx, r, q)
+}
+
+func (r *remote) UpdateMetadata(ctx context.Context, q *kmsg.UpdateMetadataRequest) (*kmsg.UpdateMetadataResponse, error) {
+	return ask[*kmsg.UpdateMetadataResponse](ctx, r, q)
+}
+
+func (r *remote) StopReplica(ctx context.Context, q *kmsg.StopReplicaRequest) (*kmsg.StopReplicaResponse, error) {
+	return ask[*kmsg.StopReplicaResponse](ctx, r, q)
+}
