@@ -24,7 +24,7 @@ func Jars(t testing.TB, version string) string {
 // quickly starting JVM. Extra JVM flags go first in args, up to "--".
 func Java(t testing.TB, version, class string, args ...string) *exec.Cmd {
 	t.Helper()
-	small := []string{"-Xmx192m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xshare:auto"}
+	small := quickJVM(version, "192m")
 	for i, a := range args {
 		if a == "--" {
 			small, args = append(small, args[:i]...), args[i+1:]
@@ -32,6 +32,17 @@ func Java(t testing.TB, version, class string, args ...string) *exec.Cmd {
 		}
 	}
 	return java(t, small, version, class, args...)
+}
+
+// quickJVM returns the flags of a JVM that starts with little CPU time.
+func quickJVM(version, heap string) []string {
+	flags := []string{"-Xmx" + heap, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"}
+	archive := filepath.Join(Cache(), "kafka", version, "classes.jsa")
+	if _, err := os.Stat(archive); err == nil {
+		// A JVM ignores an archive that does not match it, with a warning on standard output.
+		flags = append(flags, "-XX:SharedArchiveFile="+archive, "-Xlog:disable")
+	}
+	return flags
 }
 
 func java(t testing.TB, jvm []string, version, class string, args ...string) *exec.Cmd {
@@ -85,7 +96,7 @@ func (b *KafkaBroker) Restart(t testing.TB) {
 // stands for Addr.
 func Kafka(t testing.TB, version string, id int, zookeeper string, properties ...string) *KafkaBroker {
 	t.Helper()
-	return kafka(t, []string{"-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"}, version, id, zookeeper, properties...)
+	return kafka(t, quickJVM(version, "512m"), version, id, zookeeper, properties...)
 }
 
 // KafkaFullSize is Kafka with the heap and collector of Kafka's own start
