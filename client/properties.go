@@ -1,108 +1,26 @@
 package client
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf16"
+
+	"barnabas/internal/properties"
+	"barnabas/internal/textfile"
 )
 
-// maxProperties is the largest properties file that is read.
-const maxProperties = 16 << 20
-
-// ReadProperties reads a file in the format of java.util.Properties, in UTF-8
-// or with \uXXXX: lines of name=value, # and ! for comments, a backslash at the
-// end of a line that goes on.
+// ReadProperties reads up to 16 MiB in the format of java.util.Properties: lines
+// of name=value, # and ! for comments, a trailing backslash to continue a line.
+// The encoding may be UTF-8, UTF-16 or ISO 8859-1, with or without \uXXXX escapes.
 func ReadProperties(r io.Reader) (map[string]string, error) {
-	data, err := io.ReadAll(io.LimitReader(r, maxProperties+1))
-	if err != nil {
-		return nil, err
+	props, err := properties.Read(r)
+	if errors.Is(err, properties.ErrEscape) || errors.Is(err, textfile.ErrTooLarge) || errors.Is(err, textfile.ErrEncoding) {
+		return nil, badOption("properties: %v", err)
 	}
-	if len(data) > maxProperties {
-		return nil, badOption("the properties file is larger than %d bytes", maxProperties)
-	}
-	props := map[string]string{}
-	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(data)), "\n")
-	for i := 0; i < len(lines); i++ {
-		first := i + 1
-		line := strings.TrimLeft(lines[i], " \t\f")
-		if line == "" || line[0] == '#' || line[0] == '!' {
-			continue
-		}
-		for (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1 {
-			line = line[:len(line)-1]
-			if i++; i == len(lines) {
-				break
-			}
-			line += strings.TrimLeft(lines[i], " \t\f")
-		}
-		key, value := cutProperty(line)
-		k, okKey := unescapeProperty(key)
-		v, okValue := unescapeProperty(value)
-		if !okKey || !okValue {
-			return nil, badOption("line %d of the properties: \\u is followed by four hex digits", first)
-		}
-		props[k] = v
-	}
-	return props, nil
-}
-
-func cutProperty(line string) (key, value string) {
-	for i := 0; i < len(line); i++ {
-		switch line[i] {
-		case '\\':
-			i++
-		case '=', ':', ' ', '\t', '\f':
-			rest := strings.TrimLeft(line[i:], " \t\f")
-			if rest != "" && (rest[0] == '=' || rest[0] == ':') {
-				rest = strings.TrimLeft(rest[1:], " \t\f")
-			}
-			return line[:i], rest
-		}
-	}
-	return line, ""
-}
-
-func unescapeProperty(s string) (string, bool) {
-	if !strings.Contains(s, `\`) {
-		return s, true
-	}
-	var b strings.Builder
-	var units []uint16
-	flush := func() {
-		b.WriteString(string(utf16.Decode(units)))
-		units = units[:0]
-	}
-	for i := 0; i < len(s); i++ {
-		if s[i] != '\\' || i+1 == len(s) {
-			flush()
-			b.WriteByte(s[i])
-			continue
-		}
-		i++
-		if s[i] == 'u' {
-			if i+5 > len(s) {
-				return "", false
-			}
-			n, err := strconv.ParseUint(s[i+1:i+5], 16, 16)
-			if err != nil {
-				return "", false
-			}
-			units = append(units, uint16(n))
-			i += 4
-			continue
-		}
-		flush()
-		if at := strings.IndexByte("tnrf", s[i]); at >= 0 {
-			b.WriteByte("\t\n\r\f"[at])
-		} else {
-			b.WriteByte(s[i])
-		}
-	}
-	flush()
-	return b.String(), true
+	return props, err
 }
 
 // propertyReader takes properties one by one, noting what is wrong with them.

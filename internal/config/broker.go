@@ -11,7 +11,7 @@ import (
 
 // Broker is an immutable snapshot of a broker's properties.
 type Broker struct {
-	// What was set, as it was written, layer by layer.
+	// The configured values by layer, with references to config providers resolved.
 	perBroker, clusterWide, static map[string]string
 	// defaults is Kafka's defaults with ours in their place.
 	defaults map[string]string
@@ -21,6 +21,7 @@ type Broker struct {
 	// values has every defined property, parsed; nil for null.
 	values map[string]value
 
+	jvm          JVMOptions
 	id           int32
 	ibp          IBP
 	zookeeper    Connect
@@ -41,7 +42,7 @@ func (b *Broker) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "config.Broker(%d)
 // server.properties. The error is an [Errors].
 func NewBroker(static map[string]string) (*Broker, error) {
 	var p problems
-	b := build(static, nil, nil, &p)
+	b := build(resolveStatic(static, &p), nil, nil, JVMOptions{}, &p)
 	if err := p.err(); err != nil {
 		return nil, err
 	}
@@ -50,8 +51,8 @@ func NewBroker(static map[string]string) (*Broker, error) {
 
 // build makes a snapshot and gathers what is wrong with it; with problems, the
 // snapshot must not be handed out.
-func build(static, perBroker, clusterWide map[string]string, p *problems) *Broker {
-	b := &Broker{perBroker: maps.Clone(perBroker), clusterWide: maps.Clone(clusterWide)}
+func build(static, perBroker, clusterWide map[string]string, jvm JVMOptions, p *problems) *Broker {
+	b := &Broker{perBroker: maps.Clone(perBroker), clusterWide: maps.Clone(clusterWide), jvm: jvm}
 	var twin string
 	b.static, twin = withTwin(static, "broker.id", "node.id")
 	b.set = maps.Clone(b.static)

@@ -25,12 +25,13 @@ var clusterListenerKeys = []string{"max.connections", "max.connection.creation.r
 // [Errors] that names every property that Kafka would refuse.
 func (b *Broker) With(perBroker, clusterWide map[string]string) (*Broker, error) {
 	var p problems
+	perBroker, clusterWide = b.resolveDynamic(perBroker, &p), b.resolveDynamic(clusterWide, &p)
 	checkDynamic(&p, perBroker, true)
 	checkDynamic(&p, clusterWide, false)
 	if err := p.err(); err != nil {
 		return nil, err
 	}
-	next := build(b.static, perBroker, clusterWide, &p)
+	next := build(b.static, perBroker, clusterWide, b.jvm, &p)
 	if err := p.err(); err != nil {
 		return nil, err
 	}
@@ -96,7 +97,7 @@ func (b *Broker) Stored(layer map[string]string, perBroker bool) (map[string]str
 		layer = maps.Clone(layer)
 	}
 	var p problems
-	checkDynamic(&p, layer, perBroker)
+	checkDynamic(&p, b.resolveDynamic(layer, &p), perBroker)
 	for _, e := range p.list {
 		warnings = append(warnings, ignored(e))
 		delete(layer, e.Key)

@@ -2,12 +2,14 @@ package config
 
 import (
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
+
+	"barnabas/internal/properties"
+	"barnabas/internal/textfile"
 )
 
 // Warning is something in the properties that is not fatal, such as a key that
@@ -54,7 +56,7 @@ func Load(path string, overrides []string) (*Broker, []Warning, error) {
 	l := &loader{file: path, static: map[string]string{}, lines: map[string]int{}}
 	l.problems.where = l.where
 	if path != "" {
-		data, err := readLimited(path)
+		data, err := textfile.Read(path, properties.MaxFileSize)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -73,7 +75,7 @@ func Load(path string, overrides []string) (*Broker, []Warning, error) {
 			l.warn(key, text)
 		}
 	}
-	b := build(l.static, nil, nil, &l.problems)
+	b := build(resolveStatic(l.static, &l.problems), nil, nil, JVMOptionsFromEnv(), &l.problems)
 	slices.SortStableFunc(l.warnings, func(a, b Warning) int { return a.Line - b.Line })
 	if err := l.problems.err(); err != nil {
 		return nil, l.warnings, err
@@ -81,33 +83,25 @@ func Load(path string, overrides []string) (*Broker, []Warning, error) {
 	return b, l.warnings, nil
 }
 
-func readLimited(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxPropertiesSize+1))
-	if err == nil && len(data) > maxPropertiesSize {
-		err = fmt.Errorf("%s: more than %d bytes: this is no server.properties", path, maxPropertiesSize)
-	}
-	return data, err
-}
-
 func (l *loader) readFile(data []byte) {
-	props, bad := parseProperties(data)
+	text, repaired := properties.Repair(string(data))
+	for _, line := range repaired {
+		l.warnings = append(l.warnings, Warning{File: l.file, Line: line,
+			Text: "ignored invisible whitespace that makes Apache Kafka read this line differently"})
+	}
+	props, bad := properties.Parse(properties.Latin1(text))
 	for _, p := range bad {
-		l.lines[p.key] = p.line
-		l.problems.add(BadValue, p.key, `Malformed \uxxxx encoding: a backslash and u need four hexadecimal digits after them`)
+		l.lines[p.Key] = p.Line
+		l.problems.add(BadValue, p.Key, `Malformed \uxxxx encoding: a backslash and u need four hexadecimal digits after them`)
 	}
 	for _, p := range props {
-		if earlier, ok := l.lines[p.key]; ok && l.static[p.key] != p.value {
-			l.lines[p.key] = p.line
-			l.warn(p.key, fmt.Sprintf("%s is set already in line %d; this line counts", p.key, earlier))
+		if earlier, ok := l.lines[p.Key]; ok && l.static[p.Key] != p.Value {
+			l.lines[p.Key] = p.Line
+			l.warn(p.Key, fmt.Sprintf("%s is set already in line %d; this line counts", p.Key, earlier))
 		}
-		l.static[p.key], l.lines[p.key] = p.value, p.line
+		l.static[p.Key], l.lines[p.Key] = p.Value, p.Line
 	}
-	if line := looksUTF8(data); line > 0 {
+	if line := looksUTF8(text); line > 0 {
 		l.warnings = append(l.warnings, Warning{File: l.file, Line: line,
 			Text: `the file is read as ISO 8859-1, as Kafka reads it; write other characters as \uXXXX`})
 	}
@@ -154,7 +148,7 @@ func (l *loader) remark(key, text string) string {
 	d := brokerDefinition(key)
 	mechanism, base := mechanismKey(key)
 	switch {
-	case base != "" && mechanism != "":
+	case base != "" && mechanism != "", properties.IsProviderKey(key):
 		return ""
 	case base == "sasl.jaas.config":
 		return key + " has no effect without the mechanism's name: write listener.name.LISTENER.MECHANISM.sasl.jaas.config, both in lower case"
@@ -218,4 +212,26 @@ func editDistance(a, b string) int {
 		}
 	}
 	return row[len(b)]
+}
+
+// looksUTF8 returns the first line that has UTF-8 beyond ASCII in it, 0 if none
+// has: what Kafka makes of such a line is most likely not what was meant.
+func looksUTF8(text string) int {
+	for i, line := range strings.Split(text, "\n") {
+		if utf8.ValidString(line) && strings.ContainsFunc(line, func(r rune) bool { return r >= utf8.RuneSelf }) {
+			if t := trim(line); t != "" && t[0] != '#' && t[0] != '!' {
+				return i + 1
+			}
+		}
+	}
+	return 0
+}
+
+// splitOverride reads the argument of --override.
+func splitOverride(arg string) (key, value string, err error) {
+	key, value, ok := strings.Cut(arg, "=")
+	if key = trim(key); !ok || key == "" {
+		return "", "", fmt.Errorf("--override %s: write name=value", arg)
+	}
+	return key, value, nil
 }

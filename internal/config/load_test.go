@@ -113,7 +113,7 @@ func TestLoadErrors(t *testing.T) {
 			t.Errorf("%q: got %v", arg, err)
 		}
 	}
-	big := write(t, strings.Repeat("#\n", maxPropertiesSize))
+	big := write(t, strings.Repeat("#\n", 16<<20))
 	if _, _, err := Load(big, nil); err == nil {
 		t.Error("a file of any size is read")
 	}

@@ -2,9 +2,7 @@ package config
 
 import (
 	"bytes"
-	"encoding/hex"
 	"flag"
-	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -177,36 +175,6 @@ func TestValuesAreReadAndPrintedAsInJava(t *testing.T) {
 		}
 		if want := verdict + " " + answer; got != want {
 			t.Errorf("%s %q: got %q, Kafka says %q", typ, text, got, want)
-		}
-	}
-}
-
-func TestPropertiesFilesAreReadAsInJava(t *testing.T) {
-	for _, row := range lines(t, "properties.txt") {
-		data, err := hex.DecodeString(row[0])
-		if err != nil {
-			t.Fatal(err)
-		}
-		props, bad := parseProperties(data)
-		got := map[string]string{}
-		for _, p := range props {
-			got[p.key] = p.value
-		}
-		var parts []string
-		for _, k := range slices.Sorted(maps.Keys(got)) {
-			parts = append(parts, fmt.Sprintf("%x=%x", k, got[k]))
-		}
-		answer := strings.Join(parts, " ")
-		if len(bad) > 0 {
-			answer = "malformed"
-		}
-		// The order of keys is Java's, by UTF-16; compare as sets.
-		want := strings.Fields(row[1])
-		slices.Sort(want)
-		have := strings.Fields(answer)
-		slices.Sort(have)
-		if !slices.Equal(have, want) {
-			t.Errorf("%q: got %s, Java reads %s", data, answer, row[1])
 		}
 	}
 }

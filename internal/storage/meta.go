@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/properties"
 	"barnabas/internal/vfs"
 )
 
@@ -43,16 +44,17 @@ func readMeta(fsys vfs.FS, dir string) (metaProperties, error) {
 		return nil, err
 	}
 	m := metaProperties{}
-	for i, line := range strings.Split(string(data), "\n") {
-		line = strings.TrimSpace(line)
-		if line == "" || line[0] == '#' || line[0] == '!' {
-			continue
+	entries, malformed := properties.Parse(properties.Latin1(strings.TrimPrefix(string(data), "\ufeff")))
+	if len(malformed) > 0 {
+		return nil, fmt.Errorf("%w: %s, line %d: %w. %s", ErrMeta, path, malformed[0].Line, properties.ErrEscape, restoreMeta)
+	}
+	lines := strings.Split(string(data), "\n")
+	for _, e := range entries {
+		// Java accepts a bare key, but in a generated file it means corruption.
+		if e.Line <= len(lines) && !strings.ContainsAny(lines[e.Line-1], "=:") {
+			return nil, fmt.Errorf("%w: %s is corrupt: line %d has no \"=\" in %.60q. %s", ErrMeta, path, e.Line, lines[e.Line-1], restoreMeta)
 		}
-		at := strings.IndexAny(line, "=:")
-		if at < 0 {
-			return nil, fmt.Errorf("%w: %s, line %d: no \"=\" in %.60q: it is damaged. %s", ErrMeta, path, i+1, line, restoreMeta)
-		}
-		m[strings.TrimSpace(line[:at])] = strings.TrimSpace(line[at+1:])
+		m[e.Key] = strings.TrimSpace(e.Value)
 	}
 	switch v, ok := m[metaVersion]; {
 	case !ok:
@@ -131,7 +133,7 @@ func writeMeta(fsys vfs.FS, dir string, found metaProperties, o *Options, now ti
 	var b strings.Builder
 	fmt.Fprintf(&b, "#\n#%s\n", now.UTC().Format("Mon Jan 02 15:04:05 MST 2006"))
 	for _, k := range keys {
-		fmt.Fprintf(&b, "%s=%s\n", k, want[k])
+		b.WriteString(properties.Format(k, want[k]))
 	}
 	return vfs.WriteFileAtomic(fsys, filepath.Join(dir, metaFile), []byte(b.String()), 0o644, true)
 }

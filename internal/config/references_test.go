@@ -1,0 +1,54 @@
+package config
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+const envProvider = "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
+
+func TestStaticReferencesAreResolvedOrRejected(t *testing.T) {
+	path := write(t, "config.providers=env\nconfig.providers.env.class="+envProvider+"\nnum.partitions=${env:TEST_PARTITIONS}\n")
+	if _, _, err := Load(path, nil); err == nil || !strings.Contains(err.Error(), ":3: num.partitions: cannot resolve") {
+		t.Errorf("got %v", err)
+	}
+	t.Setenv("TEST_PARTITIONS", "7")
+	b, warnings, err := Load(path, nil)
+	if err != nil || len(warnings) > 0 || b.Int("num.partitions") != 7 {
+		t.Fatalf("got %v, %v", warnings, err)
+	}
+	b, warnings = b.WithStored(nil, map[string]string{"max.connections": "${env:TEST_PARTITIONS}"})
+	if len(warnings) > 0 || b.Int("max.connections") != 7 {
+		t.Errorf("dynamic value: got %d, %v", b.Int("max.connections"), warnings)
+	}
+}
+
+func TestDynamicProvidersServeOnlyPasswords(t *testing.T) {
+	t.Setenv("TEST_SECRET", "s3cret")
+	layer := map[string]string{"config.providers": "env", "config.providers.env.class": envProvider, "listener.name.a.ssl.key.password": "${env:TEST_SECRET}"}
+	b, err := mustBroker(t, nil).With(layer, nil)
+	if err != nil || b.ForListener("A").String("ssl.key.password") != "s3cret" {
+		t.Fatalf("the password was not resolved: %v", err)
+	}
+	layer["max.connections"] = "${env:TEST_SECRET}"
+	if _, err := b.With(layer, nil); err == nil || strings.Contains(err.Error(), "s3cret") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestJVMOptionsSurviveDynamicChanges(t *testing.T) {
+	t.Setenv("KAFKA_JMX_OPTS", `"-Da=1 -Db=1"`)
+	t.Setenv("KAFKA_OPTS", "-Xmx1G\n -Db=2 -Dc=\"x y\" -Dd=it's")
+	t.Setenv("EXTRA_ARGS", "-name kafkaServer -javaagent:/a.jar=7071:rules.yml")
+	b, _, err := Load("", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b, _ = b.WithStored(nil, map[string]string{"max.connections": "5"})
+	o := b.JVM()
+	got := append([]string{o.Property("a"), o.Property("b"), o.Property("c"), o.Property("d")}, o.Agents()...)
+	if want := []string{"1", "2", "x y", "it's", "/a.jar=7071:rules.yml"}; !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
+}
