@@ -29,6 +29,9 @@ type Topic struct {
 
 	Delete  bool // cleanup.policy holds "delete"
 	Compact bool // cleanup.policy holds "compact"
+	// CleanupSuspended is the reason why retention and compaction must not run,
+	// or "". See [Topic.SuspendCleanup].
+	CleanupSuspended string
 
 	MinInsyncReplicas           int32
 	UncleanLeaderElectionEnable bool

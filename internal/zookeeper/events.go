@@ -32,6 +32,8 @@ type eventQueue struct {
 		sync.Mutex
 		backlog []Event // not in ch yet; while there is any, a mover runs
 		closed  bool
+
+		subscriptions []*subscription
 	}
 	movers sync.WaitGroup
 }
@@ -46,6 +48,7 @@ func (q *eventQueue) push(e Event) {
 	if q.mu.closed {
 		return
 	}
+	q.signalLocked(e)
 	if len(q.mu.backlog) == 0 {
 		select {
 		case q.ch <- e:

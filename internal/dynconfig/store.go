@@ -1,0 +1,101 @@
+package dynconfig
+
+import (
+	"context"
+	"errors"
+
+	"barnabas/internal/jute"
+	"barnabas/internal/zookeeper"
+)
+
+// Store is ZooKeeper for request handlers. Every read reflects all writes that
+// were committed before it (invariant 1), and every call is retried after a
+// connection loss.
+type Store struct{ zk *zookeeper.Client }
+
+// NewStore returns a Store on a session.
+func NewStore(zk *zookeeper.Client) Store { return Store{zk} }
+
+// read pipelines a sync and op. The server runs a session's requests in order.
+func (s Store) read(ctx context.Context, op zookeeper.Op) (*zookeeper.Result, error) {
+	result := &zookeeper.Result{}
+	err := s.zk.Retry(ctx, func() (err error) {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		calls := s.zk.GoAll([]zookeeper.Op{zookeeper.SyncOp("/"), op})
+		if _, err = calls[0].Wait(ctx); err == nil {
+			result, err = calls[1].Wait(ctx)
+		}
+		return err
+	})
+	return result, err
+}
+
+// Get reads a znode.
+func (s Store) Get(ctx context.Context, path string) ([]byte, jute.Stat, error) {
+	r, err := s.read(ctx, zookeeper.GetOp(path, false))
+	return r.Data, r.Stat, err
+}
+
+// Exists reports whether a znode exists.
+func (s Store) Exists(ctx context.Context, path string) (jute.Stat, bool, error) {
+	r, err := s.read(ctx, zookeeper.ExistsOp(path, false))
+	if errors.Is(err, jute.ErrNoNode) {
+		return jute.Stat{}, false, nil
+	}
+	return r.Stat, err == nil, err
+}
+
+// Children lists a znode's children, in no order.
+func (s Store) Children(ctx context.Context, path string) ([]string, error) {
+	r, err := s.read(ctx, zookeeper.ChildrenOp(path, false))
+	return r.Children, err
+}
+
+// Set replaces the data of a znode that has this version.
+func (s Store) Set(ctx context.Context, path string, data []byte, version int32) (stat jute.Stat, err error) {
+	err = s.zk.Retry(ctx, func() error {
+		stat, err = s.zk.Set(ctx, path, data, version)
+		return err
+	})
+	return stat, err
+}
+
+// Delete deletes a znode that has this version.
+func (s Store) Delete(ctx context.Context, path string, version int32) error {
+	again := false
+	return s.zk.Retry(ctx, func() error {
+		err := s.zk.Delete(ctx, path, version)
+		if again && errors.Is(err, jute.ErrNoNode) {
+			return nil // an attempt whose response was lost deleted it
+		}
+		again = true
+		return err
+	})
+}
+
+// CreateRecursive creates a persistent znode and its missing parents.
+func (s Store) CreateRecursive(ctx context.Context, path string, data []byte) error {
+	return s.zk.Retry(ctx, func() error {
+		_, _, err := s.zk.CreateRecursive(ctx, path, data, zookeeper.Persistent)
+		return err
+	})
+}
+
+// CreateSequential creates a notification. A lost response may duplicate it.
+func (s Store) CreateSequential(ctx context.Context, prefix string, data []byte) (path string, err error) {
+	err = s.zk.Retry(ctx, func() error {
+		path, _, err = s.zk.Create(ctx, prefix, data, zookeeper.PersistentSequential)
+		return err
+	})
+	return path, err
+}
+
+// SetChecked sets a znode only if another one has this version.
+func (s Store) SetChecked(ctx context.Context, checked string, version int32, path string, data []byte) error {
+	return s.zk.Retry(ctx, func() error {
+		_, err := s.zk.Multi(ctx, zookeeper.CheckOp(checked, version), zookeeper.SetOp(path, data, zookeeper.AnyVersion))
+		return err
+	})
+}
