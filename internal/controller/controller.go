@@ -30,6 +30,8 @@ type Controller struct {
 	cancel context.CancelFunc
 	work   sync.WaitGroup // the loop and the looks at /controller
 
+	electionTime electionTimer
+
 	activeID atomic.Int32
 	epoch    atomic.Int32 // of this broker's term, 0: not active
 
@@ -249,6 +251,8 @@ func (c *Controller) handle(ev any) {
 			}
 		}
 		ev.all <- all
+	case statsRequest:
+		ev <- Stats{c.machine.Stats(), c.electionTime.times.Snapshot()}
 	case fromTerm:
 		if ev.term == c.term {
 			c.step(ev.ev)
@@ -279,6 +283,7 @@ func (c *Controller) zooKeeperEvent(e zookeeper.Event) {
 // step gives an event to the core and carries out the effects.
 func (c *Controller) step(ev core.Event) {
 	c.perform(c.machine.Step(c.opts.Now(), ev, nil))
+	c.timeElections(ev)
 }
 
 func (c *Controller) perform(effects []core.Effect) {
@@ -342,6 +347,7 @@ func (c *Controller) endTerm(reason string) {
 func (c *Controller) resigned(reason string) {
 	c.opts.Logger.Info("this broker is no longer the controller", "reason", reason)
 	c.epoch.Store(0)
+	c.electionTime.pending = nil
 	if c.alarm != nil {
 		c.alarm.Stop()
 		c.alarm = nil

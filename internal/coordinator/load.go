@@ -92,6 +92,7 @@ func (s *shard[M]) install(e *event[M], now time.Time) {
 		s.loadLater()
 		return
 	}
+	s.r.loadTime.Observe(now.Sub(e.result.began))
 	s.machine, s.run, s.position = e.result.machine, e.run, e.result.position
 	log.Debug("a coordinator's partition is loaded", "records", e.result.records, "took", now.Sub(e.result.began))
 	s.await(s.position, nil) // reads wait until all that was loaded is committed

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/record"
+	"barnabas/internal/stats"
 	"barnabas/internal/wire"
 )
 
@@ -42,6 +43,8 @@ type Runtime[M Machine] struct {
 	stop  chan struct{} // closed by Close
 	// running counts the goroutines of shards.
 	running sync.WaitGroup
+
+	loadTime stats.Histogram
 
 	mu struct {
 		sync.Mutex // guards what follows

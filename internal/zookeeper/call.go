@@ -3,6 +3,7 @@ package zookeeper
 import (
 	"context"
 	"errors"
+	"time"
 
 	"barnabas/internal/jute"
 )
@@ -34,6 +35,7 @@ type Call struct {
 	path   string   // server path, for the watch or the chroot
 	paths  []string // of a multi's ops, for its error
 	done   chan struct{}
+	queued time.Time
 	result Result
 	err    error
 
@@ -139,7 +141,7 @@ func (c *Client) queueLocked(call *Call, op *Op) {
 	if call.watch || call.code == jute.OpAddWatch || call.code == jute.OpRemoveWatches {
 		call.path = path
 	}
-	call.xid = xid
+	call.xid, call.queued = xid, time.Now()
 	c.mu.pending.push(call)
 	c.wakeWriterLocked()
 }

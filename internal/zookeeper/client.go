@@ -32,6 +32,8 @@ type Client struct {
 	chroot  string
 	events  *eventQueue
 
+	counters Counters
+
 	ctx      context.Context // ends at Close
 	cancel   context.CancelFunc
 	ended    chan struct{} // closed when run has ended

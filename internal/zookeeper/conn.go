@@ -208,7 +208,7 @@ func (c *Client) attach(wake chan struct{}, response *jute.ConnectResponse) {
 }
 
 func (c *Client) openLocked() {
-	c.events.push(Event{Type: jute.EventNone, State: jute.StateSyncConnected})
+	c.announce(jute.StateSyncConnected)
 	c.setStateLocked(connected)
 }
 
@@ -264,7 +264,7 @@ func (c *Client) detach(addr string, err error) error {
 	}
 	c.mu.lastErr = err
 	if c.mu.state == connected {
-		c.events.push(Event{Type: jute.EventNone, State: jute.StateDisconnected})
+		c.announce(jute.StateDisconnected)
 		c.setStateLocked(connecting)
 	}
 	c.failAllLocked(jute.ErrConnectionLoss)
@@ -278,7 +278,7 @@ func (c *Client) over(s state, event jute.KeeperState, err error) {
 	defer c.mu.Unlock()
 	c.mu.wake = nil
 	c.mu.watches = newWatches()
-	c.events.push(Event{Type: jute.EventNone, State: event})
+	c.announce(event)
 	c.setStateLocked(s)
 	c.failAllLocked(err)
 	c.options.Logger.Warn("ZooKeeper session over", "session", fmt.Sprintf("0x%x", c.mu.sessionID), "error", err)
@@ -417,6 +417,9 @@ func (c *Client) reply(h *jute.ReplyHeader, d *jute.Decoder) error {
 	err := h.Err.OrNil()
 	if err == nil && call.code == jute.OpMulti {
 		err = multiError(call.paths, call.result.Multi)
+	}
+	if !call.queued.IsZero() {
+		c.counters.Latency.Observe(time.Since(call.queued))
 	}
 	call.finish(err)
 	return nil

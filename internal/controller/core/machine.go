@@ -53,6 +53,8 @@ type Machine struct {
 	// since they are new ones of the same ids.
 	bouncing bool
 
+	uncleanElections int64 // in all terms
+
 	now     time.Time
 	out     []Effect
 	batch   batch

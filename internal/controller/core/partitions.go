@@ -212,6 +212,7 @@ func (m *Machine) chooseOffline(p *partition, next znode.PartitionState, unclean
 		return next, "no replica that is in sync is on a live broker (unclean.leader.election.enable is false)"
 	}
 	m.warnf("unclean election: %s loses what replica %d does not have; in sync were %v", p, live[0], p.lead.ISR)
+	m.uncleanElections++
 	next.Leader, next.ISR = live[0], live[:1]
 	if m.hasRecovery() {
 		next.RecoveryState = znode.Recovering
