@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"barnabas/internal/tool"
+	"barnabas/internal/tool/cli"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -42,7 +43,7 @@ func addTools(root *cobra.Command, called []string) {
 	root.SetArgs(append([]string{script.Name}, args...))
 }
 
-func toolCommand(c *tool.Command, script bool) *cobra.Command {
+func toolCommand(c *cli.Command, script bool) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:                c.Name,
 		Short:              c.Short,
@@ -66,7 +67,7 @@ func toolCommand(c *tool.Command, script bool) *cobra.Command {
 
 // runTool runs a command until it ends, a signal comes, or nobody reads what it
 // writes. A second signal ends the process at once.
-func runTool(c *tool.Command, args []string, script bool) error {
+func runTool(c *cli.Command, args []string, script bool) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	signals := make(chan os.Signal, 1)
@@ -81,13 +82,13 @@ func runTool(c *tool.Command, args []string, script bool) error {
 		}
 		cancel()
 	}()
-	call := &tool.Call{Context: ctx, Script: script, In: &interruptible{ctx, os.Stdin}, Out: &pipe{os.Stdout, cancel}, Err: os.Stderr,
+	call := &cli.Call{Context: ctx, Script: script, In: &interruptible{ctx, os.Stdin}, Out: &pipe{os.Stdout, cancel}, Err: os.Stderr,
 		Screen: term.IsTerminal(int(os.Stderr.Fd())), Scrolls: term.IsTerminal(int(os.Stdout.Fd()))}
 	if term.IsTerminal(int(os.Stdin.Fd())) {
 		call.Keyboard = os.Stdin
 	}
 	err := c.Execute(call, args)
-	var exit *tool.ExitError
+	var exit *cli.ExitError
 	select {
 	case s := <-stopped:
 		os.Exit(128 + int(s)) // as a shell tells it

@@ -1,28 +1,49 @@
 package tool
 
-import "sync"
+import (
+	"strings"
+	"sync"
+
+	"barnabas/internal/tool/admin"
+	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/console"
+	"barnabas/internal/tool/logfile"
+	"barnabas/internal/tool/zkshell"
+)
 
 //go:generate go test -run TestPages . -update
 
 // Commands returns all commands, in the order of the help.
-var Commands = sync.OnceValue(func() []*Command {
-	return []*Command{
-		topicsCommand(),
-		getOffsetsCommand(),
-		consoleProducerCommand(),
-		consoleConsumerCommand(),
-		configsCommand(),
-		consumerGroupsCommand(),
-		transactionsCommand(),
-		deleteRecordsCommand(),
-		leaderElectionCommand(),
-		reassignPartitionsCommand(),
-		producerPerfCommand(),
-		consumerPerfCommand(),
-		zookeeperShellCommand(),
-		dumpLogCommand(),
-		checkLogCommand(),
-		offsetCheckerCommand(),
-		whyCommand(),
+var Commands = sync.OnceValue(func() []*cli.Command {
+	return []*cli.Command{
+		admin.TopicsCommand(),
+		admin.GetOffsetsCommand(),
+		console.ConsoleProducerCommand(),
+		console.ConsoleConsumerCommand(),
+		admin.ConfigsCommand(),
+		admin.ConsumerGroupsCommand(),
+		admin.TransactionsCommand(),
+		admin.DeleteRecordsCommand(),
+		admin.LeaderElectionCommand(),
+		admin.ReassignPartitionsCommand(),
+		console.ProducerPerfCommand(),
+		console.ConsumerPerfCommand(),
+		zkshell.Command(),
+		logfile.DumpLogCommand(),
+		logfile.CheckLogCommand(),
+		admin.OffsetCheckerCommand(),
+		admin.WhyCommand(),
 	}
 })
+
+// Find returns the command of a name: the subcommand's, or a script's with or
+// without .sh. nil: there is none.
+func Find(name string) *cli.Command {
+	name = strings.TrimSuffix(name, ".sh")
+	for _, c := range Commands() {
+		if c.Name == name || c.Script == name {
+			return c
+		}
+	}
+	return nil
+}

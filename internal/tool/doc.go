@@ -2,7 +2,7 @@
 // scripts of Apache Kafka: kafka-topics, kafka-configs, kafka-console-producer
 // and their kind.
 //
-// Each command is a [Command]: its options, and a function that runs it. From
+// Each command is a [cli.Command]: its options, and a function that runs it. From
 // the same definition come parsing, help, shell completion and the page in
 // docs/commands. It owns no file but those that a command line names. It
 // refuses nothing that Kafka 3.9's script takes; what is ours besides is marked

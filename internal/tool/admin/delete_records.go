@@ -1,0 +1,132 @@
+package admin
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// DeleteRecordsCommand is kafka-delete-records
+// (org.apache.kafka.tools.DeleteRecordsCommand).
+func DeleteRecordsCommand() *cli.Command {
+	return &cli.Command{
+		Name: "delete-records", Script: "kafka-delete-records", Short: "Delete the records of partitions below an offset",
+		Purpose: "This tool helps to delete records of the given partitions down to the specified offset.",
+		Long:    "To delete all records of a topic, \"barnabas topics --empty\" needs no file.",
+		Example: []string{"barnabas delete-records --bootstrap-server localhost:9092 --offset-json-file offsets.json"},
+		Options: []cli.Option{
+			{Name: "bootstrap-server", Arg: "String: server(s) to use for bootstrapping", Required: true, Text: "The server to connect to."},
+			cli.CommandConfig,
+			{Name: "offset-json-file", Arg: "String: Offset json file path", Required: true, Text: "The JSON file with offset per partition. The format to use is:\n{\"partitions\": [{\"topic\": \"foo\", \"partition\": 1, \"offset\": 1}], \"version\":1}"},
+			cli.Yes,
+		},
+		Run: runDeleteRecords,
+	}
+}
+
+func runDeleteRecords(c *cli.Call) error {
+	if err := c.Args.Require("bootstrap-server", "offset-json-file"); err != nil {
+		return err
+	}
+	offsets, err := readOffsets(c.Args.Text("offset-json-file"))
+	if err != nil {
+		return err
+	}
+	if err := c.Confirm("This deletes records."); err != nil {
+		return err
+	}
+	return c.WithAdmin(func(admin *kadm.Client, _ *kgo.Client) error {
+		if !c.JSON {
+			fmt.Fprintln(c.Out, "Executing records delete operation")
+		}
+		done, err := admin.DeleteRecords(c.Context, offsets)
+		if err != nil && !cli.PartialFailure(err) {
+			return err
+		}
+		results := done.Sorted()
+		known := map[string]bool{}
+		for _, r := range results {
+			known[fmt.Sprint(r.Topic, "-", r.Partition)] = true
+		}
+		for _, o := range offsets.Sorted() {
+			if !known[fmt.Sprint(o.Topic, "-", o.Partition)] {
+				results = append(results, kadm.DeleteRecordsResponse{Topic: o.Topic, Partition: o.Partition, Err: kerr.UnknownTopicOrPartition})
+			}
+		}
+		if c.JSON {
+			return printDeleted(c, results)
+		}
+		fmt.Fprintln(c.Out, "Records delete operation completed:")
+		for _, r := range results {
+			if r.Err == nil {
+				fmt.Fprintf(c.Out, "partition: %s-%d\tlow_watermark: %d\n", r.Topic, r.Partition, r.LowWatermark)
+			} else {
+				fmt.Fprintf(c.Out, "partition: %s-%d\terror: %s\n", r.Topic, r.Partition, cli.WithClass(r.Err))
+			}
+		}
+		return nil
+	})
+}
+
+func printDeleted(c *cli.Call, results []kadm.DeleteRecordsResponse) error {
+	list := []map[string]any{}
+	for _, r := range results {
+		one := map[string]any{"topic": r.Topic, "partition": r.Partition}
+		if r.Err == nil {
+			one["lowWatermark"] = r.LowWatermark
+		} else {
+			one["error"] = cli.ErrorText(r.Err)
+		}
+		list = append(list, one)
+	}
+	return c.PrintJSON(map[string]any{"partitions": list})
+}
+
+// readOffsets reads --offset-json-file.
+func readOffsets(file string) (kadm.Offsets, error) {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return nil, cli.Errorf("Unable to read file %s", file)
+	}
+	var doc struct {
+		Version    *int `json:"version"`
+		Partitions *[]struct {
+			Topic     *string `json:"topic"`
+			Partition *int32  `json:"partition"`
+			Offset    *int64  `json:"offset"`
+		} `json:"partitions"`
+	}
+	if err := json.Unmarshal(data, &doc); err != nil {
+		return nil, cli.Terse("The input string is not a valid JSON")
+	}
+	if doc.Version != nil && *doc.Version != 1 {
+		return nil, cli.Terse("Not supported version field value %d", *doc.Version)
+	}
+	if doc.Partitions == nil {
+		return nil, cli.Terse("Missing partitions field")
+	}
+	offsets := kadm.Offsets{}
+	var twice []string
+	for _, p := range *doc.Partitions {
+		if p.Topic == nil || p.Partition == nil || p.Offset == nil {
+			return nil, cli.Terse("Each partition needs topic, partition and offset")
+		}
+		if _, ok := offsets.Lookup(*p.Topic, *p.Partition); ok {
+			twice = append(twice, fmt.Sprint(*p.Topic, "-", *p.Partition))
+		}
+		offsets.AddOffset(*p.Topic, *p.Partition, *p.Offset, -1)
+	}
+	if twice != nil {
+		slices.Sort(twice)
+		return nil, cli.Terse("Offset json file contains duplicate topic partitions: %s", strings.Join(slices.Compact(twice), ","))
+	}
+	return offsets, nil
+}

@@ -1,0 +1,132 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/client"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// RequestTimeout is how long a command waits for a broker before it gives up.
+const RequestTimeout = 15 * time.Second
+
+// ReadProperties reads a properties file of clients; "" is an empty one.
+func ReadProperties(file string) (map[string]string, error) {
+	if file == "" {
+		return map[string]string{}, nil
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return client.ReadProperties(f)
+}
+
+// ApplyPairs lays name=value arguments over properties. bad names the first that
+// has no =.
+func ApplyPairs(props map[string]string, list []string) (bad string) {
+	for _, p := range list {
+		name, value, ok := strings.Cut(p, "=")
+		if !ok && bad == "" {
+			bad = p
+		}
+		props[name] = value
+	}
+	return bad
+}
+
+// clientOptions are those of kgo for a list of brokers and Java's properties.
+func clientOptions(servers string, props map[string]string) ([]kgo.Opt, error) {
+	seeds := strings.Split(servers, ",")
+	for i := range seeds {
+		seeds[i] = strings.TrimSpace(seeds[i])
+	}
+	opts := []kgo.Opt{
+		kgo.SeedBrokers(seeds...), kgo.ClientID("adminclient-" + strconv.Itoa(rand.IntN(100000))), kgo.DisableClientMetrics(),
+		kgo.RetryTimeout(RequestTimeout), kgo.DialTimeout(5 * time.Second), kgo.MetadataMinAge(50 * time.Millisecond),
+		kgo.RetryBackoffFn(func(n int) time.Duration { return min(time.Duration(n)*50*time.Millisecond, time.Second) }), kgo.RequestRetries(8),
+	}
+	if id := props["client.id"]; id != "" {
+		opts = append(opts, kgo.ClientID(id))
+	}
+	secure, err := security(props)
+	if err != nil {
+		return nil, err
+	}
+	return append(opts, secure...), nil
+}
+
+// kafka connects to the brokers of --bootstrap-server with --command-config.
+func (c *Call) kafka() (*kgo.Client, error) {
+	props, err := ReadProperties(c.Args.Text("command-config"))
+	if err != nil {
+		return nil, err
+	}
+	return c.Connect(c.Args.Text("bootstrap-server"), props)
+}
+
+func (c *Call) Connect(servers string, props map[string]string, more ...kgo.Opt) (*kgo.Client, error) {
+	opts, err := clientOptions(servers, props)
+	if err != nil {
+		return nil, err
+	}
+	k, err := kgo.NewClient(append(opts, more...)...)
+	if err != nil {
+		return nil, fmt.Errorf("--bootstrap-server %s: %w", servers, err)
+	}
+	return k, nil
+}
+
+// WithAdmin runs f with a client for requests to the cluster.
+func (c *Call) WithAdmin(f func(*kadm.Client, *kgo.Client) error) error {
+	k, err := c.kafka()
+	if err != nil {
+		return err
+	}
+	defer k.Close()
+	return f(kadm.NewClient(k), k)
+}
+
+// PartialFailure tells whether err is of some brokers only.
+func PartialFailure(err error) bool {
+	var shards *kadm.ShardErrors
+	return errors.As(err, &shards) && !shards.AllFailed
+}
+
+var serverPattern = regexp.MustCompile(`^([a-zA-Z][a-zA-Z0-9+.-]*://)?\[?[0-9a-zA-Z\-%._:]+\]?:[0-9]+$`)
+
+// ValidServers is ToolsUtils.validateBootstrapServer.
+func ValidServers(list string) bool {
+	for s := range strings.SplitSeq(list, ",") {
+		if !serverPattern.MatchString(s) {
+			return false
+		}
+	}
+	return true
+}
+
+// Pause waits; false: the command was interrupted.
+func Pause(ctx context.Context, d time.Duration) bool {
+	if d <= 0 {
+		return ctx.Err() == nil
+	}
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,91 @@
+package cli
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf16"
+
+	"barnabas/client"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// IsInternal tells whether Kafka counts a topic among its own.
+func IsInternal(topic string) bool {
+	return topic == "__consumer_offsets" || topic == "__transaction_state"
+}
+
+// TopicFilter is TopicFilter.IncludeList of Kafka's tools: a regular expression
+// with a comma for |.
+func TopicFilter(expression string) (func(topic string, hideInternal bool) bool, error) {
+	f, err := client.WhiteList(expression)
+	if err != nil {
+		return nil, Terse("%s is an invalid regex.", expression)
+	}
+	return func(topic string, hideInternal bool) bool {
+		return f.Allows(topic, false) && !(hideInternal && IsInternal(topic))
+	}, nil
+}
+
+// MatchingTopics returns the topics, by name, that a filter lets pass; "" lets all.
+func MatchingTopics(all kadm.TopicDetails, expression string, hideInternal bool) ([]string, error) {
+	allows := func(topic string, hide bool) bool { return !(hide && IsInternal(topic)) }
+	if expression != "" {
+		var err error
+		if allows, err = TopicFilter(expression); err != nil {
+			return nil, err
+		}
+	}
+	var names []string
+	for _, t := range all.Names() {
+		if allows(t, hideInternal) {
+			names = append(names, t)
+		}
+	}
+	slices.Sort(names)
+	return names, nil
+}
+
+// Collides tells whether a topic's name may be that of another in metrics.
+func Collides(topic string) bool { return strings.ContainsAny(topic, "._") }
+
+// HashOrder puts keys in the order in which a java.util.HashMap of that many
+// entries gives them out.
+func HashOrder(keys []string, entries int) {
+	capacity := 16
+	for entries > capacity*3/4 {
+		capacity *= 2
+	}
+	bucket := func(s string) uint32 {
+		var h uint32
+		for _, u := range utf16.Encode([]rune(s)) {
+			h = 31*h + uint32(u)
+		}
+		return (h ^ h>>16) & uint32(capacity-1)
+	}
+	slices.SortStableFunc(keys, func(a, b string) int { return cmp.Compare(bucket(a), bucket(b)) })
+}
+
+func JoinInts(list []int32, between string) string {
+	var b strings.Builder
+	for i, n := range list {
+		if i > 0 {
+			b.WriteString(between)
+		}
+		b.WriteString(Itoa(n))
+	}
+	return b.String()
+}
+
+// SortedKeys are a map's keys in order.
+func SortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+
+func Itoa(n int32) string { return strconv.Itoa(int(n)) }
+
+func Atoi(s string) (int32, error) {
+	n, err := strconv.ParseInt(s, 10, 32)
+	return int32(n), err
+}

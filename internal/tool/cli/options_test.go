@@ -1,0 +1,83 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func sample() *Command {
+	return &Command{Name: "sample", Purpose: "p", Options: []Option{
+		{Name: "a", Arg: "String"}, {Name: "flag"}, {Name: "state", Arg: "String", Optional: true}, {Name: "n", Arg: "Integer", Default: "7"},
+	}}
+}
+
+func TestOptionsAreReadAsJoptSimpleReadsThem(t *testing.T) {
+	a, err := sample().Parse([]string{"--a", "--flag", "--flag", "--a=2", "--state", "--n=3", "rest"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := a.All("a"); !slices.Equal(got, []string{"--flag", "2"}) {
+		t.Errorf("a value that begins with -- is a value: %q", got)
+	}
+	if !a.Has("flag") || !a.Has("state") || a.Text("state") != "" || !slices.Equal(a.Rest, []string{"rest"}) {
+		t.Errorf("%+v", a)
+	}
+	if n, ok, err := a.Integer("n", 32); n != 3 || !ok || err != nil {
+		t.Error(n, ok, err)
+	}
+	if _, err := a.One("a"); err == nil || err.Error() != "Found multiple arguments for option a, but you asked for only one" {
+		t.Error(err)
+	}
+	for line, want := range map[string]string{
+		"--unheard": "unheard is not a recognized option", "--a": "Option a requires an argument", "--fla": "fla is not a recognized option\nDid you mean --flag?",
+	} {
+		if _, err := sample().Parse([]string{line}); err == nil || err.Error() != want {
+			t.Errorf("%s: %v, want %s", line, err, want)
+		}
+	}
+	b, err := sample().Parse([]string{"--n", "x"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := b.Integer("n", 32); err == nil || err.Error() != "Cannot parse argument 'x' of option n" {
+		t.Error(err)
+	}
+}
+
+func TestUsageErrorsEndWithWhatToDoNext(t *testing.T) {
+	var out, errOut bytes.Buffer
+	c := sample()
+	c.Example = []string{"barnabas sample --a 1"}
+	c.Run = func(*Call) error { return Usage("wrong") }
+	err := c.Execute(&Call{Context: context.Background(), Out: &out, Err: &errOut, In: strings.NewReader("")}, nil)
+	if want := "wrong\nFor example:\n  barnabas sample --a 1\nbarnabas sample --help lists the options.\n"; !errors.Is(err, ErrReported) || errOut.String() != want || out.Len() > 0 {
+		t.Errorf("%v: %q", err, errOut.String())
+	}
+}
+
+func TestHelpIsOutputSaveForScripts(t *testing.T) {
+	for _, flag := range []string{"--help", "-h"} {
+		var out, errOut bytes.Buffer
+		call := &Call{Context: context.Background(), Out: &out, Err: &errOut}
+		if err := sample().Execute(call, []string{flag}); err != nil || !strings.HasPrefix(out.String(), "p\n") || errOut.Len() > 0 {
+			t.Errorf("%s: %v, %q, %q", flag, err, out.String(), errOut.String())
+		}
+		out.Reset()
+		call.Script = true
+		if err := sample().Execute(call, []string{flag}); !errors.Is(err, ErrReported) || out.Len() > 0 || !strings.HasPrefix(errOut.String(), "p\n") {
+			t.Errorf("%s of a script: %v, %q, %q", flag, err, out.String(), errOut.String())
+		}
+	}
+}
+
+func TestNumbersLookAsInJava(t *testing.T) {
+	for f, want := range map[float64]string{1024: "1024.0", 0.5: "0.5", 2.048e7: "2.048E7", 1e7: "1.0E7", 0.0001: "1.0E-4", 0: "0.0", 9999999: "9999999.0"} {
+		if got := JavaDouble(f); got != want {
+			t.Errorf("%v: %s, want %s", f, got, want)
+		}
+	}
+}

@@ -1,0 +1,78 @@
+package cli
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// PrintJSON writes one JSON document.
+func (c *Call) PrintJSON(v any) error {
+	e := json.NewEncoder(c.Out)
+	e.SetEscapeHTML(false)
+	return e.Encode(v)
+}
+
+// Confirm asks before something is destroyed, if there is somebody to ask.
+func (c *Call) Confirm(what string) error {
+	if c.Keyboard == nil || c.Args.Has("yes") {
+		return nil
+	}
+	fmt.Fprintf(c.Err, "%s Are you sure? Type yes: ", what)
+	line, err := bufio.NewReader(c.In).ReadString('\n')
+	if answer := strings.ToLower(strings.TrimSpace(line)); err == nil && (answer == "yes" || answer == "y") {
+		return nil
+	}
+	fmt.Fprintln(c.Err, "Nothing was done.")
+	return ErrReported
+}
+
+// Progress is a bar on the screen; there is none when nobody looks, and none
+// for what is over within a moment.
+type Progress struct {
+	c     *Call
+	what  string
+	Total int64
+	next  time.Time // when it is drawn again
+	drawn bool
+}
+
+// barEvery is the time between two looks of a bar.
+const barEvery = 200 * time.Millisecond
+
+func (c *Call) Progress(what string, total int64) *Progress {
+	return &Progress{c: c, what: what, Total: total, next: time.Now().Add(barEvery)}
+}
+
+func (p *Progress) Show(done int64) {
+	if !p.c.Screen || p.c.JSON || p.Total < 1 {
+		return
+	}
+	now := time.Now()
+	if now.Before(p.next) {
+		return
+	}
+	p.next, p.drawn = now.Add(barEvery), true
+	const width = 40
+	full := int(width * done / p.Total)
+	fmt.Fprintf(p.c.Err, "\r[%s%s] %d of %d %s", strings.Repeat("#", full), strings.Repeat(".", width-full), done, p.Total, p.what)
+}
+
+// End takes the bar away.
+func (p *Progress) End() {
+	if p.drawn {
+		fmt.Fprint(p.c.Err, "\r\x1b[K")
+		p.drawn = false
+	}
+}
+
+// Yes is the option that confirm looks for.
+var Yes = Option{Name: "yes", Ours: true, Text: "Do not ask before something is destroyed."}
+
+// bootstrap and commandConfig are options of most commands.
+var (
+	Bootstrap     = Option{Name: "bootstrap-server", Arg: "String: server to connect to", Required: true, Text: "The Kafka server to connect to."}
+	CommandConfig = Option{Name: "command-config", Arg: "String: command config property file", Text: "Property file containing configs to be passed to Admin Client."}
+)

@@ -1,0 +1,374 @@
+package logfile
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"barnabas/internal/record"
+	"barnabas/internal/storage"
+	"barnabas/internal/vfs"
+)
+
+// checkedSegment is a segment's file.
+type checkedSegment struct {
+	name  string
+	base  int64 // what its name says
+	first int64 // offset of its first batch; -1: not known
+	empty bool
+	doubt bool // its batch does not lie where its name says, and one of the two is wrong
+}
+
+// start is the offset of the first batch as far as known.
+func (s checkedSegment) start() int64 {
+	if s.first >= 0 {
+		return s.first
+	}
+	return s.base
+}
+
+// begins is where the segment before it has to end.
+func (s checkedSegment) begins() int64 { return max(s.base, s.first) }
+
+// segmentsOf lists the segments of a partition in the order of their offsets, as a
+// start of the broker finds them: a .swap file, which a crash of the cleaner left
+// whole, takes the place of the segments it was made from, unless a .cleaned file at
+// or below it says that the originals are all there.
+func (k *checking) segmentsOf(dir string) ([]checkedSegment, error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	var segments, swaps []checkedSegment
+	cleaned := int64(-1)
+	for _, e := range entries {
+		number, suffix, _ := strings.Cut(e.Name(), ".")
+		base, err := strconv.ParseInt(number, 10, 64)
+		s := checkedSegment{name: filepath.Join(dir, e.Name()), base: base, first: -1}
+		if err != nil || base < 0 {
+			if suffix == "log" {
+				k.note(s.name, "a broker leaves it alone: the name of a segment is its first offset in 20 digits")
+			}
+			continue
+		}
+		if len(number) != 20 && suffix == "log" {
+			k.bad(s.name, "a broker leaves it alone: its name has not 20 digits%s", k.repair.says("; the copy has the right name"))
+		}
+		switch suffix {
+		case "log":
+			segments = append(segments, s)
+		case "log.swap":
+			swaps = append(swaps, s)
+		case "log.cleaned":
+			if cleaned < 0 || base < cleaned {
+				cleaned = base
+			}
+		}
+	}
+	for _, s := range swaps {
+		if cleaned >= 0 && s.base >= cleaned {
+			k.note(s.name, "left by a cleaner that had not ended, when the segments it was made from are there still")
+			continue
+		}
+		end, whole, err := wholeUpTo(s.name)
+		if err != nil {
+			k.unreadable(s.name, err)
+			continue
+		}
+		if !whole {
+			k.bad(s.name, "left by a cleaner, and not whole")
+			if slices.ContainsFunc(segments, func(x checkedSegment) bool { return x.base == s.base }) {
+				continue // what it was made from is there still
+			}
+		}
+		segments = slices.DeleteFunc(segments, func(x checkedSegment) bool {
+			return x.base == s.base || x.base >= s.base && x.base < end
+		})
+		segments = append(segments, s)
+		k.note(s.name, "left whole by a cleaner: a start puts it in place of the segments from %d up to %d", s.base, end)
+	}
+	for i := range segments {
+		_ = segments[i].begin() // of a file that can't be read the walk over it tells
+	}
+	slices.SortFunc(segments, func(a, b checkedSegment) int {
+		return cmp.Or(cmp.Compare(a.start(), b.start()), cmp.Compare(a.base, b.base))
+	})
+	return segments, nil
+}
+
+// begin looks for the offset of the segment's first batch. It stays -1 where the file
+// does not tell: batches of old formats have another, and that of a single batch is not
+// to be trusted, since no checksum covers it. The second one has to follow it; close
+// behind, if the name says something else.
+func (s *checkedSegment) begin() error {
+	f, err := os.Open(s.name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if info, err := f.Stat(); err != nil || info.Size() == 0 {
+		s.empty = err == nil
+		return err
+	}
+	first, err := wholeBatch(f, 0)
+	if err != nil || first == nil {
+		return err
+	}
+	s.doubt = first.LastOffset() < s.base
+	if first.Magic() < 2 {
+		return nil
+	}
+	second, err := wholeBatch(f, int64(len(first)))
+	switch {
+	case err != nil || second == nil || second.BaseOffset() < first.NextOffset():
+	case first.BaseOffset() < s.base && second.BaseOffset() > first.NextOffset():
+	default:
+		s.first, s.doubt = first.BaseOffset(), false
+	}
+	return err
+}
+
+// wholeBatch reads the batch at a position; nil: there is none that is whole.
+func wholeBatch(f io.ReaderAt, pos int64) (record.Batch, error) {
+	head := make([]byte, record.BatchHeaderSize)
+	n, err := f.ReadAt(head, pos)
+	if err != nil && err != io.EOF {
+		return nil, err
+	}
+	size, err := record.EntrySize(head[:n])
+	if err != nil || size == 0 || size > mostOfBatch {
+		return nil, nil
+	}
+	b := make(record.Batch, size)
+	switch n, err := f.ReadAt(b, pos); {
+	case n < size && (err == nil || err == io.EOF):
+		return nil, nil
+	case n < size:
+		return nil, err
+	case b.Check() != nil:
+		return nil, nil
+	}
+	return b, nil
+}
+
+// wholeUpTo returns the offset behind the last of the batches that begin a file, -1
+// for none, and whether there is nothing else in it.
+func wholeUpTo(name string) (end int64, whole bool, err error) {
+	end = -1
+	f, err := os.Open(name)
+	if err != nil {
+		return end, false, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return end, false, err
+	}
+	for pos := int64(0); pos < info.Size(); {
+		b, err := wholeBatch(f, pos)
+		if err != nil || b == nil {
+			return end, false, err
+		}
+		end = b.NextOffset()
+		pos += int64(len(b))
+	}
+	return end, end >= 0, nil
+}
+
+// wholeWithin counts the whole batches in a stretch of a file, whatever their offsets.
+func wholeWithin(f io.ReaderAt, pos, end, next int64) (n int64, err error) {
+	for pos < end {
+		b, err := wholeBatch(f, pos)
+		if err != nil {
+			return n, err
+		}
+		if b != nil {
+			n++
+			pos += int64(len(b))
+			continue
+		}
+		if pos, err = nextBatch(f, pos, end, max(next-1<<31, 0), mostOfBatch); err != nil {
+			return n, err
+		}
+	}
+	return n, nil
+}
+
+// indexEntries are the entries of an offset index that the walk over the segment has
+// not come to.
+type indexEntries struct {
+	k    *checking
+	name string
+	base int64
+	at   int // of the first of left
+	left []byte
+}
+
+func (k *checking) index(name string, base int64) *indexEntries {
+	data, err := os.ReadFile(name) // without one it is made anew
+	if err == nil && len(data)%8 != 0 {
+		k.bad(name, "%d bytes are no whole entries", len(data))
+		data = nil
+	}
+	return &indexEntries{k: k, name: name, base: base, left: data}
+}
+
+// passes tells of a batch. An entry for its position names its last offset, or that
+// of what was appended at once, which may be several batches from there on. One that
+// is passed without a batch at its position is wrong.
+func (x *indexEntries) passes(at, last int64) {
+	for len(x.left) > 0 {
+		offset, pos := x.base+int64(binary.BigEndian.Uint32(x.left)), int64(binary.BigEndian.Uint32(x.left[4:]))
+		if offset == x.base && pos == 0 { // zeros that a crash left
+			x.left = nil
+			return
+		}
+		if pos > at {
+			return
+		}
+		if pos < at || last > offset {
+			x.k.bad(x.name, "entry %d says that offset %d lies at position %d", x.at, offset, pos)
+			x.left = nil
+			return
+		}
+		x.left = x.left[8:]
+		x.at++
+	}
+}
+
+// ofLogDir checks the small files of a log directory.
+func (k *checking) ofLogDir(dir string) {
+	lock := filepath.Join(dir, ".lock")
+	if _, err := os.Stat(lock); err == nil {
+		held, err := vfs.OS.Lock(lock)
+		if errors.Is(err, vfs.ErrLocked) {
+			k.note(dir, "a broker runs on it: what is being written may look damaged")
+		} else if err == nil {
+			_ = held.Close()
+		}
+	}
+	meta := filepath.Join(dir, "meta.properties")
+	if _, err := os.ReadFile(meta); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		k.bad(meta, "%s", unread(err))
+	} else if _, err := storage.ReadIdentity(vfs.OS, []string{dir}); err != nil {
+		k.bad(meta, "%v%s", err, k.repair.says("; the copy is without it"))
+	}
+	for _, name := range []string{"recovery-point-offset-checkpoint", "replication-offset-checkpoint", "log-start-offset-checkpoint", "cleaner-offset-checkpoint"} {
+		k.checkpoint(filepath.Join(dir, name))
+	}
+}
+
+func (k *checking) checkpoint(name string) {
+	switch b, err := os.ReadFile(name); {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		k.bad(name, "%s", unread(err))
+	case !wholeCheckpoint(b):
+		k.bad(name, "it is no whole checkpoint%s", k.repair.says("; the copy is without it"))
+	}
+}
+
+// ofPartition checks the files beside the segments.
+func (k *checking) ofPartition(dir string) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		k.unreadable(dir, err)
+		return
+	}
+	k.lostSegments(dir, entries)
+	for _, e := range entries {
+		name := filepath.Join(dir, e.Name())
+		fault := ""
+		switch filepath.Ext(name) {
+		case ".snapshot":
+			fault = faultOf(name, snapshotFault)
+		case ".timeindex":
+			fault = faultOf(name, timeIndexFault)
+		case ".txnindex":
+			fault = faultOf(name, txnIndexFault)
+		case ".metadata":
+			if fault = faultOf(name, metadataFault); fault != "" {
+				fault += k.repair.says("; the copy is without it")
+			}
+		case "":
+			if e.Name() == "leader-epoch-checkpoint" {
+				k.checkpoint(name)
+			}
+		}
+		if fault != "" {
+			k.bad(name, "%s", fault)
+		}
+	}
+}
+
+// lostSegments tells of those of which the indexes are left. A deletion that a crash
+// has ended leaves the segment under another name.
+func (k *checking) lostSegments(dir string, entries []fs.DirEntry) {
+	has, told := map[string]bool{}, map[string]bool{}
+	for _, e := range entries {
+		has[e.Name()] = true
+	}
+	for _, e := range entries {
+		stem, suffix, _ := strings.Cut(e.Name(), ".")
+		switch name := stem + ".log"; {
+		case suffix != "index" && suffix != "timeindex", has[name], has[name+".deleted"], has[name+".swap"], told[name]:
+		default:
+			told[name] = true
+			k.bad(filepath.Join(dir, name), "the segment has gone: only its indexes are here")
+		}
+	}
+}
+
+func faultOf(name string, fault func([]byte) string) string {
+	data, err := os.ReadFile(name)
+	if err != nil {
+		return unread(err)
+	}
+	return fault(data)
+}
+
+// timeIndexFault: timestamps and offsets grow, up to the zeros that a crash left.
+func timeIndexFault(b []byte) string {
+	if len(b)%12 != 0 {
+		return "its size is no multiple of an entry's"
+	}
+	for i := 12; i < len(b); i += 12 {
+		ts, offset := int64(binary.BigEndian.Uint64(b[i:])), binary.BigEndian.Uint32(b[i+8:])
+		if ts == 0 && offset == 0 {
+			return ""
+		}
+		if ts < int64(binary.BigEndian.Uint64(b[i-12:])) || offset < binary.BigEndian.Uint32(b[i-4:]) {
+			return "entry " + strconv.Itoa(i/12) + " goes back"
+		}
+	}
+	return ""
+}
+
+func txnIndexFault(b []byte) string {
+	if len(b)%34 != 0 {
+		return "its size is no multiple of an entry's"
+	}
+	last := int64(-1)
+	for i := 0; i < len(b); i += 34 {
+		from, to := int64(binary.BigEndian.Uint64(b[i+10:])), int64(binary.BigEndian.Uint64(b[i+18:]))
+		if binary.BigEndian.Uint16(b[i:]) != 0 || from < 0 || to < from || to < last {
+			return "entry " + strconv.Itoa(i/34) + " can't be true"
+		}
+		last = to
+	}
+	return ""
+}
+
+func metadataFault(b []byte) string {
+	if text := string(b); !strings.HasPrefix(text, "version: 0\n") || !strings.Contains(text, "topic_id: ") {
+		return "it does not name a topic's id"
+	}
+	return ""
+}

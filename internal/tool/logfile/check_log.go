@@ -1,0 +1,444 @@
+package logfile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"barnabas/internal/record"
+	"barnabas/internal/storage"
+	"barnabas/internal/tool/cli"
+)
+
+// CheckLogCommand has no counterpart among Kafka's scripts.
+func CheckLogCommand() *cli.Command {
+	return &cli.Command{
+		Name: "check-log", Short: "Verify the files of log directories while no broker runs on them",
+		Purpose: "This tool reads every batch of every segment, and what the indexes and snapshots say of them. It changes nothing; with --repair-to it writes a copy that holds every whole batch, for a broker to start on.",
+		Example: []string{"barnabas check-log --log-dirs barnabas-data/logs", "barnabas check-log --log-dirs barnabas-data/logs --repair-to repaired"},
+		Options: []cli.Option{
+			{Name: "log-dirs", Arg: "String: dir1, dir2, ...", Required: true, Ours: true, Text: "The log directories, or single partitions' folders."},
+			{Name: "repair-to", Arg: "String: folder", Ours: true, Text: "A new or empty folder for a repaired copy: all batches that are whole, and what lies between them in files of its own. Of several log directories the copies lie in it by number."},
+			{Name: "quiet", Ours: true, Text: "Tell of what is wrong only."},
+		},
+		Run: runCheckLog,
+	}
+}
+
+// checking is one run.
+type checking struct {
+	c        *cli.Call
+	problems []problem
+	notes    []problem // what is told, and is no damage
+	bytes    int64
+	batches  int64
+	apart    int64 // whole batches that are not in their place
+	read     int64 // bytes of segments, also those in no batch
+	said     int64 // read when progress was last told
+	bar      *cli.Progress
+	unread   bool              // there was something that could not be read
+	found    map[string]string // folder of each partition
+	repair   *repairing        // nil: nothing is written
+}
+
+// problem is something wrong with a file.
+type problem struct {
+	File    string `json:"file"`
+	Problem string `json:"problem"`
+}
+
+func runCheckLog(c *cli.Call) error {
+	if err := c.Args.Require("log-dirs"); err != nil {
+		return err
+	}
+	if len(c.Args.Rest) > 0 {
+		return cli.Usage("%s: write a comma between log directories, and no blank", c.Args.Rest[0])
+	}
+	k := &checking{c: c, found: map[string]string{}}
+	dirs, err := c.Args.Files("log-dirs")
+	if err != nil {
+		return err
+	}
+	if to := c.Args.Text("repair-to"); to != "" {
+		if k.repair, err = newRepair(k, to, dirs); err != nil {
+			return err
+		}
+	}
+	k.bar = c.Progress("bytes checked", segmentBytes(dirs))
+	defer k.bar.End()
+	done := 0
+	for i, dir := range dirs {
+		n, err := k.logDir(dir, i, len(dirs))
+		if err != nil {
+			return err
+		}
+		done += n
+	}
+	k.bar.End()
+	if done == 0 {
+		k.note(c.Args.Text("log-dirs"), "no partition was found there")
+	}
+	if err := k.report(done); err != nil {
+		return err
+	}
+	if len(k.problems) > 0 {
+		return cli.ErrReported
+	}
+	return nil
+}
+
+// segmentBytes is how much there is to check. Of what can't be read the check
+// itself tells.
+func segmentBytes(dirs []string) (sum int64) {
+	for _, dir := range dirs {
+		own, folders, _, _ := listLogs(dir)
+		for _, folder := range folders {
+			more, _, _, _ := listLogs(folder)
+			own = append(own, more...)
+		}
+		for _, name := range own {
+			if info, err := os.Stat(name); err == nil {
+				sum += info.Size()
+			}
+		}
+	}
+	return sum
+}
+
+// listLogs returns the segments in a folder, and the partitions' folders and others in
+// it. A link to a folder is one, as for a broker.
+func listLogs(dir string) (logs, folders, others []string, err error) {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		name := filepath.Join(dir, e.Name())
+		switch info, err := os.Stat(name); {
+		case err != nil:
+		case info.IsDir() && storage.IsLogFolder(e.Name()):
+			folders = append(folders, name)
+		case info.IsDir() && !strings.HasSuffix(name, "-delete"):
+			others = append(others, name)
+		case !info.IsDir() && (strings.HasSuffix(name, ".log") || strings.HasSuffix(name, ".log.swap")):
+			logs = append(logs, name)
+		}
+	}
+	return logs, folders, others, err
+}
+
+func (k *checking) report(partitions int) error {
+	if k.c.JSON {
+		document := map[string]any{"partitions": partitions, "batches": k.batches, "bytes": k.bytes, "problems": append([]problem{}, k.problems...), "notes": append([]problem{}, k.notes...)}
+		if k.repair != nil {
+			document["copy"], document["bytesInNoBatch"], document["batchesOutOfPlace"] = k.repair.to, k.repair.lost, k.apart
+		}
+		return k.c.PrintJSON(document)
+	}
+	if !k.c.Args.Has("quiet") {
+		fmt.Fprintf(k.c.Out, "%d partitions, %d batches, %d bytes: %d problems\n", partitions, k.batches, k.bytes, len(k.problems))
+	}
+	if k.repair != nil && k.unread {
+		fmt.Fprintf(k.c.Out, "the copy in %s is not complete: it lacks what could not be read\n", k.repair.to)
+	} else if k.repair != nil && k.apart == 0 {
+		fmt.Fprintf(k.c.Out, "the copy in %s has every whole batch; %d bytes that are in none lie in its *.cut files\n", k.repair.to, k.repair.lost)
+	} else if k.repair != nil {
+		fmt.Fprintf(k.c.Out, "the copy in %s has every whole batch but %d whose offsets do not fit between the others; with what is in no batch, %d bytes, they lie in its *.cut files\n", k.repair.to, k.apart, k.repair.lost)
+	}
+	return nil
+}
+
+// logDir checks a log directory, or a single partition's folder.
+func (k *checking) logDir(dir string, i, of int) (partitions int, err error) {
+	own, folders, others, err := listLogs(dir)
+	if errors.Is(err, syscall.ENOTDIR) {
+		return 0, cli.Usage("%s is no folder; barnabas dump-log shows a single file", dir)
+	}
+	if err != nil {
+		return 0, err
+	}
+	full, err := filepath.Abs(dir) // "." is named by what it is
+	if err != nil {
+		return 0, err
+	}
+	target := ""
+	if k.repair != nil {
+		target = k.repair.dir(dir, i, of)
+	}
+	if len(own) > 0 {
+		folders = slices.Insert(folders, 0, dir)
+	} else {
+		k.ofLogDir(dir)
+		for _, other := range others {
+			if logs, _, _, _ := listLogs(other); len(logs) > 0 {
+				k.bad(other, "a broker leaves it alone: the name of a partition's folder is TOPIC-NUMBER%s", k.repair.says("; the copy is without it"))
+			}
+		}
+		if k.repair != nil {
+			if err := k.repair.files(dir, target); err != nil {
+				return 0, err
+			}
+		}
+	}
+	for j, folder := range folders {
+		name := filepath.Base(folder)
+		if folder == dir {
+			name = filepath.Base(full)
+		}
+		if other := k.found[name]; other != "" && !isCopy(other) && !isCopy(folder) {
+			k.bad(folder, "the partition lies in %s too: a broker does not start until one of the folders is moved away", other)
+		}
+		k.found[name] = folder
+		if err := k.folder(folder, filepath.Join(target, name)); err != nil {
+			return 0, err
+		}
+		if (j+1)%100 == 0 {
+			k.progress(fmt.Sprintf("%s: %d of %d partitions", dir, j+1, len(folders)))
+		}
+	}
+	return len(folders), nil
+}
+
+// isCopy tells whether a folder has the mark of a move between log directories that a
+// crash has ended: the next start goes on with it.
+func isCopy(folder string) bool {
+	_, err := os.Stat(filepath.Join(folder, storage.CopyFile))
+	return err == nil
+}
+
+// progress tells in lines what a bar shows on a screen.
+func (k *checking) progress(what string) {
+	if !k.c.Args.Has("quiet") && !k.c.Screen {
+		fmt.Fprintf(k.c.Err, "%s, %d MiB\n", what, k.read>>20)
+	}
+	k.said = k.read
+}
+
+func (k *checking) bad(file, format string, args ...any) {
+	p := problem{file, fmt.Sprintf(format, args...)}
+	k.problems = append(k.problems, p)
+	if !k.c.JSON {
+		k.bar.End()
+		fmt.Fprintf(k.c.Out, "%s: %s\n", p.File, p.Problem)
+	}
+}
+
+// unreadable tells of a file or folder that the disk or its rights keep from us.
+func (k *checking) unreadable(file string, err error) {
+	k.unread = true
+	k.bad(file, "%s; what follows in it is not checked", unread(err))
+}
+
+func unread(err error) string {
+	if errors.Is(err, fs.ErrPermission) {
+		return err.Error() + ": run this as the user that the broker runs as"
+	}
+	return err.Error()
+}
+
+// note tells of something that is no damage.
+func (k *checking) note(file, format string, args ...any) {
+	p := problem{file, fmt.Sprintf(format, args...)}
+	k.notes = append(k.notes, p)
+	if !k.c.JSON && !k.c.Args.Has("quiet") {
+		k.bar.End()
+		fmt.Fprintf(k.c.Out, "%s: (note) %s\n", p.File, p.Problem)
+	}
+}
+
+// folder checks a partition; target is where the copy of it goes, if one is made.
+func (k *checking) folder(dir, target string) error {
+	if k.repair != nil {
+		if err := k.repair.files(dir, target); err != nil {
+			return err
+		}
+	}
+	segments, err := k.segmentsOf(dir)
+	if err != nil {
+		k.unreadable(dir, err)
+		return nil
+	}
+	next, gaps := int64(-1), 0
+	named := map[int64]bool{} // in the copy
+	for i, s := range segments {
+		base, repeats := s.base, false
+		switch {
+		case s.first >= max(next, 0) && (s.first < base || base < next):
+			base = s.first
+			k.bad(s.name, "its name says that it begins at offset %d, but it begins at %d; a broker would lose records%s", s.base, base, k.repair.says(", the copy has the right name"))
+		case base < next:
+			k.bad(s.name, "begins at offset %d, the segment before it ends at %d", base, next)
+			if s.empty {
+				continue
+			}
+			base, repeats = next, true
+		case next >= 0 && base > next:
+			if gaps++; gaps == 1 { // a compacted log has many
+				k.note(s.name, "there are no records from offset %d up to %d: the log was compacted, or a segment is missing", next, base)
+			}
+		}
+		for named[base] { // another file has what this one's name promises
+			base = max(next, base+1)
+		}
+		named[base] = true
+		until := int64(math.MaxInt64)
+		for _, later := range segments[i+1:] {
+			if later.start() > s.start() && !later.empty && !later.doubt { // else both have the same records, or there is only a name
+				until = later.begins()
+				break
+			}
+		}
+		out, err := k.repair.open(filepath.Join(target, fmt.Sprintf("%020d.log", base)))
+		if err != nil {
+			return err
+		}
+		before := k.batches
+		at, err := k.segment(s.name, max(base, next), s.base, until, out)
+		if err = errors.Join(err, out.close()); err != nil {
+			return err
+		}
+		if repeats && k.batches == before { // the next one may need the name
+			delete(named, base)
+			if err := out.remove(); err != nil {
+				return err
+			}
+			continue
+		}
+		next = max(at, base)
+	}
+	k.ofPartition(dir)
+	return nil
+}
+
+// mostOfBatch is larger than any batch that a broker takes.
+const mostOfBatch = 256 << 20
+
+// segment walks the batches from offset next on, which must lie below until, and
+// returns the offset after the last one. Behind a damage it goes on with the next
+// whole batch. An error is one of the copy.
+func (k *checking) segment(name string, next, base, until int64, out *copying) (int64, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		k.unreadable(name, err)
+		return next, nil
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		k.unreadable(name, err)
+		return next, nil
+	}
+	index := k.index(strings.TrimSuffix(strings.TrimSuffix(name, ".swap"), ".log")+".index", base)
+	if strings.HasSuffix(name, ".swap") {
+		index.left = nil // it is of the segment that was replaced, or made anew
+	}
+	var b record.Batch
+	head := make([]byte, record.BatchHeaderSize)
+	for pos := int64(0); pos < info.Size(); {
+		if err := k.c.Context.Err(); err != nil {
+			return 0, err
+		}
+		n, err := f.ReadAt(head, pos)
+		if err != nil && err != io.EOF {
+			k.unreadable(name, err)
+			return next, nil
+		}
+		size, err := record.EntrySize(head[:n])
+		good := err == nil && size > 0 && size <= mostOfBatch && pos+int64(size) <= info.Size()
+		if good {
+			b = slices.Grow(b[:0], size)[:size]
+			if _, err := f.ReadAt(b, pos); err != nil {
+				k.unreadable(name, err)
+				return next, nil
+			}
+			good = k.batch(name, b, pos, next, until)
+		}
+		if good && b.Magic() >= 2 && b.BaseOffset() > next {
+			if good, err = k.fits(f, name, b, pos, next); err != nil {
+				k.unreadable(name, err)
+				return next, nil
+			}
+		}
+		if good {
+			index.passes(pos, b.LastOffset())
+			next = max(next, b.NextOffset())
+			k.batches++
+			if err := out.batch(b); err != nil {
+				return 0, err
+			}
+			pos += int64(size)
+			k.bytes += int64(size)
+			k.advance(name, int64(size))
+			continue
+		}
+		to, err := nextBatch(f, pos, info.Size(), next, mostOfBatch)
+		if err != nil {
+			k.unreadable(name, err)
+			return next, nil
+		}
+		k.bad(name, "%d bytes from position %d on are in no whole batch that follows offset %d", to-pos, pos, next-1)
+		apart, err := wholeWithin(f, pos, to, next)
+		if err != nil {
+			k.unreadable(name, err)
+			return next, nil
+		}
+		k.apart += apart
+		if err := out.setAside(f, pos, to); err != nil {
+			return 0, err
+		}
+		k.advance(name, to-pos)
+		pos = to
+	}
+	index.passes(math.MaxInt64, 0)
+	return next, nil
+}
+
+// fits tells whether the batch behind one that leaves a gap does not belong into the
+// gap: then it is the offset of the first that is wrong, which no checksum covers.
+func (k *checking) fits(f io.ReaderAt, name string, b record.Batch, pos, next int64) (bool, error) {
+	head := make(record.Batch, record.BatchHeaderSize)
+	at := pos + int64(len(b))
+	if n, err := f.ReadAt(head, at); n < len(head) || head.Magic() < 2 || head.BaseOffset() < next || head.BaseOffset() >= b.NextOffset() {
+		if err == io.EOF {
+			err = nil
+		}
+		return true, err
+	}
+	behind, err := wholeBatch(f, at)
+	if err != nil || behind == nil {
+		return true, err
+	}
+	k.bad(name, "position %d: offset %d is followed by %d", pos, b.BaseOffset(), behind.BaseOffset())
+	return false, nil
+}
+
+// advance tells of progress from time to time.
+func (k *checking) advance(name string, bytes int64) {
+	k.read += bytes
+	k.bar.Show(min(k.read, k.bar.Total))
+	if k.read-k.said > 1<<30 {
+		k.progress(name)
+	}
+}
+
+// batch tells whether a batch is whole, and in its place.
+func (k *checking) batch(name string, b record.Batch, pos, next, until int64) bool {
+	switch err := b.Check(); {
+	case err != nil:
+		k.bad(name, "position %d, offset %d: %v", pos, b.LastOffset(), err)
+	case b.LastOffset() < next || b.Magic() >= 2 && b.BaseOffset() < next:
+		k.bad(name, "position %d: offset %d comes after %d", pos, b.BaseOffset(), next-1)
+	case b.LastOffset() >= until:
+		k.bad(name, "position %d: offset %d is beyond the segment's end at %d", pos, b.LastOffset(), until)
+	default:
+		if err := b.Each(0, func(*record.Record) error { return nil }); err != nil {
+			k.bad(name, "position %d, offset %d: %v", pos, b.LastOffset(), err)
+		}
+		return true
+	}
+	return false
+}
