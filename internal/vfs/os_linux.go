@@ -160,6 +160,9 @@ func lockFile(name string) (io.Closer, error) {
 		return f, nil
 	}
 	_ = f.Close()
+	if err == unix.EINVAL { // a kernel or sandbox without such locks
+		return lockRecord(name)
+	}
 	if err == unix.EAGAIN || err == unix.EACCES {
 		err = ErrLocked
 	}

@@ -8,8 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // Changed returns when a file's content, or the names in a folder, last changed.
@@ -42,24 +40,4 @@ func syncAll(dir string) error {
 	return &fs.PathError{Op: "syncfs", Path: dir, Err: errors.ErrUnsupported}
 }
 
-// lockFile takes a record lock, which Java's locks respect, and a flock, which
-// excludes others within this process.
-func lockFile(name string) (io.Closer, error) {
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
-	if err != nil {
-		return nil, err
-	}
-	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-	if err == nil {
-		lk := unix.Flock_t{Type: unix.F_WRLCK, Whence: io.SeekStart}
-		err = unix.FcntlFlock(f.Fd(), unix.F_SETLK, &lk)
-	}
-	if err == nil {
-		return f, nil
-	}
-	_ = f.Close()
-	if err == unix.EWOULDBLOCK || err == unix.EACCES {
-		err = ErrLocked
-	}
-	return nil, &fs.PathError{Op: "lock", Path: name, Err: err}
-}
+func lockFile(name string) (io.Closer, error) { return lockRecord(name) }
