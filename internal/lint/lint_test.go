@@ -23,7 +23,7 @@ const (
 // those of lower tiers only. What a tier is for stands in the packages' own
 // comments.
 var tiers = [][]string{
-	{"internal/textfile", "internal/javaregex", "internal/stats"},
+	{"internal/textfile", "internal/javaregex", "internal/stats", "internal/logburst"},
 	{"internal/properties"},
 	{"internal/vfs", "internal/poll", "internal/wire", "internal/jute", "internal/znode", "internal/config", "internal/pemstore", "internal/keystore"},
 	{"internal/acl", "internal/quota"},
