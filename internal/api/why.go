@@ -44,6 +44,7 @@ func (b *Broker) answerWhy(ctx context.Context, topic string, r *kmsg.DescribeCl
 		for index := range t.Len() {
 			if p := t.Partition(int32(index)); p != nil {
 				reasons = append(reasons, b.whyReplicas(p)...)
+				reasons = append(reasons, b.whyCleanup(p)...)
 			}
 		}
 	}

@@ -51,6 +51,14 @@ func (b *Broker) openStorage(context.Context) error {
 			default: // no partition has asked yet
 			}
 		},
+		FullyReplicated: func(tp wire.TopicPartition) bool {
+			select {
+			case <-b.built:
+				return b.replicas.FullyReplicated(tp)
+			default:
+				return false
+			}
+		},
 		MaxOpenFiles: b.descriptors.files,
 		Logger:       b.log.With("part", "storage"),
 	})

@@ -44,6 +44,8 @@ var logDefinitions = []Definition{
 		"The longest a record waits before it is forced to disk; unset: log.flush.scheduler.interval.ms."),
 	def("log.flush.visible.topics", TypeString, "", anything, Low, ReadOnly,
 		"A regular expression; records of the topics it matches are answered and seen by consumers only when they are on the disk.").ours(),
+	def("log.set.aside.retention.ms", TypeLong, "604800000", atLeast(-1), Low, ReadOnly,
+		"How long records that a follower truncated are kept in set-aside files; -1 keeps them until an operator deletes them.").ours(),
 	def("log.flush.offset.checkpoint.interval.ms", TypeInt, "60000", atLeast(0), High, ReadOnly,
 		"How often the recovery points are written down."),
 	def("log.flush.scheduler.interval.ms", TypeLong, "9223372036854775807", anything, High, ReadOnly,

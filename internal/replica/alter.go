@@ -17,6 +17,8 @@ const (
 	// alterPause is before the next try when the controller gave no answer
 	// (Kafka's DefaultAlterPartitionManager).
 	alterPause = 50 * time.Millisecond
+	// maxAlterPause bounds the backoff, and so the delay after a controller failover.
+	maxAlterPause = 400 * time.Millisecond
 	// lookAgainAfter is before a change that was refused is proposed again.
 	lookAgainAfter = 250 * time.Millisecond
 )
@@ -102,8 +104,10 @@ func (q *isrChanges) run(ctx context.Context) {
 		}
 	}()
 	var list []*isrChange
+	pause := alterPause
 	for {
 		if len(list) == 0 {
+			pause = alterPause
 			select {
 			case <-q.wake:
 			case <-ctx.Done():
@@ -124,7 +128,8 @@ func (q *isrChanges) run(ctx context.Context) {
 		}
 		q.tell(err)
 		if list = left; err != nil || len(left) > 0 {
-			timer := time.NewTimer(alterPause)
+			timer := time.NewTimer(pause)
+			pause = min(2*pause, maxAlterPause)
 			select {
 			case <-timer.C:
 			case <-ctx.Done():
@@ -187,11 +192,13 @@ func (q *isrChanges) ask(ctx context.Context, list []*isrChange) ([]*isrChange, 
 		if answer.Version >= 2 {
 			k = key{id: c.topicID, index: c.p.Index}
 		}
-		if r := found[k]; r == nil || !q.answered(c, r) {
-			left = append(left, c)
+		if r := found[k]; r == nil {
+			left, err = append(left, c), fmt.Errorf("%s is missing from the AlterPartition response", c.p.TopicPartition)
+		} else if !q.answered(c, r) {
+			left, err = append(left, c), fmt.Errorf("%s: %w", c.p.TopicPartition, wire.Code(r.ErrorCode))
 		}
 	}
-	return left, nil
+	return left, err
 }
 
 // answered handles the controller's word on one change; false: ask again
@@ -205,10 +212,10 @@ func (q *isrChanges) answered(c *isrChange, r *kmsg.AlterPartitionResponseTopicP
 	case wire.UnknownTopicOrPartition, wire.UnknownTopicID, wire.FencedLeaderEpoch, wire.InvalidUpdateVersion, wire.NewLeaderElected:
 		// What holds now is not known, and the larger ISR stays in force until
 		// the controller tells.
-		q.m.o.Logger.Info("the controller knows better about an ISR", "partition", c.p.TopicPartition.String(), "code", code, "isr", c.isr)
+		q.m.events.Info("ISR change was based on stale state; waiting for the controller", "partition", c.p.TopicPartition.String(), "code", code, "isr", c.isr)
 		return true
 	case wire.OperationNotAttempted, wire.IneligibleReplica, wire.InvalidRequest:
-		q.m.o.Logger.Debug("the controller refuses an ISR", "partition", c.p.TopicPartition.String(), "code", code, "isr", c.isr)
+		q.m.events.Info("controller rejected ISR change", "partition", c.p.TopicPartition.String(), "code", code, "isr", c.isr)
 		c.refused()
 		return true
 	}

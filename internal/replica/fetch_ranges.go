@@ -33,7 +33,7 @@ func (f *fetcher) truncate(ctx context.Context) {
 			case wire.FencedLeaderEpoch:
 				f.park(c)
 			default:
-				f.rest(c)
+				f.retry(c, e.code)
 			}
 		}
 	}
@@ -106,8 +106,7 @@ func (f *fetcher) failedRange(c *followed, err error) {
 	case errors.Is(err, errNotFollowing), errors.Is(err, storage.ErrOffline), errors.Is(err, storage.ErrClosed), errors.Is(err, wire.FencedLeaderEpoch):
 		f.park(c)
 	default:
-		f.m.o.Logger.Warn("cannot find out what the leader has", "partition", c.p.TopicPartition.String(), "leader", f.key.leader, "err", err)
-		f.rest(c)
+		f.retry(c, err)
 	}
 }
 
@@ -122,21 +121,50 @@ func (f *fetcher) findRange(ctx context.Context, c *followed) error {
 		return err
 	}
 	if end < c.at.end {
-		f.m.o.Logger.Warn("the leader's log ends before this one", "partition", c.p.TopicPartition.String(),
-			"leader", f.key.leader, "leader's end", end, "end", c.at.end)
-		f.cut(c, end)
+		f.cut(c, end, "leader's log is shorter")
 		return nil
 	}
 	start, err := f.listOffset(ctx, c, earliestOffset)
 	if err != nil {
 		return err
 	}
-	if start > c.at.end {
-		if c.at, err = c.p.restart(c.epoch, start); err != nil {
-			return err
-		}
+	if start <= c.at.end {
+		return f.checkLeaderKeepsEpochs(ctx, c)
 	}
+	at, err := c.p.restart(c.epoch, start)
+	if err != nil {
+		return err
+	}
+	c.at = at
 	f.ready(c)
+	return nil
+}
+
+// checkLeaderKeepsEpochs handles OFFSET_OUT_OF_RANGE for an offset that the leader has.
+// Kafka responds so to any epoch while the topic's message format is below 0.11. Then
+// the follower does what Kafka's do: it truncates to its high watermark and sends no
+// epoch. Any other case is an error, to be retried.
+func (f *fetcher) checkLeaderKeepsEpochs(ctx context.Context, c *followed) error {
+	if !f.onFetch || c.lastFetchedEpoch() < 0 {
+		return wire.OffsetOutOfRange
+	}
+	if c.at.epoch > c.epoch {
+		return fmt.Errorf("the log has leader epoch %d, but the partition is at epoch %d: ZooKeeper was restored or the topic re-created. "+
+			"If the leader's log is the right one, stop this broker and move the partition's directory away", c.at.epoch, c.epoch)
+	}
+	ends, err := f.epochEnds(ctx, []*followed{c})
+	switch {
+	case err != nil:
+		return err
+	case ends[0].code != wire.None:
+		return ends[0].code
+	case ends[0].end.EndOffset >= 0:
+		return wire.OffsetOutOfRange
+	}
+	f.cut(c, c.p.hw.Load(), "leader keeps no epochs; truncated to the high watermark")
+	if c.epochless = c.state == fetching; c.epochless {
+		f.m.events.Info("leader keeps no leader epochs; replicating without them", "partition", c.p.TopicPartition.String(), "leader", f.key.leader)
+	}
 	return nil
 }
 

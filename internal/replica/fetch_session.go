@@ -165,7 +165,7 @@ func (f *fetcher) appendFetch(b []byte, v int16, gone []forgotten) []byte {
 			w.Int32(c.epoch)
 			w.Int64(c.at.end)
 			if v >= 12 {
-				w.Int32(c.at.epoch)
+				w.Int32(c.lastFetchedEpoch())
 			}
 			w.Int64(c.at.start)
 			w.Int32(most)
@@ -270,6 +270,12 @@ func (f *fetcher) readPartition(r *wire.Reader, t *followedTopic, v int16) {
 
 // sessionRefused handles an error of the whole answer.
 func (f *fetcher) sessionRefused(code wire.Code) error {
+	if f.s.epoch == 0 && f.s.id == 0 { // a new session would be rejected too: back off
+		return fmt.Errorf("fetch: %w", code)
+	}
+	if f.s.epoch == 0 {
+		f.s.id = 0
+	}
 	switch code {
 	case wire.FetchSessionIDNotFound: // it is not there to be ended
 		f.s.id = 0

@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -22,6 +23,10 @@ const (
 	firstPause = 5 * time.Millisecond
 	// longPause is for how many errors one of this broker's own log counts.
 	longPause = 8
+	// quietPauses is how many failures in a row may be such a race, and are not logged.
+	quietPauses = 6
+	// retryLogInterval is how often a lasting failure is logged again.
+	retryLogInterval = time.Minute
 )
 
 // fetcher copies partitions from one leader (Kafka's ReplicaFetcherThread). One
@@ -44,7 +49,8 @@ type fetcher struct {
 	s      fetchSession
 	in     copied
 
-	failures int // in a row, for the log
+	failures int       // in a row, for the log
+	logged   time.Time // when one was last logged
 
 	// Guarded by fetchers.mu.
 	pending     map[*Partition]*View // the newest view of what changed; nil: not here any more
@@ -62,17 +68,28 @@ type followedTopic struct {
 
 // followed is one partition that a fetcher copies.
 type followed struct {
-	p      *Partition
-	topic  *followedTopic
-	epoch  int32 // the leader epoch
-	at     place // where its log ends
-	state  followedState
-	pauses int       // in a row
-	until  time.Time // while resting
-	member bool      // is fetched
-	named  bool      // the leader's session has it
-	dirty  bool      // is in fetchSession.dirty, to be named in the next fetch
-	level  bool      // had all that was committed at the last answer
+	p         *Partition
+	topic     *followedTopic
+	epoch     int32 // the leader epoch
+	at        place // where its log ends
+	state     followedState
+	pauses    int       // in a row
+	until     time.Time // while resting
+	logged    time.Time // when a failure was last logged
+	member    bool      // is fetched
+	named     bool      // the leader's session has it
+	dirty     bool      // is in fetchSession.dirty, to be named in the next fetch
+	epochless bool      // the leader keeps no epochs, so none is sent
+	level     bool      // had all that was committed at the last answer
+
+	postponed *postponedTruncation
+}
+
+// postponedTruncation failed, for example for lack of disk space, and must precede
+// the next fetch: without epochs the leader cannot detect the divergence.
+type postponedTruncation struct {
+	target int64
+	reason string
 }
 
 type followedState int8
@@ -126,7 +143,8 @@ func (f *fetcher) failed(err error) {
 	if errors.Is(err, context.Canceled) {
 		return
 	}
-	if f.failures++; f.failures == 1 {
+	if f.failures++; f.failures == 1 || time.Since(f.logged) >= retryLogInterval {
+		f.logged = time.Now()
 		f.m.o.Logger.Warn("cannot fetch from a leader; trying again until it answers or another one leads", "leader", f.key.leader, "err", err)
 	}
 }
@@ -227,7 +245,7 @@ func (f *fetcher) add(p *Partition, v *View) {
 		f.refused(c, err)
 	case c.at.epoch < 0:
 		// Without epochs nothing tells what the leader has but the high watermark.
-		f.cut(c, hw)
+		f.cut(c, hw, "log has no leader epochs; truncated to the high watermark")
 	case f.onFetch:
 		f.ready(c)
 	default:
@@ -252,12 +270,14 @@ func (f *fetcher) rename(t *followedTopic, id wire.UUID) {
 }
 
 // cut truncates a partition to a target and fetches on from there.
-func (f *fetcher) cut(c *followed, target int64) {
-	at, err := c.p.cutTo(c.epoch, target)
+func (f *fetcher) cut(c *followed, target int64, reason string) {
+	at, err := c.p.cutTo(c.epoch, target, reason)
 	if err != nil {
+		c.postponed = &postponedTruncation{target, reason}
 		f.refused(c, err)
 		return
 	}
+	c.postponed = nil
 	c.at = at
 	f.ready(c)
 }
@@ -275,13 +295,14 @@ func (f *fetcher) refused(c *followed, err error) {
 	case errors.Is(err, errNotFollowing):
 		f.park(c) // the change that says why is on its way
 	case errors.Is(err, storage.ErrOffline), errors.Is(err, storage.ErrClosed):
-		log.Warn("no longer copying a partition", "err", err)
+		f.m.events.Warn("stopped replicating partition", "partition", c.p.TopicPartition.String(), "err", err)
 		f.park(c)
 	case errors.Is(err, errMoved):
 		log.Info("the log has moved; fetching from its end", "err", err)
 		f.rest(c)
 	default:
-		if c.pauses < longPause && !errors.Is(err, storage.ErrDiskFull) { // of which storage tells, for all partitions
+		if (c.pauses < longPause || time.Since(c.logged) >= retryLogInterval) && !errors.Is(err, storage.ErrDiskFull) { // which storage logs once for all partitions
+			c.logged = time.Now()
 			log.Error("cannot write what the leader sent; trying until it can be", "err", err)
 		}
 		c.pauses = max(c.pauses, longPause)
@@ -293,6 +314,24 @@ func (f *fetcher) refused(c *followed, err error) {
 func (f *fetcher) park(c *followed) {
 	f.s.forget(c)
 	c.state = parked
+}
+
+// retry backs off after a response that made no progress, and logs a lasting failure.
+func (f *fetcher) retry(c *followed, cause error) {
+	if c.pauses == quietPauses || c.pauses > quietPauses && time.Since(c.logged) >= retryLogInterval {
+		c.logged = time.Now()
+		f.m.events.Warn("replica fetch failed; retrying with backoff", "partition", c.p.TopicPartition.String(), "leader", f.key.leader,
+			"fetch_offset", c.at.end, "attempts", c.pauses+1, "err", cause)
+	}
+	f.rest(c)
+}
+
+// lastFetchedEpoch is the epoch by which the leader checks for divergence, or -1.
+func (c *followed) lastFetchedEpoch() int32 {
+	if c.epochless {
+		return -1
+	}
+	return c.at.epoch
 }
 
 // rest has a partition fetched again after a pause.
@@ -328,6 +367,8 @@ func (f *fetcher) endRests(now time.Time) {
 		switch {
 		case err != nil:
 			f.refused(c, err)
+		case c.postponed != nil:
+			f.cut(c, c.postponed.target, c.postponed.reason)
 		case f.onFetch || c.at.epoch < 0:
 			f.ready(c)
 		default:
@@ -353,10 +394,7 @@ func (f *fetcher) answered(c *followed, code wire.Code, d *copied) {
 		f.beyond = append(f.beyond, c)
 		return
 	}
-	if c.pauses == 6 { // not just a race between two brokers
-		f.m.o.Logger.Warn("the leader refuses a fetch", "partition", c.p.TopicPartition.String(), "leader", f.key.leader, "code", code)
-	}
-	f.rest(c)
+	f.retry(c, code)
 }
 
 func (f *fetcher) took(c *followed, d *copied) {
@@ -371,6 +409,13 @@ func (f *fetcher) took(c *followed, d *copied) {
 	}
 	if len(d.set) > 0 && c.p.takesThrottled() {
 		f.m.following.record(len(d.set), f.m.o.Now())
+	}
+	if len(d.set) > 0 && at.end == c.at.end {
+		f.retry(c, errors.New("response contains no complete batch"))
+		return
+	}
+	if at.end > c.at.end && at.epoch > c.at.epoch {
+		c.epochless = false // the leader has begun to write epochs
 	}
 	c.pauses, c.level = 0, d.hw <= at.end
 	if at != c.at {
@@ -391,9 +436,13 @@ func (f *fetcher) diverged(c *followed, leader storage.EpochEnd) (done bool) {
 		f.refused(c, err)
 		return true
 	}
-	at, err := c.p.cutTo(c.epoch, target)
+	at, err := c.p.cutTo(c.epoch, target, "log diverged from the leader")
 	if err != nil {
 		f.refused(c, err)
+		return true
+	}
+	if at == c.at && (f.onFetch || !done) { // the same request would get the same response
+		f.retry(c, fmt.Errorf("leader reports divergence at epoch %d, offset %d, but there is nothing to truncate", leader.Epoch, leader.EndOffset))
 		return true
 	}
 	c.at = at

@@ -1,10 +1,8 @@
 package replica
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 
 	"barnabas/internal/record"
 	"barnabas/internal/storage"
@@ -120,21 +118,18 @@ func wholeBatches(set []byte) ([]byte, error) {
 	return set[:s.Whole()], nil
 }
 
-// cutTo drops what the leader does not have.
-func (p *Partition) cutTo(epoch int32, target int64) (at place, err error) {
+// cutTo truncates the log; storage sets the records aside.
+func (p *Partition) cutTo(epoch int32, target int64, reason string) (at place, err error) {
 	err = p.following(epoch, func(log *storage.Log) error {
-		if end := log.EndOffset(); target < end {
-			hw, level, what := p.hw.Load(), slog.LevelInfo, "truncating to what the leader has"
-			if target < hw {
-				level, what = slog.LevelWarn, "the leader does not have records that were acknowledged: they are lost"
-			}
-			p.m.o.Logger.Log(context.Background(), level, what, "partition", p.TopicPartition.String(),
-				"records", end-target, "known to be acknowledged", max(0, hw-target), "end", end, "to", target, "epoch", epoch)
-		}
+		end := log.EndOffset()
 		if err := log.TruncateTo(target); err != nil { // of epochs without records, when not of records
 			return err
 		}
 		at = placeOf(log)
+		if at.end < end {
+			p.m.events.Info("truncated log", "partition", p.TopicPartition.String(), "reason", reason, "leader", p.view.Load().LeaderID,
+				"leader_epoch", epoch, "old_log_end_offset", end, "log_end_offset", at.end, "high_watermark", p.hw.Load())
+		}
 		p.follow(log, min(p.hw.Load(), at.end))
 		return nil
 	})
@@ -144,8 +139,8 @@ func (p *Partition) cutTo(epoch int32, target int64) (at place, err error) {
 // restart drops everything: the leader begins beyond the end of this log.
 func (p *Partition) restart(epoch int32, start int64) (at place, err error) {
 	err = p.following(epoch, func(log *storage.Log) error {
-		p.m.o.Logger.Warn("the leader begins beyond the end of this log; starting anew there", "partition", p.TopicPartition.String(),
-			"end", log.EndOffset(), "leader's start", start)
+		p.m.events.Warn("deleting all segments", "partition", p.TopicPartition.String(), "reason", "below the leader's log start offset",
+			"log_end_offset", log.EndOffset(), "leader_log_start_offset", start)
 		if err := log.TruncateFullyAndStartAt(start); err != nil {
 			return err
 		}

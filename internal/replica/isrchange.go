@@ -63,16 +63,17 @@ func (p *Partition) checkISR() {
 	}
 	p.mu.Lock()
 	var change *isrChange
+	var lagging []follower
 	if p.view.Load() == v && p.mu.change == nil {
 		if change = p.proposeLocked(v, p.mu.isr.shrunk(p.log.EndOffset(), p.m.o.Now(), p.m.o.LagTime())); change == nil {
 			change = p.expandLocked(v, p.hw.Load())
+		} else {
+			removed := without(v.ISR, change.isr)
+			lagging = slices.DeleteFunc(slices.Clone(p.mu.isr.followers), func(f follower) bool { return !slices.Contains(removed, f.id) })
 		}
 	}
 	p.mu.Unlock()
-	if change != nil && len(change.isr) < len(v.ISR) {
-		p.m.o.Logger.Info("followers have fallen behind; taking them out of the ISR",
-			"partition", p.TopicPartition.String(), "isr", v.ISR, "now", change.isr, "high watermark", p.hw.Load(), "end", p.log.EndOffset())
-	}
+	p.logLagging(lagging)
 	p.m.submit(change)
 }
 
@@ -105,10 +106,7 @@ func (c *isrChange) done(leaderEpoch, version int32, isr []int32) {
 	if !ok {
 		return
 	}
-	p.m.o.Logger.Info("the ISR has changed", "partition", p.TopicPartition.String(), "isr", isr, "version", version)
-	if p.underMin() {
-		p.m.o.Logger.Warn("fewer replicas are in sync than min.insync.replicas asks for; acks=all is refused", "partition", p.TopicPartition.String(), "isr", isr)
-	}
+	p.logISRChange(old.ISR, isr, reasonLagged)
 	p.advance(p.log.CommitEnd(), 0)
 	p.endAcks() // min.insync.replicas may judge otherwise now
 	p.expandISR()

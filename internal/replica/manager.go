@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/logburst"
 	"barnabas/internal/storage"
 	"barnabas/internal/wire"
 )
@@ -38,11 +39,15 @@ type Options struct {
 	Cluster *Cluster
 }
 
+// eventsPerSecond is how many similar events are logged before the rest is summarized.
+const eventsPerSecond = 10
+
 // Manager is the partitions of this broker.
 type Manager struct {
 	o          Options
 	table      *table
-	controller atomic.Int32 // highest controller epoch seen
+	events     *logburst.Logger // for what may happen to many partitions at once
+	controller atomic.Int32     // highest controller epoch seen
 
 	leaving atomic.Bool // see Leave
 
@@ -71,7 +76,7 @@ func NewManager(o Options) *Manager {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	m := &Manager{o: o, table: newTable()}
+	m := &Manager{o: o, table: newTable(), events: logburst.New(o.Logger, eventsPerSecond)}
 	m.startReplication()
 	return m
 }
@@ -206,6 +211,7 @@ func (p *Partition) configure(c *config.Topic) {
 func (m *Manager) Close() {
 	m.cancel()
 	m.work.Wait()
+	m.events.Flush()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, p := range m.table.all() {

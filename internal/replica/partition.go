@@ -255,6 +255,7 @@ func (p *Partition) become(v *View) error {
 	p.role.Lock()
 	defer p.role.Unlock()
 	old := p.view.Load()
+	p.log.SetReplicated(len(v.Replicas) > 1)
 	end := p.log.EndOffset()
 	if v.Role == Leader {
 		v.EpochStart = end
@@ -276,6 +277,7 @@ func (p *Partition) become(v *View) error {
 		p.raise(p.log.StartOffset()) // it may be moving still
 	}
 	minISR := p.log.Config().MinInsyncReplicas
+	defer p.logTransition(old, v, end) // after p.mu is released
 	// In one step, so that no change of the ISR is asked for with the view before.
 	p.mu.Lock()
 	defer p.mu.Unlock()

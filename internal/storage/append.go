@@ -189,6 +189,8 @@ func (l *Log) appendFollowerLocked(set []byte, sum summary) (AppendInfo, error) 
 		b := s.Batch()
 		if b.LeaderEpoch() >= 0 {
 			l.epochs.assign(b.LeaderEpoch(), b.BaseOffset())
+		} else if b.Magic() < 2 {
+			l.epochs.clear() // as in Kafka: the latest epoch must not claim these records
 		}
 		if b.HasProducerID() {
 			m, err := marker{}, error(nil)
@@ -468,7 +470,11 @@ func (l *Log) rollLocked(base, now int64) error {
 	}
 	l.mu.busy = true
 	l.mu.Unlock()
-	next, err := l.createSegment(base, now)
+	var next *segment
+	err := l.syncBeforeRoll()
+	if err == nil {
+		next, err = l.createSegment(base, now)
+	}
 	l.mu.Lock()
 	l.mu.busy = false
 	l.mu.idle.Broadcast()
@@ -486,6 +492,29 @@ func (l *Log) rollLocked(base, now int64) error {
 	l.tail.reset(base, 0, base)
 	l.dir().enqueue(l)
 	return nil
+}
+
+// SetReplicated tells the log whether the partition has other replicas.
+func (l *Log) SetReplicated(replicated bool) { l.replicated.Store(replicated) }
+
+// syncBeforeRoll makes the active segment of a replicated log durable before another
+// follows it (invariant 20). Otherwise a power loss could leave a gap between the two,
+// which recovery cannot tell from compaction and a follower would never fetch.
+// Appends are kept out and mu is not held.
+func (l *Log) syncBeforeRoll() error {
+	s := l.active()
+	if !l.replicated.Load() || s.size.Load() == 0 || l.flushed.Load() >= l.tail.end.Load() {
+		return nil
+	}
+	ref, err := s.file.acquire()
+	if err != nil {
+		return err
+	}
+	defer ref.release()
+	if err := l.dir().syncFile(ref.file); err != nil || l.flushed.Load() > s.base { // then its name is durable
+		return err
+	}
+	return l.dir().syncDir(l.folder())
 }
 
 // longestSegment is for how long a segment is appended to, in ms. Compaction leaves

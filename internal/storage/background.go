@@ -118,6 +118,11 @@ func (m *Manager) tidy(now time.Time) {
 	if !due(&m.due.retention, now, m.config.Load().Duration("log.retention.check.interval.ms")) {
 		return
 	}
+	for _, d := range m.dirs {
+		if d.online() {
+			d.expireSetAside(now, m.config.Load().Int64("log.set.aside.retention.ms"))
+		}
+	}
 	for _, l := range m.Logs() {
 		if m.closed.Load() {
 			return

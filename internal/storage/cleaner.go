@@ -177,6 +177,7 @@ func (k *cleaner) dirtiest(now time.Time) (best cleaning, found bool) {
 		if l.state.Load() == unloaded && !l.mayBeCleaned() {
 			continue
 		}
+		k.releaseTombstones(l, now)
 		job, ok := l.cleanable(now.UnixMilli())
 		if ok && (!found || job.ratio > best.ratio) {
 			best, found = job, true

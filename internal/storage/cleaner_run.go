@@ -25,13 +25,14 @@ type cleanerRun struct {
 	build record.Builder
 
 	// of the log being cleaned
-	job      cleaning
-	now      int64
-	txns     *cleanedTxns
-	decided  []*segment // whose transaction indexes tell what was aborted; a marker may lie in the active one
-	last     map[int64]lastRecord
-	deleteMs int64
-	legacyMs int64 // tombstones of old formats stay in segments changed after this
+	job        cleaning
+	now        int64
+	txns       *cleanedTxns
+	decided    []*segment // whose transaction indexes tell what was aborted; a marker may lie in the active one
+	last       map[int64]lastRecord
+	deleteMs   int64
+	tombstones tombstoneVerdict
+	legacyMs   int64 // tombstones of old formats stay in segments changed after this
 }
 
 // lastRecord is what must stay of a producer so that its sequence is known.
@@ -104,7 +105,7 @@ func (r *cleanerRun) clean(job cleaning, now int64) error {
 		}
 		after += made.size.Load()
 	}
-	l.dir().log.Info("a log was compacted", "partition", l.tp.String(), "up to", end, "keys", r.keys.used,
+	l.dir().events.Info("a log was compacted", "partition", l.tp.String(), "up to", end, "keys", r.keys.used,
 		"bytes before", before, "bytes after", after, "took", l.dir().now().Sub(began).Round(time.Millisecond))
 	return r.done(end)
 }

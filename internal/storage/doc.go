@@ -18,6 +18,7 @@
 //	<log dir>/recovery-point-offset-checkpoint          up to where each log is on the disk
 //	<log dir>/log-start-offset-checkpoint               starts raised by DeleteRecords
 //	<log dir>/cleaner-offset-checkpoint                 up to where logs were compacted
+//	<log dir>/set-aside.topic-P.<ms>.<offsets>.records  truncated records, see SetAsideFile
 //	<log dir>/topic-P/00000000000000000000.log          batches, as clients sent them
 //	<log dir>/topic-P/00000000000000000000.index        offset -> position, sparse
 //	<log dir>/topic-P/00000000000000000000.timeindex    time -> offset, sparse
@@ -93,4 +94,12 @@
 //     stays is on the disk: only a disk without room for it is no reason to keep them.
 //  16. What the disk refuses to read is not taken for damaged: nothing is made anew
 //     from a part of a file, or cut after it.
+//  17. Truncated records at or above the log start offset are durable in a set-aside
+//     file before they leave the log.
+//  18. The cleaner removes a tombstone or transaction marker only after
+//     Options.FullyReplicated has confirmed that every replica has it.
+//  19. A recovery that is interrupted is repeated with the same checks and leaves no
+//     gap: the boot id is written last, and segments are removed from the end.
+//  20. A power loss leaves a prefix of a replicated log: a segment is synced before
+//     the next one is created.
 package storage

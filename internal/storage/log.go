@@ -29,6 +29,8 @@ type Log struct {
 	state   atomic.Int32
 	failure atomic.Pointer[error] // why loading failed
 
+	replicated atomic.Bool // see syncBeforeRoll
+
 	// what readers use
 	segments atomic.Pointer[[]*segment] // by base offset; the last is active
 	tail     tail
@@ -54,6 +56,11 @@ type Log struct {
 	cleaned atomic.Int64         // the cleaner was through up to here, -1: never
 	changes atomic.Uint64        // counts truncations, for the cleaner
 	cutTo   atomic.Int64         // the lowest end since a move last looked
+
+	// tombstonesHeldAt is when the cleaner last found that it must retain expired
+	// tombstones, in ms; 0 if it retains none.
+	tombstonesHeldAt atomic.Int64
+	future           atomic.Pointer[FutureTimestamp] // written under maintenance
 
 	// how far recovery is, in bytes
 	checked, toCheck atomic.Int64

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/logburst"
 	"barnabas/internal/vfs"
 	"barnabas/internal/wire"
 )
@@ -24,6 +25,7 @@ type logDir struct {
 	fs       vfs.FS
 	cache    *fileCache
 	log      *slog.Logger
+	events   *logburst.Logger // for what may happen to many partitions at once
 	clock    func() time.Time
 	lock     io.Closer
 	cleanAt  time.Time // when the last stop ended, if it was clean; zero: it was not
@@ -43,6 +45,8 @@ type logDir struct {
 	// left is the logs that have left since all checkpoints were last on the disk,
 	// which may name them still; guarded by Manager.changing.
 	left map[wire.TopicPartition]bool
+
+	setAside setAsideList
 
 	touched atomic.Bool   // some log has something to be written soon
 	wake    chan struct{} // holds at most one token: there is work in mu
@@ -331,10 +335,23 @@ func (d *logDir) readMarks(boot string) error {
 		return err
 	}
 	d.sameBoot = boot != "" && strings.TrimSpace(string(last)) == boot
-	if d.sameBoot || boot == "" {
-		return nil
+	return nil
+}
+
+// saveBootID allows the next startup in this boot to skip most checksums. So it is
+// written only once every log has passed recovery (invariant 19).
+func (d *logDir) saveBootID(boot string) {
+	if d.sameBoot || boot == "" || !d.online() {
+		return
 	}
-	return vfs.WriteFile(d.fs, filepath.Join(d.path, bootFile), []byte(boot+"\n"), 0o644)
+	for _, l := range d.logs() {
+		if l.dir() == d && l.state.Load() != loaded && !(l.found.clean && l.found.known) {
+			return
+		}
+	}
+	if err := vfs.WriteFile(d.fs, filepath.Join(d.path, bootFile), []byte(boot+"\n"), 0o644); err != nil {
+		d.fail(err)
+	}
 }
 
 // vouchedFor tells whether a partition's folder is as a clean stop has left it:
@@ -387,6 +404,7 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 	if err != nil {
 		return f, err
 	}
+	d.findSetAside(entries)
 	here := map[wire.TopicPartition]bool{}
 	for _, e := range entries {
 		name := e.Name()

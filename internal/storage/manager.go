@@ -15,9 +15,13 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/logburst"
 	"barnabas/internal/vfs"
 	"barnabas/internal/wire"
 )
+
+// eventsPerSecond is how many similar events are logged before the rest is summarized.
+const eventsPerSecond = 20
 
 // Manager owns the log directories of a broker.
 type Manager struct {
@@ -112,7 +116,7 @@ func Open(o Options) (*Manager, error) {
 			return nil, err
 		}
 		m.dirs = append(m.dirs, &logDir{
-			path: path, fs: cache.fs, cache: cache, log: o.Logger, clock: o.Now,
+			path: path, fs: cache.fs, cache: cache, log: o.Logger, events: logburst.New(o.Logger, eventsPerSecond), clock: o.Now,
 			logs: m.everyLog, left: map[wire.TopicPartition]bool{}, wake: make(chan struct{}, 1),
 		})
 	}
@@ -122,6 +126,9 @@ func Open(o Options) (*Manager, error) {
 	}
 	m.recoverAll()
 	m.good = true
+	for _, d := range m.dirs {
+		d.saveBootID(o.BootID)
+	}
 	m.resumeMoves()
 	now := o.Now()
 	m.due = schedule{now, now, now, now.Add(o.Config.Duration("log.initial.task.delay.ms")),
@@ -384,6 +391,7 @@ func (m *Manager) Delete(tp wire.TopicPartition) error {
 		return err
 	}
 	l.dir().removeLater([]string{name}, l.config.Load().FileDeleteDelayMs)
+	l.dir().events.Info("deleted partition log", "partition", tp.String(), "reason", "topic deleted or replica reassigned", "dir", l.dir().path)
 	return nil
 }
 
@@ -436,6 +444,7 @@ func (m *Manager) Close() error {
 	var errs []error
 	for _, d := range m.dirs {
 		errs = append(errs, m.closeDir(d))
+		d.events.Flush()
 	}
 	m.unlock()
 	return errors.Join(errs...)

@@ -34,6 +34,10 @@ type Options struct {
 	// stop has put its end, which [Log.EndOffset] told until then; from a goroutine of
 	// the manager, with no lock held.
 	OnEndCorrected func(wire.TopicPartition)
+	// FullyReplicated reports whether every assigned replica of a partition has all
+	// committed records; until then the cleaner retains tombstones and transaction
+	// markers. It is called with no lock held and may block. nil means always.
+	FullyReplicated func(wire.TopicPartition) bool
 	// BootID is the machine's boot id; "" means the host's.
 	BootID string
 	// MaxOpenFiles bounds the files kept open for later use; 0 means 512.

@@ -5,11 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"barnabas/internal/vfs"
 )
 
 // keepCut is how long what recovery took off a log is kept aside.
@@ -159,14 +162,25 @@ func (l *Log) recover(segs []*segment) ([]*segment, int64, error) {
 			}
 			continue
 		}
-		if err := l.cut(s, good, end, cause); err != nil {
-			return nil, 0, err
+		if i+1 < len(segs) { // first, while the corrupt batch still marks the place
+			if segs, _, err = l.cutSegments(segs, i+1, end, errors.New("it follows a corrupt batch")); err != nil {
+				return nil, 0, err
+			}
 		}
-		if i+1 < len(segs) {
-			return l.cutSegments(segs, i+1, end, errors.New("it follows a bad batch"))
-		}
+		return segs, end, l.cut(s, good, end, cause)
 	}
 	return segs, end, nil
+}
+
+// cutName returns an unused name for the bytes of a segment from pos on.
+func (l *Log) cutName(s *segment, pos int64) (string, error) {
+	name := fmt.Sprintf("%s.%d%s", s.path(), pos, cutSuffix)
+	for n := 2; ; n++ {
+		if exists, err := vfs.Exists(l.dir().fs, name); err != nil || !exists {
+			return name, err
+		}
+		name = fmt.Sprintf("%s.%d-%d%s", s.path(), pos, n, cutSuffix)
+	}
 }
 
 // sayGap tells once that there are no records from an offset up to a segment's
@@ -307,7 +321,10 @@ func (l *Log) checkBatch(sc *scanner, end, checkFrom int64, scratch []byte) (cau
 // <base>.log.<position>.cut, unless it is all zeros or there is no room for it.
 func (l *Log) cut(s *segment, good, end int64, cause error) error {
 	size := s.size.Load()
-	aside := fmt.Sprintf("%s.%d%s", s.path(), good, cutSuffix)
+	aside, err := l.cutName(s, good)
+	if err != nil {
+		return err
+	}
 	kept, err := copyTail(l.dir(), s, good, size, aside)
 	if err != nil {
 		return err
@@ -365,6 +382,9 @@ func copyTail(d *logDir, s *segment, from, to int64, name string) (bool, error) 
 		_, unwritten = out.WriteAt(b, at-from)
 		at += int64(len(b))
 	}
+	if unwritten == nil && some {
+		unwritten = errors.Join(d.syncFile(out), d.syncDir(filepath.Dir(name)))
+	}
 	if unwritten = errors.Join(unwritten, out.Close()); unwritten != nil {
 		d.log.Error("what is cut off a log can't be kept", "file", name, "bytes", to-from, "error", unwritten)
 	}
@@ -403,8 +423,14 @@ func belowEnd(end int64) error {
 
 // cutSegments sets whole segments aside, from index i on.
 func (l *Log) cutSegments(segs []*segment, i int, end int64, cause error) ([]*segment, int64, error) {
-	for _, s := range segs[i:] {
-		aside := s.path() + ".0" + cutSuffix
+	for _, s := range backward(segs[i:]) {
+		aside, err := l.cutName(s, 0)
+		if err != nil {
+			return nil, 0, err
+		}
+		if err := l.dir().fs.SetModTime(s.path(), l.dir().now()); err != nil { // keepCut counts from now
+			l.dir().log.Warn("failed to set modification time; the file may expire early", "file", aside, "err", err)
+		}
 		l.dir().log.Warn("a segment was set aside", "partition", l.tp.String(), "segment", s.base, "bytes", s.size.Load(), "end", end, "kept in", aside, "cause", cause)
 		if err := l.dir().fs.Rename(s.path(), aside); err != nil {
 			return nil, 0, err

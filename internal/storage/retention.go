@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 
+	"barnabas/internal/config"
 	"barnabas/internal/vfs"
 )
 
@@ -72,7 +73,10 @@ func (l *Log) retain(now int64) error {
 	}
 	segs := *l.segments.Load()
 	end := l.tail.end.Load()
-	n, err := l.expired(now, segs, end)
+	defer l.checkFutureTimestamp(now)
+	c := l.config.Load()
+	reasons, err := l.expired(c, now, segs, end)
+	n := len(reasons)
 	if err != nil || n == 0 {
 		return err
 	}
@@ -105,13 +109,27 @@ func (l *Log) retain(now int64) error {
 	l.startRaised.Store(l.start.Load() > kept[0].base)
 	l.mu.Unlock()
 	l.epochs.truncateFromStart(l.start.Load())
-	l.dir().log.Info("old segments are deleted", "partition", l.tp.String(), "segments", n, "start", l.start.Load())
+	l.logDeletion(c, segs, reasons[:n])
 	if err := l.discard(gone); err != nil {
 		l.dir().fail(err)
 		return err
 	}
 	first := kept[0].base
 	return l.removeSnapshots(func(offset int64) bool { return offset < first })
+}
+
+// logDeletion logs one line for each run of segments deleted for the same reason.
+func (l *Log) logDeletion(c *config.Topic, segs []*segment, reasons []string) {
+	from, size := 0, int64(0)
+	for i, reason := range reasons {
+		if size += segs[i].size.Load(); i+1 < len(reasons) && reasons[i+1] == reason {
+			continue
+		}
+		l.dir().events.Info("deleted segments", "partition", l.tp.String(), "reason", reason, "segments", i+1-from,
+			"first_offset", segs[from].base, "last_offset", segs[i+1].base-1, "bytes", size,
+			"retention_ms", c.RetentionMs, "retention_bytes", c.RetentionBytes, "log_start_offset", l.start.Load())
+		from, size = i+1, 0
+	}
 }
 
 // mayExpire tells whether a log that is not loaded may have something to delete,
@@ -169,10 +187,9 @@ func (l *Log) mayExpire(now int64) (bool, error) {
 	return c.RetentionMs >= 0 && now-written > c.RetentionMs || c.RetentionBytes >= 0 && total-c.RetentionBytes >= first, nil
 }
 
-// expired returns how many segments, from the oldest on, are to go. The last one
+// expired returns a reason for each segment to delete, oldest first. The last one
 // counts as it is while the log ends at logEnd.
-func (l *Log) expired(now int64, segs []*segment, logEnd int64) (int, error) {
-	c := l.config.Load()
+func (l *Log) expired(c *config.Topic, now int64, segs []*segment, logEnd int64) (reasons []string, err error) {
 	hw, start := l.hw.Load(), l.start.Load()
 	spare := int64(-1) // bytes beyond retention.bytes
 	if c.Delete && c.RetentionBytes >= 0 {
@@ -181,7 +198,6 @@ func (l *Log) expired(now int64, segs []*segment, logEnd int64) (int, error) {
 			spare += s.size.Load()
 		}
 	}
-	n := 0
 	for i, s := range segs {
 		end := logEnd
 		if i+1 < len(segs) {
@@ -198,17 +214,23 @@ func (l *Log) expired(now int64, segs []*segment, logEnd int64) (int, error) {
 		if !below && !big && c.Delete && c.RetentionMs >= 0 {
 			largest, err := s.largest(l.dir().fs)
 			if err != nil {
-				return 0, err
+				return nil, err
 			}
 			old = now-largest > c.RetentionMs
 		}
-		if !below && !big && !old {
-			break
+		switch {
+		case below:
+			reasons = append(reasons, "below log start offset")
+		case big:
+			reasons = append(reasons, "retention.bytes exceeded")
+		case old:
+			reasons = append(reasons, "retention.ms exceeded")
+		default:
+			return reasons, nil
 		}
 		spare -= s.size.Load()
-		n++
 	}
-	return n, nil
+	return reasons, nil
 }
 
 // rollForRetention begins an empty segment at the end, unless records have come

@@ -8,8 +8,9 @@ import (
 	"slices"
 )
 
-// TruncateTo drops all batches that reach offset or beyond; the end becomes
-// offset, or the start of the batch that offset lies inside of.
+// TruncateTo sets aside all batches that reach offset or beyond; the end becomes
+// offset, or the start of the batch that contains offset. If there is no disk space
+// to keep them, it fails and leaves the log unchanged.
 func (l *Log) TruncateTo(offset int64) error {
 	if err := l.ready(); err != nil {
 		return err
@@ -59,11 +60,19 @@ func (l *Log) truncate(offset int64) error {
 		return nil
 	}
 	if offset < segs[0].base {
+		plan, err := l.prepareSetAside(segs, offset, -1)
+		if err != nil {
+			return err
+		}
+		if err := l.commitSetAside(plan); err != nil {
+			l.dir().fail(err)
+			return err
+		}
 		return l.restartHeld(offset)
 	}
 	err := l.truncateHeld(segs, offset)
 	var damage *CorruptionError
-	if err != nil && !errors.As(err, &damage) { // else it is the log alone that is damaged, and as it was
+	if err != nil && !errors.As(err, &damage) && !errors.Is(err, errSetAside) { // those two leave the log unchanged
 		l.dir().fail(err)
 	}
 	return err
@@ -73,7 +82,7 @@ func (l *Log) truncate(offset int64) error {
 // kept out. After a CorruptionError nothing has changed.
 func (l *Log) truncateHeld(segs []*segment, offset int64) error {
 	n := floorSegment(segs, offset) + 1
-	gone, segs := segs[n:], segs[:n:n]
+	affected, gone, segs := segs[n-1:], segs[n:], segs[:n:n]
 	active := segs[n-1]
 	size, whole := active.size.Load(), offset // whole batches end here
 	at, ok, err := active.locate(offset, size)
@@ -82,6 +91,10 @@ func (l *Log) truncateHeld(segs []*segment, offset int64) error {
 	}
 	if ok {
 		size, whole = at.pos, min(offset, at.base)
+	}
+	plan, err := l.prepareSetAside(affected, whole, size)
+	if err != nil {
+		return err
 	}
 	// Readers first: nothing they may still find is taken away under them.
 	l.mu.Lock()
@@ -96,6 +109,9 @@ func (l *Log) truncateHeld(segs []*segment, offset int64) error {
 	l.mu.Unlock()
 
 	if err := l.lowerStart(whole); err != nil {
+		return err
+	}
+	if err := l.commitSetAside(plan); err != nil {
 		return err
 	}
 	if err := l.discard(backward(gone)); err != nil {
@@ -217,7 +233,8 @@ func (l *Log) reloadProducers(segs []*segment, end int64) error {
 	return nil
 }
 
-// TruncateFullyAndStartAt drops everything; start and end become offset.
+// TruncateFullyAndStartAt deletes everything; start and end become offset. It sets
+// nothing aside: it is for records below the leader's log start offset.
 func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	if err := l.ready(); err != nil {
 		return err

@@ -1,0 +1,28 @@
+package api
+
+import (
+	"fmt"
+
+	"barnabas/internal/replica"
+)
+
+// whyCleanup explains what keeps retention or compaction from removing a
+// partition's records on this broker.
+func (b *Broker) whyCleanup(p *replica.Partition) (reasons []string) {
+	log := p.Log()
+	if log == nil {
+		return nil
+	}
+	if absent := p.AbsentReplicas(); len(absent) > 0 && log.Config().Compact {
+		reasons = append(reasons, fmt.Sprintf("Partition %d: tombstones and transaction markers are retained until replicas %v are in sync or reassigned.", p.Index, absent))
+	}
+	if f := log.FutureTimestamp(); f != nil {
+		remedy := "Set it to 0 until the segment is compacted."
+		if f.Setting == "retention.ms" {
+			remedy = fmt.Sprintf("Set retention.bytes, or run delete-records up to offset %d.", f.EndOffset)
+		}
+		reasons = append(reasons, fmt.Sprintf("Partition %d: segment %s on broker %d has a record timestamp in the future (%d ms), which blocks cleanup under %s. %s",
+			p.Index, f.Segment, b.ID, f.Timestamp, f.Setting, remedy))
+	}
+	return reasons
+}

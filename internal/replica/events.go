@@ -1,0 +1,58 @@
+package replica
+
+import "time"
+
+// Reasons why a replica leaves the ISR.
+const (
+	reasonLagged     = "follower did not catch up within replica.lag.time.max.ms"
+	reasonReassigned = "replica was reassigned"
+	reasonOffline    = "controller took the replica offline (broker shutdown, ZooKeeper session expiry or log directory failure)"
+)
+
+// logTransition logs what a LeaderAndIsr request changed.
+func (p *Partition) logTransition(old, v *View, end int64) {
+	switch {
+	case v.Role == Leader && old.Role == Leader:
+		reason := reasonOffline
+		if len(without(old.ISR, v.Replicas)) > 0 || len(v.Removing) > 0 && len(without(without(old.ISR, v.ISR), v.Removing)) == 0 {
+			reason = reasonReassigned
+		}
+		p.logISRChange(old.ISR, v.ISR, reason)
+	case v.Role == Leader:
+		p.m.events.Info("became leader", "partition", p.TopicPartition.String(), "leader_epoch", v.LeaderEpoch,
+			"previous_leader", old.LeaderID, "isr", v.ISR, "replicas", v.Replicas, "log_end_offset", end)
+	case old.Role != Follower || old.LeaderID != v.LeaderID:
+		p.m.events.Info("became follower", "partition", p.TopicPartition.String(), "leader_epoch", v.LeaderEpoch,
+			"leader", v.LeaderID, "previous_leader", old.LeaderID, "log_end_offset", end)
+	}
+}
+
+// logISRChange logs a committed change on the leader. The caller does not hold p.mu.
+func (p *Partition) logISRChange(old, isr []int32, shrinkReason string) {
+	name := p.TopicPartition.String()
+	if added := without(isr, old); len(added) > 0 {
+		p.m.events.Info("ISR expansion", "partition", name, "added", added, "isr", isr)
+	}
+	if removed := without(old, isr); len(removed) > 0 {
+		p.m.events.Info("ISR shrink", "partition", name, "removed", removed, "reason", shrinkReason, "isr", isr)
+		if p.underMin() {
+			p.m.events.Warn("ISR is below min.insync.replicas; rejecting acks=all", "partition", name, "isr", isr)
+		}
+	}
+}
+
+// logLagging gives the figures behind a proposed shrink, which distinguish a slow
+// follower from one that has stopped fetching.
+func (p *Partition) logLagging(followers []follower) {
+	for _, f := range followers {
+		now, lastFetch := p.m.o.Now(), "never"
+		if f.asks != nil && f.asks.LastAsked().After(f.fetched) {
+			f.fetched = f.asks.LastAsked()
+		}
+		if !f.fetched.IsZero() {
+			lastFetch = now.Sub(f.fetched).Round(time.Millisecond).String()
+		}
+		p.m.events.Info("follower is lagging; proposing to remove it from the ISR", "partition", p.TopicPartition.String(), "replica", f.id,
+			"follower_log_end_offset", f.end, "log_end_offset", p.log.EndOffset(), "since_last_fetch", lastFetch, "max_lag", p.m.o.LagTime())
+	}
+}

@@ -1,0 +1,77 @@
+package replica
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"barnabas/internal/wire"
+	"barnabas/internal/znode"
+)
+
+// stateReadTimeout bounds how long the cleaner waits for ZooKeeper.
+const stateReadTimeout = 5 * time.Second
+
+// FullyReplicated reports whether every assigned replica has all records that were
+// committed when the call began ([storage.Options.FullyReplicated]). That holds if
+// all are in the ISR. In doubt it reports false. It may wait for ZooKeeper.
+func (m *Manager) FullyReplicated(tp wire.TopicPartition) bool {
+	p := m.Partition(tp)
+	if p == nil {
+		return false
+	}
+	v := p.view.Load()
+	switch {
+	case v.Role == Leader:
+		// The high watermark passes no member of the ISR in this view (invariant 1).
+		return len(without(v.Replicas, v.ISR)) == 0
+	case v.Role != Follower || m.cluster == nil || m.cluster.ZooKeeper == nil || !m.cluster.ZooKeeper.Connected():
+		return false
+	case m.cluster.Alive != nil && slices.ContainsFunc(v.Replicas, func(id int32) bool { return !m.cluster.Alive(id) }):
+		return false // spares the read
+	}
+	// A follower is not told when its leader shrinks the ISR.
+	state, err := m.readState(tp)
+	if err != nil {
+		if m.ctx.Err() == nil {
+			m.events.Warn("failed to read partition state; retaining tombstones", "partition", tp.String(), "err", err)
+		}
+		return false
+	}
+	// A reassignment starts a new leader epoch, so v.Replicas is current.
+	return state.LeaderEpoch == v.LeaderEpoch && len(without(v.Replicas, state.ISR)) == 0
+}
+
+// readState reads a partition's state znode after a sync.
+func (m *Manager) readState(tp wire.TopicPartition) (znode.PartitionState, error) {
+	ctx, cancel := context.WithTimeout(m.ctx, stateReadTimeout)
+	defer cancel()
+	path := znode.StatePath(tp.Topic, tp.Partition)
+	if err := m.cluster.ZooKeeper.Sync(ctx, path); err != nil {
+		return znode.PartitionState{}, err
+	}
+	data, _, err := m.cluster.ZooKeeper.Get(ctx, path)
+	if err != nil {
+		return znode.PartitionState{}, err
+	}
+	return znode.DecodePartitionState(data)
+}
+
+// AbsentReplicas returns the assigned replicas that are not in the ISR, or nil if the
+// partition is not led here.
+func (p *Partition) AbsentReplicas() []int32 {
+	if v := p.view.Load(); v.Role == Leader {
+		return without(v.Replicas, v.ISR)
+	}
+	return nil
+}
+
+// without returns the ids in a that are not in b.
+func without(a, b []int32) (rest []int32) {
+	for _, id := range a {
+		if !slices.Contains(b, id) {
+			rest = append(rest, id)
+		}
+	}
+	return rest
+}
