@@ -34,6 +34,9 @@ type Conn struct {
 	// SASL is the connection's authentication, nil on a listener without;
 	// owned by the connection's reading goroutine.
 	SASL *security.Session
+	// CertificatePrincipal is the principal of the client's TLS certificate, or
+	// "". The server sets it before the first request.
+	CertificatePrincipal string
 
 	// Set by ApiVersions v3+ (KIP-511), owned by the connection's reading goroutine.
 	SoftwareName, SoftwareVersion string

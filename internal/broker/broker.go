@@ -25,8 +25,6 @@ import (
 	"barnabas/internal/storage"
 	"barnabas/internal/vfs"
 	"barnabas/internal/zookeeper"
-
-	"github.com/twmb/franz-go/pkg/sasl"
 )
 
 // ErrStopped is what Start returns when its context ends before the broker
@@ -102,10 +100,7 @@ type Broker struct {
 	transactions *api.Transactions
 	open         *api.OpenTransactions
 	markers      *markers.Writer
-	sasl         map[string]*security.Listener // by the name of a listener that has SASL
-	users        *security.Credentials
-	tls          map[string]*transport      // the same for TLS
-	logins       map[string]sasl.Mechanism  // how this broker authenticates to others, by the listener's name
+	security     *security.Manager
 	handlers     atomic.Pointer[api.Broker] // api, once it is there
 
 	controller *controller.Controller
@@ -212,9 +207,11 @@ func (b *Broker) onClose(name string, f func() error) {
 // clients that come early wait in the kernel's queue.
 func (b *Broker) bind(context.Context) error {
 	c := b.config.Load()
-	if err := b.secure(c); err != nil {
+	b.secure()
+	if err := b.security.Update(c); err != nil {
 		return err
 	}
+	b.followSecurity()
 	bound := map[string]int{}
 	for _, l := range c.Listeners() {
 		socket, err := b.listen("tcp", l.Address())

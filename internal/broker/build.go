@@ -20,7 +20,7 @@ import (
 // readDynamicConfig puts in force what ZooKeeper holds for this broker, and
 // reads the topics' overrides.
 func (b *Broker) readDynamicConfig(ctx context.Context) error {
-	b.configs = newConfigWatcher(b.zk, b.log, b.config, b.info.ID, b.users)
+	b.configs = newConfigWatcher(b.zk, b.log, b.config, b.info.ID, b.security.Users)
 	if err := b.configs.reencode(ctx); err != nil {
 		return fmt.Errorf("ZooKeeper: encoding passwords anew: %w", err)
 	}
@@ -30,7 +30,7 @@ func (b *Broker) readDynamicConfig(ctx context.Context) error {
 	if err := b.configs.readAllTopics(ctx); err != nil {
 		return fmt.Errorf("ZooKeeper: reading the topics' configuration: %w", err)
 	}
-	if len(b.sasl) > 0 {
+	if b.security.HasSASL() {
 		if err := b.configs.readAllUsers(ctx); err != nil {
 			return fmt.Errorf("ZooKeeper: reading the users' credentials: %w", err)
 		}
@@ -205,7 +205,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	var listeners []server.Listener
 	for i, l := range b.info.Listeners {
 		listeners = append(listeners, server.Listener{
-			Listener: b.sockets[i], Name: l.Name, Protocol: l.Protocol.String(), TLS: b.tls[l.Name].listen(), SASL: b.sasl[l.Name],
+			Listener: b.sockets[i], Name: l.Name, Protocol: l.Protocol.String(), Security: b.security.Listener(l.Name),
 			InterBroker: len(b.info.Listeners) > 1 && l.Name == c.InterBrokerListener(), // clients' own is never let in beyond a limit
 		})
 	}
@@ -241,7 +241,6 @@ func (b *Broker) serve(ctx context.Context) error {
 		}
 	})
 	token(changed) // of what has changed since c was read
-	b.renewStores()
 	wait, cancel := context.WithTimeout(ctx, firstMetadata)
 	defer cancel()
 	if !b.metadata.WaitFor(func() bool { return len(b.metadata.Cluster().Brokers) > 0 }, wait.Done()) {

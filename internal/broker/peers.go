@@ -25,14 +25,8 @@ func (b *Broker) clientID() string { return strconv.Itoa(int(b.info.ID)) }
 // dialerTo connects to a listener of other brokers, which has the security of
 // this broker's listener of that name.
 func (b *Broker) dialerTo(listener string) peer.Dialer {
-	var d peer.Dialer = peer.Plaintext{Connect: b.dial, ReceiveBuffer: b.config.Load().Int("replica.socket.receive.buffer.bytes")}
-	if t := b.tls[listener]; t != nil {
-		d = peer.TLS{Dialer: d, Config: t.client.Load}
-	}
-	if m := b.logins[listener]; m != nil {
-		d = peer.SASL{Dialer: d, Mechanism: m, ClientID: b.clientID()}
-	}
-	return d
+	d := peer.Plaintext{Connect: b.dial, ReceiveBuffer: b.config.Load().Int("replica.socket.receive.buffer.bytes")}
+	return b.security.Dialer(listener, d, b.clientID())
 }
 
 // cluster is the cluster as replication sees it.

@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/jute"
+	"barnabas/internal/security"
 	"barnabas/internal/storage"
 	"barnabas/internal/znode"
 	"barnabas/internal/zookeeper"
@@ -66,7 +67,7 @@ func (b *Broker) zkOptions(c *config.Broker) (zookeeper.Options, error) {
 		return o, nil
 	}
 	o.Connect = c.String("zookeeper.connect")
-	secure, err := zkTLS(c)
+	secure, err := security.ZooKeeperTLS(c)
 	if secure != nil {
 		dialer := tls.Dialer{Config: secure}
 		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return dialer.DialContext(ctx, "tcp", addr) }

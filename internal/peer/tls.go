@@ -10,7 +10,7 @@ import (
 // TLS connects by another Dialer and then by TLS.
 type TLS struct {
 	Dialer Dialer
-	Config func() *tls.Config // what is in force
+	Config *tls.Config
 }
 
 // Dial connects to host:port and shakes hands.
@@ -19,7 +19,7 @@ func (t TLS) Dial(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := t.Config().Clone()
+	c := t.Config.Clone()
 	if c.ServerName, _, err = net.SplitHostPort(address); err != nil {
 		nc.Close()
 		return nil, err

@@ -3,6 +3,7 @@ package security
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"barnabas/internal/wire"
@@ -11,7 +12,9 @@ import (
 )
 
 // Anonymous is the principal of a connection without authentication.
-const Anonymous = "User:ANONYMOUS"
+const Anonymous = userPrefix + "ANONYMOUS"
+
+const userPrefix = "User:"
 
 // betweenReauthentications must pass before a client may authenticate again
 // (KafkaChannel.MIN_REAUTH_INTERVAL_ONE_SECOND_NANOS).
@@ -46,6 +49,7 @@ type Session struct {
 	mechanism *mechanism
 	exchange  exchange
 	user      string // "" until authenticated for the first time
+	principal atomic.Pointer[string]
 	ends      time.Time
 	began     time.Time // of the last authentication after the first
 }
@@ -59,9 +63,6 @@ type Answer struct {
 	Reason   error         // not nil: the connection ends after this answer, and why
 }
 
-// Session begins the authentication of a new connection.
-func (l *Listener) Session() *Session { return &Session{listener: l} }
-
 // Authenticated tells whether requests of every kind may come.
 func (s *Session) Authenticated() bool { return s.state == complete }
 
@@ -72,14 +73,15 @@ func (s *Session) Failed() bool { return s.state == failed }
 func (s *Session) Raw() bool { return s.raw && s.Exchanging() }
 
 // MaxReceive is the largest frame to be taken before authentication.
-func (s *Session) MaxReceive() int { return s.listener.maxReceive }
+func (s *Session) MaxReceive() int { return s.listener.sasl.Load().maxReceive }
 
-// Principal returns who the client is.
+// Principal returns the authenticated principal. Unlike the other methods, it
+// may be called from any goroutine.
 func (s *Session) Principal() string {
-	if s.user == "" {
-		return Anonymous
+	if p := s.principal.Load(); p != nil {
+		return *p
 	}
-	return "User:" + s.user
+	return Anonymous
 }
 
 // Admit tells whether a request with this key may be read now; an error closes
@@ -139,20 +141,21 @@ func (s *Session) Handshake(version int16, name string, now time.Time) (wire.Cod
 	case tokens, wrongAgain:
 		return wire.IllegalSASLState, nil, s.Unexpected(int16(kmsg.SASLHandshake))
 	}
-	for _, m := range s.listener.mechanisms {
+	settings := s.listener.sasl.Load()
+	for _, m := range settings.mechanisms {
 		if m.name != name {
 			continue
 		}
 		s.raw, s.state = version == 0, tokens
-		if s.user != "" && m != s.mechanism {
+		if s.user != "" && m.name != s.mechanism.name {
 			s.state = wrongAgain
 		} else {
 			s.mechanism, s.exchange = m, m.start()
 		}
-		return wire.None, s.listener.names, nil
+		return wire.None, settings.names, nil
 	}
 	s.state = failed
-	return wire.UnsupportedSASLMechanism, s.listener.names, fmt.Errorf("SASL mechanism %q is not among sasl.enabled.mechanisms", name)
+	return wire.UnsupportedSASLMechanism, settings.names, fmt.Errorf("SASL mechanism %q is not among sasl.enabled.mechanisms", name)
 }
 
 // Authenticate takes the client's next token. With an error the connection
@@ -178,6 +181,7 @@ func (s *Session) Authenticate(token []byte, now time.Time) (Answer, error) {
 		return s.refuse(err), nil
 	}
 	s.user, s.state, s.ends = user, complete, time.Time{}
+	s.principal.Store(new(userPrefix + user))
 	if s.mechanism.lifetime > 0 {
 		s.ends = now.Add(s.mechanism.lifetime)
 	}

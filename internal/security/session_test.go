@@ -37,7 +37,7 @@ func TestListenersThatCannotBeServed(t *testing.T) {
 		{"listener.name.s.plain.sasl.jaas.config: ", `sasl.enabled.mechanisms=PLAIN|plain.sasl.jaas.config` + users + `|listener.name.s.plain.sasl.jaas.config=hidden`},
 		{"com.example.Handler", `sasl.enabled.mechanisms=PLAIN|plain.sasl.jaas.config` + users + `|listener.name.s.plain.sasl.server.callback.handler.class=com.example.Handler`},
 	} {
-		_, err := NewListener(broker(t, strings.Split(c.properties, "|")...), "S", NewCredentials())
+		_, err := Check(broker(t, strings.Split(c.properties, "|")...))
 		if err == nil || !strings.Contains(err.Error(), c.says) || strings.Contains(err.Error(), "hidden") {
 			t.Errorf("%s: %v", c.properties, err)
 		}
@@ -56,13 +56,13 @@ func TestListenersThatCannotBeServed(t *testing.T) {
 
 func sessions(t *testing.T) *Listener {
 	t.Helper()
-	users := NewCredentials()
-	l, err := NewListener(broker(t, "listener.name.s.sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,PLAIN", `plain.sasl.jaas.config=PlainLoginModule required user_a="b" user_c="d";`,
-		"plain.connections.max.reauth.ms=10000"), "S", users)
+	m := NewManager(Options{})
+	err := m.Update(broker(t, "listener.name.s.sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,PLAIN", `plain.sasl.jaas.config=PlainLoginModule required user_a="b" user_c="d";`,
+		"plain.connections.max.reauth.ms=10000"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return l
+	return m.Listener("S")
 }
 
 var start = time.Unix(1_000_000, 0)

@@ -78,15 +78,13 @@ type task struct {
 func newConn(s *Server, l *Listener, nc net.Conn, host string) *conn {
 	c := &conn{s: s, listener: l, nc: nc, room: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
 	c.info = api.Conn{ID: s.lastID.Add(1), Listener: l.Name, RemoteAddr: nc.RemoteAddr().String(), RemoteHost: host, Done: make(chan struct{})}
-	if l.SASL != nil {
-		c.info.SASL = l.SASL.Session()
-	}
+	c.info.SASL = l.Security.Session()
 	c.active.Store(time.Now().UnixNano())
 	c.rest.enough, c.rest.readable, c.rest.write = calmEnough, c.readRequest, c.writeAnswers
 	c.in.c = c
 	bufferSizes(nc, s.o.SendBuffer, s.o.ReceiveBuffer)
-	if l.TLS != nil {
-		c.nc = tls.Server(nc, l.TLS)
+	if secure := l.Security.TLS(); secure != nil {
+		c.nc = tls.Server(nc, secure)
 	}
 	c.in.mark.init(c.nc)
 	c.out.init(c.nc, s)
@@ -140,6 +138,9 @@ func (c *conn) greet() error {
 	}
 	err := t.Handshake()
 	t.SetDeadline(time.Time{})
+	if err == nil {
+		c.info.CertificatePrincipal, err = c.listener.Security.CertificatePrincipal(t.ConnectionState())
+	}
 	var op *net.OpError
 	switch {
 	case err == nil || c.s.stopping():

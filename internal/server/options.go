@@ -1,13 +1,11 @@
 package server
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
 	"math"
 	"net"
-	"strings"
 	"time"
 
 	"barnabas/internal/api"
@@ -23,8 +21,7 @@ type Listener struct {
 	net.Listener
 	Name     string             // such as PLAINTEXT or INTERNAL
 	Protocol string             // PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL
-	TLS      *tls.Config        // of the protocols with SSL in their name
-	SASL     *security.Listener // of those with SASL
+	Security *security.Listener // optional with PLAINTEXT
 	// InterBroker connections are let in beyond the broker-wide limit.
 	InterBroker bool
 }
@@ -73,7 +70,7 @@ func (o *Options) fill() error {
 		o.brief = func(a *api.API) bool { return a.Brief }
 	}
 	for _, l := range o.Listeners {
-		if strings.HasSuffix(l.Protocol, "SSL") != (l.TLS != nil) || strings.HasPrefix(l.Protocol, "SASL") != (l.SASL != nil) {
+		if l.Protocol != l.Security.Protocol().String() {
 			return fmt.Errorf("listener %s: %w: %s", l.Name, ErrProtocol, l.Protocol)
 		}
 	}

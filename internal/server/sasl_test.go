@@ -19,6 +19,7 @@ import (
 func startSASL(t *testing.T, delay time.Duration) *harness {
 	t.Helper()
 	c, err := config.NewBroker(map[string]string{
+		"listeners": "PLAINTEXT://localhost:0,SASL_PLAINTEXT://localhost:0",
 		"broker.id": "1", "zookeeper.connect": "unused:1", "sasl.enabled.mechanisms": "PLAIN", "sasl.server.max.receive.size": "1000",
 		"connection.failed.authentication.delay.ms": strconv.FormatInt(delay.Milliseconds(), 10),
 		"plain.sasl.jaas.config":                    `PlainLoginModule required user_alice="secret";`,
@@ -26,14 +27,21 @@ func startSASL(t *testing.T, delay time.Duration) *harness {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := security.NewListener(c, "PLAINTEXT", security.NewCredentials())
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := secured(t, c)
 	return start(t, func(o *Options) {
-		o.Listeners[0].Protocol, o.Listeners[0].SASL = "SASL_PLAINTEXT", l
+		o.Listeners[0].Protocol, o.Listeners[0].Security = "SASL_PLAINTEXT", l
 		o.Broker.Config = config.NewDynamic(c)
 	})
+}
+
+// secured returns the security of the second listener of c.
+func secured(t *testing.T, c *config.Broker) *security.Listener {
+	t.Helper()
+	m := security.NewManager(security.Options{})
+	if err := m.Update(c); err != nil {
+		t.Fatal(err)
+	}
+	return m.Listener(c.Listeners()[1].Name)
 }
 
 func saslToken(password string) *kmsg.SASLAuthenticateRequest {

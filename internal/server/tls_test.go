@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/config"
 	"barnabas/internal/pemstore"
 	"barnabas/test/real"
 
@@ -18,7 +19,9 @@ import (
 func startTLS(t *testing.T, set ...func(*Options)) (*harness, *tls.Config) {
 	t.Helper()
 	pem := real.PEM(t)
-	served, err := pemstore.Server(pem.Server, "")
+	c, err := config.NewBroker(map[string]string{
+		"listeners": "PLAINTEXT://localhost:0,SSL://localhost:0", "ssl.keystore.type": "PEM", "ssl.keystore.location": pem.Server,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +31,7 @@ func startTLS(t *testing.T, set ...func(*Options)) (*harness, *tls.Config) {
 	}
 	client.ServerName = "localhost"
 	h := start(t, append([]func(*Options){func(o *Options) {
-		o.Listeners[0].Protocol, o.Listeners[0].TLS = "SSL", served
+		o.Listeners[0].Protocol, o.Listeners[0].Security = "SSL", secured(t, c)
 	}}, set...)...)
 	return h, client
 }

@@ -1,4 +1,4 @@
-package broker
+package security
 
 import (
 	"crypto/tls"
@@ -8,8 +8,8 @@ import (
 	"barnabas/internal/pemstore"
 )
 
-// zkTLS returns what ZooKeeper is called with over TLS, or nil.
-func zkTLS(c *config.Broker) (*tls.Config, error) {
+// ZooKeeperTLS returns what ZooKeeper is called with over TLS, or nil.
+func ZooKeeperTLS(c *config.Broker) (*tls.Config, error) {
 	if !c.Bool("zookeeper.ssl.client.enable") {
 		return nil, nil
 	}

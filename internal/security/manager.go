@@ -1,0 +1,154 @@
+package security
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/peer"
+)
+
+// Options are the arguments of [NewManager]. All are optional.
+type Options struct {
+	Logger *slog.Logger
+	// Dial connects to identity providers.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// Manager holds the security of all listeners of a broker. Its methods are safe
+// for concurrent use.
+type Manager struct {
+	// Users are the SCRAM credentials. The broker keeps them current.
+	Users *Credentials
+
+	o         Options
+	listeners atomic.Pointer[map[string]*Listener] // by name; replaced by Update
+
+	mu struct {
+		sync.Mutex                 // serializes Update, which reads files
+		warned     map[string]bool // the warnings of the last Update
+	}
+}
+
+// NewManager returns a manager without listeners; [Manager.Update] adds them.
+func NewManager(o Options) *Manager {
+	if o.Logger == nil {
+		o.Logger = slog.Default()
+	}
+	m := &Manager{Users: NewCredentials(), o: o}
+	m.listeners.Store(&map[string]*Listener{})
+	return m
+}
+
+// Check reports every problem with the security settings of c. It reads the
+// files they name, and has no side effects and no network access.
+func Check(c *config.Broker) ([]config.Warning, error) {
+	var r report
+	NewManager(Options{}).load(c, &r)
+	_, err := ZooKeeperTLS(c)
+	return r.warnings, errors.Join(append(r.errs, err)...)
+}
+
+// CheckChange reports why a running broker cannot go from one configuration to
+// the next. Like [Check], it has no side effects.
+func CheckChange(_, next *config.Broker) error {
+	_, err := Check(next)
+	return err
+}
+
+// Update loads the listeners of c and rereads their files, even if no property
+// changed. New connections use the result at once. If the TLS or the SASL
+// settings of an existing listener fail to load, it keeps the previous ones; a
+// new listener is left out.
+func (m *Manager) Update(c *config.Broker) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var r report
+	m.load(c, &r)
+	warned := map[string]bool{}
+	for _, w := range r.warnings {
+		if warned[w.Text] = true; !m.mu.warned[w.Text] {
+			m.o.Logger.Warn("security configuration warning", "detail", w.Text)
+		}
+	}
+	m.mu.warned = warned
+	return errors.Join(r.errs...)
+}
+
+func (m *Manager) load(c *config.Broker, r *report) {
+	next := map[string]*Listener{}
+	for _, endpoint := range c.Listeners() {
+		l := m.Listener(endpoint.Name)
+		isNew := l == nil || l.protocol != endpoint.Protocol
+		if isNew {
+			l = newListener(endpoint)
+		}
+		b := builder{m: m, all: c, own: c.ForListener(endpoint.Name), listener: endpoint, report: r}
+		if l.load(&b) || !isNew {
+			next[endpoint.Name] = l
+		}
+	}
+	m.listeners.Store(&next)
+}
+
+// Listener returns the security of a listener, or nil if it is not loaded. The
+// result follows later updates.
+func (m *Manager) Listener(name string) *Listener { return (*m.listeners.Load())[name] }
+
+// HasSASL reports whether any listener uses SASL.
+func (m *Manager) HasSASL() bool {
+	for _, l := range *m.listeners.Load() {
+		if usesSASL(l.protocol) {
+			return true
+		}
+	}
+	return false
+}
+
+// CertificateExpiry returns when the certificate of each TLS listener expires.
+func (m *Manager) CertificateExpiry() map[string]time.Time {
+	expiry := map[string]time.Time{}
+	for name, l := range *m.listeners.Load() {
+		if t := l.tls.Load(); t != nil {
+			expiry[name] = t.expiry
+		}
+	}
+	return expiry
+}
+
+// Dialer connects to the named listener of other brokers, with the settings that
+// this broker's listener of that name has at the time of each connection.
+func (m *Manager) Dialer(listener string, base peer.Dialer, clientID string) peer.Dialer {
+	return dialer{m, listener, base, clientID}
+}
+
+type dialer struct {
+	m        *Manager
+	listener string
+	base     peer.Dialer
+	clientID string
+}
+
+func (d dialer) Dial(ctx context.Context, address string) (net.Conn, error) {
+	l := d.m.Listener(d.listener)
+	if l == nil {
+		return nil, fmt.Errorf("%w: listener %s is not configured", peer.ErrUnsafe, d.listener)
+	}
+	secured := d.base
+	if t := l.tls.Load(); t != nil {
+		secured = peer.TLS{Dialer: secured, Config: t.client}
+	}
+	if s := l.sasl.Load(); s != nil {
+		if s.login == nil {
+			return nil, fmt.Errorf("%w: %s is not an inter-broker listener", peer.ErrUnsafe, d.listener)
+		}
+		secured = peer.SASL{Dialer: secured, Mechanism: s.login, ClientID: d.clientID}
+	}
+	return secured.Dial(ctx, address)
+}
