@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/controller"
 	"barnabas/internal/coordinator/markers"
+	"barnabas/internal/dynconfig"
 	"barnabas/internal/interbroker"
 	"barnabas/internal/keeper"
 	"barnabas/internal/metadata"
@@ -107,7 +108,7 @@ type Broker struct {
 	peers      *interbroker.Client
 	api        *api.Broker
 	server     *server.Server
-	configs    *configWatcher
+	configs    *dynconfig.Watcher
 
 	again <-chan time.Time // of watch: the registration is looked at once more; nil: it was not refused
 

@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/api"
 	"barnabas/internal/config"
 	"barnabas/internal/controller"
+	"barnabas/internal/dynconfig"
 	"barnabas/internal/metadata"
 	"barnabas/internal/replica"
 	"barnabas/internal/server"
@@ -17,33 +18,13 @@ import (
 	"barnabas/internal/wire"
 )
 
-// readDynamicConfig puts in force what ZooKeeper holds for this broker, and
-// reads the topics' overrides.
-func (b *Broker) readDynamicConfig(ctx context.Context) error {
-	b.configs = newConfigWatcher(b.zk, b.log, b.config, b.info.ID, b.security.Users)
-	if err := b.configs.reencode(ctx); err != nil {
-		return fmt.Errorf("ZooKeeper: encoding passwords anew: %w", err)
-	}
-	if err := b.configs.reloadBroker(ctx); err != nil {
-		return fmt.Errorf("ZooKeeper: reading dynamic configuration: %w", err)
-	}
-	if err := b.configs.readAllTopics(ctx); err != nil {
-		return fmt.Errorf("ZooKeeper: reading the topics' configuration: %w", err)
-	}
-	if b.security.HasSASL() {
-		if err := b.configs.readAllUsers(ctx); err != nil {
-			return fmt.Errorf("ZooKeeper: reading the users' credentials: %w", err)
-		}
-	}
-	return nil
-}
-
 func (b *Broker) openStorage(context.Context) error {
 	manager, err := storage.Open(storage.Options{
 		FS: b.fs, BootID: b.bootID,
 		Dirs: b.info.LogDirs, Config: b.config.Load(), BrokerID: b.info.ID, ClusterID: b.info.ClusterID,
-		Topic:        b.configs.topic,
-		OnDirFailure: b.dirFailed,
+		Topic:         b.configs.Topic,
+		ConfirmConfig: func() bool { return b.configs.Confirm(b.ctx) },
+		OnDirFailure:  b.dirFailed,
 		OnEndCorrected: func(tp wire.TopicPartition) {
 			select {
 			case <-b.built:
@@ -103,7 +84,7 @@ func (b *Broker) build(context.Context) error {
 	b.groups = b.newGroups(c)
 	b.newTransactions(c)
 	b.replicas = replica.NewManager(replica.Options{
-		BrokerID: b.info.ID, Storage: b.storage, Topic: b.configs.shown, BrokerEpoch: b.epoch.Load,
+		BrokerID: b.info.ID, Storage: b.storage, Topic: b.configs.ReadableTopic, BrokerEpoch: b.epoch.Load,
 		LagTime:     func() time.Duration { return b.config.Load().Duration("replica.lag.time.max.ms") },
 		RoleChanged: b.roleChanged,
 		Logger:      b.log.With("part", "replica"),
@@ -130,8 +111,6 @@ func (b *Broker) build(context.Context) error {
 		Logger:                 b.log.With("part", "controller"),
 	})
 	b.onClose("inter-broker connections", func() error { b.peers.Close(); return nil })
-	b.configs.apply = b.replicas.SetTopicConfig
-	b.configs.changed = b.controller.TopicConfigChanged
 	cancel := b.config.Subscribe(func(old, now *config.Broker) {
 		if v := now.Bool("unclean.leader.election.enable"); v != old.Bool("unclean.leader.election.enable") {
 			b.controller.SetUncleanElection(v)
@@ -152,7 +131,7 @@ func (b *Broker) startController(context.Context) error {
 	b.running.Add(3)
 	go func() { defer b.running.Done(); b.watch() }()
 	go func() { defer b.running.Done(); b.peers.Run() }()
-	go func() { defer b.running.Done(); b.configs.run(b.ctx) }()
+	go func() { defer b.running.Done(); b.configs.Run(b.ctx) }()
 	b.onClose("watchers", func() error { b.running.Wait(); return nil })
 	b.onClose("controller", b.controller.Close)
 	return nil
@@ -181,7 +160,7 @@ func (b *Broker) serve(ctx context.Context) error {
 		ClusterID:           b.info.ClusterID,
 		Config:              b.config,
 		Metadata:            b.metadata,
-		ZooKeeper:           zkView{b.zk},
+		ZooKeeper:           dynconfig.NewStore(b.zk),
 		Controller:          b.controller,
 		Services:            b.controller,
 		Controlled:          local{b},

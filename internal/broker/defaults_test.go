@@ -34,14 +34,14 @@ func led(t *testing.T, b *Broker, topic string) *replica.Partition {
 	return p
 }
 
-// refusal holds the first who says that a topic's configuration is refused.
+// refusal blocks the first warning about a topic that has no config in ZooKeeper.
 type refusal struct {
 	held  chan struct{}
 	first atomic.Bool
 }
 
 func (r *refusal) Write(p []byte) (int, error) {
-	if bytes.Contains(p, []byte("configuration is refused")) && r.first.CompareAndSwap(false, true) {
+	if bytes.Contains(p, []byte("compaction suspended")) && r.first.CompareAndSwap(false, true) {
 		r.held <- struct{}{}
 		<-r.held
 	}
@@ -57,8 +57,6 @@ func TestADefaultThatChangesWhileAPartitionIsMadeIsInForce(t *testing.T) {
 	c.start(0)
 	defer c.stop(0)
 	b := c.brokers[0]
-	b.configs.setTopic(b.configs.beginRead(), "t", map[string]string{"retention.ms": "?"}) // so that the look at it is seen
-	b.configs.endRead()
 
 	made, changed := make(chan struct{}), make(chan error, 1)
 	go func() {

@@ -52,8 +52,6 @@ func (b *Broker) event(e zookeeper.Event) {
 		b.watchOwnNode(b.ctx)
 	case e.Path == znode.BrokerPath(b.info.ID):
 		b.watchOwnNode(b.ctx)
-	case e.Path == znode.ConfigChanges:
-		b.configs.notify()
 	}
 	b.controller.Event(e)
 }
@@ -83,7 +81,6 @@ func (b *Broker) sessionExpired(ctx context.Context) error {
 		b.log.Error("registering after the session expired; trying again", "err", err)
 		pause(ctx, refusedPause)
 	}
-	b.configs.notify()
 	b.controller.Elect()
 	b.watchOwnNode(ctx)
 	return nil

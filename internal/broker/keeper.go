@@ -20,14 +20,14 @@ func (b *Broker) openKeeper(context.Context) error {
 		return nil
 	}
 	dir := c.String("keeper.dir")
-	k, err := keeper.Open(keeper.Options{Dir: dir, Logger: b.log.With("part", "keeper"), MaxConnections: b.descriptors.keeper, MaxSessionTimeout: max(40*time.Second, sessionTimeout(c))})
+	k, err := keeper.Open(keeper.Options{Dir: dir, FS: b.fs, Logger: b.log.With("part", "keeper"), MaxConnections: b.descriptors.keeper, MaxSessionTimeout: max(40*time.Second, sessionTimeout(c))})
 	if err != nil {
 		return fmt.Errorf("keeper.dir %s: %w", absolute(dir), err)
 	}
 	b.keeper = k
 	b.onClose("keeper", k.Close)
 	if listen := c.String("keeper.listen"); listen != "" {
-		socket, err := net.Listen("tcp", listen)
+		socket, err := b.listen("tcp", listen)
 		if err != nil {
 			return fmt.Errorf("keeper.listen=%s: %w; choose another port, or none (keeper.listen=) to keep the embedded ZooKeeper inside the process", listen, err)
 		}
@@ -39,7 +39,7 @@ func (b *Broker) openKeeper(context.Context) error {
 		if err != nil {
 			return fmt.Errorf("keeper.ssl.keystore.location, keeper.ssl.truststore.location: %w", err)
 		}
-		socket, err := net.Listen("tcp", listen)
+		socket, err := b.listen("tcp", listen)
 		if err != nil {
 			return fmt.Errorf("keeper.ssl.listen=%s: %w", listen, err)
 		}

@@ -94,9 +94,9 @@ func TestWhatZooKeeperRefusesIsDoneOnceItDoesNot(t *testing.T) {
 		if _, _, err := zk.Create(t.Context(), znode.ConfigChanges+"/"+znode.ConfigChangePrefix, znode.EncodeConfigChange(entity), zookeeper.PersistentSequential); err != nil {
 			t.Fatal(err)
 		}
-		until(t, "reading it is refused", func() bool { return log.has("reading changed configuration") })
+		until(t, "reading it is refused", func() bool { return log.has("failed to read config") })
 		permit(t, zk, entity.Path(), jute.PermAll)
-		until(t, "it is in force", func() bool { return b.configs.topic("t").RetentionMs == 77 })
+		until(t, "it is in force", func() bool { return b.configs.Topic("t").RetentionMs == 77 })
 	})
 	t.Run("the note of a failed log dir", func(t *testing.T) {
 		permit(t, zk, znode.LogDirEvents, jute.PermAll&^jute.PermCreate)

@@ -2,10 +2,8 @@ package broker
 
 import (
 	"context"
-	"errors"
 	"slices"
 
-	"barnabas/internal/jute"
 	"barnabas/internal/metadata"
 	"barnabas/internal/wire"
 
@@ -17,36 +15,10 @@ import (
 type local struct{ b *Broker }
 
 func (l local) LeaderAndISR(ctx context.Context, r *kmsg.LeaderAndISRRequest) (*kmsg.LeaderAndISRResponse, error) {
-	if fresh := l.unknownTopics(r); len(fresh) > 0 {
-		err := l.b.configs.readTopics(ctx, fresh)
-		switch {
-		case errors.Is(err, jute.ErrNoAuth): // it may last: the controller is to go on with all else
-			l.b.log.Error("partitions are refused whose topics' overrides can't be read", "err", err)
-		case err != nil:
-			return nil, err
-		}
-	}
-	if err := l.setStraysAside(ctx, r); err != nil {
+	if err := l.b.configs.PrepareReplicas(ctx, r, l.b.replicas, l.b.storage); err != nil {
 		return nil, err
 	}
 	return l.b.replicas.ApplyLeaderAndISR(r), nil
-}
-
-// unknownTopics returns the topics that this broker has no replica of yet:
-// their configuration is read before their logs are made.
-func (l local) unknownTopics(r *kmsg.LeaderAndISRRequest) (fresh []string) {
-	unknown := func(name string) {
-		if l.b.replicas.Topic([]byte(name)) == nil && (len(fresh) == 0 || fresh[len(fresh)-1] != name) {
-			fresh = append(fresh, name)
-		}
-	}
-	for i := range r.TopicStates {
-		unknown(r.TopicStates[i].Topic)
-	}
-	for i := range r.PartitionStates { // v0 and v1
-		unknown(r.PartitionStates[i].Topic)
-	}
-	return fresh
 }
 
 func (l local) UpdateMetadata(_ context.Context, r *kmsg.UpdateMetadataRequest) (*kmsg.UpdateMetadataResponse, error) {
@@ -74,5 +46,6 @@ func sameBrokers(a, b *metadata.Cluster) bool {
 }
 
 func (l local) StopReplica(_ context.Context, r *kmsg.StopReplicaRequest) (*kmsg.StopReplicaResponse, error) {
+	defer l.b.configs.ReleaseReplicas(r, l.b.replicas)
 	return l.b.replicas.StopReplica(r), nil
 }

@@ -93,7 +93,7 @@ func TestATopicWhoseOverridesAreNotShownIsRefusedAlone(t *testing.T) {
 	}
 	permit(t, zk, path, jute.PermAll)
 	apply(2, wire.None, wire.None, wire.None)
-	if _, ok := b.storage.Log(tp); !ok || b.configs.topic("refused").RetentionMs != 77 {
+	if _, ok := b.storage.Log(tp); !ok || b.configs.Topic("refused").RetentionMs != 77 {
 		t.Error("there is no log, or it has not its topic's overrides")
 	}
 }

@@ -72,19 +72,36 @@ func (b *Broker) WithStored(perBroker, clusterWide map[string]string) (*Broker, 
 			slices.SortFunc(warnings, func(a, b Warning) int { return strings.Compare(a.Key, b.Key) })
 			return next, warnings
 		}
-		// A rule across properties. Leave out the key it is about; if that is
-		// not among the dynamic ones, there is no telling which: leave out all.
-		for _, e := range err.(Errors) {
-			before := len(perBroker) + len(clusterWide)
-			warnings = append(warnings, ignored(e))
-			delete(perBroker, e.Key)
-			delete(clusterWide, e.Key)
-			if len(perBroker)+len(clusterWide) == before {
-				clear(perBroker)
-				clear(clusterWide)
-			}
+		warnings = append(warnings, b.dropConflict(perBroker, clusterWide, First(err)))
+	}
+}
+
+// dropConflict removes the dynamic property that breaks a rule across
+// properties. The rule may name a static one; the cause is then found by trial.
+func (b *Broker) dropConflict(perBroker, clusterWide map[string]string, e *Error) Warning {
+	layers, warning := []map[string]string{perBroker, clusterWide}, ignored(e)
+	for _, layer := range layers {
+		if _, ok := layer[e.Key]; ok {
+			delete(layer, e.Key)
+			return warning
 		}
 	}
+	for _, layer := range layers {
+		for _, key := range slices.Sorted(maps.Keys(layer)) {
+			value := layer[key]
+			delete(layer, key)
+			if _, err := b.With(perBroker, clusterWide); err == nil || !strings.Contains(err.Error(), e.Text) {
+				warning.Key = key
+				return warning
+			}
+			layer[key] = value
+		}
+	}
+	if len(perBroker) == 0 { // no single property is the cause
+		clear(clusterWide)
+	}
+	clear(perBroker)
+	return warning
 }
 
 // Stored returns one layer of dynamic properties, as it was found in ZooKeeper,

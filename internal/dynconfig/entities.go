@@ -2,6 +2,7 @@ package dynconfig
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -78,9 +79,25 @@ func readEntities(ctx context.Context, zk *zookeeper.Client, entities []znode.Co
 			s.props, s.err = znode.DecodeConfig(r.Data)
 		}
 		if s.err != nil {
-			s.err = fmt.Errorf("%s: %w", paths[i], s.err)
+			s.props, s.err = salvage(r.Data), fmt.Errorf("%s: %w", paths[i], s.err)
 		}
 		found[distinct[i]] = s
 	}
 	return found, nil
+}
+
+// salvage returns the string values of a malformed config, so that one unquoted
+// number does not cancel the other keys. It returns nil for invalid JSON.
+func salvage(data []byte) map[string]string {
+	var node struct{ Config map[string]any }
+	if json.Unmarshal(data, &node) != nil || len(node.Config) == 0 {
+		return nil
+	}
+	props := map[string]string{}
+	for key, value := range node.Config {
+		if text, ok := value.(string); ok {
+			props[key] = text
+		}
+	}
+	return props
 }

@@ -22,10 +22,10 @@ type topic struct {
 	invalid  string        // the last reported validation error
 }
 
-// LoadTopics reads the overrides of topics whose logs are about to be opened:
+// loadTopics reads the overrides of topics whose logs are about to be opened:
 // topic creation sends no notification. The controller may have used another
 // ZooKeeper server, hence the sync (invariant 1).
-func (w *Watcher) LoadTopics(ctx context.Context, names []string) error {
+func (w *Watcher) loadTopics(ctx context.Context, names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
@@ -45,13 +45,6 @@ func (w *Watcher) LoadTopics(ctx context.Context, names []string) error {
 		}
 		return err
 	})
-}
-
-// Forget drops a topic that no longer has a replica on this broker.
-func (w *Watcher) Forget(name string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	delete(w.mu.topics, name)
 }
 
 // applyTopic applies a topic that was read again. The caller holds w.turn.
@@ -137,7 +130,7 @@ func (w *Watcher) TopicsInDoubt() (n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, t := range w.mu.topics {
-		if t.suspended() != "" {
+		if t.suspended() != "" || t.resolved != nil && w.stale.Load() {
 			n++
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"barnabas/internal/config"
@@ -33,6 +34,8 @@ type Watcher struct {
 	o        Options
 	follower *Follower
 	retry    chan struct{} // of capacity 1: failed is not empty
+	running  chan struct{} // closed by Run
+	stale    atomic.Bool   // the last Confirm failed
 
 	turn          turn // invariant 5; guards the fields below
 	subscriptions map[znode.EntityType][]func(znode.ConfigEntity, map[string]string)
@@ -60,7 +63,7 @@ func (s stored) equal(other stored) bool {
 
 // orLast keeps the last known properties if the read failed.
 func (s stored) orLast(last stored) stored {
-	if s.err != nil {
+	if s.err != nil && s.props == nil {
 		s.props = last.props
 	}
 	return s
@@ -71,7 +74,7 @@ func (s stored) orLast(last stored) stored {
 // o.Config.
 func Open(ctx context.Context, o Options) (*Watcher, error) {
 	w := &Watcher{
-		o: o, retry: make(chan struct{}, 1), turn: make(turn, 1),
+		o: o, retry: make(chan struct{}, 1), turn: make(turn, 1), running: make(chan struct{}),
 		subscriptions: map[znode.EntityType][]func(znode.ConfigEntity, map[string]string){},
 		delivered:     map[znode.ConfigEntity]map[string]string{},
 		failed:        map[znode.ConfigEntity]error{},
@@ -100,6 +103,7 @@ func Open(ctx context.Context, o Options) (*Watcher, error) {
 
 // Run applies changes until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {
+	close(w.running)
 	var following sync.WaitGroup
 	defer following.Wait()
 	following.Go(func() { w.follower.Run(ctx) })
@@ -122,6 +126,31 @@ func (w *Watcher) Run(ctx context.Context) {
 
 // CatchUp returns once every change announced before the call is applied.
 func (w *Watcher) CatchUp(ctx context.Context) error { return w.follower.CatchUp(ctx) }
+
+// confirmTimeout bounds the wait for ZooKeeper in Confirm.
+const confirmTimeout = 10 * time.Second
+
+// Confirm reports whether the applied configuration is current. Retention and
+// compaction ask before they delete: a broker that is cut off from ZooKeeper
+// cannot know that retention was raised meanwhile.
+func (w *Watcher) Confirm(ctx context.Context) bool {
+	bounded, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	select {
+	case <-w.running: // callbacks must not fire during startup
+	case <-bounded.Done():
+		return false
+	}
+	err := w.CatchUp(bounded)
+	switch stale := err != nil; {
+	case ctx.Err() != nil || w.stale.Swap(stale) == stale:
+	case stale:
+		w.o.Logger.Warn("retention and compaction suspended", "reason", "cannot confirm topic configs with ZooKeeper", "err", err)
+	default:
+		w.o.Logger.Info("retention and compaction resumed")
+	}
+	return err == nil
+}
 
 func (w *Watcher) scheduleRetry() {
 	select {

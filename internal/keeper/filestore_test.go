@@ -24,7 +24,7 @@ import (
 // onMemory returns options for a server whose files are in memory.
 func onMemory(m vfs.FS) Options {
 	o := quiet()
-	o.fs, o.Dir = m, "/keeper"
+	o.FS, o.Dir = m, "/keeper"
 	return o
 }
 
@@ -434,7 +434,7 @@ func TestWritesGoOnWhileASnapshotIsWritten(t *testing.T) {
 		return nil
 	})
 	o := quiet()
-	o.fs, o.Dir = fsys, t.TempDir()
+	o.FS, o.Dir = fsys, t.TempDir()
 	s := open(t, o)
 	c := connect(t, s)
 	const big = 1 << 20

@@ -37,9 +37,9 @@ type Options struct {
 	ContainersPerMinute  int           // deletions at most (znode.container.maxPerMinute); 10,000
 	ContainerNeverUsed   time.Duration // a container that never had a child goes after this (znode.container.maxNeverUsedIntervalMs); 0: never
 	Logger               *slog.Logger
+	FS                   vfs.FS // holds Dir; vfs.OS
 
-	fs    vfs.FS // where Dir is
-	store store  // a test's own
+	store store // a test's own
 }
 
 // dataDir is where ZooKeeper would say that its data is.
@@ -73,8 +73,8 @@ func (o Options) withDefaults() (Options, error) {
 	if o.ContainersPerMinute == 0 {
 		o.ContainersPerMinute = 10_000
 	}
-	if o.fs == nil {
-		o.fs = vfs.OS
+	if o.FS == nil {
+		o.FS = vfs.OS
 	}
 	if o.MaxBuffer == 0 {
 		o.MaxBuffer = 4 << 20
@@ -134,7 +134,7 @@ func Open(o Options) (*Server, error) {
 	case o.Dir == "":
 		s.store = memoryStore{}
 	default:
-		if s.store, err = openFiles(o.fs, o.Dir, o.Logger); err != nil {
+		if s.store, err = openFiles(o.FS, o.Dir, o.Logger); err != nil {
 			return nil, err
 		}
 	}

@@ -181,10 +181,21 @@ func (m *Manager) SetTopicConfig(topic string, c *config.Topic) {
 // DefaultsChanged gives every log the configuration that Options.Topic resolves
 // now. A log that is being made meanwhile is waited for: it may have been
 // resolved before.
-func (m *Manager) DefaultsChanged() {
+func (m *Manager) DefaultsChanged() { m.reloadConfigs(func(string) bool { return true }) }
+
+// ReloadTopicConfig is DefaultsChanged for one topic. It includes logs that the
+// controller has not assigned yet, because retention runs on them too.
+func (m *Manager) ReloadTopicConfig(topic string) {
+	m.reloadConfigs(func(name string) bool { return name == topic })
+}
+
+func (m *Manager) reloadConfigs(wanted func(topic string) bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, l := range m.o.Storage.Logs() {
+		if !wanted(l.Partition().Topic) {
+			continue
+		}
 		c := m.o.Topic(l.Partition().Topic)
 		p := m.Partition(l.Partition())
 		switch {

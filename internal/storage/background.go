@@ -115,7 +115,7 @@ func (m *Manager) tidy(now time.Time) {
 			d.removeDue(now)
 		}
 	}
-	if !due(&m.due.retention, now, m.config.Load().Duration("log.retention.check.interval.ms")) {
+	if !due(&m.due.retention, now, m.config.Load().Duration("log.retention.check.interval.ms")) || !m.o.ConfirmConfig() {
 		return
 	}
 	for _, d := range m.dirs {

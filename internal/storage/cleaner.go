@@ -108,8 +108,10 @@ func (k *cleaner) once(run *cleanerRun, now time.Time) bool {
 	if !ok {
 		return false
 	}
-	err := run.clean(job, now.UnixMilli())
-	l := job.log
+	l, err := job.log, errStale
+	if k.m.o.ConfirmConfig() && l.config.Load() == job.config && job.config.Compact {
+		err = run.clean(job, now.UnixMilli())
+	}
 	k.mu.Lock()
 	delete(k.mu.busy, l)
 	bad := err != nil && !errors.Is(err, errMoved) && !errors.Is(err, ErrClosed) && !errors.Is(err, errStale)
@@ -210,11 +212,12 @@ func (l *Log) mayBeCleaned() bool {
 // cleaning is a log to clean.
 type cleaning struct {
 	log        *Log
-	segments   []*segment // all but the active one
-	next       int64      // where the active one begins
-	changes    uint64     // Log.changes at the time
-	firstDirty int64      // below it the log was cleaned before
-	limit      int64      // the segments from this base on may not be cleaned yet
+	config     *config.Topic // the basis of this plan
+	segments   []*segment    // all but the active one
+	next       int64         // where the active one begins
+	changes    uint64        // Log.changes at the time
+	firstDirty int64         // below it the log was cleaned before
+	limit      int64         // the segments from this base on may not be cleaned yet
 	ratio      float64
 }
 
@@ -226,7 +229,7 @@ func (l *Log) cleanable(now int64) (cleaning, bool) {
 		return cleaning{}, false
 	}
 	c := l.config.Load()
-	job := cleaning{log: l, changes: l.changes.Load()}
+	job := cleaning{log: l, config: c, changes: l.changes.Load()}
 	segs := *l.segments.Load()
 	job.segments, job.next = segs[:len(segs)-1], segs[len(segs)-1].base
 	job.firstDirty = l.cleaned.Load()

@@ -65,6 +65,9 @@ type schedule struct {
 }
 
 func (o *Options) fill() {
+	if o.ConfirmConfig == nil {
+		o.ConfirmConfig = func() bool { return true }
+	}
 	if o.FS == nil {
 		o.FS = vfs.OS
 	}

@@ -49,6 +49,10 @@ type Options struct {
 	Now func() time.Time
 	// Logger is where lines go; nil means slog.Default().
 	Logger *slog.Logger
+
+	// ConfirmConfig is called, with no lock held, before retention or compaction
+	// runs. It reports whether the logs' configuration is current. Optional.
+	ConfirmConfig func() bool
 }
 
 // Identity is what meta.properties says of a log directory.
