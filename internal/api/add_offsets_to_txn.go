@@ -3,6 +3,7 @@ package api
 import (
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/wire"
@@ -19,6 +20,7 @@ var _ = register(API{
 		"flexible",
 		"TRANSACTION_ABORTABLE (KIP-890)",
 	},
+	Access: needs(acl.Write, acl.TransactionalID).and(acl.Read, acl.Group),
 	Handle: handleAddOffsetsToTxn,
 })
 
@@ -32,6 +34,14 @@ func handleAddOffsetsToTxn(b *Broker, q *Request) {
 		r := kmsg.NewPtrAddOffsetsToTxnResponse()
 		r.ErrorCode = transactionCode(code, q.Version >= 2)
 		q.Reply(r)
+	}
+	if !b.allows(q, acl.Write, acl.TransactionalID, in.TransactionalID) {
+		reply(wire.TransactionalIDAuthorizationFailed)
+		return
+	}
+	if !b.allows(q, acl.Read, acl.Group, in.Group) {
+		reply(wire.GroupAuthorizationFailed)
+		return
 	}
 	partition, ok := b.groupPartition(in.Group)
 	if !ok {

@@ -3,6 +3,7 @@ package api
 import (
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/wire"
@@ -20,6 +21,9 @@ var _ = register(API{
 		"many transactions at once, from brokers, which also ask only (KIP-890)",
 		"TRANSACTION_ABORTABLE (KIP-890)",
 	},
+	Access: needs(acl.Write, acl.TransactionalID).note("v0-3").
+		and(acl.Write, acl.Topic).note("v0-3").
+		and(acl.ClusterAction, acl.Cluster).note("v4+"),
 	Handle: handleAddPartitionsToTxn,
 })
 
@@ -36,6 +40,10 @@ func handleAddPartitionsToTxn(b *Broker, q *Request) {
 	in := new(kmsg.AddPartitionsToTxnRequest)
 	in.Default()
 	if !q.Decode(in) {
+		return
+	}
+	if q.Version >= 4 && !b.allowsCluster(q, acl.ClusterAction) {
+		q.Reply(&kmsg.AddPartitionsToTxnResponse{ErrorCode: clusterDenied})
 		return
 	}
 	var all []*adding
@@ -67,7 +75,7 @@ func (a *adding) add(topic string, partitions []int32) {
 	a.codes = make([]wire.Code, len(a.partitions))
 }
 
-// addPartitions asks the coordinator. If one partition is not there, none is added.
+// addPartitions asks the coordinator. If one partition is unknown or denied, none is added.
 func (b *Broker) addPartitions(g *gather, a *adding, version int16) {
 	setAll := func(code wire.Code) {
 		for i := range a.codes {
@@ -88,18 +96,24 @@ func (b *Broker) addPartitions(g *gather, a *adding, version int16) {
 		})
 		return
 	}
-	unknown := false
-	for _, p := range a.partitions {
-		unknown = unknown || b.Metadata.Partition(p.Topic, p.Partition) == nil
+	fromClient := version < 4
+	if fromClient && !b.allows(g.q, acl.Write, acl.TransactionalID, a.id) {
+		c.Answer(wire.TransactionalIDAuthorizationFailed)
+		return
 	}
-	if unknown {
-		codes := make([]wire.Code, len(a.partitions))
-		for i, p := range a.partitions {
+	codes, valid := make([]wire.Code, len(a.partitions)), 0
+	for i, p := range a.partitions {
+		switch {
+		case fromClient && (internalTopic(p.Topic) || !b.allows(g.q, acl.Write, acl.Topic, p.Topic)):
+			codes[i] = wire.TopicAuthorizationFailed
+		case b.Metadata.Partition(p.Topic, p.Partition) == nil:
+			codes[i] = wire.UnknownTopicOrPartition
+		default:
 			codes[i] = wire.OperationNotAttempted
-			if b.Metadata.Partition(p.Topic, p.Partition) == nil {
-				codes[i] = wire.UnknownTopicOrPartition
-			}
+			valid++
 		}
+	}
+	if valid < len(codes) {
 		c.Answer(codes)
 		return
 	}

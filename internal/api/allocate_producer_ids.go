@@ -3,12 +3,15 @@ package api
 import (
 	"context"
 
+	"barnabas/internal/acl"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 var _ = register(API{
 	Key: 67, Name: "AllocateProducerIds", Min: 0, Max: 0, MaxFrame: 64 << 10, Expansion: 4,
 	Versions: []string{"a block of producer ids for a broker (KIP-730)"},
+	Access:   onCluster(acl.ClusterAction, denyAllocateProducerIDs),
 	Handle:   handleAllocateProducerIDs,
 })
 

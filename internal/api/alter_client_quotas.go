@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/config"
 	"barnabas/internal/wire"
 
@@ -17,6 +18,7 @@ var _ = register(API{
 		"quotas of users, client ids and addresses (KIP-546)",
 		"flexible",
 	},
+	Access: onCluster(acl.AlterConfigs, denyAlterClientQuotas),
 	Handle: handleAlterClientQuotas,
 })
 

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/config"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,6 +16,7 @@ var _ = register(API{
 		"throttled after the answer (KIP-219)",
 		"flexible",
 	},
+	Access: needs(acl.AlterConfigs, acl.Topic).and(acl.AlterConfigs, acl.Cluster).note("broker configs"),
 	Handle: handleAlterConfigs,
 })
 
@@ -31,7 +33,7 @@ func handleAlterConfigs(b *Broker, q *Request) {
 	b.background(q, func(ctx context.Context) {
 		r := kmsg.NewPtrAlterConfigsResponse()
 		alter := func(i int) error { return b.replaceConfig(ctx, keys[i], in.Resources[i].Configs, in.ValidateOnly) }
-		for i, e := range b.alterResources(keys, alter) {
+		for i, e := range b.alterResources(q, keys, alter) {
 			answer := kmsg.NewAlterConfigsResponseResource()
 			answer.ResourceType, answer.ResourceName = keys[i].kind, keys[i].name
 			if e != nil {

@@ -3,6 +3,8 @@ package api
 import (
 	"context"
 
+	"barnabas/internal/acl"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -14,6 +16,7 @@ var _ = register(API{
 		"topic ids (KIP-841)",
 		"the epochs of the brokers in the ISR (KIP-903)",
 	},
+	Access: onCluster(acl.ClusterAction, denyAlterPartition),
 	Handle: handleAlterPartition,
 })
 

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/controller"
 	"barnabas/internal/wire"
 
@@ -12,6 +13,7 @@ import (
 var _ = register(API{
 	Key: 45, Name: "AlterPartitionReassignments", Min: 0, Max: 0, Expansion: 24,
 	Versions: []string{"other replicas for partitions, or null to cancel (KIP-455)"},
+	Access:   onCluster(acl.Alter, denyAlterPartitionReassignments),
 	Handle:   handleAlterPartitionReassignments,
 })
 

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"barnabas/internal/acl"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
 	"barnabas/internal/wire"
@@ -15,6 +16,7 @@ var _ = register(API{
 		"throttled after the answer (KIP-219)",
 		"flexible",
 	},
+	Access: onCluster(acl.Alter, denyAlterReplicaLogDirs),
 	Handle: handleAlterReplicaLogDirs,
 })
 

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/config"
 	"barnabas/internal/wire"
 
@@ -19,7 +20,7 @@ type resourceKey struct {
 
 // alterResources alters one resource after the other; one that is named twice is
 // refused.
-func (b *Broker) alterResources(keys []resourceKey, alter func(i int) error) []*Error {
+func (b *Broker) alterResources(q *Request, keys []resourceKey, alter func(i int) error) []*Error {
 	times := map[resourceKey]int{}
 	for _, k := range keys {
 		times[k]++
@@ -28,6 +29,8 @@ func (b *Broker) alterResources(keys []resourceKey, alter func(i int) error) []*
 	for i, k := range keys {
 		if times[k] > 1 {
 			refusals[i] = refuse(wire.InvalidRequest, "Each resource must appear at most once.")
+		} else if code := b.authorizeConfig(q, acl.AlterConfigs, k); code != wire.None {
+			refusals[i] = refuse(code, "")
 		} else {
 			refusals[i] = b.refusal("altering configs of "+k.name, alter(i))
 		}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/security"
 	"barnabas/internal/wire"
 	"barnabas/internal/znode"
@@ -15,6 +16,7 @@ import (
 var _ = register(API{
 	Key: 51, Name: "AlterUserScramCredentials", Min: 0, Max: 0, MaxFrame: 16 << 20, Expansion: 16,
 	Versions: []string{"sets and deletes SCRAM credentials (KIP-554)"},
+	Access:   onCluster(acl.Alter, denyAlterUserSCRAMCredentials),
 	Handle:   handleAlterUserSCRAMCredentials,
 })
 
@@ -32,13 +34,6 @@ func handleAlterUserSCRAMCredentials(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
-	users := map[string]bool{}
-	for _, d := range in.Deletions {
-		users[d.Name] = true
-	}
-	for _, u := range in.Upsertions {
-		users[u.Name] = true
-	}
 	r := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
 	answer := func(user string, e *Error) {
 		result := kmsg.AlterUserSCRAMCredentialsResponseResult{User: user}
@@ -50,7 +45,7 @@ func handleAlterUserSCRAMCredentials(b *Broker, q *Request) {
 		r.Results = append(r.Results, result)
 	}
 	if !b.Controller.IsActive() {
-		for _, user := range slices.Sorted(maps.Keys(users)) {
+		for _, user := range alteredUsers(in) {
 			answer(user, refuse(wire.NotController, explain(wire.NotController)))
 		}
 		q.Reply(r)
@@ -58,7 +53,7 @@ func handleAlterUserSCRAMCredentials(b *Broker, q *Request) {
 	}
 	changes, failed := scramChanges(in)
 	b.background(q, func(ctx context.Context) {
-		for _, user := range slices.Sorted(maps.Keys(users)) {
+		for _, user := range alteredUsers(in) {
 			e := failed[user]
 			if e == nil {
 				e = b.refusal("altering credentials of "+user, b.alterCredentials(ctx, user, changes[user]))
@@ -67,6 +62,18 @@ func handleAlterUserSCRAMCredentials(b *Broker, q *Request) {
 		}
 		q.Reply(r)
 	})
+}
+
+// alteredUsers returns the users that a request names, sorted.
+func alteredUsers(in *kmsg.AlterUserSCRAMCredentialsRequest) []string {
+	users := map[string]bool{}
+	for _, d := range in.Deletions {
+		users[d.Name] = true
+	}
+	for _, u := range in.Upsertions {
+		users[u.Name] = true
+	}
+	return slices.Sorted(maps.Keys(users))
 }
 
 // scramChanges checks the request and gathers the changes of each user.

@@ -15,6 +15,7 @@ var _ = register(API{
 		"flexible, but with the old response header; the client's name and version (KIP-511); finalized features (KIP-584); to a client that calls itself barnabas, a tagged field by which its brokers know one another",
 		"features whose minimum is 0 (KAFKA-17011)",
 	},
+	Access: unrestricted("precedes authentication"),
 	Handle: handleAPIVersions,
 })
 

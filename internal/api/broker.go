@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/authorizer"
 	"barnabas/internal/config"
 	"barnabas/internal/controller"
 	"barnabas/internal/jute"
@@ -73,6 +74,8 @@ type Broker struct {
 	// broker, and returns a code for each partition. ErrNotVerified: that broker
 	// can't tell.
 	VerifyTransaction func(ctx context.Context, broker int32, v Verification) ([]wire.Code, error)
+	// Authorizer holds the ACLs. If it is nil, everything is allowed.
+	Authorizer *authorizer.Authorizer
 	// Fetches holds the fetch sessions.
 	Fetches   *FetchSessions
 	ZooKeeper ZooKeeper
@@ -212,11 +215,3 @@ func (b *Broker) survive(q *Request) {
 		q.Fail(errPanic)
 	}
 }
-
-// authorizedOperations of a broker without an authorizer: all that the kind of
-// resource has (AclEntry.supportedOperations), a bit for each AclOperation code.
-const (
-	noOperations      = -1 << 31 // nobody asked
-	topicOperations   = 1<<3 | 1<<4 | 1<<5 | 1<<6 | 1<<7 | 1<<8 | 1<<10 | 1<<11
-	clusterOperations = 1<<5 | 1<<7 | 1<<8 | 1<<9 | 1<<10 | 1<<11 | 1<<12
-)

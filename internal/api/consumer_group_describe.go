@@ -1,8 +1,10 @@
 package api
 
 import (
+	"slices"
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/wire"
@@ -13,6 +15,7 @@ import (
 var _ = register(API{
 	Key: 69, Name: "ConsumerGroupDescribe", Min: 0, Max: 0, MaxFrame: 16 << 20, Expansion: 64,
 	Versions: []string{"groups whose assignment the coordinator makes (KIP-848)"},
+	Access:   needs(acl.Describe, acl.Group).and(acl.Describe, acl.Topic).note("assigned topics"),
 	Handle:   handleConsumerGroupDescribe,
 })
 
@@ -34,7 +37,12 @@ func handleConsumerGroupDescribe(b *Broker, q *Request) {
 				*at = *answer.(*kmsg.ConsumerGroupDescribeResponseGroup)
 				at.AuthorizedOperations = noOperations
 				if in.IncludeAuthorizedOperations {
-					at.AuthorizedOperations = groupOperations
+					at.AuthorizedOperations = b.operations(q, acl.Group, id)
+				}
+				if !b.allowsAssignedTopics(q, at) {
+					*at = kmsg.NewConsumerGroupDescribeResponseGroup()
+					at.Group, at.ErrorCode = id, int16(wire.TopicAuthorizationFailed)
+					at.ErrorMessage = text("The group is assigned topics that the client is not authorized to describe.")
 				}
 			},
 			func(code wire.Code) {
@@ -45,6 +53,24 @@ func handleConsumerGroupDescribe(b *Broker, q *Request) {
 			c.Fail(wire.UnsupportedVersion)
 			continue
 		}
+		if !b.allows(q, acl.Describe, acl.Group, id) {
+			c.Fail(wire.GroupAuthorizationFailed)
+			continue
+		}
 		b.atGroup(id, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) { m.ConsumerDescribe(id, c, out) })
 	}
+}
+
+// allowsAssignedTopics reports whether the sender may describe every topic in a
+// group's assignments, which Kafka requires since 4.0.
+func (b *Broker) allowsAssignedTopics(q *Request, g *kmsg.ConsumerGroupDescribeResponseGroup) bool {
+	for i := range g.Members {
+		m := &g.Members[i]
+		for _, t := range slices.Concat(m.Assignment.TopicPartitions, m.TargetAssignment.TopicPartitions) {
+			if t.Topic != "" && !b.allows(q, acl.Describe, acl.Topic, t.Topic) {
+				return false
+			}
+		}
+	}
+	return true
 }

@@ -3,6 +3,7 @@ package api
 import (
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/wire"
@@ -16,6 +17,7 @@ var _ = register(API{
 		"membership of a group whose assignment the coordinator makes (KIP-848)",
 		"members make their ids (KIP-1082); without the protocol it is not listed; topics by a regular expression of RE2",
 	},
+	Access: needs(acl.Read, acl.Group).and(acl.Describe, acl.Topic).note("subscribed topics, and filters regex matches"),
 	Handle: handleConsumerGroupHeartbeat,
 })
 
@@ -31,12 +33,33 @@ func handleConsumerGroupHeartbeat(b *Broker, q *Request) {
 		fail(code)
 		return
 	}
-	clientID, host := q.ClientID, clientHost(q)
+	if !b.allows(q, acl.Read, acl.Group, in.Group) {
+		fail(wire.GroupAuthorizationFailed)
+		return
+	}
+	for _, topic := range in.SubscribedTopicNames {
+		if !b.allows(q, acl.Describe, acl.Topic, topic) {
+			fail(wire.TopicAuthorizationFailed)
+			return
+		}
+	}
+	clientID, host, view := q.ClientID, clientHost(q), b.topicView(q)
 	b.askGroup(q, in.Group,
 		func(r any) { q.Reply(r.(*kmsg.ConsumerGroupHeartbeatResponse)) }, fail,
 		func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
-			m.ConsumerHeartbeat(in, clientID, host, c, now, out)
+			m.ConsumerHeartbeat(in, clientID, host, view, c, now, out)
 		})
+}
+
+// topicView limits regex subscriptions to the topics that the sender may describe.
+func (b *Broker) topicView(q *Request) groups.TopicView {
+	if b.Authorizer == nil {
+		return groups.TopicView{}
+	}
+	policy, subject := b.Authorizer.Policy(), q.Conn.subject()
+	return groups.TopicView{Version: policy.Version(), Hidden: func(topic string) bool {
+		return !policy.Permitted(subject, acl.Topic, topic).Has(acl.Describe)
+	}}
 }
 
 // strangersPatience is how long another broker may take to say that it is

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,6 +17,7 @@ var _ = register(API{
 		"the broker's epoch (KIP-380)",
 		"flexible",
 	},
+	Access: onCluster(acl.ClusterAction, denyControlledShutdown),
 	Handle: handleControlledShutdown,
 })
 

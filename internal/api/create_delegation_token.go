@@ -3,6 +3,7 @@ package api
 import (
 	"strings"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/config"
 	"barnabas/internal/wire"
 
@@ -17,6 +18,7 @@ var _ = register(API{
 		"flexible",
 		"for another user (KIP-373)",
 	},
+	Access: needs(acl.CreateTokens, acl.User).note("for another owner"),
 	Handle: handleCreateDelegationToken,
 })
 

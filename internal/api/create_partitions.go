@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/controller"
 	"barnabas/internal/jute"
 	"barnabas/internal/wire"
@@ -23,6 +24,7 @@ var _ = register(API{
 		"flexible",
 		"THROTTLING_QUOTA_EXCEEDED (KIP-599)",
 	},
+	Access: needs(acl.Alter, acl.Topic),
 	Handle: handleCreatePartitions,
 })
 
@@ -40,7 +42,9 @@ func handleCreatePartitions(b *Broker, q *Request) {
 		q.Reply(r)
 		return
 	}
-	b.patience(q, func(ctx, waiting context.Context) { q.Reply(b.growTopics(b.reach(ctx, in.TimeoutMillis), waiting, in)) })
+	b.patience(q, func(ctx, waiting context.Context) {
+		q.Reply(b.growTopics(b.reach(ctx, in.TimeoutMillis), waiting, q, in))
+	})
 }
 
 func partitionsResult(topic string, e *Error) kmsg.CreatePartitionsResponseTopic {
@@ -52,7 +56,7 @@ func partitionsResult(topic string, e *Error) kmsg.CreatePartitionsResponseTopic
 	return t
 }
 
-func (b *Broker) growTopics(ctx, waiting context.Context, in *kmsg.CreatePartitionsRequest) *kmsg.CreatePartitionsResponse {
+func (b *Broker) growTopics(ctx, waiting context.Context, q *Request, in *kmsg.CreatePartitionsRequest) *kmsg.CreatePartitionsResponse {
 	times := map[string]int{}
 	for _, t := range in.Topics {
 		times[t.Topic]++
@@ -61,6 +65,10 @@ func (b *Broker) growTopics(ctx, waiting context.Context, in *kmsg.CreatePartiti
 	grown := map[string]int{}
 	for _, t := range in.Topics {
 		if times[t.Topic] > 1 {
+			continue
+		}
+		if !b.allows(q, acl.Alter, acl.Topic, t.Topic) {
+			failed[t.Topic] = refuse(wire.TopicAuthorizationFailed, "The topic authorization is failed.")
 			continue
 		}
 		if err := b.growTopic(ctx, t, in.ValidateOnly); err != nil {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/config"
 	"barnabas/internal/controller"
 	"barnabas/internal/wire"
@@ -24,6 +25,9 @@ var _ = register(API{
 		"THROTTLING_QUOTA_EXCEEDED (KIP-599)",
 		"topic ids (KIP-516)",
 	},
+	Access: needs(acl.Create, acl.Topic).
+		and(acl.Create, acl.Cluster).note("alternative").
+		and(acl.DescribeConfigs, acl.Topic).note("for the configs in the response"),
 	Handle: handleCreateTopics,
 })
 
@@ -53,18 +57,19 @@ func handleCreateTopics(b *Broker, q *Request) {
 		return
 	}
 	b.patience(q, func(ctx, waiting context.Context) {
-		b.createWished(b.reach(ctx, in.TimeoutMillis), waiting, in, r, times)
+		b.createWished(b.reach(ctx, in.TimeoutMillis), waiting, q, in, r, times)
+		b.withholdConfigs(q, r)
 		q.Reply(r)
 	})
 }
 
-func (b *Broker) createWished(ctx, waiting context.Context, in *kmsg.CreateTopicsRequest, r *kmsg.CreateTopicsResponse, times map[string]int) {
+func (b *Broker) createWished(ctx, waiting context.Context, q *Request, in *kmsg.CreateTopicsRequest, r *kmsg.CreateTopicsResponse, times map[string]int) {
 	var topics []controller.NewTopic
 	var at []int
 	names := b.topicNames(ctx)
 	for i := range in.Topics {
 		want, answer := &in.Topics[i], &r.Topics[i]
-		t, err := b.planWished(ctx, want, times[want.Topic], names)
+		t, err := b.planWished(ctx, q, want, times[want.Topic], names)
 		if err != nil {
 			b.failTopic(answer, err)
 			continue
@@ -99,6 +104,20 @@ func (b *Broker) createWished(ctx, waiting context.Context, in *kmsg.CreateTopic
 	}
 }
 
+// withholdConfigs removes from a response what requires DescribeConfigs.
+func (b *Broker) withholdConfigs(q *Request, r *kmsg.CreateTopicsResponse) {
+	for i := range r.Topics {
+		t := &r.Topics[i]
+		if b.allowsQuietly(q, acl.DescribeConfigs, acl.Topic, t.Topic) {
+			continue
+		}
+		t.TopicID, t.NumPartitions, t.ReplicationFactor, t.Configs = wire.UUID{}, -1, -1, t.Configs[:0]
+		if code := wire.Code(t.ErrorCode); code == wire.None || code == wire.TopicAuthorizationFailed {
+			t.ConfigErrorCode = int16(wire.TopicAuthorizationFailed)
+		}
+	}
+}
+
 func (b *Broker) failTopic(answer *kmsg.CreateTopicsResponseTopic, err error) {
 	e := b.refusal("creating topic "+answer.Topic, err)
 	answer.ErrorCode, answer.ErrorMessage = int16(e.Code), text(e.Message)
@@ -107,13 +126,15 @@ func (b *Broker) failTopic(answer *kmsg.CreateTopicsResponseTopic, err error) {
 }
 
 // planWished turns a request's topic into a plan.
-func (b *Broker) planWished(ctx context.Context, t *kmsg.CreateTopicsRequestTopic, times int, names func() ([]string, error)) (controller.NewTopic, error) {
+func (b *Broker) planWished(ctx context.Context, q *Request, t *kmsg.CreateTopicsRequestTopic, times int, names func() ([]string, error)) (controller.NewTopic, error) {
 	none := controller.NewTopic{}
 	switch {
 	case times > 1:
 		return none, refuse(wire.InvalidRequest, "Found multiple entries for this topic.")
 	case t.Topic == raftTopic:
 		return none, refuse(wire.InvalidRequest, "Creation of internal topic "+raftTopic+" is prohibited.")
+	case !b.allowsCreating(q, t.Topic):
+		return none, refuse(wire.TopicAuthorizationFailed, "Authorization failed.")
 	case b.Metadata.Topic(t.Topic) != nil:
 		return none, topicExists(t.Topic)
 	}

@@ -1,6 +1,9 @@
 package api
 
 import (
+	"context"
+
+	"barnabas/internal/acl"
 	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,26 +17,49 @@ var _ = register(API{
 		"flexible",
 		"users as resources (KIP-373)",
 	},
+	Access: onCluster(acl.Alter, denyDeleteACLs),
 	Handle: handleDeleteACLs,
 })
 
-func handleDeleteACLs(_ *Broker, q *Request) {
+func handleDeleteACLs(b *Broker, q *Request) {
 	in := kmsg.NewPtrDeleteACLsRequest()
 	if !q.Decode(in) {
 		return
 	}
-	r := kmsg.NewPtrDeleteACLsResponse()
-	for _, f := range in.Filters {
-		if q.Version == 0 {
-			f.ResourcePatternType = kmsg.ACLResourcePatternTypeLiteral
+	filters := make([]acl.Filter, len(in.Filters))
+	for i, f := range in.Filters {
+		filters[i] = acl.Filter{
+			Resource: acl.ResourceType(f.ResourceType), Type: patternType(q, f.ResourcePatternType), Name: f.ResourceName,
+			Principal: f.Principal, Host: f.Host, Operation: acl.Operation(f.Operation), Permission: acl.Permission(f.PermissionType),
 		}
-		if !knownACL(f.ResourceType, f.ResourcePatternType, f.Operation, f.PermissionType) {
+		if !filters[i].Valid() {
 			q.malformed()
 			return
 		}
-		result := kmsg.NewDeleteACLsResponseResult()
-		result.ErrorCode, result.ErrorMessage = int16(wire.SecurityDisabled), text(noAuthorizer)
-		r.Results = append(r.Results, result)
 	}
-	q.Reply(r)
+	r := &kmsg.DeleteACLsResponse{Results: make([]kmsg.DeleteACLsResponseResult, len(filters))}
+	if b.Authorizer == nil {
+		for i := range r.Results {
+			r.Results[i].ErrorCode, r.Results[i].ErrorMessage = int16(wire.SecurityDisabled), text(noAuthorizer)
+		}
+		q.Reply(r)
+		return
+	}
+	b.background(q, func(ctx context.Context) {
+		for i, d := range b.Authorizer.Delete(ctx, filters) {
+			result := &r.Results[i]
+			if d.Err != nil {
+				result.ErrorCode, result.ErrorMessage = b.aclError("deleting ACLs", d.Err)
+			}
+			for _, deleted := range d.Deleted {
+				b.Log.Info("deleted ACL", aclAttributes(q, deleted)...)
+				p, e := deleted.Pattern, deleted.Entry
+				result.MatchingACLs = append(result.MatchingACLs, kmsg.DeleteACLsResponseResultMatchingACL{
+					ResourceType: kmsg.ACLResourceType(p.Resource), ResourceName: p.Name, ResourcePatternType: kmsg.ACLResourcePatternType(p.Type),
+					Principal: e.Principal, Host: e.Host, Operation: kmsg.ACLOperation(e.Operation), PermissionType: kmsg.ACLPermissionType(e.Permission),
+				})
+			}
+		}
+		q.Reply(r)
+	})
 }

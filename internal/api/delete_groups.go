@@ -3,6 +3,7 @@ package api
 import (
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/wire"
@@ -17,6 +18,7 @@ var _ = register(API{
 		"throttled after the answer, not before it (KIP-219)",
 		"flexible",
 	},
+	Access: needs(acl.Delete, acl.Group),
 	Handle: handleDeleteGroups,
 })
 
@@ -35,6 +37,10 @@ func handleDeleteGroups(b *Broker, q *Request) {
 		c := all.call(
 			func(answer any) { at.ErrorCode = int16(answer.(wire.Code)) },
 			func(code wire.Code) { at.ErrorCode = int16(code) })
+		if !b.allows(q, acl.Delete, acl.Group, id) {
+			c.Fail(wire.GroupAuthorizationFailed)
+			continue
+		}
 		b.atGroup(id, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) { m.Delete(id, c, out) })
 	}
 }

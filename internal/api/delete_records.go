@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
 	"barnabas/internal/wire"
@@ -18,6 +19,7 @@ var _ = register(API{
 		"throttled after the answer, not before it (KIP-219)",
 		"flexible",
 	},
+	Access: needs(acl.Delete, acl.Topic),
 	Handle: handleDeleteRecords,
 })
 
@@ -30,7 +32,7 @@ func handleDeleteRecords(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
-	b.patience(q, func(_, waiting context.Context) { q.Reply(b.deleteRecords(waiting, in)) })
+	b.patience(q, func(_, waiting context.Context) { q.Reply(b.deleteRecords(waiting, q, in)) })
 }
 
 // deletion is a partition whose followers have not followed yet.
@@ -40,7 +42,7 @@ type deletion struct {
 	answer *kmsg.DeleteRecordsResponseTopicPartition
 }
 
-func (b *Broker) deleteRecords(waiting context.Context, in *kmsg.DeleteRecordsRequest) *kmsg.DeleteRecordsResponse {
+func (b *Broker) deleteRecords(waiting context.Context, q *Request, in *kmsg.DeleteRecordsRequest) *kmsg.DeleteRecordsResponse {
 	r := kmsg.NewPtrDeleteRecordsResponse()
 	r.Topics = make([]kmsg.DeleteRecordsResponseTopic, len(in.Topics))
 	var waits []deletion
@@ -48,9 +50,14 @@ func (b *Broker) deleteRecords(waiting context.Context, in *kmsg.DeleteRecordsRe
 		at := &r.Topics[i]
 		at.Topic = t.Topic
 		at.Partitions = make([]kmsg.DeleteRecordsResponseTopicPartition, len(t.Partitions))
+		allowed := b.allows(q, acl.Delete, acl.Topic, t.Topic)
 		for j, p := range t.Partitions {
 			answer := &at.Partitions[j]
 			answer.Partition, answer.LowWatermark = p.Partition, -1
+			if !allowed {
+				answer.ErrorCode = int16(wire.TopicAuthorizationFailed)
+				continue
+			}
 			part, target, code := b.deleteBelow(t.Topic, p.Partition, p.Offset)
 			if code != wire.None {
 				answer.ErrorCode = int16(code)

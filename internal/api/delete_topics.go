@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/wire"
 	"barnabas/internal/znode"
 
@@ -21,6 +22,7 @@ var _ = register(API{
 		"error messages, THROTTLING_QUOTA_EXCEEDED (KIP-599)",
 		"topics by id (KIP-516)",
 	},
+	Access: needs(acl.Delete, acl.Topic).and(acl.Describe, acl.Topic).note("by topic id"),
 	Handle: handleDeleteTopics,
 })
 
@@ -59,7 +61,7 @@ func handleDeleteTopics(b *Broker, q *Request) {
 		failAll(wire.InvalidRequest)
 	default:
 		b.patience(q, func(ctx, waiting context.Context) {
-			b.deleteTopics(b.reach(ctx, in.TimeoutMillis), waiting, r.Topics, time.Duration(in.TimeoutMillis)*time.Millisecond)
+			b.deleteTopics(b.reach(ctx, in.TimeoutMillis), waiting, q, r.Topics, time.Duration(in.TimeoutMillis)*time.Millisecond)
 			q.Reply(r)
 		})
 	}
@@ -67,7 +69,7 @@ func handleDeleteTopics(b *Broker, q *Request) {
 
 // deleteTopics queues the topics for deletion, fills in the codes, and waits
 // until this broker's metadata has lost them.
-func (b *Broker) deleteTopics(ctx, waiting context.Context, topics []kmsg.DeleteTopicsResponseTopic, timeout time.Duration) {
+func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, topics []kmsg.DeleteTopicsResponseTopic, timeout time.Duration) {
 	var names []string
 	codes := map[string]wire.Code{}
 	for i := range topics {
@@ -78,7 +80,15 @@ func (b *Broker) deleteTopics(ctx, waiting context.Context, topics []kmsg.Delete
 				t.ErrorCode = int16(wire.UnknownTopicID)
 				continue
 			}
+			if !b.allows(q, acl.Describe, acl.Topic, known.Name) {
+				t.ErrorCode = int16(wire.TopicAuthorizationFailed) // the name stays null
+				continue
+			}
 			t.Topic = &known.Name
+		}
+		if !b.allows(q, acl.Delete, acl.Topic, *t.Topic) {
+			t.ErrorCode = int16(wire.TopicAuthorizationFailed)
+			continue
 		}
 		if _, seen := codes[*t.Topic]; seen {
 			continue

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"barnabas/internal/acl"
 	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,6 +15,7 @@ var _ = register(API{
 		"flexible",
 		"users as resources (KIP-373)",
 	},
+	Access: onCluster(acl.Describe, denyDescribeACLs),
 	Handle: handleDescribeACLs,
 })
 
@@ -21,29 +23,44 @@ var _ = register(API{
 // authorizer.class.name answers.
 const noAuthorizer = "No Authorizer is configured on the broker"
 
-func handleDescribeACLs(_ *Broker, q *Request) {
+func handleDescribeACLs(b *Broker, q *Request) {
 	in := kmsg.NewPtrDescribeACLsRequest()
 	if !q.Decode(in) {
 		return
 	}
-	if !knownACL(in.ResourceType, in.ResourcePatternType, in.Operation, in.PermissionType) {
+	filter := acl.Filter{
+		Resource: acl.ResourceType(in.ResourceType), Type: patternType(q, in.ResourcePatternType), Name: in.ResourceName,
+		Principal: in.Principal, Host: in.Host, Operation: acl.Operation(in.Operation), Permission: acl.Permission(in.PermissionType),
+	}
+	if !filter.Valid() {
 		q.malformed()
 		return
 	}
 	r := kmsg.NewPtrDescribeACLsResponse()
-	r.ErrorCode, r.ErrorMessage = int16(wire.SecurityDisabled), text(noAuthorizer)
+	if b.Authorizer == nil {
+		r.ErrorCode, r.ErrorMessage = int16(wire.SecurityDisabled), text(noAuthorizer)
+		q.Reply(r)
+		return
+	}
+	r.ErrorMessage = new("")
+	var previous acl.Pattern
+	for _, found := range b.Authorizer.Policy().Find(filter) {
+		if p := found.Pattern; p != previous {
+			previous = p
+			r.Resources = append(r.Resources, kmsg.DescribeACLsResponseResource{
+				ResourceType: kmsg.ACLResourceType(p.Resource), ResourceName: p.Name, ResourcePatternType: kmsg.ACLResourcePatternType(p.Type)})
+		}
+		last, e := &r.Resources[len(r.Resources)-1], found.Entry
+		last.ACLs = append(last.ACLs, kmsg.DescribeACLsResponseResourceACL{
+			Principal: e.Principal, Host: e.Host, Operation: kmsg.ACLOperation(e.Operation), PermissionType: kmsg.ACLPermissionType(e.Permission)})
+	}
 	q.Reply(r)
 }
 
-// knownACL tells whether Kafka has names for these; it closes the connection of
-// a request with others (CreateAclsRequest.validate and its kin).
-func knownACL(resource kmsg.ACLResourceType, pattern kmsg.ACLResourcePatternType, operation kmsg.ACLOperation, permission kmsg.ACLPermissionType) bool {
-	const (
-		resources   = 7  // User
-		patterns    = 4  // PREFIXED
-		operations  = 14 // DESCRIBE_TOKENS
-		permissions = 3  // ALLOW
-	)
-	in := func(v int8, most int8) bool { return v > 0 && v <= most }
-	return in(int8(resource), resources) && in(int8(pattern), patterns) && in(int8(operation), operations) && in(int8(permission), permissions)
+// patternType converts a pattern type. Version 0 has only literal patterns.
+func patternType(q *Request, t kmsg.ACLResourcePatternType) acl.PatternType {
+	if q.Version == 0 {
+		return acl.Literal
+	}
+	return acl.PatternType(t)
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,6 +17,7 @@ var _ = register(API{
 		"quotas that match a filter (KIP-546)",
 		"flexible",
 	},
+	Access: onCluster(acl.DescribeConfigs, denyDescribeClientQuotas),
 	Handle: handleDescribeClientQuotas,
 })
 

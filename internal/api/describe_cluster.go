@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,6 +16,8 @@ var _ = register(API{
 		"brokers, controller, cluster id, authorized operations (KIP-700)",
 		"the kind of end point asked for: brokers or controllers (KIP-919)",
 	},
+	Access: needs(acl.Describe, acl.Cluster).note("only for authorized operations and `barnabas why`").
+		and(acl.Describe, acl.Topic).note("only for `barnabas why`"),
 	Handle: handleDescribeCluster,
 })
 
@@ -42,7 +45,7 @@ func handleDescribeCluster(b *Broker, q *Request) {
 	r.ClusterID, r.ControllerID = b.ClusterID, c.ControllerID
 	r.ClusterAuthorizedOperations = noOperations
 	if in.IncludeClusterAuthorizedOperations {
-		r.ClusterAuthorizedOperations = clusterOperations
+		r.ClusterAuthorizedOperations = b.clusterOperations(q)
 	}
 	for _, broker := range c.Brokers {
 		if e := broker.Endpoint(q.Conn.Listener); e != nil {
@@ -50,6 +53,15 @@ func handleDescribeCluster(b *Broker, q *Request) {
 		}
 	}
 	if topic, asked := asksWhy(&in.UnknownTags); asked {
+		// The reasons name log directories, which DescribeLogDirs protects.
+		if !b.allowsCluster(q, acl.Describe) {
+			refuse(wire.ClusterAuthorizationFailed, explain(wire.ClusterAuthorizationFailed))
+			return
+		}
+		if !b.allows(q, acl.Describe, acl.Topic, topic) {
+			refuse(wire.TopicAuthorizationFailed, explain(wire.TopicAuthorizationFailed))
+			return
+		}
 		b.background(q, func(ctx context.Context) {
 			b.answerWhy(ctx, topic, r)
 			q.Reply(r)

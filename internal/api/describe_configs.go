@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/config"
 	"barnabas/internal/wire"
 
@@ -21,6 +22,7 @@ var _ = register(API{
 		"types and documentation (KIP-569)",
 		"flexible",
 	},
+	Access: needs(acl.DescribeConfigs, acl.Topic).and(acl.DescribeConfigs, acl.Cluster).note("broker configs"),
 	Handle: handleDescribeConfigs,
 })
 
@@ -42,6 +44,9 @@ func handleDescribeConfigs(b *Broker, q *Request) {
 	}
 	b.background(q, func(ctx context.Context) {
 		b.replyConfigs(q, in, func(res kmsg.DescribeConfigsRequestResource) ([]config.Entry, error) {
+			if code := b.authorizeConfig(q, acl.DescribeConfigs, resourceKey{res.ResourceType, res.ResourceName}); code != wire.None {
+				return nil, refuse(code, explain(code))
+			}
 			return b.describe(ctx, res)
 		})
 	})

@@ -1,6 +1,10 @@
 package api
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"barnabas/internal/acl"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 var _ = register(API{
 	Key: 41, Name: "DescribeDelegationToken", Min: 0, Max: 3, MaxFrame: 1 << 20, Expansion: 16, Reuse: true,
@@ -10,6 +14,8 @@ var _ = register(API{
 		"flexible",
 		"who asked for the token (KIP-373)",
 	},
+	Access: needs(acl.Describe, acl.DelegationToken).note("tokens of other users").
+		and(acl.DescribeTokens, acl.User).note("alternative"),
 	Handle: handleDescribeDelegationToken,
 })
 

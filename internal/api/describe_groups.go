@@ -3,6 +3,7 @@ package api
 import (
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/wire"
@@ -20,11 +21,9 @@ var _ = register(API{
 		"static members (KIP-345)",
 		"flexible",
 	},
+	Access: needs(acl.Describe, acl.Group),
 	Handle: handleDescribeGroups,
 })
-
-// groupOperations are what may be done to a group: READ, DELETE, DESCRIBE.
-const groupOperations = 1<<3 | 1<<6 | 1<<8
 
 func handleDescribeGroups(b *Broker, q *Request) {
 	in := new(kmsg.DescribeGroupsRequest)
@@ -42,13 +41,17 @@ func handleDescribeGroups(b *Broker, q *Request) {
 				*at = *answer.(*kmsg.DescribeGroupsResponseGroup)
 				at.AuthorizedOperations = noOperations
 				if in.IncludeAuthorizedOperations {
-					at.AuthorizedOperations = groupOperations
+					at.AuthorizedOperations = b.operations(q, acl.Group, id)
 				}
 			},
 			func(code wire.Code) {
 				*at = kmsg.NewDescribeGroupsResponseGroup()
 				at.Group, at.ErrorCode = id, int16(code)
 			})
+		if !b.allows(q, acl.Describe, acl.Group, id) {
+			c.Fail(wire.GroupAuthorizationFailed)
+			continue
+		}
 		b.atGroup(id, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) { m.Describe(id, c, out) })
 	}
 }

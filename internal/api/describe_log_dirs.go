@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,6 +19,7 @@ var _ = register(API{
 		"a code for the whole answer",
 		"total and usable bytes (KIP-827)",
 	},
+	Access: onCluster(acl.Describe, denyDescribeLogDirs),
 	Handle: handleDescribeLogDirs,
 })
 

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"barnabas/internal/acl"
 	"barnabas/internal/storage"
 	"barnabas/internal/wire"
 
@@ -10,6 +11,7 @@ import (
 var _ = register(API{
 	Key: 61, Name: "DescribeProducers", Min: 0, Max: 0, MaxFrame: 16 << 20, Expansion: 16,
 	Versions: []string{"the idempotent producers that partitions remember, to find transactions that hang (KIP-664)"},
+	Access:   needs(acl.Read, acl.Topic),
 	Handle:   handleDescribeProducers,
 })
 
@@ -23,10 +25,15 @@ func handleDescribeProducers(b *Broker, q *Request) {
 	for _, t := range in.Topics {
 		topic := kmsg.NewDescribeProducersResponseTopic()
 		topic.Topic = t.Topic
+		allowed := b.allows(q, acl.Read, acl.Topic, t.Topic)
 		for _, index := range t.Partitions {
 			p := kmsg.NewDescribeProducersResponseTopicPartition()
 			p.Partition = index
-			p.ActiveProducers = b.activeProducers(t.Topic, index, &p)
+			if allowed {
+				p.ActiveProducers = b.activeProducers(t.Topic, index, &p)
+			} else {
+				p.ErrorCode, p.ErrorMessage = int16(wire.TopicAuthorizationFailed), text(explain(wire.TopicAuthorizationFailed))
+			}
 			topic.Partitions = append(topic.Partitions, p)
 		}
 		r.Topics = append(r.Topics, topic)

@@ -1,8 +1,10 @@
 package api
 
 import (
+	"slices"
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/wire"
@@ -13,6 +15,7 @@ import (
 var _ = register(API{
 	Key: 65, Name: "DescribeTransactions", Min: 0, Max: 0, MaxFrame: 16 << 20, Expansion: 8,
 	Versions: []string{"the state of transactional ids (KIP-664)"},
+	Access:   needs(acl.Describe, acl.TransactionalID).and(acl.Describe, acl.Topic).note("filters the topics"),
 	Handle:   handleDescribeTransactions,
 })
 
@@ -28,11 +31,20 @@ func handleDescribeTransactions(b *Broker, q *Request) {
 	for i, id := range in.TransactionalIDs {
 		at := &r.TransactionStates[i]
 		c := all.call(
-			func(answer any) { *at = *answer.(*kmsg.DescribeTransactionsResponseTransactionState) },
+			func(answer any) {
+				*at = *answer.(*kmsg.DescribeTransactionsResponseTransactionState)
+				at.Topics = slices.DeleteFunc(at.Topics, func(t kmsg.DescribeTransactionsResponseTransactionStateTopic) bool {
+					return !b.allowsQuietly(q, acl.Describe, acl.Topic, t.Topic)
+				})
+			},
 			func(code wire.Code) {
 				*at = kmsg.NewDescribeTransactionsResponseTransactionState()
 				at.TransactionalID, at.ErrorCode = id, int16(code)
 			})
+		if !b.allows(q, acl.Describe, acl.TransactionalID, id) {
+			c.Fail(wire.TransactionalIDAuthorizationFailed)
+			continue
+		}
 		b.atTransaction(id, c, func(m *txn.Machine, _ time.Time, out *coordinator.Effects) { m.Describe(id, c, out) })
 	}
 }

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/security"
 	"barnabas/internal/wire"
 	"barnabas/internal/znode"
@@ -13,6 +14,7 @@ import (
 var _ = register(API{
 	Key: 50, Name: "DescribeUserScramCredentials", Min: 0, Max: 0, MaxFrame: 1 << 20, Expansion: 24,
 	Versions: []string{"mechanisms and iterations of users (KIP-554)"},
+	Access:   onCluster(acl.Describe, denyDescribeUserSCRAMCredentials),
 	Handle:   handleDescribeUserSCRAMCredentials,
 })
 

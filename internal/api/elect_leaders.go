@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/controller"
 	"barnabas/internal/wire"
 
@@ -17,6 +18,7 @@ var _ = register(API{
 		"unclean elections (KIP-460); an error of the whole answer",
 		"flexible",
 	},
+	Access: onCluster(acl.Alter, denyElectLeaders),
 	Handle: handleElectLeaders,
 })
 

@@ -3,6 +3,7 @@ package api
 import (
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/wire"
@@ -19,6 +20,7 @@ var _ = register(API{
 		"flexible",
 		"TRANSACTION_ABORTABLE (KIP-890)",
 	},
+	Access: needs(acl.Write, acl.TransactionalID),
 	Handle: handleEndTxn,
 })
 
@@ -33,6 +35,10 @@ func handleEndTxn(b *Broker, q *Request) {
 		r := kmsg.NewPtrEndTxnResponse()
 		r.ErrorCode = transactionCode(code, q.Version >= 2)
 		q.Reply(r)
+	}
+	if !b.allows(q, acl.Write, acl.TransactionalID, in.TransactionalID) {
+		reply(wire.TransactionalIDAuthorizationFailed)
+		return
 	}
 	c := laterCall(q, func(answer any) { reply(answer.(wire.Code)) }, reply)
 	b.atTransaction(in.TransactionalID, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {

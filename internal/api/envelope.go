@@ -5,6 +5,7 @@ import "errors"
 var _ = register(API{
 	Key: 58, Name: "Envelope", Min: 0, Max: 0, MaxFrame: 1 << 20, Reuse: true,
 	Versions: []string{"a client's request, passed on by another broker (KIP-590)"},
+	Access:   unrestricted("always closes the connection"),
 	Handle:   handleEnvelope,
 })
 

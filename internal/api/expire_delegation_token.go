@@ -9,6 +9,7 @@ var _ = register(API{
 		"throttled after the answer (KIP-219)",
 		"flexible",
 	},
+	Access: unrestricted("limited to the token's owner and renewers"),
 	Handle: handleExpireDelegationToken,
 })
 

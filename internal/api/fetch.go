@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
 	"barnabas/internal/wire"
@@ -31,6 +32,7 @@ var _ = register(API{
 		"current leader and its address (KIP-951)",
 		"the follower's directory id (KIP-853)",
 	},
+	Access: needs(acl.Read, acl.Topic).note("consumers").and(acl.ClusterAction, acl.Cluster).note("followers"),
 	Handle: handleFetch,
 })
 
@@ -83,8 +85,9 @@ type fetchPartition struct {
 	fetchEpoch  int32 // last fetched epoch; -1: not told
 	logStart    int64 // a follower's
 
-	part  *replica.Partition // nil: not found yet
-	dirty bool               // guarded by set.mu: in set.mu.dirty
+	part    *replica.Partition // nil: not found yet
+	allowed bool               // authorized under set.access
+	dirty   bool               // guarded by set.mu: in set.mu.dirty
 
 	// What the session's client was last told; -1 before the first time.
 	hw, lso, start int64

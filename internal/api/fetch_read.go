@@ -12,6 +12,7 @@ import (
 // read looks at the partitions that may have something and fills results.
 func (f *fetching) read() {
 	f.dropResults()
+	f.reauthorize()
 	left, minOne := f.maxBytes, f.q.Version >= 3
 	for _, p := range f.set.take(f.incremental) {
 		if f.incremental && left <= 0 && !minOne {
@@ -93,7 +94,10 @@ func (f *fetching) find(p *fetchPartition) wire.Code {
 
 func (f *fetching) readPartitionOf(d *fetched, left int, minOne bool) {
 	p := d.of
-	if d.code = f.find(p); d.code != wire.None {
+	if d.code = f.find(p); !f.mayRead(p) {
+		d.code = wire.TopicAuthorizationFailed
+	}
+	if d.code != wire.None {
 		d.withAborted = d.code != wire.NotLeaderOrFollower // Kafka's answer has an empty list here, and null elsewhere
 		return
 	}

@@ -86,7 +86,7 @@ func (l *lastAsked) LastAsked() time.Time { return time.Unix(0, l.nano.Load()) }
 func (s *FetchSessions) create(f *fetching) {
 	now := s.now()
 	session := &fetchSession{all: s, usesIDs: f.q.Version >= 13, created: now, epoch: 1, used: now,
-		size: len(f.own.list), privileged: f.replica >= 0,
+		size: len(f.own.list), privileged: f.fromFollower(),
 		byName: make(map[string]map[int32]*fetchPartition), byID: make(map[wire.UUID]map[int32]*fetchPartition)}
 	session.mu.busy = true
 	if session.privileged {
@@ -240,7 +240,7 @@ func (s *fetchSession) admit(f *fetching) wire.Code {
 		s.epoch = 1
 	}
 	s.used = s.all.now()
-	if s.asked != nil {
+	if s.asked != nil && f.fromFollower() {
 		s.asked.nano.Store(s.used.UnixNano())
 	}
 	return wire.None

@@ -13,6 +13,7 @@ type fetchSet struct {
 	list     []*fetchPartition // in the order that the client named them
 	free     []*fetchPartition // to be used again
 	taken    []*fetchPartition // what take returned last; its memory serves again
+	access   fetchAccess       // what the partitions were last authorized for
 	standing bool              // the partitions stay subscribed
 
 	mu struct {

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/wire"
 
@@ -20,6 +21,9 @@ var _ = register(API{
 		"TRANSACTION_ABORTABLE (KIP-890)",
 		"share groups (KIP-932), which are refused",
 	},
+	Access: needs(acl.Describe, acl.Group).
+		and(acl.Describe, acl.TransactionalID).
+		and(acl.ClusterAction, acl.Cluster).note("share coordinators"),
 	Handle: handleFindCoordinator,
 })
 
@@ -82,11 +86,20 @@ func (b *Broker) findCoordinator(q *Request, kind int8, key string) (a coordinat
 	name := OffsetsTopic
 	switch kind {
 	case groupCoordinator:
+		if !b.allows(q, acl.Describe, acl.Group, key) {
+			return noCoordinator(wire.GroupAuthorizationFailed, ""), false
+		}
 	case transactionCoordinator:
+		if !b.allows(q, acl.Describe, acl.TransactionalID, key) {
+			return noCoordinator(wire.TransactionalIDAuthorizationFailed, ""), false
+		}
 		name = TransactionsTopic
 	case shareCoordinator:
 		if q.Version < 6 {
 			return noCoordinator(wire.InvalidRequest, ""), false
+		}
+		if !b.allowsCluster(q, acl.ClusterAction) {
+			return noCoordinator(wire.ClusterAuthorizationFailed, ""), false
 		}
 		return noCoordinator(wire.CoordinatorNotAvailable, ""), false
 	default:

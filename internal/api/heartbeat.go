@@ -3,6 +3,7 @@ package api
 import (
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/wire"
@@ -19,6 +20,7 @@ var _ = register(API{
 		"static members (KIP-345)",
 		"flexible",
 	},
+	Access: needs(acl.Read, acl.Group),
 	Handle: handleHeartbeat,
 })
 
@@ -26,6 +28,10 @@ func handleHeartbeat(b *Broker, q *Request) {
 	in := new(kmsg.HeartbeatRequest)
 	in.Default()
 	if !q.Decode(in) {
+		return
+	}
+	if !b.allows(q, acl.Read, acl.Group, in.Group) {
+		q.Reply(&kmsg.HeartbeatResponse{ErrorCode: int16(wire.GroupAuthorizationFailed)})
 		return
 	}
 	b.askGroup(q, in.Group,

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/config"
 	"barnabas/internal/wire"
 
@@ -18,6 +19,7 @@ var _ = register(API{
 		"sets, deletes, appends and subtracts single configs (KIP-339); log levels (KIP-412)",
 		"flexible",
 	},
+	Access: needs(acl.AlterConfigs, acl.Topic).and(acl.AlterConfigs, acl.Cluster).note("broker configs"),
 	Handle: handleIncrementalAlterConfigs,
 })
 
@@ -34,7 +36,7 @@ func handleIncrementalAlterConfigs(b *Broker, q *Request) {
 	b.background(q, func(ctx context.Context) {
 		r := kmsg.NewPtrIncrementalAlterConfigsResponse()
 		alter := func(i int) error { return b.changeConfig(ctx, keys[i], in.Resources[i].Configs, in.ValidateOnly) }
-		for i, e := range b.alterResources(keys, alter) {
+		for i, e := range b.alterResources(q, keys, alter) {
 			answer := kmsg.NewIncrementalAlterConfigsResponseResource()
 			answer.ResourceType, answer.ResourceName = keys[i].kind, keys[i].name
 			if e != nil {

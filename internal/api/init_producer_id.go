@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/wire"
@@ -21,6 +22,9 @@ var _ = register(API{
 		"PRODUCER_FENCED (KIP-588)",
 		"TRANSACTION_ABORTABLE (KIP-890)",
 	},
+	Access: needs(acl.Write, acl.TransactionalID).note("transactional producers").
+		and(acl.IdempotentWrite, acl.Cluster).note("other producers").
+		and(acl.Write, acl.Topic).note("on any topic, instead of IdempotentWrite"),
 	Handle: handleInitProducerID,
 })
 
@@ -36,6 +40,10 @@ func handleInitProducerID(b *Broker, q *Request) {
 		r := kmsg.NewPtrInitProducerIDResponse()
 		r.ErrorCode, r.ProducerID, r.ProducerEpoch = int16(c), -1, -1
 		q.Reply(r)
+	}
+	if code := b.authorizeProducer(q, in.TransactionalID); code != wire.None {
+		fail(code)
+		return
 	}
 	if (in.ProducerID == -1) != (in.ProducerEpoch == -1) {
 		fail(wire.InvalidRequest)
@@ -70,6 +78,19 @@ func handleInitProducerID(b *Broker, q *Request) {
 		}
 		succeed(id)
 	})
+}
+
+func (b *Broker) authorizeProducer(q *Request, transactionalID *string) wire.Code {
+	switch {
+	case transactionalID != nil:
+		if !b.allows(q, acl.Write, acl.TransactionalID, *transactionalID) {
+			return wire.TransactionalIDAuthorizationFailed
+		}
+	case b.Authorizer == nil || b.Authorizer.Policy().PermitsAny(q.Conn.subject(), acl.Write, acl.Topic):
+	case !b.allowsCluster(q, acl.IdempotentWrite):
+		return wire.ClusterAuthorizationFailed
+	}
+	return wire.None
 }
 
 // initTransactional asks a transactional id's coordinator, and once more with a

@@ -3,6 +3,7 @@ package api
 import (
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/wire"
@@ -24,6 +25,7 @@ var _ = register(API{
 		"why a member joins (KIP-800)",
 		"a static leader that has nothing to assign (KIP-814)",
 	},
+	Access: needs(acl.Read, acl.Group),
 	Handle: handleJoinGroup,
 })
 
@@ -32,6 +34,10 @@ func handleJoinGroup(b *Broker, q *Request) {
 	in := new(kmsg.JoinGroupRequest)
 	in.Default()
 	if !q.Decode(in) {
+		return
+	}
+	if !b.allows(q, acl.Read, acl.Group, in.Group) {
+		q.Reply(groups.JoinError("", wire.GroupAuthorizationFailed))
 		return
 	}
 	for i := range in.Protocols {

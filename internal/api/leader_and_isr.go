@@ -1,6 +1,10 @@
 package api
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"barnabas/internal/acl"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 var _ = register(API{
 	Key: 4, Name: "LeaderAndIsr", Min: 0, Max: 7, Expansion: 24,
@@ -14,6 +18,7 @@ var _ = register(API{
 		"whether the leader recovers from an unclean election (KIP-704)",
 		"whether a KRaft controller sends it (KIP-866)",
 	},
+	Access: onCluster(acl.ClusterAction, denyLeaderAndISR),
 	Handle: handleLeaderAndISR,
 })
 

@@ -3,6 +3,7 @@ package api
 import (
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/wire"
@@ -20,6 +21,7 @@ var _ = register(API{
 		"flexible",
 		"why a member leaves (KIP-800)",
 	},
+	Access: needs(acl.Read, acl.Group),
 	Handle: handleLeaveGroup,
 })
 
@@ -27,6 +29,10 @@ func handleLeaveGroup(b *Broker, q *Request) {
 	in := new(kmsg.LeaveGroupRequest)
 	in.Default()
 	if !q.Decode(in) {
+		return
+	}
+	if !b.allows(q, acl.Read, acl.Group, in.Group) {
+		q.Reply(&kmsg.LeaveGroupResponse{ErrorCode: int16(wire.GroupAuthorizationFailed)})
 		return
 	}
 	b.askGroup(q, in.Group,

@@ -1,9 +1,11 @@
 package api
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/wire"
@@ -21,6 +23,7 @@ var _ = register(API{
 		"states, and a filter by them (KIP-518)",
 		"types, and a filter by them (KIP-848)",
 	},
+	Access: needs(acl.Describe, acl.Group).note("filters the list").and(acl.Describe, acl.Cluster).note("lists all groups"),
 	Handle: handleListGroups,
 })
 
@@ -45,6 +48,11 @@ func handleListGroups(b *Broker, q *Request) {
 		r.ErrorCode = int16(failed.Load())
 		for _, groups := range found {
 			r.Groups = append(r.Groups, groups...)
+		}
+		if !b.allowsClusterQuietly(q, acl.Describe) {
+			r.Groups = slices.DeleteFunc(r.Groups, func(g kmsg.ListGroupsResponseGroup) bool {
+				return !b.allowsQuietly(q, acl.Describe, acl.Group, g.Group)
+			})
 		}
 		q.Reply(r)
 	})

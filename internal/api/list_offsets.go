@@ -1,6 +1,7 @@
 package api
 
 import (
+	"barnabas/internal/acl"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
 	"barnabas/internal/wire"
@@ -20,6 +21,7 @@ var _ = register(API{
 		"the earliest local offset, -4 (KIP-405)",
 		"the latest tiered offset, -5 (KIP-1005)",
 	},
+	Access: needs(acl.Describe, acl.Topic),
 	Handle: handleListOffsets,
 })
 
@@ -40,6 +42,7 @@ type listing struct {
 	q         *Request
 	replica   int32
 	isolation int8
+	denied    bool // the sender may not describe the current topic
 	seen      map[wire.TopicPartition]bool
 }
 
@@ -62,6 +65,7 @@ func handleListOffsets(b *Broker, q *Request) {
 		q.W.StringBytes(flexible, name)
 		q.W.Length(flexible, parts)
 		t := b.Replicas.Topic(name)
+		l.denied = r.Err() != nil || !b.allowsTopic(q, acl.Describe, name)
 		for ; parts > 0 && r.Err() == nil; parts-- {
 			l.partition(&r, name, t, twice)
 		}
@@ -131,7 +135,9 @@ func (l *listing) partition(r *wire.Reader, name []byte, t *replica.Topic, twice
 		return
 	}
 	found, code := storage.TimestampOffset{Timestamp: -1, Offset: -1, LeaderEpoch: -1}, wire.InvalidRequest
-	if len(twice) == 0 || !twice[wire.TopicPartition{Topic: string(name), Partition: index}] {
+	if l.denied {
+		code = wire.TopicAuthorizationFailed
+	} else if len(twice) == 0 || !twice[wire.TopicPartition{Topic: string(name), Partition: index}] {
 		found, code = l.find(p, name, index, epoch, timestamp)
 	}
 	if code != wire.None {
@@ -228,6 +234,9 @@ func (l *listing) old(p *replica.Partition, name []byte, index int32, timestamp 
 }
 
 func (l *listing) findOld(p *replica.Partition, name []byte, index int32, timestamp int64, most int) ([]int64, wire.Code) {
+	if l.denied {
+		return nil, wire.TopicAuthorizationFailed
+	}
 	if !supported(timestamp, l.q.Version) {
 		return nil, wire.UnsupportedVersion
 	}

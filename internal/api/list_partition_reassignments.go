@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -11,6 +12,7 @@ import (
 var _ = register(API{
 	Key: 46, Name: "ListPartitionReassignments", Min: 0, Max: 0, MaxFrame: 64 << 20, Expansion: 24,
 	Versions: []string{"the reassignments in progress (KIP-455)"},
+	Access:   onCluster(acl.Describe, denyListPartitionReassignments),
 	Handle:   handleListPartitionReassignments,
 })
 

@@ -1,9 +1,11 @@
 package api
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/wire"
@@ -17,6 +19,7 @@ var _ = register(API{
 		"the transactional ids that this broker coordinates, by state or producer id (KIP-664)",
 		"those whose transaction is open for longer than a time (KIP-994)",
 	},
+	Access: needs(acl.Describe, acl.TransactionalID).note("filters the list"),
 	Handle: handleListTransactions,
 })
 
@@ -54,6 +57,9 @@ func handleListTransactions(b *Broker, q *Request) {
 		for _, some := range found {
 			r.TransactionStates = append(r.TransactionStates, some...)
 		}
+		r.TransactionStates = slices.DeleteFunc(r.TransactionStates, func(s kmsg.ListTransactionsResponseTransactionState) bool {
+			return !b.allowsQuietly(q, acl.Describe, acl.TransactionalID, s.TransactionalID)
+		})
 		q.Reply(r)
 	})
 	for i, partition := range partitions {

@@ -68,6 +68,14 @@ func explain(c wire.Code) string {
 		return "The coordinator is not available."
 	case wire.InvalidRequest:
 		return "The request is not valid: a field has a value that this broker does not know."
+	case wire.TopicAuthorizationFailed:
+		return "Topic authorization failed."
+	case wire.GroupAuthorizationFailed:
+		return "Group authorization failed."
+	case wire.ClusterAuthorizationFailed:
+		return "Cluster authorization failed."
+	case wire.TransactionalIDAuthorizationFailed:
+		return "Transactional Id authorization failed."
 	case wire.NotController:
 		return "This is not the correct controller for this cluster."
 	case wire.UnknownServerError:

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/metadata"
 	"barnabas/internal/wire"
 )
@@ -28,6 +29,10 @@ var _ = register(API{
 		"cluster operations went to DescribeCluster (KIP-700)",
 		"topics by id",
 	},
+	Access: needs(acl.Describe, acl.Topic).
+		and(acl.Create, acl.Topic).note("automatic creation").
+		and(acl.Create, acl.Cluster).note("alternative").
+		and(acl.Describe, acl.Cluster).note("only for authorized operations"),
 	Handle: handleMetadata,
 })
 
@@ -89,11 +94,11 @@ func readMetadataRequest(body []byte, version int16) (in metadataRequest, err er
 
 // metadataAnswer is what is said of one topic.
 type metadataAnswer struct {
-	code  wire.Code
-	name  *string // nil is null: an unknown id
-	id    wire.UUID
-	topic *metadata.Topic // nil: no partitions
-	ops   int32
+	code   wire.Code
+	name   *string // nil is null: an unknown id
+	id     wire.UUID
+	topic  *metadata.Topic // nil: no partitions
+	hidden bool            // the sender may not describe it
 }
 
 // handleMetadata answers from the cache alone, which UpdateMetadata feeds, and
@@ -127,23 +132,21 @@ func answerMetadata(b *Broker, q *Request) {
 		b.refuseMetadata(q, &in)
 		return
 	}
-	ops := int32(noOperations)
-	if in.topicOps {
-		ops = topicOperations
-	}
-	answers, missing := b.metadataAnswers(&in, ops)
+	answers, missing := b.metadataAnswers(q, &in)
 	create := in.allowCreate && b.Config.Load().Bool("auto.create.topics.enable")
 	var wanted []string
 	for _, name := range missing {
 		code := wire.UnknownTopicOrPartition
 		switch {
+		case create && !b.allowsCreating(q, name):
+			code = wire.TopicAuthorizationFailed
 		case badTopicName(name) != "":
 			code = wire.InvalidTopicException
 		case create:
 			wanted = append(wanted, name)
 			continue
 		}
-		answers = append(answers, metadataAnswer{code: code, name: &name, ops: ops})
+		answers = append(answers, metadataAnswer{code: code, name: &name})
 	}
 	if len(wanted) == 0 {
 		b.replyMetadata(q, &in, answers)
@@ -153,7 +156,7 @@ func answerMetadata(b *Broker, q *Request) {
 	b.background(q, func(ctx context.Context) {
 		codes := b.createAutomatically(ctx, wanted)
 		for i := range wanted {
-			answers = append(answers, metadataAnswer{code: codes[i], name: &wanted[i], ops: ops})
+			answers = append(answers, metadataAnswer{code: codes[i], name: &wanted[i]})
 		}
 		b.replyMetadata(q, &in, answers)
 	})
@@ -161,10 +164,12 @@ func answerMetadata(b *Broker, q *Request) {
 
 // metadataAnswers returns what is known of the topics asked for, ids first, and
 // the names that are not. As in Kafka, a request that holds any id is one by id.
-func (b *Broker) metadataAnswers(in *metadataRequest, ops int32) (answers []metadataAnswer, missing []string) {
+func (b *Broker) metadataAnswers(q *Request, in *metadataRequest) (answers []metadataAnswer, missing []string) {
 	if in.all {
 		for _, t := range b.Metadata.Topics() {
-			answers = append(answers, metadataAnswer{name: &t.Name, id: t.ID, topic: t, ops: ops})
+			if b.allowsQuietly(q, acl.Describe, acl.Topic, t.Name) {
+				answers = append(answers, metadataAnswer{name: &t.Name, id: t.ID, topic: t})
+			}
 		}
 		return answers, nil
 	}
@@ -181,23 +186,31 @@ func (b *Broker) metadataAnswers(in *metadataRequest, ops int32) (answers []meta
 		case byID:
 			seenIDs[want.id] = true
 			if t = b.Metadata.TopicByID(want.id); t == nil {
-				answers = append(answers, metadataAnswer{code: wire.UnknownTopicID, id: want.id, ops: noOperations})
+				answers = append(answers, metadataAnswer{code: wire.UnknownTopicID, id: want.id})
+				continue
+			}
+			if !b.allows(q, acl.Describe, acl.Topic, t.Name) {
+				answers = append(answers, metadataAnswer{code: wire.TopicAuthorizationFailed, id: want.id, hidden: true})
 				continue
 			}
 		case want.name == nil: // neither name nor id: Kafka fails with an unknown error
-			answers = append(answers, metadataAnswer{code: wire.InvalidRequest, ops: noOperations})
+			answers = append(answers, metadataAnswer{code: wire.InvalidRequest})
 			continue
 		case seenNames[string(want.name)]:
 			continue
 		default:
 			name := string(want.name)
 			seenNames[name] = true
+			if !b.allows(q, acl.Describe, acl.Topic, name) {
+				answers = append(answers, metadataAnswer{code: wire.TopicAuthorizationFailed, name: new(name), hidden: true})
+				continue
+			}
 			if t = b.Metadata.Topic(name); t == nil {
 				missing = append(missing, name)
 				continue
 			}
 		}
-		answers = append(answers, metadataAnswer{name: &t.Name, id: t.ID, topic: t, ops: ops})
+		answers = append(answers, metadataAnswer{name: &t.Name, id: t.ID, topic: t})
 	}
 	return answers, missing
 }
@@ -208,7 +221,7 @@ func (b *Broker) refuseMetadata(q *Request, in *metadataRequest) {
 	answers := make([]metadataAnswer, len(in.topics))
 	for i, t := range in.topics {
 		name := string(t.name)
-		answers[i] = metadataAnswer{code: wire.InvalidRequest, name: &name, id: t.id, ops: noOperations}
+		answers[i] = metadataAnswer{code: wire.InvalidRequest, name: &name, id: t.id}
 	}
 	w := metadataWriter{Writer: &q.W, version: q.Version, flexible: true, cluster: &metadata.Cluster{ControllerID: -1}}
 	w.write(nil, answers, noOperations)
@@ -218,11 +231,14 @@ func (b *Broker) refuseMetadata(q *Request, in *metadataRequest) {
 func (b *Broker) replyMetadata(q *Request, in *metadataRequest, answers []metadataAnswer) {
 	clusterOps := int32(noOperations)
 	if in.clusterOps {
-		clusterOps = clusterOperations
+		clusterOps = b.clusterOperations(q)
 	}
 	w := metadataWriter{
 		Writer: &q.W, version: q.Version, flexible: q.Version >= 9,
 		cluster: b.Metadata.Cluster(), listener: q.Conn.Listener,
+	}
+	if in.topicOps {
+		w.operations = func(topic string) int32 { return b.operations(q, acl.Topic, topic) }
 	}
 	w.write(&b.ClusterID, answers, clusterOps)
 	b.logAddress(w.cluster, q.Conn.Listener)
@@ -252,6 +268,8 @@ type metadataWriter struct {
 	flexible bool
 	cluster  *metadata.Cluster
 	listener string
+	// operations returns a topic's authorized operations; nil if not requested.
+	operations func(topic string) int32
 }
 
 func (w *metadataWriter) write(clusterID *string, answers []metadataAnswer, clusterOps int32) {
@@ -309,7 +327,7 @@ func (w *metadataWriter) topic(a *metadataAnswer) {
 		w.UUID(a.id)
 	}
 	if w.version >= 1 {
-		w.Bool(a.name != nil && internalTopic(*a.name))
+		w.Bool(a.name != nil && !a.hidden && internalTopic(*a.name))
 	}
 	if a.topic == nil {
 		w.Length(w.flexible, 0)
@@ -320,7 +338,11 @@ func (w *metadataWriter) topic(a *metadataAnswer) {
 		}
 	}
 	if w.version >= 8 {
-		w.Int32(a.ops)
+		ops := int32(noOperations)
+		if w.operations != nil && a.name != nil && a.code != wire.TopicAuthorizationFailed {
+			ops = w.operations(*a.name)
+		}
+		w.Int32(ops)
 	}
 	w.Tags(w.flexible)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/jute"
@@ -29,6 +30,7 @@ var _ = register(API{
 		"flexible",
 		"errors of the newer group protocol (KIP-848)",
 	},
+	Access: needs(acl.Read, acl.Group).and(acl.Read, acl.Topic),
 	Handle: handleOffsetCommit,
 })
 
@@ -40,8 +42,12 @@ func handleOffsetCommit(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+	denied := wire.None
+	if !b.allows(q, acl.Read, acl.Group, in.Group) {
+		denied = wire.GroupAuthorizationFailed
+	}
 	if q.Version == 0 {
-		b.commitToZooKeeper(q, in)
+		b.commitToZooKeeper(q, in, denied)
 		return
 	}
 	c := &groups.Commit{Group: in.Group, Member: in.MemberID, Instance: in.InstanceID, Generation: in.Generation, Version: q.Version}
@@ -49,6 +55,7 @@ func handleOffsetCommit(b *Broker, q *Request) {
 	valid := false
 	for i := range in.Topics {
 		t := &in.Topics[i]
+		code := b.authorizeOffsets(q, denied, t.Topic)
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
 			o := groups.CommitOffset{Topic: t.Topic, Partition: p.Partition, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Time: now, Expire: -1}
@@ -61,7 +68,7 @@ func handleOffsetCommit(b *Broker, q *Request) {
 			if p.Metadata != nil {
 				o.Metadata = *p.Metadata
 			}
-			if b.Metadata.Partition(t.Topic, p.Partition) == nil {
+			if o.Code = code; code == wire.None && b.Metadata.Partition(t.Topic, p.Partition) == nil {
 				o.Code = wire.UnknownTopicOrPartition
 			}
 			valid = valid || o.Code == wire.None
@@ -81,6 +88,15 @@ func handleOffsetCommit(b *Broker, q *Request) {
 		func(m *groups.Machine, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
 			m.Commit(c, from, now, out)
 		})
+}
+
+// authorizeOffsets returns the authorization error of a topic's offsets. An error
+// of the whole request, denied, takes precedence.
+func (b *Broker) authorizeOffsets(q *Request, denied wire.Code, topic string) wire.Code {
+	if denied == wire.None && !b.allows(q, acl.Read, acl.Topic, topic) {
+		return wire.TopicAuthorizationFailed
+	}
+	return denied
 }
 
 func replyCommit(q *Request, c *groups.Commit) {
@@ -113,16 +129,18 @@ func eachCommitted(c *groups.Commit, f func(*groups.CommitOffset)) {
 // commitToZooKeeper writes the offsets of version 0 into ZooKeeper, past every
 // coordinator, as each Kafka in ZooKeeper mode does. Errors stay in the range 0
 // to 20 that clients of that age know, and -1.
-func (b *Broker) commitToZooKeeper(q *Request, in *kmsg.OffsetCommitRequest) {
+func (b *Broker) commitToZooKeeper(q *Request, in *kmsg.OffsetCommitRequest, denied wire.Code) {
 	b.background(q, func(ctx context.Context) {
 		r := kmsg.NewPtrOffsetCommitResponse()
 		maxMetadata := b.Config.Load().Int("offset.metadata.max.bytes")
 		for _, t := range in.Topics {
 			answer := kmsg.NewOffsetCommitResponseTopic()
 			answer.Topic = t.Topic
+			topicCode := b.authorizeOffsets(q, denied, t.Topic)
 			for _, p := range t.Partitions {
-				code := wire.None
+				code := topicCode
 				switch {
+				case code != wire.None:
 				case b.Metadata.Partition(t.Topic, p.Partition) == nil:
 					code = wire.UnknownTopicOrPartition
 				case p.Metadata != nil && len(*p.Metadata) > maxMetadata:

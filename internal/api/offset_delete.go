@@ -3,6 +3,7 @@ package api
 import (
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/wire"
@@ -13,6 +14,7 @@ import (
 var _ = register(API{
 	Key: 47, Name: "OffsetDelete", Min: 0, Max: 0, MaxFrame: 16 << 20, Expansion: 16,
 	Versions: []string{"committed offsets of topics that no member subscribes to are deleted (KIP-496)"},
+	Access:   needs(acl.Delete, acl.Group).and(acl.Read, acl.Topic),
 	Handle:   handleOffsetDelete,
 })
 
@@ -22,19 +24,24 @@ func handleOffsetDelete(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
-	unknown := map[wire.TopicPartition]bool{}
+	if !b.allows(q, acl.Delete, acl.Group, in.Group) {
+		q.Reply(&kmsg.OffsetDeleteResponse{ErrorCode: int16(wire.GroupAuthorizationFailed)})
+		return
+	}
+	rejected := map[wire.TopicPartition]wire.Code{}
 	for _, t := range in.Topics {
+		allowed := b.allows(q, acl.Read, acl.Topic, t.Topic)
 		for _, p := range t.Partitions {
-			if b.Metadata.Partition(t.Topic, p.Partition) == nil {
-				unknown[wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = true
+			tp := wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+			if !allowed {
+				rejected[tp] = wire.TopicAuthorizationFailed
+			} else if b.Metadata.Partition(t.Topic, p.Partition) == nil {
+				rejected[tp] = wire.UnknownTopicOrPartition
 			}
 		}
 	}
 	skip := func(topic string, index int32) wire.Code {
-		if unknown[wire.TopicPartition{Topic: topic, Partition: index}] {
-			return wire.UnknownTopicOrPartition
-		}
-		return wire.None
+		return rejected[wire.TopicPartition{Topic: topic, Partition: index}]
 	}
 	b.askGroup(q, in.Group,
 		func(r any) { q.Reply(r.(*kmsg.OffsetDeleteResponse)) },

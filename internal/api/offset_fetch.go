@@ -3,8 +3,10 @@ package api
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/jute"
@@ -28,6 +30,7 @@ var _ = register(API{
 		"several groups at once (KIP-709)",
 		"member ids and epochs of the newer group protocol (KIP-848)",
 	},
+	Access: needs(acl.Describe, acl.Group).and(acl.Describe, acl.Topic),
 	Handle: handleOffsetFetch,
 })
 
@@ -57,13 +60,40 @@ func handleOffsetFetch(b *Broker, q *Request) {
 	for i := range asked {
 		g := &asked[i]
 		c := all.call(
-			func(answer any) { answers[i] = answer.(*kmsg.OffsetFetchResponseGroup) },
+			func(answer any) {
+				answers[i] = answer.(*kmsg.OffsetFetchResponseGroup)
+				b.hideOffsets(q, answers[i], g.Topics == nil)
+			},
 			func(code wire.Code) {
 				answers[i] = &kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: int16(code)}
 			})
+		if !b.allows(q, acl.Describe, acl.Group, g.Group) {
+			c.Fail(wire.GroupAuthorizationFailed)
+			continue
+		}
 		b.atGroup(g.Group, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) {
 			m.Fetch(g, in.RequireStable, c, out)
 		})
+	}
+}
+
+// hideOffsets removes the offsets of topics that the sender may not describe:
+// silently from a listing of all topics, otherwise with an error.
+func (b *Broker) hideOffsets(q *Request, g *kmsg.OffsetFetchResponseGroup, allTopics bool) {
+	if allTopics {
+		g.Topics = slices.DeleteFunc(g.Topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool {
+			return !b.allowsQuietly(q, acl.Describe, acl.Topic, t.Topic)
+		})
+		return
+	}
+	for _, t := range g.Topics {
+		if b.allows(q, acl.Describe, acl.Topic, t.Topic) {
+			continue
+		}
+		for i, p := range t.Partitions {
+			t.Partitions[i] = kmsg.OffsetFetchResponseGroupTopicPartition{
+				Partition: p.Partition, Offset: -1, LeaderEpoch: -1, Metadata: new(""), ErrorCode: int16(wire.TopicAuthorizationFailed)}
+		}
 	}
 }
 
@@ -78,7 +108,8 @@ func replyOffsets(q *Request, asked []kmsg.OffsetFetchRequestGroup, answers []*k
 	}
 	g := answers[0]
 	r.ErrorCode = g.ErrorCode
-	if q.Version < 2 && g.ErrorCode != 0 { // the error has no other place
+	// Version 1 has errors only on partitions. Kafka omits them for a denied group.
+	if q.Version < 2 && g.ErrorCode != 0 && g.ErrorCode != int16(wire.GroupAuthorizationFailed) {
 		none := ""
 		for _, t := range asked[0].Topics {
 			topic := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic}
@@ -107,14 +138,23 @@ func (b *Broker) fetchFromZooKeeper(q *Request, in *kmsg.OffsetFetchRequest) {
 	b.background(q, func(ctx context.Context) {
 		r := kmsg.NewPtrOffsetFetchResponse()
 		none := ""
+		groupAllowed := b.allows(q, acl.Describe, acl.Group, in.Group)
 		for _, t := range in.Topics {
+			denied := wire.None
+			if !groupAllowed {
+				denied = wire.GroupAuthorizationFailed
+			} else if !b.allows(q, acl.Describe, acl.Topic, t.Topic) {
+				denied = wire.TopicAuthorizationFailed
+			}
 			answer := kmsg.NewOffsetFetchResponseTopic()
 			answer.Topic = t.Topic
 			for _, p := range t.Partitions {
 				result := kmsg.NewOffsetFetchResponseTopicPartition()
 				result.Partition, result.Metadata = p, &none
-				offset, err := b.committedOffset(ctx, in.Group, t.Topic, p)
-				result.Offset, result.ErrorCode = offset, int16(b.oldClientCode("fetching an offset", err))
+				if result.Offset, result.ErrorCode = -1, int16(denied); denied == wire.None {
+					offset, err := b.committedOffset(ctx, in.Group, t.Topic, p)
+					result.Offset, result.ErrorCode = offset, int16(b.oldClientCode("fetching an offset", err))
+				}
 				answer.Partitions = append(answer.Partitions, result)
 			}
 			r.Topics = append(r.Topics, answer)

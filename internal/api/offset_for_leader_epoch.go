@@ -1,6 +1,7 @@
 package api
 
 import (
+	"barnabas/internal/acl"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
 	"barnabas/internal/wire"
@@ -15,6 +16,7 @@ var _ = register(API{
 		"the follower's id",
 		"flexible",
 	},
+	Access: needs(acl.Describe, acl.Topic).and(acl.ClusterAction, acl.Cluster).note("alternative"),
 	Handle: handleOffsetForLeaderEpoch,
 })
 
@@ -29,6 +31,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 	if v >= 2 {
 		w.Int32(0) // throttle time
 	}
+	fromBroker := b.allowsClusterQuietly(q, acl.ClusterAction)
 	topics := r.Array(flexible, 3)
 	w.Length(flexible, topics)
 	for ; topics > 0 && r.Err() == nil; topics-- {
@@ -37,6 +40,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 		w.StringBytes(flexible, name)
 		w.Length(flexible, parts)
 		t := b.Replicas.Topic(name)
+		allowed := fromBroker || b.allowsTopic(q, acl.Describe, name)
 		for ; parts > 0 && r.Err() == nil; parts-- {
 			index, current := r.Int32(), int32(-1)
 			if v >= 2 {
@@ -44,7 +48,10 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 			}
 			epoch := r.Int32()
 			r.Tags(flexible)
-			end, code := endOfEpoch(b, name, t, index, current, epoch)
+			end, code := storage.EpochEnd{Epoch: -1, EndOffset: -1}, wire.TopicAuthorizationFailed
+			if allowed {
+				end, code = endOfEpoch(b, name, t, index, current, epoch)
+			}
 			w.Int16(int16(code))
 			w.Int32(index)
 			if v >= 1 {

@@ -10,16 +10,17 @@ import (
 // Page returns docs/apis.md.
 func Page() string {
 	var w strings.Builder
-	w.WriteString(`# Requests that are served
+	w.WriteString(`# Supported APIs
 
-This page is made from the registry in ` + "`internal/api`" + `; do not edit it. The same registry feeds ApiVersions: what
-is not here is not advertised, and a request for it closes the connection.
+This page is generated from the registry in ` + "`internal/api`" + `; do not edit it. The same registry feeds ApiVersions.
+An API that is not listed here is not advertised, and a request for it closes the connection.
+The last column lists the ACLs that are checked when an [authorizer](operations/authorization.md) is configured.
 
-| key | request | versions |
-|---|---|---|
+| Key | API | Versions | Authorization |
+|---|---|---|---|
 `)
 	for _, a := range All() {
-		fmt.Fprintf(&w, "| %d | [%s](#%s) | %s |\n", a.Key, a.Name, strings.ToLower(a.Name), versionRange(a))
+		fmt.Fprintf(&w, "| %d | [%s](#%s) | %s | %s |\n", a.Key, a.Name, strings.ToLower(a.Name), versionRange(a), a.Access)
 	}
 	for _, a := range All() {
 		fmt.Fprintf(&w, "\n## %s\n\n", a.Name)

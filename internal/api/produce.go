@@ -3,6 +3,7 @@ package api
 import (
 	"errors"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/config"
 	"barnabas/internal/metadata"
 	"barnabas/internal/record"
@@ -27,6 +28,7 @@ var _ = register(API{
 		"current leader and its address with NOT_LEADER_OR_FOLLOWER (KIP-951)",
 		"transaction errors as such (KIP-890)",
 	},
+	Access: needs(acl.Write, acl.Topic).and(acl.Write, acl.TransactionalID).note("transactional records"),
 	Handle: handleProduce,
 })
 
@@ -44,6 +46,7 @@ type producing struct {
 	timeout   int32
 	now       int64 // ms
 	refused   refusal
+	denied    bool // the sender may not write to the current topic
 	failed    wire.Code
 	waits     []pendingAck
 	endpoints leaderEndpoints
@@ -70,6 +73,8 @@ func handleProduce(b *Broker, q *Request) {
 	}
 	p.acks, p.timeout = r.Int16(), r.Int32()
 	switch {
+	case transactional && p.transactionalID != nil && !b.allows(q, acl.Write, acl.TransactionalID, string(p.transactionalID)):
+		p.refused.code = wire.TransactionalIDAuthorizationFailed
 	case p.transactionalID != nil:
 		p.transaction, p.refused = b.verifyProduce(q, string(p.transactionalID))
 	case transactional:
@@ -138,6 +143,7 @@ func (p *producing) topic(r *wire.Reader) {
 	p.q.W.StringBytes(p.flexible, name)
 	p.q.W.Length(p.flexible, parts)
 	t := p.b.Replicas.Topic(name)
+	p.denied = p.refused.code == wire.None && !p.b.allowsTopic(p.q, acl.Write, name)
 	for range parts {
 		index := r.Int32()
 		records := r.NullableBytes(p.flexible)
@@ -212,6 +218,9 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 		d.part = t.Partition(index)
 	}
 	switch {
+	case p.denied:
+		d.code = wire.TopicAuthorizationFailed
+		return
 	case d.part == nil:
 		d.code = p.b.missing(name, index)
 		return

@@ -20,7 +20,9 @@ type API struct {
 	Brief bool
 	// Versions says in a few words what each version added, from Min on.
 	Versions []string
-	Handle   func(*Broker, *Request)
+	// Access declares the API's authorization. Every entry must have one.
+	Access Access
+	Handle func(*Broker, *Request)
 }
 
 // registry holds the APIs by key; each file of this package that serves an API
@@ -31,6 +33,7 @@ func register(a API) struct{} {
 	if registry[a.Key] != nil {
 		panic("api: two files serve key " + a.Name)
 	}
+	a.Handle = a.Access.guard(a.Handle)
 	registry[a.Key] = &a
 	return struct{}{}
 }

@@ -33,6 +33,8 @@ func TestEveryEntryOfTheRegistryIsWhole(t *testing.T) {
 			t.Errorf("%s: version %d can't be decoded", a.Name, a.Max)
 		case a.Min < 0 || a.Max < a.Min || a.Handle == nil || a.Expansion < 0:
 			t.Errorf("%s: %+v", a.Name, a)
+		case a.Access.String() == "":
+			t.Errorf("%s declares no authorization: set Access", a.Name)
 		case len(a.Versions) != int(a.Max-a.Min)+1:
 			t.Errorf("%s: %d versions, %d texts", a.Name, a.Max-a.Min+1, len(a.Versions))
 		}

@@ -13,6 +13,7 @@ var _ = register(API{
 		"how long the session lasts (KIP-368)",
 		"flexible",
 	},
+	Access: unrestricted("part of authentication"),
 	Handle: handleSASLAuthenticate,
 })
 

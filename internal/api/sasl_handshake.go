@@ -17,6 +17,7 @@ var _ = register(API{
 		"the mechanism; its tokens follow as bare frames (KIP-43)",
 		"its tokens follow in SaslAuthenticate (KIP-152)",
 	},
+	Access: unrestricted("part of authentication"),
 	Handle: handleSASLHandshake,
 })
 

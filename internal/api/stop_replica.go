@@ -1,6 +1,10 @@
 package api
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"barnabas/internal/acl"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 var _ = register(API{
 	Key: 5, Name: "StopReplica", Min: 0, Max: 4, Expansion: 24,
@@ -11,6 +15,7 @@ var _ = register(API{
 		"leader epoch and deletion a partition (KIP-570)",
 		"whether a KRaft controller sends it (KIP-866)",
 	},
+	Access: onCluster(acl.ClusterAction, denyStopReplica),
 	Handle: handleStopReplica,
 })
 

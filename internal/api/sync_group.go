@@ -3,6 +3,7 @@ package api
 import (
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/wire"
@@ -20,6 +21,7 @@ var _ = register(API{
 		"flexible",
 		"protocol type and name, which must be the group's (KIP-559)",
 	},
+	Access: needs(acl.Read, acl.Group),
 	Handle: handleSyncGroup,
 })
 
@@ -32,6 +34,10 @@ func handleSyncGroup(b *Broker, q *Request) {
 	}
 	if q.Version >= 5 && (in.ProtocolType == nil || in.Protocol == nil) {
 		q.Reply(groups.SyncError(wire.InconsistentGroupProtocol))
+		return
+	}
+	if !b.allows(q, acl.Read, acl.Group, in.Group) {
+		q.Reply(groups.SyncError(wire.GroupAuthorizationFailed))
 		return
 	}
 	for i := range in.GroupAssignment {

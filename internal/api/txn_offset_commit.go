@@ -3,6 +3,7 @@ package api
 import (
 	"time"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/wire"
@@ -19,6 +20,7 @@ var _ = register(API{
 		"flexible; the member, so that zombies are fenced (KIP-447)",
 		"TRANSACTION_ABORTABLE (KIP-890)",
 	},
+	Access: needs(acl.Write, acl.TransactionalID).and(acl.Read, acl.Group).and(acl.Read, acl.Topic),
 	Handle: handleTxnOffsetCommit,
 })
 
@@ -30,14 +32,21 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 	}
 	c := &groups.Commit{Group: in.Group, Member: in.MemberID, Instance: in.InstanceID, Generation: in.Generation}
 	c.Producer = &coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch}
+	denied := wire.None
+	if !b.allows(q, acl.Write, acl.TransactionalID, in.TransactionalID) {
+		denied = wire.TransactionalIDAuthorizationFailed
+	} else if !b.allows(q, acl.Read, acl.Group, in.Group) {
+		denied = wire.GroupAuthorizationFailed
+	}
 	valid := false
 	for _, t := range in.Topics {
+		code := b.authorizeOffsets(q, denied, t.Topic)
 		for _, p := range t.Partitions {
 			o := groups.CommitOffset{Topic: t.Topic, Partition: p.Partition, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Time: q.Received.UnixMilli(), Expire: -1}
 			if p.Metadata != nil {
 				o.Metadata = *p.Metadata
 			}
-			if b.Metadata.Partition(t.Topic, p.Partition) == nil {
+			if o.Code = code; code == wire.None && b.Metadata.Partition(t.Topic, p.Partition) == nil {
 				o.Code = wire.UnknownTopicOrPartition
 			}
 			valid = valid || o.Code == wire.None

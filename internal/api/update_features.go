@@ -3,6 +3,7 @@ package api
 import (
 	"fmt"
 
+	"barnabas/internal/acl"
 	"barnabas/internal/config"
 	"barnabas/internal/wire"
 
@@ -15,6 +16,7 @@ var _ = register(API{
 		"finalizes versions of features (KIP-584)",
 		"kinds of upgrade, validate_only (KIP-778)",
 	},
+	Access: onCluster(acl.Alter, denyUpdateFeatures),
 	Handle: handleUpdateFeatures,
 })
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"barnabas/internal/acl"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -20,6 +22,7 @@ var _ = register(API{
 		"topic ids (KIP-516)",
 		"whether a KRaft controller sends it (KIP-866)",
 	},
+	Access: onCluster(acl.ClusterAction, denyUpdateMetadata),
 	Handle: handleUpdateMetadata,
 })
 

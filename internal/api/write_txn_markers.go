@@ -1,6 +1,7 @@
 package api
 
 import (
+	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/markers"
 	"barnabas/internal/wire"
@@ -11,6 +12,7 @@ import (
 var _ = register(API{
 	Key: 27, Name: "WriteTxnMarkers", Min: 0, Max: 1, MaxFrame: 16 << 20, Expansion: 16,
 	Versions: []string{"a transaction's coordinator has its end written (KIP-98)", "flexible"},
+	Access:   needs(acl.ClusterAction, acl.Cluster).and(acl.Alter, acl.Cluster).note("alternative"),
 	Handle:   handleWriteTxnMarkers,
 })
 
@@ -18,6 +20,10 @@ func handleWriteTxnMarkers(b *Broker, q *Request) {
 	in := new(kmsg.WriteTxnMarkersRequest)
 	in.Default()
 	if !q.Decode(in) {
+		return
+	}
+	if !b.allowsClusterQuietly(q, acl.Alter) && !b.allowsCluster(q, acl.ClusterAction) {
+		q.Reply(markersResponse(in, func(int, int) wire.Code { return wire.ClusterAuthorizationFailed }))
 		return
 	}
 	var ends []markers.End
@@ -35,21 +41,27 @@ func handleWriteTxnMarkers(b *Broker, q *Request) {
 	}
 	b.WriteMarkers(ends, func(codes [][]wire.Code) {
 		q.Later(func(*Request) {
-			r := kmsg.NewPtrWriteTxnMarkersResponse()
-			for i := range in.Markers {
-				m := kmsg.WriteTxnMarkersResponseMarker{ProducerID: in.Markers[i].ProducerID}
-				at := 0
-				for _, t := range in.Markers[i].Topics {
-					topic := kmsg.WriteTxnMarkersResponseMarkerTopic{Topic: t.Topic}
-					for _, p := range t.Partitions {
-						topic.Partitions = append(topic.Partitions, kmsg.WriteTxnMarkersResponseMarkerTopicPartition{Partition: p, ErrorCode: int16(codes[i][at])})
-						at++
-					}
-					m.Topics = append(m.Topics, topic)
-				}
-				r.Markers = append(r.Markers, m)
-			}
-			q.Reply(r)
+			q.Reply(markersResponse(in, func(marker, partition int) wire.Code { return codes[marker][partition] }))
 		})
 	})
+}
+
+// markersResponse builds a response. Partitions are numbered across all topics
+// of their marker.
+func markersResponse(in *kmsg.WriteTxnMarkersRequest, code func(marker, partition int) wire.Code) kmsg.Response {
+	r := kmsg.NewPtrWriteTxnMarkersResponse()
+	for i := range in.Markers {
+		m := kmsg.WriteTxnMarkersResponseMarker{ProducerID: in.Markers[i].ProducerID}
+		at := 0
+		for _, t := range in.Markers[i].Topics {
+			topic := kmsg.WriteTxnMarkersResponseMarkerTopic{Topic: t.Topic}
+			for _, p := range t.Partitions {
+				topic.Partitions = append(topic.Partitions, kmsg.WriteTxnMarkersResponseMarkerTopicPartition{Partition: p, ErrorCode: int16(code(i, at))})
+				at++
+			}
+			m.Topics = append(m.Topics, topic)
+		}
+		r.Markers = append(r.Markers, m)
+	}
+	return r
 }

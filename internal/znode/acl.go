@@ -99,13 +99,13 @@ func DecodeACLs(data []byte) ([]ACLEntry, error) {
 	p := parse(kind, data)
 	var entries []ACLEntry
 	var version int32
-	var hasVersion bool
+	var hasVersion, hasACLs bool
 	for key := range p.fields() {
 		switch string(key) {
 		case "version":
 			version, hasVersion = p.int32(), true
 		case "acls":
-			entries = nil
+			entries, hasACLs = nil, true
 			for range p.elements() {
 				entries = append(entries, p.aclEntry())
 			}
@@ -117,6 +117,7 @@ func DecodeACLs(data []byte) ([]ACLEntry, error) {
 	if p.err == nil && version != 1 {
 		return nil, badVersion(kind, version)
 	}
+	p.require(hasACLs, "acls")
 	if p.err != nil {
 		return nil, p.err
 	}
@@ -124,6 +125,7 @@ func DecodeACLs(data []byte) ([]ACLEntry, error) {
 }
 
 func (p *parser) aclEntry() (e ACLEntry) {
+	hasHost := false // Kafka stores an empty host
 	for key := range p.fields() {
 		switch string(key) {
 		case "principal":
@@ -133,7 +135,7 @@ func (p *parser) aclEntry() (e ACLEntry) {
 		case "operation":
 			e.Operation = p.string()
 		case "host":
-			e.Host = p.string()
+			e.Host, hasHost = p.string(), true
 		default:
 			p.skip()
 		}
@@ -141,7 +143,7 @@ func (p *parser) aclEntry() (e ACLEntry) {
 	p.require(e.Principal != "", "principal")
 	p.require(e.PermissionType != "", "permissionType")
 	p.require(e.Operation != "", "operation")
-	p.require(e.Host != "", "host")
+	p.require(hasHost, "host")
 	return e
 }
 

@@ -103,7 +103,7 @@ func TestConsumersWithHugeSubscriptionsAreRefused(t *testing.T) {
 		r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 		r.Group, r.MemberID, r.RebalanceTimeoutMillis, r.SubscribedTopicNames = "g", id, 1000, []string{topic}
 		r.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
-		w.Step(func() { w.M.ConsumerHeartbeat(r, "c", "/h", client("c"), w.Now, &w.Out) })
+		w.Step(func() { w.M.ConsumerHeartbeat(r, "c", "/h", TopicView{}, client("c"), w.Now, &w.Out) })
 		return wire.Code(w.Out.Replies[0].Response.(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode)
 	}
 	if code := beat("a", "t"); code != wire.None {

@@ -36,6 +36,7 @@ type heartbeat struct {
 	has              assignment // what the member has
 	told             bool       // whether it told
 	clientID, host   string
+	view             TopicView
 	classic          *classicMember
 	now              time.Time
 	out              *coordinator.Effects
@@ -57,8 +58,8 @@ func ConsumerHeartbeatError(code wire.Code, text string) *kmsg.ConsumerGroupHear
 // ConsumerHeartbeat handles a ConsumerGroupHeartbeat request
 // (GroupMetadataManager.consumerGroupHeartbeat). The answer is a
 // *kmsg.ConsumerGroupHeartbeatResponse.
-func (m *Machine) ConsumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clientID, host string, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
-	answer, refused := m.consumerHeartbeat(r, clientID, host, now, out)
+func (m *Machine) ConsumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clientID, host string, view TopicView, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
+	answer, refused := m.consumerHeartbeat(r, clientID, host, view, now, out)
 	if refused == nil && m.tooLarge(out) {
 		m.lookAgain(r.Group)
 		refused = refuse(wire.UnknownServerError, "The group's records are larger than a record may be.")
@@ -76,7 +77,7 @@ func (m *Machine) tooLarge(out *coordinator.Effects) bool {
 	return slices.ContainsFunc(out.Records, func(r coordinator.Record) bool { return len(r.Key)+len(r.Value) > m.c.MaxRecord })
 }
 
-func (m *Machine) consumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clientID, host string, now time.Time, out *coordinator.Effects) (*kmsg.ConsumerGroupHeartbeatResponse, *refusal) {
+func (m *Machine) consumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clientID, host string, view TopicView, now time.Time, out *coordinator.Effects) (*kmsg.ConsumerGroupHeartbeatResponse, *refusal) {
 	if refused := checkHeartbeat(r); refused != nil {
 		return nil, refused
 	}
@@ -85,7 +86,7 @@ func (m *Machine) consumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clien
 	}
 	h := &heartbeat{
 		group: r.Group, member: r.MemberID, epoch: r.MemberEpoch, instance: r.InstanceID, rack: r.RackID, rebalanceTimeout: r.RebalanceTimeoutMillis,
-		regex: r.SubscribedTopicRegex, assignor: r.ServerAssignor, told: r.Topics != nil, clientID: clientID, host: host, now: now, out: out, create: r.MemberEpoch == joinEpoch,
+		regex: r.SubscribedTopicRegex, assignor: r.ServerAssignor, told: r.Topics != nil, clientID: clientID, host: host, view: view, now: now, out: out, create: r.MemberEpoch == joinEpoch,
 	}
 	if r.SubscribedTopicNames != nil {
 		h.topics = sortedNames(r.SubscribedTopicNames)

@@ -99,7 +99,7 @@ func (m *consumer) beat() {
 		}
 	}
 	response, code := m.c.ask(func(g *group.Machine, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
-		g.ConsumerHeartbeat(r, "c", "/h", from, now, out)
+		g.ConsumerHeartbeat(r, "c", "/h", group.TopicView{}, from, now, out)
 	})
 	if code != wire.None {
 		m.asked = true // whatever was told may be lost
@@ -131,7 +131,7 @@ func (m *consumer) leave() {
 	r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	r.Group, r.MemberID, r.MemberEpoch = "g", m.id, -1
 	m.c.ask(func(g *group.Machine, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
-		g.ConsumerHeartbeat(r, "c", "/h", from, now, out)
+		g.ConsumerHeartbeat(r, "c", "/h", group.TopicView{}, from, now, out)
 	})
 	m.abandon()
 	m.id = ""

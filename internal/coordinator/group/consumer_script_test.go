@@ -76,7 +76,7 @@ func (w *world) beat(from client, a arguments) {
 	if name, ok := a.options["assignor"]; ok {
 		r.ServerAssignor = &name
 	}
-	w.M.ConsumerHeartbeat(r, string(from), "/h", from, w.Now, &w.Out)
+	w.M.ConsumerHeartbeat(r, string(from), "/h", TopicView{}, from, w.Now, &w.Out)
 }
 
 func (w *world) describeConsumers(from client, a arguments) {

@@ -25,10 +25,18 @@ const maxPatternWeight = 20000
 
 var errPatternTooLarge = errors.New("expression too large")
 
+// TopicView is the set of topics that the sender of a heartbeat may describe. As
+// in Kafka, the heartbeat that resolves a group's expressions does so with its
+// own view. The zero value hides nothing.
+type TopicView struct {
+	Version uint64 // increases when the ACLs change
+	Hidden  func(topic string) bool
+}
+
 // look is when the topics were looked through for all of a group's expressions.
 // It lives in memory only.
 type look struct {
-	came uint64 // Config.TopicsCame then
+	came uint64 // Config.TopicsCame plus TopicView.Version then
 	at   time.Time
 }
 
@@ -84,7 +92,7 @@ func weight(re *syntax.Regexp) int {
 }
 
 // matching returns the topics whose whole names an expression matches, in order.
-func (m *Machine) matching(expression string) (topics []string) {
+func (m *Machine) matching(expression string, view TopicView) (topics []string) {
 	re, err := compilePattern(expression)
 	if err != nil {
 		return nil // stored by another release
@@ -95,6 +103,9 @@ func (m *Machine) matching(expression string) (topics []string) {
 		}
 		return true
 	})
+	if view.Hidden != nil {
+		topics = slices.DeleteFunc(topics, view.Hidden)
+	}
 	slices.Sort(topics)
 	return topics
 }
@@ -107,8 +118,9 @@ func (m *Machine) match(g *group, c *consumerGroup, before, after *consumerMembe
 	if len(c.patterns) == 0 && mine == "" {
 		return nil, false
 	}
-	came := m.c.TopicsCame()
-	all := came != c.looked.came && h.now.Sub(c.looked.at) >= lookInterval
+	came := m.c.TopicsCame() + h.view.Version
+	// A classic member's JoinGroup has no view, so it must not resolve expressions.
+	all := h.classic == nil && came != c.looked.came && h.now.Sub(c.looked.at) >= lookInterval
 	if _, known := c.patterns[mine]; !all && mine == before.pattern() && h.replaces == "" && (known || mine == "") {
 		return c.patterns, false
 	}
@@ -128,7 +140,7 @@ func (m *Machine) match(g *group, c *consumerGroup, before, after *consumerMembe
 		if ok && !all {
 			continue
 		}
-		patterns[p] = m.matching(p)
+		patterns[p] = m.matching(p, h.view)
 		if !ok || !slices.Equal(known, patterns[p]) {
 			h.out.Append(consumerKey(patternKey, g.id, p), patternValue(patterns[p], h.now))
 			changed = true

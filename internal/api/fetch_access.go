@@ -1,0 +1,48 @@
+package api
+
+import "barnabas/internal/acl"
+
+// fetchAccess holds every input of a fetch's authorization other than the topic.
+// While it is unchanged, so are the decisions.
+type fetchAccess struct {
+	policyVersion uint64
+	subject       acl.Subject
+	follower      bool
+}
+
+// reauthorize discards the set's cached decisions if the ACLs or the sender
+// have changed, so that a revocation also reaches a session's idle partitions.
+func (f *fetching) reauthorize() {
+	if f.b.Authorizer == nil {
+		return
+	}
+	access := fetchAccess{f.b.Authorizer.Policy().Version(), f.q.Conn.subject(), f.replica >= 0}
+	if f.set.access == access {
+		return
+	}
+	f.set.access = access
+	for _, p := range f.set.list {
+		if p.allowed = false; f.incremental {
+			f.set.mark(p)
+		}
+	}
+}
+
+// mayRead reports whether the sender may learn anything about p.
+func (f *fetching) mayRead(p *fetchPartition) bool {
+	switch {
+	case p.allowed:
+	case f.replica >= 0:
+		p.allowed = f.b.allowsCluster(f.q, acl.ClusterAction)
+	case p.topic == "" && f.q.Version >= 13:
+		return true // UNKNOWN_TOPIC_ID needs no permission, and the id may resolve later
+	default:
+		p.allowed = f.b.allows(f.q, acl.Read, acl.Topic, p.topic)
+	}
+	return p.allowed
+}
+
+// fromFollower reports whether the sender claims to be a follower and may be one.
+func (f *fetching) fromFollower() bool {
+	return f.replica >= 0 && f.b.allowsClusterQuietly(f.q, acl.ClusterAction)
+}
