@@ -14,10 +14,10 @@ import (
 var _ = register(API{
 	Key: 25, Name: "AddOffsetsToTxn", Min: 0, Max: 4, MaxFrame: 1 << 20, Expansion: 4,
 	Versions: []string{
-		"a group's offsets join a transaction (KIP-98)",
-		"throttled after the answer, not before it (KIP-219)",
+		"adds a group's offsets to a transaction (KIP-98)",
+		"throttling starts after the response (KIP-219)",
 		"PRODUCER_FENCED (KIP-588)",
-		"flexible",
+		"flexible encoding",
 		"TRANSACTION_ABORTABLE (KIP-890)",
 	},
 	Access: needs(acl.Write, acl.TransactionalID).and(acl.Read, acl.Group),

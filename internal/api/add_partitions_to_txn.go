@@ -14,11 +14,11 @@ import (
 var _ = register(API{
 	Key: 24, Name: "AddPartitionsToTxn", Min: 0, Max: 5, MaxFrame: 16 << 20, Expansion: 16,
 	Versions: []string{
-		"partitions join a transaction (KIP-98)",
-		"throttled after the answer, not before it (KIP-219)",
+		"adds partitions to a transaction (KIP-98)",
+		"throttling starts after the response (KIP-219)",
 		"PRODUCER_FENCED (KIP-588)",
-		"flexible",
-		"many transactions at once, from brokers, which also ask only (KIP-890)",
+		"flexible encoding",
+		"batched and verify-only requests, sent by brokers (KIP-890)",
 		"TRANSACTION_ABORTABLE (KIP-890)",
 	},
 	Access: needs(acl.Write, acl.TransactionalID).note("v0-3").

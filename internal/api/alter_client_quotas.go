@@ -16,7 +16,7 @@ var _ = register(API{
 	Key: 49, Name: "AlterClientQuotas", Min: 0, Max: 1, MaxFrame: 16 << 20, Expansion: 24,
 	Versions: []string{
 		"quotas of users, client ids and addresses (KIP-546)",
-		"flexible",
+		"flexible encoding",
 	},
 	Access: onCluster(acl.AlterConfigs, denyAlterClientQuotas),
 	Handle: handleAlterClientQuotas,

@@ -13,8 +13,8 @@ var _ = register(API{
 	Key: 33, Name: "AlterConfigs", Min: 0, Max: 2, MaxFrame: 16 << 20, Expansion: 24,
 	Versions: []string{
 		"replaces all configs of topics and brokers (KIP-133)",
-		"throttled after the answer (KIP-219)",
-		"flexible",
+		"throttling starts after the response (KIP-219)",
+		"flexible encoding",
 	},
 	Access: needs(acl.AlterConfigs, acl.Topic).and(acl.AlterConfigs, acl.Cluster).note("broker configs"),
 	Handle: handleAlterConfigs,

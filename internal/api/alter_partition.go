@@ -11,7 +11,7 @@ import (
 var _ = register(API{
 	Key: 56, Name: "AlterPartition", Min: 0, Max: 3, Expansion: 24,
 	Versions: []string{
-		"a leader asks for another ISR (KIP-497, AlterIsr)",
+		"a leader requests an ISR change (KIP-497, AlterIsr)",
 		"whether the leader has recovered from an unclean election (KIP-704)",
 		"topic ids (KIP-841)",
 		"the epochs of the brokers in the ISR (KIP-903)",

@@ -12,7 +12,7 @@ import (
 
 var _ = register(API{
 	Key: 45, Name: "AlterPartitionReassignments", Min: 0, Max: 0, Expansion: 24,
-	Versions: []string{"other replicas for partitions, or null to cancel (KIP-455)"},
+	Versions: []string{"starts or cancels reassignments (KIP-455)"},
 	Access:   onCluster(acl.Alter, denyAlterPartitionReassignments),
 	Handle:   handleAlterPartitionReassignments,
 })

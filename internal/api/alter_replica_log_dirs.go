@@ -12,9 +12,9 @@ import (
 var _ = register(API{
 	Key: 34, Name: "AlterReplicaLogDirs", Min: 0, Max: 2, MaxFrame: 16 << 20, Expansion: 16,
 	Versions: []string{
-		"replicas move from one log dir of a broker to another (KIP-113)",
-		"throttled after the answer (KIP-219)",
-		"flexible",
+		"moves replicas between a broker's log directories (KIP-113)",
+		"throttling starts after the response (KIP-219)",
+		"flexible encoding",
 	},
 	Access: onCluster(acl.Alter, denyAlterReplicaLogDirs),
 	Handle: handleAlterReplicaLogDirs,
@@ -71,7 +71,7 @@ func (b *Broker) moveReplica(tp wire.TopicPartition, dir string) wire.Code {
 		return wire.KafkaStorageError
 	}
 	if err := b.Storage.Move(tp, dir); err != nil {
-		b.Log.Warn("a replica is not moved to another log directory", "partition", tp.String(), "dir", dir, "err", err)
+		b.Log.Warn("failed to move replica to another log directory", "partition", tp.String(), "dir", dir, "err", err)
 		return storage.Code(err)
 	}
 	return wire.None

@@ -9,10 +9,10 @@ import (
 var _ = register(API{
 	Key: 18, Name: "ApiVersions", Min: 0, Max: 4, MaxFrame: 64 << 10, Expansion: 16,
 	Versions: []string{
-		"the keys that this broker serves",
+		"the supported APIs and versions",
 		"throttle time",
-		"as 1; throttled after the answer, not before it (KIP-219)",
-		"flexible, but with the old response header; the client's name and version (KIP-511); finalized features (KIP-584); to a client that calls itself barnabas, a tagged field by which its brokers know one another",
+		"throttling starts after the response (KIP-219)",
+		"flexible encoding, but with the old response header; the client's name and version (KIP-511); finalized features (KIP-584); a tagged field that identifies Barnabas brokers, for clients named barnabas",
 		"features whose minimum is 0 (KAFKA-17011)",
 	},
 	Access: unrestricted("precedes authentication"),

@@ -21,7 +21,7 @@ import (
 )
 
 // ErrClosing is why a connection closes whose request came while the broker stops.
-var ErrClosing = errors.New("the broker is stopping")
+var ErrClosing = errors.New("broker is shutting down")
 
 // ZooKeeper is what the handlers ask of the ZooKeeper client
 // (*zookeeper.Client). An error is a jute.Error of the operation, or says why
@@ -211,7 +211,7 @@ var errPanic = errors.New("the handler panicked")
 // survive keeps a panic in one request's background work from ending the broker.
 func (b *Broker) survive(q *Request) {
 	if p := recover(); p != nil {
-		b.Log.Error("a request's background work panicked", "api", Lookup(q.Key).Name, "panic", p, "stack", string(debug.Stack()))
+		b.Log.Error("request handler panicked", "api", Lookup(q.Key).Name, "panic", p, "stack", string(debug.Stack()))
 		q.Fail(errPanic)
 	}
 }

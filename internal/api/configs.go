@@ -37,7 +37,7 @@ func (b *Broker) entityConfig(ctx context.Context, e znode.ConfigEntity) (map[st
 	}
 	config, err := znode.DecodeConfig(data)
 	if err != nil { // as Kafka: what can't be read is no config
-		b.Log.Warn("a configuration node can't be read", "path", e.Path(), "err", err)
+		b.Log.Warn("unreadable config znode", "path", e.Path(), "err", err)
 		return map[string]string{}, nil
 	}
 	return config, nil
@@ -49,7 +49,7 @@ func (b *Broker) entityConfig(ctx context.Context, e znode.ConfigEntity) (map[st
 func (b *Broker) writeEntityConfig(ctx context.Context, e znode.ConfigEntity, config map[string]string) error {
 	_, controller, err := b.ZooKeeper.Get(ctx, znode.ControllerPath)
 	if errors.Is(err, jute.ErrNoNode) {
-		return refuse(wire.NotController, "There is no controller at the moment.")
+		return refuse(wire.NotController, "There is no active controller.")
 	}
 	if err != nil {
 		return err
@@ -183,7 +183,7 @@ func (b *Broker) brokerConfig(ctx context.Context, e znode.ConfigEntity) (map[st
 	}
 	props, warnings := b.Config.Load().Stored(stored, !e.Default)
 	for _, w := range warnings {
-		b.Log.Warn("left out a dynamic property", "why", w.String())
+		b.Log.Warn("ignored invalid dynamic property", "reason", w.String())
 	}
 	return props, nil
 }

@@ -14,7 +14,7 @@ import (
 
 var _ = register(API{
 	Key: 69, Name: "ConsumerGroupDescribe", Min: 0, Max: 0, MaxFrame: 16 << 20, Expansion: 64,
-	Versions: []string{"groups whose assignment the coordinator makes (KIP-848)"},
+	Versions: []string{"describes groups of the consumer protocol (KIP-848)"},
 	Access:   needs(acl.Describe, acl.Group).and(acl.Describe, acl.Topic).note("assigned topics"),
 	Handle:   handleConsumerGroupDescribe,
 })

@@ -14,8 +14,8 @@ import (
 var _ = register(API{
 	Key: 68, Name: "ConsumerGroupHeartbeat", Min: 0, Max: 1, MaxFrame: 16 << 20, Expansion: 16,
 	Versions: []string{
-		"membership of a group whose assignment the coordinator makes (KIP-848)",
-		"members make their ids (KIP-1082); without the protocol it is not listed; topics by a regular expression of RE2",
+		"group membership with server-side assignment (KIP-848)",
+		"client-generated member ids (KIP-1082); RE2 regex subscriptions; advertised only if the consumer protocol is enabled",
 	},
 	Access: needs(acl.Read, acl.Group).and(acl.Describe, acl.Topic).note("subscribed topics, and filters regex matches"),
 	Handle: handleConsumerGroupHeartbeat,

@@ -33,7 +33,7 @@ type ControllerServices interface {
 
 // errNotDone closes the connection of a controller's request that could not be
 // carried out; the controller sends it again.
-var errNotDone = errors.New("a request of the controller could not be carried out")
+var errNotDone = errors.New("controller request failed")
 
 // carryOut answers a controller's request with what do returns.
 func carryOut[Q kmsg.Request, R kmsg.Response](b *Broker, q *Request, in Q, do func(context.Context, Q) (R, error)) {

@@ -12,10 +12,10 @@ import (
 var _ = register(API{
 	Key: 7, Name: "ControlledShutdown", Min: 0, Max: 3, MaxFrame: 64 << 10, Expansion: 4,
 	Versions: []string{
-		"the broker that is about to stop; without client id in the header",
+		"moves leadership off a broker before shutdown; no client id in the header",
 		"client id in the header",
 		"the broker's epoch (KIP-380)",
-		"flexible",
+		"flexible encoding",
 	},
 	Access: onCluster(acl.ClusterAction, denyControlledShutdown),
 	Handle: handleControlledShutdown,

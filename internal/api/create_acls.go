@@ -14,9 +14,9 @@ import (
 var _ = register(API{
 	Key: 30, Name: "CreateAcls", Min: 0, Max: 3, MaxFrame: 16 << 20, Expansion: 16, Reuse: true,
 	Versions: []string{
-		"adds entries to access lists (KIP-140)",
-		"kinds of patterns (KIP-290); throttled after the answer (KIP-219)",
-		"flexible",
+		"creates ACLs (KIP-140)",
+		"pattern types (KIP-290); throttling starts after the response (KIP-219)",
+		"flexible encoding",
 		"users as resources (KIP-373)",
 	},
 	Access: onCluster(acl.Alter, denyCreateACLs),

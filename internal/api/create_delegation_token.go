@@ -13,9 +13,9 @@ import (
 var _ = register(API{
 	Key: 38, Name: "CreateDelegationToken", Min: 0, Max: 3, MaxFrame: 1 << 20, Expansion: 16, Reuse: true,
 	Versions: []string{
-		"a token that stands for the user who asks (KIP-48)",
-		"throttled after the answer (KIP-219)",
-		"flexible",
+		"creates a token for the requester (KIP-48)",
+		"throttling starts after the response (KIP-219)",
+		"flexible encoding",
 		"for another user (KIP-373)",
 	},
 	Access: needs(acl.CreateTokens, acl.User).note("for another owner"),

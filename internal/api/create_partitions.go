@@ -19,9 +19,9 @@ import (
 var _ = register(API{
 	Key: 37, Name: "CreatePartitions", Min: 0, Max: 3, MaxFrame: 64 << 20, Expansion: 24,
 	Versions: []string{
-		"grow a topic to a number of partitions (KIP-195)",
-		"throttled after the answer (KIP-219)",
-		"flexible",
+		"increases a topic's partition count (KIP-195)",
+		"throttling starts after the response (KIP-219)",
+		"flexible encoding",
 		"THROTTLING_QUOTA_EXCEEDED (KIP-599)",
 	},
 	Access: needs(acl.Alter, acl.Topic),

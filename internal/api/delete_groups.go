@@ -14,9 +14,9 @@ import (
 var _ = register(API{
 	Key: 42, Name: "DeleteGroups", Min: 0, Max: 2, MaxFrame: 16 << 20, Expansion: 8,
 	Versions: []string{
-		"groups without members and all their offsets are deleted (KIP-229)",
-		"throttled after the answer, not before it (KIP-219)",
-		"flexible",
+		"deletes empty groups and their offsets (KIP-229)",
+		"throttling starts after the response (KIP-219)",
+		"flexible encoding",
 	},
 	Access: needs(acl.Delete, acl.Group),
 	Handle: handleDeleteGroups,

@@ -15,9 +15,9 @@ import (
 var _ = register(API{
 	Key: 21, Name: "DeleteRecords", Min: 0, Max: 2, MaxFrame: 16 << 20, Expansion: 16,
 	Versions: []string{
-		"records below an offset are deleted (KIP-107)",
-		"throttled after the answer, not before it (KIP-219)",
-		"flexible",
+		"deletes records below an offset (KIP-107)",
+		"throttling starts after the response (KIP-219)",
+		"flexible encoding",
 	},
 	Access: needs(acl.Delete, acl.Topic),
 	Handle: handleDeleteRecords,

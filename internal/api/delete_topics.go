@@ -16,9 +16,9 @@ var _ = register(API{
 	Versions: []string{
 		"topics by name",
 		"throttle time",
-		"throttled after the answer (KIP-219)",
+		"throttling starts after the response (KIP-219)",
 		"TOPIC_DELETION_DISABLED",
-		"flexible",
+		"flexible encoding",
 		"error messages, THROTTLING_QUOTA_EXCEEDED (KIP-599)",
 		"topics by id (KIP-516)",
 	},

@@ -10,9 +10,9 @@ import (
 var _ = register(API{
 	Key: 29, Name: "DescribeAcls", Min: 0, Max: 3, MaxFrame: 64 << 10, Expansion: 8, Reuse: true,
 	Versions: []string{
-		"the access lists that a filter matches (KIP-140)",
-		"kinds of patterns (KIP-290); throttled after the answer (KIP-219)",
-		"flexible",
+		"lists the ACLs that match a filter (KIP-140)",
+		"pattern types (KIP-290); throttling starts after the response (KIP-219)",
+		"flexible encoding",
 		"users as resources (KIP-373)",
 	},
 	Access: onCluster(acl.Describe, denyDescribeACLs),

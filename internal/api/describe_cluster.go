@@ -14,7 +14,7 @@ var _ = register(API{
 	Key: 60, Name: "DescribeCluster", Min: 0, Max: 1, MaxFrame: 64 << 10, Expansion: 8,
 	Versions: []string{
 		"brokers, controller, cluster id, authorized operations (KIP-700)",
-		"the kind of end point asked for: brokers or controllers (KIP-919)",
+		"endpoint type: brokers or controllers (KIP-919)",
 	},
 	Access: needs(acl.Describe, acl.Cluster).note("only for authorized operations and `barnabas why`").
 		and(acl.Describe, acl.Topic).note("only for `barnabas why`"),

@@ -18,9 +18,9 @@ var _ = register(API{
 	Versions: []string{
 		"configs of topics and brokers (KIP-133)",
 		"synonyms, and the source in place of is_default (KIP-226)",
-		"throttled after the answer (KIP-219)",
+		"throttling starts after the response (KIP-219)",
 		"types and documentation (KIP-569)",
-		"flexible",
+		"flexible encoding",
 	},
 	Access: needs(acl.DescribeConfigs, acl.Topic).and(acl.DescribeConfigs, acl.Cluster).note("broker configs"),
 	Handle: handleDescribeConfigs,

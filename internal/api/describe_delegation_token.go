@@ -10,9 +10,9 @@ var _ = register(API{
 	Key: 41, Name: "DescribeDelegationToken", Min: 0, Max: 3, MaxFrame: 1 << 20, Expansion: 16, Reuse: true,
 	Versions: []string{
 		"the tokens of owners, null for all (KIP-48)",
-		"throttled after the answer (KIP-219)",
-		"flexible",
-		"who asked for the token (KIP-373)",
+		"throttling starts after the response (KIP-219)",
+		"flexible encoding",
+		"token requester (KIP-373)",
 	},
 	Access: needs(acl.Describe, acl.DelegationToken).note("tokens of other users").
 		and(acl.DescribeTokens, acl.User).note("alternative"),

@@ -16,10 +16,10 @@ var _ = register(API{
 	Versions: []string{
 		"state, members and assignments",
 		"throttle time",
-		"throttled after the answer, not before it (KIP-219)",
+		"throttling starts after the response (KIP-219)",
 		"authorized operations (KIP-430)",
 		"static members (KIP-345)",
-		"flexible",
+		"flexible encoding",
 	},
 	Access: needs(acl.Describe, acl.Group),
 	Handle: handleDescribeGroups,

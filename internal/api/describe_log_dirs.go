@@ -13,10 +13,10 @@ import (
 var _ = register(API{
 	Key: 35, Name: "DescribeLogDirs", Min: 0, Max: 4, MaxFrame: 16 << 20, Expansion: 24,
 	Versions: []string{
-		"the log dirs, and the size of each partition (KIP-113)",
-		"throttled after the answer (KIP-219)",
-		"flexible",
-		"a code for the whole answer",
+		"log directories and the size of each partition (KIP-113)",
+		"throttling starts after the response (KIP-219)",
+		"flexible encoding",
+		"top-level error code",
 		"total and usable bytes (KIP-827)",
 	},
 	Access: onCluster(acl.Describe, denyDescribeLogDirs),

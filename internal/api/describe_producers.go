@@ -10,7 +10,7 @@ import (
 
 var _ = register(API{
 	Key: 61, Name: "DescribeProducers", Min: 0, Max: 0, MaxFrame: 16 << 20, Expansion: 16,
-	Versions: []string{"the idempotent producers that partitions remember, to find transactions that hang (KIP-664)"},
+	Versions: []string{"active producers of partitions, used to find hanging transactions (KIP-664)"},
 	Access:   needs(acl.Read, acl.Topic),
 	Handle:   handleDescribeProducers,
 })

@@ -93,7 +93,7 @@ func (b *Broker) describeUser(ctx context.Context, user string, times int) ([]km
 		}
 		c, err := znode.ParseSCRAMCredential(text)
 		if err != nil {
-			b.Log.Warn("a SCRAM credential can't be read", "user", user, "mechanism", m.Name)
+			b.Log.Warn("invalid SCRAM credential", "user", user, "mechanism", m.Name)
 			continue
 		}
 		infos = append(infos, kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo{Mechanism: m.Number, Iterations: int32(c.Iterations)})

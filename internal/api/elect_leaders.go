@@ -15,8 +15,8 @@ var _ = register(API{
 	Key: 43, Name: "ElectLeaders", Min: 0, Max: 2, Expansion: 24,
 	Versions: []string{
 		"preferred leaders (KIP-183)",
-		"unclean elections (KIP-460); an error of the whole answer",
-		"flexible",
+		"unclean elections (KIP-460); top-level error code",
+		"flexible encoding",
 	},
 	Access: onCluster(acl.Alter, denyElectLeaders),
 	Handle: handleElectLeaders,

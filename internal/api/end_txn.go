@@ -14,10 +14,10 @@ import (
 var _ = register(API{
 	Key: 26, Name: "EndTxn", Min: 0, Max: 4, MaxFrame: 64 << 10, Expansion: 4,
 	Versions: []string{
-		"a transaction is committed or aborted (KIP-98)",
-		"throttled after the answer, not before it (KIP-219)",
+		"commits or aborts a transaction (KIP-98)",
+		"throttling starts after the response (KIP-219)",
 		"PRODUCER_FENCED (KIP-588)",
-		"flexible",
+		"flexible encoding",
 		"TRANSACTION_ABORTABLE (KIP-890)",
 	},
 	Access: needs(acl.Write, acl.TransactionalID),

@@ -5,9 +5,9 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 var _ = register(API{
 	Key: 40, Name: "ExpireDelegationToken", Min: 0, Max: 2, MaxFrame: 64 << 10, Expansion: 4, Reuse: true,
 	Versions: []string{
-		"brings the end of a token forward (KIP-48)",
-		"throttled after the answer (KIP-219)",
-		"flexible",
+		"expires a token or shortens its lifetime (KIP-48)",
+		"throttling starts after the response (KIP-219)",
+		"flexible encoding",
 	},
 	Access: unrestricted("limited to the token's owner and renewers"),
 	Handle: handleExpireDelegationToken,

@@ -15,11 +15,11 @@ var _ = register(API{
 	Versions: []string{
 		"the coordinator of a group (then called ConsumerMetadata)",
 		"transactional ids; throttle time and error message",
-		"throttled after the answer (KIP-219)",
-		"flexible",
+		"throttling starts after the response (KIP-219)",
+		"flexible encoding",
 		"many keys in one request (KIP-699)",
 		"TRANSACTION_ABORTABLE (KIP-890)",
-		"share groups (KIP-932), which are refused",
+		"share groups (KIP-932), which are rejected",
 	},
 	Access: needs(acl.Describe, acl.Group).
 		and(acl.Describe, acl.TransactionalID).

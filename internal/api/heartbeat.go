@@ -14,11 +14,11 @@ import (
 var _ = register(API{
 	Key: 12, Name: "Heartbeat", Min: 0, Max: 4, MaxFrame: 1 << 20, Expansion: 4, Reuse: true, Brief: true,
 	Versions: []string{
-		"a member is alive",
+		"keeps a member's session alive",
 		"throttle time",
-		"throttled after the answer, not before it (KIP-219)",
+		"throttling starts after the response (KIP-219)",
 		"static members (KIP-345)",
-		"flexible",
+		"flexible encoding",
 	},
 	Access: needs(acl.Read, acl.Group),
 	Handle: handleHeartbeat,

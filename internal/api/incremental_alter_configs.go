@@ -17,7 +17,7 @@ var _ = register(API{
 	Key: 44, Name: "IncrementalAlterConfigs", Min: 0, Max: 1, MaxFrame: 16 << 20, Expansion: 24,
 	Versions: []string{
 		"sets, deletes, appends and subtracts single configs (KIP-339); log levels (KIP-412)",
-		"flexible",
+		"flexible encoding",
 	},
 	Access: needs(acl.AlterConfigs, acl.Topic).and(acl.AlterConfigs, acl.Cluster).note("broker configs"),
 	Handle: handleIncrementalAlterConfigs,

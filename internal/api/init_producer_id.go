@@ -16,9 +16,9 @@ var _ = register(API{
 	Key: 22, Name: "InitProducerId", Min: 0, Max: 5, MaxFrame: 64 << 10, Expansion: 8,
 	Versions: []string{
 		"a producer id for idempotence (KIP-98)",
-		"throttled after the answer (KIP-219)",
-		"flexible",
-		"the producer's current id and epoch, to raise the epoch (KIP-360)",
+		"throttling starts after the response (KIP-219)",
+		"flexible encoding",
+		"the producer's current id and epoch, to bump the epoch (KIP-360)",
 		"PRODUCER_FENCED (KIP-588)",
 		"TRANSACTION_ABORTABLE (KIP-890)",
 	},

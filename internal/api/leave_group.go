@@ -16,10 +16,10 @@ var _ = register(API{
 	Versions: []string{
 		"a member leaves",
 		"throttle time",
-		"throttled after the answer, not before it (KIP-219)",
+		"throttling starts after the response (KIP-219)",
 		"several members, static ones by their instance id (KIP-345)",
-		"flexible",
-		"why a member leaves (KIP-800)",
+		"flexible encoding",
+		"leave reason (KIP-800)",
 	},
 	Access: needs(acl.Read, acl.Group),
 	Handle: handleLeaveGroup,

@@ -18,8 +18,8 @@ var _ = register(API{
 	Versions: []string{
 		"the groups that this broker coordinates",
 		"throttle time",
-		"throttled after the answer, not before it (KIP-219)",
-		"flexible",
+		"throttling starts after the response (KIP-219)",
+		"flexible encoding",
 		"states, and a filter by them (KIP-518)",
 		"types, and a filter by them (KIP-848)",
 	},

@@ -17,7 +17,7 @@ var _ = register(API{
 	Key: 66, Name: "ListTransactions", Min: 0, Max: 1, MaxFrame: 1 << 20, Expansion: 8,
 	Versions: []string{
 		"the transactional ids that this broker coordinates, by state or producer id (KIP-664)",
-		"those whose transaction is open for longer than a time (KIP-994)",
+		"duration filter (KIP-994)",
 	},
 	Access: needs(acl.Describe, acl.TransactionalID).note("filters the list"),
 	Handle: handleListTransactions,

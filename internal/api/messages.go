@@ -44,9 +44,9 @@ func (b *Broker) refusal(what string, err error) *Error {
 	case errors.As(err, &code):
 		return &Error{code, ""}
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, jute.ErrConnectionLoss), errors.Is(err, jute.ErrSessionExpired):
-		return &Error{wire.RequestTimedOut, "ZooKeeper did not answer in time."}
+		return &Error{wire.RequestTimedOut, "Timed out waiting for ZooKeeper."}
 	default:
-		b.Log.Error(what, "err", err)
+		b.Log.Error("request failed", "action", what, "err", err)
 		return &Error{wire.UnknownServerError, ""}
 	}
 }
@@ -67,7 +67,7 @@ func explain(c wire.Code) string {
 	case wire.CoordinatorNotAvailable:
 		return "The coordinator is not available."
 	case wire.InvalidRequest:
-		return "The request is not valid: a field has a value that this broker does not know."
+		return "The request is invalid: a field has an unsupported value."
 	case wire.TopicAuthorizationFailed:
 		return "Topic authorization failed."
 	case wire.GroupAuthorizationFailed:
@@ -79,7 +79,7 @@ func explain(c wire.Code) string {
 	case wire.NotController:
 		return "This is not the correct controller for this cluster."
 	case wire.UnknownServerError:
-		return "The server met an unexpected error; its log says more."
+		return "Unexpected server error; see the broker log."
 	default:
 		return c.String()
 	}

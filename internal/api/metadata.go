@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"strconv"
 	"time"
@@ -21,12 +20,12 @@ var _ = register(API{
 		"throttle time",
 		"allow_auto_topic_creation",
 		"offline replicas (KIP-112)",
-		"throttled after the answer (KIP-219); LISTENER_NOT_FOUND",
+		"throttling starts after the response (KIP-219); LISTENER_NOT_FOUND",
 		"leader epochs (KIP-320)",
 		"authorized operations (KIP-430)",
-		"flexible",
-		"topic ids in the answer (KIP-516)",
-		"cluster operations went to DescribeCluster (KIP-700)",
+		"flexible encoding",
+		"topic ids in the response (KIP-516)",
+		"cluster authorized operations moved to DescribeCluster (KIP-700)",
 		"topics by id",
 	},
 	Access: needs(acl.Describe, acl.Topic).
@@ -256,8 +255,8 @@ func (b *Broker) logAddress(c *metadata.Cluster, listener string) {
 		return
 	}
 	if _, done := b.advertised.LoadOrStore(listener, true); !done {
-		b.Log.Info(fmt.Sprintf("clients of listener %s are sent to %s; if they can't reach that, set advertised.listeners",
-			listener, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))))
+		b.Log.Info("advertising address to clients; set advertised.listeners if it is unreachable",
+			"listener", listener, "address", net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 
 var _ = register(API{
 	Key: 47, Name: "OffsetDelete", Min: 0, Max: 0, MaxFrame: 16 << 20, Expansion: 16,
-	Versions: []string{"committed offsets of topics that no member subscribes to are deleted (KIP-496)"},
+	Versions: []string{"deletes committed offsets of unsubscribed topics (KIP-496)"},
 	Access:   needs(acl.Delete, acl.Group).and(acl.Read, acl.Topic),
 	Handle:   handleOffsetDelete,
 })

@@ -14,7 +14,7 @@ var _ = register(API{
 		"the epoch that was found (KIP-279)",
 		"the client's leader epoch; throttle time (KIP-320)",
 		"the follower's id",
-		"flexible",
+		"flexible encoding",
 	},
 	Access: needs(acl.Describe, acl.Topic).and(acl.ClusterAction, acl.Cluster).note("alternative"),
 	Handle: handleOffsetForLeaderEpoch,

@@ -93,7 +93,7 @@ func (b *Broker) fetchProducerIDsLocked() {
 		if err == nil {
 			m.spare, m.hasSpare = block, true
 		} else if ctx.Err() == nil {
-			b.Log.Warn("taking a block of producer ids", "err", err)
+			b.Log.Warn("failed to allocate producer id block", "err", err)
 		}
 		m.fetchError = err
 		m.fetching = false
@@ -106,7 +106,7 @@ func (b *Broker) fetchProducerIDsLocked() {
 	}
 }
 
-var errProducerIDsUsedUp = errors.New("all producer ids are used up")
+var errProducerIDsUsedUp = errors.New("producer ids are exhausted")
 
 // allocationTimeout is how long the controller, or ZooKeeper, is asked for a
 // block: then the client is told to come again.
@@ -120,7 +120,7 @@ func (b *Broker) newProducerIDBlock(ctx context.Context) (znode.ProducerIDs, err
 	}
 	start, count, err := b.AllocateProducerIDs(ctx)
 	if err == nil && (start < 0 || count <= 0 || start > math.MaxInt64-int64(count)) {
-		err = fmt.Errorf("the controller's answer is no block: %d ids from %d", count, start)
+		err = fmt.Errorf("controller returned an invalid producer id block: %d ids from %d", count, start)
 	}
 	return znode.ProducerIDs{Broker: b.ID, Start: start, End: start + int64(count) - 1}, err
 }

@@ -5,9 +5,9 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 var _ = register(API{
 	Key: 39, Name: "RenewDelegationToken", Min: 0, Max: 2, MaxFrame: 64 << 10, Expansion: 4, Reuse: true,
 	Versions: []string{
-		"puts the end of a token off (KIP-48)",
-		"throttled after the answer (KIP-219)",
-		"flexible",
+		"extends a token's expiry time (KIP-48)",
+		"throttling starts after the response (KIP-219)",
+		"flexible encoding",
 	},
 	Access: unrestricted("limited to the token's owner and renewers"),
 	Handle: handleRenewDelegationToken,

@@ -10,8 +10,8 @@ var _ = register(API{
 	Key: 36, Name: "SaslAuthenticate", Min: 0, Max: 2, MaxFrame: 1 << 20, Expansion: 4, Reuse: true,
 	Versions: []string{
 		"a token of the mechanism that SaslHandshake named (KIP-152)",
-		"how long the session lasts (KIP-368)",
-		"flexible",
+		"session lifetime (KIP-368)",
+		"flexible encoding",
 	},
 	Access: unrestricted("part of authentication"),
 	Handle: handleSASLAuthenticate,

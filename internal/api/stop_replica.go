@@ -11,8 +11,8 @@ var _ = register(API{
 	Versions: []string{
 		"partitions to stop, and whether to delete them",
 		"the broker's epoch, partitions by topic (KIP-380)",
-		"flexible",
-		"leader epoch and deletion a partition (KIP-570)",
+		"flexible encoding",
+		"leader epoch and delete flag per partition (KIP-570)",
 		"whether a KRaft controller sends it (KIP-866)",
 	},
 	Access: onCluster(acl.ClusterAction, denyStopReplica),

@@ -14,11 +14,11 @@ import (
 var _ = register(API{
 	Key: 14, Name: "SyncGroup", Min: 0, Max: 5, Expansion: 8,
 	Versions: []string{
-		"the leader's assignment is given out",
+		"distributes the leader's assignment",
 		"throttle time",
-		"throttled after the answer, not before it (KIP-219)",
+		"throttling starts after the response (KIP-219)",
 		"static members (KIP-345)",
-		"flexible",
+		"flexible encoding",
 		"protocol type and name, which must be the group's (KIP-559)",
 	},
 	Access: needs(acl.Read, acl.Group),

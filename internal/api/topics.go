@@ -173,7 +173,7 @@ func checkAssignment(m map[int32][]int32) ([][]int32, error) {
 			return nil, refuse(wire.InvalidReplicaAssignment, fmt.Sprintf("Duplicate replica assignment found: partition %d on %s", p, joinIDs(replicas)))
 		}
 		if slices.Min(replicas) < 0 {
-			return nil, refuse(wire.InvalidReplicaAssignment, fmt.Sprintf("Partition %d names a broker below 0: %s", p, joinIDs(replicas)))
+			return nil, refuse(wire.InvalidReplicaAssignment, fmt.Sprintf("Partition %d has a negative broker id: %s", p, joinIDs(replicas)))
 		}
 	}
 	return list, nil
@@ -202,7 +202,7 @@ func (b *Broker) createTopics(ctx context.Context, topics []controller.NewTopic)
 		if errs[i] != nil {
 			continue
 		}
-		b.Log.Info("created a topic", "topic", t.Name, "partitions", len(t.Assignment), "replicas", len(t.Assignment[0]))
+		b.Log.Info("created topic", "topic", t.Name, "partitions", len(t.Assignment), "replicas", len(t.Assignment[0]))
 	}
 	return errs
 }
@@ -281,7 +281,7 @@ func (b *Broker) automaticCode(name string, err error) wire.Code {
 	case wire.TopicAlreadyExists, wire.RequestTimedOut:
 		return wire.LeaderNotAvailable
 	}
-	b.Log.Warn("could not create a topic automatically", "topic", name, "why", r.Error())
+	b.Log.Warn("automatic topic creation failed", "topic", name, "err", r.Error())
 	return r.Code
 }
 

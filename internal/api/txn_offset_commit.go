@@ -14,10 +14,10 @@ import (
 var _ = register(API{
 	Key: 28, Name: "TxnOffsetCommit", Min: 0, Max: 4, MaxFrame: 16 << 20, Expansion: 24,
 	Versions: []string{
-		"offsets that count when the transaction is committed (KIP-98)",
-		"throttled after the answer, not before it (KIP-219)",
+		"commits offsets within a transaction (KIP-98)",
+		"throttling starts after the response (KIP-219)",
 		"leader epochs (KIP-320)",
-		"flexible; the member, so that zombies are fenced (KIP-447)",
+		"flexible encoding; member id and generation, to fence zombies (KIP-447)",
 		"TRANSACTION_ABORTABLE (KIP-890)",
 	},
 	Access: needs(acl.Write, acl.TransactionalID).and(acl.Read, acl.Group).and(acl.Read, acl.Topic),

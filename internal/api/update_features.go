@@ -14,7 +14,7 @@ var _ = register(API{
 	Key: 57, Name: "UpdateFeatures", Min: 0, Max: 1, MaxFrame: 1 << 20, Expansion: 24,
 	Versions: []string{
 		"finalizes versions of features (KIP-584)",
-		"kinds of upgrade, validate_only (KIP-778)",
+		"upgrade types, validate_only (KIP-778)",
 	},
 	Access: onCluster(acl.Alter, denyUpdateFeatures),
 	Handle: handleUpdateFeatures,

@@ -18,7 +18,7 @@ var _ = register(API{
 		"listener names (KIP-103)",
 		"offline replicas (KIP-112)",
 		"the broker's epoch, partitions by topic (KIP-380)",
-		"flexible",
+		"flexible encoding",
 		"topic ids (KIP-516)",
 		"whether a KRaft controller sends it (KIP-866)",
 	},

@@ -171,7 +171,7 @@ func (b *Broker) askVerification(v Verification) []wire.Code {
 	case errors.Is(err, ErrNotVerified):
 		return fail(wire.None)
 	case err != nil || len(codes) != len(v.Partitions):
-		b.Log.Info("a transaction's coordinator was asked and did not answer", "transactional_id", v.TransactionalID, "broker", at.Leader, "err", err)
+		b.Log.Info("transaction verification request failed", "transactional_id", v.TransactionalID, "broker", at.Leader, "err", err)
 		return fail(wire.NetworkException)
 	}
 	return codes

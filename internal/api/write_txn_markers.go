@@ -11,7 +11,7 @@ import (
 
 var _ = register(API{
 	Key: 27, Name: "WriteTxnMarkers", Min: 0, Max: 1, MaxFrame: 16 << 20, Expansion: 16,
-	Versions: []string{"a transaction's coordinator has its end written (KIP-98)", "flexible"},
+	Versions: []string{"writes commit and abort markers (KIP-98)", "flexible encoding"},
 	Access:   needs(acl.ClusterAction, acl.Cluster).and(acl.Alter, acl.Cluster).note("alternative"),
 	Handle:   handleWriteTxnMarkers,
 })
