@@ -33,6 +33,7 @@ var tiers = [][]string{
 	{"internal/coordinator", "internal/controller"},
 	{"internal/security"},
 	{"internal/dynconfig", "internal/membership"},
+	{"internal/authorizer"},
 	{"internal/api"},
 	{"internal/server", "internal/interbroker"},
 	{"internal/metrics"},
@@ -50,6 +51,7 @@ var sideways = []string{
 // decisions names the files (or folders) that decide without I/O, clock, lock
 // or goroutine: time comes in as an argument, effects go out as values.
 var decisions = []string{
+	"internal/acl",
 	"internal/controller/core",
 	"internal/coordinator/group",
 	"internal/coordinator/txn",
