@@ -83,6 +83,7 @@ func (f *fetcher) fetch(ctx context.Context) error {
 		f.s.restart()
 		return err
 	}
+	f.fetches.Add(1)
 	if f.failures > 0 {
 		f.m.o.Logger.Info("the leader answers again", "leader", f.key.leader, "tries", f.failures)
 		f.failures = 0

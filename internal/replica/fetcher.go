@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"barnabas/internal/peer"
@@ -51,6 +52,8 @@ type fetcher struct {
 
 	failures int       // in a row, for the log
 	logged   time.Time // when one was last logged
+
+	fetches atomic.Int64 // completed; read by Manager.FetchCounts
 
 	// Guarded by fetchers.mu.
 	pending     map[*Partition]*View // the newest view of what changed; nil: not here any more
@@ -403,10 +406,12 @@ func (f *fetcher) took(c *followed, d *copied) {
 		return
 	}
 	at, err := c.p.take(c.epoch, d)
+	c.p.fetchLag.Store(max(0, d.hw-max(at.end, c.at.end)))
 	if err != nil {
 		f.refused(c, err)
 		return
 	}
+	f.m.counters.ReplicationBytesIn.Add(int64(len(d.set)))
 	if len(d.set) > 0 && c.p.takesThrottled() {
 		f.m.following.record(len(d.set), f.m.o.Now())
 	}

@@ -96,6 +96,7 @@ func (c *isrChange) done(leaderEpoch, version int32, isr []int32) {
 	if ok {
 		v := *old
 		v.ISR, v.PartitionEpoch = slices.Clone(isr), version
+		p.m.counters.countISRChange(old.ISR, isr)
 		p.mu.isr.commit(isr)
 		p.mu.change = nil
 		v.solo = p.mu.isr.solo()
@@ -121,6 +122,7 @@ func (c *isrChange) refused() {
 	if ok {
 		p.mu.isr.pending, p.mu.change = nil, nil
 		p.mu.isr.ineligible(c.isr)
+		p.m.counters.FailedISRUpdates.Add(1)
 	}
 	p.mu.Unlock()
 	if ok {

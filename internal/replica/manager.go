@@ -51,6 +51,8 @@ type Manager struct {
 
 	leaving atomic.Bool // see Leave
 
+	counters Counters
+
 	cluster  *Cluster // nil: alone
 	fetchers *fetchers
 	isr      *isrChanges

@@ -60,6 +60,9 @@ type Partition struct {
 	hw   atomic.Int64
 	role sync.RWMutex // shared: an append; exclusive: a change of role
 
+	traffic  atomic.Pointer[Traffic] // its topic's; nil until it is in the table
+	fetchLag atomic.Int64            // see FetchLag
+
 	mu struct {
 		sync.Mutex
 		isr    isrState   // in force while the role is Leader
@@ -151,6 +154,9 @@ func (p *Partition) appendAndAdvance(req storage.AppendRequest, all bool, since 
 	info, err := p.append(req, all, since)
 	if err != nil {
 		return info, err
+	}
+	if req.Origin == storage.Coordinator { // the Produce handler counts clients' records at their size on the wire
+		p.CountAppend(&info, len(req.Records))
 	}
 	p.advance(info.LastOffset+1, len(req.Records))
 	return info, nil

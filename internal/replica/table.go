@@ -16,6 +16,7 @@ type Topic struct {
 	Name       string
 	id         atomic.Pointer[wire.UUID]
 	partitions atomic.Pointer[[]atomic.Pointer[Partition]] // by number; nil where it has none
+	traffic    Traffic
 }
 
 // ID returns the topic's id, zero when it has none.
@@ -84,6 +85,7 @@ func (t *table) put(p *Partition) {
 		topic = &Topic{Name: p.Topic}
 		topic.partitions.Store(new([]atomic.Pointer[Partition]))
 	}
+	p.traffic.Store(&topic.traffic)
 	topic.grow(int(p.Index) + 1)
 	(*topic.partitions.Load())[p.Index].Store(p)
 	if !known {

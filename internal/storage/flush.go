@@ -69,6 +69,9 @@ func (l *Log) syncHeld(rest func() error) (int64, error) {
 		}
 	}
 	l.mu.Unlock()
+	if len(dirty) > 0 {
+		defer l.dir().observeFlush(time.Now())
+	}
 	err := l.syncSegments(dirty)
 	if err == nil && l.idNew.Swap(false) {
 		err = l.syncNamed(partitionFile)

@@ -67,6 +67,8 @@ type Log struct {
 
 	// found is what the checkpoints of the last run said.
 	found foundOffsets
+	// listed caches Stats while the log is not loaded.
+	listed atomic.Pointer[LogStats]
 
 	// maintenance orders loading, syncing, truncating, deleting and closing. It
 	// is held over I/O, and taken by nobody who appends to or reads a loaded log.

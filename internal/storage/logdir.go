@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"barnabas/internal/logburst"
+	"barnabas/internal/stats"
 	"barnabas/internal/vfs"
 	"barnabas/internal/wire"
 )
@@ -32,6 +33,8 @@ type logDir struct {
 	sameBoot bool      // the machine has not restarted since
 	links    bool      // a folder in it may lie in another file system
 	logs     func() []*Log
+
+	flushTime stats.Histogram
 
 	failure    atomic.Pointer[error]
 	bulk       atomic.Bool  // one SyncAll comes instead of single syncs
