@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"barnabas/internal/api"
+	"barnabas/internal/authorizer"
 	"barnabas/internal/config"
 	"barnabas/internal/controller"
 	"barnabas/internal/coordinator/markers"
@@ -108,6 +109,7 @@ type Broker struct {
 	peers      *interbroker.Client
 	api        *api.Broker
 	server     *server.Server
+	authorizer *authorizer.Authorizer // nil if none is configured
 	configs    *dynconfig.Watcher
 
 	again <-chan time.Time // of watch: the registration is looked at once more; nil: it was not refused
@@ -143,7 +145,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	b.descriptors = ownDescriptors(o.Config.EmbeddedKeeper())
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	steps := []func(context.Context) error{
-		b.bind, b.openKeeper, b.connect, b.identify, b.readDynamicConfig, b.openStorage, b.build, b.register, b.startController, b.serve,
+		b.bind, b.openKeeper, b.connect, b.identify, b.readDynamicConfig, b.loadACLs, b.openStorage, b.build, b.register, b.startController, b.serve,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

@@ -172,6 +172,7 @@ func (b *Broker) serve(ctx context.Context) error {
 		Fetches:             api.NewFetchSessions(c.Int("max.incremental.fetch.session.cache.slots"), time.Now),
 		Storage:             b.storage,
 		AllocateProducerIDs: b.peers.AllocateProducerIDs,
+		Authorizer:          b.authorizer,
 		AllOurs:             b.peers.AllBarnabas,
 		Log:                 b.log.With("part", "api"),
 		LogLevel:            b.level,

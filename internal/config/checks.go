@@ -21,6 +21,7 @@ func (b *Broker) derive(p *problems) {
 
 	b.checkIdentity(p)
 	b.checkUnsupported(p)
+	b.checkAuthorizer(p)
 	b.checkLogs(p)
 	b.checkReplication(p)
 	b.checkRequests(p)
@@ -166,6 +167,7 @@ var policyClasses = []string{
 
 // builtinClasses are Kafka's own classes whose work this broker does itself.
 var builtinClasses = map[string][]string{
+	"authorizer.class.name":   authorizerClasses,
 	"principal.builder.class": {"org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"},
 }
 

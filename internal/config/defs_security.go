@@ -3,7 +3,14 @@ package config
 // The properties of authentication, encryption and authorisation.
 var securityDefinitions = []Definition{
 	def("authorizer.class.name", TypeString, "", nonNull, Low, ReadOnly,
-		"The authorizer. There is none yet: empty allows everything, and a class is refused rather than left out."),
+		"Enforces ACLs if it names Kafka's AclAuthorizer, SimpleAclAuthorizer or StandardAuthorizer. Empty allows everything; other classes are rejected."),
+	// Kafka's authorizer reads the next three itself; they are not in the broker's ConfigDef.
+	def("allow.everyone.if.no.acl.found", TypeBoolean, "false", anything, Medium, ReadOnly,
+		"As in Kafka's authorizer: whether everyone may access a resource that has no ACLs.").ours(),
+	def("authorizer.zookeeper.url", TypeString, null, anything, Low, ReadOnly,
+		"As in Kafka's authorizer, but it must equal zookeeper.connect.").ours(),
+	def("super.users", TypeString, "", anything, Medium, ReadOnly,
+		"As in Kafka's authorizer: principals that bypass ACLs, separated by semicolons.").ours(),
 	def("delegation.token.expiry.check.interval.ms", TypeLong, "3600000", atLeast(1), Low, ReadOnly,
 		"How often expired delegation tokens are cleared away."),
 	def("delegation.token.expiry.time.ms", TypeLong, "86400000", atLeast(1), Medium, ReadOnly,
