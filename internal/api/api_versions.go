@@ -25,7 +25,7 @@ var _ = register(API{
 // through to here, with their header read as if they were of the newest version.
 func handleAPIVersions(b *Broker, q *Request) {
 	if q.Version > Lookup(q.Key).Max {
-		r := kmsg.ApiVersionsResponse{ErrorCode: int16(wire.UnsupportedVersion)}
+		r := kmsg.ApiVersionsResponse{ErrorCode: q.Stats.count(wire.UnsupportedVersion)}
 		own := Lookup(q.Key)
 		r.ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: own.Key, MinVersion: own.Min, MaxVersion: own.Max}}
 		q.W.B = r.AppendTo(q.W.B) // at version 0

@@ -102,6 +102,7 @@ type fetched struct {
 	bound          int64 // up to where this client may read
 	slice          storage.Slice
 	converted      []byte // records in an old format, instead of slice
+	conversions    int64  // records in converted
 	aborted        []storage.AbortedTxn
 	withAborted    bool
 	diverging      storage.EpochEnd
@@ -275,6 +276,7 @@ func (f *fetching) findTopic(name []byte, id wire.UUID) (*replica.Topic, string)
 // look reads and answers, or waits for more.
 func (f *fetching) look() {
 	f.read()
+	f.countRequest()
 	if f.enough() {
 		f.answer()
 		return

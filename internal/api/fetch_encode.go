@@ -6,6 +6,8 @@ import "barnabas/internal/wire"
 func (f *fetching) encode() {
 	q := f.q
 	w, v, flexible := &q.W, q.Version, q.Flexible
+	q.Stats.FromFollower = f.replica >= 0
+	q.Stats.count(f.code)
 	if v >= 1 {
 		w.Int32(0) // throttle time
 	}
@@ -53,8 +55,9 @@ func sameTopic(a, b *fetchPartition) bool { return a.id == b.id && a.topic == b.
 func (f *fetching) encodePartition(d *fetched, endpoints *leaderEndpoints) {
 	q := f.q
 	w, v, flexible := &q.W, q.Version, q.Flexible
+	f.countTraffic(d)
 	w.Int32(d.of.index)
-	w.Int16(int16(d.code))
+	w.Int16(q.Stats.count(d.code))
 	w.Int64(d.hw)
 	if v >= 4 {
 		w.Int64(d.lso)

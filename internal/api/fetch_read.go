@@ -255,6 +255,7 @@ func (f *fetching) convert(d *fetched, log *storage.Log) wire.Code {
 			return wire.None
 		}
 		if d.converted = converted; len(converted) > 0 {
+			d.conversions = convertedRecords(set, o)
 			return wire.None
 		}
 		if from = max(from, endOf(set)); from >= d.bound {

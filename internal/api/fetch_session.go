@@ -23,7 +23,8 @@ type FetchSessions struct {
 
 	mu struct {
 		sync.Mutex
-		byID map[int32]*fetchSession
+		byID      map[int32]*fetchSession
+		evictions int64
 	}
 }
 
@@ -115,6 +116,7 @@ func (s *FetchSessions) enterNew(session *fetchSession, now time.Time) bool {
 			return false
 		}
 		delete(s.mu.byID, victim.id)
+		s.mu.evictions++
 	}
 	for session.id == 0 || s.mu.byID[session.id] != nil {
 		session.id = rand.Int32N(1<<31-1) + 1

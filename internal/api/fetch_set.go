@@ -3,6 +3,7 @@ package api
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"barnabas/internal/replica"
 )
@@ -15,6 +16,9 @@ type fetchSet struct {
 	taken    []*fetchPartition // what take returned last; its memory serves again
 	access   fetchAccess       // what the partitions were last authorized for
 	standing bool              // the partitions stay subscribed
+
+	uncounted int64 // requests since counted; see countRequest
+	counted   time.Time
 
 	mu struct {
 		sync.Mutex

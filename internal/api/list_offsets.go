@@ -143,7 +143,7 @@ func (l *listing) partition(r *wire.Reader, name []byte, t *replica.Topic, twice
 	if code != wire.None {
 		found = storage.TimestampOffset{Timestamp: -1, Offset: -1, LeaderEpoch: -1}
 	}
-	w.Int16(int16(code))
+	w.Int16(l.q.Stats.count(code))
 	w.Int64(found.Timestamp)
 	w.Int64(found.Offset)
 	if v >= 4 {
@@ -226,7 +226,7 @@ func byTime(log *storage.Log, timestamp, last int64, lagging wire.Code) (storage
 func (l *listing) old(p *replica.Partition, name []byte, index int32, timestamp int64, most int32) {
 	w := &l.q.W
 	offsets, code := l.findOld(p, name, index, timestamp, int(max(most, 0)))
-	w.Int16(int16(code))
+	w.Int16(l.q.Stats.count(code))
 	w.Int32(int32(len(offsets)))
 	for _, o := range offsets {
 		w.Int64(o)

@@ -222,7 +222,7 @@ func (b *Broker) refuseMetadata(q *Request, in *metadataRequest) {
 		name := string(t.name)
 		answers[i] = metadataAnswer{code: wire.InvalidRequest, name: &name, id: t.id}
 	}
-	w := metadataWriter{Writer: &q.W, version: q.Version, flexible: true, cluster: &metadata.Cluster{ControllerID: -1}}
+	w := metadataWriter{Writer: &q.W, stats: &q.Stats, version: q.Version, flexible: true, cluster: &metadata.Cluster{ControllerID: -1}}
 	w.write(nil, answers, noOperations)
 	q.Done()
 }
@@ -233,7 +233,7 @@ func (b *Broker) replyMetadata(q *Request, in *metadataRequest, answers []metada
 		clusterOps = b.clusterOperations(q)
 	}
 	w := metadataWriter{
-		Writer: &q.W, version: q.Version, flexible: q.Version >= 9,
+		Writer: &q.W, stats: &q.Stats, version: q.Version, flexible: q.Version >= 9,
 		cluster: b.Metadata.Cluster(), listener: q.Conn.Listener,
 	}
 	if in.topicOps {
@@ -263,6 +263,7 @@ func (b *Broker) logAddress(c *metadata.Cluster, listener string) {
 // metadataWriter appends an answer in any version.
 type metadataWriter struct {
 	*wire.Writer
+	stats    *RequestStats
 	version  int16
 	flexible bool
 	cluster  *metadata.Cluster
@@ -316,7 +317,7 @@ func (w *metadataWriter) brokers() {
 }
 
 func (w *metadataWriter) topic(a *metadataAnswer) {
-	w.Int16(int16(a.code))
+	w.Int16(w.stats.count(a.code))
 	if a.name == nil && w.version < 12 {
 		w.String(w.flexible, "")
 	} else {
@@ -362,7 +363,7 @@ func (w *metadataWriter) partition(p *metadata.Partition) {
 		}
 		leader = metadata.NoLeader
 	}
-	w.Int16(int16(code))
+	w.Int16(w.stats.count(code))
 	w.Int32(p.Index)
 	w.Int32(leader)
 	if w.version >= 7 {

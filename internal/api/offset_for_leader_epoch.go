@@ -52,7 +52,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 			if allowed {
 				end, code = endOfEpoch(b, name, t, index, current, epoch)
 			}
-			w.Int16(int16(code))
+			w.Int16(q.Stats.count(code))
 			w.Int32(index)
 			if v >= 1 {
 				w.Int32(end.Epoch)

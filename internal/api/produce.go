@@ -181,6 +181,7 @@ func (p *producing) partition(name []byte, t *replica.Topic, index int32, record
 		d.code, d.invalid = p.refused.code, p.refused.why
 	} else {
 		p.append(&d, name, t, index, records)
+		d.countTraffic(len(records))
 	}
 	wait := false
 	if p.acks == -1 && d.code == wire.None && d.info.LastOffset >= 0 {
@@ -190,6 +191,7 @@ func (p *producing) partition(name []byte, t *replica.Topic, index int32, record
 		}
 	}
 	d.code = codeFor(p.q.Version, d.code)
+	p.q.Stats.count(d.code)
 	if p.acks == 0 {
 		if d.code != wire.None {
 			p.failed = d.code
@@ -250,6 +252,9 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 	case len(checked.Set) == 0:
 		d.info.LogStartOffset = log.StartOffset()
 		return
+	}
+	if !checked.Aliases {
+		d.part.Count(replica.ProduceConversions, int64(checked.Records))
 	}
 	request := storage.AppendRequest{Records: checked.Set, LogAppendTime: checked.LogAppendTime}
 	if checked.Transactional {

@@ -66,7 +66,7 @@ func (d *delayedProduce) Acked(i int, code wire.Code) {
 	d.mu.Lock()
 	if w := &d.mu.waits[i]; !w.ended && !d.mu.over {
 		w.ended = true
-		putCode(d.q.W.B[w.at:], codeFor(d.q.Version, code))
+		putCode(d.q.W.B[w.at:], d.q.Stats.recount(codeFor(d.q.Version, code)))
 		d.mu.left--
 		d.mu.moved = d.mu.moved || code == wire.NotLeaderOrFollower
 	}
@@ -130,7 +130,7 @@ func (d *delayedProduce) expire() {
 	var parts []*replica.Partition
 	for i := range d.mu.waits {
 		if w := &d.mu.waits[i]; !w.ended {
-			putCode(d.q.W.B[w.at:], wire.RequestTimedOut)
+			putCode(d.q.W.B[w.at:], d.q.Stats.recount(wire.RequestTimedOut))
 			parts = append(parts, w.part)
 		}
 	}

@@ -66,6 +66,7 @@ type Request struct {
 
 	W       wire.Writer // the answer: the server has put length and header there already
 	Inserts []Insert    // in order of At
+	Stats   RequestStats
 	Outcome Outcome
 	Reason  error // why the connection closes, or closes after the answer; logged once
 
@@ -128,6 +129,7 @@ func (q *Request) Reply(r kmsg.Response) {
 
 func (q *Request) write(r kmsg.Response) {
 	r.SetVersion(q.Version)
+	q.Stats.countResponse(r)
 	q.W.B = r.AppendTo(q.W.B)
 }
 

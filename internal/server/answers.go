@@ -32,6 +32,7 @@ func (c *conn) push(r *request, bytes int) {
 func (c *conn) settle(r *request) error {
 	c.mu.Lock()
 	r.inside = false
+	r.prompt = r.done && c.mu.first == r && c.mu.turn != writer
 	ready := c.mu.turn == nobody && c.readyLocked()
 	if ready {
 		c.mu.turn = reader
@@ -61,6 +62,7 @@ func (c *conn) finished(r *request) {
 	}
 	r.done = true
 	if !r.inside {
+		r.mark(Remote)
 		r.counted += len(r.W.B)
 		c.mu.bytes += len(r.W.B)
 	}
@@ -187,10 +189,14 @@ func (c *conn) runTask(t task) {
 // request. It is called by the holder of the turn.
 func (c *conn) answer(r *request, closing bool) {
 	var err error
+	if !r.prompt {
+		r.mark(ResponseQueue)
+	}
 	if !closing {
 		err = c.put(r)
 	}
 	if !r.lost {
+		c.observe(r)
 		r.recycle()
 	}
 	if err == nil {

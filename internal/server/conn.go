@@ -40,8 +40,9 @@ type conn struct {
 	info     api.Conn
 	out      sender
 	in       frameReader
-	clientID string       // of the last request: most clients have one for ever
-	active   atomic.Int64 // unix nanoseconds of the last request
+	clientID string                   // of the last request: most clients have one for ever
+	active   atomic.Int64             // unix nanoseconds of the last request
+	software atomic.Pointer[Software] // nil until the client has named it
 	rest     resting
 
 	room chan struct{} // tells the reader that the queue got shorter, or the turn is free
@@ -301,7 +302,7 @@ type frame struct {
 // handle decodes the header and runs the handler.
 func (c *conn) handle(f frame) error {
 	r := c.s.getRequest(c)
-	r.frame, r.claim, r.reuse = f.buf, f.claim, f.api.Reuse
+	r.api, r.frame, r.claim, r.reuse = f.api, f.buf, f.claim, f.api.Reuse
 	if f.claim.over {
 		c.s.budget.moveOverdraft(&r.claim)
 	}
@@ -311,9 +312,12 @@ func (c *conn) handle(f frame) error {
 		r.recycle()
 		return err
 	}
-	if more := int64(f.api.Expansion) * int64(f.size); more > 0 && !f.paid && !c.s.budget.take(&r.claim, more, c.s.stop) {
-		r.recycle()
-		return errAskedToStop
+	if more := int64(f.api.Expansion) * int64(f.size); more > 0 && !f.paid && !c.s.budget.try(&r.claim, more) {
+		if !c.s.budget.take(&r.claim, more, c.s.stop) {
+			r.recycle()
+			return errAskedToStop
+		}
+		r.mark(RequestQueue)
 	}
 	r.W.B = append(r.W.B[:0], 0, 0, 0, 0)
 	if f.api != api.SASLToken {
@@ -321,6 +325,8 @@ func (c *conn) handle(f frame) error {
 	}
 	c.push(r, f.size)
 	c.run(f.api, r)
+	r.mark(Local)
+	c.noteSoftware()
 	return c.settle(r)
 }
 

@@ -52,6 +52,10 @@ type Options struct {
 	// it has begun, or to take more of an answer; optional: 30 s.
 	Stall  time.Duration
 	Logger *slog.Logger // optional
+	// Metrics enables the per-request counters behind [Server.RequestStats].
+	Metrics bool
+	// SlowRequest is slow.request.threshold.ms; 0 logs no request.
+	SlowRequest time.Duration
 
 	brief func(*api.API) bool // tests may call everything brief
 }

@@ -16,6 +16,9 @@ type request struct {
 	frame   *buffer // nil once it was given back
 	reuse   bool    // the frame's memory may serve again
 	claim   claim
+	api     *api.API
+	ended   timing
+	prompt  bool // its response waited for nothing; guarded by conn.mu
 	next    *request
 	inside  bool // its handler has not returned yet; guarded by conn.mu
 	done    bool // guarded by conn.mu
@@ -61,6 +64,7 @@ func (r *request) recycle() {
 	r.Request = api.Request{Inserts: inserts}
 	r.W.B = w
 	s := r.s
+	r.ended, r.prompt = timing{}, false
 	r.c, r.next, r.inside, r.done, r.reuse, r.counted = nil, nil, false, false, false, 0
 	s.requests.Put(r)
 }

@@ -18,6 +18,8 @@ type Server struct {
 	quota      *quota
 	budget     *budget
 	complaints *complaints
+	counters   counters
+	timed      bool // requests are timed, for metrics or the slow request log
 	maxRequest atomic.Int64
 	maxIdle    atomic.Int64 // time.Duration
 
@@ -43,6 +45,7 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{o: o, stop: make(chan struct{}), give: make(chan struct{})}
+	s.timed = o.Metrics || o.SlowRequest > 0
 	o.Limits.fill()
 	s.quota = newQuota(o.Limits)
 	s.budget = newBudget(o.QueuedBytes)
@@ -78,6 +81,7 @@ func (s *Server) Start() {
 }
 
 func (s *Server) accept(l *Listener) {
+	counters := s.counters.listener(l.Name)
 	for {
 		nc, err := l.Accept()
 		if err != nil {
@@ -86,7 +90,7 @@ func (s *Server) accept(l *Listener) {
 			}
 			continue
 		}
-		host := hostOf(nc.RemoteAddr())
+		host, accepted := hostOf(nc.RemoteAddr()), time.Now()
 		if err := s.quota.enter(l, host, s.stop, func() { s.closeIdlest(l) }); err != nil {
 			if errors.Is(err, errTooManyFromAddress) {
 				s.complaints.add(host, time.Now(), "refused a connection", "listener", l.Name, "client", nc.RemoteAddr().String(), "err", err)
@@ -94,12 +98,14 @@ func (s *Server) accept(l *Listener) {
 			nc.Close()
 			continue
 		}
+		counters.blockedNanos.Add(int64(time.Since(accepted)))
 		c := newConn(s, l, nc, host)
 		if !s.enter(c) {
 			s.quota.leave(l, host)
 			nc.Close()
 			return
 		}
+		counters.accepted.Add(1)
 		s.conns.Go(c.serve)
 	}
 }
@@ -149,6 +155,7 @@ func (s *Server) leave(c *conn) {
 	s.mu.Lock()
 	delete(s.mu.conns, c)
 	s.mu.Unlock()
+	s.counters.listener(c.info.Listener).closed.Add(1)
 	s.quota.leave(c.listener, c.info.RemoteHost)
 }
 

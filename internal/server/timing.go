@@ -1,0 +1,73 @@
+package server
+
+import (
+	"time"
+
+	"barnabas/internal/api"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Phase is a part of a request's life, as in Kafka's RequestMetrics.
+type Phase int
+
+// The phases. Total is the sum of the others.
+const (
+	RequestQueue  Phase = iota // waiting for memory (queued.max.request.bytes)
+	Local                      // in the handler
+	Remote                     // waiting for replication, records, other members or ZooKeeper
+	ResponseQueue              // waiting for earlier responses on the connection
+	ResponseSend
+	Total
+	phases
+)
+
+// timing holds when each phase of a request ended, relative to Received. A phase
+// that was skipped stays zero, which saves reading the clock.
+type timing [Total]time.Duration
+
+// mark ends a phase.
+func (r *request) mark(p Phase) {
+	if r.s.timed {
+		r.ended[p] = time.Since(r.Received)
+	}
+}
+
+func (t *timing) durations() (d [phases]time.Duration) {
+	for p, ended := range t {
+		d[p] = max(0, ended-d[Total])
+		d[Total] += d[p]
+	}
+	return d
+}
+
+// observe records a request whose response has been sent or dropped.
+func (c *conn) observe(r *request) {
+	if !c.s.timed || r.api == api.SASLToken {
+		return
+	}
+	r.mark(ResponseSend)
+	d := r.ended.durations()
+	if c.s.o.Metrics {
+		c.s.counters.countRequest(r, &d, c.software.Load())
+	}
+	if limit := c.s.o.SlowRequest; limit > 0 && d[Total] >= limit {
+		c.logIfSlow(r, &d)
+	}
+}
+
+// logIfSlow logs a request that took too long, not counting the waits that
+// clients ask for: long polls, rebalances, and queueing behind either.
+func (c *conn) logIfSlow(r *request, d *[phases]time.Duration) {
+	took := d[Total] - d[ResponseQueue]
+	switch kmsg.Key(r.Key) {
+	case kmsg.Fetch, kmsg.JoinGroup, kmsg.SyncGroup:
+		took -= d[Remote]
+	}
+	if took < c.s.o.SlowRequest {
+		return
+	}
+	c.s.complaints.add("slow "+r.api.Name, time.Now(), "slow request", "api", r.api.Name, "version", r.Version,
+		"client", c.info.RemoteAddr, "client_id", r.ClientID, "principal", c.info.Principal(), "total", d[Total],
+		"request_queue", d[RequestQueue], "local", d[Local], "remote", d[Remote], "response_queue", d[ResponseQueue], "response_send", d[ResponseSend])
+}
