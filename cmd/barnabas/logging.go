@@ -21,7 +21,7 @@ func (f *logFlags) add(cmd *cobra.Command) {
 func (f *logFlags) logger() (*slog.Logger, *slog.LevelVar, error) {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(f.level)); err != nil {
-		return nil, nil, fmt.Errorf("--log-level %q: write debug, info, warn or error", f.level)
+		return nil, nil, fmt.Errorf("invalid --log-level %q: expected debug, info, warn or error", f.level)
 	}
 	current := &slog.LevelVar{}
 	current.Set(level)
@@ -38,14 +38,14 @@ func (f *logFlags) logger() (*slog.Logger, *slog.LevelVar, error) {
 		}
 		return slog.New(slog.NewJSONHandler(os.Stderr, options)), current, nil
 	}
-	return nil, nil, fmt.Errorf("--log-format %q: write text or json", f.format)
+	return nil, nil, fmt.Errorf("invalid --log-format %q: expected text or json", f.format)
 }
 
 // longest bounds a value in the log: it may hold what anybody wrote into a znode
 // or a request.
 const longest = 1024
 
-// bounded cuts a long text or error.
+// bounded truncates a long string or error, but not a stack trace.
 func bounded(a slog.Attr) slog.Attr {
 	text := ""
 	switch v := a.Value.Any().(type) {
@@ -56,7 +56,7 @@ func bounded(a slog.Attr) slog.Attr {
 	default:
 		return a
 	}
-	if len(text) > longest {
+	if len(text) > longest && a.Key != "stack" {
 		a.Value = slog.StringValue(fmt.Sprintf("%s... (%d bytes)", strings.ToValidUTF8(text[:longest], ""), len(text)))
 	}
 	return a

@@ -62,7 +62,7 @@ func (b *Broker) askGroup(q *Request, id string, answer func(response any), fail
 			b.Groups.Forget(partition, c)
 		}
 		if ended.CompareAndSwap(false, true) {
-			q.Fail(ErrClosing)
+			q.Fail(ErrCanceled)
 		}
 	}
 	b.atGroup(id, c, func(m *groups.Machine, now time.Time, out *coordinator.Effects) { decide(m, c, now, out) })

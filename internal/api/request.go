@@ -1,6 +1,7 @@
 package api
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -10,6 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
+
+// ErrCanceled ends a request whose Cancel was called and that has no partial
+// response. Only the server knows the cause, and logs it.
+var ErrCanceled = errors.New("request canceled")
 
 // Outcome says what becomes of a request's place in its connection's answers.
 type Outcome int8

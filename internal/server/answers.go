@@ -3,14 +3,16 @@ package server
 import (
 	"encoding/binary"
 	"errors"
+	"io"
+	"syscall"
 	"time"
 
 	"barnabas/internal/api"
 )
 
 var (
-	errAnswerTooLarge = errors.New("answer is larger than a frame can be")
-	errClosedByAnswer = errors.New("request closes its connection")
+	errAnswerTooLarge = errors.New("response exceeds the maximum frame size")
+	errClosedByAnswer = errors.New("connection closed by the request handler")
 )
 
 // push enters a request at the end of the queue.
@@ -229,10 +231,30 @@ func (c *conn) put(r *request) error {
 
 // giveReason logs why a request closes its connection.
 func (c *conn) giveReason(r *request) {
-	if r.Reason != nil {
-		c.s.complaints.add(c.info.RemoteHost, time.Now(), "closing a connection", "client", c.info.RemoteAddr,
+	if errors.Is(r.Reason, api.ErrCanceled) {
+		c.logCanceled(r)
+	} else if r.Reason != nil {
+		c.s.complaints.add(c.info.RemoteHost, time.Now(), "closing connection", "client", c.info.RemoteAddr,
 			"listener", c.info.Listener, "client_id", r.ClientID, "err", r.Reason)
 	}
+}
+
+// logCanceled logs why a waiting request, such as JoinGroup, gets no response.
+func (c *conn) logCanceled(r *request) {
+	suppressed, due := c.s.complaints.due("canceled "+c.info.RemoteHost, time.Now())
+	if !due {
+		return
+	}
+	c.mu.Lock()
+	err, hungUp := c.mu.readErr, c.mu.hungUp
+	c.mu.Unlock()
+	reason := "connection closed by the broker"
+	if c.s.stopping() {
+		reason = "broker shutdown"
+	} else if !hungUp && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)) {
+		reason = "client disconnected"
+	}
+	c.s.log().Info("request canceled", "api", r.api.Name, "reason", reason, "client", c.info.RemoteAddr, "client_id", r.ClientID, "suppressed", suppressed)
 }
 
 func (c *conn) send(r *request) error {

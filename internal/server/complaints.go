@@ -38,7 +38,7 @@ func (c *complaints) add(host string, now time.Time, text string, args ...any) {
 		return
 	}
 	if hidden > 0 {
-		args = append(args, "not_logged_before", hidden)
+		args = append(args, "suppressed", hidden)
 	}
 	c.log.Warn(text, args...)
 }

@@ -20,7 +20,7 @@ func TestOneAddressGetsOneLineInAWhile(t *testing.T) {
 	if n := strings.Count(out.String(), "bad frame"); n != 3 {
 		t.Fatalf("%d lines, want 3:\n%s", n, out.String())
 	}
-	if !strings.Contains(out.String(), "not_logged_before=4") {
+	if !strings.Contains(out.String(), "suppressed=4") {
 		t.Fatalf("the hidden ones are not counted:\n%s", out.String())
 	}
 }

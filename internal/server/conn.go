@@ -27,9 +27,9 @@ const (
 )
 
 var (
-	errUnsupported = errors.New("API key or version is not supported")
-	errDone        = errors.New("connection has ended")
-	errAskedToStop = errors.New("server is stopping")
+	errUnsupported = errors.New("unsupported API key or version")
+	errDone        = errors.New("connection closed")
+	errAskedToStop = errors.New("server is shutting down")
 )
 
 // conn is one connection.
@@ -59,6 +59,7 @@ type conn struct {
 		closing     bool   // nothing is written any more
 		resting     bool   // a watcher has the socket
 		hungUp      bool   // somebody wants it closed
+		readErr     error  // why reading ended
 	}
 }
 
@@ -107,7 +108,7 @@ func (c *conn) live(read func() error) {
 	rests := false
 	defer func() {
 		if p := recover(); p != nil { // our own mistake costs this connection, not the broker
-			c.s.log().Error("a connection panicked", "client", c.info.RemoteAddr, "panic", p, "stack", string(debug.Stack()))
+			c.s.log().Error("connection handler panicked", "client", c.info.RemoteAddr, "panic", p, "stack", string(debug.Stack()))
 			c.shut()
 		}
 		if !rests {
@@ -121,6 +122,9 @@ func (c *conn) live(read func() error) {
 	// A client may have closed its side only after its last request; what waits
 	// is answered with what there is, what runs comes to its end.
 	c.complain(err)
+	c.mu.Lock()
+	c.mu.readErr = err
+	c.mu.Unlock()
 	c.finishUp()
 	c.shut()
 	close(c.info.Done)
@@ -147,7 +151,7 @@ func (c *conn) greet() error {
 	case err == nil || c.s.stopping():
 		return err
 	case errors.As(err, &op) && op.Op == "remote error":
-		return fmt.Errorf("TLS handshake: the client says: %v", op.Err)
+		return fmt.Errorf("TLS handshake: alert from the client: %v", op.Err)
 	default:
 		return fmt.Errorf("TLS handshake: %w", err)
 	}
@@ -185,7 +189,7 @@ func (c *conn) complain(err error) {
 	if c.info.SASL != nil {
 		args = append(args, "principal", c.info.SASL.Principal())
 	}
-	c.s.complaints.add(c.info.RemoteHost, time.Now(), "closing a connection", args...)
+	c.s.complaints.add(c.info.RemoteHost, time.Now(), "closing connection", args...)
 }
 
 // waitForRoom stops reading while too much is unanswered.
@@ -368,7 +372,7 @@ func (c *conn) judge(key, version int16, size int) (*api.API, error) {
 		version > a.Max && key != int16(kmsg.ApiVersions): // whose handler answers in v0
 		return nil, fmt.Errorf("%w: key %d version %d", errUnsupported, key, version)
 	case a.MaxFrame > 0 && size > a.MaxFrame:
-		return nil, fmt.Errorf("%s request of %d bytes is larger than its limit of %d", a.Name, size, a.MaxFrame)
+		return nil, fmt.Errorf("%s request of %d bytes exceeds the limit of %d", a.Name, size, a.MaxFrame)
 	}
 	return a, nil
 }
@@ -385,7 +389,7 @@ func (c *conn) run(a *api.API, r *request) {
 }
 
 func (c *conn) panicked(p any, what string, r *request) {
-	c.s.log().Error("a request handler panicked; its connection is closed", "api", what, "version", r.Version,
+	c.s.log().Error("request handler panicked; closing connection", "api", what, "version", r.Version,
 		"client", c.info.RemoteAddr, "panic", p, "stack", string(debug.Stack()))
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -25,10 +25,10 @@ const (
 )
 
 var (
-	errIdle      = errors.New("connection was idle for connections.max.idle.ms")
+	errIdle      = errors.New("idle timeout (connections.max.idle.ms)")
 	errFrameSize = errors.New("invalid frame size")
-	errStalled   = errors.New("request stopped in the middle")
-	errSqueezed  = errors.New("request stopped in the middle, while others wait for its memory (queued.max.request.bytes)")
+	errStalled   = errors.New("timeout reading an incomplete request")
+	errSqueezed  = errors.New("timeout reading an incomplete request while others wait for memory (queued.max.request.bytes)")
 )
 
 // frameReader cuts a connection's bytes into frames.

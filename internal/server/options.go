@@ -14,7 +14,7 @@ import (
 
 // ErrProtocol is what New answers for a listener that has not what its protocol
 // needs.
-var ErrProtocol = errors.New("security protocol needs TLS or SASL, or has none")
+var ErrProtocol = errors.New("TLS and SASL settings do not match the security protocol")
 
 // Listener is a bound socket and what the configuration calls it.
 type Listener struct {

@@ -31,8 +31,8 @@ const (
 )
 
 var (
-	errResting = errors.New("connection rests") // ends the reading goroutine, not the connection
-	errNotBack = errors.New("connection cannot be taken back from its watcher")
+	errResting = errors.New("connection moved to the poller") // ends the reading goroutine, not the connection
+	errNotBack = errors.New("failed to detach the connection from the poller")
 )
 
 // rests are the connections that rest, and who watches them.
@@ -77,7 +77,7 @@ func (r *rests) start() {
 		p, err := poll.New()
 		if err != nil {
 			if !errors.Is(err, errors.ErrUnsupported) {
-				r.s.log().Warn("quiet connections keep their goroutines", "err", err)
+				r.s.log().Warn("poller unavailable; using one goroutine per connection", "err", err)
 			}
 			return
 		}
@@ -357,7 +357,7 @@ func (c *conn) survive() {
 	if p == nil {
 		return
 	}
-	c.s.log().Error("a connection panicked", "client", c.info.RemoteAddr, "panic", p, "stack", string(debug.Stack()))
+	c.s.log().Error("connection handler panicked", "client", c.info.RemoteAddr, "panic", p, "stack", string(debug.Stack()))
 	c.mu.Lock()
 	c.mu.closing = true
 	resting := c.mu.resting

@@ -21,7 +21,7 @@ const (
 	gatherMax = 64 << 10
 )
 
-var errShrunk = errors.New("a segment got shorter while it was sent")
+var errShrunk = errors.New("segment was truncated while being sent")
 
 // sender writes answers to a connection. It is used by one goroutine at a time.
 type sender struct {

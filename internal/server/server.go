@@ -93,7 +93,7 @@ func (s *Server) accept(l *Listener) {
 		host, accepted := hostOf(nc.RemoteAddr()), time.Now()
 		if err := s.quota.enter(l, host, s.stop, func() { s.closeIdlest(l) }); err != nil {
 			if errors.Is(err, errTooManyFromAddress) {
-				s.complaints.add(host, time.Now(), "refused a connection", "listener", l.Name, "client", nc.RemoteAddr().String(), "err", err)
+				s.complaints.add(host, time.Now(), "connection rejected", "listener", l.Name, "client", nc.RemoteAddr().String(), "err", err)
 			}
 			nc.Close()
 			continue
@@ -119,10 +119,10 @@ func (s *Server) acceptFailed(l *Listener, err error) bool {
 	default:
 	}
 	if errors.Is(err, net.ErrClosed) {
-		s.o.Logger.Error("listener was closed", "listener", l.Name)
+		s.o.Logger.Error("listener closed unexpectedly", "listener", l.Name)
 		return false
 	}
-	s.complaints.add("accept "+l.Name, time.Now(), "cannot accept a connection", "listener", l.Name, "err", err)
+	s.complaints.add("accept "+l.Name, time.Now(), "accept failed; retrying", "listener", l.Name, "err", err)
 	wait := time.NewTimer(50 * time.Millisecond)
 	defer wait.Stop()
 	select {
@@ -171,7 +171,7 @@ func (s *Server) closeIdlest(not *Listener) {
 	}
 	s.mu.Unlock()
 	if idlest != nil {
-		s.o.Logger.Info("closing a connection to make room for another broker", "client", idlest.info.RemoteAddr)
+		s.o.Logger.Info("max.connections reached; closing the least recently used connection to admit a broker", "client", idlest.info.RemoteAddr)
 		idlest.hangUp()
 	}
 }

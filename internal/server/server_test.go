@@ -155,7 +155,7 @@ func TestBadInputClosesTheConnectionWithOneLine(t *testing.T) {
 			if !c.closed() {
 				t.Fatal("answered or left open")
 			}
-			eventually(t, "one line", func() bool { return strings.Count(h.log.String(), "closing a connection") == 1 })
+			eventually(t, "one line", func() bool { return strings.Count(h.log.String(), "closing connection") == 1 })
 			do[*kmsg.ApiVersionsResponse](h.dial(), kmsg.NewPtrApiVersionsRequest(), 0) // others are served
 		})
 	}
@@ -300,7 +300,7 @@ func TestAFrameThatStopsInTheMiddleIsGivenUp(t *testing.T) {
 	if !c.closed() {
 		t.Fatal("left open")
 	}
-	eventually(t, "a line", func() bool { return strings.Contains(h.log.String(), "stopped in the middle") })
+	eventually(t, "a line", func() bool { return strings.Contains(h.log.String(), "timeout reading an incomplete request") })
 }
 
 // A client that went away in the middle of a large request holds nobody up for
