@@ -7,6 +7,7 @@ import (
 	"net"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -71,8 +72,12 @@ func newRests(s *Server) *rests {
 	return r
 }
 
-// start starts the watchers. Without any nobody rests.
+// start starts the watchers. Without any nobody rests. A server on an in-memory
+// network has no descriptors to poll, and gets none.
 func (r *rests) start() {
+	if !slices.ContainsFunc(r.s.o.Listeners, func(l Listener) bool { _, ok := l.Listener.(*net.TCPListener); return ok }) {
+		return
+	}
 	for range max(1, runtime.GOMAXPROCS(0)/2) {
 		p, err := poll.New()
 		if err != nil {
