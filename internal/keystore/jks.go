@@ -1,0 +1,85 @@
+package keystore
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"strings"
+
+	jks "github.com/pavlo-v-chernykh/keystore-go/v4"
+)
+
+type jksFormat struct{}
+
+// jksPassword returns one byte per character; the library widens each to UTF-16.
+func jksPassword(password string) (latin1 []byte) {
+	for _, r := range password {
+		latin1 = append(latin1, byte(r))
+	}
+	return latin1
+}
+
+func loadJKS(data []byte, password string) (jks.KeyStore, error) {
+	store := jks.New(jks.WithOrderedAliases(), jks.WithCaseExactAliases())
+	switch err := store.Load(bytes.NewReader(data), jksPassword(password)); {
+	case err == nil:
+	case !strings.Contains(err.Error(), "invalid digest"):
+		return store, fmt.Errorf("%w: %w", ErrFormat, err)
+	case password != "": // without one, Java skips the integrity check too
+		return store, ErrPassword
+	}
+	return store, nil
+}
+
+func (jksFormat) keyPairs(data []byte, s Store) (pairs []tls.Certificate, err error) {
+	store, err := loadJKS(data, s.Password)
+	if err != nil {
+		return nil, err
+	}
+	for _, alias := range store.Aliases() {
+		if store.IsPrivateKeyEntry(alias) {
+			p, err := jksKeyPair(store, alias, cmp.Or(s.KeyPassword, s.Password))
+			if err != nil {
+				return nil, fmt.Errorf("alias %q: %w", alias, err)
+			}
+			pairs = append(pairs, p)
+		}
+	}
+	return pairs, nil
+}
+
+func jksKeyPair(store jks.KeyStore, alias, password string) (tls.Certificate, error) {
+	entry, err := store.GetPrivateKeyEntry(alias, jksPassword(password))
+	if err != nil {
+		return tls.Certificate{}, ErrKeyPassword
+	}
+	key, err := parseKey(entry.PrivateKey)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	var chain [][]byte
+	for _, c := range entry.CertificateChain {
+		chain = append(chain, c.Content)
+	}
+	return pair(key, chain)
+}
+
+// trusted returns the trusted entries and, as Java does, the first certificate
+// of each key entry, but not its issuers.
+func (jksFormat) trusted(data []byte, s Store) ([]*x509.Certificate, error) {
+	store, err := loadJKS(data, s.Password)
+	if err != nil {
+		return nil, err
+	}
+	var ders [][]byte
+	for _, alias := range store.Aliases() {
+		if entry, err := store.GetTrustedCertificateEntry(alias); err == nil {
+			ders = append(ders, entry.Certificate.Content)
+		} else if chain, err := store.GetPrivateKeyEntryCertificateChain(alias); err == nil && len(chain) > 0 {
+			ders = append(ders, chain[0].Content)
+		}
+	}
+	return parseUsable(ders), nil
+}

@@ -1,0 +1,73 @@
+package keystore
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/pem"
+	"fmt"
+	"strings"
+)
+
+type pemFormat struct{}
+
+// pemBlocks is more lenient than package pem: a properties file joins continued
+// lines, so a block may be on one line with spaces in it.
+func pemBlocks(data []byte) (blocks []*pem.Block, err error) {
+	const begin, dashes = "-----BEGIN ", "-----"
+	for _, part := range bytes.Split(data, []byte(begin))[1:] {
+		if block, _ := pem.Decode(append([]byte(begin), part...)); block != nil {
+			blocks = append(blocks, block)
+			continue
+		}
+		label, rest, _ := strings.Cut(string(part), dashes)
+		body, _, ended := strings.Cut(rest, "-----END ")
+		der, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(body), ""))
+		if err != nil || !ended {
+			return nil, fmt.Errorf("%w: PEM block %d is truncated or not base64", ErrFormat, len(blocks)+1)
+		}
+		blocks = append(blocks, &pem.Block{Type: label, Bytes: der})
+	}
+	return blocks, nil
+}
+
+func pemCertificates(blocks []*pem.Block) (ders [][]byte) {
+	for _, block := range blocks {
+		if block.Type == "CERTIFICATE" {
+			ders = append(ders, block.Bytes)
+		}
+	}
+	return ders
+}
+
+func (pemFormat) keyPairs(data []byte, s Store) ([]tls.Certificate, error) {
+	blocks, err := pemBlocks(data)
+	for _, block := range blocks {
+		if strings.HasSuffix(block.Type, "PRIVATE KEY") {
+			key, err := pemKey(block, cmp.Or(s.KeyPassword, s.Password))
+			if err != nil {
+				return nil, err
+			}
+			p, err := pair(key, pemCertificates(blocks))
+			return []tls.Certificate{p}, err
+		}
+	}
+	return nil, err
+}
+
+func pemKey(block *pem.Block, password string) (any, error) {
+	if block.Type == "ENCRYPTED PRIVATE KEY" {
+		return decryptPKCS8(block.Bytes, password)
+	}
+	if block.Headers["DEK-Info"] != "" { // Java does not read these either
+		return nil, errKeyEncryption
+	}
+	return parseKey(block.Bytes)
+}
+
+func (pemFormat) trusted(data []byte, _ Store) ([]*x509.Certificate, error) {
+	blocks, err := pemBlocks(data)
+	return parseUsable(pemCertificates(blocks)), err
+}

@@ -1,0 +1,177 @@
+package keystore
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"net/netip"
+	"strings"
+)
+
+// Settings are Java's TLS properties.
+type Settings struct {
+	Keys, Trusted Store
+	Protocols     []string // Java's names; empty means TLSv1.2 and TLSv1.3
+	CipherSuites  []string // IANA names; empty means Go's defaults
+	SkipHostname  bool     // a client verifies the server's chain but not its name
+}
+
+// FromProperties reads Settings through get, which receives the names of Kafka's
+// properties without "ssl." and reports whether each is set.
+func FromProperties(get func(name string) (string, bool)) Settings {
+	text := func(name string) string {
+		value, _ := get(name)
+		return strings.TrimSpace(value)
+	}
+	list := func(name string) []string { return strings.Fields(strings.ReplaceAll(text(name), ",", " ")) }
+	s := Settings{
+		Keys: Store{Location: text("keystore.location"), Type: text("keystore.type"),
+			Password: text("keystore.password"), KeyPassword: text("key.password")},
+		Trusted: Store{Location: text("truststore.location"), Type: text("truststore.type"),
+			Password: text("truststore.password"), PEM: text("truststore.certificates")},
+		Protocols: list("enabled.protocols"), CipherSuites: list("cipher.suites"),
+	}
+	if key := text("keystore.key"); key != "" {
+		s.Keys.PEM = key + "\n" + text("keystore.certificate.chain")
+	}
+	algorithm, set := get("endpoint.identification.algorithm")
+	s.SkipHostname = set && strings.TrimSpace(algorithm) == ""
+	return s
+}
+
+// WithJVMDefaults falls back to the trust store that the system property
+// javax.net.ssl.trustStore names, as Java does.
+func (s Settings) WithJVMDefaults(property func(name string) string) Settings {
+	if !s.Trusted.isSet() {
+		s.Trusted = Store{Location: property("javax.net.ssl.trustStore"), Password: property("javax.net.ssl.trustStorePassword")}
+	}
+	return s
+}
+
+// Loaded is the result of reading Settings. It is immutable.
+type Loaded struct {
+	// KeyPairs are the entries of the key store.
+	KeyPairs []tls.Certificate
+	// Warnings name the listed protocols and cipher suites that are not used.
+	Warnings []string
+
+	roots        *x509.CertPool
+	policy       policy
+	skipHostname bool
+}
+
+// Load reads the stores. The error joins every problem.
+func (s Settings) Load() (*Loaded, error) {
+	l := &Loaded{skipHostname: s.SkipHostname}
+	var errs [3]error
+	l.KeyPairs, errs[0] = s.Keys.keyPairs()
+	l.roots, errs[1] = s.Trusted.pool()
+	l.policy, l.Warnings, errs[2] = newPolicy(s.Protocols, s.CipherSuites)
+	if err := errors.Join(errs[:]...); err != nil {
+		return nil, err
+	}
+	return l, nil
+}
+
+func (l *Loaded) config() *tls.Config {
+	return &tls.Config{
+		Certificates: l.KeyPairs, MinVersion: l.policy.min, MaxVersion: l.policy.max,
+		CipherSuites: l.policy.suites, VerifyConnection: l.policy.verify,
+	}
+}
+
+// Server returns the configuration of a listener.
+func (l *Loaded) Server(auth tls.ClientAuthType) (*tls.Config, error) {
+	if len(l.KeyPairs) == 0 {
+		return nil, errors.New("no key store")
+	}
+	if auth != tls.NoClientCert && l.roots == nil {
+		return nil, errors.New("no trust store to verify client certificates with")
+	}
+	c := l.config()
+	c.ClientAuth, c.ClientCAs = auth, l.roots
+	c.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		l.policy.narrow(hello)
+		return c, nil
+	}
+	return c, nil
+}
+
+// Client returns the configuration of a client. Pass it through [ForHost].
+func (l *Loaded) Client() *tls.Config {
+	c := l.config()
+	c.RootCAs = l.roots
+	if l.skipHostname {
+		verifyServer(c, func(*x509.Certificate) error { return nil })
+	}
+	return c
+}
+
+// ForHost returns a copy of a client's configuration for a connection to host.
+// Like Java and unlike Go, it matches a host name against the common name of a
+// certificate that has no DNS names.
+func ForHost(client *tls.Config, host string) *tls.Config {
+	c := client.Clone()
+	c.ServerName = host
+	if _, err := netip.ParseAddr(host); err == nil || c.InsecureSkipVerify {
+		return c
+	}
+	verifyServer(c, func(leaf *x509.Certificate) error {
+		if len(leaf.DNSNames) == 0 && leaf.Subject.CommonName != "" {
+			leaf = &x509.Certificate{DNSNames: []string{leaf.Subject.CommonName}}
+		}
+		return leaf.VerifyHostname(host)
+	})
+	return c
+}
+
+// verifyServer replaces Go's verification by the same check of the chain and
+// another check of the name.
+func verifyServer(c *tls.Config, checkName func(leaf *x509.Certificate) error) {
+	next := c.VerifyConnection
+	c.InsecureSkipVerify = true
+	c.VerifyConnection = func(s tls.ConnectionState) error {
+		o := x509.VerifyOptions{Roots: c.RootCAs, Intermediates: x509.NewCertPool()}
+		for _, cert := range s.PeerCertificates[1:] {
+			o.Intermediates.AddCert(cert)
+		}
+		_, err := s.PeerCertificates[0].Verify(o)
+		if err == nil {
+			err = checkName(s.PeerCertificates[0])
+		}
+		if err != nil {
+			return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
+		}
+		if next != nil {
+			return next(s)
+		}
+		return nil
+	}
+}
+
+// Server loads the configuration of a listener. With a trust store, clients must
+// present a certificate.
+func (s Settings) Server() (*tls.Config, error) {
+	l, err := s.Load()
+	if err != nil {
+		return nil, err
+	}
+	if s.Trusted.isSet() {
+		return l.Server(tls.RequireAndVerifyClientCert)
+	}
+	return l.Server(tls.NoClientCert)
+}
+
+// Client loads the configuration of a client.
+func (s Settings) Client() (*tls.Config, error) {
+	l, err := s.Load()
+	if err != nil {
+		return nil, err
+	}
+	return l.Client(), nil
+}
+
+// Files returns the Settings for stores without passwords; "" is no store.
+func Files(keys, trusted string) Settings {
+	return Settings{Keys: Store{Location: keys}, Trusted: Store{Location: trusted}}
+}

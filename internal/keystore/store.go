@@ -1,0 +1,186 @@
+package keystore
+
+import (
+	"bytes"
+	"crypto"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+)
+
+const maxStoreSize = 16 << 20
+
+var (
+	// ErrFormat means that a store is corrupt or has an unsupported format.
+	ErrFormat = errors.New("not a valid JKS, PKCS12 or PEM store")
+	// ErrPassword means that the password of a store does not open it.
+	ErrPassword = errors.New("the store password is wrong or missing")
+	// ErrKeyPassword means that a private key cannot be decrypted.
+	ErrKeyPassword = errors.New("the password of the private key is wrong or missing")
+
+	errNoKey = errors.New("it contains no private key")
+)
+
+// Store names a key store or a trust store. The zero value is none.
+type Store struct {
+	Location    string // path of the file
+	PEM         string // the content itself; it takes precedence over Location
+	Type        string // optional, since the content decides
+	Password    string
+	KeyPassword string // defaults to Password
+}
+
+func (s Store) isSet() bool { return s.Location != "" || s.PEM != "" }
+
+// String names the store without its secrets.
+func (s Store) String() string {
+	if s.PEM != "" {
+		return "(inline PEM)"
+	}
+	return s.Location
+}
+
+// format decodes one kind of store.
+type format interface {
+	keyPairs(data []byte, s Store) ([]tls.Certificate, error)
+	trusted(data []byte, s Store) ([]*x509.Certificate, error)
+}
+
+func detect(data []byte) (format, error) {
+	switch {
+	case bytes.HasPrefix(data, []byte{0xfe, 0xed, 0xfe, 0xed}):
+		return jksFormat{}, nil
+	case bytes.HasPrefix(data, []byte{0xce, 0xce, 0xce, 0xce}):
+		return nil, fmt.Errorf("%w: it is JCEKS; convert it with keytool -importkeystore -deststoretype PKCS12", ErrFormat)
+	case bytes.Contains(data, []byte("-----BEGIN ")):
+		return pemFormat{}, nil
+	case len(data) == 0:
+		return nil, fmt.Errorf("%w: the file is empty", ErrFormat)
+	case data[0] == 0x30: // an ASN.1 sequence
+		return pkcs12Format{}, nil
+	}
+	return nil, ErrFormat
+}
+
+func (s Store) open() (format, []byte, error) {
+	if !slices.Contains([]string{"", "JKS", "JCEKS", "PKCS12", "PEM"}, strings.ToUpper(s.Type)) {
+		return nil, nil, fmt.Errorf("type %s is not supported; use JKS, PKCS12 or PEM", s.Type)
+	}
+	if s.PEM != "" {
+		return pemFormat{}, []byte(s.PEM), nil
+	}
+	file, err := os.Open(s.Location)
+	if err != nil {
+		return nil, nil, errors.Unwrap(err) // callers add the path
+	}
+	defer file.Close()
+	data, err := io.ReadAll(io.LimitReader(file, maxStoreSize+1))
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(data) > maxStoreSize {
+		return nil, nil, fmt.Errorf("%w: it is larger than %d bytes", ErrFormat, maxStoreSize)
+	}
+	f, err := detect(data)
+	return f, data, err
+}
+
+// decode reads a store. The decoding libraries panic on some corrupt input, such
+// as a truncated cipher block, which must not take a running broker down.
+func decode[T any](s Store, read func(format, []byte, Store) ([]T, error)) (entries []T, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			entries, err = nil, fmt.Errorf("%w: %v", ErrFormat, p)
+		}
+	}()
+	f, data, err := s.open()
+	if err != nil {
+		return nil, err
+	}
+	return read(f, data, s)
+}
+
+// keyPairs returns the private keys with their certificate chains.
+func (s Store) keyPairs() ([]tls.Certificate, error) {
+	if !s.isSet() {
+		return nil, nil
+	}
+	pairs, err := decode(s, format.keyPairs)
+	if err == nil && len(pairs) == 0 {
+		err = errNoKey
+	}
+	if err != nil {
+		return nil, fmt.Errorf("key store %s: %w", s, err)
+	}
+	return pairs, nil
+}
+
+// pool returns the trusted certificates; nil stands for the system's.
+func (s Store) pool() (*x509.CertPool, error) {
+	if !s.isSet() {
+		return nil, nil
+	}
+	certs, err := decode(s, format.trusted)
+	if err == nil && len(certs) == 0 {
+		err = errors.New("it contains no usable certificate")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("trust store %s: %w", s, err)
+	}
+	pool := x509.NewCertPool()
+	for _, c := range certs {
+		pool.AddCert(c)
+	}
+	return pool, nil
+}
+
+// parseUsable skips certificates that cannot be parsed: trust stores copied from
+// a JDK's cacerts have some, and trusting fewer is safe.
+func parseUsable(ders [][]byte) (certs []*x509.Certificate) {
+	for _, der := range ders {
+		if c, err := x509.ParseCertificate(der); err == nil {
+			certs = append(certs, c)
+		}
+	}
+	return certs
+}
+
+// pair combines a private key with its certificate. The others follow in order.
+func pair(key any, ders [][]byte) (tls.Certificate, error) {
+	for i, der := range ders {
+		c, err := x509.ParseCertificate(der)
+		if err != nil {
+			return tls.Certificate{}, err
+		}
+		if certifies(c, key) {
+			return tls.Certificate{PrivateKey: key, Leaf: c, Certificate: slices.Concat(ders[i:i+1], ders[:i], ders[i+1:])}, nil
+		}
+	}
+	return tls.Certificate{}, errors.New("no certificate matches the private key")
+}
+
+func certifies(c *x509.Certificate, key any) bool {
+	signer, ok := key.(crypto.Signer)
+	public, comparable := c.PublicKey.(interface{ Equal(crypto.PublicKey) bool })
+	return ok && comparable && public.Equal(signer.Public())
+}
+
+var errKeyType = errors.New("the private key is not a valid RSA, EC or Ed25519 key (DSA is not supported)")
+
+func parseKey(der []byte) (any, error) {
+	if key, err := x509.ParsePKCS8PrivateKey(der); err == nil {
+		return key, nil
+	}
+	if key, err := x509.ParsePKCS1PrivateKey(der); err == nil {
+		return key, nil
+	}
+	if key, err := x509.ParseECPrivateKey(der); err == nil {
+		return key, nil
+	}
+	return nil, errKeyType
+}

@@ -1,0 +1,260 @@
+package kerberos
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"barnabas/internal/security/jaas"
+
+	"github.com/jcmturner/gokrb5/v8/client"
+	"github.com/jcmturner/gokrb5/v8/config"
+	"github.com/jcmturner/gokrb5/v8/credentials"
+	"github.com/jcmturner/gokrb5/v8/gssapi"
+	"github.com/jcmturner/gokrb5/v8/iana/chksumtype"
+	"github.com/jcmturner/gokrb5/v8/iana/nametype"
+	"github.com/jcmturner/gokrb5/v8/messages"
+	"github.com/jcmturner/gokrb5/v8/types"
+	"github.com/twmb/franz-go/pkg/sasl"
+)
+
+// ticketRefresh is how long a ticket is reused before the KDC is asked again. It
+// bounds the outage after a service's key changes. If the KDC is unreachable, a
+// ticket is used until it expires.
+const ticketRefresh = 5 * time.Minute
+
+// Client obtains service tickets with a keytab or from a ticket cache. It is safe
+// for concurrent use.
+type Client struct {
+	o      Options
+	user   identity // zero if the ticket cache decides
+	ccache string   // path of the ticket cache; "" with a keytab
+
+	mu struct {
+		sync.Mutex
+		tickets map[string]ticket // by service/host
+	}
+}
+
+type ticket struct {
+	messages.Ticket
+	client           identity
+	key              types.EncryptionKey
+	refresh, expires time.Time
+}
+
+// NewClient checks a Krb5LoginModule entry and its files, without network access.
+func NewClient(e jaas.Entry, o Options) (*Client, error) {
+	conf, err := o.loadConfig()
+	if err != nil {
+		return nil, err
+	}
+	c := &Client{o: o}
+	c.mu.tickets = map[string]ticket{}
+	if e.Options["principal"] != "" || !e.Bool("useTicketCache") {
+		if c.user, err = newIdentity(e, conf); err != nil {
+			return nil, err
+		}
+	}
+	err = errors.New("the Krb5LoginModule entry needs useKeyTab=true or useTicketCache=true")
+	if e.Bool("useKeyTab") {
+		_, _, err = c.user.keys()
+	}
+	if err != nil && e.Bool("useTicketCache") {
+		c.ccache = filePath(cmp.Or(e.Options["ticketCache"], os.Getenv("KRB5CCNAME"), fmt.Sprint("/tmp/krb5cc_", os.Getuid())))
+		_, _, err = c.loginFromCache(conf)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+func ticketGrantingService(realm string) types.PrincipalName {
+	return types.NewPrincipalName(nametype.KRB_NT_SRV_INST, "krbtgt/"+realm)
+}
+
+func (c *Client) loginFromCache(conf *config.Config) (_ *client.Client, tgt ticket, err error) {
+	defer contain(&err)
+	cache, err := credentials.LoadCCache(c.ccache)
+	if err != nil {
+		return nil, tgt, fmt.Errorf("ticket cache: %w; run kinit with a FILE: cache", err)
+	}
+	tgt.client = identity{name: cache.GetClientPrincipalName(), realm: cache.GetClientRealm()}
+	if c.user.realm != "" && c.user.String() != tgt.client.String() {
+		return nil, tgt, fmt.Errorf("ticket cache %s belongs to %s, not %s", c.ccache, tgt.client, c.user)
+	}
+	entry, ok := cache.GetEntry(ticketGrantingService(tgt.client.realm))
+	if !ok || time.Now().After(entry.EndTime) || tgt.Unmarshal(entry.Ticket) != nil {
+		return nil, tgt, fmt.Errorf("ticket cache %s has no valid ticket-granting ticket; run kinit", c.ccache)
+	}
+	tgt.key = entry.Key
+	kdc, err := client.NewFromCCache(cache, conf)
+	return kdc, tgt, err
+}
+
+// login returns a ticket-granting ticket. It avoids gokrb5's Login, which starts
+// a renewal goroutine.
+func (c *Client) login(conf *config.Config) (*client.Client, ticket, error) {
+	if c.ccache != "" {
+		return c.loginFromCache(conf)
+	}
+	keys, etypes, err := c.user.keys()
+	if err != nil {
+		return nil, ticket{}, err
+	}
+	wanted := &conf.LibDefaults.DefaultTktEnctypeIDs
+	*wanted = slices.DeleteFunc(*wanted, func(t int32) bool { return !slices.Contains(etypes, t) })
+	kdc := client.NewWithKeytab(c.user.name.PrincipalNameString(), c.user.realm, keys, conf, client.DisablePAFXFAST(true))
+	request, err := messages.NewASReqForTGT(c.user.realm, conf, c.user.name)
+	if err != nil {
+		return nil, ticket{}, err
+	}
+	r, err := kdc.ASExchange(c.user.realm, request, 0)
+	if err != nil {
+		return nil, ticket{}, fmt.Errorf("login as %s: %w", c.user, err)
+	}
+	return kdc, ticket{Ticket: r.Ticket, client: c.user, key: r.DecryptedEncPart.Key}, nil
+}
+
+// fetch asks the KDC for a service ticket. It rereads every file.
+func (c *Client) fetch(service, host string) (t ticket, err error) {
+	defer contain(&err)
+	conf, err := c.o.loadConfig()
+	if err != nil {
+		return t, err
+	}
+	kdc, t, err := c.login(conf)
+	if err != nil {
+		return t, err
+	}
+	defer kdc.Destroy()
+	exchange := func(name types.PrincipalName, realm string) error {
+		_, r, err := kdc.TGSREQGenerateAndExchange(name, realm, t.Ticket, t.key, false)
+		if err != nil {
+			return fmt.Errorf("ticket for %s: %w", identity{name: name, realm: realm}, err)
+		}
+		t.Ticket, t.key, t.expires = r.Ticket, r.DecryptedEncPart.Key, r.DecryptedEncPart.EndTime
+		return nil
+	}
+	realm := cmp.Or(conf.ResolveRealm(host), conf.LibDefaults.DefaultRealm, t.client.realm)
+	if realm != t.client.realm {
+		if err := exchange(ticketGrantingService(realm), t.client.realm); err != nil {
+			return t, err
+		}
+	}
+	err = exchange(types.NewPrincipalName(nametype.KRB_NT_PRINCIPAL, service+"/"+host), realm)
+	return t, err
+}
+
+func (c *Client) ticket(ctx context.Context, service, host string) (ticket, error) {
+	key := service + "/" + host
+	c.mu.Lock()
+	t := c.mu.tickets[key]
+	c.mu.Unlock()
+	if time.Now().Before(t.refresh) {
+		return t, nil
+	}
+	// gokrb5 takes no context. After a cancellation this goroutine ends with the
+	// library's timeouts, and still caches its result.
+	done := make(chan error, 1)
+	go func() {
+		if fresh, err := c.fetch(service, canonicalHost(ctx, host)); err == nil {
+			t = fresh
+		} else if time.Now().After(t.expires) {
+			done <- err
+			return
+		}
+		t.refresh = time.Now().Add(min(ticketRefresh, time.Until(t.expires)/2))
+		c.mu.Lock()
+		c.mu.tickets[key] = t
+		c.mu.Unlock()
+		done <- nil
+	}()
+	select {
+	case err := <-done:
+		return t, err
+	case <-ctx.Done():
+		return ticket{}, ctx.Err()
+	}
+}
+
+// canonicalHost returns the host of a service principal as Java finds it: an
+// address is resolved to a name, and a short name is completed.
+func canonicalHost(ctx context.Context, host string) string {
+	if net.ParseIP(host) != nil {
+		if names, _ := net.DefaultResolver.LookupAddr(ctx, host); len(names) > 0 {
+			host = names[0]
+		}
+	} else if !strings.Contains(host, ".") && host != "localhost" {
+		if name, _ := net.DefaultResolver.LookupCNAME(ctx, host); strings.HasPrefix(name, host+".") {
+			host = name
+		}
+	}
+	return strings.ToLower(strings.TrimSuffix(host, "."))
+}
+
+// Mechanism authenticates to service/HOST, where HOST is that of each connection.
+// Its session is done after one challenge, with a last token that must be sent.
+func (c *Client) Mechanism(service string) sasl.Mechanism { return mechanism{c, service} }
+
+type mechanism struct {
+	c       *Client
+	service string
+}
+
+func (mechanism) Name() string { return "GSSAPI" }
+
+func (m mechanism) Authenticate(ctx context.Context, host string) (sasl.Session, []byte, error) {
+	if h, _, err := net.SplitHostPort(host); err == nil {
+		host = h
+	}
+	t, err := m.c.ticket(ctx, m.service, host)
+	if err != nil {
+		return nil, nil, fmt.Errorf("kerberos: %w", err)
+	}
+	return t.initiate()
+}
+
+func (t ticket) initiate() (sasl.Session, []byte, error) {
+	auth, err := types.NewAuthenticator(t.client.realm, t.client.name)
+	if err != nil {
+		return nil, nil, err
+	}
+	// The server proves itself by signing its challenge with this fresh key.
+	if err := auth.GenerateSeqNumberAndSubKey(t.key.KeyType, len(t.key.KeyValue)); err != nil {
+		return nil, nil, err
+	}
+	checksum := [checksumSize]byte{0: 16, checksumFlags: gssapi.ContextFlagInteg}
+	auth.Cksum = types.Checksum{CksumType: chksumtype.GSSAPI, Checksum: checksum[:]}
+	request, err := messages.NewAPReq(t.Ticket, t.key, auth)
+	if err != nil {
+		return nil, nil, err
+	}
+	message, err := request.Marshal()
+	if err != nil {
+		return nil, nil, err
+	}
+	token, err := contextToken(requestID, message)
+	return session{securityContext{key: auth.SubKey, sequence: uint32(auth.SeqNumber)}, t.client.String()}, token, err
+}
+
+type session struct {
+	securityContext
+	principal string
+}
+
+func (s session) Challenge(offer []byte) (bool, []byte, error) {
+	if err := s.verifyLayers(offer); err != nil {
+		return false, nil, err
+	}
+	token, err := s.wrap(noSecurityLayer + s.principal) // ZooKeeper needs the authorization id
+	return err == nil, token, err
+}

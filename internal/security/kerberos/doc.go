@@ -1,0 +1,14 @@
+// Package kerberos implements both sides of the SASL mechanism GSSAPI (RFC 4752)
+// from the options of Java's Krb5LoginModule and krb5.conf. gokrb5 does the
+// cryptography and talks to the KDC.
+//
+// It negotiates no security layer, as Kafka and ZooKeeper do, and rejects session
+// keys other than AES. Tickets are fetched on demand, so nothing runs in the
+// background and nothing needs closing.
+//
+// # Invariants
+//
+//  1. A client's name comes from its ticket, never from what the client wrote.
+//  2. An authenticator is accepted once per [ReplayCache], whose size is bounded.
+//  3. No key appears in an error.
+package kerberos

@@ -1,0 +1,177 @@
+package kerberos
+
+import (
+	"encoding/binary"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/internal/security/jaas"
+	"barnabas/test/real"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func options(krb5conf string) Options {
+	return Options{Property: func(name string) string { return map[string]string{"java.security.krb5.conf": krb5conf}[name] }}
+}
+
+func wantError(t *testing.T, err error, text string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), text) {
+		t.Errorf("error %v, want %q", err, text)
+	}
+}
+
+func authenticate(t *testing.T, c *Client, service string, a *Acceptor, now time.Time) (string, error) {
+	session, token, err := c.Mechanism(service).Authenticate(t.Context(), "localhost:9092")
+	if err != nil {
+		return "", err
+	}
+	x := a.Start()
+	if token, _, err = x.Next(token, now); err != nil {
+		return "", err
+	}
+	if _, token, err = session.Challenge(token); err != nil {
+		return "", err
+	}
+	_, principal, err := x.Next(token, now)
+	return principal, err
+}
+
+func TestTicketsOfARealKDC(t *testing.T) {
+	kdc := real.StartKDC(t)
+	o := options(kdc.Config)
+	server, user := must(jaas.ParseEntry(kdc.Login(t, "kafka/localhost"))), must(jaas.ParseEntry(kdc.Login(t, "alice")))
+	a, alice := must(NewAcceptor(server, o, new(ReplayCache))), must(NewClient(user, o))
+	accepted := func(t *testing.T, c *Client) {
+		t.Helper()
+		if got, err := authenticate(t, c, "kafka", a, time.Now()); got != "alice@"+kdc.Realm {
+			t.Fatalf("principal %q, %v", got, err)
+		}
+	}
+	t.Run("keytab", func(t *testing.T) { accepted(t, alice) })
+	t.Run("ticket cache", func(t *testing.T) {
+		cache := filepath.Join(t.TempDir(), "cache")
+		e := jaas.Entry{Options: map[string]string{"useTicketCache": "true", "ticketCache": cache}}
+		_, err := NewClient(e, o)
+		wantError(t, err, "run kinit")
+		real.Run(t, time.Minute, kdc.Command(t, "kinit", "-c", cache, "-kt", user.Options["keyTab"], "alice"))
+		accepted(t, must(NewClient(e, o)))
+	})
+	t.Run("replay", func(t *testing.T) {
+		_, token, _ := alice.Mechanism("kafka").Authenticate(t.Context(), "localhost")
+		x := a.Start()
+		offer, _, err := x.Next(token, time.Now())
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _, err = a.Start().Next(token, time.Now())
+		wantError(t, err, "replay")
+		offer[2] = 0 // the server's own token, marked as the client's
+		_, _, err = x.Next(offer, time.Now())
+		wantError(t, err, "wrong checksum")
+	})
+	t.Run("another name in the authenticator", func(t *testing.T) {
+		ticket := must(alice.ticket(t.Context(), "kafka", "localhost"))
+		ticket.client.realm = "OTHER.TEST"
+		_, token, _ := ticket.initiate()
+		_, _, err := a.Start().Next(token, time.Now())
+		wantError(t, err, "another client")
+	})
+	t.Run("time", func(t *testing.T) {
+		for text, ahead := range map[string]time.Duration{"clock skew": 10 * time.Minute, "expired": 48 * time.Hour} {
+			_, err := authenticate(t, alice, "kafka", a, time.Now().Add(ahead))
+			wantError(t, err, text)
+		}
+	})
+	t.Run("another service", func(t *testing.T) {
+		_, err := authenticate(t, alice, "http", a, time.Now())
+		wantError(t, err, "KDC_ERR_S_PRINCIPAL_UNKNOWN")
+		kdc.Keytab(t, "http/localhost")
+		_, err = authenticate(t, alice, "http", a, time.Now())
+		wantError(t, err, `decrypts the ticket for "http/localhost`)
+	})
+	t.Run("rotated keytab, then no KDC", func(t *testing.T) {
+		if err := os.Rename(kdc.Keytab(t, "kafka/localhost"), server.Options["keyTab"]); err != nil {
+			t.Fatal(err)
+		}
+		c := must(NewClient(user, o))
+		accepted(t, c)
+		kdc.Kill()
+		due := c.mu.tickets["kafka/localhost"]
+		due.refresh = time.Time{}
+		c.mu.tickets["kafka/localhost"] = due
+		accepted(t, c)
+	})
+	t.Run("bad keytab", func(t *testing.T) {
+		server.Options["keyTab"] = user.Options["keyTab"]
+		_, err := NewAcceptor(server, o, nil)
+		wantError(t, err, "has no key for kafka/localhost@")
+		if err := os.Truncate(user.Options["keyTab"], 60); err != nil {
+			t.Fatal(err)
+		}
+		_, err = NewClient(user, o)
+		wantError(t, err, "is not a valid keytab")
+	})
+}
+
+func TestConfigWithIncludes(t *testing.T) {
+	dir, main := t.TempDir(), filepath.Join(t.TempDir(), "krb5.conf")
+	for path, text := range map[string]string{
+		main:                "includedir " + dir + "\n[libdefaults]\n dns_canonicalize_hostname = fallback\n default_realm = B\n[realms]\n B = {\n kdc = b.test\n }\n",
+		dir + "/a.conf":     "[libdefaults]\ndefault_realm = A\nclockskew = 7\n[realms]\nA = {\nkdc = a.test\n}\n[domain_realm]\n.b.test = B\n",
+		dir + "/0.conf.bak": "[libdefaults]\ndefault_realm = C\n",
+	} {
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := must(options(main).loadConfig())
+	if c.LibDefaults.DefaultRealm != "A" || len(c.Realms) != 2 || c.LibDefaults.Clockskew != 7*time.Second || c.ResolveRealm("x.b.test") != "B" {
+		t.Errorf("%+v", c)
+	}
+}
+
+func TestAFullReplayCacheAdmitsNoReplay(t *testing.T) {
+	var c ReplayCache
+	start := time.Unix(1e9, 0)
+	add := func(i int) bool {
+		return c.add(binary.AppendVarint(nil, int64(i)), start.Add(time.Duration(i)), start)
+	}
+	const n = 2*generationSize + 100
+	for i := range n {
+		if !add(i) {
+			t.Fatalf("authenticator %d was rejected", i)
+		}
+	}
+	for i := 0; i < n; i += 97 {
+		if add(i) {
+			t.Fatalf("authenticator %d was accepted twice", i)
+		}
+	}
+	if size := len(c.current.seen) + len(c.previous.seen); size > 2*generationSize {
+		t.Errorf("%d entries", size)
+	}
+}
+
+func FuzzTokens(f *testing.F) {
+	c := securityContext{}
+	c.key.KeyType, c.key.KeyValue = 17, make([]byte, 16)
+	f.Add(must(c.wrap(noSecurityLayer)))
+	f.Add(must(contextToken(requestID, []byte{0x6e, 0})))
+	c.acceptor, c.key.KeyValue[0] = true, 1
+	f.Fuzz(func(t *testing.T, token []byte) {
+		_, _ = parseRequestToken(token)
+		if c.verifyLayers(token) == nil {
+			t.Error("accepted a token without the key")
+		}
+	})
+}
