@@ -174,6 +174,11 @@ func (m *Machine) compareTopic(t *topic, n znode.Topic) {
 		m.writeTopic(t, func(bool) {})
 		return
 	}
+	if reason := wire.FixedPartitionsReason(t.name); reason != "" && len(n.Partitions) > 0 && len(t.partitions) > 0 {
+		m.warnf("reverting new partitions %v in ZooKeeper. %s", sortedKeys(n.Partitions), reason)
+		m.writeTopic(t, func(bool) {})
+		return
+	}
 	maps.Copy(t.skipped, m.splitPartitions(t.name, n.Partitions))
 	var fresh []*partition
 	for _, id := range slices.Sorted(maps.Keys(n.Partitions)) {

@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/controller"
 	"barnabas/internal/jute"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/wire"
 	"barnabas/internal/znode"
 	"barnabas/internal/zookeeper"
 
@@ -314,6 +315,9 @@ func alterOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, name strin
 	}
 	if !c.Args.Has("partitions") {
 		return nil
+	}
+	if reason := wire.FixedPartitionsReason(name); reason != "" {
+		return cli.Errorf("%s", reason)
 	}
 	if !c.JSON {
 		fmt.Fprintln(c.Out, "WARNING: If partitions are increased for a topic that has a key, the partition logic or ordering of the messages will be affected")

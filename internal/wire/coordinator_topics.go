@@ -1,0 +1,15 @@
+package wire
+
+// FixedPartitionsReason explains why a topic's partition count must not change, or
+// returns "" if it may. Coordinators find an id's state by its hash modulo the count
+// (KAFKA-19423).
+func FixedPartitionsReason(topic string) string {
+	const prefix = "The number of partitions of "
+	switch topic {
+	case "__consumer_offsets":
+		return prefix + topic + " cannot be changed: groups would map to other partitions and lose their committed offsets."
+	case "__transaction_state":
+		return prefix + topic + " cannot be changed: transactional ids would map to other partitions and lose their state."
+	}
+	return ""
+}
