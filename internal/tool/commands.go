@@ -31,6 +31,7 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		zkshell.Command(),
 		logfile.DumpLogCommand(),
 		logfile.CheckLogCommand(),
+		logfile.RestoreRecordsCommand(),
 		admin.OffsetCheckerCommand(),
 		admin.WhyCommand(),
 	}

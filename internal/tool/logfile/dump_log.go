@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"barnabas/internal/record"
+	"barnabas/internal/storage"
 	"barnabas/internal/tool/cli"
 )
 
@@ -187,6 +188,9 @@ func (d *dump) documents() error {
 
 func (d *dump) file(name string) error {
 	d.order = append(d.order, name)
+	if f, ok := storage.ParseSetAsideName(name); ok {
+		return d.log(name, f.First)
+	}
 	kind := filepath.Ext(name)
 	base, err := strconv.ParseInt(strings.SplitN(filepath.Base(name), ".", 2)[0], 10, 64)
 	if err != nil && (kind == ".log" || kind == ".index" || kind == ".timeindex") {

@@ -1,0 +1,265 @@
+package logfile
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"barnabas/internal/record"
+	"barnabas/internal/storage"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// RestoreRecordsCommand has no counterpart among Kafka's scripts.
+func RestoreRecordsCommand() *cli.Command {
+	return &cli.Command{
+		Name: "restore-records", Short: "Produce the records that a follower truncated and set aside",
+		Purpose: "This tool appends the records of one truncation to a topic, with their keys, values, headers and timestamps, at new offsets. It skips aborted transactions and does not change the files. Running it twice appends the records twice.",
+		Example: []string{"barnabas restore-records --bootstrap-server localhost:9092 --topic orders --files logs/set-aside.orders-0.1700000000000.*"},
+		Options: []cli.Option{
+			{Name: "bootstrap-server", Arg: "String: server to connect to", Ours: true, Text: "The server to connect to. Required unless --dry-run is given."},
+			cli.CommandConfig,
+			{Name: "dry-run", Ours: true, Text: "Verify the files and count the records without producing them."},
+			{Name: "files", Arg: "String: file1, file2, ...", Required: true, Ours: true, Text: "The set-aside files of one truncation, separated by commas or spaces."},
+			{Name: "from-offset", Arg: "Long: offset", Ours: true, Text: "Skip records below this original offset, for example to resume after a failure."},
+			{Name: "include-open-transactions", Ours: true, Text: "Also restore transactional records that have no commit or abort marker in the files."},
+			{Name: "partition", Arg: "Integer: partition", Ours: true, Text: "The partition to append to; by default the one in the file names."},
+			{Name: "topic", Arg: "String: topic", Ours: true, Text: "The topic to append to. Required unless --dry-run is given."},
+		},
+		Run: runRestoreRecords,
+	}
+}
+
+// restoreChunkBytes is how much is produced per request, unless one record is larger.
+const restoreChunkBytes = 256 << 10
+
+// restore is one run of restore-records.
+type restore struct {
+	c       *cli.Call
+	files   []storage.SetAsideFile
+	from    int64
+	markers map[int64][]bool // per producer, in log order: whether each one commits
+
+	client       *kgo.Client // nil in a dry run
+	partition    int32
+	pending      []*kgo.Record
+	pendingFrom  int64 // the original offset of pending[0]
+	pendingBytes int
+
+	restored, aborted, open int64
+}
+
+func runRestoreRecords(c *cli.Call) (err error) {
+	r := &restore{c: c, markers: map[int64][]bool{}}
+	if r.files, err = setAsideFiles(c); err != nil {
+		return err
+	}
+	if r.from, _, err = c.Args.Integer("from-offset", 64); err != nil {
+		return err
+	}
+	r.from = max(r.from, r.files[0].First)
+	if !c.Args.Has("dry-run") {
+		if err := r.connect(); err != nil {
+			return err
+		}
+		defer r.client.Close()
+	}
+	if err := r.eachBatch(r.collectMarker); err != nil { // also verifies everything first
+		return err
+	}
+	if err := r.eachBatch(r.restoreBatch); err != nil {
+		return err
+	}
+	if err := r.flush(); err != nil {
+		return err
+	}
+	if c.JSON {
+		return c.PrintJSON(map[string]any{"restored": r.restored, "skippedAborted": r.aborted, "skippedOpen": r.open, "dryRun": r.client == nil})
+	}
+	verb := "Restored"
+	if r.client == nil {
+		verb = "Would restore"
+	}
+	_, err = fmt.Fprintf(c.Out, "%s %d records; skipped %d of aborted and %d of open transactions.\n", verb, r.restored, r.aborted, r.open)
+	return err
+}
+
+// setAsideFiles returns the named files in offset order.
+func setAsideFiles(c *cli.Call) (files []storage.SetAsideFile, err error) {
+	if err := c.Args.Require("files"); err != nil {
+		return nil, err
+	}
+	names, err := c.Args.Files("files")
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range append(names, c.Args.Rest...) {
+		if _, err := os.Stat(name); err != nil {
+			return nil, err
+		}
+		f, ok := storage.ParseSetAsideName(name)
+		if !ok {
+			return nil, cli.Usage("%s is not a set-aside file: expected the name set-aside.TOPIC-PARTITION.TIME.FIRST-LAST.records", name)
+		}
+		files = append(files, f)
+	}
+	if len(files) == 0 {
+		return nil, cli.Usage("--files names no file")
+	}
+	slices.SortFunc(files, func(a, b storage.SetAsideFile) int { return cmp.Compare(a.First, b.First) })
+	for i, f := range files[1:] {
+		if prev := files[i]; f.Partition != prev.Partition || !f.Time.Equal(prev.Time) || f.First <= prev.Last {
+			return nil, cli.Usage("%s and %s overlap or belong to different truncations: restore one truncation of one broker at a time", prev.Path, f.Path)
+		}
+	}
+	return files, nil
+}
+
+func (r *restore) connect() error {
+	args := r.c.Args
+	if err := args.Require("bootstrap-server", "topic"); err != nil {
+		return err
+	}
+	partition, given, err := args.Integer("partition", 32)
+	if err != nil {
+		return err
+	}
+	if r.partition = r.files[0].Partition.Partition; given {
+		r.partition = int32(partition)
+	}
+	props := map[string]string{}
+	if file := args.Text("command-config"); file != "" {
+		if props, err = cli.ReadProperties(file); err != nil {
+			return err
+		}
+	}
+	r.client, err = r.c.Connect(args.Text("bootstrap-server"), props, kgo.DefaultProduceTopic(args.Text("topic")), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchMaxBytes(64<<20))
+	return err
+}
+
+// eachBatch calls f for every batch of the files, with its checksum verified.
+func (r *restore) eachBatch(f func(record.Batch) error) error {
+	for _, file := range r.files {
+		if err := r.eachBatchOf(file.Path, f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *restore) eachBatchOf(path string, f func(record.Batch) error) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	in := bufio.NewReaderSize(file, 64<<10)
+	var buf bytes.Buffer
+	for pos := 0; r.c.Context.Err() == nil; pos += buf.Len() {
+		head, err := in.Peek(record.MinEntryPrefix)
+		if len(head) == 0 && err == io.EOF {
+			return nil
+		}
+		size := 0
+		if buf.Reset(); err == nil {
+			size, err = record.EntrySize(head)
+		}
+		if err == nil {
+			_, err = io.CopyN(&buf, in, int64(size))
+		}
+		if err == nil {
+			err = record.Batch(buf.Bytes()).Check()
+		}
+		if err != nil {
+			return fmt.Errorf("%s: corrupt or incomplete batch at position %d: %w", path, pos, err)
+		}
+		if err := f(buf.Bytes()); err != nil {
+			return err
+		}
+	}
+	return r.c.Context.Err()
+}
+
+func (r *restore) collectMarker(b record.Batch) error {
+	if !b.Control() {
+		return nil
+	}
+	commit := false
+	err := b.Each(0, func(x *record.Record) error {
+		commit = len(x.Key) >= 4 && binary.BigEndian.Uint16(x.Key[2:]) == 1
+		return nil
+	})
+	r.markers[b.ProducerID()] = append(r.markers[b.ProducerID()], commit)
+	return err
+}
+
+func (r *restore) restoreBatch(b record.Batch) error {
+	var skipped *int64
+	switch next := r.markers[b.ProducerID()]; {
+	case b.Control():
+		r.markers[b.ProducerID()] = next[min(1, len(next)):]
+		return nil
+	case !b.Transactional():
+	case len(next) == 0 && !r.c.Args.Has("include-open-transactions"):
+		skipped = &r.open
+	case len(next) > 0 && !next[0]:
+		skipped = &r.aborted
+	}
+	return b.Each(0, func(x *record.Record) error {
+		switch {
+		case x.Offset < r.from:
+		case skipped != nil:
+			*skipped++
+		default:
+			return r.add(x)
+		}
+		return nil
+	})
+}
+
+func (r *restore) add(x *record.Record) error {
+	const overhead = 32
+	out := &kgo.Record{Partition: r.partition, Key: bytes.Clone(x.Key), Value: bytes.Clone(x.Value)}
+	if x.Timestamp >= 0 {
+		out.Timestamp = time.UnixMilli(x.Timestamp)
+	}
+	size := len(x.Key) + len(x.Value) + overhead
+	for _, h := range x.Headers.All() {
+		out.Headers = append(out.Headers, kgo.RecordHeader(h))
+		size += len(h.Key) + len(h.Value) + overhead
+	}
+	if r.pendingBytes+size > restoreChunkBytes {
+		if err := r.flush(); err != nil {
+			return err
+		}
+	}
+	if len(r.pending) == 0 {
+		r.pendingFrom = x.Offset
+	}
+	r.pending, r.pendingBytes = append(r.pending, out), r.pendingBytes+size
+	return nil
+}
+
+func (r *restore) flush() error {
+	if r.client != nil {
+		// Not kgo.RecordDeliveryTimeout, which counts from the record's timestamp.
+		ctx, cancel := context.WithTimeout(r.c.Context, 2*time.Minute)
+		defer cancel()
+		if err := r.client.ProduceSync(ctx, r.pending...).FirstErr(); err != nil {
+			return fmt.Errorf("produce failed after %d records (resume with --from-offset %d, which may repeat up to %d): %w", r.restored, r.pendingFrom, len(r.pending), err)
+		}
+	}
+	r.restored += int64(len(r.pending))
+	r.pending, r.pendingBytes = nil, 0
+	return nil
+}
