@@ -31,6 +31,9 @@ type Broker struct {
 	interBroker  string
 	controlPlane string
 
+	legacyUsed      []string // the legacyListenerKeys that are in effect
+	unappliedAccess []Warning
+
 	topicValues  map[string]value // what a topic without overrides has
 	topicDefault *Topic
 }
@@ -58,10 +61,15 @@ func build(static, perBroker, clusterWide map[string]string, jvm JVMOptions, p *
 	b.set = maps.Clone(b.static)
 	override(b.set, clusterWide)
 	override(b.set, perBroker)
-	b.defaults = defaultsFor(b.set)
+	if b.KRaft() {
+		b.defaults = b.adaptKRaft()
+	} else {
+		b.defaults = defaultsFor(b.set)
+	}
+	b.applyLegacyListeners(p)
 	b.values = b.parseAll(b.set, p)
 	// What is wrong with a value is said once, with the name that was written.
-	p.list = slices.DeleteFunc(p.list, func(e *Error) bool { return e.Key == twin })
+	p.list = slices.DeleteFunc(p.list, func(e *Error) bool { return twin != "" && e.Key == twin })
 	b.id = int32(b.values["broker.id"].(int64))
 	b.derive(p)
 	return b

@@ -55,77 +55,6 @@ func (b *Broker) Alter(perBroker, clusterWide map[string]string) (*Broker, error
 	return next, nil
 }
 
-// WithStored is With for properties as they were found in ZooKeeper, where
-// anybody may have written them: what is wrong is left out, with a warning, so
-// that one bad key does not take the others away
-// (DynamicBrokerConfig.fromPersistentProps). Passwords are stored encoded.
-func (b *Broker) WithStored(perBroker, clusterWide map[string]string) (*Broker, []Warning) {
-	perBroker, warnings := b.Stored(perBroker, true)
-	clusterWide, more := b.Stored(clusterWide, false)
-	warnings = append(warnings, more...)
-	for {
-		next, err := b.With(perBroker, clusterWide)
-		if err != nil && len(perBroker)+len(clusterWide) == 0 {
-			return b, warnings
-		}
-		if err == nil {
-			slices.SortFunc(warnings, func(a, b Warning) int { return strings.Compare(a.Key, b.Key) })
-			return next, warnings
-		}
-		warnings = append(warnings, b.dropConflict(perBroker, clusterWide, First(err)))
-	}
-}
-
-// dropConflict removes the dynamic property that breaks a rule across
-// properties. The rule may name a static one; the cause is then found by trial.
-func (b *Broker) dropConflict(perBroker, clusterWide map[string]string, e *Error) Warning {
-	layers, warning := []map[string]string{perBroker, clusterWide}, ignored(e)
-	for _, layer := range layers {
-		if _, ok := layer[e.Key]; ok {
-			delete(layer, e.Key)
-			return warning
-		}
-	}
-	for _, layer := range layers {
-		for _, key := range slices.Sorted(maps.Keys(layer)) {
-			value := layer[key]
-			delete(layer, key)
-			if _, err := b.With(perBroker, clusterWide); err == nil || !strings.Contains(err.Error(), e.Text) {
-				warning.Key = key
-				return warning
-			}
-			layer[key] = value
-		}
-	}
-	if len(perBroker) == 0 { // no single property is the cause
-		clear(clusterWide)
-	}
-	clear(perBroker)
-	return warning
-}
-
-// Stored returns one layer of dynamic properties, as it was found in ZooKeeper,
-// with its passwords decoded and without what has no place or no meaning there.
-func (b *Broker) Stored(layer map[string]string, perBroker bool) (map[string]string, []Warning) {
-	var warnings []Warning
-	if perBroker {
-		layer, warnings = b.DecodePasswords(layer)
-	} else {
-		layer = maps.Clone(layer)
-	}
-	var p problems
-	checkDynamic(&p, b.resolveDynamic(layer, &p), perBroker)
-	for _, e := range p.list {
-		warnings = append(warnings, ignored(e))
-		delete(layer, e.Key)
-	}
-	return layer, warnings
-}
-
-func ignored(e *Error) Warning {
-	return Warning{Key: e.Key, Text: e.Text + "; this dynamic property is ignored"}
-}
-
 // checkDynamic refuses keys that can't be dynamic, or not in this layer, and
 // bad values. Keys that no definition has are let through, as in Kafka: a
 // plug-in might know them.
@@ -143,6 +72,7 @@ func checkDynamic(p *problems, layer map[string]string, perBroker bool) {
 		default:
 			if v, reason := d.parse(layer[key]); reason != "" {
 				p.value(d, d.Name, layer[key], v, reason)
+				p.list[len(p.list)-1].Key = key // Kafka's message omits the listener prefix
 			} else if !perBroker && needsBroker(d, key) {
 				p.add(NeedsBroker, key, fmt.Sprintf(
 					"Cannot update these configs at default cluster level, broker id must be specified: Set(%s)", key))

@@ -20,6 +20,7 @@ func (b *Broker) derive(p *problems) {
 	p.conflict(reason == "", "zookeeper.connect", "zookeeper.connect: "+reason)
 
 	b.checkIdentity(p)
+	b.checkKRaft(p)
 	b.checkUnsupported(p)
 	b.checkAuthorizer(p)
 	b.checkLogs(p)
@@ -143,14 +144,10 @@ func (b *Broker) checkIdentity(p *problems) {
 // checkUnsupported refuses what would otherwise be ignored and change what the
 // broker is or what it allows.
 func (b *Broker) checkUnsupported(p *problems) {
-	p.conflict(len(b.List("process.roles")) == 0, "process.roles",
-		"process.roles asks for KRaft, which this broker does not have: take it out, and set zookeeper.connect or leave that out too")
-	p.conflict(b.String("controller.listener.names") == "", "controller.listener.names",
-		"controller.listener.names must not be set when not running in KRaft mode.")
 	p.conflict(!b.Bool("zookeeper.metadata.migration.enable"), "zookeeper.metadata.migration.enable",
-		"zookeeper.metadata.migration.enable: this broker can't move a cluster to KRaft")
+		"zookeeper.metadata.migration.enable: migration to KRaft is not supported")
 	p.conflict(!b.Bool("remote.log.storage.system.enable"), "remote.log.storage.system.enable",
-		"remote.log.storage.system.enable: this broker has no tiered storage")
+		"remote.log.storage.system.enable: tiered storage is not supported")
 	for _, key := range policyClasses {
 		if class := b.String(key); class != "" && !slices.Contains(builtinClasses[key], class) {
 			p.add(Conflict, key, fmt.Sprintf("%s: the Java class %s decides what clients may do, and this broker can't run it: leave it out only if they may do without", key, class))
@@ -228,7 +225,7 @@ func (b *Broker) checkReplication(p *problems) {
 	if selector := b.String("replica.selector.class"); selector != "" {
 		known := []string{"org.apache.kafka.common.replica.RackAwareReplicaSelector", "org.apache.kafka.common.replica.LeaderSelector"}
 		p.conflict(slices.Contains(known, selector), "replica.selector.class",
-			fmt.Sprintf("replica.selector.class: %s can't be run here; the known ones are %s", selector, strings.Join(known, ", ")))
+			fmt.Sprintf("replica.selector.class: unsupported class %s; use one of %s", selector, strings.Join(known, ", ")))
 	}
 }
 

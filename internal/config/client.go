@@ -22,13 +22,13 @@ const (
 
 var quotaDefinitions = []Definition{
 	def("producer_byte_rate", TypeLong, "9223372036854775807", anything, Medium, ClusterWide,
-		"Bytes a second that a client may produce to one broker."),
+		"Produce quota in bytes per second, per broker."),
 	def("consumer_byte_rate", TypeLong, "9223372036854775807", anything, Medium, ClusterWide,
-		"Bytes a second that a client may fetch from one broker."),
+		"Fetch quota in bytes per second, per broker."),
 	def("request_percentage", TypeDouble, "2.147483647E9", anything, Medium, ClusterWide,
-		"The share of one broker's worker time that a client may use, in percent of one worker."),
+		"Request time quota per broker, in percent of one thread."),
 	def("controller_mutation_rate", TypeDouble, "2.147483647E9", anything, Medium, ClusterWide,
-		"Partitions a second that a client may create, add or delete."),
+		"Quota on partitions created or deleted per second."),
 }
 
 var scramDefinitions = []Definition{
@@ -40,7 +40,7 @@ var scramDefinitions = []Definition{
 
 var ipDefinitions = []Definition{
 	def("connection_creation_rate", TypeInt, "2147483647", atLeast(0), Medium, ClusterWide,
-		"New connections a second from the address."),
+		"Quota on new connections per second from the address."),
 }
 
 var entityTables = map[EntityKind]*table{

@@ -84,7 +84,7 @@ type Definition struct {
 	// Kafka's ConfigDef).
 	Hidden bool
 	// Unused properties are known, checked and described, but change nothing
-	// here; setting one to something else than its default brings a warning.
+	// here; Doc gives the reason. See [Definition.Status].
 	Unused bool
 	// DynamicOnly properties can't stand in server.properties
 	// (DynamicConfig.Broker).
@@ -92,6 +92,8 @@ type Definition struct {
 	// Ours is a property that Kafka does not have; it is never described to
 	// clients.
 	Ours bool
+	// Legacy marks those of Ours that Kafka had before 3.0.
+	Legacy bool
 }
 
 // Sensitive reports whether the value must not be shown.
@@ -115,6 +117,7 @@ func (d Definition) hidden() Definition             { d.Hidden = true; return d 
 func (d Definition) unused() Definition             { d.Unused = true; return d }
 func (d Definition) dynamicOnly() Definition        { d.DynamicOnly = true; return d }
 func (d Definition) ours() Definition               { d.Ours = true; return d }
+func (d Definition) legacy() Definition             { d.Legacy = true; return d.ours() }
 func (d Definition) as(brokerKey string) Definition { d.BrokerKey = brokerKey; return d }
 
 // table is a set of definitions by name.

@@ -7,7 +7,7 @@ import (
 
 var (
 	brokerTable = makeTable(serverDefinitions, clusterDefinitions, logDefinitions,
-		coordinatorDefinitions, securityDefinitions, unusedDefinitions)
+		coordinatorDefinitions, securityDefinitions, unusedDefinitions, kraftDefinitions, legacyDefinitions)
 	topicTable = makeTable(topicDefinitions)
 )
 

@@ -3,9 +3,10 @@
 // and one line on what it does. It reads server.properties, checks it, and
 // hands out immutable snapshots.
 //
-// It owns no other file, starts no goroutine and asks no clock. It refuses
-// unknown topic and client keys, bad values and changes of read-only keys, and
-// it names all that is wrong at once, with file and line where there is one.
+// It reads only server.properties and the sources of config providers, starts no
+// goroutine and uses no clock. It rejects unknown topic and client keys, invalid
+// values and changes of read-only keys, and reports all problems at once, with
+// file and line where there is one.
 //
 // The definitions are those of Apache Kafka 3.9.1 in ZooKeeper mode
 // (KafkaConfig, LogConfig, DynamicConfig, DynamicBrokerConfig), as dumped in
@@ -25,4 +26,6 @@
 //     within each, a key before its synonyms.
 //  4. A password leaves only through the getter that asks for it by name: never
 //     in Describe, in an error or in a printed snapshot.
+//  5. Every property is applied, reported as having no effect, or rejected.
+//  6. A reference to a config provider is resolved or is an error.
 package config

@@ -90,8 +90,12 @@ func ParseIBP(s string) (IBP, error) {
 		return 0, fmt.Errorf("Version %s is not a valid version", s)
 	}
 	v := slices.Index(allVersions, name) - oldestIBP
-	if v < 0 || v > int(LatestIBP) {
-		return 0, fmt.Errorf("version %s is not supported here: use one of 2.4 to 3.9", s)
+	if v < 0 {
+		return 0, fmt.Errorf("version %s is too old: use one of 2.4 to 3.9. First upgrade every Kafka broker to 2.8 or later, "+
+			"then set inter.broker.protocol.version=2.8 on all of them in a second rolling restart (see docs/migration.md)", s)
+	}
+	if v > int(LatestIBP) {
+		return 0, fmt.Errorf("version %s is not supported: use one of 2.4 to 3.9", s)
 	}
 	return IBP(v), nil
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"maps"
 	"os"
 	"strings"
 	"unicode"
@@ -86,4 +87,12 @@ func (b *Broker) WithJVM(o JVMOptions) *Broker {
 	c := *b
 	c.jvm = o
 	return &c
+}
+
+// WithProperty returns a copy with one more system property.
+func (o JVMOptions) WithProperty(name, text string) JVMOptions {
+	all := map[string]string{}
+	maps.Copy(all, o.properties)
+	all[name], o.properties = text, all
+	return o
 }

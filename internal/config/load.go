@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,22 +13,18 @@ import (
 	"barnabas/internal/textfile"
 )
 
-// Warning is something in the properties that is not fatal, such as a key that
-// no definition has.
+// Warning is a finding that does not prevent startup.
 type Warning struct {
-	File string // "--override" for an override
-	Line int    // from 1; 0 for an override
+	File string // a path, "--override" or the name of an environment variable
+	Line int    // from 1; 0 if the value is not from a file
 	Key  string
 	Text string
 }
 
-// String returns the text, after the place if it is known.
+// String returns the text, after its origin if that is known.
 func (w Warning) String() string { return place(w.File, w.Line) + w.Text }
 
-// fromOverride is the File of what an override said.
-const fromOverride = "--override"
-
-// place is what stands before the text of a mistake or a warning.
+// place is the prefix of an error or a warning.
 func place(file string, line int) string {
 	switch {
 	case file == "":
@@ -39,199 +36,175 @@ func place(file string, line int) string {
 	}
 }
 
-// loader is the state of one Load.
-type loader struct {
-	file     string
+// Report is the result of checking static properties.
+type Report struct {
+	// Config has defaults in place of invalid values, so that further checks can
+	// run. A broker must not start from it unless Errors is empty.
+	Config   *Broker
+	Errors   Errors
+	Warnings []Warning // probable mistakes, such as unknown keys
+	NoEffect []Warning // valid properties that change nothing; Text is the reason
+}
+
+// Loader collects static properties from several sources and remembers the
+// origin of each. A later value replaces an earlier one.
+type Loader struct {
 	static   map[string]string
-	lines    map[string]int // of keys from the file; 0 for those from an override
+	origins  map[string]origin
 	warnings []Warning
 	problems problems
 }
 
-// Load reads server.properties as java.util.Properties would, lets overrides
-// ("name=value", the last wins) replace what the file says, and checks all of
-// it. An empty path means no file. The error is that of reading the file, or an
-// [Errors] that names every bad property with its file and line.
-func Load(path string, overrides []string) (*Broker, []Warning, error) {
-	l := &loader{file: path, static: map[string]string{}, lines: map[string]int{}}
-	l.problems.where = l.where
-	if path != "" {
-		data, err := textfile.Read(path, properties.MaxFileSize)
-		if err != nil {
-			return nil, nil, err
-		}
-		l.readFile(data)
-	}
-	for _, arg := range overrides {
-		key, text, err := splitOverride(arg)
-		if err != nil {
-			return nil, nil, err
-		}
-		l.static[key] = text
-		l.lines[key] = 0
-	}
-	for _, key := range slices.Sorted(maps.Keys(l.static)) {
-		if text := l.remark(key, l.static[key]); text != "" {
-			l.warn(key, text)
-		}
-	}
-	b := build(resolveStatic(l.static, &l.problems), nil, nil, JVMOptionsFromEnv(), &l.problems)
-	slices.SortStableFunc(l.warnings, func(a, b Warning) int { return a.Line - b.Line })
-	if err := l.problems.err(); err != nil {
-		return nil, l.warnings, err
-	}
-	return b, l.warnings, nil
+type origin struct {
+	file string
+	line int
 }
 
-func (l *loader) readFile(data []byte) {
+// NewLoader returns an empty Loader.
+func NewLoader() *Loader {
+	l := &Loader{static: map[string]string{}, origins: map[string]origin{}}
+	l.problems.where = l.where
+	return l
+}
+
+// Load reads server.properties (none if path is empty), applies "name=value"
+// overrides and checks the result. The error is that of reading the file, or an
+// [Errors] that names every invalid property with its file and line.
+func Load(path string, overrides []string) (*Broker, []Warning, error) {
+	l := NewLoader()
+	if path != "" {
+		if err := l.ReadFile(path); err != nil {
+			return nil, nil, err
+		}
+	}
+	l.Override(overrides)
+	r := l.Check(JVMOptionsFromEnv())
+	if len(r.Errors) > 0 {
+		return nil, r.Warnings, r.Errors
+	}
+	return r.Config, r.Warnings, nil
+}
+
+// ReadFile adds a server.properties file. It fails only if the file is unreadable.
+func (l *Loader) ReadFile(path string) error {
+	data, err := textfile.Read(path, properties.MaxFileSize)
+	if err != nil {
+		return err
+	}
 	text, repaired := properties.Repair(string(data))
 	for _, line := range repaired {
-		l.warnings = append(l.warnings, Warning{File: l.file, Line: line,
+		l.warnings = append(l.warnings, Warning{File: path, Line: line,
 			Text: "ignored invisible whitespace that makes Apache Kafka read this line differently"})
 	}
-	props, bad := properties.Parse(properties.Latin1(text))
-	for _, p := range bad {
-		l.lines[p.Key] = p.Line
-		l.problems.add(BadValue, p.Key, `Malformed \uxxxx encoding: a backslash and u need four hexadecimal digits after them`)
+	entries, malformed := properties.Parse(properties.Latin1(text))
+	if len(entries)+len(malformed) > maxProperties {
+		return fmt.Errorf("%s: too many properties: the limit is %d", path, maxProperties)
 	}
-	for _, p := range props {
-		if earlier, ok := l.lines[p.Key]; ok && l.static[p.Key] != p.Value {
-			l.lines[p.Key] = p.Line
-			l.warn(p.Key, fmt.Sprintf("%s is set already in line %d; this line counts", p.Key, earlier))
+	for _, e := range malformed {
+		l.origins[e.Key] = origin{path, e.Line}
+		l.problems.add(BadValue, e.Key, properties.ErrEscape.Error())
+	}
+	for _, e := range entries {
+		earlier, repeated := l.origins[e.Key]
+		l.origins[e.Key] = origin{path, e.Line}
+		if repeated && trim(l.static[e.Key]) != trim(e.Value) {
+			l.warnings = append(l.warnings, l.finding(e.Key, fmt.Sprintf("%s is already set on line %d; the last value applies", e.Key, earlier.line)))
 		}
-		l.static[p.Key], l.lines[p.Key] = p.Value, p.Line
+		l.static[e.Key] = e.Value
 	}
-	if line := looksUTF8(text); line > 0 {
-		l.warnings = append(l.warnings, Warning{File: l.file, Line: line,
+	if line := firstUTF8Line(text); line > 0 {
+		l.warnings = append(l.warnings, Warning{File: path, Line: line,
 			Text: `the file is read as ISO 8859-1, as Kafka reads it; write other characters as \uXXXX`})
 	}
+	return nil
 }
 
-// where finds the line of a key, or else of one of its synonyms: a rule on
-// log.retention.ms is about log.retention.hours when that is what was written.
-func (l *loader) where(key string) (string, int) {
-	for _, name := range append([]string{key}, brokerSynonyms(key)...) {
-		if line, ok := l.lines[name]; ok {
-			if line == 0 {
-				return fromOverride, 0
-			}
-			return l.file, line
-		}
-	}
-	return "", 0
-}
+// maxProperties bounds the work and the output for a file of the wrong kind.
+const maxProperties = 10_000
 
-func (l *loader) warn(key, text string) {
-	file, line := l.where(key)
-	l.warnings = append(l.warnings, Warning{File: file, Line: line, Key: key, Text: text})
-}
-
-// replaced names the keys of earlier versions of Kafka and what took their
-// place.
-var replaced = map[string]string{
-	"port":                     "use listeners",
-	"host.name":                "use listeners",
-	"advertised.port":          "use advertised.listeners",
-	"advertised.host.name":     "use advertised.listeners",
-	"replica.lag.max.messages": "replica.lag.time.max.ms alone decides",
-	"quota.producer.default":   "set producer_byte_rate of the default client",
-	"quota.consumer.default":   "set consumer_byte_rate of the default client",
-	"zookeeper.sync.time.ms":   "nothing took its place",
-}
-
-// remark returns what there is to say about a key that is not wrong, "" for
-// nothing.
-func (l *loader) remark(key, text string) string {
-	if what, ok := replaced[key]; ok {
-		return key + " is of an earlier version of Kafka and has no effect: " + what
-	}
-	d := brokerDefinition(key)
-	mechanism, base := mechanismKey(key)
-	switch {
-	case base != "" && mechanism != "", properties.IsProviderKey(key):
-		return ""
-	case base == "sasl.jaas.config":
-		return key + " has no effect without the mechanism's name: write listener.name.LISTENER.MECHANISM.sasl.jaas.config, both in lower case"
-	case d == nil && topicTable.get(key) != nil:
-		return fmt.Sprintf("%s is a topic's property and has no effect here: the default of all topics is %s",
-			key, orNone(topicTable.get(key).BrokerKey))
-	case d == nil && strings.HasPrefix(key, listenerPrefix):
-		return key + " is not known, and has no effect"
-	case d == nil:
-		return key + " is not known, and has no effect" + suggestion(key)
-	case d.DynamicOnly:
-		return key + " has no effect in this file: it can only be set while the broker runs"
-	case d.Unused && !sameValue(d, text):
-		return key + " has no effect on this broker. " + d.Doc
-	}
-	return ""
-}
-
-func orNone(s string) string {
-	if s == "" {
-		return "not to be set"
-	}
-	return s
-}
-
-func sameValue(d *Definition, text string) bool {
-	v, reason := d.parse(text)
-	return reason != "" || format(v) == d.Default
-}
-
-// suggestion names the key that was most likely meant.
-func suggestion(key string) string {
-	best, distance := "", len(key)/4+1
-	for _, d := range brokerTable.sorted {
-		if n := editDistance(key, d.Name); n < distance {
-			best, distance = d.Name, n
-		}
-	}
-	if best == "" {
-		return ""
-	}
-	return "; is " + best + " meant?"
-}
-
-// editDistance counts the insertions, deletions and replacements of bytes
-// between two keys.
-func editDistance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := 1
-			if a[i] == b[j] {
-				cost = 0
-			}
-			diagonal, row[j+1] = row[j+1], min(row[j+1]+1, row[j]+1, diagonal+cost)
-		}
-	}
-	return row[len(b)]
-}
-
-// looksUTF8 returns the first line that has UTF-8 beyond ASCII in it, 0 if none
-// has: what Kafka makes of such a line is most likely not what was meant.
-func looksUTF8(text string) int {
+// firstUTF8Line returns the first line with non-ASCII UTF-8 outside a comment,
+// or 0.
+func firstUTF8Line(text string) int {
 	for i, line := range strings.Split(text, "\n") {
-		if utf8.ValidString(line) && strings.ContainsFunc(line, func(r rune) bool { return r >= utf8.RuneSelf }) {
-			if t := trim(line); t != "" && t[0] != '#' && t[0] != '!' {
-				return i + 1
-			}
+		line = trim(line)
+		if utf8.ValidString(line) && utf8.RuneCountInString(line) < len(line) && line[0] != '#' && line[0] != '!' {
+			return i + 1
 		}
 	}
 	return 0
 }
 
-// splitOverride reads the argument of --override.
-func splitOverride(arg string) (key, value string, err error) {
-	key, value, ok := strings.Cut(arg, "=")
-	if key = trim(key); !ok || key == "" {
-		return "", "", fmt.Errorf("--override %s: write name=value", arg)
+// Override adds the arguments of --override.
+func (l *Loader) Override(args []string) {
+	const source = "--override"
+	for _, arg := range args {
+		if key, text, ok := strings.Cut(arg, "="); ok && trim(key) != "" {
+			l.Set(source, trim(key), text)
+		} else {
+			l.Reject(source, fmt.Sprintf("expected name=value, got %q", arg))
+		}
 	}
-	return key, value, nil
+}
+
+// Set adds one property. Findings about it name the source.
+func (l *Loader) Set(source, key, text string) {
+	l.static[key], l.origins[key] = text, origin{file: source}
+}
+
+// Get returns the trimmed value collected so far, with references resolved if
+// possible.
+func (l *Loader) Get(key string) (text string, ok bool) {
+	text, ok = l.static[key]
+	if resolved, err := properties.NewProviders(l.static).Expand(text); err == nil {
+		text = resolved
+	}
+	return trim(text), ok
+}
+
+// Warn adds a warning about a source.
+func (l *Loader) Warn(source, text string) {
+	l.warnings = append(l.warnings, Warning{File: source, Text: text})
+}
+
+// Reject adds an error about a source.
+func (l *Loader) Reject(source, text string) {
+	l.problems.list = append(l.problems.list, &Error{Kind: BadValue, File: source, Text: text})
+}
+
+// Check validates everything collected. It may be called once.
+func (l *Loader) Check(jvm JVMOptions) *Report {
+	b := build(resolveStatic(l.static, &l.problems), nil, nil, jvm, &l.problems)
+	r := &Report{Config: b, Warnings: l.warnings}
+	for _, key := range slices.Sorted(maps.Keys(l.static)) {
+		if anyOf(&l.problems, key) {
+			continue
+		}
+		text := trim(l.static[key])
+		if reason := b.noEffect(key); reason != "" {
+			if text != "" {
+				r.NoEffect = append(r.NoEffect, l.finding(key, reason))
+			}
+		} else if warning := cmp.Or(b.misplaced(key), b.suspicious(key, text)); warning != "" {
+			r.Warnings = append(r.Warnings, l.finding(key, warning))
+		}
+	}
+	slices.SortStableFunc(r.Warnings, func(a, b Warning) int { return a.Line - b.Line })
+	r.Errors, _ = l.problems.err().(Errors)
+	return r
+}
+
+// where finds the origin of a key, or else of one of its synonyms: a rule on
+// log.retention.ms is about log.retention.hours when that is what was written.
+func (l *Loader) where(key string) (string, int) {
+	for _, name := range append([]string{key}, brokerSynonyms(key)...) {
+		if o, ok := l.origins[name]; ok {
+			return o.file, o.line
+		}
+	}
+	return "", 0
+}
+
+func (l *Loader) finding(key, text string) Warning {
+	file, line := l.where(key)
+	return Warning{File: file, Line: line, Key: key, Text: text}
 }

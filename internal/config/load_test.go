@@ -39,7 +39,7 @@ max.connections=11
 	if b.ZooKeeper().Chroot != "/kafka=x" || b.EmbeddedKeeper() {
 		t.Errorf("got %v", b.ZooKeeper())
 	}
-	if len(warnings) != 1 || warnings[0].String() != path+":7: max.connections is set already in line 6; this line counts" {
+	if len(warnings) != 1 || warnings[0].String() != path+":7: max.connections is already set on line 6; the last value applies" {
 		t.Errorf("got %v", warnings)
 	}
 }
@@ -58,9 +58,9 @@ func TestEveryBadValueIsAnErrorWithFileAndLine(t *testing.T) {
 		"F:3: log.retention.ms must be unlimited (-1) or, greater than or equal to 1",
 		"F:4: Invalid value yes for configuration auto.create.topics.enable: Expected value to be either true or false",
 		"F:5: Error creating broker listeners from 'FOO://a:1': No security protocol defined for listener FOO; add FOO:PLAINTEXT or another protocol to listener.security.protocol.map",
-		`F:6: Malformed \uxxxx encoding: a backslash and u need four hexadecimal digits after them`,
+		`F:6: malformed \uxxxx encoding: \u must be followed by four hexadecimal digits`,
 		"F:7: Invalid value 5 for configuration log.segment.bytes: Value must be at least 14",
-		"F:8: process.roles asks for KRaft, which this broker does not have: take it out, and set zookeeper.connect or leave that out too",
+		"F:8: process.roles is broker: Barnabas cannot join a KRaft cluster, and accepts only process.roles=broker,controller with a quorum of this node alone. " + KRaftMigration,
 		"F:9: create.topic.policy.class.name: the Java class a.B decides what clients may do, and this broker can't run it: leave it out only if they may do without",
 		"F:10: authorizer.class.name: the Java class com.example.Authorizer decides what clients may do, and this broker can't run it: leave it out only if they may do without",
 	}
@@ -71,17 +71,18 @@ func TestEveryBadValueIsAnErrorWithFileAndLine(t *testing.T) {
 	}
 }
 
-func TestLoadWarnsOfWhatHasNoEffect(t *testing.T) {
+func TestLoadWarnsOfProbableMistakes(t *testing.T) {
 	tests := []struct{ line, want string }{
-		{"num.partition=3", "num.partition is not known, and has no effect; is num.partitions meant?"},
-		{"completely.else=3", "completely.else is not known, and has no effect"},
-		{"retention.ms=5", "retention.ms is a topic's property and has no effect here: the default of all topics is log.retention.ms"},
-		{"port=9092", "port is of an earlier version of Kafka and has no effect: use listeners"},
-		{"leader.replication.throttled.rate=5", "leader.replication.throttled.rate has no effect in this file: it can only be set while the broker runs"},
-		{"metric.reporters=a.B", "metric.reporters has no effect on this broker. Java classes that report metrics; none can be loaded here."},
-		{"metric.reporters=", ""},
+		{"num.partition=3", "unknown property num.partition has no effect; did you mean num.partitions?"},
+		{"completely.else=3", "unknown property completely.else has no effect"},
+		{"retention.ms=5", "retention.ms is a topic property and has no effect here; the broker default is log.retention.ms"},
+		{"leader.replication.throttled.rate=5", "leader.replication.throttled.rate has no effect as a static property: set it with configs --alter"},
 		{"listener.name.plaintext.max.connections=5", ""},
-		{"listener.name.plaintext.foo=5", "listener.name.plaintext.foo is not known, and has no effect"},
+		{"listener.name.plaintext.foo=5", "unknown property listener.name.plaintext.foo has no effect"},
+		{"listener.name.plaintext.num.partitions=5", "listener.name.plaintext.num.partitions has no effect: num.partitions cannot be set per listener"},
+		{"listener.name.PLAINTEXT.max.connections=5", "listener.name.PLAINTEXT.max.connections has no effect: the prefix must name a listener in lower case (plaintext)"},
+		{"log.dirs=/data # SSD", `log.dirs: "#" starts a comment only at the beginning of a line; here it is part of the value`},
+		{`log.dirs="/data"`, "log.dirs: the quotes are part of the value"},
 		{"broker.rack=\xc3\xa9", `the file is read as ISO 8859-1, as Kafka reads it; write other characters as \uXXXX`},
 		{"# caf\xc3\xa9", ""},
 		{"keeper.listen=", ""},

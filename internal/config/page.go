@@ -2,101 +2,153 @@ package config
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 )
 
 //go:generate go test . -run TestConfigurationPage -update
 
-// Page returns docs/configuration.md.
-func Page() string {
-	var w strings.Builder
-	w.WriteString(`# Configuration
+// In the texts of the page, ~ stands for a backquote.
+const pageIntroduction = `# Configuration
 
-This page is made from the definitions in ` + "`internal/config`" + `; do not edit it.
+Generated from the definitions in ~internal/config~; do not edit.
 
-` + "`barnabas start [server.properties] [--override name=value]...`" + ` reads the file as Apache Kafka 3.9 does:
-Java properties, in ISO 8859-1. Keys that are not known bring a warning, bad values an error with file and line.
+~~~
+barnabas start        [server.properties] [--from-env] [--override name=value]...
+barnabas check-config [server.properties] [--from-env] [--override name=value]... [--cluster] [--output json]
+~~~
 
-"Changes" says when a new value counts: after a restart (read-only), while running for one broker (per-broker), or
-while running for one broker or all (cluster-wide). A default of "-" means that the property is unset.
+Precedence, highest first: per-broker dynamic config, cluster-wide dynamic default, ~--override~,
+[environment variables](operations/containers.md) (only with ~--from-env~), the file, the default.
 
-## Ours
+| status of a property | what happens |
+|---|---|
+| applied | it works as the tables below describe |
+| [no effect](#no-effect) | it is validated, and named in one summary line at startup |
+| [rejected](#rejected), or an invalid value | startup fails and lists every problem with its file and line |
+| unknown | a warning suggests the closest known name |
 
-`)
-	head := "| property | type | default | allowed | changes | what it does |\n|---|---|---|---|---|---|\n"
-	w.WriteString(head)
-	rows(&w, brokerTable, func(d *Definition) bool { return d.Ours })
-	w.WriteString(`
-## Defaults that are not Kafka's
+~check-config~ gives the same verdict without starting or writing anything, and exits with status 1 if the broker would not start.
+It does not test whether ports are free. [Migration](migration.md) describes ~--cluster~.
 
-While ` + "`zookeeper.connect`" + ` is unset, the broker runs its own ZooKeeper, and each of these defaults holds unless the
-property is set:
+## File format
+
+The file is a Java properties file of at most 16 MiB and 10,000 properties, read as ISO 8859-1 as by Kafka: write other
+characters as ~\uXXXX~. A byte order mark, UTF-16, CRLF and trailing whitespace make no difference.
+
+## Config providers
+
+Values may refer to secrets through ~FileConfigProvider~, ~DirectoryConfigProvider~ and ~EnvVarConfigProvider~, with their
+parameters ~allowed.paths~ and ~allowlist.pattern~. This also works in the commands' client properties.
+
+~~~
+config.providers=file
+config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider
+ssl.keystore.password=${file:/etc/kafka/secrets.properties:keystore}
+~~~
+
+An unresolvable reference is an error, whereas Kafka would use the placeholder as the value. A provider that is declared in a
+dynamic config resolves only passwords.
+
+## Dynamic configs
+
+The "update mode" column says whether ~barnabas configs --alter~ can change a property: not at all (read-only), for one broker
+(per-broker), or also as a default for all (cluster-wide). Stored values are applied before any listener is bound.
+
+- A change of ~listeners~ opens and closes ports; the connections of a removed or rebound listener are closed. A change of
+  ~advertised.listeners~ updates the broker's registration. An address that cannot be bound is logged and retried.
+- A dynamic property without effect is logged. An invalid stored value is logged and ignored.
+- If an invalid stored value controls access (listeners, TLS, SASL), a running broker keeps its current listener settings and a
+  starting broker exits. Remove the value with ~barnabas configs --zookeeper~.
+
+## Single-node KRaft files
+
+A file with ~process.roles=broker,controller~ and a quorum of only this node runs on the embedded ZooKeeper. The controller
+listener is not opened, ~keeper.listen~ defaults to none, and ~keeper.dir~ defaults to ~` + KeeperSubdirectory + `~ in the first
+log directory. No formatting step is needed. Other KRaft configurations and directories that hold KRaft data are rejected.
+
+## Defaults that differ from Kafka's
+
+~queued.max.request.bytes~ defaults to 256 MiB, or to ~socket.request.max.bytes~ if that is larger. ~socket.send.buffer.bytes~ and
+~socket.receive.buffer.bytes~ default to -1. On the embedded ZooKeeper these defaults also apply:
 
 | property | default |
 |---|---|
-`)
-	for _, d := range brokerTable.sorted {
-		if text, ok := embeddedDefaults[d.Name]; ok {
-			fmt.Fprintf(&w, "| `%s` | `%s` |\n", d.Name, text)
-		}
-	}
-	fmt.Fprintf(&w, "\n`queued.max.request.bytes` is bounded in any case: %d unless it is set, or `socket.request.max.bytes` if that is more.\n", defaultQueuedBytes)
-	w.WriteString("\n## Broker\n\n" + head)
-	rows(&w, brokerTable, func(d *Definition) bool { return !d.Ours && !d.Unused })
-	w.WriteString("\n## Topic\n\nUnset, a topic takes the value of the broker property in the last column but one.\n\n" +
-		"| property | type | default | allowed | broker property | what it does |\n|---|---|---|---|---|---|\n")
-	rows(&w, topicTable, func(d *Definition) bool { return !d.Unused })
-	for _, e := range []struct {
-		title string
-		kind  EntityKind
-	}{{"User", Users}, {"Client", Clients}, {"IP address", IPs}} {
-		w.WriteString("\n## " + e.title + "\n\n" + head)
-		rows(&w, entityTables[e.kind], func(*Definition) bool { return true })
-	}
-	w.WriteString(`
-## Known, but without effect
+`
 
-These are checked and described as in Kafka, and change nothing here: they belong to KRaft, to the group protocols that
-ZooKeeper mode does not offer, to tiered storage, or to the Java virtual machine. Setting one brings a warning; one that
-asks for a mode this broker does not have, or for a Java class that decides what clients may do, is an error.
-
-`)
-	for _, t := range []*table{brokerTable, topicTable} {
-		for _, d := range t.sorted {
-			if d.Unused {
-				fmt.Fprintf(&w, "- `%s`: %s\n", d.Name, cell(d.Doc))
-			}
-		}
+// Page returns docs/configuration.md.
+func Page() string {
+	var w strings.Builder
+	w.WriteString(strings.ReplaceAll(pageIntroduction, "~", "`"))
+	for _, key := range slices.Sorted(maps.Keys(embeddedDefaults)) {
+		fmt.Fprintf(&w, "| `%s` | `%s` |\n", key, embeddedDefaults[key])
+	}
+	all := func(*Definition) bool { return true }
+	appliedSection(&w, "Barnabas properties", brokerTable, func(d *Definition) bool { return d.Ours && !d.Legacy })
+	appliedSection(&w, "Broker", brokerTable, func(d *Definition) bool { return !d.Ours })
+	appliedSection(&w, "Properties of Kafka 2.x", brokerTable, func(d *Definition) bool { return d.Legacy })
+	appliedSection(&w, "Topic", topicTable, all)
+	appliedSection(&w, "User", entityTables[Users], all)
+	appliedSection(&w, "Client", entityTables[Clients], all)
+	appliedSection(&w, "IP address", entityTables[IPs], all)
+	statusSection(&w, Rejected, "Rejected", "Ignoring these would change access control or where data is stored, so enabling one is an error.")
+	statusSection(&w, NoEffect, "No effect", "These are accepted, but change nothing.")
+	for _, f := range foreignKeys {
+		names := strings.ReplaceAll("`"+strings.Join(f.prefixes, "`, `")+"`", ".`", ".*`")
+		fmt.Fprintf(&w, "| %s | %s |\n", names, f.reason)
 	}
 	return w.String()
 }
 
-func rows(w *strings.Builder, t *table, want func(*Definition) bool) {
+func appliedSection(w *strings.Builder, title string, t *table, want func(*Definition) bool) {
+	column := "update mode"
+	if t == topicTable {
+		column = "broker default"
+	}
+	fmt.Fprintf(w, "\n## %s\n\n| property | type | default | valid values | %s | description |\n|---|---|---|---|---|---|\n", title, column)
 	for _, d := range t.sorted {
-		if !want(d) {
+		if d.Status() != Applied || !want(d) {
 			continue
 		}
-		dflt := "-"
+		dflt, mode := "unset", d.Mode.String()
 		if d.HasDefault {
-			dflt = "`" + d.Default + "`"
-			if d.Default == "" {
-				dflt = "empty"
-			}
+			dflt = code(d.Default, "empty")
 		}
-		changes := d.Mode.String()
 		if t == topicTable {
-			changes = "-"
-			if d.BrokerKey != "" {
-				changes = "`" + d.BrokerKey + "`"
-			}
-		} else if t != brokerTable {
-			changes = "at once"
+			mode = code(d.BrokerKey, "none")
 		}
-		fmt.Fprintf(w, "| `%s` | %s | %s | %s | %s | %s |\n", d.Name, d.Type, dflt, cell(d.Valid.String()), changes, cell(d.Doc))
+		fmt.Fprintf(w, "| `%s` | %s | %s | %s | %s | %s |\n", d.Name, d.Type, dflt, cell(d.Valid.String()), mode, cell(d.Doc))
 	}
 }
 
-// cell makes text fit for a cell of a table.
+// statusSection lists the properties of one status, one row per reason.
+func statusSection(w *strings.Builder, status Status, title, text string) {
+	fmt.Fprintf(w, "\n## %s\n\n%s\n\n| properties | reason |\n|---|---|\n", title, text)
+	var reasons []string
+	names := map[string][]string{}
+	for _, d := range slices.Concat(brokerTable.sorted, topicTable.sorted) {
+		if d.Status() != status {
+			continue
+		}
+		if names[d.Doc] == nil {
+			reasons = append(reasons, d.Doc)
+		}
+		names[d.Doc] = append(names[d.Doc], d.Name)
+	}
+	for _, reason := range reasons {
+		fmt.Fprintf(w, "| `%s` | %s |\n", strings.Join(names[reason], "`, `"), cell(reason))
+	}
+}
+
+func code(s, ifEmpty string) string {
+	if s == "" {
+		return ifEmpty
+	}
+	return "`" + s + "`"
+}
+
+// cell escapes text for a table cell.
 func cell(s string) string {
 	return strings.NewReplacer("|", `\|`, "*", `\*`, "<", "&lt;", "_", `\_`).Replace(s)
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"net"
 	"strconv"
 	"strings"
@@ -42,12 +43,15 @@ func parseConnect(s string) (c Connect, reason string) {
 		c.Servers = append(c.Servers, net.JoinHostPort(host, strconv.Itoa(port)))
 	}
 	if len(c.Servers) == 0 {
-		return Connect{}, "there is no server in it; write host:port,host:port/chroot"
+		return Connect{}, "no server given; expected host:port,host:port/chroot"
 	}
 	return c, ""
 }
 
 func splitServer(server string) (host string, port int, reason string) {
+	if strings.ContainsAny(server, "\"'#; \t") {
+		return "", 0, fmt.Sprintf("%q is not host:port; separate servers with commas, without quotes or a comment", server)
+	}
 	host, text, err := net.SplitHostPort(server)
 	if err != nil {
 		// No port: ZooKeeper's own.

@@ -16,7 +16,7 @@ import (
 // the versions: so the list is Kafka's, key by key.
 func TestTheAdvertisedRequestsAreKafkas(t *testing.T) {
 	kafka := real.Kafka(t, "3.9.1", 1, real.ZooKeeper(t), "inter.broker.protocol.version=3.9").Addr
-	ours := real.Barnabas(t, 1).Addr
+	ours := real.Barnabas(t, 1, "group.coordinator.rebalance.protocols=classic").Addr
 	for version := range int16(5) {
 		want, got := advertised(t, kafka, version), advertised(t, ours, version)
 		for key, versions := range want {

@@ -437,15 +437,15 @@ func TestStoppedWhileStarting(t *testing.T) {
 func TestUnknownPropertiesAreWarnedOf(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "server.properties")
-	if err := os.WriteFile(file, []byte("broker.id=1\nnum.partition=3\nconfluent.support.customer.id=anonymous\n"), 0o644); err != nil {
+	if err := os.WriteFile(file, []byte("broker.id=1\nnum.partition=3\nexample.vendor.id=anonymous\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	addr := "127.0.0.1:" + real.FreePort(t)
 	broker := real.Start(t, "barnabas", exec.Command(real.Binary(t), "start", file, "--override", "listeners=PLAINTEXT://"+addr,
 		"--override", "log.dirs="+filepath.Join(dir, "data"), "--override", "keeper.dir="+filepath.Join(dir, "keeper"), "--override", "keeper.listen="))
 	broker.UntilRunning(30*time.Second, "answers", func() bool { return real.Ready(addr) })
-	for _, want := range []string{file + ":2: num.partition is not known, and has no effect; is num.partitions meant?",
-		file + ":3: confluent.support.customer.id is not known"} {
+	for _, want := range []string{file + ":2: unknown property num.partition has no effect; did you mean num.partitions?",
+		file + ":3: unknown property example.vendor.id"} {
 		if !strings.Contains(broker.Output(), want) {
 			t.Errorf("it does not say %q:\n%s", want, broker.Output())
 		}

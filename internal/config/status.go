@@ -1,0 +1,203 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"barnabas/internal/properties"
+)
+
+// Status is what the broker does with a property that is set.
+type Status int8
+
+// The statuses of properties.
+const (
+	Applied  Status = iota
+	NoEffect        // validated, described and reported, but never used
+	Rejected        // asks for something that would be unsafe to ignore
+)
+
+// rejectedKeys name features that this broker lacks and that decide access or
+// where data is stored.
+var rejectedKeys = []string{
+	"alter.config.policy.class.name", "create.topic.policy.class.name", "sasl.server.callback.handler.class", "ssl.engine.factory.class",
+	"remote.log.storage.system.enable", "zookeeper.metadata.migration.enable",
+	"remote.log.copy.disable", "remote.log.delete.on.disable", "remote.storage.enable",
+}
+
+// Status returns what the broker does with the property.
+func (d *Definition) Status() Status {
+	switch {
+	case d.Unused && slices.Contains(rejectedKeys, d.Name):
+		return Rejected
+	case d.Unused:
+		return NoEffect
+	}
+	return Applied
+}
+
+// Known reports whether a broker key has a definition, with or without a
+// listener prefix.
+func Known(key string) bool { return brokerDefinition(key) != nil }
+
+// foreignKeys are the prefixes of properties that Kafka 3.9 does not define but
+// that are common in real files, with the reason why they have no effect.
+var foreignKeys = []struct {
+	reason   string
+	prefixes []string
+}{
+	{"Specific to Confluent Platform.", []string{"confluent.", "kafka.rest."}},
+	{"Configures a Java metrics reporter.", []string{"cruise.control.", "kafka.csv.metrics.", "kafka.ganglia.", "kafka.timeline.", "kafka.http.metrics.", "external.kafka.", "metrics.jmx."}},
+	{"Share groups and Streams groups are not supported.", []string{"share.", "group.share.", "group.streams."}},
+	{"Removed from Kafka before 3.0.", []string{"controller.message.queue.size", "log.cleanup.interval.mins", "replica.lag.max.messages", "zookeeper.sync.time.ms"}},
+}
+
+// noEffect returns why a legitimate key changes nothing in this configuration,
+// or "".
+func (b *Broker) noEffect(key string) string {
+	if reason := cmp.Or(b.noEffectOfKRaft(key), b.noEffectOfLegacy(key)); reason != "" {
+		return reason
+	}
+	switch d := brokerDefinition(key); {
+	case d == nil:
+	case d.Status() == NoEffect:
+		return d.Doc
+	case strings.HasPrefix(key, "keeper.") && !b.EmbeddedKeeper():
+		return "The embedded ZooKeeper does not run when zookeeper.connect is set."
+	case key == "log.dir" && b.Has("log.dirs"):
+		return "log.dirs takes precedence."
+	default:
+		return ""
+	}
+	for _, f := range foreignKeys {
+		if hasAnyPrefix(key, f.prefixes) {
+			return f.reason
+		}
+	}
+	return ""
+}
+
+func hasAnyPrefix(s string, prefixes []string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(s, prefix) })
+}
+
+// listenerOf returns the listener name in a key's prefix as written, or "".
+func listenerOf(key string) string {
+	if base, ok := listenerKey(key); ok {
+		return key[len(listenerPrefix) : len(key)-len(base)-1]
+	}
+	return ""
+}
+
+func (b *Broker) hasListenerPrefix(key string) bool {
+	return slices.ContainsFunc(b.listeners, func(l Listener) bool { return strings.ToLower(l.Name) == listenerOf(key) })
+}
+
+// perListener reports whether a property is read with a listener prefix.
+func perListener(name string) bool {
+	return hasAnyPrefix(name, []string{"ssl.", "sasl.", "principal."}) || name == "connections.max.reauth.ms" || slices.Contains(clusterListenerKeys, name)
+}
+
+// misplaced returns a warning for a key that nothing will read, or "".
+func (b *Broker) misplaced(key string) string {
+	d, listener := brokerDefinition(key), listenerOf(key)
+	mechanism, base := mechanismKey(key)
+	switch {
+	case listener != "" && len(b.listeners) > 0 && !b.hasListenerPrefix(key):
+		return fmt.Sprintf("%s has no effect: the prefix must name a listener in lower case (%s)", key, strings.ToLower(strings.Join(listenerNames(b.listeners), ", ")))
+	case mechanism != "", properties.IsProviderKey(key):
+		return ""
+	case base == "sasl.jaas.config":
+		return key + " has no effect without the mechanism's name: write listener.name.LISTENER.MECHANISM.sasl.jaas.config, both in lower case"
+	case d == nil && topicTable.get(key) != nil:
+		if brokerKey := topicTable.get(key).BrokerKey; brokerKey != "" {
+			return key + " is a topic property and has no effect here; the broker default is " + brokerKey
+		}
+		return key + " is a topic property and has no effect here"
+	case d == nil:
+		return fmt.Sprintf("unknown property %.200s has no effect%s", key, suggestion(key))
+	case listener != "" && !perListener(d.Name):
+		return key + " has no effect: " + d.Name + " cannot be set per listener"
+	}
+	return ""
+}
+
+var inlineComment = regexp.MustCompile(`\s#`)
+
+// suspicious returns a warning for a static value that is valid but may not do
+// what its author expects, or "".
+func (b *Broker) suspicious(key, text string) string {
+	switch d := brokerDefinition(key); {
+	case d == nil:
+	case d.DynamicOnly:
+		return key + " has no effect as a static property: set it with configs --alter"
+	case slices.Contains(legacyListenerKeys, key):
+		return key + " is applied as by Kafka 2.8, while Kafka 3.0 and later ignore it; prefer listeners and advertised.listeners"
+	case key == rebalanceProtocols && (strings.Contains(text, "share") || strings.Contains(text, "streams")):
+		return key + ": only the classic and consumer protocols are supported; the others have no effect"
+	case properties.HasReference(text) && trim(b.static[key]) == text:
+		return key + " contains ${...}, which is used literally because config.providers is not set"
+	case !d.Sensitive() && inlineComment.MatchString(text):
+		return key + `: "#" starts a comment only at the beginning of a line; here it is part of the value`
+	case !d.Sensitive() && len(text) > 1 && strings.ContainsAny(text[:1], `"'`) && text[0] == text[len(text)-1]:
+		return key + ": the quotes are part of the value"
+	}
+	return ""
+}
+
+// DynamicNoEffect returns the dynamic properties that change nothing, each with
+// the reason.
+func (b *Broker) DynamicNoEffect() []Warning {
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(b.perBroker)), maps.Keys(b.clusterWide))
+	slices.Sort(keys)
+	var found []Warning
+	for _, key := range slices.Compact(keys) {
+		if reason := cmp.Or(b.noEffect(key), b.misplaced(key)); reason != "" {
+			found = append(found, Warning{Key: key, Text: reason})
+		}
+	}
+	return found
+}
+
+// suggestion names the key that was most likely meant.
+func suggestion(key string) string {
+	key = strings.ToLower(key)
+	best, distance := "", len(key)/4+1
+	for _, d := range brokerTable.sorted {
+		if max(len(key)-len(d.Name), len(d.Name)-len(key)) >= distance {
+			continue
+		}
+		if n := editDistance(key, d.Name); n < distance {
+			best, distance = d.Name, n
+		}
+	}
+	if best == "" {
+		return ""
+	}
+	return "; did you mean " + best + "?"
+}
+
+// editDistance counts the insertions, deletions and replacements of bytes
+// between two keys.
+func editDistance(a, b string) int {
+	row := make([]int, len(b)+1)
+	for j := range row {
+		row[j] = j
+	}
+	for i := range len(a) {
+		diagonal := row[0]
+		row[0] = i + 1
+		for j := range len(b) {
+			cost := 1
+			if a[i] == b[j] {
+				cost = 0
+			}
+			diagonal, row[j+1] = row[j+1], min(row[j+1]+1, row[j]+1, diagonal+cost)
+		}
+	}
+	return row[len(b)]
+}
