@@ -61,6 +61,11 @@ func (b *Broker) answerWhy(ctx context.Context, topic string, r *kmsg.DescribeCl
 // whyReplicas says of a partition that is led here which replicas are not in
 // sync, and of one whose log is offline that it is.
 func (b *Broker) whyReplicas(p *replica.Partition) (reasons []string) {
+	if b.Replicas.Lost(p.TopicPartition) {
+		return []string{fmt.Sprintf("Partition %d: broker %d has lost records and declines to lead. Start the other replicas. "+
+			"If the partition stays offline, as it does beside Kafka brokers, run: barnabas leader-election --election-type unclean --topic %s --partition %d",
+			p.Index, b.ID, p.Topic, p.Index)}
+	}
 	if p.View().Role == replica.Offline {
 		return []string{fmt.Sprintf("Partition %d: the replica on broker %d is offline, its log directory has failed.", p.Index, b.ID)}
 	}

@@ -19,6 +19,7 @@ import (
 	"barnabas/internal/dynconfig"
 	"barnabas/internal/interbroker"
 	"barnabas/internal/keeper"
+	"barnabas/internal/membership"
 	"barnabas/internal/metadata"
 	"barnabas/internal/peer"
 	"barnabas/internal/replica"
@@ -93,6 +94,7 @@ type Broker struct {
 	descriptors descriptors
 
 	keeper   *keeper.Server // nil with an ensemble
+	member   *membership.Member
 	zk       *zookeeper.Client
 	storage  *storage.Manager
 	metadata *metadata.Cache
@@ -111,11 +113,6 @@ type Broker struct {
 	server     *server.Server
 	authorizer *authorizer.Authorizer // nil if none is configured
 	configs    *dynconfig.Watcher
-
-	again <-chan time.Time // of watch: the registration is looked at once more; nil: it was not refused
-
-	// epoch is the broker epoch: the czxid of the registration in force.
-	epoch atomic.Int64
 
 	built   chan struct{}   // closed when the parts are there, see build
 	ctx     context.Context // ends when the broker stops

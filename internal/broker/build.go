@@ -19,6 +19,9 @@ import (
 )
 
 func (b *Broker) openStorage(context.Context) error {
+	if err := b.member.Survey(); err != nil {
+		return err
+	}
 	manager, err := storage.Open(storage.Options{
 		FS: b.fs, BootID: b.bootID,
 		Dirs: b.info.LogDirs, Config: b.config.Load(), BrokerID: b.info.ID, ClusterID: b.info.ClusterID,
@@ -84,7 +87,7 @@ func (b *Broker) build(context.Context) error {
 	b.groups = b.newGroups(c)
 	b.newTransactions(c)
 	b.replicas = replica.NewManager(replica.Options{
-		BrokerID: b.info.ID, Storage: b.storage, Topic: b.configs.ReadableTopic, BrokerEpoch: b.epoch.Load,
+		BrokerID: b.info.ID, Storage: b.storage, Topic: b.configs.ReadableTopic, BrokerEpoch: b.member.Epoch, Lost: b.member.LostLogs(),
 		LagTime:     func() time.Duration { return b.config.Load().Duration("replica.lag.time.max.ms") },
 		RoleChanged: b.roleChanged,
 		Logger:      b.log.With("part", "replica"),

@@ -13,7 +13,7 @@ import (
 // newPeers creates the client for requests to other brokers.
 func (b *Broker) newPeers() *interbroker.Client {
 	return interbroker.New(b.ctx, interbroker.Options{
-		BrokerID: b.info.ID, BrokerEpoch: b.epoch.Load, Config: b.config, Metadata: b.metadata,
+		BrokerID: b.info.ID, BrokerEpoch: b.member.Epoch, Config: b.config, Metadata: b.metadata,
 		Controller: func() *controller.Controller { return b.controller },
 		Dialer:     b.dialerTo, Logger: b.log,
 	})

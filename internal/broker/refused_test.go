@@ -106,7 +106,7 @@ func TestWhatZooKeeperRefusesIsDoneOnceItDoesNot(t *testing.T) {
 			t.Fatal("no log")
 		}
 		b.dirFailed(topicLog.Dir(), syscall.EIO) // as package storage calls it
-		until(t, "the note is refused", func() bool { return log.has("can't be told of a failed log dir") })
+		until(t, "the note is refused", func() bool { return log.has("reporting a log directory failure") })
 		permit(t, zk, znode.LogDirEvents, jute.PermAll)
 		until(t, "the partition is offline", func() bool { return b.metadata.Partition("t", 0).Leader == -1 })
 	})

@@ -301,8 +301,6 @@ func (c *Controller) perform(effects []core.Effect) {
 			c.term.send(e)
 		case core.Reply:
 			c.answer(e.Call, e.Result)
-		case core.Log:
-			c.opts.Logger.Log(c.ctx, e.Level, e.Text)
 		case core.Alarm:
 			c.setAlarm(e.At)
 		case core.Resign:
@@ -310,6 +308,12 @@ func (c *Controller) perform(effects []core.Effect) {
 			// Whoever moved it holds /controller now; if it is still ours, the
 			// look deletes it and runs again.
 			c.startLook()
+		}
+	}
+	// Last, so that a line for each partition does not delay a failover's requests.
+	for _, e := range effects {
+		if e, ok := e.(core.Log); ok {
+			c.opts.Logger.Log(c.ctx, e.Level, e.Text, e.Attrs...)
 		}
 	}
 }

@@ -23,11 +23,18 @@ func (m *Manager) ApplyLeaderAndISR(r *kmsg.LeaderAndISRRequest) *kmsg.LeaderAnd
 	resp.SetVersion(r.Version)
 	resp.ErrorCode = int16(refused)
 	apply := func(topic string, id wire.UUID, s *kmsg.LeaderAndISRRequestTopicPartition) kmsg.LeaderAndISRResponseTopicPartition {
-		code := refused
-		if code == wire.None {
-			code = m.applyLocked(topic, id, s)
+		out := kmsg.LeaderAndISRResponseTopicPartition{Topic: topic, Partition: s.Partition, ErrorCode: int16(refused)}
+		switch tp := (wire.TopicPartition{Topic: topic, Partition: s.Partition}); {
+		case refused != wire.None:
+		case m.declinesLocked(tp, s):
+			// The one error that makes a Kafka controller take the replica offline.
+			out.ErrorCode = int16(wire.KafkaStorageError)
+			out.UnknownTags.Set(wire.KinTag, wire.LogEnd{Epoch: -1, Lost: true}.Encode())
+		default:
+			out.ErrorCode = int16(m.applyLocked(topic, id, s))
+			m.reportLocked(tp, s, &out)
 		}
-		return kmsg.LeaderAndISRResponseTopicPartition{Topic: topic, Partition: s.Partition, ErrorCode: int16(code)}
+		return out
 	}
 	for i := range r.PartitionStates { // v0 and v1
 		s := &r.PartitionStates[i]
@@ -257,6 +264,7 @@ func (m *Manager) stopLocked(tp wire.TopicPartition, epoch int32, del bool) wire
 	if !del {
 		return wire.None
 	}
+	m.forgetLostLocked(tp)
 	// Also without a partition: a log that was left over from before a restart.
 	if err := m.o.Storage.Delete(tp); err != nil && storage.Code(err) != wire.NotLeaderOrFollower {
 		m.o.Logger.Error("cannot delete a partition's log", "partition", tp.String(), "err", err)

@@ -26,6 +26,8 @@ type Options struct {
 	// controller's request with an older one is meant for an earlier life of
 	// this broker. Optional: unchecked.
 	BrokerEpoch func() int64
+	// Lost are the partitions that this broker declines to lead. Optional.
+	Lost LostLogs
 	// LagTime is replica.lag.time.max.ms; optional: 30 s.
 	LagTime func() time.Duration
 	// RoleChanged is told of each change of a partition's role or leader epoch,
@@ -64,6 +66,8 @@ type Manager struct {
 
 	mu struct {
 		sync.Mutex // orders the controller's requests, guards changes of the table
+		// reportedLost has the epoch of the controller that was told of a lost log.
+		reportedLost map[wire.TopicPartition]int32
 	}
 }
 
@@ -79,6 +83,7 @@ func NewManager(o Options) *Manager {
 		o.Logger = slog.Default()
 	}
 	m := &Manager{o: o, table: newTable(), events: logburst.New(o.Logger, eventsPerSecond)}
+	m.mu.reportedLost = map[wire.TopicPartition]int32{}
 	m.startReplication()
 	return m
 }

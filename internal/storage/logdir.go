@@ -278,8 +278,8 @@ func lockDir(fsys vfs.FS, path string) (io.Closer, error) {
 
 // CheckUnused returns an error that wraps vfs.ErrLocked when a broker has the log
 // directory open. What else is wrong with it, Open tells.
-func CheckUnused(path string) error {
-	lock, err := lockDir(vfs.OS, path)
+func CheckUnused(fsys vfs.FS, path string) error {
+	lock, err := lockDir(fsys, path)
 	if errors.Is(err, vfs.ErrLocked) {
 		return err
 	}

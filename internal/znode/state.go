@@ -19,6 +19,10 @@ type PartitionState struct {
 	// RecoveryState is written by 3.2-IV0 and later, and only when it is not
 	// Recovered.
 	RecoveryState int8
+	// Unverified are the replicas that restarted with a log that may have lost
+	// records. The key is our own and lasts until the next election. Kafka
+	// ignores it, and drops it when it writes the state.
+	Unverified []int32
 }
 
 // Encode writes version 1.
@@ -34,6 +38,9 @@ func (s PartitionState) AppendTo(dst []byte) []byte {
 	dst = appendInt32s(append(dst, `,"isr":`...), s.ISR)
 	if s.RecoveryState != Recovered {
 		dst = appendInt(append(dst, `,"leader_recovery_state":`...), int64(s.RecoveryState))
+	}
+	if len(s.Unverified) > 0 {
+		dst = appendInt32s(append(dst, `,"unverified_replicas":`...), s.Unverified)
 	}
 	return append(dst, '}')
 }
@@ -54,6 +61,8 @@ func DecodePartitionState(data []byte) (PartitionState, error) {
 			s.ControllerEpoch, controller = p.int32(), true
 		case "isr":
 			s.ISR, isr = p.int32s(), true
+		case "unverified_replicas":
+			s.Unverified = p.int32s()
 		case "leader_recovery_state":
 			n := p.int32()
 			if n != int32(Recovered) && n != int32(Recovering) {

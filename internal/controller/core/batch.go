@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"barnabas/internal/config"
+	"barnabas/internal/wire"
 	"barnabas/internal/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -116,6 +117,9 @@ func (m *Machine) sendLeaderAndISR(b *broker, parts map[*partition]bool) {
 		s.Leader, s.LeaderEpoch, s.ISR, s.ZKVersion = p.lead.Leader, p.lead.LeaderEpoch, p.lead.ISR, p.version
 		s.Replicas, s.AddingReplicas, s.RemovingReplicas = p.replicas, p.adding, p.removing
 		s.IsNew, s.LeaderRecoveryState = parts[p], p.lead.RecoveryState
+		if p.wantsReport(b.id) {
+			s.UnknownTags.Set(wire.KinTag, nil)
+		}
 		t := &r.TopicStates[len(r.TopicStates)-1]
 		t.PartitionStates = append(t.PartitionStates, s)
 		leaders[p.lead.Leader] = true

@@ -209,7 +209,9 @@ func (m *Machine) answered(a Answered) {
 	}
 	switch resp := a.Response.(type) {
 	case *kmsg.LeaderAndISRResponse:
-		m.leadersAnswered(b, resp)
+		if req, ok := a.Request.(*kmsg.LeaderAndISRRequest); ok {
+			m.leadersAnswered(b, req, resp)
+		}
 	case *kmsg.StopReplicaResponse:
 		if req, ok := a.Request.(*kmsg.StopReplicaRequest); ok {
 			m.stopAnswered(b, req, resp)
@@ -217,38 +219,51 @@ func (m *Machine) answered(a Answered) {
 	}
 }
 
-// leadersAnswered looks for replicas whose log directory has failed.
-func (m *Machine) leadersAnswered(b *broker, resp *kmsg.LeaderAndISRResponse) {
+// leadersAnswered takes reports, declined leaderships and log directory failures
+// from a LeaderAndIsr response.
+func (m *Machine) leadersAnswered(b *broker, req *kmsg.LeaderAndISRRequest, resp *kmsg.LeaderAndISRResponse) {
 	if code := wire.Code(resp.ErrorCode); code != wire.None {
-		m.warnf("broker %d refused LeaderAndIsr: %v", b.id, code)
+		m.warn("broker rejected LeaderAndIsr", "broker", b.id, "err", code)
 		return
 	}
+	requested := m.requestedReports(req)
 	var gone []replica
-	see := func(p *partition, code wire.Code) {
-		switch {
+	var declined []*partition
+	see := func(p *partition, r *kmsg.LeaderAndISRResponseTopicPartition) {
+		if requested[p] {
+			p.takeReport(b, r)
+		}
+		end, _ := logEndIn(r)
+		switch code := wire.Code(r.ErrorCode); {
 		case p == nil:
 		case code == wire.None:
 			delete(b.offline, p)
+		case code == wire.KafkaStorageError && end.Lost:
+			declined = append(declined, p)
 		case code == wire.KafkaStorageError && !b.offline[p]:
 			b.offline[p] = true
 			gone = append(gone, replica{p, b.id})
 		case code == wire.StaleControllerEpoch: // it has this leader epoch already
 		case code != wire.KafkaStorageError:
-			m.warnf("broker %d refused LeaderAndIsr of %s: %v", b.id, p, code)
+			m.warn("broker rejected LeaderAndIsr", "broker", b.id, "partition", p.String(), "err", code)
 		}
 	}
-	for _, p := range resp.Partitions {
-		see(m.partition(wire.TopicPartition{Topic: p.Topic, Partition: p.Partition}), wire.Code(p.ErrorCode))
+	for i, p := range resp.Partitions {
+		see(m.partition(wire.TopicPartition{Topic: p.Topic, Partition: p.Partition}), &resp.Partitions[i])
 	}
 	for _, t := range resp.Topics {
 		if top := m.byID[t.TopicID]; top != nil {
-			for _, p := range t.Partitions {
-				see(top.partitions[p.Partition], wire.Code(p.ErrorCode))
+			for i, p := range t.Partitions {
+				see(top.partitions[p.Partition], &t.Partitions[i])
 			}
 		}
 	}
-	if len(gone) > 0 {
-		m.warnf("broker %d: the log directory of %d replicas has failed, among them %s", b.id, len(gone), gone[0].partition)
-		m.replicasFailed(gone, func() {})
-	}
+	m.leadershipDeclined(b.id, declined, func() {
+		if len(gone) == 0 {
+			m.electRecovering(inOrder(requested))
+			return
+		}
+		m.warn("replicas are offline after a log directory failure", "broker", b.id, "replicas", len(gone), "example", gone[0].String())
+		m.replicasFailed(gone, func() {}) // tries to elect for every leaderless partition
+	})
 }

@@ -97,7 +97,8 @@ type partition struct {
 	version int32 // data version of the state node
 
 	replicaStates map[int32]replicaState
-	unready       string // why the last election found no leader
+	reports       map[int32]report // by broker, while there is no leader
+	unready       string           // why the last election found no leader
 }
 
 func (p *partition) tp() wire.TopicPartition {
@@ -192,6 +193,7 @@ func (m *Machine) forgetTopic(t *topic) {
 		delete(m.unled, p)
 		delete(m.reassigning, p)
 		delete(m.isrMoved, p)
+		delete(m.marked, p)
 		for _, b := range m.brokers {
 			delete(b.offline, p)
 		}

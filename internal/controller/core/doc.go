@@ -27,4 +27,7 @@
 //     requests and answers share them.
 //  7. Effects that come from a map are ordered by topic and partition, or by
 //     broker.
+//  8. An unverified replica is elected only after all replicas have reported,
+//     by an unclean election, or in a mixed cluster (see recovery.go).
+//  9. A reassignment does not finish while its partition has no leader.
 package core

@@ -102,6 +102,7 @@ type Reply struct {
 type Log struct {
 	Level slog.Level
 	Text  string
+	Attrs []any // alternating keys and values
 }
 
 // Alarm asks for a Tick at a time; it replaces the alarm before.
@@ -173,9 +174,16 @@ func (s Send) String() string {
 	return fmt.Sprintf("send %d %s", s.Broker, requestString(s.Request))
 }
 func (r Reply) String() string  { return fmt.Sprintf("reply %d %+v", r.Call, r.Result) }
-func (l Log) String() string    { return fmt.Sprintf("log %s %s", l.Level, l.Text) }
 func (a Alarm) String() string  { return fmt.Sprintf("alarm %s", a.At.UTC().Format("15:04:05")) }
 func (r Resign) String() string { return "resign: " + r.Reason }
+
+func (l Log) String() string {
+	s := fmt.Sprintf("log %s %s", l.Level, l.Text)
+	for i := 0; i+1 < len(l.Attrs); i += 2 {
+		s += fmt.Sprintf(" %v=%v", l.Attrs[i], l.Attrs[i+1])
+	}
+	return s
+}
 
 // requestString is a request in one line for each partition.
 func requestString(r kmsg.Request) string {
@@ -188,6 +196,9 @@ func requestString(r kmsg.Request) string {
 				fmt.Fprintf(&b, "\n  %s-%d leader %d epoch %d isr %v version %d replicas %v", t.Topic, p.Partition, p.Leader, p.LeaderEpoch, p.ISR, p.ZKVersion, p.Replicas)
 				if len(p.AddingReplicas)+len(p.RemovingReplicas) > 0 {
 					fmt.Fprintf(&b, " adding %v removing %v", p.AddingReplicas, p.RemovingReplicas)
+				}
+				if p.UnknownTags.Len() > 0 {
+					b.WriteString(" report")
 				}
 				if p.IsNew {
 					b.WriteString(" new")

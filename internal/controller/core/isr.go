@@ -160,6 +160,7 @@ func (m *Machine) checkAlteration(a *alteration, t *topic, version int16, r *kms
 	}
 	a.part, a.version = p, r.PartitionEpoch
 	a.want = p.lead
+	a.want.Unverified = nil
 	a.want.ISR = slices.Clone(r.NewISR)
 	if version >= 3 {
 		a.want.ISR = make([]int32, len(r.NewEpochISR))
@@ -219,6 +220,11 @@ func (m *Machine) writeAlterations(list []*alteration, then func(changed []*part
 			a := needed[i]
 			switch {
 			case r.Err == jute.OK:
+				cause := "a follower caught up"
+				if !subset(a.part.lead.ISR, a.want.ISR) {
+					cause = "a follower lagged for replica.lag.time.max.ms"
+				}
+				m.logChange(a.part, a.want, cause)
 				m.setState(a.part, a.want, r.Version)
 				a.code = wire.None
 				changed = append(changed, a.part)

@@ -47,6 +47,9 @@ type Machine struct {
 	// isrMoved are partitions that are being reassigned and whose ISR has
 	// changed since it was looked at.
 	isrMoved map[*partition]struct{}
+	// marked are partitions with a newly unverified replica, of which the brokers
+	// have not been told.
+	marked map[*partition]struct{}
 	// noIDs is why the last call for producer ids was refused; "": it was not.
 	noIDs string
 	// bouncing tells that registered brokers are out of brokers for a moment,
@@ -82,6 +85,7 @@ func (m *Machine) reset() {
 	m.queued = map[string]*topic{}
 	m.reassigning = map[*partition]struct{}{}
 	m.isrMoved = map[*partition]struct{}{}
+	m.marked = map[*partition]struct{}{}
 	m.hasReassignNode, m.bouncing, m.noIDs = false, false, ""
 	m.batch = batch{}
 	m.queue = nil
@@ -109,7 +113,11 @@ func (m *Machine) Step(now time.Time, ev Event, out []Effect) []Effect {
 	default:
 		m.queue = append(m.queue, ev)
 	}
-	for len(m.waiting) == 0 && len(m.isrMoved)+len(m.queue) > 0 {
+	for len(m.waiting) == 0 && len(m.marked)+len(m.isrMoved)+len(m.queue) > 0 {
+		if len(m.marked) > 0 {
+			m.announceMarked()
+			continue
+		}
 		if len(m.isrMoved) > 0 {
 			moved := inOrder(m.isrMoved)
 			clear(m.isrMoved)
@@ -221,8 +229,11 @@ func (m *Machine) reply(call uint64, result any) {
 }
 
 func (m *Machine) logf(level slog.Level, format string, args ...any) {
-	m.emit(Log{level, fmt.Sprintf(format, args...)})
+	m.emit(Log{level, fmt.Sprintf(format, args...), nil})
 }
+
+func (m *Machine) warn(text string, attrs ...any) { m.emit(Log{slog.LevelWarn, text, attrs}) }
+func (m *Machine) info(text string, attrs ...any) { m.emit(Log{slog.LevelInfo, text, attrs}) }
 
 func (m *Machine) warnf(format string, args ...any) { m.logf(slog.LevelWarn, format, args...) }
 func (m *Machine) infof(format string, args ...any) { m.logf(slog.LevelInfo, format, args...) }

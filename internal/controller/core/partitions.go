@@ -2,6 +2,7 @@ package core
 
 import (
 	"slices"
+	"strings"
 
 	"barnabas/internal/jute"
 	"barnabas/internal/znode"
@@ -110,10 +111,17 @@ func (m *Machine) elect(parts []*partition, s strategy, then func(elected []*par
 
 func (m *Machine) electKnown(parts []*partition, s strategy, then func(elected []*partition)) {
 	m.uncleanAllowed(parts, s, func(unclean map[string]bool) {
-		choose := func(p *partition) (znode.PartitionState, bool) {
+		choose := func(p *partition) (znode.PartitionState, string) {
 			state, why := m.choose(p, s, s == electUnclean || unclean[p.topic.name])
+			if state.Leader != znode.NoLeader {
+				p.unready = ""
+				return state, why
+			}
+			if s == electOffline && why != p.unready {
+				m.warn("partition is offline", "partition", p.String(), "reason", why)
+			}
 			p.unready = why
-			return state, why == ""
+			return state, ""
 		}
 		m.updateStates(parts, choose, func(elected []*partition) {
 			for _, p := range elected {
@@ -122,11 +130,6 @@ func (m *Machine) electKnown(parts []*partition, s strategy, then func(elected [
 					m.tellLeaders(filter(p.replicas, func(id int32) bool { return m.reachable(id, p) }), p, false)
 				} else {
 					m.tellLeaders(m.onlineReplicas(p), p, false)
-				}
-			}
-			for _, p := range parts {
-				if p.unready != "" && s == electOffline {
-					m.infof("%s has no leader: %s", p, p.unready)
 				}
 			}
 			then(elected)
@@ -152,70 +155,91 @@ func (m *Machine) uncleanAllowed(parts []*partition, s strategy, then func(map[s
 	m.read(reads, func(results []ReadResult) {
 		allowed := map[string]bool{}
 		for i, r := range results {
+			var overrides map[string]string
+			var err error
 			if r.Err != jute.OK && r.Err != jute.ErrNoNode {
-				m.warnf("could not read the configuration of topic %s: %v; there is no unclean election until it can be", topics[i], r.Err)
+				err = r.Err
+			} else if len(r.Data) > 0 {
+				overrides, err = znode.DecodeConfig(r.Data)
+			}
+			if err != nil {
+				m.warn("topic configuration is unreadable; unclean leader election is suspended", "topic", topics[i], "err", err)
 				continue
 			}
 			allowed[topics[i]] = m.cfg.UncleanElection
-			overrides, err := znode.DecodeConfig(r.Data)
-			if v, ok := overrides["unclean.leader.election.enable"]; ok && err == nil {
-				allowed[topics[i]] = v == "true"
+			if v, ok := overrides["unclean.leader.election.enable"]; ok {
+				allowed[topics[i]] = strings.EqualFold(strings.TrimSpace(v), "true")
 			}
 		}
 		then(allowed)
 	})
 }
 
+// liveISR returns the replicas that can lead without losing records.
 func (m *Machine) liveISR(p *partition) []int32 {
-	return filter(p.lead.ISR, func(id int32) bool { return m.online(id, p) })
+	return filter(p.completeISR(), func(id int32) bool { return m.online(id, p) })
 }
 
-// choose returns the next state of a partition, or why there is none.
+const causeUnclean = "unclean leader election; acknowledged records may be lost"
+
+// choose returns the next state of a partition and the cause of the election,
+// or a state without a leader and the obstacle.
 func (m *Machine) choose(p *partition, s strategy, unclean bool) (next znode.PartitionState, why string) {
 	next = p.lead
+	next.Leader = znode.NoLeader
 	next.LeaderEpoch++
-	eligible := func(id int32) bool { return m.online(id, p) && slices.Contains(p.lead.ISR, id) }
-	candidates := p.replicas
+	candidates, cause := p.replicas, ""
 	switch s {
 	case electOffline, electUnclean:
-		return m.chooseOffline(p, next, unclean)
+		return m.chooseOffline(p, next, s, unclean)
 	case electPreferred:
 		candidates = candidates[:1]
-		why = "the preferred replica is not live and in sync"
+		cause, why = "preferred leader election", "the preferred replica is not live and in sync"
 	case electReassigned:
-		why = "none of the new replicas is live and in sync"
+		cause, why = "reassignment", "none of the new replicas is live and in sync"
 	case electShutdown:
 		// online leaves out the brokers that are shutting down
 		next.ISR = filter(p.lead.ISR, func(id int32) bool { b := m.brokers[id]; return b == nil || !b.shuttingDown })
-		why = "no other replica is live and in sync"
+		cause, why = "controlled shutdown", "no other replica is live and in sync"
 	}
-	i := slices.IndexFunc(candidates, eligible)
-	if i < 0 {
-		return next, why
+	for _, id := range candidates {
+		if m.online(id, p) && slices.Contains(p.completeISR(), id) {
+			next.Leader = id
+			return next, cause
+		}
 	}
-	next.Leader = candidates[i]
-	return next, ""
+	return next, why
 }
 
-func (m *Machine) chooseOffline(p *partition, next znode.PartitionState, unclean bool) (znode.PartitionState, string) {
+func (m *Machine) chooseOffline(p *partition, next znode.PartitionState, s strategy, unclean bool) (znode.PartitionState, string) {
 	live := m.onlineReplicas(p)
-	for _, id := range live {
-		if slices.Contains(p.lead.ISR, id) {
-			next.Leader, next.ISR = id, m.liveISR(p)
-			return next, ""
+	if len(live) == 0 {
+		return next, "no replica is on a live broker"
+	}
+	if i := slices.IndexFunc(live, func(id int32) bool { return slices.Contains(p.completeISR(), id) }); i >= 0 {
+		next.Leader, next.ISR = live[i], m.liveISR(p)
+		if p.lead.Leader == znode.NoLeader || m.online(p.lead.Leader, p) {
+			return next, "an in-sync replica is available"
+		}
+		return next, m.whyOffline(p.lead.Leader, p)
+	}
+	why := "no replica that is in sync is on a live broker (unclean.leader.election.enable is false)"
+	if len(p.completeISR()) == 0 {
+		if next.Leader, why = m.chooseRecovered(p); next.Leader != znode.NoLeader {
+			next.ISR = []int32{next.Leader}
+			return next, why
 		}
 	}
 	switch {
-	case len(live) == 0:
-		return next, "no replica is on a live broker"
 	case !unclean:
-		return next, "no replica that is in sync is on a live broker (unclean.leader.election.enable is false)"
+		return next, why
+	case s == electOffline && p.recovering() && len(without(live, m.withStatus(p, reportPending))) < len(live):
+		return next, "an unclean election is waiting for the live replicas to report"
 	}
-	m.warnf("unclean election: %s loses what replica %d does not have; in sync were %v", p, live[0], p.lead.ISR)
-	m.uncleanElections++
-	next.Leader, next.ISR = live[0], live[:1]
+	next.Leader = m.mostComplete(p)
+	next.ISR = []int32{next.Leader}
 	if m.hasRecovery() {
 		next.RecoveryState = znode.Recovering
 	}
-	return next, ""
+	return next, causeUnclean
 }

@@ -26,6 +26,12 @@ func (a assignment) equal(b assignment) bool {
 	return slices.Equal(a.replicas, b.replicas) && slices.Equal(a.adding, b.adding) && slices.Equal(a.removing, b.removing)
 }
 
+// targetInSync reports whether the replicas being removed can be deleted. Without
+// a leader they may hold the only copy: the ISR may yet return with empty disks.
+func (p *partition) targetInSync() bool {
+	return p.lead.Leader != znode.NoLeader && subset(p.target(), p.lead.ISR)
+}
+
 // lowISR tells whether leaders write ISRs themselves (inter-broker protocol
 // below 2.7-IV2), so that what is in memory may be old.
 func (m *Machine) lowISR() bool { return m.cfg.IBP < config.V2_7IV2 }
@@ -60,7 +66,7 @@ func (m *Machine) reassign(moves []*move, then func()) {
 			}
 		}
 		m.refreshISRs(taken, func() {
-			through := func(p *partition) bool { return subset(p.target(), p.lead.ISR) || !p.moving() }
+			through := func(p *partition) bool { return p.targetInSync() || !p.moving() }
 			ready := filter(taken, through)
 			waiting := filter(taken, func(p *partition) bool { return !through(p) })
 			m.finishReassignments(ready, func() { m.addReplicas(waiting, then) })
@@ -159,10 +165,13 @@ func (m *Machine) addReplicas(parts []*partition, then func()) {
 }
 
 func (m *Machine) raiseEpochs(parts []*partition, then func(raised []*partition)) {
-	raise := func(p *partition) (znode.PartitionState, bool) {
+	raise := func(p *partition) (znode.PartitionState, string) {
 		s := p.lead
+		if !p.led {
+			return s, ""
+		}
 		s.LeaderEpoch++
-		return s, p.led
+		return s, "reassignment"
 	}
 	m.updateStates(parts, raise, then)
 }
@@ -238,7 +247,7 @@ func (m *Machine) resumeReassignments(pick func(*partition) bool, then func()) {
 func (m *Machine) checkReassigned(parts []*partition, then func()) {
 	m.reassign(onward(filter(parts, func(p *partition) bool {
 		_, moving := m.reassigning[p]
-		return moving && subset(p.target(), p.lead.ISR)
+		return moving && p.targetInSync()
 	})), then)
 }
 
@@ -266,6 +275,10 @@ func (m *Machine) refuseReassignment(w Reassignment) Refusal {
 	if p.led && len(without(p.lead.ISR, p.reassignTo(w.target(p)).replicas)) == len(p.lead.ISR) {
 		return Refusal{wire.InvalidReplicaAssignment,
 			fmt.Sprintf("This would delete every replica that is in sync: %v.", p.lead.ISR)}
+	}
+	if dropped := without(p.replicas, p.reassignTo(w.target(p)).replicas); p.recovering() && len(dropped) > 0 {
+		return Refusal{wire.InvalidReplicaAssignment,
+			fmt.Sprintf("This would delete replicas %v, which may hold the most complete log. Elect a leader first.", dropped)}
 	}
 	return Refusal{}
 }

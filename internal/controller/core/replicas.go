@@ -54,7 +54,15 @@ func (m *Machine) replicasOffline(replicas []replica, then func()) {
 	for p := range told {
 		m.tellAll(p)
 	}
-	shrink := func(p *partition) (znode.PartitionState, bool) { return withoutReplicas(p.lead, gone[p]) }
+	shrink := func(p *partition) (znode.PartitionState, string) {
+		if p.recovering() && len(m.liveISR(p)) == 0 && subset(gone[p], p.replicas) {
+			return p.lead, "" // whichever member returns intact first can lead
+		}
+		if s, changed := withoutReplicas(p.lead, gone[p]); changed {
+			return s, m.whyOffline(gone[p][0], p)
+		}
+		return p.lead, ""
+	}
 	parts := inOrder(gone)
 	m.updateStates(parts, shrink, func(shrunk []*partition) {
 		for _, p := range shrunk {
@@ -67,6 +75,21 @@ func (m *Machine) replicasOffline(replicas []replica, then func()) {
 		m.flush()
 		then()
 	})
+}
+
+// whyOffline returns the cause for which a replica stops serving.
+func (m *Machine) whyOffline(id int32, p *partition) string {
+	switch b := m.brokers[id]; {
+	case !slices.Contains(p.replicas, id):
+		return "reassignment"
+	case b == nil && m.bouncing:
+		return "broker restarted"
+	case b == nil:
+		return "broker is down"
+	case b.offline[p]:
+		return "log directory failure"
+	}
+	return "controlled shutdown"
 }
 
 // withoutReplicas takes replicas out of a state one after the other, each a

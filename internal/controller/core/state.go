@@ -10,9 +10,9 @@ import (
 // maxRounds bounds how often a state that others keep writing is tried again.
 const maxRounds = 10
 
-// change is a wanted new state of a partition. A change function returns false
-// when it wants none.
-type change func(p *partition) (znode.PartitionState, bool)
+// change returns a partition's next state and the cause, for the log. Without a
+// cause the state stays as it is.
+type change func(p *partition) (next znode.PartitionState, cause string)
 
 // updateStates writes the changes to the state nodes, each expecting the data
 // version in memory. A node that a leader wrote in between (inter-broker
@@ -26,11 +26,16 @@ func (m *Machine) updateRound(parts []*partition, c change, updated []*partition
 	var changed []*partition
 	var wanted []znode.PartitionState
 	var units []Unit
+	var causes []string
 	for _, p := range parts {
-		s, ok := c(p)
-		if !ok {
+		s, cause := c(p)
+		if cause == "" {
 			continue
 		}
+		if s.Leader != znode.NoLeader {
+			s.Unverified = nil
+		}
+		causes = append(causes, cause)
 		s.ControllerEpoch = m.epoch
 		changed, wanted = append(changed, p), append(wanted, s)
 		units = append(units, Unit{{Kind: OpSet, Path: znode.StatePath(p.topic.name, p.id), Data: s.Encode(), Version: p.version}})
@@ -42,6 +47,10 @@ func (m *Machine) updateRound(parts []*partition, c change, updated []*partition
 			p := changed[i]
 			switch {
 			case r.Err == jute.OK:
+				if causes[i] == causeUnclean {
+					m.uncleanElections++
+				}
+				m.logChange(p, wanted[i], causes[i])
 				m.setState(p, wanted[i], r.Version)
 				updated = append(updated, p)
 			case r.Err == jute.ErrBadVersion && round < maxRounds:
@@ -80,9 +89,30 @@ func (m *Machine) rereadStates(parts []*partition, wanted []znode.PartitionState
 	})
 }
 
+// logChange logs how a state differs from the one in memory.
+func (m *Machine) logChange(p *partition, s znode.PartitionState, cause string) {
+	log := m.info
+	if s.Leader == znode.NoLeader || cause == causeUnclean {
+		log = m.warn
+	}
+	switch {
+	case !p.led:
+	case s.Leader != p.lead.Leader:
+		log("leader changed", "partition", p.String(), "leader", s.Leader, "previous_leader", p.lead.Leader,
+			"leader_epoch", s.LeaderEpoch, "isr", s.ISR, "previous_isr", p.lead.ISR, "cause", cause)
+	case !subset(p.lead.ISR, s.ISR):
+		log("ISR shrink", "partition", p.String(), "isr", s.ISR, "previous_isr", p.lead.ISR, "cause", cause)
+	case !subset(s.ISR, p.lead.ISR):
+		log("ISR expand", "partition", p.String(), "isr", s.ISR, "previous_isr", p.lead.ISR, "cause", cause)
+	}
+}
+
 // setState takes a state that was written or read.
 func (m *Machine) setState(p *partition, s znode.PartitionState, version int32) {
 	p.led, p.hasNode, p.lead, p.version = true, true, s, version
+	if s.Leader != znode.NoLeader {
+		p.reports = nil
+	}
 	if _, moving := m.reassigning[p]; moving {
 		m.isrMoved[p] = struct{}{}
 	}
@@ -90,7 +120,7 @@ func (m *Machine) setState(p *partition, s znode.PartitionState, version int32) 
 
 func sameState(a, b znode.PartitionState) bool {
 	return a.Leader == b.Leader && a.LeaderEpoch == b.LeaderEpoch && a.ControllerEpoch == b.ControllerEpoch &&
-		a.RecoveryState == b.RecoveryState && sameSet(a.ISR, b.ISR)
+		a.RecoveryState == b.RecoveryState && sameSet(a.ISR, b.ISR) && sameSet(a.Unverified, b.Unverified)
 }
 
 // readStates reads state nodes into memory. ok tells, partition by partition,
@@ -123,6 +153,11 @@ func (m *Machine) readStates(parts []*partition, then func(ok []bool)) {
 					m.warnf("%s is left as it is: the ISR is empty", znode.StatePath(p.topic.name, p.id))
 					continue
 				}
+				cause := "found in ZooKeeper"
+				if p.led && r.Stat.Version != p.version && len(s.Unverified) > 0 {
+					m.marked[p], cause = struct{}{}, "a replica restarted and may have lost records"
+				}
+				m.logChange(p, s, cause)
 				m.setState(p, s, r.Stat.Version)
 				ok[i] = true
 			}

@@ -32,6 +32,9 @@ func (m *Machine) why(name string) []string {
 // whyMoving says which replicas a reassignment waits for.
 func (m *Machine) whyMoving(p *partition) string {
 	wait := without(p.target(), p.lead.ISR)
+	if len(wait) == 0 && !p.targetInSync() {
+		return "it waits for a leader"
+	}
 	if len(wait) == 0 {
 		return "it is about to end"
 	}
@@ -44,6 +47,9 @@ func (m *Machine) whyMoving(p *partition) string {
 
 // whyLeaderless says who has to come back before a partition has a leader.
 func (m *Machine) whyLeaderless(p *partition) string {
+	if p.recovering() {
+		return m.whyRecovering(p)
+	}
 	need := p.lead.ISR
 	if !p.led {
 		need = p.replicas

@@ -1,0 +1,42 @@
+package broker
+
+import (
+	"context"
+
+	"barnabas/internal/config"
+	"barnabas/internal/membership"
+)
+
+func (b *Broker) connect(ctx context.Context) error {
+	c := b.config.Load()
+	zk, err := b.zkOptions(c)
+	if err != nil {
+		return err
+	}
+	b.member, err = membership.Connect(ctx, membership.Options{
+		Config: c, FS: b.fs, BootID: b.bootID, ZooKeeper: zk, Logger: b.log,
+		Advertised: func() []config.Listener { return b.info.Advertised },
+	})
+	if err != nil {
+		return err
+	}
+	b.zk = b.member.ZooKeeper()
+	b.onClose("ZooKeeper session", func() error { b.member.Close(); return nil })
+	return nil
+}
+
+func (b *Broker) identify(ctx context.Context) error {
+	id, err := b.member.Identify(ctx)
+	b.info.ID, b.info.ClusterID, b.info.LogDirs = id.BrokerID, id.ClusterID, b.config.Load().LogDirs()
+	return err
+}
+
+func (b *Broker) register(ctx context.Context) error { return b.member.Join(ctx, b.storage) }
+
+// watch keeps the broker registered until shutdown.
+func (b *Broker) watch() {
+	hooks := membership.Hooks{Event: b.controller.Event, Expired: b.controller.SessionExpired, Registered: b.controller.Elect}
+	if err := b.member.Run(b.ctx, hooks); err != nil {
+		b.fail(err)
+	}
+}

@@ -1,0 +1,25 @@
+// Package membership decides who this broker is and when it may join the
+// cluster. It owns the broker's ZooKeeper session, its registration under
+// /brokers/ids, and three files:
+//
+//	<first log dir>/.barnabas_session    the session, for the next run to close
+//	<log dir>/.barnabas_rejoining        present from log recovery until the ISRs are left
+//	<log dir>/.barnabas_lost_logs        partitions that this broker declines to lead
+//
+// Startup calls [Connect], [Member.Identify], [Member.Survey] and, once the logs
+// are open, [Member.Join]. From then on one goroutine, [Member.Run], receives
+// every ZooKeeper event and keeps the broker registered. The only lock, that of
+// [LostLogs], is a leaf and is never held over I/O.
+//
+// Invariants:
+//  1. A registration of another session is never deleted, and a session is
+//     closed only if its owner has certainly exited.
+//  2. When the broker registers, each replica that may have lost records is out
+//     of its ISR, or is the last member and marked unverified in the state znode.
+//  3. Evidence of possible loss survives crashes and shutdowns until invariant 2
+//     holds.
+//  4. A broker never waits for one that is itself waiting to register, and a
+//     partition's only replica waits for nobody.
+//  5. After a session expires, the controller resigns before anything is sent in
+//     the next one, and runs again only once the broker is registered.
+package membership

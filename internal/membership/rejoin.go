@@ -1,0 +1,272 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"barnabas/internal/jute"
+	"barnabas/internal/storage"
+	"barnabas/internal/vfs"
+	"barnabas/internal/wire"
+	"barnabas/internal/znode"
+	"barnabas/internal/zookeeper"
+)
+
+// rejoiningFile stands in for the evidence that opening the logs overwrites
+// (invariant 3). It needs no fsync: power loss is evidence in itself, and a
+// clean shutdown fsyncs the directory.
+const rejoiningFile = ".barnabas_rejoining"
+
+// intactTimeout bounds the wait for the controller when no log shows a sign of
+// loss. That wait only covers undetectable loss, such as a restored snapshot.
+const intactTimeout = 3 * time.Second
+
+// replica is an assigned replica of a partition that has others.
+type replica struct {
+	wire.TopicPartition
+	topicID wire.UUID
+}
+
+// Survey records the condition of the log directories. It must be called before
+// they are opened.
+func (m *Member) Survey() (err error) {
+	dirs := m.o.Config.LogDirs()
+	if m.survey, err = storage.TakeSurvey(m.o.FS, dirs, m.o.BootID); err != nil {
+		return err
+	}
+	for _, dir := range dirs {
+		path := filepath.Join(dir, rejoiningFile)
+		if found, _ := vfs.Exists(m.o.FS, path); found { // an unreadable directory goes offline
+			m.survey.Distrust(dir, "the previous startup did not complete")
+		} else if err := vfs.WriteFile(m.o.FS, path, nil, 0o644); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			m.log.Warn("writing the startup marker failed", "err", err)
+		}
+	}
+	return nil
+}
+
+// Join registers the broker once that is safe (invariant 2).
+func (m *Member) Join(ctx context.Context, logs *storage.Manager) error {
+	holder, err := m.awaitFreeID(ctx)
+	if err != nil {
+		return err
+	}
+	if holder != 0 && holder != m.previousID {
+		m.distrust = "the previous run did not use these log directories"
+	}
+	var online []string
+	for _, d := range logs.Dirs() {
+		if d.Err == nil {
+			online = append(online, d.Path)
+		}
+	}
+	r := rejoin{Member: m, logs: logs}
+	if r.lostBefore, err = m.lost.open(m.o.FS, online); err != nil {
+		return err
+	}
+	if err := r.leaveISRs(ctx); err != nil {
+		return fmt.Errorf("ZooKeeper: checking this broker's ISRs: %w", err)
+	}
+	if err := m.lost.save(); err != nil {
+		return err
+	}
+	m.survey = storage.Survey{}
+	m.saveSession()
+	for _, dir := range online {
+		if err := m.o.FS.Remove(filepath.Join(dir, rejoiningFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			m.log.Warn("removing the startup marker failed", "err", err)
+		}
+	}
+	return m.register(ctx)
+}
+
+// rejoin is the state of one call of Join.
+type rejoin struct {
+	*Member
+	logs       *storage.Manager
+	lostBefore map[wire.TopicPartition]bool // according to the previous run
+}
+
+// leaveISRs establishes invariant 2. Where an ISR has another live member, there
+// is or will be a controller, which removes this unregistered broker. Elsewhere
+// there may be none, so the broker changes the state znode itself.
+func (r *rejoin) leaveISRs(ctx context.Context) error {
+	pending, err := r.assignedReplicas(ctx)
+	began, logAt := time.Now(), time.Second
+	for pause := time.Millisecond; err == nil && len(pending) > 0; pause = min(2*pause, pollInterval) {
+		waited := time.Since(began)
+		if waited >= logAt {
+			logAt = waited + progressInterval
+			r.log.Info("waiting for the controller to remove this broker from ISRs", "partitions", len(pending), "example", pending[0].String())
+		}
+		if pending, err = r.round(ctx, pending, waited); len(pending) > 0 {
+			sleep(ctx, pause)
+		}
+	}
+	return err
+}
+
+// assignedReplicas reads the assignments, since a lost directory leaves no local
+// trace of them. It relies on the sync of awaitFreeID.
+func (r *rejoin) assignedReplicas(ctx context.Context) ([]replica, error) {
+	names, err := r.children(ctx, znode.Topics)
+	if err != nil {
+		return nil, err
+	}
+	paths := make([]string, len(names))
+	for i, name := range names {
+		paths[i] = znode.TopicPath(name)
+	}
+	nodes, err := r.zk.GetMany(ctx, paths, false)
+	if err != nil {
+		return nil, err
+	}
+	var replicas []replica
+	for i, node := range nodes {
+		topic, err := znode.DecodeTopic(node.Data)
+		if node.Err != nil || err != nil {
+			continue // a controller cannot use this topic either
+		}
+		for index, a := range topic.Partitions {
+			if len(a.Replicas) > 1 && slices.Contains(a.Replicas, r.id) {
+				replicas = append(replicas, replica{wire.TopicPartition{Topic: names[i], Partition: index}, topic.ID})
+			}
+		}
+	}
+	return replicas, nil
+}
+
+func (r *rejoin) children(ctx context.Context, path string) ([]string, error) {
+	reads, err := r.zk.ChildrenMany(ctx, []string{path}, false)
+	if err != nil {
+		return nil, err
+	}
+	slices.Sort(reads[0].Children)
+	return reads[0].Children, reads[0].Err
+}
+
+// round examines each replica once and returns those to examine again.
+func (r *rejoin) round(ctx context.Context, replicas []replica, waited time.Duration) (pending []replica, err error) {
+	states, err := r.readStates(ctx, len(replicas), func(i int) wire.TopicPartition { return replicas[i].TopicPartition })
+	if err != nil {
+		return nil, err
+	}
+	live, err := r.liveBrokers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	deleting, err := r.children(ctx, znode.DeleteTopics)
+	if err != nil {
+		return nil, err
+	}
+	var fences []fence
+	for i, s := range states {
+		if s == nil || !electable(s.PartitionState, r.id) {
+			continue
+		}
+		rep := replicas[i]
+		_, deleted := slices.BinarySearch(deleting, rep.Topic) // its ISRs are no longer maintained
+		wait := !deleted && controllerWillRemove(s.PartitionState, live)
+		if wait && waited < intactTimeout {
+			pending = append(pending, rep)
+			continue
+		}
+		switch loss := r.loss(rep); {
+		case loss.Reason == "":
+		case wait && waited < 2*r.expiryTimeout(): // time for a dead controller and a dead member to expire
+			pending = append(pending, rep)
+		default:
+			fences = append(fences, fence{rep, loss, fenced(s.PartitionState, r.id, live), s.version})
+		}
+	}
+	conflicts, err := r.write(ctx, fences)
+	return append(pending, conflicts...), err
+}
+
+func (r *rejoin) liveBrokers(ctx context.Context) (ids []int32, err error) {
+	names, err := r.children(ctx, znode.BrokerIDs)
+	for _, name := range names {
+		if id, err := znode.ParseBrokerID(name); err == nil && id != r.id {
+			ids = append(ids, id)
+		}
+	}
+	return ids, err
+}
+
+func (r *rejoin) loss(rep replica) storage.Loss {
+	if r.lostBefore[rep.TopicPartition] {
+		return storage.Loss{Certain: true, Reason: "the partition is listed in " + lostLogsFile}
+	}
+	loss := r.survey.Loss(r.logs, rep.TopicPartition, rep.topicID)
+	if loss.Reason == "" {
+		loss.Reason = r.distrust
+	}
+	return loss
+}
+
+// fence is a conditional write of a state znode.
+type fence struct {
+	replica
+	loss    storage.Loss
+	state   znode.PartitionState
+	version int32
+}
+
+// write returns the replicas whose state must be read again.
+func (r *rejoin) write(ctx context.Context, fences []fence) (conflicts []replica, err error) {
+	calls := make([]*zookeeper.Call, len(fences))
+	for i, f := range fences {
+		calls[i] = r.zk.Go(zookeeper.SetOp(znode.StatePath(f.Topic, f.Partition), f.state.Encode(), f.version))
+	}
+	for i, f := range fences {
+		switch _, err := calls[i].Wait(ctx); {
+		case errors.Is(err, jute.ErrBadVersion), errors.Is(err, jute.ErrConnectionLoss), errors.Is(err, jute.ErrNoNode):
+			conflicts = append(conflicts, f.replica)
+		case err != nil:
+			return nil, fmt.Errorf("writing %s: %w", znode.StatePath(f.Topic, f.Partition), err)
+		default:
+			r.log.Warn("replica may have lost records; marked it unverified", "partition", f.String(), "reason", f.loss.Reason, "isr", f.state.ISR)
+			if f.loss.Certain && slices.Contains(f.state.ISR, r.id) {
+				r.lost.add(f.TopicPartition)
+			}
+		}
+	}
+	return conflicts, nil
+}
+
+type versionedState struct {
+	znode.PartitionState
+	version int32
+}
+
+// readStates returns the current states of n partitions, with nil for those
+// that have no state a controller could use.
+func (m *Member) readStates(ctx context.Context, n int, partition func(int) wire.TopicPartition) ([]*versionedState, error) {
+	paths := make([]string, n)
+	for i := range paths {
+		tp := partition(i)
+		paths[i] = znode.StatePath(tp.Topic, tp.Partition)
+	}
+	if err := m.zk.Barrier(ctx); err != nil {
+		return nil, err
+	}
+	nodes, err := m.zk.GetMany(ctx, paths, false)
+	if err != nil {
+		return nil, err
+	}
+	states := make([]*versionedState, n)
+	for i, node := range nodes {
+		if node.Err != nil && !errors.Is(node.Err, jute.ErrNoNode) {
+			return nil, fmt.Errorf("reading %s: %w", paths[i], node.Err)
+		}
+		if s, err := znode.DecodePartitionState(node.Data); err == nil {
+			states[i] = &versionedState{s, node.Stat.Version}
+		}
+	}
+	return states, nil
+}

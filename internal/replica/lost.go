@@ -1,0 +1,70 @@
+package replica
+
+import (
+	"slices"
+
+	"barnabas/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// LostLogs is the set of partitions whose log is known to be missing or shorter
+// than it was, although this broker is the last member of their ISR.
+type LostLogs interface {
+	Has(wire.TopicPartition) bool
+	Remove(wire.TopicPartition)
+}
+
+// Lost reports whether this broker declines to lead a partition because it has
+// lost the log.
+func (m *Manager) Lost(tp wire.TopicPartition) bool { return m.o.Lost != nil && m.o.Lost.Has(tp) }
+
+// declinesLocked reports whether to reject leadership of a lost log, to which
+// the followers would truncate theirs. A controller that has received this
+// replica's report elects it knowingly, and is obeyed.
+func (m *Manager) declinesLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRRequestTopicPartition) bool {
+	if !m.Lost(tp) {
+		return false
+	}
+	leads := s.Leader == m.o.BrokerID
+	reportedTo, reported := m.mu.reportedLost[tp]
+	informed := reported && reportedTo == m.ControllerEpoch()
+	if !slices.Contains(s.ISR, m.o.BrokerID) || leads && (informed || s.IsNew || len(s.Replicas) == 1) {
+		m.forgetLostLocked(tp)
+		return false
+	}
+	if leads {
+		m.o.Logger.Error("declining leadership of a partition whose log was lost; see barnabas why", "partition", tp.String(), "replicas", s.Replicas)
+	}
+	return leads
+}
+
+func (m *Manager) forgetLostLocked(tp wire.TopicPartition) {
+	if m.Lost(tp) {
+		m.o.Lost.Remove(tp)
+		delete(m.mu.reportedLost, tp)
+	}
+}
+
+// reportLocked adds the log end to the response if the controller requested it.
+// The partition has no leader in this epoch, so the log cannot change.
+func (m *Manager) reportLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRRequestTopicPartition, resp *kmsg.LeaderAndISRResponseTopicPartition) {
+	requested := false
+	s.UnknownTags.Each(func(tag uint32, _ []byte) { requested = requested || tag == wire.KinTag })
+	if code := wire.Code(resp.ErrorCode); !requested || code != wire.None && code != wire.StaleControllerEpoch {
+		return
+	}
+	p := m.Partition(tp)
+	if p == nil {
+		return
+	}
+	end, err := p.log.LogEnd()
+	if err != nil {
+		resp.ErrorCode = int16(wire.KafkaStorageError)
+		return
+	}
+	if end.Lost = m.Lost(tp); end.Lost {
+		m.mu.reportedLost[tp] = m.ControllerEpoch()
+	}
+	resp.UnknownTags.Set(wire.KinTag, end.Encode())
+}

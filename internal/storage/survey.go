@@ -1,0 +1,95 @@
+package storage
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"barnabas/internal/vfs"
+	"barnabas/internal/wire"
+)
+
+// Survey is what the log directories said about the previous run before [Open]
+// recovered the logs and rewrote the markers and checkpoints.
+type Survey struct {
+	distrusted map[string]string             // the reason, by absolute path
+	ends       map[wire.TopicPartition]int64 // offsets that the logs had reached
+}
+
+// Loss describes records that a log held, or may have held, before a restart.
+type Loss struct {
+	Reason  string // empty if there is no sign of loss
+	Certain bool
+}
+
+// TakeSurvey must be called before [Open]. It fails only if a directory is in
+// use; Open reports all other problems.
+func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
+	s := Survey{distrusted: map[string]string{}, ends: map[wire.TopicPartition]int64{}}
+	for _, dir := range dirs {
+		if err := CheckUnused(fsys, dir); err != nil {
+			return s, err
+		}
+		// An unreadable marker counts as a missing one.
+		clean, _ := vfs.Exists(fsys, filepath.Join(dir, cleanFile))
+		lastBoot, _ := vfs.ReadFile(fsys, filepath.Join(dir, bootFile), 4096)
+		if !clean && (bootID == "" || strings.TrimSpace(string(lastBoot)) != bootID) {
+			s.Distrust(dir, "the machine restarted without a clean shutdown")
+		}
+		for _, name := range []string{recoveryPointFile, highWatermarkFile} {
+			checkpoint := offsetCheckpoint{fs: fsys, path: filepath.Join(dir, name)}
+			offsets, err := checkpoint.read()
+			if err != nil {
+				s.Distrust(dir, name+" is unreadable")
+			}
+			for tp, offset := range offsets {
+				s.ends[tp] = max(s.ends[tp], offset)
+			}
+		}
+	}
+	return s, nil
+}
+
+// Distrust records a reason why any log in a directory may have lost records.
+func (s Survey) Distrust(dir, reason string) {
+	if abs, err := filepath.Abs(dir); err == nil { // otherwise Open fails
+		s.distrusted[abs] = reason
+	}
+}
+
+// Loss compares a log that this broker should have with the survey. It loads the
+// log. A log in an offline directory cannot lead, and is judged when it is back.
+func (s Survey) Loss(m *Manager, tp wire.TopicPartition, topicID wire.UUID) Loss {
+	l, ok := m.Log(tp)
+	if !ok {
+		for _, d := range m.dirs {
+			if !d.online() {
+				return Loss{}
+			}
+		}
+		return Loss{Certain: true, Reason: "the log is missing"}
+	}
+	if id := l.TopicID(); !id.IsZero() && !topicID.IsZero() && id != topicID {
+		return Loss{Certain: true, Reason: "the log belongs to an earlier topic of the same name"}
+	}
+	if err := l.ready(); err != nil {
+		return Loss{Reason: err.Error()}
+	}
+	if end := l.EndOffset(); end < s.ends[tp] {
+		return Loss{Certain: true, Reason: fmt.Sprintf("the log ends at offset %d but had reached %d", end, s.ends[tp])}
+	}
+	return Loss{Reason: s.distrusted[l.Dir()]}
+}
+
+// LogEnd loads the log and returns its end offset with the epoch of its last
+// record. An epoch without records says nothing about completeness.
+func (l *Log) LogEnd() (wire.LogEnd, error) {
+	if err := l.ready(); err != nil {
+		return wire.LogEnd{}, err
+	}
+	end := wire.LogEnd{Epoch: -1, Offset: l.EndOffset()}
+	if end.Offset > l.StartOffset() {
+		end.Epoch = l.EpochForOffset(end.Offset - 1)
+	}
+	return end, nil
+}
