@@ -149,21 +149,21 @@ type RequestStats struct {
 	Times      [phases]stats.Snapshot
 }
 
-// RequestStats returns the totals of an API; for Fetch, those of consumers. They
-// are zero without Options.Metrics.
-func (s *Server) RequestStats(key int16) *RequestStats { return s.counters.apis[key].Load().snapshot() }
+// RequestStats overwrites r, which is large, with the totals of an API; for Fetch,
+// those of consumers. They are zero without Options.Metrics.
+func (s *Server) RequestStats(key int16, r *RequestStats) { s.counters.apis[key].Load().read(r) }
 
-// FollowerFetchStats returns the totals of other brokers' Fetch requests.
-func (s *Server) FollowerFetchStats() *RequestStats {
-	return s.counters.followerFetch.Load().snapshot()
-}
+// FollowerFetchStats is RequestStats for other brokers' Fetch requests.
+func (s *Server) FollowerFetchStats(r *RequestStats) { s.counters.followerFetch.Load().read(r) }
 
-func (a *apiCounters) snapshot() *RequestStats {
+func (a *apiCounters) read(r *RequestStats) {
+	*r = RequestStats{Errors: map[wire.Code]int64{}, Deprecated: map[DeprecatedUse]int64{}}
 	if a == nil {
-		return &RequestStats{Errors: map[wire.Code]int64{}, Deprecated: map[DeprecatedUse]int64{}}
+		return
 	}
 	a.mu.Lock()
-	r := &RequestStats{Errors: maps.Clone(a.mu.errors), Deprecated: maps.Clone(a.mu.deprecated)}
+	maps.Copy(r.Errors, a.mu.errors)
+	maps.Copy(r.Deprecated, a.mu.deprecated)
 	a.mu.Unlock()
 	if n := a.noErrors.Load(); n > 0 {
 		r.Errors[wire.None] = n
@@ -177,7 +177,6 @@ func (a *apiCounters) snapshot() *RequestStats {
 		r.Times[p] = a.times[p].Snapshot()
 		r.Times[p].PadWithZeros(count)
 	}
-	return r
 }
 
 // Merge adds other totals of the same API.

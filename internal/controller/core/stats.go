@@ -5,7 +5,6 @@ import "slices"
 // Stats are the values of Kafka's KafkaController gauges. Outside a term, all
 // but UncleanElections are zero.
 type Stats struct {
-	Active             bool
 	Brokers            int
 	Topics, Partitions int
 	TopicsToDelete     int
@@ -18,7 +17,7 @@ type Stats struct {
 // Stats counts the cluster's state. Topics that are being deleted are neither
 // offline nor imbalanced.
 func (m *Machine) Stats() Stats {
-	s := Stats{Active: m.active, Brokers: len(m.brokers), Topics: len(m.topics), TopicsToDelete: len(m.queued),
+	s := Stats{Brokers: len(m.brokers), Topics: len(m.topics), TopicsToDelete: len(m.queued),
 		QueuedEvents: len(m.queue), UncleanElections: m.uncleanElections}
 	for _, t := range m.topics {
 		for _, p := range t.partitions {
