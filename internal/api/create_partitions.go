@@ -148,6 +148,8 @@ func (b *Broker) planGrowth(t kmsg.CreatePartitionsRequestTopic, topic znode.Top
 		return nil, refuse(wire.InvalidPartitions, fmt.Sprintf("Topic currently has %d partitions, which is higher than the requested %d.", old, t.Count))
 	case grow == 0:
 		return nil, refuse(wire.InvalidPartitions, fmt.Sprintf("Topic already has %d partitions.", old))
+	case wire.FixedPartitionsReason(t.Topic) != "":
+		return nil, refuse(wire.InvalidPartitions, wire.FixedPartitionsReason(t.Topic))
 	case t.Count > maxPartitions:
 		return nil, refuse(wire.InvalidPartitions, fmt.Sprintf("Number of partitions must not be larger than %d.", maxPartitions))
 	}

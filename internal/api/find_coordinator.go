@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"barnabas/internal/acl"
-	"barnabas/internal/coordinator"
 	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -109,7 +108,7 @@ func (b *Broker) findCoordinator(q *Request, kind int8, key string) (a coordinat
 	if topic == nil {
 		return noCoordinator(wire.CoordinatorNotAvailable, ""), true
 	}
-	p := topic.Partition(coordinator.PartitionOf(key, len(topic.Partitions)))
+	p := topic.Partition(b.coordinatorPartition(topic, key))
 	if p == nil || p.Leader < 0 {
 		return noCoordinator(wire.CoordinatorNotAvailable, ""), false
 	}

@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
+	"barnabas/internal/metadata"
 	"barnabas/internal/wire"
 )
 
@@ -19,7 +20,25 @@ func (b *Broker) groupPartition(id string) (partition int32, ok bool) {
 	if topic == nil || len(topic.Partitions) == 0 {
 		return 0, false
 	}
-	return coordinator.PartitionOf(id, len(topic.Partitions)), true
+	return b.coordinatorPartition(topic, id), true
+}
+
+// coordinatorPartition maps an id to a partition of a coordinator's topic. If a Kafka
+// controller lets the topic grow, Kafka's brokers keep the old count until they
+// restart, and so does this one. A first count below the configured one is not
+// kept: it may come from a topic that was still being created.
+func (b *Broker) coordinatorPartition(topic *metadata.Topic, id string) int32 {
+	n := len(topic.Partitions)
+	if n > topic.FirstCount {
+		key := "offsets.topic.num.partitions"
+		if topic.Name == TransactionsTopic {
+			key = "transaction.state.log.num.partitions"
+		}
+		if topic.FirstCount >= b.Config.Load().Int(key) {
+			n = topic.FirstCount
+		}
+	}
+	return coordinator.PartitionOf(id, n)
 }
 
 // question is one question to a coordinator; one of its functions is called once.

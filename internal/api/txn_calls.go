@@ -22,7 +22,7 @@ func (b *Broker) transactionPartition(id string) (partition int32, ok bool) {
 	if topic == nil || len(topic.Partitions) == 0 {
 		return 0, false
 	}
-	return coordinator.PartitionOf(id, len(topic.Partitions)), true
+	return b.coordinatorPartition(topic, id), true
 }
 
 // atTransaction has a transactional id's coordinator decide. Exactly one of c's

@@ -233,6 +233,10 @@ func (c *Cache) updateTopicLocked(name string, id wire.UUID, states []*kmsg.Upda
 		c.ids.Delete(id)
 		return removed
 	}
+	now.FirstCount = len(now.Partitions)
+	if sameTopic := old.ID == id || old.ID.IsZero() || id.IsZero(); sameTopic && old.FirstCount > 0 {
+		now.FirstCount = min(old.FirstCount, now.FirstCount)
+	}
 	c.topics.Store(name, now)
 	if len(old.Partitions) == 0 || old.ID != id {
 		c.came.Add(1) // after it is there: who has seen the number has seen the topic

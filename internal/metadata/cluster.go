@@ -84,6 +84,8 @@ type Topic struct {
 	Name       string
 	ID         wire.UUID    // zero: it has none (IBP below 2.8)
 	Partitions []*Partition // in order of index, which may have gaps
+	// FirstCount is how many partitions the topic had when this broker learned of it.
+	FirstCount int
 }
 
 // Partition returns the partition with this index, or nil.
