@@ -44,7 +44,7 @@ func (s *shard[M]) apply(e Entry) {
 	e.Position = s.position
 	s.position++
 	if err := s.machine.Replay(e); err != nil {
-		s.r.o.Logger.Error("a coordinator does not know its own record", "topic", s.r.o.Topic, "partition", s.partition, "err", err)
+		s.r.o.Logger.Error("coordinator failed to replay its own record", "topic", s.r.o.Topic, "partition", s.partition, "err", err)
 	}
 }
 
@@ -119,7 +119,7 @@ func (s *shard[M]) flush() {
 	replies := s.replies
 	s.replies = nil
 	if err != nil {
-		s.r.o.Logger.Warn("a coordinator cannot append; it loads its partition again", "topic", s.r.o.Topic, "partition", s.partition, "err", err)
+		s.r.o.Logger.Warn("coordinator append failed; reloading partition", "topic", s.r.o.Topic, "partition", s.partition, "err", err)
 		s.fail(replies, Code(err))
 		s.lost(err)
 		return

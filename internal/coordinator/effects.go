@@ -75,6 +75,27 @@ type Effects struct {
 	Marker   *Marker   // a control record
 	Replies  []Reply
 	Timers   []TimerChange
+	Lines    []Line
+}
+
+// Line is a line for the broker's log.
+type Line struct {
+	Message string
+	Args    []any // keys and values
+}
+
+// maxLoggedString bounds a logged string: clients choose ids of any length.
+const maxLoggedString = 256
+
+// Log adds a line for the broker's log. The message and the "reason" attribute are
+// constants, and the first attribute names the subject (see package logburst).
+func (e *Effects) Log(message string, args ...any) {
+	for i, arg := range args {
+		if s, ok := arg.(string); ok && len(s) > maxLoggedString {
+			args[i] = s[:maxLoggedString] + "..."
+		}
+	}
+	e.Lines = append(e.Lines, Line{message, args})
 }
 
 // Append adds a record.

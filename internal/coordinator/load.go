@@ -20,7 +20,7 @@ const (
 	maxComplaints = 10
 )
 
-var errLoadEnded = errors.New("no longer wanted")
+var errLoadEnded = errors.New("load canceled")
 
 type loadResult[M Machine] struct {
 	machine  M
@@ -88,13 +88,13 @@ func (s *shard[M]) install(e *event[M], now time.Time) {
 	}
 	log := s.r.o.Logger.With("topic", s.r.o.Topic, "partition", s.partition)
 	if e.result.err != nil {
-		log.Error("a coordinator's partition cannot be loaded; trying again", "err", e.result.err)
+		log.Error("failed to load coordinator partition; retrying with backoff", "err", e.result.err)
 		s.loadLater()
 		return
 	}
 	s.r.loadTime.Observe(now.Sub(e.result.began))
 	s.machine, s.run, s.position = e.result.machine, e.run, e.result.position
-	log.Debug("a coordinator's partition is loaded", "records", e.result.records, "took", now.Sub(e.result.began))
+	log.Debug("loaded coordinator partition", "records", e.result.records, "duration", now.Sub(e.result.began))
 	s.await(s.position, nil) // reads wait until all that was loaded is committed
 	s.machine.Loaded(now, &s.effects)
 	s.absorb(now)
@@ -137,7 +137,7 @@ func (l *loader[M]) all() error {
 	}
 	l.result.position = end
 	if l.complaints > maxComplaints {
-		l.s.r.o.Logger.Warn("foreign records of a coordinator's partition were skipped",
+		l.s.r.o.Logger.Warn("skipped corrupt or unknown records in coordinator partition",
 			"topic", l.s.r.o.Topic, "partition", l.s.partition, "count", l.complaints)
 	}
 	return nil
@@ -179,7 +179,7 @@ func (l *loader[M]) batch(b record.Batch, from int64) {
 
 func (l *loader[M]) complain(offset int64, err error) {
 	if l.complaints++; l.complaints <= maxComplaints {
-		l.s.r.o.Logger.Warn("skipped a foreign record of a coordinator's partition",
+		l.s.r.o.Logger.Warn("skipped corrupt or unknown record in coordinator partition",
 			"topic", l.s.r.o.Topic, "partition", l.s.partition, "offset", offset, "err", err)
 	}
 }

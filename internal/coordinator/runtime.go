@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/logburst"
 	"barnabas/internal/record"
 	"barnabas/internal/stats"
 	"barnabas/internal/wire"
@@ -38,9 +39,10 @@ type Options[M Machine] struct {
 
 // Runtime runs the shards of one internal topic.
 type Runtime[M Machine] struct {
-	o     Options[M]
-	loads chan struct{} // taken while a partition is loaded
-	stop  chan struct{} // closed by Close
+	o      Options[M]
+	events *logburst.Logger // for the lines of machines
+	loads  chan struct{}    // taken while a partition is loaded
+	stop   chan struct{}    // closed by Close
 	// running counts the goroutines of shards.
 	running sync.WaitGroup
 
@@ -54,7 +56,8 @@ type Runtime[M Machine] struct {
 }
 
 const (
-	maxLoads          = 4 // partitions that are loaded at the same time
+	maxLoads          = 4  // partitions that are loaded at the same time
+	eventsPerSecond   = 50 // similar lines that are logged before the rest is summarized
 	defaultLoadBuffer = 5 << 20
 )
 
@@ -72,7 +75,7 @@ func New[M Machine](o Options[M]) *Runtime[M] {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	r := &Runtime[M]{o: o, loads: make(chan struct{}, maxLoads), stop: make(chan struct{})}
+	r := &Runtime[M]{o: o, events: logburst.New(o.Logger, eventsPerSecond), loads: make(chan struct{}, maxLoads), stop: make(chan struct{})}
 	r.mu.shards = make(map[int32]*shard[M])
 	return r
 }
@@ -174,4 +177,5 @@ func (r *Runtime[M]) Close() {
 		s.close()
 	}
 	r.running.Wait()
+	r.events.Flush()
 }

@@ -316,6 +316,9 @@ func (s *shard[M]) expire(now time.Time) {
 func (s *shard[M]) absorb(now time.Time) {
 	e := &s.effects
 	defer e.Reset()
+	for _, line := range e.Lines {
+		s.r.events.Info(line.Message, line.Args...)
+	}
 	for _, t := range e.Timers {
 		if t.At.IsZero() {
 			s.timers.stop(t.Timer)

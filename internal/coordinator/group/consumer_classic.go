@@ -217,7 +217,7 @@ func (m *Machine) leaveConsumers(g *group, members []kmsg.LeaveGroupRequestMembe
 		codes = append(codes, code)
 	}
 	if len(gone) > 0 {
-		m.fenceConsumers(g, gone, now, out)
+		m.fenceConsumers(g, gone, reasonLeft, now, out)
 	}
 	return codes
 }

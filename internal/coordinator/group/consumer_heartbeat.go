@@ -62,7 +62,7 @@ func (m *Machine) ConsumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clien
 	answer, refused := m.consumerHeartbeat(r, clientID, host, view, now, out)
 	if refused == nil && m.tooLarge(out) {
 		m.lookAgain(r.Group)
-		refused = refuse(wire.UnknownServerError, "The group's records are larger than a record may be.")
+		refused = refuse(wire.UnknownServerError, "The group metadata exceeds message.max.bytes.")
 	}
 	if refused != nil {
 		out.Reset() // nothing has changed yet: a group that was to become a consumer group stays
@@ -304,6 +304,13 @@ func (m *Machine) assignMember(g *group, c *consumerGroup, before, after *consum
 	}
 	if grown {
 		epoch++
+		why := cause{reason: reasonTopics}
+		if h.replaces == "" && c.members[after.id] == nil {
+			why = after.cause(reasonJoined)
+		} else if resubscribed {
+			why = after.cause(reasonMetadata)
+		}
+		why.logRebalance(h.out, g, epoch)
 		g.putEpoch(epoch, h.out)
 	}
 	if epoch > c.assigned {
@@ -398,16 +405,17 @@ func (m *Machine) consumerLeave(r *kmsg.ConsumerGroupHeartbeatRequest, now time.
 		g.putCurrent(&away, out)
 		return answer, nil
 	}
-	m.fenceConsumers(g, []*consumerMember{known}, now, out)
+	m.fenceConsumers(g, []*consumerMember{known}, reasonLeft, now, out)
 	return answer, nil
 }
 
 // fenceConsumers takes members out of a consumer group
 // (consumerGroupFenceMember). If only classic members are left, the group may
 // become a classic one.
-func (m *Machine) fenceConsumers(g *group, gone []*consumerMember, now time.Time, out *coordinator.Effects) {
+func (m *Machine) fenceConsumers(g *group, gone []*consumerMember, reason string, now time.Time, out *coordinator.Effects) {
 	c := g.consumer
 	for _, member := range gone {
+		member.cause(reason).logRemoval(out, g)
 		m.stopConsumer(g.id, member.id, out)
 	}
 	if len(gone) == 1 && m.downgrade(g, gone[0].id, now, out) {
@@ -430,6 +438,7 @@ func (m *Machine) fenceConsumers(g *group, gone []*consumerMember, now time.Time
 	if len(topics) != len(c.topics) {
 		out.Append(consumerKey(subscriptionKey, g.id, ""), subscriptionValue(topics))
 	}
+	gone[0].cause(reason).logRebalance(out, g, c.epoch+1)
 	g.putEpoch(c.epoch+1, out)
 }
 
@@ -448,5 +457,5 @@ func (m *Machine) consumerExpired(t coordinator.Timer, g *group, now time.Time, 
 	if member == nil || t.Kind == consumerRebalanceTimer && member.state != unrevoked {
 		return
 	}
-	m.fenceConsumers(g, []*consumerMember{member}, now, out)
+	m.fenceConsumers(g, []*consumerMember{member}, consumerTimeoutReason(t.Kind), now, out)
 }

@@ -210,7 +210,7 @@ func decodeConsumer(version int16, b []byte) (v consumerValue, err error) {
 		v.matches = sortedNames(v.matches)
 	}
 	if r.Err() != nil {
-		return v, fmt.Errorf("%w: a value that is cut short", errForeign)
+		return v, fmt.Errorf("%w: truncated value", errForeign)
 	}
 	return v, nil
 }

@@ -160,7 +160,11 @@ func (m *Machine) joinKnown(g *group, j *joining) {
 	default:
 		m.updateMember(g, member, j)
 		if g.state != preparing {
-			m.rebalance(g, j.now, j.out)
+			reason := reasonMetadata
+			if same {
+				reason = reasonLeaderRejoined
+			}
+			m.rebalance(g, member.cause(reason, j.Reason), j.now, j.out)
 		}
 	}
 }
@@ -197,7 +201,7 @@ func (m *Machine) addMember(g *group, id string, j *joining) {
 	g.add(member)
 	j.out.Set(sessionOf(g, id), j.now.Add(newMemberTimeout))
 	if g.state != preparing {
-		m.rebalance(g, j.now, j.out)
+		m.rebalance(g, member.cause(reasonJoined, j.Reason), j.now, j.out)
 	}
 }
 
@@ -259,7 +263,7 @@ func (m *Machine) replaceStatic(g *group, member *member, id string, j *joining)
 		j.out.Reply(j.from, r)
 	case g.state != preparing:
 		// The leader may have seen the old member id already.
-		m.rebalance(g, j.now, j.out)
+		m.rebalance(g, member.cause(reasonReplaced, j.Reason), j.now, j.out)
 	}
 }
 

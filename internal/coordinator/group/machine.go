@@ -102,7 +102,7 @@ func (m *Machine) groupOrNew(id string, now time.Time) *group {
 	return g
 }
 
-var errInTransaction = errors.New("a group's members in a transaction")
+var errInTransaction = errors.New("group metadata record in a transaction")
 
 // Replay applies a record.
 func (m *Machine) Replay(e coordinator.Entry) error {
@@ -272,7 +272,7 @@ func (m *Machine) Loaded(now time.Time, out *coordinator.Effects) {
 			m.heard(g, member, now, out)
 		}
 		if len(g.members) > m.c.MaxSize {
-			m.rebalance(g, now, out)
+			m.rebalance(g, cause{reason: reasonMaxSize}, now, out)
 		}
 	}
 	out.Set(coordinator.Timer{Kind: expiryTimer}, now.Add(m.c.CheckInterval))
@@ -292,7 +292,11 @@ func (m *Machine) Expired(t coordinator.Timer, now time.Time, out *coordinator.E
 	switch t.Kind {
 	case sessionTimer:
 		if member := g.members[t.B]; member != nil && (member.isNew || member.join == nil && member.sync == nil) {
-			m.removeMember(g, member, now, out)
+			reason := reasonSessionTimeout
+			if member.isNew {
+				reason = reasonNewMemberTimeout
+			}
+			m.removeMember(g, member, member.cause(reason, nil), now, out)
 		}
 	case pendingTimer:
 		if _, ok := g.pending[t.B]; ok {
@@ -306,7 +310,7 @@ func (m *Machine) Expired(t coordinator.Timer, now time.Time, out *coordinator.E
 		m.syncPhaseOver(g, now, out)
 	case downgradedTimer:
 		if g.state == stable {
-			m.rebalance(g, now, out)
+			m.rebalance(g, cause{reason: reasonDowngraded}, now, out)
 		}
 	default:
 		m.consumerExpired(t, g, now, out)

@@ -102,10 +102,11 @@ func (m *Machine) assign(g *group, given []kmsg.SyncGroupRequestGroupAssignment,
 				m.heard(g, member, now, out)
 			}
 		}
-		m.rebalance(g, now, out)
+		m.rebalance(g, cause{reason: reasonTooLarge}, now, out)
 		return
 	}
 	out.Append(key, value)
+	out.Log("group rebalance completed", "group", g.id, "generation", g.generation, "members", len(g.members), "leader", g.leader, "protocol", g.protocol)
 	for _, member := range g.order {
 		if member.sync == nil {
 			continue
@@ -192,7 +193,7 @@ func (m *Machine) leave(g *group, l *kmsg.LeaveGroupRequestMember, now time.Time
 		if !ok {
 			return wire.UnknownMemberID
 		}
-		m.removeMember(g, g.members[id], now, out)
+		m.removeMember(g, g.members[id], g.members[id].cause(reasonRemoved, l.Reason), now, out)
 		return wire.None
 	}
 	if _, ok := g.pending[l.MemberID]; ok {
@@ -205,6 +206,7 @@ func (m *Machine) leave(g *group, l *kmsg.LeaveGroupRequestMember, now time.Time
 	if code := g.checkMember(l.MemberID, l.InstanceID); code != wire.None {
 		return code
 	}
-	m.removeMember(g, g.members[l.MemberID], now, out)
+	member := g.members[l.MemberID]
+	m.removeMember(g, member, member.cause(reasonLeft, l.Reason), now, out)
 	return wire.None
 }

@@ -305,6 +305,9 @@ func (m *Machine) removeExpired(now time.Time, out *coordinator.Effects) {
 		for _, p := range g.expired(now.UnixMilli(), m.c.Retention.Milliseconds()) {
 			out.Append(offsetKey(g.id, p.topic, p.index), nil)
 		}
+		if n := len(out.Records) - before; n > 0 {
+			out.Log("committed offsets expired", "group", g.id, "partitions", n, "retention", m.c.Retention)
+		}
 		m.removeIfUnused(g, len(out.Records)-before, out)
 	}
 }

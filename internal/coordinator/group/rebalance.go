@@ -14,7 +14,8 @@ func (m *Machine) heard(g *group, member *member, now time.Time, out *coordinato
 
 // rebalance begins a join phase (prepareRebalance). The group is in another
 // state than preparing.
-func (m *Machine) rebalance(g *group, now time.Time, out *coordinator.Effects) {
+func (m *Machine) rebalance(g *group, why cause, now time.Time, out *coordinator.Effects) {
+	why.logRebalance(out, g, g.generation+1)
 	if g.state == completing {
 		for _, member := range g.order {
 			member.assignment = nil
@@ -72,6 +73,7 @@ func (m *Machine) completeJoin(g *group, now time.Time, out *coordinator.Effects
 	g.initial = false
 	for i := len(g.order) - 1; i >= 0; i-- {
 		if member := g.order[i]; member.join == nil && member.instance == nil {
+			member.cause(reasonJoinTimeout, nil).logRemoval(out, g)
 			out.Stop(sessionOf(g, member.id))
 			g.remove(member.id)
 		}
@@ -85,6 +87,7 @@ func (m *Machine) completeJoin(g *group, now time.Time, out *coordinator.Effects
 	if len(g.members) == 0 {
 		g.protocol, g.leader = "", ""
 		g.setState(empty, now)
+		out.Log("group is empty", "group", g.id, "generation", g.generation)
 		g.resubscribe()
 		out.Append(groupKey(g.id), groupValue(g, g.stateTime, nil))
 		return
@@ -131,15 +134,17 @@ func (m *Machine) syncPhaseOver(g *group, now time.Time, out *coordinator.Effect
 	for i := len(g.order) - 1; i >= 0; i-- {
 		member := g.order[i]
 		if _, ok := g.toSync[member.id]; ok {
+			member.cause(reasonSyncTimeout, nil).logRemoval(out, g)
 			out.Stop(sessionOf(g, member.id))
 			g.remove(member.id)
 		}
 	}
-	m.rebalance(g, now, out)
+	m.rebalance(g, cause{reason: reasonSyncTimeout}, now, out)
 }
 
 // removeMember takes out a member that has left or was not heard of.
-func (m *Machine) removeMember(g *group, member *member, now time.Time, out *coordinator.Effects) {
+func (m *Machine) removeMember(g *group, member *member, why cause, now time.Time, out *coordinator.Effects) {
+	why.logRemoval(out, g)
 	if member.join != nil {
 		out.ReplyNow(member.join, JoinError("", wire.UnknownMemberID))
 	}
@@ -151,7 +156,7 @@ func (m *Machine) removeMember(g *group, member *member, now time.Time, out *coo
 	}
 	switch g.state {
 	case stable, completing:
-		m.rebalance(g, now, out)
+		m.rebalance(g, why, now, out)
 	case preparing:
 		m.maybeCompleteJoin(g, now, out)
 	}

@@ -160,7 +160,7 @@ func decodeKey(b []byte) (k key, err error) {
 		return k, fmt.Errorf("%w: key version %d", errForeign, v)
 	}
 	if r.Err() != nil {
-		return k, fmt.Errorf("%w: a key that is cut short", errForeign)
+		return k, fmt.Errorf("%w: truncated key", errForeign)
 	}
 	return k, nil
 }
@@ -182,7 +182,7 @@ func decodeOffset(b []byte) (o offset, err error) {
 		o.expireTime = r.Int64()
 	}
 	if r.Err() != nil {
-		return o, fmt.Errorf("%w: an offset value that is cut short", errForeign)
+		return o, fmt.Errorf("%w: truncated offset value", errForeign)
 	}
 	return o, nil
 }
@@ -239,7 +239,7 @@ func decodeGroup(b []byte) (s stored, err error) {
 		s.members = append(s.members, m)
 	}
 	if r.Err() != nil {
-		return s, fmt.Errorf("%w: a group value that is cut short", errForeign)
+		return s, fmt.Errorf("%w: truncated group value", errForeign)
 	}
 	return s, nil
 }

@@ -16,8 +16,8 @@ package markers
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
@@ -38,7 +38,7 @@ type Options struct {
 	// Done is told, from any goroutine, that a transaction's markers are all
 	// written.
 	Done func(statePartition int32, id string, p coordinator.Producer)
-	// Pause is how long to wait after a refusal; KIP-98 leaves it to the broker.
+	// Pause is the first backoff after a failure; KIP-98 leaves it to the broker.
 	Pause  time.Duration
 	Logger *slog.Logger
 }
@@ -79,6 +79,11 @@ type ending struct {
 type brokerQueue struct {
 	parts   map[*ending][]wire.TopicPartition
 	working bool
+	fresh   chan struct{} // of capacity one: a new transaction ends the backoff
+
+	// Owned by the worker.
+	failures int // in a row
+	logged   time.Time
 }
 
 // goneAfter is how long a partition must be unknown to the cluster's metadata
@@ -112,7 +117,7 @@ func (m *Writer) Send(statePartition int32, s txn.Send) {
 		return
 	}
 	m.mu.pending[s.TransactionalID] = e
-	m.routeLocked(e, s.Partitions)
+	m.routeLocked(e, s.Partitions, nil)
 }
 
 // Forget drops what the coordinator of a partition of __transaction_state has
@@ -136,8 +141,9 @@ func (m *Writer) Close() {
 	m.running.Wait()
 }
 
-// routeLocked puts partitions into the queues of their leaders.
-func (m *Writer) routeLocked(e *ending, parts []wire.TopicPartition) {
+// routeLocked puts partitions into the queues of their leaders; from is the queue in
+// which they failed, or nil.
+func (m *Writer) routeLocked(e *ending, parts []wire.TopicPartition, from *brokerQueue) {
 	for _, p := range parts {
 		broker, known := m.o.Leader(p)
 		if !known || broker < 0 {
@@ -145,10 +151,16 @@ func (m *Writer) routeLocked(e *ending, parts []wire.TopicPartition) {
 		}
 		q := m.mu.queues[broker]
 		if q == nil {
-			q = &brokerQueue{parts: map[*ending][]wire.TopicPartition{}}
+			q = &brokerQueue{parts: map[*ending][]wire.TopicPartition{}, fresh: make(chan struct{}, 1)}
 			m.mu.queues[broker] = q
 		}
 		q.parts[e] = append(q.parts[e], p)
+		if q != from && q.working {
+			select {
+			case q.fresh <- struct{}{}:
+			default:
+			}
+		}
 		if !q.working && !m.mu.closed {
 			q.working = true
 			m.running.Go(func() { m.work(broker, q) })
@@ -168,6 +180,10 @@ func (m *Writer) work(broker int32, q *brokerQueue) {
 			}
 		}
 		clear(q.parts)
+		select {
+		case <-q.fresh: // is part of this request
+		default:
+		}
 		if len(all) == 0 || m.mu.closed {
 			q.working = false
 			delete(m.mu.queues, broker)
@@ -176,22 +192,28 @@ func (m *Writer) work(broker int32, q *brokerQueue) {
 		}
 		m.mu.Unlock()
 		if broker == nobody {
-			m.waitForLeaders(all, ends)
+			m.waitForLeaders(q, all, ends)
 			continue
 		}
 		codes, err := m.o.Write(m.ctx, broker, ends)
 		if err != nil {
-			m.o.Logger.Info("a broker wrote no transaction markers; trying again", "broker", broker, "err", err)
 			codes = nil
+		} else {
+			err = firstError(ends, codes)
 		}
-		m.written(all, ends, codes)
+		if err != nil {
+			m.backOff(broker, q, err)
+		} else {
+			q.failures = 0
+		}
+		m.settle(q, all, ends, codes)
 	}
 }
 
 // waitForLeaders looks again, after a pause, for who leads partitions that
 // nobody led; those that are gone need no marker.
-func (m *Writer) waitForLeaders(all []*ending, ends []End) {
-	m.rest()
+func (m *Writer) waitForLeaders(q *brokerQueue, all []*ending, ends []End) {
+	m.backOff(nobody, q, fmt.Errorf("%s: %w", ends[0].Partitions[0], wire.LeaderNotAvailable))
 	codes := make([][]wire.Code, len(ends))
 	for i, e := range ends {
 		codes[i] = make([]wire.Code, len(e.Partitions))
@@ -202,33 +224,48 @@ func (m *Writer) waitForLeaders(all []*ending, ends []End) {
 			}
 		}
 	}
-	m.settle(all, ends, codes)
+	m.settle(q, all, ends, codes)
 }
 
-func (m *Writer) rest() {
-	t := time.NewTimer(m.o.Pause)
+const (
+	maxBackoff    = 500 * time.Millisecond
+	quietFailures = 4 // this many in a row are normal during a leader change
+	logInterval   = time.Minute
+)
+
+// backOff waits after a failure, and logs one that lasts.
+func (m *Writer) backOff(broker int32, q *brokerQueue, cause error) {
+	t := time.NewTimer(min(m.o.Pause<<min(q.failures, 16), max(m.o.Pause, maxBackoff)))
 	defer t.Stop()
+	if q.failures++; q.failures > quietFailures && time.Since(q.logged) >= logInterval && m.ctx.Err() == nil {
+		q.logged = time.Now()
+		m.o.Logger.Warn("failed to write transaction markers; retrying with backoff", "broker", broker, "attempts", q.failures, "err", cause)
+	}
 	select {
 	case <-t.C:
+	case <-q.fresh:
 	case <-m.ctx.Done():
 	}
 }
 
-// written judges a broker's answer; nil codes are no answer.
-func (m *Writer) written(all []*ending, ends []End, codes [][]wire.Code) {
-	again := codes == nil
-	for i := range codes {
-		again = again || len(codes[i]) != len(ends[i].Partitions) || slices.ContainsFunc(codes[i], func(c wire.Code) bool { return c != wire.None })
+// firstError returns the first failure in a broker's response, or nil.
+func firstError(ends []End, codes [][]wire.Code) error {
+	for i, e := range ends {
+		for j, p := range e.Partitions {
+			if i >= len(codes) || j >= len(codes[i]) {
+				return fmt.Errorf("%s is missing from the response", p)
+			}
+			if codes[i][j] != wire.None {
+				return fmt.Errorf("%s: %w", p, codes[i][j])
+			}
+		}
 	}
-	if again {
-		m.rest()
-	}
-	m.settle(all, ends, codes)
+	return nil
 }
 
 // settle notes what is done, queues the rest again, and tells of transactions
 // that have ended.
-func (m *Writer) settle(all []*ending, ends []End, codes [][]wire.Code) {
+func (m *Writer) settle(from *brokerQueue, all []*ending, ends []End, codes [][]wire.Code) {
 	var over []*ending
 	m.mu.Lock()
 	for i, e := range all {
@@ -245,7 +282,7 @@ func (m *Writer) settle(all []*ending, ends []End, codes [][]wire.Code) {
 			case wire.None, wire.UnsupportedForMessageFormat: // the latter can't hold a transaction
 				delete(e.left, p)
 			case wire.InvalidProducerEpoch, wire.TransactionCoordinatorFenced, wire.ProducerFenced:
-				m.o.Logger.Warn("a transaction was ended by a later coordinator", "transactional_id", e.TransactionalID, "partition", p.String(), "code", code.String())
+				m.o.Logger.Warn("transaction marker fenced by a newer coordinator or producer epoch", "transactional_id", e.TransactionalID, "partition", p.String(), "code", code.String())
 				delete(m.mu.pending, e.TransactionalID)
 			default:
 				rest = append(rest, p)
@@ -259,7 +296,7 @@ func (m *Writer) settle(all []*ending, ends []End, codes [][]wire.Code) {
 			over = append(over, e)
 			continue
 		}
-		m.routeLocked(e, rest)
+		m.routeLocked(e, rest, from)
 	}
 	m.mu.Unlock()
 	for _, e := range over {

@@ -167,14 +167,16 @@ func (m *Machine) Expired(timer coordinator.Timer, now time.Time, out *coordinat
 	case timer.Kind == waitTimer:
 		t.giveUp(out)
 	case t.state == Ongoing:
-		m.fence(t, now, out)
+		m.fence(t, "transaction timeout", now, out)
 	}
 }
 
 // fence aborts an open transaction under a higher epoch, which nobody has, so
 // that its producer can't go on. Of the last epoch there is no higher one; the
 // transaction is aborted under it.
-func (m *Machine) fence(t *transaction, now time.Time, out *coordinator.Effects) {
+func (m *Machine) fence(t *transaction, reason string, now time.Time, out *coordinator.Effects) {
+	out.Log("aborting transaction", "transactional_id", t.id, "reason", reason, "producer_id", t.producer, "producer_epoch", t.epoch,
+		"timeout_ms", t.timeout, "age_ms", now.UnixMilli()-t.start, "partitions", len(t.partitions))
 	t.lastEpoch = noEpoch
 	s := t.stored
 	if s.epoch < math.MaxInt16 {
@@ -197,6 +199,7 @@ func (m *Machine) removeUnused(now time.Time, out *coordinator.Effects) {
 		switch t := m.ids[id]; t.state {
 		case Empty, CompleteCommit, CompleteAbort:
 			if now.UnixMilli()-t.update >= m.c.IDExpiration.Milliseconds() {
+				out.Log("transactional id expired", "transactional_id", id, "producer_id", t.producer)
 				out.Append(keyOf(id), nil)
 				out.Perform(Forgotten{t.producer})
 			}

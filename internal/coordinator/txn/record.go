@@ -125,7 +125,7 @@ func decodeValue(b []byte) (s stored, err error) {
 	s.update, s.start = r.Int64(), r.Int64()
 	switch {
 	case r.Err() != nil:
-		return s, fmt.Errorf("%w: a value that is cut short", errForeign)
+		return s, fmt.Errorf("%w: truncated value", errForeign)
 	case s.state < Empty || s.state > prepareEpochFence:
 		return s, fmt.Errorf("%w: state %d", errForeign, s.state)
 	}

@@ -53,7 +53,7 @@ func (m *Machine) Init(r Init, from coordinator.Caller, now time.Time, out *coor
 		refuse(wire.ConcurrentTransactions)
 		return
 	case t.state == Ongoing: // the client will ask again, and get the epoch after
-		m.fence(t, now, out)
+		m.fence(t, "producer fenced by InitProducerId", now, out)
 		refuse(wire.ConcurrentTransactions)
 		return
 	case t.epoch >= lastUsableEpoch && (!known || r.Known.Epoch == t.epoch):
