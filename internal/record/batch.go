@@ -367,7 +367,7 @@ func (b Batch) checkSize() error {
 		}
 	}
 	if len(b) < least {
-		return corrupt("record is corrupt: its size of %d bytes is below the least of %d", len(b), least)
+		return corrupt("record is corrupt: its size of %d bytes is below the minimum of %d", len(b), least)
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func (s *scratch) decompress(c Codec, magic int8, src []byte, limit int) ([]byte
 		return nil, invalid("unknown compression type %d", c)
 	}
 	if err != nil {
-		e := invalid("records can't be decompressed with %s: %v", c, err)
+		e := invalid("failed to decompress records with %s: %v", c, err)
 		e.cause = err
 		return nil, e
 	}

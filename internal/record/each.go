@@ -167,7 +167,7 @@ func checkHeaders(p []byte, at int, n int32) int {
 
 func badRecord(p []byte, at int, index int32) error {
 	if n, q := varint(p, at); q < 0 || n >= 0 && int(n) > len(p)-q {
-		return invalid("record %d goes beyond the end of its batch", index)
+		return invalid("record %d extends past the end of its batch", index)
 	}
-	return invalid("record %d has lengths that don't fit together", index)
+	return invalid("record %d has inconsistent field lengths", index)
 }

@@ -10,7 +10,7 @@ import (
 // ErrTorn is what a Splitter ends with when the bytes after the last whole
 // entry are the beginning of another one. Kafka ignores such a tail in a
 // request and cuts it from a log.
-var ErrTorn = errors.New("torn entry at the end of the set")
+var ErrTorn = errors.New("incomplete batch at the end of the record set")
 
 // ErrDecompressedTooLarge is wrapped by the error of a compressed entry that
 // grows beyond the limit that was given.

@@ -43,7 +43,7 @@ func parseLegacy(b Batch, r *Record) error {
 		r.Value, _, ok = legacyBytes(b, at)
 	}
 	if !ok {
-		return invalid("message at offset %d has lengths beyond its end", b.BaseOffset())
+		return invalid("message at offset %d has field lengths that exceed its size", b.BaseOffset())
 	}
 	r.Headers = Headers{}
 	r.Sequence = NoSequence

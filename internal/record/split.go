@@ -75,7 +75,7 @@ func EntrySize(p []byte) (int, error) {
 	}
 	length := int32(binary.BigEndian.Uint32(p[lengthAt:]))
 	if length < minEntryLengthV0 {
-		return 0, corrupt("entry length %d is below the least of %d", length, minEntryLengthV0)
+		return 0, corrupt("entry length %d is below the minimum of %d", length, minEntryLengthV0)
 	}
 	if int64(length)+entryOverhead > 1<<31-1 {
 		return 0, corrupt("entry length %d is too large", length)
@@ -91,10 +91,10 @@ func EntrySize(p []byte) (int, error) {
 	case 2:
 		least = minBatchLengthV2
 	default:
-		return 0, corrupt("entry has the unknown magic %d", int8(p[magicAt]))
+		return 0, corrupt("entry has unknown magic %d", int8(p[magicAt]))
 	}
 	if length < least {
-		return 0, corrupt("entry length %d is below the least of %d for magic %d", length, least, p[magicAt])
+		return 0, corrupt("entry length %d is below the minimum of %d for magic %d", length, least, p[magicAt])
 	}
 	return entryOverhead + int(length), nil
 }

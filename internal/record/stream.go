@@ -76,7 +76,7 @@ func (s *stream) Read(p []byte) (int, error) {
 }
 
 func (s *stream) broken(c Codec, cause error) error {
-	e := invalid("records can't be decompressed with %s: %v", c, cause)
+	e := invalid("failed to decompress records with %s: %v", c, cause)
 	e.cause = cause
 	return e
 }
@@ -140,16 +140,16 @@ func (w *walk) runStream(in *stream, count int32) error {
 		f := fields{in: in.buf}
 		n := f.varint()
 		if f.left < -5 {
-			return invalid("record %d goes beyond the end of its batch", i)
+			return invalid("record %d extends past the end of its batch", i)
 		}
 		if n < minRecordSize-1 {
-			return invalid("record %d has lengths that don't fit together", i)
+			return invalid("record %d has inconsistent field lengths", i)
 		}
 		f.left = int(n)
 		f.skip(1) // attributes
 		delta, offset := f.varlong(), f.varint()
 		if f.left >= 0 && offset != i {
-			return invalid("record %d has the offset delta %d", i, offset)
+			return invalid("record %d has unexpected offset delta %d", i, offset)
 		}
 		key := f.varint()
 		w.nullKey = w.nullKey || key < 0
@@ -167,9 +167,9 @@ func (w *walk) runStream(in *stream, count int32) error {
 		}
 		if f.left != 0 || headers != 0 {
 			if in.err != nil {
-				return invalid("record %d goes beyond the end of its batch", i)
+				return invalid("record %d extends past the end of its batch", i)
 			}
-			return invalid("record %d has lengths that don't fit together", i)
+			return invalid("record %d has inconsistent field lengths", i)
 		}
 		timestamp := w.baseTimestamp + delta
 		if timestamp > w.maxTimestamp {

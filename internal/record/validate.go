@@ -133,7 +133,7 @@ func validate(set []byte, o ValidateOptions) (Validated, error) {
 			ProducerID: NoProducerID, ProducerEpoch: NoProducerEpoch,
 			BaseSequence: NoSequence, LastSequence: NoSequence}, nil
 	case n > 1 && (first.Magic() >= 2 || source != None):
-		return Validated{}, invalid("a compressed or v2 set has more than one batch")
+		return Validated{}, invalid("a compressed or v2 record set has more than one batch")
 	case first.Magic() >= 2:
 		return validateV2(first, &o)
 	}
@@ -225,11 +225,11 @@ func checkHeader(b Batch, o *ValidateOptions) *Error {
 	count, delta := b.Count(), b.LastOffsetDelta()
 	switch {
 	case delta < 0:
-		return invalid("batch has the last offset delta %d", delta)
+		return invalid("batch has invalid last offset delta %d", delta)
 	case count <= 0:
-		return invalid("batch has the record count %d", count)
+		return invalid("batch has invalid record count %d", count)
 	case delta != count-1:
-		return invalid("last offset delta %d does not fit the record count %d", delta, count)
+		return invalid("last offset delta %d does not match the record count %d", delta, count)
 	case o.MaxRecords > 0 && int(count) > o.MaxRecords:
 		return invalid("batch of %d records exceeds the maximum of %d", count, o.MaxRecords)
 	case !b.Codec().Known():
@@ -480,7 +480,7 @@ func validateLegacy(set []byte, source Codec, o ValidateOptions) (Validated, err
 			j.check(index, r.Offset, r.Timestamp, r.Key != nil)
 			index++
 			if o.MaxRecords > 0 && builder.Count() >= o.MaxRecords {
-				return invalid("set exceeds the maximum of %d records", o.MaxRecords)
+				return invalid("record set exceeds the maximum of %d records", o.MaxRecords)
 			}
 			if j.total == 0 {
 				builder.Append(r.Timestamp, r.Key, r.Value)

@@ -131,7 +131,7 @@ func careful(p []byte, at int, i int32) (delta int64, keyed bool, next int, err 
 		return 0, false, 0, badRecord(p, at, i)
 	}
 	if offset != i {
-		return 0, false, 0, invalid("record %d has the offset delta %d", i, offset)
+		return 0, false, 0, invalid("record %d has unexpected offset delta %d", i, offset)
 	}
 	if n, q = varint(p, q); q < 0 || int(n) > len(p)-q {
 		return 0, false, 0, badRecord(p, at, i)

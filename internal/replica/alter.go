@@ -143,9 +143,9 @@ func (q *isrChanges) run(ctx context.Context) {
 func (q *isrChanges) tell(err error) {
 	switch {
 	case err != nil && !q.failing:
-		q.m.o.Logger.Warn("changes of the ISR can't be made; trying until they can", "err", err)
+		q.m.o.Logger.Warn("ISR update failed; retrying with backoff", "err", err)
 	case err == nil && q.failing:
-		q.m.o.Logger.Info("changes of the ISR can be made again")
+		q.m.o.Logger.Info("ISR updates resumed")
 	}
 	q.failing = err != nil
 }
@@ -168,7 +168,7 @@ func (q *isrChanges) ask(ctx context.Context, list []*isrChange) ([]*isrChange, 
 		return list, err
 	}
 	if code := wire.Code(answer.ErrorCode); code != wire.None {
-		return list, fmt.Errorf("the controller refuses: %w", code)
+		return list, fmt.Errorf("controller rejected AlterPartition: %w", code)
 	}
 	type key struct {
 		topic string

@@ -58,7 +58,7 @@ func (m *Manager) ApplyLeaderAndISR(r *kmsg.LeaderAndISRRequest) *kmsg.LeaderAnd
 func (m *Manager) applyLocked(topic string, id wire.UUID, s *kmsg.LeaderAndISRRequestTopicPartition) wire.Code {
 	tp := wire.TopicPartition{Topic: topic, Partition: s.Partition}
 	if s.Partition < 0 || s.Partition >= mostPartitions {
-		m.o.Logger.Warn("ignored a LeaderAndIsr request for a partition of an impossible number", "partition", tp.String())
+		m.o.Logger.Warn("ignoring LeaderAndIsr request with an invalid partition index", "partition", tp.String())
 		return wire.UnknownTopicOrPartition
 	}
 	p := m.Partition(tp)
@@ -69,7 +69,7 @@ func (m *Manager) applyLocked(topic string, id wire.UUID, s *kmsg.LeaderAndISRRe
 			return wire.KafkaStorageError
 		}
 		if has := p.log.TopicID(); !id.IsZero() && !has.IsZero() && has != id {
-			m.o.Logger.Error("a LeaderAndIsr request names another topic id than the log has",
+			m.o.Logger.Error("topic id in LeaderAndIsr request does not match the log",
 				"partition", tp.String(), "log", has.String(), "request", id.String())
 			return wire.InconsistentTopicID
 		}
@@ -77,13 +77,13 @@ func (m *Manager) applyLocked(topic string, id wire.UUID, s *kmsg.LeaderAndISRRe
 	}
 	switch {
 	case s.LeaderEpoch < epoch:
-		m.o.Logger.Info("ignored a LeaderAndIsr request of an older leader epoch",
+		m.o.Logger.Info("ignoring LeaderAndIsr request with a stale leader epoch",
 			"partition", tp.String(), "epoch", epoch, "request", s.LeaderEpoch)
 		return wire.StaleControllerEpoch
 	case s.LeaderEpoch == epoch && p != nil:
 		return m.sameEpochLocked(p, id)
 	case !slices.Contains(s.Replicas, m.o.BrokerID):
-		m.o.Logger.Warn("ignored a LeaderAndIsr request whose replicas do not name this broker",
+		m.o.Logger.Warn("ignoring LeaderAndIsr request: this broker is not a replica",
 			"partition", tp.String(), "replicas", s.Replicas)
 		return wire.UnknownTopicOrPartition
 	}
@@ -123,7 +123,7 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 	known := p != nil
 	if !known {
 		if err := m.offlineLocked(tp); err != nil && !s.IsNew {
-			m.o.Logger.Error("a partition is offline", "partition", tp.String(), "err", err)
+			m.o.Logger.Error("partition is offline", "partition", tp.String(), "err", err)
 			p = newPartition(m, tp, nil)
 			v.Role = Offline
 			p.view.Store(v)
@@ -140,7 +140,7 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 		}
 		log, err := m.openLocked(tp, id, c)
 		if err != nil {
-			m.o.Logger.Error("cannot open a partition's log", "partition", tp.String(), "err", err)
+			m.o.Logger.Error("failed to open partition log", "partition", tp.String(), "err", err)
 			return storage.Code(err)
 		}
 		p = newPartition(m, tp, log)
@@ -148,7 +148,7 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 	if err := p.become(v); errors.Is(err, storage.ErrOffline) { // that of a directory was told
 		return storage.Code(err)
 	} else if err != nil {
-		m.o.Logger.Error("cannot change a partition's role", "partition", tp.String(), "err", err)
+		m.o.Logger.Error("failed to change partition role", "partition", tp.String(), "err", err)
 		return storage.Code(err)
 	}
 	if !known {
@@ -169,7 +169,7 @@ func (m *Manager) offlineLocked(tp wire.TopicPartition) error {
 	log, known := m.o.Storage.Log(tp)
 	for _, d := range m.o.Storage.Dirs() {
 		if d.Err != nil && (!known || log.Dir() == d.Path) {
-			return fmt.Errorf("its log may lie in %s: %w", d.Path, d.Err)
+			return fmt.Errorf("its log may be in %s: %w", d.Path, d.Err)
 		}
 	}
 	return nil
@@ -267,7 +267,7 @@ func (m *Manager) stopLocked(tp wire.TopicPartition, epoch int32, del bool) wire
 	m.forgetLostLocked(tp)
 	// Also without a partition: a log that was left over from before a restart.
 	if err := m.o.Storage.Delete(tp); err != nil && storage.Code(err) != wire.NotLeaderOrFollower {
-		m.o.Logger.Error("cannot delete a partition's log", "partition", tp.String(), "err", err)
+		m.o.Logger.Error("failed to delete partition log", "partition", tp.String(), "err", err)
 		return storage.Code(err)
 	}
 	return wire.None

@@ -184,7 +184,7 @@ func (f *fetcher) listOffset(ctx context.Context, c *followed, timestamp int64) 
 	}
 	topics := answer.(*kmsg.ListOffsetsResponse).Topics
 	if len(topics) != 1 || len(topics[0].Partitions) != 1 {
-		return 0, fmt.Errorf("ListOffsets: %d topics in the answer for one", len(topics))
+		return 0, fmt.Errorf("ListOffsets: response has %d topics, expected 1", len(topics))
 	}
 	if code := wire.Code(topics[0].Partitions[0].ErrorCode); code != wire.None {
 		return 0, code

@@ -85,7 +85,7 @@ func (f *fetcher) fetch(ctx context.Context) error {
 	}
 	f.fetches.Add(1)
 	if f.failures > 0 {
-		f.m.o.Logger.Info("the leader answers again", "leader", f.key.leader, "tries", f.failures)
+		f.m.o.Logger.Info("fetch from leader resumed", "leader", f.key.leader, "attempts", f.failures)
 		f.failures = 0
 	}
 	return nil

@@ -148,7 +148,7 @@ func (f *fetcher) failed(err error) {
 	}
 	if f.failures++; f.failures == 1 || time.Since(f.logged) >= retryLogInterval {
 		f.logged = time.Now()
-		f.m.o.Logger.Warn("cannot fetch from a leader; trying again until it answers or another one leads", "leader", f.key.leader, "err", err)
+		f.m.o.Logger.Warn("fetch from leader failed; retrying with backoff", "leader", f.key.leader, "err", err)
 	}
 }
 
@@ -301,12 +301,12 @@ func (f *fetcher) refused(c *followed, err error) {
 		f.m.events.Warn("stopped replicating partition", "partition", c.p.TopicPartition.String(), "err", err)
 		f.park(c)
 	case errors.Is(err, errMoved):
-		log.Info("the log has moved; fetching from its end", "err", err)
+		log.Info("log end offset changed during fetch; retrying", "err", err)
 		f.rest(c)
 	default:
 		if (c.pauses < longPause || time.Since(c.logged) >= retryLogInterval) && !errors.Is(err, storage.ErrDiskFull) { // which storage logs once for all partitions
 			c.logged = time.Now()
-			log.Error("cannot write what the leader sent; trying until it can be", "err", err)
+			log.Error("follower failed to append or truncate; retrying with backoff", "err", err)
 		}
 		c.pauses = max(c.pauses, longPause)
 		f.rest(c)
@@ -388,7 +388,7 @@ func (f *fetcher) answered(c *followed, code wire.Code, d *copied) {
 		f.took(c, d)
 		return
 	case wire.FencedLeaderEpoch:
-		f.m.o.Logger.Debug("the leader has a newer epoch; waiting for the controller", "partition", c.p.TopicPartition.String(),
+		f.m.o.Logger.Debug("fetch fenced by a newer leader epoch; waiting for the controller", "partition", c.p.TopicPartition.String(),
 			"leader", f.key.leader, "epoch", c.epoch)
 		f.park(c)
 		return

@@ -10,9 +10,9 @@ import (
 
 var (
 	// errNotFollowing: the partition is not followed under this epoch any more.
-	errNotFollowing = errors.New("the partition is not followed in this leader epoch")
+	errNotFollowing = errors.New("not a follower in this leader epoch")
 	// errMoved: the log does not end where the fetch began.
-	errMoved = errors.New("the log has another end than the fetch was for")
+	errMoved = errors.New("log end offset does not match the fetch offset")
 )
 
 // following runs f while this broker follows in that leader epoch: a change of

@@ -52,7 +52,7 @@ func (d *directISR) write(ctx context.Context, list []*isrChange) (left []*isrCh
 			if readErr != nil { // it may be ours: nothing else would come of it
 				left, err = append(left, c), readErr
 			} else if !ours {
-				d.m.o.Logger.Info("the state of a partition has changed; waiting for the controller", "partition", c.p.TopicPartition.String(), "isr", c.isr)
+				d.m.o.Logger.Info("ISR change was based on stale state; waiting for the controller", "partition", c.p.TopicPartition.String(), "isr", c.isr)
 			}
 		case errors.Is(callErr, jute.ErrNoNode): // the topic is being deleted
 		default:
@@ -136,7 +136,7 @@ func (d *directISR) tell(ctx context.Context) {
 	if err == nil || ctx.Err() != nil {
 		return
 	}
-	d.m.o.Logger.Warn("the controller can't be told of changed ISRs; trying again", "err", err)
+	d.m.o.Logger.Warn("ISR change notification failed; retrying", "err", err)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.mu.changed == nil {

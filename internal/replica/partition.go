@@ -320,7 +320,7 @@ func (p *Partition) changed() {
 		// run will sync what an earlier one left in the page cache.
 		if p.log.CommitEnd() < p.log.EndOffset() {
 			if err := p.log.Flush(); err != nil {
-				p.m.o.Logger.Error("cannot sync a log that is led from now on", "partition", p.TopicPartition.String(), "err", err)
+				p.m.o.Logger.Error("fsync failed on becoming leader", "partition", p.TopicPartition.String(), "err", err)
 			}
 		}
 		p.advance(p.log.CommitEnd(), 0)

@@ -177,7 +177,7 @@ func (l *Log) appendFollowerLocked(set []byte, sum summary) (AppendInfo, error) 
 		return info, fmt.Errorf("%w: %s", ErrDiskFull, l.dir().path)
 	}
 	if end := l.tail.end.Load(); sum.first < end {
-		return info, fmt.Errorf("%w: the set begins at %d, the log ends at %d", ErrUnexpectedOffset, sum.first, end)
+		return info, fmt.Errorf("%w: first offset is %d, log end offset is %d", ErrUnexpectedOffset, sum.first, end)
 	}
 	if err := l.rollIfNeededLocked(len(set), sum); err != nil {
 		return info, err
@@ -466,7 +466,7 @@ func (l *Log) shouldRollLocked(seg *segment, c *config.Topic, size int64, sum su
 // segment's base. The file is made while mu is free and busy keeps appends out.
 func (l *Log) rollLocked(base, now int64) error {
 	if base <= l.active().base {
-		return fmt.Errorf("%w: a segment can't hold its offsets", ErrInvalidBatch)
+		return fmt.Errorf("%w: offset range overflows a segment", ErrInvalidBatch)
 	}
 	l.mu.busy = true
 	l.mu.Unlock()

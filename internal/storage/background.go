@@ -131,7 +131,7 @@ func (m *Manager) tidy(now time.Time) {
 			continue
 		}
 		if err := l.retain(now.UnixMilli()); err != nil {
-			m.o.Logger.Error("retention failed", "partition", l.tp.String(), "error", err)
+			m.o.Logger.Error("retention failed", "partition", l.tp.String(), "err", err)
 		}
 	}
 }

@@ -40,7 +40,7 @@ func checkpointLines(data []byte) ([]string, error) {
 	}
 	n, err := strconv.Atoi(strings.TrimSpace(lines[1]))
 	if err != nil || n != len(lines)-2 {
-		return nil, fmt.Errorf("%w: %d entries where %.20q are announced", errCheckpoint, len(lines)-2, lines[1])
+		return nil, fmt.Errorf("%w: %d entries, expected %.20q", errCheckpoint, len(lines)-2, lines[1])
 	}
 	return lines[2:], nil
 }

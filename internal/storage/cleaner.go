@@ -49,7 +49,7 @@ func newCleaner(m *Manager) *cleaner {
 const cleanRetry = time.Minute
 
 // errMoved: the log was truncated, deleted or closed under the cleaner.
-var errMoved = errors.New("the log was changed under the cleaner")
+var errMoved = errors.New("log changed during compaction")
 
 // configure puts the broker's settings in force, and begins the threads that it
 // asks for; they end when there are too many, or the manager stops.
@@ -127,9 +127,9 @@ func (k *cleaner) once(run *cleanerRun, now time.Time) bool {
 	switch {
 	case !bad:
 	case until.IsZero():
-		l.dir().log.Error("the cleaner leaves a partition alone from now on", "partition", l.tp.String(), "error", err)
+		l.dir().log.Error("compaction failed; partition is uncleanable until restart", "partition", l.tp.String(), "err", err)
 	default:
-		l.dir().log.Error("a partition could not be cleaned; it is tried again later", "partition", l.tp.String(), "after", cleanRetry, "error", err)
+		l.dir().log.Error("compaction failed; will retry", "partition", l.tp.String(), "retry_in", cleanRetry, "err", err)
 	}
 	return err == nil || bad
 }

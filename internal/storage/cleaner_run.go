@@ -105,8 +105,8 @@ func (r *cleanerRun) clean(job cleaning, now int64) error {
 		}
 		after += made.size.Load()
 	}
-	l.dir().events.Info("a log was compacted", "partition", l.tp.String(), "up to", end, "keys", r.keys.used,
-		"bytes before", before, "bytes after", after, "took", l.dir().now().Sub(began).Round(time.Millisecond))
+	l.dir().events.Info("compacted log", "partition", l.tp.String(), "end_offset", end, "keys", r.keys.used,
+		"bytes_before", before, "bytes_after", after, "duration", l.dir().now().Sub(began).Round(time.Millisecond))
 	return r.done(end)
 }
 
@@ -328,7 +328,7 @@ func (l *Log) dropCleaned() error {
 	for _, e := range entries {
 		if bytes.HasSuffix([]byte(e.Name()), []byte(cleanedSuffix)) {
 			if err := l.dir().fs.Remove(filepath.Join(l.folder(), e.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return fmt.Errorf("remove what the cleaner left: %w", err)
+				return fmt.Errorf("remove incomplete compaction output: %w", err)
 			}
 		}
 	}

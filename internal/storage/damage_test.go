@@ -375,7 +375,7 @@ func TestAMissingSegmentIsToldOf(t *testing.T) {
 					t.Fatal(len(got))
 				}
 			}
-			if n := strings.Count(lines.String(), "offsets have no records"); n != 1 {
+			if n := strings.Count(lines.String(), "offset gap in log"); n != 1 {
 				t.Fatalf("told %d times:\n%s", n, &lines)
 			}
 			must(t, m.Close())

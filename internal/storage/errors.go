@@ -16,11 +16,11 @@ var (
 	// back, or a sync) and serves no more until the broker starts again.
 	ErrOffline = errors.New("log directory is offline")
 	// ErrDiskFull: the disk of the log directory is almost full.
-	ErrDiskFull = errors.New("the disk is full")
+	ErrDiskFull = errors.New("disk is full")
 	// ErrOffsetOutOfRange: the offset lies below the start or beyond the end.
 	ErrOffsetOutOfRange = errors.New("offset out of range")
 	// ErrUnexpectedOffset: a follower's append does not continue the log.
-	ErrUnexpectedOffset = errors.New("offsets do not continue the log")
+	ErrUnexpectedOffset = errors.New("unexpected append offset")
 	// ErrBatchTooLarge: the set is larger than segment.bytes.
 	ErrBatchTooLarge = errors.New("record set is larger than a segment")
 	// ErrOutOfOrderSequence: an idempotent producer left a gap, or repeats a
@@ -29,13 +29,13 @@ var (
 	// ErrProducerFenced: the producer's epoch is older than one seen.
 	ErrProducerFenced = errors.New("producer epoch is fenced")
 	// ErrInvalidTxnState: a batch does not fit the producer's transaction.
-	ErrInvalidTxnState = errors.New("batch does not fit the transaction's state")
+	ErrInvalidTxnState = errors.New("invalid transaction state for batch")
 	// ErrCoordinatorFenced: a transaction marker from an older coordinator.
 	ErrCoordinatorFenced = errors.New("transaction coordinator epoch is fenced")
 	// ErrInvalidBatch: a set that no validation can have passed.
 	ErrInvalidBatch = errors.New("malformed record set")
 	// ErrInconsistentTopicID: the folder belongs to another topic of the name.
-	ErrInconsistentTopicID = errors.New("partition folder holds another topic id")
+	ErrInconsistentTopicID = errors.New("inconsistent topic id")
 	// ErrExists: the partition exists already.
 	ErrExists = errors.New("partition exists")
 	// ErrNotFound: no such partition here.
@@ -47,7 +47,7 @@ var (
 	// ErrNoSuchDir: the broker has no log directory of this name.
 	ErrNoSuchDir = errors.New("no such log directory")
 	// ErrMeta: meta.properties is damaged or belongs to somebody else.
-	ErrMeta = errors.New("meta.properties does not fit")
+	ErrMeta = errors.New("invalid meta.properties")
 )
 
 // CorruptionError says where stored bytes are not what was written.

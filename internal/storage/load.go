@@ -100,7 +100,7 @@ func (l *Log) loadHeld() error {
 		}
 		intact = end == l.found.recovery
 		if !intact {
-			l.dir().log.Warn("the log does not end where the clean stop said; it is checked", "partition", l.tp.String(), "end", end, "expected", l.found.recovery)
+			l.dir().log.Warn("log end offset changed since clean shutdown; recovering log", "partition", l.tp.String(), "log_end_offset", end, "expected", l.found.recovery)
 		}
 	}
 	if !intact {
@@ -181,7 +181,7 @@ func (l *Log) readFolder() (folder, error) {
 			} else if offset, ok := parseOffsetName(name, snapshotSuffix); ok {
 				f.snapshots = append(f.snapshots, offset)
 			} else if strings.HasSuffix(name, logSuffix) {
-				l.dir().log.Warn("a file is left alone: a segment's name is its first offset in 20 digits", "folder", l.folder(), "file", name)
+				l.dir().log.Warn("ignoring file: a segment's name is its base offset in 20 digits", "path", l.folder(), "file", name)
 			}
 		}
 	}
@@ -198,7 +198,7 @@ func (l *Log) readFolder() (folder, error) {
 		}
 	}
 	if len(lone) > 0 {
-		l.dir().log.Warn("indexes without a segment are removed", "partition", l.tp.String(), "files", lone)
+		l.dir().log.Warn("removed orphaned index files", "partition", l.tp.String(), "files", lone)
 	} else if !wasCopy {
 		return f, nil
 	}
@@ -239,14 +239,14 @@ func (l *Log) finishSwaps(f *folder) error {
 			return err
 		}
 		if next < 0 && slices.Contains(f.bases, base) {
-			l.dir().log.Error("what the cleaner left holds no batch; the segment that it was to replace stays", "partition", l.tp.String(), "file", name)
+			l.dir().log.Error("swap file has no valid batch; keeping the original segment", "partition", l.tp.String(), "file", name)
 			f.doomed = append(f.doomed, name)
 			continue
 		}
 		kept := f.bases[:0]
 		for _, b := range f.bases {
 			if b >= base && b < next || b == base {
-				l.dir().log.Warn("a segment was replaced by the cleaner's output that a crash left behind", "partition", l.tp.String(), "segment", b)
+				l.dir().log.Warn("completing interrupted compaction; replacing segment", "partition", l.tp.String(), "segment", b)
 				if err := l.removeFiles(b, logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix); err != nil {
 					return err
 				}
@@ -429,7 +429,7 @@ func (s *segment) readFirstTimestamp(ref *FileRef, buf []byte) {
 func (l *Log) applyStart(segs []*segment, end int64) ([]*segment, int64, error) {
 	start := max(l.found.start, segs[0].base)
 	if start > end {
-		l.dir().log.Warn("the log start offset lies beyond the end; the log begins anew there", "partition", l.tp.String(), "start", start, "end", end)
+		l.dir().log.Warn("log start offset is beyond the log end; deleting all segments", "partition", l.tp.String(), "log_start_offset", start, "log_end_offset", end)
 		for _, s := range segs {
 			s.close()
 			if _, err := s.markDeleted(l.dir().fs); err != nil {
@@ -464,7 +464,7 @@ func (l *Log) loadEpochs() (lost bool, err error) {
 	}
 	if err := l.epochs.parse(data); err != nil {
 		l.epochs.markSaved([]epochStart{{epoch: -1}}, false) // the file holds something else
-		l.dir().log.Warn("leader-epoch-checkpoint is damaged; it is rebuilt from the batches", "partition", l.tp.String(), "error", err)
+		l.dir().log.Warn("corrupt leader-epoch-checkpoint; rebuilding it from the log", "partition", l.tp.String(), "err", err)
 		return true, nil
 	}
 	return l.epochs.latest() < 0, nil
@@ -518,7 +518,7 @@ func (l *Log) eachBatch(segs []*segment, from int64, f func(*segment, *scanner) 
 		err := s.eachBatch(from, *buf, f)
 		var damage *CorruptionError
 		if errors.As(err, &damage) || ofDisk(err) { // one file costs no more than it holds
-			l.dir().log.Error("a segment below the recovery point is damaged or can't be read; reads of it will fail", "partition", l.tp.String(), "error", err)
+			l.dir().log.Error("corrupt or unreadable segment below the recovery point; reads of it will fail", "partition", l.tp.String(), "err", err)
 		} else if err != nil {
 			return err
 		}

@@ -30,7 +30,7 @@ func (l *Log) loadProducers(snapshots []int64, segs []*segment, end int64, intac
 				intact = false
 				break
 			}
-			l.dir().log.Warn("a producer snapshot is damaged; an older one is used", "file", name, "error", err)
+			l.dir().log.Warn("corrupt producer snapshot; using an older one", "file", name, "err", err)
 		}
 		if err := l.dir().fs.Remove(name); err != nil {
 			return nil, err
@@ -104,7 +104,7 @@ func (l *Log) loadTxnsHeld(segs []*segment, s *segment) error {
 	if !errors.Is(err, errTxnIndex) {
 		return err
 	}
-	l.dir().log.Warn("a transaction index is damaged; it is rebuilt from the batches", "error", err)
+	l.dir().log.Warn("corrupt transaction index; rebuilding it from the log", "err", err)
 	p, _, err := l.producersAt(segs, s.base)
 	if err != nil {
 		return err

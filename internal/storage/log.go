@@ -422,7 +422,7 @@ func (l *Log) TopicID() wire.UUID {
 	if errors.As(err, &failed) && !errors.Is(err, vfs.ErrTooLong) {
 		l.dir().fail(err) // else the log of a deleted topic could pass for that of another
 	} else if err != nil {
-		l.dir().log.Warn("partition.metadata can't be read; it counts as missing", "partition", l.tp.String(), "error", err)
+		l.dir().log.Warn("ignoring corrupt partition.metadata", "partition", l.tp.String(), "err", err)
 	}
 	l.topicID.CompareAndSwap(nil, &id)
 	return *l.topicID.Load()
@@ -436,7 +436,7 @@ func (l *Log) SetTopicID(id wire.UUID) error {
 		return nil
 	}
 	if !has.IsZero() {
-		return fmt.Errorf("%w: %s is topic %s, not %s. If its records are to go on in the topic, remove partition.metadata in it; else move it away; then start the broker again", ErrInconsistentTopicID, l.folder(), has, id)
+		return fmt.Errorf("%w: %s has topic id %s, expected %s. To keep its records in the topic, remove its partition.metadata; otherwise move the directory away. Then restart the broker", ErrInconsistentTopicID, l.folder(), has, id)
 	}
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()

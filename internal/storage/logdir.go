@@ -94,10 +94,10 @@ func (d *logDir) fail(cause error) {
 		return
 	}
 	if errors.Is(cause, fs.ErrPermission) {
-		cause = fmt.Errorf("%w: the directory and all in it have to belong to the user that runs the broker, whose id is %d", cause, os.Getuid())
+		cause = fmt.Errorf("%w: the directory and its contents must belong to the user that runs the broker (uid %d)", cause, os.Getuid())
 	}
 	if d.failure.CompareAndSwap(nil, &cause) {
-		d.log.Error("log directory goes offline; its partitions are served no more until the broker starts again", "dir", d.path, "error", cause)
+		d.log.Error("log directory is offline until the broker restarts", "dir", d.path, "err", cause)
 		d.poke()
 	}
 }
@@ -121,8 +121,8 @@ const complaintEvery = 10 * time.Second
 
 // What is complained of.
 const (
-	cannotWrite = "cannot write to a partition; its producers are told to try again"
-	cannotRead  = "cannot read from a partition; who asks is told so"
+	cannotWrite = "partition write failed; producers will retry"
+	cannotRead  = "partition read failed"
 )
 
 // complaint is when something was last logged, and how often it was not since.
@@ -151,7 +151,7 @@ func (d *logDir) complain(what string, tp wire.TopicPartition, cause error) {
 	}
 	d.mu.Unlock()
 	if say {
-		d.log.Error(what, "partition", tp.String(), "dir", d.path, "error", cause, "not_logged_before", last.hidden)
+		d.log.Error(what, "partition", tp.String(), "dir", d.path, "err", cause, "suppressed", last.hidden)
 	}
 }
 
@@ -228,7 +228,7 @@ func (d *logDir) work(o *Options) {
 				o.OnEndCorrected(l.tp)
 			}
 			if err := l.checkpoint(); err != nil && d.online() && !errors.Is(err, ErrClosed) {
-				d.log.Error("sync failed", "partition", l.tp.String(), "error", err)
+				d.log.Error("fsync failed", "partition", l.tp.String(), "err", err)
 			}
 		}
 	}
@@ -263,7 +263,7 @@ func (d *logDir) removeDue(now time.Time) {
 	d.mu.Unlock()
 	for _, path := range due {
 		if err := d.fs.RemoveAll(path); err != nil {
-			d.log.Warn("could not remove what was deleted", "path", path, "error", err)
+			d.log.Warn("failed to remove deleted file", "path", path, "err", err)
 		}
 	}
 }
@@ -271,7 +271,7 @@ func (d *logDir) removeDue(now time.Time) {
 func lockDir(fsys vfs.FS, path string) (io.Closer, error) {
 	lock, err := fsys.Lock(filepath.Join(path, lockFile))
 	if errors.Is(err, vfs.ErrLocked) {
-		err = fmt.Errorf("log directory %s is in use: log.dirs names it twice, or another broker (ours or Apache Kafka) holds %s: %w", path, lockFile, err)
+		err = fmt.Errorf("log directory %s is in use: log.dirs names it twice, or another broker (Barnabas or Apache Kafka) holds %s: %w", path, lockFile, err)
 	}
 	return lock, err
 }
@@ -385,7 +385,7 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 		*c = offsetCheckpoint{fs: d.fs, path: filepath.Join(d.path, name)}
 		offsets, err := c.read()
 		if errors.Is(err, errCheckpoint) {
-			d.log.Warn("a checkpoint is damaged; what it said is worked out from the logs", "error", err)
+			d.log.Warn("corrupt checkpoint file; rebuilding it from the logs", "err", err)
 			return nil, false, nil
 		}
 		return offsets, true, err
@@ -423,9 +423,9 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 			here[future] = true
 			f.futures = append(f.futures, name)
 		case strings.HasSuffix(name, futureDirSuffix), strings.HasSuffix(name, strayDirSuffix):
-			d.log.Warn("folder is left alone", "dir", d.path, "folder", name)
+			d.log.Warn("ignoring directory of a stray or future replica", "dir", d.path, "path", name)
 		case name != "lost+found":
-			d.log.Warn("folder is left alone: its name is no partition's, which is TOPIC-NUMBER", "dir", d.path, "folder", name)
+			d.log.Warn("ignoring directory: name is not TOPIC-PARTITION", "dir", d.path, "path", name)
 		}
 	}
 	for _, offsets := range []map[wire.TopicPartition]int64{f.recovery, f.starts, f.hws, f.cleaned} {
@@ -445,7 +445,7 @@ func (d *logDir) isFolder(e fs.DirEntry) bool {
 	}
 	info, err := d.fs.Stat(filepath.Join(d.path, e.Name()))
 	if err != nil {
-		d.log.Warn("a link is left alone", "dir", d.path, "name", e.Name(), "error", err)
+		d.log.Warn("ignoring broken symbolic link", "dir", d.path, "name", e.Name(), "err", err)
 		return false
 	}
 	d.links = d.links || info.IsDir()

@@ -295,7 +295,7 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 		return l, l.SetTopicID(id)
 	}
 	if !mayBeFolder(tp) {
-		return nil, fmt.Errorf("%w: %.300q can't be a folder's name", wire.InvalidTopicException, tp.String())
+		return nil, fmt.Errorf("%w: %.300q is not a valid directory name", wire.InvalidTopicException, tp.String())
 	}
 	m.mu.RLock()
 	d := m.mu.preferred[tp]
@@ -316,7 +316,7 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 	}
 	l, err := newEmptyLog(tp, home{d, filepath.Join(d.path, tp.String())}, id, c)
 	if errors.Is(err, fs.ErrExist) { // somebody else has made it since the start
-		return nil, fmt.Errorf("%w; it is no log that this broker knows: move it away, or start the broker again to have it loaded", err)
+		return nil, fmt.Errorf("%w; the directory appeared after startup: move it away, or restart the broker to load it", err)
 	}
 	if err != nil {
 		d.fail(err)
@@ -474,7 +474,7 @@ func (m *Manager) closeDir(d *logDir) error {
 		}
 	}
 	if !d.online() && d.wasTold() { // known before the stop, and no failure of it
-		d.log.Warn("an offline log dir gets no clean mark", "dir", d.path)
+		d.log.Warn("skipping clean shutdown marker for offline log directory", "dir", d.path)
 		return nil
 	}
 	if !d.online() {
@@ -485,7 +485,7 @@ func (m *Manager) closeDir(d *logDir) error {
 	}
 	for _, l := range d.logs() {
 		if l.dir() == d && l.state.Load() == broken {
-			return fmt.Errorf("no clean mark for %s: %w", d.path, *l.failure.Load())
+			return fmt.Errorf("no clean shutdown marker for %s: %w", d.path, *l.failure.Load())
 		}
 	}
 	if !m.good {

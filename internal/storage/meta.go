@@ -31,7 +31,7 @@ const (
 	metaClusterID = "cluster.id"
 )
 
-const restoreMeta = "Restore it, or remove it: it is written anew from broker.id and the cluster's id"
+const restoreMeta = "Restore it, or remove it: it is re-created from broker.id and the cluster id"
 
 // readMeta returns nil without an error when there is no file.
 func readMeta(fsys vfs.FS, dir string) (metaProperties, error) {
@@ -58,15 +58,15 @@ func readMeta(fsys vfs.FS, dir string) (metaProperties, error) {
 	}
 	switch v, ok := m[metaVersion]; {
 	case !ok:
-		return nil, fmt.Errorf("%w: %s has no version: it is damaged. %s", ErrMeta, path, restoreMeta)
+		return nil, fmt.Errorf("%w: %s has no version: the file is corrupt. %s", ErrMeta, path, restoreMeta)
 	case v == "1":
-		return nil, fmt.Errorf("%w: %s has version 1: the folder belongs to a cluster in KRaft mode. Use other log.dirs, and copy its topics with MirrorMaker", ErrMeta, path)
+		return nil, fmt.Errorf("%w: %s has version 1: the directory belongs to a cluster in KRaft mode. Use other log.dirs, and copy its topics with MirrorMaker", ErrMeta, path)
 	case v != "0":
 		return nil, fmt.Errorf("%w: %s has the unknown version %.20q. %s", ErrMeta, path, v, restoreMeta)
 	}
 	if id, ok := m[metaBrokerID]; ok {
 		if n, err := strconv.ParseInt(id, 10, 32); err != nil || n < 0 {
-			return nil, fmt.Errorf("%w: %s: broker.id is %.40q: it is damaged. %s", ErrMeta, path, id, restoreMeta)
+			return nil, fmt.Errorf("%w: %s: broker.id is %.40q: the file is corrupt. %s", ErrMeta, path, id, restoreMeta)
 		}
 	}
 	return m, nil
@@ -85,22 +85,22 @@ func (m metaProperties) identity() Identity {
 func checkMeta(dir string, found Identity, o *Options) error {
 	path := filepath.Join(dir, metaFile)
 	if found.BrokerID >= 0 && found.BrokerID != o.BrokerID {
-		return fmt.Errorf("%w: %s says broker.id %d, this broker is %d. "+
-			"Either broker.id was changed: set it back to %d; or log.dirs names another broker's folder. "+
-			"If the folder is to change hands for good, with its records, remove %s",
+		return fmt.Errorf("%w: %s has broker.id %d, expected %d. "+
+			"Either broker.id was changed: set it back to %d; or log.dirs names another broker's directory. "+
+			"To give the directory and its records to this broker permanently, remove %s",
 			ErrMeta, path, found.BrokerID, o.BrokerID, found.BrokerID, path)
 	}
 	if found.ClusterID == "" || o.ClusterID == "" || found.ClusterID == o.ClusterID {
 		return nil
 	}
 	who := "Either ZooKeeper lost its data and made a new cluster (restore it, or point zookeeper.connect at the right one), " +
-		"or log.dirs names a folder of another cluster (point it at the right one)"
+		"or log.dirs names a directory of another cluster (point it at the right one)"
 	if o.ClusterCreated {
 		who = "ZooKeeper had no /cluster/id, so ZooKeeper is the store that was reset (or zookeeper.connect or its chroot is wrong), while the log directory has kept its data. " +
 			"Restore ZooKeeper's data and start again"
 	}
-	return fmt.Errorf("%w: %s says cluster.id %s, ZooKeeper says %s. %s. "+
-		"To bring this folder's records into the cluster that ZooKeeper has now, remove %s: topics of the same name and id go on where they were",
+	return fmt.Errorf("%w: %s has cluster.id %s, but ZooKeeper has %s. %s. "+
+		"To join the cluster now in ZooKeeper with this directory, remove %s: topics with the same name and id keep their records",
 		ErrMeta, path, found.ClusterID, o.ClusterID, who, path)
 }
 
@@ -158,10 +158,10 @@ func ReadIdentity(fsys vfs.FS, dirs []string) (Identity, error) {
 		}
 		found := m.identity()
 		if found.BrokerID >= 0 && id.BrokerID >= 0 && found.BrokerID != id.BrokerID {
-			return Identity{BrokerID: -1}, fmt.Errorf("%w: log directories of different brokers: %s says broker.id %d, %s says %d", ErrMeta, idFrom, id.BrokerID, dir, found.BrokerID)
+			return Identity{BrokerID: -1}, fmt.Errorf("%w: log directories of different brokers: %s has broker.id %d, %s has %d", ErrMeta, idFrom, id.BrokerID, dir, found.BrokerID)
 		}
 		if found.ClusterID != "" && id.ClusterID != "" && found.ClusterID != id.ClusterID {
-			return Identity{BrokerID: -1}, fmt.Errorf("%w: log directories of different clusters: %s says cluster.id %s, %s says %s", ErrMeta, clusterFrom, id.ClusterID, dir, found.ClusterID)
+			return Identity{BrokerID: -1}, fmt.Errorf("%w: log directories of different clusters: %s has cluster.id %s, %s has %s", ErrMeta, clusterFrom, id.ClusterID, dir, found.ClusterID)
 		}
 		if found.BrokerID >= 0 {
 			id.BrokerID, idFrom = found.BrokerID, dir

@@ -99,7 +99,7 @@ func (m *Manager) Move(tp wire.TopicPartition, dir string) error {
 		d.fail(err)
 		return err
 	}
-	m.o.Logger.Info("a partition is being moved to another log directory", "partition", tp.String(), "from", l.dir().path, "to", d.path)
+	m.o.Logger.Info("moving partition to another log directory", "partition", tp.String(), "from", l.dir().path, "to", d.path)
 	m.beginMove(l, c)
 	return nil
 }
@@ -127,20 +127,20 @@ func (m *Manager) resumeMoves() {
 		l, ok := m.mu.logs[c.tp]
 		if !ok {
 			c.dir().left[c.tp] = true
-			m.o.Logger.Warn("a folder is left alone: it is a copy of a log that is in none of the log directories that are online", "folder", c.folder())
+			m.o.Logger.Warn("ignoring future replica: its log is in no online log directory", "path", c.folder())
 			continue
 		}
 		if m.mu.moves[c.tp] != nil || l.dir() == c.dir() {
 			c.dir().left[c.tp] = true
-			m.o.Logger.Warn("a folder is left alone: another copy of the log is under way, or the log is here already", "folder", c.folder())
+			m.o.Logger.Warn("ignoring future replica: another move is in progress or the log is already here", "path", c.folder())
 			continue
 		}
 		if id := c.TopicID(); !id.IsZero() && id != l.TopicID() {
-			m.o.Logger.Warn("a copy is removed: it is of a deleted topic of the same name", "folder", c.folder())
+			m.o.Logger.Warn("removing future replica of a deleted topic", "path", c.folder())
 			c.discardCopy()
 			continue
 		}
-		m.o.Logger.Info("a partition is being moved to another log directory, where the last run stopped", "partition", c.tp.String(), "from", l.dir().path, "to", c.dir().path)
+		m.o.Logger.Info("resuming partition move to another log directory", "partition", c.tp.String(), "from", l.dir().path, "to", c.dir().path)
 		m.beginMove(l, c)
 	}
 	m.found = nil
@@ -231,7 +231,7 @@ func (m *Manager) runMove(mv *move) {
 			m.stuckMove(mv, err)
 			return
 		case done:
-			m.o.Logger.Info("a partition has moved to another log directory", "partition", tp, "dir", mv.log.dir().path)
+			m.o.Logger.Info("moved partition to another log directory", "partition", tp, "dir", mv.log.dir().path)
 			return
 		}
 		if !m.pace.wait(n, wait, m.o.Now, m.stop, mv.stop) {
@@ -270,8 +270,8 @@ func (m *Manager) stuckMove(mv *move, err error) {
 	default:
 	}
 	mv.stuck.Store(true)
-	m.o.Logger.Error("a partition can't be moved to another log directory; a restart, or another AlterReplicaLogDirs, tries again",
-		"partition", mv.log.tp.String(), "from", mv.log.dir().path, "to", mv.copy.dir().path, "error", err)
+	m.o.Logger.Error("failed to move partition to another log directory; restart or send AlterReplicaLogDirs to retry",
+		"partition", mv.log.tp.String(), "from", mv.log.dir().path, "to", mv.copy.dir().path, "err", err)
 	if !mv.copy.dir().online() {
 		m.forgetMove(mv)
 	}

@@ -188,7 +188,7 @@ func (m *Manager) settleCopy(a, b *Log) (stays *Log, err error) {
 	case errB != nil:
 		return a, nil
 	case copyA == copyB:
-		return nil, fmt.Errorf("%w: %s lies in two log directories, %s and %s: move one of the folders away", ErrExists, a.tp, a.dir().path, b.dir().path)
+		return nil, fmt.Errorf("%w: %s is in two log directories, %s and %s: move one of the copies away", ErrExists, a.tp, a.dir().path, b.dir().path)
 	}
 	if copyA {
 		a, b = b, a
@@ -208,8 +208,8 @@ func (m *Manager) hideCopies() {
 		if is, err := l.isCopy(); err != nil || !is {
 			continue
 		}
-		m.o.Logger.Error("a partition is offline: a disk failed while it was moved here, and its log may lie in the log directory that is offline. "+
-			"If that one is lost for good, take it out of log.dirs", "partition", tp.String(), "dir", l.dir().path)
+		m.o.Logger.Error("partition is offline: a disk failed during its move, and its log may be in the offline log directory. "+
+			"If that directory is permanently lost, remove it from log.dirs", "partition", tp.String(), "dir", l.dir().path)
 		delete(m.mu.logs, tp)
 		m.hidden = append(m.hidden, l)
 	}

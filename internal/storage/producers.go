@@ -120,16 +120,16 @@ func (p *producers) check(b record.Batch, m marker, origin Origin, verified int6
 		return nil // an unknown producer may start anywhere (KIP-360)
 	}
 	if epoch < e.epoch {
-		return fmt.Errorf("%w: producer %d has epoch %d, the batch %d", ErrProducerFenced, id, e.epoch, epoch)
+		return fmt.Errorf("%w: producer %d has epoch %d, the batch has %d", ErrProducerFenced, id, e.epoch, epoch)
 	}
 	if b.Control() {
 		if m.kind >= 0 && m.coordinatorEpoch < e.coordinatorEpoch {
-			return fmt.Errorf("%w: producer %d: %d is known, the marker has %d", ErrCoordinatorFenced, id, e.coordinatorEpoch, m.coordinatorEpoch)
+			return fmt.Errorf("%w: producer %d: current epoch is %d, the marker has %d", ErrCoordinatorFenced, id, e.coordinatorEpoch, m.coordinatorEpoch)
 		}
 		return nil
 	}
 	if verified > 0 && e.txnFirst < 0 && e.markedUpTo >= verified {
-		return fmt.Errorf("%w: the transaction of producer %d ended meanwhile", ErrInvalidTxnState, id)
+		return fmt.Errorf("%w: the transaction of producer %d has already ended", ErrInvalidTxnState, id)
 	}
 	if origin == Client {
 		if err := e.checkSequence(b); err != nil {

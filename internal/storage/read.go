@@ -108,7 +108,7 @@ func (l *Log) waitForMaintenance() error {
 
 // missing is the error of a segment that is published, but not on the disk.
 func (l *Log) missing(offset int64) error {
-	return &CorruptionError{Path: l.folder(), Segment: -1, Offset: offset, Cause: errors.New("a segment's file has gone")}
+	return &CorruptionError{Path: l.folder(), Segment: -1, Offset: offset, Cause: errors.New("segment file is missing")}
 }
 
 func (l *Log) read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, error) {

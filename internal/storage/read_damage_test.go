@@ -44,7 +44,7 @@ func TestAnUnreadableSegmentIsToldOf(t *testing.T) {
 		t.Errorf("told %d times:\n%s", n, &lines)
 	}
 	c.advance(complaintEvery)
-	if _, err := l.Read(s.bases[1], 1000, s.end, true); err == nil || !strings.Contains(lines.String(), "not_logged_before=2") {
+	if _, err := l.Read(s.bases[1], 1000, s.end, true); err == nil || !strings.Contains(lines.String(), "suppressed=2") {
 		t.Errorf("%v, told:\n%s", err, &lines)
 	}
 }

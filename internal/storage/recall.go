@@ -45,7 +45,7 @@ func (l *Log) recallLocked() {
 	l.mu.Unlock()
 	found, err := l.producersBefore(segs, p.snapshot)
 	if err != nil {
-		l.dir().log.Warn("cannot read the batches that a producer snapshot leaves out", "partition", l.tp.String(), "error", err)
+		l.dir().log.Warn("failed to read earlier batches for duplicate detection", "partition", l.tp.String(), "err", err)
 	}
 	l.mu.Lock()
 	l.mu.busy = false

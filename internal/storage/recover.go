@@ -39,7 +39,7 @@ func (m *Manager) recoverAll() {
 		return
 	}
 	began := m.o.Now()
-	m.o.Logger.Info("logs are checked: the last stop was not clean, or their folders have changed since", "logs", len(todo))
+	m.o.Logger.Info("recovering logs after unclean shutdown or external changes", "logs", len(todo))
 	workers := max(runtime.GOMAXPROCS(0), m.o.Config.Int("num.recovery.threads.per.data.dir")*len(m.dirs))
 	var next, done atomic.Int64
 	var wg, telling sync.WaitGroup
@@ -49,7 +49,7 @@ func (m *Manager) recoverAll() {
 		wg.Go(func() {
 			for i := int(next.Add(1)) - 1; i < len(todo); i = int(next.Add(1)) - 1 {
 				if err := todo[i].ready(); err != nil && !errors.Is(err, ErrOffline) { // that of a directory was told
-					m.o.Logger.Error("a log could not be recovered", "partition", todo[i].tp.String(), "error", err)
+					m.o.Logger.Error("log recovery failed", "partition", todo[i].tp.String(), "err", err)
 				}
 				done.Add(1)
 			}
@@ -59,7 +59,7 @@ func (m *Manager) recoverAll() {
 	close(over)
 	telling.Wait()
 	syncRecovered(todo)
-	m.o.Logger.Info("logs are checked", "done", len(todo), "took", m.o.Now().Sub(began).Round(time.Millisecond))
+	m.o.Logger.Info("log recovery completed", "logs", len(todo), "duration", m.o.Now().Sub(began).Round(time.Millisecond))
 }
 
 // syncRecovered syncs the logs of which only what is on the disk counts as replicated:
@@ -101,8 +101,8 @@ func (m *Manager) tellOfRecovery(todo []*Log, done *atomic.Int64, over <-chan st
 				longest, most = l, left
 			}
 		}
-		m.o.Logger.Info("logs are checked", "done", done.Load(), "of", len(todo),
-			"partition", longest.tp.String(), "bytes", longest.checked.Load(), "of bytes", longest.toCheck.Load())
+		m.o.Logger.Info("log recovery in progress", "done", done.Load(), "logs", len(todo),
+			"partition", longest.tp.String(), "bytes", longest.checked.Load(), "total_bytes", longest.toCheck.Load())
 	}
 }
 
@@ -187,7 +187,7 @@ func (l *Log) cutName(s *segment, pos int64) (string, error) {
 // base, as when a segment's file was removed or cut. Compaction leaves gaps, too.
 func (l *Log) sayGap(s *segment, from int64) {
 	if !l.config.Load().Compact && !s.gap.Swap(true) {
-		l.dir().log.Warn("offsets have no records: a segment has gone or was cut, or the log was compacted once", "partition", l.tp.String(), "from", from, "up to", s.base, "folder", l.folder())
+		l.dir().log.Warn("offset gap in log: a segment is missing or truncated, or the topic was once compacted", "partition", l.tp.String(), "first_offset", from, "end_offset", s.base, "path", l.folder())
 	}
 }
 
@@ -334,8 +334,8 @@ func (l *Log) cut(s *segment, good, end int64, cause error) error {
 	} else {
 		aside = ""
 	}
-	l.dir().log.Warn("the log was cut at its first bad batch", "partition", l.tp.String(), "segment", s.base,
-		"position", good, "bytes", size-good, "end", end, "below recovery point", end < l.found.recovery, "kept in", aside, "cause", cause)
+	l.dir().log.Warn("truncated log at first corrupt batch", "partition", l.tp.String(), "segment", s.base,
+		"position", good, "bytes", size-good, "log_end_offset", end, "below_recovery_point", end < l.found.recovery, "saved_to", aside, "cause", cause)
 	ref, err := s.file.acquire()
 	if err != nil {
 		return err
@@ -354,7 +354,7 @@ func (l *Log) cut(s *segment, good, end int64, cause error) error {
 // all zeros, or the file can't be written.
 func copyTail(d *logDir, s *segment, from, to int64, name string) (bool, error) {
 	if free, total, err := d.fs.Free(d.path); err == nil && free-(to-from) < keepFree(total) {
-		d.log.Error("the disk has no room to keep what is cut off a log", "file", name, "bytes", to-from)
+		d.log.Error("no disk space to save the corrupt log tail", "file", name, "bytes", to-from)
 		return false, nil
 	}
 	ref, err := s.file.acquire()
@@ -364,7 +364,7 @@ func copyTail(d *logDir, s *segment, from, to int64, name string) (bool, error) 
 	defer ref.release()
 	out, err := d.fs.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
 	if err != nil {
-		d.log.Error("what is cut off a log can't be kept", "bytes", to-from, "error", err)
+		d.log.Error("failed to save the corrupt log tail", "bytes", to-from, "err", err)
 		return false, nil
 	}
 	buf := scanBuffers.Get().(*[]byte)
@@ -386,7 +386,7 @@ func copyTail(d *logDir, s *segment, from, to int64, name string) (bool, error) 
 		unwritten = errors.Join(d.syncFile(out), d.syncDir(filepath.Dir(name)))
 	}
 	if unwritten = errors.Join(unwritten, out.Close()); unwritten != nil {
-		d.log.Error("what is cut off a log can't be kept", "file", name, "bytes", to-from, "error", unwritten)
+		d.log.Error("failed to save the corrupt log tail", "file", name, "bytes", to-from, "err", unwritten)
 	}
 	if unwritten != nil || !some {
 		return false, d.fs.Remove(name)
@@ -401,7 +401,7 @@ func allEmpty(segs []*segment) bool {
 // dropEmpty removes the segments from index i on, which hold nothing.
 func (l *Log) dropEmpty(segs []*segment, i int, end int64) ([]*segment, int64, error) {
 	for _, s := range segs[i:] {
-		l.dir().log.Warn("an empty segment is removed: the records before it are lost", "partition", l.tp.String(), "segment", s.base, "end", end)
+		l.dir().log.Warn("removing empty segment that follows lost records", "partition", l.tp.String(), "segment", s.base, "log_end_offset", end)
 		s.close()
 		if err := l.removeFiles(s.base, logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix); err != nil {
 			return nil, 0, err
@@ -418,7 +418,7 @@ func (l *Log) cutOne(segs []*segment, i int, end int64) ([]*segment, error) {
 }
 
 func belowEnd(end int64) error {
-	return fmt.Errorf("the file's name is below the end of the segment before, %d", end)
+	return fmt.Errorf("base offset is below the previous segment's end offset %d", end)
 }
 
 // cutSegments sets whole segments aside, from index i on.
@@ -431,7 +431,7 @@ func (l *Log) cutSegments(segs []*segment, i int, end int64, cause error) ([]*se
 		if err := l.dir().fs.SetModTime(s.path(), l.dir().now()); err != nil { // keepCut counts from now
 			l.dir().log.Warn("failed to set modification time; the file may expire early", "file", aside, "err", err)
 		}
-		l.dir().log.Warn("a segment was set aside", "partition", l.tp.String(), "segment", s.base, "bytes", s.size.Load(), "end", end, "kept in", aside, "cause", cause)
+		l.dir().log.Warn("recovery removed a segment from the log", "partition", l.tp.String(), "segment", s.base, "bytes", s.size.Load(), "log_end_offset", end, "saved_to", aside, "cause", cause)
 		if err := l.dir().fs.Rename(s.path(), aside); err != nil {
 			return nil, 0, err
 		}

@@ -54,7 +54,7 @@ func (l *Log) named(segs []*segment, i int, end int64) (*segment, error) {
 	if !sure || next == s.base+length || i > 0 && first <= segs[i-1].base || i+1 < len(segs) && first >= segs[i+1].base {
 		return s, nil // it is the batch's offset that is wrong
 	}
-	l.dir().log.Warn("a segment had the wrong name; it gets that of its first batch", "partition", l.tp.String(), "segment", s.base, "is", first)
+	l.dir().log.Warn("renaming segment to match its first batch", "partition", l.tp.String(), "segment", s.base, "base_offset", first)
 	s.close()
 	fsys, right := l.dir().fs, newSegment(l.home.Load(), first, s.created)
 	right.size.Store(s.size.Load())

@@ -14,7 +14,7 @@ import (
 // keeps such a batch as it is.
 
 // errRestored: a batch's offset was put right, the walk begins again.
-var errRestored = errors.New("a batch's offset was restored")
+var errRestored = errors.New("batch offset repaired")
 
 // passed is a batch that a walk has passed.
 type passed struct {
@@ -74,8 +74,8 @@ func (l *Log) restoreAt(s *segment, ref *FileRef, pos, base int64, scratch []byt
 	if err := sc.check(scratch); err != nil {
 		return nil // it is no batch, or the disk fails: the walk finds that out
 	}
-	l.dir().log.Warn("the offset of a batch was damaged; it is restored from the batches around it", "partition", l.tp.String(), "segment", s.base,
-		"position", pos, "was", sc.header.BaseOffset(), "is", base)
+	l.dir().log.Warn("repaired corrupt batch offset from adjacent batches", "partition", l.tp.String(), "segment", s.base,
+		"position", pos, "corrupt_offset", sc.header.BaseOffset(), "base_offset", base)
 	var b [8]byte
 	binary.BigEndian.PutUint64(b[:], uint64(base))
 	if _, err := ref.file.WriteAt(b[:], pos); err != nil {

@@ -28,7 +28,7 @@ func (l *Log) DeleteRecordsTo(offset int64) (int64, error) {
 		offset = hw
 	}
 	if offset < 0 || offset > hw {
-		return -1, fmt.Errorf("%w: the high watermark is %d, records up to %d were to be deleted", ErrOffsetOutOfRange, hw, offset)
+		return -1, fmt.Errorf("%w: high watermark is %d, cannot delete records up to %d", ErrOffsetOutOfRange, hw, offset)
 	}
 	err := l.RaiseStartOffset(offset)
 	return l.start.Load(), err
@@ -94,7 +94,7 @@ func (l *Log) retain(now int64) error {
 		return err
 	}
 	if err := l.keepProducers((*l.segments.Load())[n].base); errors.Is(err, syscall.ENOSPC) && l.dir().online() { // what goes makes room
-		l.dir().log.Warn("the producers of what retention deletes may be forgotten by a crash", "partition", l.tp.String(), "error", err)
+		l.dir().log.Warn("no disk space for a producer snapshot; deleting segments without it", "partition", l.tp.String(), "err", err)
 	} else if err != nil {
 		l.dir().fail(err)
 		return err

@@ -16,9 +16,9 @@ const (
 )
 
 var (
-	errTorn     = errors.New("the last batch is not whole")
-	errChecksum = errors.New("wrong checksum")
-	errOrder    = errors.New("offsets go backwards")
+	errTorn     = errors.New("incomplete last batch")
+	errChecksum = errors.New("checksum mismatch")
+	errOrder    = errors.New("offsets out of order")
 
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 

@@ -71,7 +71,7 @@ func (s *segment) close() {
 	s.times.close()
 }
 
-var errStale = errors.New("the segment has gone") // internal: look again
+var errStale = errors.New("segment was deleted") // internal: look again
 
 // stale turns "no such file" of a segment that was deleted under a reader into
 // errStale.

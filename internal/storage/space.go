@@ -31,10 +31,10 @@ func (d *logDir) checkSpace() {
 	switch was := d.full.Load(); {
 	case !was && free < keep:
 		d.full.Store(true)
-		d.log.Error("the disk is almost full; its partitions take no records until there is room", slog.String("dir", d.path), "free", free, "needed", 2*keep)
+		d.log.Error("disk is almost full; rejecting writes", slog.String("dir", d.path), "free_bytes", free, "required_bytes", 2*keep)
 	case was && free >= 2*keep:
 		d.full.Store(false)
-		d.log.Info("there is room again; records are taken", "dir", d.path, "free", free)
+		d.log.Info("disk space recovered; accepting writes", "dir", d.path, "free_bytes", free)
 	}
 }
 

@@ -45,7 +45,7 @@ func TestForeignBytesInTheOffsetsTopicAreSkipped(t *testing.T) {
 	if got := fmt.Sprint(fetchOffsets(t, b.Addr, "mine", topic, 0, 1)); got != "[40 41]" {
 		t.Errorf("the offsets are %s", got)
 	}
-	if n := strings.Count(b.Output(), "skipped a foreign record"); n != len(foreign) {
+	if n := strings.Count(b.Output(), "skipped corrupt or unknown record in"); n != len(foreign) {
 		t.Errorf("%d lines tell of foreign records, there are %d", n, len(foreign))
 	}
 }

@@ -83,7 +83,7 @@ func TestFullDiskLosesNothing(t *testing.T) {
 		ballast := filepath.Join(full.Dir, "ballast")
 		for round := range rounds() {
 			l.LongestGap()
-			seen := strings.Count(full.Output(), "the disk is almost full")
+			seen := strings.Count(full.Output(), "disk is almost full")
 			fill(t, ballast, []int64{8 << 20, 0}[round%2])
 			ended := false
 			real.Until(t, time.Minute, "the broker says that its disk is full", func() bool {
@@ -92,13 +92,13 @@ func TestFullDiskLosesNothing(t *testing.T) {
 					ended = true
 				default:
 				}
-				return ended || strings.Count(full.Output(), "the disk is almost full") > seen
+				return ended || strings.Count(full.Output(), "disk is almost full") > seen
 			})
 			load.UntilEach(t, a, 0, "t", partitions, "the full broker is in no ISR of a partition that another leads", func(p state) bool {
 				return p.Leader == 2 || !slices.Contains(p.ISR, 2)
 			})
 			gap := l.LongestGap()
-			back := strings.Count(full.Output(), "there is room again")
+			back := strings.Count(full.Output(), "disk space recovered")
 			if err := os.Remove(ballast); err != nil {
 				t.Fatal(err)
 			}
@@ -109,7 +109,7 @@ func TestFullDiskLosesNothing(t *testing.T) {
 					ended = true
 				default:
 				}
-				return ended || strings.Count(full.Output(), "there is room again") > back
+				return ended || strings.Count(full.Output(), "disk space recovered") > back
 			})
 			if ended {
 				full.Restart(t)

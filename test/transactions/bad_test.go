@@ -49,7 +49,7 @@ func TestForeignBytesInTheTransactionTopicAreSkipped(t *testing.T) {
 		t.Errorf("EndTxn: %d", code)
 	}
 	real.Until(t, 30*time.Second, "the marker", func() bool { return fetch(c, topic, 1).LastStableOffset == 2 })
-	if n := strings.Count(b.Output(), "skipped a foreign record"); n != len(foreign) {
+	if n := strings.Count(b.Output(), "skipped corrupt or unknown record in"); n != len(foreign) {
 		t.Errorf("%d lines tell of foreign records, there are %d", n, len(foreign))
 	}
 }
