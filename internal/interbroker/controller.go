@@ -111,18 +111,23 @@ func (c *Client) AlterPartition(ctx context.Context, most int16, build func(vers
 	return response.(*kmsg.AlterPartitionResponse), nil
 }
 
-// allocationPause is the pause before the controller is asked again for
-// producer ids (RPCProducerIdManager).
-const allocationPause = 50 * time.Millisecond
+// The backoff between requests for producer ids doubles within these bounds.
+const (
+	minAllocationBackoff = 50 * time.Millisecond
+	maxAllocationBackoff = 800 * time.Millisecond
+)
 
 // AllocateProducerIDs asks the active controller for a block of producer ids,
 // again after each refusal, until ctx ends.
 func (c *Client) AllocateProducerIDs(ctx context.Context) (start int64, count int32, err error) {
-	for {
+	for backoff := minAllocationBackoff; ; backoff = min(2*backoff, maxAllocationBackoff) {
 		if start, count, err = c.askForProducerIDs(ctx); err == nil {
 			return start, count, nil
 		}
-		pause := time.NewTimer(allocationPause)
+		if 2*backoff == maxAllocationBackoff && ctx.Err() == nil { // once, and not for a quick failover
+			c.o.Logger.Warn("allocating producer ids failed; retrying", "err", err)
+		}
+		pause := time.NewTimer(backoff)
 		select {
 		case <-pause.C:
 		case <-ctx.Done():

@@ -14,6 +14,9 @@ import (
 // kinTimeout bounds one question to a broker whether it is Barnabas.
 const kinTimeout = 5 * time.Second
 
+// kinWarnAttempt is the failed attempt that is logged, a few seconds after the first.
+const kinWarnAttempt = 10
+
 // kin knows which of the live brokers are Barnabas: each is asked when
 // UpdateMetadata tells of it, and again when it may be another process. One
 // goroutine, run, follows the metadata; each question has one of its own.
@@ -101,9 +104,12 @@ func (k *kin) ask(ctx context.Context, broker *metadata.Broker) {
 		return hostPort(e.Host, e.Port), true
 	})
 	defer conn.Close()
-	for ctx.Err() == nil {
+	for attempt := 1; ctx.Err() == nil; attempt++ {
 		versions, err := conn.Versions(ctx)
 		if err != nil {
+			if attempt == kinWarnAttempt && ctx.Err() == nil {
+				k.c.o.Logger.Warn("registered broker is unreachable; retrying", "broker", broker.ID, "err", err)
+			}
 			continue // after a pause, which conn makes
 		}
 		k.mu.Lock()
