@@ -1,0 +1,117 @@
+package barnabastest
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"barnabas/internal/config"
+)
+
+// An Option configures [Start].
+type Option func(*options)
+
+type options struct {
+	brokers      int
+	topics       map[string]int // partitions by name
+	topicConfigs map[string]map[string]string
+	properties   map[string]string
+	logger       *slog.Logger
+}
+
+// WithBrokers starts n brokers, with the ids 0 to n-1. The default is one.
+// Topics are replicated to three brokers, or to all if there are fewer.
+func WithBrokers(n int) Option { return func(o *options) { o.brokers = n } }
+
+// WithTopic creates a topic. Other topics are created on first use if the client
+// asks for that, as in Kafka.
+func WithTopic(name string, partitions int) Option {
+	return func(o *options) { o.topics[name] = partitions }
+}
+
+// WithTopicConfig sets a property, such as cleanup.policy, of a topic that
+// [WithTopic] creates.
+func WithTopicConfig(topic, key, value string) Option {
+	return func(o *options) {
+		if o.topicConfigs[topic] == nil {
+			o.topicConfigs[topic] = map[string]string{}
+		}
+		o.topicConfigs[topic][key] = value
+	}
+}
+
+// WithProperty sets a property of every broker, as in server.properties. Broker
+// ids, log directories and zookeeper.connect belong to the cluster.
+func WithProperty(key, value string) Option {
+	return func(o *options) { o.properties[key] = value }
+}
+
+// WithLogger sends the brokers' log to logger. By default warnings and errors go
+// to the test's output.
+func WithLogger(logger *slog.Logger) Option { return func(o *options) { o.logger = logger } }
+
+var reservedProperties = []string{"broker.id", "node.id", "log.dir", "log.dirs", "zookeeper.connect"}
+
+var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
+
+func newOptions(list []Option) (*options, error) {
+	o := &options{brokers: 1, topics: map[string]int{}, topicConfigs: map[string]map[string]string{}, properties: map[string]string{}}
+	for _, apply := range list {
+		apply(o)
+	}
+	if o.brokers < 1 {
+		return nil, fmt.Errorf("WithBrokers(%d): a cluster needs at least one broker", o.brokers)
+	}
+	for name, partitions := range o.topics {
+		if !topicName.MatchString(name) || name == "." || name == ".." {
+			return nil, fmt.Errorf("WithTopic(%q): a name has up to 249 ASCII letters, digits, '.', '_' and '-'", name)
+		}
+		if partitions < 1 {
+			return nil, fmt.Errorf("WithTopic(%q, %d): a topic needs at least one partition", name, partitions)
+		}
+	}
+	for name := range o.topicConfigs {
+		if o.topics[name] == 0 {
+			return nil, fmt.Errorf("WithTopicConfig(%q): there is no WithTopic of that name", name)
+		}
+	}
+	for key := range o.properties {
+		if slices.Contains(reservedProperties, key) {
+			return nil, fmt.Errorf("WithProperty(%q): the cluster sets this property itself", key)
+		}
+	}
+	return o, nil
+}
+
+func (o *options) brokerConfig(id int, dir, zookeeper string) (*config.Broker, error) {
+	replicas := strconv.Itoa(min(o.brokers, 3))
+	properties := map[string]string{
+		"broker.id":                                strconv.Itoa(id),
+		"log.dirs":                                 dir,
+		"zookeeper.connect":                        zookeeper,
+		"listeners":                                "PLAINTEXT://127.0.0.1:0",
+		"default.replication.factor":               replicas,
+		"offsets.topic.replication.factor":         replicas,
+		"offsets.topic.num.partitions":             replicas,
+		"transaction.state.log.replication.factor": replicas,
+		"transaction.state.log.num.partitions":     replicas,
+		"transaction.state.log.min.isr":            "1",
+		"group.initial.rebalance.delay.ms":         "0",
+		"controlled.shutdown.retry.backoff.ms":     "100",
+	}
+	maps.Copy(properties, o.properties)
+	return config.NewBroker(properties) // unlike Load, it ignores KAFKA_OPTS
+}
+
+// warnings name the given properties that are misspelled or have no effect.
+func (o *options) warnings() []config.Warning {
+	var lines []string
+	for key, value := range o.properties {
+		lines = append(lines, key+"="+value)
+	}
+	_, warnings, _ := config.Load("", lines) // brokerConfig reports the errors
+	return slices.DeleteFunc(warnings, func(w config.Warning) bool { _, given := o.properties[w.Key]; return !given })
+}
