@@ -49,6 +49,8 @@ type Conn struct {
 	// background is closed when the last request that works in the background
 	// has ended; owned by the connection's reading goroutine.
 	background chan struct{}
+
+	quota connQuota
 }
 
 // Insert is a run of file bytes that is sent in the middle of an answer. The

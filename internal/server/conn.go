@@ -277,6 +277,7 @@ func (c *conn) hangUp() {
 	}
 	c.mu.Unlock()
 	nc.Close()
+	poke(c.room) // the reader may be muted
 }
 
 // stopReading has the reader see that the server stops, unless it rests.

@@ -49,7 +49,7 @@
 // conn.mu guards a connection's queue of unanswered requests, and in whose hands
 // its socket is; it is held over no I/O. The right to write is a token in it
 // (conn.mu.turn), held over the write, and while a socket changes hands.
-// Server.mu guards the set of connections, rests.mu those that rest, quota.mu
+// Server.mu guards the set of connections, rests.mu those that rest, connLimit.mu
 // the counts. rests.mu and the poller's lock may be taken under conn.mu; no
 // others of these are held at once.
 //

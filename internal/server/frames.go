@@ -49,6 +49,9 @@ func (in *frameReader) next() (err error) {
 	if err = in.fill(4); err != nil {
 		return err
 	}
+	if err = in.c.waitUnmuted(); err != nil {
+		return err
+	}
 	size := int(int32(binary.BigEndian.Uint32(in.buf[in.r:])))
 	limit, bare := in.limit()
 	if size < 0 || size == 0 && !bare || int64(size) > limit {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/api"
+	"barnabas/internal/quota"
 	"barnabas/internal/security"
 )
 
@@ -35,13 +36,15 @@ type Limits struct {
 	MaxOfListener   map[string]int // listener.name.<name>.max.connections, by the listener's name; 0 or nil: no limit
 	MaxPerIP        int            // max.connections.per.ip; 0 with a nil MaxPerIPOf: no limit
 	MaxPerIPOf      map[string]int // max.connections.per.ip.overrides, by address; nil: none
+	CreationRates   CreationRates
 }
 
 // Options are the arguments of [New]. All fields without "optional" are needed.
 type Options struct {
 	Listeners []Listener
 	Broker    *api.Broker
-	Limits    Limits // optional
+	Limits    Limits         // optional
+	Quotas    *quota.Manager // optional: connection rates per IP address
 	// QueuedBytes is queued.max.request.bytes, the memory of frames and of what
 	// they are decoded to; optional: 256 MiB.
 	QueuedBytes int64

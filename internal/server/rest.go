@@ -314,7 +314,7 @@ func (c *conn) briefFrame(b []byte) (f frame, ok bool) {
 	}
 	f.size = len(b) - 4
 	limit, bare := c.in.limit()
-	if bare || int64(f.size) > limit {
+	if bare || int64(f.size) > limit || c.info.Muted() > 0 {
 		return f, false
 	}
 	a, err := c.judge(int16(binary.BigEndian.Uint16(b[4:])), int16(binary.BigEndian.Uint16(b[6:])), f.size)

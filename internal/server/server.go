@@ -15,7 +15,8 @@ import (
 // Server serves the connections of its listeners.
 type Server struct {
 	o          Options
-	quota      *quota
+	connLimit  *connLimit
+	throttle   acceptThrottle
 	budget     *budget
 	complaints *complaints
 	counters   counters
@@ -47,7 +48,7 @@ func New(o Options) (*Server, error) {
 	s := &Server{o: o, stop: make(chan struct{}), give: make(chan struct{})}
 	s.timed = o.Metrics || o.SlowRequest > 0
 	o.Limits.fill()
-	s.quota = newQuota(o.Limits)
+	s.connLimit = newConnLimit(o.Limits)
 	s.budget = newBudget(o.QueuedBytes)
 	s.complaints = newComplaints(o.Logger)
 	s.mu.conns = make(map[*conn]struct{})
@@ -59,7 +60,8 @@ func New(o Options) (*Server, error) {
 // SetLimits replaces the limits. Connections that exist stay.
 func (s *Server) SetLimits(l Limits) {
 	l.fill()
-	s.quota.set(l)
+	s.connLimit.set(l)
+	s.throttle.set(l.CreationRates)
 	s.maxRequest.Store(int64(l.MaxRequestBytes))
 	s.maxIdle.Store(int64(l.MaxIdle))
 	s.rests.closeIdle()
@@ -91,7 +93,10 @@ func (s *Server) accept(l *Listener) {
 			continue
 		}
 		host, accepted := hostOf(nc.RemoteAddr()), time.Now()
-		if err := s.quota.enter(l, host, s.stop, func() { s.closeIdlest(l) }); err != nil {
+		if !s.admitRate(l, nc, host) {
+			continue
+		}
+		if err := s.connLimit.enter(l, host, s.stop, func() { s.closeIdlest(l) }); err != nil {
 			if errors.Is(err, errTooManyFromAddress) {
 				s.complaints.add(host, time.Now(), "connection rejected", "listener", l.Name, "client", nc.RemoteAddr().String(), "err", err)
 			}
@@ -101,7 +106,7 @@ func (s *Server) accept(l *Listener) {
 		counters.blockedNanos.Add(int64(time.Since(accepted)))
 		c := newConn(s, l, nc, host)
 		if !s.enter(c) {
-			s.quota.leave(l, host)
+			s.connLimit.leave(l, host)
 			nc.Close()
 			return
 		}
@@ -156,7 +161,7 @@ func (s *Server) leave(c *conn) {
 	delete(s.mu.conns, c)
 	s.mu.Unlock()
 	s.counters.listener(c.info.Listener).closed.Add(1)
-	s.quota.leave(c.listener, c.info.RemoteHost)
+	s.connLimit.leave(c.listener, c.info.RemoteHost)
 }
 
 // closeIdlest makes room for an inter-broker connection: the connection of

@@ -8,8 +8,8 @@ import (
 
 var errTooManyFromAddress = errors.New("too many connections from this address (max.connections.per.ip)")
 
-// quota counts connections (Kafka's ConnectionQuotas).
-type quota struct {
+// connLimit counts connections (Kafka's ConnectionQuotas).
+type connLimit struct {
 	mu struct {
 		sync.Mutex
 		limits     Limits
@@ -20,8 +20,8 @@ type quota struct {
 	}
 }
 
-func newQuota(l Limits) *quota {
-	q := &quota{}
+func newConnLimit(l Limits) *connLimit {
+	q := &connLimit{}
 	q.mu.limits = l
 	q.mu.byHost = make(map[string]int)
 	q.mu.byListener = make(map[string]int)
@@ -29,14 +29,14 @@ func newQuota(l Limits) *quota {
 	return q
 }
 
-func (q *quota) set(l Limits) {
+func (q *connLimit) set(l Limits) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.mu.limits = l
 	q.bumpLocked()
 }
 
-func (q *quota) bumpLocked() {
+func (q *connLimit) bumpLocked() {
 	close(q.mu.changed)
 	q.mu.changed = make(chan struct{})
 }
@@ -45,7 +45,7 @@ func (q *quota) bumpLocked() {
 // is refused; when the listener or the broker has, enter waits for a place, as
 // Kafka does, and calls crowded before: an inter-broker connection is let in at
 // once, and crowded makes another one go.
-func (q *quota) enter(l *Listener, host string, stop <-chan struct{}, crowded func()) error {
+func (q *connLimit) enter(l *Listener, host string, stop <-chan struct{}, crowded func()) error {
 	q.mu.Lock()
 	limit, ok := q.mu.limits.MaxPerIPOf[host]
 	if !ok {
@@ -85,19 +85,19 @@ func (q *quota) enter(l *Listener, host string, stop <-chan struct{}, crowded fu
 	}
 }
 
-func (q *quota) admitLocked(l *Listener) {
+func (q *connLimit) admitLocked(l *Listener) {
 	q.mu.total++
 	q.mu.byListener[l.Name]++
 }
 
-func (q *quota) leaveHostLocked(host string) {
+func (q *connLimit) leaveHostLocked(host string) {
 	if q.mu.byHost[host]--; q.mu.byHost[host] <= 0 {
 		delete(q.mu.byHost, host)
 	}
 }
 
 // leave counts a connection out.
-func (q *quota) leave(l *Listener, host string) {
+func (q *connLimit) leave(l *Listener, host string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.mu.total--

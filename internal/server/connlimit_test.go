@@ -6,7 +6,7 @@ import (
 )
 
 func TestConnectionsOfOneAddressAreLimited(t *testing.T) {
-	q := newQuota(Limits{MaxPerIP: 2, MaxPerIPOf: map[string]int{"10.0.0.9": 0}})
+	q := newConnLimit(Limits{MaxPerIP: 2, MaxPerIPOf: map[string]int{"10.0.0.9": 0}})
 	l := &Listener{Name: "PLAINTEXT"}
 	enter := func(host string) error { return q.enter(l, host, nil, nil) }
 	for _, host := range []string{"10.0.0.1", "10.0.0.1", "10.0.0.2"} {
@@ -29,7 +29,7 @@ func TestConnectionsOfOneAddressAreLimited(t *testing.T) {
 func TestALimitOfZeroLetsInWhoHasAnother(t *testing.T) {
 	l := Limits{MaxPerIPOf: map[string]int{"10.0.0.1": 1}}
 	l.fill()
-	q := newQuota(l)
+	q := newConnLimit(l)
 	for host, want := range map[string]error{"10.0.0.1": nil, "10.0.0.2": errTooManyFromAddress} {
 		if err := q.enter(&Listener{}, host, nil, nil); !errors.Is(err, want) {
 			t.Errorf("%s: %v", host, err)
@@ -38,7 +38,7 @@ func TestALimitOfZeroLetsInWhoHasAnother(t *testing.T) {
 }
 
 func TestConnectionsBeyondTheBrokersLimitWaitForAPlace(t *testing.T) {
-	q := newQuota(Limits{MaxConnections: 1, MaxPerIP: 10})
+	q := newConnLimit(Limits{MaxConnections: 1, MaxPerIP: 10})
 	l, between := &Listener{Name: "A"}, &Listener{Name: "B", InterBroker: true}
 	if err := q.enter(l, "h", nil, nil); err != nil {
 		t.Fatal(err)

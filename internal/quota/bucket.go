@@ -1,0 +1,65 @@
+package quota
+
+import (
+	"math"
+	"time"
+)
+
+// maxDelay is the longest delay that throttle_time_ms can express.
+const maxDelay = math.MaxInt32 * time.Millisecond
+
+// bucket is a token bucket that can go into debt.
+type bucket struct {
+	rate  float64       // tokens per second
+	burst time.Duration // capacity, as time at that rate
+	used  float64       // tokens missing from a full bucket
+	at    time.Time     // of the last refill
+}
+
+// refill adds the tokens earned until now. Concurrent callers may pass times
+// that are slightly out of order.
+func (b *bucket) refill(now time.Time) {
+	if elapsed := now.Sub(b.at); elapsed > 0 {
+		b.used, b.at = max(0, b.used-b.rate*elapsed.Seconds()), now
+	}
+}
+
+func (b *bucket) capacity() float64 { return b.rate * b.burst.Seconds() }
+
+// delay returns the time until the debt is repaid, rounded up to milliseconds.
+func (b *bucket) delay() time.Duration {
+	debt := b.used - b.capacity()
+	if debt <= 0 {
+		return 0
+	}
+	return time.Duration(min(math.Ceil(1000*debt/b.rate), math.MaxInt32)) * time.Millisecond
+}
+
+// sample is the usage during one reporting period.
+type sample struct {
+	amount    float64
+	requests  int
+	throttled time.Duration
+}
+
+// history holds the current and the previous reporting period.
+type history struct {
+	start             time.Time // of current
+	current, previous sample
+}
+
+func (h *history) advance(now time.Time, period time.Duration) {
+	switch age := now.Sub(h.start); {
+	case age >= 2*period:
+		*h = history{start: now}
+	case age >= period:
+		*h = history{start: h.start.Add(period), previous: h.current}
+	}
+}
+
+// averages returns the amount per second and the delay per request.
+func (h *history) averages(now time.Time, period time.Duration) (rate float64, delay time.Duration) {
+	h.advance(now, period)
+	c, p := h.current, h.previous
+	return (c.amount + p.amount) / (period + max(0, now.Sub(h.start))).Seconds(), (c.throttled + p.throttled) / time.Duration(max(1, c.requests+p.requests))
+}

@@ -1,0 +1,108 @@
+package quota
+
+import (
+	"sync"
+	"time"
+)
+
+// Window holds quota.window.num and quota.window.size.seconds, or their
+// counterparts for the controller.
+type Window struct {
+	Samples int
+	Size    time.Duration
+}
+
+// Meter measures the usage of one quota. It is safe for concurrent use.
+type Meter struct {
+	maxDelay time.Duration
+	mu       struct {
+		sync.Mutex
+		bucket
+		history
+	}
+}
+
+// NewMeter returns a meter with a full bucket and Kafka's bounds for the kind.
+func NewMeter(kind Kind, rate float64, w Window) *Meter {
+	m := &Meter{maxDelay: maxDelay}
+	samples := max(1, w.Samples-1) // Kafka's newest sample is incomplete
+	switch kind {
+	case Mutation:
+		samples = w.Samples
+	case Request, Connection:
+		m.maxDelay = min(w.Size, maxDelay)
+	}
+	m.mu.rate, m.mu.burst = rate, time.Duration(min(float64(samples)*float64(w.Size), float64(maxDelay)))
+	return m
+}
+
+// Record counts usage and returns the resulting delay.
+func (m *Meter) Record(amount float64, now time.Time) time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.mu.refill(now)
+	return m.recordLocked(amount, now)
+}
+
+// Admit is Record, unless the quota is already exceeded or zero: then it counts
+// nothing and returns false.
+func (m *Meter) Admit(amount float64, now time.Time) (delay time.Duration, ok bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.mu.rate == 0 {
+		return m.maxDelay, false
+	}
+	m.mu.refill(now)
+	if ok = m.mu.delay() == 0; !ok {
+		amount = 0
+	}
+	return m.recordLocked(amount, now), ok
+}
+
+func (m *Meter) recordLocked(amount float64, now time.Time) time.Duration {
+	s := &m.mu
+	s.used += amount
+	delay := s.delay()
+	if delay > m.maxDelay {
+		// A capped delay does not repay the debt, which must not grow forever.
+		delay, s.used = m.maxDelay, min(s.used, 2*s.capacity())
+	}
+	s.advance(now, s.burst)
+	s.current.amount += amount
+	s.current.requests++
+	s.current.throttled += delay
+	return delay
+}
+
+// Peek returns the current delay, and how much one request should use at most:
+// the unused burst, or one second of the quota if that is more.
+func (m *Meter) Peek(now time.Time) (delay time.Duration, allowance float64) {
+	s := &m.mu
+	s.Lock()
+	defer s.Unlock()
+	s.refill(now)
+	return min(s.delay(), m.maxDelay), max(s.capacity()-s.used, s.rate)
+}
+
+// SetRate changes the quota. The usage so far is kept, but lowering a quota
+// creates no new debt: that usage was permitted.
+func (m *Meter) SetRate(rate float64, now time.Time) {
+	s := &m.mu
+	s.Lock()
+	defer s.Unlock()
+	s.refill(now)
+	if rate < s.rate {
+		s.used *= rate / s.rate
+	}
+	s.rate = rate
+}
+
+// idle reports whether the meter is indistinguishable from a new one.
+func (m *Meter) idle(now time.Time) bool {
+	s := &m.mu
+	s.Lock()
+	defer s.Unlock()
+	s.refill(now)
+	s.advance(now, s.burst)
+	return s.used == 0 && s.current.requests+s.previous.requests == 0
+}
