@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/keeper"
-	"barnabas/internal/pemstore"
+	"barnabas/internal/keystore"
 
 	"github.com/spf13/cobra"
 )
@@ -69,7 +69,7 @@ func (f *zookeeperFlags) run() error {
 	slog.SetDefault(logger)
 	var secure *tls.Config
 	if f.sslListen != "" {
-		if secure, err = pemstore.Server(f.sslKeyStore, f.sslTrustStore); err != nil {
+		if secure, err = keystore.Files(f.sslKeyStore, f.sslTrustStore).Server(); err != nil {
 			return fmt.Errorf("--ssl-listen: %w", err)
 		}
 	}

@@ -36,7 +36,7 @@ func handleSASLAuthenticate(b *Broker, q *Request) {
 		b.afterFailure(q, func() { q.Fail(err) })
 		return
 	}
-	r.ErrorCode, r.ErrorMessage, r.SessionLifetimeMillis = int16(a.Code), text(a.Message), a.Lifetime.Milliseconds()
+	r.ErrorCode, r.ErrorMessage, r.SessionLifetimeMillis = int16(a.Code), &a.Message, a.Lifetime.Milliseconds()
 	r.SASLAuthBytes = append(r.SASLAuthBytes, a.Token...)
 	q.write(r)
 	if a.Reason != nil {
@@ -61,8 +61,12 @@ func handleSASLToken(b *Broker, q *Request) {
 		b.afterFailure(q, func() { q.Fail(err) })
 		return
 	}
-	q.W.B = append(q.W.B, a.Token...)
 	b.authenticated(q)
+	if a.Token == nil { // GSSAPI ends with the client's token
+		q.Skip()
+		return
+	}
+	q.W.B = append(q.W.B, a.Token...)
 	q.Done()
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/keeper"
-	"barnabas/internal/pemstore"
+	"barnabas/internal/keystore"
 )
 
 // openKeeper starts the embedded ZooKeeper when no ensemble is configured.
@@ -35,7 +35,7 @@ func (b *Broker) openKeeper(context.Context) error {
 		b.serveKeeper(socket, nil)
 	}
 	if listen := c.String("keeper.ssl.listen"); listen != "" {
-		secure, err := pemstore.Server(c.String("keeper.ssl.keystore.location"), c.String("keeper.ssl.truststore.location"))
+		secure, err := keystore.Files(c.String("keeper.ssl.keystore.location"), c.String("keeper.ssl.truststore.location")).Server()
 		if err != nil {
 			return fmt.Errorf("keeper.ssl.keystore.location, keeper.ssl.truststore.location: %w", err)
 		}

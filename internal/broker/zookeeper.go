@@ -7,6 +7,7 @@ import (
 	"net"
 
 	"barnabas/internal/config"
+	"barnabas/internal/keystore"
 	"barnabas/internal/security"
 	"barnabas/internal/zookeeper"
 )
@@ -32,11 +33,8 @@ func (b *Broker) zkOptions(c *config.Broker) (zookeeper.Options, error) {
 		if err != nil || secure == nil {
 			return conn, err
 		}
-		settings := secure.Clone()
-		if settings.ServerName == "" {
-			settings.ServerName, _, _ = net.SplitHostPort(addr) // the dial has parsed it
-		}
-		client := tls.Client(conn, settings)
+		host, _, _ := net.SplitHostPort(addr) // the dial has parsed it
+		client := tls.Client(conn, keystore.ForHost(secure, host))
 		if err := client.HandshakeContext(ctx); err != nil {
 			return nil, errors.Join(err, conn.Close())
 		}

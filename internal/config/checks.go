@@ -22,6 +22,7 @@ func (b *Broker) derive(p *problems) {
 	b.checkIdentity(p)
 	b.checkKRaft(p)
 	b.checkUnsupported(p)
+	b.checkSecurity(p)
 	b.checkAuthorizer(p)
 	b.checkLogs(p)
 	b.checkReplication(p)
@@ -159,13 +160,11 @@ func (b *Broker) checkUnsupported(p *problems) {
 // and refuses things: to go on without it would be worse than not to start.
 var policyClasses = []string{
 	"alter.config.policy.class.name", "authorizer.class.name", "create.topic.policy.class.name",
-	"principal.builder.class", "sasl.server.callback.handler.class", "ssl.engine.factory.class",
 }
 
 // builtinClasses are Kafka's own classes whose work this broker does itself.
 var builtinClasses = map[string][]string{
-	"authorizer.class.name":   authorizerClasses,
-	"principal.builder.class": {"org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"},
+	"authorizer.class.name": authorizerClasses,
 }
 
 func (b *Broker) checkLogs(p *problems) {

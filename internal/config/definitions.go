@@ -81,6 +81,9 @@ func mechanismKey(name string) (mechanism, base string) {
 	if under, ok := listenerKey(name); ok {
 		name = under
 	}
+	if key, ok := strings.CutPrefix(name, "oauthbearer."); ok && strings.HasPrefix(key, "sasl.") && brokerTable.get(key) != nil {
+		return "oauthbearer", key
+	}
 	for _, key := range mechanismKeys {
 		if name == key {
 			return "", key

@@ -24,7 +24,7 @@ const (
 // rejectedKeys name features that this broker lacks and that decide access or
 // where data is stored.
 var rejectedKeys = []string{
-	"alter.config.policy.class.name", "create.topic.policy.class.name", "sasl.server.callback.handler.class", "ssl.engine.factory.class",
+	"alter.config.policy.class.name", "create.topic.policy.class.name", "ssl.engine.factory.class",
 	"remote.log.storage.system.enable", "zookeeper.metadata.migration.enable",
 	"remote.log.copy.disable", "remote.log.delete.on.disable", "remote.storage.enable",
 }

@@ -23,8 +23,9 @@ type translator struct {
 	groups []string // names of the capturing groups so far, "" for none
 }
 
-func translate(pattern string) (string, error) {
-	t := &translator{rest: pattern}
+func translate(pattern string) (string, error) { return (&translator{rest: pattern}).run() }
+
+func (t *translator) run() (string, error) {
 	for t.rest != "" {
 		switch t.rest[0] {
 		case '*', '+', '?':

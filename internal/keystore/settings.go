@@ -16,8 +16,8 @@ type Settings struct {
 	SkipHostname  bool     // a client verifies the server's chain but not its name
 }
 
-// FromProperties reads Settings through get, which receives the names of Kafka's
-// properties without "ssl." and reports whether each is set.
+// FromProperties reads Settings through get, which returns one of Kafka's ssl.*
+// properties and whether it is set.
 func FromProperties(get func(name string) (string, bool)) Settings {
 	text := func(name string) string {
 		value, _ := get(name)
@@ -25,16 +25,16 @@ func FromProperties(get func(name string) (string, bool)) Settings {
 	}
 	list := func(name string) []string { return strings.Fields(strings.ReplaceAll(text(name), ",", " ")) }
 	s := Settings{
-		Keys: Store{Location: text("keystore.location"), Type: text("keystore.type"),
-			Password: text("keystore.password"), KeyPassword: text("key.password")},
-		Trusted: Store{Location: text("truststore.location"), Type: text("truststore.type"),
-			Password: text("truststore.password"), PEM: text("truststore.certificates")},
-		Protocols: list("enabled.protocols"), CipherSuites: list("cipher.suites"),
+		Keys: Store{Location: text("ssl.keystore.location"), Type: text("ssl.keystore.type"),
+			Password: text("ssl.keystore.password"), KeyPassword: text("ssl.key.password")},
+		Trusted: Store{Location: text("ssl.truststore.location"), Type: text("ssl.truststore.type"),
+			Password: text("ssl.truststore.password"), PEM: text("ssl.truststore.certificates")},
+		Protocols: list("ssl.enabled.protocols"), CipherSuites: list("ssl.cipher.suites"),
 	}
-	if key := text("keystore.key"); key != "" {
-		s.Keys.PEM = key + "\n" + text("keystore.certificate.chain")
+	if key := text("ssl.keystore.key"); key != "" {
+		s.Keys.PEM = key + "\n" + text("ssl.keystore.certificate.chain")
 	}
-	algorithm, set := get("endpoint.identification.algorithm")
+	algorithm, set := get("ssl.endpoint.identification.algorithm")
 	s.SkipHostname = set && strings.TrimSpace(algorithm) == ""
 	return s
 }

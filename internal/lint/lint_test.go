@@ -25,7 +25,7 @@ const (
 var tiers = [][]string{
 	{"internal/textfile", "internal/javaregex", "internal/stats", "internal/logburst"},
 	{"internal/properties"},
-	{"internal/vfs", "internal/poll", "internal/wire", "internal/jute", "internal/znode", "internal/config", "internal/pemstore", "internal/keystore"},
+	{"internal/vfs", "internal/poll", "internal/wire", "internal/jute", "internal/znode", "internal/config", "internal/keystore"},
 	{"internal/acl", "internal/quota"},
 	{"internal/record", "internal/peer", "internal/zookeeper"},
 	{"internal/storage", "internal/keeper"},

@@ -19,16 +19,16 @@ import (
 
 var (
 	// ErrNoAddress: nobody knows where the broker listens: it is not registered.
-	ErrNoAddress = errors.New("the broker's address is not known")
+	ErrNoAddress = errors.New("broker address is unknown")
 	// ErrClosed: the connection was closed for good.
 	ErrClosed = errors.New("connection is closed")
 	// ErrBadAnswer: what came is too large, cut short, or no answer to what was asked.
-	ErrBadAnswer = errors.New("bad answer")
+	ErrBadAnswer = errors.New("invalid response")
 	// ErrUnsafe: the broker does not take this one's credentials or certificate,
 	// or the other way round.
-	ErrUnsafe = errors.New("no secure connection")
+	ErrUnsafe = errors.New("secure connection failed")
 	// ErrVersion: the broker serves no version of the request that this one knows.
-	ErrVersion = errors.New("the broker does not serve this request")
+	ErrVersion = errors.New("broker does not support this request")
 )
 
 const (
@@ -344,7 +344,7 @@ func (c *Conn) transfer(h wire.Header) ([]byte, error) {
 	id := r.Int32()
 	r.Tags(h.Flexible && h.Key != int16(kmsg.ApiVersions)) // its header has none (KIP-511)
 	if r.Err() != nil || id != c.lastID {
-		return nil, fmt.Errorf("%w: its header is that of request %d, not %d", ErrBadAnswer, id, c.lastID)
+		return nil, fmt.Errorf("%w: correlation id %d, expected %d", ErrBadAnswer, id, c.lastID)
 	}
 	return r.Rest(), nil
 }
@@ -374,13 +374,13 @@ func (c *Conn) readFrame() ([]byte, error) {
 		if size == 4 && len(c.in) >= 4 {
 			length := int32(binary.BigEndian.Uint32(c.in))
 			if length < 4 || int(length) > c.o.MaxAnswer {
-				return nil, fmt.Errorf("%w: a length of %d bytes, at most %d are taken", ErrBadAnswer, length, c.o.MaxAnswer)
+				return nil, fmt.Errorf("%w: size of %d bytes is outside the limit of %d", ErrBadAnswer, length, c.o.MaxAnswer)
 			}
 			size = 4 + int(length)
 		}
 	}
 	if len(c.in) > size {
-		return nil, fmt.Errorf("%w: more than was asked for", ErrBadAnswer)
+		return nil, fmt.Errorf("%w: unexpected bytes after the response", ErrBadAnswer)
 	}
 	return c.in[4:], nil
 }

@@ -60,12 +60,13 @@ func (s SASL) authenticate(ctx context.Context, nc net.Conn, address string) (li
 		return 0, err
 	}
 	if code := wire.Code(answer.ErrorCode); code != wire.None {
-		return 0, fmt.Errorf("%w; it has %v", code, answer.SupportedMechanisms)
+		return 0, fmt.Errorf("%w; enabled mechanisms: %v", code, answer.SupportedMechanisms)
 	}
 	session, token, err := s.Mechanism.Authenticate(ctx, address)
 	if err != nil {
 		return 0, err
 	}
+	done := false // GSSAPI is done before its last token is sent
 	for range maxTokens {
 		r := kmsg.NewPtrSASLAuthenticateRequest()
 		r.Version, r.SASLAuthBytes = 1, token
@@ -79,16 +80,16 @@ func (s SASL) authenticate(ctx context.Context, nc net.Conn, address string) (li
 			}
 			return 0, code
 		}
-		done, next, err := session.Challenge(answer.SASLAuthBytes)
-		if err != nil {
-			return 0, err
+		if token = nil; !done {
+			if done, token, err = session.Challenge(answer.SASLAuthBytes); err != nil {
+				return 0, err
+			}
 		}
-		if done {
+		if done && len(token) == 0 {
 			return time.Duration(max(answer.SessionLifetimeMillis, 0)) * time.Millisecond, nil
 		}
-		token = next
 	}
-	return 0, fmt.Errorf("%w: the authentication has no end", ErrBadAnswer)
+	return 0, fmt.Errorf("%w: too many SASL round trips", ErrBadAnswer)
 }
 
 // once asks on a connection that is being made.

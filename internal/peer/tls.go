@@ -5,6 +5,8 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+
+	"barnabas/internal/keystore"
 )
 
 // TLS connects by another Dialer and then by TLS.
@@ -19,12 +21,12 @@ func (t TLS) Dial(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := t.Config.Clone()
-	if c.ServerName, _, err = net.SplitHostPort(address); err != nil {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
 		nc.Close()
 		return nil, err
 	}
-	secure := tls.Client(nc, c)
+	secure := tls.Client(nc, keystore.ForHost(t.Config, host))
 	if err := secure.HandshakeContext(ctx); err != nil {
 		nc.Close()
 		return nil, fmt.Errorf("%w: TLS to %s: %w", ErrUnsafe, address, err)

@@ -1,30 +1,31 @@
-// Package security says who a client is: SASL with PLAIN, SCRAM-SHA-256 and
-// SCRAM-SHA-512, as Kafka's SaslServerAuthenticator does it.
+// Package security authenticates connections as Kafka does: by TLS certificate,
+// or by SASL with PLAIN, SCRAM (passwords and delegation tokens), GSSAPI or
+// OAUTHBEARER. Package acl decides what the resulting principal may do.
 //
-// It owns what a listener takes ([Listener], made once from the properties),
-// the SCRAM credentials of all users as /config/users holds them
-// ([Credentials]), and the state of one connection's authentication
-// ([Session]). It has no socket, clock or goroutine: package server asks
-// whether a frame may come, package api hands over what came in it.
+// A [Manager] turns a broker's configuration into one [Listener] per listener,
+// and holds the SCRAM [Credentials] and delegation [Tokens]. A [Session] is the
+// SASL state of one connection: package server asks it whether a frame may be
+// read, and package api passes it the content. [Client] is the other side, for
+// commands and inter-broker connections. The package starts no goroutine, and
+// loading a configuration never touches the network.
 //
-// # What it refuses
-//
-// Mechanisms that need Java or a third party (GSSAPI, OAUTHBEARER), callback
-// handlers, JAAS entries that Kafka's own login modules could not read. A
-// client hears of a wrong password what Kafka says and no more: the text never
-// tells whether a SCRAM user exists.
+// It rejects login modules, callback handlers and principal builders that are not
+// Kafka's own, since it cannot run them.
 //
 // # Locks
 //
-// Credentials.mu guards the map of credentials; nothing else is locked. A
-// Listener never changes. A Session belongs to the goroutine that reads its
-// connection.
+// Manager.mu serializes updates and is held while files are read. Settings are
+// immutable and swapped atomically. Credentials and Tokens each lock their own
+// maps. A Session belongs to the goroutine that reads its connection.
 //
 // # Invariants
 //
-//  1. Nothing but ApiVersions, SaslHandshake and SaslAuthenticate is let through
-//     before a session is authenticated, and none of them after its end.
-//  2. A session never changes its user or mechanism.
-//  3. No password and no key is in an error or in what is printed.
+//  1. Only ApiVersions, SaslHandshake and SaslAuthenticate are admitted before a
+//     session is authenticated, and nothing is after it has failed.
+//  2. A session never changes its principal or mechanism, and ends when its OAuth
+//     or delegation token expires.
+//  3. No password, key or token appears in an error or a log line.
 //  4. Passwords and proofs are compared in constant time.
+//  5. An authentication takes a bounded number of messages, and keeps a bounded
+//     amount of them.
 package security

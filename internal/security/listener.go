@@ -2,11 +2,14 @@ package security
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 
 	"barnabas/internal/config"
+	"barnabas/internal/keystore"
 )
 
 // Listener is the security of one listener: TLS, SASL and principal mapping. A
@@ -24,8 +27,8 @@ func usesSASL(p config.Protocol) bool { return p == config.SASLPlaintext || p ==
 func newListener(endpoint config.Listener) *Listener {
 	l := &Listener{protocol: endpoint.Protocol}
 	if usesTLS(l.protocol) {
-		l.serve = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-			return l.tls.Load().server, nil
+		l.serve = &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			return l.tls.Load().server.GetConfigForClient(hello)
 		}}
 	}
 	return l
@@ -41,10 +44,11 @@ func (l *Listener) load(b *builder) bool {
 		}
 	}
 	if before := len(b.errs); usesSASL(l.protocol) {
-		if s := b.sasl(); len(b.errs) == before {
+		if s := b.sasl(l.sasl.Load()); len(b.errs) == before {
 			l.sasl.Store(s)
 		}
 	}
+	b.ok(b.all.CheckListenerClasses(b.listener.Name))
 	return len(b.errs) == start
 }
 
@@ -80,13 +84,22 @@ func (l *Listener) CertificatePrincipal(state tls.ConnectionState) (string, erro
 	if usesSASL(l.protocol) || len(state.PeerCertificates) == 0 {
 		return "", nil
 	}
-	return userPrefix + state.PeerCertificates[0].Subject.String(), nil
+	user, err := l.tls.Load().rules.user(keystore.SubjectName(state.PeerCertificates[0]))
+	if err != nil {
+		return "", err
+	}
+	return userPrefix + user, nil
 }
 
 // report collects the problems of a configuration.
 type report struct {
 	errs     []error
 	warnings []config.Warning
+}
+
+// err joins the problems. Mechanisms that share a file report the same one.
+func (r *report) err() error {
+	return errors.Join(slices.CompactFunc(r.errs, func(a, b error) bool { return a.Error() == b.Error() })...)
 }
 
 // builder reads the settings of one listener. It continues after a problem, so
@@ -109,6 +122,12 @@ func (b *builder) ok(err error) bool {
 		b.errs = append(b.errs, fmt.Errorf("listener %s: %w", b.listener.Name, err))
 	}
 	return err == nil
+}
+
+func (b *builder) fail(format string, args ...any) { b.ok(fmt.Errorf(format, args...)) }
+
+func (b *builder) warn(text string) {
+	b.warnings = append(b.warnings, config.Warning{Text: "listener " + b.listener.Name + ": " + text})
 }
 
 // interBroker reports whether brokers connect to each other on this listener.

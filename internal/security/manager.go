@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/peer"
+	"barnabas/internal/security/kerberos"
 )
 
 // Options are the arguments of [NewManager]. All are optional.
@@ -26,8 +27,11 @@ type Options struct {
 type Manager struct {
 	// Users are the SCRAM credentials. The broker keeps them current.
 	Users *Credentials
+	// Tokens are the delegation tokens. The broker keeps them current too.
+	Tokens *Tokens
 
 	o         Options
+	replays   kerberos.ReplayCache
 	listeners atomic.Pointer[map[string]*Listener] // by name; replaced by Update
 
 	mu struct {
@@ -41,7 +45,7 @@ func NewManager(o Options) *Manager {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	m := &Manager{Users: NewCredentials(), o: o}
+	m := &Manager{Users: NewCredentials(), Tokens: new(Tokens), o: o}
 	m.listeners.Store(&map[string]*Listener{})
 	return m
 }
@@ -52,14 +56,26 @@ func Check(c *config.Broker) ([]config.Warning, error) {
 	var r report
 	NewManager(Options{}).load(c, &r)
 	_, err := ZooKeeperTLS(c)
-	return r.warnings, errors.Join(append(r.errs, err)...)
+	return r.warnings, errors.Join(r.err(), err)
 }
 
-// CheckChange reports why a running broker cannot go from one configuration to
-// the next. Like [Check], it has no side effects.
-func CheckChange(_, next *config.Broker) error {
-	_, err := Check(next)
-	return err
+// CheckChange reports why the running listeners cannot change to next. Like
+// [Check], it has no side effects.
+func (m *Manager) CheckChange(next *config.Broker) error {
+	var r report
+	trial := NewManager(Options{})
+	trial.load(next, &r)
+	for _, endpoint := range next.Listeners() {
+		old, now := m.Listener(endpoint.Name), trial.Listener(endpoint.Name)
+		if old.TLS() != nil && now.TLS() != nil {
+			trial.builder(next, endpoint, &r).checkRenewal(old.tls.Load(), now.tls.Load())
+		}
+	}
+	return r.err()
+}
+
+func (m *Manager) builder(c *config.Broker, endpoint config.Listener, r *report) *builder {
+	return &builder{m: m, all: c, own: c.ForListener(endpoint.Name), listener: endpoint, report: r}
 }
 
 // Update loads the listeners of c and rereads their files, even if no property
@@ -78,7 +94,7 @@ func (m *Manager) Update(c *config.Broker) error {
 		}
 	}
 	m.mu.warned = warned
-	return errors.Join(r.errs...)
+	return r.err()
 }
 
 func (m *Manager) load(c *config.Broker, r *report) {
@@ -89,8 +105,7 @@ func (m *Manager) load(c *config.Broker, r *report) {
 		if isNew {
 			l = newListener(endpoint)
 		}
-		b := builder{m: m, all: c, own: c.ForListener(endpoint.Name), listener: endpoint, report: r}
-		if l.load(&b) || !isNew {
+		if l.load(m.builder(c, endpoint, r)) || !isNew {
 			next[endpoint.Name] = l
 		}
 	}
@@ -100,16 +115,6 @@ func (m *Manager) load(c *config.Broker, r *report) {
 // Listener returns the security of a listener, or nil if it is not loaded. The
 // result follows later updates.
 func (m *Manager) Listener(name string) *Listener { return (*m.listeners.Load())[name] }
-
-// HasSASL reports whether any listener uses SASL.
-func (m *Manager) HasSASL() bool {
-	for _, l := range *m.listeners.Load() {
-		if usesSASL(l.protocol) {
-			return true
-		}
-	}
-	return false
-}
 
 // CertificateExpiry returns when the certificate of each TLS listener expires.
 func (m *Manager) CertificateExpiry() map[string]time.Time {

@@ -4,52 +4,59 @@ import (
 	"bytes"
 	"crypto/subtle"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 )
 
-// refusal is an error whose text the client may read.
-type refusal string
-
-func (r refusal) Error() string { return string(r) }
-
 const (
-	errWrongPassword = refusal("Authentication failed: Invalid username or password")
-	errOtherIdentity = refusal("Authentication failed: Client requested an authorization id that is different from username")
+	errWrongPassword = publicError("Authentication failed: Invalid username or password")
+	errOtherIdentity = publicError("Authentication failed: Client requested an authorization id that is different from username")
 )
 
 // plainExchange is the server's side of one PLAIN authentication (RFC 4616).
 type plainExchange struct{ passwords map[string]string }
 
 // next takes [authzid] NUL username NUL password.
-func (x plainExchange) next(token []byte) (answer []byte, user string, err error) {
+func (x plainExchange) next(token []byte, _ time.Time) ([]byte, *identity, error) {
 	parts := bytes.SplitN(token, []byte{0}, 4)
 	if len(parts) != 3 {
-		return nil, "", refusal(fmt.Sprintf("Invalid SASL/PLAIN response: expected 3 tokens, got %d", len(parts)))
+		return nil, nil, publicError(fmt.Sprintf("Invalid SASL/PLAIN response: expected 3 tokens, got %d", len(parts)))
 	}
 	zid, user, password := string(parts[0]), string(parts[1]), parts[2]
 	switch {
 	case user == "":
-		return nil, "", refusal("Authentication failed: username not specified")
+		return nil, nil, publicError("Authentication failed: username not specified")
 	case len(password) == 0:
-		return nil, "", refusal("Authentication failed: password not specified")
+		return nil, nil, publicError("Authentication failed: password not specified")
 	}
 	want, known := x.passwords[user]
 	if subtle.ConstantTimeCompare(password, []byte(want)) != 1 || !known {
-		return nil, "", errWrongPassword
+		return nil, nil, errWrongPassword
 	}
 	if zid != "" && zid != user {
-		return nil, "", errOtherIdentity
+		return nil, nil, errOtherIdentity
 	}
-	return nil, user, nil
+	return []byte{}, userIdentity(user), nil
 }
 
-// plainPasswords are the users of a PlainLoginModule: options user_NAME.
-func plainPasswords(l login) map[string]string {
+// plain reads the users of the PlainLoginModule entries: the options user_NAME.
+func (b *builder) plain(l login) func() exchange {
 	passwords := map[string]string{}
-	for key, value := range l.options {
-		if user, ok := strings.CutPrefix(key, "user_"); ok {
-			passwords[user] = value
+	for _, e := range slices.Backward(l.entries) { // the first entry wins
+		for key, value := range e.Options {
+			if user, ok := strings.CutPrefix(key, "user_"); ok && e.Is(plainModule) {
+				passwords[user] = value
+			}
 		}
 	}
-	return passwords
+	if len(passwords) == 0 {
+		problem := l.source + ` names no user for PLAIN: add user_NAME="PASSWORD" for each`
+		if _, err := l.entry(plainName); l.fromFile { // which may be meant for other mechanisms
+			b.warn(problem)
+		} else if b.ok(err) {
+			b.fail("%s", problem)
+		}
+	}
+	return func() exchange { return plainExchange{passwords} }
 }

@@ -1,134 +1,120 @@
 package security
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"barnabas/internal/config"
+	"barnabas/internal/security/kerberos"
+	"barnabas/internal/security/oauth"
 
 	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// ErrMechanism is a SASL mechanism that this broker can't serve.
-var ErrMechanism = errors.New("SASL mechanism is not supported")
-
-const plainName = "PLAIN"
-
+// saslSettings are the SASL settings of a listener. They are immutable.
 type saslSettings struct {
-	login      sasl.Mechanism
-	names      []string // as sasl.enabled.mechanisms has them
+	names      []string // in the order of sasl.enabled.mechanisms
 	mechanisms []*mechanism
 	maxReceive int
+	login      sasl.Mechanism // towards other brokers; nil unless they use this listener
+	jwks       *oauth.Keys    // nil without signed OAuth tokens
 }
 
 // mechanism is an enabled mechanism of a listener.
 type mechanism struct {
 	name     string
-	lifetime time.Duration // connections.max.reauth.ms; 0: for ever
+	lifetime time.Duration // connections.max.reauth.ms; 0 is unlimited
 	start    func() exchange
 }
 
-// exchange is one authentication. next takes the client's next token; with a
-// user in its answer the client is authenticated. Only a [refusal] may be told
-// to the client.
+// identity is the result of an authentication.
+type identity struct {
+	principal string
+	expires   time.Time // of the credential; zero if it does not
+	delegated bool      // by a delegation token
+}
+
+func userIdentity(name string) *identity { return &identity{principal: userPrefix + name} }
+
+// exchange is the server's side of one authentication.
 type exchange interface {
-	next(token []byte) (answer []byte, user string, err error)
+	// next takes the client's next token, and returns an identity once the client
+	// is authenticated. Only the text of a [publicError] may reach the client. A
+	// response that comes with an error is sent before the failure (RFC 7628).
+	next(token []byte, now time.Time) (response []byte, id *identity, err error)
 }
 
-func (b *builder) sasl() *saslSettings {
-	l := &saslSettings{maxReceive: b.own.Int("sasl.server.max.receive.size")}
-	for _, m := range b.own.List("sasl.enabled.mechanisms") {
-		if !slices.Contains(l.names, m) {
-			made, err := newMechanism(b.all, b.listener.Name, m, b.m.Users)
+// publicError is an error whose text the client may read.
+type publicError string
+
+func (e publicError) Error() string { return string(e) }
+
+// sasl builds the settings that replace old, which may be nil.
+func (b *builder) sasl(old *saslSettings) *saslSettings {
+	s := &saslSettings{maxReceive: b.own.Int("sasl.server.max.receive.size")}
+	own := b.all.String("sasl.mechanism.inter.broker.protocol")
+	for _, name := range b.own.List("sasl.enabled.mechanisms") {
+		if slices.Contains(s.names, name) {
+			continue
+		}
+		s.names = append(s.names, name)
+		l, ok := b.login(name)
+		if !ok {
+			continue
+		}
+		s.mechanisms = append(s.mechanisms, &mechanism{name, b.all.MaxReauth(b.listener.Name, name), b.exchange(name, l, s)})
+		if b.interBroker() && name == own {
+			var err error
+			s.login, err = b.client(name).mechanism(name, l)
 			b.ok(err)
-			l.names, l.mechanisms = append(l.names, m), append(l.mechanisms, made)
 		}
 	}
-	if len(l.names) == 0 {
-		b.ok(errors.New("sasl.enabled.mechanisms is empty"))
+	if len(s.names) == 0 {
+		b.fail("sasl.enabled.mechanisms is empty")
+	} else if b.interBroker() && !slices.Contains(s.names, own) {
+		b.fail("sasl.mechanism.inter.broker.protocol=%s is not in sasl.enabled.mechanisms", own)
 	}
-	if b.interBroker() {
-		var err error
-		l.login, err = Login(b.all, b.listener.Name)
-		b.ok(err)
+	if old != nil && s.jwks != nil {
+		s.jwks.Inherit(old.jwks)
 	}
-	return l
+	return s
 }
 
-func newMechanism(c *config.Broker, listener, name string, users *Credentials) (*mechanism, error) {
-	m := &mechanism{name: name, lifetime: c.MaxReauth(listener, name)}
-	if class, key := c.MechanismProperty(listener, name, "sasl.server.callback.handler.class"); class != "" {
-		return nil, fmt.Errorf("%s: the Java class %s decides who clients are, and this broker can't run it", key, class)
-	}
-	if name == plainName {
-		entry, key, err := readLogin(c, listener, name)
-		if err != nil {
-			return nil, err
-		}
-		passwords := plainPasswords(entry)
-		if len(passwords) == 0 {
-			return nil, fmt.Errorf(`%s names no user: add user_NAME="PASSWORD" for each`, key)
-		}
-		m.start = func() exchange { return plainExchange{passwords} }
-		return m, nil
-	}
-	for _, s := range SCRAMs {
-		if s.Name == name {
-			m.start = func() exchange { return &scramExchange{m: s, credentials: users} }
-			return m, nil
-		}
-	}
-	return nil, fmt.Errorf("sasl.enabled.mechanisms: %w: %s; set it to one or more of PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512 "+
-		"(unset, it is Kafka's default, GSSAPI)", ErrMechanism, name)
+// client returns the properties as they apply to a mechanism of the listener.
+func (b *builder) client(mechanism string) Client {
+	return Client{Properties: b.all.Scoped(b.listener.Name, mechanism), JVM: b.all.JVM(), dial: b.m.o.Dial}
 }
 
-// readLogin reads a mechanism's JAAS entry, which must be there.
-func readLogin(c *config.Broker, listener, mechanism string) (login, string, error) {
-	module := "org.apache.kafka.common.security.scram.ScramLoginModule"
-	if mechanism == plainName {
-		module = "org.apache.kafka.common.security.plain.PlainLoginModule"
+func (b *builder) login(mechanism string) (l login, ok bool) {
+	if loginModule(mechanism) == "" {
+		b.fail("sasl.enabled.mechanisms: %s: %w", mechanism, ErrMechanism)
+		return l, false
 	}
-	text, key := c.MechanismProperty(listener, mechanism, "sasl.jaas.config")
-	if text == "" {
-		return login{}, key, fmt.Errorf("%s is not set: write %s required with options and a semicolon after it "+
-			"(a JAAS file of the JVM is not read)", key, module)
+	text, key := b.all.MechanismProperty(b.listener.Name, mechanism, "sasl.jaas.config")
+	l, err := findLogin(text, key, b.all.JVM(), strings.ToLower(b.listener.Name)+".KafkaServer", "KafkaServer")
+	for _, e := range l.entries {
+		if !slices.ContainsFunc([]string{plainModule, scramModule, oauthModule, kerberos.LoginModule}, e.Is) {
+			b.fail("%s: the login module %s is not supported: Java classes cannot be loaded", l.source, e.Module)
+			return l, false
+		}
 	}
-	l, err := parseJAAS(text)
-	if err != nil {
-		return login{}, key, fmt.Errorf("%s: %w", key, err)
-	}
-	if short := module[strings.LastIndexByte(module, '.')+1:]; l.module != module && l.module != short {
-		return login{}, key, fmt.Errorf("%s: the login module of %s is %s, not %s", key, mechanism, module, l.module)
-	}
-	return l, key, nil
+	return l, b.ok(err)
 }
 
-// Login returns how this broker authenticates to others on a SASL listener, by
-// sasl.mechanism.inter.broker.protocol.
-func Login(c *config.Broker, listener string) (sasl.Mechanism, error) {
-	name := c.String("sasl.mechanism.inter.broker.protocol")
-	if name != plainName && !slices.ContainsFunc(SCRAMs, func(s *SCRAM) bool { return s.Name == name }) {
-		return nil, fmt.Errorf("sasl.mechanism.inter.broker.protocol: %w: %s; use PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", ErrMechanism, name)
+func (b *builder) exchange(mechanism string, l login, s *saslSettings) func() exchange {
+	switch mechanism {
+	case plainName:
+		return b.plain(l)
+	case gssapiName:
+		return b.gssapi(l)
+	case oauthName:
+		v, err := b.oauthValidator(l)
+		if b.ok(err) {
+			s.jwks = v.Keys
+		}
+		return func() exchange { return oauthExchange{v} }
 	}
-	entry, key, err := readLogin(c, listener, name)
-	if err != nil {
-		return nil, err
-	}
-	user, password := entry.options["username"], entry.options["password"]
-	if user == "" || password == "" {
-		return nil, fmt.Errorf("%s: brokers use it among themselves, so it needs the options username and password", key)
-	}
-	switch name {
-	case "SCRAM-SHA-256":
-		return scram.Auth{User: user, Pass: password}.AsSha256Mechanism(), nil
-	case "SCRAM-SHA-512":
-		return scram.Auth{User: user, Pass: password}.AsSha512Mechanism(), nil
-	default:
-		return plain.Auth{User: user, Pass: password}.AsMechanism(), nil
-	}
+	m := SCRAMs[slices.IndexFunc(SCRAMs, func(m *SCRAM) bool { return m.Name == mechanism })]
+	users, tokens := b.m.Users, b.m.Tokens
+	return func() exchange { return &scramExchange{m: m, credentials: users, tokens: tokens} }
 }

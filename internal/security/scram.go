@@ -10,9 +10,9 @@ import (
 	"errors"
 	"fmt"
 	"hash"
-	"regexp"
 	"strings"
 	"sync"
+	"time"
 
 	"barnabas/internal/znode"
 )
@@ -114,6 +114,10 @@ func parseCredential(text string) (*credential, error) {
 	if err != nil {
 		return nil, err
 	}
+	return decodeCredential(stored)
+}
+
+func decodeCredential(stored znode.SCRAMCredential) (*credential, error) {
 	c := &credential{salt: stored.Salt, iterations: stored.Iterations}
 	var bad error
 	if _, bad = base64.StdEncoding.DecodeString(stored.Salt); bad == nil {
@@ -147,8 +151,8 @@ const (
 )
 
 var (
-	clientFirst = regexp.MustCompile(`^n,(?:a=` + saslName + `)?,((?:m=` + anyValue + `,)?n=` + saslName + `,r=` + printable + extensions + `)$`)
-	clientFinal = regexp.MustCompile(`^(c=[a-zA-Z0-9/+=]*,r=` + printable + extensions + `),p=([a-zA-Z0-9/+=]*)$`)
+	clientFirst = lazy(`^n,(?:a=` + saslName + `)?,((?:m=` + anyValue + `,)?n=` + saslName + `,r=` + printable + extensions + `)$`)
+	clientFinal = lazy(`^(c=[a-zA-Z0-9/+=]*,r=` + printable + extensions + `),p=([a-zA-Z0-9/+=]*)$`)
 	unescape    = strings.NewReplacer("=2C", ",", "=3D", "=")
 )
 
@@ -158,38 +162,59 @@ var errInvalidCredentials = errors.New("invalid credentials")
 type scramExchange struct {
 	m           *SCRAM
 	credentials *Credentials
+	tokens      *Tokens
 
-	user     string
+	id       *identity // who the client claims to be
 	found    *credential
 	nonce    string // the client's and ours; "" before the first message
 	messages string // client-first-message-bare,server-first-message,
 }
 
-func (x *scramExchange) next(token []byte) (answer []byte, user string, err error) {
+// maxSCRAMMessage bounds what an exchange keeps of an unauthenticated client.
+const maxSCRAMMessage = 4 << 10
+
+func (x *scramExchange) next(token []byte, now time.Time) (response []byte, id *identity, err error) {
+	if len(token) > maxSCRAMMessage {
+		return nil, nil, fmt.Errorf("SCRAM message exceeds %d bytes", maxSCRAMMessage)
+	}
 	if x.nonce == "" {
-		answer, err = x.first(string(token))
-		return answer, "", err
+		response, err = x.first(string(token), now)
+		return response, nil, err
 	}
-	answer, err = x.final(string(token))
-	if err != nil {
-		return nil, "", err
+	if response, err = x.final(string(token)); err != nil {
+		return nil, nil, err
 	}
-	return answer, x.user, nil
+	return response, x.id, nil
 }
 
-func (x *scramExchange) first(message string) ([]byte, error) {
-	m := clientFirst.FindStringSubmatch(message)
+// findToken looks up the credential of a delegation token.
+func (x *scramExchange) findToken(id string, now time.Time) (err error) {
+	t := x.tokens.find(id)
+	if t == nil {
+		return fmt.Errorf("%w: unknown delegation token", errInvalidCredentials)
+	}
+	if !t.Expiry().After(now) {
+		return fmt.Errorf("delegation token %s has expired", id)
+	}
+	x.id = &identity{principal: t.Owner, expires: t.Expiry(), delegated: true}
+	x.found, err = t.credentials[x.m]()
+	return err
+}
+
+func (x *scramExchange) first(message string, now time.Time) ([]byte, error) {
+	m := clientFirst().FindStringSubmatch(message)
 	if m == nil {
 		return nil, errors.New("invalid SCRAM client first message")
 	}
 	zid, bare, user, nonce := m[1], m[2], unescape.Replace(m[3]), m[4]
-	if strings.Contains(m[5]+",", ",tokenauth=true,") {
-		return nil, errors.New("delegation tokens are not supported")
+	if !strings.Contains(strings.ToLower(m[5])+",", ",tokenauth=true,") {
+		x.id, x.found = userIdentity(user), x.credentials.find(x.m, user)
+	} else if err := x.findToken(user, now); err != nil {
+		return nil, err
 	}
-	x.user, x.found = user, x.credentials.find(x.m, user)
 	switch {
 	case x.found == nil:
-		return nil, errInvalidCredentials
+		return nil, fmt.Errorf("%w: unknown user", errInvalidCredentials)
 	case zid != "" && zid != user:
 		return nil, errOtherIdentity
 	case x.found.iterations < int(x.m.MinIterations):
@@ -202,7 +227,7 @@ func (x *scramExchange) first(message string) ([]byte, error) {
 }
 
 func (x *scramExchange) final(message string) ([]byte, error) {
-	m := clientFinal.FindStringSubmatch(message)
+	m := clientFinal().FindStringSubmatch(message)
 	if m == nil {
 		return nil, errors.New("invalid SCRAM client final message")
 	}
@@ -217,7 +242,7 @@ func (x *scramExchange) final(message string) ([]byte, error) {
 	}
 	subtle.XORBytes(proof, proof, signature) // now the client's key
 	if subtle.ConstantTimeCompare(x.m.sum(proof), x.found.storedKey) != 1 {
-		return nil, errInvalidCredentials
+		return nil, fmt.Errorf("%w: wrong password for %s", errInvalidCredentials, x.id.principal)
 	}
 	return []byte("v=" + base64.StdEncoding.EncodeToString(x.m.mac(x.found.serverKey, auth))), nil
 }

@@ -30,16 +30,16 @@ func talk(t *testing.T, x exchange, m sasl.Mechanism) (user string, err error) {
 		t.Fatal(err)
 	}
 	for {
-		answer, user, err := x.next(token)
+		answer, id, err := x.next(token, start)
 		if err != nil {
 			return "", err
 		}
 		done, next, err := session.Challenge(answer)
-		if err != nil || done != (user != "") {
-			t.Fatalf("the client says %v, %v; the server %q", done, err, user)
+		if err != nil || done != (id != nil) {
+			t.Fatalf("the client says %v, %v; the server %v", done, err, id)
 		}
 		if done {
-			return user, nil
+			return strings.TrimPrefix(id.principal, userPrefix), nil
 		}
 		token = next
 	}
@@ -56,7 +56,7 @@ func client(m *SCRAM, user, password string) sasl.Mechanism {
 func TestSCRAM(t *testing.T) {
 	for _, m := range SCRAMs {
 		c := NewCredentials()
-		start := func() exchange { return &scramExchange{m: m, credentials: c} }
+		start := func() exchange { return &scramExchange{m: m, credentials: c, tokens: new(Tokens)} }
 		for _, user := range []string{"alice", "a=b,c", "CN=x y"} {
 			store(t, c, m, user, "pass "+user)
 			if got, err := talk(t, start(), client(m, user, "pass "+user)); err != nil || got != user {
@@ -70,7 +70,7 @@ func TestSCRAM(t *testing.T) {
 			t.Errorf("%s: an unknown user", m.Name)
 		}
 		for _, other := range SCRAMs {
-			if _, err := talk(t, &scramExchange{m: other, credentials: c}, client(other, "alice", "pass alice")); (err == nil) != (other == m) {
+			if _, err := talk(t, &scramExchange{m: other, credentials: c, tokens: new(Tokens)}, client(other, "alice", "pass alice")); (err == nil) != (other == m) {
 				t.Errorf("a credential of %s with %s: %v", m.Name, other.Name, err)
 			}
 		}
@@ -96,11 +96,11 @@ func TestSCRAMWithTheKeysOfRFC7677(t *testing.T) {
 		t.Fatal(err)
 	}
 	const nonce = "rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0"
-	x := &scramExchange{m: m, user: "user", found: parsed, nonce: nonce,
+	x := &scramExchange{m: m, id: userIdentity("user"), found: parsed, nonce: nonce,
 		messages: "n=user,r=rOprNGfwEbeRWgbNEkqO,r=" + nonce + ",s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096,"}
-	answer, user, err := x.next([]byte("c=biws,r=" + nonce + ",p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="))
-	if err != nil || user != "user" || string(answer) != "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=" {
-		t.Errorf("%s, %q, %v", answer, user, err)
+	answer, user, err := x.next([]byte("c=biws,r="+nonce+",p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="), start)
+	if err != nil || user != x.id || string(answer) != "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=" {
+		t.Errorf("%s, %v, %v", answer, user, err)
 	}
 }
 
@@ -110,35 +110,36 @@ func TestSCRAMRefusesWhatKafkaRefuses(t *testing.T) {
 	for _, message := range []string{
 		"", "n,,", "n,,n=alice", "y,,n=alice,r=n", "p=tls-unique,,n=alice,r=n", "n,,n=,r=n", "n,,n=al=ice,r=n", "n,,n=alice,r=", "n,,n=alice,r=n,x", "n,,r=n,n=alice",
 		"n,a=bob,n=alice,r=n", "n,,n=alice,r=n,tokenauth=true", "n,,n=alice,r=a b", "n,,n=alic\x00,r=n", "n,,n=alice,r=n\n",
+		"n,,n=alice,r=" + strings.Repeat("n", maxSCRAMMessage),
 	} {
-		if answer, _, err := (&scramExchange{m: m, credentials: c}).next([]byte(message)); err == nil {
+		if answer, _, err := (&scramExchange{m: m, credentials: c, tokens: new(Tokens)}).next([]byte(message), start); err == nil {
 			t.Errorf("%q: %s", message, answer)
 		}
 	}
 	for _, message := range []string{"n,,n=alice,r=n", "n,a=alice,n=alice,r=n", "n,,m=may,n=alice,r=n", "n,,n=alice,r=n,ext=1,tokenauth=false"} {
-		x := &scramExchange{m: m, credentials: c}
-		answer, _, err := x.next([]byte(message))
+		x := &scramExchange{m: m, credentials: c, tokens: new(Tokens)}
+		answer, _, err := x.next([]byte(message), start)
 		if err != nil || !strings.HasPrefix(string(answer), "r=n") {
 			t.Errorf("%q: %s, %v", message, answer, err)
 		}
 		for _, final := range []string{"", "c=biws,r=n,p=AAAA", "c=biws,r=" + x.nonce, "c=biws,r=" + x.nonce + ",p=", "c=biws,r=" + x.nonce + ",p=!", "c=biws,r=" + x.nonce + ",p=AAAA"} {
 			y := *x
-			if answer, user, err := y.next([]byte(final)); err == nil {
-				t.Errorf("%q: %s %s", final, answer, user)
+			if answer, user, err := y.next([]byte(final), start); err == nil {
+				t.Errorf("%q: %s %v", final, answer, user)
 			}
 		}
 	}
 	if err := c.Set("low", map[string]string{m.Name: "salt=QQ==,stored_key=QQ==,server_key=QQ==,iterations=4095"}); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := (&scramExchange{m: m, credentials: c}).next([]byte("n,,n=low,r=n")); err == nil {
+	if _, _, err := (&scramExchange{m: m, credentials: c, tokens: new(Tokens)}).next([]byte("n,,n=low,r=n"), start); err == nil {
 		t.Error("too few iterations")
 	}
 	err := c.Set("low", map[string]string{m.Name: "salt=S3CRE,stored_key=QQ==,server_key=QQ==,iterations=4096", SCRAMs[1].Name: "S3CRE"})
 	if err == nil || strings.Contains(err.Error(), "S3CRE") {
 		t.Errorf("%v", err)
 	}
-	if _, _, err := (&scramExchange{m: m, credentials: c}).next([]byte("n,,n=low,r=n")); err == nil {
+	if _, _, err := (&scramExchange{m: m, credentials: c, tokens: new(Tokens)}).next([]byte("n,,n=low,r=n"), start); err == nil {
 		t.Error("a credential that can't be read")
 	}
 }
@@ -150,12 +151,12 @@ func FuzzSCRAM(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, first, final string) {
-		x := &scramExchange{m: SCRAMs[0], credentials: c}
-		if _, _, err := x.next([]byte(first)); err != nil {
+		x := &scramExchange{m: SCRAMs[0], credentials: c, tokens: new(Tokens)}
+		if _, _, err := x.next([]byte(first), start); err != nil {
 			return
 		}
-		if _, user, err := x.next([]byte(final)); err == nil {
-			t.Errorf("%q is authenticated by %q, %q", user, first, final)
+		if _, user, err := x.next([]byte(final), start); err == nil {
+			t.Errorf("%v is authenticated by %q, %q", user, first, final)
 		}
 	})
 }

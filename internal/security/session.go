@@ -3,6 +3,8 @@ package security
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -20,11 +22,14 @@ const userPrefix = "User:"
 // (KafkaChannel.MIN_REAUTH_INTERVAL_ONE_SECOND_NANOS).
 const betweenReauthentications = time.Second
 
+// maxLifetime keeps the nanosecond arithmetic of clients from overflowing.
+const maxLifetime = 10 * 365 * 24 * time.Hour
+
 var (
 	// ErrUnauthenticated: a request came that has to wait for authentication.
 	ErrUnauthenticated = errors.New("request before SASL authentication")
-	// ErrExpired: the session is older than connections.max.reauth.ms.
-	ErrExpired = errors.New("SASL session has expired (connections.max.reauth.ms)")
+	// ErrExpired: the session has outlived connections.max.reauth.ms or its token.
+	ErrExpired = errors.New("SASL session expired without re-authentication (connections.max.reauth.ms or token expiry)")
 	// ErrOtherMechanism: a client wants to authenticate again in another way.
 	ErrOtherMechanism = errors.New("SASL mechanism differs from that of the first authentication")
 )
@@ -48,8 +53,8 @@ type Session struct {
 	raw       bool // tokens come without a Kafka header (SaslHandshake v0)
 	mechanism *mechanism
 	exchange  exchange
-	user      string // "" until authenticated for the first time
-	principal atomic.Pointer[string]
+	identity  atomic.Pointer[identity] // nil until the first authentication
+	rejection error                    // a failure that the client has yet to acknowledge
 	ends      time.Time
 	began     time.Time // of the last authentication after the first
 }
@@ -57,8 +62,8 @@ type Session struct {
 // Answer is what a client is told.
 type Answer struct {
 	Code     wire.Code
-	Message  string // "" is null
-	Token    []byte
+	Message  string
+	Token    []byte        // nil: the mechanism has nothing to send
 	Lifetime time.Duration // of the session; 0: for ever, or not authenticated yet
 	Reason   error         // not nil: the connection ends after this answer, and why
 }
@@ -78,10 +83,30 @@ func (s *Session) MaxReceive() int { return s.listener.sasl.Load().maxReceive }
 // Principal returns the authenticated principal. Unlike the other methods, it
 // may be called from any goroutine.
 func (s *Session) Principal() string {
-	if p := s.principal.Load(); p != nil {
-		return *p
+	if id := s.identity.Load(); id != nil {
+		return id.principal
 	}
 	return Anonymous
+}
+
+// Delegated reports whether the client authenticated with a delegation token.
+func (s *Session) Delegated() bool {
+	id := s.identity.Load()
+	return id != nil && id.delegated
+}
+
+// Rejection returns why the client's credentials were rejected, if it has been
+// sent a challenge that says so. Many clients disconnect at that point.
+func (s *Session) Rejection() error { return s.rejection }
+
+// StartBareGSSAPI reports whether a frame that starts like this key is a GSSAPI
+// token without a SaslHandshake before it, as Kafka 0.9 and sarama send.
+func (s *Session) StartBareGSSAPI(key int16) bool {
+	if key>>8 != 0x60 || s.state > versionsKnown || !slices.Contains(s.listener.sasl.Load().names, gssapiName) {
+		return false
+	}
+	_, _, err := s.Handshake(0, gssapiName, time.Time{})
+	return err == nil
 }
 
 // Admit tells whether a request with this key may be read now; an error closes
@@ -147,7 +172,7 @@ func (s *Session) Handshake(version int16, name string, now time.Time) (wire.Cod
 			continue
 		}
 		s.raw, s.state = version == 0, tokens
-		if s.user != "" && m.name != s.mechanism.name {
+		if s.identity.Load() != nil && m.name != s.mechanism.name {
 			s.state = wrongAgain
 		} else {
 			s.mechanism, s.exchange = m, m.start()
@@ -155,7 +180,7 @@ func (s *Session) Handshake(version int16, name string, now time.Time) (wire.Cod
 		return wire.None, settings.names, nil
 	}
 	s.state = failed
-	return wire.UnsupportedSASLMechanism, settings.names, fmt.Errorf("SASL mechanism %q is not among sasl.enabled.mechanisms", name)
+	return wire.UnsupportedSASLMechanism, settings.names, fmt.Errorf("SASL mechanism %.100q is not in sasl.enabled.mechanisms", name)
 }
 
 // Authenticate takes the client's next token. With an error the connection
@@ -169,36 +194,42 @@ func (s *Session) Authenticate(token []byte, now time.Time) (Answer, error) {
 	default:
 		return Answer{}, s.Unexpected(int16(kmsg.SASLAuthenticate))
 	}
-	answer, user, err := s.exchange.next(token)
-	if err == nil && user == "" {
-		return Answer{Token: answer}, nil
+	if s.rejection != nil {
+		return s.reject(s.rejection), nil
 	}
-	if err == nil && s.user != "" && user != s.user {
-		err = refusal(fmt.Sprintf("Cannot change principals during re-authentication from User.%s: User.%s", s.user, user))
+	response, id, err := s.exchange.next(token, now)
+	switch old := s.identity.Load(); {
+	case err != nil && response == nil:
+		return s.reject(err), nil
+	case err != nil || id == nil:
+		s.rejection = err
+		return Answer{Token: response}, nil
+	case old != nil && old.principal != id.principal:
+		return s.reject(publicError("Cannot change principals during re-authentication from " +
+			strings.Replace(old.principal, ":", ".", 1) + ": " + strings.Replace(id.principal, ":", ".", 1))), nil
 	}
-	s.exchange = nil
-	if err != nil {
-		return s.refuse(err), nil
+	lifetime := max(s.mechanism.lifetime, 0)
+	if left := id.expires.Sub(now); !id.expires.IsZero() && (lifetime == 0 || left < lifetime) {
+		lifetime = min(max(left, time.Millisecond), maxLifetime)
 	}
-	s.user, s.state, s.ends = user, complete, time.Time{}
-	s.principal.Store(new(userPrefix + user))
-	if s.mechanism.lifetime > 0 {
-		s.ends = now.Add(s.mechanism.lifetime)
+	s.identity.Store(id)
+	s.exchange, s.state, s.ends = nil, complete, time.Time{}
+	if lifetime > 0 {
+		s.ends = now.Add(lifetime)
 	}
-	return Answer{Token: answer, Lifetime: s.mechanism.lifetime}, nil
+	return Answer{Token: response, Lifetime: lifetime}, nil
 }
 
-// refuse ends the session. What is no refusal is told in words that say nothing
-// of whether there is such a user.
-func (s *Session) refuse(err error) Answer {
-	s.state = failed
+// reject ends the session. The client learns the cause only if it is public.
+func (s *Session) reject(err error) Answer {
+	s.state, s.exchange, s.rejection = failed, nil, nil
 	during := "authentication"
-	if s.user != "" {
+	if s.identity.Load() != nil {
 		during = "re-authentication"
 	}
-	var told refusal
+	var told publicError
 	if !errors.As(err, &told) {
-		told = refusal("Authentication failed during " + during + " due to invalid credentials with SASL mechanism " + s.mechanism.name)
+		told = publicError("Authentication failed during " + during + " due to invalid credentials with SASL mechanism " + s.mechanism.name)
 	}
 	return Answer{Code: wire.SASLAuthenticationFailed, Message: string(told), Reason: fmt.Errorf("%s failed: %w", during, err)}
 }

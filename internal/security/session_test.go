@@ -24,36 +24,6 @@ func broker(t *testing.T, properties ...string) *config.Broker {
 	return c
 }
 
-func TestListenersThatCannotBeServed(t *testing.T) {
-	const users = `=PlainLoginModule required user_a="hidden";`
-	for _, c := range []struct{ says, properties string }{
-		{"GSSAPI", ""},
-		{"OAUTHBEARER", "sasl.enabled.mechanisms=OAUTHBEARER"},
-		{"empty", "sasl.enabled.mechanisms="},
-		{"listener.name.s.plain.sasl.jaas.config is not set", "sasl.enabled.mechanisms=PLAIN"},
-		{"names no user", "sasl.enabled.mechanisms=PLAIN|plain.sasl.jaas.config=PlainLoginModule required;"},
-		{"semicolon", `sasl.enabled.mechanisms=PLAIN|plain.sasl.jaas.config=PlainLoginModule required user_a="hidden"`},
-		{"is org.apache.kafka.common.security.plain.PlainLoginModule, not", `sasl.enabled.mechanisms=PLAIN|plain.sasl.jaas.config=ScramLoginModule required user_a="hidden";`},
-		{"listener.name.s.plain.sasl.jaas.config: ", `sasl.enabled.mechanisms=PLAIN|plain.sasl.jaas.config` + users + `|listener.name.s.plain.sasl.jaas.config=hidden`},
-		{"com.example.Handler", `sasl.enabled.mechanisms=PLAIN|plain.sasl.jaas.config` + users + `|listener.name.s.plain.sasl.server.callback.handler.class=com.example.Handler`},
-	} {
-		_, err := Check(broker(t, strings.Split(c.properties, "|")...))
-		if err == nil || !strings.Contains(err.Error(), c.says) || strings.Contains(err.Error(), "hidden") {
-			t.Errorf("%s: %v", c.properties, err)
-		}
-	}
-	for _, c := range []struct{ says, properties string }{
-		{"username and password", `plain.sasl.jaas.config` + users},
-		{"not set", ``},
-		{"GSSAPI", "sasl.mechanism.inter.broker.protocol=GSSAPI"},
-	} {
-		properties := append([]string{"sasl.mechanism.inter.broker.protocol=PLAIN"}, strings.Split(c.properties, "|")...)
-		if _, err := Login(broker(t, properties...), "S"); err == nil || !strings.Contains(err.Error(), c.says) || strings.Contains(err.Error(), "hidden") {
-			t.Errorf("%s: %v", c.properties, err)
-		}
-	}
-}
-
 func sessions(t *testing.T) *Listener {
 	t.Helper()
 	m := NewManager(Options{})

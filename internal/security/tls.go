@@ -2,69 +2,107 @@ package security
 
 import (
 	"crypto/tls"
-	"errors"
-	"fmt"
+	"crypto/x509"
+	"slices"
+	"strings"
 	"time"
 
-	"barnabas/internal/config"
-	"barnabas/internal/pemstore"
+	"barnabas/internal/keystore"
 )
 
+// tlsSettings are the TLS settings of a listener. They are immutable.
 type tlsSettings struct {
-	server, client *tls.Config
-	expiry         time.Time
+	server *tls.Config
+	client *tls.Config // towards the same listener of other brokers
+	rules  certificateRules
+	expiry time.Time // of the certificate that expires first
 }
 
-func (b *builder) tls() *tlsSettings { t, err := b.readTLS(); b.ok(err); return t }
-func (b *builder) readTLS() (*tlsSettings, error) {
-	c := b.own
-	stores, err := stores(c)
-	if err != nil {
-		return nil, err
+func (b *builder) tls() *tlsSettings {
+	t := &tlsSettings{}
+	var err error
+	if t.rules, err = parseCertificateRules(b.own.String("ssl.principal.mapping.rules")); err != nil {
+		b.fail("ssl.principal.mapping.rules: %w", err)
+	}
+	if strings.EqualFold(b.all.JVM().Property("com.sun.net.ssl.checkRevocation"), "true") {
+		b.fail("-Dcom.sun.net.ssl.checkRevocation: certificate revocation checks are not supported")
+	}
+	if b.own.String("ssl.keystore.location") == "" && b.own.String("ssl.keystore.key") == "" {
+		b.fail("ssl.keystore.location is not set")
+	}
+	loaded, err := keystore.FromProperties(b.all.Scoped(b.listener.Name, "")).WithJVMDefaults(b.all.JVM().Property).Load()
+	if !b.ok(err) || len(loaded.KeyPairs) == 0 {
+		return nil
+	}
+	for _, w := range loaded.Warnings {
+		b.warn(w)
 	}
 	auth := tls.NoClientCert
 	if !usesSASL(b.listener.Protocol) || b.all.SetForListener(b.listener.Name, "ssl.client.auth") { // KIP-684
-		auth = map[string]tls.ClientAuthType{"requested": tls.VerifyClientCertIfGiven, "required": tls.RequireAndVerifyClientCert}[c.String("ssl.client.auth")]
+		auth = map[string]tls.ClientAuthType{"requested": tls.VerifyClientCertIfGiven, "required": tls.RequireAndVerifyClientCert}[b.own.String("ssl.client.auth")]
+	} else if b.own.String("ssl.client.auth") != "none" {
+		b.warn("as in Kafka, ssl.client.auth applies to a SASL_SSL listener only with the prefix listener.name." + strings.ToLower(b.listener.Name))
 	}
-	server, err := stores.Server(auth)
-	if err != nil {
-		return nil, fmt.Errorf("ssl.*: %w", err)
+	if t.server, err = loaded.Server(auth); err != nil {
+		b.fail("ssl.client.auth: %w; set ssl.truststore.location", err)
 	}
-	client, err := stores.Client(c.String("ssl.endpoint.identification.algorithm") != "")
-	if err != nil {
-		return nil, fmt.Errorf("ssl.*: %w", err)
-	}
-	for _, made := range []*tls.Config{server, client} {
-		if err := pemstore.Limit(made, c.List("ssl.enabled.protocols"), c.List("ssl.cipher.suites")); err != nil {
-			return nil, fmt.Errorf("ssl.%w", err)
+	t.client = loaded.Client()
+	t.expiry = slices.MinFunc(loaded.KeyPairs, func(a, b tls.Certificate) int { return a.Leaf.NotAfter.Compare(b.Leaf.NotAfter) }).Leaf.NotAfter
+	if t.expiry.Before(time.Now()) {
+		b.warn("the certificate expired at " + t.expiry.Format(time.RFC3339))
+	} else if b.interBroker() {
+		if err := t.trusts(t); err != nil {
+			b.warn("brokers with this trust store will reject this broker's certificate: " + err.Error())
 		}
 	}
-	return &tlsSettings{server, client, server.Certificates[0].Leaf.NotAfter}, nil
+	return t
 }
 
-// stores reads ssl.keystore.* and ssl.truststore.*: PEM in files or, as Kafka
-// has it too, in the properties themselves (KIP-651).
-func stores(c *config.Broker) (pemstore.Stores, error) {
-	keys, trusted := c.String("ssl.keystore.location"), c.String("ssl.truststore.location")
-	for _, s := range []struct{ key, location, text string }{
-		{"ssl.keystore.type", keys, c.String("ssl.keystore.key")}, {"ssl.truststore.type", trusted, c.String("ssl.truststore.certificates")},
-	} {
-		if kind := c.String(s.key); kind != "PEM" && (s.location != "" || s.text != "") {
-			return pemstore.Stores{}, fmt.Errorf("%s=%s: only PEM can be read: convert the store with keytool and openssl and set %s=PEM", s.key, kind, s.key)
+// trusts reports why t's trust store accepts none of other's certificates.
+func (t *tlsSettings) trusts(other *tlsSettings) (err error) {
+	for _, pair := range other.client.Certificates {
+		o := x509.VerifyOptions{Roots: t.client.RootCAs, Intermediates: x509.NewCertPool()}
+		for _, der := range pair.Certificate[1:] {
+			if c, err := x509.ParseCertificate(der); err == nil {
+				o.Intermediates.AddCert(c)
+			}
+		}
+		if _, err = pair.Leaf.Verify(o); err == nil {
+			break
 		}
 	}
-	if keys == "" && c.String("ssl.keystore.key") == "" {
-		return pemstore.Stores{}, errors.New("ssl.keystore.location is not set: it names a PEM file with the private key and its certificates")
+	return err
+}
+
+// checkRenewal rejects stores that would lock out clients or other brokers, as
+// Kafka does (KIP-226, KIP-978).
+func (b *builder) checkRenewal(old, next *tlsSettings) {
+	oldSubjects, oldHosts := old.names()
+	subjects, hosts := next.names()
+	if !slices.EqualFunc(oldSubjects, subjects, strings.EqualFold) && !b.own.Bool("ssl.allow.dn.changes") {
+		b.fail("the certificate's distinguished name would change from %q to %q; that needs ssl.allow.dn.changes=true", oldSubjects, subjects)
 	}
-	s, err := pemstore.Read(keys, trusted)
-	if err != nil {
-		return s, err
+	dropped := slices.DeleteFunc(oldHosts, func(host string) bool { return slices.Contains(hosts, host) })
+	if len(dropped) > 0 && !b.own.Bool("ssl.allow.san.changes") {
+		b.fail("the new certificate lacks the alternative names %q; that needs ssl.allow.san.changes=true", dropped)
 	}
-	if keys == "" {
-		s.Keys = []byte(c.String("ssl.keystore.key") + "\n" + c.String("ssl.keystore.certificate.chain"))
+	if b.interBroker() && old.trusts(old) == nil {
+		if err := old.trusts(next); err != nil {
+			b.fail("the current trust store rejects the new certificate; add its CA on all brokers first: %w", err)
+		}
+		if err := next.trusts(old); err != nil {
+			b.fail("the new trust store rejects the current certificate; replace it on all brokers first: %w", err)
+		}
 	}
-	if trusted == "" {
-		s.Trusted = []byte(c.String("ssl.truststore.certificates"))
+}
+
+func (t *tlsSettings) names() (subjects, hosts []string) {
+	for _, pair := range t.client.Certificates {
+		subjects, hosts = append(subjects, keystore.SubjectName(pair.Leaf)), append(hosts, pair.Leaf.DNSNames...)
+		for _, ip := range pair.Leaf.IPAddresses {
+			hosts = append(hosts, ip.String())
+		}
 	}
-	return s, nil
+	slices.Sort(subjects)
+	return subjects, hosts
 }

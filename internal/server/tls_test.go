@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/pemstore"
+	"barnabas/internal/keystore"
 	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,7 +25,7 @@ func startTLS(t *testing.T, set ...func(*Options)) (*harness, *tls.Config) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client, err := pemstore.Client("", pem.Authority, true)
+	client, err := keystore.Files("", pem.Authority).Client()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/pemstore"
+	"barnabas/internal/keystore"
 	"barnabas/test/real"
 )
 
@@ -86,12 +86,13 @@ func TestANamesCheckCanBeLeftOut(t *testing.T) {
 		{pem.Authority, "localhost", true, true}, {pem.Authority, "elsewhere", true, false},
 		{pem.Authority, "elsewhere", false, true}, {pem.Alone, "localhost", false, false},
 	} {
-		c, err := pemstore.Client(pem.Client, test.trusted, test.check)
+		settings := keystore.Files(pem.Client, test.trusted)
+		settings.SkipHostname = !test.check
+		c, err := settings.Client()
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.ServerName = test.name
-		nc, err := tls.Dial("tcp", addr, c)
+		nc, err := tls.Dial("tcp", addr, keystore.ForHost(c, test.name))
 		if (err == nil) != test.want {
 			t.Errorf("%+v: %v", test, err)
 		}
@@ -133,10 +134,10 @@ func TestStoresThatCantBeReadAreNamed(t *testing.T) {
 		args []string
 	}{
 		{"--ssl-listen: no key store", []string{"zookeeper", "--dir", t.TempDir(), "--listen", "", "--ssl-listen", "127.0.0.1:0"}},
-		{pem.Client + ": trust store: " + pemstore.ErrNotPEM.Error(), []string{"start", "--override", "zookeeper.connect=localhost:1", "--override", "zookeeper.ssl.client.enable=true",
+		{"trust store " + pem.Client + ": " + keystore.ErrFormat.Error(), []string{"start", "--override", "zookeeper.connect=localhost:1", "--override", "zookeeper.ssl.client.enable=true",
 			"--override", "log.dirs=" + t.TempDir(), "--override", "zookeeper.ssl.truststore.location=" + notPEM(t, pem.Client)}},
-		{"zookeeper.ssl.keystore.type=JKS: only PEM can be read", []string{"start", "--override", "zookeeper.connect=localhost:1", "--override", "zookeeper.ssl.client.enable=true",
-			"--override", "log.dirs=" + t.TempDir(), "--override", "zookeeper.ssl.keystore.type=JKS"}},
+		{"type BCFKS is not supported", []string{"start", "--override", "zookeeper.connect=localhost:1", "--override", "zookeeper.ssl.client.enable=true",
+			"--override", "log.dirs=" + t.TempDir(), "--override", "zookeeper.ssl.keystore.type=BCFKS", "--override", "zookeeper.ssl.keystore.location=" + pem.Server}},
 	} {
 		stdout, stderr, err := real.Try(t, 20*time.Second, exec.Command(real.Binary(t), test.args...))
 		if err == nil || !strings.Contains(stderr, test.want) {

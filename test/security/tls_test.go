@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/pemstore"
+	"barnabas/internal/keystore"
 	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -47,7 +47,7 @@ func encrypted(t *testing.T, pem real.PEMStores) (ssl, saslSSL string, broker *r
 
 func tlsClient(t *testing.T, addr, keys, trusted string, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	c, err := pemstore.Client(keys, trusted, true)
+	c, err := keystore.Files(keys, trusted).Client()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -195,7 +195,7 @@ func TestNewCertificatesWithoutARestart(t *testing.T) {
 	real.Until(t, 20*time.Second, "the second certificate is shown", func() bool { return trusts(second) })
 	replace(second.Authority) // no key in it
 	renew()
-	broker.UntilRunning(20*time.Second, "says that it can't be used", func() bool { return strings.Contains(broker.Output(), "keeps the certificates") })
+	broker.UntilRunning(20*time.Second, "says that it can't be used", func() bool { return strings.Contains(broker.Output(), "reload failed") })
 	if !trusts(second) {
 		t.Error("a bad key store took the good one's place")
 	}

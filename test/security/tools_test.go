@@ -82,7 +82,7 @@ func TestCommandsOverTLS(t *testing.T) {
 		{"no certificate of its own", trust, "certificate"},
 		{"one of another authority", append(trust[:3:3], "ssl.keystore.type=PEM", "ssl.keystore.location="+pem.Alone), "certificate"},
 		{"a server that nobody vouches for", []string{"security.protocol=SSL", "ssl.truststore.type=PEM", "ssl.truststore.location=" + pem.Alone, "ssl.endpoint.identification.algorithm="}, "certificate"},
-		{"a Java key store", append(trust[:3:3], "ssl.keystore.type=JKS", "ssl.keystore.location="+pem.Client), "convert the store"},
+		{"a hardware key store", append(trust[:3:3], "ssl.keystore.type=PKCS11", "ssl.keystore.location="+pem.Client), "PKCS11 is not supported"},
 	} {
 		_, said, err := real.Try(t, time.Minute, ours("", "topics", "--bootstrap-server", ssl, "--command-config", writeLines(t, c.lines...), "--list"))
 		if err == nil || !strings.Contains(said, c.said) {

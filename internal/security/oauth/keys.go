@@ -1,0 +1,119 @@
+package oauth
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/MicahParks/jwkset"
+	"github.com/golang-jwt/jwt/v5"
+)
+
+// Keys caches a provider's JSON Web Key Set. It is safe for concurrent use.
+type Keys struct {
+	endpoint Endpoint
+	refresh  time.Duration
+	log      *slog.Logger
+
+	current atomic.Pointer[keySet]
+
+	fetching  chan struct{} // held during a fetch; guards the fields below
+	notBefore time.Time
+	backoff   time.Duration
+	failure   error // of the last fetch
+}
+
+type keySet struct {
+	keys  []jwkset.JWK
+	stale time.Time
+}
+
+// NewKeys returns a cache whose keys are fetched again once they are older than
+// refresh, or when a token names an unknown one. A file is checked at once.
+func NewKeys(e Endpoint, refresh time.Duration, log *slog.Logger) (*Keys, error) {
+	k := &Keys{endpoint: e, refresh: refresh, log: log, fetching: make(chan struct{}, 1)}
+	k.current.Store(&keySet{})
+	if e.isFile() {
+		if _, err := k.fetch(); err != nil {
+			return nil, err
+		}
+	}
+	return k, nil
+}
+
+// Inherit starts with the keys of a cache for the same URL, which may be nil, so
+// that a configuration change does not depend on the provider.
+func (k *Keys) Inherit(old *Keys) {
+	if old != nil && old.endpoint.URL.String() == k.endpoint.URL.String() {
+		k.current.Store(old.current.Load())
+	}
+}
+
+func (k *Keys) fetch() (keys []jwkset.JWK, err error) {
+	data, err := k.endpoint.read(context.Background(), nil, "", "")
+	if err != nil {
+		return nil, err
+	}
+	var set jwkset.JWKSMarshal
+	if json.Unmarshal(data, &set) != nil || set.Keys == nil {
+		return nil, fmt.Errorf("%s is not a JSON Web Key Set", k.endpoint)
+	}
+	for _, m := range set.Keys { // providers also publish keys for other purposes
+		public := jwkset.JWKMarshal{KTY: m.KTY, KID: m.KID, ALG: m.ALG, N: m.N, E: m.E, CRV: m.CRV, X: m.X, Y: m.Y}
+		key, err := jwkset.NewJWKFromMarshal(public, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{SkipAll: true})
+		if err == nil && m.USE != jwkset.UseEnc {
+			keys = append(keys, key)
+		}
+	}
+	return keys, nil
+}
+
+func (s *keySet) matching(id, algorithm string) (found jwt.VerificationKeySet) {
+	for _, key := range s.keys {
+		if m := key.Marshal(); (id == "" || m.KID == id) && (m.ALG == "" || string(m.ALG) == algorithm) {
+			found.Keys = append(found.Keys, key.Key())
+		}
+	}
+	return found
+}
+
+// find returns the keys that may have signed a token. While the provider is
+// unreachable, the last keys stay in use.
+func (k *Keys) find(t *jwt.Token, now time.Time) (any, error) {
+	id, _ := t.Header["kid"].(string)
+	set := k.current.Load()
+	if found := set.matching(id, t.Method.Alg()); found.Keys != nil && (now.Before(set.stale) || len(k.fetching) > 0) {
+		return found, nil
+	}
+	err := k.update(now)
+	if found := k.current.Load().matching(id, t.Method.Alg()); found.Keys != nil {
+		return found, nil
+	}
+	if err == nil {
+		err = fmt.Errorf("%s has no %s key with id %.100q", k.endpoint, t.Method.Alg(), id)
+	}
+	return nil, err
+}
+
+func (k *Keys) update(now time.Time) error {
+	called := time.Now()
+	k.fetching <- struct{}{}
+	defer func() { <-k.fetching }()
+	if now.Before(k.notBefore) {
+		return k.failure
+	}
+	keys, err := k.fetch()
+	now, k.failure = now.Add(time.Since(called)), err
+	if err != nil {
+		k.backoff = min(max(2*k.backoff, k.endpoint.Backoff), k.endpoint.MaxBackoff)
+		k.notBefore = now.Add(k.backoff)
+		k.log.Warn("JWKS refresh failed", "err", err)
+		return err
+	}
+	k.backoff, k.notBefore = 0, now.Add(min(k.endpoint.MaxBackoff, k.refresh))
+	k.current.Store(&keySet{keys, now.Add(k.refresh)})
+	return nil
+}

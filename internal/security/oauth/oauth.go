@@ -1,0 +1,95 @@
+// Package oauth validates and obtains the JSON Web Tokens of the SASL mechanism
+// OAUTHBEARER, as Kafka's callback handlers do (KIP-255, KIP-768).
+//
+// Keys and tokens are fetched on demand and cached, so nothing runs in the
+// background. A channel, not a mutex, serializes each fetch.
+//
+// # Invariants
+//
+//  1. A validator with keys accepts only asymmetric signatures by those keys.
+//  2. Clients cannot make the broker fetch keys more often than the retry backoff.
+//  3. No token and no client secret appears in an error.
+package oauth
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"barnabas/internal/textfile"
+)
+
+const maxResponseSize = 1 << 20
+
+// Endpoint is a URL of an identity provider and how to reach it.
+type Endpoint struct {
+	URL     *url.URL
+	TLS     *tls.Config
+	Dial    func(ctx context.Context, network, address string) (net.Conn, error) // optional
+	Timeout time.Duration                                                        // of one request
+	// Backoff is the delay after the first failure; it doubles up to MaxBackoff.
+	Backoff, MaxBackoff time.Duration
+}
+
+// ParseURL accepts an http, https or file URL.
+func ParseURL(text string) (*url.URL, error) {
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "file" && (u.Scheme != "http" && u.Scheme != "https" || u.Host == "") {
+		return nil, errors.New("expected an http, https or file URL")
+	}
+	return u, nil
+}
+
+// errRejected marks a response that a retry would not change.
+var errRejected = errors.New("request rejected")
+
+func (e Endpoint) isFile() bool { return e.URL.Scheme == "file" }
+
+// String returns the URL without credentials or query.
+func (e Endpoint) String() string { return e.URL.Scheme + "://" + e.URL.Host + e.URL.Path }
+
+// read returns the file, or the response to a GET or, with a form, a POST.
+func (e Endpoint) read(ctx context.Context, form url.Values, user, password string) ([]byte, error) {
+	if e.isFile() {
+		return textfile.Read(e.URL.Path+e.URL.Opaque, maxResponseSize)
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, e.URL.String(), strings.NewReader(form.Encode()))
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Accept", "application/json")
+	if form != nil {
+		request.Method = http.MethodPost
+		request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		request.SetBasicAuth(user, password)
+	}
+	client := http.Client{
+		Timeout:   e.Timeout,
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: e.Dial, TLSClientConfig: e.TLS, DisableKeepAlives: true},
+		CheckRedirect: func(next *http.Request, via []*http.Request) error {
+			if next.URL.Scheme != e.URL.Scheme || len(via) > 5 {
+				return http.ErrUseLastResponse
+			}
+			return nil
+		},
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", e, errors.Unwrap(err))
+	}
+	defer response.Body.Close()
+	switch code := response.StatusCode; {
+	case code >= 500 || code == http.StatusTooManyRequests:
+		return nil, fmt.Errorf("%s: HTTP %s", e, response.Status)
+	case code >= 300:
+		return nil, fmt.Errorf("%s: %w: HTTP %s", e, errRejected, response.Status)
+	}
+	return io.ReadAll(http.MaxBytesReader(nil, response.Body, maxResponseSize))
+}

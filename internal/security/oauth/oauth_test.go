@@ -1,0 +1,79 @@
+package oauth
+
+import (
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"barnabas/test/real"
+
+	"github.com/golang-jwt/jwt/v5"
+)
+
+func endpoint(t *testing.T, text string) Endpoint {
+	u, err := ParseURL(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Endpoint{URL: u, Timeout: time.Minute, Backoff: time.Second, MaxBackoff: time.Minute}
+}
+
+func TestKeysRotateAndOutliveTheProvider(t *testing.T) {
+	p := real.StartOAuthProvider(t)
+	keys, err := NewKeys(endpoint(t, p.URL+"/keys"), 10*time.Minute, slog.New(slog.DiscardHandler))
+	if err != nil || p.Requests.Load() != 0 {
+		t.Fatalf("%v after %d requests", err, p.Requests.Load())
+	}
+	v, start := &Validator{Keys: keys, Audience: []string{"kafka"}, SubjectClaim: "sub"}, time.Now()
+	check := func(what, token string, minute time.Duration, valid bool, requests int64) {
+		var clients sync.WaitGroup
+		for range 8 {
+			clients.Go(func() {
+				if _, _, err := v.Validate(token, start.Add(minute*time.Minute)); (err == nil) != valid {
+					t.Errorf("%s: %v", what, err)
+				}
+			})
+		}
+		if clients.Wait(); p.Requests.Load() != requests {
+			t.Errorf("%s: %d requests, want %d", what, p.Requests.Load(), requests)
+		}
+	}
+	old := p.Token(jwt.SigningMethodRS256, nil)
+	check("first key", old, 0, true, 1)
+	p.RotateKey()
+	fresh := p.Token(jwt.SigningMethodRS256, nil)
+	check("unknown key within the backoff", fresh, 0, false, 1)
+	check("unknown key after the backoff", fresh, 3, true, 2)
+	check("withdrawn key", old, 3, false, 2)
+	check("refresh", fresh, 15, true, 3)
+	p.Close()
+	check("provider down", fresh, 30, true, 3)
+	v.Audience = nil
+	check("unexpected audience", fresh, 30, false, 3)
+}
+
+func TestClientCredentials(t *testing.T) {
+	p := real.StartOAuthProvider(t)
+	source := func(secret string, factor float64) Source {
+		s, err := NewSource(endpoint(t, p.URL+"/token"), Grant{ClientID: "a", ClientSecret: secret, RefreshFactor: factor})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+	if _, err := source("hidden", 0)(t.Context()); err == nil || !strings.Contains(err.Error(), "401") || strings.Contains(err.Error(), "hidden") {
+		t.Errorf("wrong secret: %v", err)
+	}
+	cached, eager := source("secret-of-a", 0.8), source("secret-of-a", 0)
+	for _, s := range []Source{cached, cached, eager, eager} {
+		if _, err := s(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p.Close()
+	if token, err := eager(t.Context()); token == "" || p.Requests.Load() != 4 {
+		t.Errorf("provider down: %v after %d requests", err, p.Requests.Load())
+	}
+}

@@ -1,0 +1,108 @@
+package oauth
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+)
+
+// Validator checks tokens. It is immutable.
+type Validator struct {
+	Keys         *Keys
+	Audience     []string // a token must have one of these, or none if this is empty
+	Issuer       string   // optional
+	SubjectClaim string
+	ClockSkew    time.Duration
+
+	unsecured     bool // accept unsigned tokens, and only those
+	scopeClaim    string
+	requiredScope []string
+}
+
+// ScopeError means that a token lacks a required scope. It lists them all.
+type ScopeError []string
+
+func (e ScopeError) Error() string { return "token lacks the required scope " + strings.Join(e, " ") }
+
+// NewUnsecuredValidator returns Kafka's development validator, configured by JAAS
+// options. It believes whatever an unsigned token claims.
+func NewUnsecuredValidator(options map[string]string) (*Validator, error) {
+	option := func(name, fallback string) string {
+		return cmp.Or(strings.TrimSpace(options["unsecuredValidator"+name]), fallback)
+	}
+	skew, err := strconv.ParseUint(option("AllowableClockSkewMs", "0"), 10, 31)
+	if err != nil {
+		return nil, fmt.Errorf("unsecuredValidatorAllowableClockSkewMs: %w", err)
+	}
+	return &Validator{
+		SubjectClaim: option("PrincipalClaimName", "sub"), ClockSkew: time.Duration(skew) * time.Millisecond,
+		unsecured: true, scopeClaim: option("ScopeClaimName", "scope"), requiredScope: strings.Fields(option("RequiredScope", "")),
+	}, nil
+}
+
+var asymmetric = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"}
+
+// Validate returns the subject of a token and when its session must end.
+func (v *Validator) Validate(token string, now time.Time) (subject string, expires time.Time, err error) {
+	claims := jwt.MapClaims{}
+	options := []jwt.ParserOption{
+		jwt.WithExpirationRequired(), jwt.WithLeeway(v.ClockSkew), jwt.WithPaddingAllowed(), jwt.WithTimeFunc(func() time.Time { return now }),
+	}
+	if v.unsecured {
+		err = v.parseUnsigned(token, claims, options)
+	} else {
+		err = v.parseSigned(token, claims, options, now)
+	}
+	if err != nil {
+		return "", expires, err
+	}
+	subject, _ = claims[v.SubjectClaim].(string)
+	if subject = strings.TrimFunc(subject, func(r rune) bool { return r <= ' ' }); subject == "" {
+		return "", expires, fmt.Errorf("token has no %s claim", v.SubjectClaim)
+	}
+	exp, _ := claims.GetExpirationTime() // the parser has required it
+	if !exp.After(now) {
+		return subject, exp.Add(v.ClockSkew), nil
+	}
+	return subject, exp.Time, nil
+}
+
+func (v *Validator) parseSigned(token string, claims jwt.MapClaims, options []jwt.ParserOption, now time.Time) error {
+	options = append(options, jwt.WithValidMethods(asymmetric), jwt.WithIssuer(v.Issuer), jwt.WithAudience(v.Audience...))
+	t, err := jwt.ParseWithClaims(token, claims, func(t *jwt.Token) (any, error) { return v.Keys.find(t, now) }, options...)
+	switch {
+	case err != nil:
+		return err
+	case t.Header["crit"] != nil:
+		return errors.New("token has critical header extensions")
+	case claims["iat"] == nil:
+		return errors.New("token has no iat claim")
+	case claims["aud"] != nil && len(v.Audience) == 0:
+		return errors.New("token has an audience, but sasl.oauthbearer.expected.audience is not set")
+	}
+	return nil
+}
+
+func (v *Validator) parseUnsigned(token string, claims jwt.MapClaims, options []jwt.ParserOption) error {
+	options = append(options, jwt.WithValidMethods([]string{"none"}), jwt.WithIssuedAt())
+	_, err := jwt.ParseWithClaims(token, claims, func(*jwt.Token) (any, error) { return jwt.UnsafeAllowNoneSignatureType, nil }, options...)
+	if err != nil {
+		return err
+	}
+	scopes, isList := claims[v.scopeClaim].([]any)
+	if !isList {
+		scopes = []any{claims[v.scopeClaim]}
+	}
+	for _, required := range v.requiredScope {
+		if !slices.Contains(scopes, any(required)) {
+			return ScopeError(v.requiredScope)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,195 @@
+package security
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/keystore"
+	"barnabas/internal/security/jaas"
+	"barnabas/internal/security/oauth"
+
+	"github.com/twmb/franz-go/pkg/sasl"
+	saslOAuth "github.com/twmb/franz-go/pkg/sasl/oauth"
+)
+
+const (
+	// maxOAuthMessage is far above any real token, and bounds the JSON that is
+	// decoded for an unauthenticated client.
+	maxOAuthMessage = 128 << 10
+	providerTimeout = 10 * time.Second
+)
+
+// oauthExchange is the server's side of OAUTHBEARER (RFC 7628).
+type oauthExchange struct{ validator *oauth.Validator }
+
+func (x oauthExchange) next(message []byte, now time.Time) ([]byte, *identity, error) {
+	if len(message) > maxOAuthMessage {
+		return nil, nil, fmt.Errorf("OAUTHBEARER message exceeds %d bytes", maxOAuthMessage)
+	}
+	authzid, token := parseOAuthMessage(string(message))
+	if token == "" {
+		return nil, nil, errors.New("invalid OAUTHBEARER client first message")
+	}
+	user, expires, err := x.validator.Validate(token, now)
+	if err != nil {
+		status := `{"status":"invalid_token"}`
+		if scope, ok := errors.AsType[oauth.ScopeError](err); ok {
+			status = `{"status":"insufficient_scope", "scope":"[` + strings.Join(scope, ", ") + `]"}`
+		}
+		return []byte(status), nil, fmt.Errorf("%w: %w", publicError(status), err)
+	}
+	if authzid != "" && authzid != user {
+		return nil, nil, publicError(fmt.Sprintf("Authentication failed: Client requested an authorization id (%.200s) that is different from the token's principal name (%.200s)", authzid, user))
+	}
+	return []byte{}, &identity{principal: userPrefix + user, expires: expires}, nil
+}
+
+// parseOAuthMessage reads the following, and ignores the extensions. The token of
+// a malformed message is empty.
+//
+//	n,[a=authzid], 0x01 { key=value 0x01 } 0x01
+func parseOAuthMessage(message string) (authzid, token string) {
+	header, pairs, _ := strings.Cut(message, ",\x01")
+	authzid, named := strings.CutPrefix(header, "n,a=")
+	if !named {
+		authzid = ""
+	}
+	if !named && header != "n," || !strings.HasSuffix(pairs, "\x01\x01") {
+		return "", ""
+	}
+	for pair := range strings.SplitSeq(pairs, "\x01") {
+		if value, ok := strings.CutPrefix(pair, "auth="); ok {
+			if scheme, rest, _ := strings.Cut(value, " "); strings.EqualFold(scheme, "bearer") {
+				token = strings.TrimSpace(rest)
+			}
+		}
+	}
+	return authzid, token
+}
+
+// numbers reads numeric properties and remembers the malformed ones.
+type numbers struct {
+	Client
+	err error
+}
+
+func (n *numbers) duration(name string, unit, fallback time.Duration) time.Duration {
+	if n.text(name) == "" {
+		return fallback
+	}
+	value, err := strconv.ParseUint(n.text(name), 10, 63)
+	if err != nil {
+		n.err = errors.Join(n.err, fmt.Errorf("%s=%s: expected a number of at least 0", name, n.text(name)))
+	}
+	return time.Duration(min(value, 1<<61/uint64(unit))) * unit
+}
+
+// endpoint reads a provider's URL. Its TLS settings are the JAAS options ssl.*.
+func (n *numbers) endpoint(e jaas.Entry, urlKey, backoffKey, maxBackoffKey string) (oauth.Endpoint, error) {
+	u, err := oauth.ParseURL(n.text(urlKey))
+	if err != nil {
+		return oauth.Endpoint{}, fmt.Errorf("%s: %w", urlKey, err)
+	}
+	t, err := Client{Properties: FromMap(e.Options), JVM: n.JVM}.TLS()
+	if err != nil {
+		return oauth.Endpoint{}, fmt.Errorf("TLS for %s: %w", urlKey, err)
+	}
+	return oauth.Endpoint{
+		URL: u, TLS: keystore.ForHost(t, u.Hostname()), Dial: n.dial, Timeout: providerTimeout,
+		Backoff:    n.duration(backoffKey, time.Millisecond, 100*time.Millisecond),
+		MaxBackoff: n.duration(maxBackoffKey, time.Millisecond, 10*time.Second),
+	}, nil
+}
+
+func (b *builder) oauthValidator(l login) (*oauth.Validator, error) {
+	const handlerKey, urlKey = "sasl.server.callback.handler.class", "sasl.oauthbearer.jwks.endpoint.url"
+	e, err := l.entry(oauthName)
+	if err != nil {
+		return nil, err
+	}
+	c := numbers{Client: b.client(oauthName)}
+	if handler := c.text(handlerKey); !strings.HasSuffix(handler, ".OAuthBearerValidatorCallbackHandler") {
+		restricted := cmp.Or(handler, c.text(urlKey), c.text("sasl.oauthbearer.expected.audience"), c.text("sasl.oauthbearer.expected.issuer")) != ""
+		if restricted && !strings.HasSuffix(handler, ".OAuthBearerUnsecuredValidatorCallbackHandler") {
+			_, key := b.all.MechanismProperty(b.listener.Name, oauthName, handlerKey)
+			return nil, fmt.Errorf("OAUTHBEARER would accept unsigned tokens and ignore sasl.oauthbearer.*; set %s=%s", key, config.OAuthValidatorClass)
+		}
+		b.warn("OAUTHBEARER accepts unsigned tokens, so any client can claim any principal; set " + handlerKey + " and " + urlKey)
+		return oauth.NewUnsecuredValidator(e.Options)
+	}
+	endpoint, err := c.endpoint(e, urlKey, "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms")
+	if err != nil {
+		return nil, err
+	}
+	v := &oauth.Validator{
+		Issuer: c.text("sasl.oauthbearer.expected.issuer"), SubjectClaim: cmp.Or(c.text("sasl.oauthbearer.sub.claim.name"), "sub"),
+		ClockSkew: c.duration("sasl.oauthbearer.clock.skew.seconds", time.Second, 30*time.Second),
+	}
+	for audience := range strings.SplitSeq(c.text("sasl.oauthbearer.expected.audience"), ",") {
+		if audience = strings.TrimSpace(audience); audience != "" {
+			v.Audience = append(v.Audience, audience)
+		}
+	}
+	if v.Keys, err = oauth.NewKeys(endpoint, c.duration("sasl.oauthbearer.jwks.endpoint.refresh.ms", time.Millisecond, time.Hour), b.m.o.Logger); err != nil {
+		return nil, fmt.Errorf("%s: %w", urlKey, err)
+	}
+	return v, c.err
+}
+
+func (c Client) oauthBearer(l login) (sasl.Mechanism, error) {
+	const handlerKey = "sasl.login.callback.handler.class"
+	e, err := l.entry(oauthName)
+	if err != nil {
+		return nil, err
+	}
+	if err := config.CheckClass(handlerKey, c.text(handlerKey)); err != nil {
+		return nil, err
+	}
+	var source oauth.Source
+	prefix := "extension_"
+	if strings.HasSuffix(c.text(handlerKey), ".OAuthBearerLoginCallbackHandler") {
+		source, err = c.tokenSource(e)
+	} else {
+		source, err = oauth.NewUnsecuredSource(e.Options)
+		prefix = "unsecuredLoginExtension_"
+	}
+	if err != nil {
+		return nil, err
+	}
+	extensions := map[string]string{}
+	for key, value := range e.Options {
+		if name, ok := strings.CutPrefix(key, prefix); ok {
+			extensions[name] = value
+		}
+	}
+	return saslOAuth.Oauth(func(ctx context.Context) (saslOAuth.Auth, error) {
+		token, err := source(ctx)
+		return saslOAuth.Auth{Token: token, Extensions: extensions}, err
+	}), nil
+}
+
+func (c Client) tokenSource(e jaas.Entry) (oauth.Source, error) {
+	n := numbers{Client: c}
+	endpoint, err := n.endpoint(e, "sasl.oauthbearer.token.endpoint.url", "sasl.login.retry.backoff.ms", "sasl.login.retry.backoff.max.ms")
+	endpoint.Timeout = n.duration("sasl.login.connect.timeout.ms", time.Millisecond, providerTimeout) +
+		n.duration("sasl.login.read.timeout.ms", time.Millisecond, providerTimeout)
+	if err := errors.Join(err, n.err); err != nil {
+		return nil, err
+	}
+	g := oauth.Grant{ClientID: e.Options["clientId"], ClientSecret: e.Options["clientSecret"], Scope: e.Options["scope"]}
+	g.RefreshFactor, err = strconv.ParseFloat(cmp.Or(c.text("sasl.login.refresh.window.factor"), "0.8"), 64)
+	if err != nil || g.RefreshFactor < 0 || g.RefreshFactor > 1 {
+		return nil, errors.New("sasl.login.refresh.window.factor: expected a number from 0 to 1")
+	}
+	if strings.EqualFold(c.text("sasl.oauthbearer.header.urlencode"), "true") {
+		g.ClientID, g.ClientSecret = url.QueryEscape(g.ClientID), url.QueryEscape(g.ClientSecret)
+	}
+	return oauth.NewSource(endpoint, g)
+}
