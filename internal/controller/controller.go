@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -188,7 +189,7 @@ func (c *Controller) push(ev any) bool {
 
 func (c *Controller) run() {
 	defer func() {
-		c.endTerm("the broker stops")
+		c.endTerm("shutdown")
 		for _, t := range []*time.Timer{c.alarm, c.later} {
 			if t != nil {
 				t.Stop()
@@ -259,7 +260,7 @@ func (c *Controller) handle(ev any) {
 		}
 	case termFailed:
 		if ev.term == c.term {
-			c.opts.Logger.Warn("the controller cannot go on", "err", ev.err)
+			c.opts.Logger.Warn("controller request to ZooKeeper failed", "err", ev.err)
 			c.endTerm("ZooKeeper: " + ev.err.Error())
 			c.lookLater() // what was refused in this term would be in the next
 		}
@@ -311,9 +312,31 @@ func (c *Controller) perform(effects []core.Effect) {
 		}
 	}
 	// Last, so that a line for each partition does not delay a failover's requests.
+	c.log(effects)
+}
+
+// maxRepeats is how many lines with one message a step logs at their own level.
+const maxRepeats = 50
+
+// log writes the step's log lines and summarizes bulk events.
+func (c *Controller) log(effects []core.Effect) {
+	type kind struct {
+		level slog.Level
+		text  string
+	}
+	counts := map[kind]int{}
 	for _, e := range effects {
 		if e, ok := e.(core.Log); ok {
+			k := kind{e.Level, e.Text}
+			if counts[k]++; counts[k] > maxRepeats {
+				e.Level = slog.LevelDebug
+			}
 			c.opts.Logger.Log(c.ctx, e.Level, e.Text, e.Attrs...)
+		}
+	}
+	for k, n := range counts {
+		if n > maxRepeats {
+			c.opts.Logger.Log(c.ctx, k.level, "further events were logged at debug level", "event", k.text, "count", n-maxRepeats)
 		}
 	}
 }
@@ -327,7 +350,7 @@ func (c *Controller) setAlarm(at time.Time) {
 
 // beginTerm makes the core the active controller's.
 func (c *Controller) beginTerm(epoch, epochVersion int32) {
-	c.opts.Logger.Info("this broker is the controller", "epoch", epoch)
+	c.opts.Logger.Info("elected controller", "epoch", epoch)
 	c.term = newTerm(c, epochVersion)
 	c.activeID.Store(c.opts.BrokerID)
 	c.epoch.Store(epoch)
@@ -349,7 +372,7 @@ func (c *Controller) endTerm(reason string) {
 
 // resigned cleans up after the core has ended the term.
 func (c *Controller) resigned(reason string) {
-	c.opts.Logger.Info("this broker is no longer the controller", "reason", reason)
+	c.opts.Logger.Info("resigned as controller", "reason", reason)
 	c.epoch.Store(0)
 	c.electionTime.pending = nil
 	if c.alarm != nil {

@@ -103,7 +103,7 @@ func (c *Controller) lookFailed(err error) {
 	}
 	if why := err.Error(); why != c.lookErr {
 		c.lookErr = why
-		c.opts.Logger.Warn("the election waits", "err", err)
+		c.opts.Logger.Warn("controller election failed; retrying", "err", err)
 	}
 }
 
@@ -219,7 +219,7 @@ func (e *election) try(ctx context.Context) (s seen, done bool, err error) {
 		err := e.zk.Delete(ctx, znode.ControllerPath, n.version)
 		switch {
 		case err == nil:
-			e.warn("/controller was deleted: no controller stood behind it", "broker", n.id, "err", n.bad)
+			e.warn("deleted a stale or malformed /controller znode", "broker", n.id, "err", n.bad)
 		case errors.Is(err, jute.ErrNoNode), errors.Is(err, jute.ErrBadVersion):
 			err = nil
 		}

@@ -156,7 +156,7 @@ func (s *sender) deliver(r kmsg.Request) kmsg.Response {
 		resp, err := s.call(r)
 		if err == nil {
 			if tries > 0 {
-				s.t.c.opts.Logger.Info("the broker answers the controller again", "broker", s.broker, "tries", tries)
+				s.t.c.opts.Logger.Info("controller request succeeded after retries", "broker", s.broker, "tries", tries)
 			}
 			return resp
 		}
@@ -164,7 +164,7 @@ func (s *sender) deliver(r kmsg.Request) kmsg.Response {
 			return nil
 		}
 		if tries == 0 {
-			s.t.c.opts.Logger.Warn("the broker does not answer the controller; trying again until it does or its registration goes",
+			s.t.c.opts.Logger.Warn("controller request failed; retrying while the broker is registered",
 				"broker", s.broker, "err", err)
 		}
 		if !s.pause() {

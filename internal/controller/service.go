@@ -29,7 +29,7 @@ func (e *Error) Unwrap() error { return e.Code }
 
 var (
 	errNotController = &Error{wire.NotController, "This is not the correct controller for this cluster."}
-	errNoAnswer      = errors.New("controller: the target returned neither an answer nor an error")
+	errNoAnswer      = errors.New("controller: the target returned neither a response nor an error")
 )
 
 // NewTopic is a topic to be made. Its name, its configuration and its

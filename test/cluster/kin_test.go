@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -69,7 +70,7 @@ func TestADeadBrokerStopsADeletionOnlyWhileKafkaIsThere(t *testing.T) {
 	kafka := real.Kafka(t, "3.9.1", 3, server, ibp)
 	topicOn(t, zk, "mixed", "1,77")
 	wishDeleted(t, zk, "mixed")
-	waits := "the deletion of topic mixed waits for brokers [77]: registered brokers [3] are not known to be Barnabas"
+	waits := `topic=mixed brokers=[77] reason="replicas are on brokers that are not live: registered brokers [3] are not known to be Barnabas`
 	one.UntilRunning(20*time.Second, "says why the deletion waits", func() bool { return strings.Contains(one.Output(), waits) })
 	if deleted(zk, "mixed")() {
 		t.Fatal("the topic is gone, although an old log of it may come back to Kafka")
@@ -98,7 +99,7 @@ func TestALogOfADeletedTopicDoesNotComeBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	brokers[0].UntilRunning(30*time.Second, "deletes the topic without broker 2", func() bool {
-		return strings.Contains(brokers[0].Output(), "topic again is deleted")
+		return regexp.MustCompile(`topic deleted.* topic=again`).MatchString(brokers[0].Output())
 	})
 	load.CreateTopic(t, a, "again", 1, []int32{1}, nil)
 	fill(t, seeds[:1], "again", 3_000)

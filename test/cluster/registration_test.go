@@ -422,7 +422,7 @@ func TestBrokersStopWithoutZooKeeper(t *testing.T) {
 // TestStoppedWhileStarting: it was asked to, so nothing failed.
 func TestStoppedWhileStarting(t *testing.T) {
 	broker := start(t, t.TempDir(), "zookeeper.connect=127.0.0.1:"+real.FreePort(t))
-	broker.UntilRunning(30*time.Second, "says that ZooKeeper is absent", func() bool { return strings.Contains(broker.Output(), "ZooKeeper does not answer") })
+	broker.UntilRunning(30*time.Second, "says that ZooKeeper is absent", func() bool { return strings.Contains(broker.Output(), "ZooKeeper is unreachable") })
 	broker.Signal(syscall.SIGTERM)
 	if code := broker.Wait(30 * time.Second); code != 0 {
 		t.Errorf("status %d", code)

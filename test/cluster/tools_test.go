@@ -308,7 +308,7 @@ func impossibleMoves(w *toolWorld) {
 	}
 	real.Until(w.t, time.Minute, "a broker to say why", func() bool {
 		return slices.ContainsFunc(w.brokers, func(b *real.BarnabasBroker) bool {
-			return strings.Contains(b.Output(), "/admin/reassign_partitions: 4 of 4 partitions are refused; the first is ")
+			return strings.Contains(b.Output(), "path=/admin/reassign_partitions rejected=4 requested=4 example=")
 		})
 	})
 }

@@ -72,6 +72,6 @@ func TestWhySaysWhatATopicWaitsFor(t *testing.T) {
 	why(t, seeds[0], "moves", "it waits until replicas [2] are in sync; brokers [2] are not live")
 	brokers[0].UntilRunning(time.Minute, "says it in its log", func() bool {
 		log := brokers[0].Output()
-		return strings.Contains(log, "moves-0 is being reassigned to [1 2]: it waits until replicas [2] are in sync") && strings.Contains(log, "third-0 has no leader: no replica")
+		return strings.Contains(log, `partition=moves-0 target="[1 2]" status="it waits until replicas [2] are in sync`) && strings.Contains(log, `partition=third-0 reason="no replica`)
 	})
 }

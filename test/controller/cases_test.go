@@ -332,7 +332,7 @@ func hasWatch(w *world) bool {
 func refusedElection(w *world) {
 	waits := make(said, 1)
 	w.broker(1, func(o *controller.Options) {
-		o.Logger = slog.New(heard{o.Logger.Handler(), "the election waits", waits})
+		o.Logger = slog.New(heard{o.Logger.Handler(), "controller election failed; retrying", waits})
 	})
 	w.active(1)
 	w.permit("/", jute.PermAll&^jute.PermDelete)

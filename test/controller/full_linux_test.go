@@ -38,7 +38,7 @@ func TestAControllerOnAFullDiskGoesOnWhenThereIsRoom(t *testing.T) {
 	w := newWorld(t, "embedded", func(ctx context.Context, _ string) (net.Conn, error) { return s.Dial(ctx) })
 	waits := make(said, 1)
 	b := w.broker(1, func(o *controller.Options) {
-		o.Logger = slog.New(heard{o.Logger.Handler(), "the election waits", waits})
+		o.Logger = slog.New(heard{o.Logger.Handler(), "controller election failed; retrying", waits})
 	})
 	w.active(1)
 	w.create("/brokers/topics/t", `{"version":1,"partitions":{"0":[1]}}`)

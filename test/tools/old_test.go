@@ -85,7 +85,7 @@ func TestAnErrorSaysWhatToDoNext(t *testing.T) {
 		"topics --create --bootstrap-server " + b.Addr:                         "barnabas topics --help",
 		"topics --lst --bootstrap-server " + b.Addr:                            "Did you mean --list?",
 		"consumer-groups --describe --group nope --bootstrap-server " + b.Addr: "barnabas consumer-groups --list",
-		"why / --bootstrap-server " + b.Addr:                                   "can't be a topic's name",
+		"why / --bootstrap-server " + b.Addr:                                   "is not a valid topic name",
 		"topic --list":                                                         "did you mean topics",
 		"install-links":                                                        "name one folder",
 	} {

@@ -18,7 +18,7 @@ func (m *Machine) readBrokers(names []string, then func(map[int32]*broker)) {
 		if id, err := znode.ParseBrokerID(name); err == nil {
 			ids = append(ids, id)
 		} else {
-			m.warnf("%s/%s is skipped: not a broker id", znode.BrokerIDs, name)
+			m.warn("ignoring a registration whose name is not a broker id", "name", name)
 		}
 	}
 	slices.Sort(ids)
@@ -36,7 +36,7 @@ func (m *Machine) readBrokers(names []string, then func(map[int32]*broker)) {
 			if err != nil {
 				// A registration begins with null data and is filled in the
 				// same transaction, so this one is somebody's own.
-				m.warnf("broker %d is skipped until its registration changes: %v", ids[i], err)
+				m.warn("ignoring a malformed broker registration", "broker", ids[i], "err", err)
 				continue
 			}
 			found[ids[i]] = &broker{id: ids[i], epoch: r.Stat.Czxid, info: info, data: string(r.Data), offline: map[*partition]bool{}}
@@ -76,7 +76,7 @@ func (m *Machine) compareBrokers(found map[int32]*broker) {
 		}
 	}
 	if len(fresh)+len(bounced)+len(dead) > 0 {
-		m.infof("brokers: new %v, bounced %v, dead %v", fresh, bounced, dead)
+		m.info("live brokers changed", "new", fresh, "restarted", bounced, "dead", dead)
 	}
 	if changed {
 		m.tellMetadata(m.brokerIDs())
@@ -190,7 +190,7 @@ func (m *Machine) brokerChanged(id int32) {
 		info, err := znode.DecodeBroker(r[0].Data)
 		switch {
 		case err != nil:
-			m.warnf("broker %d: its registration is left unread: %v", id, err)
+			m.warn("ignoring a malformed broker registration", "broker", id, "err", err)
 		case known == nil || known.epoch != r[0].Stat.Czxid:
 			m.brokersChanged()
 		case known.data != string(r[0].Data):

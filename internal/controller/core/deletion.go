@@ -31,7 +31,7 @@ func (m *Machine) queueDeletions(names []string, then func()) {
 		case t == nil && m.unreadable[name] && m.cfg.DeleteTopicEnable:
 			junk = append(junk, name)
 		case t == nil || !m.cfg.DeleteTopicEnable:
-			m.infof("the wish to delete topic %q is removed: there is no such topic, or delete.topic.enable is false", name)
+			m.info("dropping a deletion request: the topic does not exist, or delete.topic.enable is false", "topic", name)
 			units = append(units, Unit{{Kind: OpDelete, Path: znode.DeleteTopicPath(name), Version: -1}})
 		case !t.deletion:
 			t.deletion = true
@@ -174,7 +174,7 @@ func (m *Machine) leaveDead(t *topic, dead []replica) bool {
 		for _, r := range dead {
 			r.replicaStates[r.broker] = replicaDeleted
 		}
-		m.infof("topic %s: replicas on brokers %v are left for their brokers to put aside", t.name, brokersOf(dead))
+		m.info("deleting topic without its offline replicas", "topic", t.name, "brokers", brokersOf(dead))
 		return true
 	}
 	for _, r := range dead {
@@ -183,7 +183,7 @@ func (m *Machine) leaveDead(t *topic, dead []replica) bool {
 		}
 	}
 	t.ineligible = "replicas are on brokers that are not live"
-	m.warnf("the deletion of topic %s waits for brokers %v%s", t.name, brokersOf(dead), m.whyNotForget(t))
+	m.warn("topic deletion is blocked", "topic", t.name, "brokers", brokersOf(dead), "reason", t.ineligible+m.whyNotForget(t))
 	return false
 }
 
@@ -260,7 +260,7 @@ func (m *Machine) replicaDeletionFailed(replicas []replica, why string, then fun
 			continue
 		}
 		r.topic.ineligible = why
-		m.warnf("the deletion of topic %s waits: %s (replica %d of %s)", r.topic.name, why, r.broker, r.partition)
+		m.warn("topic deletion is blocked", "partition", r.String(), "broker", r.broker, "reason", why)
 	}
 	m.resumeDeletions(then)
 }
@@ -337,7 +337,7 @@ func (m *Machine) completeDeletions(topics []*topic, then func()) {
 		for i, t := range topics {
 			m.forgetTopic(t)
 			if node := results[ends[i]-3]; node.Err == jute.OK {
-				m.infof("topic %s is deleted", t.name)
+				m.info("topic deleted", "topic", t.name)
 			} else {
 				again = append(again, t.name)
 			}
@@ -359,9 +359,9 @@ func (m *Machine) deleteTree(name string, then func(ok bool)) {
 		m.write(units, func(results []UnitResult) {
 			ok := !slices.ContainsFunc(results, func(r UnitResult) bool { return !done(r) })
 			if ok {
-				m.infof("topic %s is deleted", name)
+				m.info("topic deleted", "topic", name)
 			} else {
-				m.warnf("some znodes of topic %s could not be deleted", name)
+				m.warn("deleting some znodes of a topic failed", "topic", name)
 			}
 			then(ok)
 		})

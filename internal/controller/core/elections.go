@@ -21,15 +21,15 @@ func (m *Machine) preferredElection() {
 		}
 		list, err := znode.DecodePreferredElection(r[1].Data)
 		if err != nil {
-			m.warnf("%s is removed: %v", znode.PreferredElection, err)
+			m.warn("deleting a malformed znode", "path", znode.PreferredElection, "err", err)
 		}
 		m.electRequested(list, electPreferred, func(answers []PartitionRefusal) {
 			failed := filter(answers, func(a PartitionRefusal) bool {
 				return a.Code != wire.None && a.Code != wire.ElectionNotNeeded
 			})
 			if len(failed) > 0 {
-				m.warnf("%s: %d of %d elections failed; the first is %s: %s",
-					znode.PreferredElection, len(failed), len(list), failed[0].TopicPartition, failed[0].Message)
+				m.warn("preferred leader elections failed", "path", znode.PreferredElection, "failed", len(failed), "requested", len(list),
+					"example", failed[0].TopicPartition.String(), "reason", failed[0].Message)
 			}
 			m.write([]Unit{{{Kind: OpDelete, Path: znode.PreferredElection, Version: -1}}}, func([]UnitResult) {})
 		})
@@ -131,7 +131,7 @@ func (m *Machine) rebalance() {
 		})...)
 	}
 	if len(parts) > 0 {
-		m.infof("preferred replicas are elected for %d partitions", len(parts))
+		m.info("rebalancing leaders to preferred replicas", "partitions", len(parts))
 	}
 	m.partitionsOnline(parts, electPreferred, func([]*partition) {})
 }

@@ -69,7 +69,7 @@ func (m *Machine) featureUnits(r ReadResult) []Unit {
 	}
 	have, err := znode.DecodeFeatures(r.Data)
 	if err != nil {
-		m.warnf("%s is written anew: %v", znode.FeaturePath, err)
+		m.warn("replacing a malformed znode", "path", znode.FeaturePath, "err", err)
 	} else if want.Status == znode.FeaturesEnabled {
 		want.Features = have.Features
 	}
@@ -81,7 +81,7 @@ func (m *Machine) featureUnits(r ReadResult) []Unit {
 
 func (m *Machine) checkFeature(results []UnitResult) {
 	if len(results) > 0 && results[0].Err != jute.OK && results[0].Err != jute.ErrNoNode {
-		m.warnf("could not set up %s: %v", znode.FeaturePath, results[0].Err)
+		m.warn("znode write failed", "path", znode.FeaturePath, "err", results[0].Err)
 	}
 }
 
@@ -134,8 +134,7 @@ func (m *Machine) begin(deletions []string) {
 
 // ready ends the failover.
 func (m *Machine) ready() {
-	m.infof("controller of epoch %d: %d brokers %v, %d topics, %d partitions without a leader",
-		m.epoch, len(m.brokers), m.brokerIDs(), len(m.topics), len(m.unled))
+	m.info("controller failover completed", "epoch", m.epoch, "brokers", m.brokerIDs(), "topics", len(m.topics), "offline_partitions", len(m.unled))
 	if m.cfg.AutoRebalance {
 		m.emit(Alarm{m.now.Add(firstRebalance)})
 	}
@@ -198,7 +197,7 @@ func (m *Machine) loadTopic(name string, node, partitions ReadResult) *topic {
 // refuseTopic says once that a topic node cannot be used.
 func (m *Machine) refuseTopic(name, why string) {
 	if !m.unreadable[name] {
-		m.warnf("topic %q is skipped until its node changes: %s", name, why)
+		m.warn("ignoring an invalid topic znode until it changes", "topic", name, "reason", why)
 	}
 	m.unreadable[name] = true
 }
@@ -228,7 +227,7 @@ func (m *Machine) splitPartitions(name string, partitions map[int32]znode.Assign
 		}
 	}
 	if len(skipped) > 0 {
-		m.warnf("topic %s: partitions %v are skipped: a replica list is empty, repeats a broker, or does not fit the reassignment", name, sortedKeys(skipped))
+		m.warn("ignoring partitions whose replica list is empty, repeats a broker or contradicts the reassignment", "topic", name, "partitions", sortedKeys(skipped))
 	}
 	return skipped
 }
@@ -277,7 +276,7 @@ func (m *Machine) giveIDs(topics []*topic, round int, then func()) {
 			if results[i].Err == jute.ErrBadVersion {
 				again = append(again, t)
 			} else if results[i].Err != jute.ErrNoNode {
-				m.warnf("could not give topic %s an id: %v", t.name, results[i].Err)
+				m.warn("assigning a topic id failed", "topic", t.name, "err", results[i].Err)
 			}
 		}
 		takeID := func(t *topic, n znode.Topic) {

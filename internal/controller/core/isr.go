@@ -22,7 +22,7 @@ func (m *Machine) isrNotified() {
 			}
 			list, err := znode.DecodeISRChange(note.Data)
 			if err != nil {
-				m.warnf("a note in %s is removed: %v", znode.ISRChanges, err)
+				m.warn("deleting a malformed notification", "path", znode.ISRChanges, "err", err)
 			}
 			for _, tp := range list {
 				if p := m.partition(tp); p != nil {
@@ -69,7 +69,7 @@ func (m *Machine) logDirsFailed() {
 			}
 			id, err := znode.DecodeLogDirEvent(note.Data)
 			if err != nil {
-				m.warnf("a note in %s is removed: %v", znode.LogDirEvents, err)
+				m.warn("deleting a malformed notification", "path", znode.LogDirEvents, "err", err)
 				continue
 			}
 			if m.brokers[id] != nil {
@@ -275,7 +275,7 @@ func (m *Machine) allocateRound(call uint64, r AllocateProducerIDs, round int) {
 		next, op, why := nextBlock(r.Broker, results[0])
 		if why != "" {
 			if m.noIDs != why { // brokers ask again and again
-				m.warnf("no producer ids can be given out: %s: %s", znode.ProducerIDBlock, why)
+				m.warn("producer id allocation failed", "path", znode.ProducerIDBlock, "reason", why)
 			}
 			m.noIDs = why
 			m.reply(call, ProducerIDs{Refusal: Refusal{wire.UnknownServerError, why}})

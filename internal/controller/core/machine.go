@@ -1,7 +1,6 @@
 package core
 
 import (
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -228,15 +227,8 @@ func (m *Machine) reply(call uint64, result any) {
 	m.emit(Reply{call, result})
 }
 
-func (m *Machine) logf(level slog.Level, format string, args ...any) {
-	m.emit(Log{level, fmt.Sprintf(format, args...), nil})
-}
-
 func (m *Machine) warn(text string, attrs ...any) { m.emit(Log{slog.LevelWarn, text, attrs}) }
 func (m *Machine) info(text string, attrs ...any) { m.emit(Log{slog.LevelInfo, text, attrs}) }
-
-func (m *Machine) warnf(format string, args ...any) { m.logf(slog.LevelWarn, format, args...) }
-func (m *Machine) infof(format string, args ...any) { m.logf(slog.LevelInfo, format, args...) }
 
 // read goes on with then when the reads are done; at once if there are none.
 func (m *Machine) read(ops []Read, then func([]ReadResult)) {

@@ -80,7 +80,7 @@ func (m *Machine) initialize(parts []*partition, then func(initialized, found []
 		live := m.onlineReplicas(p)
 		if len(live) == 0 {
 			p.unready = "no replica is on a live broker"
-			m.infof("%s waits for one of its replicas %v to be live", p, p.replicas)
+			m.info("new partition has no live replica", "partition", p.String(), "replicas", p.replicas)
 			continue
 		}
 		wanted[p] = znode.PartitionState{Leader: live[0], ControllerEpoch: m.epoch, ISR: live}

@@ -157,7 +157,7 @@ func (m *Machine) addReplicas(parts []*partition, then func()) {
 					p.replicaStates[id] = replicaNew
 				}
 			}
-			m.infof("%s is being reassigned to %v: %s", p, p.target(), m.whyMoving(p))
+			m.info("reassignment in progress", "partition", p.String(), "target", p.target(), "status", m.whyMoving(p))
 		}
 		m.flush()
 		then()
@@ -377,15 +377,15 @@ func (m *Machine) reassignNode() {
 		}
 		list, err := znode.DecodeReassignments(r[1].Data)
 		if err != nil {
-			m.warnf("%s is removed: %v", znode.ReassignPartitions, err)
+			m.warn("deleting a malformed znode", "path", znode.ReassignPartitions, "err", err)
 			m.write([]Unit{{{Kind: OpDelete, Path: znode.ReassignPartitions, Version: -1}}}, func([]UnitResult) {})
 			return
 		}
 		m.reassignAll(m.newWishes(list), func(answers []PartitionRefusal) {
 			answers = filter(answers, func(a PartitionRefusal) bool { return a.Code != wire.None })
 			if len(answers) > 0 {
-				m.warnf("%s: %d of %d partitions are refused; the first is %s: %s",
-					znode.ReassignPartitions, len(answers), len(list), answers[0].TopicPartition, answers[0].Message)
+				m.warn("reassignments rejected", "path", znode.ReassignPartitions, "rejected", len(answers), "requested", len(list),
+					"example", answers[0].TopicPartition.String(), "reason", answers[0].Message)
 			}
 			m.trimReassignNode(func() {})
 		})

@@ -13,7 +13,7 @@ func (m *Machine) valid(replicas []replica, to replicaState) []replica {
 		if slices.Contains(replicaFrom[to], from) {
 			return true
 		}
-		m.warnf("replica %d of %s stays %s: it cannot become %s", r.broker, r.partition, from, to)
+		m.warn("invalid replica state transition", "partition", r.String(), "broker", r.broker, "from", from.String(), "to", to.String())
 		return false
 	})
 }

@@ -31,7 +31,7 @@ func (m *Machine) controlledShutdown(call uint64, r ControlledShutdown) {
 			followed = append(followed, replica{p, b.id})
 		}
 	}
-	m.infof("broker %d is shutting down: it leads %d partitions and follows %d", b.id, len(led), len(followed))
+	m.info("controlled shutdown requested", "broker", b.id, "leaders", len(led), "followers", len(followed))
 	m.partitionsOnline(led, electShutdown, func([]*partition) {
 		m.replicasOffline(followed, func() {
 			result := ShutdownResult{Remaining: []wire.TopicPartition{}}

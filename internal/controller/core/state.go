@@ -56,7 +56,7 @@ func (m *Machine) updateRound(parts []*partition, c change, updated []*partition
 			case r.Err == jute.ErrBadVersion && round < maxRounds:
 				stale, staleWanted = append(stale, p), append(staleWanted, wanted[i])
 			default:
-				m.warnf("could not write the state of %s: %v", p, r.Err)
+				m.warn("partition state write failed", "partition", p.String(), "err", r.Err)
 			}
 		}
 		m.rereadStates(stale, staleWanted, func(again, done []*partition) {
@@ -138,11 +138,11 @@ func (m *Machine) readStates(parts []*partition, then func(ok []bool)) {
 			switch {
 			case r.Err == jute.ErrNoNode:
 			case r.Err != jute.OK:
-				m.warnf("could not read the state of %s: %v", p, r.Err)
+				m.warn("partition state read failed", "partition", p.String(), "err", r.Err)
 			default:
 				s, err := znode.DecodePartitionState(r.Data)
 				if err != nil {
-					m.warnf("%s is left as it is: %v", znode.StatePath(p.topic.name, p.id), err)
+					m.warn("ignoring a malformed partition state", "path", znode.StatePath(p.topic.name, p.id), "err", err)
 					continue
 				}
 				if s.ControllerEpoch > m.epoch {
@@ -150,7 +150,7 @@ func (m *Machine) readStates(parts []*partition, then func(ok []bool)) {
 					return
 				}
 				if len(s.ISR) == 0 {
-					m.warnf("%s is left as it is: the ISR is empty", znode.StatePath(p.topic.name, p.id))
+					m.warn("ignoring a partition state with an empty ISR", "path", znode.StatePath(p.topic.name, p.id))
 					continue
 				}
 				cause := "found in ZooKeeper"
@@ -187,7 +187,7 @@ func (m *Machine) createStates(parts []*partition, wanted map[*partition]znode.P
 			switch {
 			case p == nil && (r.Err == jute.OK || r.Err == jute.ErrNodeExists):
 			case p == nil:
-				m.warnf("could not create %s: %v", units[i][0].Path, r.Err)
+				m.warn("znode write failed", "path", units[i][0].Path, "err", r.Err)
 			case r.Err == jute.OK:
 				m.setState(p, wanted[p], 0)
 				created = append(created, p)
@@ -197,7 +197,7 @@ func (m *Machine) createStates(parts []*partition, wanted map[*partition]znode.P
 			case r.Err == jute.ErrNodeExists:
 				exists = append(exists, p)
 			default:
-				m.warnf("could not create the state of %s: %v", p, r.Err)
+				m.warn("partition state write failed", "partition", p.String(), "err", r.Err)
 			}
 		}
 		m.createBare(bare, wanted, func(more, found []*partition) {

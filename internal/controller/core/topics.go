@@ -66,7 +66,7 @@ func (m *Machine) topicsChanged() {
 		maps.DeleteFunc(m.unreadable, func(name string, _ bool) bool { return !present[name] })
 		for _, name := range sortedKeys(m.topics) {
 			if !present[name] {
-				m.warnf("topic %s is gone from ZooKeeper without a deletion; brokers keep its logs", name)
+				m.warn("topic znode was removed externally; brokers keep its logs", "topic", name)
 				m.forgetTopic(m.topics[name])
 			}
 		}
@@ -147,7 +147,7 @@ func (m *Machine) topicChanged(name string) {
 		case t == nil:
 			m.topicsChanged()
 		case !t.is(r[0].Stat):
-			m.warnf("topic %s was deleted and made again without a deletion by the controller; brokers keep its old logs", name)
+			m.warn("topic znode was recreated externally; brokers keep its old logs", "topic", name)
 			m.forgetTopic(t)
 			m.topicsChanged()
 		default:
@@ -170,12 +170,12 @@ func (m *Machine) compareTopic(t *topic, n znode.Topic) {
 		if len(n.Partitions) == 0 {
 			return
 		}
-		m.warnf("topic %s is being deleted: its new partitions %v are taken back", t.name, sortedKeys(n.Partitions))
+		m.warn("reverting new partitions in ZooKeeper", "topic", t.name, "partitions", sortedKeys(n.Partitions), "reason", "the topic is being deleted")
 		m.writeTopic(t, func(bool) {})
 		return
 	}
 	if reason := wire.FixedPartitionsReason(t.name); reason != "" && len(n.Partitions) > 0 && len(t.partitions) > 0 {
-		m.warnf("reverting new partitions %v in ZooKeeper. %s", sortedKeys(n.Partitions), reason)
+		m.warn("reverting new partitions in ZooKeeper", "topic", t.name, "partitions", sortedKeys(n.Partitions), "reason", reason)
 		m.writeTopic(t, func(bool) {})
 		return
 	}
@@ -192,13 +192,13 @@ func (m *Machine) compareTopic(t *topic, n znode.Topic) {
 		// in partition.metadata, so it must be the same again.
 		restore = func(then func()) { m.writeTopic(t, func(bool) { then() }) }
 	case n.ID != t.id && !n.ID.IsZero() && !t.id.IsZero():
-		m.warnf("topic %s keeps its id %v: the node says %v", t.name, t.id, n.ID)
+		m.warn("ignoring a changed topic id in ZooKeeper", "topic", t.name, "topic_id", t.id.String(), "znode_topic_id", n.ID.String())
 	}
 	restore(func() {
 		if len(fresh) == 0 {
 			return
 		}
-		m.infof("topic %s: new partitions %v", t.name, sortedKeys(n.Partitions))
+		m.info("partitions added", "topic", t.name, "partitions", sortedKeys(n.Partitions))
 		m.startPartitions(fresh, func() {})
 	})
 }
@@ -230,7 +230,7 @@ func (m *Machine) writeTopicsRound(topics []*topic, round int, ok map[*topic]boo
 			case r.Err == jute.ErrBadVersion && round < maxRounds:
 				stale = append(stale, t)
 			default:
-				m.warnf("could not write topic %s: %v", t.name, r.Err)
+				m.warn("topic znode write failed", "topic", t.name, "err", r.Err)
 			}
 		}
 		if len(stale) == 0 {

@@ -65,5 +65,5 @@ func (m *Machine) whyDeletion(t *topic) string {
 	case t.ineligible != "":
 		return fmt.Sprintf("Its deletion waits: %s (brokers %v)%s.", t.ineligible, brokersOf(t.replicasIn(replicaDeletionIneligible)), m.whyNotForget(t))
 	}
-	return fmt.Sprintf("It is being deleted: brokers %v have not answered yet.", brokersOf(t.replicasIn(replicaDeletionStarted)))
+	return fmt.Sprintf("It is being deleted: brokers %v have not responded yet.", brokersOf(t.replicasIn(replicaDeletionStarted)))
 }

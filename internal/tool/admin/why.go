@@ -21,9 +21,9 @@ import (
 // like it.
 func WhyCommand() *cli.Command {
 	return &cli.Command{
-		Name: "why", Short: "Say what a topic waits for",
-		Purpose: "This tool says what keeps a topic from its wanted state: a deletion that waits and for which broker, a partition without a leader and who has to come back, a replica that is not in sync and why, a reassignment and the replicas it waits for, a log directory that has failed or is full, an in-sync set below min.insync.replicas.",
-		Long:    "Each Barnabas broker is asked: the controller for what it waits for, leaders for how their followers are, all for their log directories. Of brokers of Apache Kafka only what clients can see is known. The reasons are also in the brokers' logs.",
+		Name: "why", Short: "Explain why a topic is unavailable or stuck",
+		Purpose: "This tool explains what is wrong with a topic: an offline partition and the replicas it needs, an out-of-sync replica, an ISR below min.insync.replicas, a blocked deletion or reassignment, suspended retention or compaction, and a failed or full log directory.",
+		Long:    "It queries every Barnabas broker: the controller for pending operations, leaders for follower lag, and all brokers for their log directories. For Apache Kafka brokers it can use only the metadata that clients see. The reasons are also in the brokers' logs.",
 		Example: []string{"barnabas why --bootstrap-server localhost:9092 --topic orders", "barnabas why orders"},
 		Options: []cli.Option{
 			{Name: "bootstrap-server", Arg: "String: server to connect to", Default: "localhost:9092", Text: "The Kafka server to connect to."},
@@ -76,7 +76,7 @@ func why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 		return nil, err
 	}
 	if err := meta.Topics[topic].Err; errors.Is(err, kerr.InvalidTopicException) {
-		return nil, cli.Wrapf(err, "%q can't be a topic's name", topic)
+		return nil, cli.Wrapf(err, "%q is not a valid topic name", topic)
 	}
 	brokers := meta.Brokers.NodeIDs()
 	slices.SortStableFunc(brokers, func(a, b int32) int {
@@ -93,7 +93,7 @@ func why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 		said, ours, err := whyOf(ctx, k.Broker(int(id)), topic)
 		switch {
 		case err != nil:
-			reasons = append(reasons, fmt.Sprintf("Broker %d does not answer: %v.", id, cli.ErrorText(err)))
+			reasons = append(reasons, fmt.Sprintf("Broker %d did not respond: %v.", id, cli.ErrorText(err)))
 		case !ours:
 			strangers[id] = true
 		}
