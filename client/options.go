@@ -201,7 +201,8 @@ func ValueSerializer(s Serializer) ProducerOption {
 // Batches says when the queue is sent: as soon as records, over all topics, or
 // bytes, of one partition, are there (0: no limit of records), or the oldest
 // has waited so long (batch.num.messages, batch.size, queue.buffering.max.ms,
-// linger.ms). By default 1,000,000 bytes and no waiting.
+// linger.ms). By default 1,000,000 bytes and no waiting. A larger record is sent
+// alone, except by a transactional producer, which rejects it.
 func Batches(records, bytes int, wait time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.batchRecords, c.batchBytes, c.batchTime = records, bytes, wait })
 }
@@ -250,4 +251,18 @@ func Classes(byName map[string]any) ProducerOption {
 // other may go with it: it would be told that what a Message holds is free.
 func Native(opts ...kgo.Opt) Option {
 	return option{func(c *producerConfig) { c.native = append(c.native, opts...) }, func(c *consumerConfig) { c.native = append(c.native, opts...) }}
+}
+
+// BootstrapAddresses returns the host:port entries of values of bootstrap.servers.
+// As in Kafka, an entry may begin with a listener name and "://", which is ignored.
+func BootstrapAddresses(lists ...string) (addresses []string) {
+	for entry := range strings.SplitSeq(strings.Join(lists, ","), ",") {
+		if _, address, ok := strings.Cut(entry, "://"); ok {
+			entry = address
+		}
+		if entry = strings.TrimSpace(entry); entry != "" {
+			addresses = append(addresses, entry)
+		}
+	}
+	return addresses
 }

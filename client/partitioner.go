@@ -1,6 +1,8 @@
 package client
 
 import (
+	"sync"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -111,18 +113,30 @@ func nativePartitioner(p Partitioner) kgo.Partitioner {
 	if b, ok := p.(builtin); ok {
 		return chosenFirst{b.native}
 	}
-	return chosenFirst{ownPartitioner{p}}
+	return chosenFirst{&ownPartitioner{p: p}}
 }
 
-type ownPartitioner struct{ p Partitioner }
+// ownPartitioner calls the user's partitioner. A producer's two clients share it.
+type ownPartitioner struct {
+	p     Partitioner
+	locks sync.Map // a *sync.Mutex for each topic
+}
 
-func (o ownPartitioner) ForTopic(string) kgo.TopicPartitioner { return ownTopic(o) }
+func (o *ownPartitioner) ForTopic(topic string) kgo.TopicPartitioner {
+	lock, _ := o.locks.LoadOrStore(topic, new(sync.Mutex))
+	return ownTopic{o.p, lock.(*sync.Mutex)}
+}
 
-type ownTopic struct{ p Partitioner }
+type ownTopic struct {
+	p  Partitioner
+	mu *sync.Mutex
+}
 
 func (ownTopic) RequiresConsistency(*kgo.Record) bool { return true }
 
 func (o ownTopic) Partition(k *kgo.Record, n int) int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	return o.p.Partition(sendingOf(k).record, k.Key, n)
 }
 

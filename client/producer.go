@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,11 +18,12 @@ import (
 // Lock: mu guards closed, and is held for reading while a record is handed
 // over, so that none comes after Close has begun to wait.
 type Producer struct {
-	config *producerConfig
-	kafka  *kgo.Client
-	room   *room
-	topics *newTopics
-	scala  bool // the partitioner wants hash codes
+	config    *producerConfig
+	kafka     *kgo.Client
+	oversized *oversized // every record reaches kafka through it
+	room      *room
+	topics    *newTopics
+	scala     bool // the partitioner wants hash codes
 
 	unsent atomic.Int64 // records queued since the queue was last told to go
 	counts struct{ dropped, waited, late atomic.Int64 }
@@ -60,7 +62,8 @@ func NewProducer(opts ...ProducerOption) (*Producer, error) {
 	if err := errors.Join(append(c.errs, c.check()...)...); err != nil {
 		return nil, err
 	}
-	kafka, err := kgo.NewClient(append(c.kafkaOptions(), c.native...)...)
+	options := append(c.kafkaOptions(), c.native...)
+	kafka, err := kgo.NewClient(options...)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrOption, err)
 	}
@@ -70,6 +73,10 @@ func NewProducer(opts ...ProducerOption) (*Producer, error) {
 		p.room.full = p.dispatch // a full queue is no time to wait for more
 	}
 	p.life, p.end = context.WithCancel(context.Background())
+	p.oversized = &oversized{batches: kafka, limit: int(kafka.OptValue(kgo.ProducerBatchMaxBytes).(int32)), options: options, life: p.life}
+	if transactional, _ := kafka.OptValues(kgo.TransactionalID)[1].(bool); transactional {
+		p.oversized.limit = math.MaxInt // a second client would fence the first
+	}
 	if b, ok := c.partitioner.(builtin); ok {
 		_, p.scala = b.native.(scalaPartitioner)
 	}
@@ -77,14 +84,14 @@ func NewProducer(opts ...ProducerOption) (*Producer, error) {
 }
 
 func (c *producerConfig) check() (errs []error) {
-	if len(c.brokers) == 0 {
+	if len(BootstrapAddresses(c.brokers...)) == 0 {
 		errs = append(errs, badOption("no broker is named; set bootstrap.servers or metadata.broker.list"))
 	}
 	if c.partitioner == nil || c.keys == nil || c.values == nil {
 		errs = append(errs, badOption("a partitioner or serializer is nil"))
 	}
-	if c.queueRecords < 1 || c.queueBytes < 1 || c.batchBytes < 1 || c.batchRecords < 0 || c.retries < 0 || c.timeout <= 0 {
-		errs = append(errs, badOption("sizes of queue and batches and the request timeout are above 0; the number of retries is not below it"))
+	if c.queueRecords < 1 || c.queueBytes < 1 || c.batchBytes < 0 || c.batchRecords < 0 || c.retries < 0 || c.timeout <= 0 {
+		errs = append(errs, badOption("queue sizes and the request timeout must be positive; batch sizes and retries must not be negative"))
 	}
 	if c.idempotent && c.acks != AllAcks {
 		errs = append(errs, badOption("an idempotent producer needs acks of all replicas"))
@@ -105,7 +112,7 @@ func (c *producerConfig) kafkaOptions() []kgo.Opt {
 		inFlight = 1 // order holds through retries
 	}
 	opts := []kgo.Opt{
-		kgo.SeedBrokers(c.brokers...), kgo.ClientID(c.clientID), kgo.AllowAutoTopicCreation(),
+		kgo.SeedBrokers(BootstrapAddresses(c.brokers...)...), kgo.ClientID(c.clientID), kgo.AllowAutoTopicCreation(),
 		kgo.RecordPartitioner(nativePartitioner(c.partitioner)),
 		kgo.RecordRetries(c.retries), kgo.UnknownTopicRetries(c.retries), kgo.RequestRetries(c.retries),
 		kgo.RetryBackoffFn(func(int) time.Duration { return c.backoff }),
@@ -113,7 +120,7 @@ func (c *producerConfig) kafkaOptions() []kgo.Opt {
 		kgo.MetadataMinAge(max(min(c.backoff, c.metadataAge/2), 10*time.Millisecond)), kgo.MetadataMaxAge(c.metadataAge),
 		// The bounds are room's: kgo's own would make Send wait past them.
 		kgo.MaxBufferedRecords(1 << 30),
-		kgo.ProducerBatchMaxBytes(int32(min(c.batchBytes, 1<<30))),
+		kgo.ProducerBatchMaxBytes(int32(min(max(c.batchBytes, minBatchBytes), 1<<30))),
 		kgo.ProducerLinger(c.batchTime), kgo.DisableClientMetrics(),
 	}
 	if len(c.compression) > 0 {
@@ -254,7 +261,7 @@ func (p *Producer) SendSync(ctx context.Context, records ...*Record) ([]Result, 
 		place[&s.kafka] = i
 		list = append(list, &s.kafka)
 	}
-	for _, done := range p.kafka.ProduceSync(ctx, list...) {
+	for _, done := range p.oversized.produceSync(ctx, list) {
 		results[place[done.Record]] = sendingOf(done.Record).result(own(done.Err))
 	}
 	var failed []Result
@@ -316,9 +323,9 @@ func (p *Producer) SendAsync(ctx context.Context, r *Record, done func(Result)) 
 	s.fill(ctx, r, &b, done)
 	if ready, proven := p.topics.isReady(r.Topic); ready {
 		s.reuse = proven
-		p.kafka.Produce(ctx, &s.kafka, p.finished)
+		p.oversized.produce(&s.kafka, p.finished)
 	} else {
-		p.topics.whenReady(p.life, r.Topic, func() { p.kafka.Produce(ctx, &s.kafka, p.finished) })
+		p.topics.whenReady(p.life, r.Topic, func() { p.oversized.produce(&s.kafka, p.finished) })
 	}
 	if n := int64(p.config.batchRecords); n > 0 && p.config.batchTime > 0 && p.unsent.Add(1) >= n {
 		p.unsent.Store(0)
@@ -340,6 +347,7 @@ func (p *Producer) dispatch() { _ = p.kafka.Flush(over) }
 func (p *Producer) finish(k *kgo.Record, err error) {
 	s := sendingOf(k)
 	r, size, done := s.result(own(err)), s.size, s.done
+	alone := p.oversized.exceeds(k) // then only the second client knows the topic
 	if s.reuse && err == nil {
 		*s = sending{}
 	} else {
@@ -355,7 +363,7 @@ func (p *Producer) finish(k *kgo.Record, err error) {
 	default:
 		p.config.logger.Error("a record was not sent", "topic", r.Record.Topic, "err", r.Err)
 	}
-	if err == nil && s == nil {
+	if err == nil && s == nil && !alone {
 		p.topics.prove(r.Record.Topic)
 	}
 }
@@ -364,6 +372,9 @@ func (p *Producer) finish(k *kgo.Record, err error) {
 // ctx's error.
 func (p *Producer) Flush(ctx context.Context) error {
 	if err := p.topics.drained(ctx); err != nil {
+		return err
+	}
+	if err := p.oversized.wait(ctx); err != nil {
 		return err
 	}
 	return p.kafka.Flush(ctx)
@@ -380,6 +391,7 @@ func (p *Producer) Close(ctx context.Context) error {
 	p.end()
 	p.kafka.Close()
 	_ = p.topics.drained(context.Background()) // the rest is handed to a closed client
+	p.oversized.close()
 	return err
 }
 

@@ -29,7 +29,7 @@ func (c *producerConfig) applyProperties() {
 	}
 	r.ms(&c.transactionTimeout, 1, "transaction.timeout.ms")
 	r.int(&c.batchRecords, 0, "batch.num.messages")
-	r.int(&c.batchBytes, 1, "batch.size")
+	r.int(&c.batchBytes, 0, "batch.size")
 	r.ms(&c.batchTime, 0, "linger.ms", "queue.buffering.max.ms")
 	r.int(&c.queueRecords, 1, "queue.buffering.max.messages")
 	r.int(&c.queueBytes, 1, "buffer.memory")

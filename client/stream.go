@@ -88,7 +88,8 @@ type Stream struct {
 		bytes  int
 		full   bool // over limit, and not yet below half of it
 		closed bool
-		err    error // for the next call
+		last   *owned // the partition of the last record taken
+		err    error  // for the next call
 	}
 	wake chan struct{} // of capacity 1
 }
@@ -124,6 +125,18 @@ func (s *Stream) Next(ctx context.Context) (m Message, err error) {
 	}
 	r.Recycle() // see slabs
 	return m, nil
+}
+
+// Abandon closes the stream after its last record could not be processed. That
+// record no longer counts as consumed, so the next commit leaves it to the group.
+func (s *Stream) Abandon() {
+	s.close()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.last != nil {
+		s.mu.last.next--
+		s.mu.last = nil
+	}
 }
 
 // await is take which waits.
@@ -181,7 +194,7 @@ func (s *Stream) take() (r *kgo.Record, err error) {
 	c := &s.mu.chunks[0]
 	r = c.records[c.taken]
 	c.taken++
-	c.of.next = r.Offset + 1
+	c.of.next, s.mu.last = r.Offset+1, c.of
 	drained := false
 	if c.taken == len(c.records) {
 		s.mu.bytes -= c.bytes
