@@ -68,6 +68,9 @@ func toolCommand(c *cli.Command, script bool) *cobra.Command {
 // runTool runs a command until it ends, a signal comes, or nobody reads what it
 // writes. A second signal ends the process at once.
 func runTool(c *cli.Command, args []string, script bool) error {
+	if c.Server {
+		return runServer(c, args, script)
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	signals := make(chan os.Signal, 1)
@@ -101,6 +104,20 @@ func runTool(c *cli.Command, args []string, script bool) error {
 		os.Exit(exit.Code)
 	}
 	return errReported
+}
+
+// runServer runs a start script. The server that it becomes handles the signals.
+func runServer(c *cli.Command, args []string, script bool) error {
+	calmTimers() // before the PID file is locked: exec would release the lock
+	call := &cli.Call{Context: context.Background(), Script: script, Out: os.Stdout, Err: os.Stderr, Main: func(args []string) error {
+		cmd := root()
+		cmd.SetArgs(args)
+		return cmd.Execute()
+	}}
+	if c.Execute(call, args) != nil {
+		return errReported
+	}
+	return nil
 }
 
 // interruptible is standard input whose reader does not wait when the command
@@ -146,15 +163,15 @@ func installLinksCommand() *cobra.Command {
 	var suffix bool
 	cmd := &cobra.Command{
 		Use:   "install-links DIR",
-		Short: "Make links with the names of Kafka's scripts",
-		Long: `Make links with the names of Kafka's scripts in a folder.
+		Short: "Create links with the names of Kafka's scripts",
+		Long: `Create links with the names of Kafka's scripts in a directory.
 
 Called as kafka-topics, the program behaves as "barnabas topics" does; with
---sh the links end with .sh, as in Kafka's bin folder.`,
+--sh the links end with .sh, as in Kafka's bin directory.`,
 		Example: "  barnabas install-links ~/bin",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return errors.New("name one folder: barnabas install-links DIR")
+				return errors.New("name one directory: barnabas install-links DIR")
 			}
 			return nil
 		},
@@ -186,7 +203,7 @@ func installLinks(cmd *cobra.Command, dir string, suffix bool) error {
 			continue
 		}
 		if err := os.Symlink(self, link); err != nil {
-			return fmt.Errorf("%w; remove what is there if it may go", err)
+			return fmt.Errorf("%w; remove the existing file to replace it", err)
 		}
 		fmt.Fprintln(cmd.OutOrStdout(), link)
 	}

@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/console"
 	"barnabas/internal/tool/logfile"
+	"barnabas/internal/tool/service"
 	"barnabas/internal/tool/zkshell"
 )
 
@@ -15,7 +16,7 @@ import (
 
 // Commands returns all commands, in the order of the help.
 var Commands = sync.OnceValue(func() []*cli.Command {
-	return []*cli.Command{
+	return append([]*cli.Command{
 		admin.TopicsCommand(),
 		admin.GetOffsetsCommand(),
 		console.ConsoleProducerCommand(),
@@ -25,6 +26,11 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		admin.TransactionsCommand(),
 		admin.DeleteRecordsCommand(),
 		admin.LeaderElectionCommand(),
+		admin.PreferredElectionCommand(),
+		admin.BrokerAPIVersionsCommand(),
+		admin.LogDirsCommand(),
+		admin.ClusterCommand(),
+		admin.ReplicaVerificationCommand(),
 		admin.ReassignPartitionsCommand(),
 		console.ProducerPerfCommand(),
 		console.ConsumerPerfCommand(),
@@ -34,7 +40,7 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		logfile.RestoreRecordsCommand(),
 		admin.OffsetCheckerCommand(),
 		admin.WhyCommand(),
-	}
+	}, service.Commands()...)
 })
 
 // Find returns the command of a name: the subcommand's, or a script's with or

@@ -17,20 +17,24 @@ import (
 
 // classes are the programs behind Kafka's scripts.
 var classes = map[string]string{
-	"topics":                  "org.apache.kafka.tools.TopicCommand",
-	"configs":                 "kafka.admin.ConfigCommand",
-	"console-producer":        "kafka.tools.ConsoleProducer",
-	"console-consumer":        "org.apache.kafka.tools.consumer.ConsoleConsumer",
-	"get-offsets":             "org.apache.kafka.tools.GetOffsetShell",
-	"delete-records":          "org.apache.kafka.tools.DeleteRecordsCommand",
-	"consumer-groups":         "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
-	"transactions":            "org.apache.kafka.tools.TransactionsCommand",
-	"leader-election":         "org.apache.kafka.tools.LeaderElectionCommand",
-	"reassign-partitions":     "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
-	"producer-perf-test":      "org.apache.kafka.tools.ProducerPerformance",
-	"consumer-perf-test":      "org.apache.kafka.tools.ConsumerPerformance",
-	"zookeeper-shell":         "org.apache.zookeeper.ZooKeeperMainWithTlsSupportForKafka",
-	"consumer-offset-checker": "kafka.tools.ConsumerOffsetChecker",
+	"topics":                     "org.apache.kafka.tools.TopicCommand",
+	"configs":                    "kafka.admin.ConfigCommand",
+	"console-producer":           "kafka.tools.ConsoleProducer",
+	"console-consumer":           "org.apache.kafka.tools.consumer.ConsoleConsumer",
+	"get-offsets":                "org.apache.kafka.tools.GetOffsetShell",
+	"delete-records":             "org.apache.kafka.tools.DeleteRecordsCommand",
+	"consumer-groups":            "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
+	"transactions":               "org.apache.kafka.tools.TransactionsCommand",
+	"leader-election":            "org.apache.kafka.tools.LeaderElectionCommand",
+	"reassign-partitions":        "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
+	"producer-perf-test":         "org.apache.kafka.tools.ProducerPerformance",
+	"consumer-perf-test":         "org.apache.kafka.tools.ConsumerPerformance",
+	"zookeeper-shell":            "org.apache.zookeeper.ZooKeeperMainWithTlsSupportForKafka",
+	"broker-api-versions":        "kafka.admin.BrokerApiVersionsCommand",
+	"log-dirs":                   "org.apache.kafka.tools.LogDirsCommand",
+	"cluster":                    "org.apache.kafka.tools.ClusterTool",
+	"preferred-replica-election": "kafka.admin.PreferredReplicaLeaderElectionCommand",
+	"consumer-offset-checker":    "kafka.tools.ConsumerOffsetChecker",
 }
 
 // oldClasses are those that have another place in 2.8.2.

@@ -89,6 +89,8 @@ func TestEveryCommandWritesJSON(t *testing.T) {
 		"zookeeper-shell @Z ls /brokers", "zookeeper-shell @Z get /controller", "zookeeper-shell @Z stat /controller", "zookeeper-shell @Z getAcl /controller",
 		"zookeeper-shell @Z whoami", "zookeeper-shell @Z getEphemerals", "zookeeper-shell @Z getAllChildrenNumber /", "zookeeper-shell @Z listquota /a", "zookeeper-shell @Z config",
 		"zookeeper-shell @Z get /nope", "zookeeper-shell 127.0.0.1:1 get /nope",
+		"broker-api-versions --bootstrap-server @B", "log-dirs --bootstrap-server @B --describe", "cluster cluster-id -b @B", "cluster unregister -b @B -i 9",
+		"preferred-replica-election --bootstrap-server @B", "preferred-replica-election --zookeeper @Z",
 		"why --bootstrap-server @B --topic a", "why --bootstrap-server @B --topic nope/",
 		"transactions --bootstrap-server @B list", "transactions --bootstrap-server @B describe --transactional-id nope",
 		"transactions --bootstrap-server @B describe-producers --topic a --partition 0", "transactions --bootstrap-server @B describe-producers --topic nope --partition 0",

@@ -282,8 +282,11 @@ func withAdminOrOld(c *cli.Call, list []entity, f func(*kadm.Client, *kgo.Client
 func changes(c *cli.Call) (add map[string]string, remove []string, err error) {
 	add = map[string]string{}
 	if file := c.Args.Text("add-config-file"); file != "" {
-		if add, err = cli.ReadProperties(file); err != nil {
+		if add, err = cli.ReadLiteralProperties(file); err != nil { // the broker resolves references
 			return nil, nil, err
+		}
+		for name, value := range add {
+			add[name] = strings.TrimSpace(value)
 		}
 	}
 	if c.Args.Has("add-config") {

@@ -145,10 +145,16 @@ func runConsumerGroups(c *cli.Call) error {
 		case c.Args.Has("delete-offsets"):
 			return onCoordinator(c, func() error { return deleteOffsets(c, admin) })
 		}
-		return onCoordinator(c, func() error { return resetOffsets(c, admin) })
+		var rows []resetRow
+		if c.Args.Has("from-file") {
+			if rows, err = readResets(c.Args.Text("from-file")); err != nil {
+				return err
+			}
+		}
+		return onCoordinator(c, func() error { return resetOffsets(c, admin, rows) })
 	})
 	var bad *cli.UsageError
-	if err == nil || errors.Is(err, cli.ErrReported) || errors.As(err, &bad) || c.JSON {
+	if err == nil || errors.Is(err, cli.ErrReported) || errors.As(err, &bad) || c.JSON || c.Args.Has("from-file") {
 		return err
 	}
 	fmt.Fprintf(c.Out, "\nError: Executing consumer group command failed due to %s\n", "java.util.concurrent.ExecutionException: "+cli.WithClass(err))

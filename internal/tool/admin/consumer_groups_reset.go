@@ -1,10 +1,9 @@
 package admin
 
 import (
-	"encoding/csv"
+	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -25,9 +24,13 @@ type reset struct {
 	Offset    int64  `json:"newOffset"`
 }
 
-func resetOffsets(c *cli.Call, admin *kadm.Client) error {
+// resetOffsets is --reset-offsets. rows are those of --from-file, if it is given.
+func resetOffsets(c *cli.Call, admin *kadm.Client, rows []resetRow) error {
 	names, err := groupNames(c, admin)
 	if err != nil {
+		return err
+	}
+	if err := checkResetGroups(c, rows, names); err != nil {
 		return err
 	}
 	described, err := admin.DescribeGroups(c.Context, names...)
@@ -45,7 +48,7 @@ func resetOffsets(c *cli.Call, admin *kadm.Client) error {
 			fmt.Fprintf(to, "\nError: Assignments can only be reset if the group '%s' is inactive, but the current state is %s.\n", name, state)
 			continue
 		}
-		list, err := planReset(c, admin, name)
+		list, err := planReset(c, admin, name, rows)
 		if err != nil {
 			return err
 		}
@@ -62,6 +65,9 @@ func resetOffsets(c *cli.Call, admin *kadm.Client) error {
 	case c.Args.Has("export"):
 		for _, r := range resets {
 			if len(names) > 1 {
+				if strings.ContainsAny(r.Group, ",\"\n") {
+					r.Group = `"` + strings.ReplaceAll(r.Group, `"`, `""`) + `"`
+				}
 				fmt.Fprintf(c.Out, "%s,", r.Group)
 			}
 			fmt.Fprintf(c.Out, "%s,%d,%d\n", r.Topic, r.Partition, r.Offset)
@@ -99,7 +105,7 @@ func executeReset(c *cli.Call, admin *kadm.Client, resets []reset) error {
 }
 
 // planReset returns the new offsets of one group.
-func planReset(c *cli.Call, admin *kadm.Client, group string) ([]reset, error) {
+func planReset(c *cli.Call, admin *kadm.Client, group string, rows []resetRow) ([]reset, error) {
 	a := c.Args
 	var committed kadm.OffsetResponses
 	var err error
@@ -107,7 +113,7 @@ func planReset(c *cli.Call, admin *kadm.Client, group string) ([]reset, error) {
 		return nil, err
 	}
 	if a.Has("from-file") {
-		return resetsFromFile(c, admin, group)
+		return resetsFromFile(c, admin, group, rows)
 	}
 	set, err := resetScope(c, admin, committed)
 	if err != nil {
@@ -131,6 +137,9 @@ func planReset(c *cli.Call, admin *kadm.Client, group string) ([]reset, error) {
 	for _, t := range set.Sorted() {
 		slices.Sort(t.Partitions)
 		for _, p := range t.Partitions {
+			if err := boundsError(t.Topic, p, starts, ends); err != nil {
+				return nil, err
+			}
 			at, ok, err := target(t.Topic, p)
 			if err != nil {
 				return nil, err
@@ -186,6 +195,20 @@ func bounds(c *cli.Call, admin *kadm.Client, set kadm.TopicsSet) (starts, ends k
 	}
 	ends, err = admin.ListEndOffsets(c.Context, set.Topics()...)
 	return starts, ends, err
+}
+
+// boundsError reports why the log start or end offset of a partition is unknown.
+func boundsError(topic string, p int32, lists ...kadm.ListedOffsets) error {
+	for _, list := range lists {
+		o, ok := list.Lookup(topic, p)
+		if !ok { // partition -1 carries the error of a whole topic
+			o.Err = cmp.Or[error](list[topic][-1].Err, kerr.UnknownTopicOrPartition)
+		}
+		if o.Err != nil {
+			return cli.Wrapf(o.Err, "topic %q, partition %d: %s", topic, p, cli.ErrorText(o.Err))
+		}
+	}
+	return nil
 }
 
 // within keeps a new offset inside the log.
@@ -290,48 +313,53 @@ func resetTime(a *cli.Args, now time.Time) (int64, error) {
 	return 0, cli.Errorf("Unparseable date: \"%s\". Write YYYY-MM-DDTHH:mm:SS.sss, for example 2024-01-31T00:00:00.000", s)
 }
 
-// resetsFromFile reads topic,partition,offset or group,topic,partition,offset.
-func resetsFromFile(c *cli.Call, admin *kadm.Client, group string) ([]reset, error) {
-	f, err := os.Open(c.Args.Text("from-file"))
-	if err != nil {
-		return nil, err
+// checkResetGroups reports rows for groups that the command line does not select.
+// It rejects a file that has no others.
+func checkResetGroups(c *cli.Call, rows []resetRow, groups []string) error {
+	others := slices.DeleteFunc(slices.Clone(rows), func(r resetRow) bool { return r.Group == "" || slices.Contains(groups, r.Group) })
+	if len(others) > 0 && len(others) == len(rows) {
+		return rows[0].row.Errorf("no row is for a selected group; this one is for group %q", rows[0].Group)
 	}
-	defer f.Close()
-	reader := csv.NewReader(f)
-	reader.FieldsPerRecord = -1
-	lines, err := reader.ReadAll()
+	reported := map[string]bool{}
+	for _, r := range others {
+		if len(reported) == 0 && slices.ContainsFunc(rows, func(other resetRow) bool { return other.Group == "" }) {
+			return r.row.Errorf("4 fields, but other rows have 3, and %q is not a selected group", r.Group)
+		}
+		if !reported[r.Group] {
+			reported[r.Group] = true
+			fmt.Fprintln(c.Err, "Warning:", r.row.Errorf("ignoring the rows of group %q, which is not selected", r.Group))
+		}
+	}
+	return nil
+}
+
+// resetsFromFile returns the new offsets that the rows give one group.
+func resetsFromFile(c *cli.Call, admin *kadm.Client, group string, rows []resetRow) ([]reset, error) {
+	var selected []resetRow
+	var offsets kadm.Offsets
+	for _, r := range rows {
+		switch earlier, repeated := offsets.Lookup(r.Topic, r.Partition); {
+		case r.Group != "" && r.Group != group:
+		case !repeated:
+			offsets.AddOffset(r.Topic, r.Partition, r.Offset, -1)
+			selected = append(selected, r)
+		case earlier.At != r.Offset:
+			return nil, r.row.Errorf("%s-%d has offset %d here and %d in an earlier row", r.Topic, r.Partition, r.Offset, earlier.At)
+		}
+	}
+	if len(selected) == 0 {
+		return nil, nil
+	}
+	starts, ends, err := bounds(c, admin, offsets.TopicsSet())
 	if err != nil {
 		return nil, err
 	}
 	var resets []reset
-	set := kadm.TopicsSet{}
-	for n, l := range lines {
-		if len(l) == 4 {
-			if l[0] != group {
-				continue
-			}
-			l = l[1:]
+	for _, r := range selected {
+		if err := boundsError(r.Topic, r.Partition, starts, ends); err != nil {
+			return nil, r.row.Errorf("%v", err)
 		}
-		if len(l) != 3 {
-			return nil, cli.Errorf("line %d of the file has %d fields; write topic,partition,offset or group,topic,partition,offset", n+1, len(l))
-		}
-		p, err1 := cli.Atoi(l[1])
-		at, err2 := strconv.ParseInt(l[2], 10, 64)
-		if err1 != nil || err2 != nil {
-			return nil, cli.Errorf("line %d of the file: partition and offset are numbers", n+1)
-		}
-		resets = append(resets, reset{group, l[0], p, at})
-		set.Add(l[0], p)
-	}
-	if len(resets) == 0 {
-		return nil, nil
-	}
-	starts, ends, err := bounds(c, admin, set)
-	if err != nil {
-		return nil, err
-	}
-	for i, r := range resets {
-		resets[i].Offset = within(c, r.Topic, r.Partition, r.Offset, starts, ends)
+		resets = append(resets, reset{group, r.Topic, r.Partition, within(c, r.Topic, r.Partition, r.Offset, starts, ends)})
 	}
 	return resets, nil
 }

@@ -1,11 +1,7 @@
 package admin
 
 import (
-	"encoding/json"
 	"fmt"
-	"os"
-	"slices"
-	"strings"
 
 	"barnabas/internal/tool/cli"
 
@@ -36,7 +32,7 @@ func runDeleteRecords(c *cli.Call) error {
 	if err := c.Args.Require("bootstrap-server", "offset-json-file"); err != nil {
 		return err
 	}
-	offsets, err := readOffsets(c.Args.Text("offset-json-file"))
+	offsets, err := readOffsets(c, c.Args.Text("offset-json-file"))
 	if err != nil {
 		return err
 	}
@@ -88,45 +84,4 @@ func printDeleted(c *cli.Call, results []kadm.DeleteRecordsResponse) error {
 		list = append(list, one)
 	}
 	return c.PrintJSON(map[string]any{"partitions": list})
-}
-
-// readOffsets reads --offset-json-file.
-func readOffsets(file string) (kadm.Offsets, error) {
-	data, err := os.ReadFile(file)
-	if err != nil {
-		return nil, cli.Errorf("Unable to read file %s", file)
-	}
-	var doc struct {
-		Version    *int `json:"version"`
-		Partitions *[]struct {
-			Topic     *string `json:"topic"`
-			Partition *int32  `json:"partition"`
-			Offset    *int64  `json:"offset"`
-		} `json:"partitions"`
-	}
-	if err := json.Unmarshal(data, &doc); err != nil {
-		return nil, cli.Terse("The input string is not a valid JSON")
-	}
-	if doc.Version != nil && *doc.Version != 1 {
-		return nil, cli.Terse("Not supported version field value %d", *doc.Version)
-	}
-	if doc.Partitions == nil {
-		return nil, cli.Terse("Missing partitions field")
-	}
-	offsets := kadm.Offsets{}
-	var twice []string
-	for _, p := range *doc.Partitions {
-		if p.Topic == nil || p.Partition == nil || p.Offset == nil {
-			return nil, cli.Terse("Each partition needs topic, partition and offset")
-		}
-		if _, ok := offsets.Lookup(*p.Topic, *p.Partition); ok {
-			twice = append(twice, fmt.Sprint(*p.Topic, "-", *p.Partition))
-		}
-		offsets.AddOffset(*p.Topic, *p.Partition, *p.Offset, -1)
-	}
-	if twice != nil {
-		slices.Sort(twice)
-		return nil, cli.Terse("Offset json file contains duplicate topic partitions: %s", strings.Join(slices.Compact(twice), ","))
-	}
-	return offsets, nil
 }

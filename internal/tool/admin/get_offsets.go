@@ -36,7 +36,7 @@ func GetOffsetsCommand() *cli.Command {
 	}
 }
 
-type partitionFilter func(topic string, partition int32) bool
+type partitionFilter func(topic string, partition int32) (bool, error)
 
 func runGetOffsets(c *cli.Call) error {
 	a := c.Args
@@ -68,7 +68,9 @@ func runGetOffsets(c *cli.Call) error {
 				continue
 			}
 			for _, p := range t.Partitions {
-				if filter(t.Topic, p.Partition) {
+				if ok, err := filter(t.Topic, p.Partition); err != nil {
+					return err
+				} else if ok {
 					list = append(list, p)
 				}
 			}
@@ -107,7 +109,7 @@ func offsetFilter(a *cli.Args) (partitionFilter, error) {
 		}
 		return patternFilter(a.Text("topic-partitions"))
 	}
-	allows := func(string, bool) bool { return true }
+	allows := func(string, bool) (bool, error) { return true, nil }
 	if a.Has("topic") {
 		var err error
 		if allows, err = cli.TopicFilter(a.Text("topic")); err != nil {
@@ -127,8 +129,9 @@ func offsetFilter(a *cli.Args) (partitionFilter, error) {
 			ids = append(ids, id)
 		}
 	}
-	return func(topic string, partition int32) bool {
-		return allows(topic, false) && (len(ids) == 0 || slices.Contains(ids, partition))
+	return func(topic string, partition int32) (bool, error) {
+		ok, err := allows(topic, false)
+		return ok && (len(ids) == 0 || slices.Contains(ids, partition)), err
 	}, nil
 }
 
@@ -164,12 +167,18 @@ func patternFilter(patterns string) (partitionFilter, error) {
 		case m[3] != "" || m[4] != "":
 			first, end = number(m[3], 0), number(m[4], 1<<31)
 		}
-		any = append(any, func(topic string, p int32) bool {
-			return allows(topic, false) && int64(p) >= first && int64(p) < end
+		any = append(any, func(topic string, p int32) (bool, error) {
+			ok, err := allows(topic, false)
+			return ok && int64(p) >= first && int64(p) < end, err
 		})
 	}
-	return func(topic string, p int32) bool {
-		return slices.ContainsFunc(any, func(f partitionFilter) bool { return f(topic, p) })
+	return func(topic string, p int32) (bool, error) {
+		for _, f := range any {
+			if ok, err := f(topic, p); ok || err != nil {
+				return ok, err
+			}
+		}
+		return false, nil
 	}, nil
 }
 

@@ -1,10 +1,8 @@
 package admin
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -75,7 +73,7 @@ func runLeaderElection(c *cli.Call) error {
 		set = kadm.TopicsSet{}
 		set.Add(a.Text("topic"), int32(partition))
 	case a.Has("path-to-json-file"):
-		if set, err = readPartitions(a.Text("path-to-json-file")); err != nil {
+		if set, err = readElection(c, a.Text("path-to-json-file"), "Replica election data"); err != nil {
 			return err
 		}
 	}
@@ -85,82 +83,63 @@ func runLeaderElection(c *cli.Call) error {
 		}
 	}
 	a.Set("command-config", a.All("admin.config")...)
-	return c.WithAdmin(func(admin *kadm.Client, _ *kgo.Client) error { return elect(c, admin, how, set) })
-}
-
-// readPartitions reads {"partitions":[{"topic","partition"}]}.
-func readPartitions(file string) (kadm.TopicsSet, error) {
-	data, err := os.ReadFile(file)
-	if err != nil {
-		return nil, cli.Errorf("Unable to read file %s", file)
-	}
-	var doc struct {
-		Partitions []struct {
-			Topic     string `json:"topic"`
-			Partition int32  `json:"partition"`
-		} `json:"partitions"`
-	}
-	if json.Unmarshal(data, &doc) != nil || len(doc.Partitions) == 0 {
-		return nil, cli.Terse("Replica election data is empty")
-	}
-	set := kadm.TopicsSet{}
-	var twice []string
-	for _, p := range doc.Partitions {
-		if set.Lookup(p.Topic, p.Partition) {
-			twice = append(twice, fmt.Sprint(p.Topic, "-", p.Partition))
+	return c.WithAdmin(func(admin *kadm.Client, _ *kgo.Client) error {
+		result, err := elect(c, admin, how, set)
+		if err != nil {
+			return err
 		}
-		set.Add(p.Topic, p.Partition)
-	}
-	if twice != nil {
-		return nil, cli.Terse("Replica election data contains duplicate partitions: %s", strings.Join(twice, ","))
-	}
-	return set, nil
+		return printElection(c, result, strings.ToUpper(a.Text("election-type")), set != nil)
+	})
 }
 
-func elect(c *cli.Call, admin *kadm.Client, how kadm.ElectLeadersHow, set kadm.TopicsSet) error {
+// election is the outcome of ElectLeaders, by partition name.
+type election struct {
+	elected, notNeeded []string
+	failed             map[string]error
+}
+
+// elect requests an election for a set of partitions, or for all if set is nil.
+// With --output json it also prints the outcome.
+func elect(c *cli.Call, admin *kadm.Client, how kadm.ElectLeadersHow, set kadm.TopicsSet) (election, error) {
+	e, messages := election{[]string{}, []string{}, map[string]error{}}, map[string]string{}
 	results, err := admin.ElectLeaders(c.Context, how, set)
 	if err != nil {
-		return err
+		return e, err
 	}
-	name := map[kadm.ElectLeadersHow]string{kadm.ElectPreferredReplica: "PREFERRED", kadm.ElectLiveReplica: "UNCLEAN"}[how]
-	var done, valid []string
-	failed := map[string]error{}
 	for _, partitions := range results {
 		for _, r := range partitions {
 			tp := fmt.Sprint(r.Topic, "-", r.Partition)
 			switch {
 			case r.Err == nil:
-				done = append(done, tp)
+				e.elected = append(e.elected, tp)
 			case errors.Is(r.Err, kerr.ElectionNotNeeded):
-				valid = append(valid, tp)
+				e.notNeeded = append(e.notNeeded, tp)
 			default:
-				failed[tp] = withMessage(r.Err, r.ErrMessage)
+				e.failed[tp] = withMessage(r.Err, r.ErrMessage)
+				messages[tp] = cli.ErrorText(e.failed[tp])
 			}
 		}
 	}
-	slices.Sort(done)
-	slices.Sort(valid)
+	slices.Sort(e.elected)
+	slices.Sort(e.notNeeded)
 	if c.JSON {
-		errs := map[string]string{}
-		for tp, err := range failed {
-			errs[tp] = cli.ErrorText(err)
-		}
-		if err := c.PrintJSON(map[string]any{"elected": append([]string{}, done...), "valid": append([]string{}, valid...), "failed": errs}); err != nil {
-			return err
-		}
-	} else {
-		if done != nil {
-			fmt.Fprintf(c.Out, "Successfully completed leader election (%s) for partitions %s\n", name, strings.Join(done, ", "))
-		}
-		if valid != nil && set != nil {
-			fmt.Fprintf(c.Out, "Valid replica already elected for partitions %s\n", strings.Join(valid, ", "))
-		}
-		for _, tp := range cli.SortedKeys(failed) {
-			fmt.Fprintf(c.Out, "Error completing leader election (%s) for partition: %s: %s\n", name, tp, cli.WithClass(failed[tp]))
-		}
+		err = c.PrintJSON(map[string]any{"elected": e.elected, "valid": e.notNeeded, "failed": messages})
 	}
-	if len(failed) > 0 {
-		return cli.Terse("%d replica(s) could not be elected", len(failed))
+	return e, err
+}
+
+func printElection(c *cli.Call, e election, kind string, named bool) error {
+	if len(e.elected) > 0 {
+		c.Printf("Successfully completed leader election (%s) for partitions %s\n", kind, strings.Join(e.elected, ", "))
+	}
+	if len(e.notNeeded) > 0 && named {
+		c.Printf("Valid replica already elected for partitions %s\n", strings.Join(e.notNeeded, ", "))
+	}
+	for _, tp := range cli.SortedKeys(e.failed) {
+		c.Printf("Error completing leader election (%s) for partition: %s: %s\n", kind, tp, cli.WithClass(e.failed[tp]))
+	}
+	if len(e.failed) > 0 {
+		return cli.Terse("%d replica(s) could not be elected", len(e.failed))
 	}
 	return nil
 }

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 
 	"barnabas/internal/controller"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/input"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -113,6 +113,9 @@ func runReassign(c *cli.Call) error {
 	var bare *bareError
 	if errors.As(err, &bare) {
 		fmt.Fprintln(c.Out, bare.Message)
+	} else if file, ok := errors.AsType[*input.Error](err); ok {
+		fmt.Fprintln(c.Out, "Error: "+file.Cause) // as Kafka's script, which has no position
+		fmt.Fprintln(c.Err, file)
 	} else if errors.As(err, &code) {
 		fmt.Fprintln(c.Out, "Error: "+cli.WithClass(err))
 	} else {
@@ -165,43 +168,6 @@ func sortMoves(moves []move) {
 	})
 }
 
-// readPlan reads and checks --reassignment-json-file.
-func readPlan(file string) ([]move, error) {
-	data, err := os.ReadFile(file)
-	if err != nil {
-		return nil, cli.Errorf("Unable to read file %s", file)
-	}
-	var p plan
-	if err := json.Unmarshal(data, &p); err != nil {
-		return nil, cli.Errorf("%s is not JSON: %s", file, err)
-	}
-	if p.Version != 0 && p.Version != 1 {
-		return nil, cli.Errorf("Not supported version field value %d", p.Version)
-	}
-	if len(p.Partitions) == 0 {
-		return nil, cli.Errorf("Partition reassignment list cannot be empty")
-	}
-	seen := map[string]bool{}
-	for _, m := range p.Partitions {
-		if len(m.Replicas) == 0 {
-			return nil, cli.Errorf("Partition replica list cannot be empty")
-		}
-		if seen[m.String()] {
-			return nil, cli.Errorf("Partition reassignment contains duplicate topic partitions: %s", m)
-		}
-		seen[m.String()] = true
-		if len(m.LogDirs) != 0 && len(m.LogDirs) != len(m.Replicas) {
-			return nil, cli.Errorf("Size of replicas list [%s] is different from size of log dirs list [%s] for partition %s", cli.JoinInts(m.Replicas, ", "), strings.Join(m.LogDirs, ", "), m)
-		}
-		for i, r := range m.Replicas {
-			if slices.Contains(m.Replicas[:i], r) {
-				return nil, cli.Errorf("Partition replica lists may not contain duplicate entries: %s contains multiple entries for %d", m, r)
-			}
-		}
-	}
-	return p.Partitions, nil
-}
-
 func generateMoves(c *cli.Call, admin *kadm.Client) error {
 	var brokers []int32
 	for s := range strings.SplitSeq(c.Args.Text("broker-list"), ",") {
@@ -214,25 +180,9 @@ func generateMoves(c *cli.Call, admin *kadm.Client) error {
 		}
 		brokers = append(brokers, id)
 	}
-	file := c.Args.Text("topics-to-move-json-file")
-	data, err := os.ReadFile(file)
+	topics, err := readTopicsToMove(c, c.Args.Text("topics-to-move-json-file"))
 	if err != nil {
-		return cli.Errorf("Unable to read file %s", file)
-	}
-	var doc struct {
-		Topics []struct {
-			Topic string `json:"topic"`
-		} `json:"topics"`
-	}
-	if err := json.Unmarshal(data, &doc); err != nil {
-		return cli.Errorf("%s is not JSON: %s", file, err)
-	}
-	var topics []string
-	for _, t := range doc.Topics {
-		if slices.Contains(topics, t.Topic) {
-			return cli.Errorf("List of topics to reassign contains duplicate entries: [%s]", t.Topic)
-		}
-		topics = append(topics, t.Topic)
+		return err
 	}
 	meta, err := admin.Metadata(c.Context, topics...)
 	if err != nil {

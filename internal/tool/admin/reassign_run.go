@@ -107,7 +107,7 @@ func checkMoves(c *cli.Call, admin *kadm.Client, moves []move) (current []move, 
 }
 
 func executeMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
-	moves, err := readPlan(c.Args.Text("reassignment-json-file"))
+	moves, err := readPlan(c, c.Args.Text("reassignment-json-file"))
 	if err != nil {
 		return err
 	}
@@ -313,7 +313,7 @@ func clearThrottles(c *cli.Call, admin *kadm.Client, moves []move, brokers []int
 }
 
 func verifyMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
-	moves, err := readPlan(c.Args.Text("reassignment-json-file"))
+	moves, err := readPlan(c, c.Args.Text("reassignment-json-file"))
 	if err != nil {
 		return err
 	}
@@ -401,7 +401,7 @@ func reportDirs(c *cli.Call, admin *kadm.Client, moves []move, partitions map[st
 }
 
 func cancelMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
-	moves, err := readPlan(c.Args.Text("reassignment-json-file"))
+	moves, err := readPlan(c, c.Args.Text("reassignment-json-file"))
 	if err != nil {
 		return err
 	}

@@ -194,9 +194,6 @@ func (r *transactionsRun) searched() (set kadm.TopicsSet, err error) {
 	}
 	id, byBroker := r.numbers["broker-id"]
 	for _, t := range topics {
-		if len(names) == 0 && cli.IsInternal(t.Topic) {
-			continue
-		}
 		for _, p := range t.Partitions {
 			if !byBroker || slices.Contains(p.Replicas, int32(id)) {
 				set.Add(t.Topic, p.Partition)

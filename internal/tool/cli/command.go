@@ -23,6 +23,10 @@ type Command struct {
 	Options []Option
 	// Before is put before the message of a usage error, if Kafka does.
 	Before string
+	// Release is the Kafka release whose script this is, if not Version.
+	Release string
+	// Server: Run ends in Call.Main, which handles the signals.
+	Server bool
 	// OwnArgs: Run reads the command line itself.
 	OwnArgs bool
 	// Words are what may stand without an option after a command line, for
@@ -44,6 +48,8 @@ type Call struct {
 	// Screen tells whether Err is what a person looks at, Scrolls whether Out is.
 	Screen, Scrolls bool
 	JSON            bool
+	// Main runs another command line of the program in this process.
+	Main func(args []string) error
 
 	Command *Command
 	RawArgs []string

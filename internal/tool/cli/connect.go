@@ -5,13 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/properties"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -20,17 +21,22 @@ import (
 // RequestTimeout is how long a command waits for a broker before it gives up.
 const RequestTimeout = 15 * time.Second
 
-// ReadProperties reads a properties file of clients; "" is an empty one.
+// ReadProperties reads a client's configuration: values are trimmed and references
+// to config providers resolved. "" is an empty file.
 func ReadProperties(file string) (map[string]string, error) {
 	if file == "" {
 		return map[string]string{}, nil
 	}
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, err
+	return properties.Load(file)
+}
+
+// ReadLiteralProperties reads a file whose values count as written, such as
+// separators. "" is an empty file.
+func ReadLiteralProperties(file string) (map[string]string, error) {
+	if file == "" {
+		return map[string]string{}, nil
 	}
-	defer f.Close()
-	return client.ReadProperties(f)
+	return properties.ReadFile(file)
 }
 
 // ApplyPairs lays name=value arguments over properties. bad names the first that
@@ -48,9 +54,9 @@ func ApplyPairs(props map[string]string, list []string) (bad string) {
 
 // clientOptions are those of kgo for a list of brokers and Java's properties.
 func clientOptions(servers string, props map[string]string) ([]kgo.Opt, error) {
-	seeds := strings.Split(servers, ",")
-	for i := range seeds {
-		seeds[i] = strings.TrimSpace(seeds[i])
+	seeds := client.BootstrapAddresses(servers)
+	if len(seeds) == 0 {
+		return nil, Terse("No resolvable bootstrap urls given in bootstrap.servers")
 	}
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(seeds...), kgo.ClientID("adminclient-" + strconv.Itoa(rand.IntN(100000))), kgo.DisableClientMetrics(),
@@ -76,6 +82,7 @@ func (c *Call) kafka() (*kgo.Client, error) {
 	return c.Connect(c.Args.Text("bootstrap-server"), props)
 }
 
+// Connect returns a client for a list of brokers and Java's client properties.
 func (c *Call) Connect(servers string, props map[string]string, more ...kgo.Opt) (*kgo.Client, error) {
 	opts, err := clientOptions(servers, props)
 	if err != nil {
@@ -104,16 +111,13 @@ func PartialFailure(err error) bool {
 	return errors.As(err, &shards) && !shards.AllFailed
 }
 
-var serverPattern = regexp.MustCompile(`^([a-zA-Z][a-zA-Z0-9+.-]*://)?\[?[0-9a-zA-Z\-%._:]+\]?:[0-9]+$`)
+var serverPattern = regexp.MustCompile(`^\[?[0-9a-zA-Z\-%._:]+\]?:[0-9]+$`)
 
-// ValidServers is ToolsUtils.validateBootstrapServer.
+// ValidServers reports whether each entry of a list has a host and a port
+// (ToolsUtils.validateBootstrapServer).
 func ValidServers(list string) bool {
-	for s := range strings.SplitSeq(list, ",") {
-		if !serverPattern.MatchString(s) {
-			return false
-		}
-	}
-	return true
+	seeds := client.BootstrapAddresses(list)
+	return len(seeds) > 0 && !slices.ContainsFunc(seeds, func(s string) bool { return !serverPattern.MatchString(s) })
 }
 
 // Pause waits; false: the command was interrupted.

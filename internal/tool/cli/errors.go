@@ -61,6 +61,8 @@ func javaName(e *kerr.Error) string {
 		name = "InvalidTopic"
 	case "RequestTimedOut":
 		name = "Timeout"
+	case "KafkaStorageError":
+		name = "KafkaStorage"
 	case "GroupIdNotFound", "NonEmptyGroup":
 	}
 	return "org.apache.kafka.common.errors." + name + "Exception"

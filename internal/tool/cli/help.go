@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -18,6 +19,9 @@ func (c *Command) sorted() []Option {
 }
 
 func (o Option) head() string {
+	if o.Short != "" {
+		o.Name += ", -" + o.Short
+	}
 	switch {
 	case o.Arg == "":
 		return "--" + o.Name
@@ -96,7 +100,7 @@ func (c *Command) Page() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# barnabas %s\n\n%s", c.Name, c.Purpose)
 	if c.Script != "" {
-		fmt.Fprintf(&b, " Called through a link as `%s` or `%s.sh` it is that script of Kafka %s.", c.Script, c.Script, Version)
+		fmt.Fprintf(&b, " Called through a link as `%s` or `%s.sh` it is that script of Kafka %s.", c.Script, c.Script, cmp.Or(c.Release, Version))
 	}
 	b.WriteString("\n\n")
 	if c.Long != "" {

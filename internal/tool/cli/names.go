@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
-	"barnabas/client"
+	"barnabas/internal/javaregex"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )
@@ -20,28 +20,30 @@ func IsInternal(topic string) bool {
 
 // TopicFilter is TopicFilter.IncludeList of Kafka's tools: a regular expression
 // with a comma for |.
-func TopicFilter(expression string) (func(topic string, hideInternal bool) bool, error) {
-	f, err := client.WhiteList(expression)
+func TopicFilter(expression string) (func(topic string, hideInternal bool) (bool, error), error) {
+	p, err := javaregex.CompileWhole(strings.Trim(strings.NewReplacer(",", "|", " ", "").Replace(strings.TrimSpace(expression)), `"'`))
 	if err != nil {
-		return nil, Terse("%s is an invalid regex.", expression)
+		return nil, Terse("%s is an invalid regex.\n%v", expression, err)
 	}
-	return func(topic string, hideInternal bool) bool {
-		return f.Allows(topic, false) && !(hideInternal && IsInternal(topic))
+	return func(topic string, hideInternal bool) (bool, error) {
+		if hideInternal && IsInternal(topic) {
+			return false, nil
+		}
+		return p.Match(topic)
 	}, nil
 }
 
 // MatchingTopics returns the topics, by name, that a filter lets pass; "" lets all.
 func MatchingTopics(all kadm.TopicDetails, expression string, hideInternal bool) ([]string, error) {
-	allows := func(topic string, hide bool) bool { return !(hide && IsInternal(topic)) }
-	if expression != "" {
-		var err error
-		if allows, err = TopicFilter(expression); err != nil {
-			return nil, err
-		}
+	allows, err := TopicFilter(cmp.Or(expression, ".*"))
+	if err != nil {
+		return nil, err
 	}
 	var names []string
 	for _, t := range all.Names() {
-		if allows(t, hideInternal) {
+		if ok, err := allows(t, hideInternal); err != nil {
+			return nil, err
+		} else if ok {
 			names = append(names, t)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 // Option is one of a command's options.
 type Option struct {
 	Name     string // without the dashes
+	Short    string // another name of one letter, if any
 	Arg      string // what its value is; "": it has none
 	Optional bool   // the value may be left out
 	Default  string
@@ -31,7 +32,7 @@ type Args struct {
 func (c *Command) Option(name string) (Option, bool) {
 	for _, list := range [][]Option{c.Options, CommonOptions} {
 		for _, o := range list {
-			if o.Name == name {
+			if o.Name == name || o.Short == name && name != "" {
 				return o, true
 			}
 		}
@@ -61,6 +62,7 @@ func (c *Command) Parse(args []string) (*Args, error) {
 		if !ok {
 			return nil, Usage("%s is not a recognized option%s", name, c.didYouMean(name))
 		}
+		name = o.Name
 		if _, ok := a.values[name]; !ok {
 			a.values[name] = nil
 		}
@@ -87,16 +89,28 @@ func (c *Command) Parse(args []string) (*Args, error) {
 
 // didYouMean names the option that an unknown one is nearest to, if it is near.
 func (c *Command) didYouMean(name string) string {
-	best, least := "", 3
+	var names []string
 	for _, o := range c.sorted() {
-		if d := edits(name, o.Name); d < least && d < len(name) {
-			best, least = o.Name, d
+		names = append(names, o.Name)
+	}
+	if near := Nearest(name, names); near != "" {
+		return "\nDid you mean --" + near + "?"
+	}
+	return ""
+}
+
+// Nearest returns the known name that name is probably a misspelling of, or "".
+func Nearest(name string, known []string) string {
+	best, least := "", 3
+	for _, k := range known {
+		if len(name) >= len(k)+least {
+			continue
+		}
+		if d := edits(name, k); d < least && d < len(name) {
+			best, least = k, d
 		}
 	}
-	if best == "" {
-		return ""
-	}
-	return "\nDid you mean --" + best + "?"
+	return best
 }
 
 // edits counts the letters to be put in, taken out or changed to make b of a

@@ -15,6 +15,13 @@ func (c *Call) PrintJSON(v any) error {
 	return e.Encode(v)
 }
 
+// Printf writes to standard output, unless that is JSON.
+func (c *Call) Printf(format string, args ...any) {
+	if !c.JSON {
+		fmt.Fprintf(c.Out, format, args...)
+	}
+}
+
 // Confirm asks before something is destroyed, if there is somebody to ask.
 func (c *Call) Confirm(what string) error {
 	if c.Keyboard == nil || c.Args.Has("yes") {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/coordinatorlog"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -73,7 +74,10 @@ type consoleConsumer struct {
 	timeout      time.Duration
 	props        map[string]string
 	format       formatter
+	matches      func(topic string, hideInternal bool) (bool, error) // the expression, with include
 }
+
+func (o *consoleConsumer) inGroup() bool { return o.props["group.id"] != "" && !o.hasPartition }
 
 func runConsoleConsumer(c *cli.Call) error {
 	if c.Args.Has("zookeeper") {
@@ -207,16 +211,6 @@ func (o *consoleConsumer) options(c *cli.Call) ([]kgo.Opt, error) {
 	if n, err := strconv.Atoi(o.props["max.partition.fetch.bytes"]); err == nil && n > 0 {
 		opts = append(opts, kgo.FetchMaxPartitionBytes(int32(n)))
 	}
-	topic := o.topic
-	if o.include {
-		f, err := cli.TopicFilter(o.topic)
-		if err != nil {
-			return nil, err
-		}
-		_ = f // it compiles
-		topic = "^(?:" + strings.ReplaceAll(o.topic, ",", "|") + ")$"
-		opts = append(opts, kgo.ConsumeRegex())
-	}
 	reset := o.at
 	if !c.Args.Has("from-beginning") && !c.Args.Has("offset") && o.props["auto.offset.reset"] == "earliest" {
 		reset = kgo.NewOffset().AtStart()
@@ -224,7 +218,14 @@ func (o *consoleConsumer) options(c *cli.Call) ([]kgo.Opt, error) {
 	if o.hasPartition {
 		return append(opts, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{o.topic: {o.partition: o.at}})), nil
 	}
-	opts = append(opts, kgo.ConsumeTopics(topic))
+	if o.include {
+		var err error
+		if o.matches, err = cli.TopicFilter(o.topic); err != nil {
+			return nil, err
+		}
+	} else {
+		opts = append(opts, kgo.ConsumeTopics(o.topic))
+	}
 	if group := o.props["group.id"]; group != "" {
 		opts = append(opts, kgo.ConsumerGroup(group), kgo.ConsumeResetOffset(reset), kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()))
 		if o.props["enable.auto.commit"] == "false" {
@@ -251,6 +252,7 @@ func consume(c *cli.Call, k *kgo.Client, o *consoleConsumer) error {
 	out := bufio.NewWriterSize(c.Out, 1<<16)
 	count := int64(0)
 	var bad error
+	topics := newSubscription(k, o)
 	warned := map[string]bool{}
 	last := time.Now() // when records came
 	for bad == nil && (o.most < 0 || count < o.most) && c.Context.Err() == nil {
@@ -258,7 +260,7 @@ func consume(c *cli.Call, k *kgo.Client, o *consoleConsumer) error {
 		if o.timeout >= 0 {
 			poll, cancel = context.WithDeadline(c.Context, last.Add(o.timeout))
 		}
-		fetches := k.PollFetches(poll)
+		fetches := topics.poll(poll)
 		cancel()
 		if fetches.NumRecords() == 0 && errors.Is(poll.Err(), context.DeadlineExceeded) {
 			bad = context.DeadlineExceeded
@@ -288,25 +290,31 @@ func consume(c *cli.Call, k *kgo.Client, o *consoleConsumer) error {
 				c.Hint(err)
 			}
 		})
+		var written []*kgo.Record
 		for it := fetches.RecordIter(); !it.Done() && (o.most < 0 || count < o.most); {
 			r := it.Next()
 			if err := o.format.write(out, r); err != nil && !c.Args.Has("skip-message-on-error") {
 				bad = err
 				break
 			}
-			if o.props["group.id"] != "" {
-				k.MarkCommitRecords(r)
+			if o.inGroup() {
+				written = append(written, r)
 			}
 			count++
 		}
-		if err := out.Flush(); err != nil { // whoever read is gone
+		// After a failed write the whole fetch is left to the group: the reader
+		// may also have missed the part that the pipe accepted.
+		if err := out.Flush(); err != nil {
+			fmt.Fprintln(c.Err, "Unable to write to standard out, closing consumer.")
 			bad = cli.ErrReported
+		} else {
+			k.MarkCommitRecords(written...)
 		}
 		if fetches.NumRecords() > 0 {
 			last = time.Now()
 		}
 	}
-	if o.props["group.id"] != "" && o.props["enable.auto.commit"] != "false" {
+	if o.inGroup() && o.props["enable.auto.commit"] != "false" {
 		commit, cancel := context.WithTimeout(context.WithoutCancel(c.Context), 5*time.Second)
 		defer cancel()
 		if err := k.CommitMarkedOffsets(commit); err != nil {
@@ -367,9 +375,9 @@ func unset(at kgo.Offset) bool { return at.EpochOffset().Offset < 0 }
 func anyGroup() string { return "console-consumer-" + strconv.Itoa(rand.IntN(100000)) }
 
 func formatters() []string {
-	return slices.Sorted(slices.Values([]string{
+	return slices.Sorted(slices.Values(append(cli.SortedKeys(coordinatorlog.Formatters),
 		"org.apache.kafka.tools.consumer.DefaultMessageFormatter", "org.apache.kafka.tools.consumer.LoggingMessageFormatter",
 		"org.apache.kafka.tools.consumer.NoOpMessageFormatter", "kafka.tools.DefaultMessageFormatter", "kafka.tools.NoOpMessageFormatter",
 		"kafka.tools.LoggingMessageFormatter", "json",
-	}))
+	)))
 }

@@ -3,11 +3,13 @@ package console
 import (
 	"bufio"
 	"encoding/json"
+	"fmt"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/coordinatorlog"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -22,6 +24,9 @@ func newFormatter(a *cli.Args) (formatter, error) {
 	if a.Text("output") == "json" {
 		class = "json"
 	}
+	if f, ok := coordinatorlog.Formatters[class]; ok {
+		return coordinatorFormat(f), nil
+	}
 	switch class[strings.LastIndexByte(class, '.')+1:] {
 	case "NoOpMessageFormatter":
 		return noFormat{}, nil
@@ -30,7 +35,19 @@ func newFormatter(a *cli.Args) (formatter, error) {
 	case "DefaultMessageFormatter", "LoggingMessageFormatter":
 		return newDefaultFormat(a)
 	}
-	return nil, cli.Terse("There is no formatter %s here; write one of: %s", class, strings.Join(formatters(), ", "))
+	return nil, cli.Terse("Unknown formatter %s. Put a name with $ in single quotes. Available: %s", class, strings.Join(formatters(), ", "))
+}
+
+// coordinatorFormat writes the records of an internal topic.
+type coordinatorFormat coordinatorlog.Formatter
+
+func (f coordinatorFormat) write(w *bufio.Writer, r *kgo.Record) error {
+	text, err := f(r.Key, r.Value)
+	if err != nil {
+		return fmt.Errorf("cannot decode offset %d of %s-%d: %w", r.Offset, r.Topic, r.Partition, err)
+	}
+	_, err = w.WriteString(text)
+	return err
 }
 
 type noFormat struct{}
@@ -81,7 +98,7 @@ type defaultFormat struct {
 }
 
 func newDefaultFormat(a *cli.Args) (formatter, error) {
-	props, err := cli.ReadProperties(a.Text("formatter-config"))
+	props, err := cli.ReadLiteralProperties(a.Text("formatter-config"))
 	if err != nil {
 		return nil, err
 	}
@@ -107,9 +124,10 @@ func newDefaultFormat(a *cli.Args) (formatter, error) {
 		if option := strings.Replace(name, ".", "-", 1); a.Text(option) != "" {
 			class = a.Text(option)
 		}
+		class = strings.TrimSpace(class)
 		read, ok := cli.Deserializers[class[strings.LastIndexByte(class, '.')+1:]]
 		if !ok {
-			return nil, cli.Terse("There is no deserializer %s here", class)
+			return nil, cli.Terse("Unknown deserializer %s", class)
 		}
 		*to = read
 	}

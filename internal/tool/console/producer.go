@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strconv"
 	"strings"
 	"sync"
@@ -81,58 +80,14 @@ func runConsoleProducer(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	producer := func(batch int) (*client.Producer, error) {
-		props["batch.size"] = strconv.Itoa(batch)
-		return client.NewProducer(client.ClientID("console-producer"), client.ProducerProperties(props), client.Native(append(secure, kgo.DialTimeout(5*time.Second))...))
+	if size, err := strconv.Atoi(props["batch.size"]); err != nil || size < 0 {
+		return cli.Terse("Invalid value %s for configuration batch.size: expected a number of bytes", props["batch.size"])
 	}
-	size, err := strconv.Atoi(props["batch.size"])
-	if err != nil || size < 0 {
-		return cli.Terse("Invalid value %s for configuration batch.size: it is a number of bytes", props["batch.size"])
-	}
-	size = max(size, 1<<10)
-	p, err := producer(size)
+	p, err := client.NewProducer(client.ClientID("console-producer"), client.ProducerProperties(props), client.Native(append(secure, kgo.DialTimeout(5*time.Second))...))
 	if err != nil {
 		return err
 	}
-	return produceLines(c, &lineProducers{batches: p, last: p, size: size, make: producer}, reader)
-}
-
-// lineProducers send a record that is larger than a batch as a batch of its own, as
-// Kafka's producer does; that of package client refuses it.
-type lineProducers struct {
-	batches, large, last *client.Producer // large: nil until there is such a record
-	size                 int
-	make                 func(batch int) (*client.Producer, error)
-}
-
-// largest is more than a broker takes unless it is told to.
-const largest = 64 << 20
-
-// of returns the producer for a line of so many bytes, when those before it are sent
-// as far as order asks for it.
-func (p *lineProducers) of(ctx context.Context, bytes int) (_ *client.Producer, err error) {
-	next := p.batches
-	if bytes+512 > p.size {
-		if p.large == nil {
-			if p.large, err = p.make(largest); err != nil {
-				return nil, err
-			}
-		}
-		next = p.large
-	}
-	if next != p.last || next == p.large {
-		err = p.last.Flush(ctx)
-	}
-	p.last = next
-	return next, err
-}
-
-func (p *lineProducers) close(ctx context.Context) error {
-	err := p.batches.Close(ctx)
-	if p.large != nil {
-		err = errors.Join(err, p.large.Close(ctx))
-	}
-	return err
+	return produceLines(c, p, reader)
 }
 
 // producerProperties lays the options over --producer.config, and
@@ -181,7 +136,7 @@ func producerProperties(c *cli.Call, servers string) (map[string]string, error) 
 
 // produceLines sends until the input ends. A line that cannot be read ends it
 // with an error; what came before is sent.
-func produceLines(c *cli.Call, producers *lineProducers, reader *lineReader) error {
+func produceLines(c *cli.Call, p *client.Producer, reader *lineReader) error {
 	var mu sync.Mutex
 	var failed error
 	failures := 0
@@ -198,26 +153,25 @@ func produceLines(c *cli.Call, producers *lineProducers, reader *lineReader) err
 		fmt.Fprintf(c.Err, "Error when sending message to topic %s: %s\n", r.Record.Topic, cli.ErrorText(r.Err))
 	}
 	ctx := context.WithoutCancel(c.Context) // what was read is sent, Ctrl-C or not; a second one ends the process
-	input := bufio.NewReaderSize(c.In, 1<<16)
+	lines := scanLines(c.In)
 	topic := c.Args.Text("topic")
 	var bad error
 	for n := 1; bad == nil && c.Context.Err() == nil; n++ {
 		if c.Keyboard != nil {
 			fmt.Fprint(c.Out, ">")
 		}
-		line, err := input.ReadString('\n')
-		if err != nil && line == "" {
-			if !errors.Is(err, io.EOF) && c.Context.Err() == nil {
-				bad = err
+		if !lines.Scan() {
+			if errors.Is(lines.Err(), bufio.ErrTooLong) {
+				bad = fmt.Errorf("line %d of the input exceeds the limit of %d bytes", n, maxLine)
+			} else if c.Context.Err() == nil {
+				bad = lines.Err()
 			}
 			break
 		}
-		r, err := reader.record(topic, strings.TrimSuffix(strings.TrimSuffix(line, "\n"), "\r"), n)
-		if err != nil {
-			bad = err
-			break
+		if n == 1 {
+			warnOfEncoding(c, lines.Bytes())
 		}
-		p, err := producers.of(ctx, len(line))
+		r, err := reader.record(topic, lines.Text(), n)
 		if err != nil {
 			bad = err
 			break
@@ -230,7 +184,7 @@ func produceLines(c *cli.Call, producers *lineProducers, reader *lineReader) err
 		}
 		bad = p.SendAsync(ctx, r, done)
 	}
-	if err := producers.close(ctx); err != nil && bad == nil {
+	if err := p.Close(ctx); err != nil && bad == nil {
 		bad = err
 	}
 	mu.Lock()
@@ -254,7 +208,7 @@ type lineReader struct {
 }
 
 func newLineReader(a *cli.Args) (*lineReader, error) {
-	props, err := cli.ReadProperties(a.Text("reader-config"))
+	props, err := cli.ReadLiteralProperties(a.Text("reader-config"))
 	if err != nil {
 		return nil, err
 	}

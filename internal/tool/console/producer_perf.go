@@ -151,6 +151,7 @@ func payloads(c *cli.Call, values map[string][]string, one func(string) string) 
 		if err != nil {
 			return nil, cli.Errorf("File does not exist or empty file provided.")
 		}
+		warnOfEncoding(c, data)
 		delimiter := "\n"
 		if d := one("payload-delimiter"); d != "" && d != `\n` {
 			delimiter = d

@@ -151,13 +151,15 @@ func writeOld(c *cli.Call, stream *client.Stream, format formatter, most int64) 
 			r.Headers = append(r.Headers, kgo.RecordHeader(h))
 		}
 		if err := format.write(out, r); err != nil && !c.Args.Has("skip-message-on-error") {
+			stream.Abandon()
 			bad = err
 			break
 		}
-		count++
-		if err := out.Flush(); err != nil {
-			break // whoever read is gone
+		if err := out.Flush(); err != nil { // the reader is gone
+			stream.Abandon()
+			break
 		}
+		count++
 	}
 	fmt.Fprintf(c.Err, "Consumed %d messages\n", count)
 	if bad != nil && !errors.Is(bad, client.ErrTimeout) && c.Context.Err() == nil {

@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/record"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/coordinatorlog"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -40,7 +41,7 @@ func FuzzCoordinatorsRecords(f *testing.F) {
 		return sample[0].Value.Uint64()
 	}
 	f.Fuzz(func(t *testing.T, key, value []byte) {
-		for _, decode := range []decoder{decodeOffsets, decodeTransactions} {
+		for _, decode := range []decoder{coordinatorlog.DumpOffsets, coordinatorlog.DumpTransactions} {
 			before := allocated()
 			_, _, _ = decode(&record.Record{Key: key, Value: value})
 			if n := allocated() - before; n > uint64(len(key)+len(value))*1024+2<<20 {

@@ -1,0 +1,156 @@
+package admin
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/input"
+	"barnabas/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// This file has the formats of the commands' input files. Each is read and
+// checked completely before a command changes anything.
+
+// readList reads {"version":1,"LIST":[...]} and calls visit for each entry.
+func readList(c *cli.Call, file, list string, visit func(input.Value)) error {
+	doc, err := input.ReadJSON(file)
+	if err != nil {
+		return err
+	}
+	fields := doc.Root().Fields("version", list)
+	if version := fields[0]; version.Present() {
+		if n := version.Int(0, math.MaxInt32); n > 1 {
+			version.Fail("Not supported version field value %d", n)
+		}
+	}
+	for entry := range fields[1].Items() {
+		visit(entry)
+	}
+	if doc.Err() == nil {
+		for _, w := range doc.Warnings {
+			fmt.Fprintln(c.Err, "Warning:", w)
+		}
+	}
+	return doc.Err()
+}
+
+// readPartitionList reads a list of distinct partitions, each with more fields.
+// duplicate is Kafka's message for a partition that is listed twice.
+func readPartitionList(c *cli.Call, file, duplicate string, more []string, visit func(wire.TopicPartition, []input.Value)) error {
+	names := append([]string{"topic", "partition"}, more...)
+	seen := map[wire.TopicPartition]bool{}
+	return readList(c, file, "partitions", func(entry input.Value) {
+		fields := entry.Fields(names...)
+		tp := wire.TopicPartition{Topic: fields[0].Text(), Partition: int32(fields[1].Int(0, math.MaxInt32))}
+		if seen[tp] {
+			entry.Fail("%s: %s-%d", duplicate, tp.Topic, tp.Partition)
+		}
+		seen[tp] = true
+		visit(tp, fields[2:])
+	})
+}
+
+// readOffsets reads --offset-json-file.
+func readOffsets(c *cli.Call, file string) (kadm.Offsets, error) {
+	offsets := kadm.Offsets{}
+	err := readPartitionList(c, file, "Offset json file contains duplicate topic partitions", []string{"offset"}, func(tp wire.TopicPartition, more []input.Value) {
+		offsets.AddOffset(tp.Topic, tp.Partition, more[0].Int(-1, math.MaxInt64), -1)
+	})
+	return offsets, err
+}
+
+// readElection reads --path-to-json-file. subject begins Kafka's messages about it.
+func readElection(c *cli.Call, file, subject string) (kadm.TopicsSet, error) {
+	set := kadm.TopicsSet{}
+	err := readPartitionList(c, file, subject+" contains duplicate partitions", nil, func(tp wire.TopicPartition, _ []input.Value) {
+		set.Add(tp.Topic, tp.Partition)
+	})
+	if err == nil && len(set) == 0 {
+		err = &input.Error{File: file, Cause: subject + " is empty"}
+	}
+	return set, err
+}
+
+// readPlan reads --reassignment-json-file.
+func readPlan(c *cli.Call, file string) (moves []move, err error) {
+	err = readPartitionList(c, file, "Partition reassignment contains duplicate topic partitions", []string{"replicas", "log_dirs"}, func(tp wire.TopicPartition, more []input.Value) {
+		m, replicas, dirs := move{Topic: tp.Topic, Partition: tp.Partition}, more[0], more[1]
+		for replica := range replicas.Items() {
+			id := int32(replica.Int(0, math.MaxInt32))
+			if slices.Contains(m.Replicas, id) {
+				replica.Fail("Partition replica lists may not contain duplicate entries: %s contains multiple entries for %d", m, id)
+			}
+			if m.Replicas = append(m.Replicas, id); len(m.Replicas) > math.MaxInt16 {
+				replica.Fail("a partition has at most %d replicas", math.MaxInt16)
+			}
+		}
+		if len(m.Replicas) == 0 {
+			replicas.Fail("Partition replica list cannot be empty")
+		}
+		if dirs.Present() {
+			for dir := range dirs.Items() {
+				m.LogDirs = append(m.LogDirs, dir.Text())
+			}
+		}
+		if len(m.LogDirs) != 0 && len(m.LogDirs) != len(m.Replicas) {
+			dirs.Fail("Size of replicas list [%s] is different from size of log dirs list [%s] for partition %s", cli.JoinInts(m.Replicas, ", "), strings.Join(m.LogDirs, ", "), m)
+		}
+		moves = append(moves, m)
+	})
+	if err == nil && len(moves) == 0 {
+		err = &input.Error{File: file, Cause: "Partition reassignment list cannot be empty"}
+	}
+	return moves, err
+}
+
+// readTopicsToMove reads --topics-to-move-json-file.
+func readTopicsToMove(c *cli.Call, file string) (topics []string, err error) {
+	seen := map[string]bool{}
+	err = readList(c, file, "topics", func(entry input.Value) {
+		topic := entry.Fields("topic")[0].Text()
+		if seen[topic] {
+			entry.Fail("List of topics to reassign contains duplicate entries: [%s]", topic)
+		}
+		seen[topic], topics = true, append(topics, topic)
+	})
+	return topics, err
+}
+
+// resetRow is a row of --from-file. Its Group is "" if the row applies to any group.
+type resetRow struct {
+	reset
+	row input.Row
+}
+
+// readResets reads rows of topic,partition,offset or group,topic,partition,offset.
+func readResets(file string) (rows []resetRow, err error) {
+	err = input.ReadCSV(file, func(row input.Row) error {
+		n := len(row.Fields)
+		if n != 3 && n != 4 || slices.Contains(row.Fields, "") {
+			return row.Errorf("expected topic,partition,offset or group,topic,partition,offset, found %.80q", strings.Join(row.Fields, ","))
+		}
+		if rows == nil && strings.EqualFold(row.Fields[n-3], "topic") && strings.EqualFold(row.Fields[n-2], "partition") {
+			return nil // a header
+		}
+		partition, err := row.Int(n-2, "partition", 0, math.MaxInt32)
+		if err != nil {
+			return err
+		}
+		r := resetRow{reset{Topic: row.Fields[n-3], Partition: int32(partition)}, row}
+		if n == 4 {
+			r.Group = row.Fields[0]
+		}
+		r.Offset, err = row.Int(n-1, "offset", math.MinInt64, math.MaxInt64)
+		rows = append(rows, r)
+		return err
+	})
+	if err == nil && rows == nil {
+		err = &input.Error{File: file, Cause: "the file has no rows"}
+	}
+	return rows, err
+}

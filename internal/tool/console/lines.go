@@ -1,0 +1,51 @@
+package console
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"io"
+
+	"barnabas/internal/tool/cli"
+)
+
+// maxLine bounds a line of the console producer's input.
+const maxLine = 64 << 20
+
+// scanLines splits input as Java's readLine does: at \n, \r or \r\n.
+func scanLines(in io.Reader) *bufio.Scanner {
+	afterCR, searched := false, 0
+	lines := bufio.NewScanner(in)
+	lines.Buffer(make([]byte, 64<<10), maxLine)
+	lines.Split(func(data []byte, atEOF bool) (int, []byte, error) {
+		start := 0
+		if afterCR && len(data) > 0 && data[0] == '\n' {
+			start = 1
+		}
+		from := max(start, searched)
+		if n := bytes.IndexAny(data[from:], "\r\n"); n >= 0 {
+			end := from + n
+			afterCR, searched = data[end] == '\r', 0
+			return end + 1, data[start:end], nil
+		}
+		if atEOF && len(data) > start {
+			searched = 0
+			return len(data), data[start:], nil
+		}
+		searched = len(data)
+		return 0, nil, nil
+	})
+	return lines
+}
+
+// warnOfEncoding reports the marks that editors put in a file. Records are data,
+// so the marks are sent unchanged.
+func warnOfEncoding(c *cli.Call, start []byte) {
+	zeros := func(at int) bool { return len(start) >= 4 && start[at] == 0 && start[at+2] == 0 }
+	switch {
+	case bytes.HasPrefix(start, []byte("\ufeff")):
+		fmt.Fprintln(c.Err, "Warning: the input begins with a byte order mark (BOM), which is sent as part of the first record.")
+	case bytes.HasPrefix(start, []byte("\xff\xfe")), bytes.HasPrefix(start, []byte("\xfe\xff")), zeros(0) != zeros(1):
+		fmt.Fprintln(c.Err, "Warning: the input looks like UTF-16 and is sent unchanged. To convert it: iconv -f UTF-16 -t UTF-8")
+	}
+}

@@ -1,0 +1,75 @@
+// Package input is the strict reader of the JSON and CSV files that commands take.
+//
+// A file reads the same however an editor or a spreadsheet saved it. Anything
+// ambiguous or incomplete is an *Error with the file, the position and the cause:
+// no field ever falls back to zero.
+package input
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"barnabas/internal/textfile"
+)
+
+// Limits of an input file.
+const (
+	MaxSize  = 64 << 20
+	MaxDepth = 32 // of JSON arrays and objects
+)
+
+// Error is a problem in an input file.
+type Error struct {
+	File         string
+	Line, Column int // from 1; 0 if the problem has none
+	Cause        string
+}
+
+// Error returns FILE:LINE:COLUMN: CAUSE.
+func (e *Error) Error() string {
+	position := e.File
+	for _, n := range []int{e.Line, e.Column} {
+		if n > 0 {
+			position += ":" + strconv.Itoa(n)
+		}
+	}
+	return position + ": " + e.Cause
+}
+
+// unreadable has the message of Kafka's tools.
+type unreadable struct{ *fs.PathError }
+
+func (u unreadable) Error() string { return "Unable to read file " + u.Path }
+
+// read returns a file as UTF-8 with \n line endings.
+func read(file string) ([]byte, error) {
+	data, err := textfile.Read(file, MaxSize)
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
+		return nil, unreadable{path}
+	}
+	if bytes.IndexByte(data, '\r') >= 0 {
+		data = bytes.ReplaceAll(bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
+	}
+	return data, err
+}
+
+// trim removes whitespace and zero-width characters at both ends.
+func trim(s string) string {
+	return strings.TrimFunc(s, func(r rune) bool { return unicode.IsSpace(r) || r == '\u200b' || r == '\ufeff' })
+}
+
+func integer(name, text string, least, most int64) (int64, error) {
+	n, err := strconv.ParseInt(text, 10, 64)
+	switch {
+	case errors.Is(err, strconv.ErrSyntax):
+		return 0, fmt.Errorf("%q must be an integer, found %.40q", name, text)
+	case err != nil || n < least || n > most:
+		return 0, fmt.Errorf("%q must be between %d and %d, found %.40s", name, least, most, text)
+	}
+	return n, nil
+}
