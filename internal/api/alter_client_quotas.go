@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/acl"
 	"barnabas/internal/config"
+	"barnabas/internal/dynconfig"
 	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -80,10 +81,12 @@ func (b *Broker) alterQuotas(ctx context.Context, e quotaEntity, ops []kmsg.Alte
 	if err := e.check(); err != nil {
 		return err
 	}
-	stored, err := b.entityConfig(ctx, e.node())
-	if err != nil {
-		return err
-	}
+	return b.updateConfig(ctx, e.node(), validateOnly, func(stored dynconfig.Config) (map[string]string, error) {
+		return stored.Props, applyQuotaOps(stored.Props, e, ops)
+	})
+}
+
+func applyQuotaOps(stored map[string]string, e quotaEntity, ops []kmsg.AlterClientQuotasRequestEntryOp) error {
 	for _, op := range ops {
 		if op.Remove {
 			delete(stored, op.Key)
@@ -100,8 +103,5 @@ func (b *Broker) alterQuotas(ctx context.Context, e quotaEntity, ops []kmsg.Alte
 		}
 		stored[op.Key] = value
 	}
-	if validateOnly {
-		return nil
-	}
-	return b.writeEntityConfig(ctx, e.node(), stored)
+	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"barnabas/internal/acl"
-	"barnabas/internal/config"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -59,5 +58,5 @@ func (b *Broker) replaceConfig(ctx context.Context, key resourceKey, configs []k
 	if err := checkChanges(names, null); err != nil {
 		return err
 	}
-	return b.alterConfig(ctx, key, validateOnly, func(storedConfig, []*config.Definition) (map[string]string, error) { return props, nil })
+	return b.alterConfig(ctx, key, validateOnly, alteration{replacement: props})
 }

@@ -2,10 +2,14 @@ package api
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"barnabas/internal/acl"
 	"barnabas/internal/config"
+	"barnabas/internal/dynconfig"
 	"barnabas/internal/wire"
+	"barnabas/internal/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -38,31 +42,70 @@ func (b *Broker) alterResources(q *Request, keys []resourceKey, alter func(i int
 	return refusals
 }
 
-// storedConfig reads the properties that a resource has of its own.
-type storedConfig func() (map[string]string, error)
+// alteration replaces a resource's properties, or changes some of them.
+type alteration struct {
+	replacement map[string]string // nil for an incremental change
+	changes     []configChange
+}
 
-// alterConfig gives a broker or a topic the properties that change returns.
-func (b *Broker) alterConfig(ctx context.Context, key resourceKey, validateOnly bool,
-	change func(storedConfig, []*config.Definition) (map[string]string, error)) error {
+// apply returns the new properties. An incremental change of a malformed znode is
+// rejected: it would reset every other setting, retention included.
+func (a alteration) apply(stored dynconfig.Config, definitions []*config.Definition) (map[string]string, error) {
+	switch {
+	case a.replacement != nil:
+		return a.replacement, nil
+	case stored.Malformed != nil:
+		return nil, refuse(wire.InvalidConfig, "The stored config is malformed; rewrite the znode or replace the whole config: "+stored.Malformed.Error())
+	}
+	props := maps.Clone(stored.Props)
+	return props, applyChanges(props, a.changes, definitions)
+}
+
+func (a alteration) touches(key string) bool {
+	return a.replacement != nil || slices.ContainsFunc(a.changes, func(c configChange) bool { return c.Name == key })
+}
+
+// alterConfig alters the properties of a broker or a topic.
+func (b *Broker) alterConfig(ctx context.Context, key resourceKey, validateOnly bool, a alteration) error {
 	if key.kind == brokerResource {
-		e, err := b.brokerEntity(key.name)
-		if err != nil {
-			return err
-		}
-		props, err := change(func() (map[string]string, error) { return b.brokerConfig(ctx, e) }, config.BrokerDefinitions())
-		if err != nil {
-			return err
-		}
-		return b.alterBrokerConfig(ctx, e, props, validateOnly)
+		return b.alterBrokerConfig(ctx, key.name, validateOnly, a)
 	}
 	if err := b.alterableTopic(ctx, key.name); err != nil {
 		return err
 	}
-	props, err := change(func() (map[string]string, error) { return b.topicConfig(ctx, key.name) }, config.TopicDefinitions())
+	return b.updateConfig(ctx, znode.TopicConfig(key.name), validateOnly, func(stored dynconfig.Config) (map[string]string, error) {
+		props, err := a.apply(stored, config.TopicDefinitions())
+		if err != nil {
+			return nil, err
+		}
+		return props, b.validateTopicConfig(key.name, props, stored.Props)
+	})
+}
+
+func (b *Broker) alterBrokerConfig(ctx context.Context, name string, validateOnly bool, a alteration) error {
+	e, err := b.brokerEntity(name)
 	if err != nil {
 		return err
 	}
-	return b.alterTopicConfig(ctx, key.name, props, validateOnly)
+	return b.updateConfig(ctx, e, validateOnly, func(stored dynconfig.Config) (map[string]string, error) {
+		valid := stored
+		valid.Props, _ = b.Config.Load().Stored(stored.Props, !e.Default)
+		props, err := a.apply(valid, config.BrokerDefinitions())
+		if err != nil {
+			return nil, err
+		}
+		if props, err = b.encodeBrokerConfig(ctx, e, props, validateOnly); err != nil {
+			return nil, err
+		}
+		// An invalid cleanup default suspends cleanup until it is corrected. An
+		// unrelated change must not end that by dropping the key.
+		for key, value := range stored.Props {
+			if config.IsCleanupDefault(key) && !a.touches(key) {
+				props[key] = value
+			}
+		}
+		return props, nil
+	})
 }
 
 // alterableTopic refuses topics that do not exist.

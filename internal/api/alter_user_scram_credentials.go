@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"barnabas/internal/acl"
+	"barnabas/internal/dynconfig"
 	"barnabas/internal/security"
 	"barnabas/internal/wire"
 	"barnabas/internal/znode"
@@ -119,10 +120,12 @@ func scramChanges(in *kmsg.AlterUserSCRAMCredentialsRequest) (map[string][]crede
 }
 
 func (b *Broker) alterCredentials(ctx context.Context, user string, changes []credentialChange) error {
-	stored, err := b.userConfig(ctx, user)
-	if err != nil {
-		return err
-	}
+	return b.updateConfig(ctx, znode.UserConfig(znode.EntityName{Name: user}), false, func(stored dynconfig.Config) (map[string]string, error) {
+		return stored.Props, applyCredentialChanges(stored.Props, changes)
+	})
+}
+
+func applyCredentialChanges(stored map[string]string, changes []credentialChange) error {
 	for _, c := range changes {
 		if c.credential != nil {
 			stored[c.mechanism.Name] = c.credential.String()
@@ -133,5 +136,5 @@ func (b *Broker) alterCredentials(ctx context.Context, user string, changes []cr
 		}
 		delete(stored, c.mechanism.Name)
 	}
-	return b.writeEntityConfig(ctx, znode.UserConfig(znode.EntityName{Name: user}), stored)
+	return nil
 }

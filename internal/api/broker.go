@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/authorizer"
 	"barnabas/internal/config"
 	"barnabas/internal/controller"
+	"barnabas/internal/dynconfig"
 	"barnabas/internal/jute"
 	"barnabas/internal/metadata"
 	"barnabas/internal/replica"
@@ -24,7 +25,7 @@ import (
 var ErrClosing = errors.New("broker is shutting down")
 
 // ZooKeeper is what the handlers ask of the ZooKeeper client
-// (*zookeeper.Client). An error is a jute.Error of the operation, or says why
+// (dynconfig.Store). An error is a jute.Error of the operation, or says why
 // no answer came.
 type ZooKeeper interface {
 	Get(ctx context.Context, path string) ([]byte, jute.Stat, error)
@@ -37,9 +38,10 @@ type ZooKeeper interface {
 	CreateRecursive(ctx context.Context, path string, data []byte) error
 	// CreateSequential makes a persistent sequential node and returns its path.
 	CreateSequential(ctx context.Context, prefix string, data []byte) (string, error)
-	// SetChecked sets a node's data only if another node has this version, in
-	// one transaction.
-	SetChecked(ctx context.Context, checked string, version int32, path string, data []byte) error
+
+	Config(ctx context.Context, e znode.ConfigEntity) (dynconfig.Config, error)
+	Configs(ctx context.Context, t znode.EntityType) ([]dynconfig.Entry, error)
+	UpdateConfig(ctx context.Context, e znode.ConfigEntity, change func(dynconfig.Config) (map[string]string, error)) error
 }
 
 // Controller is what the handlers ask of this broker's controller

@@ -2,13 +2,12 @@ package api
 
 import (
 	"context"
-	"errors"
 	"math"
 	"net"
 	"strconv"
 
 	"barnabas/internal/config"
-	"barnabas/internal/jute"
+	"barnabas/internal/dynconfig"
 	"barnabas/internal/wire"
 	"barnabas/internal/znode"
 )
@@ -142,66 +141,46 @@ type quotaEntry struct {
 // are wanted.
 func (b *Broker) readQuotas(ctx context.Context, users, clients, ips bool) ([]quotaEntry, error) {
 	var all []quotaEntry
-	add := func(e quotaEntity) error {
-		config, err := b.entityConfig(ctx, e.node())
+	for _, kind := range []struct {
+		wanted bool
+		t      znode.EntityType
+		part   string
+	}{{users, znode.UserEntity, userPart}, {clients, znode.ClientEntity, clientPart}, {ips, znode.IPEntity, ipPart}} {
+		if !kind.wanted {
+			continue
+		}
+		entries, err := b.ZooKeeper.Configs(ctx, kind.t)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		quotas := map[string]float64{}
-		for key, value := range config {
-			if _, isQuota := quotaType(e.kind(), key); !isQuota {
-				continue // a SCRAM credential
-			}
-			if v, err := strconv.ParseFloat(value, 64); err == nil {
-				quotas[key] = v
+		for _, entry := range entries {
+			if q := quotaEntryOf(kind.part, entry); len(q.quotas) > 0 {
+				all = append(all, q)
 			}
 		}
-		if len(quotas) > 0 {
-			all = append(all, quotaEntry{e, quotas})
-		}
-		return nil
 	}
-	each := func(wanted bool, t znode.EntityType, path string, f func(name *string) error) error {
-		if !wanted {
+	return all, nil
+}
+
+func quotaEntryOf(part string, entry dynconfig.Entry) quotaEntry {
+	name := func(n znode.EntityName) *string {
+		if n.Default {
 			return nil
 		}
-		children, err := b.ZooKeeper.Children(ctx, path)
-		if err != nil && !errors.Is(err, jute.ErrNoNode) {
-			return err
-		}
-		for _, child := range children {
-			name, err := znode.ParseEntityName(t, child)
-			if err != nil {
-				continue
-			}
-			n := &name.Name
-			if name.Default {
-				n = nil
-			}
-			if err := f(n); err != nil {
-				return err
-			}
-		}
-		return nil
+		return &n.Name
 	}
-	entity := func(parts map[string]*string) quotaEntity { return quotaEntity{parts} }
-	return all, errors.Join(
-		each(users, znode.UserEntity, znode.ConfigPath(znode.UserEntity), func(user *string) error {
-			if err := add(entity(map[string]*string{userPart: user})); err != nil {
-				return err
-			}
-			path := znode.UserClientsPath(entity(map[string]*string{userPart: user}).node().EntityName)
-			return each(true, znode.ClientEntity, path, func(client *string) error {
-				return add(entity(map[string]*string{userPart: user, clientPart: client}))
-			})
-		}),
-		each(clients, znode.ClientEntity, znode.ConfigPath(znode.ClientEntity), func(client *string) error {
-			return add(entity(map[string]*string{clientPart: client}))
-		}),
-		each(ips, znode.IPEntity, znode.ConfigPath(znode.IPEntity), func(ip *string) error {
-			return add(entity(map[string]*string{ipPart: ip}))
-		}),
-	)
+	e := quotaEntity{map[string]*string{part: name(entry.Entity.EntityName)}}
+	if entry.Entity.HasClient {
+		e.parts[clientPart] = name(entry.Entity.Client)
+	}
+	quotas := map[string]float64{}
+	for key, value := range entry.Props {
+		_, isQuota := quotaType(e.kind(), key) // as opposed to a SCRAM credential
+		if v, err := strconv.ParseFloat(value, 64); isQuota && err == nil {
+			quotas[key] = v
+		}
+	}
+	return quotaEntry{e, quotas}
 }
 
 func quotaType(kind config.EntityKind, key string) (config.Type, bool) {

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"barnabas/internal/config"
-	"barnabas/internal/jute"
+	"barnabas/internal/dynconfig"
 	"barnabas/internal/wire"
 	"barnabas/internal/znode"
 
@@ -26,74 +26,34 @@ const (
 	metricsResource = kmsg.ConfigResourceTypeClientMetrics
 )
 
-// entityConfig reads an entity's node; no node is an empty config.
+// entityConfig reads an entity's properties. As in Kafka, a missing or malformed
+// znode has none.
 func (b *Broker) entityConfig(ctx context.Context, e znode.ConfigEntity) (map[string]string, error) {
-	data, _, err := b.ZooKeeper.Get(ctx, e.Path())
-	if errors.Is(err, jute.ErrNoNode) {
-		return map[string]string{}, nil
+	c, err := b.ZooKeeper.Config(ctx, e)
+	if c.Malformed != nil {
+		b.Log.Warn("malformed config znode", "err", c.Malformed)
 	}
-	if err != nil {
-		return nil, err
-	}
-	config, err := znode.DecodeConfig(data)
-	if err != nil { // as Kafka: what can't be read is no config
-		b.Log.Warn("unreadable config znode", "path", e.Path(), "err", err)
-		return map[string]string{}, nil
-	}
-	return config, nil
+	return c.Props, err
 }
 
-// writeEntityConfig replaces an entity's config and notifies every broker. As
-// in Kafka 3.9 the write holds only while the controller is the one that was
-// read, so that a cluster on its way to KRaft refuses it.
-func (b *Broker) writeEntityConfig(ctx context.Context, e znode.ConfigEntity, config map[string]string) error {
-	_, controller, err := b.ZooKeeper.Get(ctx, znode.ControllerPath)
-	if errors.Is(err, jute.ErrNoNode) {
-		return refuse(wire.NotController, "There is no active controller.")
-	}
-	if err != nil {
-		return err
-	}
-	data := znode.EncodeConfig(config)
-	err = b.ZooKeeper.SetChecked(ctx, znode.ControllerPath, controller.Version, e.Path(), data)
-	if errors.Is(err, jute.ErrNoNode) {
-		err = b.ZooKeeper.CreateRecursive(ctx, e.Path(), data)
-		if errors.Is(err, jute.ErrNodeExists) { // another broker was first
-			err = b.ZooKeeper.SetChecked(ctx, znode.ControllerPath, controller.Version, e.Path(), data)
+// updateConfig stores the properties that change returns and notifies every
+// broker. change may be called more than once.
+func (b *Broker) updateConfig(ctx context.Context, e znode.ConfigEntity, validateOnly bool, change func(dynconfig.Config) (map[string]string, error)) error {
+	if validateOnly {
+		c, err := b.ZooKeeper.Config(ctx, e)
+		if err == nil {
+			_, err = change(c)
 		}
-	}
-	if errors.Is(err, jute.ErrBadVersion) {
-		return refuse(wire.NotController, "The controller changed during the write.")
-	}
-	if err != nil {
 		return err
 	}
-	if len(config) == 0 {
-		b.removeEmptied(ctx, e)
+	err := b.ZooKeeper.UpdateConfig(ctx, e, change)
+	switch {
+	case errors.Is(err, dynconfig.ErrNoController):
+		return refuse(wire.NotController, "There is no controller at the moment.")
+	case errors.Is(err, dynconfig.ErrNoTopic):
+		return refuse(wire.UnknownTopicOrPartition, "The topic '"+e.Name+"' does not exist.")
 	}
-	_, err = b.ZooKeeper.CreateSequential(ctx, znode.ConfigChanges+"/"+znode.ConfigChangePrefix, znode.EncodeConfigChange(e))
 	return err
-}
-
-// removeEmptied deletes the node of a user, client or address that has no
-// config left, and the folders above that are empty then (Kafka 3.9's
-// tryCleanQuotaNodes). Others may be writing there: whatever fails stays.
-func (b *Broker) removeEmptied(ctx context.Context, e znode.ConfigEntity) {
-	if e.Type == znode.TopicEntity || e.Type == znode.BrokerEntity {
-		return
-	}
-	if b.ZooKeeper.Delete(ctx, e.Path(), -1) != nil || !e.HasClient {
-		return
-	}
-	user := znode.UserConfig(e.EntityName)
-	if b.ZooKeeper.Delete(ctx, znode.UserClientsPath(e.EntityName), -1) != nil {
-		return
-	}
-	if data, stat, err := b.ZooKeeper.Get(ctx, user.Path()); err == nil {
-		if config, err := znode.DecodeConfig(data); err == nil && len(config) == 0 {
-			_ = b.ZooKeeper.Delete(ctx, user.Path(), stat.Version)
-		}
-	}
 }
 
 // topicConfig returns the overrides of a topic as they stand in its node.
@@ -113,8 +73,16 @@ func (b *Broker) topicKnown(ctx context.Context, topic string) (bool, error) {
 	return there, err
 }
 
-// alterTopicConfig checks and writes the whole of a topic's overrides.
-func (b *Broker) alterTopicConfig(ctx context.Context, topic string, overrides map[string]string, validateOnly bool) error {
+// validateTopicConfig checks the whole of a topic's new overrides. Unknown keys
+// that are stored already, such as a vendor's, may stay.
+func (b *Broker) validateTopicConfig(topic string, overrides, stored map[string]string) error {
+	overrides = maps.Clone(overrides)
+	for key, value := range stored {
+		known := slices.ContainsFunc(config.TopicDefinitions(), func(d *config.Definition) bool { return d.Name == key })
+		if !known && overrides[key] == value {
+			delete(overrides, key)
+		}
+	}
 	if err := b.Config.Load().ValidateTopic(overrides); err != nil {
 		bad := config.First(err)
 		message := bad.Text
@@ -123,10 +91,7 @@ func (b *Broker) alterTopicConfig(ctx context.Context, topic string, overrides m
 		}
 		return refuse(wire.InvalidConfig, message)
 	}
-	if validateOnly {
-		return nil
-	}
-	return b.writeEntityConfig(ctx, znode.TopicConfig(topic), overrides)
+	return nil
 }
 
 // brokerEntity returns the entity of a broker resource: this broker, or with
@@ -145,33 +110,33 @@ func (b *Broker) brokerEntity(name string) (znode.ConfigEntity, error) {
 	return znode.BrokerConfig(b.ID), nil
 }
 
-// alterBrokerConfig checks and writes the whole of the dynamic properties of
-// this broker or of all.
-func (b *Broker) alterBrokerConfig(ctx context.Context, e znode.ConfigEntity, props map[string]string, validateOnly bool) error {
+// encodeBrokerConfig checks the whole of the dynamic properties of
+// this broker or of all, and returns them in their stored form.
+func (b *Broker) encodeBrokerConfig(ctx context.Context, e znode.ConfigEntity, props map[string]string, validateOnly bool) (map[string]string, error) {
 	other := znode.BrokerDefaultConfig()
 	if e.Default {
 		other = znode.BrokerConfig(b.ID)
 	}
 	stored, err := b.brokerConfig(ctx, other)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	perBroker, clusterWide := props, stored
 	if e.Default {
 		perBroker, clusterWide = stored, props
 	}
 	if _, err := b.Config.Load().Alter(perBroker, clusterWide); err != nil {
-		return refuse(wire.InvalidRequest, config.First(err).Text)
+		return nil, refuse(wire.InvalidRequest, config.First(err).Text)
 	}
 	if validateOnly {
-		return nil
+		return props, nil
 	}
 	if props, err = b.Config.Load().EncodePasswords(props); errors.Is(err, config.ErrNoSecret) {
-		return refuse(wire.InvalidRequest, "Password encoder secret not configured")
+		return nil, refuse(wire.InvalidRequest, "Password encoder secret not configured")
 	} else if err != nil {
-		return refuse(wire.InvalidRequest, err.Error())
+		return nil, refuse(wire.InvalidRequest, err.Error())
 	}
-	return b.writeEntityConfig(ctx, e, props)
+	return props, nil
 }
 
 // brokerConfig returns the dynamic properties of a broker or of all, without
@@ -181,10 +146,7 @@ func (b *Broker) brokerConfig(ctx context.Context, e znode.ConfigEntity) (map[st
 	if err != nil {
 		return nil, err
 	}
-	props, warnings := b.Config.Load().Stored(stored, !e.Default)
-	for _, w := range warnings {
-		b.Log.Warn("ignored invalid dynamic property", "reason", w.String())
-	}
+	props, _ := b.Config.Load().Stored(stored, !e.Default) // dynconfig logs the warnings
 	return props, nil
 }
 

@@ -65,13 +65,7 @@ func (b *Broker) changeConfig(ctx context.Context, key resourceKey, changes []co
 	if key.kind == loggerResource {
 		return b.changeLogLevels(key.name, changes, validateOnly)
 	}
-	return b.alterConfig(ctx, key, validateOnly, func(stored storedConfig, definitions []*config.Definition) (map[string]string, error) {
-		props, err := stored()
-		if err != nil {
-			return nil, err
-		}
-		return props, applyChanges(props, changes, definitions)
-	})
+	return b.alterConfig(ctx, key, validateOnly, alteration{changes: changes})
 }
 
 // applyChanges changes props as ConfigAdminManager.prepareIncrementalConfigs

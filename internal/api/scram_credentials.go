@@ -2,10 +2,8 @@ package api
 
 import (
 	"context"
-	"errors"
 	"slices"
 
-	"barnabas/internal/jute"
 	"barnabas/internal/security"
 	"barnabas/internal/wire"
 	"barnabas/internal/znode"
@@ -28,14 +26,14 @@ func (b *Broker) userConfig(ctx context.Context, user string) (map[string]string
 // scramUsers returns the users that have nodes, in order. The default user has
 // no credentials.
 func (b *Broker) scramUsers(ctx context.Context) ([]string, error) {
-	children, err := b.ZooKeeper.Children(ctx, znode.ConfigPath(znode.UserEntity))
-	if err != nil && !errors.Is(err, jute.ErrNoNode) {
+	entries, err := b.ZooKeeper.Configs(ctx, znode.UserEntity)
+	if err != nil {
 		return nil, err
 	}
 	var users []string
-	for _, child := range children {
-		if name, err := znode.ParseEntityName(znode.UserEntity, child); err == nil && !name.Default {
-			users = append(users, name.Name)
+	for _, entry := range entries {
+		if e := entry.Entity; !e.Default && !e.HasClient {
+			users = append(users, e.Name)
 		}
 	}
 	slices.Sort(users)

@@ -57,9 +57,8 @@ func (b *Broker) StoredTopic(overrides map[string]string, doubtful []string) (*T
 // in the stored dynamic properties but was left out of this snapshot.
 func (b *Broker) UnappliedCleanupDefaults(perBroker, clusterWide map[string]string) []string {
 	return slices.DeleteFunc(CleanupKeys(), func(key string) bool {
-		brokerKey := topicTable.get(key).BrokerKey
 		for _, layer := range [][2]map[string]string{{perBroker, b.perBroker}, {clusterWide, b.clusterWide}} {
-			for _, name := range append([]string{brokerKey}, brokerSynonyms(brokerKey)...) {
+			for _, name := range defaultNames(key) {
 				if _, stored := layer[0][name]; stored { // the first one takes precedence
 					_, applied := layer[1][name]
 					return applied
@@ -68,4 +67,17 @@ func (b *Broker) UnappliedCleanupDefaults(perBroker, clusterWide map[string]stri
 		}
 		return true
 	})
+}
+
+// IsCleanupDefault reports whether a broker property is the default of one of the
+// [CleanupKeys].
+func IsCleanupDefault(name string) bool {
+	return slices.ContainsFunc(CleanupKeys(), func(key string) bool { return slices.Contains(defaultNames(key), name) })
+}
+
+// defaultNames returns the broker properties behind a topic setting, in order of
+// precedence.
+func defaultNames(key string) []string {
+	name := topicTable.get(key).BrokerKey
+	return append([]string{name}, brokerSynonyms(name)...)
 }

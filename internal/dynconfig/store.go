@@ -91,11 +91,3 @@ func (s Store) CreateSequential(ctx context.Context, prefix string, data []byte)
 	})
 	return path, err
 }
-
-// SetChecked sets a znode only if another one has this version.
-func (s Store) SetChecked(ctx context.Context, checked string, version int32, path string, data []byte) error {
-	return s.zk.Retry(ctx, func() error {
-		_, err := s.zk.Multi(ctx, zookeeper.CheckOp(checked, version), zookeeper.SetOp(path, data, zookeeper.AnyVersion))
-		return err
-	})
-}
