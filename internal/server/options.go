@@ -25,6 +25,8 @@ type Listener struct {
 	Security *security.Listener // optional with PLAINTEXT
 	// InterBroker connections are let in beyond the broker-wide limit.
 	InterBroker bool
+
+	removed chan struct{} // closed before the server closes the socket
 }
 
 // Limits are the bounds of connections and requests; they may change while the

@@ -34,9 +34,10 @@ type Server struct {
 
 	mu struct {
 		sync.Mutex
-		conns   map[*conn]struct{}
-		started bool
-		closing bool
+		conns     map[*conn]struct{}
+		listeners map[string]*Listener // the open ones, by name
+		started   bool
+		closing   bool
 	}
 }
 
@@ -52,6 +53,10 @@ func New(o Options) (*Server, error) {
 	s.budget = newBudget(o.QueuedBytes)
 	s.complaints = newComplaints(o.Logger)
 	s.mu.conns = make(map[*conn]struct{})
+	s.mu.listeners = make(map[string]*Listener)
+	for i := range s.o.Listeners {
+		s.registerLocked(&s.o.Listeners[i])
+	}
 	s.rests = newRests(s)
 	s.SetLimits(o.Limits)
 	return s, nil
@@ -76,9 +81,8 @@ func (s *Server) Start() {
 	}
 	s.mu.started = true
 	s.rests.start()
-	for i := range s.o.Listeners {
-		easeLoopback(s.o.Listeners[i].Listener)
-		s.accepts.Go(func() { s.accept(&s.o.Listeners[i]) })
+	for _, l := range s.mu.listeners {
+		s.startAccepting(l)
 	}
 }
 
@@ -96,7 +100,7 @@ func (s *Server) accept(l *Listener) {
 		if !s.admitRate(l, nc, host) {
 			continue
 		}
-		if err := s.connLimit.enter(l, host, s.stop, func() { s.closeIdlest(l) }); err != nil {
+		if err := s.connLimit.enter(l, host, l.removed, func() { s.closeIdlest(l) }); err != nil {
 			if errors.Is(err, errTooManyFromAddress) {
 				s.complaints.add(host, time.Now(), "connection rejected", "listener", l.Name, "client", nc.RemoteAddr().String(), "err", err)
 			}
@@ -119,7 +123,7 @@ func (s *Server) accept(l *Listener) {
 // left, the client has gone already); false ends the accepting.
 func (s *Server) acceptFailed(l *Listener, err error) bool {
 	select {
-	case <-s.stop:
+	case <-l.removed:
 		return false
 	default:
 	}
@@ -204,9 +208,7 @@ func (s *Server) Close(ctx context.Context) error {
 	}
 	s.mu.Unlock()
 	close(s.stop)
-	for i := range s.o.Listeners {
-		s.o.Listeners[i].Close()
-	}
+	s.removeAllListeners()
 	for _, c := range conns {
 		c.stopReading() // the reading goroutine sees s.stop
 	}

@@ -1,0 +1,147 @@
+package environment
+
+import (
+	"cmp"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"barnabas/internal/config"
+)
+
+// fromEnv is the source of the defaults in findings.
+const fromEnv = "--from-env"
+
+func (t *translator) embeddedKeeper() bool {
+	return t.value("zookeeper.connect") == "" || t.value("process.roles") != ""
+}
+
+// isWurstmeister looks for settings that only that image accepts.
+func (t *translator) isWurstmeister() bool {
+	return !t.isBitnami() && !t.embeddedKeeper() &&
+		(t.value("advertised.listeners") == "" || t.value("port") != "" || t.anySet("KAFKA_CREATE_TOPICS", "KAFKA_ADVERTISED_PORT", "HOSTNAME_COMMAND"))
+}
+
+func (t *translator) applyDefaults() {
+	t.defaultRoles()
+	t.defaultListeners()
+	t.defaultDirectories()
+	if !t.hasFile && !t.embeddedKeeper() {
+		t.defaultInternalTopics()
+	}
+}
+
+// defaultRoles completes a KRaft configuration that relies on the image's
+// defaults. It also keeps a member of a larger quorum from starting alone.
+func (t *translator) defaultRoles() {
+	if !t.embeddedKeeper() {
+		return
+	}
+	quorum := t.value("controller.quorum.voters") + t.value("controller.quorum.bootstrap.servers")
+	if quorum == "" && !slices.Contains(t.listenerNames(), "CONTROLLER") {
+		return
+	}
+	t.setDefault(fromEnv, "process.roles", "broker,controller")
+	t.setDefault(fromEnv, "controller.listener.names", "CONTROLLER")
+	id := cmp.Or(t.value("node.id"), t.value("broker.id"), "1")
+	t.setDefault(fromEnv, "node.id", id)
+	t.setDefault("KAFKA_INITIAL_CONTROLLERS", "controller.quorum.voters", t.vars["KAFKA_INITIAL_CONTROLLERS"])
+	if quorum == "" && t.isBitnami() {
+		t.setDefault(fromEnv, "controller.quorum.voters", id+"@localhost:9093")
+	}
+}
+
+// defaultListeners binds every interface, since a container's loopback is
+// unreachable from outside.
+func (t *translator) defaultListeners() {
+	advertised := t.value("advertised.listeners")
+	switch {
+	case t.value("listeners") != "", t.value("host.name") != "":
+	case t.value("port") != "":
+		if t.embeddedKeeper() {
+			t.setDefault(fromEnv, "host.name", "0.0.0.0")
+			t.setDefault(fromEnv, "advertised.host.name", "localhost")
+		}
+	case advertised == "", t.isBitnami() && slices.Equal(t.listenerNames(), []string{"PLAINTEXT"}):
+		t.setDefault(fromEnv, "listeners", "PLAINTEXT://:9092")
+		if t.embeddedKeeper() && t.value("advertised.host.name")+t.value("advertised.port") == "" {
+			t.setDefault(fromEnv, "advertised.listeners", "PLAINTEXT://localhost:9092")
+		}
+	default:
+		t.setDefault(fromEnv, "listeners", regexp.MustCompile(`://[^,]*:`).ReplaceAllString(advertised, "://0.0.0.0:"))
+	}
+}
+
+// defaultDirectories keeps the data on a volume that is mounted where the
+// previous image had it.
+func (t *translator) defaultDirectories() {
+	dirs := cmp.Or(t.value("log.dirs"), t.value("log.dir"))
+	if dirs == "" {
+		dir, perHost := "/var/lib/kafka/data", "/kafka/kafka-logs-"+t.vars["HOSTNAME"]
+		switch {
+		case t.find(dir+"/meta.properties") != "":
+		case t.find("/bitnami/kafka/data") != "", t.find("/bitnami") != "" && t.find("/bitnami/kafka/config") == "":
+			dir = "/bitnami/kafka/data" // unless only configuration is mounted there
+		case t.find(perHost) != "", t.isWurstmeister() && t.find("/kafka") != "":
+			dir = perHost
+		}
+		dirs = filepath.Join(t.root, dir)
+		t.setDefault(fromEnv, "log.dirs", dirs)
+	}
+	if t.embeddedKeeper() {
+		first, _, _ := strings.Cut(strings.TrimLeft(dirs, ", "), ",")
+		t.setDefault(fromEnv, "keeper.dir", filepath.Join(strings.TrimSpace(first), config.KeeperSubdirectory))
+	}
+}
+
+// defaultInternalTopics chooses between Kafka's stock file, which Bitnami and
+// wurstmeister start from and which has one replica, and Kafka's built-in three,
+// which Confluent uses. The variables do not always identify the image.
+func (t *translator) defaultInternalTopics() {
+	const offsets, transactions = "offsets.topic.replication.factor", "transaction.state.log.replication.factor"
+	replicated := slices.ContainsFunc([]string{offsets, transactions, "default.replication.factor", "min.insync.replicas"},
+		func(key string) bool { return cmp.Or(t.value(key), "1") != "1" })
+	onLoopback := regexp.MustCompile(`(?i)\b` + regexp.QuoteMeta(t.interBrokerListener()) + `://(localhost:|127\.)`).MatchString(t.value("advertised.listeners"))
+	alone := !replicated && (t.value(offsets) == "1" || t.value("broker.id") == "" || onLoopback)
+	stock := t.isBitnami() || t.isWurstmeister()
+	if !stock && !alone {
+		if !replicated {
+			t.Warn(fromEnv, "consumer groups need three brokers by default; with fewer, set KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR")
+		}
+		return
+	}
+	if t.value(offsets) == "" || t.value(transactions) == "" {
+		t.Warn(fromEnv, "new internal topics default to one replica, as in Kafka's stock server.properties; "+
+			"in a cluster, set KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR and KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR")
+	}
+	for _, key := range []string{offsets, transactions, "transaction.state.log.min.isr"} {
+		t.setDefault(fromEnv, key, "1")
+	}
+	if stock {
+		t.setDefault(fromEnv, "group.initial.rebalance.delay.ms", "0")
+	}
+}
+
+// applySecretFiles reads the variables by which the Confluent and Apache images
+// name stores and password files in /etc/kafka/secrets.
+func (t *translator) applySecretFiles() {
+	apply := func(prefix string) {
+		for _, part := range []string{"KEYSTORE", "TRUSTSTORE", "KEY"} {
+			name, key := prefix+part, propertyName(prefix+part)
+			if file := t.vars[name+"_FILENAME"]; file != "" {
+				t.setDefault(name+"_FILENAME", key+".location", filepath.Join(t.root, "/etc/kafka/secrets", file))
+			}
+			if file := t.vars[name+"_CREDENTIALS"]; file != "" && t.value(key+".password") == "" {
+				password := t.readSecret(name+"_CREDENTIALS", filepath.Join(t.root, "/etc/kafka/secrets", file))
+				t.setDefault(name+"_CREDENTIALS", key+".password", password)
+			}
+		}
+	}
+	if len(t.listenersWith("SSL")) > 0 {
+		apply("KAFKA_SSL_")
+	}
+	if strings.EqualFold(t.value("zookeeper.ssl.client.enable"), "true") {
+		apply("KAFKA_ZOOKEEPER_SSL_")
+	}
+}
