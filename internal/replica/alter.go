@@ -35,6 +35,7 @@ type isrChanges struct {
 		queue []*isrChange
 		again map[*Partition]struct{}
 		timer *time.Timer
+		due   time.Time // of the timer: an earlier wakeup must not end the backoff
 	}
 	failing bool // of the goroutine
 }
@@ -76,6 +77,7 @@ func (q *isrChanges) lookAgain(p *Partition) {
 	defer q.mu.Unlock()
 	q.mu.again[p] = struct{}{}
 	if q.mu.timer == nil {
+		q.mu.due = time.Now().Add(lookAgainAfter)
 		q.mu.timer = time.AfterFunc(lookAgainAfter, q.poke)
 	}
 }
@@ -84,7 +86,7 @@ func (q *isrChanges) take() (list []*isrChange, again []*Partition) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	list, q.mu.queue = q.mu.queue, nil
-	if q.mu.timer != nil && len(q.mu.again) > 0 {
+	if q.mu.timer != nil && !time.Now().Before(q.mu.due) {
 		for p := range q.mu.again {
 			again = append(again, p)
 		}
