@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -128,7 +129,7 @@ func (c *Conn) RequestFor(ctx context.Context, build func(*Versions) (kmsg.Reque
 		response.SetVersion(r.GetVersion())
 		return wire.Header{Key: r.Key(), Version: r.GetVersion(), Flexible: r.IsFlexible()}, r.AppendTo, nil
 	}, func(body []byte) error {
-		return response.ReadFrom(body)
+		return response.ReadFrom(bytes.Clone(body)) // tagged and byte fields alias it
 	})
 	if err != nil {
 		return nil, err
