@@ -1,0 +1,120 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// history is what happened in one run, in order of virtual time.
+type history struct {
+	start time.Time
+
+	mu         sync.Mutex
+	events     []event
+	violations []string
+}
+
+// event is formatted only if the history is printed.
+type event struct {
+	at     time.Duration
+	source string
+	detail bool // left out of the summary
+	format string
+	args   []any
+}
+
+func brief(d time.Duration) time.Duration { return d.Round(time.Millisecond) }
+
+func (h *history) record(e event) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	e.at = time.Since(h.start)
+	h.events = append(h.events, e)
+}
+
+func (h *history) add(source, format string, args ...any) {
+	h.record(event{source: source, format: format, args: args})
+}
+
+func (h *history) detail(source, format string, args ...any) {
+	h.record(event{source: source, detail: true, format: format, args: args})
+}
+
+// The invariants, by the names that violations are reported under.
+const (
+	durability = "durability"
+	ordering   = "ordering"
+	atomicity  = "atomicity"
+	agreement  = "agreement"
+	retention  = "retention"
+	compaction = "compaction"
+	liveness   = "liveness"
+	validation = "validation"
+	panics     = "panic"
+)
+
+// violate records a violation; only the first few are kept.
+func (h *history) violate(invariant, format string, args ...any) {
+	text := invariant + ": " + fmt.Sprintf(format, args...)
+	h.mu.Lock()
+	keep := len(h.violations) < 5 && !slices.Contains(h.violations, text)
+	if keep {
+		h.violations = append(h.violations, text)
+	}
+	h.mu.Unlock()
+	if keep {
+		h.add("VIOLATION", "%s", text)
+	}
+}
+
+func (h *history) text(details bool) string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	var b strings.Builder
+	for _, e := range h.events {
+		if details || !e.detail {
+			fmt.Fprintf(&b, "%9.4f %-9s %s\n", e.at.Seconds(), e.source, fmt.Sprintf(e.format, e.args...))
+		}
+	}
+	return b.String()
+}
+
+// logHandler adds a broker's log to the history for as long as its process lives.
+type logHandler struct {
+	history *history
+	source  string
+	net     *endpoint
+	attrs   []slog.Attr
+}
+
+func (h logHandler) Enabled(_ context.Context, level slog.Level) bool {
+	return level >= slog.LevelInfo && !h.net.dead.Load()
+}
+
+func (h logHandler) Handle(_ context.Context, r slog.Record) error {
+	attrs := slices.Clone(h.attrs)
+	r.Attrs(func(a slog.Attr) bool {
+		if a.Value.Kind() == slog.KindAny { // it may change before it is printed
+			a.Value = slog.StringValue(a.Value.String())
+		}
+		attrs = append(attrs, a)
+		return true
+	})
+	h.history.detail(h.source, "%v %s %v", r.Level, r.Message, attrs)
+	if slices.ContainsFunc(attrs, func(a slog.Attr) bool { return a.Key == "panic" }) {
+		h.history.violate(panics, "%s: %s %v", h.source, r.Message, attrs)
+	}
+	return nil
+}
+
+func (h logHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	h.attrs = slices.Concat(h.attrs, attrs)
+	return h
+}
+
+func (h logHandler) WithGroup(string) slog.Handler { return h }

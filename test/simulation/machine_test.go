@@ -1,0 +1,211 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"barnabas/internal/broker"
+	"barnabas/internal/config"
+	"barnabas/internal/vfs"
+	"barnabas/internal/wire"
+)
+
+// machine is a host with a disk and a supervisor that keeps a broker running.
+type machine struct {
+	w      *world
+	host   host
+	name   string
+	dirs   []string
+	config *config.Broker
+	full   atomic.Pointer[fullDisk]
+
+	// Guarded by world.mu.
+	disk      *vfs.Mem
+	backup    *vfs.Mem
+	boots     int
+	process   *process // the latest
+	downUntil time.Time
+	// torn is where power loss has left a hole in a log, until a broker has
+	// recovered it. Records behind the hole do not count as held.
+	torn map[wire.TopicPartition]int64
+}
+
+type fullDisk struct {
+	until time.Time
+	free  int64 // at 0, writes fail
+}
+
+// process is one run of a broker.
+type process struct {
+	m         *machine
+	net       *endpoint
+	ctx       context.Context
+	terminate context.CancelFunc // SIGTERM
+	exited    chan struct{}
+	serving   atomic.Bool
+	degraded  atomic.Bool // it has seen a disk error, and may need a restart
+	trap      atomic.Pointer[trap]
+}
+
+// trap runs in place of a future disk operation.
+type trap struct {
+	countdown atomic.Int32
+	reads     bool // reads count too
+	spring    func(op vfs.Op, name string)
+}
+
+func newMachine(w *world, h host, dirs []string, common map[string]string) *machine {
+	properties := maps.Clone(common)
+	properties["broker.id"] = fmt.Sprint(h)
+	properties["listeners"] = "PLAINTEXT://" + brokerAddress(int32(h))
+	properties["log.dirs"] = strings.Join(dirs, ",")
+	c, err := config.NewBroker(properties)
+	w.must(err)
+	return &machine{w: w, host: h, name: fmt.Sprint("broker ", h), dirs: dirs, config: c, disk: vfs.NewMem(), torn: map[wire.TopicPartition]int64{}}
+}
+
+func brokerAddress(id int32) string { return host(id).addr(9092).String() }
+
+// supervise restarts the broker whenever it has exited, until the world ends.
+func (m *machine) supervise() {
+	w := m.w
+	for w.ctx.Err() == nil {
+		w.mu.Lock()
+		down := time.Until(m.downUntil)
+		if down <= 0 {
+			m.launchLocked()
+		}
+		p := m.process
+		w.mu.Unlock()
+		wait(w.ctx, down)
+		select {
+		case <-p.exited:
+		case <-w.ctx.Done():
+			p.exit(0)
+		}
+	}
+}
+
+func (m *machine) launchLocked() {
+	p := &process{m: m, net: m.w.net.endpoint(m.host), exited: make(chan struct{})}
+	p.ctx, p.terminate = context.WithCancel(context.Background())
+	m.process = p
+	o := broker.Options{
+		Config: m.config, Logger: slog.New(logHandler{history: m.w.history, source: m.name, net: p.net}),
+		FS: processFS{vfs.NewFaulty(m.disk, p.beforeIO), m}, Listen: p.net.Listen, Dial: p.net.Dial,
+		BootID: fmt.Sprintf("boot-%d-%d", m.host, m.boots),
+	}
+	m.w.running.Go(func() { p.run(o) })
+}
+
+// run does what the start command does.
+func (p *process) run(o broker.Options) {
+	m, w := p.m, p.m.w
+	w.history.add(m.name, "starting")
+	b, err := broker.Start(p.ctx, o)
+	if err == nil {
+		w.mu.Lock()
+		if !p.net.dead.Load() {
+			w.history.add(m.name, "serving")
+			p.serving.Store(true)
+			if !p.degraded.Load() {
+				clear(m.torn)
+			}
+		}
+		w.mu.Unlock()
+		select {
+		case <-p.ctx.Done():
+		case err = <-b.Failed():
+		}
+		p.serving.Store(false)
+		if p.net.dead.Load() {
+			b.Abort()
+		} else if stopErr := b.Stop(); err == nil {
+			err = stopErr
+		}
+	}
+	switch {
+	case p.net.dead.Load():
+	case err != nil:
+		w.history.add(m.name, "exited: %v", err)
+		p.exit(2 * time.Second)
+	default:
+		w.history.add(m.name, "exited")
+		p.exit(time.Millisecond)
+	}
+}
+
+func (p *process) exit(down time.Duration) {
+	p.m.w.mu.Lock()
+	defer p.m.w.mu.Unlock()
+	p.exitLocked(down)
+}
+
+// exitLocked cuts the process off from disk and network at once, and keeps the
+// machine down for at least the given time. Its goroutines end in the background.
+func (p *process) exitLocked(down time.Duration) {
+	p.m.downUntil = later(p.m.downUntil, time.Now().Add(down))
+	if !p.net.dead.Swap(true) {
+		p.net.reset()
+		p.terminate()
+		close(p.exited)
+	}
+}
+
+func (m *machine) current() *process {
+	m.w.mu.Lock()
+	defer m.w.mu.Unlock()
+	return m.process
+}
+
+func (m *machine) freeSpace() int64 {
+	if f := m.full.Load(); f != nil && time.Now().Before(f.until) {
+		return f.free
+	}
+	return diskSize / 2
+}
+
+// beforeIO is the vfs.Hook of a process.
+func (p *process) beforeIO(op vfs.Op, name string, n int) error {
+	if p.net.dead.Load() {
+		return syscall.EIO
+	}
+	read := op == vfs.OpRead || op == vfs.OpStat || op == vfs.OpReadDir
+	if t := p.trap.Load(); t != nil && (t.reads || !read) && t.countdown.Add(-1) == 0 {
+		p.degraded.Store(true)
+		t.spring(op, name)
+		return syscall.EIO
+	}
+	if op == vfs.OpWrite && p.m.freeSpace() == 0 {
+		p.degraded.Store(true)
+		return &vfs.ShortWrite{Written: n / 2, Err: syscall.ENOSPC}
+	}
+	return nil
+}
+
+const diskSize = 10 << 30
+
+// processFS is a machine's disk as one process sees it.
+type processFS struct {
+	vfs.FS
+	m *machine
+}
+
+func (f processFS) Free(string) (free, total int64, err error) { return f.m.freeSpace(), diskSize, nil }
+
+// Lock holds no lock: a machine has one live process, and the goroutines of a
+// killed one must not keep the next from starting.
+func (f processFS) Lock(name string) (io.Closer, error) {
+	lock, err := f.FS.Lock(name)
+	if err != nil {
+		return nil, err
+	}
+	return io.NopCloser(nil), lock.Close()
+}

@@ -1,0 +1,191 @@
+package simulation
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"barnabas/internal/record"
+	"barnabas/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const transactionTimeout = 8 * time.Second
+
+// session is a producer id with its epoch.
+type session struct {
+	id              int64
+	epoch           int16
+	transactionalID *string
+	sequences       map[wire.TopicPartition]int32
+}
+
+// initProducer returns a new session, or nil.
+func (c *client) initProducer(transactionalID *string) *session {
+	request := &kmsg.InitProducerIDRequest{Version: 4, TransactionalID: transactionalID,
+		TransactionTimeoutMillis: int32(transactionTimeout.Milliseconds()), ProducerID: -1, ProducerEpoch: -1}
+	var r *kmsg.InitProducerIDResponse
+	if transactionalID == nil {
+		r = call[*kmsg.InitProducerIDResponse](c, c.anyBroker(), request)
+	} else {
+		r, _ = coordinate(c, transactionCoordinator, *transactionalID, request, func(r *kmsg.InitProducerIDResponse) int16 { return r.ErrorCode })
+	}
+	if r == nil || r.ErrorCode != 0 {
+		return nil
+	}
+	c.w.history.detail(c.name, "producer id %d, epoch %d", r.ProducerID, r.ProducerEpoch)
+	return &session{r.ProducerID, r.ProducerEpoch, transactionalID, map[wire.TopicPartition]int32{}}
+}
+
+// newBatch registers a few messages and encodes them. Keys come from a window
+// that moves with time, so that the last write of most keys is an old one.
+func (c *client) newBatch(s *session, tp wire.TopicPartition, txn *transaction) (messages []*message, _ record.Batch) {
+	b := record.NewBuilder(record.BatchOptions{
+		LeaderEpoch: -1, Codec: pick(c.rng, record.None, record.None, record.Snappy), Transactional: txn != nil,
+		Producer: &record.Producer{ID: s.id, Epoch: s.epoch, Sequence: s.sequences[tp]},
+	})
+	for range 1 + c.rng.IntN(3) {
+		m := &message{to: tp, session: s, txn: txn, timestamp: time.Now().Truncate(time.Millisecond),
+			key:       fmt.Sprint("k", int(time.Since(c.w.history.start).Seconds())+c.rng.IntN(10)),
+			tombstone: tp.Topic == compactedTopic && c.rng.chance(0.35)}
+		c.w.ledger.register(m)
+		var value []byte
+		if !m.tombstone {
+			value = make([]byte, c.rng.IntN(100))
+		}
+		b.Append(m.timestamp.UnixMilli(), []byte(m.key), value, record.Header{Key: "id", Value: []byte(strconv.Itoa(m.id))})
+		messages = append(messages, m)
+	}
+	if txn != nil {
+		txn.messages = append(txn.messages, messages...)
+	}
+	s.sequences[tp] += int32(len(messages))
+	batch, err := b.Build()
+	c.w.must(err)
+	return messages, batch
+}
+
+// produce sends a new batch with acks=all and retries it a few times. After an
+// error the session must not be used again.
+func (c *client) produce(s *session, tp wire.TopicPartition, txn *transaction) wire.Code {
+	messages, batch := c.newBatch(s, tp, txn)
+	first, last := messages[0].id, messages[len(messages)-1].id
+	request := &kmsg.ProduceRequest{Version: 9, TransactionID: s.transactionalID, Acks: -1, TimeoutMillis: 3000,
+		Topics: []kmsg.ProduceRequestTopic{{Topic: tp.Topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: tp.Partition, Records: batch}}}}}
+	p := c.w.tree.id(tp)
+	for attempt := 0; ; attempt++ {
+		leader := c.leader(tp)
+		code, sent := noResponse, c.sent
+		if r := call[*kmsg.ProduceResponse](c, leader, request); r != nil {
+			result := r.Topics[0].Partitions[0]
+			if code = wire.Code(result.ErrorCode); code == wire.None {
+				c.w.history.detail(c.name, "broker %d acknowledges messages %d-%d at offset %d of %v", leader, first, last, result.BaseOffset, tp)
+				if c.w.tree.id(tp) == p { // or the topic was re-created meanwhile
+					c.w.ledger.acknowledge(p, messages, result.BaseOffset, attempt == 0 && c.sent == sent+1)
+					c.w.totals.records.Add(int64(len(messages)))
+				}
+				return code
+			}
+		}
+		c.w.history.detail(c.name, "messages %d-%d to %v on broker %d: %v", first, last, tp, leader, code)
+		delete(c.leaders, tp)
+		if !code.Retriable() || attempt == 5 || !c.backOff(attempt) {
+			return code
+		}
+	}
+}
+
+func (c *client) anyPartition(topics ...string) wire.TopicPartition {
+	tp := wire.TopicPartition{Topic: pick(c.rng, topics...)}
+	if tp.Topic == eventsTopic {
+		tp.Partition = c.rng.Int32N(eventsPartitions)
+	}
+	return tp
+}
+
+// idempotentProducer returns a workload that writes to the given topics.
+func idempotentProducer(topics ...string) func(*client) {
+	return func(c *client) {
+		var s *session
+		for c.idle(1500 * time.Millisecond) {
+			if s == nil {
+				s = c.initProducer(nil)
+			}
+			tp := c.anyPartition(topics...)
+			if s != nil && !c.w.tree.id(tp).topicID.IsZero() && c.produce(s, tp, nil) != wire.None {
+				s = nil
+			}
+		}
+	}
+}
+
+func transactionalProducer(c *client) {
+	var s *session
+	for c.idle(4 * time.Second) {
+		if s == nil {
+			s = c.initProducer(&c.name)
+		}
+		if s != nil && !c.transact(s) {
+			s = nil
+		}
+	}
+}
+
+// transact runs one transaction, and reports whether the session can go on.
+func (c *client) transact(s *session) bool {
+	txn := &transaction{}
+	for range 1 + c.rng.IntN(3) {
+		tp := c.anyPartition(eventsTopic, eventsTopic, compactedTopic)
+		add := &kmsg.AddPartitionsToTxnRequest{Version: 3, TransactionalID: c.name, ProducerID: s.id, ProducerEpoch: s.epoch,
+			Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: tp.Topic, Partitions: []int32{tp.Partition}}}}
+		_, code := coordinate(c, transactionCoordinator, c.name, add, func(r *kmsg.AddPartitionsToTxnResponse) int16 { return r.Topics[0].Partitions[0].ErrorCode })
+		if code != wire.None || c.produce(s, tp, txn) != wire.None {
+			return false
+		}
+	}
+	if c.rng.chance(0.3) && !c.commitInTransaction(s, txn) {
+		return false
+	}
+	if c.rng.chance(0.3) && !c.idle(4*time.Second) || c.rng.chance(0.05) {
+		return false // abandoned
+	}
+	end := &kmsg.EndTxnRequest{Version: 3, TransactionalID: c.name, ProducerID: s.id, ProducerEpoch: s.epoch, Commit: c.rng.chance(0.7)}
+	sent := c.sent
+	_, code := coordinate(c, transactionCoordinator, c.name, end, func(r *kmsg.EndTxnResponse) int16 { return r.ErrorCode })
+	c.w.history.detail(c.name, "EndTxn (commit: %t) of %v: %v", end.Commit, txn.messages, code)
+	switch {
+	case end.Commit && code == wire.None:
+		txn.outcome = committed
+		c.w.totals.transactions.Add(1)
+	case end.Commit:
+		txn.outcome = uncertain
+	}
+	// In this protocol a delayed copy of EndTxn would end the next transaction
+	// (KAFKA-17754). A new epoch fences it.
+	return code == wire.None && c.sent == sent+1
+}
+
+func (c *client) commitInTransaction(s *session, txn *transaction) bool {
+	group := c.w.currentGroup(c.name)
+	add := &kmsg.AddOffsetsToTxnRequest{Version: 3, TransactionalID: c.name, ProducerID: s.id, ProducerEpoch: s.epoch, Group: group}
+	if _, code := coordinate(c, transactionCoordinator, c.name, add, func(r *kmsg.AddOffsetsToTxnResponse) int16 { return r.ErrorCode }); code != wire.None {
+		return false
+	}
+	commit := c.w.ledger.newCommit(groupPartition{group, 0}, txn)
+	request := &kmsg.TxnOffsetCommitRequest{Version: 3, TransactionalID: c.name, Group: group, ProducerID: s.id, ProducerEpoch: s.epoch, Generation: -1,
+		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: eventsTopic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: commit.value, LeaderEpoch: -1}}}}}
+	code := noResponse
+	if c.fetchOffset(groupPartition{group, 0}, false) >= -1 { // finds the coordinator
+		// It is not retried: a delayed copy could join the next transaction.
+		sent := c.sent
+		if r := call[*kmsg.TxnOffsetCommitResponse](c, c.coordinators[group], request); r != nil && c.sent == sent+1 {
+			code = wire.Code(r.Topics[0].Partitions[0].ErrorCode)
+		}
+	}
+	c.w.history.detail(c.name, "TxnOffsetCommit %d for %s: %v", commit.value, group, code)
+	if code == wire.None {
+		commit.acked = time.Now()
+	}
+	return code == wire.None
+}

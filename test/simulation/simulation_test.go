@@ -1,0 +1,130 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"runtime/pprof"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// totals count what all seeds have done.
+type totals struct {
+	seeds, failures, faults, records, transactions, commits atomic.Int64
+}
+
+// settings come from BARNABAS_SIMULATION_*; see docs/simulation.md.
+type settings struct {
+	first, seeds, failures int
+	limit                  time.Duration
+	faults                 []fault
+	logs                   string
+}
+
+func setting[T any](t *testing.T, name string, fallback T, parse func(string) (T, error)) T {
+	name = "BARNABAS_SIMULATION_" + name
+	text := os.Getenv(name)
+	if text == "" {
+		return fallback
+	}
+	value, err := parse(text)
+	if err != nil {
+		t.Fatalf("%s: %v", name, err)
+	}
+	return value
+}
+
+func readSettings(t *testing.T) settings {
+	s := settings{seeds: 5, logs: os.Getenv("BARNABAS_SIMULATION_LOGS")}
+	if s.limit = setting(t, "TIME", 0, time.ParseDuration); s.limit > 0 {
+		s.seeds = math.MaxInt
+	}
+	s.seeds = setting(t, "SEEDS", s.seeds, strconv.Atoi)
+	s.failures = setting(t, "FAILURES", 1, strconv.Atoi)
+	s.first = setting(t, "FIRST_SEED", 1, func(text string) (int, error) {
+		if text == "random" {
+			return rand.IntN(1e9), nil
+		}
+		return strconv.Atoi(text)
+	})
+	s.faults = setting(t, "FAULTS", faults, func(text string) (chosen []fault, _ error) {
+		for name := range strings.SplitSeq(text, ",") {
+			i := slices.IndexFunc(faults, func(f fault) bool { return f.name == name })
+			if i < 0 {
+				return nil, fmt.Errorf("unknown fault %q", name)
+			}
+			chosen = append(chosen, faults[i])
+		}
+		return chosen, nil
+	})
+	return s
+}
+
+func TestSimulation(t *testing.T) {
+	s, began := readSettings(t), time.Now()
+	t.Setenv("GODEBUG", os.Getenv("GODEBUG")+",tracebacklabels=1") // a panic names its seed
+	defer debug.SetGCPercent(debug.SetGCPercent(800))
+	var total totals
+	var next atomic.Int64
+	var workers sync.WaitGroup
+	for range runtime.GOMAXPROCS(0) {
+		workers.Go(func() {
+			for int(total.failures.Load()) < s.failures && (s.limit == 0 || time.Since(began) < s.limit) {
+				i := int(next.Add(1)) - 1
+				if i >= s.seeds {
+					return
+				}
+				runSeed(t, s, s.first+i, &total)
+			}
+		})
+	}
+	workers.Wait()
+	fmt.Printf("simulation: %d seeds from %d, %d failed, in %v: %d faults; acknowledged %d records, %d transactions, %d offset commits\n",
+		total.seeds.Load(), s.first, total.failures.Load(), brief(time.Since(began)),
+		total.faults.Load(), total.records.Load(), total.transactions.Load(), total.commits.Load())
+}
+
+// hangTimeout is the real time after which a seed counts as hung: a goroutine
+// spins, waits for a mutex whose holder waits for time to pass, or never ends.
+const hangTimeout = 2 * time.Minute
+
+func runSeed(t *testing.T, s settings, seed int, total *totals) {
+	h := &history{}
+	watchdog := time.AfterFunc(hangTimeout, func() {
+		debug.SetTraceback("all")
+		panic(fmt.Sprintf("seed %d hangs:\n%s", seed, h.text(false)))
+	})
+	defer watchdog.Stop()
+	pprof.Do(context.Background(), pprof.Labels("seed", strconv.Itoa(seed)), func(context.Context) {
+		synctest.Test(t, func(*testing.T) { simulate(uint64(seed), s.faults, h, total) })
+	})
+	total.seeds.Add(1)
+	failed := len(h.violations) > 0
+	var story string
+	if s.logs != "" && (failed || s.seeds == 1) {
+		file := filepath.Join(s.logs, fmt.Sprintf("seed-%d.log", seed))
+		if err := os.WriteFile(file, []byte(h.text(true)), 0o644); err != nil {
+			t.Error(err)
+		}
+		story = "history: " + file
+	} else if failed {
+		story = h.text(false)
+	}
+	if failed {
+		total.failures.Add(1)
+		t.Errorf("seed %d violates %s\n%s\nrepeat: BARNABAS_SIMULATION_FIRST_SEED=%[1]d BARNABAS_SIMULATION_SEEDS=1 go test ./test/simulation -run TestSimulation -count=20 -failfast",
+			seed, strings.Join(h.violations, "\nand "), story)
+	}
+}

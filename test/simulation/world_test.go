@@ -1,0 +1,220 @@
+package simulation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/jute"
+	"barnabas/internal/znode"
+)
+
+const (
+	sessionTimeout = 6 * time.Second
+	// defaultRetention is short, so that a topic that loses its overrides loses records.
+	defaultRetention = 3 * time.Second
+)
+
+// brokerProperties scale Kafka's intervals down to a run of about a minute.
+var brokerProperties = map[string]string{
+	"zookeeper.connect":                       zookeeperAddress,
+	"zookeeper.session.timeout.ms":            fmt.Sprint(sessionTimeout.Milliseconds()),
+	"min.insync.replicas":                     "2",
+	"unclean.leader.election.enable":          "false",
+	"auto.create.topics.enable":               "false",
+	"offsets.topic.num.partitions":            "1",
+	"offsets.topic.segment.bytes":             "4096",
+	"transaction.state.log.num.partitions":    "1",
+	"transaction.state.log.segment.bytes":     "4096",
+	"group.initial.rebalance.delay.ms":        "0",
+	"log.retention.ms":                        fmt.Sprint(defaultRetention.Milliseconds()),
+	"log.retention.check.interval.ms":         "2000",
+	"log.initial.task.delay.ms":               "1000",
+	"log.segment.delete.delay.ms":             "2000",
+	"log.cleaner.backoff.ms":                  "2000",
+	"log.flush.offset.checkpoint.interval.ms": "10000",
+	"replica.fetch.wait.max.ms":               "2000",
+	"replica.socket.timeout.ms":               "8000",
+	"controller.socket.timeout.ms":            "8000",
+	"request.timeout.ms":                      "8000",
+	"controlled.shutdown.retry.backoff.ms":    "1000",
+	"leader.imbalance.check.interval.seconds": "15",
+}
+
+// world is the cluster, the clients and the faults of one seed.
+type world struct {
+	ctx     context.Context
+	running sync.WaitGroup
+
+	history  *history
+	totals   *totals
+	ledger   *ledger
+	net      *network
+	tree     *tree
+	zk       *ensemble
+	machines []*machine // by broker id-1
+	faults   []fault
+	alarm    atomic.Pointer[chan struct{}] // closed and replaced to wake idle clients
+
+	mu     sync.Mutex // also guards the machines
+	healed time.Time  // when the last fault ends
+}
+
+// simulate runs one seed inside a synctest bubble.
+func simulate(seed uint64, allowed []fault, h *history, totals *totals) {
+	ctx, cancel := context.WithCancel(context.Background())
+	rng := newRandom(seed)
+	h.start = time.Now()
+	w := &world{ctx: ctx, history: h, totals: totals, ledger: newLedger(), tree: &tree{nodes: map[string]*jute.GetDataResponse{}}}
+	defer w.running.Wait()
+	defer cancel()
+	w.net = newNetwork(rng.fork(), pick(rng, time.Millisecond, 5*time.Millisecond, 20*time.Millisecond))
+	w.wakeClients()
+	// A few kinds of faults per seed reach deeper states than all kinds at once.
+	var names []string
+	for range 1 + rng.IntN(5) {
+		f := pick(rng, allowed...)
+		w.faults, names = append(w.faults, f), append(names, f.name)
+	}
+	h.add("setup", "seed %d: latency up to %v, faults %v", seed, w.net.latency, names)
+	w.zk = startEnsemble(w)
+	w.startBrokers(rng.fork())
+
+	c := w.newClient(ctx, "check", rng.fork())
+	defer c.close()
+	if c.eventually(c.healthy) && c.eventually(c.createTopics) {
+		w.runWorkload(rng.fork())
+		w.heal()
+		c.verify()
+	}
+}
+
+// must stops at an error of the simulation itself.
+func (w *world) must(err error) {
+	if err != nil {
+		panic(fmt.Sprintf("%v\n%s", err, w.history.text(false)))
+	}
+}
+
+func (w *world) startBrokers(rng *random) {
+	chosen := map[string]string{
+		"inter.broker.protocol.version": pick(rng, "3.9", "3.9", "3.9", "2.8"),
+		"replica.lag.time.max.ms":       pick(rng, "4000", "10000"),
+		"auto.leader.rebalance.enable":  pick(rng, "true", "false"),
+		"log.flush.interval.ms":         pick(rng, "1000", "10000", "3600000"),
+		"log.roll.ms":                   pick(rng, "5000", "3600000"),
+	}
+	brokers, dirs := pick[host](rng, 3, 3, 4, 4, 5), []string{"/data/a", "/data/b"}[:pick(rng, 1, 1, 2)]
+	w.history.add("setup", "%d brokers with log.dirs %v and %v", brokers, dirs, chosen)
+	properties := maps.Clone(brokerProperties)
+	maps.Copy(properties, chosen)
+	for h := range brokers {
+		w.machines = append(w.machines, newMachine(w, h+1, dirs, properties))
+	}
+	for _, m := range w.machines {
+		w.running.Go(m.supervise)
+		wait(w.ctx, rng.spread(time.Microsecond, 100*time.Millisecond))
+	}
+}
+
+func (c *client) createTopics() error {
+	for _, name := range userTopics {
+		if c.w.tree.node(znode.TopicPath(name)) == nil {
+			if err := c.createTopic(name).Err(); err != nil {
+				return fmt.Errorf("creating %s: %w", name, err)
+			}
+		}
+	}
+	if c.fetchOffset(groupPartition{group: "setup"}, false) < -1 || c.initProducer(&c.name) == nil {
+		return errors.New("the internal topics are not available")
+	}
+	return nil
+}
+
+// runWorkload runs the clients and the faults, and returns when all have ended.
+func (w *world) runWorkload(rng *random) {
+	ctx, cancel := context.WithTimeout(w.ctx, rng.between(20*time.Second, 50*time.Second))
+	defer cancel()
+	var actors sync.WaitGroup
+	defer actors.Wait()
+	for _, actor := range []struct {
+		name   string
+		chance float64
+		run    func(*client)
+	}{
+		{"producer1", 1, idempotentProducer(eventsTopic)},
+		{"producer2", 0.7, idempotentProducer(compactedTopic)},
+		{"producer3", 0.7, idempotentProducer(expiringTopic, scratchTopic)},
+		{"txn1", 0.7, transactionalProducer},
+		{"txn2", 0.2, transactionalProducer},
+		{"member1", 0.6, groupMember},
+		{"member2", 0.4, groupMember},
+		{"consumer", 1, consumer},
+		{"operator", 0.8, operator},
+	} {
+		if rng.chance(actor.chance) {
+			c := w.newClient(ctx, actor.name, rng.fork())
+			actors.Go(func() {
+				defer c.close()
+				actor.run(c)
+			})
+		}
+	}
+	if backups := rng.fork(); w.injects("stale-disk") {
+		actors.Go(func() { w.takeBackups(ctx, backups) })
+	}
+	w.injectFaults(ctx, rng.fork())
+}
+
+func (w *world) injects(name string) bool {
+	return slices.ContainsFunc(w.faults, func(f fault) bool { return f.name == name })
+}
+
+func (w *world) wakeClients() {
+	next := make(chan struct{})
+	if old := w.alarm.Swap(&next); old != nil {
+		close(*old)
+	}
+}
+
+func (w *world) hosts() (all []host) {
+	for _, m := range w.machines {
+		all = append(all, m.host)
+	}
+	return append(all, zookeeperHost, clientHost)
+}
+
+// znodeChanged records a change in ZooKeeper; n is nil after a deletion.
+func (w *world) znodeChanged(name string, n *jute.GetDataResponse) {
+	parent, base := path.Dir(name), path.Base(name)
+	switch {
+	case n == nil:
+		w.history.add("zookeeper", "%s deleted", name)
+		if parent == znode.Topics && base != scratchTopic {
+			w.history.violate(retention, "topic %s was deleted without a request", base)
+		}
+	case parent == znode.BrokerIDs:
+		w.history.add("zookeeper", "broker %s registered with epoch %d", base, n.Stat.Czxid)
+	case base == "state":
+		s, _ := znode.DecodePartitionState(n.Data)
+		w.history.add("zookeeper", "%s-%s: leader %d, epoch %d, ISR %v, unverified %v", strings.Split(name, "/")[3], path.Base(parent), s.Leader, s.LeaderEpoch, s.ISR, s.Unverified)
+	case len(n.Data) > 0:
+		w.history.add("zookeeper", "%s = %s", name, n.Data)
+		if parent == znode.ConfigPath(znode.TopicEntity) {
+			overrides, _ := znode.DecodeConfig(n.Data)
+			w.ledger.configure(base, overrides)
+			for key := range topicConfigs[base] {
+				if _, ok := overrides[key]; !ok && w.tree.node(znode.TopicPath(base)) != nil {
+					w.history.violate(retention, "%s has lost its override of %s", base, key)
+				}
+			}
+		}
+	}
+}
