@@ -21,6 +21,7 @@ import (
 	"barnabas/internal/keeper"
 	"barnabas/internal/membership"
 	"barnabas/internal/metadata"
+	"barnabas/internal/metrics"
 	"barnabas/internal/peer"
 	"barnabas/internal/replica"
 	"barnabas/internal/security"
@@ -111,6 +112,7 @@ type Broker struct {
 	peers      *interbroker.Client
 	api        *api.Broker
 	server     *server.Server
+	metrics    *metrics.Service
 	authorizer *authorizer.Authorizer // nil if none is configured
 	configs    *dynconfig.Watcher
 
@@ -142,7 +144,8 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	b.descriptors = ownDescriptors(o.Config.EmbeddedKeeper())
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	steps := []func(context.Context) error{
-		b.bind, b.openKeeper, b.connect, b.identify, b.readDynamicConfig, b.loadACLs, b.openStorage, b.build, b.register, b.startController, b.serve,
+		b.loadMetricsRules, b.bind, b.openKeeper, b.connect, b.identify, b.readDynamicConfig, b.loadACLs,
+		b.serveHTTP, b.openStorage, b.build, b.register, b.startController, b.serve, b.attachMetrics,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
@@ -174,6 +177,7 @@ func (b *Broker) fail(err error) {
 // Stop stops the broker cleanly: the controller moves leadership away, clients are let go, logs synced, checkpoints
 // and the clean mark written, the session closed.
 func (b *Broker) Stop() error {
+	b.metrics.SetState(metrics.PendingControlledShutdown)
 	b.replicas.Leave()
 	b.controlledShutdown()
 	err := b.closeAll(true)

@@ -197,6 +197,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	s, err := server.New(server.Options{
 		Listeners: listeners, Broker: b.api, Limits: b.limits(c, of), QueuedBytes: c.Int64("queued.max.request.bytes"),
 		SendBuffer: c.Int("socket.send.buffer.bytes"), ReceiveBuffer: c.Int("socket.receive.buffer.bytes"),
+		Metrics: b.metrics.Enabled(), SlowRequest: c.Duration("slow.request.threshold.ms"),
 		Logger: b.log.With("part", "server"),
 	})
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 )
 
 var (
-	brokerTable = makeTable(serverDefinitions, clusterDefinitions, logDefinitions,
+	brokerTable = makeTable(serverDefinitions, metricsDefinitions, clusterDefinitions, logDefinitions,
 		coordinatorDefinitions, securityDefinitions, unusedDefinitions, kraftDefinitions, legacyDefinitions)
 	topicTable = makeTable(topicDefinitions)
 )

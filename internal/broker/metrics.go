@@ -1,0 +1,32 @@
+package broker
+
+import (
+	"context"
+
+	"barnabas/internal/metrics"
+)
+
+// loadMetricsRules runs early, so that a bad rule file stops startup before
+// anything has changed.
+func (b *Broker) loadMetricsRules(context.Context) (err error) {
+	b.metrics, err = metrics.New(b.config.Load(), b.log.With("part", "metrics"))
+	return err
+}
+
+// serveHTTP runs before the logs are opened, so that liveness probes succeed
+// during a long recovery.
+func (b *Broker) serveHTTP(context.Context) error {
+	b.metrics.SetState(metrics.Recovery)
+	b.onClose("HTTP endpoints", b.metrics.Close)
+	return b.metrics.Start(b.listen)
+}
+
+// attachMetrics is the last step of startup, and so the first to be undone.
+func (b *Broker) attachMetrics(context.Context) error {
+	b.metrics.Attach(&metrics.Sources{
+		API: b.api, Server: b.server, Controller: b.controller, ZooKeeper: b.zk, Keeper: b.keeper,
+		Configs: b.configs, Security: b.security, Peers: b.peers, Registered: b.member.Registered,
+	})
+	b.onClose("metrics", func() error { b.metrics.Detach(); return nil })
+	return nil
+}

@@ -1,0 +1,19 @@
+// Package metrics serves a broker's metrics and health checks over HTTP.
+//
+// It keeps no counters of its own and does no work between scrapes. A scrape
+// reads plain stats from the broker's components and lists them as Kafka's
+// MBeans, which package jmx names by the JMX exporter's rules. What Kafka lacks
+// is written directly, as barnabas_* series. docs/operations/monitoring.md lists
+// all of them.
+//
+// Service.turn admits one scrape at a time and guards the collector and the
+// endpoints' pages. It is a channel because its holder waits, for a bounded time,
+// for other brokers. It is not held while a response is sent, and health checks
+// never take it. Each endpoint has one goroutine, which Service.Close ends.
+//
+// Invariants:
+//  1. A scrape loads no idle log, and waits for neither ZooKeeper nor replication.
+//  2. Every value is measured. A Kafka metric without an equivalent is absent.
+//  3. Each label value that a client can choose has a limit on its cardinality.
+//  4. A port whose rule file restricts access enforces that, or stays closed.
+package metrics

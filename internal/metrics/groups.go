@@ -1,0 +1,156 @@
+package metrics
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"barnabas/internal/coordinator"
+	"barnabas/internal/coordinator/group"
+	"barnabas/internal/replica"
+	"barnabas/internal/stats"
+	"barnabas/internal/wire"
+)
+
+func (s *scrape) coordinators() {
+	s.loadTimes("kafka.server:type=group-coordinator-metrics", s.API.Groups.LoadTimes())
+	s.loadTimes("kafka.server:type=transaction-coordinator-metrics", s.API.Transactions.LoadTimes())
+
+	ctx, cancel := context.WithTimeout(context.Background(), componentTimeout)
+	defer cancel()
+	groups := slices.Concat(coordinator.Inspect(ctx, s.API.Groups, (*group.Machine).Stats)...)
+	s.incomplete = s.incomplete || ctx.Err() != nil
+	byState, offsets, members := map[string]int{}, 0, 0
+	for _, g := range groups {
+		byState[g.State]++
+		members += g.Members
+		for _, committed := range g.Offsets {
+			offsets += len(committed)
+		}
+	}
+	const manager = "kafka.coordinator.group:type=GroupMetadataManager"
+	s.gauge(manager, "NumGroups", len(groups))
+	s.gauge(manager, "NumOffsets", offsets)
+	s.gauge(manager, "NumGroupsEmpty", byState["Empty"])
+	s.gauge(manager, "NumGroupsStable", byState["Stable"])
+	s.gauge(manager, "NumGroupsDead", byState["Dead"])
+	// Assigning and Reconciling are the corresponding states of the consumer protocol.
+	s.gauge(manager, "NumGroupsPreparingRebalance", byState["PreparingRebalance"]+byState["Assigning"])
+	s.gauge(manager, "NumGroupsCompletingRebalance", byState["CompletingRebalance"]+byState["Reconciling"])
+	s.purgatory("Heartbeat", members)
+	s.consumerLag(groups)
+}
+
+func (s *scrape) loadTimes(name string, times stats.Snapshot) {
+	s.page.Bean(name).Millis("partition-load-time-avg", times.Mean()).Millis("partition-load-time-max", times.Max)
+}
+
+// lagEntry is a group's position in a topic.
+type lagEntry struct {
+	group, topic string
+	members      int
+	committed    []group.Committed
+
+	known               bool // some partition's high watermark is
+	offset, lag, maxLag int64
+}
+
+// selectEntries returns at most limit entries. Groups with members come first, so
+// that abandoned ones do not crowd them out.
+func selectEntries(groups []group.Stats, limit int, exists func(topic string) bool) (entries []lagEntry, omitted int) {
+	slices.SortFunc(groups, func(a, b group.Stats) int {
+		return cmp.Or(oneIf(b.Members > 0)-oneIf(a.Members > 0), cmp.Compare(a.ID, b.ID))
+	})
+	for _, g := range groups {
+		if len(entries) == limit {
+			omitted += len(g.Offsets)
+			continue
+		}
+		for _, topic := range slices.Sorted(maps.Keys(g.Offsets)) {
+			if len(entries) == limit {
+				omitted++
+			} else if exists(topic) {
+				entries = append(entries, lagEntry{group: boundedID(g.ID), topic: topic, members: g.Members, committed: g.Offsets[topic]})
+			}
+		}
+	}
+	return entries, omitted
+}
+
+// boundedID makes an id that a client chose fit for a label. One that is too long
+// or is not text gets a digest, which keeps it distinct.
+func boundedID(id string) string {
+	const maxLength = 255
+	text := strings.ReplaceAll(strings.ToValidUTF8(id[:min(len(id), maxLength)], ""), "\x00", "")
+	if text == id {
+		return id
+	}
+	return fmt.Sprintf("%s...%.8x", text, sha256.Sum256([]byte(id)))
+}
+
+func (s *scrape) consumerLag(groups []group.Stats) {
+	limit := s.API.Config.Load().Int("metrics.consumer.lag.max.entries")
+	entries, omitted := selectEntries(groups, limit, func(topic string) bool { return s.API.Metadata.Topic(topic) != nil })
+	ends, unknown := s.highWatermarks(entries)
+	for i := range entries {
+		e := &entries[i]
+		for _, c := range e.committed {
+			e.offset += max(0, c.Offset)
+			if end, ok := ends[wire.TopicPartition{Topic: e.topic, Partition: c.Partition}]; ok && c.Offset >= 0 {
+				lag := max(0, end-c.Offset)
+				e.known, e.lag, e.maxLag = true, e.lag+lag, max(e.maxLag, lag)
+			}
+		}
+	}
+	s.out.Gauge("barnabas_consumer_lag_omitted_entries", "Pairs of group and topic beyond metrics.consumer.lag.max.entries.").Sample(float64(omitted))
+	s.out.Gauge("barnabas_consumer_lag_unknown_partitions", "Partitions left out of the lag because their high watermark is unavailable.").Sample(float64(unknown))
+	s.out.Gauge("barnabas_consumer_group_members", "Members of a group that has committed offsets.")
+	for i, e := range entries {
+		if i == 0 || e.group != entries[i-1].group {
+			s.out.Sample(float64(e.members), "group", e.group)
+		}
+	}
+	s.out.Gauge("barnabas_consumer_group_committed_offsets", "Sum of a group's committed offsets in a topic.")
+	for _, e := range entries {
+		s.out.Sample(float64(e.offset), "group", e.group, "topic", e.topic)
+	}
+	entries = slices.DeleteFunc(entries, func(e lagEntry) bool { return !e.known })
+	s.out.Gauge("barnabas_consumer_group_lag", "Records between a group's committed offsets and the high watermarks of a topic.")
+	for _, e := range entries {
+		s.out.Sample(float64(e.lag), "group", e.group, "topic", e.topic)
+	}
+	s.out.Gauge("barnabas_consumer_group_max_partition_lag", "A group's largest lag in one partition of a topic.")
+	for _, e := range entries {
+		s.out.Sample(float64(e.maxLag), "group", e.group, "topic", e.topic)
+	}
+}
+
+// highWatermarks asks the leaders. If one does not respond, a local follower's
+// high watermark, which is a lower bound, takes its place.
+func (s *scrape) highWatermarks(entries []lagEntry) (ends map[wire.TopicPartition]int64, unknown int) {
+	ends = map[wire.TopicPartition]int64{}
+	wanted, remote := map[wire.TopicPartition]bool{}, map[int32][]wire.TopicPartition{}
+	for _, e := range entries {
+		for _, c := range e.committed {
+			wanted[wire.TopicPartition{Topic: e.topic, Partition: c.Partition}] = true
+		}
+	}
+	for tp := range wanted {
+		if local := s.API.Replicas.Partition(tp); local != nil {
+			if role := local.View().Role; role == replica.Leader || role == replica.Follower {
+				ends[tp] = local.HighWatermark()
+			}
+		}
+		if p := s.API.Metadata.Partition(tp.Topic, tp.Partition); p != nil && p.Leader >= 0 && p.Leader != s.API.ID {
+			remote[p.Leader] = append(remote[p.Leader], tp)
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), componentTimeout)
+	defer cancel()
+	maps.Copy(ends, s.offsets.HighWatermarks(ctx, remote))
+	return ends, len(wanted) - len(ends)
+}

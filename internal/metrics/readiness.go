@@ -1,0 +1,73 @@
+package metrics
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"barnabas/internal/api"
+	"barnabas/internal/replica"
+	"barnabas/internal/wire"
+)
+
+func (s *Service) serveReadiness(w http.ResponseWriter, r *http.Request) {
+	// A misspelled parameter must not let a rolling restart proceed.
+	inSync := slices.Contains([]string{"in-sync", "in-sync=", "in-sync=1", "in-sync=true"}, r.URL.RawQuery)
+	if !inSync && !slices.Contains([]string{"", "in-sync=0", "in-sync=false"}, r.URL.RawQuery) {
+		http.Error(w, "invalid query: the only parameter is in-sync", http.StatusBadRequest)
+	} else if err := s.ready(inSync); err != nil {
+		http.Error(w, "not ready: "+err.Error(), http.StatusServiceUnavailable)
+	} else {
+		fmt.Fprintln(w, "ok")
+	}
+}
+
+func (s *Service) ready(inSync bool) error {
+	state, src := State(s.state.Load()), s.sources.Load()
+	switch {
+	case state == Starting:
+		return errors.New("starting")
+	case state == Recovery:
+		return errors.New("recovering logs or waiting to register")
+	case state != Running || src == nil:
+		return errors.New("shutting down")
+	case !src.Registered():
+		return errors.New("not registered in ZooKeeper")
+	case src.API.Metadata.Cluster().Broker(src.API.ID) == nil:
+		return errors.New("waiting for metadata from the controller")
+	case !inSync:
+		return nil
+	case src.ZooKeeper.StateName() != "CONNECTED": // the controller may have stopped sending metadata
+		return errors.New("disconnected from ZooKeeper, so the ISRs are unknown")
+	}
+	const listed = 10
+	if lagging := outOfSync(src.API); len(lagging) > 0 {
+		return fmt.Errorf("out of the ISR of %d partitions, including %s", len(lagging), strings.Join(lagging[:min(len(lagging), listed)], ", "))
+	}
+	return nil
+}
+
+// outOfSync names the broker's replicas that are not serving or not in the ISR,
+// except for those that a reassignment is still adding.
+func outOfSync(b *api.Broker) (names []string) {
+	b.Metadata.Changed() // waits for an update in progress, which publishes brokers before topics
+	for _, t := range b.Metadata.Topics() {
+		for _, p := range t.Partitions {
+			if !slices.Contains(p.Replicas, b.ID) {
+				continue
+			}
+			tp := wire.TopicPartition{Topic: t.Name, Partition: p.Index}
+			if local := b.Replicas.Partition(tp); local != nil {
+				v := local.View()
+				serving := v.Role == replica.Leader || v.Role == replica.Follower && p.Leader >= 0
+				if serving && slices.Contains(p.ISR, b.ID) || slices.Contains(v.Adding, b.ID) {
+					continue
+				}
+			}
+			names = append(names, tp.String())
+		}
+	}
+	return names
+}

@@ -1,0 +1,176 @@
+package metrics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/api"
+	"barnabas/internal/config"
+	"barnabas/internal/controller"
+	"barnabas/internal/dynconfig"
+	"barnabas/internal/interbroker"
+	"barnabas/internal/keeper"
+	"barnabas/internal/metrics/exposition"
+	"barnabas/internal/security"
+	"barnabas/internal/server"
+	"barnabas/internal/zookeeper"
+)
+
+// State is the stage of a broker's life, with the values of Kafka's BrokerState.
+type State int32
+
+// The states.
+const (
+	Starting                  State = 1
+	Recovery                  State = 2
+	Running                   State = 3
+	PendingControlledShutdown State = 6
+	ShuttingDown              State = 7
+)
+
+// Sources are the components of a running broker.
+type Sources struct {
+	API        *api.Broker // leads to replicas, storage, coordinators and metadata
+	Server     *server.Server
+	Controller *controller.Controller
+	ZooKeeper  *zookeeper.Client
+	Keeper     *keeper.Server // nil with an ensemble
+	Configs    *dynconfig.Watcher
+	Security   *security.Manager
+	Peers      *interbroker.Client
+	Registered func() bool
+}
+
+// Service is the HTTP endpoints of a broker; it may have none.
+type Service struct {
+	log       *slog.Logger
+	started   time.Time
+	endpoints []*endpoint
+	serving   sync.WaitGroup
+
+	state   atomic.Int32
+	sources atomic.Pointer[Sources] // nil unless attached
+
+	turn       chan struct{} // see the package comment
+	collector  *collector    // nil unless attached
+	compressor compressor
+}
+
+// New reads the configuration and the rule files. It opens no port, so it also
+// serves to validate them.
+func New(c *config.Broker, log *slog.Logger) (*Service, error) {
+	s := &Service{log: log, started: time.Now(), turn: make(chan struct{}, 1)}
+	s.SetState(Starting)
+	settings, err := readSettings(c, log)
+	if err != nil {
+		return nil, err
+	}
+	for _, setting := range settings {
+		e, err := newEndpoint(s, setting)
+		if err != nil {
+			return nil, err
+		}
+		if e.access, err = readAccess(&e.rules.HTTPServer, c.JVM(), log); err != nil {
+			log.Error("metrics port stays closed: cannot enforce the rule file's httpServer settings", "address", e.address, "file", e.ruleFile, "err", err)
+			continue
+		}
+		s.endpoints = append(s.endpoints, e)
+	}
+	return s, nil
+}
+
+// Enabled reports whether there is an endpoint.
+func (s *Service) Enabled() bool { return len(s.endpoints) > 0 }
+
+// Start opens the ports. Close must be called, even after an error.
+func (s *Service) Start(listen func(network, address string) (net.Listener, error)) error {
+	for _, e := range s.endpoints {
+		socket, err := listen("tcp", e.address)
+		if err != nil {
+			return fmt.Errorf("%s: %w", e.origin, err)
+		}
+		s.log.Info("serving metrics over HTTP; JMX over RMI is not served", "address", socket.Addr().String(),
+			"rule_file", e.ruleFile, "naming", fmt.Sprintf("%d.x", e.naming), "tls", e.access.tls != nil, "authentication", e.access.login != nil)
+		s.serving.Go(func() {
+			if err := e.serve(socket); !errors.Is(err, http.ErrServerClosed) {
+				s.log.Error("metrics endpoint failed", "address", e.address, "err", err)
+			}
+		})
+	}
+	return nil
+}
+
+// Close closes the ports and their connections.
+func (s *Service) Close() error {
+	var errs []error
+	for _, e := range s.endpoints {
+		if err := e.http.Close(); !errors.Is(err, net.ErrClosed) {
+			errs = append(errs, err)
+		}
+	}
+	s.serving.Wait()
+	return errors.Join(errs...)
+}
+
+// SetState reports the progress of startup and shutdown.
+func (s *Service) SetState(state State) { s.state.Store(int32(state)) }
+
+// Attach begins to read the components, and sets the state to Running.
+func (s *Service) Attach(sources *Sources) {
+	s.turn <- struct{}{}
+	defer func() { <-s.turn }()
+	s.collector = newCollector(sources, s.started)
+	s.sources.Store(sources)
+	s.SetState(Running)
+}
+
+// Detach undoes Attach, so that the components can be closed. It waits for a
+// scrape in progress.
+func (s *Service) Detach() {
+	s.SetState(ShuttingDown)
+	s.sources.Store(nil)
+	s.turn <- struct{}{}
+	defer func() { <-s.turn }()
+	s.collector.offsets.Close()
+	s.collector = nil
+}
+
+// scrape writes an endpoint's page to out, which must not block.
+func (s *Service) scrape(ctx context.Context, e *endpoint, out io.Writer, compress bool) error {
+	select {
+	case s.turn <- struct{}{}:
+		defer func() { <-s.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if !compress {
+		return s.writePage(e, out)
+	}
+	compressed := s.compressor.to(out)
+	return errors.Join(s.writePage(e, compressed), compressed.Close())
+}
+
+func (s *Service) writePage(e *endpoint, out io.Writer) error {
+	e.reloadRules()
+	sc := scrape{collector: s.collector, page: e.page, out: exposition.NewWriter(out), now: time.Now()}
+	e.page.Begin(sc.now)
+	sc.gauge(kafkaServer, "BrokerState", int(s.state.Load()))
+	sc.process()
+	if s.collector != nil {
+		sc.collect()
+	}
+	e.page.End(sc.out)
+	sc.out.Gauge("jmx_scrape_duration_seconds", "Time that this scrape took.").Sample(time.Since(sc.now).Seconds())
+	sc.out.Gauge("jmx_scrape_error", "1 if a component did not respond in time, so that its series are missing.").Sample(float64(oneIf(sc.incomplete)))
+	sc.out.Counter("jmx_config_reload_success_total", "Successful reloads of the rule file.").Sample(float64(e.reloads))
+	sc.out.Counter("jmx_config_reload_failure_total", "Failed reloads of the rule file.").Sample(float64(e.failedReloads))
+	return sc.out.Flush()
+}
