@@ -70,4 +70,6 @@
 //     the start of the leader's epoch.
 //  9. A change of the ISR follows the version in force: it is asked for under
 //     Partition.mu, under which that version changes too.
+//  10. A response that brings no progress is followed by a backoff, and is logged if
+//     it lasts.
 package replica

@@ -49,6 +49,7 @@
 // loading, syncs, truncation, deletion; creating and deleting logs; writing
 // checkpoint files) and are held over its I/O. Nobody who appends to or reads a
 // loaded log takes them, but for the sync that flush.messages asks for.
+// The append that rolls a replicated log waits for a sync without them (invariant 20).
 // Manager.mu guards the table of logs and is held over no I/O.
 //
 // Order: Manager.changing, Log.maintenance (of a log, then of its copy), logDir.checkpoints, Manager.mu,

@@ -257,6 +257,20 @@ func (d *logDir) persistSetAside(p setAsidePart) error {
 	return err
 }
 
+// moveSetAside takes a whole segment out of the partition's directory.
+func (l *Log) moveSetAside(p setAsidePart) error {
+	d := l.dir()
+	err := d.fs.Rename(p.segment.path(), p.Path)
+	if !errors.Is(err, syscall.EXDEV) {
+		return err
+	}
+	p.rename = false // the partition's directory is a mount point
+	if err := errors.Join(d.persistSetAside(p), d.syncDir(d.path)); err != nil {
+		return err
+	}
+	return l.discard([]*segment{p.segment})
+}
+
 // commitSetAside moves the whole segments out of the log, the last one first so that
 // a crash leaves no gap, and reports the truncation.
 func (l *Log) commitSetAside(plan setAsidePlan) error {
@@ -275,12 +289,7 @@ func (l *Log) commitSetAside(plan setAsidePlan) error {
 			return err
 		}
 		rest = rest[:i]
-		p.segment.close()
-		err := d.fs.Rename(p.segment.path(), p.Path)
-		if errors.Is(err, syscall.EXDEV) {
-			err = fmt.Errorf("%w: mount the partition elsewhere and put a symbolic link in the log directory", err)
-		}
-		if err != nil {
+		if err := l.moveSetAside(p); err != nil {
 			return err
 		}
 		renamed = true

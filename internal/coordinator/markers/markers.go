@@ -172,6 +172,13 @@ func (m *Writer) routeLocked(e *ending, parts []wire.TopicPartition, from *broke
 func (m *Writer) work(broker int32, q *brokerQueue) {
 	for {
 		m.mu.Lock()
+		if q.failures > 0 { // leaders may have moved during the backoff
+			waiting := q.parts
+			q.parts = map[*ending][]wire.TopicPartition{}
+			for e, parts := range waiting {
+				m.routeLocked(e, parts, q)
+			}
+		}
 		var all []*ending
 		var ends []End
 		for e, parts := range q.parts {
@@ -201,12 +208,12 @@ func (m *Writer) work(broker int32, q *brokerQueue) {
 		} else {
 			err = firstError(ends, codes)
 		}
+		m.settle(q, all, ends, codes) // first: what succeeded does not wait
 		if err != nil {
 			m.backOff(broker, q, err)
 		} else {
 			q.failures = 0
 		}
-		m.settle(q, all, ends, codes)
 	}
 }
 
