@@ -78,6 +78,8 @@ type Broker struct {
 	VerifyTransaction func(ctx context.Context, broker int32, v Verification) ([]wire.Code, error)
 	// Authorizer holds the ACLs. If it is nil, everything is allowed.
 	Authorizer *authorizer.Authorizer
+	// Tokens stores delegation tokens. It is nil if they are disabled.
+	Tokens *dynconfig.Tokens
 	// Fetches holds the fetch sessions.
 	Fetches   *FetchSessions
 	ZooKeeper ZooKeeper

@@ -1,7 +1,13 @@
 package api
 
 import (
+	"context"
+	"slices"
+
 	"barnabas/internal/acl"
+	"barnabas/internal/dynconfig"
+	"barnabas/internal/security"
+	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -25,6 +31,39 @@ func handleDescribeDelegationToken(b *Broker, q *Request) {
 		return
 	}
 	r := kmsg.NewPtrDescribeDelegationTokenResponse()
-	r.ErrorCode = int16(b.tokenRefusal(q))
-	q.Reply(r)
+	var owners []string
+	for _, p := range in.Owners {
+		owners = append(owners, p.PrincipalType+":"+p.PrincipalName)
+	}
+	b.withTokens(q, func(ctx context.Context, tokens *dynconfig.Tokens) error {
+		all, err := tokens.All(ctx)
+		if err != nil {
+			return err
+		}
+		for _, t := range all {
+			if in.Owners != nil && !slices.ContainsFunc(owners, t.Involves) {
+				continue
+			}
+			if t.Involves(q.Conn.Principal()) || b.allowsQuietly(q, acl.Describe, acl.DelegationToken, t.ID) ||
+				b.allowsQuietly(q, acl.DescribeTokens, acl.User, t.Owner) {
+				r.TokenDetails = append(r.TokenDetails, describeToken(t))
+			}
+		}
+		return nil
+	}, func(code wire.Code) {
+		r.ErrorCode = int16(code)
+		q.Reply(r)
+	})
+}
+
+func describeToken(t *security.Token) (d kmsg.DescribeDelegationTokenResponseTokenDetail) {
+	d.TokenID, d.HMAC = t.ID, t.HMAC
+	d.PrincipalType, d.PrincipalName = splitPrincipal(t.Owner)
+	d.TokenRequesterPrincipalType, d.TokenRequesterPrincipalName = splitPrincipal(t.Requester)
+	d.IssueTimestamp, d.ExpiryTimestamp, d.MaxTimestamp = t.IssueTimestamp, t.ExpiryTimestamp, t.MaxTimestamp
+	d.Renewers = make([]kmsg.DescribeDelegationTokenResponseTokenDetailRenewer, len(t.Renewers))
+	for i, renewer := range t.Renewers {
+		d.Renewers[i].PrincipalType, d.Renewers[i].PrincipalName = splitPrincipal(renewer)
+	}
+	return d
 }

@@ -1,6 +1,13 @@
 package api
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"context"
+
+	"barnabas/internal/dynconfig"
+	"barnabas/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 var _ = register(API{
 	Key: 40, Name: "ExpireDelegationToken", Min: 0, Max: 2, MaxFrame: 64 << 10, Expansion: 4, Reuse: true,
@@ -19,6 +26,13 @@ func handleExpireDelegationToken(b *Broker, q *Request) {
 		return
 	}
 	r := kmsg.NewPtrExpireDelegationTokenResponse()
-	r.ErrorCode, r.ExpiryTimestamp = int16(b.tokenRefusal(q)), noTokenTime
-	q.Reply(r)
+	b.withTokens(q, func(ctx context.Context, tokens *dynconfig.Tokens) (err error) {
+		r.ExpiryTimestamp, err = tokens.Expire(ctx, q.Conn.Principal(), in.HMAC, in.ExpiryPeriodMillis)
+		return err
+	}, func(code wire.Code) {
+		if code != wire.None {
+			r.ErrorCode, r.ExpiryTimestamp = int16(code), noTokenTime
+		}
+		q.Reply(r)
+	})
 }

@@ -1,6 +1,13 @@
 package api
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"context"
+
+	"barnabas/internal/dynconfig"
+	"barnabas/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 var _ = register(API{
 	Key: 39, Name: "RenewDelegationToken", Min: 0, Max: 2, MaxFrame: 64 << 10, Expansion: 4, Reuse: true,
@@ -19,6 +26,13 @@ func handleRenewDelegationToken(b *Broker, q *Request) {
 		return
 	}
 	r := kmsg.NewPtrRenewDelegationTokenResponse()
-	r.ErrorCode, r.ExpiryTimestamp = int16(b.tokenRefusal(q)), noTokenTime
-	q.Reply(r)
+	b.withTokens(q, func(ctx context.Context, tokens *dynconfig.Tokens) (err error) {
+		r.ExpiryTimestamp, err = tokens.Renew(ctx, q.Conn.Principal(), in.HMAC, in.RenewTimeMillis)
+		return err
+	}, func(code wire.Code) {
+		if code != wire.None {
+			r.ErrorCode, r.ExpiryTimestamp = int16(code), noTokenTime
+		}
+		q.Reply(r)
+	})
 }

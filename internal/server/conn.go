@@ -178,6 +178,9 @@ func (c *conn) loop() error {
 
 // complain logs why a connection ends, unless it is what connections do.
 func (c *conn) complain(err error) {
+	if s := c.info.SASL; s != nil && s.Rejection() != nil {
+		err = fmt.Errorf("authentication failed: %v", s.Rejection())
+	}
 	if errors.Is(err, io.EOF) || errors.Is(err, errDone) || errors.Is(err, errAskedToStop) || errors.Is(err, errIdle) {
 		return
 	}
@@ -363,6 +366,9 @@ func (c *conn) header(r *request, f frame) error {
 // judge decides on a request before its body is read.
 func (c *conn) judge(key, version int16, size int) (*api.API, error) {
 	if c.info.SASL != nil {
+		if c.info.SASL.StartBareGSSAPI(key) {
+			return api.SASLToken, nil
+		}
 		if err := c.info.SASL.Admit(key, time.Now()); err != nil {
 			return nil, err
 		}

@@ -138,7 +138,7 @@ func (in *frameReader) arm(begun bool) error {
 	now := time.Now()
 	idle := time.Duration(in.c.s.maxIdle.Load())
 	switch {
-	case begun:
+	case begun || in.authenticating():
 		in.c.nc.SetReadDeadline(now.Add(in.c.s.o.Stall))
 		in.stalled = true
 	case idle < 0:
@@ -156,6 +156,15 @@ func (in *frameReader) arm(begun bool) error {
 	return nil
 }
 
+var errAuthTimeout = errors.New("timed out waiting for SASL authentication")
+
+// authenticating reports whether the client owes its next SASL message. It may not
+// idle then, or it could hold a connection slot without credentials.
+func (in *frameReader) authenticating() bool {
+	s := in.c.info.SASL
+	return s != nil && !s.Authenticated()
+}
+
 // judge decides what an error of Read means; nil goes on.
 func (in *frameReader) judge(err error, begun bool) error {
 	if err == nil || !isTimeout(err) {
@@ -166,6 +175,9 @@ func (in *frameReader) judge(err error, begun bool) error {
 	}
 	if begun {
 		return errStalled
+	}
+	if in.authenticating() {
+		return errAuthTimeout
 	}
 	idle := time.Duration(in.c.s.maxIdle.Load())
 	in.c.mu.Lock()

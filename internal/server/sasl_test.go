@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"encoding/binary"
+	"io"
 	"strconv"
 	"strings"
 	"testing"
@@ -16,7 +17,7 @@ import (
 
 // startSASL starts a broker whose only listener has PLAIN; a failure waits for
 // delay.
-func startSASL(t *testing.T, delay time.Duration) *harness {
+func startSASL(t *testing.T, delay time.Duration, set ...func(*Options)) *harness {
 	t.Helper()
 	c, err := config.NewBroker(map[string]string{
 		"listeners": "PLAINTEXT://localhost:0,SASL_PLAINTEXT://localhost:0",
@@ -31,6 +32,9 @@ func startSASL(t *testing.T, delay time.Duration) *harness {
 	return start(t, func(o *Options) {
 		o.Listeners[0].Protocol, o.Listeners[0].Security = "SASL_PLAINTEXT", l
 		o.Broker.Config = config.NewDynamic(c)
+		for _, f := range set {
+			f(o)
+		}
 	})
 }
 
@@ -150,4 +154,22 @@ func TestLittleIsTakenBeforeAuthentication(t *testing.T) {
 			t.Errorf("after handshake v%d a frame of 1001 bytes was taken", version)
 		}
 	}
+}
+
+func TestUnauthenticatedConnectionsTimeOut(t *testing.T) {
+	h := startSASL(t, 0, func(o *Options) { o.Stall = 2 * time.Second })
+	authenticated := h.dial()
+	authenticated.shake(1)
+	if r := do[*kmsg.SASLAuthenticateResponse](authenticated, saslToken("secret"), 2); r.ErrorMessage == nil || *r.ErrorMessage != "" {
+		t.Errorf("success must have an empty error message: %+v", r)
+	}
+	silent, halfway := h.dial(), h.dial()
+	halfway.shake(1)
+	for _, c := range []*client{silent, halfway} {
+		c.nc.SetReadDeadline(time.Now().Add(time.Minute))
+		if _, err := c.nc.Read(make([]byte, 1)); err != io.EOF {
+			t.Errorf("the connection stayed open: %v", err)
+		}
+	}
+	do[*kmsg.ApiVersionsResponse](authenticated, kmsg.NewPtrApiVersionsRequest(), 0)
 }

@@ -24,6 +24,7 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		admin.ConfigsCommand(),
 		admin.ConsumerGroupsCommand(),
 		admin.TransactionsCommand(),
+		admin.DelegationTokensCommand(),
 		admin.DeleteRecordsCommand(),
 		admin.LeaderElectionCommand(),
 		admin.PreferredElectionCommand(),

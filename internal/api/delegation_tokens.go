@@ -1,0 +1,48 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"barnabas/internal/dynconfig"
+	"barnabas/internal/security"
+	"barnabas/internal/wire"
+)
+
+// noTokenTime is the timestamp of a failed token request.
+const noTokenTime = -1
+
+// mayRequestTokens reports whether the client authenticated, and not by a token.
+func (c *Conn) mayRequestTokens() bool {
+	if c.SASL != nil {
+		return !c.SASL.Delegated()
+	}
+	return c.Principal() != security.Anonymous
+}
+
+func splitPrincipal(principal string) (kind, name string) {
+	kind, name, _ = strings.Cut(principal, ":")
+	return kind, name
+}
+
+// withTokens runs work in the background if the client may use delegation tokens,
+// and passes the outcome to reply.
+func (b *Broker) withTokens(q *Request, work func(context.Context, *dynconfig.Tokens) error, reply func(wire.Code)) {
+	switch {
+	case !q.Conn.mayRequestTokens():
+		reply(wire.DelegationTokenRequestNotAllowed)
+	case b.Tokens == nil:
+		reply(wire.DelegationTokenAuthDisabled)
+	default:
+		b.background(q, func(ctx context.Context) {
+			err := work(ctx, b.Tokens)
+			code, known := errors.AsType[wire.Code](err)
+			if err != nil && !known {
+				b.Log.Error("delegation token request failed", "principal", q.Conn.Principal(), "err", err)
+				code = wire.UnknownServerError
+			}
+			reply(code)
+		})
+	}
+}
