@@ -209,6 +209,8 @@ func NewRequest(op Op) Record {
 		return new(WatchTypeRequest)
 	case OpReconfig:
 		return new(ReconfigRequest)
+	case OpSASL:
+		return new(SASLToken)
 	case OpAuth:
 		return new(AuthPacket)
 	}
@@ -241,6 +243,8 @@ func NewResponse(op Op) Record {
 		return new(MultiResponse)
 	case OpAddWatch:
 		return new(ErrorResponse)
+	case OpSASL:
+		return new(SASLToken)
 	case OpWhoAmI:
 		return new(WhoAmIResponse)
 	}
@@ -253,3 +257,10 @@ type CountResponse struct{ Count int32 }
 func (r *CountResponse) Encode(e *Encoder) { e.Int(r.Count) }
 
 func (r *CountResponse) Decode(d *Decoder) { r.Count = d.Int() }
+
+// SASLToken is the request and the response of one step of a SASL exchange.
+type SASLToken struct{ Token []byte }
+
+func (r *SASLToken) Encode(e *Encoder) { e.Buffer(r.Token) }
+
+func (r *SASLToken) Decode(d *Decoder) { r.Token = d.Buffer() }

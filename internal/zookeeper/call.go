@@ -20,7 +20,7 @@ var (
 	ErrClosed = errors.New("zookeeper: client closed")
 	// ErrRequestTooLarge is the error of a call whose request would exceed
 	// Options.MaxRequest; a server would answer it by dropping the connection.
-	ErrRequestTooLarge = errors.New("zookeeper: request exceeds jute.maxbuffer")
+	ErrRequestTooLarge = errors.New("zookeeper: request exceeds jute.maxbuffer; raise -Djute.maxbuffer on the servers and in KAFKA_OPTS")
 )
 
 // Call is an operation on its way.
@@ -153,10 +153,8 @@ func (c *Client) refusalLocked() error {
 		return ErrClosed
 	case c.mu.state == connected:
 		return nil
-	case c.mu.state == expired:
-		return jute.ErrSessionExpired
-	case c.mu.state == authFailed:
-		return jute.ErrAuthFailed
+	case c.mu.state == expired, c.mu.state == authFailed:
+		return c.mu.endErr
 	}
 	return jute.ErrConnectionLoss
 }

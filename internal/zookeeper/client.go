@@ -31,6 +31,7 @@ type Client struct {
 	servers []string
 	chroot  string
 	events  *eventQueue
+	dial    dialState
 
 	counters Counters
 
@@ -48,6 +49,7 @@ type Client struct {
 		closing bool
 		renew   bool  // Renew was called, run has not taken notice yet
 		lastErr error // of the last try to connect
+		endErr  error // why the state is expired or authFailed
 
 		sessionID int64
 		password  []byte
@@ -75,6 +77,7 @@ func New(options Options) (*Client, error) {
 	}
 	c := &Client{options: options, servers: servers, chroot: chroot, events: newEventQueue(), ended: make(chan struct{})}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.dial.addresses = map[string]int{}
 	c.room = sync.NewCond(&c.mu)
 	c.mu.changed = make(chan struct{})
 	c.mu.sessionID = options.SessionID

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -34,7 +35,7 @@ func (c *Client) run() {
 	backoff := minBackoff
 	for at := 0; c.ctx.Err() == nil; at++ {
 		began := time.Now()
-		err := c.connection(c.servers[at%len(c.servers)])
+		err := c.tryServer(c.servers[at%len(c.servers)])
 		if errors.Is(err, errEnded) {
 			if !c.waitForRenewal() {
 				return
@@ -85,32 +86,48 @@ func (c *Client) waitForRenewal() bool {
 	}
 }
 
-// connection lives through one connection to addr. errEnded: the session is
-// over, and its owner was told.
-func (c *Client) connection(addr string) error {
-	ctx, cancel := context.WithTimeout(c.ctx, c.options.ConnectTimeout)
-	nc, err := c.options.Dial(ctx, addr)
+// connection runs one connection to an address of host. established reports
+// whether it carried the session. errEnded: the session is over, and its owner
+// was told.
+func (c *Client) connection(host, addr string) (established bool, err error) {
+	exchange, token, err := c.startSASL(host, addr)
+	if err != nil {
+		return false, err
+	}
+	deadline := time.Now().Add(c.attemptTimeout())
+	ctx, cancel := context.WithDeadline(c.ctx, deadline)
+	socket, err := c.options.Dial(ctx, addr)
 	cancel()
 	if err != nil {
-		c.noConnection(addr, err)
-		return err
+		return false, err
 	}
 	// Close ends reads and writes by closing the socket.
-	stop := context.AfterFunc(c.ctx, func() { nc.Close() })
+	stop := context.AfterFunc(c.ctx, func() { socket.Close() })
 	defer stop()
-	defer nc.Close()
+	defer socket.Close()
 
+	nc := socket
+	if c.options.TLS != nil {
+		nc = tls.Client(socket, c.options.TLS(host))
+	}
 	in := &reader{nc: nc}
 	in.Reader = bufio.NewReaderSize(in.source(), 32<<10)
+	_ = nc.SetDeadline(deadline) // fails only if closed, and then so does the next read
 	response, err := c.handshake(nc, in)
 	if err != nil {
-		c.noConnection(addr, err)
-		return err
+		return false, err
 	}
 	if response.Timeout <= 0 || response.SessionID == 0 {
 		c.over(expired, jute.StateExpired, jute.ErrSessionExpired)
-		return errEnded
+		return false, errEnded
 	}
+	if exchange != nil {
+		_ = nc.SetDeadline(time.Now().Add(c.attemptTimeout()))
+		if err := c.authenticate(in, exchange, token); err != nil {
+			return false, err
+		}
+	}
+	_ = nc.SetDeadline(time.Time{})
 	wake, granted := make(chan struct{}, 1), time.Duration(response.Timeout)*time.Millisecond
 	silence := granted * 2 / 3
 	in.timeout = silence
@@ -124,10 +141,10 @@ func (c *Client) connection(addr string) error {
 		c.write(nc, wake, quit, silence/2)
 	}()
 	err = c.read(in)
-	nc.Close()
+	socket.Close()
 	close(quit)
 	<-writerEnded
-	return c.detach(addr, err)
+	return true, c.detach(addr, err)
 }
 
 // handshake asks for the session.
@@ -148,9 +165,6 @@ func (c *Client) handshake(nc net.Conn, in *reader) (jute.ConnectResponse, error
 	request.Encode(&e)
 	e.EndFrame(start)
 	var response jute.ConnectResponse
-	if err := nc.SetDeadline(time.Now().Add(c.options.ConnectTimeout)); err != nil {
-		return response, err
-	}
 	if _, err := nc.Write(e.B); err != nil {
 		return response, err
 	}
@@ -163,7 +177,7 @@ func (c *Client) handshake(nc net.Conn, in *reader) (jute.ConnectResponse, error
 	if d.Err() != nil {
 		return response, fmt.Errorf("%w: no connect response", errProtocol)
 	}
-	return response, nc.SetDeadline(time.Time{})
+	return response, nil
 }
 
 // noConnection notes a try that failed.
@@ -277,7 +291,7 @@ func (c *Client) over(s state, event jute.KeeperState, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.wake = nil
-	c.mu.watches = newWatches()
+	c.mu.watches, c.mu.endErr = newWatches(), err
 	c.announce(event)
 	c.setStateLocked(s)
 	c.failAllLocked(err)
@@ -455,7 +469,10 @@ func (r *reader) frame(limit int) ([]byte, error) {
 		return nil, err
 	}
 	n := int32(binary.BigEndian.Uint32(prefix[:]))
-	if n < 0 || int(n) > limit {
+	if int(n) > limit {
+		return nil, fmt.Errorf("response of %d bytes exceeds the limit of %d; raise -Djute.maxbuffer in KAFKA_OPTS", n, limit)
+	}
+	if n < 0 {
 		return nil, fmt.Errorf("%w: a frame of %d bytes", errProtocol, n)
 	}
 	frame := make([]byte, n)

@@ -1,5 +1,5 @@
 // Package zookeeper is our client of ZooKeeper's protocol, for Apache
-// ZooKeeper 3.5 and later and for the embedded server.
+// ZooKeeper 3.4 and later and for the embedded server.
 //
 // It owns one session and, at any time, at most one connection, which it makes
 // again whenever it is lost. It refuses policy: it repeats no write, makes no
@@ -39,6 +39,8 @@
 //  9. Bytes from the server that are no frame, reply or event, or a reply out
 //     of order, end the connection with one log line. No length from the wire
 //     is allocated beyond MaxFrame.
+//  10. With SASL, a connection carries no other request before the exchange is
+//     complete.
 //
 // Paths given and returned are relative to the chroot.
 //

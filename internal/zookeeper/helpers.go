@@ -32,21 +32,28 @@ func (c *Client) CreateRecursive(ctx context.Context, path string, data []byte, 
 		return made, stat, err
 	}
 	above := withParents([]string{parent(path)})
-	ops := make([]Op, len(above), len(above)+1)
+	ops := make([]Op, len(above))
 	for i, p := range above {
 		ops[i] = CreateOp(p, nil, Persistent)
 	}
 	if err := ctx.Err(); err != nil {
 		return "", jute.Stat{}, err
 	}
-	calls := c.GoAll(append(ops, CreateOp(path, data, mode, acl...)))
-	for _, call := range calls[:len(above)] {
-		if _, err := call.Wait(ctx); err != nil && !errors.Is(err, jute.ErrNodeExists) {
+	for i, call := range c.GoAll(ops) {
+		// An ancestor that exists may be one that this session could not create.
+		if _, err := call.Wait(ctx); err != nil && !errors.Is(err, jute.ErrNodeExists) && !c.deniedButExists(ctx, above[i], err) {
 			return "", jute.Stat{}, err
 		}
 	}
-	r, err := calls[len(above)].Wait(ctx)
-	return r.Path, r.Stat, err
+	return c.Create(ctx, path, data, mode, acl...)
+}
+
+func (c *Client) deniedButExists(ctx context.Context, path string, createErr error) bool {
+	if !errors.Is(createErr, jute.ErrNoAuth) {
+		return false
+	}
+	_, exists, _ := c.Exists(ctx, path)
+	return exists
 }
 
 // EnsurePaths makes those of the nodes, and of the nodes above them, that are

@@ -38,9 +38,9 @@ type Op struct {
 }
 
 // CreateOp makes a node. Null data is nil, which differs from empty. Without
-// acl, Options.ACL decides. The result has Path and, outside a multi, Stat.
+// acl, Options.ACL decides. The result has Path only: ZooKeeper 3.4 lacks create2.
 func CreateOp(path string, data []byte, mode CreateMode, acl ...jute.ACL) Op {
-	return Op{code: jute.OpCreate2, path: path, data: data, mode: mode, acl: acl}
+	return Op{code: jute.OpCreate, path: path, data: data, mode: mode, acl: acl}
 }
 
 // DeleteOp deletes a node of this data version.
@@ -155,12 +155,12 @@ func (c *Client) encode(e *jute.Encoder, op *Op) (path string, err error) {
 	case op.code == jute.OpMulti, op.code == jute.OpMultiRead:
 		return "", c.encodeMulti(e, op)
 	}
-	sequential := op.code == jute.OpCreate2 && op.mode.Sequential()
+	sequential := op.code == jute.OpCreate && op.mode.Sequential()
 	if path, err = c.serverPath(op.path, sequential); err != nil {
 		return "", err
 	}
 	switch op.code {
-	case jute.OpCreate2:
+	case jute.OpCreate:
 		(&jute.CreateRequest{Path: path, Data: op.data, ACL: c.aclOf(op), Mode: op.mode}).Encode(e)
 	case jute.OpDelete:
 		(&jute.PathVersionRequest{Path: path, Version: op.version}).Encode(e)
@@ -200,8 +200,7 @@ func (c *Client) encodeMulti(e *jute.Encoder, multi *Op) error {
 		write := multi.code == jute.OpMulti
 		to := &request.Ops[i]
 		switch {
-		case write && op.code == jute.OpCreate2:
-			// create, which every server takes in a multi.
+		case write && op.code == jute.OpCreate:
 			*to = jute.MultiOp{Op: jute.OpCreate, Request: &jute.CreateRequest{Path: path, Data: op.data, ACL: c.aclOf(op), Mode: op.mode}}
 		case write && (op.code == jute.OpDelete || op.code == jute.OpCheck):
 			*to = jute.MultiOp{Op: op.code, Request: &jute.PathVersionRequest{Path: path, Version: op.version}}
@@ -229,10 +228,10 @@ func (c *Client) decode(call *Call, d *jute.Decoder) {
 	}
 	r := &call.result
 	switch call.code {
-	case jute.OpCreate2:
-		var m jute.Create2Response
+	case jute.OpCreate:
+		var m jute.CreateResponse
 		m.Decode(d)
-		r.Path, r.Stat = c.clientPath(m.Path), m.Stat
+		r.Path = c.clientPath(m.Path)
 	case jute.OpSetData, jute.OpExists, jute.OpSetACL:
 		r.Stat.Decode(d)
 	case jute.OpGetData:

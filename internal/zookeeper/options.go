@@ -2,6 +2,7 @@ package zookeeper
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -50,10 +51,20 @@ type Options struct {
 	// SessionTimeout is asked for; the server may grant another, see
 	// Client.SessionTimeout.
 	SessionTimeout time.Duration
-	// ConnectTimeout bounds one try of one server, handshake included.
+	// ConnectTimeout bounds one attempt on one address, handshake included. So
+	// does the session timeout divided by the number of addresses.
 	ConnectTimeout time.Duration
 	// Dial makes a connection to host:port; nil: TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
+	// Resolve looks up a server's addresses before each attempt. If it is nil,
+	// a custom Dial receives names unresolved, and the default one uses DNS.
+	Resolve func(ctx context.Context, host string) ([]string, error)
+	// TLS returns the configuration for a server; nil: plaintext.
+	TLS func(host string) *tls.Config
+	// SASL authenticates each connection; nil: none.
+	SASL SASL
+	// RequireSASL makes a server without SASL an error instead of a warning.
+	RequireSASL bool
 	// SessionID and Password re-attach a session of before. If it is gone,
 	// the client starts out expired.
 	SessionID int64
@@ -88,6 +99,9 @@ func (o *Options) fill() {
 	if o.ACL == nil {
 		world := jute.WorldACL()
 		o.ACL = func(string) []jute.ACL { return world }
+	}
+	if o.Dial == nil && o.Resolve == nil {
+		o.Resolve = net.DefaultResolver.LookupHost
 	}
 	if o.Dial == nil {
 		dialer := net.Dialer{}

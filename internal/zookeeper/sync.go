@@ -16,10 +16,15 @@ func (c *Client) Do(ctx context.Context, op Op) (*Result, error) {
 }
 
 // Create makes a node and returns its path, with the counter if it is
-// sequential. See CreateOp.
+// sequential. See CreateOp. The Stat comes from a second request; it is zero if
+// that fails, and for a sequential node.
 func (c *Client) Create(ctx context.Context, path string, data []byte, mode CreateMode, acl ...jute.ACL) (string, jute.Stat, error) {
 	r, err := c.Do(ctx, CreateOp(path, data, mode, acl...))
-	return r.Path, r.Stat, err
+	if err != nil || mode.Sequential() {
+		return r.Path, jute.Stat{}, err
+	}
+	stat, _, _ := c.Exists(ctx, r.Path)
+	return r.Path, stat, nil
 }
 
 // Delete deletes a node of this data version.
