@@ -10,8 +10,10 @@ import (
 	"runtime/debug"
 	"time"
 
+	"barnabas/internal/config"
 	"barnabas/internal/keeper"
-	"barnabas/internal/keystore"
+	"barnabas/internal/properties"
+	"barnabas/internal/security/zkauth"
 
 	"github.com/spf13/cobra"
 )
@@ -19,7 +21,7 @@ import (
 // zookeeperFlags are the flags of "barnabas zookeeper". Those that a zoo.cfg or
 // a system property of ZooKeeper has say its name.
 type zookeeperFlags struct {
-	listen, dir                           string
+	listen, dir, securityConfig           string
 	sslListen, sslKeyStore, sslTrustStore string
 	options                               keeper.Options
 	ttl                                   bool
@@ -30,31 +32,33 @@ func zookeeperCommand() *cobra.Command {
 	var f zookeeperFlags
 	cmd := &cobra.Command{
 		Use:   "zookeeper",
-		Short: "Serve the embedded ZooKeeper alone",
-		Long: `Serve the embedded ZooKeeper alone, for Kafka brokers and their tools.
-One server, no ensemble: what it has answered is on disk. Its files are Apache
-ZooKeeper's: see "export" and "import".`,
+		Short: "Run a standalone ZooKeeper server",
+		Long: `Run a standalone ZooKeeper server, for Kafka brokers and their tools.
+Every write is fsynced before it is acknowledged. The files have Apache
+ZooKeeper's format: see "export" and "import". SASL users come from the
+section Server of the JAAS file named in KAFKA_OPTS.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error { return f.run() },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.listen, "listen", "127.0.0.1:2181", "host:port to serve at (clientPort, clientPortAddress); empty for none")
-	flags.StringVar(&f.dir, "dir", "barnabas-data/keeper", "folder of its data (dataDir)")
-	flags.IntVar(&f.options.MaxClientConnections, "max-client-connections", 0, "connections of one address at a time; 0 is no limit (maxClientCnxns)")
-	flags.DurationVar(&f.options.TickTime, "tick-time", 2*time.Second, "sessions expire on ticks (tickTime)")
+	flags.StringVar(&f.listen, "listen", "127.0.0.1:2181", "host:port to listen on (clientPort, clientPortAddress); empty for none")
+	flags.StringVar(&f.dir, "dir", "barnabas-data/keeper", "data directory (dataDir)")
+	flags.IntVar(&f.options.MaxClientConnections, "max-client-connections", 0, "maximum connections per client address; 0 is no limit (maxClientCnxns)")
+	flags.DurationVar(&f.options.TickTime, "tick-time", 2*time.Second, "base unit of session timeouts (tickTime)")
 	flags.DurationVar(&f.options.MinSessionTimeout, "min-session-timeout", 0, "0 is 2 ticks (minSessionTimeout)")
 	flags.DurationVar(&f.options.MaxSessionTimeout, "max-session-timeout", 0, "0 is 20 ticks (maxSessionTimeout)")
-	flags.IntVar(&f.options.MaxBuffer, "max-buffer", 4<<20, "bytes of the largest request (jute.maxbuffer)")
-	flags.StringSliceVar(&f.options.Words, "words", []string{"ruok", "srvr", "mntr", "isro"}, "four-letter words that are served, * for all (4lw.commands.whitelist)")
-	flags.StringVar(&f.options.SuperDigest, "super-digest", "", "user:hash of who may do everything (DigestAuthenticationProvider.superDigest)")
-	flags.BoolVar(&f.options.EnforceQuota, "enforce-quota", false, "refuse what breaks a quota's hard limit (enforceQuota)")
-	flags.BoolVar(&f.ttl, "ttl-nodes", true, "let nodes have a time to live (extendedTypesEnabled)")
-	flags.DurationVar(&f.options.ContainerInterval, "container-interval", time.Minute, "between two looks for empty containers (znode.container.checkIntervalMs)")
-	flags.IntVar(&f.options.ContainersPerMinute, "containers-per-minute", 10_000, "deletions of containers at most (znode.container.maxPerMinute)")
-	flags.DurationVar(&f.options.ContainerNeverUsed, "container-never-used", 0, "a container that never had a child goes after this; 0 is never (znode.container.maxNeverUsedIntervalMs)")
-	flags.StringVar(&f.sslListen, "ssl-listen", "", "host:port to serve TLS at (secureClientPort)")
-	flags.StringVar(&f.sslKeyStore, "ssl-keystore-location", "", "PEM file of the server's private key and certificates (ssl.keyStore.location)")
-	flags.StringVar(&f.sslTrustStore, "ssl-truststore-location", "", "PEM file of the certificates that vouch for clients', which must show one; empty asks for none (ssl.trustStore.location)")
+	flags.IntVar(&f.options.MaxBuffer, "max-buffer", 0, "maximum request size in bytes; 0 is -Djute.maxbuffer of KAFKA_OPTS, or 4 MiB")
+	flags.StringSliceVar(&f.options.Words, "words", []string{"ruok", "srvr", "mntr", "isro"}, "four-letter words to allow, * for all (4lw.commands.whitelist)")
+	flags.StringVar(&f.options.SuperDigest, "super-digest", "", "user:hash of the superuser (DigestAuthenticationProvider.superDigest)")
+	flags.BoolVar(&f.options.EnforceQuota, "enforce-quota", false, "reject writes that exceed a quota's hard limit (enforceQuota)")
+	flags.BoolVar(&f.ttl, "ttl-nodes", true, "allow TTL nodes (extendedTypesEnabled)")
+	flags.DurationVar(&f.options.ContainerInterval, "container-interval", time.Minute, "interval between checks for empty containers (znode.container.checkIntervalMs)")
+	flags.IntVar(&f.options.ContainersPerMinute, "containers-per-minute", 10_000, "maximum container deletions per minute (znode.container.maxPerMinute)")
+	flags.DurationVar(&f.options.ContainerNeverUsed, "container-never-used", 0, "delete a container that never had a child after this time; 0 is never (znode.container.maxNeverUsedIntervalMs)")
+	flags.StringVar(&f.sslListen, "ssl-listen", "", "host:port to listen on for TLS (secureClientPort)")
+	flags.StringVar(&f.sslKeyStore, "ssl-keystore-location", "", "key store: JKS, PKCS12 or PEM (ssl.keyStore.location)")
+	flags.StringVar(&f.sslTrustStore, "ssl-truststore-location", "", "trust store; if set, clients must present a certificate (ssl.trustStore.location)")
+	flags.StringVar(&f.securityConfig, "security-config", "", "zookeeper.properties to read store passwords and authentication settings from")
 	f.logs.add(cmd)
 	cmd.AddCommand(exportCommand(), importCommand())
 	return cmd
@@ -67,9 +71,18 @@ func (f *zookeeperFlags) run() error {
 		return err
 	}
 	slog.SetDefault(logger)
+	system := zkauth.ServerProperties{JVM: config.JVMOptionsFromEnv()}
+	if f.securityConfig != "" {
+		if system.File, err = properties.Load(f.securityConfig); err != nil {
+			return fmt.Errorf("--security-config: %w", err)
+		}
+	}
+	if err := zkauth.ConfigureServer(system, &f.options); err != nil {
+		return err
+	}
 	var secure *tls.Config
 	if f.sslListen != "" {
-		if secure, err = keystore.Files(f.sslKeyStore, f.sslTrustStore).Server(); err != nil {
+		if secure, err = zkauth.ServerTLS(system, f.sslKeyStore, f.sslTrustStore); err != nil {
 			return fmt.Errorf("--ssl-listen: %w", err)
 		}
 	}
@@ -128,16 +141,17 @@ func exportCommand() *cobra.Command {
 		Use:   "export",
 		Short: "Write the data of the embedded ZooKeeper for Apache ZooKeeper",
 		Long: `Write the data of the embedded ZooKeeper, which must be stopped, as a snapshot
-for Apache ZooKeeper 3.5 to 3.9: the same tree, Stats, ACLs and zxids. Sessions
-of the moment expire there, and their ephemeral nodes go.`,
+for Apache ZooKeeper 3.5 to 3.9: the same tree, Stats, ACLs and zxids. Open
+sessions expire there, with their ephemeral nodes. Copy the export to every
+server of an ensemble before starting any of them.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			m, err := keeper.Export(dir, to)
 			return moved(m, err)
 		},
 	}
-	cmd.Flags().StringVar(&dir, "dir", "barnabas-data/keeper", "folder of the embedded ZooKeeper's data (keeper.dir)")
-	cmd.Flags().StringVar(&to, "to", "", "dataDir of Apache ZooKeeper, without data")
+	cmd.Flags().StringVar(&dir, "dir", "barnabas-data/keeper", "directory of the embedded ZooKeeper's data (keeper.dir)")
+	cmd.Flags().StringVar(&to, "to", "", "dataDir of Apache ZooKeeper; must hold no data")
 	_ = cmd.MarkFlagRequired("to")
 	return cmd
 }
@@ -148,8 +162,8 @@ func importCommand() *cobra.Command {
 		Use:   "import",
 		Short: "Take over the data of Apache ZooKeeper",
 		Long: `Take over the data of one server of Apache ZooKeeper 3.4 to 3.9, stopped: its
-newest snapshot and its transaction logs. Sessions of the moment expire, and
-their ephemeral nodes go.`,
+newest snapshot and its transaction logs. Open sessions expire, with their
+ephemeral nodes.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			m, err := keeper.Import(from, logs, dir)
@@ -157,8 +171,8 @@ their ephemeral nodes go.`,
 		},
 	}
 	cmd.Flags().StringVar(&from, "from", "", "ZooKeeper's dataDir")
-	cmd.Flags().StringVar(&logs, "from-logs", "", "ZooKeeper's dataLogDir, if it is another folder")
-	cmd.Flags().StringVar(&dir, "dir", "barnabas-data/keeper", "folder for the embedded ZooKeeper's data (keeper.dir), without data")
+	cmd.Flags().StringVar(&logs, "from-logs", "", "ZooKeeper's dataLogDir, if it is another directory")
+	cmd.Flags().StringVar(&dir, "dir", "barnabas-data/keeper", "directory for the embedded ZooKeeper's data (keeper.dir); must hold no data")
 	_ = cmd.MarkFlagRequired("from")
 	return cmd
 }

@@ -10,7 +10,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/keeper"
-	"barnabas/internal/keystore"
+	"barnabas/internal/security/zkauth"
 )
 
 // openKeeper starts the embedded ZooKeeper when no ensemble is configured.
@@ -20,7 +20,13 @@ func (b *Broker) openKeeper(context.Context) error {
 		return nil
 	}
 	dir := c.String("keeper.dir")
-	k, err := keeper.Open(keeper.Options{Dir: dir, FS: b.fs, Logger: b.log.With("part", "keeper"), MaxConnections: b.descriptors.keeper, MaxSessionTimeout: max(40*time.Second, sessionTimeout(c))})
+	o, secure, err := zkauth.Embedded(c)
+	if err != nil {
+		return err
+	}
+	o.Dir, o.FS, o.Logger = dir, b.fs, b.log.With("part", "keeper")
+	o.MaxConnections, o.MaxSessionTimeout = b.descriptors.keeper, max(40*time.Second, sessionTimeout(c))
+	k, err := keeper.Open(o)
 	if err != nil {
 		return fmt.Errorf("keeper.dir %s: %w", absolute(dir), err)
 	}
@@ -32,13 +38,12 @@ func (b *Broker) openKeeper(context.Context) error {
 			return fmt.Errorf("keeper.listen=%s: %w; choose another port, or none (keeper.listen=) to keep the embedded ZooKeeper inside the process", listen, err)
 		}
 		b.info.Keeper = socket.Addr().String()
+		if zkauth.BypassesAuthorizer(c, o) {
+			b.log.Warn("embedded ZooKeeper accepts unauthenticated clients, which the authorizer does not restrict", "address", b.info.Keeper)
+		}
 		b.serveKeeper(socket, nil)
 	}
 	if listen := c.String("keeper.ssl.listen"); listen != "" {
-		secure, err := keystore.Files(c.String("keeper.ssl.keystore.location"), c.String("keeper.ssl.truststore.location")).Server()
-		if err != nil {
-			return fmt.Errorf("keeper.ssl.keystore.location, keeper.ssl.truststore.location: %w", err)
-		}
 		socket, err := b.listen("tcp", listen)
 		if err != nil {
 			return fmt.Errorf("keeper.ssl.listen=%s: %w", listen, err)

@@ -1,44 +1,48 @@
 package broker
 
 import (
+	"cmp"
 	"context"
-	"crypto/tls"
-	"errors"
+	"fmt"
 	"net"
 
 	"barnabas/internal/config"
-	"barnabas/internal/keystore"
 	"barnabas/internal/security"
+	"barnabas/internal/security/zkauth"
 	"barnabas/internal/zookeeper"
 )
 
-// zkOptions describes the connection to the ensemble or the embedded server.
-func (b *Broker) zkOptions(c *config.Broker) (zookeeper.Options, error) {
-	o := zookeeper.Options{SessionTimeout: sessionTimeout(c), Logger: b.log.With("part", "zookeeper")}
-	if c.Bool("zookeeper.set.acl") { // Kafka too rejects it without an identity
-		return o, errors.New("zookeeper.set.acl=true needs SASL or TLS towards ZooKeeper, which is not supported yet; set it to false")
+// ZooKeeperOptions returns the options of a session with the ensemble, without
+// network access. With the embedded server it only checks the security settings.
+func ZooKeeperOptions(c *config.Broker) (zookeeper.Options, error) {
+	o := zookeeper.Options{Connect: c.String("zookeeper.connect"), SessionTimeout: sessionTimeout(c), Resolve: net.DefaultResolver.LookupHost}
+	if c.EmbeddedKeeper() {
+		_, _, err := zkauth.Embedded(c)
+		return o, err
 	}
-	if b.keeper != nil {
-		// The name is for the log; Dial ignores it.
-		if o.Connect = b.info.Keeper; o.Connect == "" {
-			o.Connect = "embedded:0" // it listens nowhere
-		}
-		o.Dial = func(ctx context.Context, _ string) (net.Conn, error) { return b.keeper.Dial(ctx) }
-		return o, nil
-	}
-	o.Connect = c.String("zookeeper.connect")
 	secure, err := security.ZooKeeperTLS(c)
-	o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-		conn, err := b.dial(ctx, "tcp", addr)
-		if err != nil || secure == nil {
-			return conn, err
-		}
-		host, _, _ := net.SplitHostPort(addr) // the dial has parsed it
-		client := tls.Client(conn, keystore.ForHost(secure, host))
-		if err := client.HandshakeContext(ctx); err != nil {
-			return nil, errors.Join(err, conn.Close())
-		}
-		return client, nil
+	if err != nil {
+		return o, err
 	}
+	client := zkauth.Client{JVM: c.JVM(), TLS: secure}
+	if err := client.Apply(&o); err != nil || !c.Bool("zookeeper.set.acl") {
+		return o, err
+	}
+	if err := client.Secure(&o); err != nil {
+		return o, fmt.Errorf("zookeeper.set.acl=true: %w", err)
+	}
+	return o, nil
+}
+
+// zkOptions describes the connection to the ensemble or the embedded server.
+func (b *Broker) zkOptions(c *config.Broker) (o zookeeper.Options, err error) {
+	if b.keeper != nil {
+		o = zookeeper.Options{Connect: cmp.Or(b.info.Keeper, "embedded:0"), SessionTimeout: sessionTimeout(c)} // Connect is only logged
+		err = zkauth.ConnectEmbedded(c, b.keeper, &o)
+	} else {
+		o, err = ZooKeeperOptions(c)
+		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return b.dial(ctx, "tcp", addr) }
+	}
+	o.Logger = b.log.With("part", "zookeeper")
 	return o, err
 }

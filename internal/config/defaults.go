@@ -53,6 +53,9 @@ func defaultsFor(set map[string]string) map[string]string {
 	}
 	if trim(set["zookeeper.connect"]) == "" {
 		maps.Copy(m, embeddedDefaults)
+		if trim(set["authorizer.class.name"]) != "" {
+			m["keeper.listen"] = "" // whoever can write znodes can grant themselves access
+		}
 		if _, ok := set["log.dir"]; ok {
 			delete(m, "log.dirs") // else it would hide the one that is set
 		}

@@ -15,7 +15,7 @@ import (
 // node has.
 
 // fixACL returns the ACL that a create or setACL stores: without duplicates,
-// "auth" replaced by the digest identities of the connection
+// "auth" replaced by the authenticated identities of the connection
 // (PrepRequestProcessor.fixupACL).
 func fixACL(acl []jute.ACL, auth []jute.ID) ([]jute.ACL, jute.Error) {
 	var fixed []jute.ACL
@@ -32,7 +32,7 @@ func fixACL(acl []jute.ACL, auth []jute.ID) ([]jute.ACL, jute.Error) {
 		case "auth":
 			before := len(fixed)
 			for _, id := range auth {
-				if id.Scheme == "digest" { // an address alone does not authenticate
+				if id.Scheme != "ip" && id != superID { // an address alone does not authenticate
 					fixed = append(fixed, jute.ACL{Perms: a.Perms, ID: id})
 				}
 			}
@@ -41,6 +41,11 @@ func fixACL(acl []jute.ACL, auth []jute.ID) ([]jute.ACL, jute.Error) {
 			}
 		case "digest":
 			if !validDigest(a.ID.ID) {
+				return nil, jute.ErrInvalidACL
+			}
+			fixed = append(fixed, a)
+		case "sasl", "x509":
+			if a.ID.Scheme == "x509" && !strings.Contains(a.ID.ID, "=") { // no distinguished name
 				return nil, jute.ErrInvalidACL
 			}
 			fixed = append(fixed, a)
@@ -66,6 +71,9 @@ func fixACL(acl []jute.ACL, auth []jute.ID) ([]jute.ACL, jute.Error) {
 // (DigestAuthenticationProvider.superDigest): nothing is refused to it.
 var superID = jute.ID{Scheme: "super"}
 
+// saslSuperID matches every sasl entry, as in ZooKeeper.
+var saslSuperID = jute.ID{Scheme: "sasl", ID: "super"}
+
 // allowed says whether one of the identities has one of the permissions
 // (ZooKeeperServer.checkACL).
 func allowed(acl []jute.ACL, perm int32, auth []jute.ID) bool {
@@ -83,7 +91,7 @@ func allowed(acl []jute.ACL, perm int32, auth []jute.ID) bool {
 			if id.Scheme != a.ID.Scheme {
 				continue
 			}
-			if id.Scheme == "digest" && id.ID == a.ID.ID || id.Scheme == "ip" && matchIP(id.ID, a.ID.ID) {
+			if id == a.ID || id == saslSuperID || id.Scheme == "ip" && matchIP(id.ID, a.ID.ID) {
 				return true
 			}
 		}

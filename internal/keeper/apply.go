@@ -178,7 +178,7 @@ func (c *core) read(r *request) (jute.Record, jute.Error) {
 			if !ok {
 				return nil, jute.ErrMarshallingError
 			}
-			body, err := c.readNode(r.client, op.Op, w)
+			body, err := c.readNode(r.client, op.Op, &jute.PathWatchRequest{Path: w.Path}) // the watch flag is ignored
 			res := jute.MultiResult{Op: op.Op}
 			switch body := body.(type) {
 			case *jute.GetDataResponse:

@@ -3,6 +3,7 @@ package keeper
 import (
 	"bufio"
 	"bytes"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"barnabas/internal/jute"
+	"barnabas/internal/keystore"
 )
 
 // firstChunk is what a frame gets before its bytes arrive.
@@ -53,6 +55,7 @@ func (c *conn) begin() {
 		c.s.detach(c)
 		return
 	}
+	c.identifyCertificate(nc)
 	first := func() {
 		c.s.step(func(core *core, now time.Time) { core.connect(c.client, hello, now) })
 		notify(c.s.timer)
@@ -83,6 +86,9 @@ func (c *conn) hello(nc net.Conn) (*jute.ConnectRequest, error) {
 			}
 		}
 		_, err := io.WriteString(nc, c.s.word(word, int64(binary.BigEndian.Uint64(argument[:]))))
+		if err == nil {
+			c.linger(nc)
+		}
 		return nil, err
 	}
 	frame, err := c.readBody(nc, nil, length)
@@ -95,6 +101,29 @@ func (c *conn) hello(nc net.Conn) (*jute.ConnectRequest, error) {
 	}
 	_ = nc.SetReadDeadline(time.Time{})
 	return r, nil
+}
+
+// identifyCertificate adds the x509 identity of a verified client certificate.
+func (c *conn) identifyCertificate(nc net.Conn) {
+	secure, ok := nc.(*tls.Conn)
+	if !ok {
+		return
+	}
+	if chains := secure.ConnectionState().VerifiedChains; len(chains) > 0 {
+		id := jute.ID{Scheme: "x509", ID: keystore.SubjectName(chains[0][0])}
+		c.s.step(func(core *core, _ time.Time) { core.identify(c.client, id) })
+	}
+}
+
+// linger ends the output and discards input, such as the newline after a word,
+// until the client closes. Closing a socket with unread input resets the
+// connection and drops the part of the response that is still in flight.
+func (c *conn) linger(nc net.Conn) {
+	c.s.step(func(core *core, _ time.Time) { core.disconnected(c.client) })
+	if half, ok := nc.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
+		_ = nc.SetReadDeadline(time.Now().Add(time.Second))
+		_, _ = io.CopyN(io.Discard, nc, firstChunk)
+	}
 }
 
 // startLocked starts the goroutines. in is what has come and is not read yet.

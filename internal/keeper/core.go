@@ -25,6 +25,8 @@ type core struct {
 	extended               bool   // TTL nodes may be made
 	hardQuotas             bool   // quotas' hard limits are enforced
 	containers             containerPolicy
+	auth                   Authentication
+	nonceKey               []byte // random for each run
 
 	tree     *tree
 	lastZxid int64 // of the last transaction that shows
@@ -38,6 +40,8 @@ type core struct {
 	saved   bool        // the store knows the epoch of zxid
 	failed  bool        // a commit failed in a way that leaves open what is on the disk: no more writes
 	notes   []note      // to be logged
+
+	authFailures []authFailure // to be logged
 
 	sessions    map[int64]*session
 	self        *session // asks for what the server itself does
@@ -69,6 +73,8 @@ type client struct {
 	session *session
 	timeout time.Duration // granted to this connection
 	auth    []jute.ID
+	nonce   string // of the SASL challenge that was sent
+	owner   bool   // see Server.DialAsOwner
 	watches [watchKinds]map[string]struct{}
 	old     bool // a client that knows no read-only flag
 
@@ -104,11 +110,12 @@ type undoEntry struct {
 }
 
 // newCore makes a core of what a store holds. seed is 32 random bytes, used
-// when the store is empty.
+// for SASL nonces, and as the secret when the store is empty.
 func newCore(img image, seed []byte, o Options, now time.Time) *core {
 	c := &core{
 		tick: o.TickTime, minTimeout: o.MinSessionTimeout, maxTimeout: o.MaxSessionTimeout,
 		super: o.SuperDigest, extended: !o.NoTTLNodes, hardQuotas: o.EnforceQuota, containers: o.containers(),
+		auth: o.Auth, nonceKey: seed,
 		secret: img.secret, tree: img.tree, overlay: map[string]pendingNode{}, self: &session{},
 		sessions: map[int64]*session{}, expiry: newExpiryQueue(min(o.TickTime, expiryStep)), clients: map[*client]struct{}{},
 	}

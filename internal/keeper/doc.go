@@ -4,7 +4,7 @@
 //
 // It owns the tree of nodes, the sessions, the watches, the quotas, the store
 // and the connections of its clients. It refuses to be an ensemble (reconfig),
-// SASL, and a client's deleteContainer, which ZooKeeper takes from anybody. It
+// Kerberos, and a client's deleteContainer, which ZooKeeper takes from anybody. It
 // knows nothing of Kafka.
 //
 // # Parts

@@ -77,10 +77,14 @@ func (c *core) request(cl *client, in incoming, now time.Time) {
 		c.expiry.touch(s, now, cl.timeout)
 	}
 	r := &request{client: cl, session: s, xid: in.Xid, op: in.Op, body: in.body, bad: in.bad, late: s.closing, at: now, size: in.size}
+	if !c.admit(r) {
+		return
+	}
 	switch in.Op {
 	case jute.OpAuth:
 		c.authenticate(r)
-		return
+	case jute.OpSASL:
+		c.sasl(r)
 	case jute.OpCreate, jute.OpCreate2, jute.OpDelete, jute.OpSetData, jute.OpSetACL, jute.OpCheck,
 		jute.OpMulti, jute.OpCloseSession, jute.OpSync, jute.OpCreateContainer, jute.OpCreateTTL, jute.OpReconfig:
 		c.take(r)
@@ -94,34 +98,6 @@ func (c *core) request(cl *client, in incoming, now time.Time) {
 		c.send(cl, &jute.ReplyHeader{Xid: in.Xid, Err: jute.ErrUnimplemented})
 		c.close(cl)
 	}
-}
-
-// authenticate answers an AuthPacket at once: it changes what later requests
-// may do (ZooKeeperServer.processPacket).
-func (c *core) authenticate(r *request) {
-	a, ok := r.body.(*jute.AuthPacket)
-	if !ok || r.bad {
-		c.close(r.client)
-		return
-	}
-	var id jute.ID
-	switch a.Scheme {
-	case "digest":
-		if id = digestID(a.Auth); c.super != "" && id.ID == c.super && !slices.Contains(r.client.auth, superID) {
-			r.client.auth = append(r.client.auth, superID)
-		}
-	case "ip":
-		id = r.client.auth[0] // known since it connected
-	default:
-		c.stats.authFailed++
-		c.send(r.client, &jute.ReplyHeader{Xid: r.xid, Err: jute.ErrAuthFailed})
-		c.close(r.client)
-		return
-	}
-	if !slices.Contains(r.client.auth, id) {
-		r.client.auth = append(r.client.auth, id)
-	}
-	c.send(r.client, &jute.ReplyHeader{Xid: r.xid})
 }
 
 // enqueue puts a request in its session's order. t is nil for a read.

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/jute"
 	"barnabas/internal/vfs"
 )
 
@@ -36,6 +37,7 @@ type Options struct {
 	ContainerInterval    time.Duration // between two looks for containers to delete (znode.container.checkIntervalMs); 1 min
 	ContainersPerMinute  int           // deletions at most (znode.container.maxPerMinute); 10,000
 	ContainerNeverUsed   time.Duration // a container that never had a child goes after this (znode.container.maxNeverUsedIntervalMs); 0: never
+	Auth                 Authentication
 	Logger               *slog.Logger
 	FS                   vfs.FS // holds Dir; vfs.OS
 
@@ -195,7 +197,7 @@ func (s *Server) serve(l net.Listener, secure bool) error {
 			}
 			continue
 		}
-		if err := s.attach(nc); err != nil {
+		if err := s.attach(nc, ""); err != nil {
 			s.o.Logger.Warn("keeper: connection refused", "from", nc.RemoteAddr(), "err", err)
 			_ = nc.Close()
 		}
@@ -203,19 +205,23 @@ func (s *Server) serve(l net.Listener, secure bool) error {
 }
 
 // Dial returns a connection to the server inside this process.
-func (s *Server) Dial(ctx context.Context) (net.Conn, error) {
+func (s *Server) Dial(ctx context.Context) (net.Conn, error) { return s.DialAsOwner(ctx, "") }
+
+// DialAsOwner is Dial for the program that embeds the server. The connection has
+// the SASL identity owner and bypasses all ACLs. An empty owner has no privilege.
+func (s *Server) DialAsOwner(ctx context.Context, owner string) (net.Conn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	near, far := net.Pipe()
-	if err := s.attach(far); err != nil {
+	if err := s.attach(far, owner); err != nil {
 		return nil, errors.Join(err, near.Close(), far.Close())
 	}
 	return near, nil
 }
 
 // attach makes a connection of nc and starts it.
-func (s *Server) attach(nc net.Conn) error {
+func (s *Server) attach(nc net.Conn, owner string) error {
 	addr, peer := "127.0.0.1", "127.0.0.1:0" // inside the process
 	outside, _ := nc.RemoteAddr().(*net.TCPAddr)
 	if outside != nil {
@@ -244,6 +250,9 @@ func (s *Server) attach(nc net.Conn) error {
 		}
 	}
 	c.client = s.mu.core.connected(addr, peer, time.Now())
+	if c.client.owner = owner != ""; c.client.owner {
+		c.client.auth = append(c.client.auth, superID, jute.ID{Scheme: "sasl", ID: owner})
+	}
 	s.mu.conns[c] = struct{}{}
 	s.mu.byClient[c.client] = c
 	s.wg.Go(c.begin)
@@ -295,6 +304,10 @@ func (s *Server) decide(f func(*core, time.Time), out *outputs) {
 		s.o.Logger.Warn(n.text, "path", n.path, "what", n.what, "would be", n.have, "limit", n.limit, "refused", n.hard)
 	}
 	c.notes = c.notes[:0]
+	for _, f := range c.authFailures {
+		s.o.Logger.Warn("ZooKeeper client failed to authenticate", "client", f.client, "user", f.user, "err", f.err)
+	}
+	c.authFailures = nil
 	if len(c.pending) > 0 && c.flying == nil {
 		notify(s.work)
 	}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"barnabas/internal/jute"
@@ -31,13 +32,14 @@ var words = map[string]func(wordInput) string{
 
 // wordInput is what a word may tell of.
 type wordInput struct {
-	c               *core
-	o               Options
-	now             time.Time
-	up              time.Duration
-	port, secure    int // of the first listener of each kind; 0, and -1 as ZooKeeper has it, if there is none
-	snapshots, logs int64
-	mask            int64 // the argument of stmk
+	c                   *core
+	o                   Options
+	now                 time.Time
+	up                  time.Duration
+	port, secure        int // of the first listener of each kind; 0, and -1 as ZooKeeper has it, if there is none
+	snapshots, logs     int64
+	openFiles, maxFiles uint64
+	mask                int64 // the argument of stmk
 }
 
 // defaultWords may be asked when Options.Words is nil. srvr may be always.
@@ -59,6 +61,9 @@ func (s *Server) word(word string, argument int64) string {
 		return word + " is not executed because it is not in the whitelist.\n"
 	}
 	in := wordInput{o: s.o, mask: argument, secure: -1}
+	if word == "mntr" {
+		in.openFiles, in.maxFiles = fileDescriptors()
+	}
 	if word == "conf" || word == "dirs" {
 		in.snapshots, in.logs = s.store.size()
 	}
@@ -300,6 +305,8 @@ func mntr(in wordInput) string {
 		{"auth_failed_count", c.stats.authFailed},
 		{"min_latency", c.stats.minTime.Milliseconds()},
 		{"approximate_data_size", c.tree.bytes},
+		{"open_file_descriptor_count", in.openFiles},
+		{"max_file_descriptor_count", in.maxFiles},
 		{"local_sessions", 0},
 		{"uptime", in.up.Milliseconds()},
 		{"max_latency", c.stats.maxTime.Milliseconds()},
@@ -309,6 +316,18 @@ func mntr(in wordInput) string {
 		fmt.Fprintf(&b, "zk_%s\t%v\n", v.name, v.value)
 	}
 	return b.String()
+}
+
+// fileDescriptors returns the process's count and limit, each 0 if unknown.
+func fileDescriptors() (open, limit uint64) {
+	var rlimit syscall.Rlimit
+	_ = syscall.Getrlimit(syscall.RLIMIT_NOFILE, &rlimit)
+	if dir, err := os.Open("/dev/fd"); err == nil {
+		defer dir.Close()
+		names, _ := dir.Readdirnames(0)
+		open = uint64(max(0, len(names)-1)) // without dir itself
+	}
+	return open, uint64(rlimit.Cur)
 }
 
 // decimal prints as ZooKeeper does: one to four digits after the point.

@@ -52,7 +52,7 @@ func runOffsetChecker(c *cli.Call) error {
 	if err := c.Args.Require("group"); err != nil {
 		return err
 	}
-	zk, err := zookeeper.New(zookeeper.Options{Connect: c.Args.Text("zookeeper")})
+	zk, err := cli.NewZooKeeper(c.Args.Text("zookeeper"))
 	if err != nil {
 		return err
 	}

@@ -1,37 +1,47 @@
 package cli
 
 import (
-	"context"
-	"crypto/tls"
 	"fmt"
-	"net"
 	"strings"
 
+	"barnabas/internal/config"
+	"barnabas/internal/security/zkauth"
 	"barnabas/internal/zookeeper"
 )
 
-// ZooKeeperOptions are those for a connect string and a file with Kafka's
-// zookeeper.ssl.* properties, "" for none. Stores are PEM.
+// ZooKeeperOptions is ZooKeeperOptionsFrom with a properties file, "" for none.
 func ZooKeeperOptions(connect, file string) (zookeeper.Options, error) {
-	o := zookeeper.Options{Connect: connect}
 	props, err := ReadProperties(file)
-	if err != nil || props["zookeeper.ssl.client.enable"] != "true" {
+	if err != nil {
+		return zookeeper.Options{}, err
+	}
+	return ZooKeeperOptionsFrom(connect, props)
+}
+
+// ZooKeeperOptionsFrom combines Kafka's zookeeper.* properties with KAFKA_OPTS. As
+// with Kafka's tools, a client that authenticates creates znodes with secure
+// ACLs, unless zookeeper.set.acl is false.
+func ZooKeeperOptionsFrom(connect string, props map[string]string) (zookeeper.Options, error) {
+	o := zookeeper.Options{Connect: connect}
+	secure, err := securityClient(props).ZooKeeperTLS()
+	if err != nil {
 		return o, err
 	}
-	plain := map[string]string{}
-	for name, value := range props {
-		plain[strings.TrimPrefix(name, "zookeeper.")] = value
+	client, setACL := zkauth.Client{JVM: config.JVMOptionsFromEnv(), TLS: secure}, props["zookeeper.set.acl"]
+	if err := client.Apply(&o); err != nil || strings.EqualFold(setACL, "false") {
+		return o, err
 	}
-	for _, name := range []string{"ssl.crl.enable", "ssl.ocsp.enable"} {
-		if plain[name] == "true" {
-			return o, fmt.Errorf("zookeeper.%s: revoked certificates are not looked up", name)
-		}
+	if err := client.Secure(&o); err != nil && setACL != "" {
+		return o, fmt.Errorf("zookeeper.set.acl=%s: %w", setACL, err)
 	}
-	secure, err := tlsConfig(plain)
-	if err == nil {
-		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			return (&tls.Dialer{Config: secure}).DialContext(ctx, "tcp", addr)
-		}
+	return o, nil
+}
+
+// NewZooKeeper returns a client that is configured by KAFKA_OPTS alone.
+func NewZooKeeper(connect string) (*zookeeper.Client, error) {
+	o, err := ZooKeeperOptionsFrom(connect, map[string]string{"zookeeper.set.acl": "false"})
+	if err != nil {
+		return nil, err
 	}
-	return o, err
+	return zookeeper.New(o)
 }

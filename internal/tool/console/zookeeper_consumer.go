@@ -76,7 +76,7 @@ func oldOffsets(c *cli.Call, props map[string]string) error {
 	if !deleting && !c.Args.Has("from-beginning") {
 		return nil
 	}
-	zk, err := zookeeper.New(zookeeper.Options{Connect: props["zookeeper.connect"]})
+	zk, err := cli.NewZooKeeper(props["zookeeper.connect"])
 	if err != nil {
 		return err
 	}

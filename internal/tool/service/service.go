@@ -139,7 +139,7 @@ func startZooKeeper(c *cli.Call) error {
 	if len(ignored) > 0 {
 		fmt.Fprintln(c.Err, "These settings have no effect:", strings.Join(ignored, ", "))
 	}
-	return zookeeperServer.serve(c, identity{}, slices.Concat([]string{"zookeeper"}, flags, args[1:]))
+	return zookeeperServer.serve(c, identity{}, slices.Concat([]string{"zookeeper", "--security-config", args[0]}, flags, args[1:]))
 }
 
 func (s server) serve(c *cli.Call, id identity, args []string) error {

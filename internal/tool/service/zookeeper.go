@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"barnabas/internal/config"
+	"barnabas/internal/security/zkauth"
 	"barnabas/internal/tool/cli"
 )
 
@@ -36,10 +37,7 @@ var zookeeperSettings = map[string]struct{ flag, unit string }{
 
 // restrictions are the settings that limit access and that the embedded ZooKeeper
 // cannot enforce.
-var restrictions = []string{
-	"sessionRequireClientSASLAuth", "enforce.auth.enabled", "requireClientAuthScheme",
-	"ssl.enabledProtocols", "ssl.ciphersuites", "ssl.crl", "ssl.ocsp", "ssl.authProvider",
-}
+var restrictions = []string{"ssl.crl", "ssl.ocsp", "ssl.authProvider"}
 
 // zookeeperFlags translates zookeeper.properties, and ZooKeeper's system
 // properties, to flags. ignored names the settings that have no effect.
@@ -62,6 +60,8 @@ func zookeeperFlags(file map[string]string, jvm config.JVMOptions) (flags, ignor
 	for _, key := range cli.SortedKeys(props) {
 		value := props[key]
 		switch setting, ok := zookeeperSettings[key]; {
+		case slices.Contains(zkauth.ServerSettings, key): // read through --security-config
+		case strings.HasPrefix(key, "authProvider.") && strings.HasSuffix(value, ".SASLAuthenticationProvider"): // built in
 		case !ok:
 			ignored = append(ignored, key)
 		case setting.unit != "" && value == "-1": // the default

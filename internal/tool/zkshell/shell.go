@@ -180,6 +180,7 @@ func (s *shell) open(server string) error {
 	if err != nil {
 		return err
 	}
+	to.ACL, to.RequireSASL = nil, false // create takes its ACL as an argument
 	to.SessionTimeout = time.Duration(timeout) * time.Millisecond
 	zk, err := zookeeper.New(to)
 	if err != nil {
