@@ -106,6 +106,7 @@ type Broker struct {
 	open         *api.OpenTransactions
 	markers      *markers.Writer
 	security     *security.Manager
+	tokens       *dynconfig.Tokens          // nil if delegation tokens are disabled
 	handlers     atomic.Pointer[api.Broker] // api, once it is there
 
 	controller *controller.Controller
@@ -145,7 +146,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	steps := []func(context.Context) error{
 		b.loadMetricsRules, b.bind, b.openKeeper, b.connect, b.identify, b.readDynamicConfig, b.loadACLs,
-		b.serveHTTP, b.openStorage, b.build, b.register, b.startController, b.serve, b.attachMetrics,
+		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.register, b.startController, b.serve, b.attachMetrics,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

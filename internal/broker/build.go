@@ -169,6 +169,7 @@ func (b *Broker) serve(ctx context.Context) error {
 		Controlled:          local{b},
 		Replicas:            b.replicas,
 		Groups:              b.groups,
+		Tokens:              b.tokens,
 		Transactions:        b.transactions,
 		OpenTransactions:    b.open,
 		VerifyTransaction:   b.peers.VerifyTransaction,
