@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/dynconfig"
 	"barnabas/internal/jute"
 	"barnabas/internal/metadata"
+	"barnabas/internal/quota"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
 	"barnabas/internal/wire"
@@ -80,6 +81,8 @@ type Broker struct {
 	Authorizer *authorizer.Authorizer
 	// Tokens stores delegation tokens. It is nil if they are disabled.
 	Tokens *dynconfig.Tokens
+	// Quotas holds the client quotas. If it is nil, nobody is throttled.
+	Quotas *quota.Manager
 	// Fetches holds the fetch sessions.
 	Fetches   *FetchSessions
 	ZooKeeper ZooKeeper

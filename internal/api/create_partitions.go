@@ -71,7 +71,7 @@ func (b *Broker) growTopics(ctx, waiting context.Context, q *Request, in *kmsg.C
 			failed[t.Topic] = refuse(wire.TopicAuthorizationFailed, "The topic authorization is failed.")
 			continue
 		}
-		if err := b.growTopic(ctx, t, in.ValidateOnly); err != nil {
+		if err := b.growTopic(ctx, q, t, in.ValidateOnly); err != nil {
 			failed[t.Topic] = b.refusal("adding partitions to topic "+t.Topic, err)
 		} else if !in.ValidateOnly {
 			grown[t.Topic] = int(t.Count)
@@ -100,7 +100,7 @@ func (b *Broker) growTopics(ctx, waiting context.Context, q *Request, in *kmsg.C
 }
 
 // growTopic adds partitions, checked as in ZkAdminManager.createPartitions.
-func (b *Broker) growTopic(ctx context.Context, t kmsg.CreatePartitionsRequestTopic, validateOnly bool) error {
+func (b *Broker) growTopic(ctx context.Context, q *Request, t kmsg.CreatePartitionsRequestTopic, validateOnly bool) error {
 	unknown := refuse(wire.UnknownTopicOrPartition, "The topic '"+t.Topic+"' does not exist.")
 	if badTopicName(t.Topic) != "" {
 		return unknown
@@ -132,6 +132,9 @@ func (b *Broker) growTopic(ctx context.Context, t kmsg.CreatePartitionsRequestTo
 	added, err := b.planGrowth(t, topic)
 	if err != nil || validateOnly {
 		return err
+	}
+	if !q.admitMutation(len(added), 3) {
+		return errThrottled
 	}
 	if err := b.Controller.CreatePartitions(ctx, t.Topic, len(topic.Partitions), added); err != nil {
 		return err

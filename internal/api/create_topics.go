@@ -70,6 +70,9 @@ func (b *Broker) createWished(ctx, waiting context.Context, q *Request, in *kmsg
 	for i := range in.Topics {
 		want, answer := &in.Topics[i], &r.Topics[i]
 		t, err := b.planWished(ctx, q, want, times[want.Topic], names)
+		if err == nil && !in.ValidateOnly && !q.admitMutation(len(t.Assignment), 6) {
+			err = errThrottled
+		}
 		if err != nil {
 			b.failTopic(answer, err)
 			continue

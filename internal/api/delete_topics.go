@@ -94,6 +94,9 @@ func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, topics [
 			continue
 		}
 		code := b.deletable(ctx, *t.Topic)
+		if known := b.Metadata.Topic(*t.Topic); known != nil && code == wire.None && !q.admitMutation(len(known.Partitions), 5) {
+			code = wire.ThrottlingQuotaExceeded
+		}
 		codes[*t.Topic] = code
 		if code == wire.None {
 			names = append(names, *t.Topic)

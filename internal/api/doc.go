@@ -32,4 +32,6 @@
 //     a write on the version that was read.
 //  6. Entities are configured whole or not at all, and every write of a config
 //     is followed by its notification.
+//  7. A handler authorizes before it reveals or changes anything, and makes only
+//     the checks that its registry entry declares.
 package api

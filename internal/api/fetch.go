@@ -57,6 +57,7 @@ type fetching struct {
 	sessionID   int32
 	epoch       int32
 	incremental bool
+	overQuota   bool // the response must be empty
 
 	set     *fetchSet     // the partitions to look at: of the session, or own
 	session *fetchSession // nil: none
@@ -218,6 +219,7 @@ func (f *fetching) readPartition(r *wire.Reader, p *fetchPartition) {
 func (f *fetching) begin(r wire.Reader) {
 	limit := f.b.Config.Load().Int("fetch.max.bytes")
 	f.maxBytes = min(f.maxBytes, limit)
+	f.applyQuota()
 	f.minBytes = min(f.minBytes, f.maxBytes)
 	if f.epoch != fullFetch && f.epoch != endSession {
 		f.incremental = true
@@ -230,7 +232,7 @@ func (f *fetching) begin(r wire.Reader) {
 	}
 	f.set = &f.own
 	f.readAll(&r, &f.own)
-	if f.epoch == fullFetch {
+	if f.epoch == fullFetch && !f.overQuota {
 		f.b.Fetches.create(f)
 	}
 	f.look()
@@ -275,6 +277,10 @@ func (f *fetching) findTopic(name []byte, id wire.UUID) (*replica.Topic, string)
 
 // look reads and answers, or waits for more.
 func (f *fetching) look() {
+	if f.overQuota {
+		f.answer()
+		return
+	}
 	f.read()
 	f.countRequest()
 	if f.enough() {
@@ -293,6 +299,7 @@ func (f *fetching) enough() bool {
 func (f *fetching) answer() {
 	q := f.q
 	f.countThrottled()
+	f.chargeResponse()
 	f.encode()
 	f.own.unsubscribe()
 	if f.session != nil {

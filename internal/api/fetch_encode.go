@@ -8,8 +8,8 @@ func (f *fetching) encode() {
 	w, v, flexible := &q.W, q.Version, q.Flexible
 	q.Stats.FromFollower = f.replica >= 0
 	q.Stats.count(f.code)
-	if v >= 1 {
-		w.Int32(0) // throttle time
+	if throttle := q.throttleMillis(); v >= 1 {
+		w.Int32(throttle)
 	}
 	if v >= 7 {
 		w.Int16(int16(f.code))

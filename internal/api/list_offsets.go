@@ -52,9 +52,9 @@ func handleListOffsets(b *Broker, q *Request) {
 	r := wire.NewReader(q.Body)
 	flexible := q.Flexible
 	l.replica = r.Int32()
-	if q.Version >= 2 {
+	if throttle := q.throttleMillis(); q.Version >= 2 {
 		l.isolation = r.Int8()
-		q.W.Int32(0) // throttle time
+		q.W.Int32(throttle)
 	}
 	twice := l.repeated(r)
 	topics := r.Array(flexible, 3)

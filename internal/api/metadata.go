@@ -154,6 +154,7 @@ func answerMetadata(b *Broker, q *Request) {
 	in.topics = nil // they alias the frame
 	b.background(q, func(ctx context.Context) {
 		codes := b.createAutomatically(ctx, wanted)
+		b.chargeAutoCreation(q, wanted, codes)
 		for i := range wanted {
 			answers = append(answers, metadataAnswer{code: codes[i], name: &wanted[i]})
 		}
@@ -222,7 +223,7 @@ func (b *Broker) refuseMetadata(q *Request, in *metadataRequest) {
 		name := string(t.name)
 		answers[i] = metadataAnswer{code: wire.InvalidRequest, name: &name, id: t.id}
 	}
-	w := metadataWriter{Writer: &q.W, stats: &q.Stats, version: q.Version, flexible: true, cluster: &metadata.Cluster{ControllerID: -1}}
+	w := metadataWriter{Writer: &q.W, throttle: q.throttleMillis(), stats: &q.Stats, version: q.Version, flexible: true, cluster: &metadata.Cluster{ControllerID: -1}}
 	w.write(nil, answers, noOperations)
 	q.Done()
 }
@@ -233,7 +234,7 @@ func (b *Broker) replyMetadata(q *Request, in *metadataRequest, answers []metada
 		clusterOps = b.clusterOperations(q)
 	}
 	w := metadataWriter{
-		Writer: &q.W, stats: &q.Stats, version: q.Version, flexible: q.Version >= 9,
+		Writer: &q.W, throttle: q.throttleMillis(), stats: &q.Stats, version: q.Version, flexible: q.Version >= 9,
 		cluster: b.Metadata.Cluster(), listener: q.Conn.Listener,
 	}
 	if in.topicOps {
@@ -263,6 +264,7 @@ func (b *Broker) logAddress(c *metadata.Cluster, listener string) {
 // metadataWriter appends an answer in any version.
 type metadataWriter struct {
 	*wire.Writer
+	throttle int32
 	stats    *RequestStats
 	version  int16
 	flexible bool
@@ -274,7 +276,7 @@ type metadataWriter struct {
 
 func (w *metadataWriter) write(clusterID *string, answers []metadataAnswer, clusterOps int32) {
 	if w.version >= 3 {
-		w.Int32(0) // throttle time
+		w.Int32(w.throttle)
 	}
 	w.brokers()
 	if w.version >= 2 {

@@ -28,8 +28,8 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 	if v >= 3 {
 		r.Int32() // who asks
 	}
-	if v >= 2 {
-		w.Int32(0) // throttle time
+	if throttle := q.throttleMillis(); v >= 2 {
+		w.Int32(throttle)
 	}
 	fromBroker := b.allowsClusterQuietly(q, acl.ClusterAction)
 	topics := r.Array(flexible, 3)

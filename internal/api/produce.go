@@ -6,6 +6,7 @@ import (
 	"barnabas/internal/acl"
 	"barnabas/internal/config"
 	"barnabas/internal/metadata"
+	"barnabas/internal/quota"
 	"barnabas/internal/record"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
@@ -85,6 +86,7 @@ func handleProduce(b *Broker, q *Request) {
 	for range topics {
 		p.topic(&r)
 	}
+	q.charge(quota.Produce, len(q.Body), q.Received)
 	if p.acks == 0 {
 		if p.failed != wire.None {
 			q.Fail(errProduceWithoutAnswer{p.failed})
@@ -93,8 +95,8 @@ func handleProduce(b *Broker, q *Request) {
 		q.Skip()
 		return
 	}
-	if q.Version >= 1 {
-		q.W.Int32(0) // throttle time
+	if throttle := q.throttleMillis(); q.Version >= 1 {
+		q.W.Int32(throttle)
 	}
 	if p.flexible {
 		p.endpoints.append(&q.W, 0)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"barnabas/internal/quota"
 	"barnabas/internal/security"
 	"barnabas/internal/storage"
 	"barnabas/internal/wire"
@@ -77,6 +78,9 @@ type Request struct {
 	Outcome Outcome
 	Reason  error // why the connection closes, or closes after the answer; logged once
 
+	Throttle time.Duration // how long the sender is muted for exceeding a quota
+	quotas   *quota.Client // nil if no quota applies
+
 	// Cancel, when a handler sets it before it returns with the request still
 	// pending, is called once when the connection is gone or the server stops
 	// while the request still waits. It makes the request end soon.
@@ -118,7 +122,7 @@ func (q *Request) Later(f func(*Request)) {
 		f(q)
 		return
 	}
-	q.Resume(q, f)
+	q.Resume(q, q.timed(f))
 }
 
 // InsertSlice puts file bytes at this point of the answer.
@@ -137,6 +141,7 @@ func (q *Request) Reply(r kmsg.Response) {
 func (q *Request) write(r kmsg.Response) {
 	r.SetVersion(q.Version)
 	q.Stats.countResponse(r)
+	q.setThrottle(r)
 	q.W.B = r.AppendTo(q.W.B)
 }
 
