@@ -23,6 +23,7 @@ import (
 	"barnabas/internal/metadata"
 	"barnabas/internal/metrics"
 	"barnabas/internal/peer"
+	"barnabas/internal/quota"
 	"barnabas/internal/replica"
 	"barnabas/internal/security"
 	"barnabas/internal/server"
@@ -115,6 +116,7 @@ type Broker struct {
 	server     *server.Server
 	metrics    *metrics.Service
 	authorizer *authorizer.Authorizer // nil if none is configured
+	quotas     *quota.Manager
 	configs    *dynconfig.Watcher
 
 	built   chan struct{}   // closed when the parts are there, see build
@@ -145,7 +147,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	b.descriptors = ownDescriptors(o.Config.EmbeddedKeeper())
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	steps := []func(context.Context) error{
-		b.loadMetricsRules, b.bind, b.openKeeper, b.connect, b.identify, b.readDynamicConfig, b.loadACLs,
+		b.loadMetricsRules, b.bind, b.openKeeper, b.connect, b.identify, b.readDynamicConfig, b.loadACLs, b.loadQuotas,
 		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.register, b.startController, b.serve, b.attachMetrics,
 	}
 	for _, step := range steps {

@@ -177,6 +177,7 @@ func (b *Broker) serve(ctx context.Context) error {
 		Storage:             b.storage,
 		AllocateProducerIDs: b.peers.AllocateProducerIDs,
 		Authorizer:          b.authorizer,
+		Quotas:              b.quotas,
 		AllOurs:             b.peers.AllBarnabas,
 		Log:                 b.log.With("part", "api"),
 		LogLevel:            b.level,
@@ -196,7 +197,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	of := &addressLimits{log: b.log, resolve: net.DefaultResolver.LookupNetIP}
 	of.refresh(ctx, c)
 	s, err := server.New(server.Options{
-		Listeners: listeners, Broker: b.api, Limits: b.limits(c, of), QueuedBytes: c.Int64("queued.max.request.bytes"),
+		Listeners: listeners, Broker: b.api, Quotas: b.quotas, Limits: b.limits(c, of), QueuedBytes: c.Int64("queued.max.request.bytes"),
 		SendBuffer: c.Int("socket.send.buffer.bytes"), ReceiveBuffer: c.Int("socket.receive.buffer.bytes"),
 		Metrics: b.metrics.Enabled(), SlowRequest: c.Duration("slow.request.threshold.ms"),
 		Logger: b.log.With("part", "server"),

@@ -122,6 +122,7 @@ func (b *Broker) limits(c *config.Broker, of *addressLimits) server.Limits {
 		MaxConnections:  b.descriptors.bound(c.Int("max.connections")),
 		MaxOfListener:   ofListener,
 		MaxPerIP:        c.Int("max.connections.per.ip"),
+		CreationRates:   creationRates(c),
 		MaxPerIPOf:      of.limit,
 	}
 }
