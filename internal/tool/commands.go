@@ -22,6 +22,7 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		console.ConsoleProducerCommand(),
 		console.ConsoleConsumerCommand(),
 		admin.ConfigsCommand(),
+		admin.ACLsCommand(),
 		admin.ConsumerGroupsCommand(),
 		admin.TransactionsCommand(),
 		admin.DelegationTokensCommand(),
