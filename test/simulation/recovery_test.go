@@ -212,6 +212,9 @@ func (c *client) verifyPartition(id partitionID) error {
 	if err != nil {
 		return err
 	}
+	if probe := len(w.ledger.messages); user && !slices.ContainsFunc(served.log, func(e entry) bool { return e.id == probe }) {
+		return fmt.Errorf("%v does not serve the record that it has just acknowledged", id) // yet, after an election
+	}
 	replicas := w.storedViews(id)
 	if len(replicas) < replicationFactor {
 		return fmt.Errorf("%v has only %d replicas in sync", id, len(replicas))
