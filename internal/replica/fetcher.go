@@ -186,7 +186,7 @@ func (f *fetcher) applyChanges() {
 		if t != nil {
 			old = t.parts[p.Index]
 		}
-		if old != nil {
+		if old != nil && (old.p == p || v != nil) { // the removal of p must spare its successor of the same name
 			if v != nil && old.p == p && old.epoch == v.LeaderEpoch && old.state != parked && t.id == p.log.TopicID() {
 				continue // nothing new for a fetcher
 			}
