@@ -39,13 +39,16 @@ const (
 
 // injectFaults injects the seed's kinds of faults until ctx ends. They overlap.
 func (w *world) injectFaults(ctx context.Context, rng *random) {
-	gap := pick(rng, 6*time.Second, 12*time.Second, 18*time.Second)
+	gap := pick(rng, 3*time.Second, 8*time.Second, 15*time.Second)
 	for wait(ctx, rng.between(0, gap)) {
 		for more := true; more && ctx.Err() == nil; more = rng.chance(0.35) {
+			if rng.chance(0.3) {
+				w.awaitChanges(ctx, 1+rng.IntN(6))
+			}
 			// The clients are mostly idle, which keeps a seed cheap. Waking them
 			// makes the fault meet requests in flight.
 			w.wakeClients()
-			wait(ctx, rng.spread(w.net.latency/2, 30*w.net.latency))
+			wait(ctx, rng.spread(w.net.latency/4, 30*w.net.latency))
 			d := pick(rng, rng.spread(time.Millisecond, time.Second), rng.between(0, time.Second),
 				rng.between(time.Second, 2*sessionTimeout), rng.between(sessionTimeout, longestFault))
 			f := pick(rng, w.faults...)
@@ -54,6 +57,19 @@ func (w *world) injectFaults(ctx context.Context, rng *random) {
 			w.mu.Lock()
 			w.healed = later(w.healed, time.Now().Add(d))
 			w.mu.Unlock()
+		}
+	}
+}
+
+// awaitChanges waits a few seconds for n changes in ZooKeeper, so that the next
+// fault strikes in the middle of an election, a rejoin or a reassignment.
+func (w *world) awaitChanges(ctx context.Context, n int) {
+	ctx, cancel := context.WithTimeout(ctx, sessionTimeout)
+	defer cancel()
+	for range n {
+		select {
+		case <-w.changes:
+		case <-ctx.Done():
 		}
 	}
 }

@@ -58,10 +58,10 @@ type audit struct {
 
 func (a audit) damaged(tp wire.TopicPartition) bool { return a.accountLocked(a.tree.id(tp)).damaged() }
 
-// atomic reports whether transactions still bind a partition: not once faults
-// have destroyed the last copy of a marker or of the coordinator's state.
+// atomic reports whether transactions and tombstones still bind a partition: not
+// once a marker, a tombstone or the coordinator's state may be gone for good.
 func (a audit) atomic(tp wire.TopicPartition) bool {
-	return !a.damaged(tp) && !a.damaged(transactionsPartition)
+	return !a.damaged(tp) && !a.damaged(transactionsPartition) && !a.accountLocked(a.tree.id(tp)).recopied
 }
 
 func (a audit) checkView(v view) {

@@ -20,6 +20,7 @@ const (
 
 	eventsPartitions  = 2
 	replicationFactor = 3
+	deleteRetention   = 8 * time.Second
 )
 
 var userTopics = []string{eventsTopic, compactedTopic, expiringTopic, scratchTopic}
@@ -29,7 +30,7 @@ var topicConfigs = map[string]map[string]string{
 	expiringTopic: {"retention.ms": "10000", "segment.ms": "3000"},
 	scratchTopic:  {"retention.ms": "-1"},
 	compactedTopic: {"cleanup.policy": "compact", "segment.ms": "1500", "min.cleanable.dirty.ratio": "0.01",
-		"min.compaction.lag.ms": "0", "delete.retention.ms": "8000"},
+		"min.compaction.lag.ms": "0", "delete.retention.ms": fmt.Sprint(deleteRetention.Milliseconds())},
 }
 
 var operations = []func(*client){

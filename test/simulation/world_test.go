@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"barnabas/internal/jute"
+	"barnabas/internal/wire"
 	"barnabas/internal/znode"
 )
 
@@ -61,6 +62,7 @@ type world struct {
 	zk       *ensemble
 	machines []*machine // by broker id-1
 	faults   []fault
+	changes  chan struct{}                 // signals a change in ZooKeeper, if somebody waits
 	alarm    atomic.Pointer[chan struct{}] // closed and replaced to wake idle clients
 
 	mu     sync.Mutex // also guards the machines
@@ -72,7 +74,8 @@ func simulate(seed uint64, allowed []fault, h *history, totals *totals) {
 	ctx, cancel := context.WithCancel(context.Background())
 	rng := newRandom(seed)
 	h.start = time.Now()
-	w := &world{ctx: ctx, history: h, totals: totals, ledger: newLedger(), tree: &tree{nodes: map[string]*jute.GetDataResponse{}}}
+	w := &world{ctx: ctx, history: h, totals: totals, ledger: newLedger(),
+		changes: make(chan struct{}), tree: &tree{nodes: map[string]*jute.GetDataResponse{}}}
 	defer w.running.Wait()
 	defer cancel()
 	w.net = newNetwork(rng.fork(), pick(rng, time.Millisecond, 5*time.Millisecond, 20*time.Millisecond))
@@ -193,6 +196,10 @@ func (w *world) hosts() (all []host) {
 
 // znodeChanged records a change in ZooKeeper; n is nil after a deletion.
 func (w *world) znodeChanged(name string, n *jute.GetDataResponse) {
+	select {
+	case w.changes <- struct{}{}:
+	default:
+	}
 	parent, base := path.Dir(name), path.Base(name)
 	switch {
 	case n == nil:
@@ -207,6 +214,9 @@ func (w *world) znodeChanged(name string, n *jute.GetDataResponse) {
 		w.history.add("zookeeper", "%s-%s: leader %d, epoch %d, ISR %v, unverified %v", strings.Split(name, "/")[3], path.Base(parent), s.Leader, s.LeaderEpoch, s.ISR, s.Unverified)
 	case len(n.Data) > 0:
 		w.history.add("zookeeper", "%s = %s", name, n.Data)
+		if name == znode.TopicPath(compactedTopic) { // a reassignment
+			w.ledger.recopy(w.tree.id(wire.TopicPartition{Topic: base}), 0)
+		}
 		if parent == znode.ConfigPath(znode.TopicEntity) {
 			overrides, _ := znode.DecodeConfig(n.Data)
 			w.ledger.configure(base, overrides)
