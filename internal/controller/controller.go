@@ -302,6 +302,8 @@ func (c *Controller) perform(effects []core.Effect) {
 			c.term.send(e)
 		case core.Reply:
 			c.answer(e.Call, e.Result)
+		case core.Timer:
+			c.term.after(e)
 		case core.Alarm:
 			c.setAlarm(e.At)
 		case core.Resign:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"barnabas/internal/controller/core"
 	"barnabas/internal/jute"
@@ -52,6 +53,17 @@ func (t *term) write(e core.Writes) {
 		results, moved, err := w.write(t.ctx, e.Units)
 		t.done(core.WritesDone{Tag: e.Tag, Results: results, Moved: moved}, err)
 	}()
+}
+
+// after gives a timer's event to the loop.
+func (t *term) after(e core.Timer) {
+	t.work.Go(func() {
+		select {
+		case <-time.After(e.After):
+			t.done(e.Event, nil)
+		case <-t.ctx.Done():
+		}
+	})
 }
 
 func (t *term) done(ev core.Event, err error) {

@@ -48,6 +48,7 @@ type Member struct {
 	lost  *LostLogs
 
 	registered atomic.Bool
+	unverified atomic.Bool // a replica may have lost records before this run
 
 	// Startup owns these.
 	previousID int64 // the session that sessionFile named, or 0

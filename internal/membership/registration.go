@@ -73,7 +73,9 @@ func (m *Member) registration() []byte {
 		r := c.String("broker.rack")
 		rack = &r
 	}
-	return znode.NewBroker(version, endpoints, rack, time.Now().UnixMilli()).Encode()
+	b := znode.NewBroker(version, endpoints, rack, time.Now().UnixMilli())
+	b.Unverified = m.unverified.Load()
+	return b.Encode()
 }
 
 // register creates and sets the znode in one transaction, so that its version

@@ -97,6 +97,7 @@ type rejoin struct {
 // there may be none, so the broker changes the state znode itself.
 func (r *rejoin) leaveISRs(ctx context.Context) error {
 	pending, err := r.assignedReplicas(ctx)
+	r.unverified.Store(slices.ContainsFunc(pending, func(rep replica) bool { return r.loss(rep).Reason != "" }))
 	began, logAt := time.Now(), time.Second
 	for pause := time.Millisecond; err == nil && len(pending) > 0; pause = min(2*pause, pollInterval) {
 		waited := time.Since(began)
@@ -175,6 +176,9 @@ func (r *rejoin) round(ctx context.Context, replicas []replica, waited time.Dura
 		if wait && waited < intactTimeout {
 			pending = append(pending, rep)
 			continue
+		}
+		if log, ok := r.logs.Log(rep.TopicPartition); ok {
+			_, _ = log.LogEnd() // loads it, so that loss sees the true end or the failure
 		}
 		switch loss := r.loss(rep); {
 		case loss.Reason == "":

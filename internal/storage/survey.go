@@ -57,8 +57,9 @@ func (s Survey) Distrust(dir, reason string) {
 	}
 }
 
-// Loss compares a log that this broker should have with the survey. It loads the
-// log. A log in an offline directory cannot lead, and is judged when it is back.
+// Loss compares a log that this broker should have with the survey. A log that is
+// not loaded yet is taken to end where the clean shutdown left it. A log in an
+// offline directory cannot lead, and is judged when it is back.
 func (s Survey) Loss(m *Manager, tp wire.TopicPartition, topicID wire.UUID) Loss {
 	l, ok := m.Log(tp)
 	if !ok {
@@ -72,8 +73,8 @@ func (s Survey) Loss(m *Manager, tp wire.TopicPartition, topicID wire.UUID) Loss
 	if id := l.TopicID(); !id.IsZero() && !topicID.IsZero() && id != topicID {
 		return Loss{Certain: true, Reason: "the log belongs to an earlier topic of the same name"}
 	}
-	if err := l.ready(); err != nil {
-		return Loss{Reason: err.Error()}
+	if l.state.Load() == broken || !l.dir().online() {
+		return Loss{Reason: "the log is unreadable"}
 	}
 	if end := l.EndOffset(); end < s.ends[tp] {
 		return Loss{Certain: true, Reason: fmt.Sprintf("the log ends at offset %d but had reached %d", end, s.ends[tp])}

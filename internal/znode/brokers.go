@@ -64,6 +64,9 @@ type Broker struct {
 	Timestamp int64   // of the registration, in ms since 1970; 0 when unreadable
 	Rack      *string // broker.rack, from version 3 on; nil: none
 	Features  map[string]VersionRange
+	// Unverified is our own key, written only if the broker started with a
+	// replica that may have lost records.
+	Unverified bool
 }
 
 // NewBroker fills Host and Port from endpoints. Version is the one to write:
@@ -116,6 +119,9 @@ func (b Broker) Encode() []byte {
 	}
 	dst = appendInt(append(dst, `,"version":`...), int64(version))
 	dst = appendDecimal(append(dst, `,"timestamp":`...), b.Timestamp)
+	if b.Unverified {
+		dst = append(dst, `,"unverified":true`...)
+	}
 	return append(dst, '}')
 }
 
@@ -180,6 +186,9 @@ func DecodeBroker(data []byte) (Broker, error) {
 			}
 		case "listener_security_protocol_map":
 			protocols = p.stringMap()
+		case "unverified":
+			b.Unverified = true
+			p.skip()
 		case "features":
 			b.Features = p.features()
 		default:

@@ -164,7 +164,7 @@ func (m *Machine) startBrokers(ids []int32, found map[int32]*broker, then func()
 		delete(m.batch.metadataTo, id) // they have just been told everything
 	}
 	m.flush()
-	m.electUnled(m.unledPartitions(), func() {
+	m.admit(ids, func() {
 		mine := func(p *partition) bool {
 			return slices.ContainsFunc(p.target(), func(id int32) bool { return slices.Contains(ids, id) })
 		}

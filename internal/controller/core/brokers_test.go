@@ -109,6 +109,12 @@ func (b *fakeBroker) leaderAndISR(w *world, r *kmsg.LeaderAndISRRequest) kmsg.Re
 				w.problem("broker %d: leader %d of %s is not in the ISR %v", b.id, p.Leader, tp, p.ISR)
 			}
 			part := kmsg.LeaderAndISRResponseTopicPartition{Topic: t.Topic, Partition: p.Partition, ErrorCode: int16(code)}
+			if end, ok := w.logs[b.id]; ok && p.UnknownTags.Len() > 0 {
+				part.UnknownTags.Set(wire.KinTag, end.Encode())
+			} else if end.Lost && p.Leader == b.id {
+				part.ErrorCode = int16(wire.KafkaStorageError)
+				part.UnknownTags.Set(wire.KinTag, end.Encode())
+			}
 			rt.Partitions = append(rt.Partitions, part)
 			if r.Version < 5 {
 				resp.Partitions = append(resp.Partitions, part)

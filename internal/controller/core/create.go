@@ -151,6 +151,8 @@ func (m *Machine) topicMade(n *newTopic) {
 	n.made = true
 	t := m.addTopic(n.name, n.node, jute.Stat{})
 	n.topic = t
+	m.changedTopicList()
+	m.list.unwatched = append(m.list.unwatched, t)
 	if !n.whole {
 		return
 	}

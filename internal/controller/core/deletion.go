@@ -337,6 +337,7 @@ func (m *Machine) completeDeletions(topics []*topic, then func()) {
 		for i, t := range topics {
 			m.forgetTopic(t)
 			if node := results[ends[i]-3]; node.Err == jute.OK {
+				m.changedTopicList()
 				m.info("topic deleted", "topic", t.name)
 			} else {
 				again = append(again, t.name)

@@ -108,6 +108,12 @@ type Log struct {
 // Alarm asks for a Tick at a time; it replaces the alarm before.
 type Alarm struct{ At time.Time }
 
+// Timer asks for an event after a delay, unless the term ends first.
+type Timer struct {
+	After time.Duration
+	Event Event
+}
+
 // Resign ends the term. The machine is empty from then on; Calls that waited
 // have been answered with nil results.
 type Resign struct{ Reason string }
@@ -119,6 +125,7 @@ func (Disconnect) effect() {}
 func (Send) effect()       {}
 func (Reply) effect()      {}
 func (Log) effect()        {}
+func (Timer) effect()      {}
 func (Alarm) effect()      {}
 func (Resign) effect()     {}
 
@@ -175,6 +182,7 @@ func (s Send) String() string {
 }
 func (r Reply) String() string  { return fmt.Sprintf("reply %d %+v", r.Call, r.Result) }
 func (a Alarm) String() string  { return fmt.Sprintf("alarm %s", a.At.UTC().Format("15:04:05")) }
+func (t Timer) String() string  { return "timer " + t.After.String() }
 func (r Resign) String() string { return "resign: " + r.Reason }
 
 func (l Log) String() string {

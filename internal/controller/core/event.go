@@ -67,6 +67,9 @@ type Identified struct {
 // Tick tells that the time of the last Alarm has come.
 type Tick struct{}
 
+// pollTopics is the event of the Timer that checkTopics sets.
+type pollTopics struct{}
+
 // Call is a request of one of the services; the answer is one Reply with the
 // same number. See the types of Request for the types of their results.
 type Call struct {
@@ -86,6 +89,7 @@ func (ReadsDone) event()          {}
 func (WritesDone) event()         {}
 func (Answered) event()           {}
 func (Identified) event()         {}
+func (pollTopics) event()         {}
 func (Tick) event()               {}
 func (Call) event()               {}
 func (TopicConfigChanged) event() {}

@@ -34,6 +34,7 @@ func (m *Machine) failover(epoch int32) {
 		if r[7].Err == jute.OK {
 			m.queue = append(m.queue, Changed{znode.ReassignPartitions})
 		}
+		m.list.version = r[2].Stat.Cversion
 		units := m.featureUnits(r[0])
 		for _, name := range r[4].Children {
 			units = append(units, Unit{{Kind: OpDelete, Path: znode.LogDirEvents + "/" + name, Version: -1}})
@@ -123,7 +124,7 @@ func (m *Machine) begin(deletions []string) {
 					m.setPartitionState(p, partitionOffline)
 				}
 			}
-			m.electUnled(m.unledPartitions(), func() {
+			m.admit(m.brokerIDs(), func() {
 				m.resumeReassignments(func(*partition) bool { return true }, func() {
 					m.resumeDeletions(m.ready)
 				})

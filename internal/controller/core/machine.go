@@ -49,6 +49,7 @@ type Machine struct {
 	// marked are partitions with a newly unverified replica, of which the brokers
 	// have not been told.
 	marked map[*partition]struct{}
+	list   topicList
 	// noIDs is why the last call for producer ids was refused; "": it was not.
 	noIDs string
 	// bouncing tells that registered brokers are out of brokers for a moment,
@@ -86,7 +87,7 @@ func (m *Machine) reset() {
 	m.isrMoved = map[*partition]struct{}{}
 	m.marked = map[*partition]struct{}{}
 	m.hasReassignNode, m.bouncing, m.noIDs = false, false, ""
-	m.batch = batch{}
+	m.batch, m.list = batch{}, topicList{}
 	m.queue = nil
 	m.waiting = map[Tag]func(Event){}
 	m.calls = map[uint64]struct{}{}
@@ -171,6 +172,9 @@ func (m *Machine) handle(ev Event) {
 		m.answered(e)
 	case Identified:
 		m.identified(e)
+	case pollTopics:
+		m.list.timerSet = false
+		m.withCurrentTopics(func() {})
 	case Tick:
 		m.rebalance()
 	case Call:

@@ -171,7 +171,7 @@ func (m *Machine) raiseEpochs(parts []*partition, then func(raised []*partition)
 			return s, ""
 		}
 		s.LeaderEpoch++
-		return s, "reassignment"
+		return s, "new leader epoch"
 	}
 	m.updateStates(parts, raise, then)
 }

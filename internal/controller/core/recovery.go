@@ -104,6 +104,25 @@ func (p *partition) takeReport(b *broker, resp *kmsg.LeaderAndISRResponseTopicPa
 	p.reports[b.id] = r
 }
 
+// fenceExpansions raises the leader epochs of the partitions that brokers with
+// unverified logs follow from outside the ISR. A leader may have seen such a
+// replica catch up before it lost records, and AlterPartition requests carry no
+// broker epochs in ZooKeeper mode (KIP-903).
+func (m *Machine) fenceExpansions(ids []int32, then func()) {
+	parts := map[*partition]struct{}{}
+	for _, r := range m.replicasOn(filter(ids, func(id int32) bool { return m.brokers[id].info.Unverified })) {
+		if r.state == partitionOnline && !m.doomed(r.topic) && !slices.Contains(r.lead.ISR, r.broker) {
+			parts[r.partition] = struct{}{}
+		}
+	}
+	m.raiseEpochs(inOrder(parts), func(raised []*partition) {
+		for _, p := range raised {
+			m.tellLeaders(m.onlineReplicas(p), p, false)
+		}
+		then()
+	})
+}
+
 // leadershipDeclined restores the mark of a replica that has lost its log, after
 // another controller erased it.
 func (m *Machine) leadershipDeclined(id int32, parts []*partition, then func()) {
@@ -134,6 +153,11 @@ func (m *Machine) announceMarked() {
 	}
 	m.flush()
 	m.electRecovering(parts)
+}
+
+// admit elects leaders now that brokers are known to be live.
+func (m *Machine) admit(ids []int32, then func()) {
+	m.fenceExpansions(ids, func() { m.electUnled(m.unledPartitions(), then) })
 }
 
 func (m *Machine) electRecovering(parts []*partition) {

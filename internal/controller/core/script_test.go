@@ -22,7 +22,7 @@ var rewrite = flag.Bool("rewrite", false, "write the traces into testdata instea
 // the machine did, up to an empty line. Lines that begin with # are kept.
 //
 //	cluster 1,2,3 [ibp=2.8] [unclean] [nodelete] [rebalance] [ours]   brokers, no term yet
-//	elect | failover | moved | tick 5s
+//	elect | failover | moved | tick 5s | timers
 //	ours 2 | up 2 | down 2 | bounce 2 | hold 2 | release 2 | fail 2 t-0
 //	set PATH DATA | remove PATH | touch PATH | hide PATH | show PATH
 //	topic NAME 1,2 2,1           a topic node as Kafka 0.8 writes it
@@ -186,6 +186,11 @@ func (w *world) do(args []string, line string) error {
 		w.elect()
 	case "failover":
 		w.failover()
+	case "timers":
+		for _, t := range w.timers {
+			w.incoming = append(w.incoming, t.Event)
+		}
+		w.timers = nil
 	case "moved":
 		w.moved = true
 	case "tick":

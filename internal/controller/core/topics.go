@@ -16,17 +16,17 @@ func (m *Machine) changed(path string) {
 	case znode.BrokerIDs:
 		m.brokersChanged()
 	case znode.Topics:
-		m.topicsChanged()
+		m.checkTopics(func() {})
 	case znode.DeleteTopics:
-		m.deletionsChanged()
+		m.withCurrentTopics(m.deletionsChanged)
 	case znode.ISRChanges:
 		m.isrNotified()
 	case znode.LogDirEvents:
 		m.logDirsFailed()
 	case znode.PreferredElection:
-		m.preferredElection()
+		m.withCurrentTopics(m.preferredElection)
 	case znode.ReassignPartitions:
-		m.reassignNode()
+		m.withCurrentTopics(m.reassignNode)
 	default:
 		if name, ok := strings.CutPrefix(path, znode.BrokerIDs+"/"); ok {
 			if id, err := znode.ParseBrokerID(name); err == nil {
@@ -50,58 +50,6 @@ func statePath(rest string) (tp wire.TopicPartition, ok bool) {
 	}
 	id, err := znode.ParsePartition(parts[2])
 	return wire.TopicPartition{Topic: parts[0], Partition: id}, err == nil
-}
-
-// topicsChanged handles a change of the list of topics.
-func (m *Machine) topicsChanged() {
-	m.read([]Read{{Kind: ReadChildren, Path: znode.Topics, Watch: true}}, func(r []ReadResult) {
-		present := make(map[string]bool, len(r[0].Children))
-		var fresh []string
-		for _, name := range r[0].Children {
-			present[name] = true
-			if m.topics[name] == nil && !m.unreadable[name] {
-				fresh = append(fresh, name)
-			}
-		}
-		maps.DeleteFunc(m.unreadable, func(name string, _ bool) bool { return !present[name] })
-		for _, name := range sortedKeys(m.topics) {
-			if !present[name] {
-				m.warn("topic znode was removed externally; brokers keep its logs", "topic", name)
-				m.forgetTopic(m.topics[name])
-			}
-		}
-		m.loadTopics(fresh, func(loaded []*topic) {
-			var parts []*partition
-			for _, t := range loaded {
-				parts = append(parts, t.ordered()...)
-			}
-			m.startPartitions(parts, m.watchTopics)
-		})
-	})
-}
-
-// watchTopics sets the watch on the nodes that the controller itself made, and
-// takes up what was written there since.
-func (m *Machine) watchTopics() {
-	var bare []*topic
-	var reads []Read
-	for _, name := range sortedKeys(m.topics) {
-		if t := m.topics[name]; !t.watched {
-			bare = append(bare, t)
-			reads = append(reads, Read{Kind: ReadData, Path: znode.TopicPath(name), Watch: true})
-		}
-	}
-	m.read(reads, func(r []ReadResult) {
-		for i, t := range bare {
-			if r[i].Err != jute.OK {
-				continue
-			}
-			t.watched = true
-			if !t.is(r[i].Stat) || t.version != r[i].Stat.Version {
-				m.queue = append(m.queue, Changed{znode.TopicPath(t.name)})
-			}
-		}
-	})
 }
 
 // startPartitions brings partitions that are new to the controller to life
@@ -145,11 +93,11 @@ func (m *Machine) topicChanged(name string) {
 		t := m.topics[name]
 		switch {
 		case t == nil:
-			m.topicsChanged()
+			m.listTopics(func() {})
 		case !t.is(r[0].Stat):
 			m.warn("topic znode was recreated externally; brokers keep its old logs", "topic", name)
 			m.forgetTopic(t)
-			m.topicsChanged()
+			m.listTopics(func() {})
 		default:
 			t.version, t.watched = r[0].Stat.Version, true
 			m.compareTopic(t, n)

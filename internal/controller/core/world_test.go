@@ -41,15 +41,19 @@ type world struct {
 	accepted int // alterations by leaders
 	ids      int
 
+	timers []Timer
+	logs   map[int32]wire.LogEnd // what each broker reports of any partition
+
 	trace    strings.Builder
 	problems []string
 }
 
 type node struct {
-	data    string
-	version int32
-	czxid   int64
-	hidden  bool // may not be read
+	data     string
+	version  int32
+	czxid    int64
+	cversion int32
+	hidden   bool // may not be read
 }
 
 func newWorld(cfg Config) *world {
@@ -177,6 +181,9 @@ func (w *world) unit(u Unit) UnitResult {
 	for _, op := range u {
 		w.fire("data exists", op.Path)
 		if op.Kind != OpSet {
+			if p := w.tree[parent(op.Path)]; p != nil {
+				p.cversion++
+			}
 			w.fire("children", parent(op.Path))
 		}
 		if op.Kind == OpDelete {
@@ -228,7 +235,7 @@ func (w *world) read(r Read) ReadResult {
 	if n.hidden {
 		return ReadResult{Err: jute.ErrNoAuth}
 	}
-	res := ReadResult{Stat: jute.Stat{Version: n.version, Czxid: n.czxid}}
+	res := ReadResult{Stat: jute.Stat{Version: n.version, Czxid: n.czxid, Cversion: n.cversion}}
 	switch r.Kind {
 	case ReadData:
 		res.Data = []byte(n.data)
@@ -264,6 +271,8 @@ func (w *world) effect(e Effect) {
 		if w.ours && e.Broker != w.cfg.BrokerID {
 			w.incoming = append(w.incoming, Identified{e.Broker, e.Epoch})
 		}
+	case Timer:
+		w.timers = append(w.timers, e)
 	case Disconnect:
 		delete(w.sent, e.Broker)
 	case Reply:
