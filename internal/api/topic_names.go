@@ -46,5 +46,24 @@ func mayCollide(name string) bool { return strings.ContainsAny(name, "._") }
 
 // collide tells whether two different names are equal but for '.' and '_'.
 func collide(a, b string) bool {
-	return a != b && strings.ReplaceAll(a, ".", "_") == strings.ReplaceAll(b, ".", "_")
+	return len(a) == len(b) && a != b && strings.ReplaceAll(a, ".", "_") == strings.ReplaceAll(b, ".", "_")
+}
+
+// otherSpellings returns all names that collide with name, or nil if there are
+// more than limit.
+func otherSpellings(name string, limit int) []string {
+	all := []string{name}
+	for i := range len(name) {
+		at := strings.IndexByte("._", name[i])
+		if at < 0 {
+			continue
+		}
+		if 2*len(all)-1 > limit {
+			return nil
+		}
+		for _, s := range all {
+			all = append(all, s[:i]+"_."[at:at+1]+s[i+1:])
+		}
+	}
+	return all[1:]
 }

@@ -114,7 +114,7 @@ func (b *Broker) checkUnused(ctx context.Context, name string, names func() ([]s
 	case !mayCollide(name):
 		return nil
 	}
-	all, err := names()
+	all, err := b.collisionCandidates(ctx, name, names)
 	if err != nil {
 		return err
 	}
@@ -129,6 +129,29 @@ func (b *Broker) checkUnused(ctx context.Context, name string, names func() ([]s
 		return refuse(wire.InvalidTopicException, "Topic '"+name+"' collides with existing topics: "+strings.Join(colliding, ", "))
 	}
 	return nil
+}
+
+// collisionCandidates returns existing topics, among them all that collide with
+// name. With many topics, a few lookups cost less than listing them.
+func (b *Broker) collisionCandidates(ctx context.Context, name string, names func() ([]string, error)) (found []string, err error) {
+	const topicsPerLookup, maxLookups = 200, 31
+	spellings := otherSpellings(name, int(min(b.Metadata.Came()/topicsPerLookup, maxLookups)))
+	if spellings == nil {
+		return names()
+	}
+	for _, other := range spellings {
+		if badTopicName(other) != "" { // "." and ".." are not valid in a path
+			continue
+		}
+		_, exists, err := b.ZooKeeper.Exists(ctx, znode.TopicPath(other))
+		if err != nil {
+			return nil, err
+		}
+		if exists {
+			found = append(found, other)
+		}
+	}
+	return found, nil
 }
 
 // topicNames returns a function that reads the names of all topics in ZooKeeper

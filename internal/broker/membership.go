@@ -35,6 +35,7 @@ func (b *Broker) register(ctx context.Context) error { return b.member.Join(ctx,
 
 // watch keeps the broker registered until shutdown.
 func (b *Broker) watch() {
+	b.running.Go(func() { b.member.DropDeletedTopics(b.ctx, b.metadata, b.replicas) })
 	hooks := membership.Hooks{Event: b.controller.Event, Expired: b.controller.SessionExpired, Registered: b.controller.Elect}
 	if err := b.member.Run(b.ctx, hooks); err != nil {
 		b.fail(err)

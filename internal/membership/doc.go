@@ -8,8 +8,9 @@
 //
 // Startup calls [Connect], [Member.Identify], [Member.Survey] and, once the logs
 // are open, [Member.Join]. From then on one goroutine, [Member.Run], receives
-// every ZooKeeper event and keeps the broker registered. The only lock, that of
-// [LostLogs], is a leaf and is never held over I/O.
+// every ZooKeeper event and keeps the broker registered, and another runs
+// [Member.DropDeletedTopics]. The only lock, that of [LostLogs], is a leaf and
+// is never held over I/O.
 //
 // Invariants:
 //  1. A registration of another session is never deleted, and a session is

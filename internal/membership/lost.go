@@ -112,7 +112,7 @@ func (l *LostLogs) save() error {
 		if text != "" {
 			errs = append(errs, vfs.WriteFileAtomic(l.fs, path, []byte(text), 0o644, true))
 		} else if err := l.fs.Remove(path); !errors.Is(err, fs.ErrNotExist) {
-			errs = append(errs, err)
+			errs = append(errs, err, l.fs.SyncDir(dir))
 		}
 	}
 	l.saved = text // not retried: after startup, a stale file errs on the safe side

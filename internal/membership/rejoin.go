@@ -22,12 +22,13 @@ import (
 // clean shutdown fsyncs the directory.
 const rejoiningFile = ".barnabas_rejoining"
 
-// intactTimeout bounds the wait for the controller when no log shows a sign of
-// loss. That wait only covers undetectable loss, such as a restored snapshot.
+// intactTimeout bounds the wait for another broker to become controller, for a
+// log that shows no sign of loss. That wait only covers undetectable loss, such as
+// a restored snapshot. Registered brokers that leave the role vacant have crashed.
 const intactTimeout = 3 * time.Second
 
-// replica is an assigned replica of a partition that has others.
-type replica struct {
+// assignment is an assigned replica of a partition that has others.
+type assignment struct {
 	wire.TopicPartition
 	topicID wire.UUID
 }
@@ -90,6 +91,8 @@ type rejoin struct {
 	*Member
 	logs       *storage.Manager
 	lostBefore map[wire.TopicPartition]bool // according to the previous run
+
+	controllerSeen time.Duration // how far into the wait /controller last existed
 }
 
 // leaveISRs establishes invariant 2. Where an ISR has another live member, there
@@ -97,7 +100,7 @@ type rejoin struct {
 // there may be none, so the broker changes the state znode itself.
 func (r *rejoin) leaveISRs(ctx context.Context) error {
 	pending, err := r.assignedReplicas(ctx)
-	r.unverified.Store(slices.ContainsFunc(pending, func(rep replica) bool { return r.loss(rep).Reason != "" }))
+	r.unverified.Store(slices.ContainsFunc(pending, func(rep assignment) bool { return r.loss(rep).Reason != "" }))
 	began, logAt := time.Now(), time.Second
 	for pause := time.Millisecond; err == nil && len(pending) > 0; pause = min(2*pause, pollInterval) {
 		waited := time.Since(began)
@@ -114,7 +117,7 @@ func (r *rejoin) leaveISRs(ctx context.Context) error {
 
 // assignedReplicas reads the assignments, since a lost directory leaves no local
 // trace of them. It relies on the sync of awaitFreeID.
-func (r *rejoin) assignedReplicas(ctx context.Context) ([]replica, error) {
+func (r *rejoin) assignedReplicas(ctx context.Context) ([]assignment, error) {
 	names, err := r.children(ctx, znode.Topics)
 	if err != nil {
 		return nil, err
@@ -127,7 +130,7 @@ func (r *rejoin) assignedReplicas(ctx context.Context) ([]replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	var replicas []replica
+	var replicas []assignment
 	for i, node := range nodes {
 		topic, err := znode.DecodeTopic(node.Data)
 		if node.Err != nil || err != nil {
@@ -135,15 +138,16 @@ func (r *rejoin) assignedReplicas(ctx context.Context) ([]replica, error) {
 		}
 		for index, a := range topic.Partitions {
 			if len(a.Replicas) > 1 && slices.Contains(a.Replicas, r.id) {
-				replicas = append(replicas, replica{wire.TopicPartition{Topic: names[i], Partition: index}, topic.ID})
+				replicas = append(replicas, assignment{wire.TopicPartition{Topic: names[i], Partition: index}, topic.ID})
 			}
 		}
 	}
 	return replicas, nil
 }
 
-func (r *rejoin) children(ctx context.Context, path string) ([]string, error) {
-	reads, err := r.zk.ChildrenMany(ctx, []string{path}, false)
+// children returns the sorted names of a znode's children.
+func (m *Member) children(ctx context.Context, path string) ([]string, error) {
+	reads, err := m.zk.ChildrenMany(ctx, []string{path}, false)
 	if err != nil {
 		return nil, err
 	}
@@ -152,7 +156,7 @@ func (r *rejoin) children(ctx context.Context, path string) ([]string, error) {
 }
 
 // round examines each replica once and returns those to examine again.
-func (r *rejoin) round(ctx context.Context, replicas []replica, waited time.Duration) (pending []replica, err error) {
+func (r *rejoin) round(ctx context.Context, replicas []assignment, waited time.Duration) (pending []assignment, err error) {
 	states, err := r.readStates(ctx, len(replicas), func(i int) wire.TopicPartition { return replicas[i].TopicPartition })
 	if err != nil {
 		return nil, err
@@ -165,6 +169,15 @@ func (r *rejoin) round(ctx context.Context, replicas []replica, waited time.Dura
 	if err != nil {
 		return nil, err
 	}
+	_, err = r.read(ctx, znode.ControllerPath)
+	vacant := errors.Is(err, jute.ErrNoNode)
+	if err != nil && !vacant {
+		return nil, err
+	}
+	if !vacant {
+		r.controllerSeen = waited
+	}
+	patient := waited < 2*r.expiryTimeout() // time for a dead controller and a dead member to expire
 	var fences []fence
 	for i, s := range states {
 		if s == nil || !electable(s.PartitionState, r.id) {
@@ -172,8 +185,8 @@ func (r *rejoin) round(ctx context.Context, replicas []replica, waited time.Dura
 		}
 		rep := replicas[i]
 		_, deleted := slices.BinarySearch(deleting, rep.Topic) // its ISRs are no longer maintained
-		wait := !deleted && controllerWillRemove(s.PartitionState, live)
-		if wait && waited < intactTimeout {
+		wait := patient && !deleted && controllerWillRemove(s.PartitionState, live)
+		if wait && waited-r.controllerSeen < intactTimeout {
 			pending = append(pending, rep)
 			continue
 		}
@@ -182,7 +195,13 @@ func (r *rejoin) round(ctx context.Context, replicas []replica, waited time.Dura
 		}
 		switch loss := r.loss(rep); {
 		case loss.Reason == "":
-		case wait && waited < 2*r.expiryTimeout(): // time for a dead controller and a dead member to expire
+			if s.Leader == r.id {
+				// Followers detect divergence by epoch, so a log that was rolled
+				// back unnoticed must not continue in the same one.
+				s.LeaderEpoch++
+				fences = append(fences, fence{rep, loss, s.PartitionState, s.version})
+			}
+		case wait:
 			pending = append(pending, rep)
 		default:
 			fences = append(fences, fence{rep, loss, fenced(s.PartitionState, r.id, live), s.version})
@@ -202,7 +221,7 @@ func (r *rejoin) liveBrokers(ctx context.Context) (ids []int32, err error) {
 	return ids, err
 }
 
-func (r *rejoin) loss(rep replica) storage.Loss {
+func (r *rejoin) loss(rep assignment) storage.Loss {
 	if r.lostBefore[rep.TopicPartition] {
 		return storage.Loss{Certain: true, Reason: "the partition is listed in " + lostLogsFile}
 	}
@@ -215,14 +234,14 @@ func (r *rejoin) loss(rep replica) storage.Loss {
 
 // fence is a conditional write of a state znode.
 type fence struct {
-	replica
+	assignment
 	loss    storage.Loss
 	state   znode.PartitionState
 	version int32
 }
 
 // write returns the replicas whose state must be read again.
-func (r *rejoin) write(ctx context.Context, fences []fence) (conflicts []replica, err error) {
+func (r *rejoin) write(ctx context.Context, fences []fence) (conflicts []assignment, err error) {
 	calls := make([]*zookeeper.Call, len(fences))
 	for i, f := range fences {
 		calls[i] = r.zk.Go(zookeeper.SetOp(znode.StatePath(f.Topic, f.Partition), f.state.Encode(), f.version))
@@ -230,10 +249,10 @@ func (r *rejoin) write(ctx context.Context, fences []fence) (conflicts []replica
 	for i, f := range fences {
 		switch _, err := calls[i].Wait(ctx); {
 		case errors.Is(err, jute.ErrBadVersion), errors.Is(err, jute.ErrConnectionLoss), errors.Is(err, jute.ErrNoNode):
-			conflicts = append(conflicts, f.replica)
+			conflicts = append(conflicts, f.assignment)
 		case err != nil:
 			return nil, fmt.Errorf("writing %s: %w", znode.StatePath(f.Topic, f.Partition), err)
-		default:
+		case f.loss.Reason != "":
 			r.log.Warn("replica may have lost records; marked it unverified", "partition", f.String(), "reason", f.loss.Reason, "isr", f.state.ISR)
 			if f.loss.Certain && slices.Contains(f.state.ISR, r.id) {
 				r.lost.add(f.TopicPartition)

@@ -136,11 +136,28 @@ func (c *Cache) Update(r *kmsg.UpdateMetadataRequest) (removed []wire.TopicParti
 		t := &r.TopicStates[i]
 		removed = c.updateTopicLocked(t.Topic, t.TopicID, pointers(t.PartitionStates), removed)
 	}
+	c.notifyLocked()
+	return removed, true
+}
+
+// Drop removes a topic whose deletion was never announced, unless it has been
+// updated since t was looked up. It reports whether it did.
+func (c *Cache) Drop(t *Topic) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.topics.CompareAndDelete(t.Name, t) {
+		return false
+	}
+	c.ids.Delete(t.ID)
+	c.notifyLocked()
+	return true
+}
+
+func (c *Cache) notifyLocked() {
 	if c.mu.changed != nil {
 		close(c.mu.changed)
 		c.mu.changed = nil
 	}
-	return removed, true
 }
 
 func clusterOf(r *kmsg.UpdateMetadataRequest) *Cluster {
@@ -211,6 +228,9 @@ func (c *Cache) updateTopicLocked(name string, id wire.UUID, states []*kmsg.Upda
 	}
 	now := &Topic{Name: old.Name, ID: id, Partitions: make([]*Partition, len(old.Partitions), len(old.Partitions)+len(states))}
 	copy(now.Partitions, old.Partitions)
+	if old.ID != id && !old.ID.IsZero() && !id.IsZero() { // recreated, perhaps with fewer partitions
+		now.Partitions = now.Partitions[:0]
+	}
 	for _, s := range states {
 		i, known := now.find(s.Partition)
 		switch {
