@@ -28,9 +28,12 @@ var binary = sync.OnceValues(func() (string, error) {
 })
 
 // Binary returns the path of a barnabas binary built from this tree, built
-// once a test run.
+// once a test run, or by "make test" for all packages.
 func Binary(t testing.TB) string {
 	t.Helper()
+	if path := os.Getenv("BARNABAS_BINARY"); path != "" {
+		return path
+	}
 	built.Store(true)
 	path, err := binary()
 	if err != nil {
