@@ -267,10 +267,10 @@ func (c *consumerConfig) check() (errs []error) {
 		errs = append(errs, badOption("zookeeper.connect is not set"))
 	}
 	if c.group == "" || strings.Contains(c.group, "/") {
-		errs = append(errs, badOption("group.id %q: write a name without /", c.group))
+		errs = append(errs, badOption("group.id %q: expected a name without /", c.group))
 	}
 	if c.fetchBytes < 1 || c.chunks < 1 || c.sessionTimeout <= 0 || c.retries < 0 || c.backoff < 0 {
-		errs = append(errs, badOption("sizes and timeouts are above 0"))
+		errs = append(errs, badOption("sizes and timeouts must be positive"))
 	}
 	return errs
 }

@@ -59,7 +59,7 @@ func (c *Consumer) run() {
 				continue // nothing is written to a ZooKeeper that is away
 			}
 			if err := c.commitSoon(c.ctx, c.all()); err != nil {
-				c.config.logger.Warn("offsets were not committed; the next time will", "err", err)
+				c.config.logger.Warn("offset commit failed; retrying at the next interval", "err", err)
 			}
 		case r := <-c.commits:
 			r.done <- c.commitSoon(r.ctx, c.all())
@@ -140,7 +140,7 @@ func (c *Consumer) countTry(l *life) {
 	}
 	l.tries = 0
 	err := fmt.Errorf("%w after %d retries: %w", ErrRebalance, c.config.retries, l.lastErr)
-	c.config.logger.Error("the rebalance failed; it is tried on", "group", c.config.group, "err", l.lastErr)
+	c.config.logger.Error("rebalance failed; retrying", "group", c.config.group, "err", l.lastErr)
 	if c.config.listener.Failed != nil {
 		c.config.listener.Failed(err)
 	}
@@ -176,7 +176,7 @@ func (c *Consumer) attempt(l *life) error {
 		return nil // as 0.8: nothing changes until one comes; it is watched
 	}
 	if err := c.kafka.UpdateSeedBrokers(view.brokers...); err != nil {
-		c.config.logger.Warn("brokers in ZooKeeper cannot be used", "err", err)
+		c.config.logger.Warn("cannot use the brokers registered in ZooKeeper", "err", err)
 	}
 	want, err := share(c.config.strategy, view.group, view.partitions, c.id)
 	if err != nil {
@@ -201,7 +201,7 @@ func (c *Consumer) register(ctx context.Context) error {
 		if err != nil || exists && stat.EphemeralOwner == c.zk.SessionID() {
 			return err
 		}
-		c.config.logger.Info("the consumer's id is registered by another session; waiting for its end", "id", c.id)
+		c.config.logger.Info("consumer id is registered by another session; waiting for it to expire", "id", c.id)
 		select {
 		case <-time.After(min(c.config.backoff+50*time.Millisecond, time.Second)):
 		case <-ctx.Done():
@@ -291,7 +291,7 @@ func (c *Consumer) readTopics(ctx context.Context, v *view) error {
 			if _, exists, err := c.zk.ExistsW(ctx, paths[i]); err != nil {
 				return err
 			} else if exists {
-				return fmt.Errorf("topic %q was made just now", topics[i])
+				return fmt.Errorf("topic %q is still being created", topics[i])
 			}
 			continue
 		}

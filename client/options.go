@@ -175,7 +175,7 @@ func (c *producerConfig) setCompression(name string) {
 	}
 	codec, ok := codecs[strings.ToLower(name)]
 	if !ok {
-		c.errs = append(c.errs, badOption("compression %q: write none, gzip, snappy, lz4 or zstd", name))
+		c.errs = append(c.errs, badOption("compression %q: expected none, gzip, snappy, lz4 or zstd", name))
 		return
 	}
 	c.compression = []kgo.CompressionCodec{codec}

@@ -168,7 +168,7 @@ func (c *Consumer) ownedAlready(ctx context.Context, o *owned) (bool, error) {
 	data, stat, err := c.zk.GetW(ctx, c.ownerPath(o.TopicPartition))
 	switch {
 	case errors.Is(err, jute.ErrNoNode):
-		return false, fmt.Errorf("%w, who let go just now", errTaken)
+		return false, fmt.Errorf("%w, which has just released them", errTaken)
 	case err != nil:
 		return false, err
 	}
@@ -242,7 +242,7 @@ func (c *Consumer) resetOffsets(ctx context.Context, parts []*owned) (failed map
 		l, ok := listed.Lookup(o.Topic, o.Partition)
 		switch {
 		case !ok && err == nil:
-			err = fmt.Errorf("no leader of %s/%d tells its offsets", o.Topic, o.Partition)
+			err = fmt.Errorf("no leader of %s/%d responded to ListOffsets", o.Topic, o.Partition)
 			fallthrough
 		case !ok:
 			failed[o] = true
@@ -312,6 +312,6 @@ func (c *Consumer) leave() {
 		return
 	}
 	if err := c.release(ctx, parts, c.config.commitRetries); err != nil {
-		c.config.logger.Warn("the consumer did not leave its group cleanly; its session's end will do it", "err", err)
+		c.config.logger.Warn("leaving the group failed; the registration ends with the session", "err", err)
 	}
 }

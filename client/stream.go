@@ -14,7 +14,7 @@ import (
 
 // ErrTimeout is the error of Next when no record came for NextTimeout
 // (kafka.consumer.ConsumerTimeoutException).
-var ErrTimeout = errors.New("client: no record came in time")
+var ErrTimeout = errors.New("client: timeout waiting for a record")
 
 // Message is a record as a stream gives it out. Key and Value must not be
 // changed.

@@ -186,7 +186,7 @@ func TestConsoleConsumerOutlivesItsCoordinatorsAbsence(t *testing.T) {
 	p.UntilRunning(time.Minute, "commits what it read", func() bool { return offsets(t, k, "g", "t")[0] == 1 })
 	k.Close()
 	b.Kill()
-	p.UntilRunning(time.Minute, "says that nobody answers", func() bool { return strings.Contains(p.Output(), "Nobody answers") })
+	p.UntilRunning(time.Minute, "reports the lost connection", func() bool { return strings.Contains(p.Output(), "Cannot connect") })
 	b.Restart(t)
 	c.run("console-producer --bootstrap-server @B --topic t", "after\n")
 	if code := p.Wait(time.Minute); code != 0 || !strings.Contains(p.Output(), "after\n") || !strings.Contains(p.Output(), "Processed a total of 2 messages") {

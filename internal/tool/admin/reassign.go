@@ -22,7 +22,7 @@ func ReassignPartitionsCommand() *cli.Command {
 	return &cli.Command{
 		Name: "reassign-partitions", Script: "kafka-reassign-partitions", Short: "Move partitions to other brokers",
 		Purpose: "This tool helps to move topic partitions between replicas.",
-		Long:    "--wait shows how far the moves are and returns when they are done; then it removes the throttles.",
+		Long:    "--wait shows progress until the reassignment completes, then removes the throttles.",
 		Example: []string{
 			"barnabas reassign-partitions --bootstrap-server localhost:9092 --generate --topics-to-move-json-file topics.json --broker-list 1,2,3",
 			"barnabas reassign-partitions --bootstrap-server localhost:9092 --execute --reassignment-json-file plan.json --throttle 50000000 --wait",
@@ -44,7 +44,7 @@ func ReassignPartitionsCommand() *cli.Command {
 			{Name: "timeout", Arg: "Long: timeout", Default: "10000", Text: "The maximum time in ms to wait for log directory replica assignment to begin."},
 			{Name: "topics-to-move-json-file", Arg: "String: topics to reassign json file path", Text: "Generate a reassignment configuration to move the partitions of the specified topics to the list of brokers specified by the --broker-list option. The format to use is -\n{\"topics\": [{\"topic\": \"foo\"},{\"topic\": \"foo1\"}], \"version\":1}"},
 			{Name: "verify", Text: "Verify if the reassignment completed as specified by the --reassignment-json-file option. If there is a throttle engaged for the replicas specified, and the rebalance has completed, the throttle will be removed"},
-			{Name: "wait", Ours: true, Text: "After --execute, wait until all is moved, and show how far it is."},
+			{Name: "wait", Ours: true, Text: "After --execute, show progress until the reassignment completes."},
 		},
 		Run: runReassign,
 	}

@@ -20,7 +20,7 @@ func TopicsCommand() *cli.Command {
 	return &cli.Command{
 		Name: "topics", Script: "kafka-topics", Short: "Create, list, describe, grow, empty and delete topics",
 		Purpose: "This tool helps to create, delete, describe, or change a topic.",
-		Long:    "--empty deletes the records of a topic and keeps the topic, its configuration and its offsets: what is written next goes on where the last record was.",
+		Long:    "--empty deletes the records of a topic and keeps the topic, its configuration and its offsets: new records continue at the log end offset.",
 		Example: []string{
 			"barnabas topics --bootstrap-server localhost:9092 --create --topic orders --partitions 3",
 			"barnabas topics --bootstrap-server localhost:9092 --describe --topic orders",

@@ -56,7 +56,7 @@ type Call struct {
 }
 
 // ErrReported is the error of a command that failed and has said why.
-var ErrReported = errors.New("tool: failed, and said so")
+var ErrReported = errors.New("tool: error already reported")
 
 // UsageError is a command line that cannot be.
 type UsageError struct {
@@ -77,7 +77,7 @@ func Terse(format string, args ...any) error {
 
 // CommonOptions are the options that every command has and Kafka's have not.
 var CommonOptions = []Option{
-	{Name: "output", Arg: "text or json", Default: "text", Ours: true, Text: "How results are written.", Values: []string{"text", "json"}},
+	{Name: "output", Arg: "text or json", Default: "text", Ours: true, Text: "Output format.", Values: []string{"text", "json"}},
 	{Name: "help", Text: "Print usage information."},
 	{Name: "version", Text: "Display Kafka version."},
 }
@@ -118,7 +118,7 @@ func (c *Command) Execute(call *Call, args []string) error {
 		case out == "json":
 			call.JSON = true
 		case out != "text":
-			err = Usage("--output %q: write text or json", out)
+			err = Usage("--output %q: expected text or json", out)
 		}
 	}
 	if err == nil {

@@ -93,7 +93,7 @@ func ErrorText(err error) string {
 	case errors.As(err, &many) && len(many) > 0:
 		return many[0].Text
 	case isUnreachable(err):
-		return "Nobody answers: " + rootCause(err).Error()
+		return "Cannot connect: " + rootCause(err).Error()
 	}
 	return err.Error()
 }
@@ -151,25 +151,25 @@ func (c *Call) Hint(err error) {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		next = "Nothing listens there. Start a broker with \"barnabas start\", or name another with --bootstrap-server."
 	case isUnreachable(err):
-		next = "Check the host and port of --bootstrap-server, and the broker's advertised.listeners: it is what clients connect to after the first answer."
+		next = "Check the host and port of --bootstrap-server, and the broker's advertised.listeners: clients connect to that address after the first response."
 	case errors.Is(err, context.DeadlineExceeded):
-		next = "No answer came in time. Is the broker at --bootstrap-server reachable, and does its security protocol fit --command-config?"
+		next = "The request timed out. Is the broker at --bootstrap-server reachable, and does its security protocol match --command-config?"
 	case isOtherServer(err):
-		next = "Is that a broker's port, not ZooKeeper's, and does security.protocol in --command-config fit it?"
+		next = "Is that a broker's port, not ZooKeeper's, and does security.protocol in --command-config match it?"
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
-		next = "\"barnabas topics --list\" shows the topics there are."
+		next = "\"barnabas topics --list\" lists the topics."
 	case errors.Is(err, kerr.InvalidReplicationFactor):
 		next = "A topic has at most as many replicas as there are brokers; --replication-factor sets how many."
 	case errors.Is(err, kerr.TopicAlreadyExists):
-		next = "--if-not-exists makes this no error."
+		next = "--if-not-exists suppresses this error."
 	case errors.Is(err, kerr.GroupIDNotFound):
-		next = "\"barnabas consumer-groups --list\" shows the groups there are."
+		next = "\"barnabas consumer-groups --list\" lists the groups."
 	case errors.Is(err, kerr.NonEmptyGroup):
 		next = "Stop the group's consumers first; \"barnabas consumer-groups --describe --members\" shows them."
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed):
-		next = "The principal has no right to this; --command-config sets who asks."
+		next = "The principal is not authorized. --command-config sets the credentials; \"barnabas acls --list\" lists the ACLs."
 	case errors.Is(err, fs.ErrPermission):
-		next = "Run it as a user who may do that, for a broker's files as the one that the broker runs as."
+		next = "Check the file's permissions. For a broker's files, run the command as the broker's user."
 	case errors.Is(err, fs.ErrNotExist):
 		next = "Check the file's name."
 	}

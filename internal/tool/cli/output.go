@@ -76,7 +76,7 @@ func (p *Progress) End() {
 }
 
 // Yes is the option that confirm looks for.
-var Yes = Option{Name: "yes", Ours: true, Text: "Do not ask before something is destroyed."}
+var Yes = Option{Name: "yes", Ours: true, Text: "Do not ask to confirm a destructive action."}
 
 // bootstrap and commandConfig are options of most commands.
 var (

@@ -322,7 +322,7 @@ func consume(c *cli.Call, k *kgo.Client, o *consoleConsumer) error {
 		}
 	}
 	if errors.Is(bad, context.DeadlineExceeded) {
-		fmt.Fprintln(c.Err, "Error processing message, terminating consumer process: \nNo record came within --timeout-ms.")
+		fmt.Fprintln(c.Err, "Error processing message, terminating consumer process: \nTimeout: no record arrived within --timeout-ms.")
 		bad = nil
 	}
 	if bad != nil && bad != cli.ErrReported {

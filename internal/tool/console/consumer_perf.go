@@ -35,7 +35,7 @@ func ConsumerPerfCommand() *cli.Command {
 			{Name: "print-metrics", Text: "Print out the metrics."},
 			{Name: "reporting-interval", Arg: "Long: interval_ms", Default: "5000", Text: "Interval in milliseconds at which to print progress info."},
 			{Name: "show-detailed-stats", Text: "If set, stats are reported for each reporting interval as configured by reporting-interval"},
-			{Name: "socket-buffer-size", Arg: "Integer: size", Default: "2097152", Text: "The size of the tcp RECV size. (Left to the system here.)"},
+			{Name: "socket-buffer-size", Arg: "Integer: size", Default: "2097152", Text: "The size of the tcp RECV size. Has no effect: the operating system sizes the buffer."},
 			{Name: "threads", Arg: "Integer: count", Default: "10", Text: "DEPRECATED AND IGNORED: Number of processing threads."},
 			{Name: "timeout", Arg: "Long: milliseconds", Optional: true, Default: "10000", Text: "The maximum allowed time in milliseconds between returned records."},
 			{Name: "topic", Arg: "String: topic", Required: true, Topic: true, Text: "The topic to consume from."},

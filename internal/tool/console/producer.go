@@ -44,7 +44,7 @@ func ConsoleProducerCommand() *cli.Command {
 			{Name: "request-required-acks", Arg: "String: request required acks", Default: "-1", Text: "The required `acks` of the producer requests"},
 			{Name: "request-timeout-ms", Arg: "Integer: request timeout ms", Default: "1500", Text: "The ack timeout of the producer requests. Value must be non-negative and non-zero."},
 			{Name: "retry-backoff-ms", Arg: "Long", Default: "100", Text: "The pause before each retry. This is the option to control `retry.backoff.ms` in producer configs."},
-			{Name: "socket-buffer-size", Arg: "Integer: size", Default: "102400", Text: "The size of the tcp RECV size. (Left to the system here.)"},
+			{Name: "socket-buffer-size", Arg: "Integer: size", Default: "102400", Text: "The size of the tcp RECV size. Has no effect: the operating system sizes the buffer."},
 			{Name: "sync", Text: "If set message send requests to the brokers are synchronously, one at a time as they arrive."},
 			{Name: "timeout", Arg: "Long: timeout_ms", Default: "1000", Text: "If set and the producer is running in asynchronous mode, this gives the maximum amount of time a message will queue awaiting sufficient batch size. The value is given in ms. This is the option to control `linger.ms` in producer configs."},
 			{Name: "topic", Arg: "String: topic", Required: true, Topic: true, Text: "The topic id to produce messages to."},

@@ -21,7 +21,7 @@ import (
 // (org.apache.zookeeper.ZooKeeperMain, as Kafka ships it).
 func Command() *cli.Command {
 	return &cli.Command{
-		Name: "zookeeper-shell", Script: "zookeeper-shell", Short: "Look at and change ZooKeeper's nodes",
+		Name: "zookeeper-shell", Script: "zookeeper-shell", Short: "Read and change znodes",
 		Purpose: "This tool runs one command on a ZooKeeper server, or those that standard input holds.",
 		Long:    "barnabas zookeeper-shell host:port[/chroot] [command]\n\nCommands:\n" + shellHelp(),
 		Example: []string{"barnabas zookeeper-shell localhost:2181 ls /brokers/ids", "barnabas zookeeper-shell localhost:2181 get /controller"},
