@@ -194,7 +194,7 @@ func TestAStartNamesWhatItLeavesAlone(t *testing.T) {
 	}
 	must(t, s.fs.Remove("/d/"+recoveryPointFile)) // so that all are loaded
 	text, err := start(s.fs)
-	if err != nil || !strings.Contains(text, "folder=t_0") || !strings.Contains(text, "file=7.log") || strings.Contains(text, "lost+found") {
+	if err != nil || !strings.Contains(text, "path=t_0") || !strings.Contains(text, "file=7.log") || strings.Contains(text, "lost+found") {
 		t.Error(err, text)
 	}
 	must(t, s.fs.Remove("/d/"+recoveryPointFile))
@@ -204,7 +204,7 @@ func TestAStartNamesWhatItLeavesAlone(t *testing.T) {
 		}
 		return nil
 	}))
-	if !strings.Contains(text, "belong to the user that runs the broker") || strings.Contains(text, "log directory is offline") {
+	if !strings.Contains(text, "belong to the user that runs the broker") || strings.Count(text, "log directory is offline") != 1 {
 		t.Error(text)
 	}
 }

@@ -79,12 +79,12 @@ func TestRecoveryTellsHowFarItIs(t *testing.T) {
 		m := open(t, o)
 		last, told := -1, 0
 		for _, line := range strings.Split(lines.String(), "\n") {
-			_, progress, ok := strings.Cut(line, `msg="logs are checked" done=0 of=1 partition=t-0 `)
+			_, progress, ok := strings.Cut(line, `msg="log recovery in progress" done=0 logs=1 partition=t-0 `)
 			if !ok {
 				continue
 			}
 			var done, of int
-			if _, err := fmt.Sscanf(progress, `bytes=%d "of bytes"=%d`, &done, &of); err != nil || of != size || done < last || done > size {
+			if _, err := fmt.Sscanf(progress, `bytes=%d total_bytes=%d`, &done, &of); err != nil || of != size || done < last || done > size {
 				t.Errorf("%s after %d of %d bytes: %v", line, last, size, err)
 			}
 			last, told = done, told+1

@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"io/fs"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -23,7 +24,10 @@ const shedFiles, shedTimes = 8, 32
 
 func (t *thrifty) again(call func() error) error {
 	err := call()
-	for n := 0; n < shedTimes && (errors.Is(err, unix.EMFILE) || errors.Is(err, unix.ENFILE)) && t.cache.shed(shedFiles); n++ {
+	for n := 0; n < shedTimes && (errors.Is(err, unix.EMFILE) || errors.Is(err, unix.ENFILE)); n++ {
+		if !t.cache.shed(shedFiles) { // another caller may be about to close them
+			<-time.After(time.Duration(n) * time.Millisecond)
+		}
 		err = call()
 	}
 	return err

@@ -233,7 +233,7 @@ func TestUncleanElectionIsDoneOnlyWhereItIsAllowed(t *testing.T) {
 			brokers[1].Restart(t)
 			load.UntilInSync(t, a, available, 1, 2)
 			load.UntilInSync(t, a, safe, 1, 2)
-			if said := fmt.Sprintf("partition=%s-0 records=10 ", available); !strings.Contains(brokers[1].Output(), said) {
+			if said := fmt.Sprintf("partition=%s-0 first_offset=0 records=10 ", available); !strings.Contains(brokers[1].Output(), said) {
 				t.Errorf("broker 2 does not say how many records it drops: %s", said)
 			}
 			l.Finish() // all of it is still there
