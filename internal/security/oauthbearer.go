@@ -24,6 +24,7 @@ const (
 	// decoded for an unauthenticated client.
 	maxOAuthMessage = 128 << 10
 	providerTimeout = 10 * time.Second
+	loginHandlerKey = "sasl.login.callback.handler.class"
 )
 
 // oauthExchange is the server's side of OAUTHBEARER (RFC 7628).
@@ -144,17 +145,16 @@ func (b *builder) oauthValidator(l login) (*oauth.Validator, error) {
 }
 
 func (c Client) oauthBearer(l login) (sasl.Mechanism, error) {
-	const handlerKey = "sasl.login.callback.handler.class"
 	e, err := l.entry(oauthName)
 	if err != nil {
 		return nil, err
 	}
-	if err := config.CheckClass(handlerKey, c.text(handlerKey)); err != nil {
+	if err := config.CheckClass(loginHandlerKey, c.text(loginHandlerKey)); err != nil {
 		return nil, err
 	}
 	var source oauth.Source
 	prefix := "extension_"
-	if strings.HasSuffix(c.text(handlerKey), ".OAuthBearerLoginCallbackHandler") {
+	if strings.HasSuffix(c.text(loginHandlerKey), ".OAuthBearerLoginCallbackHandler") {
 		source, err = c.tokenSource(e)
 	} else {
 		source, err = oauth.NewUnsecuredSource(e.Options)

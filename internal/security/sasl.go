@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/config"
 	"barnabas/internal/security/kerberos"
 	"barnabas/internal/security/oauth"
 
@@ -63,6 +64,9 @@ func (b *builder) sasl(old *saslSettings) *saslSettings {
 			continue
 		}
 		s.mechanisms = append(s.mechanisms, &mechanism{name, b.all.MaxReauth(b.listener.Name, name), b.exchange(name, l, s)})
+		if err := config.CheckClass(loginHandlerKey, b.client(name).text(loginHandlerKey)); err != nil {
+			b.warn(name + ": " + err.Error())
+		}
 		if b.interBroker() && name == own {
 			var err error
 			s.login, err = b.client(name).mechanism(name, l)

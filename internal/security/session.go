@@ -29,7 +29,7 @@ var (
 	// ErrUnauthenticated: a request came that has to wait for authentication.
 	ErrUnauthenticated = errors.New("request before SASL authentication")
 	// ErrExpired: the session has outlived connections.max.reauth.ms or its token.
-	ErrExpired = errors.New("SASL session expired without re-authentication (connections.max.reauth.ms or token expiry)")
+	ErrExpired = errors.New("SASL session has expired without re-authentication (connections.max.reauth.ms or token expiry)")
 	// ErrOtherMechanism: a client wants to authenticate again in another way.
 	ErrOtherMechanism = errors.New("SASL mechanism differs from that of the first authentication")
 )

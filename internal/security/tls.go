@@ -30,7 +30,14 @@ func (b *builder) tls() *tlsSettings {
 	if b.own.String("ssl.keystore.location") == "" && b.own.String("ssl.keystore.key") == "" {
 		b.fail("ssl.keystore.location is not set")
 	}
-	loaded, err := keystore.FromProperties(b.all.Scoped(b.listener.Name, "")).WithJVMDefaults(b.all.JVM().Property).Load()
+	settings := keystore.FromProperties(b.all.Scoped(b.listener.Name, ""))
+	for _, store := range []*keystore.Store{&settings.Keys, &settings.Trusted} {
+		if store.Location != "" && store.PEM != "" {
+			b.warn("inline PEM has no effect, because " + store.Location + " is configured too")
+			store.PEM = ""
+		}
+	}
+	loaded, err := settings.WithJVMDefaults(b.all.JVM().Property).Load()
 	if !b.ok(err) || len(loaded.KeyPairs) == 0 {
 		return nil
 	}
