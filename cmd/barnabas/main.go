@@ -53,7 +53,7 @@ func root() *cobra.Command {
 		}
 		return err
 	})
-	cmd.AddCommand(startCommand(), zookeeperCommand())
+	cmd.AddCommand(startCommand(), checkConfigCommand(), zookeeperCommand())
 	addTools(cmd, os.Args)
 	return cmd
 }

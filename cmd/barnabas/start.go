@@ -3,60 +3,90 @@ package main
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
+	"strings"
 
 	"barnabas/internal/broker"
 	"barnabas/internal/config"
+	"barnabas/internal/preflight"
 
 	"github.com/spf13/cobra"
 )
 
 func startCommand() *cobra.Command {
-	var overrides []string
+	var in preflight.Input
 	var logs logFlags
 	cmd := &cobra.Command{
 		Use:   "start [server.properties]",
 		Short: "Start a broker",
 		Long: `Start a broker with Kafka's server.properties, or with none.
 
-While zookeeper.connect is unset the broker runs a ZooKeeper of its own, which
-other programs reach at keeper.listen (127.0.0.1:2181), and keeps everything
-under ./barnabas-data. SIGTERM or SIGINT stops it cleanly, a second one at once.`,
+If zookeeper.connect is unset, the broker runs an embedded ZooKeeper at
+keeper.listen (127.0.0.1:2181) and stores its data under ./barnabas-data. A
+single-node KRaft configuration also runs on the embedded ZooKeeper.
+
+SIGTERM or SIGINT starts a controlled shutdown; a second signal exits at once.`,
 		Example: `  barnabas start
+  barnabas start --from-env
   barnabas start server.properties --override listeners=PLAINTEXT://0.0.0.0:9092 --override advertised.listeners=PLAINTEXT://kafka.example.org:9092`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			calmTimers()
-			var file string
 			if len(args) == 1 {
-				file = args[0]
+				in.File = args[0]
 			}
-			return start(file, overrides, logs, os.Stdout)
+			return start(in, logs, os.Stdout)
 		},
 	}
-	cmd.Flags().StringArrayVar(&overrides, "override", nil, "name=value of a property, in place of the file's; may be repeated")
+	addInputFlags(cmd, &in)
 	logs.add(cmd)
 	return cmd
 }
 
-func start(file string, overrides []string, logs logFlags, out io.Writer) error {
+func addInputFlags(cmd *cobra.Command, in *preflight.Input) {
+	cmd.Flags().StringArrayVar(&in.Overrides, "override", nil, "name=value of a property, overriding the file and the environment; may be repeated")
+	cmd.Flags().BoolVar(&in.FromEnv, "from-env", false, "read KAFKA_* variables as the Confluent, Apache, Bitnami and wurstmeister images do")
+}
+
+// loadConfig logs the findings on a configuration, and returns all its errors.
+func loadConfig(in preflight.Input, logger *slog.Logger) (*preflight.Report, error) {
+	report := preflight.Load(in)
+	for _, w := range report.Warnings {
+		logger.Warn("configuration warning", "detail", w.String())
+	}
+	if len(report.Errors) > 0 {
+		report.CheckResources()
+		return nil, report.Err()
+	}
+	if len(report.NoEffect) > 0 {
+		var keys []string
+		for _, f := range report.NoEffect {
+			keys = append(keys, f.Key)
+		}
+		logger.Warn("some properties have no effect; check-config gives the reasons", "properties", strings.Join(keys, ","))
+	}
+	if c := report.Config; c.KRaft() {
+		logger.Info("single-node KRaft configuration: the embedded ZooKeeper replaces the controller, whose listener is not opened", "keeper_dir", c.String("keeper.dir"))
+	}
+	return report, nil
+}
+
+func start(in preflight.Input, logs logFlags, out io.Writer) error {
 	logger, level, err := logs.logger()
 	if err != nil {
 		return err
 	}
-	c, warnings, err := config.Load(file, overrides)
+	report, err := loadConfig(in, logger)
 	if err != nil {
 		return err
-	}
-	for _, w := range warnings {
-		logger.Warn(w.String())
 	}
 	tuneRuntime()
 	ctx, cancel := untilSignal()
 	defer cancel()
-	b, err := broker.Start(ctx, broker.Options{Config: c, Logger: logger, Level: level})
+	b, err := broker.Start(ctx, broker.Options{Config: report.Config, Bootstrap: report.Bootstrap, Logger: logger, Level: level})
 	if err == broker.ErrStopped { // and all that was begun is undone: nothing failed
-		logger.Info(err.Error())
+		logger.Info("stopped while starting")
 		return nil
 	}
 	if err != nil {
@@ -66,9 +96,9 @@ func start(file string, overrides []string, logs logFlags, out io.Writer) error 
 	var failure error
 	select {
 	case <-ctx.Done():
-		logger.Info("stopping")
+		logger.Info("shutting down")
 	case failure = <-b.Failed():
-		logger.Error("stopping", "err", failure)
+		logger.Error("shutting down after a fatal error", "err", failure)
 	}
 	if err := b.Stop(); err != nil && failure == nil {
 		failure = err
@@ -80,10 +110,12 @@ func start(file string, overrides []string, logs logFlags, out io.Writer) error 
 // next.
 func greet(out io.Writer, info broker.Info) {
 	fmt.Fprintf(out, "barnabas: broker %d of cluster %s is ready\n", info.ID, info.ClusterID)
-	for i, l := range info.Listeners {
+	for _, l := range info.Listeners {
 		fmt.Fprintf(out, "  listens on        %s\n", l)
-		if i < len(info.Advertised) {
-			fmt.Fprintf(out, "  tells clients     %s\n", info.Advertised[i])
+		for _, advertised := range info.Advertised {
+			if advertised.Name == l.Name {
+				fmt.Fprintf(out, "  tells clients     %s\n", advertised)
+			}
 		}
 	}
 	if info.Keeper != "" {

@@ -101,7 +101,9 @@ type Broker struct {
 	// AllOurs tells whether every live broker has said that it is Barnabas. It
 	// is false for a moment when a broker has just come.
 	AllOurs func() bool
-	Log     *slog.Logger
+	// CheckConfig, optional, rejects per-broker dynamic values that cannot be applied.
+	CheckConfig func(next *config.Broker) error
+	Log         *slog.Logger
 	// LogLevel is the level of Log; nil if it can't change.
 	LogLevel *slog.LevelVar
 	Now      func() time.Time

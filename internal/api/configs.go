@@ -125,8 +125,14 @@ func (b *Broker) encodeBrokerConfig(ctx context.Context, e znode.ConfigEntity, p
 	if e.Default {
 		perBroker, clusterWide = stored, props
 	}
-	if _, err := b.Config.Load().Alter(perBroker, clusterWide); err != nil {
+	next, err := b.Config.Load().Alter(perBroker, clusterWide)
+	if err != nil {
 		return nil, refuse(wire.InvalidRequest, config.First(err).Text)
+	}
+	if b.CheckConfig != nil && !e.Default {
+		if err := b.CheckConfig(next); err != nil {
+			return nil, refuse(wire.InvalidRequest, err.Error())
+		}
 	}
 	if validateOnly {
 		return props, nil

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,6 +18,7 @@ import (
 	"barnabas/internal/dynconfig"
 	"barnabas/internal/interbroker"
 	"barnabas/internal/keeper"
+	"barnabas/internal/listeners"
 	"barnabas/internal/membership"
 	"barnabas/internal/metadata"
 	"barnabas/internal/metrics"
@@ -50,6 +50,8 @@ type Options struct {
 	// BootID changes whenever FS may have lost writes that were not fsynced.
 	// It defaults to the kernel's boot id, and stays empty where there is none.
 	BootID string
+
+	Bootstrap Bootstrap // optional
 }
 
 func (o *Options) fill() {
@@ -124,7 +126,8 @@ type Broker struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup // the goroutines of this package
 
-	sockets []net.Listener // bound, in the order of the listeners; the server's from serve on
+	listeners *listeners.Set
+	bootstrap Bootstrap
 
 	// closers undo the start, last first. Start owns them, then Stop.
 	closers []closer
@@ -142,13 +145,14 @@ type closer struct {
 func Start(ctx context.Context, o Options) (*Broker, error) {
 	o.fill()
 	b := &Broker{log: o.Logger, level: o.Level, config: config.NewDynamic(o.Config), started: time.Now(),
-		fs: o.FS, listen: o.Listen, dial: o.Dial, bootID: o.BootID,
+		fs: o.FS, listen: o.Listen, dial: o.Dial, bootID: o.BootID, bootstrap: o.Bootstrap,
 		built: make(chan struct{}), failed: make(chan error, 1)}
 	b.descriptors = ownDescriptors(o.Config.EmbeddedKeeper())
 	b.ctx, b.cancel = context.WithCancel(context.Background())
+	b.secure()
 	steps := []func(context.Context) error{
-		b.loadMetricsRules, b.bind, b.openKeeper, b.connect, b.identify, b.readDynamicConfig, b.loadACLs, b.loadQuotas,
-		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.register, b.startController, b.serve, b.attachMetrics,
+		b.loadMetricsRules, b.openKeeper, b.connect, b.identify, b.readDynamicConfig, b.bind, b.loadACLs, b.loadQuotas,
+		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.register, b.startController, b.createUsers, b.serve, b.createTopics, b.attachMetrics,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
@@ -165,7 +169,11 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 }
 
 // Info returns what the broker tells of itself.
-func (b *Broker) Info() Info { return b.info }
+func (b *Broker) Info() Info {
+	info := b.info
+	info.Listeners, info.Advertised = b.listeners.Bound(), b.listeners.Advertised()
+	return info
+}
 
 // Failed returns a channel with the reason if the broker can't go on.
 func (b *Broker) Failed() <-chan error { return b.failed }
@@ -208,35 +216,6 @@ func (b *Broker) closeAll(clean bool) error {
 
 func (b *Broker) onClose(name string, f func() error) {
 	b.closers = append(b.closers, closer{name, f})
-}
-
-// bind opens the listening sockets first: a port in use is known at once, and
-// clients that come early wait in the kernel's queue.
-func (b *Broker) bind(context.Context) error {
-	c := b.config.Load()
-	b.secure()
-	if err := b.security.Update(c); err != nil {
-		return err
-	}
-	b.followSecurity()
-	bound := map[string]int{}
-	for _, l := range c.Listeners() {
-		socket, err := b.listen("tcp", l.Address())
-		if err != nil {
-			return fmt.Errorf("listeners: %s: %w", l, err)
-		}
-		b.sockets = append(b.sockets, socket)
-		b.onClose("listener "+l.Name, closeOnce(socket))
-		l.Port = socket.Addr().(*net.TCPAddr).Port
-		bound[l.Name] = l.Port
-		b.info.Listeners = append(b.info.Listeners, l)
-	}
-	host, err := os.Hostname()
-	if err != nil {
-		return fmt.Errorf("this machine's name: %w; set advertised.listeners", err)
-	}
-	b.info.Advertised = c.Advertise(bound, host)
-	return nil
 }
 
 // closeOnce closes a socket that the server may have closed already.

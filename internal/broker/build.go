@@ -103,7 +103,7 @@ func (b *Broker) build(context.Context) error {
 			if id == b.info.ID {
 				return local{b}
 			}
-			return b.peers.Target(endpoints)
+			return b.peers.Target(id, endpoints)
 		},
 		Identify:               b.peers.Identify,
 		DeleteTopicEnable:      c.Bool("delete.topic.enable"),
@@ -178,6 +178,7 @@ func (b *Broker) serve(ctx context.Context) error {
 		AllocateProducerIDs: b.peers.AllocateProducerIDs,
 		Authorizer:          b.authorizer,
 		Quotas:              b.quotas,
+		CheckConfig:         b.checkChange,
 		AllOurs:             b.peers.AllBarnabas,
 		Log:                 b.log.With("part", "api"),
 		LogLevel:            b.level,
@@ -187,17 +188,10 @@ func (b *Broker) serve(ctx context.Context) error {
 	b.handlers.Store(b.api)
 	b.onClose("handlers", func() error { b.api.Close(); return nil })
 	b.sayIfFew(c)
-	var listeners []server.Listener
-	for i, l := range b.info.Listeners {
-		listeners = append(listeners, server.Listener{
-			Listener: b.sockets[i], Name: l.Name, Protocol: l.Protocol.String(), Security: b.security.Listener(l.Name),
-			InterBroker: len(b.info.Listeners) > 1 && l.Name == c.InterBrokerListener(), // clients' own is never let in beyond a limit
-		})
-	}
 	of := &addressLimits{log: b.log, resolve: net.DefaultResolver.LookupNetIP}
 	of.refresh(ctx, c)
 	s, err := server.New(server.Options{
-		Listeners: listeners, Broker: b.api, Quotas: b.quotas, Limits: b.limits(c, of), QueuedBytes: c.Int64("queued.max.request.bytes"),
+		Listeners: b.listeners.Initial(), Broker: b.api, Quotas: b.quotas, Limits: b.limits(c, of), QueuedBytes: c.Int64("queued.max.request.bytes"),
 		SendBuffer: c.Int("socket.send.buffer.bytes"), ReceiveBuffer: c.Int("socket.receive.buffer.bytes"),
 		Metrics: b.metrics.Enabled(), SlowRequest: c.Duration("slow.request.threshold.ms"),
 		Logger: b.log.With("part", "server"),
@@ -207,6 +201,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	}
 	b.server = s
 	s.Start()
+	b.running.Go(func() { b.listeners.Run(b.ctx, s, b.member.Readvertise) })
 	b.onClose("server", func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), lastAnswers)
 		defer cancel()

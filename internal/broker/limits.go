@@ -113,7 +113,7 @@ func (a *addressLimits) keep(ctx context.Context, of *config.Dynamic, changed <-
 
 func (b *Broker) limits(c *config.Broker, of *addressLimits) server.Limits {
 	ofListener := map[string]int{}
-	for _, l := range b.info.Listeners {
+	for _, l := range c.Listeners() {
 		ofListener[l.Name] = b.descriptors.bound(c.ForListener(l.Name).Int("max.connections"))
 	}
 	return server.Limits{

@@ -41,7 +41,7 @@ func limited(t *testing.T, set map[string]string) (*Broker, func() net.Conn) {
 	waitFor(t, "its own connections are gone", func() bool { return b.server.Connections() == 0 })
 	return b, func() net.Conn {
 		t.Helper()
-		nc, err := net.Dial("tcp", b.sockets[0].Addr().String())
+		nc, err := net.Dial("tcp", b.Info().Listeners[0].Address())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,7 +15,8 @@ func (b *Broker) connect(ctx context.Context) error {
 	}
 	b.member, err = membership.Connect(ctx, membership.Options{
 		Config: c, FS: b.fs, BootID: b.bootID, ZooKeeper: zk, Logger: b.log,
-		Advertised: func() []config.Listener { return b.info.Advertised },
+		Advertised:   func() []config.Listener { return b.listeners.Advertised() }, // bound by then
+		NewClusterID: b.bootstrap.ClusterID,
 	})
 	if err != nil {
 		return err

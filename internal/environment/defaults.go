@@ -56,14 +56,15 @@ func (t *translator) defaultRoles() {
 // unreachable from outside.
 func (t *translator) defaultListeners() {
 	advertised := t.value("advertised.listeners")
+	plain := advertised == "" || slices.Equal(t.listenerNames(), []string{"PLAINTEXT"})
 	switch {
-	case t.value("listeners") != "", t.value("host.name") != "":
-	case t.value("port") != "":
+	case t.value("listeners") != "", plain && t.value("host.name") != "":
+	case plain && t.value("port") != "":
 		if t.embeddedKeeper() {
 			t.setDefault(fromEnv, "host.name", "0.0.0.0")
 			t.setDefault(fromEnv, "advertised.host.name", "localhost")
 		}
-	case advertised == "", t.isBitnami() && slices.Equal(t.listenerNames(), []string{"PLAINTEXT"}):
+	case advertised == "", plain && t.isBitnami():
 		t.setDefault(fromEnv, "listeners", "PLAINTEXT://:9092")
 		if t.embeddedKeeper() && t.value("advertised.host.name")+t.value("advertised.port") == "" {
 			t.setDefault(fromEnv, "advertised.listeners", "PLAINTEXT://localhost:9092")

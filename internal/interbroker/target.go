@@ -3,6 +3,7 @@ package interbroker
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"barnabas/internal/controller"
@@ -23,11 +24,19 @@ type remote struct {
 }
 
 // Target returns the controller's connection to a broker, given the endpoints of its registration.
-func (c *Client) Target(endpoints []controller.Endpoint) controller.Target {
+func (c *Client) Target(id int32, endpoints []controller.Endpoint) controller.Target {
 	conf := c.o.Config.Load()
-	address, found := addressIn(endpoints, controlListener(conf))
+	// The metadata cache may lag a new registration, but it alone follows a
+	// later change of advertised.listeners. So reconnects use it.
+	var reconnecting atomic.Bool
+	address := func() (string, bool) {
+		if current, ok := c.addressOn(id, controlListener(conf)); reconnecting.Swap(true) && ok {
+			return current, true
+		}
+		return addressIn(endpoints, controlListener(conf))
+	}
 	return &remote{conn: peer.New(peer.Options{
-		Address:  func() (string, bool) { return address, found },
+		Address:  address,
 		ClientID: c.clientID(), Timeout: conf.Duration("controller.socket.timeout.ms"), MaxPause: controlPause, Dialer: c.dialerTo(controlListener(conf)),
 	})}
 }

@@ -1,0 +1,132 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"barnabas/internal/preflight"
+
+	"github.com/spf13/cobra"
+)
+
+const clusterCheckTimeout = 2 * time.Minute
+
+func checkConfigCommand() *cobra.Command {
+	var in preflight.Input
+	var cluster bool
+	var output string
+	cmd := &cobra.Command{
+		Use:   "check-config [server.properties]",
+		Short: "Check a broker configuration without starting or writing anything",
+		Long: `Check a broker configuration, the files that it names and its log directories,
+without starting or writing anything. Run it as the broker's user, with its
+KAFKA_OPTS. It does not test whether ports are free.
+
+The exit status is 1 if the broker would not start or, with --cluster, if it
+should not be replaced now.`,
+		Example: `  barnabas check-config server.properties
+  barnabas check-config server.properties --cluster --output json`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case output != "text" && output != "json":
+				return fmt.Errorf("--output %s: expected text or json", output)
+			case len(args) == 1:
+				in.File = args[0]
+			case !in.FromEnv && len(in.Overrides) == 0:
+				return errors.New("nothing to check: name a server.properties file, or pass --from-env")
+			}
+			report := preflight.Load(in)
+			if cluster {
+				ctx, cancel := context.WithTimeout(cmd.Context(), clusterCheckTimeout)
+				defer cancel()
+				report.CheckCluster(ctx)
+			}
+			report.CheckResources()
+			return printVerdict(cmd.OutOrStdout(), report, output == "json")
+		},
+	}
+	addInputFlags(cmd, &in)
+	cmd.Flags().BoolVar(&cluster, "cluster", false, "also read the live cluster and report whether this broker can be replaced now")
+	cmd.Flags().StringVar(&output, "output", "text", "text or json")
+	return cmd
+}
+
+// verdict is the JSON output of check-config.
+type verdict struct {
+	OK         bool `json:"ok"` // the exit status is 0
+	WouldStart bool `json:"would_start"`
+	*preflight.Report
+}
+
+func printVerdict(out io.Writer, r *preflight.Report, asJSON bool) (err error) {
+	v := verdict{WouldStart: len(r.Errors) == 0, Report: r}
+	v.OK = v.WouldStart && (r.Cluster == nil || len(r.Cluster.Blockers) == 0)
+	if asJSON {
+		encoder := json.NewEncoder(out)
+		encoder.SetIndent("", "  ")
+		encoder.SetEscapeHTML(false)
+		err = encoder.Encode(v)
+	} else {
+		v.printText(out)
+	}
+	if err == nil && !v.OK {
+		return errReported
+	}
+	return err
+}
+
+func (v verdict) printText(out io.Writer) {
+	row := func(label string, value any) { fmt.Fprintf(out, "%-11s %v\n", label+":", value) }
+	rows := func(label string, findings preflight.Findings) {
+		for _, f := range findings {
+			row(label, f)
+		}
+	}
+	if c := v.Config; v.WouldStart {
+		for _, l := range c.Listeners() {
+			row("listener", l)
+		}
+		for _, l := range c.AdvertisedListeners() {
+			row("advertised", l)
+		}
+		for _, dir := range c.LogDirs() {
+			row("log dir", dir)
+		}
+		switch {
+		case c.KRaft():
+			row("ZooKeeper", "embedded in place of the KRaft controller, data in "+c.String("keeper.dir"))
+		case c.EmbeddedKeeper():
+			row("ZooKeeper", "embedded, data in "+c.String("keeper.dir"))
+		default:
+			row("ZooKeeper", c.ZooKeeper())
+		}
+	}
+	if c := v.Cluster; c != nil && c.ID != "" {
+		row("cluster", fmt.Sprintf("%s, brokers %v, controller %d, %d topics, %d partitions, ZooKeeper version %s",
+			c.ID, c.Brokers, c.Controller, c.Topics, c.Partitions, c.ZooKeeperVersion))
+	}
+	for _, f := range v.NoEffect {
+		f.Message = f.Key + ": " + f.Message
+		row("no effect", f)
+	}
+	rows("warning", v.Warnings)
+	rows("error", v.Errors)
+	if v.Cluster != nil {
+		rows("blocker", v.Cluster.Blockers)
+	}
+	switch {
+	case !v.WouldStart:
+		fmt.Fprintln(out, "The broker would not start.")
+	case v.Cluster == nil:
+		fmt.Fprintln(out, "The broker would start.")
+	case v.OK:
+		fmt.Fprintf(out, "Broker %d can be replaced now.\n", v.Cluster.BrokerID)
+	default:
+		fmt.Fprintln(out, "The configuration is valid, but the broker should not be replaced now.")
+	}
+}

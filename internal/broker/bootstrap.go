@@ -1,0 +1,85 @@
+package broker
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"barnabas/internal/api"
+	"barnabas/internal/dynconfig"
+	"barnabas/internal/security"
+	"barnabas/internal/znode"
+)
+
+// Bootstrap is cluster state that a broker creates at startup, as container
+// images do. All fields are optional.
+type Bootstrap struct {
+	ClusterID string            // used if the cluster has no id yet
+	Users     map[string]string // SCRAM passwords by user; they replace stored ones
+	Topics    []api.TopicSpec   // created unless they exist
+}
+
+// createUsers runs before the server starts, because clients do not retry a
+// failed authentication.
+func (b *Broker) createUsers(ctx context.Context) error {
+	for name, password := range b.bootstrap.Users {
+		user := znode.UserConfig(znode.EntityName{Name: name})
+		setPassword := func(stored dynconfig.Config) (map[string]string, error) {
+			for _, m := range security.SCRAMs {
+				credential, err := m.FromPassword(password, []byte(rand.Text()))
+				if err != nil {
+					return nil, err
+				}
+				stored.Props[m.Name] = credential.String()
+			}
+			b.setCredentials(user, stored.Props)
+			return stored.Props, nil
+		}
+		store := dynconfig.NewStore(b.zk)
+		err := store.UpdateConfig(ctx, user, setPassword)
+		for errors.Is(err, dynconfig.ErrNoController) { // the first election is in progress
+			select {
+			case <-ctx.Done():
+				return ctx.Err()
+			case <-time.After(20 * time.Millisecond):
+				err = store.UpdateConfig(ctx, user, setPassword)
+			}
+		}
+		if err != nil {
+			return fmt.Errorf("creating SCRAM user %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// createTopics creates each topic now if enough brokers are live, and otherwise
+// in the background once they are.
+func (b *Broker) createTopics(ctx context.Context) error {
+	for _, topic := range b.bootstrap.Topics {
+		create := func(ctx context.Context) {
+			if err := b.api.EnsureTopic(ctx, topic); err != nil && ctx.Err() == nil {
+				b.log.Error("topic creation at startup failed", "topic", topic.Name, "err", err)
+			}
+		}
+		replicas := int(topic.Replicas)
+		if replicas < 0 {
+			replicas = b.config.Load().Int("default.replication.factor")
+		}
+		ready := func() bool {
+			return len(b.metadata.Cluster().Brokers) >= replicas || b.metadata.Topic(topic.Name) != nil
+		}
+		if ready() {
+			create(ctx)
+			continue
+		}
+		b.log.Warn("topic creation is waiting for more brokers", "topic", topic.Name, "replication_factor", replicas)
+		b.running.Go(func() {
+			if b.metadata.WaitFor(ready, b.ctx.Done()) {
+				create(b.ctx)
+			}
+		})
+	}
+	return ctx.Err()
+}
