@@ -149,9 +149,9 @@ func (c *conn) logEnd(err error) {
 	switch {
 	case err == nil, errors.Is(err, io.EOF), errors.Is(err, net.ErrClosed), errors.Is(err, io.ErrClosedPipe):
 	case errors.Is(err, errMalformed):
-		c.s.o.Logger.Warn("keeper: connection closed", "from", c.addr, "err", err)
+		c.s.o.Logger.Warn("closing ZooKeeper client connection", "client", c.addr, "err", err)
 	default:
-		c.s.o.Logger.Debug("keeper: connection ended", "from", c.addr, "err", err)
+		c.s.o.Logger.Debug("ZooKeeper client disconnected", "client", c.addr, "err", err)
 	}
 }
 
@@ -183,7 +183,7 @@ func (c *conn) read(in *bufio.Reader) error {
 
 func (c *conn) checkLength(n uint32) error {
 	if n > uint32(c.s.o.MaxBuffer) {
-		return fmt.Errorf("%w: length %d, the limit is %d", errMalformed, int32(n), c.s.o.MaxBuffer)
+		return fmt.Errorf("%w: length %d exceeds jute.maxbuffer (%d)", errMalformed, int32(n), c.s.o.MaxBuffer)
 	}
 	return nil
 }

@@ -259,7 +259,7 @@ func (s *fileStore) cut(cause error) error {
 		err = s.log.Sync()
 	}
 	if err != nil {
-		return fmt.Errorf("keeper: %w; and then: %w", cause, err)
+		return fmt.Errorf("keeper: %w; rollback failed: %w", cause, err)
 	}
 	s.room = 0
 	return fmt.Errorf("%w: %w", errNotWritten, cause)
@@ -302,7 +302,7 @@ func (s *fileStore) roll(zxid int64) (err error) {
 	}
 	if s.log != nil {
 		if err := s.log.Close(); err != nil {
-			s.logger.Warn("keeper: a log that is full could not be closed", "err", err)
+			s.logger.Warn("failed to close a transaction log", "err", err)
 		}
 	}
 	s.log, s.first, s.end, s.room = next, false, headerSize, room
@@ -325,7 +325,7 @@ func (s *fileStore) makeSpare() {
 		s.spare.working = false
 		s.spare.file = f
 		if err != nil { // logs grow as they are written, then
-			s.logger.Debug("keeper: no room for a log made beforehand", "err", err)
+			s.logger.Debug("failed to preallocate a transaction log", "err", err)
 		}
 	})
 }
@@ -371,7 +371,7 @@ func (s *fileStore) load() (image, error) {
 		return img, err
 	}
 	if secret != nil && img.secret == nil && (img.tree != nil || len(logs) > 1) {
-		return img, fmt.Errorf("%w: %s has %d bytes; without it, start with the file removed, and all sessions end", ErrCorrupt, secretFile, len(secret))
+		return img, fmt.Errorf("%w: %s has %d bytes; remove the file to start, which expires all sessions", ErrCorrupt, secretFile, len(secret))
 	}
 	if img.tree == nil {
 		if len(logs) == 0 {
@@ -414,7 +414,7 @@ func (s *fileStore) loadLog(img *image, zxid int64, last bool) error {
 	case whole && !last, s.readOnly && last:
 		return f.Close()
 	case !last:
-		return errors.Join(fmt.Errorf("%w: %s, byte %d of %d: not an entry, and there is a later log", ErrCorrupt, name, end, size), f.Close())
+		return errors.Join(fmt.Errorf("%w: %s, byte %d of %d: invalid entry in a log that is not the newest", ErrCorrupt, name, end, size), f.Close())
 	case end == 0: // its header never reached the disk
 		if err := errors.Join(f.Close(), s.fs.Remove(s.path(name))); err != nil {
 			return fmt.Errorf("keeper: %w", err)
@@ -424,7 +424,7 @@ func (s *fileStore) loadLog(img *image, zxid int64, last bool) error {
 	}
 	s.log, s.end, s.room = f, end, size
 	if !whole {
-		s.logger.Warn("keeper: the last log's end was not written whole, before a crash; what nobody was answered is cut", "log", name, "at", end, "bytes", size-end)
+		s.logger.Warn("truncating incomplete transaction log tail", "file", name, "position", end, "bytes", size-end)
 		s.room = 0
 		err = f.Truncate(end)
 	}
@@ -450,7 +450,7 @@ func (s *fileStore) replayLog(f vfs.File, img *image) (end, size int64, whole bo
 		if len(bytes.Trim(head, "\x00")) == 0 {
 			return 0, size, true, nil
 		}
-		return 0, size, false, fmt.Errorf("%w: it does not begin as a log", ErrCorrupt)
+		return 0, size, false, fmt.Errorf("%w: invalid transaction log header", ErrCorrupt)
 	}
 	in.skip(headerSize)
 	entries, last := make(chan []entry, 8), logEnd{}
@@ -496,7 +496,7 @@ func (s *fileStore) readEntries(in *window, out chan<- []entry) logEnd {
 		}
 		h, t, ok := decodeEntry(b)
 		if !ok {
-			return logEnd{err: fmt.Errorf("%w: byte %d: transaction %x of type %d can't be read", ErrCorrupt, in.at, h.zxid, h.op)}
+			return logEnd{err: fmt.Errorf("%w: byte %d: transaction %x of type %d is malformed", ErrCorrupt, in.at, h.zxid, h.op)}
 		}
 		if batch = append(batch, entry{h, t}); len(batch) == cap(batch) {
 			out <- batch
@@ -532,7 +532,7 @@ func (s *fileStore) loadSnapshot(img *image) error {
 		if i == 0 || !errors.Is(err, ErrCorrupt) {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		s.logger.Error("keeper: a snapshot is damaged; the one before it is taken, and the logs since", "snapshot", name, "err", err)
+		s.logger.Error("corrupt snapshot; recovering from the previous snapshot and the transaction logs", "snapshot", name, "err", err)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrNotEmpty says that a move would write over a store that is there.
-var ErrNotEmpty = errors.New("keeper: there is data already")
+var ErrNotEmpty = errors.New("keeper: the destination already holds data")
 
 // Moved says what a move brought over.
 type Moved struct {
@@ -53,7 +53,7 @@ func Import(from, logs, dir string) (Moved, error) {
 	}
 	for _, d := range []string{from, s.logs()} {
 		if ok, err := vfs.Exists(vfs.OS, filepath.Join(d, dataFolder)); err != nil || !ok {
-			return Moved{}, fmt.Errorf("keeper: %s has no folder %s: is it ZooKeeper's dataDir? (%w)", d, dataFolder, errors.Join(err, os.ErrNotExist))
+			return Moved{}, fmt.Errorf("keeper: %s has no directory %s: is it ZooKeeper's dataDir? (%w)", d, dataFolder, errors.Join(err, os.ErrNotExist))
 		}
 	}
 	img, err := s.load()

@@ -31,7 +31,7 @@ func (s *Server) poller() *poller {
 			p, err := poll.New()
 			if err != nil {
 				if !errors.Is(err, errors.ErrUnsupported) {
-					s.o.Logger.Warn("keeper: connections need goroutines of their own", "err", err)
+					s.o.Logger.Warn("poller unavailable; using goroutines for connections", "err", err)
 				}
 				return
 			}
@@ -118,7 +118,7 @@ func (c *conn) ready() {
 }
 
 // errFull says that the next request has to wait.
-var errFull = errors.New("keeper: too much under way")
+var errFull = errors.New("keeper: too many requests in flight")
 
 // requests handles those that are whole with what has come.
 func (c *conn) requests(in []byte) error {
@@ -253,7 +253,7 @@ func (c *conn) leave() {
 	c.s.mu.Lock()
 	defer c.s.mu.Unlock()
 	if err != nil {
-		c.s.o.Logger.Warn("keeper: connection closed", "from", c.addr, "err", err)
+		c.s.o.Logger.Warn("closing ZooKeeper client connection", "client", c.addr, "err", err)
 		c.s.detachLocked(c)
 		return
 	}

@@ -131,7 +131,7 @@ func (c *core) checkQuota(path string, bytes, nodes int64) jute.Error {
 			most, hard = limit.Get(l.soft), false
 		}
 		if now := have.Get(l.name) + l.by; l.by != 0 && most >= 0 && now > most {
-			c.notes = append(c.notes, note{"keeper: quota exceeded", q, l.name, now, most, hard})
+			c.notes = append(c.notes, note{q, l.name, now, most, hard})
 			if hard {
 				return jute.ErrQuotaExceeded
 			}
@@ -142,7 +142,7 @@ func (c *core) checkQuota(path string, bytes, nodes int64) jute.Error {
 
 // note is a line for the log that the core has to say.
 type note struct {
-	text, path, what string
-	have, limit      int64
-	hard             bool
+	path, what  string
+	have, limit int64
+	hard        bool
 }

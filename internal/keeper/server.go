@@ -88,7 +88,7 @@ func (o Options) withDefaults() (Options, error) {
 		o.Logger = slog.Default()
 	}
 	if o.TickTime < time.Millisecond || o.MinSessionTimeout < time.Millisecond || o.MinSessionTimeout > o.MaxSessionTimeout || o.MaxBuffer < 64 || o.MaxClientConnections < 0 || o.MaxConnections < 0 {
-		return o, fmt.Errorf("keeper: options: tick %v, session timeouts %v to %v, buffer %d, connections %d and %d",
+		return o, fmt.Errorf("keeper: invalid options: tick %v, session timeouts %v to %v, buffer %d, connections %d and %d",
 			o.TickTime, o.MinSessionTimeout, o.MaxSessionTimeout, o.MaxBuffer, o.MaxClientConnections, o.MaxConnections)
 	}
 	return o, nil
@@ -189,7 +189,7 @@ func (s *Server) serve(l net.Listener, secure bool) error {
 			if errors.Is(err, net.ErrClosed) {
 				return err
 			}
-			s.o.Logger.Warn("keeper: accept failed", "err", err)
+			s.o.Logger.Warn("accept failed", "err", err)
 			select { // out of descriptors, perhaps: do not spin
 			case <-s.done:
 				return nil
@@ -198,7 +198,7 @@ func (s *Server) serve(l net.Listener, secure bool) error {
 			continue
 		}
 		if err := s.attach(nc, ""); err != nil {
-			s.o.Logger.Warn("keeper: connection refused", "from", nc.RemoteAddr(), "err", err)
+			s.o.Logger.Warn("ZooKeeper client connection rejected", "client", nc.RemoteAddr(), "err", err)
 			_ = nc.Close()
 		}
 	}
@@ -301,7 +301,7 @@ func (s *Server) decide(f func(*core, time.Time), out *outputs) {
 	}
 	c.dirty = c.dirty[:0]
 	for _, n := range c.notes {
-		s.o.Logger.Warn(n.text, "path", n.path, "what", n.what, "would be", n.have, "limit", n.limit, "refused", n.hard)
+		s.o.Logger.Warn("ZooKeeper quota exceeded", "path", n.path, "quota", n.what, "usage", n.have, "limit", n.limit, "rejected", n.hard)
 	}
 	c.notes = c.notes[:0]
 	for _, f := range c.authFailures {
@@ -360,12 +360,12 @@ func (s *Server) commitOnce() bool {
 	switch refused := errors.Is(err, errNotWritten); {
 	case err == nil && s.full && b.durable:
 		s.full = false
-		s.o.Logger.Info("keeper: the store can be written again")
+		s.o.Logger.Info("transaction log is writable again")
 	case refused && !s.full:
 		s.full = true
-		s.o.Logger.Error("keeper: the store can't be written; writes are refused with SystemError until it can", "err", err)
+		s.o.Logger.Error("transaction log write failed; rejecting writes until it succeeds", "err", err)
 	case err != nil && !refused:
-		s.o.Logger.Error("keeper: the store can't be written; writes are refused from now on", "err", err, "lost", len(b.txns))
+		s.o.Logger.Error("transaction log failed; rejecting writes until restart", "err", err, "unacknowledged", len(b.txns))
 	}
 	if err == nil && b.durable && s.store.due() {
 		s.startSnapshot()
@@ -421,7 +421,7 @@ func (s *Server) takeSnapshot() {
 		w.drop()
 	}
 	if err != nil && !errors.Is(err, ErrClosed) {
-		s.o.Logger.Warn("keeper: no snapshot could be taken; the logs grow until one can", "err", err)
+		s.o.Logger.Warn("snapshot failed; transaction logs grow until one succeeds", "err", err)
 	}
 }
 

@@ -267,14 +267,14 @@ type snapshotReader struct {
 // take returns n bytes and counts them in; fewer are an error.
 func (p *snapshotReader) take(n int) ([]byte, error) {
 	if n < 0 {
-		return nil, fmt.Errorf("%w: byte %d: a length of %d", ErrCorrupt, p.w.at, n)
+		return nil, fmt.Errorf("%w: byte %d: invalid length %d", ErrCorrupt, p.w.at, n)
 	}
 	b, err := p.w.need(n)
 	if err != nil {
 		return nil, err
 	}
 	if len(b) < n {
-		return nil, fmt.Errorf("%w: it ends at byte %d, within something", ErrCorrupt, p.w.size)
+		return nil, fmt.Errorf("%w: truncated at byte %d", ErrCorrupt, p.w.size)
 	}
 	_, _ = p.sum.Write(b[:n]) // never fails
 	p.w.skip(n)
@@ -296,7 +296,7 @@ func (p *snapshotReader) begin() (map[int64]int32, error) {
 		return nil, err
 	}
 	if !bytes.Equal(head[:8], fileHeader(snapMagic, 0)[:8]) {
-		return nil, fmt.Errorf("%w: it does not begin as a snapshot of version %d (compressed ones can't be read)", ErrCorrupt, fileVersion)
+		return nil, fmt.Errorf("%w: invalid header for snapshot version %d (compressed snapshots are not supported)", ErrCorrupt, fileVersion)
 	}
 	sessions := map[int64]int32{}
 	n, err := p.int()
@@ -413,7 +413,7 @@ func (p *snapshotReader) node() (*record, error) {
 	if acl != -1 {
 		list, ok := p.acls[acl]
 		if !ok {
-			return nil, fmt.Errorf("%w: %s: its ACL %d is not there", ErrCorrupt, r.path, acl)
+			return nil, fmt.Errorf("%w: %s: unknown ACL index %d", ErrCorrupt, r.path, acl)
 		}
 		r.acl = list
 	}
@@ -428,7 +428,7 @@ func (p *snapshotReader) end() error {
 		return err
 	}
 	if got := binary.BigEndian.Uint64(b); got != uint64(sum) || string(b[8:]) != "\x00\x00\x00\x01/" {
-		return fmt.Errorf("%w: its checksum is %x, it says %x", ErrCorrupt, sum, got)
+		return fmt.Errorf("%w: checksum is %x, expected %x", ErrCorrupt, sum, got)
 	}
 	return nil
 }
@@ -482,7 +482,7 @@ func (p *snapshotReader) build(t *tree) error {
 			r.acl = t.share(r.acl)
 			n.record = r
 			if t.add(n, parent); len(t.nodes) != len(t.slots) {
-				return fmt.Errorf("%w: %q: twice", ErrCorrupt, r.path)
+				return fmt.Errorf("%w: %q: duplicate path", ErrCorrupt, r.path)
 			}
 		}
 	}

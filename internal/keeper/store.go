@@ -4,10 +4,10 @@ import "errors"
 
 // ErrCorrupt says that the store holds what the server never wrote. It wraps
 // a text that says where.
-var ErrCorrupt = errors.New("keeper: the store is damaged")
+var ErrCorrupt = errors.New("keeper: the store is corrupt")
 
 // ErrLocked says that another process has the store open.
-var ErrLocked = errors.New("keeper: another process holds the store")
+var ErrLocked = errors.New("keeper: the store is locked by another process")
 
 // errNotWritten wraps the error of a commit that left the store as it was: the
 // disk is full, say. It may be tried again.

@@ -24,7 +24,7 @@ const (
 )
 
 // errProtocol ends a connection whose server breaks the protocol.
-var errProtocol = errors.New("zookeeper: protocol broken by the server")
+var errProtocol = errors.New("zookeeper: protocol violation by the server")
 
 // errEnded ends run's work on a session that is over.
 var errEnded = errors.New("session over")
@@ -132,7 +132,7 @@ func (c *Client) connection(host, addr string) (established bool, err error) {
 	silence := granted * 2 / 3
 	in.timeout = silence
 	c.attach(wake, &response)
-	c.options.Logger.Info("ZooKeeper session", "server", addr, "session", fmt.Sprintf("0x%x", response.SessionID), "timeout", granted)
+	c.options.Logger.Info("ZooKeeper session established", "server", addr, "session", fmt.Sprintf("0x%x", response.SessionID), "timeout", granted)
 
 	writerEnded := make(chan struct{})
 	quit := make(chan struct{})
@@ -175,7 +175,7 @@ func (c *Client) handshake(nc net.Conn, in *reader) (jute.ConnectResponse, error
 	d := jute.NewDecoder(frame)
 	response.Decode(d)
 	if d.Err() != nil {
-		return response, fmt.Errorf("%w: no connect response", errProtocol)
+		return response, fmt.Errorf("%w: malformed connect response", errProtocol)
 	}
 	return response, nil
 }
@@ -190,7 +190,7 @@ func (c *Client) noConnection(addr string, err error) {
 	c.mu.lastErr = err
 	c.mu.Unlock()
 	if !said {
-		c.options.Logger.Warn("no connection to ZooKeeper; trying again", "server", addr, "error", err)
+		c.options.Logger.Warn("failed to connect to ZooKeeper; retrying", "server", addr, "err", err)
 	}
 }
 
@@ -258,7 +258,7 @@ func (c *Client) chrootReplyLocked(call *Call, err jute.Error) error {
 		c.mu.chrooted = true
 		c.openLocked()
 	default:
-		return fmt.Errorf("no chroot %s: %w", c.chroot, err)
+		return fmt.Errorf("creating chroot %s: %w", c.chroot, err)
 	}
 	return nil
 }
@@ -282,7 +282,7 @@ func (c *Client) detach(addr string, err error) error {
 		c.setStateLocked(connecting)
 	}
 	c.failAllLocked(jute.ErrConnectionLoss)
-	c.options.Logger.Warn("connection to ZooKeeper lost", "server", addr, "error", err)
+	c.options.Logger.Warn("connection to ZooKeeper lost", "server", addr, "err", err)
 	return err
 }
 
@@ -295,7 +295,7 @@ func (c *Client) over(s state, event jute.KeeperState, err error) {
 	c.announce(event)
 	c.setStateLocked(s)
 	c.failAllLocked(err)
-	c.options.Logger.Warn("ZooKeeper session over", "session", fmt.Sprintf("0x%x", c.mu.sessionID), "error", err)
+	c.options.Logger.Warn("ZooKeeper session ended", "session", fmt.Sprintf("0x%x", c.mu.sessionID), "err", err)
 }
 
 func (c *Client) wakeWriterLocked() {
@@ -358,13 +358,13 @@ func (c *Client) read(in *reader) error {
 		var h jute.ReplyHeader
 		h.Decode(d)
 		if d.Err() != nil {
-			return fmt.Errorf("%w: no reply header", errProtocol)
+			return fmt.Errorf("%w: malformed response header", errProtocol)
 		}
 		switch h.Xid {
 		case jute.XidPing:
 		case jute.XidSetWatches:
 			if h.Err != jute.OK {
-				return fmt.Errorf("watches are not set again: %w", h.Err) // they may be on the next connection
+				return fmt.Errorf("restoring watches: %w", h.Err) // they may be on the next connection
 			}
 		case jute.XidAuth:
 			if h.Err != jute.OK {
@@ -387,7 +387,7 @@ func (c *Client) event(d *jute.Decoder) error {
 	var m jute.WatcherEvent
 	m.Decode(d)
 	if d.Err() != nil {
-		return fmt.Errorf("%w: no event", errProtocol)
+		return fmt.Errorf("%w: malformed event", errProtocol)
 	}
 	c.mu.Lock()
 	c.mu.watches.fired(m.Type, m.Path)
@@ -401,13 +401,13 @@ func (c *Client) reply(h *jute.ReplyHeader, d *jute.Decoder) error {
 	call := c.mu.pending.first()
 	c.mu.Unlock()
 	if call == nil || call.xid != h.Xid {
-		return fmt.Errorf("%w: a reply to request %d out of order", errProtocol, h.Xid)
+		return fmt.Errorf("%w: out-of-order response to request %d", errProtocol, h.Xid)
 	}
 	switch h.Err {
 	case jute.OK:
 		c.decode(call, d)
 		if d.Err() != nil {
-			return fmt.Errorf("%w: malformed reply to %v", errProtocol, call.code)
+			return fmt.Errorf("%w: malformed response to %v", errProtocol, call.code)
 		}
 	case jute.ErrSessionExpired:
 		c.over(expired, jute.StateExpired, jute.ErrSessionExpired)

@@ -119,7 +119,7 @@ func parseConnect(connect string) (servers []string, chroot string, err error) {
 		if chroot == "/" {
 			chroot = ""
 		} else if err := ValidatePath(chroot); err != nil {
-			return nil, "", fmt.Errorf("%w: %q is no path", ErrConnect, chroot)
+			return nil, "", fmt.Errorf("%w: %q is not a valid path", ErrConnect, chroot)
 		}
 	}
 	for host := range strings.SplitSeq(hosts, ",") {
@@ -130,11 +130,11 @@ func parseConnect(connect string) (servers []string, chroot string, err error) {
 		if err != nil {
 			name, port = strings.Trim(host, "[]"), defaultPort
 			if strings.Contains(name, ":") && !strings.HasPrefix(host, "[") {
-				return nil, "", fmt.Errorf("%w: %q is no host:port", ErrConnect, host)
+				return nil, "", fmt.Errorf("%w: %q is not host:port", ErrConnect, host)
 			}
 		}
 		if name == "" || port == "" {
-			return nil, "", fmt.Errorf("%w: %q is no host:port", ErrConnect, host)
+			return nil, "", fmt.Errorf("%w: %q is not host:port", ErrConnect, host)
 		}
 		servers = append(servers, net.JoinHostPort(name, port))
 	}

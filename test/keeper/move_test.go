@@ -160,7 +160,7 @@ func TestATreeMovesToApacheZooKeeperAndBack(t *testing.T) {
 	equalTrees(t, "back on the same folder", describeTree(t, super(t, addr)), want)
 
 	// Nothing is written over.
-	if out, errs, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), "zookeeper", "import", "--from", apache, "--dir", first)); err == nil || !strings.Contains(errs, "data already") {
+	if out, errs, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), "zookeeper", "import", "--from", apache, "--dir", first)); err == nil || !strings.Contains(errs, "already holds data") {
 		t.Error(out, errs, err)
 	}
 	if out, errs, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), "zookeeper", "export", "--dir", second, "--to", filepath.Join(t.TempDir(), "x"))); err == nil || !strings.Contains(errs, "another process") {
