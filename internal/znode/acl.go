@@ -171,9 +171,6 @@ func EncodeACLChange(r ACLResource) []byte {
 // DecodeACLChange reads a note of ACLChanges.
 func DecodeACLChange(data []byte) (ACLResource, error) {
 	const kind = "ACL change"
-	if len(data) > MaxData {
-		return ACLResource{}, parse(kind, data).err
-	}
 	t, name, ok := strings.Cut(string(data), ":")
 	if t = resourcePath(t); !ok || t == "" {
 		return ACLResource{}, &DecodeError{Kind: kind, Cause: ErrFormat, Detail: "not TYPE:name"}

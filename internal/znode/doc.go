@@ -14,7 +14,7 @@
 // What holds:
 //
 //  1. Whatever the bytes, a decoder returns a value or an error that is
-//     [ErrFormat], [ErrVersion] or [ErrTooLarge] (with errors.Is); it never
+//     [ErrFormat] or [ErrVersion] (with errors.Is); it never
 //     panics and never allocates more than a small multiple of its input.
 //  2. Unknown keys are skipped, a repeated key counts where it stands last,
 //     and bytes after the first JSON value are ignored, as in Kafka's parser

@@ -28,10 +28,6 @@ type parser struct {
 // parse starts on data, the value of a node that is described by kind.
 func parse(kind string, data []byte) *parser {
 	p := &parser{kind: kind, data: data}
-	if len(data) > MaxData {
-		p.err = &DecodeError{Kind: kind, Cause: ErrTooLarge, Detail: strconv.Itoa(len(data)) + " bytes"}
-		return p
-	}
 	if bytes.HasPrefix(data, []byte("\xef\xbb\xbf")) {
 		p.pos = 3 // Jackson skips a byte order mark
 	}

@@ -112,7 +112,9 @@ func TestTopicVersions(t *testing.T) {
 		`{"partitions":{"0":1}}`, `{"topic_id":"short"}`, `{"partitions":{"0":[1,2}}`, `{"partitions":{"0":[01]}}`} {
 		refuse(t, bad, DecodeTopic, bad, ErrFormat)
 	}
-	refuse(t, "5 MiB", DecodeTopic, `{"x":"`+strings.Repeat("a", 5<<20)+`"}`, ErrTooLarge)
+	if _, err := DecodeTopic([]byte(`{"version":1,"partitions":{"0":[1]},"x":"` + strings.Repeat("a", 5<<20) + `"}`)); err != nil {
+		t.Error("only jute.maxbuffer limits the size:", err)
+	}
 }
 
 func TestPartitionState(t *testing.T) {
@@ -454,7 +456,7 @@ var seeds = []string{
 }
 
 func documented(err error) bool {
-	return err == nil || errors.Is(err, ErrFormat) || errors.Is(err, ErrVersion) || errors.Is(err, ErrTooLarge)
+	return err == nil || errors.Is(err, ErrFormat) || errors.Is(err, ErrVersion)
 }
 
 // Invariant 1, on every prefix of each kind and on random damage to it.
