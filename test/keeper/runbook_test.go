@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -36,7 +37,10 @@ func startEnsemble(t *testing.T, dirs [3]string) *ensemble {
 	for i := range dirs {
 		members = append(members, fmt.Sprintf("server.%d=127.0.0.1:%s:%s", i+1, real.FreePort(t), real.FreePort(t)))
 	}
-	for i, dir := range dirs {
+	for i, dir := range slices.Backward(dirs[:]) {
+		if i == 0 { // the worst order: the others form a quorum first
+			e.servers[1].UntilRunning(2*time.Minute, "a quorum", func() bool { return e.mode(1) != "" })
+		}
 		port := real.FreePort(t)
 		e.addrs[i] = "127.0.0.1:" + port
 		conf := append([]string{"dataDir=" + dir, "clientPort=" + port, "clientPortAddress=127.0.0.1", "maxClientCnxns=0", "admin.enableServer=false",
@@ -220,6 +224,11 @@ func TestOneBrokerGrowsToThreeOnAnEnsembleAndComesBack(t *testing.T) {
 	}
 	dirs := [3]string{filepath.Join(home, "zk1"), filepath.Join(home, "zk2"), filepath.Join(home, "zk3")}
 	t.Log(real.Run(t, time.Minute, exec.Command(real.Binary(t), "zookeeper", "export", "--dir", embedded, "--to", dirs[0])))
+	for _, dir := range dirs[1:] { // two empty servers could form a quorum without the data
+		if err := os.CopyFS(filepath.Join(dir, "version-2"), os.DirFS(filepath.Join(dirs[0], "version-2"))); err != nil {
+			t.Fatal(err)
+		}
+	}
 	e := startEnsemble(t, dirs)
 	onEnsemble := []string{"zookeeper.connect=" + e.connect(), "offsets.topic.replication.factor=3", "transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2"}
 	brokers := []*real.BarnabasBroker{broker(0, onEnsemble...)}
