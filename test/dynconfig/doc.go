@@ -1,0 +1,3 @@
+// Package dynconfig tests topic and broker configuration on a real ZooKeeper
+// ensemble.
+package dynconfig
