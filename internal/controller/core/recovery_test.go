@@ -102,3 +102,14 @@ func TestISRExpansionFromBeforeALossIsFenced(t *testing.T) {
 		}
 	}
 }
+
+func TestDeadBrokerLeavesAnISRThatItsLeaderExpandedUnannounced(t *testing.T) {
+	w := cluster(t, []string{"1,2", "ibp=2.4"})
+	const expand = `set /brokers/topics/t/partitions/0/state {"controller_epoch":1,"leader":1,"leader_epoch":1,"isr":[1,2]}`
+	for _, line := range []string{"elect", "create t 1,2", "bounce 2", expand, "down 2"} {
+		command(t, &w, line)
+	}
+	if s := w.state(t); slices.Contains(s.ISR, 2) {
+		t.Errorf("state %+v still has broker 2 in the ISR", s)
+	}
+}

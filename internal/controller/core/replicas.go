@@ -64,7 +64,7 @@ func (m *Machine) replicasOffline(replicas []replica, then func()) {
 		return p.lead, ""
 	}
 	parts := inOrder(gone)
-	m.updateStates(parts, shrink, func(shrunk []*partition) {
+	m.updateCurrentStates(parts, shrink, func(shrunk []*partition) {
 		for _, p := range shrunk {
 			if p.lead.Leader == znode.NoLeader && p.state == partitionOnline {
 				m.setPartitionState(p, partitionOffline)

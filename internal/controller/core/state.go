@@ -22,6 +22,16 @@ func (m *Machine) updateStates(parts []*partition, c change, then func(updated [
 	m.updateRound(parts, c, nil, 0, then)
 }
 
+// updateCurrentStates is updateStates for a change that a stale ISR in memory
+// could make seem unnecessary: leaders that write ISRs report them seconds later.
+func (m *Machine) updateCurrentStates(parts []*partition, c change, then func(updated []*partition)) {
+	if !m.lowISR() {
+		m.updateStates(parts, c, then)
+		return
+	}
+	m.readStates(parts, func([]bool) { m.updateStates(parts, c, then) })
+}
+
 func (m *Machine) updateRound(parts []*partition, c change, updated []*partition, round int, then func([]*partition)) {
 	var changed []*partition
 	var wanted []znode.PartitionState
