@@ -9,13 +9,29 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"strings"
 
 	"github.com/spf13/cobra"
 )
 
-// version is set by the linker in releases.
-var version = "0.1.0-dev"
+// version and commit are set by the linker; see the Makefile.
+var version, commit = "0.1.0-dev", ""
+
+// revision returns the commit, also for a plain "go build" in a clone.
+func revision() string {
+	if commit != "" {
+		return commit
+	}
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, s := range info.Settings {
+			if s.Key == "vcs.revision" {
+				return fmt.Sprintf("%.7s", s.Value)
+			}
+		}
+	}
+	return "unknown"
+}
 
 // errReported ends the program with status 1 when the reason is printed already.
 var errReported = errors.New("reported")
@@ -33,7 +49,7 @@ func root() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:           "barnabas",
 		Short:         "A Kafka broker in one static binary, with its own ZooKeeper",
-		Version:       version + " (answers as Apache Kafka 3.9.1 in ZooKeeper mode)",
+		Version:       version + " (answers as Apache Kafka 3.9.1 in ZooKeeper mode)\ncommit " + revision(),
 		SilenceUsage:  true,
 		SilenceErrors: true,
 
@@ -53,7 +69,7 @@ func root() *cobra.Command {
 		}
 		return err
 	})
-	cmd.AddCommand(startCommand(), checkConfigCommand(), zookeeperCommand())
+	cmd.AddCommand(startCommand(), healthCommand(), checkConfigCommand(), zookeeperCommand())
 	addTools(cmd, os.Args)
 	return cmd
 }

@@ -93,6 +93,7 @@ func start(in preflight.Input, logs logFlags, out io.Writer) error {
 		return err
 	}
 	greet(out, b.Info())
+	notifySystemd(logger, "READY=1")
 	var failure error
 	select {
 	case <-ctx.Done():
@@ -100,6 +101,7 @@ func start(in preflight.Input, logs logFlags, out io.Writer) error {
 	case failure = <-b.Failed():
 		logger.Error("shutting down after a fatal error", "err", failure)
 	}
+	notifySystemd(logger, "STOPPING=1")
 	if err := b.Stop(); err != nil && failure == nil {
 		failure = err
 	}
