@@ -44,9 +44,6 @@ func operator(c *client) {
 		chosen = append(chosen, pick(c.rng, operations...))
 	}
 	for c.idle(8 * time.Second) {
-		if c.w.injects("stale-reads") && c.rng.chance(0.5) {
-			c.w.zk.delay(host(c.anyBroker()), c.rng.spread(20*time.Millisecond, time.Second))
-		}
 		pick(c.rng, chosen...)(c)
 	}
 }
@@ -56,6 +53,9 @@ func administer[R interface {
 	kmsg.Response
 	comparable
 }](c *client, broker int32, what string, request kmsg.Request, code func(R) int16) wire.Code {
+	if c.w.injects("stale-reads") && c.rng.chance(0.5) {
+		c.w.zk.delay(host(c.anyBroker()), c.rng.spread(20*time.Millisecond, time.Second))
+	}
 	c.w.history.add(c.name, "%s", what)
 	var none R
 	result := noResponse
