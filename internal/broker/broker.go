@@ -192,7 +192,7 @@ func (b *Broker) Stop() error {
 	b.replicas.Leave()
 	b.controlledShutdown()
 	err := b.closeAll(true)
-	b.log.Info("stopped", "uptime", time.Since(b.started).Round(time.Millisecond))
+	b.log.Info("shutdown complete", "uptime", time.Since(b.started).Round(time.Millisecond))
 	return err
 }
 
@@ -207,7 +207,7 @@ func (b *Broker) closeAll(clean bool) error {
 			errs = append(errs, fmt.Errorf("%s: %w", c.name, err))
 		}
 		if clean {
-			b.log.Debug("closed", "part", c.name, "took", time.Since(began))
+			b.log.Debug("closed", "part", c.name, "duration", time.Since(began))
 		}
 	}
 	b.closers = nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"time"
 
 	"barnabas/internal/api"
@@ -68,7 +67,7 @@ func (b *Broker) dirFailed(dir string, cause error) {
 	case <-b.ctx.Done():
 		return
 	}
-	b.log.Error("a log dir failed; its partitions are offline", "dir", dir, "err", cause)
+	b.log.Error("log directory failed; its partitions are offline", "dir", dir, "err", cause)
 	b.replicas.DirFailed(dir)
 	for _, d := range b.storage.Dirs() {
 		if d.Err == nil {
@@ -76,7 +75,7 @@ func (b *Broker) dirFailed(dir string, cause error) {
 			return
 		}
 	}
-	b.fail(fmt.Errorf("every log dir failed, the last one %s: %w", dir, cause))
+	b.fail(fmt.Errorf("all log directories have failed, most recently %s: %w", dir, cause))
 }
 
 // build makes the parts that keep the broker's state.
@@ -188,8 +187,8 @@ func (b *Broker) serve(ctx context.Context) error {
 	b.handlers.Store(b.api)
 	b.onClose("handlers", func() error { b.api.Close(); return nil })
 	b.sayIfFew(c)
-	of := &addressLimits{log: b.log, resolve: net.DefaultResolver.LookupNetIP}
-	of.refresh(ctx, c)
+	of := server.NewAddressLimits(b.log)
+	of.Refresh(ctx, c)
 	s, err := server.New(server.Options{
 		Listeners: b.listeners.Initial(), Broker: b.api, Quotas: b.quotas, Limits: b.limits(c, of), QueuedBytes: c.Int64("queued.max.request.bytes"),
 		SendBuffer: c.Int("socket.send.buffer.bytes"), ReceiveBuffer: c.Int("socket.receive.buffer.bytes"),
@@ -208,12 +207,12 @@ func (b *Broker) serve(ctx context.Context) error {
 		if err := s.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			return err
 		}
-		b.log.Info("closed connections whose requests were not done", "after", lastAnswers)
+		b.log.Info("shutdown timeout; closed connections with requests in flight", "timeout", lastAnswers)
 		return nil
 	})
 	changed := make(chan struct{}, 1)
 	b.running.Go(func() {
-		of.keep(b.ctx, b.config, changed, func(c *config.Broker) { s.SetLimits(b.limits(c, of)) })
+		of.Run(b.ctx, b.config, changed, func(c *config.Broker) { s.SetLimits(b.limits(c, of)) })
 	})
 	b.config.Subscribe(func(old, now *config.Broker) {
 		token(changed)
@@ -225,7 +224,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	wait, cancel := context.WithTimeout(ctx, firstMetadata)
 	defer cancel()
 	if !b.metadata.WaitFor(func() bool { return len(b.metadata.Cluster().Brokers) > 0 }, wait.Done()) {
-		b.log.Warn("no controller has spoken yet; serving without knowing the cluster")
+		b.log.Warn("timed out waiting for the controller; serving without cluster metadata")
 	}
 	if c.IBP() < config.V3_0IV0 { // below, each broker takes a block when it starts (KIP-730)
 		b.api.PrefetchProducerIDs()

@@ -53,7 +53,7 @@ func (b *Broker) sayIfFew(c *config.Broker) {
 		wanted = enoughConnections
 	}
 	if d := b.descriptors; d.connections < wanted {
-		b.log.Warn("few connections can be served, since the process may have few files open; raise its limit (ulimit -n, LimitNOFILE)",
-			"connections", d.connections, "max.connections", c.Int("max.connections"), "limit", d.limit)
+		b.log.Warn("the open file limit restricts connections; raise it (ulimit -n, LimitNOFILE)",
+			"connections", d.connections, "max_connections", c.Int("max.connections"), "limit", d.limit)
 	}
 }

@@ -27,12 +27,12 @@ func (b *Broker) controlledShutdown() {
 		cancel()
 		switch {
 		case err == nil && rest == 0:
-			b.log.Info("leadership has moved to other brokers", "took", time.Since(began).Round(time.Millisecond))
+			b.log.Info("controlled shutdown succeeded", "duration", time.Since(began).Round(time.Millisecond))
 			return
 		case err != nil:
-			b.log.Warn("the controller did not take this broker's leaderships away", "err", err, "tries left", tries-1)
+			b.log.Warn("controlled shutdown failed", "err", err, "retries_left", tries-1)
 		default:
-			b.log.Warn("this broker still leads partitions", "partitions", rest, "tries left", tries-1)
+			b.log.Warn("controlled shutdown incomplete; this broker still leads partitions", "partitions", rest, "retries_left", tries-1)
 		}
 		if tries > 1 {
 			b.waitForOtherController(c.Duration("controlled.shutdown.retry.backoff.ms"))

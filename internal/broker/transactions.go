@@ -67,7 +67,7 @@ func (b *Broker) markersWritten(partition int32, id string, p coordinator.Produc
 	b.transactions.Do(partition, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) { m.Complete(id, p, c, now, out) })
 }
 
-var errNotServing = errors.New("this broker does not serve yet")
+var errNotServing = errors.New("the broker is still starting")
 
 // writeMarkers has a broker, perhaps this one, append markers.
 func (b *Broker) writeMarkers(ctx context.Context, broker int32, ends []markers.End) ([][]wire.Code, error) {

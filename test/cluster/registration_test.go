@@ -307,7 +307,7 @@ func TestStartRefusesWithAClearError(t *testing.T) {
 		endsWith(t, with(filepath.Join(dir, "data"), locked), "keeper.dir "+locked, "permission denied")
 		one := with(filepath.Join(dir, "data")+","+locked, filepath.Join(dir, "keeper")) // Kafka too goes on with the others
 		one.UntilRunning(30*time.Second, "is ready and says what failed", func() bool {
-			return strings.Contains(one.Output(), "try:") && strings.Contains(one.Output(), "a log dir failed")
+			return strings.Contains(one.Output(), "try:") && strings.Contains(one.Output(), "log directory failed")
 		})
 		if strings.Contains(one.Output(), "keeps its data in "+locked) {
 			t.Errorf("it says:\n%s", one.Output())
@@ -413,7 +413,7 @@ func TestBrokersStopWithoutZooKeeper(t *testing.T) {
 		if code := b.Wait(time.Minute); code != 0 {
 			t.Errorf("broker at %s: status %d", b.Addr, code)
 		}
-		if n := strings.Count(b.Output(), "did not take this broker's leaderships away"); n > 1 {
+		if n := strings.Count(b.Output(), "controlled shutdown failed"); n > 1 {
 			t.Errorf("broker at %s asked %d times", b.Addr, n)
 		}
 	}

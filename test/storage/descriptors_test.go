@@ -29,7 +29,7 @@ func TestConnectionsWithoutEndLeaveTheLogsTheirDescriptors(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := real.BarnabasFrom(t, script, 1, "offsets.topic.num.partitions=5")
-	said := regexp.MustCompile(`few connections can be served.*raise its limit \(ulimit -n, LimitNOFILE\)" connections=(\d+) .*limit=` + strconv.Itoa(limit)).FindStringSubmatch(b.Output())
+	said := regexp.MustCompile(`the open file limit restricts connections; raise it \(ulimit -n, LimitNOFILE\)" connections=(\d+) .*limit=` + strconv.Itoa(limit)).FindStringSubmatch(b.Output())
 	if said == nil {
 		t.Fatal("nobody is told that the limit is low")
 	}

@@ -105,7 +105,7 @@ func TestAFailingLogDirTakesItsPartitionsOfflineAndNoOthers(t *testing.T) {
 				_ = one.ProduceSync(context.Background(), &kgo.Record{Topic: topic, Value: []byte("lost?")}).FirstErr()
 			}
 			real.Until(t, 90*time.Second, "the directory is offline", func() bool {
-				return strings.Contains(b.Output(), "log directory is offline") || strings.Contains(b.Output(), "a log dir failed")
+				return strings.Contains(b.Output(), "log directory is offline") || strings.Contains(b.Output(), "log directory failed")
 			})
 			real.Until(t, 30*time.Second, "the other replica leads", func() bool { return leader("bad-shared") == 2 })
 			real.Until(t, 30*time.Second, "the only replica is offline", func() bool { return leader("bad-alone") == -1 })
