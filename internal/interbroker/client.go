@@ -104,7 +104,7 @@ func (d loggingDialer) Dial(ctx context.Context, address string) (net.Conn, erro
 	if errors.Is(err, peer.ErrUnsafe) && ctx.Err() == nil {
 		last, now := d.c.lastAuthWarning.Load(), time.Now().UnixNano()
 		if now-last >= int64(authWarningInterval) && d.c.lastAuthWarning.CompareAndSwap(last, now) {
-			d.c.o.Logger.Warn("inter-broker authentication failed", "err", err)
+			d.c.o.Logger.Warn("inter-broker TLS or SASL handshake failed", "err", err)
 		}
 	}
 	return nc, err
