@@ -39,7 +39,11 @@ func newListener(endpoint config.Listener) *Listener {
 func (l *Listener) load(b *builder) bool {
 	start := len(b.errs)
 	if usesTLS(l.protocol) {
-		if t := b.tls(); len(b.errs) == start {
+		t := b.tls()
+		if old := l.tls.Load(); old != nil && t != nil {
+			b.checkRenewal(old, t) // or an unrelated change would load a file that was rejected
+		}
+		if len(b.errs) == start {
 			l.tls.Store(t)
 		}
 	}

@@ -141,8 +141,10 @@ func TestRenewalsThatLockOthersOutAreRejected(t *testing.T) {
 		"rejects the new certificate":     "ssl.keystore.location=" + other.Server,
 		"rejects the current certificate": "ssl.truststore.location=" + other.Authority,
 	} {
-		if err := m.CheckChange(with(change)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %q", err, want)
+		for _, err := range []error{m.Update(with(change)), m.CheckChange(with(change))} {
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%v, want %q", err, want)
+			}
 		}
 	}
 	if err := m.CheckChange(with("ssl.keystore.location="+pem.Client, "ssl.allow.dn.changes=true")); err != nil {

@@ -186,16 +186,19 @@ func TestNewCertificatesWithoutARestart(t *testing.T) {
 	if !trusts(first) || trusts(second) {
 		t.Fatal("not the first certificate")
 	}
-	renew := func() {
-		real.Run(t, time.Minute, exec.Command(real.Binary(t), "configs", "--bootstrap-server", broker.Addr, "--alter", "--add-config",
-			"listener.name.ssl.ssl.keystore.location="+store, "--entity-type", "brokers", "--entity-name", "1"))
+	renew := func() *exec.Cmd {
+		return exec.Command(real.Binary(t), "configs", "--bootstrap-server", broker.Addr, "--alter", "--add-config",
+			"listener.name.ssl.ssl.keystore.location="+store, "--entity-type", "brokers", "--entity-name", "1")
 	}
 	replace(second.Server)
-	renew()
+	real.Run(t, time.Minute, renew())
 	real.Until(t, 20*time.Second, "the second certificate is shown", func() bool { return trusts(second) })
 	replace(second.Authority) // no key in it
-	renew()
-	broker.UntilRunning(20*time.Second, "says that it can't be used", func() bool { return strings.Contains(broker.Output(), "reload failed") })
+	if out, said, err := real.Try(t, time.Minute, renew()); err == nil || !strings.Contains(out+said, "no private key") {
+		t.Errorf("a bad key store: %v: %s%s", err, out, said)
+	}
+	barnabas(t, "configs", "--bootstrap-server", broker.Addr, "--alter", "--broker-defaults", "--add-config", "log.retention.ms=1000000")
+	broker.UntilRunning(20*time.Second, "logs the failed reload", func() bool { return strings.Contains(broker.Output(), "reload failed") })
 	if !trusts(second) {
 		t.Error("a bad key store took the good one's place")
 	}
