@@ -52,6 +52,7 @@ func (s *scrape) collect() {
 	s.logDirs()
 	s.requests()
 	s.connections()
+	s.quotas()
 	s.coordinators()
 	s.security()
 	if s.Keeper != nil {

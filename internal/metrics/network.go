@@ -22,11 +22,12 @@ var phaseNames = [len(server.RequestStats{}.Times)]string{
 	server.ResponseQueue: "ResponseQueueTimeMs",
 	server.ResponseSend:  "ResponseSendTimeMs",
 	server.Total:         "TotalTimeMs",
+	server.Throttle:      "ThrottleTimeMs",
 }
 
 func (s *scrape) requests() {
 	var busySeconds float64
-	var r, followers server.RequestStats
+	var r, brokers server.RequestStats
 	s.out.Histogram("barnabas_request_duration_seconds", "Time from reading a request to sending its response.")
 	distinct := func(name string, r *server.RequestStats) {
 		s.request(name, r)
@@ -37,13 +38,19 @@ func (s *scrape) requests() {
 	}
 	for _, a := range api.All() {
 		s.Server.RequestStats(a.Key, &r)
-		if a.Key == int16(kmsg.Fetch) { // Kafka counts each fetch under two names
-			s.Server.FollowerFetchStats(&followers)
+		switch kmsg.Key(a.Key) {
+		case kmsg.Fetch:
+			s.Server.BrokerRequestStats(a.Key, &brokers)
 			distinct("FetchConsumer", &r)
-			distinct("FetchFollower", &followers)
-			r.Merge(&followers)
-			s.request(a.Name, &r)
-		} else {
+			distinct("FetchFollower", &brokers)
+			r.Merge(&brokers)
+			s.request(a.Name, &r) // Kafka counts each fetch under two names
+		case kmsg.AddPartitionsToTxn:
+			s.Server.BrokerRequestStats(a.Key, &brokers)
+			distinct(a.Name, &r)
+			distinct("AddPartitionsToTxnVerification", &brokers)
+			r.Merge(&brokers)
+		default:
 			distinct(a.Name, &r)
 		}
 		for code, count := range r.Errors {

@@ -11,7 +11,7 @@ import (
 )
 
 func TestHotRequestsAllocateNothing(t *testing.T) {
-	h := start(t)
+	h := start(t, withMetrics)
 	id := h.topic("t", 3)
 	c := h.dial()
 	into := make([]byte, 2<<20)

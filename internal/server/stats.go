@@ -36,8 +36,8 @@ var firstCurrent = [apiKeys]int16{
 
 // counters are a server's totals. The zero value is ready for use.
 type counters struct {
-	apis          [apiKeys]atomic.Pointer[apiCounters] // allocated by the first request
-	followerFetch atomic.Pointer[apiCounters]
+	apis        [apiKeys]atomic.Pointer[apiCounters] // allocated by the first request
+	fromBrokers [apiKeys]atomic.Pointer[apiCounters] // see BrokerRequestStats
 
 	mu struct {
 		sync.Mutex // guards what follows; no other lock is taken under it
@@ -74,8 +74,8 @@ func newAPICounters(a *api.API) *apiCounters {
 
 func (c *counters) countRequest(r *request, d *[phases]time.Duration, software *Software) {
 	slot := &c.apis[r.Key]
-	if r.Stats.FromFollower {
-		slot = &c.followerFetch
+	if r.Stats.FromFollower || r.Key == int16(kmsg.AddPartitionsToTxn) && r.Version >= 4 {
+		slot = &c.fromBrokers[r.Key]
 	}
 	if slot.Load() == nil {
 		slot.CompareAndSwap(nil, newAPICounters(r.api))
@@ -149,12 +149,15 @@ type RequestStats struct {
 	Times      [phases]stats.Snapshot
 }
 
-// RequestStats overwrites r, which is large, with the totals of an API; for Fetch,
-// those of consumers. They are zero without Options.Metrics.
+// RequestStats overwrites r, which is large, with the totals of an API. They
+// are zero without Options.Metrics.
 func (s *Server) RequestStats(key int16, r *RequestStats) { s.counters.apis[key].Load().read(r) }
 
-// FollowerFetchStats is RequestStats for other brokers' Fetch requests.
-func (s *Server) FollowerFetchStats(r *RequestStats) { s.counters.followerFetch.Load().read(r) }
+// BrokerRequestStats reads the totals that RequestStats leaves out because Kafka
+// reports them separately: other brokers' Fetch and AddPartitionsToTxn requests.
+func (s *Server) BrokerRequestStats(key int16, r *RequestStats) {
+	s.counters.fromBrokers[key].Load().read(r)
+}
 
 func (a *apiCounters) read(r *RequestStats) {
 	*r = RequestStats{Errors: map[wire.Code]int64{}, Deprecated: map[DeprecatedUse]int64{}}

@@ -11,7 +11,7 @@ import (
 // Phase is a part of a request's life, as in Kafka's RequestMetrics.
 type Phase int
 
-// The phases. Total is the sum of the others.
+// The phases. Total is the sum of those before it.
 const (
 	RequestQueue  Phase = iota // waiting for memory (queued.max.request.bytes)
 	Local                      // in the handler
@@ -19,6 +19,7 @@ const (
 	ResponseQueue              // waiting for earlier responses on the connection
 	ResponseSend
 	Total
+	Throttle // how long a quota mutes the client afterwards
 	phases
 )
 
@@ -48,6 +49,7 @@ func (c *conn) observe(r *request) {
 	}
 	r.mark(ResponseSend)
 	d := r.ended.durations()
+	d[Throttle] = r.Throttle
 	if c.s.o.Metrics {
 		c.s.counters.countRequest(r, &d, c.software.Load())
 	}
