@@ -42,6 +42,7 @@ type endpoint struct {
 	// Guarded by Service.turn.
 	rules                  *jmx.Config
 	page                   *jmx.Page
+	warm                   bool   // the running broker has been scraped
 	lastRead               string // the rule file's content, or why it was unreadable
 	reloads, failedReloads int
 }

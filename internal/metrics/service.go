@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -168,6 +169,11 @@ func (s *Service) writePage(e *endpoint, out io.Writer) error {
 		sc.collect()
 	}
 	e.page.End(sc.out)
+	if s.collector != nil && !e.warm {
+		e.warm = true
+		// The first matching of the rules leaves far more garbage than an idle broker's heap has.
+		debug.FreeOSMemory()
+	}
 	sc.out.Gauge("jmx_scrape_duration_seconds", "Time that this scrape took.").Sample(time.Since(sc.now).Seconds())
 	sc.out.Gauge("jmx_scrape_error", "1 if a component did not respond in time, so that its series are missing.").Sample(float64(oneIf(sc.incomplete)))
 	sc.out.Counter("jmx_config_reload_success_total", "Successful reloads of the rule file.").Sample(float64(e.reloads))

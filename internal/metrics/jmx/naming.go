@@ -25,13 +25,14 @@ func (f *configFile) apply(bean objectName, attribute, value string) outcome {
 	if !f.selects(bean, attribute) {
 		return outcome{}
 	}
-	subject, volatile := bean.subject(), false
+	subject, volatile := bean.subject(attribute, ": ", value), false
 	for i := range f.Rules {
-		r, attribute := &f.Rules[i], attribute
+		r, attribute, subject := &f.Rules[i], attribute, subject
 		if r.snakeCase {
 			attribute = snakeCase(attribute)
+			subject = bean.subject(attribute, ": ", value)
 		}
-		groups, byValue := r.match(subject, attribute, value)
+		groups, byValue := r.match(subject, value)
 		if volatile = volatile || byValue; groups != nil {
 			o := f.expand(r, groups, bean, attribute)
 			o.volatile = volatile
@@ -54,7 +55,7 @@ func (f *configFile) expand(r *rule, groups []string, bean objectName, attribute
 	}
 	name, labels := bean.domain+"_"+bean.keys[0].value+"_"+attribute, bean.keys[1:]
 	if r.name != nil {
-		name, labels = r.name.expand(groups), nil
+		name, labels = r.name.expand(groups), make([]pair, 0, 8)
 		for _, label := range r.labels {
 			labels = append(labels, pair{label[0].expand(groups), label[1].expand(groups)})
 		}
@@ -68,7 +69,7 @@ func (f *configFile) expand(r *rule, groups []string, bean objectName, attribute
 
 // formatLabels sorts labels, so that equal sets have equal text.
 func (f *configFile) formatLabels(labels []pair) string {
-	kept := make([]pair, 0, len(labels))
+	kept := make([]pair, 0, 8)
 	for _, l := range labels {
 		if l.name != "" && l.value != "" {
 			kept = append(kept, pair{safeName(strings.ReplaceAll(l.name, ":", "_"), f.LowercaseLabels), l.value})

@@ -19,6 +19,7 @@ type pair struct{ name, value string }
 // parseObjectName splits domain:key=value,... A quoted value keeps its quotes.
 func parseObjectName(s string) (n objectName) {
 	n.domain, s, _ = strings.Cut(s, ":")
+	n.keys = make([]pair, 0, strings.Count(s, ",")+1)
 	for s != "" {
 		end, quoted := 0, false
 		for ; end < len(s) && (quoted || s[end] != ','); end++ {
@@ -35,8 +36,9 @@ func parseObjectName(s string) (n objectName) {
 	return n
 }
 
-// subject returns the name as rules see it: domain<key=value, key=value><>.
-func (n objectName) subject() string {
+// subject returns the name as rules see it, domain<key=value, key=value><>,
+// followed by suffixes.
+func (n objectName) subject(suffixes ...string) string {
 	b := append(append(make([]byte, 0, 256), n.domain...), '<')
 	for i, key := range n.keys {
 		if i > 0 {
@@ -44,7 +46,11 @@ func (n objectName) subject() string {
 		}
 		b = append(append(append(b, key.name...), '='), key.value...)
 	}
-	return string(append(b, "><>"...))
+	b = append(b, "><>"...)
+	for _, suffix := range suffixes {
+		b = append(b, suffix...)
+	}
+	return string(b)
 }
 
 // appendKeyValue appends a key's value, quoted where Kafka quotes it.

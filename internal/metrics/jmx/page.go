@@ -19,6 +19,7 @@ type Page struct {
 	scrape        uint64 // counts calls of Begin
 	now, previous time.Time
 	beans         map[string]*Bean // by object name
+	order         []*Bean          // as listed; it rarely changes, which saves most map lookups
 	listed        int              // beans in this scrape
 	families      map[string]*family
 	key           []byte // scratch
@@ -81,13 +82,20 @@ func (p *Page) Bean(prefix string, keysAndValues ...string) *Bean {
 			p.key = appendKeyValue(append(append(append(p.key, ','), key...), '='), value)
 		}
 	}
-	b := p.beans[string(p.key)]
+	if p.listed == len(p.order) {
+		p.order = append(p.order, nil)
+	}
+	b := p.order[p.listed]
+	if b == nil || b.name != string(p.key) {
+		b = p.beans[string(p.key)]
+	}
 	if b == nil {
 		b = &Bean{page: p, name: string(p.key)}
 		p.beans[b.name] = b
 	}
 	if b.scrape != p.scrape {
 		b.scrape, b.next = p.scrape, 0
+		p.order[p.listed] = b
 		p.listed++
 	}
 	return b
@@ -107,6 +115,7 @@ func (p *Page) newSeries(b *Bean, name string, o *outcome) *series {
 
 // End writes the series, and forgets the MBeans that were not listed.
 func (p *Page) End(w *exposition.Writer) {
+	p.order = slices.Delete(p.order, p.listed, len(p.order))
 	if p.listed < len(p.beans) {
 		maps.DeleteFunc(p.beans, func(_ string, b *Bean) bool { return b.scrape != p.scrape })
 	}
@@ -122,7 +131,7 @@ func (p *Page) End(w *exposition.Writer) {
 		w.Family(name, f.kind, f.help)
 		for _, s := range f.series {
 			if p.naming == Naming1 && f.ambiguous {
-				source := parseObjectName(s.bean.name).subject() + s.bean.attributes[s.attribute].name
+				source := parseObjectName(s.bean.name).subject(s.bean.attributes[s.attribute].name)
 				w.FormattedSample(s.value, string(exposition.AppendLabel([]byte(s.labels), "_objectname", source)))
 			} else if !s.repeated {
 				w.FormattedSample(s.value, s.labels)

@@ -139,16 +139,15 @@ func requiredLiterals(re *syntax.Regexp) (literals []string) {
 	return literals
 }
 
-// match applies the pattern to bean, attribute and value. It returns the groups,
-// or nil for a mismatch, and whether another value could change that result.
-func (r *rule) match(bean, attribute, value string) (groups []string, volatile bool) {
+// match applies the pattern to a subject that ends in value. It returns the
+// groups, or nil for a mismatch, and whether another value could change that.
+func (r *rule) match(subject, value string) (groups []string, volatile bool) {
 	if r.pattern == nil {
 		return []string{}, false
 	}
 	if r.hideValue {
-		value = "<cache>"
+		subject = strings.TrimSuffix(subject, value) + "<cache>"
 	}
-	subject := bean + attribute + ": " + value
 	rest, found := subject, false
 	for _, literal := range r.literals {
 		if _, rest, found = strings.Cut(rest, literal); !found {
@@ -204,12 +203,12 @@ func parseReference(s string, groups []string) (group int, rest string) {
 }
 
 func (t template) expand(groups []string) string {
-	var b strings.Builder
+	b := make([]byte, 0, 128)
 	for _, part := range t {
 		if part.text == "" {
-			b.WriteString(groups[part.group])
+			b = append(b, groups[part.group]...)
 		}
-		b.WriteString(part.text)
+		b = append(b, part.text...)
 	}
-	return b.String()
+	return string(b)
 }
