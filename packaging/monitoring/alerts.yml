@@ -1,0 +1,161 @@
+# Prometheus alerting rules for one cluster, scraped as job="barnabas" with the
+# default metric names. Each alert has a section in docs/operations/monitoring.md.
+groups:
+  - name: barnabas
+    rules:
+      - alert: BarnabasBrokerDown
+        expr: up{job="barnabas"} == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Broker {{ $labels.instance }} does not respond to scrapes"
+          runbook: docs/operations/monitoring.md#barnabasbrokerdown
+
+      - alert: BarnabasBrokerNotRunning
+        expr: kafka_server_kafkaserver_brokerstate{job="barnabas"} != 3
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Broker {{ $labels.instance }} is stuck in startup or shutdown"
+          runbook: docs/operations/monitoring.md#barnabasbrokernotrunning
+
+      - alert: BarnabasControllerCount
+        expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount{job="barnabas"}) != 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The cluster has {{ $value }} active controllers"
+          runbook: docs/operations/monitoring.md#barnabascontrollercount
+
+      - alert: BarnabasOfflinePartitions
+        expr: sum by (job) (kafka_controller_kafkacontroller_offlinepartitionscount{job="barnabas"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} partitions have no leader"
+          runbook: docs/operations/monitoring.md#barnabasofflinepartitions
+
+      - alert: BarnabasUnderReplicatedPartitions
+        expr: kafka_server_replicamanager_underreplicatedpartitions{job="barnabas"} > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} partitions led by {{ $labels.instance }} are under-replicated"
+          runbook: docs/operations/monitoring.md#barnabasunderreplicatedpartitions
+
+      - alert: BarnabasUnderMinISR
+        expr: kafka_server_replicamanager_underminisrpartitioncount{job="barnabas"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} partitions led by {{ $labels.instance }} reject acks=all"
+          runbook: docs/operations/monitoring.md#barnabasunderminisr
+
+      - alert: BarnabasUncleanLeaderElection
+        expr: increase(kafka_controller_controllerstats_uncleanleaderelections_total{job="barnabas"}[10m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "A replica outside the ISR became leader"
+          runbook: docs/operations/monitoring.md#barnabasuncleanleaderelection
+
+      - alert: BarnabasCommittedRecordsTruncated
+        expr: barnabas_truncated_committed_records_total{job="barnabas"} > 0 and barnabas_set_aside_records{job="barnabas"} > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} set aside {{ $value }} committed records"
+          runbook: docs/operations/monitoring.md#barnabascommittedrecordstruncated
+
+      - alert: BarnabasLogDirectoryOffline
+        expr: kafka_log_logmanager_offlinelogdirectorycount{job="barnabas"} > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "A log directory of {{ $labels.instance }} is offline"
+          runbook: docs/operations/monitoring.md#barnabaslogdirectoryoffline
+
+      - alert: BarnabasDiskSpaceLow
+        expr: barnabas_log_dir_free_bytes{job="barnabas"} / barnabas_log_dir_capacity_bytes{job="barnabas"} < 0.1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.dir }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free"
+          runbook: docs/operations/monitoring.md#barnabasdiskspacelow
+
+      - alert: BarnabasDiskFull
+        expr: barnabas_log_dir_full{job="barnabas"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.dir }} on {{ $labels.instance }} is full and rejects appends"
+          runbook: docs/operations/monitoring.md#barnabasdiskfull
+
+      - alert: BarnabasTopicConfigInDoubt
+        expr: barnabas_topics_config_in_doubt{job="barnabas"} > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cleanup of {{ $value }} topics is suspended on {{ $labels.instance }}"
+          runbook: docs/operations/monitoring.md#barnabastopicconfigindoubt
+
+      - alert: BarnabasZooKeeperDisconnected
+        expr: barnabas_zookeeper_connected{job="barnabas"} == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} is disconnected from ZooKeeper"
+          runbook: docs/operations/monitoring.md#barnabaszookeeperdisconnected
+
+      - alert: BarnabasConsumerGroupStalled
+        expr: barnabas_consumer_group_max_partition_lag{job="barnabas"} > 1 and changes(barnabas_consumer_group_committed_offsets{job="barnabas"}[2m]) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.group }} lags on {{ $labels.topic }} and commits no progress"
+          runbook: docs/operations/monitoring.md#barnabasconsumergroupstalled
+
+      - alert: BarnabasProduceLatencyHigh
+        expr: histogram_quantile(0.99, rate(barnabas_request_duration_seconds_bucket{job="barnabas", request="Produce"}[5m])) > 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "1% of Produce requests on {{ $labels.instance }} take over {{ $value | humanizeDuration }}"
+          runbook: docs/operations/monitoring.md#barnabasproducelatencyhigh
+
+      - alert: BarnabasAuthorizationDenials
+        expr: rate(barnabas_authorization_denials_total{job="barnabas"}[5m]) > 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} denies {{ $value | humanize }} operations per second"
+          runbook: docs/operations/monitoring.md#barnabasauthorizationdenials
+
+      - alert: BarnabasCertificateExpiring
+        expr: barnabas_certificate_expiry_timestamp_seconds{job="barnabas"} - time() < 14 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: "The certificate of listener {{ $labels.listener }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          runbook: docs/operations/monitoring.md#barnabascertificateexpiring
+
+      - alert: BarnabasFileDescriptorsLow
+        expr: process_open_fds{job="barnabas"} / process_max_fds{job="barnabas"} > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
+          runbook: docs/operations/monitoring.md#barnabasfiledescriptorslow
