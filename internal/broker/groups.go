@@ -26,7 +26,7 @@ func (b *Broker) newGroups(c *config.Broker) *api.Groups {
 		MaxMetadata:   c.Int("offset.metadata.max.bytes"),
 		Retention:     c.Duration("offsets.retention.minutes"),
 		CheckInterval: c.Duration("offsets.retention.check.interval.ms"),
-		MaxRecord:     c.Int("message.max.bytes"),
+		MaxRecord:     func() int { return b.config.Load().Int("message.max.bytes") },
 		NewID:         randomUUID,
 
 		ConsumerSession:   c.Duration("group.consumer.session.timeout.ms"),

@@ -17,7 +17,7 @@ func benchRuntime() *coordinator.Runtime[*group.Machine] {
 		Topic: "__consumer_offsets",
 		New: func(int32, int32) *group.Machine {
 			return group.New(group.Config{MinSession: time.Second, MaxSession: time.Hour, MaxSize: 1000, MaxMetadata: 4096, Retention: time.Hour,
-				CheckInterval: time.Hour, MaxRecord: 1 << 20, NewID: func() string { return "id" }})
+				CheckInterval: time.Hour, MaxRecord: func() int { return 1 << 20 }, NewID: func() string { return "id" }})
 		},
 	})
 }

@@ -43,7 +43,7 @@ func (m *Machine) dropBare(g *group) {
 // room judges whether there is memory for a JoinGroup request.
 func (m *Machine) room(g *group, j *joining) wire.Code {
 	size := protocolBytes(j.protocols) + memberCost
-	if g.bytes()+size > maxHeldRecords*m.c.MaxRecord {
+	if g.bytes()+size > maxHeldRecords*m.c.MaxRecord() {
 		return wire.GroupMaxSizeReached
 	}
 	if g.stored || g.hasOffsets() {
@@ -61,7 +61,7 @@ func (m *Machine) room(g *group, j *joining) wire.Code {
 		}
 		held += other.bytes()
 	}
-	if groups > maxUnstored || held > maxUnstoredRecords*m.c.MaxRecord {
+	if groups > maxUnstored || held > maxUnstoredRecords*m.c.MaxRecord() {
 		return wire.CoordinatorNotAvailable // the client asks again
 	}
 	m.unstored[g.id] = struct{}{}

@@ -54,8 +54,9 @@ func TestGroupsWithoutEndAreBounded(t *testing.T) {
 // Member ids without end, of a group or of many, and huge metadata are bounded too.
 func TestMembersWithHugeMetadataAreBounded(t *testing.T) {
 	w := newWorld()
-	w.c.MaxRecord, w.M.c.MaxRecord = 64<<10, 64<<10
-	size := w.c.MaxRecord / 2
+	w.c.MaxRecord = func() int { return 64 << 10 }
+	w.M.c.MaxRecord = w.c.MaxRecord
+	size := w.c.MaxRecord() / 2
 	members := 0
 	for range 100 {
 		if r := w.joinAs(3, "g", "", size); r != nil {
@@ -78,15 +79,15 @@ func TestMembersWithHugeMetadataAreBounded(t *testing.T) {
 	for i := range 1000 {
 		w.joinAs(3, fmt.Sprint("other-", i), "", size)
 	}
-	if limit := (maxUnstoredRecords + 1) * w.c.MaxRecord; held() > limit {
+	if limit := (maxUnstoredRecords + 1) * w.c.MaxRecord(); held() > limit {
 		t.Errorf("groups that were never stored hold %d bytes, more than %d", held(), limit)
 	}
 	w.Pass(10 * time.Minute) // no member goes on
-	for i := range 2 * maxHeldRecords * w.c.MaxRecord / memberCost {
+	for i := range 2 * maxHeldRecords * w.c.MaxRecord() / memberCost {
 		if wire.Code(w.joinAs(4, "ids", "", 10).ErrorCode) == wire.GroupMaxSizeReached {
 			return
 		}
-		if i%1000 == 0 && held() > (maxUnstoredRecords+1)*w.c.MaxRecord {
+		if i%1000 == 0 && held() > (maxUnstoredRecords+1)*w.c.MaxRecord() {
 			break
 		}
 	}
@@ -97,7 +98,8 @@ func TestMembersWithHugeMetadataAreBounded(t *testing.T) {
 // the group goes on.
 func TestConsumersWithHugeSubscriptionsAreRefused(t *testing.T) {
 	w := newWorld()
-	w.c.MaxRecord, w.M.c.MaxRecord = 1000, 1000
+	w.c.MaxRecord = func() int { return 1000 }
+	w.M.c.MaxRecord = w.c.MaxRecord
 	beat := func(id, topic string) wire.Code {
 		t.Helper()
 		r := kmsg.NewPtrConsumerGroupHeartbeatRequest()

@@ -74,7 +74,7 @@ func (m *Machine) ConsumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clien
 
 // tooLarge tells whether there is a record that the log would not take.
 func (m *Machine) tooLarge(out *coordinator.Effects) bool {
-	return slices.ContainsFunc(out.Records, func(r coordinator.Record) bool { return len(r.Key)+len(r.Value) > m.c.MaxRecord })
+	return slices.ContainsFunc(out.Records, func(r coordinator.Record) bool { return len(r.Key)+len(r.Value) > m.c.MaxRecord() })
 }
 
 func (m *Machine) consumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clientID, host string, view TopicView, now time.Time, out *coordinator.Effects) (*kmsg.ConsumerGroupHeartbeatResponse, *refusal) {

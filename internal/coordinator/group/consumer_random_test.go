@@ -160,7 +160,7 @@ func dyingConsumers(t *testing.T, seed uint64) (deaths int) {
 		Topic: "__consumer_offsets", Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), LoadBuffer: 1 << 10,
 		New: func(int32, int32) *group.Machine {
 			return group.New(group.Config{
-				MaxMetadata: 100, Retention: time.Hour, CheckInterval: time.Minute, MaxRecord: 1 << 20, NewID: c.newID,
+				MaxMetadata: 100, Retention: time.Hour, CheckInterval: time.Minute, MaxRecord: func() int { return 1 << 20 }, NewID: c.newID,
 				ConsumerSession: 40 * time.Second, ConsumerHeartbeat: 100 * time.Millisecond, ConsumerMaxSize: 100,
 				Topic: func(string) (wire.UUID, int32) { return randomTopic, randomPartitions },
 			})

@@ -305,7 +305,7 @@ func dying(t *testing.T, seed uint64) (deaths int) {
 		New: func(int32, int32) *group.Machine {
 			return group.New(group.Config{
 				MinSession: time.Second, MaxSession: time.Minute, MaxSize: 100, MaxMetadata: 100, Retention: time.Hour, CheckInterval: time.Minute,
-				MaxRecord: 1 << 20, NewID: c.newID,
+				MaxRecord: func() int { return 1 << 20 }, NewID: c.newID,
 			})
 		},
 	})

@@ -110,7 +110,8 @@ func (w *world) command(name string, words []string) error {
 		w.policy(words[0])
 		return nil
 	case "max-record":
-		w.M.c.MaxRecord, _ = strconv.Atoi(words[0])
+		size, _ := strconv.Atoi(words[0])
+		w.M.c.MaxRecord = func() int { return size }
 		return nil
 	}
 	a := parse(words)
