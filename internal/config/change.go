@@ -42,11 +42,16 @@ func (b *Broker) With(perBroker, clusterWide map[string]string) (*Broker, error)
 // too far from the snapshot in force, and what can't be done to a listener
 // that is open.
 func (b *Broker) Alter(perBroker, clusterWide map[string]string) (*Broker, error) {
+	var p problems
+	b.checkNewReferences(&p, perBroker, b.perBroker)
+	b.checkNewReferences(&p, clusterWide, b.clusterWide)
+	if err := p.err(); err != nil {
+		return nil, err
+	}
 	next, err := b.With(perBroker, clusterWide)
 	if err != nil {
 		return nil, err
 	}
-	var p problems
 	b.checkThreads(&p, next)
 	b.checkOpenListeners(&p, next)
 	if err := p.err(); err != nil {

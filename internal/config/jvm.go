@@ -25,6 +25,9 @@ func JVMOptionsFromEnv() JVMOptions {
 	for _, name := range jvmVariables {
 		lines = append(lines, os.Getenv(name))
 	}
+	if port := os.Getenv("JMX_PORT"); port != "" {
+		lines = append(lines, "-Dcom.sun.management.jmxremote.port="+port)
+	}
 	return ParseJVMOptions(lines...)
 }
 

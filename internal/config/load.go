@@ -100,6 +100,9 @@ func (l *Loader) ReadFile(path string) error {
 	if len(entries)+len(malformed) > maxProperties {
 		return fmt.Errorf("%s: too many properties: the limit is %d", path, maxProperties)
 	}
+	if len(entries) == 0 {
+		l.Warn(path, "the file sets no properties")
+	}
 	for _, e := range malformed {
 		l.origins[e.Key] = origin{path, e.Line}
 		l.problems.add(BadValue, e.Key, properties.ErrEscape.Error())

@@ -84,7 +84,7 @@ func TestLoadWarnsOfProbableMistakes(t *testing.T) {
 		{"log.dirs=/data # SSD", `log.dirs: "#" starts a comment only at the beginning of a line; here it is part of the value`},
 		{`log.dirs="/data"`, "log.dirs: the quotes are part of the value"},
 		{"broker.rack=\xc3\xa9", `the file is read as ISO 8859-1, as Kafka reads it; write other characters as \uXXXX`},
-		{"# caf\xc3\xa9", ""},
+		{"# caf\xc3\xa9\nbroker.id=1", ""},
 		{"keeper.listen=", ""},
 	}
 	for _, test := range tests {

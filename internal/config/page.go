@@ -48,8 +48,8 @@ config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigPr
 ssl.keystore.password=${file:/etc/kafka/secrets.properties:keystore}
 ~~~
 
-An unresolvable reference is an error, whereas Kafka would use the placeholder as the value. A provider that is declared in a
-dynamic config resolves only passwords.
+An unresolvable reference is an error, whereas Kafka would use the placeholder as the value. AlterConfigs accepts references
+only in passwords, since other values can be read back.
 
 ## Dynamic configs
 
@@ -57,7 +57,8 @@ The "update mode" column says whether ~barnabas configs --alter~ can change a pr
 (per-broker), or also as a default for all (cluster-wide). Stored values are applied before any listener is bound.
 
 - A change of ~listeners~ opens and closes ports; the connections of a removed or rebound listener are closed. A change of
-  ~advertised.listeners~ updates the broker's registration. An address that cannot be bound is logged and retried.
+  ~advertised.listeners~ updates the broker's registration. A change with an address that cannot be bound, or with invalid
+  security settings, is rejected.
 - A dynamic property without effect is logged. An invalid stored value is logged and ignored.
 - If an invalid stored value controls access (listeners, TLS, SASL), a running broker keeps its current listener settings and a
   starting broker exits. Remove the value with ~barnabas configs --zookeeper~.

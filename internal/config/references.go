@@ -29,6 +29,20 @@ func (b *Broker) resolveDynamic(layer map[string]string, p *problems) map[string
 	})
 }
 
+// checkNewReferences keeps a client from reading a secret by referring to it in a
+// property that DescribeConfigs or an error would show. References that are
+// already in effect may stay.
+func (b *Broker) checkNewReferences(p *problems, layer, current map[string]string) {
+	for key, text := range layer {
+		if d := brokerDefinition(key); d == nil || d.Sensitive() {
+			continue
+		}
+		if resolved, err := properties.NewProviders(b.static).Expand(text); err != nil || resolved != text && resolved != current[key] {
+			p.add(BadValue, key, key+": in a dynamic config, only passwords may refer to a config provider")
+		}
+	}
+}
+
 // resolve omits and reports the keys that have an unresolvable reference.
 func resolve(layer map[string]string, p *problems, providers func(key string) properties.Providers) map[string]string {
 	resolved := make(map[string]string, len(layer))

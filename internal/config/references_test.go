@@ -18,6 +18,9 @@ func TestStaticReferencesAreResolvedOrRejected(t *testing.T) {
 	if err != nil || len(warnings) > 0 || b.Int("num.partitions") != 7 {
 		t.Fatalf("got %v, %v", warnings, err)
 	}
+	if _, err := b.Alter(pairs("ssl.protocol=${env:TEST_PARTITIONS}"), nil); err == nil {
+		t.Error("a client may copy a secret into a visible property")
+	}
 	b, warnings = b.WithStored(nil, map[string]string{"max.connections": "${env:TEST_PARTITIONS}"})
 	if len(warnings) > 0 || b.Int("max.connections") != 7 {
 		t.Errorf("dynamic value: got %d, %v", b.Int("max.connections"), warnings)

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/config"
 	"barnabas/internal/logburst"
 	"barnabas/internal/stats"
 	"barnabas/internal/vfs"
@@ -424,7 +425,7 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 			f.futures = append(f.futures, name)
 		case strings.HasSuffix(name, futureDirSuffix), strings.HasSuffix(name, strayDirSuffix):
 			d.log.Warn("ignoring directory of a stray or future replica", "dir", d.path, "path", name)
-		case name != "lost+found":
+		case name != "lost+found" && name != config.KeeperSubdirectory:
 			d.log.Warn("ignoring directory: name is not TOPIC-PARTITION", "dir", d.path, "path", name)
 		}
 	}
