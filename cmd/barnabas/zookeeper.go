@@ -135,6 +135,11 @@ func (f *zookeeperFlags) run() error {
 	return err
 }
 
+const consumerProtocolNote = `The consumer group protocol (KIP-848) is on by default only with the embedded
+ZooKeeper. To keep it, set group.coordinator.rebalance.protocols=classic,consumer
+together with zookeeper.connect. Apache Kafka in ZooKeeper mode cannot load such
+groups: see "Leaving the embedded ZooKeeper" in docs/migration.md to keep offsets.`
+
 func exportCommand() *cobra.Command {
 	var dir, to string
 	cmd := &cobra.Command{
@@ -143,10 +148,15 @@ func exportCommand() *cobra.Command {
 		Long: `Write the data of the embedded ZooKeeper, which must be stopped, as a snapshot
 for Apache ZooKeeper 3.5 to 3.9: the same tree, Stats, ACLs and zxids. Open
 sessions expire there, with their ephemeral nodes. Copy the export to every
-server of an ensemble before starting any of them.`,
+server of an ensemble before starting any of them.
+
+` + consumerProtocolNote,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			m, err := keeper.Export(dir, to)
+			if err == nil {
+				fmt.Fprintln(os.Stderr, consumerProtocolNote)
+			}
 			return moved(m, err)
 		},
 	}

@@ -256,8 +256,8 @@ func TestThePageOnDamage(t *testing.T) {
 
 func TestTheReadme(t *testing.T) { newGuide(t, "README.md").follow() }
 
-func TestThePageForMoving(t *testing.T) {
-	g := newGuide(t, "docs/moving.md")
+func TestTheMigrationPage(t *testing.T) {
+	g := newGuide(t, "docs/migration.md")
 	g.follow()
 	page, err := os.ReadFile(g.page)
 	if err != nil {
