@@ -214,7 +214,7 @@ func (c *consumerConfig) applyProperties() {
 	r.text("socket.timeout.ms", "socket.receive.buffer.bytes", "num.consumer.fetchers", "offsets.channel.backoff.ms", "offsets.channel.socket.timeout.ms") // left to franz-go
 	c.readChoices(r)
 	for _, name := range r.unknown() {
-		c.logger.Warn("an unknown consumer property is ignored", "name", name)
+		c.logger.Warn("ignoring unknown consumer property", "name", name)
 	}
 	c.errs = append(c.errs, r.errs...)
 }

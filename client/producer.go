@@ -361,7 +361,7 @@ func (p *Producer) finish(k *kgo.Record, err error) {
 	case p.config.failed != nil:
 		p.config.failed(&SendError{[]Result{r}})
 	default:
-		p.config.logger.Error("a record was not sent", "topic", r.Record.Topic, "err", r.Err)
+		p.config.logger.Error("failed to send record", "topic", r.Record.Topic, "err", r.Err)
 	}
 	if err == nil && s == nil && !alone {
 		p.topics.prove(r.Record.Topic)

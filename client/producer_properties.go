@@ -41,7 +41,7 @@ func (c *producerConfig) applyProperties() {
 	}
 	r.text("send.buffer.bytes", "receive.buffer.bytes", "max.request.size", "connections.max.idle.ms") // left to franz-go
 	for _, name := range r.unknown() {
-		c.logger.Warn("an unknown producer property is ignored", "name", name)
+		c.logger.Warn("ignoring unknown producer property", "name", name)
 	}
 	c.errs = append(c.errs, r.errs...)
 }
