@@ -59,7 +59,7 @@ func expire(t *testing.T, c *zookeeper.Client, server zookeeper.Options) {
 // Nothing of the election outlives the session: the broker is not registered in
 // the next one until it calls Elect.
 func TestNobodyIsElectedBetweenTheExpiryAndElect(t *testing.T) {
-	const deleted = "/controller was deleted: no controller stood behind it"
+	const deleted = "deleted a stale or malformed /controller znode"
 	closed := []jute.ACL{{Perms: jute.PermAll &^ jute.PermCreate, ID: jute.ID{Scheme: "world", ID: "anyone"}}}
 	open := []jute.ACL{{Perms: jute.PermAll, ID: jute.ID{Scheme: "world", ID: "anyone"}}}
 	for name, prepare := range map[string]func(*testing.T, *zookeeper.Client, *Options, *stop){
@@ -76,7 +76,7 @@ func TestNobodyIsElectedBetweenTheExpiryAndElect(t *testing.T) {
 			if _, err := c.SetACL(t.Context(), "/", closed, zookeeper.AnyVersion); err != nil {
 				t.Fatal(err)
 			}
-			o.Logger = slog.New(stopAt{message: "the election waits", stop: s})
+			o.Logger = slog.New(stopAt{message: "controller election failed; retrying", stop: s})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"barnabas/internal/zookeeper"
 )
 
-// refuse is a ZooKeeper that answers everything with an error.
+// refuse is a ZooKeeper that responds to everything but sync with an error.
 func refuse(nc net.Conn, answer jute.Error) {
 	frame := func() []byte {
 		var prefix [4]byte
@@ -27,8 +27,11 @@ func refuse(nc net.Conn, answer jute.Error) {
 		}
 		return b
 	}
-	send := func(r jute.Record) {
-		b := jute.Marshal(r)
+	send := func(records ...jute.Record) {
+		var b []byte
+		for _, r := range records {
+			b = append(b, jute.Marshal(r)...)
+		}
 		_, _ = nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(b))), b...))
 	}
 	defer nc.Close()
@@ -38,6 +41,10 @@ func refuse(nc net.Conn, answer jute.Error) {
 		var h jute.RequestHeader
 		if jute.Unmarshal(b[:8], &h) != nil {
 			return
+		}
+		if jute.Op(binary.BigEndian.Uint32(b[4:])) == jute.OpSync {
+			send(&jute.ReplyHeader{Xid: h.Xid}, &jute.PathRequest{Path: "/"})
+			continue
 		}
 		send(&jute.ReplyHeader{Xid: h.Xid, Err: answer})
 	}
