@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -156,10 +157,15 @@ func (c *cluster) set(t *testing.T, broker int, topic, key, value string) error 
 	return kerr.ErrorForCode(raw.Do[*kmsg.IncrementalAlterConfigsResponse](raw.Dial(t, c.brokers[broker].Addr), r).Resources[0].ErrorCode)
 }
 
-// lag pauses the follower for 100 ms and runs f meanwhile.
-func (c *cluster) lag(f func()) {
+// lag pauses the follower for 100 ms and runs f meanwhile. A backlog of writes
+// keeps the follower behind for a moment after it resumes.
+func (c *cluster) lag(t *testing.T, f func()) {
 	resumed := make(chan struct{})
 	c.follower.Signal(syscall.SIGSTOP)
+	backlog := c.zk.GoAll(slices.Repeat([]zookeeper.Op{zookeeper.SetOp("/", nil, zookeeper.AnyVersion)}, 1000))
+	if _, err := backlog[len(backlog)-1].Wait(t.Context()); err != nil {
+		t.Error(err)
+	}
 	time.AfterFunc(100*time.Millisecond, func() {
 		c.follower.Signal(syscall.SIGCONT)
 		close(resumed)
@@ -213,7 +219,7 @@ func (c *cluster) laggingChanges(t *testing.T) {
 	c.create(t, "-1", "changed")
 	for i := range 5 {
 		value := fmt.Sprint(1000 + i)
-		c.lag(func() {
+		c.lag(t, func() {
 			must(t, c.set(t, 0, "changed", "retention.ms", value))
 			must(t, c.set(t, lagging, "changed", "segment.ms", value))
 		})
@@ -226,9 +232,9 @@ func (c *cluster) laggingChanges(t *testing.T) {
 func (c *cluster) laggingCreation(t *testing.T) {
 	var topics []string
 	for i := range 200 {
-		if topics = append(topics, fmt.Sprint("kept-", i)); i%10 == 9 {
-			c.lag(func() { c.create(t, "-1", topics[i-9:]...) })
-			c.produce(t, topics[i-9:]...)
+		if topics = append(topics, fmt.Sprint("kept-", i)); i%20 == 19 {
+			c.lag(t, func() { c.create(t, "-1", topics[i-19:]...) })
+			c.produce(t, topics[i-19:]...)
 		}
 	}
 	c.wantKept(t, topics...)
