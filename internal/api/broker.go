@@ -33,12 +33,9 @@ type ZooKeeper interface {
 	Exists(ctx context.Context, path string) (jute.Stat, bool, error)
 	Children(ctx context.Context, path string) ([]string, error)
 	Set(ctx context.Context, path string, data []byte, version int32) (jute.Stat, error)
-	Delete(ctx context.Context, path string, version int32) error
 	// CreateRecursive makes a persistent node, and its parents with null data
 	// where they are missing.
 	CreateRecursive(ctx context.Context, path string, data []byte) error
-	// CreateSequential makes a persistent sequential node and returns its path.
-	CreateSequential(ctx context.Context, prefix string, data []byte) (string, error)
 
 	Config(ctx context.Context, e znode.ConfigEntity) (dynconfig.Config, error)
 	Configs(ctx context.Context, t znode.EntityType) ([]dynconfig.Entry, error)

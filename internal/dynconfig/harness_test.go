@@ -140,7 +140,7 @@ func (h *harness) store(e znode.ConfigEntity, text string) {
 }
 
 func (h *harness) notify(e znode.ConfigEntity) (path string) {
-	path, err := NewStore(h.admin).CreateSequential(h.Context(), znode.ConfigChanges+"/"+znode.ConfigChangePrefix, znode.EncodeConfigChange(e))
+	path, _, err := h.admin.Create(h.Context(), znode.ConfigChanges+"/"+znode.ConfigChangePrefix, znode.EncodeConfigChange(e), zookeeper.PersistentSequential)
 	h.must(err)
 	synctest.Wait()
 	return path

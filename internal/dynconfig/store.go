@@ -82,12 +82,3 @@ func (s Store) CreateRecursive(ctx context.Context, path string, data []byte) er
 		return err
 	})
 }
-
-// CreateSequential creates a notification. A lost response may duplicate it.
-func (s Store) CreateSequential(ctx context.Context, prefix string, data []byte) (path string, err error) {
-	err = s.zk.Retry(ctx, func() error {
-		path, _, err = s.zk.Create(ctx, prefix, data, zookeeper.PersistentSequential)
-		return err
-	})
-	return path, err
-}
