@@ -1,44 +1,90 @@
-# Needs Go 1.26 and make; everything else the targets fetch themselves.
-#   make run      build, then start a broker on its embedded ZooKeeper; ARGS='...' adds to its command line
-#   make test     all tests; installs the real programs they run against
-#   make check    format, vet, staticcheck, lint, cross-compilation
-#   make bench    side by side with Apache Kafka 3.9.1
-#   make soak     the long random runs
-#   make fuzz     each fuzz target for a minute; FUZZ=10s changes that
-.PHONY: build run check lint cross test bench soak fuzz
+# Needs Go 1.26 and make; the targets fetch everything else.
+#   make run         build and start a broker on its embedded ZooKeeper; ARGS='...' adds arguments
+#   make install     install under PREFIX (/usr/local), staged in DESTDIR if set
+#   make dist        tarballs, packages and images in dist/; PLATFORMS=linux/amd64 limits them
+#   make test-quick  the tests that need only Go
+#   make test        all tests; installs Kafka, ZooKeeper and the clients that they run
+#   make check       format, vet, staticcheck, lint, cross-compilation
+#   make bench       benchmarks beside Apache Kafka
+#   make soak        the long random runs
+#   make fuzz        each fuzz target for a minute; FUZZ=10s changes that
+.PHONY: build run install uninstall dist check lint cross test test-quick bench soak fuzz
 SHELL := /bin/bash -o pipefail
 export CGO_ENABLED ?= 1
+# With equal flags, all targets and all checkouts share the build cache.
+export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -trimpath
+
+VERSION ?= 0.1.0-dev
+COMMIT ?= $(shell git describe --always --dirty --exclude '*' 2>/dev/null)
+SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || echo 1)
+PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
+PREFIX ?= /usr/local
+DIST ?= dist
 
 build:
-	CGO_ENABLED=0 go build -trimpath -o bin/barnabas ./cmd/barnabas
+	CGO_ENABLED=0 go build -ldflags '-w -X main.version=$(VERSION) -X main.commit=$(COMMIT)' -o bin/barnabas ./cmd/barnabas
 
 run: build
 	./bin/barnabas start $(ARGS)
 
+ROOT = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))
+COMPLETIONS := bash:bash-completion/completions/barnabas zsh:zsh/site-functions/_barnabas fish:fish/vendor_completions.d/barnabas.fish
+
+# sudo often has no go on its PATH: "make && sudo make install" then installs what is built.
+install: $(if $(shell command -v go),build,bin/barnabas)
+	mkdir -p "$(ROOT)/bin" "$(ROOT)/lib/barnabas/bin"
+	install -m 755 bin/barnabas "$(ROOT)/bin/barnabas"
+	@names=$$(mktemp -d) && bin/barnabas install-links "$$names" >/dev/null && for name in $$(ls "$$names"); do for link in $$name $$name.sh; do \
+		ln -sf ../../../bin/barnabas "$(ROOT)/lib/barnabas/bin/$$link" || exit 1; done; done && rm -r "$$names"
+	@for c in $(COMPLETIONS); do file="$(ROOT)/share/$${c#*:}"; mkdir -p "$${file%/*}" && bin/barnabas completion $${c%:*} >"$$file" || exit 1; done
+	@echo "Kafka's script names are in $(ROOT)/lib/barnabas/bin"
+
+uninstall:
+	rm -rf "$(ROOT)/bin/barnabas" "$(ROOT)/lib/barnabas/bin"
+	for c in $(COMPLETIONS); do rm -f "$(ROOT)/share/$${c#*:}"; done
+
+dist:
+	go -C packaging/build run . -out '$(abspath $(DIST))' -version '$(VERSION)' -commit '$(COMMIT)' -epoch $(SOURCE_DATE_EPOCH) -platforms '$(PLATFORMS)'
+
 check: lint cross
-	@unformatted=$$(gofmt -l cmd internal test bench client 2>/dev/null); [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
-	go vet ./...
-	go tool staticcheck ./...
+	@unformatted=$$(gofmt -l barnabastest bench client cmd internal packaging test); [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
+	go vet -tags record,soak,bench ./...
+	go tool staticcheck -tags record,soak,bench ./...
+	staticcheck=$$(go tool -n staticcheck) && cd packaging/build && go vet . && "$$staticcheck" .
 
 lint:
 	go test -count=1 ./internal/lint
 
 cross:
-	for os in linux darwin; do for arch in amd64 arm64; do echo "build $$os/$$arch"; GOOS=$$os GOARCH=$$arch CGO_ENABLED=0 go build ./... || exit 1; done; done
+	for p in $(PLATFORMS); do echo "build $$p"; GOOS=$${p%/*} GOARCH=$${p#*/} CGO_ENABLED=0 go build ./... || exit 1; done
 
-# The race detector makes allocations of its own, and the random runs of the log ten
-# times as long: here they run without it, the latter in their full number.
-UNRACED := -run 'Alloc|RandomOperations|CrashAnywhere' ./internal/record ./internal/server ./internal/storage ./internal/wire
+UNIT := ./internal/... ./cmd/... ./client/... ./barnabastest/...
+# "make check" runs vet.
+TEST := go test -json -count=1 -vet=off -timeout 40m
+
+test-quick:
+	CGO_ENABLED=0 $(TEST) -short -p 4 $(UNIT) ./test/simulation | CI= CGO_ENABLED=0 go run ./test/count
+
+# The race detector allocates, and slows the log's random runs tenfold. These run
+# without it, the latter in their full number.
+UNRACED := -run 'Alloc|RandomOperations|CrashAnywhere' $$(grep -rlE --include='*_test.go' '^func Test.*(Alloc|RandomOperations|CrashAnywhere)' ./internal | xargs -n1 dirname | sort -u)
 
 # Tests with real programs wait more than they compute: three packages run at a
-# time, or two beside each other where followers have to keep up.
+# time, or two where followers have to keep up.
 PAIRS := /(replication|storage|streams|transactions|zookeeper)$$
 # The longest begin first, so that none is alone at the end.
-LONGEST := interop tools groups cases changeover keeper api security
+LONGEST := interop tools groups security cases changeover keeper api
 
-test:
+test: build
+	@echo "make test takes about 40 minutes on two cores; make test-quick takes about two."
 	./test/setup
-	{ go test -json -race -timeout 15m ./internal/... ./cmd/... ./client/...; go test -json $(UNRACED); go test -json -race -p 3 -timeout 40m $(LONGEST:%=./test/%) $$(go list ./test/... | grep -vE '$(PAIRS)'); go test -json -race -p 2 -timeout 40m $$(go list ./test/... | grep -E '$(PAIRS)'); } | go run ./test/count
+	@binary=$$(mktemp -d) && trap 'rm -r "$$binary"' EXIT && cp bin/barnabas "$$binary" && export BARNABAS_BINARY="$$binary/barnabas" && { \
+		$(TEST) -race $(UNIT); \
+		$(TEST) $(UNRACED); \
+		$(TEST) -race -p 3 $(LONGEST:%=./test/%) $$(go list ./test/... | grep -vE '$(PAIRS)'); \
+		$(TEST) -race -p 2 $$(go list ./test/... | grep -E '$(PAIRS)'); \
+		BARNABAS_SIMULATION_TIME=3m $(TEST) -run '^TestSimulation$$' ./test/simulation; \
+	} | go run ./test/count
 
 bench:
 	./test/setup
@@ -46,7 +92,8 @@ bench:
 
 soak: fuzz
 	./test/setup
-	BARNABAS_SOAK=1 go test -json -race -p 1 -timeout 10h ./internal/... ./test/... | go run ./test/count
+	BARNABAS_SIMULATION_SEEDS=10000 BARNABAS_SIMULATION_TIME=1h BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -tags soak -timeout 5h ./test/simulation | go run ./test/count
+	BARNABAS_SOAK=1 $(TEST) -tags soak -race -p 1 -timeout 10h ./internal/... $$(go list ./test/... | grep -v /simulation) | go run ./test/count
 
 FUZZ ?= 1m
 fuzz:
