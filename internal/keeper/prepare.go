@@ -117,7 +117,7 @@ func (c *core) enqueue(r *request, t *txn) {
 // Each takes the next zxid, those that fail too.
 func (c *core) prepare(r *request, now time.Time) {
 	t := &txn{session: r.session, client: r.client, op: r.op, xid: r.xid, at: now.UnixMilli()}
-	if c.failed {
+	if c.failed && r.op != jute.OpSync { // reads continue, and a broker's begin with a sync
 		t.err = jute.ErrSystemError
 		c.enqueue(r, t)
 		return
