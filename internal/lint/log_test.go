@@ -65,7 +65,7 @@ func stringLiteral(e ast.Expr) (string, bool) {
 // attributeKeys returns the literal keys of a list of pairs and slog.Attr values.
 func attributeKeys(args []ast.Expr) (keys []string) {
 	for i := 0; i < len(args); i++ {
-		if key, ok := stringLiteral(args[i]); ok {
+		if key, ok := stringLiteral(args[i]); ok && i+1 < len(args) { // go vet reports a key without a value
 			keys = append(keys, key)
 			i++
 		} else if call, ok := args[i].(*ast.CallExpr); ok {
