@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/authorizer"
 	"barnabas/internal/config"
 	"barnabas/internal/controller"
+	"barnabas/internal/coordinator/producers"
 	"barnabas/internal/dynconfig"
 	"barnabas/internal/jute"
 	"barnabas/internal/metadata"
@@ -69,7 +70,7 @@ type Broker struct {
 	// __transaction_state that this broker leads.
 	Transactions *Transactions
 	// OpenTransactions are those that Transactions has open.
-	OpenTransactions *OpenTransactions
+	OpenTransactions *producers.OpenTransactions
 	// VerifyTransaction asks the coordinator of a transaction, which is another
 	// broker, and returns a code for each partition. ErrNotVerified: that broker
 	// can't tell.
@@ -89,9 +90,8 @@ type Broker struct {
 	Services ControllerServices
 	// Controlled does what the active controller says.
 	Controlled Controlled
-	// AllocateProducerIDs asks the active controller, until ctx ends, for a block
-	// of producer ids: the first and how many.
-	AllocateProducerIDs func(ctx context.Context) (start int64, count int32, err error)
+	// ProducerIDs assigns producer ids.
+	ProducerIDs *producers.IDs
 	// RackAware tells whether consumers are sent to a replica in their rack
 	// (replica.selector.class).
 	RackAware bool
@@ -105,7 +105,6 @@ type Broker struct {
 	LogLevel *slog.LevelVar
 	Now      func() time.Time
 
-	producerIDs producerIDs
 	// strangersSince is when another broker was first seen to be something else
 	// than Barnabas (ms), 0: none is.
 	strangersSince atomic.Int64

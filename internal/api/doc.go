@@ -14,12 +14,11 @@
 // of another error is UNKNOWN_SERVER_ERROR, and its text goes to the log.
 //
 // In ZooKeeper it writes what Kafka's brokers write: /config with
-// /config/changes, /latest_producer_id_block, and /consumers for the offsets of
+// /config/changes, and /consumers for the offsets of
 // version 0. Topics are the controller's to write.
 //
-// Locks: Broker.work guards the life of background goroutines; producerIDs.mu
-// guards the block of producer ids in use. Neither is held over I/O, nor while
-// the other is taken, but for producerIDs.mu, then Broker.work.
+// Locks: Broker.work guards the life of background goroutines. It is not held
+// across I/O.
 //
 // Invariants:
 //  1. Each request ends in exactly one of Request.Done, Skip or Fail.
@@ -28,10 +27,8 @@
 //  3. Nothing is advertised that is not served.
 //  4. Requests of one connection that work in the background follow one
 //     another.
-//  5. A producer id is handed out once: its block was taken from ZooKeeper by
-//     a write on the version that was read.
-//  6. Entities are configured whole or not at all, and every write of a config
+//  5. Entities are configured whole or not at all, and every write of a config
 //     is followed by its notification.
-//  7. A handler authorizes before it reveals or changes anything, and makes only
+//  6. A handler authorizes before it reveals or changes anything, and makes only
 //     the checks that its registry entry declares.
 package api

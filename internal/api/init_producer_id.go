@@ -66,12 +66,12 @@ func handleInitProducerID(b *Broker, q *Request) {
 		r.ProducerID, r.ProducerEpoch = id, 0
 		q.Reply(r)
 	}
-	if id, ok, _ := b.nextProducerID(); ok {
+	if id, ok, _ := b.ProducerIDs.Next(); ok {
 		succeed(id)
 		return
 	}
 	b.background(q, func(ctx context.Context) {
-		id, err := b.waitProducerID(ctx)
+		id, err := b.ProducerIDs.Wait(ctx)
 		if err != nil {
 			fail(wire.CoordinatorLoadInProgress) // what Kafka says: come again
 			return
@@ -117,14 +117,14 @@ func (b *Broker) initTransactional(q *Request, in *kmsg.InitProducerIDRequest) {
 			reply(a)
 			return
 		}
-		if id, ok, _ := b.nextProducerID(); ok {
+		if id, ok, _ := b.ProducerIDs.Next(); ok {
 			ask(id, reply)
 			return
 		}
 		ok := b.Go(func(ctx context.Context) {
 			ctx, cancel := context.WithTimeout(ctx, zooKeeperTimeout)
 			defer cancel()
-			id, err := b.waitProducerID(ctx)
+			id, err := b.ProducerIDs.Wait(ctx)
 			if err != nil {
 				fail(wire.CoordinatorLoadInProgress) // come again
 				return

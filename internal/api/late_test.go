@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"log/slog"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,7 @@ import (
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/coordinator/memlog"
+	"barnabas/internal/coordinator/producers"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/wire"
 
@@ -93,9 +95,7 @@ func TestWhatIsNotReplicatedInTimeIsToldAsByKafka(t *testing.T) {
 	const late, unavailable, rebalance = int16(wire.RequestTimedOut), int16(wire.CoordinatorNotAvailable), int16(wire.RebalanceInProgress)
 	synctest.Test(t, func(t *testing.T) {
 		c := newCoordinators(t)
-		c.producerIDs.mu.Lock()
-		c.producerIDs.mu.next, c.producerIDs.mu.end = 1, 1000
-		c.producerIDs.mu.Unlock()
+		c.ProducerIDs = producers.NewIDs(producers.IDOptions{Go: c.Go, Allocate: func(context.Context) (int64, int32, error) { return 1, 1000, nil }})
 		producer, code := c.initProducer(t)
 		joined := c.staticJoin(t)
 		if code != 0 || joined.ErrorCode != 0 || c.sync(t, joined) != 0 || c.commit(t, "empty") != 0 {

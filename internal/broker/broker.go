@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/controller"
 	"barnabas/internal/coordinator/markers"
+	"barnabas/internal/coordinator/producers"
 	"barnabas/internal/dynconfig"
 	"barnabas/internal/interbroker"
 	"barnabas/internal/keeper"
@@ -106,7 +107,7 @@ type Broker struct {
 	groups   *api.Groups
 
 	transactions *api.Transactions
-	open         *api.OpenTransactions
+	open         *producers.OpenTransactions
 	markers      *markers.Writer
 	security     *security.Manager
 	tokens       *dynconfig.Tokens          // nil if delegation tokens are disabled

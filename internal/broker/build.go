@@ -158,32 +158,32 @@ const lastAnswers = 2 * time.Second
 func (b *Broker) serve(ctx context.Context) error {
 	c := b.config.Load()
 	b.api = &api.Broker{
-		ID:                  b.info.ID,
-		ClusterID:           b.info.ClusterID,
-		Config:              b.config,
-		Metadata:            b.metadata,
-		ZooKeeper:           dynconfig.NewStore(b.zk),
-		Controller:          b.controller,
-		Services:            b.controller,
-		Controlled:          local{b},
-		Replicas:            b.replicas,
-		Groups:              b.groups,
-		Tokens:              b.tokens,
-		Transactions:        b.transactions,
-		OpenTransactions:    b.open,
-		VerifyTransaction:   b.peers.VerifyTransaction,
-		Fetches:             api.NewFetchSessions(c.Int("max.incremental.fetch.session.cache.slots"), time.Now),
-		Storage:             b.storage,
-		AllocateProducerIDs: b.peers.AllocateProducerIDs,
-		Authorizer:          b.authorizer,
-		Quotas:              b.quotas,
-		CheckConfig:         b.checkChange,
-		AllOurs:             b.peers.AllBarnabas,
-		Log:                 b.log.With("part", "api"),
-		LogLevel:            b.level,
-		Now:                 time.Now,
+		ID:                b.info.ID,
+		ClusterID:         b.info.ClusterID,
+		Config:            b.config,
+		Metadata:          b.metadata,
+		ZooKeeper:         dynconfig.NewStore(b.zk),
+		Controller:        b.controller,
+		Services:          b.controller,
+		Controlled:        local{b},
+		Replicas:          b.replicas,
+		Groups:            b.groups,
+		Tokens:            b.tokens,
+		Transactions:      b.transactions,
+		OpenTransactions:  b.open,
+		VerifyTransaction: b.peers.VerifyTransaction,
+		Fetches:           api.NewFetchSessions(c.Int("max.incremental.fetch.session.cache.slots"), time.Now),
+		Storage:           b.storage,
+		Authorizer:        b.authorizer,
+		Quotas:            b.quotas,
+		CheckConfig:       b.checkChange,
+		AllOurs:           b.peers.AllBarnabas,
+		Log:               b.log.With("part", "api"),
+		LogLevel:          b.level,
+		Now:               time.Now,
 	}
 	b.api.RackAware = c.String("replica.selector.class") == "org.apache.kafka.common.replica.RackAwareReplicaSelector"
+	b.api.ProducerIDs = b.newProducerIDs(c)
 	b.handlers.Store(b.api)
 	b.onClose("handlers", func() error { b.api.Close(); return nil })
 	b.sayIfFew(c)
@@ -227,7 +227,7 @@ func (b *Broker) serve(ctx context.Context) error {
 		b.log.Warn("timed out waiting for the controller; serving without cluster metadata")
 	}
 	if c.IBP() < config.V3_0IV0 { // below, each broker takes a block when it starts (KIP-730)
-		b.api.PrefetchProducerIDs()
+		b.api.ProducerIDs.Prefetch()
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/markers"
+	"barnabas/internal/coordinator/producers"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/interbroker"
 	"barnabas/internal/record"
@@ -23,7 +24,7 @@ func (b *Broker) newTransactions(c *config.Broker) {
 		IDExpiration: c.Duration("transactional.id.expiration.ms"),
 		IDCheck:      c.Duration("transaction.remove.expired.transaction.cleanup.interval.ms"),
 	}
-	b.open = new(api.OpenTransactions)
+	b.open = new(producers.OpenTransactions)
 	b.markers = markers.New(markers.Options{
 		Leader: b.leaderOf, Write: b.writeMarkers, Done: b.markersWritten, Pause: interbroker.MarkerBackoff, Logger: b.log.With("part", "transactions"),
 	})
@@ -86,4 +87,14 @@ func (b *Broker) writeMarkers(ctx context.Context, broker int32, ends []markers.
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+}
+
+// newProducerIDs returns the allocator of producer ids. From inter-broker protocol
+// 3.0 on, its blocks come from the controller (KIP-730).
+func (b *Broker) newProducerIDs(c *config.Broker) *producers.IDs {
+	o := producers.IDOptions{BrokerID: b.info.ID, ZooKeeper: b.api.ZooKeeper, Go: b.api.Go, Logger: b.api.Log}
+	if c.IBP() >= config.V3_0IV0 {
+		o.Allocate = b.peers.AllocateProducerIDs
+	}
+	return producers.NewIDs(o)
 }

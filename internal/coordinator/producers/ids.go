@@ -1,24 +1,44 @@
-package api
+package producers
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"sync"
 	"time"
 
-	"barnabas/internal/config"
 	"barnabas/internal/jute"
 	"barnabas/internal/znode"
 )
 
-// producerIDs hands out the producer ids of the blocks that this broker gets
+// ZooKeeper is the part of the ZooKeeper client that claims blocks.
+type ZooKeeper interface {
+	Get(ctx context.Context, path string) ([]byte, jute.Stat, error)
+	Set(ctx context.Context, path string, data []byte, version int32) (jute.Stat, error)
+	CreateRecursive(ctx context.Context, path string, data []byte) error
+}
+
+// IDOptions are the arguments of [NewIDs].
+type IDOptions struct {
+	BrokerID int32
+	// Allocate requests a block from the controller. If it is nil, blocks are
+	// claimed directly in ZooKeeper.
+	Allocate  func(ctx context.Context) (start int64, count int32, err error)
+	ZooKeeper ZooKeeper
+	// Go starts a goroutine, or returns false during shutdown.
+	Go     func(func(context.Context)) bool
+	Logger *slog.Logger
+}
+
+// IDs hands out the producer ids of the blocks that this broker gets
 // from the controller or, below inter-broker protocol 3.0, takes from
 // /latest_producer_id_block. The next block is fetched when the present one is
 // nine tenths used, so that nobody waits (kafka.coordinator.transaction
 // .ProducerIdManager, KIP-730).
-type producerIDs struct {
+type IDs struct {
+	o  IDOptions
 	mu struct {
 		sync.Mutex
 		next, end  int64 // what is left of the block in use: [next, end)
@@ -30,39 +50,42 @@ type producerIDs struct {
 	}
 }
 
-// PrefetchProducerIDs takes a block of producer ids, so that the first
+// NewIDs returns an allocator that has no block yet.
+func NewIDs(o IDOptions) *IDs { return &IDs{o: o} }
+
+// Prefetch takes a block of producer ids, so that the first
 // InitProducerId need not wait. It returns at once.
-func (b *Broker) PrefetchProducerIDs() {
-	b.producerIDs.mu.Lock()
-	defer b.producerIDs.mu.Unlock()
-	b.fetchProducerIDsLocked()
+func (p *IDs) Prefetch() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.fetchLocked()
 }
 
-// nextProducerID returns a producer id that nobody ever had. ok is false when
+// Next returns a producer id that nobody ever had. ok is false when
 // none is at hand; the channel is then closed when it is worth asking again.
-func (b *Broker) nextProducerID() (id int64, ok bool, wait <-chan struct{}) {
-	m := &b.producerIDs.mu
+func (p *IDs) Next() (id int64, ok bool, wait <-chan struct{}) {
+	m := &p.mu
 	m.Lock()
 	defer m.Unlock()
 	if m.next == m.end && m.hasSpare {
 		m.next, m.end, m.hasSpare = m.spare.Start, m.spare.End+1, false
 	}
 	if m.next == m.end {
-		b.fetchProducerIDsLocked()
+		p.fetchLocked()
 		return 0, false, m.fetched
 	}
 	id = m.next
 	m.next++
 	if m.end-m.next <= znode.ProducerIDBlockSize/10 && !m.hasSpare {
-		b.fetchProducerIDsLocked()
+		p.fetchLocked()
 	}
 	return id, true, nil
 }
 
-// waitProducerID is nextProducerID that waits for a block.
-func (b *Broker) waitProducerID(ctx context.Context) (int64, error) {
+// Wait is Next that waits for a block.
+func (p *IDs) Wait(ctx context.Context) (int64, error) {
 	for {
-		id, ok, wait := b.nextProducerID()
+		id, ok, wait := p.Next()
 		if ok {
 			return id, nil
 		}
@@ -71,36 +94,36 @@ func (b *Broker) waitProducerID(ctx context.Context) (int64, error) {
 		case <-ctx.Done():
 			return 0, ctx.Err()
 		}
-		b.producerIDs.mu.Lock()
-		err := b.producerIDs.mu.fetchError
-		b.producerIDs.mu.Unlock()
+		p.mu.Lock()
+		err := p.mu.fetchError
+		p.mu.Unlock()
 		if err != nil {
 			return 0, err
 		}
 	}
 }
 
-func (b *Broker) fetchProducerIDsLocked() {
-	m := &b.producerIDs.mu
+func (p *IDs) fetchLocked() {
+	m := &p.mu
 	if m.fetching {
 		return
 	}
 	m.fetching, m.fetched = true, make(chan struct{})
-	ok := b.Go(func(ctx context.Context) {
-		block, err := b.newProducerIDBlock(ctx)
+	ok := p.o.Go(func(ctx context.Context) {
+		block, err := p.newBlock(ctx)
 		m.Lock()
 		defer m.Unlock()
 		if err == nil {
 			m.spare, m.hasSpare = block, true
 		} else if ctx.Err() == nil {
-			b.Log.Warn("failed to allocate producer id block", "err", err)
+			p.o.Logger.Warn("failed to allocate producer id block", "err", err)
 		}
 		m.fetchError = err
 		m.fetching = false
 		close(m.fetched)
 	})
 	if !ok {
-		m.fetchError = ErrClosing
+		m.fetchError = context.Canceled
 		m.fetching = false
 		close(m.fetched)
 	}
@@ -112,25 +135,25 @@ var errProducerIDsUsedUp = errors.New("producer ids are exhausted")
 // block: then the client is told to come again.
 const allocationTimeout = 5 * time.Second
 
-func (b *Broker) newProducerIDBlock(ctx context.Context) (znode.ProducerIDs, error) {
+func (p *IDs) newBlock(ctx context.Context) (znode.ProducerIDs, error) {
 	ctx, cancel := context.WithTimeout(ctx, allocationTimeout)
 	defer cancel()
-	if b.Config.Load().IBP() < config.V3_0IV0 {
-		return b.takeProducerIDBlock(ctx)
+	if p.o.Allocate == nil {
+		return p.claimBlock(ctx)
 	}
-	start, count, err := b.AllocateProducerIDs(ctx)
+	start, count, err := p.o.Allocate(ctx)
 	if err == nil && (start < 0 || count <= 0 || start > math.MaxInt64-int64(count)) {
 		err = fmt.Errorf("controller returned an invalid producer id block: %d ids from %d", count, start)
 	}
-	return znode.ProducerIDs{Broker: b.ID, Start: start, End: start + int64(count) - 1}, err
+	return znode.ProducerIDs{Broker: p.o.BrokerID, Start: start, End: start + int64(count) - 1}, err
 }
 
-// takeProducerIDBlock takes the next block for this broker.
-func (b *Broker) takeProducerIDBlock(ctx context.Context) (znode.ProducerIDs, error) {
+// claimBlock takes the next block for this broker.
+func (p *IDs) claimBlock(ctx context.Context) (znode.ProducerIDs, error) {
 	for {
-		data, stat, err := b.ZooKeeper.Get(ctx, znode.ProducerIDBlock)
+		data, stat, err := p.o.ZooKeeper.Get(ctx, znode.ProducerIDBlock)
 		if errors.Is(err, jute.ErrNoNode) {
-			err = b.ZooKeeper.CreateRecursive(ctx, znode.ProducerIDBlock, nil)
+			err = p.o.ZooKeeper.CreateRecursive(ctx, znode.ProducerIDBlock, nil)
 			if err == nil || errors.Is(err, jute.ErrNodeExists) {
 				continue
 			}
@@ -138,18 +161,18 @@ func (b *Broker) takeProducerIDBlock(ctx context.Context) (znode.ProducerIDs, er
 		if err != nil {
 			return znode.ProducerIDs{}, err
 		}
-		next := znode.FirstProducerIDs(b.ID)
+		next := znode.FirstProducerIDs(p.o.BrokerID)
 		if len(data) > 0 {
 			last, err := znode.DecodeProducerIDs(data)
 			if err != nil {
 				return znode.ProducerIDs{}, fmt.Errorf("%s: %w", znode.ProducerIDBlock, err)
 			}
 			var ok bool
-			if next, ok = last.Next(b.ID); !ok {
+			if next, ok = last.Next(p.o.BrokerID); !ok {
 				return znode.ProducerIDs{}, errProducerIDsUsedUp
 			}
 		}
-		_, err = b.ZooKeeper.Set(ctx, znode.ProducerIDBlock, next.Encode(), stat.Version)
+		_, err = p.o.ZooKeeper.Set(ctx, znode.ProducerIDBlock, next.Encode(), stat.Version)
 		if !errors.Is(err, jute.ErrBadVersion) {
 			return next, err
 		}
