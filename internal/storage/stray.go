@@ -12,7 +12,7 @@ import (
 // SetAside moves the log of an older topic of the same name out of the way, to a
 // folder that nobody asks for (see strayFolderName): a topic that was deleted while
 // this broker was away, and made again. id is that of the topic now, and created
-// when it was made: a log that is younger belongs to it whatever its id is. It
+// when it was made: a younger log with records belongs to it whatever its id is. It
 // returns the folder, "" when nothing was moved.
 func (m *Manager) SetAside(tp wire.TopicPartition, id wire.UUID, created time.Time) (folder string, err error) {
 	m.changing.Lock()
@@ -25,7 +25,9 @@ func (m *Manager) SetAside(tp wire.TopicPartition, id wire.UUID, created time.Ti
 		return "", nil
 	}
 	info, err := l.dir().fs.Stat(filepath.Join(l.folder(), partitionFile))
-	if err != nil || !info.ModTime().Before(created) {
+	// A delayed request may have created a younger log of the deleted topic.
+	empty := l.ready() == nil && l.EndOffset() == 0
+	if err != nil || !info.ModTime().Before(created) && !empty {
 		return "", err
 	}
 	folder = filepath.Join(l.dir().path, strayFolderName(tp))

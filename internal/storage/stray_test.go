@@ -27,9 +27,9 @@ func TestTheLogOfAnOlderTopicIsSetAside(t *testing.T) {
 		t.Fatal(err)
 	}
 	tp, old, now := wire.TopicPartition{Topic: "t"}, wire.NewUUID(), wire.NewUUID()
-	if _, err := m.Create(tp, old, nil); err != nil {
-		t.Fatal(err)
-	}
+	first, err := m.Create(tp, old, nil)
+	must(t, err)
+	fillMovable(t, first)
 	long := time.Hour
 	for what, at := range map[string]struct {
 		id      wire.UUID
@@ -63,6 +63,16 @@ func TestTheLogOfAnOlderTopicIsSetAside(t *testing.T) {
 	defer m.Close()
 	if l, ok := m.Log(tp); !ok || l.TopicID() != now {
 		t.Error("after a restart the old log is back")
+	}
+}
+
+func TestAnEmptyLogOfAnotherTopicIsSetAsideHoweverYoung(t *testing.T) {
+	m := open(t, options(t, vfs.NewMem(), newClock()))
+	defer m.Close()
+	_, err := m.Create(tp0, wire.NewUUID(), nil)
+	must(t, err)
+	if dir, err := m.SetAside(tp0, wire.NewUUID(), time.Now().Add(-time.Hour)); dir == "" || err != nil {
+		t.Errorf("moved to %q, %v", dir, err)
 	}
 }
 
