@@ -72,7 +72,7 @@ type summary struct {
 // ErrOutOfOrderSequence, ErrProducerFenced, ErrInvalidTxnState,
 // ErrCoordinatorFenced, ErrInvalidBatch, or what the file system said.
 func (l *Log) Append(req AppendRequest) (AppendInfo, error) {
-	if err := l.ready(); err != nil {
+	if err := l.readyToAppend(); err != nil {
 		return AppendInfo{}, err
 	}
 	sum, err := summarize(req.Records, true)
@@ -147,7 +147,7 @@ func (l *Log) appendLocked(req AppendRequest, sum summary, m marker) (AppendInfo
 // (ErrUnexpectedOffset); gaps are what compaction leaves. Checksums are
 // verified here, producers' sequences are not.
 func (l *Log) AppendFollower(set []byte) (AppendInfo, error) {
-	if err := l.ready(); err != nil {
+	if err := l.readyToAppend(); err != nil {
 		return AppendInfo{}, err
 	}
 	for s := record.Split(set); s.Next(); {

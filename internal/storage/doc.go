@@ -48,7 +48,8 @@
 // Log.maintenance, Manager.changing and logDir.checkpoints order slow work (first
 // loading, syncs, truncation, deletion; creating and deleting logs; writing
 // checkpoint files) and are held over its I/O. Nobody who appends to or reads a
-// loaded log takes them, but for the sync that flush.messages asks for.
+// loaded log takes them, but for the sync that flush.messages asks for and that of
+// a new topic id.
 // The append that rolls a replicated log waits for a sync without them (invariant 20).
 // Manager.mu guards the table of logs and is held over no I/O.
 //

@@ -1,0 +1,27 @@
+package storage
+
+import (
+	"testing"
+
+	"barnabas/internal/record"
+	"barnabas/internal/vfs"
+	"barnabas/internal/wire"
+)
+
+func TestTheTopicIDIsDurableBeforeTheFirstRecord(t *testing.T) {
+	mem, id := vfs.NewMem(), wire.NewUUID()
+	m := open(t, options(t, mem, newClock()))
+	defer m.Close()
+	l, err := m.Create(tp0, id, nil)
+	must(t, err)
+	b := record.NewBuilder(record.BatchOptions{})
+	b.Append(1, nil, []byte("v"))
+	batch, err := b.Build()
+	must(t, err)
+	_, err = l.AppendFollower(batch)
+	must(t, err)
+	must(t, mem.SyncDir(l.Dir())) // the partition's directory survives
+	if got, err := readPartitionFile(mem.CrashClone(vfs.LoseUnsynced, nil), l.folder()); got != id {
+		t.Errorf("after power loss the topic id is %v (%v), want %v", got, err, id)
+	}
+}
