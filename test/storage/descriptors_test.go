@@ -115,7 +115,7 @@ func TestConnectionsWithoutEndLeaveTheLogsTheirDescriptors(t *testing.T) {
 		t.Fatal(err)
 	}
 	work("before")
-	if code := b.Stop(); code != 0 || strings.Contains(b.Output(), "offline") {
+	if code := b.Stop(); code != 0 || strings.Contains(strings.ReplaceAll(b.Output(), "offline_partitions=0", ""), "offline") {
 		t.Fatalf("exit code %d:\n%s", code, b.Output())
 	}
 }
