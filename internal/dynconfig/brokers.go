@@ -3,6 +3,7 @@ package dynconfig
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"barnabas/internal/config"
 	"barnabas/internal/jute"
@@ -45,6 +46,11 @@ func (w *Watcher) applyBroker(perBroker, clusterWide stored) {
 	for _, warning := range w.o.Config.UpdateStored(perBroker.props, clusterWide.props) {
 		w.o.Logger.Warn("ignoring invalid dynamic broker config", "key", warning.Key, "reason", warning.String())
 	}
+}
+
+// secured reports whether the broker uses TLS, SASL or ACLs.
+func secured(c *config.Broker) bool {
+	return c.HasAuthorizer() || slices.ContainsFunc(c.Listeners(), func(l config.Listener) bool { return l.Protocol != config.Plaintext })
 }
 
 // reencodePasswords rewrites this broker's passwords after a rotation of

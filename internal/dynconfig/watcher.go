@@ -97,6 +97,10 @@ func Open(ctx context.Context, o Options) (*Watcher, error) {
 			return nil, err
 		}
 	}
+	// The static file may hold a password or a listener that the znode revoked.
+	if err := w.failed[znode.BrokerConfig(o.BrokerID)]; err != nil && secured(o.Config.Load()) {
+		return nil, fmt.Errorf("%w; the znode may restrict access, so repair or delete it", err)
+	}
 	w.opened = true
 	return w, nil
 }
