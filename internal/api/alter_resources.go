@@ -88,8 +88,14 @@ func (b *Broker) alterBrokerConfig(ctx context.Context, name string, validateOnl
 		return err
 	}
 	return b.updateConfig(ctx, e, validateOnly, func(stored dynconfig.Config) (map[string]string, error) {
-		valid := stored
-		valid.Props, _ = b.Config.Load().Stored(stored.Props, !e.Default)
+		c, valid := b.Config.Load(), stored
+		valid.Props, _ = c.Stored(stored.Props, !e.Default)
+		// Dropping an invalid key restores its static value, which may be a revoked password.
+		for key := range stored.Props {
+			if _, ok := valid.Props[key]; !ok && !e.Default && c.ControlsAccess(key) && !a.touches(key) {
+				return nil, refuse(wire.InvalidRequest, "The stored value of "+key+" controls access but is invalid; set or delete it in the same request.")
+			}
+		}
 		props, err := a.apply(valid, config.BrokerDefinitions())
 		if err != nil {
 			return nil, err

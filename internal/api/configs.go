@@ -131,6 +131,10 @@ func (b *Broker) encodeBrokerConfig(ctx context.Context, e znode.ConfigEntity, p
 	}
 	if b.CheckConfig != nil && !e.Default {
 		if err := b.CheckConfig(next); err != nil {
+			if config.HasJAASReference(props) {
+				b.Log.Warn("rejected dynamic broker config", "err", err)
+				return nil, refuse(wire.InvalidRequest, "Invalid listener settings. The cause is in the broker's log, because sasl.jaas.config refers to a config provider.")
+			}
 			return nil, refuse(wire.InvalidRequest, err.Error())
 		}
 	}

@@ -69,6 +69,9 @@ func checkDynamic(p *problems, layer map[string]string, perBroker bool) {
 		plain := d != nil && d.Name == key
 		switch {
 		case d == nil:
+			if !perBroker && Known(key) { // a setting of a SASL mechanism
+				p.add(NeedsBroker, key, fmt.Sprintf(needsBrokerText, key))
+			}
 		case plain && (d.Mode == ReadOnly || d.Ours):
 			p.add(NotDynamic, key, fmt.Sprintf("Cannot update these configs dynamically: Set(%s)", key))
 		case slices.Contains(listenerSecurityKeys, key):
@@ -79,12 +82,13 @@ func checkDynamic(p *problems, layer map[string]string, perBroker bool) {
 				p.value(d, d.Name, layer[key], v, reason)
 				p.list[len(p.list)-1].Key = key // Kafka's message omits the listener prefix
 			} else if !perBroker && needsBroker(d, key) {
-				p.add(NeedsBroker, key, fmt.Sprintf(
-					"Cannot update these configs at default cluster level, broker id must be specified: Set(%s)", key))
+				p.add(NeedsBroker, key, fmt.Sprintf(needsBrokerText, key))
 			}
 		}
 	}
 }
+
+const needsBrokerText = "Cannot update these configs at default cluster level, broker id must be specified: Set(%s)"
 
 func needsBroker(d *Definition, key string) bool {
 	if slices.Contains(clusterListenerKeys, d.Name) {

@@ -49,7 +49,7 @@ ssl.keystore.password=${file:/etc/kafka/secrets.properties:keystore}
 ~~~
 
 An unresolvable reference is an error, whereas Kafka would use the placeholder as the value. AlterConfigs accepts references
-only in passwords, since other values can be read back.
+only in passwords, since other values can be read back. It cannot add a provider while a static one has either parameter.
 
 ## Dynamic configs
 
@@ -61,7 +61,8 @@ The "update mode" column says whether ~barnabas configs --alter~ can change a pr
   security settings, is rejected.
 - A dynamic property without effect is logged. An invalid stored value is logged and ignored.
 - If an invalid stored value controls access (listeners, TLS, SASL), a running broker keeps its current listener settings and a
-  starting broker exits. Remove the value with ~barnabas configs --zookeeper~.
+  starting broker exits. Remove the value with ~barnabas configs --zookeeper~. Until then, a per-broker change must set or delete it.
+- A broker with TLS, SASL or an authorizer does not start if its own config znode is malformed.
 
 ## Single-node KRaft files
 

@@ -2,6 +2,7 @@ package config
 
 import (
 	"maps"
+	"strings"
 
 	"barnabas/internal/properties"
 )
@@ -30,17 +31,43 @@ func (b *Broker) resolveDynamic(layer map[string]string, p *problems) map[string
 }
 
 // checkNewReferences keeps a client from reading a secret by referring to it in a
-// property that DescribeConfigs or an error would show. References that are
-// already in effect may stay.
+// property that DescribeConfigs or an error would show, or by declaring a provider
+// without the limits of the static ones. What is already in effect may stay.
 func (b *Broker) checkNewReferences(p *problems, layer, current map[string]string) {
 	for key, text := range layer {
-		if d := brokerDefinition(key); d == nil || d.Sensitive() {
+		declares := properties.IsProviderKey(key) && strings.HasSuffix(key, ".class")
+		if declares && b.static[key] == "" && text != current[key] && b.limitsProviders() {
+			p.add(BadValue, key, key+": providers cannot be added dynamically while a static one has allowed.paths or allowlist.pattern")
+		}
+		if d := scopedDefinition(key); d == nil || d.Sensitive() {
 			continue
 		}
 		if resolved, err := properties.NewProviders(b.static).Expand(text); err != nil || resolved != text && resolved != current[key] {
 			p.add(BadValue, key, key+": in a dynamic config, only passwords may refer to a config provider")
 		}
 	}
+}
+
+// limitsProviders reports whether a static provider restricts what may be read.
+func (b *Broker) limitsProviders() bool {
+	for key, text := range b.static {
+		limit := strings.HasSuffix(key, ".param.allowed.paths") || strings.HasSuffix(key, ".param.allowlist.pattern")
+		if limit && properties.IsProviderKey(key) && trim(text) != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// HasJAASReference reports whether a JAAS entry in an unresolved layer refers to
+// a config provider. Errors quote parts of an entry, such as its module or keytab.
+func HasJAASReference(layer map[string]string) bool {
+	for key, text := range layer {
+		if strings.HasSuffix(key, "sasl.jaas.config") && properties.HasReference(text) {
+			return true
+		}
+	}
+	return false
 }
 
 // resolve omits and reports the keys that have an unresolvable reference.

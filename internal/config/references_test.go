@@ -55,3 +55,22 @@ func TestJVMOptionsSurviveDynamicChanges(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestClientsCannotWidenTheUseOfProviders(t *testing.T) {
+	t.Setenv("TEST_LISTED", "a")
+	t.Setenv("TEST_OTHER", "b")
+	declare := func(name string) string {
+		return "config.providers=" + name + " config.providers." + name + ".class=" + envProvider + " "
+	}
+	b := mustBroker(t, pairs(declare("env")+"config.providers.env.param.allowlist.pattern=TEST_LISTED"))
+	for layer, accepted := range map[string]bool{
+		declare("env") + "listener.name.a.ssl.key.password=${env:TEST_LISTED}":               true,
+		declare("env") + "listener.name.a.ssl.key.password=${env:TEST_OTHER}":                false,
+		declare("new") + "listener.name.a.ssl.key.password=${new:TEST_OTHER}":                false,
+		"listener.name.a.oauthbearer.sasl.oauthbearer.clock.skew.seconds=${env:TEST_LISTED}": false,
+	} {
+		if _, err := b.Alter(pairs(layer), nil); (err == nil) != accepted {
+			t.Errorf("%s: got %v", layer, err)
+		}
+	}
+}

@@ -74,7 +74,8 @@ func (b *Broker) checkSecurity(p *problems) {
 // statically or dynamically.
 func (b *Broker) CheckListenerClasses(listener string) (err error) {
 	for _, key := range slices.Sorted(maps.Keys(b.set)) {
-		if strings.HasPrefix(key, listenerPrefix+strings.ToLower(listener)+".") {
+		_, dynamic := b.perBroker[key]
+		if dynamic && listenerOf(key) == "" || strings.HasPrefix(key, listenerPrefix+strings.ToLower(listener)+".") {
 			err = errors.Join(err, checkServerClass(key, b.set[key]))
 		}
 	}
@@ -85,15 +86,30 @@ func (b *Broker) CheckListenerClasses(listener string) (err error) {
 // defaults. A key with the prefix of the mechanism takes precedence over one with
 // the prefix of the listener, and that over the plain key. Both names may be "".
 func (b *Broker) Scoped(listener, mechanism string) func(key string) (string, bool) {
-	l, m := listenerPrefix+strings.ToLower(listener)+".", strings.ToLower(mechanism)+"."
+	prefixes := []string{""}
+	if listener != "" {
+		prefixes = []string{listenerPrefix + strings.ToLower(listener) + ".", ""}
+	}
+	if m := strings.ToLower(mechanism) + "."; mechanism != "" {
+		prefixes = append([]string{prefixes[0] + m, m}, prefixes...)
+	}
 	return func(key string) (string, bool) {
-		for _, prefix := range []string{l + m, m, l, ""} {
+		for _, prefix := range prefixes {
 			if text, ok := b.set[prefix+key]; ok {
 				return trim(text), true
 			}
 		}
 		return "", false
 	}
+}
+
+// scopedDefinition is brokerDefinition, but also finds the keys with a mechanism
+// prefix that DescribeConfigs treats as unknown.
+func scopedDefinition(name string) *Definition {
+	if mechanism, base := mechanismKey(name); mechanism != "" {
+		return brokerTable.get(base)
+	}
+	return brokerDefinition(name)
 }
 
 // TokenSecret returns the key of delegation tokens, or "" if they are disabled.

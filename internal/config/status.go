@@ -41,8 +41,8 @@ func (d *Definition) Status() Status {
 }
 
 // Known reports whether a broker key has a definition, with or without a
-// listener prefix.
-func Known(key string) bool { return brokerDefinition(key) != nil }
+// listener or mechanism prefix.
+func Known(key string) bool { return scopedDefinition(key) != nil }
 
 // foreignKeys are the prefixes of properties that Kafka 3.9 does not define but
 // that are common in real files, with the reason why they have no effect.

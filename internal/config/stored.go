@@ -23,7 +23,7 @@ func (b *Broker) WithStored(perBroker, clusterWide map[string]string) (*Broker, 
 	var unapplied []Warning
 	for _, w := range warnings {
 		_, stored := perBroker[w.Key]
-		if _, applied := own[w.Key]; stored && !applied && next.controlsAccess(w.Key) {
+		if _, applied := own[w.Key]; stored && !applied && next.ControlsAccess(w.Key) {
 			unapplied = append(unapplied, w)
 		}
 	}
@@ -45,13 +45,14 @@ func (b *Broker) WithStored(perBroker, clusterWide map[string]string) (*Broker, 
 func (b *Broker) UnappliedAccess() []Warning { return b.unappliedAccess }
 
 func isListenerSetting(key string) bool {
-	return hasAnyPrefix(key, []string{"listener", "advertised.listeners", "ssl.", "sasl.", "principal."})
+	_, base := mechanismKey(key)
+	return strings.HasPrefix(base, "sasl.") || hasAnyPrefix(key, []string{"listener", "advertised.listeners", "ssl.", "sasl.", "principal."})
 }
 
-// controlsAccess reports whether a dynamic key decides who can connect to one of
+// ControlsAccess reports whether a dynamic key decides who can connect to one of
 // this broker's listeners.
-func (b *Broker) controlsAccess(key string) bool {
-	d := brokerDefinition(key)
+func (b *Broker) ControlsAccess(key string) bool {
+	d := scopedDefinition(key)
 	if d == nil || key == "advertised.listeners" || !isListenerSetting(d.Name) {
 		return false
 	}

@@ -27,6 +27,10 @@ var translations = map[string]struct{ variables, files, want, finding string }{
 		want: "listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config=a | listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=b" +
 			" | listener.name.sasl.ssl.client.auth=required | zookeeper.clientCnxnSocket=c | num.partitions=2",
 	},
+	"OAuth restriction of a listener with an underscore": {
+		variables: "KAFKA_LISTENERS=PLAINTEXT://:1,SASL_SSL://:2 | KAFKA_LISTENER_NAME_SASL_SSL_OAUTHBEARER_SASL_OAUTHBEARER_EXPECTED_ISSUER=a",
+		want:      "listener.name.sasl_ssl.oauthbearer.sasl.oauthbearer.expected.issuer=a",
+	},
 	"values": {
 		variables: "KAFKA_BROKER_RACK=a \\\n  b\n | KAFKA_SSL_KEYSTORE_KEY=x\ny | KAFKA_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM= | KAFKA_NUM_PARTITIONS=",
 		want:      "broker.rack=a b | ssl.keystore.key=x\ny | ssl.endpoint.identification.algorithm= | num.partitions=unset",

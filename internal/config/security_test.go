@@ -1,0 +1,33 @@
+package config
+
+import "testing"
+
+func TestMechanismKeysHaveNoClusterDefault(t *testing.T) {
+	for _, setting := range []string{"plain.sasl.jaas.config=x", "listener.name.a.oauthbearer.sasl.oauthbearer.expected.issuer=x"} {
+		if _, err := mustBroker(t, nil).Alter(nil, pairs(setting)); err == nil || First(err).Kind != NeedsBroker {
+			t.Errorf("%s: got %v", setting, err)
+		}
+	}
+}
+
+func TestDynamicPluginWithoutListenerPrefixIsRejected(t *testing.T) {
+	b, _ := mustBroker(t, nil).WithStored(pairs("plain.sasl.server.callback.handler.class=com.example.Handler"), nil)
+	if b.CheckListenerClasses("A") == nil {
+		t.Error("the handler is accepted but not used")
+	}
+}
+
+func TestUnresolvableIssuerIsNotSkipped(t *testing.T) {
+	const key = "listener.name.sasl_ssl.oauthbearer.sasl.oauthbearer.expected.issuer"
+	b, _ := mustBroker(t, pairs("listeners=PLAINTEXT://a:1,SASL_SSL://a:2")).WithStored(pairs(key+"=${env:UNDECLARED}"), nil)
+	if got := keysOf(b.UnappliedAccess()); got != key {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestScopedIgnoresEmptyPrefixes(t *testing.T) {
+	b := mustBroker(t, pairs("ssl.keystore.location=a .ssl.keystore.location=b listener.name..ssl.keystore.location=c"))
+	if got, _ := b.Scoped("", "")("ssl.keystore.location"); got != "a" {
+		t.Errorf("got %s", got)
+	}
+}
