@@ -13,7 +13,7 @@ func (b *builder) gssapi(l login) func() exchange {
 	}
 	e, err := l.entry(gssapiName)
 	if err != nil {
-		b.fail("%w; without Kerberos, set sasl.enabled.mechanisms, whose default is GSSAPI", err)
+		b.fail("%w; without Kerberos, set sasl.enabled.mechanisms, whose default is GSSAPI, to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER", err)
 		return nil
 	}
 	a, err := kerberos.NewAcceptor(e, kerberos.Options{Property: b.all.JVM().Property}, &b.m.replays)

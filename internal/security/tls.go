@@ -28,7 +28,7 @@ func (b *builder) tls() *tlsSettings {
 		b.fail("-Dcom.sun.net.ssl.checkRevocation: certificate revocation checks are not supported")
 	}
 	if b.own.String("ssl.keystore.location") == "" && b.own.String("ssl.keystore.key") == "" {
-		b.fail("ssl.keystore.location is not set")
+		b.fail("ssl.keystore.location is not set; it names a JKS, PKCS12 or PEM file with the private key")
 	}
 	settings := keystore.FromProperties(b.all.Scoped(b.listener.Name, ""))
 	for _, store := range []*keystore.Store{&settings.Keys, &settings.Trusted} {

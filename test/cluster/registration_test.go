@@ -334,7 +334,7 @@ func TestStartRefusesWithAClearError(t *testing.T) {
 	t.Run("TLS", func(t *testing.T) {
 		ssl := []string{"listeners=SSL://127.0.0.1:0", "security.inter.broker.protocol=SSL"}
 		endsWith(t, start(t, t.TempDir(), ssl...), "ssl.keystore.location is not set", "PEM")
-		endsWith(t, start(t, t.TempDir(), append(ssl, "ssl.keystore.location=/no/keystore.jks")...), "ssl.keystore.type=JKS", "PEM", "convert")
+		endsWith(t, start(t, t.TempDir(), append(ssl, "ssl.keystore.location=/no/keystore.jks")...), "/no/keystore.jks", "no such file")
 		endsWith(t, start(t, t.TempDir(), append(ssl, "ssl.keystore.location=/no/keystore.pem", "ssl.keystore.type=PEM")...), "/no/keystore.pem")
 	})
 	t.Run("bad value, with file and line", func(t *testing.T) {
