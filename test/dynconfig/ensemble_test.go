@@ -137,7 +137,10 @@ func (c *cluster) write(t *testing.T, e znode.ConfigEntity, members string) {
 
 func (c *cluster) stored(t *testing.T, e znode.ConfigEntity) map[string]string {
 	t.Helper()
-	must(t, c.zk.Barrier(t.Context()))
+	// A write, because sync on the ensemble's leader does not wait for commits
+	// that a follower has applied first.
+	_, err := c.zk.Set(t.Context(), "/", nil, zookeeper.AnyVersion)
+	must(t, err)
 	data, _, err := c.zk.Get(t.Context(), e.Path())
 	must(t, err)
 	props, err := znode.DecodeConfig(data)
