@@ -52,7 +52,7 @@ func consumers(streams int, ids ...string) (group []member) {
 }
 
 // Four partitions and three consumers, with one stream each and with two: the
-// examples that the documents of ZooKeeper consumers give.
+// usual examples of range assignment.
 func TestRangeSharesFourPartitionsAmongThreeConsumers(t *testing.T) {
 	four := map[string][]int32{"report-log": {0, 1, 2, 3}}
 	for _, c := range []struct {

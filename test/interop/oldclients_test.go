@@ -54,7 +54,7 @@ func machineLog(t *testing.T) []byte {
 	return clean
 }
 
-// TestConsoleClientsOf08 is the documents' own picture: the producer of Kafka
+// TestConsoleClientsOf08 runs the classic pipeline: the producer of Kafka
 // 0.8.2.2 sends a log line by line, its consumer finds everything through
 // ZooKeeper and keeps its offsets there.
 func TestConsoleClientsOf08(t *testing.T) {
@@ -112,7 +112,7 @@ func consoleOf08(t *testing.T, bootstrap, connectString string, text []byte) {
 	p.Stop()
 }
 
-// checkConsumerZnodes looks at /consumers as the documents draw it (M6.1-M6.3).
+// checkConsumerZnodes checks the layout of /consumers (M6.1-M6.3).
 func checkConsumerZnodes(t *testing.T, zk *zookeeper.Client, records int) {
 	ids, _, err := zk.Children(t.Context(), "/consumers/readers/ids")
 	if err != nil || len(ids) != 1 {
