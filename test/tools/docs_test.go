@@ -272,6 +272,9 @@ func TestTheMigrationPage(t *testing.T) {
 
 var link = regexp.MustCompile(`\]\(([^)#]+)(#[^)]*)?\)`)
 
+// codeBlock matches fenced code, in which Markdown has no links.
+var codeBlock = regexp.MustCompile("(?ms)^```.*?^```")
+
 func TestLinksOfTheDocumentationLeadSomewhere(t *testing.T) {
 	pages, err := filepath.Glob("../../*.md")
 	if err != nil {
@@ -291,7 +294,7 @@ func TestLinksOfTheDocumentationLeadSomewhere(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, m := range link.FindAllStringSubmatch(string(text), -1) {
+		for _, m := range link.FindAllStringSubmatch(codeBlock.ReplaceAllString(string(text), ""), -1) {
 			if to := m[1]; !strings.Contains(to, "://") {
 				if _, err := os.Stat(filepath.Join(filepath.Dir(page), to)); err != nil {
 					t.Errorf("%s: %v", page, err)
