@@ -20,7 +20,7 @@ import (
 
 // ErrStarted is the error when a consumer is asked for streams a second time
 // (MessageStreamsExistException).
-var ErrStarted = errors.New("client: the consumer has its streams already")
+var ErrStarted = errors.New("client: the consumer's streams were already created")
 
 // ErrRebalance is the error when the consumer could not get its share within
 // rebalance.max.retries tries (ConsumerRebalanceFailedException).

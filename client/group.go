@@ -18,7 +18,7 @@ import (
 
 // errTaken is the error of a try when partitions of our share still have
 // another owner.
-var errTaken = errors.New("partitions of this consumer's share have another owner")
+var errTaken = errors.New("assigned partitions are owned by another consumer")
 
 // life is what run keeps between events.
 type life struct {

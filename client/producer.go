@@ -85,7 +85,7 @@ func NewProducer(opts ...ProducerOption) (*Producer, error) {
 
 func (c *producerConfig) check() (errs []error) {
 	if len(BootstrapAddresses(c.brokers...)) == 0 {
-		errs = append(errs, badOption("no broker is named; set bootstrap.servers or metadata.broker.list"))
+		errs = append(errs, badOption("no brokers configured; set bootstrap.servers or metadata.broker.list"))
 	}
 	if c.partitioner == nil || c.keys == nil || c.values == nil {
 		errs = append(errs, badOption("a partitioner or serializer is nil"))

@@ -37,7 +37,7 @@ func (c *producerConfig) applyProperties() {
 	r.int(&c.inFlight, 1, "max.in.flight.requests.per.connection")
 	r.ms(&c.metadataAge, 1, "metadata.max.age.ms", "topic.metadata.refresh.interval.ms")
 	if name, v, ok := r.text("compressed.topics"); ok && v != "" {
-		r.bad(name, v, "nothing here: all topics are compressed alike; give the others a producer without compression.codec")
+		r.bad(name, v, "an empty value: compression applies to all topics; use a separate producer without compression.codec for the others")
 	}
 	r.text("send.buffer.bytes", "receive.buffer.bytes", "max.request.size", "connections.max.idle.ms") // left to franz-go
 	for _, name := range r.unknown() {

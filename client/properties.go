@@ -61,7 +61,7 @@ func (r *propertyReader) int(to *int, least int64, names ...string) {
 	if name, v, ok := r.text(names...); ok {
 		n, err := strconv.ParseInt(v, 10, 64)
 		if err != nil || n < least {
-			r.bad(name, v, fmt.Sprintf("a whole number from %d on", least))
+			r.bad(name, v, fmt.Sprintf("an integer of at least %d", least))
 			return
 		}
 		*to = int(n)

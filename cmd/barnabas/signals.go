@@ -30,7 +30,7 @@ func untilSignal() (context.Context, context.CancelFunc) {
 				window = nil
 			}
 		}
-		fmt.Fprintln(os.Stderr, "barnabas: still stopping; a second signal ends it at once")
+		fmt.Fprintln(os.Stderr, "barnabas: still stopping; a second signal forces an exit")
 		<-signals
 		fmt.Fprintln(os.Stderr, "barnabas: second signal, stopping at once")
 		os.Exit(1)

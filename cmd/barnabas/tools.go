@@ -179,7 +179,7 @@ Called as kafka-topics, the program behaves as "barnabas topics" does; with
 			return installLinks(cmd, args[0], suffix)
 		},
 	}
-	cmd.Flags().BoolVar(&suffix, "sh", false, "let the names end with .sh")
+	cmd.Flags().BoolVar(&suffix, "sh", false, "append .sh to the names")
 	return cmd
 }
 

@@ -36,7 +36,7 @@ func (b *Broker) answerWhy(ctx context.Context, topic string, r *kmsg.DescribeCl
 	if b.Controller.IsActive() {
 		said, err := b.Services.Why(ctx, topic)
 		if err != nil {
-			said = []string{"The controller did not answer: " + err.Error() + "."}
+			said = []string{"The controller did not respond: " + err.Error() + "."}
 		}
 		reasons = append(reasons, said...)
 	}
@@ -77,7 +77,7 @@ func (b *Broker) whyReplicas(p *replica.Partition) (reasons []string) {
 		reasons = append(reasons, fmt.Sprintf("Partition %d: replica %d is not in sync: %s.", p.Index, l.Replica, whyLagging(&l)))
 	}
 	if w.Refused {
-		reasons = append(reasons, fmt.Sprintf("Partition %d: acks=all is refused: %d in sync %v, and min.insync.replicas asks for %d.", p.Index, len(w.ISR), w.ISR, w.MinISR))
+		reasons = append(reasons, fmt.Sprintf("Partition %d: acks=all is rejected: %d in sync %v, and min.insync.replicas requires %d.", p.Index, len(w.ISR), w.ISR, w.MinISR))
 	}
 	return reasons
 }
@@ -87,9 +87,9 @@ func whyLagging(l *replica.Lagging) string {
 	case !l.Alive:
 		return "its broker is not registered"
 	case l.Behind < 0:
-		return "its broker is registered, but has not fetched since this leader leads; see its log"
+		return "its broker is registered, but has not fetched since the last leader change; see its log"
 	case l.Asked:
-		return "it has caught up, and the controller is being asked to count it in"
+		return "it has caught up, and an ISR expansion is in progress"
 	case l.HeldBack:
 		return fmt.Sprintf("it is %d records behind, held back by leader.replication.throttled.rate", l.Behind)
 	default:
@@ -116,7 +116,7 @@ func (b *Broker) whyDisks(topic string) (reasons []string) {
 		}
 	}
 	if slices.Sort(partitions); len(partitions) > 0 {
-		reasons = append(reasons, fmt.Sprintf("Broker %d: the disk of %v is almost full: partitions %v take no records there until there is room.", b.ID, full, partitions))
+		reasons = append(reasons, fmt.Sprintf("Broker %d: the disk of %v is almost full: partitions %v reject writes until disk space is freed.", b.ID, full, partitions))
 	}
 	return reasons
 }

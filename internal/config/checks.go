@@ -151,7 +151,7 @@ func (b *Broker) checkUnsupported(p *problems) {
 		"remote.log.storage.system.enable: tiered storage is not supported")
 	for _, key := range policyClasses {
 		if class := b.String(key); class != "" && !slices.Contains(builtinClasses[key], class) {
-			p.add(Conflict, key, fmt.Sprintf("%s: the Java class %s decides what clients may do, and this broker can't run it: leave it out only if they may do without", key, class))
+			p.add(Conflict, key, fmt.Sprintf("%s: the Java class %s restricts clients and cannot be loaded; remove it only if the restriction is not needed", key, class))
 		}
 	}
 }

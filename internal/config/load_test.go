@@ -61,8 +61,8 @@ func TestEveryBadValueIsAnErrorWithFileAndLine(t *testing.T) {
 		`F:6: malformed \uxxxx encoding: \u must be followed by four hexadecimal digits`,
 		"F:7: Invalid value 5 for configuration log.segment.bytes: Value must be at least 14",
 		"F:8: process.roles is broker: Barnabas cannot join a KRaft cluster, and accepts only process.roles=broker,controller with a quorum of this node alone. " + KRaftMigration,
-		"F:9: create.topic.policy.class.name: the Java class a.B decides what clients may do, and this broker can't run it: leave it out only if they may do without",
-		"F:10: authorizer.class.name: the Java class com.example.Authorizer decides what clients may do, and this broker can't run it: leave it out only if they may do without",
+		"F:9: create.topic.policy.class.name: the Java class a.B restricts clients and cannot be loaded; remove it only if the restriction is not needed",
+		"F:10: authorizer.class.name: the Java class com.example.Authorizer restricts clients and cannot be loaded; remove it only if the restriction is not needed",
 	}
 	for i := range max(len(got), len(want)) {
 		if i >= len(got) || i >= len(want) || got[i] != want[i] {

@@ -67,13 +67,13 @@ func (e *passwordEncoder) block(salt []byte) (cipher.Block, error) {
 	h := keyFactories[e.keyFactory]
 	switch {
 	case h == nil:
-		return nil, fmt.Errorf("there is no key factory %s here; there are %s", e.keyFactory, strings.Join(slices.Sorted(maps.Keys(keyFactories)), ", "))
+		return nil, fmt.Errorf("unsupported key factory %s; use one of %s", e.keyFactory, strings.Join(slices.Sorted(maps.Keys(keyFactories)), ", "))
 	case e.cipher != "AES/CBC/PKCS5Padding" && !e.isGCM():
-		return nil, fmt.Errorf("there is no cipher %s here; there are AES/CBC/PKCS5Padding and AES/GCM/NoPadding", e.cipher)
+		return nil, fmt.Errorf("unsupported cipher %s; use AES/CBC/PKCS5Padding or AES/GCM/NoPadding", e.cipher)
 	case e.iterations < 1 || e.iterations > mostIterations:
 		return nil, fmt.Errorf("%d iterations are not between 1 and %d", e.iterations, mostIterations)
 	case e.keyLength != 128 && e.keyLength != 192 && e.keyLength != 256:
-		return nil, fmt.Errorf("a key of AES has 128, 192 or 256 bits, not %d", e.keyLength)
+		return nil, fmt.Errorf("an AES key has 128, 192 or 256 bits, not %d", e.keyLength)
 	}
 	key, err := pbkdf2.Key(h, e.secret, salt, e.iterations, e.keyLength/8)
 	if err != nil {

@@ -290,7 +290,7 @@ func ParseSCRAMCredential(text string) (SCRAMCredential, error) {
 		case "iterations":
 			n, err := strconv.ParseInt(value, 10, 32)
 			if err != nil {
-				return bad("iterations is no number")
+				return bad("iterations is not a number")
 			}
 			c.Iterations = int(n)
 		default:

@@ -301,7 +301,7 @@ func DecodeConfigChange(data []byte) (ConfigEntity, error) {
 	}
 	e, err := ParseEntityPath(path)
 	if err != nil {
-		p.fail(strconv.Quote(path) + " is no entity")
+		p.fail(strconv.Quote(path) + " is not a config entity")
 	}
 	if p.err != nil {
 		return ConfigEntity{}, p.err

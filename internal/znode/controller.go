@@ -85,11 +85,11 @@ func DecodeControllerEpoch(data []byte) (int32, error) {
 // decodeDecimal reads data that is nothing but a decimal number.
 func decodeDecimal(kind string, data []byte, bits int) (int64, error) {
 	if len(data) > 32 {
-		return 0, &DecodeError{Kind: kind, Cause: ErrFormat, Detail: strconv.Itoa(len(data)) + " bytes are no number"}
+		return 0, &DecodeError{Kind: kind, Cause: ErrFormat, Detail: strconv.Itoa(len(data)) + " bytes are not a number"}
 	}
 	n, err := strconv.ParseInt(string(data), 10, bits)
 	if err != nil {
-		return 0, &DecodeError{Kind: kind, Cause: ErrFormat, Detail: strconv.Quote(string(data)) + " is no number"}
+		return 0, &DecodeError{Kind: kind, Cause: ErrFormat, Detail: strconv.Quote(string(data)) + " is not a number"}
 	}
 	return n, nil
 }

@@ -68,7 +68,7 @@ func TestWhySaysWhatATopicWaitsFor(t *testing.T) {
 	why(t, seeds[0], "third", "Partition 0 has no leader: ", "One of brokers [3] has to come back; replicas [3], live brokers [1 2].")
 	brokers[1].Kill()
 	why(t, seeds[0], "three", "Partition 0: replica 2 is not in sync: its broker is not registered.",
-		"Partition 0: acks=all is refused: 1 in sync [1], and min.insync.replicas asks for 2.")
+		"Partition 0: acks=all is rejected: 1 in sync [1], and min.insync.replicas requires 2.")
 	why(t, seeds[0], "moves", "it waits until replicas [2] are in sync; brokers [2] are not live")
 	brokers[0].UntilRunning(time.Minute, "says it in its log", func() bool {
 		log := brokers[0].Output()

@@ -228,9 +228,9 @@ func (m *Machine) forgetDead(then func()) {
 func (m *Machine) whyNotForget(t *topic) string {
 	switch {
 	case t.id.IsZero():
-		return ": the topic has no id by which they would know that their logs are old"
+		return ": the topic has no id, so they could not detect their stale logs"
 	case len(m.others()) > 0:
-		return fmt.Sprintf(": registered brokers %v are not known to be Barnabas, which puts an old log aside", m.others())
+		return fmt.Sprintf(": registered brokers %v are not known to be Barnabas, which sets stale logs aside", m.others())
 	}
 	return ""
 }

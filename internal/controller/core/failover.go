@@ -211,7 +211,7 @@ func (m *Machine) legalTopic(name string) bool {
 			return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '.' && r != '_' && r != '-'
 		})
 	if !legal {
-		m.refuseTopic(name, "no topic can have this name")
+		m.refuseTopic(name, "invalid topic name")
 	}
 	return legal
 }

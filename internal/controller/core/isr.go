@@ -311,7 +311,7 @@ func nextBlock(broker int32, node ReadResult) (next znode.ProducerIDs, op Op, wh
 		}
 		var ok bool
 		if next, ok = last.Next(broker); !ok {
-			return next, op, "producer ids are used up"
+			return next, op, "producer ids are exhausted"
 		}
 	}
 	op.Data = next.Encode()

@@ -16,7 +16,7 @@ func (m *Machine) why(name string) []string {
 		reasons = append(reasons, m.whyDeletion(t))
 	}
 	for _, id := range sortedKeys(t.skipped) {
-		reasons = append(reasons, fmt.Sprintf("Partition %d is skipped: its replica list %s is impossible.", id, short(t.skipped[id].Replicas)))
+		reasons = append(reasons, fmt.Sprintf("Partition %d is skipped: its replica list %s is invalid.", id, short(t.skipped[id].Replicas)))
 	}
 	for _, p := range t.ordered() {
 		if p.moving() {
@@ -36,7 +36,7 @@ func (m *Machine) whyMoving(p *partition) string {
 		return "it waits for a leader"
 	}
 	if len(wait) == 0 {
-		return "it is about to end"
+		return "it is about to complete"
 	}
 	why := fmt.Sprintf("it waits until replicas %v are in sync", wait)
 	if dead := filter(wait, func(id int32) bool { return !m.online(id, p) }); len(dead) > 0 {

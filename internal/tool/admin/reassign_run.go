@@ -477,7 +477,7 @@ func awaitMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client, moves []move) er
 	case c.JSON:
 		err = cli.ErrReported // the document says where they are
 	default:
-		err = cli.Errorf("%d of %d partitions are not where they should be: another command cancelled or changed their moves.", elsewhere, len(moves))
+		err = cli.Errorf("%d of %d partitions do not match the plan: another command cancelled or changed their moves.", elsewhere, len(moves))
 	}
 	return err
 }

@@ -27,7 +27,7 @@ func TransactionsCommand() *cli.Command {
 		Long: "One of these follows the options, with options of its own:\n\n" +
 			"list: the transactional ids and their states.\n\n" +
 			"describe: the state of one transactional id.\n\n" +
-			"describe-producers: the producers that a partition remembers.\n\n" +
+			"describe-producers: the active producers of a partition.\n\n" +
 			"abort: ends a hanging transaction in one partition.\n\n" +
 			"find-hanging: open transactions that no coordinator knows of.",
 		Example: []string{

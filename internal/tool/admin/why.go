@@ -28,7 +28,7 @@ func WhyCommand() *cli.Command {
 		Options: []cli.Option{
 			{Name: "bootstrap-server", Arg: "String: server to connect to", Default: "localhost:9092", Text: "The Kafka server to connect to."},
 			cli.CommandConfig,
-			{Name: "topic", Arg: "String: topic", Topic: true, Text: "The topic. It may also stand alone, without --topic."},
+			{Name: "topic", Arg: "String: topic", Topic: true, Text: "The topic. It may also be a positional argument."},
 		},
 		Words: func(ctx context.Context, c *cli.Command, before []string) []string {
 			return c.ClusterNames(ctx, cli.Option{Topic: true}, before)
@@ -108,7 +108,7 @@ func why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 	}
 	for _, p := range meta.Topics[topic].Partitions.Sorted() {
 		if out := outOf(p.Replicas, p.ISR); strangers[p.Leader] && len(out) > 0 {
-			reasons = append(reasons, fmt.Sprintf("Partition %d: replicas %v are not in sync; the leader, broker %d, is Apache Kafka and says no more.", p.Partition, out, p.Leader))
+			reasons = append(reasons, fmt.Sprintf("Partition %d: replicas %v are not in sync; the leader, broker %d, is Apache Kafka and reports no reason.", p.Partition, out, p.Leader))
 		}
 	}
 	return reasons, nil
@@ -151,7 +151,7 @@ func whySeen(ctx context.Context, admin *kadm.Client, topic string, meta kadm.Me
 	moves := moving[topic]
 	for _, p := range t.Partitions.Sorted() {
 		if m, ok := moves[p.Partition]; ok {
-			reasons = append(reasons, fmt.Sprintf("Partition %d is being reassigned: replicas %v are to be added, %v to go; in sync are %v.", p.Partition, m.AddingReplicas, m.RemovingReplicas, p.ISR))
+			reasons = append(reasons, fmt.Sprintf("Partition %d is being reassigned: adding replicas %v, removing %v; the ISR is %v.", p.Partition, m.AddingReplicas, m.RemovingReplicas, p.ISR))
 		}
 		if p.Leader < 0 {
 			reasons = append(reasons, fmt.Sprintf("Partition %d has no leader: one of brokers %v has to come back; of its replicas %v, %v are offline.", p.Partition, p.ISR, p.Replicas, p.OfflineReplicas))

@@ -100,7 +100,7 @@ func (c *Command) Page() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# barnabas %s\n\n%s", c.Name, c.Purpose)
 	if c.Script != "" {
-		fmt.Fprintf(&b, " Called through a link as `%s` or `%s.sh` it is that script of Kafka %s.", c.Script, c.Script, cmp.Or(c.Release, Version))
+		fmt.Fprintf(&b, " Invoked as `%s` or `%s.sh`, it behaves as that script of Kafka %s.", c.Script, c.Script, cmp.Or(c.Release, Version))
 	}
 	b.WriteString("\n\n")
 	if c.Long != "" {

@@ -54,12 +54,12 @@ func (k *checking) segmentsOf(dir string) ([]checkedSegment, error) {
 		s := checkedSegment{name: filepath.Join(dir, e.Name()), base: base, first: -1}
 		if err != nil || base < 0 {
 			if suffix == "log" {
-				k.note(s.name, "a broker leaves it alone: the name of a segment is its first offset in 20 digits")
+				k.note(s.name, "ignored by the broker: a segment's name is its base offset in 20 digits")
 			}
 			continue
 		}
 		if len(number) != 20 && suffix == "log" {
-			k.bad(s.name, "a broker leaves it alone: its name has not 20 digits%s", k.repair.says("; the copy has the right name"))
+			k.bad(s.name, "ignored by the broker: its name does not have 20 digits%s", k.repair.says("; the copy has the right name"))
 		}
 		switch suffix {
 		case "log":
@@ -74,7 +74,7 @@ func (k *checking) segmentsOf(dir string) ([]checkedSegment, error) {
 	}
 	for _, s := range swaps {
 		if cleaned >= 0 && s.base >= cleaned {
-			k.note(s.name, "left by a cleaner that had not ended, when the segments it was made from are there still")
+			k.note(s.name, "output of an interrupted compaction; the original segments still exist")
 			continue
 		}
 		end, whole, err := wholeUpTo(s.name)
@@ -83,7 +83,7 @@ func (k *checking) segmentsOf(dir string) ([]checkedSegment, error) {
 			continue
 		}
 		if !whole {
-			k.bad(s.name, "left by a cleaner, and not whole")
+			k.bad(s.name, "incomplete compaction output")
 			if slices.ContainsFunc(segments, func(x checkedSegment) bool { return x.base == s.base }) {
 				continue // what it was made from is there still
 			}
@@ -92,7 +92,7 @@ func (k *checking) segmentsOf(dir string) ([]checkedSegment, error) {
 			return x.base == s.base || x.base >= s.base && x.base < end
 		})
 		segments = append(segments, s)
-		k.note(s.name, "left whole by a cleaner: a start puts it in place of the segments from %d up to %d", s.base, end)
+		k.note(s.name, "complete compaction output: at startup it replaces the segments from %d up to %d", s.base, end)
 	}
 	for i := range segments {
 		_ = segments[i].begin() // of a file that can't be read the walk over it tells
@@ -214,7 +214,7 @@ type indexEntries struct {
 func (k *checking) index(name string, base int64) *indexEntries {
 	data, err := os.ReadFile(name) // without one it is made anew
 	if err == nil && len(data)%8 != 0 {
-		k.bad(name, "%d bytes are no whole entries", len(data))
+		k.bad(name, "size %d is not a multiple of the entry size", len(data))
 		data = nil
 	}
 	return &indexEntries{k: k, name: name, base: base, left: data}
@@ -234,7 +234,7 @@ func (x *indexEntries) passes(at, last int64) {
 			return
 		}
 		if pos < at || last > offset {
-			x.k.bad(x.name, "entry %d says that offset %d lies at position %d", x.at, offset, pos)
+			x.k.bad(x.name, "entry %d wrongly maps offset %d to position %d", x.at, offset, pos)
 			x.left = nil
 			return
 		}
@@ -249,7 +249,7 @@ func (k *checking) ofLogDir(dir string) {
 	if _, err := os.Stat(lock); err == nil {
 		held, err := vfs.OS.Lock(lock)
 		if errors.Is(err, vfs.ErrLocked) {
-			k.note(dir, "a broker runs on it: what is being written may look damaged")
+			k.note(dir, "in use by a broker: writes in progress may look corrupt")
 		} else if err == nil {
 			_ = held.Close()
 		}
@@ -258,7 +258,7 @@ func (k *checking) ofLogDir(dir string) {
 	if _, err := os.ReadFile(meta); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		k.bad(meta, "%s", unread(err))
 	} else if _, err := storage.ReadIdentity(vfs.OS, []string{dir}); err != nil {
-		k.bad(meta, "%v%s", err, k.repair.says("; the copy is without it"))
+		k.bad(meta, "%v%s", err, k.repair.says("; omitted from the copy"))
 	}
 	for _, name := range []string{"recovery-point-offset-checkpoint", "replication-offset-checkpoint", "log-start-offset-checkpoint", "cleaner-offset-checkpoint"} {
 		k.checkpoint(filepath.Join(dir, name))
@@ -271,7 +271,7 @@ func (k *checking) checkpoint(name string) {
 	case err != nil:
 		k.bad(name, "%s", unread(err))
 	case !wholeCheckpoint(b):
-		k.bad(name, "it is no whole checkpoint%s", k.repair.says("; the copy is without it"))
+		k.bad(name, "corrupt checkpoint%s", k.repair.says("; omitted from the copy"))
 	}
 }
 
@@ -295,7 +295,7 @@ func (k *checking) ofPartition(dir string) {
 			fault = faultOf(name, txnIndexFault)
 		case ".metadata":
 			if fault = faultOf(name, metadataFault); fault != "" {
-				fault += k.repair.says("; the copy is without it")
+				fault += k.repair.says("; omitted from the copy")
 			}
 		case "":
 			if e.Name() == "leader-epoch-checkpoint" {
@@ -321,7 +321,7 @@ func (k *checking) lostSegments(dir string, entries []fs.DirEntry) {
 		case suffix != "index" && suffix != "timeindex", has[name], has[name+".deleted"], has[name+".swap"], told[name]:
 		default:
 			told[name] = true
-			k.bad(filepath.Join(dir, name), "the segment has gone: only its indexes are here")
+			k.bad(filepath.Join(dir, name), "the segment is missing: only its indexes exist")
 		}
 	}
 }
@@ -337,7 +337,7 @@ func faultOf(name string, fault func([]byte) string) string {
 // timeIndexFault: timestamps and offsets grow, up to the zeros that a crash left.
 func timeIndexFault(b []byte) string {
 	if len(b)%12 != 0 {
-		return "its size is no multiple of an entry's"
+		return "size is not a multiple of the entry size"
 	}
 	for i := 12; i < len(b); i += 12 {
 		ts, offset := int64(binary.BigEndian.Uint64(b[i:])), binary.BigEndian.Uint32(b[i+8:])
@@ -353,7 +353,7 @@ func timeIndexFault(b []byte) string {
 
 func txnIndexFault(b []byte) string {
 	if len(b)%34 != 0 {
-		return "its size is no multiple of an entry's"
+		return "size is not a multiple of the entry size"
 	}
 	last := int64(-1)
 	for i := 0; i < len(b); i += 34 {
@@ -368,7 +368,7 @@ func txnIndexFault(b []byte) string {
 
 func metadataFault(b []byte) string {
 	if text := string(b); !strings.HasPrefix(text, "version: 0\n") || !strings.Contains(text, "topic_id: ") {
-		return "it does not name a topic's id"
+		return "missing or invalid topic id"
 	}
 	return ""
 }

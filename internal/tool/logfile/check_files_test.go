@@ -113,7 +113,7 @@ func TestCheckLogTakesTheCleanersSwapFiles(t *testing.T) {
 		}
 	}
 	out, problems, got := checked(t, "d", func(dir string) { write(t, bytes.Repeat([]byte("no"), 150), dir, "mixed-0", forty+".log.swap") })
-	if !problems || len(got) != len(all) || !strings.Contains(out, "not whole") {
+	if !problems || len(got) != len(all) || !strings.Contains(out, "incomplete compaction output") {
 		t.Errorf("garbage: %d of %d batches: %s", len(got), len(all), out)
 	}
 }
@@ -222,7 +222,7 @@ func TestCheckLogFindsFolders(t *testing.T) {
 		}
 		t.Cleanup(func() { _ = held.Close() })
 	})
-	if !strings.Contains(out, "(note) a broker runs on it") {
+	if !strings.Contains(out, "(note) in use by a broker") {
 		t.Error("in use:", out)
 	}
 	to := filepath.Join(t.TempDir(), "to")
@@ -249,13 +249,13 @@ func TestCheckLogNamesWhatABrokerLeavesAlone(t *testing.T) {
 		says  string
 		whole bool // the copy has all
 	}{
-		"a lost segment": {func(dir string) error { return os.Remove(partition(dir, zero+".log")) }, zero + ".log: the segment has gone", false},
+		"a lost segment": {func(dir string) error { return os.Remove(partition(dir, zero+".log")) }, zero + ".log: the segment is missing", false},
 		"a short name": {func(dir string) error { return os.Rename(partition(dir, forty+".log"), partition(dir, "40.log")) },
-			"40.log: a broker leaves it alone: its name has not 20 digits", true},
+			"40.log: ignored by the broker: its name does not have 20 digits", true},
 		"a folder's name": {func(dir string) error {
 			return os.CopyFS(filepath.Join(dir, "mixed_0"), os.DirFS(filepath.Join(dir, "mixed-0")))
 		},
-			"mixed_0: a broker leaves it alone", true},
+			"mixed_0: ignored by the broker", true},
 		"a segment that can't be read": {func(dir string) error {
 			return errors.Join(os.Remove(partition(dir, forty+".log")), os.Mkdir(partition(dir, forty+".log"), 0o755))
 		}, forty + ".log: read ", false},
@@ -278,7 +278,7 @@ func TestCheckLogNamesWhatABrokerLeavesAlone(t *testing.T) {
 	var twice bytes.Buffer
 	const of = "../../storage/testdata/kafka-"
 	if err := CheckLogCommand().Execute(&cli.Call{Context: t.Context(), Out: &twice, Err: &twice}, []string{"--log-dirs", of + "3.9.1," + of + "2.8.2"}); err != cli.ErrReported ||
-		!strings.Contains(twice.String(), of+"2.8.2/mixed-0: the partition lies in "+of+"3.9.1/mixed-0 too") {
+		!strings.Contains(twice.String(), of+"2.8.2/mixed-0: the partition is in "+of+"3.9.1/mixed-0 too") {
 		t.Error(err, twice.String())
 	}
 	moving := t.TempDir()
@@ -290,7 +290,7 @@ func TestCheckLogNamesWhatABrokerLeavesAlone(t *testing.T) {
 		t.Error("a move that a crash has ended: ", twice.String())
 	}
 	out, _, _ := checked(t, "d", func(dir string) { write(t, nil, partition(dir, "copy.log")) })
-	if !strings.Contains(out, "copy.log: (note) a broker leaves it alone") {
+	if !strings.Contains(out, "copy.log: (note) ignored by the broker") {
 		t.Error(out)
 	}
 }

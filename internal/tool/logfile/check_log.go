@@ -20,13 +20,13 @@ import (
 // CheckLogCommand has no counterpart among Kafka's scripts.
 func CheckLogCommand() *cli.Command {
 	return &cli.Command{
-		Name: "check-log", Short: "Verify the files of log directories while no broker runs on them",
-		Purpose: "This tool reads every batch of every segment, and what the indexes and snapshots say of them. It changes nothing; with --repair-to it writes a copy that holds every whole batch, for a broker to start on.",
+		Name: "check-log", Short: "Verify the log directories of a stopped broker",
+		Purpose: "This tool verifies every batch, index and producer snapshot. It changes nothing; with --repair-to it writes a copy with every valid batch, on which a broker can start.",
 		Example: []string{"barnabas check-log --log-dirs barnabas-data/logs", "barnabas check-log --log-dirs barnabas-data/logs --repair-to repaired"},
 		Options: []cli.Option{
-			{Name: "log-dirs", Arg: "String: dir1, dir2, ...", Required: true, Ours: true, Text: "The log directories, or single partitions' folders."},
-			{Name: "repair-to", Arg: "String: folder", Ours: true, Text: "A new or empty folder for a repaired copy: all batches that are whole, and what lies between them in files of its own. Of several log directories the copies lie in it by number."},
-			{Name: "quiet", Ours: true, Text: "Tell of what is wrong only."},
+			{Name: "log-dirs", Arg: "String: dir1, dir2, ...", Required: true, Ours: true, Text: "The log directories or partition directories."},
+			{Name: "repair-to", Arg: "String: directory", Ours: true, Text: "A new or empty directory for a repaired copy: all valid batches, with corrupt bytes in separate files. Several log directories are copied to numbered subdirectories."},
+			{Name: "quiet", Ours: true, Text: "Print only problems."},
 		},
 		Run: runCheckLog,
 	}
@@ -59,7 +59,7 @@ func runCheckLog(c *cli.Call) error {
 		return err
 	}
 	if len(c.Args.Rest) > 0 {
-		return cli.Usage("%s: write a comma between log directories, and no blank", c.Args.Rest[0])
+		return cli.Usage("%s: separate log directories with commas, not spaces", c.Args.Rest[0])
 	}
 	k := &checking{c: c, found: map[string]string{}}
 	dirs, err := c.Args.Files("log-dirs")
@@ -156,7 +156,7 @@ func (k *checking) report(partitions int) error {
 func (k *checking) logDir(dir string, i, of int) (partitions int, err error) {
 	own, folders, others, err := listLogs(dir)
 	if errors.Is(err, syscall.ENOTDIR) {
-		return 0, cli.Usage("%s is no folder; barnabas dump-log shows a single file", dir)
+		return 0, cli.Usage("%s is not a directory; barnabas dump-log shows a single file", dir)
 	}
 	if err != nil {
 		return 0, err
@@ -175,7 +175,7 @@ func (k *checking) logDir(dir string, i, of int) (partitions int, err error) {
 		k.ofLogDir(dir)
 		for _, other := range others {
 			if logs, _, _, _ := listLogs(other); len(logs) > 0 {
-				k.bad(other, "a broker leaves it alone: the name of a partition's folder is TOPIC-NUMBER%s", k.repair.says("; the copy is without it"))
+				k.bad(other, "ignored by the broker: a partition directory is named TOPIC-PARTITION%s", k.repair.says("; omitted from the copy"))
 			}
 		}
 		if k.repair != nil {
@@ -190,7 +190,7 @@ func (k *checking) logDir(dir string, i, of int) (partitions int, err error) {
 			name = filepath.Base(full)
 		}
 		if other := k.found[name]; other != "" && !isCopy(other) && !isCopy(folder) {
-			k.bad(folder, "the partition lies in %s too: a broker does not start until one of the folders is moved away", other)
+			k.bad(folder, "the partition is in %s too: a broker does not start until one of the directories is moved away", other)
 		}
 		k.found[name] = folder
 		if err := k.folder(folder, filepath.Join(target, name)); err != nil {
@@ -230,7 +230,7 @@ func (k *checking) bad(file, format string, args ...any) {
 // unreadable tells of a file or folder that the disk or its rights keep from us.
 func (k *checking) unreadable(file string, err error) {
 	k.unread = true
-	k.bad(file, "%s; what follows in it is not checked", unread(err))
+	k.bad(file, "%s; the rest of it is not checked", unread(err))
 }
 
 func unread(err error) string {
@@ -269,7 +269,7 @@ func (k *checking) folder(dir, target string) error {
 		switch {
 		case s.first >= max(next, 0) && (s.first < base || base < next):
 			base = s.first
-			k.bad(s.name, "its name says that it begins at offset %d, but it begins at %d; a broker would lose records%s", s.base, base, k.repair.says(", the copy has the right name"))
+			k.bad(s.name, "its name has base offset %d, but it begins at %d; a broker would lose records%s", s.base, base, k.repair.says(", the copy has the right name"))
 		case base < next:
 			k.bad(s.name, "begins at offset %d, the segment before it ends at %d", base, next)
 			if s.empty {
@@ -380,7 +380,7 @@ func (k *checking) segment(name string, next, base, until int64, out *copying) (
 			k.unreadable(name, err)
 			return next, nil
 		}
-		k.bad(name, "%d bytes from position %d on are in no whole batch that follows offset %d", to-pos, pos, next-1)
+		k.bad(name, "%d invalid bytes at position %d, after offset %d", to-pos, pos, next-1)
 		apart, err := wholeWithin(f, pos, to, next)
 		if err != nil {
 			k.unreadable(name, err)

@@ -59,7 +59,7 @@ func TestFilesWithoutACommaAreNamed(t *testing.T) {
 		return out.String(), err
 	}
 	const a, b = "../../storage/testdata/kafka-3.9.1", "../../storage/testdata/kafka-2.8.2"
-	if out, err := run(CheckLogCommand(), "--log-dirs", a, b); err == nil || !strings.Contains(out, b+": write a comma") {
+	if out, err := run(CheckLogCommand(), "--log-dirs", a, b); err == nil || !strings.Contains(out, b+": separate log directories with commas") {
 		t.Error(err, out)
 	}
 	if out, err := run(CheckLogCommand(), "--log-dirs", a+","); err != nil {

@@ -39,7 +39,7 @@ func newRepair(k *checking, to string, dirs []string) (*repairing, error) {
 			return nil, err
 		}
 		if within(absolute, of) || within(of, absolute) {
-			return nil, cli.Usage("--repair-to %s: the copy can't lie in %s, nor that in it", to, dir)
+			return nil, cli.Usage("--repair-to %s: the copy must not be inside %s or contain it", to, dir)
 		}
 	}
 	if err := os.MkdirAll(to, 0o755); err != nil {
@@ -47,7 +47,7 @@ func newRepair(k *checking, to string, dirs []string) (*repairing, error) {
 	}
 	entries, err := os.ReadDir(to)
 	if err == nil && len(entries) > 0 {
-		err = cli.Usage("--repair-to %s: the folder is not empty", to)
+		err = cli.Usage("--repair-to %s: the directory is not empty", to)
 	}
 	return &repairing{k: k, to: to}, err
 }

@@ -49,7 +49,7 @@ func newDecoder(a *cli.Args) (decoder, error) {
 		class := a.Text(option)
 		name := strings.TrimPrefix(strings.TrimPrefix(class, "org.apache.kafka.tools.api."), "kafka.serializer.") // since 3.9, and before
 		if read[i] = decoders[name]; read[i] == nil {
-			return nil, cli.Terse("--%s %s: there is no JVM here to load a class of yours; write one of: %s", option, class, strings.Join(decoderNames(), ", "))
+			return nil, cli.Terse("--%s %s: there is no JVM to load a custom class; use one of: %s", option, class, strings.Join(decoderNames(), ", "))
 		}
 	}
 	text := func(b []byte, read func([]byte) string) *string {
