@@ -87,7 +87,7 @@ func TestAnErrorSaysWhatToDoNext(t *testing.T) {
 		"consumer-groups --describe --group nope --bootstrap-server " + b.Addr: "barnabas consumer-groups --list",
 		"why / --bootstrap-server " + b.Addr:                                   "is not a valid topic name",
 		"topic --list":                                                         "did you mean topics",
-		"install-links":                                                        "name one folder",
+		"install-links":                                                        "name one directory",
 	} {
 		if _, said, _ := real.Try(t, time.Minute, exec.Command(real.Binary(t), strings.Fields(line)...)); !strings.Contains(said, next) {
 			t.Errorf("%s: %q", line, said)
