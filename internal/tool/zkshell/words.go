@@ -47,7 +47,7 @@ func (s *shell) do(words []string) error {
 		if words[0] != "help" {
 			fmt.Fprintf(s.call.Err, "Command not found: Command not found %s\n", words[0])
 		}
-		return &cli.ExitError{127}
+		return &cli.ExitError{Code: 127}
 	}
 	s.seen()
 	if s.closed && !c.alone {
