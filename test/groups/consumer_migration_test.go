@@ -123,7 +123,7 @@ func TestConsumerProtocolWaitsForEveryBrokerToBeBarnabas(t *testing.T) {
 		r.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 		return raw.Ask[*kmsg.ConsumerGroupHeartbeatResponse](t, addr, r).ErrorCode
 	}
-	off := real.Barnabas(t, 1)
+	off := real.Barnabas(t, 1, "zookeeper.connect="+real.StartKeeper(t).Addr) // on the embedded ZooKeeper the default is on
 	if code := join(off.Addr); code != 35 {
 		t.Errorf("without the setting: error %d, want 35", code)
 	}
