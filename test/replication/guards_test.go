@@ -45,7 +45,7 @@ var guards = map[string]guard{
 	},
 	"truncation to what the leader has": {
 		file:    "internal/replica/fetch_session.go",
-		code:    "w.Int32(c.at.epoch)",
+		code:    "w.Int32(c.lastFetchedEpoch())",
 		instead: "w.Int32(-1) // the leader is not told, and can't say what diverges",
 		lose:    loseByDivergence,
 	},
