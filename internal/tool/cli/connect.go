@@ -105,7 +105,7 @@ func (c *Call) WithAdmin(f func(*kadm.Client, *kgo.Client) error) error {
 	return f(kadm.NewClient(k), k)
 }
 
-// PartialFailure tells whether err is of some brokers only.
+// PartialFailure reports whether err is of some brokers only.
 func PartialFailure(err error) bool {
 	var shards *kadm.ShardErrors
 	return errors.As(err, &shards) && !shards.AllFailed

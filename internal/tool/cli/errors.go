@@ -123,7 +123,7 @@ func isOtherServer(err error) bool {
 	return errors.As(err, &closed)
 }
 
-// Retriable tells whether a consumer's error may go away by itself, so that Java's
+// Retriable reports whether a consumer's error may go away by itself, so that Java's
 // consumer tries on: what a broker calls so, what a member gets over by joining
 // its group again, what it has got over already, and whatever befell a connection
 // but that one side does not trust the other: an alert of TLS is a "remote error".

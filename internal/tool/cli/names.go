@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// IsInternal tells whether Kafka counts a topic among its own.
+// IsInternal reports whether Kafka counts a topic among its own.
 func IsInternal(topic string) bool {
 	return topic == "__consumer_offsets" || topic == "__transaction_state"
 }
@@ -51,7 +51,7 @@ func MatchingTopics(all kadm.TopicDetails, expression string, hideInternal bool)
 	return names, nil
 }
 
-// Collides tells whether a topic's name may be that of another in metrics.
+// Collides reports whether a topic's name may be that of another in metrics.
 func Collides(topic string) bool { return strings.ContainsAny(topic, "._") }
 
 // HashOrder puts keys in the order in which a java.util.HashMap of that many
