@@ -88,7 +88,7 @@ test: build
 
 bench:
 	./test/setup
-	go test -count=1 -timeout 2h ./bench -v
+	go test -tags bench -count=1 -timeout 2h ./bench -v
 
 soak: fuzz
 	./test/setup
