@@ -202,7 +202,9 @@ func ValueSerializer(s Serializer) ProducerOption {
 // bytes, of one partition, are there (0: no limit of records), or the oldest
 // has waited so long (batch.num.messages, batch.size, queue.buffering.max.ms,
 // linger.ms). By default 1,000,000 bytes and no waiting. A larger record is sent
-// alone, except by a transactional producer, which rejects it.
+// alone. A transactional producer counts bytes over all partitions, and its
+// batches may grow to the topic's max.message.bytes; without the right to
+// describe the topic's configs it rejects a larger record.
 func Batches(records, bytes int, wait time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.batchRecords, c.batchBytes, c.batchTime = records, bytes, wait })
 }

@@ -25,8 +25,11 @@ type Producer struct {
 	topics    *newTopics
 	scala     bool // the partitioner wants hash codes
 
-	unsent atomic.Int64 // records queued since the queue was last told to go
-	counts struct{ dropped, waited, late atomic.Int64 }
+	unsent      atomic.Int64 // records queued since the queue was last told to go
+	unsentBytes atomic.Int64 // likewise, counted only with batchLimits
+	counts      struct{ dropped, waited, late atomic.Int64 }
+
+	failure atomic.Pointer[error] // of the first record that failed since Begin
 
 	finished func(*kgo.Record, error) // finish, made a value once
 
@@ -62,12 +65,18 @@ func NewProducer(opts ...ProducerOption) (*Producer, error) {
 	if err := errors.Join(append(c.errs, c.check()...)...); err != nil {
 		return nil, err
 	}
-	options := append(c.kafkaOptions(), c.native...)
+	options := c.kafkaOptions()
+	var limits *batchLimits
+	if c.transactionalID != "" {
+		limits = &batchLimits{configured: c.batchLimit()}
+		options = append(options, kgo.ProducerBatchMaxBytesFn(limits.of))
+	}
+	options = append(options, c.native...)
 	kafka, err := kgo.NewClient(options...)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrOption, err)
 	}
-	p := &Producer{config: c, kafka: kafka, room: &room{maxRecords: c.queueRecords, maxBytes: c.queueBytes}, topics: newNewTopics(kafka)}
+	p := &Producer{config: c, kafka: kafka, room: &room{maxRecords: c.queueRecords, maxBytes: c.queueBytes}, topics: newNewTopics(kafka, limits)}
 	p.finished = p.finish
 	if c.batchTime > 0 {
 		p.room.full = p.dispatch // a full queue is no time to wait for more
@@ -102,6 +111,10 @@ func (c *producerConfig) check() (errs []error) {
 // maxRetries keeps (retries+1) times the request timeout a duration.
 const maxRetries = 1 << 20
 
+func (c *producerConfig) batchLimit() int32 {
+	return int32(min(max(c.batchBytes, minBatchBytes), 1<<30))
+}
+
 func (c *producerConfig) kafkaOptions() []kgo.Opt {
 	delivery := c.delivery
 	if delivery <= 0 && c.retries < maxRetries {
@@ -120,7 +133,7 @@ func (c *producerConfig) kafkaOptions() []kgo.Opt {
 		kgo.MetadataMinAge(max(min(c.backoff, c.metadataAge/2), 10*time.Millisecond)), kgo.MetadataMaxAge(c.metadataAge),
 		// The bounds are room's: kgo's own would make Send wait past them.
 		kgo.MaxBufferedRecords(1 << 30),
-		kgo.ProducerBatchMaxBytes(int32(min(max(c.batchBytes, minBatchBytes), 1<<30))),
+		kgo.ProducerBatchMaxBytes(c.batchLimit()),
 		kgo.ProducerLinger(c.batchTime), kgo.DisableClientMetrics(),
 	}
 	if len(c.compression) > 0 {
@@ -262,6 +275,7 @@ func (p *Producer) SendSync(ctx context.Context, records ...*Record) ([]Result, 
 		list = append(list, &s.kafka)
 	}
 	for _, done := range p.oversized.produceSync(ctx, list) {
+		p.noteFailure(done.Err)
 		results[place[done.Record]] = sendingOf(done.Record).result(own(done.Err))
 	}
 	var failed []Result
@@ -331,6 +345,10 @@ func (p *Producer) SendAsync(ctx context.Context, r *Record, done func(Result)) 
 		p.unsent.Store(0)
 		p.dispatch()
 	}
+	if l := p.topics.limits; l != nil && p.config.batchTime > 0 && p.unsentBytes.Add(int64(b.size)) >= int64(l.configured) {
+		p.unsentBytes.Store(0)
+		p.dispatch()
+	}
 	return nil
 }
 
@@ -345,6 +363,7 @@ var over = func() context.Context {
 func (p *Producer) dispatch() { _ = p.kafka.Flush(over) }
 
 func (p *Producer) finish(k *kgo.Record, err error) {
+	p.noteFailure(err)
 	s := sendingOf(k)
 	r, size, done := s.result(own(err)), s.size, s.done
 	alone := p.oversized.exceeds(k) // then only the second client knows the topic

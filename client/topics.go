@@ -22,7 +22,8 @@ const topicWait = 10 * time.Second
 // Lock: mu, over what is held back; held while records are handed on, so that
 // they stay in order.
 type newTopics struct {
-	kafka *kgo.Client
+	kafka  *kgo.Client
+	limits *batchLimits // loaded before a topic is ready; nil without transactions
 	// ready holds the topics that are there, and whether a record was
 	// acknowledged: then the client below knows the topic too. It is replaced,
 	// never changed.
@@ -35,8 +36,8 @@ type newTopics struct {
 	}
 }
 
-func newNewTopics(kafka *kgo.Client) *newTopics {
-	n := &newTopics{kafka: kafka}
+func newNewTopics(kafka *kgo.Client, limits *batchLimits) *newTopics {
+	n := &newTopics{kafka: kafka, limits: limits}
 	n.ready.Store(&map[string]bool{})
 	n.mu.waiting = map[string][]func(){}
 	n.mu.idle = make(chan struct{})
@@ -130,9 +131,14 @@ const leaderWait = time.Second
 
 // exists asks for a topic until it and its leaders are there. If no broker
 // answers it gives up at once: sending has its own retries.
-func (n *newTopics) exists(ctx context.Context, topic string) bool {
+func (n *newTopics) exists(ctx context.Context, topic string) (found bool) {
 	ctx, cancel := context.WithTimeout(ctx, topicWait)
 	defer cancel()
+	defer func() {
+		if found && n.limits != nil {
+			n.limits.load(ctx, n.kafka, topic)
+		}
+	}()
 	var seen time.Time
 	for {
 		req := kmsg.NewPtrMetadataRequest()

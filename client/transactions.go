@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,7 +24,20 @@ func (c *producerConfig) transactionOptions() []kgo.Opt {
 }
 
 // Begin begins a transaction. Records can be sent only after it.
-func (p *Producer) Begin() error { return own(p.kafka.BeginTransaction()) }
+func (p *Producer) Begin() error {
+	if err := p.kafka.BeginTransaction(); err != nil {
+		return own(err)
+	}
+	p.failure.Store(nil)
+	return nil
+}
+
+// noteFailure keeps Commit from succeeding: kgo would commit the other records.
+func (p *Producer) noteFailure(err error) {
+	if err != nil {
+		p.failure.CompareAndSwap(nil, new(own(err)))
+	}
+}
 
 // Commit sends what is queued and ends the transaction: consumers of committed
 // records see all of it. If a record failed, or the transaction was aborted
@@ -31,6 +45,9 @@ func (p *Producer) Begin() error { return own(p.kafka.BeginTransaction()) }
 func (p *Producer) Commit(ctx context.Context) error {
 	if err := p.Flush(ctx); err != nil {
 		return err
+	}
+	if err := p.failure.Load(); err != nil {
+		return fmt.Errorf("a record of the transaction failed: %w", *err)
 	}
 	return own(p.kafka.EndTransaction(ctx, kgo.TryCommit))
 }
