@@ -53,7 +53,7 @@ func (l *controllerLink) whileController(ctx context.Context, id int32) {
 	l.c.o.Metadata.WaitFor(func() bool { return l.c.o.Metadata.Cluster().ControllerID != id || l.own() }, ctx.Done())
 }
 
-// own tells whether this broker is the active controller.
+// own reports whether this broker is the active controller.
 func (l *controllerLink) own() bool { return l.c.o.Controller().IsActive() }
 
 func (l *controllerLink) to() (conn *peer.Conn, id int32, err error) {

@@ -166,3 +166,23 @@ func transactionStates(t *testing.T, addr string) (done, open string) {
 	}
 	return done, open
 }
+
+// KAFKA-13288: a hanging offset commit blocks compaction of __consumer_offsets.
+func TestFindHangingSearchesInternalTopics(t *testing.T) {
+	addr := real.Barnabas(t, 1, "transaction.partition.verification.enable=false", "offsets.topic.num.partitions=1").Addr
+	transactionStates(t, addr)
+	conn := raw.Dial(t, addr)
+	find := kmsg.NewPtrFindCoordinatorRequest()
+	find.CoordinatorKey = "g"
+	commit := kmsg.NewPtrTxnOffsetCommitRequest()
+	commit.TransactionalID, commit.Group, commit.ProducerID = "unknown", "g", 9100
+	commit.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: "t", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 1}}}}
+	real.Until(t, time.Minute, "the offset commit", func() bool {
+		return raw.Do[*kmsg.FindCoordinatorResponse](conn, find).ErrorCode == 0 &&
+			raw.Do[*kmsg.TxnOffsetCommitResponse](conn, commit).Topics[0].Partitions[0].ErrorCode == 0
+	})
+	found := answer(t, exec.Command(real.Binary(t), "transactions", "--bootstrap-server", addr, "find-hanging", "--broker-id", "1", "--max-transaction-timeout", "0"))
+	if !regexp.MustCompile(`__consumer_offsets\s+0\s+9100`).MatchString(found) {
+		t.Errorf("found:\n%s", found)
+	}
+}
