@@ -10,8 +10,8 @@
 #   make fuzz        each fuzz target for a minute; FUZZ=10s changes that
 .PHONY: build run install uninstall dist check lint cross test test-quick bench soak fuzz
 SHELL := /bin/bash -o pipefail
-export CGO_ENABLED ?= 1
 # With equal flags, all targets and all checkouts share the build cache.
+export CGO_ENABLED := 0
 export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -trimpath
 
 VERSION ?= 0.1.0-dev
@@ -22,7 +22,7 @@ PREFIX ?= /usr/local
 DIST ?= dist
 
 build:
-	CGO_ENABLED=0 go build -ldflags '-w -X main.version=$(VERSION) -X main.commit=$(COMMIT)' -o bin/barnabas ./cmd/barnabas
+	go build -ldflags '-w -X main.version=$(VERSION) -X main.commit=$(COMMIT)' -o bin/barnabas ./cmd/barnabas
 
 run: build
 	./bin/barnabas start $(ARGS)
@@ -56,14 +56,16 @@ lint:
 	go test -count=1 ./internal/lint
 
 cross:
-	for p in $(PLATFORMS); do echo "build $$p"; GOOS=$${p%/*} GOARCH=$${p#*/} CGO_ENABLED=0 go build ./... || exit 1; done
+	for p in $(PLATFORMS); do echo "build $$p"; GOOS=$${p%/*} GOARCH=$${p#*/} go build ./... || exit 1; done
 
 UNIT := ./internal/... ./cmd/... ./client/... ./barnabastest/...
 # "make check" runs vet.
 TEST := go test -json -count=1 -vet=off -timeout 40m
+# The race detector needs cgo; the programs that tests build do not.
+RACE := CGO_ENABLED=1 $(TEST) -race -exec 'env CGO_ENABLED=0'
 
 test-quick:
-	CGO_ENABLED=0 $(TEST) -short -p 4 $(UNIT) ./test/simulation | CI= CGO_ENABLED=0 go run ./test/count
+	$(TEST) -short -p 4 $(UNIT) ./test/simulation | CI= go run ./test/count
 
 # The race detector allocates, and slows the log's random runs tenfold. These run
 # without it, the latter in their full number.
@@ -79,10 +81,10 @@ test: build
 	@echo "make test takes about 40 minutes on two cores; make test-quick takes about two."
 	./test/setup
 	@binary=$$(mktemp -d) && trap 'rm -r "$$binary"' EXIT && cp bin/barnabas "$$binary" && export BARNABAS_BINARY="$$binary/barnabas" && { \
-		$(TEST) -race $(UNIT); \
+		$(RACE) $(UNIT); \
 		$(TEST) $(UNRACED); \
-		$(TEST) -race -p 3 $(LONGEST:%=./test/%) $$(go list ./test/... | grep -vE '$(PAIRS)'); \
-		$(TEST) -race -p 2 $$(go list ./test/... | grep -E '$(PAIRS)'); \
+		$(RACE) -p 3 $(LONGEST:%=./test/%) $$(go list ./test/... | grep -vE '$(PAIRS)'); \
+		$(RACE) -p 2 $$(go list ./test/... | grep -E '$(PAIRS)'); \
 		BARNABAS_SIMULATION_TIME=3m $(TEST) -run '^TestSimulation$$' ./test/simulation; \
 	} | go run ./test/count
 
@@ -93,7 +95,7 @@ bench:
 soak: fuzz
 	./test/setup
 	BARNABAS_SIMULATION_SEEDS=10000 BARNABAS_SIMULATION_TIME=1h BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -tags soak -timeout 5h ./test/simulation | go run ./test/count
-	BARNABAS_SOAK=1 $(TEST) -tags soak -race -p 1 -timeout 10h ./internal/... $$(go list ./test/... | grep -v /simulation) | go run ./test/count
+	BARNABAS_SOAK=1 $(RACE) -tags soak -p 1 -timeout 10h ./internal/... $$(go list ./test/... | grep -v /simulation) | go run ./test/count
 
 FUZZ ?= 1m
 fuzz:
