@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// groupRow is one partition of a group.
-type groupRow struct {
+// GroupRow is one partition of a group.
+type GroupRow struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Current   *int64 `json:"currentOffset"`
@@ -25,20 +26,21 @@ type groupRow struct {
 	Client    string `json:"clientId,omitempty"`
 }
 
-// groupReport is what --describe says of a group.
-type groupReport struct {
+// GroupReport is what --describe says of a group.
+type GroupReport struct {
 	Group       string           `json:"group"`
 	State       string           `json:"state"`
 	Coordinator string           `json:"coordinator"`
 	Strategy    string           `json:"assignmentStrategy"`
-	Rows        []groupRow       `json:"offsets,omitempty"`
-	Members     []memberReport   `json:"members"`
+	Rows        []GroupRow       `json:"offsets,omitempty"`
+	Members     []MemberReport   `json:"members"`
 	LagByTopic  map[string]int64 `json:"lagByTopic,omitempty"`
 	TotalLag    int64            `json:"totalLag"`
 	node        int32
 }
 
-type memberReport struct {
+// MemberReport is one member of a group.
+type MemberReport struct {
 	ID       string             `json:"consumerId"`
 	Instance string             `json:"groupInstanceId,omitempty"`
 	Host     string             `json:"host"`
@@ -52,32 +54,12 @@ func describeGroups(c *cli.Call, admin *kadm.Client) error {
 	if err != nil {
 		return err
 	}
-	described, err := admin.DescribeGroups(c.Context, names...)
-	if err != nil && !cli.PartialFailure(err) {
-		return err
-	}
-	consumers, err := consumerProtocolGroups(c, admin, described)
+	reports, err := DescribeGroups(c.Context, admin, names...)
 	if err != nil {
 		return err
 	}
-	var reports []groupReport
-	for _, name := range names {
-		g, ok := described[name]
-		if ok && g.Err != nil {
-			return withMessage(g.Err, "")
-		}
-		r, members := newReport(g.State, g.Protocol, g.Coordinator), classicMembers(g)
-		if of, ok := consumers[name]; ok {
-			r, members = newReport(of.State, of.AssignorName, of.Coordinator), consumerMembers(of)
-		}
-		r.Group = name
-		if err := reportMembers(c, admin, members, &r); err != nil {
-			return err
-		}
-		reports = append(reports, r)
-	}
 	if c.JSON {
-		return c.PrintJSON(map[string]any{"groups": append([]groupReport{}, reports...)})
+		return c.PrintJSON(map[string]any{"groups": append([]GroupReport{}, reports...)})
 	}
 	for _, r := range reports {
 		printGroup(c, r)
@@ -85,9 +67,38 @@ func describeGroups(c *cli.Call, admin *kadm.Client) error {
 	return nil
 }
 
+// DescribeGroups returns a report for each name. An unknown group is Dead.
+func DescribeGroups(ctx context.Context, admin *kadm.Client, names ...string) ([]GroupReport, error) {
+	described, err := admin.DescribeGroups(ctx, names...)
+	if err != nil && !cli.PartialFailure(err) {
+		return nil, err
+	}
+	consumers, err := consumerProtocolGroups(ctx, admin, described)
+	if err != nil {
+		return nil, err
+	}
+	var reports []GroupReport
+	for _, name := range names {
+		g, ok := described[name]
+		if ok && g.Err != nil {
+			return nil, withMessage(g.Err, "")
+		}
+		r, members := newReport(g.State, g.Protocol, g.Coordinator), classicMembers(g)
+		if of, ok := consumers[name]; ok {
+			r, members = newReport(of.State, of.AssignorName, of.Coordinator), consumerMembers(of)
+		}
+		r.Group = name
+		if err := reportMembers(ctx, admin, members, &r); err != nil {
+			return nil, err
+		}
+		reports = append(reports, r)
+	}
+	return reports, nil
+}
+
 // consumerProtocolGroups describes the groups that are of the protocol of
 // KIP-848: DescribeGroups calls them dead.
-func consumerProtocolGroups(c *cli.Call, admin *kadm.Client, described kadm.DescribedGroups) (kadm.DescribedConsumerGroups, error) {
+func consumerProtocolGroups(ctx context.Context, admin *kadm.Client, described kadm.DescribedGroups) (kadm.DescribedConsumerGroups, error) {
 	var dead []string
 	for name, g := range described {
 		if g.Err == nil && g.State == "Dead" {
@@ -97,7 +108,7 @@ func consumerProtocolGroups(c *cli.Call, admin *kadm.Client, described kadm.Desc
 	if len(dead) == 0 {
 		return nil, nil
 	}
-	found, err := admin.DescribeConsumerGroups(c.Context, dead...)
+	found, err := admin.DescribeConsumerGroups(ctx, dead...)
 	if err != nil && !cli.PartialFailure(err) {
 		return nil, nil // a broker without that request has no such groups
 	}
@@ -105,17 +116,17 @@ func consumerProtocolGroups(c *cli.Call, admin *kadm.Client, described kadm.Desc
 	return found, nil
 }
 
-func newReport(state, strategy string, coordinator kadm.BrokerDetail) groupReport {
+func newReport(state, strategy string, coordinator kadm.BrokerDetail) GroupReport {
 	if state == "" {
 		state = "Dead"
 	}
-	return groupReport{State: state, Coordinator: fmt.Sprintf("%s:%d", coordinator.Host, coordinator.Port), Strategy: strategy,
-		LagByTopic: map[string]int64{}, Members: []memberReport{}, node: coordinator.NodeID}
+	return GroupReport{State: state, Coordinator: fmt.Sprintf("%s:%d", coordinator.Host, coordinator.Port), Strategy: strategy,
+		LagByTopic: map[string]int64{}, Members: []MemberReport{}, node: coordinator.NodeID}
 }
 
-func classicMembers(g kadm.DescribedGroup) (all []memberReport) {
+func classicMembers(g kadm.DescribedGroup) (all []MemberReport) {
 	for _, m := range g.Members {
-		one := memberReport{ID: m.MemberID, Host: m.ClientHost, Client: m.ClientID, Assigned: map[string][]int32{}}
+		one := MemberReport{ID: m.MemberID, Host: m.ClientHost, Client: m.ClientID, Assigned: map[string][]int32{}}
 		if m.InstanceID != nil {
 			one.Instance = *m.InstanceID
 		}
@@ -129,9 +140,9 @@ func classicMembers(g kadm.DescribedGroup) (all []memberReport) {
 	return all
 }
 
-func consumerMembers(g kadm.DescribedConsumerGroup) (all []memberReport) {
+func consumerMembers(g kadm.DescribedConsumerGroup) (all []MemberReport) {
 	for _, m := range g.Members {
-		one := memberReport{ID: m.MemberID, Host: m.ClientHost, Client: m.ClientID, Assigned: map[string][]int32{}}
+		one := MemberReport{ID: m.MemberID, Host: m.ClientHost, Client: m.ClientID, Assigned: map[string][]int32{}}
 		if m.InstanceID != nil {
 			one.Instance = *m.InstanceID
 		}
@@ -143,22 +154,22 @@ func consumerMembers(g kadm.DescribedConsumerGroup) (all []memberReport) {
 	return all
 }
 
-func (m *memberReport) assign(topic string, partitions []int32) {
+func (m *MemberReport) assign(topic string, partitions []int32) {
 	slices.Sort(partitions)
 	m.Assigned[topic] = partitions
 	m.Count += len(partitions)
 }
 
 // reportMembers fills in what members a group has and what they own.
-func reportMembers(c *cli.Call, admin *kadm.Client, members []memberReport, r *groupReport) error {
+func reportMembers(ctx context.Context, admin *kadm.Client, members []MemberReport, r *GroupReport) error {
 	if r.State == "Dead" {
 		return nil
 	}
-	owners := map[string]map[int32]memberReport{}
+	owners := map[string]map[int32]MemberReport{}
 	for _, one := range members {
 		for topic, partitions := range one.Assigned {
 			if owners[topic] == nil {
-				owners[topic] = map[int32]memberReport{}
+				owners[topic] = map[int32]MemberReport{}
 			}
 			for _, p := range partitions {
 				owners[topic][p] = one
@@ -166,13 +177,13 @@ func reportMembers(c *cli.Call, admin *kadm.Client, members []memberReport, r *g
 		}
 	}
 	r.Members = append(r.Members, members...)
-	return reportOffsets(c, admin, r.Group, owners, r)
+	return reportOffsets(ctx, admin, r.Group, owners, r)
 }
 
 // reportOffsets fills in the rows: what members own, and what else is
 // committed.
-func reportOffsets(c *cli.Call, admin *kadm.Client, group string, owners map[string]map[int32]memberReport, r *groupReport) error {
-	committed, err := admin.FetchOffsets(c.Context, group)
+func reportOffsets(ctx context.Context, admin *kadm.Client, group string, owners map[string]map[int32]MemberReport, r *GroupReport) error {
+	committed, err := admin.FetchOffsets(ctx, group)
 	if err != nil {
 		return err
 	}
@@ -190,14 +201,14 @@ func reportOffsets(c *cli.Call, admin *kadm.Client, group string, owners map[str
 	if len(set) == 0 {
 		return nil
 	}
-	ends, err := admin.ListEndOffsets(c.Context, set.Topics()...)
+	ends, err := admin.ListEndOffsets(ctx, set.Topics()...)
 	if err != nil && !cli.PartialFailure(err) {
 		return err
 	}
 	for _, t := range set.Sorted() {
 		slices.Sort(t.Partitions)
 		for _, p := range t.Partitions {
-			row := groupRow{Topic: t.Topic, Partition: p}
+			row := GroupRow{Topic: t.Topic, Partition: p}
 			if o, ok := committed.Lookup(t.Topic, p); ok && o.At >= 0 {
 				row.Current = &o.At
 			}
@@ -233,7 +244,7 @@ func dashNumber(n *int64) string {
 	return strconv.FormatInt(*n, 10)
 }
 
-func printGroup(c *cli.Call, r groupReport) {
+func printGroup(c *cli.Call, r GroupReport) {
 	switch r.State {
 	case "Dead":
 		fmt.Fprintf(c.Out, "\nError: Consumer group '%s' does not exist.\n", r.Group)
@@ -257,7 +268,7 @@ func printGroup(c *cli.Call, r groupReport) {
 	}
 }
 
-func printRows(c *cli.Call, r groupReport) {
+func printRows(c *cli.Call, r GroupReport) {
 	if len(r.Rows) == 0 {
 		return
 	}
@@ -291,7 +302,7 @@ func printTotals(c *cli.Call, name string, byTopic map[string]int64, total int64
 	fmt.Fprintf(c.Out, "%-*s %-*s %d\n", group, name, topic, "(all)", total)
 }
 
-func printMembers(c *cli.Call, r groupReport) {
+func printMembers(c *cli.Call, r GroupReport) {
 	group, id, instance, host, client := max(15, len(r.Group)), 15, 17, 15, 15
 	static := false
 	for _, m := range r.Members {

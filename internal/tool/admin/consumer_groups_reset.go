@@ -2,8 +2,10 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strconv"
@@ -115,11 +117,30 @@ func planReset(c *cli.Call, admin *kadm.Client, group string, rows []resetRow) (
 	if a.Has("from-file") {
 		return resetsFromFile(c, admin, group, rows)
 	}
+	return planScenario(c, admin, group, committed)
+}
+
+// PlanReset returns the offsets that consumer-groups --reset-offsets, with the
+// scope and scenario in args, would give a group that has committed these.
+func PlanReset(ctx context.Context, admin *kadm.Client, committed kadm.OffsetResponses, args ...string) (planned kadm.Offsets, err error) {
+	parsed, err := ConsumerGroupsCommand().Parse(args)
+	if err != nil {
+		return nil, err
+	}
+	resets, err := planScenario(&cli.Call{Context: ctx, Args: parsed, Out: io.Discard, Err: io.Discard}, admin, "", committed)
+	for _, r := range resets {
+		planned.AddOffset(r.Topic, r.Partition, r.Offset, -1)
+	}
+	return planned, err
+}
+
+// planScenario plans every kind of reset except --from-file.
+func planScenario(c *cli.Call, admin *kadm.Client, group string, committed kadm.OffsetResponses) ([]reset, error) {
 	set, err := resetScope(c, admin, committed)
 	if err != nil {
 		return nil, err
 	}
-	if a.Count(resetWays...) == 0 {
+	if c.Args.Count(resetWays...) == 0 {
 		return nil, cli.Usage("Option '[reset-offsets]' requires one of the following scenarios: [[to-offset], [to-current], [to-datetime], [from-file], [by-duration], [to-earliest], [to-latest], [shift-by]]")
 	}
 	if len(set) == 0 {

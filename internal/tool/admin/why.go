@@ -49,7 +49,7 @@ func runWhy(c *cli.Call) error {
 		return cli.Usage("Name one topic.")
 	}
 	return c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error {
-		reasons, err := why(c.Context, admin, k, topic)
+		reasons, err := Why(c.Context, admin, k, topic)
 		if err != nil {
 			return err
 		}
@@ -69,8 +69,8 @@ func runWhy(c *cli.Call) error {
 	})
 }
 
-// why collects the reasons of all brokers: the controller's first.
-func why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) ([]string, error) {
+// Why collects the reasons of all brokers: the controller's first.
+func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) ([]string, error) {
 	meta, err := admin.Metadata(ctx, topic)
 	if err != nil {
 		return nil, err
@@ -144,7 +144,7 @@ func whySeen(ctx context.Context, admin *kadm.Client, topic string, meta kadm.Me
 			topic, strings.TrimSuffix(t.Err.Error(), "."), meta.Controller)}, nil
 	}
 	var reasons []string
-	moving, err := admin.ListPartitionReassignments(ctx, nil)
+	moving, err := admin.ListPartitionReassignments(ctx, meta.Topics.TopicsSet())
 	if err != nil {
 		return nil, err
 	}

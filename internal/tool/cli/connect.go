@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/config"
 	"barnabas/internal/properties"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -52,8 +53,9 @@ func ApplyPairs(props map[string]string, list []string) (bad string) {
 	return bad
 }
 
-// clientOptions are those of kgo for a list of brokers and Java's properties.
-func clientOptions(servers string, props map[string]string) ([]kgo.Opt, error) {
+// ClientOptions are those of kgo for a list of brokers and Java's properties. jvm
+// supplies the JAAS file and the default key stores.
+func ClientOptions(servers string, props map[string]string, jvm config.JVMOptions) ([]kgo.Opt, error) {
 	seeds := client.BootstrapAddresses(servers)
 	if len(seeds) == 0 {
 		return nil, Terse("No resolvable bootstrap urls given in bootstrap.servers")
@@ -66,7 +68,7 @@ func clientOptions(servers string, props map[string]string) ([]kgo.Opt, error) {
 	if id := props["client.id"]; id != "" {
 		opts = append(opts, kgo.ClientID(id))
 	}
-	secure, err := security(props)
+	secure, err := security(props, jvm)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +86,7 @@ func (c *Call) kafka() (*kgo.Client, error) {
 
 // Connect returns a client for a list of brokers and Java's client properties.
 func (c *Call) Connect(servers string, props map[string]string, more ...kgo.Opt) (*kgo.Client, error) {
-	opts, err := clientOptions(servers, props)
+	opts, err := ClientOptions(servers, props, config.JVMOptionsFromEnv())
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"crypto/tls"
 	"fmt"
 	"maps"
 	"net"
@@ -23,13 +22,14 @@ func securityClient(props map[string]string) auth.Client {
 }
 
 // security turns security.protocol, sasl.* and ssl.* of Java's clients into options.
-func security(props map[string]string) (opts []kgo.Opt, err error) {
+func security(props map[string]string, jvm config.JVMOptions) (opts []kgo.Opt, err error) {
+	client := auth.Client{Properties: auth.FromMap(props), JVM: jvm}
 	protocol := strings.ToUpper(strings.TrimSpace(props["security.protocol"]))
 	if _, known := config.ParseProtocol(protocol); !known && protocol != "" {
 		return nil, fmt.Errorf("security.protocol=%s: expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", protocol)
 	}
 	if strings.HasSuffix(protocol, "SSL") {
-		c, err := tlsConfig(props)
+		c, err := client.TLS()
 		if err != nil {
 			return nil, err
 		}
@@ -40,7 +40,7 @@ func security(props map[string]string) (opts []kgo.Opt, err error) {
 		}))
 	}
 	if strings.HasPrefix(protocol, "SASL") {
-		m, err := securityClient(props).SASL()
+		m, err := client.SASL()
 		if err != nil {
 			return nil, err
 		}
@@ -52,11 +52,9 @@ func security(props map[string]string) (opts []kgo.Opt, err error) {
 // TakeSecurity is security for a producer, whose properties it takes out of
 // props: the producer does not know them.
 func TakeSecurity(props map[string]string) ([]kgo.Opt, error) {
-	secure, err := security(props)
+	secure, err := security(props, config.JVMOptionsFromEnv())
 	maps.DeleteFunc(props, func(name, _ string) bool {
 		return strings.HasPrefix(name, "sasl.") || strings.HasPrefix(name, "ssl.") || strings.HasPrefix(name, "security.")
 	})
 	return secure, err
 }
-
-func tlsConfig(props map[string]string) (*tls.Config, error) { return securityClient(props).TLS() }
