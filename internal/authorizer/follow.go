@@ -19,6 +19,16 @@ func (a *Authorizer) Run(ctx context.Context) {
 	running.Wait()
 }
 
+// CatchUp returns once every change announced before the call is applied.
+func (a *Authorizer) CatchUp(ctx context.Context) error {
+	for _, f := range a.followers {
+		if err := f.CatchUp(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // load records the position in both notification queues and then reads every
 // ACL once, so that no change falls between the two.
 func (a *Authorizer) load(ctx context.Context) error {

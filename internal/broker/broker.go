@@ -153,7 +153,8 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	b.secure()
 	steps := []func(context.Context) error{
 		b.loadMetricsRules, b.openKeeper, b.connect, b.identify, b.readDynamicConfig, b.bind, b.loadACLs, b.loadQuotas,
-		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.register, b.startController, b.createUsers, b.serve, b.createTopics, b.attachMetrics,
+		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.register, b.startController, b.createUsers, b.confirmAccess,
+		b.serve, b.createTopics, b.attachMetrics,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

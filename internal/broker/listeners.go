@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"barnabas/internal/config"
@@ -14,11 +13,7 @@ import (
 // may remove a listener or replace its credentials.
 func (b *Broker) bind(ctx context.Context) (err error) {
 	c := b.config.Load()
-	for _, w := range c.UnappliedAccess() {
-		err = errors.Join(err, fmt.Errorf("dynamic config %s controls access but is invalid (%s); remove it with: "+
-			"barnabas configs --zookeeper HOST:PORT --alter --broker %d --delete-config %[1]s", w.Key, w.Text, b.info.ID))
-	}
-	if err = errors.Join(err, b.security.Update(c)); err != nil {
+	if err = errors.Join(b.unappliedAccess(), b.security.Update(c)); err != nil {
 		return err
 	}
 	b.followSecurity()

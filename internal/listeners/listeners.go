@@ -73,8 +73,12 @@ func (s *Set) Bound() []config.Listener { return s.current.Load().bound }
 // Advertised returns the endpoints to register.
 func (s *Set) Advertised() []config.Listener { return s.current.Load().advertised }
 
-// Initial returns the sockets that the server starts with.
+// Initial returns the sockets that the server starts with. It first applies the
+// changes since Bind, so that a removed listener never serves its backlog.
 func (s *Set) Initial() []server.Listener {
+	c := s.o.Config.Load()
+	s.closeRemoved(c, func(open socket) { _ = open.Close() })
+	_, _ = s.bindMissing(c) // Run retries and reports a failure
 	var all []server.Listener
 	for _, open := range s.sockets {
 		all = append(all, open.Listener)
@@ -145,7 +149,7 @@ func (s *Set) Run(ctx context.Context, srv *server.Server, readvertise func(cont
 	}
 }
 
-func (s *Set) update(ctx context.Context, c *config.Broker, srv *server.Server) error {
+func (s *Set) closeRemoved(c *config.Broker, closeSocket func(socket)) {
 	var kept []socket
 	for _, open := range s.sockets {
 		// A listener that was removed and added again has new security settings.
@@ -153,10 +157,14 @@ func (s *Set) update(ctx context.Context, c *config.Broker, srv *server.Server) 
 			kept = append(kept, open)
 			continue
 		}
-		srv.RemoveListener(open.Name)
+		closeSocket(open)
 		s.o.Logger.Info("closed listener", "listener", open.Name, "address", open.Addr().String())
 	}
 	s.sockets = kept
+}
+
+func (s *Set) update(ctx context.Context, c *config.Broker, srv *server.Server) error {
+	s.closeRemoved(c, func(open socket) { srv.RemoveListener(open.Name) })
 	added, err := s.bindMissing(c)
 	for _, open := range added {
 		srv.AddListener(open.Listener)
