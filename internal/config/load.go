@@ -140,11 +140,11 @@ func firstUTF8Line(text string) int {
 // Override adds the arguments of --override.
 func (l *Loader) Override(args []string) {
 	const source = "--override"
-	for _, arg := range args {
+	for i, arg := range args {
 		if key, text, ok := strings.Cut(arg, "="); ok && trim(key) != "" {
 			l.Set(source, trim(key), text)
 		} else {
-			l.Reject(source, fmt.Sprintf("expected name=value, got %q", arg))
+			l.Reject(source, fmt.Sprintf("expected name=value in override number %d", i+1)) // arg may be a password
 		}
 	}
 }
@@ -193,6 +193,12 @@ func (l *Loader) Check(jvm JVMOptions) *Report {
 	}
 	slices.SortStableFunc(r.Warnings, func(a, b Warning) int { return a.Line - b.Line })
 	r.Errors, _ = l.problems.err().(Errors)
+	for _, e := range r.Errors {
+		e.Key, e.Text = l.redact(e.Key, e.Text, b.static[e.Key])
+	}
+	for i, w := range r.Warnings {
+		r.Warnings[i].Key, r.Warnings[i].Text = l.redact(w.Key, w.Text, b.static[w.Key])
+	}
 	return r
 }
 

@@ -109,6 +109,8 @@ func (b *Broker) misplaced(key string) string {
 	switch {
 	case listener != "" && len(b.listeners) > 0 && !b.hasListenerPrefix(key):
 		return fmt.Sprintf("%s has no effect: the prefix must name a listener in lower case (%s)", key, strings.ToLower(strings.Join(listenerNames(b.listeners), ", ")))
+	case mechanism != "" && !slices.Contains([]string{"plain", "scram-sha-256", "scram-sha-512", "gssapi", "oauthbearer"}, mechanism):
+		return key + " has no effect: the prefix must name a SASL mechanism in lower case"
 	case mechanism != "", properties.IsProviderKey(key):
 		return ""
 	case base == "sasl.jaas.config":

@@ -13,7 +13,10 @@ import (
 	"strings"
 )
 
-const maxStoreSize = 16 << 20
+const (
+	maxStoreSize = 16 << 20
+	maxShownPath = 512 // shorter than a store in base64
+)
 
 var (
 	// ErrFormat means that a store is corrupt or has an unsupported format.
@@ -42,6 +45,12 @@ func (s Store) String() string {
 	if s.PEM != "" {
 		return "(inline PEM)"
 	}
+	if strings.Contains(s.Location, "-----") || len(s.Location) > maxShownPath {
+		return "(the location holds content instead of a path)"
+	}
+	if before, _, joined := strings.Cut(s.Location, "="); joined { // to the next property, by a stray backslash
+		return before + "=[hidden]"
+	}
 	return s.Location
 }
 
@@ -69,7 +78,8 @@ func detect(data []byte) (format, error) {
 
 func (s Store) open() (format, []byte, error) {
 	if !slices.Contains([]string{"", "JKS", "JCEKS", "PKCS12", "PEM"}, strings.ToUpper(s.Type)) {
-		return nil, nil, fmt.Errorf("type %s is not supported; use JKS, PKCS12 or PEM", s.Type)
+		name, _, _ := strings.Cut(s.Type, "=") // see String
+		return nil, nil, fmt.Errorf("type %s is not supported; use JKS, PKCS12 or PEM", name)
 	}
 	if s.PEM != "" {
 		return pemFormat{}, []byte(s.PEM), nil

@@ -68,6 +68,10 @@ func (p Providers) Expand(value string) (string, error) {
 		if failure != nil || len(p.names) == 0 && !slices.Contains(conventionalNames, m[1]) {
 			return ref
 		}
+		if !slices.Contains(p.names, m[1]) && !slices.Contains(conventionalNames, m[1]) { // it may be part of a password
+			failure = fmt.Errorf("cannot resolve a ${...} whose provider %s does not list", providersKey)
+			return ref
+		}
 		text, err := p.lookup(m[1], m[2], m[3])
 		if err != nil {
 			failure = fmt.Errorf("cannot resolve %s: %w", ref, err)

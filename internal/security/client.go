@@ -102,7 +102,7 @@ func (c Client) gssapi(l login) (sasl.Mechanism, error) {
 	case option == "" && property == "":
 		return nil, errors.New("sasl.kerberos.service.name is not set")
 	case option != "" && property != "" && option != property:
-		return nil, fmt.Errorf("%s: serviceName=%s conflicts with sasl.kerberos.service.name=%s", l.source, option, property)
+		return nil, fmt.Errorf("%s: the option serviceName differs from sasl.kerberos.service.name=%s", l.source, property)
 	}
 	client, err := kerberos.NewClient(e, kerberos.Options{Property: c.JVM.Property})
 	if err != nil {

@@ -100,7 +100,13 @@ func (n *numbers) endpoint(e jaas.Entry, urlKey, backoffKey, maxBackoffKey strin
 	}
 	t, err := Client{Properties: FromMap(e.Options), JVM: n.JVM}.TLS()
 	if err != nil {
-		return oauth.Endpoint{}, fmt.Errorf("TLS for %s: %w", urlKey, err)
+		text := err.Error()
+		for option, value := range e.Options { // any of them may be a misplaced secret
+			if value = strings.TrimSpace(value); value != "" && strings.HasPrefix(option, "ssl.") && !strings.HasSuffix(option, ".password") {
+				text = strings.Replace(text, " "+value, " [JAAS option "+option+"]", 1)
+			}
+		}
+		return oauth.Endpoint{}, fmt.Errorf("TLS for %s: %s", urlKey, text)
 	}
 	return oauth.Endpoint{
 		URL: u, TLS: keystore.ForHost(t, u.Hostname()), Dial: n.dial, Timeout: providerTimeout,

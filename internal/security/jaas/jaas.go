@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"regexp"
 	"strings"
 
 	"barnabas/internal/textfile"
@@ -32,8 +33,14 @@ type Entry struct {
 	Options map[string]string
 }
 
-// String returns the module alone, because the options hold passwords.
-func (e Entry) String() string { return e.Module }
+// String returns the module alone, because the options hold passwords. It hides
+// a module that is not a class name, which may be a misplaced password.
+func (e Entry) String() string {
+	if ok, _ := regexp.MatchString(`^([a-z][a-z0-9_]*\.){2,}[A-Z]\w*$|^[\w.]*LoginModule$`, e.Module); !ok {
+		return "[hidden]"
+	}
+	return e.Module
+}
 
 // Is reports whether the module is this class, by its full or its simple name.
 func (e Entry) Is(class string) bool {

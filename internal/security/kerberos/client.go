@@ -85,11 +85,11 @@ func (c *Client) loginFromCache(conf *config.Config) (_ *client.Client, tgt tick
 	defer contain(&err)
 	cache, err := credentials.LoadCCache(c.ccache)
 	if err != nil {
-		return nil, tgt, fmt.Errorf("ticket cache: %w; run kinit with a FILE: cache", err)
+		return nil, tgt, fmt.Errorf("ticket cache: %w; run kinit with a FILE: cache", hidePath(err, "ticketCache or KRB5CCNAME"))
 	}
 	tgt.client = identity{name: cache.GetClientPrincipalName(), realm: cache.GetClientRealm()}
 	if c.user.realm != "" && c.user.String() != tgt.client.String() {
-		return nil, tgt, fmt.Errorf("ticket cache %s belongs to %s, not %s", c.ccache, tgt.client, c.user)
+		return nil, tgt, fmt.Errorf("ticket cache %s belongs to %s, not to the option principal", c.ccache, tgt.client)
 	}
 	entry, ok := cache.GetEntry(ticketGrantingService(tgt.client.realm))
 	if !ok || time.Now().After(entry.EndTime) || tgt.Unmarshal(entry.Ticket) != nil {

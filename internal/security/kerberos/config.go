@@ -130,7 +130,7 @@ func newIdentity(e jaas.Entry, c *config.Config) (id identity, err error) {
 	}
 	id.name, id.realm = types.ParseSPNString(e.Options["principal"])
 	if id.realm = cmp.Or(id.realm, c.LibDefaults.DefaultRealm); id.realm == "" {
-		return id, fmt.Errorf("principal %s has no realm, and krb5.conf has no default_realm", e.Options["principal"])
+		return id, errors.New("the option principal has no realm, and krb5.conf has no default_realm")
 	}
 	id.keytab = filePath(cmp.Or(e.Options["keyTab"], c.LibDefaults.DefaultKeytabName))
 	return id, nil
@@ -140,23 +140,36 @@ func filePath(name string) string {
 	return strings.TrimPrefix(strings.TrimPrefix(name, "FILE:"), "file:")
 }
 
+// hidePath replaces the path in a file error unless it has a conventional name:
+// a JAAS option that names no file may hold a misplaced password.
+func hidePath(err error, option string) error {
+	e, ok := errors.AsType[*fs.PathError](err)
+	if !ok || strings.HasSuffix(e.Path, ".keytab") || strings.HasSuffix(strings.TrimRight(e.Path, "0123456789"), "/krb5cc_") {
+		return err
+	}
+	return fmt.Errorf("the file of %s: %w", option, e.Err)
+}
+
 // keys reads the keytab, and returns the encryption types of the principal's keys.
 func (id identity) keys() (kt *keytab.Keytab, etypes []int32, err error) {
 	defer contain(&err)
 	data, err := os.ReadFile(id.keytab)
 	if err != nil {
-		return nil, nil, fmt.Errorf("keytab: %w", err)
+		return nil, nil, fmt.Errorf("keytab: %w", hidePath(err, "keyTab"))
 	}
 	if kt = keytab.New(); kt.Unmarshal(data) != nil { // its errors quote the file
 		return nil, nil, fmt.Errorf("%s is not a valid keytab", id.keytab)
 	}
+	var principals []string
 	for _, e := range kt.Entries {
+		principals = append(principals, e.Principal.String())
 		if e.Principal.String() == id.String() {
 			etypes = append(etypes, e.Key.KeyType)
 		}
 	}
 	if len(etypes) == 0 {
-		return nil, nil, fmt.Errorf("keytab %s has no key for %s", id.keytab, id)
+		slices.Sort(principals)
+		return nil, nil, fmt.Errorf("keytab %s has no key for the option principal, only for %q", id.keytab, slices.Compact(principals))
 	}
 	return kt, etypes, nil
 }

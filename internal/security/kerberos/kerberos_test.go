@@ -114,7 +114,7 @@ func TestTicketsOfARealKDC(t *testing.T) {
 	t.Run("bad keytab", func(t *testing.T) {
 		server.Options["keyTab"] = user.Options["keyTab"]
 		_, err := NewAcceptor(server, o, nil)
-		wantError(t, err, "has no key for kafka/localhost@")
+		wantError(t, err, "has no key for the option principal, only for")
 		if err := os.Truncate(user.Options["keyTab"], 60); err != nil {
 			t.Fatal(err)
 		}

@@ -106,7 +106,7 @@ func (c *tokenCache) fetch(ctx context.Context) error {
 func NewUnsecuredSource(options map[string]string) (Source, error) {
 	lifetime, err := strconv.ParseInt(cmp.Or(options["unsecuredLoginLifetimeSeconds"], "3600"), 10, 32)
 	if err != nil {
-		return nil, fmt.Errorf("unsecuredLoginLifetimeSeconds: %w", err)
+		return nil, errors.New("unsecuredLoginLifetimeSeconds: expected an integer")
 	}
 	claims := jwt.MapClaims{}
 	for key, value := range options {
@@ -115,7 +115,7 @@ func NewUnsecuredSource(options map[string]string) (Source, error) {
 			claims[name] = value
 		case "unsecuredLoginNumber":
 			if claims[name], err = strconv.ParseFloat(value, 64); err != nil {
-				return nil, fmt.Errorf("%s: %w", key, err)
+				return nil, fmt.Errorf("%s: expected a number", key)
 			}
 		case "unsecuredLoginList": // the first character is the separator
 			if claims[name] = []string{}; len(value) > 1 {
@@ -124,7 +124,8 @@ func NewUnsecuredSource(options map[string]string) (Source, error) {
 		}
 	}
 	if name := cmp.Or(options["unsecuredLoginPrincipalClaimName"], "sub"); claims[name] == nil {
-		return nil, fmt.Errorf("OAUTHBEARER needs sasl.login.callback.handler.class or, for unsigned tokens, the JAAS option unsecuredLoginStringClaim_%s", name)
+		return nil, errors.New("OAUTHBEARER needs sasl.login.callback.handler.class or, for unsigned tokens, " +
+			"a JAAS option with the principal claim, by default unsecuredLoginStringClaim_sub")
 	}
 	return func(context.Context) (string, error) {
 		all, now := maps.Clone(claims), time.Now().Unix()

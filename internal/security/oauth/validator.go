@@ -38,7 +38,7 @@ func NewUnsecuredValidator(options map[string]string) (*Validator, error) {
 	}
 	skew, err := strconv.ParseUint(option("AllowableClockSkewMs", "0"), 10, 31)
 	if err != nil {
-		return nil, fmt.Errorf("unsecuredValidatorAllowableClockSkewMs: %w", err)
+		return nil, errors.New("unsecuredValidatorAllowableClockSkewMs: expected an integer of at least 0")
 	}
 	return &Validator{
 		SubjectClaim: option("PrincipalClaimName", "sub"), ClockSkew: time.Duration(skew) * time.Millisecond,

@@ -450,7 +450,7 @@ func parseCredential(name, value string) (password string, iterations int32, err
 			password = v
 		case "iterations":
 			if iterations, err = cli.Atoi(v); err != nil || iterations < 4096 {
-				return "", 0, cli.Terse("iterations must be an integer of at least 4096, not %s", v)
+				return "", 0, cli.Terse("iterations must be an integer of at least 4096, as in [iterations=8192,password=secret]")
 			}
 		}
 	}
