@@ -14,13 +14,17 @@ const securityPackage = "org.apache.kafka.common.security."
 // OAuthValidatorClass is Kafka's callback handler for signed OAuth tokens.
 const OAuthValidatorClass = securityPackage + "oauthbearer.OAuthBearerValidatorCallbackHandler"
 
+// LegacyPrincipalBuilder was removed in Kafka 3.0. It applies no mapping rules to
+// certificates, and otherwise equals the default.
+const LegacyPrincipalBuilder = securityPackage + "auth.DefaultPrincipalBuilder"
+
 // securityClasses are the properties that name a Java class which takes part in
 // authentication, with the classes of Kafka's own that are built in here.
 var securityClasses = []struct {
 	key     string
 	builtin []string // under securityPackage
 }{
-	{"principal.builder.class", []string{"authenticator.DefaultKafkaPrincipalBuilder"}},
+	{"principal.builder.class", []string{"authenticator.DefaultKafkaPrincipalBuilder", "auth.DefaultPrincipalBuilder"}},
 	{"ssl.engine.factory.class", []string{"ssl.DefaultSslEngineFactory"}},
 	{"sasl.server.callback.handler.class", []string{
 		"authenticator.SaslServerCallbackHandler", "plain.internals.PlainServerCallbackHandler", "scram.internals.ScramServerCallbackHandler",

@@ -1,15 +1,19 @@
 package security
 
 import (
+	"crypto/tls"
 	"encoding/base64"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/keystore"
 	"barnabas/internal/znode"
 	"barnabas/test/real"
 
@@ -188,4 +192,92 @@ func FuzzOAuthMessage(f *testing.F) {
 			t.Errorf("token %q", token)
 		}
 	})
+}
+
+func TestPEMRenewalsOfTheFirstReleaseStillWork(t *testing.T) {
+	pem, other := real.PEM(t), real.PEM(t)
+	for setting, want := range map[string]string{
+		"ssl.client.auth=required": "client", "ssl.allow.dn.changes=false": "server", "authorizer.class.name=kafka.security.authorizer.AclAuthorizer": "server",
+	} {
+		with := func(keys, trusted string) *config.Broker {
+			return broker(t, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,S:SSL", "inter.broker.listener.name=S", setting,
+				"ssl.keystore.type=PEM", "ssl.keystore.location="+keys, "ssl.truststore.location="+trusted)
+		}
+		m, next := loaded(t, with(pem.Server, pem.Authority)), with(other.Client, other.Authority)
+		err := errors.Join(m.CheckChange(next), m.Update(next))
+		if got := m.Listener("S").tls.Load().server.Certificates[0].Leaf.Subject.CommonName; got != want || (err == nil) != (want == "client") {
+			t.Errorf("%s: serves %s, %v", setting, got, err)
+		}
+	}
+}
+
+func TestSASLSettingsOfTheFirstReleaseStillStart(t *testing.T) {
+	for want, properties := range map[string][]string{
+		"not in sasl.enabled.mechanisms": {"control.plane.listener.name=S", "sasl.mechanism.inter.broker.protocol=PLAIN",
+			"plain.sasl.jaas.config=PlainLoginModule required username=a password=b;"},
+		"semicolon": {"scram-sha-256.sasl.jaas.config=ScramLoginModule required"},
+	} {
+		warnings, err := Check(broker(t, append(properties, "sasl.enabled.mechanisms=SCRAM-SHA-256")...))
+		if err != nil || len(warnings) != 1 || !strings.Contains(warnings[0].Text, want) {
+			t.Errorf("%v, %v; want a warning with %q", warnings, err, want)
+		}
+	}
+}
+
+// handshake returns the principal that listener S gives a client, or "" if it
+// rejects the client.
+func handshake(t *testing.T, m *Manager, client *tls.Config) string {
+	socket, err := tls.Listen("tcp", "127.0.0.1:0", m.Listener("S").TLS())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
+	var dialing sync.WaitGroup
+	defer dialing.Wait()
+	dialing.Go(func() {
+		if conn, err := tls.Dial("tcp", socket.Addr().String(), client); err == nil {
+			_, _ = io.ReadAll(conn) // receives the session ticket
+			conn.Close()
+		}
+	})
+	conn, err := socket.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if conn.(*tls.Conn).Handshake() != nil {
+		return ""
+	}
+	principal, _ := m.Listener("S").CertificatePrincipal(conn.(*tls.Conn).ConnectionState())
+	return principal
+}
+
+func TestClientCertificatesFollowTheListenersSettings(t *testing.T) {
+	wide, own := real.PEM(t), real.PEM(t)
+	inline, err := os.ReadFile(own.Authority)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var clients [2]*tls.Config
+	for i, keys := range []string{wide.Client, own.Client} {
+		if clients[i], err = keystore.Files(keys, wide.Authority).Client(); err != nil {
+			t.Fatal(err)
+		}
+		clients[i].ClientSessionCache = tls.NewLRUClientSessionCache(1) // resumption must not outlive trust
+	}
+	m := NewManager(Options{})
+	for _, c := range []struct {
+		setting string
+		want    [2]string
+	}{
+		{"", [2]string{"User:client", ""}},
+		{"listener.name.s.ssl.truststore.certificates=" + string(inline), [2]string{"", "User:client"}},
+		{"principal.builder.class=" + config.LegacyPrincipalBuilder, [2]string{"User:CN=client", ""}},
+	} {
+		err := m.Update(broker(t, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,S:SSL", "ssl.client.auth=required", c.setting,
+			"ssl.principal.mapping.rules=RULE:CN=(.*)/$1/", "ssl.keystore.location="+wide.Server, "ssl.truststore.location="+wide.Authority))
+		if got := [2]string{handshake(t, m, clients[0]), handshake(t, m, clients[1])}; err != nil || got != c.want {
+			t.Errorf("%.50s: %q, %v; want %q", c.setting, got, err, c.want)
+		}
+	}
 }

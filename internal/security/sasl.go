@@ -68,20 +68,29 @@ func (b *builder) sasl(old *saslSettings) *saslSettings {
 			b.warn(name + ": " + err.Error())
 		}
 		if b.interBroker() && name == own {
-			var err error
-			s.login, err = b.client(name).mechanism(name, l)
-			b.ok(err)
+			s.login = b.outgoing(name, l)
 		}
 	}
 	if len(s.names) == 0 {
 		b.fail("sasl.enabled.mechanisms is empty")
 	} else if b.interBroker() && !slices.Contains(s.names, own) {
-		b.fail("sasl.mechanism.inter.broker.protocol=%s is not in sasl.enabled.mechanisms", own)
+		// Package config allows this only on the control plane listener, as Kafka does.
+		b.warn("sasl.mechanism.inter.broker.protocol=" + own + " is not in sasl.enabled.mechanisms, so a controller that uses it cannot connect")
+		if l, ok := b.login(own); ok {
+			s.login = b.outgoing(own, l)
+		}
 	}
 	if old != nil && s.jwks != nil {
 		s.jwks.Inherit(old.jwks)
 	}
 	return s
+}
+
+// outgoing returns the broker's own login.
+func (b *builder) outgoing(mechanism string, l login) sasl.Mechanism {
+	m, err := b.client(mechanism).mechanism(mechanism, l)
+	b.ok(err)
+	return m
 }
 
 // client returns the properties as they apply to a mechanism of the listener.
@@ -96,9 +105,14 @@ func (b *builder) login(mechanism string) (l login, ok bool) {
 	}
 	text, key := b.all.MechanismProperty(b.listener.Name, mechanism, "sasl.jaas.config")
 	l, err := findLogin(text, key, b.all.JVM(), strings.ToLower(b.listener.Name)+".KafkaServer", "KafkaServer")
+	logsIn := b.interBroker() && mechanism == b.all.String("sasl.mechanism.inter.broker.protocol")
+	if err != nil && text != "" && loginModule(mechanism) == scramModule && !logsIn {
+		b.warn(err.Error()) // SCRAM users are in ZooKeeper, so nothing depends on the entry
+		return l, true
+	}
 	for _, e := range l.entries {
 		if !slices.ContainsFunc([]string{plainModule, scramModule, oauthModule, kerberos.LoginModule}, e.Is) {
-			b.fail("%s: the login module %s is not supported: Java classes cannot be loaded", l.source, e.Module)
+			b.fail("%s: the login module %s is not supported: Java classes cannot be loaded", l.source, e)
 			return l, false
 		}
 	}

@@ -3,10 +3,12 @@ package security
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"barnabas/internal/config"
 	"barnabas/internal/keystore"
 )
 
@@ -24,6 +26,10 @@ func (b *builder) tls() *tlsSettings {
 	if t.rules, err = parseCertificateRules(b.own.String("ssl.principal.mapping.rules")); err != nil {
 		b.fail("ssl.principal.mapping.rules: %w", err)
 	}
+	if b.own.String("principal.builder.class") == config.LegacyPrincipalBuilder && b.own.String("ssl.principal.mapping.rules") != "DEFAULT" {
+		b.warn("as in Kafka 2.8, ssl.principal.mapping.rules has no effect with DefaultPrincipalBuilder")
+		t.rules, _ = parseCertificateRules("DEFAULT")
+	}
 	if strings.EqualFold(b.all.JVM().Property("com.sun.net.ssl.checkRevocation"), "true") {
 		b.fail("-Dcom.sun.net.ssl.checkRevocation: certificate revocation checks are not supported")
 	}
@@ -31,10 +37,14 @@ func (b *builder) tls() *tlsSettings {
 		b.fail("ssl.keystore.location is not set; it names a JKS, PKCS12 or PEM file with the private key")
 	}
 	settings := keystore.FromProperties(b.all.Scoped(b.listener.Name, ""))
+	if settings.Trusted.PEM != "" && b.all.SetForListener(b.listener.Name, "ssl.truststore.certificates") &&
+		!b.all.SetForListener(b.listener.Name, "ssl.truststore.location") {
+		settings.Trusted.Location = "" // the broker-wide store may admit more clients
+	}
 	for _, store := range []*keystore.Store{&settings.Keys, &settings.Trusted} {
 		if store.Location != "" && store.PEM != "" {
-			b.warn("inline PEM has no effect, because " + store.Location + " is configured too")
 			store.PEM = ""
+			b.warn("inline PEM has no effect, because " + store.String() + " is configured too")
 		}
 	}
 	loaded, err := settings.WithJVMDefaults(b.all.JVM().Property).Load()
@@ -82,23 +92,36 @@ func (t *tlsSettings) trusts(other *tlsSettings) (err error) {
 }
 
 // checkRenewal rejects stores that would lock out clients or other brokers, as
-// Kafka does (KIP-226, KIP-978).
+// Kafka does (KIP-226, KIP-978). The first release, which had only PEM stores and
+// no authorizer, accepted any renewal; such a setup still does, with a warning,
+// unless an ssl.allow property is explicitly false.
 func (b *builder) checkRenewal(old, next *tlsSettings) {
+	_, dnSet := b.all.Scoped(b.listener.Name, "")("ssl.allow.dn.changes")
+	_, sanSet := b.all.Scoped(b.listener.Name, "")("ssl.allow.san.changes")
+	strict := b.own.String("ssl.keystore.type") != "PEM" || b.all.HasAuthorizer()
+	report := func(reject bool, problem, remedy string) {
+		if reject {
+			b.fail("%s; %s", problem, remedy)
+		} else {
+			b.warn(problem)
+		}
+	}
 	oldSubjects, oldHosts := old.names()
 	subjects, hosts := next.names()
 	if !slices.EqualFunc(oldSubjects, subjects, strings.EqualFold) && !b.own.Bool("ssl.allow.dn.changes") {
-		b.fail("the certificate's distinguished name would change from %q to %q; that needs ssl.allow.dn.changes=true", oldSubjects, subjects)
+		report(strict || dnSet, fmt.Sprintf("the new certificate has the distinguished name %q instead of %q", subjects, oldSubjects),
+			"that needs ssl.allow.dn.changes=true")
 	}
 	dropped := slices.DeleteFunc(oldHosts, func(host string) bool { return slices.Contains(hosts, host) })
 	if len(dropped) > 0 && !b.own.Bool("ssl.allow.san.changes") {
-		b.fail("the new certificate lacks the alternative names %q; that needs ssl.allow.san.changes=true", dropped)
+		report(strict || sanSet, fmt.Sprintf("the new certificate lacks the alternative names %q", dropped), "that needs ssl.allow.san.changes=true")
 	}
 	if b.interBroker() && old.trusts(old) == nil {
 		if err := old.trusts(next); err != nil {
-			b.fail("the current trust store rejects the new certificate; add its CA on all brokers first: %w", err)
+			report(strict, "the current trust store rejects the new certificate: "+err.Error(), "add its CA on all brokers first")
 		}
 		if err := next.trusts(old); err != nil {
-			b.fail("the new trust store rejects the current certificate; replace it on all brokers first: %w", err)
+			report(strict, "the new trust store rejects the current certificate: "+err.Error(), "replace it on all brokers first")
 		}
 	}
 }
