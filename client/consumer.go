@@ -94,7 +94,10 @@ func NewConsumer(ctx context.Context, opts ...ConsumerOption) (*Consumer, error)
 		}
 		c.id = znode.ConsumerID(config.group, host, time.Now().UnixMilli(), rand.Uint32())
 	}
-	zk, err := zookeeper.New(zookeeper.Options{Connect: config.zookeeper, SessionTimeout: config.sessionTimeout, ConnectTimeout: config.connectTimeout})
+	zk, err := zookeeper.New(zookeeper.Options{
+		Connect: config.zookeeper, SessionTimeout: config.sessionTimeout, ConnectTimeout: config.connectTimeout,
+		TLS: config.zookeeperTLS, SASL: config.zookeeperSASL,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrOption, err)
 	}

@@ -2,9 +2,12 @@ package client
 
 import (
 	"context"
+	"crypto/tls"
 	"log/slog"
 	"strings"
 	"time"
+
+	"barnabas/internal/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -58,6 +61,9 @@ type consumerConfig struct {
 	zookeeper string
 	group     string
 	id        string
+
+	zookeeperTLS  func(host string) *tls.Config
+	zookeeperSASL zookeeper.SASL
 
 	strategy       Strategy
 	reset          Reset

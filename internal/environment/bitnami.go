@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"barnabas/internal/security/zkauth"
 )
 
 const jaasFileProperty = "java.security.auth.login.config"
@@ -133,17 +135,26 @@ func (t *translator) applyBitnamiSASL(listeners []string) {
 }
 
 func jaasOption(name, value string) string {
-	return " " + name + `="` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(value) + `"`
+	return " " + name + `="` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`).Replace(value) + `"`
 }
 
 func (t *translator) applyBitnamiZooKeeper() {
 	const source, prefix = "KAFKA_ZOOKEEPER_PROTOCOL", "KAFKA_ZOOKEEPER_TLS_"
 	switch sasl := strings.Contains(t.vars[source], "SASL"); {
+	case sasl && t.anySet("KAFKA_ZOOKEEPER_USER", "KAFKA_ZOOKEEPER_USER_FILE"):
+		user, password := t.secret("KAFKA_ZOOKEEPER_USER"), t.secret("KAFKA_ZOOKEEPER_PASSWORD")
+		if password != "" {
+			entry := "DigestLoginModule required" + jaasOption("username", user) + jaasOption("password", password) + ";"
+			t.result.JVM = t.result.JVM.WithProperty(zkauth.ClientEntryProperty, entry)
+		} else if t.result.JVM.Property(jaasFileProperty) == "" {
+			t.Reject("KAFKA_ZOOKEEPER_USER", "needs KAFKA_ZOOKEEPER_PASSWORD")
+		}
 	case t.result.JVM.Property(jaasFileProperty) != "":
 	case sasl:
-		t.Reject(source, "SASL to ZooKeeper needs a JAAS file with a Client section; mount it as /opt/bitnami/kafka/config/kafka_jaas.conf")
+		t.Reject(source, "SASL to ZooKeeper needs KAFKA_ZOOKEEPER_USER and KAFKA_ZOOKEEPER_PASSWORD, "+
+			"or a JAAS file with a Client section mounted as /opt/bitnami/kafka/config/kafka_jaas.conf")
 	case t.anySet("KAFKA_ZOOKEEPER_USER"):
-		t.Warn("KAFKA_ZOOKEEPER_USER", "has no effect: ZooKeeper credentials come from the Client section of a JAAS file")
+		t.Warn("KAFKA_ZOOKEEPER_USER", "has no effect unless KAFKA_ZOOKEEPER_PROTOCOL is SASL or SASL_SSL")
 	}
 	if !strings.Contains(t.vars[source], "SSL") {
 		return

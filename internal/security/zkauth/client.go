@@ -26,6 +26,10 @@ import (
 // reverseLookupTimeout bounds the search for a server's canonical name.
 const reverseLookupTimeout = time.Second
 
+// ClientEntryProperty is a system property with the JAAS entry to use if there is
+// no Client section. Package environment derives it from a container's variables.
+const ClientEntryProperty = "barnabas.zookeeper.jaas.config"
+
 // ErrNoIdentity reports that a client cannot own znodes.
 var ErrNoIdentity = errors.New("authentication to ZooKeeper is not configured: add a Client section to the JAAS file " +
 	"(-Djava.security.auth.login.config in KAFKA_OPTS), or set zookeeper.ssl.client.enable and zookeeper.ssl.keystore.location")
@@ -120,6 +124,13 @@ func clientEntry(jvm Properties) (*jaas.Entry, error) {
 		return nil, nil
 	}
 	entries, err := section(jvm, "zookeeper.sasl.clientconfig", "Client")
+	if text := jvm.Property(ClientEntryProperty); err == nil && len(entries) == 0 && text != "" {
+		entry, err := jaas.ParseEntry(text)
+		if err != nil {
+			return nil, err
+		}
+		return &entry, nil
+	}
 	if len(entries) == 0 {
 		return nil, err
 	}
@@ -136,7 +147,7 @@ func digestLogin(e jaas.Entry) (zookeeper.SASL, error) {
 	user := e.Options["username"]
 	password, ok := e.Options["password"]
 	if user == "" || !ok {
-		return nil, fmt.Errorf("%s needs the options username and password", e.Module)
+		return nil, fmt.Errorf("%s needs the options username and password", e)
 	}
 	return func(context.Context, string, string) (zookeeper.SASLSession, []byte, error) {
 		return &digestmd5.Client{Username: user, Password: password}, nil, nil

@@ -99,8 +99,24 @@ func (p ServerProperties) Property(name string) string {
 	return cmp.Or(p.File[strings.TrimPrefix(name, "zookeeper.")], p.JVM.Property(name))
 }
 
-// ServerTLS loads the stores of a standalone server.
-func ServerTLS(jvm Properties, keyStore, trustStore string) (*tls.Config, error) {
+// UnsupportedRestrictions are the keys of zookeeper.properties that limit access
+// and that the embedded server cannot enforce.
+var UnsupportedRestrictions = []string{"ssl.crl", "ssl.ocsp", "ssl.authProvider"}
+
+// ServerTLS loads the stores of a standalone server. They default to those that
+// zookeeper.properties names.
+func ServerTLS(jvm ServerProperties, keyStore, trustStore string) (*tls.Config, error) {
+	for _, key := range UnsupportedRestrictions {
+		if value := jvm.File[key]; value != "" && !strings.EqualFold(value, "false") {
+			return nil, fmt.Errorf("%s restricts access and is not supported; remove it or run Apache ZooKeeper", key)
+		}
+	}
+	keyStore = cmp.Or(keyStore, jvm.File["ssl.keyStore.location"])
+	if auth := jvm.File["ssl.clientAuth"]; !strings.EqualFold(auth, "none") {
+		if trustStore = cmp.Or(trustStore, jvm.File["ssl.trustStore.location"]); trustStore == "" && auth != "" {
+			return nil, errors.New("ssl.clientAuth needs ssl.trustStore.location")
+		}
+	}
 	list := func(name string) []string { return strings.Fields(strings.ReplaceAll(jvm.Property(name), ",", " ")) }
 	s := keystore.Files(keyStore, trustStore)
 	s.Keys.Password, s.Trusted.Password = jvm.Property("zookeeper.ssl.keyStore.password"), jvm.Property("zookeeper.ssl.trustStore.password")

@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
 )
 
 // consumeOld is kafka.tools.ConsoleConsumer of 0.8.2: one stream of a group
@@ -54,10 +55,23 @@ func consumeOld(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	if err := oldOffsets(c, props); err != nil {
+	if protocol := props["security.protocol"]; protocol != "" && !strings.EqualFold(protocol, "PLAINTEXT") {
+		fmt.Fprintln(c.Err, "Warning: security.protocol has no effect with --zookeeper, which reads from the PLAINTEXT listener; use --bootstrap-server")
+	}
+	zk, err := cli.ZooKeeperOptionsFrom(props["zookeeper.connect"], props)
+	if err != nil {
 		return err
 	}
-	consumer, err := client.NewConsumer(c.Context, client.ConsumerProperties(props))
+	if err := oldOffsets(c, zk, props); err != nil {
+		return err
+	}
+	options := []client.ConsumerOption{client.ConsumerProperties(props), client.ZooKeeperTLS(zk.TLS)}
+	if zk.SASL != nil {
+		options = append(options, client.ZooKeeperSASL(func(ctx context.Context, host, addr string) (sasl.Session, []byte, error) {
+			return zk.SASL(ctx, host, addr)
+		}))
+	}
+	consumer, err := client.NewConsumer(c.Context, options...)
 	if err != nil {
 		return err
 	}
@@ -71,12 +85,12 @@ func consumeOld(c *cli.Call) error {
 
 // oldOffsets refuses --from-beginning for a group that has offsets, and deletes
 // them if asked to.
-func oldOffsets(c *cli.Call, props map[string]string) error {
+func oldOffsets(c *cli.Call, o zookeeper.Options, props map[string]string) error {
 	deleting := c.Args.Has("delete-consumer-offsets")
 	if !deleting && !c.Args.Has("from-beginning") {
 		return nil
 	}
-	zk, err := cli.NewZooKeeper(props["zookeeper.connect"])
+	zk, err := zookeeper.New(o)
 	if err != nil {
 		return err
 	}

@@ -35,15 +35,11 @@ var zookeeperSettings = map[string]struct{ flag, unit string }{
 	"ssl.trustStore.location": {"ssl-truststore-location", ""},
 }
 
-// restrictions are the settings that limit access and that the embedded ZooKeeper
-// cannot enforce.
-var restrictions = []string{"ssl.crl", "ssl.ocsp", "ssl.authProvider"}
-
 // zookeeperFlags translates zookeeper.properties, and ZooKeeper's system
 // properties, to flags. ignored names the settings that have no effect.
 func zookeeperFlags(file map[string]string, jvm config.JVMOptions) (flags, ignored []string, err error) {
 	props := map[string]string{"maxClientCnxns": "60", "tickTime": "3000", "4lw.commands.whitelist": "srvr"} // ZooKeeper's defaults
-	for _, key := range slices.Concat(cli.SortedKeys(zookeeperSettings), restrictions) {
+	for _, key := range slices.Concat(cli.SortedKeys(zookeeperSettings), zkauth.UnsupportedRestrictions) {
 		if value := cmp.Or(jvm.Property("zookeeper."+key), jvm.Property(key)); value != "" {
 			props[key] = value
 		}
@@ -97,7 +93,7 @@ func checkZooKeeper(props map[string]string) error {
 			if servers++; strings.Contains(value, ";") {
 				reject("%s: a client address after \";\" is not supported; use clientPort and clientPortAddress", key)
 			}
-		case slices.Contains(restrictions, key) && value != "" && !strings.EqualFold(value, "false"):
+		case slices.Contains(zkauth.UnsupportedRestrictions, key) && value != "" && !strings.EqualFold(value, "false"):
 			reject("%s restricts access and is not supported; remove it or run Apache ZooKeeper", key)
 		case notInteger != nil && (zookeeperSettings[key].unit != "" || strings.HasSuffix(key, "lientPort") || key == "maxClientCnxns"):
 			reject("%s=%s: expected an integer", key, value)

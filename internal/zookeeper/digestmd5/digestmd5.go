@@ -1,6 +1,12 @@
 // Package digestmd5 implements the SASL mechanism DIGEST-MD5 (RFC 2831) as
 // ZooKeeper uses it: authentication only, with a fixed realm and URI. The
 // mechanism is obsolete, but it is ZooKeeper's only one that takes a password.
+//
+// It uses no library because none fits: RFC 6331 retired the mechanism, and the Go
+// packages that still have it, such as beltran/gosasl, implement only the client.
+// The embedded server needs the other side, which computes the same two proofs.
+// Hashing, randomness and comparison are the standard library's, and
+// test/zkcompat runs both sides against Apache ZooKeeper's.
 package digestmd5
 
 import (
