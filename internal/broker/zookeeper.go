@@ -37,7 +37,7 @@ func ZooKeeperOptions(c *config.Broker) (zookeeper.Options, error) {
 // zkOptions describes the connection to the ensemble or the embedded server.
 func (b *Broker) zkOptions(c *config.Broker) (o zookeeper.Options, err error) {
 	if b.keeper != nil {
-		o = zookeeper.Options{Connect: cmp.Or(b.info.Keeper, "embedded:0"), SessionTimeout: sessionTimeout(c)} // Connect is only logged
+		o = zookeeper.Options{Connect: cmp.Or(b.info.Keeper, "embedded:0"), SessionTimeout: sessionTimeout(c), Standalone: true} // Connect is only logged
 		err = zkauth.ConnectEmbedded(c, b.keeper, &o)
 	} else {
 		o, err = ZooKeeperOptions(c)

@@ -76,18 +76,18 @@ func (t *term) done(ev core.Event, err error) {
 }
 
 // readAll sends all reads at once; those that a lost connection left
-// unanswered are sent again on the next one. A sync goes first in the pipeline,
+// unanswered are sent again on the next one. A barrier goes first in the pipeline,
 // because a read may be prompted by a request and not by this session's watch.
 func readAll(ctx context.Context, zk *zookeeper.Client, reads []core.Read) ([]core.ReadResult, error) {
 	results := make([]core.ReadResult, 0, len(reads))
 	err := zk.Retry(ctx, func() error {
 		rest := reads[len(results):]
-		synced := zk.Go(zookeeper.SyncOp("/"))
+		barrier := zk.GoBarrier()
 		calls := make([]*zookeeper.Call, len(rest))
 		for i, r := range rest {
 			calls[i] = zk.Go(readOp(r))
 		}
-		if _, err := synced.Wait(ctx); err != nil {
+		if err := barrier(ctx); err != nil {
 			return err
 		}
 		for _, call := range calls {

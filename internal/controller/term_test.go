@@ -53,7 +53,7 @@ func refuse(nc net.Conn, answer jute.Error) {
 // A broker whose registration can't be read just now is not dead.
 func TestAReadThatIsRefusedIsNotAMissingNode(t *testing.T) {
 	for _, answer := range []jute.Error{jute.ErrNoNode, jute.ErrNoAuth, jute.ErrThrottledOp, jute.ErrSystemError} {
-		c, err := zookeeper.New(zookeeper.Options{Connect: "refuses:1", Dial: func(context.Context, string) (net.Conn, error) {
+		c, err := zookeeper.New(zookeeper.Options{Connect: "refuses:1", Standalone: true, Dial: func(context.Context, string) (net.Conn, error) {
 			ours, theirs := net.Pipe()
 			go refuse(ours, answer)
 			return theirs, nil

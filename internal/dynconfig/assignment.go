@@ -66,6 +66,9 @@ func (w *Watcher) setStraysAside(ctx context.Context, t *kmsg.LeaderAndISRReques
 	if len(strays) == 0 {
 		return nil
 	}
+	if err := w.o.ZooKeeper.Barrier(ctx); err != nil {
+		return err
+	}
 	data, stat, err := NewStore(w.o.ZooKeeper).Get(ctx, znode.TopicPath(t.Topic))
 	if errors.Is(err, jute.ErrNoNode) {
 		return nil

@@ -6,7 +6,8 @@
 // Invariants:
 //
 //  1. A ZooKeeper server may lag its ensemble, so every read that was not
-//     prompted by this session's own watch follows a sync.
+//     prompted by this session's own watch follows a sync, or a barrier if its
+//     result is applied to the broker.
 //  2. A topic whose retention or compaction settings are unknown, unreadable or
 //     invalid has its cleanup suspended. Its other settings still apply.
 //  3. An entity that cannot be read is retried and delays no other entity.

@@ -8,9 +8,9 @@ import (
 	"barnabas/internal/zookeeper"
 )
 
-// Store is ZooKeeper for request handlers. Every read reflects all writes that
-// were committed before it (invariant 1), and every call is retried after a
-// connection loss.
+// Store is ZooKeeper for request handlers. Every call is retried after a connection
+// loss. A read follows a sync and not a barrier, so that clients' reads cause no
+// quorum writes. Use it only for a response or a conditional write (invariant 1).
 type Store struct{ zk *zookeeper.Client }
 
 // NewStore returns a Store on a session.

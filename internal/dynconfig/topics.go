@@ -24,7 +24,7 @@ type topic struct {
 
 // loadTopics reads the overrides of topics whose logs are about to be opened:
 // topic creation sends no notification. The controller may have used another
-// ZooKeeper server, hence the sync (invariant 1).
+// ZooKeeper server, hence the barrier (invariant 1).
 func (w *Watcher) loadTopics(ctx context.Context, names []string) error {
 	if len(names) == 0 {
 		return nil

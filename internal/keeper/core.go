@@ -198,7 +198,7 @@ func (c *core) takeBatch() *batch {
 	b := &batch{txns: c.pending, zxid: c.zxid}
 	c.pending = nil
 	for _, t := range b.txns {
-		b.durable = b.durable || t.zxid != 0 && (!c.saved || !t.failed())
+		b.durable = b.durable || t.zxid != 0 && (!c.saved || !t.failed() && !t.onlyChecks())
 	}
 	if b.durable && c.fresh {
 		b.secret = c.secret

@@ -48,6 +48,12 @@ func (t *txn) failed() bool {
 	return t.err != jute.OK || len(t.steps) > 0 && t.steps[len(t.steps)-1].op == jute.OpError
 }
 
+// onlyChecks reports whether t is a multi that changes nothing, such as a broker's
+// barrier. Like a failed write it needs no fsync, and so no disk space.
+func (t *txn) onlyChecks() bool {
+	return t.op == jute.OpMulti && !slices.ContainsFunc(t.steps, func(s step) bool { return s.op != jute.OpCheck })
+}
+
 // step is one operation of a txn. In a multi that failed, all are OpError.
 type step struct {
 	op     jute.Op

@@ -31,30 +31,36 @@ func (m *Manager) FullyReplicated(tp wire.TopicPartition) bool {
 		return false // spares the read
 	}
 	// A follower is not told when its leader shrinks the ISR.
-	state, err := m.readState(tp)
+	full, err := m.storedISRIsFull(tp, v)
 	if err != nil {
 		if m.ctx.Err() == nil {
 			m.events.Warn("failed to read partition state; retaining tombstones", "partition", tp.String(), "err", err)
 		}
 		return false
 	}
-	// A reassignment starts a new leader epoch, so v.Replicas is current.
-	return state.LeaderEpoch == v.LeaderEpoch && len(without(v.Replicas, state.ISR)) == 0
+	return full
 }
 
-// readState reads a partition's state znode after a sync.
-func (m *Manager) readState(tp wire.TopicPartition) (znode.PartitionState, error) {
+// storedISRIsFull reports whether the state znode has all of v's replicas in the ISR.
+func (m *Manager) storedISRIsFull(tp wire.TopicPartition, v *View) (bool, error) {
 	ctx, cancel := context.WithTimeout(m.ctx, stateReadTimeout)
 	defer cancel()
-	path := znode.StatePath(tp.Topic, tp.Partition)
-	if err := m.cluster.ZooKeeper.Sync(ctx, path); err != nil {
-		return znode.PartitionState{}, err
+	read := func() (bool, error) {
+		data, _, err := m.cluster.ZooKeeper.Get(ctx, znode.StatePath(tp.Topic, tp.Partition))
+		if err != nil {
+			return false, err
+		}
+		state, err := znode.DecodePartitionState(data)
+		// A reassignment starts a new leader epoch, so v.Replicas is current.
+		return err == nil && state.LeaderEpoch == v.LeaderEpoch && len(without(v.Replicas, state.ISR)) == 0, err
 	}
-	data, _, err := m.cluster.ZooKeeper.Get(ctx, path)
-	if err != nil {
-		return znode.PartitionState{}, err
+	if full, err := read(); !full { // a stale no is harmless, and needs no quorum write
+		return false, err
 	}
-	return znode.DecodePartitionState(data)
+	if err := m.cluster.ZooKeeper.Barrier(ctx); err != nil {
+		return false, err
+	}
+	return read()
 }
 
 // AbsentReplicas returns the assigned replicas that are not in the ISR, or nil if the

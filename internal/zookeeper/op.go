@@ -77,8 +77,8 @@ func ChildrenOp(path string, watch bool) Op {
 	return Op{code: jute.OpGetChildren2, path: path, watch: watch}
 }
 
-// SyncOp lets the server catch up with the leader of its ensemble, so that
-// later reads see what was done anywhere before.
+// SyncOp lets a follower catch up with the server that it takes for the leader.
+// See [Client.Barrier] for a guarantee.
 func SyncOp(path string) Op { return Op{code: jute.OpSync, path: path} }
 
 // GetACLOp reads a node's access list. The result has ACL and Stat.

@@ -48,6 +48,8 @@ type Options struct {
 	// Connect is "host:port,host:port/chroot". A chroot that is missing is
 	// made at the first connection.
 	Connect string
+	// Standalone says that the server has no ensemble, so Barrier needs no quorum.
+	Standalone bool
 	// SessionTimeout is asked for; the server may grant another, see
 	// Client.SessionTimeout.
 	SessionTimeout time.Duration

@@ -1,7 +1,6 @@
 package zookeeper
 
 import (
-	"context"
 	"slices"
 
 	"barnabas/internal/jute"
@@ -36,10 +35,4 @@ func (q *eventQueue) signalLocked(e Event) {
 			}
 		}
 	}
-}
-
-// Barrier returns once this session's reads reflect every write that the
-// ensemble committed before the call. It retries after a connection loss.
-func (c *Client) Barrier(ctx context.Context) error {
-	return c.Retry(ctx, func() error { return c.Sync(ctx, "/") })
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/jute"
 	"barnabas/internal/znode"
 	"barnabas/internal/zookeeper"
 	"barnabas/test/raw"
@@ -32,6 +33,8 @@ type cluster struct {
 	owner    *testing.T // outlives the subtests
 	brokers  []*real.BarnabasBroker
 	follower *real.ZooKeeperServer
+	other    *real.ZooKeeperServer // the second follower
+	leader   *real.ZooKeeperServer
 	zk       *zookeeper.Client
 	client   *kgo.Client
 	canaries int
@@ -48,7 +51,7 @@ func startCluster(t *testing.T) *cluster {
 	real.Binary(t)
 	e := real.StartEnsemble(t)
 	leader := e.Leader(t)
-	c := &cluster{owner: t, follower: e.Servers[(leader+lagging)%3]}
+	c := &cluster{owner: t, follower: e.Servers[(leader+lagging)%3], other: e.Servers[(leader+2)%3], leader: e.Servers[leader]}
 	for id := range 3 {
 		c.brokers = append(c.brokers, real.Barnabas(t, id, "zookeeper.connect="+e.Servers[(leader+id)%3].Addr,
 			"zookeeper.session.timeout.ms=40000", "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0"))
@@ -137,10 +140,7 @@ func (c *cluster) write(t *testing.T, e znode.ConfigEntity, members string) {
 
 func (c *cluster) stored(t *testing.T, e znode.ConfigEntity) map[string]string {
 	t.Helper()
-	// A write, because sync on the ensemble's leader does not wait for commits
-	// that a follower has applied first.
-	_, err := c.zk.Set(t.Context(), "/", nil, zookeeper.AnyVersion)
-	must(t, err)
+	must(t, c.zk.Barrier(t.Context()))
 	data, _, err := c.zk.Get(t.Context(), e.Path())
 	must(t, err)
 	props, err := znode.DecodeConfig(data)
@@ -183,6 +183,7 @@ func TestNothingIsDeletedAgainstTheStoredConfig(t *testing.T) {
 	t.Run("changes through a lagging follower", c.laggingChanges)
 	t.Run("topics created past a lagging follower", c.laggingCreation)
 	t.Run("retention raised while ZooKeeper is unreachable", c.unreachable)
+	t.Run("a barrier on the leader needs the quorum", c.barrier)
 }
 
 func (c *cluster) badKeys(t *testing.T) {
@@ -254,4 +255,28 @@ func (c *cluster) unreachable(t *testing.T) {
 	c.produce(t, "raised")
 	c.follower.Signal(syscall.SIGCONT)
 	c.wantKept(t, "raised")
+}
+
+func (c *cluster) barrier(t *testing.T) {
+	for chroot, perms := range map[string]int32{"/readable": jute.PermRead, "/unreadable": jute.PermCreate} {
+		zk, err := zookeeper.New(zookeeper.Options{Connect: c.leader.Addr + chroot})
+		must(t, err)
+		defer zk.Close()
+		must(t, zk.Start(t.Context()))
+		acl := jute.WorldACL()
+		acl[0].Perms = perms
+		_, err = zk.SetACL(t.Context(), "/", acl, zookeeper.AnyVersion)
+		must(t, err)
+
+		c.follower.Signal(syscall.SIGSTOP)
+		c.other.Signal(syscall.SIGSTOP)
+		real.Until(t, 10*time.Second, "a barrier waits for the paused followers", func() bool {
+			ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+			defer cancel()
+			return errors.Is(zk.Barrier(ctx), context.DeadlineExceeded) && zk.Connected()
+		})
+		c.follower.Signal(syscall.SIGCONT)
+		c.other.Signal(syscall.SIGCONT)
+		must(t, zk.Barrier(t.Context()))
+	}
 }

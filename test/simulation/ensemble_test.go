@@ -18,7 +18,8 @@ var zookeeperAddress = zookeeperHost.addr(2181).String()
 
 // ensemble models a ZooKeeper ensemble in which each broker is attached to its
 // own follower. The keeper is the leader. A follower that lags serves reads from
-// an old snapshot and holds back events; writes and sync wait until it catches up.
+// an old snapshot and holds back events; writes wait until it catches up. Some
+// serve sync at once, as a deposed leader does.
 type ensemble struct {
 	w      *world
 	leader *keeper.Server
@@ -35,9 +36,10 @@ type follower struct {
 }
 
 type lag struct {
-	until time.Time
-	tree  *tree
-	zxid  int64
+	until   time.Time
+	tree    *tree
+	zxid    int64
+	deposed bool
 }
 
 func startEnsemble(w *world) *ensemble {
@@ -100,7 +102,7 @@ func (e *ensemble) delay(h host, d time.Duration) {
 	if e.lagging(h) == nil {
 		e.w.history.add("fault", "the ZooKeeper server of broker %d lags for %v", h, brief(d))
 		snapshot, zxid := e.w.tree.snapshot()
-		e.update(h, func(f *follower) { f.lag = &lag{time.Now().Add(d), snapshot, zxid} })
+		e.update(h, func(f *follower) { f.lag = &lag{time.Now().Add(d), snapshot, zxid, e.w.net.rng.chance(0.5)} })
 	}
 }
 
@@ -227,7 +229,8 @@ func (r *relay) forward(request []byte) bool {
 	response := r.roundTrip(request)
 	switch op := jute.Op(binary.BigEndian.Uint32(request[8:])); op {
 	case jute.OpCreate, jute.OpCreate2, jute.OpDelete, jute.OpSetData, jute.OpMulti:
-		if r.e.follower(r.host).loseResponse {
+		// Barriers are frequent, and would leave few of these faults to real writes.
+		if r.e.follower(r.host).loseResponse && (!isBarrier(request) || r.e.w.net.rng.chance(0.05)) {
 			r.e.update(r.host, func(f *follower) { f.loseResponse = false })
 			r.e.w.history.add("fault", "broker %d loses ZooKeeper's response to a %v", r.host, op)
 			return false
@@ -235,6 +238,12 @@ func (r *relay) forward(request []byte) bool {
 	}
 	r.client.Write(response)
 	return response != nil
+}
+
+func isBarrier(request []byte) bool {
+	var multi jute.MultiRequest
+	return jute.Op(binary.BigEndian.Uint32(request[8:])) == jute.OpMulti && jute.Unmarshal(request[12:], &multi) == nil &&
+		len(multi.Ops) == 1 && multi.Ops[0].Op == jute.OpCheck
 }
 
 // serveStale serves reads from the snapshot until the lag ends, starting with
@@ -270,6 +279,11 @@ func (l *lag) read(request []byte, watches *jute.SetWatchesRequest) []byte {
 	switch h.Op {
 	case jute.OpPing:
 		return frame(reply)
+	case jute.OpSync:
+		if !l.deposed {
+			return nil
+		}
+		return frame(reply, &jute.PathRequest{Path: "/"})
 	case jute.OpExists, jute.OpGetData, jute.OpGetChildren, jute.OpGetChildren2:
 		q.Decode(d)
 	default:

@@ -34,8 +34,8 @@ var mutations = []struct {
 		violates: retention + "|" + durability,
 	},
 	{
-		name:     "sync-before-read", // decisions rest on stale ZooKeeper reads
-		file:     "internal/zookeeper/subscribe.go",
+		name:     "barrier-before-read", // decisions rest on stale ZooKeeper reads
+		file:     "internal/zookeeper/barrier.go",
 		after:    "func (c *Client) Barrier(ctx context.Context) error {",
 		insert:   "if REMOVED { return nil }",
 		violates: retention + "|" + durability,
