@@ -2,6 +2,8 @@ package safeguards
 
 import (
 	"fmt"
+	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -13,7 +15,9 @@ import (
 
 func TestCoordinatorTopicsCannotGrow(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1)
+	connect := real.StartKeeperAt(t, "127.0.0.1", real.FreePort(t), func(cmd *exec.Cmd) *exec.Cmd { return cmd }).Addr
+	c := startCluster(t, 1, "zookeeper.connect="+connect)
+	c.zookeeper = connect
 	c.createTopic("t", []int32{1})
 	offsets := kadm.Offsets{}
 	offsets.AddOffset("t", 0, 7, -1)
@@ -31,7 +35,14 @@ func TestCoordinatorTopicsCannotGrow(t *testing.T) {
 		})
 	}
 	c.brokers[1].Stop()
+	const path = "/brokers/topics/__consumer_offsets" // grown while no controller runs
+	stored := regexp.MustCompile(`\{.*\}`).FindString(barnabas(t, "zookeeper-shell", connect, "get", path))
+	barnabas(t, "zookeeper-shell", connect, "set", path, strings.Replace(stored, `"2":[1]`, `"2":[1],"3":[1],"4":[1]`, 1))
 	c.brokers[1].Restart(t)
+	untilLogged(t, c.brokers[1], "reverting")
+	if now := barnabas(t, "zookeeper-shell", connect, "get", path); !strings.Contains(now, stored) {
+		t.Errorf("the assignment is %s, want %s", now, stored)
+	}
 	admin := kadm.NewClient(c.client())
 	for i := range 20 {
 		found, err := admin.FetchOffsets(deadline(t), fmt.Sprint("group-", i))

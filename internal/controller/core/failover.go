@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/jute"
+	"barnabas/internal/wire"
 	"barnabas/internal/znode"
 )
 
@@ -152,14 +153,17 @@ func (m *Machine) loadTopics(names []string, then func(loaded []*topic)) {
 			Read{Kind: ReadChildren, Path: znode.PartitionsPath(name)})
 	}
 	m.read(reads, func(r []ReadResult) {
-		var loaded []*topic
+		var loaded, grown []*topic
 		var states []*partition
 		for i, name := range names {
-			t := m.loadTopic(name, r[2*i], r[2*i+1])
+			t, reverted := m.loadTopic(name, r[2*i], r[2*i+1])
 			if t == nil {
 				continue
 			}
 			loaded = append(loaded, t)
+			if reverted {
+				grown = append(grown, t)
+			}
 			for _, p := range t.ordered() {
 				if p.hasNode {
 					states = append(states, p)
@@ -167,24 +171,28 @@ func (m *Machine) loadTopics(names []string, then func(loaded []*topic)) {
 			}
 		}
 		m.readStates(states, func([]bool) {
-			m.giveIDs(loaded, 0, func() { then(loaded) })
+			m.giveIDs(loaded, 0, func() {
+				m.writeTopics(grown, func(map[*topic]bool) { then(loaded) })
+			})
 		})
 	})
 }
 
-// loadTopic takes one topic from its node; nil if it cannot be read.
-func (m *Machine) loadTopic(name string, node, partitions ReadResult) *topic {
+// loadTopic takes one topic from its node; nil if it cannot be read. If reverted
+// is set, partitions were left out and the node must be written.
+func (m *Machine) loadTopic(name string, node, partitions ReadResult) (t *topic, reverted bool) {
 	if node.Err != jute.OK {
-		return nil // deleted since it was listed
+		return nil, false // deleted since it was listed
 	}
 	n, err := znode.DecodeTopic(node.Data)
 	if err != nil {
 		m.refuseTopic(name, err.Error())
-		return nil
+		return nil, false
 	}
 	delete(m.unreadable, name)
+	reverted = m.dropUnseenGrowth(name, n, node.Stat, partitions)
 	skipped := m.splitPartitions(name, n.Partitions)
-	t := m.addTopic(name, n, node.Stat)
+	t = m.addTopic(name, n, node.Stat)
 	t.skipped, t.watched = skipped, true
 	t.hasParts = partitions.Err == jute.OK
 	for _, child := range partitions.Children {
@@ -192,7 +200,28 @@ func (m *Machine) loadTopic(name string, node, partitions ReadResult) *topic {
 			t.partitions[id].hasNode = true
 		}
 	}
-	return t
+	return t, reverted
+}
+
+// dropUnseenGrowth removes from n the partitions that were added to a coordinator
+// topic while no controller ran. They follow those that have znodes. So do the
+// partitions of an interrupted creation, but there the assignment is the older write.
+func (m *Machine) dropUnseenGrowth(name string, n znode.Topic, stat jute.Stat, partitions ReadResult) bool {
+	reason, count := wire.FixedPartitionsReason(name), len(partitions.Children)
+	if reason == "" || count == 0 || len(n.Partitions) <= count || stat.Mzxid <= partitions.Stat.Pzxid {
+		return false
+	}
+	for _, child := range partitions.Children {
+		if id, err := znode.ParsePartition(child); err != nil || int(id) >= count {
+			return false
+		}
+	}
+	added := sortedKeys(n.Partitions)[count:]
+	for _, id := range added {
+		delete(n.Partitions, id)
+	}
+	m.warn("reverting new partitions in ZooKeeper", "topic", name, "partitions", added, "reason", reason)
+	return true
 }
 
 // refuseTopic says once that a topic node cannot be used.
