@@ -5,6 +5,8 @@ import (
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
 	"barnabas/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 var _ = register(API{
@@ -47,10 +49,17 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 				current = r.Int32()
 			}
 			epoch := r.Int32()
-			r.Tags(flexible)
+			wantsCompaction := false
+			if flexible {
+				r.EachTag(func(tag uint32, _ []byte) { wantsCompaction = wantsCompaction || tag == wire.KinTag })
+			}
+			var log *storage.Log
 			end, code := storage.EpochEnd{Epoch: -1, EndOffset: -1}, wire.TopicAuthorizationFailed
 			if allowed {
-				end, code = endOfEpoch(b, name, t, index, current, epoch)
+				log, code = leaderLog(b, name, t, index, current)
+			}
+			if code == wire.None {
+				end = log.EndOffsetForEpoch(epoch)
 			}
 			w.Int16(q.Stats.count(code))
 			w.Int32(index)
@@ -58,7 +67,14 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 				w.Int32(end.Epoch)
 			}
 			w.Int64(end.EndOffset)
-			w.Tags(flexible)
+			var tags kmsg.Tags
+			if wantsCompaction && code == wire.None {
+				tags.Set(wire.KinTag, log.Compaction().Encode())
+			}
+			if flexible {
+				w.Uvarint(uint32(tags.Len()))
+				w.B = tags.AppendEach(w.B)
+			}
 		}
 		r.Tags(flexible)
 		w.Tags(flexible)
@@ -72,18 +88,13 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 	q.Done()
 }
 
-func endOfEpoch(b *Broker, name []byte, t *replica.Topic, index, current, epoch int32) (storage.EpochEnd, wire.Code) {
-	none := storage.EpochEnd{Epoch: -1, EndOffset: -1}
+func leaderLog(b *Broker, name []byte, t *replica.Topic, index, current int32) (*storage.Log, wire.Code) {
 	var p *replica.Partition
 	if t != nil {
 		p = t.Partition(index)
 	}
 	if p == nil {
-		return none, b.missing(name, index)
+		return nil, b.missing(name, index)
 	}
-	log, code := p.Leading(current)
-	if code != wire.None {
-		return none, code
-	}
-	return log.EndOffsetForEpoch(epoch), wire.None
+	return p.Leading(current)
 }

@@ -72,4 +72,6 @@
 //     Partition.mu, under which that version changes too.
 //  10. A response that brings no progress is followed by a backoff, and is logged if
 //     it lasts.
+//  11. A follower does not append across a tombstone or marker that its leader has
+//     removed while it holds a record that needs it.
 package replica

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"barnabas/internal/peer"
 	"barnabas/internal/storage"
 	"barnabas/internal/wire"
 
@@ -46,13 +47,16 @@ func (f *fetcher) takeTodo() []*followed {
 }
 
 type epochEnd struct {
-	code wire.Code
-	end  storage.EpochEnd
+	code       wire.Code
+	end        storage.EpochEnd
+	compaction wire.Compaction // zero from Kafka
 }
+
+// flexibleEpochVersion is the first version of OffsetForLeaderEpoch with tagged fields.
+const flexibleEpochVersion = 4
 
 func (f *fetcher) epochEnds(ctx context.Context, list []*followed) ([]epochEnd, error) {
 	request := kmsg.NewPtrOffsetForLeaderEpochRequest()
-	request.SetVersion(f.m.cluster.IBP.OffsetsForLeaderEpoch())
 	request.ReplicaID = f.m.o.BrokerID
 	topics := map[string]int{}
 	for _, c := range list {
@@ -66,16 +70,29 @@ func (f *fetcher) epochEnds(ctx context.Context, list []*followed) ([]epochEnd, 
 		}
 		p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 		p.Partition, p.CurrentLeaderEpoch, p.LeaderEpoch = c.p.Index, c.epoch, c.at.epoch
+		p.UnknownTags.Set(wire.KinTag, nil)
 		request.Topics[i].Partitions = append(request.Topics[i].Partitions, p)
 	}
-	answer, err := f.conn.Request(ctx, request)
+	answer, err := f.conn.RequestFor(ctx, func(leader *peer.Versions) (kmsg.Request, error) {
+		request.SetVersion(f.m.cluster.IBP.OffsetsForLeaderEpoch())
+		if leader != nil && leader.Kin() > 0 {
+			request.SetVersion(flexibleEpochVersion)
+		}
+		return request, nil
+	})
 	if err != nil {
 		return nil, err
 	}
 	found := map[wire.TopicPartition]epochEnd{}
 	for _, t := range answer.(*kmsg.OffsetForLeaderEpochResponse).Topics {
 		for _, p := range t.Partitions {
-			found[wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = epochEnd{wire.Code(p.ErrorCode), storage.EpochEnd{Epoch: p.LeaderEpoch, EndOffset: p.EndOffset}}
+			e := epochEnd{code: wire.Code(p.ErrorCode), end: storage.EpochEnd{Epoch: p.LeaderEpoch, EndOffset: p.EndOffset}}
+			p.UnknownTags.Each(func(tag uint32, value []byte) {
+				if tag == wire.KinTag {
+					e.compaction = wire.DecodeCompaction(value)
+				}
+			})
+			found[wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = e
 		}
 	}
 	ends := make([]epochEnd, len(list))

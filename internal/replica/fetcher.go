@@ -40,15 +40,16 @@ type fetcher struct {
 	wake    chan struct{} // of capacity one: pending is not empty
 	onFetch bool          // truncation by diverging epochs in Fetch (IBP 2.7-IV1)
 
-	topics map[string]*followedTopic
-	ids    map[[16]byte]*followedTopic
-	count  int         // partitions
-	noID   int         // topics without an id
-	todo   []*followed // to truncate before they are fetched
-	beyond []*followed // whose offset the leader does not have
-	paused []*followed // rest until their time has come
-	s      fetchSession
-	in     copied
+	topics    map[string]*followedTopic
+	ids       map[[16]byte]*followedTopic
+	count     int         // partitions
+	noID      int         // topics without an id
+	todo      []*followed // to truncate before they are fetched
+	beyond    []*followed // whose offset the leader does not have
+	paused    []*followed // rest until their time has come
+	unchecked []*followed // wait for checkCompaction, which follows each fetch
+	s         fetchSession
+	in        copied
 
 	failures int       // in a row, for the log
 	logged   time.Time // when one was last logged
@@ -86,6 +87,8 @@ type followed struct {
 	level     bool      // had all that was committed at the last answer
 
 	postponed *postponedTruncation
+
+	checked, needs compactionCheck
 }
 
 // postponedTruncation failed, for example for lack of disk space, and must precede
@@ -139,6 +142,7 @@ func (f *fetcher) run(ctx context.Context) {
 			f.failed(err) // the connection makes the pause
 		}
 		f.findRanges(ctx)
+		f.checkCompaction(ctx)
 	}
 }
 
@@ -403,6 +407,11 @@ func (f *fetcher) answered(c *followed, code wire.Code, d *copied) {
 func (f *fetcher) took(c *followed, d *copied) {
 	if d.divergingEpoch >= 0 || d.divergingEndOffset >= 0 {
 		f.diverged(c, storage.EpochEnd{Epoch: d.divergingEpoch, EndOffset: d.divergingEndOffset})
+		return
+	}
+	if c.needs = c.neededCheck(d); c.needs > c.checked {
+		f.s.forget(c) // the records are fetched again afterwards
+		f.unchecked = append(f.unchecked, c)
 		return
 	}
 	at, err := c.p.take(c.epoch, d)

@@ -84,6 +84,7 @@ func (s *fetchers) startLocked(key fetcherKey) *fetcher {
 			Address:  func() (string, bool) { return o.Address(key.leader) },
 			ClientID: o.ClientID, Timeout: c.Duration("replica.socket.timeout.ms"), MaxPause: c.Duration("replica.fetch.backoff.ms"),
 			MaxAnswer: maxAnswer(c), Dialer: o.Dialer,
+			Negotiate: o.IBP.OffsetsForLeaderEpoch() < flexibleEpochVersion, // see epochEnds
 		}),
 		topics:  map[string]*followedTopic{},
 		onFetch: o.IBP >= config.V2_7IV1,

@@ -146,7 +146,7 @@ func (r *cleanerRun) filter(b record.Batch, legacyTombstones bool) (record.Batch
 	horizon, has := b.DeleteHorizon()
 	drop := idle
 	if b.Control() {
-		drop = idle && has && horizon <= r.now && r.mayRemoveTombstones()
+		drop = idle && has && horizon <= r.now && r.mayExpire(b.LastOffset())
 	}
 	kept, all, tombstones, err := r.survivors(b, drop, legacyTombstones)
 	if err != nil {
@@ -197,10 +197,10 @@ func (r *cleanerRun) keep(b record.Batch, x *record.Record, legacyTombstones boo
 		return true
 	}
 	if b.Magic() < 2 {
-		return legacyTombstones || !r.mayRemoveTombstones()
+		return legacyTombstones || !r.mayExpire(x.Offset)
 	}
 	horizon, has := b.DeleteHorizon()
-	return !has || r.now < horizon || !r.mayRemoveTombstones()
+	return !has || r.now < horizon || !r.mayExpire(x.Offset)
 }
 
 // lastOfProducer tells whether the batch must leave its header behind, since it

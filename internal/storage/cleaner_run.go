@@ -32,6 +32,7 @@ type cleanerRun struct {
 	last       map[int64]lastRecord
 	deleteMs   int64
 	tombstones tombstoneVerdict
+	expired    int64 // the offset after the last tombstone or marker removed from this group
 	legacyMs   int64 // tombstones of old formats stay in segments changed after this
 }
 
@@ -91,6 +92,9 @@ func (r *cleanerRun) clean(job cleaning, now int64) error {
 	before, after := int64(0), int64(0)
 	for _, group := range r.groups(end) {
 		made, err := r.copyGroup(group)
+		if err == nil {
+			err = r.publishExpiry()
+		}
 		if err == nil {
 			err = r.install(group, made)
 		}

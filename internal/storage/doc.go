@@ -104,4 +104,6 @@
 //     gap: the boot id is written last, and segments are removed from the end.
 //  20. A power loss leaves a prefix of a replicated log: a segment is synced before
 //     the next one is created.
+//  21. Log.Compaction is durable before the log lacks a tombstone or marker that it
+//     covers, whether the cleaner removes it or a leader's has.
 package storage

@@ -21,6 +21,7 @@ type folder struct {
 	doomed    []string // leftovers to remove
 	swaps     []string // cleaner output that is complete
 	cleaned   int64    // lowest base of a .cleaned file, -1
+	compacted bool     // it has a compactionFile
 }
 
 // load finds the segments and the end of the log, once.
@@ -111,6 +112,11 @@ func (l *Log) loadHeld() error {
 	if segs, end, err = l.applyStart(segs, end); err != nil {
 		return err
 	}
+	if f.compacted {
+		if err := l.loadCompaction(end); err != nil {
+			return err
+		}
+	}
 	l.epochs.truncateFromEnd(end)
 	l.epochs.truncateFromStart(l.start.Load())
 	if lostEpochs && l.found.recovery > l.start.Load() { // else there are no batches, or recovery has passed them all
@@ -161,6 +167,8 @@ func (l *Log) readFolder() (folder, error) {
 		wasCopy = wasCopy || name == CopyFile
 		switch {
 		case e.IsDir():
+		case name == compactionFile:
+			f.compacted = true
 		case name == CopyFile, strings.HasSuffix(name, deletedSuffix), strings.HasSuffix(name, tmpSuffix):
 			f.doomed = append(f.doomed, name)
 		case strings.HasSuffix(name, cleanedSuffix):

@@ -57,6 +57,8 @@ type Log struct {
 	changes atomic.Uint64        // counts truncations, for the cleaner
 	cutTo   atomic.Int64         // the lowest end since a move last looked
 
+	// compaction is the content of compactionFile, or nil; written under maintenance.
+	compaction atomic.Pointer[wire.Compaction]
 	// tombstonesHeldAt is when the cleaner last found that it must retain expired
 	// tombstones, in ms; 0 if it retains none.
 	tombstonesHeldAt atomic.Int64

@@ -129,6 +129,9 @@ func (c *Log) become(l *Log) error {
 	if err := c.inheritProducers(l); err != nil {
 		return err
 	}
+	if err := c.saveCompaction(l.storedCompaction()); err != nil {
+		return err
+	}
 	c.mu.Lock()
 	c.start.Store(l.start.Load())
 	c.startRaised.Store(c.start.Load() > (*c.segments.Load())[0].base)

@@ -1,6 +1,10 @@
 package storage
 
-import "time"
+import (
+	"time"
+
+	"barnabas/internal/wire"
+)
 
 // A replica that misses a tombstone keeps the deleted key forever, and one that
 // misses a transaction marker takes the producer's next marker for it. So the
@@ -15,9 +19,10 @@ const (
 	tombstonesRetained
 )
 
-// mayRemoveTombstones asks once per pass, at the first expired tombstone or marker.
-// The pass covers only records that were committed before it began.
-func (r *cleanerRun) mayRemoveTombstones() bool {
+// mayExpire reports whether to remove the expired tombstone or marker at an offset. It
+// asks at the first one of a pass. The pass covers only records that were committed
+// before it began.
+func (r *cleanerRun) mayExpire(offset int64) bool {
 	if r.tombstones == tombstonesUnchecked {
 		l := r.job.log
 		if ask := r.k.m.o.FullyReplicated; ask == nil || ask(l.tp) {
@@ -30,7 +35,27 @@ func (r *cleanerRun) mayRemoveTombstones() bool {
 			}
 		}
 	}
-	return r.tombstones == tombstonesRemoved
+	if r.tombstones != tombstonesRemoved {
+		return false
+	}
+	r.expired = max(r.expired, offset+1)
+	return true
+}
+
+// publishExpiry precedes the swap of a cleaned segment (invariant 21). It asks again,
+// because a replica that was added during the copy has seen the previous state.
+func (r *cleanerRun) publishExpiry() error {
+	l, expired := r.job.log, r.expired
+	if r.expired = 0; expired == 0 {
+		return nil
+	}
+	if err := l.updateCompaction(func(c *wire.Compaction) { c.Expired = max(c.Expired, expired) }); err != nil {
+		return err
+	}
+	if ask := r.k.m.o.FullyReplicated; ask != nil && !ask(l.tp) {
+		return errMoved
+	}
+	return nil
 }
 
 // releaseTombstones marks a log dirty once its retained tombstones may be removed,

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -17,8 +18,8 @@ import (
 
 // deleteWhileAway deletes a key and aborts a transaction while broker 3 is down, and
 // lets both other replicas compact until the tombstone and the marker have expired.
-func deleteWhileAway(t *testing.T) *cluster {
-	c := startCluster(t, 3)
+func deleteWhileAway(t *testing.T, properties ...string) *cluster {
+	c := startCluster(t, 3, properties...)
 	c.createTopic("state", []int32{2, 1, 3}, "cleanup.policy=compact", "delete.retention.ms=0", "min.cleanable.dirty.ratio=0", "segment.bytes=1024")
 	plain := c.client(kgo.DefaultProduceTopic("state"))
 	txn := c.client(kgo.DefaultProduceTopic("state"), kgo.TransactionalID("x"), kgo.TransactionTimeout(5*time.Minute))
@@ -73,6 +74,33 @@ func TestReturningReplicaGetsExpiredTombstonesAndMarkers(t *testing.T) {
 	c.brokers[2].Stop() // broker 3 catches up from a replica that compacted as a follower
 	c.brokers[3].Restart(t)
 	c.untilISR("state", 1, 2)
+	c.wantDeletedOnBroker3()
+	if strings.Contains(c.brokers[3].Output(), "copying records again") {
+		t.Error("the replica had to copy its log again")
+	}
+}
+
+func TestLeftoverLogThatMissedTombstonesIsCopiedAgain(t *testing.T) {
+	t.Parallel()
+	for _, version := range []string{"3.9", "2.6"} {
+		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			c := deleteWhileAway(t, "inter.broker.protocol.version="+version)
+			c.reassign("state", 2)
+			c.untilTombstoneOnDisk(2, false)
+			c.reassign("state", 1) // a new replica, which never had the tombstone
+			c.untilISR("state", 1, 1)
+			c.reassign("state", 2)
+			c.untilISR("state", 2, 1)
+			c.brokers[2].Stop()
+			c.brokers[2].Restart(t)
+			c.brokers[3].Restart(t)
+			c.wantDeletedOnBroker3()
+		})
+	}
+}
+
+func (c *cluster) wantDeletedOnBroker3() {
 	c.reassign("state", 3)
 	c.untilISR("state", 3, 1)
 	present := map[string]bool{}
@@ -80,7 +108,7 @@ func TestReturningReplicaGetsExpiredTombstonesAndMarkers(t *testing.T) {
 		present[string(r.Key)] = r.Value != nil
 	}
 	if present["deleted-key"] || present["aborted-key"] || !present["committed-key"] {
-		t.Errorf("keys on the returned replica: %v", present)
+		c.t.Errorf("keys on the returned replica: %v", present)
 	}
 }
 

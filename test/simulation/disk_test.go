@@ -71,13 +71,6 @@ func (log entries) below(offset int64) entries {
 	return log[:i]
 }
 
-func (log entries) end() int64 {
-	if len(log) == 0 {
-		return 0
-	}
-	return log[len(log)-1].offset + 1
-}
-
 // covers reports whether the log holds e, or has cleaned up its offset.
 func (log entries) covers(e entry) bool {
 	i, found := log.search(e.offset)
@@ -162,7 +155,6 @@ func (m *machine) damageLocked(damaged *vfs.Mem) {
 		if i := slices.IndexFunc(before, func(e entry) bool { kept, ok := after.at(e.offset); return !ok || kept != e }); i >= 0 {
 			lost = before[i:]
 			m.torn[p.TopicPartition] = lost[0].offset
-			w.ledger.recopy(p.partitionID, before[:i].end())
 			w.history.detail("disk", "%s loses offsets %d-%d of %v", m.name, lost[0].offset, lost[len(lost)-1].offset, p)
 		}
 		for _, id := range p.Replicas {

@@ -61,7 +61,7 @@ func (a audit) damaged(tp wire.TopicPartition) bool { return a.accountLocked(a.t
 // atomic reports whether transactions and tombstones still bind a partition: not
 // once a marker, a tombstone or the coordinator's state may be gone for good.
 func (a audit) atomic(tp wire.TopicPartition) bool {
-	return !a.damaged(tp) && !a.damaged(transactionsPartition) && !a.accountLocked(a.tree.id(tp)).recopied
+	return !a.damaged(tp) && !a.damaged(transactionsPartition)
 }
 
 func (a audit) checkView(v view) {

@@ -63,9 +63,6 @@ type account struct {
 	// After a rollback that cannot be detected, setAside is as good as readable.
 	rolledBack bool
 	setAside   map[placement]bool
-	// recopied: a new or rolled-back replica had to copy a range whose tombstones
-	// and markers may have expired on some replicas (docs/operations/cleanup.md).
-	recopied bool
 }
 
 // damaged reports whether faults may have removed committed entries.
@@ -156,17 +153,6 @@ func (l *ledger) noteSetAside(p partitionID, log entries) {
 }
 
 func (l *ledger) rollBack(p partitionID) { l.update(p, func(a *account) { a.rolledBack = true }) }
-
-// recopy notes that a replica lacks a partition from the given offset on.
-func (l *ledger) recopy(p partitionID, from int64) {
-	l.update(p, func(a *account) {
-		for at := range a.promised {
-			if p.Topic == compactedTopic && at.id > 0 && at.offset >= from-1 { // a marker follows its records
-				a.recopied = a.recopied || time.Since(l.messages[at.id-1].timestamp) >= deleteRetention
-			}
-		}
-	})
-}
 
 func (l *ledger) newCommit(to groupPartition, txn *transaction) *offsetCommit {
 	l.mu.Lock()

@@ -54,6 +54,13 @@ var mutations = []struct {
 		insert:   "if REMOVED { return true }",
 		violates: compaction + "|" + atomicity,
 	},
+	{
+		name:     "missed-tombstones", // a new or rolled-back replica appends across expired tombstones
+		file:     "internal/replica/compaction.go",
+		after:    "func (p *Partition) rewind(log *storage.Log, leader wire.Compaction) error {",
+		insert:   `if REMOVED || removedSafeguard == "tombstone-retention" { return nil }`, // which it would mask
+		violates: compaction + "|" + atomicity + "|" + liveness,
+	},
 }
 
 const mutationSwitch = `package %s

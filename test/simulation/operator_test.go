@@ -20,7 +20,7 @@ const (
 
 	eventsPartitions  = 2
 	replicationFactor = 3
-	deleteRetention   = 8 * time.Second
+	deleteRetention   = time.Second
 )
 
 var userTopics = []string{eventsTopic, compactedTopic, expiringTopic, scratchTopic}

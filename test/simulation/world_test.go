@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"barnabas/internal/jute"
-	"barnabas/internal/wire"
 	"barnabas/internal/znode"
 )
 
@@ -214,9 +213,6 @@ func (w *world) znodeChanged(name string, n *jute.GetDataResponse) {
 		w.history.add("zookeeper", "%s-%s: leader %d, epoch %d, ISR %v, unverified %v", strings.Split(name, "/")[3], path.Base(parent), s.Leader, s.LeaderEpoch, s.ISR, s.Unverified)
 	case len(n.Data) > 0:
 		w.history.add("zookeeper", "%s = %s", name, n.Data)
-		if name == znode.TopicPath(compactedTopic) { // a reassignment
-			w.ledger.recopy(w.tree.id(wire.TopicPartition{Topic: base}), 0)
-		}
 		if parent == znode.ConfigPath(znode.TopicEntity) {
 			overrides, _ := znode.DecodeConfig(n.Data)
 			w.ledger.configure(base, overrides)

@@ -1,0 +1,103 @@
+package storage
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"barnabas/internal/vfs"
+	"barnabas/internal/wire"
+)
+
+// compactionFile holds a log's wire.Compaction, once that is not zero. Cleaned is stored
+// only as inherited from a leader; the log's own is in cleaner-offset-checkpoint.
+const (
+	compactionFile   = ".barnabas_compaction"
+	compactionFormat = "version: 0\nexpired: %d\ncleaned: %d\n"
+)
+
+// Compaction returns what compaction has removed from the log. While a follower
+// catches up, both offsets can be beyond its end.
+func (l *Log) Compaction() wire.Compaction {
+	_ = l.ready() // a log that cannot be loaded serves no records either
+	c := l.storedCompaction()
+	c.Cleaned = max(c.Cleaned, l.cleaned.Load())
+	return c
+}
+
+func (l *Log) storedCompaction() wire.Compaction {
+	if c := l.compaction.Load(); c != nil {
+		return *c
+	}
+	return wire.Compaction{}
+}
+
+// InheritCompaction records that the next records come from a leader whose log is in
+// the given state (invariant 21).
+func (l *Log) InheritCompaction(leader wire.Compaction) error {
+	return l.updateCompaction(func(c *wire.Compaction) {
+		end := l.tail.end.Load()
+		if end < leader.Expired {
+			c.Expired = max(c.Expired, leader.Expired)
+		}
+		if end == l.start.Load() {
+			c.Cleaned = leader.Cleaned
+		} else if end < c.Cleaned {
+			c.Cleaned = min(c.Cleaned, leader.Cleaned)
+		}
+	})
+}
+
+func (l *Log) updateCompaction(change func(*wire.Compaction)) error {
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	if err := l.readyLoaded(); err != nil {
+		return err
+	}
+	c := l.storedCompaction()
+	change(&c)
+	return l.saveCompaction(c)
+}
+
+// saveCompaction makes c durable. The caller holds maintenance.
+func (l *Log) saveCompaction(c wire.Compaction) error {
+	if c == l.storedCompaction() {
+		return nil
+	}
+	d := l.dir()
+	if d.noRoom.Load() {
+		return fmt.Errorf("%w: %s", ErrDiskFull, d.path)
+	}
+	data := fmt.Appendf(nil, compactionFormat, c.Expired, c.Cleaned)
+	if err := vfs.WriteFileAtomic(d.fs, filepath.Join(l.folder(), compactionFile), data, 0o644, true); err != nil {
+		d.fail(err)
+		return err
+	}
+	l.compaction.Store(&c)
+	return nil
+}
+
+func (l *Log) loadCompaction(end int64) error {
+	path := filepath.Join(l.folder(), compactionFile)
+	data, err := vfs.ReadFile(l.dir().fs, path, maxSmallFile)
+	if err != nil {
+		return err
+	}
+	var c wire.Compaction
+	if _, err := fmt.Sscanf(string(data), compactionFormat, &c.Expired, &c.Cleaned); err != nil {
+		l.dir().log.Warn("corrupt compaction state; assuming that any tombstone may have expired", "file", path, "err", err)
+		c = wire.Compaction{Expired: end}
+	}
+	l.compaction.Store(&c)
+	return nil
+}
+
+// FirstOpenTransaction returns the first offset of the earliest transaction that has
+// no marker in the log, or false.
+func (l *Log) FirstOpenTransaction() (int64, bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if open := l.mu.producers.ongoing; len(open) > 0 {
+		return open[0].first, true
+	}
+	return 0, false
+}

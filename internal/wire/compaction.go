@@ -1,0 +1,30 @@
+package wire
+
+import "encoding/binary"
+
+// Compaction is what the cleaner has removed from a log, or from the logs that it was
+// copied from. A follower requests it with an empty KinTag field on a partition of
+// OffsetForLeaderEpoch, and the same field of the response carries it:
+//
+//	expired (int64) | cleaned (int64)
+//
+// Kafka ignores the field. Later releases may append bytes.
+type Compaction struct {
+	// Expired is the offset below which tombstones and transaction markers may be missing.
+	Expired int64
+	// Cleaned is the offset below which no record supersedes one that the log still has.
+	Cleaned int64
+}
+
+// Encode returns the value of the tagged field.
+func (c Compaction) Encode() []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(c.Expired)), uint64(c.Cleaned))
+}
+
+// DecodeCompaction returns the zero value, which claims nothing, if b is too short.
+func DecodeCompaction(b []byte) Compaction {
+	if len(b) < 16 {
+		return Compaction{}
+	}
+	return Compaction{int64(binary.BigEndian.Uint64(b)), int64(binary.BigEndian.Uint64(b[8:]))}
+}
