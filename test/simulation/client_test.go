@@ -131,7 +131,10 @@ func (c *client) fetch(p partitionID, offset int64, isolation int8) *kmsg.FetchR
 	part.Partition, part.FetchOffset, part.PartitionMaxBytes = p.Partition, offset, 1<<20
 	request := kmsg.NewPtrFetchRequest()
 	request.Version, request.ReplicaID, request.IsolationLevel = 13, -1, isolation
-	request.Topics = []kmsg.FetchRequestTopic{{TopicID: p.topicID, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
+	if p.topicID.IsZero() {
+		request.Version = 12
+	}
+	request.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic, TopicID: p.topicID, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
 	r := call[*kmsg.FetchResponse](c, c.leader(p.TopicPartition), request)
 	if r == nil || len(r.Topics) == 0 || r.Topics[0].Partitions[0].ErrorCode != 0 {
 		delete(c.leaders, p.TopicPartition)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"barnabas/internal/wire"
+	"barnabas/internal/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -20,7 +21,7 @@ func consumer(c *client) {
 	positions := map[partitionID]int64{}
 	for c.idle(time.Second) {
 		p := c.w.tree.id(c.anyPartition(userTopics...))
-		if p.topicID.IsZero() {
+		if c.w.tree.node(znode.TopicPath(p.Topic)) == nil {
 			continue
 		}
 		position, ok := positions[p]

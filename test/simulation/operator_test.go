@@ -88,6 +88,9 @@ func (c *client) createTopic(name string) wire.Code {
 }
 
 func recreateTopic(c *client) {
+	if c.w.tree.id(offsetsPartition).topicID.IsZero() {
+		return // the ledger tells topics of one name apart by their ids
+	}
 	if c.w.tree.node(znode.TopicPath(scratchTopic)) != nil {
 		request := &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 2000, TopicNames: []string{scratchTopic}}
 		administer(c, c.w.tree.controller(), "delete topic "+scratchTopic, request, func(r *kmsg.DeleteTopicsResponse) int16 { return r.Topics[0].ErrorCode })

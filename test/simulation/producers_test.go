@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/record"
 	"barnabas/internal/wire"
+	"barnabas/internal/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -113,7 +114,7 @@ func idempotentProducer(topics ...string) func(*client) {
 				s = c.initProducer(nil)
 			}
 			tp := c.anyPartition(topics...)
-			if s != nil && !c.w.tree.id(tp).topicID.IsZero() && c.produce(s, tp, nil) != wire.None {
+			if s != nil && c.w.tree.node(znode.TopicPath(tp.Topic)) != nil && c.produce(s, tp, nil) != wire.None {
 				s = nil
 			}
 		}

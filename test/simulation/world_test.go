@@ -107,7 +107,7 @@ func (w *world) must(err error) {
 
 func (w *world) startBrokers(rng *random) {
 	chosen := map[string]string{
-		"inter.broker.protocol.version": pick(rng, "3.9", "3.9", "3.9", "2.8"),
+		"inter.broker.protocol.version": pick(rng, "3.9", "3.9", "3.9", "3.9", "2.8", "2.7", "2.4"),
 		"replica.lag.time.max.ms":       pick(rng, "4000", "10000"),
 		"auto.leader.rebalance.enable":  pick(rng, "true", "false"),
 		"log.flush.interval.ms":         pick(rng, "1000", "10000", "3600000"),
