@@ -1,10 +1,10 @@
 # Needs Go 1.26 and make; the targets fetch everything else.
-#   make run         build and start a broker on its embedded ZooKeeper; ARGS='...' adds arguments
+#   make run         build and start a broker on its embedded ZooKeeper; ARGS='...' adds arguments, UI= omits the web UI
 #   make install     install under PREFIX (/usr/local), staged in DESTDIR if set
 #   make dist        tarballs, packages and images in dist/; PLATFORMS=linux/amd64 limits them
 #   make test-quick  the tests that need only Go
 #   make test        all tests; installs Kafka, ZooKeeper and the clients that they run
-#   make check       format, vet, staticcheck, lint, cross-compilation
+#   make check       format, vet, staticcheck, lint, cross-compilation; needs npm for the web UI
 #   make bench       benchmarks beside Apache Kafka
 #   make soak        the long random runs
 #   make fuzz        each fuzz target for a minute; FUZZ=10s changes that
@@ -24,8 +24,9 @@ DIST ?= dist
 build:
 	go build -ldflags '-w -X main.version=$(VERSION) -X main.commit=$(COMMIT)' -o bin/barnabas ./cmd/barnabas
 
+UI = --override ui.listen=127.0.0.1:0 --override ui.allow.writes=true
 run: build
-	./bin/barnabas start $(ARGS)
+	./bin/barnabas start $(UI) $(ARGS)
 
 ROOT = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))
 COMPLETIONS := bash:bash-completion/completions/barnabas zsh:zsh/site-functions/_barnabas fish:fish/vendor_completions.d/barnabas.fish
@@ -54,6 +55,7 @@ check: lint cross
 
 lint:
 	go test -count=1 ./internal/lint
+	$(MAKE) -C test/ui/browser check
 
 cross:
 	for p in $(PLATFORMS); do echo "build $$p"; GOOS=$${p%/*} GOARCH=$${p#*/} go build ./... || exit 1; done

@@ -40,7 +40,7 @@ should not be replaced now.`,
 			case !in.FromEnv && len(in.Overrides) == 0:
 				return errors.New("nothing to check: name a server.properties file, or pass --from-env")
 			}
-			report := preflight.Load(in)
+			report := loadReport(in)
 			if cluster {
 				ctx, cancel := context.WithTimeout(cmd.Context(), clusterCheckTimeout)
 				defer cancel()

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -51,7 +52,7 @@ func addInputFlags(cmd *cobra.Command, in *preflight.Input) {
 
 // loadConfig logs the findings on a configuration, and returns all its errors.
 func loadConfig(in preflight.Input, logger *slog.Logger) (*preflight.Report, error) {
-	report := preflight.Load(in)
+	report := loadReport(in)
 	for _, w := range report.Warnings {
 		logger.Warn("configuration warning", "detail", w.String())
 	}
@@ -81,6 +82,9 @@ func start(in preflight.Input, logs logFlags, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	if err := probeUIPort(report.Config); err != nil {
+		return err
+	}
 	tuneRuntime()
 	ctx, cancel := untilSignal()
 	defer cancel()
@@ -92,7 +96,11 @@ func start(in preflight.Input, logs logFlags, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	greet(out, b.Info())
+	uiURL, stopUI, err := startUI(report.Config, b.Info(), logger)
+	if err != nil {
+		return errors.Join(err, b.Stop())
+	}
+	greet(out, b.Info(), uiURL)
 	notifySystemd(logger, "READY=1")
 	var failure error
 	select {
@@ -102,6 +110,7 @@ func start(in preflight.Input, logs logFlags, out io.Writer) error {
 		logger.Error("shutting down after a fatal error", "err", failure)
 	}
 	notifySystemd(logger, "STOPPING=1")
+	stopUI()
 	if err := b.Stop(); err != nil && failure == nil {
 		failure = err
 	}
@@ -110,7 +119,7 @@ func start(in preflight.Input, logs logFlags, out io.Writer) error {
 
 // greet says where the broker listens, what it tells clients, and what to type
 // next.
-func greet(out io.Writer, info broker.Info) {
+func greet(out io.Writer, info broker.Info, uiURL string) {
 	fmt.Fprintf(out, "barnabas: broker %d of cluster %s is ready\n", info.ID, info.ClusterID)
 	for _, l := range info.Listeners {
 		fmt.Fprintf(out, "  listens on        %s\n", l)
@@ -122,6 +131,9 @@ func greet(out io.Writer, info broker.Info) {
 	}
 	if info.Keeper != "" {
 		fmt.Fprintf(out, "  ZooKeeper inside  %s\n", info.Keeper)
+	}
+	if uiURL != "" {
+		fmt.Fprintf(out, "  web UI            %s\n", uiURL)
 	}
 	for _, dir := range info.LogDirs {
 		fmt.Fprintf(out, "  keeps its data in %s\n", dir)

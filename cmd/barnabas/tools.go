@@ -14,6 +14,7 @@ import (
 
 	"barnabas/internal/tool"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/ui"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -31,7 +32,7 @@ func addTools(root *cobra.Command, called []string) {
 	for _, c := range tool.Commands() {
 		root.AddCommand(toolCommand(c, script != nil))
 	}
-	root.AddCommand(installLinksCommand())
+	root.AddCommand(installLinksCommand(), toolCommand(ui.Command(), false))
 	if script == nil {
 		return
 	}

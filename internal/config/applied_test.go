@@ -53,8 +53,10 @@ func brokerTokens(t *testing.T) map[string]bool {
 		switch {
 		case err != nil:
 			return err
-		case entry.IsDir() && slices.Contains([]string{"config", "environment", "preflight", "testdata", "tool", "ui"}, entry.Name()):
+		case entry.IsDir() && slices.Contains([]string{"config", "environment", "preflight", "testdata", "tool"}, entry.Name()):
 			return filepath.SkipDir
+		case filepath.Dir(path) == "../ui" && entry.Name() != "properties.go": // the rest is a client
+			return nil
 		case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
 			return nil
 		}

@@ -6,7 +6,7 @@ import (
 )
 
 var (
-	brokerTable = makeTable(serverDefinitions, metricsDefinitions, clusterDefinitions, logDefinitions,
+	brokerTable = makeTable(serverDefinitions, metricsDefinitions, uiDefinitions, clusterDefinitions, logDefinitions,
 		coordinatorDefinitions, securityDefinitions, unusedDefinitions, kraftDefinitions, legacyDefinitions)
 	topicTable = makeTable(topicDefinitions)
 )

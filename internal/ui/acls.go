@@ -1,0 +1,69 @@
+package ui
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+type aclRow struct {
+	Principal  string `json:"principal"`
+	Type       string `json:"type"`
+	Resource   string `json:"resource"`
+	Pattern    string `json:"pattern"`
+	Operation  string `json:"operation"`
+	Permission string `json:"permission"`
+	Host       string `json:"host"`
+}
+
+func getACLs(r *request) (any, error) {
+	req := kmsg.DescribeACLsRequest{ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
+		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny}
+	resp, err := req.RequestWith(r.ctx, r.kafka)
+	if err != nil {
+		return nil, err
+	}
+	var rows []aclRow
+	for _, on := range resp.Resources {
+		for _, a := range on.ACLs {
+			if r.matches(a.Principal) || r.matches(on.ResourceName) {
+				rows = append(rows, aclRow{a.Principal, on.ResourceType.String(), on.ResourceName, on.ResourcePatternType.String(),
+					a.Operation.String(), a.PermissionType.String(), a.Host})
+			}
+		}
+	}
+	sortRows(r, rows, func(a aclRow, _ string) (int64, string) {
+		return 0, strings.Join([]string{a.Principal, a.Type, a.Resource, a.Pattern, a.Operation, a.Permission, a.Host}, " ")
+	})
+	return paginate(r, rows), cli.ResponseError(resp.ErrorCode, resp.ErrorMessage)
+}
+
+type quotaRow struct {
+	Entity string  `json:"entity"`
+	Key    string  `json:"key"`
+	Value  float64 `json:"value"`
+}
+
+func getQuotas(r *request) (any, error) {
+	quotas, err := r.admin.DescribeClientQuotas(r.ctx, false, nil)
+	var rows []quotaRow
+	for _, q := range quotas {
+		var parts []string
+		for _, e := range q.Entity {
+			parts = append(parts, fmt.Sprintf("%s=%s", e.Type, *cmp.Or(e.Name, new("<default>"))))
+		}
+		slices.Sort(parts)
+		if entity := strings.Join(parts, ", "); r.matches(entity) {
+			for _, v := range q.Values {
+				rows = append(rows, quotaRow{entity, v.Key, v.Value})
+			}
+		}
+	}
+	sortRows(r, rows, func(q quotaRow, _ string) (int64, string) { return 0, q.Entity + " " + q.Key })
+	return paginate(r, rows), err
+}

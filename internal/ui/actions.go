@@ -1,0 +1,139 @@
+package ui
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// target names what an action changes. Confirm repeats the name for a destructive one.
+type target struct{ Name, Confirm string }
+
+func (t target) resource() string { return t.Name }
+
+func (t target) confirmed() error {
+	if t.Confirm != t.Name {
+		return invalid("Type the name %q to confirm.", t.Name)
+	}
+	return nil
+}
+
+// action decodes the body for a write and logs its outcome. Neither the outcome
+// nor the log contains a record or a config value.
+func action[T interface{ resource() string }](do func(*request, T) (outcome string, err error)) handler {
+	return func(r *request) (any, error) {
+		var in T
+		decoder := json.NewDecoder(http.MaxBytesReader(r.out, r.http.Body, maxBodyBytes))
+		decoder.DisallowUnknownFields()
+		if err := decoder.Decode(&in); err != nil {
+			return nil, invalid("Invalid request: %v.", err)
+		}
+		if in.resource() == "" {
+			return nil, invalid("The name is missing.")
+		}
+		outcome, err := do(r, in)
+		r.server.log.Info("web UI write", "action", r.http.URL.Path, "resource", in.resource(), "remote", r.http.RemoteAddr, "succeeded", err == nil)
+		return map[string]string{"message": outcome}, err
+	}
+}
+
+// writableTopic rejects the coordinators' topics, which Kafka would let a client destroy.
+func (r *request) writableTopic(name string) (topicMetadata, error) {
+	t, err := r.topic(name)
+	if err == nil && t.IsInternal {
+		err = invalid("%s is an internal topic, which the UI does not change.", name)
+	}
+	return t, err
+}
+
+type topicCreation struct {
+	target
+	Partitions *int32 // nil is the broker's default
+	Replicas   *int16
+	Configs    map[string]*string
+}
+
+func createTopic(r *request, in topicCreation) (string, error) {
+	resp, err := r.admin.CreateTopic(r.ctx, *cmp.Or(in.Partitions, new(int32(-1))), *cmp.Or(in.Replicas, new(int16(-1))), in.Configs, in.Name)
+	return "Created topic " + in.Name + ".", withMessage(err, resp.ErrMessage)
+}
+
+type topicGrowth struct {
+	target
+	Partitions int32
+}
+
+func growTopic(r *request, in topicGrowth) (string, error) {
+	_, err := r.writableTopic(in.Name)
+	if err := cmp.Or(in.confirmed(), err); err != nil {
+		return "", err
+	}
+	resp, err := r.admin.UpdatePartitions(r.ctx, int(in.Partitions), in.Name)
+	return fmt.Sprintf("%s now has %d partitions.", in.Name, in.Partitions), withMessage(cmp.Or(err, resp[in.Name].Err), resp[in.Name].ErrMessage)
+}
+
+func emptyTopic(r *request, in target) (string, error) {
+	t, err := r.writableTopic(in.Name)
+	if err := cmp.Or(in.confirmed(), err); err != nil {
+		return "", err
+	}
+	var offsets kadm.Offsets
+	for _, p := range t.Partitions {
+		if p.Leader < 0 {
+			return "", invalid("Partition %d is offline. Nothing was deleted.", p.Partition)
+		}
+		offsets.AddOffset(in.Name, p.Partition, latest, -1)
+	}
+	resp, err := r.admin.DeleteRecords(r.ctx, offsets)
+	if err = cmp.Or(err, resp.Error()); err == kerr.PolicyViolation {
+		err = invalid("Records can be deleted only if the topic's cleanup.policy includes delete.")
+	}
+	return "Deleted all records of " + in.Name + ".", err
+}
+
+func deleteTopic(r *request, in target) (string, error) {
+	_, err := r.writableTopic(in.Name)
+	if err := cmp.Or(in.confirmed(), err); err != nil {
+		return "", err
+	}
+	resp, err := r.admin.DeleteTopic(r.ctx, in.Name)
+	return "Deleted topic " + in.Name + ".", withMessage(err, resp.ErrMessage)
+}
+
+type newRecord struct {
+	target
+	Partition  *int32 // nil partitions by key, as Java's producer does
+	Key, Value []byte
+	Headers    []kgo.RecordHeader
+}
+
+func produce(r *request, in newRecord) (string, error) {
+	t, err := r.writableTopic(in.Name)
+	if err != nil {
+		return "", err
+	}
+	record := &kgo.Record{Topic: in.Name, Key: in.Key, Value: in.Value, Headers: in.Headers}
+	// A client of its own: a shared one would remember topics that were since
+	// recreated. Idempotence would need a cluster ACL on older brokers.
+	opts := append(slices.Clone(r.server.kafkaOptions), kgo.DisableIdempotentWrite(), kgo.RecordRetries(1),
+		kgo.ProducerBatchMaxBytes(maxBodyBytes), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	if p := in.Partition; p != nil {
+		if *p < 0 || int(*p) >= len(t.Partitions) {
+			return "", invalid("%s has partitions 0 to %d.", in.Name, len(t.Partitions)-1)
+		}
+		record.Partition, opts = *p, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	}
+	producer, err := kgo.NewClient(opts...)
+	if err != nil {
+		return "", err
+	}
+	defer producer.Close()
+	err = producer.ProduceSync(r.ctx, record).FirstErr()
+	return fmt.Sprintf("Produced to partition %d at offset %d.", record.Partition, record.Offset), err
+}

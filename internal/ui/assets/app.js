@@ -1,0 +1,151 @@
+// The frame around the pages: sign-in, navigation and theme.
+import { forgetToken, get, problemOf, storeToken } from "./api.js";
+import { h, render, withFields } from "./dom.js";
+import { aclsPage } from "./pages/acls.js";
+import { brokerPage } from "./pages/broker.js";
+import { groupPage } from "./pages/group.js";
+import { groupsPage } from "./pages/groups.js";
+import { overviewPage } from "./pages/overview.js";
+import { quotasPage } from "./pages/quotas.js";
+import { topicPage } from "./pages/topic.js";
+import { topicsPage } from "./pages/topics.js";
+import { zookeeperPage } from "./pages/zookeeper.js";
+import { href, route, View } from "./view.js";
+import { badge, button, checkbox, empty, failure, icon, inline, input, link, muted, notice } from "./widgets.js";
+
+const THEME = "barnabas.theme";
+
+/** @type {{ name: Parameters<typeof icon>[0], title: string, pages: Record<string, Page> }[]} */
+const SECTIONS = [
+  { name: "overview", title: "Overview", pages: { "": overviewPage, overview: overviewPage, broker: brokerPage } },
+  { name: "topics", title: "Topics", pages: { topics: topicsPage, topic: topicPage } },
+  { name: "groups", title: "Groups", pages: { groups: groupsPage, group: groupPage } },
+  { name: "zookeeper", title: "ZooKeeper", pages: { zookeeper: zookeeperPage } },
+  { name: "acls", title: "ACLs", pages: { acls: aclsPage } },
+  { name: "quotas", title: "Quotas", pages: { quotas: quotasPage } },
+];
+
+const root = document.querySelector("#app") ?? document.body;
+const brand = h("a.brand", { href: href("overview") }, h("img", { src: "icon.svg", alt: "" }), "Barnabas");
+
+/** @type {Endpoints["session"] | undefined} */
+let session;
+/** @type {{ key: string, view: View, draw: () => Content } | undefined} */
+let visit;
+
+/** @type {Page} */
+const missingPage = () => () => empty("There is no such page.", link("Go to the overview", "overview"));
+
+const focusContent = () => document.querySelector("main")?.focus({ preventScroll: true });
+
+const toggleTheme = () => {
+  const { dataset } = document.documentElement;
+  const system = matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light";
+  const next = (dataset.theme || system) === "dark" ? "light" : "dark";
+  dataset.theme = next === system ? "" : next;
+  localStorage.setItem(THEME, dataset.theme);
+};
+
+const signOut = () => {
+  forgetToken();
+  location.reload();
+};
+
+/** @type {(session: Endpoints["session"], current?: string) => Tag} */
+const sidebar = ({ bootstrap, writes, token }, current) =>
+  h(
+    "aside",
+    {},
+    brand,
+    h(
+      "nav",
+      { "aria-label": "Main" },
+      SECTIONS.map(({ name, title }) =>
+        h("a", { href: href(name), "aria-current": name === current && "page" }, icon(name), title),
+      ),
+    ),
+    h(
+      "div.session",
+      {},
+      h("code.extra", { title: "Bootstrap servers" }, bootstrap),
+      inline(
+        writes
+          ? badge("info", "Writes enabled")
+          : h("span.badge.plain", { title: "Enable writes with --allow-writes or ui.allow.writes" }, "Read-only"),
+        h("button.quiet", { onclick: toggleTheme, "aria-label": "Switch theme", title: "Switch theme" }, icon("theme")),
+        token && button("Sign out", signOut, "quiet"),
+      ),
+    ),
+  );
+
+const redraw = () => {
+  if (!session) return;
+  const { page, params } = route();
+  const section = SECTIONS.find(({ pages }) => Object.hasOwn(pages, page));
+  const key = href(page, { name: params.name, kind: params.kind });
+  const previous = visit;
+  if (visit?.key !== key) {
+    const view = new View(session.writes, redraw);
+    visit = { key, view, draw: (section?.pages[page] ?? missingPage)(view) };
+    document.title = [params.name, section?.title, "Barnabas"].filter(Boolean).join(" · ");
+  }
+  render(root, [
+    button("Skip to content", focusContent, "skip"),
+    sidebar(session, section?.name),
+    h("main.stack", { key, tabindex: -1 }, visit.draw()),
+  ]);
+  visit.view.sweep();
+  if (previous && previous !== visit) {
+    previous.view.sweep();
+    document.querySelector("dialog")?.close();
+    scrollTo(0, 0);
+    focusContent();
+  }
+};
+
+/** @param {Problem} [rejection] */
+const signInForm = (rejection) => {
+  const onsubmit = withFields((field) => {
+    storeToken(field("token").trim(), Boolean(field("remember")));
+    void start(true);
+  });
+  return h(
+    "form.card.stack.sign-in",
+    { onsubmit },
+    brand,
+    muted("The token is in the file that barnabas ui printed at startup, or that ui.token.file names."),
+    input("Access token", {
+      name: "token",
+      type: "password",
+      required: true,
+      autofocus: true,
+      pattern: "[ -~]+",
+      autocomplete: "current-password",
+    }),
+    checkbox("Remember in this browser", { name: "remember" }),
+    rejection && notice("bad", rejection.message),
+    h("button.primary", {}, "Sign in"),
+  );
+};
+
+const start = async (signingIn = false) => {
+  try {
+    session = await get("session");
+  } catch (error) {
+    const problem = problemOf(error);
+    render(root, problem.status === 401 ? signInForm(signingIn ? problem : undefined) : failure(problem));
+  }
+  redraw();
+};
+
+addEventListener("hashchange", redraw);
+addEventListener("unauthorized", () => (session ? signOut() : forgetToken()));
+addEventListener("keydown", (event) => {
+  const search = document.querySelector("input[type=search]");
+  if (event.key === "/" && search instanceof HTMLElement && !document.activeElement?.closest("input, dialog")) {
+    event.preventDefault();
+    search.focus();
+  }
+});
+document.documentElement.dataset.theme = localStorage.getItem(THEME) ?? "";
+await start();

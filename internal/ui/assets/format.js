@@ -1,0 +1,41 @@
+// Formats numbers and times. Unknown numbers are negative or absent.
+
+const whole = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
+
+/** @type {(n: number | null | undefined) => string} */
+export const count = (n) => (typeof n === "number" && n >= 0 ? whole.format(n) : "–");
+
+/** @type {(n: number, noun: string) => string} */
+export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? "" : "s"}`;
+
+/** @type {(n: number | undefined) => string} */
+export const bytes = (n = -1) => {
+  if (n < 0) return "–";
+  const power = Math.min(5, Math.floor(Math.log2(Math.max(n, 1)) / 10));
+  return `${Number((n / 1024 ** power).toFixed(power > 0 ? 1 : 0))} ${["B", "KiB", "MiB", "GiB", "TiB", "PiB"][power]}`;
+};
+
+/** @type {(ms: number) => string} */
+export const duration = (ms) => {
+  const [unit, size] = Object.entries({ d: 864e5, h: 36e5, min: 6e4 }).find(([, length]) => ms >= length) ?? [
+    "s",
+    1000,
+  ];
+  return `${Number((ms / size).toFixed(1))} ${unit}`;
+};
+
+/**
+ * Local time as "2024-01-31 09:30:00.000". A producer can set a timestamp that is no date.
+ * @type {(ms: number) => string}
+ */
+export const time = (ms) => {
+  if (ms <= 0) return "–";
+  const local = new Date(ms - new Date(ms).getTimezoneOffset() * 6e4);
+  return Number.isNaN(local.getTime()) ? String(ms) : local.toISOString().slice(0, -1).replace("T", " ");
+};
+
+/**
+ * Turns DESCRIBE_CONFIGS into "Describe configs".
+ * @type {(name: string) => string}
+ */
+export const words = (name) => name.charAt(0) + name.slice(1).toLowerCase().replaceAll("_", " ");

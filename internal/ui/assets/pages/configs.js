@@ -1,0 +1,87 @@
+// The configuration of a topic or a broker.
+import { post } from "../api.js";
+import { openDialog } from "../dialog.js";
+import { h } from "../dom.js";
+import { bytes, duration, words } from "../format.js";
+import { pagedTable, paginate } from "../table.js";
+import { badge, card, checkbox, code, inline, input, loaded, muted, notice, searchBox, toolbar } from "../widgets.js";
+
+/** @type {Record<string, string>} */
+const SOURCES = {
+  DYNAMIC_TOPIC_CONFIG: "Topic override",
+  DYNAMIC_BROKER_CONFIG: "Broker override",
+  DYNAMIC_DEFAULT_BROKER_CONFIG: "Cluster default",
+  STATIC_BROKER_CONFIG: "Static broker config",
+};
+
+/** @type {(name: string, value: string | null) => Content} */
+const inUnits = (name, value) => {
+  const n = Number(value);
+  if (!Number.isSafeInteger(n) || n < 1000) return false;
+  return name.endsWith(".ms") ? muted(duration(n)) : name.endsWith(".bytes") && muted(bytes(n));
+};
+
+/** @type {(view: View, kind: string, config: Config) => void} */
+const edit = (view, kind, config) => {
+  const name = view.param("name");
+  openDialog(view, {
+    title: `Edit ${config.name}`,
+    action: "Save",
+    confirm: config.destructive ? name : undefined,
+    body: (field) => [
+      config.documentation && muted(config.documentation.replaceAll(/<\/?[a-z][^>]*>/g, "")), // Kafka's contains HTML tags
+      input("Value", {
+        name: "value",
+        value: config.value,
+        type: config.sensitive ? "password" : "text",
+        required: config.sensitive,
+        disabled: Boolean(field("remove")),
+      }),
+      inUnits(config.name, field("value")),
+      config.source === `DYNAMIC_${kind.toUpperCase()}_CONFIG` && checkbox("Remove the override", { name: "remove" }),
+      config.destructive && notice("warn", "Changing this setting can delete records."),
+    ],
+    submit: (field) =>
+      post("alter-config", {
+        kind,
+        name,
+        key: config.name,
+        value: field("remove") ? null : field("value"),
+        confirm: field("confirm"),
+      }),
+  });
+};
+
+/** @type {(view: View, kind: "topic" | "broker") => Tag} */
+export const configs = (view, kind) =>
+  card(
+    "",
+    toolbar(searchBox(view, "Search configs")),
+    loaded(view.use("configs", { kind, name: view.param("name") }), (all) => {
+      const matching = all.filter((c) => c.name.includes(view.param("q").trim().toLowerCase()));
+      return pagedTable(view, paginate(view, matching), { noun: "config" }, [
+        { title: "Name", style: "name", cell: (c) => h("code", { title: c.documentation ?? undefined }, c.name) },
+        {
+          title: "Value",
+          style: "name",
+          cell: (c) =>
+            c.sensitive ? muted("hidden") : inline(code(c.value ?? muted("null")), inUnits(c.name, c.value)),
+        },
+        {
+          title: "Source",
+          cell: ({ source }) =>
+            source === "DEFAULT_CONFIG"
+              ? muted("Default")
+              : badge(source.startsWith("DYNAMIC") ? "info" : "plain", SOURCES[source] ?? words(source)),
+        },
+        {
+          title: "",
+          style: "number",
+          cell: (c) =>
+            view.writes &&
+            !c.readOnly &&
+            h("button.quiet", { "aria-label": `Edit ${c.name}`, onclick: () => edit(view, kind, c) }, "Edit"),
+        },
+      ]);
+    }),
+  );

@@ -1,0 +1,144 @@
+// One consumer group: lag, members and the offset reset.
+import { get, post } from "../api.js";
+import { Chart } from "../chart.js";
+import { openDialog } from "../dialog.js";
+import { h } from "../dom.js";
+import { count } from "../format.js";
+import { pagedTable, paginate, table } from "../table.js";
+import { bar, button, card, code, empty, heading, input, link, loaded, muted, select, stats } from "../widgets.js";
+import { stateBadge } from "./groups.js";
+
+const TARGETS = {
+  "to-earliest": "Earliest",
+  "to-latest": "Latest",
+  "to-datetime": "A time",
+  "to-offset": "An offset",
+  "shift-by": "Shift by",
+};
+
+/** @typedef {{ kind: string, name: string }} GroupID */
+
+/** @type {(change: { current: number, offset: number }) => string} */
+const effect = ({ current, offset }) => {
+  if (current < 0) return "First offset";
+  return offset === current ? "None" : `${offset < current ? "Rereads" : "Skips"} ${count(Math.abs(offset - current))}`;
+};
+
+/** @type {(id: GroupID, changes: Endpoints["reset-plan"]) => import("../dialog.js").Form} */
+const previewForm = (id, changes) => ({
+  title: "Preview of the reset",
+  action: "Reset offsets",
+  confirm: id.name,
+  body: () =>
+    table(changes, [
+      { title: "Partition", style: "name", cell: (c) => `${c.topic}-${c.partition}` },
+      { title: "Current", style: "number", cell: (c) => count(c.current) },
+      { title: "New", style: "number", cell: (c) => count(c.offset) },
+      { title: "Effect", cell: effect },
+    ]),
+  submit: (field) => post("reset-offsets", { ...id, changes, confirm: field("confirm") }),
+});
+
+/** @type {(id: GroupID, offsets: GroupOffset[]) => import("../dialog.js").Form} */
+const resetForm = (id, offsets) => ({
+  title: `Reset offsets of ${id.name}`,
+  action: "Preview",
+  body: (field) => [
+    select("Topic", { name: "topic" }, [["", "All topics"], ...new Map(offsets.map(({ topic }) => [topic, topic]))]),
+    field("topic") &&
+      input("Partitions", { name: "partitions", placeholder: "All, or a list such as 0,2", pattern: "\\d+(,\\d+)*" }),
+    select("Reset to", { name: "to" }, Object.entries(TARGETS)),
+    field("to") === "to-datetime" &&
+      input("Local time", { name: "time", type: "datetime-local", step: 1, required: true }),
+    field("to") === "to-offset" && input("Offset", { name: "value", type: "number", min: 0, required: true }),
+    field("to") === "shift-by" &&
+      input("Records (negative to go back)", { name: "value", type: "number", required: true }),
+  ],
+  submit: async (field) => {
+    const topic = [field("topic"), field("partitions")].filter(Boolean).join(":");
+    const value = field("time") ? new Date(field("time")).toISOString() : field("value");
+    return previewForm(id, await get("reset-plan", { ...id, topic, to: field("to"), value }));
+  },
+});
+
+/** @type {(view: View, offsets: GroupOffset[]) => Tag} */
+const offsetTable = (view, offsets) => {
+  const highest = offsets.reduce((max, p) => Math.max(max, p.lag ?? 0), 0);
+  return pagedTable(
+    view,
+    paginate(view, offsets),
+    { noun: "partition", hint: "The group has no assignment and no committed offset yet." },
+    [
+      { title: "Topic", style: "name", cell: (p) => link(p.topic, "topic", { name: p.topic }) },
+      { title: "Partition", cell: (p) => p.partition },
+      {
+        title: "Consumer",
+        style: "name extra",
+        cell: (p) => h("span", { title: p.consumerId }, p.clientId ?? p.consumerId ?? "–"),
+      },
+      {
+        title: "Committed",
+        style: "number extra",
+        cell: ({ topic, partition, currentOffset: at }) =>
+          at === null ? "–" : link(count(at), "topic", { name: topic, partition, from: "offset", at }),
+      },
+      { title: "End offset", style: "number extra", cell: (p) => count(p.logEndOffset) },
+      { title: "Lag", style: "number", cell: (p) => count(p.lag) },
+      { title: "", style: "extra", cell: (p) => bar(p.lag ?? 0, highest, "Relative lag") },
+    ],
+  );
+};
+
+/** @type {(members: Member[]) => Tag} */
+const memberTable = (members) =>
+  table(
+    members.toSorted((a, b) => a.consumerId.localeCompare(b.consumerId)),
+    [
+      {
+        title: "Member",
+        style: "name",
+        cell: (m) => [code(m.consumerId), m.groupInstanceId && muted(` instance ${m.groupInstanceId}`)],
+      },
+      { title: "Client", style: "name extra", cell: (m) => m.clientId || "–" },
+      { title: "Host", style: "extra", cell: (m) => m.host.replace(/^\//, "") || "–" },
+      {
+        title: "Assignment",
+        style: "name",
+        cell: (m) =>
+          Object.entries(m.assignment).map(([topic, ids]) => h("div", {}, topic, " ", muted(ids?.join(", ")))),
+      },
+    ],
+  );
+
+/** @type {Page} */
+export const groupPage = (view) => {
+  const id = { kind: view.param("kind") || "kafka", name: view.param("name") };
+  const lag = new Chart("Total lag", count);
+  return () => {
+    const resource = view.use("group", id, { onData: (group) => lag.add(group.totalLag) });
+    const offsets = resource.data?.offsets ?? [];
+    return [
+      heading(
+        id.name,
+        link("Consumer groups", "groups"),
+        view.writes && offsets.length > 0 && button("Reset offsets", () => openDialog(view, resetForm(id, offsets))),
+      ),
+      loaded(resource, ({ state, members, assignmentStrategy, coordinator }) => [
+        stats({
+          State: stateBadge(state),
+          Members: count(members.length),
+          Assignor: code(assignmentStrategy || "–"),
+          Coordinator: code(coordinator),
+        }),
+        lag.draw(),
+        card("Offsets", offsetTable(view, offsets)),
+        card(
+          "Members",
+          members.length > 0
+            ? memberTable(members)
+            : empty("No active members", "A consumer that starts with this group id resumes at the committed offsets."),
+        ),
+      ]),
+    ];
+  };
+};

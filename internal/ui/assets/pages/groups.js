@@ -1,0 +1,53 @@
+// The list of consumer groups, of the cluster or of one topic.
+import { count } from "../format.js";
+import { listParams, pagedTable } from "../table.js";
+import { badge, bar, card, heading, inline, link, loaded, muted, searchBox, toolbar } from "../widgets.js";
+
+const TOPICS_SHOWN = 3;
+const TEXT = {
+  noun: "group",
+  hint: 'Start a consumer, such as "barnabas console-consumer --group NAME". Groups that the UI\'s principal may not describe are not listed.',
+};
+
+/** @type {Record<string, Tone>} */
+const TONES = { Stable: "good", Active: "good", Empty: "plain", Dead: "plain" };
+
+/** @type {(state: string) => Tag} */
+export const stateBadge = (state) => badge(TONES[state] ?? "warn", state);
+
+/** @type {(view: View, topic?: string) => Tag} */
+export const groupList = (view, topic) =>
+  card(
+    "",
+    toolbar(searchBox(view, "Search groups")),
+    loaded(view.use("groups", { ...listParams(view), topic }), (listing) => {
+      const highest = Math.max(...listing.rows.map((g) => g.lag));
+      return pagedTable(view, listing, TEXT, [
+        {
+          title: "Group",
+          sort: "name",
+          style: "name",
+          cell: ({ name, kind }) =>
+            inline(
+              link(name || "(empty id)", "group", { kind, name }),
+              kind === "zookeeper" && badge("plain", "ZooKeeper"),
+            ),
+        },
+        { title: "State", cell: (g) => stateBadge(g.state) },
+        {
+          title: "Topics",
+          style: "name extra",
+          cell: ({ topics }) => [
+            topics.slice(0, TOPICS_SHOWN).join(", "),
+            topics.length > TOPICS_SHOWN && muted(` and ${topics.length - TOPICS_SHOWN} more`),
+          ],
+        },
+        { title: "Members", sort: "members", style: "number extra", cell: (g) => count(g.members) },
+        { title: "Lag", sort: "lag", style: "number", cell: (g) => count(g.lag) },
+        { title: "", style: "extra", cell: (g) => bar(g.lag, highest, "Relative lag") },
+      ]);
+    }),
+  );
+
+/** @type {Page} */
+export const groupsPage = (view) => () => [heading("Consumer groups", "Cluster"), groupList(view)];

@@ -1,0 +1,163 @@
+// Cluster health, throughput and brokers.
+import { Chart } from "../chart.js";
+import { h } from "../dom.js";
+import { bytes, count, plural } from "../format.js";
+import { table } from "../table.js";
+import {
+  badge,
+  bar,
+  bullets,
+  card,
+  code,
+  heading,
+  healthBadges,
+  inline,
+  link,
+  loaded,
+  muted,
+  notice,
+  stats,
+} from "../widgets.js";
+
+const REASONS_SHOWN = 2;
+const BUSIEST_SHOWN = 5;
+
+/** @param {Endpoints["overview"]} cluster */
+const verdict = ({ brokers, controller, offline, underReplicated, stuckTotal }) => {
+  const faults = [
+    controller < 0 && "There is no controller.",
+    ...brokers.map((b) => b.state !== "Up" && `Broker ${b.id} is ${b.state.toLowerCase()}.`),
+    ...brokers.map((b) => b.offlineDirs > 0 && `Broker ${b.id} has an offline log directory.`),
+    offline > 0 && `${plural(offline, "partition")} offline.`,
+    underReplicated > 0 && `${plural(underReplicated, "partition")} under-replicated.`,
+  ]
+    .filter(Boolean)
+    .join(" ");
+  if (offline > 0) return notice("bad", "Some partitions are unavailable", faults);
+  if (faults) return notice("warn", "The cluster is degraded", faults);
+  if (stuckTotal > 0)
+    return notice("info", "Changes are in progress", `${plural(stuckTotal, "topic")} being reassigned or deleted.`);
+  return notice(
+    "good",
+    "The cluster is healthy",
+    "All brokers respond, every partition has a leader, and all replicas are in sync.",
+  );
+};
+
+/** @param {Endpoints["overview"]} cluster */
+const stuckTopics = ({ stuck, stuckTotal }) =>
+  card(
+    "Needs attention",
+    stuck.map((t) =>
+      h(
+        "div.stuck",
+        {},
+        inline(
+          link(t.name, "topic", { name: t.name, tab: "partitions" }),
+          t.deleting ? badge("info", "Deleting") : healthBadges(t),
+        ),
+        h(
+          "div",
+          {},
+          bullets(t.reasons.slice(0, REASONS_SHOWN)),
+          t.reasons.length > REASONS_SHOWN && muted(`and ${count(t.reasons.length - REASONS_SHOWN)} more`),
+        ),
+      ),
+    ),
+    stuckTotal > stuck.length &&
+      h("footer", {}, link(`All ${plural(stuckTotal, "affected topic")}`, "topics", { sort: "-status", internal: 1 })),
+  );
+
+/** @type {(cluster: Endpoints["overview"], sizes?: Record<number, number>) => Tag} */
+const brokerTable = ({ brokers, controller }, sizes) =>
+  table(brokers, [
+    {
+      title: "Broker",
+      cell: (b) =>
+        inline(link(`Broker ${b.id}`, "broker", { name: b.id }), b.id === controller && badge("info", "Controller")),
+    },
+    { title: "Status", cell: (b) => badge(b.state === "Up" ? "good" : "bad", b.state) },
+    { title: "Software", cell: (b) => b.software || "–" },
+    { title: "Address", style: "extra", cell: (b) => code(b.address || "–") },
+    { title: "Rack", style: "extra", cell: (b) => b.rack ?? "–" },
+    { title: "Leaders", style: "number extra", cell: (b) => count(b.leaders) },
+    { title: "Replicas", style: "number extra", cell: (b) => count(b.replicas) },
+    { title: "Size", style: "number extra", cell: (b) => bytes(sizes?.[b.id]) },
+  ]);
+
+/**
+ * Per-second growth of each topic, busiest first; -1 where a sample is missing.
+ * @type {(before: Endpoints["totals"], now: Endpoints["totals"]) => { name: string, records: number, size: number }[]}
+ */
+const ratesBetween = (before, now) =>
+  Object.entries(now.topics)
+    .map(([name, totals]) => {
+      const [records = -1, size = -1] = totals.map((total, i) => {
+        const earlier = before.topics[name]?.[i] ?? -1;
+        return earlier < 0 || total < 0
+          ? -1
+          : (Math.max(0, total - earlier) * 1000) / Math.max(1, now.time - before.time);
+      });
+      return { name, records, size };
+    })
+    .toSorted((a, b) => b.records - a.records);
+
+/** @type {(rates: number[]) => number} */
+const sumKnown = (rates) =>
+  rates.length > 0 && rates.every((n) => n < 0) ? -1 : rates.reduce((sum, n) => sum + Math.max(n, 0), 0);
+
+/** @type {Page} */
+export const overviewPage = (view) => {
+  const records = new Chart("Records in per second", count);
+  const growth = new Chart("Bytes in per second", bytes, 4);
+  /** @type {Endpoints["totals"] | undefined} */
+  let totals;
+  /** @type {ReturnType<typeof ratesBetween>} */
+  let busiest = [];
+
+  /** @param {Endpoints["totals"]} now */
+  const onData = (now) => {
+    if (totals) {
+      const rates = ratesBetween(totals, now);
+      records.add(sumKnown(rates.map((t) => t.records)));
+      growth.add(sumKnown(rates.map((t) => t.size)));
+      busiest = rates.slice(0, BUSIEST_SHOWN).filter((t) => t.records > 0);
+    }
+    totals = now;
+  };
+
+  return () => {
+    const overview = view.use("overview");
+    if (overview.data) view.use("totals", {}, { onData }); // slower, so health goes first
+    return [
+      heading("Overview", ["Cluster ", code(overview.data?.clusterId)]),
+      loaded(overview, (cluster) => [
+        verdict(cluster),
+        cluster.stuckTotal > 0 && stuckTopics(cluster),
+        stats({
+          "Brokers up": `${cluster.brokers.filter((b) => b.state === "Up").length} of ${cluster.brokers.length}`,
+          Topics: count(cluster.topics),
+          Partitions: count(cluster.partitions),
+          "Under-replicated": count(cluster.underReplicated),
+          Offline: count(cluster.offline),
+        }),
+        h("div.columns", {}, records.draw(), growth.draw()),
+        card("Brokers", brokerTable(cluster, totals?.brokers)),
+        busiest.length > 0 &&
+          card(
+            "Busiest topics",
+            table(busiest, [
+              { title: "Topic", style: "name", cell: ({ name }) => link(name, "topic", { name }) },
+              {
+                title: "Relative rate",
+                style: "extra",
+                cell: (t) => bar(t.records, busiest[0]?.records ?? 0, "Relative rate"),
+              },
+              { title: "Records/s", style: "number", cell: (t) => count(t.records) },
+              { title: "Bytes/s", style: "number", cell: (t) => bytes(t.size) },
+            ]),
+          ),
+      ]),
+    ];
+  };
+};

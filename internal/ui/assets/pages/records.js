@@ -1,0 +1,236 @@
+// Browsing, searching and tailing a topic's records.
+import { downloadValue, problemOf } from "../api.js";
+import { toast } from "../dialog.js";
+import { h, withFields, withValue } from "../dom.js";
+import { bytes, count, plural, time } from "../format.js";
+import { payload, preview } from "../payload.js";
+import { table } from "../table.js";
+import {
+  badge,
+  bullets,
+  button,
+  card,
+  empty,
+  icon,
+  inline,
+  input,
+  loaded,
+  muted,
+  notice,
+  pairs,
+  select,
+} from "../widgets.js";
+
+const TAIL_ROWS = 200;
+const PAGE_ROWS = 50;
+
+/** @type {(record: KafkaRecord) => string} */
+const idOf = ({ partition, offset }) => `${partition}.${offset}`;
+
+/** @type {(view: View, partitions: number) => Tag} */
+const controls = (view, partitions) => {
+  const [from, at, live] = [view.param("from"), view.param("at"), view.param("live")];
+  /** @type {(changes: Params) => void} */
+  const restart = (changes) => view.set({ ...changes, cursor: "", record: "" });
+  const onsubmit = withFields((field) => {
+    restart({ filter: field("filter"), at: from === "time" ? new Date(field("at")).getTime() : field("at") });
+    view.refresh();
+  });
+  const changeStart = withValue((value) =>
+    restart({ from: value, live: "", at: { offset: 0, time: Date.now() - 36e5 }[value] }),
+  );
+  /** @type {[string, string][]} */
+  const numbers = Array.from({ length: partitions }, (_, i) => [String(i), String(i)]);
+  return h(
+    "form.toolbar",
+    { onsubmit },
+    select(
+      "Start from",
+      { value: from, onchange: changeStart },
+      Object.entries({ "": "Newest", oldest: "Oldest", offset: "Offset", time: "Time" }),
+    ),
+    from === "offset" && input("Offset", { name: "at", type: "number", min: 0, required: true, value: at }),
+    from === "time" &&
+      input("Local time", {
+        name: "at",
+        type: "datetime-local",
+        step: 1,
+        required: true,
+        value: time(Number(at)).slice(0, 19),
+      }),
+    select(
+      "Partition",
+      { value: view.param("partition"), onchange: withValue((partition) => restart({ partition })) },
+      [["", "All"], ...numbers],
+    ),
+    input("Filter", {
+      name: "filter",
+      type: "search",
+      placeholder: "Exact text in key, value or headers",
+      value: view.param("filter"),
+    }),
+    h("button", {}, "Search"),
+    h(
+      "button.live",
+      {
+        type: "button",
+        "aria-pressed": String(Boolean(live)),
+        onclick: () => restart({ live: live ? "" : 1, from: "", at: "" }),
+      },
+      "Live tail",
+    ),
+  );
+};
+
+/** @param {View} view */
+const detail = (view) => {
+  const [partition, offset] = view.param("record").split(".");
+  const params = { name: view.param("name"), partition, offset };
+  const download = () =>
+    downloadValue(params, `${params.name}-${partition}-${offset}.bin`).catch((error) =>
+      toast(problemOf(error).message),
+    );
+  const resource = view.use("record", params, { next: () => false });
+  return loaded(resource.loading ? { loading: true } : resource, (/** @type {KafkaRecord} */ record) =>
+    h(
+      "div.record",
+      {},
+      h("div", {}, h("h3", {}, "Value"), payload(record.value)),
+      h(
+        "div",
+        {},
+        h("h3", {}, "Key"),
+        payload(record.key),
+        h("h3", {}, `Headers (${count(record.headerCount)})`),
+        pairs(record.headers.map(([key, value]) => [preview(key), preview(value)])),
+        record.headers.length < record.headerCount && muted(`Showing the first ${count(record.headers.length)}.`),
+        h("h3", {}, "Position"),
+        pairs([
+          ["Partition", record.partition],
+          ["Offset", record.offset],
+          ["Timestamp", time(record.time)],
+        ]),
+        record.transactional && muted("Part of a transaction, which may have been aborted."),
+        inline(
+          record.value && button("Download value", download),
+          button("Close", () => view.set({ record: "" })),
+        ),
+      ),
+    ),
+  );
+};
+
+/** @type {(view: View, rows: KafkaRecord[]) => Tag} */
+const recordTable = (view, rows) => {
+  const open = view.param("record");
+  /** @type {(record: KafkaRecord) => Tag} */
+  const toggle = (record) => {
+    const expanded = idOf(record) === open;
+    return h(
+      "a.toggle",
+      {
+        href: view.href({ record: expanded ? "" : idOf(record) }),
+        "aria-expanded": String(expanded),
+        "aria-label": `Offset ${record.offset} of partition ${record.partition}`,
+      },
+      icon(expanded ? "open" : "closed"),
+      record.offset,
+    );
+  };
+  return table(
+    rows,
+    [
+      { title: "Offset", cell: toggle },
+      { title: "Partition", style: "extra", cell: (r) => r.partition },
+      { title: "Timestamp", style: "extra muted", cell: (r) => time(r.time) },
+      { title: "Key", style: "clip key", cell: (r) => preview(r.key) },
+      { title: "Value", style: "clip value", cell: (r) => preview(r.value) },
+      { title: "Size", style: "number extra muted", cell: (r) => bytes(r.value?.size) },
+    ],
+    { expand: (r) => idOf(r) === open && detail(view) },
+  );
+};
+
+/** @type {(view: View, topic: Topic) => Tag} */
+const noRecords = (view, topic) => {
+  if (view.param("live")) return empty("Waiting for records", "They appear here as they are produced.");
+  if (topic.records === 0)
+    return empty("This topic is empty", 'Produce a record, for example with "barnabas console-producer".');
+  return empty("No records found", "Change the start, the partition or the filter. The filter is case-sensitive.");
+};
+
+/** @type {(view: View) => (topic: Topic) => Content} */
+export const recordsTab = (view) => {
+  /** @type {KafkaRecord[]} */
+  let rows = [];
+  let [scanned, searching] = [0, false];
+  let [skipped, after] = [0, ""];
+
+  /** @type {import("../view.js").Polling<Endpoints["records"]>} */
+  const search = {
+    interval: 0,
+    onData: (page, first) => {
+      rows = first ? page.records : [...rows, ...page.records];
+      scanned = (first ? 0 : scanned) + page.scanned;
+      searching = page.cursor !== "" && rows.length < PAGE_ROWS && page.warnings.length === 0;
+    },
+    next: ({ cursor }) => searching && { cursor },
+  };
+
+  /** @type {import("../view.js").Polling<Endpoints["records"]>} */
+  const tail = {
+    interval: 500,
+    onData: (page, first) => {
+      if (first) [rows, skipped, searching] = [page.records, 0, false];
+      else if (view.param("record"))
+        return; // paused, so that the open record stays in place
+      else [rows, skipped] = [[...page.records, ...rows].slice(0, TAIL_ROWS), skipped + page.remaining];
+      after = page.ends;
+    },
+    next: () => ({ after }),
+  };
+
+  /** @type {(page: Endpoints["records"]) => Content} */
+  const progress = ({ cursor, remaining }) => {
+    if (view.param("live"))
+      return inline(
+        view.param("record") ? badge("plain", "Paused while a record is open") : badge("good", "Live"),
+        skipped > 0 && muted(`${plural(skipped, "offset")} skipped to keep up`),
+      );
+    return [
+      muted([
+        plural(rows.length, "record"),
+        view.param("filter") && ` of ${count(scanned)} searched`,
+        remaining > 0 && `, ${plural(remaining, "offset")} left`,
+      ]),
+      inline(
+        searching && badge("info", "Searching…"),
+        view.param("cursor") && h("a.button", { href: view.href({ cursor: "", record: "" }) }, "First page"),
+        cursor &&
+          !searching &&
+          h("a.button", { href: view.href({ cursor, record: "" }) }, view.param("from") ? "Newer" : "Older"),
+      ),
+    ];
+  };
+
+  return (topic) => {
+    const params = Object.fromEntries(
+      ["name", "from", "at", "partition", "filter", "cursor", "live"].map((name) => [name, view.param(name)]),
+    );
+    const open = view.param("record");
+    return card(
+      "",
+      controls(view, topic.partitions),
+      loaded(view.use("records", params, params.live ? tail : search), (page) =>
+        h(
+          "div",
+          {},
+          page.warnings.length > 0 && notice("warn", "Some partitions could not be read", bullets(page.warnings)),
+          h("footer", {}, progress(page)),
+          open && !rows.some((r) => idOf(r) === open) && h("div.padded", {}, detail(view)),
+          rows.length > 0 ? recordTable(view, rows) : !searching && noRecords(view, topic),
+        ),
+      ),
+    );
+  };
+};

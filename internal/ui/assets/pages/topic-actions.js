@@ -1,0 +1,149 @@
+// The dialogs that change a topic.
+import { post } from "../api.js";
+import { openDialog } from "../dialog.js";
+import { h } from "../dom.js";
+import { plural } from "../format.js";
+import { octets } from "../payload.js";
+import { href } from "../view.js";
+import { input, labeled, notice, select } from "../widgets.js";
+
+/** @type {(text: string) => number | null} */
+const optionalNumber = (text) => (text === "" ? null : Number(text));
+
+/** @type {(text: string) => [string, string][]} */
+const parsePairs = (text) =>
+  text
+    .split(/\r?\n/)
+    .filter((line) => line.trim())
+    .map((line) => {
+      const at = line.indexOf("=");
+      if (at < 1) throw new Error(`Expected name=value, got "${line}".`);
+      return [line.slice(0, at).trim(), line.slice(at + 1)];
+    });
+
+/** @type {(text: string, format?: string) => string | null} */
+const toBase64 = (text, format) => {
+  if (format === "null") return null;
+  if (format === "json") JSON.parse(text);
+  const hex = text.replaceAll(/\s/g, "");
+  if (format === "hex" && (hex.length % 2 !== 0 || /[^\da-f]/i.test(hex)))
+    throw new Error("Expected pairs of hexadecimal digits.");
+  const data =
+    format === "hex" ? octets(hex).map((octet) => Number.parseInt(octet, 16)) : new TextEncoder().encode(text);
+  return btoa(Array.from(data, (byte) => String.fromCodePoint(byte)).join(""));
+};
+
+/** @type {(view: View) => void} */
+export const createTopic = (view) =>
+  openDialog(view, {
+    title: "Create topic",
+    action: "Create",
+    body: () => [
+      input("Name", { name: "name", required: true }),
+      h(
+        "div.columns",
+        {},
+        input("Partitions", { name: "partitions", type: "number", min: 1, max: 1e5, placeholder: "Broker default" }),
+        input("Replication factor", {
+          name: "replicas",
+          type: "number",
+          min: 1,
+          max: 32767,
+          placeholder: "Broker default",
+        }),
+      ),
+      labeled(
+        "Configs, one per line",
+        h("textarea", { name: "configs", rows: 3, placeholder: "cleanup.policy=compact" }),
+      ),
+    ],
+    submit: (field) =>
+      post("create-topic", {
+        name: field("name").trim(),
+        partitions: optionalNumber(field("partitions")),
+        replicas: optionalNumber(field("replicas")),
+        configs: Object.fromEntries(parsePairs(field("configs"))),
+      }),
+  });
+
+/** @type {(view: View, topic: Topic) => void} */
+export const growTopic = (view, { name, partitions }) =>
+  openDialog(view, {
+    title: `Add partitions to ${name}`,
+    action: "Add partitions",
+    confirm: name,
+    body: () => [
+      input("Total partitions", {
+        name: "partitions",
+        type: "number",
+        required: true,
+        min: partitions + 1,
+        max: 1e5,
+        value: partitions + 1,
+      }),
+      notice("warn", "Partitions cannot be removed.", "Existing keys may map to other partitions from now on."),
+    ],
+    submit: (field) => post("grow-topic", { name, partitions: Number(field("partitions")), confirm: field("confirm") }),
+  });
+
+/** @type {(view: View, topic: Topic) => void} */
+export const emptyTopic = (view, { name, partitions }) =>
+  openDialog(view, {
+    title: `Empty ${name}`,
+    action: "Delete records",
+    confirm: name,
+    body: () =>
+      notice(
+        "warn",
+        "This cannot be undone.",
+        `All records in ${plural(partitions, "partition")} are deleted. The topic and its configuration remain.`,
+      ),
+    submit: (field) => post("empty-topic", { name, confirm: field("confirm") }),
+  });
+
+/** @type {(view: View, topic: Topic) => void} */
+export const deleteTopic = (view, { name }) =>
+  openDialog(view, {
+    title: `Delete ${name}`,
+    action: "Delete topic",
+    confirm: name,
+    body: () => notice("warn", "This cannot be undone.", "The topic is deleted with its records and configuration."),
+    submit: async (field) => {
+      const outcome = await post("delete-topic", { name, confirm: field("confirm") });
+      location.hash = href("topics");
+      return outcome;
+    },
+  });
+
+/** @type {(view: View, topic: Topic) => void} */
+export const produceRecord = (view, { name, partitions }) =>
+  openDialog(view, {
+    title: `Produce to ${name}`,
+    action: "Produce",
+    body: (field) => [
+      input("Key", { name: "key", placeholder: "null" }),
+      labeled(
+        "Value",
+        h("textarea", { name: "value", rows: 6, spellcheck: "false", disabled: field("format") === "null" }),
+      ),
+      h(
+        "div.columns",
+        {},
+        select(
+          "Format",
+          { name: "format" },
+          Object.entries({ text: "Text", json: "JSON", hex: "Hexadecimal", null: "Null (tombstone)" }),
+        ),
+        input("Partition", { name: "partition", type: "number", min: 0, max: partitions - 1, placeholder: "By key" }),
+      ),
+      labeled("Headers, one per line", h("textarea", { name: "headers", rows: 2, placeholder: "name=value" })),
+    ],
+    submit: (field) =>
+      post("produce", {
+        name,
+        partition: optionalNumber(field("partition")),
+        key: toBase64(field("key")) || null,
+        value: toBase64(field("value"), field("format")),
+        headers: parsePairs(field("headers")).map(([key, value]) => ({ key, value: toBase64(value) })),
+      }),
+  });

@@ -1,0 +1,55 @@
+// The list of topics.
+import { bytes, count } from "../format.js";
+import { listParams, pagedTable } from "../table.js";
+import {
+  badge,
+  button,
+  card,
+  checkbox,
+  heading,
+  healthBadges,
+  inline,
+  link,
+  loaded,
+  searchBox,
+  toolbar,
+} from "../widgets.js";
+import { createTopic } from "./topic-actions.js";
+
+const TEXT = {
+  noun: "topic",
+  hint: 'Create one with "barnabas topics --create". Topics that the UI\'s principal may not describe are not listed.',
+};
+
+/** @type {Page} */
+export const topicsPage = (view) => () => {
+  const internal = view.param("internal");
+  return [
+    heading("Topics", "Cluster", view.writes && button("Create topic", () => createTopic(view), "primary")),
+    card(
+      "",
+      toolbar(
+        searchBox(view, "Search topics"),
+        checkbox("Show internal topics", {
+          checked: Boolean(internal),
+          onchange: () => view.set({ internal: internal ? "" : 1 }),
+        }),
+      ),
+      loaded(view.use("topics", { ...listParams(view), internal }), (listing) =>
+        pagedTable(view, listing, TEXT, [
+          {
+            title: "Name",
+            sort: "name",
+            style: "name",
+            cell: (t) => inline(link(t.name, "topic", { name: t.name }), t.internal && badge("plain", "Internal")),
+          },
+          { title: "Status", sort: "status", cell: healthBadges },
+          { title: "Partitions", sort: "partitions", style: "number extra", cell: (t) => count(t.partitions) },
+          { title: "Replicas", sort: "replicas", style: "number extra", cell: (t) => count(t.replicas) },
+          { title: "Records", sort: "records", style: "number extra", cell: (t) => count(t.records) },
+          { title: "Size", sort: "size", style: "number", cell: (t) => bytes(t.size) },
+        ]),
+      ),
+    ),
+  ];
+};

@@ -1,0 +1,63 @@
+// Displays keys, values and znode data as JSON, text or hexadecimal.
+import { h } from "./dom.js";
+import { bytes } from "./format.js";
+import { code, muted } from "./widgets.js";
+
+const MAX_INDENT = 32;
+
+/** @type {(text: string) => boolean} */
+const isJSON = (text) => {
+  try {
+    return typeof JSON.parse(text) === "object";
+  } catch {
+    return false;
+  }
+};
+
+/**
+ * Indents the original tokens. Parsing would round 64-bit ids and drop repeated keys.
+ * @type {(text: string) => Content}
+ */
+const formatJSON = (text) => {
+  const tokens = text.match(/"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:]+/g) ?? [];
+  let depth = 0;
+  /** @type {(change: number) => string} */
+  const newline = (change) => `\n${"  ".repeat(Math.min((depth += change), MAX_INDENT))}`;
+  return tokens.map((token, i) => {
+    if (token === "{" || token === "[") return token + newline(1);
+    if (token === "}" || token === "]") return newline(-1) + token;
+    if (token === ",") return token + newline(0);
+    if (token === ":") return ": ";
+    if (tokens[i + 1] === ":") return h("span.json-key", {}, token);
+    return h(token.startsWith('"') ? "span.json-string" : "span.json-literal", {}, token);
+  });
+};
+
+/** @type {(hex: string) => string[]} */
+export const octets = (hex) => hex.match(/../g) ?? [];
+
+/** @type {(hex: string) => string} */
+const hexDump = (hex) =>
+  (hex.match(/.{1,32}/g) ?? [])
+    .map(octets)
+    .map((line, i) => {
+      const text = String.fromCodePoint(...line.map((octet) => Number.parseInt(octet, 16))).replaceAll(/[^ -~]/g, ".");
+      return `${(i * 16).toString(16).padStart(8, "0")}  ${line.join(" ").padEnd(47)}  ${text}`;
+    })
+    .join("\n");
+
+/** @type {(data: Bytes) => Content} */
+export const preview = (data) => {
+  if (!data?.size) return muted(data ? "empty" : "null");
+  return code([data.binary ? [muted("hex "), octets(data.text).join(" ")] : data.text, data.truncated && "…"]);
+};
+
+/** @type {(data: Bytes) => Content} */
+export const payload = (data) => {
+  if (!data?.size) return h("pre", {}, preview(data));
+  const { text, binary, truncated, size } = data;
+  return [
+    binary ? h("pre.hex", {}, hexDump(text)) : h("pre", {}, isJSON(text) ? formatJSON(text) : text),
+    truncated && muted(`Showing the beginning of ${bytes(size)}.`),
+  ];
+};

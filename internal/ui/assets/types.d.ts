@@ -1,0 +1,163 @@
+// The responses of the JSON API. A count, size or offset of -1 is unknown.
+
+interface Problem {
+  message: string;
+  hint: string;
+  status?: number;
+}
+
+interface Listing<T> {
+  rows: T[];
+  total: number;
+  page: number;
+  pages: number;
+  warning: Problem | null;
+}
+
+interface Health {
+  partitions: number;
+  offline: number;
+  underReplicated: number;
+  reassigning: number;
+}
+
+interface Broker {
+  id: number;
+  address: string;
+  rack: string | null;
+  state: "Up" | "Unreachable" | "Down";
+  software: string;
+  leaders: number;
+  replicas: number;
+  offlineDirs: number;
+}
+
+interface Topic extends Health {
+  name: string;
+  internal: boolean;
+  replicas: number;
+  records: number;
+  size: number;
+}
+
+interface Partition {
+  id: number;
+  start: number;
+  end: number;
+  size: number;
+  replicas: {
+    broker: number;
+    state: "Leader" | "In sync" | "Out of sync" | "Adding" | "Offline";
+    removing: boolean;
+    size: number;
+  }[];
+}
+
+interface Config {
+  name: string;
+  value: string | null;
+  source: string;
+  sensitive: boolean;
+  readOnly: boolean;
+  destructive: boolean;
+  documentation: string | null;
+}
+
+type Bytes = { text: string; binary: boolean; size: number; truncated: boolean } | null;
+
+interface KafkaRecord {
+  partition: number;
+  offset: number;
+  time: number;
+  key: Bytes;
+  value: Bytes;
+  headers: [Bytes, Bytes][];
+  headerCount: number;
+  transactional: boolean;
+}
+
+interface GroupOffset {
+  topic: string;
+  partition: number;
+  currentOffset: number | null;
+  logEndOffset: number | null;
+  lag: number | null;
+  consumerId?: string;
+  clientId?: string;
+}
+
+interface Member {
+  consumerId: string;
+  groupInstanceId?: string;
+  host: string;
+  clientId: string;
+  assignment: Record<string, number[] | null>;
+}
+
+interface Endpoints {
+  session: { bootstrap: string; writes: boolean; token: boolean };
+  overview: Health & {
+    clusterId: string | null;
+    controller: number;
+    topics: number;
+    brokers: Broker[];
+    stuck: (Health & { name: string; deleting: boolean; reasons: string[] })[];
+    stuckTotal: number;
+  };
+  totals: { time: number; topics: Record<string, [records: number, bytes: number]>; brokers: Record<number, number> };
+  "log-dirs": { path: string; online: boolean; replicas: number; size: number; free: number; capacity: number }[];
+  topics: Listing<Topic>;
+  topic: Topic & { layout: Partition[]; reasons: string[] };
+  configs: Config[];
+  records: {
+    records: KafkaRecord[];
+    scanned: number;
+    remaining: number;
+    cursor: string;
+    ends: string;
+    warnings: string[];
+  };
+  record: KafkaRecord;
+  groups: Listing<{ name: string; kind: string; state: string; members: number; topics: string[]; lag: number }>;
+  group: {
+    state: string;
+    coordinator: string;
+    assignmentStrategy: string;
+    offsets?: GroupOffset[];
+    members: Member[];
+    totalLag: number;
+  };
+  "reset-plan": { topic: string; partition: number; current: number; offset: number }[];
+  znode: {
+    path: string;
+    levels: { children: { name: string; children: number; ephemeral: boolean }[]; omitted: number }[];
+    problem: Problem | null;
+    data: Bytes;
+    redacted: boolean;
+    created: number;
+    modified: number;
+    stat: [string, string][];
+    acl: [string, string][];
+  };
+  acls: Listing<Record<"principal" | "type" | "resource" | "pattern" | "operation" | "permission" | "host", string>>;
+  quotas: Listing<{ entity: string; key: string; value: number }>;
+}
+
+// Shared by the modules.
+
+type Params = Record<string, string | number | undefined>;
+
+interface Tag {
+  name: string;
+  props: Record<string, unknown>;
+  children: (Tag | string)[];
+}
+
+type Content = Tag | string | number | false | null | undefined | Content[];
+
+type Tone = "good" | "warn" | "bad" | "info" | "plain";
+
+type View = import("./view.js").View;
+
+/** A page is created once per visit, and returns the function that draws it. */
+type Page = (view: View) => () => Content;

@@ -1,0 +1,177 @@
+package ui
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// unknown stands for a number that the cluster did not provide.
+	unknown = -1
+	// The special timestamps of ListOffsets.
+	latest, earliest = -1, -2
+)
+
+type (
+	topicMetadata     = kmsg.MetadataResponseTopic
+	partitionMetadata = kmsg.MetadataResponseTopicPartition
+	reassignments     = map[partitionID]kmsg.ListPartitionReassignmentsResponseTopicPartition
+)
+
+type partitionID struct {
+	topic     string
+	partition int32
+}
+
+type replicaID struct {
+	partitionID
+	broker int32
+}
+
+func lookup[K comparable](m map[K]int64, key K) int64 {
+	if n, ok := m[key]; ok {
+		return n
+	}
+	return unknown
+}
+
+// metadata describes the named topics, or all. It never creates one.
+func (r *request) metadata(topics ...string) (*kmsg.MetadataResponse, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	for _, name := range topics {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	resp, err := req.RequestWith(r.ctx, r.kafka)
+	if err != nil {
+		return nil, err
+	}
+	resp.Topics = slices.DeleteFunc(resp.Topics, func(t topicMetadata) bool { return t.Topic == nil })
+	return resp, nil
+}
+
+// topic describes one topic, with its partitions in order.
+func (r *request) topic(name string) (topicMetadata, error) {
+	meta, err := r.metadata(name)
+	if err != nil || len(meta.Topics) != 1 {
+		return topicMetadata{}, cmp.Or[error](err, kerr.UnknownTopicOrPartition)
+	}
+	t := meta.Topics[0]
+	slices.SortFunc(t.Partitions, func(a, b partitionMetadata) int { return cmp.Compare(a.Partition, b.Partition) })
+	return t, kerr.ErrorForCode(t.ErrorCode)
+}
+
+// offsets lists offsets by timestamp, and omits the partitions that fail. Unlike
+// kadm it neither reloads the metadata nor waits for offline partitions.
+func (r *request) offsets(timestamp int64, topics ...topicMetadata) map[partitionID]int64 {
+	r, cancel := r.detail()
+	defer cancel()
+	byLeader := map[int32][]kmsg.ListOffsetsRequestTopic{}
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			list := byLeader[p.Leader]
+			if len(list) == 0 || list[len(list)-1].Topic != *t.Topic {
+				list = append(list, kmsg.ListOffsetsRequestTopic{Topic: *t.Topic})
+			}
+			last := &list[len(list)-1]
+			last.Partitions = append(last.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: p.Partition, CurrentLeaderEpoch: -1, Timestamp: timestamp})
+			byLeader[p.Leader] = list
+		}
+	}
+	delete(byLeader, -1)
+	responses := make([][]kmsg.ListOffsetsResponseTopic, len(byLeader))
+	inParallel(slices.Collect(maps.Keys(byLeader)), func(i int, leader int32) {
+		req := kmsg.NewPtrListOffsetsRequest()
+		req.Topics = byLeader[leader]
+		if resp, err := r.kafka.Broker(int(leader)).RetriableRequest(r.ctx, req); err == nil {
+			responses[i] = resp.(*kmsg.ListOffsetsResponse).Topics
+		}
+	})
+	found := map[partitionID]int64{}
+	for _, t := range slices.Concat(responses...) {
+		for _, p := range t.Partitions {
+			if p.ErrorCode == 0 {
+				found[partitionID{t.Topic, p.Partition}] = p.Offset
+			}
+		}
+	}
+	return found
+}
+
+// logDirs describes a broker's log directories with the given partitions; nil is all.
+func (r *request) logDirs(broker int32, topics []kmsg.DescribeLogDirsRequestTopic) ([]kmsg.DescribeLogDirsResponseDir, error) {
+	resp, err := r.kafka.Broker(int(broker)).RetriableRequest(r.ctx, &kmsg.DescribeLogDirsRequest{Topics: topics})
+	if err != nil {
+		return nil, err
+	}
+	described := resp.(*kmsg.DescribeLogDirsResponse)
+	return described.Dirs, kerr.ErrorForCode(described.ErrorCode)
+}
+
+// sizes returns the bytes of each replica whose broker reports them.
+func (r *request) sizes(topics ...topicMetadata) map[replicaID]int64 {
+	r, cancel := r.detail()
+	defer cancel()
+	byBroker := map[int32][]kmsg.DescribeLogDirsRequestTopic{}
+	for _, t := range topics {
+		hosted := map[int32][]int32{}
+		for _, p := range t.Partitions {
+			for _, id := range p.Replicas {
+				if !slices.Contains(p.OfflineReplicas, id) {
+					hosted[id] = append(hosted[id], p.Partition)
+				}
+			}
+		}
+		for id, partitions := range hosted {
+			byBroker[id] = append(byBroker[id], kmsg.DescribeLogDirsRequestTopic{Topic: *t.Topic, Partitions: partitions})
+		}
+	}
+	brokers := slices.Collect(maps.Keys(byBroker))
+	dirs := make([][]kmsg.DescribeLogDirsResponseDir, len(brokers))
+	inParallel(brokers, func(i int, id int32) { dirs[i], _ = r.logDirs(id, byBroker[id]) })
+	found := map[replicaID]int64{}
+	for i, id := range brokers {
+		for _, dir := range dirs[i] {
+			for _, t := range dir.Topics {
+				for _, p := range t.Partitions {
+					if !p.IsFuture {
+						found[replicaID{partitionID{t.Topic, p.Partition}, id}] = p.Size
+					}
+				}
+			}
+		}
+	}
+	return found
+}
+
+// reassignments lists all that are in progress. It needs Describe on the cluster.
+func (r *request) reassignments() (reassignments, error) {
+	r, cancel := r.detail()
+	defer cancel()
+	resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(r.ctx, r.kafka)
+	if err != nil {
+		return nil, err
+	}
+	found := reassignments{}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			found[partitionID{t.Topic, p.Partition}] = p
+		}
+	}
+	return found, kerr.ErrorForCode(resp.ErrorCode)
+}
+
+// sumPartitions adds a number over a topic's partitions. It is unknown if any is.
+func sumPartitions(t topicMetadata, of func(leader replicaID) int64) (sum int64) {
+	for _, p := range t.Partitions {
+		n := of(replicaID{partitionID{*t.Topic, p.Partition}, p.Leader})
+		if n < 0 {
+			return unknown
+		}
+		sum += n
+	}
+	return sum
+}

@@ -1,0 +1,104 @@
+package ui
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"strings"
+
+	"barnabas/internal/config"
+	"barnabas/internal/tool/cli"
+)
+
+//go:generate go test -run TestCommandPage . -update
+
+// Command is "barnabas ui".
+func Command() *cli.Command {
+	return &cli.Command{
+		Name: "ui", Short: "Serve a web UI for a Barnabas or Apache Kafka cluster",
+		Purpose: "This tool serves a web UI that shows brokers, topics, records, consumer lag, znodes, ACLs and quotas.",
+		Long:    "It is an ordinary client with the rights of its principal. It requires an access token if it holds credentials or is reachable from other hosts, and generates one unless --token-file is given.",
+		Example: []string{"barnabas ui --bootstrap-server localhost:9092 --zookeeper localhost:2181"},
+		Options: []cli.Option{
+			{Name: "allow-writes", Text: "Allow changing topics, configs and offsets, and producing records."},
+			{Name: "allowed-hosts", Arg: "names", Text: "Comma-separated further host names that browsers use for the UI."},
+			{Name: "bootstrap-server", Arg: "String: server to connect to", Default: "localhost:9092", Text: "The Kafka server to connect to."},
+			cli.CommandConfig,
+			{Name: "listen", Arg: "host:port", Default: "127.0.0.1:8080", Text: "The address to serve; port 0 picks a free one."},
+			{Name: "tls-cert-file", Arg: "file", Text: "A PEM certificate chain; enables HTTPS."},
+			{Name: "tls-key-file", Arg: "file", Text: "Its PEM private key, if that is a separate file."},
+			{Name: "token-file", Arg: "file", Text: "A file with the access token, at least 16 characters."},
+			{Name: "zk-tls-config-file", Arg: "file", Text: "ZooKeeper client TLS properties."},
+			{Name: "zookeeper", Arg: "urls", Text: "ZooKeeper connect string, for znodes and ZooKeeper consumers."},
+		},
+		Run: run,
+	}
+}
+
+func fromArgs(a *cli.Args) (o Options, err error) {
+	if len(a.Rest) > 0 {
+		return o, cli.Usage("Unexpected argument %q.", a.Rest[0])
+	}
+	o = Options{
+		Listen: a.Text("listen"), AllowWrites: a.Has("allow-writes"), TokenFile: a.Text("token-file"),
+		TLSCertFile: a.Text("tls-cert-file"), TLSKeyFile: a.Text("tls-key-file"),
+		Bootstrap: a.Text("bootstrap-server"), JVM: config.JVMOptionsFromEnv(),
+		AllowedHosts: strings.FieldsFunc(strings.Join(a.All("allowed-hosts"), ","), func(r rune) bool { return r == ',' || r == ' ' }),
+	}
+	if o.Properties, err = cli.ReadProperties(a.Text("command-config")); err != nil {
+		return o, err
+	}
+	switch {
+	case a.Has("zookeeper"):
+		o.ZooKeeper, err = cli.ZooKeeperOptions(a.Text("zookeeper"), a.Text("zk-tls-config-file"))
+		o.ZooKeeper.ACL = nil // the UI creates only offsets, which consumers must be able to write
+	case a.Has("zk-tls-config-file"):
+		err = cli.Usage("--zk-tls-config-file needs --zookeeper.")
+	}
+	return o, err
+}
+
+func run(c *cli.Call) error {
+	o, err := fromArgs(c.Args)
+	if err != nil {
+		return err
+	}
+	if o.TokenFile == "" && o.needsToken() {
+		// A private file, because standard output often ends up in a log.
+		file, err := os.CreateTemp("", "barnabas-ui-token-")
+		if err != nil {
+			return fmt.Errorf("generating an access token: %w; pass --token-file", err)
+		}
+		o.TokenFile = file.Name()
+		defer os.Remove(o.TokenFile)
+		_, err = fmt.Fprintln(file, rand.Text())
+		if err := errors.Join(err, file.Close()); err != nil {
+			return err
+		}
+	}
+	s, err := Start(o, slog.New(slog.NewTextHandler(c.Err, nil)))
+	if err != nil {
+		return cli.Errorf("%v", err) // unwrapped: the hints are about connecting to brokers
+	}
+	defer s.Close()
+	if o.Unencrypted() {
+		fmt.Fprintln(c.Err, "Warning: without --tls-cert-file the access token and records are sent unencrypted.")
+	}
+	if o.TokenFile != "" {
+		c.Printf("The access token is in %s\n", o.TokenFile)
+	}
+	c.Printf("The web UI is at %s\n", s.URL())
+	if c.JSON {
+		if err := c.PrintJSON(map[string]string{"url": s.URL(), "tokenFile": o.TokenFile}); err != nil {
+			return err
+		}
+	}
+	select {
+	case <-c.Context.Done():
+		return nil
+	case <-s.done:
+		return cli.ErrReported
+	}
+}

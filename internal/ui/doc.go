@@ -1,0 +1,24 @@
+// Package ui is the web UI: a JSON API over a Kafka client and a ZooKeeper client,
+// and the embedded ES modules that display it. It is an ordinary client, also
+// when it runs inside a broker.
+//
+// # Invariants
+//
+//  1. It authenticates only with what its [Options] name. [FromBroker] passes on
+//     none of the broker's credentials, JVM options or ZooKeeper settings.
+//  2. Every request passes the Host check. Every API request also passes the
+//     Origin and token checks, and only POST changes the cluster.
+//  3. Requests to the cluster are made only for an HTTP request. The clients are
+//     closed when idle, which also ends metadata refreshes and ZooKeeper pings.
+//  4. One fetch response is decoded at a time, and only bounded copies of its
+//     records outlive it. The exception is a single download in progress.
+//  5. Secrets in znodes are removed here, never in the browser.
+//
+// # State
+//
+// The server keeps nothing per browser: cursors travel in requests, and the
+// browser holds the history of its charts. Each onDemand guards one client with
+// its own lock and owns an idle timer. [Start] begins the goroutine that accepts
+// connections, and [Server.Close] ends it. Handlers wait for the goroutines that
+// they start.
+package ui

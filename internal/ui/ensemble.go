@@ -1,0 +1,62 @@
+package ui
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"barnabas/internal/jute"
+	"barnabas/internal/zookeeper"
+)
+
+const zooKeeperConnectTimeout = 5 * time.Second
+
+// ensemble is a ZooKeeper session. It applies the chroot itself, because the
+// client would create a missing one, and because redaction needs whole paths.
+type ensemble struct {
+	*zookeeper.Client
+	chroot string
+}
+
+func newEnsemble(o zookeeper.Options) (*ensemble, error) {
+	var chroot string
+	o.Connect, chroot, _ = strings.Cut(o.Connect, "/")
+	client, err := zookeeper.New(o)
+	return &ensemble{client, strings.TrimSuffix("/"+chroot, "/")}, err
+}
+
+func (zk *ensemble) path(path string) string { return zookeeper.AddChroot(zk.chroot, path) }
+
+// children returns sorted names, and none for a missing node.
+func (zk *ensemble) children(ctx context.Context, path string) ([]string, error) {
+	names, _, err := zk.Children(ctx, zk.path(path))
+	if errors.Is(err, jute.ErrNoNode) {
+		return nil, nil
+	}
+	slices.Sort(names)
+	return names, err
+}
+
+func (r *request) withZooKeeper(f func(*ensemble) error) error {
+	connect := r.server.options.ZooKeeper.Connect
+	if connect == "" {
+		return &problem{http.StatusNotImplemented, "The UI has no ZooKeeper address.", "Start it with --zookeeper HOST:PORT, or set ui.zookeeper.connect."}
+	}
+	err := r.server.zookeeper.use(func(zk *ensemble) error {
+		ctx, cancel := context.WithTimeout(r.ctx, zooKeeperConnectTimeout)
+		defer cancel()
+		if zk.Start(ctx) != nil {
+			if err := zk.Renew(ctx); err != nil {
+				return err
+			}
+		}
+		return f(zk)
+	})
+	if err != nil && !zookeeper.OfNode(err) {
+		return &problem{http.StatusBadGateway, "ZooKeeper request failed: " + err.Error(), "Check that ZooKeeper is running at " + connect + " and accepts the UI's credentials."}
+	}
+	return err
+}

@@ -1,0 +1,131 @@
+package ui
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"slices"
+
+	"barnabas/internal/tool/admin"
+	"barnabas/internal/tool/cli"
+	"barnabas/internal/znode"
+)
+
+// A Kafka group and a ZooKeeper group may have the same name.
+const kafkaGroup, zookeeperGroup = "kafka", "zookeeper"
+
+type groupRow struct {
+	Name    string   `json:"name"`
+	Kind    string   `json:"kind"`
+	State   string   `json:"state"`
+	Members int      `json:"members"`
+	Topics  []string `json:"topics"`
+	Lag     int64    `json:"lag"`
+}
+
+func (g *groupRow) sortKey(column string) (int64, string) {
+	switch column {
+	case "members":
+		return int64(g.Members), g.Name
+	case "lag":
+		return g.Lag, g.Name
+	}
+	return 0, g.Name
+}
+
+// getGroups describes only the groups of one page, unless the selection depends on it.
+func getGroups(r *request) (any, error) {
+	listed, warning := r.admin.ListGroups(r.ctx)
+	if warning != nil && !cli.PartialFailure(warning) {
+		return nil, warning
+	}
+	var rows []*groupRow
+	add := func(kind string, names []string) {
+		for _, name := range names {
+			if r.matches(name) {
+				rows = append(rows, &groupRow{name, kind, "Unknown", unknown, []string{}, unknown})
+			}
+		}
+	}
+	add(kafkaGroup, listed.Groups())
+	if r.server.options.ZooKeeper.Connect != "" {
+		warning = cmp.Or(warning, r.withZooKeeper(func(zk *ensemble) error {
+			names, err := zk.children(r.ctx, znode.Consumers)
+			add(zookeeperGroup, names)
+			return err
+		}))
+	}
+	topic := r.query.Get("topic")
+	column, _ := r.sortColumn()
+	all := topic != "" || column == "members" || column == "lag"
+	if all {
+		warning = cmp.Or(warning, r.summarize(rows, topic))
+		rows = slices.DeleteFunc(rows, func(g *groupRow) bool { return topic != "" && len(g.Topics) == 0 })
+	}
+	sortRows(r, rows, (*groupRow).sortKey)
+	page := paginate(r, rows)
+	if !all {
+		warning = cmp.Or(warning, r.summarize(page.Rows, ""))
+	}
+	page.Warning = explain(warning)
+	return page, nil
+}
+
+// summarize fills in rows, for one topic if given, and returns the first error.
+func (r *request) summarize(rows []*groupRow, topic string) error {
+	errs := make([]error, len(rows))
+	inParallel(rows, func(i int, row *groupRow) {
+		var g admin.GroupReport
+		if g, errs[i] = r.describeGroup(row.Kind, row.Name); errs[i] != nil {
+			return
+		}
+		g.Rows = slices.DeleteFunc(g.Rows, func(p admin.GroupRow) bool { return topic != "" && p.Topic != topic })
+		topics := map[string]bool{}
+		for _, p := range g.Rows {
+			topics[p.Topic] = true
+		}
+		row.State, row.Members, row.Topics, row.Lag = g.State, len(g.Members), array(slices.Sorted(maps.Keys(topics))), totalLag(g.Rows)
+	})
+	return cmp.Or(errs...)
+}
+
+// totalLag is unknown while a consumed partition is unavailable. A partial sum
+// would look like recovery.
+func totalLag(rows []admin.GroupRow) (lag int64) {
+	for _, p := range rows {
+		if p.Lag != nil {
+			lag += max(0, *p.Lag)
+		} else if p.Current != nil {
+			return unknown
+		}
+	}
+	return lag
+}
+
+func (r *request) describeGroup(kind, name string) (g admin.GroupReport, err error) {
+	switch kind {
+	case zookeeperGroup:
+		return r.describeZooKeeperGroup(name)
+	case kafkaGroup:
+		reports, err := admin.DescribeGroups(r.ctx, r.admin, name)
+		if err != nil {
+			return g, err
+		}
+		return reports[0], nil
+	}
+	return g, invalid("kind=%s: expected kafka or zookeeper.", kind)
+}
+
+func (r *request) existingGroup(kind, name string) (admin.GroupReport, error) {
+	g, err := r.describeGroup(kind, name)
+	if err == nil && g.State == "Dead" {
+		err = &problem{http.StatusNotFound, "The group does not exist.", "The Groups page lists those that do."}
+	}
+	return g, err
+}
+
+func getGroup(r *request) (any, error) {
+	g, err := r.existingGroup(r.query.Get("kind"), r.query.Get("name"))
+	g.TotalLag = totalLag(g.Rows)
+	return g, err
+}

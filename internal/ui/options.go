@@ -1,0 +1,143 @@
+package ui
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/tool/cli"
+	"barnabas/internal/wire"
+	"barnabas/internal/zookeeper"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+)
+
+const minTokenLength = 16
+
+var errNoToken = errors.New("an access token is required when the UI holds credentials or is reachable from other hosts")
+
+// Options configure a Server.
+type Options struct {
+	Listen       string   // HOST:PORT
+	AllowedHosts []string // further names that browsers may use
+	AllowWrites  bool
+	TokenFile    string
+	// TLSCertFile is a PEM certificate chain; empty serves plain HTTP. TLSKeyFile
+	// may be empty if the key is in the same file.
+	TLSCertFile, TLSKeyFile string
+
+	Bootstrap  string
+	Properties map[string]string // of a Java client
+	JVM        config.JVMOptions
+	ZooKeeper  zookeeper.Options // unused if Connect is empty
+}
+
+func (o *Options) host() string {
+	host, _, _ := net.SplitHostPort(o.Listen)
+	return host
+}
+
+func isLoopback(host string) bool {
+	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
+}
+
+// local reports whether only this machine reaches the UI. Allowed hosts on a
+// loopback address mean that a proxy forwards to it.
+func (o *Options) local() bool { return isLoopback(o.host()) && len(o.AllowedHosts) == 0 }
+
+func (o *Options) protocol() config.Protocol {
+	if p, ok := config.ParseProtocol(strings.ToUpper(o.Properties["security.protocol"])); ok {
+		return p
+	}
+	return config.Plaintext
+}
+
+// needsToken counts all TLS as credentials, since a key store can come from several places.
+func (o *Options) needsToken() bool {
+	zk := o.ZooKeeper
+	return !o.local() || o.protocol() != config.Plaintext || zk.SASL != nil || zk.TLS != nil || len(zk.Auth) > 0
+}
+
+// Unencrypted reports whether the token and the data cross the network in clear text.
+func (o *Options) Unencrypted() bool { return !isLoopback(o.host()) && o.TLSCertFile == "" }
+
+func (o *Options) checkAddresses() error {
+	_, port, _ := net.SplitHostPort(o.Listen)
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+		return fmt.Errorf("listen address %q: expected HOST:PORT", o.Listen)
+	}
+	for _, host := range o.AllowedHosts {
+		if host == "" || strings.ContainsAny(host, ":/* ") {
+			return fmt.Errorf("allowed host %q: expected a host name without scheme, port or wildcard", host)
+		}
+	}
+	if !cli.ValidServers(o.Bootstrap) {
+		return fmt.Errorf("bootstrap servers %q: expected HOST:PORT,HOST:PORT", o.Bootstrap)
+	}
+	if o.ZooKeeper.Connect != "" {
+		zk, err := zookeeper.New(o.ZooKeeper)
+		if err != nil {
+			return err
+		}
+		zk.Close()
+	}
+	return nil
+}
+
+func (o *Options) readToken() (string, error) {
+	if o.TokenFile == "" {
+		if o.needsToken() {
+			return "", errNoToken
+		}
+		return "", nil
+	}
+	data, err := os.ReadFile(o.TokenFile)
+	if err != nil {
+		return "", fmt.Errorf("token file: %w", err)
+	}
+	token := strings.TrimSpace(string(data))
+	if len(token) < minTokenLength || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return "", fmt.Errorf("token file %s: expected at least %d ASCII characters without spaces, as from \"openssl rand -hex 32\"", o.TokenFile, minTokenLength)
+	}
+	return token, nil
+}
+
+func (o *Options) tlsConfig() (*tls.Config, error) {
+	key := o.TLSKeyFile
+	switch {
+	case o.TLSCertFile == "" && key == "":
+		return nil, nil
+	case o.TLSCertFile == "":
+		return nil, errors.New("a TLS key file is set without a certificate file")
+	case key == "":
+		key = o.TLSCertFile
+	}
+	pair, err := tls.LoadX509KeyPair(o.TLSCertFile, key)
+	if err != nil {
+		return nil, fmt.Errorf("TLS certificate %s: %w", o.TLSCertFile, err)
+	}
+	return &tls.Config{Certificates: []tls.Certificate{pair}}, nil
+}
+
+func (o *Options) kafkaOptions() ([]kgo.Opt, error) {
+	opts, err := cli.ClientOptions(o.Bootstrap, o.Properties, o.JVM)
+	if o.Properties["client.id"] == "" {
+		opts = append(opts, kgo.ClientID("barnabas-ui"))
+	}
+	// Later fetch versions need topic ids, which an older inter-broker protocol lacks.
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(kmsg.Fetch.Int16(), 12)
+	return append(opts, kgo.MaxVersions(versions),
+		kgo.SoftwareNameAndVersion(wire.KinName, "ui"),                   // Barnabas brokers identify themselves to this name
+		kgo.RequestRetries(3), kgo.RequestTimeoutOverhead(5*time.Second), // pages poll, so fail early
+		kgo.BrokerMaxReadBytes(maxBatchBytes), kgo.MaxDecompressBatchBytes(maxBatchBytes),
+	), err
+}

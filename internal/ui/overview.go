@@ -1,0 +1,231 @@
+package ui
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"math"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"barnabas/internal/tool/admin"
+	"barnabas/internal/tool/cli"
+	"barnabas/internal/wire"
+	"barnabas/internal/znode"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// maxExplained is the number of stuck topics on the overview. Each costs a request to every broker.
+const maxExplained = 5
+
+// health counts partitions.
+type health struct {
+	Partitions      int `json:"partitions"`
+	Offline         int `json:"offline"`
+	UnderReplicated int `json:"underReplicated"`
+	Reassigning     int `json:"reassigning"`
+}
+
+func (h *health) add(t topicMetadata, moving reassignments) {
+	for _, p := range t.Partitions {
+		h.Partitions++
+		move, ok := moving[partitionID{*t.Topic, p.Partition}]
+		if ok {
+			h.Reassigning++
+		}
+		if p.Leader < 0 {
+			h.Offline++
+		} else if len(p.ISR) < len(p.Replicas)-len(move.AddingReplicas) {
+			h.UnderReplicated++
+		}
+	}
+}
+
+func (h health) severity() int64 {
+	return int64(4*min(h.Offline, 1) + 2*min(h.UnderReplicated, 1) + min(h.Reassigning, 1))
+}
+
+type brokerRow struct {
+	ID          int32   `json:"id"`
+	Address     string  `json:"address"`
+	Rack        *string `json:"rack"`
+	State       string  `json:"state"` // Up, Unreachable (but registered), or Down
+	Software    string  `json:"software"`
+	Leaders     int     `json:"leaders"`
+	Replicas    int     `json:"replicas"`
+	OfflineDirs int     `json:"offlineDirs"`
+}
+
+type stuckTopic struct {
+	health
+	Name     string   `json:"name"`
+	Deleting bool     `json:"deleting"`
+	Reasons  []string `json:"reasons"`
+}
+
+type overview struct {
+	health
+	ClusterID  *string       `json:"clusterId"`
+	Controller int32         `json:"controller"`
+	Topics     int           `json:"topics"`
+	Brokers    []*brokerRow  `json:"brokers"`
+	Stuck      []*stuckTopic `json:"stuck"`
+	StuckTotal int           `json:"stuckTotal"`
+}
+
+func getOverview(r *request) (any, error) {
+	meta, err := r.metadata()
+	if err != nil {
+		return nil, err
+	}
+	o := overview{ClusterID: meta.ClusterID, Controller: meta.ControllerID, Topics: len(meta.Topics), Brokers: brokerRows(meta)}
+	var wg sync.WaitGroup
+	var deleting []string
+	wg.Go(func() { inParallel(o.Brokers, func(_ int, b *brokerRow) { r.probe(b) }) })
+	wg.Go(func() { deleting = r.pendingDeletions() })
+	moving, err := r.reassignments()
+	wg.Wait()
+	for _, name := range deleting {
+		o.Stuck = append(o.Stuck, &stuckTopic{Name: name, Deleting: true})
+	}
+	for _, t := range meta.Topics {
+		o.add(t, moving)
+		var h health
+		if h.add(t, moving); h.severity() > 0 && !slices.Contains(deleting, *t.Topic) {
+			o.Stuck = append(o.Stuck, &stuckTopic{health: h, Name: *t.Topic})
+		}
+	}
+	slices.SortFunc(o.Stuck, func(a, b *stuckTopic) int {
+		return cmp.Or(cmp.Compare(b.severity(), a.severity()), cmp.Compare(a.Name, b.Name))
+	})
+	o.StuckTotal, o.Stuck = len(o.Stuck), array(o.Stuck[:min(len(o.Stuck), maxExplained)])
+	inParallel(o.Stuck, func(_ int, t *stuckTopic) {
+		if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+			t.Reasons = []string{"The reasons need Describe on the cluster."}
+		} else {
+			t.Reasons = r.why(t.Name)
+		}
+	})
+	return o, nil
+}
+
+// brokerRows lists the registered brokers, and those that only assignments still name.
+func brokerRows(meta *kmsg.MetadataResponse) []*brokerRow {
+	rows := map[int32]*brokerRow{}
+	for _, b := range meta.Brokers {
+		rows[b.NodeID] = &brokerRow{ID: b.NodeID, Address: net.JoinHostPort(b.Host, cli.Itoa(b.Port)), Rack: b.Rack, State: "Unreachable"}
+	}
+	for _, t := range meta.Topics {
+		for _, p := range t.Partitions {
+			for _, id := range p.Replicas {
+				if rows[id] == nil {
+					rows[id] = &brokerRow{ID: id, State: "Down"}
+				}
+				rows[id].Replicas++
+				if id == p.Leader {
+					rows[id].Leaders++
+				}
+			}
+		}
+	}
+	return array(slices.SortedFunc(maps.Values(rows), func(a, b *brokerRow) int { return cmp.Compare(a.ID, b.ID) }))
+}
+
+// probe contacts a broker, which reveals a crash before its ZooKeeper session expires.
+func (r *request) probe(b *brokerRow) {
+	if b.Address == "" {
+		return
+	}
+	r, cancel := r.detail()
+	defer cancel()
+	resp, err := r.kafka.Broker(int(b.ID)).RetriableRequest(r.ctx, &kmsg.ApiVersionsRequest{ClientSoftwareName: wire.KinName, ClientSoftwareVersion: "ui"})
+	if err != nil {
+		return
+	}
+	b.State, b.Software = "Up", "Apache Kafka"
+	resp.(*kmsg.ApiVersionsResponse).UnknownTags.Each(func(tag uint32, _ []byte) {
+		if tag == wire.KinTag {
+			b.Software = "Barnabas"
+		}
+	})
+	dirs, _ := r.logDirs(b.ID, []kmsg.DescribeLogDirsRequestTopic{}) // the broker's page shows the error
+	for _, dir := range dirs {
+		if dir.ErrorCode != 0 {
+			b.OfflineDirs++
+		}
+	}
+}
+
+// pendingDeletions returns nothing without ZooKeeper; Metadata omits such topics.
+func (r *request) pendingDeletions() (topics []string) {
+	r, cancel := r.detail()
+	defer cancel()
+	_ = r.withZooKeeper(func(zk *ensemble) (err error) {
+		topics, err = zk.children(r.ctx, znode.DeleteTopics)
+		return err
+	})
+	return topics
+}
+
+func (r *request) why(topic string) []string {
+	r, cancel := r.detail()
+	defer cancel()
+	reasons, err := admin.Why(r.ctx, r.admin, r.kafka, topic)
+	if err != nil {
+		return []string{"The topic's state could not be checked: " + cli.ErrorText(err)}
+	}
+	return reasons
+}
+
+// getTotals returns each topic's sums of end offsets and of leader log sizes. The
+// browser derives throughput from successive responses.
+func getTotals(r *request) (any, error) {
+	meta, err := r.metadata()
+	if err != nil {
+		return nil, err
+	}
+	now := time.Now()
+	ends, sizes := r.offsets(latest, meta.Topics...), r.sizes(meta.Topics...)
+	topics, brokers := map[string][2]int64{}, map[int32]int64{}
+	for _, t := range meta.Topics {
+		topics[*t.Topic] = [2]int64{
+			sumPartitions(t, func(id replicaID) int64 { return lookup(ends, id.partitionID) }),
+			sumPartitions(t, func(id replicaID) int64 { return lookup(sizes, id) }),
+		}
+	}
+	for id, size := range sizes {
+		brokers[id.broker] += size
+	}
+	return map[string]any{"time": now.UnixMilli(), "topics": topics, "brokers": brokers}, nil
+}
+
+func getLogDirs(r *request) (any, error) {
+	id, err := r.integer("broker")
+	if err != nil || id < 0 || id > math.MaxInt32 {
+		return nil, invalid("%q is not a broker id.", r.query.Get("broker"))
+	}
+	dirs, err := r.logDirs(int32(id), nil)
+	type row struct {
+		Path     string `json:"path"`
+		Online   bool   `json:"online"`
+		Replicas int    `json:"replicas"`
+		Size     int64  `json:"size"`
+		Free     int64  `json:"free"`
+		Capacity int64  `json:"capacity"`
+	}
+	rows := make([]row, len(dirs))
+	for i, dir := range dirs {
+		rows[i] = row{Path: dir.Dir, Online: dir.ErrorCode == 0, Free: dir.UsableBytes, Capacity: dir.TotalBytes}
+		for _, t := range dir.Topics {
+			for _, p := range t.Partitions {
+				rows[i].Replicas++
+				rows[i].Size += p.Size
+			}
+		}
+	}
+	return rows, err
+}

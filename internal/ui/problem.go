@@ -1,0 +1,71 @@
+package ui
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"barnabas/internal/jute"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// problem is an error as the browser shows it.
+type problem struct {
+	status  int
+	Message string `json:"message"`
+	Hint    string `json:"hint"` // what to do next
+}
+
+func (p *problem) Error() string { return p.Message }
+
+func (p *problem) send(w http.ResponseWriter) { sendJSON(w, p.status, p) }
+
+func invalid(format string, args ...any) error {
+	return &problem{status: http.StatusBadRequest, Message: fmt.Sprintf(format, args...)}
+}
+
+// withMessage attaches the text that a broker sent with an error code.
+func withMessage(err error, message string) error {
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
+		return cli.ResponseError(code.Code, &message)
+	}
+	return err
+}
+
+// explain classifies an error, and returns nil for nil.
+func explain(err error) *problem {
+	if p, ok := errors.AsType[*problem](err); ok || err == nil {
+		return p
+	}
+	if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok && len(shards.Errs) > 0 {
+		err = shards.Errs[0].Err
+	}
+	const credentials = "--command-config or ui.command.config"
+	text := cli.ErrorText(err)
+	code, fromBroker := errors.AsType[*kerr.Error](err)
+	_, usage := errors.AsType[*cli.UsageError](err)
+	_, script := errors.AsType[*cli.ScriptError](err)
+	switch {
+	case fromBroker && strings.HasSuffix(code.Message, "AUTHORIZATION_FAILED"):
+		return &problem{http.StatusForbidden, text, `Grant the UI's principal access with "barnabas acls --add", or set other credentials with ` + credentials + "."}
+	case fromBroker && strings.Contains(code.Message, "SASL"):
+		return &problem{http.StatusForbidden, text, "Check the mechanism and credentials in " + credentials + "."}
+	case code == kerr.UnknownTopicOrPartition:
+		return &problem{http.StatusNotFound, "The topic or partition does not exist.", "The Topics page lists those that do."}
+	case code == kerr.SecurityDisabled:
+		return &problem{http.StatusNotImplemented, "The cluster has no authorizer, so every client may do everything.", "Set authorizer.class.name on the brokers to enforce ACLs."}
+	case errors.Is(err, jute.ErrNoNode):
+		return &problem{http.StatusNotFound, "The znode does not exist.", "Choose another from the tree."}
+	case errors.Is(err, jute.ErrNoAuth):
+		return &problem{http.StatusForbidden, "The znode's ACL denies access.", `Run "barnabas ui" with a JAAS Client section in KAFKA_OPTS, or with --zk-tls-config-file.`}
+	case fromBroker && code.Retriable:
+		return &problem{http.StatusServiceUnavailable, text, "The Overview page shows which brokers and partitions are unavailable."}
+	case fromBroker, usage, script:
+		return &problem{status: http.StatusBadRequest, Message: text}
+	}
+	return &problem{http.StatusBadGateway, text, "Check that the brokers are running, that their advertised.listeners are reachable from the UI's host, and that security.protocol in " + credentials + " matches."}
+}

@@ -1,0 +1,110 @@
+package ui
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"barnabas/internal/config"
+	"barnabas/internal/tool/cli"
+)
+
+// FromBroker returns the options that a broker's ui.* properties describe, or nil
+// if ui.listen is unset. keeper is the address of the embedded ZooKeeper, if any.
+func FromBroker(c *config.Broker, advertised []config.Listener, keeper string) (*Options, error) {
+	o := &Options{
+		Listen: c.String("ui.listen"), AllowedHosts: c.List("ui.allowed.hosts"), AllowWrites: c.Bool("ui.allow.writes"),
+		TokenFile: c.String("ui.token.file"), TLSCertFile: c.String("ui.tls.cert.file"), TLSKeyFile: c.String("ui.tls.key.file"),
+		Bootstrap: c.String("ui.bootstrap.servers"),
+	}
+	if o.Listen == "" {
+		return nil, nil
+	}
+	var err error
+	if o.Properties, err = cli.ReadProperties(c.String("ui.command.config")); err != nil {
+		return nil, fmt.Errorf("ui.command.config: %w", err)
+	}
+	if o.Bootstrap == "" {
+		if o.Bootstrap, err = clientListener(c, advertised, o); err != nil {
+			return nil, err
+		}
+	}
+	// Often only the network protects ZooKeeper. Whoever reaches a local UI can
+	// reach the embedded server too; anything else has to be named.
+	if o.ZooKeeper.Connect = c.String("ui.zookeeper.connect"); o.ZooKeeper.Connect == "" && o.local() && keeper != "" {
+		o.ZooKeeper.Connect = dialable(keeper)
+	}
+	return o, nil
+}
+
+// CheckBroker reports why the UI of a broker would not start. It opens no connection.
+func CheckBroker(c *config.Broker) (warning string, err error) {
+	if c.String("ui.listen") == "" {
+		return unusedProperties(c), nil
+	}
+	o, err := FromBroker(c, c.AdvertisedListeners(), "")
+	if err != nil {
+		return "", err
+	}
+	if _, err := newServer(*o); errors.Is(err, errNoToken) {
+		return "", fmt.Errorf("ui.token.file is not set: %w", err)
+	} else if err != nil {
+		return "", fmt.Errorf("ui.listen: %w", err)
+	}
+	// UDP, because the TCP port may still belong to the running broker.
+	probe, err := net.ListenPacket("udp", net.JoinHostPort(o.host(), "0"))
+	if err != nil {
+		return "", fmt.Errorf("ui.listen: cannot bind %s on this machine: %w", o.Listen, errors.Unwrap(err))
+	}
+	if o.Unencrypted() {
+		warning = "ui.listen is not a loopback address and ui.tls.cert.file is not set: the access token and records are sent unencrypted"
+	}
+	return warning, probe.Close()
+}
+
+// unusedProperties returns a warning about the ui.* properties that are set, or "".
+func unusedProperties(c *config.Broker) string {
+	var keys, set []string
+	for _, d := range config.BrokerDefinitions() {
+		if strings.HasPrefix(d.Name, "ui.") && d.Name != "ui.listen" {
+			keys = append(keys, d.Name)
+		}
+	}
+	for _, entry := range c.Describe(keys) {
+		if entry.Source != config.SourceDefault {
+			set = append(set, entry.Name)
+		}
+	}
+	if len(set) == 0 {
+		return ""
+	}
+	return strings.Join(set, ", ") + ": no effect without ui.listen"
+}
+
+// clientListener picks the listener for the UI's client. On a secured broker it
+// never connects anonymously with the inter-broker protocol: the brokers may be
+// User:ANONYMOUS themselves, and so would the UI be.
+func clientListener(c *config.Broker, advertised []config.Listener, o *Options) (string, error) {
+	secured := c.HasAuthorizer() || slices.ContainsFunc(advertised, func(l config.Listener) bool { return l.Protocol != config.Plaintext })
+	identified := strings.HasPrefix(strings.ToUpper(o.Properties["security.protocol"]), "SASL") ||
+		o.protocol() != config.Plaintext && o.Properties["ssl.keystore.location"]+o.Properties["ssl.keystore.key"] != ""
+	if between, _ := c.ListenerProtocol(c.InterBrokerListener()); secured && !identified && between == o.protocol() {
+		return "", errors.New("ui.listen: without credentials the UI could act as the brokers' own principal; set ui.command.config, or choose a listener with ui.bootstrap.servers")
+	}
+	for _, l := range advertised {
+		if l.Protocol == o.protocol() && l.Name != c.ControlPlaneListener() {
+			return dialable(l.Address()), nil
+		}
+	}
+	return "", fmt.Errorf("ui.listen: the broker has no %s listener; set security.protocol and the UI's own credentials in the file ui.command.config", o.protocol())
+}
+
+// dialable replaces a wildcard host with localhost.
+func dialable(address string) string {
+	if host, port, err := net.SplitHostPort(address); err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
+		return net.JoinHostPort("localhost", port)
+	}
+	return address
+}

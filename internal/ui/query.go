@@ -1,0 +1,71 @@
+package ui
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const pageSize = 50
+
+// integer returns a non-negative query parameter, or -1 if it is absent.
+func (r *request) integer(name string) (int64, error) {
+	text := r.query.Get(name)
+	if text == "" {
+		return -1, nil
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || n < 0 {
+		return 0, invalid("%s=%s: expected a non-negative integer.", name, text)
+	}
+	return n, nil
+}
+
+// matches reports whether a name contains the search text, ignoring case.
+func (r *request) matches(name string) bool {
+	return strings.Contains(strings.ToLower(name), strings.ToLower(strings.TrimSpace(r.query.Get("q"))))
+}
+
+// sortColumn reads sort=COLUMN, or sort=-COLUMN for descending order.
+func (r *request) sortColumn() (column string, descending bool) {
+	return strings.CutPrefix(r.query.Get("sort"), "-")
+}
+
+// listing is one page of a table.
+type listing[T any] struct {
+	Rows    []T      `json:"rows"`
+	Total   int      `json:"total"`
+	Page    int      `json:"page"` // from 1
+	Pages   int      `json:"pages"`
+	Warning *problem `json:"warning"` // why rows may be missing
+}
+
+// sortRows orders by the number that key gives for the requested column, then by name.
+func sortRows[T any](r *request, rows []T, key func(row T, column string) (number int64, name string)) {
+	column, descending := r.sortColumn()
+	slices.SortStableFunc(rows, func(a, b T) int {
+		if descending {
+			a, b = b, a
+		}
+		numberA, nameA := key(a, column)
+		numberB, nameB := key(b, column)
+		return cmp.Or(cmp.Compare(numberA, numberB), strings.Compare(nameA, nameB))
+	})
+}
+
+// paginate returns the requested page, or the nearest that exists.
+func paginate[T any](r *request, rows []T) listing[T] {
+	pages := max(1, (len(rows)+pageSize-1)/pageSize)
+	page, _ := strconv.Atoi(r.query.Get("page"))
+	page = min(max(page, 1), pages)
+	return listing[T]{Rows: array(rows[(page-1)*pageSize : min(page*pageSize, len(rows))]), Total: len(rows), Page: page, Pages: pages}
+}
+
+// array makes a nil slice encode as [].
+func array[T any](s []T) []T {
+	if s == nil {
+		return []T{}
+	}
+	return s
+}

@@ -1,0 +1,150 @@
+package ui
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/hex"
+	"net/http"
+	"unicode/utf8"
+
+	"barnabas/internal/record"
+	"barnabas/internal/tool/coordinatorlog"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// How much of a key, of a value and of all headers is sent in a list, and for one record.
+const (
+	previewBytes = 256
+	detailBytes  = 128 << 10
+)
+
+// blob is the beginning of a byte string. A nil *blob is Kafka's null.
+type blob struct {
+	Text      string `json:"text"` // hexadecimal if Binary
+	Binary    bool   `json:"binary"`
+	Size      int    `json:"size"`
+	Truncated bool   `json:"truncated"`
+}
+
+func viewBytes(data []byte, limit int) *blob {
+	if data == nil {
+		return nil
+	}
+	b := &blob{Size: len(data), Truncated: len(data) > limit}
+	if b.Truncated {
+		for lowest := max(0, limit-utf8.UTFMax+1); limit > lowest && !utf8.RuneStart(data[limit]); {
+			limit--
+		}
+		data = data[:limit]
+	}
+	b.Binary = !utf8.Valid(data) || bytes.ContainsFunc(data, func(r rune) bool { return r < ' ' && r != '\t' && r != '\n' && r != '\r' })
+	if b.Binary {
+		b.Text = hex.EncodeToString(data)
+	} else {
+		b.Text = string(data)
+	}
+	return b
+}
+
+type recordView struct {
+	Partition     int32      `json:"partition"`
+	Offset        int64      `json:"offset"`
+	Time          int64      `json:"time"`
+	Key           *blob      `json:"key"`
+	Value         *blob      `json:"value"`
+	Headers       [][2]*blob `json:"headers"`
+	HeaderCount   int        `json:"headerCount"`
+	Transactional bool       `json:"transactional"`
+}
+
+func viewRecord(partition int32, r *kgo.Record, limit int) recordView {
+	v := recordView{partition, r.Offset, r.Timestamp.UnixMilli(), viewBytes(r.Key, limit), viewBytes(r.Value, limit), [][2]*blob{}, len(r.Headers), r.Attrs.IsTransactional()}
+	for _, h := range r.Headers {
+		v.Headers = append(v.Headers, [2]*blob{viewBytes([]byte(h.Key), limit), viewBytes(h.Value, limit)})
+		if limit -= len(h.Key) + len(h.Value) + 128; limit <= 0 { // empty headers count too
+			break
+		}
+	}
+	return v
+}
+
+// decodeInternal rewrites a record of a coordinator's topic as dump-log prints it.
+func decodeInternal(topic string, r *kgo.Record) *kgo.Record {
+	decode := coordinatorlog.DumpOffsets
+	if topic == "__transaction_state" {
+		decode = coordinatorlog.DumpTransactions
+	} else if topic != "__consumer_offsets" {
+		return r
+	}
+	if key, value, err := decode(&record.Record{Offset: r.Offset, Key: r.Key, Value: r.Value}); err == nil && key != nil && value != nil {
+		if r.Key = []byte(*key); r.Value != nil {
+			r.Value = []byte(*value)
+		}
+	}
+	return r
+}
+
+// selectedPartitions describes the query's topic, narrowed to its partition if it names one.
+func (r *request) selectedPartitions() (topicMetadata, error) {
+	p, errPartition := r.integer("partition")
+	t, err := r.topic(r.query.Get("name"))
+	if err = cmp.Or(errPartition, err); err != nil || p < 0 {
+		return t, err
+	}
+	if p >= int64(len(t.Partitions)) {
+		return t, kerr.UnknownTopicOrPartition
+	}
+	t.Partitions = t.Partitions[p : p+1]
+	return t, nil
+}
+
+// visitRecord visits the record at the query's partition and offset.
+func (r *request) visitRecord(visit func(partitionID, *kgo.Record)) error {
+	offset, errOffset := r.integer("offset")
+	t, err := r.selectedPartitions()
+	if err = cmp.Or(errOffset, err); err != nil {
+		return err
+	}
+	if offset < 0 || len(t.Partitions) != 1 {
+		return invalid("Name a partition and an offset.")
+	}
+	leader, found := replicaID{partitionID{*t.Topic, t.Partitions[0].Partition}, t.Partitions[0].Leader}, false
+	if leader.broker < 0 {
+		return kerr.LeaderNotAvailable
+	}
+	for next := offset; next == offset && err == nil; {
+		next, err = r.fetch(leader, offset, offset+1, func(record *kgo.Record) bool {
+			visit(leader.partitionID, record)
+			found = true
+			return false
+		})
+	}
+	if !found && (err == nil || err == kerr.OffsetOutOfRange) {
+		return &problem{http.StatusNotFound, "There is no record at this offset.", "Retention or compaction may have removed it."}
+	}
+	return err
+}
+
+func getRecord(r *request) (view any, err error) {
+	err = r.visitRecord(func(id partitionID, record *kgo.Record) {
+		view = viewRecord(id.partition, decodeInternal(id.topic, record), detailBytes)
+	})
+	return view, err
+}
+
+// getValue sends a whole value. It does so outside the fetch, so that a slow
+// download delays only other downloads.
+func getValue(r *request) (any, error) {
+	return nil, r.server.downloads.do(r.ctx, func() error {
+		var value []byte
+		if err := r.visitRecord(func(_ partitionID, record *kgo.Record) { value = record.Value }); err != nil {
+			return err
+		}
+		r.out.Header().Set("Content-Type", "application/octet-stream")
+		r.out.Header().Set("Content-Disposition", "attachment")
+		_, _ = r.out.Write(value) // fails only if the browser has gone
+		return nil
+	})
+}

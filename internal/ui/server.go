@@ -1,0 +1,210 @@
+package ui
+
+import (
+	"context"
+	"crypto/tls"
+	"embed"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/url"
+	"path"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	requestTimeout = 30 * time.Second
+	// detailTimeout bounds what a page can do without, so that a hung broker does not hold it up.
+	detailTimeout = 3 * time.Second
+	maxBodyBytes  = 4 << 20
+	maxRequests   = 16 // in progress; the others wait
+)
+
+//go:embed assets/*.js assets/*.css assets/*.html assets/*.svg assets/pages
+var assets embed.FS
+
+// Server is a running UI. Close must be called.
+type Server struct {
+	options      Options
+	token        string // empty if none is required
+	tls          *tls.Config
+	kafkaOptions []kgo.Opt
+
+	kafka     onDemand[*kgo.Client]
+	zookeeper onDemand[*ensemble]
+
+	requests, fetches, downloads semaphore
+
+	log  *slog.Logger
+	url  string
+	http *http.Server
+	done chan struct{} // closed when the server no longer accepts connections
+}
+
+// newServer validates the options and reads the files that they name.
+func newServer(o Options) (s *Server, err error) {
+	s = &Server{options: o, done: make(chan struct{}),
+		requests: make(semaphore, maxRequests), fetches: make(semaphore, 1), downloads: make(semaphore, 1)}
+	if err = o.checkAddresses(); err != nil {
+		return nil, err
+	}
+	if s.token, err = o.readToken(); err != nil {
+		return nil, err
+	}
+	if s.tls, err = o.tlsConfig(); err != nil {
+		return nil, err
+	}
+	if s.kafkaOptions, err = o.kafkaOptions(); err != nil {
+		return nil, err
+	}
+	s.kafka.open = func() (*kgo.Client, error) { return kgo.NewClient(s.kafkaOptions...) }
+	s.zookeeper.open = func() (*ensemble, error) { return newEnsemble(o.ZooKeeper) }
+	return s, nil
+}
+
+// Start listens and serves. It does not connect to the cluster.
+func Start(o Options, logger *slog.Logger) (*Server, error) {
+	s, err := newServer(o)
+	if err != nil {
+		return nil, err
+	}
+	listener, err := net.Listen("tcp", o.Listen)
+	if err != nil {
+		return nil, err
+	}
+	scheme := "http://"
+	if s.tls != nil {
+		scheme, listener = "https://", tls.NewListener(listener, s.tls)
+	}
+	_, port, _ := net.SplitHostPort(listener.Addr().String())
+	s.log, s.url = logger, scheme+dialable(net.JoinHostPort(o.host(), port))+"/"
+	s.http = &http.Server{
+		Handler: s.guard(s.routes()), ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelDebug),
+		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, WriteTimeout: 2 * time.Minute, IdleTimeout: time.Minute,
+		MaxHeaderBytes: 256 << 10,
+	}
+	go func() {
+		defer close(s.done)
+		if err := s.http.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+			logger.Error("web UI stopped accepting connections", "err", err)
+		}
+	}()
+	return s, nil
+}
+
+// URL is the address for a browser.
+func (s *Server) URL() string { return s.url }
+
+// Close cancels the requests in progress and closes all connections.
+func (s *Server) Close() {
+	_ = s.http.Close() // reports only that the listener was closed already
+	<-s.done
+	s.kafka.close()
+	s.zookeeper.close()
+}
+
+func (s *Server) routes() http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /", serveAsset)
+	for pattern, handle := range map[string]handler{
+		"GET /api/session":    getSession,
+		"GET /api/overview":   getOverview,
+		"GET /api/totals":     getTotals,
+		"GET /api/log-dirs":   getLogDirs,
+		"GET /api/topics":     getTopics,
+		"GET /api/topic":      getTopic,
+		"GET /api/configs":    getConfigs,
+		"GET /api/records":    getRecords,
+		"GET /api/record":     getRecord,
+		"GET /api/value":      getValue,
+		"GET /api/groups":     getGroups,
+		"GET /api/group":      getGroup,
+		"GET /api/reset-plan": getResetPlan,
+		"GET /api/znode":      getZnode,
+		"GET /api/acls":       getACLs,
+		"GET /api/quotas":     getQuotas,
+
+		"POST /api/create-topic":  action(createTopic),
+		"POST /api/grow-topic":    action(growTopic),
+		"POST /api/empty-topic":   action(emptyTopic),
+		"POST /api/delete-topic":  action(deleteTopic),
+		"POST /api/alter-config":  action(alterConfig),
+		"POST /api/produce":       action(produce),
+		"POST /api/reset-offsets": action(resetOffsets),
+	} {
+		mux.Handle(pattern, s.authorize(s.api(handle)))
+	}
+	return mux
+}
+
+func serveAsset(w http.ResponseWriter, r *http.Request) {
+	name := r.URL.Path
+	if name == "/" {
+		name = "/index.html"
+	}
+	data, err := assets.ReadFile("assets" + name)
+	if err != nil {
+		http.NotFound(w, r)
+		return
+	}
+	// Package mime would load the system's tables, and trust them.
+	types := map[string]string{".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
+	w.Header().Set("Content-Type", types[path.Ext(name)]+"; charset=utf-8")
+	_, _ = w.Write(data) // fails only if the browser has gone
+}
+
+// request is one authorized API request with the clients that serve it.
+type request struct {
+	server *Server
+	ctx    context.Context
+	http   *http.Request
+	out    http.ResponseWriter
+	query  url.Values
+	kafka  *kgo.Client
+	admin  *kadm.Client
+}
+
+// A handler returns the value to send as JSON, or nil if it has responded itself.
+type handler func(*request) (any, error)
+
+func (s *Server) api(handle handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+		defer cancel()
+		var result any
+		err := s.requests.do(ctx, func() error {
+			return s.kafka.use(func(k *kgo.Client) (err error) {
+				result, err = handle(&request{s, ctx, r, w, r.URL.Query(), k, kadm.NewClient(k)})
+				return err
+			})
+		})
+		if err != nil {
+			explain(err).send(w)
+		} else if result != nil {
+			sendJSON(w, http.StatusOK, result)
+		}
+	}
+}
+
+// detail returns the request with detailTimeout.
+func (r request) detail() (*request, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(r.ctx, detailTimeout)
+	r.ctx = ctx
+	return &r, cancel
+}
+
+func sendJSON(w http.ResponseWriter, status int, v any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(v) // fails only if the browser has gone
+}
+
+func getSession(r *request) (any, error) {
+	s := r.server
+	return map[string]any{"bootstrap": s.options.Bootstrap, "writes": s.options.AllowWrites, "token": s.token != ""}, nil
+}

@@ -1,0 +1,145 @@
+package ui
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+type topicRow struct {
+	health
+	Name     string `json:"name"`
+	Internal bool   `json:"internal"`
+	Replicas int    `json:"replicas"`
+	Records  int64  `json:"records"` // end minus start offsets
+	Size     int64  `json:"size"`    // of the leaders' logs
+
+	meta topicMetadata
+}
+
+func newTopicRow(t topicMetadata, moving reassignments) *topicRow {
+	row := &topicRow{Name: *t.Topic, Internal: t.IsInternal, meta: t}
+	row.add(t, moving)
+	for _, p := range t.Partitions {
+		row.Replicas = max(row.Replicas, len(p.Replicas)-len(moving[partitionID{row.Name, p.Partition}].AddingReplicas))
+	}
+	return row
+}
+
+func (t *topicRow) sortKey(column string) (int64, string) {
+	switch column {
+	case "status":
+		return t.severity(), t.Name
+	case "partitions":
+		return int64(t.Partitions), t.Name
+	case "replicas":
+		return int64(t.Replicas), t.Name
+	case "records":
+		return t.Records, t.Name
+	case "size":
+		return t.Size, t.Name
+	}
+	return 0, t.Name
+}
+
+// measure sets Records and Size, and returns what it summed.
+func (r *request) measure(rows ...*topicRow) (starts, ends map[partitionID]int64, sizes map[replicaID]int64) {
+	topics := make([]topicMetadata, len(rows))
+	for i, row := range rows {
+		topics[i] = row.meta
+	}
+	starts, ends, sizes = r.offsets(earliest, topics...), r.offsets(latest, topics...), r.sizes(topics...)
+	for _, row := range rows {
+		row.Size = sumPartitions(row.meta, func(id replicaID) int64 { return lookup(sizes, id) })
+		row.Records = sumPartitions(row.meta, func(id replicaID) int64 {
+			if start, ok := starts[id.partitionID]; ok {
+				return lookup(ends, id.partitionID) - start
+			}
+			return unknown
+		})
+	}
+	return starts, ends, sizes
+}
+
+// getTopics measures only the topics of one page, unless the order depends on it.
+func getTopics(r *request) (any, error) {
+	meta, err := r.metadata()
+	if err != nil {
+		return nil, err
+	}
+	moving, _ := r.reassignments() // without them, a moving partition shows as under-replicated
+	var rows []*topicRow
+	for _, t := range meta.Topics {
+		if r.matches(*t.Topic) && (!t.IsInternal || r.query.Has("internal")) {
+			rows = append(rows, newTopicRow(t, moving))
+		}
+	}
+	column, _ := r.sortColumn()
+	all := column == "records" || column == "size"
+	if all {
+		r.measure(rows...)
+	}
+	sortRows(r, rows, (*topicRow).sortKey)
+	page := paginate(r, rows)
+	if !all {
+		r.measure(page.Rows...)
+	}
+	return page, nil
+}
+
+type replicaCell struct {
+	Broker   int32  `json:"broker"`
+	State    string `json:"state"`
+	Removing bool   `json:"removing"`
+	Size     int64  `json:"size"`
+}
+
+type partitionRow struct {
+	ID       int32         `json:"id"`
+	Start    int64         `json:"start"`
+	End      int64         `json:"end"`
+	Size     int64         `json:"size"`
+	Replicas []replicaCell `json:"replicas"` // the preferred leader first
+}
+
+func getTopic(r *request) (any, error) {
+	t, err := r.topic(r.query.Get("name"))
+	if err != nil {
+		return nil, err
+	}
+	moving, err := r.reassignments()
+	result := struct {
+		*topicRow
+		Layout  []partitionRow `json:"layout"`
+		Reasons []string       `json:"reasons"`
+	}{newTopicRow(t, moving), []partitionRow{}, []string{}}
+	if !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		result.Reasons = r.why(*t.Topic)
+	}
+	starts, ends, sizes := r.measure(result.topicRow)
+	for _, p := range t.Partitions {
+		id := partitionID{*t.Topic, p.Partition}
+		row := partitionRow{p.Partition, lookup(starts, id), lookup(ends, id), lookup(sizes, replicaID{id, p.Leader}), []replicaCell{}}
+		for _, broker := range p.Replicas {
+			row.Replicas = append(row.Replicas, replicaCell{broker, replicaState(p, broker, moving[id].AddingReplicas),
+				slices.Contains(moving[id].RemovingReplicas, broker), lookup(sizes, replicaID{id, broker})})
+		}
+		result.Layout = append(result.Layout, row)
+	}
+	return result, nil
+}
+
+func replicaState(p partitionMetadata, broker int32, adding []int32) string {
+	switch {
+	case broker == p.Leader:
+		return "Leader"
+	case slices.Contains(p.OfflineReplicas, broker):
+		return "Offline"
+	case slices.Contains(p.ISR, broker):
+		return "In sync"
+	case slices.Contains(adding, broker):
+		return "Adding"
+	}
+	return "Out of sync"
+}
