@@ -95,6 +95,15 @@ func (g *gzipReader) Read(p []byte) (int, error) {
 var gzipReaders = sync.Pool{New: func() any { return new(gzipReader) }}
 
 func decodeGzip(dst, src []byte, limit int) ([]byte, error) {
+	dst, ok := inflateGzip(dst, src, limit)
+	if ok {
+		return dst, nil
+	}
+	return readGzip(dst, src, limit)
+}
+
+// readGzip decodes any gzip stream with the library.
+func readGzip(dst, src []byte, limit int) ([]byte, error) {
 	dst = dst[:0]
 	g := gzipReaders.Get().(*gzipReader)
 	defer gzipReaders.Put(g)
