@@ -26,10 +26,9 @@ func newWalk(baseTimestamp int64) walk {
 
 // run walks count records that fill p.
 func (w *walk) run(p []byte, count int32) error {
-	at, size := 0, 0
+	at := 0
 	for i := int32(0); i < count; i++ {
 		delta, keyed, next := quick(p, at, i)
-		alike := next-at == size // two records in a row: there may be more
 		if next < 0 {
 			var err error
 			if delta, keyed, next, err = careful(p, at, i); err != nil {
@@ -38,10 +37,6 @@ func (w *walk) run(p []byte, count int32) error {
 		}
 		w.nullKey = w.nullKey || !keyed
 		w.timestamp(w.baseTimestamp+delta, i)
-		if alike {
-			i, next = w.runAlike(p, at, next, i, count)
-		}
-		size = next - at
 		at = next
 	}
 	if at != len(p) {

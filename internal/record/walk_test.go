@@ -71,9 +71,8 @@ func TestQuickAgreesWithCareful(t *testing.T) {
 	}
 }
 
-// A walk by shapes says what a walk record by record says, for batches whose
-// records are alike and for such batches damaged in one place.
-func TestRunAlikeAgreesWithCareful(t *testing.T) {
+// A walk agrees with careful alone, for valid batches and for ones corrupt in one place.
+func TestRunAgreesWithCareful(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 1))

@@ -88,7 +88,6 @@ func newConn(s *Server, l *Listener, nc net.Conn, host string) *conn {
 	if secure := l.Security.TLS(); secure != nil {
 		c.nc = tls.Server(nc, secure)
 	}
-	c.in.mark.init(c.nc)
 	c.out.init(c.nc, s)
 	return c
 }

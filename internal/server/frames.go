@@ -18,10 +18,6 @@ const (
 	// a few of its steps while others wait for the memory that it holds.
 	piece = 4 << 10
 	steps = 15
-	// Of a frame with more than this to come the reader is woken once it is all
-	// there, or as much as maxMark: each wakeup costs more than copying a piece.
-	minMark = 32 << 10
-	maxMark = 1 << 20
 )
 
 var (
@@ -40,7 +36,6 @@ type frameReader struct {
 	armed   time.Time // when the deadline for idleness was set
 	stalled bool      // the deadline in force is that of a frame under way
 	frame   frame     // the one that is being read
-	mark    lowMark
 }
 
 // next reads a frame into in.frame, with its memory taken from the budget.
@@ -201,7 +196,7 @@ func (in *frameReader) body(f *frame) error {
 	}
 	have := copy(f.buf.b[:min(f.size, len(f.buf.b))], in.buf[in.r+4:in.w])
 	in.r += 4 + have
-	due, slow := 0, false // up to where bytes have to come since begun; the client missed a step
+	due := 0 // up to where bytes have to come since begun
 	var begun time.Time
 	step := in.c.s.o.Stall / steps
 	for have < f.size {
@@ -211,7 +206,6 @@ func (in *frameReader) body(f *frame) error {
 			}
 		}
 		to := min(f.size, len(f.buf.b))
-		in.mark.set(markFor(to-have, slow))
 		if have >= due {
 			begun, due = time.Now(), min(f.size, have+piece)
 			in.c.nc.SetReadDeadline(begun.Add(step))
@@ -220,11 +214,9 @@ func (in *frameReader) body(f *frame) error {
 		m, err := in.c.nc.Read(f.buf.b[have:to])
 		have += m
 		if isTimeout(err) {
-			switch high := in.mark.high(); {
+			switch {
 			case in.c.s.stopping():
 				return errStalled
-			case high:
-				slow = true // a piece may have come without a wakeup
 			case time.Since(begun) >= in.c.s.o.Stall:
 				return errStalled
 			case in.c.s.budget.short():
@@ -237,16 +229,7 @@ func (in *frameReader) body(f *frame) error {
 			return err
 		}
 	}
-	in.mark.set(1)
 	return nil
-}
-
-// markFor is how much must have come before it is read, of n bytes wanted.
-func markFor(n int, slow bool) int {
-	if n < minMark || slow {
-		return 1
-	}
-	return min(n, maxMark)
 }
 
 // grow replaces the frame's buffer by one of at least n bytes, taken from the

@@ -216,7 +216,6 @@ func (c *conn) back(nc *net.TCPConn, err error) {
 		c.nc = nc
 	} // else it is the one that was closed
 	c.in.armed, c.in.stalled = time.Time{}, false
-	c.in.mark.init(c.nc)
 	c.out.init(c.nc, c.s)
 }
 
