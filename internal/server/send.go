@@ -1,6 +1,7 @@
 package server
 
 import (
+	"crypto/tls"
 	"errors"
 	"net"
 	"sync/atomic"
@@ -19,6 +20,10 @@ const (
 	// sendPiece is how much one call sends at most, so that deadlines move on.
 	sendPiece = 1 << 20
 	gatherMax = 64 << 10
+	// Under TLS every byte is copied, so larger reads pay.
+	gatherMaxTLS = 256 << 10
+	// tlsRecord is the most that crypto/tls passes to one system call.
+	tlsRecord = 16 << 10
 )
 
 var errShrunk = errors.New("segment was truncated while being sent")
@@ -27,6 +32,7 @@ var errShrunk = errors.New("segment was truncated while being sent")
 type sender struct {
 	nc    net.Conn
 	raw   syscall.RawConn // nil: not a TCP connection, everything is copied
+	tls   bool
 	idle  *atomic.Int64
 	armed time.Time
 	file  fileSender
@@ -38,6 +44,9 @@ type sender struct {
 
 func (s *sender) init(nc net.Conn, server *Server) {
 	*s = sender{nc: nc, idle: &server.maxIdle}
+	if secure, ok := nc.(*tls.Conn); ok {
+		s.tls, nc = true, secure.NetConn()
+	}
 	tcp, ok := nc.(*net.TCPConn)
 	if !ok {
 		return
@@ -116,11 +125,15 @@ func (s *sender) send(b []byte, inserts []api.Insert) error {
 		total += inserts[i].Slice.Len
 		large = large || s.isLarge(inserts[i].Slice)
 	}
+	most := gatherMax
+	if s.tls {
+		most, large = gatherMaxTLS, s.raw != nil && total > tlsRecord
+	}
 	if large {
 		s.cork(true)
 		defer s.cork(false)
 	}
-	g := gather{s: s, buf: getBuffer(min(total, gatherMax))}
+	g := gather{s: s, buf: getBuffer(min(total, most))}
 	defer func() { putBuffer(g.buf) }()
 	at := 0
 	for i := range inserts {
@@ -140,7 +153,7 @@ func (s *sender) send(b []byte, inserts []api.Insert) error {
 }
 
 func (s *sender) isLarge(f storage.Slice) bool {
-	if s.raw == nil || s.rests || f.Len < smallPiece {
+	if s.raw == nil || s.tls || s.rests || f.Len < smallPiece {
 		return false
 	}
 	_, ok := f.File.Fd()

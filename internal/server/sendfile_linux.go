@@ -60,8 +60,8 @@ func (f *fileSender) trySend(socket uintptr) bool {
 	}
 }
 
-// cork holds back packets that are not full, so that an answer's header
-// travels with its first records.
+// cork holds back packets that are not full, so that a response's header
+// travels with its first records, and several TLS records travel together.
 func (s *sender) cork(on bool) {
 	s.file.cork = 0
 	if on {

@@ -46,7 +46,7 @@ func TestRecordsOverTLS(t *testing.T) {
 	h, config := startTLS(t)
 	id := h.topic("t", 1)
 	c := over(h.dial(), config)
-	want := records(50, 5000)
+	want := records(50, gatherMaxTLS/20)
 	c.produce(9, "t", 0, 1, want)
 	got := do[*kmsg.FetchResponse](c, fetchRequest("t", id, 0, 0), 11).Topics[0].Partitions[0]
 	if got.HighWatermark != 50 || !bytes.Contains(got.RecordBatches, want[61:]) {
