@@ -35,6 +35,6 @@ func (b *Broker) cluster(c *config.Broker) *replica.Cluster {
 		IBP: c.IBP(), Config: b.config, Address: b.peers.Address,
 		Alive:  func(id int32) bool { return b.metadata.Cluster().Broker(id) != nil },
 		Dialer: b.peers.Dialer(), ClientID: "broker-" + b.clientID() + "-fetcher",
-		AlterPartition: b.peers.AlterPartition, ZooKeeper: b.zk,
+		AlterPartition: b.peers.AlterPartition, ZooKeeper: b.zk, NotifyLogDirEvent: b.member.ReportLogDirFailure,
 	}
 }

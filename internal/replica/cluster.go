@@ -27,6 +27,8 @@ type Cluster struct {
 	// ZooKeeper is where leaders below inter-broker protocol version 2.7-IV2
 	// write their ISRs.
 	ZooKeeper *zookeeper.Client
+	// NotifyLogDirEvent makes the controller send LeaderAndIsr for every replica here. Optional.
+	NotifyLogDirEvent func(context.Context)
 }
 
 // startReplication begins what runs beside requests: it needs Options.Cluster.
@@ -42,6 +44,9 @@ func (m *Manager) startReplication() {
 	m.isr = newISRChanges(m)
 	m.work.Go(func() { m.isr.run(m.ctx) })
 	m.work.Go(func() { m.watchISRs(m.ctx) })
+	if m.cluster.NotifyLogDirEvent != nil {
+		m.work.Go(func() { m.watchFullDisks(m.ctx) })
+	}
 }
 
 // watchISRs looks at every half of replica.lag.time.max.ms for followers that

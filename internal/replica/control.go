@@ -33,6 +33,7 @@ func (m *Manager) ApplyLeaderAndISR(r *kmsg.LeaderAndISRRequest) *kmsg.LeaderAnd
 		default:
 			out.ErrorCode = int16(m.applyLocked(topic, id, s))
 			m.reportLocked(tp, s, &out)
+			m.yieldLocked(tp, &out)
 		}
 		return out
 	}

@@ -12,7 +12,8 @@
 // With [Options.Cluster] it also owns the goroutines that replicate: fetchers
 // copy what other brokers lead, num.replica.fetchers a leader, each with one
 // connection and one fetch session; one looks at every half of
-// replica.lag.time.max.ms for followers that have fallen behind; one carries
+// replica.lag.time.max.ms for followers that have fallen behind; one looks for
+// leaders with a full disk; one carries
 // out changes of ISRs, one request in flight: through the controller
 // (AlterPartition) or, below inter-broker protocol version 2.7-IV2, by writing
 // the partition's state and a node under /isr_change_notification. All end with

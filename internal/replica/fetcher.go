@@ -291,6 +291,10 @@ func (f *fetcher) cut(c *followed, target int64, reason string) {
 
 // ready has the partition fetched from where its log ends.
 func (f *fetcher) ready(c *followed) {
+	if c.p.awaitsDiskSpace() {
+		f.refused(c, storage.ErrDiskFull)
+		return
+	}
 	c.state = fetching
 	f.s.name(c)
 }

@@ -68,6 +68,8 @@ type Manager struct {
 		sync.Mutex // orders the controller's requests, guards changes of the table
 		// reportedLost has the epoch of the controller that was told of a lost log.
 		reportedLost map[wire.TopicPartition]int32
+		// yielded has the partitions whose last LeaderAndIsr response asked for another leader.
+		yielded map[*Partition]bool
 	}
 }
 
@@ -84,6 +86,7 @@ func NewManager(o Options) *Manager {
 	}
 	m := &Manager{o: o, table: newTable(), events: logburst.New(o.Logger, eventsPerSecond)}
 	m.mu.reportedLost = map[wire.TopicPartition]int32{}
+	m.mu.yielded = map[*Partition]bool{}
 	m.startReplication()
 	return m
 }

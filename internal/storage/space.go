@@ -73,6 +73,9 @@ func (l *Log) giveBackRoom() error {
 	return active.unreserve(l.dir().fs)
 }
 
+// DiskFull reports whether the log rejects appends for lack of disk space.
+func (l *Log) DiskFull() bool { return l.dir().full.Load() }
+
 // FullDirs returns the log directories that take no records until there is room.
 func (m *Manager) FullDirs() (paths []string) {
 	for _, d := range m.dirs {

@@ -14,3 +14,7 @@ const KinName = "barnabas"
 // the log of an older topic of the same name aside, so that a topic's
 // deletion need not wait for it.
 const KinLevel byte = 1
+
+// YieldTag is an empty tagged field beside KAFKA_STORAGE_ERROR on a partition of a
+// LeaderAndIsr response: the replica is intact, but another should lead.
+const YieldTag = KinTag + 1

@@ -52,8 +52,8 @@ func fill(t *testing.T, file string, leave int64) {
 }
 
 // TestFullDiskLosesNothing fills the disk of one broker, by turns almost and to
-// the last byte. The broker takes no records: it falls out of the ISRs of the
-// partitions that others lead, and comes back when there is room. Without room
+// the last byte. The broker takes no records: it hands its partitions over,
+// falls out of the other ISRs, and comes back when there is room. Without room
 // for a checkpoint its log directory goes offline and it ends, as Kafka does; it
 // is started again.
 func TestFullDiskLosesNothing(t *testing.T) {
@@ -94,8 +94,8 @@ func TestFullDiskLosesNothing(t *testing.T) {
 				}
 				return ended || strings.Count(full.Output(), "disk is almost full") > seen
 			})
-			load.UntilEach(t, a, 0, "t", partitions, "the full broker is in no ISR of a partition that another leads", func(p state) bool {
-				return p.Leader == 2 || !slices.Contains(p.ISR, 2)
+			load.UntilEach(t, a, 0, "t", partitions, "the full broker is in no ISR", func(p state) bool {
+				return !slices.Contains(p.ISR, 2)
 			})
 			gap := l.LongestGap()
 			back := strings.Count(full.Output(), "disk space recovered")

@@ -228,7 +228,7 @@ func (m *Machine) leadersAnswered(b *broker, req *kmsg.LeaderAndISRRequest, resp
 	}
 	requested := m.requestedReports(req)
 	var gone []replica
-	var declined []*partition
+	var declined, yielded []*partition
 	see := func(p *partition, r *kmsg.LeaderAndISRResponseTopicPartition) {
 		if requested[p] {
 			p.takeReport(b, r)
@@ -240,6 +240,8 @@ func (m *Machine) leadersAnswered(b *broker, req *kmsg.LeaderAndISRRequest, resp
 			delete(b.offline, p)
 		case code == wire.KafkaStorageError && end.Lost:
 			declined = append(declined, p)
+		case code == wire.KafkaStorageError && yields(r):
+			yielded = append(yielded, p)
 		case code == wire.KafkaStorageError && !b.offline[p]:
 			b.offline[p] = true
 			gone = append(gone, replica{p, b.id})
@@ -258,12 +260,13 @@ func (m *Machine) leadersAnswered(b *broker, req *kmsg.LeaderAndISRRequest, resp
 			}
 		}
 	}
-	m.leadershipDeclined(b.id, declined, func() {
+	elect := func() {
 		if len(gone) == 0 {
 			m.electRecovering(inOrder(requested))
 			return
 		}
 		m.warn("replicas are offline after a log directory failure", "broker", b.id, "replicas", len(gone), "example", gone[0].String())
 		m.replicasFailed(gone, func() {}) // tries to elect for every leaderless partition
-	})
+	}
+	m.leadershipYielded(b.id, yielded, func() { m.leadershipDeclined(b.id, declined, elect) })
 }

@@ -1,0 +1,82 @@
+package replica
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"barnabas/internal/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A leader whose disk is full hands a partition over if the rest of the ISR can accept
+// writes. It makes the controller send LeaderAndIsr, as after a log directory failure,
+// and responds with KAFKA_STORAGE_ERROR. A Kafka controller then regards the replica as
+// offline until it responds without an error, so it is made to ask again.
+
+const (
+	fullDiskInterval    = time.Second
+	maxFullDiskInterval = 8 * time.Second // while the controller does not act
+)
+
+// shouldYield reports whether another replica should lead in place of this one.
+func (p *Partition) shouldYield() bool {
+	v := p.view.Load()
+	if v.Role != Leader || !p.log.DiskFull() || p.m.cluster == nil {
+		return false
+	}
+	others := without(v.ISR, []int32{p.m.o.BrokerID})
+	if alive := p.m.cluster.Alive; alive != nil {
+		others = slices.DeleteFunc(others, func(id int32) bool { return !alive(id) })
+	}
+	return len(others) >= max(1, int(p.log.Config().MinInsyncReplicas))
+}
+
+// yieldLocked amends the response to a LeaderAndIsr request that was applied.
+func (m *Manager) yieldLocked(tp wire.TopicPartition, resp *kmsg.LeaderAndISRResponseTopicPartition) {
+	p, code := m.Partition(tp), wire.Code(resp.ErrorCode)
+	yielded := m.mu.yielded[p]
+	delete(m.mu.yielded, p)
+	switch {
+	case p == nil || code != wire.None && code != wire.StaleControllerEpoch:
+	case p.shouldYield():
+		m.events.Warn("disk is full; handing leadership to another replica", "partition", tp.String(), "dir", p.log.Dir())
+		m.mu.yielded[p] = true
+		resp.ErrorCode = int16(wire.KafkaStorageError)
+		resp.UnknownTags.Set(wire.YieldTag, nil)
+	case yielded:
+		resp.ErrorCode = int16(wire.None) // even if the leader epoch is unchanged
+	}
+}
+
+// watchFullDisks notifies the controller while a handover is due or incomplete.
+func (m *Manager) watchFullDisks(ctx context.Context) {
+	for interval := fullDiskInterval; ; {
+		select {
+		case <-time.After(interval):
+		case <-ctx.Done():
+			return
+		}
+		if m.hasYielded() || len(m.o.Storage.FullDirs()) > 0 && slices.ContainsFunc(m.table.all(), (*Partition).shouldYield) {
+			m.cluster.NotifyLogDirEvent(ctx)
+			interval = min(2*interval, maxFullDiskInterval)
+		} else {
+			interval = fullDiskInterval
+		}
+	}
+}
+
+func (m *Manager) hasYielded() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.mu.yielded, func(p *Partition, _ bool) bool { return p.View().Role == Gone })
+	return len(m.mu.yielded) > 0
+}
+
+// awaitsDiskSpace reports whether a follower must not fetch. With a full disk it could
+// join the ISR, and then stall the next write for replica.lag.time.max.ms.
+func (p *Partition) awaitsDiskSpace() bool {
+	return p.log.DiskFull() && !slices.Contains(p.view.Load().ISR, p.m.o.BrokerID)
+}
