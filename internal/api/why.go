@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"barnabas/internal/replica"
@@ -41,11 +42,18 @@ func (b *Broker) answerWhy(ctx context.Context, topic string, r *kmsg.DescribeCl
 		reasons = append(reasons, said...)
 	}
 	if t := b.Replicas.Topic([]byte(topic)); t != nil {
+		suspended := ""
 		for index := range t.Len() {
 			if p := t.Partition(int32(index)); p != nil {
 				reasons = append(reasons, b.whyReplicas(p)...)
 				reasons = append(reasons, b.whyCleanup(p)...)
+				if log := p.Log(); log != nil {
+					suspended = log.Config().CleanupSuspended
+				}
 			}
+		}
+		if suspended != "" {
+			reasons = append(reasons, fmt.Sprintf("Broker %d: retention and compaction are suspended: %s.", b.ID, strings.TrimSuffix(suspended, ".")))
 		}
 	}
 	reasons = append(reasons, b.whyDisks(topic)...)
@@ -63,7 +71,8 @@ func (b *Broker) answerWhy(ctx context.Context, topic string, r *kmsg.DescribeCl
 func (b *Broker) whyReplicas(p *replica.Partition) (reasons []string) {
 	if b.Replicas.Lost(p.TopicPartition) {
 		return []string{fmt.Sprintf("Partition %d: broker %d has lost records and declines to lead. Start the other replicas. "+
-			"If the partition stays offline, as it does beside Kafka brokers, run: barnabas leader-election --election-type unclean --topic %s --partition %d",
+			"If the partition then stays offline, as it does beside Kafka brokers, elect one of them at the risk of losing records: "+
+			"barnabas leader-election --bootstrap-server HOST:PORT --election-type unclean --topic %s --partition %d",
 			p.Index, b.ID, p.Topic, p.Index)}
 	}
 	if p.View().Role == replica.Offline {

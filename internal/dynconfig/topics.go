@@ -3,14 +3,15 @@ package dynconfig
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"barnabas/internal/config"
 	"barnabas/internal/jute"
 	"barnabas/internal/znode"
 )
 
-// errNoConfig applies to a log that has no config znode and that no controller
-// has assigned to this broker, as after ZooKeeper was restored from a backup.
+// errNoConfig applies to a log whose topic has no config znode. Every tool creates one
+// with the topic, so it was deleted, or ZooKeeper was restored from a backup.
 var errNoConfig = errors.New("the topic has no config in ZooKeeper")
 
 // topic is a topic that existed at startup or has a log on this broker. It is
@@ -20,6 +21,7 @@ type topic struct {
 	resolved *config.Topic // nil until a log asks for it
 	against  *defaults     // the basis of resolved; nil once the overrides change
 	invalid  string        // the last reported validation error
+	unknown  []string      // the last reported unknown keys
 }
 
 // loadTopics reads the overrides of topics whose logs are about to be opened:
@@ -50,12 +52,8 @@ func (w *Watcher) loadTopics(ctx context.Context, names []string) error {
 // applyTopic applies a topic that was read again. The caller holds w.turn.
 func (w *Watcher) applyTopic(name string, s stored) {
 	w.mu.Lock()
-	t := w.mu.topics[name]
-	tracked, orphan := t != nil, t != nil && errors.Is(t.err, errNoConfig)
+	tracked := w.mu.topics[name] != nil
 	w.mu.Unlock()
-	if orphan && s.props == nil && s.err == nil {
-		return // still no znode
-	}
 	// The controller needs to hear of topics that have no replica here, too.
 	if changed := w.setTopic(name, s, !w.opened); w.opened && (changed || !tracked && s.err == nil) {
 		w.o.TopicChanged(name)
@@ -65,6 +63,9 @@ func (w *Watcher) applyTopic(name string, s stored) {
 // setTopic stores a topic's overrides and reports whether they replace different
 // ones. An untracked topic is ignored unless track is set.
 func (w *Watcher) setTopic(name string, s stored, track bool) (changed bool) {
+	if s.props == nil && s.err == nil {
+		s.err = errNoConfig
+	}
 	var old stored
 	w.mu.Lock()
 	if t := w.mu.topics[name]; t != nil {
@@ -99,6 +100,9 @@ func (w *Watcher) Topic(name string) *config.Topic {
 
 	if now.invalid != "" && now.invalid != before.invalid {
 		w.o.Logger.Warn("ignoring invalid topic config", "topic", name, "err", now.invalid)
+	}
+	if len(now.unknown) > 0 && !slices.Equal(now.unknown, before.unknown) {
+		w.o.Logger.Info("ignoring unknown topic config keys", "topic", name, "keys", now.unknown)
 	}
 	switch reason := now.suspended(); reason {
 	case before.suspended():
@@ -142,10 +146,40 @@ func (t *topic) resolve(d *defaults) {
 	if t.invalid = ""; err != nil {
 		t.invalid = err.Error()
 	}
+	if t.unknown = nil; len(t.props) > 0 {
+		_, all := d.broker.Topic(t.props)
+		t.unknown = keysOf(all, func(e *config.Error) bool { return e.Kind == config.UnknownKey })
+	}
 	if t.err != nil {
 		c = c.SuspendCleanup(t.err.Error())
 	}
+	if c.MinInsyncReplicas < 2 && t.minISRInDoubt(err) {
+		careful := *c
+		careful.MinInsyncReplicas = 2 // or the replication factor, if that is less
+		c = &careful
+	}
 	t.resolved, t.against = c, d
+}
+
+// minISRInDoubt reports whether min.insync.replicas is invalid, or may be hidden in an
+// unreadable znode. The default of 1 would then acknowledge unreplicated records.
+func (t *topic) minISRInDoubt(invalid error) bool {
+	const key = "min.insync.replicas"
+	if _, set := t.props[key]; !set {
+		return t.err != nil && !errors.Is(t.err, errNoConfig)
+	}
+	return slices.Contains(keysOf(invalid, func(*config.Error) bool { return true }), key)
+}
+
+// keysOf returns the keys of the matching validation errors.
+func keysOf(err error, match func(*config.Error) bool) (keys []string) {
+	all, _ := err.(config.Errors)
+	for _, e := range all {
+		if match(e) {
+			keys = append(keys, e.Key)
+		}
+	}
+	return keys
 }
 
 func (t *topic) suspended() string {

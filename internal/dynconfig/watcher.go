@@ -51,7 +51,7 @@ type Watcher struct {
 	}
 }
 
-// stored is the result of reading an entity. A missing znode is an empty config.
+// stored is the result of reading an entity. For a missing znode it is zero.
 type stored struct {
 	props map[string]string
 	err   error // the znode is unreadable or malformed

@@ -25,7 +25,7 @@ func TestCleanupIsSuspendedOnlyInDoubt(t *testing.T) {
 		{"unrelated invalid value", "", "segment.bytes=x retention.ms=77", 77, 1},
 		{"invalid retention", "", "retention.ms=30d min.insync.replicas=2", suspended, 2},
 		{"invalid policy", "", "cleanup.policy=compacted", suspended, 1},
-		{"truncated znode", "", `{"version":1,"config":{"retention.ms":"`, suspended, 1},
+		{"truncated znode", "", `{"version":1,"config":{"retention.ms":"`, suspended, 2},
 		{"unquoted value", "", `{"version":1,"config":{"retention.ms":77,"min.insync.replicas":"2"}}`, suspended, 2},
 		{"lag conflict without compaction", "log.cleaner.min.compaction.lag.ms=9", "max.compaction.lag.ms=5 retention.ms=77", 77, 1},
 		{"lag conflict", "log.cleaner.min.compaction.lag.ms=9", "max.compaction.lag.ms=5 cleanup.policy=compact", suspended, 1},
@@ -66,15 +66,41 @@ func TestCleanupIsSuspendedOnlyInDoubt(t *testing.T) {
 	}
 }
 
-func TestLogWithoutConfigIsKeptUntilAssigned(t *testing.T) {
+func TestLogWithoutConfigIsKept(t *testing.T) {
 	run(t, func(h *harness) {
 		h.open()
 		h.wantRetention("t", -1)
 		h.must(h.w.reloadAll(h.Context()))
 		h.wantRetention("t", -1)
 		h.must(h.w.loadTopics(h.Context(), []string{"t"}))
+		h.wantRetention("t", -1)
+		h.store(znode.TopicConfig("t"), "")
+		h.notify(znode.TopicConfig("t"))
 		h.wantRetention("t", defaultRetentionMs)
 	})
+}
+
+func TestDoubtNeitherDeletesNorLowersMinISR(t *testing.T) {
+	for data, want := range map[string]struct {
+		retention int64
+		minISR    int32
+	}{
+		`{"retention.ms":"-1"}`:                                             {-1, 2},
+		`{"version":1,"config":`:                                            {-1, 2},
+		`{"version":1,"config":{"min.insync.replicas":"two"}}`:              {defaultRetentionMs, 2},
+		`{"version":1,"config":{"min.insync.replicas":"1","segment.ms":1}}`: {-1, 1},
+		`{"version":1,"config":{"vendor":"x"}}`:                             {defaultRetentionMs, 1},
+		`{"version":1}`:                                                     {defaultRetentionMs, 1},
+	} {
+		run(t, func(h *harness) {
+			_, _, err := h.admin.CreateRecursive(h.Context(), znode.TopicConfig("t").Path(), []byte(data), zookeeper.Persistent)
+			h.must(err)
+			h.open()
+			if c := h.w.Topic("t"); c.RetentionMs != want.retention || c.MinInsyncReplicas != want.minISR {
+				h.Errorf("%s: retention.ms=%d, min.insync.replicas=%d; want %+v", data, c.RetentionMs, c.MinInsyncReplicas, want)
+			}
+		})
+	}
 }
 
 func TestUnreadableTopicIsRetriedAndDelaysNoOther(t *testing.T) {

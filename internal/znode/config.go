@@ -231,23 +231,26 @@ func EncodeConfig(config map[string]string) []byte {
 }
 
 // DecodeConfig reads the data of a config node. Null data (a folder such as
-// /config/users/U when only users/U/clients/C is set) and a node without
-// "config" are an empty config. The map is never nil on success. Kafka also
-// takes data that is not JSON for an empty config; here it is ErrFormat, so
-// that the caller can say so.
+// /config/users/U when only users/U/clients/C is set) and a node with only
+// "version" are an empty config. The map is never nil on success. Kafka also
+// takes data that is not JSON, or lacks "config", for an empty config; here it
+// is ErrFormat, so that the caller can say so.
 func DecodeConfig(data []byte) (map[string]string, error) {
 	config := map[string]string{}
 	if len(data) == 0 {
 		return config, nil
 	}
 	p := parse("config", data)
+	var hasConfig, hasOthers bool
 	for key := range p.fields() {
 		if string(key) == "config" {
-			config = p.stringMap()
+			config, hasConfig = p.stringMap(), true
 		} else {
+			hasOthers = hasOthers || string(key) != "version"
 			p.skip()
 		}
 	}
+	p.require(hasConfig || !hasOthers, "config")
 	if p.err != nil {
 		return nil, p.err
 	}

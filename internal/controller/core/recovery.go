@@ -217,5 +217,5 @@ func (m *Machine) whyRecovering(p *partition) string {
 		why += fmt.Sprintf(". Start brokers %v, or repair their log directories", down)
 	}
 	return why + fmt.Sprintf(". To elect a live replica now, at the risk of losing records: "+
-		"barnabas leader-election --election-type unclean --topic %s --partition %d", p.topic.name, p.id)
+		"barnabas leader-election --bootstrap-server HOST:PORT --election-type unclean --topic %s --partition %d", p.topic.name, p.id)
 }
