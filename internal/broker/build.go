@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/controller"
 	"barnabas/internal/dynconfig"
+	"barnabas/internal/membership"
 	"barnabas/internal/metadata"
 	"barnabas/internal/replica"
 	"barnabas/internal/server"
@@ -40,6 +41,14 @@ func (b *Broker) openStorage(context.Context) error {
 				return b.replicas.FullyReplicated(tp)
 			default:
 				return false
+			}
+		},
+		Orphaned: func(l *storage.Log) bool {
+			select {
+			case <-b.built:
+				return membership.Orphaned(l, b.metadata, b.replicas)
+			default:
+				return true
 			}
 		},
 		MaxOpenFiles: b.descriptors.files,

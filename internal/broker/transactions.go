@@ -92,7 +92,7 @@ func (b *Broker) writeMarkers(ctx context.Context, broker int32, ends []markers.
 // newProducerIDs returns the allocator of producer ids. From inter-broker protocol
 // 3.0 on, its blocks come from the controller (KIP-730).
 func (b *Broker) newProducerIDs(c *config.Broker) *producers.IDs {
-	o := producers.IDOptions{BrokerID: b.info.ID, ZooKeeper: b.api.ZooKeeper, Go: b.api.Go, Logger: b.api.Log}
+	o := producers.IDOptions{BrokerID: b.info.ID, ZooKeeper: b.api.ZooKeeper, Allocated: b.member.SaveProducerID, Go: b.api.Go, Logger: b.api.Log}
 	if c.IBP() >= config.V3_0IV0 {
 		o.Allocate = b.peers.AllocateProducerIDs
 	}

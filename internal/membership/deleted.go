@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/metadata"
 	"barnabas/internal/replica"
+	"barnabas/internal/storage"
 	"barnabas/internal/znode"
 )
 
@@ -58,4 +59,16 @@ func (m *Member) dropDeletedTopics(ctx context.Context, cache *metadata.Cache, r
 		}
 	}
 	return nil
+}
+
+// Orphaned reports whether a log is of no partition that is known to exist. A topic that
+// a restored ZooKeeper lacks is soon auto-created with default retention, which must not
+// apply to the old logs. A log that a reassignment left behind is no orphan.
+func Orphaned(log *storage.Log, cache *metadata.Cache, replicas *replica.Manager) bool {
+	tp := log.Partition()
+	if replicas.Partition(tp) != nil {
+		return false
+	}
+	t := cache.Topic(tp.Topic)
+	return t == nil || t.Partition(tp.Partition) == nil || t.ID != log.TopicID()
 }

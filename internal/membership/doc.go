@@ -1,8 +1,9 @@
 // Package membership decides who this broker is and when it may join the
 // cluster. It owns the broker's ZooKeeper session, its registration under
-// /brokers/ids, and three files:
+// /brokers/ids, and four files:
 //
 //	<first log dir>/.barnabas_session    the session, for the next run to close
+//	<first log dir>/.barnabas_producer_id  the last producer id that this broker was given
 //	<log dir>/.barnabas_rejoining        present from log recovery until the ISRs are left
 //	<log dir>/.barnabas_lost_logs        partitions that this broker declines to lead
 //
@@ -23,4 +24,6 @@
 //     partition's only replica waits for nobody.
 //  5. After a session expires, the controller resigns before anything is sent in
 //     the next one, and runs again only once the broker is registered.
+//  6. A broker that finds ZooKeeper behind its logs raises producer ids, and the
+//     leader epochs of partitions without a live leader, before it registers.
 package membership

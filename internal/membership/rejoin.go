@@ -27,10 +27,11 @@ const rejoiningFile = ".barnabas_rejoining"
 // a restored snapshot. Registered brokers that leave the role vacant have crashed.
 const intactTimeout = 3 * time.Second
 
-// assignment is an assigned replica of a partition that has others.
+// assignment is an assigned replica.
 type assignment struct {
 	wire.TopicPartition
-	topicID wire.UUID
+	topicID    wire.UUID
+	replicated bool // the partition has other replicas
 }
 
 // Survey records the condition of the log directories. It must be called before
@@ -59,6 +60,9 @@ func (m *Member) Join(ctx context.Context, logs *storage.Manager) error {
 	}
 	if holder != 0 && holder != m.previousID {
 		m.distrust = "the previous run did not use these log directories"
+	}
+	if err := m.restoreProducerIDs(ctx); err != nil {
+		return fmt.Errorf("ZooKeeper: checking %s: %w", znode.ProducerIDBlock, err)
 	}
 	var online []string
 	for _, d := range logs.Dirs() {
@@ -100,7 +104,13 @@ type rejoin struct {
 // there may be none, so the broker changes the state znode itself.
 func (r *rejoin) leaveISRs(ctx context.Context) error {
 	pending, err := r.assignedReplicas(ctx)
-	r.unverified.Store(slices.ContainsFunc(pending, func(rep assignment) bool { return r.loss(rep).Reason != "" }))
+	if err == nil {
+		err = r.restoreStates(ctx, pending)
+	}
+	pending = slices.DeleteFunc(pending, func(rep assignment) bool { return !rep.replicated })
+	if slices.ContainsFunc(pending, func(rep assignment) bool { return r.loss(rep).Reason != "" }) {
+		r.unverified.Store(true)
+	}
 	began, logAt := time.Now(), time.Second
 	for pause := time.Millisecond; err == nil && len(pending) > 0; pause = min(2*pause, pollInterval) {
 		waited := time.Since(began)
@@ -116,7 +126,8 @@ func (r *rejoin) leaveISRs(ctx context.Context) error {
 }
 
 // assignedReplicas reads the assignments, since a lost directory leaves no local
-// trace of them. It relies on the sync of awaitFreeID.
+// trace of them. It relies on the barrier of awaitFreeID. To keep an ordinary
+// startup fast, sole replicas are included only if there is a sign of trouble.
 func (r *rejoin) assignedReplicas(ctx context.Context) ([]assignment, error) {
 	names, err := r.children(ctx, znode.Topics)
 	if err != nil {
@@ -131,14 +142,15 @@ func (r *rejoin) assignedReplicas(ctx context.Context) ([]assignment, error) {
 		return nil, err
 	}
 	var replicas []assignment
+	all := r.distrust != "" || r.survey.Distrusted()
 	for i, node := range nodes {
 		topic, err := znode.DecodeTopic(node.Data)
 		if node.Err != nil || err != nil {
 			continue // a controller cannot use this topic either
 		}
 		for index, a := range topic.Partitions {
-			if len(a.Replicas) > 1 && slices.Contains(a.Replicas, r.id) {
-				replicas = append(replicas, assignment{wire.TopicPartition{Topic: names[i], Partition: index}, topic.ID})
+			if replicated := len(a.Replicas) > 1; (replicated || all) && slices.Contains(a.Replicas, r.id) {
+				replicas = append(replicas, assignment{wire.TopicPartition{Topic: names[i], Partition: index}, topic.ID, replicated})
 			}
 		}
 	}

@@ -166,8 +166,7 @@ func (f *fetcher) checkLeaderKeepsEpochs(ctx context.Context, c *followed) error
 		return wire.OffsetOutOfRange
 	}
 	if c.at.epoch > c.epoch {
-		return fmt.Errorf("the log has leader epoch %d, but the partition is at epoch %d: ZooKeeper was restored or the topic re-created. "+
-			"If the leader's log is the right one, stop this broker and move the partition's directory away", c.at.epoch, c.epoch)
+		return fmt.Errorf("the log has leader epoch %d, but the partition is at epoch %d: %s", c.at.epoch, c.epoch, olderZooKeeper)
 	}
 	ends, err := f.epochEnds(ctx, []*followed{c})
 	switch {

@@ -28,6 +28,10 @@ const (
 	quietPauses = 6
 	// retryLogInterval is how often a lasting failure is logged again.
 	retryLogInterval = time.Minute
+	// maxRepeatedTruncations bounds the truncations to one offset in one leader epoch.
+	maxRepeatedTruncations = 2
+
+	olderZooKeeper = "ZooKeeper was restored or the topic re-created; see docs/operations/restore-zookeeper.md"
 )
 
 // fetcher copies partitions from one leader (Kafka's ReplicaFetcherThread). One
@@ -89,6 +93,9 @@ type followed struct {
 	postponed *postponedTruncation
 
 	checked, needs compactionCheck
+
+	truncatedTo int64 // after the last divergence
+	truncations int   // to that offset, in a row
 }
 
 // postponedTruncation failed, for example for lack of disk space, and must precede
@@ -454,10 +461,20 @@ func (f *fetcher) diverged(c *followed, leader storage.EpochEnd) (done bool) {
 		f.refused(c, err)
 		return true
 	}
+	if target < c.at.end && c.truncations >= maxRepeatedTruncations && target == c.truncatedTo { // the same records would be fetched and set aside again and again
+		f.retry(c, fmt.Errorf("leader reports divergence from its own records at offset %d: %s", target, olderZooKeeper))
+		return true
+	}
 	at, err := c.p.cutTo(c.epoch, target, "log diverged from the leader")
 	if err != nil {
 		f.refused(c, err)
 		return true
+	}
+	if at.end < c.at.end {
+		if target != c.truncatedTo {
+			c.truncatedTo, c.truncations = target, 0
+		}
+		c.truncations++
 	}
 	if at == c.at && (f.onFetch || !done) { // the same request would get the same response
 		f.retry(c, fmt.Errorf("leader reports divergence at epoch %d, offset %d, but there is nothing to truncate", leader.Epoch, leader.EndOffset))

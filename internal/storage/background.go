@@ -127,7 +127,7 @@ func (m *Manager) tidy(now time.Time) {
 		if m.closed.Load() {
 			return
 		}
-		if !l.dir().online() {
+		if !l.dir().online() || m.o.Orphaned(l) {
 			continue
 		}
 		if err := l.retain(now.UnixMilli()); err != nil {

@@ -173,7 +173,7 @@ func (k *cleaner) dirtiest(now time.Time) (best cleaning, found bool) {
 		if !l.config.Load().Compact || !l.dir().online() || l.dir().scarce.Load() || l.move.Load() != nil {
 			continue
 		}
-		if k.skips(l, now) {
+		if k.skips(l, now) || k.m.o.Orphaned(l) {
 			continue
 		}
 		if l.state.Load() == unloaded && !l.mayBeCleaned() {

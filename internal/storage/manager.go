@@ -68,6 +68,9 @@ func (o *Options) fill() {
 	if o.ConfirmConfig == nil {
 		o.ConfirmConfig = func() bool { return true }
 	}
+	if o.Orphaned == nil {
+		o.Orphaned = func(*Log) bool { return false }
+	}
 	if o.FS == nil {
 		o.FS = vfs.OS
 	}

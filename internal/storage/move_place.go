@@ -191,7 +191,8 @@ func (m *Manager) settleCopy(a, b *Log) (stays *Log, err error) {
 	case errB != nil:
 		return a, nil
 	case copyA == copyB:
-		return nil, fmt.Errorf("%w: %s is in two log directories, %s and %s: move one of the copies away", ErrExists, a.tp, a.dir().path, b.dir().path)
+		return nil, fmt.Errorf("%w: %s is in two log directories, %s and %s: move one of the copies away. Their checkpointed high watermarks are %d and %d",
+			ErrExists, a.tp, a.dir().path, b.dir().path, a.hw.Load(), b.hw.Load())
 	}
 	if copyA {
 		a, b = b, a

@@ -38,6 +38,9 @@ type Options struct {
 	// committed records; until then the cleaner retains tombstones and transaction
 	// markers. It is called with no lock held and may block. nil means always.
 	FullyReplicated func(wire.TopicPartition) bool
+	// Orphaned reports whether a log may belong to an earlier topic of its name, whose
+	// settings are unknown. Retention and compaction then skip it. Optional.
+	Orphaned func(*Log) bool
 	// BootID is the machine's boot id; "" means the host's.
 	BootID string
 	// MaxOpenFiles bounds the files kept open for later use; 0 means 512.

@@ -57,6 +57,9 @@ func (s Survey) Distrust(dir, reason string) {
 	}
 }
 
+// Distrusted reports whether any directory is distrusted.
+func (s Survey) Distrusted() bool { return len(s.distrusted) > 0 }
+
 // Loss compares a log that this broker should have with the survey. A log that is
 // not loaded yet is taken to end where the clean shutdown left it. A log in an
 // offline directory cannot lead, and is judged when it is back.
@@ -93,4 +96,18 @@ func (l *Log) LogEnd() (wire.LogEnd, error) {
 		end.Epoch = l.EpochForOffset(end.Offset - 1)
 	}
 	return end, nil
+}
+
+// StoredEpoch is [Log.LatestEpoch], but avoids loading the log.
+func (l *Log) StoredEpoch() int32 {
+	if l.EndOffset() == 0 {
+		return -1
+	}
+	if l.state.Load() == unloaded {
+		var stored epochs
+		if data, err := vfs.ReadFile(l.dir().fs, filepath.Join(l.folder(), epochFile), maxSmallFile); err == nil && stored.parse(data) == nil {
+			return stored.latest()
+		}
+	}
+	return l.LatestEpoch()
 }

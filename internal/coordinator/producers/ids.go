@@ -27,6 +27,8 @@ type IDOptions struct {
 	// claimed directly in ZooKeeper.
 	Allocate  func(ctx context.Context) (start int64, count int32, err error)
 	ZooKeeper ZooKeeper
+	// Allocated, if set, receives the last id of each block before any is used.
+	Allocated func(last int64)
 	// Go starts a goroutine, or returns false during shutdown.
 	Go     func(func(context.Context)) bool
 	Logger *slog.Logger
@@ -111,6 +113,9 @@ func (p *IDs) fetchLocked() {
 	m.fetching, m.fetched = true, make(chan struct{})
 	ok := p.o.Go(func(ctx context.Context) {
 		block, err := p.newBlock(ctx)
+		if err == nil && p.o.Allocated != nil {
+			p.o.Allocated(block.End)
+		}
 		m.Lock()
 		defer m.Unlock()
 		if err == nil {
