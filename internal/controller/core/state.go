@@ -109,11 +109,11 @@ func (m *Machine) logChange(p *partition, s znode.PartitionState, cause string) 
 	case !p.led:
 	case s.Leader != p.lead.Leader:
 		log("leader changed", "partition", p.String(), "leader", s.Leader, "previous_leader", p.lead.Leader,
-			"leader_epoch", s.LeaderEpoch, "isr", s.ISR, "previous_isr", p.lead.ISR, "cause", cause)
+			"leader_epoch", s.LeaderEpoch, "isr", s.ISR, "previous_isr", p.lead.ISR, "reason", cause)
 	case !subset(p.lead.ISR, s.ISR):
-		log("ISR shrink", "partition", p.String(), "isr", s.ISR, "previous_isr", p.lead.ISR, "cause", cause)
+		log("ISR shrink", "partition", p.String(), "isr", s.ISR, "previous_isr", p.lead.ISR, "reason", cause)
 	case !subset(s.ISR, p.lead.ISR):
-		log("ISR expand", "partition", p.String(), "isr", s.ISR, "previous_isr", p.lead.ISR, "cause", cause)
+		log("ISR expansion", "partition", p.String(), "isr", s.ISR, "previous_isr", p.lead.ISR, "reason", cause)
 	}
 }
 
