@@ -50,6 +50,7 @@ func (s *scrape) collect() {
 	s.zooKeeper()
 	s.replicas()
 	s.logDirs()
+	s.cleaner()
 	s.requests()
 	s.connections()
 	s.quotas()

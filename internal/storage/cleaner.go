@@ -35,6 +35,9 @@ type cleaner struct {
 		aside   map[*Log]time.Time // could not be cleaned; until when it is left alone, zero: for good
 		threads int                // that run
 		changed chan struct{}      // closed when there are other settings
+
+		lastRun  time.Time // of dirtiest
+		maxDirty float64   // the largest ratio that it saw
 	}
 }
 
@@ -169,6 +172,7 @@ func (k *cleaner) choose(now time.Time) (job cleaning, ok bool) {
 // dirtiest finds the log with the largest share of records not cleaned yet, among
 // those beyond min.cleanable.dirty.ratio or overdue by max.compaction.lag.ms.
 func (k *cleaner) dirtiest(now time.Time) (best cleaning, found bool) {
+	var maxDirty float64
 	for _, l := range k.m.Logs() {
 		if !l.config.Load().Compact || !l.dir().online() || l.dir().scarce.Load() || l.move.Load() != nil {
 			continue
@@ -181,10 +185,14 @@ func (k *cleaner) dirtiest(now time.Time) (best cleaning, found bool) {
 		}
 		k.releaseTombstones(l, now)
 		job, ok := l.cleanable(now.UnixMilli())
+		maxDirty = max(maxDirty, job.ratio)
 		if ok && (!found || job.ratio > best.ratio) {
 			best, found = job, true
 		}
 	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.mu.lastRun, k.mu.maxDirty = now, maxDirty
 	return best, found
 }
 

@@ -133,6 +133,9 @@ func TestADamagedLogIsSetAsideByTheCleaner(t *testing.T) {
 	patch(t, mem, part+"/"+offsetName(1, logSuffix), func(b []byte) []byte { b[len(b)-2] ^= 1; return b })
 	run := newCleanerRun(m.cleaner)
 	m.cleaner.once(run, c.Now())
+	if s, _ := m.CleanerStats(); s.MaxDirtyPercent != 100 || s.Uncleanable[0].Partitions != 1 || s.Uncleanable[0].Bytes != l.Size() {
+		t.Errorf("stats: %+v", s)
+	}
 	if m.cleaner.once(run, c.advance(time.Hour)) || l.Err() != nil {
 		t.Error("a log that can't be cleaned is tried again and again", l.Err())
 	}

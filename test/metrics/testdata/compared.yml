@@ -32,6 +32,7 @@ includeObjectNames:
   - "kafka.log:type=Log,*"
   - "kafka.log:type=LogManager,*"
   - "kafka.log:type=LogFlushStats,*"
+  - "kafka.log:type=LogCleanerManager,*"
   - "kafka.cluster:type=Partition,*"
   - "kafka.server:type=KafkaRequestHandlerPool,*"
   - "kafka.server:type=ZooKeeperClientMetrics,*"
