@@ -65,10 +65,26 @@ func (s section) add(path string, n *yaml.Node) {
 func (s section) take(path string) string {
 	value := s[path]
 	delete(s, path)
-	if name, ok := strings.CutPrefix(value, "${"); ok && strings.HasSuffix(name, "}") {
-		return strings.TrimSpace(os.Getenv(strings.TrimSpace(name[:len(name)-1])))
+	if name, ok := variableName(value); ok {
+		return strings.TrimSpace(os.Getenv(name))
 	}
 	return value
+}
+
+func variableName(value string) (string, bool) {
+	name, opens := strings.CutPrefix(value, "${")
+	name, closes := strings.CutSuffix(name, "}")
+	return strings.TrimSpace(name), opens && closes
+}
+
+// emptyVariables returns a remark for errors: a likely cause.
+func (s section) emptyVariables() (remark string) {
+	for _, value := range slices.Sorted(maps.Values(s)) {
+		if name, ok := variableName(value); ok && os.Getenv(name) == "" {
+			remark += "; the environment variable " + name + " is empty"
+		}
+	}
+	return remark
 }
 
 func (s section) has(parent string) bool {
@@ -87,15 +103,16 @@ func readAccess(n *yaml.Node, jvm config.JVMOptions, log *slog.Logger) (a access
 	maps.DeleteFunc(s, func(path, value string) bool {
 		return path+value == "" || strings.HasPrefix(path, "threads") || path == "maximumRequestSeconds"
 	})
+	remark := s.emptyVariables()
 	a.path = s.take("metrics.path")
 	if s.has("authentication.basic") {
 		if a.login, err = readLogin(s); err != nil {
-			return a, fmt.Errorf("httpServer.authentication.basic: %w", err)
+			return a, fmt.Errorf("httpServer.authentication.basic: %w%s", err, remark)
 		}
 	}
 	if s.has("ssl") {
 		if a.tls, err = readTLS(s, jvm, log); err != nil {
-			return a, fmt.Errorf("httpServer.ssl: %w", err)
+			return a, fmt.Errorf("httpServer.ssl: %w%s", err, remark)
 		}
 	}
 	if len(s) > 0 {

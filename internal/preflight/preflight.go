@@ -179,7 +179,7 @@ func (r *Report) CheckResources() {
 	if _, failure := broker.ZooKeeperOptions(c); failure != nil && !strings.Contains(fmt.Sprint(err), failure.Error()) {
 		r.Errors.addError("", failure)
 	}
-	_, err = metrics.New(c, slog.New(slog.DiscardHandler))
+	_, err = metrics.New(c, slog.New(loggedFindings{&r.Warnings}))
 	r.Errors.addError("", err)
 	for _, l := range c.Listeners() {
 		// The port may still belong to the broker that is being replaced.

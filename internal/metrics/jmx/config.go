@@ -39,6 +39,7 @@ type configFile struct {
 	HTTPServer        yaml.Node       `yaml:"httpServer"`
 	Customizers       yaml.Node       `yaml:"metricCustomizers"`
 	OpenTelemetry     yaml.Node       `yaml:"openTelemetry"`
+	Kind              yaml.Node       `yaml:"kind"`
 }
 
 // Default returns the built-in rules.
@@ -74,6 +75,9 @@ func Parse(data []byte) (*Config, error) {
 		if err := f.Rules[i].broken; err != nil {
 			c.Warnings = append(c.Warnings, err.Error()+"; attributes that match this rule are dropped")
 		}
+	}
+	if f.Kind.Value == "ConfigMap" {
+		c.Warnings = append(c.Warnings, fmt.Sprintf("line %d: this is a Kubernetes ConfigMap; use the rule file that its data holds", f.Kind.Line))
 	}
 	if !f.Customizers.IsZero() {
 		c.Warnings = append(c.Warnings, fmt.Sprintf("line %d: metricCustomizers is not supported", f.Customizers.Line))
