@@ -108,10 +108,10 @@ func (o *options) brokerConfig(id int, dir, zookeeper string) (*config.Broker, e
 
 // warnings name the given properties that are misspelled or have no effect.
 func (o *options) warnings() []config.Warning {
-	var lines []string
+	l := config.NewLoader()
 	for key, value := range o.properties {
-		lines = append(lines, key+"="+value)
+		l.Set("WithProperty", key, value)
 	}
-	_, warnings, _ := config.Load("", lines) // brokerConfig reports the errors
+	warnings := l.Check(config.JVMOptions{}).Warnings // brokerConfig reports the errors
 	return slices.DeleteFunc(warnings, func(w config.Warning) bool { _, given := o.properties[w.Key]; return !given })
 }

@@ -167,15 +167,25 @@ func (c *Call) Hint(err error) {
 	case errors.Is(err, kerr.NonEmptyGroup):
 		next = "Stop the group's consumers first; \"barnabas consumer-groups --describe --members\" shows them."
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed):
-		next = "The principal is not authorized. --command-config sets the credentials; \"barnabas acls --list\" lists the ACLs."
+		next = "The principal is not authorized. --command-config sets the credentials; an administrator grants access with \"barnabas acls --add\"."
 	case errors.Is(err, fs.ErrPermission):
 		next = "Check the file's permissions. For a broker's files, run the command as the broker's user."
 	case errors.Is(err, fs.ErrNotExist):
 		next = "Check the file's name."
 	}
 	if next != "" {
-		fmt.Fprintln(c.Err, next)
+		fmt.Fprintln(c.Err, strings.ReplaceAll(next, CommandConfig.Name, c.Command.clientConfigOption()))
 	}
+}
+
+// clientConfigOption names the option for client properties, which differs among Kafka's scripts.
+func (c *Command) clientConfigOption() string {
+	for _, name := range []string{CommandConfig.Name, "producer.config", "consumer.config", "admin.config", "config"} {
+		if _, ok := c.Option(name); ok {
+			return name
+		}
+	}
+	return CommandConfig.Name
 }
 
 // Errorf is an error in the words of Kafka's script.
