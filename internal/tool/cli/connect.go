@@ -86,6 +86,7 @@ func (c *Call) kafka() (*kgo.Client, error) {
 
 // Connect returns a client for a list of brokers and Java's client properties.
 func (c *Call) Connect(servers string, props map[string]string, more ...kgo.Opt) (*kgo.Client, error) {
+	c.warnMisspelled(props)
 	opts, err := ClientOptions(servers, props, config.JVMOptionsFromEnv())
 	if err != nil {
 		return nil, err

@@ -51,10 +51,9 @@ func security(props map[string]string, jvm config.JVMOptions) (opts []kgo.Opt, e
 
 // TakeSecurity is security for a producer, whose properties it takes out of
 // props: the producer does not know them.
-func TakeSecurity(props map[string]string) ([]kgo.Opt, error) {
+func (c *Call) TakeSecurity(props map[string]string) ([]kgo.Opt, error) {
+	c.warnMisspelled(props)
 	secure, err := security(props, config.JVMOptionsFromEnv())
-	maps.DeleteFunc(props, func(name, _ string) bool {
-		return strings.HasPrefix(name, "sasl.") || strings.HasPrefix(name, "ssl.") || strings.HasPrefix(name, "security.")
-	})
+	maps.DeleteFunc(props, func(name, _ string) bool { return isSecurityProperty(name) })
 	return secure, err
 }

@@ -2,6 +2,7 @@ package console
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,6 +74,7 @@ type consoleConsumer struct {
 	most         int64 // -1: no limit
 	timeout      time.Duration
 	props        map[string]string
+	fetching     []kgo.Opt // from props
 	format       formatter
 	matches      func(topic string, hideInternal bool) (bool, error) // the expression, with include
 }
@@ -134,11 +136,11 @@ func checkConsumer(c *cli.Call) (*consoleConsumer, error) {
 	if o.hasPartition && a.Has("group") {
 		return nil, cli.Usage("Options group and partition cannot be specified together.")
 	}
-	if !a.Has("isolation-level") && o.props["isolation.level"] != "" {
-		a.Set("isolation-level", o.props["isolation.level"])
+	if a.Has("isolation-level") || o.props["isolation.level"] == "" {
+		o.props["isolation.level"] = a.Text("isolation-level")
 	}
-	if l := a.Text("isolation-level"); l != "read_committed" && l != "read_uncommitted" {
-		return nil, cli.Terse("Invalid value %s for configuration isolation.level: String must be one of: read_committed, read_uncommitted", l)
+	if o.fetching, err = consumerOptions(c, o.props, "group.id", "auto.offset.reset", "enable.auto.commit", "exclude.internal.topics", "allow.auto.create.topics"); err != nil {
+		return nil, err
 	}
 	if o.format, err = newFormatter(a); err != nil {
 		return nil, err
@@ -202,18 +204,21 @@ func (o *consoleConsumer) readOffset(a *cli.Args) error {
 
 func (o *consoleConsumer) options(c *cli.Call) ([]kgo.Opt, error) {
 	opts := []kgo.Opt{
-		kgo.ClientID("console-consumer"), kgo.FetchMaxWait(500 * time.Millisecond), kgo.KeepRetryableFetchErrors(), kgo.MetadataMaxAge(time.Minute),
-		kgo.AllowAutoTopicCreation(), // as allow.auto.create.topics of Java's consumer
+		kgo.ClientID(cmp.Or(o.props["client.id"], "console-consumer")), kgo.FetchMaxWait(500 * time.Millisecond), kgo.KeepRetryableFetchErrors(), kgo.MetadataMaxAge(time.Minute),
 	}
-	if c.Args.Text("isolation-level") == "read_committed" {
-		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-	}
-	if n, err := strconv.Atoi(o.props["max.partition.fetch.bytes"]); err == nil && n > 0 {
-		opts = append(opts, kgo.FetchMaxPartitionBytes(int32(n)))
+	opts = append(opts, o.fetching...)
+	if o.props["allow.auto.create.topics"] != "false" {
+		opts = append(opts, kgo.AllowAutoTopicCreation())
 	}
 	reset := o.at
-	if !c.Args.Has("from-beginning") && !c.Args.Has("offset") && o.props["auto.offset.reset"] == "earliest" {
+	switch policy := o.props["auto.offset.reset"]; {
+	case c.Args.Has("from-beginning"), o.hasPartition:
+	case policy == "earliest":
 		reset = kgo.NewOffset().AtStart()
+	case policy == "none" && !o.inGroup():
+		return nil, cli.Terse("auto.offset.reset=none needs the committed offsets of a --group")
+	case policy == "none":
+		reset = kgo.NewOffset().AtCommitted()
 	}
 	if o.hasPartition {
 		return append(opts, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{o.topic: {o.partition: o.at}})), nil
@@ -235,7 +240,9 @@ func (o *consoleConsumer) options(c *cli.Call) ([]kgo.Opt, error) {
 		switch {
 		case reset == kgo.NewOffset().AtStart():
 			list = (*kadm.Client).ListStartOffsets
-		case c.Args.Text("isolation-level") == "read_committed":
+		case reset == kgo.NewOffset().AtCommitted():
+			return append(opts, kgo.AutoCommitMarks()), nil
+		case o.props["isolation.level"] == "read_committed":
 			list = (*kadm.Client).ListCommittedOffsets
 		}
 		for _, o := range commitStarts(list) {

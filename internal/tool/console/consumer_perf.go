@@ -115,6 +115,10 @@ func runConsumerPerf(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+	fetching, err := consumerOptions(c, props)
+	if err != nil {
+		return err
+	}
 	group := a.Text("group")
 	if group == "" {
 		group = "perf-consumer-" + strconv.Itoa(rand.IntN(100000))
@@ -125,15 +129,16 @@ func runConsumerPerf(c *cli.Call) error {
 	}
 	start := time.Now()
 	join := &joins{since: start}
-	k, err := c.Connect(servers, props, kgo.ConsumeTopics(a.Text("topic")), kgo.ConsumerGroup(group), kgo.ConsumeResetOffset(at),
-		kgo.FetchMaxPartitionBytes(int32(size)), kgo.FetchMaxWait(500*time.Millisecond), kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()),
+	opts := []kgo.Opt{kgo.ConsumeTopics(a.Text("topic")), kgo.ConsumerGroup(group), kgo.ConsumeResetOffset(at),
+		kgo.FetchMaxPartitionBytes(int32(size)), kgo.FetchMaxWait(500 * time.Millisecond), kgo.Balancers(kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()),
 		kgo.OnPartitionsAssigned(join.assigned), kgo.OnPartitionsLost(join.revoked),
 		kgo.OnPartitionsRevoked(func(ctx context.Context, k *kgo.Client, parts map[string][]int32) {
 			if err := k.CommitUncommittedOffsets(ctx); err != nil {
 				fmt.Fprintln(c.Err, "Offsets were not committed: "+cli.ErrorText(err))
 			}
 			join.revoked(ctx, k, parts)
-		}))
+		})}
+	k, err := c.Connect(servers, props, append(opts, fetching...)...)
 	if err != nil {
 		return err
 	}

@@ -76,14 +76,14 @@ func runConsoleProducer(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	secure, err := cli.TakeSecurity(props)
+	secure, err := c.TakeSecurity(props)
 	if err != nil {
 		return err
 	}
 	if size, err := strconv.Atoi(props["batch.size"]); err != nil || size < 0 {
 		return cli.Terse("Invalid value %s for configuration batch.size: expected a number of bytes", props["batch.size"])
 	}
-	p, err := client.NewProducer(client.ClientID("console-producer"), client.ProducerProperties(props), client.Native(append(secure, kgo.DialTimeout(5*time.Second))...))
+	p, err := newProducer(c, client.ClientID("console-producer"), client.ProducerProperties(props), client.Native(append(secure, kgo.DialTimeout(5*time.Second))...))
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,90 @@
+package console
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/client"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// consumerChoices are the consumer properties with a fixed set of values.
+var consumerChoices = map[string][]string{
+	"auto.offset.reset":        {"latest", "earliest", "none"},
+	"isolation.level":          {"read_committed", "read_uncommitted"},
+	"enable.auto.commit":       {"true", "false"},
+	"exclude.internal.topics":  {"true", "false"},
+	"allow.auto.create.topics": {"true", "false"},
+}
+
+// consumerNumbers are the numeric ones. Zero keeps the command's default.
+var consumerNumbers = map[string]func(int32) kgo.Opt{
+	"max.partition.fetch.bytes": func(n int32) kgo.Opt { return kgo.FetchMaxPartitionBytes(n) },
+	"fetch.min.bytes":           func(n int32) kgo.Opt { return kgo.FetchMinBytes(n) },
+	"fetch.max.wait.ms":         func(n int32) kgo.Opt { return kgo.FetchMaxWait(time.Duration(max(n, 10)) * time.Millisecond) },
+}
+
+// consumerOptions validates props and normalizes their values in place. It returns
+// the options of both consumer commands, and warns of what neither those nor the
+// caller's own properties cover.
+func consumerOptions(c *cli.Call, props map[string]string, own ...string) (opts []kgo.Opt, err error) {
+	names := slices.Sorted(maps.Keys(props))
+	applied := slices.AppendSeq(append(own, "isolation.level", "client.rack"), maps.Keys(consumerNumbers))
+	c.WarnIgnored(names, applied)
+	for _, name := range names {
+		value := strings.ToLower(strings.TrimSpace(props[name]))
+		if choices := consumerChoices[name]; choices != nil && slices.Contains(applied, name) {
+			value = strings.NewReplacer("smallest", "earliest", "largest", "latest").Replace(value) // Kafka 0.8's names
+			if !slices.Contains(choices, value) {
+				return nil, cli.Terse("Invalid value %s for configuration %s: String must be one of: %s", props[name], name, strings.Join(choices, ", "))
+			}
+			props[name] = value
+		}
+		if option := consumerNumbers[name]; option != nil {
+			if n, err := strconv.ParseUint(value, 10, 31); err != nil {
+				return nil, cli.Terse("Invalid value %s for configuration %s: expected an integer from 0 to 2147483647", props[name], name)
+			} else if n > 0 {
+				opts = append(opts, option(int32(n)))
+			}
+		}
+	}
+	if props["isolation.level"] == "read_committed" {
+		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	}
+	return append(opts, kgo.Rack(props["client.rack"])), nil
+}
+
+// newProducer is client.NewProducer, with a warning for the properties that it ignores.
+func newProducer(c *cli.Call, opts ...client.ProducerOption) (*client.Producer, error) {
+	ignored := &ignoredProperties{Handler: slog.DiscardHandler}
+	p, err := client.NewProducer(append(opts, client.Logger(slog.New(ignored)))...)
+	c.WarnIgnored(ignored.names, []string{"acks", "retries", "enable.idempotence", "compression.type", "batch.size", "linger.ms"})
+	return p, err
+}
+
+// ignoredProperties collects the names that NewProducer warns of. A running
+// producer logs no warnings.
+type ignoredProperties struct {
+	slog.Handler
+	names []string
+}
+
+func (*ignoredProperties) Enabled(_ context.Context, level slog.Level) bool {
+	return level == slog.LevelWarn
+}
+
+func (p *ignoredProperties) Handle(_ context.Context, r slog.Record) error {
+	for a := range r.Attrs {
+		if a.Key == "name" {
+			p.names = append(p.names, a.Value.String())
+		}
+	}
+	return nil
+}
