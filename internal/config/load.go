@@ -183,6 +183,10 @@ func (l *Loader) Check(jvm JVMOptions) *Report {
 			continue
 		}
 		text := trim(l.static[key])
+		if _, set := l.static["zookeeper.connect"]; !set && !b.KRaft() && text != "" && resemblesConnect(key) {
+			l.problems.add(Conflict, key, key+" looks like a misspelling of zookeeper.connect, without which the broker would start a cluster of its own; correct or remove it")
+			continue
+		}
 		if reason := b.noEffect(key); reason != "" {
 			if text != "" {
 				r.NoEffect = append(r.NoEffect, l.finding(key, reason))

@@ -183,6 +183,13 @@ func suggestion(key string) string {
 	return "; did you mean " + best + "?"
 }
 
+// resemblesConnect reports whether key is a likely misspelling of
+// zookeeper.connect. A prefix such as "//" disables a line on purpose.
+func resemblesConnect(key string) bool {
+	key = strings.ToLower(key)
+	return strings.HasPrefix(key, "z") && len(key) <= len("zookeeper.connection") && editDistance(key, "zookeeper.connect") <= 3
+}
+
 // editDistance counts the insertions, deletions and replacements of bytes
 // between two keys.
 func editDistance(a, b string) int {

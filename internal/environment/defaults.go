@@ -47,7 +47,8 @@ func (t *translator) defaultRoles() {
 	id := cmp.Or(t.value("node.id"), t.value("broker.id"), "1")
 	t.setDefault(fromEnv, "node.id", id)
 	t.setDefault("KAFKA_INITIAL_CONTROLLERS", "controller.quorum.voters", t.vars["KAFKA_INITIAL_CONTROLLERS"])
-	if quorum == "" && t.isBitnami() {
+	// Bitnami's chart computes the quorum in a script, so only its first pod can be a whole cluster.
+	if quorum == "" && t.isBitnami() && strings.HasSuffix(cmp.Or(t.vars["MY_POD_NAME"], "-0"), "-0") {
 		t.setDefault(fromEnv, "controller.quorum.voters", id+"@localhost:9093")
 	}
 }
@@ -112,9 +113,15 @@ func (t *translator) defaultInternalTopics() {
 		}
 		return
 	}
-	if t.value(offsets) == "" || t.value(transactions) == "" {
+	var unset []string
+	for _, key := range []string{offsets, transactions} {
+		if t.value(key) == "" {
+			unset = append(unset, "KAFKA_"+strings.ToUpper(strings.ReplaceAll(key, ".", "_")))
+		}
+	}
+	if len(unset) > 0 {
 		t.Warn(fromEnv, "new internal topics default to one replica, as in Kafka's stock server.properties; "+
-			"in a cluster, set KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR and KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR")
+			"in a cluster, set "+strings.Join(unset, " and "))
 	}
 	for _, key := range []string{offsets, transactions, "transaction.state.log.min.isr"} {
 		t.setDefault(fromEnv, key, "1")

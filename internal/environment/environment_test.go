@@ -73,6 +73,14 @@ var translations = map[string]struct{ variables, files, want, finding string }{
 		variables: "KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=1@a:1,2@b:1",
 		finding:   "error: KAFKA_CFG_CONTROLLER_QUORUM_VOTERS: controller.quorum.voters names a node other",
 	},
+	"second pod of Bitnami's chart": {
+		variables: "MY_POD_NAME=kafka-1 | KAFKA_CFG_PROCESS_ROLES=broker,controller | KAFKA_CFG_LISTENERS=PLAINTEXT://:1,CONTROLLER://:2",
+		finding:   "controller.quorum.voters is not set",
+	},
+	"misspelled zookeeper.connect": {
+		variables: "KAFKA_ZOOKEEPER_CONECT=zk:2181",
+		finding:   "error: KAFKA_ZOOKEEPER_CONECT: zookeeper.conect looks like",
+	},
 	"wurstmeister volume": {
 		variables: "KAFKA_ADVERTISED_HOST_NAME=a | KAFKA_ZOOKEEPER_CONNECT=zk | KAFKA_BROKER_ID=1 | HOSTNAME=h",
 		files:     "/kafka/x=",
