@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -304,7 +305,12 @@ func (b *Broker) automaticCode(name string, err error) wire.Code {
 	case wire.TopicAlreadyExists, wire.RequestTimedOut:
 		return wire.LeaderNotAvailable
 	}
-	b.Log.Warn("automatic topic creation failed", "topic", name, "err", r.Error())
+	details := []any{"topic", name, "err", r.Error()}
+	if r.Code == wire.InvalidReplicationFactor {
+		internal := map[string]string{OffsetsTopic: "offsets.topic", TransactionsTopic: "transaction.state.log"}
+		details = append(details, "property", cmp.Or(internal[name], "default")+".replication.factor")
+	}
+	b.Log.Warn("automatic topic creation failed", details...)
 	return r.Code
 }
 

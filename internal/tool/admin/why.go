@@ -92,6 +92,8 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 	for _, id := range brokers {
 		said, ours, err := whyOf(ctx, k.Broker(int(id)), topic)
 		switch {
+		case errors.Is(err, kerr.ClusterAuthorizationFailed), errors.Is(err, kerr.TopicAuthorizationFailed):
+			return nil, err
 		case err != nil:
 			reasons = append(reasons, fmt.Sprintf("Broker %d did not respond: %v.", id, cli.ErrorText(err)))
 		case !ours:
@@ -99,7 +101,9 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 		}
 		reasons = append(reasons, said...)
 	}
-	if strangers[meta.Controller] || meta.Controller < 0 {
+	if meta.Controller < 0 {
+		reasons = append(reasons, "The responding broker knows of no controller. Check its connection to ZooKeeper, and the controller's log for connection or authorization errors.")
+	} else if strangers[meta.Controller] {
 		seen, err := whySeen(ctx, admin, topic, meta)
 		if err != nil {
 			return nil, err
