@@ -93,8 +93,13 @@ func (m *Machine) begin(deletions []string) {
 	for _, id := range m.brokerIDs() {
 		m.connect(m.brokers[id])
 	}
-	var online, offline []replica
+	var online, offline, unassigned []replica
 	for _, p := range m.allPartitions() {
+		// The previous controller failed while it cancelled a reassignment. Nothing else
+		// would remove these from the ISR, where they can outlast all real members.
+		if ids := without(p.lead.ISR, p.replicas); len(ids) < len(p.lead.ISR) {
+			unassigned = append(unassigned, replicasOf(p, ids)...)
+		}
 		for _, id := range p.replicas {
 			if m.online(id, p) {
 				p.replicaStates[id] = replicaOnline
@@ -114,7 +119,13 @@ func (m *Machine) begin(deletions []string) {
 	}
 	m.queueDeletions(deletions, func() {
 		m.replicasOnline(online)
-		m.replicasOffline(offline, func() {
+		for _, r := range unassigned {
+			r.replicaStates[r.broker] = replicaOnline
+		}
+		m.replicasOffline(slices.Concat(unassigned, offline), func() {
+			for _, r := range unassigned {
+				delete(r.replicaStates, r.broker)
+			}
 			for _, p := range m.allPartitions() {
 				switch {
 				case !p.led:

@@ -113,3 +113,18 @@ func TestDeadBrokerLeavesAnISRThatItsLeaderExpandedUnannounced(t *testing.T) {
 		t.Errorf("state %+v still has broker 2 in the ISR", s)
 	}
 }
+
+// The previous controller has cancelled a reassignment in the topic's znode only.
+func TestFailoverRemovesUnassignedReplicasFromTheISR(t *testing.T) {
+	for _, leader := range []string{"1", "3"} {
+		w := cluster(t, []string{"1,2,3"})
+		for _, line := range []string{"elect", "create t 1,2"} {
+			command(t, &w, line)
+		}
+		w.tree[znode.StatePath("t", 0)].data = `{"controller_epoch":1,"leader":` + leader + `,"leader_epoch":1,"isr":[1,3]}`
+		command(t, &w, "failover")
+		if s := w.state(t); s.Leader != 1 || !slices.Equal(s.ISR, []int32{1}) {
+			t.Errorf("leader %s: state %+v, want only broker 1", leader, s)
+		}
+	}
+}

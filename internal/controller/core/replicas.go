@@ -138,7 +138,8 @@ func (m *Machine) removeReplicas(replicas []replica, then func()) {
 		return
 	}
 	m.replicasOffline(replicas, func() {
-		m.replicasDeletionStarted(replicas)
+		// One that is still in the ISR is its last member, and may have the only copy.
+		m.replicasDeletionStarted(filter(replicas, func(r replica) bool { return m.doomed(r.topic) || !slices.Contains(r.lead.ISR, r.broker) }))
 		for _, r := range replicas {
 			delete(r.replicaStates, r.broker)
 		}
