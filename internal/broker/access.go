@@ -25,6 +25,7 @@ func (b *Broker) confirmAccess(ctx context.Context) error {
 			err = b.tokens.CatchUp(ctx)
 		}
 		if err == nil {
+			b.warnIfNoUsers()
 			return b.unappliedAccess()
 		}
 		if !errors.Is(err, jute.ErrSessionExpired) {
@@ -47,4 +48,12 @@ func (b *Broker) unappliedAccess() (err error) {
 			"barnabas configs --zookeeper HOST:PORT --alter --broker %d --delete-config %[1]s", w.Key, w.Text, b.info.ID))
 	}
 	return err
+}
+
+func (b *Broker) warnIfNoUsers() {
+	for _, l := range b.config.Load().Listeners() {
+		if b.security.Listener(l.Name).OnlySCRAM() && b.security.Users.Empty() {
+			b.log.Warn("listener accepts only SCRAM, but no SCRAM user exists; create one with barnabas configs", "listener", l.Name)
+		}
+	}
 }

@@ -59,8 +59,15 @@ func parseListener(s string, protocols map[string]Protocol) (l Listener, reason 
 	l.Name, l.Host = strings.ToUpper(m[1]), m[2]
 	var ok bool
 	if l.Protocol, ok = protocols[l.Name]; !ok {
+		example := "PLAINTEXT"
+		if strings.Contains(l.Name, "SASL") { // such as HDP's PLAINTEXTSASL: the advice must not remove authentication
+			example = "SASL_PLAINTEXT"
+		}
+		if strings.Contains(l.Name, "SSL") {
+			example = strings.Replace(example, "PLAINTEXT", "SSL", 1)
+		}
 		return l, "No security protocol defined for listener " + l.Name +
-			"; add " + l.Name + ":PLAINTEXT or another protocol to listener.security.protocol.map"
+			"; add " + l.Name + ":" + example + " or another protocol to listener.security.protocol.map"
 	}
 	port, err := strconv.Atoi(m[3])
 	if err != nil || port < 0 || port > 65535 {

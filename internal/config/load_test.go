@@ -74,6 +74,10 @@ func TestEveryBadValueIsAnErrorWithFileAndLine(t *testing.T) {
 func TestLoadWarnsOfProbableMistakes(t *testing.T) {
 	tests := []struct{ line, want string }{
 		{"num.partition=3", "unknown property num.partition has no effect; did you mean num.partitions?"},
+		{"super.users=User:a; User:CN=b,O=c", ""},
+		{"super.users=User:a,User:b", `super.users: principals begin with "User:" (case-sensitive) and are separated by semicolons; anything else matches no client`},
+		{"super.users=user:a", `super.users: principals begin with "User:" (case-sensitive) and are separated by semicolons; anything else matches no client`},
+		{"authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users is not set, so brokers and administrators are denied unless stored ACLs allow them"},
 		{"completely.else=3", "unknown property completely.else has no effect"},
 		{"retention.ms=5", "retention.ms is a topic property and has no effect here; the broker default is log.retention.ms"},
 		{"leader.replication.throttled.rate=5", "leader.replication.throttled.rate has no effect as a static property: set it with configs --alter"},

@@ -74,12 +74,12 @@ func (b *Broker) checkSecurity(p *problems) {
 	}
 }
 
-// CheckListenerClasses rejects the authentication plugins set for a listener,
-// statically or dynamically.
+// CheckListenerClasses rejects the authentication plugins that are set dynamically
+// for a listener.
 func (b *Broker) CheckListenerClasses(listener string) (err error) {
 	for _, key := range slices.Sorted(maps.Keys(b.set)) {
 		_, dynamic := b.perBroker[key]
-		if dynamic && listenerOf(key) == "" || strings.HasPrefix(key, listenerPrefix+strings.ToLower(listener)+".") {
+		if dynamic && (listenerOf(key) == "" || strings.HasPrefix(key, listenerPrefix+strings.ToLower(listener)+".")) {
 			err = errors.Join(err, checkServerClass(key, b.set[key]))
 		}
 	}

@@ -116,13 +116,16 @@ func ForHost(client *tls.Config, host string) *tls.Config {
 	if _, err := netip.ParseAddr(host); err == nil || c.InsecureSkipVerify {
 		return c
 	}
-	verifyServer(c, func(leaf *x509.Certificate) error {
-		if len(leaf.DNSNames) == 0 && leaf.Subject.CommonName != "" {
-			leaf = &x509.Certificate{DNSNames: []string{leaf.Subject.CommonName}}
-		}
-		return leaf.VerifyHostname(host)
-	})
+	verifyServer(c, func(leaf *x509.Certificate) error { return VerifyHost(leaf, host) })
 	return c
+}
+
+// VerifyHost matches a host name or address against a certificate; see [ForHost].
+func VerifyHost(leaf *x509.Certificate, host string) error {
+	if len(leaf.DNSNames) == 0 && leaf.Subject.CommonName != "" {
+		leaf = &x509.Certificate{DNSNames: []string{leaf.Subject.CommonName}, IPAddresses: leaf.IPAddresses}
+	}
+	return leaf.VerifyHostname(host)
 }
 
 // verifyServer replaces Go's verification by the same check of the chain and

@@ -137,6 +137,14 @@ func (s *scrape) connections() {
 		b := s.page.Bean(sockets, "listener", name, "networkProcessor", "0").Float("connection-count", float64(open))
 		b.Float("connection-creation-total", float64(l.Accepted)).Float("connection-creation-rate", s.rate("accepted "+name, l.Accepted))
 		b.Float("connection-close-total", float64(l.Closed)).Float("connection-close-rate", s.rate("closed "+name, l.Closed))
+		count := func(metric string, n int64) {
+			b.Float(metric+"-total", float64(n)).Float(metric+"-rate", s.rate(metric+" "+name, n))
+		}
+		logins := s.Security.Listener(name).Stats()
+		count("successful-authentication", logins.Successful)
+		count("failed-authentication", logins.Failed)
+		count("successful-reauthentication", logins.SuccessfulReauth)
+		count("failed-reauthentication", logins.FailedReauth)
 		s.page.Bean("kafka.network:type=Acceptor,name=AcceptorBlockedPercent", "listener", name).TimeMeter(l.Blocked, "blocked time")
 	}
 }

@@ -43,6 +43,16 @@ func (in *inspection) checkPeers(ctx context.Context) {
 	if manager.Update(in.Config) != nil {
 		return // CheckResources reports it
 	}
+	if len(in.brokers) > 1 || len(in.brokers) == 1 && in.Cluster.Brokers[0] != in.Cluster.BrokerID {
+		for _, name := range []string{in.Config.InterBrokerListener(), in.Config.ControlPlaneListener()} {
+			if l := manager.Listener(name); l != nil {
+				for _, problem := range l.CertificateProblems() {
+					in.Cluster.Blockers.addf("listener "+name, "%s", problem)
+				}
+				in.Cluster.Blockers.addError("", in.checkClusterAction(ctx, l.OwnPrincipal()))
+			}
+		}
+	}
 	dialer := manager.Dialer(in.Config.InterBrokerListener(), peer.Plaintext{}, "check-config")
 	ids := in.Cluster.Brokers
 	versions, errs := make([]string, len(ids)), make([]error, len(ids))

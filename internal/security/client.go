@@ -77,7 +77,7 @@ func (c Client) mechanism(name string, l login) (m sasl.Mechanism, err error) {
 		return c.oauthBearer(l)
 	}
 	// Java's modules all add to one subject, and Kafka takes its first credentials.
-	i := slices.IndexFunc(l.entries, func(e jaas.Entry) bool { return e.Options["username"] != "" && e.Options["password"] != "" })
+	i := slices.IndexFunc(l.entries, hasPassword)
 	if i < 0 {
 		return nil, fmt.Errorf("%s: logging in with %s needs the options username and password", l.source, name)
 	}
@@ -90,6 +90,10 @@ func (c Client) mechanism(name string, l login) (m sasl.Mechanism, err error) {
 		return auth.AsSha512Mechanism(), nil
 	}
 	return plain.Auth{User: auth.User, Pass: auth.Pass}.AsMechanism(), nil
+}
+
+func hasPassword(e jaas.Entry) bool {
+	return e.Options["username"] != "" && e.Options["password"] != ""
 }
 
 func (c Client) gssapi(l login) (sasl.Mechanism, error) {

@@ -19,6 +19,8 @@ type Listener struct {
 	serve    *tls.Config                  // hands each handshake the current settings
 	tls      atomic.Pointer[tlsSettings]  // nil without TLS
 	sasl     atomic.Pointer[saslSettings] // nil without SASL
+
+	first, repeated outcomes // of authentications and re-authentications
 }
 
 func usesTLS(p config.Protocol) bool  { return p == config.SSL || p == config.SASLSSL }
@@ -62,6 +64,11 @@ func (l *Listener) Protocol() config.Protocol {
 		return config.Plaintext
 	}
 	return l.protocol
+}
+
+// OnlySCRAM reports whether every client needs a SCRAM credential.
+func (l *Listener) OnlySCRAM() bool {
+	return usesSASL(l.Protocol()) && !slices.ContainsFunc(l.sasl.Load().names, func(name string) bool { return loginModule(name) != scramModule })
 }
 
 // TLS returns the configuration to serve connections with, or nil without TLS.

@@ -18,6 +18,7 @@ type saslSettings struct {
 	mechanisms []*mechanism
 	maxReceive int
 	login      sasl.Mechanism // towards other brokers; nil unless they use this listener
+	principal  string         // of login, if it is known
 	jwks       *oauth.Keys    // nil without signed OAuth tokens
 }
 
@@ -68,7 +69,7 @@ func (b *builder) sasl(old *saslSettings) *saslSettings {
 			b.warn(name + ": " + err.Error())
 		}
 		if b.interBroker() && name == own {
-			s.login = b.outgoing(name, l)
+			s.login, s.principal = b.outgoing(name, l), passwordPrincipal(name, l)
 		}
 	}
 	if len(s.names) == 0 {

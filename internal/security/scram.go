@@ -131,6 +131,13 @@ func decodeCredential(stored znode.SCRAMCredential) (*credential, error) {
 	return c, nil
 }
 
+// Empty reports whether no user has a credential.
+func (c *Credentials) Empty() bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return len(c.mu.users) == 0
+}
+
 func (c *Credentials) find(m *SCRAM, user string) *credential {
 	c.mu.RLock()
 	defer c.mu.RUnlock()

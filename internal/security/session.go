@@ -130,6 +130,9 @@ func (s *Session) Admit(key int16, now time.Time) error {
 	if ok {
 		return nil
 	}
+	if s.state != failed {
+		s.outcomes().failed.Add(1)
+	}
 	return fmt.Errorf("%w: %s; is the client's security.protocol SASL_PLAINTEXT or SASL_SSL, as the listener's?", ErrUnauthenticated, kmsg.NameForKey(key))
 }
 
@@ -150,7 +153,7 @@ func (s *Session) Exchanging() bool { return s.state == tokens || s.state == wro
 // Unexpected ends a session in which another request came than the tokens that
 // are under way; the client is told ILLEGAL_SASL_STATE.
 func (s *Session) Unexpected(key int16) error {
-	s.state = failed
+	s.fail()
 	return fmt.Errorf("unexpected Kafka request of type %s during SASL authentication", kmsg.NameForKey(key))
 }
 
@@ -179,7 +182,7 @@ func (s *Session) Handshake(version int16, name string, now time.Time) (wire.Cod
 		}
 		return wire.None, settings.names, nil
 	}
-	s.state = failed
+	s.fail()
 	return wire.UnsupportedSASLMechanism, settings.names, fmt.Errorf("SASL mechanism %.100q is not in sasl.enabled.mechanisms", name)
 }
 
@@ -189,7 +192,7 @@ func (s *Session) Authenticate(token []byte, now time.Time) (Answer, error) {
 	switch s.state {
 	case tokens:
 	case wrongAgain:
-		s.state = failed
+		s.fail()
 		return Answer{}, fmt.Errorf("%w, %s", ErrOtherMechanism, s.mechanism.name)
 	default:
 		return Answer{}, s.Unexpected(int16(kmsg.SASLAuthenticate))
@@ -202,7 +205,9 @@ func (s *Session) Authenticate(token []byte, now time.Time) (Answer, error) {
 	case err != nil && response == nil:
 		return s.reject(err), nil
 	case err != nil || id == nil:
-		s.rejection = err
+		if s.rejection = err; err != nil {
+			s.outcomes().failed.Add(1)
+		}
 		return Answer{Token: response}, nil
 	case old != nil && old.principal != id.principal:
 		return s.reject(publicError("Cannot change principals during re-authentication from " +
@@ -212,6 +217,7 @@ func (s *Session) Authenticate(token []byte, now time.Time) (Answer, error) {
 	if left := id.expires.Sub(now); !id.expires.IsZero() && (lifetime == 0 || left < lifetime) {
 		lifetime = min(max(left, time.Millisecond), maxLifetime)
 	}
+	s.outcomes().successful.Add(1)
 	s.identity.Store(id)
 	s.exchange, s.state, s.ends = nil, complete, time.Time{}
 	if lifetime > 0 {
@@ -222,7 +228,8 @@ func (s *Session) Authenticate(token []byte, now time.Time) (Answer, error) {
 
 // reject ends the session. The client learns the cause only if it is public.
 func (s *Session) reject(err error) Answer {
-	s.state, s.exchange, s.rejection = failed, nil, nil
+	s.fail()
+	s.exchange, s.rejection = nil, nil
 	during := "authentication"
 	if s.identity.Load() != nil {
 		during = "re-authentication"

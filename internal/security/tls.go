@@ -18,6 +18,8 @@ type tlsSettings struct {
 	client *tls.Config // towards the same listener of other brokers
 	rules  certificateRules
 	expiry time.Time // of the certificate that expires first
+
+	problems []string // see Listener.CertificateProblems
 }
 
 func (b *builder) tls() *tlsSettings {
@@ -67,18 +69,20 @@ func (b *builder) tls() *tlsSettings {
 	t.expiry = slices.MinFunc(loaded.KeyPairs, func(a, b tls.Certificate) int { return a.Leaf.NotAfter.Compare(b.Leaf.NotAfter) }).Leaf.NotAfter
 	if t.expiry.Before(time.Now()) {
 		b.warn("the certificate expired at " + t.expiry.Format(time.RFC3339))
-	} else if b.interBroker() {
-		if err := t.trusts(t); err != nil {
-			b.warn("brokers with this trust store will reject this broker's certificate: " + err.Error())
-		}
+	}
+	if b.interBroker() {
+		t.problems = b.certificateProblems(t, !settings.SkipHostname)
+	}
+	for _, problem := range t.problems {
+		b.warn(problem)
 	}
 	return t
 }
 
 // trusts reports why t's trust store accepts none of other's certificates.
-func (t *tlsSettings) trusts(other *tlsSettings) (err error) {
+func (t *tlsSettings) trusts(other *tlsSettings, at time.Time) (err error) {
 	for _, pair := range other.client.Certificates {
-		o := x509.VerifyOptions{Roots: t.client.RootCAs, Intermediates: x509.NewCertPool()}
+		o := x509.VerifyOptions{Roots: t.client.RootCAs, Intermediates: x509.NewCertPool(), CurrentTime: at}
 		for _, der := range pair.Certificate[1:] {
 			if c, err := x509.ParseCertificate(der); err == nil {
 				o.Intermediates.AddCert(c)
@@ -116,11 +120,15 @@ func (b *builder) checkRenewal(old, next *tlsSettings) {
 	if len(dropped) > 0 && !b.own.Bool("ssl.allow.san.changes") {
 		report(strict || sanSet, fmt.Sprintf("the new certificate lacks the alternative names %q", dropped), "that needs ssl.allow.san.changes=true")
 	}
-	if b.interBroker() && old.trusts(old) == nil {
-		if err := old.trusts(next); err != nil {
-			report(strict, "the current trust store rejects the new certificate: "+err.Error(), "add its CA on all brokers first")
+	if now := time.Now(); b.interBroker() && old.trusts(old, now) == nil {
+		if b.all.EmbeddedKeeper() && next.trusts(next, now) == nil {
+			strict = false // such a broker is usually alone, and may replace both stores at once
 		}
-		if err := next.trusts(old); err != nil {
+		if err := old.trusts(next, now); err != nil {
+			report(strict, "the current trust store rejects the new certificate: "+err.Error(),
+				"every change reloads both stores, so keep the old key store in place until all brokers have loaded the new CA")
+		}
+		if err := next.trusts(old, now); err != nil {
 			report(strict, "the new trust store rejects the current certificate: "+err.Error(), "replace it on all brokers first")
 		}
 	}

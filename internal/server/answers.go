@@ -234,7 +234,7 @@ func (c *conn) giveReason(r *request) {
 	if errors.Is(r.Reason, api.ErrCanceled) {
 		c.logCanceled(r)
 	} else if r.Reason != nil {
-		c.s.complaints.add(c.info.RemoteHost, time.Now(), "closing connection", "client", c.info.RemoteAddr,
+		c.s.complaints.add(r.api.Name+" "+c.info.RemoteHost, time.Now(), "closing connection", "client", c.info.RemoteAddr,
 			"listener", c.info.Listener, "client_id", r.ClientID, "err", r.Reason)
 	}
 }

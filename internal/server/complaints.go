@@ -11,8 +11,8 @@ const (
 	complaintHosts = 1024             // addresses remembered
 )
 
-// complaints logs what clients do wrong, at most one line for an address in
-// complaintEvery, so that one of them can't fill the disk with lines.
+// complaints logs what clients do wrong, at most one line for an address and
+// kind in complaintEvery, so that one of them can't fill the disk with lines.
 type complaints struct {
 	log *slog.Logger
 	mu  struct {

@@ -145,6 +145,7 @@ func (c *conn) greet() error {
 	if err == nil {
 		c.info.CertificatePrincipal, err = c.listener.Security.CertificatePrincipal(t.ConnectionState())
 	}
+	c.listener.Security.CountHandshake(err)
 	var op *net.OpError
 	switch {
 	case err == nil || c.s.stopping():
@@ -177,8 +178,9 @@ func (c *conn) loop() error {
 
 // complain logs why a connection ends, unless it is what connections do.
 func (c *conn) complain(err error) {
+	kind := "" // other errors of an address must not suppress a failed login
 	if s := c.info.SASL; s != nil && s.Rejection() != nil {
-		err = fmt.Errorf("authentication failed: %v", s.Rejection())
+		kind, err = "login ", fmt.Errorf("authentication failed: %v", s.Rejection())
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, errDone) || errors.Is(err, errAskedToStop) || errors.Is(err, errIdle) {
 		return
@@ -191,7 +193,7 @@ func (c *conn) complain(err error) {
 	if c.info.SASL != nil {
 		args = append(args, "principal", c.info.SASL.Principal())
 	}
-	c.s.complaints.add(c.info.RemoteHost, time.Now(), "closing connection", args...)
+	c.s.complaints.add(kind+c.info.RemoteHost, time.Now(), "closing connection", args...)
 }
 
 // waitForRoom stops reading while too much is unanswered.

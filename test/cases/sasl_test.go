@@ -122,7 +122,7 @@ func saslFraming(t *testing.T, addr string) {
 	for version := range int16(3) {
 		c := shaken(t, addr, 1)
 		answer := raw.Do[*kmsg.SASLAuthenticateResponse](c, token(version, "\x00alice\x00secret"))
-		if answer.ErrorCode != 0 || answer.SessionLifetimeMillis != 0 || len(answer.SASLAuthBytes) != 0 {
+		if answer.ErrorCode != 0 || answer.ErrorMessage == nil || *answer.ErrorMessage != "" || answer.SessionLifetimeMillis != 0 || len(answer.SASLAuthBytes) != 0 {
 			t.Errorf("v%d: %+v", version, answer)
 		}
 		served(t, c)

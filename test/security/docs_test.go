@@ -32,4 +32,9 @@ func TestTheGuideSecuresABroker(t *testing.T) {
 	if got != "orders:0:1\n" {
 		t.Errorf("offsets: %q", got)
 	}
+	renew := regexp.MustCompile("(?s)### Renew.*?```sh\n(.*?)```").FindStringSubmatch(guide)[1]
+	real.Run(t, time.Minute, shell("mv cert.pem old.pem\n"+blocks[0][1]+"cp cert.pem new.pem; cat old.pem >>cert.pem\n"+renew))
+	broker.UntilRunning(time.Minute, "serves the new certificate", func() bool {
+		return shell("openssl s_client -verify_return_error -CAfile new.pem -connect localhost:"+port).Run() == nil
+	})
 }

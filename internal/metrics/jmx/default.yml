@@ -1,6 +1,7 @@
 # The rules that apply without metrics.rules.file. They yield the names of the JMX
 # exporter 0.20's example rules for Kafka, and two more that Strimzi's dashboard
 # reads: connection counts, and (through alias) networkprocessoravgidle_percent.
+# They add the totals of failed and successful authentications.
 # The JMX exporter accepts this file too; it ignores alias.
 lowercaseOutputName: true
 rules:
@@ -44,3 +45,7 @@ rules:
     name: kafka_server_socket_server_metrics_connection_count
     labels: {listener: $1, networkProcessor: $2}
     type: GAUGE
+  - pattern: '^kafka\.server<type=socket-server-metrics, listener=([^,>]+), networkProcessor=(\d+)><>(failed|successful)-authentication-total'
+    name: kafka_server_socket_server_metrics_$3_authentication_total
+    labels: {listener: $1, networkProcessor: $2}
+    type: COUNTER

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 
 	"barnabas/internal/config"
@@ -292,6 +293,11 @@ func changes(c *cli.Call) (add map[string]string, remove []string, err error) {
 	if c.Args.Has("add-config") {
 		if add, err = parseConfigs(c.Args.Text("add-config")); err != nil {
 			return nil, nil, err
+		}
+	}
+	for _, key := range []string{"producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate"} {
+		if rate, err := strconv.ParseFloat(add[key], 64); err == nil && rate <= 0 {
+			fmt.Fprintf(c.Err, "Warning: Barnabas brokers ignore %s=%s, because a quota must be positive. Block a client with an ACL; remove a quota with --delete-config.\n", key, add[key])
 		}
 	}
 	if s := c.Args.Text("delete-config"); s != "" {
