@@ -5,7 +5,7 @@
 #   make test-quick  the tests that need only Go
 #   make test        all tests; installs Kafka, ZooKeeper and the clients that they run
 #   make check       format, vet, staticcheck, lint, cross-compilation; needs npm for the web UI
-#   make bench       benchmarks beside Apache Kafka
+#   make bench       compare with Kafka and other brokers, and rewrite docs/performance.md
 #   make soak        the long random runs
 #   make fuzz        each fuzz target for a minute; FUZZ=10s changes that
 .PHONY: build run install uninstall dist check lint cross test test-quick bench soak fuzz
@@ -52,6 +52,8 @@ check: lint cross
 	go vet -tags record,soak,bench ./...
 	go tool staticcheck -tags record,soak,bench ./...
 	staticcheck=$$(go tool -n staticcheck) && cd packaging/build && go vet . && "$$staticcheck" .
+	staticcheck=$$(go tool -n staticcheck) && cd bench/headline && export GOOS=linux && go vet . && "$$staticcheck" .
+	bash -n bench/setup
 
 lint:
 	go test -count=1 ./internal/lint
@@ -90,9 +92,22 @@ test: build
 		BARNABAS_SIMULATION_TIME=3m $(TEST) -run '^TestSimulation$$' ./test/simulation; \
 	} | go run ./test/count
 
-bench:
+bench: build
+	./bench/setup
+	CGO_ENABLED=0 go -C bench/headline build -o ../../bin/headline .
+	./bin/headline $(ARGS)
+
+# Each longer set runs the tests of these files in bench/.
+bench-scale: FILES = scale partitions
+bench-failover: FILES = failover
+bench-groups: FILES = groups
+bench-zookeeper: FILES = keeper
+bench-storage: FILES = storage latency
+bench-clients: FILES = tools
+bench-scale bench-failover bench-groups bench-zookeeper bench-storage bench-clients: build
 	./test/setup
-	go test -tags bench -count=1 -timeout 2h ./bench -v
+	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' go test -tags bench -count=1 -timeout 2h -v ./bench \
+		-run "^($$(grep -ho '^func Test[A-Za-z0-9]*' $(FILES:%=bench/%_test.go) | cut -c6- | paste -sd'|'))$$"
 
 soak: fuzz
 	./test/setup

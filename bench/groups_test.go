@@ -184,7 +184,7 @@ func TestManyGroups(t *testing.T) {
 			m.conn.close()
 		}
 	}
-	floor := startFloor(t, "answer", "")
+	floor := startFloor(t, "answer")
 	members := membersOf(t, floor.addr, groups, size)
 	for _, m := range members {
 		m.id, m.generation = "member-00000000-0000-0000-0000-000000000000", 1

@@ -54,36 +54,6 @@ func latencies(t testing.TB, addr, topic string, size int, every, during time.Du
 	return took
 }
 
-// TestLatency compares how long acknowledgements take at 1,000 records of 1 KiB
-// a second, acks=all: medians over the rounds, so that a moment in which the
-// machine's disk did something else does not decide, with the least and the most.
-func TestLatency(t *testing.T) {
-	ours, kafka := both(t)
-	type key struct {
-		side string
-		p    float64
-	}
-	percentiles := []float64{0.5, 0.99, 0.999}
-	all := map[key]series{}
-	for round := range rounds + 1 {
-		for _, s := range []side{ours, kafka} {
-			topic := fmt.Sprintf("latency-%d", round)
-			createTopic(t, s.addr, topic, 1)
-			took := latencies(t, s.addr, topic, 1024, time.Millisecond, 8*time.Second)
-			slices.Sort(took)
-			for _, p := range percentiles {
-				if round > 0 { // the first is warm-up
-					at := took[int(p*float64(len(took)-1))]
-					all[key{s.name, p}] = append(all[key{s.name, p}], float64(at.Microseconds())/1000)
-				}
-			}
-		}
-	}
-	for i, p := range percentiles {
-		report(t, fmt.Sprintf("ack of 1 KiB at 1,000/s: p%g", 100*p), "ms", all[key{ours.name, p}], all[key{kafka.name, p}], []string{"0.15 ms", "0.5 ms", "1.5 ms"}[i])
-	}
-}
-
 // stream sends 100 MB of records of 1 KiB a second to a topic until stop is called.
 func stream(t testing.TB, addr, topic string) (stop func()) {
 	t.Helper()

@@ -4,7 +4,6 @@ package bench
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"sync/atomic"
 	"testing"
@@ -13,20 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
-
-// figures is what one run of a load cost.
-type figures struct {
-	cpu     float64 // the broker's CPU seconds per million records
-	seconds float64 // wall clock
-	rate    float64 // records a second
-}
-
-func measure(pid, records int, load func()) figures {
-	before, start := cpuSeconds(pid), time.Now()
-	load()
-	s := time.Since(start).Seconds()
-	return figures{cpu: (cpuSeconds(pid) - before) * 1e6 / float64(records), seconds: s, rate: float64(records) / s}
-}
 
 // values returns values that a codec can shrink by about half.
 func values(size int) [][]byte {
@@ -88,27 +73,5 @@ func produce(t testing.TB, addr, topic string, records, size int, opts ...kgo.Op
 	}
 	if err := client.Flush(context.Background()); err != nil || failed.Load() > 0 {
 		t.Fatalf("produce to %s: %d failed, %v", topic, failed.Load(), err)
-	}
-}
-
-// fetchPiece is what a fetch of consume may bring of a partition.
-const fetchPiece = 4 << 20
-
-// consume reads the first records of a topic.
-func consume(t testing.TB, addr, topic string, records int) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-		kgo.FetchMaxBytes(50<<20), kgo.FetchMaxPartitionBytes(fetchPiece))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
-	defer cancel()
-	for seen := 0; seen < records; {
-		fetches := client.PollFetches(ctx)
-		if err := fetches.Err(); err != nil {
-			t.Fatal(fmt.Errorf("consume %s after %d: %w", topic, seen, err))
-		}
-		seen += fetches.NumRecords()
 	}
 }

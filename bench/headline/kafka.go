@@ -1,0 +1,272 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// newClient returns an idempotent acks=all client that retries promptly.
+func newClient(addr string, opts ...kgo.Opt) *kgo.Client {
+	return must(kgo.NewClient(append([]kgo.Opt{
+		kgo.SeedBrokers(addr), kgo.DisableClientMetrics(), kgo.MetadataMinAge(10 * time.Millisecond), kgo.UnknownTopicRetries(-1),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 5 * time.Millisecond }),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+	}, opts...)...))
+}
+
+func servesMetadata(ctx context.Context, addr string) error {
+	if err := accepts(ctx, addr); err != nil {
+		return err
+	}
+	c := newClient(addr)
+	defer c.Close()
+	response, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.SeedBrokers()[0])
+	if err == nil && len(response.Brokers) == 0 {
+		return errors.New("no broker is registered")
+	}
+	return err
+}
+
+func clientTLS() *tls.Config {
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM([]byte(selfSigned()))
+	return &tls.Config{RootCAs: roots}
+}
+
+var names atomic.Int64
+
+func newName() string { return fmt.Sprint("bench", names.Add(1)) }
+
+// topic has a replica on every broker. Broker p%n leads partition p.
+type topic struct {
+	system  *system
+	name    string
+	admin   *kgo.Client
+	clients []*kgo.Client // closed with the topic
+}
+
+// createTopic returns once every partition has a record. Configs are name=value.
+func createTopic(ctx context.Context, s *system, partitions int, configs ...string) (*topic, error) {
+	t := &topic{system: s, name: newName()}
+	t.admin = t.client(false)
+	want := kmsg.CreateTopicsRequestTopic{Topic: t.name, NumPartitions: -1, ReplicationFactor: -1}
+	for _, config := range configs {
+		name, value, _ := strings.Cut(config, "=")
+		want.Configs = append(want.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
+	}
+	var first []*kgo.Record
+	for p := range partitions {
+		assignment := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(p)}
+		for i := range s.brokers {
+			assignment.Replicas = append(assignment.Replicas, int32((p+i)%len(s.brokers)))
+		}
+		want.ReplicaAssignment = append(want.ReplicaAssignment, assignment)
+		first = append(first, &kgo.Record{Partition: int32(p), Key: []byte("first"), Value: event(p)})
+	}
+	response, err := (&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{want}, TimeoutMillis: 60_000}).RequestWith(ctx, t.admin)
+	if err == nil {
+		err = kerr.ErrorForCode(response.Topics[0].ErrorCode)
+	}
+	if err == nil {
+		err = t.admin.ProduceSync(ctx, first...).FirstErr()
+	}
+	if err != nil {
+		t.admin.Close()
+		return nil, fmt.Errorf("creating a topic: %w", err)
+	}
+	return t, nil
+}
+
+func (t *topic) client(secure bool, opts ...kgo.Opt) *kgo.Client {
+	addr := t.system.addr()
+	if secure {
+		addr, opts = t.system.tlsAddr, append(opts, kgo.DialTLSConfig(clientTLS()))
+	}
+	c := newClient(addr, append(opts, kgo.DefaultProduceTopic(t.name))...)
+	t.clients = append(t.clients, c)
+	return c
+}
+
+// close deletes the topic and waits until its records are gone, so that neither their
+// writeback nor their deletion falls into another system's round.
+func (t *topic) close(ctx context.Context) error {
+	for _, c := range t.clients[1:] {
+		c.Close()
+	}
+	request := &kmsg.DeleteTopicsRequest{TopicNames: []string{t.name}, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: &t.name}}, TimeoutMillis: 60_000}
+	_, err := request.RequestWith(ctx, t.admin)
+	t.admin.Close()
+	if err != nil {
+		return err
+	}
+	return await(ctx, func() error {
+		for _, p := range t.system.brokers {
+			left := must(filepath.Glob(filepath.Join(p.data(), t.name+"-*")))
+			if len(left) > clusterSize || slices.ContainsFunc(left, func(dir string) bool { return !strings.HasSuffix(dir, "-delete") }) {
+				return errors.New("the topic was not deleted")
+			}
+			// A broker may take a second to remove a renamed directory. A few empty ones do no harm.
+			for _, segment := range must(filepath.Glob(filepath.Join(p.data(), t.name+"-*", "*.log"))) {
+				_ = os.Truncate(segment, 0) // it may be gone
+			}
+		}
+		return nil
+	})
+}
+
+// closeInto is for defer: it adds the error of a close to *err.
+func closeInto(ctx context.Context, err *error, c interface{ close(context.Context) error }) {
+	*err = errors.Join(*err, c.close(ctx))
+}
+
+// produce sends records until next returns nil, and waits for their acknowledgements.
+func produce(ctx context.Context, c *kgo.Client, next func(i int) *kgo.Record) (n int, err error) {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	acknowledged := func(_ *kgo.Record, err error) {
+		if err != nil {
+			fail(err)
+		}
+	}
+	for r := next(0); r != nil && ctx.Err() == nil; r = next(n) {
+		c.Produce(ctx, r, acknowledged)
+		n++
+	}
+	return n, errors.Join(c.Flush(ctx), context.Cause(ctx))
+}
+
+// fill appends n records to partition 0 in 16 KiB batches. Each key occurs four times.
+func (t *topic) fill(ctx context.Context, n int) error {
+	c := t.client(false, kgo.ProducerBatchMaxBytes(16<<10), kgo.ProducerLinger(5*time.Millisecond))
+	_, err := produce(ctx, c, func(i int) *kgo.Record {
+		if i == n {
+			return nil
+		}
+		return &kgo.Record{Key: binary.BigEndian.AppendUint64(nil, uint64(i%(n/4+1))), Value: event(i)}
+	})
+	return err
+}
+
+// fetcher reads partition 0 into one buffer. A client library would allocate each
+// response, and its garbage collection would show in the latencies beside it.
+type fetcher struct {
+	net.Conn
+	topic  string
+	buffer []byte
+}
+
+func (t *topic) fetcher(secure bool) (f *fetcher, err error) {
+	f = &fetcher{topic: t.name}
+	if secure {
+		f.Conn, err = tls.Dial("tcp", t.system.tlsAddr, clientTLS())
+	} else {
+		f.Conn, err = net.Dial("tcp", t.system.addr())
+	}
+	return f, err
+}
+
+// readFrame reads a size-prefixed message, reusing the buffer.
+func readFrame(r io.Reader, buffer []byte) ([]byte, error) {
+	buffer = append(buffer[:0], 0, 0, 0, 0)
+	if _, err := io.ReadFull(r, buffer); err != nil {
+		return nil, err
+	}
+	n := int(binary.BigEndian.Uint32(buffer))
+	buffer = slices.Grow(buffer[:0], n)[:n]
+	_, err := io.ReadFull(r, buffer)
+	return buffer, err
+}
+
+// fetch reads from a batch boundary, and counts the records without decoding them.
+func (f *fetcher) fetch(offset int, maxBytes int32) (records int, err error) {
+	partition := kmsg.NewFetchRequestTopicPartition()
+	partition.FetchOffset, partition.PartitionMaxBytes = int64(offset), maxBytes
+	request := kmsg.NewPtrFetchRequest()
+	request.Version, request.Topics = 11, []kmsg.FetchRequestTopic{{Topic: f.topic, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
+	if _, err := f.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("bench")).AppendRequest(f.buffer[:0], request, 1)); err != nil {
+		return 0, err
+	}
+	if f.buffer, err = readFrame(f, f.buffer); err != nil {
+		return 0, err
+	}
+	response := kmsg.FetchResponse{Version: request.Version}
+	if err := response.ReadFrom(f.buffer[4:]); err != nil {
+		return 0, err
+	}
+	if len(response.Topics) == 0 {
+		return 0, fmt.Errorf("fetch failed with error code %d", response.ErrorCode)
+	}
+	got := response.Topics[0].Partitions[0]
+	for b := got.RecordBatches; len(b) >= batchHeader && len(b) >= batchSize(b); b = b[batchSize(b):] {
+		records += batchRecords(b)
+	}
+	if records == 0 {
+		return 0, fmt.Errorf("no records at offset %d, error code %d", offset, got.ErrorCode)
+	}
+	return records, nil
+}
+
+// The header of a v2 record batch.
+const batchHeader = 61
+
+func batchSize(b []byte) int                       { return 12 + int(binary.BigEndian.Uint32(b[8:])) }
+func batchCodec(b []byte) kgo.CompressionCodecType { return kgo.CompressionCodecType(b[22] & 7) }
+func batchRecords(b []byte) int                    { return int(binary.BigEndian.Uint32(b[57:])) }
+
+type kafkaQueue struct {
+	*topic
+	producer *kgo.Client
+}
+
+func openKafka(ctx context.Context, s *system, o queueOptions) (queue, error) {
+	var configs []string
+	if o.fsync {
+		configs = []string{"flush.messages=1"}
+	}
+	t, err := createTopic(ctx, s, 1, configs...)
+	if err != nil {
+		return nil, err
+	}
+	if o.batch > 1 { // ProduceSync ends the linger
+		return kafkaQueue{t, t.client(false, kgo.ProducerLinger(5*time.Millisecond))}, nil
+	}
+	return kafkaQueue{t, t.admin}, nil
+}
+
+func (q kafkaQueue) send(ctx context.Context, n int) error {
+	records := make([]*kgo.Record, n)
+	for i := range records {
+		records[i] = &kgo.Record{Value: event(i)}
+	}
+	return q.producer.ProduceSync(ctx, records...).FirstErr()
+}
+
+func (q kafkaQueue) receive(ctx context.Context, n int) error {
+	c := q.client(false, kgo.ConsumeTopics(q.name))
+	for n > 0 {
+		fetches := c.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			return err
+		}
+		n -= fetches.NumRecords()
+	}
+	return nil
+}

@@ -1,0 +1,242 @@
+//go:build linux
+
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+var peers = []string{barnabas, kafka3, kafka4, jetStream, rabbitClassic, rabbitLog, activeMQ}
+
+// render writes the charts, and the sections between <!-- bench:NAME --> and <!-- /bench -->.
+func render(path string) error {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	var r results
+	if err := json.Unmarshal(data, &r); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	r.deriveReplicatedFloor()
+	for name, c := range r.charts() {
+		err = errors.Join(err, os.WriteFile("docs/performance/"+name+".svg", []byte(c.svg()), 0o644))
+	}
+	return errors.Join(err, replaceSections("docs/performance.md", r.sections()), replaceSections("README.md", map[string]string{"headline": r.headline()}))
+}
+
+func replaceSections(path string, sections map[string]string) error {
+	page, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	for name, text := range sections {
+		at := regexp.MustCompile(`(?s)<!-- bench:` + name + ` -->\n(.*?)<!-- /bench -->`).FindSubmatchIndex(page)
+		if at == nil {
+			return fmt.Errorf("%s has no section bench:%s", path, name)
+		}
+		page = slices.Concat(page[:at[2]], []byte("\n"+text+"\n"), page[at[3]:])
+	}
+	return os.WriteFile(path, page, 0o644)
+}
+
+// deriveReplicatedFloor adds up three writes and two transfers to followers.
+func (r *results) deriveReplicatedFloor() {
+	cost := 3*r.cell("plain", floor).median(cpuPerRecord) + 2*r.cell("consume", floor).median(cpuPerRecord)
+	r.Cells = append(r.Cells, &cell{Workload: "rf3", System: floor, Rounds: []sample{{cpuPerRecord: cost}}})
+}
+
+func titled(suites ...suite) (workloads []workload) {
+	for _, s := range suites {
+		workloads = append(workloads, s.workloads...)
+	}
+	return slices.DeleteFunc(workloads, func(w workload) bool { return w.title == "" })
+}
+
+// figure is one metric of one workload.
+type figure struct {
+	title, workload string
+	metric          metric
+}
+
+func throughputFigures() (figures []figure) {
+	for _, w := range titled(peerSuite) {
+		figures = append(figures, figure{w.title, w.name, rate})
+	}
+	return append(figures, figure{"Consume", "batch", consumeRate})
+}
+
+var latencyFigures = []figure{{"p50, ms", "latency", p50}, {"p99, ms", "latency", p99}}
+
+func (r *results) sections() map[string]string {
+	cpu := [][]string{{"Workload", barnabas, kafka3, kafka4, "Floor", "Barnabas / 3.9.1", "Barnabas / floor"}}
+	rates := [][]string{{"Workload", barnabas, kafka3, kafka4}}
+	for _, w := range titled(cpuSuite, clusterSuite) {
+		cpu = append(cpu, append(r.row(figure{w.title, w.name, cpuPerRecord}, barnabas, kafka3, kafka4, floor),
+			ratio(r.relative(w.name, kafka3, cpuPerRecord)), ratio(r.relative(w.name, floor, cpuPerRecord))))
+		if w.name != "compaction" {
+			rates = append(rates, r.row(figure{w.title, w.name, rate}, barnabas, kafka3, kafka4))
+		}
+	}
+	return map[string]string{
+		"environment": table(slices.Concat([][]string{{"Run", fmt.Sprintf("`make bench`, %d min %d s", r.Seconds/60, r.Seconds%60)}}, r.Environment)),
+		"cpu":         table(cpu),
+		"rates":       table(rates),
+		"throughput":  r.bySystem(peers, throughputFigures()...),
+		"latency":     r.bySystem(append(slices.Clone(peers), floor), latencyFigures...),
+		"replay": r.bySystem(peers[:2], figure{"p99 alone, ms", "replay", p99Alone}, figure{"p99 beside the replay, ms", "replay", p99},
+			figure{"Floor, ms", "replay", p99Floor}, figure{"Replay, MB/s", "replay", replayRate}, figure{"Disk reads, MB/s", "replay", diskRate}),
+		"restart": r.bySystem(peers[:2], figure{"Longest wait, ms", "restart", elapsed}),
+		"footprint": r.bySystem([]string{barnabas, kafka3, kafka4, jetStream, rabbitClassic, activeMQ},
+			figure{"Startup, ms", "startup", elapsed}, figure{"Idle, MB", "startup", resident},
+			figure{"After produce and consume, MB", "memory-mixed", resident}, figure{"After compaction and 1,000 producers, MB", "memory-final", resident}),
+		"scrape": r.bySystem([]string{withMetrics}, figure{"Idle, MB", "startup", resident}, figure{"After a scrape, MB", "startup", scraped},
+			figure{"CPU per later scrape, ms", "startup", scrapeCPU}),
+		"overhead": r.bySystem([]string{withACLs, withMetrics}, figure{"Produce, %", "overhead-produce", overhead}, figure{"Fetch, %", "overhead-fetch", overhead}),
+		"targets":  r.targets(),
+	}
+}
+
+// relative divides Barnabas' median by another system's.
+func (r *results) relative(workload, system string, m metric) float64 {
+	return r.cell(workload, barnabas).median(m) / r.cell(workload, system).median(m)
+}
+
+var cpuTargets = map[string]float64{"small": 0.2, "plain": 0.33, "lz4": 0.33, "snappy": 0.33, "zstd": 0.33, "gzip": 0.6, "tls-produce": 0.4, "tls-consume": 0.4, "rf3": 0.3}
+
+func (r *results) targets() string {
+	rows := [][]string{{"Figure", "Result", "Target", "Status"}}
+	add := func(title string, got, target float64, nearFloor bool) {
+		status := "**missed**"
+		switch {
+		case math.IsNaN(got):
+			status = "no result"
+		case got <= target:
+			status = "met"
+		case nearFloor:
+			status = "missed, but within 1.25 times the floor"
+		}
+		rows = append(rows, []string{title, number(got), fmt.Sprint(target), status})
+	}
+	for _, w := range titled(cpuSuite, clusterSuite) {
+		if target, ok := cpuTargets[w.name]; ok {
+			add("CPU / Kafka 3.9.1: "+w.title, r.relative(w.name, kafka3, cpuPerRecord), target, r.relative(w.name, floor, cpuPerRecord) <= 1.25)
+		}
+	}
+	replay := r.cell("replay", barnabas)
+	add("p99 / NATS JetStream", r.relative("latency", jetStream, p99), 0.8, false)
+	add("p99 beside a cold replay / alone", replay.median(p99)/replay.median(p99Alone), 2, false)
+	add("MB after produce and consume", r.cell("memory-mixed", barnabas).median(resident), 80, false)
+	add("MB after compaction and 1,000 producers", r.cell("memory-final", barnabas).median(resident), 80, false)
+	return table(rows)
+}
+
+func (r *results) headline() string {
+	rows := [][]string{{"", barnabas, kafka3, kafka4}}
+	for _, f := range []figure{
+		{"CPU to produce a 1 KiB record in 16 KiB batches, µs", "plain", cpuPerRecord}, {"The same with gzip, µs", "gzip", cpuPerRecord},
+		{"Acknowledgement p99 at 1,000 records/s, ms", "latency", p99},
+		{"Memory after produce and consume workloads, MB", "memory-mixed", resident}, {"Startup, ms", "startup", elapsed},
+	} {
+		row := []string{f.title}
+		for _, system := range rows[0][1:] {
+			c := r.cell(f.workload, system)
+			row = append(row, number(c.median(f.metric))+c.mark())
+		}
+		rows = append(rows, row)
+	}
+	return table(rows)
+}
+
+func (r *results) row(f figure, systems ...string) []string {
+	row := []string{f.title}
+	for _, system := range systems {
+		row = append(row, r.cell(f.workload, system).format(f.metric))
+	}
+	return row
+}
+
+func (r *results) bySystem(systems []string, figures ...figure) string {
+	rows := [][]string{{""}}
+	for _, system := range systems {
+		rows = append(rows, []string{system})
+	}
+	for _, f := range figures {
+		for i, text := range r.row(f, systems...) {
+			rows[i] = append(rows[i], text)
+		}
+	}
+	return table(rows)
+}
+
+const warmingMark, warmingNote = "†", "† The JVM had not stopped improving or compiling when its warm-up time ran out."
+
+func table(rows [][]string) (text string) {
+	for i, row := range rows {
+		text += "| " + strings.Join(row, " | ") + " |\n"
+		if i == 0 {
+			text += strings.Repeat("|---", len(row)) + "|\n"
+		}
+	}
+	if strings.Contains(text, warmingMark) {
+		text += "\n" + warmingNote + "\n"
+	}
+	return text
+}
+
+func (c *cell) mark() string {
+	if c.StillWarming {
+		return warmingMark
+	}
+	return ""
+}
+
+// format returns the median and the range.
+func (c *cell) format(m metric) string {
+	if c.Error != "" {
+		return "failed"
+	}
+	low, median, high := c.spread(m)
+	if len(c.Rounds) < 2 {
+		return number(median) + c.mark()
+	}
+	to := "–"
+	if low < 0 {
+		to = " to "
+	}
+	return fmt.Sprintf("%s%s (%s%s%s)", number(median), c.mark(), number(low), to, number(high))
+}
+
+// number rounds to about three significant digits.
+func number(v float64) string {
+	switch size := math.Abs(v); {
+	case math.IsNaN(v):
+		return "–"
+	case size >= 999_500:
+		return number(v/1e6) + "M"
+	case size >= 10_000:
+		return number(v/1e3) + "k"
+	case size >= 100:
+		return strconv.FormatFloat(v, 'f', 0, 64)
+	case size >= 10:
+		return strconv.FormatFloat(v, 'f', 1, 64)
+	case size >= 1:
+		return strconv.FormatFloat(v, 'f', 2, 64)
+	}
+	return strconv.FormatFloat(v, 'f', 3, 64)
+}
+
+func ratio(v float64) string {
+	if math.IsNaN(v) {
+		return "–"
+	}
+	return fmt.Sprintf("%.2f", v)
+}

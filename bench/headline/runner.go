@@ -1,0 +1,237 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"maps"
+	"math"
+	"os"
+	"slices"
+	"time"
+)
+
+// suite is a list of workloads that share running systems.
+type suite struct {
+	startup   time.Duration // its share of the schedule
+	systems   func(*runner) []*system
+	workloads []workload
+	handOver  bool // the next suite continues with these systems, which are warm
+}
+
+// round applies a load for about d, and measures it.
+type round func(ctx context.Context, s *system, d time.Duration) (sample, error)
+
+type workload struct {
+	name, title string
+	budget      time.Duration // its share of the schedule; unused time goes to later workloads
+	round       round
+	only        func(*system) bool // nil selects all systems
+	length      int                // of a round, in multiples of -round; default 1
+	rounds      int                // if set, that many rounds and no warm-up
+}
+
+// runner is used by the main goroutine only.
+type runner struct {
+	options
+	dir        string
+	port       int // the last one assigned
+	began, due time.Time
+	saved      results
+	running    []*system
+}
+
+func (r *runner) run(ctx context.Context, suites ...suite) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, r.limit)
+	defer cancel()
+	if r.dir, err = os.MkdirTemp("", "barnabas-bench-"); err != nil {
+		return err
+	}
+	defer os.RemoveAll(r.dir)
+	defer r.stopSystems()
+	r.began, r.due, r.port = time.Now(), time.Now(), 20000
+	r.saved.Environment = environment(r.options, r.dir)
+	var names []string
+	for _, s := range suites {
+		for _, w := range s.workloads {
+			names = append(names, w.name)
+		}
+		if err := r.runSuite(ctx, s); err != nil {
+			return err
+		}
+	}
+	if len(r.saved.Cells) == 0 {
+		return fmt.Errorf("nothing matches -run and -systems; the workloads are %v", names)
+	}
+	return nil
+}
+
+func (r *runner) stopSystems() {
+	for _, s := range r.running {
+		s.stop()
+	}
+	r.running = nil
+}
+
+func (r *runner) runSuite(ctx context.Context, suite suite) error {
+	if !suite.handOver {
+		defer r.stopSystems()
+	}
+	workloads := slices.DeleteFunc(slices.Clone(suite.workloads), func(w workload) bool { return !r.workloads.MatchString(w.name) })
+	if len(workloads) == 0 {
+		return nil
+	}
+	r.due = r.due.Add(suite.startup)
+	for _, s := range suite.systems(r) {
+		if !r.systems.MatchString(s.name) || slices.ContainsFunc(r.running, func(o *system) bool { return o.name == s.name }) {
+			continue
+		}
+		r.running = append(r.running, s)
+		if suite.startup > 0 { // otherwise the workloads start the systems
+			_, s.failed = r.bounded(ctx, func(ctx context.Context) (sample, error) { return nil, s.start(ctx) })
+		}
+	}
+	for _, w := range workloads {
+		r.due = r.due.Add(w.budget)
+		r.compare(ctx, w, slices.DeleteFunc(slices.Clone(r.running), func(s *system) bool { return w.only != nil && !w.only(s) }))
+		r.saved.Seconds = int(time.Since(r.began).Seconds())
+		if err := r.saved.save(r.results); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// compare warms the systems, and then measures them in interleaved rounds. A system
+// that fails takes no further part in this workload.
+func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
+	d := r.round * time.Duration(max(w.length, 1))
+	cells := make([]*cell, len(systems))
+	for i, s := range systems {
+		cells[i] = &cell{Workload: w.name, System: s.name}
+		if s.failed != nil {
+			cells[i].Error = s.failed.Error()
+		}
+	}
+	setup := make([]time.Duration, len(systems)) // what the latest round took beyond its nominal duration
+	step := func(i int, d time.Duration, into *[]sample) {
+		if cells[i].Error != "" {
+			return
+		}
+		s, began := systems[i], time.Now()
+		got, err := r.bounded(ctx, func(ctx context.Context) (sample, error) { return w.round(ctx, s, d) })
+		if errors.Is(err, context.DeadlineExceeded) {
+			if s.timeouts++; s.timeouts == 2 { // a hung system must not use up the run
+				s.failed = errors.New("two earlier workloads timed out")
+			}
+		}
+		if err != nil {
+			cells[i].Error, setup[i] = err.Error(), 0
+			return
+		}
+		setup[i] = time.Since(began) - d
+		*into = append(*into, got)
+	}
+	rounds := r.rounds
+	if w.rounds > 0 {
+		rounds = min(rounds, w.rounds)
+	} else if !r.smoke {
+		for i, c := range cells {
+			step(i, d, &c.WarmUp)
+			c.StillWarming = systems[i].jvm
+		}
+		spare := func() time.Duration {
+			left := time.Until(r.due)
+			for _, t := range setup {
+				left -= time.Duration(rounds) * (t + d)
+			}
+			return left
+		}
+		warming := func(c *cell) bool { return c.StillWarming && c.Error == "" }
+		// Two warm-up rounds matter more than the last two measured ones.
+		for n := 0; slices.ContainsFunc(cells, warming) && (spare() > 0 || n < 2 && time.Now().Before(r.due)); n++ {
+			for i, c := range cells {
+				if warming(c) {
+					step(i, 2*d, &c.WarmUp)
+					c.StillWarming = !warm(c.WarmUp)
+				}
+			}
+		}
+	}
+	const minRounds, grace = 3, 5 * time.Second // for a run that is behind its schedule
+	for n := 0; n < rounds && (n < minRounds || time.Since(r.due) < grace); n++ {
+		for turn := range cells {
+			i := (n + turn) % len(cells)
+			step(i, d, &cells[i].Rounds)
+		}
+	}
+	r.saved.Cells = append(r.saved.Cells, cells...)
+	log.Printf("%s (%v ahead of schedule)", w.name, time.Until(r.due).Round(time.Second))
+	for _, c := range cells {
+		fmt.Printf("  %-24s%s", c.System, c.Error)
+		if c.Error == "" {
+			for _, m := range slices.Sorted(maps.Keys(c.Rounds[0])) {
+				fmt.Printf("  %s %s", m, c.format(m))
+			}
+		}
+		fmt.Println()
+	}
+}
+
+// bounded runs a step with a timeout. Not every client honors its context; such a
+// step is abandoned, and ends when the suite kills its systems.
+func (r *runner) bounded(ctx context.Context, step func(context.Context) (sample, error)) (sample, error) {
+	timeout := time.Minute + 10*r.round
+	if r.smoke { // may share the machine
+		timeout = 5 * time.Minute
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	var got sample
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		got, err = step(ctx)
+		done <- err
+	}()
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case err := <-done:
+		for m, v := range got {
+			if err == nil && (math.IsNaN(v) || math.IsInf(v, 0)) {
+				err = fmt.Errorf("%s is %v", m, v)
+			}
+			got[m] = math.Round(v*1e4) / 1e4
+		}
+		return got, err
+	}
+}
+
+// await retries until attempt succeeds.
+func await(ctx context.Context, attempt func() error) error {
+	for began := time.Now(); ; {
+		err := attempt()
+		if err == nil || ctx.Err() != nil {
+			return err
+		}
+		time.Sleep(time.Millisecond + time.Since(began)/50)
+	}
+}
+
+// repeat calls f at least once and until d has passed, and sums its results.
+func repeat(d time.Duration, f func() (int, error)) (total int, err error) {
+	for began := time.Now(); ; {
+		n, err := f()
+		total += n
+		if err != nil || time.Since(began) >= d {
+			return total, err
+		}
+	}
+}
