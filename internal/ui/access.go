@@ -41,13 +41,16 @@ func (o *Options) allowsHost(host string) bool {
 // authorize checks the origin, the token and the right to write.
 func (s *Server) authorize(next http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		write := r.Method == http.MethodPost
+		write := r.Method != http.MethodGet && r.Method != http.MethodHead
 		mediaType, _, _ := strings.Cut(r.Header.Get("Content-Type"), ";")
 		var p *problem
 		switch {
 		case !sameOrigin(r):
 			p = &problem{http.StatusForbidden, "Cross-origin request rejected.", "A reverse proxy must pass on the browser's Host header."}
 		case !s.hasToken(r):
+			if r.Header.Get("Authorization") != "" {
+				s.rejections.Warn("web UI rejected a wrong access token", "remote", r.RemoteAddr)
+			}
 			w.Header().Set("WWW-Authenticate", "Bearer")
 			p = &problem{status: http.StatusUnauthorized, Message: "The access token is missing or wrong."}
 		case write && !s.options.AllowWrites:

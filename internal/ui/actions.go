@@ -3,6 +3,7 @@ package ui
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -135,5 +136,8 @@ func produce(r *request, in newRecord) (string, error) {
 	}
 	defer producer.Close()
 	err = producer.ProduceSync(r.ctx, record).FirstErr()
+	if errors.Is(err, kerr.InvalidRecord) && in.Key == nil {
+		err = invalid("The broker rejected the record. On a compacted topic it needs a key.")
+	}
 	return fmt.Sprintf("Produced to partition %d at offset %d.", record.Partition, record.Offset), err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -99,6 +100,15 @@ func (r *request) offsets(timestamp int64, topics ...topicMetadata) map[partitio
 		}
 	}
 	return found
+}
+
+// bounds lists the offsets at a timestamp and at the end, within one timeout.
+func (r *request) bounds(timestamp int64, topics ...topicMetadata) (starts, ends map[partitionID]int64) {
+	var wg sync.WaitGroup
+	wg.Go(func() { starts = r.offsets(timestamp, topics...) })
+	ends = r.offsets(latest, topics...)
+	wg.Wait()
+	return starts, ends
 }
 
 // logDirs describes a broker's log directories with the given partitions; nil is all.

@@ -66,15 +66,14 @@ func CheckBroker(c *config.Broker) (warning string, err error) {
 
 // unusedProperties returns a warning about the ui.* properties that are set, or "".
 func unusedProperties(c *config.Broker) string {
-	var keys, set []string
+	var set []string
 	for _, d := range config.BrokerDefinitions() {
-		if strings.HasPrefix(d.Name, "ui.") && d.Name != "ui.listen" {
-			keys = append(keys, d.Name)
-		}
-	}
-	for _, entry := range c.Describe(keys) {
-		if entry.Source != config.SourceDefault {
-			set = append(set, entry.Name)
+		switch {
+		case !strings.HasPrefix(d.Name, "ui."):
+		case d.Type == config.TypeBoolean && c.Bool(d.Name),
+			d.Type == config.TypeList && len(c.List(d.Name)) > 0,
+			d.Type == config.TypeString && c.String(d.Name) != "":
+			set = append(set, d.Name)
 		}
 	}
 	if len(set) == 0 {
@@ -83,22 +82,31 @@ func unusedProperties(c *config.Broker) string {
 	return strings.Join(set, ", ") + ": no effect without ui.listen"
 }
 
-// clientListener picks the listener for the UI's client. On a secured broker it
-// never connects anonymously with the inter-broker protocol: the brokers may be
-// User:ANONYMOUS themselves, and so would the UI be.
+// clientListener picks the listener for the UI's client, the inter-broker one last.
+// On a secured broker it rejects one where the UI would be User:ANONYMOUS, if the
+// brokers are that too.
 func clientListener(c *config.Broker, advertised []config.Listener, o *Options) (string, error) {
-	secured := c.HasAuthorizer() || slices.ContainsFunc(advertised, func(l config.Listener) bool { return l.Protocol != config.Plaintext })
-	identified := strings.HasPrefix(strings.ToUpper(o.Properties["security.protocol"]), "SASL") ||
-		o.protocol() != config.Plaintext && o.Properties["ssl.keystore.location"]+o.Properties["ssl.keystore.key"] != ""
-	if between, _ := c.ListenerProtocol(c.InterBrokerListener()); secured && !identified && between == o.protocol() {
-		return "", errors.New("ui.listen: without credentials the UI could act as the brokers' own principal; set ui.command.config, or choose a listener with ui.bootstrap.servers")
-	}
+	var chosen config.Listener
 	for _, l := range advertised {
-		if l.Protocol == o.protocol() && l.Name != c.ControlPlaneListener() {
-			return dialable(l.Address()), nil
+		if l.Protocol == o.protocol() && l.Name != c.ControlPlaneListener() && (chosen.Name == "" || chosen.Name == c.InterBrokerListener()) {
+			chosen = l
 		}
 	}
-	return "", fmt.Errorf("ui.listen: the broker has no %s listener; set security.protocol and the UI's own credentials in the file ui.command.config", o.protocol())
+	if chosen.Name == "" {
+		return "", fmt.Errorf("ui.listen: the broker has no %s listener; set security.protocol and the UI's own credentials in the file ui.command.config", o.protocol())
+	}
+	anonymous := func(listener string, certificate bool) bool {
+		protocol, ok := c.ListenerProtocol(listener)
+		return ok && (protocol == config.Plaintext ||
+			protocol == config.SSL && (!certificate || strings.EqualFold(c.ForListener(listener).String("ssl.client.auth"), "none")))
+	}
+	secured := c.HasAuthorizer() || slices.ContainsFunc(advertised, func(l config.Listener) bool { return l.Protocol != config.Plaintext })
+	certificate := o.Properties["ssl.keystore.location"] != "" || o.Properties["ssl.keystore.key"] != ""
+	if secured && anonymous(chosen.Name, certificate) && (anonymous(c.InterBrokerListener(), true) || anonymous(c.ControlPlaneListener(), true)) {
+		return "", fmt.Errorf("ui.listen: on listener %s the UI would be User:ANONYMOUS, the brokers' own principal; "+
+			"give it credentials with ui.command.config, or accept that by setting ui.bootstrap.servers", chosen.Name)
+	}
+	return dialable(chosen.Address()), nil
 }
 
 // dialable replaces a wildcard host with localhost.

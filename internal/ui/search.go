@@ -33,6 +33,7 @@ type search struct {
 	*request
 	backward bool // newest first
 	filter   []byte
+	next     positions
 
 	Records   []recordView `json:"records"`
 	Scanned   int64        `json:"scanned"`
@@ -46,7 +47,7 @@ type search struct {
 // A fast topic therefore costs no more than a slow one.
 func getRecords(r *request) (any, error) {
 	from := r.query.Get("from")
-	s := &search{request: r, backward: from == "" || from == "newest", filter: []byte(r.query.Get("filter")), Records: []recordView{}, Warnings: []string{}}
+	s := &search{request: r, backward: from == "" || from == "newest", filter: []byte(r.query.Get("filter")), next: positions{}, Records: []recordView{}, Warnings: []string{}}
 	spans, err := s.spans(from)
 	if err != nil {
 		return nil, err
@@ -79,16 +80,15 @@ func getRecords(r *request) (any, error) {
 			}
 		}
 	}
-	cursor := positions{}
 	for _, p := range spans {
 		if p.from < p.to {
 			s.Remaining += p.to - p.from
-			if cursor[p.partition] = p.from; s.backward {
-				cursor[p.partition] = p.to
+			if s.next[p.partition] = p.from; s.backward {
+				s.next[p.partition] = p.to
 			}
 		}
 	}
-	s.Cursor = cursor.String()
+	s.Cursor = s.next.String()
 	return s, nil
 }
 
@@ -111,18 +111,22 @@ func (s *search) spans(from string) ([]*span, error) {
 	if from == "time" {
 		first = at
 	}
-	starts, ends := s.offsets(first, t), s.offsets(latest, t)
+	starts, ends := s.bounds(first, t)
 	var spans []*span
 	for _, partition := range t.Partitions {
 		id := partitionID{*t.Topic, partition.Partition}
 		start, ok := starts[id]
 		p := &span{replicaID{id, partition.Leader}, max(start, after[id.partition]), lookup(ends, id)}
+		position, resumed := cursor[id.partition]
 		if !ok || p.to == unknown {
+			if resumed { // a later page continues it
+				s.next[id.partition] = position
+			}
 			s.Warnings = append(s.Warnings, fmt.Sprintf("Partition %d has no reachable leader.", id.partition))
 			continue
 		}
 		after[id.partition] = p.to
-		switch position, resumed := cursor[id.partition]; {
+		switch {
 		case start < 0, len(cursor) > 0 && !resumed: // nothing since that time, or finished
 			continue
 		case resumed && s.backward:

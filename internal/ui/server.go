@@ -13,6 +13,8 @@ import (
 	"path"
 	"time"
 
+	"barnabas/internal/logburst"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -20,7 +22,7 @@ import (
 const (
 	requestTimeout = 30 * time.Second
 	// detailTimeout bounds what a page can do without, so that a hung broker does not hold it up.
-	detailTimeout = 3 * time.Second
+	detailTimeout = 4 * time.Second
 	maxBodyBytes  = 4 << 20
 	maxRequests   = 16 // in progress; the others wait
 )
@@ -40,10 +42,11 @@ type Server struct {
 
 	requests, fetches, downloads semaphore
 
-	log  *slog.Logger
-	url  string
-	http *http.Server
-	done chan struct{} // closed when the server no longer accepts connections
+	log        *slog.Logger
+	rejections *logburst.Logger
+	url        string
+	http       *http.Server
+	done       chan struct{} // closed when the server no longer accepts connections
 }
 
 // newServer validates the options and reads the files that they name.
@@ -83,6 +86,7 @@ func Start(o Options, logger *slog.Logger) (*Server, error) {
 	}
 	_, port, _ := net.SplitHostPort(listener.Addr().String())
 	s.log, s.url = logger, scheme+dialable(net.JoinHostPort(o.host(), port))+"/"
+	s.rejections = logburst.New(logger, 1)
 	s.http = &http.Server{
 		Handler: s.guard(s.routes()), ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelDebug),
 		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, WriteTimeout: 2 * time.Minute, IdleTimeout: time.Minute,
@@ -104,6 +108,7 @@ func (s *Server) URL() string { return s.url }
 func (s *Server) Close() {
 	_ = s.http.Close() // reports only that the listener was closed already
 	<-s.done
+	s.rejections.Flush()
 	s.kafka.close()
 	s.zookeeper.close()
 }

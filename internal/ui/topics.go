@@ -3,6 +3,7 @@ package ui
 import (
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -49,7 +50,10 @@ func (r *request) measure(rows ...*topicRow) (starts, ends map[partitionID]int64
 	for i, row := range rows {
 		topics[i] = row.meta
 	}
-	starts, ends, sizes = r.offsets(earliest, topics...), r.offsets(latest, topics...), r.sizes(topics...)
+	var wg sync.WaitGroup
+	wg.Go(func() { starts, ends = r.bounds(earliest, topics...) })
+	sizes = r.sizes(topics...)
+	wg.Wait()
 	for _, row := range rows {
 		row.Size = sumPartitions(row.meta, func(id replicaID) int64 { return lookup(sizes, id) })
 		row.Records = sumPartitions(row.meta, func(id replicaID) int64 {
@@ -114,10 +118,12 @@ func getTopic(r *request) (any, error) {
 		Layout  []partitionRow `json:"layout"`
 		Reasons []string       `json:"reasons"`
 	}{newTopicRow(t, moving), []partitionRow{}, []string{}}
+	var wg sync.WaitGroup
 	if !errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		result.Reasons = r.why(*t.Topic)
+		wg.Go(func() { result.Reasons = r.why(*t.Topic) })
 	}
 	starts, ends, sizes := r.measure(result.topicRow)
+	wg.Wait()
 	for _, p := range t.Partitions {
 		id := partitionID{*t.Topic, p.Partition}
 		row := partitionRow{p.Partition, lookup(starts, id), lookup(ends, id), lookup(sizes, replicaID{id, p.Leader}), []replicaCell{}}

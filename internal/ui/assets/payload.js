@@ -1,6 +1,6 @@
 // Displays keys, values and znode data as JSON, text or hexadecimal.
 import { h } from "./dom.js";
-import { bytes } from "./format.js";
+import { bytes, time } from "./format.js";
 import { code, muted } from "./widgets.js";
 
 const MAX_INDENT = 32;
@@ -29,7 +29,12 @@ const formatJSON = (text) => {
     if (token === ",") return token + newline(0);
     if (token === ":") return ": ";
     if (tokens[i + 1] === ":") return h("span.json-key", {}, token);
-    return h(token.startsWith('"') ? "span.json-string" : "span.json-literal", {}, token);
+    const ms = /timestamp"$/i.test(tokens[i - 2] ?? "") && /^"?(\d{13})"?$/.exec(token)?.[1];
+    return h(
+      token.startsWith('"') ? "span.json-string" : "span.json-literal",
+      { "data-time": ms && time(Number(ms)) },
+      token,
+    );
   });
 };
 

@@ -59,7 +59,7 @@ export const configs = (view, kind) =>
     toolbar(searchBox(view, "Search configs")),
     loaded(view.use("configs", { kind, name: view.param("name") }), (all) => {
       const matching = all.filter((c) => c.name.includes(view.param("q").trim().toLowerCase()));
-      return pagedTable(view, paginate(view, matching), { noun: "config" }, [
+      const rows = pagedTable(view, paginate(view, matching), { noun: "config" }, [
         { title: "Name", style: "name", cell: (c) => h("code", { title: c.documentation ?? undefined }, c.name) },
         {
           title: "Value",
@@ -83,5 +83,6 @@ export const configs = (view, kind) =>
             h("button.quiet", { "aria-label": `Edit ${c.name}`, onclick: () => edit(view, kind, c) }, "Edit"),
         },
       ]);
+      return h("div.configs", {}, rows);
     }),
   );

@@ -114,6 +114,7 @@ export const overviewPage = (view) => {
   let totals;
   /** @type {ReturnType<typeof ratesBetween>} */
   let busiest = [];
+  let unmeasured = 0;
 
   /** @param {Endpoints["totals"]} now */
   const onData = (now) => {
@@ -123,6 +124,7 @@ export const overviewPage = (view) => {
       growth.add(sumKnown(rates.map((t) => t.size)));
       busiest = rates.slice(0, BUSIEST_SHOWN).filter((t) => t.records > 0);
     }
+    unmeasured = Object.values(now.topics).filter(([offsets]) => offsets < 0).length;
     totals = now;
   };
 
@@ -142,6 +144,7 @@ export const overviewPage = (view) => {
           Offline: count(cluster.offline),
         }),
         h("div.columns", {}, records.draw(), growth.draw()),
+        unmeasured > 0 && muted(`The rates leave out ${plural(unmeasured, "topic")} with an unreachable partition.`),
         card("Brokers", brokerTable(cluster, totals?.brokers)),
         busiest.length > 0 &&
           card(

@@ -1,0 +1,58 @@
+package ui
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"barnabas/barnabastest"
+	"barnabas/internal/tool/admin"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestRejectedRequestsNameTheCauseAndChangeNothing(t *testing.T) {
+	s, k := serveCluster(t, barnabastest.Start(t, barnabastest.WithTopic("t", 1),
+		barnabastest.WithTopic("c", 1), barnabastest.WithTopicConfig("c", "cleanup.policy", "compact")))
+	var offsets kadm.Offsets
+	offsets.AddOffset("t", 0, 0, -1)
+	must(t, k.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr(), kadm.NewClient(k).CommitAllOffsets(t.Context(), "g", offsets))
+	const reset = `{"name":"g","kind":"kafka","changes":[{"topic":"t",`
+	for _, c := range [][3]string{
+		{"delete-topic", `{"name":"t"}`, "to confirm"},
+		{"delete-topic", `{}`, "name is missing"},
+		{"delete-topic", `{"name":"__consumer_offsets","confirm":"__consumer_offsets"}`, "internal topic"},
+		{"empty-topic", `{"name":"t","confirm":"T"}`, "to confirm"},
+		{"empty-topic", `{"name":"c","confirm":"c"}`, "cleanup.policy"},
+		{"grow-topic", `{"name":"t","partitions":2}`, "to confirm"},
+		{"grow-topic", `{"name":"t","confirm":"t","partitions":1}`, "already has 1"},
+		{"create-topic", `{"name":"t"}`, "already exists"},
+		{"alter-config", `{"kind":"topic","name":"t","key":"retention.ms","value":"1"}`, "to confirm"},
+		{"alter-config", `{"kind":"topic","name":"t","key":"segment.ms","value":"soon"}`, "segment.ms"},
+		{"produce", `{"name":"t","partiton":0}`, "unknown field"},
+		{"produce", `{"name":"t","partition":1}`, "partitions 0 to 0"},
+		{"produce", `{"name":"absent"}`, "does not exist"},
+		{"produce", `{"name":"c"}`, "needs a key"},
+		{"reset-offsets", reset + `"offset":1}]}`, "to confirm"},
+		{"reset-offsets", reset + `"offset":1,"current":1}],"confirm":"g"}`, "since the preview"},
+		{"reset-offsets", reset + `"offset":2}],"confirm":"g"}`, "no offset 2"},
+		{"reset-plan?kind=kafka&name=g&to=from-file&value=x", "", "Unknown reset target"},
+		{"reset-plan?kind=kafka&name=g&to=shift-by&value=x", "", "shift-by"},
+		{"group?kind=zookeeper&name=../config", "", "does not exist"},
+		{"records?name=t&cursor=x", "", "Invalid cursor"},
+		{"records?name=t&from=time", "", "an offset or a time"},
+		{"records?name=t&partition=4294967296", "", "does not exist"},
+		{"record?name=t&offset=1", "", "no record"},
+		{"record?name=t&offset=9223372036854775807", "", "no record"},
+		{"znode?path=brokers", "", "not a valid znode path"},
+	} {
+		if resp, body := call(t, s, "api/"+c[0], c[1]); resp.StatusCode < http.StatusBadRequest || resp.StatusCode >= http.StatusInternalServerError || !strings.Contains(body, c[2]) {
+			t.Errorf("%s %s: got %s %s, want %q", c[0], c[1], resp.Status, body, c[2])
+		}
+	}
+	topics, group := get[listing[topicRow]](t, s, "topics?sort=-records&page=9"), get[admin.GroupReport](t, s, "group?kind=kafka&name=g")
+	if topics.Total != 2 || topics.Rows[0].Records != 1 || topics.Rows[0].Partitions != 1 || group.TotalLag != 1 {
+		t.Errorf("the cluster has changed: %+v, %+v", topics, group)
+	}
+}

@@ -1,0 +1,85 @@
+package ui
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/barnabastest"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// Transaction markers leave gaps in the offsets, and the timestamps are unordered.
+func TestPagesHoldEveryMatchOnceAndInOffsetOrder(t *testing.T) {
+	seed := rand.Uint64()
+	t.Log("seed", seed)
+	random := rand.New(rand.NewPCG(seed, 0))
+	s, k := serveCluster(t, barnabastest.Start(t, barnabastest.WithTopic("t", 4)), kgo.TransactionalID("x"))
+	var all []*kgo.Record
+	for range 5 {
+		batch := make([]*kgo.Record, 1+random.IntN(250))
+		for i := range batch {
+			batch[i] = &kgo.Record{Topic: "t", Partition: random.Int32N(3), Value: fmt.Append(nil, random.IntN(100)), Timestamp: time.Now().Add(-time.Duration(random.IntN(60)) * time.Second)}
+		}
+		must(t, k.BeginTransaction(), k.ProduceSync(t.Context(), batch...).FirstErr(), k.EndTransaction(t.Context(), kgo.TryCommit))
+		all = append(all, batch...)
+	}
+	for _, filter := range []string{"", "7", "absent"} {
+		for from, first := range map[string]int64{"newest": 0, "oldest": 0, "offset&at=30": 30} {
+			got, want := [4][]int64{}, [4][]int64{}
+			for _, r := range all {
+				if r.Offset >= first && strings.Contains(string(r.Value), filter) {
+					want[r.Partition] = append(want[r.Partition], r.Offset)
+				}
+			}
+			for cursor, more := "", true; more; more = cursor != "" {
+				page := get[search](t, s, "records?name=t&from="+from+"&filter="+filter+"&cursor="+cursor)
+				for _, r := range page.Records {
+					if from == "newest" {
+						got[r.Partition] = slices.Insert(got[r.Partition], 0, r.Offset)
+					} else {
+						got[r.Partition] = append(got[r.Partition], r.Offset)
+					}
+				}
+				cursor = page.Cursor
+			}
+			if !reflect.DeepEqual(got, want) {
+				t.Errorf("from %s with filter %q:\ngot  %v\nwant %v", from, filter, got, want)
+			}
+		}
+	}
+}
+
+func TestTailCountsWhatItSkips(t *testing.T) {
+	s, k := serveCluster(t, barnabastest.Start(t, barnabastest.WithTopic("t", 2)))
+	var page search
+	for _, n := range []int{3, 0, 2000, 1} {
+		for i := range n {
+			k.Produce(t.Context(), &kgo.Record{Topic: "t", Partition: int32(i % 2)}, nil)
+		}
+		must(t, k.Flush(t.Context()))
+		page = get[search](t, s, "records?name=t&after="+page.Ends)
+		if shown := len(page.Records); shown != min(n, pageSize) || shown+int(page.Remaining) != n || page.Scanned > 4*pageSize {
+			t.Errorf("%d new records: %d shown, %d skipped, %d scanned", n, shown, page.Remaining, page.Scanned)
+		}
+	}
+}
+
+func TestLargeRecordIsTruncatedExceptInADownload(t *testing.T) {
+	s, k := serveCluster(t, barnabastest.Start(t, barnabastest.WithTopic("t", 1)), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	value := strings.Repeat("€", 300_000)
+	must(t, k.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte(value), Headers: make([]kgo.RecordHeader, 20_000)}).FirstErr())
+	for endpoint, limit := range map[string]int{"records": 4 * previewBytes, "record": 2 * detailBytes} {
+		if _, body := call(t, s, "api/"+endpoint+"?name=t&offset=0", ""); len(body) > limit || !strings.Contains(body, `€","binary":false,"size":900000,"truncated":true`) {
+			t.Errorf("%s: %d bytes: %.500s", endpoint, len(body), body)
+		}
+	}
+	if _, body := call(t, s, "api/value?name=t&offset=0", ""); body != value {
+		t.Errorf("downloaded %d bytes", len(body))
+	}
+}

@@ -1,0 +1,147 @@
+package ui
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"barnabas/barnabastest"
+	"barnabas/internal/zookeeper"
+	"barnabas/test/real"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"go.uber.org/goleak"
+)
+
+const testToken = "0123456789abcdef"
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func must(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := cmp.Or(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func writeFile(t *testing.T, text string) string {
+	path := filepath.Join(t.TempDir(), "file")
+	must(t, os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+func serve(t *testing.T, o Options) *Server {
+	o.Listen = "127.0.0.1:0"
+	s, err := Start(o, slog.New(slog.DiscardHandler))
+	must(t, err)
+	t.Cleanup(s.Close)
+	return s
+}
+
+// serveCluster returns a writable UI and a client of the same cluster.
+func serveCluster(t *testing.T, c *barnabastest.Cluster, opts ...kgo.Opt) (*Server, *kgo.Client) {
+	k, err := kgo.NewClient(append(opts, kgo.SeedBrokers(c.Addrs()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+	must(t, err)
+	t.Cleanup(k.Close)
+	return serve(t, Options{Bootstrap: c.Addrs()[0], AllowWrites: true, ZooKeeper: zookeeper.Options{Connect: c.ZooKeeper()}}), k
+}
+
+// call sends a GET, or a POST if there is a body. Headers are "Name: value".
+func call(t *testing.T, s *Server, path, body string, headers ...string) (*http.Response, string) {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL()+path, strings.NewReader(body))
+	must(t, err)
+	if body != "" {
+		req.Method = http.MethodPost
+		req.Header.Set("Content-Type", "application/json")
+	}
+	for _, header := range headers {
+		name, value, _ := strings.Cut(header, ": ")
+		req.Header.Set(name, value)
+	}
+	req.Host = req.Header.Get("Host")
+	resp, err := http.DefaultClient.Do(req)
+	must(t, err)
+	defer resp.Body.Close()
+	data, err := io.ReadAll(resp.Body)
+	must(t, err)
+	return resp, string(data)
+}
+
+func get[T any](t *testing.T, s *Server, endpoint string) (v T) {
+	t.Helper()
+	resp, body := call(t, s, "api/"+endpoint, "")
+	if err := json.Unmarshal([]byte(body), &v); err != nil || resp.StatusCode != http.StatusOK {
+		t.Fatalf("%s: %s %s: %v", endpoint, resp.Status, body, err)
+	}
+	return v
+}
+
+type countedConn struct {
+	net.Conn
+	closed func()
+}
+
+func (c countedConn) Close() error {
+	c.closed()
+	return c.Conn.Close()
+}
+
+func TestNoConnectionIsOpenWithoutABrowser(t *testing.T) {
+	s, _ := serveCluster(t, barnabastest.Start(t))
+	if s.kafka.mu.client != nil || s.zookeeper.mu.client != nil {
+		t.Fatal("a client exists before the first request")
+	}
+	var open atomic.Int32
+	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
+		c, err := new(net.Dialer).DialContext(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		open.Add(1)
+		return &countedConn{c, sync.OnceFunc(func() { open.Add(-1) })}, nil
+	}
+	zk := s.options.ZooKeeper
+	zk.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) }
+	s.zookeeper.open = func() (*ensemble, error) { return newEnsemble(zk) }
+	s.kafkaOptions = append(s.kafkaOptions, kgo.Dialer(dial))
+	for range 2 {
+		if get[overview](t, s, "overview"); open.Load() < 2 {
+			t.Fatalf("%d connections after a request", open.Load())
+		}
+		s.kafka.drop() // as the idle timers do
+		s.zookeeper.drop()
+		real.Until(t, time.Minute, "all connections are closed", func() bool { return open.Load() == 0 })
+	}
+}
+
+type closeTime chan time.Time
+
+func (c closeTime) Close() { c <- time.Now() }
+
+func TestClientIsClosedOnlyWhenIdle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		closed := make(closeTime, 1)
+		d := onDemand[closeTime]{open: func() (closeTime, error) { return closed, nil }}
+		must(t, d.use(func(closeTime) error {
+			<-time.After(3 * idleTimeout)
+			return nil
+		}))
+		released := time.Now()
+		if idle := (<-closed).Sub(released); idle != idleTimeout {
+			t.Errorf("closed after being idle for %v", idle)
+		}
+	})
+}
