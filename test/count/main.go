@@ -1,6 +1,6 @@
 // Command count reads the output of "go test -json". It shows progress, prints
-// each failure as it happens, repeats all failures with their reasons at the
-// end, and closes with one line of counts:
+// each failure as it happens, lists the slowest tests, repeats all failures with
+// their reasons, and closes with one line of counts:
 //
 //	N passed, N failed, N skipped
 //
@@ -25,11 +25,13 @@ import (
 const (
 	maxOutputLines = 2000 // kept of one test
 	reasonLines    = 12   // repeated at the end
+	slowestTests   = 10
 )
 
 type event struct {
 	Action, Package, Test, Output, ImportPath, FailedBuild string
 	Elapsed                                                float64
+	Time                                                   time.Time
 }
 
 type tally struct {
@@ -40,7 +42,9 @@ type tally struct {
 	passed, skipped int
 	failures        []string
 	failedPackages  map[string]bool
-	output          map[string][]string // of the tests and builds in progress
+	output          map[string][]string  // of the tests and builds in progress
+	running         map[string]time.Time // when each top-level test started or resumed
+	finished        []event              // of top-level tests
 }
 
 func main() {
@@ -50,7 +54,8 @@ func main() {
 }
 
 func count(in io.Reader, out io.Writer, strict bool) (ok bool) {
-	t := &tally{out: out, strict: strict, began: time.Now(), reported: time.Now(), failedPackages: map[string]bool{}, output: map[string][]string{}}
+	t := &tally{out: out, strict: strict, began: time.Now(), reported: time.Now(), failedPackages: map[string]bool{},
+		output: map[string][]string{}, running: map[string]time.Time{}}
 	lines := bufio.NewScanner(in)
 	lines.Buffer(make([]byte, 1<<20), 64<<20)
 	for lines.Scan() {
@@ -59,6 +64,7 @@ func count(in io.Reader, out io.Writer, strict bool) (ok bool) {
 			fmt.Fprintln(out, lines.Text())
 			continue
 		}
+		t.measure(e)
 		t.add(e)
 		if time.Since(t.reported) > time.Minute {
 			t.progress("...   %d tests passed so far, now in %s", t.passed, e.Package)
@@ -67,6 +73,7 @@ func count(in io.Reader, out io.Writer, strict bool) (ok bool) {
 	if err := lines.Err(); err != nil {
 		t.fail("reading the test output", []string{err.Error() + "\n"})
 	}
+	t.printSlowest()
 	if len(t.failures) > 0 {
 		fmt.Fprintf(out, "\nFailures:\n%s", strings.Join(t.failures, ""))
 	}
@@ -77,6 +84,34 @@ func count(in io.Reader, out io.Writer, strict bool) (ok bool) {
 func (t *tally) progress(format string, args ...any) {
 	t.reported = time.Now()
 	fmt.Fprintf(t.out, "%7s %s\n", time.Since(t.began).Round(time.Second), fmt.Sprintf(format, args...))
+}
+
+// measure uses the timestamps too, because Elapsed omits parallel subtests.
+func (t *tally) measure(e event) {
+	if e.Test == "" || strings.Contains(e.Test, "/") {
+		return
+	}
+	switch name := e.Package + " " + e.Test; e.Action {
+	case "run", "cont":
+		t.running[name] = e.Time
+	case "pass", "fail":
+		if began, ok := t.running[name]; ok {
+			e.Elapsed = max(e.Elapsed, e.Time.Sub(began).Seconds())
+		}
+		delete(t.running, name)
+		t.finished = append(t.finished, e)
+	}
+}
+
+func (t *tally) printSlowest() {
+	if len(t.finished) == 0 {
+		return
+	}
+	slices.SortStableFunc(t.finished, func(a, b event) int { return cmp.Compare(b.Elapsed, a.Elapsed) })
+	fmt.Fprintln(t.out, "\nSlowest tests:")
+	for _, e := range t.finished[:min(slowestTests, len(t.finished))] {
+		fmt.Fprintf(t.out, "%6.1fs %s %s\n", e.Elapsed, e.Package, e.Test)
+	}
 }
 
 func (t *tally) add(e event) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -23,6 +24,25 @@ func TestEveryFailureIsRepeatedWithItsReason(t *testing.T) {
 	for _, want := range []string{"wrong offset", "undefined: x", "timed out", "TestSkipped", "\n1 passed, 4 failed, 0 skipped\n"} {
 		if !strings.Contains(end, want) {
 			t.Errorf("%q is missing from:\n%s", want, end)
+		}
+	}
+}
+
+func TestTheTenSlowestTopLevelTestsPrecedeTheFailures(t *testing.T) {
+	events := `{"Action":"run","Package":"a","Test":"TestParallel","Time":"2026-01-01T00:00:00Z"}
+{"Action":"cont","Package":"a","Test":"TestParallel","Time":"2026-01-01T00:01:00Z"}
+{"Action":"pass","Package":"a","Test":"TestParallel/sub","Elapsed":29}
+{"Action":"fail","Package":"a","Test":"TestParallel","Time":"2026-01-01T00:01:30Z"}
+{"Action":"fail","Package":"a","Elapsed":90}
+`
+	for i := range 12 {
+		events += fmt.Sprintf(`{"Action":"pass","Package":"b","Test":"Test%d","Elapsed":%[1]d}`+"\n", i)
+	}
+	var out strings.Builder
+	count(strings.NewReader(events), &out, true)
+	for _, want := range []string{"Slowest tests:\n  30.0s a TestParallel\n  11.0s b Test11\n", "3.0s b Test3\n\nFailures:"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%q is missing from:\n%s", want, &out)
 		}
 	}
 }
