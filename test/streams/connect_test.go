@@ -31,7 +31,7 @@ func startWorker(t *testing.T, classPath, bootstrap string) *worker {
 		"bootstrap.servers=" + bootstrap, "group.id=workers", "listeners=http://" + w.rest, "rest.advertised.host.name=127.0.0.1", "rest.advertised.port=" + port,
 		"config.storage.topic=connect-configs", "offset.storage.topic=connect-offsets", "status.storage.topic=connect-status",
 		"config.storage.replication.factor=1", "offset.storage.replication.factor=1", "status.storage.replication.factor=1",
-		"offset.storage.partitions=3", "status.storage.partitions=3", "offset.flush.interval.ms=500", "plugin.discovery=only_scan",
+		"offset.storage.partitions=3", "status.storage.partitions=3", "offset.flush.interval.ms=500", "plugin.discovery=service_load",
 		"key.converter=org.apache.kafka.connect.storage.StringConverter", "value.converter=org.apache.kafka.connect.storage.StringConverter",
 		"session.timeout.ms=6000", "heartbeat.interval.ms=500", "scheduled.rebalance.max.delay.ms=1000",
 	}
