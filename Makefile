@@ -59,8 +59,11 @@ lint:
 	go test -count=1 ./internal/lint
 	$(MAKE) -C test/ui/browser check
 
+# The output is discarded, and compiling without optimization takes half the time.
 cross:
-	for p in $(PLATFORMS); do echo "build $$p"; GOOS=$${p%/*} GOARCH=$${p#*/} go build ./... || exit 1; done
+	go build ./...
+	for p in $(filter-out $(shell go env GOOS)/$(shell go env GOARCH),$(PLATFORMS)); do echo "build $$p"; \
+		GOOS=$${p%/*} GOARCH=$${p#*/} go build -gcflags='all=-N -l -dwarf=false' ./... || exit 1; done
 
 UNIT := ./internal/... ./cmd/... ./client/... ./barnabastest/...
 # "make check" runs vet.
@@ -73,23 +76,27 @@ test-quick:
 
 # The race detector allocates, and slows the log's random runs tenfold. These run
 # without it, the latter in their full number.
-UNRACED := -run 'Alloc|RandomOperations|CrashAnywhere' $$(grep -rlE --include='*_test.go' '^func Test.*(Alloc|RandomOperations|CrashAnywhere)' ./internal | xargs -n1 dirname | sort -u)
+unraced = $(TEST) -run '$(1)' $$(grep -rlE --include='*_test.go' '^func Test.*($(1))' ./internal | xargs -n1 dirname | sort -u)
 
 # Tests with real programs wait more than they compute: three packages run at a
 # time, or two where followers have to keep up.
 PAIRS := /(replication|storage|streams|transactions|zookeeper)$$
 # The longest begin first, so that none is alone at the end.
 LONGEST := interop tools groups security cases changeover keeper api
+# These only compute, and run at low priority while PAIRS wait for timeouts. A pipe
+# starts the two together because a job started with & would ignore Ctrl-C.
+CPU_BOUND := nice $(call unraced,RandomOperations|CrashAnywhere); \
+	BARNABAS_SIMULATION_TIME=5m nice $(TEST) -run '^TestSimulation$$' ./test/simulation
 
 test: build
 	@echo "make test takes about 40 minutes on two cores; make test-quick takes about two."
 	./test/setup
 	@binary=$$(mktemp -d) && trap 'rm -r "$$binary"' EXIT && cp bin/barnabas "$$binary" && export BARNABAS_BINARY="$$binary/barnabas" && { \
 		$(RACE) $(UNIT); \
-		$(TEST) $(UNRACED); \
+		$(call unraced,Alloc); \
 		$(RACE) -p 3 $(LONGEST:%=./test/%) $$(go list ./test/... | grep -vE '$(PAIRS)'); \
-		$(RACE) -p 2 $$(go list ./test/... | grep -E '$(PAIRS)'); \
-		BARNABAS_SIMULATION_TIME=3m $(TEST) -run '^TestSimulation$$' ./test/simulation; \
+		{ $(CPU_BOUND); } >"$$binary/cpu-bound.json" | $(RACE) -p 2 $$(go list ./test/... | grep -E '$(PAIRS)'); \
+		cat "$$binary/cpu-bound.json"; \
 	} | go run ./test/count
 
 bench: build
