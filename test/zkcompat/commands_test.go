@@ -94,6 +94,7 @@ func TestCommandsOnASecuredZooKeeper(t *testing.T) {
 	pem := real.PEM(t)
 	for _, kind := range []string{"zookeeper-server-start", "apache"} {
 		t.Run(kind, func(t *testing.T) {
+			t.Parallel() // most of the time is spent waiting for rejected clients to give up
 			port, securePort := real.FreePort(t), real.FreePort(t)
 			settings := append(serverStores(t, pem), saslProvider, "sessionRequireClientSASLAuth=true", "dataDir="+t.TempDir(),
 				"serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory", "admin.enableServer=false",
