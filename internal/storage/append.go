@@ -88,6 +88,9 @@ func (l *Log) Append(req AppendRequest) (AppendInfo, error) {
 	l.lockIdle()
 	info, err := l.appendLocked(req, sum, m)
 	l.mu.Unlock()
+	if info.Duplicate {
+		err = l.confirmDuplicate(record.Batch(req.Records), info)
+	}
 	if err != nil {
 		return info, err
 	}
