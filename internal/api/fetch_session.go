@@ -282,6 +282,7 @@ func (s *fetchSession) update(f *fetching) {
 		}
 		r.Tags(flexible)
 	}
+	size := len(s.set.list)
 	for range r.Array(flexible, 3) {
 		name, id := f.readTopic(r)
 		for range r.Array(flexible, 4) {
@@ -290,6 +291,9 @@ func (s *fetchSession) update(f *fetching) {
 			}
 		}
 		r.Tags(flexible)
+	}
+	if len(s.set.list) < size {
+		s.set.dropRemoved()
 	}
 	s.all.mu.Lock()
 	s.size = len(s.set.list)

@@ -61,7 +61,7 @@ func (s *fetchSet) take(onlyDirty bool) []*fetchPartition {
 	return s.list
 }
 
-// remove takes a partition out.
+// remove takes a partition out. dropRemoved must follow.
 func (s *fetchSet) remove(p *fetchPartition) {
 	p.sub.Unsubscribe()
 	last := len(s.list) - 1
@@ -69,11 +69,14 @@ func (s *fetchSet) remove(p *fetchPartition) {
 	s.list[p.at].at = p.at
 	s.list[last] = nil
 	s.list = s.list[:last]
+	p.at = -1
+}
+
+// dropRemoved unmarks the removed partitions, in one pass however many they are.
+func (s *fetchSet) dropRemoved() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if p.dirty {
-		s.mu.dirty = slices.DeleteFunc(s.mu.dirty, func(d *fetchPartition) bool { return d == p })
-	}
+	s.mu.dirty = slices.DeleteFunc(s.mu.dirty, func(p *fetchPartition) bool { return p.at < 0 })
 }
 
 // mark has a partition looked at next time.

@@ -56,8 +56,8 @@ func (m *Manager) watchISRs(ctx context.Context) {
 		timer := time.NewTimer(max(m.o.LagTime()/2, time.Millisecond))
 		select {
 		case <-timer.C:
-			m.BrokersChanged() // as time, too, changes whom it waits for
 			for _, p := range m.table.all() {
+				p.reconsiderFollowers() // as time, too, changes whom it waits for
 				p.checkISR()
 			}
 		case <-ctx.Done():
@@ -71,10 +71,14 @@ func (m *Manager) watchISRs(ctx context.Context) {
 // do not wait for the dead ones, and who has caught up already joins the ISR.
 func (m *Manager) BrokersChanged() {
 	for _, p := range m.table.all() {
-		if v := p.view.Load(); v.Role == Leader && !v.solo {
-			p.advance(p.log.CommitEnd(), 0)
-			p.expandISR()
-		}
+		p.reconsiderFollowers()
+	}
+}
+
+func (p *Partition) reconsiderFollowers() {
+	if v := p.view.Load(); v.Role == Leader && !v.solo {
+		p.advance(p.log.CommitEnd(), 0)
+		p.expandISR()
 	}
 }
 

@@ -60,7 +60,9 @@ func (s *fetchSession) restart() { s.epoch = 0 }
 
 // fetch sends one Fetch request and handles its answer.
 func (f *fetcher) fetch(ctx context.Context) error {
-	ctx, ok := f.all.begin(ctx, f)
+	now := time.Now()
+	wait := f.untilNext(fetchWait(now.Sub(f.joined), f.m.cluster.Config.Load().Duration("replica.fetch.wait.max.ms")))
+	ctx, ok := f.all.begin(ctx, f, inFlight{due: now.Add(wait), partitions: f.s.members, retry: f.failures > 0})
 	if !ok {
 		return nil // there is something to do first
 	}
@@ -74,7 +76,7 @@ func (f *fetcher) fetch(ctx context.Context) error {
 	f.collect(full)
 	gone := f.collectGone(full)
 	err := f.conn.RoundTrip(ctx, int16(kmsg.Fetch), version,
-		func(b []byte) []byte { return f.appendFetch(b, version, gone) },
+		func(b []byte) []byte { return f.appendFetch(b, version, wait, gone) },
 		func(body []byte) error { return f.readFetch(body, version, full) })
 	for _, t := range f.s.topics {
 		t.sending = t.sending[:0]
@@ -139,14 +141,14 @@ func (f *fetcher) collectGone(full bool) []forgotten {
 	return left
 }
 
-func (f *fetcher) appendFetch(b []byte, v int16, gone []forgotten) []byte {
+func (f *fetcher) appendFetch(b []byte, v int16, wait time.Duration, gone []forgotten) []byte {
 	c := f.m.cluster.Config.Load()
 	flexible := v >= 12
 	w := wire.Writer{B: b}
 	if v < 15 {
 		w.Int32(f.m.o.BrokerID)
 	}
-	w.Int32(int32(f.untilNext(c.Duration("replica.fetch.wait.max.ms")) / time.Millisecond))
+	w.Int32(int32(wait.Milliseconds()))
 	w.Int32(c.Int32("replica.fetch.min.bytes"))
 	w.Int32(c.Int32("replica.fetch.response.max.bytes"))
 	w.Int8(0) // followers read everything

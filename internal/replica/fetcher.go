@@ -14,10 +14,6 @@ import (
 )
 
 const (
-	// patience is how long a change waits for the end of a fetch that is under
-	// way before it ends it: a leader with something to send answers sooner, one
-	// without keeps the fetch for replica.fetch.wait.max.ms.
-	patience = 10 * time.Millisecond
 	// firstPause is how long a partition rests after its first error; the pause
 	// doubles up to replica.fetch.backoff.ms. Most errors come of one broker
 	// hearing of a new leader a moment before the other.
@@ -54,6 +50,7 @@ type fetcher struct {
 	unchecked []*followed // wait for checkCompaction, which follows each fetch
 	s         fetchSession
 	in        copied
+	joined    time.Time // when partitions were last added
 
 	failures int       // in a row, for the log
 	logged   time.Time // when one was last logged
@@ -63,6 +60,7 @@ type fetcher struct {
 	// Guarded by fetchers.mu.
 	pending     map[*Partition]*View // the newest view of what changed; nil: not here any more
 	interrupt   context.CancelFunc   // ends the fetch under way; nil: none is
+	flight      inFlight             // the fetch that interrupt ends
 	interrupted bool                 // it has been told to
 }
 
@@ -124,7 +122,7 @@ func (f *fetcher) changeLocked(p *Partition, v *View) {
 	}
 	if f.interrupt != nil && !f.interrupted && v != nil {
 		f.interrupted = true
-		time.AfterFunc(patience, f.interrupt) // of that fetch: harmless once it has ended
+		time.AfterFunc(f.flight.cancelAfter(time.Now()), f.interrupt) // of that fetch: harmless once it has ended
 	}
 }
 
@@ -188,9 +186,10 @@ func (f *fetcher) untilNext(most time.Duration) time.Duration {
 // applyChanges takes in what LeaderAndIsr and StopReplica requests said.
 func (f *fetcher) applyChanges() {
 	changes := f.all.takeChanges(f)
-	if len(changes) > 0 {
-		f.conn.Eager() // the controller knows more of the leader than our last failure
+	if len(changes) == 0 {
+		return
 	}
+	f.conn.Eager() // the controller knows more of the leader than our last failure
 	for p, v := range changes {
 		t := f.topics[p.Topic]
 		var old *followed
@@ -205,8 +204,13 @@ func (f *fetcher) applyChanges() {
 		}
 		if v != nil {
 			f.add(p, v)
+			f.joined = time.Now()
 		}
 	}
+	isRemoved := func(c *followed) bool { return c.state == removed }
+	f.todo = slices.DeleteFunc(f.todo, isRemoved)
+	f.beyond = slices.DeleteFunc(f.beyond, isRemoved)
+	f.paused = slices.DeleteFunc(f.paused, isRemoved)
 }
 
 func (f *fetcher) remove(c *followed) {
@@ -222,13 +226,7 @@ func (f *fetcher) remove(c *followed) {
 			delete(f.ids, t.id)
 		}
 	}
-	isIt := func(other *followed) bool { return other == c }
-	f.todo = slices.DeleteFunc(f.todo, isIt)
-	f.beyond = slices.DeleteFunc(f.beyond, isIt)
-	if c.state == resting {
-		f.paused = slices.DeleteFunc(f.paused, isIt)
-	}
-	c.state = removed
+	c.state = removed // applyChanges drops it from the lists
 }
 
 func (f *fetcher) add(p *Partition, v *View) {

@@ -127,14 +127,14 @@ func (s *fetchers) takeChanges(f *fetcher) map[*Partition]*View {
 }
 
 // begin makes a context for one fetch, which a change may end early.
-func (s *fetchers) begin(ctx context.Context, f *fetcher) (context.Context, bool) {
+func (s *fetchers) begin(ctx context.Context, f *fetcher, flight inFlight) (context.Context, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(f.pending) > 0 {
 		return nil, false
 	}
 	ctx, f.interrupt = context.WithCancel(ctx)
-	f.interrupted = false
+	f.flight, f.interrupted = flight, false
 	return ctx, true
 }
 

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"encoding/binary"
 	"hash/maphash"
 	"sync/atomic"
 
@@ -39,13 +40,15 @@ func (t *Topic) Partition(index int32) *Partition {
 	return parts[index].Load()
 }
 
-const tableShards = 64
+// tableShards keeps the map that a change copies small, even with 100,000 topics.
+const tableShards = 1024
 
 // table finds topics by name and by id without a lock. Its maps are never
 // changed once published: a change copies one shard. Changes are serialized by
 // the caller.
 type table struct {
 	seed   maphash.Seed
+	size   atomic.Int64 // partitions at the last call of all; a capacity hint
 	byName [tableShards]atomic.Pointer[map[string]*Topic]
 	byID   [tableShards]atomic.Pointer[map[wire.UUID]*Topic]
 }
@@ -58,7 +61,7 @@ func (t *table) nameShard(name []byte) *atomic.Pointer[map[string]*Topic] {
 
 // Ids are random, but what a client sends need not be: only a shard is chosen by it.
 func (t *table) idShard(id wire.UUID) *atomic.Pointer[map[wire.UUID]*Topic] {
-	return &t.byID[id[15]%tableShards]
+	return &t.byID[binary.BigEndian.Uint16(id[14:])%tableShards]
 }
 
 func (t *table) topic(name []byte) *Topic {
@@ -162,7 +165,7 @@ func update[K comparable](shard *atomic.Pointer[map[K]*Topic], key K, topic *Top
 
 // all returns every partition.
 func (t *table) all() []*Partition {
-	var all []*Partition
+	all := make([]*Partition, 0, t.size.Load())
 	for i := range t.byName {
 		m := t.byName[i].Load()
 		if m == nil {
@@ -177,5 +180,6 @@ func (t *table) all() []*Partition {
 			}
 		}
 	}
+	t.size.Store(int64(len(all)))
 	return all
 }

@@ -1,0 +1,57 @@
+package replica
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/vfs"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestBurstOfNewPartitionsKeepsTheFetchSession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScripted(t)
+		m := followingOn(t, vfs.NewMem(), "/data", s, config.LatestIBP)
+		join := func(partition int32) {
+			began := time.Now()
+			s.lead(m, partition)
+			s.untilFetches(func(*kmsg.FetchRequest) bool { return s.members[partition] })
+			if waited := time.Since(began); waited > cancelDelay {
+				t.Errorf("partition %d waited %v for its first fetch", partition, waited)
+			}
+		}
+		for partition := range int32(20) {
+			join(partition)
+		}
+		s.change(func() {
+			if s.sessions != 1 {
+				t.Errorf("%d fetch sessions were created, want 1", s.sessions)
+			}
+		})
+		// The configured wait returns, and such a fetch is canceled for a new partition.
+		s.untilFetches(func(r *kmsg.FetchRequest) bool { return r.MaxWaitMillis == 500 })
+		join(20)
+	})
+}
+
+func TestFetchIsCanceledOnlyWhenThatIsWorthItsSession(t *testing.T) {
+	now := time.Now()
+	due := now.Add(400 * time.Millisecond)
+	for name, c := range map[string]struct {
+		flight   inFlight
+		canceled bool
+	}{
+		"small session": {inFlight{due: due, partitions: 100}, true},
+		"large session": {inFlight{due: due, partitions: 30_000}, false},
+		"due now":       {inFlight{due: now, partitions: 100}, false},
+		"reconnecting":  {inFlight{due: now, partitions: 30_000, retry: true}, true},
+		"long overdue":  {inFlight{due: now.Add(-10 * time.Second), partitions: 30_000}, true},
+	} {
+		if after := c.flight.cancelAfter(now); (after == cancelDelay) != c.canceled {
+			t.Errorf("%s: canceled after %v", name, after)
+		}
+	}
+}
