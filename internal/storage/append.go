@@ -400,7 +400,7 @@ func (l *Log) afterAppend(info AppendInfo, bytes int) error {
 	c := l.config.Load()
 	if l.unsyncedAt.Load() == 0 {
 		if now := l.dir().now().UnixMilli(); l.unsyncedAt.CompareAndSwap(0, now) {
-			l.dir().touched.Store(true)
+			l.touch()
 			l.syncWithin(c.FlushMs, now)
 		}
 	}

@@ -68,14 +68,31 @@ func (m *Manager) tick(now time.Time) {
 	}
 }
 
+// touch has the next tick look at the log.
+func (l *Log) touch() {
+	d := l.dir()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.mu.touched == nil {
+		d.mu.touched = map[*Log]struct{}{}
+	}
+	d.mu.touched[l] = struct{}{}
+}
+
 // nudge writes what should not wait long (epochs) and sends logs to be synced
 // that have waited long enough.
 func (m *Manager) nudge(d *logDir, now time.Time) {
-	if !d.touched.Swap(false) {
-		return
-	}
-	for _, l := range d.logs() {
-		if l.dir() != d || l.state.Load() != loaded {
+	d.mu.Lock()
+	touched := d.mu.touched
+	d.mu.touched = nil
+	d.mu.Unlock()
+	for l := range touched {
+		state := l.state.Load()
+		if l.dir() != d || state == unloaded { // it has moved, or is still loading
+			l.touch()
+			continue
+		}
+		if state != loaded {
 			continue
 		}
 		if err := l.saveEpochsSoon(); err != nil {
@@ -90,7 +107,7 @@ func (m *Manager) nudge(d *logDir, now time.Time) {
 		if waited := now.UnixMilli() - since; max(waited, -waited) >= wait { // the clock may have been set back
 			d.enqueue(l)
 		} else {
-			d.touched.Store(true)
+			l.touch()
 		}
 	}
 }

@@ -3,8 +3,8 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"maps"
-	"sort"
+	"iter"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -66,21 +66,29 @@ func parseOffsets(data []byte) (map[wire.TopicPartition]int64, error) {
 	return offsets, nil
 }
 
-func formatOffsets(offsets map[wire.TopicPartition]int64) []byte {
-	keys := make([]wire.TopicPartition, 0, len(offsets))
-	for tp := range offsets {
-		keys = append(keys, tp)
+// checkpointEntry is one line of an offset checkpoint.
+type checkpointEntry struct {
+	tp     wire.TopicPartition
+	offset int64
+}
+
+func compareEntries(a, b checkpointEntry) int { return comparePartitions(a.tp, b.tp) }
+
+func sortedEntries(offsets map[wire.TopicPartition]int64) []checkpointEntry {
+	entries := make([]checkpointEntry, 0, len(offsets))
+	for tp, offset := range offsets {
+		entries = append(entries, checkpointEntry{tp, offset})
 	}
-	sort.Slice(keys, func(i, j int) bool {
-		a, b := keys[i], keys[j]
-		return a.Topic < b.Topic || a.Topic == b.Topic && a.Partition < b.Partition
-	})
-	b := append([]byte(checkpointVersion+"\n"), strconv.Itoa(len(keys))...)
-	b = append(b, '\n')
-	for _, tp := range keys {
-		b = append(append(b, tp.Topic...), ' ')
-		b = append(strconv.AppendInt(b, int64(tp.Partition), 10), ' ')
-		b = append(strconv.AppendInt(b, offsets[tp], 10), '\n')
+	slices.SortFunc(entries, compareEntries)
+	return entries
+}
+
+func formatOffsets(entries []checkpointEntry) []byte {
+	b := fmt.Appendf(make([]byte, 0, 32*len(entries)), "%s\n%d\n", checkpointVersion, len(entries))
+	for _, e := range entries {
+		b = append(append(b, e.tp.Topic...), ' ')
+		b = append(strconv.AppendInt(b, int64(e.tp.Partition), 10), ' ')
+		b = append(strconv.AppendInt(b, e.offset, 10), '\n')
 	}
 	return b
 }
@@ -90,8 +98,8 @@ func formatOffsets(offsets map[wire.TopicPartition]int64) []byte {
 type offsetCheckpoint struct {
 	fs     vfs.FS
 	path   string
-	last   map[wire.TopicPartition]int64 // what the file holds, nil when not known
-	synced bool                          // that is on the disk
+	last   []checkpointEntry // what the file holds, sorted; nil when not known
+	synced bool              // that is on the disk
 }
 
 // read returns the entries; none when the file is absent. A damaged file is an
@@ -109,21 +117,50 @@ func (c *offsetCheckpoint) read() (map[wire.TopicPartition]int64, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", c.path, err)
 	}
-	c.last = offsets
+	c.last = sortedEntries(offsets)
 	return offsets, nil
 }
 
 // mayName tells whether the file has an entry for tp, or could have after lost
 // power.
 func (c *offsetCheckpoint) mayName(tp wire.TopicPartition) bool {
-	_, ok := c.last[tp]
+	_, ok := slices.BinarySearchFunc(c.last, checkpointEntry{tp: tp}, compareEntries)
 	return ok || c.last != nil && !c.synced
 }
 
-// write replaces the file unless it holds these entries already, on the disk if
-// it is to be durable. It keeps offsets.
-func (c *offsetCheckpoint) write(offsets map[wire.TopicPartition]int64, durable bool) error {
-	if c.last != nil && maps.Equal(offsets, c.last) && (c.synced || !durable) {
+// holds reports whether the file has exactly these entries in this order, on the
+// disk if it is to be durable.
+func (c *offsetCheckpoint) holds(entries iter.Seq[checkpointEntry], durable bool) bool {
+	if c.last == nil || durable && !c.synced {
+		return false
+	}
+	rest := c.last
+	for e := range entries {
+		if len(rest) == 0 || rest[0] != e {
+			return false
+		}
+		rest = rest[1:]
+	}
+	return len(rest) == 0
+}
+
+// write replaces the file unless it holds these entries already. It is cheapest
+// when they are sorted. Of several entries for a partition, the last counts.
+func (c *offsetCheckpoint) write(entries iter.Seq[checkpointEntry], durable bool) error {
+	if c.holds(entries, durable) {
+		return nil
+	}
+	offsets := make([]checkpointEntry, 0, len(c.last)+len(c.last)/16)
+	for e := range entries {
+		if n := len(offsets); n == 0 || compareEntries(offsets[n-1], e) < 0 {
+			offsets = append(offsets, e)
+		} else if i, found := slices.BinarySearchFunc(offsets, e, compareEntries); found {
+			offsets[i] = e
+		} else {
+			offsets = slices.Insert(offsets, i, e)
+		}
+	}
+	if c.holds(slices.Values(offsets), durable) {
 		return nil
 	}
 	if err := vfs.WriteFileAtomic(c.fs, c.path, formatOffsets(offsets), 0o644, durable); err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -43,7 +44,7 @@ func TestFolderNames(t *testing.T) {
 func TestCheckpointText(t *testing.T) {
 	offsets := map[wire.TopicPartition]int64{{Topic: "b", Partition: 10}: 7, {Topic: "b", Partition: 2}: 0, {Topic: "a", Partition: 0}: 1 << 40}
 	text := "0\n3\na 0 1099511627776\nb 2 0\nb 10 7\n"
-	if got := string(formatOffsets(offsets)); got != text {
+	if got := string(formatOffsets(sortedEntries(offsets))); got != text {
 		t.Fatalf("%q", got)
 	}
 	back, err := parseOffsets([]byte(text))
@@ -147,8 +148,8 @@ func TestACheckpointIsDurableWhenAsked(t *testing.T) {
 	must(t, mem.SyncAll("/d"))
 	c := offsetCheckpoint{fs: mem, path: "/d/c"}
 	offsets := map[wire.TopicPartition]int64{tp0: 7}
-	must(t, c.write(offsets, false))
-	must(t, c.write(offsets, true))
+	must(t, c.write(slices.Values(sortedEntries(offsets)), false))
+	must(t, c.write(slices.Values(sortedEntries(offsets)), true))
 	lost := offsetCheckpoint{fs: mem.CrashClone(vfs.LoseUnsynced, nil), path: "/d/c"}
 	if got, err := lost.read(); err != nil || got[tp0] != 7 {
 		t.Error(got, err)
@@ -165,7 +166,7 @@ func TestACheckpointMayNameALogUntilItIsOnTheDisk(t *testing.T) {
 		durable bool
 		want    bool
 	}{{none, true, false}, {map[wire.TopicPartition]int64{tp0: 7}, true, true}, {none, false, true}, {none, true, false}} {
-		must(t, c.write(step.offsets, step.durable))
+		must(t, c.write(slices.Values(sortedEntries(step.offsets)), step.durable))
 		if got := c.mayName(tp0); got != step.want {
 			t.Errorf("step %d: %v", i, got)
 		}

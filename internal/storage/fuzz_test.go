@@ -110,7 +110,7 @@ func FuzzOffsetCheckpoint(f *testing.F) {
 			if err != nil {
 				return
 			}
-			again, err := parseOffsets(formatOffsets(offsets))
+			again, err := parseOffsets(formatOffsets(sortedEntries(offsets)))
 			if err != nil || !reflect.DeepEqual(offsets, again) {
 				t.Fatal(err, offsets, again)
 			}

@@ -139,7 +139,7 @@ func (l *Log) loadHeld() error {
 	l.hw.Store(min(max(l.hw.Load(), l.start.Load()), end))
 	if end > l.recovery.Load() {
 		l.unsyncedAt.Store(l.dir().now().UnixMilli())
-		l.dir().touched.Store(true)
+		l.touch()
 		l.namesNew.Store(true) // as far as is known
 		l.folderNew.Store(true)
 	}

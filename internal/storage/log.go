@@ -385,7 +385,7 @@ func (l *Log) AssignEpoch(epoch int32) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.epochs.assign(epoch, l.tail.end.Load())
-	l.dir().touched.Store(true)
+	l.touch()
 	return nil
 }
 

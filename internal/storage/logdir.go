@@ -52,13 +52,13 @@ type logDir struct {
 
 	setAside setAsideList
 
-	touched atomic.Bool   // some log has something to be written soon
-	wake    chan struct{} // holds at most one token: there is work in mu
+	wake chan struct{} // holds at most one token: there is work in mu
 
 	// mu guards what waits to be done; a leaf.
 	mu struct {
 		sync.Mutex
 		queue      []*Log
+		touched    map[*Log]struct{} // have something to be written soon
 		doomed     []doomed
 		notified   bool // OnDirFailure was called
 		complaints map[string]complaint
@@ -460,16 +460,17 @@ func (d *logDir) save(c *offsetCheckpoint, durable bool, value func(*Log) (int64
 	if !d.online() {
 		return ErrOffline
 	}
-	offsets := map[wire.TopicPartition]int64{}
-	for _, l := range d.logs() {
-		if l.dir() != d {
-			continue
+	logs := d.logs()
+	err := c.write(func(yield func(checkpointEntry) bool) {
+		for _, l := range logs {
+			if l.dir() != d {
+				continue
+			}
+			if v, ok := value(l); ok && !yield(checkpointEntry{l.tp, v}) {
+				return
+			}
 		}
-		if v, ok := value(l); ok {
-			offsets[l.tp] = v
-		}
-	}
-	err := c.write(offsets, durable)
+	}, durable)
 	if err != nil {
 		d.fail(err)
 	}

@@ -35,6 +35,7 @@ type Manager struct {
 	mu struct {
 		sync.RWMutex
 		logs      map[wire.TopicPartition]*Log
+		sorted    sortedLogs // told of every change of logs
 		moves     map[wire.TopicPartition]*move
 		preferred map[wire.TopicPartition]*logDir // where a log is to be made
 	}
@@ -190,6 +191,7 @@ func (m *Manager) openDir(d *logDir) error {
 			}
 		}
 		m.mu.logs[tp] = l
+		m.mu.sorted.invalidate(tp)
 	}
 	for _, name := range f.futures {
 		tp, _ := parseFutureFolder(name)
@@ -262,15 +264,11 @@ func (m *Manager) Log(tp wire.TopicPartition) (*Log, bool) {
 	return l, ok
 }
 
-// Logs returns all logs, in no order.
+// Logs returns all logs, sorted by partition. The caller must not modify the slice.
 func (m *Manager) Logs() []*Log {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	logs := make([]*Log, 0, len(m.mu.logs))
-	for _, l := range m.mu.logs {
-		logs = append(logs, l)
-	}
-	return logs
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.mu.sorted.of(m.mu.logs)
 }
 
 // everyLog is Logs with the copies of those that are being moved, and what is hidden.
@@ -328,6 +326,7 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 	l.visible = m.flushedFirst(tp)
 	m.mu.Lock()
 	m.mu.logs[tp] = l
+	m.mu.sorted.invalidate(tp)
 	delete(m.mu.preferred, tp)
 	m.mu.Unlock()
 	if m.placed != nil {

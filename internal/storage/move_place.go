@@ -215,6 +215,7 @@ func (m *Manager) hideCopies() {
 		m.o.Logger.Error("partition is offline: a disk failed during its move, and its log may be in the offline log directory. "+
 			"If that directory is permanently lost, remove it from log.dirs", "partition", tp.String(), "dir", l.dir().path)
 		delete(m.mu.logs, tp)
+		m.mu.sorted.invalidate(tp)
 		m.hidden = append(m.hidden, l)
 	}
 }

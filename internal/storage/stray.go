@@ -38,6 +38,7 @@ func (m *Manager) SetAside(tp wire.TopicPartition, id wire.UUID, created time.Ti
 func (m *Manager) takeOut(l *Log, folder string) error {
 	m.mu.Lock()
 	delete(m.mu.logs, l.tp)
+	m.mu.sorted.invalidate(l.tp)
 	m.mu.Unlock()
 	l.dir().left[l.tp] = true
 	m.placed = nil
