@@ -85,7 +85,6 @@ func start(in preflight.Input, logs logFlags, out io.Writer) error {
 	if err := probeUIPort(report.Config); err != nil {
 		return err
 	}
-	tuneRuntime()
 	ctx, cancel := untilSignal()
 	defer cancel()
 	b, err := broker.Start(ctx, broker.Options{Config: report.Config, Bootstrap: report.Bootstrap, Logger: logger, Level: level})

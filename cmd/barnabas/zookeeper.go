@@ -87,11 +87,12 @@ func (f *zookeeperFlags) run() error {
 		}
 	}
 	f.options.Dir, f.options.NoTTLNodes, f.options.Logger = f.dir, !f.ttl, logger
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(-1) // what is read at the start stays: to collect it is time lost
+	gcPercent := debug.SetGCPercent(-1) // nearly all that is loaded stays live
+	if os.Getenv("GOGC") != "" {
+		debug.SetGCPercent(gcPercent)
 	}
 	server, err := keeper.Open(f.options)
-	tuneRuntime()
+	debug.SetGCPercent(gcPercent)
 	if err != nil {
 		return fmt.Errorf("%s: %w", f.dir, err)
 	}
