@@ -97,12 +97,6 @@ func (c *cluster) spread(topic string, partitions int) {
 	c.create(topic, partitions, func(p int32) []int32 { return []int32{p%3 + 1, (p+1)%3 + 1, (p+2)%3 + 1} })
 }
 
-// pair makes a topic of eight partitions that broker 1 leads and broker 2 copies.
-func (c *cluster) pair(topic string) {
-	c.t.Helper()
-	c.create(topic, 8, func(int32) []int32 { return []int32{1, 2} })
-}
-
 func (c *cluster) create(topic string, partitions int, place func(int32) []int32) {
 	c.t.Helper()
 	r := kmsg.NewPtrCreateTopicsRequest()
