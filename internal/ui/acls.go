@@ -2,12 +2,14 @@ package ui
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"barnabas/internal/tool/cli"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -27,6 +29,9 @@ func getACLs(r *request) (any, error) {
 	resp, err := req.RequestWith(r.ctx, r.kafka)
 	if err != nil {
 		return nil, err
+	}
+	if resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code {
+		resp.ErrorMessage = new("The UI's principal lacks Describe on the cluster.")
 	}
 	var rows []aclRow
 	for _, on := range resp.Resources {
@@ -51,6 +56,9 @@ type quotaRow struct {
 
 func getQuotas(r *request) (any, error) {
 	quotas, err := r.admin.DescribeClientQuotas(r.ctx, false, nil)
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return nil, withMessage(err, "The UI's principal lacks DescribeConfigs on the cluster.")
+	}
 	var rows []quotaRow
 	for _, q := range quotas {
 		var parts []string

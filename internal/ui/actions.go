@@ -95,7 +95,7 @@ func emptyTopic(r *request, in target) (string, error) {
 	if err = cmp.Or(err, resp.Error()); err == kerr.PolicyViolation {
 		err = invalid("Records can be deleted only if the topic's cleanup.policy includes delete.")
 	}
-	return "Deleted all records of " + in.Name + ".", err
+	return "Deleted all records of " + in.Name + ". The size drops when the brokers delete its segments.", err
 }
 
 func deleteTopic(r *request, in target) (string, error) {

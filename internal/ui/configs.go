@@ -60,6 +60,34 @@ func getConfigs(r *request) (any, error) {
 	return rows, err
 }
 
+// minISR returns min.insync.replicas of the topics that have a replica out of sync,
+// where the principal may read it.
+func (r *request) minISR(topics ...topicMetadata) map[string]int {
+	var req kmsg.DescribeConfigsRequest
+	for _, t := range topics {
+		if slices.ContainsFunc(t.Partitions, func(p partitionMetadata) bool { return len(p.ISR) < len(p.Replicas) }) {
+			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
+				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: *t.Topic, ConfigNames: []string{"min.insync.replicas"}})
+		}
+	}
+	if len(req.Resources) == 0 {
+		return nil
+	}
+	r, cancel := r.detail()
+	defer cancel()
+	resp, err := req.RequestWith(r.ctx, r.kafka)
+	if err != nil {
+		return nil
+	}
+	found := map[string]int{}
+	for _, resource := range resp.Resources {
+		if c := resource.Configs; len(c) == 1 && c[0].Value != nil {
+			found[resource.ResourceName], _ = strconv.Atoi(*c[0].Value)
+		}
+	}
+	return found
+}
+
 type configChange struct {
 	target
 	Kind, Key string

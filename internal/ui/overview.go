@@ -27,10 +27,11 @@ type health struct {
 	Partitions      int `json:"partitions"`
 	Offline         int `json:"offline"`
 	UnderReplicated int `json:"underReplicated"`
+	UnderMinISR     int `json:"underMinIsr"`
 	Reassigning     int `json:"reassigning"`
 }
 
-func (h *health) add(t topicMetadata, moving reassignments) {
+func (h *health) add(t topicMetadata, moving reassignments, minISR map[string]int) {
 	for _, p := range t.Partitions {
 		h.Partitions++
 		move, ok := moving[partitionID{*t.Topic, p.Partition}]
@@ -41,12 +42,15 @@ func (h *health) add(t topicMetadata, moving reassignments) {
 			h.Offline++
 		} else if len(p.ISR) < len(p.Replicas)-len(move.AddingReplicas) {
 			h.UnderReplicated++
+			if len(p.ISR) < minISR[*t.Topic] {
+				h.UnderMinISR++
+			}
 		}
 	}
 }
 
 func (h health) severity() int64 {
-	return int64(4*min(h.Offline, 1) + 2*min(h.UnderReplicated, 1) + min(h.Reassigning, 1))
+	return int64(8*min(h.Offline, 1) + 4*min(h.UnderMinISR, 1) + 2*min(h.UnderReplicated, 1) + min(h.Reassigning, 1))
 }
 
 type brokerRow struct {
@@ -88,14 +92,15 @@ func getOverview(r *request) (any, error) {
 	wg.Go(func() { inParallel(o.Brokers, func(_ int, b *brokerRow) { r.probe(b) }) })
 	wg.Go(func() { deleting = r.pendingDeletions() })
 	moving, err := r.reassignments()
+	minISR := r.minISR(meta.Topics...)
 	wg.Wait()
 	for _, name := range deleting {
 		o.Stuck = append(o.Stuck, &stuckTopic{Name: name, Deleting: true})
 	}
 	for _, t := range meta.Topics {
-		o.add(t, moving)
+		o.add(t, moving, minISR)
 		var h health
-		if h.add(t, moving); h.severity() > 0 && !slices.Contains(deleting, *t.Topic) {
+		if h.add(t, moving, minISR); h.severity() > 0 && !slices.Contains(deleting, *t.Topic) {
 			o.Stuck = append(o.Stuck, &stuckTopic{health: h, Name: *t.Topic})
 		}
 	}

@@ -3,14 +3,12 @@ package ui
 import (
 	"context"
 	"crypto/tls"
-	"embed"
 	"encoding/json"
 	"errors"
 	"log/slog"
 	"net"
 	"net/http"
 	"net/url"
-	"path"
 	"time"
 
 	"barnabas/internal/logburst"
@@ -26,9 +24,6 @@ const (
 	maxBodyBytes  = 4 << 20
 	maxRequests   = 16 // in progress; the others wait
 )
-
-//go:embed assets/*.js assets/*.css assets/*.html assets/*.svg assets/pages
-var assets embed.FS
 
 // Server is a running UI. Close must be called.
 type Server struct {
@@ -145,22 +140,6 @@ func (s *Server) routes() http.Handler {
 		mux.Handle(pattern, s.authorize(s.api(handle)))
 	}
 	return mux
-}
-
-func serveAsset(w http.ResponseWriter, r *http.Request) {
-	name := r.URL.Path
-	if name == "/" {
-		name = "/index.html"
-	}
-	data, err := assets.ReadFile("assets" + name)
-	if err != nil {
-		http.NotFound(w, r)
-		return
-	}
-	// Package mime would load the system's tables, and trust them.
-	types := map[string]string{".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
-	w.Header().Set("Content-Type", types[path.Ext(name)]+"; charset=utf-8")
-	_, _ = w.Write(data) // fails only if the browser has gone
 }
 
 // request is one authorized API request with the clients that serve it.

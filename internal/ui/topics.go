@@ -19,9 +19,9 @@ type topicRow struct {
 	meta topicMetadata
 }
 
-func newTopicRow(t topicMetadata, moving reassignments) *topicRow {
+func newTopicRow(t topicMetadata, moving reassignments, minISR map[string]int) *topicRow {
 	row := &topicRow{Name: *t.Topic, Internal: t.IsInternal, meta: t}
-	row.add(t, moving)
+	row.add(t, moving, minISR)
 	for _, p := range t.Partitions {
 		row.Replicas = max(row.Replicas, len(p.Replicas)-len(moving[partitionID{row.Name, p.Partition}].AddingReplicas))
 	}
@@ -73,10 +73,11 @@ func getTopics(r *request) (any, error) {
 		return nil, err
 	}
 	moving, _ := r.reassignments() // without them, a moving partition shows as under-replicated
+	minISR := r.minISR(meta.Topics...)
 	var rows []*topicRow
 	for _, t := range meta.Topics {
 		if r.matches(*t.Topic) && (!t.IsInternal || r.query.Has("internal")) {
-			rows = append(rows, newTopicRow(t, moving))
+			rows = append(rows, newTopicRow(t, moving, minISR))
 		}
 	}
 	column, _ := r.sortColumn()
@@ -117,7 +118,7 @@ func getTopic(r *request) (any, error) {
 		*topicRow
 		Layout  []partitionRow `json:"layout"`
 		Reasons []string       `json:"reasons"`
-	}{newTopicRow(t, moving), []partitionRow{}, []string{}}
+	}{newTopicRow(t, moving, r.minISR(t)), []partitionRow{}, []string{}}
 	var wg sync.WaitGroup
 	if !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		wg.Go(func() { result.Reasons = r.why(*t.Topic) })

@@ -42,7 +42,7 @@ type znodeView struct {
 }
 
 func getZnode(r *request) (any, error) {
-	v := znodeView{Path: cmp.Or(r.query.Get("path"), "/"), Stat: [][2]string{}, ACL: [][2]string{}}
+	v := znodeView{Path: cmp.Or(strings.TrimRight(r.query.Get("path"), "/"), "/"), Stat: [][2]string{}, ACL: [][2]string{}}
 	if zookeeper.ValidatePath(v.Path) != nil || strings.Count(v.Path, "/") > maxDepth {
 		return nil, invalid("%q is not a valid znode path.", v.Path)
 	}

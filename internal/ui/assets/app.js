@@ -26,7 +26,12 @@ const SECTIONS = [
 ];
 
 const root = document.querySelector("#app") ?? document.body;
-const brand = h("a.brand", { href: href("overview") }, h("img", { src: "icon.svg", alt: "" }), "Barnabas");
+const brand = h(
+  "a.brand",
+  { href: href("overview") },
+  h("img", { src: import.meta.resolve("./icon.svg"), alt: "" }),
+  "Barnabas",
+);
 
 /** @type {Endpoints["session"] | undefined} */
 let session;

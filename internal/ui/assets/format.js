@@ -39,3 +39,14 @@ export const time = (ms) => {
  * @type {(name: string) => string}
  */
 export const words = (name) => name.charAt(0) + name.slice(1).toLowerCase().replaceAll("_", " ");
+
+/**
+ * Merges reasons that differ only in their partition.
+ * @type {(reasons: string[]) => string[]}
+ */
+export const byCause = (reasons) =>
+  [...Map.groupBy(reasons, (reason) => reason.replace(/^Partition \d+: /, ""))].flatMap(([cause, same]) => {
+    if (same.length === 1 || same.includes(cause)) return same;
+    const partitions = same.map((reason) => Number(/\d+/.exec(reason))).toSorted((a, b) => a - b);
+    return `Partitions ${partitions.join(", ")}: ${cause}`;
+  });

@@ -18,6 +18,7 @@ interface Health {
   partitions: number;
   offline: number;
   underReplicated: number;
+  underMinIsr: number;
   reassigning: number;
 }
 

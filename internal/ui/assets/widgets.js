@@ -145,9 +145,10 @@ export const searchBox = (view, label) =>
   });
 
 /** @type {(health: Health) => Tag} */
-export const healthBadges = ({ offline, underReplicated, reassigning }) =>
+export const healthBadges = ({ offline, underMinIsr, underReplicated, reassigning }) =>
   inline(
     offline > 0 && badge("bad", `${count(offline)} offline`),
+    underMinIsr > 0 && badge("bad", `${count(underMinIsr)} under min ISR`),
     underReplicated > 0 && badge("warn", `${count(underReplicated)} under-replicated`),
     reassigning > 0 && badge("info", `${count(reassigning)} reassigning`),
     offline + underReplicated + reassigning === 0 && badge("good", "Healthy"),

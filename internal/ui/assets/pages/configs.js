@@ -37,6 +37,7 @@ const edit = (view, kind, config) => {
         required: config.sensitive,
         disabled: Boolean(field("remove")),
       }),
+      config.name.endsWith(".ms") && muted("A whole number of milliseconds."),
       inUnits(config.name, field("value")),
       config.source === `DYNAMIC_${kind.toUpperCase()}_CONFIG` && checkbox("Remove the override", { name: "remove" }),
       config.destructive && notice("warn", "Changing this setting can delete records."),

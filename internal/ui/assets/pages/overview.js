@@ -1,7 +1,7 @@
 // Cluster health, throughput and brokers.
 import { Chart } from "../chart.js";
 import { h } from "../dom.js";
-import { bytes, count, plural } from "../format.js";
+import { byCause, bytes, count, plural } from "../format.js";
 import { table } from "../table.js";
 import {
   badge,
@@ -23,17 +23,19 @@ const REASONS_SHOWN = 2;
 const BUSIEST_SHOWN = 5;
 
 /** @param {Endpoints["overview"]} cluster */
-const verdict = ({ brokers, controller, offline, underReplicated, stuckTotal }) => {
+const verdict = ({ brokers, controller, offline, underMinIsr, underReplicated, stuckTotal }) => {
   const faults = [
     controller < 0 && "There is no controller.",
     ...brokers.map((b) => b.state !== "Up" && `Broker ${b.id} is ${b.state.toLowerCase()}.`),
     ...brokers.map((b) => b.offlineDirs > 0 && `Broker ${b.id} has an offline log directory.`),
     offline > 0 && `${plural(offline, "partition")} offline.`,
+    underMinIsr > 0 && `${plural(underMinIsr, "partition")} below min.insync.replicas.`,
     underReplicated > 0 && `${plural(underReplicated, "partition")} under-replicated.`,
   ]
     .filter(Boolean)
     .join(" ");
   if (offline > 0) return notice("bad", "Some partitions are unavailable", faults);
+  if (underMinIsr > 0) return notice("bad", "Some partitions reject writes with acks=all", faults);
   if (faults) return notice("warn", "The cluster is degraded", faults);
   if (stuckTotal > 0)
     return notice("info", "Changes are in progress", `${plural(stuckTotal, "topic")} being reassigned or deleted.`);
@@ -48,22 +50,24 @@ const verdict = ({ brokers, controller, offline, underReplicated, stuckTotal }) 
 const stuckTopics = ({ stuck, stuckTotal }) =>
   card(
     "Needs attention",
-    stuck.map((t) =>
-      h(
-        "div.stuck",
-        {},
-        inline(
-          link(t.name, "topic", { name: t.name, tab: "partitions" }),
-          t.deleting ? badge("info", "Deleting") : healthBadges(t),
-        ),
+    stuck
+      .map((t) => ({ ...t, reasons: byCause(t.reasons) }))
+      .map((t) =>
         h(
-          "div",
+          "div.stuck",
           {},
-          bullets(t.reasons.slice(0, REASONS_SHOWN)),
-          t.reasons.length > REASONS_SHOWN && muted(`and ${count(t.reasons.length - REASONS_SHOWN)} more`),
+          inline(
+            link(t.name, "topic", { name: t.name, tab: "partitions" }),
+            t.deleting ? badge("info", "Deleting") : healthBadges(t),
+          ),
+          h(
+            "div",
+            {},
+            bullets(t.reasons.slice(0, REASONS_SHOWN)),
+            t.reasons.length > REASONS_SHOWN && muted(`and ${count(t.reasons.length - REASONS_SHOWN)} more`),
+          ),
         ),
       ),
-    ),
     stuckTotal > stuck.length &&
       h("footer", {}, link(`All ${plural(stuckTotal, "affected topic")}`, "topics", { sort: "-status", internal: 1 })),
   );

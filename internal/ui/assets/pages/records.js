@@ -82,6 +82,17 @@ const controls = (view, partitions) => {
   );
 };
 
+/** @type {(value: Bytes) => Content} */
+const copyButton = (value) => {
+  if (!value || value.truncated || !isSecureContext) return false;
+  return button("Copy", () =>
+    navigator.clipboard.writeText(value.text).then(
+      () => toast("Copied the value."),
+      (error) => toast(problemOf(error).message),
+    ),
+  );
+};
+
 /** @param {View} view */
 const detail = (view) => {
   const [partition, offset] = view.param("record").split(".");
@@ -109,9 +120,11 @@ const detail = (view) => {
           ["Partition", record.partition],
           ["Offset", record.offset],
           ["Timestamp", time(record.time)],
+          ["Time zone", new Intl.DateTimeFormat().resolvedOptions().timeZone],
         ]),
         record.transactional && muted("Part of a transaction, which may have been aborted."),
         inline(
+          copyButton(record.value),
           record.value && button("Download value", download),
           button("Close", () => view.set({ record: "" })),
         ),
@@ -151,15 +164,19 @@ const recordTable = (view, rows) => {
   );
 };
 
-/** @type {(view: View, topic: Topic) => Tag} */
+/** @type {(view: View, topic: Endpoints["topic"]) => Tag} */
 const noRecords = (view, topic) => {
   if (view.param("live")) return empty("Waiting for records", "They appear here as they are produced.");
   if (topic.records === 0)
     return empty("This topic is empty", 'Produce a record, for example with "barnabas console-producer".');
-  return empty("No records found", "Change the start, the partition or the filter. The filter is case-sensitive.");
+  if (view.param("filter"))
+    return empty("No records found", "The filter matches the stored bytes: case, spaces and JSON escapes count.");
+  const selected = topic.layout.filter(({ id }) => ["", String(id)].includes(view.param("partition")));
+  const end = Math.max(...selected.map((p) => p.end));
+  return empty("No records found", `The highest end offset is ${count(end)}. Start earlier or in another partition.`);
 };
 
-/** @type {(view: View) => (topic: Topic) => Content} */
+/** @type {(view: View) => (topic: Endpoints["topic"]) => Content} */
 export const recordsTab = (view) => {
   /** @type {KafkaRecord[]} */
   let rows = [];

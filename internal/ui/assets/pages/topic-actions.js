@@ -33,6 +33,16 @@ const toBase64 = (text, format) => {
   return btoa(Array.from(data, (byte) => String.fromCodePoint(byte)).join(""));
 };
 
+/**
+ * Enter would otherwise produce a record whose value is still empty.
+ * @param {KeyboardEvent & { target: HTMLInputElement }} event
+ */
+const enterMovesToValue = (event) => {
+  if (event.key !== "Enter") return;
+  event.preventDefault();
+  event.target.form?.querySelector("textarea")?.focus();
+};
+
 /** @type {(view: View) => void} */
 export const createTopic = (view) =>
   openDialog(view, {
@@ -121,7 +131,7 @@ export const produceRecord = (view, { name, partitions }) =>
     title: `Produce to ${name}`,
     action: "Produce",
     body: (field) => [
-      input("Key", { name: "key", placeholder: "null" }),
+      input("Key", { name: "key", placeholder: "null", onkeydown: enterMovesToValue }),
       labeled(
         "Value",
         h("textarea", { name: "value", rows: 6, spellcheck: "false", disabled: field("format") === "null" }),
@@ -134,7 +144,14 @@ export const produceRecord = (view, { name, partitions }) =>
           { name: "format" },
           Object.entries({ text: "Text", json: "JSON", hex: "Hexadecimal", null: "Null (tombstone)" }),
         ),
-        input("Partition", { name: "partition", type: "number", min: 0, max: partitions - 1, placeholder: "By key" }),
+        input("Partition", {
+          name: "partition",
+          type: "number",
+          min: 0,
+          max: partitions - 1,
+          placeholder: "By key",
+          onkeydown: enterMovesToValue,
+        }),
       ),
       labeled("Headers, one per line", h("textarea", { name: "headers", rows: 2, placeholder: "name=value" })),
     ],

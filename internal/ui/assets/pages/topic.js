@@ -1,6 +1,6 @@
 // One topic: its summary, and tabs for the rest.
 import { h } from "../dom.js";
-import { bytes, count } from "../format.js";
+import { byCause, bytes, count } from "../format.js";
 import { href } from "../view.js";
 import { bullets, button, heading, healthBadges, link, loaded, notice, stats } from "../widgets.js";
 import { configs } from "./configs.js";
@@ -45,7 +45,7 @@ export const topicPage = (view) => {
           Records: count(topic.records),
           Size: bytes(topic.size),
         }),
-        topic.reasons.length > 0 && notice("warn", "Needs attention", bullets(topic.reasons)),
+        topic.reasons.length > 0 && notice("warn", "Needs attention", bullets(byCause(topic.reasons))),
         h(
           "nav.tabs",
           { "aria-label": "Topic" },

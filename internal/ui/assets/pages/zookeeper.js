@@ -72,7 +72,7 @@ const details = (node) => [
 export const zookeeperPage = (view) => () => {
   const path = view.param("path") || "/";
   const onsubmit = withFields((field) => {
-    location.hash = href("zookeeper", { path: field("path").replace(/\/$/, "") });
+    location.hash = href("zookeeper", { path: field("path") });
   });
   return [
     heading("ZooKeeper", "Cluster"),
