@@ -17,7 +17,7 @@ import (
 // product in a build overlay. REMOVED is true while the mutation is selected.
 var mutations = []struct {
 	name, file, after, insert string
-	violates                  string // a pattern
+	violates                  string // a pattern; empty for a further part of the previous mutation
 }{
 	{
 		name:     "rejoin-rule", // a broker that has lost data registers while its ISRs have other members
@@ -39,6 +39,12 @@ var mutations = []struct {
 		after:    "func (c *Client) Barrier(ctx context.Context) error {",
 		insert:   "if REMOVED { return nil }",
 		violates: retention + "|" + durability,
+	},
+	{
+		name:   "barrier-before-read", // a config that seems to be missing would suspend cleanup, and mask it
+		file:   "internal/dynconfig/topics.go",
+		after:  "s.err = errNoConfig",
+		insert: "if REMOVED { s.err = nil }",
 	},
 	{
 		name:     "safe-election", // the last member of an ISR leads although it has lost data
@@ -115,6 +121,9 @@ func buildMutant(t *testing.T) string {
 func TestRemovedSafeguardsAreFound(t *testing.T) {
 	binary := buildMutant(t)
 	for _, m := range mutations {
+		if m.violates == "" {
+			continue
+		}
 		t.Run(m.name, func(t *testing.T) {
 			cmd := exec.CommandContext(t.Context(), binary, "-test.run=^TestSimulation$", "-test.cpu=1")
 			cmd.Env = append(os.Environ(), "BARNABAS_MUTATION="+m.name, "BARNABAS_SIMULATION_FIRST_SEED=random",
