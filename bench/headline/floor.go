@@ -246,6 +246,12 @@ func (f *floorServer) fetchLocked(c net.Conn, request *kmsg.FetchRequest, out []
 	out = (&kmsg.FetchResponse{Version: 11, Topics: []kmsg.FetchResponseTopic{{Topic: f.mu.topic, Partitions: make([]kmsg.FetchResponseTopicPartition, 1)}}}).AppendTo(out)
 	binary.BigEndian.PutUint32(out, uint32(len(out)-4+n))
 	binary.BigEndian.PutUint32(out[len(out)-4:], uint32(n))
+	if secure, ok := c.(*tls.Conn); ok {
+		if socket, ok := secure.NetConn().(blockingConn); ok { // several TLS records per segment
+			_ = unix.SetsockoptInt(int(socket.Fd()), unix.IPPROTO_TCP, unix.TCP_CORK, 1) // only faster
+			defer unix.SetsockoptInt(int(socket.Fd()), unix.IPPROTO_TCP, unix.TCP_CORK, 0)
+		}
+	}
 	if _, err := c.Write(out); err != nil {
 		return nil, err
 	}

@@ -117,10 +117,11 @@ func (t *topic) close(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	const few = 12
 	return await(ctx, func() error {
 		for _, p := range t.system.brokers {
 			left := must(filepath.Glob(filepath.Join(p.data(), t.name+"-*")))
-			if len(left) > clusterSize || slices.ContainsFunc(left, func(dir string) bool { return !strings.HasSuffix(dir, "-delete") }) {
+			if len(left) > few || slices.ContainsFunc(left, func(dir string) bool { return !strings.HasSuffix(dir, "-delete") }) {
 				return errors.New("the topic was not deleted")
 			}
 			// A broker may take a second to remove a renamed directory. A few empty ones do no harm.

@@ -33,12 +33,22 @@ func environment(o options, dir string) [][]string {
 	return [][]string{
 		{"Hardware", fmt.Sprintf("%s, %d cores of %s, %.0f GiB", machine, runtime.NumCPU(), field("/proc/cpuinfo", "model name"), numericField("/proc/meminfo", "MemTotal")/(1<<20))},
 		{"System", fmt.Sprintf("Linux %s, %s, loopback with %s", kernel, output("findmnt", "-no", "FSTYPE", "-T", dir), field("/proc/sys/net/ipv4/tcp_congestion_control", ""))},
-		{"Barnabas", output(o.binary, "version")},
+		{"Barnabas", build(o.binary)},
 		{"Peers", fmt.Sprintf("%s, %s, RabbitMQ %s, ActiveMQ %s, NATS %s", kafka3, kafka4, version("rabbitmq"), version("activemq"), version("nats"))},
 		{"Java", output("java", "--version")},
 		{"Rounds", fmt.Sprintf("%d of %v, unless a section says otherwise", o.rounds, o.round)},
 		{"Date", time.Now().Format(time.DateOnly)},
 	}
+}
+
+// build returns the commit of a broker binary, which is the last line of its version.
+func build(binary string) string {
+	out, err := exec.Command(binary, "--version").Output()
+	if err != nil {
+		return "unknown"
+	}
+	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
+	return lines[len(lines)-1]
 }
 
 // supplyPages touches memory and frees it at 1 GB/s over d, or until stop is called.

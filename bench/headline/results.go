@@ -111,7 +111,7 @@ func (c *cell) median(m metric) float64 {
 // warm reports whether a JVM has stopped improving: its last two rounds did not
 // beat the earlier ones by 5%, and its compiler used under 10% of a core in both.
 func warm(rounds []sample) bool {
-	if len(rounds) < 3 {
+	if len(rounds) < 4 {
 		return false
 	}
 	earlier, last := rounds[:len(rounds)-2], rounds[len(rounds)-2:]

@@ -27,7 +27,7 @@ var clusterSuite = suite{
 		return []*system{r.kafkaSystem(barnabas, o), r.kafkaSystem(kafka3, o)}
 	},
 	workloads: []workload{
-		{name: "rf3", title: "produce, RF 3, all three brokers", budget: 110 * time.Second, length: 2, round: producer{partitions: clusterSize}.round},
+		{name: "rf3", title: "produce, RF 3, all three brokers", budget: 110 * time.Second, length: 2, round: producer{partitions: 4 * clusterSize}.round},
 		{name: "replay", budget: 50 * time.Second, length: 2, rounds: 5, round: coldReplay},
 		{name: "restart", budget: 40 * time.Second, rounds: clusterSize, round: restartNext},
 	},

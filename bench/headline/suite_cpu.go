@@ -26,8 +26,9 @@ var cpuSuite = suite{
 	},
 	workloads: []workload{
 		// Small requests come first because they warm the JVMs fastest.
-		{name: "small", title: "produce 100 B, 512 B batches", budget: 110 * time.Second, round: producer{size: 100, batch: 512}.round},
-		{name: "plain", title: "produce, uncompressed", budget: 35 * time.Second, round: producer{}.round},
+		{name: "small", title: "produce 100 B, 512 B batches", budget: 90 * time.Second, round: producer{size: 100, batch: 512, partitions: 1}.round},
+		{name: "one-partition", title: "produce, one partition", budget: 25 * time.Second, round: producer{partitions: 1}.round},
+		{name: "plain", title: "produce, uncompressed", budget: 30 * time.Second, round: producer{}.round},
 		{name: "lz4", title: "produce, lz4", budget: 35 * time.Second, round: producer{codec: kgo.Lz4Compression()}.round},
 		{name: "snappy", title: "produce, snappy", budget: 30 * time.Second, round: producer{codec: kgo.SnappyCompression()}.round},
 		{name: "zstd", title: "produce, zstd", budget: 30 * time.Second, round: producer{codec: kgo.ZstdCompression()}.round},
@@ -44,7 +45,7 @@ var cpuSuite = suite{
 }
 
 // producer is one client at full speed. The default is 1 KiB records in 16 KiB
-// batches to one partition.
+// batches to eight partitions, so that a request carries several batches.
 type producer struct {
 	size, batch, partitions int
 	codec                   kgo.CompressionCodec
@@ -52,7 +53,7 @@ type producer struct {
 }
 
 func (p producer) round(ctx context.Context, s *system, d time.Duration) (_ sample, err error) {
-	size, batch, partitions := cmp.Or(p.size, recordSize), cmp.Or(p.batch, 16<<10), max(p.partitions, 1)
+	size, batch, partitions := cmp.Or(p.size, recordSize), cmp.Or(p.batch, 16<<10), cmp.Or(p.partitions, 8)
 	t, err := createTopic(ctx, s, partitions)
 	if err != nil {
 		return nil, err
