@@ -1,0 +1,145 @@
+// Every page and action on three Barnabas brokers. The commands verify the writes.
+import assert from "node:assert/strict";
+import {
+  barnabas,
+  browser,
+  checkLayout,
+  command,
+  field,
+  follow,
+  open,
+  page,
+  press,
+  see,
+  setting,
+  step,
+} from "./harness.js";
+import { readCluster, readReassignment, readRecords } from "./reading.js";
+
+/** @param {string} name */
+const confirm = async (name) => {
+  const input = field(`Type ${name} to confirm`);
+  await input.fill(name.slice(1));
+  assert.ok(await page.locator("button.destructive").isDisabled());
+  await input.fill(name);
+  await input.press("Enter");
+  await page.locator("dialog").waitFor({ state: "detached" });
+};
+
+await readCluster("Barnabas");
+await readRecords();
+
+await step("create and grow a topic", async () => {
+  await open("topics");
+  await press("Create topic");
+  await page.keyboard.type("drafts");
+  await field("Partitions").fill("2");
+  await field("Replication factor").fill("4");
+  await field("Configs, one per line").fill("segment.ms=3600000");
+  await press("Create");
+  await see("dialog [role=alert]", /replication factor/i);
+  await checkLayout("create");
+  await field("Replication factor").fill("3");
+  await press("Create");
+  await see("tr", "drafts", "0 B");
+  await follow("drafts");
+  await see(".empty", "This topic is empty");
+  await press("Add partitions");
+  await confirm("drafts");
+  await see(".stats", "Partitions3Replicas3Records0");
+});
+
+await step("produce", async () => {
+  await press("Produce record");
+  await field("Key").fill("ключ");
+  await page.keyboard.press("Enter"); // moves to the value
+  await page.keyboard.type("6");
+  await field("Format").selectOption("hex");
+  await field("Partition").fill("1");
+  await field("Headers, one per line").fill("a=b=c");
+  await press("Produce");
+  await see("dialog", "pairs of hexadecimal digits");
+  await field("Value").fill("68 69");
+  await press("Produce");
+  await see("#toast p", "partition 1 at offset 0");
+  await see("tr", "ключ", "hi");
+  const consume = "console-consumer --topic drafts --partition 1 --offset 0 --max-messages 1";
+  assert.equal(command(`${consume} --property print.key=true --property print.headers=true`), "a:b=c\tключ\thi\n");
+});
+
+await step("edit configs", async () => {
+  await open("broker?name=2&q=log.cleaner.backoff");
+  await press("Edit log.cleaner.backoff.ms");
+  await field("Value").fill("20000");
+  await press("Save");
+  await see("tr", "20 s", "Broker override");
+  await open("topic?name=drafts&tab=configs");
+  await press("Edit segment.ms");
+  await field("Remove the override").check();
+  await press("Save");
+  await see("tr", /^segment.ms/, "Default");
+  await field("Search configs").fill("retention.ms");
+  await press("Edit retention.ms");
+  await field("Value").fill("86400000");
+  await confirm("drafts");
+  await see("tr", "retention.ms", "1 d", "Topic override");
+  assert.match(command("configs --describe --topic drafts"), /retention.ms=86400000/);
+});
+
+await step("empty and delete a topic", async () => {
+  await press("Empty");
+  await confirm("drafts");
+  assert.match(command("get-offsets --topic drafts --time earliest"), /drafts:1:1/);
+  await press("Delete");
+  await confirm("drafts");
+  await see("footer", "4 topics");
+});
+
+await step("reset offsets in Kafka and in ZooKeeper", async () => {
+  const describe = "consumer-groups --describe --group billing --output json";
+  await open("group?name=billing");
+  await press("Reset offsets");
+  await field("Reset to").selectOption("A time");
+  await field("Local time").fill("2024-01-31T03:00");
+  await press("Preview");
+  await see("dialog tr", "orders-5", "Rereads 15");
+  await checkLayout("reset");
+  assert.match(command(describe), /"totalLag":165/);
+  await confirm("billing");
+  assert.match(command(describe), /"totalLag":180/);
+
+  await open("group?kind=zookeeper&name=archiver");
+  await see("h1", "archiver");
+  await press("Reset offsets");
+  await field("Reset to").selectOption("Shift by");
+  await field("Records (negative to go back)").fill("-3");
+  await press("Preview");
+  await confirm("archiver");
+  assert.match(barnabas(`zookeeper-shell ${setting("ZOOKEEPER")} get /consumers/archiver/offsets/orders/0`), /^5$/m);
+
+  for (const [kind, name] of Object.entries({ kafka: "analytics", zookeeper: "ledger" })) {
+    await open(`group?kind=${kind}&name=${name}`);
+    await see("h1", name);
+    await press("Reset offsets");
+    await press("Preview");
+    await see("dialog", "Stop its consumers");
+    await page.keyboard.press("Escape");
+  }
+});
+
+await readReassignment();
+
+await step("a killed broker shows without a reload", async () => {
+  await follow("Overview");
+  await see("tr", "Broker 3", "Up");
+  process.kill(Number(setting("BROKER_3_PID")), "SIGKILL");
+  await see(".notice", "degraded", "Broker 3 is down");
+  command("configs --alter --topic payments --add-config min.insync.replicas=3");
+  await see(".notice", "reject writes", "2 partitions below");
+  await see(".stuck", "orders", "6 under-replicated", "Partitions 0, 1, 2, 3, 4, 5: replica 3");
+  await checkLayout("degraded");
+  await follow("orders");
+  await see("tr", "Leader", "In sync", "Offline");
+});
+
+await browser.close();
