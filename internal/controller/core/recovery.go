@@ -157,7 +157,16 @@ func (m *Machine) announceMarked() {
 
 // admit elects leaders now that brokers are known to be live.
 func (m *Machine) admit(ids []int32, then func()) {
-	m.fenceExpansions(ids, func() { m.electUnled(m.unledPartitions(), then) })
+	// An unverified broker that waited in vain to be removed from an ISR has removed itself.
+	stale := map[*partition]struct{}{}
+	for _, r := range m.replicasOn(filter(ids, func(id int32) bool { return m.brokers[id].info.Unverified })) {
+		if r.state == partitionOnline && !m.doomed(r.topic) && slices.Contains(r.lead.ISR, r.broker) {
+			stale[r.partition] = struct{}{}
+		}
+	}
+	m.readStates(inOrder(stale), func([]bool) {
+		m.fenceExpansions(ids, func() { m.electUnled(m.unledPartitions(), then) })
+	})
 }
 
 func (m *Machine) electRecovering(parts []*partition) {

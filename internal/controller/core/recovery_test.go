@@ -128,3 +128,19 @@ func TestFailoverRemovesUnassignedReplicasFromTheISR(t *testing.T) {
 		}
 	}
 }
+
+func TestControllerNoticesThatABrokerRemovedItselfFromAnISR(t *testing.T) {
+	w := cluster(t, []string{"1,2", "ibp=2.4"})
+	for _, line := range []string{"elect", "create t 1,2", "down 2"} {
+		command(t, &w, line)
+	}
+	w.m.partition(wire.TopicPartition{Topic: "t"}).lead.ISR = []int32{1, 2} // from a late notification
+	command(t, &w, `set /brokers/topics/t/partitions/0/state {"controller_epoch":1,"leader":1,"leader_epoch":2,"isr":[1],"unverified_replicas":[2]}`)
+	w.up(2)
+	node := w.tree[znode.BrokerPath(2)]
+	node.data = `{"unverified":true,` + node.data[1:]
+	w.settle()
+	if s := w.state(t); s.LeaderEpoch != 3 || len(s.Unverified) > 0 {
+		t.Errorf("state %+v, want a new leader epoch from the controller", s)
+	}
+}
