@@ -114,11 +114,13 @@ var cpuTargets = map[string]float64{"small": 0.2, "plain": 0.33, "lz4": 0.33, "s
 
 func (r *results) targets() string {
 	rows := [][]string{{"Figure", "Result", "Target", "Status"}}
-	add := func(title string, got, target float64, nearFloor bool) {
+	add := func(title string, got, target float64, nearFloor, coldPeer bool) {
 		status := "**missed**"
 		switch {
 		case math.IsNaN(got):
 			status = "no result"
+		case got <= target && coldPeer:
+			status = "not established: Kafka was still warming up"
 		case got <= target:
 			status = "met"
 		case nearFloor:
@@ -128,14 +130,15 @@ func (r *results) targets() string {
 	}
 	for _, w := range titled(cpuSuite, clusterSuite) {
 		if target, ok := cpuTargets[w.name]; ok {
-			add("CPU / Kafka 3.9.1: "+w.title, r.relative(w.name, kafka3, cpuPerRecord), target, r.relative(w.name, floor, cpuPerRecord) <= 1.25)
+			add("CPU / Kafka 3.9.1: "+w.title, r.relative(w.name, kafka3, cpuPerRecord), target, r.relative(w.name, floor, cpuPerRecord) <= 1.25,
+				r.cell(w.name, kafka3).StillWarming)
 		}
 	}
 	replay := r.cell("replay", barnabas)
-	add("p99 / NATS JetStream", r.relative("latency", jetStream, p99), 0.8, false)
-	add("p99 beside a cold replay / alone", replay.median(p99)/replay.median(p99Alone), 2, false)
-	add("MB after produce and consume", r.cell("memory-mixed", barnabas).median(resident), 80, false)
-	add("MB after compaction and 1,000 producers", r.cell("memory-final", barnabas).median(resident), 80, false)
+	add("p99 / NATS JetStream", r.relative("latency", jetStream, p99), 0.8, false, false)
+	add("p99 beside a cold replay / alone", replay.median(p99)/replay.median(p99Alone), 2, false, false)
+	add("MB after produce and consume", r.cell("memory-mixed", barnabas).median(resident), 80, false, false)
+	add("MB after compaction and 1,000 producers", r.cell("memory-final", barnabas).median(resident), 80, false, false)
 	return table(rows)
 }
 
