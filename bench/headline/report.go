@@ -136,7 +136,7 @@ func (r *results) targets() string {
 	}
 	replay := r.cell("replay", barnabas)
 	add("p99 / NATS JetStream", r.relative("latency", jetStream, p99), 0.8, false, false)
-	add("p99 beside a cold replay / alone", replay.median(p99)/replay.median(p99Alone), 2, false, false)
+	add("p99 beside a cold replay / alone", replay.median(p99)/replay.median(p99Alone), 2, replay.median(p99) <= 1.25*replay.median(p99Floor), false)
 	add("MB after produce and consume", r.cell("memory-mixed", barnabas).median(resident), 80, false, false)
 	add("MB after compaction and 1,000 producers", r.cell("memory-final", barnabas).median(resident), 80, false, false)
 	return table(rows)
