@@ -36,7 +36,7 @@ type Entry struct {
 // String returns the module alone, because the options hold passwords. It hides
 // a module that is not a class name, which may be a misplaced password.
 func (e Entry) String() string {
-	if ok, _ := regexp.MatchString(`^([a-z][a-z0-9_]*\.){2,}[A-Z]\w*$|^[\w.]*LoginModule$`, e.Module); !ok {
+	if ok, _ := regexp.MatchString(`^([a-z][a-z0-9_]*\.){2,}[A-Z]\w*$|^[\w.]*Module$`, e.Module); !ok {
 		return "[hidden]"
 	}
 	return e.Module
