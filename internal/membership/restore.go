@@ -105,6 +105,9 @@ func (r *rejoin) restoreState(ctx context.Context, rep assignment, stored *versi
 	if epoch < 0 || stored != nil && stored.LeaderEpoch >= epoch || log.TopicID() != rep.topicID {
 		return nil
 	}
+	if rep.topicID.IsZero() && stored != nil && !slices.Contains(stored.ISR, r.id) {
+		return nil // the log may be that of a deleted topic of the same name
+	}
 	// The ISR is as old as the epoch, so the most complete log is to be elected.
 	s := znode.PartitionState{Leader: znode.NoLeader, LeaderEpoch: epoch + 1, ISR: []int32{r.id}}
 	if rep.replicated {

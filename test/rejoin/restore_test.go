@@ -5,10 +5,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"barnabas/internal/znode"
 	"barnabas/test/load"
 	"barnabas/test/real"
 
@@ -95,6 +97,19 @@ func TestZooKeeperOlderThanTheLogs(t *testing.T) {
 			}
 			load.UntilEqual(t, c.dirs, topic, 1)
 		})
+	}
+}
+
+// Without topic ids, a higher epoch may be that of a deleted topic's log.
+func TestLeftoverLogDoesNotReplaceTheISR(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, "inter.broker.protocol.version=2.7")
+	produceOne(t, c.seeds, topic, 0)
+	c.stopInTurn(3, 2, 1)
+	must(t, os.WriteFile(filepath.Join(c.dirs[2], topic+"-0", "leader-epoch-checkpoint"), []byte("0\n1\n50 0\n"), 0o644))
+	c.brokers[3].Restart(t)
+	if s, err := znode.DecodePartitionState(c.read(znode.StatePath(topic, 0))); err != nil || slices.Contains(s.ISR, 3) {
+		t.Errorf("state %+v, %v", s, err)
 	}
 }
 
