@@ -185,25 +185,44 @@ func (f *fetcher) checkLeaderKeepsEpochs(ctx context.Context, c *followed) error
 }
 
 func (f *fetcher) listOffset(ctx context.Context, c *followed, timestamp int64) (int64, error) {
-	request := kmsg.NewPtrListOffsetsRequest()
-	request.SetVersion(f.m.cluster.IBP.ListOffsets())
-	request.ReplicaID = f.m.o.BrokerID
-	t := kmsg.NewListOffsetsRequestTopic()
-	t.Topic = c.p.Topic
-	p := kmsg.NewListOffsetsRequestTopicPartition()
-	p.Partition, p.CurrentLeaderEpoch, p.Timestamp = c.p.Index, c.epoch, timestamp
-	t.Partitions = append(t.Partitions, p)
-	request.Topics = append(request.Topics, t)
-	answer, err := f.conn.Request(ctx, request)
+	found, err := f.listOffsets(ctx, []*followed{c}, timestamp)
 	if err != nil {
 		return 0, err
 	}
-	topics := answer.(*kmsg.ListOffsetsResponse).Topics
-	if len(topics) != 1 || len(topics[0].Partitions) != 1 {
-		return 0, fmt.Errorf("ListOffsets: response has %d topics, expected 1", len(topics))
+	p, ok := found[c.p.TopicPartition]
+	if !ok {
+		return 0, errors.New("ListOffsets: response lacks the partition")
 	}
-	if code := wire.Code(topics[0].Partitions[0].ErrorCode); code != wire.None {
+	if code := wire.Code(p.ErrorCode); code != wire.None {
 		return 0, code
 	}
-	return topics[0].Partitions[0].Offset, nil
+	return p.Offset, nil
+}
+
+type listedOffsets map[wire.TopicPartition]kmsg.ListOffsetsResponseTopicPartition
+
+func (f *fetcher) listOffsets(ctx context.Context, list []*followed, timestamp int64) (listedOffsets, error) {
+	request := kmsg.NewPtrListOffsetsRequest()
+	request.SetVersion(f.m.cluster.IBP.ListOffsets())
+	request.ReplicaID = f.m.o.BrokerID
+	topics := map[string][]kmsg.ListOffsetsRequestTopicPartition{}
+	for _, c := range list {
+		p := kmsg.NewListOffsetsRequestTopicPartition()
+		p.Partition, p.CurrentLeaderEpoch, p.Timestamp = c.p.Index, c.epoch, timestamp
+		topics[c.p.Topic] = append(topics[c.p.Topic], p)
+	}
+	for name, partitions := range topics {
+		request.Topics = append(request.Topics, kmsg.ListOffsetsRequestTopic{Topic: name, Partitions: partitions})
+	}
+	response, err := f.conn.Request(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	found := listedOffsets{}
+	for _, t := range response.(*kmsg.ListOffsetsResponse).Topics {
+		for _, p := range t.Partitions {
+			found[wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p
+		}
+	}
+	return found, nil
 }

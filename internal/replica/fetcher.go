@@ -45,6 +45,7 @@ type fetcher struct {
 	count     int         // partitions
 	noID      int         // topics without an id
 	todo      []*followed // to truncate before they are fetched
+	full      []*followed // failed for lack of disk space
 	beyond    []*followed // whose offset the leader does not have
 	paused    []*followed // rest until their time has come
 	unchecked []*followed // wait for checkCompaction, which follows each fetch
@@ -89,6 +90,8 @@ type followed struct {
 	level     bool      // had all that was committed at the last answer
 
 	postponed *postponedTruncation
+
+	startRaised bool // on a full disk; only a fetch reports that to the leader
 
 	checked, needs compactionCheck
 
@@ -138,6 +141,7 @@ func (f *fetcher) run(ctx context.Context) {
 		}
 		f.endRests(time.Now())
 		f.truncate(ctx)
+		f.followStartOffsets(ctx)
 		f.holdBack(f.m.o.Now())
 		if f.s.members == 0 {
 			f.sleep(ctx, f.untilNext(time.Hour))
@@ -296,11 +300,11 @@ func (f *fetcher) cut(c *followed, target int64, reason string) {
 
 // ready has the partition fetched from where its log ends.
 func (f *fetcher) ready(c *followed) {
-	if c.p.awaitsDiskSpace() {
+	if c.p.awaitsDiskSpace() && !c.startRaised {
 		f.refused(c, storage.ErrDiskFull)
 		return
 	}
-	c.state = fetching
+	c.state, c.startRaised = fetching, false
 	f.s.name(c)
 }
 
@@ -320,6 +324,9 @@ func (f *fetcher) refused(c *followed, err error) {
 		if (c.pauses < longPause || time.Since(c.logged) >= retryLogInterval) && !errors.Is(err, storage.ErrDiskFull) { // which storage logs once for all partitions
 			c.logged = time.Now()
 			log.Error("follower failed to append or truncate; retrying with backoff", "err", err)
+		}
+		if errors.Is(err, storage.ErrDiskFull) {
+			f.full = append(f.full, c)
 		}
 		c.pauses = max(c.pauses, longPause)
 		f.rest(c)

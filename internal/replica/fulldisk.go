@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/storage"
 	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -27,11 +28,15 @@ func (p *Partition) shouldYield() bool {
 	if v.Role != Leader || !p.log.DiskFull() || p.m.cluster == nil {
 		return false
 	}
+	if p.hw.Load() < p.log.EndOffset() {
+		return false // a follower, perhaps full too, lacks records of acks=1
+	}
 	others := without(v.ISR, []int32{p.m.o.BrokerID})
 	if alive := p.m.cluster.Alive; alive != nil {
 		others = slices.DeleteFunc(others, func(id int32) bool { return !alive(id) })
 	}
-	return len(others) >= max(1, int(p.log.Config().MinInsyncReplicas))
+	// Equal disks fill together, and must not hand over in turn until one replica is left.
+	return len(others) >= max(1, min(2, len(v.Replicas)-1), int(p.log.Config().MinInsyncReplicas))
 }
 
 // yieldLocked amends the response to a LeaderAndIsr request that was applied.
@@ -79,4 +84,29 @@ func (m *Manager) hasYielded() bool {
 // join the ISR, and then stall the next write for replica.lag.time.max.ms.
 func (p *Partition) awaitsDiskSpace() bool {
 	return p.log.DiskFull() && !slices.Contains(p.view.Load().ISR, p.m.o.BrokerID)
+}
+
+// followStartOffsets applies the leader's log start offset to the followers that a full
+// disk keeps from replicating, so that DeleteRecords frees their space too.
+func (f *fetcher) followStartOffsets(ctx context.Context) {
+	list := slices.DeleteFunc(f.full, func(c *followed) bool { return c.state != resting })
+	if f.full = nil; len(list) == 0 {
+		return
+	}
+	starts, err := f.listOffsets(ctx, list, earliestOffset)
+	if err != nil {
+		f.failed(err)
+		return
+	}
+	for _, c := range list { // any failure is retried after the backoff
+		leader, ok := starts[c.p.TopicPartition]
+		if !ok || leader.ErrorCode != 0 {
+			continue
+		}
+		_ = c.p.following(c.epoch, func(log *storage.Log) error {
+			start := min(leader.Offset, c.p.hw.Load()) // later records may diverge
+			c.startRaised = c.startRaised || start > log.StartOffset()
+			return log.RaiseStartOffset(start)
+		})
+	}
 }
