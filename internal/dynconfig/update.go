@@ -50,7 +50,7 @@ type Entry struct {
 
 // Configs reads all entities of a type. Users include their clients.
 func (s Store) Configs(ctx context.Context, t znode.EntityType) ([]Entry, error) {
-	if err := s.zk.Barrier(ctx); err != nil {
+	if err := s.zk.Retry(ctx, func() error { return s.zk.Sync(ctx, "/") }); err != nil {
 		return nil, err
 	}
 	entities, err := list(ctx, s.zk, t)

@@ -280,6 +280,7 @@ func TestAFullDiskRefusesWritesUntilThereIsRoom(t *testing.T) {
 	call(t, c, jute.OpCreate, create("/e", "", jute.Ephemeral), jute.OK)
 	full = true
 	call(t, c, jute.OpCreate, create("/b", "", jute.Persistent), jute.ErrSystemError)
+	call(t, c, jute.OpMulti, &jute.MultiRequest{Ops: []jute.MultiOp{{Op: jute.OpCheck, Request: &jute.PathVersionRequest{Path: "/", Version: -1}}}}, jute.OK) // a barrier
 	call(t, c, jute.OpMulti, &jute.MultiRequest{Ops: []jute.MultiOp{{Op: jute.OpDelete, Request: &jute.PathVersionRequest{Path: "/a", Version: -1}}}}, jute.ErrSystemError)
 	call(t, c, jute.OpExists, &jute.PathWatchRequest{Path: "/b"}, jute.ErrNoNode)
 	call(t, c, jute.OpExists, &jute.PathWatchRequest{Path: "/a"}, jute.OK)

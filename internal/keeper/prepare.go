@@ -123,8 +123,13 @@ func (c *core) enqueue(r *request, t *txn) {
 // Each takes the next zxid, those that fail too.
 func (c *core) prepare(r *request, now time.Time) {
 	t := &txn{session: r.session, client: r.client, op: r.op, xid: r.xid, at: now.UnixMilli()}
-	if c.failed && r.op != jute.OpSync { // reads continue, and a broker's begin with a sync
-		t.err = jute.ErrSystemError
+	if c.failed && r.op != jute.OpSync { // reads continue, and a broker's begin with a sync or a barrier
+		if m, ok := r.body.(*jute.MultiRequest); ok && !r.bad && len(m.Ops) == 1 && m.Ops[0].Op == jute.OpCheck {
+			c.undo = c.undo[:0]
+			c.prepareMulti(t, r, m, now)
+		} else {
+			t.err = jute.ErrSystemError
+		}
 		c.enqueue(r, t)
 		return
 	}
