@@ -150,12 +150,13 @@ func (w *twins) produce(topic string) {
 	}
 	s.epoch, s.next = max(s.epoch, 0), max(s.next, 0) // beyond the largest sequence lie negative ones
 	b := record.NewBuilder(record.BatchOptions{LeaderEpoch: -1, Transactional: s.transactional, Producer: &record.Producer{ID: int64(id), Epoch: s.epoch, Sequence: s.next}})
-	for range n {
+	for i := range n {
 		ts := w.now - w.rng.Int64N(10*3600_000)
 		if topic == "timeless" && !w.kill {
 			ts = record.NoTimestamp
 		}
-		b.Append(ts, []byte("k"), make([]byte, w.rng.IntN(60)))
+		// A repeated sequence number has the same value, as in a retry; see docs/differences.md.
+		b.Append(ts, []byte("k"), make([]byte, (id+37*(int(s.next)+int(i)))%60))
 	}
 	set, err := b.Build()
 	if err != nil {
