@@ -110,7 +110,7 @@ func (d *produced) countTraffic(bytes int) {
 }
 
 // largeSession is the number of partitions above which a fetch session is
-// counted once a second, so that a request's cost does not grow with it.
+// counted every 1 to 10 s, by its size, so that a request's cost does not grow with it.
 const largeSession = 16
 
 // countRequest counts a Fetch for each of its partitions, including those of
@@ -118,7 +118,8 @@ const largeSession = 16
 func (f *fetching) countRequest() {
 	s := f.set
 	s.uncounted++
-	if f.incremental && len(s.list) > largeSession && f.q.Received.Sub(s.counted) < time.Second {
+	interval := min(max(time.Duration(len(s.list))*time.Millisecond, time.Second), 10*time.Second)
+	if f.incremental && len(s.list) > largeSession && f.q.Received.Sub(s.counted) < interval {
 		return
 	}
 	for _, p := range s.list {

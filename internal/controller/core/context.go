@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"barnabas/internal/jute"
 	"barnabas/internal/wire"
@@ -224,7 +225,7 @@ func (t *topic) node() znode.Topic {
 }
 
 func comparePartitions(a, b *partition) int {
-	return cmp.Or(cmp.Compare(a.topic.name, b.topic.name), cmp.Compare(a.id, b.id))
+	return cmp.Or(strings.Compare(a.topic.name, b.topic.name), cmp.Compare(a.id, b.id))
 }
 
 // inOrder returns the partitions of a set, by topic and number.
