@@ -26,7 +26,9 @@ build:
 
 UI = --override ui.listen=127.0.0.1:0 --override ui.allow.writes=true
 run: build
-	./bin/barnabas start $(UI) $(ARGS)
+	@ui='$(UI)'; if [ -n "$$ui" ] && ! ./bin/barnabas check-config $$ui $(ARGS) >/dev/null 2>&1; then \
+		ui=; echo "starting without the web UI: check-config rejects it with these arguments (see docs/ui.md)"; fi; \
+		exec ./bin/barnabas start $$ui $(ARGS)
 
 ROOT = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))
 COMPLETIONS := bash:bash-completion/completions/barnabas zsh:zsh/site-functions/_barnabas fish:fish/vendor_completions.d/barnabas.fish
