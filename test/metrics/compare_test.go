@@ -123,7 +123,7 @@ var (
 	selectorInternals = regexp.MustCompile(`socket_?server_?metrics_(io|network|select|request|response|incoming|outgoing|expired|failed|successful|reauth)`)
 	logDirectory      = regexp.MustCompile(`\\"/.*\\"`)
 	// These values depend on timing, or on how brokers talk to each other.
-	incomparable = regexp.MustCompile(`(?i)rate|percent|quantile|_(mean|min|max|stddev)\b|_time\b|_time_|starttime|disk|latency|connection_|` +
+	incomparable = regexp.MustCompile(`(?i)rate|percent|quantile|_(mean|min|max|stddev)\b|_time\b|_time_|time-since|starttime|disk|latency|connection_|` +
 		`purgatorysize|delayedOperation="Fetch"|totalfetchrequests\w*($|\{topic="replicated")|request="(Fetch|FetchFollower)"\}|version="17"|` +
 		`request="(ApiVersions|Metadata|FindCoordinator|Heartbeat|LeaderAndIsr|UpdateMetadata|AllocateProducerIds)"`)
 )
