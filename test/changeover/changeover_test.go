@@ -209,8 +209,16 @@ func TestRunningClusterChangesOverAndBack(t *testing.T) {
 			for _, m := range back {
 				c.replace(m, v.version)
 			}
+			// Only a mixed cluster keeps its load during the election: a cluster of
+			// Kafka 2.8 brokers alone can hang in it.
+			mixed := len(back) < len(c.machines)
+			if !mixed {
+				c.finish()
+			}
 			c.barnabas("leader-election", "--bootstrap-server", c.machines[0].addr, "--election-type", "preferred", "--all-topic-partitions")
-			c.finish()
+			if mixed {
+				c.finish()
+			}
 		})
 	}
 }

@@ -61,7 +61,7 @@ func StartSome(t *testing.T, topic string, partitions int, seeds []string, most 
 	ctx, cancel := context.WithCancel(t.Context())
 	l.stop = cancel
 	l.done.Go(func() {
-		defer client.Close()
+		defer closer(t, client)()
 		pace := time.NewTicker(time.Millisecond)
 		defer pace.Stop()
 		for n := 0; n < most && ctx.Err() == nil; n++ {
@@ -80,6 +80,14 @@ func StartSome(t *testing.T, topic string, partitions int, seeds []string, most 
 	})
 	t.Cleanup(func() { cancel(); l.done.Wait() })
 	return l
+}
+
+// closer returns a function that closes client. The end of the test closes it too,
+// because an idempotent producer retries a record for as long as its broker hangs.
+func closer(t *testing.T, client *kgo.Client) func() {
+	once := sync.OnceFunc(client.Close)
+	stop := context.AfterFunc(t.Context(), once)
+	return func() { stop(); once() }
 }
 
 func (l *Load) answered(r *kgo.Record, err error) {

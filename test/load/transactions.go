@@ -57,11 +57,8 @@ func StartTransactions(t *testing.T, topic string, partitions, n int, seeds []st
 
 func (x *Transactions) run(ctx context.Context, id string) {
 	var client *kgo.Client
-	defer func() {
-		if client != nil {
-			client.Close()
-		}
-	}()
+	closeClient := func() {}
+	defer func() { closeClient() }()
 	for n := 0; ctx.Err() == nil; n++ {
 		if client == nil { // begins anew under the id, which ends what was left open
 			var err error
@@ -72,6 +69,7 @@ func (x *Transactions) run(ctx context.Context, id string) {
 				x.ended(id, n, unknown, err)
 				return
 			}
+			closeClient = closer(x.t, client)
 		}
 		end := committed
 		if n%4 == 3 {
@@ -80,7 +78,7 @@ func (x *Transactions) run(ctx context.Context, id string) {
 		// The end of the test does not interrupt a transaction.
 		if err := x.one(context.WithoutCancel(ctx), client, id, n, end); err != nil {
 			x.ended(id, n, unknown, err)
-			client.Close()
+			closeClient()
 			client = nil
 			continue
 		}
