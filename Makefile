@@ -80,11 +80,14 @@ test-quick:
 # without it, the latter in their full number.
 unraced = $(TEST) -run '$(1)' $$(grep -rlE --include='*_test.go' '^func Test.*($(1))' ./internal | xargs -n1 dirname | sort -u)
 
+# These run the product's goroutines in the test process. The other packages in
+# test/ drive the binary, where the race detector would only slow their clients.
+IN_PROCESS := /(client|controller|keeper|simulation|zkcompat|zookeeper)$$
 # Tests with real programs wait more than they compute: three packages run at a
 # time, or two where followers have to keep up.
-PAIRS := /(replication|storage|streams|transactions|zookeeper)$$
+PAIRS := /(replication|storage|streams|transactions)$$
 # The longest begin first, so that none is alone at the end.
-LONGEST := interop tools groups security cases changeover keeper api
+LONGEST := interop tools groups security cases changeover api
 # These only compute, and run at low priority while PAIRS wait for timeouts. A pipe
 # starts the two together because a job started with & would ignore Ctrl-C.
 CPU_BOUND := nice $(call unraced,RandomOperations|CrashAnywhere); \
@@ -94,10 +97,10 @@ test: build
 	@echo "make test takes about 40 minutes on two cores; make test-quick takes about two."
 	./test/setup
 	@binary=$$(mktemp -d) && trap 'rm -r "$$binary"' EXIT && cp bin/barnabas "$$binary" && export BARNABAS_BINARY="$$binary/barnabas" && { \
-		$(RACE) $(UNIT); \
+		$(RACE) -p 3 $$(go list ./test/... | grep -E '$(IN_PROCESS)') $(UNIT); \
 		$(call unraced,Alloc); \
-		$(RACE) -p 3 $(LONGEST:%=./test/%) $$(go list ./test/... | grep -vE '$(PAIRS)'); \
-		{ $(CPU_BOUND); } >"$$binary/cpu-bound.json" | $(RACE) -p 2 $$(go list ./test/... | grep -E '$(PAIRS)'); \
+		$(TEST) -p 3 $(LONGEST:%=./test/%) $$(go list ./test/... | grep -vE '$(IN_PROCESS)|$(PAIRS)'); \
+		{ $(CPU_BOUND); } >"$$binary/cpu-bound.json" | $(TEST) -p 2 $$(go list ./test/... | grep -E '$(PAIRS)'); \
 		cat "$$binary/cpu-bound.json"; \
 	} | go run ./test/count
 
