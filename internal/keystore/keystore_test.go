@@ -1,8 +1,12 @@
 package keystore
 
 import (
+	"crypto/ed25519"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
 	"errors"
 	"net"
 	"os"
@@ -63,6 +67,64 @@ func TestOnlyListedCipherSuitesAreNegotiated(t *testing.T) {
 		if got := negotiate(t, server, client); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
+	}
+}
+
+// issue returns a key and certificate in PEM, self-signed if issuer is empty.
+func issue(t *testing.T, c x509.Certificate, issuer string) string {
+	t.Helper()
+	public, key, _ := ed25519.GenerateKey(nil)
+	if c.NotAfter.IsZero() {
+		c.NotAfter = time.Now().Add(time.Hour)
+	}
+	by := tls.Certificate{Leaf: &c, PrivateKey: key}
+	if pairs, _ := (Store{PEM: issuer}).keyPairs(); len(pairs) > 0 {
+		by = pairs[0]
+	}
+	der, err1 := x509.CreateCertificate(rand.Reader, &c, by.Leaf, public, by.PrivateKey)
+	private, err2 := x509.MarshalPKCS8PrivateKey(key)
+	if err := errors.Join(err1, err2); err != nil {
+		t.Fatal(err)
+	}
+	return string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})) + string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
+}
+
+func TestClientCertificatesForOtherPurposesAreRejected(t *testing.T) {
+	files := real.PEM(t)
+	ca := issue(t, x509.Certificate{Subject: pkix.Name{CommonName: "ca"}, IsCA: true, BasicConstraintsValid: true}, "")
+	netscape := func(bits byte) []pkix.Extension {
+		return []pkix.Extension{{Id: oidNetscapeCertType, Value: []byte{3, 2, 6, bits}}}
+	}
+	for name, c := range map[string]struct {
+		template     x509.Certificate
+		pinned, want bool
+	}{
+		"unrestricted":      {want: true},
+		"signing":           {template: x509.Certificate{KeyUsage: x509.KeyUsageDigitalSignature}, want: true},
+		"encryption":        {template: x509.Certificate{KeyUsage: x509.KeyUsageKeyEncipherment}},
+		"pinned encryption": {template: x509.Certificate{KeyUsage: x509.KeyUsageKeyEncipherment}, pinned: true, want: true},
+		"client and server": {template: x509.Certificate{ExtraExtensions: netscape(0xc0)}, want: true},
+		"server":            {template: x509.Certificate{ExtraExtensions: netscape(0x40)}},
+	} {
+		c.template.Subject.CommonName = name
+		server, client := Files(files.Server, ""), Files("", files.Authority)
+		server.Trusted.PEM, client.Keys.PEM = ca, issue(t, c.template, ca)
+		if c.pinned {
+			server.Trusted.PEM += client.Keys.PEM
+		}
+		if got := negotiate(t, server, client) != ""; got != c.want {
+			t.Errorf("%s: accepted is %v", name, got)
+		}
+	}
+}
+
+func TestExpiredTrustIsReportedUnlessRenewed(t *testing.T) {
+	named := func(name string, left time.Duration) string {
+		return issue(t, x509.Certificate{Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(left)}, "")
+	}
+	l, err := Settings{Trusted: Store{PEM: named("renewed", time.Hour) + named("renewed", -time.Hour) + named("old", -time.Hour)}}.Load()
+	if err != nil || len(l.Warnings) != 1 || !strings.HasSuffix(l.Warnings[0], ": CN=old") {
+		t.Errorf("%+v, %v", l, err)
 	}
 }
 

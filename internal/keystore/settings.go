@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"net/netip"
 	"strings"
 )
@@ -52,7 +53,7 @@ func (s Settings) WithJVMDefaults(property func(name string) string) Settings {
 type Loaded struct {
 	// KeyPairs are the entries of the key store.
 	KeyPairs []tls.Certificate
-	// Warnings name the listed protocols and cipher suites that are not used.
+	// Warnings name the protocols, cipher suites and trusted certificates that are not used.
 	Warnings []string
 
 	roots        *x509.CertPool
@@ -65,10 +66,15 @@ func (s Settings) Load() (*Loaded, error) {
 	l := &Loaded{skipHostname: s.SkipHostname}
 	var errs [3]error
 	l.KeyPairs, errs[0] = s.Keys.keyPairs()
-	l.roots, errs[1] = s.Trusted.pool()
+	var expired []string
+	l.roots, expired, errs[1] = s.Trusted.pool()
 	l.policy, l.Warnings, errs[2] = newPolicy(s.Protocols, s.CipherSuites)
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, err
+	}
+	if len(expired) > 0 {
+		l.Warnings = append(l.Warnings, fmt.Sprintf("trust store %s: unlike in Java, expired certificates are not trusted: %.500s",
+			s.Trusted, strings.Join(expired, "; ")))
 	}
 	return l, nil
 }
@@ -90,6 +96,7 @@ func (l *Loaded) Server(auth tls.ClientAuthType) (*tls.Config, error) {
 	}
 	c := l.config()
 	c.ClientAuth, c.ClientCAs = auth, l.roots
+	c.VerifyConnection = func(s tls.ConnectionState) error { return errors.Join(l.policy.verify(s), verifyClientUsage(s)) }
 	c.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		l.policy.narrow(hello)
 		return c, nil

@@ -8,9 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strings"
+	"time"
 )
 
 const (
@@ -130,23 +132,28 @@ func (s Store) keyPairs() ([]tls.Certificate, error) {
 	return pairs, nil
 }
 
-// pool returns the trusted certificates; nil stands for the system's.
-func (s Store) pool() (*x509.CertPool, error) {
+// pool returns the trusted certificates, where nil stands for the system's, and
+// the subjects that have only expired ones.
+func (s Store) pool() (pool *x509.CertPool, expired []string, err error) {
 	if !s.isSet() {
-		return nil, nil
+		return nil, nil, nil
 	}
 	certs, err := decode(s, format.trusted)
 	if err == nil && len(certs) == 0 {
 		err = errors.New("it contains no usable certificate")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("trust store %s: %w", s, err)
+		return nil, nil, fmt.Errorf("trust store %s: %w", s, err)
 	}
-	pool := x509.NewCertPool()
+	pool = x509.NewCertPool()
+	current := map[string]bool{}
 	for _, c := range certs {
 		pool.AddCert(c)
+		name := SubjectName(c)
+		current[name] = current[name] || time.Now().Before(c.NotAfter)
 	}
-	return pool, nil
+	maps.DeleteFunc(current, func(_ string, valid bool) bool { return valid })
+	return pool, slices.Sorted(maps.Keys(current)), nil
 }
 
 // parseUsable skips certificates that cannot be parsed: trust stores copied from
