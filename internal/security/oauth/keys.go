@@ -2,15 +2,19 @@ package oauth
 
 import (
 	"context"
+	"crypto/rsa"
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/MicahParks/jwkset"
 	"github.com/golang-jwt/jwt/v5"
 )
+
+const minRSABits = 2048 // RFC 7518, section 3.3
 
 // Keys caches a provider's JSON Web Key Set. It is safe for concurrent use.
 type Keys struct {
@@ -64,11 +68,21 @@ func (k *Keys) fetch() (keys []jwkset.JWK, err error) {
 	for _, m := range set.Keys { // providers also publish keys for other purposes
 		public := jwkset.JWKMarshal{KTY: m.KTY, KID: m.KID, ALG: m.ALG, N: m.N, E: m.E, CRV: m.CRV, X: m.X, Y: m.Y}
 		key, err := jwkset.NewJWKFromMarshal(public, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{SkipAll: true})
-		if err == nil && m.USE != jwkset.UseEnc {
-			keys = append(keys, key)
+		if err != nil || !verifies(m) {
+			continue
 		}
+		if r, ok := key.Key().(*rsa.PublicKey); ok && r.N.BitLen() < minRSABits {
+			k.log.Warn("ignoring JWKS key that is too short", "key_id", m.KID, "bits", r.N.BitLen(), "min_bits", minRSABits)
+			continue
+		}
+		keys = append(keys, key)
 	}
 	return keys, nil
+}
+
+// verifies reports whether the provider published a key for checking signatures.
+func verifies(m jwkset.JWKMarshal) bool {
+	return (m.USE == "" || m.USE == jwkset.UseSig) && (m.KEYOPS == nil || slices.Contains(m.KEYOPS, jwkset.KeyOpsVerify))
 }
 
 func (s *keySet) matching(id, algorithm string) (found jwt.VerificationKeySet) {

@@ -1,7 +1,12 @@
 package oauth
 
 import (
+	"bytes"
+	"encoding/base64"
+	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -52,6 +57,26 @@ func TestKeysRotateAndOutliveTheProvider(t *testing.T) {
 	check("provider down", fresh, 30, true, 3)
 	v.Audience = nil
 	check("unexpected audience", fresh, 30, false, 3)
+}
+
+func TestOnlyStrongSignatureKeysAreUsed(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "keys")
+	for _, c := range []struct {
+		bits, want int
+		fields     string
+	}{
+		{2048, 1, ""}, {2048, 1, `,"use":"sig","key_ops":["verify"]`},
+		{1024, 0, ""}, {2048, 0, `,"use":"enc"`}, {2048, 0, `,"use":"tls"`}, {2048, 0, `,"key_ops":["encrypt"]`},
+	} {
+		modulus := base64.RawURLEncoding.EncodeToString(bytes.Repeat([]byte{0xff}, c.bits/8))
+		if err := os.WriteFile(path, fmt.Appendf(nil, `{"keys":[{"kty":"RSA","n":%q,"e":"AQAB"%s}]}`, modulus, c.fields), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		k := Keys{endpoint: endpoint(t, "file:"+path), log: slog.New(slog.DiscardHandler)}
+		if keys, err := k.fetch(); err != nil || len(keys) != c.want {
+			t.Errorf("%+v: %d keys, %v", c, len(keys), err)
+		}
+	}
 }
 
 func TestClientCredentials(t *testing.T) {
