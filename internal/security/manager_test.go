@@ -99,6 +99,39 @@ func TestForeignPluginsAreRejectedWithAnyPrefix(t *testing.T) {
 	}
 }
 
+func TestRestrictionsOfTheJVMAreEnforcedOrRejected(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{"keys": "jdk.certpath.disabledAlgorithms=RSA keySize < 3072", "dns": "networkaddress.cache.ttl=30"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	base := []string{"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,S:SASL_SSL", "ssl.keystore.location=" + real.PEM(t).Server,
+		"sasl.enabled.mechanisms=OAUTHBEARER", "oauthbearer.sasl.jaas.config=" + oauthModule + " required;",
+		"oauthbearer.sasl.server.callback.handler.class=" + config.OAuthValidatorClass, "sasl.oauthbearer.jwks.endpoint.url=http://localhost:1/keys"}
+	for _, c := range []struct{ option, property, want string }{
+		{allowedURLsProperty + "=file:/keys,http://localhost:1/keys", "", ""},
+		{allowedURLsProperty + "=http://localhost:1/", "", "is not listed in"},
+		{disallowedModulesProperty + "=" + plainModule, "", ""},
+		{disallowedModulesProperty + "=" + plainModule + "," + oauthModule, "", "is listed in"},
+		{"java.security.properties=" + dir + "/dns", "", ""},
+		{"java.security.properties=" + dir + "/absent", "", ""},
+		{"java.security.properties==file:" + dir + "/keys", "", "cannot be enforced"},
+		{"com.sun.net.ssl.checkRevocation=true", "", "revocation"},
+		{"", "ssl.trustmanager.algorithm=SunX509", ""},
+		{"", "listener.name.s.ssl.trustmanager.algorithm=Spiffe", "custom trust manager"},
+	} {
+		_, err := Check(broker(t, append(base, c.property)...).WithJVM(config.ParseJVMOptions("-D" + c.option)))
+		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+	m := loaded(t, broker(t, base...).WithJVM(config.ParseJVMOptions("-Djdk.tls.server.cipherSuites=TLS_AES_256_GCM_SHA384")))
+	if suites := m.Listener("S").tls.Load().server.CipherSuites; len(suites) != 1 || suites[0] != tls.TLS_AES_256_GCM_SHA384 {
+		t.Errorf("cipher suites %x", suites)
+	}
+}
+
 func TestJAASPrecedence(t *testing.T) {
 	const general = `KafkaServer { ScramLoginModule required user_a="scram"; PlainLoginModule required user_a="general"; };`
 	const own = `s.KafkaServer { PlainLoginModule required user_a="own"; };`

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -97,6 +98,9 @@ func (n *numbers) endpoint(e jaas.Entry, urlKey, backoffKey, maxBackoffKey strin
 	u, err := oauth.ParseURL(n.text(urlKey))
 	if err != nil {
 		return oauth.Endpoint{}, fmt.Errorf("%s: %w", urlKey, err)
+	}
+	if allowed := commaList(n.JVM.Property(allowedURLsProperty)); len(allowed) > 0 && !slices.Contains(allowed, n.text(urlKey)) {
+		return oauth.Endpoint{}, fmt.Errorf("%s: %s is not listed in -D%s", urlKey, oauth.Endpoint{URL: u}, allowedURLsProperty)
 	}
 	t, err := Client{Properties: FromMap(e.Options), JVM: n.JVM}.TLS()
 	if err != nil {

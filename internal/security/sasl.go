@@ -116,6 +116,10 @@ func (b *builder) login(mechanism string) (l login, ok bool) {
 			b.fail("%s: the login module %s is not supported: Java classes cannot be loaded", l.source, e)
 			return l, false
 		}
+		if slices.ContainsFunc(commaList(b.all.JVM().Property(disallowedModulesProperty)), e.Is) {
+			b.fail("%s: the login module %s is listed in -D%s", l.source, e, disallowedModulesProperty)
+			return l, false
+		}
 	}
 	return l, b.ok(err)
 }

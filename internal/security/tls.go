@@ -32,13 +32,14 @@ func (b *builder) tls() *tlsSettings {
 		b.warn("as in Kafka 2.8, ssl.principal.mapping.rules has no effect with DefaultPrincipalBuilder")
 		t.rules, _ = parseCertificateRules("DEFAULT")
 	}
-	if strings.EqualFold(b.all.JVM().Property("com.sun.net.ssl.checkRevocation"), "true") {
-		b.fail("-Dcom.sun.net.ssl.checkRevocation: certificate revocation checks are not supported")
-	}
+	b.checkJavaTLS()
 	if b.own.String("ssl.keystore.location") == "" && b.own.String("ssl.keystore.key") == "" {
 		b.fail("ssl.keystore.location is not set; it names a JKS, PKCS12 or PEM file with the private key")
 	}
 	settings := keystore.FromProperties(b.all.Scoped(b.listener.Name, ""))
+	if len(settings.CipherSuites) == 0 {
+		settings.CipherSuites = commaList(b.all.JVM().Property("jdk.tls.server.cipherSuites"))
+	}
 	if settings.Trusted.PEM != "" && b.all.SetForListener(b.listener.Name, "ssl.truststore.certificates") &&
 		!b.all.SetForListener(b.listener.Name, "ssl.truststore.location") {
 		settings.Trusted.Location = "" // the broker-wide store may admit more clients
