@@ -16,6 +16,15 @@ func run(args ...string) (string, error) {
 	return out.String(), err
 }
 
+func TestTheSuggestedCommandsDoNotCallAScript(t *testing.T) {
+	if got := programName("./bin/barnabas"); got != "./bin/barnabas" {
+		t.Error(got)
+	}
+	if got := programName("bin/kafka-server-start.sh"); strings.Contains(got, "kafka-server-start") {
+		t.Error(got)
+	}
+}
+
 func TestAWrongCommandIsAnError(t *testing.T) {
 	for _, line := range [][]string{{"strat"}, {"strat", "--list"}} {
 		if _, err := run(line...); err == nil || err.Error() != `unknown command "strat"; did you mean start?` {

@@ -6,11 +6,13 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"barnabas/internal/broker"
 	"barnabas/internal/config"
 	"barnabas/internal/preflight"
+	"barnabas/internal/tool"
 
 	"github.com/spf13/cobra"
 )
@@ -140,8 +142,20 @@ func greet(out io.Writer, info broker.Info, uiURL string) {
 	if len(info.Advertised) > 0 {
 		address, producer, consumer := whereToTry(info.Advertised)
 		fmt.Fprintf(out, "try:\n  %[1]s console-producer --bootstrap-server %[2]s%[3]s --topic greetings        (type lines, end with Ctrl-D)\n"+
-			"  %[1]s console-consumer --bootstrap-server %[2]s%[4]s --topic greetings --from-beginning\n", os.Args[0], address, producer, consumer)
+			"  %[1]s console-consumer --bootstrap-server %[2]s%[4]s --topic greetings --from-beginning\n", programName(os.Args[0]), address, producer, consumer)
 	}
+}
+
+// programName returns a name for this program that takes subcommands, which the
+// name of a script such as kafka-server-start does not.
+func programName(called string) string {
+	if tool.Find(filepath.Base(called)) == nil {
+		return called
+	}
+	if self, err := os.Executable(); err == nil && tool.Find(filepath.Base(self)) == nil {
+		return self
+	}
+	return "barnabas"
 }
 
 // whereToTry is a listener without SASL, if there is one; for another the
