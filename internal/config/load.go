@@ -183,15 +183,20 @@ func (l *Loader) Check(jvm JVMOptions) *Report {
 			continue
 		}
 		text := trim(l.static[key])
-		if _, set := l.static["zookeeper.connect"]; !set && !b.KRaft() && text != "" && resemblesConnect(key) {
-			l.problems.add(Conflict, key, key+" looks like a misspelling of zookeeper.connect, without which the broker would start a cluster of its own; correct or remove it")
-			continue
+		if _, set := l.static["zookeeper.connect"]; !set && !b.KRaft() {
+			if problem := l.lostConnect(key); problem != "" {
+				l.problems.add(Conflict, key, problem)
+				continue
+			}
+		}
+		if warning := l.fileMistake(key); warning != "" {
+			r.Warnings = append(r.Warnings, l.finding(key, warning))
 		}
 		if reason := b.noEffect(key); reason != "" {
 			if text != "" {
 				r.NoEffect = append(r.NoEffect, l.finding(key, reason))
 			}
-		} else if warning := cmp.Or(b.misplaced(key), b.suspicious(key, text)); warning != "" {
+		} else if warning := cmp.Or(otherKindOfFile(key), b.misplaced(key), b.suspicious(key, text)); warning != "" {
 			r.Warnings = append(r.Warnings, l.finding(key, warning))
 		}
 	}

@@ -90,6 +90,13 @@ func TestLoadWarnsOfProbableMistakes(t *testing.T) {
 		{"broker.rack=\xc3\xa9", `the file is read as ISO 8859-1, as Kafka reads it; write other characters as \uXXXX`},
 		{"# caf\xc3\xa9\nbroker.id=1", ""},
 		{"keeper.listen=", ""},
+		{"zookeeper.connect=", "zookeeper.connect is empty, so the broker runs a cluster of its own on the embedded ZooKeeper"},
+		{"super.users=User:a;\\\nauthorizer.class.name=a.B", "authorizer.class.name has no effect because it is part of the value of super.users; check for a stray backslash or a missing line break"},
+		{"ssl.key.password=hidden\\\nssl.client.auth = required", "ssl.client.auth has no effect because it is part of the value of ssl.key.password; check for a stray backslash or a missing line break"},
+		{"broker.rack=alistener.name.ssl.ssl.client.auth=required", "listener.name.ssl.ssl.client.auth has no effect because it is part of the value of broker.rack; check for a stray backslash or a missing line break"},
+		{"ssl.key.password=transport=", ""},
+		{"KAFKA_BROKER_ID=1", "KAFKA_BROKER_ID is an environment variable and has no effect as a property; export it and use --from-env"},
+		{"clientPort=2181", "clientPort is a ZooKeeper setting and has no effect here; zookeeper-server-start reads zookeeper.properties"},
 	}
 	for _, test := range tests {
 		_, warnings, err := Load(write(t, "\n"+test.line+"\n"), nil)
@@ -105,6 +112,23 @@ func TestLoadWarnsOfProbableMistakes(t *testing.T) {
 		}
 		if text := strings.Join(got, "\n"); text != test.want {
 			t.Errorf("%s: got %q", test.line, text)
+		}
+	}
+}
+
+func TestALostZooKeeperConnectStopsStartup(t *testing.T) {
+	for text, rejected := range map[string]bool{
+		"log.dirs=C:\\kafka\\\nzookeeper.connect=zk:2181":                   true,
+		"metric.reporters=a.B,\\\nzookeeper.connect=zk:2181":                true,
+		"broker.rack=azookeeper.connect=zk:2181":                            true,
+		"KAFKA_ZOOKEEPER_CONNECT=zk:2181":                                   true,
+		"broker.rack=azookeeper.connect=zk:2181\nzookeeper.connect=zk:2181": false,
+		"broker.rack=a # zookeeper.connect=zk:2181":                         false,
+		"// zookeeper.connect=zk:2181":                                      false,
+	} {
+		_, _, err := Load(write(t, text), nil)
+		if (err != nil) != rejected || rejected && !strings.Contains(err.Error(), "cluster of its own") {
+			t.Errorf("%q: got %v", text, err)
 		}
 	}
 }

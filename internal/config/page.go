@@ -37,6 +37,9 @@ It does not test whether ports are free. [Migration](migration.md) describes ~--
 The file is a Java properties file of at most 16 MiB and 10,000 properties, read as ISO 8859-1 as by Kafka: write other
 characters as ~\uXXXX~. A byte order mark, UTF-16, CRLF and trailing whitespace make no difference.
 
+A property that a stray backslash or a missing line break has joined to the previous value causes a warning. If that property
+is ~zookeeper.connect~, startup fails, because the broker would otherwise start a cluster of its own.
+
 ## Config providers
 
 Values may refer to secrets through ~FileConfigProvider~, ~DirectoryConfigProvider~ and ~EnvVarConfigProvider~, with their

@@ -38,5 +38,5 @@ func (l *Loader) redact(key, text, resolved string) (string, string) {
 // a PEM key, which a missing backslash turns into a key.
 func resemblesProperty(key, value string) bool {
 	dotted := dottedName.MatchString(key) && (value != "" || strings.Count(key, ".") > 2)
-	return dotted || topicTable.get(key) != nil || suggestion(key) != ""
+	return dotted || topicTable.get(key) != nil || otherKindOfFile(key) != "" || suggestion(key) != ""
 }
