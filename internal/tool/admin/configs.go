@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -267,9 +268,22 @@ func runConfigs(c *cli.Call) error {
 	if err == cli.ErrReported || c.JSON {
 		return err
 	}
-	fmt.Fprintf(c.Err, "Error while executing config command with args '%s'\n%s\n", strings.Join(c.RawArgs, " "), cli.ErrorText(err))
+	fmt.Fprintf(c.Err, "Error while executing config command with args '%s'\n%s\n", withoutSecrets(c.RawArgs), cli.ErrorText(err))
 	c.Hint(err)
 	return cli.ErrReported
+}
+
+// secretValue matches everything from the value of a secret config to the end of an
+// argument, because a malformed argument does not show where that value ends.
+var secretValue = regexp.MustCompile(`(?is)((?:password|jaas|scram|secret|\.key\b)[^=]*=).*`)
+
+// withoutSecrets returns the command line for an error message.
+func withoutSecrets(args []string) string {
+	shown := make([]string, len(args))
+	for i, arg := range args {
+		shown[i] = secretValue.ReplaceAllString(arg, "$1[hidden]")
+	}
+	return strings.Join(shown, " ")
 }
 
 func withAdminOrOld(c *cli.Call, list []entity, f func(*kadm.Client, *kgo.Client) error) error {

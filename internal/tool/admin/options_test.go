@@ -16,6 +16,20 @@ func TestConfigsAreCutOutsideOfBrackets(t *testing.T) {
 	}
 }
 
+func TestFailedConfigCommandHidesSecrets(t *testing.T) {
+	for arg, want := range map[string]string{
+		"retention.ms=1": "retention.ms=1",
+		"SCRAM-SHA-256=[iterations=8192,password=s3cret]":       "SCRAM-SHA-256=[hidden]",
+		"--add-config=a=1,listener.name.a.ssl.key.password=s,3": "--add-config=a=1,listener.name.a.ssl.key.password=[hidden]",
+		"listener.name.a.ssl.keystore.key=-----BEGIN\ns3cret":   "listener.name.a.ssl.keystore.key=[hidden]",
+		`listener.name.a.plain.sasl.jaas.config=M user_a="s";`:  "listener.name.a.plain.sasl.jaas.config=[hidden]",
+	} {
+		if got := withoutSecrets([]string{"--alter", arg}); got != "--alter "+want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestTimesOfResets(t *testing.T) {
 	now := time.UnixMilli(1_700_000_000_000)
 	for args, want := range map[string]int64{
