@@ -45,7 +45,7 @@ func (b *Broker) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "config.Broker(%d)
 // server.properties. The error is an [Errors].
 func NewBroker(static map[string]string) (*Broker, error) {
 	var p problems
-	b := build(resolveStatic(static, &p), nil, nil, JVMOptions{}, &p)
+	b := build(resolveStatic(static, JVMOptions{}, &p), nil, nil, JVMOptions{}, &p)
 	if err := p.err(); err != nil {
 		return nil, err
 	}

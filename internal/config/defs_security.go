@@ -142,7 +142,7 @@ var securityDefinitions = []Definition{
 	def("ssl.secure.random.implementation", TypeString, null, anything, Low, PerBroker,
 		"Specific to Java's TLS implementation.").unused(),
 	def("ssl.trustmanager.algorithm", TypeString, "PKIX", anything, Medium, PerBroker,
-		"Specific to Java's TLS implementation.").unused(),
+		"The JDK's own algorithms all verify against the trust store. A custom one stops a broker with a TLS listener from starting."),
 	def("ssl.truststore.certificates", TypePassword, null, anything, Medium, PerBroker,
 		"The certificates to trust, in PEM."),
 	def("ssl.truststore.location", TypeString, null, anything, Medium, PerBroker,

@@ -176,7 +176,7 @@ func (l *Loader) Reject(source, text string) {
 
 // Check validates everything collected. It may be called once.
 func (l *Loader) Check(jvm JVMOptions) *Report {
-	b := build(resolveStatic(l.static, &l.problems), nil, nil, jvm, &l.problems)
+	b := build(resolveStatic(l.static, jvm, &l.problems), nil, nil, jvm, &l.problems)
 	r := &Report{Config: b, Warnings: l.warnings}
 	for _, key := range slices.Sorted(maps.Keys(l.static)) {
 		if anyOf(&l.problems, key) {

@@ -2,14 +2,37 @@ package config
 
 import (
 	"maps"
+	"slices"
 	"strings"
 
 	"barnabas/internal/properties"
 )
 
+// allowedProvidersProperty is the system property that lists the permitted classes.
+const allowedProvidersProperty = "org.apache.kafka.automatic.config.providers"
+
+// withAllowedProviders returns a layer without the providers that the JVM options
+// forbid, and reports those.
+func withAllowedProviders(layer map[string]string, jvm JVMOptions, p *problems) map[string]string {
+	allowed := strings.Fields(strings.ReplaceAll(jvm.Property(allowedProvidersProperty), ",", " "))
+	kept := make(map[string]string, len(layer))
+	for key, text := range layer {
+		if len(allowed) > 0 && declaresProvider(key) && !slices.Contains(allowed, trim(text)) {
+			p.add(BadValue, key, key+": the class is not listed in -D"+allowedProvidersProperty)
+		} else {
+			kept[key] = text
+		}
+	}
+	return kept
+}
+
+func declaresProvider(key string) bool {
+	return properties.IsProviderKey(key) && strings.HasSuffix(key, ".class")
+}
+
 // resolveStatic replaces references to config providers in static properties.
-func resolveStatic(static map[string]string, p *problems) map[string]string {
-	providers := properties.NewProviders(static)
+func resolveStatic(static map[string]string, jvm JVMOptions, p *problems) map[string]string {
+	providers := properties.NewProviders(withAllowedProviders(static, jvm, p))
 	return resolve(static, p, func(string) properties.Providers { return providers })
 }
 
@@ -18,8 +41,7 @@ func resolveStatic(static map[string]string, p *problems) map[string]string {
 // AlterConfigs and DescribeConfigs would disclose any file or variable. For the
 // same reason the layer cannot reconfigure a static provider.
 func (b *Broker) resolveDynamic(layer map[string]string, p *problems) map[string]string {
-	both := map[string]string{}
-	maps.Copy(both, layer)
+	both := withAllowedProviders(layer, b.jvm, p)
 	maps.Copy(both, b.static)
 	both["config.providers"] = b.static["config.providers"] + "," + layer["config.providers"]
 	return resolve(layer, p, func(key string) properties.Providers {
@@ -35,8 +57,7 @@ func (b *Broker) resolveDynamic(layer map[string]string, p *problems) map[string
 // without the limits of the static ones. What is already in effect may stay.
 func (b *Broker) checkNewReferences(p *problems, layer, current map[string]string) {
 	for key, text := range layer {
-		declares := properties.IsProviderKey(key) && strings.HasSuffix(key, ".class")
-		if declares && b.static[key] == "" && text != current[key] && b.limitsProviders() {
+		if declaresProvider(key) && b.static[key] == "" && text != current[key] && b.limitsProviders() {
 			p.add(BadValue, key, key+": providers cannot be added dynamically while a static one has allowed.paths or allowlist.pattern")
 		}
 		if d := scopedDefinition(key); d == nil || d.Sensitive() {

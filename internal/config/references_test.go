@@ -74,3 +74,21 @@ func TestClientsCannotWidenTheUseOfProviders(t *testing.T) {
 		}
 	}
 }
+
+func TestJVMOptionLimitsTheProviderClasses(t *testing.T) {
+	t.Setenv("TEST_SECRET", "s3cret")
+	layer := "config.providers=env config.providers.env.class=" + envProvider + " listener.name.a.ssl.key.password=${env:TEST_SECRET}"
+	for list, accepted := range map[string]bool{"none": false, "other," + envProvider: true} {
+		t.Setenv("KAFKA_OPTS", "-D"+allowedProvidersProperty+"="+list)
+		if _, _, err := Load(write(t, strings.ReplaceAll(layer, " ", "\n")), nil); (err == nil) != accepted {
+			t.Errorf("%s, static: got %v", list, err)
+		}
+		b, _, err := Load("", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := b.Alter(pairs(layer), nil); (err == nil) != accepted {
+			t.Errorf("%s, dynamic: got %v", list, err)
+		}
+	}
+}
