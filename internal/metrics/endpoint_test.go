@@ -174,6 +174,21 @@ func TestRestrictionsThatCannotBeEnforcedLeaveThePortClosed(t *testing.T) {
 	}
 }
 
+func TestMisplacedRestrictionsLeaveThePortClosed(t *testing.T) {
+	const login = "authentication: {basic: {username: a, password: b}}"
+	for rules, line := range map[string]string{
+		"httpserver:\n  " + login:                             "line 1: ",
+		"http_server: {ssl: {mutualTLS: true}}":               "line 1: ",
+		"httpServer:\n" + login:                               "line 2: ",
+		"rules:\n- pattern: a\n  httpServer: {" + login + "}": "line 3: ",
+	} {
+		if f := serve(t, rules); f.addr != "" || !strings.Contains(f.logged(), `err="`+line) {
+			t.Errorf("%s: address %q, log:\n%s", rules, f.addr, f.logged())
+		}
+	}
+	serve(t, "shared: &login {"+login+"}\nhttpServer: *login").expect("http://HOST/metrics", 401, "")
+}
+
 func TestSettingsFromAgentsAndProperties(t *testing.T) {
 	renamed := filepath.Join(t.TempDir(), "agent.jar")
 	jar := "-javaagent:/opt/kafka-3.9/jmx_prometheus_javaagent-"

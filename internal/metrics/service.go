@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,7 +80,8 @@ func New(c *config.Broker, log *slog.Logger) (*Service, error) {
 		if err != nil {
 			return nil, err
 		}
-		if e.access, err = readAccess(&e.rules.HTTPServer, c.JVM(), log); err != nil {
+		e.access, err = readAccess(&e.rules.HTTPServer, c.JVM(), log)
+		if err := cmp.Or(e.rules.Misplaced, err); err != nil {
 			log.Error("metrics port stays closed: cannot enforce the rule file's httpServer settings", "address", e.address, "file", e.ruleFile, "err", err)
 			continue
 		}

@@ -19,12 +19,18 @@ type Config struct {
 	HTTPServer yaml.Node
 	// Warnings name the parts of the file that have no effect, with their lines.
 	Warnings []string
+	// Misplaced is set if an unknown option looks like the httpServer section, or a
+	// part of it, under a wrong name or indentation.
+	Misplaced error
 
 	file configFile
 }
 
+// jvmOptions concern only the exporter's connection to a JVM, or the JVM's own MBeans.
+var jvmOptions = []string{"startDelaySeconds", "hostPort", "jmxUrl", "username", "password", "ssl", "excludeJvmMetrics", "autoExcludeObjectNameAttributes"}
+
 // configFile has the options that affect the output. The exporter ignores
-// unknown ones, and so does this package.
+// unknown ones, so they are no error.
 type configFile struct {
 	LowercaseNames    bool            `yaml:"lowercaseOutputName"`
 	LowercaseLabels   bool            `yaml:"lowercaseOutputLabelNames"`
@@ -40,6 +46,8 @@ type configFile struct {
 	Customizers       yaml.Node       `yaml:"metricCustomizers"`
 	OpenTelemetry     yaml.Node       `yaml:"openTelemetry"`
 	Kind              yaml.Node       `yaml:"kind"`
+
+	Unknown map[string]yaml.Node `yaml:",inline"`
 }
 
 // Default returns the built-in rules.
@@ -71,7 +79,20 @@ func Parse(data []byte) (*Config, error) {
 		f.Rules = []rule{{kind: untyped, factor: 1}}
 	}
 	c := &Config{HTTPServer: f.HTTPServer, file: f}
+	if f.Kind.Value == "ConfigMap" {
+		clear(f.Unknown) // one warning below covers them all
+	}
+	for _, name := range jvmOptions {
+		delete(f.Unknown, name)
+	}
+	for _, top := range root.Content {
+		c.reportUnknown(entries(top, f.Unknown))
+	}
 	for i := range f.Rules {
+		c.reportUnknown(f.Rules[i].unknown)
+		if err := f.Rules[i].badFactor; err != nil {
+			c.Warnings = append(c.Warnings, err.Error())
+		}
 		if err := f.Rules[i].broken; err != nil {
 			c.Warnings = append(c.Warnings, err.Error()+"; attributes that match this rule are dropped")
 		}
@@ -86,6 +107,33 @@ func Parse(data []byte) (*Config, error) {
 		c.Warnings = append(c.Warnings, fmt.Sprintf("line %d: openTelemetry is not supported", f.OpenTelemetry.Line))
 	}
 	return c, nil
+}
+
+// entry is a key and its value in a mapping.
+type entry struct{ key, value *yaml.Node }
+
+// entries returns those of a mapping's entries that have one of the keys.
+func entries(mapping *yaml.Node, keys map[string]yaml.Node) (found []entry) {
+	for pair := range slices.Chunk(mapping.Content, 2) {
+		if _, ok := keys[pair[0].Value]; ok {
+			found = append(found, entry{pair[0], pair[1]})
+		}
+	}
+	return found
+}
+
+func (c *Config) reportUnknown(options []entry) {
+	restricts := func(n *yaml.Node) bool { return n.Value == "authentication" || n.Value == "ssl" }
+	for _, o := range options {
+		if o.value.Anchor != "" { // it takes effect through its aliases
+			continue
+		}
+		warning := fmt.Sprintf("line %d: unknown option %q", o.key.Line, o.key.Value)
+		c.Warnings = append(c.Warnings, warning)
+		if restricts(o.key) || o.value.Kind == yaml.MappingNode && slices.ContainsFunc(o.value.Content, restricts) {
+			c.Misplaced = errors.New(warning + "; authentication and ssl belong in a top-level httpServer section")
+		}
+	}
 }
 
 // yamlError puts an error of the YAML library in the form "line N: cause".

@@ -119,6 +119,26 @@ func TestErrorsNameTheLine(t *testing.T) {
 	}
 }
 
+func TestIgnoredOptionsCauseWarnings(t *testing.T) {
+	for text, want := range map[string]string{
+		"rule:\n- pattern: a":                      `line 1: unknown option "rule"`,
+		"rules:\n- pattern: a\n  lables: {a: b}":   `line 3: unknown option "lables"`,
+		"rules:\n- pattern: a\n  valueFactor: 0,1": `line 2: valueFactor "0,1" is not a number`,
+
+		string(defaultRules): "",
+		"{startDelaySeconds: 0, hostPort: 'a:1', ssl: false, username: a, password: b}": "",
+		"shared: &gauge {type: GAUGE}\nrules:\n- {<<: *gauge, pattern: a, cache: true}": "",
+	} {
+		c, err := Parse([]byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(c.Warnings, "\n"); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+}
+
 func FuzzPage(f *testing.F) {
 	f.Add(string(defaultRules), "a\"} 1\nforged{a=\"\xff\x00,b=c\\")
 	f.Add(`rules: [{pattern: 'id=(.*)><', name: $1, help: $1, labels: {$1: $1}}]`, "x\ny")

@@ -41,6 +41,9 @@ type rule struct {
 	// broken is why a template is invalid. The exporter notices that only when the
 	// rule matches, so files in use may have such rules.
 	broken error
+	// The exporter ignores these mistakes silently.
+	unknown   []entry
+	badFactor error
 }
 
 type ruleEntry struct {
@@ -50,6 +53,8 @@ type ruleEntry struct {
 	Factor                   string `yaml:"valueFactor"`
 	SnakeCase                bool   `yaml:"attrNameSnakeCase"`
 	Cache                    bool
+
+	Unknown map[string]yaml.Node `yaml:",inline"`
 }
 
 func (r *rule) UnmarshalYAML(n *yaml.Node) error {
@@ -80,7 +85,11 @@ func (r *rule) UnmarshalYAML(n *yaml.Node) error {
 	}
 	if r.factor, err = strconv.ParseFloat(e.Factor, 64); err != nil {
 		r.factor = 1 // as the exporter does
+		if e.Factor != "" {
+			r.badFactor = fmt.Errorf("line %d: valueFactor %q is not a number", n.Line, e.Factor)
+		}
 	}
+	r.unknown = entries(n, e.Unknown)
 	parse := func(text string) template {
 		t, err := parseTemplate(text, groups)
 		if err != nil {
