@@ -45,6 +45,9 @@ func TestRejectedRequestsNameTheCauseAndChangeNothing(t *testing.T) {
 		{"records?name=t&partition=4294967296", "", "does not exist"},
 		{"record?name=t&offset=1", "", "no record"},
 		{"record?name=t&offset=9223372036854775807", "", "no record"},
+		{"log-dirs?broker=9", "", "Broker 9 is down or does not exist"},
+		{"configs?kind=broker&name=9", "", "Broker 9 is down or does not exist"},
+		{"alter-config", `{"kind":"broker","name":"9","key":"log.cleaner.threads","value":"2"}`, "Broker 9 is down or does not exist"},
 		{"znode?path=brokers", "", "not a valid znode path"},
 	} {
 		if resp, body := call(t, s, "api/"+c[0], c[1]); resp.StatusCode < http.StatusBadRequest || resp.StatusCode >= http.StatusInternalServerError || !strings.Contains(body, c[2]) {

@@ -3,7 +3,9 @@ package ui
 import (
 	"cmp"
 	"maps"
+	"net/http"
 	"slices"
+	"strconv"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -52,6 +54,16 @@ func (r *request) metadata(topics ...string) (*kmsg.MetadataResponse, error) {
 	}
 	resp.Topics = slices.DeleteFunc(resp.Topics, func(t topicMetadata) bool { return t.Topic == nil })
 	return resp, nil
+}
+
+// brokerError replaces the error of a request to one broker if that broker is not
+// registered. The client library has no error value for this.
+func (r *request) brokerError(id string, err error) error {
+	meta, errMeta := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(r.ctx, r.kafka)
+	if errMeta != nil || slices.ContainsFunc(meta.Brokers, func(b kmsg.MetadataResponseBroker) bool { return strconv.Itoa(int(b.NodeID)) == id }) {
+		return err
+	}
+	return &problem{http.StatusNotFound, "Broker " + id + " is down or does not exist.", "The Overview page lists the brokers. If this one should be running, read the end of its log."}
 }
 
 // topic describes one topic, with its partitions in order.

@@ -44,6 +44,9 @@ func getConfigs(r *request) (any, error) {
 	}
 	req := kmsg.DescribeConfigsRequest{IncludeDocumentation: true, Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}}
 	resp, err := req.RequestWith(r.ctx, r.kafka)
+	if err != nil && kind == kmsg.ConfigResourceTypeBroker {
+		err = r.brokerError(name, err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -110,6 +113,9 @@ func alterConfig(r *request, in configChange) (string, error) {
 		{ResourceType: kind, ResourceName: in.Name, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{change}},
 	}}
 	resp, err := req.RequestWith(r.ctx, r.kafka)
+	if err != nil && kind == kmsg.ConfigResourceTypeBroker {
+		err = r.brokerError(in.Name, err)
+	}
 	if err != nil {
 		return "", err
 	}

@@ -214,6 +214,9 @@ func getLogDirs(r *request) (any, error) {
 		return nil, invalid("%q is not a broker id.", r.query.Get("broker"))
 	}
 	dirs, err := r.logDirs(int32(id), nil)
+	if err != nil {
+		return nil, r.brokerError(r.query.Get("broker"), err)
+	}
 	type row struct {
 		Path     string `json:"path"`
 		Online   bool   `json:"online"`
@@ -232,5 +235,5 @@ func getLogDirs(r *request) (any, error) {
 			}
 		}
 	}
-	return rows, err
+	return rows, nil
 }
