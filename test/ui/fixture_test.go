@@ -92,7 +92,7 @@ func fill(t *testing.T, addr, zookeeper string, replicas int16) {
 		must(t, err)
 	}
 	records := []*kgo.Record{
-		{Topic: "samples", Key: []byte(markup), Value: []byte(`{"id":9007199254740993,"note":"` + markup + `"}`), Headers: []kgo.RecordHeader{{Key: markup, Value: []byte(markup)}}},
+		{Topic: "samples", Key: []byte(markup), Value: []byte(`{"id":9007199254740993,"note":"` + markup + "\u202egnp.exe" + `"}`), Headers: []kgo.RecordHeader{{Key: markup, Value: []byte(markup)}}},
 		{Topic: "samples", Value: []byte("\x00\xff\x10PK")},
 		{Topic: "samples", Key: []byte("tombstone")},
 	}

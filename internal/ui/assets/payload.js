@@ -5,6 +5,13 @@ import { code, muted } from "./widgets.js";
 
 const MAX_INDENT = 32;
 
+/**
+ * Escapes the controls that make a browser reorder text, so that a record reads as it is stored.
+ * @type {(text: string) => string}
+ */
+const inStoredOrder = (text) =>
+  text.replaceAll(/[\u202A-\u202E\u2066-\u2069]/g, (control) => `\\u${control.codePointAt(0)?.toString(16)}`);
+
 /** @type {(text: string) => boolean} */
 const isJSON = (text) => {
   try {
@@ -54,13 +61,17 @@ const hexDump = (hex) =>
 /** @type {(data: Bytes) => Content} */
 export const preview = (data) => {
   if (!data?.size) return muted(data ? "empty" : "null");
-  return code([data.binary ? [muted("hex "), octets(data.text).join(" ")] : data.text, data.truncated && "…"]);
+  return code([
+    data.binary ? [muted("hex "), octets(data.text).join(" ")] : inStoredOrder(data.text),
+    data.truncated && "…",
+  ]);
 };
 
 /** @type {(data: Bytes) => Content} */
 export const payload = (data) => {
   if (!data?.size) return h("pre", {}, preview(data));
-  const { text, binary, truncated, size } = data;
+  const { binary, truncated, size } = data;
+  const text = inStoredOrder(data.text);
   return [
     binary ? h("pre.hex", {}, hexDump(text)) : h("pre", {}, isJSON(text) ? formatJSON(text) : text),
     truncated && muted(`Showing the beginning of ${bytes(size)}.`),

@@ -82,7 +82,7 @@ await step("edit configs", async () => {
   await press("Edit retention.ms");
   await field("Value").fill("86400000");
   await confirm("drafts");
-  await see("tr", "retention.ms", "1 d", "Topic override");
+  await see("tr", "retention.ms", "(1 d)", "Topic override");
   assert.match(command("configs --describe --topic drafts"), /retention.ms=86400000/);
 });
 

@@ -79,13 +79,15 @@ export const command = (line, input) => barnabas(`${line} --bootstrap-server ${s
 
 /**
  * Checks that the page fits a narrow and a wide screen, and saves screenshots if asked to.
+ * With `wholeRows`, its table must not scroll sideways either.
  * @param {string} name
  */
-export const checkLayout = async (name) => {
+export const checkLayout = async (name, { wholeRows = false } = {}) => {
   const directory = process.env.BARNABAS_SCREENSHOTS;
   for (const [size, viewport] of Object.entries({ narrow: NARROW, wide: WIDE })) {
     await page.setViewportSize(viewport);
     assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), viewport.width, `${name} overflows`);
+    if (wholeRows) assert.equal(await page.locator(".scroll").evaluate((e) => e.scrollWidth - e.clientWidth), 0);
     if (!directory) continue;
     for (const colorScheme of /** @type {const} */ (["dark", "light"])) {
       await page.emulateMedia({ colorScheme });

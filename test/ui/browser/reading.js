@@ -95,7 +95,7 @@ export const readCluster = async (software) => {
   await step("ACLs and quotas", async () => {
     await follow("ACLs");
     await see("tr", "User:etl", "Allow", "Write", "staging-", "Prefix");
-    await checkLayout("acls");
+    await checkLayout("acls", { wholeRows: true });
     await follow("Quotas");
     await see("tr", "user=etl", "1 MiB/s");
     await checkLayout("quotas");
@@ -128,7 +128,8 @@ export const readRecords = async () => {
 
   await step("markup stays text, ids stay exact, and binary is hex", async () => {
     await open("topic?name=samples&record=0.0");
-    await see("pre", '"id": 9007199254740993', MARKUP);
+    await see("pre", '"id": 9007199254740993', MARKUP, String.raw`\u202egnp.exe`);
+    await see("td.value", String.raw`\u202egnp.exe`);
     await see(".record dl", MARKUP + MARKUP);
     await see("tr", "tombstone", "null");
     await follow("Offset 1 of partition 0");

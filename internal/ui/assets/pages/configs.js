@@ -18,7 +18,7 @@ const SOURCES = {
 const inUnits = (name, value) => {
   const n = Number(value);
   if (!Number.isSafeInteger(n) || n < 1000) return false;
-  return name.endsWith(".ms") ? muted(duration(n)) : name.endsWith(".bytes") && muted(bytes(n));
+  return name.endsWith(".ms") ? muted(`(${duration(n)})`) : name.endsWith(".bytes") && muted(`(${bytes(n)})`);
 };
 
 /** @type {(view: View, kind: string, config: Config) => void} */

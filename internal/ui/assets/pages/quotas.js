@@ -1,4 +1,5 @@
 // The quotas of users, client ids and IP addresses.
+import { h } from "../dom.js";
 import { bytes } from "../format.js";
 import { listParams, pagedTable } from "../table.js";
 import { card, code, heading, loaded, searchBox, toolbar } from "../widgets.js";
@@ -21,11 +22,15 @@ export const quotasPage = (view) => () => [
     "",
     toolbar(searchBox(view, "Search users, clients and addresses")),
     loaded(view.use("quotas", listParams(view)), (listing) =>
-      pagedTable(view, listing, TEXT, [
-        { title: "Entity", style: "name", cell: (q) => code(q.entity) },
-        { title: "Quota", style: "name", cell: (q) => code(q.key) },
-        { title: "Limit", style: "number", cell: limit },
-      ]),
+      h(
+        "div.entries",
+        {},
+        pagedTable(view, listing, TEXT, [
+          { title: "Entity", style: "name", cell: (q) => code(q.entity) },
+          { title: "Quota", style: "name", cell: (q) => code(q.key) },
+          { title: "Limit", style: "number", cell: limit },
+        ]),
+      ),
     ),
   ),
 ];
