@@ -58,7 +58,7 @@ func (b *Broker) deleteRecords(waiting context.Context, q *Request, in *kmsg.Del
 				answer.ErrorCode = int16(wire.TopicAuthorizationFailed)
 				continue
 			}
-			part, target, code := b.deleteBelow(t.Topic, p.Partition, p.Offset)
+			part, target, code := b.deleteBelow(q, t.Topic, p.Partition, p.Offset)
 			if code != wire.None {
 				answer.ErrorCode = int16(code)
 				continue
@@ -72,14 +72,15 @@ func (b *Broker) deleteRecords(waiting context.Context, q *Request, in *kmsg.Del
 
 // deleteBelow raises the start on this leader and returns what the followers are
 // to reach.
-func (b *Broker) deleteBelow(topic string, index int32, offset int64) (*replica.Partition, int64, wire.Code) {
+func (b *Broker) deleteBelow(q *Request, topic string, index int32, offset int64) (*replica.Partition, int64, wire.Code) {
 	if b.Metadata.Partition(topic, index) == nil {
 		return nil, -1, wire.UnknownTopicOrPartition
 	}
 	if internalTopic(topic) {
 		return nil, -1, wire.InvalidTopicException
 	}
-	p := b.Replicas.Partition(wire.TopicPartition{Topic: topic, Partition: index})
+	tp := wire.TopicPartition{Topic: topic, Partition: index}
+	p := b.Replicas.Partition(tp)
 	if p == nil {
 		return nil, -1, b.missing([]byte(topic), index)
 	}
@@ -93,8 +94,13 @@ func (b *Broker) deleteBelow(topic string, index int32, offset int64) (*replica.
 	if offset < 0 {
 		return nil, -1, wire.OffsetOutOfRange
 	}
+	previous := log.StartOffset()
 	if _, err := log.DeleteRecordsTo(offset); err != nil {
 		return nil, -1, storage.Code(err)
+	}
+	if offset > previous {
+		b.Log.Info("DeleteRecords raised the log start offset", "partition", tp.String(), "from", previous, "to", offset,
+			"principal", q.Conn.Principal(), "client", q.Conn.RemoteAddr, "client_id", q.ClientID)
 	}
 	p.StartMoved()
 	return p, offset, wire.None

@@ -73,6 +73,7 @@ func TestLogTellsWhyASegmentWasDeletedOrKept(t *testing.T) {
 	offsets.AddOffset("future", 0, 1, -1)
 	_, err := c.admin.DeleteRecords(deadline(t), offsets)
 	must(t, err)
+	untilLogged(t, b, "DeleteRecords raised the log start offset", "partition=future-0", "to=1", "principal=User:ANONYMOUS")
 	untilLogged(t, b, "deleted segments", "partition=future-0", "below log start offset", "first_offset=0")
 	untilLogged(t, b, "deleted segments", "partition=future-0", "retention.ms exceeded", "first_offset=1")
 	if n := strings.Count(b.Output(), "timestamp in the future"); n != 1 {
