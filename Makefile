@@ -35,11 +35,11 @@ COMPLETIONS := bash:bash-completion/completions/barnabas zsh:zsh/site-functions/
 
 # sudo often has no go on its PATH: "make && sudo make install" then installs what is built.
 install: $(if $(shell command -v go),build,bin/barnabas)
-	mkdir -p "$(ROOT)/bin" "$(ROOT)/lib/barnabas/bin"
+	umask 022 && mkdir -p "$(ROOT)/bin" "$(ROOT)/lib/barnabas/bin"
 	install -m 755 bin/barnabas "$(ROOT)/bin/barnabas"
 	@names=$$(mktemp -d) && bin/barnabas install-links "$$names" >/dev/null && for name in $$(ls "$$names"); do for link in $$name $$name.sh; do \
 		ln -sf ../../../bin/barnabas "$(ROOT)/lib/barnabas/bin/$$link" || exit 1; done; done && rm -r "$$names"
-	@for c in $(COMPLETIONS); do file="$(ROOT)/share/$${c#*:}"; mkdir -p "$${file%/*}" && bin/barnabas completion $${c%:*} >"$$file" || exit 1; done
+	@umask 022 && for c in $(COMPLETIONS); do file="$(ROOT)/share/$${c#*:}"; mkdir -p "$${file%/*}" && bin/barnabas completion $${c%:*} >"$$file" || exit 1; done
 	@echo "Kafka's script names are in $(ROOT)/lib/barnabas/bin"
 
 uninstall:

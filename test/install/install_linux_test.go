@@ -64,7 +64,10 @@ func TestInstallFromAClone(t *testing.T) {
 	clone, prefix := t.TempDir(), t.TempDir()
 	run(t, "git", "clone", "--depth=1", "file://"+must(filepath.Abs("../.."))(t), clone)
 	commit := run(t, "git", "-C", clone, "rev-parse", "HEAD")[:7]
-	run(t, "make", "-C", clone, "install", "PREFIX="+prefix)
+	run(t, "sh", "-c", `umask 077 && make -C "$0" install PREFIX="$1"`, clone, prefix)
+	if private := run(t, "find", prefix, "-mindepth", "1", "!", "-perm", "-004"); private != "" {
+		t.Errorf("other users cannot read:\n%s", private)
+	}
 	if err := os.RemoveAll(clone); err != nil {
 		t.Fatal(err)
 	}
