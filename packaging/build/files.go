@@ -66,7 +66,8 @@ func readTree(dir string, names ...string) (files []file, err error) {
 }
 
 func (t *target) documentation() ([]file, error) {
-	files, err := readTree(t.source, "README.md", "CHANGELOG.md", "LICENSE", "NOTICE", "docs", "packaging")
+	const metricRules = "internal/metrics/jmx/default.yml" // the manual links to it as a file to copy
+	files, err := readTree(t.source, "README.md", "CHANGELOG.md", "LICENSE", "NOTICE", "docs", "packaging", metricRules)
 	if err != nil {
 		return nil, err
 	}

@@ -106,6 +106,7 @@ func TestDist(t *testing.T) {
 		dir := t.TempDir()
 		run(t, "tar", "-xzf", artifact+".tar.gz", "--strip-components=1", "-C", dir)
 		run(t, "grep", "-q", "twmb/franz-go", filepath.Join(dir, "THIRD_PARTY_LICENSES"))
+		must(os.Stat(filepath.Join(dir, "internal/metrics/jmx/default.yml")))(t)
 		serve(t, filepath.Join(dir, "bin"), filepath.Join(dir, "config/server.properties"))
 	})
 	t.Run("deb", func(t *testing.T) {
