@@ -163,7 +163,8 @@ func (c *Cluster) start(id int) {
 	p := &process{node: n, zookeeper: c.zookeeper}
 	p.mu.conns = map[*conn]struct{}{}
 	b, err := broker.Start(ctx, broker.Options{
-		Config: n.config, Logger: slog.New(logHandler{c.logger.Handler(), p}).With("broker", id),
+		// Not "broker": many lines use that key for a peer.
+		Config: n.config, Logger: slog.New(logHandler{c.logger.Handler(), p}).With("node", id),
 		FS: vfs.NewFaulty(scratchFS{vfs.OS}, p.beforeIO), Listen: p.listen, Dial: p.dial,
 		BootID: "barnabastest", // no test outlives the page cache
 	})

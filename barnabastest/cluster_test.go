@@ -3,6 +3,7 @@ package barnabastest
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -118,6 +119,22 @@ func TestPropertiesAndTopicConfigsApply(t *testing.T) {
 	}
 	if c.Leader("orders", 3) != 0 || c.Leader("orders", 4) != -1 {
 		t.Error("the topic does not have 4 partitions")
+	}
+}
+
+func TestLogLinesNameTheirBrokerWithAKeyOfItsOwn(t *testing.T) {
+	t.Parallel()
+	file, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	t.Run("cluster", func(t *testing.T) {
+		Start(t, WithBrokers(2), WithLogger(slog.New(slog.NewTextHandler(file, nil)))).Kill(1)
+	})
+	log, err := os.ReadFile(file.Name())
+	if err != nil || !strings.Contains(string(log), " node=1 ") {
+		t.Errorf("no line of broker 1: %v\n%s", err, log)
 	}
 }
 
