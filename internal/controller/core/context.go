@@ -99,7 +99,8 @@ type partition struct {
 
 	replicaStates map[int32]replicaState
 	reports       map[int32]report // by broker, while there is no leader
-	unready       string           // why the last election found no leader
+	unready       string           // why the partition is offline
+	unelected     string           // why the last election, of any kind, found no leader
 }
 
 func (p *partition) tp() wire.TopicPartition {

@@ -76,7 +76,7 @@ func (m *Machine) electRequested(wanted []wire.TopicPartition, s strategy, then 
 		}
 		for p, i := range index {
 			if !slices.Contains(elected, p) {
-				answers[i].Refusal = Refusal{code, "No leader could be elected: " + p.unready}
+				answers[i].Refusal = Refusal{code, "No leader could be elected: " + p.unelected}
 			}
 		}
 		then(answers)

@@ -51,7 +51,7 @@ func (m *Machine) electUnled(parts []*partition, then func()) {
 
 // partitionsOnline gives partitions a leader: New ones their first state, the
 // others one chosen by s. then gets those which have a new leader; why another
-// has none is in its unready.
+// has none is in its unelected.
 func (m *Machine) partitionsOnline(parts []*partition, s strategy, then func(elected []*partition)) {
 	var fresh, led []*partition
 	for _, p := range parts {
@@ -80,6 +80,7 @@ func (m *Machine) initialize(parts []*partition, then func(initialized, found []
 		live := m.onlineReplicas(p)
 		if len(live) == 0 {
 			p.unready = "no replica is on a live broker"
+			p.unelected = p.unready
 			m.info("new partition has no live replica", "partition", p.String(), "replicas", p.replicas)
 			continue
 		}
@@ -114,13 +115,15 @@ func (m *Machine) electKnown(parts []*partition, s strategy, then func(elected [
 		choose := func(p *partition) (znode.PartitionState, string) {
 			state, why := m.choose(p, s, s == electUnclean || unclean[p.topic.name])
 			if state.Leader != znode.NoLeader {
-				p.unready = ""
+				p.unready, p.unelected = "", ""
 				return state, why
 			}
 			if s == electOffline && why != p.unready {
 				m.warn("partition is offline", "partition", p.String(), "reason", why)
 			}
-			p.unready = why
+			if p.unelected = why; s == electOffline || s == electUnclean {
+				p.unready = why
+			}
 			return state, ""
 		}
 		m.updateStates(parts, choose, func(elected []*partition) {

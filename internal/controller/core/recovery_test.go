@@ -68,6 +68,18 @@ func TestElectionWithoutACompleteISR(t *testing.T) {
 	}
 }
 
+func TestFailedPreferredElectionKeepsTheReasonForBeingOffline(t *testing.T) {
+	w := cluster(t, []string{"1,2,3"})
+	for _, line := range []string{"elect", "create t 1,2", "down 1", "down 2"} {
+		command(t, &w, line)
+	}
+	before := command(t, &w, "why t")
+	command(t, &w, "preferred t-0")
+	if after := command(t, &w, "why t"); after != before {
+		t.Errorf("the reason changed from\n%s\nto\n%s", before, after)
+	}
+}
+
 func TestMalformedTopicConfigForbidsUncleanElection(t *testing.T) {
 	w := cluster(t, []string{"1,2", "unclean"})
 	for _, line := range []string{"elect", "create t 2,1", "isr t-0 2", `set /config/topics/t {"config":`, "down 2"} {
