@@ -105,6 +105,9 @@ type rejoin struct {
 func (r *rejoin) leaveISRs(ctx context.Context) error {
 	pending, err := r.assignedReplicas(ctx)
 	if err == nil {
+		err = r.reportSoleLosses(ctx, pending)
+	}
+	if err == nil {
 		err = r.restoreStates(ctx, pending)
 	}
 	pending = slices.DeleteFunc(pending, func(rep assignment) bool { return !rep.replicated })
@@ -149,12 +152,38 @@ func (r *rejoin) assignedReplicas(ctx context.Context) ([]assignment, error) {
 			continue // a controller cannot use this topic either
 		}
 		for index, a := range topic.Partitions {
-			if replicated := len(a.Replicas) > 1; (replicated || all) && slices.Contains(a.Replicas, r.id) {
-				replicas = append(replicas, assignment{wire.TopicPartition{Topic: names[i], Partition: index}, topic.ID, replicated})
+			rep := assignment{wire.TopicPartition{Topic: names[i], Partition: index}, topic.ID, len(a.Replicas) > 1}
+			if slices.Contains(a.Replicas, r.id) && (rep.replicated || all || r.survey.Shrunk(r.logs, rep.TopicPartition)) {
+				replicas = append(replicas, rep)
 			}
 		}
 	}
 	return replicas, nil
+}
+
+// reportSoleLosses logs the lost logs that no other replica can replace. They lead
+// regardless, so nothing else shows that records are gone.
+func (r *rejoin) reportSoleLosses(ctx context.Context, replicas []assignment) error {
+	var lost []assignment
+	for _, rep := range replicas {
+		if !rep.replicated && r.survey.Shrunk(r.logs, rep.TopicPartition) && r.loss(rep).Certain {
+			lost = append(lost, rep)
+		}
+	}
+	if len(lost) == 0 {
+		return nil
+	}
+	states, err := r.readStates(ctx, len(lost), func(i int) wire.TopicPartition { return lost[i].TopicPartition })
+	var led []assignment // a partition without a state never had a log
+	for i, s := range states {
+		if s != nil {
+			led = append(led, lost[i])
+		}
+	}
+	if len(led) > 0 {
+		r.log.Warn("the only replica of a partition has lost records", "partitions", len(led), "example", led[0].String(), "reason", r.loss(led[0]).Reason)
+	}
+	return err
 }
 
 // children returns the sorted names of a znode's children.

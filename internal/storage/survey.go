@@ -60,6 +60,13 @@ func (s Survey) Distrust(dir, reason string) {
 // Distrusted reports whether any directory is distrusted.
 func (s Survey) Distrusted() bool { return len(s.distrusted) > 0 }
 
+// Shrunk reports whether a log is missing or ends below its checkpoints. Unlike
+// Loss, it reads no file of a log that was shut down cleanly.
+func (s Survey) Shrunk(m *Manager, tp wire.TopicPartition) bool {
+	l, ok := m.Log(tp)
+	return !ok || s.ends[tp] > 0 && l.EndOffset() < s.ends[tp]
+}
+
 // Loss compares a log that this broker should have with the survey. A log that is
 // not loaded yet is taken to end where the clean shutdown left it. A log in an
 // offline directory cannot lead, and is judged when it is back.

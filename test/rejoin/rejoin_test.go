@@ -120,6 +120,23 @@ func TestPartitionWithoutAnyCopyLeftStartsEmpty(t *testing.T) {
 	}
 	c.untilInSync()
 	c.verify(c.produce())
+	c.brokers[1].UntilRunning(time.Minute, "the loss is logged", func() bool {
+		return strings.Contains(c.brokers[1].Output(), `partitions=1 example=alone-0 reason="the log is missing"`)
+	})
+}
+
+func TestOnlyReplicaReportsAMissingLog(t *testing.T) {
+	t.Parallel()
+	connect := startKeeper(t)
+	c := newCluster(t, connect)
+	c.add(1, connect)
+	c.createTopic(1)
+	c.produce().Finish()
+	b := c.brokers[1]
+	b.Stop()
+	removePartition(t, b.Dir)
+	b.Restart(t)
+	b.UntilRunning(time.Minute, "the loss is logged", func() bool { return strings.Contains(b.Output(), "the only replica of a partition has lost records") })
 }
 
 func TestCopyOfALiveBrokersDirectoryIsRejected(t *testing.T) {
