@@ -30,6 +30,7 @@ var ErrClosing = errors.New("broker is shutting down")
 // (dynconfig.Store). An error is a jute.Error of the operation, or says why
 // no answer came.
 type ZooKeeper interface {
+	Connected() bool
 	Get(ctx context.Context, path string) ([]byte, jute.Stat, error)
 	Exists(ctx context.Context, path string) (jute.Stat, bool, error)
 	Children(ctx context.Context, path string) ([]string, error)

@@ -34,6 +34,10 @@ func asksWhy(tags *kmsg.Tags) (topic string, asked bool) {
 // controller, as a leader, and of its own log directories.
 func (b *Broker) answerWhy(ctx context.Context, topic string, r *kmsg.DescribeClusterResponse) {
 	reasons := []string{}
+	if !b.ZooKeeper.Connected() {
+		reasons = append(reasons, fmt.Sprintf("Broker %d is not connected to ZooKeeper: its metadata may be stale. "+
+			"Check that the ensemble is reachable and has a quorum; without one, leaders and ISRs cannot change.", b.ID))
+	}
 	if b.Controller.IsActive() {
 		said, err := b.Services.Why(ctx, topic)
 		if err != nil {

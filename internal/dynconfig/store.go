@@ -16,6 +16,9 @@ type Store struct{ zk *zookeeper.Client }
 // NewStore returns a Store on a session.
 func NewStore(zk *zookeeper.Client) Store { return Store{zk} }
 
+// Connected reports whether the session has a connection to a server.
+func (s Store) Connected() bool { return s.zk.Connected() }
+
 // read pipelines a sync and op. The server runs a session's requests in order.
 func (s Store) read(ctx context.Context, op zookeeper.Op) (*zookeeper.Result, error) {
 	result := &zookeeper.Result{}

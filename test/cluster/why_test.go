@@ -34,11 +34,11 @@ func why(t *testing.T, addr, topic string, wanted ...string) {
 
 // What is stuck says why, to who asks and in the log.
 func TestWhySaysWhatATopicWaitsFor(t *testing.T) {
-	server := real.ZooKeeper(t)
+	server := real.StartZooKeeper(t)
 	var brokers []*real.BarnabasBroker
 	var seeds []string
 	for id := 1; id <= 3; id++ {
-		b := real.Barnabas(t, id, "zookeeper.connect="+server, "zookeeper.session.timeout.ms=6000", "replica.lag.time.max.ms=5000", "replica.fetch.wait.max.ms=100")
+		b := real.Barnabas(t, id, "zookeeper.connect="+server.Addr, "zookeeper.session.timeout.ms=6000", "replica.lag.time.max.ms=5000", "replica.fetch.wait.max.ms=100")
 		brokers, seeds = append(brokers, b), append(seeds, b.Addr)
 	}
 	a := load.NewAdmin(t, seeds)
@@ -74,4 +74,6 @@ func TestWhySaysWhatATopicWaitsFor(t *testing.T) {
 		log := brokers[0].Output()
 		return strings.Contains(log, `partition=moves-0 target="[1 2]" status="it waits until replicas [2] are in sync`) && strings.Contains(log, `partition=third-0 reason="no replica`)
 	})
+	server.Kill()
+	why(t, seeds[0], "three", "Broker 1 is not connected to ZooKeeper")
 }
