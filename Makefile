@@ -79,6 +79,8 @@ test-quick:
 # The race detector allocates, and slows the log's random runs tenfold. These run
 # without it, the latter in their full number.
 unraced = $(TEST) -run '$(1)' $$(grep -rlE --include='*_test.go' '^func Test.*($(1))' ./internal | xargs -n1 dirname | sort -u)
+# These decompress gigabytes in one goroutine.
+LARGE := InMemory|WithinMemory
 
 # These run the product's goroutines in the test process. The other packages in
 # test/ drive the binary, where the race detector would only slow their clients.
@@ -97,8 +99,8 @@ test: build
 	@echo "make test takes about 40 minutes on two cores; make test-quick takes about two."
 	./test/setup
 	@binary=$$(mktemp -d) && trap 'rm -r "$$binary"' EXIT && cp bin/barnabas "$$binary" && export BARNABAS_BINARY="$$binary/barnabas" && { \
-		$(RACE) -p 3 $$(go list ./test/... | grep -E '$(IN_PROCESS)') $(UNIT); \
-		$(call unraced,Alloc); \
+		$(RACE) -p 3 -skip '$(LARGE)' $$(go list ./test/... | grep -E '$(IN_PROCESS)') $(UNIT); \
+		$(call unraced,Alloc|$(LARGE)); \
 		$(TEST) -p 3 $(LONGEST:%=./test/%) $$(go list ./test/... | grep -vE '$(IN_PROCESS)|$(PAIRS)'); \
 		{ $(CPU_BOUND); } >"$$binary/cpu-bound.json" | $(TEST) -p 2 $$(go list ./test/... | grep -E '$(PAIRS)'); \
 		cat "$$binary/cpu-bound.json"; \
