@@ -60,8 +60,12 @@ func StartSome(t *testing.T, topic string, partitions int, seeds []string, most 
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	l.stop = cancel
+	// A batch whose outcome is unknown does not time out, and Produce waits behind it.
+	closeClient := closer(t, client)
+	timeout := client.OptValue(kgo.RecordDeliveryTimeout).(time.Duration)
+	context.AfterFunc(ctx, func() { time.AfterFunc(timeout, closeClient) })
 	l.done.Go(func() {
-		defer closer(t, client)()
+		defer closeClient()
 		pace := time.NewTicker(time.Millisecond)
 		defer pace.Stop()
 		for n := 0; n < most && ctx.Err() == nil; n++ {
