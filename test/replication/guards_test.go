@@ -1,3 +1,5 @@
+//go:build soak
+
 package replication
 
 import (
@@ -89,15 +91,13 @@ func (g guard) without(t *testing.T) string {
 }
 
 // TestTheCheckerFindsWhatUnguardedBrokersLose takes one guard out at a time, does
-// what it guards against, and expects the checker to find the loss. In a soak the
-// same is done with the guard, and nothing is lost.
+// what it guards against, and expects the checker to find the loss. With the guard,
+// nothing is lost.
 func TestTheCheckerFindsWhatUnguardedBrokersLose(t *testing.T) {
 	for name, g := range guards {
 		t.Run(name, func(t *testing.T) {
-			if load.Soak() {
-				if r := g.lose(t, real.Binary(t)); len(r.Lost) > 0 || r.Unread != nil {
-					t.Fatalf("with the guard: %d lost, unreadable: %v, for example %.300s", len(r.Lost), r.Unread, r.Lost)
-				}
+			if r := g.lose(t, real.Binary(t)); len(r.Lost) > 0 || r.Unread != nil {
+				t.Fatalf("with the guard: %d lost, unreadable: %v, for example %.300s", len(r.Lost), r.Unread, r.Lost)
 			}
 			binary := g.without(t)
 			const attempts = 5
