@@ -245,8 +245,8 @@ func TestThePageOnDamage(t *testing.T) {
 	}
 	for _, row := range regexp.MustCompile(`(?m)^\| "[^|]*\|`).FindAllString(string(page), -1) {
 		for _, line := range regexp.MustCompile(`"([^"]+)"`).FindAllStringSubmatch(row, -1) {
-			if err := exec.Command("grep", "-rqF", `("`+line[1], filepath.Join(g.repo, "internal/storage")).Run(); err != nil &&
-				exec.Command("grep", "-rqF", `= "`+line[1], filepath.Join(g.repo, "internal/storage")).Run() != nil {
+			grep := exec.Command("grep", "-rqF", "--exclude=*_test.go", "-e", `("`+line[1], "-e", `= "`+line[1], "internal/storage", "internal/membership")
+			if grep.Dir = g.repo; grep.Run() != nil {
 				t.Errorf("no broker says %q", line[1])
 			}
 		}
