@@ -82,8 +82,9 @@ unraced = $(TEST) -run '$(1)' $$(grep -rlE --include='*_test.go' '^func Test.*($
 # These decompress gigabytes in one goroutine.
 LARGE := InMemory|WithinMemory
 
-# These run the product's goroutines in the test process. The other packages in
-# test/ drive the binary, where the race detector would only slow their clients.
+# These run the product's goroutines in the test process, as does one test of
+# test/metrics. The other packages in test/ mostly drive the binary, where the race
+# detector would only slow their clients.
 IN_PROCESS := /(client|controller|keeper|simulation|zkcompat|zookeeper)$$
 # Tests with real programs wait more than they compute: three packages run at a
 # time, or two where followers have to keep up.
@@ -100,6 +101,7 @@ test: build
 	./test/setup
 	@binary=$$(mktemp -d) && trap 'rm -r "$$binary"' EXIT && cp bin/barnabas "$$binary" && export BARNABAS_BINARY="$$binary/barnabas" && { \
 		$(RACE) -p 3 -skip '$(LARGE)' $$(go list ./test/... | grep -E '$(IN_PROCESS)') $(UNIT); \
+		$(RACE) -run ScrapesRunAlongside ./test/metrics; \
 		$(call unraced,Alloc|$(LARGE)); \
 		$(TEST) -p 3 $(LONGEST:%=./test/%) $$(go list ./test/... | grep -vE '$(IN_PROCESS)|$(PAIRS)'); \
 		{ $(CPU_BOUND); } >"$$binary/cpu-bound.json" | $(TEST) -p 2 $$(go list ./test/... | grep -E '$(PAIRS)'); \
