@@ -15,11 +15,11 @@ import (
 	"time"
 
 	"barnabas/internal/broker"
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
-	"barnabas/internal/controller"
-	"barnabas/internal/keeper"
-	"barnabas/internal/metadata"
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/keeper"
 )
 
 // timeout bounds each wait for the cluster. It allows for an overloaded machine.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"barnabas/internal/broker"
-	"barnabas/internal/peer"
-	"barnabas/internal/vfs"
+	"barnabas/internal/protocol/peer"
+	"barnabas/internal/sys/vfs"
 )
 
 var errKilled = errors.New("the broker was killed")

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"

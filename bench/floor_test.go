@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/poll"
+	"barnabas/internal/sys/poll"
 	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

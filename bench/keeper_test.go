@@ -16,10 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/keeper/keepertest"
-	"barnabas/internal/poll"
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/poll"
+	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/keeper/keepertest"
 	"barnabas/test/real"
 )
 

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"

@@ -23,10 +23,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"barnabas/internal/config"
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // openLog makes a log directory with one partition, or opens it again.

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"barnabas/client"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/znode"
 )
 
 // ErrAssignment is the error when the members' subscriptions do not allow the

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/znode"
 )
 
 // drawn writes the shares of all members as "thread: partitions".

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )

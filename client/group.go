@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"time"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 )
 
 // errTaken is the error of a try when partitions of our share still have

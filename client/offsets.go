@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/properties"
-	"barnabas/internal/textfile"
+	"barnabas/internal/java/properties"
+	"barnabas/internal/java/textfile"
 )
 
 // ReadProperties reads up to 16 MiB in the format of java.util.Properties: lines

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )

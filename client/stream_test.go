@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"barnabas/internal/record"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"crypto/tls"
 
-	"barnabas/internal/zookeeper"
-	"barnabas/internal/zookeeper/digestmd5"
+	"barnabas/internal/zk/zookeeper"
+	"barnabas/internal/zk/zookeeper/digestmd5"
 
 	"github.com/twmb/franz-go/pkg/sasl"
 )

@@ -8,7 +8,7 @@ import (
 	"io"
 	"time"
 
-	"barnabas/internal/preflight"
+	"barnabas/internal/launch/preflight"
 
 	"github.com/spf13/cobra"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/preflight"
+	"barnabas/internal/launch/preflight"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -2,7 +2,7 @@
 // Kafka's files and znodes, with a ZooKeeper-protocol server inside.
 //
 // This package holds flags and wiring only, one file for each subcommand; what
-// they do lives in internal/broker, internal/keeper and internal/tool.
+// they do lives in internal/broker, internal/zk/keeper and internal/tool.
 package main
 
 import (

@@ -11,7 +11,7 @@ import (
 
 	"barnabas/internal/broker"
 	"barnabas/internal/config"
-	"barnabas/internal/preflight"
+	"barnabas/internal/launch/preflight"
 	"barnabas/internal/tool"
 
 	"github.com/spf13/cobra"

@@ -7,7 +7,7 @@ import (
 
 	"barnabas/internal/broker"
 	"barnabas/internal/config"
-	"barnabas/internal/preflight"
+	"barnabas/internal/launch/preflight"
 	"barnabas/internal/ui"
 )
 

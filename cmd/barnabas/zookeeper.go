@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/keeper"
-	"barnabas/internal/properties"
+	"barnabas/internal/java/properties"
 	"barnabas/internal/security/zkauth"
+	"barnabas/internal/zk/keeper"
 
 	"github.com/spf13/cobra"
 )

@@ -3,7 +3,7 @@ package api
 import (
 	"context"
 
-	"barnabas/internal/acl"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

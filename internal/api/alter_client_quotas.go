@@ -5,10 +5,10 @@ import (
 	"maps"
 	"slices"
 
-	"barnabas/internal/acl"
+	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/config"
-	"barnabas/internal/dynconfig"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -5,11 +5,11 @@ import (
 	"maps"
 	"slices"
 
-	"barnabas/internal/acl"
+	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/config"
-	"barnabas/internal/dynconfig"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
+	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/internal/dynconfig"
+	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/security"
-	"barnabas/internal/znode"
+	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

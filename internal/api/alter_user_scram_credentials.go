@@ -5,11 +5,11 @@ import (
 	"maps"
 	"slices"
 
-	"barnabas/internal/acl"
-	"barnabas/internal/dynconfig"
+	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
+	"barnabas/internal/security/acl"
+	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -9,18 +9,18 @@ import (
 	"sync/atomic"
 	"time"
 
-	"barnabas/internal/authorizer"
+	"barnabas/internal/cluster/authorizer"
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
-	"barnabas/internal/controller"
 	"barnabas/internal/coordinator/producers"
-	"barnabas/internal/dynconfig"
-	"barnabas/internal/jute"
-	"barnabas/internal/metadata"
-	"barnabas/internal/quota"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
+	"barnabas/internal/security/quota"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
 )
 
 // ErrClosing is why a connection closes whose request came while the broker stops.

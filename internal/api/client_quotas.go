@@ -6,10 +6,10 @@ import (
 	"net"
 	"strconv"
 
+	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/config"
-	"barnabas/internal/dynconfig"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/znode"
 )
 
 // The kinds of parts that a quota entity has (ClientQuotaEntity).

@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/config"
-	"barnabas/internal/dynconfig"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

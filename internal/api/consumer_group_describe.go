@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

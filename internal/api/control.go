@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"barnabas/internal/controller"
-	"barnabas/internal/wire"
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

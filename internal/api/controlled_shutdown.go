@@ -3,8 +3,8 @@ package api
 import (
 	"context"
 
-	"barnabas/internal/acl"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"barnabas/internal/controller"
-	"barnabas/internal/wire"
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
 	"barnabas/internal/coordinator"
-	"barnabas/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"barnabas/internal/acl"
-	"barnabas/internal/authorizer"
-	"barnabas/internal/wire"
+	"barnabas/internal/cluster/authorizer"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

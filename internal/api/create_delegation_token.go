@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/acl"
-	"barnabas/internal/dynconfig"
-	"barnabas/internal/wire"
+	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"barnabas/internal/acl"
-	"barnabas/internal/controller"
-	"barnabas/internal/jute"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

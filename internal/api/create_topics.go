@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/acl"
+	"barnabas/internal/cluster/controller"
 	"barnabas/internal/config"
-	"barnabas/internal/controller"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

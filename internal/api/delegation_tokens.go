@@ -5,9 +5,9 @@ import (
 	"errors"
 	"strings"
 
-	"barnabas/internal/dynconfig"
+	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security"
-	"barnabas/internal/wire"
 )
 
 // noTokenTime is the timestamp of a failed token request.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"barnabas/internal/acl"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
+	"barnabas/internal/security/acl"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"barnabas/internal/acl"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
+	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -1,8 +1,8 @@
 package api
 
 import (
-	"barnabas/internal/acl"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"barnabas/internal/acl"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strconv"
 
-	"barnabas/internal/acl"
 	"barnabas/internal/config"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

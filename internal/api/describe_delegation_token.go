@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"barnabas/internal/acl"
-	"barnabas/internal/dynconfig"
+	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security"
-	"barnabas/internal/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -1,9 +1,9 @@
 package api
 
 import (
-	"barnabas/internal/acl"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

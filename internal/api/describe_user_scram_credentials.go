@@ -3,10 +3,10 @@ package api
 import (
 	"context"
 
-	"barnabas/internal/acl"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
+	"barnabas/internal/security/acl"
+	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"barnabas/internal/acl"
-	"barnabas/internal/controller"
-	"barnabas/internal/wire"
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -3,8 +3,8 @@ package api
 import (
 	"context"
 
-	"barnabas/internal/controller"
-	"barnabas/internal/wire"
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/protocol/wire"
 )
 
 // TopicSpec describes a topic that the broker's own configuration asks for.

@@ -4,10 +4,10 @@ import (
 	"sync"
 	"time"
 
-	"barnabas/internal/acl"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
+	"barnabas/internal/security/acl"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 )
 
 var _ = register(API{

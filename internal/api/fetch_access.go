@@ -1,6 +1,6 @@
 package api
 
-import "barnabas/internal/acl"
+import "barnabas/internal/security/acl"
 
 // fetchAccess holds every input of a fetch's authorization other than the topic.
 // While it is unchanged, so are the decisions.

@@ -1,6 +1,6 @@
 package api
 
-import "barnabas/internal/wire"
+import "barnabas/internal/protocol/wire"
 
 // encode writes the answer. Records are file slices between the bytes of q.W.
 func (f *fetching) encode() {

@@ -1,8 +1,8 @@
 package api
 
 import (
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 )
 
 // fromAnyReplica is the version of Fetch from which consumers may read from

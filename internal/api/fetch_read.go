@@ -3,10 +3,10 @@ package api
 import (
 	"io"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 )
 
 // read looks at the partitions that may have something and fills results.

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
-	"barnabas/internal/wire"
 )
 
 // FetchSessions holds the fetch sessions of a broker (KIP-227, Kafka's

@@ -4,10 +4,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
-	"barnabas/internal/metadata"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // Groups runs the groups of this broker.

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"testing"
 
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
-	"barnabas/internal/metadata"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/goleak"

@@ -12,7 +12,7 @@ import (
 	"barnabas/internal/coordinator/memlog"
 	"barnabas/internal/coordinator/producers"
 	"barnabas/internal/coordinator/txn"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

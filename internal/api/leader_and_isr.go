@@ -1,7 +1,7 @@
 package api
 
 import (
-	"barnabas/internal/acl"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

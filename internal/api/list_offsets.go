@@ -1,10 +1,10 @@
 package api
 
 import (
-	"barnabas/internal/acl"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
+	"barnabas/internal/security/acl"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 )
 
 var _ = register(API{

@@ -5,10 +5,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

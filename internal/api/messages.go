@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"barnabas/internal/controller"
-	"barnabas/internal/jute"
-	"barnabas/internal/wire"
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/jute"
 )
 
 // Error is a refusal: a code, and the text for the answer's message.

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"time"
 
-	"barnabas/internal/acl"
-	"barnabas/internal/metadata"
-	"barnabas/internal/wire"
+	"barnabas/internal/cluster/metadata"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 )
 
 var _ = register(API{

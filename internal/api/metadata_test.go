@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"barnabas/internal/metadata"
-	"barnabas/internal/wire"
+	"barnabas/internal/cluster/metadata"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

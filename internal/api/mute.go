@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"barnabas/internal/quota"
+	"barnabas/internal/security/quota"
 )
 
 // A client that exceeds a quota gets its response at once, with throttle_time_ms

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
-	"barnabas/internal/jute"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -3,10 +3,10 @@ package api
 import (
 	"time"
 
-	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

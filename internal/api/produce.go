@@ -3,14 +3,14 @@ package api
 import (
 	"errors"
 
-	"barnabas/internal/acl"
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
-	"barnabas/internal/metadata"
-	"barnabas/internal/quota"
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
+	"barnabas/internal/security/acl"
+	"barnabas/internal/security/quota"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 )
 
 var _ = register(API{

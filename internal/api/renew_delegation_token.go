@@ -3,8 +3,8 @@ package api
 import (
 	"context"
 
-	"barnabas/internal/dynconfig"
-	"barnabas/internal/wire"
+	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

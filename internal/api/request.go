@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"barnabas/internal/quota"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security"
+	"barnabas/internal/security/quota"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

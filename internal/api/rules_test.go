@@ -7,7 +7,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/coordinator"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

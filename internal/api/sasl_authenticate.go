@@ -1,7 +1,7 @@
 package api
 
 import (
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

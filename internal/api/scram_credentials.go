@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
+	"barnabas/internal/zk/znode"
 )
 
 func scramByNumber(n int8) *security.SCRAM {

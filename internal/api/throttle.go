@@ -4,9 +4,9 @@ import (
 	"math"
 	"time"
 
-	"barnabas/internal/acl"
-	"barnabas/internal/quota"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
+	"barnabas/internal/security/quota"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

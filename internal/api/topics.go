@@ -11,12 +11,12 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
-	"barnabas/internal/controller"
-	"barnabas/internal/jute"
-	"barnabas/internal/metadata"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
 )
 
 // topicWish is a topic that a client, or this broker itself, wants made.

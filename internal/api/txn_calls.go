@@ -8,8 +8,8 @@ import (
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/coordinator/markers"
 	"barnabas/internal/coordinator/txn"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
-	"barnabas/internal/wire"
 )
 
 // Transactions runs the transactional ids of this broker.

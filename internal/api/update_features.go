@@ -3,9 +3,9 @@ package api
 import (
 	"fmt"
 
-	"barnabas/internal/acl"
 	"barnabas/internal/config"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

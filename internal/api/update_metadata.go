@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"barnabas/internal/acl"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"barnabas/internal/coordinator"
-	"barnabas/internal/record"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 )
 
 // Verification asks which of some partitions a producer's transaction has.

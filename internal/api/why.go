@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
-	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

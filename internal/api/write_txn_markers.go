@@ -1,10 +1,10 @@
 package api
 
 import (
-	"barnabas/internal/acl"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/markers"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

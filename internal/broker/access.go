@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"barnabas/internal/jute"
+	"barnabas/internal/zk/jute"
 )
 
 // sessionRenewalBackoff is the delay before an expired session is tried again.

@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"barnabas/internal/config"
-	"barnabas/internal/peer"
+	"barnabas/internal/protocol/peer"
 	"barnabas/internal/security"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"barnabas/internal/authorizer"
+	"barnabas/internal/cluster/authorizer"
 )
 
 // loadACLs starts the authorizer, if one is configured. It runs before any

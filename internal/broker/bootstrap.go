@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"barnabas/internal/api"
-	"barnabas/internal/dynconfig"
+	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/security"
-	"barnabas/internal/znode"
+	"barnabas/internal/zk/znode"
 )
 
 // Bootstrap is cluster state that a broker creates at startup, as container

@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"barnabas/internal/api"
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/cluster/membership"
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
-	"barnabas/internal/controller"
-	"barnabas/internal/dynconfig"
-	"barnabas/internal/membership"
-	"barnabas/internal/metadata"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/server"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 )
 
 func (b *Broker) openStorage(context.Context) error {

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/keeper"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
-	"barnabas/internal/wire"
+	"barnabas/internal/zk/keeper"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"

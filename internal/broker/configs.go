@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"barnabas/internal/dynconfig"
-	"barnabas/internal/znode"
+	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/zk/znode"
 )
 
 // readDynamicConfig applies the broker properties, topic overrides and SCRAM

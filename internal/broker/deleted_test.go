@@ -3,8 +3,8 @@ package broker
 import (
 	"testing"
 
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/znode"
 )
 
 func TestMissedTopicDeletionIsNoticed(t *testing.T) {

@@ -1,8 +1,8 @@
 package broker
 
 import (
-	"barnabas/internal/controller"
-	"barnabas/internal/metadata"
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/metadata"
 )
 
 // Metadata returns the cluster as this broker reports it to clients.

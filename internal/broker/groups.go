@@ -10,9 +10,9 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/group"
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
-	"barnabas/internal/wire"
 )
 
 // newGroups makes the coordinator of consumer groups. It leads partitions when

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/keeper"
 	"barnabas/internal/security/zkauth"
+	"barnabas/internal/zk/keeper"
 )
 
 // openKeeper starts the embedded ZooKeeper when no ensemble is configured.

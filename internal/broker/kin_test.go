@@ -4,7 +4,7 @@ import (
 	"net"
 	"testing"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"barnabas/internal/config"
-	"barnabas/internal/listeners"
+	"barnabas/internal/server/listeners"
 )
 
 // bind opens the listeners. It follows readDynamicConfig, since stored values

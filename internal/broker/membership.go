@@ -3,8 +3,8 @@ package broker
 import (
 	"context"
 
+	"barnabas/internal/cluster/membership"
 	"barnabas/internal/config"
-	"barnabas/internal/membership"
 )
 
 func (b *Broker) connect(ctx context.Context) error {

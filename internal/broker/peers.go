@@ -3,10 +3,10 @@ package broker
 import (
 	"strconv"
 
+	"barnabas/internal/cluster/controller"
 	"barnabas/internal/config"
-	"barnabas/internal/controller"
 	"barnabas/internal/interbroker"
-	"barnabas/internal/peer"
+	"barnabas/internal/protocol/peer"
 	"barnabas/internal/replica"
 )
 

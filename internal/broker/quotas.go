@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/quota"
+	"barnabas/internal/security/quota"
 	"barnabas/internal/server"
-	"barnabas/internal/znode"
+	"barnabas/internal/zk/znode"
 )
 
 // quotaLookupTimeout bounds the DNS lookup of an IP quota that names a host.

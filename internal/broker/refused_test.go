@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 )
 
 // admin is a ZooKeeper client of somebody who administers the cluster.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/real"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"barnabas/internal/metadata"
-	"barnabas/internal/wire"
+	"barnabas/internal/cluster/metadata"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	"barnabas/internal/dynconfig"
+	"barnabas/internal/cluster/dynconfig"
 )
 
 // loadTokens reads the delegation tokens, if they are enabled, and follows them.

@@ -12,8 +12,8 @@ import (
 	"barnabas/internal/coordinator/producers"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/interbroker"
-	"barnabas/internal/record"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 )
 
 // newTransactions makes the coordinator of transactions and what writes their

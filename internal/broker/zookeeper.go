@@ -9,7 +9,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/security"
 	"barnabas/internal/security/zkauth"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/zookeeper"
 )
 
 // ZooKeeperOptions returns the options of a session with the ensemble, without

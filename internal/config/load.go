@@ -9,8 +9,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"barnabas/internal/properties"
-	"barnabas/internal/textfile"
+	"barnabas/internal/java/properties"
+	"barnabas/internal/java/textfile"
 )
 
 // Warning is a finding that does not prevent startup.

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"barnabas/internal/properties"
+	"barnabas/internal/java/properties"
 )
 
 var (

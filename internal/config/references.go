@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/properties"
+	"barnabas/internal/java/properties"
 )
 
 // allowedProvidersProperty is the system property that lists the permitted classes.

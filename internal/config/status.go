@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/properties"
+	"barnabas/internal/java/properties"
 )
 
 // Status is what the broker does with a property that is set.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 )
 
 // maxRecordOverhead bounds what a record takes beside its key and value.

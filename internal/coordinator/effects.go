@@ -3,7 +3,7 @@ package coordinator
 import (
 	"time"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // A Caller waits for the answer to one request. Its methods are called once

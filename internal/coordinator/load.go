@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 )
 
 const (

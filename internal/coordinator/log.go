@@ -4,9 +4,9 @@ import (
 	"errors"
 	"io"
 
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 )
 
 // Log is what a shard asks of its partition.

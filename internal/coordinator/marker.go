@@ -4,10 +4,10 @@ import (
 	"encoding/binary"
 	"time"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 )
 
 // AppendMarker writes the end of a transaction to a partition of users' records

@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"barnabas/internal/logburst"
-	"barnabas/internal/record"
-	"barnabas/internal/stats"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/logburst"
+	"barnabas/internal/sys/stats"
 )
 
 // Options are the arguments of [New]. All without "optional" are needed.

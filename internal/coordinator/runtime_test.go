@@ -17,8 +17,8 @@ import (
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/memlog"
-	"barnabas/internal/record"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"barnabas/internal/record"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 )
 
 // phase is where a shard stands.

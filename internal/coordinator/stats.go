@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"barnabas/internal/stats"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/stats"
 )
 
 // LoadTimes returns how long it took to load partitions.

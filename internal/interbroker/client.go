@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
-	"barnabas/internal/controller"
-	"barnabas/internal/metadata"
-	"barnabas/internal/peer"
+	"barnabas/internal/protocol/peer"
 )
 
 // Options are the arguments of [New].

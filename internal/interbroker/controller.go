@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"barnabas/internal/peer"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

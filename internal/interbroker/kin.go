@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"barnabas/internal/controller"
-	"barnabas/internal/metadata"
-	"barnabas/internal/peer"
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/metadata"
+	"barnabas/internal/protocol/peer"
 )
 
 // kinTimeout bounds one question to a broker whether it is Barnabas.

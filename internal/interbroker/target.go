@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"barnabas/internal/controller"
-	"barnabas/internal/peer"
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/protocol/peer"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

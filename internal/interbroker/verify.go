@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"barnabas/internal/api"
-	"barnabas/internal/peer"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -19,52 +19,46 @@ const (
 	maxFuncLines = 150
 )
 
-// tiers are the packages from the lowest to the highest: a package may import
-// those of lower tiers only. What a tier is for stands in the packages' own
-// comments.
-var tiers = [][]string{
-	{"internal/textfile", "internal/javaregex", "internal/stats", "internal/logburst"},
-	{"internal/properties"},
-	{"internal/vfs", "internal/poll", "internal/wire", "internal/jute", "internal/znode", "internal/config", "internal/keystore"},
-	{"internal/acl", "internal/quota"},
-	{"internal/record", "internal/peer", "internal/zookeeper"},
-	{"internal/storage", "internal/keeper"},
-	{"internal/metadata", "internal/replica"},
-	{"internal/coordinator", "internal/controller"},
-	{"internal/security"},
-	{"internal/dynconfig", "internal/membership"},
-	{"internal/authorizer"},
-	{"internal/api"},
-	{"internal/server", "internal/interbroker"},
-	{"internal/listeners", "internal/environment", "internal/metrics"},
-	{"internal/broker"},
-	{"internal/preflight"},
-	{"internal/tool"},
-	{"internal/ui"},
-	{"cmd/barnabas"},
+// layers lists the directories of the product from lowest to highest. A directory
+// may import itself and those before it. docs/architecture.md shows the same order.
+var layers = []string{
+	"internal/sys",
+	"internal/java",
+	"internal/protocol",
+	"internal/zk",
+	"internal/config",
+	"internal/storage",
+	"internal/security",
+	"internal/replica",
+	"internal/cluster",
+	"internal/coordinator",
+	"internal/api",
+	"internal/server",
+	"internal/interbroker",
+	"internal/metrics",
+	"internal/broker",
+	"internal/launch",
+	"internal/tool",
+	"internal/ui",
+	"cmd/barnabas",
 }
 
-// sideways are the imports within one tier.
-var sideways = []string{
-	"internal/znode -> internal/wire", // topic ids
-}
-
-// decisions names the files (or folders) that decide without I/O, clock, lock
+// decisions names the files (or directories) that decide without I/O, clock, lock
 // or goroutine: time comes in as an argument, effects go out as values.
 var decisions = []string{
-	"internal/acl",
-	"internal/controller/core",
+	"internal/security/acl",
+	"internal/cluster/controller/core",
 	"internal/coordinator/group",
 	"internal/coordinator/txn",
-	"internal/keeper/acl.go", "internal/keeper/apply.go", "internal/keeper/container.go", "internal/keeper/core.go", "internal/keeper/path.go",
-	"internal/keeper/prepare.go", "internal/keeper/quota.go", "internal/keeper/session.go", "internal/keeper/snapshot.go", "internal/keeper/tree.go", "internal/keeper/watch.go",
-	"internal/quota/bucket.go", "internal/quota/limits.go",
+	"internal/zk/keeper/acl.go", "internal/zk/keeper/apply.go", "internal/zk/keeper/container.go", "internal/zk/keeper/core.go", "internal/zk/keeper/path.go",
+	"internal/zk/keeper/prepare.go", "internal/zk/keeper/quota.go", "internal/zk/keeper/session.go", "internal/zk/keeper/snapshot.go", "internal/zk/keeper/tree.go", "internal/zk/keeper/watch.go",
+	"internal/security/quota/bucket.go", "internal/security/quota/limits.go",
 	"internal/replica/isr.go",
 }
 
 // notInDecisions are the imports that decision code must not have. log/slog is
 // not among them: its levels are values, and a line to be logged is an effect.
-var notInDecisions = []string{"os", "net", "sync", "context", "barnabas/internal/vfs", "barnabas/internal/zookeeper"}
+var notInDecisions = []string{"os", "net", "sync", "context", "barnabas/internal/sys/vfs", "barnabas/internal/zk/zookeeper"}
 
 // notCalled are the functions of otherwise harmless packages that decision code
 // must not use.
@@ -73,7 +67,7 @@ var notCalled = map[string][]string{
 	"slog": {"Default", "Debug", "Info", "Warn", "Error", "Log", "New"},
 }
 
-// free are folders outside the tiers: the public client, and what only tests
+// free are directories outside the layers: the public client, and what only tests
 // and benchmarks use.
 var free = []string{"client", "barnabastest", "packaging", "test", "bench", "internal/lint"}
 
@@ -93,7 +87,7 @@ func root(t *testing.T) string {
 			return dir
 		}
 		if dir == filepath.Dir(dir) {
-			t.Fatal("no go.mod above the test's folder")
+			t.Fatal("no go.mod above the test's directory")
 		}
 		dir = filepath.Dir(dir)
 	}
@@ -132,22 +126,15 @@ func parse(t *testing.T) (*token.FileSet, []source) {
 	return set, sources
 }
 
-func folder(path string) string { return filepath.ToSlash(filepath.Dir(path)) }
+func directory(path string) string { return filepath.ToSlash(filepath.Dir(path)) }
 
 func isFree(dir string) bool {
 	return slices.ContainsFunc(free, func(f string) bool { return dir == f || strings.HasPrefix(dir, f+"/") })
 }
 
-// tier returns the tier of a folder: its own or its nearest parent's.
-func tier(dir string) int {
-	for d := dir; d != "."; d = folder(d) {
-		for i, packages := range tiers {
-			if slices.Contains(packages, d) {
-				return i
-			}
-		}
-	}
-	return -1
+// layer returns the position in layers of the entry that contains dir, or -1.
+func layer(dir string) int {
+	return slices.IndexFunc(layers, func(l string) bool { return within(dir, l) })
 }
 
 func within(dir, parent string) bool { return dir == parent || strings.HasPrefix(dir, parent+"/") }
@@ -155,24 +142,18 @@ func within(dir, parent string) bool { return dir == parent || strings.HasPrefix
 func TestImportsPointDownwards(t *testing.T) {
 	_, sources := parse(t)
 	for _, s := range sources {
-		from := folder(s.path)
+		from := directory(s.path)
 		if isFree(from) {
 			continue
 		}
-		if tier(from) < 0 {
-			t.Errorf("%s: the folder has no place in the table `tiers`; give it one, as low as what it imports allows", s.path)
+		if layer(from) < 0 {
+			t.Errorf("%s: the directory is in none of `layers`; move it into the lowest one that its imports allow", s.path)
 			continue
 		}
 		for _, spec := range s.file.Imports {
 			path, _ := strconv.Unquote(spec.Path.Value)
 			to, ours := strings.CutPrefix(path, module+"/")
-			if !ours || within(to, from) || within(from, to) {
-				continue
-			}
-			if s.test && isFree(to) {
-				continue
-			}
-			if tier(to) < tier(from) || sameHouse(from, to) || slices.Contains(sideways, from+" -> "+to) {
+			if !ours || layer(to) <= layer(from) {
 				continue
 			}
 			t.Errorf("%s imports %s, which is not below it. Pass in what it needs as an argument or an interface that %s declares, or move the code down", s.path, to, from)
@@ -180,31 +161,18 @@ func TestImportsPointDownwards(t *testing.T) {
 	}
 }
 
-// sameHouse tells whether two folders lie under one package of the table, as
-// coordinator/group and coordinator/txn do.
-func sameHouse(a, b string) bool {
-	for _, packages := range tiers {
-		for _, p := range packages {
-			if within(a, p) && within(b, p) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 func TestEveryPackageSaysWhatItIs(t *testing.T) {
 	_, sources := parse(t)
 	comments := map[string]bool{}
 	for _, s := range sources {
 		if !s.test {
-			dir := folder(s.path)
+			dir := directory(s.path)
 			comments[dir] = comments[dir] || s.file.Doc != nil && len(s.file.Doc.Text()) > 60
 		}
 	}
 	for dir, ok := range comments {
 		if !ok {
-			t.Errorf("%s: no package comment. Say in doc.go what the package owns, what it refuses, its locks, its bytes on disk, and its invariants", dir)
+			t.Errorf("%s: no package comment. Say in doc.go what the package owns, what it rejects, its locks, its bytes on disk, and its invariants", dir)
 		}
 	}
 }
@@ -230,7 +198,7 @@ func TestFilesAndFunctionsStaySmall(t *testing.T) {
 func TestTestsDoNotSleep(t *testing.T) {
 	set, sources := parse(t)
 	for _, s := range sources {
-		if !s.test && !within(folder(s.path), "test") {
+		if !s.test && !within(directory(s.path), "test") {
 			continue
 		}
 		eachCall(s.file, func(pkg, name string, at token.Pos) {

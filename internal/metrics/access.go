@@ -22,7 +22,7 @@ import (
 	"sync/atomic"
 
 	"barnabas/internal/config"
-	"barnabas/internal/keystore"
+	"barnabas/internal/java/keystore"
 
 	"go.yaml.in/yaml/v3"
 )

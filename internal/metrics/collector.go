@@ -10,7 +10,7 @@ import (
 	"barnabas/internal/interbroker"
 	"barnabas/internal/metrics/exposition"
 	"barnabas/internal/metrics/jmx"
-	"barnabas/internal/stats"
+	"barnabas/internal/sys/stats"
 )
 
 // componentTimeout bounds each of a scrape's three waits: for the controller, the

@@ -15,9 +15,9 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/java/textfile"
 	"barnabas/internal/metrics/exposition"
 	"barnabas/internal/metrics/jmx"
-	"barnabas/internal/textfile"
 
 	"github.com/klauspost/compress/gzip"
 	"golang.org/x/net/netutil"

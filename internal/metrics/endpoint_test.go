@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"barnabas/internal/config"
-	"barnabas/internal/keystore"
+	"barnabas/internal/java/keystore"
 	"barnabas/internal/metrics/jmx"
 	"barnabas/test/real"
 )

@@ -11,9 +11,9 @@ import (
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/group"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
-	"barnabas/internal/stats"
-	"barnabas/internal/wire"
+	"barnabas/internal/sys/stats"
 )
 
 func (s *scrape) coordinators() {

@@ -6,8 +6,8 @@ import (
 	"strconv"
 
 	"barnabas/internal/replica"
-	"barnabas/internal/stats"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/stats"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"barnabas/internal/quota"
-	"barnabas/internal/znode"
+	"barnabas/internal/security/quota"
+	"barnabas/internal/zk/znode"
 )
 
 // maxQuotaBeans bounds the quotas on a page. Under a default quota, each client id

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"barnabas/internal/api"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
-	"barnabas/internal/wire"
 )
 
 func (s *Service) serveReadiness(w http.ResponseWriter, r *http.Request) {

@@ -15,15 +15,15 @@ import (
 	"time"
 
 	"barnabas/internal/api"
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/config"
-	"barnabas/internal/controller"
-	"barnabas/internal/dynconfig"
 	"barnabas/internal/interbroker"
-	"barnabas/internal/keeper"
 	"barnabas/internal/metrics/exposition"
 	"barnabas/internal/security"
 	"barnabas/internal/server"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/keeper"
+	"barnabas/internal/zk/zookeeper"
 )
 
 // State is the stage of a broker's life, with the values of Kafka's BrokerState.

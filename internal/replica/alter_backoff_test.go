@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // Two rejected changes that wake the queue for each other would never pause.

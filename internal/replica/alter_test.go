@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/sys/vfs"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/logburst"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/logburst"
+	"barnabas/internal/sys/vfs"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/peer"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/protocol/peer"
+	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

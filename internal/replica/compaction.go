@@ -3,9 +3,9 @@ package replica
 import (
 	"context"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 )
 
 // Tombstones and markers expire only when every assigned replica has them, but a

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

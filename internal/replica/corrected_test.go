@@ -4,10 +4,10 @@ import (
 	"testing"
 
 	"barnabas/internal/config"
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // A clean stop vouches for three records, which have gone since: the high watermark

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"barnabas/internal/peer"
+	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

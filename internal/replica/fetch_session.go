@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

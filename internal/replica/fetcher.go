@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"barnabas/internal/peer"
+	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 )
 
 const (

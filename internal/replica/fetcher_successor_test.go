@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"barnabas/internal/config"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // When a topic is re-created during one fetch, the fetcher learns of the old

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"barnabas/internal/config"
-	"barnabas/internal/peer"
+	"barnabas/internal/protocol/peer"
 )
 
 // fetchers copies the partitions that other brokers lead: num.replica.fetchers

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"barnabas/internal/config"
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -3,7 +3,7 @@ package replica
 import (
 	"slices"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // isrChange is an ISR that a leader has asked for, and has no answer for yet.

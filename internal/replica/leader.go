@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // FollowerFetch is where a follower stands, as its Fetch request tells.

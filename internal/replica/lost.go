@@ -3,7 +3,7 @@ package replica
 import (
 	"slices"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

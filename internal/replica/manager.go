@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/logburst"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
+	"barnabas/internal/sys/logburst"
 )
 
 // Options are the arguments of [NewManager]. All fields without "optional" are

@@ -3,7 +3,7 @@ package replica
 import (
 	"testing"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 func TestAConsumerIsSentToTheNearestReplicaThatHasItsOffset(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // The log dir fails when the start reads the log in it: the controller is told so, be

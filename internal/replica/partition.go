@@ -4,8 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 )
 
 // Role is what this broker is to a partition.

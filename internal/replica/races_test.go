@@ -13,12 +13,12 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/keeper"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/keeper"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"testing"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 func TestTableFindsWhatWasPutAndForgetsWhatWasRemoved(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/znode"
 )
 
 // stateReadTimeout bounds how long the cleaner waits for ZooKeeper.

@@ -1,7 +1,7 @@
 package replica
 
 import (
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // An AckWaiter waits until appended records are replicated.

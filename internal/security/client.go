@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"barnabas/internal/config"
-	"barnabas/internal/keystore"
+	"barnabas/internal/java/keystore"
 	"barnabas/internal/security/jaas"
 	"barnabas/internal/security/kerberos"
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/properties"
+	"barnabas/internal/java/properties"
 )
 
 // System properties by which an operator restricts Kafka's SASL settings,

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"barnabas/internal/config"
-	"barnabas/internal/keystore"
+	"barnabas/internal/java/keystore"
 )
 
 // Listener is the security of one listener: TLS, SASL and principal mapping. A

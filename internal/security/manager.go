@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/peer"
+	"barnabas/internal/protocol/peer"
 	"barnabas/internal/security/kerberos"
 )
 

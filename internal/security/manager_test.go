@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/keystore"
-	"barnabas/internal/znode"
+	"barnabas/internal/java/keystore"
+	"barnabas/internal/zk/znode"
 	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/sasl"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/keystore"
+	"barnabas/internal/java/keystore"
 )
 
 // OwnPrincipal returns the principal that this inter-broker listener gives a

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"barnabas/internal/javaregex"
+	"barnabas/internal/java/javaregex"
 )
 
 // lazy compiles a pattern on first use, which an unsecured broker never reaches.

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"barnabas/internal/znode"
+	"barnabas/internal/zk/znode"
 )
 
 // SCRAM is a SCRAM mechanism (RFC 5802, KIP-84).

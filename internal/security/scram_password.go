@@ -3,7 +3,7 @@ package security
 import (
 	"crypto/pbkdf2"
 
-	"barnabas/internal/znode"
+	"barnabas/internal/zk/znode"
 )
 
 // FromPassword derives the stored credential with the default iteration count.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 func broker(t *testing.T, properties ...string) *config.Broker {

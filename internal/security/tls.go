@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/keystore"
+	"barnabas/internal/java/keystore"
 )
 
 // tlsSettings are the TLS settings of a listener. They are immutable.

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"barnabas/internal/znode"
+	"barnabas/internal/zk/znode"
 )
 
 // Token is a delegation token (KIP-48). It is immutable.

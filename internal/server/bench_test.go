@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/internal/record"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 )
 
 // exchange sends one request, already encoded, and reads its answer into a

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"barnabas/internal/api"
-	"barnabas/internal/poll"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/poll"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"barnabas/internal/api"
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
-	"barnabas/internal/metadata"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"barnabas/internal/api"
-	"barnabas/internal/quota"
 	"barnabas/internal/security"
+	"barnabas/internal/security/quota"
 )
 
 // ErrProtocol is what New answers for a listener that has not what its protocol

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"barnabas/internal/api"
-	"barnabas/internal/poll"
+	"barnabas/internal/sys/poll"
 )
 
 // A connection whose last requests were brief ones (api.API.Brief), all

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

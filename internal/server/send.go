@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"barnabas/internal/api"
-	"barnabas/internal/poll"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/poll"
 )
 
 const (

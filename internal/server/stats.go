@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"barnabas/internal/api"
-	"barnabas/internal/stats"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/stats"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

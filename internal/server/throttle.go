@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"barnabas/internal/quota"
+	"barnabas/internal/security/quota"
 )
 
 // maxHeldConnections bounds the rejected connections that wait to be closed.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/api"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sys/unix"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/keystore"
+	"barnabas/internal/java/keystore"
 	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // segment.jitter.ms: logs that began together do not all roll together.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
 )
 
 // Origin says who appends, for the checks of producer state.

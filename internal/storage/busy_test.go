@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/record"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 )
 
 // transact appends transactions, of which every other one is aborted, and their records

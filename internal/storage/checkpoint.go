@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // Kafka's checkpoint files are text (classes CheckpointFile, OffsetCheckpointFile,

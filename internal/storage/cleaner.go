@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // The cleaner compacts logs whose cleanup.policy has "compact": of each key it

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
 )
 
 // copying is a new segment that is being written.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 )
 
 // cleanerRun is one cleaner thread: its table of keys and its buffers, which

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // keyed appends records whose keys and values are given; "-" is a tombstone.

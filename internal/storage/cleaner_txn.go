@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 )
 
 // cleanedTxns follows the transactions through a pass over the log (Kafka's

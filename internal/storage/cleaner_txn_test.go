@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
 )
 
 // committedView is what a consumer with read_committed has at the end of a log: each

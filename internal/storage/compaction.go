@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // compactionFile holds a log's wire.Compaction, once that is not zero. Cleaned is stored

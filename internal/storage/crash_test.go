@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
 )
 
 // sent is a batch of a producer, or a marker.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 )
 
 // ProducerInfo is what a log knows of one idempotent producer.

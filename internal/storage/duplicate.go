@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"hash/maphash"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 )
 
 // confirmDuplicate rejects a transactional batch that has the sequence numbers of a

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
 )
 
 func TestReissuedProducerEpochIsNotTakenForARetry(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
 )
 
 // epochScene is a log of several segments and the epochs 4 (from 0), 5 (from 20)

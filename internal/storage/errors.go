@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // The errors of this package; all but [CorruptionError] are compared with

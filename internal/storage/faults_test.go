@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // Every operation fails once; with flush.messages=1 what was acknowledged is there

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // fileCache bounds how many files are open. Which one goes when there are too

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // Two readers open a segment's file while retention closes it: each enters it, one

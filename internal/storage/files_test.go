@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 func TestFolderNames(t *testing.T) {

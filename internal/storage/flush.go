@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // The background sync keeps the recovery point at most this far behind, so that

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // The manager looks at its logs once a second; flush.ms may be less.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // A topic that is made again under the name of one that was deleted must not be

@@ -11,9 +11,9 @@ import (
 	"runtime/metrics"
 	"testing"
 
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // addFiles makes the files that Apache Kafka and we wrote the seeds.

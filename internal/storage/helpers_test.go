@@ -15,9 +15,9 @@ import (
 	"go.uber.org/goleak"
 
 	"barnabas/internal/config"
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

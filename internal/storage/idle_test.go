@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // counting counts the calls that change names or reach the disk.

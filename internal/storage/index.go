@@ -10,7 +10,7 @@ import (
 
 	"errors"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // The two sparse indexes of a segment (Kafka's OffsetIndex and TimeIndex), all

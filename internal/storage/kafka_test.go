@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"barnabas/internal/config"
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 var kafkaFolders = []string{"kafka-2.8.2", "kafka-3.9.1", "kafka-2.8.2-killed", "kafka-3.9.1-killed"}

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
 )
 
 // folder is what a partition's folder holds.

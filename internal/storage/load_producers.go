@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // loadProducers reads the newest snapshot that can be read, and replays what

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 
 	"barnabas/internal/config"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // Log is one partition on this broker. All methods may be called from any

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 func TestRecordsAreReadBackAcrossSegmentsAndRestarts(t *testing.T) {

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/logburst"
-	"barnabas/internal/stats"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/logburst"
+	"barnabas/internal/sys/stats"
+	"barnabas/internal/sys/vfs"
 )
 
 // logDir is one log directory: its lock, checkpoints, the queue of logs to be

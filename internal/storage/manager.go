@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/logburst"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/logburst"
+	"barnabas/internal/sys/vfs"
 )
 
 // eventsPerSecond is how many similar events are logged before the rest is summarized.

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 func TestASecondBrokerIsRefused(t *testing.T) {

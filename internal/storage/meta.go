@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/properties"
-	"barnabas/internal/vfs"
+	"barnabas/internal/java/properties"
+	"barnabas/internal/sys/vfs"
 )
 
 // meta.properties, as Kafka writes it in ZooKeeper mode (java.util.Properties):

@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"time"
 
-	"barnabas/internal/record"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 )
 
 // A move takes a partition's log to another log directory while it is in use

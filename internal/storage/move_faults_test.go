@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // failingMove is a move during which a disk fails at the step'th use of it, for a

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // finishMove puts the copy in the log's place if it has caught up.

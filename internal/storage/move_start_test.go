@@ -3,7 +3,7 @@ package storage
 import (
 	"testing"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // Records that were deleted before a move stay so, also when the process is

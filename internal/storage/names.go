@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // The names of Kafka's files.

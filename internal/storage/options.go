@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // Options say how a [Manager] works. Dirs and Config must be given.

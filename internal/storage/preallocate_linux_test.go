@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // With preallocate the active segment has its room on the disk from its first

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sort"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 )
 
 // remembered is how many batches of a producer a duplicate is recognised among

@@ -6,7 +6,7 @@ import (
 	"io"
 	"sync/atomic"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // FileRef is a reference to an open segment file. It is never closed while a

@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // A file of an old segment that can't be opened costs readers its records alone, and

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
 )
 
 // A reader drops the piece of a batch at the end of what it gets, so large

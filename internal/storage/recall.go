@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // keepCut is how long what recovery took off a log is kept aside.

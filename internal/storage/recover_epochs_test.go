@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // appendEpochs fills a log up to offset 110 with the epochs 4 (from 0), 5 (from 20)

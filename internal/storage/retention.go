@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"barnabas/internal/config"
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // DeleteRecordsTo raises the start offset to offset (at most the high watermark,

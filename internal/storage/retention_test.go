@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // retained fills a log with segments of ten batches, a second apart, and lets

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
 )
 
 // A follower's set that leaves a gap, as compaction does, begins a segment above

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"sync"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 )
 
 const (

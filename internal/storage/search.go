@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 )
 
 // errFound ends a walk over records.

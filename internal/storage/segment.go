@@ -6,8 +6,8 @@ import (
 	"io/fs"
 	"sync/atomic"
 
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
 )
 
 // segment is one .log file with its indexes.

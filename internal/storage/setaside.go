@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"time"
 
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // Truncated records are kept in the log directory, one file per segment, in the

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // tenRecords fills several segments with offsets 100 to 109, six of them committed.

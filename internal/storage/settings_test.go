@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // pass lets the time of a synctest bubble go on.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 func TestProducersOfDeletedRecordsAreKnownAfterACrash(t *testing.T) {

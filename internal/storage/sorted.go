@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 func comparePartitions(a, b wire.TopicPartition) int {

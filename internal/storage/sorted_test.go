@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"testing"
 
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 func TestSortedLogsFollowTheTable(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"barnabas/internal/stats"
+	"barnabas/internal/sys/stats"
 )
 
 // LogStats is the extent of a log.

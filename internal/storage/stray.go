@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // SetAside moves the log of an older topic of the same name out of the way, to a

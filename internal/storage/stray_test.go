@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 func TestTheLogOfAnOlderTopicIsSetAside(t *testing.T) {

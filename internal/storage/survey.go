@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // Survey is what the log directories said about the previous run before [Open]

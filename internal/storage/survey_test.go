@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 func TestSurveyDistrustsOnlyDirectoriesThatMayHaveLostWrites(t *testing.T) {

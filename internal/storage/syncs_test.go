@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"barnabas/internal/config"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // single is a file system without a call that syncs all of it.

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // thrifty is a file system that gives up files which are open for later use

@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // narrow is a file system of a process that may have few files open, of which

@@ -3,7 +3,7 @@ package storage
 import (
 	"time"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // A replica that misses a tombstone keeps the deleted key forever, and one that

@@ -3,9 +3,9 @@ package storage
 import (
 	"testing"
 
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 func TestTheTopicIDIsDurableBeforeTheFirstRecord(t *testing.T) {

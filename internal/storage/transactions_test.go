@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // What retention judged is not what there is once a record has come.

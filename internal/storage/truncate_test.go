@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
 )
 
 func TestTruncatingOverADamagedBatchFailsThePartitionAlone(t *testing.T) {

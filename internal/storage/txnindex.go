@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"sync"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // The aborted transactions of a segment, .txnindex (Kafka's TransactionIndex),

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"testing"
 
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
 )
 
 // abortedLater is a log with a transaction of which each segment but the last has

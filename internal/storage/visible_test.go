@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"barnabas/internal/config"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // syncs counts the syncs of files, and can hold them back.

@@ -6,7 +6,7 @@ import (
 
 	"barnabas/barnabastest"
 	"barnabas/internal/config"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/real"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/zookeeper"
 )
 
 const zooKeeperConnectTimeout = 5 * time.Second

@@ -8,7 +8,7 @@ import (
 
 	"barnabas/internal/tool/admin"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/znode"
+	"barnabas/internal/zk/znode"
 )
 
 // A Kafka group and a ZooKeeper group may have the same name.

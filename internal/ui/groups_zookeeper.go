@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/jute"
 	"barnabas/internal/tool/admin"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/wire"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/admin"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
+	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"strings"
 
-	"barnabas/internal/jute"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/zk/jute"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"

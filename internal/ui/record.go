@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"unicode/utf8"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/tool/coordinatorlog"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -10,8 +10,8 @@ import (
 	"sync"
 
 	"barnabas/internal/config"
-	"barnabas/internal/jute"
-	"barnabas/internal/znode"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
 )
 
 const (

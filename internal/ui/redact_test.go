@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"barnabas/barnabastest"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/zookeeper"
 )
 
 func TestZnodeSecretsNeverLeaveTheServer(t *testing.T) {

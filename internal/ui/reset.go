@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"barnabas/internal/tool/admin"
-	"barnabas/internal/znode"
+	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )

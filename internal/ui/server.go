@@ -11,7 +11,7 @@ import (
 	"net/url"
 	"time"
 
-	"barnabas/internal/logburst"
+	"barnabas/internal/sys/logburst"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"

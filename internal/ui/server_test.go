@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"barnabas/barnabastest"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"

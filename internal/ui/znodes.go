@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/zookeeper"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/acl"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 	"barnabas/test/raw"
 	"barnabas/test/real"
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/internal/acl"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
 	"barnabas/test/raw"
 	"barnabas/test/real"
 

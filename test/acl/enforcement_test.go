@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/internal/acl"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/raw"
 	"barnabas/test/real"
 

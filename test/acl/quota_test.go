@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 	"barnabas/test/raw"
 	"barnabas/test/real"
 

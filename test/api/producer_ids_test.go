@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/internal/znode"
+	"barnabas/internal/zk/znode"
 	"barnabas/test/raw"
 	"barnabas/test/real"
 

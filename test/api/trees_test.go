@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/zookeeper"
 )
 
 // tree reads what is under the paths, without what differs from run to run:

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 	"barnabas/test/raw"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

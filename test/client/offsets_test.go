@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"barnabas/client"
-	"barnabas/internal/jute"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/real"
 )
 

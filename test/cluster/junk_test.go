@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/load"
 	"barnabas/test/raw"
 	"barnabas/test/real"

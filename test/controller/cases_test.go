@@ -11,12 +11,12 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/cluster/controller"
 	"barnabas/internal/config"
-	"barnabas/internal/controller"
-	"barnabas/internal/jute"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/real"
 )
 

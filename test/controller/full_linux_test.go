@@ -12,10 +12,10 @@ import (
 	"syscall"
 	"testing"
 
-	"barnabas/internal/controller"
-	"barnabas/internal/jute"
-	"barnabas/internal/wire"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/zookeeper"
 )
 
 // The embedded server refuses all writes while its disk is full. A controller

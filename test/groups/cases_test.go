@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 	"barnabas/test/raw"
 	"barnabas/test/real"
 

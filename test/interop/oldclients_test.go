@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/real"
 )
 

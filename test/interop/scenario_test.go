@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/keeper"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/keeper"
+	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/real"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/zookeeper"
 )
 
 // connect opens a ZooKeeper client that ends with the test.

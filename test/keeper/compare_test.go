@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/keeper"
-	"barnabas/internal/keeper/keepertest"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/keeper"
+	"barnabas/internal/zk/keeper/keepertest"
 	"barnabas/test/real"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"barnabas/internal/keeper"
+	"barnabas/internal/zk/keeper"
 	"barnabas/test/real"
 )
 

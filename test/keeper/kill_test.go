@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/keeper"
-	"barnabas/internal/keeper/keepertest"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/keeper"
+	"barnabas/internal/zk/keeper/keepertest"
 )
 
 // childDir names the environment variable that makes this test binary a server.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/keeper/keepertest"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/keeper/keepertest"
 	"barnabas/test/real"
 )
 

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/keeper/keepertest"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/keeper/keepertest"
 	"barnabas/test/load"
 	"barnabas/test/real"
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"barnabas/internal/jute"
+	"barnabas/internal/zk/jute"
 )
 
 // op is one request of a script. Zxids and sessions in it are relative, so

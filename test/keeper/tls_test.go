@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/keystore"
+	"barnabas/internal/java/keystore"
 	"barnabas/test/real"
 )
 

@@ -15,8 +15,8 @@ import (
 	"encoding/binary"
 	"hash/adler32"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/keeper/keepertest"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/keeper/keepertest"
 	"barnabas/test/real"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 	"barnabas/test/raw"
 	"barnabas/test/real"
 

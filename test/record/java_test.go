@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 	"barnabas/test/real"
 )
 
-const fixtures = "../../internal/record/testdata"
+const fixtures = "../../internal/protocol/record/testdata"
 
 // TestKafkaReadsWhatWeWrite writes sets of each format, codec and level, and
 // sets that were converted down, and compares what Kafka's classes read in them

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/znode"
+	"barnabas/internal/zk/znode"
 	"barnabas/test/load"
 	"barnabas/test/real"
 

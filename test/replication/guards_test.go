@@ -34,7 +34,7 @@ type guard struct {
 
 var guards = map[string]guard{
 	"the epoch check in the controller's multi": {
-		file:    "internal/controller/writer.go",
+		file:    "internal/cluster/controller/writer.go",
 		code:    "zookeeper.CheckOp(znode.ControllerEpochPath, w.epochVersion)",
 		instead: "zookeeper.CheckOp(znode.ControllerEpochPath, -1)",
 		lose:    loseByOldController,

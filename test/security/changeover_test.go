@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/znode"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
 	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"

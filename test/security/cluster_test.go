@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"barnabas/internal/security"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"

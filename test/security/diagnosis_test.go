@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/keystore"
-	"barnabas/internal/peer"
+	"barnabas/internal/java/keystore"
+	"barnabas/internal/protocol/peer"
 	"barnabas/test/real"
 )
 

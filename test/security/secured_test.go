@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/keystore"
+	"barnabas/internal/java/keystore"
 	"barnabas/internal/security"
 	"barnabas/test/real"
 

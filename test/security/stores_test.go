@@ -19,7 +19,7 @@ import (
 	"testing/fstest"
 	"time"
 
-	"barnabas/internal/keystore"
+	"barnabas/internal/java/keystore"
 	"barnabas/test/real"
 
 	"software.sslmate.com/src/go-pkcs12"

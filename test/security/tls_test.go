@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/keystore"
+	"barnabas/internal/java/keystore"
 	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"barnabas/internal/peer"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/record"
-	"barnabas/internal/vfs"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
 )
 
 // entry is a record or a transaction marker in a log.

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/keeper"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/keeper"
+	"barnabas/internal/zk/zookeeper"
 )
 
 var zookeeperAddress = zookeeperHost.addr(2181).String()

@@ -6,7 +6,7 @@ import (
 	"path"
 	"time"
 
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // A fault strikes a machine, or the cluster around it, for about d.

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 var (

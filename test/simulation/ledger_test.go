@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // message is a record that a client has tried to produce.

@@ -13,8 +13,8 @@ import (
 
 	"barnabas/internal/broker"
 	"barnabas/internal/config"
-	"barnabas/internal/vfs"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 )
 
 // machine is a host with a disk and a supervisor that keeps a broker running.

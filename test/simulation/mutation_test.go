@@ -21,7 +21,7 @@ var mutations = []struct {
 }{
 	{
 		name:     "rejoin-rule", // a broker that has lost data registers while its ISRs have other members
-		file:     "internal/membership/rejoin.go",
+		file:     "internal/cluster/membership/rejoin.go",
 		after:    "rep := replicas[i]",
 		insert:   "if REMOVED && len(s.ISR) > 1 { continue }",
 		violates: durability + "|" + agreement,
@@ -35,20 +35,20 @@ var mutations = []struct {
 	},
 	{
 		name:     "barrier-before-read", // decisions rest on stale ZooKeeper reads
-		file:     "internal/zookeeper/barrier.go",
+		file:     "internal/zk/zookeeper/barrier.go",
 		after:    "func (c *Client) Barrier(ctx context.Context) error {",
 		insert:   "if REMOVED { return nil }",
 		violates: retention + "|" + durability,
 	},
 	{
 		name:   "barrier-before-read", // a config that seems to be missing would suspend cleanup, and mask it
-		file:   "internal/dynconfig/topics.go",
+		file:   "internal/cluster/dynconfig/topics.go",
 		after:  "s.err = errNoConfig",
 		insert: "if REMOVED { s.err = nil }",
 	},
 	{
 		name:     "safe-election", // the last member of an ISR leads although it has lost data
-		file:     "internal/membership/rejoin.go",
+		file:     "internal/cluster/membership/rejoin.go",
 		after:    "rep := replicas[i]",
 		insert:   "if REMOVED && len(s.ISR) == 1 { continue }",
 		violates: durability + "|" + agreement,

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"sync"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 )
 
 // tree mirrors ZooKeeper's data. It is updated in zero virtual time, so checks

@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/znode"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
 )
 
 const (

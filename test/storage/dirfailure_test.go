@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sys/unix"
 
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/real"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
-	"barnabas/internal/wire"
 )
 
 // The way back to Apache Kafka 2.8 is open, too, when the log of a topic that was

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 	"barnabas/test/raw"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -245,7 +245,7 @@ func TestThePageOnDamage(t *testing.T) {
 	}
 	for _, row := range regexp.MustCompile(`(?m)^\| "[^|]*\|`).FindAllString(string(page), -1) {
 		for _, line := range regexp.MustCompile(`"([^"]+)"`).FindAllStringSubmatch(row, -1) {
-			grep := exec.Command("grep", "-rqF", "--exclude=*_test.go", "-e", `("`+line[1], "-e", `= "`+line[1], "internal/storage", "internal/membership")
+			grep := exec.Command("grep", "-rqF", "--exclude=*_test.go", "-e", `("`+line[1], "-e", `= "`+line[1], "internal/storage", "internal/cluster/membership")
 			if grep.Dir = g.repo; grep.Run() != nil {
 				t.Errorf("no broker says %q", line[1])
 			}

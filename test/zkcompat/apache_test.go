@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/raw"
 	"barnabas/test/real"
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"barnabas/client"
-	"barnabas/internal/keystore"
+	"barnabas/internal/java/keystore"
 	"barnabas/test/real"
 
 	"software.sslmate.com/src/go-pkcs12"

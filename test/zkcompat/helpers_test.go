@@ -14,7 +14,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/security/zkauth"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/real"
 )
 

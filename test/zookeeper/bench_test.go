@@ -5,7 +5,7 @@ import (
 	"net"
 	"testing"
 
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/zookeeper"
 )
 
 func inProcess(b *testing.B) (embeddedServer, func() *zookeeper.Client) {

@@ -9,8 +9,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"barnabas/internal/keeper"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/keeper"
+	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/real"
 )
 

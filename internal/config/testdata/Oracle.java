@@ -2,7 +2,7 @@
 // this one. Run it with the folder of Kafka's jars on the class path:
 //
 //   java -cp "$JARS/*" Oracle.java definitions DIR   writes kafka-3.9.1-*.txt
-//   java -cp "$JARS/*" Oracle.java properties  <files.in  >../../properties/testdata/java.txt
+//   java -cp "$JARS/*" Oracle.java properties  <files.in  >../../java/properties/testdata/java.txt
 //   java -cp "$JARS/*" Oracle.java values      <values.in >values.txt
 //   java -cp "$JARS/*" Oracle.java static      <static.in >static.txt
 //

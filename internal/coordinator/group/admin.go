@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"barnabas/internal/coordinator"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

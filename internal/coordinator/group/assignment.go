@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // assignment is partitions of topics, in order; no topic has none. It is never

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"barnabas/internal/coordinator"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // defaultAssignor is used when no member names one.

@@ -1,7 +1,7 @@
 package group
 
 import (
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // What a group holds beyond its record lives in memory only, and costs whoever

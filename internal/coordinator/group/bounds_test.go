@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

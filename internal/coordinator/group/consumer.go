@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"barnabas/internal/coordinator"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // memberState is where a member of a consumer group stands, by its number in

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/coordinator"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // The keys of a consumer group (KIP-848) by their version; all values are

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/coordinator"
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

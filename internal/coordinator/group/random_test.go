@@ -17,7 +17,7 @@ import (
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/group"
 	"barnabas/internal/coordinator/memlog"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

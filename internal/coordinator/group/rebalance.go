@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"barnabas/internal/coordinator"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // heard notes that a member is alive.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // Keys begin with an int16 version, which is also their kind:

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/coordinator/script"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

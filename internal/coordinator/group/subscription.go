@@ -1,6 +1,6 @@
 package group
 
-import "barnabas/internal/wire"
+import "barnabas/internal/protocol/wire"
 
 // eachTopic calls f for each topic of a consumer's subscription, the metadata
 // of its JoinGroup (Kafka's ConsumerProtocolSubscription):

@@ -6,7 +6,7 @@ import (
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/script"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

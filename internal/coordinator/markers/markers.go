@@ -23,7 +23,7 @@ import (
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // Options are the arguments of [New]; all are needed.

@@ -10,7 +10,7 @@ import (
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 func TestStuckMarkerBacksOffWithoutDelayingOthers(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"errors"
 	"sync"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
-	"barnabas/internal/wire"
 )
 
 // Partition is what is left when a leader dies.

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/znode"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
 )
 
 // ZooKeeper is the part of the ZooKeeper client that claims blocks.

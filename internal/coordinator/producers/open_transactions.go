@@ -6,7 +6,7 @@ import (
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // OpenTransactions are the producers that this broker coordinates, by producer

@@ -5,7 +5,7 @@ import (
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // A producer whose transaction the coordinator before opened must not be told

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/coordinator"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // Config are the broker's properties that transactions go by.

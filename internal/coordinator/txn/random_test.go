@@ -18,7 +18,7 @@ import (
 	"barnabas/internal/coordinator/markers"
 	"barnabas/internal/coordinator/memlog"
 	"barnabas/internal/coordinator/txn"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // A key is an int16 version, 0, and the transactional id. A value of version 0:

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"barnabas/internal/coordinator"
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

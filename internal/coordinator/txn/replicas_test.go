@@ -11,7 +11,7 @@ import (
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/memlog"
 	"barnabas/internal/coordinator/txn"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // While too few replicas are in sync, what the coordinator does of itself, as to

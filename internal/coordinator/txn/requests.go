@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"barnabas/internal/coordinator"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 // Init is an InitProducerId request. Its answer is an Initialized.

@@ -10,7 +10,7 @@ import (
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/script"
-	"barnabas/internal/wire"
+	"barnabas/internal/protocol/wire"
 )
 
 var update = flag.Bool("update", false, "write the traces of testdata/*.txt anew")

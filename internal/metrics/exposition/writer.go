@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"barnabas/internal/stats"
+	"barnabas/internal/sys/stats"
 )
 
 // ContentType is the media type of the output.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/stats"
+	"barnabas/internal/sys/stats"
 )
 
 // Bean is an MBean on a Page. Every scrape must set the same attributes in the

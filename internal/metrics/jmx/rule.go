@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/javaregex"
+	"barnabas/internal/java/javaregex"
 
 	"go.yaml.in/yaml/v3"
 )

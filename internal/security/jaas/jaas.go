@@ -14,7 +14,7 @@ import (
 	"regexp"
 	"strings"
 
-	"barnabas/internal/textfile"
+	"barnabas/internal/java/textfile"
 )
 
 // FileProperty is the system property that names the JAAS file.

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/java/textfile"
 	"barnabas/internal/security/jaas"
-	"barnabas/internal/textfile"
 
 	"github.com/jcmturner/gokrb5/v8/config"
 	"github.com/jcmturner/gokrb5/v8/keytab"

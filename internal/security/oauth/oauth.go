@@ -23,7 +23,7 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/textfile"
+	"barnabas/internal/java/textfile"
 )
 
 const maxResponseSize = 1 << 20

@@ -14,13 +14,13 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/jute"
-	"barnabas/internal/keystore"
+	"barnabas/internal/java/keystore"
 	"barnabas/internal/security/jaas"
 	"barnabas/internal/security/kerberos"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
-	"barnabas/internal/zookeeper/digestmd5"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
+	"barnabas/internal/zk/zookeeper/digestmd5"
 )
 
 // reverseLookupTimeout bounds the search for a server's canonical name.

@@ -12,10 +12,10 @@ import (
 	"strings"
 
 	"barnabas/internal/config"
-	"barnabas/internal/jute"
-	"barnabas/internal/keeper"
-	"barnabas/internal/keystore"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/java/keystore"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/keeper"
+	"barnabas/internal/zk/zookeeper"
 )
 
 // ConfigureServer sets the embedded server's authentication from the JAAS section

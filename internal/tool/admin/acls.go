@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/acl"
+	"barnabas/internal/security/acl"
 	"barnabas/internal/tool/cli"
 )
 

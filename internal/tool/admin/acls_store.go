@@ -6,11 +6,11 @@ import (
 	"log/slog"
 	"strings"
 
-	"barnabas/internal/acl"
-	"barnabas/internal/authorizer"
+	"barnabas/internal/cluster/authorizer"
 	"barnabas/internal/config"
+	"barnabas/internal/security/acl"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/input"
-	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"barnabas/internal/textfile"
+	"barnabas/internal/java/textfile"
 	"barnabas/internal/tool/cli"
 )
 

@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/jute"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"strings"
 
-	"barnabas/internal/jute"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/wire"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/controller"
+	"barnabas/internal/cluster/controller"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/input"
 

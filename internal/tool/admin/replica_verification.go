@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"

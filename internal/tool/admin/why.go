@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -14,11 +14,11 @@ import (
 	"strings"
 
 	"barnabas/internal/config"
-	"barnabas/internal/jute"
 	scram "barnabas/internal/security"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 )
 
 const zookeeperDeprecated = `Warning: --zookeeper is deprecated and will be removed in a future version of Kafka.

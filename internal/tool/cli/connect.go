@@ -13,7 +13,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/config"
-	"barnabas/internal/properties"
+	"barnabas/internal/java/properties"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"

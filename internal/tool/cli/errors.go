@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"barnabas/internal/config"
-	"barnabas/internal/jute"
+	"barnabas/internal/zk/jute"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"

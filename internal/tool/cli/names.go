@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
-	"barnabas/internal/javaregex"
+	"barnabas/internal/java/javaregex"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )

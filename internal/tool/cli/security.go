@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/peer"
+	"barnabas/internal/protocol/peer"
 	auth "barnabas/internal/security"
 
 	"github.com/twmb/franz-go/pkg/kgo"

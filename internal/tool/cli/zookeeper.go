@@ -6,7 +6,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/security/zkauth"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/zookeeper"
 )
 
 // ZooKeeperOptions is ZooKeeperOptionsFrom with a properties file, "" for none.

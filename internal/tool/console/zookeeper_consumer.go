@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"barnabas/client"
-	"barnabas/internal/jute"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

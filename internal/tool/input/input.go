@@ -14,7 +14,7 @@ import (
 	"strings"
 	"unicode"
 
-	"barnabas/internal/textfile"
+	"barnabas/internal/java/textfile"
 )
 
 // Limits of an input file.

@@ -12,9 +12,9 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage"
-	"barnabas/internal/vfs"
+	"barnabas/internal/sys/vfs"
 )
 
 // checkedSegment is a segment's file.

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/vfs"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/vfs"
 )
 
 const zero, forty, ninetySix = "00000000000000000000", "00000000000000000040", "00000000000000000096"

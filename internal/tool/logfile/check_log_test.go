@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	"barnabas/internal/config"
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/wire"
 )
 
 // Folders that Apache Kafka wrote are found good, and each damage is named.

@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/vfs"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/vfs"
 )
 
 // repairing writes a copy of log directories that holds every whole batch and

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/coordinatorlog"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/coordinatorlog"
 

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage"
 	"barnabas/internal/tool/cli"
 )

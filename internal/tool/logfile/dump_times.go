@@ -9,7 +9,7 @@ import (
 	"sort"
 	"strings"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 )
 
 // timeErrors are what a time index says that the log does not, in pairs: what is in

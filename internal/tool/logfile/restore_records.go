@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"barnabas/internal/record"
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage"
 	"barnabas/internal/tool/cli"
 

@@ -25,7 +25,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/properties"
+	"barnabas/internal/java/properties"
 	"barnabas/internal/tool/cli"
 
 	"golang.org/x/sys/unix"

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/jute"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/zookeeper"
 )
 
 func (s *shell) print(line string) { fmt.Fprintln(s.call.Out, line) }

@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/jute"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/znode"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 )
 
 // Limits of a node and all below it are in quotaRoot/PATH/zookeeper_limits, and

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/jute"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/zookeeper"
 )
 
 // close ends the session; the shell may connect again.

@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"barnabas/internal/jute"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/zookeeper"
 )
 
 // Command is zookeeper-shell

@@ -4,7 +4,7 @@ import (
 	"path"
 	"sync"
 
-	"barnabas/internal/jute"
+	"barnabas/internal/zk/jute"
 )
 
 // shellWatches are the watches that the shell has at the server, by the server's

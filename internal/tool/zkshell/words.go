@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/jute"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/zookeeper"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/zookeeper"
 )
 
 // splitWords splits a line at blanks, save in quotes.

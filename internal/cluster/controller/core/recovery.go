@@ -1,0 +1,230 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/znode"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// This file elects a leader when no member of the ISR is known to be complete.
+// A broker that may have lost records marks its replica unverified in the state
+// znode before it registers (package membership). The replicas of a leaderless
+// partition report their log ends in LeaderAndIsr responses. Reports are kept in
+// memory only: a new controller requests them again.
+
+type reportStatus int8
+
+const (
+	reportPending     reportStatus = iota
+	reportFailed                   // the replica responded with an error
+	reportUnsupported              // Kafka, or the first release of Barnabas
+	reportReceived
+)
+
+// report is valid for one registration of its broker and one leader epoch.
+type report struct {
+	wire.LogEnd
+	status      reportStatus
+	brokerEpoch int64
+	leaderEpoch int32
+}
+
+// completeISR returns the members of the ISR that hold all acknowledged records.
+func (p *partition) completeISR() []int32 { return without(p.lead.ISR, p.lead.Unverified) }
+
+// recovering reports whether the partition has been leaderless since a replica
+// came back unverified.
+func (p *partition) recovering() bool {
+	return p.lead.Leader == znode.NoLeader && len(p.lead.Unverified) > 0
+}
+
+// wantsReport reports whether LeaderAndIsr asks a replica for its log end.
+func (p *partition) wantsReport(id int32) bool {
+	return p.lead.Leader == znode.NoLeader && !slices.Contains(p.completeISR(), id)
+}
+
+func (m *Machine) reportOf(p *partition, id int32) report {
+	if r := p.reports[id]; m.online(id, p) && r.brokerEpoch == m.brokers[id].epoch && r.leaderEpoch == p.lead.LeaderEpoch {
+		return r
+	}
+	return report{}
+}
+
+// withStatus returns the replicas whose report has a status.
+func (m *Machine) withStatus(p *partition, status reportStatus) []int32 {
+	return filter(p.replicas, func(id int32) bool { return m.reportOf(p, id).status == status })
+}
+
+func (m *Machine) unreported(p *partition) []int32 {
+	return without(p.replicas, m.withStatus(p, reportReceived))
+}
+
+// requestedReports returns the partitions for which a request asked for a report
+// that is still of use.
+func (m *Machine) requestedReports(req *kmsg.LeaderAndISRRequest) map[*partition]bool {
+	requested := map[*partition]bool{}
+	for _, t := range req.TopicStates {
+		for i := range t.PartitionStates {
+			s := &t.PartitionStates[i]
+			if s.UnknownTags.Len() == 0 {
+				continue
+			}
+			p := m.partition(wire.TopicPartition{Topic: t.Topic, Partition: s.Partition})
+			if p != nil && p.topic.id == t.TopicID && p.lead.LeaderEpoch == s.LeaderEpoch {
+				requested[p] = true
+			}
+		}
+	}
+	return requested
+}
+
+func logEndIn(resp *kmsg.LeaderAndISRResponseTopicPartition) (end wire.LogEnd, ok bool) {
+	resp.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == wire.KinTag {
+			end, ok = wire.DecodeLogEnd(value)
+		}
+	})
+	return end, ok
+}
+
+func (p *partition) takeReport(b *broker, resp *kmsg.LeaderAndISRResponseTopicPartition) {
+	r := report{status: reportFailed, brokerEpoch: b.epoch, leaderEpoch: p.lead.LeaderEpoch}
+	if end, ok := logEndIn(resp); ok {
+		r.LogEnd, r.status = end, reportReceived
+	} else if code := wire.Code(resp.ErrorCode); code == wire.None || code == wire.StaleControllerEpoch {
+		r.status = reportUnsupported
+	}
+	if p.reports == nil {
+		p.reports = map[int32]report{}
+	}
+	p.reports[b.id] = r
+}
+
+// fenceExpansions raises the leader epochs of the partitions that brokers with
+// unverified logs follow from outside the ISR. A leader may have seen such a
+// replica catch up before it lost records, and AlterPartition requests carry no
+// broker epochs in ZooKeeper mode (KIP-903).
+func (m *Machine) fenceExpansions(ids []int32, then func()) {
+	parts := map[*partition]struct{}{}
+	for _, r := range m.replicasOn(filter(ids, func(id int32) bool { return m.brokers[id].info.Unverified })) {
+		if r.state == partitionOnline && !m.doomed(r.topic) && !slices.Contains(r.lead.ISR, r.broker) {
+			parts[r.partition] = struct{}{}
+		}
+	}
+	m.raiseEpochs(inOrder(parts), func(raised []*partition) {
+		for _, p := range raised {
+			m.tellLeaders(m.onlineReplicas(p), p, false)
+		}
+		then()
+	})
+}
+
+// leadershipDeclined restores the mark of a replica that has lost its log, after
+// another controller erased it.
+func (m *Machine) leadershipDeclined(id int32, parts []*partition, then func()) {
+	mark := func(p *partition) (znode.PartitionState, string) {
+		s := p.lead
+		if s.Leader != id {
+			return s, ""
+		}
+		s, _ = withoutReplicas(s, []int32{id})
+		s.Unverified = []int32{id}
+		return s, "the leader has lost its log"
+	}
+	m.updateStates(parts, mark, func(marked []*partition) {
+		for _, p := range marked {
+			m.marked[p] = struct{}{}
+		}
+		then()
+	})
+}
+
+// announceMarked tells the replicas of states that were marked, which also
+// requests their reports.
+func (m *Machine) announceMarked() {
+	parts := filter(inOrder(m.marked), func(p *partition) bool { return len(p.lead.Unverified) > 0 && !m.doomed(p.topic) })
+	clear(m.marked)
+	for _, p := range parts {
+		m.tellLeaders(m.onlineReplicas(p), p, false)
+	}
+	m.flush()
+	m.electRecovering(parts)
+}
+
+// admit elects leaders now that brokers are known to be live.
+func (m *Machine) admit(ids []int32, then func()) {
+	// An unverified broker that waited in vain to be removed from an ISR has removed itself.
+	stale := map[*partition]struct{}{}
+	for _, r := range m.replicasOn(filter(ids, func(id int32) bool { return m.brokers[id].info.Unverified })) {
+		if r.state == partitionOnline && !m.doomed(r.topic) && slices.Contains(r.lead.ISR, r.broker) {
+			stale[r.partition] = struct{}{}
+		}
+	}
+	m.readStates(inOrder(stale), func([]bool) {
+		m.fenceExpansions(ids, func() { m.electUnled(m.unledPartitions(), then) })
+	})
+}
+
+func (m *Machine) electRecovering(parts []*partition) {
+	parts = filter(parts, func(p *partition) bool { return p.recovering() && !m.doomed(p.topic) })
+	m.partitionsOffline(parts)
+	m.electUnled(parts, func() {})
+}
+
+// chooseRecovered chooses the leader of a partition whose last in-sync replica
+// is unverified. It returns the cause, or NoLeader and the obstacle.
+func (m *Machine) chooseRecovered(p *partition) (leader int32, why string) {
+	if len(m.unreported(p)) == 0 {
+		return m.mostComplete(p), "most complete log of all replicas"
+	}
+	last := p.lead.ISR[0]
+	foreign := m.withStatus(p, reportUnsupported)
+	switch r := m.reportOf(p, last); {
+	case len(foreign) > 0 && r.Lost:
+		return znode.NoLeader, fmt.Sprintf("replica %d, the last one in sync, has lost records, and replicas %v run Kafka or an older Barnabas, which cannot report their logs", last, foreign)
+	case len(foreign) > 0 && (r.status == reportReceived || r.status == reportUnsupported):
+		return last, "last in-sync replica; logs cannot be compared in a mixed cluster"
+	}
+	return znode.NoLeader, fmt.Sprintf("replica %d, the last one in sync, may have lost records", last)
+}
+
+// mostComplete returns the live replica with the latest epoch and the longest
+// log, as far as the reports show. Ties go by the order of the assignment. A
+// replica without a report beats only logs that are lost or empty.
+func (m *Machine) mostComplete(p *partition) int32 {
+	reported := m.withStatus(p, reportReceived)
+	unknown := without(m.onlineReplicas(p), slices.Concat(reported, m.withStatus(p, reportFailed)))
+	if len(unknown) > 0 {
+		reported = filter(reported, func(id int32) bool { return !p.reports[id].Lost && p.reports[id].Offset > 0 })
+	}
+	if len(reported) == 0 {
+		return slices.Concat(without(unknown, p.lead.Unverified), unknown, m.onlineReplicas(p))[0]
+	}
+	best := reported[0]
+	for _, id := range reported[1:] {
+		if p.reports[best].Behind(p.reports[id].LogEnd) {
+			best = id
+		}
+	}
+	return best
+}
+
+// whyRecovering explains the wait and how to end it.
+func (m *Machine) whyRecovering(p *partition) string {
+	why := fmt.Sprintf("Partition %d has no leader: %s. Replicas %v have not reported their logs", p.id, p.unready, m.unreported(p))
+	for _, id := range m.withStatus(p, reportReceived) {
+		why += fmt.Sprintf("; replica %d ends at offset %d", id, p.reports[id].Offset)
+		if epoch := p.reports[id].Epoch; epoch >= 0 {
+			why += fmt.Sprintf(" in leader epoch %d", epoch)
+		}
+	}
+	if down := without(p.replicas, m.onlineReplicas(p)); len(down) > 0 {
+		why += fmt.Sprintf(". Start brokers %v, or repair their log directories", down)
+	}
+	return why + fmt.Sprintf(". To elect a live replica now, at the risk of losing records: "+
+		"barnabas leader-election --bootstrap-server HOST:PORT --election-type unclean --topic %s --partition %d", p.topic.name, p.id)
+}

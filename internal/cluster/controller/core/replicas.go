@@ -1,0 +1,148 @@
+package core
+
+import (
+	"slices"
+
+	"barnabas/internal/zk/znode"
+)
+
+// valid keeps the replicas that may come into a state, and says which may not.
+func (m *Machine) valid(replicas []replica, to replicaState) []replica {
+	return filter(replicas, func(r replica) bool {
+		from := r.replicaStates[r.broker]
+		if slices.Contains(replicaFrom[to], from) {
+			return true
+		}
+		m.warn("invalid replica state transition", "partition", r.String(), "broker", r.broker, "from", from.String(), "to", to.String())
+		return false
+	})
+}
+
+// replicasOnline tells replicas of live brokers their leaders.
+func (m *Machine) replicasOnline(replicas []replica) {
+	m.markOnline(replicas)
+	m.flush()
+}
+
+func (m *Machine) markOnline(replicas []replica) {
+	for _, r := range m.valid(replicas, replicaOnline) {
+		if r.led && r.replicaStates[r.broker] != replicaNew {
+			m.tellLeaders([]int32{r.broker}, r.partition, false)
+		}
+		r.replicaStates[r.broker] = replicaOnline
+	}
+}
+
+// replicasOffline stops replicas and takes them out of their ISRs; the last
+// member of an ISR stays in it, and a leader that goes leaves none. Replicas of
+// topics that are being deleted are stopped only: their states are about to go.
+func (m *Machine) replicasOffline(replicas []replica, then func()) {
+	replicas = m.valid(replicas, replicaOffline)
+	gone := map[*partition][]int32{}
+	told := map[*partition]bool{}
+	for _, r := range replicas {
+		m.tellStop(r.broker, r.partition, false)
+		r.replicaStates[r.broker] = replicaOffline
+		switch {
+		case m.doomed(r.topic):
+		case r.led:
+			gone[r.partition] = append(gone[r.partition], r.broker)
+		default:
+			told[r.partition] = true
+		}
+	}
+	for p := range told {
+		m.tellAll(p)
+	}
+	shrink := func(p *partition) (znode.PartitionState, string) {
+		if p.recovering() && len(m.liveISR(p)) == 0 && subset(gone[p], p.replicas) {
+			return p.lead, "" // whichever member returns intact first can lead
+		}
+		if s, changed := withoutReplicas(p.lead, gone[p]); changed {
+			return s, m.whyOffline(gone[p][0], p)
+		}
+		return p.lead, ""
+	}
+	parts := inOrder(gone)
+	m.updateCurrentStates(parts, shrink, func(shrunk []*partition) {
+		for _, p := range shrunk {
+			if p.lead.Leader == znode.NoLeader && p.state == partitionOnline {
+				m.setPartitionState(p, partitionOffline)
+			}
+			m.tellLeaders(without(p.replicas, gone[p]), p, false)
+		}
+		m.tellAll(parts...) // of offline replicas, where nothing else changed
+		m.flush()
+		then()
+	})
+}
+
+// whyOffline returns the cause for which a replica stops serving.
+func (m *Machine) whyOffline(id int32, p *partition) string {
+	switch b := m.brokers[id]; {
+	case !slices.Contains(p.replicas, id):
+		return "reassignment"
+	case b == nil && m.bouncing:
+		return "broker restarted"
+	case b == nil:
+		return "broker is down"
+	case b.offline[p]:
+		return "log directory failure"
+	}
+	return "controlled shutdown"
+}
+
+// withoutReplicas takes replicas out of a state one after the other, each a
+// leader epoch of its own as in Kafka.
+func withoutReplicas(s znode.PartitionState, replicas []int32) (znode.PartitionState, bool) {
+	changed := false
+	for _, id := range replicas {
+		if !slices.Contains(s.ISR, id) {
+			continue
+		}
+		if len(s.ISR) > 1 {
+			s.ISR = without(s.ISR, []int32{id})
+		} else if s.Leader != id {
+			continue // the last one, and already without a leader
+		}
+		if s.Leader == id {
+			s.Leader = znode.NoLeader
+		}
+		s.LeaderEpoch++
+		changed = true
+	}
+	return s, changed
+}
+
+// replicasDeletionStarted asks brokers to delete replicas.
+func (m *Machine) replicasDeletionStarted(replicas []replica) {
+	for _, r := range m.valid(replicas, replicaDeletionStarted) {
+		r.replicaStates[r.broker] = replicaDeletionStarted
+		m.tellStop(r.broker, r.partition, true)
+	}
+	m.flush()
+}
+
+// replicasBecome is for the states that nobody is told of.
+func (m *Machine) replicasBecome(replicas []replica, to replicaState) {
+	for _, r := range m.valid(replicas, to) {
+		r.replicaStates[r.broker] = to
+	}
+}
+
+// removeReplicas asks brokers to delete replicas that reassignments took away
+// and forgets them without waiting for the answers.
+func (m *Machine) removeReplicas(replicas []replica, then func()) {
+	if len(replicas) == 0 {
+		then()
+		return
+	}
+	m.replicasOffline(replicas, func() {
+		// One that is still in the ISR is its last member, and may have the only copy.
+		m.replicasDeletionStarted(filter(replicas, func(r replica) bool { return m.doomed(r.topic) || !slices.Contains(r.lead.ISR, r.broker) }))
+		for _, r := range replicas {
+			delete(r.replicaStates, r.broker)
+		}
+		then()
+	})
+}

@@ -1,0 +1,37 @@
+package core
+
+import (
+	"slices"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/znode"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func yields(resp *kmsg.LeaderAndISRResponseTopicPartition) (found bool) {
+	resp.UnknownTags.Each(func(tag uint32, _ []byte) { found = found || tag == wire.YieldTag })
+	return found
+}
+
+// leadershipYielded replaces a leader whose disk is full, where another in-sync replica
+// is live. The replica leaves the ISR but stays online, so its topic can be deleted.
+func (m *Machine) leadershipYielded(id int32, parts []*partition, then func()) {
+	handOver := func(p *partition) (znode.PartitionState, string) {
+		s, live := p.lead, m.liveISR(p)
+		next := slices.IndexFunc(p.replicas, func(other int32) bool { return other != id && slices.Contains(live, other) })
+		if s.Leader != id || next < 0 || m.doomed(p.topic) {
+			return s, ""
+		}
+		s, _ = withoutReplicas(s, []int32{id})
+		s.Leader = p.replicas[next]
+		return s, "the leader's disk is full"
+	}
+	m.updateStates(parts, handOver, func(moved []*partition) {
+		for _, p := range moved {
+			m.tellLeaders(m.onlineReplicas(p), p, false)
+		}
+		m.flush()
+		then()
+	})
+}

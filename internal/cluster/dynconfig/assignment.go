@@ -1,0 +1,106 @@
+package dynconfig
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+	"barnabas/internal/storage"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// PrepareReplicas does the ZooKeeper reads that must precede a LeaderAndIsr
+// request: it sets aside the logs of deleted topics whose names were reused, and
+// loads the overrides of topics that get a new replica here.
+func (w *Watcher) PrepareReplicas(ctx context.Context, r *kmsg.LeaderAndISRRequest, replicas *replica.Manager, logs *storage.Manager) error {
+	if replicas.CheckController(r.ControllerEpoch, r.BrokerEpoch) == wire.None {
+		for i := range r.TopicStates {
+			if err := w.setStraysAside(ctx, &r.TopicStates[i], replicas, logs); err != nil {
+				return err
+			}
+		}
+	}
+	var topics []string
+	consider := func(topic string, p *kmsg.LeaderAndISRRequestTopicPartition) {
+		if len(topics) > 0 && topics[len(topics)-1] == topic {
+			return
+		}
+		if p.IsNew || replicas.Partition(wire.TopicPartition{Topic: topic, Partition: p.Partition}) == nil {
+			topics = append(topics, topic)
+		}
+	}
+	for _, t := range r.TopicStates {
+		for i := range t.PartitionStates {
+			consider(t.Topic, &t.PartitionStates[i])
+		}
+	}
+	for i := range r.PartitionStates { // v0 and v1
+		consider(r.PartitionStates[i].Topic, &r.PartitionStates[i])
+	}
+	return w.loadTopics(ctx, topics)
+}
+
+// ReleaseReplicas forgets the topics that a StopReplica request has left without
+// a replica here.
+func (w *Watcher) ReleaseReplicas(r *kmsg.StopReplicaRequest, replicas *replica.Manager) {
+	for _, t := range r.Topics {
+		deleted := r.DeletePartitions || len(t.PartitionStates) > 0 && t.PartitionStates[0].Delete
+		if deleted && replicas.Topic([]byte(t.Topic)) == nil {
+			w.mu.Lock()
+			delete(w.mu.topics, t.Topic)
+			w.mu.Unlock()
+		}
+	}
+}
+
+// setStraysAside handles a topic that was deleted and re-created while this
+// broker was down. A log of the current topic stays even if the topic's id was
+// lost and regenerated: it is then older than the id, but not than the znode.
+func (w *Watcher) setStraysAside(ctx context.Context, t *kmsg.LeaderAndISRRequestTopicState, replicas *replica.Manager, logs *storage.Manager) error {
+	strays := mismatchedLogs(t, logs)
+	if len(strays) == 0 {
+		return nil
+	}
+	if err := w.o.ZooKeeper.Barrier(ctx); err != nil {
+		return err
+	}
+	data, stat, err := NewStore(w.o.ZooKeeper).Get(ctx, znode.TopicPath(t.Topic))
+	if errors.Is(err, jute.ErrNoNode) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if current, err := znode.DecodeTopic(data); err != nil || current.ID != t.TopicID {
+		return nil // the request is older than the topic
+	}
+	for _, tp := range strays {
+		switch dir, err := replicas.SetAside(tp, t.TopicID, time.UnixMilli(stat.Ctime)); {
+		case err != nil:
+			w.o.Logger.Error("failed to set aside the log of a deleted topic", "partition", tp.String(), "err", err)
+		case dir != "":
+			w.o.Logger.Warn("set aside the log of a deleted topic of the same name", "partition", tp.String(), "dir", dir)
+		}
+	}
+	return nil
+}
+
+// mismatchedLogs returns the partitions whose local log has another topic id.
+func mismatchedLogs(t *kmsg.LeaderAndISRRequestTopicState, logs *storage.Manager) (list []wire.TopicPartition) {
+	id := wire.UUID(t.TopicID)
+	if id.IsZero() {
+		return nil
+	}
+	for i := range t.PartitionStates {
+		tp := wire.TopicPartition{Topic: t.Topic, Partition: t.PartitionStates[i].Partition}
+		if log, ok := logs.Log(tp); ok && !log.TopicID().IsZero() && log.TopicID() != id {
+			list = append(list, tp)
+		}
+	}
+	return list
+}

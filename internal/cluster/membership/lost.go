@@ -1,0 +1,161 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
+)
+
+// lostLogsFile has one line, "TOPIC PARTITION", for each entry of LostLogs.
+const lostLogsFile = ".barnabas_lost_logs"
+
+// LostLogs is the set of partitions whose log is missing or shorter than it was,
+// although this broker is the last member of the ISR. A Kafka controller ignores
+// and erases the mark in the state znode, so the broker has to remember by
+// itself not to lead them. The set only shrinks after startup.
+type LostLogs struct {
+	// Join owns these, then Run.
+	fs       vfs.FS
+	dirs     []string                     // each gets a copy of the file
+	saved    string                       // the files' content
+	notified map[wire.TopicPartition]bool // see checkLostLogs
+
+	mu struct {
+		sync.Mutex
+		set map[wire.TopicPartition]bool
+	}
+}
+
+func newLostLogs() *LostLogs {
+	l := &LostLogs{notified: map[wire.TopicPartition]bool{}}
+	l.mu.set = map[wire.TopicPartition]bool{}
+	return l
+}
+
+// Has reports whether the partition is in the set.
+func (l *LostLogs) Has(tp wire.TopicPartition) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.mu.set[tp]
+}
+
+// Remove takes the partition out of the set. The file follows within a second.
+func (l *LostLogs) Remove(tp wire.TopicPartition) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.mu.set, tp)
+}
+
+func (l *LostLogs) add(tp wire.TopicPartition) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.set[tp] = true
+}
+
+func (l *LostLogs) list() (list []wire.TopicPartition) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for tp := range l.mu.set {
+		list = append(list, tp)
+	}
+	return list
+}
+
+// open returns the set that the previous run saved.
+func (l *LostLogs) open(fsys vfs.FS, dirs []string) (map[wire.TopicPartition]bool, error) {
+	l.fs, l.dirs = fsys, dirs
+	previous := map[wire.TopicPartition]bool{}
+	for _, dir := range dirs {
+		path := filepath.Join(dir, lostLogsFile)
+		data, err := vfs.ReadFile(fsys, path, 64<<20)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		l.saved += string(data)
+		for line := range strings.Lines(string(data)) {
+			if strings.TrimSpace(line) == "" {
+				continue
+			}
+			var tp wire.TopicPartition
+			if _, err := fmt.Sscanf(line, "%s %d", &tp.Topic, &tp.Partition); err != nil {
+				return nil, fmt.Errorf("%s: expected a topic and a partition number, found %.80q: correct or remove the line", path, line)
+			}
+			previous[tp] = true
+		}
+	}
+	return previous, nil
+}
+
+// save writes the set if it has changed.
+func (l *LostLogs) save() error {
+	var lines []string
+	for _, tp := range l.list() {
+		lines = append(lines, fmt.Sprintf("%s %d\n", tp.Topic, tp.Partition))
+	}
+	slices.Sort(lines)
+	text := strings.Join(lines, "")
+	if text == l.saved {
+		return nil
+	}
+	var errs []error
+	for _, dir := range l.dirs {
+		path := filepath.Join(dir, lostLogsFile)
+		if text != "" {
+			errs = append(errs, vfs.WriteFileAtomic(l.fs, path, []byte(text), 0o644, true))
+		} else if err := l.fs.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+			errs = append(errs, err, l.fs.SyncDir(dir))
+		}
+	}
+	l.saved = text // not retried: after startup, a stale file errs on the safe side
+	return errors.Join(errs...)
+}
+
+// nextCheck returns nil once nothing is left to check.
+func (l *LostLogs) nextCheck() <-chan time.Time {
+	if l.saved == "" {
+		return nil
+	}
+	return time.After(time.Second)
+}
+
+func (m *Member) saveLostLogs() {
+	if err := m.lost.save(); err != nil {
+		m.log.Warn("updating the list of lost logs failed", "err", err)
+	}
+}
+
+// checkLostLogs looks for partitions that have another leader by now. A Kafka
+// controller regards a replica that declined to lead as offline, and sends it
+// nothing until a log directory notification makes it ask again.
+func (m *Member) checkLostLogs(ctx context.Context) {
+	defer m.saveLostLogs()
+	list := m.lost.list()
+	if len(list) == 0 || !m.zk.Connected() {
+		return
+	}
+	states, err := m.readStates(ctx, len(list), func(i int) wire.TopicPartition { return list[i] })
+	replaced := false
+	for i, s := range states {
+		if s == nil { // the topic was deleted
+			m.lost.Remove(list[i])
+		} else if !slices.Contains(s.ISR, m.id) && !m.lost.notified[list[i]] {
+			replaced, m.lost.notified[list[i]] = true, true
+		}
+	}
+	if replaced {
+		err = m.notifyLogDirEvent(ctx)
+	}
+	if err != nil && ctx.Err() == nil {
+		clear(m.lost.notified)
+		m.log.Warn("checking partitions with lost logs failed; retrying", "err", err)
+	}
+}

@@ -1,0 +1,233 @@
+package membership
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/storage"
+	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
+)
+
+const (
+	// retryBackoff is the pause before a request that ZooKeeper rejected is retried.
+	retryBackoff = time.Second
+	// progressInterval is how often a long wait is logged.
+	progressInterval = 10 * time.Second
+)
+
+// Options are the arguments of Connect.
+type Options struct {
+	Config    *config.Broker // only properties that cannot change at runtime are read
+	FS        vfs.FS
+	BootID    string            // see storage.Options
+	ZooKeeper zookeeper.Options // includes the dialer
+	// Advertised returns the listeners to register.
+	Advertised func() []config.Listener
+	// NewClusterID, optional, is the id of a cluster that has none yet.
+	NewClusterID string
+	Logger       *slog.Logger
+}
+
+// Member is this broker's membership in the cluster. Close must be called.
+type Member struct {
+	o     Options
+	log   *slog.Logger
+	zk    *zookeeper.Client
+	id    int32
+	epoch atomic.Int64
+	saved atomic.Bool // this run has written sessionFile
+	lost  *LostLogs
+
+	registered atomic.Bool
+	unverified atomic.Bool // a replica may have lost records before this run
+
+	// Startup owns these.
+	previousID int64 // the session that sessionFile named, or 0
+	survey     storage.Survey
+	distrust   string // why no log can be assumed complete; empty if there is no such reason
+
+	retry <-chan time.Time // owned by Run: when to retry a rejected registration
+}
+
+// Connect closes the session of the previous run and opens a new one. It
+// retries until ZooKeeper responds, ctx ends or zookeeper.connection.timeout.ms,
+// if set, has passed.
+func Connect(ctx context.Context, o Options) (*Member, error) {
+	m := &Member{o: o, log: o.Logger, lost: newLostLogs()}
+	if key := "zookeeper.connection.timeout.ms"; o.Config.Has(key) && !o.Config.EmbeddedKeeper() {
+		timeout := o.Config.Duration(key)
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, timeout,
+			fmt.Errorf("no connection to ZooKeeper (%s) within %s=%d", o.ZooKeeper.Connect, key, timeout.Milliseconds()))
+		defer cancel()
+	}
+	if err := m.openSession(ctx); err != nil {
+		return nil, cmp.Or(context.Cause(ctx), err)
+	}
+	return m, nil
+}
+
+func (m *Member) openSession(ctx context.Context) (err error) {
+	if err = m.closePreviousSession(ctx); err != nil {
+		return err
+	}
+	if m.zk, err = zookeeper.New(m.o.ZooKeeper); err != nil {
+		return err
+	}
+	if err = m.untilConnected(ctx, m.zk.Start); err != nil {
+		m.zk.Close()
+	}
+	return err
+}
+
+// ZooKeeper returns the broker's client. Its events belong to the Member.
+func (m *Member) ZooKeeper() *zookeeper.Client { return m.zk }
+
+// Epoch returns the broker epoch: the czxid of the current registration.
+func (m *Member) Epoch() int64 { return m.epoch.Load() }
+
+// Registered reports whether the broker is registered, as far as it knows.
+func (m *Member) Registered() bool { return m.registered.Load() }
+
+// LostLogs returns the partitions that this broker must not lead.
+func (m *Member) LostLogs() *LostLogs { return m.lost }
+
+// Close closes the session, which deletes the registration.
+func (m *Member) Close() {
+	connected := m.zk.Connected()
+	m.zk.Close()
+	if !connected {
+		m.log.Warn("ZooKeeper is unreachable; the session stays open until it expires or the broker restarts")
+		return
+	}
+	m.removeSessionFile()
+}
+
+// Hooks connect Run to the other users of the session.
+type Hooks struct {
+	// Event receives every event but session expiry, in order. It must not block.
+	Event func(zookeeper.Event)
+	// Expired returns once nothing meant for the expired session can be sent.
+	Expired func(context.Context) error
+	// Registered is called whenever the broker has registered again. All
+	// watches may have been lost.
+	Registered func()
+}
+
+// Run keeps the broker registered until ctx ends or the session is closed. An
+// error means that the broker cannot continue.
+func (m *Member) Run(ctx context.Context, h Hooks) error {
+	defer m.saveLostLogs()
+	m.watchRegistration(ctx, h)
+	checkLost := m.lost.nextCheck()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-m.retry:
+			m.watchRegistration(ctx, h)
+		case <-checkLost:
+			m.checkLostLogs(ctx)
+			checkLost = m.lost.nextCheck()
+		case e, open := <-m.zk.Events():
+			if !open {
+				return nil
+			}
+			if err := m.handle(ctx, e, h); err != nil && ctx.Err() == nil {
+				return err
+			}
+		}
+	}
+}
+
+func (m *Member) handle(ctx context.Context, e zookeeper.Event, h Hooks) error {
+	switch {
+	case e.State == jute.StateExpired:
+		return m.renewSession(ctx, h)
+	case e.Type == jute.EventNone && e.State == jute.StateDisconnected:
+		m.log.Warn("ZooKeeper connection lost; still serving clients")
+	case e.Type == jute.EventNone, e.Path == znode.BrokerPath(m.id):
+		m.watchRegistration(ctx, h)
+	}
+	h.Event(e)
+	return nil
+}
+
+// renewSession registers in a new session (invariant 5). Clients are served
+// throughout. No record was lost, so the ISRs need not be left first.
+func (m *Member) renewSession(ctx context.Context, h Hooks) error {
+	m.registered.Store(false)
+	m.log.Warn("ZooKeeper session expired; registering in a new session")
+	if err := h.Expired(ctx); err != nil {
+		return err
+	}
+	for {
+		if err := m.untilConnected(ctx, m.zk.Renew); err != nil {
+			return err
+		}
+		_, err := m.awaitFreeID(ctx)
+		if err == nil {
+			m.saveSession()
+			err = m.register(ctx)
+		}
+		if err == nil {
+			break
+		}
+		if !errors.Is(err, jute.ErrSessionExpired) && ctx.Err() == nil {
+			m.log.Error("registration after session expiry failed; retrying", "err", err)
+			sleep(ctx, retryBackoff)
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+	h.Registered()
+	m.watchRegistration(ctx, h)
+	return nil
+}
+
+// untilConnected calls connect, which retries by itself, and logs while it does.
+func (m *Member) untilConnected(ctx context.Context, connect func(context.Context) error) error {
+	done := make(chan error, 1)
+	go func() { done <- connect(ctx) }()
+	timer := time.NewTimer(time.Second)
+	defer timer.Stop()
+	for {
+		select {
+		case err := <-done:
+			return err
+		case <-timer.C:
+			m.log.Warn("ZooKeeper is unreachable; retrying", "zookeeper_connect", m.o.ZooKeeper.Connect)
+			timer.Reset(progressInterval)
+		}
+	}
+}
+
+// read returns the current content of one znode.
+func (m *Member) read(ctx context.Context, path string) (zookeeper.Read, error) {
+	if err := m.zk.Barrier(ctx); err != nil {
+		return zookeeper.Read{}, err
+	}
+	reads, err := m.zk.GetMany(ctx, []string{path}, false)
+	if err != nil {
+		return zookeeper.Read{}, err
+	}
+	return reads[0], reads[0].Err
+}
+
+// sleep returns after d, or earlier if ctx ends.
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}

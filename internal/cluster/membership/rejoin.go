@@ -1,0 +1,336 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage"
+	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
+)
+
+// rejoiningFile stands in for the evidence that opening the logs overwrites
+// (invariant 3). It needs no fsync: power loss is evidence in itself, and a
+// clean shutdown fsyncs the directory.
+const rejoiningFile = ".barnabas_rejoining"
+
+// intactTimeout bounds the wait for another broker to become controller, for a
+// log that shows no sign of loss. That wait only covers undetectable loss, such as
+// a restored snapshot. Registered brokers that leave the role vacant have crashed.
+const intactTimeout = 3 * time.Second
+
+// assignment is an assigned replica.
+type assignment struct {
+	wire.TopicPartition
+	topicID    wire.UUID
+	replicated bool // the partition has other replicas
+}
+
+// Survey records the condition of the log directories. It must be called before
+// they are opened.
+func (m *Member) Survey() (err error) {
+	dirs := m.o.Config.LogDirs()
+	if m.survey, err = storage.TakeSurvey(m.o.FS, dirs, m.o.BootID); err != nil {
+		return err
+	}
+	for _, dir := range dirs {
+		path := filepath.Join(dir, rejoiningFile)
+		if found, _ := vfs.Exists(m.o.FS, path); found { // an unreadable directory goes offline
+			m.survey.Distrust(dir, "the previous startup did not complete")
+		} else if err := vfs.WriteFile(m.o.FS, path, nil, 0o644); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			m.log.Warn("writing the startup marker failed", "err", err)
+		}
+	}
+	return nil
+}
+
+// Join registers the broker once that is safe (invariant 2).
+func (m *Member) Join(ctx context.Context, logs *storage.Manager) error {
+	holder, err := m.awaitFreeID(ctx)
+	if err != nil {
+		return err
+	}
+	if holder != 0 && holder != m.previousID {
+		m.distrust = "the previous run did not use these log directories"
+	}
+	if err := m.restoreProducerIDs(ctx); err != nil {
+		return fmt.Errorf("ZooKeeper: checking %s: %w", znode.ProducerIDBlock, err)
+	}
+	var online []string
+	for _, d := range logs.Dirs() {
+		if d.Err == nil {
+			online = append(online, d.Path)
+		}
+	}
+	r := rejoin{Member: m, logs: logs}
+	if r.lostBefore, err = m.lost.open(m.o.FS, online); err != nil {
+		return err
+	}
+	if err := r.leaveISRs(ctx); err != nil {
+		return fmt.Errorf("ZooKeeper: checking this broker's ISRs: %w", err)
+	}
+	if err := m.lost.save(); err != nil {
+		return err
+	}
+	m.survey = storage.Survey{}
+	m.saveSession()
+	for _, dir := range online {
+		if err := m.o.FS.Remove(filepath.Join(dir, rejoiningFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			m.log.Warn("removing the startup marker failed", "err", err)
+		}
+	}
+	return m.register(ctx)
+}
+
+// rejoin is the state of one call of Join.
+type rejoin struct {
+	*Member
+	logs       *storage.Manager
+	lostBefore map[wire.TopicPartition]bool // according to the previous run
+
+	controllerSeen time.Duration // how far into the wait /controller last existed
+}
+
+// leaveISRs establishes invariant 2. Where an ISR has another live member, there
+// is or will be a controller, which removes this unregistered broker. Elsewhere
+// there may be none, so the broker changes the state znode itself.
+func (r *rejoin) leaveISRs(ctx context.Context) error {
+	pending, err := r.assignedReplicas(ctx)
+	if err == nil {
+		err = r.reportSoleLosses(ctx, pending)
+	}
+	if err == nil {
+		err = r.restoreStates(ctx, pending)
+	}
+	pending = slices.DeleteFunc(pending, func(rep assignment) bool { return !rep.replicated })
+	if slices.ContainsFunc(pending, func(rep assignment) bool { return r.loss(rep).Reason != "" }) {
+		r.unverified.Store(true)
+	}
+	began, logAt := time.Now(), time.Second
+	for pause := time.Millisecond; err == nil && len(pending) > 0; pause = min(2*pause, pollInterval) {
+		waited := time.Since(began)
+		if waited >= logAt {
+			logAt = waited + progressInterval
+			r.log.Info("waiting for the controller to remove this broker from ISRs", "partitions", len(pending), "example", pending[0].String())
+		}
+		if pending, err = r.round(ctx, pending, waited); len(pending) > 0 {
+			sleep(ctx, pause)
+		}
+	}
+	return err
+}
+
+// assignedReplicas reads the assignments, since a lost directory leaves no local
+// trace of them. It relies on the barrier of awaitFreeID. To keep an ordinary
+// startup fast, sole replicas are included only if there is a sign of trouble.
+func (r *rejoin) assignedReplicas(ctx context.Context) ([]assignment, error) {
+	names, err := r.children(ctx, znode.Topics)
+	if err != nil {
+		return nil, err
+	}
+	paths := make([]string, len(names))
+	for i, name := range names {
+		paths[i] = znode.TopicPath(name)
+	}
+	nodes, err := r.zk.GetMany(ctx, paths, false)
+	if err != nil {
+		return nil, err
+	}
+	var replicas []assignment
+	all := r.distrust != "" || r.survey.Distrusted()
+	for i, node := range nodes {
+		topic, err := znode.DecodeTopic(node.Data)
+		if node.Err != nil || err != nil {
+			continue // a controller cannot use this topic either
+		}
+		for index, a := range topic.Partitions {
+			rep := assignment{wire.TopicPartition{Topic: names[i], Partition: index}, topic.ID, len(a.Replicas) > 1}
+			if slices.Contains(a.Replicas, r.id) && (rep.replicated || all || r.survey.Shrunk(r.logs, rep.TopicPartition)) {
+				replicas = append(replicas, rep)
+			}
+		}
+	}
+	return replicas, nil
+}
+
+// reportSoleLosses logs the lost logs that no other replica can replace. They lead
+// regardless, so nothing else shows that records are gone.
+func (r *rejoin) reportSoleLosses(ctx context.Context, replicas []assignment) error {
+	var lost []assignment
+	for _, rep := range replicas {
+		if !rep.replicated && r.survey.Shrunk(r.logs, rep.TopicPartition) && r.loss(rep).Certain {
+			lost = append(lost, rep)
+		}
+	}
+	if len(lost) == 0 {
+		return nil
+	}
+	states, err := r.readStates(ctx, len(lost), func(i int) wire.TopicPartition { return lost[i].TopicPartition })
+	var led []assignment // a partition without a state never had a log
+	for i, s := range states {
+		if s != nil {
+			led = append(led, lost[i])
+		}
+	}
+	if len(led) > 0 {
+		r.log.Warn("the only replica of a partition has lost records", "partitions", len(led), "example", led[0].String(), "reason", r.loss(led[0]).Reason)
+	}
+	return err
+}
+
+// children returns the sorted names of a znode's children.
+func (m *Member) children(ctx context.Context, path string) ([]string, error) {
+	reads, err := m.zk.ChildrenMany(ctx, []string{path}, false)
+	if err != nil {
+		return nil, err
+	}
+	slices.Sort(reads[0].Children)
+	return reads[0].Children, reads[0].Err
+}
+
+// round examines each replica once and returns those to examine again.
+func (r *rejoin) round(ctx context.Context, replicas []assignment, waited time.Duration) (pending []assignment, err error) {
+	states, err := r.readStates(ctx, len(replicas), func(i int) wire.TopicPartition { return replicas[i].TopicPartition })
+	if err != nil {
+		return nil, err
+	}
+	live, err := r.liveBrokers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	deleting, err := r.children(ctx, znode.DeleteTopics)
+	if err != nil {
+		return nil, err
+	}
+	_, err = r.read(ctx, znode.ControllerPath)
+	vacant := errors.Is(err, jute.ErrNoNode)
+	if err != nil && !vacant {
+		return nil, err
+	}
+	if !vacant {
+		r.controllerSeen = waited
+	}
+	patient := waited < 2*r.expiryTimeout() // time for a dead controller and a dead member to expire
+	var fences []fence
+	for i, s := range states {
+		if s == nil || !electable(s.PartitionState, r.id) {
+			continue
+		}
+		rep := replicas[i]
+		_, deleted := slices.BinarySearch(deleting, rep.Topic) // its ISRs are no longer maintained
+		wait := patient && !deleted && controllerWillRemove(s.PartitionState, live)
+		if wait && waited-r.controllerSeen < intactTimeout {
+			pending = append(pending, rep)
+			continue
+		}
+		if log, ok := r.logs.Log(rep.TopicPartition); ok {
+			_, _ = log.LogEnd() // loads it, so that loss sees the true end or the failure
+		}
+		switch loss := r.loss(rep); {
+		case loss.Reason == "":
+			if s.Leader == r.id {
+				// Followers detect divergence by epoch, so a log that was rolled
+				// back unnoticed must not continue in the same one.
+				s.LeaderEpoch++
+				fences = append(fences, fence{rep, loss, s.PartitionState, s.version})
+			}
+		case wait:
+			pending = append(pending, rep)
+		default:
+			fences = append(fences, fence{rep, loss, fenced(s.PartitionState, r.id, live), s.version})
+		}
+	}
+	conflicts, err := r.write(ctx, fences)
+	return append(pending, conflicts...), err
+}
+
+func (r *rejoin) liveBrokers(ctx context.Context) (ids []int32, err error) {
+	names, err := r.children(ctx, znode.BrokerIDs)
+	for _, name := range names {
+		if id, err := znode.ParseBrokerID(name); err == nil && id != r.id {
+			ids = append(ids, id)
+		}
+	}
+	return ids, err
+}
+
+func (r *rejoin) loss(rep assignment) storage.Loss {
+	if r.lostBefore[rep.TopicPartition] {
+		return storage.Loss{Certain: true, Reason: "the partition is listed in " + lostLogsFile}
+	}
+	loss := r.survey.Loss(r.logs, rep.TopicPartition, rep.topicID)
+	if loss.Reason == "" {
+		loss.Reason = r.distrust
+	}
+	return loss
+}
+
+// fence is a conditional write of a state znode.
+type fence struct {
+	assignment
+	loss    storage.Loss
+	state   znode.PartitionState
+	version int32
+}
+
+// write returns the replicas whose state must be read again.
+func (r *rejoin) write(ctx context.Context, fences []fence) (conflicts []assignment, err error) {
+	calls := make([]*zookeeper.Call, len(fences))
+	for i, f := range fences {
+		calls[i] = r.zk.Go(zookeeper.SetOp(znode.StatePath(f.Topic, f.Partition), f.state.Encode(), f.version))
+	}
+	for i, f := range fences {
+		switch _, err := calls[i].Wait(ctx); {
+		case errors.Is(err, jute.ErrBadVersion), errors.Is(err, jute.ErrConnectionLoss), errors.Is(err, jute.ErrNoNode):
+			conflicts = append(conflicts, f.assignment)
+		case err != nil:
+			return nil, fmt.Errorf("writing %s: %w", znode.StatePath(f.Topic, f.Partition), err)
+		case f.loss.Reason != "":
+			r.log.Warn("replica may have lost records; marked it unverified", "partition", f.String(), "reason", f.loss.Reason, "isr", f.state.ISR)
+			if f.loss.Certain && slices.Contains(f.state.ISR, r.id) {
+				r.lost.add(f.TopicPartition)
+			}
+		}
+	}
+	return conflicts, nil
+}
+
+type versionedState struct {
+	znode.PartitionState
+	version int32
+}
+
+// readStates returns the current states of n partitions, with nil for those
+// that have no state a controller could use.
+func (m *Member) readStates(ctx context.Context, n int, partition func(int) wire.TopicPartition) ([]*versionedState, error) {
+	paths := make([]string, n)
+	for i := range paths {
+		tp := partition(i)
+		paths[i] = znode.StatePath(tp.Topic, tp.Partition)
+	}
+	if err := m.zk.Barrier(ctx); err != nil {
+		return nil, err
+	}
+	nodes, err := m.zk.GetMany(ctx, paths, false)
+	if err != nil {
+		return nil, err
+	}
+	states := make([]*versionedState, n)
+	for i, node := range nodes {
+		if node.Err != nil && !errors.Is(node.Err, jute.ErrNoNode) {
+			return nil, fmt.Errorf("reading %s: %w", paths[i], node.Err)
+		}
+		if s, err := znode.DecodePartitionState(node.Data); err == nil {
+			states[i] = &versionedState{s, node.Stat.Version}
+		}
+	}
+	return states, nil
+}

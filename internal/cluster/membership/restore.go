@@ -1,0 +1,132 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
+)
+
+// This file repairs a ZooKeeper that is older than the logs, because it was restored
+// from a backup or rebuilt (invariant 6).
+
+// producerIDFile holds the last producer id of this broker's latest block. If ZooKeeper
+// issued an id again, a log would acknowledge the new producer's first batches as
+// duplicates and drop them.
+const producerIDFile = ".barnabas_producer_id"
+
+// SaveProducerID records the last id of a new block. It needs no fsync, since it
+// matters only if ZooKeeper loses data too.
+func (m *Member) SaveProducerID(id int64) {
+	if err := vfs.WriteFileAtomic(m.o.FS, filepath.Join(m.sessionDir(), producerIDFile), fmt.Appendln(nil, id), 0o644, false); err != nil {
+		m.log.Warn("saving the latest producer id failed", "err", err)
+	}
+}
+
+// restoreProducerIDs moves /latest_producer_id_block past the ids that this broker had.
+func (m *Member) restoreProducerIDs(ctx context.Context) error {
+	data, _ := vfs.ReadFile(m.o.FS, filepath.Join(m.sessionDir(), producerIDFile), 64) // missing before the first block
+	used, err := strconv.ParseInt(strings.TrimSpace(string(data)), 10, 64)
+	if err != nil || used < 0 {
+		return nil
+	}
+	for {
+		node, err := m.read(ctx, znode.ProducerIDBlock)
+		if err != nil {
+			return err
+		}
+		if stored, err := znode.DecodeProducerIDs(node.Data); len(node.Data) > 0 && (err != nil || stored.End >= used) {
+			return nil // no ids are issued from a malformed znode
+		}
+		m.distrust = "ZooKeeper is older than the log directories"
+		m.log.Warn("ZooKeeper is older than the log directories; skipping used producer ids", "last_producer_id", used)
+		block := znode.ProducerIDs{Broker: m.id, Start: max(0, used-znode.ProducerIDBlockSize+1), End: used}
+		if _, err := m.zk.Set(ctx, znode.ProducerIDBlock, block.Encode(), node.Stat.Version); !isConflict(err) {
+			return err
+		}
+	}
+}
+
+func isConflict(err error) bool {
+	return errors.Is(err, jute.ErrBadVersion) || errors.Is(err, jute.ErrNodeExists) || errors.Is(err, jute.ErrConnectionLoss)
+}
+
+// restoreAttempts bounds the retries, because a malformed state conflicts forever.
+const restoreAttempts = 10
+
+// restoreStates replaces the states that are missing or older than this broker's logs.
+// Under a leader epoch that goes back, followers cannot replicate.
+func (r *rejoin) restoreStates(ctx context.Context, replicas []assignment) error {
+	for attempt := 0; len(replicas) > 0 && attempt < restoreAttempts; attempt++ {
+		states, err := r.readStates(ctx, len(replicas), func(i int) wire.TopicPartition { return replicas[i].TopicPartition })
+		if err != nil {
+			return err
+		}
+		live, err := r.liveBrokers(ctx)
+		if err != nil {
+			return err
+		}
+		deleting, err := r.children(ctx, znode.DeleteTopics)
+		if err != nil {
+			return err
+		}
+		var conflicts []assignment
+		for i, s := range states {
+			// A live leader may have acknowledged new records, which this log would replace.
+			if s != nil && slices.Contains(live, s.Leader) || slices.Contains(deleting, replicas[i].Topic) {
+				continue
+			}
+			if err := r.restoreState(ctx, replicas[i], s); isConflict(err) {
+				conflicts = append(conflicts, replicas[i])
+			} else if err != nil && !errors.Is(err, jute.ErrNoNode) {
+				return fmt.Errorf("restoring the state of %s: %w", replicas[i], err)
+			}
+		}
+		replicas = conflicts
+	}
+	return nil
+}
+
+func (r *rejoin) restoreState(ctx context.Context, rep assignment, stored *versionedState) (err error) {
+	log, ok := r.logs.Log(rep.TopicPartition)
+	if !ok {
+		return nil
+	}
+	epoch := log.StoredEpoch()
+	if epoch < 0 || stored != nil && stored.LeaderEpoch >= epoch || log.TopicID() != rep.topicID {
+		return nil
+	}
+	if rep.topicID.IsZero() && stored != nil && !slices.Contains(stored.ISR, r.id) {
+		return nil // the log may be that of a deleted topic of the same name
+	}
+	// The ISR is as old as the epoch, so the most complete log is to be elected.
+	s := znode.PartitionState{Leader: znode.NoLeader, LeaderEpoch: epoch + 1, ISR: []int32{r.id}}
+	if rep.replicated {
+		s.Unverified = s.ISR
+	}
+	path := znode.StatePath(rep.Topic, rep.Partition)
+	if stored != nil {
+		s.ControllerEpoch = stored.ControllerEpoch
+		_, err = r.zk.Set(ctx, path, s.Encode(), stored.version)
+	} else { // not recursively, which could bring a deleted topic back
+		_, err = r.zk.GoAll([]zookeeper.Op{
+			zookeeper.CreateOp(znode.PartitionsPath(rep.Topic), nil, zookeeper.Persistent),
+			zookeeper.CreateOp(znode.PartitionPath(rep.Topic, rep.Partition), nil, zookeeper.Persistent),
+			zookeeper.CreateOp(path, s.Encode(), zookeeper.Persistent),
+		})[2].Wait(ctx)
+	}
+	if err == nil {
+		r.unverified.Store(true)
+		r.log.Warn("partition state in ZooKeeper is older than the log; raised its leader epoch", "partition", rep.String(), "leader_epoch", s.LeaderEpoch)
+	}
+	return err
+}

@@ -1,0 +1,136 @@
+package membership
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"barnabas/internal/storage"
+	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/zookeeper"
+)
+
+// sessionFile holds the broker's ZooKeeper session. Only its owner may read it,
+// because the id and password are enough to take the session over.
+//
+//	connect=127.0.0.1:2181/chroot
+//	id=0x10000abcd0001
+//	password=32 hex digits
+//	origin=BOOT_ID/DEVICE/INODE
+const sessionFile = ".barnabas_session"
+
+type savedSession struct {
+	connect  string // empty for the embedded server
+	id       uint64
+	password []byte
+	origin   string // empty in files of the first release
+}
+
+func (m *Member) sessionDir() string  { return m.o.Config.LogDirs()[0] }
+func (m *Member) sessionPath() string { return filepath.Join(m.sessionDir(), sessionFile) }
+
+// origin identifies the log directory within this boot of this machine. A copy
+// or a snapshot of the directory has another origin.
+func (m *Member) origin() string {
+	if info, err := m.o.FS.Stat(m.sessionDir()); err == nil {
+		if s, ok := info.Sys().(*syscall.Stat_t); ok {
+			return fmt.Sprintf("%s/%d/%d", m.o.BootID, s.Dev, s.Ino)
+		}
+	}
+	return m.o.BootID + "/" + m.sessionDir()
+}
+
+// readSession returns the session of the previous run. An unreadable file
+// counts as none, which at worst costs a wait for the session to expire.
+func (m *Member) readSession() (s savedSession, ok bool) {
+	data, err := vfs.ReadFile(m.o.FS, m.sessionPath(), 64<<10)
+	if err != nil {
+		return s, false
+	}
+	for line := range strings.Lines(string(data)) {
+		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
+		switch key {
+		case "connect":
+			s.connect = value
+		case "id":
+			s.id, err = strconv.ParseUint(value, 0, 64)
+		case "password":
+			s.password, err = hex.DecodeString(value)
+		case "origin":
+			s.origin = value
+		}
+		if err != nil {
+			return s, false
+		}
+	}
+	return s, s.id != 0 && len(s.password) > 0
+}
+
+// saveSession needs no fsync: without the file, the next run waits for expiry.
+func (m *Member) saveSession() {
+	text := fmt.Sprintf("connect=%s\nid=%s\npassword=%x\norigin=%s\n",
+		m.o.Config.String("zookeeper.connect"), sessionName(m.zk.SessionID()), m.zk.Password(), m.origin())
+	if err := vfs.WriteFileAtomic(m.o.FS, m.sessionPath(), []byte(text), 0o600, false); err != nil {
+		m.log.Warn("saving the ZooKeeper session failed; a restart after a crash will wait for it to expire", "err", err)
+		return
+	}
+	m.saved.Store(true)
+}
+
+// removeSessionFile removes the file if this run wrote it.
+func (m *Member) removeSessionFile() {
+	if !m.saved.Load() {
+		return
+	}
+	if err := m.o.FS.Remove(m.sessionPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		m.log.Warn("removing the ZooKeeper session file failed", "err", err)
+	}
+}
+
+// closePreviousSession closes the session that a crash left open, so that its
+// registration disappears at once. The owner has certainly exited if the lock on
+// the very directory it used is free, or if the ZooKeeper server is our own.
+func (m *Member) closePreviousSession(ctx context.Context) error {
+	previous, ok := m.readSession()
+	if !ok || previous.connect != m.o.Config.String("zookeeper.connect") {
+		return nil
+	}
+	if err := storage.CheckUnused(m.o.FS, m.sessionDir()); err != nil {
+		return err
+	}
+	m.previousID = int64(previous.id)
+	if previous.origin != m.origin() {
+		if strings.HasPrefix(previous.origin, m.o.BootID+"/") { // a reboot is for Survey to judge
+			m.distrust = "the log directory is a copy of a running broker's"
+		}
+		if !m.o.Config.EmbeddedKeeper() {
+			return nil
+		}
+	}
+	o := m.o.ZooKeeper
+	o.SessionID, o.Password = m.previousID, previous.password
+	zk, err := zookeeper.New(o)
+	if err != nil {
+		return err
+	}
+	switch err := m.untilConnected(ctx, zk.Start); {
+	case errors.Is(err, jute.ErrSessionExpired):
+		m.log.Debug("ZooKeeper session of the previous run has expired", "session", sessionName(o.SessionID))
+	case err != nil:
+		zk.Detach()
+		return err
+	default:
+		m.log.Info("closing the ZooKeeper session of the previous run", "session", sessionName(o.SessionID))
+	}
+	zk.Close()
+	return nil
+}
+
+func sessionName(id int64) string { return fmt.Sprintf("0x%x", uint64(id)) }

@@ -1,0 +1,223 @@
+// Package preflight decides whether a broker would start from a configuration,
+// and whether it could replace a broker of a running cluster now. Both start and
+// check-config use it, so they reach the same verdict.
+//
+// It changes no file and no znode, and accepts no connection.
+package preflight
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"barnabas/internal/api"
+	"barnabas/internal/broker"
+	"barnabas/internal/config"
+	"barnabas/internal/launch/environment"
+	"barnabas/internal/metrics"
+	"barnabas/internal/security"
+	"barnabas/internal/storage"
+	"barnabas/internal/sys/vfs"
+
+	"golang.org/x/sys/unix"
+)
+
+// Input names the sources of a configuration.
+type Input struct {
+	File      string // optional
+	FromEnv   bool
+	Overrides []string
+}
+
+// Finding is one problem or remark.
+type Finding struct {
+	Source  string `json:"source,omitempty"` // a file, a variable, a flag or a znode
+	Line    int    `json:"line,omitempty"`
+	Key     string `json:"key,omitempty"`
+	Message string `json:"message"`
+}
+
+// String returns the message after its source.
+func (f Finding) String() string {
+	return config.Warning{File: f.Source, Line: f.Line, Text: f.Message}.String()
+}
+
+// Findings is a list that is never nil, so that it is an array in JSON.
+type Findings []Finding
+
+func (f *Findings) addf(source, format string, args ...any) {
+	*f = append(*f, Finding{Source: source, Message: fmt.Sprintf(format, args...)})
+}
+
+func (f *Findings) addWarnings(warnings []config.Warning) {
+	for _, w := range warnings {
+		*f = append(*f, Finding{w.File, w.Line, w.Key, w.Text})
+	}
+}
+
+// addError adds each line of err, which may be nil or joined.
+func (f *Findings) addError(source string, err error) {
+	if err == nil {
+		return
+	}
+	for line := range strings.SplitSeq(err.Error(), "\n") {
+		f.addf(source, "%s", line)
+	}
+}
+
+// Report is the verdict on a configuration.
+type Report struct {
+	Errors   Findings `json:"errors"` // the broker would not start
+	Warnings Findings `json:"warnings"`
+	NoEffect Findings `json:"no_effect"`
+	Cluster  *Cluster `json:"cluster,omitempty"`
+
+	Config    *config.Broker   `json:"-"` // nil if the file is unreadable
+	Bootstrap broker.Bootstrap `json:"-"`
+
+	identity storage.Identity // from meta.properties
+}
+
+// Load reads and validates the static configuration and the identity of the log
+// directories.
+func Load(in Input) *Report {
+	r := &Report{Errors: Findings{}, Warnings: Findings{}, NoEffect: Findings{}}
+	l, env := config.NewLoader(), environment.Result{JVM: config.JVMOptionsFromEnv()}
+	var err error
+	if in.FromEnv {
+		env, err = environment.Load(l, environment.Options{Variables: os.Environ(), Root: "/", File: in.File, Overrides: in.Overrides, JVM: env.JVM})
+	} else {
+		if in.File != "" {
+			err = l.ReadFile(in.File)
+		}
+		l.Override(in.Overrides)
+	}
+	if err != nil {
+		r.Errors.addError("", err)
+		return r
+	}
+	checked := l.Check(env.JVM)
+	r.Config, r.Bootstrap = checked.Config, broker.Bootstrap{ClusterID: env.ClusterID, Users: env.Users}
+	for _, topic := range env.Topics {
+		r.Bootstrap.Topics = append(r.Bootstrap.Topics, api.TopicSpec(topic))
+	}
+	for _, e := range checked.Errors {
+		r.Errors = append(r.Errors, Finding{e.File, e.Line, e.Key, e.Text})
+	}
+	r.Warnings.addWarnings(checked.Warnings)
+	r.NoEffect.addWarnings(checked.NoEffect)
+	for _, name := range env.NoEffect {
+		r.NoEffect = append(r.NoEffect, Finding{Key: name, Message: "Only Kafka's JVM or the image's scripts use this variable."})
+	}
+	r.checkIdentity()
+	return r
+}
+
+// Err returns all errors as one, or nil.
+func (r *Report) Err() error {
+	switch len(r.Errors) {
+	case 0:
+		return nil
+	case 1:
+		return errors.New(r.Errors[0].String())
+	}
+	text := fmt.Sprintf("%d configuration errors:", len(r.Errors))
+	for _, f := range r.Errors {
+		text += "\n  " + f.String()
+	}
+	return errors.New(text)
+}
+
+func exists(path ...string) bool {
+	_, err := os.Stat(filepath.Join(path...))
+	return err == nil
+}
+
+// checkIdentity rejects directories of another broker or of KRaft before the
+// embedded ZooKeeper creates its own directory inside one of them.
+func (r *Report) checkIdentity() {
+	c := r.Config
+	var err error
+	r.identity, err = storage.ReadIdentity(vfs.OS, c.LogDirs())
+	// A migration to KRaft that was rolled back leaves a metadata log in a valid directory.
+	if r.identity.ClusterID == "" {
+		for _, dir := range append(c.LogDirs(), c.String("metadata.log.dir")) {
+			if dir != "" && (exists(dir, "__cluster_metadata-0") || exists(dir, "bootstrap.checkpoint")) {
+				r.Errors.addf(dir, "the directory holds KRaft data and was left untouched. %s. If it was only formatted, empty it and skip kafka-storage", config.KRaftMigration)
+				return
+			}
+		}
+	}
+	r.Errors.addError("", err)
+	if id := r.identity.BrokerID; id >= 0 && c.ID() >= 0 && id != c.ID() {
+		r.Errors.addf("", "broker.id is %d, but meta.properties in %s has broker.id %d: set broker.id=%[3]d, or use other log.dirs", c.ID(), strings.Join(c.LogDirs(), ","), id)
+	}
+	if _, err := os.Stat(c.String("keeper.dir")); c.EmbeddedKeeper() && r.identity.ClusterID != "" && errors.Is(err, fs.ErrNotExist) {
+		r.Errors.addf("", "the log directories belong to cluster %s (meta.properties), but the embedded ZooKeeper has no cluster id: keeper.dir %s does not exist. "+
+			"Point zookeeper.connect or keeper.dir at that cluster's ZooKeeper, restore its data, or use other log.dirs", r.identity.ClusterID, c.String("keeper.dir"))
+	}
+}
+
+// CheckResources checks the files and addresses that the configuration names. A
+// starting broker does this itself, after stored dynamic values are applied.
+func (r *Report) CheckResources() {
+	c := r.Config
+	if c == nil {
+		return
+	}
+	warnings, err := security.Check(c)
+	r.Warnings.addWarnings(warnings)
+	r.Errors.addError("", err)
+	if err != nil && r.Cluster == nil && c.Has("password.encoder.secret") {
+		r.Warnings.addf("", "passwords that are stored in ZooKeeper were not considered; check-config --cluster reads them")
+	}
+	if _, failure := broker.ZooKeeperOptions(c); failure != nil && !strings.Contains(fmt.Sprint(err), failure.Error()) {
+		r.Errors.addError("", failure)
+	}
+	_, err = metrics.New(c, slog.New(loggedFindings{&r.Warnings}))
+	r.Errors.addError("", err)
+	for _, l := range c.Listeners() {
+		// The port may still belong to the broker that is being replaced.
+		if probe, err := net.ListenPacket("udp", net.JoinHostPort(l.Host, "0")); err != nil {
+			r.Errors.addf("", "listeners: cannot bind %s on this machine: %v", l, errors.Unwrap(err))
+		} else {
+			_ = probe.Close()
+		}
+	}
+	var offline Findings
+	for _, dir := range c.LogDirs() {
+		offline.addError("log.dirs", checkWritable(dir))
+	}
+	if len(offline) == len(c.LogDirs()) {
+		r.Errors = append(r.Errors, offline...)
+	} else {
+		r.Warnings = append(r.Warnings, offline...)
+	}
+	if c.EmbeddedKeeper() {
+		r.Errors.addError("keeper.dir", checkWritable(c.String("keeper.dir")))
+	}
+}
+
+// checkWritable reports whether this user could create or write to a directory.
+func checkWritable(dir string) error {
+	for path := dir; ; path = filepath.Dir(path) {
+		info, err := os.Stat(path)
+		switch {
+		case errors.Is(err, fs.ErrNotExist) && path != filepath.Dir(path):
+			continue
+		case err != nil:
+			return err
+		case !info.IsDir():
+			return fmt.Errorf("%s is not a directory", path)
+		}
+		if err := unix.Access(path, unix.W_OK|unix.X_OK); err != nil {
+			return fmt.Errorf("%s is not writable: %w", dir, err)
+		}
+		return nil
+	}
+}

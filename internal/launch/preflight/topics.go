@@ -1,0 +1,123 @@
+package preflight
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"barnabas/internal/config"
+	"barnabas/internal/zk/znode"
+)
+
+// tally collects the topics or partitions that share a problem, so that a large
+// cluster yields one finding per problem.
+type tally map[string][]string
+
+func (t tally) add(problem, name string) { t[problem] = append(t[problem], name) }
+
+func (t tally) report(to *Findings) {
+	const examples = 5
+	for _, problem := range slices.Sorted(maps.Keys(t)) {
+		names, more := slices.Sorted(slices.Values(t[problem])), ""
+		if len(names) > examples {
+			names, more = names[:examples], fmt.Sprintf(" and %d more", len(names)-examples)
+		}
+		to.addf("", "%s: %s%s", problem, strings.Join(names, ", "), more)
+	}
+}
+
+type partition struct {
+	znode.Assignment
+	name   string
+	minISR int
+}
+
+func (in *inspection) checkTopics(ctx context.Context) error {
+	topics, err := in.readChildren(ctx, znode.Topics)
+	if err != nil {
+		return err
+	}
+	configs, err := in.readChildren(ctx, znode.ConfigPath(znode.TopicEntity))
+	if err != nil {
+		return err
+	}
+	blockers, warnings := tally{}, tally{}
+	var partitions []partition
+	var paths []string
+	for name, data := range topics {
+		topic, err := znode.DecodeTopic(data)
+		if err != nil {
+			blockers.add("topics with a malformed assignment", name)
+			continue
+		}
+		minISR := int(in.topicConfig(name, configs[name], blockers, warnings).MinInsyncReplicas)
+		for index, assignment := range topic.Partitions {
+			partitions = append(partitions, partition{assignment, fmt.Sprintf("%s-%d", name, index), minISR})
+			paths = append(paths, znode.StatePath(name, index))
+		}
+	}
+	states, err := in.read(ctx, paths...)
+	if err != nil {
+		return err
+	}
+	for i, p := range partitions {
+		in.checkPartition(p, states[i], blockers, warnings)
+	}
+	in.Cluster.Topics, in.Cluster.Partitions = len(topics), len(partitions)
+	blockers.report(&in.Cluster.Blockers)
+	warnings.report(&in.Warnings)
+	return nil
+}
+
+func (in *inspection) topicConfig(name string, data []byte, blockers, warnings tally) *config.Topic {
+	overrides, err := znode.DecodeConfig(data)
+	if err != nil {
+		blockers.add("topics with a malformed config", name)
+	}
+	topic, _ := in.Config.StoredTopic(overrides, nil)
+	if topic.CleanupSuspended != "" {
+		blockers.add("topics whose cleanup would be suspended because of an invalid config", name)
+	}
+	problems, _ := in.Config.ValidateTopic(overrides).(config.Errors)
+	for _, e := range problems {
+		tiered := e.Key == "remote.storage.enable" || e.Key == "confluent.tier.enable"
+		switch {
+		case tiered && strings.EqualFold(overrides[e.Key], "true"):
+			blockers.add("topics that use tiered storage, which is not supported", name)
+		case e.Kind == config.UnknownKey:
+			warnings.add("topics whose "+e.Key+" would have no effect", name)
+		default:
+			warnings.add("topics with an invalid config ("+e.Text+")", name)
+		}
+	}
+	for _, d := range config.TopicDefinitions() {
+		if _, set := overrides[d.Name]; set && d.Status() == config.NoEffect {
+			warnings.add("topics whose "+d.Name+" would have no effect", name)
+		}
+	}
+	return topic
+}
+
+// checkPartition blocks on conditions that can pass, and warns of unavailability
+// that any restart of this broker causes.
+func (in *inspection) checkPartition(p partition, data []byte, blockers, warnings tally) {
+	state, err := znode.DecodePartitionState(data)
+	isDown := func(id int32) bool { _, live := in.brokers[id]; return !live }
+	switch isr := slices.DeleteFunc(state.ISR, isDown); {
+	case err != nil || isDown(state.Leader):
+		in.Cluster.Offline++
+		blockers.add("offline partitions", p.name)
+	case len(p.Adding)+len(p.Removing) > 0:
+		blockers.add("partitions with a reassignment in progress", p.name)
+	case len(isr) < len(p.Replicas):
+		in.Cluster.UnderReplicated++
+		blockers.add("under-replicated partitions", p.name)
+	case !slices.Contains(isr, in.Cluster.BrokerID):
+	case len(isr) == 1:
+		warnings.add("partitions that have no other replica and are offline during the restart", p.name)
+	case len(isr) <= p.minISR:
+		warnings.add("partitions that fall below min.insync.replicas during the restart", p.name)
+	}
+}

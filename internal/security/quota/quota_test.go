@@ -1,0 +1,131 @@
+package quota
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/internal/zk/znode"
+)
+
+var (
+	start    = time.Unix(1e9, 0)
+	window   = Window{11, time.Second}
+	alice    = znode.EntityName{Name: "alice"}
+	app      = znode.EntityName{Name: "app"}
+	fallback = znode.EntityName{Default: true}
+)
+
+func setProduceRate(t *testing.T, m *Manager, e znode.ConfigEntity, rate int) {
+	t.Helper()
+	if err := m.Set(e, map[string]string{"producer_byte_rate": fmt.Sprint(rate), "SCRAM-SHA-256": "other"}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestPrecedenceAndSharing(t *testing.T) {
+	m := NewManager(Options{Window: window, Defaults: map[Kind]float64{Produce: 1}})
+	c := m.Client(nil, "User:alice", "app", start)
+	if c.Meter(Produce).mu.rate != 1 || c.Meter(Fetch) != nil {
+		t.Error("the static default does not apply to its kind alone")
+	}
+	for i, level := range []struct { // from the lowest precedence to the highest
+		entity                         znode.ConfigEntity
+		sharedByUsers, sharedByClients bool
+	}{
+		{znode.ClientConfig(fallback), true, false},
+		{znode.ClientConfig(app), true, false},
+		{znode.UserConfig(fallback), false, true},
+		{znode.UserClientConfig(fallback, fallback), false, false},
+		{znode.UserClientConfig(fallback, app), false, false},
+		{znode.UserConfig(alice), false, true},
+		{znode.UserClientConfig(alice, fallback), false, false},
+		{znode.UserClientConfig(alice, app), false, false},
+	} {
+		setProduceRate(t, m, level.entity, 100+i)
+		c = m.Client(c, "User:alice", "app", start)
+		meter := c.Meter(Produce)
+		users := meter == m.Client(c, "User:bob", "app", start).Meter(Produce)
+		clients := meter == m.Client(c, "User:alice", "other", start).Meter(Produce)
+		if meter.mu.rate != float64(100+i) || users != level.sharedByUsers || clients != level.sharedByClients {
+			t.Errorf("%s: rate %v, shared by users %v, by clients %v", level.entity.Path(), meter.mu.rate, users, clients)
+		}
+	}
+}
+
+func TestClientRunsAtItsQuotaAfterTheBurst(t *testing.T) {
+	for _, size := range []float64{100, 16e3, 1e6, 50e6} {
+		m, now := NewMeter(Produce, 1e6, window), start
+		for range int(100e6 / size) {
+			now = now.Add(m.Record(size, now))
+		}
+		if took := now.Sub(start).Seconds(); math.Abs(took-90) > 0.01 {
+			t.Errorf("100 MB in requests of %v bytes took %v s, want 90", size, took)
+		}
+	}
+}
+
+func TestDelaysAreBounded(t *testing.T) {
+	m := NewMeter(Request, 1, window)
+	if d := m.Record(1e9, start); d != time.Second {
+		t.Errorf("request delay %v, want one window", d)
+	}
+	if d, _ := m.Peek(start.Add(11 * time.Second)); d != 0 {
+		t.Errorf("request delay %v after all windows have passed", d)
+	}
+	if d := NewMeter(Produce, 1e-300, window).Record(1e9, start); d != maxDelay {
+		t.Errorf("produce delay %v", d)
+	}
+}
+
+func TestChangingARateTakesEffectAtOnce(t *testing.T) {
+	m := NewMeter(Produce, 1, window)
+	m.Record(1e6, start)
+	for _, rate := range []float64{1e6, 10} {
+		m.SetRate(rate, start)
+		if d, _ := m.Peek(start); d != 0 {
+			t.Errorf("delay %v after a change to %v", d, rate)
+		}
+	}
+}
+
+func TestStateIsBounded(t *testing.T) {
+	m := NewManager(Options{Window: window})
+	setProduceRate(t, m, znode.ClientConfig(fallback), 1000)
+	setProduceRate(t, m, znode.ClientConfig(app), 1000)
+	record := func(id string, amount float64, now time.Time) time.Duration {
+		return m.Client(nil, "User:alice", id, now).Meter(Produce).Record(amount, now)
+	}
+	debtor := strings.Repeat("x", 30000)
+	record(debtor, 1e6, start)
+	for i := range maxMeters + 1000 {
+		record(fmt.Sprint(i), 100, start)
+	}
+	if len(m.mu.meters) > maxMeters+1 || record("new", 1, start) == 0 || record("app", 1, start) != 0 {
+		t.Errorf("%d meters; excess clients must share a quota, and named ones keep theirs", len(m.mu.meters))
+	}
+	later := start.Add(5 * time.Minute)
+	if record(debtor, 0, later) == 0 || len(m.mu.meters) != 1 {
+		t.Errorf("%d meters; only the one in debt must remain", len(m.mu.meters))
+	}
+	if u := m.Usage(later); len(u) != 1 || len(u[0].ClientID) > maxNameLength || u[0].Throttle == 0 {
+		t.Errorf("usage: %.300v", u)
+	}
+}
+
+func FuzzRate(f *testing.F) {
+	for _, rate := range []string{"1024", "0", "-1", "NaN", "Infinity", "1.0E7", "5e-324", "", "fast"} {
+		f.Add(rate, uint32(1<<20))
+	}
+	f.Fuzz(func(t *testing.T, rate string, amount uint32) {
+		m := NewManager(Options{Window: window})
+		setProduceRate(t, m, znode.UserConfig(alice), 7)
+		err := m.Set(znode.UserConfig(alice), map[string]string{"producer_byte_rate": rate})
+		meter := m.Client(nil, "User:alice", "", start).Meter(Produce)
+		if d := meter.Record(float64(amount), start); d < 0 || d > maxDelay || err != nil && meter.mu.rate != 7 {
+			t.Errorf("delay %v, rate %v, error %v", d, meter.mu.rate, err)
+		}
+	})
+}
