@@ -13,46 +13,46 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
-// Controller is this broker's part in the cluster's controller. Its methods may
-// be called by several goroutines.
+// Controller takes part in the controller election and acts as the controller once
+// elected. It is safe for concurrent use.
 type Controller struct {
 	opts    Options
-	machine *core.Machine // of the loop's goroutine
-	term    *term         // of the loop's goroutine; nil: not active
-	alarm   *time.Timer   // of the loop's goroutine; nil: none set
+	machine *core.Machine // owned by the event loop
+	term    *term         // owned by the event loop; nil while not active
+	alarm   *time.Timer   // owned by the event loop; nil if not set
 
-	absent    bool        // of the loop's goroutine: the session expired, and Elect was not called since
-	found     <-chan seen // of the loop's goroutine: the outcome of the look at /controller; nil: none is under way
-	lookAgain bool        // of the loop's goroutine: something happened since it began
-	lookErr   string      // of the loop's goroutine: why looks fail, as the log was told
-	later     *time.Timer // of the loop's goroutine; nil: none set. It has the loop look again
+	suspended  bool               // the session expired, and Elect has not been called since
+	found      <-chan checkResult // result of the election check in flight, or nil
+	checkAgain bool               // an event arrived since that check began
+	checkErr   string             // the last logged check error
+	later      *time.Timer        // schedules another check; nil if not set
 
-	ctx    context.Context // ends at Close
+	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
-	work   sync.WaitGroup // the loop and the looks at /controller
+	work   sync.WaitGroup // the event loop and the election checks
 
 	electionTime electionTimer
 
 	activeID atomic.Int32
-	epoch    atomic.Int32 // of this broker's term, 0: not active
+	epoch    atomic.Int32 // of the current term; 0 while not active
 
 	mu struct {
 		sync.Mutex
 		started, closed bool
 		queue           []any                 // events for the loop
-		waiting         map[uint64]chan<- any // calls without an answer
+		waiting         map[uint64]chan<- any // calls awaiting a reply
 		lastCall        uint64
 	}
-	wake chan struct{} // room for one: the queue is not empty
+	wake chan struct{} // capacity 1; signals that the queue is not empty
 }
 
-// Events of the loop, beside those of core.
+// Events of the loop, in addition to those of package core.
 type (
 	zkEvent  struct{ event zookeeper.Event }
-	elect    struct{} // the broker is registered: read /controller, and run for it if it is free
+	elect    struct{} // the broker is registered: read /controller and try to create it if absent
 	expired  struct{ done chan<- struct{} }
-	delivery struct{ all chan<- []<-chan struct{} } // asks for sender.delivered of each
-	fromTerm struct {                               // an event that counts in one term only
+	delivery struct{ all chan<- []<-chan struct{} } // requests the delivered channel of every sender
+	fromTerm struct {                               // an event that is dropped once its term has ended
 		term *term
 		ev   core.Event
 	}
@@ -83,8 +83,8 @@ func New(o Options) *Controller {
 	return c
 }
 
-// Start begins to watch /controller and to run for it. The broker's own znode
-// must be registered before. It returns at once; the work ends with Close.
+// Start begins watching /controller and taking part in elections, until Close. The
+// broker must already be registered. Start does not block.
 func (c *Controller) Start() {
 	c.mu.Lock()
 	begin := !c.mu.started && !c.mu.closed
@@ -99,18 +99,17 @@ func (c *Controller) Start() {
 	}
 }
 
-// Event passes on an event of the ZooKeeper client: all of them, in order. It
-// never blocks.
+// Event forwards an event of the ZooKeeper client. The caller must forward every
+// event, in order. It never blocks.
 func (c *Controller) Event(e zookeeper.Event) { c.push(zkEvent{e}) }
 
-// Elect makes the controller read /controller again and run if it is free. The
-// broker calls it after it has registered in a new session.
+// Elect rereads /controller and tries to create it if absent. The broker calls it
+// after registering in a new session.
 func (c *Controller) Elect() { c.push(elect{}) }
 
-// SessionExpired ends the term, if this broker is the active controller, and the
-// look at /controller, and returns when nothing more of them can reach ZooKeeper.
-// There is no other before Elect. The broker calls it between the session's expiry
-// and the client's Renew.
+// SessionExpired ends the current term and election check, if any, and returns once
+// neither can reach ZooKeeper. No election runs until Elect is called. The broker
+// calls it between session expiry and the client's Renew.
 func (c *Controller) SessionExpired(ctx context.Context) error {
 	done := make(chan struct{})
 	if !c.push(expired{done}) {
@@ -126,16 +125,16 @@ func (c *Controller) SessionExpired(ctx context.Context) error {
 	}
 }
 
-// Delivered returns when every broker has answered what the active controller
-// has told it so far, or ctx ends. A broker that stops while it is the controller
-// waits for that: else its successor would have to say it all again.
+// Delivered blocks until every broker has responded to the requests sent so far, or
+// ctx is done. An active controller waits for this at shutdown; otherwise its
+// successor would have to resend them.
 func (c *Controller) Delivered(ctx context.Context) {
-	answer := make(chan []<-chan struct{}, 1)
-	if !c.push(delivery{answer}) {
+	channels := make(chan []<-chan struct{}, 1)
+	if !c.push(delivery{channels}) {
 		return
 	}
 	select {
-	case all := <-answer:
+	case all := <-channels:
 		for _, ch := range all {
 			select {
 			case <-ch:
@@ -148,29 +147,29 @@ func (c *Controller) Delivered(ctx context.Context) {
 	}
 }
 
-// Close ends the term and every goroutine. /controller is left to the close of
-// the session, which deletes it.
+// Close ends the term and stops every goroutine. /controller is deleted when the
+// session closes.
 func (c *Controller) Close() error {
 	c.mu.Lock()
 	c.mu.closed = true
 	c.mu.Unlock()
 	c.cancel()
 	c.work.Wait()
-	c.answerAll()
+	c.failPendingCalls()
 	return nil
 }
 
-// ActiveID returns the broker that /controller names, -1 when none is known.
-// Clients are told the id that the last UpdateMetadata carried instead.
+// ActiveID returns the broker id in /controller, or -1 if unknown. Clients get the id
+// from the last UpdateMetadata instead.
 func (c *Controller) ActiveID() int32 { return c.activeID.Load() }
 
-// IsActive tells whether this broker is the active controller.
+// IsActive reports whether this broker is the active controller.
 func (c *Controller) IsActive() bool { return c.epoch.Load() > 0 }
 
 // Epoch returns the epoch of this broker's term, 0 when it is not active.
 func (c *Controller) Epoch() int32 { return c.epoch.Load() }
 
-// push queues an event for the loop; false when it has ended.
+// push queues an event and reports whether the event loop is running.
 func (c *Controller) push(ev any) bool {
 	c.mu.Lock()
 	ok := c.mu.started && !c.mu.closed
@@ -212,10 +211,10 @@ func (c *Controller) run() {
 			c.step(core.Tick{})
 		case <-later:
 			c.later = nil
-			c.startLook()
+			c.startCheck()
 		case s := <-c.found:
 			c.found = nil
-			c.looked(s)
+			c.checked(s)
 		case <-c.wake:
 			c.mu.Lock()
 			queue := c.mu.queue
@@ -236,12 +235,12 @@ func (c *Controller) handle(ev any) {
 	case zkEvent:
 		c.zooKeeperEvent(ev.event)
 	case elect:
-		c.absent = false
-		c.startLook()
+		c.suspended = false
+		c.startCheck()
 	case expired:
 		c.endTerm("the ZooKeeper session expired")
-		c.endLook()
-		c.absent = true // a look would run for /controller before the broker is registered
+		c.endCheck()
+		c.suspended = true // a check could win the election before the broker is registered
 		c.activeID.Store(-1)
 		close(ev.done)
 	case delivery:
@@ -262,7 +261,7 @@ func (c *Controller) handle(ev any) {
 		if ev.term == c.term {
 			c.opts.Logger.Warn("controller request to ZooKeeper failed", "err", ev.err)
 			c.endTerm("ZooKeeper: " + ev.err.Error())
-			c.lookLater() // what was refused in this term would be in the next
+			c.checkLater() // an immediate new term would hit the same error
 		}
 	case core.Event:
 		c.step(ev)
@@ -275,13 +274,13 @@ func (c *Controller) zooKeeperEvent(e zookeeper.Event) {
 		c.endTerm("the ZooKeeper session expired")
 	case e.Type == jute.EventNone:
 	case e.Path == znode.ControllerPath || e.Path == znode.ControllerEpochPath:
-		c.startLook()
+		c.startCheck()
 	case c.term != nil:
 		c.step(core.Changed{Path: e.Path})
 	}
 }
 
-// step gives an event to the core and carries out the effects.
+// step passes an event to the core and performs the effects.
 func (c *Controller) step(ev core.Event) {
 	c.perform(c.machine.Step(c.opts.Now(), ev, nil))
 	c.timeElections(ev)
@@ -301,16 +300,16 @@ func (c *Controller) perform(effects []core.Effect) {
 		case core.Send:
 			c.term.send(e)
 		case core.Reply:
-			c.answer(e.Call, e.Result)
+			c.reply(e.Call, e.Result)
 		case core.Timer:
 			c.term.after(e)
 		case core.Alarm:
 			c.setAlarm(e.At)
 		case core.Resign:
 			c.resigned(e.Reason)
-			// Whoever moved it holds /controller now; if it is still ours, the
-			// look deletes it and runs again.
-			c.startLook()
+			// Another broker probably holds /controller now. If it is still ours, the check
+			// deletes it and runs a new election.
+			c.startCheck()
 		}
 	}
 	// Last, so that a line for each partition does not delay a failover's requests.
@@ -350,7 +349,7 @@ func (c *Controller) setAlarm(at time.Time) {
 	c.alarm = time.NewTimer(at.Sub(c.opts.Now()))
 }
 
-// beginTerm makes the core the active controller's.
+// beginTerm makes this broker the active controller.
 func (c *Controller) beginTerm(epoch, epochVersion int32) {
 	c.opts.Logger.Info("elected controller", "epoch", epoch)
 	c.term = newTerm(c, epochVersion)
@@ -359,13 +358,13 @@ func (c *Controller) beginTerm(epoch, epochVersion int32) {
 	c.step(core.Elected{Epoch: epoch})
 }
 
-// endTerm ends the term from outside of the core, and waits until nothing of it
-// is under way.
+// endTerm ends the term for a reason that the core cannot see, and waits for its
+// in-flight operations.
 func (c *Controller) endTerm(reason string) {
 	for _, e := range c.machine.Stop(c.opts.Now(), reason, nil) {
 		switch e := e.(type) {
 		case core.Reply:
-			c.answer(e.Call, e.Result)
+			c.reply(e.Call, e.Result)
 		case core.Resign:
 			c.resigned(e.Reason)
 		}

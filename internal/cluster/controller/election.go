@@ -10,68 +10,69 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
-// seen is what a look at /controller found.
-type seen struct {
-	id           int32 // of the controller, -1: none, or unreadable
+// checkResult is the outcome of an election check: reading /controller, and creating
+// it if absent.
+type checkResult struct {
+	id           int32 // of the controller; -1 if none or malformed
 	mine         bool  // this session holds /controller
-	won          bool  // it has just been created
+	won          bool  // the check created it
 	epoch        int32 // when won
 	epochVersion int32 // data version of /controller_epoch, when won
-	err          error // nothing was found out
+	err          error // if set, the other fields are meaningless
 }
 
-// errNoEpoch is a /controller_epoch that is no number.
+// errNoEpoch reports a malformed /controller_epoch.
 var errNoEpoch = errors.New("controller: /controller_epoch cannot be read")
 
-// lookPause is the pause before /controller is read again after an error that
-// no event ends.
-const lookPause = time.Second
+// checkBackoff is the delay before retrying a check whose failure no watch event will
+// follow.
+const checkBackoff = time.Second
 
-// startLook reads /controller in a goroutine of its own, once more if one is
-// already reading it.
-func (c *Controller) startLook() {
+// startCheck runs an election check in a new goroutine, or schedules another if one is
+// in flight.
+func (c *Controller) startCheck() {
 	switch {
-	case c.absent:
+	case c.suspended:
 		return
 	case c.found != nil:
-		c.lookAgain = true
+		c.checkAgain = true
 		return
 	}
-	found := make(chan seen, 1)
+	found := make(chan checkResult, 1)
 	c.found = found
 	e := election{zk: c.opts.ZooKeeper, brokerID: c.opts.BrokerID, now: func() int64 { return c.opts.Now().UnixMilli() },
 		active: c.term != nil, warn: c.opts.Logger.Warn}
 	c.work.Add(1)
 	go func() {
 		defer c.work.Done()
-		found <- e.look(c.ctx)
+		found <- e.check(c.ctx)
 	}()
 }
 
-// endLook waits for the end of a look of a session that has expired, and forgets
-// what it found and the looks that were to follow.
-func (c *Controller) endLook() {
+// endCheck waits for the in-flight check of an expired session, discards its result
+// and cancels scheduled checks.
+func (c *Controller) endCheck() {
 	if c.found != nil {
 		<-c.found
 		c.found = nil
 	}
-	c.lookAgain = false
+	c.checkAgain = false
 	if c.later != nil {
 		c.later.Stop()
 		c.later = nil
 	}
 }
 
-// looked takes the outcome of a look.
-func (c *Controller) looked(s seen) {
-	again := c.lookAgain
-	c.lookAgain = false
+// checked handles the result of an election check.
+func (c *Controller) checked(s checkResult) {
+	again := c.checkAgain
+	c.checkAgain = false
 	if s.err == nil {
-		c.lookErr = ""
+		c.checkErr = ""
 	}
 	switch {
 	case s.err != nil:
-		c.lookFailed(s.err)
+		c.checkFailed(s.err)
 	case s.won && c.term == nil:
 		c.beginTerm(s.epoch, s.epochVersion)
 	case s.mine && c.term != nil && s.id == c.opts.BrokerID:
@@ -84,76 +85,76 @@ func (c *Controller) looked(s seen) {
 		}
 	}
 	if again {
-		c.startLook()
+		c.startCheck()
 	}
 }
 
-// lookFailed notes that nothing was found out. Where no event must follow, as
-// when ZooKeeper refuses a write for want of room, it looks again after a pause.
-func (c *Controller) lookFailed(err error) {
+// checkFailed logs a failed check. It schedules a retry if no event is certain to
+// follow, as when ZooKeeper rejects a write for lack of disk space.
+func (c *Controller) checkFailed(err error) {
 	switch {
 	case errors.Is(err, context.Canceled):
 		return
 	case errors.Is(err, jute.ErrSessionExpired), errors.Is(err, jute.ErrAuthFailed), errors.Is(err, zookeeper.ErrClosed):
 		// The session's owner calls Elect in the next one.
 	case errors.Is(err, errNoEpoch):
-		// The watch on it brings the next try when somebody repairs it.
+		// The watch triggers the next attempt once the znode is repaired.
 	default:
-		c.lookLater()
+		c.checkLater()
 	}
-	if why := err.Error(); why != c.lookErr {
-		c.lookErr = why
+	if why := err.Error(); why != c.checkErr {
+		c.checkErr = why
 		c.opts.Logger.Warn("controller election failed; retrying", "err", err)
 	}
 }
 
-func (c *Controller) lookLater() {
+func (c *Controller) checkLater() {
 	if c.later != nil {
 		c.later.Stop()
 	}
-	c.later = time.NewTimer(lookPause)
+	c.later = time.NewTimer(checkBackoff)
 }
 
-// election reads /controller and runs for it (KafkaController.elect,
+// election is one election check (KafkaController.elect,
 // KafkaZkClient.registerControllerAndIncrementControllerEpoch).
 type election struct {
 	zk       *zookeeper.Client
 	brokerID int32
 	now      func() int64
-	active   bool // this broker is in a term: only look
+	active   bool // this broker is in a term: only read
 	warn     func(msg string, args ...any)
 
-	tried int32 // the epoch of a create whose answer was lost; 0: none
+	tried int32 // the epoch of a create whose response was lost, or 0
 }
 
-func (e *election) look(ctx context.Context) seen {
+func (e *election) check(ctx context.Context) checkResult {
 	for {
 		s, done, err := e.try(ctx)
 		switch {
 		case err == nil && done:
 			return s
 		case err == nil:
-			// Somebody was faster, or something was in the way: read again.
+			// Another broker won the race, or a stale znode was deleted: read again.
 		case errors.Is(err, jute.ErrConnectionLoss):
 			if err := e.zk.WaitConnected(ctx); err != nil {
-				return seen{id: -1, err: err}
+				return checkResult{id: -1, err: err}
 			}
 		default:
-			return seen{id: -1, err: err}
+			return checkResult{id: -1, err: err}
 		}
 		if ctx.Err() != nil {
-			return seen{id: -1, err: ctx.Err()}
+			return checkResult{id: -1, err: ctx.Err()}
 		}
 	}
 }
 
-// controllerNode is what the two nodes of the election hold.
+// controllerNode is the content of /controller and /controller_epoch.
 type controllerNode struct {
 	exists  bool
-	id      int32 // -1 when the data is no controller's
-	bad     error // why
-	mine    bool  // it is of this session
-	owned   bool  // it is of some session
+	id      int32 // -1 if the data is malformed
+	bad     error // the decoding error
+	mine    bool  // owned by this session
+	owned   bool  // ephemeral, owned by any session
 	version int32
 
 	hasEpoch     bool
@@ -162,7 +163,7 @@ type controllerNode struct {
 	badEpoch     error
 }
 
-// read reads both nodes, leaving watches on them, in one round trip.
+// read reads both znodes in one round trip and watches /controller.
 func (e *election) read(ctx context.Context) (n controllerNode, err error) {
 	calls := e.zk.GoAll([]zookeeper.Op{
 		zookeeper.ExistsOp(znode.ControllerPath, true),
@@ -195,27 +196,27 @@ func (e *election) read(ctx context.Context) (n controllerNode, err error) {
 	return n, nil
 }
 
-// try looks once. done is false when it is to be done again at once.
-func (e *election) try(ctx context.Context) (s seen, done bool, err error) {
+// try makes one attempt. If done is false, the caller retries at once.
+func (e *election) try(ctx context.Context) (s checkResult, done bool, err error) {
 	n, err := e.read(ctx)
 	if err != nil {
 		return s, false, err
 	}
-	s = seen{id: n.id, mine: n.mine}
+	s = checkResult{id: n.id, mine: n.mine}
 	switch {
 	case !n.exists && !e.active:
 		return e.create(ctx, n)
 	case !n.exists || e.active && n.mine && n.bad == nil:
 		return s, true, nil
 	case n.mine && n.id == e.brokerID && e.tried > 0 && n.epoch == e.tried && !e.active:
-		// Our create went through and its answer was lost.
+		// Our create succeeded, but its response was lost.
 		s.won, s.epoch, s.epochVersion = true, n.epoch, n.epochVersion
 		return s, true, nil
 	case e.active:
 		return s, true, nil
 	case n.mine || n.bad != nil && !n.owned:
-		// Ours of an earlier term, or data that is no controller's and that no
-		// live session vouches for: it counts as no controller.
+		// Left from our earlier term, or malformed and not owned by a live session: treat it
+		// as absent.
 		err := e.zk.Delete(ctx, znode.ControllerPath, n.version)
 		switch {
 		case err == nil:
@@ -228,15 +229,15 @@ func (e *election) try(ctx context.Context) (s seen, done bool, err error) {
 	return s, true, nil
 }
 
-// create makes /controller and raises the epoch in one transaction.
-func (e *election) create(ctx context.Context, n controllerNode) (s seen, done bool, err error) {
+// create creates /controller and increments the epoch in one transaction.
+func (e *election) create(ctx context.Context, n controllerNode) (s checkResult, done bool, err error) {
 	if n.badEpoch != nil {
 		data, _, err := e.zk.GetW(ctx, znode.ControllerEpochPath)
 		if err != nil {
 			return s, false, err
 		}
 		if _, bad := znode.DecodeControllerEpoch(data); bad == nil {
-			return s, false, nil // repaired before the watch was there
+			return s, false, nil // repaired before the watch was set
 		}
 		return s, false, errors.Join(errNoEpoch, n.badEpoch)
 	}
@@ -253,7 +254,7 @@ func (e *election) create(ctx context.Context, n controllerNode) (s seen, done b
 	results, err := e.zk.Multi(ctx, ops...)
 	switch {
 	case err == nil:
-		return seen{id: e.brokerID, mine: true, won: true, epoch: e.tried,
+		return checkResult{id: e.brokerID, mine: true, won: true, epoch: e.tried,
 			epochVersion: results[len(results)-1].Stat.Version}, true, nil
 	case errors.Is(err, jute.ErrNodeExists), errors.Is(err, jute.ErrBadVersion), errors.Is(err, jute.ErrNoNode):
 		return s, false, nil

@@ -104,13 +104,13 @@ func TestNobodyIsElectedBetweenTheExpiryAndElect(t *testing.T) {
 						t.Error(err)
 					}
 				}()
-				wait(2 * lookPause)
+				wait(2 * checkBackoff)
 				close(s.on)
 				<-renewed
 				if _, err := zk.SetACL(t.Context(), "/", open, zookeeper.AnyVersion); err != nil {
 					t.Fatal(err)
 				}
-				wait(3 * lookPause)
+				wait(3 * checkBackoff)
 				if _, exists, err := zk.Exists(t.Context(), znode.ControllerPath); exists || err != nil || c.IsActive() {
 					t.Errorf("/controller exists: %v, %v", exists, err)
 				}

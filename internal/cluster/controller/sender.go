@@ -10,12 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// retryAfter is how long a sender waits before it repeats a request that got no
-// answer (RequestSendThread of Kafka's ControllerChannelManager).
+// retryAfter is the backoff before resending a request that got no response
+// (RequestSendThread of Kafka's ControllerChannelManager).
 const retryAfter = 100 * time.Millisecond
 
-// sender sends the requests for one broker in order, one in flight, until the
-// broker's registration goes or the term ends.
+// sender sends one broker's requests in order, one in flight, until the broker is
+// deregistered or the term ends.
 type sender struct {
 	t      *term
 	broker int32
@@ -23,18 +23,18 @@ type sender struct {
 	target Target
 	ctx    context.Context
 	cancel context.CancelFunc
-	wake   chan struct{} // room for one: the queue is not empty
+	wake   chan struct{} // capacity 1; signals that the queue is not empty
 
 	mu struct {
 		sync.Mutex
 		queue   []kmsg.Request
-		busy    bool            // requests that left the queue are not all answered
-		waiting []chan struct{} // closed when all is answered, or the sender ends
+		busy    bool            // some dequeued requests await a response
+		waiting []chan struct{} // closed when no request is outstanding, or the sender exits
 	}
 }
 
-// delivered returns a channel that is closed when the broker has answered all
-// that there is for it, or the sender has ended.
+// delivered returns a channel that is closed once the broker has responded to every
+// queued request, or the sender has exited.
 func (s *sender) delivered() <-chan struct{} {
 	ch := make(chan struct{})
 	s.mu.Lock()
@@ -47,9 +47,9 @@ func (s *sender) delivered() <-chan struct{} {
 	return ch
 }
 
-// rest notes that what was taken from the queue is answered, or that the sender
-// ends.
-func (s *sender) rest(ends bool) {
+// markIdle records that all dequeued requests have completed, or that the sender is
+// exiting.
+func (s *sender) markIdle(ends bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.busy = false; len(s.mu.queue) == 0 || ends {
@@ -76,7 +76,7 @@ func (t *term) connect(e core.Connect) {
 	}
 }
 
-// identify asks a broker whether it is Barnabas, until it answers.
+// identify asks a broker whether it is Barnabas, retrying until it responds.
 func (s *sender) identify(endpoints []Endpoint) {
 	for {
 		ours, err := s.t.c.opts.Identify(s.ctx, endpoints)
@@ -92,7 +92,7 @@ func (s *sender) identify(endpoints []Endpoint) {
 	}
 }
 
-// pause waits before another try; false when the sender has to end.
+// pause waits before a retry. It returns false if the sender is canceled.
 func (s *sender) pause() bool {
 	timer := time.NewTimer(retryAfter)
 	defer timer.Stop()
@@ -126,7 +126,7 @@ func (t *term) send(e core.Send) {
 }
 
 func (s *sender) run() {
-	defer s.rest(true)
+	defer s.markIdle(true)
 	defer s.cancel()
 	for {
 		select {
@@ -143,14 +143,14 @@ func (s *sender) run() {
 			if resp == nil {
 				return
 			}
-			s.t.c.push(fromTerm{s.t, core.Answered{Broker: s.broker, Epoch: s.epoch, Request: r, Response: resp}})
+			s.t.c.push(fromTerm{s.t, core.BrokerResponse{Broker: s.broker, Epoch: s.epoch, Request: r, Response: resp}})
 		}
-		s.rest(false)
+		s.markIdle(false)
 	}
 }
 
-// deliver repeats a request until it is answered; nil when the sender has to
-// end first.
+// deliver retries a request until it gets a response. It returns nil if the sender is
+// canceled first.
 func (s *sender) deliver(r kmsg.Request) kmsg.Response {
 	for tries := 0; ; tries++ {
 		resp, err := s.call(r)
@@ -176,16 +176,16 @@ func (s *sender) deliver(r kmsg.Request) kmsg.Response {
 func (s *sender) call(r kmsg.Request) (kmsg.Response, error) {
 	switch r := r.(type) {
 	case *kmsg.LeaderAndISRRequest:
-		return answerOf(s.target.LeaderAndISR(s.ctx, r))
+		return responseOf(s.target.LeaderAndISR(s.ctx, r))
 	case *kmsg.UpdateMetadataRequest:
-		return answerOf(s.target.UpdateMetadata(s.ctx, r))
+		return responseOf(s.target.UpdateMetadata(s.ctx, r))
 	default:
-		return answerOf(s.target.StopReplica(s.ctx, r.(*kmsg.StopReplicaRequest)))
+		return responseOf(s.target.StopReplica(s.ctx, r.(*kmsg.StopReplicaRequest)))
 	}
 }
 
-// answerOf keeps a nil pointer from becoming an answer.
-func answerOf[T any, P interface {
+// responseOf keeps a nil pointer from becoming a non-nil kmsg.Response.
+func responseOf[T any, P interface {
 	*T
 	kmsg.Response
 }](resp P, err error) (kmsg.Response, error) {
@@ -193,7 +193,7 @@ func answerOf[T any, P interface {
 		return nil, err
 	}
 	if resp == nil {
-		return nil, errNoAnswer
+		return nil, errNoResponse
 	}
 	return resp, nil
 }

@@ -75,7 +75,7 @@ func TestRequestsKeepTheirOrderAndAreRepeatedEach100ms(t *testing.T) {
 	})
 }
 
-func TestABrokerThatGoesTakesItsRequestsAlong(t *testing.T) {
+func TestDisconnectDropsQueuedRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &recorder{hang: true}
 		term := senderTerm(r)
@@ -101,7 +101,7 @@ func TestABrokerThatGoesTakesItsRequestsAlong(t *testing.T) {
 // wait lets the fake clock go on.
 func wait(d time.Duration) { <-time.After(d) }
 
-func TestWhoWaitsForDeliveryWaitsForTheAnswers(t *testing.T) {
+func TestDeliveredWaitsForResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &recorder{fails: 2}
 		tm := senderTerm(r)

@@ -14,9 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Error is a refusal of one of the controller's services: a code of Kafka's
-// protocol and the text for the response's message. errors.Is(err,
-// wire.NotController) and the like work.
+// Error is a rejected controller call: a Kafka error code and the message for the
+// response. It supports errors.Is(err, wire.NotController) and the like.
 type Error struct {
 	Code    wire.Code
 	Message string
@@ -29,26 +28,26 @@ func (e *Error) Unwrap() error { return e.Code }
 
 var (
 	errNotController = &Error{wire.NotController, "This is not the correct controller for this cluster."}
-	errNoAnswer      = errors.New("controller: the target returned neither a response nor an error")
+	errNoResponse    = errors.New("controller: the target returned neither a response nor an error")
 )
 
-// NewTopic is a topic to be made. Its name, its configuration and its
-// assignment have been checked by the caller.
+// NewTopic is a topic to create. The caller has validated its name, configuration and
+// assignment.
 type NewTopic struct {
 	Name       string
-	ID         wire.UUID         // zero: one is made, if the inter-broker protocol version has ids (2.8-IV0)
+	ID         wire.UUID         // if zero, generated where the inter-broker protocol has ids (2.8-IV0)
 	Config     map[string]string // overrides, written to /config/topics
 	Assignment [][]int32         // replicas of partition 0, 1, ...; the first replica is the preferred one
 }
 
-// call asks the core and waits for its answer. The error is NOT_CONTROLLER, or
-// ctx's; the work is then perhaps still being done.
-func call[T any](ctx context.Context, c *Controller, request any) (answer T, err error) {
+// call submits a request to the core and waits for the result. The error is
+// NOT_CONTROLLER or ctx's; the request may still take effect.
+func call[T any](ctx context.Context, c *Controller, request any) (value T, err error) {
 	if !c.IsActive() {
-		return answer, errNotController
+		return value, errNotController
 	}
 	if err := ctx.Err(); err != nil {
-		return answer, err
+		return value, err
 	}
 	ch := make(chan any, 1)
 	c.mu.Lock()
@@ -62,21 +61,21 @@ func call[T any](ctx context.Context, c *Controller, request any) (answer T, err
 		c.mu.Unlock()
 	}()
 	if !c.push(core.Call{ID: id, Request: request}) {
-		return answer, errNotController
+		return value, errNotController
 	}
 	select {
 	case result := <-ch:
-		answer, ok := result.(T)
+		value, ok := result.(T)
 		if !ok {
-			return answer, errNotController // the term ended first
+			return value, errNotController // the term ended first
 		}
-		return answer, nil
+		return value, nil
 	case <-ctx.Done():
-		return answer, ctx.Err()
+		return value, ctx.Err()
 	}
 }
 
-func (c *Controller) answer(id uint64, result any) {
+func (c *Controller) reply(id uint64, result any) {
 	c.mu.Lock()
 	ch := c.mu.waiting[id]
 	delete(c.mu.waiting, id)
@@ -86,8 +85,8 @@ func (c *Controller) answer(id uint64, result any) {
 	}
 }
 
-// answerAll lets go of the callers when the loop has ended.
-func (c *Controller) answerAll() {
+// failPendingCalls releases the waiting callers after the event loop has exited.
+func (c *Controller) failPendingCalls() {
 	c.mu.Lock()
 	waiting := c.mu.waiting
 	c.mu.waiting = map[uint64]chan<- any{}
@@ -97,44 +96,43 @@ func (c *Controller) answerAll() {
 	}
 }
 
-func refusalError(r core.Refusal) error {
+func rejectionError(r core.Rejection) error {
 	if r.Code == wire.None {
 		return nil
 	}
 	return &Error{r.Code, r.Message}
 }
 
-// refusals are the errors of n items, all err if there is one.
-func refusals(list []core.Refusal, n int, err error) []error {
+// rejections returns one error for each of n items. A non-nil err applies to all.
+func rejections(list []core.Rejection, n int, err error) []error {
 	errs := make([]error, n)
 	for i := range errs {
 		if err != nil {
 			errs[i] = err
 		} else {
-			errs[i] = refusalError(list[i])
+			errs[i] = rejectionError(list[i])
 		}
 	}
 	return errs
 }
 
-func partitionErrors(list []core.PartitionRefusal) []PartitionError {
+func partitionErrors(list []core.PartitionResult) []PartitionError {
 	out := make([]PartitionError, len(list))
 	for i, r := range list {
-		out[i] = PartitionError{r.TopicPartition, refusalError(r.Refusal)}
+		out[i] = PartitionError{r.TopicPartition, rejectionError(r.Rejection)}
 	}
 	return out
 }
 
-// CreateTopics makes topics: in each, the configuration and the topic node and,
-// on the active controller, the partition states too, in one transaction. It
-// returns an error per topic, nil where the znodes are written; that brokers
-// know of the topic is a matter of their metadata. TOPIC_ALREADY_EXISTS is
-// answered from the znode, not from a cache.
+// CreateTopics creates topics. One transaction per topic writes its configuration, its
+// znode and, on the active controller, its partition states. It returns one error per
+// topic, nil if the znodes were written; brokers learn of the topic later, through
+// their metadata. TOPIC_ALREADY_EXISTS is based on the znode, not on a cache.
 //
-// If the term ends meanwhile the error is NOT_CONTROLLER, and the topics may
-// have been made. A broker that is not the active controller writes the configuration and the
-// topic node alone, as Kafka does for automatic creation; the CreateTopics API
-// must check IsActive first.
+// If the term ends meanwhile, the error is NOT_CONTROLLER and the topics may exist. A
+// broker that is not the active controller writes only the configuration and the topic
+// znode, as Kafka does for automatic creation, so the CreateTopics API must check
+// IsActive first.
 func (c *Controller) CreateTopics(ctx context.Context, topics []NewTopic) []error {
 	if !c.IsActive() {
 		return c.createNodes(ctx, topics)
@@ -143,8 +141,8 @@ func (c *Controller) CreateTopics(ctx context.Context, topics []NewTopic) []erro
 	for i, t := range topics {
 		wanted[i] = core.NewTopic(t)
 	}
-	list, err := call[[]core.Refusal](ctx, c, core.CreateTopics{Topics: wanted})
-	return refusals(list, len(topics), err)
+	list, err := call[[]core.Rejection](ctx, c, core.CreateTopics{Topics: wanted})
+	return rejections(list, len(topics), err)
 }
 
 // createNodes writes configurations and topic nodes; the active controller,
@@ -164,7 +162,7 @@ func (c *Controller) createNodes(ctx context.Context, topics []NewTopic) []error
 	return errs
 }
 
-// createNode makes a topic's two nodes at once, setting a leftover
+// createNode creates a topic's two znodes atomically, overwriting a leftover
 // configuration.
 func (c *Controller) createNode(ctx context.Context, name string, n znode.Topic, overrides []byte) error {
 	zk, path := c.opts.ZooKeeper, znode.TopicConfig(name).Path()
@@ -196,22 +194,22 @@ func (c *Controller) createNode(ctx context.Context, name string, n znode.Topic,
 	}
 }
 
-// CreatePartitions adds partitions to a topic: replicas of the first new
-// partition, the second, and so on. from is the number of partitions that the
-// caller saw; if it is no longer true the error is INVALID_PARTITIONS.
+// CreatePartitions adds partitions to a topic; added holds the replicas of each. from
+// is the partition count that the caller saw. If it is stale, the error is
+// INVALID_PARTITIONS.
 func (c *Controller) CreatePartitions(ctx context.Context, topic string, from int, added [][]int32) error {
-	r, err := call[core.Refusal](ctx, c, core.CreatePartitions{Topic: topic, From: from, Added: added})
+	r, err := call[core.Rejection](ctx, c, core.CreatePartitions{Topic: topic, From: from, Added: added})
 	if err != nil {
 		return err
 	}
-	return refusalError(r)
+	return rejectionError(r)
 }
 
 // DeleteTopics queues topics for deletion (a node under /admin/delete_topics)
 // and returns an error per topic. Active controller only.
 func (c *Controller) DeleteTopics(ctx context.Context, topics []string) []error {
-	list, err := call[[]core.Refusal](ctx, c, core.DeleteTopics{Topics: topics})
-	return refusals(list, len(topics), err)
+	list, err := call[[]core.Rejection](ctx, c, core.DeleteTopics{Topics: topics})
+	return rejections(list, len(topics), err)
 }
 
 // ElectionType is that of ElectLeaders (KIP-460).
@@ -234,7 +232,7 @@ type PartitionError struct {
 // deletion), ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE,
 // ELIGIBLE_LEADERS_NOT_AVAILABLE. The error is NOT_CONTROLLER.
 func (c *Controller) ElectLeaders(ctx context.Context, t ElectionType, parts []wire.TopicPartition) ([]PartitionError, error) {
-	list, err := call[[]core.PartitionRefusal](ctx, c, core.ElectLeaders{Unclean: t == ElectUnclean, Partitions: parts})
+	list, err := call[[]core.PartitionResult](ctx, c, core.ElectLeaders{Unclean: t == ElectUnclean, Partitions: parts})
 	return partitionErrors(list), err
 }
 
@@ -249,11 +247,11 @@ type Reassignment struct {
 // UNKNOWN_TOPIC_OR_PARTITION, INVALID_REPLICA_ASSIGNMENT,
 // NO_REASSIGNMENT_IN_PROGRESS.
 func (c *Controller) Reassign(ctx context.Context, parts []Reassignment) ([]PartitionError, error) {
-	wishes := make([]core.Reassignment, len(parts))
+	requests := make([]core.Reassignment, len(parts))
 	for i, p := range parts {
-		wishes[i] = core.Reassignment(p)
+		requests[i] = core.Reassignment(p)
 	}
-	list, err := call[[]core.PartitionRefusal](ctx, c, core.Reassign{Partitions: wishes})
+	list, err := call[[]core.PartitionResult](ctx, c, core.Reassign{Partitions: requests})
 	return partitionErrors(list), err
 }
 
@@ -264,7 +262,7 @@ type OngoingReassignment struct {
 	Replicas, Adding, Removing []int32
 }
 
-// ListReassignments returns what is in progress among parts (nil: everywhere),
+// ListReassignments returns the reassignments in progress among parts (all if nil),
 // ordered by topic and partition.
 func (c *Controller) ListReassignments(ctx context.Context, parts []wire.TopicPartition) ([]OngoingReassignment, error) {
 	list, err := call[[]core.Ongoing](ctx, c, core.ListReassignments{Partitions: parts})
@@ -284,11 +282,11 @@ func (c *Controller) ControlledShutdown(ctx context.Context, brokerID int32, epo
 	if err != nil {
 		return nil, err
 	}
-	return r.Remaining, refusalError(r.Refusal)
+	return r.Remaining, rejectionError(r.Rejection)
 }
 
-// AlterPartition answers a leader's wish to change an ISR (KIP-497). The
-// response has the request's version; errors are inside it.
+// AlterPartition handles a leader's request to change an ISR (KIP-497). The response
+// has the request's version and carries any errors.
 func (c *Controller) AlterPartition(ctx context.Context, req *kmsg.AlterPartitionRequest) *kmsg.AlterPartitionResponse {
 	resp, err := call[*kmsg.AlterPartitionResponse](ctx, c, core.AlterPartition{Request: req})
 	if err != nil {
@@ -306,7 +304,7 @@ func (c *Controller) AllocateProducerIDs(ctx context.Context, brokerID int32, ep
 	if err != nil {
 		return 0, 0, err
 	}
-	return r.Start, r.Count, refusalError(r.Refusal)
+	return r.Start, r.Count, rejectionError(r.Rejection)
 }
 
 // TopicsQueuedForDeletion returns the topics whose deletion is not complete, in
@@ -315,15 +313,15 @@ func (c *Controller) TopicsQueuedForDeletion(ctx context.Context) ([]string, err
 	return call[[]string](ctx, c, core.QueuedForDeletion{})
 }
 
-// Why says in sentences what keeps a topic from its wanted state: deletion,
-// reassignment, election. Empty: nothing does.
+// Why explains, in sentences, what blocks a topic's deletion, reassignment or leader
+// election. It returns none if nothing does.
 func (c *Controller) Why(ctx context.Context, topic string) ([]string, error) {
 	return call[[]string](ctx, c, core.Why{Topic: topic})
 }
 
-// TopicConfigChanged tells the controller that a topic's overrides changed; it
-// tries an unclean election where that became allowed. Harmless when this
-// broker is not active.
+// TopicConfigChanged reports that a topic's overrides changed. The controller attempts
+// an unclean election if that is now allowed. It has no effect unless this broker is
+// active.
 func (c *Controller) TopicConfigChanged(topic string) { c.push(core.TopicConfigChanged{Topic: topic}) }
 
 // SetUncleanElection sets the broker-wide unclean.leader.election.enable, which

@@ -41,7 +41,7 @@ type electionTimer struct {
 	times   stats.Histogram
 }
 
-// timeElections is called after the machine has taken an event.
+// timeElections is called after the machine has handled an event.
 func (c *Controller) timeElections(ev core.Event) {
 	t := &c.electionTime
 	if changed, ok := ev.(core.Changed); ok && changed.Path == znode.BrokerIDs {

@@ -11,8 +11,8 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
-// term is what belongs to one time of being the active controller: the fence of
-// its writes and the ways to the brokers. The loop's goroutine owns it.
+// term is the state of one period as active controller: the version that fences its
+// writes, and the senders to the brokers. The event loop owns it.
 type term struct {
 	c            *Controller
 	epochVersion int32 // data version of /controller_epoch, the fence
@@ -28,13 +28,13 @@ func newTerm(c *Controller, epochVersion int32) *term {
 	return t
 }
 
-// end stops everything of the term and waits for it.
+// end cancels the term's goroutines and waits for them.
 func (t *term) end() {
 	t.cancel()
 	t.work.Wait()
 }
 
-// read carries out reads and gives the results to the loop.
+// read performs reads and posts the results to the event loop.
 func (t *term) read(e core.Reads) {
 	t.work.Add(1)
 	go func() {
@@ -44,7 +44,7 @@ func (t *term) read(e core.Reads) {
 	}()
 }
 
-// write carries out writes and gives the results to the loop.
+// write performs writes and posts the results to the event loop.
 func (t *term) write(e core.Writes) {
 	t.work.Add(1)
 	go func() {
@@ -55,7 +55,7 @@ func (t *term) write(e core.Writes) {
 	}()
 }
 
-// after gives a timer's event to the loop.
+// after posts a timer's event to the event loop when it is due.
 func (t *term) after(e core.Timer) {
 	t.work.Go(func() {
 		select {
@@ -75,9 +75,9 @@ func (t *term) done(ev core.Event, err error) {
 	}
 }
 
-// readAll sends all reads at once; those that a lost connection left
-// unanswered are sent again on the next one. A barrier goes first in the pipeline,
-// because a read may be prompted by a request and not by this session's watch.
+// readAll pipelines all reads, and resends the outstanding ones after a connection
+// loss. A barrier goes first in the pipeline, because a read may be prompted by a
+// request and not by this session's watch.
 func readAll(ctx context.Context, zk *zookeeper.Client, reads []core.Read) ([]core.ReadResult, error) {
 	results := make([]core.ReadResult, 0, len(reads))
 	err := zk.Retry(ctx, func() error {
@@ -113,8 +113,8 @@ func readOp(r core.Read) zookeeper.Op {
 	return zookeeper.GetOp(r.Path, r.Watch)
 }
 
-// nodeError is the error of an operation on a node, OK for none; false for
-// errors that are no answer about the node.
+// nodeError returns the result code of an operation on a znode. ok is false if the
+// error says nothing about the znode.
 func nodeError(err error) (code jute.Error, ok bool) {
 	if err == nil {
 		return jute.OK, true

@@ -14,8 +14,8 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
-// refuse is a ZooKeeper that responds to everything but sync with an error.
-func refuse(nc net.Conn, answer jute.Error) {
+// reject is a ZooKeeper that responds to everything but sync with an error.
+func reject(nc net.Conn, code jute.Error) {
 	frame := func() []byte {
 		var prefix [4]byte
 		if _, err := io.ReadFull(nc, prefix[:]); err != nil {
@@ -46,16 +46,16 @@ func refuse(nc net.Conn, answer jute.Error) {
 			send(&jute.ReplyHeader{Xid: h.Xid}, &jute.PathRequest{Path: "/"})
 			continue
 		}
-		send(&jute.ReplyHeader{Xid: h.Xid, Err: answer})
+		send(&jute.ReplyHeader{Xid: h.Xid, Err: code})
 	}
 }
 
 // A broker whose registration can't be read just now is not dead.
-func TestAReadThatIsRefusedIsNotAMissingNode(t *testing.T) {
-	for _, answer := range []jute.Error{jute.ErrNoNode, jute.ErrNoAuth, jute.ErrThrottledOp, jute.ErrSystemError} {
-		c, err := zookeeper.New(zookeeper.Options{Connect: "refuses:1", Standalone: true, Dial: func(context.Context, string) (net.Conn, error) {
+func TestRejectedReadIsNotAMissingNode(t *testing.T) {
+	for _, code := range []jute.Error{jute.ErrNoNode, jute.ErrNoAuth, jute.ErrThrottledOp, jute.ErrSystemError} {
+		c, err := zookeeper.New(zookeeper.Options{Connect: "rejects:1", Standalone: true, Dial: func(context.Context, string) (net.Conn, error) {
 			ours, theirs := net.Pipe()
-			go refuse(ours, answer)
+			go reject(ours, code)
 			return theirs, nil
 		}})
 		if err != nil {
@@ -66,8 +66,8 @@ func TestAReadThatIsRefusedIsNotAMissingNode(t *testing.T) {
 		}
 		results, err := readAll(t.Context(), c, []core.Read{{Kind: core.ReadData, Path: znode.BrokerPath(1), Watch: true}})
 		c.Close()
-		if own := answer == jute.ErrNoNode || answer == jute.ErrNoAuth; own && (err != nil || results[0].Err != answer) || !own && !errors.Is(err, answer) {
-			t.Errorf("%v: %+v, %v", answer, results, err)
+		if own := code == jute.ErrNoNode || code == jute.ErrNoAuth; own && (err != nil || results[0].Err != code) || !own && !errors.Is(err, code) {
+			t.Errorf("%v: %+v, %v", code, results, err)
 		}
 	}
 }

@@ -10,28 +10,28 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
-// maxLosses is how often a unit may lose its connection, all but the first time
-// sent alone, before it is taken for the cause: a server closes the connection of
-// a request above its jute.maxbuffer.
+// maxLosses is how many connection losses a unit may suffer, all but the first while
+// sent alone, before it is considered the cause: a server closes the connection on a
+// request above its jute.maxbuffer.
 const maxLosses = 8
 
-// writer carries out units in order, in transactions of many, each of which
-// checks the epoch first.
+// writer applies units in order, batched into transactions that each begin with the
+// epoch check.
 type writer struct {
 	zk               *zookeeper.Client
 	epochVersion     int32
 	maxOps, maxBytes int
 }
 
-// batch is some units of the list being written, by index.
+// batch holds the indexes of the units in one transaction.
 type batch struct{ units []int }
 
-// write carries out units. A transaction that fails is done again without the
-// unit that made it fail; if it then fails once more, unit by unit, so that what
-// follows meets what would have been there. A later unit may therefore be done
-// before an earlier one, unless it needs it. moved tells that the check failed.
-// Transactions without an answer are done again on the next connection; what
-// was carried out twice then fails, which the core understands.
+// write applies units. A failed transaction is retried without the unit that failed;
+// if it fails again, its units are sent one by one, so that each sees the state that
+// it would have seen. A later unit may therefore be applied before an earlier one that
+// it does not depend on. moved reports that the epoch check failed. Transactions
+// without a response are resent on the next connection; a unit that was already
+// applied then fails, which the core handles.
 func (w *writer) write(ctx context.Context, units []core.Unit) (results []core.UnitResult, moved bool, err error) {
 	results = make([]core.UnitResult, len(units))
 	all := make([]int, len(units))
@@ -76,8 +76,8 @@ func (w *writer) write(ctx context.Context, units []core.Unit) (results []core.U
 	return results, false, nil
 }
 
-// split makes transactions of at most maxOps operations and maxBytes; a unit is
-// never cut.
+// split groups units into transactions of at most maxOps operations and maxBytes. A
+// unit is never divided.
 func (w *writer) split(units []core.Unit, which []int, maxOps int) []*batch {
 	var list []*batch
 	ops, bytes := 0, 0
@@ -97,8 +97,8 @@ func (w *writer) split(units []core.Unit, which []int, maxOps int) []*batch {
 	return list
 }
 
-// send sends the transactions as neighbours and takes their answers. left are
-// the units that are to be sent again, in order.
+// send pipelines the transactions and collects their results. left holds the units to
+// resend, in order.
 func (w *writer) send(ctx context.Context, units []core.Unit, todo []*batch, results []core.UnitResult) (left []int, lost, moved bool, err error) {
 	ops := make([]zookeeper.Op, len(todo))
 	for i, b := range todo {
@@ -114,7 +114,7 @@ func (w *writer) send(ctx context.Context, units []core.Unit, todo []*batch, res
 		return nil, false, false, err
 	}
 	calls := w.zk.GoAll(ops)
-	failed := false // units of an earlier transaction are yet to be done: later failures may be its doing
+	failed := false // an earlier transaction must be retried, which may explain later failures
 	for i, b := range todo {
 		r, err := calls[i].Wait(ctx)
 		var multi *zookeeper.MultiError
@@ -155,7 +155,7 @@ func (w *writer) succeeded(units []core.Unit, b *batch, multi []zookeeper.MultiR
 	}
 }
 
-// failed notes which unit made a transaction fail, and returns the others.
+// failed records which unit failed a transaction, and returns the others.
 func (w *writer) failed(units []core.Unit, b *batch, e *zookeeper.MultiError, results []core.UnitResult) (left []int) {
 	at := 1
 	for _, u := range b.units {

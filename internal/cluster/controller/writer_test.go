@@ -171,7 +171,7 @@ func (b *brief) Read(p []byte) (int, error) {
 
 // No unit is given up for the losses of others.
 func TestConnectionsThatBreakSoonCarryEverythingOut(t *testing.T) {
-	c := clientOver(t, func(nc net.Conn) net.Conn { return &brief{nc, 240} }) // a few answers
+	c := clientOver(t, func(nc net.Conn) net.Conn { return &brief{nc, 240} }) // a few responses
 	var units []core.Unit
 	for i := range 4 * maxLosses {
 		units = append(units, core.Unit{create(fmt.Sprintf("/n%d", i))})
@@ -182,7 +182,7 @@ func TestConnectionsThatBreakSoonCarryEverythingOut(t *testing.T) {
 		t.Fatal(moved, err)
 	}
 	for i, r := range results {
-		if r.Err != jute.OK && r.Err != jute.ErrNodeExists { // the answer of the first try was lost
+		if r.Err != jute.OK && r.Err != jute.ErrNodeExists { // the response to the first try was lost
 			t.Errorf("unit %d: %v", i, r.Err)
 		}
 	}

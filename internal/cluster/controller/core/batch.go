@@ -20,18 +20,18 @@ const (
 	noEpoch            int32 = -1
 )
 
-// batch gathers what a step of the machine wants to tell brokers
-// (ControllerBrokerRequestBatch): one request a broker and kind.
+// batch accumulates the requests to brokers of one step
+// (ControllerBrokerRequestBatch): one per broker and API.
 type batch struct {
 	lead       map[int32]map[*partition]bool // LeaderAndIsr; the value is isNew
 	stop       map[int32]map[*partition]bool // StopReplica; the value is delete
 	metadata   map[*partition]struct{}       // partitions of UpdateMetadata
-	metadataTo map[int32]struct{}            // and to whom
+	metadataTo map[int32]struct{}            // its recipients
 }
 
-// tellLeaders adds a partition to the LeaderAndIsr requests of those brokers
-// that are registered, and to everybody's UpdateMetadata.
-func (m *Machine) tellLeaders(brokers []int32, p *partition, isNew bool) {
+// addLeaderAndISR adds a partition to the LeaderAndIsr requests of those brokers that
+// are registered, and to every broker's UpdateMetadata.
+func (m *Machine) addLeaderAndISR(brokers []int32, p *partition, isNew bool) {
 	if m.batch.lead == nil {
 		m.batch.lead = map[int32]map[*partition]bool{}
 	}
@@ -44,19 +44,19 @@ func (m *Machine) tellLeaders(brokers []int32, p *partition, isNew bool) {
 		}
 		m.batch.lead[id][p] = m.batch.lead[id][p] || isNew
 	}
-	m.tellAll(p)
+	m.broadcastMetadata(p)
 }
 
-// tellAll adds partitions to the UpdateMetadata of every broker.
-func (m *Machine) tellAll(parts ...*partition) {
+// broadcastMetadata adds partitions to the UpdateMetadata of every broker.
+func (m *Machine) broadcastMetadata(parts ...*partition) {
 	if len(parts) > 0 {
-		m.tellMetadata(m.brokerIDs(), parts...)
+		m.addMetadata(m.brokerIDs(), parts...)
 	}
 }
 
-// tellMetadata adds partitions to an UpdateMetadata of brokers; without
-// partitions it tells the live brokers and the controller only.
-func (m *Machine) tellMetadata(brokers []int32, parts ...*partition) {
+// addMetadata adds partitions to the UpdateMetadata of brokers. Without partitions,
+// the request carries only the live brokers and the controller.
+func (m *Machine) addMetadata(brokers []int32, parts ...*partition) {
 	if m.batch.metadataTo == nil {
 		m.batch.metadata, m.batch.metadataTo = map[*partition]struct{}{}, map[int32]struct{}{}
 	}
@@ -70,8 +70,8 @@ func (m *Machine) tellMetadata(brokers []int32, parts ...*partition) {
 	}
 }
 
-// tellStop adds a partition to a broker's StopReplica.
-func (m *Machine) tellStop(id int32, p *partition, remove bool) {
+// addStopReplica adds a partition to a broker's StopReplica.
+func (m *Machine) addStopReplica(id int32, p *partition, remove bool) {
 	if m.brokers[id] == nil {
 		return
 	}
@@ -84,7 +84,7 @@ func (m *Machine) tellStop(id int32, p *partition, remove bool) {
 	m.batch.stop[id][p] = m.batch.stop[id][p] || remove
 }
 
-// flush makes the requests: LeaderAndIsr, then UpdateMetadata, then
+// flush emits the batched requests: LeaderAndIsr, then UpdateMetadata, then
 // StopReplica.
 func (m *Machine) flush() {
 	b := m.batch
@@ -169,7 +169,7 @@ func (m *Machine) metadataTopics(parts map[*partition]struct{}) []kmsg.UpdateMet
 	var last *topic
 	for _, p := range inOrder(parts) {
 		if !p.led {
-			continue // a partition that never had a leader is not told of
+			continue // omit a partition that never had a leader
 		}
 		if p.topic != last {
 			last = p.topic
@@ -261,8 +261,9 @@ func (m *Machine) stopRequest(b *broker, version int16, parts map[*partition]boo
 	return r
 }
 
-// hasTopicIDs tells whether topics have ids (KIP-516).
+// hasTopicIDs reports whether topics have ids (KIP-516).
 func (m *Machine) hasTopicIDs() bool { return m.cfg.IBP >= config.V2_8IV0 }
 
-// hasRecovery tells whether an unclean election is marked (KIP-704).
+// hasRecovery reports whether an unclean election sets the leader recovery state
+// (KIP-704).
 func (m *Machine) hasRecovery() bool { return m.cfg.IBP >= config.V3_2IV0 }

@@ -26,7 +26,7 @@ func grown(b *testing.B) *world {
 	for w.doIO() || w.deliver() {
 	}
 	clear(w.sent)
-	if len(w.m.unled) > 0 || len(w.m.topics) != 1000 {
+	if len(w.m.leaderless) > 0 || len(w.m.topics) != 1000 {
 		b.Fatal("not all topics were made")
 	}
 	return w

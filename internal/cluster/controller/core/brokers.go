@@ -30,12 +30,12 @@ func (m *Machine) readBrokers(names []string, then func(map[int32]*broker)) {
 		found := map[int32]*broker{}
 		for i, r := range results {
 			if r.Err != jute.OK {
-				continue // gone since it was listed; the watch on the list tells
+				continue // deleted since it was listed; the child watch will fire
 			}
 			info, err := znode.DecodeBroker(r.Data)
 			if err != nil {
-				// A registration begins with null data and is filled in the
-				// same transaction, so this one is somebody's own.
+				// A broker creates and fills its registration in one transaction, so another client
+				// wrote this one.
 				m.warn("ignoring a malformed broker registration", "broker", ids[i], "err", err)
 				continue
 			}
@@ -54,8 +54,8 @@ func (m *Machine) brokersChanged() {
 	})
 }
 
-// compareBrokers tells new, bounced and dead brokers from what is known. A
-// bounced one (the same id, a later epoch) has failed and started.
+// compareBrokers finds new, bounced and dead brokers. A bounced broker (same id, later
+// epoch) is handled as a failure followed by a startup.
 func (m *Machine) compareBrokers(found map[int32]*broker) {
 	var fresh, bounced, dead []int32
 	changed := false
@@ -79,7 +79,7 @@ func (m *Machine) compareBrokers(found map[int32]*broker) {
 		m.info("live brokers changed", "new", fresh, "restarted", bounced, "dead", dead)
 	}
 	if changed {
-		m.tellMetadata(m.brokerIDs())
+		m.addMetadata(m.brokerIDs())
 		m.flush()
 	}
 	m.startBrokers(fresh, found, func() {
@@ -116,8 +116,8 @@ func (m *Machine) brokersFailed(ids []int32, gone []replica, then func()) {
 	m.replicasFailed(gone, then)
 }
 
-// replicasFailed handles replicas that went with their broker or their log
-// directory (KafkaController.onReplicasBecomeOffline).
+// replicasFailed handles replicas whose broker or log directory failed
+// (KafkaController.onReplicasBecomeOffline).
 func (m *Machine) replicasFailed(gone []replica, then func()) {
 	var keep, deleting []replica
 	leaderless := map[*partition]struct{}{}
@@ -132,10 +132,10 @@ func (m *Machine) replicasFailed(gone []replica, then func()) {
 		}
 	}
 	m.partitionsOffline(inOrder(leaderless))
-	m.partitionsOnline(m.unledPartitions(), electOffline, func(elected []*partition) {
+	m.partitionsOnline(m.leaderlessPartitions(), electOffline, func(elected []*partition) {
 		m.replicasOffline(keep, func() {
 			if len(keep) == 0 && len(elected) == 0 {
-				m.tellMetadata(m.brokerIDs())
+				m.addMetadata(m.brokerIDs())
 				m.flush()
 			}
 			m.replicaDeletionFailed(deleting, "a replica is on a broker that is not live", then)
@@ -143,7 +143,7 @@ func (m *Machine) replicasFailed(gone []replica, then func()) {
 	})
 }
 
-// startBrokers takes brokers into the cluster (KafkaController.onBrokerStartup).
+// startBrokers adds brokers to the cluster (KafkaController.onBrokerStartup).
 func (m *Machine) startBrokers(ids []int32, found map[int32]*broker, then func()) {
 	if len(ids) == 0 {
 		then()
@@ -154,14 +154,14 @@ func (m *Machine) startBrokers(ids []int32, found map[int32]*broker, then func()
 		m.brokers[id] = found[id]
 		m.connect(found[id])
 	}
-	m.tellMetadata(others)
+	m.addMetadata(others)
 	m.flush()
-	m.tellMetadata(ids, filter(m.allPartitions(), func(p *partition) bool { return p.led })...)
+	m.addMetadata(ids, filter(m.allPartitions(), func(p *partition) bool { return p.led })...)
 	m.flush()
 	on := m.replicasOn(ids)
 	m.markOnline(filter(on, func(r replica) bool { return r.state != partitionAbsent }))
 	for _, id := range ids {
-		delete(m.batch.metadataTo, id) // they have just been told everything
+		delete(m.batch.metadataTo, id) // they were just sent the full metadata
 	}
 	m.flush()
 	m.admit(ids, func() {
@@ -179,8 +179,8 @@ func (m *Machine) startBrokers(ids []int32, found map[int32]*broker, then func()
 	})
 }
 
-// brokerChanged handles a change of one registration's data: endpoints or
-// features. One that is gone or new is for the list's watch.
+// brokerChanged handles a change of one registration's endpoints or features. Created
+// and deleted registrations are left to the child watch.
 func (m *Machine) brokerChanged(id int32) {
 	m.read([]Read{{Kind: ReadData, Path: znode.BrokerPath(id), Watch: true}}, func(r []ReadResult) {
 		known := m.brokers[id]
@@ -195,14 +195,14 @@ func (m *Machine) brokerChanged(id int32) {
 			m.brokersChanged()
 		case known.data != string(r[0].Data):
 			known.info, known.data = info, string(r[0].Data)
-			m.tellMetadata(m.brokerIDs())
+			m.addMetadata(m.brokerIDs())
 			m.flush()
 		}
 	})
 }
 
-// answered handles a broker's answer.
-func (m *Machine) answered(a Answered) {
+// handleResponse handles a broker's response.
+func (m *Machine) handleResponse(a BrokerResponse) {
 	b := m.brokers[a.Broker]
 	if b == nil || b.epoch != a.Epoch {
 		return
@@ -210,18 +210,18 @@ func (m *Machine) answered(a Answered) {
 	switch resp := a.Response.(type) {
 	case *kmsg.LeaderAndISRResponse:
 		if req, ok := a.Request.(*kmsg.LeaderAndISRRequest); ok {
-			m.leadersAnswered(b, req, resp)
+			m.handleLeaderAndISRResponse(b, req, resp)
 		}
 	case *kmsg.StopReplicaResponse:
 		if req, ok := a.Request.(*kmsg.StopReplicaRequest); ok {
-			m.stopAnswered(b, req, resp)
+			m.handleStopReplicaResponse(b, req, resp)
 		}
 	}
 }
 
-// leadersAnswered takes reports, declined leaderships and log directory failures
-// from a LeaderAndIsr response.
-func (m *Machine) leadersAnswered(b *broker, req *kmsg.LeaderAndISRRequest, resp *kmsg.LeaderAndISRResponse) {
+// handleLeaderAndISRResponse processes log end reports, declined leaderships and log
+// directory failures.
+func (m *Machine) handleLeaderAndISRResponse(b *broker, req *kmsg.LeaderAndISRRequest, resp *kmsg.LeaderAndISRResponse) {
 	if code := wire.Code(resp.ErrorCode); code != wire.None {
 		m.warn("broker rejected LeaderAndIsr", "broker", b.id, "err", code)
 		return

@@ -15,12 +15,12 @@ import (
 type fakeBroker struct {
 	id       int32
 	epoch    int64
-	hold     bool // answers nothing for now
+	hold     bool // does not respond for now
 	missed   bool // a controller ended before all of its requests were out: logs may be left over
 	failed   map[wire.TopicPartition]bool
 	leaders  map[wire.TopicPartition]kmsg.LeaderAndISRRequestTopicPartition
 	metadata map[wire.TopicPartition]kmsg.UpdateMetadataRequestTopicPartition
-	pending  map[wire.TopicPartition]*kmsg.AlterPartitionRequest // sent and not answered
+	pending  map[wire.TopicPartition]*kmsg.AlterPartitionRequest // sent, awaiting a response
 	live     []int32
 }
 
@@ -101,7 +101,7 @@ func (b *fakeBroker) leaderAndISR(w *world, r *kmsg.LeaderAndISRRequest) kmsg.Re
 			case ok && p.LeaderEpoch == known.LeaderEpoch && p.Leader != known.Leader:
 				w.problem("broker %d: %s has leaders %d and %d in epoch %d", b.id, tp, known.Leader, p.Leader, p.LeaderEpoch)
 			case ok && p.LeaderEpoch == known.LeaderEpoch:
-				// Nothing new: Kafka answers STALE_CONTROLLER_EPOCH.
+				// Nothing new: Kafka responds with STALE_CONTROLLER_EPOCH.
 			default:
 				b.leaders[tp] = p
 			}
@@ -143,7 +143,7 @@ func (b *fakeBroker) updateMetadata(r *kmsg.UpdateMetadataRequest) kmsg.Response
 	return r.ResponseKind()
 }
 
-// ask gives the machine a call and returns at once; then gets the answer.
+// ask submits a call and returns at once; then receives the result.
 func (w *world) ask(request any, then func(any)) {
 	w.calls++
 	w.onReply[w.calls] = then
@@ -166,7 +166,7 @@ func (w *world) alterISR(tp wire.TopicPartition, isr []int32) bool {
 func (w *world) alterISRBy(b *fakeBroker, tp wire.TopicPartition, isr []int32) {
 	p := b.leaders[tp]
 	if was := b.pending[tp]; was != nil && was.Topics[0].Partitions[0].LeaderEpoch == p.LeaderEpoch {
-		w.sendAlter(b, tp, was) // a leader repeats itself until it is answered
+		w.sendAlter(b, tp, was) // a leader retries until it gets a response
 		return
 	}
 	req := kmsg.NewPtrAlterPartitionRequest()

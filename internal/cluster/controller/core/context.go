@@ -16,9 +16,9 @@ type broker struct {
 	id           int32
 	epoch        int64 // czxid of the registration
 	info         znode.Broker
-	data         string // of the registration, to see what changed
+	data         string // the raw registration, to detect changes
 	shuttingDown bool
-	ours         bool                // it has said that it is Barnabas
+	ours         bool                // it has identified itself as Barnabas
 	offline      map[*partition]bool // replicas in failed log directories
 }
 
@@ -54,7 +54,7 @@ func (s replicaState) String() string {
 		"ReplicaDeletionStarted", "ReplicaDeletionSuccessful", "ReplicaDeletionIneligible"}[s]
 }
 
-// replicaFrom are the states from which a replica may come into a state
+// replicaFrom lists the valid previous states of each replica state
 // (ReplicaState.validPreviousStates).
 var replicaFrom = [...][]replicaState{
 	replicaAbsent:             {replicaDeleted},
@@ -71,16 +71,16 @@ type topic struct {
 	name       string
 	id         wire.UUID
 	version    int32 // data version of the topic node
-	czxid      int64 // tells a topic from a later one of the same name
+	czxid      int64 // distinguishes the topic from a later one of the same name
 	hasParts   bool  // the partitions node exists
 	partitions map[int32]*partition
-	skipped    map[int32]znode.Assignment // partitions of the node that were refused
-	pending    map[int32]znode.Assignment // that somebody added and whose watch event is to come
-	watched    bool                       // a watch was left on the topic node
+	skipped    map[int32]znode.Assignment // invalid partitions in the znode
+	pending    map[int32]znode.Assignment // added externally; their watch event has not arrived yet
+	watched    bool                       // the topic znode has a watch
 
 	deletion   bool   // queued for deletion
 	started    bool   // its partitions are NonExistent
-	ineligible string // why its deletion waits; empty: it does not
+	ineligible string // why its deletion is blocked, if it is
 }
 
 // partition is one partition of a topic.
@@ -97,10 +97,10 @@ type partition struct {
 	lead    znode.PartitionState
 	version int32 // data version of the state node
 
-	replicaStates map[int32]replicaState
-	reports       map[int32]report // by broker, while there is no leader
-	unready       string           // why the partition is offline
-	unelected     string           // why the last election, of any kind, found no leader
+	replicaStates   map[int32]replicaState
+	reports         map[int32]report // by broker, while there is no leader
+	offlineReason   string           // why the partition is offline
+	electionFailure string           // why the last election, of any kind, found no leader
 }
 
 func (p *partition) tp() wire.TopicPartition {
@@ -114,19 +114,19 @@ type replica struct {
 	broker int32
 }
 
-// target are the replicas when a reassignment is through, origin those before.
+// target returns the replicas after a reassignment, origin those before it.
 func (p *partition) target() []int32 { return without(p.replicas, p.removing) }
 func (p *partition) origin() []int32 { return without(p.replicas, p.adding) }
 func (p *partition) moving() bool    { return len(p.adding)+len(p.removing) > 0 }
 
-// online tells whether a replica can serve: its broker is registered and not
+// online reports whether a replica can serve: its broker is registered and not
 // shutting down, and its log directory has not failed.
 func (m *Machine) online(id int32, p *partition) bool {
 	b := m.brokers[id]
 	return b != nil && !b.shuttingDown && !b.offline[p]
 }
 
-// reachable is online, with brokers that are shutting down.
+// reachable is like online, but includes brokers that are shutting down.
 func (m *Machine) reachable(id int32, p *partition) bool {
 	b := m.brokers[id]
 	return b != nil && !b.offline[p]
@@ -154,7 +154,7 @@ func (m *Machine) setAssignment(p *partition, replicas, adding, removing []int32
 	}
 }
 
-// addTopic takes a topic into the cluster, with partitions in no state yet.
+// addTopic adds a topic to the cluster. Its partitions start as NonExistent.
 func (m *Machine) addTopic(name string, t znode.Topic, stat jute.Stat) *topic {
 	top := &topic{name: name, id: t.ID, version: stat.Version, czxid: stat.Czxid, partitions: map[int32]*partition{},
 		skipped: map[int32]znode.Assignment{}, pending: map[int32]znode.Assignment{}}
@@ -168,9 +168,8 @@ func (m *Machine) addTopic(name string, t znode.Topic, stat jute.Stat) *topic {
 	return top
 }
 
-// is tells whether a node that was read is this topic's, and not that of a
-// later topic of the same name. The node of a topic that we made ourselves
-// tells its czxid at the first read.
+// is reports whether a znode belongs to this topic and not to a later one of the same
+// name. For a topic that the controller created, the first read sets czxid.
 func (t *topic) is(stat jute.Stat) bool {
 	if t.czxid == 0 {
 		t.czxid = stat.Czxid
@@ -188,11 +187,11 @@ func (m *Machine) addPartition(t *topic, id int32, a znode.Assignment) *partitio
 	return p
 }
 
-// forgetTopic takes a topic out of the cluster.
+// forgetTopic removes a topic from the cluster.
 func (m *Machine) forgetTopic(t *topic) {
 	for _, p := range t.partitions {
 		m.setAssignment(p, nil, nil, nil)
-		delete(m.unled, p)
+		delete(m.leaderless, p)
 		delete(m.reassigning, p)
 		delete(m.isrMoved, p)
 		delete(m.marked, p)
@@ -214,7 +213,7 @@ func (t *topic) ordered() []*partition {
 	return list
 }
 
-// node is the topic node's data for what is in memory.
+// node returns the topic znode's data for the state in memory.
 func (t *topic) node() znode.Topic {
 	n := znode.Topic{Version: 3, ID: t.id, Partitions: make(map[int32]znode.Assignment, len(t.partitions))}
 	maps.Copy(n.Partitions, t.pending)
@@ -278,7 +277,8 @@ func filter[T any](list []T, keep func(T) bool) []T {
 	return kept
 }
 
-// without returns list less those in minus; list itself if nothing goes.
+// without returns list less the elements of minus, or list itself if it has none of
+// them.
 func without(list, minus []int32) []int32 {
 	if !slices.ContainsFunc(list, func(v int32) bool { return slices.Contains(minus, v) }) {
 		return list

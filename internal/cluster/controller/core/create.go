@@ -9,28 +9,28 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// maxOpsAtOnce is up to how many writes a new topic, or the growth of one, is
-// made in one transaction together with its partition states.
+// maxOpsAtOnce is the largest transaction in which a topic is created or expanded
+// together with its partition states.
 const maxOpsAtOnce = 250
 
-// createTopics makes topics for the CreateTopics API: configuration, topic node
-// and, for all but huge topics, the partition states in one transaction.
+// createTopics handles CreateTopics. One transaction writes the configuration, the
+// topic znode and, for all but huge topics, the partition states.
 func (m *Machine) createTopics(call uint64, topics []NewTopic) {
-	refusals := make([]Refusal, len(topics))
+	rejections := make([]Rejection, len(topics))
 	news := make([]*newTopic, 0, len(topics))
 	taken := map[string]bool{}
 	for i, t := range topics {
 		switch known := m.topics[t.Name]; {
 		case known != nil && known.deletion:
-			refusals[i] = Refusal{wire.TopicAlreadyExists, fmt.Sprintf("Topic '%s' is marked for deletion.", t.Name)}
+			rejections[i] = Rejection{wire.TopicAlreadyExists, fmt.Sprintf("Topic '%s' is marked for deletion.", t.Name)}
 		case known != nil || m.unreadable[t.Name] || taken[t.Name]:
-			refusals[i] = Refusal{wire.TopicAlreadyExists, fmt.Sprintf("Topic '%s' already exists.", t.Name)}
+			rejections[i] = Rejection{wire.TopicAlreadyExists, fmt.Sprintf("Topic '%s' already exists.", t.Name)}
 		default:
 			taken[t.Name] = true
 			news = append(news, m.newTopic(i, t))
 		}
 	}
-	m.makeTopics(news, refusals, 0, func() {
+	m.makeTopics(news, rejections, 0, func() {
 		var rest []*partition
 		for _, n := range news {
 			if n.made && !n.whole {
@@ -39,20 +39,20 @@ func (m *Machine) createTopics(call uint64, topics []NewTopic) {
 		}
 		m.startPartitions(rest, func() {
 			m.flush()
-			m.reply(call, refusals)
+			m.reply(call, rejections)
 		})
 	})
 }
 
-// newTopic is a topic in the making.
+// newTopic is a topic being created.
 type newTopic struct {
 	index     int // among the call's topics
 	name      string
 	node      znode.Topic
 	config    []byte
 	states    map[int32]znode.PartitionState
-	whole     bool // states are made with the topic
-	hasConfig bool // a leftover configuration is there and is set instead
+	whole     bool // the partition states are in the same transaction
+	hasConfig bool // a leftover configuration exists and is overwritten
 	topicOp   int  // index of the op that creates the topic node
 	topic     *topic
 	made      bool
@@ -95,7 +95,7 @@ func (n *newTopic) unit() Unit {
 	return u
 }
 
-func (m *Machine) makeTopics(news []*newTopic, refusals []Refusal, round int, then func()) {
+func (m *Machine) makeTopics(news []*newTopic, rejections []Rejection, round int, then func()) {
 	units := make([]Unit, len(news))
 	for i, n := range news {
 		units[i] = n.unit()
@@ -106,19 +106,19 @@ func (m *Machine) makeTopics(news []*newTopic, refusals []Refusal, round int, th
 			n := news[i]
 			switch {
 			case r.Err == jute.OK:
-				m.topicMade(n)
+				m.topicCreated(n)
 			case r.Err == jute.ErrNodeExists && r.Op == 0 && !n.hasConfig && round < maxRounds:
 				n.hasConfig = true
 				again = append(again, n)
 			case r.Err == jute.ErrNodeExists && r.Op == n.topicOp:
 				exist = append(exist, n)
 			default:
-				refusals[n.index] = Refusal{wire.UnknownServerError, fmt.Sprintf("Topic '%s' could not be created: %v", n.name, r.Err)}
+				rejections[n.index] = Rejection{wire.UnknownServerError, fmt.Sprintf("Topic '%s' could not be created: %v", n.name, r.Err)}
 			}
 		}
-		m.whoseTopics(exist, refusals, func() {
+		m.checkExistingTopics(exist, rejections, func() {
 			if len(again) > 0 {
-				m.makeTopics(again, refusals, round+1, then)
+				m.makeTopics(again, rejections, round+1, then)
 				return
 			}
 			then()
@@ -126,9 +126,9 @@ func (m *Machine) makeTopics(news []*newTopic, refusals []Refusal, round int, th
 	})
 }
 
-// whoseTopics looks at topic nodes that were there when we came: a node with
-// the id that we chose is our own write, whose answer was lost.
-func (m *Machine) whoseTopics(exist []*newTopic, refusals []Refusal, then func()) {
+// checkExistingTopics reads topic znodes that already existed. One with the id that we
+// chose is our own write, whose response was lost.
+func (m *Machine) checkExistingTopics(exist []*newTopic, rejections []Rejection, then func()) {
 	reads := make([]Read, len(exist))
 	for i, n := range exist {
 		reads[i] = Read{Kind: ReadData, Path: znode.TopicPath(n.name)}
@@ -137,17 +137,18 @@ func (m *Machine) whoseTopics(exist []*newTopic, refusals []Refusal, then func()
 		for i, n := range exist {
 			node, err := znode.DecodeTopic(results[i].Data)
 			if results[i].Err == jute.OK && err == nil && !node.ID.IsZero() && node.ID == n.node.ID {
-				m.topicMade(n)
+				m.topicCreated(n)
 				continue
 			}
-			refusals[n.index] = Refusal{wire.TopicAlreadyExists, fmt.Sprintf("Topic '%s' already exists.", n.name)}
+			rejections[n.index] = Rejection{wire.TopicAlreadyExists, fmt.Sprintf("Topic '%s' already exists.", n.name)}
 		}
 		then()
 	})
 }
 
-// topicMade takes a topic that was written into the cluster and tells brokers.
-func (m *Machine) topicMade(n *newTopic) {
+// topicCreated adds a written topic to the cluster and batches its requests to
+// brokers.
+func (m *Machine) topicCreated(n *newTopic) {
 	n.made = true
 	t := m.addTopic(n.name, n.node, jute.Stat{})
 	n.topic = t
@@ -159,35 +160,35 @@ func (m *Machine) topicMade(n *newTopic) {
 	t.hasParts = true
 	for _, p := range t.ordered() {
 		s, ok := n.states[p.id]
-		m.partitionMade(p, s, ok)
+		m.partitionCreated(p, s, ok)
 	}
 }
 
-// partitionMade is startPartitions for a partition whose state was written
+// partitionCreated is startPartitions for a partition whose state was written
 // with its topic; ok is false for one without a live replica.
-func (m *Machine) partitionMade(p *partition, s znode.PartitionState, ok bool) {
+func (m *Machine) partitionCreated(p *partition, s znode.PartitionState, ok bool) {
 	for _, id := range p.replicas {
 		p.replicaStates[id] = replicaOnline
 	}
 	if !ok {
-		p.unready = "no replica is on a live broker"
+		p.offlineReason = "no replica is on a live broker"
 		m.setPartitionState(p, partitionNew)
 		return
 	}
 	m.setState(p, s, 0)
 	m.setPartitionState(p, partitionOnline)
-	m.tellLeaders(s.ISR, p, true)
+	m.addLeaderAndISR(s.ISR, p, true)
 }
 
-// createPartitions makes a topic larger for the CreatePartitions API.
+// createPartitions handles CreatePartitions.
 func (m *Machine) createPartitions(call uint64, r CreatePartitions) {
 	t := m.topics[r.Topic]
 	if r.retried && alreadyGrown(t, r) {
-		m.reply(call, Refusal{})
+		m.reply(call, Rejection{})
 		return
 	}
-	if refusal := m.mayGrow(t, r); refusal.Code != wire.None {
-		m.reply(call, refusal)
+	if rejection := m.mayGrow(t, r); rejection.Code != wire.None {
+		m.reply(call, rejection)
 		return
 	}
 	node := t.node()
@@ -216,17 +217,17 @@ func (m *Machine) createPartitions(call uint64, r CreatePartitions) {
 			t.version = result.Version
 			m.grown(call, t, r, states, whole)
 		case result.Err == jute.ErrBadVersion:
-			// Somebody wrote the node: what they wrote comes first.
+			// The znode was modified externally: process that change first.
 			r.retried = true
 			m.queue = append([]Event{Changed{znode.TopicPath(t.name)}, Call{call, r}}, m.queue...)
 		default:
-			m.reply(call, Refusal{wire.UnknownServerError, fmt.Sprintf("Partitions of '%s' could not be created: %v", t.name, result.Err)})
+			m.reply(call, Rejection{wire.UnknownServerError, fmt.Sprintf("Partitions of '%s' could not be created: %v", t.name, result.Err)})
 		}
 	})
 }
 
-// alreadyGrown tells whether the wanted partitions are there: our own write,
-// whose answer was lost.
+// alreadyGrown reports whether the requested partitions exist, from our own write
+// whose response was lost.
 func alreadyGrown(t *topic, r CreatePartitions) bool {
 	if t == nil || len(t.partitions) < r.From+len(r.Added) {
 		return false
@@ -239,19 +240,19 @@ func alreadyGrown(t *topic, r CreatePartitions) bool {
 	return true
 }
 
-func (m *Machine) mayGrow(t *topic, r CreatePartitions) Refusal {
+func (m *Machine) mayGrow(t *topic, r CreatePartitions) Rejection {
 	if t == nil || t.deletion {
-		return Refusal{wire.UnknownTopicOrPartition, fmt.Sprintf("The topic '%s' does not exist.", r.Topic)}
+		return Rejection{wire.UnknownTopicOrPartition, fmt.Sprintf("The topic '%s' does not exist.", r.Topic)}
 	}
 	for _, p := range t.partitions {
 		if p.moving() {
-			return Refusal{wire.ReassignmentInProgress, fmt.Sprintf("A partition reassignment is in progress for the topic '%s'.", r.Topic)}
+			return Rejection{wire.ReassignmentInProgress, fmt.Sprintf("A partition reassignment is in progress for the topic '%s'.", r.Topic)}
 		}
 	}
 	if n := len(t.node().Partitions); n != r.From {
-		return Refusal{wire.InvalidPartitions, fmt.Sprintf("Topic currently has %d partitions.", n)}
+		return Rejection{wire.InvalidPartitions, fmt.Sprintf("Topic currently has %d partitions.", n)}
 	}
-	return Refusal{}
+	return Rejection{}
 }
 
 func (m *Machine) grown(call uint64, t *topic, r CreatePartitions, states map[int32]znode.PartitionState, whole bool) {
@@ -260,27 +261,27 @@ func (m *Machine) grown(call uint64, t *topic, r CreatePartitions, states map[in
 		p := m.addPartition(t, int32(r.From+i), znode.Assignment{Replicas: replicas})
 		if whole {
 			s, ok := states[p.id]
-			m.partitionMade(p, s, ok)
+			m.partitionCreated(p, s, ok)
 		} else {
 			fresh = append(fresh, p)
 		}
 	}
 	m.startPartitions(fresh, func() {
 		m.flush()
-		m.reply(call, Refusal{})
+		m.reply(call, Rejection{})
 	})
 }
 
 // deleteTopics queues topics for deletion for the DeleteTopics API. One that is
 // queued already is no error.
 func (m *Machine) deleteTopics(call uint64, topics []string) {
-	refusals := make([]Refusal, len(topics))
+	rejections := make([]Rejection, len(topics))
 	var names []string
 	var units []Unit
 	index := map[int]int{}
 	for i, name := range topics {
 		if m.topics[name] == nil && !m.unreadable[name] {
-			refusals[i] = Refusal{wire.UnknownTopicOrPartition, wire.UnknownTopicOrPartition.Error()}
+			rejections[i] = Rejection{wire.UnknownTopicOrPartition, wire.UnknownTopicOrPartition.Error()}
 			continue
 		}
 		index[len(units)] = i
@@ -291,12 +292,12 @@ func (m *Machine) deleteTopics(call uint64, topics []string) {
 		queued := names[:0]
 		for i, r := range results {
 			if r.Err != jute.OK && r.Err != jute.ErrNodeExists {
-				refusals[index[i]] = Refusal{wire.UnknownServerError, r.Err.Error()}
+				rejections[index[i]] = Rejection{wire.UnknownServerError, r.Err.Error()}
 				continue
 			}
 			queued = append(queued, names[i])
 		}
-		m.reply(call, refusals)
+		m.reply(call, rejections)
 		m.queueDeletions(queued, func() { m.resumeDeletions(func() {}) })
 	})
 }

@@ -131,7 +131,7 @@ func (m *Machine) startDeletions(topics []*topic, then func()) {
 			if !t.started {
 				m.setPartitionState(p, partitionAbsent)
 			}
-			m.tellAll(p)
+			m.broadcastMetadata(p)
 		}
 		t.started = true
 	}
@@ -265,8 +265,8 @@ func (m *Machine) replicaDeletionFailed(replicas []replica, why string, then fun
 	m.resumeDeletions(then)
 }
 
-// stopAnswered takes the outcome of deletions from a StopReplica.
-func (m *Machine) stopAnswered(b *broker, req *kmsg.StopReplicaRequest, resp *kmsg.StopReplicaResponse) {
+// handleStopReplicaResponse takes the outcome of deletions from a StopReplica.
+func (m *Machine) handleStopReplicaResponse(b *broker, req *kmsg.StopReplicaRequest, resp *kmsg.StopReplicaResponse) {
 	failures := map[wire.TopicPartition]wire.Code{}
 	for _, p := range resp.Partitions {
 		failures[wire.TopicPartition{Topic: p.Topic, Partition: p.Partition}] = wire.Code(p.ErrorCode)

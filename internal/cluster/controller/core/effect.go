@@ -11,13 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Effect is something to be done by the caller of Step, in the order given.
+// Effect is an action for the caller of Step to perform, in the order given.
 type Effect interface {
 	fmt.Stringer
 	effect()
 }
 
-// Tag names a set of reads or writes; its results carry it back.
+// Tag matches a set of reads or writes with its results.
 type Tag uint64
 
 // ReadKind is what a Read asks for.
@@ -30,15 +30,14 @@ const (
 	ReadExists
 )
 
-// Read is one read of ZooKeeper. Watch leaves a one-shot watch of the kind that
-// ZooKeeper has for it.
+// Read is one ZooKeeper read. Watch sets the one-shot watch of that operation.
 type Read struct {
 	Kind  ReadKind
 	Path  string
 	Watch bool
 }
 
-// Reads are independent reads, to be pipelined; the answer is one ReadsDone.
+// Reads are independent reads, to be pipelined. They complete with one ReadsDone.
 type Reads struct {
 	Tag Tag
 	Ops []Read
@@ -63,36 +62,35 @@ type Op struct {
 	Version int32
 }
 
-// Unit is a group of writes that happen together or not at all.
+// Unit is an atomic group of writes.
 type Unit []Op
 
-// Writes are to be carried out in order, in transactions of as many units as
-// fit, each with the check of /controller_epoch. A unit that fails must not
-// keep the others from being done. The answer is one WritesDone.
+// Writes are applied in order, in transactions of as many units as fit, each with the
+// check of /controller_epoch. A failed unit must not block the others. They complete
+// with one WritesDone.
 type Writes struct {
 	Tag   Tag
 	Units []Unit
 }
 
-// Connect opens the way to a broker, which stays until Disconnect.
+// Connect opens a request channel to a broker, until Disconnect.
 type Connect struct {
 	Broker    int32
 	Epoch     int64
 	Endpoints []znode.Endpoint
 }
 
-// Disconnect drops the way to a broker and what waits on it.
+// Disconnect closes the request channel to a broker and drops its queued requests.
 type Disconnect struct{ Broker int32 }
 
-// Send is a request to a broker, after those sent before: a
-// LeaderAndISRRequest, UpdateMetadataRequest or StopReplicaRequest. The answer
-// is one Answered, if the broker answers.
+// Send queues a LeaderAndISRRequest, UpdateMetadataRequest or StopReplicaRequest for a
+// broker. It completes with one BrokerResponse, if the broker responds.
 type Send struct {
 	Broker  int32
 	Request kmsg.Request
 }
 
-// Reply is the answer to a Call.
+// Reply is the result of a Call.
 type Reply struct {
 	Call   uint64
 	Result any
@@ -105,7 +103,7 @@ type Log struct {
 	Attrs []any // alternating keys and values
 }
 
-// Alarm asks for a Tick at a time; it replaces the alarm before.
+// Alarm requests a Tick at the given time, replacing any earlier alarm.
 type Alarm struct{ At time.Time }
 
 // Timer asks for an event after a delay, unless the term ends first.
@@ -114,8 +112,8 @@ type Timer struct {
 	Event Event
 }
 
-// Resign ends the term. The machine is empty from then on; Calls that waited
-// have been answered with nil results.
+// Resign ends the term. The machine is empty afterwards; pending Calls have received
+// nil results.
 type Resign struct{ Reason string }
 
 func (Reads) effect()      {}
@@ -193,7 +191,7 @@ func (l Log) String() string {
 	return s
 }
 
-// requestString is a request in one line for each partition.
+// requestString formats a request, one line per partition.
 func requestString(r kmsg.Request) string {
 	var b strings.Builder
 	switch r := r.(type) {

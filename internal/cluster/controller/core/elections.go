@@ -8,8 +8,8 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// preferredElection handles /admin/preferred_replica_election. The node goes
-// when its elections are done; that fires the watch, which is set again.
+// preferredElection handles /admin/preferred_replica_election. Deleting the znode
+// after its elections fires the watch, which is then set again.
 func (m *Machine) preferredElection() {
 	reads := []Read{
 		{Kind: ReadExists, Path: znode.PreferredElection, Watch: true},
@@ -23,8 +23,8 @@ func (m *Machine) preferredElection() {
 		if err != nil {
 			m.warn("deleting a malformed znode", "path", znode.PreferredElection, "err", err)
 		}
-		m.electRequested(list, electPreferred, func(answers []PartitionRefusal) {
-			failed := filter(answers, func(a PartitionRefusal) bool {
+		m.electRequested(list, electPreferred, func(outcomes []PartitionResult) {
+			failed := filter(outcomes, func(a PartitionResult) bool {
 				return a.Code != wire.None && a.Code != wire.ElectionNotNeeded
 			})
 			if len(failed) > 0 {
@@ -36,7 +36,7 @@ func (m *Machine) preferredElection() {
 	})
 }
 
-// electLeaders answers ElectLeaders.
+// electLeaders handles ElectLeaders.
 func (m *Machine) electLeaders(call uint64, r ElectLeaders) {
 	parts, s := r.Partitions, electPreferred
 	if r.Unclean {
@@ -47,13 +47,13 @@ func (m *Machine) electLeaders(call uint64, r ElectLeaders) {
 			parts = append(parts, p.tp())
 		}
 	}
-	m.electRequested(parts, s, func(answers []PartitionRefusal) { m.reply(call, answers) })
+	m.electRequested(parts, s, func(outcomes []PartitionResult) { m.reply(call, outcomes) })
 }
 
-// electRequested elects where it is possible and needed, and answers for each
-// partition once, in order.
-func (m *Machine) electRequested(wanted []wire.TopicPartition, s strategy, then func([]PartitionRefusal)) {
-	var answers []PartitionRefusal
+// electRequested runs the elections that are possible and needed, and returns one
+// result per distinct partition, in order.
+func (m *Machine) electRequested(wanted []wire.TopicPartition, s strategy, then func([]PartitionResult)) {
+	var outcomes []PartitionResult
 	index := map[*partition]int{}
 	seen := map[wire.TopicPartition]bool{}
 	for _, tp := range wanted {
@@ -62,12 +62,12 @@ func (m *Machine) electRequested(wanted []wire.TopicPartition, s strategy, then 
 		}
 		seen[tp] = true
 		p := m.partition(tp)
-		if refusal := m.refuseElection(p, s); refusal.Code != wire.None {
-			answers = append(answers, PartitionRefusal{tp, refusal})
+		if rejection := m.validateElection(p, s); rejection.Code != wire.None {
+			outcomes = append(outcomes, PartitionResult{tp, rejection})
 			continue
 		}
-		index[p] = len(answers)
-		answers = append(answers, PartitionRefusal{TopicPartition: tp})
+		index[p] = len(outcomes)
+		outcomes = append(outcomes, PartitionResult{TopicPartition: tp})
 	}
 	m.partitionsOnline(inOrder(index), s, func(elected []*partition) {
 		code := wire.PreferredLeaderNotAvailable
@@ -76,31 +76,31 @@ func (m *Machine) electRequested(wanted []wire.TopicPartition, s strategy, then 
 		}
 		for p, i := range index {
 			if !slices.Contains(elected, p) {
-				answers[i].Refusal = Refusal{code, "No leader could be elected: " + p.unelected}
+				outcomes[i].Rejection = Rejection{code, "No leader could be elected: " + p.electionFailure}
 			}
 		}
-		then(answers)
+		then(outcomes)
 	})
 }
 
-func (m *Machine) refuseElection(p *partition, s strategy) Refusal {
+func (m *Machine) validateElection(p *partition, s strategy) Rejection {
 	switch {
 	case p == nil:
-		return Refusal{wire.UnknownTopicOrPartition, "The partition does not exist."}
+		return Rejection{wire.UnknownTopicOrPartition, "The partition does not exist."}
 	case p.topic.deletion:
-		return Refusal{wire.InvalidTopicException, "The topic is being deleted"}
+		return Rejection{wire.InvalidTopicException, "The topic is being deleted"}
 	case !p.led && s == electPreferred:
-		return Refusal{wire.PreferredLeaderNotAvailable, "The partition never had a leader."}
+		return Rejection{wire.PreferredLeaderNotAvailable, "The partition never had a leader."}
 	case s == electPreferred && p.lead.Leader == p.replicas[0],
 		s == electUnclean && p.led && m.reachable(p.lead.Leader, p):
-		return Refusal{wire.ElectionNotNeeded, "Leader election not needed for topic partition."}
+		return Rejection{wire.ElectionNotNeeded, "Leader election not needed for topic partition."}
 	}
-	return Refusal{}
+	return Rejection{}
 }
 
-// rebalance gives leadership back to preferred replicas, broker by broker,
-// where more than the allowed part of them does not lead, and sets the alarm
-// for the next time (KafkaController.checkAndTriggerAutoLeaderRebalance).
+// rebalance returns leadership to the preferred replicas of each broker whose
+// imbalance exceeds the limit, and schedules the next check
+// (KafkaController.checkAndTriggerAutoLeaderRebalance).
 func (m *Machine) rebalance() {
 	if !m.cfg.AutoRebalance {
 		return

@@ -7,18 +7,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Event is something that happened. Events are handled in the order in which
-// they are given to Step.
+// Event is an input to the machine. Events are handled in the order in which they are
+// passed to Step.
 type Event interface{ event() }
 
 // Elected begins a term: /controller names this broker and /controller_epoch
 // holds Epoch.
 type Elected struct{ Epoch int32 }
 
-// Changed tells that the watch on Path fired.
+// Changed reports that the watch on Path fired.
 type Changed struct{ Path string }
 
-// ReadResult answers one Read. Data and Children belong to the machine.
+// ReadResult is the result of one Read. The machine owns Data and Children.
 type ReadResult struct {
 	Data     []byte
 	Children []string
@@ -26,58 +26,58 @@ type ReadResult struct {
 	Err      jute.Error // OK or ErrNoNode and the like; for ReadExists too
 }
 
-// ReadsDone answers Reads, result by result.
+// ReadsDone holds the results of Reads, in order.
 type ReadsDone struct {
 	Tag     Tag
 	Results []ReadResult
 }
 
-// UnitResult answers one Unit: OK, or the error of the op at index Op. Version
-// is the data version after the unit's last set, when there was one.
+// UnitResult is the result of one Unit: OK, or the error of the op at index Op.
+// Version is the data version after the unit's last set, if any.
 type UnitResult struct {
 	Err     jute.Error
 	Op      int
 	Version int32
 }
 
-// WritesDone answers Writes, unit by unit. Moved tells that the check of
-// /controller_epoch failed: the term is over and Results do not count.
+// WritesDone holds the results of Writes, in order. Moved reports that the check of
+// /controller_epoch failed: the term is over and Results are invalid.
 type WritesDone struct {
 	Tag     Tag
 	Results []UnitResult
 	Moved   bool
 }
 
-// Answered is a broker's answer to a Send.
-type Answered struct {
+// BrokerResponse is a broker's response to a Send.
+type BrokerResponse struct {
 	Broker   int32
 	Epoch    int64 // of the broker when the request was made
 	Request  kmsg.Request
 	Response kmsg.Response
 }
 
-// Identified tells that the broker of a Connect is Barnabas, of a release that
-// moves logs of older topics aside. Of this broker it is known, others are none
-// until then.
+// Identified reports that the broker of a Connect is Barnabas, of a release that sets
+// aside the logs of earlier topics of the same name. Until then, every broker but this
+// one is assumed to be Kafka.
 type Identified struct {
 	Broker int32
 	Epoch  int64
 }
 
-// Tick tells that the time of the last Alarm has come.
+// Tick reports that the last Alarm is due.
 type Tick struct{}
 
 // pollTopics is the event of the Timer that checkTopics sets.
 type pollTopics struct{}
 
-// Call is a request of one of the services; the answer is one Reply with the
-// same number. See the types of Request for the types of their results.
+// Call is a request to the controller. It completes with one Reply with the same ID.
+// Each request type documents the type of its result.
 type Call struct {
 	ID      uint64
 	Request any
 }
 
-// TopicConfigChanged tells that the overrides of a topic changed.
+// TopicConfigChanged reports that the overrides of a topic changed.
 type TopicConfigChanged struct{ Topic string }
 
 // UncleanElection sets unclean.leader.election.enable of the broker.
@@ -87,7 +87,7 @@ func (Elected) event()            {}
 func (Changed) event()            {}
 func (ReadsDone) event()          {}
 func (WritesDone) event()         {}
-func (Answered) event()           {}
+func (BrokerResponse) event()     {}
 func (Identified) event()         {}
 func (pollTopics) event()         {}
 func (Tick) event()               {}
@@ -95,25 +95,25 @@ func (Call) event()               {}
 func (TopicConfigChanged) event() {}
 func (UncleanElection) event()    {}
 
-// Refusal is why a service did not do something for a topic or a partition. The
-// zero Refusal is none.
-type Refusal struct {
+// Rejection is the error of a Call for one topic or partition. The zero value means
+// success.
+type Rejection struct {
 	Code    wire.Code
 	Message string
 }
 
-// NewTopic is a topic to be made by CreateTopics.
+// NewTopic is a topic for CreateTopics.
 type NewTopic struct {
 	Name       string
-	ID         wire.UUID // zero: one is made when the cluster has ids
+	ID         wire.UUID // if zero, generated when the cluster has topic ids
 	Config     map[string]string
 	Assignment [][]int32
 }
 
-// CreateTopics is a Call; its result is []Refusal, one a topic.
+// CreateTopics is a Call; its result is []Rejection, one per topic.
 type CreateTopics struct{ Topics []NewTopic }
 
-// CreatePartitions is a Call; its result is a Refusal.
+// CreatePartitions is a Call; its result is a Rejection.
 type CreatePartitions struct {
 	Topic string
 	From  int
@@ -122,29 +122,29 @@ type CreatePartitions struct {
 	retried bool
 }
 
-// DeleteTopics is a Call; its result is []Refusal, one a topic.
+// DeleteTopics is a Call; its result is []Rejection, one per topic.
 type DeleteTopics struct{ Topics []string }
 
-// PartitionRefusal is the outcome for one partition.
-type PartitionRefusal struct {
+// PartitionResult is the outcome for one partition.
+type PartitionResult struct {
 	wire.TopicPartition
-	Refusal
+	Rejection
 }
 
-// ElectLeaders is a Call; its result is []PartitionRefusal. Nil Partitions are
+// ElectLeaders is a Call; its result is []PartitionResult. Nil Partitions are
 // all.
 type ElectLeaders struct {
 	Unclean    bool
 	Partitions []wire.TopicPartition
 }
 
-// Reassignment is a wish for a partition; nil Replicas cancel.
+// Reassignment holds the target replicas of a partition; nil Replicas cancel.
 type Reassignment struct {
 	wire.TopicPartition
 	Replicas []int32
 }
 
-// Reassign is a Call; its result is []PartitionRefusal.
+// Reassign is a Call; its result is []PartitionResult.
 type Reassign struct{ Partitions []Reassignment }
 
 // Ongoing is a reassignment in progress.
@@ -162,9 +162,10 @@ type ControlledShutdown struct {
 	Epoch  int64 // -1: not checked
 }
 
-// ShutdownResult answers ControlledShutdown with what the broker still leads.
+// ShutdownResult is the result of ControlledShutdown: the partitions that the broker
+// still leads.
 type ShutdownResult struct {
-	Refusal
+	Rejection
 	Remaining []wire.TopicPartition
 }
 
@@ -177,9 +178,9 @@ type AllocateProducerIDs struct {
 	Epoch  int64
 }
 
-// ProducerIDs answers AllocateProducerIDs.
+// ProducerIDs is the result of AllocateProducerIDs.
 type ProducerIDs struct {
-	Refusal
+	Rejection
 	Start int64
 	Count int32
 }

@@ -10,8 +10,8 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// failover begins a term: it reads the cluster, watches it, and brings every
-// replica and partition into a state (KafkaController.onControllerFailover).
+// failover begins a term: it loads and watches the cluster, and initializes the state
+// of every replica and partition (KafkaController.onControllerFailover).
 func (m *Machine) failover(epoch int32) {
 	queue := m.queue
 	m.reset()
@@ -28,7 +28,7 @@ func (m *Machine) failover(epoch int32) {
 		{Kind: ReadExists, Path: znode.ReassignPartitions, Watch: true},
 	}
 	m.read(reads, func(r []ReadResult) {
-		// What tools asked for meanwhile is taken up as if it had just come.
+		// Admin requests made while no controller ran are handled as new.
 		if r[6].Err == jute.OK {
 			m.queue = append(m.queue, Changed{znode.PreferredElection})
 		}
@@ -55,9 +55,8 @@ func (m *Machine) failover(epoch int32) {
 	})
 }
 
-// featureUnits brings /feature to what the inter-broker protocol version wants,
-// with the features that are in it: creates it, or sets it when its version or
-// status differs (KafkaController.enableFeatureVersioning).
+// featureUnits returns the write, if any, that makes /feature match the inter-broker
+// protocol version and keeps its features (KafkaController.enableFeatureVersioning).
 func (m *Machine) featureUnits(r ReadResult) []Unit {
 	want := znode.Features{Version: 1, Features: map[string]znode.FeatureLevels{}}
 	if m.cfg.IBP >= config.V3_3IV0 {
@@ -87,8 +86,8 @@ func (m *Machine) checkFeature(results []UnitResult) {
 	}
 }
 
-// begin brings replicas and partitions into their first states and starts what
-// is pending. deletions are the names under /admin/delete_topics.
+// begin initializes replica and partition states and resumes pending work. deletions
+// are the children of /admin/delete_topics.
 func (m *Machine) begin(deletions []string) {
 	for _, id := range m.brokerIDs() {
 		m.connect(m.brokers[id])
@@ -110,10 +109,10 @@ func (m *Machine) begin(deletions []string) {
 			}
 		}
 	}
-	// Followers find their leaders' addresses in the metadata, so the brokers come
-	// first. A broker alone needs none, and serves clients once it has metadata:
-	// it gets them together with its topics.
-	m.tellMetadata(m.brokerIDs())
+	// Followers find their leaders' addresses in the metadata, so the broker list goes
+	// first. A single broker needs none, and serves clients as soon as it has metadata, so
+	// it receives the list together with its topics.
+	m.addMetadata(m.brokerIDs())
 	if len(m.brokers) > 1 || len(online) == 0 {
 		m.flush()
 	}
@@ -147,14 +146,14 @@ func (m *Machine) begin(deletions []string) {
 
 // ready ends the failover.
 func (m *Machine) ready() {
-	m.info("controller failover completed", "epoch", m.epoch, "brokers", m.brokerIDs(), "topics", len(m.topics), "offline_partitions", len(m.unled))
+	m.info("controller failover completed", "epoch", m.epoch, "brokers", m.brokerIDs(), "topics", len(m.topics), "offline_partitions", len(m.leaderless))
 	if m.cfg.AutoRebalance {
 		m.emit(Alarm{m.now.Add(firstRebalance)})
 	}
 }
 
-// loadTopics reads topic nodes, with watches, and the states below them, and
-// takes the readable topics into the cluster, with ids where they lack one.
+// loadTopics reads and watches topic znodes, reads their partition states, and adds
+// the valid topics to the cluster, assigning missing topic ids.
 func (m *Machine) loadTopics(names []string, then func(loaded []*topic)) {
 	names = filter(slices.Sorted(slices.Values(names)), m.legalTopic)
 	reads := make([]Read, 0, 2*len(names))
@@ -182,22 +181,22 @@ func (m *Machine) loadTopics(names []string, then func(loaded []*topic)) {
 			}
 		}
 		m.readStates(states, func([]bool) {
-			m.giveIDs(loaded, 0, func() {
+			m.assignTopicIDs(loaded, 0, func() {
 				m.writeTopics(grown, func(map[*topic]bool) { then(loaded) })
 			})
 		})
 	})
 }
 
-// loadTopic takes one topic from its node; nil if it cannot be read. If reverted
-// is set, partitions were left out and the node must be written.
+// loadTopic adds one topic from its znode, or returns nil if that is unreadable. If
+// reverted is set, partitions were left out and the znode must be written.
 func (m *Machine) loadTopic(name string, node, partitions ReadResult) (t *topic, reverted bool) {
 	if node.Err != jute.OK {
 		return nil, false // deleted since it was listed
 	}
 	n, err := znode.DecodeTopic(node.Data)
 	if err != nil {
-		m.refuseTopic(name, err.Error())
+		m.rejectTopic(name, err.Error())
 		return nil, false
 	}
 	delete(m.unreadable, name)
@@ -235,15 +234,15 @@ func (m *Machine) dropUnseenGrowth(name string, n znode.Topic, stat jute.Stat, p
 	return true
 }
 
-// refuseTopic says once that a topic node cannot be used.
-func (m *Machine) refuseTopic(name, why string) {
+// rejectTopic marks a topic znode as invalid and logs it once.
+func (m *Machine) rejectTopic(name, why string) {
 	if !m.unreadable[name] {
 		m.warn("ignoring an invalid topic znode until it changes", "topic", name, "reason", why)
 	}
 	m.unreadable[name] = true
 }
 
-// legalTopic says once about each name that no topic can have
+// legalTopic reports whether a topic name is valid, and rejects the topic if not
 // (org.apache.kafka.common.internals.Topic).
 func (m *Machine) legalTopic(name string) bool {
 	legal := name != "" && name != "." && name != ".." && len(name) <= 249 &&
@@ -251,17 +250,17 @@ func (m *Machine) legalTopic(name string) bool {
 			return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '.' && r != '_' && r != '-'
 		})
 	if !legal {
-		m.refuseTopic(name, "invalid topic name")
+		m.rejectTopic(name, "invalid topic name")
 	}
 	return legal
 }
 
-// splitPartitions takes the partitions with impossible replica lists out of a
-// topic node that was read, with one line of log. They stay in the node.
+// splitPartitions removes and logs the partitions with invalid replica lists. They
+// stay in the znode.
 func (m *Machine) splitPartitions(name string, partitions map[int32]znode.Assignment) (skipped map[int32]znode.Assignment) {
 	skipped = map[int32]znode.Assignment{}
 	for id, a := range partitions {
-		if !possibleReplicas(a.Replicas) || !subset(a.Adding, a.Replicas) || !subset(a.Removing, a.Replicas) ||
+		if !validReplicas(a.Replicas) || !subset(a.Adding, a.Replicas) || !subset(a.Removing, a.Replicas) ||
 			len(without(a.Replicas, a.Removing)) == 0 {
 			skipped[id] = a
 			delete(partitions, id)
@@ -273,8 +272,9 @@ func (m *Machine) splitPartitions(name string, partitions map[int32]znode.Assign
 	return skipped
 }
 
-// possibleReplicas tells whether a list names brokers, each once.
-func possibleReplicas(list []int32) bool {
+// validReplicas reports whether a list is non-empty and holds distinct, valid broker
+// ids.
+func validReplicas(list []int32) bool {
 	if len(list) == 0 || len(list) > maxReplicas {
 		return false
 	}
@@ -288,12 +288,12 @@ func possibleReplicas(list []int32) bool {
 	return true
 }
 
-// maxReplicas bounds a replica list that somebody wrote into a znode.
+// maxReplicas bounds a replica list read from a znode.
 const maxReplicas = 32767
 
-// giveIDs writes ids into the nodes of topics that have none, if the cluster's
+// assignTopicIDs writes ids into the znodes of topics that have none, if the
 // inter-broker protocol has ids (KIP-516).
-func (m *Machine) giveIDs(topics []*topic, round int, then func()) {
+func (m *Machine) assignTopicIDs(topics []*topic, round int, then func()) {
 	var bare []*topic
 	var units []Unit
 	if m.hasTopicIDs() && round < maxRounds {
@@ -328,7 +328,7 @@ func (m *Machine) giveIDs(topics []*topic, round int, then func()) {
 		}
 		m.rereadTopics(again, takeID, func() {
 			if len(again) > 0 {
-				m.giveIDs(again, round+1, then)
+				m.assignTopicIDs(again, round+1, then)
 				return
 			}
 			then()

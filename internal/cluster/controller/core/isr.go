@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// isrNotified handles the notes of leaders that wrote states themselves
-// (inter-broker protocol below 2.7-IV2): read those states again, tell all
-// brokers, and delete the notes.
+// isrNotified handles the notifications of leaders that write states themselves
+// (inter-broker protocol below 2.7-IV2): it rereads those states, updates all brokers,
+// and deletes the notifications.
 func (m *Machine) isrNotified() {
-	m.readNotes(znode.ISRChanges, func(r []ReadResult, drop []Unit) {
+	m.readNotifications(znode.ISRChanges, func(r []ReadResult, drop []Unit) {
 		parts := map[*partition]struct{}{}
 		for _, note := range r {
 			if note.Err != jute.OK {
@@ -32,16 +32,16 @@ func (m *Machine) isrNotified() {
 		}
 		list := inOrder(parts)
 		m.readStates(list, func([]bool) {
-			m.tellAll(list...)
+			m.broadcastMetadata(list...)
 			m.flush()
 			m.write(drop, func([]UnitResult) {})
 		})
 	})
 }
 
-// readNotes reads the children of a notification node, watching for more, and
-// gives what deletes them.
-func (m *Machine) readNotes(parent string, then func(notes []ReadResult, drop []Unit)) {
+// readNotifications reads and watches the children of a notification znode. drop holds
+// the writes that delete them.
+func (m *Machine) readNotifications(parent string, then func(notes []ReadResult, drop []Unit)) {
 	m.read([]Read{{Kind: ReadChildren, Path: parent, Watch: true}}, func(r []ReadResult) {
 		var reads []Read
 		var drop []Unit
@@ -57,11 +57,11 @@ func (m *Machine) readNotes(parent string, then func(notes []ReadResult, drop []
 	})
 }
 
-// logDirsFailed handles the notes of brokers one of whose log directories has
-// failed: they are asked about every replica by LeaderAndIsr, and their answers
-// tell which are gone (KIP-112).
+// logDirsFailed handles log directory failure notifications. Each such broker gets a
+// LeaderAndIsr for all its replicas, and its response shows which are offline
+// (KIP-112).
 func (m *Machine) logDirsFailed() {
-	m.readNotes(znode.LogDirEvents, func(r []ReadResult, drop []Unit) {
+	m.readNotifications(znode.LogDirEvents, func(r []ReadResult, drop []Unit) {
 		ids := map[int32]bool{}
 		for _, note := range r {
 			if note.Err != jute.OK {
@@ -82,7 +82,7 @@ func (m *Machine) logDirsFailed() {
 	})
 }
 
-// alteration is one partition's wish in an AlterPartition request.
+// alteration is one partition of an AlterPartition request.
 type alteration struct {
 	part     *partition
 	want     znode.PartitionState
@@ -92,7 +92,7 @@ type alteration struct {
 	position int // and of the partition in it
 }
 
-// alterPartition answers a leader that wants to change ISRs (KIP-497).
+// alterPartition handles a leader's request to change ISRs (KIP-497).
 func (m *Machine) alterPartition(call uint64, req *kmsg.AlterPartitionRequest) {
 	resp := req.ResponseKind().(*kmsg.AlterPartitionResponse)
 	b := m.brokers[req.BrokerID]
@@ -125,21 +125,21 @@ func (m *Machine) alterPartition(call uint64, req *kmsg.AlterPartitionRequest) {
 			fillAlteration(&resp.Topics[a.topic].Partitions[a.position], a)
 		}
 		if len(changed) > 0 {
-			m.tellAll(changed...)
+			m.broadcastMetadata(changed...)
 			m.flush()
 		}
 		if req.Version == 0 {
-			askAgain(resp, alterations)
+			promoteRetriableError(resp, alterations)
 		}
 		m.reply(call, resp)
 	})
 }
 
-// askAgain makes an error of a partition that says "later" one of the whole
-// answer. A leader of 2.7 or 2.8 (the only ones that send v0) trips over such
-// an error of a partition and never changes that ISR again; after one of the
-// whole it sends everything once more, and what was done by then is confirmed.
-func askAgain(resp *kmsg.AlterPartitionResponse, alterations []*alteration) {
+// promoteRetriableError turns a retriable partition error into a top-level error. A
+// leader of 2.7 or 2.8 (the only ones that send v0) mishandles the former and never
+// changes that ISR again. After a top-level error it resends everything, and changes
+// that were already applied are confirmed.
+func promoteRetriableError(resp *kmsg.AlterPartitionResponse, alterations []*alteration) {
 	for _, a := range alterations {
 		if a.code == wire.OperationNotAttempted || a.code == wire.NotController {
 			resp.ErrorCode, resp.Topics = int16(a.code), nil
@@ -171,14 +171,14 @@ func (m *Machine) checkAlteration(a *alteration, t *topic, version int16, r *kms
 	if version >= 1 {
 		a.want.RecoveryState = r.LeaderRecoveryState
 	}
-	a.code = m.judgeAlteration(p, a, version, r)
+	a.code = m.validateAlteration(p, a, version, r)
 }
 
-func (m *Machine) judgeAlteration(p *partition, a *alteration, version int16, r *kmsg.AlterPartitionRequestTopicPartition) wire.Code {
+func (m *Machine) validateAlteration(p *partition, a *alteration, version int16, r *kmsg.AlterPartitionRequestTopicPartition) wire.Code {
 	sameISR := sameSet(a.want.ISR, p.lead.ISR) && a.want.RecoveryState == p.lead.RecoveryState
 	switch {
 	case r.PartitionEpoch > p.version || r.LeaderEpoch > p.lead.LeaderEpoch:
-		return wire.NotController // a later controller told the leader of this
+		return wire.NotController // the leader has this state from a later controller
 	case r.LeaderEpoch < p.lead.LeaderEpoch:
 		return wire.FencedLeaderEpoch
 	case sameISR:
@@ -186,7 +186,7 @@ func (m *Machine) judgeAlteration(p *partition, a *alteration, version int16, r 
 	case r.PartitionEpoch < p.version:
 		return wire.InvalidUpdateVersion
 	case a.want.RecoveryState == znode.Recovering && (len(a.want.ISR) > 1 || p.lead.RecoveryState == znode.Recovered),
-		!possibleReplicas(a.want.ISR), !subset(a.want.ISR, p.replicas), !slices.Contains(a.want.ISR, p.lead.Leader):
+		!validReplicas(a.want.ISR), !subset(a.want.ISR, p.replicas), !slices.Contains(a.want.ISR, p.lead.Leader):
 		return wire.InvalidRequest
 	}
 	for i, id := range a.want.ISR {
@@ -202,8 +202,9 @@ func (m *Machine) judgeAlteration(p *partition, a *alteration, version int16, r 
 	return alterNeeded
 }
 
-// writeAlterations writes what passed, each expecting the version that the
-// leader knows, and never again: a leader with an old version must hear of it.
+// writeAlterations writes the accepted changes, each conditional on the version that
+// the leader knows. It never retries: a leader with a stale version must get the
+// error.
 func (m *Machine) writeAlterations(list []*alteration, then func(changed []*partition)) {
 	var units []Unit
 	var needed []*alteration
@@ -238,7 +239,7 @@ func (m *Machine) writeAlterations(list []*alteration, then func(changed []*part
 		m.readStates(stale, func([]bool) {
 			for _, a := range needed {
 				if a.code == wire.InvalidUpdateVersion && sameState(a.part.lead, a.want) {
-					a.code = wire.None // our own write, whose answer was lost
+					a.code = wire.None // our own write, whose response was lost
 					changed = append(changed, a.part)
 				}
 			}
@@ -261,10 +262,10 @@ func (m *Machine) allocateProducerIDs(call uint64, r AllocateProducerIDs) {
 	b := m.brokers[r.Broker]
 	switch {
 	case b == nil:
-		m.reply(call, ProducerIDs{Refusal: Refusal{wire.BrokerIDNotRegistered, "The broker is not registered."}})
+		m.reply(call, ProducerIDs{Rejection: Rejection{wire.BrokerIDNotRegistered, "The broker is not registered."}})
 		return
 	case b.epoch != r.Epoch:
-		m.reply(call, ProducerIDs{Refusal: Refusal{wire.StaleBrokerEpoch, wire.StaleBrokerEpoch.Error()}})
+		m.reply(call, ProducerIDs{Rejection: Rejection{wire.StaleBrokerEpoch, wire.StaleBrokerEpoch.Error()}})
 		return
 	}
 	m.allocateRound(call, r, 0)
@@ -274,11 +275,11 @@ func (m *Machine) allocateRound(call uint64, r AllocateProducerIDs, round int) {
 	m.read([]Read{{Kind: ReadData, Path: znode.ProducerIDBlock}}, func(results []ReadResult) {
 		next, op, why := nextBlock(r.Broker, results[0])
 		if why != "" {
-			if m.noIDs != why { // brokers ask again and again
+			if m.noIDs != why { // log once: brokers keep retrying
 				m.warn("producer id allocation failed", "path", znode.ProducerIDBlock, "reason", why)
 			}
 			m.noIDs = why
-			m.reply(call, ProducerIDs{Refusal: Refusal{wire.UnknownServerError, why}})
+			m.reply(call, ProducerIDs{Rejection: Rejection{wire.UnknownServerError, why}})
 			return
 		}
 		m.write([]Unit{{op}}, func(w []UnitResult) {
@@ -289,13 +290,14 @@ func (m *Machine) allocateRound(call uint64, r AllocateProducerIDs, round int) {
 			case (w[0].Err == jute.ErrBadVersion || w[0].Err == jute.ErrNodeExists) && round < maxRounds:
 				m.allocateRound(call, r, round+1)
 			default:
-				m.reply(call, ProducerIDs{Refusal: Refusal{wire.UnknownServerError, w[0].Err.Error()}})
+				m.reply(call, ProducerIDs{Rejection: Rejection{wire.UnknownServerError, w[0].Err.Error()}})
 			}
 		})
 	})
 }
 
-// nextBlock is the block after the one in the node, and the write that takes it.
+// nextBlock returns the block after the one in the znode, and the write that claims
+// it.
 func nextBlock(broker int32, node ReadResult) (next znode.ProducerIDs, op Op, why string) {
 	next = znode.FirstProducerIDs(broker)
 	op = Op{Kind: OpSet, Path: znode.ProducerIDBlock, Version: node.Stat.Version}

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestALeaderOf28IsToldToAskAgainByTheWholeAnswer(t *testing.T) {
+func TestAlterPartitionV0GetsRetriableErrorsAtTopLevel(t *testing.T) {
 	for _, try := range []struct {
 		codes []wire.Code
 		want  wire.Code
@@ -23,9 +23,9 @@ func TestALeaderOf28IsToldToAskAgainByTheWholeAnswer(t *testing.T) {
 		for _, c := range try.codes {
 			list = append(list, &alteration{code: c})
 		}
-		askAgain(resp, list)
+		promoteRetriableError(resp, list)
 		if wire.Code(resp.ErrorCode) != try.want || (len(resp.Topics) == 0) != (try.want != wire.None) {
-			t.Errorf("%v: answer %v with %d topics", try.codes, wire.Code(resp.ErrorCode), len(resp.Topics))
+			t.Errorf("%v: response %v with %d topics", try.codes, wire.Code(resp.ErrorCode), len(resp.Topics))
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// Config is what a Machine is made with.
+// Config configures a Machine.
 type Config struct {
 	BrokerID            int32
 	IBP                 config.IBP
@@ -22,11 +22,11 @@ type Config struct {
 	NewTopicID          func() wire.UUID // deterministic in tests
 }
 
-// firstRebalance is when, after the election, the imbalance of leaders is
-// looked at first (KafkaController.onControllerFailover).
+// firstRebalance is the delay from the election to the first leader imbalance check
+// (KafkaController.onControllerFailover).
 const firstRebalance = 5 * time.Second
 
-// Machine is the active controller's decisions. Use New.
+// Machine is the state machine of the active controller. Create it with New.
 type Machine struct {
 	cfg    Config
 	active bool
@@ -35,25 +35,23 @@ type Machine struct {
 	brokers     map[int32]*broker
 	topics      map[string]*topic
 	byID        map[wire.UUID]*topic
-	unreadable  map[string]bool // topic nodes that were refused, until they change
-	unled       map[*partition]struct{}
+	unreadable  map[string]bool // invalid topic znodes, ignored until they change
+	leaderless  map[*partition]struct{}
 	onBroker    map[int32]map[*partition]struct{}
 	queued      map[string]*topic // for deletion
 	reassigning map[*partition]struct{}
-	// hasReassignNode tells whether /admin/reassign_partitions was there when
-	// it was read last.
+	// hasReassignNode is whether /admin/reassign_partitions existed at the last read.
 	hasReassignNode bool
-	// isrMoved are partitions that are being reassigned and whose ISR has
-	// changed since it was looked at.
+	// isrMoved are partitions that are being reassigned and whose ISR has changed since
+	// the last check.
 	isrMoved map[*partition]struct{}
-	// marked are partitions with a newly unverified replica, of which the brokers
-	// have not been told.
+	// marked are partitions with a newly unverified replica that has not been announced to
+	// the brokers.
 	marked map[*partition]struct{}
 	list   topicList
-	// noIDs is why the last call for producer ids was refused; "": it was not.
+	// noIDs is why the last producer id allocation failed, if it did.
 	noIDs string
-	// bouncing tells that registered brokers are out of brokers for a moment,
-	// since they are new ones of the same ids.
+	// bouncing is set while restarted brokers are briefly absent from brokers.
 	bouncing bool
 
 	uncleanElections int64 // in all terms
@@ -64,7 +62,7 @@ type Machine struct {
 	queue   []Event
 	waiting map[Tag]func(Event)
 	lastTag Tag
-	calls   map[uint64]struct{} // taken and not yet answered
+	calls   map[uint64]struct{} // accepted and awaiting a reply
 }
 
 // New returns a Machine without a term.
@@ -80,7 +78,7 @@ func (m *Machine) reset() {
 	m.topics = map[string]*topic{}
 	m.byID = map[wire.UUID]*topic{}
 	m.unreadable = map[string]bool{}
-	m.unled = map[*partition]struct{}{}
+	m.leaderless = map[*partition]struct{}{}
 	m.onBroker = map[int32]map[*partition]struct{}{}
 	m.queued = map[string]*topic{}
 	m.reassigning = map[*partition]struct{}{}
@@ -93,10 +91,10 @@ func (m *Machine) reset() {
 	m.calls = map[uint64]struct{}{}
 }
 
-// Active tells whether the machine is in a term.
+// Active reports whether the machine is in a term.
 func (m *Machine) Active() bool { return m.active }
 
-// Idle tells whether every event has been handled to its end.
+// Idle reports whether every event has been handled to completion.
 func (m *Machine) Idle() bool { return len(m.waiting) == 0 && len(m.queue) == 0 }
 
 // Step handles one event at a time now and appends the effects to out.
@@ -132,8 +130,8 @@ func (m *Machine) Step(now time.Time, ev Event, out []Effect) []Effect {
 	return out
 }
 
-// Stop ends the term without a word to ZooKeeper: the session is gone, or the
-// process ends.
+// Stop ends the term without writing to ZooKeeper, after session expiry or at
+// shutdown.
 func (m *Machine) Stop(now time.Time, reason string, out []Effect) []Effect {
 	m.now, m.out = now, out
 	m.resign(reason)
@@ -168,8 +166,8 @@ func (m *Machine) handle(ev Event) {
 	switch e := ev.(type) {
 	case Changed:
 		m.changed(e.Path)
-	case Answered:
-		m.answered(e)
+	case BrokerResponse:
+		m.handleResponse(e)
 	case Identified:
 		m.identified(e)
 	case pollTopics:
@@ -182,7 +180,7 @@ func (m *Machine) handle(ev Event) {
 	case TopicConfigChanged:
 		if t := m.topics[e.Topic]; t != nil {
 			mine := func(p *partition) bool { return p.topic == t }
-			m.electUnled(filter(m.unledPartitions(), mine), func() {})
+			m.electLeaderless(filter(m.leaderlessPartitions(), mine), func() {})
 		}
 	}
 }
@@ -191,7 +189,7 @@ func (m *Machine) setUnclean(enable bool) {
 	was := m.cfg.UncleanElection
 	m.cfg.UncleanElection = enable
 	if m.active && enable && !was {
-		m.electUnled(m.unledPartitions(), func() {})
+		m.electLeaderless(m.leaderlessPartitions(), func() {})
 	}
 }
 
@@ -234,7 +232,7 @@ func (m *Machine) reply(call uint64, result any) {
 func (m *Machine) warn(text string, attrs ...any) { m.emit(Log{slog.LevelWarn, text, attrs}) }
 func (m *Machine) info(text string, attrs ...any) { m.emit(Log{slog.LevelInfo, text, attrs}) }
 
-// read goes on with then when the reads are done; at once if there are none.
+// read calls then when the reads complete, or at once if there are none.
 func (m *Machine) read(ops []Read, then func([]ReadResult)) {
 	if len(ops) == 0 {
 		then(nil)
@@ -245,8 +243,8 @@ func (m *Machine) read(ops []Read, then func([]ReadResult)) {
 	m.emit(Reads{m.lastTag, ops})
 }
 
-// write goes on with then when the writes are done; at once if there are none.
-// If the term turns out to be over it does not go on.
+// write calls then when the writes complete, or at once if there are none. If the
+// epoch check fails, the term ends and then is not called.
 func (m *Machine) write(units []Unit, then func([]UnitResult)) {
 	if len(units) == 0 {
 		then(nil)
@@ -264,7 +262,7 @@ func (m *Machine) write(units []Unit, then func([]UnitResult)) {
 	m.emit(Writes{m.lastTag, units})
 }
 
-// resign forgets everything. Callers must not touch the machine afterwards.
+// resign discards all state. Callers must not touch the machine afterwards.
 func (m *Machine) resign(reason string) {
 	if !m.active && len(m.calls) == 0 {
 		return
@@ -279,5 +277,5 @@ func (m *Machine) resign(reason string) {
 	}
 }
 
-// done tells whether a delete has nothing left to do.
+// done reports whether a deleted znode is gone.
 func done(r UnitResult) bool { return r.Err == jute.OK || r.Err == jute.ErrNoNode }

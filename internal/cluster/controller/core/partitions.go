@@ -19,13 +19,13 @@ const (
 	electShutdown                   // not a broker that is shutting down; these leave the ISR
 )
 
-// setPartitionState keeps the index of partitions that want a leader.
+// setPartitionState sets the state and maintains the index of leaderless partitions.
 func (m *Machine) setPartitionState(p *partition, s partitionState) {
 	p.state = s
 	if s == partitionNew || s == partitionOffline {
-		m.unled[p] = struct{}{}
+		m.leaderless[p] = struct{}{}
 	} else {
-		delete(m.unled, p)
+		delete(m.leaderless, p)
 	}
 }
 
@@ -38,20 +38,20 @@ func (m *Machine) partitionsOffline(parts []*partition) {
 	}
 }
 
-// unledPartitions are those without a leader that may get one.
-func (m *Machine) unledPartitions() []*partition {
-	return filter(inOrder(m.unled), func(p *partition) bool { return !m.doomed(p.topic) })
+// leaderlessPartitions returns the partitions that have no leader and may get one.
+func (m *Machine) leaderlessPartitions() []*partition {
+	return filter(inOrder(m.leaderless), func(p *partition) bool { return !m.doomed(p.topic) })
 }
 
-// electUnled tries to give leaders to partitions without one
+// electLeaderless tries to give leaders to partitions without one
 // (triggerOnlinePartitionStateChange).
-func (m *Machine) electUnled(parts []*partition, then func()) {
+func (m *Machine) electLeaderless(parts []*partition, then func()) {
 	m.partitionsOnline(parts, electOffline, func([]*partition) { then() })
 }
 
-// partitionsOnline gives partitions a leader: New ones their first state, the
-// others one chosen by s. then gets those which have a new leader; why another
-// has none is in its unelected.
+// partitionsOnline elects leaders: New partitions get their initial state, the others
+// a leader chosen by s. then receives those with a new leader. For the rest,
+// electionFailure holds the reason.
 func (m *Machine) partitionsOnline(parts []*partition, s strategy, then func(elected []*partition)) {
 	var fresh, led []*partition
 	for _, p := range parts {
@@ -79,8 +79,8 @@ func (m *Machine) initialize(parts []*partition, then func(initialized, found []
 	for _, p := range parts {
 		live := m.onlineReplicas(p)
 		if len(live) == 0 {
-			p.unready = "no replica is on a live broker"
-			p.unelected = p.unready
+			p.offlineReason = "no replica is on a live broker"
+			p.electionFailure = p.offlineReason
 			m.info("new partition has no live replica", "partition", p.String(), "replicas", p.replicas)
 			continue
 		}
@@ -89,8 +89,8 @@ func (m *Machine) initialize(parts []*partition, then func(initialized, found []
 	m.createStates(inOrder(wanted), wanted, func(created, found []*partition) {
 		for _, p := range created {
 			m.setPartitionState(p, partitionOnline)
-			p.unready = ""
-			m.tellLeaders(p.lead.ISR, p, true)
+			p.offlineReason = ""
+			m.addLeaderAndISR(p.lead.ISR, p, true)
 		}
 		for _, p := range found {
 			m.setPartitionState(p, partitionOffline)
@@ -99,9 +99,9 @@ func (m *Machine) initialize(parts []*partition, then func(initialized, found []
 	})
 }
 
-// elect chooses and writes leaders of partitions that have a state. Where leaders
-// change ISRs themselves, and tell of it seconds later, what is in memory may
-// name no candidate although there is one: it is read again first.
+// elect chooses and writes leaders of partitions that have a state. Leaders that write
+// ISRs themselves report them seconds later, so memory may lack a candidate that
+// exists: in that mode the states are reread first.
 func (m *Machine) elect(parts []*partition, s strategy, then func(elected []*partition)) {
 	if m.lowISR() && len(parts) > 0 {
 		m.readStates(parts, func([]bool) { m.electKnown(parts, s, then) })
@@ -115,14 +115,14 @@ func (m *Machine) electKnown(parts []*partition, s strategy, then func(elected [
 		choose := func(p *partition) (znode.PartitionState, string) {
 			state, why := m.choose(p, s, s == electUnclean || unclean[p.topic.name])
 			if state.Leader != znode.NoLeader {
-				p.unready, p.unelected = "", ""
+				p.offlineReason, p.electionFailure = "", ""
 				return state, why
 			}
-			if s == electOffline && why != p.unready {
+			if s == electOffline && why != p.offlineReason {
 				m.warn("partition is offline", "partition", p.String(), "reason", why)
 			}
-			if p.unelected = why; s == electOffline || s == electUnclean {
-				p.unready = why
+			if p.electionFailure = why; s == electOffline || s == electUnclean {
+				p.offlineReason = why
 			}
 			return state, ""
 		}
@@ -130,9 +130,9 @@ func (m *Machine) electKnown(parts []*partition, s strategy, then func(elected [
 			for _, p := range elected {
 				m.setPartitionState(p, partitionOnline)
 				if s == electShutdown {
-					m.tellLeaders(filter(p.replicas, func(id int32) bool { return m.reachable(id, p) }), p, false)
+					m.addLeaderAndISR(filter(p.replicas, func(id int32) bool { return m.reachable(id, p) }), p, false)
 				} else {
-					m.tellLeaders(m.onlineReplicas(p), p, false)
+					m.addLeaderAndISR(m.onlineReplicas(p), p, false)
 				}
 			}
 			then(elected)
@@ -140,8 +140,8 @@ func (m *Machine) electKnown(parts []*partition, s strategy, then func(elected [
 	})
 }
 
-// uncleanAllowed reads the overrides of the topics whose ISRs are dead, for
-// unclean.leader.election.enable. Where they can't be read they may forbid it.
+// uncleanAllowed reads unclean.leader.election.enable of the topics that have no live
+// ISR. Unreadable overrides count as false, since they may forbid it.
 func (m *Machine) uncleanAllowed(parts []*partition, s strategy, then func(map[string]bool)) {
 	var topics []string
 	var reads []Read

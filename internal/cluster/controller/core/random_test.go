@@ -17,7 +17,7 @@ import (
 var seedFlag = flag.Uint64("seed", 0, "run the random tests with this seed only")
 
 // TestRandomOrders lets brokers come and go, topics be made, grown, moved and
-// deleted, controllers follow each other and answers get lost, each thing
+// deleted, controllers follow each other and responses get lost, each thing
 // happening at any moment; now and then everything is let to settle, and then
 // ZooKeeper, the machine and the brokers must agree and nothing be stuck.
 func TestRandomOrders(t *testing.T) {
@@ -82,7 +82,7 @@ func (c *chaos) progress() {
 	case 1:
 		c.deliver()
 	default:
-		c.answer(int32(1 + c.IntN(4)))
+		c.respond(int32(1 + c.IntN(4)))
 	}
 }
 
@@ -174,7 +174,7 @@ func (c *chaos) toolGrows() {
 	}
 	for _, a := range n.Partitions {
 		if len(a.Adding)+len(a.Removing) > 0 {
-			return // such tools refuse while a reassignment is in progress
+			return // such tools fail while a reassignment is in progress
 		}
 	}
 	name := c.topic()
@@ -261,8 +261,8 @@ func (c *chaos) check(t *testing.T) {
 			t.Errorf("%s is stuck: %s", path, n.data)
 		}
 	}
-	if len(c.m.queued)+len(c.m.reassigning)+len(c.m.unled) > 0 {
-		t.Errorf("%d deletions, %d reassignments, %d partitions without a leader", len(c.m.queued), len(c.m.reassigning), len(c.m.unled))
+	if len(c.m.queued)+len(c.m.reassigning)+len(c.m.leaderless) > 0 {
+		t.Errorf("%d deletions, %d reassignments, %d partitions without a leader", len(c.m.queued), len(c.m.reassigning), len(c.m.leaderless))
 	}
 	if names := c.children(znode.Topics); !slices.Equal(names, sortedKeys(c.m.topics)) {
 		t.Errorf("topics %v, in memory %v", names, sortedKeys(c.m.topics))

@@ -10,12 +10,13 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// assignment is a partition's replicas in the middle of a reassignment, or not.
+// assignment is a partition's replicas, including those being added or removed.
 type assignment struct{ replicas, adding, removing []int32 }
 
 func (p *partition) assignment() assignment { return assignment{p.replicas, p.adding, p.removing} }
 
-// reassignTo is the assignment on the way to target (ReplicaAssignment.reassignTo).
+// reassignTo returns the intermediate assignment for target
+// (ReplicaAssignment.reassignTo).
 func (p *partition) reassignTo(target []int32) assignment {
 	origin := p.origin()
 	full := slices.Concat(target, without(origin, target))
@@ -32,20 +33,19 @@ func (p *partition) targetInSync() bool {
 	return p.lead.Leader != znode.NoLeader && subset(p.target(), p.lead.ISR)
 }
 
-// lowISR tells whether leaders write ISRs themselves (inter-broker protocol
-// below 2.7-IV2), so that what is in memory may be old.
+// lowISR reports whether leaders write ISRs themselves (inter-broker protocol below
+// 2.7-IV2), so that the state in memory may be stale.
 func (m *Machine) lowISR() bool { return m.cfg.IBP < config.V2_7IV2 }
 
-// move is a partition on the way to another assignment. ok tells that this is
-// written down.
+// move is a change of a partition's assignment. ok is set once it is in ZooKeeper.
 type move struct {
 	p  *partition
 	to assignment
 	ok bool
 }
 
-// onward are moves that carry on what is in progress.
-func onward(parts []*partition) []*move {
+// currentMoves returns the moves that continue the partitions' reassignments.
+func currentMoves(parts []*partition) []*move {
 	moves := make([]*move, len(parts))
 	for i, p := range parts {
 		moves[i] = &move{p: p, to: p.assignment()}
@@ -53,11 +53,10 @@ func onward(parts []*partition) []*move {
 	return moves
 }
 
-// reassign starts, supersedes or carries on the reassignments of different
-// partitions, together (KafkaController.onPartitionReassignment does one after
-// the other).
+// reassign starts, supersedes or resumes the reassignments of distinct partitions as
+// one batch (KafkaController.onPartitionReassignment does one at a time).
 func (m *Machine) reassign(moves []*move, then func()) {
-	m.takeAssignments(moves, func() {
+	m.writeAssignments(moves, func() {
 		var taken []*partition
 		for _, v := range moves {
 			if v.ok {
@@ -74,10 +73,9 @@ func (m *Machine) reassign(moves []*move, then func()) {
 	})
 }
 
-// takeAssignments writes the topic nodes with the new assignments, each node
-// once, and stops the replicas that an assignment before had added and this one
-// does not want.
-func (m *Machine) takeAssignments(moves []*move, then func()) {
+// writeAssignments writes the new assignments, once per topic znode, and removes the
+// replicas that a superseded reassignment had added.
+func (m *Machine) writeAssignments(moves []*move, then func()) {
 	before := map[*partition]assignment{}
 	var changed []*move
 	for _, v := range moves {
@@ -103,7 +101,7 @@ func (m *Machine) takeAssignments(moves []*move, then func()) {
 		}
 		m.removeReplicas(gone, func() {
 			// A replica that was being added may have become the leader.
-			m.electUnled(filter(parts, func(p *partition) bool { return p.state == partitionOffline }), then)
+			m.electLeaderless(filter(parts, func(p *partition) bool { return p.state == partitionOffline }), then)
 		})
 	})
 }
@@ -143,13 +141,13 @@ func (m *Machine) refreshISRs(parts []*partition, then func()) {
 	})
 }
 
-// addReplicas raises the leader epochs and tells all replicas of those to come
-// (phase A).
+// addReplicas increments the leader epochs and announces the new replicas to all
+// replicas (phase A).
 func (m *Machine) addReplicas(parts []*partition, then func()) {
 	m.raiseEpochs(parts, func(raised []*partition) {
 		for _, p := range raised {
-			m.tellLeaders(p.origin(), p, false)
-			m.tellLeaders(p.adding, p, true)
+			m.addLeaderAndISR(p.origin(), p, false)
+			m.addLeaderAndISR(p.adding, p, true)
 		}
 		for _, p := range parts {
 			for _, id := range p.adding {
@@ -192,14 +190,14 @@ func (m *Machine) finishReassignments(parts []*partition, then func()) {
 		}
 		m.setAssignment(p, p.target(), nil, nil)
 	}
-	m.leadersWithin(parts, func() {
+	m.ensureLeadersInTarget(parts, func() {
 		m.removeReplicas(gone, func() {
 			m.writeTopics(topicsOf(parts, func(p *partition) *topic { return p.topic }), func(map[*topic]bool) {
 				for _, p := range parts {
 					delete(m.reassigning, p)
 				}
 				m.trimReassignNode(func() {
-					m.tellAll(parts...)
+					m.broadcastMetadata(parts...)
 					m.flush()
 					m.resumeDeletions(then)
 				})
@@ -208,9 +206,9 @@ func (m *Machine) finishReassignments(parts []*partition, then func()) {
 	})
 }
 
-// leadersWithin elects leaders in the new replicas, or tells them of the leader
-// that stays.
-func (m *Machine) leadersWithin(parts []*partition, then func()) {
+// ensureLeadersInTarget elects leaders among the target replicas, or announces the
+// leader that stays.
+func (m *Machine) ensureLeadersInTarget(parts []*partition, then func()) {
 	stays := func(p *partition) bool {
 		return slices.Contains(p.replicas, p.lead.Leader) && m.online(p.lead.Leader, p)
 	}
@@ -218,7 +216,7 @@ func (m *Machine) leadersWithin(parts []*partition, then func()) {
 	moving := filter(parts, func(p *partition) bool { return !stays(p) })
 	m.raiseEpochs(staying, func(raised []*partition) {
 		for _, p := range raised {
-			m.tellLeaders(p.replicas, p, false)
+			m.addLeaderAndISR(p.replicas, p, false)
 		}
 		m.flush()
 		m.partitionsOnline(moving, electReassigned, func(elected []*partition) {
@@ -236,16 +234,16 @@ func (m *Machine) leadersWithin(parts []*partition, then func()) {
 	})
 }
 
-// resumeReassignments carries on the reassignments that pick accepts.
+// resumeReassignments resumes the reassignments that pick accepts.
 func (m *Machine) resumeReassignments(pick func(*partition) bool, then func()) {
-	m.reassign(onward(filter(inOrder(m.reassigning), func(p *partition) bool {
+	m.reassign(currentMoves(filter(inOrder(m.reassigning), func(p *partition) bool {
 		return pick(p) && p.moving() && m.topics[p.topic.name] == p.topic
 	})), then)
 }
 
 // checkReassigned finishes the reassignments whose new replicas are in sync.
 func (m *Machine) checkReassigned(parts []*partition, then func()) {
-	m.reassign(onward(filter(parts, func(p *partition) bool {
+	m.reassign(currentMoves(filter(parts, func(p *partition) bool {
 		_, moving := m.reassigning[p]
 		return moving && p.targetInSync()
 	})), then)
@@ -264,26 +262,26 @@ func (m *Machine) stateChanged(tp wire.TopicPartition) {
 	m.refreshISRs([]*partition{p}, func() {})
 }
 
-// refuseReassignment tells why a wish cannot be followed.
-func (m *Machine) refuseReassignment(w Reassignment) Refusal {
+// validateReassignment returns the reason to reject a reassignment, if any.
+func (m *Machine) validateReassignment(w Reassignment) Rejection {
 	p := m.partition(w.TopicPartition)
-	if refusal := m.refuseTarget(p, w); refusal.Code != wire.None {
-		return refusal
+	if rejection := m.validateTarget(p, w); rejection.Code != wire.None {
+		return rejection
 	}
 	// Only a reassignment in progress can leave replicas in sync that neither
 	// the origin nor the new target has. Kafka deletes them, and their data.
 	if p.led && len(without(p.lead.ISR, p.reassignTo(w.target(p)).replicas)) == len(p.lead.ISR) {
-		return Refusal{wire.InvalidReplicaAssignment,
+		return Rejection{wire.InvalidReplicaAssignment,
 			fmt.Sprintf("This would delete every replica that is in sync: %v.", p.lead.ISR)}
 	}
 	if dropped := without(p.replicas, p.reassignTo(w.target(p)).replicas); p.recovering() && len(dropped) > 0 {
-		return Refusal{wire.InvalidReplicaAssignment,
+		return Rejection{wire.InvalidReplicaAssignment,
 			fmt.Sprintf("This would delete replicas %v, which may hold the most complete log. Elect a leader first.", dropped)}
 	}
-	return Refusal{}
+	return Rejection{}
 }
 
-// target is where a wish leads: back, when it cancels.
+// target returns the requested replicas, or the original ones for a cancellation.
 func (w Reassignment) target(p *partition) []int32 {
 	if w.Replicas == nil {
 		return p.origin()
@@ -291,28 +289,28 @@ func (w Reassignment) target(p *partition) []int32 {
 	return w.Replicas
 }
 
-func (m *Machine) refuseTarget(p *partition, w Reassignment) Refusal {
+func (m *Machine) validateTarget(p *partition, w Reassignment) Rejection {
 	switch {
-	case p == nil && w.Replicas == nil: // as Kafka says it
-		return Refusal{wire.NoReassignmentInProgress, wire.NoReassignmentInProgress.Error()}
+	case p == nil && w.Replicas == nil: // matches Kafka's error
+		return Rejection{wire.NoReassignmentInProgress, wire.NoReassignmentInProgress.Error()}
 	case p == nil || p.topic.started || p.topic.deletion && w.Replicas != nil:
-		return Refusal{wire.UnknownTopicOrPartition, "The partition does not exist."}
+		return Rejection{wire.UnknownTopicOrPartition, "The partition does not exist."}
 	case w.Replicas == nil && !p.moving():
-		return Refusal{wire.NoReassignmentInProgress, wire.NoReassignmentInProgress.Error()}
+		return Rejection{wire.NoReassignmentInProgress, wire.NoReassignmentInProgress.Error()}
 	case w.Replicas == nil:
-		return Refusal{}
+		return Rejection{}
 	case len(w.Replicas) == 0:
-		return Refusal{wire.InvalidReplicaAssignment, "Empty replica list specified in partition reassignment."}
-	case !possibleReplicas(w.Replicas):
-		return Refusal{wire.InvalidReplicaAssignment, fmt.Sprintf("Invalid replica list in partition reassignment: %s.", short(w.Replicas))}
+		return Rejection{wire.InvalidReplicaAssignment, "Empty replica list specified in partition reassignment."}
+	case !validReplicas(w.Replicas):
+		return Rejection{wire.InvalidReplicaAssignment, fmt.Sprintf("Invalid replica list in partition reassignment: %s.", short(w.Replicas))}
 	}
 	for _, id := range p.reassignTo(w.Replicas).adding {
 		if b := m.brokers[id]; b == nil || b.shuttingDown {
-			return Refusal{wire.InvalidReplicaAssignment,
+			return Rejection{wire.InvalidReplicaAssignment,
 				fmt.Sprintf("Replica assignment has brokers that are not alive. Replica list: %s, the first of them: %d", short(w.Replicas), id)}
 		}
 	}
-	return Refusal{}
+	return Rejection{}
 }
 
 // short prints a list that may be huge.
@@ -323,44 +321,44 @@ func short(list []int32) string {
 	return fmt.Sprint(list)
 }
 
-// reassignAll follows the wishes, those for different partitions together; then
-// gets the answers in order.
-func (m *Machine) reassignAll(wishes []Reassignment, then func([]PartitionRefusal)) {
-	m.reassignRest(wishes, make([]PartitionRefusal, 0, len(wishes)), then)
+// reassignAll applies the requests, batching those for distinct partitions. then
+// receives the results in order.
+func (m *Machine) reassignAll(requests []Reassignment, then func([]PartitionResult)) {
+	m.reassignRest(requests, make([]PartitionResult, 0, len(requests)), then)
 }
 
-func (m *Machine) reassignRest(wishes []Reassignment, answers []PartitionRefusal, then func([]PartitionRefusal)) {
-	if len(wishes) == 0 {
-		then(answers)
+func (m *Machine) reassignRest(requests []Reassignment, outcomes []PartitionResult, then func([]PartitionResult)) {
+	if len(requests) == 0 {
+		then(outcomes)
 		return
 	}
 	seen := map[wire.TopicPartition]bool{}
-	moves := map[int]*move{} // by place in answers
+	moves := map[int]*move{} // by index in outcomes
 	var list []*move
-	for len(wishes) > 0 && !seen[wishes[0].TopicPartition] {
-		w := wishes[0]
-		wishes, seen[w.TopicPartition] = wishes[1:], true
-		refusal := m.refuseReassignment(w)
-		if refusal.Code == wire.None {
+	for len(requests) > 0 && !seen[requests[0].TopicPartition] {
+		w := requests[0]
+		requests, seen[w.TopicPartition] = requests[1:], true
+		rejection := m.validateReassignment(w)
+		if rejection.Code == wire.None {
 			p := m.partition(w.TopicPartition)
 			v := &move{p: p, to: p.reassignTo(w.target(p))}
-			moves[len(answers)], list = v, append(list, v)
+			moves[len(outcomes)], list = v, append(list, v)
 		}
-		answers = append(answers, PartitionRefusal{w.TopicPartition, refusal})
+		outcomes = append(outcomes, PartitionResult{w.TopicPartition, rejection})
 	}
 	m.reassign(list, func() {
 		for i, v := range moves {
 			if !v.ok {
-				answers[i].Refusal = Refusal{wire.UnknownServerError, "The topic's znode could not be written."}
+				outcomes[i].Rejection = Rejection{wire.UnknownServerError, "The topic's znode could not be written."}
 			}
 		}
-		m.reassignRest(wishes, answers, then)
+		m.reassignRest(requests, outcomes, then)
 	})
 }
 
-func (m *Machine) reassignCall(call uint64, wishes []Reassignment) {
-	m.reassignAll(wishes, func(answers []PartitionRefusal) {
-		m.reply(call, answers)
+func (m *Machine) reassignCall(call uint64, requests []Reassignment) {
+	m.reassignAll(requests, func(outcomes []PartitionResult) {
+		m.reply(call, outcomes)
 		m.trimReassignNode(func() {})
 	})
 }
@@ -381,48 +379,48 @@ func (m *Machine) reassignNode() {
 			m.write([]Unit{{{Kind: OpDelete, Path: znode.ReassignPartitions, Version: -1}}}, func([]UnitResult) {})
 			return
 		}
-		m.reassignAll(m.newWishes(list), func(answers []PartitionRefusal) {
-			answers = filter(answers, func(a PartitionRefusal) bool { return a.Code != wire.None })
-			if len(answers) > 0 {
-				m.warn("reassignments rejected", "path", znode.ReassignPartitions, "rejected", len(answers), "requested", len(list),
-					"example", answers[0].TopicPartition.String(), "reason", answers[0].Message)
+		m.reassignAll(m.newReassignments(list), func(outcomes []PartitionResult) {
+			outcomes = filter(outcomes, func(a PartitionResult) bool { return a.Code != wire.None })
+			if len(outcomes) > 0 {
+				m.warn("reassignments rejected", "path", znode.ReassignPartitions, "rejected", len(outcomes), "requested", len(list),
+					"example", outcomes[0].TopicPartition.String(), "reason", outcomes[0].Message)
 			}
 			m.trimReassignNode(func() {})
 		})
 	})
 }
 
-// newWishes takes the last wish for each partition, and leaves out those that
-// are being followed already.
-func (m *Machine) newWishes(list []znode.Reassignment) []Reassignment {
+// newReassignments keeps the last entry for each partition, except those already in
+// progress.
+func (m *Machine) newReassignments(list []znode.Reassignment) []Reassignment {
 	last := map[wire.TopicPartition]int{}
 	for i, w := range list {
 		last[w.TopicPartition] = i
 	}
-	var wishes []Reassignment
+	var requests []Reassignment
 	for i, w := range list {
 		if last[w.TopicPartition] != i {
 			continue
 		}
-		if p := m.partition(w.TopicPartition); p != nil && m.following(p, w.Replicas) {
+		if p := m.partition(w.TopicPartition); p != nil && m.reassigningTo(p, w.Replicas) {
 			continue
 		}
 		if w.Replicas == nil {
 			w.Replicas = []int32{}
 		}
-		wishes = append(wishes, Reassignment{w.TopicPartition, w.Replicas})
+		requests = append(requests, Reassignment{w.TopicPartition, w.Replicas})
 	}
-	return wishes
+	return requests
 }
 
-// following tells whether a reassignment to target is in progress.
-func (m *Machine) following(p *partition, target []int32) bool {
+// reassigningTo reports whether a reassignment to target is in progress.
+func (m *Machine) reassigningTo(p *partition, target []int32) bool {
 	_, moving := m.reassigning[p]
 	return moving && slices.Equal(p.target(), target)
 }
 
-// trimReassignNode takes out of /admin/reassign_partitions what is not (or no
-// longer) being followed, and the node when nothing is left.
+// trimReassignNode removes the entries that are not in progress from
+// /admin/reassign_partitions, and deletes the znode when none is left.
 func (m *Machine) trimReassignNode(then func()) {
 	if !m.hasReassignNode {
 		then()
@@ -436,7 +434,7 @@ func (m *Machine) trimReassignNode(then func()) {
 		list, err := znode.DecodeReassignments(r[0].Data)
 		keep := filter(list, func(w znode.Reassignment) bool {
 			p := m.partition(w.TopicPartition)
-			return p != nil && m.following(p, w.Replicas)
+			return p != nil && m.reassigningTo(p, w.Replicas)
 		})
 		op := Op{Kind: OpSet, Path: znode.ReassignPartitions, Data: znode.EncodeReassignments(keep), Version: r[0].Stat.Version}
 		switch {
@@ -446,7 +444,7 @@ func (m *Machine) trimReassignNode(then func()) {
 		case len(keep) == 0:
 			op = Op{Kind: OpDelete, Path: znode.ReassignPartitions, Version: r[0].Stat.Version}
 		}
-		// If somebody wrote the node meanwhile, its watch brings us here again.
+		// If the znode was modified meanwhile, its watch triggers another attempt.
 		m.write([]Unit{{op}}, func(results []UnitResult) {
 			if op.Kind == OpDelete && results[0].Err == jute.OK {
 				m.hasReassignNode = false

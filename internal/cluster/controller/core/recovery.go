@@ -117,7 +117,7 @@ func (m *Machine) fenceExpansions(ids []int32, then func()) {
 	}
 	m.raiseEpochs(inOrder(parts), func(raised []*partition) {
 		for _, p := range raised {
-			m.tellLeaders(m.onlineReplicas(p), p, false)
+			m.addLeaderAndISR(m.onlineReplicas(p), p, false)
 		}
 		then()
 	})
@@ -149,7 +149,7 @@ func (m *Machine) announceMarked() {
 	parts := filter(inOrder(m.marked), func(p *partition) bool { return len(p.lead.Unverified) > 0 && !m.doomed(p.topic) })
 	clear(m.marked)
 	for _, p := range parts {
-		m.tellLeaders(m.onlineReplicas(p), p, false)
+		m.addLeaderAndISR(m.onlineReplicas(p), p, false)
 	}
 	m.flush()
 	m.electRecovering(parts)
@@ -165,14 +165,14 @@ func (m *Machine) admit(ids []int32, then func()) {
 		}
 	}
 	m.readStates(inOrder(stale), func([]bool) {
-		m.fenceExpansions(ids, func() { m.electUnled(m.unledPartitions(), then) })
+		m.fenceExpansions(ids, func() { m.electLeaderless(m.leaderlessPartitions(), then) })
 	})
 }
 
 func (m *Machine) electRecovering(parts []*partition) {
 	parts = filter(parts, func(p *partition) bool { return p.recovering() && !m.doomed(p.topic) })
 	m.partitionsOffline(parts)
-	m.electUnled(parts, func() {})
+	m.electLeaderless(parts, func() {})
 }
 
 // chooseRecovered chooses the leader of a partition whose last in-sync replica
@@ -215,7 +215,7 @@ func (m *Machine) mostComplete(p *partition) int32 {
 
 // whyRecovering explains the wait and how to end it.
 func (m *Machine) whyRecovering(p *partition) string {
-	why := fmt.Sprintf("Partition %d has no leader: %s. Replicas %v have not reported their logs", p.id, p.unready, m.unreported(p))
+	why := fmt.Sprintf("Partition %d has no leader: %s. Replicas %v have not reported their logs", p.id, p.offlineReason, m.unreported(p))
 	for _, id := range m.withStatus(p, reportReceived) {
 		why += fmt.Sprintf("; replica %d ends at offset %d", id, p.reports[id].Offset)
 		if epoch := p.reports[id].Epoch; epoch >= 0 {

@@ -6,7 +6,8 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// valid keeps the replicas that may come into a state, and says which may not.
+// valid returns the replicas for which the state transition is valid, and logs the
+// others.
 func (m *Machine) valid(replicas []replica, to replicaState) []replica {
 	return filter(replicas, func(r replica) bool {
 		from := r.replicaStates[r.broker]
@@ -18,7 +19,7 @@ func (m *Machine) valid(replicas []replica, to replicaState) []replica {
 	})
 }
 
-// replicasOnline tells replicas of live brokers their leaders.
+// replicasOnline sends LeaderAndIsr for replicas on live brokers.
 func (m *Machine) replicasOnline(replicas []replica) {
 	m.markOnline(replicas)
 	m.flush()
@@ -27,21 +28,21 @@ func (m *Machine) replicasOnline(replicas []replica) {
 func (m *Machine) markOnline(replicas []replica) {
 	for _, r := range m.valid(replicas, replicaOnline) {
 		if r.led && r.replicaStates[r.broker] != replicaNew {
-			m.tellLeaders([]int32{r.broker}, r.partition, false)
+			m.addLeaderAndISR([]int32{r.broker}, r.partition, false)
 		}
 		r.replicaStates[r.broker] = replicaOnline
 	}
 }
 
-// replicasOffline stops replicas and takes them out of their ISRs; the last
-// member of an ISR stays in it, and a leader that goes leaves none. Replicas of
-// topics that are being deleted are stopped only: their states are about to go.
+// replicasOffline stops replicas and removes them from their ISRs. The last member of
+// an ISR stays in it, and a removed leader leaves the partition leaderless. Replicas
+// of topics being deleted are only stopped: their states are about to be deleted.
 func (m *Machine) replicasOffline(replicas []replica, then func()) {
 	replicas = m.valid(replicas, replicaOffline)
 	gone := map[*partition][]int32{}
 	told := map[*partition]bool{}
 	for _, r := range replicas {
-		m.tellStop(r.broker, r.partition, false)
+		m.addStopReplica(r.broker, r.partition, false)
 		r.replicaStates[r.broker] = replicaOffline
 		switch {
 		case m.doomed(r.topic):
@@ -52,7 +53,7 @@ func (m *Machine) replicasOffline(replicas []replica, then func()) {
 		}
 	}
 	for p := range told {
-		m.tellAll(p)
+		m.broadcastMetadata(p)
 	}
 	shrink := func(p *partition) (znode.PartitionState, string) {
 		if p.recovering() && len(m.liveISR(p)) == 0 && subset(gone[p], p.replicas) {
@@ -69,9 +70,9 @@ func (m *Machine) replicasOffline(replicas []replica, then func()) {
 			if p.lead.Leader == znode.NoLeader && p.state == partitionOnline {
 				m.setPartitionState(p, partitionOffline)
 			}
-			m.tellLeaders(without(p.replicas, gone[p]), p, false)
+			m.addLeaderAndISR(without(p.replicas, gone[p]), p, false)
 		}
-		m.tellAll(parts...) // of offline replicas, where nothing else changed
+		m.broadcastMetadata(parts...) // publishes the offline replicas even if nothing else changed
 		m.flush()
 		then()
 	})
@@ -92,8 +93,8 @@ func (m *Machine) whyOffline(id int32, p *partition) string {
 	return "controlled shutdown"
 }
 
-// withoutReplicas takes replicas out of a state one after the other, each a
-// leader epoch of its own as in Kafka.
+// withoutReplicas removes replicas from a state, incrementing the leader epoch for
+// each as Kafka does.
 func withoutReplicas(s znode.PartitionState, replicas []int32) (znode.PartitionState, bool) {
 	changed := false
 	for _, id := range replicas {
@@ -118,20 +119,20 @@ func withoutReplicas(s znode.PartitionState, replicas []int32) (znode.PartitionS
 func (m *Machine) replicasDeletionStarted(replicas []replica) {
 	for _, r := range m.valid(replicas, replicaDeletionStarted) {
 		r.replicaStates[r.broker] = replicaDeletionStarted
-		m.tellStop(r.broker, r.partition, true)
+		m.addStopReplica(r.broker, r.partition, true)
 	}
 	m.flush()
 }
 
-// replicasBecome is for the states that nobody is told of.
+// replicasBecome makes a state transition that needs no request to brokers.
 func (m *Machine) replicasBecome(replicas []replica, to replicaState) {
 	for _, r := range m.valid(replicas, to) {
 		r.replicaStates[r.broker] = to
 	}
 }
 
-// removeReplicas asks brokers to delete replicas that reassignments took away
-// and forgets them without waiting for the answers.
+// removeReplicas asks brokers to delete the replicas that reassignments removed, and
+// drops them without waiting for the responses.
 func (m *Machine) removeReplicas(replicas []replica, then func()) {
 	if len(replicas) == 0 {
 		then()

@@ -12,10 +12,10 @@ func (m *Machine) controlledShutdown(call uint64, r ControlledShutdown) {
 	b := m.brokers[r.Broker]
 	switch {
 	case b == nil:
-		m.reply(call, ShutdownResult{Refusal: Refusal{wire.BrokerNotAvailable, fmt.Sprintf("Broker id %d does not exist.", r.Broker)}})
+		m.reply(call, ShutdownResult{Rejection: Rejection{wire.BrokerNotAvailable, fmt.Sprintf("Broker id %d does not exist.", r.Broker)}})
 		return
 	case r.Epoch != -1 && r.Epoch < b.epoch:
-		m.reply(call, ShutdownResult{Refusal: Refusal{wire.StaleBrokerEpoch,
+		m.reply(call, ShutdownResult{Rejection: Rejection{wire.StaleBrokerEpoch,
 			fmt.Sprintf("Stale broker epoch %d: the broker is registered with %d.", r.Epoch, b.epoch)}})
 		return
 	}

@@ -7,17 +7,17 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// maxRounds bounds how often a state that others keep writing is tried again.
+// maxRounds bounds the retries of a write that keeps conflicting with other writers.
 const maxRounds = 10
 
 // change returns a partition's next state and the cause, for the log. Without a
 // cause the state stays as it is.
 type change func(p *partition) (next znode.PartitionState, cause string)
 
-// updateStates writes the changes to the state nodes, each expecting the data
-// version in memory. A node that a leader wrote in between (inter-broker
-// protocol below 2.7-IV2) is read again and the change made anew. then gets the
-// partitions whose change is written, in order.
+// updateStates writes the changes to the state znodes, each conditional on the data
+// version in memory. If a leader wrote a znode in between (inter-broker protocol below
+// 2.7-IV2), it is reread and the change is recomputed. then receives the updated
+// partitions, in order.
 func (m *Machine) updateStates(parts []*partition, c change, then func(updated []*partition)) {
 	m.updateRound(parts, c, nil, 0, then)
 }
@@ -81,8 +81,8 @@ func (m *Machine) updateRound(parts []*partition, c change, updated []*partition
 	})
 }
 
-// rereadStates reads states that changed under us. A state that is the wanted
-// one is our own write, whose answer was lost.
+// rereadStates reads states after a version conflict. A state equal to the wanted one
+// is our own write, whose response was lost.
 func (m *Machine) rereadStates(parts []*partition, wanted []znode.PartitionState, then func(again, done []*partition)) {
 	m.readStates(parts, func(ok []bool) {
 		var again, done []*partition
@@ -117,7 +117,7 @@ func (m *Machine) logChange(p *partition, s znode.PartitionState, cause string) 
 	}
 }
 
-// setState takes a state that was written or read.
+// setState records a state that was written or read.
 func (m *Machine) setState(p *partition, s znode.PartitionState, version int32) {
 	p.led, p.hasNode, p.lead, p.version = true, true, s, version
 	if s.Leader != znode.NoLeader {
@@ -133,9 +133,8 @@ func sameState(a, b znode.PartitionState) bool {
 		a.RecoveryState == b.RecoveryState && sameSet(a.ISR, b.ISR) && sameSet(a.Unverified, b.Unverified)
 }
 
-// readStates reads state nodes into memory. ok tells, partition by partition,
-// whether there is a usable state; one that another controller of a later term
-// wrote ends this term.
+// readStates reads state znodes into memory. ok reports for each partition whether its
+// state is usable. A state written by a later controller ends this term.
 func (m *Machine) readStates(parts []*partition, then func(ok []bool)) {
 	reads := make([]Read, len(parts))
 	for i, p := range parts {
@@ -176,10 +175,9 @@ func (m *Machine) readStates(parts []*partition, then func(ok []bool)) {
 	})
 }
 
-// createStates makes the first state of partitions that have none: their
-// nodes, and their topics' partitions nodes where these are missing. A state
-// that is there already is taken as it is. then gets those that now have the
-// wanted state, and those that were found with another.
+// createStates creates the initial state znodes of partitions, and any missing
+// parents. An existing state is kept. then receives the partitions that now have the
+// wanted state, and those found with another.
 func (m *Machine) createStates(parts []*partition, wanted map[*partition]znode.PartitionState, then func(created, found []*partition)) {
 	var units []Unit
 	var of []*partition // nil: the unit of a partitions node
@@ -216,7 +214,7 @@ func (m *Machine) createStates(parts []*partition, wanted map[*partition]znode.P
 				for i, p := range exists {
 					switch {
 					case !ok[i]:
-						p.unready = "its state znode cannot be used"
+						p.offlineReason = "its state znode cannot be used"
 					case sameState(p.lead, wanted[p]):
 						created = append(created, p)
 					default:
@@ -230,7 +228,7 @@ func (m *Machine) createStates(parts []*partition, wanted map[*partition]znode.P
 	})
 }
 
-// createBare makes states below partition nodes that turned out to be there.
+// createBare creates states under partition znodes that already existed.
 func (m *Machine) createBare(parts []*partition, wanted map[*partition]znode.PartitionState, then func(created, found []*partition)) {
 	if len(parts) == 0 {
 		then(nil, nil)

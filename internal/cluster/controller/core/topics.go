@@ -42,7 +42,7 @@ func (m *Machine) changed(path string) {
 	}
 }
 
-// statePath reads topic/partitions/number/state.
+// statePath parses topic/partitions/number/state.
 func statePath(rest string) (tp wire.TopicPartition, ok bool) {
 	parts := strings.Split(rest, "/")
 	if len(parts) != 4 || parts[1] != "partitions" || parts[3] != "state" {
@@ -52,9 +52,9 @@ func statePath(rest string) (tp wire.TopicPartition, ok bool) {
 	return wire.TopicPartition{Topic: parts[0], Partition: id}, err == nil
 }
 
-// startPartitions brings partitions that are new to the controller to life
-// (KafkaController.onNewPartitionCreation). Those whose state node exists
-// already, since an earlier controller made it, are elected for as offline.
+// startPartitions brings new partitions online
+// (KafkaController.onNewPartitionCreation). Those whose state znode an earlier
+// controller created go through an offline election.
 func (m *Machine) startPartitions(parts []*partition, then func()) {
 	var replicas []replica
 	for _, p := range parts {
@@ -82,11 +82,11 @@ func (m *Machine) topicChanged(name string) {
 	}
 	m.read([]Read{{Kind: ReadData, Path: znode.TopicPath(name), Watch: true}}, func(r []ReadResult) {
 		if r[0].Err != jute.OK {
-			return // the list's watch tells that it is gone
+			return // the child watch will report the deletion
 		}
 		n, err := znode.DecodeTopic(r[0].Data)
 		if err != nil {
-			m.refuseTopic(name, err.Error())
+			m.rejectTopic(name, err.Error())
 			return
 		}
 		delete(m.unreadable, name)
@@ -105,9 +105,9 @@ func (m *Machine) topicChanged(name string) {
 	})
 }
 
-// compareTopic takes up what somebody else wrote into a topic node.
+// compareTopic applies external changes to a topic znode.
 func (m *Machine) compareTopic(t *topic, n znode.Topic) {
-	clear(t.pending) // it is in n, if it still counts
+	clear(t.pending) // n has those that still exist
 	for id := range t.partitions {
 		delete(n.Partitions, id)
 	}
@@ -136,8 +136,8 @@ func (m *Machine) compareTopic(t *topic, n znode.Topic) {
 	restore := func(then func()) { then() }
 	switch {
 	case m.hasTopicIDs() && n.ID.IsZero() && !t.id.IsZero():
-		// Tools from before 2.8 write the node without the id. Brokers have it
-		// in partition.metadata, so it must be the same again.
+		// Tools from before 2.8 write the znode without the id. Brokers have it in
+		// partition.metadata, so the same id must be restored.
 		restore = func(then func()) { m.writeTopic(t, func(bool) { then() }) }
 	case n.ID != t.id && !n.ID.IsZero() && !t.id.IsZero():
 		m.warn("ignoring a changed topic id in ZooKeeper", "topic", t.name, "topic_id", t.id.String(), "znode_topic_id", n.ID.String())
@@ -151,14 +151,13 @@ func (m *Machine) compareTopic(t *topic, n znode.Topic) {
 	})
 }
 
-// writeTopic writes a topic node as it is in memory. A version that somebody
-// else raised is read and written over: what they changed, their watch event
-// brings.
+// writeTopic writes a topic znode from memory. After a version conflict it rereads the
+// znode and overwrites it; the watch event handles the external change.
 func (m *Machine) writeTopic(t *topic, then func(ok bool)) {
 	m.writeTopics([]*topic{t}, func(ok map[*topic]bool) { then(ok[t]) })
 }
 
-// writeTopics is writeTopic for several; ok has those that are written.
+// writeTopics is writeTopic for several topics; ok holds those that were written.
 func (m *Machine) writeTopics(topics []*topic, then func(ok map[*topic]bool)) {
 	m.writeTopicsRound(topics, 0, map[*topic]bool{}, then)
 }
@@ -185,7 +184,7 @@ func (m *Machine) writeTopicsRound(topics []*topic, round int, ok map[*topic]boo
 			then(ok)
 			return
 		}
-		// Partitions that they add are kept in the node for their watch event.
+		// Externally added partitions stay in the znode until their watch event.
 		keep := func(t *topic, n znode.Topic) {
 			for id := range n.Partitions {
 				if !t.deletion && t.partitions[id] == nil {
@@ -197,8 +196,8 @@ func (m *Machine) writeTopicsRound(topics []*topic, round int, ok map[*topic]boo
 	})
 }
 
-// rereadTopics takes the data versions of topic nodes that somebody wrote
-// between our read and our write, and hands over what they hold.
+// rereadTopics refreshes the data versions of topic znodes after a version conflict,
+// and passes their content to each.
 func (m *Machine) rereadTopics(topics []*topic, each func(*topic, znode.Topic), then func()) {
 	reads := make([]Read, len(topics))
 	for i, t := range topics {

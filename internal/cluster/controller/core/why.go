@@ -2,7 +2,7 @@ package core
 
 import "fmt"
 
-// why says what keeps a topic from its wanted state, a sentence each.
+// why explains what blocks a topic, one sentence per reason.
 func (m *Machine) why(name string) []string {
 	t := m.topics[name]
 	switch {
@@ -45,7 +45,7 @@ func (m *Machine) whyMoving(p *partition) string {
 	return why
 }
 
-// whyLeaderless says who has to come back before a partition has a leader.
+// whyLeaderless names the brokers that a leaderless partition waits for.
 func (m *Machine) whyLeaderless(p *partition) string {
 	if p.recovering() {
 		return m.whyRecovering(p)
@@ -55,7 +55,7 @@ func (m *Machine) whyLeaderless(p *partition) string {
 		need = p.replicas
 	}
 	return fmt.Sprintf("Partition %d has no leader: %s. One of brokers %v has to come back; replicas %v, live brokers %v.",
-		p.id, p.unready, need, p.replicas, m.brokerIDs())
+		p.id, p.offlineReason, need, p.replicas, m.brokerIDs())
 }
 
 func (m *Machine) whyDeletion(t *topic) string {

@@ -36,7 +36,7 @@ type world struct {
 	brokers  map[int32]*fakeBroker
 	replies  map[uint64]any
 	onReply  map[uint64]func(any)
-	twice    func() bool // whether writes are done twice, the first answer being lost
+	twice    func() bool // whether writes are applied twice, the first response being lost
 	calls    uint64
 	accepted int // alterations by leaders
 	ids      int
@@ -297,7 +297,7 @@ func resultString(r any) string {
 		}
 		return s
 	}
-	if list, ok := r.([]PartitionRefusal); ok {
+	if list, ok := r.([]PartitionResult); ok {
 		var b strings.Builder
 		for _, a := range list {
 			fmt.Fprintf(&b, "%s: %s %s; ", a.TopicPartition, a.Code, a.Message)
@@ -349,15 +349,15 @@ func (w *world) deliver() bool {
 	return true
 }
 
-// answer lets a broker handle the next request that waits for it.
-func (w *world) answer(id int32) bool {
+// respond lets a broker handle its next queued request.
+func (w *world) respond(id int32) bool {
 	b := w.brokers[id]
 	if b == nil || b.hold || len(w.sent[id]) == 0 {
 		return false
 	}
 	s := w.sent[id][0]
 	w.sent[id] = w.sent[id][1:]
-	w.step(Answered{Broker: id, Epoch: brokerEpoch(s.Request), Request: s.Request, Response: b.handle(w, s.Request)})
+	w.step(BrokerResponse{Broker: id, Epoch: brokerEpoch(s.Request), Request: s.Request, Response: b.handle(w, s.Request)})
 	return true
 }
 
@@ -386,7 +386,7 @@ func (w *world) settle() {
 		}
 		idle := true
 		for _, id := range slices.Sorted(maps.Keys(w.brokers)) {
-			if w.answer(id) {
+			if w.respond(id) {
 				idle = false
 				break
 			}

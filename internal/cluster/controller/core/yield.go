@@ -29,7 +29,7 @@ func (m *Machine) leadershipYielded(id int32, parts []*partition, then func()) {
 	}
 	m.updateStates(parts, handOver, func(moved []*partition) {
 		for _, p := range moved {
-			m.tellLeaders(m.onlineReplicas(p), p, false)
+			m.addLeaderAndISR(m.onlineReplicas(p), p, false)
 		}
 		m.flush()
 		then()
