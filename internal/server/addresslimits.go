@@ -13,7 +13,7 @@ import (
 const (
 	// lookupTime bounds the lookup of one host of max.connections.per.ip.overrides.
 	lookupTime = 5 * time.Second
-	// lookupPause is the pause before hosts that were not found are looked up again.
+	// lookupPause is the delay before unresolved hosts are retried.
 	lookupPause = 30 * time.Second
 )
 
@@ -23,8 +23,8 @@ type AddressLimits struct {
 	log     *slog.Logger
 	resolve func(ctx context.Context, network, host string) ([]netip.Addr, error) // net.Resolver.LookupNetIP
 
-	text   string            // what it was made of
-	known  map[string]string // by host, the address that was found last
+	text   string            // the property value last applied
+	known  map[string]string // the last resolved address of each host
 	failed map[string]bool   // hosts whose last lookup failed
 	limit  map[string]int
 }
@@ -37,9 +37,9 @@ func NewAddressLimits(log *slog.Logger) *AddressLimits {
 // ByAddress returns the value for Limits.MaxPerIPOf.
 func (a *AddressLimits) ByAddress() map[string]int { return a.limit }
 
-// Refresh looks up again, when the property has changed, every host of it, else
-// those that were not found. A host that is not found any more keeps its
-// address: a name server that is away takes no limit away.
+// Refresh resolves every host if the property has changed, and otherwise the hosts
+// that failed. A host that no longer resolves keeps its address, so a DNS outage
+// removes no limit.
 func (a *AddressLimits) Refresh(ctx context.Context, c *config.Broker) {
 	text := c.String("max.connections.per.ip.overrides")
 	same := text == a.text
@@ -47,7 +47,7 @@ func (a *AddressLimits) Refresh(ctx context.Context, c *config.Broker) {
 		return
 	}
 	known, failed := map[string]string{}, map[string]bool{}
-	limit := map[string]int{} // not nil: with a limit of 0 nobody else may come in
+	limit := map[string]int{} // not nil, so that a default limit of 0 rejects all other addresses
 	for host, n := range c.ConnectionOverrides() {
 		address, found := a.known[host]
 		if !same || a.failed[host] {
@@ -60,7 +60,7 @@ func (a *AddressLimits) Refresh(ctx context.Context, c *config.Broker) {
 				address, found = now, true
 			default:
 				failed[host] = true
-				if !a.failed[host] && ctx.Err() == nil { // else the broker stops
+				if !a.failed[host] && ctx.Err() == nil { // not during shutdown
 					a.warnUnresolved(host, address, err)
 				}
 			}
@@ -80,7 +80,7 @@ func (a *AddressLimits) warnUnresolved(host, address string, err error) {
 	a.log.Warn("cannot resolve host in max.connections.per.ip.overrides; keeping its last address", "host", host, "address", address, "err", err)
 }
 
-// lookup returns a host's address: of several the first of IPv4, as Java does.
+// lookup returns a host's address, preferring the first IPv4 one as Java does.
 func (a *AddressLimits) lookup(ctx context.Context, host string) (string, error) {
 	if address, err := netip.ParseAddr(host); err == nil {
 		return address.Unmap().String(), nil
@@ -99,8 +99,8 @@ func (a *AddressLimits) lookup(ctx context.Context, host string) (string, error)
 	return all[0].String(), nil
 }
 
-// Run puts each change of the limits in force, until ctx ends. It has a
-// goroutine of its own, since names may have to be looked up for it.
+// Run applies each change of the limits until ctx ends. It needs its own goroutine
+// because lookups block.
 func (a *AddressLimits) Run(ctx context.Context, of *config.Dynamic, changed <-chan struct{}, set func(*config.Broker)) {
 	for {
 		var again <-chan time.Time

@@ -9,7 +9,7 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// exchange sends one request, already encoded, and reads its answer into a
+// exchange sends one request, already encoded, and reads its response into a
 // buffer: what it costs beyond the broker's work is two system calls.
 func exchange(tb testing.TB, c *client, request, into []byte) int {
 	if _, err := c.nc.Write(request); err != nil {
@@ -24,7 +24,7 @@ func exchange(tb testing.TB, c *client, request, into []byte) int {
 		have += n
 	}
 	if have == len(into) {
-		tb.Fatalf("an answer of more than %d bytes", have)
+		tb.Fatalf("a response of more than %d bytes", have)
 	}
 	return have
 }

@@ -109,7 +109,7 @@ func (b *budget) wake() {
 	}
 }
 
-// short tells whether somebody waits.
+// short reports whether a request is waiting.
 func (b *budget) short() bool { return b.waiters.Load() > 0 }
 
 // moveOverdraft tells the budget that a claim lives elsewhere now.

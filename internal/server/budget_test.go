@@ -10,7 +10,7 @@ func TestBudgetLetsOneGoBeyondAndTheOthersWait(t *testing.T) {
 	stop := make(chan struct{})
 	var first, second, third claim
 	if !b.take(&first, 80, stop) || !b.take(&second, 50, stop) { // beyond
-		t.Fatal("refused")
+		t.Fatal("rejected")
 	}
 	if !second.over || b.left.Load() != -30 {
 		t.Fatalf("over %v, left %d", second.over, b.left.Load())

@@ -10,7 +10,7 @@ const (
 	largestClass  = 24 // 16 MiB; larger buffers are left to the collector
 )
 
-// buffer is memory for a frame or a piece of an answer.
+// buffer is memory for a frame or a part of a response.
 type buffer struct {
 	b     []byte // its whole capacity
 	class int    // -1: not pooled
@@ -18,7 +18,7 @@ type buffer struct {
 
 var pools [largestClass + 1]sync.Pool
 
-// bufferSize returns how large the buffer for n bytes is.
+// bufferSize returns the size of the buffer for n bytes.
 func bufferSize(n int) int {
 	if class := classOf(n); class <= largestClass {
 		return 1 << class
@@ -40,7 +40,7 @@ func getBuffer(n int) *buffer {
 	return &buffer{make([]byte, 1<<class), class}
 }
 
-// putBuffer gives a buffer back; nobody may hold a part of it.
+// putBuffer returns a buffer to its pool. No reference to it may remain.
 func putBuffer(b *buffer) {
 	if b != nil && b.class >= 0 {
 		pools[b.class].Put(b)

@@ -20,50 +20,50 @@ import (
 )
 
 const (
-	// maxUnanswered requests and maxUnansweredBytes of frames and answers may be
-	// under way on a connection before reading it stops.
-	maxUnanswered      = 64
-	maxUnansweredBytes = 4 << 20
+	// Reading a connection pauses at maxInFlight requests, or maxInFlightBytes of frames
+	// and responses.
+	maxInFlight      = 64
+	maxInFlightBytes = 4 << 20
 )
 
 var (
 	errUnsupported = errors.New("unsupported API key or version")
 	errDone        = errors.New("connection closed")
-	errAskedToStop = errors.New("server is shutting down")
+	errShutdown    = errors.New("server is shutting down")
 )
 
 // conn is one connection.
 type conn struct {
-	s        *Server
-	listener *Listener
-	nc       net.Conn // changes, under mu, when the connection wakes up; closed while it rests
-	info     api.Conn
-	out      sender
-	in       frameReader
-	clientID string                   // of the last request: most clients have one for ever
-	active   atomic.Int64             // unix nanoseconds of the last request
-	software atomic.Pointer[Software] // nil until the client has named it
-	rest     resting
+	s         *Server
+	listener  *Listener
+	nc        net.Conn // closed while parked; replaced under mu on unparking
+	info      api.Conn
+	out       sender
+	in        frameReader
+	clientID  string                   // of the last request; most clients never change it
+	active    atomic.Int64             // unix nanoseconds of the last request
+	software  atomic.Pointer[Software] // nil until the client has named it
+	parkState parkState
 
-	room chan struct{} // tells the reader that the queue got shorter, or the turn is free
-	wake chan struct{} // tells the writer that it has the turn, or to end
+	room chan struct{} // signals the reader that the queue shrank or the turn is free
+	wake chan struct{} // signals the writer that it has the turn or must exit
 
 	mu struct {
 		sync.Mutex
-		first, last *request // unanswered requests in order
+		first, last *request // in-flight requests, in order
 		n           int
-		bytes       int    // of their frames and answers
-		tasks       []task // waits that ended, to be continued by whoever writes
-		turn        turn   // who may write
+		bytes       int    // of their frames and responses
+		tasks       []task // continuations of completed waits, run by the turn's holder
+		turn        turn   // the goroutine that may write
 		writer      bool   // the writing goroutine exists
-		closing     bool   // nothing is written any more
-		resting     bool   // a watcher has the socket
-		hungUp      bool   // somebody wants it closed
+		closing     bool   // nothing more is written
+		parked      bool   // a watcher owns the socket
+		hungUp      bool   // hangUp was called
 		readErr     error  // why reading ended
 	}
 }
 
-// turn is who holds the right to write.
+// turn names the holder of the right to write.
 type turn int8
 
 const (
@@ -82,7 +82,7 @@ func newConn(s *Server, l *Listener, nc net.Conn, host string) *conn {
 	c.info = api.Conn{ID: s.lastID.Add(1), Listener: l.Name, RemoteAddr: nc.RemoteAddr().String(), RemoteHost: host, Done: make(chan struct{})}
 	c.info.SASL = l.Security.Session()
 	c.active.Store(time.Now().UnixNano())
-	c.rest.enough, c.rest.readable, c.rest.write = calmEnough, c.readRequest, c.writeAnswers
+	c.parkState.required, c.parkState.readable, c.parkState.write = minStreak, c.readRequest, c.writeResponses
 	c.in.c = c
 	bufferSizes(nc, s.o.SendBuffer, s.o.ReceiveBuffer)
 	if secure := l.Security.TLS(); secure != nil {
@@ -92,53 +92,53 @@ func newConn(s *Server, l *Listener, nc net.Conn, host string) *conn {
 	return c
 }
 
-// serve reads and handles requests until the connection ends or rests.
+// serve reads and handles requests until the connection closes or is parked.
 func (c *conn) serve() {
-	c.live(func() error {
-		if err := c.greet(); err != nil {
+	c.runReader(func() error {
+		if err := c.handshake(); err != nil {
 			return err
 		}
 		return c.loop()
 	})
 }
 
-// live is the life of the reading goroutine.
-func (c *conn) live(read func() error) {
-	rests := false
+// runReader is the body of the reading goroutine: it calls read, then cleans up.
+func (c *conn) runReader(read func() error) {
+	isParked := false
 	defer func() {
-		if p := recover(); p != nil { // our own mistake costs this connection, not the broker
+		if p := recover(); p != nil { // a bug closes this connection, not the broker
 			c.s.log().Error("connection handler panicked", "client", c.info.RemoteAddr, "panic", p, "stack", string(debug.Stack()))
 			c.shut()
 		}
-		if !rests {
+		if !isParked {
 			c.s.leave(c)
 		}
 	}()
 	err := read()
-	if rests = errors.Is(err, errResting); rests {
+	if isParked = errors.Is(err, errParked); isParked {
 		return
 	}
-	// A client may have closed its side only after its last request; what waits
-	// is answered with what there is, what runs comes to its end.
-	c.complain(err)
+	// The client may have half-closed after its last request. Waiting requests get the
+	// results so far, and running ones complete.
+	c.logClose(err)
 	c.mu.Lock()
 	c.mu.readErr = err
 	c.mu.Unlock()
-	c.finishUp()
+	c.drain()
 	c.shut()
 	close(c.info.Done)
 	c.cancelWaits()
 }
 
-// greet is the TLS handshake, where there is one.
-func (c *conn) greet() error {
+// handshake performs the TLS handshake on a TLS listener.
+func (c *conn) handshake() error {
 	t, ok := c.nc.(*tls.Conn)
 	if !ok {
 		return nil
 	}
 	t.SetDeadline(time.Now().Add(c.s.o.Stall))
-	if c.s.stopping() { // whose deadline may have been the one before
-		return errAskedToStop
+	if c.s.stopping() { // Close may have set its deadline before ours
+		return errShutdown
 	}
 	err := t.Handshake()
 	t.SetDeadline(time.Time{})
@@ -170,19 +170,19 @@ func (c *conn) loop() error {
 		if err := c.handle(f); err != nil {
 			return err
 		}
-		if c.mayRest(f.api) && c.lieDown() {
-			return errResting
+		if c.mayPark(f.api) && c.park() {
+			return errParked
 		}
 	}
 }
 
-// complain logs why a connection ends, unless it is what connections do.
-func (c *conn) complain(err error) {
+// logClose logs why a connection closes, unless the reason is routine.
+func (c *conn) logClose(err error) {
 	kind := "" // other errors of an address must not suppress a failed login
 	if s := c.info.SASL; s != nil && s.Rejection() != nil {
 		kind, err = "login ", fmt.Errorf("authentication failed: %v", s.Rejection())
 	}
-	if errors.Is(err, io.EOF) || errors.Is(err, errDone) || errors.Is(err, errAskedToStop) || errors.Is(err, errIdle) {
+	if errors.Is(err, io.EOF) || errors.Is(err, errDone) || errors.Is(err, errShutdown) || errors.Is(err, errIdle) {
 		return
 	}
 	var op *net.OpError
@@ -196,7 +196,7 @@ func (c *conn) complain(err error) {
 	c.s.complaints.add(kind+c.info.RemoteHost, time.Now(), "closing connection", args...)
 }
 
-// waitForRoom stops reading while too much is unanswered.
+// waitForRoom pauses reading while the in-flight queue is full.
 func (c *conn) waitForRoom() error {
 	for {
 		c.mu.Lock()
@@ -205,27 +205,27 @@ func (c *conn) waitForRoom() error {
 		if closing {
 			return errDone
 		}
-		refused := c.info.SASL != nil && c.info.SASL.Failed() // its last answer is on the way
-		if !refused && n < maxUnanswered && (bytes < maxUnansweredBytes || n == 0) {
+		rejected := c.info.SASL != nil && c.info.SASL.Failed() // its last response is being sent
+		if !rejected && n < maxInFlight && (bytes < maxInFlightBytes || n == 0) {
 			return nil
 		}
 		select {
 		case <-c.room:
 		case <-c.s.stop:
-			return errAskedToStop
+			return errShutdown
 		}
 	}
 }
 
-// finishUp waits until what is unanswered has been answered: for a while, or
-// until Close has no more time.
-func (c *conn) finishUp() {
+// drain waits for the in-flight responses, for at most Options.Stall or until the
+// shutdown deadline.
+func (c *conn) drain() {
 	c.cancelWaits()
 	limit := time.NewTimer(c.s.o.Stall)
 	defer limit.Stop()
 	for {
 		c.mu.Lock()
-		over := c.mu.closing || c.mu.n == 0 && c.mu.turn == nobody // whose holder may be writing the last one
+		over := c.mu.closing || c.mu.n == 0 && c.mu.turn == nobody // the turn's holder may be writing the last one
 		c.mu.Unlock()
 		if over {
 			return
@@ -234,18 +234,18 @@ func (c *conn) finishUp() {
 		case <-c.room:
 		case <-limit.C:
 			return
-		case <-c.s.give:
+		case <-c.s.deadline:
 			return
 		}
 	}
 }
 
-// cancelWaits ends the waits of requests that are parked.
+// cancelWaits cancels the waiting requests.
 func (c *conn) cancelWaits() {
 	var cancels []func()
 	c.mu.Lock()
 	for r := c.mu.first; r != nil; r = r.next {
-		if !r.done && !r.inside && r.Cancel != nil {
+		if !r.done && !r.inHandler && r.Cancel != nil {
 			cancels = append(cancels, r.Cancel)
 			r.Cancel = nil
 		}
@@ -256,8 +256,8 @@ func (c *conn) cancelWaits() {
 	}
 }
 
-// shut closes the connection and ends the writing goroutine. Requests that end
-// later are only tidied up.
+// shut closes the connection and ends the writing goroutine. Requests that complete
+// later are recycled without a response.
 func (c *conn) shut() {
 	c.mu.Lock()
 	was := c.mu.closing
@@ -266,25 +266,26 @@ func (c *conn) shut() {
 	if !was {
 		c.nc.Close()
 	}
-	poke(c.wake)
-	poke(c.room)
-	c.turnOver(nobody, false)
+	signal(c.wake)
+	signal(c.room)
+	c.flush(nobody, false)
 }
 
-// hangUp closes the connection from any goroutine; its reader sees it.
+// hangUp closes the connection from any goroutine; its reader cleans up.
 func (c *conn) hangUp() {
 	c.mu.Lock()
 	c.mu.hungUp = true
 	nc := c.nc
-	if c.mu.resting {
-		poll.Hangup(c.rest.fd)
+	if c.mu.parked {
+		poll.Hangup(c.parkState.fd)
 	}
 	c.mu.Unlock()
 	nc.Close()
-	poke(c.room) // the reader may be muted
+	signal(c.room) // the reader may be muted
 }
 
-// stopReading has the reader see that the server stops, unless it rests.
+// stopReading interrupts the reader at shutdown. It does not affect a parked
+// connection.
 func (c *conn) stopReading() {
 	c.mu.Lock()
 	nc := c.nc
@@ -292,19 +293,19 @@ func (c *conn) stopReading() {
 	nc.SetReadDeadline(time.Unix(1, 0))
 }
 
-func poke(ch chan struct{}) {
+func signal(ch chan struct{}) {
 	select {
 	case ch <- struct{}{}:
 	default:
 	}
 }
 
-// frame is a request as it was read.
+// frame is an undecoded request.
 type frame struct {
 	buf   *buffer
 	size  int
 	claim claim
-	paid  bool // claim has what decoding may expand it to
+	paid  bool // claim already covers the decoded request
 	api   *api.API
 }
 
@@ -324,7 +325,7 @@ func (c *conn) handle(f frame) error {
 	if more := int64(f.api.Expansion) * int64(f.size); more > 0 && !f.paid && !c.s.budget.try(&r.claim, more) {
 		if !c.s.budget.take(&r.claim, more, c.s.stop) {
 			r.recycle()
-			return errAskedToStop
+			return errShutdown
 		}
 		r.mark(RequestQueue)
 	}
@@ -336,10 +337,10 @@ func (c *conn) handle(f frame) error {
 	c.run(f.api, r)
 	r.mark(Local)
 	c.noteSoftware()
-	return c.settle(r)
+	return c.afterHandler(r)
 }
 
-// header reads the request's header and leaves the body. A bare token has none.
+// header decodes the request header and sets Body. A bare token has no header.
 func (c *conn) header(r *request, f frame) error {
 	if f.api == api.SASLToken {
 		r.Body = f.buf.b[:f.size]
@@ -364,8 +365,8 @@ func (c *conn) header(r *request, f frame) error {
 	return nil
 }
 
-// judge decides on a request before its body is read.
-func (c *conn) judge(key, version int16, size int) (*api.API, error) {
+// lookup validates a request before its body is read, and returns its API.
+func (c *conn) lookup(key, version int16, size int) (*api.API, error) {
 	if c.info.SASL != nil {
 		if c.info.SASL.StartBareGSSAPI(key) {
 			return api.SASLToken, nil
@@ -377,7 +378,7 @@ func (c *conn) judge(key, version int16, size int) (*api.API, error) {
 	a := api.Lookup(key)
 	switch {
 	case a == nil || version < a.Min,
-		version > a.Max && key != int16(kmsg.ApiVersions): // whose handler answers in v0
+		version > a.Max && key != int16(kmsg.ApiVersions): // its handler responds in v0
 		return nil, fmt.Errorf("%w: key %d version %d", errUnsupported, key, version)
 	case a.MaxFrame > 0 && size > a.MaxFrame:
 		return nil, fmt.Errorf("%s request of %d bytes exceeds the limit of %d", a.Name, size, a.MaxFrame)
@@ -385,8 +386,8 @@ func (c *conn) judge(key, version int16, size int) (*api.API, error) {
 	return a, nil
 }
 
-// run calls the handler. A panic costs the client its connection; the request
-// is not used again, since somebody may still hold it.
+// run calls the handler. A panic closes the connection, and the request is not
+// recycled because it may still be referenced.
 func (c *conn) run(a *api.API, r *request) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -404,7 +405,7 @@ func (c *conn) panicked(p any, what string, r *request) {
 	if !r.done {
 		r.done, r.Outcome = true, api.CloseConn
 	}
-	r.lost = true
+	r.panicked = true
 }
 
 func isTimeout(err error) bool { return errors.Is(err, os.ErrDeadlineExceeded) }

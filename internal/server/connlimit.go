@@ -16,7 +16,7 @@ type connLimit struct {
 		total      int
 		byHost     map[string]int
 		byListener map[string]int
-		changed    chan struct{} // closed when a connection has gone or limits changed
+		changed    chan struct{} // closed when a connection leaves or the limits change
 	}
 }
 
@@ -41,11 +41,10 @@ func (q *connLimit) bumpLocked() {
 	q.mu.changed = make(chan struct{})
 }
 
-// enter counts a connection in. When its address has too many, the connection
-// is refused; when the listener or the broker has, enter waits for a place, as
-// Kafka does, and calls crowded before: an inter-broker connection is let in at
-// once, and crowded makes another one go.
-func (q *connLimit) enter(l *Listener, host string, stop <-chan struct{}, crowded func()) error {
+// enter counts a new connection. It is rejected if its address is at the limit. If the
+// listener or the broker is, enter waits for a slot, as Kafka does. An inter-broker
+// connection may exceed the broker's limit; evict then closes another.
+func (q *connLimit) enter(l *Listener, host string, stop <-chan struct{}, evict func()) error {
 	q.mu.Lock()
 	limit, ok := q.mu.limits.MaxPerIPOf[host]
 	if !ok {
@@ -63,7 +62,7 @@ func (q *connLimit) enter(l *Listener, host string, stop <-chan struct{}, crowde
 		if full && l.InterBroker && !listenerFull {
 			q.admitLocked(l)
 			q.mu.Unlock()
-			crowded()
+			evict()
 			return nil
 		}
 		if !full && !listenerFull {
@@ -96,7 +95,7 @@ func (q *connLimit) leaveHostLocked(host string) {
 	}
 }
 
-// leave counts a connection out.
+// leave releases a connection's slot.
 func (q *connLimit) leave(l *Listener, host string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -26,7 +26,7 @@ func TestConnectionsOfOneAddressAreLimited(t *testing.T) {
 	}
 }
 
-func TestALimitOfZeroLetsInWhoHasAnother(t *testing.T) {
+func TestZeroLimitAdmitsOnlyOverrides(t *testing.T) {
 	l := Limits{MaxPerIPOf: map[string]int{"10.0.0.1": 1}}
 	l.fill()
 	q := newConnLimit(l)
@@ -43,9 +43,9 @@ func TestConnectionsBeyondTheBrokersLimitWaitForAPlace(t *testing.T) {
 	if err := q.enter(l, "h", nil, nil); err != nil {
 		t.Fatal(err)
 	}
-	crowded := false
-	if err := q.enter(between, "h", nil, func() { crowded = true }); err != nil || !crowded {
-		t.Fatalf("a broker's connection: %v, made room: %v", err, crowded)
+	evict := false
+	if err := q.enter(between, "h", nil, func() { evict = true }); err != nil || !evict {
+		t.Fatalf("a broker's connection: %v, made room: %v", err, evict)
 	}
 	got := make(chan error)
 	go func() { got <- q.enter(l, "h", nil, nil) }()

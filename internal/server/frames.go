@@ -11,31 +11,31 @@ import (
 
 const (
 	readAhead = 4 << 10
-	// firstGrowth is what a frame of a connection that has proved nothing yet
-	// may have before its bytes arrive.
+	// firstGrowth is the most that is allocated ahead of a frame's bytes, unless the
+	// connection has already sent a larger frame.
 	firstGrowth = 64 << 10
-	// piece must arrive within Options.Stall once a frame has begun, and within
-	// a few of its steps while others wait for the memory that it holds.
-	piece = 4 << 10
-	steps = 15
+	// Once a frame has begun, each minProgress bytes must arrive within Options.Stall, or
+	// within Stall/stallChecks while others wait for memory.
+	minProgress = 4 << 10
+	stallChecks = 15
 )
 
 var (
-	errIdle      = errors.New("idle timeout (connections.max.idle.ms)")
-	errFrameSize = errors.New("invalid frame size")
-	errStalled   = errors.New("timeout reading an incomplete request")
-	errSqueezed  = errors.New("timeout reading an incomplete request while others wait for memory (queued.max.request.bytes)")
+	errIdle                 = errors.New("idle timeout (connections.max.idle.ms)")
+	errFrameSize            = errors.New("invalid frame size")
+	errStalled              = errors.New("timeout reading an incomplete request")
+	errStalledHoldingMemory = errors.New("timeout reading an incomplete request while others wait for memory (queued.max.request.bytes)")
 )
 
-// frameReader cuts a connection's bytes into frames.
+// frameReader splits a connection's byte stream into frames.
 type frameReader struct {
 	c       *conn
 	buf     []byte // readAhead bytes; nil until something is read
 	r, w    int
-	filled  int       // the largest frame that came whole: memory that the client is trusted with
-	armed   time.Time // when the deadline for idleness was set
-	stalled bool      // the deadline in force is that of a frame under way
-	frame   frame     // the one that is being read
+	filled  int       // size of the largest complete frame; that much may be allocated ahead
+	armed   time.Time // when the idle deadline was set
+	stalled bool      // the current deadline is that of an incomplete frame
+	frame   frame     // the frame being read
 }
 
 // next reads a frame into in.frame, with its memory taken from the budget.
@@ -68,8 +68,8 @@ func (in *frameReader) next() (err error) {
 	return nil
 }
 
-// limit returns how large the next frame may be, and whether it is a bare token
-// of a SASL mechanism. Who has not authenticated gets little.
+// limit returns the maximum size of the next frame, which is small before
+// authentication, and whether it is a bare SASL token.
 func (in *frameReader) limit() (limit int64, bare bool) {
 	if s := in.c.info.SASL; s != nil && !s.Authenticated() {
 		return int64(s.MaxReceive()), s.Raw()
@@ -77,7 +77,7 @@ func (in *frameReader) limit() (limit int64, bare bool) {
 	return in.c.s.maxRequest.Load(), false
 }
 
-// begin reads the start of a request's header and decides on the request.
+// begin reads the API key and version, and validates them.
 func (in *frameReader) begin(f *frame, size int) (err error) {
 	if err = in.fill(4 + min(size, 4)); err != nil {
 		return err
@@ -86,11 +86,11 @@ func (in *frameReader) begin(f *frame, size int) (err error) {
 		return fmt.Errorf("%w: %d", errFrameSize, size)
 	}
 	head := in.buf[in.r+4:]
-	f.api, err = in.c.judge(int16(binary.BigEndian.Uint16(head)), int16(binary.BigEndian.Uint16(head[2:])), size)
+	f.api, err = in.c.lookup(int16(binary.BigEndian.Uint16(head)), int16(binary.BigEndian.Uint16(head[2:])), size)
 	return err
 }
 
-// hint guesses what a length that is none really was.
+// hint guesses the protocol behind an invalid frame size.
 func hint(size uint32) string {
 	switch {
 	case size>>16 == 0x1603: // handshake record, TLS 1.x
@@ -120,15 +120,15 @@ func (in *frameReader) fill(n int) error {
 		}
 		m, err := in.c.nc.Read(in.buf[in.w:])
 		in.w += m
-		if err = in.judge(err, begun); err != nil {
+		if err = in.classify(err, begun); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// arm sets the deadline of a read. That of idleness is set anew only when it
-// has moved by a sixteenth: setting it costs as much as a small request.
+// arm sets the read deadline. The idle deadline is renewed only when it has moved by a
+// sixteenth, because setting it costs as much as a small request.
 func (in *frameReader) arm(begun bool) error {
 	now := time.Now()
 	idle := time.Duration(in.c.s.maxIdle.Load())
@@ -146,7 +146,7 @@ func (in *frameReader) arm(begun bool) error {
 		in.armed, in.stalled = now, false
 	}
 	if !begun && in.c.s.stopping() { // Close may have set its deadline before ours
-		return errAskedToStop
+		return errShutdown
 	}
 	return nil
 }
@@ -160,13 +160,13 @@ func (in *frameReader) authenticating() bool {
 	return s != nil && !s.Authenticated()
 }
 
-// judge decides what an error of Read means; nil goes on.
-func (in *frameReader) judge(err error, begun bool) error {
+// classify translates a Read error. It returns nil if reading should continue.
+func (in *frameReader) classify(err error, begun bool) error {
 	if err == nil || !isTimeout(err) {
 		return err
 	}
 	if in.c.s.stopping() {
-		return errAskedToStop
+		return errShutdown
 	}
 	if begun {
 		return errStalled
@@ -179,35 +179,35 @@ func (in *frameReader) judge(err error, begun bool) error {
 	waiting := in.c.mu.n > 0 || in.c.mu.turn != nobody
 	in.c.mu.Unlock()
 	if waiting || time.Since(time.Unix(0, in.c.active.Load())) < idle {
-		in.armed = time.Time{} // not idle: begin again
+		in.armed = time.Time{} // not idle: renew the deadline
 		return nil
 	}
 	return errIdle
 }
 
-// body reads a frame's bytes into memory that grows as they arrive.
+// body reads a frame into a buffer that grows as the bytes arrive.
 func (in *frameReader) body(f *frame) error {
 	n := f.size
 	if n > max(firstGrowth, in.filled) {
 		n = firstGrowth
 	}
 	if !in.grow(f, n) {
-		return errAskedToStop
+		return errShutdown
 	}
 	have := copy(f.buf.b[:min(f.size, len(f.buf.b))], in.buf[in.r+4:in.w])
 	in.r += 4 + have
-	due := 0 // up to where bytes have to come since begun
+	due := 0 // the offset to reach within Options.Stall of begun
 	var begun time.Time
-	step := in.c.s.o.Stall / steps
+	step := in.c.s.o.Stall / stallChecks
 	for have < f.size {
 		if have == len(f.buf.b) {
 			if !in.grow(f, min(f.size, 2*have)) {
-				return errAskedToStop
+				return errShutdown
 			}
 		}
 		to := min(f.size, len(f.buf.b))
 		if have >= due {
-			begun, due = time.Now(), min(f.size, have+piece)
+			begun, due = time.Now(), min(f.size, have+minProgress)
 			in.c.nc.SetReadDeadline(begun.Add(step))
 			in.stalled = true
 		}
@@ -220,7 +220,7 @@ func (in *frameReader) body(f *frame) error {
 			case time.Since(begun) >= in.c.s.o.Stall:
 				return errStalled
 			case in.c.s.budget.short():
-				return errSqueezed
+				return errStalledHoldingMemory
 			}
 			in.c.nc.SetReadDeadline(time.Now().Add(step))
 			continue
@@ -232,8 +232,8 @@ func (in *frameReader) body(f *frame) error {
 	return nil
 }
 
-// grow replaces the frame's buffer by one of at least n bytes, taken from the
-// budget first; false when the server stops.
+// grow replaces the frame's buffer with one of at least n bytes, charged to the budget
+// first. It returns false on shutdown.
 func (in *frameReader) grow(f *frame, n int) bool {
 	had := 0
 	if f.buf != nil {

@@ -197,12 +197,12 @@ func (c *client) send(r kmsg.Request, version int16) int32 {
 	return c.corr
 }
 
-// next reads one answer: its correlation id and the rest.
+// next reads one response: its correlation id and the rest.
 func (c *client) next() (int32, []byte) {
 	c.tb.Helper()
 	b, err := c.read()
 	if err != nil {
-		c.tb.Fatalf("no answer: %v", err)
+		c.tb.Fatalf("no response: %v", err)
 	}
 	return int32(binary.BigEndian.Uint32(b)), b[4:]
 }
@@ -217,7 +217,7 @@ func (c *client) read() ([]byte, error) {
 	return b, err
 }
 
-// closed tells whether the broker closes the connection without an answer.
+// closed reports whether the broker closes the connection without a response.
 func (c *client) closed() bool {
 	c.nc.SetReadDeadline(time.Now().Add(10 * time.Second))
 	_, err := c.read()
@@ -249,7 +249,7 @@ func do[R kmsg.Response](c *client, r kmsg.Request, version int16) R {
 	want := c.send(r, version)
 	corr, b := c.next()
 	if corr != want {
-		c.tb.Fatalf("answer to %d, want %d", corr, want)
+		c.tb.Fatalf("response to %d, want %d", corr, want)
 	}
 	return decode(c.tb, r, version, b).(R)
 }

@@ -51,7 +51,7 @@ func (s *Server) removeAllListeners() {
 // startAccepting runs the listener's goroutine. It alone adds connections to the
 // listener, so it misses none when it closes them.
 func (s *Server) startAccepting(l *Listener) {
-	easeLoopback(l.Listener)
+	useRenoOnLoopback(l.Listener)
 	s.accepts.Go(func() {
 		s.accept(l)
 		<-l.removed

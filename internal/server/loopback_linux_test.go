@@ -17,7 +17,7 @@ func accepted(t *testing.T, address string) string {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	easeLoopback(l)
+	useRenoOnLoopback(l)
 	_, port, _ := net.SplitHostPort(l.Addr().String())
 	client, err := net.Dial("tcp4", "127.0.0.1:"+port)
 	if err != nil {

@@ -4,5 +4,5 @@ package server
 
 import "net"
 
-// easeLoopback does nothing: the default is not to be improved there.
-func easeLoopback(net.Listener) {}
+// useRenoOnLoopback does nothing: other systems' defaults need no change.
+func useRenoOnLoopback(net.Listener) {}

@@ -13,17 +13,17 @@ import (
 	"barnabas/internal/security/quota"
 )
 
-// ErrProtocol is what New answers for a listener that has not what its protocol
-// needs.
+// ErrProtocol is returned by New for a listener whose security settings do not match
+// its protocol.
 var ErrProtocol = errors.New("TLS and SASL settings do not match the security protocol")
 
-// Listener is a bound socket and what the configuration calls it.
+// Listener is a bound socket and its configuration.
 type Listener struct {
 	net.Listener
 	Name     string             // such as PLAINTEXT or INTERNAL
 	Protocol string             // PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL
 	Security *security.Listener // optional with PLAINTEXT
-	// InterBroker connections are let in beyond the broker-wide limit.
+	// InterBroker connections may exceed the broker-wide limit.
 	InterBroker bool
 
 	removed chan struct{} // closed before the server closes the socket
@@ -41,20 +41,20 @@ type Limits struct {
 	CreationRates   CreationRates
 }
 
-// Options are the arguments of [New]. All fields without "optional" are needed.
+// Options are the arguments of [New]. Fields are required unless marked optional.
 type Options struct {
 	Listeners []Listener
 	Broker    *api.Broker
 	Limits    Limits         // optional
 	Quotas    *quota.Manager // optional: connection rates per IP address
-	// QueuedBytes is queued.max.request.bytes, the memory of frames and of what
-	// they are decoded to; optional: 256 MiB.
+	// QueuedBytes is queued.max.request.bytes, the memory for frames and decoded requests;
+	// optional: 256 MiB.
 	QueuedBytes int64
 	// SendBuffer and ReceiveBuffer are socket.send.buffer.bytes and
 	// socket.receive.buffer.bytes; 0 or less leaves them to the system.
 	SendBuffer, ReceiveBuffer int
-	// Stall is how long a client may take over the next piece of a frame that
-	// it has begun, or to take more of an answer; optional: 30 s.
+	// Stall bounds a handshake, the wait for more of an incomplete frame, and the draining
+	// of a closing connection; optional: 30 s.
 	Stall  time.Duration
 	Logger *slog.Logger // optional
 	// Metrics enables the per-request counters behind [Server.RequestStats].
@@ -62,7 +62,7 @@ type Options struct {
 	// SlowRequest is slow.request.threshold.ms; 0 logs no request.
 	SlowRequest time.Duration
 
-	brief func(*api.API) bool // tests may call everything brief
+	brief func(*api.API) bool // tests may treat every API as brief
 }
 
 func (o *Options) fill() error {

@@ -4,32 +4,32 @@ import (
 	"barnabas/internal/api"
 )
 
-// largestKept is how large an answer's memory may be to be kept for the next.
+// largestKept is the largest response buffer that is reused.
 const largestKept = 64 << 10
 
-// request is a request of api with what the server needs to know of it. It is
-// used again once its answer is out.
+// request is an api.Request with the server's state. It is recycled once its response
+// is sent.
 type request struct {
 	api.Request
-	s       *Server
-	c       *conn
-	frame   *buffer // nil once it was given back
-	reuse   bool    // the frame's memory may serve again
-	claim   claim
-	api     *api.API
-	ended   timing
-	prompt  bool // its response waited for nothing; guarded by conn.mu
-	next    *request
-	inside  bool // its handler has not returned yet; guarded by conn.mu
-	done    bool // guarded by conn.mu
-	lost    bool // its handler panicked; guarded by conn.mu
-	counted int  // bytes of it in conn.mu.bytes; guarded by conn.mu
+	s         *Server
+	c         *conn
+	frame     *buffer // nil once released
+	reuse     bool    // the frame's buffer may return to the pool
+	claim     claim
+	api       *api.API
+	ended     timing
+	prompt    bool // its response waited for nothing; guarded by conn.mu
+	next      *request
+	inHandler bool // its handler has not returned yet; guarded by conn.mu
+	done      bool // guarded by conn.mu
+	panicked  bool // its handler panicked; guarded by conn.mu
+	counted   int  // its share of conn.mu.bytes; guarded by conn.mu
 
 	finish, release func(*api.Request)
 	resume          func(*api.Request, func(*api.Request))
 }
 
-// releaseFrame gives the frame's memory back.
+// releaseFrame releases the frame's memory early.
 func (r *request) releaseFrame() {
 	if r.frame == nil {
 		return
@@ -45,7 +45,7 @@ func (r *request) releaseFrame() {
 	r.c.mu.Unlock()
 }
 
-// recycle ends the request's life: nobody may hold it any more.
+// recycle returns the request to the pool. No reference to it may remain.
 func (r *request) recycle() {
 	if r.frame != nil && r.reuse {
 		putBuffer(r.frame)
@@ -65,6 +65,6 @@ func (r *request) recycle() {
 	r.W.B = w
 	s := r.s
 	r.ended, r.prompt = timing{}, false
-	r.c, r.next, r.inside, r.done, r.reuse, r.counted = nil, nil, false, false, false, 0
+	r.c, r.next, r.inHandler, r.done, r.reuse, r.counted = nil, nil, false, false, false, 0
 	s.requests.Put(r)
 }

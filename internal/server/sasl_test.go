@@ -58,8 +58,8 @@ func (c *client) shake(version int16) {
 	c.tb.Helper()
 	r := kmsg.NewPtrSASLHandshakeRequest()
 	r.Mechanism = "PLAIN"
-	if answer := do[*kmsg.SASLHandshakeResponse](c, r, version); answer.ErrorCode != 0 {
-		c.tb.Fatalf("%+v", answer)
+	if response := do[*kmsg.SASLHandshakeResponse](c, r, version); response.ErrorCode != 0 {
+		c.tb.Fatalf("%+v", response)
 	}
 }
 
@@ -75,7 +75,7 @@ func TestSASLRequestsInOneWrite(t *testing.T) {
 	c.write(append(all, encode(produceRequest("t", 0, 1, records(1, 2000)), 9, 3)...)) // larger than a token may be
 	for want := range int32(3) {
 		if corr, _ := c.next(); corr != want+1 {
-			t.Fatalf("answer to %d, want %d", corr, want+1)
+			t.Fatalf("response to %d, want %d", corr, want+1)
 		}
 	}
 
@@ -87,7 +87,7 @@ func TestSASLRequestsInOneWrite(t *testing.T) {
 		t.Fatalf("%x, %v", b, err)
 	}
 	if corr, _ := c.next(); corr != 7 {
-		t.Fatalf("answer to %d", corr)
+		t.Fatalf("response to %d", corr)
 	}
 }
 
@@ -99,8 +99,8 @@ func TestNothingIsReadAfterAFailedAuthentication(t *testing.T) {
 		began := time.Now()
 		c.write(append(encode(saslToken("wrong"), 1, 2), encode(saslToken("secret"), 1, 3)...))
 		corr, b := c.next()
-		if answer := decode(t, saslToken(""), 1, b).(*kmsg.SASLAuthenticateResponse); corr != 2 || answer.ErrorCode != 58 || time.Since(began) < delay {
-			t.Errorf("%d: %+v after %v", corr, answer, time.Since(began))
+		if response := decode(t, saslToken(""), 1, b).(*kmsg.SASLAuthenticateResponse); corr != 2 || response.ErrorCode != 58 || time.Since(began) < delay {
+			t.Errorf("%d: %+v after %v", corr, response, time.Since(began))
 		}
 		if !c.closed() {
 			t.Error("a second token was taken")
@@ -112,7 +112,7 @@ func TestNothingIsReadAfterAFailedAuthentication(t *testing.T) {
 	}
 }
 
-func TestAStopEndsTheDelayOfAFailure(t *testing.T) {
+func TestShutdownEndsTheDelayOfAFailure(t *testing.T) {
 	h := startSASL(t, 100*time.Second)
 	for _, version := range []int16{0, 1} {
 		c := h.dial()
@@ -123,7 +123,7 @@ func TestAStopEndsTheDelayOfAFailure(t *testing.T) {
 			c.send(saslToken("wrong"), 1)
 		}
 	}
-	eventually(t, "both have failed", func() bool { return unanswered(h) == 2 })
+	eventually(t, "both have failed", func() bool { return unresponseed(h) == 2 })
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	if err := h.server.Close(ctx); err != nil {
@@ -131,7 +131,7 @@ func TestAStopEndsTheDelayOfAFailure(t *testing.T) {
 	}
 }
 
-func unanswered(h *harness) (n int) {
+func unresponseed(h *harness) (n int) {
 	h.server.mu.Lock()
 	defer h.server.mu.Unlock()
 	for c := range h.server.mu.conns {
@@ -142,7 +142,7 @@ func unanswered(h *harness) (n int) {
 	return n
 }
 
-func TestLittleIsTakenBeforeAuthentication(t *testing.T) {
+func TestFramesAreSmallBeforeAuthentication(t *testing.T) {
 	h := startSASL(t, 0)
 	for _, version := range []int16{-1, 0, 1} {
 		c := h.dial()

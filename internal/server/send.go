@@ -14,11 +14,10 @@ import (
 )
 
 const (
-	// smallPiece and less of a file is read into the answer's buffer; more is
-	// worth a sendfile.
-	smallPiece = 16 << 10
-	// sendPiece is how much one call sends at most, so that deadlines move on.
-	sendPiece = 1 << 20
+	// File slices below minSendfile are copied; larger ones use sendfile.
+	minSendfile = 16 << 10
+	// sendChunk bounds one write, so that the deadline is renewed.
+	sendChunk = 1 << 20
 	gatherMax = 64 << 10
 	// Under TLS every byte is copied, so larger reads pay.
 	gatherMaxTLS = 256 << 10
@@ -28,7 +27,7 @@ const (
 
 var errShrunk = errors.New("segment was truncated while being sent")
 
-// sender writes answers to a connection. It is used by one goroutine at a time.
+// sender writes responses to a connection. One goroutine uses it at a time.
 type sender struct {
 	nc    net.Conn
 	raw   syscall.RawConn // nil: not a TCP connection, everything is copied
@@ -37,9 +36,9 @@ type sender struct {
 	armed time.Time
 	file  fileSender
 
-	rests  bool // the connection rests: nc is closed, and the socket is fd
+	parked bool // nc is closed and the socket is fd
 	fd     int
-	unsent []byte // what the socket did not take then
+	unsent []byte // bytes that the socket did not accept while parked
 }
 
 func (s *sender) init(nc net.Conn, server *Server) {
@@ -71,8 +70,8 @@ func bufferSizes(nc net.Conn, send, receive int) {
 	}
 }
 
-// arm bounds the time in which a client must take more of an answer. Kafka
-// closes such a connection as idle.
+// arm bounds the time in which a client must read more of a response. Kafka closes
+// such a connection as idle.
 func (s *sender) arm() {
 	idle := time.Duration(s.idle.Load())
 	if idle < 0 {
@@ -84,10 +83,10 @@ func (s *sender) arm() {
 	}
 }
 
-// rest is for a connection that begins to rest; init ends it.
-func (s *sender) rest(fd int) { s.rests, s.fd = true, fd }
+// park switches to the raw descriptor; init switches back.
+func (s *sender) park(fd int) { s.parked, s.fd = true, fd }
 
-// writeNow writes what the socket takes at once and keeps what is left.
+// writeNow writes without blocking and keeps the remainder.
 func (s *sender) writeNow(b []byte) error {
 	n := 0
 	if len(s.unsent) == 0 && len(b) > 0 {
@@ -101,12 +100,12 @@ func (s *sender) writeNow(b []byte) error {
 }
 
 func (s *sender) write(b []byte) error {
-	if s.rests {
+	if s.parked {
 		return s.writeNow(b)
 	}
 	for len(b) > 0 {
 		s.arm()
-		n, err := s.nc.Write(b[:min(len(b), sendPiece)])
+		n, err := s.nc.Write(b[:min(len(b), sendChunk)])
 		if err != nil {
 			return err
 		}
@@ -115,7 +114,7 @@ func (s *sender) write(b []byte) error {
 	return nil
 }
 
-// send writes b with the file slices in it.
+// send writes b with the file slices inserted.
 func (s *sender) send(b []byte, inserts []api.Insert) error {
 	if len(inserts) == 0 {
 		return s.write(b)
@@ -153,14 +152,14 @@ func (s *sender) send(b []byte, inserts []api.Insert) error {
 }
 
 func (s *sender) isLarge(f storage.Slice) bool {
-	if s.raw == nil || s.tls || s.rests || f.Len < smallPiece {
+	if s.raw == nil || s.tls || s.parked || f.Len < minSendfile {
 		return false
 	}
 	_, ok := f.File.Fd()
 	return ok
 }
 
-// gather collects small pieces for one write.
+// gather coalesces small pieces into one write.
 type gather struct {
 	s   *sender
 	buf *buffer

@@ -6,8 +6,8 @@ import (
 
 const canSendfile = true
 
-// fileSender is what the system calls below work on. Its functions are made
-// once: a closure for each call would be garbage for each answer.
+// fileSender holds the arguments and results of the system calls below. Its callbacks
+// are bound once, because a closure per call would allocate.
 type fileSender struct {
 	fd   uintptr
 	pos  int64
@@ -22,14 +22,14 @@ func (f *fileSender) init() {
 	f.send, f.set = f.trySend, f.setCork
 }
 
-// sendfile sends n bytes of a file from pos on. The offset is ours, not the
-// descriptor's, so that all readers of a segment share one descriptor.
+// sendfile sends n bytes of a file, starting at pos. It leaves the descriptor's offset
+// alone, so all readers of a segment share one descriptor.
 func (s *sender) sendfile(fd uintptr, pos int64, n int) error {
 	f := &s.file
 	f.fd, f.pos = fd, pos
 	for n > 0 {
 		s.arm()
-		f.n = min(n, sendPiece)
+		f.n = min(n, sendChunk)
 		if err := s.raw.Write(f.send); err != nil {
 			return err
 		}
@@ -44,8 +44,8 @@ func (s *sender) sendfile(fd uintptr, pos int64, n int) error {
 	return nil
 }
 
-// trySend is called until it returns true; before each call but the first the
-// socket takes more. The kernel moves f.pos.
+// trySend is retried whenever the socket becomes writable, until it returns true. The
+// kernel advances f.pos.
 func (f *fileSender) trySend(socket uintptr) bool {
 	for {
 		sent, err := unix.Sendfile(int(socket), int(f.fd), &f.pos, f.n)

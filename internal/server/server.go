@@ -24,12 +24,12 @@ type Server struct {
 	maxRequest atomic.Int64
 	maxIdle    atomic.Int64 // time.Duration
 
-	stop     chan struct{} // closed when Close begins: accept nothing, read nothing more
-	give     chan struct{} // closed when the time for running requests is over
+	stop     chan struct{} // closed when Close begins: accepting and reading end
+	deadline chan struct{} // closed at the shutdown deadline
 	accepts  sync.WaitGroup
 	conns    sync.WaitGroup
 	requests sync.Pool // *request
-	rests    *rests
+	parking  *parking
 	lastID   atomic.Int64
 
 	mu struct {
@@ -41,12 +41,12 @@ type Server struct {
 	}
 }
 
-// New checks the options. The listeners belong to the server from here on.
+// New validates the options. The server takes ownership of the listeners.
 func New(o Options) (*Server, error) {
 	if err := o.fill(); err != nil {
 		return nil, err
 	}
-	s := &Server{o: o, stop: make(chan struct{}), give: make(chan struct{})}
+	s := &Server{o: o, stop: make(chan struct{}), deadline: make(chan struct{})}
 	s.timed = o.Metrics || o.SlowRequest > 0
 	o.Limits.fill()
 	s.connLimit = newConnLimit(o.Limits)
@@ -57,19 +57,19 @@ func New(o Options) (*Server, error) {
 	for i := range s.o.Listeners {
 		s.registerLocked(&s.o.Listeners[i])
 	}
-	s.rests = newRests(s)
+	s.parking = newParking(s)
 	s.SetLimits(o.Limits)
 	return s, nil
 }
 
-// SetLimits replaces the limits. Connections that exist stay.
+// SetLimits replaces the limits. Existing connections stay open.
 func (s *Server) SetLimits(l Limits) {
 	l.fill()
 	s.connLimit.set(l)
 	s.throttle.set(l.CreationRates)
 	s.maxRequest.Store(int64(l.MaxRequestBytes))
 	s.maxIdle.Store(int64(l.MaxIdle))
-	s.rests.closeIdle()
+	s.parking.closeIdle()
 }
 
 // Start begins to accept connections and returns.
@@ -80,7 +80,7 @@ func (s *Server) Start() {
 		return
 	}
 	s.mu.started = true
-	s.rests.start()
+	s.parking.start()
 	for _, l := range s.mu.listeners {
 		s.startAccepting(l)
 	}
@@ -119,8 +119,8 @@ func (s *Server) accept(l *Listener) {
 	}
 }
 
-// acceptFailed waits a little after an error that may pass (no descriptors are
-// left, the client has gone already); false ends the accepting.
+// acceptFailed backs off after a transient error, such as EMFILE or ECONNABORTED. It
+// returns false if accepting must end.
 func (s *Server) acceptFailed(l *Listener, err error) bool {
 	select {
 	case <-l.removed:
@@ -168,8 +168,8 @@ func (s *Server) leave(c *conn) {
 	s.connLimit.leave(c.listener, c.info.RemoteHost)
 }
 
-// closeIdlest makes room for an inter-broker connection: the connection of
-// another listener that has been quiet for longest goes.
+// closeIdlest frees a slot for an inter-broker connection by closing the least
+// recently used connection of another listener.
 func (s *Server) closeIdlest(not *Listener) {
 	s.mu.Lock()
 	var idlest *conn
@@ -185,16 +185,15 @@ func (s *Server) closeIdlest(not *Listener) {
 	}
 }
 
-// Connections returns how many connections there are.
+// Connections returns the number of open connections.
 func (s *Server) Connections() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.mu.conns)
 }
 
-// Close stops accepting and reading, lets the requests that are running finish
-// until ctx ends, and closes everything. Waiting requests are answered with
-// what there is.
+// Close stops accepting and reading, lets running requests finish until ctx ends, and
+// closes all connections. Waiting requests get the results so far.
 func (s *Server) Close(ctx context.Context) error {
 	s.mu.Lock()
 	if s.mu.closing {
@@ -212,7 +211,7 @@ func (s *Server) Close(ctx context.Context) error {
 	for _, c := range conns {
 		c.stopReading() // the reading goroutine sees s.stop
 	}
-	s.rests.end()
+	s.parking.end()
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -221,11 +220,11 @@ func (s *Server) Close(ctx context.Context) error {
 	}()
 	select {
 	case <-done:
-		close(s.give)
+		close(s.deadline)
 		return nil
 	case <-ctx.Done():
 	}
-	close(s.give)
+	close(s.deadline)
 	for _, c := range conns {
 		c.hangUp()
 	}
@@ -233,7 +232,7 @@ func (s *Server) Close(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// stopping tells whether Close has begun.
+// stopping reports whether Close has begun.
 func (s *Server) stopping() bool {
 	select {
 	case <-s.stop:

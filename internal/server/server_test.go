@@ -22,13 +22,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestAnswersLeaveInOrderWhileAFetchWaits(t *testing.T) {
+func TestResponsesKeepTheirOrderWhileAFetchWaits(t *testing.T) {
 	h := start(t)
 	c, producer := h.dial(), h.dial()
 	h.topic("t", 1)
 	h.topic("other", 1)
 	var want []int32
-	for i := range 100 { // more than may be unanswered
+	for i := range 100 { // more than may be unresponseed
 		if i == 20 || i == 50 {
 			r := fetchRequest("t", wire.UUID{}, 0, 0)
 			r.MaxWaitMillis = 20_000
@@ -38,12 +38,12 @@ func TestAnswersLeaveInOrderWhileAFetchWaits(t *testing.T) {
 	}
 	eventually(t, "requests behind the fetch are done", func() bool {
 		p := h.broker.Replicas.Partition(wire.TopicPartition{Topic: "other"})
-		return p.HighWatermark() == 20+maxUnanswered-2
+		return p.HighWatermark() == 20+maxInFlight-2
 	})
 	producer.produce(9, "t", 0, 1, set(record.None, "wake"))
 	for _, corr := range want {
 		if got, _ := c.next(); got != corr {
-			t.Fatalf("answer to %d, want %d", got, corr)
+			t.Fatalf("response to %d, want %d", got, corr)
 		}
 	}
 }
@@ -66,7 +66,7 @@ func TestAcksAllWaitsForTheISR(t *testing.T) {
 	}()).Topics[0].Partitions[0].RecordBatches), 0)
 	h.lead("t", id, 1, 1, []int32{1, 2}, []int32{1}) // the follower drops out
 	_, b := c.next()
-	equal(t, "answer", decode(t, r, 9, b).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode, 0)
+	equal(t, "response", decode(t, r, 9, b).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode, 0)
 
 	h.lead("t", id, 1, 2, []int32{1, 2}, []int32{1, 2})
 	r = produceRequest("t", 0, -1, set(record.None, "b"))
@@ -153,7 +153,7 @@ func TestBadInputClosesTheConnectionWithOneLine(t *testing.T) {
 			c := h.dial()
 			c.write(b)
 			if !c.closed() {
-				t.Fatal("answered or left open")
+				t.Fatal("got a response or left open")
 			}
 			eventually(t, "one line", func() bool { return strings.Count(h.log.String(), "closing connection") == 1 })
 			do[*kmsg.ApiVersionsResponse](h.dial(), kmsg.NewPtrApiVersionsRequest(), 0) // others are served
@@ -161,7 +161,7 @@ func TestBadInputClosesTheConnectionWithOneLine(t *testing.T) {
 	}
 }
 
-func TestABodyCutAnywhereClosesTheConnection(t *testing.T) {
+func TestATruncatedBodyClosesTheConnection(t *testing.T) {
 	h := start(t)
 	id := h.topic("t", 1)
 	session := fetchRequest("t", id, 0, 0)
@@ -187,7 +187,7 @@ func TestABodyCutAnywhereClosesTheConnection(t *testing.T) {
 				c := &client{tb: t, nc: nc}
 				c.write(b)
 				if !c.closed() {
-					t.Fatalf("%T v%d cut at %d of %d: answered", r, version, cut, len(whole))
+					t.Fatalf("%T v%d cut at %d of %d: got a response", r, version, cut, len(whole))
 				}
 				nc.Close()
 			}
@@ -255,7 +255,7 @@ func TestMemoryFollowsWhatArrivesNotWhatIsClaimed(t *testing.T) {
 		c.write(claim)
 	}
 	eventually(t, "all have begun", func() bool { return h.server.Connections() == 200 })
-	eventually(t, "frames are under way", func() bool { return h.server.budget.left.Load() <= h.server.o.QueuedBytes-200*firstGrowth })
+	eventually(t, "frames are in flight", func() bool { return h.server.budget.left.Load() <= h.server.o.QueuedBytes-200*firstGrowth })
 	runtime.GC()
 	runtime.ReadMemStats(&after)
 	if grown := int64(after.HeapAlloc) - int64(before.HeapAlloc); grown > 40<<20 {
@@ -293,7 +293,7 @@ func TestFramesWaitForTheBudgetAndAllGetThrough(t *testing.T) {
 	eventually(t, "the budget is whole again", func() bool { return h.server.budget.left.Load() == 100<<10 })
 }
 
-func TestAFrameThatStopsInTheMiddleIsGivenUp(t *testing.T) {
+func TestAFrameThatStopsInTheMiddleTimesOut(t *testing.T) {
 	h := start(t, func(o *Options) { o.Stall = 50 * time.Millisecond })
 	c := h.dial()
 	c.write([]byte{0, 0, 1, 0, 0, 0, 0, 9})
@@ -313,7 +313,7 @@ func TestAStalledFrameGivesWayToThoseThatWait(t *testing.T) {
 	alone := h.dial()
 	alone.write(frame[:150<<10])
 	eventually(t, "half a frame has come", func() bool { return h.server.budget.left.Load() < 100<<10 })
-	<-time.After(3 * stall / steps) // nobody waits: it may pause
+	<-time.After(3 * stall / stallChecks) // nobody waits: it may pause
 	alone.write(frame[150<<10:])
 	if _, err := alone.read(); err != nil {
 		t.Fatal(err)
@@ -355,7 +355,7 @@ func TestALargeFrameMayComeSlowly(t *testing.T) {
 		c.write(frame[i*len(frame)/pieces : (i+1)*len(frame)/pieces])
 	}
 	if id, _ := c.next(); id != 7 {
-		t.Fatalf("the answer to %d", id)
+		t.Fatalf("the response to %d", id)
 	}
 	c.produce(9, "t", 0, 1, records(1, 1)) // a small one after it is not held up
 	c.write(frame[:len(frame)/2])
@@ -389,14 +389,14 @@ func TestConnectionLimits(t *testing.T) {
 	do[*kmsg.ApiVersionsResponse](h.dial(), kmsg.NewPtrApiVersionsRequest(), 0)
 }
 
-func TestOtherProtocolsAreRefusedAtStart(t *testing.T) {
+func TestOtherProtocolsAreRejectedAtStart(t *testing.T) {
 	_, err := New(Options{Listeners: []Listener{{Name: "SECURE", Protocol: "SASL_SSL"}}})
 	if !errors.Is(err, ErrProtocol) || !strings.Contains(err.Error(), "SECURE") {
 		t.Fatalf("%v", err)
 	}
 }
 
-func TestCloseAnswersWhatWaits(t *testing.T) {
+func TestCloseCompletesWaitingRequests(t *testing.T) {
 	h := start(t)
 	c, idle := h.dial(), h.dial()
 	h.topic("t", 1)
@@ -410,7 +410,7 @@ func TestCloseAnswersWhatWaits(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, b := c.next()
-	equal(t, "answer", decode(t, r, 11, b).(*kmsg.FetchResponse).Topics[0].Partitions[0].ErrorCode, 0)
+	equal(t, "response", decode(t, r, 11, b).(*kmsg.FetchResponse).Topics[0].Partitions[0].ErrorCode, 0)
 	if !c.closed() || !idle.closed() {
 		t.Fatal("left open")
 	}
@@ -457,7 +457,7 @@ func TestAPanicCostsOneConnection(t *testing.T) {
 	h.broker.Replicas = replicas
 }
 
-func TestLargeAnswersArriveWhole(t *testing.T) {
+func TestLargeResponsesArriveComplete(t *testing.T) {
 	h := start(t)
 	c := h.dial()
 	h.topic("t", 3)
@@ -510,7 +510,7 @@ func TestPipelinedProducersKeepTheirOrder(t *testing.T) {
 	}()
 	for i := range int32(n) {
 		if corr, _ := c.next(); corr != i {
-			t.Fatalf("answer to %d, want %d", corr, i)
+			t.Fatalf("response to %d, want %d", corr, i)
 		}
 	}
 	r := fetchRequest("t", wire.UUID{}, 0, 0)

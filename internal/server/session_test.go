@@ -19,7 +19,7 @@ func incremental(id, epoch int32) *kmsg.FetchRequest {
 	return r
 }
 
-// told lists the partitions that an answer names, with the records' values.
+// told lists the partitions that a response names, with the records' values.
 func told(tb testing.TB, r *kmsg.FetchResponse) string {
 	tb.Helper()
 	out := fmt.Sprint(r.ErrorCode)
@@ -50,7 +50,7 @@ func name(r *kmsg.FetchRequest, id wire.UUID, partition int32, offset int64) {
 	r.Topics = append(r.Topics, kmsg.FetchRequestTopic{Topic: "t", TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{p}})
 }
 
-func TestSessionAnswersWithWhatChanged(t *testing.T) {
+func TestSessionReturnsOnlyChanges(t *testing.T) {
 	for _, version := range []int16{7, 12, 17} {
 		h := start(t)
 		c := h.dial()
@@ -132,7 +132,7 @@ func TestSecondRequestOfASessionWaitsForTheFirst(t *testing.T) {
 	equal(t, "second", told(t, decode(t, r2, 12, b).(*kmsg.FetchResponse)), "0 0:0[1:b]")
 }
 
-func TestSessionOfADeletedTopicTellsSoAndFindsTheNextOne(t *testing.T) {
+func TestSessionOfADeletedTopicReportsItAndFindsTheNextOne(t *testing.T) {
 	h := start(t)
 	c := h.dial()
 	id := h.topic("t", 1)
@@ -195,7 +195,7 @@ func TestSessionsGiveWayOnlyWhenOldOrSmaller(t *testing.T) {
 	eventually(t, "its subscriptions went with it", func() bool { return subscribers(h, "t", 1) == 1 })
 }
 
-func TestSessionAnswersRespectTheLimitAndTakeTurns(t *testing.T) {
+func TestSessionResponsesRespectTheLimitAndTakeTurns(t *testing.T) {
 	h := start(t)
 	c := h.dial()
 	id := h.topic("t", 3)

@@ -16,8 +16,8 @@ import (
 
 const (
 	apiKeys = 128 // bounds the keys of the registry
-	// Clients choose their software's name and version, so only this many pairs,
-	// of this length, are told apart.
+	// Clients choose their software's name and version, so the number and length of
+	// distinct pairs are limited.
 	maxSoftware       = 100
 	maxSoftwareLength = 128
 )
@@ -233,7 +233,7 @@ func (s *Server) Stats() Stats {
 		c.mu.Lock()
 		for r := c.mu.first; r != nil; r = r.next {
 			switch {
-			case r.inside || r.api == api.SASLToken:
+			case r.inHandler || r.api == api.SASLToken:
 			case r.done:
 				all.QueuedResponses++
 			default:

@@ -18,7 +18,7 @@ import (
 // nothing gets stuck.
 func TestClientsAndTopicsComeAndGo(t *testing.T) {
 	t.Run("as they are", func(t *testing.T) { comeAndGo(t) })
-	t.Run("resting after each request", func(t *testing.T) { comeAndGo(t, allBrief) })
+	t.Run("parked after each request", func(t *testing.T) { comeAndGo(t, allBrief) })
 }
 
 // allBrief lets a connection rest whatever it asks.

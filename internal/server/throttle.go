@@ -107,7 +107,7 @@ func (c *conn) waitUnmuted() error {
 		case <-time.After(wait):
 		case <-c.room:
 		case <-c.s.stop:
-			return errAskedToStop
+			return errShutdown
 		}
 	}
 	return nil

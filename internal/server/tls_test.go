@@ -59,8 +59,8 @@ func TestRecordsOverTLS(t *testing.T) {
 	corr := waiting.send(wait, 11)
 	eventually(t, "the fetch waits", func() bool { return subscribers(h, "t", 0) == 1 })
 	c.produce(9, "t", 0, 1, records(1, 10))
-	if answered, b := waiting.next(); answered != corr || len(b) < 10 {
-		t.Errorf("answer to %d", answered)
+	if got, b := waiting.next(); got != corr || len(b) < 10 {
+		t.Errorf("response to %d", got)
 	}
 }
 
@@ -93,7 +93,7 @@ func TestHandshakesThatFail(t *testing.T) {
 	}
 }
 
-func TestAStopEndsHandshakes(t *testing.T) {
+func TestShutdownEndsHandshakes(t *testing.T) {
 	h, config := startTLS(t)
 	silent, open := h.dial(), over(h.dial(), config)
 	do[*kmsg.ApiVersionsResponse](open, kmsg.NewPtrApiVersionsRequest(), 0)

@@ -137,7 +137,7 @@ func TestFetchWaitsForBytesAndNoLonger(t *testing.T) {
 	r.MaxWaitMillis = 200
 	p := c.fetch(11, r).Topics[0].Partitions[0]
 	if took := time.Since(began); took < 200*time.Millisecond || len(p.RecordBatches) != 0 || p.ErrorCode != 0 {
-		t.Fatalf("empty partition answered after %v with %d bytes, error %d", took, len(p.RecordBatches), p.ErrorCode)
+		t.Fatalf("empty partition returned after %v with %d bytes, error %d", took, len(p.RecordBatches), p.ErrorCode)
 	}
 	r.MaxWaitMillis = 20_000
 	c.send(r, 11)
@@ -169,7 +169,7 @@ func TestFetchWaitsForBytesAndNoLonger(t *testing.T) {
 	_, b = c.next()
 	got = decode(t, r, 11, b).(*kmsg.FetchResponse)
 	if n := len(got.Topics[0].Partitions[0].RecordBatches); n < 200 {
-		t.Fatalf("answered with %d bytes, want 200", n)
+		t.Fatalf("responded with %d bytes, want 200", n)
 	}
 }
 
@@ -229,11 +229,11 @@ func TestAcksZeroIsSilentAndItsErrorsCloseTheConnection(t *testing.T) {
 	c := h.dial()
 	h.topic("t", 1)
 	c.send(produceRequest("t", 0, 0, set(record.None, "a")), 8)
-	got := do[*kmsg.ListOffsetsResponse](c, listOffsets("t", -1), 5) // the only answer
+	got := do[*kmsg.ListOffsetsResponse](c, listOffsets("t", -1), 5) // the only response
 	equal(t, "end", got.Topics[0].Partitions[0].Offset, 1)
 	c.send(listOffsets("t", -1), 5)
 	c.send(produceRequest("t", 9, 0, set(record.None, "a")), 8)
-	c.next() // the earlier answer comes out
+	c.next() // the earlier response comes out
 	if !c.closed() {
 		t.Fatal("an error of acks=0 left the connection open")
 	}
@@ -272,11 +272,11 @@ func TestListOffsetsAtEveryVersion(t *testing.T) {
 			equal(t, "v0 earliest", ask(-2), "0 [0]")
 			continue
 		}
-		since := func(least int16, answer string) string {
+		since := func(least int16, response string) string {
 			if version < least {
 				return "35 -1 -1"
 			}
-			return answer
+			return response
 		}
 		equal(t, "latest", ask(-1), "0 5 -1")
 		equal(t, "earliest", ask(-2), "0 0 -1")

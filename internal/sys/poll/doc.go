@@ -1,28 +1,26 @@
 // Package poll watches many TCP connections from one goroutine.
 //
-// A connection with a goroutine of its own costs a small request about twice
-// what reading and answering it costs: a wakeup of the goroutine, a read that
-// finds nothing before it sleeps again, the turn of Go's scheduler. Where very
-// many connections send little - the heartbeats of group members, the clients
-// of ZooKeeper - that is most of a server's work.
+// With a goroutine per connection, a small request costs about twice as much as
+// reading it and writing its response: a wakeup, a read that returns EAGAIN, and a
+// pass through the scheduler. With many mostly idle connections, such as group members
+// and ZooKeeper clients, that is most of a server's work.
 //
-// A [Poller] has an epoll set of its own, whose descriptor waits in Go's
-// poller like any other: its goroutine sleeps without a thread, and one wakeup
-// serves all connections that have something. The sockets must leave Go's own
-// poller for that ([Take]), or both are woken by each arrival; [Give] leads
-// back. There is none on systems other than Linux.
+// A [Poller] has its own epoll set, whose descriptor is registered with Go's poller:
+// its goroutine sleeps without a thread, and one wakeup serves all readable
+// connections. Sockets must leave Go's poller first ([Take]), or both would wake on
+// each arrival; [Give] returns them. Only Linux is supported.
 //
 // # Ownership
 //
-// Whoever took a descriptor owns it: reads, writes, and closes it once. What
-// [Poller.Add] was given is called on the poller's goroutine, one at a time;
-// [Poller.Post] lets others do something there.
+// The caller of Take owns the descriptor: it reads, writes, and closes it once.
+// Callbacks given to [Poller.Add] run on the poller's goroutine, one at a time;
+// [Poller.Post] runs other functions there.
 package poll
 
 import "errors"
 
-// ErrAgain says that a socket has nothing to read, or takes nothing more now.
-var ErrAgain = errors.New("poll: not now")
+// ErrAgain means that the read or write would block.
+var ErrAgain = errors.New("poll: operation would block")
 
-// ErrClosed says that a Poller was closed.
+// ErrClosed means that the Poller is closed.
 var ErrClosed = errors.New("poll: closed")

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// batch is how many connections are asked about at once.
+// batch is the maximum number of events per epoll call.
 const batch = 128
 
 // Poller calls functions when descriptors can be read. Add, Post and Close may
@@ -22,10 +22,10 @@ type Poller struct {
 	epoll *os.File
 	raw   syscall.RawConn
 	fd    int // of epoll
-	event int // an eventfd in the set: something was posted
+	event int // an eventfd in the set, signaled by Post
 	done  chan struct{}
 
-	// Of the poller's goroutine.
+	// Owned by the poller's goroutine.
 	ready  [batch]unix.EpollEvent
 	n      int
 	once   func(fd uintptr) bool
@@ -39,7 +39,7 @@ type Poller struct {
 	}
 }
 
-// New starts a Poller. The error is errors.ErrUnsupported where there is none.
+// New starts a Poller. On other systems it returns errors.ErrUnsupported.
 func New() (*Poller, error) {
 	fd, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
@@ -69,8 +69,8 @@ func (p *Poller) watch(fd int) error {
 	return unix.EpollCtl(p.fd, unix.EPOLL_CTL_ADD, fd, &e)
 }
 
-// Add has f called on the poller's goroutine for as long as the descriptor has
-// bytes, an end or an error to be read. f must not wait for anything.
+// Add runs f on the poller's goroutine whenever the descriptor has data, EOF or an
+// error to read. f must not block.
 func (p *Poller) Add(fd int, f func()) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -88,24 +88,24 @@ func (p *Poller) Add(fd int, f func()) error {
 	return nil
 }
 
-// Remove ends the watching of a descriptor. It is called on the poller's
-// goroutine: by the function that Add was given, or by one of Post.
+// Remove stops watching a descriptor. It must run on the poller's goroutine, in a
+// callback of Add or Post.
 func (p *Poller) Remove(fd int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.call[fd] = nil
-	_ = unix.EpollCtl(p.fd, unix.EPOLL_CTL_DEL, fd, nil) // it was there, or the descriptor is bad, which its owner sees
+	_ = unix.EpollCtl(p.fd, unix.EPOLL_CTL_DEL, fd, nil) // fails only for a bad descriptor, which its owner notices
 }
 
-// Post has f called on the poller's goroutine. It says false when the poller
-// was closed and f will not be called.
+// Post runs f on the poller's goroutine. It returns false, and drops f, if the poller
+// is closed.
 func (p *Poller) Post(f func()) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.mu.closed {
 		return false
 	}
-	if p.mu.posted = append(p.mu.posted, f); len(p.mu.posted) == 1 { // or it is awake already
+	if p.mu.posted = append(p.mu.posted, f); len(p.mu.posted) == 1 { // otherwise it is already signaled
 		p.wake()
 	}
 	return true
@@ -113,11 +113,11 @@ func (p *Poller) Post(f func()) bool {
 
 func (p *Poller) wake() {
 	one := [8]byte{1}
-	_, _ = unix.Write(p.event, one[:]) // full: then it wakes anyway
+	_, _ = unix.Write(p.event, one[:]) // a full counter also wakes it
 }
 
-// Close ends the goroutine after what was posted. What is still watched is left
-// to its owner.
+// Close runs the posted functions and ends the goroutine. Watched descriptors remain
+// their owners' to close.
 func (p *Poller) Close() {
 	p.mu.Lock()
 	first := !p.mu.closed
@@ -137,7 +137,7 @@ func (p *Poller) run() {
 	defer close(p.done)
 	for {
 		if err := p.raw.Read(p.once); err != nil {
-			panic("poll: the epoll descriptor does not wait: " + err.Error())
+			panic("poll: cannot wait on the epoll descriptor: " + err.Error())
 		}
 		p.mu.Lock()
 		n, posted, closed := 0, p.mu.posted, p.mu.closed
@@ -166,8 +166,8 @@ func (p *Poller) run() {
 	}
 }
 
-// poll asks which descriptors are ready. None of the system calls below waits,
-// so that they need not be announced to the scheduler.
+// poll collects the ready descriptors. The system calls below never block, so they
+// bypass the scheduler.
 func (p *Poller) poll(uintptr) bool {
 	n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(p.fd), uintptr(unsafe.Pointer(&p.ready)), batch, 0, 0, 0)
 	if errno != 0 {
@@ -177,8 +177,8 @@ func (p *Poller) poll(uintptr) bool {
 	return n > 0
 }
 
-// Take takes a connection out of Go's poller. It is closed as far as Go knows,
-// and the caller owns the descriptor. After an error it is as it was.
+// Take removes a connection from Go's poller. It closes nc and returns a duplicate
+// descriptor, which the caller owns. On error nc is unchanged.
 func Take(nc *net.TCPConn) (fd int, err error) {
 	raw, err := nc.SyscallConn()
 	if err != nil {
@@ -193,7 +193,7 @@ func Take(nc *net.TCPConn) (fd int, err error) {
 	return fd, nil
 }
 
-// Give makes a connection of a descriptor, which is closed if it can't.
+// Give wraps a descriptor in a connection. On error the descriptor is closed.
 func Give(fd int) (*net.TCPConn, error) {
 	f := os.NewFile(uintptr(fd), "socket")
 	defer f.Close()
@@ -204,8 +204,7 @@ func Give(fd int) (*net.TCPConn, error) {
 	return nc.(*net.TCPConn), nil
 }
 
-// Read reads what a socket has, at most len(b) bytes. The errors are io.EOF,
-// ErrAgain, and the system's.
+// Read reads without blocking. It returns io.EOF, ErrAgain or a system error.
 func Read(fd int, b []byte) (int, error) {
 	n, err := transfer(unix.SYS_RECVFROM, fd, b, unix.MSG_DONTWAIT)
 	if n == 0 && err == nil {
@@ -214,8 +213,8 @@ func Read(fd int, b []byte) (int, error) {
 	return n, err
 }
 
-// Write writes as much of b as the socket takes, which may be less. The errors
-// are ErrAgain, when it takes nothing, and the system's.
+// Write writes without blocking, possibly less than b. It returns ErrAgain if nothing
+// was written, or a system error.
 func Write(fd int, b []byte) (int, error) {
 	return transfer(unix.SYS_SENDTO, fd, b, unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL)
 }
@@ -234,8 +233,8 @@ func transfer(call uintptr, fd int, b []byte, flags uintptr) (int, error) {
 	}
 }
 
-// Hangup ends a connection's both directions, so that it can be read to its
-// end. The descriptor stays open.
+// Hangup shuts down both directions of a connection, so that reads reach EOF. The
+// descriptor stays open.
 func Hangup(fd int) { _ = unix.Shutdown(fd, unix.SHUT_RDWR) }
 
 // Close closes a descriptor.

@@ -7,19 +7,19 @@ import (
 	"net"
 )
 
-// Poller calls functions when descriptors can be read; not on this system.
+// Poller is unsupported on this system.
 type Poller struct{}
 
-// New starts a Poller. The error is errors.ErrUnsupported where there is none.
+// New returns errors.ErrUnsupported.
 func New() (*Poller, error) { return nil, errors.ErrUnsupported }
 
-// Add has f called on the poller's goroutine.
+// Add registers f to run when the descriptor is readable.
 func (*Poller) Add(int, func()) error { return errors.ErrUnsupported }
 
-// Remove ends the watching of a descriptor.
+// Remove stops watching a descriptor.
 func (*Poller) Remove(int) {}
 
-// Post has f called on the poller's goroutine.
+// Post runs f on the poller's goroutine.
 func (*Poller) Post(func()) bool { return false }
 
 // Close ends the goroutine.
@@ -28,16 +28,16 @@ func (*Poller) Close() {}
 // Take takes a connection out of Go's poller.
 func Take(*net.TCPConn) (int, error) { return -1, errors.ErrUnsupported }
 
-// Give makes a connection of a descriptor.
+// Give wraps a descriptor in a connection.
 func Give(int) (*net.TCPConn, error) { return nil, errors.ErrUnsupported }
 
-// Read reads what a socket has.
+// Read reads without blocking.
 func Read(int, []byte) (int, error) { return 0, errors.ErrUnsupported }
 
-// Write writes as much of b as the socket takes.
+// Write writes without blocking.
 func Write(int, []byte) (int, error) { return 0, errors.ErrUnsupported }
 
-// Hangup ends a connection's both directions.
+// Hangup shuts down both directions of a connection.
 func Hangup(int) {}
 
 // Close closes a descriptor.

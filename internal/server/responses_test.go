@@ -16,21 +16,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-const longAnswer = 4 << 20 // more than the sockets take before the client reads
+const longResponse = 4 << 20 // more than the sockets take before the client reads
 
 // longWait sends a fetch that waits until produceLong has been called.
 func (c *client) longWait(h *harness) {
 	c.tb.Helper()
 	r := fetchRequest("t", wire.UUID{}, 0, 0)
-	r.MaxWaitMillis, r.MinBytes, r.MaxBytes = 60_000, longAnswer, 2*longAnswer
-	r.Topics[0].Partitions[0].PartitionMaxBytes = 2 * longAnswer
+	r.MaxWaitMillis, r.MinBytes, r.MaxBytes = 60_000, longResponse, 2*longResponse
+	r.Topics[0].Partitions[0].PartitionMaxBytes = 2 * longResponse
 	c.send(r, 11)
 	eventually(c.tb, "the fetch waits", func() bool { return subscribers(h, "t", 0) == 1 })
 }
 
 func (c *client) produceLong() {
 	c.tb.Helper()
-	for range longAnswer/900_000 + 1 {
+	for range longResponse/900_000 + 1 {
 		c.produce(9, "t", 0, 1, set(record.None, strings.Repeat("x", 900_000)))
 	}
 }
@@ -47,9 +47,9 @@ func (h *harness) only() *conn {
 	return nil
 }
 
-// TestAnAnswerThatIsBeingWrittenArrivesWhole ends a connection while the last
-// answer of it, which had to wait, is on its way.
-func TestAnAnswerThatIsBeingWrittenArrivesWhole(t *testing.T) {
+// TestResponseInProgressArrivesComplete ends a connection while the last
+// response of it, which had to wait, is on its way.
+func TestResponseInProgressArrivesComplete(t *testing.T) {
 	ends := map[string]func(h *harness, c *client){
 		"the client sends nothing more": func(_ *harness, c *client) {
 			if err := c.nc.(*net.TCPConn).CloseWrite(); err != nil {
@@ -111,19 +111,19 @@ func TestAConnectionThatIsBeingWrittenToIsNotIdle(t *testing.T) {
 			defer c.mu.Unlock()
 			c.mu.turn = before
 		}()
-		return in.judge(os.ErrDeadlineExceeded, false)
+		return in.classify(os.ErrDeadlineExceeded, false)
 	}
 	if err := judge(writer); err != nil {
-		t.Errorf("while an answer is written: %v", err)
+		t.Errorf("while a response is written: %v", err)
 	}
 	if err := judge(nobody); err != errIdle {
 		t.Errorf("while nothing is: %v", err)
 	}
 }
 
-// TestAnswersThatWaitTheirTurnCount has answers pile up in memory behind one
+// TestQueuedResponsesCountTowardTheLimit has responses pile up in memory behind one
 // that is not out: reading stops once they are many bytes.
-func TestAnswersThatWaitTheirTurnCount(t *testing.T) {
+func TestQueuedResponsesCountTowardTheLimit(t *testing.T) {
 	for what, begin := range map[string]func(c *client, h *harness){
 		"the first waits": func(*client, *harness) {},
 		"the first is being written": func(c *client, h *harness) {
@@ -150,14 +150,14 @@ func TestAnswersThatWaitTheirTurnCount(t *testing.T) {
 			eventually(t, "reading stops", func() bool {
 				conn.mu.Lock()
 				defer conn.mu.Unlock()
-				return conn.mu.bytes >= maxUnansweredBytes && conn.mu.n < n/2
+				return conn.mu.bytes >= maxInFlightBytes && conn.mu.n < n/2
 			})
 			if what == "the first waits" {
 				h.dial().produceLong()
 			}
 			for want := range int32(n + 1) {
 				if got, _ := c.next(); got != want+1 {
-					t.Fatalf("answer to %d, want %d", got, want+1)
+					t.Fatalf("response to %d, want %d", got, want+1)
 				}
 			}
 			eventually(t, "nothing is counted any more", func() bool {

@@ -11,15 +11,15 @@ import (
 )
 
 var (
-	errAnswerTooLarge = errors.New("response exceeds the maximum frame size")
-	errClosedByAnswer = errors.New("connection closed by the request handler")
+	errResponseTooLarge = errors.New("response exceeds the maximum frame size")
+	errClosedByHandler  = errors.New("connection closed by the request handler")
 )
 
-// push enters a request at the end of the queue.
+// push appends a request to the in-flight queue.
 func (c *conn) push(r *request, bytes int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	r.inside, r.counted = true, bytes
+	r.inHandler, r.counted = true, bytes
 	if c.mu.last == nil {
 		c.mu.first = r
 	} else {
@@ -30,40 +30,40 @@ func (c *conn) push(r *request, bytes int) {
 	c.mu.bytes += bytes
 }
 
-// settle follows a handler's return: what can be answered now is.
-func (c *conn) settle(r *request) error {
+// afterHandler runs when a handler returns, and writes the responses that are ready.
+func (c *conn) afterHandler(r *request) error {
 	c.mu.Lock()
-	r.inside = false
+	r.inHandler = false
 	r.prompt = r.done && c.mu.first == r && c.mu.turn != writer
 	ready := c.mu.turn == nobody && c.readyLocked()
 	if ready {
 		c.mu.turn = reader
-	} else if r.done { // it stays in memory for others to write
+	} else if r.done { // the response stays buffered until its turn
 		r.counted += len(r.W.B)
 		c.mu.bytes += len(r.W.B)
 	}
 	c.mu.Unlock()
 	if ready {
-		c.turnOver(reader, true)
+		c.flush(reader, true)
 	}
 	return nil
 }
 
-// readyLocked tells whether whoever writes has something to do.
+// readyLocked reports whether a response or a continuation is ready.
 func (c *conn) readyLocked() bool {
 	r := c.mu.first
-	return r != nil && r.done && !r.inside || len(c.mu.tasks) > 0
+	return r != nil && r.done && !r.inHandler || len(c.mu.tasks) > 0
 }
 
-// finished takes a request that its handler has ended, from any goroutine.
+// finished marks a request as complete. Any goroutine may call it.
 func (c *conn) finished(r *request) {
 	c.mu.Lock()
-	if r.done { // ended twice: the first end counts
+	if r.done { // completed twice: the first outcome counts
 		c.mu.Unlock()
 		return
 	}
 	r.done = true
-	if !r.inside {
+	if !r.inHandler {
 		r.mark(Remote)
 		r.counted += len(r.W.B)
 		c.mu.bytes += len(r.W.B)
@@ -71,36 +71,35 @@ func (c *conn) finished(r *request) {
 	c.passTurnLocked()
 }
 
-// later takes the continuation of a wait that has ended. The caller may hold
-// locks of a partition.
+// later queues the continuation of a completed wait. The caller may hold partition
+// locks.
 func (c *conn) later(r *request, f func(*api.Request)) {
 	c.mu.Lock()
 	c.mu.tasks = append(c.mu.tasks, task{r, f})
-	if r.inside { // its handler returns soon: settle goes on with it
+	if r.inHandler { // afterHandler will run it
 		c.mu.Unlock()
 		return
 	}
 	c.passTurnLocked()
 }
 
-// passTurnLocked gives the turn to the writing goroutine if there is something
-// to do and nobody has it, and unlocks. A connection that is closing has no
-// such goroutine any more: then a short-lived one tidies up, since the caller
-// may hold locks that a continuation needs.
+// passTurnLocked gives a free turn to the writing goroutine if there is work, and
+// unlocks. A closing connection has no such goroutine, so a short-lived one cleans up:
+// the caller may hold locks that a continuation needs.
 func (c *conn) passTurnLocked() {
 	if c.mu.turn != nobody || !c.readyLocked() {
 		c.mu.Unlock()
 		return
 	}
-	if c.mu.resting {
+	if c.mu.parked {
 		c.mu.turn = writer
 		c.mu.Unlock()
-		c.rest.watcher.Post(c.rest.write) // refused only once all were woken, who took the turn
+		c.parkState.watcher.Post(c.parkState.write) // fails only after unparking, which took the turn
 		return
 	}
 	if c.mu.closing {
 		c.mu.Unlock()
-		go c.turnOver(nobody, false)
+		go c.flush(nobody, false)
 		return
 	}
 	c.mu.turn = writer
@@ -110,26 +109,26 @@ func (c *conn) passTurnLocked() {
 	if start {
 		c.s.conns.Go(c.writeLoop)
 	}
-	poke(c.wake)
+	signal(c.wake)
 }
 
-// writeLoop is the writing goroutine: it works when it is given the turn.
+// writeLoop is the writing goroutine. It runs when it is given the turn.
 func (c *conn) writeLoop() {
 	for range c.wake {
 		c.mu.Lock()
 		mine, closing := c.mu.turn == writer, c.mu.closing
 		c.mu.Unlock()
 		if mine {
-			c.turnOver(writer, true)
+			c.flush(writer, true)
 		} else if closing {
 			return
 		}
 	}
 }
 
-// turnOver does all there is to do for the holder of the turn and gives it
-// back. Without held the turn is taken first, if it is free.
-func (c *conn) turnOver(who turn, held bool) {
+// flush runs the ready continuations, writes the ready responses and releases the
+// turn. Unless held is set, it first takes the turn, if that is free.
+func (c *conn) flush(who turn, held bool) {
 	if !held {
 		c.mu.Lock()
 		if c.mu.turn != nobody || !c.readyLocked() {
@@ -152,28 +151,28 @@ func (c *conn) turnOver(who turn, held bool) {
 			continue
 		}
 		r := c.mu.first
-		if r == nil || !r.done || r.inside {
+		if r == nil || !r.done || r.inHandler {
 			c.mu.turn = nobody
 			closing := c.mu.closing
 			c.mu.Unlock()
-			poke(c.room) // who waits for room, or until the last answer is out
+			signal(c.room) // the reader may be waiting for queue space or for the last response
 			if closing {
-				poke(c.wake) // the writing goroutine may have missed its end meanwhile
+				signal(c.wake) // the writing goroutine may have missed its signal to exit
 			}
 			return
 		}
 		if c.mu.first = r.next; c.mu.first == nil {
 			c.mu.last = nil
 		}
-		full := c.mu.n >= maxUnanswered || c.mu.bytes >= maxUnansweredBytes
+		full := c.mu.n >= maxInFlight || c.mu.bytes >= maxInFlightBytes
 		c.mu.n--
 		c.mu.bytes -= r.counted
 		r.counted = 0
 		closing := c.mu.closing
 		c.mu.Unlock()
-		c.answer(r, closing)
+		c.respond(r, closing)
 		if full {
-			poke(c.room)
+			signal(c.room)
 		}
 	}
 }
@@ -187,9 +186,9 @@ func (c *conn) runTask(t task) {
 	t.f(&t.r.Request)
 }
 
-// answer puts a finished request's answer on the network and forgets the
-// request. It is called by the holder of the turn.
-func (c *conn) answer(r *request, closing bool) {
+// respond writes a completed request's response and recycles the request. The caller
+// holds the turn.
+func (c *conn) respond(r *request, closing bool) {
 	var err error
 	if !r.prompt {
 		r.mark(ResponseQueue)
@@ -197,7 +196,7 @@ func (c *conn) answer(r *request, closing bool) {
 	if !closing {
 		err = c.put(r)
 	}
-	if !r.lost {
+	if !r.panicked {
 		c.observe(r)
 		r.recycle()
 	}
@@ -207,8 +206,8 @@ func (c *conn) answer(r *request, closing bool) {
 	c.mu.Lock()
 	c.mu.closing = true
 	c.mu.Unlock()
-	c.nc.Close() // the reading goroutine sees it and ends the connection
-	poke(c.room)
+	c.nc.Close() // the reading goroutine notices and cleans up
+	signal(c.room)
 }
 
 func (c *conn) put(r *request) error {
@@ -216,21 +215,21 @@ func (c *conn) put(r *request) error {
 	case api.NoAnswer:
 		return nil
 	case api.CloseConn:
-		c.giveReason(r)
-		return errClosedByAnswer
+		c.logCloseReason(r)
+		return errClosedByHandler
 	case api.LastAnswer:
 		if err := c.send(r); err != nil {
 			return err
 		}
-		c.giveReason(r)
-		return errClosedByAnswer
+		c.logCloseReason(r)
+		return errClosedByHandler
 	default:
 		return c.send(r)
 	}
 }
 
-// giveReason logs why a request closes its connection.
-func (c *conn) giveReason(r *request) {
+// logCloseReason logs why a request closes its connection.
+func (c *conn) logCloseReason(r *request) {
 	if errors.Is(r.Reason, api.ErrCanceled) {
 		c.logCanceled(r)
 	} else if r.Reason != nil {
@@ -263,7 +262,7 @@ func (c *conn) send(r *request) error {
 		n += r.Inserts[i].Slice.Len
 	}
 	if n > 1<<31-1 {
-		return errAnswerTooLarge
+		return errResponseTooLarge
 	}
 	binary.BigEndian.PutUint32(r.W.B, uint32(n))
 	return c.out.send(r.W.B, r.Inserts)

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func (h *harness) resting() int {
-	r := h.server.rests
+func (h *harness) parked() int {
+	r := h.server.parking
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.mu.conns)
@@ -25,28 +25,28 @@ func heartbeat() *kmsg.HeartbeatRequest {
 	return r
 }
 
-// restful returns a client whose connection rests.
-func (h *harness) restful() *client {
+// parkedClient returns a client whose connection is parked.
+func (h *harness) parkedClient() *client {
 	h.tb.Helper()
-	c, before := h.dial(), h.resting()
-	for range calmEnough {
+	c, before := h.dial(), h.parked()
+	for range minStreak {
 		do[*kmsg.HeartbeatResponse](c, heartbeat(), 4)
 	}
-	eventually(h.tb, "the connection rests", func() bool { return h.resting() == before+1 })
+	eventually(h.tb, "the connection is parked", func() bool { return h.parked() == before+1 })
 	return c
 }
 
-func TestConnectionRestsAndWakes(t *testing.T) {
+func TestConnectionParksAndUnparks(t *testing.T) {
 	h := start(t)
 	h.topic("t", 1)
-	c := h.restful()
+	c := h.parkedClient()
 	for range 10 {
 		do[*kmsg.HeartbeatResponse](c, heartbeat(), 3)
 	}
-	if h.resting() != 1 {
+	if h.parked() != 1 {
 		t.Fatal("heartbeats woke it")
 	}
-	other := h.restful()
+	other := h.parkedClient()
 
 	wakes := map[string]func(){
 		"another request": func() { do[*kmsg.MetadataResponse](c, kmsg.NewPtrMetadataRequest(), 9) },
@@ -54,7 +54,7 @@ func TestConnectionRestsAndWakes(t *testing.T) {
 			c.write(append(encode(heartbeat(), 4, 7), encode(heartbeat(), 4, 8)...))
 			for want := int32(7); want < 9; want++ {
 				if got, _ := c.next(); got != want {
-					t.Errorf("answer to %d, want %d", got, want)
+					t.Errorf("response to %d, want %d", got, want)
 				}
 			}
 		},
@@ -63,11 +63,11 @@ func TestConnectionRestsAndWakes(t *testing.T) {
 			for i := range b {
 				c.write(b[i : i+1])
 				if i == 2 {
-					eventually(t, "it wakes", func() bool { return h.resting() == 1 })
+					eventually(t, "it is unparked", func() bool { return h.parked() == 1 })
 				}
 			}
 			if got, _ := c.next(); got != 9 {
-				t.Errorf("answer to %d", got)
+				t.Errorf("response to %d", got)
 			}
 		},
 		"a request that is large": func() {
@@ -77,8 +77,8 @@ func TestConnectionRestsAndWakes(t *testing.T) {
 	for what, wake := range wakes {
 		t.Run(what, func(t *testing.T) {
 			wake()
-			for range calmAtMost {
-				if do[*kmsg.HeartbeatResponse](c, heartbeat(), 4); h.resting() == 2 {
+			for range maxStreak {
+				if do[*kmsg.HeartbeatResponse](c, heartbeat(), 4); h.parked() == 2 {
 					return
 				}
 			}
@@ -88,13 +88,13 @@ func TestConnectionRestsAndWakes(t *testing.T) {
 	do[*kmsg.HeartbeatResponse](other, heartbeat(), 4)
 }
 
-func TestRestingConnectionsEnd(t *testing.T) {
+func TestParkedConnectionsEnd(t *testing.T) {
 	ends := map[string]func(h *harness, c *client){
 		"the client goes": func(_ *harness, c *client) { c.nc.Close() },
 		"the client sends no request": func(_ *harness, c *client) {
 			c.write([]byte("GET / HTTP/1.1\r\n\r\n"))
 			if !c.closed() {
-				t.Error("it was answered")
+				t.Error("it got a response")
 			}
 		},
 		"it is idle": func(h *harness, c *client) {
@@ -123,9 +123,9 @@ func TestRestingConnectionsEnd(t *testing.T) {
 	for what, end := range ends {
 		t.Run(what, func(t *testing.T) {
 			h := start(t)
-			c := h.restful()
+			c := h.parkedClient()
 			end(h, c)
-			eventually(t, "the connection is gone", func() bool { return h.server.Connections() == 0 && h.resting() == 0 })
+			eventually(t, "the connection is gone", func() bool { return h.server.Connections() == 0 && h.parked() == 0 })
 			if what == "the client sends no request" && !bytes.Contains([]byte(h.log.String()), []byte("looks like HTTP")) {
 				t.Errorf("log: %s", h.log)
 			}
@@ -133,25 +133,25 @@ func TestRestingConnectionsEnd(t *testing.T) {
 	}
 }
 
-// TestRestingConnectionIsAnsweredLater has requests wait while their connection
-// rests, which others answer.
-func TestRestingConnectionIsAnsweredLater(t *testing.T) {
+// TestParkedConnectionGetsDelayedResponses has requests wait while their connection
+// is parked, which others complete.
+func TestParkedConnectionGetsDelayedResponses(t *testing.T) {
 	h := start(t, allBrief)
 	h.topic("t", 1)
 	c, producer := h.dial(), h.dial()
 	for i := range int64(200) {
-		for range calmEnough {
+		for range minStreak {
 			do[*kmsg.HeartbeatResponse](c, heartbeat(), 4)
 		}
 		f := fetchRequest("t", [16]byte{}, 0, i)
 		f.MaxWaitMillis = 30_000
 		first := c.send(f, 12)
-		second := c.send(heartbeat(), 4) // behind it: answered after it
+		second := c.send(heartbeat(), 4) // behind it: its response follows
 		producer.produce(9, "t", 0, 1, set(record.None, fmt.Sprint(i)))
 		for _, want := range []int32{first, second} {
 			got, b := c.next()
 			if got != want {
-				t.Fatalf("answer to %d, want %d", got, want)
+				t.Fatalf("response to %d, want %d", got, want)
 			}
 			if want == first {
 				r := decode(t, f, 12, b).(*kmsg.FetchResponse)
@@ -161,14 +161,14 @@ func TestRestingConnectionIsAnsweredLater(t *testing.T) {
 	}
 }
 
-// TestRestingConnectionThatDoesNotRead is woken when its socket takes no more,
-// and gets every answer in the end.
-func TestRestingConnectionThatDoesNotRead(t *testing.T) {
+// TestParkedConnectionThatDoesNotRead is woken when its socket takes no more,
+// and gets every response in the end.
+func TestParkedConnectionThatDoesNotRead(t *testing.T) {
 	h := start(t, allBrief, func(o *Options) { o.SendBuffer = 4096 })
 	h.topic("t", 1)
 	c := h.dial()
 	c.produce(9, "t", 0, 1, records(100, 1000))
-	for range calmEnough {
+	for range minStreak {
 		do[*kmsg.HeartbeatResponse](c, heartbeat(), 4)
 	}
 	const n = 100
@@ -177,15 +177,15 @@ func TestRestingConnectionThatDoesNotRead(t *testing.T) {
 			c.nc.Write(encode(fetchRequest("t", [16]byte{}, 0, 0), 12, 1000+i))
 		}
 	}()
-	eventually(t, "it wakes", func() bool { return h.resting() == 0 })
+	eventually(t, "it is unparked", func() bool { return h.parked() == 0 })
 	for i := range int32(n) {
 		got, b := c.next()
 		if got != 1000+i {
-			t.Fatalf("answer to %d, want %d", got, 1000+i)
+			t.Fatalf("response to %d, want %d", got, 1000+i)
 		}
 		r := decode(t, fetchRequest("t", [16]byte{}, 0, 0), 12, b).(*kmsg.FetchResponse)
 		if len(r.Topics[0].Partitions[0].RecordBatches) < 100*1000 {
-			t.Fatalf("answer %d has %d bytes", i, len(b))
+			t.Fatalf("response %d has %d bytes", i, len(b))
 		}
 	}
 }
