@@ -28,13 +28,13 @@ type Authorizer struct {
 	log       *slog.Logger
 	policy    atomic.Pointer[acl.Policy]
 	reading   chan struct{} // semaphore of capacity 1 (invariant 2)
-	denials   denialLog
+	denials   *denialLog
 	followers []*dynconfig.Follower
 }
 
 // Open creates the ACL paths that are missing and loads every ACL.
 func Open(ctx context.Context, o Options) (*Authorizer, error) {
-	a := &Authorizer{zk: o.ZooKeeper, log: o.Logger, reading: make(chan struct{}, 1)}
+	a := &Authorizer{denials: newDenialLog(), zk: o.ZooKeeper, log: o.Logger, reading: make(chan struct{}, 1)}
 	a.policy.Store(acl.NewPolicy(o.SuperUsers, o.AllowIfNoACL))
 	if err := a.zk.EnsurePaths(ctx, znode.ACLBootPaths()...); err != nil {
 		return nil, fmt.Errorf("creating ACL paths in ZooKeeper: %w", err)

@@ -2,18 +2,17 @@ package authorizer
 
 import (
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"barnabas/internal/security/acl"
+	"barnabas/internal/sys/logburst"
 )
 
 // Denied clients retry in tight loops and choose the resource names, so the log
 // is limited in each interval: one line per distinct denial, with caps per
 // subject and in total.
 const (
-	denialInterval    = 10 * time.Second
 	denialsPerSubject = 100
 	denialsInTotal    = 2000
 	maxLoggedName     = 256
@@ -29,14 +28,17 @@ type Denial struct {
 }
 
 type denialLog struct {
-	total atomic.Int64
-	mu    struct {
-		sync.Mutex
-		since      time.Time // start of the interval
-		logged     map[Denial]bool
-		bySubject  map[acl.Subject]int
-		suppressed int // since the last line
-	}
+	total      atomic.Int64
+	suppressed atomic.Int64 // since the last line
+	distinct   logburst.Limiter[Denial]
+	bySubject  logburst.Limiter[acl.Subject]
+	overall    logburst.Limiter[struct{}]
+}
+
+func newDenialLog() *denialLog {
+	l := new(denialLog)
+	l.bySubject.Burst, l.overall.Burst = denialsPerSubject, denialsInTotal
+	return l
 }
 
 // Denied counts a denial and logs it, subject to the rate limit.
@@ -45,13 +47,13 @@ func (a *Authorizer) Denied(d Denial, now time.Time) {
 	if len(d.Name) > maxLoggedName {
 		d.Name = strings.ToValidUTF8(d.Name[:maxLoggedName], "") + "..."
 	}
-	suppressed, due := a.denials.due(d, now)
-	if !due {
+	if !a.denials.allow(d, now) {
+		a.denials.suppressed.Add(1)
 		return
 	}
 	args := []any{"principal", d.Principal, "host", d.Host, "operation", d.Operation.String(),
 		"resource", acl.Pattern{Resource: d.Resource, Type: acl.Literal, Name: d.Name}.String(), "api", d.API}
-	if suppressed > 0 {
+	if suppressed := a.denials.suppressed.Swap(0); suppressed > 0 {
 		args = append(args, "suppressed", suppressed)
 	}
 	a.log.Info("authorization denied", args...)
@@ -60,19 +62,13 @@ func (a *Authorizer) Denied(d Denial, now time.Time) {
 // Denials returns the number of denials since startup, logged or not.
 func (a *Authorizer) Denials() int64 { return a.denials.total.Load() }
 
-func (l *denialLog) due(d Denial, now time.Time) (suppressed int, due bool) {
-	m := &l.mu
-	m.Lock()
-	defer m.Unlock()
-	if m.logged == nil || now.Sub(m.since) >= denialInterval {
-		m.since, m.logged, m.bySubject = now, map[Denial]bool{}, map[acl.Subject]int{}
+func (l *denialLog) allow(d Denial, now time.Time) bool {
+	_, ok := l.distinct.Allow(d, now)
+	if ok {
+		_, ok = l.bySubject.Allow(d.Subject, now)
 	}
-	if m.logged[d] || len(m.logged) >= denialsInTotal || m.bySubject[d.Subject] >= denialsPerSubject {
-		m.suppressed++
-		return 0, false
+	if ok {
+		_, ok = l.overall.Allow(struct{}{}, now)
 	}
-	m.logged[d] = true
-	m.bySubject[d.Subject]++
-	suppressed, m.suppressed = m.suppressed, 0
-	return suppressed, true
+	return ok
 }

@@ -8,16 +8,17 @@ import (
 	"time"
 
 	"barnabas/internal/security/acl"
+	"barnabas/internal/sys/logburst"
 )
 
 func TestOneClientCannotFloodTheDenialLog(t *testing.T) {
 	var log strings.Builder
-	a, now := &Authorizer{log: slog.New(slog.NewTextHandler(&log, nil))}, time.Unix(0, 0)
+	a, now := &Authorizer{denials: newDenialLog(), log: slog.New(slog.NewTextHandler(&log, nil))}, time.Unix(0, 0)
 	for i := range 1000 {
 		a.Denied(Denial{Subject: acl.Subject{Principal: "User:noisy"}, Name: fmt.Sprint(i, strings.Repeat("x", 30000))}, now)
 	}
 	quiet := Denial{Subject: acl.Subject{Principal: "User:quiet"}}
-	for _, at := range []time.Time{now, now, now.Add(denialInterval)} {
+	for _, at := range []time.Time{now, now, now.Add(logburst.Interval)} {
 		a.Denied(quiet, at)
 	}
 	text := log.String()

@@ -6,8 +6,7 @@
 // goroutines live within [Authorizer.Run].
 //
 // Authorizer.reading serializes each ZooKeeper read with the publication of its
-// result. It is a channel because it is held across I/O. denialLog.mu guards
-// the log's rate limit. Deciding takes no lock.
+// result. It is a channel because it is held across I/O. Deciding takes no lock.
 //
 // Invariants:
 //  1. An Authorizer exists only after every ACL has been loaded.

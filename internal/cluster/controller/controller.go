@@ -2,24 +2,28 @@ package controller
 
 import (
 	"context"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"barnabas/internal/cluster/controller/core"
+	"barnabas/internal/sys/logburst"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
 )
 
+// eventsPerSecond is how many similar lines of the core are logged unsummarized.
+const eventsPerSecond = 50
+
 // Controller takes part in the controller election and acts as the controller once
 // elected. It is safe for concurrent use.
 type Controller struct {
 	opts    Options
-	machine *core.Machine // owned by the event loop
-	term    *term         // owned by the event loop; nil while not active
-	alarm   *time.Timer   // owned by the event loop; nil if not set
+	events  *logburst.Logger // for the lines of the core
+	machine *core.Machine    // owned by the event loop
+	term    *term            // owned by the event loop; nil while not active
+	alarm   *time.Timer      // owned by the event loop; nil if not set
 
 	suspended  bool               // the session expired, and Elect has not been called since
 	found      <-chan checkResult // result of the election check in flight, or nil
@@ -65,7 +69,7 @@ type (
 // New returns a Controller that does nothing until Start.
 func New(o Options) *Controller {
 	o.fill()
-	c := &Controller{opts: o, wake: make(chan struct{}, 1)}
+	c := &Controller{opts: o, events: logburst.New(o.Logger, eventsPerSecond), wake: make(chan struct{}, 1)}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.mu.waiting = map[uint64]chan<- any{}
 	c.activeID.Store(-1)
@@ -155,6 +159,7 @@ func (c *Controller) Close() error {
 	c.mu.Unlock()
 	c.cancel()
 	c.work.Wait()
+	c.events.Flush()
 	c.failPendingCalls()
 	return nil
 }
@@ -313,31 +318,9 @@ func (c *Controller) perform(effects []core.Effect) {
 		}
 	}
 	// Last, so that a line for each partition does not delay a failover's requests.
-	c.log(effects)
-}
-
-// maxRepeats is how many lines with one message a step logs at their own level.
-const maxRepeats = 50
-
-// log writes the step's log lines and summarizes bulk events.
-func (c *Controller) log(effects []core.Effect) {
-	type kind struct {
-		level slog.Level
-		text  string
-	}
-	counts := map[kind]int{}
 	for _, e := range effects {
 		if e, ok := e.(core.Log); ok {
-			k := kind{e.Level, e.Text}
-			if counts[k]++; counts[k] > maxRepeats {
-				e.Level = slog.LevelDebug
-			}
-			c.opts.Logger.Log(c.ctx, e.Level, e.Text, e.Attrs...)
-		}
-	}
-	for k, n := range counts {
-		if n > maxRepeats {
-			c.opts.Logger.Log(c.ctx, k.level, "further events were logged at debug level", "event", k.text, "count", n-maxRepeats)
+			c.events.Log(e.Level, e.Text, e.Attrs...)
 		}
 	}
 }

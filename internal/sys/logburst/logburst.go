@@ -1,11 +1,6 @@
-// Package logburst summarizes bursts of similar log lines, such as the thousands of
-// leader changes of one failover.
-//
-// Lines are similar if they have the same message and the same "reason" attribute,
-// so both must come from a fixed set. Within one window the first lines of a kind
-// are logged unchanged. The rest are lowered to debug level and summarized in one
-// line, which counts them and lists their subjects: the values of their first
-// attribute.
+// Package logburst limits the rate of log lines. [Logger] summarizes a burst, such
+// as the thousands of leader changes of one failover. [Limiter] thins out a line
+// that recurs indefinitely, such as the error of a client that keeps retrying.
 package logburst
 
 import (
@@ -20,7 +15,13 @@ const (
 	maxSubjects = 100
 )
 
-// Logger is safe for concurrent use. Its owner calls Flush when it shuts down.
+// Logger summarizes bursts of similar lines. Lines are similar if they have the
+// same message and the same "reason" attribute, so both must come from a fixed set.
+// Within one window the first lines of a kind are logged unchanged. The rest are
+// lowered to debug level and summarized in one line, which counts them and lists
+// their subjects: the values of their first attribute.
+//
+// It is safe for concurrent use. Its owner calls Flush when it shuts down.
 type Logger struct {
 	out   *slog.Logger
 	limit int
@@ -47,12 +48,13 @@ type burst struct {
 func New(out *slog.Logger, limit int) *Logger { return &Logger{out: out, limit: limit} }
 
 // Info logs like [slog.Logger.Info]; args are keys and values.
-func (l *Logger) Info(message string, args ...any) { l.log(slog.LevelInfo, message, args) }
+func (l *Logger) Info(message string, args ...any) { l.Log(slog.LevelInfo, message, args...) }
 
 // Warn logs like [slog.Logger.Warn]; args are keys and values.
-func (l *Logger) Warn(message string, args ...any) { l.log(slog.LevelWarn, message, args) }
+func (l *Logger) Warn(message string, args ...any) { l.Log(slog.LevelWarn, message, args...) }
 
-func (l *Logger) log(level slog.Level, message string, args []any) {
+// Log logs at the given level; args are keys and values.
+func (l *Logger) Log(level slog.Level, message string, args ...any) {
 	if !l.out.Enabled(context.Background(), level) {
 		return
 	}
