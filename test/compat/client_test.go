@@ -16,27 +16,30 @@ import (
 	"barnabas/test/real"
 )
 
-func TestReleasedClientAPIRemains(t *testing.T) {
-	source, _ := real.Release(t)
-	old, now := clientAPI(t, source), clientAPI(t, "../..")
-	t.Logf("%d declarations", len(old))
-	if len(old) < 50 {
-		t.Error("the API was not read")
-	}
-	for _, declaration := range old {
-		if !slices.Contains(now, declaration) {
-			t.Errorf("removed or changed: %s", declaration)
+func TestReleasedGoAPIRemains(t *testing.T) { eachRelease(t, releasedGoAPIRemains) }
+
+func releasedGoAPIRemains(t *testing.T, r release) {
+	for _, pkg := range append(r.ifLatest("barnabastest"), "client") {
+		old, now := exportedAPI(t, r.source, pkg), exportedAPI(t, "../..", pkg)
+		t.Logf("%s: %d declarations", pkg, len(old))
+		if len(old) < map[string]int{"client": 50, "barnabastest": 15}[pkg] {
+			t.Errorf("the API of %s was not read", pkg)
+		}
+		for _, declaration := range old {
+			if !slices.Contains(now, declaration) {
+				t.Errorf("removed from %s or changed: %s", pkg, declaration)
+			}
 		}
 	}
 }
 
-// clientAPI lists the exported declarations of package client in a source tree, as the
+// exportedAPI lists the exported declarations of a package in a source tree, as the
 // compiler sees them.
-func clientAPI(t *testing.T, tree string) (api []string) {
-	export := real.Run(t, 20*time.Minute, exec.Command("go", "list", "-C", tree, "-export", "-f", "{{.Export}}", "./client"))
+func exportedAPI(t *testing.T, tree, dir string) (api []string) {
+	export := real.Run(t, 20*time.Minute, exec.Command("go", "list", "-C", tree, "-export", "-f", "{{.Export}}", "./"+dir))
 	pkg, err := importer.ForCompiler(token.NewFileSet(), "gc", func(string) (io.ReadCloser, error) {
 		return os.Open(strings.TrimSpace(export))
-	}).Import("barnabas/client")
+	}).Import("barnabas/" + dir)
 	must(t, err)
 	add := func(prefix string, o types.Object) {
 		if o.Exported() {

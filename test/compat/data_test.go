@@ -20,6 +20,28 @@ import (
 
 func TestMain(m *testing.M) { real.Main(m) }
 
+// release is a release that the promises are checked against.
+type release struct{ commit, source, binary string }
+
+func openRelease(t *testing.T, commit string) release {
+	source, binary := real.ReleaseAt(t, commit)
+	return release{commit, source, binary}
+}
+
+func eachRelease(t *testing.T, test func(*testing.T, release)) {
+	for _, commit := range []string{real.FirstRelease, real.LatestRelease} {
+		t.Run(commit[:7], func(t *testing.T) { test(t, openRelease(t, commit)) })
+	}
+}
+
+// ifLatest returns items that the first release does not have.
+func (r release) ifLatest(items ...string) []string {
+	if r.commit == real.FirstRelease {
+		return nil
+	}
+	return items
+}
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -52,7 +74,7 @@ var small = []string{"offsets.topic.num.partitions=3", "transaction.state.log.nu
 	"log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0"}
 
 // populate stores every kind of data, and returns a producer with an open transaction.
-func populate(t *testing.T, release string, b *real.BarnabasBroker) *kgo.Client {
+func populate(t *testing.T, binary string, b *real.BarnabasBroker) *kgo.Client {
 	for _, line := range []string{
 		"topics {broker} --create --topic events --config segment.bytes=1024 --config retention.ms=-1",
 		"topics {broker} --create --topic state --config segment.bytes=1024 --config cleanup.policy=compact --config min.cleanable.dirty.ratio=0",
@@ -63,7 +85,7 @@ func populate(t *testing.T, release string, b *real.BarnabasBroker) *kgo.Client 
 		"configs {broker} --alter --entity-type clients --entity-name batch --add-config producer_byte_rate=1024",
 		"zookeeper-shell {keeper} create /application data",
 	} {
-		run(t, release, b, line)
+		run(t, binary, b, line)
 	}
 	ctx, old := deadline(t), time.UnixMilli(1_600_000_000_000)
 	for _, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
@@ -120,42 +142,44 @@ var inspections = []string{
 	"zookeeper-shell {keeper} get /cluster/id",
 }
 
-func TestReleasedDataOpensWhole(t *testing.T) {
-	_, release := real.Release(t)
+func TestReleasedDataOpensWhole(t *testing.T) { eachRelease(t, releasedDataOpensWhole) }
+
+func releasedDataOpensWhole(t *testing.T, r release) {
 	for name, stop := range map[string]func(*real.Process){"clean shutdown": func(p *real.Process) { p.Stop() }, "kill -9": (*real.Process).Kill} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := real.BarnabasFrom(t, release, 1, small...)
-			txn := populate(t, release, b)
+			b := real.BarnabasFrom(t, r.binary, 1, small...)
+			txn := populate(t, r.binary, b)
 			var want []string
 			for _, line := range inspections {
-				want = append(want, run(t, release, b, line))
+				want = append(want, run(t, r.binary, b, line))
 			}
-			for step, binary := range []string{real.Binary(t), release, real.Binary(t)} { // upgrade, rollback, upgrade
+			for step, binary := range []string{real.Binary(t), r.binary, real.Binary(t)} { // upgrade, rollback, upgrade
 				stop(b.Process)
 				b.RestartAs(t, binary)
 				for i, line := range inspections {
-					if got := run(t, release, b, line); got != want[i] {
+					if got := run(t, r.binary, b, line); got != want[i] {
 						t.Errorf("restart %d: %s printed:\n%s\nwant:\n%s", step+1, line, got, want[i])
 					}
 				}
 			}
 			must(t, txn.ProduceSync(deadline(t), kgo.StringRecord("continued")).FirstErr())
 			must(t, txn.EndTransaction(deadline(t), kgo.TryCommit))
-			if got := run(t, release, b, consume+"--topic txn --max-messages 3"); got != "committed\nopen\ncontinued\n" {
+			if got := run(t, r.binary, b, consume+"--topic txn --max-messages 3"); got != "committed\nopen\ncontinued\n" {
 				t.Errorf("the transaction that spanned the upgrade: %q", got)
 			}
 		})
 	}
 }
 
-func TestRollingUpgradeUnderLoad(t *testing.T) {
-	_, release := real.Release(t)
+func TestRollingUpgradeUnderLoad(t *testing.T) { eachRelease(t, rollingUpgradeUnderLoad) }
+
+func rollingUpgradeUnderLoad(t *testing.T, r release) {
 	zk := real.StartKeeper(t)
 	var brokers []*real.BarnabasBroker
 	var seeds, dirs []string
 	for id := 1; id <= 3; id++ {
-		b := real.BarnabasFrom(t, release, id, slices.Concat(small, []string{"zookeeper.connect=" + zk.Addr, "min.insync.replicas=2", "group.initial.rebalance.delay.ms=0"})...)
+		b := real.BarnabasFrom(t, r.binary, id, slices.Concat(small, []string{"zookeeper.connect=" + zk.Addr, "min.insync.replicas=2", "group.initial.rebalance.delay.ms=0"})...)
 		brokers, seeds, dirs = append(brokers, b), append(seeds, b.Addr), append(dirs, b.Dir)
 	}
 	const partitions = 3

@@ -1,4 +1,4 @@
-// Package compat tests this tree against the previous release, built from git history
-// (see real.Release): its data opens whole, its interfaces keep working, and a cluster
+// Package compat tests this tree against each release, built from git history
+// (see real.ReleaseAt): its data opens whole, its interfaces keep working, and a cluster
 // can be upgraded from it under load.
 package compat

@@ -31,13 +31,14 @@ func firstGroups(re *regexp.Regexp, text string) (found []string) {
 	return found
 }
 
-func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
-	_, release := real.Release(t)
+func TestReleasedCommandsAndFlagsRemain(t *testing.T) { eachRelease(t, releasedCommandsAndFlagsRemain) }
+
+func releasedCommandsAndFlagsRemain(t *testing.T, r release) {
 	commands, flags := 0, 0
 	var compare func(path ...string)
 	compare = func(path ...string) {
 		args := slices.Concat(path, []string{"--help"})
-		old := real.Run(t, time.Minute, exec.Command(release, args...))
+		old := real.Run(t, time.Minute, exec.Command(r.binary, args...))
 		now := real.Run(t, time.Minute, exec.Command(real.Binary(t), args...))
 		for _, flag := range firstGroups(flagLine, old) {
 			if flags++; !slices.Contains(firstGroups(flagLine, now), flag) {
@@ -62,9 +63,10 @@ func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
 }
 
 // Every property of the release's reference is still known, and accepts its old default.
-func TestReleasedPropertiesAreAccepted(t *testing.T) {
-	source, _ := real.Release(t)
-	old, err := os.ReadFile(filepath.Join(source, "docs", "configuration.md"))
+func TestReleasedPropertiesAreAccepted(t *testing.T) { eachRelease(t, releasedPropertiesAreAccepted) }
+
+func releasedPropertiesAreAccepted(t *testing.T, r release) {
+	old, err := os.ReadFile(filepath.Join(r.source, "docs", "configuration.md"))
 	must(t, err)
 	page := config.Page()
 	for _, name := range firstGroups(regexp.MustCompile("(?m)^[|-] (`[\\w.-]+`)"), string(old)) {
@@ -80,7 +82,7 @@ func TestReleasedPropertiesAreAccepted(t *testing.T) {
 		title, _, _ := strings.Cut(section, "\n")
 		for _, m := range row.FindAllStringSubmatch(section, -1) {
 			switch title {
-			case "Ours", "Broker":
+			case "Ours", "Barnabas properties", "Broker", "Properties of Kafka 2.x":
 				_, _, err = config.Load("", []string{m[1] + "=" + m[2]})
 			case "Topic":
 				_, err = base.Topic(map[string]string{m[1]: m[2]})
@@ -98,13 +100,14 @@ func TestReleasedPropertiesAreAccepted(t *testing.T) {
 	}
 }
 
-func TestReleasedAPIVersionsAreServed(t *testing.T) {
-	_, release := real.Release(t)
+func TestReleasedAPIVersionsAreServed(t *testing.T) { eachRelease(t, releasedAPIVersionsAreServed) }
+
+func releasedAPIVersionsAreServed(t *testing.T, r release) {
 	served := func(binary string) []kmsg.ApiVersionsResponseApiKey {
 		b := real.BarnabasFrom(t, binary, 1, "group.coordinator.rebalance.protocols=classic,consumer")
 		return raw.Ask[*kmsg.ApiVersionsResponse](t, b.Addr, kmsg.NewPtrApiVersionsRequest()).ApiKeys
 	}
-	before, now := served(release), served(real.Binary(t))
+	before, now := served(r.binary), served(real.Binary(t))
 	if len(before) == 0 {
 		t.Fatal("the release serves no API")
 	}
@@ -118,8 +121,9 @@ func TestReleasedAPIVersionsAreServed(t *testing.T) {
 }
 
 // Text output is unchanged; JSON may gain fields.
-func TestReleasedOutputIsUnchanged(t *testing.T) {
-	_, release := real.Release(t)
+func TestReleasedOutputIsUnchanged(t *testing.T) { eachRelease(t, releasedOutputIsUnchanged) }
+
+func releasedOutputIsUnchanged(t *testing.T, r release) {
 	b := real.Barnabas(t, 1, small...)
 	populate(t, real.Binary(t), b)
 	for _, line := range slices.Concat(inspections, []string{
@@ -133,14 +137,17 @@ func TestReleasedOutputIsUnchanged(t *testing.T) {
 		"dump-log --print-data-log --files {dir}/txn-0/00000000000000000000.log",
 		"check-log --log-dirs {dir}/txn-0",
 		"why events {broker} --output json",
-	}) {
+	}, r.ifLatest(
+		"log-dirs {broker} --describe --topic-list events",
+		"cluster cluster-id {broker}",
+	)) {
 		if !strings.HasSuffix(line, "json") {
-			if want, got := run(t, release, b, line), run(t, real.Binary(t), b, line); got != want {
+			if want, got := run(t, r.binary, b, line), run(t, real.Binary(t), b, line); got != want {
 				t.Errorf("%s printed:\n%s\nwant:\n%s", line, got, want)
 			}
 			line = strings.Replace(line, " ", " --output json ", 1)
 		}
-		want, got := documents(t, run(t, release, b, line)), documents(t, run(t, real.Binary(t), b, line))
+		want, got := documents(t, run(t, r.binary, b, line)), documents(t, run(t, real.Binary(t), b, line))
 		expectSuperset(t, line+": ", want, got)
 	}
 }

@@ -11,27 +11,36 @@ import (
 	"time"
 )
 
-// releaseCommit is the release whose interfaces and data must keep working.
-const releaseCommit = "ccdf6f1ffe92aef61ee8d322487fc7740e4d7186"
+// The commits of the releases whose interfaces and data must keep working.
+const (
+	FirstRelease  = "ccdf6f1ffe92aef61ee8d322487fc7740e4d7186"
+	LatestRelease = "5f1b6a0be1920418d2210110aa8e9325b6c45168"
+)
 
 var buildingRelease sync.Mutex
 
-// Release returns the source tree and the binary of the previous release. It builds
-// them from git history once and keeps them in the cache.
+// Release returns the source tree and the binary of the first release.
 func Release(t testing.TB) (source, binary string) {
+	t.Helper()
+	return ReleaseAt(t, FirstRelease)
+}
+
+// ReleaseAt returns the source tree and the binary of the release at a commit. It builds
+// them from git history once and keeps them in the cache.
+func ReleaseAt(t testing.TB, commit string) (source, binary string) {
 	t.Helper()
 	buildingRelease.Lock()
 	defer buildingRelease.Unlock()
-	source = filepath.Join(Cache(), "release-"+releaseCommit[:7])
+	source = filepath.Join(Cache(), "release-"+commit[:7])
 	binary = filepath.Join(source, "barnabas")
 	if _, err := os.Stat(binary); err == nil {
 		return source, binary
 	}
 	git := need(t, "git", "git")
 	top := strings.TrimSpace(Run(t, time.Minute, exec.Command(git, "rev-parse", "--show-toplevel")))
-	archive, err := exec.Command(git, "-C", top, "archive", releaseCommit).Output()
+	archive, err := exec.Command(git, "-C", top, "archive", commit).Output()
 	if err != nil {
-		t.Fatalf("git archive %s: %v; in a shallow clone, run git fetch --unshallow", releaseCommit, err)
+		t.Fatalf("git archive %s: %v; in a shallow clone, run git fetch --unshallow", commit, err)
 	}
 	if err := os.MkdirAll(Cache(), 0o755); err != nil {
 		t.Fatal(err)
