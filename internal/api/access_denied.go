@@ -145,9 +145,9 @@ func denyDescribeClientQuotas(*kmsg.DescribeClientQuotasRequest) kmsg.Response {
 
 func denyAlterClientQuotas(in *kmsg.AlterClientQuotasRequest) kmsg.Response {
 	r := kmsg.NewPtrAlterClientQuotasResponse()
-	denied := refuse(wire.ClusterAuthorizationFailed, explain(wire.ClusterAuthorizationFailed))
+	denied := reject(wire.ClusterAuthorizationFailed, explain(wire.ClusterAuthorizationFailed))
 	for _, e := range in.Entries {
-		r.Entries = append(r.Entries, quotaAnswer(entityOf(e.Entity), denied))
+		r.Entries = append(r.Entries, quotaResult(entityOf(e.Entity), denied))
 	}
 	return r
 }

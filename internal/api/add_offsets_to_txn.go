@@ -48,7 +48,7 @@ func handleAddOffsetsToTxn(b *Broker, q *Request) {
 		reply(wire.CoordinatorNotAvailable)
 		return
 	}
-	c := laterCall(q, func(answer any) { reply(answer.(wire.Code)) }, reply)
+	c := laterCall(q, func(result any) { reply(result.(wire.Code)) }, reply)
 	b.atTransaction(in.TransactionalID, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {
 		m.Add(in.TransactionalID, coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch},
 			[]wire.TopicPartition{{Topic: OffsetsTopic, Partition: partition}}, c, now, out)

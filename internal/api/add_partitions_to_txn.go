@@ -27,8 +27,8 @@ var _ = register(API{
 	Handle: handleAddPartitionsToTxn,
 })
 
-// adding is the part of a request that is about one transaction.
-type adding struct {
+// txnAddition is the part of a request that concerns one transaction.
+type txnAddition struct {
 	id         string
 	producer   coordinator.Producer
 	verify     bool
@@ -46,9 +46,9 @@ func handleAddPartitionsToTxn(b *Broker, q *Request) {
 		q.Reply(&kmsg.AddPartitionsToTxnResponse{ErrorCode: clusterDenied})
 		return
 	}
-	var all []*adding
+	var all []*txnAddition
 	if q.Version < 4 {
-		a := &adding{id: in.TransactionalID, producer: coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch}}
+		a := &txnAddition{id: in.TransactionalID, producer: coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch}}
 		for _, t := range in.Topics {
 			a.add(t.Topic, t.Partitions)
 		}
@@ -56,7 +56,7 @@ func handleAddPartitionsToTxn(b *Broker, q *Request) {
 	}
 	for i := range in.Transactions {
 		t := &in.Transactions[i]
-		a := &adding{id: t.TransactionalID, producer: coordinator.Producer{ID: t.ProducerID, Epoch: t.ProducerEpoch}, verify: t.VerifyOnly}
+		a := &txnAddition{id: t.TransactionalID, producer: coordinator.Producer{ID: t.ProducerID, Epoch: t.ProducerEpoch}, verify: t.VerifyOnly}
 		for _, topic := range t.Topics {
 			a.add(topic.Topic, topic.Partitions)
 		}
@@ -68,7 +68,7 @@ func handleAddPartitionsToTxn(b *Broker, q *Request) {
 	}
 }
 
-func (a *adding) add(topic string, partitions []int32) {
+func (a *txnAddition) add(topic string, partitions []int32) {
 	for _, p := range partitions {
 		a.partitions = append(a.partitions, wire.TopicPartition{Topic: topic, Partition: p})
 	}
@@ -76,18 +76,18 @@ func (a *adding) add(topic string, partitions []int32) {
 }
 
 // addPartitions asks the coordinator. If one partition is unknown or denied, none is added.
-func (b *Broker) addPartitions(g *gather, a *adding, version int16) {
+func (b *Broker) addPartitions(g *gather, a *txnAddition, version int16) {
 	setAll := func(code wire.Code) {
 		for i := range a.codes {
 			a.codes[i] = wire.Code(transactionCode(code, version >= 2))
 		}
 	}
-	c := g.call(func(answer any) {
-		switch answer := answer.(type) {
+	c := g.call(func(result any) {
+		switch result := result.(type) {
 		case wire.Code:
-			setAll(answer)
+			setAll(result)
 		case []wire.Code:
-			a.codes = answer
+			a.codes = result
 		}
 	}, setAll)
 	if a.verify {
@@ -122,7 +122,7 @@ func (b *Broker) addPartitions(g *gather, a *adding, version int16) {
 	})
 }
 
-func replyAdded(q *Request, all []*adding) {
+func replyAdded(q *Request, all []*txnAddition) {
 	r := kmsg.NewPtrAddPartitionsToTxnResponse()
 	for _, a := range all {
 		t := kmsg.AddPartitionsToTxnResponseTransaction{TransactionalID: a.id}

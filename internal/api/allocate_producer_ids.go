@@ -23,8 +23,8 @@ func handleAllocateProducerIDs(b *Broker, q *Request) {
 	b.background(q, func(ctx context.Context) {
 		r := kmsg.NewPtrAllocateProducerIDsResponse()
 		start, count, err := b.Services.AllocateProducerIDs(ctx, in.BrokerID, in.BrokerEpoch)
-		if refused := b.refusal("allocating producer ids", err); refused != nil {
-			r.ErrorCode = int16(refused.Code)
+		if rejected := b.toError("allocating producer ids", err); rejected != nil {
+			r.ErrorCode = int16(rejected.Code)
 		} else {
 			r.ProducerIDStart, r.ProducerIDLen = start, count
 		}

@@ -23,8 +23,8 @@ var _ = register(API{
 	Handle: handleAlterClientQuotas,
 })
 
-// handleAlterClientQuotas writes the quotas' nodes, entry by entry. An entity
-// that comes more than once is answered once, for its last entry, as in Kafka.
+// handleAlterClientQuotas writes the quota znodes, entry by entry. A repeated entity
+// gets one result, for its last entry, as in Kafka.
 func handleAlterClientQuotas(b *Broker, q *Request) {
 	in := new(kmsg.AlterClientQuotasRequest)
 	in.Default()
@@ -37,28 +37,28 @@ func handleAlterClientQuotas(b *Broker, q *Request) {
 		for i := range in.Entries {
 			entity := entityOf(in.Entries[i].Entity)
 			err := b.alterQuotas(ctx, entity, in.Entries[i].Ops, in.ValidateOnly)
-			answer := quotaAnswer(entity, b.refusal("altering quotas", err))
+			result := quotaResult(entity, b.toError("altering quotas", err))
 			key := entityKey(entity)
 			if at, twice := place[key]; twice {
-				r.Entries[at] = answer
+				r.Entries[at] = result
 				continue
 			}
 			place[key] = len(r.Entries)
-			r.Entries = append(r.Entries, answer)
+			r.Entries = append(r.Entries, result)
 		}
 		q.Reply(r)
 	})
 }
 
-func quotaAnswer(entity quotaEntity, e *Error) kmsg.AlterClientQuotasResponseEntry {
-	answer := kmsg.NewAlterClientQuotasResponseEntry()
+func quotaResult(entity quotaEntity, e *Error) kmsg.AlterClientQuotasResponseEntry {
+	result := kmsg.NewAlterClientQuotasResponseEntry()
 	for _, part := range slices.Sorted(maps.Keys(entity.parts)) {
-		answer.Entity = append(answer.Entity, kmsg.AlterClientQuotasResponseEntryEntity{Type: part, Name: entity.parts[part]})
+		result.Entity = append(result.Entity, kmsg.AlterClientQuotasResponseEntryEntity{Type: part, Name: entity.parts[part]})
 	}
 	if e != nil {
-		answer.ErrorCode, answer.ErrorMessage = int16(e.Code), text(e.Message)
+		result.ErrorCode, result.ErrorMessage = int16(e.Code), text(e.Message)
 	}
-	return answer
+	return result
 }
 
 func entityOf(parts []kmsg.AlterClientQuotasRequestEntryEntity) quotaEntity {
@@ -72,7 +72,7 @@ func entityOf(parts []kmsg.AlterClientQuotasRequestEntryEntity) quotaEntity {
 // entityKey is equal for equal entities that can be altered.
 func entityKey(e quotaEntity) any {
 	if e.check() != nil {
-		return &e // each refused on its own
+		return &e // each rejected on its own
 	}
 	return e.node()
 }
@@ -94,12 +94,12 @@ func applyQuotaOps(stored map[string]string, e quotaEntity, ops []kmsg.AlterClie
 		}
 		t, known := quotaType(e.kind(), op.Key)
 		if !known {
-			return refuse(wire.InvalidRequest, "Invalid configuration key "+op.Key)
+			return reject(wire.InvalidRequest, "Invalid configuration key "+op.Key)
 		}
 		value, fits := quotaText(t, op.Value)
 		if !fits {
 			name := map[config.Type]string{config.TypeLong: "LONG", config.TypeInt: "INT"}[t]
-			return refuse(wire.InvalidRequest, "Configuration "+op.Key+" must be a "+name+" value")
+			return reject(wire.InvalidRequest, "Configuration "+op.Key+" must be a "+name+" value")
 		}
 		stored[op.Key] = value
 	}

@@ -33,12 +33,12 @@ func handleAlterConfigs(b *Broker, q *Request) {
 		r := kmsg.NewPtrAlterConfigsResponse()
 		alter := func(i int) error { return b.replaceConfig(ctx, keys[i], in.Resources[i].Configs, in.ValidateOnly) }
 		for i, e := range b.alterResources(q, keys, alter) {
-			answer := kmsg.NewAlterConfigsResponseResource()
-			answer.ResourceType, answer.ResourceName = keys[i].kind, keys[i].name
+			result := kmsg.NewAlterConfigsResponseResource()
+			result.ResourceType, result.ResourceName = keys[i].kind, keys[i].name
 			if e != nil {
-				answer.ErrorCode, answer.ErrorMessage = int16(e.Code), text(e.Message)
+				result.ErrorCode, result.ErrorMessage = int16(e.Code), text(e.Message)
 			}
-			r.Resources = append(r.Resources, answer)
+			r.Resources = append(r.Resources, result)
 		}
 		q.Reply(r)
 	})
@@ -46,7 +46,7 @@ func handleAlterConfigs(b *Broker, q *Request) {
 
 func (b *Broker) replaceConfig(ctx context.Context, key resourceKey, configs []kmsg.AlterConfigsRequestResourceConfig, validateOnly bool) error {
 	if key.kind != topicResource && key.kind != brokerResource {
-		return refuseResource(key.kind)
+		return unsupportedResource(key.kind)
 	}
 	names, null := make([]string, len(configs)), make([]bool, len(configs))
 	props := make(map[string]string, len(configs))

@@ -23,39 +23,39 @@ func handleAlterPartitionReassignments(b *Broker, q *Request) {
 		return
 	}
 	b.background(q, func(ctx context.Context) {
-		var wishes []controller.Reassignment
+		var requested []controller.Reassignment
 		for _, t := range in.Topics {
 			for _, p := range t.Partitions {
-				wishes = append(wishes, controller.Reassignment{
+				requested = append(requested, controller.Reassignment{
 					TopicPartition: wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Replicas: p.Replicas})
 			}
 		}
-		q.Reply(b.reassign(ctx, wishes))
+		q.Reply(b.reassign(ctx, requested))
 	})
 }
 
-func (b *Broker) reassign(ctx context.Context, wishes []controller.Reassignment) *kmsg.AlterPartitionAssignmentsResponse {
+func (b *Broker) reassign(ctx context.Context, requested []controller.Reassignment) *kmsg.AlterPartitionAssignmentsResponse {
 	r := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	r.ErrorMessage = new(string) // Kafka's is empty, not null
 	r.Topics = []kmsg.AlterPartitionAssignmentsResponseTopic{}
-	outcomes, err := b.Services.Reassign(ctx, wishes)
-	if refused := b.refusal("reassigning partitions", err); refused != nil {
-		message := refused.Message
+	outcomes, err := b.Services.Reassign(ctx, requested)
+	if rejected := b.toError("reassigning partitions", err); rejected != nil {
+		message := rejected.Message
 		if message == "" {
-			message = explain(refused.Code)
+			message = explain(rejected.Code)
 		}
-		r.ErrorCode, r.ErrorMessage = int16(refused.Code), &message
+		r.ErrorCode, r.ErrorMessage = int16(rejected.Code), &message
 		outcomes = outcomes[:0]
-		for _, w := range wishes {
-			outcomes = append(outcomes, controller.PartitionError{TopicPartition: w.TopicPartition, Err: &Error{refused.Code, message}})
+		for _, w := range requested {
+			outcomes = append(outcomes, controller.PartitionError{TopicPartition: w.TopicPartition, Err: &Error{rejected.Code, message}})
 		}
 	}
-	var by group[kmsg.AlterPartitionAssignmentsResponseTopicPartition]
+	var by byTopic[kmsg.AlterPartitionAssignmentsResponseTopicPartition]
 	for _, o := range outcomes {
 		p := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
 		p.Partition = o.Partition
-		if refused := b.refusal("reassigning a partition", o.Err); refused != nil {
-			p.ErrorCode, p.ErrorMessage = int16(refused.Code), text(refused.Message)
+		if rejected := b.toError("reassigning a partition", o.Err); rejected != nil {
+			p.ErrorCode, p.ErrorMessage = int16(rejected.Code), text(rejected.Message)
 		}
 		by.add(o.Topic, p)
 	}

@@ -20,9 +20,9 @@ var _ = register(API{
 	Handle: handleAlterReplicaLogDirs,
 })
 
-// handleAlterReplicaLogDirs begins the moves and answers at once; DescribeLogDirs
-// tells how far they are (ReplicaManager.alterReplicaLogDirs). The answer goes by
-// topic, in the order in which the request first names each.
+// handleAlterReplicaLogDirs starts the moves and responds at once; DescribeLogDirs
+// reports their progress (ReplicaManager.alterReplicaLogDirs). The response is grouped
+// by topic, in order of first appearance in the request.
 func handleAlterReplicaLogDirs(b *Broker, q *Request) {
 	in := new(kmsg.AlterReplicaLogDirsRequest)
 	in.Default()
@@ -48,8 +48,9 @@ func handleAlterReplicaLogDirs(b *Broker, q *Request) {
 	q.Reply(r)
 }
 
-// moveReplica moves one replica. Of one that this broker does not have it notes
-// where it is to be made: so kafka-reassign-partitions says it beforehand.
+// moveReplica moves one replica. For a replica that this broker does not have yet, it
+// records the preferred directory, which kafka-reassign-partitions sends ahead of the
+// reassignment.
 func (b *Broker) moveReplica(tp wire.TopicPartition, dir string) wire.Code {
 	if len(tp.String()) > storage.MaxMovable {
 		return wire.InvalidTopicException
@@ -65,7 +66,7 @@ func (b *Broker) moveReplica(tp wire.TopicPartition, dir string) wire.Code {
 		if code := b.missing([]byte(tp.Topic), tp.Partition); code != wire.NotLeaderOrFollower {
 			return code
 		}
-		return wire.ReplicaNotAvailable // as the API has it of old
+		return wire.ReplicaNotAvailable // kept for compatibility, as in Kafka
 	}
 	if p.View().Role == replica.Offline {
 		return wire.KafkaStorageError

@@ -14,32 +14,32 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// What AlterConfigs and IncrementalAlterConfigs have in common.
+// This file holds the code shared by AlterConfigs and IncrementalAlterConfigs.
 
-// resourceKey names what is configured.
+// resourceKey identifies a config resource.
 type resourceKey struct {
 	kind kmsg.ConfigResourceType
 	name string
 }
 
 // alterResources alters one resource after the other; one that is named twice is
-// refused.
+// rejected.
 func (b *Broker) alterResources(q *Request, keys []resourceKey, alter func(i int) error) []*Error {
 	times := map[resourceKey]int{}
 	for _, k := range keys {
 		times[k]++
 	}
-	refusals := make([]*Error, len(keys))
+	rejections := make([]*Error, len(keys))
 	for i, k := range keys {
 		if times[k] > 1 {
-			refusals[i] = refuse(wire.InvalidRequest, "Each resource must appear at most once.")
+			rejections[i] = reject(wire.InvalidRequest, "Each resource must appear at most once.")
 		} else if code := b.authorizeConfig(q, acl.AlterConfigs, k); code != wire.None {
-			refusals[i] = refuse(code, "")
+			rejections[i] = reject(code, "")
 		} else {
-			refusals[i] = b.refusal("altering configs of "+k.name, alter(i))
+			rejections[i] = b.toError("altering configs of "+k.name, alter(i))
 		}
 	}
-	return refusals
+	return rejections
 }
 
 // alteration replaces a resource's properties, or changes some of them.
@@ -55,7 +55,7 @@ func (a alteration) apply(stored dynconfig.Config, definitions []*config.Definit
 	case a.replacement != nil:
 		return a.replacement, nil
 	case stored.Malformed != nil:
-		return nil, refuse(wire.InvalidConfig, "The stored config is malformed; rewrite the znode or replace the whole config: "+stored.Malformed.Error())
+		return nil, reject(wire.InvalidConfig, "The stored config is malformed; rewrite the znode or replace the whole config: "+stored.Malformed.Error())
 	}
 	props := maps.Clone(stored.Props)
 	return props, applyChanges(props, a.changes, definitions)
@@ -93,7 +93,7 @@ func (b *Broker) alterBrokerConfig(ctx context.Context, name string, validateOnl
 		// Dropping an invalid key restores its static value, which may be a revoked password.
 		for key := range stored.Props {
 			if _, ok := valid.Props[key]; !ok && !e.Default && c.ControlsAccess(key) && !a.touches(key) {
-				return nil, refuse(wire.InvalidRequest, "The stored value of "+key+" controls access but is invalid; set or delete it in the same request.")
+				return nil, reject(wire.InvalidRequest, "The stored value of "+key+" controls access but is invalid; set or delete it in the same request.")
 			}
 		}
 		props, err := a.apply(valid, config.BrokerDefinitions())
@@ -114,14 +114,14 @@ func (b *Broker) alterBrokerConfig(ctx context.Context, name string, validateOnl
 	})
 }
 
-// alterableTopic refuses topics that do not exist.
+// alterableTopic rejects topics that do not exist.
 func (b *Broker) alterableTopic(ctx context.Context, name string) error {
 	if name == "" {
-		return refuse(wire.InvalidRequest, "Default topic resources are not allowed.")
+		return reject(wire.InvalidRequest, "Default topic resources are not allowed.")
 	}
 	known, err := b.topicKnown(ctx, name)
 	if err == nil && !known {
-		return refuse(wire.UnknownTopicOrPartition, "The topic '"+name+"' does not exist.")
+		return reject(wire.UnknownTopicOrPartition, "The topic '"+name+"' does not exist.")
 	}
 	return err
 }

@@ -36,7 +36,7 @@ func handleAlterUserSCRAMCredentials(b *Broker, q *Request) {
 		return
 	}
 	r := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
-	answer := func(user string, e *Error) {
+	addResult := func(user string, e *Error) {
 		result := kmsg.AlterUserSCRAMCredentialsResponseResult{User: user}
 		message := ""
 		if e != nil {
@@ -47,7 +47,7 @@ func handleAlterUserSCRAMCredentials(b *Broker, q *Request) {
 	}
 	if !b.Controller.IsActive() {
 		for _, user := range alteredUsers(in) {
-			answer(user, refuse(wire.NotController, explain(wire.NotController)))
+			addResult(user, reject(wire.NotController, explain(wire.NotController)))
 		}
 		q.Reply(r)
 		return
@@ -57,9 +57,9 @@ func handleAlterUserSCRAMCredentials(b *Broker, q *Request) {
 		for _, user := range alteredUsers(in) {
 			e := failed[user]
 			if e == nil {
-				e = b.refusal("altering credentials of "+user, b.alterCredentials(ctx, user, changes[user]))
+				e = b.toError("altering credentials of "+user, b.alterCredentials(ctx, user, changes[user]))
 			}
-			answer(user, e)
+			addResult(user, e)
 		}
 		q.Reply(r)
 	})
@@ -86,10 +86,10 @@ func scramChanges(in *kmsg.AlterUserSCRAMCredentialsRequest) (map[string][]crede
 		case user == "":
 			failed[user] = errEmptyUser
 		case m == nil:
-			failed[user] = refuse(wire.UnsupportedSASLMechanism, "Unknown SCRAM mechanism")
+			failed[user] = reject(wire.UnsupportedSASLMechanism, "Unknown SCRAM mechanism")
 		case failed[user] != nil:
 		case slices.ContainsFunc(changes[user], func(c credentialChange) bool { return c.mechanism == m }):
-			failed[user] = refuse(wire.DuplicateResource, "A user credential cannot be altered twice in the same request")
+			failed[user] = reject(wire.DuplicateResource, "A user credential cannot be altered twice in the same request")
 		default:
 			return m
 		}
@@ -101,11 +101,11 @@ func scramChanges(in *kmsg.AlterUserSCRAMCredentialsRequest) (map[string][]crede
 		case m == nil:
 			continue
 		case u.Iterations < m.MinIterations:
-			failed[u.Name] = refuse(wire.UnacceptableCredential, "Too few iterations")
+			failed[u.Name] = reject(wire.UnacceptableCredential, "Too few iterations")
 		case u.Iterations > security.MaxSCRAMIterations:
-			failed[u.Name] = refuse(wire.UnacceptableCredential, "Too many iterations")
-		case len(u.SaltedPassword) == 0: // an empty key is no key
-			failed[u.Name] = refuse(wire.UnacceptableCredential, "The salted password must not be empty")
+			failed[u.Name] = reject(wire.UnacceptableCredential, "Too many iterations")
+		case len(u.SaltedPassword) == 0: // no key can be derived from it
+			failed[u.Name] = reject(wire.UnacceptableCredential, "The salted password must not be empty")
 		default:
 			c := m.Credential(u.Salt, u.SaltedPassword, u.Iterations)
 			changes[u.Name] = append(changes[u.Name], credentialChange{m, &c})
@@ -132,7 +132,7 @@ func applyCredentialChanges(stored map[string]string, changes []credentialChange
 			continue
 		}
 		if _, there := stored[c.mechanism.Name]; !there {
-			return refuse(wire.ResourceNotFound, "Attempt to delete a user credential that does not exist")
+			return reject(wire.ResourceNotFound, "Attempt to delete a user credential that does not exist")
 		}
 		delete(stored, c.mechanism.Name)
 	}

@@ -19,10 +19,10 @@ var _ = register(API{
 	Handle: handleAPIVersions,
 })
 
-// handleAPIVersions answers what the registry holds. A version that is too new
-// gets an answer in version 0 that names the versions of ApiVersions alone, so
-// that the client can ask again (KIP-511): the server must let such requests
-// through to here, with their header read as if they were of the newest version.
+// handleAPIVersions lists the registry. A request of a newer version gets a v0
+// response with only the versions of ApiVersions, so that the client can retry
+// (KIP-511). The server must therefore pass such requests on, with their header parsed
+// as in the newest version.
 func handleAPIVersions(b *Broker, q *Request) {
 	if q.Version > Lookup(q.Key).Max {
 		r := kmsg.ApiVersionsResponse{ErrorCode: q.Stats.count(wire.UnsupportedVersion)}
@@ -57,18 +57,18 @@ func handleAPIVersions(b *Broker, q *Request) {
 	for _, a := range All() {
 		newest := a.Max
 		if a.Key == int16(kmsg.ConsumerGroupHeartbeat) && !b.Config.Load().Consumers() {
-			newest = 0 // what Kafka 3.9.1 lists; it refuses all the same
+			newest = 0 // as listed by Kafka 3.9.1, which also rejects the requests
 		}
 		r.ApiKeys = append(r.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: a.Key, MinVersion: a.Min, MaxVersion: newest})
 	}
-	r.FinalizedFeaturesEpoch = 0 // /feature is never changed once it is made
+	r.FinalizedFeaturesEpoch = 0 // /feature never changes after its creation
 	if q.Conn.SoftwareName == wire.KinName {
 		r.UnknownTags.Set(wire.KinTag, []byte{wire.KinLevel})
 	}
 	q.Reply(r)
 }
 
-// softwareName tells whether s matches Kafka's
+// softwareName reports whether s matches Kafka's
 // [a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?.
 func softwareName(s string) bool {
 	if s == "" {

@@ -23,12 +23,11 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// ErrClosing is why a connection closes whose request came while the broker stops.
+// ErrClosing closes a connection whose request arrived during shutdown.
 var ErrClosing = errors.New("broker is shutting down")
 
-// ZooKeeper is what the handlers ask of the ZooKeeper client
-// (dynconfig.Store). An error is a jute.Error of the operation, or says why
-// no answer came.
+// ZooKeeper is the handlers' view of the ZooKeeper client (dynconfig.Store). An error
+// is the operation's jute.Error, or the reason for getting no response.
 type ZooKeeper interface {
 	Connected() bool
 	Get(ctx context.Context, path string) ([]byte, jute.Stat, error)
@@ -44,7 +43,7 @@ type ZooKeeper interface {
 	UpdateConfig(ctx context.Context, e znode.ConfigEntity, change func(dynconfig.Config) (map[string]string, error)) error
 }
 
-// Controller is what the handlers ask of this broker's controller
+// Controller is the handlers' view of this broker's controller
 // (*controller.Controller).
 type Controller interface {
 	IsActive() bool
@@ -53,8 +52,8 @@ type Controller interface {
 	DeleteTopics(ctx context.Context, topics []string) []error
 }
 
-// Broker is what the handlers work on; internal/broker fills the exported
-// fields in before the first connection is served.
+// Broker holds the handlers' dependencies. Package broker sets the exported fields
+// before the first connection is served.
 type Broker struct {
 	ID        int32
 	ClusterID string
@@ -62,7 +61,7 @@ type Broker struct {
 	Metadata  *metadata.Cache
 	// Replicas are the partitions of this broker.
 	Replicas *replica.Manager
-	// Storage is the log dirs.
+	// Storage manages the log directories.
 	Storage *storage.Manager
 	// Groups coordinates the consumer groups of the partitions of
 	// __consumer_offsets that this broker leads.
@@ -70,11 +69,11 @@ type Broker struct {
 	// Transactions coordinates the transactional ids of the partitions of
 	// __transaction_state that this broker leads.
 	Transactions *Transactions
-	// OpenTransactions are those that Transactions has open.
+	// OpenTransactions indexes the ongoing transactions of Transactions.
 	OpenTransactions *producers.OpenTransactions
-	// VerifyTransaction asks the coordinator of a transaction, which is another
-	// broker, and returns a code for each partition. ErrNotVerified: that broker
-	// can't tell.
+	// VerifyTransaction asks a transaction's coordinator on another broker, and returns a
+	// code for each partition. It returns ErrNotVerified if that broker does not support
+	// verification.
 	VerifyTransaction func(ctx context.Context, broker int32, v Verification) ([]wire.Code, error)
 	// Authorizer holds the ACLs. If it is nil, everything is allowed.
 	Authorizer *authorizer.Authorizer
@@ -89,15 +88,15 @@ type Broker struct {
 	Controller Controller
 	// Services are the same controller's, for other brokers and administrators.
 	Services ControllerServices
-	// Controlled does what the active controller says.
+	// Controlled applies the active controller's requests.
 	Controlled Controlled
 	// ProducerIDs assigns producer ids.
 	ProducerIDs *producers.IDs
-	// RackAware tells whether consumers are sent to a replica in their rack
+	// RackAware reports whether consumers are sent to a replica in their rack
 	// (replica.selector.class).
 	RackAware bool
-	// AllOurs tells whether every live broker has said that it is Barnabas. It
-	// is false for a moment when a broker has just come.
+	// AllOurs reports whether every live broker has identified itself as Barnabas. It is
+	// briefly false after a broker registers.
 	AllOurs func() bool
 	// CheckConfig, optional, rejects per-broker dynamic values that cannot be applied.
 	CheckConfig func(next *config.Broker) error
@@ -106,9 +105,8 @@ type Broker struct {
 	LogLevel *slog.LevelVar
 	Now      func() time.Time
 
-	// strangersSince is when another broker was first seen to be something else
-	// than Barnabas (ms), 0: none is.
-	strangersSince atomic.Int64
+	// mixedSince is when a broker that is not Barnabas was first seen (ms), or 0.
+	mixedSince atomic.Int64
 
 	work struct {
 		sync.Mutex // guards what follows
@@ -121,8 +119,8 @@ type Broker struct {
 	creating   sync.Map // topics that are being created automatically
 }
 
-// Go runs f on a goroutine of its own, which Close waits for. ctx ends when
-// the broker closes. It returns false, and does not run f, after Close.
+// Go runs f on a new goroutine, which Close waits for. Close cancels ctx. After Close,
+// Go returns false and does not run f.
 func (b *Broker) Go(f func(ctx context.Context)) bool {
 	b.work.Lock()
 	defer b.work.Unlock()
@@ -137,8 +135,8 @@ func (b *Broker) Go(f func(ctx context.Context)) bool {
 	return true
 }
 
-// Close ends the goroutines of the handlers and waits for them. Requests that
-// come later close their connections.
+// Close cancels the handlers' goroutines and waits for them. Later requests close
+// their connections.
 func (b *Broker) Close() {
 	b.work.Lock()
 	b.work.closed = true
@@ -149,14 +147,14 @@ func (b *Broker) Close() {
 	b.work.running.Wait()
 }
 
-// zooKeeperTimeout bounds what one request waits for ZooKeeper, as a client's
-// default.api.timeout.ms does: nobody waits for the answer any longer.
+// zooKeeperTimeout bounds a request's wait for ZooKeeper. It matches the clients'
+// default.api.timeout.ms, after which they have given up.
 const zooKeeperTimeout = 60 * time.Second
 
-// background runs the rest of a request on a goroutine of its own, with a
-// context that ends when the broker closes or after zooKeeperTimeout. f must
-// end the request. Such requests of one connection follow one another, so that
-// DescribeConfigs sees what the AlterConfigs before it did.
+// background runs the rest of a request on a new goroutine, with a context that is
+// canceled by Close or after zooKeeperTimeout. f must end the request. The background
+// requests of one connection run in order, so that DescribeConfigs sees the preceding
+// AlterConfigs.
 func (b *Broker) background(q *Request, f func(ctx context.Context)) {
 	before, done := q.Conn.background, make(chan struct{})
 	q.Conn.background = done
@@ -167,7 +165,7 @@ func (b *Broker) background(q *Request, f func(ctx context.Context)) {
 		}
 		ctx, cancel := context.WithTimeout(ctx, zooKeeperTimeout)
 		defer cancel()
-		defer b.survive(q)
+		defer b.recoverPanic(q)
 		f(ctx)
 	})
 	if !ok {
@@ -176,10 +174,9 @@ func (b *Broker) background(q *Request, f func(ctx context.Context)) {
 	}
 }
 
-// patience is background for a request whose end is a wait: waiting ends early
-// when nobody can read the answer any more, ctx does not, so that what was
-// begun is done.
-func (b *Broker) patience(q *Request, f func(ctx, waiting context.Context)) {
+// backgroundWait is background for a request that ends with a wait. waiting is also
+// canceled when the client is gone. ctx is not, so that started work completes.
+func (b *Broker) backgroundWait(q *Request, f func(ctx, waiting context.Context)) {
 	gone, leave := context.WithCancel(context.Background())
 	q.Cancel = leave
 	b.background(q, func(ctx context.Context) {
@@ -191,16 +188,15 @@ func (b *Broker) patience(q *Request, f func(ctx, waiting context.Context)) {
 	})
 }
 
-// whenUntold is the timeout of a request that names none.
-const whenUntold = 5 * time.Second
+// defaultRequestTimeout applies to a request that has no timeout of its own.
+const defaultRequestTimeout = 5 * time.Second
 
-// reach returns ctx once ZooKeeper answers, or, when it does not within a
-// request's own timeout, a context that is over: with it all that would be
-// asked of ZooKeeper ends at once and nothing is begun, so that the client is
-// told REQUEST_TIMED_OUT while it listens, and no topic comes or goes after
-// that.
-func (b *Broker) reach(ctx context.Context, timeoutMillis int32) context.Context {
-	timeout := whenUntold
+// awaitZooKeeper returns ctx once ZooKeeper responds. If it does not within the
+// request's timeout, the result is a canceled context, with which every ZooKeeper call
+// fails before it starts. The client then gets REQUEST_TIMED_OUT while it still waits,
+// and no topic is created or deleted afterwards.
+func (b *Broker) awaitZooKeeper(ctx context.Context, timeoutMillis int32) context.Context {
+	timeout := defaultRequestTimeout
 	if timeoutMillis > 0 {
 		timeout = time.Duration(timeoutMillis) * time.Millisecond
 	}
@@ -214,8 +210,9 @@ func (b *Broker) reach(ctx context.Context, timeoutMillis int32) context.Context
 
 var errPanic = errors.New("the handler panicked")
 
-// survive keeps a panic in one request's background work from ending the broker.
-func (b *Broker) survive(q *Request) {
+// recoverPanic keeps a panic in one request's background work from crashing the
+// broker.
+func (b *Broker) recoverPanic(q *Request) {
 	if p := recover(); p != nil {
 		b.Log.Error("request handler panicked", "api", Lookup(q.Key).Name, "panic", p, "stack", string(debug.Stack()))
 		q.Fail(errPanic)

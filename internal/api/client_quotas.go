@@ -19,7 +19,7 @@ const (
 	ipPart     = "ip"
 )
 
-// quotaEntity is who a quota is for. A name that is nil is the default.
+// quotaEntity is the subject of a quota. A nil name means the default.
 type quotaEntity struct {
 	parts map[string]*string
 }
@@ -46,7 +46,7 @@ func (e quotaEntity) node() znode.ConfigEntity {
 	}
 }
 
-// kind is which keys the entity may have.
+// kind determines the keys that the entity may have.
 func (e quotaEntity) kind() config.EntityKind {
 	if _, ip := e.parts[ipPart]; ip {
 		return config.IPs
@@ -54,35 +54,34 @@ func (e quotaEntity) kind() config.EntityKind {
 	return config.Clients // users with and without client have the same quotas
 }
 
-// check refuses entities that Kafka refuses.
+// check rejects entities that Kafka rejects.
 func (e quotaEntity) check() error {
 	if len(e.parts) == 0 {
-		return refuse(wire.InvalidRequest, "Invalid empty client quota entity")
+		return reject(wire.InvalidRequest, "Invalid empty client quota entity")
 	}
 	for part, name := range e.parts {
 		switch {
 		case part != userPart && part != clientPart && part != ipPart:
-			return refuse(wire.InvalidRequest, "Unhandled client quota entity type: "+part)
+			return reject(wire.InvalidRequest, "Unhandled client quota entity type: "+part)
 		case name != nil && *name == "":
-			return refuse(wire.InvalidRequest, "Empty "+part+" not supported")
+			return reject(wire.InvalidRequest, "Empty "+part+" not supported")
 		}
 	}
 	ip, isIP := e.parts[ipPart]
 	if isIP && len(e.parts) > 1 {
-		return refuse(wire.InvalidRequest, "Invalid quota entity combination, IP entity should not be used with user/client ID entity.")
+		return reject(wire.InvalidRequest, "Invalid quota entity combination, IP entity should not be used with user/client ID entity.")
 	}
 	if isIP && ip != nil && net.ParseIP(*ip) == nil {
 		if addresses, err := net.LookupHost(*ip); err != nil || len(addresses) == 0 {
-			return refuse(wire.InvalidRequest, znode.EncodeName(*ip)+" is not a valid IP or resolvable host.")
+			return reject(wire.InvalidRequest, znode.EncodeName(*ip)+" is not a valid IP or resolvable host.")
 		}
 	}
 	return nil
 }
 
-// quotaText writes a value as the key's type wants it; ok is false when the
-// value does not fit.
+// quotaText formats a value for the key's type; ok is false if it does not fit.
 func quotaText(t config.Type, value float64) (s string, ok bool) {
-	const slack = 1e-6 // ZkAdminManager rounds what is this near to a whole number
+	const slack = 1e-6 // the rounding tolerance of ZkAdminManager
 	whole := math.Round(value)
 	switch t {
 	case config.TypeDouble:
@@ -137,8 +136,7 @@ type quotaEntry struct {
 	quotas map[string]float64
 }
 
-// readQuotas returns every entity with quotas under /config of the kinds that
-// are wanted.
+// readQuotas returns the entities of the requested kinds that have quotas.
 func (b *Broker) readQuotas(ctx context.Context, users, clients, ips bool) ([]quotaEntry, error) {
 	var all []quotaEntry
 	for _, kind := range []struct {

@@ -49,9 +49,9 @@ func (b *Broker) updateConfig(ctx context.Context, e znode.ConfigEntity, validat
 	err := b.ZooKeeper.UpdateConfig(ctx, e, change)
 	switch {
 	case errors.Is(err, dynconfig.ErrNoController):
-		return refuse(wire.NotController, "There is no controller at the moment.")
+		return reject(wire.NotController, "There is no controller at the moment.")
 	case errors.Is(err, dynconfig.ErrNoTopic):
-		return refuse(wire.UnknownTopicOrPartition, "The topic '"+e.Name+"' does not exist.")
+		return reject(wire.UnknownTopicOrPartition, "The topic '"+e.Name+"' does not exist.")
 	}
 	return err
 }
@@ -61,7 +61,7 @@ func (b *Broker) topicConfig(ctx context.Context, topic string) (map[string]stri
 	return b.entityConfig(ctx, znode.TopicConfig(topic))
 }
 
-// topicKnown tells whether a topic exists, in the metadata or in ZooKeeper.
+// topicKnown reports whether a topic exists, in the metadata or in ZooKeeper.
 func (b *Broker) topicKnown(ctx context.Context, topic string) (bool, error) {
 	if b.Metadata.Topic(topic) != nil {
 		return true, nil
@@ -89,7 +89,7 @@ func (b *Broker) validateTopicConfig(topic string, overrides, stored map[string]
 		if bad.Kind == config.BadValue {
 			message = "Invalid config value for resource ConfigResource(type=TOPIC, name='" + topic + "'): " + message
 		}
-		return refuse(wire.InvalidConfig, message)
+		return reject(wire.InvalidConfig, message)
 	}
 	return nil
 }
@@ -102,10 +102,10 @@ func (b *Broker) brokerEntity(name string) (znode.ConfigEntity, error) {
 	}
 	id, err := strconv.ParseInt(name, 10, 32)
 	if err != nil {
-		return znode.ConfigEntity{}, refuse(wire.InvalidRequest, "Node id must be an integer, but it is: "+name)
+		return znode.ConfigEntity{}, reject(wire.InvalidRequest, "Node id must be an integer, but it is: "+name)
 	}
 	if int32(id) != b.ID {
-		return znode.ConfigEntity{}, refuse(wire.InvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d, but received %s", b.ID, name))
+		return znode.ConfigEntity{}, reject(wire.InvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d, but received %s", b.ID, name))
 	}
 	return znode.BrokerConfig(b.ID), nil
 }
@@ -127,30 +127,30 @@ func (b *Broker) encodeBrokerConfig(ctx context.Context, e znode.ConfigEntity, p
 	}
 	next, err := b.Config.Load().Alter(perBroker, clusterWide)
 	if err != nil {
-		return nil, refuse(wire.InvalidRequest, config.First(err).Text)
+		return nil, reject(wire.InvalidRequest, config.First(err).Text)
 	}
 	if b.CheckConfig != nil && !e.Default {
 		if err := b.CheckConfig(next); err != nil {
 			if config.HasJAASReference(props) {
 				b.Log.Warn("rejected dynamic broker config", "err", err)
-				return nil, refuse(wire.InvalidRequest, "Invalid listener settings. The cause is in the broker's log, because sasl.jaas.config refers to a config provider.")
+				return nil, reject(wire.InvalidRequest, "Invalid listener settings. The cause is in the broker's log, because sasl.jaas.config refers to a config provider.")
 			}
-			return nil, refuse(wire.InvalidRequest, err.Error())
+			return nil, reject(wire.InvalidRequest, err.Error())
 		}
 	}
 	if validateOnly {
 		return props, nil
 	}
 	if props, err = b.Config.Load().EncodePasswords(props); errors.Is(err, config.ErrNoSecret) {
-		return nil, refuse(wire.InvalidRequest, "Password encoder secret not configured")
+		return nil, reject(wire.InvalidRequest, "Password encoder secret not configured")
 	} else if err != nil {
-		return nil, refuse(wire.InvalidRequest, err.Error())
+		return nil, reject(wire.InvalidRequest, err.Error())
 	}
 	return props, nil
 }
 
-// brokerConfig returns the dynamic properties of a broker or of all, without
-// what somebody wrote there that can't be one.
+// brokerConfig returns the valid dynamic properties of a broker or of the cluster
+// default.
 func (b *Broker) brokerConfig(ctx context.Context, e znode.ConfigEntity) (map[string]string, error) {
 	stored, err := b.entityConfig(ctx, e)
 	if err != nil {
@@ -160,14 +160,14 @@ func (b *Broker) brokerConfig(ctx context.Context, e znode.ConfigEntity) (map[st
 	return props, nil
 }
 
-// checkChanges refuses what Kafka refuses of a resource whatever its kind: keys
-// that come twice, and null values.
+// checkChanges rejects duplicate keys and null values, as Kafka does for every kind of
+// resource.
 func checkChanges(keys []string, null []bool) error {
 	var nulls []string
 	seen := map[string]bool{}
 	for i, key := range keys {
 		if seen[key] {
-			return refuse(wire.InvalidRequest, "Error due to duplicate config keys")
+			return reject(wire.InvalidRequest, "Error due to duplicate config keys")
 		}
 		seen[key] = true
 		if null[i] {
@@ -175,28 +175,28 @@ func checkChanges(keys []string, null []bool) error {
 		}
 	}
 	if len(nulls) > 0 {
-		return refuse(wire.InvalidRequest, "Null value not supported for : "+strings.Join(nulls, ","))
+		return reject(wire.InvalidRequest, "Null value not supported for : "+strings.Join(nulls, ","))
 	}
 	return nil
 }
 
-// knownResource tells whether Kafka 3.9 knows the kind of resource.
+// knownResource reports whether Kafka 3.9 knows the kind of resource.
 func knownResource(t kmsg.ConfigResourceType) bool {
 	return t == topicResource || t == brokerResource || t == loggerResource || t == metricsResource
 }
 
-// refuseResource is the answer for kinds of resources that can't be altered.
-func refuseResource(t kmsg.ConfigResourceType) error {
+// unsupportedResource is the error for resource types that cannot be altered.
+func unsupportedResource(t kmsg.ConfigResourceType) error {
 	if t == metricsResource {
-		return refuse(wire.InvalidRequest, "AlterConfigs is only supported for topics and brokers, but resource type is CLIENT_METRICS")
+		return reject(wire.InvalidRequest, "AlterConfigs is only supported for topics and brokers, but resource type is CLIENT_METRICS")
 	}
-	return refuse(wire.InvalidRequest, fmt.Sprintf("Unknown resource type %d", int8(t)))
+	return reject(wire.InvalidRequest, fmt.Sprintf("Unknown resource type %d", int8(t)))
 }
 
 // rootLogger is the one logger that this broker has.
 const rootLogger = "root"
 
-// logLevels are the levels of log4j by the levels of slog that stand for them.
+// logLevels maps log4j's level names to slog's levels.
 var logLevels = map[string]slog.Level{
 	"TRACE": slog.LevelDebug - 4, "DEBUG": slog.LevelDebug, "INFO": slog.LevelInfo,
 	"WARN": slog.LevelWarn, "ERROR": slog.LevelError, "FATAL": slog.LevelError + 4,
@@ -218,11 +218,11 @@ func (b *Broker) loggerBroker(name string) error {
 	id, err := strconv.ParseInt(name, 10, 32)
 	switch {
 	case name == "":
-		return refuse(wire.InvalidRequest, "Broker id must not be empty")
+		return reject(wire.InvalidRequest, "Broker id must not be empty")
 	case err != nil:
-		return refuse(wire.InvalidRequest, "Broker id must be an integer, but it is: "+name)
+		return reject(wire.InvalidRequest, "Broker id must be an integer, but it is: "+name)
 	case int32(id) != b.ID:
-		return refuse(wire.InvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d but received %s", b.ID, name))
+		return reject(wire.InvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d but received %s", b.ID, name))
 	}
 	return nil
 }

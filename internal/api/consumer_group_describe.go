@@ -19,8 +19,8 @@ var _ = register(API{
 	Handle:   handleConsumerGroupDescribe,
 })
 
-// handleConsumerGroupDescribe asks the coordinators; with the protocol off it
-// refuses, as Kafka does with ZooKeeper.
+// handleConsumerGroupDescribe queries the coordinators. If the protocol is disabled it
+// rejects the request, as Kafka does in ZooKeeper mode.
 func handleConsumerGroupDescribe(b *Broker, q *Request) {
 	in := kmsg.NewPtrConsumerGroupDescribeRequest()
 	if !q.Decode(in) {
@@ -33,8 +33,8 @@ func handleConsumerGroupDescribe(b *Broker, q *Request) {
 	for i, id := range in.Groups {
 		at := &r.Groups[i]
 		c := all.call(
-			func(answer any) {
-				*at = *answer.(*kmsg.ConsumerGroupDescribeResponseGroup)
+			func(result any) {
+				*at = *result.(*kmsg.ConsumerGroupDescribeResponseGroup)
 				at.AuthorizedOperations = noOperations
 				if in.IncludeAuthorizedOperations {
 					at.AuthorizedOperations = b.operations(q, acl.Group, id)

@@ -27,7 +27,7 @@ func handleConsumerGroupHeartbeat(b *Broker, q *Request) {
 		return
 	}
 	fail := func(code wire.Code) {
-		q.Reply(groups.ConsumerHeartbeatError(late(code, wire.CoordinatorNotAvailable), ""))
+		q.Reply(groups.ConsumerHeartbeatError(timeoutAs(code, wire.CoordinatorNotAvailable), ""))
 	}
 	if code := b.consumerProtocol(in.MemberEpoch == 0); code != wire.None {
 		fail(code)
@@ -62,27 +62,26 @@ func (b *Broker) topicView(q *Request) groups.TopicView {
 	}}
 }
 
-// strangersPatience is how long another broker may take to say that it is
-// Barnabas before members are told that there is no such protocol.
-const strangersPatience = 10 * time.Second
+// identifyGrace is how long another broker may take to identify itself as Barnabas
+// before joining members get UNSUPPORTED_VERSION.
+const identifyGrace = 10 * time.Second
 
-// consumerProtocol tells whether the protocol of KIP-848 is on: without the
-// setting it is answered as Kafka does with ZooKeeper
-// (KafkaApis.isConsumerGroupProtocolEnabled). Its records make Kafka's
-// coordinators forget groups or stop loading them: so every broker must be
-// Barnabas, or soon turn out to be.
+// consumerProtocol returns NONE if the protocol of KIP-848 is available. If it is
+// disabled, the error is Kafka's in ZooKeeper mode
+// (KafkaApis.isConsumerGroupProtocolEnabled). Its records make Kafka's coordinators
+// drop groups or stop loading them, so every broker must be Barnabas.
 func (b *Broker) consumerProtocol(joins bool) wire.Code {
 	switch {
 	case !b.Config.Load().Consumers():
 		return wire.UnsupportedVersion
 	case b.AllOurs():
-		b.strangersSince.Store(0)
+		b.mixedSince.Store(0)
 		return wire.None
 	}
 	now := b.Now().UnixMilli()
-	b.strangersSince.CompareAndSwap(0, now)
-	if joins && now-b.strangersSince.Load() > strangersPatience.Milliseconds() {
+	b.mixedSince.CompareAndSwap(0, now)
+	if joins && now-b.mixedSince.Load() > identifyGrace.Milliseconds() {
 		return wire.UnsupportedVersion
 	}
-	return wire.CoordinatorNotAvailable // a member asks again
+	return wire.CoordinatorNotAvailable // the member retries
 }

@@ -11,16 +11,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Controlled is what the active controller tells this broker, over the network
-// or, when it runs in this broker, without one.
+// Controlled handles the active controller's requests to this broker, whether they
+// arrive over the network or from the local controller.
 type Controlled interface {
 	LeaderAndISR(context.Context, *kmsg.LeaderAndISRRequest) (*kmsg.LeaderAndISRResponse, error)
 	UpdateMetadata(context.Context, *kmsg.UpdateMetadataRequest) (*kmsg.UpdateMetadataResponse, error)
 	StopReplica(context.Context, *kmsg.StopReplicaRequest) (*kmsg.StopReplicaResponse, error)
 }
 
-// ControllerServices is what other brokers and administrators ask of the active
-// controller (*controller.Controller).
+// ControllerServices are the active controller's operations for other brokers and
+// administrators (*controller.Controller).
 type ControllerServices interface {
 	ControlledShutdown(ctx context.Context, brokerID int32, epoch int64) ([]wire.TopicPartition, error)
 	AlterPartition(context.Context, *kmsg.AlterPartitionRequest) *kmsg.AlterPartitionResponse
@@ -31,12 +31,12 @@ type ControllerServices interface {
 	Why(ctx context.Context, topic string) ([]string, error)
 }
 
-// errNotDone closes the connection of a controller's request that could not be
-// carried out; the controller sends it again.
+// errNotDone closes the connection of a failed controller request, which the
+// controller then resends.
 var errNotDone = errors.New("controller request failed")
 
-// carryOut answers a controller's request with what do returns.
-func carryOut[Q kmsg.Request, R kmsg.Response](b *Broker, q *Request, in Q, do func(context.Context, Q) (R, error)) {
+// serveControl responds to a controller request with the result of do.
+func serveControl[Q kmsg.Request, R kmsg.Response](b *Broker, q *Request, in Q, do func(context.Context, Q) (R, error)) {
 	b.background(q, func(ctx context.Context) {
 		r, err := do(ctx, in)
 		if err != nil {
@@ -47,15 +47,14 @@ func carryOut[Q kmsg.Request, R kmsg.Response](b *Broker, q *Request, in Q, do f
 	})
 }
 
-// group collects what is said of partitions by topic, topics in the order of
-// their first appearance.
-type group[P any] struct {
+// byTopic groups per-partition results by topic, in order of first appearance.
+type byTopic[P any] struct {
 	at     map[string]int
 	names  []string
 	topics [][]P
 }
 
-func (g *group[P]) add(topic string, p P) {
+func (g *byTopic[P]) add(topic string, p P) {
 	if g.at == nil {
 		g.at = map[string]int{}
 	}
@@ -68,5 +67,5 @@ func (g *group[P]) add(topic string, p P) {
 	g.topics[i] = append(g.topics[i], p)
 }
 
-// timeoutOf is a request's own timeout as a duration, none below zero.
+// timeoutOf converts a request's timeout; a negative one becomes zero.
 func timeoutOf(millis int32) time.Duration { return time.Duration(max(millis, 0)) * time.Millisecond }

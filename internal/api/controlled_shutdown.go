@@ -21,8 +21,8 @@ var _ = register(API{
 	Handle: handleControlledShutdown,
 })
 
-// handleControlledShutdown answers with the partitions that the broker still
-// leads; it asks again until there is none (KafkaController.doControlledShutdown).
+// handleControlledShutdown responds with the partitions that the broker still leads.
+// The broker retries until there are none (KafkaController.doControlledShutdown).
 func handleControlledShutdown(b *Broker, q *Request) {
 	in := kmsg.NewPtrControlledShutdownRequest()
 	if !q.Decode(in) {
@@ -32,8 +32,8 @@ func handleControlledShutdown(b *Broker, q *Request) {
 		r := kmsg.NewPtrControlledShutdownResponse()
 		r.PartitionsRemaining = []kmsg.ControlledShutdownResponsePartitionsRemaining{}
 		rest, err := b.Services.ControlledShutdown(ctx, in.BrokerID, in.BrokerEpoch)
-		if refused := b.refusal("controlled shutdown", err); refused != nil {
-			if r.ErrorCode = int16(refused.Code); refused.Code == wire.NotController {
+		if rejected := b.toError("controlled shutdown", err); rejected != nil {
+			if r.ErrorCode = int16(rejected.Code); rejected.Code == wire.NotController {
 				r.ErrorCode = int16(wire.StaleControllerEpoch) // ControllerMovedException in Kafka
 			}
 		}

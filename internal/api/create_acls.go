@@ -65,7 +65,7 @@ func (b *Broker) aclError(action string, err error) (code int16, message *string
 	if _, invalid := errors.AsType[authorizer.InvalidError](err); invalid {
 		return int16(wire.InvalidRequest), text(err.Error())
 	}
-	return int16(b.refusal(action, err).Code), text(err.Error())
+	return int16(b.toError(action, err).Code), text(err.Error())
 }
 
 // aclAttributes are the log attributes of an ACL change.

@@ -37,13 +37,13 @@ func handleCreatePartitions(b *Broker, q *Request) {
 	if !b.Controller.IsActive() {
 		r := kmsg.NewPtrCreatePartitionsResponse()
 		for _, t := range in.Topics {
-			r.Topics = append(r.Topics, partitionsResult(t.Topic, refuse(wire.NotController, "")))
+			r.Topics = append(r.Topics, partitionsResult(t.Topic, reject(wire.NotController, "")))
 		}
 		q.Reply(r)
 		return
 	}
-	b.patience(q, func(ctx, waiting context.Context) {
-		q.Reply(b.growTopics(b.reach(ctx, in.TimeoutMillis), waiting, q, in))
+	b.backgroundWait(q, func(ctx, waiting context.Context) {
+		q.Reply(b.growTopics(b.awaitZooKeeper(ctx, in.TimeoutMillis), waiting, q, in))
 	})
 }
 
@@ -68,11 +68,11 @@ func (b *Broker) growTopics(ctx, waiting context.Context, q *Request, in *kmsg.C
 			continue
 		}
 		if !b.allows(q, acl.Alter, acl.Topic, t.Topic) {
-			failed[t.Topic] = refuse(wire.TopicAuthorizationFailed, "The topic authorization is failed.")
+			failed[t.Topic] = reject(wire.TopicAuthorizationFailed, "The topic authorization is failed.")
 			continue
 		}
 		if err := b.growTopic(ctx, q, t, in.ValidateOnly); err != nil {
-			failed[t.Topic] = b.refusal("adding partitions to topic "+t.Topic, err)
+			failed[t.Topic] = b.toError("adding partitions to topic "+t.Topic, err)
 		} else if !in.ValidateOnly {
 			grown[t.Topic] = int(t.Count)
 		}
@@ -86,11 +86,11 @@ func (b *Broker) growTopics(ctx, waiting context.Context, q *Request, in *kmsg.C
 	for _, t := range in.Topics {
 		switch _, waited := grown[t.Topic]; {
 		case times[t.Topic] > 1:
-			twice = append(twice, partitionsResult(t.Topic, refuse(wire.InvalidRequest, "Duplicate topic in request.")))
-			times[t.Topic] = -1 // said once
+			twice = append(twice, partitionsResult(t.Topic, reject(wire.InvalidRequest, "Duplicate topic in request.")))
+			times[t.Topic] = -1 // report it once
 		case times[t.Topic] < 0:
 		case waited && !done[t.Topic]:
-			r.Topics = append(r.Topics, partitionsResult(t.Topic, refuse(wire.RequestTimedOut, "")))
+			r.Topics = append(r.Topics, partitionsResult(t.Topic, reject(wire.RequestTimedOut, "")))
 		default:
 			r.Topics = append(r.Topics, partitionsResult(t.Topic, failed[t.Topic]))
 		}
@@ -101,14 +101,14 @@ func (b *Broker) growTopics(ctx, waiting context.Context, q *Request, in *kmsg.C
 
 // growTopic adds partitions, checked as in ZkAdminManager.createPartitions.
 func (b *Broker) growTopic(ctx context.Context, q *Request, t kmsg.CreatePartitionsRequestTopic, validateOnly bool) error {
-	unknown := refuse(wire.UnknownTopicOrPartition, "The topic '"+t.Topic+"' does not exist.")
+	unknown := reject(wire.UnknownTopicOrPartition, "The topic '"+t.Topic+"' does not exist.")
 	if badTopicName(t.Topic) != "" {
 		return unknown
 	}
 	if _, deleting, err := b.ZooKeeper.Exists(ctx, znode.DeleteTopicPath(t.Topic)); err != nil {
 		return err
 	} else if deleting {
-		return refuse(wire.InvalidTopicException, "The topic is queued for deletion.")
+		return reject(wire.InvalidTopicException, "The topic is queued for deletion.")
 	}
 	data, _, err := b.ZooKeeper.Get(ctx, znode.TopicPath(t.Topic))
 	if errors.Is(err, jute.ErrNoNode) {
@@ -126,7 +126,7 @@ func (b *Broker) growTopic(ctx context.Context, q *Request, t kmsg.CreatePartiti
 	}
 	for _, a := range topic.Partitions {
 		if len(a.Adding)+len(a.Removing) > 0 {
-			return refuse(wire.ReassignmentInProgress, "A partition reassignment is in progress for the topic '"+t.Topic+"'.")
+			return reject(wire.ReassignmentInProgress, "A partition reassignment is in progress for the topic '"+t.Topic+"'.")
 		}
 	}
 	added, err := b.planGrowth(t, topic)
@@ -148,17 +148,17 @@ func (b *Broker) planGrowth(t kmsg.CreatePartitionsRequestTopic, topic znode.Top
 	grow := int(t.Count) - old
 	switch {
 	case grow < 0:
-		return nil, refuse(wire.InvalidPartitions, fmt.Sprintf("Topic currently has %d partitions, which is higher than the requested %d.", old, t.Count))
+		return nil, reject(wire.InvalidPartitions, fmt.Sprintf("Topic currently has %d partitions, which is higher than the requested %d.", old, t.Count))
 	case grow == 0:
-		return nil, refuse(wire.InvalidPartitions, fmt.Sprintf("Topic already has %d partitions.", old))
+		return nil, reject(wire.InvalidPartitions, fmt.Sprintf("Topic already has %d partitions.", old))
 	case wire.FixedPartitionsReason(t.Topic) != "":
-		return nil, refuse(wire.InvalidPartitions, wire.FixedPartitionsReason(t.Topic))
+		return nil, reject(wire.InvalidPartitions, wire.FixedPartitionsReason(t.Topic))
 	case t.Count > maxPartitions:
-		return nil, refuse(wire.InvalidPartitions, fmt.Sprintf("Number of partitions must not be larger than %d.", maxPartitions))
+		return nil, reject(wire.InvalidPartitions, fmt.Sprintf("Number of partitions must not be larger than %d.", maxPartitions))
 	}
 	first, ok := topic.Partitions[0]
 	if !ok || len(first.Replicas) == 0 {
-		return nil, refuse(wire.UnknownServerError, "Unexpected existing replica assignment for topic '"+t.Topic+"', partition id 0 is missing.")
+		return nil, reject(wire.UnknownServerError, "Unexpected existing replica assignment for topic '"+t.Topic+"', partition id 0 is missing.")
 	}
 	brokers := b.liveBrokers()
 	if t.Assignment == nil {
@@ -172,7 +172,7 @@ func (b *Broker) planGrowth(t kmsg.CreatePartitionsRequestTopic, topic znode.Top
 
 func checkGrowth(list []kmsg.CreatePartitionsRequestTopicAssignment, brokers []controller.BrokerRack, old, grow, factor int) ([][]int32, error) {
 	bad := func(format string, args ...any) ([][]int32, error) {
-		return nil, refuse(wire.InvalidReplicaAssignment, fmt.Sprintf(format, args...))
+		return nil, reject(wire.InvalidReplicaAssignment, fmt.Sprintf(format, args...))
 	}
 	var unknown []int32
 	for _, a := range list {

@@ -31,8 +31,8 @@ var _ = register(API{
 	Handle: handleCreateTopics,
 })
 
-// handleCreateTopics makes topics and answers once this broker's metadata shows
-// their leaders, or when the request's timeout is over.
+// handleCreateTopics creates topics and responds once this broker's metadata shows
+// their leaders, or the request times out.
 func handleCreateTopics(b *Broker, q *Request) {
 	in := new(kmsg.CreateTopicsRequest)
 	in.Default()
@@ -56,30 +56,30 @@ func handleCreateTopics(b *Broker, q *Request) {
 		q.Reply(r)
 		return
 	}
-	b.patience(q, func(ctx, waiting context.Context) {
-		b.createWished(b.reach(ctx, in.TimeoutMillis), waiting, q, in, r, times)
+	b.backgroundWait(q, func(ctx, waiting context.Context) {
+		b.createRequested(b.awaitZooKeeper(ctx, in.TimeoutMillis), waiting, q, in, r, times)
 		b.withholdConfigs(q, r)
 		q.Reply(r)
 	})
 }
 
-func (b *Broker) createWished(ctx, waiting context.Context, q *Request, in *kmsg.CreateTopicsRequest, r *kmsg.CreateTopicsResponse, times map[string]int) {
+func (b *Broker) createRequested(ctx, waiting context.Context, q *Request, in *kmsg.CreateTopicsRequest, r *kmsg.CreateTopicsResponse, times map[string]int) {
 	var topics []controller.NewTopic
 	var at []int
 	names := b.topicNames(ctx)
 	for i := range in.Topics {
-		want, answer := &in.Topics[i], &r.Topics[i]
-		t, err := b.planWished(ctx, q, want, times[want.Topic], names)
+		want, result := &in.Topics[i], &r.Topics[i]
+		t, err := b.planRequested(ctx, q, want, times[want.Topic], names)
 		if err == nil && !in.ValidateOnly && !q.admitMutation(len(t.Assignment), 6) {
 			err = errThrottled
 		}
 		if err != nil {
-			b.failTopic(answer, err)
+			b.failTopic(result, err)
 			continue
 		}
-		answer.NumPartitions = int32(len(t.Assignment))
-		answer.ReplicationFactor = int16(len(t.Assignment[0]))
-		answer.Configs = createdConfigs(b.Config.Load().DescribeTopic(t.Config, nil))
+		result.NumPartitions = int32(len(t.Assignment))
+		result.ReplicationFactor = int16(len(t.Assignment[0]))
+		result.Configs = createdConfigs(b.Config.Load().DescribeTopic(t.Config, nil))
 		topics, at = append(topics, t), append(at, i)
 	}
 	if in.ValidateOnly {
@@ -87,12 +87,12 @@ func (b *Broker) createWished(ctx, waiting context.Context, q *Request, in *kmsg
 	}
 	made := map[string]int{}
 	for i, err := range b.createTopics(ctx, topics) {
-		answer := &r.Topics[at[i]]
+		result := &r.Topics[at[i]]
 		if err != nil {
-			b.failTopic(answer, err)
+			b.failTopic(result, err)
 			continue
 		}
-		answer.TopicID = topics[i].ID
+		result.TopicID = topics[i].ID
 		made[topics[i].Name] = len(topics[i].Assignment)
 	}
 	done := map[string]bool{}
@@ -100,9 +100,9 @@ func (b *Broker) createWished(ctx, waiting context.Context, q *Request, in *kmsg
 		done = b.waitForLeaders(waiting, time.Duration(in.TimeoutMillis)*time.Millisecond, made)
 	}
 	for i := range topics {
-		answer := &r.Topics[at[i]]
-		if answer.ErrorCode == 0 && !done[answer.Topic] {
-			b.failTopic(answer, refuse(wire.RequestTimedOut, ""))
+		result := &r.Topics[at[i]]
+		if result.ErrorCode == 0 && !done[result.Topic] {
+			b.failTopic(result, reject(wire.RequestTimedOut, ""))
 		}
 	}
 }
@@ -121,27 +121,27 @@ func (b *Broker) withholdConfigs(q *Request, r *kmsg.CreateTopicsResponse) {
 	}
 }
 
-func (b *Broker) failTopic(answer *kmsg.CreateTopicsResponseTopic, err error) {
-	e := b.refusal("creating topic "+answer.Topic, err)
-	answer.ErrorCode, answer.ErrorMessage = int16(e.Code), text(e.Message)
-	answer.NumPartitions, answer.ReplicationFactor = -1, -1
-	answer.Configs = []kmsg.CreateTopicsResponseTopicConfig{}
+func (b *Broker) failTopic(result *kmsg.CreateTopicsResponseTopic, err error) {
+	e := b.toError("creating topic "+result.Topic, err)
+	result.ErrorCode, result.ErrorMessage = int16(e.Code), text(e.Message)
+	result.NumPartitions, result.ReplicationFactor = -1, -1
+	result.Configs = []kmsg.CreateTopicsResponseTopicConfig{}
 }
 
-// planWished turns a request's topic into a plan.
-func (b *Broker) planWished(ctx context.Context, q *Request, t *kmsg.CreateTopicsRequestTopic, times int, names func() ([]string, error)) (controller.NewTopic, error) {
+// planRequested validates and plans one topic of a request.
+func (b *Broker) planRequested(ctx context.Context, q *Request, t *kmsg.CreateTopicsRequestTopic, times int, names func() ([]string, error)) (controller.NewTopic, error) {
 	none := controller.NewTopic{}
 	switch {
 	case times > 1:
-		return none, refuse(wire.InvalidRequest, "Found multiple entries for this topic.")
+		return none, reject(wire.InvalidRequest, "Found multiple entries for this topic.")
 	case t.Topic == raftTopic:
-		return none, refuse(wire.InvalidRequest, "Creation of internal topic "+raftTopic+" is prohibited.")
+		return none, reject(wire.InvalidRequest, "Creation of internal topic "+raftTopic+" is prohibited.")
 	case !b.allowsCreating(q, t.Topic):
-		return none, refuse(wire.TopicAuthorizationFailed, "Authorization failed.")
+		return none, reject(wire.TopicAuthorizationFailed, "Authorization failed.")
 	case b.Metadata.Topic(t.Topic) != nil:
 		return none, topicExists(t.Topic)
 	}
-	w := topicWish{name: t.Topic, partitions: t.NumPartitions, factor: int32(t.ReplicationFactor), configs: map[string]string{}}
+	w := topicRequest{name: t.Topic, partitions: t.NumPartitions, factor: int32(t.ReplicationFactor), configs: map[string]string{}}
 	var nulls []string
 	for _, c := range t.Configs {
 		if c.Value == nil {
@@ -151,11 +151,11 @@ func (b *Broker) planWished(ctx context.Context, q *Request, t *kmsg.CreateTopic
 		w.configs[c.Name] = *c.Value
 	}
 	if len(nulls) > 0 {
-		return none, refuse(wire.InvalidConfig, "Null value not supported for topic configs: "+strings.Join(nulls, ","))
+		return none, reject(wire.InvalidConfig, "Null value not supported for topic configs: "+strings.Join(nulls, ","))
 	}
 	if len(t.ReplicaAssignment) > 0 {
 		if t.NumPartitions != -1 || t.ReplicationFactor != -1 {
-			return none, refuse(wire.InvalidRequest, "Both numPartitions or replicationFactor and replicasAssignments were set. Both cannot be used at the same time.")
+			return none, reject(wire.InvalidRequest, "Both numPartitions or replicationFactor and replicasAssignments were set. Both cannot be used at the same time.")
 		}
 		w.assignment = map[int32][]int32{}
 		for _, a := range t.ReplicaAssignment {

@@ -35,7 +35,7 @@ func handleDeleteGroups(b *Broker, q *Request) {
 		at := &r.Groups[i]
 		at.Group = id
 		c := all.call(
-			func(answer any) { at.ErrorCode = int16(answer.(wire.Code)) },
+			func(result any) { at.ErrorCode = int16(result.(wire.Code)) },
 			func(code wire.Code) { at.ErrorCode = int16(code) })
 		if !b.allows(q, acl.Delete, acl.Group, id) {
 			c.Fail(wire.GroupAuthorizationFailed)

@@ -23,8 +23,8 @@ var _ = register(API{
 	Handle: handleDeleteRecords,
 })
 
-// handleDeleteRecords raises log start offsets, and answers once the followers
-// have followed or the request's timeout is over (ReplicaManager.deleteRecords,
+// handleDeleteRecords raises log start offsets, and responds once the followers have
+// raised theirs or the request times out (ReplicaManager.deleteRecords,
 // DelayedDeleteRecords).
 func handleDeleteRecords(b *Broker, q *Request) {
 	in := new(kmsg.DeleteRecordsRequest)
@@ -32,14 +32,14 @@ func handleDeleteRecords(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
-	b.patience(q, func(_, waiting context.Context) { q.Reply(b.deleteRecords(waiting, q, in)) })
+	b.backgroundWait(q, func(_, waiting context.Context) { q.Reply(b.deleteRecords(waiting, q, in)) })
 }
 
-// deletion is a partition whose followers have not followed yet.
+// deletion is a partition that waits for its followers' log start offsets.
 type deletion struct {
 	part   *replica.Partition
 	target int64
-	answer *kmsg.DeleteRecordsResponseTopicPartition
+	result *kmsg.DeleteRecordsResponseTopicPartition
 }
 
 func (b *Broker) deleteRecords(waiting context.Context, q *Request, in *kmsg.DeleteRecordsRequest) *kmsg.DeleteRecordsResponse {
@@ -52,26 +52,26 @@ func (b *Broker) deleteRecords(waiting context.Context, q *Request, in *kmsg.Del
 		at.Partitions = make([]kmsg.DeleteRecordsResponseTopicPartition, len(t.Partitions))
 		allowed := b.allows(q, acl.Delete, acl.Topic, t.Topic)
 		for j, p := range t.Partitions {
-			answer := &at.Partitions[j]
-			answer.Partition, answer.LowWatermark = p.Partition, -1
+			result := &at.Partitions[j]
+			result.Partition, result.LowWatermark = p.Partition, -1
 			if !allowed {
-				answer.ErrorCode = int16(wire.TopicAuthorizationFailed)
+				result.ErrorCode = int16(wire.TopicAuthorizationFailed)
 				continue
 			}
 			part, target, code := b.deleteBelow(q, t.Topic, p.Partition, p.Offset)
 			if code != wire.None {
-				answer.ErrorCode = int16(code)
+				result.ErrorCode = int16(code)
 				continue
 			}
-			waits = append(waits, deletion{part, target, answer})
+			waits = append(waits, deletion{part, target, result})
 		}
 	}
 	b.waitForLowWatermarks(waiting, timeoutOf(in.TimeoutMillis), waits)
 	return r
 }
 
-// deleteBelow raises the start on this leader and returns what the followers are
-// to reach.
+// deleteBelow raises the leader's log start offset and returns the offset that the
+// followers must reach.
 func (b *Broker) deleteBelow(q *Request, topic string, index int32, offset int64) (*replica.Partition, int64, wire.Code) {
 	if b.Metadata.Partition(topic, index) == nil {
 		return nil, -1, wire.UnknownTopicOrPartition
@@ -106,8 +106,8 @@ func (b *Broker) deleteBelow(q *Request, topic string, index int32, offset int64
 	return p, offset, wire.None
 }
 
-// waitForLowWatermarks looks every few milliseconds: the request is rare, and what it
-// waits for comes with the followers' next fetches.
+// waitForLowWatermarks polls: the request is rare, and the followers' next fetches
+// complete it.
 func (b *Broker) waitForLowWatermarks(ctx context.Context, timeout time.Duration, waits []deletion) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -119,16 +119,16 @@ func (b *Broker) waitForLowWatermarks(ctx context.Context, timeout time.Duration
 			low, known := w.part.LowWatermark(b.brokerAlive)
 			switch _, code := w.part.Leading(-1); {
 			case code != wire.None:
-				w.answer.ErrorCode = int16(code)
+				w.result.ErrorCode = int16(code)
 			case known && low >= w.target:
-				w.answer.LowWatermark = low
+				w.result.LowWatermark = low
 			default:
-				w.answer.ErrorCode = int16(wire.RequestTimedOut)
+				w.result.ErrorCode = int16(wire.RequestTimedOut)
 				left = append(left, w)
 				continue
 			}
-			if w.answer.LowWatermark >= 0 {
-				w.answer.ErrorCode = 0
+			if w.result.LowWatermark >= 0 {
+				w.result.ErrorCode = 0
 			}
 		}
 		if waits = left; len(waits) == 0 {

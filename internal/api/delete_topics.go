@@ -60,15 +60,15 @@ func handleDeleteTopics(b *Broker, q *Request) {
 	case both: // a name and an id, or neither
 		failAll(wire.InvalidRequest)
 	default:
-		b.patience(q, func(ctx, waiting context.Context) {
-			b.deleteTopics(b.reach(ctx, in.TimeoutMillis), waiting, q, r.Topics, time.Duration(in.TimeoutMillis)*time.Millisecond)
+		b.backgroundWait(q, func(ctx, waiting context.Context) {
+			b.deleteTopics(b.awaitZooKeeper(ctx, in.TimeoutMillis), waiting, q, r.Topics, time.Duration(in.TimeoutMillis)*time.Millisecond)
 			q.Reply(r)
 		})
 	}
 }
 
-// deleteTopics queues the topics for deletion, fills in the codes, and waits
-// until this broker's metadata has lost them.
+// deleteTopics queues the topics for deletion, fills in the codes, and waits until
+// they are gone from this broker's metadata.
 func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, topics []kmsg.DeleteTopicsResponseTopic, timeout time.Duration) {
 	var names []string
 	codes := map[string]wire.Code{}
@@ -104,7 +104,7 @@ func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, topics [
 	}
 	if len(names) > 0 {
 		for i, err := range b.Controller.DeleteTopics(ctx, names) {
-			if e := b.refusal("deleting topic "+names[i], err); e != nil && e.Code != wire.None {
+			if e := b.toError("deleting topic "+names[i], err); e != nil && e.Code != wire.None {
 				codes[names[i]] = e.Code
 			}
 		}
@@ -117,8 +117,8 @@ func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, topics [
 	}
 }
 
-// deletable looks at ZooKeeper for a topic that no broker has been told of: it
-// can be deleted all the same.
+// deletable also checks ZooKeeper, since a topic that is in no broker's metadata can
+// still be deleted.
 func (b *Broker) deletable(ctx context.Context, name string) wire.Code {
 	if b.Metadata.Topic(name) != nil {
 		return wire.None
@@ -129,7 +129,7 @@ func (b *Broker) deletable(ctx context.Context, name string) wire.Code {
 	_, there, err := b.ZooKeeper.Exists(ctx, znode.TopicPath(name))
 	switch {
 	case err != nil:
-		return b.refusal("looking for topic "+name, err).Code
+		return b.toError("looking for topic "+name, err).Code
 	case !there:
 		return wire.UnknownTopicOrPartition
 	}

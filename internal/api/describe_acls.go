@@ -19,8 +19,8 @@ var _ = register(API{
 	Handle: handleDescribeACLs,
 })
 
-// noAuthorizer is the text of SECURITY_DISABLED, which a broker without
-// authorizer.class.name answers.
+// noAuthorizer is the message of SECURITY_DISABLED, returned when
+// authorizer.class.name is not set.
 const noAuthorizer = "No Authorizer is configured on the broker"
 
 func handleDescribeACLs(b *Broker, q *Request) {

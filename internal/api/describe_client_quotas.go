@@ -29,13 +29,13 @@ func handleDescribeClientQuotas(b *Broker, q *Request) {
 	}
 	filter, err := quotaFilterOf(in)
 	if err != nil {
-		replyQuotas(q, nil, b.refusal("describing quotas", err))
+		replyQuotas(q, nil, b.toError("describing quotas", err))
 		return
 	}
 	b.background(q, func(ctx context.Context) {
 		entries, err := b.readQuotas(ctx, filter.wants(userPart), filter.wants(clientPart), filter.wants(ipPart))
 		entries = slices.DeleteFunc(entries, func(e quotaEntry) bool { return !filter.matches(e.entity) })
-		replyQuotas(q, entries, b.refusal("describing quotas", err))
+		replyQuotas(q, entries, b.toError("describing quotas", err))
 	})
 }
 
@@ -74,24 +74,24 @@ func quotaFilterOf(in *kmsg.DescribeClientQuotasRequest) (quotaFilter, error) {
 		_, twice := f.parts[c.EntityType]
 		switch {
 		case c.EntityType == "":
-			return f, refuse(wire.InvalidRequest, "Unexpected empty filter component entity type")
+			return f, reject(wire.InvalidRequest, "Unexpected empty filter component entity type")
 		case c.EntityType != userPart && c.EntityType != clientPart && c.EntityType != ipPart:
-			return f, refuse(wire.UnsupportedVersion, "Custom entity type '"+c.EntityType+"' not supported")
+			return f, reject(wire.UnsupportedVersion, "Custom entity type '"+c.EntityType+"' not supported")
 		case twice:
-			return f, refuse(wire.InvalidRequest, "Duplicate "+c.EntityType+" filter component entity type")
+			return f, reject(wire.InvalidRequest, "Duplicate "+c.EntityType+" filter component entity type")
 		case c.MatchType != kmsg.QuotasMatchTypeExact && c.MatchType != kmsg.QuotasMatchTypeDefault && c.MatchType != kmsg.QuotasMatchTypeAny,
 			c.MatchType == kmsg.QuotasMatchTypeExact && c.Match == nil:
-			return f, refuse(wire.InvalidRequest, "Unexpected match of the "+c.EntityType+" filter component")
+			return f, reject(wire.InvalidRequest, "Unexpected match of the "+c.EntityType+" filter component")
 		}
 		f.parts[c.EntityType] = c
 	}
 	if _, ip := f.parts[ipPart]; ip && len(f.parts) > 1 {
-		return f, refuse(wire.InvalidRequest, "Invalid entity filter component combination, IP filter component should not be used with user or clientId filter component.")
+		return f, reject(wire.InvalidRequest, "Invalid entity filter component combination, IP filter component should not be used with user or clientId filter component.")
 	}
 	return f, nil
 }
 
-// wants tells whether entities with this part first can match.
+// wants reports whether entities with this part first can match.
 func (f quotaFilter) wants(part string) bool {
 	if len(f.parts) == 0 {
 		return !f.strict
@@ -108,7 +108,7 @@ func (f quotaFilter) wants(part string) bool {
 	}
 }
 
-// matches tells whether an entity has all parts of the filter and, when it is
+// matches reports whether an entity has all parts of the filter and, when it is
 // strict, no others.
 func (f quotaFilter) matches(e quotaEntity) bool {
 	if f.strict && len(f.parts) != len(e.parts) {

@@ -28,17 +28,17 @@ func handleDescribeCluster(b *Broker, q *Request) {
 		return
 	}
 	r := kmsg.NewPtrDescribeClusterResponse()
-	refuse := func(c wire.Code, message string) {
+	reject := func(c wire.Code, message string) {
 		r.ErrorCode, r.ErrorMessage, r.ControllerID = int16(c), &message, -1
 		q.Reply(r)
 	}
 	switch in.EndpointType {
 	case 1:
 	case 2:
-		refuse(wire.MismatchedEndpointType, "The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER")
+		reject(wire.MismatchedEndpointType, "The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER")
 		return
 	default:
-		refuse(wire.UnsupportedEndpointType, fmt.Sprintf("Unsupported endpoint type %d", in.EndpointType))
+		reject(wire.UnsupportedEndpointType, fmt.Sprintf("Unsupported endpoint type %d", in.EndpointType))
 		return
 	}
 	c := b.Metadata.Cluster()
@@ -55,15 +55,15 @@ func handleDescribeCluster(b *Broker, q *Request) {
 	if topic, asked := asksWhy(&in.UnknownTags); asked {
 		// The reasons name log directories, which DescribeLogDirs protects.
 		if !b.allowsCluster(q, acl.Describe) {
-			refuse(wire.ClusterAuthorizationFailed, explain(wire.ClusterAuthorizationFailed))
+			reject(wire.ClusterAuthorizationFailed, explain(wire.ClusterAuthorizationFailed))
 			return
 		}
 		if !b.allows(q, acl.Describe, acl.Topic, topic) {
-			refuse(wire.TopicAuthorizationFailed, explain(wire.TopicAuthorizationFailed))
+			reject(wire.TopicAuthorizationFailed, explain(wire.TopicAuthorizationFailed))
 			return
 		}
 		b.background(q, func(ctx context.Context) {
-			b.answerWhy(ctx, topic, r)
+			b.explainTopic(ctx, topic, r)
 			q.Reply(r)
 		})
 		return

@@ -26,8 +26,8 @@ var _ = register(API{
 	Handle: handleDescribeConfigs,
 })
 
-// handleDescribeConfigs reads a topic's overrides from its znode, so that the
-// answer is right even before this broker has been told of a change.
+// handleDescribeConfigs reads a topic's overrides from its znode, so that the response
+// is current even before the change notification arrives.
 func handleDescribeConfigs(b *Broker, q *Request) {
 	in := new(kmsg.DescribeConfigsRequest)
 	in.Default()
@@ -35,9 +35,9 @@ func handleDescribeConfigs(b *Broker, q *Request) {
 		return
 	}
 	for _, res := range in.Resources {
-		if !knownResource(res.ResourceType) { // Kafka refuses the whole request
+		if !knownResource(res.ResourceType) { // Kafka rejects the whole request
 			b.replyConfigs(q, in, func(kmsg.DescribeConfigsRequestResource) ([]config.Entry, error) {
-				return nil, refuse(wire.InvalidRequest, explain(wire.InvalidRequest))
+				return nil, reject(wire.InvalidRequest, explain(wire.InvalidRequest))
 			})
 			return
 		}
@@ -45,7 +45,7 @@ func handleDescribeConfigs(b *Broker, q *Request) {
 	b.background(q, func(ctx context.Context) {
 		b.replyConfigs(q, in, func(res kmsg.DescribeConfigsRequestResource) ([]config.Entry, error) {
 			if code := b.authorizeConfig(q, acl.DescribeConfigs, resourceKey{res.ResourceType, res.ResourceName}); code != wire.None {
-				return nil, refuse(code, explain(code))
+				return nil, reject(code, explain(code))
 			}
 			return b.describe(ctx, res)
 		})
@@ -55,18 +55,18 @@ func handleDescribeConfigs(b *Broker, q *Request) {
 func (b *Broker) replyConfigs(q *Request, in *kmsg.DescribeConfigsRequest, describe func(kmsg.DescribeConfigsRequestResource) ([]config.Entry, error)) {
 	r := kmsg.NewPtrDescribeConfigsResponse()
 	for _, res := range in.Resources {
-		answer := kmsg.NewDescribeConfigsResponseResource()
-		answer.ResourceType, answer.ResourceName = res.ResourceType, res.ResourceName
+		result := kmsg.NewDescribeConfigsResponseResource()
+		result.ResourceType, result.ResourceName = res.ResourceType, res.ResourceName
 		entries, err := describe(res)
 		message := ""
-		if e := b.refusal("describing configs of "+res.ResourceName, err); e != nil {
-			answer.ErrorCode, message = int16(e.Code), e.Message
+		if e := b.toError("describing configs of "+res.ResourceName, err); e != nil {
+			result.ErrorCode, message = int16(e.Code), e.Message
 		}
-		answer.ErrorMessage = &message
+		result.ErrorMessage = &message
 		for i := range entries {
-			answer.Configs = append(answer.Configs, describedConfig(&entries[i], in))
+			result.Configs = append(result.Configs, describedConfig(&entries[i], in))
 		}
-		r.Resources = append(r.Resources, answer)
+		r.Resources = append(r.Resources, result)
 	}
 	q.Reply(r)
 }
@@ -76,14 +76,14 @@ func (b *Broker) describe(ctx context.Context, res kmsg.DescribeConfigsRequestRe
 	switch res.ResourceType {
 	case topicResource:
 		if bad := badTopicName(name); bad != "" {
-			return nil, refuse(wire.InvalidTopicException, bad)
+			return nil, reject(wire.InvalidTopicException, bad)
 		}
 		known, err := b.topicKnown(ctx, name)
 		if err != nil {
 			return nil, err
 		}
 		if !known {
-			return nil, refuse(wire.UnknownTopicOrPartition, "")
+			return nil, reject(wire.UnknownTopicOrPartition, "")
 		}
 		overrides, err := b.topicConfig(ctx, name)
 		if err != nil {
@@ -96,10 +96,10 @@ func (b *Broker) describe(ctx context.Context, res kmsg.DescribeConfigsRequestRe
 		}
 		id, err := strconv.ParseInt(name, 10, 32)
 		if err != nil {
-			return nil, refuse(wire.InvalidRequest, "Broker id must be an integer, but it is: "+name)
+			return nil, reject(wire.InvalidRequest, "Broker id must be an integer, but it is: "+name)
 		}
 		if int32(id) != b.ID {
-			return nil, refuse(wire.InvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d or empty string, but received %s", b.ID, name))
+			return nil, reject(wire.InvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d or empty string, but received %s", b.ID, name))
 		}
 		return c.Describe(keys), nil
 	case loggerResource:
@@ -113,9 +113,9 @@ func (b *Broker) describe(ctx context.Context, res kmsg.DescribeConfigsRequestRe
 		return []config.Entry{{Name: rootLogger, Value: &level, Source: sourceLogger}}, nil
 	default:
 		if name == "" {
-			return nil, refuse(wire.InvalidRequest, "Client metrics subscription name must not be empty")
+			return nil, reject(wire.InvalidRequest, "Client metrics subscription name must not be empty")
 		}
-		return nil, refuse(wire.InvalidRequest, "Config type client-metrics is only supported on KRaft clusters")
+		return nil, reject(wire.InvalidRequest, "Config type client-metrics is only supported on KRaft clusters")
 	}
 }
 

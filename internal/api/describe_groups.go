@@ -37,8 +37,8 @@ func handleDescribeGroups(b *Broker, q *Request) {
 	for i, id := range in.Groups {
 		at := &r.Groups[i]
 		c := all.call(
-			func(answer any) {
-				*at = *answer.(*kmsg.DescribeGroupsResponseGroup)
+			func(result any) {
+				*at = *result.(*kmsg.DescribeGroupsResponseGroup)
 				at.AuthorizedOperations = noOperations
 				if in.IncludeAuthorizedOperations {
 					at.AuthorizedOperations = b.operations(q, acl.Group, id)

@@ -64,7 +64,7 @@ func handleDescribeLogDirs(b *Broker, q *Request) {
 	q.Reply(r)
 }
 
-// described is a log in a log dir, or the copy of one that is being moved there.
+// described is a log in a log directory, or the future log of a move to it.
 type described struct {
 	wire.TopicPartition
 	size, lag int64

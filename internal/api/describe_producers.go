@@ -42,10 +42,10 @@ func handleDescribeProducers(b *Broker, q *Request) {
 }
 
 // activeProducers lists the producers of a partition, or sets the error.
-func (b *Broker) activeProducers(topic string, index int32, answer *kmsg.DescribeProducersResponseTopicPartition) []kmsg.DescribeProducersResponseTopicPartitionActiveProducer {
+func (b *Broker) activeProducers(topic string, index int32, result *kmsg.DescribeProducersResponseTopicPartition) []kmsg.DescribeProducersResponseTopicPartitionActiveProducer {
 	fail := func(code wire.Code) {
 		message := explain(code)
-		answer.ErrorCode, answer.ErrorMessage = int16(code), &message
+		result.ErrorCode, result.ErrorMessage = int16(code), &message
 	}
 	part := b.Replicas.Partition(wire.TopicPartition{Topic: topic, Partition: index})
 	if part == nil {

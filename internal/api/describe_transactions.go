@@ -31,8 +31,8 @@ func handleDescribeTransactions(b *Broker, q *Request) {
 	for i, id := range in.TransactionalIDs {
 		at := &r.TransactionStates[i]
 		c := all.call(
-			func(answer any) {
-				*at = *answer.(*kmsg.DescribeTransactionsResponseTransactionState)
+			func(result any) {
+				*at = *result.(*kmsg.DescribeTransactionsResponseTransactionState)
 				at.Topics = slices.DeleteFunc(at.Topics, func(t kmsg.DescribeTransactionsResponseTransactionStateTopic) bool {
 					return !b.allowsQuietly(q, acl.Describe, acl.Topic, t.Topic)
 				})

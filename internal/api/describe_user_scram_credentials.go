@@ -31,7 +31,7 @@ func handleDescribeUserSCRAMCredentials(b *Broker, q *Request) {
 		message := ""
 		r.ErrorMessage = &message
 		if err := b.describeCredentials(ctx, in, r); err != nil {
-			e := b.refusal("describing credentials", err)
+			e := b.toError("describing credentials", err)
 			r.Results = nil
 			r.ErrorCode, message = int16(e.Code), e.Message
 		}
@@ -56,7 +56,7 @@ func (b *Broker) describeCredentials(ctx context.Context, in *kmsg.DescribeUserS
 	for _, user := range users {
 		result := kmsg.NewDescribeUserSCRAMCredentialsResponseResult()
 		infos, err := b.describeUser(ctx, user, times[user])
-		e := b.refusal("describing credentials of "+user, err)
+		e := b.toError("describing credentials of "+user, err)
 		switch {
 		case e == nil:
 		case len(in.Users) == 0 && e.Code == wire.ResourceNotFound:
@@ -77,9 +77,9 @@ func (b *Broker) describeCredentials(ctx context.Context, in *kmsg.DescribeUserS
 func (b *Broker) describeUser(ctx context.Context, user string, times int) ([]kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo, error) {
 	switch {
 	case times > 1:
-		return nil, refuse(wire.DuplicateResource, "Cannot describe SCRAM credentials for the same user twice in a single request: "+user)
+		return nil, reject(wire.DuplicateResource, "Cannot describe SCRAM credentials for the same user twice in a single request: "+user)
 	case user == "":
-		return nil, refuse(wire.ResourceNotFound, errEmptyUser.Message)
+		return nil, reject(wire.ResourceNotFound, errEmptyUser.Message)
 	}
 	stored, err := b.userConfig(ctx, user)
 	if err != nil {
@@ -99,7 +99,7 @@ func (b *Broker) describeUser(ctx context.Context, user string, times int) ([]km
 		infos = append(infos, kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo{Mechanism: m.Number, Iterations: int32(c.Iterations)})
 	}
 	if len(infos) == 0 {
-		return nil, refuse(wire.ResourceNotFound, "Attempt to describe a user credential that does not exist: "+user)
+		return nil, reject(wire.ResourceNotFound, "Attempt to describe a user credential that does not exist: "+user)
 	}
 	return infos, nil
 }

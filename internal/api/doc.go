@@ -1,34 +1,32 @@
-// Package api serves Kafka's requests: one file for each API key, which holds
-// the versions it serves, what each version added, its limits and its handler,
-// and registers itself. The registry feeds dispatch, ApiVersions, the memory
-// limits and docs/apis.md, so they can't drift apart.
+// Package api implements the handlers of Kafka's APIs. Each API key has one file, with
+// its versions, what each version added, its limits and its handler, and registers
+// itself. The registry feeds dispatch, ApiVersions, the memory limits and
+// docs/apis.md, so they cannot drift apart.
 //
-// Handlers run on the goroutine that reads the connection and must not block:
-// what has to wait (acks=all, fetch waits) is parked and finished later from
-// another goroutine; what asks ZooKeeper runs in the background, on a goroutine
-// that Broker owns and ends. State lives in the lower packages; a handler checks
-// its input, calls them, and writes the answer.
+// Handlers run on the connection's reading goroutine and must not block. A request
+// that must wait (acks=all, a fetch's max wait) is parked and completed from another
+// goroutine. One that needs ZooKeeper runs in the background, on a goroutine that
+// Broker owns. State lives in the lower packages: a handler validates its input, calls
+// them, and writes the response.
 //
-// It refuses null where Kafka has none, versions and kinds it does not know,
-// and what Apache Kafka 3.9 refuses, with Kafka's codes; what reaches a client
-// of another error is UNKNOWN_SERVER_ERROR, and its text goes to the log.
+// The package rejects nulls in non-nullable fields, unknown versions and types, and
+// whatever Apache Kafka 3.9 rejects, with Kafka's error codes. Any other error is
+// logged and reaches the client as UNKNOWN_SERVER_ERROR.
 //
-// In ZooKeeper it writes what Kafka's brokers write: /config with
-// /config/changes, and /consumers for the offsets of
-// version 0. Topics are the controller's to write.
+// It writes the znodes that Kafka's brokers write: /config with /config/changes, and
+// /consumers for the offsets of version 0. The controller writes topics.
 //
-// Locks: Broker.work guards the life of background goroutines. It is not held
+// Locks: Broker.work guards the lifetime of background goroutines. It is not held
 // across I/O.
 //
 // Invariants:
 //  1. Each request ends in exactly one of Request.Done, Skip or Fail.
-//  2. A malformed body never panics and closes the connection. A panic in
-//     background work costs its client the connection, and no more.
-//  3. Nothing is advertised that is not served.
-//  4. Requests of one connection that work in the background follow one
-//     another.
-//  5. Entities are configured whole or not at all, and every write of a config
-//     is followed by its notification.
+//  2. A malformed body closes the connection and never panics. A panic in
+//     background work closes only that request's connection.
+//  3. Every advertised API and version is served.
+//  4. The background requests of one connection run in order.
+//  5. An entity's config changes atomically, and every write of a config is
+//     followed by its notification.
 //  6. A handler authorizes before it reveals or changes anything, and makes only
 //     the checks that its registry entry declares.
 package api

@@ -22,8 +22,8 @@ var _ = register(API{
 	Handle: handleElectLeaders,
 })
 
-// handleElectLeaders elects leaders and answers once this broker's metadata
-// shows them, or when the request's timeout is over (ReplicaManager.electLeaders).
+// handleElectLeaders elects leaders and responds once this broker's metadata shows
+// them, or the request times out (ReplicaManager.electLeaders).
 func handleElectLeaders(b *Broker, q *Request) {
 	in := kmsg.NewPtrElectLeadersRequest()
 	if !q.Decode(in) {
@@ -63,15 +63,15 @@ func (b *Broker) electLeaders(ctx context.Context, in *kmsg.ElectLeadersRequest)
 		}
 	}
 	b.waitForElected(ctx, in.TimeoutMillis, outcomes)
-	var by group[kmsg.ElectLeadersResponseTopicPartition]
+	var by byTopic[kmsg.ElectLeadersResponseTopicPartition]
 	for _, o := range outcomes {
 		if all && errors.Is(o.Err, wire.ElectionNotNeeded) {
-			continue // only those that something was done about
+			continue // list only the partitions that needed an election
 		}
 		p := kmsg.NewElectLeadersResponseTopicPartition()
 		p.Partition = o.Partition
-		if refused := b.refusal("electing a leader", o.Err); refused != nil {
-			p.ErrorCode, p.ErrorMessage = int16(refused.Code), text(refused.Message)
+		if rejected := b.toError("electing a leader", o.Err); rejected != nil {
+			p.ErrorCode, p.ErrorMessage = int16(rejected.Code), text(rejected.Message)
 		}
 		by.add(o.Topic, p)
 	}
@@ -83,8 +83,8 @@ func (b *Broker) electLeaders(ctx context.Context, in *kmsg.ElectLeadersRequest)
 	return r
 }
 
-// unknownElection answers as Kafka does when it fails to read the request's
-// election type: with an unexpected error for the whole and for each partition.
+// unknownElection is Kafka's response to an unknown election type:
+// UNKNOWN_SERVER_ERROR at the top level and for each partition.
 func unknownElection(in *kmsg.ElectLeadersRequest) *kmsg.ElectLeadersResponse {
 	r := kmsg.NewPtrElectLeadersResponse()
 	r.ErrorCode = int16(wire.UnknownServerError)

@@ -24,7 +24,7 @@ var _ = register(API{
 	Handle: handleEndTxn,
 })
 
-// handleEndTxn answers when the decision is stored; the markers follow.
+// handleEndTxn responds once the decision is stored; the markers follow.
 func handleEndTxn(b *Broker, q *Request) {
 	in := new(kmsg.EndTxnRequest)
 	in.Default()
@@ -40,7 +40,7 @@ func handleEndTxn(b *Broker, q *Request) {
 		reply(wire.TransactionalIDAuthorizationFailed)
 		return
 	}
-	c := laterCall(q, func(answer any) { reply(answer.(wire.Code)) }, reply)
+	c := laterCall(q, func(result any) { reply(result.(wire.Code)) }, reply)
 	b.atTransaction(in.TransactionalID, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {
 		m.EndTxn(in.TransactionalID, coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch}, in.Commit, c, now, out)
 	})

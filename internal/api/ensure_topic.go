@@ -21,7 +21,7 @@ func (b *Broker) EnsureTopic(ctx context.Context, spec TopicSpec) error {
 	if b.Metadata.Topic(spec.Name) != nil {
 		return nil
 	}
-	w := topicWish{name: spec.Name, partitions: spec.Partitions, factor: int32(spec.Replicas), configs: map[string]string{}}
+	w := topicRequest{name: spec.Name, partitions: spec.Partitions, factor: int32(spec.Replicas), configs: map[string]string{}}
 	if spec.CleanupPolicy != "" {
 		w.configs["cleanup.policy"] = spec.CleanupPolicy
 	}
@@ -31,7 +31,7 @@ func (b *Broker) EnsureTopic(ctx context.Context, spec TopicSpec) error {
 	}
 	if err == nil {
 		b.waitForLeaders(ctx, autoCreateTimeout, map[string]int{t.Name: len(t.Assignment)})
-	} else if b.refusal("creating topic "+spec.Name, err).Code == wire.TopicAlreadyExists {
+	} else if b.toError("creating topic "+spec.Name, err).Code == wire.TopicAlreadyExists {
 		return nil
 	}
 	return err

@@ -42,13 +42,13 @@ const (
 	readCommitted = 1
 )
 
-// fetching is one Fetch request under way.
+// fetching is one Fetch request in progress.
 type fetching struct {
 	b *Broker
 	q *Request
 
 	replica     int32 // -1: a consumer
-	brokerEpoch int64 // of the replica; -1: not told
+	brokerEpoch int64 // of the replica; -1 if not sent
 	maxWait     time.Duration
 	minBytes    int
 	maxBytes    int
@@ -59,15 +59,15 @@ type fetching struct {
 	incremental bool
 	overQuota   bool // the response must be empty
 
-	set     *fetchSet     // the partitions to look at: of the session, or own
+	set     *fetchSet     // the partitions to read: the session's, or own
 	session *fetchSession // nil: none
 	own     fetchSet      // for a request without a session
 	results []fetched
 	bytes   int       // of records found
-	failed  bool      // a partition has an error, or another replica to read from: answer at once
-	code    wire.Code // of the whole answer
+	failed  bool      // a partition has an error or a preferred read replica: respond at once
+	code    wire.Code // the top-level error
 
-	body wire.Reader // of a session's request, until its turn
+	body wire.Reader // of a session's request, while it is queued
 	wait fetchWait
 }
 
@@ -75,7 +75,7 @@ type fetching struct {
 type fetchPartition struct {
 	sub   replica.Subscription
 	set   *fetchSet
-	at    int // place in set.list
+	at    int // index in set.list
 	topic string
 	id    wire.UUID
 	index int32
@@ -83,24 +83,24 @@ type fetchPartition struct {
 	offset      int64
 	maxBytes    int
 	leaderEpoch int32
-	fetchEpoch  int32 // last fetched epoch; -1: not told
+	fetchEpoch  int32 // last fetched epoch; -1 if not sent
 	logStart    int64 // a follower's
 
 	part    *replica.Partition // nil: not found yet
 	allowed bool               // authorized under set.access
 	dirty   bool               // guarded by set.mu: in set.mu.dirty
 
-	// What the session's client was last told; -1 before the first time.
+	// The values last sent to the session's client; -1 before the first response.
 	hw, lso, start int64
 	told           bool
 }
 
-// fetched is what was found for one partition.
+// fetched is the result for one partition.
 type fetched struct {
 	of             *fetchPartition
 	code           wire.Code
 	hw, lso, start int64
-	bound          int64 // up to where this client may read
+	bound          int64 // the offset up to which this client may read
 	slice          storage.Slice
 	converted      []byte // records in an old format, instead of slice
 	conversions    int64  // records in converted
@@ -118,9 +118,8 @@ func (f *fetched) size() int { return f.slice.Len + len(f.converted) }
 
 var fetchings = sync.Pool{New: func() any { return new(fetching) }}
 
-// handleFetch answers with what the named partitions hold beyond the client's
-// offsets, once there is enough of it (KafkaApis.handleFetchRequest and
-// ReplicaManager.fetchMessages).
+// handleFetch responds with the records after the client's offsets, once there are
+// min_bytes of them (KafkaApis.handleFetchRequest and ReplicaManager.fetchMessages).
 func handleFetch(b *Broker, q *Request) {
 	f := fetchings.Get().(*fetching)
 	f.b, f.q = b, q
@@ -154,8 +153,8 @@ func (f *fetching) readHead(r *wire.Reader) bool {
 	return r.Err() == nil
 }
 
-// wellFormed walks the partitions and what follows, before anything is done;
-// it also finds the tagged fields at the end.
+// wellFormed validates the rest of the body before anything is done, and reads the
+// rack and the tagged fields at its end.
 func (f *fetching) wellFormed(r wire.Reader) bool {
 	v, flexible := f.q.Version, f.q.Flexible
 	each := 16 // bytes of a partition in the oldest version
@@ -190,7 +189,7 @@ func (f *fetching) wellFormed(r wire.Reader) bool {
 	return r.Err() == nil
 }
 
-// readTopic reads what names a topic: its id from version 13 on.
+// readTopic reads a topic's name, or its id from version 13 on.
 func (f *fetching) readTopic(r *wire.Reader) (name []byte, id wire.UUID) {
 	if f.q.Version >= 13 {
 		return nil, r.UUID()
@@ -215,7 +214,7 @@ func (f *fetching) readPartition(r *wire.Reader, p *fetchPartition) {
 	r.Tags(f.q.Flexible)
 }
 
-// begin finds the session, if any, and the partitions; then it looks.
+// begin resolves the session, if any, and the partitions, then starts the fetch.
 func (f *fetching) begin(r wire.Reader) {
 	limit := f.b.Config.Load().Int("fetch.max.bytes")
 	f.maxBytes = min(f.maxBytes, limit)
@@ -235,7 +234,7 @@ func (f *fetching) begin(r wire.Reader) {
 	if f.epoch == fullFetch && !f.overQuota {
 		f.b.Fetches.create(f)
 	}
-	f.look()
+	f.tryComplete()
 }
 
 // readAll reads the partitions into a new set.
@@ -275,35 +274,35 @@ func (f *fetching) findTopic(name []byte, id wire.UUID) (*replica.Topic, string)
 	return nil, ""
 }
 
-// look reads and answers, or waits for more.
-func (f *fetching) look() {
+// tryComplete reads and responds, or parks the request.
+func (f *fetching) tryComplete() {
 	if f.overQuota {
-		f.answer()
+		f.respond()
 		return
 	}
 	f.read()
 	f.countRequest()
 	if f.enough() {
-		f.answer()
+		f.respond()
 		return
 	}
 	f.park()
 }
 
-// enough tells whether the answer goes out now.
+// enough reports whether the response can be sent now.
 func (f *fetching) enough() bool {
 	return f.bytes >= f.minBytes || f.maxWait <= 0 || f.failed || f.code != wire.None || f.set.empty()
 }
 
-// answer writes the answer and ends the request.
-func (f *fetching) answer() {
+// respond writes the response and ends the request.
+func (f *fetching) respond() {
 	q := f.q
 	f.countThrottled()
 	f.chargeResponse()
 	f.encode()
 	f.own.unsubscribe()
 	if f.session != nil {
-		f.session.answered(f.results)
+		f.session.recordSent(f.results)
 		f.session.leave()
 	}
 	f.wait.stop()
@@ -311,8 +310,8 @@ func (f *fetching) answer() {
 	q.Done()
 }
 
-// refuse answers with an error for the whole request.
-func (f *fetching) refuse(code wire.Code) {
+// reject responds with a top-level error.
+func (f *fetching) reject(code wire.Code) {
 	f.code, f.sessionID = code, 0
 	q := f.q
 	f.encode()
@@ -321,8 +320,8 @@ func (f *fetching) refuse(code wire.Code) {
 	q.Done()
 }
 
-// recycle makes f ready for another request; its slices belong to q by now.
-// One that has waited is left to the collector: a late timer may still hold it.
+// recycle returns f to the pool; q owns its slices by now. A request that has waited
+// is left to the garbage collector, since a late timer may still hold it.
 func (f *fetching) recycle() {
 	if f.wait.parked || f.wait.queued {
 		return

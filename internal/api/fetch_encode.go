@@ -2,7 +2,7 @@ package api
 
 import "barnabas/internal/protocol/wire"
 
-// encode writes the answer. Records are file slices between the bytes of q.W.
+// encode writes the response. Records are file slices between the bytes of q.W.
 func (f *fetching) encode() {
 	q := f.q
 	w, v, flexible := &q.W, q.Version, q.Flexible

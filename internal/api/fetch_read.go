@@ -21,7 +21,7 @@ func (f *fetching) read() {
 		}
 		d := newFetched(p)
 		f.readPartitionOf(&d, left, minOne)
-		if f.incremental && !d.worthTelling() {
+		if f.incremental && !d.mustRespond() {
 			if d.again() {
 				f.set.mark(p)
 			}
@@ -36,7 +36,7 @@ func (f *fetching) read() {
 		f.results = append(f.results, d)
 	}
 	if f.set.standing {
-		for i := range f.results { // behind those that had no turn
+		for i := range f.results { // queue them behind the partitions that were not read
 			if d := &f.results[i]; d.again() {
 				f.set.mark(d.of)
 			}
@@ -44,7 +44,7 @@ func (f *fetching) read() {
 	}
 }
 
-// dropResults forgets what an earlier look found.
+// dropResults releases the results of an earlier read.
 func (f *fetching) dropResults() {
 	for i := range f.results {
 		f.results[i].slice.Release()
@@ -53,22 +53,21 @@ func (f *fetching) dropResults() {
 	f.results, f.bytes, f.failed = f.results[:0], 0, false
 }
 
-// worthTelling tells whether an incremental answer has to name the partition
+// mustRespond reports whether an incremental response must include the partition
 // (CachedPartition.maybeUpdateResponseData).
-func (d *fetched) worthTelling() bool {
+func (d *fetched) mustRespond() bool {
 	p := d.of
 	return !p.told || d.size() > 0 || d.code != wire.None || d.diverging.Epoch >= 0 || d.preferred >= 0 ||
 		d.hw != p.hw || d.lso != p.lso || d.start != p.start
 }
 
-// again tells whether the partition has to be looked at in the next fetch of
-// the session also when nothing changes: there is more, or an error is told
-// until it is over.
+// again reports whether the session's next fetch must read the partition even if
+// nothing changes: it has more records, or an error that is repeated until it clears.
 func (d *fetched) again() bool {
 	return d.code != wire.None || d.diverging.Epoch >= 0 || d.preferred >= 0 || d.of.offset < d.bound
 }
 
-// find looks a partition up that was not here before, or is not any more.
+// find resolves a partition that was not on this broker before, or no longer is.
 func (f *fetching) find(p *fetchPartition) wire.Code {
 	if p.part != nil && p.part.View().Role != replica.Gone {
 		return wire.None
@@ -98,7 +97,7 @@ func (f *fetching) readPartitionOf(d *fetched, left int, minOne bool) {
 		d.code = wire.TopicAuthorizationFailed
 	}
 	if d.code != wire.None {
-		d.withAborted = d.code != wire.NotLeaderOrFollower // Kafka's answer has an empty list here, and null elsewhere
+		d.withAborted = d.code != wire.NotLeaderOrFollower // Kafka's response has an empty list here, and null elsewhere
 		return
 	}
 	log, code := f.serving(p)
@@ -122,8 +121,8 @@ func (f *fetching) readPartitionOf(d *fetched, left int, minOne bool) {
 	}
 }
 
-// diverges tells whether the log holds something else at the epoch that was
-// fetched last (KIP-595).
+// diverges checks whether the fetcher's log diverges from this one at its last fetched
+// epoch (KIP-595).
 func (d *fetched) diverges(log *storage.Log) wire.Code {
 	p := d.of
 	if p.fetchEpoch < 0 {
@@ -202,7 +201,7 @@ func (f *fetching) readLog(d *fetched, log *storage.Log, left int, minOne bool) 
 		return storage.Code(err)
 	}
 	if slice.FirstIncomplete && f.q.Version >= 3 {
-		// From version 3 on clients get by without a piece of a batch.
+		// From version 3 on, clients do not need a partial batch.
 		slice.Release()
 		slice = storage.Slice{}
 	}
@@ -215,12 +214,11 @@ func (f *fetching) readLog(d *fetched, log *storage.Log, left int, minOne bool) 
 	return wire.None
 }
 
-// convert turns what was read into the format that the client knows
-// (KafkaApis.maybeConvertFetchedData). The client would ask for the same offset for
-// ever if nothing came of it: of a transaction's marker, or of a batch whose last
-// records have gone by compaction. So it gets the next record that there is. Of one
-// that is larger than it asked for, before version 3, it gets the beginning, which
-// tells it so.
+// convert down-converts the records to the client's format
+// (KafkaApis.maybeConvertFetchedData). A transaction marker, or a batch whose last
+// records were compacted away, converts to nothing, and the client would fetch the
+// same offset forever; it gets the next record instead. Before version 3, a record
+// above the client's size limit is sent truncated, which signals that it is too large.
 func (f *fetching) convert(d *fetched, log *storage.Log) wire.Code {
 	v, c := f.q.Version, log.Config()
 	if v < 10 && record.Codec(c.Compression) == record.Zstd {
@@ -271,7 +269,7 @@ func (f *fetching) convert(d *fetched, log *storage.Log) wire.Code {
 	}
 }
 
-// endOf returns the offset behind the last whole entry of a set, -1 without one.
+// endOf returns the offset after the last complete entry of a set, or -1.
 func endOf(set []byte) int64 {
 	end := int64(-1)
 	for s := record.Split(set); s.Next(); {
@@ -280,7 +278,7 @@ func endOf(set []byte) int64 {
 	return end
 }
 
-// newerThan tells whether a set has an entry of a newer format than magic.
+// newerThan reports whether a set has an entry of a newer format than magic.
 func newerThan(set []byte, magic int8) bool {
 	s := record.Split(set)
 	for s.Next() {

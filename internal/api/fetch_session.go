@@ -10,12 +10,12 @@ import (
 	"barnabas/internal/replica"
 )
 
-// FetchSessions holds the fetch sessions of a broker (KIP-227, Kafka's
-// FetchSessionCache). A session remembers what a client fetches, so that
-// requests name only what changes and cost what has changed.
+// FetchSessions is the broker's fetch session cache (KIP-227, Kafka's
+// FetchSessionCache). A session holds a client's partitions, so that a request lists
+// only changes and its cost is proportional to them.
 //
-// Locks: FetchSessions.mu guards the table, fetchSession.mu a session's turn.
-// Neither is held while the other is taken, nor over a look at a partition.
+// Locks: FetchSessions.mu guards the table, fetchSession.mu a session's request queue.
+// Neither is held while the other is taken, nor while a partition is read.
 type FetchSessions struct {
 	slots    int           // max.incremental.fetch.session.cache.slots
 	eviction time.Duration // min.incremental.fetch.session.eviction.ms: 120 s
@@ -28,7 +28,7 @@ type FetchSessions struct {
 	}
 }
 
-// fetchEviction is how long a session that is used or young is safe
+// fetchEviction is how long a new or recently used session is protected from eviction
 // (KafkaConfig.MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS).
 const fetchEviction = 120 * time.Second
 
@@ -50,8 +50,7 @@ func (s *FetchSessions) Len() int {
 	return len(s.mu.byID)
 }
 
-// fetchSession is one session. What is not under mu belongs to the request
-// whose turn it is.
+// fetchSession is one session. Its active request owns the unguarded fields.
 type fetchSession struct {
 	id      int32
 	all     *FetchSessions
@@ -71,7 +70,7 @@ type fetchSession struct {
 	mu struct {
 		sync.Mutex
 		busy  bool
-		queue []*fetching // requests that came before the one before was answered
+		queue []*fetching // requests waiting for the active one to complete
 		gone  bool        // ended or evicted
 	}
 }
@@ -82,8 +81,8 @@ type lastAsked struct{ nano atomic.Int64 }
 // LastAsked returns the time of the session's last request.
 func (l *lastAsked) LastAsked() time.Time { return time.Unix(0, l.nano.Load()) }
 
-// create makes a session of a full fetch's partitions, if there is room, and
-// gives f its turn. Without room f goes on without a session.
+// create makes a session of a full fetch's partitions, with f as its active request.
+// If the cache is full, f continues without a session.
 func (s *FetchSessions) create(f *fetching) {
 	now := s.now()
 	session := &fetchSession{all: s, usesIDs: f.q.Version >= 13, created: now, epoch: 1, used: now,
@@ -129,9 +128,8 @@ func (s *FetchSessions) enterNew(session *fetchSession, now time.Time) bool {
 	return true
 }
 
-// victimLocked chooses whom a new session replaces: one that has not been used
-// for long; else the least session that is smaller or less privileged, if it
-// has lived for long.
+// victimLocked chooses the session to evict for a new one: a stale session, else the
+// smallest evictable session that is smaller or less privileged.
 func (s *FetchSessions) victimLocked(session *fetchSession, now time.Time) *fetchSession {
 	var oldest, least *fetchSession
 	for _, other := range s.mu.byID {
@@ -159,7 +157,7 @@ func (s *fetchSession) lessThan(other *fetchSession) bool {
 	return s.size < other.size
 }
 
-// end removes a session at its client's wish.
+// end removes a session at its client's request.
 func (s *FetchSessions) end(id int32) {
 	s.mu.Lock()
 	session := s.mu.byID[id]
@@ -170,14 +168,14 @@ func (s *FetchSessions) end(id int32) {
 	}
 }
 
-// enter gives f its turn in the session that it names, now or when the request
-// before it has been answered.
+// enter makes f the active request of its session, now or when the preceding request
+// completes.
 func (s *FetchSessions) enter(f *fetching, body wire.Reader) {
 	s.mu.Lock()
 	session := s.mu.byID[f.sessionID]
 	s.mu.Unlock()
 	if session == nil {
-		f.refuse(wire.FetchSessionIDNotFound)
+		f.reject(wire.FetchSessionIDNotFound)
 		return
 	}
 	f.session, f.body = session, body
@@ -186,7 +184,7 @@ func (s *FetchSessions) enter(f *fetching, body wire.Reader) {
 	case session.mu.gone:
 		session.mu.Unlock()
 		f.session = nil
-		f.refuse(wire.FetchSessionIDNotFound)
+		f.reject(wire.FetchSessionIDNotFound)
 	case session.mu.busy:
 		f.wait.queued = true
 		f.q.Cancel = func() { f.cancelQueued(session) }
@@ -199,14 +197,14 @@ func (s *FetchSessions) enter(f *fetching, body wire.Reader) {
 	}
 }
 
-// turn begins a request of a session whose turn has come.
+// turn starts a request that has become its session's active one.
 func (f *fetching) turn() {
 	s := f.session
 	code := s.admit(f)
 	if code != wire.None {
 		f.session = nil
 		s.leave()
-		f.refuse(code)
+		f.reject(code)
 		return
 	}
 	s.update(f)
@@ -219,14 +217,14 @@ func (f *fetching) turn() {
 		f.maxWait = 0
 	}
 	s.mu.Unlock()
-	if s.set.empty() { // Kafka goes on without a session, and so at once
+	if s.set.empty() { // as in Kafka, an empty session ends and the request completes at once
 		s.all.end(s.id)
 		f.sessionID = 0
 	}
-	f.look()
+	f.tryComplete()
 }
 
-// admit checks the request's epoch and moves the session's.
+// admit checks the request's epoch and advances the session's.
 func (s *fetchSession) admit(f *fetching) wire.Code {
 	s.all.mu.Lock()
 	defer s.all.mu.Unlock()
@@ -339,16 +337,16 @@ func forgetIn[K comparable](m map[K]map[int32]*fetchPartition, key K, index int3
 	}
 }
 
-// answered remembers what the client has been told.
-func (s *fetchSession) answered(results []fetched) {
+// recordSent records the values sent to the client.
+func (s *fetchSession) recordSent(results []fetched) {
 	for i := range results {
 		d := &results[i]
 		d.of.told, d.of.hw, d.of.lso, d.of.start = true, d.hw, d.lso, d.start
 	}
 }
 
-// leave ends a request's turn and begins the next one's, on the goroutine that
-// writes its answers.
+// leave ends the active request and starts the next, on that request's writing
+// goroutine.
 func (s *fetchSession) leave() {
 	s.mu.Lock()
 	if len(s.mu.queue) > 0 {
@@ -366,8 +364,8 @@ func (s *fetchSession) leave() {
 	}
 }
 
-// retire ends a session that is out of the table. A request that is under way
-// comes to its end; those that queue find the session gone.
+// retire ends a session that was removed from the table. Its active request completes;
+// queued ones get FETCH_SESSION_ID_NOT_FOUND.
 func (s *fetchSession) retire() {
 	s.mu.Lock()
 	s.mu.gone = true

@@ -8,12 +8,12 @@ import (
 	"barnabas/internal/replica"
 )
 
-// fetchSet is the partitions of one fetch: of a request, or of a session, whose
-// subscriptions stand. It knows which of them may have something new.
+// fetchSet holds the partitions of a request, or of a session, whose subscriptions
+// persist. It tracks which of them may have changed.
 type fetchSet struct {
 	list     []*fetchPartition // in the order that the client named them
-	free     []*fetchPartition // to be used again
-	taken    []*fetchPartition // what take returned last; its memory serves again
+	free     []*fetchPartition // for reuse
+	taken    []*fetchPartition // the last result of take, whose memory is reused
 	access   fetchAccess       // what the partitions were last authorized for
 	standing bool              // the partitions stay subscribed
 
@@ -22,11 +22,11 @@ type fetchSet struct {
 
 	mu struct {
 		sync.Mutex
-		dirty  []*fetchPartition // may have something to tell, in the order of their turns
-		told   int               // counts calls of Changed
-		seen   int               // what told was when the partitions were last looked at
-		parked *fetching         // waits for changes; nil: none
-		bytes  int               // that the parked one has found so far
+		dirty   []*fetchPartition // may have changed; in the order in which they will be read
+		changes int               // counts calls of Changed
+		seen    int               // the value of changes at the last read
+		parked  *fetching         // waits for changes; nil: none
+		bytes   int               // that the parked one has found so far
 	}
 }
 
@@ -45,12 +45,12 @@ func (s *fetchSet) add() *fetchPartition {
 
 func (s *fetchSet) empty() bool { return len(s.list) == 0 }
 
-// take returns the partitions to look at: all, or those that have been marked,
-// which are not marked any more.
+// take clears the dirty marks and returns the partitions to read: all, or only the
+// dirty ones.
 func (s *fetchSet) take(onlyDirty bool) []*fetchPartition {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.mu.seen = s.mu.told
+	s.mu.seen = s.mu.changes
 	s.taken, s.mu.dirty = s.mu.dirty, s.taken[:0]
 	for _, p := range s.taken {
 		p.dirty = false
@@ -79,7 +79,7 @@ func (s *fetchSet) dropRemoved() {
 	s.mu.dirty = slices.DeleteFunc(s.mu.dirty, func(p *fetchPartition) bool { return p.at < 0 })
 }
 
-// mark has a partition looked at next time.
+// mark schedules a partition for the next read.
 func (s *fetchSet) mark(p *fetchPartition) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -97,7 +97,7 @@ func (s *fetchSet) markLocked(p *fetchPartition) {
 func (p *fetchPartition) Changed(_ *replica.Subscription, bytes int) {
 	s := p.set
 	s.mu.Lock()
-	s.mu.told++
+	s.mu.changes++
 	s.markLocked(p)
 	f := s.mu.parked
 	if f != nil {
@@ -116,7 +116,7 @@ func (p *fetchPartition) Changed(_ *replica.Subscription, bytes int) {
 	}
 }
 
-// subscribe makes every partition that is here tell of its changes.
+// subscribe subscribes to the changes of every local partition.
 func (s *fetchSet) subscribe() {
 	for _, p := range s.list {
 		if p.part != nil && !p.sub.Subscribed() {
@@ -125,14 +125,14 @@ func (s *fetchSet) subscribe() {
 	}
 }
 
-// unsubscribe ends that.
+// unsubscribe cancels the subscriptions.
 func (s *fetchSet) unsubscribe() {
 	for _, p := range s.list {
 		p.sub.Unsubscribe()
 	}
 }
 
-// keptPartitions bounds what a request leaves behind for the next one.
+// keptPartitions bounds the entries that a request leaves for reuse.
 const keptPartitions = 64
 
 // memory returns the set's memory, emptied, for the set of another request.

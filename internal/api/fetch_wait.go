@@ -2,15 +2,15 @@ package api
 
 import "time"
 
-// fetchWait is a fetch request's time between looking in vain and its answer
-// (Kafka's DelayedFetch). Whoever takes fetchSet.mu.parked away wakes it.
+// fetchWait is the state of a fetch that waits for records (Kafka's DelayedFetch). The
+// goroutine that clears fetchSet.mu.parked resumes it.
 type fetchWait struct {
 	parked    bool // has been parked once: timers and others may hold it
 	queued    bool // has been parked behind another request of its session
 	timer     *time.Timer
 	resume    func(*Request)
 	expired   bool // guarded by set.mu: max_wait is over
-	cancelled bool // guarded by session.mu until its turn, then by set.mu: nobody reads the answer
+	cancelled bool // guarded by session.mu while queued, then by set.mu: the client is gone
 }
 
 func (w *fetchWait) stop() {
@@ -19,8 +19,8 @@ func (w *fetchWait) stop() {
 	}
 }
 
-// park leaves the request until a partition changes or max_wait is over. The
-// caller must not touch f afterwards.
+// park suspends the request until a partition changes or max_wait expires. The caller
+// must not touch f afterwards.
 func (f *fetching) park() {
 	if !f.wait.parked {
 		f.wait.parked = true
@@ -32,16 +32,16 @@ func (f *fetching) park() {
 		f.wait.timer = time.AfterFunc(f.maxWait, f.expire)
 		if !f.set.standing {
 			f.set.subscribe()
-			f.read() // what changed before is not told
+			f.read() // changes from before the subscription are not signaled
 		}
 	}
 	for {
 		if f.enough() {
-			f.answer()
+			f.respond()
 			return
 		}
 		if f.incremental {
-			for i := range f.results { // what was found is to be found again
+			for i := range f.results { // the next read must return these again
 				f.set.mark(f.results[i].of)
 			}
 		}
@@ -52,18 +52,18 @@ func (f *fetching) park() {
 		}
 		f.read()
 		if f.over() {
-			f.answer()
+			f.respond()
 			return
 		}
 	}
 }
 
-// park enters f as waiting, unless something has changed since it looked or
-// its time is over.
+// park registers f as waiting, unless a partition has changed since its last read or
+// its wait is over.
 func (s *fetchSet) park(f *fetching, found int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.told != s.mu.seen || f.wait.expired || f.wait.cancelled {
+	if s.mu.changes != s.mu.seen || f.wait.expired || f.wait.cancelled {
 		return false
 	}
 	s.mu.parked, s.mu.bytes = f, found
@@ -76,20 +76,20 @@ func (f *fetching) over() bool {
 	return f.wait.expired || f.wait.cancelled
 }
 
-// wakened looks again, on the goroutine that writes the answers.
+// wakened reads again, on the connection's writing goroutine.
 func (f *fetching) wakened(*Request) {
 	f.read()
 	if f.over() || f.enough() {
-		f.answer()
+		f.respond()
 		return
 	}
 	f.park()
 }
 
-// expire ends the wait with what there is.
+// expire ends the wait with the records found so far.
 func (f *fetching) expire() { f.end(&f.wait.expired) }
 
-// cancel ends the wait, since nobody reads the answer.
+// cancel ends the wait because the client is gone.
 func (f *fetching) cancel() { f.end(&f.wait.cancelled) }
 
 // cancelQueued is cancel for a request that may still wait for its turn.

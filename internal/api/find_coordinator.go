@@ -33,8 +33,8 @@ const (
 	shareCoordinator       = 2
 )
 
-// coordinatorAnswer is where the coordinator of a key is.
-type coordinatorAnswer struct {
+// coordinatorResult is the location of a key's coordinator.
+type coordinatorResult struct {
 	code    wire.Code
 	message string
 	id      int32
@@ -42,12 +42,12 @@ type coordinatorAnswer struct {
 	port    int32
 }
 
-func noCoordinator(c wire.Code, message string) coordinatorAnswer {
-	return coordinatorAnswer{code: c, message: message, id: -1, port: -1}
+func noCoordinator(c wire.Code, message string) coordinatorResult {
+	return coordinatorResult{code: c, message: message, id: -1, port: -1}
 }
 
-// handleFindCoordinator makes the coordinator's topic when it is asked for the
-// first time, and says "not available" until the partition has a leader.
+// handleFindCoordinator creates the coordinator's topic on first use, and returns
+// COORDINATOR_NOT_AVAILABLE until the partition has a leader.
 func handleFindCoordinator(b *Broker, q *Request) {
 	var in kmsg.FindCoordinatorRequest
 	in.Default()
@@ -58,15 +58,15 @@ func handleFindCoordinator(b *Broker, q *Request) {
 	if q.Version < 4 {
 		keys = []string{in.CoordinatorKey}
 	}
-	var answers []coordinatorAnswer
+	var results []coordinatorResult
 	create := false
 	for _, key := range keys {
 		a, missing := b.findCoordinator(q, in.CoordinatorType, key)
-		answers = append(answers, a)
+		results = append(results, a)
 		create = create || missing
 	}
 	if !create {
-		replyCoordinators(q, keys, answers)
+		replyCoordinators(q, keys, results)
 		return
 	}
 	b.background(q, func(ctx context.Context) {
@@ -75,13 +75,13 @@ func handleFindCoordinator(b *Broker, q *Request) {
 			name = TransactionsTopic
 		}
 		b.createAutomatically(ctx, []string{name})
-		replyCoordinators(q, keys, answers)
+		replyCoordinators(q, keys, results)
 	})
 }
 
-// findCoordinator returns the answer for one key, and whether the topic behind
-// it has to be made.
-func (b *Broker) findCoordinator(q *Request, kind int8, key string) (a coordinatorAnswer, missing bool) {
+// findCoordinator returns the result for one key, and whether the coordinator's topic
+// must be created.
+func (b *Broker) findCoordinator(q *Request, kind int8, key string) (a coordinatorResult, missing bool) {
 	name := OffsetsTopic
 	switch kind {
 	case groupCoordinator:
@@ -116,16 +116,16 @@ func (b *Broker) findCoordinator(q *Request, kind int8, key string) (a coordinat
 	if e == nil {
 		return noCoordinator(wire.CoordinatorNotAvailable, ""), false
 	}
-	return coordinatorAnswer{id: p.Leader, host: e.Host, port: e.Port}, false
+	return coordinatorResult{id: p.Leader, host: e.Host, port: e.Port}, false
 }
 
-func replyCoordinators(q *Request, keys []string, answers []coordinatorAnswer) {
+func replyCoordinators(q *Request, keys []string, results []coordinatorResult) {
 	r := kmsg.NewPtrFindCoordinatorResponse()
-	for i, a := range answers {
+	for i, a := range results {
 		message := a.message
 		if q.Version < 4 {
 			if message == "" {
-				message = explain(a.code) // "NONE" too: so it is in Kafka
+				message = explain(a.code) // including "NONE", as in Kafka
 			}
 			r.ErrorCode, r.ErrorMessage, r.NodeID, r.Host, r.Port = int16(a.code), &message, a.id, a.host, a.port
 			break

@@ -41,17 +41,17 @@ func (b *Broker) coordinatorPartition(topic *metadata.Topic, id string) int32 {
 	return coordinator.PartitionOf(id, n)
 }
 
-// question is one question to a coordinator; one of its functions is called once.
-type question struct {
-	answer func(response any)
-	fail   func(code wire.Code)
+// callback is a coordinator.Caller. Exactly one of its functions is called, once.
+type callback struct {
+	respond func(response any)
+	fail    func(code wire.Code)
 }
 
-func (c *question) Answer(response any) { c.answer(response) }
-func (c *question) Fail(code wire.Code) { c.fail(code) }
+func (c *callback) Answer(response any) { c.respond(response) }
+func (c *callback) Fail(code wire.Code) { c.fail(code) }
 
-// atGroup has a group's coordinator decide. Exactly one of c's functions is
-// called, perhaps before atGroup returns.
+// atGroup runs decide on a group's coordinator. Exactly one of c's methods is called,
+// possibly before atGroup returns.
 func (b *Broker) atGroup(id string, c coordinator.Caller, decide func(m *groups.Machine, now time.Time, out *coordinator.Effects)) {
 	partition, ok := b.groupPartition(id)
 	if !ok {
@@ -61,10 +61,9 @@ func (b *Broker) atGroup(id string, c coordinator.Caller, decide func(m *groups.
 	b.Groups.Do(partition, c, decide)
 }
 
-// askGroup is atGroup for a request that asks about one group and may wait
-// long: answer and fail run on the connection's writing goroutine and must end
-// the request.
-func (b *Broker) askGroup(q *Request, id string, answer func(response any), fail func(code wire.Code),
+// askGroup is atGroup for a request that concerns one group and may wait long. respond
+// and fail run on the connection's writing goroutine and must end the request.
+func (b *Broker) askGroup(q *Request, id string, respond func(response any), fail func(code wire.Code),
 	decide func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects)) {
 	var ended atomic.Bool
 	once := func(f func()) {
@@ -72,9 +71,9 @@ func (b *Broker) askGroup(q *Request, id string, answer func(response any), fail
 			q.Later(func(*Request) { f() })
 		}
 	}
-	c := &question{
-		answer: func(r any) { once(func() { answer(r) }) },
-		fail:   func(code wire.Code) { once(func() { fail(code) }) },
+	c := &callback{
+		respond: func(r any) { once(func() { respond(r) }) },
+		fail:    func(code wire.Code) { once(func() { fail(code) }) },
 	}
 	q.Cancel = func() {
 		if partition, ok := b.groupPartition(id); ok {
@@ -87,15 +86,15 @@ func (b *Broker) askGroup(q *Request, id string, answer func(response any), fail
 	b.atGroup(id, c, func(m *groups.Machine, now time.Time, out *coordinator.Effects) { decide(m, c, now, out) })
 }
 
-// gather waits for the answers to several questions; the last one to end has
-// done run on the connection's writing goroutine.
+// gather waits for several coordinator calls. After the last, done runs on the
+// connection's writing goroutine.
 type gather struct {
 	q    *Request
 	left atomic.Int32
 	done func()
 }
 
-// gatherOf returns a gather of n questions. With none it is done at once.
+// gatherOf returns a gather of n calls. With none, it completes at once.
 func gatherOf(q *Request, n int, done func()) *gather {
 	g := &gather{q: q, done: done}
 	g.left.Store(int32(n))
@@ -105,29 +104,29 @@ func gatherOf(q *Request, n int, done func()) *gather {
 	return g
 }
 
-// call returns one of the questions.
-func (g *gather) call(answer func(response any), fail func(code wire.Code)) *question {
+// call returns the callback for one of the calls.
+func (g *gather) call(respond func(response any), fail func(code wire.Code)) *callback {
 	end := func() {
 		if g.left.Add(-1) == 0 {
 			g.q.Later(func(*Request) { g.done() })
 		}
 	}
-	return &question{
-		answer: func(r any) { answer(r); end() },
-		fail:   func(code wire.Code) { fail(late(code, wire.CoordinatorNotAvailable)); end() },
+	return &callback{
+		respond: func(r any) { respond(r); end() },
+		fail:    func(code wire.Code) { fail(timeoutAs(code, wire.CoordinatorNotAvailable)); end() },
 	}
 }
 
-// late is a coordinator's code with as in place of REQUEST_TIMED_OUT: what a
-// client tries again after when records were not replicated in time.
-func late(code, as wire.Code) wire.Code {
+// timeoutAs replaces a coordinator's REQUEST_TIMED_OUT, which means that its records
+// were not replicated in time, with a code that clients retry.
+func timeoutAs(code, as wire.Code) wire.Code {
 	if code == wire.RequestTimedOut {
 		return as
 	}
 	return code
 }
 
-// clientHost is an address as Kafka keeps it of a group's member: Java's
+// clientHost formats a member's address as Kafka stores it: Java's
 // InetAddress.toString of an address without a name.
 func clientHost(q *Request) string { return "/" + q.Conn.RemoteHost }
 

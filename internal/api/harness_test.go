@@ -39,12 +39,12 @@ func ask(b *Broker, key, version int16, body []byte) *Request {
 	return <-done
 }
 
-// call asks and decodes the answer.
+// call sends a request and decodes the response.
 func call[R kmsg.Response](t *testing.T, b *Broker, version int16, r kmsg.Request) R {
 	t.Helper()
 	r.SetVersion(version)
 	q := ask(b, r.Key(), version, r.AppendTo(nil))
-	if q.Outcome != Answer {
+	if q.Outcome != Respond {
 		t.Fatalf("%s v%d: outcome %d: %v", kmsg.NameForKey(r.Key()), version, q.Outcome, q.Reason)
 	}
 	response := r.ResponseKind()
@@ -84,12 +84,12 @@ func TestNullWhereKafkaHasNoneClosesTheConnection(t *testing.T) {
 		{8, 0, append([]byte{0, 1, 'g'}, null...)}, {9, 0, append([]byte{0, 1, 'g'}, null...)}, {60, 0, nil}, {18, 3, []byte{0, 1, 0}},
 	} {
 		if q := ask(b, c.key, c.version, c.body); q.Outcome != CloseConn || q.Reason == nil {
-			t.Errorf("%s v%d %x: outcome %d, answer %x", kmsg.NameForKey(c.key), c.version, c.body, q.Outcome, q.W.B)
+			t.Errorf("%s v%d %x: outcome %d, response %x", kmsg.NameForKey(c.key), c.version, c.body, q.Outcome, q.W.B)
 		}
 	}
 }
 
-func TestCutBodiesCloseTheConnection(t *testing.T) {
+func TestTruncatedBodiesCloseTheConnection(t *testing.T) {
 	b := handlersBroker(t, nil)
 	cluster(b.Metadata, wire.UUID{})
 	for _, a := range All() {

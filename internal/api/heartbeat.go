@@ -38,7 +38,7 @@ func handleHeartbeat(b *Broker, q *Request) {
 		func(r any) { q.Reply(r.(*kmsg.HeartbeatResponse)) },
 		func(code wire.Code) {
 			r := kmsg.NewPtrHeartbeatResponse()
-			if code != wire.CoordinatorLoadInProgress { // then nobody knows better: let the member go on
+			if code != wire.CoordinatorLoadInProgress { // during a load the member's state is unknown: let it continue
 				r.ErrorCode = int16(code)
 			}
 			q.Reply(r)

@@ -37,12 +37,12 @@ func handleIncrementalAlterConfigs(b *Broker, q *Request) {
 		r := kmsg.NewPtrIncrementalAlterConfigsResponse()
 		alter := func(i int) error { return b.changeConfig(ctx, keys[i], in.Resources[i].Configs, in.ValidateOnly) }
 		for i, e := range b.alterResources(q, keys, alter) {
-			answer := kmsg.NewIncrementalAlterConfigsResponseResource()
-			answer.ResourceType, answer.ResourceName = keys[i].kind, keys[i].name
+			result := kmsg.NewIncrementalAlterConfigsResponseResource()
+			result.ResourceType, result.ResourceName = keys[i].kind, keys[i].name
 			if e != nil {
-				answer.ErrorCode, answer.ErrorMessage = int16(e.Code), text(e.Message)
+				result.ErrorCode, result.ErrorMessage = int16(e.Code), text(e.Message)
 			}
-			r.Resources = append(r.Resources, answer)
+			r.Resources = append(r.Resources, result)
 		}
 		q.Reply(r)
 	})
@@ -53,7 +53,7 @@ type configChange = kmsg.IncrementalAlterConfigsRequestResourceConfig
 
 func (b *Broker) changeConfig(ctx context.Context, key resourceKey, changes []configChange, validateOnly bool) error {
 	if key.kind != topicResource && key.kind != brokerResource && key.kind != loggerResource {
-		return refuseResource(key.kind)
+		return unsupportedResource(key.kind)
 	}
 	names, null := make([]string, len(changes)), make([]bool, len(changes))
 	for i, c := range changes {
@@ -84,10 +84,10 @@ func applyChanges(props map[string]string, changes []configChange, definitions [
 			}
 			i := slices.IndexFunc(definitions, func(d *config.Definition) bool { return d.Name == c.Name })
 			if i < 0 {
-				return refuse(wire.InvalidConfig, "Unknown config name: "+c.Name)
+				return reject(wire.InvalidConfig, "Unknown config name: "+c.Name)
 			}
 			if definitions[i].Type != config.TypeList {
-				return refuse(wire.InvalidConfig, "Config value "+verb+" is not allowed for config key: "+c.Name)
+				return reject(wire.InvalidConfig, "Config value "+verb+" is not allowed for config key: "+c.Name)
 			}
 			old, set := props[c.Name]
 			if !set {
@@ -95,7 +95,7 @@ func applyChanges(props map[string]string, changes []configChange, definitions [
 			}
 			props[c.Name] = changeList(old, *c.Value, verb == "append")
 		default:
-			return refuse(wire.InvalidRequest, "Unknown operation on config key: "+c.Name)
+			return reject(wire.InvalidRequest, "Unknown operation on config key: "+c.Name)
 		}
 	}
 	return nil
@@ -126,19 +126,19 @@ func (b *Broker) changeLogLevels(broker string, changes []configChange, validate
 	for _, c := range changes {
 		switch {
 		case c.Op == kmsg.IncrementalAlterConfigOpAppend:
-			return refuse(wire.InvalidRequest, "APPEND operation is not allowed for the BROKER_LOGGER resource")
+			return reject(wire.InvalidRequest, "APPEND operation is not allowed for the BROKER_LOGGER resource")
 		case c.Op == kmsg.IncrementalAlterConfigOpSubtract:
-			return refuse(wire.InvalidRequest, "SUBTRACT operation is not allowed for the BROKER_LOGGER resource")
+			return reject(wire.InvalidRequest, "SUBTRACT operation is not allowed for the BROKER_LOGGER resource")
 		case c.Name != rootLogger:
-			return refuse(wire.InvalidConfig, "Logger "+c.Name+" does not exist!")
+			return reject(wire.InvalidConfig, "Logger "+c.Name+" does not exist!")
 		case c.Op == kmsg.IncrementalAlterConfigOpDelete:
-			return refuse(wire.InvalidRequest, "Removing the log level of the root logger is not allowed")
+			return reject(wire.InvalidRequest, "Removing the log level of the root logger is not allowed")
 		case c.Op != kmsg.IncrementalAlterConfigOpSet:
-			return refuse(wire.InvalidRequest, "Unknown operation on config key: "+c.Name)
+			return reject(wire.InvalidRequest, "Unknown operation on config key: "+c.Name)
 		}
 		level, ok := logLevels[*c.Value]
 		if !ok {
-			return refuse(wire.InvalidConfig, "Cannot set the log level of "+c.Name+" to "+*c.Value+
+			return reject(wire.InvalidConfig, "Cannot set the log level of "+c.Name+" to "+*c.Value+
 				" as it is not a supported log level. Valid log levels are "+validLevels())
 		}
 		if !validateOnly && b.LogLevel != nil {

@@ -28,8 +28,8 @@ var _ = register(API{
 	Handle: handleInitProducerID,
 })
 
-// handleInitProducerID answers idempotent producers itself; transactional ones
-// get their ids from their coordinator.
+// handleInitProducerID assigns ids to idempotent producers itself; transactional ones
+// get theirs from their coordinator.
 func handleInitProducerID(b *Broker, q *Request) {
 	var in kmsg.InitProducerIDRequest
 	in.Default()
@@ -73,7 +73,7 @@ func handleInitProducerID(b *Broker, q *Request) {
 	b.background(q, func(ctx context.Context) {
 		id, err := b.ProducerIDs.Wait(ctx)
 		if err != nil {
-			fail(wire.CoordinatorLoadInProgress) // what Kafka says: come again
+			fail(wire.CoordinatorLoadInProgress) // retriable, as in Kafka
 			return
 		}
 		succeed(id)
@@ -104,12 +104,12 @@ func (b *Broker) initTransactional(q *Request, in *kmsg.InitProducerIDRequest) {
 	fail := func(code wire.Code) {
 		reply(txn.Initialized{Code: code, Producer: coordinator.Producer{ID: -1, Epoch: -1}})
 	}
-	ask := func(fresh int64, answered func(txn.Initialized)) {
+	ask := func(fresh int64, then func(txn.Initialized)) {
 		init := txn.Init{
 			TransactionalID: *in.TransactionalID, Timeout: in.TransactionTimeoutMillis,
 			Known: coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch}, Fresh: fresh,
 		}
-		c := laterCall(q, func(answer any) { answered(answer.(txn.Initialized)) }, fail)
+		c := laterCall(q, func(result any) { then(result.(txn.Initialized)) }, fail)
 		b.atTransaction(init.TransactionalID, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) { m.Init(init, c, now, out) })
 	}
 	ask(-1, func(a txn.Initialized) {
@@ -126,7 +126,7 @@ func (b *Broker) initTransactional(q *Request, in *kmsg.InitProducerIDRequest) {
 			defer cancel()
 			id, err := b.ProducerIDs.Wait(ctx)
 			if err != nil {
-				fail(wire.CoordinatorLoadInProgress) // come again
+				fail(wire.CoordinatorLoadInProgress) // retriable
 				return
 			}
 			ask(id, reply)

@@ -29,7 +29,7 @@ var _ = register(API{
 	Handle: handleJoinGroup,
 })
 
-// handleJoinGroup answers when the join phase is over.
+// handleJoinGroup responds when the join phase is over.
 func handleJoinGroup(b *Broker, q *Request) {
 	in := new(kmsg.JoinGroupRequest)
 	in.Default()
@@ -47,7 +47,9 @@ func handleJoinGroup(b *Broker, q *Request) {
 	clientID, host := q.ClientID, clientHost(q)
 	b.askGroup(q, in.Group,
 		func(r any) { q.Reply(r.(*kmsg.JoinGroupResponse)) },
-		func(code wire.Code) { q.Reply(groups.JoinError(in.MemberID, late(code, wire.RebalanceInProgress))) },
+		func(code wire.Code) {
+			q.Reply(groups.JoinError(in.MemberID, timeoutAs(code, wire.RebalanceInProgress)))
+		},
 		func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
 			m.Join(in, clientID, host, c, now, out)
 		})

@@ -25,6 +25,6 @@ var _ = register(API{
 func handleLeaderAndISR(b *Broker, q *Request) {
 	in := kmsg.NewPtrLeaderAndISRRequest()
 	if q.Decode(in) {
-		carryOut(b, q, in, b.Controlled.LeaderAndISR)
+		serveControl(b, q, in, b.Controlled.LeaderAndISR)
 	}
 }

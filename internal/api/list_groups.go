@@ -27,8 +27,8 @@ var _ = register(API{
 	Handle: handleListGroups,
 })
 
-// handleListGroups tells of all groups here. While some partitions are loaded,
-// it says so, since the list is not whole.
+// handleListGroups lists this broker's groups. While a partition is loading the list
+// would be incomplete, so it returns COORDINATOR_LOAD_IN_PROGRESS.
 func handleListGroups(b *Broker, q *Request) {
 	in := new(kmsg.ListGroupsRequest)
 	in.Default()
@@ -43,7 +43,7 @@ func handleListGroups(b *Broker, q *Request) {
 		return
 	}
 	found := make([][]kmsg.ListGroupsResponseGroup, len(partitions))
-	var failed atomic.Int32 // a code: the list would not be whole
+	var failed atomic.Int32 // an error code, if the list is incomplete
 	all := gatherOf(q, len(partitions), func() {
 		r.ErrorCode = int16(failed.Load())
 		for _, groups := range found {
@@ -58,7 +58,7 @@ func handleListGroups(b *Broker, q *Request) {
 	})
 	for i, partition := range partitions {
 		c := all.call(
-			func(answer any) { found[i] = answer.([]kmsg.ListGroupsResponseGroup) },
+			func(result any) { found[i] = result.([]kmsg.ListGroupsResponseGroup) },
 			func(code wire.Code) {
 				if code != wire.NotCoordinator { // then its groups are another broker's now
 					failed.Store(int32(code))

@@ -25,7 +25,7 @@ var _ = register(API{
 	Handle: handleListOffsets,
 })
 
-// The timestamps that mean something else (ListOffsetsRequest).
+// The special timestamps of ListOffsetsRequest.
 const (
 	latestOffset       = -1
 	earliestOffset     = -2
@@ -36,7 +36,7 @@ const (
 
 const consumerReplica = -1
 
-// listing is one ListOffsets request under way.
+// listing is one ListOffsets request in progress.
 type listing struct {
 	b         *Broker
 	q         *Request
@@ -152,7 +152,7 @@ func (l *listing) partition(r *wire.Reader, name []byte, t *replica.Topic, twice
 	w.Tags(l.q.Flexible)
 }
 
-// supported tells whether a negative timestamp means something in this version.
+// supported reports whether a negative timestamp means something in this version.
 func supported(timestamp int64, version int16) bool {
 	switch timestamp {
 	case latestOffset, earliestOffset:
@@ -186,8 +186,8 @@ func (l *listing) find(p *replica.Partition, name []byte, index, epoch int32, ti
 			last = p.LastStableOffset()
 		}
 	}
-	// After an election the high watermark may lag behind what the last leader
-	// told clients: better no answer than one that goes back (KIP-207).
+	// After an election the high watermark may be below an offset that the previous leader
+	// returned. Return an error rather than go backwards (KIP-207).
 	lagging := wire.None
 	if l.replica == consumerReplica && view.EpochStart > p.HighWatermark() {
 		if lagging = wire.LeaderNotAvailable; l.q.Version >= 5 {
@@ -221,8 +221,8 @@ func byTime(log *storage.Log, timestamp, last int64, lagging wire.Code) (storage
 	return storage.TimestampOffset{Timestamp: -1, Offset: -1, LeaderEpoch: -1}, lagging
 }
 
-// old answers version 0: the starts of the segments that were last written by
-// the given time, the newest first (UnifiedLog.legacyFetchOffsetsBefore).
+// old handles version 0: the base offsets of the segments last written by the given
+// time, newest first (UnifiedLog.legacyFetchOffsetsBefore).
 func (l *listing) old(p *replica.Partition, name []byte, index int32, timestamp int64, most int32) {
 	w := &l.q.W
 	offsets, code := l.findOld(p, name, index, timestamp, int(max(most, 0)))
@@ -283,7 +283,7 @@ func offsetsBefore(segments []storage.SegmentTime, end, timestamp, now int64, mo
 	return newest
 }
 
-// belowWatermark replaces what lies beyond the high watermark by it.
+// belowWatermark replaces the offsets above the high watermark with it.
 func belowWatermark(offsets []int64, hw int64) []int64 {
 	i := 0
 	for i < len(offsets) && offsets[i] > hw {

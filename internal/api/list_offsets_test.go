@@ -7,7 +7,7 @@ import (
 	"barnabas/internal/storage"
 )
 
-func TestOldListOffsetsAnswersSegmentStarts(t *testing.T) {
+func TestListOffsetsV0ReturnsSegmentBaseOffsets(t *testing.T) {
 	segments := []storage.SegmentTime{{Start: 0, Modified: 100}, {Start: 10, Modified: 200}, {Start: 20, Modified: 300}}
 	for _, try := range []struct {
 		timestamp int64

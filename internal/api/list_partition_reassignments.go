@@ -40,15 +40,15 @@ func (b *Broker) listReassignments(ctx context.Context, parts []wire.TopicPartit
 	r.ErrorMessage = new(string) // Kafka's is empty, not null
 	r.Topics = []kmsg.ListPartitionReassignmentsResponseTopic{}
 	ongoing, err := b.Services.ListReassignments(ctx, parts)
-	if refused := b.refusal("listing reassignments", err); refused != nil {
-		message := refused.Message
+	if rejected := b.toError("listing reassignments", err); rejected != nil {
+		message := rejected.Message
 		if message == "" {
-			message = explain(refused.Code)
+			message = explain(rejected.Code)
 		}
-		r.ErrorCode, r.ErrorMessage = int16(refused.Code), &message
+		r.ErrorCode, r.ErrorMessage = int16(rejected.Code), &message
 		return r
 	}
-	var by group[kmsg.ListPartitionReassignmentsResponseTopicPartition]
+	var by byTopic[kmsg.ListPartitionReassignmentsResponseTopicPartition]
 	for _, o := range ongoing {
 		p := kmsg.NewListPartitionReassignmentsResponseTopicPartition()
 		p.Partition, p.Replicas, p.AddingReplicas, p.RemovingReplicas = o.Partition, o.Replicas, o.Adding, o.Removing

@@ -51,7 +51,7 @@ func handleListTransactions(b *Broker, q *Request) {
 		age = in.DurationFilterMillis
 	}
 	found := make([][]kmsg.ListTransactionsResponseTransactionState, len(partitions))
-	var failed atomic.Int32 // a code: the list would not be whole
+	var failed atomic.Int32 // an error code, if the list is incomplete
 	all := gatherOf(q, len(partitions), func() {
 		r.ErrorCode = int16(failed.Load())
 		for _, some := range found {
@@ -64,7 +64,7 @@ func handleListTransactions(b *Broker, q *Request) {
 	})
 	for i, partition := range partitions {
 		c := all.call(
-			func(answer any) { found[i] = answer.([]kmsg.ListTransactionsResponseTransactionState) },
+			func(result any) { found[i] = result.([]kmsg.ListTransactionsResponseTransactionState) },
 			func(code wire.Code) {
 				if code != wire.NotCoordinator { // then its ids are another broker's now
 					failed.Store(int32(code))

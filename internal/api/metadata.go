@@ -91,8 +91,8 @@ func readMetadataRequest(body []byte, version int16) (in metadataRequest, err er
 	return in, r.Err()
 }
 
-// metadataAnswer is what is said of one topic.
-type metadataAnswer struct {
+// metadataResult is the response's entry for one topic.
+type metadataResult struct {
 	code   wire.Code
 	name   *string // nil is null: an unknown id
 	id     wire.UUID
@@ -100,38 +100,38 @@ type metadataAnswer struct {
 	hidden bool            // the sender may not describe it
 }
 
-// handleMetadata answers from the cache alone, which UpdateMetadata feeds, and
-// creates unknown topics where the request and auto.create.topics.enable allow
-// it: the answer is then LEADER_NOT_AVAILABLE, and the client asks again.
+// handleMetadata responds from the cache that UpdateMetadata feeds. It creates unknown
+// topics if the request and auto.create.topics.enable allow it, and returns
+// LEADER_NOT_AVAILABLE for them, so that the client retries.
 func handleMetadata(b *Broker, q *Request) {
 	if known := func() bool { return len(b.Metadata.Cluster().Brokers) > 0 }; !known() {
 		b.background(q, func(ctx context.Context) {
 			ctx, cancel := context.WithTimeout(ctx, firstMetadata)
 			defer cancel()
 			b.Metadata.WaitFor(known, ctx.Done())
-			answerMetadata(b, q)
+			serveMetadata(b, q)
 		})
 		return
 	}
-	answerMetadata(b, q)
+	serveMetadata(b, q)
 }
 
-// firstMetadata is how long a client waits for a broker that has just started
-// and knows of no broker yet, not even itself: such an answer looks like an
-// error to clients. Kafka gives it.
+// firstMetadata bounds the wait of a request for the first UpdateMetadata after
+// startup. Until then the broker list is empty, which clients treat as an error. Kafka
+// responds with the empty list.
 const firstMetadata = 10 * time.Second
 
-func answerMetadata(b *Broker, q *Request) {
+func serveMetadata(b *Broker, q *Request) {
 	in, err := readMetadataRequest(q.Body, q.Version)
 	if err != nil {
 		q.malformed()
 		return
 	}
 	if in.idsNotSupported {
-		b.refuseMetadata(q, &in)
+		b.rejectMetadata(q, &in)
 		return
 	}
-	answers, missing := b.metadataAnswers(q, &in)
+	results, missing := b.metadataResults(q, &in)
 	create := in.allowCreate && b.Config.Load().Bool("auto.create.topics.enable")
 	var wanted []string
 	for _, name := range missing {
@@ -145,10 +145,10 @@ func answerMetadata(b *Broker, q *Request) {
 			wanted = append(wanted, name)
 			continue
 		}
-		answers = append(answers, metadataAnswer{code: code, name: &name})
+		results = append(results, metadataResult{code: code, name: &name})
 	}
 	if len(wanted) == 0 {
-		b.replyMetadata(q, &in, answers)
+		b.replyMetadata(q, &in, results)
 		return
 	}
 	in.topics = nil // they alias the frame
@@ -156,22 +156,22 @@ func answerMetadata(b *Broker, q *Request) {
 		codes := b.createAutomatically(ctx, wanted)
 		b.chargeAutoCreation(q, wanted, codes)
 		for i := range wanted {
-			answers = append(answers, metadataAnswer{code: codes[i], name: &wanted[i]})
+			results = append(results, metadataResult{code: codes[i], name: &wanted[i]})
 		}
-		b.replyMetadata(q, &in, answers)
+		b.replyMetadata(q, &in, results)
 	})
 }
 
-// metadataAnswers returns what is known of the topics asked for, ids first, and
-// the names that are not. As in Kafka, a request that holds any id is one by id.
-func (b *Broker) metadataAnswers(q *Request, in *metadataRequest) (answers []metadataAnswer, missing []string) {
+// metadataResults returns the entries of the requested topics, and the names that are
+// unknown. As in Kafka, a request that holds any id is a request by id.
+func (b *Broker) metadataResults(q *Request, in *metadataRequest) (results []metadataResult, missing []string) {
 	if in.all {
 		for _, t := range b.Metadata.Topics() {
 			if b.allowsQuietly(q, acl.Describe, acl.Topic, t.Name) {
-				answers = append(answers, metadataAnswer{name: &t.Name, id: t.ID, topic: t})
+				results = append(results, metadataResult{name: &t.Name, id: t.ID, topic: t})
 			}
 		}
-		return answers, nil
+		return results, nil
 	}
 	byID := false
 	for _, t := range in.topics {
@@ -186,15 +186,15 @@ func (b *Broker) metadataAnswers(q *Request, in *metadataRequest) (answers []met
 		case byID:
 			seenIDs[want.id] = true
 			if t = b.Metadata.TopicByID(want.id); t == nil {
-				answers = append(answers, metadataAnswer{code: wire.UnknownTopicID, id: want.id})
+				results = append(results, metadataResult{code: wire.UnknownTopicID, id: want.id})
 				continue
 			}
 			if !b.allows(q, acl.Describe, acl.Topic, t.Name) {
-				answers = append(answers, metadataAnswer{code: wire.TopicAuthorizationFailed, id: want.id, hidden: true})
+				results = append(results, metadataResult{code: wire.TopicAuthorizationFailed, id: want.id, hidden: true})
 				continue
 			}
 		case want.name == nil: // neither name nor id: Kafka fails with an unknown error
-			answers = append(answers, metadataAnswer{code: wire.InvalidRequest})
+			results = append(results, metadataResult{code: wire.InvalidRequest})
 			continue
 		case seenNames[string(want.name)]:
 			continue
@@ -202,7 +202,7 @@ func (b *Broker) metadataAnswers(q *Request, in *metadataRequest) (answers []met
 			name := string(want.name)
 			seenNames[name] = true
 			if !b.allows(q, acl.Describe, acl.Topic, name) {
-				answers = append(answers, metadataAnswer{code: wire.TopicAuthorizationFailed, name: new(name), hidden: true})
+				results = append(results, metadataResult{code: wire.TopicAuthorizationFailed, name: new(name), hidden: true})
 				continue
 			}
 			if t = b.Metadata.Topic(name); t == nil {
@@ -210,25 +210,25 @@ func (b *Broker) metadataAnswers(q *Request, in *metadataRequest) (answers []met
 				continue
 			}
 		}
-		answers = append(answers, metadataAnswer{name: &t.Name, id: t.ID, topic: t})
+		results = append(results, metadataResult{name: &t.Name, id: t.ID, topic: t})
 	}
-	return answers, missing
+	return results, missing
 }
 
-// refuseMetadata answers INVALID_REQUEST for each topic, with no brokers, as
-// Kafka does for ids in versions that can't have them.
-func (b *Broker) refuseMetadata(q *Request, in *metadataRequest) {
-	answers := make([]metadataAnswer, len(in.topics))
+// rejectMetadata responds with INVALID_REQUEST for each topic and no brokers, as Kafka
+// does for topic ids in versions that do not support them.
+func (b *Broker) rejectMetadata(q *Request, in *metadataRequest) {
+	results := make([]metadataResult, len(in.topics))
 	for i, t := range in.topics {
 		name := string(t.name)
-		answers[i] = metadataAnswer{code: wire.InvalidRequest, name: &name, id: t.id}
+		results[i] = metadataResult{code: wire.InvalidRequest, name: &name, id: t.id}
 	}
 	w := metadataWriter{Writer: &q.W, throttle: q.throttleMillis(), stats: &q.Stats, version: q.Version, flexible: true, cluster: &metadata.Cluster{ControllerID: -1}}
-	w.write(nil, answers, noOperations)
+	w.write(nil, results, noOperations)
 	q.Done()
 }
 
-func (b *Broker) replyMetadata(q *Request, in *metadataRequest, answers []metadataAnswer) {
+func (b *Broker) replyMetadata(q *Request, in *metadataRequest, results []metadataResult) {
 	clusterOps := int32(noOperations)
 	if in.clusterOps {
 		clusterOps = b.clusterOperations(q)
@@ -240,13 +240,13 @@ func (b *Broker) replyMetadata(q *Request, in *metadataRequest, answers []metada
 	if in.topicOps {
 		w.operations = func(topic string) int32 { return b.operations(q, acl.Topic, topic) }
 	}
-	w.write(&b.ClusterID, answers, clusterOps)
+	w.write(&b.ClusterID, results, clusterOps)
 	b.logAddress(w.cluster, q.Conn.Listener)
 	q.Done()
 }
 
-// logAddress says once for each listener which address clients are sent to:
-// a wrong advertised.listeners is the first wall that newcomers hit.
+// logAddress logs the advertised address once per listener: a wrong
+// advertised.listeners is the most common setup error.
 func (b *Broker) logAddress(c *metadata.Cluster, listener string) {
 	if _, done := b.advertised.Load(listener); done {
 		return
@@ -261,7 +261,7 @@ func (b *Broker) logAddress(c *metadata.Cluster, listener string) {
 	}
 }
 
-// metadataWriter appends an answer in any version.
+// metadataWriter appends a response in any version.
 type metadataWriter struct {
 	*wire.Writer
 	throttle int32
@@ -274,7 +274,7 @@ type metadataWriter struct {
 	operations func(topic string) int32
 }
 
-func (w *metadataWriter) write(clusterID *string, answers []metadataAnswer, clusterOps int32) {
+func (w *metadataWriter) write(clusterID *string, results []metadataResult, clusterOps int32) {
 	if w.version >= 3 {
 		w.Int32(w.throttle)
 	}
@@ -285,9 +285,9 @@ func (w *metadataWriter) write(clusterID *string, answers []metadataAnswer, clus
 	if w.version >= 1 {
 		w.Int32(w.cluster.ControllerID)
 	}
-	w.Length(w.flexible, len(answers))
-	for i := range answers {
-		w.topic(&answers[i])
+	w.Length(w.flexible, len(results))
+	for i := range results {
+		w.topic(&results[i])
 	}
 	if w.version >= 8 && w.version <= 10 {
 		w.Int32(clusterOps)
@@ -318,7 +318,7 @@ func (w *metadataWriter) brokers() {
 	}
 }
 
-func (w *metadataWriter) topic(a *metadataAnswer) {
+func (w *metadataWriter) topic(a *metadataResult) {
 	w.Int16(w.stats.count(a.code))
 	if a.name == nil && w.version < 12 {
 		w.String(w.flexible, "")
@@ -352,7 +352,7 @@ func (w *metadataWriter) topic(a *metadataAnswer) {
 func (w *metadataWriter) partition(p *metadata.Partition) {
 	code, leader := wire.None, p.Leader
 	replicas, isr := p.Replicas, p.ISR
-	if w.version == 0 { // dead replicas are left out, and told of by an error
+	if w.version == 0 { // dead replicas are omitted and reported as an error
 		replicas, isr = w.reachable(replicas), w.reachable(isr)
 		if len(replicas) < len(p.Replicas) || len(isr) < len(p.ISR) {
 			code = wire.ReplicaNotAvailable

@@ -110,7 +110,7 @@ func TestMetadataOfUnknownTopics(t *testing.T) {
 	}
 }
 
-func TestABrokerThatKnowsNoBrokerWaitsForTheFirstWord(t *testing.T) {
+func TestMetadataWaitsForTheFirstUpdateMetadata(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := handlersBroker(t, nil)
 		began := time.Now()

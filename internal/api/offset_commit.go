@@ -34,8 +34,8 @@ var _ = register(API{
 	Handle: handleOffsetCommit,
 })
 
-// handleOffsetCommit leaves the decision to the group's coordinator, all but
-// for partitions that are not there.
+// handleOffsetCommit passes the offsets of existing partitions to the group's
+// coordinator.
 func handleOffsetCommit(b *Broker, q *Request) {
 	in := new(kmsg.OffsetCommitRequest)
 	in.Default()
@@ -114,8 +114,8 @@ func replyCommit(q *Request, c *groups.Commit) {
 	q.Reply(r)
 }
 
-// eachCommitted calls f for each offset in the order of Kafka's answers: what
-// does not exist comes first.
+// eachCommitted calls f for each offset in the order of Kafka's responses: unknown
+// partitions first.
 func eachCommitted(c *groups.Commit, f func(*groups.CommitOffset)) {
 	for _, unknown := range []bool{true, false} {
 		for i := range c.Offsets {
@@ -126,16 +126,16 @@ func eachCommitted(c *groups.Commit, f func(*groups.CommitOffset)) {
 	}
 }
 
-// commitToZooKeeper writes the offsets of version 0 into ZooKeeper, past every
-// coordinator, as each Kafka in ZooKeeper mode does. Errors stay in the range 0
-// to 20 that clients of that age know, and -1.
+// commitToZooKeeper writes the offsets of version 0 to ZooKeeper, bypassing the
+// coordinator, as Kafka does in ZooKeeper mode. Error codes stay within -1 to 20, the
+// range that such clients know.
 func (b *Broker) commitToZooKeeper(q *Request, in *kmsg.OffsetCommitRequest, denied wire.Code) {
 	b.background(q, func(ctx context.Context) {
 		r := kmsg.NewPtrOffsetCommitResponse()
 		maxMetadata := b.Config.Load().Int("offset.metadata.max.bytes")
 		for _, t := range in.Topics {
-			answer := kmsg.NewOffsetCommitResponseTopic()
-			answer.Topic = t.Topic
+			result := kmsg.NewOffsetCommitResponseTopic()
+			result.Topic = t.Topic
 			topicCode := b.authorizeOffsets(q, denied, t.Topic)
 			for _, p := range t.Partitions {
 				code := topicCode
@@ -148,9 +148,9 @@ func (b *Broker) commitToZooKeeper(q *Request, in *kmsg.OffsetCommitRequest, den
 				default:
 					code = b.oldClientCode("committing an offset", b.commitOffset(ctx, in.Group, t.Topic, p.Partition, p.Offset))
 				}
-				answer.Partitions = append(answer.Partitions, kmsg.OffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})
+				result.Partitions = append(result.Partitions, kmsg.OffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})
 			}
-			r.Topics = append(r.Topics, answer)
+			r.Topics = append(r.Topics, result)
 		}
 		q.Reply(r)
 	})
@@ -158,7 +158,7 @@ func (b *Broker) commitToZooKeeper(q *Request, in *kmsg.OffsetCommitRequest, den
 
 func (b *Broker) commitOffset(ctx context.Context, group, topic string, partition int32, offset int64) error {
 	if !groupInPath(group) {
-		return refuse(wire.UnknownServerError, "")
+		return reject(wire.UnknownServerError, "")
 	}
 	path, data := znode.ConsumerOffsetPath(group, topic, partition), znode.EncodeConsumerOffset(offset)
 	_, err := b.ZooKeeper.Set(ctx, path, data, -1)
@@ -170,7 +170,7 @@ func (b *Broker) commitOffset(ctx context.Context, group, topic string, partitio
 	return err
 }
 
-// groupInPath tells whether ZooKeeper takes the group's name as part of a path;
+// groupInPath reports whether ZooKeeper takes the group's name as part of a path;
 // as in Kafka it may hold slashes.
 func groupInPath(group string) bool {
 	for _, part := range strings.Split(group, "/") {
@@ -188,7 +188,7 @@ func groupInPath(group string) bool {
 
 // oldClientCode is the code for a client that knows none above 20.
 func (b *Broker) oldClientCode(what string, err error) wire.Code {
-	e := b.refusal(what, err)
+	e := b.toError(what, err)
 	switch {
 	case e == nil:
 		return wire.None

@@ -55,17 +55,17 @@ func handleOffsetFetch(b *Broker, q *Request) {
 			asked[0].Topics = append(asked[0].Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: in.Topics[i].Topic, Partitions: in.Topics[i].Partitions})
 		}
 	}
-	answers := make([]*kmsg.OffsetFetchResponseGroup, len(asked))
-	all := gatherOf(q, len(asked), func() { replyOffsets(q, asked, answers) })
+	results := make([]*kmsg.OffsetFetchResponseGroup, len(asked))
+	all := gatherOf(q, len(asked), func() { replyOffsets(q, asked, results) })
 	for i := range asked {
 		g := &asked[i]
 		c := all.call(
-			func(answer any) {
-				answers[i] = answer.(*kmsg.OffsetFetchResponseGroup)
-				b.hideOffsets(q, answers[i], g.Topics == nil)
+			func(result any) {
+				results[i] = result.(*kmsg.OffsetFetchResponseGroup)
+				b.hideOffsets(q, results[i], g.Topics == nil)
 			},
 			func(code wire.Code) {
-				answers[i] = &kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: int16(code)}
+				results[i] = &kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: int16(code)}
 			})
 		if !b.allows(q, acl.Describe, acl.Group, g.Group) {
 			c.Fail(wire.GroupAuthorizationFailed)
@@ -97,16 +97,16 @@ func (b *Broker) hideOffsets(q *Request, g *kmsg.OffsetFetchResponseGroup, allTo
 	}
 }
 
-func replyOffsets(q *Request, asked []kmsg.OffsetFetchRequestGroup, answers []*kmsg.OffsetFetchResponseGroup) {
+func replyOffsets(q *Request, asked []kmsg.OffsetFetchRequestGroup, results []*kmsg.OffsetFetchResponseGroup) {
 	r := kmsg.NewPtrOffsetFetchResponse()
 	if q.Version >= 8 {
-		for _, g := range answers {
+		for _, g := range results {
 			r.Groups = append(r.Groups, *g)
 		}
 		q.Reply(r)
 		return
 	}
-	g := answers[0]
+	g := results[0]
 	r.ErrorCode = g.ErrorCode
 	// Version 1 has errors only on partitions. Kafka omits them for a denied group.
 	if q.Version < 2 && g.ErrorCode != 0 && g.ErrorCode != int16(wire.GroupAuthorizationFailed) {
@@ -146,8 +146,8 @@ func (b *Broker) fetchFromZooKeeper(q *Request, in *kmsg.OffsetFetchRequest) {
 			} else if !b.allows(q, acl.Describe, acl.Topic, t.Topic) {
 				denied = wire.TopicAuthorizationFailed
 			}
-			answer := kmsg.NewOffsetFetchResponseTopic()
-			answer.Topic = t.Topic
+			topic := kmsg.NewOffsetFetchResponseTopic()
+			topic.Topic = t.Topic
 			for _, p := range t.Partitions {
 				result := kmsg.NewOffsetFetchResponseTopicPartition()
 				result.Partition, result.Metadata = p, &none
@@ -155,9 +155,9 @@ func (b *Broker) fetchFromZooKeeper(q *Request, in *kmsg.OffsetFetchRequest) {
 					offset, err := b.committedOffset(ctx, in.Group, t.Topic, p)
 					result.Offset, result.ErrorCode = offset, int16(b.oldClientCode("fetching an offset", err))
 				}
-				answer.Partitions = append(answer.Partitions, result)
+				topic.Partitions = append(topic.Partitions, result)
 			}
-			r.Topics = append(r.Topics, answer)
+			r.Topics = append(r.Topics, topic)
 		}
 		q.Reply(r)
 	})
@@ -165,14 +165,14 @@ func (b *Broker) fetchFromZooKeeper(q *Request, in *kmsg.OffsetFetchRequest) {
 
 func (b *Broker) committedOffset(ctx context.Context, group, topic string, partition int32) (int64, error) {
 	if b.Metadata.Partition(topic, partition) == nil {
-		return -1, refuse(wire.UnknownTopicOrPartition, "")
+		return -1, reject(wire.UnknownTopicOrPartition, "")
 	}
 	if !groupInPath(group) {
-		return -1, refuse(wire.UnknownServerError, "")
+		return -1, reject(wire.UnknownServerError, "")
 	}
 	data, _, err := b.ZooKeeper.Get(ctx, znode.ConsumerOffsetPath(group, topic, partition))
 	if errors.Is(err, jute.ErrNoNode) || err == nil && len(data) == 0 {
-		return -1, refuse(wire.UnknownTopicOrPartition, "")
+		return -1, reject(wire.UnknownTopicOrPartition, "")
 	}
 	if err != nil {
 		return -1, err

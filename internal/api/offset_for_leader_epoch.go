@@ -22,13 +22,13 @@ var _ = register(API{
 	Handle: handleOffsetForLeaderEpoch,
 })
 
-// handleOffsetForLeaderEpoch tells where leader epochs ended, so that clients
-// and followers find where they went apart from this log.
+// handleOffsetForLeaderEpoch returns the end offsets of leader epochs, from which
+// clients and followers find where they diverged from this log.
 func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 	r := wire.NewReader(q.Body)
 	w, v, flexible := &q.W, q.Version, q.Flexible
 	if v >= 3 {
-		r.Int32() // who asks
+		r.Int32() // replica id
 	}
 	if throttle := q.throttleMillis(); v >= 2 {
 		w.Int32(throttle)

@@ -36,17 +36,17 @@ var _ = register(API{
 // adminClientID may write to internal topics (AdminUtils.ADMIN_CLIENT_ID).
 const adminClientID = "__admin_client"
 
-// producing is one Produce request under way. The answer is written into q.W
-// as the partitions are done.
+// producing is one Produce request in progress. The response is written into q.W
+// partition by partition.
 type producing struct {
 	b         *Broker
 	q         *Request
 	flexible  bool
-	start     int // of the answer's body in q.W
+	start     int // of the response's body in q.W
 	acks      int16
 	timeout   int32
 	now       int64 // ms
-	refused   refusal
+	rejection requestError
 	denied    bool // the sender may not write to the current topic
 	failed    wire.Code
 	waits     []pendingAck
@@ -56,9 +56,9 @@ type producing struct {
 	transaction     *verifying // nil without one
 }
 
-// handleProduce appends each partition's records and answers: at once for
-// acks=1, when the high watermark has reached them for acks=all, not at all for
-// acks=0, where an error closes the connection (KafkaApis.handleProduceRequest).
+// handleProduce appends each partition's records. It responds at once for acks=1, and
+// when the high watermark has passed them for acks=all. For acks=0 there is no
+// response, and an error closes the connection (KafkaApis.handleProduceRequest).
 func handleProduce(b *Broker, q *Request) {
 	p := producing{b: b, q: q, flexible: q.Flexible, start: len(q.W.B), now: q.Received.UnixMilli()}
 	transactional := false
@@ -75,11 +75,11 @@ func handleProduce(b *Broker, q *Request) {
 	p.acks, p.timeout = r.Int16(), r.Int32()
 	switch {
 	case transactional && p.transactionalID != nil && !b.allows(q, acl.Write, acl.TransactionalID, string(p.transactionalID)):
-		p.refused.code = wire.TransactionalIDAuthorizationFailed
+		p.rejection.code = wire.TransactionalIDAuthorizationFailed
 	case p.transactionalID != nil:
-		p.transaction, p.refused = b.verifyProduce(q, string(p.transactionalID))
+		p.transaction, p.rejection = b.verifyProduce(q, string(p.transactionalID))
 	case transactional:
-		p.refused.code = wire.TransactionalIDAuthorizationFailed // nothing would end the transaction
+		p.rejection.code = wire.TransactionalIDAuthorizationFailed // nothing would end the transaction
 	}
 	topics := r.Array(p.flexible, 1)
 	q.W.Length(p.flexible, topics)
@@ -89,7 +89,7 @@ func handleProduce(b *Broker, q *Request) {
 	q.charge(quota.Produce, len(q.Body), q.Received)
 	if p.acks == 0 {
 		if p.failed != wire.None {
-			q.Fail(errProduceWithoutAnswer{p.failed})
+			q.Fail(errProduceWithoutAcks{p.failed})
 			return
 		}
 		q.Skip()
@@ -108,14 +108,14 @@ func handleProduce(b *Broker, q *Request) {
 	q.Done()
 }
 
-// errProduceWithoutAnswer closes the connection of a failed acks=0 request.
-type errProduceWithoutAnswer struct{ code wire.Code }
+// errProduceWithoutAcks closes the connection of a failed acks=0 request.
+type errProduceWithoutAcks struct{ code wire.Code }
 
-func (e errProduceWithoutAnswer) Error() string {
+func (e errProduceWithoutAcks) Error() string {
 	return "a produce request with acks=0 failed: " + e.code.Error()
 }
 
-func (e errProduceWithoutAnswer) Unwrap() error { return e.code }
+func (e errProduceWithoutAcks) Unwrap() error { return e.code }
 
 // walkProduce calls f for each partition of a body. It returns false if the body
 // is not what the version says.
@@ -145,7 +145,7 @@ func (p *producing) topic(r *wire.Reader) {
 	p.q.W.StringBytes(p.flexible, name)
 	p.q.W.Length(p.flexible, parts)
 	t := p.b.Replicas.Topic(name)
-	p.denied = p.refused.code == wire.None && !p.b.allowsTopic(p.q, acl.Write, name)
+	p.denied = p.rejection.code == wire.None && !p.b.allowsTopic(p.q, acl.Write, name)
 	for range parts {
 		index := r.Int32()
 		records := r.NullableBytes(p.flexible)
@@ -156,14 +156,13 @@ func (p *producing) topic(r *wire.Reader) {
 	p.q.W.Tags(p.flexible)
 }
 
-// refusal is what all partitions of a request are answered that is refused as a
-// whole.
-type refusal struct {
+// requestError is the error for every partition of a request that is rejected as a whole.
+type requestError struct {
 	code wire.Code
-	why  *record.Error // nil: the code says all
+	why  *record.Error // optional detail
 }
 
-// ofTransaction tells whether a set is a batch of a transaction.
+// ofTransaction reports whether a set is a batch of a transaction.
 func ofTransaction(set []byte) bool {
 	b := record.Batch(set)
 	return len(set) >= record.BatchHeaderSize && b.Magic() >= 2 && b.Transactional()
@@ -173,14 +172,14 @@ func ofTransaction(set []byte) bool {
 type produced struct {
 	code    wire.Code
 	info    storage.AppendInfo
-	invalid *record.Error // tells of rejected records
+	invalid *record.Error // lists the rejected records
 	part    *replica.Partition
 }
 
 func (p *producing) partition(name []byte, t *replica.Topic, index int32, records []byte) {
 	d := produced{info: storage.AppendInfo{FirstOffset: -1, LastOffset: -1, LogAppendTime: -1, LogStartOffset: -1}}
-	if p.refused.code != wire.None {
-		d.code, d.invalid = p.refused.code, p.refused.why
+	if p.rejection.code != wire.None {
+		d.code, d.invalid = p.rejection.code, p.rejection.why
 	} else {
 		p.append(&d, name, t, index, records)
 		d.countTraffic(len(records))
@@ -189,7 +188,7 @@ func (p *producing) partition(name []byte, t *replica.Topic, index int32, record
 	if p.acks == -1 && d.code == wire.None && d.info.LastOffset >= 0 {
 		code, done := d.part.Acked(d.info.LastOffset + 1)
 		if wait = !done; done {
-			d.code = code // before the answer is written: another leader is named in it
+			d.code = code // before the response is written, which then names the new leader
 		}
 	}
 	d.code = codeFor(p.q.Version, d.code)
@@ -206,8 +205,8 @@ func (p *producing) partition(name []byte, t *replica.Topic, index int32, record
 	}
 }
 
-// codeFor is a code as clients of a version know it: before version 4 they are
-// not told of a storage error, and must look for another leader.
+// codeFor adapts a code to the request's version. Clients before version 4 do not know
+// KAFKA_STORAGE_ERROR, and must look for another leader.
 func codeFor(version int16, code wire.Code) wire.Code {
 	if code == wire.KafkaStorageError && version < 4 {
 		return wire.NotLeaderOrFollower
@@ -232,7 +231,7 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 		d.code = wire.InvalidRequiredAcks
 		return
 	case records == nil:
-		d.code = wire.InvalidRecord // Kafka never answers these
+		d.code = wire.InvalidRecord // Kafka sends no response at all
 		return
 	case internalName(name) && p.q.ClientID != adminClientID:
 		d.code = wire.InvalidTopicException
@@ -248,7 +247,7 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 	case err != nil:
 		d.code = record.CodeOf(err)
 		if d.invalid = rejectedRecords(err); d.invalid != nil || d.code == wire.InvalidRecord && oneBatch(records) {
-			d.info.LogStartOffset = log.StartOffset() // what Kafka finds out in the log, not in the request
+			d.info.LogStartOffset = log.StartOffset() // Kafka detects these errors during the append
 		}
 		return
 	case len(checked.Set) == 0:
@@ -269,7 +268,7 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 	d.info, err = d.part.Append(request, p.acks == -1)
 	if err != nil {
 		d.info = storage.AppendInfo{FirstOffset: -1, LastOffset: -1, LogAppendTime: -1, LogStartOffset: -1}
-		if d.code = storage.Code(err); startToldWith(d.code) {
+		if d.code = storage.Code(err); includesLogStart(d.code) {
 			d.info.LogStartOffset = log.StartOffset()
 		}
 	}
@@ -284,15 +283,15 @@ func rejectedRecords(err error) *record.Error {
 	return nil
 }
 
-// oneBatch tells whether a set is exactly one batch of format v2.
+// oneBatch reports whether a set is exactly one batch of format v2.
 func oneBatch(set []byte) bool {
 	n, err := record.EntrySize(set)
 	return err == nil && n > 0 && n == len(set) && record.Batch(set).Magic() == 2
 }
 
-// startToldWith tells whether Kafka gives the log start offset with an error of
+// includesLogStart reports whether Kafka gives the log start offset with an error of
 // an append (ReplicaManager.appendToLocalLog).
-func startToldWith(code wire.Code) bool {
+func includesLogStart(code wire.Code) bool {
 	switch code {
 	case wire.UnknownTopicOrPartition, wire.NotLeaderOrFollower, wire.MessageTooLarge,
 		wire.RecordListTooLarge, wire.CorruptMessage, wire.KafkaStorageError:
@@ -314,7 +313,7 @@ func validateOptions(c *config.Topic, version int16, now int64) record.ValidateO
 	return o
 }
 
-// respond writes a partition's answer and returns where its error code lies.
+// respond writes a partition's response and returns the position of its error code.
 func (p *producing) respond(d *produced, name []byte, index int32) (at int) {
 	w, v := &p.q.W, p.q.Version
 	w.Int32(index)
@@ -341,7 +340,7 @@ func (p *producing) respond(d *produced, name []byte, index int32) (at int) {
 	return at
 }
 
-// rejected writes which records were refused and why.
+// rejected writes which records were rejected and why.
 func (p *producing) rejected(d *produced) {
 	w := &p.q.W
 	if d.invalid == nil {
@@ -361,8 +360,7 @@ func (p *producing) rejected(d *produced) {
 
 func putCode(b []byte, code wire.Code) { b[0], b[1] = byte(uint16(code)>>8), byte(code) }
 
-// missing is the answer for a partition that this broker has no replica of:
-// somebody else's if the cluster knows it.
+// missing is the error for a partition that has no replica on this broker.
 func (b *Broker) missing(topic []byte, index int32) wire.Code {
 	if b.Metadata.Partition(string(topic), index) != nil {
 		return wire.NotLeaderOrFollower
@@ -370,12 +368,12 @@ func (b *Broker) missing(topic []byte, index int32) wire.Code {
 	return wire.UnknownTopicOrPartition
 }
 
-// internalName tells whether only coordinators write to a topic.
+// internalName reports whether only coordinators write to a topic.
 func internalName(name []byte) bool {
 	return string(name) == "__consumer_offsets" || string(name) == "__transaction_state"
 }
 
-// leaderEndpoints collects the addresses of the leaders that an answer names
+// leaderEndpoints collects the addresses of the leaders that a response names
 // (KIP-951).
 type leaderEndpoints struct {
 	nodes []leaderNode
@@ -403,8 +401,8 @@ func (e *leaderEndpoints) appendCurrentLeader(w *wire.Writer, tag uint32, b *Bro
 	e.add(b, listener, leader)
 }
 
-// currentLeader is the leader of a partition as this broker's replica knows it,
-// or else as the controller told; -1 for none or unknown.
+// currentLeader returns a partition's leader according to the local replica, or else
+// the metadata; -1 if none or unknown.
 func (b *Broker) currentLeader(topic string, index int32) (leader, epoch int32) {
 	if t := b.Replicas.Topic([]byte(topic)); t != nil && t.Partition(index) != nil {
 		v := t.Partition(index).View()
@@ -428,7 +426,7 @@ func (e *leaderEndpoints) add(b *Broker, listener string, leader int32) {
 	}
 }
 
-// append writes the tagged fields that end the answer: the addresses, if any.
+// append writes the tagged fields that end the response: the addresses, if any.
 func (e *leaderEndpoints) append(w *wire.Writer, tag uint32) {
 	if len(e.nodes) == 0 {
 		w.Tags(true)

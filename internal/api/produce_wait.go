@@ -11,12 +11,12 @@ import (
 )
 
 // pendingAck is a partition of an acks=all request whose records are appended
-// and not yet replicated. Its error code in the answer is written when the wait
-// ends; nothing else of the answer depends on it.
+// and not yet replicated. Its error code in the response is written when the wait
+// ends; nothing else of the response depends on it.
 type pendingAck struct {
 	part   *replica.Partition
 	offset int64 // exclusive
-	at     int   // where the code lies in the answer
+	at     int   // position of the error code in the response
 	ended  bool
 }
 
@@ -25,7 +25,7 @@ type pendingAck struct {
 type delayedProduce struct {
 	b     *Broker
 	q     *Request
-	start int // of the answer's body
+	start int // of the response's body
 	timer *time.Timer
 	mu    struct {
 		sync.Mutex
@@ -51,7 +51,7 @@ func (p *producing) awaitAcks() {
 		}
 	}
 	d.mu.Lock()
-	if d.mu.left--; d.mu.over { // expired already: leave nothing entered
+	if d.mu.left--; d.mu.over { // already expired: remove the registrations
 		d.mu.Unlock()
 		for i := range waits {
 			waits[i].part.CancelAwait(d)
@@ -73,7 +73,7 @@ func (d *delayedProduce) Acked(i int, code wire.Code) {
 	d.endIfOverLocked()
 }
 
-// endIfOverLocked answers when nothing is left, and unlocks.
+// endIfOverLocked responds if no wait is left, and unlocks.
 func (d *delayedProduce) endIfOverLocked() {
 	end, moved := d.mu.left == 0 && !d.mu.over, d.mu.moved
 	d.mu.over = d.mu.over || end
@@ -84,7 +84,7 @@ func (d *delayedProduce) endIfOverLocked() {
 	}
 }
 
-// done answers. The leaders that moved meanwhile are not in the answer yet.
+// done sends the response, first adding the leaders that moved during the wait.
 func (d *delayedProduce) done(moved bool) {
 	if moved && d.q.Version >= 10 {
 		d.q.Later(d.nameLeaders)
@@ -93,12 +93,12 @@ func (d *delayedProduce) done(moved bool) {
 	d.q.Done()
 }
 
-// nameLeaders puts the new leaders into the answer (KIP-951).
+// nameLeaders puts the new leaders into the response (KIP-951).
 func (d *delayedProduce) nameLeaders(q *Request) {
 	r := kmsg.NewPtrProduceResponse()
 	r.SetVersion(q.Version)
 	if err := r.ReadFrom(q.W.B[d.start:]); err != nil {
-		q.Fail(err) // never: it is our own answer
+		q.Fail(err) // unreachable: we encoded it
 		return
 	}
 	var endpoints leaderEndpoints

@@ -11,12 +11,12 @@ type API struct {
 	// Expansion is how many bytes decoding may allocate for each byte of the
 	// frame. The server takes it from the memory budget before it decodes.
 	Expansion int
-	// Reuse tells that the handler keeps nothing of Body once the request has
-	// ended, so that the frame's memory serves the next request. kmsg aliases
-	// byte fields of a body: leave it false where any is kept.
+	// Reuse means that the handler keeps nothing of Body once the request has ended, so
+	// that the frame's memory can be reused. kmsg aliases the byte fields of a body: leave
+	// it false if any is kept.
 	Reuse bool
-	// Brief tells that clients send little else for long, and that the handler
-	// waits for nothing: a connection that sends nothing else needs no goroutine.
+	// Brief marks an API that otherwise idle clients send periodically and whose handler
+	// does not block. A connection that sends only these needs no goroutine.
 	Brief bool
 	// Versions says in a few words what each version added, from Min on.
 	Versions []string

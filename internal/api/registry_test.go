@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-var update = flag.Bool("update", false, "write docs/apis.md anew")
+var update = flag.Bool("update", false, "regenerate docs/apis.md")
 
 func TestAPIsPage(t *testing.T) {
 	const file = "../../docs/apis.md"
@@ -25,7 +25,7 @@ func TestAPIsPage(t *testing.T) {
 	}
 }
 
-func TestEveryEntryOfTheRegistryIsWhole(t *testing.T) {
+func TestRegistryEntriesAreComplete(t *testing.T) {
 	for _, a := range All() {
 		request := kmsg.RequestForKey(a.Key)
 		switch {

@@ -17,16 +17,16 @@ import (
 // response. Only the server knows the cause, and logs it.
 var ErrCanceled = errors.New("request canceled")
 
-// Outcome says what becomes of a request's place in its connection's answers.
+// Outcome is how a request ended.
 type Outcome int8
 
 // The outcomes. The zero value is a request that is still being worked on.
 const (
-	Pending    Outcome = iota
-	Answer             // the bytes of W, with Inserts between them
-	NoAnswer           // Produce with acks=0
-	CloseConn          // the connection closes once the earlier answers are out
-	LastAnswer         // an Answer after which the connection closes
+	Pending      Outcome = iota
+	Respond              // send the bytes of W, with Inserts between them
+	NoResponse           // Produce with acks=0
+	CloseConn            // close the connection once the earlier responses are sent
+	LastResponse         // Respond, then close the connection
 )
 
 // Conn is what handlers may know of the connection that a request came on.
@@ -35,7 +35,7 @@ type Conn struct {
 	Listener   string        // the listener's name, such as PLAINTEXT
 	RemoteAddr string        // host:port of the client
 	RemoteHost string        // the same without port, as quotas and groups name it
-	Done       chan struct{} // closed when the connection is gone: nobody reads the answer
+	Done       chan struct{} // closed when the connection is gone
 
 	// SASL is the connection's authentication, nil on a listener without;
 	// owned by the connection's reading goroutine.
@@ -47,43 +47,43 @@ type Conn struct {
 	// Set by ApiVersions v3+ (KIP-511), owned by the connection's reading goroutine.
 	SoftwareName, SoftwareVersion string
 
-	// background is closed when the last request that works in the background
-	// has ended; owned by the connection's reading goroutine.
+	// background is closed when the last background request has ended; owned by the
+	// connection's reading goroutine.
 	background chan struct{}
 
 	quota connQuota
 }
 
-// Insert is a run of file bytes that is sent in the middle of an answer. The
+// Insert is a run of file bytes that is sent in the middle of a response. The
 // server sends it without copying where it can, then releases it.
 type Insert struct {
 	At    int // how many bytes of W come before
 	Slice storage.Slice
 }
 
-// Request is one request of a client and the place of its answer.
+// Request is one client request and the buffer for its response.
 //
-// Exactly one of Done, Skip, Fail or last is called on it, from any goroutine; from
-// then on the handler must not touch it. Until then Body stays valid, or until
-// ReleaseFrame, which a handler calls before it waits long.
+// Exactly one of Done, Skip, Fail or last is called on it, from any goroutine, after
+// which the handler must not touch it. Body is valid until then, or until
+// ReleaseFrame, which a handler calls before a long wait.
 type Request struct {
 	wire.Header
 	Body     []byte // what follows the header; aliases the frame
 	Conn     *Conn
 	Received time.Time
 
-	W       wire.Writer // the answer: the server has put length and header there already
+	W       wire.Writer // the response; the server has already written length and header
 	Inserts []Insert    // in order of At
 	Stats   RequestStats
 	Outcome Outcome
-	Reason  error // why the connection closes, or closes after the answer; logged once
+	Reason  error // why the connection closes, or closes after the response; logged once
 
 	Throttle time.Duration // how long the sender is muted for exceeding a quota
 	quotas   *quota.Client // nil if no quota applies
 
-	// Cancel, when a handler sets it before it returns with the request still
-	// pending, is called once when the connection is gone or the server stops
-	// while the request still waits. It makes the request end soon.
+	// Cancel may be set by a handler that returns with the request pending. It is called
+	// once if the connection closes or the server shuts down while the request still
+	// waits, and must end the request soon.
 	Cancel func()
 
 	Finish func(*Request)                 // the server's: takes the finished request
@@ -92,12 +92,12 @@ type Request struct {
 }
 
 // Done sends what W and Inserts hold.
-func (q *Request) Done() { q.end(Answer) }
+func (q *Request) Done() { q.end(Respond) }
 
-// Skip ends a request that has no answer (acks=0).
-func (q *Request) Skip() { q.end(NoAnswer) }
+// Skip ends a request that has no response (acks=0).
+func (q *Request) Skip() { q.end(NoResponse) }
 
-// Fail closes the connection, after the earlier answers are out, and logs why.
+// Fail closes the connection once the earlier responses are sent, and logs why.
 func (q *Request) Fail(reason error) {
 	q.Reason = reason
 	q.end(CloseConn)
@@ -106,7 +106,7 @@ func (q *Request) Fail(reason error) {
 // last sends what W holds and then closes the connection.
 func (q *Request) last(reason error) {
 	q.Reason = reason
-	q.end(LastAnswer)
+	q.end(LastResponse)
 }
 
 func (q *Request) end(o Outcome) {
@@ -114,9 +114,9 @@ func (q *Request) end(o Outcome) {
 	q.Finish(q)
 }
 
-// Later has f called on the goroutine that writes this connection's answers,
-// so that whoever ends a wait (another connection's append, a timer) spends no
-// time on the answer. f must end the request.
+// Later calls f on the connection's writing goroutine, so that the goroutine that ends
+// a wait (another connection's append, a timer) spends no time on the response. f must
+// end the request.
 func (q *Request) Later(f func(*Request)) {
 	if q.Resume == nil {
 		f(q)
@@ -125,7 +125,7 @@ func (q *Request) Later(f func(*Request)) {
 	q.Resume(q, q.timed(f))
 }
 
-// InsertSlice puts file bytes at this point of the answer.
+// InsertSlice puts file bytes at this point of the response.
 func (q *Request) InsertSlice(s storage.Slice) {
 	if s.Len > 0 {
 		q.Inserts = append(q.Inserts, Insert{At: len(q.W.B), Slice: s})
@@ -145,9 +145,9 @@ func (q *Request) write(r kmsg.Response) {
 	q.W.B = r.AppendTo(q.W.B)
 }
 
-// Decode reads the body into r at the request's version. If it can't, or null
-// stands where Kafka has none, it ends the request by closing the connection
-// and returns false. Bytes after the body are ignored, as Kafka does.
+// Decode reads the body into r at the request's version. If the body is malformed or
+// has null in a non-nullable field, Decode closes the connection and returns false.
+// Trailing bytes are ignored, as in Kafka.
 func (q *Request) Decode(r kmsg.Request) bool {
 	r.SetVersion(q.Version)
 	if err := r.ReadFrom(q.Body); err != nil || hasForbiddenNull(r, q.Body) {
@@ -157,9 +157,8 @@ func (q *Request) Decode(r kmsg.Request) bool {
 	return true
 }
 
-// hasForbiddenNull tells whether an array that must not be null was null in the
-// body that r was read from. kmsg reads it as an empty one, and so writes it
-// back as one: that is how it shows.
+// hasForbiddenNull reports whether a non-nullable array was null in the body that r
+// was read from. kmsg reads it as empty, so re-encoding reveals it.
 func hasForbiddenNull(r kmsg.Request, body []byte) bool {
 	again := r.AppendTo(make([]byte, 0, len(body)))
 	for i := 0; i < len(again) && i < len(body); i++ {

@@ -95,7 +95,7 @@ func TestIncrementalChanges(t *testing.T) {
 		op   kmsg.IncrementalAlterConfigOp
 		key  string
 		v    *string
-		want string // "-": the key is gone; "!": refused
+		want string // "-": the key is gone; "!": rejected
 	}{
 		{nil, set, "retention.ms", value("5"), "5"}, {map[string]string{"retention.ms": "5"}, del, "retention.ms", nil, "-"}, {nil, del, "zzz", nil, "-"},
 		{nil, add, "cleanup.policy", value("compact"), "delete,compact"}, {map[string]string{"cleanup.policy": "compact"}, add, "cleanup.policy", value("compact,delete"), "compact,delete"},
@@ -158,7 +158,7 @@ func TestQuotaFilters(t *testing.T) {
 	}
 }
 
-func TestGroupsThatMakeNoPathAreRefused(t *testing.T) {
+func TestGroupNamesInvalidInAPathAreRejected(t *testing.T) {
 	for group, ok := range map[string]bool{"g": true, "a/b": true, "": false, "a//b": false, ".": false, "a/..": false, "/a": false, "a\x00b": false, "\ue000": false, "grüppe": true} {
 		if groupInPath(group) != ok {
 			t.Errorf("%q", group)
@@ -168,10 +168,10 @@ func TestGroupsThatMakeNoPathAreRefused(t *testing.T) {
 
 func TestCodesForOldClientsStayInTheirRange(t *testing.T) {
 	b := handlersBroker(t, nil)
-	if c := b.oldClientCode("", refuse(wire.InvalidConfig, "")); c != wire.UnknownServerError {
+	if c := b.oldClientCode("", reject(wire.InvalidConfig, "")); c != wire.UnknownServerError {
 		t.Error(c)
 	}
-	if c := b.oldClientCode("", refuse(wire.UnknownTopicOrPartition, "")); c != wire.UnknownTopicOrPartition {
+	if c := b.oldClientCode("", reject(wire.UnknownTopicOrPartition, "")); c != wire.UnknownTopicOrPartition {
 		t.Error(c)
 	}
 }

@@ -47,9 +47,8 @@ func handleSASLAuthenticate(b *Broker, q *Request) {
 	q.Done()
 }
 
-// SASLToken stands for a frame that is no request but a bare token, as follows
-// SaslHandshake v0. Its answer is one too, and of a failure there is none. The
-// server has put no header into such an answer.
+// SASLToken is the pseudo-API of the bare token frames that follow SaslHandshake v0.
+// The response is a bare token too, without a header. A failure has no response.
 var SASLToken = &API{Name: "SASL token", MaxFrame: 1 << 20, Expansion: 4, Reuse: true, Handle: handleSASLToken}
 
 func handleSASLToken(b *Broker, q *Request) {

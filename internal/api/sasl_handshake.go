@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Version 1 is the last for ever: old Java clients take the newest version that
-// a broker lists, whether they know it or not.
+// There can never be a version 2: old Java clients use the newest version that a
+// broker lists, whether they know it or not.
 var _ = register(API{
 	Key: 17, Name: "SaslHandshake", Min: 0, Max: 1, MaxFrame: 64 << 10, Expansion: 4, Reuse: true,
 	Versions: []string{
@@ -21,8 +21,7 @@ var _ = register(API{
 	Handle: handleSASLHandshake,
 })
 
-// handleSASLHandshake begins an authentication, the first of a connection or a
-// later one. A listener without SASL knows none.
+// handleSASLHandshake begins an authentication or a reauthentication.
 func handleSASLHandshake(b *Broker, q *Request) {
 	in := new(kmsg.SASLHandshakeRequest)
 	if !q.Decode(in) {
@@ -44,9 +43,8 @@ func handleSASLHandshake(b *Broker, q *Request) {
 	q.Done()
 }
 
-// afterFailure ends a request, and its connection with it, when
-// connection.failed.authentication.delay.ms have passed since the
-// authentication failed: who guesses passwords is slow at it.
+// afterFailure ends a request and its connection after
+// connection.failed.authentication.delay.ms, to slow down password guessing.
 func (b *Broker) afterFailure(q *Request, end func()) {
 	var ended atomic.Bool
 	once := func() {

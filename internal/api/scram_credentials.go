@@ -40,4 +40,4 @@ func (b *Broker) scramUsers(ctx context.Context) ([]string, error) {
 	return users, nil
 }
 
-var errEmptyUser = refuse(wire.UnacceptableCredential, "Username must not be empty")
+var errEmptyUser = reject(wire.UnacceptableCredential, "Username must not be empty")

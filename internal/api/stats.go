@@ -103,7 +103,7 @@ func (d *produced) countTraffic(bytes int) {
 		d.part.Count(replica.ProduceRequests, 1)
 		if d.code == wire.MessageTooLarge {
 			d.part.Count(replica.BytesRejected, int64(bytes))
-		} else if d.code != wire.None && startToldWith(d.code) { // the errors that Kafka calls unexpected
+		} else if d.code != wire.None && includesLogStart(d.code) { // the errors that Kafka calls unexpected
 			d.part.Count(replica.FailedProduceRequests, 1)
 		}
 	}

@@ -22,6 +22,6 @@ var _ = register(API{
 func handleStopReplica(b *Broker, q *Request) {
 	in := kmsg.NewPtrStopReplicaRequest()
 	if q.Decode(in) {
-		carryOut(b, q, in, b.Controlled.StopReplica)
+		serveControl(b, q, in, b.Controlled.StopReplica)
 	}
 }

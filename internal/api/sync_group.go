@@ -25,7 +25,7 @@ var _ = register(API{
 	Handle: handleSyncGroup,
 })
 
-// handleSyncGroup answers when the leader's assignment is stored.
+// handleSyncGroup responds when the leader's assignment is stored.
 func handleSyncGroup(b *Broker, q *Request) {
 	in := new(kmsg.SyncGroupRequest)
 	in.Default()

@@ -82,7 +82,7 @@ func (q *Request) setThrottle(r kmsg.Response) {
 	}
 }
 
-var errThrottled = refuse(wire.ThrottlingQuotaExceeded, "The throttling quota has been exceeded.")
+var errThrottled = reject(wire.ThrottlingQuotaExceeded, "The throttling quota has been exceeded.")
 
 // admitMutation counts created or deleted partitions (KIP-599). From version
 // strictSince on, a sender that has exceeded its quota is rejected; older

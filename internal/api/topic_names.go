@@ -11,13 +11,13 @@ const TransactionsTopic = "__transaction_state"
 // raftTopic is where KRaft keeps metadata; no topic may have its name.
 const raftTopic = "__cluster_metadata"
 
-// internalTopic tells whether clients see the topic as internal
+// internalTopic reports whether clients see the topic as internal
 // (org.apache.kafka.common.internals.Topic; the last is of share groups).
 func internalTopic(name string) bool {
 	return name == OffsetsTopic || name == TransactionsTopic || name == "__share_group_state"
 }
 
-// maxTopicName is the longest name of a topic: a folder name less "-" and a
+// maxTopicName is the longest name of a topic: a directory name less "-" and a
 // partition number.
 const maxTopicName = 249
 
@@ -40,11 +40,11 @@ func badTopicName(name string) string {
 	return ""
 }
 
-// mayCollide tells whether another name can be equal to this one in metrics,
+// mayCollide reports whether another name can be equal to this one in metrics,
 // where '.' and '_' are the same.
 func mayCollide(name string) bool { return strings.ContainsAny(name, "._") }
 
-// collide tells whether two different names are equal but for '.' and '_'.
+// collide reports whether two different names are equal but for '.' and '_'.
 func collide(a, b string) bool {
 	return len(a) == len(b) && a != b && strings.ReplaceAll(a, ".", "_") == strings.ReplaceAll(b, ".", "_")
 }

@@ -19,8 +19,8 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// topicWish is a topic that a client, or this broker itself, wants made.
-type topicWish struct {
+// topicRequest is a topic that a client or this broker wants to create.
+type topicRequest struct {
 	name       string
 	partitions int32             // -1: num.partitions
 	factor     int32             // -1: default.replication.factor
@@ -28,10 +28,10 @@ type topicWish struct {
 	configs    map[string]string
 }
 
-// planTopic checks a wish as kafka.server.ZkAdminManager does, in its order, and
-// chooses what is left open. names is asked for the topics in ZooKeeper when the
-// name could collide.
-func (b *Broker) planTopic(ctx context.Context, w topicWish, names func() ([]string, error)) (controller.NewTopic, error) {
+// planTopic validates a request in the order of kafka.server.ZkAdminManager, and fills
+// in defaults and the assignment. names lists the topics in ZooKeeper, and is called
+// only if the name could collide.
+func (b *Broker) planTopic(ctx context.Context, w topicRequest, names func() ([]string, error)) (controller.NewTopic, error) {
 	none := controller.NewTopic{}
 	c := b.Config.Load()
 	if b.Metadata.Topic(w.name) != nil {
@@ -42,7 +42,7 @@ func (b *Broker) planTopic(ctx context.Context, w topicWish, names func() ([]str
 		return none, err
 	}
 	if bad := badTopicName(w.name); bad != "" {
-		return none, refuse(wire.InvalidTopicException, bad)
+		return none, reject(wire.InvalidTopicException, bad)
 	}
 	if err := b.checkUnused(ctx, w.name, names); err != nil {
 		return none, err
@@ -53,7 +53,7 @@ func (b *Broker) planTopic(ctx context.Context, w topicWish, names func() ([]str
 		}
 	}
 	if err := c.ValidateTopic(w.configs); err != nil {
-		return none, refuse(wire.InvalidConfig, config.First(err).Text)
+		return none, reject(wire.InvalidConfig, config.First(err).Text)
 	}
 	t := controller.NewTopic{Name: w.name, Config: w.configs, Assignment: assignment}
 	if c.IBP() >= config.V2_8IV0 {
@@ -63,10 +63,10 @@ func (b *Broker) planTopic(ctx context.Context, w topicWish, names func() ([]str
 }
 
 func topicExists(name string) *Error {
-	return refuse(wire.TopicAlreadyExists, "Topic '"+name+"' already exists.")
+	return reject(wire.TopicAlreadyExists, "Topic '"+name+"' already exists.")
 }
 
-func (b *Broker) chooseReplicas(c *config.Broker, w topicWish) ([][]int32, error) {
+func (b *Broker) chooseReplicas(c *config.Broker, w topicRequest) ([][]int32, error) {
 	if w.assignment != nil {
 		return nil, nil
 	}
@@ -78,7 +78,7 @@ func (b *Broker) chooseReplicas(c *config.Broker, w topicWish) ([][]int32, error
 		factor = c.Int32("default.replication.factor")
 	}
 	if partitions > maxPartitions {
-		return nil, refuse(wire.InvalidPartitions, fmt.Sprintf("Number of partitions must not be larger than %d.", maxPartitions))
+		return nil, reject(wire.InvalidPartitions, fmt.Sprintf("Number of partitions must not be larger than %d.", maxPartitions))
 	}
 	brokers := b.liveBrokers()
 	return controller.AssignReplicas(brokers, controller.Placement{
@@ -87,8 +87,8 @@ func (b *Broker) chooseReplicas(c *config.Broker, w topicWish) ([][]int32, error
 	})
 }
 
-// maxPartitions of one topic: its znode has to stay under jute.maxbuffer, and
-// nothing is allocated for a number that a client made up.
+// maxPartitions bounds a topic: its znode must stay under jute.maxbuffer, and a client
+// must not be able to force a huge allocation.
 const maxPartitions = 100_000
 
 func (b *Broker) liveBrokers() []controller.BrokerRack {
@@ -103,8 +103,8 @@ func (b *Broker) liveBrokers() []controller.BrokerRack {
 	return live
 }
 
-// checkUnused looks in ZooKeeper, where a topic can be that no broker knows of
-// yet, for the name and for names that differ only in '.' and '_'.
+// checkUnused checks for the name, and for names that differ only in '.' and '_'. It
+// reads ZooKeeper, which may hold topics that no broker knows yet.
 func (b *Broker) checkUnused(ctx context.Context, name string, names func() ([]string, error)) error {
 	_, there, err := b.ZooKeeper.Exists(ctx, znode.TopicPath(name))
 	switch {
@@ -127,7 +127,7 @@ func (b *Broker) checkUnused(ctx context.Context, name string, names func() ([]s
 	}
 	if len(colliding) > 0 {
 		slices.Sort(colliding)
-		return refuse(wire.InvalidTopicException, "Topic '"+name+"' collides with existing topics: "+strings.Join(colliding, ", "))
+		return reject(wire.InvalidTopicException, "Topic '"+name+"' collides with existing topics: "+strings.Join(colliding, ", "))
 	}
 	return nil
 }
@@ -173,31 +173,31 @@ func (b *Broker) topicNames(ctx context.Context) func() ([]string, error) {
 	}
 }
 
-// checkAssignment checks replicas that a client chose, as AdminZkClient does.
-// Unknown brokers are let through: they may come. No replicas at all, which
-// Kafka lets through too, would be a topic that nothing can be done with.
+// checkAssignment validates a client's replica assignment as AdminZkClient does.
+// Unknown brokers are accepted, since they may register later. Unlike Kafka, it
+// rejects empty replica lists, which would make the topic unusable.
 func checkAssignment(m map[int32][]int32) ([][]int32, error) {
 	list := make([][]int32, len(m))
 	factor := -1
 	for p, replicas := range m {
 		if p < 0 || int(p) >= len(m) {
-			return nil, refuse(wire.InvalidReplicaAssignment, "partitions should be a consecutive 0-based integer sequence")
+			return nil, reject(wire.InvalidReplicaAssignment, "partitions should be a consecutive 0-based integer sequence")
 		}
 		if factor >= 0 && factor != len(replicas) {
-			return nil, refuse(wire.InvalidReplicaAssignment, "All partitions should have the same number of replicas")
+			return nil, reject(wire.InvalidReplicaAssignment, "All partitions should have the same number of replicas")
 		}
 		factor = len(replicas)
 		list[p] = replicas
 	}
 	for p, replicas := range list {
 		if len(replicas) == 0 {
-			return nil, refuse(wire.InvalidReplicaAssignment, fmt.Sprintf("Partition %d has no replicas", p))
+			return nil, reject(wire.InvalidReplicaAssignment, fmt.Sprintf("Partition %d has no replicas", p))
 		}
 		if duplicates(replicas) {
-			return nil, refuse(wire.InvalidReplicaAssignment, fmt.Sprintf("Duplicate replica assignment found: partition %d on %s", p, joinIDs(replicas)))
+			return nil, reject(wire.InvalidReplicaAssignment, fmt.Sprintf("Duplicate replica assignment found: partition %d on %s", p, joinIDs(replicas)))
 		}
 		if slices.Min(replicas) < 0 {
-			return nil, refuse(wire.InvalidReplicaAssignment, fmt.Sprintf("Partition %d has a negative broker id: %s", p, joinIDs(replicas)))
+			return nil, reject(wire.InvalidReplicaAssignment, fmt.Sprintf("Partition %d has a negative broker id: %s", p, joinIDs(replicas)))
 		}
 	}
 	return list, nil
@@ -268,9 +268,9 @@ func (b *Broker) waitForLeaders(ctx context.Context, timeout time.Duration, topi
 // the client asks again anyway.
 const autoCreateTimeout = 5 * time.Second
 
-// createAutomatically makes topics that somebody asked about, as
-// AutoTopicCreationManager does: straight through ZooKeeper, whichever broker
-// this is, and without waiting for a leader. The codes are what Metadata says.
+// createAutomatically creates topics on first use, as AutoTopicCreationManager does:
+// directly in ZooKeeper, on any broker, without waiting for leaders. It returns the
+// codes for the Metadata response.
 func (b *Broker) createAutomatically(ctx context.Context, names []string) []wire.Code {
 	ctx, cancel := context.WithTimeout(ctx, autoCreateTimeout)
 	defer cancel()
@@ -281,7 +281,7 @@ func (b *Broker) createAutomatically(ctx context.Context, names []string) []wire
 	for i, name := range names {
 		codes[i] = wire.LeaderNotAvailable
 		if _, busy := b.creating.LoadOrStore(name, true); busy {
-			continue // another request is making it
+			continue // another request is creating it
 		}
 		defer b.creating.Delete(name)
 		t, err := b.planTopic(ctx, b.automaticTopic(name), all)
@@ -300,7 +300,7 @@ func (b *Broker) createAutomatically(ctx context.Context, names []string) []wire
 }
 
 func (b *Broker) automaticCode(name string, err error) wire.Code {
-	r := b.refusal("creating topic "+name+" automatically", err)
+	r := b.toError("creating topic "+name+" automatically", err)
 	switch r.Code {
 	case wire.TopicAlreadyExists, wire.RequestTimedOut:
 		return wire.LeaderNotAvailable
@@ -314,10 +314,10 @@ func (b *Broker) automaticCode(name string, err error) wire.Code {
 	return r.Code
 }
 
-// automaticTopic is how a topic is made that nobody described.
-func (b *Broker) automaticTopic(name string) topicWish {
+// automaticTopic returns the settings of an automatically created topic.
+func (b *Broker) automaticTopic(name string) topicRequest {
 	c := b.Config.Load()
-	w := topicWish{name: name, partitions: -1, factor: -1, configs: map[string]string{}}
+	w := topicRequest{name: name, partitions: -1, factor: -1, configs: map[string]string{}}
 	switch name {
 	case OffsetsTopic:
 		w.partitions = c.Int32("offsets.topic.num.partitions")

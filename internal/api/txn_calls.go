@@ -25,8 +25,8 @@ func (b *Broker) transactionPartition(id string) (partition int32, ok bool) {
 	return b.coordinatorPartition(topic, id), true
 }
 
-// atTransaction has a transactional id's coordinator decide. Exactly one of c's
-// functions is called, perhaps before it returns.
+// atTransaction runs decide on a transactional id's coordinator. Exactly one of c's
+// methods is called, possibly before it returns.
 func (b *Broker) atTransaction(id string, c coordinator.Caller, decide func(m *txn.Machine, now time.Time, out *coordinator.Effects)) {
 	partition, ok := b.transactionPartition(id)
 	if !ok {
@@ -36,28 +36,27 @@ func (b *Broker) atTransaction(id string, c coordinator.Caller, decide func(m *t
 	b.Transactions.Do(partition, c, decide)
 }
 
-// laterCall is a question whose one function that is called runs on the
-// connection's writing goroutine.
-func laterCall(q *Request, answer func(response any), fail func(code wire.Code)) *question {
-	return &question{
-		answer: func(r any) { q.Later(func(*Request) { answer(r) }) },
-		fail:   func(code wire.Code) { q.Later(func(*Request) { fail(code) }) },
+// laterCall returns a callback that runs on the connection's writing goroutine.
+func laterCall(q *Request, respond func(response any), fail func(code wire.Code)) *callback {
+	return &callback{
+		respond: func(r any) { q.Later(func(*Request) { respond(r) }) },
+		fail:    func(code wire.Code) { q.Later(func(*Request) { fail(code) }) },
 	}
 }
 
-// transactionCode is a transaction's code as its producer is told it
-// (TransactionStateManager.appendTransactionToLog): known is whether it knows
-// PRODUCER_FENCED.
+// transactionCode adapts a coordinator's code for the producer
+// (TransactionStateManager.appendTransactionToLog). known is whether the producer
+// knows PRODUCER_FENCED.
 func transactionCode(code wire.Code, known bool) int16 {
 	if code == wire.ProducerFenced && !known {
 		code = wire.InvalidProducerEpoch
 	}
-	return int16(late(code, wire.CoordinatorNotAvailable))
+	return int16(timeoutAs(code, wire.CoordinatorNotAvailable))
 }
 
-// WriteMarkers appends the ends of transactions to partitions that this broker
-// leads, and tells for each partition of each what became of it. done is called
-// once, from any goroutine, perhaps before WriteMarkers returns.
+// WriteMarkers appends transaction markers to partitions that this broker leads. done
+// receives a code for each partition of each marker. It is called once, from any
+// goroutine, possibly before WriteMarkers returns.
 func (b *Broker) WriteMarkers(ends []markers.End, done func(codes [][]wire.Code)) {
 	codes := make([][]wire.Code, len(ends))
 	var left atomic.Int32
@@ -82,10 +81,10 @@ func (b *Broker) WriteMarkers(ends []markers.End, done func(codes [][]wire.Code)
 }
 
 func (b *Broker) writeMarker(m coordinator.Marker, p wire.TopicPartition, done func(wire.Code)) {
-	if p.Topic == OffsetsTopic { // the groups' coordinator has to know, and is the only one who writes there
-		c := &question{answer: func(any) { done(wire.None) }, fail: func(code wire.Code) {
+	if p.Topic == OffsetsTopic { // the group coordinator must see the marker, and is the only writer
+		c := &callback{respond: func(any) { done(wire.None) }, fail: func(code wire.Code) {
 			if code == wire.CoordinatorLoadInProgress || code == wire.CoordinatorNotAvailable || code == wire.NotCoordinator {
-				code = wire.NotLeaderOrFollower // what the other coordinator tries again after
+				code = wire.NotLeaderOrFollower // the transaction coordinator retries this
 			}
 			done(code)
 		}}

@@ -81,7 +81,7 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 	if partition, ok := b.groupPartition(in.Group); ok {
 		v := []verdict{{TopicPartition: wire.TopicPartition{Topic: OffsetsTopic, Partition: partition}}}
 		b.verify(in.TransactionalID, *c.Producer, v)
-		if code := toldToCommitter(v[0].code, q.Version >= 4); code != wire.None {
+		if code := codeForCommitter(v[0].code, q.Version >= 4); code != wire.None {
 			from.Fail(code)
 			return
 		}
@@ -90,12 +90,12 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 	b.atGroup(in.Group, from, func(m *groups.Machine, now time.Time, out *coordinator.Effects) { m.Commit(c, from, now, out) })
 }
 
-// toldToCommitter is a verdict's code as who commits offsets is told it
+// codeForCommitter adapts a verification error for TxnOffsetCommit
 // (GroupMetadataManager.maybeConvertOffsetCommitError).
-func toldToCommitter(code wire.Code, abortable bool) wire.Code {
+func codeForCommitter(code wire.Code, abortable bool) wire.Code {
 	switch code {
 	case wire.NetworkException:
-		return wire.CoordinatorLoadInProgress // which every client tries again after
+		return wire.CoordinatorLoadInProgress // every client retries this
 	case wire.TransactionAbortable:
 		if !abortable {
 			return wire.InvalidTxnState

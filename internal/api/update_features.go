@@ -20,7 +20,7 @@ var _ = register(API{
 	Handle: handleUpdateFeatures,
 })
 
-// handleUpdateFeatures refuses: with ZooKeeper no release of Kafka has a
+// handleUpdateFeatures rejects every update: in ZooKeeper mode no Kafka release has a
 // feature to finalize (KafkaController.processFeatureUpdates).
 func handleUpdateFeatures(b *Broker, q *Request) {
 	in := kmsg.NewPtrUpdateFeaturesRequest()
@@ -40,11 +40,11 @@ func handleUpdateFeatures(b *Broker, q *Request) {
 		fail(wire.InvalidRequest, "Feature versioning system is disabled.")
 		return
 	}
-	at := map[string]int{} // a feature that is named twice is answered once, for the last time
+	at := map[string]int{} // a repeated feature gets one result, for its last entry
 	for _, u := range in.FeatureUpdates {
 		result := kmsg.NewUpdateFeaturesResponseResult()
 		result.Feature, result.ErrorCode = u.Feature, int16(wire.InvalidRequest)
-		result.ErrorMessage = text(featureRefusal(q.Version, &u))
+		result.ErrorMessage = text(featureError(q.Version, &u))
 		if i, twice := at[u.Feature]; twice {
 			r.Results[i] = result
 			continue
@@ -62,7 +62,7 @@ const (
 	unsafeDowngradeFeature = 3
 )
 
-func featureRefusal(version int16, u *kmsg.UpdateFeaturesRequestFeatureUpdate) string {
+func featureError(version int16, u *kmsg.UpdateFeaturesRequestFeatureUpdate) string {
 	kind := u.UpgradeType
 	if version == 0 {
 		if kind = upgradeFeature; u.AllowDowngrade {

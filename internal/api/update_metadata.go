@@ -26,7 +26,7 @@ var _ = register(API{
 	Handle: handleUpdateMetadata,
 })
 
-// handleUpdateMetadata needs nothing that waits, and so answers in its turn.
+// handleUpdateMetadata does not block, so it runs inline.
 func handleUpdateMetadata(b *Broker, q *Request) {
 	in := kmsg.NewPtrUpdateMetadataRequest()
 	if !q.Decode(in) {

@@ -10,31 +10,31 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// Verification asks which of some partitions a producer's transaction has.
+// Verification asks which of the partitions belong to a producer's transaction.
 type Verification struct {
 	TransactionalID string
 	coordinator.Producer
 	Partitions []wire.TopicPartition
 }
 
-// ErrNotVerified says that a transaction's coordinator can't tell what the
-// transaction has: it is older than KIP-890. Then it is taken to have all.
+// ErrNotVerified reports that a transaction's coordinator predates KIP-890. All
+// partitions then count as verified.
 var ErrNotVerified = errors.New("the coordinator does not verify transactions")
 
-// verdict is what is known of a producer's transaction and one partition.
+// verdict is the result of verifying one partition.
 type verdict struct {
 	wire.TopicPartition
 	code wire.Code
-	// since is the end of the partition's log before it was asked, plus one: a
-	// marker that came later has ended the transaction. 0: nothing was verified.
+	// since is the log end offset before the verification, plus one: a later marker has
+	// ended the transaction. It is 0 if nothing was verified.
 	since int64
 }
 
-// verify judges whether a producer's records may be written to partitions in a
-// transaction (KIP-890): one that is open there goes on; a new one must have the
-// partition. It fills in the codes, and blocks while another broker that
-// coordinates the transaction is asked: what comes after on the connection must
-// not be written before, as the producer counts its batches.
+// verify checks whether a producer may write transactional records to partitions
+// (KIP-890): its transaction must be open in the log, or include the partition at the
+// coordinator. It fills in the codes. It blocks while a remote coordinator is queried,
+// because later batches of the connection have higher sequence numbers and must not be
+// appended first.
 func (b *Broker) verify(id string, p coordinator.Producer, verdicts []verdict) {
 	if !b.Config.Load().Bool("transaction.partition.verification.enable") {
 		return
@@ -44,7 +44,7 @@ func (b *Broker) verify(id string, p coordinator.Producer, verdicts []verdict) {
 		v := &verdicts[i]
 		part := b.Replicas.Partition(v.TopicPartition)
 		if part == nil || part.Log() == nil {
-			continue // that is what the producer will be told
+			continue // the append reports this error
 		}
 		v.since = part.Log().EndOffset() + 1
 		if part.Log().HasTransaction(p.ID, p.Epoch) {
@@ -53,7 +53,7 @@ func (b *Broker) verify(id string, p coordinator.Producer, verdicts []verdict) {
 		code, known := b.OpenTransactions.Verify(p, v.TopicPartition)
 		if !known {
 			if code = b.unknownProducer(id); code == wire.TransactionAbortable {
-				code, _ = b.OpenTransactions.Verify(p, v.TopicPartition) // it may have been told of meanwhile
+				code, _ = b.OpenTransactions.Verify(p, v.TopicPartition) // it may have been added meanwhile
 			}
 		}
 		if v.code = code; code == wire.NotCoordinator {
@@ -71,8 +71,8 @@ func (b *Broker) verify(id string, p coordinator.Producer, verdicts []verdict) {
 	}
 }
 
-// unknownProducer is the verdict on a producer that no transaction here has:
-// NOT_COORDINATOR if another broker has to be asked.
+// unknownProducer is the verdict for a producer without a local transaction:
+// NOT_COORDINATOR if another broker must be queried.
 func (b *Broker) unknownProducer(id string) wire.Code {
 	partition, ok := b.transactionPartition(id)
 	leads, _ := b.Transactions.Leads(partition)
@@ -109,9 +109,9 @@ func (b *Broker) askVerification(v Verification) []wire.Code {
 	return codes
 }
 
-// toldToProducer is a verdict's code as a producer is told it: abortable is
-// whether it knows TRANSACTION_ABORTABLE.
-func toldToProducer(code wire.Code, abortable bool) wire.Code {
+// codeForProducer adapts a verification error for Produce. abortable is whether the
+// producer knows TRANSACTION_ABORTABLE.
+func codeForProducer(code wire.Code, abortable bool) wire.Code {
 	switch code {
 	case wire.TransactionAbortable:
 		if !abortable {
@@ -120,12 +120,12 @@ func toldToProducer(code wire.Code, abortable bool) wire.Code {
 	case wire.ProducerFenced:
 		return wire.InvalidProducerEpoch
 	case wire.ConcurrentTransactions, wire.NetworkException, wire.CoordinatorLoadInProgress, wire.CoordinatorNotAvailable, wire.NotCoordinator:
-		return wire.NotEnoughReplicas // which every producer tries again after
+		return wire.NotEnoughReplicas // every producer retries this
 	}
 	return code
 }
 
-// verifying is what is known of the partitions of a Produce request's transaction.
+// verifying holds the verdicts for the partitions of a transactional Produce.
 type verifying []verdict
 
 // of returns the verdict on a partition, a zero one if none was asked for.
@@ -141,9 +141,9 @@ func (v *verifying) of(topic []byte, index int32) verdict {
 	return verdict{}
 }
 
-// verifyProduce judges all partitions of a transactional request at once. The
-// records of more than one producer are refused: they can't be of one transaction.
-func (b *Broker) verifyProduce(q *Request, id string) (*verifying, refusal) {
+// verifyProduce verifies all partitions of a transactional request at once. It rejects
+// records of several producers, which cannot belong to one transaction.
+func (b *Broker) verifyProduce(q *Request, id string) (*verifying, requestError) {
 	var producer coordinator.Producer
 	var v verifying
 	several := false
@@ -158,11 +158,11 @@ func (b *Broker) verifyProduce(q *Request, id string) (*verifying, refusal) {
 		v = append(v, verdict{TopicPartition: wire.TopicPartition{Topic: string(topic), Partition: index}})
 	})
 	if several {
-		return nil, refusal{wire.InvalidProducerIDMapping, &record.Error{Message: "Transactional records contained more than one producer ID"}}
+		return nil, requestError{wire.InvalidProducerIDMapping, &record.Error{Message: "Transactional records contained more than one producer ID"}}
 	}
 	b.verify(id, producer, v)
 	for i := range v {
-		v[i].code = toldToProducer(v[i].code, q.Version >= 11)
+		v[i].code = codeForProducer(v[i].code, q.Version >= 11)
 	}
-	return &v, refusal{}
+	return &v, requestError{}
 }

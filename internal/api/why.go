@@ -14,13 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// mostReasons bounds the answer to a question about a topic of many partitions.
+// mostReasons bounds the response for a topic of many partitions.
 const mostReasons = 1000
 
-// asksWhy returns the topic of a DescribeCluster request that asks, by a tagged
-// field, what keeps a topic from its wanted state (barnabas why). The answer has
-// the same field with the reasons, a JSON list of strings; who does not ask gets
-// none.
+// asksWhy returns the topic that barnabas why asks about, in a tagged field of
+// DescribeCluster. The response then has the same field with the reasons, a JSON list
+// of strings.
 func asksWhy(tags *kmsg.Tags) (topic string, asked bool) {
 	tags.Each(func(tag uint32, value []byte) {
 		if tag == wire.KinTag && badTopicName(string(value)) == "" {
@@ -30,9 +29,9 @@ func asksWhy(tags *kmsg.Tags) (topic string, asked bool) {
 	return topic, asked
 }
 
-// answerWhy puts into an answer what this broker knows of a topic: as the active
-// controller, as a leader, and of its own log directories.
-func (b *Broker) answerWhy(ctx context.Context, topic string, r *kmsg.DescribeClusterResponse) {
+// explainTopic adds to a response what this broker knows about a topic: as the active
+// controller, as a leader, and from its own log directories.
+func (b *Broker) explainTopic(ctx context.Context, topic string, r *kmsg.DescribeClusterResponse) {
 	reasons := []string{}
 	if !b.ZooKeeper.Connected() {
 		reasons = append(reasons, fmt.Sprintf("Broker %d is not connected to ZooKeeper: its metadata may be stale. "+

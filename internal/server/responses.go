@@ -212,12 +212,12 @@ func (c *conn) respond(r *request, closing bool) {
 
 func (c *conn) put(r *request) error {
 	switch r.Outcome {
-	case api.NoAnswer:
+	case api.NoResponse:
 		return nil
 	case api.CloseConn:
 		c.logCloseReason(r)
 		return errClosedByHandler
-	case api.LastAnswer:
+	case api.LastResponse:
 		if err := c.send(r); err != nil {
 			return err
 		}

@@ -9,10 +9,10 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// Error is a refusal: a code, and the text for the answer's message.
+// Error is a rejection: an error code and the message for the response.
 type Error struct {
 	Code    wire.Code
-	Message string // "" becomes the code's own text where the answer needs one
+	Message string // "" becomes the code's own text where the response needs one
 }
 
 // Error returns the message, or the code's name.
@@ -26,11 +26,11 @@ func (e *Error) Error() string {
 // Unwrap returns the code.
 func (e *Error) Unwrap() error { return e.Code }
 
-func refuse(code wire.Code, message string) *Error { return &Error{code, message} }
+func reject(code wire.Code, message string) *Error { return &Error{code, message} }
 
-// refusal turns any error of a handler into what the client is told; nil stays
-// nil. What nobody expected is logged here, where it loses its text.
-func (b *Broker) refusal(what string, err error) *Error {
+// toError converts a handler's error into the one for the client; nil stays nil. An
+// unexpected error is logged, and its text is not sent.
+func (b *Broker) toError(what string, err error) *Error {
 	var own *Error
 	var controllers *controller.Error
 	var code wire.Code
@@ -51,7 +51,7 @@ func (b *Broker) refusal(what string, err error) *Error {
 	}
 }
 
-// text returns s as a nullable string of an answer: "" is null.
+// text returns s as a nullable string of a response: "" is null.
 func text(s string) *string {
 	if s == "" {
 		return nil

@@ -83,16 +83,16 @@ func (c *coordinators) commit(t *testing.T, group string) int16 {
 func (c *coordinators) initProducer(t *testing.T) (producer int64, code int16) {
 	r, id := kmsg.NewPtrInitProducerIDRequest(), "id"
 	r.TransactionalID, r.TransactionTimeoutMillis, r.ProducerID, r.ProducerEpoch = &id, 60000, -1, -1
-	answer := call[*kmsg.InitProducerIDResponse](t, c.Broker, 4, r)
-	return answer.ProducerID, answer.ErrorCode
+	result := call[*kmsg.InitProducerIDResponse](t, c.Broker, 4, r)
+	return result.ProducerID, result.ErrorCode
 }
 
 // What is not replicated in time is told as Kafka's coordinators tell it
 // (GroupMetadataManager.storeGroup and maybeConvertOffsetCommitError,
 // TransactionStateManager.appendTransactionToLog); where they do not wait, so
 // that the client tries again.
-func TestWhatIsNotReplicatedInTimeIsToldAsByKafka(t *testing.T) {
-	const late, unavailable, rebalance = int16(wire.RequestTimedOut), int16(wire.CoordinatorNotAvailable), int16(wire.RebalanceInProgress)
+func TestReplicationTimeoutsReturnKafkasCodes(t *testing.T) {
+	const timeoutAs, unavailable, rebalance = int16(wire.RequestTimedOut), int16(wire.CoordinatorNotAvailable), int16(wire.RebalanceInProgress)
 	synctest.Test(t, func(t *testing.T) {
 		c := newCoordinators(t)
 		c.ProducerIDs = producers.NewIDs(producers.IDOptions{Go: c.Go, Allocate: func(context.Context) (int64, int32, error) { return 1, 1000, nil }})
@@ -109,11 +109,11 @@ func TestWhatIsNotReplicatedInTimeIsToldAsByKafka(t *testing.T) {
 				t.Errorf("%s: %v, want %v", what, wire.Code(code), wire.Code(want))
 			}
 		}
-		want("OffsetCommit", c.commit(t, "another"), late)
+		want("OffsetCommit", c.commit(t, "another"), timeoutAs)
 		commit := kmsg.NewPtrTxnOffsetCommitRequest()
 		commit.TransactionalID, commit.Group, commit.ProducerID, commit.Generation = "id", "another", producer, -1
 		commit.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: "t", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{}}}}
-		want("TxnOffsetCommit", call[*kmsg.TxnOffsetCommitResponse](t, c.Broker, 3, commit).Topics[0].Partitions[0].ErrorCode, late)
+		want("TxnOffsetCommit", call[*kmsg.TxnOffsetCommitResponse](t, c.Broker, 3, commit).Topics[0].Partitions[0].ErrorCode, timeoutAs)
 		want("SyncGroup", c.sync(t, joined), rebalance)
 		want("JoinGroup", c.staticJoin(t).ErrorCode, rebalance)
 		leave := kmsg.NewPtrLeaveGroupRequest()
