@@ -3,15 +3,16 @@ package storage
 import (
 	"sync"
 	"time"
+
+	"barnabas/internal/sys/tokenbucket"
 )
 
 // pace spreads the bytes that several goroutines read and write over time.
 type pace struct {
 	mu struct {
 		sync.Mutex
-		rate    int64 // bytes a second; 0 or less stops
-		owed    float64
-		at      time.Time // when owed was right
+		rate    int64              // bytes a second; 0 or less stops
+		bucket  tokenbucket.Bucket // without a burst
 		changed chan struct{}
 	}
 }
@@ -68,15 +69,16 @@ func (p *pace) wait(n int, least time.Duration, now func() time.Time, stop, off 
 func (p *pace) owe(n int, now time.Time) (time.Duration, <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	rate := float64(max(p.mu.rate, 0))
-	p.mu.owed = max(0, p.mu.owed-rate*now.Sub(p.mu.at).Seconds()) + float64(n)
-	p.mu.at = now
-	if rate <= 0 {
+	b := &p.mu.bucket
+	b.Rate = float64(max(p.mu.rate, 0))
+	b.Refill(now)
+	b.Used += float64(n)
+	if b.Rate == 0 {
 		return time.Hour, p.mu.changed
 	}
-	seconds := p.mu.owed / rate
-	if seconds < 0.01 { // what timers can't tell apart
-		return 0, p.mu.changed
+	delay := b.Delay(time.Hour)
+	if delay < 10*time.Millisecond { // below the useful resolution of a timer
+		delay = 0
 	}
-	return time.Duration(min(seconds, 3600) * 1e9), p.mu.changed
+	return delay, p.mu.changed
 }

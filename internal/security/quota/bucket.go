@@ -3,36 +3,20 @@ package quota
 import (
 	"math"
 	"time"
+
+	"barnabas/internal/sys/tokenbucket"
 )
 
 // maxDelay is the longest delay that throttle_time_ms can express.
 const maxDelay = math.MaxInt32 * time.Millisecond
 
-// bucket is a token bucket that can go into debt.
-type bucket struct {
-	rate  float64       // tokens per second
-	burst time.Duration // capacity, as time at that rate
-	used  float64       // tokens missing from a full bucket
-	at    time.Time     // of the last refill
-}
-
-// refill adds the tokens earned until now. Concurrent callers may pass times
-// that are slightly out of order.
-func (b *bucket) refill(now time.Time) {
-	if elapsed := now.Sub(b.at); elapsed > 0 {
-		b.used, b.at = max(0, b.used-b.rate*elapsed.Seconds()), now
-	}
-}
-
-func (b *bucket) capacity() float64 { return b.rate * b.burst.Seconds() }
-
-// delay returns the time until the debt is repaid, rounded up to milliseconds.
-func (b *bucket) delay() time.Duration {
-	debt := b.used - b.capacity()
-	if debt <= 0 {
+// throttleTime returns the time until b's debt is repaid, rounded up to milliseconds.
+func throttleTime(b *tokenbucket.Bucket) time.Duration {
+	debt := b.Debt()
+	if debt == 0 {
 		return 0
 	}
-	return time.Duration(min(math.Ceil(1000*debt/b.rate), math.MaxInt32)) * time.Millisecond
+	return time.Duration(min(math.Ceil(1000*debt/b.Rate), math.MaxInt32)) * time.Millisecond
 }
 
 // sample is the usage during one reporting period.

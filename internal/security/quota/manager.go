@@ -208,8 +208,8 @@ func (m *Manager) Usage(now time.Time) []Usage {
 		}
 		u := Usage{Kind: key.kind, User: label(key.user), ClientID: label(key.client)}
 		meter.mu.Lock()
-		u.Rate, u.Throttle = meter.mu.averages(now, meter.mu.burst)
-		u.Limit = meter.mu.rate
+		u.Rate, u.Throttle = meter.mu.averages(now, meter.mu.Burst)
+		u.Limit = meter.mu.Rate
 		meter.mu.Unlock()
 		all = append(all, u)
 	}

@@ -3,6 +3,8 @@ package quota
 import (
 	"sync"
 	"time"
+
+	"barnabas/internal/sys/tokenbucket"
 )
 
 // Window holds quota.window.num and quota.window.size.seconds, or their
@@ -17,7 +19,7 @@ type Meter struct {
 	maxDelay time.Duration
 	mu       struct {
 		sync.Mutex
-		bucket
+		tokenbucket.Bucket
 		history
 	}
 }
@@ -32,7 +34,7 @@ func NewMeter(kind Kind, rate float64, w Window) *Meter {
 	case Request, Connection:
 		m.maxDelay = min(w.Size, maxDelay)
 	}
-	m.mu.rate, m.mu.burst = rate, time.Duration(min(float64(samples)*float64(w.Size), float64(maxDelay)))
+	m.mu.Rate, m.mu.Burst = rate, time.Duration(min(float64(samples)*float64(w.Size), float64(maxDelay)))
 	return m
 }
 
@@ -40,7 +42,7 @@ func NewMeter(kind Kind, rate float64, w Window) *Meter {
 func (m *Meter) Record(amount float64, now time.Time) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.mu.refill(now)
+	m.mu.Refill(now)
 	return m.recordLocked(amount, now)
 }
 
@@ -49,11 +51,11 @@ func (m *Meter) Record(amount float64, now time.Time) time.Duration {
 func (m *Meter) Admit(amount float64, now time.Time) (delay time.Duration, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.mu.rate == 0 {
+	if m.mu.Rate == 0 {
 		return m.maxDelay, false
 	}
-	m.mu.refill(now)
-	if ok = m.mu.delay() == 0; !ok {
+	m.mu.Refill(now)
+	if ok = throttleTime(&m.mu.Bucket) == 0; !ok {
 		amount = 0
 	}
 	return m.recordLocked(amount, now), ok
@@ -61,13 +63,13 @@ func (m *Meter) Admit(amount float64, now time.Time) (delay time.Duration, ok bo
 
 func (m *Meter) recordLocked(amount float64, now time.Time) time.Duration {
 	s := &m.mu
-	s.used += amount
-	delay := s.delay()
+	s.Used += amount
+	delay := throttleTime(&s.Bucket)
 	if delay > m.maxDelay {
 		// A capped delay does not repay the debt, which must not grow forever.
-		delay, s.used = m.maxDelay, min(s.used, 2*s.capacity())
+		delay, s.Used = m.maxDelay, min(s.Used, 2*s.Capacity())
 	}
-	s.advance(now, s.burst)
+	s.advance(now, s.Burst)
 	s.current.amount += amount
 	s.current.requests++
 	s.current.throttled += delay
@@ -80,8 +82,8 @@ func (m *Meter) Peek(now time.Time) (delay time.Duration, allowance float64) {
 	s := &m.mu
 	s.Lock()
 	defer s.Unlock()
-	s.refill(now)
-	return min(s.delay(), m.maxDelay), max(s.capacity()-s.used, s.rate)
+	s.Refill(now)
+	return min(throttleTime(&s.Bucket), m.maxDelay), max(s.Capacity()-s.Used, s.Rate)
 }
 
 // SetRate changes the quota. The usage so far is kept, but lowering a quota
@@ -90,11 +92,11 @@ func (m *Meter) SetRate(rate float64, now time.Time) {
 	s := &m.mu
 	s.Lock()
 	defer s.Unlock()
-	s.refill(now)
-	if rate < s.rate {
-		s.used *= rate / s.rate
+	s.Refill(now)
+	if rate < s.Rate {
+		s.Used *= rate / s.Rate
 	}
-	s.rate = rate
+	s.Rate = rate
 }
 
 // idle reports whether the meter is indistinguishable from a new one.
@@ -102,7 +104,7 @@ func (m *Meter) idle(now time.Time) bool {
 	s := &m.mu
 	s.Lock()
 	defer s.Unlock()
-	s.refill(now)
-	s.advance(now, s.burst)
-	return s.used == 0 && s.current.requests+s.previous.requests == 0
+	s.Refill(now)
+	s.advance(now, s.Burst)
+	return s.Used == 0 && s.current.requests+s.previous.requests == 0
 }

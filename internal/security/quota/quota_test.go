@@ -28,7 +28,7 @@ func setProduceRate(t *testing.T, m *Manager, e znode.ConfigEntity, rate int) {
 func TestPrecedenceAndSharing(t *testing.T) {
 	m := NewManager(Options{Window: window, Defaults: map[Kind]float64{Produce: 1}})
 	c := m.Client(nil, "User:alice", "app", start)
-	if c.Meter(Produce).mu.rate != 1 || c.Meter(Fetch) != nil {
+	if c.Meter(Produce).mu.Rate != 1 || c.Meter(Fetch) != nil {
 		t.Error("the static default does not apply to its kind alone")
 	}
 	for i, level := range []struct { // from the lowest precedence to the highest
@@ -49,8 +49,8 @@ func TestPrecedenceAndSharing(t *testing.T) {
 		meter := c.Meter(Produce)
 		users := meter == m.Client(c, "User:bob", "app", start).Meter(Produce)
 		clients := meter == m.Client(c, "User:alice", "other", start).Meter(Produce)
-		if meter.mu.rate != float64(100+i) || users != level.sharedByUsers || clients != level.sharedByClients {
-			t.Errorf("%s: rate %v, shared by users %v, by clients %v", level.entity.Path(), meter.mu.rate, users, clients)
+		if meter.mu.Rate != float64(100+i) || users != level.sharedByUsers || clients != level.sharedByClients {
+			t.Errorf("%s: rate %v, shared by users %v, by clients %v", level.entity.Path(), meter.mu.Rate, users, clients)
 		}
 	}
 }
@@ -124,8 +124,8 @@ func FuzzRate(f *testing.F) {
 		setProduceRate(t, m, znode.UserConfig(alice), 7)
 		err := m.Set(znode.UserConfig(alice), map[string]string{"producer_byte_rate": rate})
 		meter := m.Client(nil, "User:alice", "", start).Meter(Produce)
-		if d := meter.Record(float64(amount), start); d < 0 || d > maxDelay || err != nil && meter.mu.rate != 7 {
-			t.Errorf("delay %v, rate %v, error %v", d, meter.mu.rate, err)
+		if d := meter.Record(float64(amount), start); d < 0 || d > maxDelay || err != nil && meter.mu.Rate != 7 {
+			t.Errorf("delay %v, rate %v, error %v", d, meter.mu.Rate, err)
 		}
 	})
 }
