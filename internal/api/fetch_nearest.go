@@ -52,6 +52,6 @@ func (f *fetching) countThrottled() {
 		}
 	}
 	if bytes > 0 {
-		f.b.Replicas.SentThrottled(bytes)
+		f.b.Replicas.RecordThrottled(bytes)
 	}
 }

@@ -144,7 +144,7 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 	p := d.of
 	at := replica.FollowerFetch{Replica: f.replica, BrokerEpoch: f.brokerEpoch, Offset: p.offset, LogStart: p.logStart, LeaderEpoch: p.leaderEpoch}
 	if f.session != nil {
-		at.Asker = f.session.asked
+		at.Session = f.session.asked
 	}
 	if code := p.part.Follows(&at); code != wire.None {
 		return code
@@ -158,7 +158,7 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 	if d.diverging.Epoch >= 0 {
 		return wire.None
 	}
-	if p.offset != leo && !p.part.HoldsBack(f.replica) {
+	if p.offset != leo && !p.part.ShouldThrottle(f.replica) {
 		slice, err := log.Read(p.offset, min(max(p.maxBytes, 0), max(left, 0)), leo, minOne)
 		if err != nil {
 			return storage.Code(err)

@@ -75,11 +75,11 @@ type fetchSession struct {
 	}
 }
 
-// lastAsked is when a follower's session last asked (replica.Asker).
+// lastAsked is when a follower's session last asked (replica.FollowerSession).
 type lastAsked struct{ nano atomic.Int64 }
 
-// LastAsked returns the time of the session's last request.
-func (l *lastAsked) LastAsked() time.Time { return time.Unix(0, l.nano.Load()) }
+// LastFetch returns the time of the session's last request.
+func (l *lastAsked) LastFetch() time.Time { return time.Unix(0, l.nano.Load()) }
 
 // create makes a session of a full fetch's partitions, with f as its active request.
 // If the cache is full, f continues without a session.

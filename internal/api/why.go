@@ -88,7 +88,7 @@ func (b *Broker) whyReplicas(p *replica.Partition) (reasons []string) {
 	for _, l := range w.Lagging {
 		reasons = append(reasons, fmt.Sprintf("Partition %d: replica %d is not in sync: %s.", p.Index, l.Replica, whyLagging(&l)))
 	}
-	if w.Refused {
+	if w.Rejected {
 		reasons = append(reasons, fmt.Sprintf("Partition %d: acks=all is rejected: %d in sync %v, and min.insync.replicas requires %d.", p.Index, len(w.ISR), w.ISR, w.MinISR))
 	}
 	return reasons
@@ -100,9 +100,9 @@ func whyLagging(l *replica.Lagging) string {
 		return "its broker is not registered"
 	case l.Behind < 0:
 		return "its broker is registered, but has not fetched since the last leader change; see its log"
-	case l.Asked:
+	case l.Joining:
 		return "it has caught up, and an ISR expansion is in progress"
-	case l.HeldBack:
+	case l.Throttled:
 		return fmt.Sprintf("it is %d records behind, held back by leader.replication.throttled.rate", l.Behind)
 	default:
 		return fmt.Sprintf("it is %d records behind and last fetched %v ago", l.Behind, l.Fetched.Round(time.Millisecond))

@@ -14,36 +14,36 @@ import (
 )
 
 const (
-	// alterPause is before the next try when the controller gave no answer
-	// (Kafka's DefaultAlterPartitionManager).
-	alterPause = 50 * time.Millisecond
-	// maxAlterPause bounds the backoff, and so the delay after a controller failover.
-	maxAlterPause = 400 * time.Millisecond
-	// lookAgainAfter is before a change that was refused is proposed again.
-	lookAgainAfter = 250 * time.Millisecond
+	// alterBackoff is the first delay after the controller has failed to respond (Kafka's
+	// DefaultAlterPartitionManager).
+	alterBackoff = 50 * time.Millisecond
+	// maxAlterBackoff bounds the backoff, and so the delay after a controller failover.
+	maxAlterBackoff = 400 * time.Millisecond
+	// recheckDelay is the delay before a rejected change is proposed again.
+	recheckDelay = 250 * time.Millisecond
 )
 
-// isrChanges carries out the changes of ISRs that this broker's leaders ask
-// for: through the controller, or below inter-broker protocol version 2.7-IV2
-// by writing the states themselves. One goroutine, one request in flight.
+// isrChanges sends the ISR changes that this broker's leaders propose to the
+// controller. Below inter-broker protocol version 2.7-IV2 it writes the state znodes
+// instead. It has one goroutine and at most one request in flight.
 type isrChanges struct {
 	m     *Manager
 	apply func(ctx context.Context, list []*isrChange) (left []*isrChange, err error)
-	wake  chan struct{} // of capacity one
+	wake  chan struct{} // capacity one
 	mu    struct {
 		sync.Mutex
-		queue []*isrChange
-		again map[*Partition]struct{}
-		timer *time.Timer
-		due   time.Time // of the timer: an earlier wakeup must not end the backoff
+		queue   []*isrChange
+		recheck map[*Partition]struct{}
+		timer   *time.Timer
+		due     time.Time // of the timer: an earlier wakeup must not end the backoff
 	}
-	failing bool // of the goroutine
+	failing bool // owned by the goroutine
 }
 
 func newISRChanges(m *Manager) *isrChanges {
 	q := &isrChanges{m: m, wake: make(chan struct{}, 1)}
-	q.mu.again = map[*Partition]struct{}{}
-	q.apply = q.ask
+	q.mu.recheck = map[*Partition]struct{}{}
+	q.apply = q.send
 	if m.cluster.IBP < config.V2_7IV2 {
 		d := &directISR{m: m}
 		q.apply = d.write
@@ -52,7 +52,7 @@ func newISRChanges(m *Manager) *isrChanges {
 	return q
 }
 
-// submit queues a change; nil is none.
+// submit queues c, unless it is nil.
 func (m *Manager) submit(c *isrChange) {
 	if c == nil {
 		return
@@ -61,40 +61,40 @@ func (m *Manager) submit(c *isrChange) {
 	q.mu.Lock()
 	q.mu.queue = append(q.mu.queue, c)
 	q.mu.Unlock()
-	q.poke()
+	q.signal()
 }
 
-func (q *isrChanges) poke() {
+func (q *isrChanges) signal() {
 	select {
 	case q.wake <- struct{}{}:
 	default:
 	}
 }
 
-// lookAgain has a partition's ISR looked at before long.
-func (q *isrChanges) lookAgain(p *Partition) {
+// scheduleRecheck schedules another attempt to expand p's ISR.
+func (q *isrChanges) scheduleRecheck(p *Partition) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.mu.again[p] = struct{}{}
+	q.mu.recheck[p] = struct{}{}
 	if q.mu.timer == nil {
-		q.mu.due = time.Now().Add(lookAgainAfter)
-		q.mu.timer = time.AfterFunc(lookAgainAfter, q.poke)
+		q.mu.due = time.Now().Add(recheckDelay)
+		q.mu.timer = time.AfterFunc(recheckDelay, q.signal)
 	}
 }
 
-func (q *isrChanges) take() (list []*isrChange, again []*Partition) {
+func (q *isrChanges) take() (list []*isrChange, recheck []*Partition) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	list, q.mu.queue = q.mu.queue, nil
 	if q.mu.timer != nil && !time.Now().Before(q.mu.due) {
-		for p := range q.mu.again {
-			again = append(again, p)
+		for p := range q.mu.recheck {
+			recheck = append(recheck, p)
 		}
-		clear(q.mu.again)
+		clear(q.mu.recheck)
 		q.mu.timer.Stop()
 		q.mu.timer = nil
 	}
-	return list, again
+	return list, recheck
 }
 
 func (q *isrChanges) run(ctx context.Context) {
@@ -106,19 +106,19 @@ func (q *isrChanges) run(ctx context.Context) {
 		}
 	}()
 	var list []*isrChange
-	pause := alterPause
+	backoff := alterBackoff
 	for {
 		if len(list) == 0 {
-			pause = alterPause
+			backoff = alterBackoff
 			select {
 			case <-q.wake:
 			case <-ctx.Done():
 				return
 			}
 		}
-		more, again := q.take()
+		more, recheck := q.take()
 		list = slices.DeleteFunc(append(list, more...), func(c *isrChange) bool { return !c.current() })
-		for _, p := range again {
+		for _, p := range recheck {
 			p.expandISR()
 		}
 		if len(list) == 0 {
@@ -128,10 +128,10 @@ func (q *isrChanges) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		q.tell(err)
+		q.logResult(err)
 		if list = left; err != nil || len(left) > 0 {
-			timer := time.NewTimer(pause)
-			pause = min(2*pause, maxAlterPause)
+			timer := time.NewTimer(backoff)
+			backoff = min(2*backoff, maxAlterBackoff)
 			select {
 			case <-timer.C:
 			case <-ctx.Done():
@@ -142,7 +142,7 @@ func (q *isrChanges) run(ctx context.Context) {
 	}
 }
 
-func (q *isrChanges) tell(err error) {
+func (q *isrChanges) logResult(err error) {
 	switch {
 	case err != nil && !q.failing:
 		q.m.o.Logger.Warn("ISR update failed; retrying with backoff", "err", err)
@@ -152,24 +152,24 @@ func (q *isrChanges) tell(err error) {
 	q.failing = err != nil
 }
 
-// mostAlter is the newest AlterPartition version this broker writes.
-const mostAlter = 3
+// maxAlterVersion is the newest AlterPartition version this broker sends.
+const maxAlterVersion = 3
 
-// ask asks the controller (AlterPartition, KIP-497).
-func (q *isrChanges) ask(ctx context.Context, list []*isrChange) ([]*isrChange, error) {
-	most := int16(mostAlter)
+// send sends one AlterPartition request (KIP-497) and returns the changes to retry.
+func (q *isrChanges) send(ctx context.Context, list []*isrChange) ([]*isrChange, error) {
+	maxVersion := int16(maxAlterVersion)
 	for _, c := range list {
 		if c.topicID.IsZero() || q.m.cluster.IBP < config.V2_8IV0 {
-			most = 1 // later versions name topics by id
+			maxVersion = 1 // later versions name topics by id
 		}
 	}
-	answer, err := q.m.cluster.AlterPartition(ctx, most, func(version int16) *kmsg.AlterPartitionRequest {
+	resp, err := q.m.cluster.AlterPartition(ctx, maxVersion, func(version int16) *kmsg.AlterPartitionRequest {
 		return alterRequest(q.m.o.BrokerID, q.m.brokerEpoch(), version, list)
 	})
 	if err != nil {
 		return list, err
 	}
-	if code := wire.Code(answer.ErrorCode); code != wire.None {
+	if code := wire.Code(resp.ErrorCode); code != wire.None {
 		return list, fmt.Errorf("controller rejected AlterPartition: %w", code)
 	}
 	type key struct {
@@ -178,11 +178,11 @@ func (q *isrChanges) ask(ctx context.Context, list []*isrChange) ([]*isrChange, 
 		index int32
 	}
 	found := map[key]*kmsg.AlterPartitionResponseTopicPartition{}
-	for i := range answer.Topics {
-		t := &answer.Topics[i]
+	for i := range resp.Topics {
+		t := &resp.Topics[i]
 		for j := range t.Partitions {
 			k := key{topic: t.Topic, index: t.Partitions[j].Partition}
-			if answer.Version >= 2 {
+			if resp.Version >= 2 {
 				k = key{id: t.TopidID, index: k.index}
 			}
 			found[k] = &t.Partitions[j]
@@ -191,34 +191,34 @@ func (q *isrChanges) ask(ctx context.Context, list []*isrChange) ([]*isrChange, 
 	var left []*isrChange
 	for _, c := range list {
 		k := key{topic: c.p.Topic, index: c.p.Index}
-		if answer.Version >= 2 {
+		if resp.Version >= 2 {
 			k = key{id: c.topicID, index: c.p.Index}
 		}
 		if r := found[k]; r == nil {
 			left, err = append(left, c), fmt.Errorf("%s is missing from the AlterPartition response", c.p.TopicPartition)
-		} else if !q.answered(c, r) {
+		} else if !q.handleResult(c, r) {
 			left, err = append(left, c), fmt.Errorf("%s: %w", c.p.TopicPartition, wire.Code(r.ErrorCode))
 		}
 	}
 	return left, err
 }
 
-// answered handles the controller's word on one change; false: ask again
-// (Partition.handleAlterPartitionError).
-func (q *isrChanges) answered(c *isrChange, r *kmsg.AlterPartitionResponseTopicPartition) bool {
+// handleResult handles the controller's result for one change, and returns false if
+// the change must be retried (Partition.handleAlterPartitionError).
+func (q *isrChanges) handleResult(c *isrChange, r *kmsg.AlterPartitionResponseTopicPartition) bool {
 	code := wire.Code(r.ErrorCode)
 	switch code {
 	case wire.None:
 		c.done(r.LeaderEpoch, r.PartitionEpoch, r.ISR)
 		return true
 	case wire.UnknownTopicOrPartition, wire.UnknownTopicID, wire.FencedLeaderEpoch, wire.InvalidUpdateVersion, wire.NewLeaderElected:
-		// What holds now is not known, and the larger ISR stays in force until
-		// the controller tells.
+		// The current state is unknown, so the maximal ISR applies until the next LeaderAndIsr
+		// request.
 		q.m.events.Info("ISR change was based on stale state; waiting for the controller", "partition", c.p.TopicPartition.String(), "code", code, "isr", c.isr)
 		return true
 	case wire.OperationNotAttempted, wire.IneligibleReplica, wire.InvalidRequest:
 		q.m.events.Info("controller rejected ISR change", "partition", c.p.TopicPartition.String(), "code", code, "isr", c.isr)
-		c.refused()
+		c.rejected()
 		return true
 	}
 	return false
@@ -244,7 +244,7 @@ func alterRequest(broker int32, epoch int64, version int16, list []*isrChange) *
 			p.NewISR = c.isr
 		}
 		for _, id := range c.isr {
-			if version >= 3 { // leaders with ZooKeeper know no epochs of others
+			if version >= 3 { // in ZooKeeper mode, leaders do not know other brokers' epochs
 				p.NewEpochISR = append(p.NewEpochISR, kmsg.AlterPartitionRequestTopicPartitionNewEpochISR{BrokerID: id, BrokerEpoch: -1})
 			}
 		}

@@ -19,18 +19,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// judge is the controller of a test: it answers AlterPartition.
-type judge struct {
-	mu       sync.Mutex
-	versions []int16
-	asked    []string
-	codes    []wire.Code // of the next answers, then None
-	down     int         // so many times there is no answer
-	most     int16
-	heard    chan struct{}
+// fakeController responds to AlterPartition.
+type fakeController struct {
+	mu         sync.Mutex
+	versions   []int16
+	asked      []string
+	codes      []wire.Code // of the next responses, then None
+	down       int         // number of requests that get no response
+	maxVersion int16
+	heard      chan struct{}
 }
 
-func (j *judge) alter(_ context.Context, most int16, build func(int16) *kmsg.AlterPartitionRequest) (*kmsg.AlterPartitionResponse, error) {
+func (j *fakeController) alter(_ context.Context, maxVersion int16, build func(int16) *kmsg.AlterPartitionRequest) (*kmsg.AlterPartitionResponse, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	defer func() {
@@ -43,11 +43,11 @@ func (j *judge) alter(_ context.Context, most int16, build func(int16) *kmsg.Alt
 		j.down--
 		return nil, errors.New("no controller")
 	}
-	version := min(most, j.most)
+	version := min(maxVersion, j.maxVersion)
 	r := build(version)
 	j.versions = append(j.versions, version)
-	answer := r.ResponseKind().(*kmsg.AlterPartitionResponse)
-	answer.SetVersion(version)
+	resp := r.ResponseKind().(*kmsg.AlterPartitionResponse)
+	resp.SetVersion(version)
 	for _, t := range r.Topics {
 		to := kmsg.AlterPartitionResponseTopic{Topic: t.Topic, TopidID: t.TopicID}
 		for _, p := range t.Partitions {
@@ -63,18 +63,18 @@ func (j *judge) alter(_ context.Context, most int16, build func(int16) *kmsg.Alt
 			to.Partitions = append(to.Partitions, kmsg.AlterPartitionResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code),
 				LeaderID: 1, LeaderEpoch: p.LeaderEpoch, ISR: isr, PartitionEpoch: p.PartitionEpoch + 1})
 		}
-		answer.Topics = append(answer.Topics, to)
+		resp.Topics = append(resp.Topics, to)
 	}
-	return answer, nil
+	return resp, nil
 }
 
 // leading is broker 1, the leader of t-0 with the followers 2 and 3.
-func leading(t *testing.T, j *judge, ibp config.IBP, lag time.Duration, isr ...int32) *Partition {
+func leading(t *testing.T, j *fakeController, ibp config.IBP, lag time.Duration, isr ...int32) *Partition {
 	t.Helper()
 	return leadingOn(t, vfs.OS, j, ibp, lag, isr...)
 }
 
-func leadingOn(t *testing.T, fsys vfs.FS, j *judge, ibp config.IBP, lag time.Duration, isr ...int32) *Partition {
+func leadingOn(t *testing.T, fsys vfs.FS, j *fakeController, ibp config.IBP, lag time.Duration, isr ...int32) *Partition {
 	t.Helper()
 	j.heard = make(chan struct{}, 1)
 	dir := t.TempDir()
@@ -153,7 +153,7 @@ func TestFollowerThatCatchesUpJoinsTheISR(t *testing.T) {
 		version int16
 	}{{config.LatestIBP, 3, 3}, {config.V2_8IV1, 0, 0}, {config.V2_8IV1, 2, 2}, {config.V2_7IV2, 3, 1}} {
 		t.Run(fmt.Sprint(c.ibp, " v", c.version), func(t *testing.T) {
-			j := &judge{most: c.serves}
+			j := &fakeController{maxVersion: c.serves}
 			p := leading(t, j, c.ibp, time.Hour, 1, 2)
 			p.put(t, 3)
 			p.fetchedBy(3, 1)
@@ -172,7 +172,7 @@ func TestFollowerThatCatchesUpJoinsTheISR(t *testing.T) {
 }
 
 func TestFollowerThatFallsBehindLeavesTheISR(t *testing.T) {
-	j := &judge{most: 3}
+	j := &fakeController{maxVersion: 3}
 	p := leading(t, j, config.LatestIBP, 50*time.Millisecond, 1, 2, 3)
 	p.put(t, 1)
 	p.fetchedBy(2, 1)
@@ -180,8 +180,8 @@ func TestFollowerThatFallsBehindLeavesTheISR(t *testing.T) {
 	untilHighWatermark(t, p, 1) // which does not wait for who has left
 }
 
-func TestChangeIsAskedForUntilTheControllerAnswers(t *testing.T) {
-	j := &judge{most: 3, down: 3, codes: []wire.Code{wire.UnknownServerError}}
+func TestISRChangeIsRetriedUntilTheControllerResponds(t *testing.T) {
+	j := &fakeController{maxVersion: 3, down: 3, codes: []wire.Code{wire.UnknownServerError}}
 	p := leading(t, j, config.LatestIBP, time.Hour, 1, 2)
 	p.fetchedBy(3, 0)
 	untilISR(t, p, 1, 2, 3)
@@ -190,15 +190,15 @@ func TestChangeIsAskedForUntilTheControllerAnswers(t *testing.T) {
 	}
 }
 
-func TestRefusedFollowerIsProposedAgain(t *testing.T) {
-	j := &judge{most: 3, codes: []wire.Code{wire.IneligibleReplica, wire.OperationNotAttempted}}
+func TestRejectedFollowerIsProposedAgain(t *testing.T) {
+	j := &fakeController{maxVersion: 3, codes: []wire.Code{wire.IneligibleReplica, wire.OperationNotAttempted}}
 	p := leading(t, j, config.LatestIBP, time.Hour, 1, 2)
 	p.fetchedBy(3, 0)
 	untilISR(t, p, 1, 2, 3)
 }
 
-func TestLargerISRStaysInForceWhenTheAnswerIsUnclear(t *testing.T) {
-	j := &judge{most: 3, codes: []wire.Code{wire.InvalidUpdateVersion}}
+func TestLargerISRAppliesWhileTheOutcomeIsUnknown(t *testing.T) {
+	j := &fakeController{maxVersion: 3, codes: []wire.Code{wire.InvalidUpdateVersion}}
 	p := leading(t, j, config.LatestIBP, time.Hour, 1, 2)
 	p.fetchedBy(3, 0)
 	<-j.heard
@@ -219,9 +219,9 @@ func TestLargerISRStaysInForceWhenTheAnswerIsUnclear(t *testing.T) {
 }
 
 // A change is in force between a follower's fetch and what it makes the leader
-// ask for: that follows the new version, or it would be refused for good.
-func TestFetchDuringAChangeAsksWithTheVersionInForce(t *testing.T) {
-	j := &judge{most: 3}
+// ask for: that follows the new version, or it would always be rejected.
+func TestFetchDuringAChangeUsesTheCurrentPartitionEpoch(t *testing.T) {
+	j := &fakeController{maxVersion: 3}
 	p := leading(t, j, config.LatestIBP, time.Hour, 1, 2)
 	now, done := p.m.o.Now, atomic.Bool{}
 	p.m.o.Now = func() time.Time {
@@ -241,7 +241,7 @@ func TestFetchDuringAChangeAsksWithTheVersionInForce(t *testing.T) {
 }
 
 func TestIdleFollowerIsNotTakenForALateOne(t *testing.T) {
-	j := &judge{most: 3}
+	j := &fakeController{maxVersion: 3}
 	p := leading(t, j, config.LatestIBP, time.Hour, 1, 2, 3)
 	began := time.Now()
 	long := began.Add(-2 * time.Hour)
@@ -251,7 +251,7 @@ func TestIdleFollowerIsNotTakenForALateOne(t *testing.T) {
 		f := &p.mu.isr.followers[i]
 		f.end, f.caughtUp, f.fetched = 0, long, long
 		if f.id == 2 { // its session has polled all the while
-			f.asks = session
+			f.session = session
 		}
 	}
 	p.mu.Unlock()
@@ -262,4 +262,4 @@ func TestIdleFollowerIsNotTakenForALateOne(t *testing.T) {
 
 type asker struct{ at time.Time }
 
-func (a asker) LastAsked() time.Time { return a.at }
+func (a asker) LastFetch() time.Time { return a.at }

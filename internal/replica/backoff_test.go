@@ -24,8 +24,8 @@ func (l logLines) Write(p []byte) (int, error) {
 
 func TestFetchWithoutProgressBacksOffAndLogs(t *testing.T) {
 	for name, fault := range map[string]func(*scripted){
-		"error code":                  func(s *scripted) { s.refuse = wire.KafkaStorageError },
-		"out of range, but within it": func(s *scripted) { s.refuse = wire.OffsetOutOfRange },
+		"error code":                  func(s *scripted) { s.reject = wire.KafkaStorageError },
+		"out of range, but within it": func(s *scripted) { s.reject = wire.OffsetOutOfRange },
 		"incomplete batch":            func(s *scripted) { s.batches[0] = s.batches[0][:len(s.batches[0])-1] },
 	} {
 		t.Run(name, func(t *testing.T) {

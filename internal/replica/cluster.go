@@ -11,19 +11,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Cluster is what replication needs of the rest of the cluster.
+// Cluster holds replication's dependencies on the rest of the cluster.
 type Cluster struct {
 	IBP    config.IBP
 	Config *config.Dynamic
 	// Address returns host:port of a live broker's inter-broker listener.
 	Address func(broker int32) (string, bool)
-	// Alive tells whether a broker is registered.
+	// Alive reports whether a broker is registered.
 	Alive    func(broker int32) bool
 	Dialer   peer.Dialer
 	ClientID string
-	// AlterPartition asks the active controller for other ISRs: build makes the
-	// request in the version that it serves, at most most.
-	AlterPartition func(ctx context.Context, most int16, build func(version int16) *kmsg.AlterPartitionRequest) (*kmsg.AlterPartitionResponse, error)
+	// AlterPartition sends a request to the active controller. build creates it in the
+	// negotiated version, which is at most maxVersion.
+	AlterPartition func(ctx context.Context, maxVersion int16, build func(version int16) *kmsg.AlterPartitionRequest) (*kmsg.AlterPartitionResponse, error)
 	// ZooKeeper is where leaders below inter-broker protocol version 2.7-IV2
 	// write their ISRs.
 	ZooKeeper *zookeeper.Client
@@ -31,7 +31,7 @@ type Cluster struct {
 	NotifyLogDirEvent func(context.Context)
 }
 
-// startReplication begins what runs beside requests: it needs Options.Cluster.
+// startReplication starts the background goroutines, if Options.Cluster is set.
 func (m *Manager) startReplication() {
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.cluster = m.o.Cluster
@@ -49,15 +49,14 @@ func (m *Manager) startReplication() {
 	}
 }
 
-// watchISRs looks at every half of replica.lag.time.max.ms for followers that
-// have fallen behind.
+// watchISRs checks for lagging followers twice per replica.lag.time.max.ms.
 func (m *Manager) watchISRs(ctx context.Context) {
 	for {
 		timer := time.NewTimer(max(m.o.LagTime()/2, time.Millisecond))
 		select {
 		case <-timer.C:
 			for _, p := range m.table.all() {
-				p.reconsiderFollowers() // as time, too, changes whom it waits for
+				p.reconsiderFollowers() // the set that holds back the high watermark also depends on time
 				p.checkISR()
 			}
 		case <-ctx.Done():
@@ -67,8 +66,8 @@ func (m *Manager) watchISRs(ctx context.Context) {
 	}
 }
 
-// BrokersChanged tells that other brokers than before are alive: high watermarks
-// do not wait for the dead ones, and who has caught up already joins the ISR.
+// BrokersChanged handles a change in the set of live brokers: high watermarks stop
+// waiting for dead followers outside the ISR, and caught-up followers join the ISR.
 func (m *Manager) BrokersChanged() {
 	for _, p := range m.table.all() {
 		p.reconsiderFollowers()
@@ -89,8 +88,8 @@ func (m *Manager) brokerEpoch() int64 {
 	return m.o.BrokerEpoch()
 }
 
-// copy has a partition copied from its leader, or not any more.
-func (m *Manager) copy(p *Partition) {
+// updateFetcher starts, moves or stops the replication of p to match its role.
+func (m *Manager) updateFetcher(p *Partition) {
 	if m.fetchers != nil {
 		m.fetchers.update(p)
 	}

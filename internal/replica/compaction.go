@@ -25,7 +25,7 @@ const (
 )
 
 // neededCheck returns the check that must precede the append of d.
-func (c *followed) neededCheck(d *copied) compactionCheck {
+func (c *followed) neededCheck(d *partitionData) compactionCheck {
 	switch log := c.p.log; {
 	case c.checked == compactionVerified || len(d.set) == 0:
 		return compactionUnchecked
@@ -39,7 +39,7 @@ func (c *followed) neededCheck(d *copied) compactionCheck {
 
 // hasGap reports whether the leader's cleaner may have removed records from the
 // fetched range. It is never true for a follower that is in sync.
-func hasGap(d *copied) bool {
+func hasGap(d *partitionData) bool {
 	next := d.offset
 	for s := record.Split(d.set); s.Next(); {
 		b := s.Batch()
@@ -66,7 +66,7 @@ func (f *fetcher) checkCompaction(ctx context.Context) {
 		case err != nil:
 			f.retry(c, err)
 		case ends[i].code != wire.None:
-			f.failedRange(c, ends[i].code)
+			f.handleOffsetError(c, ends[i].code)
 		default:
 			f.applyCompaction(c, ends[i].compaction)
 		}
@@ -80,11 +80,11 @@ func (f *fetcher) applyCompaction(c *followed, leader wire.Compaction) {
 				return err
 			}
 		}
-		c.at = placeOf(log)
+		c.at = positionOf(log)
 		return log.InheritCompaction(leader)
 	})
 	if err != nil {
-		f.refused(c, err)
+		f.handleLogError(c, err)
 		return
 	}
 	c.checked = c.needs
@@ -106,7 +106,7 @@ func (p *Partition) rewind(log *storage.Log, leader wire.Compaction) error {
 			break
 		}
 		target = max(target, log.StartOffset())
-		p.follow(log, min(p.hw.Load(), target)) // first, or storage reports a loss of committed records
+		p.setFollowerHW(log, min(p.hw.Load(), target)) // first, or storage reports a loss of committed records
 		if err := log.TruncateTo(target); err != nil {
 			return err
 		}

@@ -13,19 +13,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ApplyLeaderAndISR does what a LeaderAndIsr request of any version says
-// (Kafka's ReplicaManager.becomeLeaderOrFollower).
+// ApplyLeaderAndISR handles a LeaderAndIsr request of any version (Kafka's
+// ReplicaManager.becomeLeaderOrFollower).
 func (m *Manager) ApplyLeaderAndISR(r *kmsg.LeaderAndISRRequest) *kmsg.LeaderAndISRResponse {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	refused := m.CheckController(r.ControllerEpoch, r.BrokerEpoch)
+	rejected := m.CheckController(r.ControllerEpoch, r.BrokerEpoch)
 	resp := r.ResponseKind().(*kmsg.LeaderAndISRResponse)
 	resp.SetVersion(r.Version)
-	resp.ErrorCode = int16(refused)
+	resp.ErrorCode = int16(rejected)
 	apply := func(topic string, id wire.UUID, s *kmsg.LeaderAndISRRequestTopicPartition) kmsg.LeaderAndISRResponseTopicPartition {
-		out := kmsg.LeaderAndISRResponseTopicPartition{Topic: topic, Partition: s.Partition, ErrorCode: int16(refused)}
+		out := kmsg.LeaderAndISRResponseTopicPartition{Topic: topic, Partition: s.Partition, ErrorCode: int16(rejected)}
 		switch tp := (wire.TopicPartition{Topic: topic, Partition: s.Partition}); {
-		case refused != wire.None:
+		case rejected != wire.None:
 		case m.declinesLocked(tp, s):
 			// The one error that makes a Kafka controller take the replica offline.
 			out.ErrorCode = int16(wire.KafkaStorageError)
@@ -58,7 +58,7 @@ func (m *Manager) ApplyLeaderAndISR(r *kmsg.LeaderAndISRRequest) *kmsg.LeaderAnd
 
 func (m *Manager) applyLocked(topic string, id wire.UUID, s *kmsg.LeaderAndISRRequestTopicPartition) wire.Code {
 	tp := wire.TopicPartition{Topic: topic, Partition: s.Partition}
-	if s.Partition < 0 || s.Partition >= mostPartitions {
+	if s.Partition < 0 || s.Partition >= maxPartitions {
 		m.o.Logger.Warn("ignoring LeaderAndIsr request with an invalid partition index", "partition", tp.String())
 		return wire.UnknownTopicOrPartition
 	}
@@ -91,9 +91,9 @@ func (m *Manager) applyLocked(topic string, id wire.UUID, s *kmsg.LeaderAndISRRe
 	return m.changeRoleLocked(p, tp, id, s)
 }
 
-// sameEpochLocked: the controller may teach or take a topic id without a new
-// epoch (an upgrade or downgrade of inter.broker.protocol.version across 2.8);
-// anything else of the same epoch was applied before.
+// sameEpochLocked handles a request for the current leader epoch. The controller may
+// add or drop a topic id without a new epoch, when inter.broker.protocol.version
+// crosses 2.8. Everything else has been applied already.
 func (m *Manager) sameEpochLocked(p *Partition, id wire.UUID) wire.Code {
 	has := p.log.TopicID()
 	switch {
@@ -102,7 +102,7 @@ func (m *Manager) sameEpochLocked(p *Partition, id wire.UUID) wire.Code {
 			return storage.Code(err)
 		}
 		m.table.setID(p.Topic, id)
-		m.copy(p)
+		m.updateFetcher(p)
 		return wire.None
 	case id.IsZero() && !has.IsZero():
 		return wire.None
@@ -135,7 +135,7 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 		}
 		var c *config.Topic
 		if m.o.Topic != nil {
-			if c = m.o.Topic(tp.Topic); c == nil { // why was logged
+			if c = m.o.Topic(tp.Topic); c == nil { // the cause has been logged
 				return wire.UnknownServerError
 			}
 		}
@@ -146,7 +146,7 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 		}
 		p = newPartition(m, tp, log)
 	}
-	if err := p.become(v); errors.Is(err, storage.ErrOffline) { // that of a directory was told
+	if err := p.become(v); errors.Is(err, storage.ErrOffline) { // the directory failure has been logged
 		return storage.Code(err)
 	} else if err != nil {
 		m.o.Logger.Error("failed to change partition role", "partition", tp.String(), "err", err)
@@ -164,8 +164,8 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 	return wire.None
 }
 
-// offlineLocked tells of the directory that is offline and has the log of a partition
-// that is not new, or may have: an empty one in its place would pass for it.
+// offlineLocked returns an error if an offline directory holds, or may hold, the log
+// of an existing partition. An empty log created elsewhere would be mistaken for it.
 func (m *Manager) offlineLocked(tp wire.TopicPartition) error {
 	log, known := m.o.Storage.Log(tp)
 	for _, d := range m.o.Storage.Dirs() {
@@ -176,14 +176,14 @@ func (m *Manager) offlineLocked(tp wire.TopicPartition) error {
 	return nil
 }
 
-// openLocked returns the log of a partition, made when there is none; nil is the
-// defaults.
+// openLocked returns a partition's log, creating it if necessary. A nil c selects the
+// default config.
 func (m *Manager) openLocked(tp wire.TopicPartition, id wire.UUID, c *config.Topic) (*storage.Log, error) {
 	log, err := m.o.Storage.Create(tp, id, c)
 	if err != nil {
 		return nil, err
 	}
-	if c != nil { // what changed since the logs were opened told no replica
+	if c != nil { // the config may have changed since the log was opened at startup
 		log.SetConfig(c)
 	}
 	if !id.IsZero() && log.TopicID().IsZero() {
@@ -192,34 +192,34 @@ func (m *Manager) openLocked(tp wire.TopicPartition, id wire.UUID, c *config.Top
 	return log, nil
 }
 
-// SetAside moves the log of an older topic of the same name out of the way (see
-// storage.Manager.SetAside) and forgets the partition.
-func (m *Manager) SetAside(tp wire.TopicPartition, id wire.UUID, created time.Time) (folder string, err error) {
+// SetAside renames the log of an earlier topic of the same name (see
+// storage.Manager.SetAside) and removes the partition.
+func (m *Manager) SetAside(tp wire.TopicPartition, id wire.UUID, created time.Time) (dir string, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if folder, err = m.o.Storage.SetAside(tp, id, created); folder == "" || err != nil {
-		return folder, err
+	if dir, err = m.o.Storage.SetAside(tp, id, created); dir == "" || err != nil {
+		return dir, err
 	}
 	if p := m.Partition(tp); p != nil {
 		m.table.remove(p)
 		p.end(Gone)
 	}
-	return folder, nil
+	return dir, nil
 }
 
-// leaderEpochOfDelete in StopReplica says that the topic is being deleted; -1
-// comes from controllers that send no epoch. Both pass every check.
+// leaderEpochOfDelete in StopReplica means that the topic is being deleted; -1 comes
+// from controllers that send no epoch. Both bypass the epoch check.
 const leaderEpochOfDelete = -2
 
-// StopReplica does what a StopReplica request of any version says (Kafka's
+// StopReplica handles a StopReplica request of any version (Kafka's
 // ReplicaManager.stopReplicas).
 func (m *Manager) StopReplica(r *kmsg.StopReplicaRequest) *kmsg.StopReplicaResponse {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	resp := r.ResponseKind().(*kmsg.StopReplicaResponse)
 	resp.SetVersion(r.Version)
-	if refused := m.CheckController(r.ControllerEpoch, r.BrokerEpoch); refused != wire.None {
-		resp.ErrorCode = int16(refused)
+	if rejected := m.CheckController(r.ControllerEpoch, r.BrokerEpoch); rejected != wire.None {
+		resp.ErrorCode = int16(rejected)
 		return resp
 	}
 	stop := func(topic string, partition, epoch int32, del bool) {
@@ -266,7 +266,7 @@ func (m *Manager) stopLocked(tp wire.TopicPartition, epoch int32, del bool) wire
 		return wire.None
 	}
 	m.forgetLostLocked(tp)
-	// Also without a partition: a log that was left over from before a restart.
+	// Even without a partition, a log may be left from before a restart.
 	if err := m.o.Storage.Delete(tp); err != nil && storage.Code(err) != wire.NotLeaderOrFollower {
 		m.o.Logger.Error("failed to delete partition log", "partition", tp.String(), "err", err)
 		return storage.Code(err)

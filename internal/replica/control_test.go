@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// hosted is a Manager on a folder of its own; the test is the controller.
+// hosted is a Manager with its own directory; the test is the controller.
 func hosted(t *testing.T, epoch func() int64) *Manager {
 	t.Helper()
 	dir := t.TempDir()
@@ -35,7 +35,7 @@ func hosted(t *testing.T, epoch func() int64) *Manager {
 	return m
 }
 
-// apply sends one partition's state and returns the codes of the answer: of the
+// apply sends one partition's state and returns the codes of the response: of the
 // whole and of the partition.
 func apply(t *testing.T, m *Manager, version int16, controllerEpoch int32, id wire.UUID, s kmsg.LeaderAndISRRequestTopicPartition) string {
 	t.Helper()
@@ -83,7 +83,7 @@ func TestLeaderAndISRFollowsEpochs(t *testing.T) {
 	check("a partition below 0", apply(t, m, 7, 5, id, state(-1, 1, 4, 1)), "0 3")
 	p := m.Partition(wire.TopicPartition{Topic: "t"})
 	if v := p.View(); v.Role != Leader || v.LeaderEpoch != 3 {
-		t.Fatalf("refused requests changed something: %+v", v)
+		t.Fatalf("rejected requests changed something: %+v", v)
 	}
 	if e := p.Log().LatestEpoch(); e != 3 {
 		t.Errorf("the log's latest epoch is %d, want 3 with no append yet", e)
@@ -102,9 +102,9 @@ func TestLeaderAndISRFollowsEpochs(t *testing.T) {
 
 // Kafka's LogManager.getOrCreateLog: an empty log must not take the place of
 // one that a failed directory hides.
-func TestPartitionsOfAnOfflineDirectoryAreNotMadeAnew(t *testing.T) {
-	folder := t.TempDir()
-	good, bad := filepath.Join(folder, "good"), filepath.Join(folder, "bad")
+func TestPartitionsOfAnOfflineDirectoryAreNotRecreated(t *testing.T) {
+	dir := t.TempDir()
+	good, bad := filepath.Join(dir, "good"), filepath.Join(dir, "bad")
 	c, err := config.NewBroker(map[string]string{"broker.id": "1", "log.dirs": good + "," + bad, "zookeeper.connect": "unused:1"})
 	if err != nil {
 		t.Fatal(err)
@@ -173,7 +173,7 @@ func TestPartitionsOfAnOfflineDirectoryAreNotMadeAnew(t *testing.T) {
 	}
 }
 
-func TestLeaderAndISRTeachesATopicID(t *testing.T) {
+func TestLeaderAndISRAssignsATopicID(t *testing.T) {
 	m := hosted(t, nil)
 	id := wire.NewUUID()
 	for version, want := range map[int16]string{0: "0 0", 1: "0 0", 3: "0 0", 4: "0 0"} {
@@ -192,7 +192,7 @@ func TestLeaderAndISRTeachesATopicID(t *testing.T) {
 	}
 }
 
-func TestRequestsForAnEarlierLifeOfTheBrokerAreRefused(t *testing.T) {
+func TestRequestsForAStaleBrokerEpochAreRejected(t *testing.T) {
 	m := hosted(t, func() int64 { return 100 })
 	for epoch, want := range map[int64]wire.Code{99: wire.StaleBrokerEpoch, 100: wire.None, 101: wire.None, -1: wire.None} {
 		if got := m.CheckController(1, epoch); got != want {

@@ -1,78 +1,82 @@
-// Package replica holds the partitions that this broker has a replica of: who
-// leads, who is in sync, and up to where a partition is replicated.
+// Package replica manages the partitions hosted by this broker: their leadership, ISR,
+// high watermark and replication.
 //
-// # What it owns
+// # Ownership
 //
-// A [Manager] owns the table of partitions and applies the controller's
-// LeaderAndIsr and StopReplica requests to it. A [Partition] owns its role, its
-// leader epoch, its ISR, its high watermark and the waits that hang on them:
-// produce requests with acks=all wait for the high watermark, fetch requests
-// for something new. The bytes belong to storage.Log.
+// A [Manager] owns the partition table and applies the controller's LeaderAndIsr and
+// StopReplica requests to it. A [Partition] owns its role, leader epoch, ISR and high
+// watermark, and the requests that wait on them: produce requests with acks=all wait
+// for the high watermark, and fetch requests for new data. The records belong to
+// storage.Log.
 //
-// With [Options.Cluster] it also owns the goroutines that replicate: fetchers
-// copy what other brokers lead, num.replica.fetchers a leader, each with one
-// connection and one fetch session; one looks at every half of
-// replica.lag.time.max.ms for followers that have fallen behind; one looks for
-// leaders with a full disk; one carries
-// out changes of ISRs, one request in flight: through the controller
-// (AlterPartition) or, below inter-broker protocol version 2.7-IV2, by writing
-// the partition's state and a node under /isr_change_notification. All end with
-// [Manager.Close].
+// With [Options.Cluster], the Manager also owns these goroutines, which exit on
+// [Manager.Close]:
 //
-// What decides (which ISR, which high watermark, up to where a follower keeps
-// its log) has no lock, clock or I/O and lies alone in isr.go and
-// truncation.go; the rest applies it.
+//   - num.replica.fetchers fetchers per leader, each with one connection and one
+//     fetch session;
+//   - one that checks for lagging followers twice per replica.lag.time.max.ms;
+//   - one that checks for leaders with a full disk;
+//   - one that submits ISR changes, one request at a time, with AlterPartition.
+//     Below inter-broker protocol version 2.7-IV2 it writes the state znode
+//     instead, and another creates znodes under /isr_change_notification.
 //
-// # What it refuses
+// The decisions (ISR membership, high watermark, truncation offset) are in isr.go and
+// truncation.go, which have no lock, clock or I/O. The other files apply them.
 //
-// It validates no records and knows no wire format but that of the controller's
-// requests and of Fetch as a follower speaks it. It polls nothing but leaders: a
-// wait is woken by the append, the movement of
-// the high watermark or the change of role that ends it, or by its own timer.
+// # Scope
+//
+// The package does not validate records. Its only wire formats are the controller's
+// requests and the requests that a follower sends. Waiting requests are never polled:
+// they are woken by an append, a high watermark advance, a role change or their own
+// timer.
 //
 // # Locks
 //
-// Manager.mu orders the controller's requests; they create and open logs under
-// it, which is its purpose (Kafka's replicaStateChangeLock). Logs are configured
-// under it too, so that none is made with what was replaced meanwhile; a
-// subscriber of config.Dynamic, which has a lock of its own, does so: nothing
-// under Manager.mu changes or subscribes to that. Lookups take no lock.
-// Partition.role is held shared over an append and exclusively over a change of
-// role, so that nothing is appended under an epoch that has ended: it is, with
-// the log's append lock, the exception to "no lock over I/O".
-// fetchers.mu guards which fetcher copies what and what has changed of that; a
-// fetcher's own state belongs to its goroutine. Partition.mu guards the
-// replicas' progress, the change of the ISR that was asked for and, where there
-// are followers, the movement of the high watermark; Partition.acks and
-// Partition.subs guard the waits. throttle.mu guards the counts of one throttle
-// and is a leaf. Order: Manager.mu, Partition.role, Partition.acks, then
-// Partition.mu; the log's locks and subs are taken with neither acks nor
-// Partition.mu held. subs is a leaf as far as this package goes: a [Subscriber]
-// is called under it and takes no lock of this package.
+// Manager.mu serializes the controller's requests, including the creation and opening
+// of logs (Kafka's replicaStateChangeLock). Logs are also configured under it, so that
+// none is created with a config that was replaced concurrently. A subscriber of
+// config.Dynamic does that while holding Dynamic's lock, so code under Manager.mu must
+// not update or subscribe to config.Dynamic. Lookups take no lock.
+//
+// Partition.role is held shared during an append and exclusively during a role change,
+// so that nothing is appended in an epoch that has ended. Like the log's append lock,
+// it is an exception to "no lock over I/O".
+//
+// fetchers.mu guards the assignment of partitions to fetchers and the pending changes
+// to it; a fetcher's other state belongs to its goroutine. Partition.mu guards the
+// followers' progress, the pending ISR change and, if there are followers, high
+// watermark advances. Partition.acks and Partition.subs guard the waiters. throttle.mu
+// guards one token bucket and is a leaf.
+//
+// The order is Manager.mu, Partition.role, Partition.acks, Partition.mu. The log's
+// locks and subs are taken with neither acks nor Partition.mu held. Within this
+// package subs is a leaf: a [Subscriber] is called under it and takes no lock of this
+// package.
 //
 // # Invariants
 //
-//  1. A leader's high watermark never goes back, and it is never beyond what
-//     every member of the maximal ISR has. It moves in the same step in which it
-//     is found how far it may, so that nobody joins the ISR in between.
-//  2. A partition's leader epoch never goes back. A request of the controller
-//     with an older epoch changes nothing.
-//  3. Nothing is appended by a leader whose epoch has ended.
-//  4. Each wait ends exactly once. A wait that begins looks again after it has
-//     been entered, so that it misses no movement.
-//  5. The newest leader epoch is in the log's epochs before the first append
-//     under it, also when none comes.
-//  6. A follower appends and truncates only under the leader epoch in force, and
-//     appends only what begins at its end.
-//  7. An ISR that was asked for counts with the one in force, whichever is
-//     larger, until the answer is known: an answer that may be lost takes
-//     nothing back.
-//  8. A follower joins the ISR only with everything below the high watermark and
-//     the start of the leader's epoch.
-//  9. A change of the ISR follows the version in force: it is asked for under
-//     Partition.mu, under which that version changes too.
+//  1. A leader's high watermark never decreases, and never exceeds the log end
+//     offset of a member of the maximal ISR. It is computed and advanced in one
+//     critical section, so that no follower joins the ISR in between.
+//  2. A partition's leader epoch never decreases. A controller request with an
+//     older epoch changes nothing.
+//  3. A leader appends nothing after its epoch has ended.
+//  4. Each wait completes exactly once. A waiter checks its condition again after
+//     registering, so that it misses no update.
+//  5. A new leader epoch is recorded in the log's epoch cache before the first
+//     append in it, even if none follows.
+//  6. A follower appends and truncates only in the current leader epoch, and
+//     appends only the response to a fetch at its log end offset.
+//  7. While an ISR change is pending, the larger of the proposed and the committed
+//     ISR applies. An unknown outcome never reverts the proposal.
+//  8. A follower joins the ISR only when it has reached both the high watermark
+//     and the start offset of the leader's epoch.
+//  9. An ISR change is based on the current partition epoch: it is proposed under
+//     Partition.mu, which is also held when that epoch changes.
 //  10. A response that brings no progress is followed by a backoff, and is logged if
 //     it lasts.
 //  11. A follower does not append across a tombstone or marker that its leader has
 //     removed while it holds a record that needs it.
+//  12. A throttle never delays an in-sync follower, and forgets excess bytes after
+//     replication.quota.window.num windows.
 package replica

@@ -46,8 +46,8 @@ func (p *Partition) logISRChange(old, isr []int32, shrinkReason string) {
 func (p *Partition) logLagging(followers []follower) {
 	for _, f := range followers {
 		now, lastFetch := p.m.o.Now(), "never"
-		if f.asks != nil && f.asks.LastAsked().After(f.fetched) {
-			f.fetched = f.asks.LastAsked()
+		if f.session != nil && f.session.LastFetch().After(f.fetched) {
+			f.fetched = f.session.LastFetch()
 		}
 		if !f.fetched.IsZero() {
 			lastFetch = now.Sub(f.fetched).Round(time.Millisecond).String()

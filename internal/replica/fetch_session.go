@@ -11,28 +11,28 @@ import (
 )
 
 // fetchSession is the follower's side of a fetch session (KIP-227, Kafka's
-// FetchSessionHandler): it knows what the leader remembers, so that a request
-// names only what has changed since.
+// FetchSessionHandler). It mirrors the leader's cache, so that a request lists only
+// the partitions that have changed.
 type fetchSession struct {
 	id      int32
-	epoch   int32 // of the next request; 0: it names everything
+	epoch   int32 // of the next request; 0 for a full fetch
 	usesIDs bool
 
-	members int         // partitions that are fetched
-	dirty   []*followed // may have to be named
+	members int         // number of partitions being fetched
+	dirty   []*followed // candidates for the next incremental request
 	gone    []forgotten
-	topics  []*followedTopic // of a request being written
+	topics  []*followedTopic // of the request being encoded
 }
 
-// forgotten is a partition that the leader's session has, and should not.
+// forgotten is a partition to remove from the leader's session.
 type forgotten struct {
 	topic string
 	id    wire.UUID
 	index int32
 }
 
-// name has a partition fetched, from its place as it is now.
-func (s *fetchSession) name(c *followed) {
+// include lists c in the next request, with its current position.
+func (s *fetchSession) include(c *followed) {
 	if !c.member {
 		c.member = true
 		s.members++
@@ -43,28 +43,28 @@ func (s *fetchSession) name(c *followed) {
 	}
 }
 
-// forget has a partition no longer fetched.
+// forget removes c from the session.
 func (s *fetchSession) forget(c *followed) {
 	if c.member {
 		c.member = false
 		s.members--
 	}
-	if c.named {
-		c.named = false
+	if c.inSession {
+		c.inSession = false
 		s.gone = append(s.gone, forgotten{c.topic.name, c.topic.id, c.p.Index})
 	}
 }
 
-// restart has the next request name everything, and end the session before.
+// restart makes the next request a full fetch, which closes the old session.
 func (s *fetchSession) restart() { s.epoch = 0 }
 
-// fetch sends one Fetch request and handles its answer.
+// fetch sends one Fetch request and handles its response.
 func (f *fetcher) fetch(ctx context.Context) error {
 	now := time.Now()
 	wait := f.untilNext(fetchWait(now.Sub(f.joined), f.m.cluster.Config.Load().Duration("replica.fetch.wait.max.ms")))
 	ctx, ok := f.all.begin(ctx, f, inFlight{due: now.Add(wait), partitions: f.s.members, retry: f.failures > 0})
 	if !ok {
-		return nil // there is something to do first
+		return nil // pending changes come first
 	}
 	defer f.all.end(f)
 	version := f.version()
@@ -93,7 +93,7 @@ func (f *fetcher) fetch(ctx context.Context) error {
 	return nil
 }
 
-// collect lists what the request names, by topic.
+// collect groups the partitions of the next request by topic.
 func (f *fetcher) collect(full bool) {
 	s := &f.s
 	s.topics = s.topics[:0]
@@ -102,7 +102,7 @@ func (f *fetcher) collect(full bool) {
 			s.topics = append(s.topics, c.topic)
 		}
 		c.topic.sending = append(c.topic.sending, c)
-		c.named = true
+		c.inSession = true
 	}
 	for _, c := range s.dirty {
 		if c.dirty = false; c.member && !full {
@@ -116,15 +116,15 @@ func (f *fetcher) collect(full bool) {
 	}
 	for _, t := range f.topics {
 		for _, c := range t.parts {
-			if c.named = false; c.member {
+			if c.inSession = false; c.member {
 				put(c)
 			}
 		}
 	}
 }
 
-// collectGone lists what the leader's session is to forget: not what has come
-// back since, since a leader takes out last.
+// collectGone returns the partitions to remove from the leader's session. It omits
+// those that were added back, because the leader applies removals last.
 func (f *fetcher) collectGone(full bool) []forgotten {
 	gone := f.s.gone
 	f.s.gone = f.s.gone[:0]
@@ -151,10 +151,10 @@ func (f *fetcher) appendFetch(b []byte, v int16, wait time.Duration, gone []forg
 	w.Int32(int32(wait.Milliseconds()))
 	w.Int32(c.Int32("replica.fetch.min.bytes"))
 	w.Int32(c.Int32("replica.fetch.response.max.bytes"))
-	w.Int8(0) // followers read everything
+	w.Int8(0) // read_uncommitted
 	w.Int32(f.s.id)
 	w.Int32(f.s.epoch)
-	most := c.Int32("replica.fetch.max.bytes")
+	maxBytes := c.Int32("replica.fetch.max.bytes")
 	w.Length(flexible, len(f.s.topics))
 	for _, t := range f.s.topics {
 		if v >= 13 {
@@ -171,7 +171,7 @@ func (f *fetcher) appendFetch(b []byte, v int16, wait time.Duration, gone []forg
 				w.Int32(c.lastFetchedEpoch())
 			}
 			w.Int64(c.at.start)
-			w.Int32(most)
+			w.Int32(maxBytes)
 			w.Tags(flexible)
 		}
 		w.Tags(flexible)
@@ -187,7 +187,7 @@ func (f *fetcher) appendFetch(b []byte, v int16, wait time.Duration, gone []forg
 		w.Int32(g.index)
 		w.Tags(flexible)
 	}
-	w.String(flexible, "") // the rack is for consumers
+	w.String(flexible, "") // rack id, for consumers only
 	if v >= 15 {
 		w.Uvarint(1)
 		w.Uvarint(1) // ReplicaState
@@ -201,7 +201,7 @@ func (f *fetcher) appendFetch(b []byte, v int16, wait time.Duration, gone []forg
 	return w.B
 }
 
-// readFetch handles an answer. Records alias body.
+// readFetch handles a Fetch response. Records alias body.
 func (f *fetcher) readFetch(body []byte, v int16, full bool) error {
 	flexible := v >= 12
 	r := wire.NewReader(body)
@@ -212,10 +212,10 @@ func (f *fetcher) readFetch(body []byte, v int16, full bool) error {
 		return r.Err()
 	}
 	if code != wire.None {
-		return f.sessionRefused(code)
+		return f.handleSessionError(code)
 	}
 	switch {
-	case id == 0: // the leader keeps no session
+	case id == 0: // the leader created no session
 		f.s.id, f.s.epoch = 0, 0
 	case full:
 		f.s.id, f.s.epoch = id, 1
@@ -244,7 +244,7 @@ func (f *fetcher) readPartition(r *wire.Reader, t *followedTopic, v int16) {
 	flexible := v >= 12
 	index, code := r.Int32(), wire.Code(r.Int16())
 	d := &f.in
-	*d = copied{divergingEpoch: -1, divergingEndOffset: -1}
+	*d = partitionData{divergingEpoch: -1, divergingEndOffset: -1}
 	d.hw = r.Int64()
 	r.Int64() // last stable offset
 	d.start = r.Int64()
@@ -265,14 +265,14 @@ func (f *fetcher) readPartition(r *wire.Reader, t *followedTopic, v int16) {
 	if r.Err() != nil || t == nil {
 		return
 	}
-	if c := t.parts[index]; c != nil && c.member && c.named {
+	if c := t.parts[index]; c != nil && c.member && c.inSession {
 		d.offset = c.at.end
-		f.answered(c, code, d)
+		f.handlePartition(c, code, d)
 	}
 }
 
-// sessionRefused handles an error of the whole answer.
-func (f *fetcher) sessionRefused(code wire.Code) error {
+// handleSessionError handles the top-level error code of a response.
+func (f *fetcher) handleSessionError(code wire.Code) error {
 	if f.s.epoch == 0 && f.s.id == 0 { // a new session would be rejected too: back off
 		return fmt.Errorf("fetch: %w", code)
 	}
@@ -280,7 +280,7 @@ func (f *fetcher) sessionRefused(code wire.Code) error {
 		f.s.id = 0
 	}
 	switch code {
-	case wire.FetchSessionIDNotFound: // it is not there to be ended
+	case wire.FetchSessionIDNotFound: // there is no session to close
 		f.s.id = 0
 	case wire.InvalidFetchSessionEpoch, wire.FetchSessionTopicIDError, wire.UnknownTopicID, wire.InconsistentTopicID:
 	default:

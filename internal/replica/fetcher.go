@@ -14,14 +14,16 @@ import (
 )
 
 const (
-	// firstPause is how long a partition rests after its first error; the pause
-	// doubles up to replica.fetch.backoff.ms. Most errors come of one broker
-	// hearing of a new leader a moment before the other.
-	firstPause = 5 * time.Millisecond
-	// longPause is for how many errors one of this broker's own log counts.
-	longPause = 8
-	// quietPauses is how many failures in a row may be such a race, and are not logged.
-	quietPauses = 6
+	// initialBackoff is a partition's delay after its first error; it doubles up to
+	// replica.fetch.backoff.ms. Most errors occur because one broker learns of a new
+	// leader just before the other.
+	initialBackoff = 5 * time.Millisecond
+	// localErrorAttempts is the number of failed attempts that an error of the local log
+	// counts as.
+	localErrorAttempts = 8
+	// quietAttempts is how many consecutive failures may be such a race, and are not
+	// logged.
+	quietAttempts = 6
 	// retryLogInterval is how often a lasting failure is logged again.
 	retryLogInterval = time.Minute
 	// maxRepeatedTruncations bounds the truncations to one offset in one leader epoch.
@@ -30,39 +32,39 @@ const (
 	olderZooKeeper = "ZooKeeper was restored or the topic re-created; see docs/operations/restore-zookeeper.md"
 )
 
-// fetcher copies partitions from one leader (Kafka's ReplicaFetcherThread). One
-// goroutine, run, owns it but for what fetchers.mu guards.
+// fetcher replicates partitions from one leader (Kafka's ReplicaFetcherThread). Its
+// run goroutine owns all fields except those guarded by fetchers.mu.
 type fetcher struct {
 	all     *fetchers
 	m       *Manager
 	key     fetcherKey
 	conn    *peer.Conn
-	wake    chan struct{} // of capacity one: pending is not empty
-	onFetch bool          // truncation by diverging epochs in Fetch (IBP 2.7-IV1)
+	wake    chan struct{} // capacity one; signals that pending is not empty
+	onFetch bool          // Fetch responses report diverging epochs (IBP 2.7-IV1)
 
-	topics    map[string]*followedTopic
-	ids       map[[16]byte]*followedTopic
-	count     int         // partitions
-	noID      int         // topics without an id
-	todo      []*followed // to truncate before they are fetched
-	full      []*followed // failed for lack of disk space
-	beyond    []*followed // whose offset the leader does not have
-	paused    []*followed // rest until their time has come
-	unchecked []*followed // wait for checkCompaction, which follows each fetch
-	s         fetchSession
-	in        copied
-	joined    time.Time // when partitions were last added
+	topics       map[string]*followedTopic
+	ids          map[[16]byte]*followedTopic
+	count        int         // partitions
+	noID         int         // topics without an id
+	toTruncate   []*followed // need truncation before they are fetched
+	full         []*followed // failed for lack of disk space
+	outOfRange   []*followed // got OFFSET_OUT_OF_RANGE
+	delayedParts []*followed // in backoff or throttled
+	unchecked    []*followed // wait for checkCompaction, which follows each fetch
+	s            fetchSession
+	in           partitionData
+	joined       time.Time // when partitions were last added
 
-	failures int       // in a row, for the log
+	failures int       // consecutive, for logging
 	logged   time.Time // when one was last logged
 
 	fetches atomic.Int64 // completed; read by Manager.FetchCounts
 
 	// Guarded by fetchers.mu.
-	pending     map[*Partition]*View // the newest view of what changed; nil: not here any more
-	interrupt   context.CancelFunc   // ends the fetch under way; nil: none is
-	flight      inFlight             // the fetch that interrupt ends
-	interrupted bool                 // it has been told to
+	pending     map[*Partition]*View // latest view of each changed partition; nil removes it
+	interrupt   context.CancelFunc   // cancels the fetch in flight; nil if there is none
+	flight      inFlight             // the fetch that interrupt cancels
+	interrupted bool                 // the cancellation has been scheduled
 }
 
 type followedTopic struct {
@@ -70,24 +72,24 @@ type followedTopic struct {
 	id    wire.UUID
 	parts map[int32]*followed
 
-	sending []*followed // named in the request being written
+	sending []*followed // listed in the request being encoded
 }
 
-// followed is one partition that a fetcher copies.
+// followed is the fetch state of one partition.
 type followed struct {
 	p         *Partition
 	topic     *followedTopic
-	epoch     int32 // the leader epoch
-	at        place // where its log ends
+	epoch     int32    // the leader epoch
+	at        position // of the local log
 	state     followedState
-	pauses    int       // in a row
-	until     time.Time // while resting
+	attempts  int       // consecutive failures
+	until     time.Time // end of the delay
 	logged    time.Time // when a failure was last logged
-	member    bool      // is fetched
-	named     bool      // the leader's session has it
-	dirty     bool      // is in fetchSession.dirty, to be named in the next fetch
+	member    bool      // is being fetched
+	inSession bool      // is in the leader's session
+	dirty     bool      // is in fetchSession.dirty
 	epochless bool      // the leader keeps no epochs, so none is sent
-	level     bool      // had all that was committed at the last answer
+	inSync    bool      // had reached the high watermark in the last response; initially, is in the ISR
 
 	postponed *postponedTruncation
 
@@ -110,13 +112,13 @@ type followedState int8
 
 const (
 	fetching   followedState = iota
-	truncating               // the leader is to be asked where the latest epoch ended
-	resting                  // after an error
-	parked                   // until the controller says something new
+	truncating               // waiting for OffsetForLeaderEpoch
+	delayed                  // in backoff or throttled
+	parked                   // waiting for the next LeaderAndIsr request
 	removed
 )
 
-// changeLocked enters a change; the caller holds fetchers.mu.
+// changeLocked queues a change. The caller holds fetchers.mu.
 func (f *fetcher) changeLocked(p *Partition, v *View) {
 	f.pending[p] = v
 	select {
@@ -125,7 +127,7 @@ func (f *fetcher) changeLocked(p *Partition, v *View) {
 	}
 	if f.interrupt != nil && !f.interrupted && v != nil {
 		f.interrupted = true
-		time.AfterFunc(f.flight.cancelAfter(time.Now()), f.interrupt) // of that fetch: harmless once it has ended
+		time.AfterFunc(f.flight.cancelAfter(time.Now()), f.interrupt) // bound to that fetch, so harmless after it completes
 	}
 }
 
@@ -134,23 +136,23 @@ func (f *fetcher) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		f.applyChanges()
 		if f.count == 0 {
-			if f.all.leave(f) {
+			if f.all.removeIdle(f) {
 				return
 			}
 			continue
 		}
-		f.endRests(time.Now())
+		f.resumeDelayed(time.Now())
 		f.truncate(ctx)
 		f.followStartOffsets(ctx)
-		f.holdBack(f.m.o.Now())
+		f.applyThrottle(f.m.o.Now())
 		if f.s.members == 0 {
 			f.sleep(ctx, f.untilNext(time.Hour))
 			continue
 		}
 		if err := f.fetch(ctx); err != nil && ctx.Err() == nil {
-			f.failed(err) // the connection makes the pause
+			f.failed(err) // the connection applies the backoff
 		}
-		f.findRanges(ctx)
+		f.resetOffsets(ctx)
 		f.checkCompaction(ctx)
 	}
 }
@@ -165,12 +167,12 @@ func (f *fetcher) failed(err error) {
 	}
 }
 
-// sleep waits for a change, for a time at most.
-func (f *fetcher) sleep(ctx context.Context, most time.Duration) {
-	if most <= 0 {
+// sleep waits for a change, at most for limit.
+func (f *fetcher) sleep(ctx context.Context, limit time.Duration) {
+	if limit <= 0 {
 		return
 	}
-	timer := time.NewTimer(most)
+	timer := time.NewTimer(limit)
 	defer timer.Stop()
 	select {
 	case <-f.wake:
@@ -179,21 +181,21 @@ func (f *fetcher) sleep(ctx context.Context, most time.Duration) {
 	}
 }
 
-// untilNext is how long until the first rest ends, at most most.
-func (f *fetcher) untilNext(most time.Duration) time.Duration {
-	for _, p := range f.paused {
-		most = min(most, time.Until(p.until))
+// untilNext returns the time until the first delay ends, at most limit.
+func (f *fetcher) untilNext(limit time.Duration) time.Duration {
+	for _, p := range f.delayedParts {
+		limit = min(limit, time.Until(p.until))
 	}
-	return max(most, 0)
+	return max(limit, 0)
 }
 
-// applyChanges takes in what LeaderAndIsr and StopReplica requests said.
+// applyChanges applies the changes queued by LeaderAndIsr and StopReplica requests.
 func (f *fetcher) applyChanges() {
 	changes := f.all.takeChanges(f)
 	if len(changes) == 0 {
 		return
 	}
-	f.conn.Eager() // the controller knows more of the leader than our last failure
+	f.conn.Eager() // the controller's information is newer than the last connection failure
 	for p, v := range changes {
 		t := f.topics[p.Topic]
 		var old *followed
@@ -202,7 +204,7 @@ func (f *fetcher) applyChanges() {
 		}
 		if old != nil && (old.p == p || v != nil) { // the removal of p must spare its successor of the same name
 			if v != nil && old.p == p && old.epoch == v.LeaderEpoch && old.state != parked && t.id == p.log.TopicID() {
-				continue // nothing new for a fetcher
+				continue // no change that affects fetching
 			}
 			f.remove(old)
 		}
@@ -212,9 +214,9 @@ func (f *fetcher) applyChanges() {
 		}
 	}
 	isRemoved := func(c *followed) bool { return c.state == removed }
-	f.todo = slices.DeleteFunc(f.todo, isRemoved)
-	f.beyond = slices.DeleteFunc(f.beyond, isRemoved)
-	f.paused = slices.DeleteFunc(f.paused, isRemoved)
+	f.toTruncate = slices.DeleteFunc(f.toTruncate, isRemoved)
+	f.outOfRange = slices.DeleteFunc(f.outOfRange, isRemoved)
+	f.delayedParts = slices.DeleteFunc(f.delayedParts, isRemoved)
 }
 
 func (f *fetcher) remove(c *followed) {
@@ -237,7 +239,7 @@ func (f *fetcher) add(p *Partition, v *View) {
 	id := p.log.TopicID()
 	t := f.topics[p.Topic]
 	if t != nil && t.id != id {
-		f.rename(t, id)
+		f.changeTopicID(t, id)
 	}
 	if t == nil {
 		t = &followedTopic{name: p.Topic, id: id, parts: map[int32]*followed{}}
@@ -253,25 +255,26 @@ func (f *fetcher) add(p *Partition, v *View) {
 	f.count++
 	var hw int64
 	err := p.following(c.epoch, func(log *storage.Log) error {
-		c.at, hw = placeOf(log), p.hw.Load()
+		c.at, hw = positionOf(log), p.hw.Load()
 		return log.Err()
 	})
 	switch {
 	case err != nil:
-		f.refused(c, err)
+		f.handleLogError(c, err)
 	case c.at.epoch < 0:
-		// Without epochs nothing tells what the leader has but the high watermark.
-		f.cut(c, hw, "log has no leader epochs; truncated to the high watermark")
+		// Without epochs, only records below the high watermark are known to match the
+		// leader's.
+		f.truncateTo(c, hw, "log has no leader epochs; truncated to the high watermark")
 	case f.onFetch:
 		f.ready(c)
 	default:
 		c.state = truncating
-		f.todo = append(f.todo, c)
+		f.toTruncate = append(f.toTruncate, c)
 	}
 }
 
-// rename follows a change of a topic's id: the session has to begin anew.
-func (f *fetcher) rename(t *followedTopic, id wire.UUID) {
+// changeTopicID handles a new topic id, which requires a new session.
+func (f *fetcher) changeTopicID(t *followedTopic, id wire.UUID) {
 	if t.id.IsZero() {
 		f.noID--
 	} else {
@@ -285,12 +288,12 @@ func (f *fetcher) rename(t *followedTopic, id wire.UUID) {
 	f.s.restart()
 }
 
-// cut truncates a partition to a target and fetches on from there.
-func (f *fetcher) cut(c *followed, target int64, reason string) {
-	at, err := c.p.cutTo(c.epoch, target, reason)
+// truncateTo truncates a partition to target and resumes fetching from there.
+func (f *fetcher) truncateTo(c *followed, target int64, reason string) {
+	at, err := c.p.truncateTo(c.epoch, target, reason)
 	if err != nil {
 		c.postponed = &postponedTruncation{target, reason}
-		f.refused(c, err)
+		f.handleLogError(c, err)
 		return
 	}
 	c.postponed = nil
@@ -298,42 +301,42 @@ func (f *fetcher) cut(c *followed, target int64, reason string) {
 	f.ready(c)
 }
 
-// ready has the partition fetched from where its log ends.
+// ready resumes fetching from the log end offset.
 func (f *fetcher) ready(c *followed) {
 	if c.p.awaitsDiskSpace() && !c.startRaised {
-		f.refused(c, storage.ErrDiskFull)
+		f.handleLogError(c, storage.ErrDiskFull)
 		return
 	}
 	c.state, c.startRaised = fetching, false
-	f.s.name(c)
+	f.s.include(c)
 }
 
-// refused handles an error of this broker's own log.
-func (f *fetcher) refused(c *followed, err error) {
+// handleLogError handles an error of the local log.
+func (f *fetcher) handleLogError(c *followed, err error) {
 	log := f.m.o.Logger.With("partition", c.p.TopicPartition.String(), "leader", f.key.leader)
 	switch {
 	case errors.Is(err, errNotFollowing):
-		f.park(c) // the change that says why is on its way
+		f.park(c) // the role change is about to be queued
 	case errors.Is(err, storage.ErrOffline), errors.Is(err, storage.ErrClosed):
 		f.m.events.Warn("stopped replicating partition", "partition", c.p.TopicPartition.String(), "err", err)
 		f.park(c)
-	case errors.Is(err, errMoved):
+	case errors.Is(err, errEndMoved):
 		log.Info("log end offset changed during fetch; retrying", "err", err)
-		f.rest(c)
+		f.backOff(c)
 	default:
-		if (c.pauses < longPause || time.Since(c.logged) >= retryLogInterval) && !errors.Is(err, storage.ErrDiskFull) { // which storage logs once for all partitions
+		if (c.attempts < localErrorAttempts || time.Since(c.logged) >= retryLogInterval) && !errors.Is(err, storage.ErrDiskFull) { // which storage logs once for all partitions
 			c.logged = time.Now()
 			log.Error("follower failed to append or truncate; retrying with backoff", "err", err)
 		}
 		if errors.Is(err, storage.ErrDiskFull) {
 			f.full = append(f.full, c)
 		}
-		c.pauses = max(c.pauses, longPause)
-		f.rest(c)
+		c.attempts = max(c.attempts, localErrorAttempts)
+		f.backOff(c)
 	}
 }
 
-// park leaves a partition alone until the controller says something new.
+// park stops fetching a partition until the next LeaderAndIsr request.
 func (f *fetcher) park(c *followed) {
 	f.s.forget(c)
 	c.state = parked
@@ -341,12 +344,12 @@ func (f *fetcher) park(c *followed) {
 
 // retry backs off after a response that made no progress, and logs a lasting failure.
 func (f *fetcher) retry(c *followed, cause error) {
-	if c.pauses == quietPauses || c.pauses > quietPauses && time.Since(c.logged) >= retryLogInterval {
+	if c.attempts == quietAttempts || c.attempts > quietAttempts && time.Since(c.logged) >= retryLogInterval {
 		c.logged = time.Now()
 		f.m.events.Warn("replica fetch failed; retrying with backoff", "partition", c.p.TopicPartition.String(), "leader", f.key.leader,
-			"fetch_offset", c.at.end, "attempts", c.pauses+1, "err", cause)
+			"fetch_offset", c.at.end, "attempts", c.attempts+1, "err", cause)
 	}
-	f.rest(c)
+	f.backOff(c)
 }
 
 // lastFetchedEpoch is the epoch by which the leader checks for divergence, or -1.
@@ -357,55 +360,55 @@ func (c *followed) lastFetchedEpoch() int32 {
 	return c.at.epoch
 }
 
-// rest has a partition fetched again after a pause.
-func (f *fetcher) rest(c *followed) {
+// backOff suspends fetching of c, with exponential backoff.
+func (f *fetcher) backOff(c *followed) {
 	f.s.forget(c)
-	most := f.m.cluster.Config.Load().Duration("replica.fetch.backoff.ms")
-	pause := most
-	if c.pauses < 16 {
-		pause = min(most, firstPause<<c.pauses)
+	limit := f.m.cluster.Config.Load().Duration("replica.fetch.backoff.ms")
+	backoff := limit
+	if c.attempts < 16 {
+		backoff = min(limit, initialBackoff<<c.attempts)
 	}
-	c.pauses++
-	c.until = time.Now().Add(pause)
-	if c.state != resting {
-		c.state = resting
-		f.paused = append(f.paused, c)
+	c.attempts++
+	c.until = time.Now().Add(backoff)
+	if c.state != delayed {
+		c.state = delayed
+		f.delayedParts = append(f.delayedParts, c)
 	}
 }
 
-// endRests takes up the partitions whose pause is over.
-func (f *fetcher) endRests(now time.Time) {
-	list := f.paused
-	f.paused = nil
+// resumeDelayed resumes the partitions whose delay has ended.
+func (f *fetcher) resumeDelayed(now time.Time) {
+	list := f.delayedParts
+	f.delayedParts = nil
 	for _, c := range list {
 		if now.Before(c.until) {
-			f.paused = append(f.paused, c)
+			f.delayedParts = append(f.delayedParts, c)
 			continue
 		}
-		c.state = fetching // no longer resting
+		c.state = fetching // so that backOff queues it again
 		err := c.p.following(c.epoch, func(log *storage.Log) error {
-			c.at = placeOf(log)
+			c.at = positionOf(log)
 			return log.Err()
 		})
 		switch {
 		case err != nil:
-			f.refused(c, err)
+			f.handleLogError(c, err)
 		case c.postponed != nil:
-			f.cut(c, c.postponed.target, c.postponed.reason)
+			f.truncateTo(c, c.postponed.target, c.postponed.reason)
 		case f.onFetch || c.at.epoch < 0:
 			f.ready(c)
 		default:
 			c.state = truncating
-			f.todo = append(f.todo, c)
+			f.toTruncate = append(f.toTruncate, c)
 		}
 	}
 }
 
-// answered handles what the leader said of one partition.
-func (f *fetcher) answered(c *followed, code wire.Code, d *copied) {
+// handlePartition handles one partition of a Fetch response.
+func (f *fetcher) handlePartition(c *followed, code wire.Code, d *partitionData) {
 	switch code {
 	case wire.None:
-		f.took(c, d)
+		f.handleData(c, d)
 		return
 	case wire.FencedLeaderEpoch:
 		f.m.o.Logger.Debug("fetch fenced by a newer leader epoch; waiting for the controller", "partition", c.p.TopicPartition.String(),
@@ -414,13 +417,13 @@ func (f *fetcher) answered(c *followed, code wire.Code, d *copied) {
 		return
 	case wire.OffsetOutOfRange:
 		f.s.forget(c)
-		f.beyond = append(f.beyond, c)
+		f.outOfRange = append(f.outOfRange, c)
 		return
 	}
 	f.retry(c, code)
 }
 
-func (f *fetcher) took(c *followed, d *copied) {
+func (f *fetcher) handleData(c *followed, d *partitionData) {
 	if d.divergingEpoch >= 0 || d.divergingEndOffset >= 0 {
 		f.diverged(c, storage.EpochEnd{Epoch: d.divergingEpoch, EndOffset: d.divergingEndOffset})
 		return
@@ -430,14 +433,14 @@ func (f *fetcher) took(c *followed, d *copied) {
 		f.unchecked = append(f.unchecked, c)
 		return
 	}
-	at, err := c.p.take(c.epoch, d)
+	at, err := c.p.appendFetched(c.epoch, d)
 	c.p.fetchLag.Store(max(0, d.hw-max(at.end, c.at.end)))
 	if err != nil {
-		f.refused(c, err)
+		f.handleLogError(c, err)
 		return
 	}
 	f.m.counters.ReplicationBytesIn.Add(int64(len(d.set)))
-	if len(d.set) > 0 && c.p.takesThrottled() {
+	if len(d.set) > 0 && c.p.followerThrottled() {
 		f.m.following.record(len(d.set), f.m.o.Now())
 	}
 	if len(d.set) > 0 && at.end == c.at.end {
@@ -447,15 +450,15 @@ func (f *fetcher) took(c *followed, d *copied) {
 	if at.end > c.at.end && at.epoch > c.at.epoch {
 		c.epochless = false // the leader has begun to write epochs
 	}
-	c.pauses, c.level = 0, d.hw <= at.end
+	c.attempts, c.inSync = 0, d.hw <= at.end
 	if at != c.at {
 		c.at = at
-		f.s.name(c)
+		f.s.include(c)
 	}
 }
 
-// diverged truncates as the leader's answer says: to the end of the epoch that
-// both have.
+// diverged truncates to the end of the last epoch that both logs share. It returns
+// false if the leader must be asked about an earlier epoch.
 func (f *fetcher) diverged(c *followed, leader storage.EpochEnd) (done bool) {
 	var target int64
 	err := c.p.following(c.epoch, func(log *storage.Log) error {
@@ -463,16 +466,16 @@ func (f *fetcher) diverged(c *followed, leader storage.EpochEnd) (done bool) {
 		return log.Err()
 	})
 	if err != nil {
-		f.refused(c, err)
+		f.handleLogError(c, err)
 		return true
 	}
 	if target < c.at.end && c.truncations >= maxRepeatedTruncations && target == c.truncatedTo { // the same records would be fetched and set aside again and again
 		f.retry(c, fmt.Errorf("leader reports divergence from its own records at offset %d: %s", target, olderZooKeeper))
 		return true
 	}
-	at, err := c.p.cutTo(c.epoch, target, "log diverged from the leader")
+	at, err := c.p.truncateTo(c.epoch, target, "log diverged from the leader")
 	if err != nil {
-		f.refused(c, err)
+		f.handleLogError(c, err)
 		return true
 	}
 	if at.end < c.at.end {
@@ -487,14 +490,14 @@ func (f *fetcher) diverged(c *followed, leader storage.EpochEnd) (done bool) {
 	}
 	c.at = at
 	if !done && f.onFetch || done || at.epoch < 0 {
-		f.ready(c) // the next answer tells whether more has to go
+		f.ready(c) // the next response shows whether the logs still diverge
 		return true
 	}
 	return false
 }
 
-// version is the version of Fetch that the inter-broker protocol has: 13 and
-// later name topics by id, which all must have.
+// version returns the Fetch version for the inter-broker protocol. Versions 13 and
+// later identify topics by id, so every topic must have one.
 func (f *fetcher) version() int16 {
 	v := f.m.cluster.IBP.Fetch()
 	if v >= 13 && f.noID > 0 {

@@ -23,7 +23,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// scripted is broker 2, the leader of topic t: a log in memory that answers a
+// scripted is broker 2, the leader of topic t: a log in memory that responds to a
 // follower's requests.
 type scripted struct {
 	t    *testing.T
@@ -36,7 +36,7 @@ type scripted struct {
 	start    int64
 	batches  []record.Batch
 	hw       int64
-	refuse   wire.Code // of every partition
+	reject   wire.Code // of every partition
 	lose     bool      // forget the session once
 	look     func(*kmsg.FetchRequest)
 	sessions int32
@@ -96,14 +96,14 @@ func (s *scripted) serve(c net.Conn) {
 	for b := range frames {
 		r := wire.NewReader(b)
 		h := wire.ReadHeader(&r)
-		body := s.answer(h, r.Rest(), c)
+		body := s.respond(h, r.Rest(), c)
 		out := append(wire.AppendResponseHeader(make([]byte, 4), h), body...)
 		binary.BigEndian.PutUint32(out, uint32(len(out)-4))
 		_, _ = c.Write(out) // the follower may be gone
 	}
 }
 
-func (s *scripted) answer(h wire.Header, body []byte, c net.Conn) []byte {
+func (s *scripted) respond(h wire.Header, body []byte, c net.Conn) []byte {
 	request := kmsg.RequestForKey(h.Key)
 	request.SetVersion(h.Version)
 	if err := request.ReadFrom(body); err != nil {
@@ -118,22 +118,22 @@ func (s *scripted) answer(h wire.Header, body []byte, c net.Conn) []byte {
 		s.fetchLocked(r, response.(*kmsg.FetchResponse), c)
 	case *kmsg.OffsetForLeaderEpochRequest:
 		s.epochs++
-		answer := response.(*kmsg.OffsetForLeaderEpochResponse)
+		resp := response.(*kmsg.OffsetForLeaderEpochResponse)
 		for _, t := range r.Topics {
 			to := kmsg.OffsetForLeaderEpochResponseTopic{Topic: t.Topic}
 			for _, p := range t.Partitions {
 				end := s.endOfLocked(p.LeaderEpoch)
 				to.Partitions = append(to.Partitions, kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: p.Partition, LeaderEpoch: end.Epoch, EndOffset: end.EndOffset})
 			}
-			answer.Topics = append(answer.Topics, to)
+			resp.Topics = append(resp.Topics, to)
 		}
 	case *kmsg.ListOffsetsRequest:
 		offset := s.endLocked()
 		if r.Topics[0].Partitions[0].Timestamp == earliestOffset {
 			offset = s.start
 		}
-		answer := response.(*kmsg.ListOffsetsResponse)
-		answer.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: r.Topics[0].Topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{{Offset: offset, LeaderEpoch: s.epoch}}}}
+		resp := response.(*kmsg.ListOffsetsResponse)
+		resp.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: r.Topics[0].Topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{{Offset: offset, LeaderEpoch: s.epoch}}}}
 	}
 	return response.AppendTo(nil)
 }
@@ -159,7 +159,7 @@ func (s *scripted) endOfLocked(epoch int32) storage.EpochEnd {
 	return end
 }
 
-func (s *scripted) fetchLocked(r *kmsg.FetchRequest, answer *kmsg.FetchResponse, c net.Conn) {
+func (s *scripted) fetchLocked(r *kmsg.FetchRequest, resp *kmsg.FetchResponse, c net.Conn) {
 	s.requests = append(s.requests, r)
 	if s.look != nil {
 		s.look(r)
@@ -171,10 +171,10 @@ func (s *scripted) fetchLocked(r *kmsg.FetchRequest, answer *kmsg.FetchResponse,
 		s.members = map[int32]bool{}
 	case s.lose || r.SessionID != s.sessions:
 		s.lose = false
-		answer.ErrorCode = int16(wire.FetchSessionIDNotFound)
+		resp.ErrorCode = int16(wire.FetchSessionIDNotFound)
 		return
 	}
-	answer.SessionID = s.sessions
+	resp.SessionID = s.sessions
 	offsets := map[int32]kmsg.FetchRequestTopicPartition{}
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
@@ -199,12 +199,12 @@ func (s *scripted) fetchLocked(r *kmsg.FetchRequest, answer *kmsg.FetchResponse,
 	for index, p := range offsets {
 		to.Partitions = append(to.Partitions, s.partitionLocked(index, &p))
 	}
-	answer.Topics = append(answer.Topics, to)
+	resp.Topics = append(resp.Topics, to)
 }
 
-// reasonLocked changes when there is a reason to answer.
+// reasonLocked changes when there is a reason to respond.
 func (s *scripted) reasonLocked() string {
-	return fmt.Sprint(s.endLocked(), s.hw, s.start, s.epoch, s.refuse, s.lose)
+	return fmt.Sprint(s.endLocked(), s.hw, s.start, s.epoch, s.reject, s.lose)
 }
 
 func (s *scripted) somethingLocked(offsets map[int32]kmsg.FetchRequestTopicPartition) bool {
@@ -221,8 +221,8 @@ func (s *scripted) partitionLocked(index int32, p *kmsg.FetchRequestTopicPartiti
 	d := kmsg.NewFetchResponseTopicPartition()
 	d.Partition, d.HighWatermark, d.LastStableOffset, d.LogStartOffset = index, s.hw, s.hw, s.start
 	switch {
-	case s.refuse != wire.None:
-		d.ErrorCode = int16(s.refuse)
+	case s.reject != wire.None:
+		d.ErrorCode = int16(s.reject)
 		return d
 	case p.CurrentLeaderEpoch < s.epoch:
 		d.ErrorCode = int16(wire.FencedLeaderEpoch)
@@ -412,7 +412,7 @@ func TestFollowerCopiesAndFollowsTheHighWatermark(t *testing.T) {
 	}
 }
 
-func TestFollowerDropsWhatTheNewLeaderDoesNotHave(t *testing.T) {
+func TestFollowerTruncatesDivergentRecords(t *testing.T) {
 	for _, ibp := range ibps {
 		t.Run(ibp.String(), func(t *testing.T) {
 			s := newScripted(t)
@@ -460,7 +460,7 @@ func TestFollowerForgetsAnEpochThatItLedWithoutRecords(t *testing.T) {
 	}
 }
 
-func TestFollowerBeginsAnewWhereTheLeaderBegins(t *testing.T) {
+func TestFollowerRestartsAtTheLeadersStartOffset(t *testing.T) {
 	s := newScripted(t)
 	m := following(t, s, config.LatestIBP)
 	s.append(1, "a")
@@ -514,7 +514,7 @@ func TestFollowerRaisesItsStartWithTheLeaders(t *testing.T) {
 	})
 }
 
-func TestSessionNamesOnlyWhatChanged(t *testing.T) {
+func TestSessionListsOnlyChangedPartitions(t *testing.T) {
 	s := newScripted(t)
 	m := following(t, s, config.LatestIBP)
 	s.append(1, "a")
@@ -529,7 +529,7 @@ func TestSessionNamesOnlyWhatChanged(t *testing.T) {
 	stop.Version, stop.BrokerEpoch = 3, -1
 	stop.Topics = []kmsg.StopReplicaRequestTopic{{Topic: "t", PartitionStates: []kmsg.StopReplicaRequestTopicPartitionState{{Partition: 1, LeaderEpoch: 1}}}}
 	m.StopReplica(stop)
-	s.change(func() { s.hw = 0 }) // a reason to answer
+	s.change(func() { s.hw = 0 }) // a reason to respond
 	r := s.untilFetches(func(r *kmsg.FetchRequest) bool { return len(r.ForgottenTopics) > 0 })
 	if f := r.ForgottenTopics[0]; f.TopicID != s.id || fmt.Sprint(f.Partitions) != "[1]" {
 		t.Errorf("forgotten %v", f)
@@ -547,7 +547,7 @@ func TestSessionNamesOnlyWhatChanged(t *testing.T) {
 	}
 }
 
-func TestNewPartitionDoesNotWaitForTheFetchUnderWay(t *testing.T) {
+func TestNewPartitionDoesNotWaitForTheFetchInFlight(t *testing.T) {
 	s := newScripted(t)
 	m := following(t, s, config.LatestIBP, "replica.fetch.wait.max.ms", "29000")
 	s.append(1, "a")
@@ -578,16 +578,16 @@ func TestFencedFollowerWaitsForTheController(t *testing.T) {
 	}
 }
 
-func TestRefusedPartitionIsFetchedAgain(t *testing.T) {
+func TestRejectedPartitionIsFetchedAgain(t *testing.T) {
 	for _, code := range []wire.Code{wire.NotLeaderOrFollower, wire.UnknownTopicOrPartition, wire.UnknownTopicID, wire.KafkaStorageError, wire.UnknownServerError} {
 		t.Run(code.String(), func(t *testing.T) {
 			s := newScripted(t)
-			s.refuse = code
+			s.reject = code
 			m := following(t, s, config.LatestIBP)
 			s.append(1, "a")
 			s.lead(m, 0)
 			s.untilFetches(func(r *kmsg.FetchRequest) bool { return r.SessionEpoch > 0 })
-			s.change(func() { s.refuse = wire.None })
+			s.change(func() { s.reject = wire.None })
 			s.untilCopied(m, 0)
 		})
 	}

@@ -9,8 +9,8 @@ import (
 	"barnabas/internal/protocol/peer"
 )
 
-// fetchers copies the partitions that other brokers lead: num.replica.fetchers
-// fetchers a leader, each with one connection and one fetch session.
+// fetchers assigns followed partitions to fetchers: num.replica.fetchers per leader,
+// each with one connection and one fetch session.
 type fetchers struct {
 	m *Manager
 
@@ -33,9 +33,8 @@ func newFetchers(m *Manager) *fetchers {
 	return s
 }
 
-// update follows a partition's role: it is copied from its leader, or not at
-// all. It does not wait: what an earlier role or fetcher still does is refused by
-// the partition itself.
+// update assigns p to a fetcher for its leader, or to none. It does not wait for the
+// previous fetcher: the partition itself rejects writes from an earlier role or epoch.
 func (s *fetchers) update(p *Partition) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -83,7 +82,7 @@ func (s *fetchers) startLocked(key fetcherKey) *fetcher {
 		conn: peer.New(peer.Options{
 			Address:  func() (string, bool) { return o.Address(key.leader) },
 			ClientID: o.ClientID, Timeout: c.Duration("replica.socket.timeout.ms"), MaxPause: c.Duration("replica.fetch.backoff.ms"),
-			MaxAnswer: maxAnswer(c), Dialer: o.Dialer,
+			MaxAnswer: maxResponseSize(c), Dialer: o.Dialer,
 			Negotiate: o.IBP.OffsetsForLeaderEpoch() < flexibleEpochVersion, // see epochEnds
 		}),
 		topics:  map[string]*followedTopic{},
@@ -96,15 +95,16 @@ func (s *fetchers) startLocked(key fetcherKey) *fetcher {
 	return f
 }
 
-// maxAnswer bounds an answer: Kafka's leaders keep to the limit of the request
-// but for a first batch that is larger, which message.max.bytes of its topic
-// bounds, and the parts around the records.
-func maxAnswer(c *config.Broker) int {
+// maxResponseSize bounds a Fetch response. Kafka's leaders exceed the request's limit
+// only by framing and by an oversized first batch, which the topic's max.message.bytes
+// bounds.
+func maxResponseSize(c *config.Broker) int {
 	return max(100<<20, 2*c.Int("replica.fetch.response.max.bytes"))
 }
 
-// leave ends a fetcher that has nothing to copy; false if something came.
-func (s *fetchers) leave(f *fetcher) bool {
+// removeIdle removes a fetcher without partitions. It returns false if changes are
+// pending.
+func (s *fetchers) removeIdle(f *fetcher) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(f.pending) > 0 {
@@ -126,7 +126,8 @@ func (s *fetchers) takeChanges(f *fetcher) map[*Partition]*View {
 	return changes
 }
 
-// begin makes a context for one fetch, which a change may end early.
+// begin returns the context for one fetch, which a change may cancel. It returns false
+// if changes are pending.
 func (s *fetchers) begin(ctx context.Context, f *fetcher, flight inFlight) (context.Context, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

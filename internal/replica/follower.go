@@ -9,14 +9,14 @@ import (
 )
 
 var (
-	// errNotFollowing: the partition is not followed under this epoch any more.
+	// errNotFollowing means that the role or leader epoch has changed.
 	errNotFollowing = errors.New("not a follower in this leader epoch")
-	// errMoved: the log does not end where the fetch began.
-	errMoved = errors.New("log end offset does not match the fetch offset")
+	// errEndMoved means that the log end offset changed during a fetch.
+	errEndMoved = errors.New("log end offset does not match the fetch offset")
 )
 
-// following runs f while this broker follows in that leader epoch: a change of
-// role waits for it (invariant 3).
+// following runs f if this broker is a follower in the given leader epoch. Role
+// changes wait for it (invariant 6).
 func (p *Partition) following(epoch int32, f func(*storage.Log) error) error {
 	p.role.RLock()
 	defer p.role.RUnlock()
@@ -26,62 +26,62 @@ func (p *Partition) following(epoch int32, f func(*storage.Log) error) error {
 	return f(p.log)
 }
 
-// copied is what a leader sent for one partition.
-type copied struct {
-	offset             int64 // that was asked for
+// partitionData is one partition of a Fetch response.
+type partitionData struct {
+	offset             int64 // the fetch offset
 	set                []byte
 	hw, start          int64 // the leader's
 	divergingEpoch     int32 // -1: not diverging
 	divergingEndOffset int64
 }
 
-// place is where a follower's log lies, as it tells the leader.
-type place struct {
+// position describes a follower's log, as reported to the leader.
+type position struct {
 	start, end int64
-	epoch      int32 // the latest, -1: none
+	epoch      int32 // the latest, or -1
 }
 
-// placeOf tells where the log ends now. Where only what is on the disk counts as
-// replicated, appends wait for that; what an earlier run left in the page cache is
-// synced here, before the leader hears of it.
-func placeOf(log *storage.Log) place {
+// positionOf returns the log's current position. If only fsynced records count as
+// replicated, appends fsync already. Records that an earlier process left in the page
+// cache are fsynced here, before they are reported to the leader.
+func positionOf(log *storage.Log) position {
 	if log.CommitEnd() < log.EndOffset() {
-		_ = log.Flush() // a failure takes the log's directory offline: Err tells
+		_ = log.Flush() // a failure takes the directory offline, which Err reports
 	}
-	return place{log.StartOffset(), log.EndOffset(), log.LatestEpoch()}
+	return position{log.StartOffset(), log.EndOffset(), log.LatestEpoch()}
 }
 
-// take appends what the leader sent, and follows its high watermark and start
-// (ReplicaFetcherThread.processPartitionData).
-func (p *Partition) take(epoch int32, d *copied) (at place, err error) {
+// appendFetched appends the leader's records, and adopts its high watermark and log
+// start offset (ReplicaFetcherThread.processPartitionData).
+func (p *Partition) appendFetched(epoch int32, d *partitionData) (at position, err error) {
 	set, err := wholeBatches(d.set)
 	if err != nil {
 		return at, err
 	}
 	err = p.following(epoch, func(log *storage.Log) error {
 		if end := log.EndOffset(); end != d.offset {
-			at = placeOf(log)
-			return fmt.Errorf("%w: %d, not %d", errMoved, end, d.offset)
+			at = positionOf(log)
+			return fmt.Errorf("%w: %d, not %d", errEndMoved, end, d.offset)
 		}
 		if len(set) > 0 {
 			if err := appendSet(log, set); err != nil {
 				return err
 			}
 		}
-		p.follow(log, min(d.hw, log.EndOffset()))
+		p.setFollowerHW(log, min(d.hw, log.EndOffset()))
 		if d.start > log.StartOffset() {
 			if err := log.RaiseStartOffset(d.start); err != nil {
 				return err
 			}
 		}
-		at = placeOf(log)
+		at = positionOf(log)
 		return nil
 	})
 	return at, err
 }
 
-// appendSet appends what the leader sent. After DeleteRecords the leader's log may
-// start inside a batch, which is sent whole: a log without records begins with it
+// appendSet appends the leader's records. After DeleteRecords the leader's log may
+// start inside a batch, which is sent whole; an empty log then restarts at that batch
 // (Partition.appendRecordsToFollowerOrFutureReplica).
 func appendSet(log *storage.Log, set []byte) error {
 	info, err := log.AppendFollower(set)
@@ -96,18 +96,18 @@ func appendSet(log *storage.Log, set []byte) error {
 	return err
 }
 
-// follow sets a follower's high watermark, which may go back.
-func (p *Partition) follow(log *storage.Log, hw int64) {
+// setFollowerHW sets a follower's high watermark, which may decrease.
+func (p *Partition) setFollowerHW(log *storage.Log, hw int64) {
 	if hw < 0 {
 		return
 	}
-	log.SetHighWatermark(hw) // also when an ended leadership's last word came late
+	log.SetHighWatermark(hw) // even if p.hw is unchanged: a late update from an ended leadership may have raised the log's
 	if p.hw.Swap(hw) != hw {
-		p.tellCommitted()
+		p.notifyCommitted()
 	}
 }
 
-// wholeBatches leaves out the piece of a batch that may end an answer.
+// wholeBatches drops the partial batch that may end a response.
 func wholeBatches(set []byte) ([]byte, error) {
 	s := record.Split(set)
 	for s.Next() {
@@ -118,34 +118,34 @@ func wholeBatches(set []byte) ([]byte, error) {
 	return set[:s.Whole()], nil
 }
 
-// cutTo truncates the log; storage sets the records aside.
-func (p *Partition) cutTo(epoch int32, target int64, reason string) (at place, err error) {
+// truncateTo truncates the log; storage sets the records aside.
+func (p *Partition) truncateTo(epoch int32, target int64, reason string) (at position, err error) {
 	err = p.following(epoch, func(log *storage.Log) error {
 		end := log.EndOffset()
-		if err := log.TruncateTo(target); err != nil { // of epochs without records, when not of records
+		if err := log.TruncateTo(target); err != nil { // may remove only epochs without records
 			return err
 		}
-		at = placeOf(log)
+		at = positionOf(log)
 		if at.end < end {
 			p.m.events.Info("truncated log", "partition", p.TopicPartition.String(), "reason", reason, "leader", p.view.Load().LeaderID,
 				"leader_epoch", epoch, "old_log_end_offset", end, "log_end_offset", at.end, "high_watermark", p.hw.Load())
 		}
-		p.follow(log, min(p.hw.Load(), at.end))
+		p.setFollowerHW(log, min(p.hw.Load(), at.end))
 		return nil
 	})
 	return at, err
 }
 
-// restart drops everything: the leader begins beyond the end of this log.
-func (p *Partition) restart(epoch int32, start int64) (at place, err error) {
+// restartAt empties the log, because the leader's log starts beyond its end.
+func (p *Partition) restartAt(epoch int32, start int64) (at position, err error) {
 	err = p.following(epoch, func(log *storage.Log) error {
 		p.m.events.Warn("deleting all segments", "partition", p.TopicPartition.String(), "reason", "below the leader's log start offset",
 			"log_end_offset", log.EndOffset(), "leader_log_start_offset", start)
 		if err := log.TruncateFullyAndStartAt(start); err != nil {
 			return err
 		}
-		at = placeOf(log)
-		p.follow(log, start)
+		at = positionOf(log)
+		p.setFollowerHW(log, start)
 		return nil
 	})
 	return at, err

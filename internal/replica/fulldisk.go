@@ -89,7 +89,7 @@ func (p *Partition) awaitsDiskSpace() bool {
 // followStartOffsets applies the leader's log start offset to the followers that a full
 // disk keeps from replicating, so that DeleteRecords frees their space too.
 func (f *fetcher) followStartOffsets(ctx context.Context) {
-	list := slices.DeleteFunc(f.full, func(c *followed) bool { return c.state != resting })
+	list := slices.DeleteFunc(f.full, func(c *followed) bool { return c.state != delayed })
 	if f.full = nil; len(list) == 0 {
 		return
 	}

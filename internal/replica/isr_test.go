@@ -79,11 +79,11 @@ func TestPendingExpansionCountsAndPendingShrinkDoesNot(t *testing.T) {
 	s.fetched(3, 5, 0, 10, t0.Add(-time.Hour))
 	s.pending = []int32{1, 2, 3}
 	if hw := s.highWatermark(10, 0, t0, lag); hw != 5 {
-		t.Fatalf("expansion under way: %d, want 5", hw)
+		t.Fatalf("expansion pending: %d, want 5", hw)
 	}
 	s.pending = []int32{1} // 2 is to go, but whoever is elected meanwhile may be 2
 	if hw := s.highWatermark(30, 0, t0.Add(time.Hour), lag); hw != 10 {
-		t.Fatalf("shrink under way: %d, want 10", hw)
+		t.Fatalf("shrink pending: %d, want 10", hw)
 	}
 }
 

@@ -6,18 +6,17 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// isrChange is an ISR that a leader has asked for, and has no answer for yet.
-// It never changes.
+// isrChange is a proposed ISR whose outcome is not known yet. It is immutable.
 type isrChange struct {
 	p           *Partition
 	leaderEpoch int32
-	version     int32 // the partition epoch that it is to follow
-	controller  int32 // epoch of the controller that made this the leader
+	version     int32 // the partition epoch it is based on
+	controller  int32 // epoch of the controller that elected this leader
 	isr         []int32
 	topicID     wire.UUID
 }
 
-// expandLocked proposes an ISR with the followers that have caught up; nil when
+// expandLocked proposes adding the followers that have caught up, or returns nil if
 // there are none. The caller holds p.mu and submits the change.
 func (p *Partition) expandLocked(v *View, hw int64) *isrChange {
 	if p.mu.change != nil || p.m.isr == nil {
@@ -37,8 +36,8 @@ func (p *Partition) proposeLocked(v *View, isr []int32) *isrChange {
 	return p.mu.change
 }
 
-// expandISR proposes an ISR with those that have caught up since another change
-// was asked for: a fetch proposes only while none is.
+// expandISR proposes adding the followers that caught up while another change was
+// pending, when their fetches could not propose it.
 func (p *Partition) expandISR() {
 	v := p.view.Load()
 	if v.Role != Leader || v.solo || p.m.isr == nil {
@@ -53,9 +52,9 @@ func (p *Partition) expandISR() {
 	p.m.submit(change)
 }
 
-// checkISR proposes an ISR without those that have fallen behind, or with those
-// that have come back. It is for the timer alone: a follower that has just joined
-// may well be behind for longer than allowed, and gets until the next time.
+// checkISR proposes removing lagging followers or, if there are none, adding caught-up
+// ones. Only the timer calls it: a follower that has just joined may still exceed the
+// lag limit, and gets until the next tick.
 func (p *Partition) checkISR() {
 	v := p.view.Load()
 	if v.Role != Leader || v.solo || p.m.isr == nil {
@@ -77,16 +76,14 @@ func (p *Partition) checkISR() {
 	p.m.submit(change)
 }
 
-// current tells whether the change is still waited for: no other leader epoch
-// has begun.
+// current reports whether the change is still pending, which a new leader epoch ends.
 func (c *isrChange) current() bool {
 	c.p.mu.Lock()
 	defer c.p.mu.Unlock()
 	return c.p.mu.change == c
 }
 
-// done puts a change that was made in force: the partition has this ISR and
-// version now.
+// done applies a committed change, with the resulting ISR and partition epoch.
 func (c *isrChange) done(leaderEpoch, version int32, isr []int32) {
 	p := c.p
 	p.role.Lock()
@@ -109,13 +106,13 @@ func (c *isrChange) done(leaderEpoch, version int32, isr []int32) {
 	}
 	p.logISRChange(old.ISR, isr, reasonLagged)
 	p.advance(p.log.CommitEnd(), 0)
-	p.endAcks() // min.insync.replicas may judge otherwise now
+	p.completeAcks() // the min.insync.replicas check may have a different result now
 	p.expandISR()
 }
 
-// refused takes a change back: the ISR is what it was. The partition is looked at
-// again before long, since what was refused may be allowed by then.
-func (c *isrChange) refused() {
+// rejected reverts a proposal and schedules a recheck, because the cause may be
+// temporary.
+func (c *isrChange) rejected() {
 	p := c.p
 	p.mu.Lock()
 	ok := p.mu.change == c
@@ -127,6 +124,6 @@ func (c *isrChange) refused() {
 	p.mu.Unlock()
 	if ok {
 		p.advance(p.log.CommitEnd(), 0)
-		p.m.isr.lookAgain(p)
+		p.m.isr.scheduleRecheck(p)
 	}
 }

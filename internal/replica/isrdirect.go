@@ -13,27 +13,27 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
-// Kafka's IsrChangePropagationConfig: the controller is told of a change once
-// none has come for noteQuiet, or after noteLatest; looked at each noteCheck.
+// Kafka's IsrChangePropagationConfig: the controller is notified after notifyQuiet
+// without changes, or after notifyMaxDelay. Both are checked every notifyInterval.
 const (
-	noteCheck  = 2500 * time.Millisecond
-	noteQuiet  = 5 * time.Second
-	noteLatest = 60 * time.Second
+	notifyInterval = 2500 * time.Millisecond
+	notifyQuiet    = 5 * time.Second
+	notifyMaxDelay = 60 * time.Second
 )
 
-// directISR changes ISRs by writing the partitions' states, as leaders below
-// inter-broker protocol version 2.7-IV2 do, and tells the controller by nodes
-// under /isr_change_notification (Kafka's ZkIsrManager).
+// directISR changes ISRs by writing state znodes, as leaders do below inter-broker
+// protocol version 2.7-IV2, and notifies the controller through
+// /isr_change_notification (Kafka's ZkIsrManager).
 type directISR struct {
 	m  *Manager
 	mu struct {
 		sync.Mutex
-		changed      map[wire.TopicPartition]struct{} // of which the controller is not told yet
-		first, quiet time.Time                        // of the first and the last of them
+		changed     map[wire.TopicPartition]struct{} // not yet reported to the controller
+		first, last time.Time                        // times of the first and the last change
 	}
 }
 
-// write carries out changes; what ZooKeeper did not answer is left.
+// write applies changes and returns those whose outcome is unknown.
 func (d *directISR) write(ctx context.Context, list []*isrChange) (left []*isrChange, err error) {
 	zk := d.m.cluster.ZooKeeper
 	ops := make([]zookeeper.Op, len(list))
@@ -45,13 +45,13 @@ func (d *directISR) write(ctx context.Context, list []*isrChange) (left []*isrCh
 		result, callErr := call.Wait(ctx)
 		switch {
 		case callErr == nil:
-			d.note(c)
+			d.markChanged(c)
 			c.done(c.leaderEpoch, result.Stat.Version, c.isr)
 		case errors.Is(callErr, jute.ErrBadVersion):
-			ours, readErr := d.ours(ctx, c)
-			if readErr != nil { // it may be ours: nothing else would come of it
+			written, readErr := d.commitIfWritten(ctx, c)
+			if readErr != nil { // the write may have succeeded, and no LeaderAndIsr request would follow
 				left, err = append(left, c), readErr
-			} else if !ours {
+			} else if !written {
 				d.m.o.Logger.Info("ISR change was based on stale state; waiting for the controller", "partition", c.p.TopicPartition.String(), "isr", c.isr)
 			}
 		case errors.Is(callErr, jute.ErrNoNode): // the topic is being deleted
@@ -60,7 +60,7 @@ func (d *directISR) write(ctx context.Context, list []*isrChange) (left []*isrCh
 		}
 	}
 	if err != nil && errors.Is(err, jute.ErrConnectionLoss) {
-		_ = zk.WaitConnected(ctx) // what comes of it shows with the next try
+		_ = zk.WaitConnected(ctx) // the next attempt reports any failure
 	}
 	return left, err
 }
@@ -69,9 +69,9 @@ func (d *directISR) state(c *isrChange) znode.PartitionState {
 	return znode.PartitionState{Leader: d.m.o.BrokerID, LeaderEpoch: c.leaderEpoch, ControllerEpoch: c.controller, ISR: c.isr}
 }
 
-// ours tells whether the state is the one that was to be written: a write whose
-// answer was lost. ErrNoNode is no error: the topic is being deleted.
-func (d *directISR) ours(ctx context.Context, c *isrChange) (bool, error) {
+// commitIfWritten commits c if the znode already holds its state, from a write whose
+// response was lost. A missing znode is not an error: the topic is being deleted.
+func (d *directISR) commitIfWritten(ctx context.Context, c *isrChange) (bool, error) {
 	data, stat, err := d.m.cluster.ZooKeeper.Get(ctx, znode.StatePath(c.p.Topic, c.p.Index))
 	if errors.Is(err, jute.ErrNoNode) {
 		return false, nil
@@ -84,39 +84,39 @@ func (d *directISR) ours(ctx context.Context, c *isrChange) (bool, error) {
 	if err != nil || s.Leader != want.Leader || s.LeaderEpoch != want.LeaderEpoch || s.ControllerEpoch != want.ControllerEpoch || !slices.Equal(s.ISR, want.ISR) {
 		return false, nil
 	}
-	d.note(c)
+	d.markChanged(c)
 	c.done(c.leaderEpoch, stat.Version, c.isr)
 	return true, nil
 }
 
-func (d *directISR) note(c *isrChange) {
+func (d *directISR) markChanged(c *isrChange) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.mu.changed == nil {
 		d.mu.changed, d.mu.first = map[wire.TopicPartition]struct{}{}, d.m.o.Now()
 	}
 	d.mu.changed[c.p.TopicPartition] = struct{}{}
-	d.mu.quiet = d.m.o.Now()
+	d.mu.last = d.m.o.Now()
 }
 
-// run tells the controller, until ctx ends.
+// run notifies the controller of changes until ctx is canceled.
 func (d *directISR) run(ctx context.Context) {
-	tick := time.NewTicker(noteCheck)
+	tick := time.NewTicker(notifyInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
-			d.tell(ctx)
+			d.notifyController(ctx)
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-func (d *directISR) tell(ctx context.Context) {
+func (d *directISR) notifyController(ctx context.Context) {
 	d.mu.Lock()
 	now, changed := d.m.o.Now(), d.mu.changed
-	due := changed != nil && (now.Sub(d.mu.quiet) > noteQuiet || now.Sub(d.mu.first) > noteLatest)
+	due := changed != nil && (now.Sub(d.mu.last) > notifyQuiet || now.Sub(d.mu.first) > notifyMaxDelay)
 	if due {
 		d.mu.changed = nil
 	}
@@ -140,7 +140,7 @@ func (d *directISR) tell(ctx context.Context) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.mu.changed == nil {
-		d.mu.changed, d.mu.first, d.mu.quiet = map[wire.TopicPartition]struct{}{}, now, now
+		d.mu.changed, d.mu.first, d.mu.last = map[wire.TopicPartition]struct{}{}, now, now
 	}
 	for tp := range changed {
 		d.mu.changed[tp] = struct{}{}

@@ -7,19 +7,19 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// FollowerFetch is where a follower stands, as its Fetch request tells.
+// FollowerFetch is a follower's position, from its Fetch request.
 type FollowerFetch struct {
 	Replica     int32
-	BrokerEpoch int64 // -1: not told
-	Offset      int64 // its end
+	BrokerEpoch int64 // -1 if absent
+	Offset      int64 // its log end offset
 	LogStart    int64
-	LeaderEpoch int32 // that the follower knows; -1: not told
-	Asker       Asker // its session; nil: none
+	LeaderEpoch int32           // the follower's current leader epoch; -1 if absent
+	Session     FollowerSession // nil without a fetch session
 }
 
-// Follows judges whether a broker may copy this partition: the code for one
-// that is no replica as far as this leader knows, which may have heard less
-// than the follower (Partition.followerReplicaOrThrow).
+// Follows returns an error code unless the fetching broker is an assigned replica. The
+// leader's assignment may be older than the follower's
+// (Partition.followerReplicaOrThrow).
 func (p *Partition) Follows(f *FollowerFetch) wire.Code {
 	if slices.Contains(p.view.Load().Replicas, f.Replica) && f.Replica != p.m.o.BrokerID {
 		return wire.None
@@ -30,8 +30,8 @@ func (p *Partition) Follows(f *FollowerFetch) wire.Code {
 	return wire.NotLeaderOrFollower
 }
 
-// Fetched notes where a follower stands, while this leader's end was leo: the
-// high watermark may move, and the follower may join the ISR.
+// Fetched records a follower's position, read when the leader's log end offset was
+// leo. The high watermark may advance, and the follower may join the ISR.
 func (p *Partition) Fetched(f *FollowerFetch, leo int64) {
 	old := p.view.Load()
 	if old.Role != Leader || f.LeaderEpoch >= 0 && f.LeaderEpoch != old.LeaderEpoch {
@@ -39,29 +39,29 @@ func (p *Partition) Fetched(f *FollowerFetch, leo int64) {
 	}
 	now, end := p.m.o.Now(), p.log.CommitEnd()
 	p.mu.Lock()
-	v := p.view.Load() // with the lock: what is proposed follows the version in force
+	v := p.view.Load() // under the lock, so that a proposal uses the current partition epoch
 	if v.Role != Leader || v.LeaderEpoch != old.LeaderEpoch || !p.mu.isr.fetched(f.Replica, f.Offset, f.LogStart, leo, now) {
 		p.mu.Unlock()
 		return
 	}
-	p.mu.isr.asks(f.Replica, f.Asker, f.BrokerEpoch)
+	p.mu.isr.setSession(f.Replica, f.Session, f.BrokerEpoch)
 	moved := p.raise(p.mu.isr.highWatermark(end, p.hw.Load(), now, p.m.o.LagTime()))
 	change := p.expandLocked(v, p.hw.Load())
 	p.mu.Unlock()
 	if moved {
 		p.raised()
-		p.tellCommitted()
+		p.notifyCommitted()
 	}
 	p.m.submit(change)
-	if end < f.Offset { // read before a sync that the follower did not wait for was over
+	if end < f.Offset { // end was read during an fsync that the follower did not wait for
 		p.advance(p.log.CommitEnd(), 0)
 	}
 }
 
-// Nearest chooses the replica that a consumer at an offset is sent to, among
-// those that are near: of the followers in sync that have the offset, the one
-// with most, or with most lately (RackAwareReplicaSelector). False: the leader
-// serves it.
+// Nearest chooses a consumer's preferred read replica: of the in-sync followers that
+// satisfy near and have the offset, the one with the highest log end offset, then the
+// most recently caught up (RackAwareReplicaSelector). It returns false if the leader
+// should serve the consumer.
 func (p *Partition) Nearest(offset int64, near func(broker int32) bool) (int32, bool) {
 	if p.view.Load().Role != Leader {
 		return -1, false
@@ -84,8 +84,9 @@ func (p *Partition) Nearest(offset int64, near func(broker int32) bool) (int32, 
 	return best.id, true
 }
 
-// LowWatermark returns the least log start offset of the leader and the live
-// followers, for DeleteRecords; false while a live follower has not told its.
+// LowWatermark returns the minimum log start offset of the leader and its live
+// followers, for DeleteRecords. It returns false until every live follower has
+// reported one.
 func (p *Partition) LowWatermark(alive func(int32) bool) (int64, bool) {
 	low := p.log.StartOffset()
 	p.mu.Lock()

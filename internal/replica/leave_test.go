@@ -30,21 +30,21 @@ func TestABrokerThatLeavesDoesNotComeBackIntoAnISR(t *testing.T) {
 	s.untilCopied(m, 2)
 	m.fetchers.mu.Lock()
 	defer m.fetchers.mu.Unlock()
-	var copied []int32
+	var partitionData []int32
 	for p := range m.fetchers.mu.where {
-		copied = append(copied, p.Index)
+		partitionData = append(partitionData, p.Index)
 	}
-	if slices.Sort(copied); !slices.Equal(copied, []int32{0, 2}) {
-		t.Errorf("copies partitions %v", copied)
+	if slices.Sort(partitionData); !slices.Equal(partitionData, []int32{0, 2}) {
+		t.Errorf("copies partitions %v", partitionData)
 	}
 	if p := m.Partition(wire.TopicPartition{Topic: "t", Partition: 1}); p.View().LeaderID != 2 {
 		t.Errorf("partition 1: %+v", p.View())
 	}
 }
 
-func TestPartitionsAreSpreadAnewOverAnotherNumberOfFetchers(t *testing.T) {
+func TestPartitionsAreRedistributedOverAnotherNumberOfFetchers(t *testing.T) {
 	s := newScripted(t)
-	s.refuse = wire.NotLeaderOrFollower // what is copied is not of interest
+	s.reject = wire.NotLeaderOrFollower // what is copied is not of interest
 	m := following(t, s, config.LatestIBP)
 	s.lead(m, 0, 1, 2, 3, 4, 5)
 	for _, count := range []int{3, 1, 2} {

@@ -13,67 +13,66 @@ import (
 	"barnabas/internal/sys/logburst"
 )
 
-// Options are the arguments of [NewManager]. All fields without "optional" are
-// needed.
+// Options configures [NewManager]. Fields are required unless marked optional.
 type Options struct {
 	BrokerID int32
 	Storage  *storage.Manager
-	// Topic resolves a topic's configuration when its log is made and when the
-	// defaults have changed; nil, for one that is not known, has no log made. It is
-	// called under Manager.mu. Optional: the broker's defaults, which do not change.
+	// Topic resolves a topic's config when a log is created and when the defaults change.
+	// If it returns nil, the config is unknown and no log is created. It is called under
+	// Manager.mu. Optional: the broker's static defaults.
 	Topic func(name string) *config.Topic
-	// BrokerEpoch returns this broker's epoch, the czxid of its registration; a
-	// controller's request with an older one is meant for an earlier life of
-	// this broker. Optional: unchecked.
+	// BrokerEpoch returns this broker's epoch, the czxid of its registration. A controller
+	// request with an older epoch was meant for an earlier registration. Optional:
+	// unchecked.
 	BrokerEpoch func() int64
 	// Lost are the partitions that this broker declines to lead. Optional.
 	Lost LostLogs
 	// LagTime is replica.lag.time.max.ms; optional: 30 s.
 	LagTime func() time.Duration
-	// RoleChanged is told of each change of a partition's role or leader epoch,
-	// in order. It is called under Manager.mu: it must be quick, must not block
-	// and must call nothing of Manager. Optional.
+	// RoleChanged is called, in order, for each change of a partition's role or leader
+	// epoch. It runs under Manager.mu, so it must be quick, must not block and must not
+	// call the Manager. Optional.
 	RoleChanged func(p *Partition)
 	Now         func() time.Time // optional
 	Logger      *slog.Logger     // optional
-	// Cluster is the way to other brokers; optional: without it nothing is
-	// copied and no ISR changes.
+	// Cluster connects to other brokers. Optional: without it there is no replication and
+	// no ISR changes.
 	Cluster *Cluster
 }
 
 // eventsPerSecond is how many similar events are logged before the rest is summarized.
 const eventsPerSecond = 10
 
-// Manager is the partitions of this broker.
+// Manager holds the partitions of this broker.
 type Manager struct {
 	o          Options
 	table      *table
-	events     *logburst.Logger // for what may happen to many partitions at once
+	events     *logburst.Logger // for events that may affect many partitions at once
 	controller atomic.Int32     // highest controller epoch seen
 
 	leaving atomic.Bool // see Leave
 
 	counters Counters
 
-	cluster  *Cluster // nil: alone
+	cluster  *Cluster // nil without replication
 	fetchers *fetchers
 	isr      *isrChanges
-	// leading and following bound the traffic of throttled replicas; nil: alone.
+	// The replication throttles; nil without replication.
 	leading, following *throttle
-	ctx                context.Context // ends with Close
+	ctx                context.Context // canceled by Close
 	cancel             context.CancelFunc
-	work               sync.WaitGroup // fetchers and what watches ISRs
+	work               sync.WaitGroup // the background goroutines
 
 	mu struct {
-		sync.Mutex // orders the controller's requests, guards changes of the table
-		// reportedLost has the epoch of the controller that was told of a lost log.
+		sync.Mutex // serializes controller requests and table updates
+		// reportedLost has the epoch of the controller to which a lost log was reported.
 		reportedLost map[wire.TopicPartition]int32
 		// yielded has the partitions whose last LeaderAndIsr response asked for another leader.
 		yielded map[*Partition]bool
 	}
 }
 
-// NewManager returns a Manager without partitions: the controller names them.
+// NewManager returns a Manager without partitions; the controller assigns them.
 func NewManager(o Options) *Manager {
 	if o.LagTime == nil {
 		o.LagTime = func() time.Duration { return 30 * time.Second }
@@ -91,21 +90,20 @@ func NewManager(o Options) *Manager {
 	return m
 }
 
-// Leave tells that the broker is about to stop: what it loses the leadership of,
-// and is out of sync of, it does not copy any more. A leader would take it back
-// into the ISR, and acknowledge nothing until it is out again.
+// Leave marks the start of a controlled shutdown. From then on, a partition is no
+// longer fetched once the controller removes this broker from its ISR. Otherwise the
+// leader would add it back, and acks=all would stall until it was removed again.
 func (m *Manager) Leave() { m.leaving.Store(true) }
 
-// FetchersChanged spreads what is copied over another number of fetchers, when
-// num.replica.fetchers has changed.
+// FetchersChanged redistributes partitions after num.replica.fetchers has changed.
 func (m *Manager) FetchersChanged() {
 	for _, p := range m.table.all() {
-		m.copy(p)
+		m.updateFetcher(p)
 	}
 }
 
 func (m *Manager) roleChanged(p *Partition) {
-	m.copy(p)
+	m.updateFetcher(p)
 	if m.o.RoleChanged != nil {
 		m.o.RoleChanged(p)
 	}
@@ -118,7 +116,7 @@ func (m *Manager) Topic(name []byte) *Topic { return m.table.topic(name) }
 // TopicByID returns the partitions of the topic with this id, or nil.
 func (m *Manager) TopicByID(id wire.UUID) *Topic { return m.table.topicByID(id) }
 
-// Partition returns a partition that this broker has, or nil.
+// Partition returns a hosted partition, or nil.
 func (m *Manager) Partition(tp wire.TopicPartition) *Partition {
 	if t := m.table.topic([]byte(tp.Topic)); t != nil {
 		return t.Partition(tp.Partition)
@@ -129,13 +127,13 @@ func (m *Manager) Partition(tp wire.TopicPartition) *Partition {
 // Partitions returns all partitions, in no order.
 func (m *Manager) Partitions() []*Partition { return m.table.all() }
 
-// ControllerEpoch returns the highest epoch of a controller seen, 0 for none.
+// ControllerEpoch returns the highest controller epoch seen, or 0.
 func (m *Manager) ControllerEpoch() int32 { return m.controller.Load() }
 
-// CheckController judges who a controller's request (LeaderAndIsr, StopReplica,
-// UpdateMetadata) is from and for, and remembers the controller's epoch:
-// STALE_CONTROLLER_EPOCH if a later controller has spoken, STALE_BROKER_EPOCH
-// if it means an earlier life of this broker (-1 is unchecked).
+// CheckController validates the epochs of a LeaderAndIsr, StopReplica or
+// UpdateMetadata request, and records the controller's. It returns
+// STALE_CONTROLLER_EPOCH if a newer controller has been seen, and STALE_BROKER_EPOCH
+// if the request is for an earlier registration of this broker (-1 is not checked).
 func (m *Manager) CheckController(controllerEpoch int32, brokerEpoch int64) wire.Code {
 	if m.o.BrokerEpoch != nil && brokerEpoch != -1 && brokerEpoch < m.o.BrokerEpoch() {
 		return wire.StaleBrokerEpoch
@@ -162,17 +160,17 @@ func (m *Manager) DirFailed(dir string) {
 	}
 }
 
-// EndCorrected tells that a partition's log ends elsewhere than it said at first
-// ([storage.Options.OnEndCorrected]).
+// EndCorrected handles a log whose end offset, once loaded, differs from the one
+// recorded at shutdown ([storage.Options.OnEndCorrected]).
 func (m *Manager) EndCorrected(tp wire.TopicPartition) {
-	m.mu.Lock() // a partition that is being made is not in the table yet
+	m.mu.Lock() // a partition being created is not in the table yet
 	defer m.mu.Unlock()
 	if p := m.Partition(tp); p != nil {
-		p.correct()
+		p.correctEnd()
 	}
 }
 
-// SetTopicConfig gives the logs of a topic another configuration.
+// SetTopicConfig applies a new config to the logs of a topic.
 func (m *Manager) SetTopicConfig(topic string, c *config.Topic) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -188,9 +186,8 @@ func (m *Manager) SetTopicConfig(topic string, c *config.Topic) {
 	}
 }
 
-// DefaultsChanged gives every log the configuration that Options.Topic resolves
-// now. A log that is being made meanwhile is waited for: it may have been
-// resolved before.
+// DefaultsChanged applies the config that Options.Topic now resolves to every log. It
+// waits for logs being created, which may have resolved the old one.
 func (m *Manager) DefaultsChanged() { m.reloadConfigs(func(string) bool { return true }) }
 
 // ReloadTopicConfig is DefaultsChanged for one topic. It includes logs that the
@@ -209,16 +206,16 @@ func (m *Manager) reloadConfigs(wanted func(topic string) bool) {
 		c := m.o.Topic(l.Partition().Topic)
 		p := m.Partition(l.Partition())
 		switch {
-		case c == nil: // it keeps what it has
+		case c == nil: // keep the current config
 		case p != nil && p.log == l:
 			p.configure(c)
-		default: // the controller has not named it
+		default: // not assigned by the controller
 			l.SetConfig(c)
 		}
 	}
 }
 
-// configure gives the log another configuration. Callers hold Manager.mu.
+// configure applies a new config to the log. Callers hold Manager.mu.
 func (p *Partition) configure(c *config.Topic) {
 	p.log.SetConfig(c)
 	p.mu.Lock()
@@ -227,8 +224,7 @@ func (p *Partition) configure(c *config.Topic) {
 	p.changed()
 }
 
-// Close ends every wait: the partitions are gone for whoever still asks. Nothing
-// is copied any more when it returns.
+// Close stops replication, takes all partitions offline and completes all waits.
 func (m *Manager) Close() {
 	m.cancel()
 	m.work.Wait()

@@ -8,36 +8,37 @@ import (
 	"barnabas/internal/storage"
 )
 
-// Role is what this broker is to a partition.
+// Role is this broker's role for a partition.
 type Role int8
 
 // The roles.
 const (
 	Idle     Role = iota // hosted, but no LeaderAndIsr has been applied yet
 	Leader               // serves clients
-	Follower             // copies from the leader
+	Follower             // replicates from the leader
 	Offline              // its log directory failed
-	Gone                 // deleted; whoever holds it looks it up again
+	Gone                 // deleted; holders must look the partition up again
 )
 
-// View is what a partition is, as of one moment. It never changes.
+// View is an immutable snapshot of a partition's state.
 type View struct {
 	Role            Role
 	LeaderID        int32 // -1: none
 	LeaderEpoch     int32 // -1: none yet
 	PartitionEpoch  int32 // the version of the state znode
 	ControllerEpoch int32 // of the controller that last changed it
-	EpochStart      int64 // the end of the log when this leader's epoch began
-	LeaderSince     int32 // the epoch in which this broker became the leader; later ones may have followed
+	EpochStart      int64 // the log end offset when this leader epoch began
+	LeaderSince     int32 // the first epoch of this broker's uninterrupted leadership
 	Replicas, ISR   []int32
 	Adding          []int32
 	Removing        []int32
 
-	solo bool // nobody else replicates it: the high watermark is the end
+	solo bool // no other replicas, so the high watermark is the log end offset
 }
 
-// refusal is the answer to clients of a partition that is not led here.
-func (v *View) refusal() wire.Code {
+// notLeaderCode returns the error code for clients of a partition that is not led
+// here.
+func (v *View) notLeaderCode() wire.Code {
 	switch v.Role {
 	case Offline:
 		return wire.KafkaStorageError
@@ -48,25 +49,24 @@ func (v *View) refusal() wire.Code {
 	}
 }
 
-// Partition is a partition of which this broker has a replica. Its methods may
-// be called from any goroutine.
+// Partition is a partition hosted by this broker. It is safe for concurrent use.
 type Partition struct {
 	wire.TopicPartition
-	Index int32 // TopicPartition.Partition by a shorter name
+	Index int32 // shorthand for TopicPartition.Partition
 
 	m    *Manager
-	log  *storage.Log // nil while its directory is offline from the start
+	log  *storage.Log // nil if its directory was already offline
 	view atomic.Pointer[View]
 	hw   atomic.Int64
-	role sync.RWMutex // shared: an append; exclusive: a change of role
+	role sync.RWMutex // shared for an append, exclusive for a role change
 
 	traffic  atomic.Pointer[Traffic] // its topic's; nil until it is in the table
 	fetchLag atomic.Int64            // see FetchLag
 
 	mu struct {
 		sync.Mutex
-		isr    isrState   // in force while the role is Leader
-		change *isrChange // the change of the ISR that was asked for; nil: none
+		isr    isrState   // valid while the role is Leader
+		change *isrChange // the pending ISR change, or nil
 	}
 	acks struct {
 		sync.Mutex
@@ -89,14 +89,13 @@ func newPartition(m *Manager, tp wire.TopicPartition, log *storage.Log) *Partiti
 	return p
 }
 
-// View returns what the partition is now.
+// View returns the partition's current state.
 func (p *Partition) View() *View { return p.view.Load() }
 
 // Log returns the partition's log, nil when it is offline.
 func (p *Partition) Log() *storage.Log { return p.log }
 
-// HighWatermark returns the offset below which records are replicated and may
-// be read. Only a leader's moves.
+// HighWatermark returns the offset below which records are replicated and may be read.
 func (p *Partition) HighWatermark() int64 { return p.hw.Load() }
 
 // LastStableOffset returns the offset below which all transactions are decided,
@@ -105,13 +104,13 @@ func (p *Partition) LastStableOffset() int64 {
 	return min(p.log.LastStableOffset(), p.hw.Load())
 }
 
-// Leading returns the log if this broker leads the partition in the epoch that
-// the client names (-1: any): else FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH,
+// Leading returns the log if this broker leads the partition in the client's epoch (-1
+// for any). Otherwise it returns FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH,
 // NOT_LEADER_OR_FOLLOWER or KAFKA_STORAGE_ERROR, in Kafka's order of checks.
 func (p *Partition) Leading(epoch int32) (*storage.Log, wire.Code) {
 	v := p.view.Load()
 	if v.Role == Offline || v.Role == Gone {
-		return nil, v.refusal()
+		return nil, v.notLeaderCode()
 	}
 	if epoch >= 0 && epoch != v.LeaderEpoch {
 		if epoch < v.LeaderEpoch {
@@ -120,13 +119,13 @@ func (p *Partition) Leading(epoch int32) (*storage.Log, wire.Code) {
 		return nil, wire.UnknownLeaderEpoch
 	}
 	if v.Role != Leader {
-		return nil, v.refusal()
+		return nil, v.notLeaderCode()
 	}
 	return p.log, wire.None
 }
 
-// Serving is Leading for consumers that read from any replica (KIP-392): a
-// follower serves what it has below its high watermark.
+// Serving is like Leading for consumers that may fetch from any replica (KIP-392). A
+// follower serves records below its high watermark.
 func (p *Partition) Serving(epoch int32) (*storage.Log, wire.Code) {
 	log, code := p.Leading(epoch)
 	if code == wire.NotLeaderOrFollower && p.view.Load().Role == Follower {
@@ -135,17 +134,17 @@ func (p *Partition) Serving(epoch int32) (*storage.Log, wire.Code) {
 	return log, code
 }
 
-// Append writes a validated set as the leader and moves the high watermark as
-// far as the ISR allows. all asks for the ISR to be large enough (acks=all);
-// NOT_ENOUGH_REPLICAS if it is not. Records are in the page cache when it
-// returns. The error is a wire.Code or one of storage's (see storage.Code).
+// Append writes a validated record set as the leader, and advances the high watermark
+// as far as the ISR allows. With all (acks=all), it fails with NOT_ENOUGH_REPLICAS if
+// the ISR is too small. Records are in the page cache when it returns. The error is a
+// wire.Code or a storage error (see storage.Code).
 func (p *Partition) Append(req storage.AppendRequest, all bool) (storage.AppendInfo, error) {
 	return p.appendAndAdvance(req, all, -1)
 }
 
-// AppendSince is Append with acks=all for what was decided by what the log held
-// under a run of leadership: if this broker has not led the partition ever since
-// that epoch, it is NOT_LEADER_OR_FOLLOWER.
+// AppendSince is Append with acks=all, for records derived from the log's contents
+// during one period of leadership. It fails with NOT_LEADER_OR_FOLLOWER unless this
+// broker has led the partition continuously since epoch.
 func (p *Partition) AppendSince(epoch int32, req storage.AppendRequest) (storage.AppendInfo, error) {
 	return p.appendAndAdvance(req, true, epoch)
 }
@@ -167,24 +166,24 @@ func (p *Partition) append(req storage.AppendRequest, all bool, since int32) (st
 	defer p.role.RUnlock()
 	v := p.view.Load()
 	if v.Role != Leader || since >= 0 && v.LeaderSince != since {
-		return storage.AppendInfo{FirstOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, v.refusal()
+		return storage.AppendInfo{FirstOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, v.notLeaderCode()
 	}
 	if !v.solo {
 		end := p.log.EndOffset()
 		p.mu.Lock()
-		refused := p.underMinLocked() && all
-		if !refused {
+		rejected := p.underMinLocked() && all
+		if !rejected {
 			p.mu.isr.appending(end)
 		}
 		p.mu.Unlock()
-		if refused {
+		if rejected {
 			return storage.AppendInfo{FirstOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, wire.NotEnoughReplicas
 		}
 	}
 	req.LeaderEpoch = v.LeaderEpoch
 	hw := p.hw.Load()
 	info, err := p.log.Append(req)
-	if err == nil && hw > info.FirstOffset && !info.Duplicate { // of a clean stop that told a wrong end, see correct
+	if err == nil && hw > info.FirstOffset && !info.Duplicate { // the end offset recorded at shutdown was wrong; see correctEnd
 		p.mu.Lock()
 		p.hw.CompareAndSwap(hw, p.log.HighWatermark())
 		p.mu.Unlock()
@@ -203,8 +202,8 @@ func (p *Partition) underMinLocked() bool {
 	return p.mu.isr.underMin()
 }
 
-// advance moves a leader's high watermark after the log has grown to leo by bytes
-// (0: it has not), and wakes who waits for it.
+// advance advances a leader's high watermark and wakes its waiters, after the log has
+// grown by bytes (possibly 0) to leo.
 func (p *Partition) advance(leo int64, bytes int) {
 	v := p.view.Load()
 	if v.Role != Leader {
@@ -214,28 +213,28 @@ func (p *Partition) advance(leo int64, bytes int) {
 		if p.raise(leo) {
 			p.raised()
 		}
-		p.tell(bytes) // also when a later append raised it first: its count is its own
+		p.notify(bytes) // even if a later append raised it first: each append reports its own bytes
 		return
 	}
 	now, end := p.m.o.Now(), p.log.CommitEnd()
 	p.mu.Lock()
 	moved := false
-	if in := p.view.Load(); in.Role == Leader && in.LeaderEpoch == v.LeaderEpoch { // else whoever changed it advances
+	if in := p.view.Load(); in.Role == Leader && in.LeaderEpoch == v.LeaderEpoch { // otherwise the role change advances it
 		moved = p.raise(p.mu.isr.highWatermark(end, p.hw.Load(), now, p.m.o.LagTime()))
 	}
 	p.mu.Unlock()
 	if bytes > 0 {
-		p.tellAppended(bytes)
+		p.notifyAppended(bytes)
 	}
 	if moved {
 		p.raised()
-		p.tellCommitted()
+		p.notifyCommitted()
 	}
 }
 
-// raise moves a leader's high watermark up; it tells whether it moved, and
-// raised is to follow. Where there are followers the caller holds p.mu since it
-// found how far: a follower that joins the ISR in between could have less.
+// raise raises a leader's high watermark and reports whether it moved, in which case
+// the caller must call raised. With followers, the caller must have held p.mu since
+// computing the offset: a follower that joined the ISR in between could be behind it.
 func (p *Partition) raise(to int64) bool {
 	for {
 		old := p.hw.Load()
@@ -248,15 +247,15 @@ func (p *Partition) raise(to int64) bool {
 	}
 }
 
-// raised tells the log and those that wait for acknowledgement that a leader's
-// high watermark has moved. The caller holds no lock.
+// raised propagates a leader's new high watermark to the log and to waiting produce
+// requests. The caller holds no lock.
 func (p *Partition) raised() {
 	p.log.RaiseHighWatermark(p.hw.Load())
-	p.endAcks()
+	p.completeAcks()
 }
 
-// become changes the role to what the controller says. Callers hold
-// Manager.mu; log and epochs are in order before the new role is visible.
+// become applies the role assigned by the controller. The log and its epoch cache are
+// updated before the role is visible. Callers hold Manager.mu.
 func (p *Partition) become(v *View) error {
 	p.role.Lock()
 	defer p.role.Unlock()
@@ -279,17 +278,17 @@ func (p *Partition) become(v *View) error {
 	if old.Role == Idle {
 		p.hw.Store(p.log.HighWatermark())
 	}
-	if v.Role == Leader && p.hw.Load() < end { // else a log that was left cleanly need not be loaded
-		p.raise(p.log.StartOffset()) // it may be moving still
+	if v.Role == Leader && p.hw.Load() < end { // otherwise a cleanly closed log need not be loaded
+		p.raise(p.log.StartOffset()) // the start offset may still be advancing
 	}
 	minISR := p.log.Config().MinInsyncReplicas
 	defer p.logTransition(old, v, end) // after p.mu is released
-	// In one step, so that no change of the ISR is asked for with the view before.
+	// One critical section, so that no ISR change is proposed from the old view.
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
 	case v.Role == Leader && old.Role == Leader:
-		p.mu.isr.again(p.m.o.BrokerID, v.Replicas, v.ISR, minISR, end, p.m.o.Now())
+		p.mu.isr.renew(p.m.o.BrokerID, v.Replicas, v.ISR, minISR, end, p.m.o.Now())
 		v.solo = p.mu.isr.solo()
 	case v.Role == Leader:
 		p.mu.isr.reset(p.m.o.BrokerID, v.Replicas, v.ISR, minISR, p.m.o.Now())
@@ -300,8 +299,9 @@ func (p *Partition) become(v *View) error {
 	return nil
 }
 
-// correct goes by the log as it is, after its end was told wrongly.
-func (p *Partition) correct() {
+// correctEnd lowers the epoch start and the high watermark to match the log, after its
+// recorded end offset proved wrong.
+func (p *Partition) correctEnd() {
 	p.role.Lock()
 	p.mu.Lock()
 	v := *p.view.Load()
@@ -313,11 +313,11 @@ func (p *Partition) correct() {
 	p.changed()
 }
 
-// changed wakes all waits after a change of role. It is called without p.role.
+// changed wakes all waiters after a role change. The caller does not hold p.role.
 func (p *Partition) changed() {
 	if v := p.view.Load(); v.Role == Leader {
-		// Where only what is on the disk counts as replicated, no append of this
-		// run will sync what an earlier one left in the page cache.
+		// If only fsynced records count as replicated, those that an earlier process left in
+		// the page cache must be fsynced now: there may be no further append.
 		if p.log.CommitEnd() < p.log.EndOffset() {
 			if err := p.log.Flush(); err != nil {
 				p.m.o.Logger.Error("fsync failed on becoming leader", "partition", p.TopicPartition.String(), "err", err)
@@ -325,18 +325,18 @@ func (p *Partition) changed() {
 		}
 		p.advance(p.log.CommitEnd(), 0)
 	}
-	p.endAcks()
-	p.tell(Unknown)
+	p.completeAcks()
+	p.notify(Unknown)
 }
 
-// end marks the partition as gone or offline and wakes all waits. Callers hold
+// end marks the partition as gone or offline and wakes all waiters. Callers hold
 // Manager.mu.
 func (p *Partition) end(role Role) {
 	p.alter(func(v *View) { v.Role = role })
 }
 
-// stop makes a replica that the controller has stopped, and not deleted, follow
-// nobody until it says something new. Callers hold Manager.mu.
+// stop handles StopReplica without deletion: the replica has no leader until the next
+// LeaderAndIsr request. Callers hold Manager.mu.
 func (p *Partition) stop() {
 	p.alter(func(v *View) {
 		if v.Role == Leader || v.Role == Follower {
@@ -345,7 +345,7 @@ func (p *Partition) stop() {
 	})
 }
 
-// alter changes what the partition is, and tells of it. Callers hold Manager.mu.
+// alter publishes a modified view and notifies waiters. Callers hold Manager.mu.
 func (p *Partition) alter(change func(*View)) {
 	p.role.Lock()
 	v := *p.view.Load()
@@ -356,10 +356,10 @@ func (p *Partition) alter(change func(*View)) {
 	p.m.roleChanged(p)
 }
 
-// StartMoved tells subscribers that the log's start offset was raised.
+// StartMoved notifies subscribers that the log start offset was raised.
 func (p *Partition) StartMoved() {
 	if v := p.view.Load(); v.Role == Leader && p.raise(p.log.StartOffset()) {
 		p.raised()
 	}
-	p.tell(Unknown)
+	p.notify(Unknown)
 }

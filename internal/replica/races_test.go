@@ -39,7 +39,7 @@ func (d *during) Changed(*Subscription, int) {
 // The high watermark moves when it is found how far, not after others were told
 // of the append: a follower that has all but that append must not join in between.
 func TestAFollowerDoesNotJoinBetweenAnAppendAndItsHighWatermark(t *testing.T) {
-	j := &judge{most: 3}
+	j := &fakeController{maxVersion: 3}
 	p := leading(t, j, config.LatestIBP, time.Hour, 1)
 	p.put(t, 2)
 	p.fetchedBy(2, 1) // it is behind, and has not been caught up
@@ -74,8 +74,8 @@ func (p *Partition) flushesFirst(t *testing.T) {
 
 // A follower that has everything says so by not naming the partition; while an
 // append is on its way to the disk, it has everything still.
-func TestAnIdleFollowerIsNotLateWhileAnAppendIsUnderWay(t *testing.T) {
-	j := &judge{most: 3}
+func TestAnIdleFollowerIsNotLateWhileAnAppendIsInProgress(t *testing.T) {
+	j := &fakeController{maxVersion: 3}
 	var look atomic.Pointer[Partition]
 	fsys := vfs.NewFaulty(vfs.OS, func(op vfs.Op, _ string, _ int) error {
 		if p := look.Load(); p != nil && op == vfs.OpSync {
@@ -90,7 +90,7 @@ func TestAnIdleFollowerIsNotLateWhileAnAppendIsUnderWay(t *testing.T) {
 	p.mu.Lock()
 	for i := range p.mu.isr.followers {
 		f := &p.mu.isr.followers[i]
-		f.end, f.caughtUp, f.fetched, f.asks = 0, long, long, asker{time.Now()}
+		f.end, f.caughtUp, f.fetched, f.session = 0, long, long, asker{time.Now()}
 	}
 	p.mu.Unlock()
 	look.Store(p)
@@ -108,7 +108,7 @@ func TestAnIdleFollowerIsNotLateWhileAnAppendIsUnderWay(t *testing.T) {
 // A follower copies what is not on the leader's disk yet. When it says so while
 // the sync ends, whoever comes second sees both.
 func TestTheHighWatermarkFollowsAFollowerThatIsFasterThanTheSync(t *testing.T) {
-	p := leading(t, &judge{most: 3}, config.LatestIBP, time.Hour, 1, 2)
+	p := leading(t, &fakeController{maxVersion: 3}, config.LatestIBP, time.Hour, 1, 2)
 	p.put(t, 1)
 	p.flushesFirst(t) // nothing of it is synced
 	fetching, synced := make(chan struct{}), make(chan struct{})
@@ -133,8 +133,8 @@ func TestTheHighWatermarkFollowsAFollowerThatIsFasterThanTheSync(t *testing.T) {
 }
 
 // A follower can be heard before the controller tells that it is alive.
-func TestAFollowerJoinsWhenItIsToldToBeAlive(t *testing.T) {
-	j := &judge{most: 3}
+func TestAFollowerJoinsWhenItsBrokerRegisters(t *testing.T) {
+	j := &fakeController{maxVersion: 3}
 	p := leading(t, j, config.LatestIBP, time.Hour, 1, 2)
 	var alive atomic.Bool
 	p.mu.Lock()
@@ -148,7 +148,7 @@ func TestAFollowerJoinsWhenItIsToldToBeAlive(t *testing.T) {
 
 // The logs are opened with the configurations of the start; what a topic is
 // changed to before the controller's first request reaches its log with that.
-func TestALogOfTheStartGetsTheConfigurationOfNow(t *testing.T) {
+func TestALogOpenedAtStartupGetsTheCurrentConfig(t *testing.T) {
 	c, err := config.NewBroker(map[string]string{"broker.id": "1", "zookeeper.connect": "unused:1"})
 	if err != nil {
 		t.Fatal(err)
@@ -196,7 +196,7 @@ func (c cutAtRead) Write(b []byte) (int, error) {
 }
 
 // Below inter-broker protocol version 2.7-IV2 the leader writes its ISR itself.
-// The answer to the write is lost, and so is the one to looking what came of it.
+// The responses to both the write and the read that checks it are lost.
 func TestAnISRThatWasWrittenIsFoundOverTwoLostConnections(t *testing.T) {
 	k, err := keeper.Open(keeper.Options{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -215,7 +215,7 @@ func TestAnISRThatWasWrittenIsFoundOverTwoLostConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer zk.Close()
-	p := leading(t, &judge{most: 3}, config.LatestIBP, time.Hour, 1, 2)
+	p := leading(t, &fakeController{maxVersion: 3}, config.LatestIBP, time.Hour, 1, 2)
 	d := &directISR{m: p.m}
 	p.m.cluster.ZooKeeper = zk
 	p.mu.Lock()
@@ -225,7 +225,7 @@ func TestAnISRThatWasWrittenIsFoundOverTwoLostConnections(t *testing.T) {
 	if _, _, err := zk.CreateRecursive(t.Context(), path, nil, zookeeper.Persistent); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := zk.Set(t.Context(), path, d.state(c).Encode(), 0); err != nil { // this answer is lost
+	if _, err := zk.Set(t.Context(), path, d.state(c).Encode(), 0); err != nil { // this response is lost
 		t.Fatal(err)
 	}
 	cut.Store(true)
@@ -242,7 +242,7 @@ func TestAnISRThatWasWrittenIsFoundOverTwoLostConnections(t *testing.T) {
 }
 
 // With flush.messages=1 a leader takes what a follower has for being on its disk.
-func TestAFollowerTellsOfNothingThatIsNotOnItsDisk(t *testing.T) {
+func TestAFollowerReportsOnlyFsyncedRecords(t *testing.T) {
 	var disk sync.Mutex // while it is held, no log is synced
 	id, tp := wire.NewUUID(), wire.TopicPartition{Topic: "t"}
 	follow := func(mem *vfs.Mem) (*scripted, *Manager) {

@@ -8,15 +8,15 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// mostPartitions bounds the numbers of a topic's partitions, each of which has a
-// place in its table: a znode can't name as many.
-const mostPartitions = 1 << 20
+// maxPartitions bounds partition indexes, which size a topic's slice. An assignment
+// znode cannot hold this many.
+const maxPartitions = 1 << 20
 
-// Topic is the partitions of a topic that this broker has.
+// Topic holds the hosted partitions of one topic.
 type Topic struct {
 	Name       string
 	id         atomic.Pointer[wire.UUID]
-	partitions atomic.Pointer[[]atomic.Pointer[Partition]] // by number; nil where it has none
+	partitions atomic.Pointer[[]atomic.Pointer[Partition]] // by index; nil if not hosted
 	traffic    Traffic
 }
 
@@ -28,10 +28,10 @@ func (t *Topic) ID() wire.UUID {
 	return wire.UUID{}
 }
 
-// Len is one more than the largest number of a partition here.
+// Len returns an upper bound (exclusive) of the hosted partition indexes.
 func (t *Topic) Len() int { return len(*t.partitions.Load()) }
 
-// Partition returns the partition with this number, or nil.
+// Partition returns the partition with this index, or nil.
 func (t *Topic) Partition(index int32) *Partition {
 	parts := *t.partitions.Load()
 	if index < 0 || int(index) >= len(parts) {
@@ -59,7 +59,8 @@ func (t *table) nameShard(name []byte) *atomic.Pointer[map[string]*Topic] {
 	return &t.byName[maphash.Bytes(t.seed, name)%tableShards]
 }
 
-// Ids are random, but what a client sends need not be: only a shard is chosen by it.
+// idShard relies on ids being random. A client's need not be, but it only selects a
+// shard.
 func (t *table) idShard(id wire.UUID) *atomic.Pointer[map[wire.UUID]*Topic] {
 	return &t.byID[binary.BigEndian.Uint16(id[14:])%tableShards]
 }
@@ -96,8 +97,8 @@ func (t *table) put(p *Partition) {
 	}
 }
 
-// grow has room for n partitions, and for more to come: a topic may have
-// thousands, which come one by one.
+// grow extends the slice to n partitions. Capacity doubles, because thousands may be
+// added one at a time.
 func (t *Topic) grow(n int) {
 	parts := *t.partitions.Load()
 	if n <= len(parts) {
@@ -114,7 +115,7 @@ func (t *Topic) grow(n int) {
 	t.partitions.Store(&parts)
 }
 
-// remove takes a partition out, and its topic when it was the last.
+// remove removes a partition, and its topic if it was the last.
 func (t *table) remove(p *Partition) {
 	topic := t.topic([]byte(p.Topic))
 	if topic == nil || topic.Partition(p.Index) != p {

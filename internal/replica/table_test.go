@@ -67,7 +67,7 @@ func TestALargePartitionNumberCostsNoMemory(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	if got := apply(t, m, 7, 5, wire.NewUUID(), state(1<<27, 1, 3, 1)); got != "0 3" {
-		t.Error("the answer is", got)
+		t.Error("the response is", got)
 	}
 	if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 16<<20 {
 		t.Errorf("%d MB were allocated", (after.TotalAlloc-before.TotalAlloc)>>20)

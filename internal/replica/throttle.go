@@ -53,12 +53,12 @@ func (t *throttle) wait(now time.Time) time.Duration {
 	if t.mu.over <= 0 {
 		return 0
 	}
-	seconds := min(t.mu.over/float64(max(rate, 1)), longestWait.Seconds())
+	seconds := min(t.mu.over/float64(max(rate, 1)), maxThrottleDelay.Seconds())
 	return max(time.Duration(seconds*float64(time.Second)), time.Millisecond)
 }
 
 // longestWait bounds one wait, so that another rate is noticed.
-const longestWait = time.Second
+const maxThrottleDelay = time.Second
 
 func (t *throttle) passLocked(rate float64, now time.Time) {
 	if passed := now.Sub(t.mu.at).Seconds(); passed > 0 {
@@ -67,48 +67,47 @@ func (t *throttle) passLocked(rate float64, now time.Time) {
 	}
 }
 
-// Throttled tells whether what followers get of this leader's log counts
-// against leader.replication.throttled.rate.
+// Throttled reports whether the bytes sent to followers count against
+// leader.replication.throttled.rate.
 func (p *Partition) Throttled() bool {
 	return p.m.leading != nil && p.log.Config().LeaderThrottledReplicas.Has(p.Index, p.m.o.BrokerID)
 }
 
-// HoldsBack tells whether a follower gets nothing of this log for now: one that
-// is not in sync, while the throttle is exceeded (ReplicaManager
-// .shouldLeaderThrottle).
-func (p *Partition) HoldsBack(follower int32) bool {
+// ShouldThrottle reports whether to withhold records from a follower: it is out of
+// sync and the throttle is exceeded (ReplicaManager.shouldLeaderThrottle).
+func (p *Partition) ShouldThrottle(follower int32) bool {
 	return p.Throttled() && !slices.Contains(p.view.Load().ISR, follower) && !p.inSync(follower) && p.m.leading.wait(p.m.o.Now()) > 0
 }
 
-// inSync tells whether a replica is in the ISR in force.
+// inSync reports whether a replica is in the committed ISR.
 func (p *Partition) inSync(id int32) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Contains(p.mu.isr.committed, id)
 }
 
-// SentThrottled counts what followers got of throttled partitions.
-func (m *Manager) SentThrottled(bytes int) { m.leading.record(bytes, m.o.Now()) }
+// RecordThrottled counts bytes of throttled partitions that were sent to followers.
+func (m *Manager) RecordThrottled(bytes int) { m.leading.record(bytes, m.o.Now()) }
 
-// takesThrottled tells whether what this follower copies counts against
+// followerThrottled reports whether the bytes fetched by this follower count against
 // follower.replication.throttled.rate.
-func (p *Partition) takesThrottled() bool {
+func (p *Partition) followerThrottled() bool {
 	return p.log.Config().FollowerThrottledReplicas.Has(p.Index, p.m.o.BrokerID)
 }
 
-// holdBack has throttled partitions that are behind rest while the throttle is
+// applyThrottle delays throttled, out-of-sync partitions while the throttle is
 // exceeded (AbstractFetcherThread.buildFetch, shouldFollowerThrottle).
-func (f *fetcher) holdBack(now time.Time) {
+func (f *fetcher) applyThrottle(now time.Time) {
 	wait := f.m.following.wait(now)
 	if wait == 0 {
 		return
 	}
 	for _, t := range f.topics {
 		for _, c := range t.parts {
-			if c.member && !c.level && c.p.takesThrottled() {
+			if c.member && !c.inSync && c.p.followerThrottled() {
 				f.s.forget(c)
-				c.state, c.until = resting, now.Add(wait)
-				f.paused = append(f.paused, c)
+				c.state, c.until = delayed, now.Add(wait)
+				f.delayedParts = append(f.delayedParts, c)
 			}
 		}
 	}

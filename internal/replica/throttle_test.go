@@ -61,7 +61,7 @@ func TestAThrottleFollowsItsRate(t *testing.T) {
 		t.Error("it waits before anything was counted")
 	}
 	o.record(1_000_000, now)
-	if wait := o.wait(now.Add(time.Hour)); wait != longestWait {
+	if wait := o.wait(now.Add(time.Hour)); wait != maxThrottleDelay {
 		t.Errorf("with most of it to wait off, it waits %v", wait)
 	}
 	o.config.UpdateStored(nil, map[string]string{"leader.replication.throttled.rate": "1000000000"})

@@ -30,7 +30,7 @@ func (m *Manager) FullyReplicated(tp wire.TopicPartition) bool {
 	case m.cluster.Alive != nil && slices.ContainsFunc(v.Replicas, func(id int32) bool { return !m.cluster.Alive(id) }):
 		return false // spares the read
 	}
-	// A follower is not told when its leader shrinks the ISR.
+	// A follower is not notified when its leader shrinks the ISR.
 	full, err := m.storedISRIsFull(tp, v)
 	if err != nil {
 		if m.ctx.Err() == nil {

@@ -6,7 +6,7 @@ import (
 	"barnabas/internal/storage"
 )
 
-func TestTruncationFollowsTheLeadersAnswer(t *testing.T) {
+func TestTruncationFollowsTheLeadersEpochEnd(t *testing.T) {
 	// A follower's log: epoch 1 in [0, 10), epoch 3 in [10, 20), epoch 5 in [20, 30).
 	own := func(epoch int32) storage.EpochEnd {
 		switch {

@@ -6,9 +6,9 @@ import (
 
 // An AckWaiter waits until appended records are replicated.
 type AckWaiter interface {
-	// Acked tells, once for each wait, how it ended: None when the high
-	// watermark reached the offset. It is called from any goroutine, under no
-	// lock of this package but those of a controller's request.
+	// Acked is called once per wait with its result: None if the high watermark reached
+	// the offset. It may be called from any goroutine, with no lock of this package held
+	// except those of a controller request.
 	Acked(index int, code wire.Code)
 }
 
@@ -18,9 +18,9 @@ type ackWait struct {
 	index  int
 }
 
-// Await judges a produce request that needs the high watermark to reach offset
-// (exclusive). When it returns false the wait has been entered and w.Acked will
-// be called with index.
+// Await checks a produce request that needs the high watermark to reach offset
+// (exclusive). If done is false, the wait is registered and w.Acked will be called
+// with index.
 func (p *Partition) Await(offset int64, w AckWaiter, index int) (code wire.Code, done bool) {
 	if code, done = p.Acked(offset); done {
 		return code, true
@@ -29,18 +29,18 @@ func (p *Partition) Await(offset int64, w AckWaiter, index int) (code wire.Code,
 	p.acks.waits = append(p.acks.waits, ackWait{offset, w, index})
 	p.acks.n.Add(1)
 	p.acks.Unlock()
-	// It may have moved in between; whoever finds the wait ends it.
+	// The high watermark may have advanced before the wait was registered.
 	if _, done = p.Acked(offset); done {
-		p.endAcks()
+		p.completeAcks()
 	}
 	return wire.None, false
 }
 
-// Acked judges one wait by what holds now, and enters none.
+// Acked is Await without registering a wait.
 func (p *Partition) Acked(offset int64) (wire.Code, bool) {
 	v := p.view.Load()
 	if v.Role != Leader {
-		return v.refusal(), true
+		return v.notLeaderCode(), true
 	}
 	hw := p.hw.Load()
 	if hw < offset {
@@ -58,8 +58,8 @@ func (p *Partition) Acked(offset int64) (wire.Code, bool) {
 	return wire.None, true
 }
 
-// endAcks ends every wait that is over.
-func (p *Partition) endAcks() {
+// completeAcks completes every wait that has a result.
+func (p *Partition) completeAcks() {
 	if p.acks.n.Load() == 0 {
 		return
 	}
@@ -86,8 +86,7 @@ func (p *Partition) endAcks() {
 	}
 }
 
-// CancelAwait drops a wait that its owner has given up; Acked may still be
-// running, or have run.
+// CancelAwait removes w's waits. w.Acked may still be running, or have run.
 func (p *Partition) CancelAwait(w AckWaiter) {
 	p.acks.Lock()
 	defer p.acks.Unlock()
@@ -102,20 +101,19 @@ func (p *Partition) CancelAwait(w AckWaiter) {
 	p.acks.n.Store(int32(len(rest)))
 }
 
-// A Subscriber is told when a partition that it subscribed to has something
-// new: more below the high watermark, another start, another role.
+// A Subscriber is notified when a partition has more readable data, a new log start
+// offset or a new role.
 type Subscriber interface {
-	// Changed is called under a lock of the partition: it must be quick, must
-	// not block and must call nothing of this package. bytes is how much more
-	// there is to read, or Unknown.
+	// Changed is called under a partition lock, so it must be quick, must not block and
+	// must not call this package. bytes is the amount of new data, or Unknown.
 	Changed(s *Subscription, bytes int)
 }
 
-// Unknown is told to subscribers when they have to look themselves.
+// Unknown, as a byte count, means that the subscriber must check the partition itself.
 const Unknown = -1
 
-// Subscription is one subscriber's interest in one partition. The zero value is
-// none. Its owner serializes the calls on it.
+// Subscription links one subscriber to one partition. The zero value is unsubscribed.
+// Its owner serializes calls on it.
 type Subscription struct {
 	Owner      Subscriber
 	Follower   bool // may read beyond the high watermark; set before Subscribe
@@ -123,11 +121,11 @@ type Subscription struct {
 	next, prev *Subscription
 }
 
-// Subscribed tells whether the subscription is in force.
+// Subscribed reports whether the subscription is active.
 func (s *Subscription) Subscribed() bool { return s.p != nil }
 
-// Subscribe enters s. The subscriber looks at the partition after that, since
-// what changed before is not told.
+// Subscribe registers s. The subscriber must check the partition afterwards, because
+// earlier changes are not reported.
 func (p *Partition) Subscribe(s *Subscription) {
 	p.subs.Lock()
 	defer p.subs.Unlock()
@@ -139,8 +137,8 @@ func (p *Partition) Subscribe(s *Subscription) {
 	p.subs.n.Add(1)
 }
 
-// Unsubscribe takes s out; when it returns, Changed is not running and will not
-// be called for s.
+// Unsubscribe removes s. When it returns, Changed is not running and will not be
+// called for s.
 func (s *Subscription) Unsubscribe() {
 	p := s.p
 	if p == nil {
@@ -160,19 +158,19 @@ func (s *Subscription) Unsubscribe() {
 	p.subs.n.Add(-1)
 }
 
-// tell tells all subscribers.
-func (p *Partition) tell(bytes int) { p.tellEach(bytes, bytes) }
+// notify notifies all subscribers.
+func (p *Partition) notify(bytes int) { p.notifyEach(bytes, bytes) }
 
-// tellAppended tells the followers that there is more to copy.
-func (p *Partition) tellAppended(bytes int) { p.tellEach(nothing, bytes) }
+// notifyAppended notifies followers of new records.
+func (p *Partition) notifyAppended(bytes int) { p.notifyEach(noNotification, bytes) }
 
-// tellCommitted tells that the high watermark has moved: consumers have more to
-// read; followers learn it with their next answer.
-func (p *Partition) tellCommitted() { p.tellEach(Unknown, 0) }
+// notifyCommitted reports a new high watermark. Consumers have more to read; followers
+// learn it from their next response.
+func (p *Partition) notifyCommitted() { p.notifyEach(Unknown, 0) }
 
-const nothing = -2 // is not told
+const noNotification = -2 // suppresses the notification
 
-func (p *Partition) tellEach(consumers, followers int) {
+func (p *Partition) notifyEach(consumers, followers int) {
 	if p.subs.n.Load() == 0 {
 		return
 	}
@@ -183,11 +181,11 @@ func (p *Partition) tellEach(consumers, followers int) {
 		if s.Follower {
 			bytes = followers
 		}
-		if bytes != nothing {
+		if bytes != noNotification {
 			s.Owner.Changed(s, bytes)
 		}
 	}
 }
 
-// Subscribers returns how many subscriptions are in force.
+// Subscribers returns the number of active subscriptions.
 func (p *Partition) Subscribers() int { return int(p.subs.n.Load()) }

@@ -5,25 +5,25 @@ import (
 	"time"
 )
 
-// Lagging is a replica that is not in sync, as its leader sees it.
+// Lagging is the leader's view of an out-of-sync replica.
 type Lagging struct {
-	Replica  int32
-	Behind   int64         // records; -1: it has not fetched in this leader epoch
-	Fetched  time.Duration // since it last fetched
-	HeldBack bool          // by the throttle of replication
-	Alive    bool          // its broker is registered
-	Asked    bool          // the controller is being asked to take it into the ISR
+	Replica   int32
+	Behind    int64         // in records; -1 if it has not fetched in this leader epoch
+	Fetched   time.Duration // time since its last fetch
+	Throttled bool          // by the replication throttle
+	Alive     bool          // its broker is registered
+	Joining   bool          // its addition to the ISR is pending
 }
 
-// Why is what keeps a leader's partition from being replicated as it should.
+// Why describes a partition's replication problems, as seen by its leader.
 type Why struct {
-	ISR     []int32
-	Lagging []Lagging
-	MinISR  int  // how many acks=all needs
-	Refused bool // acks=all is refused
+	ISR      []int32
+	Lagging  []Lagging
+	MinISR   int  // the ISR size that acks=all needs
+	Rejected bool // acks=all is rejected
 }
 
-// Why tells how the replicas of a partition are; false unless it is led here.
+// Why returns the partition's replication state, or false if it is not led here.
 func (p *Partition) Why() (Why, bool) {
 	v := p.view.Load()
 	if v.Role != Leader {
@@ -34,16 +34,16 @@ func (p *Partition) Why() (Why, bool) {
 	defer p.mu.Unlock()
 	s := &p.mu.isr
 	s.min = p.log.Config().MinInsyncReplicas
-	w := Why{ISR: slices.Clone(s.committed), MinISR: s.minISR(), Refused: s.underMin()}
+	w := Why{ISR: slices.Clone(s.committed), MinISR: s.minISR(), Rejected: s.underMin()}
 	for i := range s.followers {
 		f := &s.followers[i]
 		if slices.Contains(s.committed, f.id) {
 			continue
 		}
-		l := Lagging{Replica: f.id, Behind: -1, Alive: s.lives(f.id), Asked: slices.Contains(s.pending, f.id)}
+		l := Lagging{Replica: f.id, Behind: -1, Alive: s.isAlive(f.id), Joining: slices.Contains(s.pending, f.id)}
 		if f.end >= 0 {
 			l.Behind, l.Fetched = max(0, end-f.end), now.Sub(f.fetched)
-			l.HeldBack = p.Throttled() && p.m.leading.wait(now) > 0
+			l.Throttled = p.Throttled() && p.m.leading.wait(now) > 0
 		}
 		w.Lagging = append(w.Lagging, l)
 	}

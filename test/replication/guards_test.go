@@ -53,8 +53,8 @@ var guards = map[string]guard{
 	},
 	"the ISR grows by those that have the start of the epoch": {
 		file:    "internal/replica/isr.go",
-		code:    "return f.since && f.end >= hw && f.end >= epochStart",
-		instead: "return f.since && f.end >= hw",
+		code:    "return f.hasFetched && f.end >= hw && f.end >= epochStart",
+		instead: "return f.hasFetched && f.end >= hw",
 		lose:    loseByEarlyMember,
 	},
 }

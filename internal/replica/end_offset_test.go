@@ -12,7 +12,7 @@ import (
 
 // A clean stop vouches for three records, which have gone since: the high watermark
 // of then acknowledges none that comes in their place.
-func TestNothingIsAcknowledgedByAHighWatermarkThatWasToldWrongly(t *testing.T) {
+func TestNothingIsAcknowledgedByAHighWatermarkThatWasRecordedWrongly(t *testing.T) {
 	c, err := config.NewBroker(map[string]string{"broker.id": "1"})
 	if err != nil {
 		t.Fatal(err)

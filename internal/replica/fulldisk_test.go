@@ -27,7 +27,7 @@ func (d *smallDisk) Free(string) (free, total int64, err error) {
 
 // The log tells of a full disk once: a line for each partition and each try would
 // fill it further.
-func TestAFollowerWaitsQuietlyForRoom(t *testing.T) {
+func TestAFollowerWaitsQuietlyForDiskSpace(t *testing.T) {
 	s, d := newScripted(t), &smallDisk{FS: vfs.OS}
 	m := followingOn(t, d, t.TempDir(), s, config.LatestIBP)
 	var lines bytes.Buffer

@@ -12,24 +12,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// truncate asks the leader where the latest epoch of each partition in todo
-// ended, and truncates to that: what Fetch itself tells from inter-broker
-// protocol version 2.7-IV1 on.
+// truncate asks the leader for the end offset of the latest epoch of each partition in
+// toTruncate, and truncates to it. From inter-broker protocol version 2.7-IV1 on,
+// Fetch responses report divergence instead.
 func (f *fetcher) truncate(ctx context.Context) {
-	for len(f.todo) > 0 && ctx.Err() == nil {
-		ends, err := f.epochEnds(ctx, f.todo)
+	for len(f.toTruncate) > 0 && ctx.Err() == nil {
+		ends, err := f.epochEnds(ctx, f.toTruncate)
 		if err != nil {
 			f.failed(err)
-			for _, c := range f.takeTodo() {
-				f.rest(c)
+			for _, c := range f.takeToTruncate() {
+				f.backOff(c)
 			}
 			return
 		}
-		for i, c := range f.takeTodo() {
+		for i, c := range f.takeToTruncate() {
 			switch e := ends[i]; e.code {
 			case wire.None:
 				if !f.diverged(c, e.end) {
-					f.todo = append(f.todo, c)
+					f.toTruncate = append(f.toTruncate, c)
 				}
 			case wire.FencedLeaderEpoch:
 				f.park(c)
@@ -40,9 +40,9 @@ func (f *fetcher) truncate(ctx context.Context) {
 	}
 }
 
-func (f *fetcher) takeTodo() []*followed {
-	list := f.todo
-	f.todo = nil
+func (f *fetcher) takeToTruncate() []*followed {
+	list := f.toTruncate
+	f.toTruncate = nil
 	return list
 }
 
@@ -73,7 +73,7 @@ func (f *fetcher) epochEnds(ctx context.Context, list []*followed) ([]epochEnd, 
 		p.UnknownTags.Set(wire.KinTag, nil)
 		request.Topics[i].Partitions = append(request.Topics[i].Partitions, p)
 	}
-	answer, err := f.conn.RequestFor(ctx, func(leader *peer.Versions) (kmsg.Request, error) {
+	resp, err := f.conn.RequestFor(ctx, func(leader *peer.Versions) (kmsg.Request, error) {
 		request.SetVersion(f.m.cluster.IBP.OffsetsForLeaderEpoch())
 		if leader != nil && leader.Kin() > 0 {
 			request.SetVersion(flexibleEpochVersion)
@@ -84,7 +84,7 @@ func (f *fetcher) epochEnds(ctx context.Context, list []*followed) ([]epochEnd, 
 		return nil, err
 	}
 	found := map[wire.TopicPartition]epochEnd{}
-	for _, t := range answer.(*kmsg.OffsetForLeaderEpochResponse).Topics {
+	for _, t := range resp.(*kmsg.OffsetForLeaderEpochResponse).Topics {
 		for _, p := range t.Partitions {
 			e := epochEnd{code: wire.Code(p.ErrorCode), end: storage.EpochEnd{Epoch: p.LeaderEpoch, EndOffset: p.EndOffset}}
 			p.UnknownTags.Each(func(tag uint32, value []byte) {
@@ -106,19 +106,19 @@ func (f *fetcher) epochEnds(ctx context.Context, list []*followed) ([]epochEnd, 
 	return ends, nil
 }
 
-// findRanges finds a new place for partitions whose end the leader does not
-// have (AbstractFetcherThread.fetchOffsetAndTruncate).
-func (f *fetcher) findRanges(ctx context.Context) {
-	list := f.beyond
-	f.beyond = nil
+// resetOffsets finds a new fetch offset for partitions that got OFFSET_OUT_OF_RANGE
+// (AbstractFetcherThread.fetchOffsetAndTruncate).
+func (f *fetcher) resetOffsets(ctx context.Context) {
+	list := f.outOfRange
+	f.outOfRange = nil
 	for _, c := range list {
-		if err := f.findRange(ctx, c); err != nil {
-			f.failedRange(c, err)
+		if err := f.resetOffset(ctx, c); err != nil {
+			f.handleOffsetError(c, err)
 		}
 	}
 }
 
-func (f *fetcher) failedRange(c *followed, err error) {
+func (f *fetcher) handleOffsetError(c *followed, err error) {
 	switch {
 	case errors.Is(err, errNotFollowing), errors.Is(err, storage.ErrOffline), errors.Is(err, storage.ErrClosed), errors.Is(err, wire.FencedLeaderEpoch):
 		f.park(c)
@@ -132,13 +132,13 @@ const (
 	earliestOffset = -2
 )
 
-func (f *fetcher) findRange(ctx context.Context, c *followed) error {
+func (f *fetcher) resetOffset(ctx context.Context, c *followed) error {
 	end, err := f.listOffset(ctx, c, latestOffset)
 	if err != nil {
 		return err
 	}
 	if end < c.at.end {
-		f.cut(c, end, "leader's log is shorter")
+		f.truncateTo(c, end, "leader's log is shorter")
 		return nil
 	}
 	start, err := f.listOffset(ctx, c, earliestOffset)
@@ -148,7 +148,7 @@ func (f *fetcher) findRange(ctx context.Context, c *followed) error {
 	if start <= c.at.end {
 		return f.checkLeaderKeepsEpochs(ctx, c)
 	}
-	at, err := c.p.restart(c.epoch, start)
+	at, err := c.p.restartAt(c.epoch, start)
 	if err != nil {
 		return err
 	}
@@ -177,7 +177,7 @@ func (f *fetcher) checkLeaderKeepsEpochs(ctx context.Context, c *followed) error
 	case ends[0].end.EndOffset >= 0:
 		return wire.OffsetOutOfRange
 	}
-	f.cut(c, c.p.hw.Load(), "leader keeps no epochs; truncated to the high watermark")
+	f.truncateTo(c, c.p.hw.Load(), "leader keeps no epochs; truncated to the high watermark")
 	if c.epochless = c.state == fetching; c.epochless {
 		f.m.events.Info("leader keeps no leader epochs; replicating without them", "partition", c.p.TopicPartition.String(), "leader", f.key.leader)
 	}
