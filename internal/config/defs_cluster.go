@@ -77,7 +77,7 @@ var clusterDefinitions = []Definition{
 	def("replica.socket.timeout.ms", TypeInt, "30000", anything, High, ReadOnly,
 		"Socket timeout of replica fetches; at least replica.fetch.wait.max.ms."),
 	def("replication.quota.window.num", TypeInt, "11", atLeast(1), Low, ReadOnly,
-		"The replication throttle is a token bucket and uses no sample windows.").unused(),
+		"Number of windows after which the replication throttle forgets excess bytes."),
 	def("replication.quota.window.size.seconds", TypeInt, "1", atLeast(1), Low, ReadOnly,
 		"Burst allowance of the replication throttle, in seconds at the throttled rate."),
 	def("zookeeper.connect", TypeString, null, anything, High, ReadOnly,

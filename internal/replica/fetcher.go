@@ -250,7 +250,7 @@ func (f *fetcher) add(p *Partition, v *View) {
 			f.ids[id] = t
 		}
 	}
-	c := &followed{p: p, topic: t, epoch: v.LeaderEpoch}
+	c := &followed{p: p, topic: t, epoch: v.LeaderEpoch, inSync: slices.Contains(v.ISR, f.m.o.BrokerID)}
 	t.parts[p.Index] = c
 	f.count++
 	var hw int64

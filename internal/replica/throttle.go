@@ -7,65 +7,53 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/sys/tokenbucket"
 )
 
-// throttle bounds what this broker gives out, or takes in, for throttled
-// replicas (KIP-73, Kafka's ReplicationQuotaManager): bytes a second, and what
-// one window of replication.quota.window.size.seconds has saved up. What a large
-// answer was too much is waited off, however long that takes.
+// throttle limits the bytes that this broker sends or fetches for throttled replicas
+// (KIP-73, Kafka's ReplicationQuotaManager). In-sync replicas count against it but
+// are never delayed, so its debt needs a limit (invariant 12).
 type throttle struct {
-	key    string // the property with the bytes a second
-	config *config.Dynamic
-	window float64 // seconds
+	key     string // the property with the rate in bytes per second
+	config  *config.Dynamic
+	windows float64 // the largest debt, in multiples of the bucket's capacity
 
 	mu struct {
 		sync.Mutex
-		over float64 // bytes too many; below 0: saved up
-		at   time.Time
+		tokenbucket.Bucket
 	}
 }
 
-func newThrottle(key string, c *config.Dynamic) *throttle {
-	return &throttle{key: key, config: c, window: c.Load().Duration("replication.quota.window.size.seconds").Seconds()}
-}
-
-// record counts bytes.
-func (t *throttle) record(bytes int, now time.Time) {
-	rate := t.config.Load().Int64(t.key)
-	if rate == math.MaxInt64 {
-		return
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.passLocked(float64(rate), now)
-	t.mu.over += float64(bytes)
-}
-
-// wait returns how long nothing more is to be counted; 0: something may.
-func (t *throttle) wait(now time.Time) time.Duration {
-	rate := t.config.Load().Int64(t.key)
-	if rate == math.MaxInt64 {
-		return 0
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.passLocked(float64(rate), now)
-	if t.mu.over <= 0 {
-		return 0
-	}
-	seconds := min(t.mu.over/float64(max(rate, 1)), maxThrottleDelay.Seconds())
-	return max(time.Duration(seconds*float64(time.Second)), time.Millisecond)
-}
-
-// longestWait bounds one wait, so that another rate is noticed.
+// maxThrottleDelay bounds one delay, so that a new rate takes effect promptly.
 const maxThrottleDelay = time.Second
 
-func (t *throttle) passLocked(rate float64, now time.Time) {
-	if passed := now.Sub(t.mu.at).Seconds(); passed > 0 {
-		t.mu.over = max(t.mu.over-rate*passed, -rate*t.window)
-		t.mu.at = now
-	}
+func newThrottle(key string, c *config.Dynamic) *throttle {
+	t := &throttle{key: key, config: c, windows: float64(c.Load().Int("replication.quota.window.num"))}
+	t.mu.Burst = c.Load().Duration("replication.quota.window.size.seconds")
+	return t
 }
+
+// record counts bytes and returns the delay before the next throttled transfer.
+func (t *throttle) record(bytes int, now time.Time) time.Duration {
+	rate := t.config.Load().Int64(t.key)
+	if rate == math.MaxInt64 {
+		return 0
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	b := &t.mu.Bucket
+	b.Rate = float64(rate)
+	b.Refill(now)
+	b.Used += float64(bytes)
+	b.LimitDebt(max(1, t.windows*b.Capacity())) // a rate of zero stays in debt
+	if b.Debt() == 0 {
+		return 0
+	}
+	return max(b.Delay(maxThrottleDelay), time.Millisecond)
+}
+
+// wait returns the delay before the next throttled transfer.
+func (t *throttle) wait(now time.Time) time.Duration { return t.record(0, now) }
 
 // Throttled reports whether the bytes sent to followers count against
 // leader.replication.throttled.rate.
