@@ -85,6 +85,25 @@ func play(t *testing.T, g *generator, c *keepertest.Client, total int) {
 	}
 }
 
+// playPipelined sends random writes and a closeSession without waiting for the
+// replies, so that transactions share commits.
+func playPipelined(t *testing.T, g *generator, c *keepertest.Client, total int) {
+	t.Helper()
+	for range total {
+		if _, err := c.Send(g.write(false)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := c.Send(jute.OpCloseSession, nil); err != nil {
+		t.Fatal(err)
+	}
+	for range total + 1 {
+		if _, err := c.Recv(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 func equalTrees(t *testing.T, what string, got, want []string) {
 	t.Helper()
 	for i := range max(len(got), len(want)) {
@@ -146,6 +165,7 @@ func TestATreeMovesToApacheZooKeeperAndBack(t *testing.T) {
 	c = super(t, addr)
 	equalTrees(t, "back", describeTree(t, c), want)
 	play(t, g, c, 500)
+	playPipelined(t, g, super(t, addr), 300)
 	want = describeTree(t, c)
 	p.Kill()
 

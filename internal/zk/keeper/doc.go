@@ -74,8 +74,9 @@
 // recovery does with damaged ones is a table in filestore_test.go. The tree is
 // in memory as a whole.
 //
-// Of the newest log, the end that is not whole was answered to nobody: it is
-// cut. An older log that is not whole, or no snapshot that is, is ErrCorrupt;
-// a damaged newest snapshot is passed over for the one before it, whose logs
-// are still there.
+// Only a torn write at the end of the newest log, which was never acknowledged,
+// is truncated (tail.go). Any other invalid entry, a gap between the snapshot
+// and the first log, or the lack of a valid snapshot is ErrCorrupt, and no file
+// is changed. If the newest snapshot is corrupt, recovery uses the previous one,
+// whose logs are retained.
 package keeper

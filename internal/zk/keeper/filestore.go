@@ -190,7 +190,7 @@ func (s *fileStore) commit(b *batch) error {
 			if first == 0 {
 				first = t.zxid
 			}
-			buf = appendEntry(buf, t)
+			buf = appendEntry(buf, t, len(buf) > 0)
 		}
 	}
 	if s.scratch = buf; cap(buf) > 1<<20 {
@@ -348,7 +348,19 @@ func (s *fileStore) fillSpare() (vfs.File, error) {
 	return f, nil
 }
 
+// load recovers the state. If it finds corruption, it changes no file.
 func (s *fileStore) load() (image, error) {
+	img, err := s.recover()
+	if err != nil || s.readOnly {
+		return img, err
+	}
+	if err := s.fs.Remove(filepath.Join(s.dir, spareFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return img, fmt.Errorf("keeper: %w", err)
+	}
+	return img, nil
+}
+
+func (s *fileStore) recover() (image, error) {
 	img := image{sessions: map[int64]int32{}}
 	secret, err := vfs.ReadFile(s.fs, filepath.Join(s.dir, secretFile), secretSize)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -357,17 +369,12 @@ func (s *fileStore) load() (image, error) {
 	if len(secret) == secretSize {
 		img.secret = secret
 	}
-	if !s.readOnly {
-		if err := s.fs.Remove(filepath.Join(s.dir, spareFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return img, fmt.Errorf("keeper: %w", err)
-		}
-	}
 	logs, err := s.files("log.")
 	if err != nil {
 		return img, fmt.Errorf("keeper: %w", err)
 	}
 	s.first = len(logs) == 0
-	if err := s.loadSnapshot(&img); err != nil {
+	if err := s.loadSnapshot(&img, logs); err != nil {
 		return img, err
 	}
 	if secret != nil && img.secret == nil && (img.tree != nil || len(logs) > 1) {
@@ -381,6 +388,11 @@ func (s *fileStore) load() (image, error) {
 			return img, fmt.Errorf("%w: %s: there is no snapshot and the first log is %s", ErrCorrupt, s.dir, logName(logs[0]))
 		}
 		img.tree = firstTree()
+	}
+	// A log of a later epoch starts at an unrelated zxid, so only a gap within
+	// the snapshot's epoch shows that a log is missing.
+	if len(logs) > 0 && logs[0] > img.zxid+1 && logs[0]>>32 == img.zxid>>32 {
+		return img, fmt.Errorf("%w: %s: the transactions between %s and %s are missing", ErrCorrupt, s.logs(), snapshotName(img.zxid), logName(logs[0]))
 	}
 	from := 0
 	for i, zxid := range logs {
@@ -407,14 +419,15 @@ func (s *fileStore) loadLog(img *image, zxid int64, last bool) error {
 	if err != nil {
 		return fmt.Errorf("keeper: %w", err)
 	}
-	end, size, whole, err := s.replayLog(f, img)
+	tail, size, err := s.replayLog(f, img)
+	end, whole := tail.pos, tail.empty()
 	switch {
 	case err != nil:
-		return errors.Join(fmt.Errorf("%s: %w", name, err), f.Close())
-	case whole && !last, s.readOnly && last:
+		return errors.Join(fmt.Errorf("%s: %w", s.logPath(zxid), err), f.Close())
+	case whole && end > 0 && !last, s.readOnly && last:
 		return f.Close()
 	case !last:
-		return errors.Join(fmt.Errorf("%w: %s, byte %d of %d: invalid entry in a log that is not the newest", ErrCorrupt, name, end, size), f.Close())
+		return errors.Join(fmt.Errorf("%w: %s, byte %d of %d: invalid entry in a log that is not the newest", ErrCorrupt, s.logPath(zxid), end, size), f.Close())
 	case end == 0: // its header never reached the disk
 		if err := errors.Join(f.Close(), s.fs.Remove(s.path(name))); err != nil {
 			return fmt.Errorf("keeper: %w", err)
@@ -435,38 +448,49 @@ func (s *fileStore) loadLog(img *image, zxid int64, last bool) error {
 	return nil
 }
 
-// replayLog returns where the entries end, the file's size, and whether nothing
-// but zeros follows.
-func (s *fileStore) replayLog(f vfs.File, img *image) (end, size int64, whole bool, err error) {
+// replayLog applies the valid entries of a log to img and returns what follows
+// them, which is padding or a torn write, and the file size.
+func (s *fileStore) replayLog(f vfs.File, img *image) (tail logTail, size int64, err error) {
 	if size, err = f.Size(); err != nil {
-		return 0, 0, false, err
+		return tail, 0, err
 	}
 	in := &window{r: f, size: size}
 	head, err := in.need(headerSize)
 	if err != nil {
-		return 0, size, false, err
+		return tail, size, err
 	}
-	if head = head[:min(len(head), headerSize)]; !bytes.Equal(head, fileHeader(logMagic, 0)) {
-		if len(bytes.Trim(head, "\x00")) == 0 {
-			return 0, size, true, nil
-		}
-		return 0, size, false, fmt.Errorf("%w: invalid transaction log header", ErrCorrupt)
-	}
-	in.skip(headerSize)
-	entries, last := make(chan []entry, 8), logEnd{}
-	go func() {
-		defer close(entries)
-		last = s.readEntries(in, entries)
-	}()
-	for batch := range entries {
-		for _, e := range batch {
-			if e.h.zxid > img.zxid {
-				img.replay(e.h, e.t)
-				img.zxid = e.h.zxid
+	var lastZxid int64
+	switch head = head[:min(len(head), headerSize)]; {
+	case allZero(head):
+	case !bytes.HasPrefix(fileHeader(logMagic, 0), head):
+		return tail, size, fmt.Errorf("%w: invalid transaction log header", ErrCorrupt)
+	case len(head) == headerSize:
+		in.skip(headerSize)
+		entries := make(chan []entry, 8)
+		go func() {
+			defer close(entries)
+			err = s.readEntries(in, entries)
+		}()
+		for batch := range entries {
+			for _, e := range batch {
+				if lastZxid = e.h.zxid; lastZxid > img.zxid {
+					img.replay(e.h, e.t)
+					img.zxid = lastZxid
+				}
 			}
 		}
 	}
-	return in.at, size, last.whole, last.err
+	if err == nil {
+		tail, err = in.tail()
+	}
+	if err != nil {
+		return tail, size, err
+	}
+	if err := tail.checkTorn(lastZxid); err != nil {
+		return tail, size, fmt.Errorf("%w: invalid entry at byte %d is not a torn write: %w; restore a backup, "+
+			"or truncate the file to %[2]d bytes and remove later logs to discard the acknowledged transactions from there on", ErrCorrupt, tail.pos, err)
+	}
+	return tail, size, nil
 }
 
 // entry is one transaction of a log.
@@ -475,40 +499,32 @@ type entry struct {
 	t loggedTxn
 }
 
-// logEnd says whether nothing but zeros follows the last entry.
-type logEnd struct {
-	whole bool
-	err   error
-}
-
-// readEntries decodes a log's entries and gives them on, some at a time.
-func (s *fileStore) readEntries(in *window, out chan<- []entry) logEnd {
+// readEntries decodes entries up to the first invalid one and sends them in
+// batches.
+func (s *fileStore) readEntries(in *window, out chan<- []entry) error {
 	batch := make([]entry, 0, batchOfNodes)
 	defer func() { out <- batch }()
 	for {
-		n, sum, ok, err := in.entry()
-		if err != nil || !ok {
-			return logEnd{err == nil && in.zeros(), err}
-		}
-		b := in.buf[12 : 12+n]
-		if !sum(b) || in.buf[12+n] != entryEnd {
-			return logEnd{}
+		b, err := in.entry()
+		if b == nil {
+			return err
 		}
 		h, t, ok := decodeEntry(b)
 		if !ok {
-			return logEnd{err: fmt.Errorf("%w: byte %d: transaction %x of type %d is malformed", ErrCorrupt, in.at, h.zxid, h.op)}
+			return fmt.Errorf("%w: byte %d: transaction %x of type %d is malformed", ErrCorrupt, in.at, h.zxid, h.op)
 		}
 		if batch = append(batch, entry{h, t}); len(batch) == cap(batch) {
 			out <- batch
 			batch = make([]entry, 0, batchOfNodes)
 		}
-		s.logged.Add(int64(n) + entryFixed)
-		in.skip(n + entryFixed)
+		s.logged.Add(int64(len(b)) + entryFixed)
+		in.skip(len(b) + entryFixed)
 	}
 }
 
-// loadSnapshot reads the newest snapshot that is whole.
-func (s *fileStore) loadSnapshot(img *image) error {
+// loadSnapshot reads the newest valid snapshot. It falls back to an older one
+// only if there are logs to replay on top of it.
+func (s *fileStore) loadSnapshot(img *image, logs []int64) error {
 	zxids, err := s.files("snapshot.")
 	if err != nil {
 		return fmt.Errorf("keeper: %w", err)
@@ -529,7 +545,7 @@ func (s *fileStore) loadSnapshot(img *image) error {
 			s.snapSize.Store(size)
 			return nil
 		}
-		if i == 0 || !errors.Is(err, ErrCorrupt) {
+		if i == 0 || len(logs) == 0 || !errors.Is(err, ErrCorrupt) {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 		s.logger.Error("corrupt snapshot; recovering from the previous snapshot and the transaction logs", "snapshot", name, "err", err)

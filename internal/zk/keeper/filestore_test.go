@@ -95,7 +95,7 @@ func TestWhatIsLeftOfADamagedStore(t *testing.T) {
 		{"the last entry is cut", fill, "log.", func(b []byte) []byte { return b[:logOf(b)-20] }, []int{49}},
 		{"only the last entry's length is there", fill, "log.", func(b []byte) []byte { return append(b[:logOf(b):logOf(b)], 0, 0, 0, 0, 1, 2, 3, 4, 0, 0, 0, 90) }, []int{50}},
 		{"noise at the log's end", fill, "log.", func(b []byte) []byte { return append(b, bytes.Repeat([]byte("noise"), 100)...) }, []int{50}},
-		{"a bit of the last entry", fill, "log.", func(b []byte) []byte { b[logOf(b)-30] ^= 1; return b }, []int{49}},
+		{"a bit of the last entry", fill, "log.", func(b []byte) []byte { b[logOf(b)-30] ^= 1; return b }, nil},
 		{"the log's header is zeros", fill, "log.", func(b []byte) []byte { return make([]byte, len(b)) }, []int{0}},
 		{"the log is empty", fill, "log.", func([]byte) []byte { return nil }, []int{0}},
 		{"the log is noise", fill, "log.", func([]byte) []byte { return bytes.Repeat([]byte("noise"), 1000) }, nil},

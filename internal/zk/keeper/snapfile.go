@@ -189,36 +189,36 @@ func (w *window) skip(n int) {
 	w.at += int64(n)
 }
 
-// entry reads the next log entry's fixed part: the length of its header and
-// record, which are then at buf[12:], and a check of their sum. ok is false
-// where there is none.
-func (w *window) entry() (n int, sum func([]byte) bool, ok bool, err error) {
-	b, err := w.need(12)
-	if err != nil || len(b) < 12 {
-		return 0, nil, false, err
+// entry returns the header and record of the next log entry, or nil if the
+// entry is incomplete or invalid.
+func (w *window) entry() ([]byte, error) {
+	b, err := w.need(entryPrefix)
+	if err != nil || len(b) < entryPrefix {
+		return nil, err
 	}
-	want, length := binary.BigEndian.Uint64(b), int32(binary.BigEndian.Uint32(b[8:]))
-	if length <= 0 || length > maxEntry {
-		return 0, nil, false, nil
+	length := binary.BigEndian.Uint32(b[8:])
+	if length > maxEntry {
+		return nil, nil
 	}
-	n = int(length)
-	if b, err = w.need(n + entryFixed); err != nil || len(b) < n+entryFixed {
-		return 0, nil, false, err
+	if b, err = w.need(int(length) + entryFixed); err != nil {
+		return nil, err
 	}
-	return n, func(b []byte) bool { return uint64(adler32.Checksum(b)) == want }, true, nil
+	return validEntry(b), nil
 }
 
-// zeros says whether nothing but zeros is left. It reads to the end.
-func (w *window) zeros() bool {
-	at := w.at
-	defer func() { w.at = at }()
+// tail returns the rest of the file. If it is all padding, which is the common
+// case, it is not held in memory.
+func (w *window) tail() (logTail, error) {
+	pos := w.at
 	for {
 		b, err := w.need(1 << 20)
-		if err != nil || len(bytes.TrimLeft(b, "\x00")) > 0 {
-			return false
+		if err != nil || len(b) == 0 {
+			return logTail{pos: pos}, err
 		}
-		if len(b) == 0 {
-			return true
+		if !allZero(b) {
+			rest := &window{r: w.r, size: w.size, at: pos}
+			b, err = rest.need(int(w.size - pos))
+			return logTail{b, pos}, err
 		}
 		w.skip(len(b))
 	}

@@ -17,15 +17,21 @@ import (
 //	int length
 //	TxnHeader: long session, int cxid, long zxid, long time, int type
 //	the transaction's record; Apache 3.6 and later add a digest, which is not read
+//	byte 'C'        only if the entry belongs to the same commit as the previous one
 //	byte 'B'
+//
+// The byte 'C' is our addition. It is covered by the length and the checksum, and
+// is too short to be a digest, so Apache ZooKeeper ignores it.
 const (
 	logMagic    = 0x5a4b4c47
 	snapMagic   = 0x5a4b534e
 	fileVersion = 2
 	headerSize  = 16
 	entryEnd    = 'B'
-	entryFixed  = 8 + 4 + 1 // bytes of an entry beside the header and the record
-	maxEntry    = 1 << 30   // jute.maxbuffer of whoever wrote it
+	sameCommit  = 'C'
+	entryPrefix = 8 + 4           // checksum and length
+	entryFixed  = entryPrefix + 1 // bytes of an entry beside the header and the record
+	maxEntry    = 1 << 30         // jute.maxbuffer of whoever wrote it
 )
 
 // txnHeader goes before each transaction.
@@ -61,7 +67,7 @@ func fileHeader(magic int32, dbid int64) []byte {
 }
 
 // appendEntry appends the log's entry of a prepared write.
-func appendEntry(b []byte, t *txn) []byte {
+func appendEntry(b []byte, t *txn, continues bool) []byte {
 	e := jute.Encoder{B: append(b, 0, 0, 0, 0, 0, 0, 0, 0)}
 	sum := len(b)
 	start := e.BeginFrame()
@@ -94,6 +100,9 @@ func appendEntry(b []byte, t *txn) []byte {
 		}
 	default:
 		appendStep(&e, &t.steps[0])
+	}
+	if continues {
+		e.B = append(e.B, sameCommit)
 	}
 	e.EndFrame(start)
 	binary.BigEndian.PutUint64(e.B[sum:], uint64(adler32.Checksum(e.B[start:])))
@@ -136,9 +145,28 @@ func appendStep(e *jute.Encoder, st *step) {
 // copied out of b.
 func decodeEntry(b []byte) (h txnHeader, t loggedTxn, ok bool) {
 	d := jute.NewDecoder(b)
-	h = txnHeader{d.Long(), d.Int(), d.Long(), d.Long(), jute.Op(d.Int())}
+	h = decodeHeader(d)
 	t, ok = decodeTxn(d, h.op)
 	return h, t, ok && d.Err() == nil
+}
+
+func decodeHeader(d *jute.Decoder) txnHeader {
+	return txnHeader{d.Long(), d.Int(), d.Long(), d.Long(), jute.Op(d.Int())}
+}
+
+// continuesCommit reports whether an entry was written in the same commit as
+// the previous one.
+func continuesCommit(b []byte) bool {
+	d := jute.NewDecoder(b)
+	op := decodeHeader(d).op
+	if _, ok := decodeTxn(d, op); !ok {
+		return false
+	}
+	if op == jute.OpCloseSession {
+		d.Strings()
+	}
+	rest := d.Rest()
+	return d.Err() == nil && len(rest) == 1 && rest[0] == sameCommit
 }
 
 func decodeTxn(d *jute.Decoder, op jute.Op) (t loggedTxn, ok bool) {
