@@ -2,7 +2,6 @@ package storage
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -17,7 +16,7 @@ import (
 // transact appends transactions, of which every other one is aborted, and their records
 // say so.
 func transact(t *testing.T, l *Log, n int) {
-	producer := record.Producer{ID: 7}
+	producer, rng := record.Producer{ID: 7}, seed(t)
 	add := func(o record.BatchOptions, origin Origin, records int, key, value []byte) {
 		o.LeaderEpoch, o.Transactional = -1, true
 		b := record.NewBuilder(o)
@@ -33,8 +32,8 @@ func transact(t *testing.T, l *Log, n int) {
 		}
 	}
 	for i := range n {
-		kind, records := byte(i%2), 1+rand.IntN(3)
-		add(record.BatchOptions{Producer: &producer}, Client, records, nil, []byte([]string{"aborted", "committed"}[kind]+strings.Repeat(".", rand.IntN(100))))
+		kind, records := byte(i%2), 1+rng.IntN(3)
+		add(record.BatchOptions{Producer: &producer}, Client, records, nil, []byte([]string{"aborted", "committed"}[kind]+strings.Repeat(".", rng.IntN(100))))
 		producer.Sequence += int32(records)
 		add(record.BatchOptions{Producer: &record.Producer{ID: 7, Sequence: -1}, Control: true}, Coordinator, 1, []byte{0, 0, 0, kind}, make([]byte, 6))
 		l.SetHighWatermark(l.EndOffset())

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -284,6 +285,10 @@ func TestProducersAndTransactionsAfterACrashAnywhere(t *testing.T) {
 	if os.Getenv("BARNABAS_SOAK") != "" {
 		runs = 40_000
 	}
+	if n, err := strconv.Atoi(os.Getenv("BARNABAS_RUNS")); err == nil {
+		runs = n
+	}
+	crashOnce(t, 7314927169179477951) // left an abort in the index whose marker was lost
 	rng := seed(t)
 	for range runs {
 		crashOnce(t, rng.Uint64())

@@ -106,4 +106,5 @@
 //     the next one is created.
 //  21. Log.Compaction is durable before the log lacks a tombstone or marker that it
 //     covers, whether the cleaner removes it or a leader's has.
+//  22. After recovery, transaction indexes list only aborts whose markers are in the log.
 package storage

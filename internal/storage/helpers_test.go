@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -228,9 +229,15 @@ func copyTree(t testing.TB, fsys vfs.FS, from, to string) {
 	}))
 }
 
+// seed returns a generator seeded from BARNABAS_SEED, or at random.
 func seed(t testing.TB) *rand.Rand {
 	n := rand.Uint64()
-	t.Logf("seed %d", n)
+	if text := os.Getenv("BARNABAS_SEED"); text != "" {
+		var err error
+		n, err = strconv.ParseUint(text, 10, 64)
+		must(t, err)
+	}
+	t.Logf("BARNABAS_SEED=%d", n)
 	return rand.New(rand.NewPCG(n, 1))
 }
 

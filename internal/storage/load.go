@@ -108,6 +108,11 @@ func (l *Log) loadHeld() error {
 		if segs, end, err = l.recover(segs); err != nil {
 			return err
 		}
+		if len(f.snapshots) > 0 { // recovery may have removed some
+			if f.snapshots, err = l.snapshotOffsets(); err != nil {
+				return err
+			}
+		}
 	}
 	if segs, end, err = l.applyStart(segs, end); err != nil {
 		return err

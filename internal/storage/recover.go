@@ -147,6 +147,11 @@ func (l *Log) recover(segs []*segment) ([]*segment, int64, error) {
 				return l.dropEmpty(segs, i, end)
 			}
 			l.sayGap(s, end)
+			if s.base > point {
+				if err := l.dropStateOfGap(segs[:i], end); err != nil {
+					return nil, 0, err
+				}
+			}
 		}
 		next, good, cause, err := l.recoverSegment(s, max(point, s.base), until)
 		if err != nil {
@@ -445,4 +450,25 @@ func (l *Log) cutSegments(segs []*segment, i int, end int64, cause error) ([]*se
 		return nil, 0, err
 	}
 	return segs[:i:i], end, nil
+}
+
+// dropStateOfGap discards state derived from the records missing after end, the end
+// offset of the last of segs. A power loss can drop the tail of an unreplicated log's
+// segment and keep its transaction index and later snapshots (invariant 22).
+func (l *Log) dropStateOfGap(segs []*segment, end int64) error {
+	s := segs[len(segs)-1]
+	if err := l.loadTxnsHeld(segs, s); err != nil {
+		return err
+	}
+	s.txns.truncate(end)
+	if err := l.flushTxns([]*segment{s}); err != nil {
+		return err
+	}
+	if l.config.Load().Compact { // the gap may be the cleaner's, which relies on the snapshots
+		return nil
+	}
+	if err := l.removeSnapshots(func(offset int64) bool { return offset > end }); err != nil {
+		return err
+	}
+	return l.dir().fs.SyncDir(l.folder())
 }

@@ -2,7 +2,6 @@ package storage
 
 import (
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"testing"
@@ -12,9 +11,7 @@ import (
 )
 
 func TestSortedLogsFollowTheTable(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
-	random := rand.New(rand.NewPCG(seed, 0))
+	random := seed(t)
 	table := map[wire.TopicPartition]*Log{}
 	var sorted sortedLogs
 	var got, want []*Log
