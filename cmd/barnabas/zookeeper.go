@@ -96,6 +96,7 @@ func (f *zookeeperFlags) run() error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", f.dir, err)
 	}
+	go debug.FreeOSMemory() // replaying a long log leaves garbage; ends by itself
 	var serve []func() error
 	for _, l := range []struct {
 		flag, addr string

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/keeper/keepertest"
@@ -66,9 +67,8 @@ func TestAMillionNodes(t *testing.T) {
 		if err != nil || len(f.Body.(*jute.GetChildren2Response).Children) != each {
 			t.Fatal(f.Err, err)
 		}
-		if mb := residentMB(t, p.PID()); mb > 800 {
-			t.Errorf("%d MB", mb)
-		}
+		// The garbage of loading is released in the background.
+		real.Until(t, time.Minute, "resident memory of at most 800 MB", func() bool { return residentMB(t, p.PID()) <= 800 })
 	}
 	whole(c, p)
 	p.Kill()
