@@ -100,7 +100,10 @@ config
 reconfig -remove 1
 quit
 `
-	masks := []*regexp.Regexp{regexp.MustCompile(`(?m)^(c|m)time = .*$`), regexp.MustCompile(`0x[0-9a-f]{8,}`), regexp.MustCompile(`(?m)^.*(INFO|WARN|Exiting JVM|log4j|SLF4J|Connecting to|Welcome|JLine|WATCHER|WatchedEvent).*\n`)}
+	// The client prints events from another thread, each line after an empty one, and may
+	// exit before it has printed the last.
+	events := regexp.MustCompile(`\n(WATCHER::|WatchedEvent .*)\n`)
+	masks := []*regexp.Regexp{events, regexp.MustCompile(`(?m)^(c|m)time = .*$`), regexp.MustCompile(`0x[0-9a-f]{8,}`), regexp.MustCompile(`(?m)^.*(INFO|WARN|Exiting JVM|log4j|SLF4J|Connecting to|Welcome|JLine).*\n`)}
 	equalOutput(t, func(t *testing.T, addr string) string {
 		cmd := real.Java(t, "3.9.1", "org.apache.zookeeper.ZooKeeperMain", "-Dzookeeper.log.threshold=OFF", "--", "-server", addr)
 		cmd.Stdin = strings.NewReader(script)
