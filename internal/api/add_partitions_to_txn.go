@@ -98,7 +98,7 @@ func (b *Broker) addPartitions(g *gather, a *txnAddition, version int16) {
 	}
 	fromClient := version < 4
 	if fromClient && !b.allows(g.q, acl.Write, acl.TransactionalID, a.id) {
-		c.Answer(wire.TransactionalIDAuthorizationFailed)
+		c.Respond(wire.TransactionalIDAuthorizationFailed)
 		return
 	}
 	codes, valid := make([]wire.Code, len(a.partitions)), 0
@@ -114,7 +114,7 @@ func (b *Broker) addPartitions(g *gather, a *txnAddition, version int16) {
 		}
 	}
 	if valid < len(codes) {
-		c.Answer(codes)
+		c.Respond(codes)
 		return
 	}
 	b.atTransaction(a.id, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {

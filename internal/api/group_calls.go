@@ -47,8 +47,8 @@ type callback struct {
 	fail    func(code wire.Code)
 }
 
-func (c *callback) Answer(response any) { c.respond(response) }
-func (c *callback) Fail(code wire.Code) { c.fail(code) }
+func (c *callback) Respond(response any) { c.respond(response) }
+func (c *callback) Fail(code wire.Code)  { c.fail(code) }
 
 // atGroup runs decide on a group's coordinator. Exactly one of c's methods is called,
 // possibly before atGroup returns.

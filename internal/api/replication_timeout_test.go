@@ -40,7 +40,7 @@ func newCoordinators(t *testing.T) *coordinators {
 		New: func(int32, int32) *groups.Machine {
 			return groups.New(groups.Config{
 				MaxSession: time.Hour, MaxSize: 1000, ConsumerMaxSize: 1000, MaxMetadata: 100, MaxRecord: func() int { return 10000 }, Retention: time.Hour, CheckInterval: time.Hour,
-				ConsumerSession: time.Hour, NewID: func() string { return "new" }, Topics: func(func(string) bool) {}, TopicsCame: func() uint64 { return 0 },
+				ConsumerSession: time.Hour, NewID: func() string { return "new" }, Topics: func(func(string) bool) {}, TopicsAdded: func() uint64 { return 0 },
 				Topic: func(string) (wire.UUID, int32) { return wire.UUID{}, 0 },
 			})
 		},

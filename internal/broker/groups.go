@@ -44,8 +44,8 @@ func (b *Broker) newGroups(c *config.Broker) *api.Groups {
 			}
 			return "", false
 		},
-		Topics:     b.metadata.Names,
-		TopicsCame: b.metadata.Came,
+		Topics:      b.metadata.Names,
+		TopicsAdded: b.metadata.Came,
 	}
 	policy := strings.ToLower(c.String("group.consumer.migration.policy"))
 	conf.Upgrade = policy == "upgrade" || policy == "bidirectional"
@@ -100,7 +100,7 @@ func (b *Broker) partitionsDeleted(gone []wire.TopicPartition) {
 // nobody asks without waiting for an answer.
 type nobody struct{ _ byte }
 
-func (*nobody) Answer(any)     {}
+func (*nobody) Respond(any)    {}
 func (*nobody) Fail(wire.Code) {}
 
 // randomUUID returns a UUID as Java's UUID.randomUUID prints it.

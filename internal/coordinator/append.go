@@ -20,8 +20,8 @@ func (s *shard[M]) batchOptions(p *Producer) record.BatchOptions {
 	return o
 }
 
-// replay puts the records of s.effects into the batch and applies them. If an
-// append fails meanwhile there is no machine any more.
+// replay adds the records of s.effects to the batch and applies them. If an append
+// fails meanwhile, the machine is dropped.
 func (s *shard[M]) replay(now int64) {
 	e := &s.effects
 	if e.Producer != nil || e.Marker != nil {
@@ -48,10 +48,9 @@ func (s *shard[M]) apply(e Entry) {
 	}
 }
 
-// appendApart appends a transaction's records, or its marker, in a batch of
-// their own. The log may refuse them, since the producer or the coordinator is
-// fenced: so they are applied when they are appended, and then only the event
-// fails.
+// appendApart appends a transaction's records, or its marker, in a separate batch. The
+// log may reject them because the producer or the coordinator is fenced, so they are
+// applied only after the append, and a rejection fails only this event.
 func (s *shard[M]) appendApart(now int64) {
 	e := &s.effects
 	s.flush()
@@ -78,7 +77,7 @@ func (s *shard[M]) appendApart(now int64) {
 		}
 		e.Replies = e.Replies[:0]
 		if storage.Code(err) == wire.NotLeaderOrFollower {
-			s.lost(err)
+			s.appendFailed(err)
 		}
 		return
 	}
@@ -90,10 +89,10 @@ func (s *shard[M]) appendApart(now int64) {
 			s.apply(Entry{Time: now, Record: r, Transactional: true, Producer: *e.Producer})
 		}
 	}
-	s.await(end, nil) // the replies join this flight
+	s.await(end, nil) // the replies wait for this batch
 }
 
-// appendBatch appends what the builder has, and empties it.
+// appendBatch appends the builder's batch and resets the builder.
 func (s *shard[M]) appendBatch(verified int64) (end int64, err error) {
 	set, err := s.batch.Build()
 	switch {
@@ -110,7 +109,7 @@ func (s *shard[M]) appendBatch(verified int64) (end int64, err error) {
 	return end, err
 }
 
-// flush appends the batch and has its replies wait for the high watermark.
+// flush appends the batch; its replies wait for the high watermark.
 func (s *shard[M]) flush() {
 	if s.batch.Count() == 0 {
 		return
@@ -121,22 +120,22 @@ func (s *shard[M]) flush() {
 	if err != nil {
 		s.r.o.Logger.Warn("coordinator append failed; reloading partition", "topic", s.r.o.Topic, "partition", s.partition, "err", err)
 		s.fail(replies, Code(err))
-		s.lost(err)
+		s.appendFailed(err)
 		return
 	}
 	s.await(end, replies)
 }
 
-// await enters a flight up to end, or ends it when it has landed already.
+// await tracks an appended batch until the high watermark reaches end.
 func (s *shard[M]) await(end int64, replies []Reply) {
 	s.seq++
-	f := flight{seq: s.seq, end: end, replies: replies}
-	if slices.ContainsFunc(replies, asked) {
+	f := pendingBatch{seq: s.seq, end: end, replies: replies}
+	if slices.ContainsFunc(replies, hasCaller) {
 		f.deadline = s.r.o.Now().Add(s.r.o.CommitTimeout())
 	}
-	s.flights = append(s.flights, f)
+	s.pending = append(s.pending, f)
 	if code, done := s.log.Await(end, s, int(s.seq)); done {
-		s.landed(s.seq, code)
+		s.settle(s.seq, code)
 	}
 }
 
@@ -145,13 +144,13 @@ func (s *shard[M]) Acked(seq int, code wire.Code) {
 	s.enqueue(event[M]{kind: committed, seq: uint64(seq), code: code})
 }
 
-// landed ends a flight. As the high watermark only grows, all before it are
-// committed with it.
-func (s *shard[M]) landed(seq uint64, code wire.Code) {
-	rest := s.flights[:0]
-	for _, f := range s.flights {
+// settle completes a pending batch. The high watermark only grows, so committing one
+// commits all before it.
+func (s *shard[M]) settle(seq uint64, code wire.Code) {
+	rest := s.pending[:0]
+	for _, f := range s.pending {
 		switch {
-		case f.seq == seq && code == wire.NotEnoughReplicasAfterAppend: // committed, on too few
+		case f.seq == seq && code == wire.NotEnoughReplicasAfterAppend: // committed, on too few replicas
 			for _, r := range f.replies {
 				if r.To == nil {
 					s.send(r)
@@ -168,8 +167,8 @@ func (s *shard[M]) landed(seq uint64, code wire.Code) {
 			rest = append(rest, f)
 		}
 	}
-	clear(s.flights[len(rest):])
-	s.flights = rest
+	clear(s.pending[len(rest):])
+	s.pending = rest
 }
 
 func (s *shard[M]) fail(replies []Reply, code wire.Code) {
@@ -180,19 +179,18 @@ func (s *shard[M]) fail(replies []Reply, code wire.Code) {
 	}
 }
 
-// send answers, or has a command performed if its machine is still there: a
-// later one gives the command anew.
+// send delivers a reply, or performs a command if its machine is still loaded.
+// Otherwise the next machine reissues the command.
 func (s *shard[M]) send(r Reply) {
 	switch {
 	case r.To != nil:
-		r.To.Answer(r.Response)
+		r.To.Respond(r.Response)
 	case s.run != 0:
 		s.r.o.Perform(s.partition, r.Response)
 	}
 }
 
-// drop forgets the machine. What was appended before may still be committed:
-// its flights go on.
+// drop discards the machine. Pending batches may still be committed, and stay tracked.
 func (s *shard[M]) drop(code wire.Code) {
 	var none M
 	run := s.run
@@ -209,10 +207,10 @@ func (s *shard[M]) drop(code wire.Code) {
 	clear(s.parked)
 }
 
-// lost follows an append that failed: the machine is ahead of the log. While
-// this broker still leads, the partition is loaded again, after a pause: what a
-// machine does as soon as it is loaded may be just what fails.
-func (s *shard[M]) lost(err error) {
+// appendFailed drops the machine, which is ahead of the log. If this broker still
+// leads, the partition is reloaded after a backoff, since the failing append may be
+// one that every newly loaded machine makes.
+func (s *shard[M]) appendFailed(err error) {
 	run := s.run
 	s.drop(Code(err))
 	now := failed
@@ -221,7 +219,7 @@ func (s *shard[M]) lost(err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if run != s.mu.run { // told of another role meanwhile: its event is in the queue
+	if run != s.mu.run { // the role changed meanwhile: its event is in the queue
 		return
 	}
 	s.mu.run++
@@ -231,7 +229,7 @@ func (s *shard[M]) lost(err error) {
 	}
 }
 
-// arm has wake fire at the earliest time at which there is something to do.
+// arm sets wake to the earliest deadline.
 func (s *shard[M]) arm() {
 	at := s.timers.earliest()
 	earlier := func(t time.Time) {
@@ -240,8 +238,8 @@ func (s *shard[M]) arm() {
 		}
 	}
 	earlier(s.reload)
-	for i := range s.flights {
-		earlier(s.flights[i].deadline)
+	for i := range s.pending {
+		earlier(s.pending[i].deadline)
 	}
 	if at.IsZero() || !s.armed.IsZero() && !at.Before(s.armed) {
 		return

@@ -6,20 +6,18 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// A Caller waits for the answer to one request. Its methods are called once
-// altogether, from any goroutine; they must be quick and must not block.
+// A Caller receives the result of one request. Exactly one of its methods is called,
+// once, from any goroutine. They must be quick and must not block.
 type Caller interface {
-	// Answer gives the response that the machine made.
-	Answer(response any)
-	// Fail says why there is none: COORDINATOR_LOAD_IN_PROGRESS,
-	// COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, or what became of the append
-	// (see Code); REQUEST_TIMED_OUT when the records are there, but were not
-	// replicated in time.
+	// Respond delivers the machine's response.
+	Respond(response any)
+	// Fail delivers an error instead: COORDINATOR_LOAD_IN_PROGRESS,
+	// COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, the error of the append (see Code), or
+	// REQUEST_TIMED_OUT if the records were appended but not replicated in time.
 	Fail(code wire.Code)
 }
 
-// Timer names something that is due at a time. A machine has at most one timer
-// of each name.
+// Timer identifies a deadline. A machine has at most one timer with each value.
 type Timer struct {
 	Kind uint8
 	A, B string
@@ -52,11 +50,11 @@ type Entry struct {
 	Producer      Producer // if Transactional
 }
 
-// Reply is an answer on its way.
+// Reply is a response or a command that has yet to be delivered.
 type Reply struct {
 	To       Caller // nil: Response is a command
 	Response any
-	Now      bool // does not wait until what came before is committed
+	Now      bool // does not wait for earlier records to be committed
 }
 
 // TimerChange sets a timer, or stops it when At is zero.
@@ -65,9 +63,8 @@ type TimerChange struct {
 	At time.Time
 }
 
-// Effects is what one event does besides changing the machine: its owner uses
-// it again for the next event. Records of a transaction, a marker and plain
-// records never come from the same event.
+// Effects are the outputs of one event. Their owner reuses them for the next event.
+// Transactional records, a marker and plain records never come from the same event.
 type Effects struct {
 	Records  []Record
 	Producer *Producer // the records belong to a transaction
@@ -103,19 +100,18 @@ func (e *Effects) Append(key, value []byte) {
 	e.Records = append(e.Records, Record{key, value})
 }
 
-// Reply answers a request when all that the machine has decided so far is
-// committed.
+// Reply responds once all of the machine's records so far are committed.
 func (e *Effects) Reply(to Caller, response any) {
 	e.Replies = append(e.Replies, Reply{To: to, Response: response})
 }
 
-// ReplyNow answers a request at once: it tells of nothing that may be lost.
+// ReplyNow responds at once. The response must not depend on uncommitted records.
 func (e *Effects) ReplyNow(to Caller, response any) {
 	e.Replies = append(e.Replies, Reply{To: to, Response: response, Now: true})
 }
 
-// Perform gives Options.Perform a command when all that the machine has decided
-// so far is committed. If that fails, the command is dropped with the machine.
+// Perform passes a command to Options.Perform once all of the machine's records so far
+// are committed. If that fails, the command is dropped with the machine.
 func (e *Effects) Perform(command any) {
 	e.Replies = append(e.Replies, Reply{Response: command})
 }
@@ -136,16 +132,16 @@ func (e *Effects) Reset() {
 	*e = Effects{Records: e.Records[:0], Replies: e.Replies[:0], Timers: e.Timers[:0]}
 }
 
-// Machine is a coordinator's state of one partition and its decisions: no I/O,
-// clock, lock or goroutine. Only one method runs at a time.
+// Machine is a coordinator's state machine for one partition. It has no I/O, clock,
+// lock or goroutine. Only one method runs at a time.
 type Machine interface {
-	// Replay applies a record: when it is made, or when the partition is loaded.
-	// An error says that the record is foreign; it is skipped.
+	// Replay applies a record, when it is generated or when the partition is loaded. An
+	// error means that the record is unknown or malformed; it is skipped.
 	Replay(e Entry) error
 	// End applies a marker.
 	End(m Marker, position int64)
 	// Loaded is called when all records of the partition have been replayed.
 	Loaded(now time.Time, out *Effects)
-	// Expired is called when a timer that was set has run out.
+	// Expired is called when a timer expires.
 	Expired(t Timer, now time.Time, out *Effects)
 }

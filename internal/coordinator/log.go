@@ -9,29 +9,28 @@ import (
 	"barnabas/internal/storage"
 )
 
-// Log is what a shard asks of its partition.
+// Log is a shard's view of its partition.
 type Log interface {
-	// Append writes one batch at the end, for all replicas, and returns the
-	// offset after it. It fails with a wire.Code or an error of storage: with
-	// NOT_LEADER_OR_FOLLOWER when the run of leadership that the Log stands for
-	// has ended. verified is storage.AppendRequest's.
+	// Append writes one batch, to be replicated, and returns the offset after it. It fails
+	// with a wire.Code or a storage error: NOT_LEADER_OR_FOLLOWER once the Log's period of
+	// leadership has ended. verified is storage.AppendRequest.Verified.
 	Append(set []byte, verified int64) (end int64, err error)
-	// Await and what it calls are as replica.Partition's.
+	// Await is replica.Partition's.
 	Await(offset int64, w replica.AckWaiter, index int) (wire.Code, bool)
 	// Bounds returns the start and the end of the log.
 	Bounds() (start, end int64)
-	// Read fills buf with batches from the one that holds offset on, the last of
-	// which may be cut, none at or above upTo. If buf is too small for the first
-	// batch, it returns a larger one.
+	// Read fills buf with batches, from the one that holds offset to below upTo. The last
+	// may be truncated. If buf is too small for the first batch, Read returns a larger
+	// buffer.
 	Read(offset, upTo int64, buf []byte) (read []byte, err error)
-	// Epoch is the leader epoch in which the run began: the coordinator's epoch.
+	// Epoch is the coordinator epoch: the leader epoch in which the period began.
 	Epoch() int32
 	// MaxBatch is the largest batch that may be appended, in bytes.
 	MaxBatch() int
 }
 
-// LeaderLog is the Log of a partition that this broker leads, for the run of
-// leadership that goes on now.
+// LeaderLog returns the Log of a partition for this broker's current period of
+// leadership.
 func LeaderLog(p *replica.Partition) Log { return leaderLog{p, p.View().LeaderSince} }
 
 type leaderLog struct {
@@ -68,9 +67,8 @@ func (l leaderLog) Read(offset, upTo int64, buf []byte) ([]byte, error) {
 	return buf[:n], nil
 }
 
-// Code turns what became of an append into what the client of a coordinator is
-// told (Kafka's GroupMetadataManager and TransactionStateManager agree on
-// these).
+// Code maps the error of an append to the code for a coordinator's client (as both
+// GroupMetadataManager and TransactionStateManager do).
 func Code(err error) wire.Code {
 	switch code := storage.Code(err); code {
 	case wire.UnknownTopicOrPartition, wire.NotEnoughReplicas, wire.NotEnoughReplicasAfterAppend, wire.RequestTimedOut:

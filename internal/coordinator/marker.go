@@ -10,8 +10,8 @@ import (
 	"barnabas/internal/storage"
 )
 
-// AppendMarker writes the end of a transaction to a partition of users' records
-// and returns the offset after it.
+// AppendMarker writes a transaction marker to a data partition and returns the offset
+// after it.
 func AppendMarker(p *replica.Partition, m Marker, now time.Time) (end int64, code wire.Code) {
 	b := record.NewBuilder(markerOptions(m))
 	key, value := markerBytes(m)

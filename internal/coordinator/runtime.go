@@ -12,18 +12,17 @@ import (
 	"barnabas/internal/sys/stats"
 )
 
-// Options are the arguments of [New]. All without "optional" are needed.
+// Options configure a Runtime. Fields are required unless marked optional.
 type Options[M Machine] struct {
 	// Topic is the internal topic, for log lines.
 	Topic string
 	// New returns the machine of a partition, without any state. epoch is the
 	// coordinator's.
 	New func(partition, epoch int32) M
-	// Perform does what machines command, in order. It must not block. Optional if
-	// they never do.
+	// Perform executes the machines' commands, in order. It must not block. Optional if
+	// they issue none.
 	Perform func(partition int32, command any)
-	// Unloaded is told, in order with Perform, that a machine was dropped.
-	// Optional.
+	// Unloaded is called, in order with Perform, when a machine is dropped. Optional.
 	Unloaded func(partition int32)
 	// CommitTimeout bounds how long a reply waits for the records to be
 	// replicated. Optional: 5 s.
@@ -41,7 +40,7 @@ type Options[M Machine] struct {
 type Runtime[M Machine] struct {
 	o      Options[M]
 	events *logburst.Logger // for the lines of machines
-	loads  chan struct{}    // taken while a partition is loaded
+	loads  chan struct{}    // semaphore for concurrent loads
 	stop   chan struct{}    // closed by Close
 	// running counts the goroutines of shards.
 	running sync.WaitGroup
@@ -80,8 +79,8 @@ func New[M Machine](o Options[M]) *Runtime[M] {
 	return r
 }
 
-// Elected tells that this broker leads a partition from now on, or leads it
-// still in a later epoch: then nothing is loaded again. It returns at once.
+// Elected reports that this broker leads a partition. A new epoch of continued
+// leadership does not reload it. Elected does not block.
 func (r *Runtime[M]) Elected(partition int32, log Log) {
 	r.mu.Lock()
 	if r.mu.closed {
@@ -97,8 +96,8 @@ func (r *Runtime[M]) Elected(partition int32, log Log) {
 	s.elected(log)
 }
 
-// Resigned tells that this broker leads a partition no more. It returns at
-// once; callers that wait are told NOT_COORDINATOR.
+// Resigned reports that this broker no longer leads a partition. It does not block;
+// waiting callers get NOT_COORDINATOR.
 func (r *Runtime[M]) Resigned(partition int32) {
 	if s := r.shard(partition); s != nil {
 		s.resigned()
@@ -111,9 +110,9 @@ func (r *Runtime[M]) shard(partition int32) *shard[M] {
 	return r.mu.shards[partition]
 }
 
-// Do has f decide on a partition's machine, after what came before. f may
-// answer c at once or leave it to a later event; c is failed if this broker
-// does not lead the partition, or no more.
+// Do runs f on a partition's machine, after the earlier events. f may reply to c or
+// leave that to a later event. c fails if this broker does not lead the partition, or
+// stops leading it.
 func (r *Runtime[M]) Do(partition int32, c Caller, f func(m M, now time.Time, out *Effects)) {
 	s := r.shard(partition)
 	if s == nil {
@@ -123,8 +122,7 @@ func (r *Runtime[M]) Do(partition int32, c Caller, f func(m M, now time.Time, ou
 	s.do(c, f)
 }
 
-// Forget takes back a request whose answer nobody waits for any more. The
-// machine may still hold it.
+// Forget abandons a request whose client is gone. The machine may still hold c.
 func (r *Runtime[M]) Forget(partition int32, c Caller) {
 	if s := r.shard(partition); s != nil {
 		s.enqueue(event[M]{kind: forgotten, caller: c})
@@ -148,7 +146,7 @@ func (r *Runtime[M]) Led() (active []int32, busy bool) {
 	return active, busy
 }
 
-// Leads tells whether this broker leads a partition, and whether it is loaded.
+// Leads reports whether this broker leads a partition, and whether it is loaded.
 func (r *Runtime[M]) Leads(partition int32) (leads, loaded bool) {
 	s := r.shard(partition)
 	if s == nil {
@@ -158,8 +156,8 @@ func (r *Runtime[M]) Leads(partition int32) (leads, loaded bool) {
 	return p != idle, p == serving
 }
 
-// Close ends every shard and waits for its goroutine. Callers that wait are
-// told NOT_COORDINATOR.
+// Close stops every shard and waits for its goroutine. Waiting callers get
+// NOT_COORDINATOR.
 func (r *Runtime[M]) Close() {
 	r.mu.Lock()
 	if r.mu.closed {

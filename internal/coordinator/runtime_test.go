@@ -66,27 +66,27 @@ func (r *register) Expired(t coordinator.Timer, _ time.Time, out *coordinator.Ef
 	r.waiting = nil
 }
 
-// asked is a Caller that keeps its answer.
+// asked is a Caller that keeps its response.
 type asked struct {
-	mu     sync.Mutex
-	answer string
+	mu       sync.Mutex
+	response string
 }
 
 func (a *asked) set(s string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.answer != "" {
-		s = a.answer + " and " + s // twice: the test will see
+	if a.response != "" {
+		s = a.response + " and " + s // twice: the test will see
 	}
-	a.answer = s
+	a.response = s
 }
-func (a *asked) Answer(response any) { a.set(fmt.Sprint(response)) }
-func (a *asked) Fail(code wire.Code) { a.set(code.String()) }
+func (a *asked) Respond(response any) { a.set(fmt.Sprint(response)) }
+func (a *asked) Fail(code wire.Code)  { a.set(code.String()) }
 func (a *asked) String() string {
 	synctest.Wait()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.answer
+	return a.response
 }
 
 // pass lets the bubble's time pass.
@@ -139,7 +139,7 @@ func (w *world) get(key string) *asked {
 func (w *world) want(a *asked, want string) {
 	w.t.Helper()
 	if got := a.String(); got != want {
-		w.t.Errorf("answer %q, want %q", got, want)
+		w.t.Errorf("response %q, want %q", got, want)
 	}
 }
 
@@ -151,7 +151,7 @@ func inWorld(t *testing.T, f func(w *world)) {
 	})
 }
 
-func TestAnswersLeaveWhenCommitted(t *testing.T) {
+func TestRepliesWaitForCommit(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.want(w.put("a", "1"), "NOT_COORDINATOR")
 		w.lead()
@@ -169,7 +169,7 @@ func TestAnswersLeaveWhenCommitted(t *testing.T) {
 	})
 }
 
-func TestWhatIsNotReplicatedInTimeIsSaid(t *testing.T) {
+func TestUnreplicatedRecordsTimeOut(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.lead()
 		w.p.Hold(true)
@@ -185,9 +185,9 @@ func TestWhatIsNotReplicatedInTimeIsSaid(t *testing.T) {
 	})
 }
 
-// Once an answer was given up, later ones that wait for the same records are
+// Once a response was given up, later ones that wait for the same records are
 // given up in time, too; what the machine commands waits on.
-func TestWhoComesAfterATimeoutIsToldInTime(t *testing.T) {
+func TestCallerAfterATimeoutGetsItsOwnDeadline(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.lead()
 		w.p.Hold(true)
@@ -272,7 +272,7 @@ func TestAFailedAppendOfATransactionFailsOnlyItself(t *testing.T) {
 	})
 }
 
-func TestALaterLeaderHasWhatWasAnswered(t *testing.T) {
+func TestNextLeaderHasAcknowledgedRecords(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.lead()
 		w.want(w.put("a", "1"), "ok")
@@ -292,7 +292,7 @@ func TestALaterLeaderHasWhatWasAnswered(t *testing.T) {
 	})
 }
 
-func TestWhatIsLoadedIsReadWhenCommitted(t *testing.T) {
+func TestReadsWaitUntilLoadedRecordsAreCommitted(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.lead()
 		w.p.Hold(true)
@@ -308,7 +308,7 @@ func TestWhatIsLoadedIsReadWhenCommitted(t *testing.T) {
 	})
 }
 
-func TestTimersRunOutInOrderAndAreReset(t *testing.T) {
+func TestTimersExpireInOrderAndAreReset(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.lead()
 		set := func(name string, d time.Duration) {
@@ -428,7 +428,7 @@ func TestManyRecordsOfOneEventAreSplit(t *testing.T) {
 	})
 }
 
-func TestForgottenCallersAreNotAnswered(t *testing.T) {
+func TestForgottenCallersGetNoReply(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.lead()
 		a := w.do(func(r *register, c coordinator.Caller, now time.Time, out *coordinator.Effects) {

@@ -11,7 +11,7 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// phase is where a shard stands.
+// phase is the lifecycle state of a shard.
 type phase int8
 
 const (
@@ -21,8 +21,8 @@ const (
 	failed // led, but loading or an append failed; loaded again soon
 )
 
-// refusal is the answer to requests in a phase that serves none.
-func (p phase) refusal() wire.Code {
+// errorCode is the error for requests in a phase that serves none.
+func (p phase) errorCode() wire.Code {
 	switch p {
 	case loading:
 		return wire.CoordinatorLoadInProgress
@@ -51,7 +51,7 @@ type event[M Machine] struct {
 	caller Caller
 	decide func(M, time.Time, *Effects)
 	log    Log
-	run    uint64 // of elected, loaded: the run of leadership meant
+	run    uint64 // of elected and loaded: the load that the event belongs to
 	result loadResult[M]
 	seq    uint64 // of committed
 	code   wire.Code
@@ -65,33 +65,33 @@ type shard[M Machine] struct {
 	mu struct {
 		sync.Mutex // guards what follows
 		queue      []event[M]
-		running    bool // a goroutine works the queue off
+		running    bool // a goroutine is draining the queue
 		phase      phase
-		run        uint64 // counts the loads; an older one's result counts for nothing
+		run        uint64 // counts the loads; an older one's result is discarded
 		closed     bool
 	}
 
-	// What follows belongs to the goroutine that works the queue off.
+	// The remaining fields belong to the goroutine that drains the queue.
 	run      uint64 // of the machine; 0 for none
 	machine  M
 	log      Log
 	position int64
 	timers   timers
-	parked   map[Caller]struct{} // not answered yet, and held by the machine
+	parked   map[Caller]struct{} // held by the machine, awaiting a reply
 	effects  Effects
 	batch    *record.Builder
-	replies  []Reply  // wait for what is in batch
-	flights  []flight // appended, not committed; in order
-	seq      uint64   // of the last flight
+	replies  []Reply        // wait for the records in batch
+	pending  []pendingBatch // appended, not committed; in order
+	seq      uint64         // of the last pending batch
 	wake     *time.Timer
 	armed    time.Time     // when wake fires; zero: it does not
 	reload   time.Time     // when to load again; zero: never
-	pause    time.Duration // the last one before a reload; zero since an append succeeded
+	pause    time.Duration // the last reload backoff; zero once an append succeeds
 	spare    []event[M]
 }
 
-// flight is an appended batch and the replies that wait for it.
-type flight struct {
+// pendingBatch is an appended batch and the replies that wait for its commit.
+type pendingBatch struct {
 	seq      uint64
 	end      int64 // the offset after it
 	replies  []Reply
@@ -129,8 +129,8 @@ func (s *shard[M]) enqueueLocked(e event[M]) bool {
 	return true
 }
 
-// do has a request decided: here and now if nobody works the queue off, which
-// spares handing it over.
+// do submits a request. If no goroutine is draining the queue, it handles the request
+// inline, which saves a handoff.
 func (s *shard[M]) do(c Caller, f func(M, time.Time, *Effects)) {
 	s.mu.Lock()
 	p := s.mu.phase
@@ -151,7 +151,7 @@ func (s *shard[M]) do(c Caller, f func(M, time.Time, *Effects)) {
 	case p == serving:
 		c.Fail(wire.NotCoordinator)
 	default:
-		c.Fail(p.refusal())
+		c.Fail(p.errorCode())
 	}
 }
 
@@ -195,9 +195,9 @@ func (s *shard[M]) work() {
 // maxHere is how many rounds of events the caller of do handles for others.
 const maxHere = 8
 
-// workHere is work on a goroutine that has other things to do, too. A panic ends
-// the process as it does on the shard's own goroutine: whoever recovers here
-// would leave the shard without one for ever.
+// workHere is work on the caller's goroutine. A panic must crash the process, as it
+// does on the shard's own goroutine: a caller that recovered would leave the queue
+// without a worker forever.
 func (s *shard[M]) workHere() {
 	defer s.r.running.Done()
 	defer func() {
@@ -215,8 +215,8 @@ func (s *shard[M]) workHere() {
 	s.r.running.Go(s.work)
 }
 
-// round handles the events that have come. It returns false when there are none
-// and the queue has no worker any more.
+// round handles the queued events. If there are none, it gives up the worker role and
+// returns false.
 func (s *shard[M]) round() bool {
 	s.mu.Lock()
 	if len(s.mu.queue) == 0 {
@@ -259,24 +259,24 @@ func (s *shard[M]) handle(e *event[M]) {
 	case loaded:
 		s.install(e, now)
 	case committed:
-		s.landed(e.seq, e.code)
+		s.settle(e.seq, e.code)
 	case tick:
 		s.armed = time.Time{}
 		s.expire(now)
 	case ended:
 		s.drop(wire.NotCoordinator)
-		for _, f := range s.flights {
+		for _, f := range s.pending {
 			s.fail(f.replies, wire.NotCoordinator)
 		}
-		s.flights = nil
+		s.pending = nil
 		if s.wake != nil {
 			s.wake.Stop()
 		}
 	}
 }
 
-// current tells whether there is a machine and its run of leadership goes on,
-// as far as this broker has been told.
+// current reports whether there is a machine and, as far as this broker knows, its
+// period of leadership continues.
 func (s *shard[M]) current() bool {
 	if s.run == 0 {
 		return false
@@ -286,15 +286,15 @@ func (s *shard[M]) current() bool {
 	return s.run == s.mu.run
 }
 
-// asked tells whether somebody waits for a reply.
-func asked(r Reply) bool { return r.To != nil }
+// hasCaller reports whether r is a response and not a command.
+func hasCaller(r Reply) bool { return r.To != nil }
 
-// expire handles the timers and flights that are due.
+// expire handles the timers and commit deadlines that are due.
 func (s *shard[M]) expire(now time.Time) {
-	for i := range s.flights {
-		if f := &s.flights[i]; !f.deadline.IsZero() && !f.deadline.After(now) {
+	for i := range s.pending {
+		if f := &s.pending[i]; !f.deadline.IsZero() && !f.deadline.After(now) {
 			s.fail(f.replies, wire.RequestTimedOut)
-			f.replies = slices.DeleteFunc(f.replies, asked) // commands still wait
+			f.replies = slices.DeleteFunc(f.replies, hasCaller) // commands still wait
 			f.deadline = time.Time{}
 		}
 	}
@@ -312,7 +312,7 @@ func (s *shard[M]) expire(now time.Time) {
 	}
 }
 
-// absorb does what an event's effects say.
+// absorb applies an event's effects.
 func (s *shard[M]) absorb(now time.Time) {
 	e := &s.effects
 	defer e.Reset()
@@ -333,13 +333,13 @@ func (s *shard[M]) absorb(now time.Time) {
 		}
 		delete(s.parked, reply.To)
 		switch {
-		case reply.Now, s.batch.Count() == 0 && len(s.flights) == 0:
+		case reply.Now, s.batch.Count() == 0 && len(s.pending) == 0:
 			s.send(reply)
 		case s.batch.Count() > 0:
 			s.replies = append(s.replies, reply)
 		default:
-			last := &s.flights[len(s.flights)-1]
-			if asked(reply) && last.deadline.IsZero() {
+			last := &s.pending[len(s.pending)-1]
+			if hasCaller(reply) && last.deadline.IsZero() {
 				last.deadline = now.Add(s.r.o.CommitTimeout())
 			}
 			last.replies = append(last.replies, reply)

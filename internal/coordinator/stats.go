@@ -37,5 +37,5 @@ func Inspect[M Machine, T any](ctx context.Context, r *Runtime[M], read func(M) 
 // inspection is the Caller of Inspect. It has capacity for all replies.
 type inspection chan any
 
-func (c inspection) Answer(response any) { c <- response }
-func (c inspection) Fail(wire.Code)      { c <- nil }
+func (c inspection) Respond(response any) { c <- response }
+func (c inspection) Fail(wire.Code)       { c <- nil }

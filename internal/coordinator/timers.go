@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// timers are the deadlines of a shard. Setting one later than it is, which is
-// what every heartbeat does, leaves the heap as it is: the entry moves when its
-// old time has come.
+// timers holds the deadlines of a shard. Postponing one, as every heartbeat does,
+// leaves the heap unchanged: the entry moves when its old time is reached.
 type timers struct {
 	entries map[Timer]*timerEntry
 	heap    timerHeap
@@ -15,7 +14,7 @@ type timers struct {
 
 type timerEntry struct {
 	Timer
-	due   time.Time // when it runs out
+	due   time.Time // when it expires
 	at    time.Time // its place in the heap, at most due
 	index int
 }
@@ -45,7 +44,7 @@ func (t *timers) stop(name Timer) {
 	}
 }
 
-// next takes out a timer that has run out.
+// next removes and returns an expired timer.
 func (t *timers) next(now time.Time) (Timer, bool) {
 	for len(t.heap) > 0 && !t.heap[0].at.After(now) {
 		e := t.heap[0]
@@ -61,7 +60,7 @@ func (t *timers) next(now time.Time) (Timer, bool) {
 	return Timer{}, false
 }
 
-// earliest returns when to look again, zero for never.
+// earliest returns when next should be called again, or zero for never.
 func (t *timers) earliest() time.Time {
 	if len(t.heap) == 0 {
 		return time.Time{}

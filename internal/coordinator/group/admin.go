@@ -11,13 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Describe answers one group of a DescribeGroups request. The answer is a
-// *kmsg.DescribeGroupsResponseGroup; of a group that is not there it says Dead.
+// Describe handles one group of a DescribeGroups request. The response is a
+// *kmsg.DescribeGroupsResponseGroup; an unknown group is Dead.
 func (m *Machine) Describe(id string, from coordinator.Caller, out *coordinator.Effects) {
 	r := kmsg.NewDescribeGroupsResponseGroup()
 	r.Group = id
 	g := m.groups[id]
-	if g == nil || g.consumer != nil { // ConsumerGroupDescribe tells of those
+	if g == nil || g.consumer != nil { // those are for ConsumerGroupDescribe
 		r.State = "Dead"
 		out.Reply(from, &r)
 		return
@@ -39,7 +39,7 @@ func (m *Machine) Describe(id string, from coordinator.Caller, out *coordinator.
 	out.Reply(from, &r)
 }
 
-// listed is what ListGroups tells of a group.
+// listed returns the group's entry in ListGroups.
 func (g *group) listed() kmsg.ListGroupsResponseGroup {
 	if g.consumer != nil {
 		return kmsg.ListGroupsResponseGroup{Group: g.id, ProtocolType: consumerType, GroupState: g.consumer.state(), GroupType: "consumer"}
@@ -47,8 +47,8 @@ func (g *group) listed() kmsg.ListGroupsResponseGroup {
 	return kmsg.ListGroupsResponseGroup{Group: g.id, ProtocolType: g.protocolType, GroupState: g.state.String(), GroupType: "classic"}
 }
 
-// List answers a ListGroups request with the groups of this machine. The answer
-// is a []kmsg.ListGroupsResponseGroup.
+// List handles a ListGroups request for the groups of this machine. The response is a
+// []kmsg.ListGroupsResponseGroup.
 func (m *Machine) List(states, types []string, from coordinator.Caller, out *coordinator.Effects) {
 	var all []kmsg.ListGroupsResponseGroup
 	match := func(filter []string, s string) bool {
@@ -62,7 +62,7 @@ func (m *Machine) List(states, types []string, from coordinator.Caller, out *coo
 	out.Reply(from, all)
 }
 
-// Delete handles one group of a DeleteGroups request. The answer is a wire.Code.
+// Delete handles one group of a DeleteGroups request. The response is a wire.Code.
 func (m *Machine) Delete(id string, from coordinator.Caller, out *coordinator.Effects) {
 	g := m.groups[id]
 	switch {
@@ -78,13 +78,13 @@ func (m *Machine) Delete(id string, from coordinator.Caller, out *coordinator.Ef
 			out.Append(offsetKey(id, t.Topic, index), nil)
 		}
 	}
-	m.bury(g, out)
+	m.deleteGroup(g, out)
 	out.Reply(from, wire.None)
 }
 
-// bury takes an empty group out of the table and, if it was ever stored, out of
-// the log. Offsets of open transactions stay: their markers will find them.
-func (m *Machine) bury(g *group, out *coordinator.Effects) {
+// deleteGroup removes an empty group and, if it was ever stored, writes its tombstone.
+// Offsets of open transactions stay until their markers arrive.
+func (m *Machine) deleteGroup(g *group, out *coordinator.Effects) {
 	for member := range g.pending {
 		out.Stop(pendingOf(g, member))
 	}
@@ -93,9 +93,9 @@ func (m *Machine) bury(g *group, out *coordinator.Effects) {
 		g.consumer = nil
 	}
 	delete(m.groups, g.id)
-	if len(g.uncertain) > 0 {
+	if len(g.txnOffsets) > 0 {
 		left := newGroup(g.id, -1)
-		left.uncertain = g.uncertain
+		left.txnOffsets = g.txnOffsets
 		m.groups[g.id] = left
 	}
 	if g.generation > 0 {
@@ -103,8 +103,8 @@ func (m *Machine) bury(g *group, out *coordinator.Effects) {
 	}
 }
 
-// ConsumerDescribe answers one group of a ConsumerGroupDescribe request. The
-// answer is a *kmsg.ConsumerGroupDescribeResponseGroup.
+// ConsumerDescribe handles one group of a ConsumerGroupDescribe request. The response
+// is a *kmsg.ConsumerGroupDescribeResponseGroup.
 func (m *Machine) ConsumerDescribe(id string, from coordinator.Caller, out *coordinator.Effects) {
 	r := kmsg.NewConsumerGroupDescribeResponseGroup()
 	r.Group = id
@@ -132,8 +132,7 @@ func (m *Machine) ConsumerDescribe(id string, from coordinator.Caller, out *coor
 	out.Reply(from, &r)
 }
 
-// described is an assignment as ConsumerGroupDescribe tells it; topics that are
-// gone are left out.
+// described converts an assignment for ConsumerGroupDescribe, omitting deleted topics.
 func (m *Machine) described(a assignment) (d kmsg.Assignment) {
 	for _, topic := range a.topics() {
 		if name, ok := m.c.TopicName(topic); ok {

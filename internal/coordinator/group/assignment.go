@@ -8,8 +8,7 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// assignment is partitions of topics, in order; no topic has none. It is never
-// changed once it is made.
+// assignment maps topics to their sorted, non-empty partition lists. It is immutable.
 type assignment map[wire.UUID][]int32
 
 func (a assignment) each(f func(owned)) {

@@ -21,12 +21,12 @@ var assignors = map[string]func(topics map[string]topicShape, members []subscrib
 type subscriber struct {
 	id     string
 	topics []string
-	had    assignment // by the target before
+	had    assignment // in the previous target assignment
 }
 
-// retarget computes the target of every member, stores those that change and
-// then the target's epoch. It returns that of one member, which is new or has
-// changed (TargetAssignmentBuilder).
+// retarget computes the target assignment, and stores the members' changed targets and
+// then the assignment epoch. It returns the target of the new or changed member
+// (TargetAssignmentBuilder).
 func (m *Machine) retarget(g *group, c *consumerGroup, changed *consumerMember, replaces string, topics []topicShape, patterns map[string][]string, epoch int32, out *coordinator.Effects) assignment {
 	members := []*consumerMember{changed}
 	for _, id := range c.order {
@@ -34,7 +34,7 @@ func (m *Machine) retarget(g *group, c *consumerGroup, changed *consumerMember, 
 			members = append(members, c.members[id])
 		}
 	}
-	// Static members keep their place whatever their ids are.
+	// Static members keep their position when their member ids change.
 	place := func(m *consumerMember) string {
 		if m.instance != nil {
 			return *m.instance
@@ -64,8 +64,8 @@ func (m *Machine) retarget(g *group, c *consumerGroup, changed *consumerMember, 
 	return target[changed.id]
 }
 
-// assignor returns the one that most members ask for; changed is in place of
-// what the group has of that member.
+// assignor returns the assignor that most members request. changed, if set, overrides
+// the stored state of that member.
 func (c *consumerGroup) assignor(changed *consumerMember) string {
 	votes, best := map[string]int{}, defaultAssignor
 	vote := func(m *consumerMember) {
@@ -86,7 +86,7 @@ func (c *consumerGroup) assignor(changed *consumerMember) string {
 	return best
 }
 
-// shapes returns the topics of a member that there are.
+// shapes returns a member's subscribed topics that exist.
 func (s *subscriber) shapes(topics map[string]topicShape) (all []topicShape) {
 	for _, name := range s.topics {
 		if t, ok := topics[name]; ok {
@@ -96,8 +96,8 @@ func (s *subscriber) shapes(topics map[string]topicShape) (all []topicShape) {
 	return all
 }
 
-// assignRanges gives each member a run of each topic's partitions, so that
-// members get the same numbers of topics that have as many (RangeAssignor).
+// assignRanges gives each member a contiguous range of each topic's partitions, so
+// that topics with equal partition counts are co-partitioned (RangeAssignor).
 func assignRanges(topics map[string]topicShape, members []subscriber) map[string]assignment {
 	bySubscriber := map[string][]string{}
 	for _, m := range members {
@@ -131,14 +131,14 @@ func assignRanges(topics map[string]topicShape, members []subscriber) map[string
 	return target
 }
 
-// share is what a member gets while partitions are being spread.
+// share is a member's assignment while it is being computed.
 type share struct {
 	topics map[wire.UUID]bool // that it subscribes to
 	parts  []owned
 }
 
-// assignUniformly spreads the partitions so that no member has more than one
-// above another that could take it, and moves as few as it can (UniformAssignor).
+// assignUniformly spreads the partitions so that no member has two more than another
+// that could take one of them, and moves as few as it can (UniformAssignor).
 func assignUniformly(topics map[string]topicShape, members []subscriber) map[string]assignment {
 	shares := make([]*share, len(members))
 	subscribers := map[wire.UUID][]int{}
@@ -159,7 +159,7 @@ func assignUniformly(topics map[string]topicShape, members []subscriber) map[str
 		return cmp.Or(cmp.Compare(len(subscribers[a.id]), len(subscribers[b.id])), compareShapes(a, b))
 	})
 	taken := keep(members, shares, all)
-	for _, t := range all { // those that the fewest can take come first
+	for _, t := range all { // topics with the fewest subscribers first
 		for p := range t.partitions {
 			if at := (owned{t.id, p}); !taken[at] {
 				i := least(shares, subscribers[t.id])
@@ -180,7 +180,7 @@ func assignUniformly(topics map[string]topicShape, members []subscriber) map[str
 	return target
 }
 
-// keep leaves members what they had, as far as it is there and nobody else has it.
+// keep retains the members' previous partitions that still exist and are not taken.
 func keep(members []subscriber, shares []*share, topics []topicShape) map[owned]bool {
 	partitions := map[wire.UUID]int32{}
 	for _, t := range topics {

@@ -4,16 +4,16 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// What a group holds beyond its record lives in memory only, and costs whoever
-// makes it nothing: so it is bounded.
+// A client can make a group hold state beyond its record, in memory only and at no
+// cost to itself. These limits bound that state.
 const (
-	// maxHeldRecords bounds what the members of a group tell, in records of the
-	// largest size: the record itself has one protocol of each member.
+	// maxHeldRecords bounds the members' protocol metadata, in multiples of the largest
+	// record. The record itself holds only one protocol per member.
 	maxHeldRecords = 16
 	// maxUnstored and maxUnstoredRecords bound the groups that were never stored.
 	maxUnstored        = 1000
 	maxUnstoredRecords = 64
-	// memberCost is roughly what a member takes besides what it tells.
+	// memberCost is a member's approximate size without its metadata.
 	memberCost = 256
 )
 
@@ -24,15 +24,15 @@ func protocolBytes(all []protocol) (n int) {
 	return n
 }
 
-// bytes is roughly what the members and the member ids that were given out take.
-func (g *group) bytes() int { return g.told + memberCost*(len(g.members)+len(g.pending)) }
+// bytes is the approximate size of the members and pending member ids.
+func (g *group) bytes() int { return g.metadataBytes + memberCost*(len(g.members)+len(g.pending)) }
 
-// isBare tells whether nothing would be lost with the group.
+// isBare reports whether nothing would be lost with the group.
 func (g *group) isBare() bool {
 	return !g.stored && g.state == empty && g.consumer == nil && len(g.members)+len(g.pending) == 0 && !g.hasOffsets()
 }
 
-// dropBare takes a group out that was never more than a member id given out.
+// dropBare removes a group that never had more than a pending member id.
 func (m *Machine) dropBare(g *group) {
 	if g.isBare() {
 		delete(m.groups, g.id)
@@ -40,8 +40,8 @@ func (m *Machine) dropBare(g *group) {
 	}
 }
 
-// room judges whether there is memory for a JoinGroup request.
-func (m *Machine) room(g *group, j *joining) wire.Code {
+// checkMemory reports whether a JoinGroup request fits the memory limits.
+func (m *Machine) checkMemory(g *group, j *joining) wire.Code {
 	size := protocolBytes(j.protocols) + memberCost
 	if g.bytes()+size > maxHeldRecords*m.c.MaxRecord() {
 		return wire.GroupMaxSizeReached
@@ -62,7 +62,7 @@ func (m *Machine) room(g *group, j *joining) wire.Code {
 		held += other.bytes()
 	}
 	if groups > maxUnstored || held > maxUnstoredRecords*m.c.MaxRecord() {
-		return wire.CoordinatorNotAvailable // the client asks again
+		return wire.CoordinatorNotAvailable // the client retries
 	}
 	m.unstored[g.id] = struct{}{}
 	return wire.None

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// joinAs sends a JoinGroup request with metadata of a size, and returns the answer.
+// joinAs sends a JoinGroup request with metadata of a size, and returns the response.
 func (w *world) joinAs(version int16, group, member string, size int) *kmsg.JoinGroupResponse {
 	r := kmsg.NewPtrJoinGroupRequest()
 	r.Version, r.Group, r.MemberID, r.ProtocolType = version, group, member, "consumer"
@@ -27,20 +27,20 @@ func (w *world) joinAs(version int16, group, member string, size int) *kmsg.Join
 
 // Groups that nobody goes on with take a bounded part of memory, and none once
 // their member ids are not valid any more.
-func TestGroupsWithoutEndAreBounded(t *testing.T) {
+func TestUnstoredGroupsAreBounded(t *testing.T) {
 	w := newWorld()
-	refused := 0
+	rejected := 0
 	for i := range 2 * maxUnstored {
 		switch code := wire.Code(w.joinAs(4, fmt.Sprint("group-", i), "", 100).ErrorCode); code {
 		case wire.MemberIDRequired:
 		case wire.CoordinatorNotAvailable:
-			refused++
+			rejected++
 		default:
 			t.Fatal(code)
 		}
 	}
-	if len(w.M.groups) > maxUnstored || refused != maxUnstored {
-		t.Errorf("%d groups, %d refused", len(w.M.groups), refused)
+	if len(w.M.groups) > maxUnstored || rejected != maxUnstored {
+		t.Errorf("%d groups, %d rejected", len(w.M.groups), rejected)
 	}
 	w.Pass(11 * time.Second)
 	if len(w.M.groups)+len(w.M.unstored) > 0 {
@@ -94,9 +94,9 @@ func TestMembersWithHugeMetadataAreBounded(t *testing.T) {
 	t.Errorf("member ids without end: %d bytes", held())
 }
 
-// A consumer of KIP-848 whose subscription no record can hold is refused, and
+// A consumer of KIP-848 whose subscription no record can hold is rejected, and
 // the group goes on.
-func TestConsumersWithHugeSubscriptionsAreRefused(t *testing.T) {
+func TestConsumersWithHugeSubscriptionsAreRejected(t *testing.T) {
 	w := newWorld()
 	w.c.MaxRecord = func() int { return 1000 }
 	w.M.c.MaxRecord = w.c.MaxRecord

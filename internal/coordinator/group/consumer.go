@@ -7,25 +7,25 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// memberState is where a member of a consumer group stands, by its number in
-// the log (Kafka's MemberState).
+// memberState is the state of a consumer group's member, numbered as in the log
+// (Kafka's MemberState).
 type memberState int8
 
 const (
-	reconciled memberState = 0 // STABLE: it has its target, or has not heard of a newer one
-	unrevoked  memberState = 1 // UNREVOKED_PARTITIONS: it must give partitions up first
-	unreleased memberState = 2 // UNRELEASED_PARTITIONS: others must give partitions up first
+	reconciled memberState = 0 // STABLE: it has its target, or has not seen a newer one
+	unrevoked  memberState = 1 // UNREVOKED_PARTITIONS: it must revoke partitions first
+	unreleased memberState = 2 // UNRELEASED_PARTITIONS: others must revoke partitions first
 )
 
-// The member epochs that are no epochs.
+// The special member epochs.
 const (
 	joinEpoch        = 0
 	leaveEpoch       = -1
 	staticLeaveEpoch = -2
 )
 
-// consumerGroup is a group of the protocol of KIP-848: members tell what they
-// want and what they have, and the coordinator assigns.
+// consumerGroup is a group of the KIP-848 protocol: members report their subscriptions
+// and owned partitions, and the coordinator assigns.
 type consumerGroup struct {
 	epoch    int32 // grows with each change of members, subscriptions or topics
 	assigned int32 // the epoch that the target is for
@@ -34,13 +34,13 @@ type consumerGroup struct {
 	static   map[string]string
 	// subscribers counts, for each topic, the members that subscribed to it.
 	subscribers map[string]int
-	topics      []topicShape // the subscribed topics, as they were when the epoch grew, by name
+	topics      []topicShape // the subscribed topics as of the group epoch, sorted by name
 	// patterns are the topics, in order, that each regular expression of the
 	// members matches.
 	patterns map[string][]string
-	looked   look
+	resolved resolution
 	target   map[string]assignment
-	owners   map[owned]string // the member that has a partition, or must give it up
+	owners   map[owned]string // the member that owns a partition, or must still revoke it
 }
 
 // owned is a partition by its topic's id.
@@ -49,15 +49,14 @@ type owned struct {
 	index int32
 }
 
-// topicShape is a topic as far as its partitions can be assigned.
+// topicShape is the topic metadata that assignors need.
 type topicShape struct {
 	name       string
 	id         wire.UUID
 	partitions int32
 }
 
-// consumerMember is a member of a consumer group. It is never changed: replay
-// puts another in its place.
+// consumerMember is a member of a consumer group. It is immutable: replay replaces it.
 type consumerMember struct {
 	id, clientID, host string
 	instance, rack     *string
@@ -65,15 +64,15 @@ type consumerMember struct {
 	regex              *string  // "": none
 	rebalanceTimeout   int32    // ms
 	assignor           *string
-	classic            *classicMember // it speaks the classic protocol
+	classic            *classicMember // set if it uses the classic protocol
 
 	epoch, previous int32
 	state           memberState
-	partitions      assignment // it has them
-	revoking        assignment // it must give them up
+	partitions      assignment // assigned
+	revoking        assignment // pending revocation
 }
 
-// classicMember is what a consumer group's member told in JoinGroup.
+// classicMember holds the JoinGroup fields of a consumer group's classic member.
 type classicMember struct {
 	sessionTimeout int32 // ms
 	protocols      []protocol
@@ -86,7 +85,7 @@ func newConsumerGroup() *consumerGroup {
 	}
 }
 
-// String returns the name that ConsumerGroupDescribe and ListGroups tell.
+// state returns the group's state as named in ConsumerGroupDescribe and ListGroups.
 func (c *consumerGroup) state() string {
 	switch {
 	case len(c.members) == 0:

@@ -10,12 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Members of a consumer group may speak the classic protocol: JoinGroup and
-// SyncGroup then do what ConsumerGroupHeartbeat does, and the coordinator is the
-// leader. That way a group moves from one protocol to the other, member by
-// member (group.consumer.migration.policy).
+// Members of a consumer group may use the classic protocol. JoinGroup and SyncGroup
+// then do the work of ConsumerGroupHeartbeat, and the coordinator acts as the leader.
+// This lets a group migrate between the protocols one member at a time
+// (group.consumer.migration.policy).
 
-// subscription is what a classic consumer tells in its metadata.
+// subscription decodes a classic consumer's metadata.
 func subscription(protocols []protocol) (s kmsg.ConsumerMemberMetadata, ok bool) {
 	if len(protocols) == 0 {
 		return s, false
@@ -29,38 +29,38 @@ func (m *Machine) joinConsumers(g *group, j *joining) {
 	c := g.consumer
 	s, ok := subscription(j.protocols)
 	if !ok || !c.supportsClassic(j.ProtocolType, j.protocols) {
-		j.refuse(wire.InconsistentGroupProtocol)
+		j.reject(wire.InconsistentGroupProtocol)
 		return
 	}
 	known := j.MemberID != ""
 	if len(c.members) >= m.c.ConsumerMaxSize && c.members[j.MemberID] == nil {
-		j.refuse(wire.GroupMaxSizeReached)
+		j.reject(wire.GroupMaxSizeReached)
 		return
 	}
 	if !known && j.InstanceID == nil && j.Version >= 4 {
-		j.refuseAs(m.c.NewID(), wire.MemberIDRequired)
+		j.rejectAs(m.c.NewID(), wire.MemberIDRequired)
 		return
 	}
 	h := &heartbeat{
 		group: g.id, member: j.MemberID, epoch: leaveEpoch, instance: j.InstanceID, rack: s.Rack, rebalanceTimeout: int32(j.rebalanceTimeout),
-		topics: sortedNames(s.Topics), told: true, has: m.named(s.OwnedPartitions), clientID: j.clientID, host: j.host,
+		topics: sortedNames(s.Topics), listed: true, has: m.named(s.OwnedPartitions), clientID: j.clientID, host: j.host,
 		classic: &classicMember{j.SessionTimeoutMillis, j.protocols}, now: j.now, out: j.out, create: !known || j.InstanceID == nil,
 	}
-	before, after, refused := m.consumerMember(g, c, h)
-	if refused != nil {
-		j.refuseAs(j.MemberID, refused.code)
+	before, after, rejected := m.consumerMember(g, c, h)
+	if rejected != nil {
+		j.rejectAs(j.MemberID, rejected.code)
 		return
 	}
 	after = m.assignMember(g, c, before, after, h)
 	if m.tooLarge(j.out) {
 		j.out.Reset() // nothing has changed yet
-		m.lookAgain(g.id)
-		j.refuse(wire.UnknownServerError)
+		m.invalidatePatterns(g.id)
+		j.reject(wire.UnknownServerError)
 		return
 	}
 	delete(g.rejoining, after.id)
 	j.out.Stop(coordinator.Timer{Kind: consumerJoinTimer, A: g.id, B: after.id})
-	m.heardClassic(g, after, j.now, j.out)
+	m.renewClassicSession(g, after, j.now, j.out)
 	j.out.Set(coordinator.Timer{Kind: consumerSyncTimer, A: g.id, B: after.id}, j.now.Add(time.Duration(j.rebalanceTimeout)*time.Millisecond))
 	r := kmsg.NewPtrJoinGroupResponse()
 	protocolType, name := consumerType, after.classic.protocols[0].name
@@ -88,17 +88,17 @@ func sortedIndexes(parts []int32) []int32 {
 	return slices.Compact(parts)
 }
 
-// supportsClassic tells whether a classic member with these protocols can join.
+// supportsClassic reports whether a classic member with these protocols can join.
 func (c *consumerGroup) supportsClassic(protocolType string, protocols []protocol) bool {
 	supported, members := c.classicProtocols()
 	return protocolType == consumerType && slices.ContainsFunc(protocols, func(p protocol) bool { return supported[p.name] == members })
 }
 
-func (m *Machine) heardClassic(g *group, member *consumerMember, now time.Time, out *coordinator.Effects) {
+func (m *Machine) renewClassicSession(g *group, member *consumerMember, now time.Time, out *coordinator.Effects) {
 	out.Set(consumerSessionOf(g.id, member.id), now.Add(time.Duration(member.classic.sessionTimeout)*time.Millisecond))
 }
 
-// checkClassic judges who a request of the classic protocol is from.
+// checkClassic validates the sender of a classic protocol request.
 func (c *consumerGroup) checkClassic(id string, instance *string, generation int32) (*consumerMember, wire.Code) {
 	if instance != nil {
 		switch known := c.staticMember(instance); {
@@ -118,7 +118,7 @@ func (c *consumerGroup) checkClassic(id string, instance *string, generation int
 	return member, wire.None
 }
 
-// rejoin has a classic member be out if it does not join again in time.
+// rejoin sets the timer that removes a classic member unless it rejoins.
 func (m *Machine) rejoin(g *group, member *consumerMember, now time.Time, out *coordinator.Effects) {
 	if _, waits := g.rejoining[member.id]; waits {
 		return
@@ -147,13 +147,13 @@ func (m *Machine) syncConsumers(g *group, r *kmsg.SyncGroupRequest, from coordin
 		return
 	}
 	out.Stop(coordinator.Timer{Kind: consumerSyncTimer, A: g.id, B: member.id})
-	m.heardClassic(g, member, now, out)
-	answer := kmsg.NewPtrSyncGroupResponse()
-	answer.ProtocolType, answer.Protocol, answer.MemberAssignment = r.ProtocolType, r.Protocol, m.classicAssignment(member)
-	out.Reply(from, answer)
+	m.renewClassicSession(g, member, now, out)
+	response := kmsg.NewPtrSyncGroupResponse()
+	response.ProtocolType, response.Protocol, response.MemberAssignment = r.ProtocolType, r.Protocol, m.classicAssignment(member)
+	out.Reply(from, response)
 }
 
-// classicAssignment is what a member has as a classic consumer is told it.
+// classicAssignment encodes a member's assignment for the classic protocol.
 func (m *Machine) classicAssignment(member *consumerMember) []byte {
 	a := kmsg.NewConsumerMemberAssignment()
 	if s, ok := subscription(member.classic.protocols); ok {
@@ -175,7 +175,7 @@ func (m *Machine) heartbeatConsumers(g *group, r *kmsg.HeartbeatRequest, now tim
 	if code != wire.None {
 		return code
 	}
-	m.heardClassic(g, member, now, out)
+	m.renewClassicSession(g, member, now, out)
 	if member.epoch < c.epoch || member.state == unrevoked || member.state == unreleased && !c.waits(member) {
 		m.rejoin(g, member, now, out)
 		return wire.RebalanceInProgress
@@ -183,7 +183,7 @@ func (m *Machine) heartbeatConsumers(g *group, r *kmsg.HeartbeatRequest, now tim
 	return wire.None
 }
 
-// waits tells whether others still have partitions of a member's target.
+// waits reports whether others still have partitions of a member's target.
 func (c *consumerGroup) waits(member *consumerMember) bool {
 	taken := false
 	c.target[member.id].each(func(p owned) {
@@ -222,9 +222,8 @@ func (m *Machine) leaveConsumers(g *group, members []kmsg.LeaveGroupRequestMembe
 	return codes
 }
 
-// upgrade makes a consumer group of a classic one that a consumer of KIP-848
-// joins, if the broker may (convertToConsumerGroup). Who waits is told to join
-// again.
+// upgrade converts a classic group that a KIP-848 consumer joins into a consumer
+// group, if the policy allows (convertToConsumerGroup). Waiting members must rejoin.
 func (m *Machine) upgrade(g *group, out *coordinator.Effects, now time.Time) (*consumerGroup, bool) {
 	if !m.c.Upgrade || g.protocolType != consumerType || g.protocol == "" || len(g.members) > m.c.ConsumerMaxSize {
 		return nil, false
@@ -277,14 +276,13 @@ func (m *Machine) upgrade(g *group, out *coordinator.Effects, now time.Time) (*c
 	out.Append(consumerKey(targetEpochKey, g.id, ""), epochValue(c.assigned))
 	for _, id := range c.order {
 		g.putCurrent(c.members[id], out)
-		m.heardClassic(g, c.members[id], now, out)
+		m.renewClassicSession(g, c.members[id], now, out)
 	}
 	return c, true
 }
 
-// downgrade makes a classic group of a consumer group whose last member that
-// speaks the newer protocol leaves, if the broker may (convertToClassicGroup).
-// The group then rebalances.
+// downgrade converts a consumer group whose last KIP-848 member leaves into a classic
+// group, if the policy allows (convertToClassicGroup). The group then rebalances.
 func (m *Machine) downgrade(g *group, leaving string, now time.Time, out *coordinator.Effects) bool {
 	c := g.consumer
 	if !m.c.Downgrade || len(c.members) < 2 || len(c.members)-1 > m.c.MaxSize {
@@ -310,7 +308,7 @@ func (m *Machine) downgrade(g *group, leaving string, now time.Time, out *coordi
 	out.Append(groupKey(g.id), groupValue(left, left.stateTime, nil))
 	for _, member := range left.order {
 		m.stopConsumer(g.id, member.id, out)
-		m.heard(left, member, now, out)
+		m.renewSession(left, member, now, out)
 	}
 	out.Set(coordinator.Timer{Kind: downgradedTimer, A: g.id}, now)
 	return true

@@ -13,18 +13,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// refusal is an error as a member is told it.
-type refusal struct {
+// rejection is an error code and message for a member.
+type rejection struct {
 	code wire.Code
 	text string
 }
 
-func refuse(code wire.Code, format string, args ...any) *refusal {
-	return &refusal{code, fmt.Sprintf(format, args...)}
+func reject(code wire.Code, format string, args ...any) *rejection {
+	return &rejection{code, fmt.Sprintf(format, args...)}
 }
 
-// heartbeat is a ConsumerGroupHeartbeat request, or a JoinGroup request to a
-// consumer group, under way.
+// heartbeat is a ConsumerGroupHeartbeat request, or a JoinGroup request to a consumer
+// group, being handled.
 type heartbeat struct {
 	group, member    string
 	epoch            int32
@@ -33,8 +33,8 @@ type heartbeat struct {
 	topics           []string // nil: as before
 	regex            *string  // the same; "": none
 	assignor         *string
-	has              assignment // what the member has
-	told             bool       // whether it told
+	has              assignment // the partitions that the member owns
+	listed           bool       // whether the request listed them
 	clientID, host   string
 	view             TopicView
 	classic          *classicMember
@@ -44,7 +44,7 @@ type heartbeat struct {
 	replaces         string // the member id that a static member had before
 }
 
-// ConsumerHeartbeatError is the answer to a ConsumerGroupHeartbeat request that
+// ConsumerHeartbeatError is the response to a ConsumerGroupHeartbeat request that
 // failed.
 func ConsumerHeartbeatError(code wire.Code, text string) *kmsg.ConsumerGroupHeartbeatResponse {
 	r := kmsg.NewPtrConsumerGroupHeartbeatResponse()
@@ -56,37 +56,37 @@ func ConsumerHeartbeatError(code wire.Code, text string) *kmsg.ConsumerGroupHear
 }
 
 // ConsumerHeartbeat handles a ConsumerGroupHeartbeat request
-// (GroupMetadataManager.consumerGroupHeartbeat). The answer is a
+// (GroupMetadataManager.consumerGroupHeartbeat). The response is a
 // *kmsg.ConsumerGroupHeartbeatResponse.
 func (m *Machine) ConsumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clientID, host string, view TopicView, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
-	answer, refused := m.consumerHeartbeat(r, clientID, host, view, now, out)
-	if refused == nil && m.tooLarge(out) {
-		m.lookAgain(r.Group)
-		refused = refuse(wire.UnknownServerError, "The group metadata exceeds message.max.bytes.")
+	response, rejected := m.consumerHeartbeat(r, clientID, host, view, now, out)
+	if rejected == nil && m.tooLarge(out) {
+		m.invalidatePatterns(r.Group)
+		rejected = reject(wire.UnknownServerError, "The group metadata exceeds message.max.bytes.")
 	}
-	if refused != nil {
+	if rejected != nil {
 		out.Reset() // nothing has changed yet: a group that was to become a consumer group stays
-		out.ReplyNow(from, ConsumerHeartbeatError(refused.code, refused.text))
+		out.ReplyNow(from, ConsumerHeartbeatError(rejected.code, rejected.text))
 		return
 	}
-	out.Reply(from, answer)
+	out.Reply(from, response)
 }
 
-// tooLarge tells whether there is a record that the log would not take.
+// tooLarge reports whether a record exceeds the log's size limit.
 func (m *Machine) tooLarge(out *coordinator.Effects) bool {
 	return slices.ContainsFunc(out.Records, func(r coordinator.Record) bool { return len(r.Key)+len(r.Value) > m.c.MaxRecord() })
 }
 
-func (m *Machine) consumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clientID, host string, view TopicView, now time.Time, out *coordinator.Effects) (*kmsg.ConsumerGroupHeartbeatResponse, *refusal) {
-	if refused := checkHeartbeat(r); refused != nil {
-		return nil, refused
+func (m *Machine) consumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clientID, host string, view TopicView, now time.Time, out *coordinator.Effects) (*kmsg.ConsumerGroupHeartbeatResponse, *rejection) {
+	if rejected := checkHeartbeat(r); rejected != nil {
+		return nil, rejected
 	}
 	if r.MemberEpoch < 0 {
 		return m.consumerLeave(r, now, out)
 	}
 	h := &heartbeat{
 		group: r.Group, member: r.MemberID, epoch: r.MemberEpoch, instance: r.InstanceID, rack: r.RackID, rebalanceTimeout: r.RebalanceTimeoutMillis,
-		regex: r.SubscribedTopicRegex, assignor: r.ServerAssignor, told: r.Topics != nil, clientID: clientID, host: host, view: view, now: now, out: out, create: r.MemberEpoch == joinEpoch,
+		regex: r.SubscribedTopicRegex, assignor: r.ServerAssignor, listed: r.Topics != nil, clientID: clientID, host: host, view: view, now: now, out: out, create: r.MemberEpoch == joinEpoch,
 	}
 	if r.SubscribedTopicNames != nil {
 		h.topics = sortedNames(r.SubscribedTopicNames)
@@ -98,34 +98,34 @@ func (m *Machine) consumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clien
 		}
 	}
 	h.has = has.done()
-	g, c, refused := m.consumersFor(h)
-	if refused != nil {
-		return nil, refused
+	g, c, rejected := m.consumersFor(h)
+	if rejected != nil {
+		return nil, rejected
 	}
-	before, after, refused := m.consumerMember(g, c, h)
-	if refused != nil {
-		return nil, refused
+	before, after, rejected := m.consumerMember(g, c, h)
+	if rejected != nil {
+		return nil, rejected
 	}
 	after = m.assignMember(g, c, before, after, h)
 	out.Set(consumerSessionOf(g.id, after.id), now.Add(m.c.ConsumerSession))
-	answer := kmsg.NewPtrConsumerGroupHeartbeatResponse()
-	answer.MemberID, answer.MemberEpoch, answer.HeartbeatIntervalMillis = &after.id, after.epoch, int32(m.c.ConsumerHeartbeat.Milliseconds())
-	// Who asked for all is told all; else what has changed.
+	response := kmsg.NewPtrConsumerGroupHeartbeatResponse()
+	response.MemberID, response.MemberEpoch, response.HeartbeatIntervalMillis = &after.id, after.epoch, int32(m.c.ConsumerHeartbeat.Milliseconds())
+	// A full request gets the full assignment; others get it only if it changed.
 	full := h.create || r.RebalanceTimeoutMillis != -1 && (r.SubscribedTopicNames != nil || r.SubscribedTopicRegex != nil) && r.Topics != nil
 	if full || !after.partitions.equal(before.partitions) {
 		a := kmsg.NewConsumerGroupHeartbeatResponseAssignment()
 		for _, topic := range after.partitions.topics() {
 			a.Topics = append(a.Topics, kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{TopicID: topic, Partitions: after.partitions[topic]})
 		}
-		answer.Assignment = &a
+		response.Assignment = &a
 	}
-	return answer, nil
+	return response, nil
 }
 
-// checkHeartbeat judges a request by itself
+// checkHeartbeat validates a request without regard to the group
 // (throwIfConsumerGroupHeartbeatRequestIsInvalid).
-func checkHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest) *refusal {
-	invalid := func(text string) *refusal { return refuse(wire.InvalidRequest, "%s", text) }
+func checkHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest) *rejection {
+	invalid := func(text string) *rejection { return reject(wire.InvalidRequest, "%s", text) }
 	switch {
 	case strings.TrimSpace(r.Group) == "":
 		return invalid("GroupId can't be empty.")
@@ -146,23 +146,22 @@ func checkHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest) *refusal {
 	case r.MemberEpoch == joinEpoch && r.SubscribedTopicNames == nil && r.SubscribedTopicRegex == nil:
 		return invalid("Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
 	case r.ServerAssignor != nil && assignors[*r.ServerAssignor] == nil:
-		return refuse(wire.UnsupportedAssignor, "ServerAssignor %s is not supported. Supported assignors: uniform, range.", *r.ServerAssignor)
+		return reject(wire.UnsupportedAssignor, "ServerAssignor %s is not supported. Supported assignors: uniform, range.", *r.ServerAssignor)
 	case r.SubscribedTopicRegex != nil:
 		if _, err := compilePattern(*r.SubscribedTopicRegex); err != nil {
-			return refuse(wire.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %s.", *r.SubscribedTopicRegex, err)
+			return reject(wire.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %s.", *r.SubscribedTopicRegex, err)
 		}
 	}
 	return nil
 }
 
-// consumersFor returns the consumer group of a heartbeat: a new one, or a
-// classic one that becomes one, if the member may make it
-// (getOrMaybeCreateConsumerGroup).
-func (m *Machine) consumersFor(h *heartbeat) (*group, *consumerGroup, *refusal) {
+// consumersFor returns the consumer group of a heartbeat. A joining member creates it,
+// or converts a classic group (getOrMaybeCreateConsumerGroup).
+func (m *Machine) consumersFor(h *heartbeat) (*group, *consumerGroup, *rejection) {
 	g := m.groups[h.group]
 	switch {
 	case g == nil && !h.create:
-		return nil, nil, refuse(wire.GroupIDNotFound, "Consumer group %s not found.", h.group)
+		return nil, nil, reject(wire.GroupIDNotFound, "Consumer group %s not found.", h.group)
 	case g == nil:
 		return newGroup(h.group, h.now.UnixMilli()), newConsumerGroup(), nil
 	case g.consumer != nil:
@@ -181,29 +180,29 @@ func (m *Machine) consumersFor(h *heartbeat) (*group, *consumerGroup, *refusal) 
 			return g, c, nil
 		}
 	}
-	return nil, nil, refuse(wire.GroupIDNotFound, "Group %s is not a consumer group.", h.group)
+	return nil, nil, reject(wire.GroupIDNotFound, "Group %s is not a consumer group.", h.group)
 }
 
-// consumerMember returns the member that a heartbeat is from, as it was and with
-// what it tells. One that was not there has an epoch below 0.
-func (m *Machine) consumerMember(g *group, c *consumerGroup, h *heartbeat) (before, after *consumerMember, refused *refusal) {
+// consumerMember returns the sender of a heartbeat, before and after applying the
+// request's fields. A new member has an epoch below 0.
+func (m *Machine) consumerMember(g *group, c *consumerGroup, h *heartbeat) (before, after *consumerMember, rejected *rejection) {
 	known := c.members[h.member]
 	if known == nil && len(c.members) >= m.c.ConsumerMaxSize && c.staticMember(h.instance) == nil {
-		return nil, nil, refuse(wire.GroupMaxSizeReached, "The consumer group has reached its maximum capacity of %d members.", m.c.ConsumerMaxSize)
+		return nil, nil, reject(wire.GroupMaxSizeReached, "The consumer group has reached its maximum capacity of %d members.", m.c.ConsumerMaxSize)
 	}
 	if h.member == "" {
 		h.member = m.c.NewID()
 	}
 	switch {
 	case h.instance != nil:
-		known, refused = m.staticConsumer(g, c, h)
+		known, rejected = m.staticConsumer(g, c, h)
 	case known == nil && !h.create:
-		refused = refuse(wire.UnknownMemberID, "Member %s is not a member of group %s.", h.member, g.id)
+		rejected = reject(wire.UnknownMemberID, "Member %s is not a member of group %s.", h.member, g.id)
 	case known != nil:
-		refused = h.checkEpoch(known)
+		rejected = h.checkEpoch(known)
 	}
-	if refused != nil {
-		return nil, nil, refused
+	if rejected != nil {
+		return nil, nil, rejected
 	}
 	if known == nil {
 		known = &consumerMember{id: h.member, rebalanceTimeout: -1}
@@ -234,16 +233,16 @@ func (m *Machine) consumerMember(g *group, c *consumerGroup, h *heartbeat) (befo
 	return known, &changed, nil
 }
 
-// staticConsumer finds a static member, or has it take the place of the one
-// with its instance id, if that has left or one of the two is of the classic
-// protocol, where nobody leaves (KAFKA-17228).
-func (m *Machine) staticConsumer(g *group, c *consumerGroup, h *heartbeat) (*consumerMember, *refusal) {
+// staticConsumer finds a static member. A new member replaces the one with its
+// instance id if that one has left, or if either uses the classic protocol, in which
+// static members do not leave (KAFKA-17228).
+func (m *Machine) staticConsumer(g *group, c *consumerGroup, h *heartbeat) (*consumerMember, *rejection) {
 	known := c.staticMember(h.instance)
 	switch {
 	case known == nil && h.create:
 		return c.members[h.member], nil
 	case known == nil:
-		return nil, refuse(wire.UnknownMemberID, "Instance id %s is unknown.", *h.instance)
+		return nil, reject(wire.UnknownMemberID, "Instance id %s is unknown.", *h.instance)
 	case known.id == h.member && (h.create || known.epoch != staticLeaveEpoch):
 		if known.epoch == staticLeaveEpoch {
 			back := *known
@@ -252,9 +251,9 @@ func (m *Machine) staticConsumer(g *group, c *consumerGroup, h *heartbeat) (*con
 		}
 		return known, h.checkEpoch(known)
 	case !h.create:
-		return nil, refuse(wire.FencedInstanceID, "Static member %s with instance id %s was fenced by member %s.", h.member, *h.instance, known.id)
+		return nil, reject(wire.FencedInstanceID, "Static member %s with instance id %s was fenced by member %s.", h.member, *h.instance, known.id)
 	case h.classic == nil && known.classic == nil && known.epoch != staticLeaveEpoch:
-		return nil, refuse(wire.UnreleasedInstanceID, "Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.", h.member, *h.instance, known.id)
+		return nil, reject(wire.UnreleasedInstanceID, "Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.", h.member, *h.instance, known.id)
 	}
 	replaced := *known
 	replaced.id, replaced.epoch, replaced.previous = h.member, joinEpoch, joinEpoch
@@ -267,25 +266,25 @@ func (m *Machine) staticConsumer(g *group, c *consumerGroup, h *heartbeat) (*con
 	return &replaced, nil
 }
 
-// checkEpoch judges the epoch that a member says it is in. A lost answer may
-// leave it one behind; one that was fenced begins anew, with nothing.
-func (h *heartbeat) checkEpoch(known *consumerMember) *refusal {
+// checkEpoch validates a member's epoch. After a lost response it may be one behind. A
+// fenced member rejoins with no partitions.
+func (h *heartbeat) checkEpoch(known *consumerMember) *rejection {
 	switch {
 	case h.classic != nil, h.epoch == known.epoch, h.epoch == joinEpoch:
 		return nil
 	case h.epoch > known.epoch:
-		return refuse(wire.FencedMemberEpoch, "The consumer group member has a greater member epoch (%d) than the one known by the group coordinator (%d). The member must abandon all its partitions and rejoin.", h.epoch, known.epoch)
+		return reject(wire.FencedMemberEpoch, "The consumer group member has a greater member epoch (%d) than the one known by the group coordinator (%d). The member must abandon all its partitions and rejoin.", h.epoch, known.epoch)
 	}
-	subset := h.told
+	subset := h.listed
 	h.has.each(func(p owned) { subset = subset && known.partitions.has(p) })
 	if h.epoch == known.previous && subset {
 		return nil
 	}
-	return refuse(wire.FencedMemberEpoch, "The consumer group member has a smaller member epoch (%d) than the one known by the group coordinator (%d). The member must abandon all its partitions and rejoin.", h.epoch, known.epoch)
+	return reject(wire.FencedMemberEpoch, "The consumer group member has a smaller member epoch (%d) than the one known by the group coordinator (%d). The member must abandon all its partitions and rejoin.", h.epoch, known.epoch)
 }
 
-// assignMember stores what a member tells, raises the group's epoch and the
-// target if that changes anything, and moves the member towards its target.
+// assignMember stores a member's fields, bumps the group epoch and recomputes the
+// target if anything changed, and moves the member towards its target.
 func (m *Machine) assignMember(g *group, c *consumerGroup, before, after *consumerMember, h *heartbeat) *consumerMember {
 	resubscribed := !slices.Equal(before.topics, after.topics) || before.pattern() != after.pattern()
 	if !sameMember(before, after) {
@@ -316,7 +315,7 @@ func (m *Machine) assignMember(g *group, c *consumerGroup, before, after *consum
 	if epoch > c.assigned {
 		target, targetEpoch = m.retarget(g, c, after, h.replaces, topics, patterns, epoch, h.out), epoch
 	}
-	moved := c.reconcile(after, targetEpoch, target, h.has, h.told, h.replaces)
+	moved := c.reconcile(after, targetEpoch, target, h.has, h.listed, h.replaces)
 	if moved != after {
 		g.putCurrent(moved, h.out)
 		if moved.classic == nil {
@@ -330,7 +329,7 @@ func (m *Machine) assignMember(g *group, c *consumerGroup, before, after *consum
 	return moved
 }
 
-// sameMember tells whether two states of a member have the same record.
+// sameMember reports whether two states of a member have the same record.
 func sameMember(a, b *consumerMember) bool {
 	same := func(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b }
 	return same(a.instance, b.instance) && same(a.rack, b.rack) && a.clientID == b.clientID && a.host == b.host && slices.Equal(a.topics, b.topics) &&
@@ -343,8 +342,8 @@ func (c *classicMember) equal(o *classicMember) bool {
 	})
 }
 
-// subscribedWith returns the topics that the members subscribe to once after is
-// one of them, in place of the member replaces.
+// subscribedWith returns the group's subscribed topics once after is a member, in
+// place of the member replaces.
 func (c *consumerGroup) subscribedWith(after *consumerMember, replaces string, patterns map[string][]string) []string {
 	names := make([]string, 0, len(c.subscribers))
 	if known := c.members[after.id]; known != nil && slices.Equal(known.topics, after.topics) {
@@ -364,7 +363,7 @@ func (c *consumerGroup) subscribedWith(after *consumerMember, replaces string, p
 	return slices.Compact(names)
 }
 
-// shapes looks up topics; those that are not there are left out.
+// shapes looks up topics, omitting those that do not exist.
 func (m *Machine) shapes(names []string) []topicShape {
 	var all []topicShape
 	for _, name := range names {
@@ -378,10 +377,10 @@ func (m *Machine) shapes(names []string) []topicShape {
 func compareShapes(a, b topicShape) int { return strings.Compare(a.name, b.name) }
 
 // consumerLeave handles the heartbeat of a member that leaves.
-func (m *Machine) consumerLeave(r *kmsg.ConsumerGroupHeartbeatRequest, now time.Time, out *coordinator.Effects) (*kmsg.ConsumerGroupHeartbeatResponse, *refusal) {
+func (m *Machine) consumerLeave(r *kmsg.ConsumerGroupHeartbeatRequest, now time.Time, out *coordinator.Effects) (*kmsg.ConsumerGroupHeartbeatResponse, *rejection) {
 	g := m.groups[r.Group]
 	if g == nil || g.consumer == nil {
-		return nil, refuse(wire.GroupIDNotFound, "Consumer group %s not found.", r.Group)
+		return nil, reject(wire.GroupIDNotFound, "Consumer group %s not found.", r.Group)
 	}
 	c := g.consumer
 	known := c.members[r.MemberID]
@@ -389,29 +388,28 @@ func (m *Machine) consumerLeave(r *kmsg.ConsumerGroupHeartbeatRequest, now time.
 		known = c.staticMember(r.InstanceID)
 		switch {
 		case known == nil:
-			return nil, refuse(wire.UnknownMemberID, "Instance id %s is unknown.", *r.InstanceID)
+			return nil, reject(wire.UnknownMemberID, "Instance id %s is unknown.", *r.InstanceID)
 		case known.id != r.MemberID:
-			return nil, refuse(wire.FencedInstanceID, "Static member %s with instance id %s was fenced by member %s.", r.MemberID, *r.InstanceID, known.id)
+			return nil, reject(wire.FencedInstanceID, "Static member %s with instance id %s was fenced by member %s.", r.MemberID, *r.InstanceID, known.id)
 		}
 	}
 	if known == nil {
-		return nil, refuse(wire.UnknownMemberID, "Member %s is not a member of group %s.", r.MemberID, g.id)
+		return nil, reject(wire.UnknownMemberID, "Member %s is not a member of group %s.", r.MemberID, g.id)
 	}
-	answer := kmsg.NewPtrConsumerGroupHeartbeatResponse()
-	answer.MemberID, answer.MemberEpoch = &known.id, r.MemberEpoch
+	response := kmsg.NewPtrConsumerGroupHeartbeatResponse()
+	response.MemberID, response.MemberEpoch = &known.id, r.MemberEpoch
 	if r.InstanceID != nil && r.MemberEpoch == staticLeaveEpoch {
 		away := *known // until its session ends
 		away.epoch, away.revoking = staticLeaveEpoch, nil
 		g.putCurrent(&away, out)
-		return answer, nil
+		return response, nil
 	}
 	m.fenceConsumers(g, []*consumerMember{known}, reasonLeft, now, out)
-	return answer, nil
+	return response, nil
 }
 
-// fenceConsumers takes members out of a consumer group
-// (consumerGroupFenceMember). If only classic members are left, the group may
-// become a classic one.
+// fenceConsumers removes members from a consumer group (consumerGroupFenceMember). If
+// only classic members are left, the group may be downgraded.
 func (m *Machine) fenceConsumers(g *group, gone []*consumerMember, reason string, now time.Time, out *coordinator.Effects) {
 	c := g.consumer
 	for _, member := range gone {

@@ -105,22 +105,22 @@ func (m *consumer) beat() {
 		m.asked = true // whatever was told may be lost
 		return
 	}
-	answer := response.(*kmsg.ConsumerGroupHeartbeatResponse)
-	switch wire.Code(answer.ErrorCode) {
+	resp := response.(*kmsg.ConsumerGroupHeartbeatResponse)
+	switch wire.Code(resp.ErrorCode) {
 	case wire.None:
 	case wire.FencedMemberEpoch, wire.UnknownMemberID, wire.GroupIDNotFound:
 		m.abandon()
 		return
 	default:
-		m.c.fail("heartbeat: %v", wire.Code(answer.ErrorCode))
+		m.c.fail("heartbeat: %v", wire.Code(resp.ErrorCode))
 		return
 	}
-	m.epoch, m.asked = answer.MemberEpoch, false
-	if answer.Assignment == nil {
+	m.epoch, m.asked = resp.MemberEpoch, false
+	if resp.Assignment == nil {
 		return
 	}
 	var parts []int32
-	for _, t := range answer.Assignment.Topics {
+	for _, t := range resp.Assignment.Topics {
 		parts = append(parts, t.Partitions...)
 	}
 	m.own(parts)

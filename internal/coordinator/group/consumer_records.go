@@ -42,7 +42,7 @@ func isConsumerKey(version int16) bool {
 	return version >= consumerGroupKey && version <= currentKey || version == patternKey
 }
 
-// ofMember tells whether a key has a member id, or in its place a regular
+// ofMember reports whether a key has a member id, or in its place a regular
 // expression.
 func ofMember(version int16) bool {
 	return version == memberKey || version == targetKey || version == currentKey || version == patternKey

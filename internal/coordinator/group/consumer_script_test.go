@@ -39,7 +39,7 @@ func (w *world) topicName(id wire.UUID) (string, bool) {
 
 func (w *world) setTopics(words []string) {
 	w.topics = map[string]int32{}
-	w.came++
+	w.topicsAdded++
 	for _, word := range words {
 		name, n, _ := strings.Cut(word, "=")
 		parts, _ := strconv.Atoi(n)

@@ -1,36 +1,32 @@
-// Package group decides for groups: who is a member, when a group rebalances,
-// and which offsets are committed (kafka.coordinator.group.GroupCoordinator,
-// GroupMetadataManager). Groups are of the classic protocol, in which a member
-// assigns, or of the consumer protocol (KIP-848), in which the coordinator does
-// (org.apache.kafka.coordinator.group.GroupMetadataManager); one may become the
-// other while it has members.
+// Package group is the group coordinator's state machine: membership, rebalances and
+// committed offsets (kafka.coordinator.group.GroupCoordinator, GroupMetadataManager).
+// A group uses the classic protocol, in which a member assigns partitions, or the
+// consumer protocol (KIP-848), in which the coordinator does
+// (org.apache.kafka.coordinator.group.GroupMetadataManager). A group with members can
+// convert between the two.
 //
-// # What it owns
+// A [Machine] holds the groups of one partition of __consumer_offsets. It is a
+// coordinator.Machine: it takes requests, timers and records with the current time,
+// and returns records, replies and timers. Its record formats are those of Kafka 2.4
+// to 3.9 (see records.go and consumer_records.go).
 //
-// A [Machine] is the groups of one partition of __consumer_offsets. It is a
-// coordinator.Machine: requests, timers and records come in with the time, and
-// records, replies and timers come out. Its bytes are those of Kafka 2.4 to 3.9
-// (see records.go and consumer_records.go).
-//
-// # What it refuses
-//
-// It has no I/O, clock, lock, goroutine or source of randomness. It knows of no
-// permission, and of topics what Config.Topic tells: its callers check the rest,
-// and whether the consumer protocol is on. What a protocol type other
-// than "consumer" puts into metadata and assignments, it passes on unread.
+// The package has no I/O, clock, lock, goroutine or source of randomness. It knows
+// topics only through Config. Its callers check permissions, and whether the consumer
+// protocol is enabled. The metadata and assignments of protocol types other than
+// "consumer" are opaque to it.
 //
 // # Invariants
 //
-//  1. A group's generation grows by one with each join phase that ends.
-//  2. In one generation each member gets what the leader of that generation
-//     assigned, once that is committed, or nothing.
-//  3. An offset that was answered as committed is there until it is committed
-//     anew, deleted or expired, whatever is loaded again.
-//  4. Members are named by ids that only the coordinator makes; a static
-//     member's older id is fenced as soon as there is a newer one.
-//  5. Replaying the log gives the state that made it, less what only lives in
-//     memory: join phases, requests that wait, timers.
-//  6. Of a consumer group's partitions each has at most one owner: a member is
-//     given one only when no other has it or has yet to give it up, and what it
-//     was given is stored before it is told.
+//  1. A group's generation grows by one with each completed join phase.
+//  2. Within a generation, each member gets the assignment of that generation's
+//     leader, once it is committed, or none.
+//  3. An acknowledged offset commit survives every reload, until the offset is
+//     overwritten, deleted or expired.
+//  4. Only the coordinator generates member ids. A static member's older id is
+//     fenced as soon as there is a newer one.
+//  5. Replaying the log restores the state that wrote it, except what lives only
+//     in memory: join phases, waiting requests, timers.
+//  6. Each partition of a consumer group has at most one owner. A member is
+//     assigned one only when no other member owns it or has yet to revoke it, and
+//     the assignment is stored before it is sent.
 package group

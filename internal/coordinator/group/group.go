@@ -7,8 +7,8 @@ import (
 	"barnabas/internal/coordinator"
 )
 
-// state is where a group of the classic protocol stands. A group that is not in
-// the machine's table is what Kafka calls Dead.
+// state is the state of a classic group. A group that is not in the machine's table is
+// what Kafka calls Dead.
 type state int8
 
 const (
@@ -18,7 +18,7 @@ const (
 	stable
 )
 
-// String returns the name that DescribeGroups and ListGroups tell.
+// String returns the state's name in DescribeGroups and ListGroups.
 func (s state) String() string {
 	switch s {
 	case empty:
@@ -36,8 +36,7 @@ func (s state) String() string {
 // coordinator reads: which topics they subscribed to.
 const consumerType = "consumer"
 
-// group is one group: its members, as the classic protocol has them, and its
-// committed offsets.
+// group is one group: its classic members and its committed offsets.
 type group struct {
 	id           string
 	state        state
@@ -47,37 +46,37 @@ type group struct {
 	leader       string // a member id, or ""
 	generation   int32
 
-	members map[string]*member
-	order   []*member         // in the order of joining
-	static  map[string]string // instance id to member id
-	pending map[string]struct{}
-	told    int  // bytes of the members' protocols
-	stored  bool // there is a record of the group
+	members       map[string]*member
+	order         []*member         // in the order of joining
+	static        map[string]string // instance id to member id
+	pending       map[string]struct{}
+	metadataBytes int  // size of the members' protocols
+	stored        bool // there is a record of the group
 	// supported counts, for each protocol, the members that have it.
 	supported map[string]int
 	awaiting  int // members that wait for the end of the join phase
 	// toSync are the members that have not sent SyncGroup in this generation.
 	toSync map[string]struct{}
 
-	// The join phase of a group that was empty is prolonged while new members
-	// come, at most by remaining.
+	// The join phase of a previously empty group is extended while new members arrive, by
+	// at most remaining.
 	initial   bool
 	newcomer  bool
 	remaining time.Duration
 
-	// subscribed are the topics of the members, if they are consumers and all
-	// their metadata could be read; nil else.
+	// subscribed holds the members' topics if they are consumers and all their metadata
+	// could be decoded. Otherwise it is nil.
 	subscribed map[string]struct{}
 
 	// consumer is set while the group is of the consumer protocol (KIP-848): then
 	// the fields above are those of a group without members.
 	consumer *consumerGroup
-	// rejoining are classic members of consumer that were told to join again.
+	// rejoining holds the classic members of consumer that must rejoin.
 	rejoining map[string]struct{}
 
 	offsets map[string]map[int32]offset // by topic
-	// uncertain are offsets of transactions that are not decided, by producer id.
-	uncertain map[int64]map[partition]offset
+	// txnOffsets are the offsets of open transactions, by producer id.
+	txnOffsets map[int64]map[partition]offset
 }
 
 // member is a member of a group.
@@ -87,7 +86,7 @@ type member struct {
 	rebalanceTimeout, sessionTimeout int64 // ms
 	protocols                        []protocol
 	assignment                       []byte
-	isNew                            bool // has not got its first JoinGroup answer
+	isNew                            bool // has not received its first JoinGroup response
 	join                             coordinator.Caller
 	joinVersion                      int16
 	sync                             coordinator.Caller
@@ -139,7 +138,7 @@ func (g *group) add(m *member) {
 }
 
 func (g *group) count(m *member, by int) {
-	g.told += by * protocolBytes(m.protocols)
+	g.metadataBytes += by * protocolBytes(m.protocols)
 	for _, p := range m.protocols {
 		if g.supported[p.name] += by; g.supported[p.name] == 0 {
 			delete(g.supported, p.name)
@@ -172,7 +171,7 @@ func (g *group) remove(id string) {
 	}
 }
 
-// setProtocols replaces what a member supports; names are told once each.
+// setProtocols replaces a member's protocols, whose names must be distinct.
 func (g *group) setProtocols(m *member, protocols []protocol) {
 	g.count(m, -1)
 	m.protocols = protocols
@@ -194,7 +193,7 @@ func (g *group) allJoined() bool {
 	return g.awaiting == len(g.members) && len(g.pending) == 0
 }
 
-// supports tells whether a member with these protocols can join.
+// supports reports whether a member with these protocols can join.
 func (g *group) supports(protocolType string, protocols []protocol) bool {
 	if g.state == empty {
 		return protocolType != "" && len(protocols) > 0
@@ -204,8 +203,8 @@ func (g *group) supports(protocolType string, protocols []protocol) bool {
 	})
 }
 
-// choose returns the protocol that most members like best among those that all
-// have; of equals the one that was voted for first.
+// choose returns the protocol that most members prefer, among those that all support.
+// A tie goes to the first one voted for.
 func (g *group) choose() string {
 	votes := map[string]int{}
 	var best string
@@ -236,7 +235,7 @@ func (g *group) rebalanceTimeout() time.Duration {
 	return time.Duration(most) * time.Millisecond
 }
 
-// resubscribe finds out the topics of the members.
+// resubscribe recomputes the subscribed topics.
 func (g *group) resubscribe() {
 	g.subscribed = nil
 	if g.protocolType == "" {
@@ -258,7 +257,7 @@ func (g *group) resubscribe() {
 	g.subscribed = topics
 }
 
-// isSubscribed tells whether a topic may be in use: if the subscriptions are
+// isSubscribed reports whether a topic may be in use: if the subscriptions are
 // not known, any is.
 func (g *group) isSubscribed(topic string) bool {
 	if g.consumer != nil {
@@ -271,12 +270,12 @@ func (g *group) isSubscribed(topic string) bool {
 	return ok
 }
 
-// hasMembers tells whether the group is not empty.
+// hasMembers reports whether the group is not empty.
 func (g *group) hasMembers() bool {
 	return g.state != empty || g.consumer != nil && len(g.consumer.members) > 0
 }
 
-func (g *group) hasOffsets() bool { return len(g.offsets) > 0 || len(g.uncertain) > 0 }
+func (g *group) hasOffsets() bool { return len(g.offsets) > 0 || len(g.txnOffsets) > 0 }
 
 func (g *group) offset(topic string, index int32) (offset, bool) {
 	o, ok := g.offsets[topic][index]
@@ -300,10 +299,9 @@ func (g *group) removeOffset(topic string, index int32) {
 	}
 }
 
-// isUncertain tells whether a transaction that is not decided commits this
-// partition's offset.
-func (g *group) isUncertain(topic string, index int32) bool {
-	for _, offsets := range g.uncertain {
+// hasTxnOffset reports whether an open transaction commits this partition's offset.
+func (g *group) hasTxnOffset(topic string, index int32) bool {
+	for _, offsets := range g.txnOffsets {
 		if _, ok := offsets[partition{topic, index}]; ok {
 			return true
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// joining is a JoinGroup request under way.
+// joining is a JoinGroup request in progress.
 type joining struct {
 	*kmsg.JoinGroupRequest
 	from             coordinator.Caller
@@ -21,7 +21,7 @@ type joining struct {
 }
 
 // Join handles a JoinGroup request (GroupCoordinator.handleJoinGroup). The
-// answer is a *kmsg.JoinGroupResponse.
+// response is a *kmsg.JoinGroupResponse.
 func (m *Machine) Join(r *kmsg.JoinGroupRequest, clientID, host string, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
 	j := &joining{JoinGroupRequest: r, from: from, clientID: clientID, host: host, now: now, out: out, rebalanceTimeout: int64(r.RebalanceTimeoutMillis)}
 	if r.Version == 0 {
@@ -34,17 +34,17 @@ func (m *Machine) Join(r *kmsg.JoinGroupRequest, clientID, host string, from coo
 	}
 	session := time.Duration(r.SessionTimeoutMillis) * time.Millisecond
 	if r.Group == "" {
-		j.refuse(wire.InvalidGroupID)
+		j.reject(wire.InvalidGroupID)
 		return
 	}
 	if session < m.c.MinSession || session > m.c.MaxSession {
-		j.refuse(wire.InvalidSessionTimeout)
+		j.reject(wire.InvalidSessionTimeout)
 		return
 	}
 	g := m.groups[r.Group]
 	if g == nil {
 		if r.MemberID != "" {
-			j.refuse(wire.UnknownMemberID)
+			j.reject(wire.UnknownMemberID)
 			return
 		}
 		g = m.groupOrNew(r.Group, now)
@@ -57,8 +57,8 @@ func (m *Machine) Join(r *kmsg.JoinGroupRequest, clientID, host string, from coo
 		g.dropConsumers(out) // it is empty: a classic one takes its place
 		g.consumer = nil
 	}
-	if code := m.room(g, j); code != wire.None {
-		j.refuse(code)
+	if code := m.checkMemory(g, j); code != wire.None {
+		j.reject(code)
 		m.dropBare(g)
 		return
 	}
@@ -66,7 +66,7 @@ func (m *Machine) Join(r *kmsg.JoinGroupRequest, clientID, host string, from coo
 	case !m.hasRoom(g, r.MemberID):
 		g.remove(r.MemberID)
 		out.Stop(pendingOf(g, r.MemberID))
-		j.refuse(wire.GroupMaxSizeReached)
+		j.reject(wire.GroupMaxSizeReached)
 	case r.MemberID == "":
 		m.joinNew(g, j)
 	default:
@@ -85,8 +85,8 @@ func hasProtocol(all []protocol, name string) bool {
 	return false
 }
 
-// hasRoom judges group.max.size (acceptJoiningMember): while members gather, it
-// is the first ones that get in.
+// hasRoom checks group.max.size (acceptJoiningMember). During a join phase, the first
+// members to join are accepted.
 func (m *Machine) hasRoom(g *group, id string) bool {
 	known := g.members[id]
 	switch g.state {
@@ -99,13 +99,13 @@ func (m *Machine) hasRoom(g *group, id string) bool {
 	}
 }
 
-func (j *joining) refuse(code wire.Code) { j.refuseAs(j.MemberID, code) }
+func (j *joining) reject(code wire.Code) { j.rejectAs(j.MemberID, code) }
 
-func (j *joining) refuseAs(id string, code wire.Code) {
+func (j *joining) rejectAs(id string, code wire.Code) {
 	j.out.ReplyNow(j.from, JoinError(id, code))
 }
 
-// JoinError is the answer to a JoinGroup request that failed.
+// JoinError is the response to a JoinGroup request that failed.
 func JoinError(memberID string, code wire.Code) *kmsg.JoinGroupResponse {
 	r := kmsg.NewPtrJoinGroupResponse()
 	r.ErrorCode, r.Generation, r.MemberID = int16(code), -1, memberID
@@ -114,7 +114,7 @@ func JoinError(memberID string, code wire.Code) *kmsg.JoinGroupResponse {
 
 func (m *Machine) joinNew(g *group, j *joining) {
 	if !g.supports(j.ProtocolType, j.protocols) {
-		j.refuse(wire.InconsistentGroupProtocol)
+		j.reject(wire.InconsistentGroupProtocol)
 		return
 	}
 	if j.InstanceID != nil {
@@ -131,15 +131,15 @@ func (m *Machine) joinNew(g *group, j *joining) {
 		m.addMember(g, id, j)
 		return
 	}
-	// KIP-394: whoever retries without having read the answer leaves no member behind.
+	// KIP-394: a client that retries without reading the response leaves no member behind.
 	g.pending[id] = struct{}{}
 	j.out.Set(pendingOf(g, id), j.now.Add(time.Duration(j.SessionTimeoutMillis)*time.Millisecond))
-	j.refuseAs(id, wire.MemberIDRequired)
+	j.rejectAs(id, wire.MemberIDRequired)
 }
 
 func (m *Machine) joinKnown(g *group, j *joining) {
 	if !g.supports(j.ProtocolType, j.protocols) {
-		j.refuse(wire.InconsistentGroupProtocol)
+		j.reject(wire.InconsistentGroupProtocol)
 		return
 	}
 	if _, ok := g.pending[j.MemberID]; ok {
@@ -148,14 +148,14 @@ func (m *Machine) joinKnown(g *group, j *joining) {
 		return
 	}
 	if code := g.checkMember(j.MemberID, j.InstanceID); code != wire.None {
-		j.refuse(code)
+		j.reject(code)
 		return
 	}
 	member := g.members[j.MemberID]
 	same := member.matches(j.protocols)
 	switch {
 	case g.state == completing && same, g.state == stable && same && g.leader != member.id:
-		// It may have missed the answer; nothing has changed.
+		// It may have missed the response; nothing has changed.
 		j.out.ReplyNow(j.from, g.joined(member, g.state == completing))
 	default:
 		m.updateMember(g, member, j)
@@ -169,7 +169,7 @@ func (m *Machine) joinKnown(g *group, j *joining) {
 	}
 }
 
-// checkMember judges who a request says it is from (validateCurrentMember).
+// checkMember validates the sender of a request (validateCurrentMember).
 func (g *group) checkMember(id string, instance *string) wire.Code {
 	if instance != nil {
 		current, ok := g.static[*instance]
@@ -186,7 +186,7 @@ func (g *group) checkMember(id string, instance *string) wire.Code {
 	return wire.None
 }
 
-// addMember makes a new member and has the group rebalance.
+// addMember adds a new member and starts a rebalance.
 func (m *Machine) addMember(g *group, id string, j *joining) {
 	member := &member{
 		id: id, clientID: j.clientID, host: j.host, instance: j.InstanceID, rebalanceTimeout: j.rebalanceTimeout,
@@ -205,20 +205,20 @@ func (m *Machine) addMember(g *group, id string, j *joining) {
 	}
 }
 
-// updateMember takes a member's new JoinGroup request in place of an older one.
+// updateMember replaces a member's JoinGroup request with a newer one.
 func (m *Machine) updateMember(g *group, member *member, j *joining) {
 	g.setProtocols(member, j.protocols)
 	member.rebalanceTimeout, member.sessionTimeout = j.rebalanceTimeout, int64(j.SessionTimeoutMillis)
-	if member.join != nil && member.join != j.from { // a retry; Kafka leaves the first try without an answer
+	if member.join != nil && member.join != j.from { // a retry; Kafka never responds to the first attempt
 		j.out.ReplyNow(member.join, JoinError(member.id, wire.RebalanceInProgress))
 	}
 	member.joinVersion = j.Version
 	g.await(member, j.from)
 }
 
-// replaceStatic gives a static member that has started again a new member id
-// (updateStaticMemberAndRebalance). In a stable group whose protocol stays the
-// same nothing else changes: that is what static members are for (KIP-345).
+// replaceStatic gives a restarted static member a new member id
+// (updateStaticMemberAndRebalance). A stable group whose protocol stays the same does
+// not rebalance, which is the purpose of static membership (KIP-345).
 func (m *Machine) replaceStatic(g *group, member *member, id string, j *joining) {
 	old, oldLeader := member.id, g.leader
 	if member.join != nil {
@@ -243,7 +243,7 @@ func (m *Machine) replaceStatic(g *group, member *member, id string, j *joining)
 	j.out.Stop(sessionOf(g, old))
 	m.updateMember(g, member, j)
 	member.clientID, member.host = j.clientID, j.host
-	m.heard(g, member, j.now, j.out)
+	m.renewSession(g, member, j.now, j.out)
 	switch {
 	case g.state == stable && g.choose() == g.protocol:
 		g.await(member, nil)
@@ -267,7 +267,7 @@ func (m *Machine) replaceStatic(g *group, member *member, id string, j *joining)
 	}
 }
 
-// joined is the answer to a JoinGroup request that succeeded.
+// joined is the response to a JoinGroup request that succeeded.
 func (g *group) joined(member *member, completing bool) *kmsg.JoinGroupResponse {
 	r := kmsg.NewPtrJoinGroupResponse()
 	r.Generation, r.LeaderID, r.MemberID = g.generation, g.leader, member.id
@@ -279,7 +279,7 @@ func (g *group) joined(member *member, completing bool) *kmsg.JoinGroupResponse 
 	return r
 }
 
-// memberMetadata is what the leader assigns by.
+// memberMetadata returns the input of the leader's assignor.
 func (g *group) memberMetadata() []kmsg.JoinGroupResponseMember {
 	all := make([]kmsg.JoinGroupResponseMember, 0, len(g.order))
 	for _, m := range g.order {

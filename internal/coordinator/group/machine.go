@@ -10,7 +10,7 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// Config are the broker's properties that groups go by.
+// Config holds the broker properties that apply to groups.
 type Config struct {
 	MinSession, MaxSession time.Duration // group.min.session.timeout.ms, group.max.session.timeout.ms
 	InitialDelay           time.Duration // group.initial.rebalance.delay.ms
@@ -31,9 +31,9 @@ type Config struct {
 	TopicName func(id wire.UUID) (name string, ok bool)
 	// Topics calls f with each topic's name, in no order, until it returns false.
 	Topics func(f func(name string) bool)
-	// TopicsCame counts the topics that have come, so that they are looked
-	// through again only if there may be a new one.
-	TopicsCame func() uint64
+	// TopicsAdded counts the topics added so far, so that regular expressions are resolved
+	// again only if there may be a new match.
+	TopicsAdded func() uint64
 
 	// NewID returns what makes a member id unique: a random UUID.
 	NewID func() string
@@ -57,16 +57,16 @@ func New(c Config) *Machine {
 
 // The timers of a machine. A is the group, B the member.
 const (
-	sessionTimer uint8 = iota // a member has not been heard of
-	pendingTimer              // a member id was given out and not used
+	sessionTimer uint8 = iota // a member's session expires
+	pendingTimer              // a pending member id was not used
 	joinTimer                 // the join phase ends
 	syncTimer                 // the sync phase ends
-	expiryTimer               // look for expired offsets
+	expiryTimer               // check for expired offsets
 
-	consumerSessionTimer   // a consumer group's member has not been heard of
-	consumerRebalanceTimer // it has not given partitions up
-	consumerJoinTimer      // being classic, it has not joined again
-	consumerSyncTimer      // being classic, it has not sent SyncGroup
+	consumerSessionTimer   // the session of a consumer group's member expires
+	consumerRebalanceTimer // it has not revoked its partitions
+	consumerJoinTimer      // a classic member has not rejoined
+	consumerSyncTimer      // a classic member has not sent SyncGroup
 	downgradedTimer        // the group has become a classic one: rebalance
 )
 
@@ -89,8 +89,9 @@ func consumerRebalanceOf(group, member string) coordinator.Timer {
 func joinOf(g *group) coordinator.Timer { return coordinator.Timer{Kind: joinTimer, A: g.id} }
 func syncOf(g *group) coordinator.Timer { return coordinator.Timer{Kind: syncTimer, A: g.id} }
 
-// newMemberTimeout is how long a member may wait for its first JoinGroup
-// answer: nobody would see it go (Kafka's NewMemberJoinTimeoutMs, KAFKA-7610).
+// newMemberTimeout bounds a member's wait for its first JoinGroup response. It sends
+// no heartbeats yet, so its death would go unnoticed (Kafka's NewMemberJoinTimeoutMs,
+// KAFKA-7610).
 const newMemberTimeout = 5 * time.Minute
 
 func (m *Machine) groupOrNew(id string, now time.Time) *group {
@@ -153,18 +154,18 @@ func (m *Machine) replayOffset(k key, e coordinator.Entry, o *offset) {
 	switch {
 	case e.Transactional && o != nil:
 		id := e.Producer.ID
-		if g.uncertain == nil {
-			g.uncertain = map[int64]map[partition]offset{}
+		if g.txnOffsets == nil {
+			g.txnOffsets = map[int64]map[partition]offset{}
 		}
-		if g.uncertain[id] == nil {
-			g.uncertain[id] = map[partition]offset{}
+		if g.txnOffsets[id] == nil {
+			g.txnOffsets[id] = map[partition]offset{}
 		}
-		g.uncertain[id][k.partition] = *o
+		g.txnOffsets[id][k.partition] = *o
 		if m.producers[id] == nil {
 			m.producers[id] = map[string]struct{}{}
 		}
 		m.producers[id][g.id] = struct{}{}
-	case e.Transactional: // nobody deletes offsets in a transaction
+	case e.Transactional: // offsets are never deleted in a transaction
 	case o != nil:
 		g.setOffset(k.topic, k.index, *o)
 	default:
@@ -172,8 +173,8 @@ func (m *Machine) replayOffset(k key, e coordinator.Entry, o *offset) {
 	}
 }
 
-// End applies the marker of a transaction: what was uncertain counts, unless a
-// later commit has overtaken it, or is forgotten.
+// End applies a transaction marker. An abort discards the transaction's offsets. A
+// commit applies those that no later commit has superseded.
 func (m *Machine) End(marker coordinator.Marker, _ int64) {
 	for id := range m.producers[marker.ID] {
 		g := m.groups[id]
@@ -181,32 +182,32 @@ func (m *Machine) End(marker coordinator.Marker, _ int64) {
 			continue
 		}
 		if marker.Commit {
-			for p, o := range g.uncertain[marker.ID] {
+			for p, o := range g.txnOffsets[marker.ID] {
 				if old, ok := g.offset(p.topic, p.index); !ok || old.position < o.position {
 					g.setOffset(p.topic, p.index, o)
 				}
 			}
 		}
-		if delete(g.uncertain, marker.ID); len(g.uncertain) == 0 {
-			g.uncertain = nil
+		if delete(g.txnOffsets, marker.ID); len(g.txnOffsets) == 0 {
+			g.txnOffsets = nil
 		}
 	}
 	delete(m.producers, marker.ID)
 }
 
-// forget takes a group out, all but offsets that it still has: while a
-// partition is loaded, tombstones of its offsets may follow.
+// forget removes a group but keeps its offsets: during a load, their tombstones may
+// follow.
 func (m *Machine) forget(g *group) {
 	delete(m.groups, g.id)
 	if g.hasOffsets() {
 		left := newGroup(g.id, -1)
-		left.offsets, left.uncertain = g.offsets, g.uncertain
+		left.offsets, left.txnOffsets = g.offsets, g.txnOffsets
 		m.groups[g.id] = left
 	}
 }
 
-// replayGroup makes a group's members those of a record. Members that are there
-// already keep what a record does not have.
+// replayGroup sets a group's members from a record. Existing members keep the fields
+// that the record lacks.
 func (m *Machine) replayGroup(id string, s *stored) {
 	g := m.groups[id]
 	if g == nil {
@@ -269,7 +270,7 @@ func (m *Machine) Loaded(now time.Time, out *coordinator.Effects) {
 			continue
 		}
 		for _, member := range g.order {
-			m.heard(g, member, now, out)
+			m.renewSession(g, member, now, out)
 		}
 		if len(g.members) > m.c.MaxSize {
 			m.rebalance(g, cause{reason: reasonMaxSize}, now, out)

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// SyncError is the answer to a SyncGroup request that failed.
+// SyncError is the response to a SyncGroup request that failed.
 func SyncError(code wire.Code) *kmsg.SyncGroupResponse {
 	r := kmsg.NewPtrSyncGroupResponse()
 	r.ErrorCode, r.MemberAssignment = int16(code), []byte{}
@@ -17,7 +17,7 @@ func SyncError(code wire.Code) *kmsg.SyncGroupResponse {
 }
 
 // Sync handles a SyncGroup request (GroupCoordinator.handleSyncGroup). The
-// answer is a *kmsg.SyncGroupResponse.
+// response is a *kmsg.SyncGroupResponse.
 func (m *Machine) Sync(r *kmsg.SyncGroupRequest, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
 	g := m.groups[r.Group]
 	if g != nil && g.consumer != nil {
@@ -46,7 +46,7 @@ func (m *Machine) Sync(r *kmsg.SyncGroupRequest, from coordinator.Caller, now ti
 	case stable:
 		m.synced(g, member, out)
 		out.Reply(from, g.synced(member))
-		m.heard(g, member, now, out)
+		m.renewSession(g, member, now, out)
 	}
 }
 
@@ -83,8 +83,8 @@ func (g *group) synced(member *member) *kmsg.SyncGroupResponse {
 	return r
 }
 
-// assign stores the leader's assignment: the group is stable once its record is
-// replayed, and who waits is answered when that is committed.
+// assign stores the leader's assignment. The group is stable once its record is
+// replayed, and waiting members get their responses when it is committed.
 func (m *Machine) assign(g *group, given []kmsg.SyncGroupRequestGroupAssignment, now time.Time, out *coordinator.Effects) {
 	assignment := make(map[string][]byte, len(given))
 	for i := range given {
@@ -99,7 +99,7 @@ func (m *Machine) assign(g *group, given []kmsg.SyncGroupRequestGroupAssignment,
 			if member.sync != nil {
 				out.ReplyNow(member.sync, SyncError(wire.UnknownServerError))
 				member.sync = nil
-				m.heard(g, member, now, out)
+				m.renewSession(g, member, now, out)
 			}
 		}
 		m.rebalance(g, cause{reason: reasonTooLarge}, now, out)
@@ -115,16 +115,16 @@ func (m *Machine) assign(g *group, given []kmsg.SyncGroupRequestGroupAssignment,
 		r.MemberAssignment = append([]byte{}, assignment[member.id]...)
 		out.Reply(member.sync, r)
 		member.sync = nil
-		m.heard(g, member, now, out)
+		m.renewSession(g, member, now, out)
 	}
 }
 
 // Heartbeat handles a Heartbeat request (GroupCoordinator.handleHeartbeat). The
-// answer is a *kmsg.HeartbeatResponse.
+// response is a *kmsg.HeartbeatResponse.
 func (m *Machine) Heartbeat(r *kmsg.HeartbeatRequest, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
-	answer := kmsg.NewPtrHeartbeatResponse()
-	answer.ErrorCode = int16(m.heartbeat(r, now, out))
-	out.ReplyNow(from, answer)
+	response := kmsg.NewPtrHeartbeatResponse()
+	response.ErrorCode = int16(m.heartbeat(r, now, out))
+	out.ReplyNow(from, response)
 }
 
 func (m *Machine) heartbeat(r *kmsg.HeartbeatRequest, now time.Time, out *coordinator.Effects) wire.Code {
@@ -144,8 +144,8 @@ func (m *Machine) heartbeat(r *kmsg.HeartbeatRequest, now time.Time, out *coordi
 		return wire.IllegalGeneration
 	}
 	member := g.members[r.MemberID]
-	if member.join == nil { // else it is heard of already, and waits
-		m.heard(g, member, now, out)
+	if member.join == nil { // a joining member needs no session timer
+		m.renewSession(g, member, now, out)
 	}
 	if g.state == preparing {
 		return wire.RebalanceInProgress
@@ -154,16 +154,16 @@ func (m *Machine) heartbeat(r *kmsg.HeartbeatRequest, now time.Time, out *coordi
 }
 
 // Leave handles a LeaveGroup request (GroupCoordinator.handleLeaveGroup). The
-// answer is a *kmsg.LeaveGroupResponse.
+// response is a *kmsg.LeaveGroupResponse.
 func (m *Machine) Leave(r *kmsg.LeaveGroupRequest, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
-	answer := kmsg.NewPtrLeaveGroupResponse()
+	response := kmsg.NewPtrLeaveGroupResponse()
 	members := r.Members
 	if r.Version < 3 {
 		members = []kmsg.LeaveGroupRequestMember{{MemberID: r.MemberID}}
 	}
 	g := m.groups[r.Group]
 	if r.Group == "" {
-		answer.ErrorCode = int16(wire.InvalidGroupID)
+		response.ErrorCode = int16(wire.InvalidGroupID)
 		members = nil
 	}
 	var codes []wire.Code
@@ -179,16 +179,16 @@ func (m *Machine) Leave(r *kmsg.LeaveGroupRequest, from coordinator.Caller, now 
 		case g != nil:
 			code = m.leave(g, l, now, out)
 		}
-		answer.Members = append(answer.Members, kmsg.LeaveGroupResponseMember{MemberID: l.MemberID, InstanceID: l.InstanceID, ErrorCode: int16(code)})
+		response.Members = append(response.Members, kmsg.LeaveGroupResponseMember{MemberID: l.MemberID, InstanceID: l.InstanceID, ErrorCode: int16(code)})
 	}
-	if r.Version < 3 && len(answer.Members) > 0 {
-		answer.ErrorCode = answer.Members[0].ErrorCode
+	if r.Version < 3 && len(response.Members) > 0 {
+		response.ErrorCode = response.Members[0].ErrorCode
 	}
-	out.Reply(from, answer)
+	out.Reply(from, response)
 }
 
 func (m *Machine) leave(g *group, l *kmsg.LeaveGroupRequestMember, now time.Time, out *coordinator.Effects) wire.Code {
-	if l.MemberID == "" && l.InstanceID != nil { // an administrator's word
+	if l.MemberID == "" && l.InstanceID != nil { // removal by an administrator
 		id, ok := g.static[*l.InstanceID]
 		if !ok {
 			return wire.UnknownMemberID

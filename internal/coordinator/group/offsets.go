@@ -20,12 +20,12 @@ type Commit struct {
 	Generation    int32 // -1: from outside of the group
 	// Producer is set for TxnOffsetCommit.
 	Producer *coordinator.Producer
-	Verified int64 // coordinator.Effects has it
+	Verified int64 // see coordinator.Effects
 	Version  int16 // of OffsetCommit
 	Offsets  []CommitOffset
 }
 
-// CommitOffset is one offset of a Commit. What has a Code is refused already.
+// CommitOffset is one offset of a Commit. One with a Code is already rejected.
 type CommitOffset struct {
 	Topic       string
 	Partition   int32
@@ -37,7 +37,7 @@ type CommitOffset struct {
 	Code        wire.Code
 }
 
-// Fail refuses what is not refused yet.
+// Fail rejects the offsets that have no error yet.
 func (c *Commit) Fail(code wire.Code) {
 	for i := range c.Offsets {
 		if c.Offsets[i].Code == wire.None {
@@ -47,7 +47,7 @@ func (c *Commit) Fail(code wire.Code) {
 }
 
 // Commit stores offsets (GroupCoordinator.handleCommitOffsets and
-// handleTxnCommitOffsets). The answer is c, with its codes.
+// handleTxnCommitOffsets). The response is c, with its codes.
 func (m *Machine) Commit(c *Commit, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
 	g := m.groups[c.Group]
 	var code wire.Code
@@ -57,7 +57,7 @@ func (m *Machine) Commit(c *Commit, from coordinator.Caller, now time.Time, out 
 	case c.Producer != nil && (c.Generation >= 0 || c.Member != "" || c.Instance != nil):
 		code = wire.UnknownMemberID
 	case c.Generation >= 0:
-		// Only who does not rely on the group for members may commit before it is there.
+		// Only a standalone consumer may commit to a group that does not exist.
 		code = wire.IllegalGeneration
 	}
 	if code != wire.None {
@@ -85,19 +85,19 @@ func (m *Machine) Commit(c *Commit, from coordinator.Caller, now time.Time, out 
 	}
 	if g != nil && c.Producer == nil && g.consumer == nil {
 		if member := g.members[c.Member]; member != nil && member.join == nil {
-			m.heard(g, member, now, out)
+			m.renewSession(g, member, now, out)
 		}
 	}
 	out.Reply(from, c)
 }
 
-// WriteMarker ends a transaction in this partition. The answer is nil.
+// WriteMarker ends a transaction in this partition. The response is nil.
 func (m *Machine) WriteMarker(marker coordinator.Marker, from coordinator.Caller, out *coordinator.Effects) {
 	out.Marker = &marker
 	out.Reply(from, nil)
 }
 
-// checkCommit judges who commits (validateOffsetCommit).
+// checkCommit validates the sender of a commit (validateOffsetCommit).
 func (m *Machine) checkCommit(g *group, c *Commit) wire.Code {
 	if g.consumer != nil {
 		return g.consumer.checkCommit(c)
@@ -119,7 +119,7 @@ func (m *Machine) checkCommit(g *group, c *Commit) wire.Code {
 	return wire.None
 }
 
-// checkCommit judges who commits to a consumer group
+// checkCommit validates the sender of a commit to a consumer group
 // (ConsumerGroup.validateOffsetCommit).
 func (c *consumerGroup) checkCommit(commit *Commit) wire.Code {
 	if commit.Generation < 0 && len(c.members) == 0 {
@@ -139,7 +139,7 @@ func (c *consumerGroup) checkCommit(commit *Commit) wire.Code {
 	return wire.StaleMemberEpoch
 }
 
-// checkFetch judges who reads a consumer group's offsets
+// checkFetch validates the reader of a consumer group's offsets
 // (ConsumerGroup.validateOffsetFetch).
 func (c *consumerGroup) checkFetch(id *string, epoch int32) wire.Code {
 	if id == nil && epoch < 0 {
@@ -160,9 +160,8 @@ func (c *consumerGroup) checkFetch(id *string, epoch int32) wire.Code {
 	return wire.StaleMemberEpoch
 }
 
-// Fetch answers one group of an OffsetFetch request with committed offsets
-// (GroupMetadataManager.getOffsets); nil topics are all. The answer is a
-// *kmsg.OffsetFetchResponseGroup.
+// Fetch handles one group of an OffsetFetch request (GroupMetadataManager.getOffsets);
+// nil topics mean all. The response is a *kmsg.OffsetFetchResponseGroup.
 func (m *Machine) Fetch(ask *kmsg.OffsetFetchRequestGroup, requireStable bool, from coordinator.Caller, out *coordinator.Effects) {
 	r := kmsg.NewOffsetFetchResponseGroup()
 	r.Group = ask.Group
@@ -181,11 +180,11 @@ func (m *Machine) Fetch(ask *kmsg.OffsetFetchRequestGroup, requireStable bool, f
 	}
 	r.Topics = make([]kmsg.OffsetFetchResponseGroupTopic, 0, len(topics))
 	for _, t := range topics {
-		answer := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, Partitions: make([]kmsg.OffsetFetchResponseGroupTopicPartition, 0, len(t.Partitions))}
+		response := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, Partitions: make([]kmsg.OffsetFetchResponseGroupTopicPartition, 0, len(t.Partitions))}
 		for _, index := range t.Partitions {
-			answer.Partitions = append(answer.Partitions, g.fetch(t.Topic, index, requireStable))
+			response.Partitions = append(response.Partitions, g.fetch(t.Topic, index, requireStable))
 		}
-		r.Topics = append(r.Topics, answer)
+		r.Topics = append(r.Topics, response)
 	}
 	out.Reply(from, &r)
 }
@@ -196,7 +195,7 @@ func (g *group) fetch(topic string, index int32, requireStable bool) kmsg.Offset
 	if g == nil {
 		return p
 	}
-	if requireStable && g.isUncertain(topic, index) {
+	if requireStable && g.hasTxnOffset(topic, index) {
 		p.ErrorCode = int16(wire.UnstableOffsetCommit)
 		return p
 	}
@@ -214,28 +213,28 @@ func (g *group) topicsWithOffsets() []kmsg.OffsetFetchRequestGroupTopic {
 	return all
 }
 
-// DeleteOffsets handles OffsetDelete (GroupCoordinator.handleDeleteOffsets).
-// Topics with a code for each partition are refused already: skip tells which.
-// The answer is a *kmsg.OffsetDeleteResponse.
+// DeleteOffsets handles OffsetDelete (GroupCoordinator.handleDeleteOffsets). skip
+// returns the error of each partition that the caller has already rejected. The
+// response is a *kmsg.OffsetDeleteResponse.
 func (m *Machine) DeleteOffsets(r *kmsg.OffsetDeleteRequest, skip func(topic string, index int32) wire.Code, from coordinator.Caller, out *coordinator.Effects) {
-	answer := kmsg.NewPtrOffsetDeleteResponse()
+	response := kmsg.NewPtrOffsetDeleteResponse()
 	g := m.groups[r.Group]
 	switch {
 	case r.Group == "":
-		answer.ErrorCode = int16(wire.InvalidGroupID)
+		response.ErrorCode = int16(wire.InvalidGroupID)
 	case g == nil:
-		answer.ErrorCode = int16(wire.GroupIDNotFound)
+		response.ErrorCode = int16(wire.GroupIDNotFound)
 	case g.hasMembers() && g.consumer == nil && g.protocolType != consumerType:
-		answer.ErrorCode = int16(wire.NonEmptyGroup)
+		response.ErrorCode = int16(wire.NonEmptyGroup)
 	}
-	if answer.ErrorCode != 0 {
-		out.ReplyNow(from, answer)
+	if response.ErrorCode != 0 {
+		out.ReplyNow(from, response)
 		return
 	}
 	deleted := map[partition]bool{} // a request may name one twice
 	for _, t := range r.Topics {
 		topic := kmsg.OffsetDeleteResponseTopic{Topic: t.Topic}
-		var rest []kmsg.OffsetDeleteResponseTopicPartition // Kafka answers first what does not exist
+		var rest []kmsg.OffsetDeleteResponseTopicPartition // Kafka lists the rejected partitions first
 		for _, p := range t.Partitions {
 			if code := skip(t.Topic, p.Partition); code != wire.None {
 				topic.Partitions = append(topic.Partitions, kmsg.OffsetDeleteResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})
@@ -251,35 +250,35 @@ func (m *Machine) DeleteOffsets(r *kmsg.OffsetDeleteRequest, skip func(topic str
 			rest = append(rest, kmsg.OffsetDeleteResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})
 		}
 		topic.Partitions = append(topic.Partitions, rest...)
-		answer.Topics = append(answer.Topics, topic)
+		response.Topics = append(response.Topics, topic)
 	}
 	m.removeIfUnused(g, len(out.Records), out)
-	out.Reply(from, answer)
+	out.Reply(from, response)
 }
 
-// offsetCount counts the committed offsets, decided or not.
+// offsetCount counts the offsets, including those of open transactions.
 func (g *group) offsetCount() int {
 	n := 0
 	for _, parts := range g.offsets {
 		n += len(parts)
 	}
-	for _, offsets := range g.uncertain {
+	for _, offsets := range g.txnOffsets {
 		n += len(offsets)
 	}
 	return n
 }
 
-// removeIfUnused takes out an empty group of whose offsets none is left when
-// those that out deletes are gone (cleanupGroupMetadata).
+// removeIfUnused deletes an empty group that has no offsets beyond those that out
+// deletes (cleanupGroupMetadata).
 func (m *Machine) removeIfUnused(g *group, deleted int, out *coordinator.Effects) {
 	if g.hasMembers() || g.offsetCount() > deleted {
 		return
 	}
-	m.bury(g, out)
+	m.deleteGroup(g, out)
 }
 
-// PartitionsDeleted forgets the offsets of partitions that are no more
-// (GroupCoordinator.handleDeletedPartitions). The answer is nil.
+// PartitionsDeleted deletes the offsets of deleted partitions
+// (GroupCoordinator.handleDeletedPartitions). The response is nil.
 func (m *Machine) PartitionsDeleted(gone []wire.TopicPartition, from coordinator.Caller, out *coordinator.Effects) {
 	for _, id := range slices.Sorted(maps.Keys(m.groups)) {
 		g := m.groups[id]
@@ -296,8 +295,8 @@ func (m *Machine) PartitionsDeleted(gone []wire.TopicPartition, from coordinator
 	out.Reply(from, nil)
 }
 
-// removeExpired deletes the offsets that nobody has used for long and the
-// groups that are left with nothing (KIP-211).
+// removeExpired deletes expired offsets, and the groups left without members or
+// offsets (KIP-211).
 func (m *Machine) removeExpired(now time.Time, out *coordinator.Effects) {
 	for _, id := range slices.Sorted(maps.Keys(m.groups)) {
 		g := m.groups[id]
@@ -312,13 +311,14 @@ func (m *Machine) removeExpired(now time.Time, out *coordinator.Effects) {
 	}
 }
 
-// expired returns the offsets whose time is up (GroupMetadata.removeExpiredOffsets).
+// expired returns the offsets past their retention
+// (GroupMetadata.removeExpiredOffsets).
 func (g *group) expired(now, retention int64) []partition {
 	var since func(topic string, o *offset) (int64, bool)
 	switch {
 	case g.consumer != nil:
 		since = func(topic string, o *offset) (int64, bool) { return o.commitTime, !g.isSubscribed(topic) }
-	case g.protocolType == "": // only offsets are kept here
+	case g.protocolType == "": // a standalone consumer's group
 		since = func(_ string, o *offset) (int64, bool) { return o.commitTime, true }
 	case g.state == empty:
 		since = func(_ string, o *offset) (int64, bool) {
@@ -340,7 +340,7 @@ func (g *group) expired(now, retention int64) []partition {
 			if o.expireTime >= 0 {
 				over = now >= o.expireTime
 			}
-			if may && over && !g.isUncertain(topic, index) {
+			if may && over && !g.hasTxnOffset(topic, index) {
 				gone = append(gone, partition{topic, index})
 			}
 		}

@@ -11,13 +11,13 @@ import (
 	"barnabas/internal/coordinator"
 )
 
-// A member may subscribe to the topics whose names a regular expression of
-// RE2's syntax matches (SubscribedTopicRegex). What each expression of the
-// members matches is stored, and looked for again when topics have come.
+// A member may subscribe to the topics that match an RE2 regular expression
+// (SubscribedTopicRegex). The matches of each expression are stored, and resolved
+// again when topics are added.
 
-// lookInterval is how long new topics wait to be looked at, so that a storm of
-// them costs each group one look (Kafka's REGEX_BATCH_REFRESH_MIN_INTERVAL_MS).
-const lookInterval = 10 * time.Second
+// resolveInterval batches new topics, so that a burst of them costs each group one
+// resolution (Kafka's REGEX_BATCH_REFRESH_MIN_INTERVAL_MS).
+const resolveInterval = 10 * time.Second
 
 // maxPatternWeight bounds what an expression may cost: a short one can stand for
 // millions of instructions.
@@ -33,11 +33,11 @@ type TopicView struct {
 	Hidden  func(topic string) bool
 }
 
-// look is when the topics were looked through for all of a group's expressions.
-// It lives in memory only.
-type look struct {
-	came uint64 // Config.TopicsCame plus TopicView.Version then
-	at   time.Time
+// resolution records when all of a group's expressions were last resolved. It lives in
+// memory only.
+type resolution struct {
+	version uint64 // Config.TopicsAdded plus TopicView.Version at that time
+	at      time.Time
 }
 
 // pattern returns the expression that a member subscribes to, "" for none.
@@ -56,7 +56,7 @@ func (m *consumerMember) wants(patterns map[string][]string) []string {
 	return sortedNames(slices.Concat(m.topics, patterns[m.pattern()]))
 }
 
-// compilePattern refuses what is no expression of RE2's syntax or costs too much.
+// compilePattern rejects an expression that is not valid RE2 or is too large.
 func compilePattern(expression string) (*regexp.Regexp, error) {
 	tree, err := syntax.Parse(expression, syntax.Perl)
 	if err == nil && weight(tree) > maxPatternWeight {
@@ -110,17 +110,17 @@ func (m *Machine) matching(expression string, view TopicView) (topics []string) 
 	return topics
 }
 
-// match returns what the expressions of the members match once after is one of
-// them, and stores what has changed of it (maybeUpdateRegularExpressions). Kafka
-// looks in a thread of its own and has the group rebalance a little later.
+// match returns the matches of the group's expressions once after is a member, and
+// stores those that changed (maybeUpdateRegularExpressions). Kafka resolves them on
+// another thread and rebalances a little later.
 func (m *Machine) match(g *group, c *consumerGroup, before, after *consumerMember, h *heartbeat) (patterns map[string][]string, changed bool) {
 	mine := after.pattern()
 	if len(c.patterns) == 0 && mine == "" {
 		return nil, false
 	}
-	came := m.c.TopicsCame() + h.view.Version
+	version := m.c.TopicsAdded() + h.view.Version
 	// A classic member's JoinGroup has no view, so it must not resolve expressions.
-	all := h.classic == nil && came != c.looked.came && h.now.Sub(c.looked.at) >= lookInterval
+	all := h.classic == nil && version != c.resolved.version && h.now.Sub(c.resolved.at) >= resolveInterval
 	if _, known := c.patterns[mine]; !all && mine == before.pattern() && h.replaces == "" && (known || mine == "") {
 		return c.patterns, false
 	}
@@ -147,15 +147,15 @@ func (m *Machine) match(g *group, c *consumerGroup, before, after *consumerMembe
 		}
 	}
 	if all {
-		c.looked = look{came, h.now}
+		c.resolved = resolution{version, h.now}
 	}
 	return patterns, changed
 }
 
-// lookAgain takes back that a group's topics were looked through.
-func (m *Machine) lookAgain(group string) {
+// invalidatePatterns makes the next heartbeat resolve the group's expressions.
+func (m *Machine) invalidatePatterns(group string) {
 	if g := m.groups[group]; g != nil && g.consumer != nil {
-		g.consumer.looked = look{}
+		g.consumer.resolved = resolution{}
 	}
 }
 
@@ -168,8 +168,8 @@ func (c *consumerGroup) dropUnused(group string, used map[string][]string, out *
 	}
 }
 
-// dropPatterns deletes the records of expressions that only members who are gone
-// had, and returns the topics that the others match.
+// dropPatterns deletes the records of expressions that only the removed members used,
+// and returns the topics that the others match.
 func (g *group) dropPatterns(gone []*consumerMember, out *coordinator.Effects) (topics []string) {
 	c := g.consumer
 	if len(c.patterns) == 0 {

@@ -45,19 +45,19 @@ type cluster struct {
 	fatal  []string
 }
 
-type answer struct {
+type outcome struct {
 	response any
 	code     wire.Code
 }
 
-type waiter chan answer
+type waiter chan outcome
 
-func (w waiter) Answer(r any)        { w <- answer{response: r} }
-func (w waiter) Fail(code wire.Code) { w <- answer{code: code} }
+func (w waiter) Respond(r any)       { w <- outcome{response: r} }
+func (w waiter) Fail(code wire.Code) { w <- outcome{code: code} }
 
 // ask waits as long as a client does.
 func (c *cluster) ask(f func(m *group.Machine, from coordinator.Caller, now time.Time, out *coordinator.Effects)) (any, wire.Code) {
-	w := make(waiter, 2) // room for a second answer, which must not come
+	w := make(waiter, 2) // capacity for a second response, which must not come
 	c.r.Do(0, w, func(m *group.Machine, now time.Time, out *coordinator.Effects) { f(m, w, now, out) })
 	select {
 	case a := <-w:
@@ -225,7 +225,7 @@ func (m *member) leave() {
 	m.id = ""
 }
 
-// fetch checks that what was answered as committed is there.
+// fetch checks that what was acknowledged is there.
 func (c *cluster) fetch() {
 	c.mu.Lock()
 	acked := c.acked
@@ -245,7 +245,7 @@ func (c *cluster) fetch() {
 	c.mu.Unlock()
 	for _, p := range response.(*kmsg.OffsetFetchResponseGroup).Topics[0].Partitions {
 		if got := max(p.Offset, 0); got < acked[p.Partition] || got > sent[p.Partition] {
-			c.fail("partition %d is at %d; answered were %d, sent %d", p.Partition, got, acked[p.Partition], sent[p.Partition])
+			c.fail("partition %d is at %d; acknowledged %d, sent %d", p.Partition, got, acked[p.Partition], sent[p.Partition])
 		}
 	}
 }
@@ -283,9 +283,9 @@ func (c *cluster) chaos(random *rand.Rand, rounds int) (deaths int) {
 	return deaths
 }
 
-// TestNothingAnsweredIsLostWhenTheCoordinatorDies kills it between append and
+// TestAcknowledgedCommitsSurviveCoordinatorFailure kills it between append and
 // commit, hundreds of times in all.
-func TestNothingAnsweredIsLostWhenTheCoordinatorDies(t *testing.T) {
+func TestAcknowledgedCommitsSurviveCoordinatorFailure(t *testing.T) {
 	seeds := uint64(40)
 	if testing.Short() {
 		seeds = 5

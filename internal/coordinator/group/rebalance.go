@@ -7,13 +7,12 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// heard notes that a member is alive.
-func (m *Machine) heard(g *group, member *member, now time.Time, out *coordinator.Effects) {
+// renewSession restarts a member's session timer.
+func (m *Machine) renewSession(g *group, member *member, now time.Time, out *coordinator.Effects) {
 	out.Set(sessionOf(g, member.id), now.Add(time.Duration(member.sessionTimeout)*time.Millisecond))
 }
 
-// rebalance begins a join phase (prepareRebalance). The group is in another
-// state than preparing.
+// rebalance begins a join phase (prepareRebalance). The group must not be in one.
 func (m *Machine) rebalance(g *group, why cause, now time.Time, out *coordinator.Effects) {
 	why.logRebalance(out, g, g.generation+1)
 	if g.state == completing {
@@ -22,7 +21,7 @@ func (m *Machine) rebalance(g *group, why cause, now time.Time, out *coordinator
 			if member.sync != nil {
 				out.ReplyNow(member.sync, SyncError(wire.RebalanceInProgress))
 				member.sync = nil
-				m.heard(g, member, now, out)
+				m.renewSession(g, member, now, out)
 			}
 		}
 	}
@@ -43,15 +42,15 @@ func (m *Machine) rebalance(g *group, why cause, now time.Time, out *coordinator
 	m.maybeCompleteJoin(g, now, out)
 }
 
-// maybeCompleteJoin ends the join phase when there is nobody to wait for.
+// maybeCompleteJoin ends the join phase once every member has joined.
 func (m *Machine) maybeCompleteJoin(g *group, now time.Time, out *coordinator.Effects) {
 	if g.state == preparing && !g.initial && g.allJoined() {
 		m.completeJoin(g, now, out)
 	}
 }
 
-// joinPhaseOver handles the end of the time that members have to join. While
-// new ones keep coming to a group that was empty, it is prolonged.
+// joinPhaseOver handles the join timeout. It extends the phase while new members keep
+// joining a previously empty group.
 func (m *Machine) joinPhaseOver(g *group, now time.Time, out *coordinator.Effects) {
 	if g.state != preparing {
 		return
@@ -66,8 +65,8 @@ func (m *Machine) joinPhaseOver(g *group, now time.Time, out *coordinator.Effect
 	m.completeJoin(g, now, out)
 }
 
-// completeJoin begins a generation (onCompleteJoin): members that have not
-// joined are out, except static ones, which have until their session ends.
+// completeJoin begins a generation (onCompleteJoin). Members that have not joined are
+// removed, except static ones, which stay until their session expires.
 func (m *Machine) completeJoin(g *group, now time.Time, out *coordinator.Effects) {
 	out.Stop(joinOf(g))
 	g.initial = false
@@ -79,7 +78,7 @@ func (m *Machine) completeJoin(g *group, now time.Time, out *coordinator.Effects
 		}
 	}
 	if !g.electJoined() && len(g.members) > 0 {
-		out.Set(joinOf(g), now.Add(g.rebalanceTimeout())) // nobody could lead
+		out.Set(joinOf(g), now.Add(g.rebalanceTimeout())) // no joined member could be the leader
 		return
 	}
 	g.generation++
@@ -100,7 +99,7 @@ func (m *Machine) completeJoin(g *group, now time.Time, out *coordinator.Effects
 			out.ReplyNow(member.join, g.joined(member, true))
 			g.await(member, nil)
 		}
-		m.heard(g, member, now, out)
+		m.renewSession(g, member, now, out)
 		member.isNew = false
 		g.toSync[member.id] = struct{}{}
 	}
@@ -125,8 +124,8 @@ func (g *group) electJoined() bool {
 	return false
 }
 
-// syncPhaseOver takes out the members that have joined and then not sent
-// SyncGroup within the rebalance timeout (KAFKA-12890).
+// syncPhaseOver removes the members that joined but sent no SyncGroup within the
+// rebalance timeout (KAFKA-12890).
 func (m *Machine) syncPhaseOver(g *group, now time.Time, out *coordinator.Effects) {
 	if g.state != completing && g.state != stable || len(g.toSync) == 0 {
 		return
@@ -142,7 +141,7 @@ func (m *Machine) syncPhaseOver(g *group, now time.Time, out *coordinator.Effect
 	m.rebalance(g, cause{reason: reasonSyncTimeout}, now, out)
 }
 
-// removeMember takes out a member that has left or was not heard of.
+// removeMember removes a member that left or whose session expired.
 func (m *Machine) removeMember(g *group, member *member, why cause, now time.Time, out *coordinator.Effects) {
 	why.logRemoval(out, g)
 	if member.join != nil {

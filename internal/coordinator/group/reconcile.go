@@ -1,25 +1,25 @@
 package group
 
-// reconcile moves a member one step towards its target: it returns the member
-// itself if there is nothing to do, else what it becomes
-// (CurrentAssignmentBuilder). A member first gives up what is not its own any
-// more, then takes the target's epoch, and gets what others have given up.
-func (c *consumerGroup) reconcile(m *consumerMember, epoch int32, target, has assignment, told bool, replaces string) *consumerMember {
+// reconcile moves a member one step towards its target (CurrentAssignmentBuilder). It
+// returns the member itself if nothing changes. A member first revokes the partitions
+// outside its target, then moves to the target's epoch and receives the partitions
+// that others have revoked.
+func (c *consumerGroup) reconcile(m *consumerMember, epoch int32, target, has assignment, listed bool, replaces string) *consumerMember {
 	switch {
 	case m.state == reconciled && m.epoch == epoch:
 		return m
-	case m.state == unrevoked && stillHas(m.revoking, has, told):
+	case m.state == unrevoked && stillHas(m.revoking, has, listed):
 		return m
 	case m.state == unrevoked:
-		return c.next(m, m.epoch+1, epoch, target, has, told, replaces)
+		return c.next(m, m.epoch+1, epoch, target, has, listed, replaces)
 	}
-	return c.next(m, m.epoch, epoch, target, has, told, replaces)
+	return c.next(m, m.epoch, epoch, target, has, listed, replaces)
 }
 
-// stillHas tells whether a member has any of the partitions that it must give
-// up: if it does not tell what it has, it may.
-func stillHas(revoking, has assignment, told bool) bool {
-	if !told {
+// stillHas reports whether a member may still own a partition that it must revoke. One
+// that did not list its partitions may.
+func stillHas(revoking, has assignment, listed bool) bool {
+	if !listed {
 		return true
 	}
 	still := false
@@ -27,7 +27,7 @@ func stillHas(revoking, has assignment, told bool) bool {
 	return still
 }
 
-func (c *consumerGroup) next(m *consumerMember, current, epoch int32, target, has assignment, told bool, replaces string) *consumerMember {
+func (c *consumerGroup) next(m *consumerMember, current, epoch int32, target, has assignment, listed bool, replaces string) *consumerMember {
 	keeps := m.partitions.where(target.has)
 	revoking := m.partitions.where(func(p owned) bool { return !target.has(p) })
 	waits := false
@@ -44,7 +44,7 @@ func (c *consumerGroup) next(m *consumerMember, current, epoch int32, target, ha
 	n.previous = m.epoch
 	n.partitions, n.revoking = keeps, nil
 	switch {
-	case revoking.count() > 0 && stillHas(revoking, has, told):
+	case revoking.count() > 0 && stillHas(revoking, has, listed):
 		n.state, n.revoking = unrevoked, revoking
 		n.epoch = current
 		if n.epoch == m.epoch {

@@ -38,8 +38,8 @@ const (
 	groupValueVersion  = 3
 )
 
-// errForeign says that a record's key or value has a version that no Kafka with
-// classic groups writes, or is cut short.
+// errForeign reports a truncated key or value, or one of a version that no Kafka with
+// classic groups writes.
 var errForeign = errors.New("not a record of a group coordinator")
 
 // offset is a committed offset.
@@ -191,7 +191,7 @@ func decodeOffset(b []byte) (o offset, err error) {
 type stored struct {
 	protocolType, protocol, leader string
 	generation                     int32
-	stateTime                      int64 // -1: not told
+	stateTime                      int64 // -1 if absent
 	members                        []storedMember
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-var update = flag.Bool("update", false, "write the traces of testdata/*.txt anew")
+var update = flag.Bool("update", false, "regenerate the traces of testdata/*.txt")
 
 // The scripts are lines of commands, each followed by its trace, indented:
 //

@@ -14,15 +14,15 @@ import (
 // world runs one machine by scripts.
 type world struct {
 	script.World[*Machine]
-	c      Config
-	topics map[string]int32 // by name, how many partitions
-	came   uint64
+	c           Config
+	topics      map[string]int32 // by name, how many partitions
+	topicsAdded uint64
 }
 
 func newWorld() *world {
-	w := &world{c: testConfig(), topics: map[string]int32{"t": 4}, came: 1}
+	w := &world{c: testConfig(), topics: map[string]int32{"t": 4}, topicsAdded: 1}
 	w.c.Topic, w.c.TopicName = w.topic, w.topicName
-	w.c.TopicsCame = func() uint64 { return w.came }
+	w.c.TopicsAdded = func() uint64 { return w.topicsAdded }
 	w.c.Topics = func(f func(string) bool) {
 		for name := range w.topics {
 			if !f(name) {
@@ -40,7 +40,7 @@ func newWorld() *world {
 // client is a Caller by name.
 type client string
 
-func (client) Answer(any)     {}
+func (client) Respond(any)    {}
 func (client) Fail(wire.Code) {}
 
 func showRecord(r coordinator.Record) string {
@@ -48,7 +48,7 @@ func showRecord(r coordinator.Record) string {
 	if err != nil {
 		return err.Error()
 	}
-	if isConsumerKey(k.version) {
+	if isConsumerKey(k.topicsAdded) {
 		return showConsumerRecord(k, r)
 	}
 	name := k.group

@@ -1,17 +1,17 @@
-// Package markers has the leaders of a transaction's partitions write how it
-// ended: what package txn decides and can't do, having no I/O.
+// Package markers sends transaction markers to the leaders of a transaction's
+// partitions. Package txn decides the outcome but has no I/O.
 //
-// A [Writer] owns the transactions that are decided and not completed, and one
-// goroutine for each broker that something waits for. It polls nothing: it tries
-// again after a pause when a leader has refused or a partition has none.
+// A [Writer] owns the transactions that are decided but not complete, and one
+// goroutine for each broker with queued markers. It does not poll: it retries with a
+// backoff when a leader rejects a marker or a partition has no leader.
 //
-// Writer.mu guards the transactions under way; it is a leaf, never held over I/O.
+// Writer.mu guards the pending transactions. It is a leaf, never held over I/O.
 //
 // Invariants:
-//  1. A marker is written until a leader has taken it, the partition is gone, or
-//     a later coordinator has spoken: then that one completes the transaction.
-//  2. There is at most one request to a broker at a time.
-//  3. Done is called once for each Send that ends, and never after Forget.
+//  1. A marker is retried until a leader accepts it, the partition is deleted, or
+//     it is fenced by a later coordinator, which then completes the transaction.
+//  2. At most one request to a broker is in flight.
+//  3. Done is called once for each Send that completes, and never after Forget.
 package markers
 
 import (
@@ -26,17 +26,15 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// Options are the arguments of [New]; all are needed.
+// Options configure a Writer. All fields are required.
 type Options struct {
-	// Leader returns the broker that leads a partition, -1 while nobody does;
-	// known is false if the cluster has no such partition.
+	// Leader returns a partition's leader, or -1 if it has none. known is false if the
+	// cluster has no such partition.
 	Leader func(p wire.TopicPartition) (broker int32, known bool)
-	// Write has a broker append markers, each to its partitions, and returns a
-	// code for each partition of each marker, in their order. It blocks. An error
-	// says that the broker did not answer.
+	// Write asks a broker to append markers, and returns a code for each partition of each
+	// marker, in order. It blocks. An error means that there was no response.
 	Write func(ctx context.Context, broker int32, ends []End) ([][]wire.Code, error)
-	// Done is told, from any goroutine, that a transaction's markers are all
-	// written.
+	// Done is called, from any goroutine, once a transaction's markers are written.
 	Done func(statePartition int32, id string, p coordinator.Producer)
 	// Pause is the first backoff after a failure; KIP-98 leaves it to the broker.
 	Pause  time.Duration
@@ -49,10 +47,9 @@ type End struct {
 	Partitions []wire.TopicPartition
 }
 
-// Writer has the leaders of transactions' partitions write their ends, and
-// tries again as leaders move (Kafka's TransactionMarkerChannelManager). For
-// each broker there is at most one request at a time, which holds all that has
-// come together.
+// Writer sends transaction markers to partition leaders, and retries as leaders move
+// (Kafka's TransactionMarkerChannelManager). Each broker has at most one request in
+// flight, which batches all markers queued for it.
 type Writer struct {
 	o       Options
 	ctx     context.Context
@@ -75,7 +72,7 @@ type ending struct {
 	began          time.Time
 }
 
-// brokerQueue is what waits for a broker. A worker runs while there is something.
+// brokerQueue holds one broker's markers. A worker runs while it is not empty.
 type brokerQueue struct {
 	parts   map[*ending][]wire.TopicPartition
 	working bool
@@ -90,8 +87,8 @@ type brokerQueue struct {
 // to count as deleted: right after an election not all may be known yet.
 const goneAfter = 10 * time.Second
 
-// nobody is the queue of partitions without a leader.
-const nobody int32 = -1
+// noLeader is the queue of partitions without a leader.
+const noLeader int32 = -1
 
 // New returns a Writer with nothing to do.
 func New(o Options) *Writer {
@@ -120,8 +117,8 @@ func (m *Writer) Send(statePartition int32, s txn.Send) {
 	m.routeLocked(e, s.Partitions, nil)
 }
 
-// Forget drops what the coordinator of a partition of __transaction_state has
-// begun: a later one begins anew.
+// Forget drops the transactions of a partition of __transaction_state. The next
+// coordinator resends their markers.
 func (m *Writer) Forget(statePartition int32) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -147,7 +144,7 @@ func (m *Writer) routeLocked(e *ending, parts []wire.TopicPartition, from *broke
 	for _, p := range parts {
 		broker, known := m.o.Leader(p)
 		if !known || broker < 0 {
-			broker = nobody
+			broker = noLeader
 		}
 		q := m.mu.queues[broker]
 		if q == nil {
@@ -198,7 +195,7 @@ func (m *Writer) work(broker int32, q *brokerQueue) {
 			return
 		}
 		m.mu.Unlock()
-		if broker == nobody {
+		if broker == noLeader {
 			m.waitForLeaders(q, all, ends)
 			continue
 		}
@@ -217,10 +214,10 @@ func (m *Writer) work(broker int32, q *brokerQueue) {
 	}
 }
 
-// waitForLeaders looks again, after a pause, for who leads partitions that
-// nobody led; those that are gone need no marker.
+// waitForLeaders requeues leaderless partitions after a backoff. Deleted partitions
+// need no marker.
 func (m *Writer) waitForLeaders(q *brokerQueue, all []*ending, ends []End) {
-	m.backOff(nobody, q, fmt.Errorf("%s: %w", ends[0].Partitions[0], wire.LeaderNotAvailable))
+	m.backOff(noLeader, q, fmt.Errorf("%s: %w", ends[0].Partitions[0], wire.LeaderNotAvailable))
 	codes := make([][]wire.Code, len(ends))
 	for i, e := range ends {
 		codes[i] = make([]wire.Code, len(e.Partitions))
@@ -270,8 +267,8 @@ func firstError(ends []End, codes [][]wire.Code) error {
 	return nil
 }
 
-// settle notes what is done, queues the rest again, and tells of transactions
-// that have ended.
+// settle records the written markers, requeues the rest, and calls Done for completed
+// transactions.
 func (m *Writer) settle(from *brokerQueue, all []*ending, ends []End, codes [][]wire.Code) {
 	var over []*ending
 	m.mu.Lock()

@@ -1,11 +1,10 @@
-// Package memlog is a coordinator's partition in memory: tests hold back what is
-// committed, have appends fail, and have the leader die with a tail that was
-// never replicated.
+// Package memlog is an in-memory coordinator partition for tests. They can hold back
+// the high watermark, fail appends, and kill the leader with an unreplicated tail.
 //
-// A [Partition] outlives its leaders. Each [Leader] is one run of leadership, a
-// coordinator.Log; once it has ended, it appends no more (invariant 4 of package
-// coordinator is checked by it). Partition.mu guards everything; waits are ended
-// without it.
+// A [Partition] outlives its leaders. Each [Leader] is a coordinator.Log for one
+// period of leadership, and rejects appends once that has ended (which checks
+// invariant 4 of package coordinator). Partition.mu guards everything, and is not held
+// while waiters are notified.
 package memlog
 
 import (
@@ -17,7 +16,7 @@ import (
 	"barnabas/internal/replica"
 )
 
-// Partition is what is left when a leader dies.
+// Partition is the state that survives a leader.
 type Partition struct {
 	mu struct {
 		sync.Mutex
@@ -110,9 +109,9 @@ func (p *Partition) Bounds() (hw, end int64) {
 	return p.mu.hw, p.mu.end
 }
 
-// Die ends the run of leadership and cuts the log to the first batch that
-// begins at or above keep, which is not below the high watermark. Each wait
-// ends with NOT_LEADER_OR_FOLLOWER.
+// Die ends the period of leadership and truncates the log at the first batch that
+// begins at or above both keep and the high watermark. Each wait ends with
+// NOT_LEADER_OR_FOLLOWER.
 func (p *Partition) Die(keep int64) {
 	p.mu.Lock()
 	p.mu.leader = nil

@@ -34,11 +34,10 @@ type IDOptions struct {
 	Logger *slog.Logger
 }
 
-// IDs hands out the producer ids of the blocks that this broker gets
-// from the controller or, below inter-broker protocol 3.0, takes from
-// /latest_producer_id_block. The next block is fetched when the present one is
-// nine tenths used, so that nobody waits (kafka.coordinator.transaction
-// .ProducerIdManager, KIP-730).
+// IDs hands out producer ids from blocks that this broker gets from the controller or,
+// below inter-broker protocol 3.0, from /latest_producer_id_block. It prefetches the
+// next block when the current one is 90% used
+// (kafka.coordinator.transaction.ProducerIdManager, KIP-730).
 type IDs struct {
 	o  IDOptions
 	mu struct {
@@ -63,8 +62,8 @@ func (p *IDs) Prefetch() {
 	p.fetchLocked()
 }
 
-// Next returns a producer id that nobody ever had. ok is false when
-// none is at hand; the channel is then closed when it is worth asking again.
+// Next returns an unused producer id. If none is available, ok is false and the
+// channel is closed when the caller should retry.
 func (p *IDs) Next() (id int64, ok bool, wait <-chan struct{}) {
 	m := &p.mu
 	m.Lock()
@@ -136,8 +135,8 @@ func (p *IDs) fetchLocked() {
 
 var errProducerIDsUsedUp = errors.New("producer ids are exhausted")
 
-// allocationTimeout is how long the controller, or ZooKeeper, is asked for a
-// block: then the client is told to come again.
+// allocationTimeout bounds the request for a block. After it, the client gets a
+// retriable error.
 const allocationTimeout = 5 * time.Second
 
 func (p *IDs) newBlock(ctx context.Context) (znode.ProducerIDs, error) {
@@ -181,7 +180,7 @@ func (p *IDs) claimBlock(ctx context.Context) (znode.ProducerIDs, error) {
 		if !errors.Is(err, jute.ErrBadVersion) {
 			return next, err
 		}
-		// Another broker was first, or it was our own write whose answer was
+		// Another broker was first, or it was our own write whose response was
 		// lost: then that block stays unused.
 	}
 }

@@ -23,7 +23,7 @@ type openTransaction struct {
 	state      int32 // the partition of __transaction_state
 }
 
-// Perform notes what a transaction's coordinator says.
+// Perform applies a command of the transaction coordinator.
 func (o *OpenTransactions) Perform(statePartition int32, command any) {
 	switch c := command.(type) {
 	case txn.Opened:
@@ -32,7 +32,7 @@ func (o *OpenTransactions) Perform(statePartition int32, command any) {
 		o.byProducer.Store(c.ID, &openTransaction{c.Epoch, nil, statePartition})
 	case txn.Forgotten:
 		o.byProducer.Delete(c.Producer)
-	case txn.AllTold:
+	case txn.AllAnnounced:
 		o.complete.Store(statePartition, true)
 	}
 }
@@ -56,10 +56,9 @@ func (o *OpenTransactions) Settled(statePartition int32) bool {
 	return ok
 }
 
-// Verify judges a record of a transaction: TRANSACTION_ABORTABLE if the
-// transaction does not have the partition, INVALID_PRODUCER_EPOCH if the producer
-// is fenced.
-// known is false if this broker does not coordinate the producer.
+// Verify checks a transactional write. The code is TRANSACTION_ABORTABLE if the
+// transaction does not include the partition, and INVALID_PRODUCER_EPOCH if the
+// producer is fenced. known is false if this broker does not coordinate the producer.
 func (o *OpenTransactions) Verify(p coordinator.Producer, at wire.TopicPartition) (code wire.Code, known bool) {
 	v, ok := o.byProducer.Load(p.ID)
 	if !ok {

@@ -10,7 +10,7 @@ import (
 
 // A producer whose transaction the coordinator before opened must not be told
 // that it has none, only because this one has not taken over yet.
-func TestNobodyIsUnknownBeforeAllOpenTransactionsAreTold(t *testing.T) {
+func TestPartitionIsUnsettledUntilAllTransactionsAreAnnounced(t *testing.T) {
 	var o OpenTransactions
 	p, at := coordinator.Producer{ID: 7, Epoch: 1}, wire.TopicPartition{Topic: "t"}
 	if _, known := o.Verify(p, at); known || o.Settled(3) {
@@ -20,7 +20,7 @@ func TestNobodyIsUnknownBeforeAllOpenTransactionsAreTold(t *testing.T) {
 	if code, known := o.Verify(p, at); !known || code != wire.None || o.Settled(3) {
 		t.Error("one was told of:", code, known)
 	}
-	o.Perform(3, txn.AllTold{})
+	o.Perform(3, txn.AllAnnounced{})
 	if !o.Settled(3) || o.Settled(4) {
 		t.Error("all were told of")
 	}

@@ -152,8 +152,7 @@ func (w *World[M]) Run(t *testing.T, text string) string {
 	return out.String()
 }
 
-// Files runs the scripts of testdata/*.txt and compares their traces, or writes
-// them anew.
+// Files runs the scripts of testdata/*.txt and compares or regenerates their traces.
 func Files(t *testing.T, update bool, run func(t *testing.T, text string) string) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
@@ -171,7 +170,7 @@ func Files(t *testing.T, update bool, run func(t *testing.T, text string) string
 					t.Fatal(err)
 				}
 			} else if got != string(text) {
-				t.Errorf("the trace differs; -update writes it anew. Now:\n%s", got)
+				t.Errorf("the trace differs; -update regenerates it. Now:\n%s", got)
 			}
 		})
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Describe answers one id of a DescribeTransactions request. The answer is a
+// Describe handles one id of a DescribeTransactions request. The response is a
 // *kmsg.DescribeTransactionsResponseTransactionState.
 func (m *Machine) Describe(id string, from coordinator.Caller, out *coordinator.Effects) {
 	r := kmsg.NewDescribeTransactionsResponseTransactionState()
@@ -36,9 +36,9 @@ func (m *Machine) Describe(id string, from coordinator.Caller, out *coordinator.
 	out.Reply(from, &r)
 }
 
-// List answers a ListTransactions request with the ids of this machine:
-// states, producers and the least age in ms of the transaction (-1: any) filter
-// them. The answer is a []kmsg.ListTransactionsResponseTransactionState.
+// List handles a ListTransactions request for the ids of this machine, filtered by
+// state, producer and the transaction's minimum age in ms (-1 for any). The response
+// is a []kmsg.ListTransactionsResponseTransactionState.
 func (m *Machine) List(states []State, producers []int64, age int64, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
 	var all []kmsg.ListTransactionsResponseTransactionState
 	for _, id := range slices.Sorted(maps.Keys(m.ids)) {

@@ -11,7 +11,7 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// Config are the broker's properties that transactions go by.
+// Config holds the broker properties that apply to transactions.
 type Config struct {
 	MaxTimeout   time.Duration // transaction.max.timeout.ms
 	IDExpiration time.Duration // transactional.id.expiration.ms
@@ -19,31 +19,29 @@ type Config struct {
 	IDCheck time.Duration
 }
 
-// Send commands that the leaders of a transaction's partitions write its end;
-// then the machine is told by Complete.
+// Send is the command to write a transaction's markers. Its executor then calls
+// Complete.
 type Send struct {
 	TransactionalID string
 	Marker          coordinator.Marker
 	Partitions      []wire.TopicPartition
 }
 
-// Opened tells that a producer's transaction has these partitions, and that its
-// records may be written there.
+// Opened announces the partitions to which a producer's transaction may write.
 type Opened struct {
 	coordinator.Producer
 	Partitions []wire.TopicPartition
 }
 
-// Closed tells that a producer has this epoch and no transaction that it may
-// write in.
+// Closed announces that a producer has this epoch and no open transaction.
 type Closed struct{ coordinator.Producer }
 
-// Forgotten tells that no transactional id has this producer id any more.
+// Forgotten announces that no transactional id has this producer id any more.
 type Forgotten struct{ Producer int64 }
 
-// AllTold follows what was told of the transactions that were loaded: who is not
-// known then is nobody's.
-type AllTold struct{}
+// AllAnnounced follows the announcements of the loaded transactions. A producer that
+// is unknown after it has no transactional id in this partition.
+type AllAnnounced struct{}
 
 // Machine is the transactional ids of one partition of __transaction_state.
 type Machine struct {
@@ -56,8 +54,8 @@ type Machine struct {
 type transaction struct {
 	id string
 	stored
-	lastEpoch    int16 // the epoch before, if an InitProducerId raised it that named it; else -1
-	lastProducer int64 // the producer id before, if its epochs were used up; else -1
+	lastEpoch    int16 // the previous epoch, if an InitProducerId that named it bumped it; else -1
+	lastProducer int64 // the previous producer id, if its epochs were exhausted; else -1
 	waiting      []waitingAdd
 }
 
@@ -75,9 +73,9 @@ const (
 
 // The timers of a machine: A is the transactional id.
 const (
-	abortTimer  uint8 = iota // a transaction has taken too long
-	expiryTimer              // look for ids that are not used any more
-	waitTimer                // an Add has waited for long
+	abortTimer  uint8 = iota // a transaction times out
+	expiryTimer              // check for expired transactional ids
+	waitTimer                // a waiting Add times out
 )
 
 func waitOf(id string) coordinator.Timer { return coordinator.Timer{Kind: waitTimer, A: id} }
@@ -91,14 +89,15 @@ func (m *Machine) write(t *transaction, s stored, out *coordinator.Effects) {
 	if t.producer != s.producer && t.producer >= 0 {
 		out.Perform(Forgotten{t.producer})
 	}
-	m.tell(t.id, s, out)
+	m.announce(t.id, s, out)
 	if s.state != Ongoing {
 		out.Stop(abortOf(t.id))
 	}
 }
 
-// tell commands what leaders judge records by, and sets the timer.
-func (m *Machine) tell(id string, s stored, out *coordinator.Effects) {
+// announce publishes the state against which leaders verify writes, and sets the
+// transaction's timer.
+func (m *Machine) announce(id string, s stored, out *coordinator.Effects) {
 	p := coordinator.Producer{ID: s.producer, Epoch: s.epoch}
 	if s.state == Ongoing {
 		out.Set(abortOf(id), time.UnixMilli(s.start+int64(s.timeout)))
@@ -131,19 +130,19 @@ func (m *Machine) Replay(e coordinator.Entry) error {
 	return nil
 }
 
-// End does nothing: nobody writes to __transaction_state in a transaction.
+// End does nothing: __transaction_state has no transactional writes.
 func (m *Machine) End(coordinator.Marker, int64) {}
 
-// Loaded goes on where the coordinator before ended.
+// Loaded resumes the work of the previous coordinator.
 func (m *Machine) Loaded(now time.Time, out *coordinator.Effects) {
 	for _, id := range slices.Sorted(maps.Keys(m.ids)) {
 		t := m.ids[id]
-		m.tell(id, t.stored, out)
+		m.announce(id, t.stored, out)
 		if t.state == PrepareCommit || t.state == PrepareAbort {
 			m.send(t, out)
 		}
 	}
-	out.Perform(AllTold{})
+	out.Perform(AllAnnounced{})
 	out.Set(coordinator.Timer{Kind: expiryTimer}, now.Add(m.c.IDCheck))
 }
 
@@ -171,9 +170,8 @@ func (m *Machine) Expired(timer coordinator.Timer, now time.Time, out *coordinat
 	}
 }
 
-// fence aborts an open transaction under a higher epoch, which nobody has, so
-// that its producer can't go on. Of the last epoch there is no higher one; the
-// transaction is aborted under it.
+// fence aborts an open transaction under a bumped epoch, which fences its producer. At
+// the maximum epoch, the transaction is aborted without a bump.
 func (m *Machine) fence(t *transaction, reason string, now time.Time, out *coordinator.Effects) {
 	out.Log("aborting transaction", "transactional_id", t.id, "reason", reason, "producer_id", t.producer, "producer_epoch", t.epoch,
 		"timeout_ms", t.timeout, "age_ms", now.UnixMilli()-t.start, "partitions", len(t.partitions))

@@ -38,7 +38,7 @@ type write struct {
 }
 
 // cluster is a coordinator whose leader dies again and again, and the user's
-// partitions, whose leaders refuse now and then.
+// partitions, whose leaders sometimes reject markers.
 type cluster struct {
 	p       memlog.Partition
 	r       *coordinator.Runtime[*txn.Machine]
@@ -48,7 +48,7 @@ type cluster struct {
 	random    *rand.Rand
 	logs      [partitions][]write
 	epochs    [partitions]map[int64]int32 // the last coordinator epoch of a producer's marker
-	committed map[int]bool                // values whose EndTxn(commit) was answered with success
+	committed map[int]bool                // values whose EndTxn(commit) succeeded
 	aborted   map[int]bool
 	prepared  map[string]bool // ids whose markers are being written
 	fresh     int64
@@ -56,15 +56,15 @@ type cluster struct {
 	stop      chan struct{}
 }
 
-type answer struct {
+type outcome struct {
 	response any
 	code     wire.Code
 }
 
-type waiter chan answer
+type waiter chan outcome
 
-func (w waiter) Answer(r any)        { w <- answer{response: r} }
-func (w waiter) Fail(code wire.Code) { w <- answer{code: code} }
+func (w waiter) Respond(r any)       { w <- outcome{response: r} }
+func (w waiter) Fail(code wire.Code) { w <- outcome{code: code} }
 
 func (c *cluster) ask(f func(m *txn.Machine, from coordinator.Caller, now time.Time, out *coordinator.Effects)) (any, wire.Code) {
 	w := make(waiter, 2)
@@ -73,7 +73,7 @@ func (c *cluster) ask(f func(m *txn.Machine, from coordinator.Caller, now time.T
 	return a.response, a.code
 }
 
-// settle asks until the answer is one that a client does not retry.
+// settle asks until the response is one that a client does not retry.
 func (c *cluster) settle(f func(m *txn.Machine, from coordinator.Caller, now time.Time, out *coordinator.Effects)) wire.Code {
 	for {
 		response, code := c.ask(f)
@@ -117,7 +117,7 @@ func (c *cluster) writeMarkers(_ context.Context, broker int32, ends []markers.E
 		}
 	}
 	if lost {
-		return nil, errors.New("answer lost")
+		return nil, errors.New("response lost")
 	}
 	return codes, nil
 }

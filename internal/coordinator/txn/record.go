@@ -17,7 +17,7 @@ import (
 // Kafka with KRaft writes it.
 const version = 0
 
-// State is where a transactional id stands, by its number in the log.
+// State is the state of a transactional id, numbered as in the log.
 type State int8
 
 // The states (kafka.coordinator.transaction.TransactionState). Dead and

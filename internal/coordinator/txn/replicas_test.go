@@ -17,7 +17,7 @@ import (
 // While too few replicas are in sync, what the coordinator does of itself, as to
 // abort a transaction whose time is up and to write the markers of one that is
 // decided, is tried again and again, but not without a pause.
-func TestTooFewReplicasAreNotAskedWithoutAPause(t *testing.T) {
+func TestTooFewReplicasAreRetriedWithBackoff(t *testing.T) {
 	for _, decided := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			var p memlog.Partition
@@ -81,7 +81,7 @@ func TestTooFewReplicasAreNotAskedWithoutAPause(t *testing.T) {
 				want = wire.None
 			}
 			if code := add(); code != want {
-				t.Errorf("decided %v: the next transaction is answered %v", decided, code)
+				t.Errorf("decided %v: the next transaction gets %v", decided, code)
 			}
 		})
 	}

@@ -8,26 +8,25 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// Init is an InitProducerId request. Its answer is an Initialized.
+// Init is an InitProducerId request. Its response is an Initialized.
 type Init struct {
 	TransactionalID string
 	Timeout         int32 // ms; the caller has checked it
-	// Known is what the producer has (KIP-360), ID -1 for nothing.
+	// Known is the producer's current id and epoch (KIP-360); ID is -1 for none.
 	Known coordinator.Producer
-	// Fresh is a producer id that nobody ever had, -1 for none: if one is needed
-	// the answer says so.
+	// Fresh is an unused producer id, or -1. If one is needed, the response has NeedsID.
 	Fresh int64
 }
 
-// Initialized is the answer to Init.
+// Initialized is the response to Init.
 type Initialized struct {
 	Code wire.Code
 	coordinator.Producer
 	NeedsID bool // ask again with a fresh producer id
 }
 
-// Init gives a transactional id's producer an id and epoch, and fences all
-// before (TransactionCoordinator.handleInitProducerId).
+// Init assigns a producer id and epoch to a transactional id, and fences all earlier
+// ones (TransactionCoordinator.handleInitProducerId).
 func (m *Machine) Init(r Init, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
 	t := m.ids[r.TransactionalID]
 	if t == nil {
@@ -38,23 +37,23 @@ func (m *Machine) Init(r Init, from coordinator.Caller, now time.Time, out *coor
 			return
 		}
 	}
-	refuse := func(code wire.Code) {
+	reject := func(code wire.Code) {
 		out.Reply(from, Initialized{Code: code, Producer: coordinator.Producer{ID: noProducer, Epoch: noEpoch}})
 	}
 	known := r.Known.ID >= 0
 	if known && t.epoch != noEpoch && r.Known.ID != t.producer && !(r.Known.ID == t.lastProducer && r.Known.Epoch >= lastUsableEpoch) {
-		refuse(wire.ProducerFenced)
+		reject(wire.ProducerFenced)
 		return
 	}
 	s := stored{producer: t.producer, timeout: r.Timeout, state: Empty, update: now.UnixMilli(), start: -1}
 	lastEpoch, lastProducer := int16(noEpoch), t.lastProducer
 	switch {
 	case t.state == PrepareCommit || t.state == PrepareAbort:
-		refuse(wire.ConcurrentTransactions)
+		reject(wire.ConcurrentTransactions)
 		return
-	case t.state == Ongoing: // the client will ask again, and get the epoch after
+	case t.state == Ongoing: // the client retries and gets the next epoch
 		m.fence(t, "producer fenced by InitProducerId", now, out)
-		refuse(wire.ConcurrentTransactions)
+		reject(wire.ConcurrentTransactions)
 		return
 	case t.epoch >= lastUsableEpoch && (!known || r.Known.Epoch == t.epoch):
 		if r.Fresh < 0 {
@@ -69,10 +68,10 @@ func (m *Machine) Init(r Init, from coordinator.Caller, now time.Time, out *coor
 		s.epoch = t.epoch + 1
 	case t.epoch == noEpoch || r.Known.Epoch == t.epoch:
 		s.epoch, lastEpoch = t.epoch+1, t.epoch
-	case r.Known.Epoch == t.lastEpoch: // a retry: the answer was lost
+	case r.Known.Epoch == t.lastEpoch: // a retry: the response was lost
 		s.epoch, lastEpoch = t.epoch, t.lastEpoch
 	default:
-		refuse(wire.ProducerFenced)
+		reject(wire.ProducerFenced)
 		return
 	}
 	t.lastEpoch, t.lastProducer = lastEpoch, lastProducer
@@ -81,7 +80,7 @@ func (m *Machine) Init(r Init, from coordinator.Caller, now time.Time, out *coor
 	out.Reply(from, Initialized{Producer: coordinator.Producer{ID: s.producer, Epoch: s.epoch}})
 }
 
-// check judges who a request is from.
+// check validates the sender of a request.
 func (m *Machine) check(id string, p coordinator.Producer) (*transaction, wire.Code) {
 	t := m.ids[id]
 	switch {
@@ -95,11 +94,11 @@ func (m *Machine) check(id string, p coordinator.Producer) (*transaction, wire.C
 	return t, wire.None
 }
 
-// Add takes partitions into a producer's transaction, and begins it if need be
-// (TransactionCoordinator.handleAddPartitionsToTransaction). While the markers of
-// the one before are being written it waits a little: Kafka answers
-// CONCURRENT_TRANSACTIONS at once, and then the client pauses for much longer
-// than the markers take. The answer is a wire.Code.
+// Add adds partitions to a producer's transaction, beginning one if necessary
+// (TransactionCoordinator.handleAddPartitionsToTransaction). It waits briefly for the
+// previous transaction's markers. Kafka returns CONCURRENT_TRANSACTIONS at once, after
+// which the client backs off much longer than the markers take. The response is a
+// wire.Code.
 func (m *Machine) Add(id string, p coordinator.Producer, partitions []wire.TopicPartition, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
 	t, code := m.check(id, p)
 	switch {
@@ -144,7 +143,7 @@ func (m *Machine) add(t *transaction, s stored, partitions []wire.TopicPartition
 	return s
 }
 
-// giveUp answers the Adds that have waited too long.
+// giveUp fails the Adds that have waited too long.
 func (t *transaction) giveUp(out *coordinator.Effects) {
 	for _, w := range t.waiting {
 		out.Reply(w.from, wire.ConcurrentTransactions)
@@ -159,8 +158,8 @@ func merged(a, b []wire.TopicPartition) []wire.TopicPartition {
 	return slices.Compact(all)
 }
 
-// Verify tells for each partition whether a producer's transaction has it
-// (handleVerifyPartitionsInTransaction). The answer is a []wire.Code.
+// Verify reports for each partition whether a producer's transaction includes it
+// (handleVerifyPartitionsInTransaction). The response is a []wire.Code.
 func (m *Machine) Verify(id string, p coordinator.Producer, partitions []wire.TopicPartition, from coordinator.Caller, out *coordinator.Effects) {
 	t, code := m.check(id, p)
 	if code == wire.None && (t.state == PrepareCommit || t.state == PrepareAbort) {
@@ -176,7 +175,7 @@ func (m *Machine) Verify(id string, p coordinator.Producer, partitions []wire.To
 	out.Reply(from, codes)
 }
 
-// EndTxn decides a producer's transaction; the answer, a wire.Code, leaves when
+// EndTxn decides a producer's transaction. The response, a wire.Code, is sent once
 // that is stored, and the markers follow (TransactionCoordinator.endTransaction).
 func (m *Machine) EndTxn(id string, p coordinator.Producer, commit bool, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
 	t, code := m.check(id, p)
@@ -192,7 +191,7 @@ func (m *Machine) EndTxn(id string, p coordinator.Producer, commit bool, from co
 	case Ongoing:
 		m.decide(t, t.stored, prepared, now, out)
 	case prepared:
-		code = wire.ConcurrentTransactions // and then the answer below
+		code = wire.ConcurrentTransactions // a later retry reaches the next case
 	case complete: // a retry
 	default:
 		code = wire.InvalidTxnState
@@ -200,7 +199,7 @@ func (m *Machine) EndTxn(id string, p coordinator.Producer, commit bool, from co
 	out.Reply(from, code)
 }
 
-// Complete notes that all markers of a transaction are written. The answer is a
+// Complete notes that all markers of a transaction are written. The response is a
 // wire.Code.
 func (m *Machine) Complete(id string, p coordinator.Producer, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
 	t, code := m.check(id, p)

@@ -13,7 +13,7 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-var update = flag.Bool("update", false, "write the traces of testdata/*.txt anew")
+var update = flag.Bool("update", false, "regenerate the traces of testdata/*.txt")
 
 // world runs the scripts of testdata, whose commands are:
 //
@@ -37,7 +37,7 @@ func newWorld() *world {
 
 type client int
 
-func (client) Answer(any)     {}
+func (client) Respond(any)    {}
 func (client) Fail(wire.Code) {}
 
 func showRecord(r coordinator.Record) string {
@@ -57,7 +57,7 @@ func showReply(r coordinator.Reply) string {
 		return fmt.Sprintf("markers of %s %d:%d commit=%v coordinator=%d to %v", a.TransactionalID, a.Marker.ID, a.Marker.Epoch, a.Marker.Commit, a.Marker.CoordinatorEpoch, a.Partitions)
 	case Opened:
 		return fmt.Sprintf("opened %d:%d %v", a.ID, a.Epoch, a.Partitions)
-	case AllTold:
+	case AllAnnounced:
 		return "all told"
 	case Closed:
 		return fmt.Sprintf("closed %d:%d", a.ID, a.Epoch)
