@@ -48,7 +48,7 @@ func showRecord(r coordinator.Record) string {
 	if err != nil {
 		return err.Error()
 	}
-	if isConsumerKey(k.topicsAdded) {
+	if isConsumerKey(k.version) {
 		return showConsumerRecord(k, r)
 	}
 	name := k.group
