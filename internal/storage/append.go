@@ -14,47 +14,46 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// Origin says who appends, for the checks of producer state.
+// Origin identifies the source of an append, which selects the producer state checks.
 type Origin uint8
 
-// The origins, as Kafka's AppendOrigin has them.
+// The origins of Kafka's AppendOrigin.
 const (
 	Client      Origin = iota // all checks
 	Coordinator               // group and transaction coordinators: epochs, not sequences
 )
 
-// AppendRequest is a validated set of records on its way into the log.
+// AppendRequest is a validated record set to append on the leader.
 type AppendRequest struct {
-	// Records is one or more v2 batches, as record.Validate left them: checked,
-	// with offsets that count from 0. Append writes the offsets and the leader
-	// epoch into them and keeps no reference. Only a set of one batch may have a
-	// producer id.
+	// Records is one or more v2 batches that passed record.Validate, with offsets counted
+	// from 0. Append writes the offsets and the leader epoch into them and keeps no
+	// reference. Only a set of one batch may have a producer id.
 	Records []byte
-	// LeaderEpoch goes into each batch.
+	// LeaderEpoch is written into each batch.
 	LeaderEpoch int32
 	// LogAppendTime is the time the broker gave the records (ms), or -1 for
 	// CreateTime.
 	LogAppendTime int64
 	Origin        Origin
-	// Verified is the end of the log, plus one, when it began to be verified that
-	// the producer's transaction has the partition: the set is refused if the
-	// transaction has been ended since (KIP-890). 0: it was not verified.
+	// Verified is the log end offset plus one at the time that verification of the
+	// producer's transaction began, or 0 if it was not verified. The set is rejected if
+	// the transaction has ended since (KIP-890).
 	Verified int64
 }
 
-// AppendInfo says where a set went.
+// AppendInfo describes the result of an append.
 type AppendInfo struct {
 	FirstOffset    int64
 	LastOffset     int64
 	MaxTimestamp   int64 // largest of the set, -1 when it has none
-	LogAppendTime  int64 // -1 for CreateTime; for a duplicate, the timestamp of the batch kept
+	LogAppendTime  int64 // -1 for CreateTime; for a duplicate, the stored batch's timestamp
 	LogStartOffset int64
-	// Duplicate: an idempotent producer sent the set before; nothing was
-	// appended, and the offsets are those of then.
+	// Duplicate is set if an idempotent producer sent the set before. Nothing was
+	// appended, and the offsets are those of the original.
 	Duplicate bool
 }
 
-// summary is what one walk over a set tells.
+// summary holds the totals of a record set.
 type summary struct {
 	first, last int64 // offsets; from 0 in a leader's set
 	maxTs       int64
@@ -66,11 +65,11 @@ type summary struct {
 	old         bool // the first batch is of format v0 or v1
 }
 
-// Append writes a leader's set at the end of the log, in the page cache; it is
-// readable when the call returns. Sets of one log are appended in the order in
-// which they got the lock. Errors: ErrClosed, ErrOffline, ErrBatchTooLarge,
-// ErrOutOfOrderSequence, ErrProducerFenced, ErrInvalidTxnState,
-// ErrCoordinatorFenced, ErrInvalidBatch, or what the file system said.
+// Append writes a leader's record set at the end of the log, to the page cache. It is
+// readable when the call returns. Concurrent appends are ordered by the append lock.
+// Errors: ErrClosed, ErrOffline, ErrBatchTooLarge, ErrOutOfOrderSequence,
+// ErrProducerFenced, ErrInvalidTxnState, ErrCoordinatorFenced, ErrInvalidBatch, or a
+// file system error.
 func (l *Log) Append(req AppendRequest) (AppendInfo, error) {
 	if err := l.readyToAppend(); err != nil {
 		return AppendInfo{}, err
@@ -114,7 +113,7 @@ func (l *Log) appendLocked(req AppendRequest, sum summary, m marker) (AppendInfo
 				return info, nil
 			}
 			if l.mu.producers.mayRepeat(b) {
-				l.recallLocked()
+				l.backfillLocked()
 				return l.appendLocked(req, sum, m)
 			}
 		}
@@ -145,10 +144,10 @@ func (l *Log) appendLocked(req AppendRequest, sum summary, m marker) (AppendInfo
 	return info, nil
 }
 
-// AppendFollower writes what a leader sent: whole batches of any format, with
-// offsets and epochs given. The first must not lie below the end of the log
-// (ErrUnexpectedOffset); gaps are what compaction leaves. Checksums are
-// verified here, producers' sequences are not.
+// AppendFollower writes batches fetched from a leader: whole batches of any format,
+// with offsets and epochs assigned. The first must not be below the log end offset
+// (ErrUnexpectedOffset); compaction leaves gaps. It verifies checksums but not
+// producer sequences.
 func (l *Log) AppendFollower(set []byte) (AppendInfo, error) {
 	if err := l.readyToAppend(); err != nil {
 		return AppendInfo{}, err
@@ -208,7 +207,7 @@ func (l *Log) appendFollowerLocked(set []byte, sum summary) (AppendInfo, error) 
 	return info, nil
 }
 
-// summarize walks a set. A leader's must be v2 throughout.
+// summarize scans a record set. A leader's set must be v2 throughout.
 func summarize(set []byte, leader bool) (summary, error) {
 	sum := summary{maxTs: -1, maxTsLast: -1, epoch: -1}
 	next := int64(0)
@@ -252,19 +251,19 @@ func summarize(set []byte, leader bool) (summary, error) {
 	return sum, nil
 }
 
-// writeLocked puts the set behind the active segment's bytes and publishes it.
+// writeLocked appends the set to the active segment and publishes it.
 func (l *Log) writeLocked(set []byte, sum summary) error {
 	seg := l.active()
 	ref := seg.file.cached()
 	if ref == nil {
 		var err error
 		if ref, err = l.openActiveLocked(seg); err != nil {
-			return l.refused(err)
+			return l.openFailed(err)
 		}
 	}
 	defer ref.release()
 	pos := seg.size.Load()
-	if end := pos + int64(len(set)); end > max(seg.room, reserveStep) {
+	if end := pos + int64(len(set)); end > max(seg.reservedTo, reserveStep) {
 		l.reserveAheadLocked(seg, ref, pos, end)
 	}
 	if sum.producer && l.unstable.Load() < 0 && record.Batch(set).Transactional() {
@@ -272,7 +271,7 @@ func (l *Log) writeLocked(set []byte, sum summary) error {
 	}
 	if n, err := ref.file.WriteAt(set, pos); err != nil || n < len(set) {
 		l.unstable.Store(l.mu.producers.firstUnstable(l.hw.Load()))
-		return l.cutBackLocked(ref, seg, pos, err)
+		return l.undoWriteLocked(ref, seg, pos, err)
 	}
 	if !seg.dirty.Load() {
 		seg.dirty.Store(true)
@@ -297,10 +296,9 @@ func (l *Log) writeLocked(set []byte, sum summary) error {
 	return nil
 }
 
-// indexLocked keeps the segment's indexes and largest timestamp as Kafka's
-// LogSegment.append does, but batch by batch: in a set of several, as a follower
-// gets them, Kafka 3.9 names the last offset of the set and the place where the
-// set begins.
+// indexLocked updates the segment's indexes and largest timestamp like Kafka's
+// LogSegment.append, but per batch. For a follower's set of several batches, Kafka 3.9
+// indexes the set's last offset at the set's first position.
 func (l *Log) indexLocked(seg *segment, pos int64, b record.Batch) {
 	ts, last := b.MaxTimestamp(), b.LastOffset()
 	if pos == 0 {
@@ -328,9 +326,8 @@ func (l *Log) timeEntryLocked(seg *segment) {
 	}
 }
 
-// openActiveLocked makes the active segment's file at its first record, or opens
-// it again after it was closed to make room for others, without holding mu over
-// it.
+// openActiveLocked creates the active segment's file for its first record, or reopens
+// it after eviction from the file cache. It releases mu during the I/O.
 func (l *Log) openActiveLocked(seg *segment) (*FileRef, error) {
 	l.mu.busy = true
 	l.mu.Unlock()
@@ -340,7 +337,7 @@ func (l *Log) openActiveLocked(seg *segment) (*FileRef, error) {
 	}
 	ref, err := seg.file.acquireFlag(flag)
 	if err == nil && flag&os.O_CREATE != 0 {
-		l.namesNew.Store(true) // not before: a sync would look too early
+		l.entriesUnsynced.Store(true) // only after the create, or an fsync could miss the file
 		l.reserve(seg, ref)
 	}
 	l.mu.Lock()
@@ -349,9 +346,9 @@ func (l *Log) openActiveLocked(seg *segment) (*FileRef, error) {
 	return ref, err
 }
 
-// refused judges why a file can't be opened for records: room and descriptors come
-// back, a disk that has failed or become read-only does not.
-func (l *Log) refused(err error) error {
+// openFailed handles an error from opening a segment for writing. A lack of disk space
+// or descriptors is transient; a failed or read-only disk goes offline.
+func (l *Log) openFailed(err error) error {
 	if errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) {
 		l.dir().fail(err)
 	} else {
@@ -360,8 +357,8 @@ func (l *Log) refused(err error) error {
 	return err
 }
 
-// cutBackLocked undoes a failed write (invariant 2).
-func (l *Log) cutBackLocked(ref *FileRef, seg *segment, pos int64, cause error) error {
+// undoWriteLocked truncates a failed write (invariant 2).
+func (l *Log) undoWriteLocked(ref *FileRef, seg *segment, pos int64, cause error) error {
 	if cause == nil {
 		cause = errors.New("short write")
 	}
@@ -371,7 +368,7 @@ func (l *Log) cutBackLocked(ref *FileRef, seg *segment, pos int64, cause error) 
 		l.dir().fail(err)
 		return err
 	}
-	seg.room = 0
+	seg.reservedTo = 0
 	l.dir().complain(cannotWrite, l.tp, err)
 	return err
 }
@@ -386,10 +383,10 @@ func (l *Log) applyLocked(b record.Batch, m marker) {
 	}
 }
 
-// afterAppend hands the log to the flusher when enough has gathered, and waits
-// for it where flush.messages says so.
+// afterAppend schedules a background flush once enough is unsynced, and waits for an
+// fsync if flush.messages requires it.
 func (l *Log) afterAppend(info AppendInfo, bytes int) error {
-	if info.Duplicate { // the first may still be waiting
+	if info.Duplicate { // the original may not be synced yet
 		if l.flushFirst(l.config.Load()) {
 			return l.flushTo(info.LastOffset + 1)
 		}
@@ -413,8 +410,8 @@ func (l *Log) afterAppend(info AppendInfo, bytes int) error {
 	return nil
 }
 
-// syncWithin sees to the sync that flush.ms asks for, to which the manager's tick
-// may come late, of what waits since then.
+// syncWithin schedules the fsync that flush.ms requires for records unsynced since the
+// given time. The manager's tick could come too late.
 func (l *Log) syncWithin(ms, since int64) {
 	if ms >= syncAfter.Milliseconds() {
 		return
@@ -426,8 +423,8 @@ func (l *Log) syncWithin(ms, since int64) {
 	})
 }
 
-// rollIfNeededLocked begins a new segment when the set does not fit the active
-// one (Kafka's LogSegment.shouldRoll).
+// rollIfNeededLocked rolls a new segment if the set does not fit the active one
+// (Kafka's LogSegment.shouldRoll).
 func (l *Log) rollIfNeededLocked(size int, sum summary) error {
 	c := l.config.Load()
 	seg := l.active()
@@ -463,10 +460,10 @@ func (l *Log) shouldRollLocked(seg *segment, c *config.Topic, size int64, sum su
 	return waited > longestSegment(c)-l.mu.jitter
 }
 
-// rollLocked seals the active segment and begins one at base, which lies at the
-// end or, after a gap, beyond. The log ends at base from then on, as a start would
-// find it: if the write that comes next fails, no later one lies below its
-// segment's base. The file is made while mu is free and busy keeps appends out.
+// rollLocked seals the active segment and starts one at base, which is the log end
+// offset or, after a gap, beyond it. The log then ends at base, as it would after a
+// restart: if the next write fails, no later one can fall below its segment's base.
+// The file is created with mu released and busy blocking appends.
 func (l *Log) rollLocked(base, now int64) error {
 	if base <= l.active().base {
 		return fmt.Errorf("%w: offset range overflows a segment", ErrInvalidBatch)
@@ -497,7 +494,7 @@ func (l *Log) rollLocked(base, now int64) error {
 	return nil
 }
 
-// SetReplicated tells the log whether the partition has other replicas.
+// SetReplicated records whether the partition has other replicas.
 func (l *Log) SetReplicated(replicated bool) { l.replicated.Store(replicated) }
 
 // syncBeforeRoll makes the active segment of a replicated log durable before another
@@ -514,14 +511,14 @@ func (l *Log) syncBeforeRoll() error {
 		return err
 	}
 	defer ref.release()
-	if err := l.dir().syncFile(ref.file); err != nil || l.flushed.Load() > s.base { // then its name is durable
+	if err := l.dir().syncFile(ref.file); err != nil || l.flushed.Load() > s.base { // then its directory entry is durable
 		return err
 	}
-	return l.dir().syncDir(l.folder())
+	return l.dir().syncDir(l.path())
 }
 
-// longestSegment is for how long a segment is appended to, in ms. Compaction leaves
-// the active one alone, and max.compaction.lag.ms is how long it may (Kafka's
+// longestSegment returns how long a segment stays active, in ms. The cleaner skips the
+// active segment, so max.compaction.lag.ms bounds it too (Kafka's
 // LogConfig.maxSegmentMs).
 func longestSegment(c *config.Topic) int64 {
 	if c.Compact && c.MaxCompactionLagMs > 0 {
@@ -537,51 +534,51 @@ func jitter(c *config.Topic) int64 {
 	return 0
 }
 
-// createSegment makes an empty segment with its file.
+// createSegment creates an empty segment and its file.
 func (l *Log) createSegment(base, now int64) (*segment, error) {
 	seg := l.emptySegment(base, now)
 	ref, err := seg.file.acquireFlag(os.O_RDWR | os.O_CREATE | os.O_TRUNC)
 	if err != nil {
-		return nil, l.refused(fmt.Errorf("new segment: %w", err))
+		return nil, l.openFailed(fmt.Errorf("new segment: %w", err))
 	}
 	l.reserve(seg, ref)
 	ref.release()
-	l.namesNew.Store(true)
+	l.entriesUnsynced.Store(true)
 	return seg, nil
 }
 
-// reserve gives a new segment its room on the disk at once (preallocate). Apache
-// Kafka makes the file as long; here a crash leaves no zeros that a start would
-// have to read. Without room, records find out.
+// reserve allocates a new segment's disk space up front (preallocate). Unlike Kafka it
+// does not extend the file, so a crash leaves no zeros for recovery to read. If there
+// is no space, the writes report it.
 func (l *Log) reserve(seg *segment, ref *FileRef) {
 	if c := l.config.Load(); c.Preallocate && ref.file.Reserve(0, int64(c.SegmentBytes)) == nil {
 		seg.reserved.Store(true)
-		seg.room = int64(c.SegmentBytes)
+		seg.reservedTo = int64(c.SegmentBytes)
 	}
 }
 
-// reserveStep is how much room an active segment of this size and more gets at a
-// time, before its records come.
+// reserveStep is the unit in which disk space is reserved ahead of an active segment
+// of at least this size.
 const reserveStep = 4 << 20
 
-// reserveAheadLocked gives the active segment room for the records up to end and a
-// step more. A file system that has the room already does about a third less for
-// each page that is written. Without room, the write finds out. What is reserved
-// counts as written to the disk, and is not asked for where that gets full.
+// reserveAheadLocked reserves disk space up to the first step beyond end, which saves
+// the file system about a third of its work per written page. If there is no space,
+// the write reports it. Reserved space counts as written, and none is reserved on a
+// nearly full disk.
 func (l *Log) reserveAheadLocked(seg *segment, ref *FileRef, pos, end int64) {
-	seg.room = (end/reserveStep + 1) * reserveStep
+	seg.reservedTo = (end/reserveStep + 1) * reserveStep
 	if l.dir().tight.Load() {
 		return
 	}
 	seg.reserved.Store(true)
-	l.dir().sinceCheck.Add(seg.room - pos)
-	if ref.file.Reserve(pos, seg.room-pos) != nil {
-		seg.room = math.MaxInt64 // it is not asked for again
+	l.dir().sinceCheck.Add(seg.reservedTo - pos)
+	if ref.file.Reserve(pos, seg.reservedTo-pos) != nil {
+		seg.reservedTo = math.MaxInt64 // do not try again
 	}
 }
 
-// unreserve gives back the room that a segment has not used. When the file was
-// changed stays as it was: retention goes by it where records have no time.
+// unreserve releases a segment's unused reserved space. It preserves the modification
+// time, which retention uses for records without timestamps.
 func (s *segment) unreserve(fsys vfs.FS) error {
 	if !s.reserved.Swap(false) {
 		return nil
@@ -601,7 +598,7 @@ func (s *segment) unreserve(fsys vfs.FS) error {
 	return fsys.SetModTime(s.path(), info.ModTime())
 }
 
-// emptySegment makes a segment whose file comes with its first record: most
+// emptySegment returns a segment whose file is created with its first record: most
 // partitions of a large cluster are idle.
 func (l *Log) emptySegment(base, now int64) *segment {
 	seg := newSegment(l.home.Load(), base, now)

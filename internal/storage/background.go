@@ -8,7 +8,7 @@ import (
 // for tests with Options.Manual.
 func (m *Manager) Tick(now time.Time) {
 	m.tick(now)
-	m.tidy(now)
+	m.cleanup(now)
 	for _, d := range m.dirs {
 		d.work(&m.o)
 	}
@@ -19,7 +19,7 @@ func (m *Manager) Tick(now time.Time) {
 	}
 }
 
-// due tells whether work is due at now, and notes when it is next.
+// due reports whether periodic work is due at now, and if so schedules its next run.
 func due(at *time.Time, now time.Time, every time.Duration) bool {
 	if now.Before(*at) {
 		return false
@@ -34,22 +34,22 @@ func (m *Manager) tick(now time.Time) {
 		if d.online() {
 			d.checkSpace()
 			if tight := d.tight.Load(); !tight {
-				d.gaveBack = false
-			} else if !d.gaveBack {
-				d.gaveBack = true
-				if err := d.giveBackRoom(); err != nil {
+				d.released = false
+			} else if !d.released {
+				d.released = true
+				if err := d.releaseReserved(); err != nil {
 					d.fail(err)
 					continue
 				}
 			}
-			if !d.noRoom.Load() {
-				m.nudge(d, now)
+			if !d.exhausted.Load() {
+				m.flushTouched(d, now)
 			}
 		}
 	}
 	each := func(save func(*logDir, bool) error) {
 		for _, d := range m.dirs {
-			if d.online() && !d.noRoom.Load() { // else its turn comes again when there is room
+			if d.online() && !d.exhausted.Load() { // otherwise retried at the next interval
 				_ = save(d, true) // a failure has taken the directory offline
 			}
 		}
@@ -68,7 +68,7 @@ func (m *Manager) tick(now time.Time) {
 	}
 }
 
-// touch has the next tick look at the log.
+// touch schedules the log for the next tick.
 func (l *Log) touch() {
 	d := l.dir()
 	d.mu.Lock()
@@ -79,9 +79,9 @@ func (l *Log) touch() {
 	d.mu.touched[l] = struct{}{}
 }
 
-// nudge writes what should not wait long (epochs) and sends logs to be synced
-// that have waited long enough.
-func (m *Manager) nudge(d *logDir, now time.Time) {
+// flushTouched saves the leader epochs of touched logs, and queues an fsync for those
+// whose records have waited long enough.
+func (m *Manager) flushTouched(d *logDir, now time.Time) {
 	d.mu.Lock()
 	touched := d.mu.touched
 	d.mu.touched = nil
@@ -124,9 +124,9 @@ func (l *Log) saveEpochsSoon() error {
 	return l.saveEpochs(false)
 }
 
-// tidy removes what was deleted, and runs retention over all logs when it is time.
-// Both may take long: nothing that others wait for is done in the same goroutine.
-func (m *Manager) tidy(now time.Time) {
+// cleanup removes deleted files and, when due, applies retention to all logs. Both can
+// be slow, so nothing that others wait for runs on the same goroutine.
+func (m *Manager) cleanup(now time.Time) {
 	for _, d := range m.dirs {
 		if d.online() {
 			d.removeDue(now)
@@ -153,7 +153,7 @@ func (m *Manager) tidy(now time.Time) {
 	}
 }
 
-// expireProducers forgets producers that were idle since a time.
+// expireProducers drops producers that have been idle since the given time.
 func (m *Manager) expireProducers(since time.Time) {
 	for _, l := range m.Logs() {
 		if l.state.Load() != loaded {

@@ -25,8 +25,8 @@ const checkpointVersion = "0"
 
 var errCheckpoint = errors.New("malformed checkpoint file")
 
-// checkpointLines checks the frame of a checkpoint file and returns its entries.
-// Kafka makes the files empty, which means no entries.
+// checkpointLines validates the header of a checkpoint file and returns its entries.
+// Kafka creates the files empty, which means no entries.
 func checkpointLines(data []byte) ([]string, error) {
 	if len(data) == 0 {
 		return nil, nil
@@ -98,12 +98,12 @@ func formatOffsets(entries []checkpointEntry) []byte {
 type offsetCheckpoint struct {
 	fs     vfs.FS
 	path   string
-	last   []checkpointEntry // what the file holds, sorted; nil when not known
-	synced bool              // that is on the disk
+	last   []checkpointEntry // the file's content, sorted; nil if unknown
+	synced bool              // last is durable
 }
 
-// read returns the entries; none when the file is absent. A damaged file is an
-// error that wraps errCheckpoint.
+// read returns the entries, none if the file is absent. The error for a corrupt file
+// wraps errCheckpoint.
 func (c *offsetCheckpoint) read() (map[wire.TopicPartition]int64, error) {
 	ok, err := vfs.Exists(c.fs, c.path)
 	if err != nil || !ok {
@@ -121,15 +121,15 @@ func (c *offsetCheckpoint) read() (map[wire.TopicPartition]int64, error) {
 	return offsets, nil
 }
 
-// mayName tells whether the file has an entry for tp, or could have after lost
-// power.
-func (c *offsetCheckpoint) mayName(tp wire.TopicPartition) bool {
+// mayContain reports whether the file has an entry for tp, or could have one after a
+// power loss.
+func (c *offsetCheckpoint) mayContain(tp wire.TopicPartition) bool {
 	_, ok := slices.BinarySearchFunc(c.last, checkpointEntry{tp: tp}, compareEntries)
 	return ok || c.last != nil && !c.synced
 }
 
-// holds reports whether the file has exactly these entries in this order, on the
-// disk if it is to be durable.
+// holds reports whether the file has exactly these entries in this order, and is
+// synced if durable is set.
 func (c *offsetCheckpoint) holds(entries iter.Seq[checkpointEntry], durable bool) bool {
 	if c.last == nil || durable && !c.synced {
 		return false

@@ -11,54 +11,54 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// The cleaner compacts logs whose cleanup.policy has "compact": of each key it
-// keeps the last record (Kafka's LogCleaner, LogCleanerManager and Cleaner). It
-// copies the segments below the active one into new ones without the records
-// that a later one supersedes, and swaps them in:
+// cleaner compacts logs whose cleanup.policy includes "compact", keeping the last
+// record of each key (Kafka's LogCleaner, LogCleanerManager and Cleaner). It copies
+// inactive segments without their superseded records and swaps the copies in:
 //
-//	B.log.cleaned    being written; dropped by a start that finds it
-//	B.log.swap       complete and synced; a start puts it in place of the
-//	                 segments it was made from, unless a .cleaned file at or
-//	                 below B says that the renames had not all been done
+//	B.log.cleaned    being written; removed at startup
+//	B.log.swap       complete and synced; at startup it replaces its source
+//	                 segments, unless a .cleaned file at or below B shows that
+//	                 the renames were incomplete
 //	B.log            the new segment; the old ones are *.deleted
 //
-// Copying takes no lock. What changes the segments meanwhile (truncation,
-// retention, the end of the log) makes the copy worthless; it is then dropped.
+// Copying takes no lock. If truncation, retention or closing the log changes the
+// segments meanwhile, the copy is discarded.
 type cleaner struct {
 	m    *Manager
-	pace *pace // of all threads together, reading and writing
+	pace *pace // shared by all threads, for reads and writes
 
 	// mu guards the choice of logs and the number of threads; a leaf.
 	mu struct {
 		sync.Mutex
-		busy    map[*Log]bool
-		aside   map[*Log]time.Time // could not be cleaned; until when it is left alone, zero: for good
-		threads int                // that run
-		changed chan struct{}      // closed when there are other settings
+		busy        map[*Log]bool
+		uncleanable map[*Log]time.Time // when to retry after a failure; zero means never
+		threads     int                // running
+		changed     chan struct{}      // closed when the configuration changes
 
 		lastRun  time.Time // of dirtiest
-		maxDirty float64   // the largest ratio that it saw
+		maxDirty float64   // the largest dirty ratio it saw
 	}
 }
 
 func newCleaner(m *Manager) *cleaner {
 	k := &cleaner{m: m, pace: newPace(math.MaxInt64)}
-	k.mu.busy, k.mu.aside, k.mu.changed = map[*Log]bool{}, map[*Log]time.Time{}, make(chan struct{})
+	k.mu.busy, k.mu.uncleanable, k.mu.changed = map[*Log]bool{}, map[*Log]time.Time{}, make(chan struct{})
 	return k
 }
 
-// cleanRetry is for how long a log is left alone where the system refused to read
-// or write (a full disk, too many open files), which may pass.
+// cleanRetry is the backoff after a system error that may be transient, such as a full
+// disk or too many open files.
 const cleanRetry = time.Minute
 
-// errMoved: the log was truncated, deleted or closed under the cleaner.
-var errMoved = errors.New("log changed during compaction")
+// errAborted means that the log was truncated, deleted or closed during a compaction
+// or move.
+var errAborted = errors.New("log changed during compaction")
 
-// configure puts the broker's settings in force, and begins the threads that it
-// asks for; they end when there are too many, or the manager stops.
+// configure applies the broker's settings and starts missing threads. Threads exit
+// when there are too many or the manager closes.
 func (k *cleaner) configure(b *config.Broker) {
 	rate := int64(math.MaxInt64)
-	if most := b.Float64("log.cleaner.io.max.bytes.per.second"); most > 0 && most < 1<<62 { // -1 is no limit to Kafka either
+	if most := b.Float64("log.cleaner.io.max.bytes.per.second"); most > 0 && most < 1<<62 { // Kafka also treats -1 as unlimited
 		rate = max(int64(most), 1)
 	}
 	k.pace.set(rate)
@@ -77,7 +77,7 @@ func (k *cleaner) configure(b *config.Broker) {
 func (k *cleaner) work() {
 	run := newCleanerRun(k)
 	for {
-		changed, ok := k.stays()
+		changed, ok := k.keepRunning()
 		if !ok {
 			return
 		}
@@ -93,9 +93,9 @@ func (k *cleaner) work() {
 	}
 }
 
-// stays tells a thread whether it is still wanted, and gives it the channel that
-// ends its rest.
-func (k *cleaner) stays() (changed <-chan struct{}, ok bool) {
+// keepRunning reports whether the calling thread is still needed, and returns the
+// channel that interrupts its backoff.
+func (k *cleaner) keepRunning() (changed <-chan struct{}, ok bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.mu.threads > k.m.config.Load().Int("log.cleaner.threads") {
@@ -105,7 +105,7 @@ func (k *cleaner) stays() (changed <-chan struct{}, ok bool) {
 	return k.mu.changed, true
 }
 
-// once cleans the log that needs it most; false when none does.
+// once compacts the dirtiest log. It returns false if none needs it.
 func (k *cleaner) once(run *cleanerRun, now time.Time) bool {
 	job, ok := k.choose(now)
 	if !ok {
@@ -117,14 +117,14 @@ func (k *cleaner) once(run *cleanerRun, now time.Time) bool {
 	}
 	k.mu.Lock()
 	delete(k.mu.busy, l)
-	bad := err != nil && !errors.Is(err, errMoved) && !errors.Is(err, ErrClosed) && !errors.Is(err, errStale)
-	var refused syscall.Errno
+	bad := err != nil && !errors.Is(err, errAborted) && !errors.Is(err, ErrClosed) && !errors.Is(err, errStale)
+	var errno syscall.Errno
 	var until time.Time
-	if errors.As(err, &refused) {
+	if errors.As(err, &errno) {
 		until = now.Add(cleanRetry)
 	}
 	if bad {
-		k.mu.aside[l] = until
+		k.mu.uncleanable[l] = until
 	}
 	k.mu.Unlock()
 	switch {
@@ -137,27 +137,27 @@ func (k *cleaner) once(run *cleanerRun, now time.Time) bool {
 	return err == nil || bad
 }
 
-// forget drops what is known of a log that was deleted.
+// forget drops the state of a deleted log.
 func (k *cleaner) forget(l *Log) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	delete(k.mu.aside, l)
+	delete(k.mu.uncleanable, l)
 }
 
-// skips tells whether a log is being cleaned or was set aside.
+// skips reports whether a log is being compacted or is marked uncleanable.
 func (k *cleaner) skips(l *Log, now time.Time) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if until, ok := k.mu.aside[l]; ok && (until.IsZero() || now.Before(until)) {
+	if until, ok := k.mu.uncleanable[l]; ok && (until.IsZero() || now.Before(until)) {
 		return true
 	}
-	delete(k.mu.aside, l)
+	delete(k.mu.uncleanable, l)
 	return k.mu.busy[l]
 }
 
-// choose gives the caller the log that needs cleaning most.
+// choose claims the dirtiest log for the caller.
 func (k *cleaner) choose(now time.Time) (job cleaning, ok bool) {
-	for taken := true; taken; { // another thread was first: it is skipped now
+	for taken := true; taken; { // retry if another thread claimed it first
 		if job, ok = k.dirtiest(now); !ok {
 			return job, false
 		}
@@ -169,8 +169,8 @@ func (k *cleaner) choose(now time.Time) (job cleaning, ok bool) {
 	return job, true
 }
 
-// dirtiest finds the log with the largest share of records not cleaned yet, among
-// those beyond min.cleanable.dirty.ratio or overdue by max.compaction.lag.ms.
+// dirtiest returns the log with the largest dirty ratio among those above
+// min.cleanable.dirty.ratio or overdue by max.compaction.lag.ms.
 func (k *cleaner) dirtiest(now time.Time) (best cleaning, found bool) {
 	var maxDirty float64
 	for _, l := range k.m.Logs() {
@@ -196,17 +196,17 @@ func (k *cleaner) dirtiest(now time.Time) (best cleaning, found bool) {
 	return best, found
 }
 
-// mayBeCleaned tells whether a log that is not loaded has a segment, other than its
-// last, that was not cleaned: one that nobody uses is not loaded to find that out.
+// mayBeCleaned reports whether an unloaded log has a dirty inactive segment, so that
+// idle logs are not loaded to find out.
 func (l *Log) mayBeCleaned() bool {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	if l.state.Load() != unloaded {
 		return true
 	}
-	entries, err := l.dir().fs.ReadDir(l.folder())
+	entries, err := l.dir().fs.ReadDir(l.path())
 	if err != nil {
-		return true // who loads it says why
+		return true // loading reports the error
 	}
 	var bases []int64
 	for _, e := range entries {
@@ -217,20 +217,20 @@ func (l *Log) mayBeCleaned() bool {
 	return len(bases) > 1 && bases[len(bases)-1] > l.cleaned.Load()
 }
 
-// cleaning is a log to clean.
+// cleaning is the plan for one compaction pass.
 type cleaning struct {
 	log        *Log
 	config     *config.Topic // the basis of this plan
 	segments   []*segment    // all but the active one
-	next       int64         // where the active one begins
+	next       int64         // base offset of the active segment
 	changes    uint64        // Log.changes at the time
-	firstDirty int64         // below it the log was cleaned before
-	limit      int64         // the segments from this base on may not be cleaned yet
+	firstDirty int64         // the log is already compacted below this offset
+	limit      int64         // segments from this base offset on are not cleanable yet
 	ratio      float64
 }
 
-// cleanable tells whether the log should be cleaned, and up to where it may be:
-// below the last stable offset, the active segment, and records younger than
+// cleanable reports whether the log should be compacted, and how far it may be: below
+// the last stable offset, the active segment, and records younger than
 // min.compaction.lag.ms.
 func (l *Log) cleanable(now int64) (cleaning, bool) {
 	if l.ready() != nil {
@@ -245,7 +245,7 @@ func (l *Log) cleanable(now int64) (cleaning, bool) {
 		job.firstDirty = start
 	}
 	job.limit = job.next
-	if stable := l.LastStableOffset(); stable < job.next { // the segment that has it waits as a whole
+	if stable := l.LastStableOffset(); stable < job.next { // exclude the whole segment that contains it
 		job.limit = segs[max(floorSegment(segs, stable), 0)].base
 	}
 	dirty := job.segments[min(max(floorSegment(job.segments, job.firstDirty), 0), len(job.segments)):]
@@ -277,7 +277,7 @@ func (l *Log) cleanable(now int64) (cleaning, bool) {
 	return job, overdue || job.ratio > c.MinCleanableDirtyRatio
 }
 
-// overdue tells whether the segment's first batch is older than
+// overdue reports whether the segment's first batch is older than
 // max.compaction.lag.ms.
 func (s *segment) overdue(lag, now int64) bool {
 	if lag == math.MaxInt64 {
@@ -295,7 +295,7 @@ func (s *segment) overdue(lag, now int64) bool {
 	return ok && err == nil && sc.header.MaxTimestamp() > 0 && now-sc.header.MaxTimestamp() > lag
 }
 
-// saveCleaned writes cleaner-offset-checkpoint: up to where logs were cleaned.
+// saveCleaned writes cleaner-offset-checkpoint.
 func (d *logDir) saveCleaned(durable bool) error {
 	return d.save(&d.cleaned, durable, func(l *Log) (int64, bool) {
 		at := l.cleaned.Load()
@@ -303,7 +303,7 @@ func (d *logDir) saveCleaned(durable bool) error {
 	})
 }
 
-// cleanedBefore takes over what cleaner-offset-checkpoint says.
+// cleanedBefore returns a partition's entry of cleaner-offset-checkpoint, or -1.
 func cleanedBefore(found map[wire.TopicPartition]int64, tp wire.TopicPartition) int64 {
 	if at, ok := found[tp]; ok {
 		return at

@@ -13,7 +13,7 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// copying is a new segment that is being written.
+// copying is a cleaned segment being written.
 type copying struct {
 	file     vfs.File
 	base     int64
@@ -27,7 +27,7 @@ func (r *cleanerRun) copyGroup(group []*segment) (*segment, error) {
 	l := r.job.log
 	base := group[0].base
 	name := func(suffix string) string {
-		return filepath.Join(l.folder(), offsetName(base, suffix)+cleanedSuffix)
+		return filepath.Join(l.path(), offsetName(base, suffix)+cleanedSuffix)
 	}
 	file, err := l.dir().fs.OpenFile(name(logSuffix), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
 	if err != nil {
@@ -69,9 +69,9 @@ func (r *cleanerRun) copyGroup(group []*segment) (*segment, error) {
 	s.knownMax.Store(true)
 	s.txns.reset()
 	s.txns.mu.all, s.txns.mu.saved = slices.Clone(r.txns.keep), len(r.txns.keep)
-	err = l.dir().fs.SyncDir(l.folder())
+	err = l.dir().fs.SyncDir(l.path())
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, errStale // the partition has gone
+		return nil, errStale // the partition was deleted
 	}
 	return s, l.dir().synced(err)
 }
@@ -112,7 +112,7 @@ func (r *cleanerRun) copySegment(c *copying, s *segment) error {
 	})
 }
 
-// write appends what was gathered to the new segment.
+// write appends the buffered batches to the new segment.
 func (r *cleanerRun) write(c *copying) error {
 	if len(r.out) == 0 {
 		return nil
@@ -133,11 +133,10 @@ func (r *cleanerRun) write(c *copying) error {
 	return r.throttle(n)
 }
 
-// filter returns what stays of a batch, nil for nothing (Kafka's
-// Cleaner.cleanInto and MemoryRecords.filterTo). The result may alias b or
-// buffers that are used again.
+// filter returns the retained part of a batch, or nil (Kafka's Cleaner.cleanInto and
+// MemoryRecords.filterTo). The result may alias b or reused buffers.
 func (r *cleanerRun) filter(b record.Batch, legacyTombstones bool) (record.Batch, error) {
-	idle := false // nothing speaks for the batch as a whole
+	idle := false // aborted data, or a marker whose transaction has no records left
 	if b.Control() {
 		idle = r.txns.control(b)
 	} else {
@@ -167,7 +166,7 @@ func (r *cleanerRun) filter(b record.Batch, legacyTombstones bool) (record.Batch
 	return r.rebuild(b, horizon, legacyTombstones)
 }
 
-// survivors counts the records that stay.
+// survivors counts the retained records.
 func (r *cleanerRun) survivors(b record.Batch, drop, legacyTombstones bool) (kept int, all, tombstones bool, err error) {
 	if drop {
 		return 0, false, false, nil
@@ -185,7 +184,7 @@ func (r *cleanerRun) survivors(b record.Batch, drop, legacyTombstones bool) (kep
 	return kept, all, tombstones, err
 }
 
-// keep decides over one record.
+// keep reports whether a record is retained.
 func (r *cleanerRun) keep(b record.Batch, x *record.Record, legacyTombstones bool) bool {
 	if b.Control() || x.Offset > r.keys.latest {
 		return true
@@ -203,8 +202,8 @@ func (r *cleanerRun) keep(b record.Batch, x *record.Record, legacyTombstones boo
 	return !has || r.now < horizon || !r.mayExpire(x.Offset)
 }
 
-// lastOfProducer tells whether the batch must leave its header behind, since it
-// is the last of a producer that is still remembered.
+// lastOfProducer reports whether b is the last batch of an active producer, whose
+// header must be retained.
 func (r *cleanerRun) lastOfProducer(b record.Batch) bool {
 	at, ok := r.last[b.ProducerID()]
 	if !ok {
@@ -224,7 +223,7 @@ func headerOf(b record.Batch) record.BatchOptions {
 	return o
 }
 
-// empty makes a batch without records that keeps offsets and sequence.
+// empty builds a batch without records that preserves b's offsets and sequence.
 func (r *cleanerRun) empty(b record.Batch) (record.Batch, error) {
 	r.build.Reset(headerOf(b))
 	r.build.KeepLastOffset(b.LastOffset())
@@ -235,8 +234,8 @@ func (r *cleanerRun) empty(b record.Batch) (record.Batch, error) {
 	return out, err
 }
 
-// rebuild makes the batch anew with the records that stay. One of an old format
-// is a compressed message: its offset becomes that of the last that stays.
+// rebuild re-encodes the batch with its retained records. A v0 or v1 batch is a
+// compressed message, whose offset becomes that of its last retained record.
 func (r *cleanerRun) rebuild(b record.Batch, horizon int64, legacyTombstones bool) (record.Batch, error) {
 	o := headerOf(b)
 	o.Codec = b.Codec()
@@ -273,19 +272,19 @@ func (r *cleanerRun) rebuild(b record.Batch, horizon int64, legacyTombstones boo
 	return record.ConvertDown(modern, record.ConvertOptions{Magic: b.Magic()})
 }
 
-// install puts the new segment in place of its group. It holds maintenance, and
-// readers who find an old segment closed wait for it and look again.
+// install replaces a group with its cleaned segment. It holds maintenance; readers
+// that find an old segment closed wait for it and retry.
 func (r *cleanerRun) install(group []*segment, made *segment) error {
 	l := r.job.log
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	if err := r.moved(); err != nil {
+	if err := r.aborted(); err != nil {
 		return err
 	}
 	segs := *l.segments.Load()
 	at := slices.Index(segs, group[0])
 	if at < 0 || at+len(group) >= len(segs) || !slices.Equal(segs[at:at+len(group)], group) {
-		return errMoved // retention was faster
+		return errAborted // retention deleted them first
 	}
 	err := l.swapIn(group, made)
 	if err != nil {
@@ -293,16 +292,16 @@ func (r *cleanerRun) install(group []*segment, made *segment) error {
 		return err
 	}
 	l.mu.Lock()
-	segs = *l.segments.Load() // appends may have rolled meanwhile: at stays
+	segs = *l.segments.Load() // a roll may have added segments; at is still valid
 	next := append(slices.Clone(segs[:at]), made)
 	l.publish(append(next, segs[at+len(group):]...))
 	l.mu.Unlock()
 	return nil
 }
 
-// swapIn does the renames; see the type cleaner.
+// swapIn performs the renames described at the cleaner type.
 func (l *Log) swapIn(group []*segment, made *segment) error {
-	base := filepath.Join(l.folder(), offsetName(made.base, ""))
+	base := filepath.Join(l.path(), offsetName(made.base, ""))
 	kinds := []string{txnIndexSuffix, indexSuffix, timeIndexSuffix, logSuffix} // the log last
 	rename := func(from, to string) error {
 		for _, kind := range kinds {
@@ -316,7 +315,7 @@ func (l *Log) swapIn(group []*segment, made *segment) error {
 	if err := rename(cleanedSuffix, swapSuffix); err != nil {
 		return err
 	}
-	if err := l.dir().fs.SyncDir(l.folder()); err != nil {
+	if err := l.dir().fs.SyncDir(l.path()); err != nil {
 		return err
 	}
 	for _, s := range group {
@@ -330,5 +329,5 @@ func (l *Log) swapIn(group []*segment, made *segment) error {
 		return err
 	}
 	l.dir().removeLater(names, l.config.Load().FileDeleteDelayMs)
-	return l.dir().fs.SyncDir(l.folder())
+	return l.dir().fs.SyncDir(l.path())
 }

@@ -13,30 +13,31 @@ import (
 	"barnabas/internal/protocol/record"
 )
 
-// cleanerRun is one cleaner thread: its table of keys and its buffers, which
-// stay small until a log needs them.
+// cleanerRun is the state of one cleaner thread. Its offset map and buffers stay small
+// until a log needs them.
 type cleanerRun struct {
 	k     *cleaner
-	cfg   *config.Broker // keys and chunk are made for it
+	cfg   *config.Broker // keys and chunk are sized for it
 	keys  *offsetMap
-	chunk int    // how many bytes are gathered before they are written
-	batch []byte // the batch that is read
+	chunk int    // bytes to buffer before a write
+	batch []byte // read buffer
 	out   []byte // batches to be written
 	build record.Builder
 
-	// of the log being cleaned
+	// State of the current pass.
 	job        cleaning
 	now        int64
 	txns       *cleanedTxns
-	decided    []*segment // whose transaction indexes tell what was aborted; a marker may lie in the active one
+	decided    []*segment // all segments, for their transaction indexes: a marker may be in the active one
 	last       map[int64]lastRecord
 	deleteMs   int64
 	tombstones tombstoneVerdict
 	expired    int64 // the offset after the last tombstone or marker removed from this group
-	legacyMs   int64 // tombstones of old formats stay in segments changed after this
+	legacyMs   int64 // v0 and v1 tombstones are retained in segments modified after this
 }
 
-// lastRecord is what must stay of a producer so that its sequence is known.
+// lastRecord identifies the batch that must be retained to preserve a producer's
+// sequence.
 type lastRecord struct {
 	offset int64 // of its last batch, -1 when it sent none
 	epoch  int16
@@ -48,7 +49,7 @@ func newCleanerRun(k *cleaner) *cleanerRun {
 	return r
 }
 
-// configure takes settings over that have changed.
+// configure applies changed settings.
 func (r *cleanerRun) configure(b *config.Broker) {
 	if b == r.cfg {
 		return
@@ -82,10 +83,10 @@ func (r *cleanerRun) clean(job cleaning, now int64) error {
 	}
 	r.legacyMs = r.legacyHorizon()
 	r.txns = newCleanedTxns()
-	if err := l.recallBeforeLoss(); err != nil {
+	if err := l.backfillBeforeRemoval(); err != nil {
 		return stale(err)
 	}
-	if err := r.settle(); err != nil {
+	if err := r.syncBeforeCleaning(); err != nil {
 		return stale(err)
 	}
 	r.last = l.lastRecords()
@@ -99,8 +100,8 @@ func (r *cleanerRun) clean(job cleaning, now int64) error {
 			err = r.install(group, made)
 		}
 		if err != nil {
-			if r.moved() != nil { // what the error says came of that
-				err = errMoved
+			if r.aborted() != nil { // err is only a consequence
+				err = errAborted
 			}
 			return errors.Join(err, l.dropCleaned())
 		}
@@ -114,13 +115,14 @@ func (r *cleanerRun) clean(job cleaning, now int64) error {
 	return r.done(end)
 }
 
-// settle puts on the disk what supersedes the records that go, and the producers as
-// the markers that go have left them: lost power must not take both.
-func (r *cleanerRun) settle() error {
+// syncBeforeCleaning makes durable the records that supersede those to be removed, and
+// the producer state that results from the markers to be removed. A power loss must
+// not take both.
+func (r *cleanerRun) syncBeforeCleaning() error {
 	l := r.job.log
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	if err := r.moved(); err != nil {
+	if err := r.aborted(); err != nil {
 		return err
 	}
 	if l.flushed.Load() < r.job.next {
@@ -135,28 +137,28 @@ func (r *cleanerRun) done(end int64) error {
 	l := r.job.log
 	before := l.cleaned.Load()
 	l.cleaned.Store(end)
-	if l.move.Load() != nil || l.changes.Load() != r.job.changes { // what takes its place may not be clean
+	if l.move.Load() != nil || l.changes.Load() != r.job.changes { // the segments that replace these may be dirty
 		l.cleaned.Store(min(before, l.tail.end.Load()))
 	}
 	return l.dir().saveCleaned(true)
 }
 
-// moved tells whether the work has become worthless.
-func (r *cleanerRun) moved() error {
+// aborted returns errAborted if the pass must be abandoned.
+func (r *cleanerRun) aborted() error {
 	select {
 	case <-r.k.m.stop:
-		return errMoved
+		return errAborted
 	default:
 	}
 	l := r.job.log
 	if l.state.Load() != loaded || l.changes.Load() != r.job.changes || l.move.Load() != nil || !l.dir().online() || l.dir().scarce.Load() {
-		return errMoved
+		return errAborted
 	}
 	return nil
 }
 
-// readKeys fills the table with the last offset of each key in the dirty part,
-// as far as there is room.
+// readKeys fills the offset map with the last offset of each key in the dirty section,
+// until the map is full.
 func (r *cleanerRun) readKeys() error {
 	segs := r.job.segments
 	txns := newCleanedTxns()
@@ -203,7 +205,7 @@ func (r *cleanerRun) readKeys() error {
 	return nil
 }
 
-// each calls f for the batches of a segment, read whole and checked.
+// each calls f for every batch of a segment, after verifying its checksum.
 func (r *cleanerRun) each(s *segment, f func(record.Batch) error) error {
 	if s.size.Load() == 0 {
 		return nil
@@ -243,20 +245,19 @@ func (r *cleanerRun) each(s *segment, f func(record.Batch) error) error {
 	}
 }
 
-// throttle keeps to log.cleaner.io.max.bytes.per.second, and looks whether to go
-// on.
+// throttle enforces log.cleaner.io.max.bytes.per.second and checks for an abort.
 func (r *cleanerRun) throttle(n int64) error {
-	if err := r.moved(); err != nil {
+	if err := r.aborted(); err != nil {
 		return err
 	}
 	if !r.k.pace.wait(int(n), 0, r.job.log.dir().now, r.k.m.stop, nil) {
-		return errMoved
+		return errAborted
 	}
 	return nil
 }
 
-// legacyHorizon: tombstones and markers of old formats have no time of their
-// own; that of the last clean segment stands for it.
+// legacyHorizon returns the delete horizon for old message formats, which store none.
+// It is based on the modification time of the last clean segment.
 func (r *cleanerRun) legacyHorizon() int64 {
 	horizon := int64(0)
 	for _, s := range r.job.segments {
@@ -270,7 +271,7 @@ func (r *cleanerRun) legacyHorizon() int64 {
 	return horizon
 }
 
-// lastRecords copies what the producer state needs to find in the log.
+// lastRecords returns the last batch of each active producer.
 func (l *Log) lastRecords() map[int64]lastRecord {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -285,7 +286,7 @@ func (l *Log) lastRecords() map[int64]lastRecord {
 	return out
 }
 
-// groups puts neighbouring segments together as long as they fit one.
+// groups merges adjacent segments as long as they fit into one.
 func (r *cleanerRun) groups(end int64) [][]*segment {
 	c := r.job.log.config.Load()
 	segs := r.job.segments
@@ -312,7 +313,7 @@ func (r *cleanerRun) groups(end int64) [][]*segment {
 	return groups
 }
 
-// endOf is where the next segment begins.
+// endOf returns the base offset of the segment after s.
 func (r *cleanerRun) endOf(s *segment) int64 {
 	if i := floorSegment(r.job.segments, s.base) + 1; i < len(r.job.segments) {
 		return r.job.segments[i].base
@@ -320,18 +321,18 @@ func (r *cleanerRun) endOf(s *segment) int64 {
 	return r.job.next
 }
 
-// dropCleaned removes what a pass left unfinished.
+// dropCleaned removes the output of an unfinished pass.
 func (l *Log) dropCleaned() error {
-	entries, err := l.dir().fs.ReadDir(l.folder())
+	entries, err := l.dir().fs.ReadDir(l.path())
 	if err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil // the partition has gone
+			return nil // the partition was deleted
 		}
 		return err
 	}
 	for _, e := range entries {
 		if bytes.HasSuffix([]byte(e.Name()), []byte(cleanedSuffix)) {
-			if err := l.dir().fs.Remove(filepath.Join(l.folder(), e.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			if err := l.dir().fs.Remove(filepath.Join(l.path(), e.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return fmt.Errorf("remove incomplete compaction output: %w", err)
 			}
 		}

@@ -25,7 +25,7 @@ func (m *Manager) CleanerStats() (CleanerStats, bool) {
 	s := CleanerStats{SinceLastRun: m.o.Now().Sub(k.mu.lastRun), MaxDirtyPercent: int(100 * k.mu.maxDirty)}
 	for _, d := range m.dirs {
 		u := Uncleanable{Dir: d.path}
-		for l := range k.mu.aside {
+		for l := range k.mu.uncleanable {
 			if l.dir() == d {
 				u.Partitions++
 				u.Bytes += l.dirtyBytes()

@@ -75,7 +75,7 @@ func cleanAll(t testing.TB, m *Manager) {
 			t.Fatal("the cleaner finds no end")
 		}
 	}
-	for l, err := range m.cleaner.mu.aside {
+	for l, err := range m.cleaner.mu.uncleanable {
 		t.Fatal(l.tp, err)
 	}
 }
@@ -230,8 +230,8 @@ func TestCompactionInSeveralPasses(t *testing.T) {
 		k, v, _ := strings.Cut(kv, "=")
 		got[k] = v
 	}
-	if !maps.Equal(got, want) || passes < 4 || len(m.cleaner.mu.aside) > 0 {
-		t.Fatal(passes, len(got), len(want), m.cleaner.mu.aside)
+	if !maps.Equal(got, want) || passes < 4 || len(m.cleaner.mu.uncleanable) > 0 {
+		t.Fatal(passes, len(got), len(want), m.cleaner.mu.uncleanable)
 	}
 	must(t, m.Close())
 }

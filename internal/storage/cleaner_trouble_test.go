@@ -35,7 +35,7 @@ func newFilling() *filling {
 
 func (d *filling) Free(string) (int64, int64, error) { return d.free.Load(), 1 << 40, nil }
 
-// leftovers tells whether the folder has files that the cleaner did not finish.
+// leftovers reports whether the directory has files that the cleaner did not finish.
 func leftovers(t *testing.T, fsys vfs.FS) (names []string) {
 	for name := range list(t, fsys, part) {
 		if strings.HasSuffix(name, cleanedSuffix) || strings.HasSuffix(name, swapSuffix) {
@@ -207,8 +207,8 @@ func TestALogThatMovesUnderTheCleanerIsCleanedLater(t *testing.T) {
 func TestALogThatIsDeletedUnderTheCleanerIsForgotten(t *testing.T) {
 	m, _ := duringCleaning(t, func(m *Manager, _ *clock) { must(t, m.Delete(tp0)) })
 	defer m.Close()
-	if len(m.cleaner.mu.aside) != 0 {
-		t.Error("the cleaner remembers", m.cleaner.mu.aside)
+	if len(m.cleaner.mu.uncleanable) != 0 {
+		t.Error("the cleaner remembers", m.cleaner.mu.uncleanable)
 	}
 }
 
@@ -270,8 +270,8 @@ func TestALogThatIsDeletedBeforeItIsReadIsForgottenByTheCleaner(t *testing.T) {
 	if armed.Load() {
 		t.Fatal("nothing was cleaned")
 	}
-	if len(m.cleaner.mu.aside) != 0 {
-		t.Error("the cleaner remembers", m.cleaner.mu.aside)
+	if len(m.cleaner.mu.uncleanable) != 0 {
+		t.Error("the cleaner remembers", m.cleaner.mu.uncleanable)
 	}
 }
 

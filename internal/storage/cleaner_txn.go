@@ -7,26 +7,25 @@ import (
 	"barnabas/internal/protocol/record"
 )
 
-// cleanedTxns follows the transactions through a pass over the log (Kafka's
-// CleanedTransactionMetadata): which batches were aborted, and which markers no
-// longer have a batch to speak for.
+// cleanedTxns tracks transactions during a pass (Kafka's CleanedTransactionMetadata):
+// which batches were aborted, and which markers have no batches left.
 type cleanedTxns struct {
-	coming    []abortedTxn // not begun yet, by first offset
-	aborted   map[int64]*abortedUnderWay
+	coming    []abortedTxn // not reached yet, by first offset
+	aborted   map[int64]*ongoingAbort
 	committed map[int64]bool // a batch of the transaction was seen
 	keep      []abortedTxn   // for the new segment's index
 }
 
-type abortedUnderWay struct {
+type ongoingAbort struct {
 	txn  abortedTxn
-	seen bool // a batch of it was seen, so the marker stays
+	seen bool // one of its batches was seen, so the marker is retained
 }
 
 func newCleanedTxns() *cleanedTxns {
-	return &cleanedTxns{aborted: map[int64]*abortedUnderWay{}, committed: map[int64]bool{}}
+	return &cleanedTxns{aborted: map[int64]*ongoingAbort{}, committed: map[int64]bool{}}
 }
 
-// add takes the aborted transactions that have records in [from, upTo).
+// add registers the aborted transactions that have records in [from, upTo).
 func (t *cleanedTxns) add(segs []*segment, from, upTo int64) {
 	for _, s := range segs {
 		s.txns.mu.Lock()
@@ -44,14 +43,14 @@ func (t *cleanedTxns) begin(upTo int64) {
 	n := 0
 	for n < len(t.coming) && t.coming[n].first <= upTo {
 		if x := t.coming[n]; t.aborted[x.producer] == nil {
-			t.aborted[x.producer] = &abortedUnderWay{txn: x}
+			t.aborted[x.producer] = &ongoingAbort{txn: x}
 		}
 		n++
 	}
 	t.coming = t.coming[n:]
 }
 
-// data tells whether a batch of records belongs to an aborted transaction.
+// data reports whether a data batch belongs to an aborted transaction.
 func (t *cleanedTxns) data(h record.Batch) (aborted bool) {
 	t.begin(h.LastOffset())
 	if !h.Transactional() {
@@ -65,8 +64,8 @@ func (t *cleanedTxns) data(h record.Batch) (aborted bool) {
 	return false
 }
 
-// control tells whether a control batch may go: nothing of its transaction was
-// seen in this pass, or it is empty.
+// control reports whether a control batch may be removed: it is empty, or this pass
+// saw no batch of its transaction.
 func (t *cleanedTxns) control(b record.Batch) (idle bool) {
 	t.begin(b.LastOffset())
 	if b.Count() == 0 {

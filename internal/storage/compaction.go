@@ -64,11 +64,11 @@ func (l *Log) saveCompaction(c wire.Compaction) error {
 		return nil
 	}
 	d := l.dir()
-	if d.noRoom.Load() {
+	if d.exhausted.Load() {
 		return fmt.Errorf("%w: %s", ErrDiskFull, d.path)
 	}
 	data := fmt.Appendf(nil, compactionFormat, c.Expired, c.Cleaned)
-	if err := vfs.WriteFileAtomic(d.fs, filepath.Join(l.folder(), compactionFile), data, 0o644, true); err != nil {
+	if err := vfs.WriteFileAtomic(d.fs, filepath.Join(l.path(), compactionFile), data, 0o644, true); err != nil {
 		d.fail(err)
 		return err
 	}
@@ -77,7 +77,7 @@ func (l *Log) saveCompaction(c wire.Compaction) error {
 }
 
 func (l *Log) loadCompaction(end int64) error {
-	path := filepath.Join(l.folder(), compactionFile)
+	path := filepath.Join(l.path(), compactionFile)
 	data, err := vfs.ReadFile(l.dir().fs, path, maxSmallFile)
 	if err != nil {
 		return err

@@ -245,7 +245,7 @@ func (r *crashing) check() {
 	defer func() { must(r.t, m.Close()) }()
 	l, ok := m.Log(tp0)
 	if !ok {
-		return // lost before its folder was durable
+		return // lost before its directory was durable
 	}
 	must(r.t, l.ready())
 	start, end := l.StartOffset(), l.EndOffset()

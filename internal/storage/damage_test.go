@@ -94,7 +94,7 @@ func random(n int) []byte {
 	return b
 }
 
-// damages are what can happen to a folder, each with the end of the log after a
+// damages are what can happen to a directory, each with the end of the log after a
 // start; all records below it must be there.
 var damages = []struct {
 	name  string

@@ -7,7 +7,7 @@ import (
 	"barnabas/internal/protocol/record"
 )
 
-// ProducerInfo is what a log knows of one idempotent producer.
+// ProducerInfo is the state of one idempotent producer in a log.
 type ProducerInfo struct {
 	ID               int64
 	Epoch            int16
@@ -17,7 +17,7 @@ type ProducerInfo struct {
 	TxnStart         int64 // first offset of the open transaction; -1: none
 }
 
-// Producers returns the producers that the log remembers, by id.
+// Producers returns the active producers, sorted by id.
 func (l *Log) Producers() ([]ProducerInfo, error) {
 	if err := l.ready(); err != nil {
 		return nil, err
@@ -37,8 +37,7 @@ func (l *Log) Producers() ([]ProducerInfo, error) {
 	return all, nil
 }
 
-// HasTransaction tells whether a producer has a transaction open in the log,
-// under this epoch.
+// HasTransaction reports whether a producer has an open transaction with this epoch.
 func (l *Log) HasTransaction(id int64, epoch int16) bool {
 	if l.ready() != nil {
 		return false

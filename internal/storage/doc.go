@@ -1,23 +1,21 @@
-// Package storage keeps the partitions of a broker in Kafka's own folders and
-// files, so that Apache Kafka can open what this package wrote and the other
-// way round.
+// Package storage stores a broker's partitions in Kafka's on-disk format, so that
+// Apache Kafka and Barnabas can open each other's log directories.
 //
-// # What it owns
+// # Ownership
 //
 // A [Manager] owns the log directories: their locks, meta.properties, the
-// checkpoints, and one [Log] for each partition. A Log owns a partition's
-// folder: its segments with their indexes, the producer state, the leader
-// epochs, and what offsets mean. The bytes of each kind of file are drawn in
-// docs/formats and beside their codecs here:
+// checkpoints, and one [Log] per partition. A Log owns a partition directory: its
+// segments and indexes, producer state, leader epochs and offsets. File formats are
+// described in docs/formats and next to their codecs:
 //
 //	<log dir>/.lock                                     held while the directory is in use
 //	<log dir>/meta.properties                           which broker of which cluster this is
-//	<log dir>/.kafka_cleanshutdown                      present after a clean stop only
+//	<log dir>/.kafka_cleanshutdown                      present after a clean shutdown only
 //	<log dir>/.barnabas_boot_id                         the machine's boot id of the last start
 //	<log dir>/replication-offset-checkpoint             high watermarks
-//	<log dir>/recovery-point-offset-checkpoint          up to where each log is on the disk
-//	<log dir>/log-start-offset-checkpoint               starts raised by DeleteRecords
-//	<log dir>/cleaner-offset-checkpoint                 up to where logs were compacted
+//	<log dir>/recovery-point-offset-checkpoint          recovery points
+//	<log dir>/log-start-offset-checkpoint               log start offsets raised by DeleteRecords
+//	<log dir>/cleaner-offset-checkpoint                 first dirty offsets
 //	<log dir>/set-aside.topic-P.<ms>.<offsets>.records  truncated records, see SetAsideFile
 //	<log dir>/topic-P/00000000000000000000.log          batches, as clients sent them
 //	<log dir>/topic-P/00000000000000000000.index        offset -> position, sparse
@@ -26,76 +24,68 @@
 //	<log dir>/topic-P/00000000000000000000.snapshot     producers up to this offset
 //	<log dir>/topic-P/leader-epoch-checkpoint           epoch -> first offset
 //	<log dir>/topic-P/partition.metadata                the topic's id
-//	<log dir>/topic-P/00000000000000000000.log.7.cut    what recovery cut off at byte 7
-//	<log dir>/topic-P/.barnabas_copy                    a copy that takes the log's place, see takePlace
-//	<log dir>/topic-P.<32 hex digits>-delete            a partition on its way out
-//	<log dir>/topic-P.<32 hex digits>-future            a copy of one in another directory
+//	<log dir>/topic-P/00000000000000000000.log.7.cut    bytes that recovery truncated at position 7
+//	<log dir>/topic-P/.barnabas_copy                    marks a future log being promoted, see promote
+//	<log dir>/topic-P.<32 hex digits>-delete            a deleted partition awaiting removal
+//	<log dir>/topic-P.<32 hex digits>-future            a future log, see move
 //
-// # What it refuses
-//
-// It does not validate or convert records (package record does, before), knows
-// nothing of replicas, and decides no high watermark: it is told.
+// The package does not validate or convert records (package record does), knows
+// nothing of replicas, and does not compute the high watermark.
 //
 // # Locks
 //
-// Log.mu is the append lock. It is held over one write to the page cache and
-// never over a sync, a roll, an open or a read; who needs those marks the end of
-// the log as busy under the lock, works, and takes the lock again. Readers take
-// no lock: they use the published list of segments and the published tail (end
-// offset and positions, a seqlock). A reader whose segment has gone waits for
-// maintenance and looks again.
+// Log.mu is the append lock. It is held over one write to the page cache, and never
+// over an fsync, roll, open or read: those set Log.mu.busy to block appends, release
+// the lock for the I/O, and reacquire it. Readers take no lock: they use the published
+// segment list and the tail (end offset and positions, a seqlock). A reader whose
+// segment has disappeared waits for maintenance and retries.
 //
-// Log.maintenance, Manager.changing and logDir.checkpoints order slow work (first
-// loading, syncs, truncation, deletion; creating and deleting logs; writing
-// checkpoint files) and are held over its I/O. Nobody who appends to or reads a
-// loaded log takes them, but for the sync that flush.messages asks for and that of
-// a new topic id.
-// The append that rolls a replicated log waits for a sync without them (invariant 20).
-// Manager.mu guards the table of logs and is held over no I/O.
+// Log.maintenance (loading, fsync, truncation, deletion), Manager.changing (creating
+// and deleting logs) and logDir.checkpoints (checkpoint files) serialize slow work and
+// are held over its I/O. Appends to and reads of a loaded log do not take them, except
+// for the fsyncs of flush.messages and of a new topic id. The append that rolls a
+// replicated log waits for an fsync without them (invariant 20). Manager.mu guards the
+// table of logs and is never held over I/O.
 //
-// Order: Manager.changing, Log.maintenance (of a log, then of its copy), logDir.checkpoints, Manager.mu,
-// index.check, Log.mu, then the leaves (epochs, txnIndex, logDir.mu, fileCache),
-// which call nothing.
+// Order: Manager.changing, Log.maintenance (of a log, then of its copy),
+// logDir.checkpoints, Manager.mu, index.check, Log.mu, then the leaves (epochs,
+// txnIndex, logDir.mu, fileCache), which call nothing.
 //
 // # Invariants
 //
-//  1. Offsets of a log only grow, and a batch is published to readers after all
-//     of its bytes are in the page cache.
-//  2. A failed or short write is cut back before the next append; when that
-//     fails too, the directory goes offline.
-//  3. A failed sync takes the directory offline; nothing in it is synced again.
-//  4. The recovery point never passes what was synced, with the topic's id, the
-//     epochs and indexes that go with it, and is lowered on the disk before the log grows
-//     again where it was truncated. What a crash may bring back (a removed
-//     snapshot, a renamed segment, a cut tail) never lies below it.
-//  5. No segment below the recovery point is cut. From there on the log is cut
-//     at the first bad batch, and what was cut is kept aside in a file.
-//  6. .kafka_cleanshutdown is removed before any log is loaded, and written only
-//     by a clean stop after a good start.
-//  7. Indexes are hints: a lookup that does not land on a batch rebuilds them.
-//     The time index on the disk covers all below the recovery point.
-//  8. A slice that was handed out stays readable until it is released, also when
-//     its segment is deleted.
-//  9. Start-up cost after a clean stop does not grow with what is stored: a log
-//     is loaded when it is first used, and its end is known before.
-//  10. Two offsets tell what is durable: FlushedOffset for records (what
-//     flush.messages waits for), RecoveryPoint for records with all that goes
-//     with them (what a start trusts).
-//  11. Nothing is written for a log in which nothing changed. A folder without a
-//     producer snapshot, left by a clean stop, means that there was no producer;
-//     epochs without a record are in no file.
-//  12. The cleaner's output is synced, with its name, before the first of the
-//     segments it replaces is renamed. After a crash at any step no record has
-//     gone that compaction keeps.
-//  13. A log that moves to another directory is, at each moment and after a crash,
-//     whole in one of the two; the copy is on the disk before it counts.
-//  14. After a truncation no epoch begins at the log's end or beyond, also when
-//     no record had to go: a leader would take a follower with one for diverging,
-//     for ever.
-//  15. Before segments are deleted, a producer snapshot at the base of the first that
-//     stays is on the disk: only a disk without room for it is no reason to keep them.
-//  16. What the disk refuses to read is not taken for damaged: nothing is made anew
-//     from a part of a file, or cut after it.
+//  1. Offsets only increase, and a batch is published to readers after all of its
+//     bytes are in the page cache.
+//  2. A failed or short write is truncated before the next append. If that fails too,
+//     the directory goes offline.
+//  3. A failed fsync takes the directory offline and is never retried.
+//  4. The recovery point never passes the synced records with their topic id, epochs
+//     and indexes. After a truncation it is lowered durably before the log grows
+//     again. Nothing that a crash can restore (a removed snapshot, a renamed segment,
+//     a truncated tail) is below it.
+//  5. Recovery truncates no segment below the recovery point. From there on it
+//     truncates at the first corrupt batch and saves the removed bytes in a file.
+//  6. .kafka_cleanshutdown is removed before any log is loaded, and written only by a
+//     clean shutdown after a successful startup.
+//  7. Indexes are hints: a lookup that does not land on a batch rebuilds them. The
+//     durable time index covers the log up to the recovery point.
+//  8. A Slice stays readable until it is released, even if its segment is deleted.
+//  9. Startup cost after a clean shutdown does not grow with the stored data: a log is
+//     loaded on first use, and its end offset is known before that.
+//  10. Two offsets describe durability: FlushedOffset covers records (flush.messages
+//     waits for it), RecoveryPoint also their indexes and epochs (recovery trusts it).
+//  11. Nothing is written for an unchanged log. After a clean shutdown, a directory
+//     without a producer snapshot had no producers. Epochs without records are not
+//     stored.
+//  12. The cleaner's output and its directory entries are durable before the first
+//     source segment is renamed. No crash loses a record that compaction retains.
+//  13. A log that moves between directories is always complete in one of them, also
+//     after a crash. The copy is durable before it replaces the original.
+//  14. After a truncation no epoch starts at or beyond the log end, even if no record
+//     was removed. A leader would consider such a follower divergent forever.
+//  15. Before segments are deleted, a producer snapshot at the base of the first
+//     remaining one is durable, unless there is no disk space for it.
+//  16. A read error is not corruption: nothing is rebuilt from a partly read file, or
+//     truncated at the error.
 //  17. Truncated records at or above the log start offset are durable in a set-aside
 //     file before they leave the log.
 //  18. The cleaner removes a tombstone or transaction marker only after

@@ -9,26 +9,26 @@ import (
 	"sync"
 )
 
-// epochStart: the leader epoch began at this offset.
+// epochStart is the first offset of a leader epoch.
 type epochStart struct {
 	epoch int32
 	start int64
 }
 
-// epochs is a log's leader epochs (KIP-101; Kafka's LeaderEpochFileCache): which
-// epoch wrote which offsets. Entries grow in both fields. Its mutex is a leaf.
+// epochs is a log's leader epoch cache (KIP-101; Kafka's LeaderEpochFileCache).
+// Entries increase in both fields. Its mutex is a leaf.
 type epochs struct {
 	mu struct {
 		sync.Mutex
 		entries []epochStart
-		saved   []epochStart // what the file holds; nothing when there is none
-		synced  bool         // for good
+		saved   []epochStart // the file's content; empty if there is no file
+		synced  bool         // saved is durable
 	}
 }
 
-// assign notes that epoch begins at start. Entries that contradict it go: those
-// at or beyond start, which had no records, and those of larger epochs, which
-// remain when a cluster's metadata was lost and epochs begin anew.
+// assign records that epoch starts at start. It removes conflicting entries: those at
+// or beyond start, which had no records, and larger epochs, which remain when a
+// cluster's metadata was lost and epochs restart.
 func (e *epochs) assign(epoch int32, start int64) {
 	if epoch < 0 || start < 0 {
 		return
@@ -46,9 +46,9 @@ func (e *epochs) assign(epoch int32, start int64) {
 	e.mu.entries = append(entries[:n], epochStart{epoch, start})
 }
 
-// recovered notes that recovery has passed a batch of epoch at base. Recovery may
-// begin in the middle of an epoch: what agrees with the batch stays as it is, and
-// so does the start of its epoch. What contradicts it goes.
+// recovered records that recovery found a batch of epoch at base. Recovery may begin
+// mid-epoch, so entries consistent with the batch are kept, including the start of its
+// epoch. Conflicting entries are removed.
 func (e *epochs) recovered(epoch int32, base int64) {
 	if epoch < 0 || e.forOffset(base) == epoch {
 		return
@@ -88,7 +88,7 @@ func (e *epochs) forOffset(offset int64) int32 {
 	return entries[i-1].epoch
 }
 
-// endFor answers OffsetForLeaderEpoch; end is the log's end offset.
+// endFor implements OffsetForLeaderEpoch; end is the log end offset.
 func (e *epochs) endFor(epoch int32, end int64) EpochEnd {
 	undefined := EpochEnd{-1, -1}
 	e.mu.Lock()
@@ -121,8 +121,8 @@ func (e *epochs) truncateFromEnd(end int64) {
 	}
 }
 
-// truncateFromStart drops the epochs that lie wholly below start; the one that
-// goes across begins at start from now on.
+// truncateFromStart drops the epochs entirely below start. The epoch that spans start
+// then begins there.
 func (e *epochs) truncateFromStart(start int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -174,11 +174,11 @@ func (e *epochs) parse(data []byte) error {
 	return nil
 }
 
-// unsaved returns the file's content and the entries in it, for markSaved, or a
-// nil content when the file is up to date (and, with durable, on the disk).
-// Epochs without a record, at the log's end, are left out: a start drops them
-// anyhow (as Kafka's LogLoader does), and whoever leads next notes its own. So a
-// leader of many idle partitions writes nothing.
+// unsaved returns the content to write and its entries, for markSaved. The content is
+// nil if the file is up to date (and synced, if durable is set). Epochs without
+// records at the log end are omitted: loading drops them anyway, as Kafka's LogLoader
+// does, and the next leader assigns its own. So a leader of many idle partitions
+// writes nothing.
 func (e *epochs) unsaved(durable bool, end int64) (data []byte, entries []epochStart) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -200,8 +200,8 @@ func (e *epochs) unsaved(durable bool, end int64) (data []byte, entries []epochS
 	return b, slices.Clone(entries)
 }
 
-// take makes the epochs those of another log.
-func (e *epochs) take(from *epochs) {
+// copyFrom replaces the entries with those of another log.
+func (e *epochs) copyFrom(from *epochs) {
 	from.mu.Lock()
 	entries := slices.Clone(from.mu.entries)
 	from.mu.Unlock()
@@ -210,7 +210,7 @@ func (e *epochs) take(from *epochs) {
 	e.mu.entries = entries
 }
 
-// savedAs notes that the file is that of another log.
+// savedAs records that the file is now that of another log.
 func (e *epochs) savedAs(from *epochs) {
 	from.mu.Lock()
 	saved, synced := from.mu.saved, from.mu.synced
@@ -218,7 +218,7 @@ func (e *epochs) savedAs(from *epochs) {
 	e.markSaved(saved, synced)
 }
 
-// markSaved notes what the file holds; synced tells whether for good.
+// markSaved records the file's content and whether it is durable.
 func (e *epochs) markSaved(entries []epochStart, synced bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

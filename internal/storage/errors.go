@@ -12,19 +12,19 @@ import (
 var (
 	// ErrClosed: the log or manager was closed, or the log deleted.
 	ErrClosed = errors.New("log is closed")
-	// ErrOffline: the log directory failed (a write that could not be taken
-	// back, or a sync) and serves no more until the broker starts again.
+	// ErrOffline: the log directory failed (an fsync, or a write that could not be undone)
+	// and is unusable until the broker restarts.
 	ErrOffline = errors.New("log directory is offline")
 	// ErrDiskFull: the disk of the log directory is almost full.
 	ErrDiskFull = errors.New("disk is full")
-	// ErrOffsetOutOfRange: the offset lies below the start or beyond the end.
+	// ErrOffsetOutOfRange: the offset is below the log start or beyond the log end.
 	ErrOffsetOutOfRange = errors.New("offset out of range")
 	// ErrUnexpectedOffset: a follower's append does not continue the log.
 	ErrUnexpectedOffset = errors.New("unexpected append offset")
 	// ErrBatchTooLarge: the set is larger than segment.bytes.
 	ErrBatchTooLarge = errors.New("record set is larger than a segment")
-	// ErrOutOfOrderSequence: an idempotent producer left a gap, or repeats a
-	// batch that is no longer remembered.
+	// ErrOutOfOrderSequence: an idempotent producer skipped a sequence, or repeated a
+	// batch that is no longer cached.
 	ErrOutOfOrderSequence = errors.New("producer sequence out of order")
 	// ErrProducerFenced: the producer's epoch is older than one seen.
 	ErrProducerFenced = errors.New("producer epoch is fenced")
@@ -32,9 +32,9 @@ var (
 	ErrInvalidTxnState = errors.New("invalid transaction state for batch")
 	// ErrCoordinatorFenced: a transaction marker from an older coordinator.
 	ErrCoordinatorFenced = errors.New("transaction coordinator epoch is fenced")
-	// ErrInvalidBatch: a set that no validation can have passed.
+	// ErrInvalidBatch: the record set is malformed.
 	ErrInvalidBatch = errors.New("malformed record set")
-	// ErrInconsistentTopicID: the folder belongs to another topic of the name.
+	// ErrInconsistentTopicID: the directory belongs to another topic of the same name.
 	ErrInconsistentTopicID = errors.New("inconsistent topic id")
 	// ErrExists: the partition exists already.
 	ErrExists = errors.New("partition exists")
@@ -46,11 +46,11 @@ var (
 	ErrNoDir = errors.New("no log directory is online")
 	// ErrNoSuchDir: the broker has no log directory of this name.
 	ErrNoSuchDir = errors.New("no such log directory")
-	// ErrMeta: meta.properties is damaged or belongs to somebody else.
+	// ErrMeta: meta.properties is corrupt or belongs to another broker or cluster.
 	ErrMeta = errors.New("invalid meta.properties")
 )
 
-// CorruptionError says where stored bytes are not what was written.
+// CorruptionError locates corrupt data on disk.
 type CorruptionError struct {
 	Path    string // the file
 	Segment int64  // base offset of the segment, -1 for other files
@@ -65,9 +65,9 @@ func (e *CorruptionError) Error() string {
 
 func (e *CorruptionError) Unwrap() error { return e.Cause }
 
-// Code returns the error code that tells a client of err: wire.None for nil,
-// the code itself where err carries one, and KAFKA_STORAGE_ERROR for what the
-// disk did (Kafka answers so, and clients then look for another leader).
+// Code maps err to a protocol error code: wire.None for nil, the code itself if err
+// wraps one, and KAFKA_STORAGE_ERROR for disk errors, as Kafka does, so that clients
+// look for another leader.
 func Code(err error) wire.Code {
 	var code wire.Code
 	var corrupt *CorruptionError

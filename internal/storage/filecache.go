@@ -9,37 +9,36 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// fileCache bounds how many files are open. Which one goes when there are too
-// many is decided by a clock (second chance), an approximation of LRU that
-// costs a hit no lock.
+// fileCache bounds the number of open files. It evicts with the clock (second chance)
+// algorithm, an approximation of LRU that takes no lock on a hit.
 type fileCache struct {
 	fs    vfs.FS
 	limit int
 	mu    struct {
 		sync.Mutex
-		open []*handle // those with a reference of the cache
+		open []*handle // handles that the cache holds a reference to
 		hand int
 	}
 }
 
 func newFileCache(fsys vfs.FS, limit int) *fileCache {
 	c := &fileCache{limit: limit}
-	c.fs = &thrifty{fsys, c}
+	c.fs = &evictingFS{fsys, c}
 	return c
 }
 
-// location is where the files of a segment lie. They share it, and work their
-// names out when they are opened: there are many more of them than open files.
+// location is shared by a segment's files, which compute their paths when opened:
+// there are many more files than open ones.
 type location struct {
 	base int64
 	home atomic.Pointer[home] // the log's, changes when the log has moved
 }
 
 func (at *location) name(suffix string) string {
-	return filepath.Join(at.home.Load().folder, offsetName(at.base, suffix))
+	return filepath.Join(at.home.Load().path, offsetName(at.base, suffix))
 }
 
-// handle is a file by name, opened when it is needed.
+// handle is a file that is opened on demand.
 type handle struct {
 	at     *location
 	suffix string
@@ -70,8 +69,8 @@ func (r *FileRef) release() {
 	}
 }
 
-// acquire returns a reference to the open file, opening it if need be. The
-// error is ErrClosed after close, else what the file system said.
+// acquire returns a reference to the file, opening it if necessary. It returns
+// ErrClosed after close.
 func (h *handle) acquire() (*FileRef, error) { return h.acquireFlag(os.O_RDWR) }
 
 func (h *handle) acquireFlag(flag int) (*FileRef, error) {
@@ -121,20 +120,20 @@ func (h *handle) cached() *FileRef {
 	return r
 }
 
-// drop gives the cache's reference up.
+// drop releases the cache's reference.
 func (h *handle) drop() {
 	h.cache().remove(h)
 	h.forget()
 }
 
-// forget is drop for a handle that is off the cache's list.
+// forget is drop for a handle that is already off the cache's list.
 func (h *handle) forget() {
 	if r := h.ref.Swap(nil); r != nil {
 		r.release()
 	}
 }
 
-// close ends the handle; references in use stay good.
+// close invalidates the handle; references in use stay valid.
 func (h *handle) close() {
 	h.closed.Store(true)
 	h.drop()
@@ -143,7 +142,7 @@ func (h *handle) close() {
 func (c *fileCache) add(h *handle) {
 	var victim *handle
 	c.mu.Lock()
-	if !c.hasLocked(h) { // else close was in between, and somebody else was first
+	if !c.hasLocked(h) { // a concurrent drop and reopen may have added it
 		h.slot = len(c.mu.open)
 		c.mu.open = append(c.mu.open, h)
 	}
@@ -156,7 +155,7 @@ func (c *fileCache) add(h *handle) {
 	}
 }
 
-// evictLocked takes one handle other than keep off the list, if there is one.
+// evictLocked removes one handle other than keep from the list, if there is one.
 func (c *fileCache) evictLocked(keep *handle) *handle {
 	if len(c.mu.open) == 0 {
 		return nil

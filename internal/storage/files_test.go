@@ -23,20 +23,20 @@ func TestFolderNames(t *testing.T) {
 		"t": "", "t-": "", "-1": "", "t-x": "", "t-01": "", "t--1": "t--1", "t-99999999999": "", "__cluster_metadata-0": "",
 		"t-0.0123456789abcdef0123456789abcdef-delete": "", "t-0.0123456789abcdef0123456789abcdef-future": "",
 	} {
-		tp, ok := parseFolder(name)
+		tp, ok := parsePartitionDir(name)
 		if ok != (want != "") || ok && tp.String() != want {
 			t.Errorf("%q is %v %v", name, tp, ok)
 		}
 	}
 	long := wire.TopicPartition{Topic: strings.Repeat("x", 249), Partition: 123}
-	name := deleteFolderName(long)
-	if len(name) != 255 || !isDeleteFolder(name) || !strings.Contains(name, "-123.") {
+	name := deleteDirName(long)
+	if len(name) != 255 || !isDeleteDir(name) || !strings.Contains(name, "-123.") {
 		t.Fatal(len(name), name)
 	}
-	if name := deleteFolderName(tp0); !isDeleteFolder(name) || !strings.HasPrefix(name, "t-0.") || len(name) != 4+32+7 {
+	if name := deleteDirName(tp0); !isDeleteDir(name) || !strings.HasPrefix(name, "t-0.") || len(name) != 4+32+7 {
 		t.Fatal(name)
 	}
-	if isDeleteFolder("some-delete") || isDeleteFolder("t-0.xyz-delete") {
+	if isDeleteDir("some-delete") || isDeleteDir("t-0.xyz-delete") {
 		t.Fatal("not ours to delete")
 	}
 }
@@ -167,13 +167,13 @@ func TestACheckpointMayNameALogUntilItIsOnTheDisk(t *testing.T) {
 		want    bool
 	}{{none, true, false}, {map[wire.TopicPartition]int64{tp0: 7}, true, true}, {none, false, true}, {none, true, false}} {
 		must(t, c.write(slices.Values(sortedEntries(step.offsets)), step.durable))
-		if got := c.mayName(tp0); got != step.want {
+		if got := c.mayContain(tp0); got != step.want {
 			t.Errorf("step %d: %v", i, got)
 		}
 	}
 }
 
-// A folder or segment that somebody gave another name is not passed in silence, nor is
+// A directory or segment that somebody gave another name is not passed in silence, nor is
 // the reason why a directory can't be used, which is told once for all of its logs.
 func TestAStartNamesWhatItLeavesAlone(t *testing.T) {
 	s := newScene(t)

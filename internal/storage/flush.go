@@ -9,28 +9,27 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// The background sync keeps the recovery point at most this far behind, so that
-// recovery after a crash has a bounded piece of each log to read.
+// The background flush keeps the recovery point at most this far behind, which bounds
+// recovery after a crash.
 const (
 	syncBytes = 16 << 20
 	syncAfter = 60 * time.Second
 )
 
-// snapshotWorth is from how many bytes on a segment gets a producer snapshot also
-// when there are no producers, so that a start need not look for them.
+// snapshotWorth is the segment size above which a producer snapshot is written even
+// without producers, so that loading need not scan for them.
 const snapshotWorth = 1 << 20
 
-// A checkpoint leaves a producer snapshot, which a start need not look behind, if it
-// is smaller than this many bytes or this part of what came since the last one. Else
-// that has to do: appends wait while a snapshot is taken.
+// A checkpoint writes a producer snapshot, which shortens replay, only if it is
+// smaller than snapshotCheap bytes or 1/snapshotShare of the bytes appended since the
+// last one. Appends wait while a snapshot is taken.
 const (
 	snapshotCheap = 64 << 10
 	snapshotShare = 16
 )
 
-// Flush makes the records appended so far durable: [Log.FlushedOffset] is then
-// the end of the log at the time of the call, or beyond. Many calls at a time
-// share a sync.
+// Flush makes all records appended so far durable: [Log.FlushedOffset] then is at
+// least the log end offset at the time of the call. Concurrent calls share an fsync.
 func (l *Log) Flush() error {
 	if err := l.ready(); err != nil {
 		return err
@@ -51,9 +50,9 @@ func (l *Log) flushTo(offset int64) error {
 	return err
 }
 
-// syncHeld syncs the records, and the names of new files, with maintenance held.
-// rest, if given, writes more files before the names are synced. It returns up
-// to where the records are durable.
+// syncHeld fsyncs the records and new directory entries, and returns the offset up to
+// which records are durable. rest, if not nil, writes more files before the directory
+// fsync. The caller holds maintenance.
 func (l *Log) syncHeld(rest func() error) (int64, error) {
 	if !l.dir().online() {
 		return 0, ErrOffline
@@ -73,16 +72,16 @@ func (l *Log) syncHeld(rest func() error) (int64, error) {
 		defer l.dir().observeFlush(time.Now())
 	}
 	err := l.syncSegments(dirty)
-	if err == nil && l.idNew.Swap(false) {
+	if err == nil && l.idUnsynced.Swap(false) {
 		err = l.syncNamed(partitionFile)
 	}
 	if err == nil && rest != nil {
 		err = rest()
 	}
-	if err == nil && l.namesNew.Swap(false) {
-		err = l.dir().syncDir(l.folder())
+	if err == nil && l.entriesUnsynced.Swap(false) {
+		err = l.dir().syncDir(l.path())
 	}
-	if err == nil && l.folderNew.Swap(false) {
+	if err == nil && l.dirUnsynced.Swap(false) {
 		err = l.dir().syncDir(l.dir().path)
 	}
 	if err != nil {
@@ -108,15 +107,15 @@ func (l *Log) syncSegments(segs []*segment) error {
 	return nil
 }
 
-// lacksSync tells whether a stop has something of the log to sync.
+// lacksSync reports whether closing the log requires an fsync.
 func (l *Log) lacksSync() bool {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	return l.idNew.Load() || l.state.Load() == loaded &&
-		(l.tail.end.Load() > l.recovery.Load() || l.namesNew.Load() || l.folderNew.Load() || l.snapshotAt >= 0 && l.snapshotLoose)
+	return l.idUnsynced.Load() || l.state.Load() == loaded &&
+		(l.tail.end.Load() > l.recovery.Load() || l.entriesUnsynced.Load() || l.dirUnsynced.Load() || l.snapshotAt >= 0 && l.snapshotUnsynced)
 }
 
-// checkpoint syncs the log with all that goes with its records, and moves the
+// checkpoint fsyncs the records with their indexes and epochs, and advances the
 // recovery point (invariant 4).
 func (l *Log) checkpoint() error {
 	if err := l.ready(); err != nil {
@@ -130,13 +129,12 @@ func (l *Log) checkpoint() error {
 	return l.checkpointHeld(false)
 }
 
-// checkpointHeld is checkpoint with maintenance held. last: the log is not appended
-// to any more. Then it leaves a producer snapshot at the end, durable as all the
-// rest, unless there never was a producer: where there is no snapshot at all, a
-// start after a clean stop knows that.
+// checkpointHeld is checkpoint with maintenance held. last means that no append
+// follows. It then writes a durable producer snapshot at the log end, unless there
+// never was a producer: after a clean shutdown, the absence of snapshots implies that.
 func (l *Log) checkpointHeld(last bool) error {
 	l.mu.Lock()
-	l.timeEntryLocked(l.active()) // the time index covers all up to the recovery point
+	l.timeEntryLocked(l.active()) // the time index must cover the log up to the recovery point
 	segs := *l.segments.Load()
 	end := l.tail.end.Load()
 	snapshots := l.mu.snapshots
@@ -157,16 +155,16 @@ func (l *Log) checkpointHeld(last bool) error {
 			}
 		}
 	}
-	if _, err := l.syncHeld(func() error { return l.writeRest(segs, snapshots, last) }); err != nil {
+	if _, err := l.syncHeld(func() error { return l.writeMetadata(segs, snapshots, last) }); err != nil {
 		return err
 	}
 	l.recovery.Store(max(l.recovery.Load(), end))
 	return nil
 }
 
-// writeRest writes and syncs indexes and epochs, and the newest snapshot if it is to
-// be durable.
-func (l *Log) writeRest(segs []*segment, snapshots []pendingSnapshot, durable bool) error {
+// writeMetadata writes and fsyncs the indexes and epochs. It also writes the
+// snapshots, and fsyncs the newest if durable is set.
+func (l *Log) writeMetadata(segs []*segment, snapshots []pendingSnapshot, durable bool) error {
 	swap := func(f func()) {
 		l.mu.Lock()
 		f()
@@ -174,14 +172,14 @@ func (l *Log) writeRest(segs []*segment, snapshots []pendingSnapshot, durable bo
 	}
 	for _, s := range segs {
 		if s.size.Load() == 0 && len(segs) == 1 {
-			continue // its file may not have been made yet
+			continue // its file may not exist yet
 		}
 		made, err := s.offsets.flush(l.dir().syncFile, swap)
 		if err == nil {
 			_, err = s.times.flush(l.dir().syncFile, swap)
 		}
 		if made {
-			l.namesNew.Store(true)
+			l.entriesUnsynced.Store(true)
 		}
 		if err != nil {
 			return err
@@ -193,17 +191,17 @@ func (l *Log) writeRest(segs []*segment, snapshots []pendingSnapshot, durable bo
 	if err := l.writeSnapshots(segs, snapshots); err != nil {
 		return err
 	}
-	if durable && l.snapshotLoose && l.snapshotAt >= 0 {
+	if durable && l.snapshotUnsynced && l.snapshotAt >= 0 {
 		if err := l.syncSnapshot(l.snapshotAt); err != nil {
 			return err
 		}
-		l.snapshotLoose = false
+		l.snapshotUnsynced = false
 	}
 	return l.saveEpochs(true)
 }
 
-// flushTxns writes and syncs what the transaction indexes' files lack, and their
-// names: a snapshot that comes after must not be there without them.
+// flushTxns makes the transaction indexes and their directory entries durable: a later
+// snapshot must not survive a crash without them.
 func (l *Log) flushTxns(segs []*segment) error {
 	some := false
 	for _, s := range segs {
@@ -214,15 +212,15 @@ func (l *Log) flushTxns(segs []*segment) error {
 		some = some || made
 	}
 	if some {
-		return l.dir().syncDir(l.folder())
+		return l.dir().syncDir(l.path())
 	}
 	return nil
 }
 
-// writeSnapshots writes producer snapshots and removes those that are neither at
-// a segment's base nor the newest, as Kafka does. They have a checksum, and as long
-// as there are the records below them they need not be durable. The transaction
-// indexes have all that lies below them: a start does not look there again.
+// writeSnapshots writes producer snapshots and, like Kafka, removes those that are
+// neither at a segment's base nor the newest. They have a checksum, and need no fsync
+// while the records below them exist. The transaction indexes are flushed first,
+// because loading does not replay below a snapshot.
 func (l *Log) writeSnapshots(segs []*segment, snapshots []pendingSnapshot) error {
 	if len(snapshots) == 0 {
 		return nil
@@ -236,7 +234,7 @@ func (l *Log) writeSnapshots(segs []*segment, snapshots []pendingSnapshot) error
 		}
 	}
 	newest := snapshots[len(snapshots)-1].offset
-	l.snapshotAt, l.snapshotLoose, l.sinceSnapshot = newest, true, 0
+	l.snapshotAt, l.snapshotUnsynced, l.sinceSnapshot = newest, true, 0
 	return l.removeSnapshots(func(offset int64) bool {
 		i := floorSegment(segs, offset)
 		return offset < newest && (i < 0 || segs[i].base != offset)
@@ -244,34 +242,33 @@ func (l *Log) writeSnapshots(segs []*segment, snapshots []pendingSnapshot) error
 }
 
 func (l *Log) writeSnapshot(s pendingSnapshot) error {
-	err := vfs.WriteFile(l.dir().fs, filepath.Join(l.folder(), offsetName(s.offset, snapshotSuffix)), s.data, 0o644)
-	if err != nil { // half of one is worse than none
+	err := vfs.WriteFile(l.dir().fs, filepath.Join(l.path(), offsetName(s.offset, snapshotSuffix)), s.data, 0o644)
+	if err != nil { // do not leave a partial snapshot
 		err = errors.Join(err, l.removeSnapshots(func(offset int64) bool { return offset == s.offset }))
 	}
 	return err
 }
 
 func (l *Log) syncSnapshot(offset int64) error {
-	l.namesNew.Store(true)
+	l.entriesUnsynced.Store(true)
 	return l.syncNamed(offsetName(offset, snapshotSuffix))
 }
 
-// syncNamed makes the content of a file in the log's folder durable.
+// syncNamed fsyncs a file in the partition directory.
 func (l *Log) syncNamed(name string) error {
 	if l.dir().bulk.Load() {
 		return nil
 	}
-	f, err := l.dir().fs.OpenFile(filepath.Join(l.folder(), name), os.O_RDWR, 0)
+	f, err := l.dir().fs.OpenFile(filepath.Join(l.path(), name), os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
 	return errors.Join(l.dir().syncFile(f), f.Close())
 }
 
-// keepProducers sees to it that a start knows the producers without the records
-// below first, the base of a segment, which are about to go: the snapshot there is
-// durable when this returns. Where there is no room for it the log goes on. The
-// caller holds maintenance.
+// keepProducers makes the snapshot at first, a segment's base offset, durable, so that
+// producer state survives the removal of the records below it. ENOSPC leaves the log
+// usable. The caller holds maintenance.
 func (l *Log) keepProducers(first int64) error {
 	l.mu.Lock()
 	if len(l.mu.producers.byID) == 0 && l.snapshotAt < 0 {
@@ -281,7 +278,7 @@ func (l *Log) keepProducers(first int64) error {
 	snapshots := l.mu.snapshots
 	l.mu.snapshots = nil
 	l.mu.Unlock()
-	if l.flushed.Load() < first { // else lost power could bring back other records than the snapshot tells of
+	if l.flushed.Load() < first { // or a power loss could restore records that contradict the snapshot
 		if _, err := l.syncHeld(nil); err != nil {
 			return err
 		}
@@ -291,7 +288,7 @@ func (l *Log) keepProducers(first int64) error {
 		return err
 	}
 	p, from, err := l.producersAt(segs, first)
-	if err == nil && from < first { // a crash came before it was written
+	if err == nil && from < first { // a crash prevented its write
 		if err = l.flushTxns(segs); err == nil {
 			err = l.writeSnapshot(pendingSnapshot{first, p.encode()})
 		}
@@ -299,12 +296,12 @@ func (l *Log) keepProducers(first int64) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(l.syncSnapshot(first), l.dir().syncDir(l.folder()))
+	return errors.Join(l.syncSnapshot(first), l.dir().syncDir(l.path()))
 }
 
 // snapshotOffsets lists the snapshot files, the oldest first.
 func (l *Log) snapshotOffsets() ([]int64, error) {
-	entries, err := l.dir().fs.ReadDir(l.folder())
+	entries, err := l.dir().fs.ReadDir(l.path())
 	if err != nil {
 		return nil, err
 	}
@@ -317,16 +314,16 @@ func (l *Log) snapshotOffsets() ([]int64, error) {
 	return offsets, nil
 }
 
-// removeSnapshots removes the snapshot files that doomed chooses. The caller
-// syncs the folder where one that came back would do harm.
-func (l *Log) removeSnapshots(doomed func(offset int64) bool) error {
+// removeSnapshots removes the snapshot files that match. The caller fsyncs the
+// directory if one that reappeared after a crash would do harm.
+func (l *Log) removeSnapshots(match func(offset int64) bool) error {
 	offsets, err := l.snapshotOffsets()
 	if err != nil {
 		return err
 	}
 	for _, offset := range offsets {
-		if doomed(offset) {
-			if err := l.dir().fs.Remove(filepath.Join(l.folder(), offsetName(offset, snapshotSuffix))); err != nil {
+		if match(offset) {
+			if err := l.dir().fs.Remove(filepath.Join(l.path(), offsetName(offset, snapshotSuffix))); err != nil {
 				return err
 			}
 			if offset == l.snapshotAt {
@@ -343,13 +340,13 @@ func (l *Log) saveEpochs(durable bool) error {
 	if data == nil {
 		return nil
 	}
-	name := filepath.Join(l.folder(), epochFile)
+	name := filepath.Join(l.path(), epochFile)
 	durable = durable && !l.dir().bulk.Load()
 	if err := vfs.ReplaceFile(l.dir().fs, name, data, 0o644, durable); err != nil {
 		return err
 	}
 	if durable {
-		l.namesNew.Store(true) // the folder is synced next
+		l.entriesUnsynced.Store(true) // the directory is synced next
 	}
 	l.epochs.markSaved(entries, durable)
 	return nil

@@ -165,7 +165,7 @@ func TestALogOfANewNameWaitsForNoCheckpoint(t *testing.T) {
 func TestTheLogsThatHaveLeftAreForgottenInTheEnd(t *testing.T) {
 	m := open(t, options(t, vfs.NewMem(), newClock()))
 	d := create(t, m, nil).dir()
-	for p := range int32(mostLeft) {
+	for p := range int32(maxLeft) {
 		d.left[wire.TopicPartition{Topic: "gone", Partition: p}] = true
 	}
 	_, err := m.Create(wire.TopicPartition{Topic: "t", Partition: 1}, wire.UUID{}, nil)

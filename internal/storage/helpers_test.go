@@ -74,7 +74,7 @@ func brokerWith(t testing.TB, kv ...string) *config.Broker {
 
 var tp0 = wire.TopicPartition{Topic: "t", Partition: 0}
 
-// options are for tests in the folder /d of fsys.
+// options are for tests in the directory /d of fsys.
 func options(t testing.TB, fsys vfs.FS, c *clock) Options {
 	return Options{
 		Dirs: []string{"/d"}, FS: fsys, Config: broker(t), BrokerID: 1, ClusterID: "cluster",
@@ -181,7 +181,7 @@ func readAll(t testing.TB, l *Log, from, upTo int64, maxBytes int) []rec {
 	return out
 }
 
-// list returns the names in a folder.
+// list returns the names in a directory.
 func list(t testing.TB, fsys vfs.FS, dir string) map[string]bool {
 	t.Helper()
 	entries, err := fsys.ReadDir(dir)
@@ -206,7 +206,7 @@ func patch(t testing.TB, fsys vfs.FS, name string, change func([]byte) []byte) {
 	must(t, vfs.WriteFile(fsys, name, change(readFile(t, fsys, name)), 0o644))
 }
 
-// copyTree copies a host folder into fsys.
+// copyTree copies a host directory into fsys.
 func copyTree(t testing.TB, fsys vfs.FS, from, to string) {
 	t.Helper()
 	must(t, filepath.WalkDir(from, func(path string, d os.DirEntry, err error) error {

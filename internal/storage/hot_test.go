@@ -15,7 +15,7 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// onDisk opens a log in a temporary folder of the host.
+// onDisk opens a log in a temporary directory of the host.
 func onDisk(t testing.TB, kv ...string) (*Manager, *Log) {
 	t.Helper()
 	m := open(t, Options{Dirs: []string{filepath.Join(t.TempDir(), "d")}, Config: broker(t), BrokerID: 1, ClusterID: "c", Logger: quiet(), Manual: true})

@@ -138,7 +138,7 @@ func TestDeletedSegmentsOfAnIdleLogGoAfterARestart(t *testing.T) {
 	}
 }
 
-// Where nothing can expire, the folder of a log that nobody uses is looked into once.
+// Where nothing can expire, the directory of a log that nobody uses is looked into once.
 func TestRetentionLeavesAnIdleLogThatKeepsAllAlone(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m := open(t, options(t, mem, c))

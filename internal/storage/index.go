@@ -13,33 +13,32 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// The two sparse indexes of a segment (Kafka's OffsetIndex and TimeIndex), all
-// numbers big-endian, entries in order:
+// The two sparse indexes of a segment (Kafka's OffsetIndex and TimeIndex) hold sorted
+// big-endian entries:
 //
 //	.index      relative offset int32, position int32              8 bytes
 //	.timeindex  timestamp int64, relative offset int32             12 bytes
 //
-// An offset entry says: the batch with this last offset begins at this position
-// of the .log file. A time entry says: no record up to this offset has a larger
-// timestamp than this. Kafka preallocates the files and trims them when the
-// segment is rolled or the log closed; after a crash the rest is zeros.
+// An offset entry gives the position in the .log file of the batch with that last
+// offset. A time entry means that no record up to that offset has a larger timestamp.
+// Kafka preallocates the files and trims them on roll or close; after a crash they end
+// in zeros.
 const (
 	offsetEntry = 8
 	timeEntry   = 12
 )
 
-// index is one of them. Entries are appended in memory under Log.mu; maintenance
-// (one goroutine at a time) moves them to the file. Readers use the published
-// state.
+// index is an offset or time index. Entries are appended in memory under Log.mu and
+// written to the file under maintenance. Readers use the published state.
 type index struct {
 	width int
 	file  handle
 	state atomic.Pointer[indexState]
-	check sync.Mutex // lets one reader look at the file first, and rebuild it
+	check sync.Mutex // serializes validating and rebuilding the file
 }
 
-// indexState is immutable but for the entries beyond n, which Append fills
-// before it publishes the larger n.
+// indexState is immutable except for the entries beyond n, which an append fills
+// before it increments n.
 type indexState struct {
 	inFile int          // entries in the file
 	buf    []byte       // entries after those
@@ -49,7 +48,7 @@ type indexState struct {
 	gen    uint64       // counts replacements, see flush
 }
 
-// unknown is the state of an index whose file was not looked at.
+// unknown is the state of an index whose file has not been read.
 var unknown = &indexState{}
 
 func (x *index) init(at *location, suffix string, width int) {
@@ -57,7 +56,7 @@ func (x *index) init(at *location, suffix string, width int) {
 	x.state.Store(unknown)
 }
 
-// fresh makes the index that of a new, empty segment.
+// fresh resets the index for a new, empty segment.
 func (x *index) fresh() { x.state.Store(&indexState{known: true, trim: true}) }
 
 // replace makes entries the whole index.
@@ -73,7 +72,7 @@ func (x *index) count() int {
 	return st.inFile + int(st.n.Load())
 }
 
-// grow returns where the next entry is to be written; publish follows. Under
+// grow returns the buffer for the next entry; publish must follow. The caller holds
 // Log.mu.
 func (x *index) grow() (st *indexState, entry []byte) {
 	st = x.state.Load()
@@ -120,13 +119,12 @@ func (x *index) entry(st *indexState, i int, p []byte) error {
 	return err
 }
 
-// The fields of entries, all of which are in order.
+// Accessors for the fields of an entry. Entries are sorted by each of them.
 func relativeOf(e []byte) int64  { return int64(binary.BigEndian.Uint32(e)) }
 func positionOf(e []byte) int64  { return int64(binary.BigEndian.Uint32(e[4:])) }
 func timestampOf(e []byte) int64 { return int64(binary.BigEndian.Uint64(e)) }
 
-// floor finds the last entry of which a field is not above k, and copies it to
-// e; false when there is none.
+// floor copies to e the last entry whose field is at most k, or returns false.
 func (x *index) floor(field func([]byte) int64, k int64, e []byte) (bool, error) {
 	st := x.state.Load()
 	n := int(st.n.Load())
@@ -146,12 +144,12 @@ func (x *index) floor(field func([]byte) int64, k int64, e []byte) (bool, error)
 	return x.floorInFile(ref, st.inFile, field, k, e)
 }
 
-// floorInFile halves the range by single reads, then reads the rest at once.
+// floorInFile does a binary search with single reads until the range fits one buffer.
 func (x *index) floorInFile(ref *FileRef, n int, field func([]byte) int64, k int64, e []byte) (bool, error) {
 	buf := lookupBuffers.Get().(*[]byte)
 	defer lookupBuffers.Put(buf)
 	page := len(*buf) / x.width
-	lo, hi := 0, n // the answer's index + 1 lies in [lo, hi]
+	lo, hi := 0, n // the result's index + 1 is in [lo, hi]
 	for hi-lo > page {
 		mid := int(uint(lo+hi) >> 1)
 		if _, err := ref.file.ReadAt((*buf)[:x.width], int64(mid*x.width)); err != nil {
@@ -188,9 +186,8 @@ func (x *index) last(e []byte) (bool, error) {
 	return true, x.entry(st, n-1, e)
 }
 
-// adopt takes over what the file holds, without the zeros that a crash leaves
-// at its end. It returns false when there is no file, or none that can be an
-// index.
+// adopt starts using the file's entries, ignoring the trailing zeros of a crash. It
+// returns false if the file is missing or has an invalid size.
 func (x *index) adopt() (bool, error) {
 	ref, err := x.file.acquire()
 	if errors.Is(err, fs.ErrNotExist) {
@@ -222,7 +219,7 @@ func (x *index) adopt() (bool, error) {
 	return size%int64(x.width) == 0, nil
 }
 
-// keep drops the entries from i on. Not with appends at the same time.
+// keep drops the entries from i on. Appends must be blocked.
 func (x *index) keep(i int) {
 	st := x.state.Load()
 	n := st.inFile + int(st.n.Load())
@@ -237,10 +234,9 @@ func (x *index) keep(i int) {
 	x.state.Store(kept)
 }
 
-// flush writes what is only in memory to the file, trims the file to its
-// entries, and syncs it; written tells whether it did anything, such as making
-// the file. Maintenance only; appends may go on. swap publishes a state under
-// Log.mu.
+// flush writes the in-memory entries, trims the file and fsyncs it. written reports
+// whether the file may have been created or trimmed. The caller holds maintenance;
+// appends may continue. swap publishes a state under Log.mu.
 func (x *index) flush(sync func(vfs.File) error, swap func(func())) (written bool, err error) {
 	st := x.state.Load()
 	n := int(st.n.Load())
@@ -263,14 +259,14 @@ func (x *index) flush(sync func(vfs.File) error, swap func(func())) (written boo
 			return false, err
 		}
 	}
-	// A time entry that lost power took away could not be missed later.
+	// A time entry lost in a power loss could not be detected later.
 	if err := sync(ref.file); err != nil {
 		return false, err
 	}
 	swap(func() {
 		now := x.state.Load()
 		if now.gen != st.gen {
-			return // replaced meanwhile: the next flush writes that
+			return // replaced meanwhile; the next flush writes the new entries
 		}
 		rest := int(now.n.Load()) - n
 		next := &indexState{inFile: inFile, known: true, gen: st.gen}
@@ -283,7 +279,7 @@ func (x *index) flush(sync func(vfs.File) error, swap func(func())) (written boo
 	return st.trim, nil
 }
 
-// extend adds entries to what the file holds; not with appends at the same time.
+// extend adds entries after those in the file. Appends must be blocked.
 func (x *index) extend(entries []byte) {
 	st := x.state.Load()
 	next := &indexState{inFile: st.inFile, known: true, trim: true, buf: entries, gen: st.gen + 1}

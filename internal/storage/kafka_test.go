@@ -149,7 +149,7 @@ func TestRebuiltIndexesEqualThoseOfApacheKafka(t *testing.T) {
 		must(t, mem.Remove("/k/"+recoveryPointFile))
 		want := map[string][]byte{}
 		for folder := range list(t, mem, "/k") {
-			if _, ok := parseFolder(folder); !ok {
+			if _, ok := parsePartitionDir(folder); !ok {
 				continue
 			}
 			for file := range list(t, mem, "/k/"+folder) {

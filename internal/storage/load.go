@@ -14,11 +14,11 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// folder is what a partition's folder holds.
-type folder struct {
+// listing is the content of a partition directory.
+type listing struct {
 	bases     []int64 // of .log files
 	snapshots []int64
-	doomed    []string // leftovers to remove
+	leftovers []string // leftovers to remove
 	swaps     []string // cleaner output that is complete
 	cleaned   int64    // lowest base of a .cleaned file, -1
 	compacted bool     // it has a compactionFile
@@ -36,28 +36,28 @@ func (l *Log) load() error {
 	case broken:
 		return *l.failure.Load()
 	}
-	vouched, cleaned := l.found.recovery, l.cleaned.Load()
+	checkpointed, cleaned := l.found.recovery, l.cleaned.Load()
 	err := l.loadHeld()
 	if err == nil && l.copying {
-		err = l.keepDurable(vouched)
+		err = l.keepDurable(checkpointed)
 	}
 	if err == nil {
 		l.epochs.assign(l.assigned, l.tail.end.Load())
 		l.state.Store(loaded)
-		if l.found.clean && l.found.known && l.tail.end.Load() != vouched {
+		if l.found.clean && l.found.known && l.tail.end.Load() != checkpointed {
 			l.corrected.Store(true)
 			l.dir().enqueue(l)
 		}
-		// The checkpoints must not vouch for other records to come.
+		// Checkpoints beyond the log end must not cover future records.
 		if l.cleaned.Load() < cleaned {
 			err = l.dir().saveCleaned(true)
 		}
-		if l.recovery.Load() < vouched {
+		if l.recovery.Load() < checkpointed {
 			err = errors.Join(err, l.dir().saveRecoveryPoints(true))
 		}
 		return err
 	}
-	err = fmt.Errorf("load %s: %w", l.folder(), err)
+	err = fmt.Errorf("load %s: %w", l.path(), err)
 	l.failure.Store(&err)
 	l.state.Store(broken)
 	var corrupt *CorruptionError
@@ -67,8 +67,8 @@ func (l *Log) load() error {
 	return err
 }
 
-// keepDurable drops what a copy has above the recovery point: lost power may have
-// left holes there, and the original has it all.
+// keepDurable truncates a future log to its recovery point: a power loss may have left
+// holes above it, and the original has all records.
 func (l *Log) keepDurable(point int64) error {
 	segs := *l.segments.Load()
 	switch {
@@ -82,7 +82,7 @@ func (l *Log) keepDurable(point int64) error {
 }
 
 func (l *Log) loadHeld() error {
-	f, err := l.readFolder()
+	f, err := l.readListing()
 	if err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (l *Log) loadHeld() error {
 	}
 	l.epochs.truncateFromEnd(end)
 	l.epochs.truncateFromStart(l.start.Load())
-	if lostEpochs && l.found.recovery > l.start.Load() { // else there are no batches, or recovery has passed them all
+	if lostEpochs && l.found.recovery > l.start.Load() { // otherwise there are no batches, or recovery scanned them all
 		if err := l.rebuildEpochs(segs); err != nil {
 			return err
 		}
@@ -136,7 +136,7 @@ func (l *Log) loadHeld() error {
 	active := segs[len(segs)-1]
 	active.active.Store(true)
 	if size := active.size.Load(); size > reserveStep || size > 0 && l.config.Load().Preallocate {
-		active.reserved.Store(true) // by the last run
+		active.reserved.Store(true) // by the previous run
 	}
 	l.recovery.Store(min(max(l.found.recovery, segs[0].base), end))
 	l.flushed.Store(l.recovery.Load())
@@ -145,8 +145,8 @@ func (l *Log) loadHeld() error {
 	if end > l.recovery.Load() {
 		l.unsyncedAt.Store(l.dir().now().UnixMilli())
 		l.touch()
-		l.namesNew.Store(true) // as far as is known
-		l.folderNew.Store(true)
+		l.entriesUnsynced.Store(true) // they may not have been synced
+		l.dirUnsynced.Store(true)
 	}
 
 	l.mu.Lock()
@@ -159,14 +159,14 @@ func (l *Log) loadHeld() error {
 	return nil
 }
 
-// readFolder sorts the files and finishes what a crash interrupted.
-func (l *Log) readFolder() (folder, error) {
-	f := folder{cleaned: -1}
-	entries, err := l.dir().fs.ReadDir(l.folder())
+// readListing classifies the files and completes operations that a crash interrupted.
+func (l *Log) readListing() (listing, error) {
+	f := listing{cleaned: -1}
+	entries, err := l.dir().fs.ReadDir(l.path())
 	if err != nil {
 		return f, err
 	}
-	wasCopy := false // whoever loads it has found that it is the log, or is a copy again
+	wasCopy := false // by now it is either the log or a future log again
 	for _, e := range entries {
 		name := e.Name()
 		wasCopy = wasCopy || name == CopyFile
@@ -175,16 +175,16 @@ func (l *Log) readFolder() (folder, error) {
 		case name == compactionFile:
 			f.compacted = true
 		case name == CopyFile, strings.HasSuffix(name, deletedSuffix), strings.HasSuffix(name, tmpSuffix):
-			f.doomed = append(f.doomed, name)
+			f.leftovers = append(f.leftovers, name)
 		case strings.HasSuffix(name, cleanedSuffix):
-			f.doomed = append(f.doomed, name)
+			f.leftovers = append(f.leftovers, name)
 			if base, ok := parseOffsetName(strings.TrimSuffix(name, cleanedSuffix), logSuffix); ok && (f.cleaned < 0 || base < f.cleaned) {
 				f.cleaned = base
 			}
 		case strings.HasSuffix(name, cutSuffix):
 			if info, err := e.Info(); err == nil {
 				age := l.dir().now().Sub(info.ModTime())
-				l.dir().removeLater([]string{filepath.Join(l.folder(), name)}, max(keepCut-age, 0).Milliseconds())
+				l.dir().removeLater([]string{filepath.Join(l.path(), name)}, max(keepTruncated-age, 0).Milliseconds())
 			}
 		case strings.HasSuffix(name, swapSuffix):
 			f.swaps = append(f.swaps, name)
@@ -194,7 +194,7 @@ func (l *Log) readFolder() (folder, error) {
 			} else if offset, ok := parseOffsetName(name, snapshotSuffix); ok {
 				f.snapshots = append(f.snapshots, offset)
 			} else if strings.HasSuffix(name, logSuffix) {
-				l.dir().log.Warn("ignoring file: a segment's name is its base offset in 20 digits", "path", l.folder(), "file", name)
+				l.dir().log.Warn("ignoring file: a segment's name is its base offset in 20 digits", "path", l.path(), "file", name)
 			}
 		}
 	}
@@ -204,9 +204,9 @@ func (l *Log) readFolder() (folder, error) {
 	slices.Sort(f.bases)
 	f.bases = slices.Compact(f.bases)
 	slices.Sort(f.snapshots)
-	lone := loneIndexes(entries, f.bases)
-	for _, name := range append(f.doomed, lone...) {
-		if err := l.dir().fs.Remove(filepath.Join(l.folder(), name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	lone := orphanedIndexes(entries, f.bases)
+	for _, name := range append(f.leftovers, lone...) {
+		if err := l.dir().fs.Remove(filepath.Join(l.path(), name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return f, err
 		}
 	}
@@ -215,12 +215,12 @@ func (l *Log) readFolder() (folder, error) {
 	} else if !wasCopy {
 		return f, nil
 	}
-	return f, l.dir().fs.SyncDir(l.folder())
+	return f, l.dir().fs.SyncDir(l.path())
 }
 
-// loneIndexes returns the index files without a segment, which a crash amid its
-// deletion leaves: a later segment of the same base would take them for its own.
-func loneIndexes(entries []fs.DirEntry, bases []int64) (names []string) {
+// orphanedIndexes returns the index files without a segment, left by a crash during
+// its deletion. A later segment with the same base offset would adopt them.
+func orphanedIndexes(entries []fs.DirEntry, bases []int64) (names []string) {
 	for _, e := range entries {
 		for _, suffix := range []string{indexSuffix, timeIndexSuffix, txnIndexSuffix} {
 			base, ok := parseOffsetName(e.Name(), suffix)
@@ -232,19 +232,19 @@ func loneIndexes(entries []fs.DirEntry, bases []int64) (names []string) {
 	return names
 }
 
-// finishSwaps completes a cleaner's replacement: a .swap file takes the place of
-// the segments it was made from, unless cleaning of its range was not through
-// (a .cleaned file at or below it), when the originals are still there.
-func (l *Log) finishSwaps(f *folder) error {
+// finishSwaps completes an interrupted compaction. A .swap file replaces its source
+// segments, unless a .cleaned file at or below it shows that the pass was incomplete
+// and the originals still exist.
+func (l *Log) finishSwaps(f *listing) error {
 	for _, name := range f.swaps {
 		target := strings.TrimSuffix(name, swapSuffix)
 		base, isLog := parseOffsetName(target, logSuffix)
 		if !isLog {
-			f.doomed = append(f.doomed, name) // indexes are rebuilt
+			f.leftovers = append(f.leftovers, name) // indexes are rebuilt
 			continue
 		}
 		if f.cleaned >= 0 && base >= f.cleaned && slices.Contains(f.bases, base) {
-			f.doomed = append(f.doomed, name)
+			f.leftovers = append(f.leftovers, name)
 			continue
 		}
 		next, err := l.endOf(name)
@@ -253,7 +253,7 @@ func (l *Log) finishSwaps(f *folder) error {
 		}
 		if next < 0 && slices.Contains(f.bases, base) {
 			l.dir().log.Error("swap file has no valid batch; keeping the original segment", "partition", l.tp.String(), "file", name)
-			f.doomed = append(f.doomed, name)
+			f.leftovers = append(f.leftovers, name)
 			continue
 		}
 		kept := f.bases[:0]
@@ -267,10 +267,10 @@ func (l *Log) finishSwaps(f *folder) error {
 				kept = append(kept, b)
 			}
 		}
-		if err := l.removeFiles(base, indexSuffix, timeIndexSuffix, txnIndexSuffix); err != nil { // of the old segment, or made anew
+		if err := l.removeFiles(base, indexSuffix, timeIndexSuffix, txnIndexSuffix); err != nil { // the old segment's; they are rebuilt
 			return err
 		}
-		if err := l.dir().fs.Rename(filepath.Join(l.folder(), name), filepath.Join(l.folder(), target)); err != nil {
+		if err := l.dir().fs.Rename(filepath.Join(l.path(), name), filepath.Join(l.path(), target)); err != nil {
 			return err
 		}
 		f.bases = append(kept, base)
@@ -278,10 +278,10 @@ func (l *Log) finishSwaps(f *folder) error {
 	return nil
 }
 
-// removeFiles removes files of a segment, as far as they are there.
+// removeFiles removes the given files of a segment, if they exist.
 func (l *Log) removeFiles(base int64, suffixes ...string) error {
 	for _, suffix := range suffixes {
-		if err := l.dir().fs.Remove(filepath.Join(l.folder(), offsetName(base, suffix))); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := l.dir().fs.Remove(filepath.Join(l.path(), offsetName(base, suffix))); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
@@ -290,7 +290,7 @@ func (l *Log) removeFiles(base int64, suffixes ...string) error {
 
 // endOf returns the offset after the last whole batch of a file.
 func (l *Log) endOf(name string) (int64, error) {
-	file, err := l.dir().fs.OpenFile(filepath.Join(l.folder(), name), os.O_RDONLY, 0)
+	file, err := l.dir().fs.OpenFile(filepath.Join(l.path(), name), os.O_RDONLY, 0)
 	if err != nil {
 		return 0, err
 	}
@@ -303,7 +303,7 @@ func (l *Log) endOf(name string) (int64, error) {
 	sc := scan(file, 0, size, make([]byte, scanWindow))
 	for {
 		ok, err := sc.step()
-		if ofDisk(err) {
+		if isIOError(err) {
 			return 0, err
 		}
 		if err != nil || !ok {
@@ -313,8 +313,8 @@ func (l *Log) endOf(name string) (int64, error) {
 	}
 }
 
-// openSegments makes the segments of the .log files, at least one.
-func (l *Log) openSegments(f folder) ([]*segment, error) {
+// openSegments returns the segments of the .log files, at least one.
+func (l *Log) openSegments(f listing) ([]*segment, error) {
 	now := l.dir().now().UnixMilli()
 	var segs []*segment
 	for _, base := range f.bases {
@@ -329,16 +329,16 @@ func (l *Log) openSegments(f folder) ([]*segment, error) {
 	if len(segs) > 0 {
 		return segs, nil
 	}
-	if l.found.start > 0 { // its name is all that tells where the log begins
+	if l.found.start > 0 { // only its name records the log start offset
 		s, err := l.createSegment(l.found.start, now)
 		return []*segment{s}, err
 	}
 	return []*segment{l.emptySegment(l.found.start, now)}, nil
 }
 
-// findEnd walks the batches behind the last index entry of the active segment
-// and returns the end of the log, -1 when there is something that is no batch.
-// It notes the largest timestamp and how far the next index entry is.
+// findEnd scans the batches after the active segment's last index entry and returns
+// the log end offset, or -1 if it finds corruption. It also sets the largest timestamp
+// and the distance from the last index entry.
 func (l *Log) findEnd(s *segment) (int64, error) {
 	start, ok, err := l.adoptUpTo(s, maxOffset)
 	if err != nil || !ok {
@@ -359,11 +359,11 @@ func (l *Log) findEnd(s *segment) (int64, error) {
 	sc := scan(ref.file, start, s.size.Load(), *buf)
 	for {
 		ok, err := sc.step()
-		if ofDisk(err) {
+		if isIOError(err) {
 			return -1, err
 		}
 		if err != nil {
-			return -1, nil // recovery says what it is
+			return -1, nil // recovery diagnoses it
 		}
 		if !ok {
 			return end, nil
@@ -380,9 +380,8 @@ func (l *Log) findEnd(s *segment) (int64, error) {
 	}
 }
 
-// adoptUpTo takes the index files of the last segment over, up to entries
-// at most at offset, and returns the position of the last one: a good place to
-// scan from. ok is false when the indexes are missing or can't be true.
+// adoptUpTo loads a segment's index entries up to offset and returns the position of
+// the last one, from which to scan. ok is false if the indexes are missing or invalid.
 func (l *Log) adoptUpTo(s *segment, offset int64) (start int64, ok bool, err error) {
 	s.maxTimestamp.Store(-1)
 	s.maxOffset.Store(-1)
@@ -431,14 +430,13 @@ func (l *Log) adoptUpTo(s *segment, offset int64) (start int64, ok bool, err err
 
 func (s *segment) readFirstTimestamp(ref *FileRef, buf []byte) {
 	sc := scan(ref.file, 0, s.size.Load(), buf[:record.BatchHeaderSize])
-	if ok, _ := sc.step(); ok { // if it is no batch, that is found out elsewhere
+	if ok, _ := sc.step(); ok { // corruption is reported elsewhere
 		s.firstTimestamp = sc.header.MaxTimestamp()
 	}
 }
 
-// applyStart works out the first readable offset. A start beyond the end, which
-// happens when the start's checkpoint survived and the records did not, begins
-// the log anew there.
+// applyStart determines the log start offset. If it is beyond the end, because its
+// checkpoint survived and the records did not, the log restarts there.
 func (l *Log) applyStart(segs []*segment, end int64) ([]*segment, int64, error) {
 	start := max(l.found.start, segs[0].base)
 	if start > end {
@@ -454,8 +452,8 @@ func (l *Log) applyStart(segs []*segment, end int64) ([]*segment, int64, error) 
 			return nil, 0, err
 		}
 		segs, end = []*segment{s}, start
-		// Were the old names to come back, they would lie below the recovery point.
-		if err := l.dir().fs.SyncDir(l.folder()); err != nil {
+		// If the old segments reappeared, they would be below the recovery point.
+		if err := l.dir().fs.SyncDir(l.path()); err != nil {
 			return nil, 0, err
 		}
 	}
@@ -464,10 +462,10 @@ func (l *Log) applyStart(segs []*segment, end int64) ([]*segment, int64, error) 
 	return segs, end, nil
 }
 
-// loadEpochs reads leader-epoch-checkpoint. It is no error, but told, when the file
-// is damaged, missing or has no entries: the batches know their epochs.
+// loadEpochs reads leader-epoch-checkpoint. A corrupt, missing or empty file sets lost
+// and is not an error: the batches carry their epochs.
 func (l *Log) loadEpochs() (lost bool, err error) {
-	name := filepath.Join(l.folder(), epochFile)
+	name := filepath.Join(l.path(), epochFile)
 	data, err := vfs.ReadFile(l.dir().fs, name, maxSmallFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return true, nil
@@ -476,16 +474,16 @@ func (l *Log) loadEpochs() (lost bool, err error) {
 		return false, err
 	}
 	if err := l.epochs.parse(data); err != nil {
-		l.epochs.markSaved([]epochStart{{epoch: -1}}, false) // the file holds something else
+		l.epochs.markSaved([]epochStart{{epoch: -1}}, false) // force a rewrite
 		l.dir().log.Warn("corrupt leader-epoch-checkpoint; rebuilding it from the log", "partition", l.tp.String(), "err", err)
 		return true, nil
 	}
 	return l.epochs.latest() < 0, nil
 }
 
-// rebuildEpochs reads the epochs of all batches from the start offset on, unless
-// the newest have none, as those of old formats: once a log has epochs, all that
-// comes has one.
+// rebuildEpochs reads the epochs of all batches from the log start offset on. It skips
+// that if the newest batches have none, as in old formats: once a log has epochs, all
+// later batches have one.
 func (l *Log) rebuildEpochs(segs []*segment) error {
 	some, err := l.newestHaveEpochs(segs)
 	if err != nil || !some {
@@ -500,8 +498,8 @@ func (l *Log) rebuildEpochs(segs []*segment) error {
 	})
 }
 
-// newestHaveEpochs looks at the batches behind the last index entry of the last
-// segment that has any.
+// newestHaveEpochs checks the batches after the last index entry of the last non-empty
+// segment.
 func (l *Log) newestHaveEpochs(segs []*segment) (some bool, err error) {
 	for i, s := range slices.Backward(segs) {
 		if s.size.Load() == 0 {
@@ -530,7 +528,7 @@ func (l *Log) eachBatch(segs []*segment, from int64, f func(*segment, *scanner) 
 	for _, s := range segs[max(floorSegment(segs, from), 0):] {
 		err := s.eachBatch(from, *buf, f)
 		var damage *CorruptionError
-		if errors.As(err, &damage) || ofDisk(err) { // one file costs no more than it holds
+		if errors.As(err, &damage) || isIOError(err) { // a bad segment does not affect the others
 			l.dir().log.Error("corrupt or unreadable segment below the recovery point; reads of it will fail", "partition", l.tp.String(), "err", err)
 		} else if err != nil {
 			return err
@@ -552,7 +550,7 @@ func (s *segment) eachBatch(from int64, buf []byte, f func(*segment, *scanner) e
 	sc := scan(ref.file, first.pos, s.size.Load(), buf)
 	for err == nil {
 		if ok, err = sc.step(); !ok {
-			break // damage below the recovery point is named when it is read
+			break // corruption below the recovery point is reported when it is read
 		}
 		err = f(s, &sc)
 	}

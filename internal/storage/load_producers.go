@@ -9,23 +9,22 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// loadProducers reads the newest snapshot that can be read, and replays what
-// came after it. After a clean stop without any snapshot there was no producer
-// (Kafka takes none of old logs either). Who has expired is forgotten when that is
-// next looked at: by the time of its records a producer of old ones always has, and
-// may be about to repeat its last batches.
+// loadProducers reads the newest valid snapshot and replays the log after it. After a
+// clean shutdown, no snapshot means no producers (Kafka also writes none for old
+// logs). Expiry is left to the next periodic check: a producer of old records always
+// looks expired, yet may be about to retry its last batches.
 func (l *Log) loadProducers(snapshots []int64, segs []*segment, end int64, intact bool) (*producers, error) {
 	p, from, gone := newProducers(), segs[0].base, false
 	l.snapshotAt, l.sinceSnapshot = -1, 0
 	for _, offset := range slices.Backward(snapshots) {
-		name := filepath.Join(l.folder(), offsetName(offset, snapshotSuffix))
+		name := filepath.Join(l.path(), offsetName(offset, snapshotSuffix))
 		if offset >= segs[0].base && offset <= end {
 			got, err := l.readSnapshot(name)
 			if err != nil && !errors.Is(err, errSnapshot) {
 				return nil, err
 			}
 			if err == nil {
-				p, from, l.snapshotAt, l.snapshotLoose = got, offset, offset, !intact // a clean stop has synced its newest
+				p, from, l.snapshotAt, l.snapshotUnsynced = got, offset, offset, !intact // a clean shutdown synced its newest
 				p.snapshot = offset
 				intact = false
 				break
@@ -37,8 +36,8 @@ func (l *Log) loadProducers(snapshots []int64, segs []*segment, end int64, intac
 		}
 		intact, gone = false, true
 	}
-	if gone { // if it came back after a crash, it would tell of another past
-		if err := l.dir().fs.SyncDir(l.folder()); err != nil {
+	if gone { // if one reappeared after a crash, it would describe other records
+		if err := l.dir().fs.SyncDir(l.path()); err != nil {
 			return nil, err
 		}
 	}
@@ -46,8 +45,8 @@ func (l *Log) loadProducers(snapshots []int64, segs []*segment, end int64, intac
 		if err := l.loadTxnsHeld(segs, s); err != nil {
 			return nil, err
 		}
-		// What is gone must not be found in the file after a crash, when the log
-		// has grown again.
+		// Entries for truncated records must not survive a crash after the log has grown
+		// again.
 		s.txns.truncate(end)
 		if err := l.flushTxns([]*segment{s}); err != nil {
 			return nil, err
@@ -66,7 +65,7 @@ func (l *Log) loadProducers(snapshots []int64, segs []*segment, end int64, intac
 	})
 }
 
-// readSnapshot reads a producer snapshot; errSnapshot: it is damaged.
+// readSnapshot reads a producer snapshot. It returns errSnapshot if it is corrupt.
 func (l *Log) readSnapshot(name string) (*producers, error) {
 	data, err := vfs.ReadFile(l.dir().fs, name, maxSnapshot)
 	if errors.Is(err, vfs.ErrTooLong) {
@@ -78,8 +77,8 @@ func (l *Log) readSnapshot(name string) (*producers, error) {
 	return decodeProducers(data)
 }
 
-// loadTxns reads a segment's transaction index, for who does not hold maintenance.
-// A damaged one is rebuilt.
+// loadTxns reads a segment's transaction index and rebuilds a corrupt one. The caller
+// does not hold maintenance.
 func (l *Log) loadTxns(s *segment) error {
 	err := s.txns.load(l.dir().fs)
 	if !errors.Is(err, errTxnIndex) {
@@ -97,8 +96,8 @@ func (l *Log) loadTxns(s *segment) error {
 	return l.loadTxnsHeld(segs, s)
 }
 
-// loadTxnsHeld is loadTxns with maintenance held. A transaction may have begun in a
-// segment before: the state of the producers at the segment's base tells.
+// loadTxnsHeld is loadTxns with maintenance held. A transaction may have begun in an
+// earlier segment, so a rebuild starts from the producer state at the segment's base.
 func (l *Log) loadTxnsHeld(segs []*segment, s *segment) error {
 	err := s.txns.load(l.dir().fs)
 	if !errors.Is(err, errTxnIndex) {
@@ -118,8 +117,8 @@ func (l *Log) loadTxnsHeld(segs []*segment, s *segment) error {
 	return nil
 }
 
-// producersAt works out the state of the producers at a segment's base, from the
-// newest snapshot up to there that can be read; from is that one's offset.
+// producersAt computes the producer state at a segment's base from the newest valid
+// snapshot up to there; from is that snapshot's offset.
 func (l *Log) producersAt(segs []*segment, base int64) (p *producers, from int64, err error) {
 	offsets, err := l.snapshotOffsets()
 	if err != nil {
@@ -130,7 +129,7 @@ func (l *Log) producersAt(segs []*segment, base int64) (p *producers, from int64
 		if offset < segs[0].base || offset > base {
 			continue
 		}
-		got, err := l.readSnapshot(filepath.Join(l.folder(), offsetName(offset, snapshotSuffix)))
+		got, err := l.readSnapshot(filepath.Join(l.path(), offsetName(offset, snapshotSuffix)))
 		if err == nil {
 			p, from = got, offset
 			break
@@ -145,8 +144,9 @@ func (l *Log) producersAt(segs []*segment, base int64) (p *producers, from int64
 	return p, from, err
 }
 
-// inheritProducers gives a copy what the log knows of producers, also those whose
-// records had gone: the copy's own snapshots lack them. Maintenance of both is held.
+// inheritProducers gives a copy the log's producer state, including producers whose
+// records were deleted, which the copy's own snapshots lack. The caller holds
+// maintenance of both.
 func (c *Log) inheritProducers(l *Log) error {
 	l.mu.Lock()
 	state := l.mu.producers.encode()
@@ -170,8 +170,8 @@ func (c *Log) inheritProducers(l *Log) error {
 	return errors.Join(c.writeSnapshot(pendingSnapshot{c.snapshotAt, gone.encode()}), c.syncSnapshot(c.snapshotAt))
 }
 
-// replay applies the batches from an offset on to the producers, and calls aborted
-// for each transaction that was, with the segment of its marker.
+// replay applies the batches from an offset on to the producer state, and calls
+// aborted for each aborted transaction with the segment of its marker.
 func (l *Log) replay(p *producers, segs []*segment, from int64, aborted func(*segment, abortedTxn)) error {
 	return l.eachBatch(segs, from, func(s *segment, sc *scanner) error {
 		h := sc.header

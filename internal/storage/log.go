@@ -21,8 +21,8 @@ type Log struct {
 	tp   wire.TopicPartition
 	home atomic.Pointer[home] // changes when the log has moved
 
-	visible bool // consumers see only what is on the disk
-	copying bool // a copy under way, see move: rolled where the original was
+	visible bool // consumers see only fsynced records
+	copying bool // a future log, see move; rolls where the original did
 
 	config  atomic.Pointer[config.Topic]
 	topicID atomic.Pointer[wire.UUID] // nil: not read yet
@@ -31,31 +31,31 @@ type Log struct {
 
 	replicated atomic.Bool // see syncBeforeRoll
 
-	// what readers use
+	// Read without a lock.
 	segments atomic.Pointer[[]*segment] // by base offset; the last is active
 	tail     tail
 	start    atomic.Int64 // first readable offset
 	hw       atomic.Int64 // high watermark
 	recovery atomic.Int64 // recovery point
-	flushed  atomic.Int64 // up to here the records are on the disk
-	unstable atomic.Int64 // first offset of a transaction that is not decided, -1
+	flushed  atomic.Int64 // records are durable up to here
+	unstable atomic.Int64 // first unstable offset, or -1
 	epochs   epochs
 
-	// what is not on the disk yet
-	unsynced    atomic.Int64 // bytes appended since the last sync
-	unsyncedAt  atomic.Int64 // ms of the first of them, 0: none
-	unflushed   atomic.Int64 // records appended since the last sync
-	queued      atomic.Bool  // waits for the directory's flusher
-	namesNew    atomic.Bool  // names in the folder were not synced
-	folderNew   atomic.Bool  // nor was the folder's own
-	idNew       atomic.Bool  // nor the content of partition.metadata
-	corrected   atomic.Bool  // the end was told wrongly before
-	startRaised atomic.Bool  // DeleteRecords moved start above the first segment
+	// Unsynced state.
+	unsynced        atomic.Int64 // bytes appended since the last sync
+	unsyncedAt      atomic.Int64 // ms of the first of them, 0: none
+	unflushed       atomic.Int64 // records appended since the last sync
+	queued          atomic.Bool  // waits for the directory's flusher
+	entriesUnsynced atomic.Bool  // the partition directory needs an fsync
+	dirUnsynced     atomic.Bool  // so does the log directory, for this partition's entry
+	idUnsynced      atomic.Bool  // so does partition.metadata
+	corrected       atomic.Bool  // loading found another end offset than EndOffset had reported
+	startRaised     atomic.Bool  // DeleteRecords moved start above the first segment
 
-	move    atomic.Pointer[move] // a copy of it is being made; nil: none
-	cleaned atomic.Int64         // the cleaner was through up to here, -1: never
-	changes atomic.Uint64        // counts truncations, for the cleaner
-	cutTo   atomic.Int64         // the lowest end since a move last looked
+	move        atomic.Pointer[move] // the move in progress, or nil
+	cleaned     atomic.Int64         // compacted up to here; -1 if never
+	changes     atomic.Uint64        // counts truncations, for the cleaner
+	truncatedTo atomic.Int64         // lowest truncation offset since a move last checked
 
 	// compaction is the content of compactionFile, or nil; written under maintenance.
 	compaction atomic.Pointer[wire.Compaction]
@@ -64,29 +64,28 @@ type Log struct {
 	tombstonesHeldAt atomic.Int64
 	future           atomic.Pointer[FutureTimestamp] // written under maintenance
 
-	// how far recovery is, in bytes
+	// Recovery progress, in bytes.
 	checked, toCheck atomic.Int64
 
-	// found is what the checkpoints of the last run said.
+	// found holds the checkpointed offsets of the previous run.
 	found foundOffsets
 	// listed caches Stats while the log is not loaded.
 	listed atomic.Pointer[LogStats]
 
-	// maintenance orders loading, syncing, truncating, deleting and closing. It
-	// is held over I/O, and taken by nobody who appends to or reads a loaded log.
+	// maintenance serializes loading, syncing, truncating, deleting and closing. It is
+	// held over I/O, and not taken to append to or read a loaded log.
 	maintenance sync.Mutex
 
-	// tidied tells that what the last run had deleted is on its way out, of a log
-	// that is not loaded. Guarded by maintenance.
-	tidied bool
+	// swept is set once the previous run's .deleted files of an unloaded log are scheduled
+	// for removal. Guarded by maintenance.
+	swept bool
 
-	// snapshotAt is the offset of the newest producer snapshot in the folder, -1
-	// when there is none; snapshotLoose: it may not be on the disk yet;
-	// sinceSnapshot: about how many bytes a start would have to read behind it.
-	// Guarded by maintenance.
-	snapshotAt    int64
-	snapshotLoose bool
-	sinceSnapshot int64
+	// snapshotAt is the offset of the newest producer snapshot file, or -1.
+	// snapshotUnsynced is set if it may not be durable. sinceSnapshot estimates the bytes
+	// that loading would replay after it. Guarded by maintenance.
+	snapshotAt       int64
+	snapshotUnsynced bool
+	sinceSnapshot    int64
 
 	// assigned is the newest epoch given to AssignEpoch before the log was loaded,
 	// -1 for none. Guarded by maintenance.
@@ -96,33 +95,33 @@ type Log struct {
 	mu struct {
 		sync.Mutex
 		idle      sync.Cond // signalled when busy ends
-		busy      bool      // the end of the log is being moved by hand
+		busy      bool      // appends are blocked while mu is released for I/O
 		producers *producers
 		snapshots []pendingSnapshot // taken at rolls, not written yet
 		jitter    int64             // of the active segment, ms
 	}
 }
 
-// home is where a log lies.
+// home is the location of a log.
 type home struct {
-	dir    *logDir
-	folder string // the partition's folder
+	dir  *logDir
+	path string // the partition directory
 }
 
-func (l *Log) dir() *logDir   { return l.home.Load().dir }
-func (l *Log) folder() string { return l.home.Load().folder }
+func (l *Log) dir() *logDir { return l.home.Load().dir }
+func (l *Log) path() string { return l.home.Load().path }
 
 type pendingSnapshot struct {
 	offset int64
 	data   []byte
 }
 
-// foundOffsets is what the checkpoints say of a log before it is loaded.
+// foundOffsets is a log's checkpointed state before it is loaded.
 type foundOffsets struct {
-	clean    bool  // the directory was left by a clean stop
+	clean    bool  // the directory is unchanged since a clean shutdown
 	known    bool  // recovery is from a checkpoint
 	recovery int64 // recovery point
-	start    int64 // log start offset, 0 when not said
+	start    int64 // log start offset; 0 if not checkpointed
 }
 
 // The states of a log.
@@ -144,14 +143,14 @@ func newLog(tp wire.TopicPartition, at home, c *config.Topic) *Log {
 	l.epochs.mu.synced = true
 	l.snapshotAt, l.assigned = -1, -1
 	l.unstable.Store(-1)
-	l.cutTo.Store(math.MaxInt64)
+	l.truncatedTo.Store(math.MaxInt64)
 	l.cleaned.Store(-1)
 	l.segments.Store(noSegments)
 	return l
 }
 
-// trust takes over what the checkpoints say, until the log is loaded.
-func (l *Log) trust(f foundOffsets, highWatermark int64) {
+// useCheckpoints sets the offsets that apply until the log is loaded.
+func (l *Log) useCheckpoints(f foundOffsets, highWatermark int64) {
 	l.found = f
 	l.recovery.Store(f.recovery)
 	l.flushed.Store(f.recovery)
@@ -169,15 +168,15 @@ func (l *Log) Partition() wire.TopicPartition { return l.tp }
 // Dir returns the log directory that holds the partition.
 func (l *Log) Dir() string { return l.dir().path }
 
-// Config returns the topic's configuration in force.
+// Config returns the topic's current configuration.
 func (l *Log) Config() *config.Topic { return l.config.Load() }
 
 // SetConfig replaces the topic's configuration; it takes effect at the next
 // append, roll or round of retention.
 func (l *Log) SetConfig(c *config.Topic) { l.config.Store(c) }
 
-// Err returns nil while the log can be used: else ErrOffline, ErrClosed, or why
-// it could not be loaded.
+// Err returns nil while the log is usable, and otherwise ErrOffline, ErrClosed or the
+// load error.
 func (l *Log) Err() error {
 	if l.state.Load() == unloaded && l.dir().online() {
 		return nil
@@ -185,7 +184,7 @@ func (l *Log) Err() error {
 	return l.ready()
 }
 
-// ready loads the log if need be and tells whether it can be used.
+// ready loads the log if necessary and returns an error if it is unusable.
 func (l *Log) ready() error {
 	if l.state.Load() == unloaded && l.dir().online() {
 		return l.load()
@@ -214,19 +213,19 @@ func (l *Log) StartOffset() int64 {
 	return l.start.Load()
 }
 
-// EndOffset returns the offset that the next record will get (LEO). After a
-// clean stop it is known without loading the log.
+// EndOffset returns the log end offset (LEO). After a clean shutdown it does not load
+// the log.
 func (l *Log) EndOffset() int64 {
 	if l.state.Load() == unloaded && l.found.clean && l.found.known {
 		return l.found.recovery
 	}
-	_ = l.ready() // what is known then counts
+	_ = l.ready() // on failure, return the last known value
 	return l.tail.end.Load()
 }
 
-// CommitEnd returns up to where this replica's records may count as replicated:
-// the end, or with flush.messages=1 (and for topics of log.flush.visible.topics)
-// what is on the disk.
+// CommitEnd returns the offset up to which this replica's records may count as
+// replicated: the log end offset, or the flushed offset with flush.messages=1 and for
+// log.flush.visible.topics.
 func (l *Log) CommitEnd() int64 {
 	if l.flushFirst(l.config.Load()) && l.ready() == nil {
 		return l.flushed.Load()
@@ -234,24 +233,24 @@ func (l *Log) CommitEnd() int64 {
 	return l.EndOffset()
 }
 
-// flushFirst tells whether each append waits for the sync that covers it.
+// flushFirst reports whether each append waits for its fsync.
 func (l *Log) flushFirst(c *config.Topic) bool { return c.FlushMessages <= 1 || l.visible }
 
-// HighWatermark returns what SetHighWatermark was last told, at first what the
-// checkpoint says (0 without one), never outside of start and end.
+// HighWatermark returns the value last set, initially the checkpointed one (or 0),
+// clamped to the log's range.
 func (l *Log) HighWatermark() int64 { return l.hw.Load() }
 
-// SetHighWatermark tells the log up to where (exclusive) it is replicated. The
-// log writes it to replication-offset-checkpoint every few seconds and deletes
-// no segment above it. It may go back (a new follower's).
+// SetHighWatermark sets the offset below which the log is replicated. It is
+// checkpointed every few seconds, and no segment above it is deleted. It may decrease,
+// as on a new follower.
 func (l *Log) SetHighWatermark(offset int64) {
 	if l.hw.Swap(offset) != offset {
 		l.highWatermarkMoved()
 	}
 }
 
-// RaiseHighWatermark is SetHighWatermark for a leader's, which never goes back:
-// of calls at the same time the largest offset counts.
+// RaiseHighWatermark is SetHighWatermark for a leader, whose high watermark never
+// decreases: of concurrent calls the largest offset wins.
 func (l *Log) RaiseHighWatermark(offset int64) {
 	for old := l.hw.Load(); offset > old; old = l.hw.Load() {
 		if l.hw.CompareAndSwap(old, offset) {
@@ -261,7 +260,7 @@ func (l *Log) RaiseHighWatermark(offset int64) {
 	}
 }
 
-// highWatermarkMoved finds which transactions are open below it.
+// highWatermarkMoved recomputes the first unstable offset.
 func (l *Log) highWatermarkMoved() {
 	if l.unstable.Load() < 0 {
 		return
@@ -283,9 +282,9 @@ func (l *Log) LastStableOffset() int64 {
 	return hw
 }
 
-// AbortedTransactions returns the aborted transactions with records in
-// [from, upTo), for read_committed. ErrOffsetOutOfRange: the log does not go back
-// to from any more, and with its records what is known of them is gone.
+// AbortedTransactions returns the aborted transactions with records in [from, upTo),
+// for read_committed. It returns ErrOffsetOutOfRange if from is below the log start
+// offset, since the index entries are deleted with the records.
 func (l *Log) AbortedTransactions(from, upTo int64) ([]AbortedTxn, error) {
 	if err := l.ready(); err != nil {
 		return nil, err
@@ -301,20 +300,20 @@ func (l *Log) AbortedTransactions(from, upTo int64) ([]AbortedTxn, error) {
 			break
 		}
 	}
-	if from < l.start.Load() { // which rises before segments go
+	if from < l.start.Load() { // the start advances before segments are deleted
 		return nil, ErrOffsetOutOfRange
 	}
 	return out, nil
 }
 
-// RecoveryPoint returns the offset up to which the log is on the disk with all
-// that goes with it: recovery after a crash begins there.
+// RecoveryPoint returns the offset up to which the records, indexes and epochs are
+// durable. Recovery after a crash begins there.
 func (l *Log) RecoveryPoint() int64 {
 	return l.recovery.Load()
 }
 
-// FlushedOffset returns the offset up to which the records are on the disk; it is
-// never below RecoveryPoint.
+// FlushedOffset returns the offset up to which the records are durable. It is never
+// below RecoveryPoint.
 func (l *Log) FlushedOffset() int64 {
 	_ = l.ready()
 	return l.flushed.Load()
@@ -347,7 +346,7 @@ func (l *Log) SegmentTimes() ([]SegmentTime, error) {
 		}
 		info, err := l.dir().fs.Stat(s.path())
 		if errors.Is(err, fs.ErrNotExist) {
-			if s.size.Load() == 0 { // not made yet
+			if s.size.Load() == 0 { // not created yet
 				times = append(times, SegmentTime{max(s.base, l.start.Load()), s.created})
 			}
 			continue // deleted meanwhile
@@ -372,9 +371,8 @@ func (l *Log) EpochForOffset(offset int64) int32 {
 	return l.epochs.forOffset(offset)
 }
 
-// AssignEpoch notes that a leader epoch begins at the end of the log, with or
-// without a record to come; the epoch that is the latest already changes
-// nothing. The file is written within a second or so.
+// AssignEpoch records that a leader epoch starts at the log end offset. Repeating the
+// latest epoch has no effect. The checkpoint file is written within about a second.
 func (l *Log) AssignEpoch(epoch int32) error {
 	if l.assignUnloaded(epoch) {
 		return nil
@@ -389,9 +387,9 @@ func (l *Log) AssignEpoch(epoch int32) error {
 	return nil
 }
 
-// assignUnloaded notes the epoch for the time when the log is loaded, if a clean
-// stop vouches for its end: a broker that becomes the leader of thousands of
-// partitions opens none of them.
+// assignUnloaded defers the assignment until the log is loaded, if its end is known
+// from a clean shutdown. A broker that becomes leader of thousands of partitions opens
+// none of them.
 func (l *Log) assignUnloaded(epoch int32) bool {
 	if l.state.Load() != unloaded || !l.found.clean || !l.found.known {
 		return false
@@ -405,8 +403,8 @@ func (l *Log) assignUnloaded(epoch int32) bool {
 	return true
 }
 
-// EndOffsetForEpoch answers OffsetForLeaderEpoch as Kafka's LeaderEpochFileCache
-// does: the end offset of the largest epoch not above the one asked for.
+// EndOffsetForEpoch implements OffsetForLeaderEpoch like Kafka's LeaderEpochFileCache:
+// it returns the end offset of the largest epoch not above the requested one.
 func (l *Log) EndOffsetForEpoch(epoch int32) EpochEnd {
 	if l.ready() != nil {
 		return EpochEnd{-1, -1}
@@ -419,10 +417,10 @@ func (l *Log) TopicID() wire.UUID {
 	if id := l.topicID.Load(); id != nil {
 		return *id
 	}
-	id, err := readPartitionFile(l.dir().fs, l.folder())
+	id, err := readPartitionFile(l.dir().fs, l.path())
 	var failed *fs.PathError
 	if errors.As(err, &failed) && !errors.Is(err, vfs.ErrTooLong) {
-		l.dir().fail(err) // else the log of a deleted topic could pass for that of another
+		l.dir().fail(err) // or a deleted topic's log could be taken for its successor's
 	} else if err != nil {
 		l.dir().log.Warn("ignoring corrupt partition.metadata", "partition", l.tp.String(), "err", err)
 	}
@@ -438,7 +436,7 @@ func (l *Log) SetTopicID(id wire.UUID) error {
 		return nil
 	}
 	if !has.IsZero() {
-		return fmt.Errorf("%w: %s has topic id %s, expected %s. To keep its records in the topic, remove its partition.metadata; otherwise move the directory away. Then restart the broker", ErrInconsistentTopicID, l.folder(), has, id)
+		return fmt.Errorf("%w: %s has topic id %s, expected %s. To keep its records in the topic, remove its partition.metadata; otherwise move the directory away. Then restart the broker", ErrInconsistentTopicID, l.path(), has, id)
 	}
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
@@ -448,12 +446,12 @@ func (l *Log) SetTopicID(id wire.UUID) error {
 	if !l.dir().online() {
 		return fmt.Errorf("%w: %s", ErrOffline, l.dir().path)
 	}
-	if err := writePartitionFile(l.dir().fs, l.folder(), id); err != nil {
+	if err := writePartitionFile(l.dir().fs, l.path(), id); err != nil {
 		return err
 	}
 	l.topicID.Store(&id)
-	l.idNew.Store(true)
-	l.namesNew.Store(true)
+	l.idUnsynced.Store(true)
+	l.entriesUnsynced.Store(true)
 	return nil
 }
 
@@ -463,8 +461,8 @@ func (l *Log) SetTopicID(id wire.UUID) error {
 //	topic_id: 22 characters of base64url
 const partitionFileVersion = "0"
 
-func readPartitionFile(fsys vfs.FS, folder string) (wire.UUID, error) {
-	data, err := vfs.ReadFile(fsys, filepath.Join(folder, partitionFile), 4096)
+func readPartitionFile(fsys vfs.FS, path string) (wire.UUID, error) {
+	data, err := vfs.ReadFile(fsys, filepath.Join(path, partitionFile), 4096)
 	if errors.Is(err, fs.ErrNotExist) {
 		return wire.UUID{}, nil
 	}
@@ -487,12 +485,12 @@ func readPartitionFile(fsys vfs.FS, folder string) (wire.UUID, error) {
 	return wire.ParseUUID(id)
 }
 
-func writePartitionFile(fsys vfs.FS, folder string, id wire.UUID) error {
+func writePartitionFile(fsys vfs.FS, path string, id wire.UUID) error {
 	text := "version: " + partitionFileVersion + "\ntopic_id: " + id.String()
-	return vfs.WriteFile(fsys, filepath.Join(folder, partitionFile), []byte(text), 0o644)
+	return vfs.WriteFile(fsys, filepath.Join(path, partitionFile), []byte(text), 0o644)
 }
 
-// lockIdle takes mu when nobody moves the end of the log by hand.
+// lockIdle acquires mu once busy is clear.
 func (l *Log) lockIdle() {
 	l.mu.Lock()
 	for l.mu.busy {
@@ -500,14 +498,14 @@ func (l *Log) lockIdle() {
 	}
 }
 
-// beginWork keeps appends out without holding mu; endWork lets them in again.
-func (l *Log) beginWork() {
+// blockAppends blocks appends without holding mu, until unblockAppends.
+func (l *Log) blockAppends() {
 	l.lockIdle()
 	l.mu.busy = true
 	l.mu.Unlock()
 }
 
-func (l *Log) endWork() {
+func (l *Log) unblockAppends() {
 	l.mu.Lock()
 	l.mu.busy = false
 	l.mu.idle.Broadcast()

@@ -27,39 +27,39 @@ type logDir struct {
 	fs       vfs.FS
 	cache    *fileCache
 	log      *slog.Logger
-	events   *logburst.Logger // for what may happen to many partitions at once
+	events   *logburst.Logger // for events that can affect many partitions at once
 	clock    func() time.Time
 	lock     io.Closer
-	cleanAt  time.Time // when the last stop ended, if it was clean; zero: it was not
+	cleanAt  time.Time // time of the last clean shutdown; zero if it was unclean
 	sameBoot bool      // the machine has not restarted since
-	links    bool      // a folder in it may lie in another file system
+	links    bool      // a partition directory may be on another file system
 	logs     func() []*Log
 
 	flushTime stats.Histogram
 
 	failure    atomic.Pointer[error]
-	bulk       atomic.Bool  // one SyncAll comes instead of single syncs
+	bulk       atomic.Bool  // one SyncAll replaces individual fsyncs
 	full       atomic.Bool  // see checkSpace
-	tight      atomic.Bool  // no room is reserved ahead: the disk could get full of it
+	tight      atomic.Bool  // too little space to reserve ahead
 	scarce     atomic.Bool  // the cleaner stops too
-	noRoom     atomic.Bool  // others have filled the disk: a checkpoint would fail
-	gaveBack   bool         // what was reserved, since the disk is tight; the manager's tick owns it
-	sinceCheck atomic.Int64 // bytes appended since then
+	exhausted  atomic.Bool  // another process has filled the disk; checkpoints would fail
+	released   bool         // reserved space was released since tight was set; owned by the manager's tick
+	sinceCheck atomic.Int64 // bytes appended since checkSpace
 
-	// left is the logs that have left since all checkpoints were last on the disk,
-	// which may name them still; guarded by Manager.changing.
+	// left holds the partitions removed since all checkpoints were last durable, which may
+	// still list them. Guarded by Manager.changing.
 	left map[wire.TopicPartition]bool
 
 	setAside setAsideList
 
 	wake chan struct{} // holds at most one token: there is work in mu
 
-	// mu guards what waits to be done; a leaf.
+	// mu guards pending work; a leaf.
 	mu struct {
 		sync.Mutex
 		queue      []*Log
-		touched    map[*Log]struct{} // have something to be written soon
-		doomed     []doomed
+		touched    map[*Log]struct{} // logs with pending writes
+		removals   []removal
 		notified   bool // OnDirFailure was called
 		complaints map[string]complaint
 	}
@@ -73,8 +73,8 @@ type logDir struct {
 	cleaned        offsetCheckpoint
 }
 
-// doomed is a file or folder that is to be removed.
-type doomed struct {
+// removal is a file or directory scheduled for deletion.
+type removal struct {
 	path string
 	at   time.Time
 }
@@ -89,7 +89,7 @@ func (d *logDir) err() error {
 	return nil
 }
 
-// fail takes the directory offline, for good.
+// fail takes the directory offline until the broker restarts.
 func (d *logDir) fail(cause error) {
 	if errors.Is(cause, ErrClosed) || errors.Is(cause, ErrOffline) {
 		return
@@ -99,23 +99,23 @@ func (d *logDir) fail(cause error) {
 	}
 	if d.failure.CompareAndSwap(nil, &cause) {
 		d.log.Error("log directory is offline until the broker restarts", "dir", d.path, "err", cause)
-		d.poke()
+		d.wakeFlusher()
 	}
 }
 
-// wasTold tells whether OnDirFailure was called.
-func (d *logDir) wasTold() bool {
+// wasNotified reports whether OnDirFailure was called.
+func (d *logDir) wasNotified() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.mu.notified
 }
 
-// tellAgain has OnDirFailure called once more.
-func (d *logDir) tellAgain() {
+// notifyAgain schedules another call of OnDirFailure.
+func (d *logDir) notifyAgain() {
 	d.mu.Lock()
 	d.mu.notified = false
 	d.mu.Unlock()
-	d.poke()
+	d.wakeFlusher()
 }
 
 const complaintEvery = 10 * time.Second
@@ -156,7 +156,7 @@ func (d *logDir) complain(what string, tp wire.TopicPartition, cause error) {
 	}
 }
 
-// syncFile makes a file's content durable, syncDir the names in a folder.
+// syncFile fsyncs a file, and syncDir a directory.
 func (d *logDir) syncFile(f vfs.File) error {
 	if d.bulk.Load() {
 		return nil
@@ -171,8 +171,8 @@ func (d *logDir) syncDir(name string) error {
 	return d.synced(d.fs.SyncDir(name))
 }
 
-// syncWhole makes durable by one sync what was written to the directory, if n logs are
-// worth it, all lies in one file system, and there is such a call.
+// syncWhole syncs the whole file system and reports success. It does nothing if n logs
+// are too few to benefit, some are on another file system, or the call is unsupported.
 func (d *logDir) syncWhole(n int) bool {
 	if n <= 64 || d.links {
 		return false
@@ -189,14 +189,14 @@ func (d *logDir) synced(err error) error {
 	return err
 }
 
-func (d *logDir) poke() {
+func (d *logDir) wakeFlusher() {
 	select {
 	case d.wake <- struct{}{}:
 	default:
 	}
 }
 
-// enqueue asks for a sync of the log.
+// enqueue schedules a background flush of the log.
 func (d *logDir) enqueue(l *Log) {
 	if l.queued.Swap(true) {
 		return
@@ -204,11 +204,11 @@ func (d *logDir) enqueue(l *Log) {
 	d.mu.Lock()
 	d.mu.queue = append(d.mu.queue, l)
 	d.mu.Unlock()
-	d.poke()
+	d.wakeFlusher()
 }
 
-// work syncs the logs in the queue, and tells once of a failure, and of a log whose
-// end was told wrongly.
+// work flushes the queued logs, and calls OnDirFailure and OnEndCorrected once per
+// event.
 func (d *logDir) work(o *Options) {
 	for {
 		d.mu.Lock()
@@ -235,7 +235,7 @@ func (d *logDir) work(o *Options) {
 	}
 }
 
-// removeLater removes files or folders after a delay in ms.
+// removeLater removes files or directories after a delay in ms.
 func (d *logDir) removeLater(paths []string, delay int64) {
 	if len(paths) == 0 {
 		return
@@ -244,23 +244,23 @@ func (d *logDir) removeLater(paths []string, delay int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, p := range paths {
-		d.mu.doomed = append(d.mu.doomed, doomed{p, at})
+		d.mu.removals = append(d.mu.removals, removal{p, at})
 	}
 }
 
-// removeDue removes what is due.
+// removeDue performs the removals that are due.
 func (d *logDir) removeDue(now time.Time) {
 	var due []string
 	d.mu.Lock()
-	kept := d.mu.doomed[:0]
-	for _, x := range d.mu.doomed {
+	kept := d.mu.removals[:0]
+	for _, x := range d.mu.removals {
 		if x.at.After(now) {
 			kept = append(kept, x)
 		} else {
 			due = append(due, x.path)
 		}
 	}
-	d.mu.doomed = kept
+	d.mu.removals = kept
 	d.mu.Unlock()
 	for _, path := range due {
 		if err := d.fs.RemoveAll(path); err != nil {
@@ -277,8 +277,8 @@ func lockDir(fsys vfs.FS, path string) (io.Closer, error) {
 	return lock, err
 }
 
-// CheckUnused returns an error that wraps vfs.ErrLocked when a broker has the log
-// directory open. What else is wrong with it, Open tells.
+// CheckUnused returns an error that wraps vfs.ErrLocked if a broker has the log
+// directory open. Open reports all other problems.
 func CheckUnused(fsys vfs.FS, path string) error {
 	lock, err := lockDir(fsys, path)
 	if errors.Is(err, vfs.ErrLocked) {
@@ -290,8 +290,8 @@ func CheckUnused(fsys vfs.FS, path string) error {
 	return nil
 }
 
-// open locks the directory and checks whose it is. Errors that end the start of
-// the broker wrap vfs.ErrLocked or ErrMeta.
+// open locks the directory and checks meta.properties. Errors that must abort startup
+// wrap vfs.ErrLocked or ErrMeta.
 func (d *logDir) open(o *Options) error {
 	if ok, err := vfs.Exists(d.fs, d.path); err != nil {
 		return err
@@ -320,8 +320,8 @@ func (d *logDir) open(o *Options) error {
 	return writeMeta(d.fs, d.path, meta, o, d.now())
 }
 
-// readMarks reads and removes the clean mark, and compares the boot id.
-func (d *logDir) readMarks(boot string) error {
+// readMarkers reads and removes the clean shutdown marker, and compares the boot id.
+func (d *logDir) readMarkers(boot string) error {
 	clean := filepath.Join(d.path, cleanFile)
 	info, err := d.fs.Stat(clean)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -329,7 +329,7 @@ func (d *logDir) readMarks(boot string) error {
 	}
 	if err == nil {
 		d.cleanAt = vfs.Changed(info)
-		// If it came back after lost power, it would vouch for what is not there.
+		// If it reappeared after a power loss, recovery would be skipped.
 		if err := errors.Join(d.fs.Remove(clean), d.fs.SyncDir(d.path)); err != nil {
 			return err
 		}
@@ -358,20 +358,20 @@ func (d *logDir) saveBootID(boot string) {
 	}
 }
 
-// vouchedFor tells whether a partition's folder is as a clean stop has left it:
-// somebody may have deleted or restored files since.
-func (d *logDir) vouchedFor(folder string) bool {
+// unchangedSinceShutdown reports whether a partition directory is as a clean shutdown
+// left it. An operator may have deleted or restored files since.
+func (d *logDir) unchangedSinceShutdown(path string) bool {
 	if d.cleanAt.IsZero() {
 		return false
 	}
-	info, err := d.fs.Stat(folder)
+	info, err := d.fs.Stat(path)
 	return err == nil && !vfs.Changed(info).After(d.cleanAt)
 }
 
-// found is what a start finds in a directory.
+// found is the content of a log directory at startup.
 type found struct {
 	partitions []wire.TopicPartition
-	futures    []string // folders of copies that were being made here
+	futures    []string // directories of future logs
 	recovery   map[wire.TopicPartition]int64
 	starts     map[wire.TopicPartition]int64
 	hws        map[wire.TopicPartition]int64
@@ -412,10 +412,10 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 	here := map[wire.TopicPartition]bool{}
 	for _, e := range entries {
 		name := e.Name()
-		future, isFuture := parseFutureFolder(name)
-		switch tp, ok := parseFolder(name); {
-		case !d.isFolder(e):
-		case isDeleteFolder(name):
+		future, isFuture := parseFutureDir(name)
+		switch tp, ok := parsePartitionDir(name); {
+		case !d.isDir(e):
+		case isDeleteDir(name):
 			d.removeLater([]string{filepath.Join(d.path, name)}, deleteDelay)
 		case ok:
 			f.partitions = append(f.partitions, tp)
@@ -439,8 +439,8 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 	return f, nil
 }
 
-// isFolder tells whether a name is a folder's, or a link to one.
-func (d *logDir) isFolder(e fs.DirEntry) bool {
+// isDir reports whether an entry is a directory or a link to one.
+func (d *logDir) isDir(e fs.DirEntry) bool {
 	if e.Type()&fs.ModeSymlink == 0 {
 		return e.IsDir()
 	}
@@ -485,27 +485,27 @@ func (d *logDir) saveRecoveryPoints(durable bool) error {
 	return d.save(&d.recoveryPoints, durable, func(l *Log) (int64, bool) { return l.RecoveryPoint(), true })
 }
 
-// forget takes a log that has left out of the checkpoints: a new log of the same
-// name would be taken for it after a crash. Most new logs have a name that did not
-// leave, and wait for no checkpoint. The caller holds Manager.changing.
+// forget removes a departed partition from the checkpoints, whose entries would be
+// applied to a new log of the same name after a crash. Most new logs have an unused
+// name and wait for no checkpoint. The caller holds Manager.changing.
 func (d *logDir) forget(tp wire.TopicPartition) error {
-	if len(d.left) < mostLeft && !(d.left[tp] && d.mayName(tp)) {
-		return d.err() // what a failed write left is not known
+	if len(d.left) < maxLeft && !(d.left[tp] && d.mayContain(tp)) {
+		return d.err() // after a failed write the content is unknown
 	}
 	return d.saveAll()
 }
 
-// mostLeft bounds what names that never come again take.
-const mostLeft = 10_000
+// maxLeft bounds the memory for names that are never reused.
+const maxLeft = 10_000
 
-func (d *logDir) mayName(tp wire.TopicPartition) bool {
+func (d *logDir) mayContain(tp wire.TopicPartition) bool {
 	d.checkpoints.Lock()
 	defer d.checkpoints.Unlock()
-	return d.recoveryPoints.mayName(tp) || d.starts.mayName(tp) || d.highWatermarks.mayName(tp) || d.cleaned.mayName(tp)
+	return d.recoveryPoints.mayContain(tp) || d.starts.mayContain(tp) || d.highWatermarks.mayContain(tp) || d.cleaned.mayContain(tp)
 }
 
-// saveAll takes all logs that have left out of the checkpoints, and their folders' names
-// off the disk. The caller holds Manager.changing, so that none leaves meanwhile.
+// saveAll durably removes all departed partitions from the checkpoints and the
+// directory. The caller holds Manager.changing, so that none departs meanwhile.
 func (d *logDir) saveAll() error {
 	err := errors.Join(d.saveRecoveryPoints(true), d.saveStarts(true), d.saveHighWatermarks(true), d.saveCleaned(true))
 	if err == nil {
@@ -517,15 +517,15 @@ func (d *logDir) saveAll() error {
 	return err
 }
 
-// saveStarts writes the start offsets that the first segment's name does not
-// tell already.
+// saveStarts checkpoints the log start offsets that are above the first segment's
+// base.
 func (d *logDir) saveStarts(durable bool) error {
 	return d.save(&d.starts, durable, func(l *Log) (int64, bool) {
 		return l.start.Load(), l.startRaised.Load()
 	})
 }
 
-// markClean writes the clean mark, as Kafka 3.9 does in ZooKeeper mode.
+// markClean writes the clean shutdown marker, as Kafka 3.9 does in ZooKeeper mode.
 func (d *logDir) markClean() error {
 	name := filepath.Join(d.path, cleanFile)
 	return vfs.WriteFileAtomic(d.fs, name, []byte(`{"version":0,"brokerEpoch":-1}`), 0o644, true)

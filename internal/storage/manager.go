@@ -26,32 +26,33 @@ const eventsPerSecond = 20
 // Manager owns the log directories of a broker.
 type Manager struct {
 	o        Options
-	config   atomic.Pointer[config.Broker] // in force
+	config   atomic.Pointer[config.Broker] // current
 	dirs     []*logDir
 	defaults *config.Topic
-	good     bool // the start went through
+	good     bool // Open succeeded
 
 	// mu guards the table of logs, never held over I/O.
 	mu struct {
 		sync.RWMutex
 		logs      map[wire.TopicPartition]*Log
-		sorted    sortedLogs // told of every change of logs
+		sorted    sortedLogs // invalidated on every change to logs
 		moves     map[wire.TopicPartition]*move
-		preferred map[wire.TopicPartition]*logDir // where a log is to be made
+		preferred map[wire.TopicPartition]*logDir // where to create a log
 	}
 
-	// changing orders creation and deletion of logs; held over their I/O. It guards
-	// placed: how many logs each directory has, nil when some have left since or moved.
+	// changing serializes creation and deletion of logs and is held over their I/O. It
+	// guards placed, the number of logs per directory, which is nil after a removal or
+	// move.
 	changing sync.Mutex
 	placed   map[*logDir]int
 
-	found  []*Log        // copies that the last run left; during the start
+	found  []*Log        // future logs of the previous run; used during Open
 	hidden []*Log        // see hideCopies
 	movers chan struct{} // holds a token for each move that copies
 	pace   *pace         // of all moves together
 
 	cleaner *cleaner
-	visible *regexp.Regexp // topics whose records are seen after a sync; nil for none
+	visible *regexp.Regexp // topics whose records are visible only after an fsync, or nil
 
 	due    schedule
 	stop   chan struct{}
@@ -59,8 +60,8 @@ type Manager struct {
 	closed atomic.Bool
 }
 
-// schedule is when each piece of background work is next due; each belongs to
-// whoever does that work.
+// schedule holds when each background task is next due. Each field is owned by the
+// goroutine that runs the task.
 type schedule struct {
 	highWatermarks, recoveryPoints, starts, retention, producers time.Time
 }
@@ -91,11 +92,11 @@ func (o *Options) fill() {
 	}
 }
 
-// Open locks the directories, checks whose they are, and finds the logs in
-// them. After a clean stop the logs are loaded when first used; else they are
-// recovered now, in parallel. Directories that fail go offline; it is an error
-// when all do, when one is locked by another process (vfs.ErrLocked) or belongs
-// to another broker or cluster (ErrMeta). Close must be called.
+// Open locks the directories, checks meta.properties and finds the logs. After a clean
+// shutdown logs are loaded on first use; otherwise they are recovered now, in
+// parallel. Directories that fail go offline. It returns an error if all do, if one is
+// locked by another process (vfs.ErrLocked), or if one belongs to another broker or
+// cluster (ErrMeta). The caller must call Close.
 func Open(o Options) (*Manager, error) {
 	o.fill()
 	defaults, err := o.Config.Topic(nil)
@@ -118,7 +119,7 @@ func Open(o Options) (*Manager, error) {
 	}
 	cache := newFileCache(o.FS, o.MaxOpenFiles)
 	for _, path := range o.Dirs {
-		path, err := filepath.Abs(path) // what DescribeLogDirs says and AlterReplicaLogDirs takes
+		path, err := filepath.Abs(path) // the form used by DescribeLogDirs and AlterReplicaLogDirs
 		if err != nil {
 			return nil, err
 		}
@@ -176,7 +177,7 @@ func (m *Manager) openDir(d *logDir) error {
 	if err := d.open(&m.o); err != nil {
 		return err
 	}
-	if err := d.readMarks(m.o.BootID); err != nil {
+	if err := d.readMarkers(m.o.BootID); err != nil {
 		return err
 	}
 	f, err := d.list(m.defaults.FileDeleteDelayMs)
@@ -186,7 +187,7 @@ func (m *Manager) openDir(d *logDir) error {
 	for _, tp := range f.partitions {
 		l := m.foundLog(&f, tp, home{d, filepath.Join(d.path, tp.String())})
 		if other, ok := m.mu.logs[tp]; ok {
-			if l, err = m.settleCopy(other, l); err != nil {
+			if l, err = m.resolveCopies(other, l); err != nil {
 				return err
 			}
 		}
@@ -194,17 +195,17 @@ func (m *Manager) openDir(d *logDir) error {
 		m.mu.sorted.invalidate(tp)
 	}
 	for _, name := range f.futures {
-		tp, _ := parseFutureFolder(name)
+		tp, _ := parseFutureDir(name)
 		m.found = append(m.found, m.foundLog(&f, tp, home{d, filepath.Join(d.path, name)}))
 	}
 	return nil
 }
 
-// foundLog makes the log of a folder with what the checkpoints say of it.
+// foundLog returns the unloaded log of a directory, with its checkpointed offsets.
 func (m *Manager) foundLog(f *found, tp wire.TopicPartition, at home) *Log {
 	l := newLog(tp, at, m.topic(tp.Topic))
 	point, ok := f.recovery[tp]
-	l.trust(foundOffsets{clean: at.dir.vouchedFor(at.folder), known: ok && f.complete, recovery: point, start: f.starts[tp]}, f.hws[tp])
+	l.useCheckpoints(foundOffsets{clean: at.dir.unchangedSinceShutdown(at.path), known: ok && f.complete, recovery: point, start: f.starts[tp]}, f.hws[tp])
 	l.visible = m.flushedFirst(tp)
 	l.cleaned.Store(cleanedBefore(f.cleaned, tp))
 	return l
@@ -224,11 +225,11 @@ func (m *Manager) topic(name string) *config.Topic {
 	return m.defaults
 }
 
-// start begins the background work: one goroutine for the schedule, one for
-// retention and removals, and one for the syncs of each directory. Close ends them.
+// start launches one goroutine for periodic tasks, one for retention and removals, and
+// one flusher per directory. Close stops them.
 func (m *Manager) start() {
 	m.cleaner.configure(m.config.Load())
-	for _, work := range []func(time.Time){m.tick, m.tidy} {
+	for _, work := range []func(time.Time){m.tick, m.cleanup} {
 		m.wg.Go(func() {
 			t := time.NewTicker(time.Second)
 			defer t.Stop()
@@ -271,7 +272,7 @@ func (m *Manager) Logs() []*Log {
 	return m.mu.sorted.of(m.mu.logs)
 }
 
-// everyLog is Logs with the copies of those that are being moved, and what is hidden.
+// everyLog is Logs plus the future logs and the hidden ones.
 func (m *Manager) everyLog() []*Log {
 	logs := append(m.Logs(), m.hidden...)
 	m.mu.RLock()
@@ -282,10 +283,10 @@ func (m *Manager) everyLog() []*Log {
 	return logs
 }
 
-// Create makes the log of a partition, in the directory that Prefer named for it,
-// else in the online one that has the fewest, with the topic's id (zero: none) and configuration (nil: what
-// Options.Topic says). When it exists it is returned, if the topic id fits
-// (ErrInconsistentTopicID).
+// Create creates a partition's log in the directory set by Prefer, or else in the
+// online one with the fewest logs. id may be zero, and a nil configuration means
+// Options.Topic. An existing log is returned, with ErrInconsistentTopicID if its topic
+// id differs.
 func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) (*Log, error) {
 	m.changing.Lock()
 	defer m.changing.Unlock()
@@ -295,7 +296,7 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 	if l, ok := m.Log(tp); ok {
 		return l, l.SetTopicID(id)
 	}
-	if !mayBeFolder(tp) {
+	if !validDirName(tp) {
 		return nil, fmt.Errorf("%w: %.300q is not a valid directory name", wire.InvalidTopicException, tp.String())
 	}
 	m.mu.RLock()
@@ -311,12 +312,12 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 		c = m.topic(tp.Topic)
 	}
 	for _, other := range m.dirs {
-		if other != d && other.left[tp] { // after lost power its folder must not be there, too
+		if other != d && other.left[tp] { // its old directory must not reappear after a power loss
 			_ = other.saveAll() // a failure takes that directory offline
 		}
 	}
 	l, err := newEmptyLog(tp, home{d, filepath.Join(d.path, tp.String())}, id, c)
-	if errors.Is(err, fs.ErrExist) { // somebody else has made it since the start
+	if errors.Is(err, fs.ErrExist) { // created externally since startup
 		return nil, fmt.Errorf("%w; the directory appeared after startup: move it away, or restart the broker to load it", err)
 	}
 	if err != nil {
@@ -335,8 +336,8 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 	return l, nil
 }
 
-// emptiest returns the directory that has the fewest logs, of those that take records
-// if there are any.
+// emptiest returns the online directory with the fewest logs, preferring those that
+// are not full.
 func (m *Manager) emptiest() *logDir {
 	if m.placed == nil && len(m.dirs) > 1 {
 		m.placed = map[*logDir]int{}
@@ -356,34 +357,33 @@ func (m *Manager) emptiest() *logDir {
 	return best
 }
 
-// newEmptyLog makes the folder of a new partition.
+// newEmptyLog creates the directory of a new partition.
 func newEmptyLog(tp wire.TopicPartition, at home, id wire.UUID, c *config.Topic) (*Log, error) {
 	d := at.dir
 	if err := d.forget(tp); err != nil {
 		return nil, err
 	}
 	l := newLog(tp, at, c)
-	if err := d.fs.Mkdir(l.folder(), 0o755); err != nil {
+	if err := d.fs.Mkdir(l.path(), 0o755); err != nil {
 		return nil, err
 	}
 	if !id.IsZero() {
-		if err := writePartitionFile(d.fs, l.folder(), id); err != nil {
+		if err := writePartitionFile(d.fs, l.path(), id); err != nil {
 			return nil, err
 		}
-		l.idNew.Store(true)
+		l.idUnsynced.Store(true)
 	}
 	l.topicID.Store(&id)
-	l.folderNew.Store(true)
-	l.namesNew.Store(true)
+	l.dirUnsynced.Store(true)
+	l.entriesUnsynced.Store(true)
 	l.mu.jitter = jitter(c)
 	l.publish([]*segment{l.emptySegment(0, d.now().UnixMilli())})
 	l.state.Store(loaded)
 	return l, nil
 }
 
-// Delete closes a partition's log at once and moves its folder out of the way
-// (-delete); the files go after file.delete.delay.ms. ErrNotFound when there is
-// none.
+// Delete closes a partition's log and renames its directory to *-delete. The files are
+// removed after file.delete.delay.ms. It returns ErrNotFound if there is no log.
 func (m *Manager) Delete(tp wire.TopicPartition) error {
 	m.changing.Lock()
 	defer m.changing.Unlock()
@@ -391,8 +391,8 @@ func (m *Manager) Delete(tp wire.TopicPartition) error {
 	if !ok {
 		return ErrNotFound
 	}
-	name := filepath.Join(l.dir().path, deleteFolderName(tp))
-	if err := m.takeOut(l, name); err != nil {
+	name := filepath.Join(l.dir().path, deleteDirName(tp))
+	if err := m.detach(l, name); err != nil {
 		return err
 	}
 	l.dir().removeLater([]string{name}, l.config.Load().FileDeleteDelayMs)
@@ -400,8 +400,8 @@ func (m *Manager) Delete(tp wire.TopicPartition) error {
 	return nil
 }
 
-// SetConfig puts the broker's properties in force as they are now; a topic's go to
-// [Log.SetConfig]. It must not be called once Close was.
+// SetConfig applies the broker's current properties; see [Log.SetConfig] for a
+// topic's. It must not be called after Close.
 func (m *Manager) SetConfig(b *config.Broker) {
 	m.config.Store(b)
 	m.pace.set(b.Int64("replica.alter.log.dirs.io.max.bytes.per.second"))
@@ -417,9 +417,9 @@ func (m *Manager) Dirs() []DirInfo {
 	return infos
 }
 
-// Close syncs all logs, writes the checkpoints and the clean mark, and gives
-// the locks back. No log may be used after. A directory in which anything
-// failed gets no clean mark.
+// Close flushes all logs, writes the checkpoints and the clean shutdown marker, and
+// releases the locks. No log may be used afterwards. A directory with any failure gets
+// no marker.
 func (m *Manager) Close() error {
 	m.changing.Lock()
 	again := m.closed.Swap(true)
@@ -475,7 +475,7 @@ func (m *Manager) closeDir(d *logDir) error {
 			d.fail(err)
 		}
 	}
-	if !d.online() && d.wasTold() { // known before the stop, and no failure of it
+	if !d.online() && d.wasNotified() { // failed earlier, so not a shutdown error
 		d.log.Warn("skipping clean shutdown marker for offline log directory", "dir", d.path)
 		return nil
 	}

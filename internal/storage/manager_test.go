@@ -166,7 +166,7 @@ func TestDeletedPartitionsGoAfterTheDelay(t *testing.T) {
 	}
 	waits := func() bool {
 		for name := range list(t, mem, "/d") {
-			if isDeleteFolder(name) {
+			if isDeleteDir(name) {
 				return true
 			}
 		}
@@ -479,7 +479,7 @@ func TestLogsThatWereNeverUsedKeepTheirOffsets(t *testing.T) {
 	}
 }
 
-// Apache Kafka follows links to partitions' folders, too.
+// Apache Kafka follows links to partitions' directories, too.
 func TestAPartitionsFolderMayBeALink(t *testing.T) {
 	dir, other := filepath.Join(t.TempDir(), "d"), filepath.Join(t.TempDir(), "elsewhere")
 	must(t, os.CopyFS(dir, os.DirFS("testdata/kafka-3.9.1")))
@@ -506,7 +506,7 @@ func TestAPartitionsFolderMayBeALink(t *testing.T) {
 	}
 }
 
-// A stop syncs many logs by one sync of the log directory's file system; the folder
+// A stop syncs many logs by one sync of the log directory's file system; the directory
 // that a link leads to may lie in another.
 func TestAStopSyncsWhatALinkLeadsTo(t *testing.T) {
 	dir := t.TempDir()
@@ -588,7 +588,7 @@ func TestTheIDOfAnIdleLogSurvivesLostPowerAfterACleanStop(t *testing.T) {
 }
 
 // A topic that a znode or a controller names may have any name: one that can't be a
-// folder's is refused, and takes no directory offline.
+// directory's is refused, and takes no directory offline.
 func TestATopicOfAnImpossibleNameIsRefused(t *testing.T) {
 	dir := t.TempDir()
 	o := options(t, vfs.OS, newClock())

@@ -81,7 +81,7 @@ func (m metaProperties) identity() Identity {
 	return id
 }
 
-// checkMeta compares what a directory says with what the broker is.
+// checkMeta compares a directory's identity with the broker's.
 func checkMeta(dir string, found Identity, o *Options) error {
 	path := filepath.Join(dir, metaFile)
 	if found.BrokerID >= 0 && found.BrokerID != o.BrokerID {
@@ -138,10 +138,10 @@ func writeMeta(fsys vfs.FS, dir string, found metaProperties, o *Options, now ti
 	return vfs.WriteFileAtomic(fsys, filepath.Join(dir, metaFile), []byte(b.String()), 0o644, true)
 }
 
-// ReadIdentity reads meta.properties of every directory that has one. It is an
-// error (ErrMeta) when two disagree or one is damaged; without any, BrokerID is
-// -1 and ClusterID "". It takes no lock and changes nothing, so that a broker
-// can learn its id before it opens the directories.
+// ReadIdentity reads meta.properties of every directory that has one. It returns
+// ErrMeta if two disagree or one is corrupt. Without any, BrokerID is -1 and ClusterID
+// "". It takes no lock and changes nothing, so a broker can learn its id before it
+// opens the directories.
 func ReadIdentity(fsys vfs.FS, dirs []string) (Identity, error) {
 	if fsys == nil {
 		fsys = vfs.OS

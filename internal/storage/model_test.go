@@ -230,7 +230,7 @@ func (r *run) clean() {
 	for r.m.cleaner.once(run, r.clock.Now()) {
 	}
 	r.l.SetConfig(r.cfg)
-	for _, err := range r.m.cleaner.mu.aside {
+	for _, err := range r.m.cleaner.mu.uncleanable {
 		r.fatal("clean: %v", err)
 	}
 	to := r.l.cleaned.Load()

@@ -13,27 +13,25 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// A move takes a partition's log to another log directory while it is in use
-// (KIP-113, AlterReplicaLogDirs). The batches are copied, segment by segment,
-// into the folder topic-P.<32 hex digits>-future there, which a restart goes on
-// with. When the copy has caught up it takes the log's place, see takePlace. The
-// Log goes on with the copy's segments and the state that it has in memory: nobody
-// who uses it notices.
+// move transfers a log to another log directory while it is in use (KIP-113,
+// AlterReplicaLogDirs). Batches are copied segment by segment into a future log,
+// topic-P.<32 hex digits>-future, and a restart resumes the copy. Once it has caught
+// up it replaces the log, see promote. The Log keeps its in-memory state and switches
+// to the copy's segments, transparently to its users.
 type move struct {
-	log, copy *Log
-	stop      chan struct{} // closed when the move is called off; guarded by Manager.changing
-	stuck     atomic.Bool   // it has given up
-	seen      uint64        // log.changes when the copy was last compared with the log
-	agreed    bool
-	buf       []byte
+	log, copy  *Log
+	stop       chan struct{} // closed on cancellation; guarded by Manager.changing
+	stuck      atomic.Bool   // failed and not retried
+	seen       uint64        // log.changes when the copy was last compared with the log
+	reconciled bool
+	buf        []byte
 }
 
 // moveChunk is how much is copied at a time.
 const moveChunk = 1 << 20
 
-// Prefer makes the log of a partition that this broker does not have yet be made
-// in a certain directory: ErrNoSuchDir when it is none of the broker's, ErrOffline
-// when it failed.
+// Prefer selects the directory in which a partition's log will be created. It returns
+// ErrNoSuchDir or ErrOffline for an unusable directory.
 func (m *Manager) Prefer(tp wire.TopicPartition, dir string) error {
 	d, err := m.dirNamed(dir)
 	if err != nil {
@@ -64,10 +62,9 @@ func (m *Manager) dirNamed(path string) (*logDir, error) {
 	return nil, fmt.Errorf("%w: %s", ErrNoSuchDir, path)
 }
 
-// Move begins to move a partition's log to another log directory; a move to
-// somewhere else that is under way is called off. Moving it to where it is does
-// no more than that. Errors: ErrNoSuchDir, ErrOffline, ErrNotFound, or what the
-// log or the file system said.
+// Move starts moving a partition's log to another log directory, and cancels a move to
+// a different one. Naming the current directory only cancels. Errors: ErrNoSuchDir,
+// ErrOffline, ErrNotFound, or an error of the log or file system.
 func (m *Manager) Move(tp wire.TopicPartition, dir string) error {
 	d, err := m.dirNamed(dir)
 	if err != nil {
@@ -89,12 +86,12 @@ func (m *Manager) Move(tp wire.TopicPartition, dir string) error {
 		if mv.copy.dir() == d && !mv.stuck.Load() {
 			return nil
 		}
-		m.callOff(mv)
+		m.cancelMove(mv)
 	}
 	if l.dir() == d {
 		return nil
 	}
-	c, err := newEmptyLog(tp, home{d, filepath.Join(d.path, futureFolderName(tp))}, l.TopicID(), l.config.Load())
+	c, err := newEmptyLog(tp, home{d, filepath.Join(d.path, futureDirName(tp))}, l.TopicID(), l.config.Load())
 	if err != nil {
 		d.fail(err)
 		return err
@@ -119,24 +116,24 @@ func (m *Manager) beginMove(l, c *Log) {
 	}
 }
 
-// resumeMoves goes on with the copies that the last run left.
+// resumeMoves resumes the moves of the previous run.
 func (m *Manager) resumeMoves() {
-	m.changing.Lock() // the first may be through before the last is begun
+	m.changing.Lock() // the first may finish before the last has started
 	defer m.changing.Unlock()
 	for _, c := range m.found {
 		l, ok := m.mu.logs[c.tp]
 		if !ok {
 			c.dir().left[c.tp] = true
-			m.o.Logger.Warn("ignoring future replica: its log is in no online log directory", "path", c.folder())
+			m.o.Logger.Warn("ignoring future replica: its log is in no online log directory", "path", c.path())
 			continue
 		}
 		if m.mu.moves[c.tp] != nil || l.dir() == c.dir() {
 			c.dir().left[c.tp] = true
-			m.o.Logger.Warn("ignoring future replica: another move is in progress or the log is already here", "path", c.folder())
+			m.o.Logger.Warn("ignoring future replica: another move is in progress or the log is already here", "path", c.path())
 			continue
 		}
 		if id := c.TopicID(); !id.IsZero() && id != l.TopicID() {
-			m.o.Logger.Warn("removing future replica of a deleted topic", "path", c.folder())
+			m.o.Logger.Warn("removing future replica of a deleted topic", "path", c.path())
 			c.discardCopy()
 			continue
 		}
@@ -157,10 +154,10 @@ type Future struct {
 	Partition wire.TopicPartition
 	Dir       string
 	Size      int64
-	Lag       int64 // records that it lacks
+	Lag       int64 // offsets behind the log
 }
 
-// Futures describes the moves under way.
+// Futures describes the moves in progress.
 func (m *Manager) Futures() []Future {
 	m.mu.RLock()
 	moves := make([]*move, 0, len(m.mu.moves))
@@ -175,19 +172,19 @@ func (m *Manager) Futures() []Future {
 	return all
 }
 
-// callOff ends a move and removes the copy, with changing held. The goroutine
-// may still be at work on the copy: it finds it closed. No crash brings the copy
-// back: by then the log may have been cut, or compacted. What fails takes the
-// copy's directory offline, and is nothing to the log.
-func (m *Manager) callOff(mv *move) {
+// cancelMove stops a move and removes the copy, with changing held. Its goroutine may
+// still be running and finds the copy closed. The removal is durable, because the log
+// may be truncated or compacted before a crash. A failure takes the copy's directory
+// offline and does not affect the log.
+func (m *Manager) cancelMove(mv *move) {
 	m.forgetMove(mv)
 	close(mv.stop)
-	_ = mv.copy.close(false) // it syncs nothing: there is no error
+	_ = mv.copy.close(false) // cannot fail without a flush
 	mv.copy.discardCopy()
 	m.placed = nil
 }
 
-// discardCopy removes the folder of a copy that nobody uses, with changing held.
+// discardCopy removes the directory of an unused copy, with changing held.
 func (l *Log) discardCopy() {
 	d := l.dir()
 	d.left[l.tp] = true
@@ -214,21 +211,20 @@ func (m *Manager) forgetMove(mv *move) {
 // retryMove is how long a move waits when the disk is full.
 const retryMove = time.Second
 
-// runMove copies until the copy has taken the log's place, the move is called
-// off, or a log fails. At most num.replica.alter.log.dirs.threads copy at a
-// time.
+// runMove copies until the copy replaces the log, the move is canceled, or a log
+// fails. At most num.replica.alter.log.dirs.threads moves copy at a time.
 func (m *Manager) runMove(mv *move) {
 	tp := mv.log.tp.String()
 	for {
 		done, n, err := m.stepMove(mv)
 		var wait time.Duration
 		switch {
-		case errors.Is(err, errMoved):
+		case errors.Is(err, errAborted):
 			return
 		case errors.Is(err, ErrDiskFull), errors.Is(err, syscall.ENOSPC) && mv.copy.dir().online():
 			wait = retryMove
 		case err != nil:
-			m.stuckMove(mv, err)
+			m.failMove(mv, err)
 			return
 		case done:
 			m.o.Logger.Info("moved partition to another log directory", "partition", tp, "dir", mv.log.dir().path)
@@ -245,23 +241,23 @@ func (m *Manager) stepMove(mv *move) (done bool, n int, err error) {
 	case m.movers <- struct{}{}:
 		defer func() { <-m.movers }()
 	case <-m.stop:
-		return false, 0, errMoved
+		return false, 0, errAborted
 	case <-mv.stop:
-		return false, 0, errMoved
+		return false, 0, errAborted
 	}
 	var last bool
 	n, last, err = mv.step()
 	if last && err == nil {
 		done, err = m.finishMove(mv)
 	}
-	if err == errStale { // a segment went under the copy
+	if err == errStale { // a segment was deleted during the copy
 		err = mv.log.waitForMaintenance()
 	}
 	return done, n, err
 }
 
-// stuckMove is for a copy that can't go on; DescribeLogDirs shows it with its lag.
-func (m *Manager) stuckMove(mv *move, err error) {
+// failMove marks a move as failed. DescribeLogDirs still shows it, with its lag.
+func (m *Manager) failMove(mv *move, err error) {
 	select {
 	case <-m.stop:
 		return
@@ -277,20 +273,22 @@ func (m *Manager) stuckMove(mv *move, err error) {
 	}
 }
 
-// step copies a piece, the last one if there was no more a moment ago.
+// step copies one chunk. last reports that the copy has reached the end that the log
+// had before the call.
 func (mv *move) step() (n int, last bool, err error) {
 	l, c := mv.log, mv.copy
 	if err := errors.Join(l.ready(), c.ready()); err != nil {
 		return 0, false, err
 	}
-	if changes := l.changes.Load(); !mv.agreed || changes != mv.seen {
-		if err := mv.agree(); err != nil {
+	if changes := l.changes.Load(); !mv.reconciled || changes != mv.seen {
+		if err := mv.reconcile(); err != nil {
 			return 0, false, err
 		}
-		mv.agreed, mv.seen = true, changes
+		mv.reconciled, mv.seen = true, changes
 	}
 	c.SetConfig(l.config.Load())
-	// Retention was here, or nothing is copied yet; or lost power undid retention.
+	// Retention has overtaken the copy, nothing is copied yet, or a power loss undid
+	// retention.
 	if first := (*l.segments.Load())[0].base; c.tail.end.Load() < first || (*c.segments.Load())[0].base > l.start.Load() {
 		if err := c.TruncateFullyAndStartAt(first); err != nil {
 			return 0, false, err
@@ -338,8 +336,8 @@ func (mv *move) copyPiece() (int, error) {
 	return whole, nil
 }
 
-// piece finds the batches from the one with offset on, in one segment, and that
-// segment's base. Without any left it is empty, and base is the active segment's.
+// piece returns batches of one segment from offset on, and the segment's base offset.
+// At the log end the slice is empty and the base is the active segment's.
 func (l *Log) piece(offset int64, most int) (Slice, int64, error) {
 	view, segs := l.published(-1, -1)
 	for i := max(floorSegment(segs, offset), 0); i < len(segs) && segs[i].base <= view.base; i++ {
@@ -356,7 +354,7 @@ func (l *Log) piece(offset int64, most int) (Slice, int64, error) {
 	return Slice{}, max(view.base, offset), nil
 }
 
-// rollTo makes a segment begin at base, at or beyond the end.
+// rollTo rolls a new segment at base, which is at or beyond the log end.
 func (l *Log) rollTo(base int64) error {
 	l.lockIdle()
 	defer l.mu.Unlock()
@@ -367,7 +365,7 @@ func (l *Log) rollTo(base int64) error {
 	if base <= active.base || base < l.tail.end.Load() {
 		return nil
 	}
-	if active.size.Load() == 0 { // its file may not have been made yet
+	if active.size.Load() == 0 { // its file may not exist yet
 		ref, err := l.openActiveLocked(active)
 		if err != nil {
 			return err
@@ -377,15 +375,15 @@ func (l *Log) rollTo(base int64) error {
 	return l.rollLocked(base, l.dir().now().UnixMilli())
 }
 
-// cutCopy cuts the copy of a log that is about to be cut itself: had the process
-// ended in between, the epochs alone might not tell that they differ.
-func (l *Log) cutCopy(offset int64) {
+// truncateCopy truncates the future log before the log itself: after a crash in
+// between, the epochs alone might not reveal that they diverge.
+func (l *Log) truncateCopy(offset int64) {
 	if mv := l.move.Load(); mv != nil && mv.copy.ready() == nil {
 		_ = mv.copy.TruncateTo(max(offset, 0)) // a failure takes the copy's directory offline
 	}
 }
 
-// skipTo makes end the end, when there is a gap up to it.
+// skipTo advances the log end offset over a gap.
 func (l *Log) skipTo(end int64) {
 	l.lockIdle()
 	defer l.mu.Unlock()
@@ -394,16 +392,15 @@ func (l *Log) skipTo(end int64) {
 	}
 }
 
-// agree drops what the copy has and the log has no longer: what was cut off since
-// the last look, and of a copy that an earlier run made what the leader epochs
-// tell, as they tell a follower.
-func (mv *move) agree() error {
+// reconcile truncates the copy where it diverges from the log: at any truncation since
+// the last call and, for a copy from an earlier run, by leader epochs like a follower.
+func (mv *move) reconcile() error {
 	l, c := mv.log, mv.copy
-	if err := c.TruncateTo(min(l.cutTo.Swap(math.MaxInt64), c.tail.end.Load())); err != nil || mv.agreed {
+	if err := c.TruncateTo(min(l.truncatedTo.Swap(math.MaxInt64), c.tail.end.Load())); err != nil || mv.reconciled {
 		return err
 	}
-	// Its disk may have been away while tombstones went, or while the topic was deleted
-	// and made again, which only an id tells.
+	// Its disk may have been offline while tombstones were removed, or while the topic was
+	// re-created, which only a topic id reveals.
 	if c.Size() > 0 && (l.config.Load().Compact || l.cleaned.Load() >= 0 || l.TopicID().IsZero()) {
 		return c.TruncateFullyAndStartAt((*l.segments.Load())[0].base)
 	}

@@ -181,7 +181,7 @@ func TestAMoveGoesOnAfterARestartAndATruncation(t *testing.T) {
 	_, err := l.Append(AppendRequest{Records: plain(t, 9, 5000, "another way"), LogAppendTime: -1, LeaderEpoch: 7})
 	must(t, err)
 	want := readAll(t, l, 0, l.EndOffset(), 1<<20)
-	if got := filepath.Base(m.moveOf(tp0).copy.folder()); got != future {
+	if got := filepath.Base(m.moveOf(tp0).copy.path()); got != future {
 		t.Fatal(got, future)
 	}
 	m.Tick(c.Now())
@@ -466,7 +466,7 @@ func TestAMovedLogKnowsProducersOfDeletedRecordsAfterLostPower(t *testing.T) {
 	m, l = movable(t, after, c)
 	defer m.Close()
 	if info, err := produce(t, l, 9, 0, 0, 1); err != nil || !info.Duplicate {
-		t.Errorf("the repeat is appended again: %+v %v, files %v", info, err, list(t, after, l.folder()))
+		t.Errorf("the repeat is appended again: %+v %v, files %v", info, err, list(t, after, l.path()))
 	}
 }
 

@@ -31,7 +31,7 @@ const (
 	cleanedSuffix     = ".cleaned"
 	swapSuffix        = ".swap"
 	tmpSuffix         = ".tmp"
-	cutSuffix         = ".cut" // ours: what recovery took off a log; Kafka ignores it
+	cutSuffix         = ".cut" // ours: bytes truncated by recovery; Kafka ignores it
 	deleteDirSuffix   = "-delete"
 	futureDirSuffix   = "-future"
 	strayDirSuffix    = "-stray"
@@ -39,7 +39,7 @@ const (
 	maxNameLen        = 255
 	maxTopicLen       = 249
 	offsetDigits      = 20
-	maxSmallFile      = 64 << 20 // no file that is read whole is larger, but for:
+	maxSmallFile      = 64 << 20 // limit for files that are read whole, except snapshots
 	maxSnapshot       = 1 << 30  // of some 23 million producers
 )
 
@@ -58,8 +58,8 @@ func parseOffsetName(name, suffix string) (int64, bool) {
 	return int64(n), err == nil
 }
 
-// parseFolder reads a partition folder's name, topic-P.
-func parseFolder(name string) (wire.TopicPartition, bool) {
+// parsePartitionDir parses a partition directory's name, topic-P.
+func parsePartitionDir(name string) (wire.TopicPartition, bool) {
 	i := strings.LastIndexByte(name, '-')
 	if i <= 0 || i == len(name)-1 {
 		return wire.TopicPartition{}, false
@@ -71,45 +71,45 @@ func parseFolder(name string) (wire.TopicPartition, bool) {
 	return wire.TopicPartition{Topic: name[:i], Partition: int32(p)}, true
 }
 
-// IsLogFolder tells whether a folder in a log directory has a partition's name, or that
-// of a copy that is being made or of a log that was set aside.
-func IsLogFolder(name string) bool {
-	_, partition := parseFolder(name)
-	_, future := parseFutureFolder(name)
+// IsPartitionDir reports whether name is that of a partition directory, including
+// future and stray ones.
+func IsPartitionDir(name string) bool {
+	_, partition := parsePartitionDir(name)
+	_, future := parseFutureDir(name)
 	return partition || future || strings.HasSuffix(name, strayDirSuffix)
 }
 
-// mayBeFolder tells whether a partition's name is one for a folder, which a start
-// would find again.
-func mayBeFolder(tp wire.TopicPartition) bool {
+// validDirName reports whether a partition's directory name is valid and would be
+// recognized at startup.
+func validDirName(tp wire.TopicPartition) bool {
 	name := tp.String()
-	_, ok := parseFolder(name)
+	_, ok := parsePartitionDir(name)
 	return ok && len(name) <= maxNameLen && !strings.ContainsAny(name, "/\x00")
 }
 
-// futureFolderName is the name for a copy in another log directory
-// (UnifiedLog.logFutureDirName); unlike that of a deleted one it is not cut.
-func futureFolderName(tp wire.TopicPartition) string {
+// futureDirName returns the name for a future log (UnifiedLog.logFutureDirName).
+// Unlike deleteDirName it does not shorten the topic.
+func futureDirName(tp wire.TopicPartition) string {
 	return tp.String() + "." + uniqueName() + futureDirSuffix
 }
 
-// MaxMovable is the longest name of a partition's folder that a copy's fits, with
-// its suffix, into a file name.
+// MaxMovable is the longest partition directory name whose future log's name still
+// fits a file name.
 const MaxMovable = maxNameLen - len(".") - 32 - len(futureDirSuffix)
 
-// parseFutureFolder undoes futureFolderName.
-func parseFutureFolder(name string) (wire.TopicPartition, bool) {
+// parseFutureDir undoes futureDirName.
+func parseFutureDir(name string) (wire.TopicPartition, bool) {
 	name, ok := strings.CutSuffix(name, futureDirSuffix)
 	dot := strings.LastIndexByte(name, '.')
 	if !ok || dot < 0 || len(name)-dot-1 != 32 {
 		return wire.TopicPartition{}, false
 	}
-	return parseFolder(name[:dot])
+	return parsePartitionDir(name[:dot])
 }
 
-// isDeleteFolder tells whether a folder waits for its removal:
-// topic-P.<32 hex digits>-delete.
-func isDeleteFolder(name string) bool {
+// isDeleteDir reports whether a directory awaits removal: topic-P.<32 hex
+// digits>-delete.
+func isDeleteDir(name string) bool {
 	name, ok := strings.CutSuffix(name, deleteDirSuffix)
 	dot := strings.LastIndexByte(name, '.')
 	if !ok || dot < 0 || len(name)-dot-1 != 32 {
@@ -119,21 +119,21 @@ func isDeleteFolder(name string) bool {
 	return err == nil && strings.Contains(name[:dot], "-")
 }
 
-// deleteFolderName is the name for a folder on its way out; the topic is cut so
-// that the whole fits a file name (Kafka's UnifiedLog.logDeleteDirName).
-func deleteFolderName(tp wire.TopicPartition) string {
+// deleteDirName returns the name for a deleted log. The topic is shortened to fit a
+// file name (Kafka's UnifiedLog.logDeleteDirName).
+func deleteDirName(tp wire.TopicPartition) string {
 	suffix := "-" + strconv.Itoa(int(tp.Partition)) + "." + uniqueName() + deleteDirSuffix
-	return cutTopic(tp.Topic, maxNameLen-len(suffix)) + suffix
+	return shortenTopic(tp.Topic, maxNameLen-len(suffix)) + suffix
 }
 
-// strayFolderName is the name for the folder of a log that is set aside. It looks like
-// a partition's: Apache Kafka 2.8 ends when it finds one that ends with -stray.
-func strayFolderName(tp wire.TopicPartition) string {
+// strayDirName returns the name for a log that is set aside. It looks like a
+// partition's, because Kafka 2.8 exits on a directory that ends in -stray.
+func strayDirName(tp wire.TopicPartition) string {
 	mark := "." + uniqueName() + ".stray"
-	return wire.TopicPartition{Topic: cutTopic(tp.Topic, maxTopicLen-len(mark)) + mark, Partition: tp.Partition}.String()
+	return wire.TopicPartition{Topic: shortenTopic(tp.Topic, maxTopicLen-len(mark)) + mark, Partition: tp.Partition}.String()
 }
 
-func cutTopic(topic string, most int) string { return topic[:min(len(topic), most)] }
+func shortenTopic(topic string, most int) string { return topic[:min(len(topic), most)] }
 
 func uniqueName() string {
 	var id [16]byte

@@ -20,7 +20,7 @@ type offsetMap struct {
 	most    int // entries at most
 	used    int
 	load    float64
-	latest  int64 // up to here (inclusive) offsets were looked at, -1
+	latest  int64 // the last offset scanned, or -1
 }
 
 func newOffsetMap(bytes int64, load float64) *offsetMap {
@@ -30,7 +30,7 @@ func newOffsetMap(bytes int64, load float64) *offsetMap {
 	return &offsetMap{most: max(int(bytes/mapEntrySize), 16), load: load, latest: -1}
 }
 
-// clear forgets the keys, and memory that only a large log needed.
+// clear removes all keys and frees a large table.
 func (m *offsetMap) clear() {
 	if len(m.entries) > 1<<16 {
 		m.entries = nil
@@ -56,7 +56,7 @@ func hashKey(key []byte) (hi, lo uint64) {
 	return binary.BigEndian.Uint64(sum[:]), binary.BigEndian.Uint64(sum[8:])
 }
 
-// put notes the offset of a key; false when there is no room for another key.
+// put records the offset of a key. It returns false if the map is full.
 func (m *offsetMap) put(key []byte, offset int64) bool {
 	limit := float64(len(m.entries)) * m.load
 	if float64(m.used+1) > limit {

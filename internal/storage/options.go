@@ -9,9 +9,9 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// Options say how a [Manager] works. Dirs and Config must be given.
+// Options configures a [Manager]. Dirs and Config are required.
 type Options struct {
-	// Dirs are the log directories (log.dirs); missing ones are made.
+	// Dirs are the log directories (log.dirs); missing ones are created.
 	Dirs []string
 	// FS is the file system; nil means the host's.
 	FS vfs.FS
@@ -21,8 +21,8 @@ type Options struct {
 	// written where there is none. See [ReadIdentity] for what is found.
 	BrokerID  int32
 	ClusterID string
-	// ClusterCreated says that ClusterID was made by this start, since ZooKeeper
-	// had none; it only makes the error of a mismatch more precise.
+	// ClusterCreated is set if ZooKeeper had no cluster id and this startup generated it.
+	// It only improves the error message for a mismatch.
 	ClusterCreated bool
 	// Topic resolves a topic's configuration; it is asked when a log is loaded.
 	// nil means the broker's defaults. See [Log.SetConfig] for later changes.
@@ -30,9 +30,9 @@ type Options struct {
 	// OnDirFailure is called once for each directory that goes offline, and again if a
 	// log was just moving there, from a goroutine of the manager, with no lock held.
 	OnDirFailure func(dir string, cause error)
-	// OnEndCorrected is called when a log that is loaded does not end where a clean
-	// stop has put its end, which [Log.EndOffset] told until then; from a goroutine of
-	// the manager, with no lock held.
+	// OnEndCorrected is called if loading finds another log end offset than the one
+	// checkpointed at a clean shutdown, which [Log.EndOffset] reported until then. It runs
+	// on a goroutine of the manager, with no lock held.
 	OnEndCorrected func(wire.TopicPartition)
 	// FullyReplicated reports whether every assigned replica of a partition has all
 	// committed records; until then the cleaner retains tombstones and transaction
@@ -45,12 +45,12 @@ type Options struct {
 	BootID string
 	// MaxOpenFiles bounds the files kept open for later use; 0 means 512.
 	MaxOpenFiles int
-	// Manual leaves out the background work (sync, checkpoints, retention);
-	// tests call [Manager.Tick] instead.
+	// Manual disables background work (flushes, checkpoints, retention); tests call
+	// [Manager.Tick] instead.
 	Manual bool
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
-	// Logger is where lines go; nil means slog.Default().
+	// Logger defaults to slog.Default().
 	Logger *slog.Logger
 
 	// ConfirmConfig is called, with no lock held, before retention or compaction
@@ -58,10 +58,10 @@ type Options struct {
 	ConfirmConfig func() bool
 }
 
-// Identity is what meta.properties says of a log directory.
+// Identity is the content of a log directory's meta.properties.
 type Identity struct {
-	BrokerID  int32  // -1: not said
-	ClusterID string // "": not said
+	BrokerID  int32  // -1 if absent
+	ClusterID string // empty if absent
 }
 
 // DirInfo describes a log directory.
@@ -70,20 +70,20 @@ type DirInfo struct {
 	Err  error // why it is offline, nil while online
 }
 
-// TimestampOffset is the answer of a search by time.
+// TimestampOffset is the result of a search by timestamp.
 type TimestampOffset struct {
 	Timestamp   int64 // milliseconds
 	Offset      int64
 	LeaderEpoch int32 // of the batch, -1 for old message formats
 }
 
-// EpochEnd is the answer of [Log.EndOffsetForEpoch]; both are -1 when undefined.
+// EpochEnd is the result of [Log.EndOffsetForEpoch]; both fields are -1 if undefined.
 type EpochEnd struct {
 	Epoch     int32
 	EndOffset int64
 }
 
-// AbortedTxn is an aborted transaction as Fetch tells of it.
+// AbortedTxn is an aborted transaction as listed in a Fetch response.
 type AbortedTxn struct {
 	ProducerID  int64
 	FirstOffset int64

@@ -9,9 +9,9 @@ import (
 	"barnabas/internal/protocol/record"
 )
 
-// remembered is how many batches of a producer a duplicate is recognised among
-// (max.in.flight.requests.per.connection of an idempotent producer).
-const remembered = 5
+// cachedBatches is the number of batches per producer kept for duplicate detection (an
+// idempotent producer's max.in.flight.requests.per.connection).
+const cachedBatches = 5
 
 // producerBatch is one batch of a producer, as the snapshot has it.
 type producerBatch struct {
@@ -30,11 +30,11 @@ func (b producerBatch) firstSeq() int32 {
 	return int32(int64(b.lastSeq) - int64(b.delta) + 1<<31) // it wrapped
 }
 
-// producer is what a log knows of one producer id (Kafka's ProducerStateEntry).
+// producer is the state of one producer id (Kafka's ProducerStateEntry).
 type producer struct {
 	epoch            int16
 	n                int8
-	batches          [remembered]producerBatch // the oldest first, n of them
+	batches          [cachedBatches]producerBatch // the oldest first, n of them
 	coordinatorEpoch int32
 	lastTimestamp    int64
 	txnFirst         int64 // first offset of the open transaction, -1
@@ -52,16 +52,16 @@ type openTxn struct {
 // ProducerStateManager). Log.mu guards it.
 type producers struct {
 	byID         map[int64]*producer
-	snapshot     int64     // they come from one of this offset, which had only their last batches; 0: from none
+	snapshot     int64     // offset of the source snapshot, which has only last batches; 0 if none
 	ongoing      []openTxn // by first offset
 	unreplicated []openTxn // ended, the marker not below the high watermark yet
 }
 
-func newProducers() *producers { return &producers{} } // the map is made when there is something in it
+func newProducers() *producers { return &producers{} } // the map is allocated on first use
 
 // marker is the content of a transaction's control record.
 type marker struct {
-	kind             int16 // 0 abort, 1 commit, else none of a transaction's
+	kind             int16 // 0 abort, 1 commit; others are not transaction markers
 	coordinatorEpoch int32
 }
 
@@ -91,7 +91,7 @@ func readMarker(b record.Batch) (marker, error) {
 	return m, errors.Join(err, found)
 }
 
-// duplicate returns the remembered batch that b repeats.
+// duplicate returns the cached batch that b repeats.
 func (p *producers) duplicate(b record.Batch) (producerBatch, bool) {
 	e := p.byID[b.ProducerID()]
 	if e == nil || e.epoch != b.ProducerEpoch() {
@@ -110,9 +110,8 @@ func inSequence(last, next int32) bool {
 	return int64(next) == int64(last)+1 || next == 0 && last == 1<<31-1
 }
 
-// check decides whether a batch may follow what is known of its producer
-// (Kafka's ProducerAppendInfo). m is the marker of a control batch, verified is
-// as in AppendRequest.
+// check validates a batch against its producer's state (Kafka's ProducerAppendInfo). m
+// is the marker of a control batch; verified is as in AppendRequest.
 func (p *producers) check(b record.Batch, m marker, origin Origin, verified int64) error {
 	id, epoch := b.ProducerID(), b.ProducerEpoch()
 	e := p.byID[id]
@@ -142,7 +141,7 @@ func (p *producers) check(b record.Batch, m marker, origin Origin, verified int6
 	return nil
 }
 
-// checkSequence decides whether a batch comes after those of its producer.
+// checkSequence verifies that a batch continues its producer's sequence.
 func (e *producer) checkSequence(b record.Batch) error {
 	id, epoch, first := b.ProducerID(), b.ProducerEpoch(), b.BaseSequence()
 	if epoch != e.epoch {
@@ -168,8 +167,8 @@ type ended struct {
 	stable  int64 // the last stable offset then, for the index
 }
 
-// apply notes a batch that is in the log. It returns the transaction that ended
-// with it, if one did.
+// apply updates the state with an appended batch, and returns the transaction that it
+// ended, if any.
 func (p *producers) apply(b record.Batch, m marker) (done ended, ok bool) {
 	id := b.ProducerID()
 	e := p.byID[id]
@@ -188,7 +187,7 @@ func (p *producers) apply(b record.Batch, m marker) (done ended, ok bool) {
 		return p.end(id, e, b.BaseOffset(), m.kind == 0)
 	}
 	batch := producerBatch{b.LastSequence(), b.LastOffset(), b.LastOffsetDelta(), b.MaxTimestamp()}
-	if e.n == remembered {
+	if e.n == cachedBatches {
 		copy(e.batches[:], e.batches[1:])
 		e.n--
 	}
@@ -218,7 +217,7 @@ func (p *producers) open(id, first int64) {
 
 func (p *producers) end(id int64, e *producer, at int64, aborted bool) (ended, bool) {
 	if e.txnFirst < 0 {
-		return ended{}, false // a marker with nothing before it here
+		return ended{}, false // the transaction has no records in this log
 	}
 	done := ended{txn: openTxn{id, e.txnFirst, at}, aborted: aborted, stable: at + 1}
 	e.txnFirst = -1
@@ -257,8 +256,8 @@ func (p *producers) firstUnstable(highWatermark int64) int64 {
 	return first
 }
 
-// expire forgets producers that were idle since the time given (ms) or longer and
-// have no transaction open.
+// expire drops producers without an open transaction that have been idle since the
+// given time (ms).
 func (p *producers) expire(since int64) {
 	for id, e := range p.byID {
 		if e.txnFirst < 0 && e.lastTimestamp <= since {

@@ -132,7 +132,7 @@ func TestBatchesBeforeASnapshotAreRecalledWhenTheyAreNeeded(t *testing.T) {
 			if e := l.mu.producers.byID[1]; e.n != 1 {
 				t.Fatalf("%d batches are known of a log that was loaded, the snapshot has one", e.n)
 			}
-			oldest, size := int32(batches-remembered), l.Size()
+			oldest, size := int32(batches-cachedBatches), l.Size()
 			l.SetHighWatermark(batches)
 			switch first {
 			case "a batch of its own":

@@ -20,18 +20,18 @@ type FileRef struct {
 // none (the in-memory one): use [Slice.ReadAt] then.
 func (r *FileRef) Fd() (fd uintptr, ok bool) { return r.file.Fd() }
 
-// Slice is a run of bytes of one segment file: batches from the one that holds
-// the offset asked for. The last batch may be cut short. The zero Slice is
-// empty and needs no Release.
+// Slice is a byte range of one segment file, starting with the batch that contains the
+// requested offset. The last batch may be partial. The zero Slice is empty and needs
+// no Release.
 type Slice struct {
 	File *FileRef // nil when Len is 0
 	Pos  int64
 	Len  int
-	// FirstIncomplete: the first batch alone is larger than maxBytes and was cut
-	// (or left out), since minOne was not set.
+	// FirstIncomplete is set if the first batch exceeds maxBytes and is partial or omitted
+	// because minOne was not set.
 	FirstIncomplete bool
-	// Spared are the bytes of a batch that maxBytes would have let in in part: who
-	// counts what a reader wants counts them as given.
+	// Spared is the size of a partial last batch that fit maxBytes but was omitted.
+	// Callers count it against the fetch limits as if it had been returned.
 	Spared int
 	// Start is the log's start offset at the time of the read.
 	Start int64
@@ -54,19 +54,18 @@ func (s Slice) ReadAt(p []byte, off int64) (int, error) {
 	return n, err
 }
 
-// Release gives the reference back; the slice must not be used after.
+// Release drops the file reference; the slice must not be used afterwards.
 func (s Slice) Release() {
 	if s.File != nil {
 		s.File.release()
 	}
 }
 
-// Read returns the batches from the one that contains offset, at most maxBytes
-// of them, none at or above upTo. The last may be cut, as Kafka's is; not where
-// that would send many bytes for nothing. With minOne the first
-// batch is whole even when it is larger than maxBytes. Reading at upTo or at the
-// end gives an empty slice; below the start or beyond the end,
-// ErrOffsetOutOfRange. It takes no lock and reads at most a few KiB itself.
+// Read returns at most maxBytes of batches, from the one that contains offset and
+// below upTo. As in Kafka the last may be partial, unless that would waste many bytes.
+// With minOne the first batch is whole even if it exceeds maxBytes. Reading at upTo or
+// the log end returns an empty slice; outside the log, ErrOffsetOutOfRange. It takes
+// no lock and reads at most a few KiB itself.
 func (l *Log) Read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, error) {
 	if err := l.ready(); err != nil {
 		return Slice{}, err
@@ -79,15 +78,16 @@ func (l *Log) Read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, 
 			}
 			return s, err
 		}
-		if seen, err = l.lookAgain(seen, offset); err != nil {
+		if seen, err = l.refreshSegments(seen, offset); err != nil {
 			return Slice{}, err
 		}
 	}
 }
 
-// lookAgain is for a reader whose segment has gone. It returns the segments that there
-// are when nobody is at work; if they are those of the last time, a file is missing.
-func (l *Log) lookAgain(seen *[]*segment, offset int64) (*[]*segment, error) {
+// refreshSegments is for a reader whose segment has disappeared. It waits for
+// maintenance and returns the current segments. If they are unchanged since the last
+// attempt, a file is missing.
+func (l *Log) refreshSegments(seen *[]*segment, offset int64) (*[]*segment, error) {
 	if err := l.waitForMaintenance(); err != nil {
 		return nil, err
 	}
@@ -98,17 +98,17 @@ func (l *Log) lookAgain(seen *[]*segment, offset int64) (*[]*segment, error) {
 	return segs, nil
 }
 
-// waitForMaintenance is for a reader whose segment has gone: what took it away
-// is soon through with publishing what there is now.
+// waitForMaintenance waits until the operation that removed a segment has published
+// the new list.
 func (l *Log) waitForMaintenance() error {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	return l.readyLoaded()
 }
 
-// missing is the error of a segment that is published, but not on the disk.
+// missing returns the error for a published segment that has no file.
 func (l *Log) missing(offset int64) error {
-	return &CorruptionError{Path: l.folder(), Segment: -1, Offset: offset, Cause: errors.New("segment file is missing")}
+	return &CorruptionError{Path: l.path(), Segment: -1, Offset: offset, Cause: errors.New("segment file is missing")}
 }
 
 func (l *Log) read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, error) {
@@ -136,7 +136,7 @@ func (l *Log) read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, 
 		if !ok || seg.base != view.base {
 			var at place
 			at, ok, err = seg.locate(offset, seg.readable(view))
-			if err != nil && (seg.active.Load() || !errors.Is(err, errTorn)) { // an old file that was cut is a gap
+			if err != nil && (seg.active.Load() || !errors.Is(err, errTorn)) { // a truncated inactive segment is a gap
 				return out, err
 			}
 			pos, size = at.pos, at.size
@@ -151,7 +151,7 @@ func (l *Log) read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, 
 			return out, nil
 		}
 		if i+1 < len(segs) && segs[i+1].base <= view.base && offset < segs[i+1].base {
-			l.sayGap(segs[i+1], offset)
+			l.warnGap(segs[i+1], offset)
 		}
 	}
 }
@@ -181,7 +181,7 @@ func (s *segment) bound(view tailView, upTo int64) (int64, error) {
 	return at.pos, nil
 }
 
-// slice cuts the answer to size and takes the reference.
+// slice applies the size limits and acquires the file reference.
 func (l *Log) slice(out Slice, seg *segment, pos, size, limit int64, maxBytes int, minOne bool) (Slice, error) {
 	n := min(int64(maxBytes), limit-pos)
 	if int64(maxBytes) < size {
@@ -199,7 +199,7 @@ func (l *Log) slice(out Slice, seg *segment, pos, size, limit int64, maxBytes in
 		return out, stale(err)
 	}
 	if size >= largeBatch && size < n && n < limit-pos {
-		if whole := seg.whole(ref, pos, pos+n, limit) - pos; whole >= size { // or the index is damaged
+		if whole := seg.whole(ref, pos, pos+n, limit) - pos; whole >= size { // otherwise the index is corrupt
 			n, out.Spared = whole, int(n-whole)
 		}
 	}
@@ -207,28 +207,29 @@ func (l *Log) slice(out Slice, seg *segment, pos, size, limit int64, maxBytes in
 	return out, nil
 }
 
-// largeBatch is how many bytes the first batch has where the last one is not cut.
+// largeBatch is the size of the first batch from which a partial last batch is
+// omitted.
 const largeBatch = 16 << 10
 
-// whole returns where the last batch ends that begins at or after pos and is
-// whole below cut, or cut if that is not known.
-func (s *segment) whole(ref *FileRef, pos, cut, limit int64) int64 {
+// whole returns the end of the last complete batch between pos and cutoff, or cutoff
+// if that is unknown.
+func (s *segment) whole(ref *FileRef, pos, cutoff, limit int64) int64 {
 	var e [offsetEntry]byte
-	if ok, err := s.offsets.floor(positionOf, cut-1, e[:]); err != nil {
-		return cut
+	if ok, err := s.offsets.floor(positionOf, cutoff-1, e[:]); err != nil {
+		return cutoff
 	} else if ok {
 		pos = max(pos, positionOf(e[:]))
 	}
 	buf := lookupBuffers.Get().(*[]byte)
 	defer lookupBuffers.Put(buf)
 	sc := scan(ref.file, pos, limit, *buf)
-	for sc.next < cut {
+	for sc.next < cutoff {
 		if ok, err := sc.step(); !ok || err != nil {
-			return cut
+			return cutoff
 		}
 	}
-	if sc.next == cut {
-		return cut
+	if sc.next == cutoff {
+		return cutoff
 	}
 	return sc.pos
 }

@@ -15,19 +15,18 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// keepCut is how long what recovery took off a log is kept aside.
-const keepCut = 7 * 24 * time.Hour
+// keepTruncated is how long the bytes that recovery truncates are kept.
+const keepTruncated = 7 * 24 * time.Hour
 
-// sameBootCheck is how many bytes at the end of a log have their checksums
-// verified when only the process was killed: the page cache has survived, and
-// just the last write can be torn. After lost power all are, from the recovery
-// point on.
+// sameBootCheck is how many bytes at the end of a log are checksummed after a process
+// crash: the page cache has survived, and only the last write can be torn. After a
+// power loss, everything from the recovery point on is.
 const sameBootCheck = 64 << 20
 
-// maxOffset is beyond what any log gets to: a larger offset is damage.
+// maxOffset exceeds any real offset; a larger one is corrupt.
 const maxOffset = 1 << 62
 
-// recoverAll loads the logs that no clean stop vouches for.
+// recoverAll loads the logs that are not covered by a clean shutdown.
 func (m *Manager) recoverAll() {
 	var todo []*Log
 	for _, l := range m.mu.logs {
@@ -42,13 +41,13 @@ func (m *Manager) recoverAll() {
 	m.o.Logger.Info("recovering logs after unclean shutdown or external changes", "logs", len(todo))
 	workers := max(runtime.GOMAXPROCS(0), m.o.Config.Int("num.recovery.threads.per.data.dir")*len(m.dirs))
 	var next, done atomic.Int64
-	var wg, telling sync.WaitGroup
+	var wg, reporter sync.WaitGroup
 	over := make(chan struct{})
-	telling.Go(func() { m.tellOfRecovery(todo, &done, over) })
+	reporter.Go(func() { m.logProgress(todo, &done, over) })
 	for range min(workers, len(todo)) {
 		wg.Go(func() {
 			for i := int(next.Add(1)) - 1; i < len(todo); i = int(next.Add(1)) - 1 {
-				if err := todo[i].ready(); err != nil && !errors.Is(err, ErrOffline) { // that of a directory was told
+				if err := todo[i].ready(); err != nil && !errors.Is(err, ErrOffline) { // a directory failure was already logged
 					m.o.Logger.Error("log recovery failed", "partition", todo[i].tp.String(), "err", err)
 				}
 				done.Add(1)
@@ -57,13 +56,13 @@ func (m *Manager) recoverAll() {
 	}
 	wg.Wait()
 	close(over)
-	telling.Wait()
+	reporter.Wait()
 	syncRecovered(todo)
 	m.o.Logger.Info("log recovery completed", "logs", len(todo), "duration", m.o.Now().Sub(began).Round(time.Millisecond))
 }
 
-// syncRecovered syncs the logs of which only what is on the disk counts as replicated:
-// each would have to be, one by one, before its partition is led or followed.
+// syncRecovered syncs at once the logs whose records count as replicated only when
+// flushed. Otherwise each would need its own fsync before it could lead or follow.
 func syncRecovered(logs []*Log) {
 	loose := map[*logDir][]*Log{}
 	for _, l := range logs {
@@ -81,13 +80,13 @@ func syncRecovered(logs []*Log) {
 	}
 }
 
-// recoveryTold is how often the log says how far recovery is.
-const recoveryTold = 5 * time.Second
+// progressInterval is how often recovery progress is logged.
+const progressInterval = 5 * time.Second
 
-// tellOfRecovery says until it is over how many logs are done, and how far the one
-// is that has most before it.
-func (m *Manager) tellOfRecovery(todo []*Log, done *atomic.Int64, over <-chan struct{}) {
-	t := time.NewTicker(recoveryTold)
+// logProgress periodically logs how many logs are recovered, and the progress of the
+// one with most bytes left.
+func (m *Manager) logProgress(todo []*Log, done *atomic.Int64, over <-chan struct{}) {
+	t := time.NewTicker(progressInterval)
 	defer t.Stop()
 	for {
 		select {
@@ -106,10 +105,10 @@ func (m *Manager) tellOfRecovery(todo []*Log, done *atomic.Int64, over <-chan st
 	}
 }
 
-// recover checks the log from the recovery point on, makes the indexes anew
-// from there, and cuts at the first bad batch (invariant 5).
+// recover validates the log and rebuilds its indexes from the recovery point on, and
+// truncates it at the first corrupt batch (invariant 5).
 func (l *Log) recover(segs []*segment) ([]*segment, int64, error) {
-	segs, err := l.withoutEmptyNames(segs)
+	segs, err := l.dropOverlappingEmpty(segs)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -120,16 +119,16 @@ func (l *Log) recover(segs []*segment) ([]*segment, int64, error) {
 	}
 	end, done := int64(-1), int64(0)
 	for ; i < len(segs); i++ {
-		s, err := l.named(segs, i, end)
+		s, err := l.fixName(segs, i, end)
 		if err != nil {
 			return nil, 0, err
 		}
 		segs[i] = s
 		if s.base < end {
-			if i+1 == len(segs) || segs[i+1].base != end { // a hole would stay: the leader has what is missing
-				return l.cutSegments(segs, i, end, belowEnd(end))
+			if i+1 == len(segs) || segs[i+1].base != end { // leave no gap: the leader has the missing records
+				return l.setAsideSegments(segs, i, end, belowEnd(end))
 			}
-			if segs, err = l.cutOne(segs, i, end); err != nil { // it repeats what is in the one before
+			if segs, err = l.setAsideOverlapping(segs, i, end); err != nil { // it duplicates records of the previous segment
 				return nil, 0, err
 			}
 			i--
@@ -141,12 +140,11 @@ func (l *Log) recover(segs []*segment) ([]*segment, int64, error) {
 		}
 		if end >= 0 && end < s.base {
 			if s.base > point && allEmpty(segs[i:]) && !l.dir().sameBoot && !l.config.Load().Compact {
-				// The names came to the disk, the records in front of them did not:
-				// with such a base for the log's end, a follower would never ask for
-				// those.
+				// The empty files became durable but the records before them did not. With such a base
+				// as its log end, a follower would never fetch those.
 				return l.dropEmpty(segs, i, end)
 			}
-			l.sayGap(s, end)
+			l.warnGap(s, end)
 			if s.base > point {
 				if err := l.dropStateOfGap(segs[:i], end); err != nil {
 					return nil, 0, err
@@ -168,17 +166,17 @@ func (l *Log) recover(segs []*segment) ([]*segment, int64, error) {
 			continue
 		}
 		if i+1 < len(segs) { // first, while the corrupt batch still marks the place
-			if segs, _, err = l.cutSegments(segs, i+1, end, errors.New("it follows a corrupt batch")); err != nil {
+			if segs, _, err = l.setAsideSegments(segs, i+1, end, errors.New("it follows a corrupt batch")); err != nil {
 				return nil, 0, err
 			}
 		}
-		return segs, end, l.cut(s, good, end, cause)
+		return segs, end, l.truncateCorrupt(s, good, end, cause)
 	}
 	return segs, end, nil
 }
 
-// cutName returns an unused name for the bytes of a segment from pos on.
-func (l *Log) cutName(s *segment, pos int64) (string, error) {
+// truncatedName returns an unused name for the bytes of a segment from pos on.
+func (l *Log) truncatedName(s *segment, pos int64) (string, error) {
 	name := fmt.Sprintf("%s.%d%s", s.path(), pos, cutSuffix)
 	for n := 2; ; n++ {
 		if exists, err := vfs.Exists(l.dir().fs, name); err != nil || !exists {
@@ -188,16 +186,16 @@ func (l *Log) cutName(s *segment, pos int64) (string, error) {
 	}
 }
 
-// sayGap tells once that there are no records from an offset up to a segment's
-// base, as when a segment's file was removed or cut. Compaction leaves gaps, too.
-func (l *Log) sayGap(s *segment, from int64) {
+// warnGap logs once that the offsets between from and a segment's base are missing, as
+// after a segment file was removed or truncated. Compaction also leaves gaps.
+func (l *Log) warnGap(s *segment, from int64) {
 	if !l.config.Load().Compact && !s.gap.Swap(true) {
-		l.dir().log.Warn("offset gap in log: a segment is missing or truncated, or the topic was once compacted", "partition", l.tp.String(), "first_offset", from, "end_offset", s.base, "path", l.folder())
+		l.dir().log.Warn("offset gap in log: a segment is missing or truncated, or the topic was once compacted", "partition", l.tp.String(), "first_offset", from, "end_offset", s.base, "path", l.path())
 	}
 }
 
-// recoverSegment walks a segment; good is how many of its bytes are whole
-// batches, cause why the next one is not. until is the base of the next segment.
+// recoverSegment scans a segment. good is the size of its valid prefix, and cause the
+// fault of the next batch. until is the base offset of the next segment.
 func (l *Log) recoverSegment(s *segment, point, until int64) (end, good int64, cause, err error) {
 	start, ok, err := l.adoptUpTo(s, point-1)
 	if err != nil {
@@ -216,7 +214,7 @@ func (l *Log) recoverSegment(s *segment, point, until int64) (end, good int64, c
 		again = err == errRestored
 	}
 	if err == nil && start > 0 && good == start {
-		// The last entry led astray: the file itself decides.
+		// The last index entry is wrong; scan the whole file.
 		s.offsets.replace(nil)
 		s.times.replace(nil)
 		s.maxTimestamp.Store(-1)
@@ -227,9 +225,8 @@ func (l *Log) recoverSegment(s *segment, point, until int64) (end, good int64, c
 	return end, good, cause, err
 }
 
-// lastIndexed returns the offset of the last index entry, -1 when there is none.
-// In a follower's index of Apache Kafka the entry may name an offset that lies
-// some batches behind its position.
+// lastIndexed returns the offset of the last index entry, or -1. In an index written
+// by a Kafka follower, the offset may be several batches after the entry's position.
 func (s *segment) lastIndexed() (int64, error) {
 	var e [offsetEntry]byte
 	has, err := s.offsets.last(e[:])
@@ -239,7 +236,7 @@ func (s *segment) lastIndexed() (int64, error) {
 	return s.base + int64(binary.BigEndian.Uint32(e[:])), nil
 }
 
-// walk goes over the batches from start on.
+// walk validates and indexes the batches from position start on.
 func (l *Log) walk(s *segment, start, until int64) (end, good int64, cause, err error) {
 	ref, err := s.file.acquire()
 	if err != nil {
@@ -262,7 +259,7 @@ func (l *Log) walk(s *segment, start, until int64) (end, good int64, cause, err 
 	ix.maxTs, ix.maxOff, ix.lastTs = s.maxTimestamp.Load(), s.maxOffset.Load(), s.lastTimeEntry
 	end = s.base
 	sc := scan(ref.file, start, size, *window)
-	before := passed{pos: -1}
+	before := scannedBatch{pos: -1}
 	for {
 		ok, serr := sc.step()
 		if serr != nil {
@@ -283,9 +280,9 @@ func (l *Log) walk(s *segment, start, until int64) (end, good int64, cause, err 
 			break
 		}
 		l.checked.Add(sc.size)
-		before = passed{sc.pos, sc.header.BaseOffset(), sc.header.LastOffset(), end}
+		before = scannedBatch{sc.pos, sc.header.BaseOffset(), sc.header.LastOffset(), end}
 		if sc.pos == start && start > 0 {
-			before.before = before.base // what is in front of it was not walked
+			before.before = before.base // the preceding batches were not scanned
 		}
 		end = sc.header.LastOffset() + 1
 		l.epochs.recovered(sc.header.LeaderEpoch(), sc.header.BaseOffset())
@@ -296,7 +293,7 @@ func (l *Log) walk(s *segment, start, until int64) (end, good int64, cause, err 
 			return 0, 0, nil, err
 		}
 	}
-	if ofDisk(cause) {
+	if isIOError(cause) {
 		return 0, 0, nil, cause
 	}
 	s.offsets.extend(ix.offsets)
@@ -322,11 +319,11 @@ func (l *Log) checkBatch(sc *scanner, end, checkFrom int64, scratch []byte) (cau
 	return nil, err
 }
 
-// cut takes what is behind good bytes off a segment and keeps it aside in
-// <base>.log.<position>.cut, unless it is all zeros or there is no room for it.
-func (l *Log) cut(s *segment, good, end int64, cause error) error {
+// truncateCorrupt truncates a segment to good bytes. It saves the rest in
+// <base>.log.<position>.cut, unless that is all zeros or there is no disk space.
+func (l *Log) truncateCorrupt(s *segment, good, end int64, cause error) error {
 	size := s.size.Load()
-	aside, err := l.cutName(s, good)
+	aside, err := l.truncatedName(s, good)
 	if err != nil {
 		return err
 	}
@@ -335,7 +332,7 @@ func (l *Log) cut(s *segment, good, end int64, cause error) error {
 		return err
 	}
 	if kept {
-		l.dir().removeLater([]string{aside}, keepCut.Milliseconds())
+		l.dir().removeLater([]string{aside}, keepTruncated.Milliseconds())
 	} else {
 		aside = ""
 	}
@@ -346,8 +343,8 @@ func (l *Log) cut(s *segment, good, end int64, cause error) error {
 		return err
 	}
 	defer ref.release()
-	// Were the bytes to come back after the next crash, in a segment that had been
-	// rolled meanwhile, they would lie below the recovery point.
+	// If the bytes reappeared after another crash and a roll, they would be below the
+	// recovery point.
 	if err := errors.Join(ref.file.Truncate(good), ref.file.Sync()); err != nil {
 		return err
 	}
@@ -412,13 +409,13 @@ func (l *Log) dropEmpty(segs []*segment, i int, end int64) ([]*segment, int64, e
 			return nil, 0, err
 		}
 	}
-	return segs[:i:i], end, l.dir().fs.SyncDir(l.folder())
+	return segs[:i:i], end, l.dir().fs.SyncDir(l.path())
 }
 
-// cutOne sets the segment at index i aside, which begins below the end of the one
-// before it, and returns the others.
-func (l *Log) cutOne(segs []*segment, i int, end int64) ([]*segment, error) {
-	before, _, err := l.cutSegments(segs[:i+1], i, end, belowEnd(end))
+// setAsideOverlapping sets aside the segment at index i, which starts below the end of
+// the previous one, and returns the others.
+func (l *Log) setAsideOverlapping(segs []*segment, i int, end int64) ([]*segment, error) {
+	before, _, err := l.setAsideSegments(segs[:i+1], i, end, belowEnd(end))
 	return append(before, segs[i+1:]...), err
 }
 
@@ -426,27 +423,27 @@ func belowEnd(end int64) error {
 	return fmt.Errorf("base offset is below the previous segment's end offset %d", end)
 }
 
-// cutSegments sets whole segments aside, from index i on.
-func (l *Log) cutSegments(segs []*segment, i int, end int64, cause error) ([]*segment, int64, error) {
+// setAsideSegments sets whole segments aside, from index i on.
+func (l *Log) setAsideSegments(segs []*segment, i int, end int64, cause error) ([]*segment, int64, error) {
 	for _, s := range backward(segs[i:]) {
-		aside, err := l.cutName(s, 0)
+		aside, err := l.truncatedName(s, 0)
 		if err != nil {
 			return nil, 0, err
 		}
-		if err := l.dir().fs.SetModTime(s.path(), l.dir().now()); err != nil { // keepCut counts from now
+		if err := l.dir().fs.SetModTime(s.path(), l.dir().now()); err != nil { // keepTruncated counts from now
 			l.dir().log.Warn("failed to set modification time; the file may expire early", "file", aside, "err", err)
 		}
 		l.dir().log.Warn("recovery removed a segment from the log", "partition", l.tp.String(), "segment", s.base, "bytes", s.size.Load(), "log_end_offset", end, "saved_to", aside, "cause", cause)
 		if err := l.dir().fs.Rename(s.path(), aside); err != nil {
 			return nil, 0, err
 		}
-		l.dir().removeLater([]string{aside}, keepCut.Milliseconds())
+		l.dir().removeLater([]string{aside}, keepTruncated.Milliseconds())
 		if err := l.removeFiles(s.base, indexSuffix, timeIndexSuffix, txnIndexSuffix); err != nil {
 			return nil, 0, err
 		}
 		s.close()
 	}
-	if err := l.dir().fs.SyncDir(l.folder()); err != nil {
+	if err := l.dir().fs.SyncDir(l.path()); err != nil {
 		return nil, 0, err
 	}
 	return segs[:i:i], end, nil
@@ -470,5 +467,5 @@ func (l *Log) dropStateOfGap(segs []*segment, end int64) error {
 	if err := l.removeSnapshots(func(offset int64) bool { return offset > end }); err != nil {
 		return err
 	}
-	return l.dir().fs.SyncDir(l.folder())
+	return l.dir().fs.SyncDir(l.path())
 }

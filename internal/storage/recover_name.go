@@ -5,25 +5,24 @@ import (
 	"io/fs"
 )
 
-// A segment's name is its base offset, and its batches know it too. When somebody
-// has renamed the file, they would seem to lie below the segment, or the segment
-// below the end of the one before it: recovery gives it the name back that its
-// first batch asks for.
+// A segment's file name is its base offset. If the file was renamed, its batches seem
+// to be below its base, or the segment below the end of the previous one. Recovery
+// restores the name from the first batch.
 
-// withoutEmptyNames takes empty files away whose names lie amid the records of the
-// segment before: a reader would look for those in them. Recovery itself sees what is
-// above the recovery point only.
-func (l *Log) withoutEmptyNames(segs []*segment) ([]*segment, error) {
+// dropOverlappingEmpty removes empty segments whose base offset falls within the
+// previous segment, because readers would look for its records in them. The recovery
+// scan sees only segments above the recovery point.
+func (l *Log) dropOverlappingEmpty(segs []*segment) ([]*segment, error) {
 	for i := 1; i < len(segs); i++ {
 		if segs[i].size.Load() > 0 {
 			continue
 		}
 		base := segs[i].base
 		at, ok, err := segs[i-1].locate(base, segs[i-1].size.Load())
-		if err != nil || !ok || at.base > base { // a damage is found by who comes to it
+		if err != nil || !ok || at.base > base { // corruption is reported when it is read
 			continue
 		}
-		if segs, err = l.cutOne(segs, i, at.last+1); err != nil {
+		if segs, err = l.setAsideOverlapping(segs, i, at.last+1); err != nil {
 			return nil, err
 		}
 		i--
@@ -31,11 +30,11 @@ func (l *Log) withoutEmptyNames(segs []*segment) ([]*segment, error) {
 	return segs, nil
 }
 
-// named returns the segment at index i, under another name if its own can't be
-// true; end is where the one before it ends, -1 when that was not looked at.
-func (l *Log) named(segs []*segment, i int, end int64) (*segment, error) {
+// fixName returns the segment at index i, renamed if its name must be wrong. end is
+// the previous segment's end offset, or -1 if it was not scanned.
+func (l *Log) fixName(segs []*segment, i int, end int64) (*segment, error) {
 	s := segs[i]
-	first, length, next, err := s.begins()
+	first, length, next, err := s.firstBatch()
 	if err != nil || first < 0 || first == s.base {
 		return s, err
 	}
@@ -58,7 +57,7 @@ func (l *Log) named(segs []*segment, i int, end int64) (*segment, error) {
 	s.close()
 	fsys, right := l.dir().fs, newSegment(l.home.Load(), first, s.created)
 	right.size.Store(s.size.Load())
-	if err := l.removeFiles(s.base, indexSuffix, timeIndexSuffix); err != nil { // they count from the name
+	if err := l.removeFiles(s.base, indexSuffix, timeIndexSuffix); err != nil { // their offsets are relative to the name
 		return nil, err
 	}
 	if err := fsys.Rename(s.name(txnIndexSuffix), right.name(txnIndexSuffix)); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -67,13 +66,13 @@ func (l *Log) named(segs []*segment, i int, end int64) (*segment, error) {
 	if err := fsys.Rename(s.path(), right.path()); err != nil {
 		return nil, err
 	}
-	return right, fsys.SyncDir(l.folder())
+	return right, fsys.SyncDir(l.path())
 }
 
-// begins returns the offset of the segment's first batch, -1 if that is not whole
-// or of an old format, how many offsets it takes, and the offset of the batch behind
-// it, -1 if there is none.
-func (s *segment) begins() (first, length, next int64, err error) {
+// firstBatch returns the base offset of the segment's first batch (-1 if it is
+// incomplete or of an old format), the number of offsets it spans, and the base offset
+// of the next batch (-1 if there is none).
+func (s *segment) firstBatch() (first, length, next int64, err error) {
 	if s.size.Load() == 0 {
 		return -1, 0, -1, nil
 	}
@@ -86,7 +85,7 @@ func (s *segment) begins() (first, length, next int64, err error) {
 	defer lookupBuffers.Put(buf)
 	sc := scan(ref.file, 0, s.size.Load(), *buf)
 	if ok, err := sc.step(); !ok || err != nil || sc.header.Magic() < 2 {
-		return -1, 0, -1, nil // the walk finds out what it is
+		return -1, 0, -1, nil // the recovery scan diagnoses it
 	}
 	first, length, next = sc.header.BaseOffset(), sc.header.LastOffset()+1-sc.header.BaseOffset(), -1
 	if ok, err := sc.step(); ok && err == nil {

@@ -7,25 +7,24 @@ import (
 	"math/bits"
 )
 
-// The base offset of a batch lies outside of its checksum. A batch that is whole
-// but for that would end the log when it begins below the end so far, and make the
-// log jump when it begins above: recovery works out where it must begin, if the
-// batch behind it leaves no doubt, or a single bit of it was changed. Apache Kafka
-// keeps such a batch as it is.
+// A batch's CRC does not cover its base offset. If only that is corrupt, a lower value
+// would truncate the log and a higher one would make it jump. Recovery repairs the
+// offset if the next batch determines it or a single bit has flipped. Kafka keeps such
+// a batch as it is.
 
-// errRestored: a batch's offset was put right, the walk begins again.
+// errRestored means that a batch's offset was repaired and the scan must restart.
 var errRestored = errors.New("batch offset repaired")
 
-// passed is a batch that a walk has passed.
-type passed struct {
+// scannedBatch is a batch that recovery has accepted.
+type scannedBatch struct {
 	pos, base, last int64
-	before          int64 // the end of the log in front of it
+	before          int64 // the log end offset before it
 }
 
-// restore puts the offset right of the current batch, which does not follow end,
-// or of the one before it, which left a gap; until is the base of the next
-// segment, -1 for the last one. It returns errRestored if it did, nil if not.
-func (l *Log) restore(s *segment, ref *FileRef, sc *scanner, p passed, end, until int64, scratch []byte) error {
+// restore repairs the offset of the current batch, which does not follow end, or of
+// the previous one, which left a gap. until is the next segment's base offset, or -1.
+// It returns errRestored if it repaired one, and otherwise nil.
+func (l *Log) restore(s *segment, ref *FileRef, sc *scanner, p scannedBatch, end, until int64, scratch []byte) error {
 	h := sc.header
 	if p.pos >= 0 && p.base > p.before && h.BaseOffset() == p.before+p.last-p.base+1 {
 		return l.restoreAt(s, ref, p.pos, p.before, scratch)
@@ -51,12 +50,12 @@ func (l *Log) restore(s *segment, ref *FileRef, sc *scanner, p passed, end, unti
 
 // restoreLast is restore for the last batch of a segment, which left a gap and
 // ends beyond the next segment's base, or ends the log.
-func (l *Log) restoreLast(s *segment, ref *FileRef, p passed, until int64, scratch []byte) error {
+func (l *Log) restoreLast(s *segment, ref *FileRef, p scannedBatch, until int64, scratch []byte) error {
 	if p.pos < 0 || p.base <= p.before {
 		return nil
 	}
 	sure := p.last >= until && p.before+p.last-p.base+1 == until
-	if until < 0 { // a smaller gap may be one that compaction left; no segment holds this
+	if until < 0 { // a smaller gap may be from compaction; this one overflows a segment
 		sure = p.last-s.base > math.MaxInt32 && bits.OnesCount64(uint64(p.base^p.before)) == 1
 	}
 	if !sure {
@@ -65,14 +64,14 @@ func (l *Log) restoreLast(s *segment, ref *FileRef, p passed, until int64, scrat
 	return l.restoreAt(s, ref, p.pos, p.before, scratch)
 }
 
-// restoreAt writes a batch's base offset, if its checksum is right.
+// restoreAt overwrites a batch's base offset if its checksum is valid.
 func (l *Log) restoreAt(s *segment, ref *FileRef, pos, base int64, scratch []byte) error {
 	sc := scan(ref.file, pos, s.size.Load(), make([]byte, lookupWindow))
 	if ok, err := sc.step(); err != nil || !ok || sc.header.Magic() < 2 {
 		return nil
 	}
 	if err := sc.check(scratch); err != nil {
-		return nil // it is no batch, or the disk fails: the walk finds that out
+		return nil // corrupt or unreadable; the recovery scan diagnoses it
 	}
 	l.dir().log.Warn("repaired corrupt batch offset from adjacent batches", "partition", l.tp.String(), "segment", s.base,
 		"position", pos, "corrupt_offset", sc.header.BaseOffset(), "base_offset", base)

@@ -174,7 +174,7 @@ func TestADamagedFirstOffsetRenamesNoSegment(t *testing.T) {
 	}
 }
 
-// A clean stop does not vouch for a folder that was put there later, whatever its
+// A clean stop does not vouch for a directory that was put there later, whatever its
 // files' times.
 func TestARestoredFolderIsNotTakenForWhatAStopLeft(t *testing.T) {
 	dir := t.TempDir()
@@ -216,7 +216,7 @@ func TestALogTellsWhenItsEndWasWrong(t *testing.T) {
 	m := open(t, o)
 	appendPlain(t, create(t, m, nil), 1, 1000, "v")
 	must(t, m.Close())
-	must(t, mem.Remove(filepath.Join(part, offsetName(0, logSuffix)))) // which changes no folder's time in memory
+	must(t, mem.Remove(filepath.Join(part, offsetName(0, logSuffix)))) // which changes no directory's time in memory
 	var told []wire.TopicPartition
 	o.OnEndCorrected = func(tp wire.TopicPartition) { told = append(told, tp) }
 	m = open(t, o)

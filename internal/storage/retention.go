@@ -12,10 +12,10 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// DeleteRecordsTo raises the start offset to offset (at most the high watermark,
-// else ErrOffsetOutOfRange) and returns the start offset, which never goes back.
-// -1 means the high watermark. On a topic that is only compacted it is ErrPolicy.
-// The new start survives a crash of the process from the moment of the answer.
+// DeleteRecordsTo advances the log start offset to offset and returns the start
+// offset, which never decreases. -1 means the high watermark; an offset above that is
+// ErrOffsetOutOfRange. A compact-only topic returns ErrPolicy. On return, the new
+// start survives a process crash.
 func (l *Log) DeleteRecordsTo(offset int64) (int64, error) {
 	if err := l.ready(); err != nil {
 		return -1, err
@@ -34,13 +34,13 @@ func (l *Log) DeleteRecordsTo(offset int64) (int64, error) {
 	return l.start.Load(), err
 }
 
-// RaiseStartOffset is DeleteRecordsTo for a follower, which is told by its
-// leader: no policy applies.
+// RaiseStartOffset is DeleteRecordsTo for a follower that applies its leader's start
+// offset, regardless of cleanup.policy.
 func (l *Log) RaiseStartOffset(offset int64) error {
 	if err := l.ready(); err != nil {
 		return err
 	}
-	l.lockIdle() // not while a move changes places
+	l.lockIdle() // not during the last step of a move
 	raise := offset > l.start.Load() && offset <= l.tail.end.Load()
 	if raise {
 		l.start.Store(offset)
@@ -54,9 +54,8 @@ func (l *Log) RaiseStartOffset(offset int64) error {
 	return l.dir().saveStarts(false)
 }
 
-// retain deletes what cleanup.policy=delete no longer wants, oldest segment
-// first, and whatever lies below the start offset (Kafka's
-// UnifiedLog.deleteOldSegments).
+// retain deletes, oldest first, the segments that exceed retention or are below the
+// log start offset (Kafka's UnifiedLog.deleteOldSegments).
 func (l *Log) retain(now int64) error {
 	if l.state.Load() == unloaded {
 		if may, err := l.mayExpire(now); err != nil || !may {
@@ -90,10 +89,10 @@ func (l *Log) retain(now int64) error {
 			n--
 		}
 	}
-	if err := l.recallBeforeLoss(); err != nil {
+	if err := l.backfillBeforeRemoval(); err != nil {
 		return err
 	}
-	if err := l.keepProducers((*l.segments.Load())[n].base); errors.Is(err, syscall.ENOSPC) && l.dir().online() { // what goes makes room
+	if err := l.keepProducers((*l.segments.Load())[n].base); errors.Is(err, syscall.ENOSPC) && l.dir().online() { // the deletion frees space
 		l.dir().log.Warn("no disk space for a producer snapshot; deleting segments without it", "partition", l.tp.String(), "err", err)
 	} else if err != nil {
 		l.dir().fail(err)
@@ -132,10 +131,9 @@ func (l *Log) logDeletion(c *config.Topic, segs []*segment, reasons []string) {
 	}
 }
 
-// mayExpire tells whether a log that is not loaded may have something to delete,
-// by the sizes of its segments and by when the first was written last: a log that
-// nobody uses is not loaded for retention before that. What was deleted before the
-// last stop goes now.
+// mayExpire reports whether an unloaded log may have segments to delete, judging by
+// their sizes and the first one's modification time, so that retention does not load
+// idle logs. It also schedules the removal of the previous run's .deleted files.
 func (l *Log) mayExpire(now int64) (bool, error) {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
@@ -143,20 +141,20 @@ func (l *Log) mayExpire(now int64) (bool, error) {
 		return l.state.Load() == loaded, nil
 	}
 	c := l.config.Load()
-	if l.tidied && !l.startRaised.Load() && (!c.Delete || c.RetentionMs < 0 && c.RetentionBytes < 0) {
+	if l.swept && !l.startRaised.Load() && (!c.Delete || c.RetentionMs < 0 && c.RetentionBytes < 0) {
 		return false, nil
 	}
-	entries, err := l.dir().fs.ReadDir(l.folder())
+	entries, err := l.dir().fs.ReadDir(l.path())
 	if err != nil {
 		return false, err
 	}
-	tidied := l.tidied
-	l.tidied = true
+	swept := l.swept
+	l.swept = true
 	var bases []int64
 	var total, first, written int64
 	for _, e := range entries { // by name, so by offset
-		if !tidied && strings.HasSuffix(e.Name(), deletedSuffix) {
-			l.dir().removeLater([]string{filepath.Join(l.folder(), e.Name())}, 0)
+		if !swept && strings.HasSuffix(e.Name(), deletedSuffix) {
+			l.dir().removeLater([]string{filepath.Join(l.path(), e.Name())}, 0)
 		}
 		base, ok := parseOffsetName(e.Name(), logSuffix)
 		if !ok {
@@ -165,7 +163,7 @@ func (l *Log) mayExpire(now int64) (bool, error) {
 		if len(bases) == 0 || c.RetentionBytes >= 0 {
 			info, err := e.Info()
 			if errors.Is(err, fs.ErrNotExist) {
-				return true, nil // somebody is at work
+				return true, nil // concurrently renamed or removed
 			}
 			if err != nil {
 				return false, err
@@ -187,8 +185,8 @@ func (l *Log) mayExpire(now int64) (bool, error) {
 	return c.RetentionMs >= 0 && now-written > c.RetentionMs || c.RetentionBytes >= 0 && total-c.RetentionBytes >= first, nil
 }
 
-// expired returns a reason for each segment to delete, oldest first. The last one
-// counts as it is while the log ends at logEnd.
+// expired returns a reason for each segment to delete, oldest first. The result for
+// the active segment is valid while the log ends at logEnd.
 func (l *Log) expired(c *config.Topic, now int64, segs []*segment, logEnd int64) (reasons []string, err error) {
 	hw, start := l.hw.Load(), l.start.Load()
 	spare := int64(-1) // bytes beyond retention.bytes
@@ -233,22 +231,22 @@ func (l *Log) expired(c *config.Topic, now int64, segs []*segment, logEnd int64)
 	return reasons, nil
 }
 
-// rollForRetention begins an empty segment at the end, unless records have come
-// since the log ended there: what was judged is not what there is.
+// rollForRetention rolls an empty segment at end, unless records were appended since
+// the retention check.
 func (l *Log) rollForRetention(now, end int64) (bool, error) {
 	l.lockIdle()
 	defer l.mu.Unlock()
 	if l.tail.end.Load() != end {
 		return false, nil
 	}
-	if a := l.active(); a.size.Load() == 0 && a.base == end { // of an append that rolled, and failed
+	if a := l.active(); a.size.Load() == 0 && a.base == end { // left by an append that rolled and then failed
 		return true, nil
 	}
 	return true, l.rollLocked(end, now)
 }
 
-// discard takes segments that are no longer published off the disk: renamed
-// now, removed after file.delete.delay.ms.
+// discard renames unpublished segments now and removes them after
+// file.delete.delay.ms.
 func (l *Log) discard(segs []*segment) error {
 	for _, s := range segs {
 		s.close()
@@ -257,7 +255,7 @@ func (l *Log) discard(segs []*segment) error {
 		return nil
 	}
 	names, err := markAll(l.dir().fs, segs)
-	l.namesNew.Store(true)
+	l.entriesUnsynced.Store(true)
 	l.dir().removeLater(names, l.config.Load().FileDeleteDelayMs)
 	return err
 }
@@ -273,19 +271,20 @@ func markAll(fsys vfs.FS, segs []*segment) ([]string, error) {
 	return names, errors.Join(errs...)
 }
 
-// close ends the log: synced and with a snapshot at its end when flush is set.
+// close closes the log. With flush set, it first fsyncs it and writes a snapshot at
+// its end.
 func (l *Log) close(flush bool) error {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	if was := l.state.Load(); was != loaded {
 		l.state.Store(closed)
-		if flush && was == unloaded && l.idNew.Swap(false) {
-			return errors.Join(l.syncNamed(partitionFile), l.dir().syncDir(l.folder()))
+		if flush && was == unloaded && l.idUnsynced.Swap(false) {
+			return errors.Join(l.syncNamed(partitionFile), l.dir().syncDir(l.path()))
 		}
 		return nil
 	}
-	l.beginWork()
-	defer l.endWork()
+	l.blockAppends()
+	defer l.unblockAppends()
 	var err error
 	if flush {
 		err = l.checkpointHeld(true)
@@ -297,8 +296,8 @@ func (l *Log) close(flush bool) error {
 	return err
 }
 
-// moveAside renames the folder of a closed log for deletion.
+// moveAside renames the directory of a closed log for deletion.
 func (l *Log) moveAside() (string, error) {
-	name := filepath.Join(l.dir().path, deleteFolderName(l.tp))
-	return name, l.dir().fs.Rename(l.folder(), name)
+	name := filepath.Join(l.dir().path, deleteDirName(l.tp))
+	return name, l.dir().fs.Rename(l.path(), name)
 }

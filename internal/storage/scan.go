@@ -26,19 +26,20 @@ var (
 	scanBuffers   = sync.Pool{New: func() any { b := make([]byte, scanWindow); return &b }}
 )
 
-// ofDisk tells whether an error is the disk's: it says nothing of the bytes there.
-func ofDisk(err error) bool {
-	var refused *fs.PathError
-	return errors.As(err, &refused)
+// isIOError reports whether err is a failed system call, which implies nothing about
+// the stored bytes.
+func isIOError(err error) bool {
+	var pathErr *fs.PathError
+	return errors.As(err, &pathErr)
 }
 
-// scanner hops over the batches of a segment file from header to header.
+// scanner iterates over the batch headers of a segment file.
 type scanner struct {
 	file io.ReaderAt
 	pos  int64 // of the current batch
 	size int64 // of the current batch
 	next int64 // where the next one begins
-	end  int64 // of the file, as far as it counts
+	end  int64 // scan limit
 	// header is the current batch's header: record.Batch accessors work on it,
 	// all but those that need the records.
 	header record.Batch
@@ -54,9 +55,9 @@ func scan(file io.ReaderAt, pos, end int64, window []byte) scanner {
 	return scanner{file: file, pos: pos, next: pos, end: end, window: window}
 }
 
-// step moves to the next batch. It returns false without an error at the end,
-// and false with errTorn or what record.EntrySize says when what follows is no
-// whole batch; s.next then tells where that is.
+// step advances to the next batch. It returns false and nil at the end. If no complete
+// batch follows, it returns errTorn or the error of record.EntrySize, and s.next is
+// the position.
 func (s *scanner) step() (bool, error) {
 	if s.next >= s.end {
 		return false, nil
@@ -96,8 +97,8 @@ func (s *scanner) step() (bool, error) {
 	return true, nil
 }
 
-// check verifies the checksum of the current batch and what its header alone
-// can tell, reading it in pieces through buf.
+// check verifies the current batch's checksum and header, reading it in chunks through
+// buf.
 func (s *scanner) check(buf []byte) error {
 	h := s.header
 	from, sum := int64(16), crc32.IEEETable

@@ -34,10 +34,10 @@ func (l *Log) OffsetForTimestamp(ts int64) (at TimestampOffset, found bool, err 
 	})
 }
 
-// MaxTimestamp finds the first record with the largest timestamp (ListOffsets
-// with -3, KIP-734); found is false in an empty log. Kafka finds none, or names
-// one that is gone, where DeleteRecords or compaction took that record away; this
-// looks at those that are left.
+// MaxTimestamp finds the first record with the largest timestamp (ListOffsets with -3,
+// KIP-734); found is false in an empty log. If DeleteRecords or compaction removed
+// that record, Kafka returns none or the removed one; this considers the remaining
+// records.
 func (l *Log) MaxTimestamp() (at TimestampOffset, found bool, err error) {
 	return l.search(func(view tailView, segs []*segment) (TimestampOffset, bool, error) {
 		largest, start := make([]int64, len(segs)), l.start.Load()
@@ -50,7 +50,7 @@ func (l *Log) MaxTimestamp() (at TimestampOffset, found bool, err error) {
 			}
 		}
 		for {
-			best, most := -1, int64(-2) // -1 is that of records without a time
+			best, most := -1, int64(-2) // records without a timestamp have -1
 			for i, ts := range largest {
 				if ts > most {
 					best, most = i, ts
@@ -73,7 +73,7 @@ func (l *Log) MaxTimestamp() (at TimestampOffset, found bool, err error) {
 	})
 }
 
-// search runs a search again when retention took a segment away under it.
+// search retries a search if retention deleted a segment during it.
 func (l *Log) search(try func(tailView, []*segment) (TimestampOffset, bool, error)) (TimestampOffset, bool, error) {
 	if err := l.ready(); err != nil {
 		return TimestampOffset{}, false, err
@@ -87,7 +87,7 @@ func (l *Log) search(try func(tailView, []*segment) (TimestampOffset, bool, erro
 		if err != errStale {
 			return at, ok, err
 		}
-		if seen, err = l.lookAgain(seen, -1); err != nil {
+		if seen, err = l.refreshSegments(seen, -1); err != nil {
 			return TimestampOffset{}, false, err
 		}
 	}
@@ -142,8 +142,8 @@ func (s *segment) largestFrom(start, limit int64) (largest int64, err error) {
 	return largest, err
 }
 
-// scanFrom calls f with each batch from the one that holds an offset on, among
-// the first limit bytes, until it says errFound.
+// scanFrom calls f for each batch from the one that contains from, within the first
+// limit bytes, until f returns errFound.
 func (s *segment) scanFrom(from, limit int64, f func(*scanner) error) error {
 	first, ok, err := s.locate(from, limit)
 	if err != nil || !ok {
@@ -175,7 +175,7 @@ func (s *segment) scanFrom(from, limit int64, f func(*scanner) error) error {
 	}
 }
 
-// recordAt looks into a batch; errFound is success.
+// recordAt searches the records of a batch; errFound is success.
 func (s *segment) recordAt(sc *scanner, ts, start int64) (TimestampOffset, error) {
 	b, err := sc.whole()
 	if err != nil {

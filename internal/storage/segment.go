@@ -17,26 +17,26 @@ type segment struct {
 	offsets index
 	times   index
 	txns    txnIndex
-	size    atomic.Int64 // bytes of the .log file that count
-	created int64        // ms; when this process made or found it
+	size    atomic.Int64 // valid bytes of the .log file
+	created int64        // ms; when this process created or loaded it
 
 	// largest timestamp and the last offset of its batch, for the time index;
 	// -1: not known, or there is none. Written under Log.mu.
 	maxTimestamp atomic.Int64
 	maxOffset    atomic.Int64
-	knownMax     atomic.Bool // the two are right
+	knownMax     atomic.Bool // both are valid
 
 	// of the active segment, guarded by Log.mu
 	firstTimestamp int64 // of the first batch, -1 while there is none
 	sinceIndex     int   // bytes since the last index entry
 	lastTimeEntry  int64 // timestamp of the last time index entry, -1
-	room           int64 // up to where this process reserved room on the disk
+	reservedTo     int64 // this process reserved disk space up to here
 
 	active   atomic.Bool // appends go here; its indexes are not rebuilt by readers
-	reserved atomic.Bool // there may be room on the disk beyond its end
+	reserved atomic.Bool // disk space may be reserved beyond its end
 
 	dirty   atomic.Bool // the .log file has bytes that were not synced
-	gap     atomic.Bool // the gap in front of it was told of
+	gap     atomic.Bool // the gap before it was logged
 	rebuilt atomic.Bool // the index was rebuilt once; not again for long scans
 }
 
@@ -55,23 +55,22 @@ func newSegment(at *home, base, now int64) *segment {
 
 func (s *segment) path() string { return s.file.path() }
 
-// corrupt is the error of bytes that are no batch, or the disk's of those that it
-// did not give.
+// corrupt wraps cause in a CorruptionError, unless it is an I/O error.
 func (s *segment) corrupt(offset, pos int64, cause error) error {
-	if ofDisk(cause) {
+	if isIOError(cause) {
 		return cause
 	}
 	return &CorruptionError{Path: s.path(), Segment: s.base, Offset: offset, Pos: pos, Cause: cause}
 }
 
-// close ends the handles; slices in use stay readable.
+// close closes the handles; slices in use stay readable.
 func (s *segment) close() {
 	s.file.close()
 	s.offsets.close()
 	s.times.close()
 }
 
-var errStale = errors.New("segment was deleted") // internal: look again
+var errStale = errors.New("segment was deleted") // internal: retry
 
 // stale turns "no such file" of a segment that was deleted under a reader into
 // errStale.
@@ -82,7 +81,7 @@ func stale(err error) error {
 	return err
 }
 
-// place is where a batch lies.
+// place is the position and offset range of a batch.
 type place struct {
 	pos, size  int64
 	base, last int64
@@ -92,7 +91,7 @@ type place struct {
 // false when all end below it.
 func (s *segment) locate(offset, limit int64) (place, bool, error) {
 	if limit == 0 {
-		return place{}, false, nil // the file may not have been made yet
+		return place{}, false, nil // the file may not exist yet
 	}
 	start, err := s.floor(offset)
 	if err != nil {
@@ -104,7 +103,7 @@ func (s *segment) locate(offset, limit int64) (place, bool, error) {
 	if !lost && !far {
 		return at, ok, err
 	}
-	// The index does not lead to a batch, or leads far off: it is no help.
+	// The index points at no batch, or far from the target.
 	start = 0
 	if !s.active.Load() {
 		if err := s.rebuildIndexes(); err != nil {
@@ -154,8 +153,8 @@ func (s *segment) find(start, offset, limit int64) (place, bool, int, error) {
 	}
 }
 
-// checkIndexes looks at the index files when they are first used, and rebuilds
-// what can't be right.
+// checkIndexes validates the index files on first use, and rebuilds them if they are
+// invalid.
 func (s *segment) checkIndexes() error {
 	if s.offsets.state.Load().known && s.times.state.Load().known {
 		return nil
@@ -175,7 +174,7 @@ func (s *segment) checkIndexes() error {
 	return s.rebuildIndexesLocked()
 }
 
-// adoptIndexes takes the files over if the last entry of each can be true.
+// adoptIndexes starts using the index files if they pass a sanity check.
 func (s *segment) adoptIndexes() (bool, error) {
 	good, err := s.offsets.adopt()
 	if err != nil {
@@ -210,8 +209,8 @@ func (s *segment) rebuildIndexes() error {
 // reader: Kafka's default of index.interval.bytes.
 const rebuildInterval = 4096
 
-// rebuildIndexesLocked makes both indexes from the batches; offsets.check is
-// held. The files are written by the next flush.
+// rebuildIndexesLocked rebuilds both indexes from the batches; offsets.check is held.
+// The next flush writes the files.
 func (s *segment) rebuildIndexesLocked() error {
 	ref, err := s.file.acquire()
 	if err != nil {
@@ -224,11 +223,11 @@ func (s *segment) rebuildIndexesLocked() error {
 	sc := scan(ref.file, 0, s.size.Load(), *buf)
 	for {
 		ok, err := sc.step()
-		if ofDisk(err) {
+		if isIOError(err) {
 			return err
 		}
 		if err != nil || !ok {
-			break // what is behind a bad batch has no entries: it can't be reached
+			break // batches after a corrupt one are unreachable
 		}
 		ix.add(s.base, sc.header, sc.pos, sc.size)
 	}
@@ -238,11 +237,11 @@ func (s *segment) rebuildIndexesLocked() error {
 	return nil
 }
 
-// indexer makes index entries as Kafka's LogSegment.append does.
+// indexer builds index entries like Kafka's LogSegment.append.
 type indexer struct {
 	interval       int
 	since          int
-	after          int64 // no entries up to this offset: there are some
+	after          int64 // entries up to this offset already exist
 	maxTs, maxOff  int64
 	lastTs         int64 // of the last time entry
 	offsets, times []byte
@@ -277,8 +276,8 @@ func (ix *indexer) addTime(base int64) {
 // finish adds the last time entry, which a rolled segment has.
 func (ix *indexer) finish(base int64) { ix.addTime(base) }
 
-// largest returns the segment's largest timestamp as retention and searches by
-// time need it: that of the time index, else the file's time of change.
+// largest returns the segment's largest timestamp for retention and searches: that of
+// the time index, or else the file's modification time.
 func (s *segment) largest(fsys vfs.FS) (int64, error) {
 	if ts := s.maxTimestamp.Load(); s.knownMax.Load() && ts >= 0 {
 		return ts, nil
@@ -308,8 +307,8 @@ func (s *segment) largest(fsys vfs.FS) (int64, error) {
 	return info.ModTime().UnixMilli(), nil
 }
 
-// markDeleted renames the segment's files out of the way, so that a start that finds
-// them deletes them, and returns the new names. close must have been called.
+// markDeleted renames the segment's files to *.deleted, which loading removes, and
+// returns the new names. close must have been called.
 func (s *segment) markDeleted(fsys vfs.FS) ([]string, error) {
 	var names []string
 	var errs []error

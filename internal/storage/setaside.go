@@ -56,7 +56,7 @@ func ParseSetAsideName(path string) (SetAsideFile, bool) {
 	if m == nil {
 		return SetAsideFile{}, false
 	}
-	tp, ok := parseFolder(m[1])
+	tp, ok := parsePartitionDir(m[1])
 	ms, msErr := strconv.ParseInt(m[2], 10, 64)
 	first, firstErr := strconv.ParseInt(m[3], 10, 64)
 	last, lastErr := strconv.ParseInt(m[4], 10, 64)
@@ -178,7 +178,7 @@ func (l *Log) prepareSetAside(segs []*segment, offset, pos int64) (setAsidePlan,
 	}
 	d := l.dir()
 	now := d.now()
-	tp := wire.TopicPartition{Topic: cutTopic(l.tp.Topic, maxSetAsideTopic), Partition: l.tp.Partition}
+	tp := wire.TopicPartition{Topic: shortenTopic(l.tp.Topic, maxSetAsideTopic), Partition: l.tp.Partition}
 	var toCopy int64
 	for i, s := range segs {
 		p := setAsidePart{segment: s, rename: !d.links} // a rename cannot cross file systems
@@ -298,7 +298,7 @@ func (l *Log) commitSetAside(plan setAsidePlan) error {
 		if err := d.syncDir(d.path); err != nil {
 			return err
 		}
-		if err := d.syncDir(l.folder()); err != nil {
+		if err := d.syncDir(l.path()); err != nil {
 			return err
 		}
 	}

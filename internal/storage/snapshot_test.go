@@ -60,7 +60,7 @@ func TestProducersOfDeletedRecordsAreKnownAfterLostPower(t *testing.T) {
 	must(t, m.Close())
 }
 
-// A start after a clean stop takes a folder without a snapshot for one that never had
+// A start after a clean stop takes a directory without a snapshot for one that never had
 // a producer.
 func TestACleanStopLeavesADurableSnapshot(t *testing.T) {
 	for _, before := range []string{"", "checkpoint", "checkpoint, truncation"} { // which have written it already

@@ -2,32 +2,31 @@ package storage
 
 import "log/slog"
 
-// A disk that runs full takes no more records before the last bytes are gone:
-// what the log directory needs besides (indexes, checkpoints, the clean mark)
-// still finds room, and so no write fails halfway. Reads go on. Records are taken
-// again when there is room, twice what is kept free.
+// Appends are rejected before the disk is completely full, so that indexes,
+// checkpoints and the clean shutdown marker still fit and no write fails halfway.
+// Reads continue. Appends resume once twice the reserve is free.
 const (
-	leastFree = 16 << 20
-	mostFree  = 256 << 20
+	minReserve = 16 << 20
+	maxReserve = 256 << 20
 )
 
-// The cleaner goes on in a full directory, where it may be all that can make room,
-// but takes no more than half of what is kept free.
+// The cleaner keeps running on a full disk, where it may be the only way to free
+// space, but uses at most half of the reserve.
 
-// keepFree is how much of a disk stays free: a hundredth, within bounds.
-func keepFree(total int64) int64 { return min(max(total/100, leastFree), mostFree) }
+// keepFree returns the reserve: one percent of the disk, within bounds.
+func keepFree(total int64) int64 { return min(max(total/100, minReserve), maxReserve) }
 
-// checkSpace looks how full the disk is.
+// checkSpace updates the directory's disk space flags.
 func (d *logDir) checkSpace() {
 	free, total, err := d.fs.Free(d.path)
 	if err != nil {
-		return // not known: writes fail when they fail
+		return // unknown; rely on write errors
 	}
 	keep := keepFree(total)
 	d.sinceCheck.Store(0)
 	d.tight.Store(free < 2*keep+reserveStep)
 	d.scarce.Store(free < keep/2)
-	d.noRoom.Store(free < keep/16)
+	d.exhausted.Store(free < keep/16)
 	switch was := d.full.Load(); {
 	case !was && free < keep:
 		d.full.Store(true)
@@ -38,45 +37,45 @@ func (d *logDir) checkSpace() {
 	}
 }
 
-// wrote counts what was appended, and looks at the disk before much more was
-// than a tick of the clock would notice.
+// wrote counts appended bytes, and checks the disk space between ticks if they are
+// many.
 func (d *logDir) wrote(n int) {
-	if d.sinceCheck.Add(int64(n)) > leastFree/4 {
+	if d.sinceCheck.Add(int64(n)) > minReserve/4 {
 		d.checkSpace()
 	}
 }
 
-// giveBackRoom gives back what was reserved for records to come in a disk that gets
-// full; preallocate asks for it whatever it costs.
-func (d *logDir) giveBackRoom() error {
+// releaseReserved releases the space reserved ahead of active segments on a nearly
+// full disk, except for topics with preallocate.
+func (d *logDir) releaseReserved() error {
 	for _, l := range d.logs() {
 		if l.dir() != d || l.state.Load() != loaded || l.config.Load().Preallocate || !l.active().reserved.Load() {
 			continue
 		}
-		if err := l.giveBackRoom(); err != nil {
+		if err := l.releaseReserved(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (l *Log) giveBackRoom() error {
+func (l *Log) releaseReserved() error {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	l.beginWork()
-	defer l.endWork()
+	l.blockAppends()
+	defer l.unblockAppends()
 	if l.state.Load() != loaded {
 		return nil
 	}
 	active := l.active()
-	active.room = 0
+	active.reservedTo = 0
 	return active.unreserve(l.dir().fs)
 }
 
 // DiskFull reports whether the log rejects appends for lack of disk space.
 func (l *Log) DiskFull() bool { return l.dir().full.Load() }
 
-// FullDirs returns the log directories that take no records until there is room.
+// FullDirs returns the log directories that reject appends for lack of disk space.
 func (m *Manager) FullDirs() (paths []string) {
 	for _, d := range m.dirs {
 		if d.full.Load() {

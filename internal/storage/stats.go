@@ -32,7 +32,7 @@ func (l *Log) idleStats(end int64) (LogStats, bool) {
 	if s := l.listed.Load(); s != nil {
 		return *s, true
 	}
-	entries, err := l.dir().fs.ReadDir(l.folder())
+	entries, err := l.dir().fs.ReadDir(l.path())
 	if err != nil {
 		return LogStats{}, false
 	}

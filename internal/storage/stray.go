@@ -9,12 +9,12 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// SetAside moves the log of an older topic of the same name out of the way, to a
-// folder that nobody asks for (see strayFolderName): a topic that was deleted while
-// this broker was away, and made again. id is that of the topic now, and created
-// when it was made: a younger log with records belongs to it whatever its id is. It
-// returns the folder, "" when nothing was moved.
-func (m *Manager) SetAside(tp wire.TopicPartition, id wire.UUID, created time.Time) (folder string, err error) {
+// SetAside renames the log of an earlier topic of the same name to a stray directory
+// (see strayDirName). It is for a topic that was deleted and re-created while this
+// broker was down. id and created describe the current topic; a newer log with records
+// belongs to it regardless of its id. It returns the new path, or "" if nothing was
+// moved.
+func (m *Manager) SetAside(tp wire.TopicPartition, id wire.UUID, created time.Time) (path string, err error) {
 	m.changing.Lock()
 	defer m.changing.Unlock()
 	l, ok := m.Log(tp)
@@ -24,18 +24,18 @@ func (m *Manager) SetAside(tp wire.TopicPartition, id wire.UUID, created time.Ti
 	if has := l.TopicID(); has.IsZero() || has == id {
 		return "", nil
 	}
-	info, err := l.dir().fs.Stat(filepath.Join(l.folder(), partitionFile))
+	info, err := l.dir().fs.Stat(filepath.Join(l.path(), partitionFile))
 	// A delayed request may have created a younger log of the deleted topic.
 	empty := l.ready() == nil && l.EndOffset() == 0
 	if err != nil || !info.ModTime().Before(created) && !empty {
 		return "", err
 	}
-	folder = filepath.Join(l.dir().path, strayFolderName(tp))
-	return folder, m.takeOut(l, folder)
+	path = filepath.Join(l.dir().path, strayDirName(tp))
+	return path, m.detach(l, path)
 }
 
-// takeOut closes a log and renames its folder. The caller holds changing.
-func (m *Manager) takeOut(l *Log, folder string) error {
+// detach closes a log and renames its directory. The caller holds changing.
+func (m *Manager) detach(l *Log, path string) error {
 	m.mu.Lock()
 	delete(m.mu.logs, l.tp)
 	m.mu.sorted.invalidate(l.tp)
@@ -43,12 +43,12 @@ func (m *Manager) takeOut(l *Log, folder string) error {
 	l.dir().left[l.tp] = true
 	m.placed = nil
 	if mv := m.moveOf(l.tp); mv != nil {
-		m.callOff(mv)
+		m.cancelMove(mv)
 	}
 	if err := l.close(false); err != nil {
 		return err
 	}
-	if err := l.dir().fs.Rename(l.folder(), folder); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := l.dir().fs.Rename(l.path(), path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		l.dir().fail(err)
 		return err
 	}

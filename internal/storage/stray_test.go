@@ -102,7 +102,7 @@ func TestATopicIsDeletedWhileItsCopyCanNotBeTakenAway(t *testing.T) {
 	}
 }
 
-// Somebody has removed the folder by hand, to be rid of the topic.
+// Somebody has removed the directory by hand, to be rid of the topic.
 func TestATopicIsDeletedWhoseFolderHasGone(t *testing.T) {
 	mem := vfs.NewMem()
 	m := open(t, options(t, mem, newClock()))
@@ -114,7 +114,7 @@ func TestATopicIsDeletedWhoseFolderHasGone(t *testing.T) {
 	must(t, m.Close())
 }
 
-// A folder in the way is no failure of the disk.
+// A directory in the way is no failure of the disk.
 func TestAFolderInTheWayFailsThePartitionAlone(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m := open(t, options(t, mem, c))

@@ -112,7 +112,7 @@ func (l *Log) StoredEpoch() int32 {
 	}
 	if l.state.Load() == unloaded {
 		var stored epochs
-		if data, err := vfs.ReadFile(l.dir().fs, filepath.Join(l.folder(), epochFile), maxSmallFile); err == nil && stored.parse(data) == nil {
+		if data, err := vfs.ReadFile(l.dir().fs, filepath.Join(l.path(), epochFile), maxSmallFile); err == nil && stored.parse(data) == nil {
 			return stored.latest()
 		}
 	}

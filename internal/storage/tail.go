@@ -5,13 +5,13 @@ import (
 	"sync/atomic"
 )
 
-// tailRing is how many of the newest batches a log remembers the position of.
+// tailRing is the number of recent batches whose positions are cached.
 const tailRing = 32
 
 // tail is the published end of a log, a seqlock: written under Log.mu, read
 // without a lock. All of it belongs to the active segment.
 type tail struct {
-	seq  atomic.Uint64 // odd while a write is under way
+	seq  atomic.Uint64 // odd while a write is in progress
 	end  atomic.Int64  // offset of the next record
 	base atomic.Int64  // of the active segment
 	size atomic.Int64  // bytes of the active segment
@@ -25,7 +25,7 @@ type tailBatch struct{ first, last, pos atomic.Int64 }
 func (t *tail) begin() { t.seq.Add(1) }
 func (t *tail) done()  { t.seq.Add(1) }
 
-// put remembers a batch; between begin and done.
+// put caches a batch's position; call it between begin and done.
 func (t *tail) put(first, last, pos int64) {
 	n, ring := t.count.Load(), t.ring.Load()
 	if ring == nil {
@@ -39,7 +39,7 @@ func (t *tail) put(first, last, pos int64) {
 	t.count.Store(n + 1)
 }
 
-// reset forgets the batches and moves the end; it is a whole write.
+// reset clears the cached batches and sets the end, as one seqlock write.
 func (t *tail) reset(base, size, end int64) { t.replace(base, size, end, func() {}) }
 
 // replace is reset for a log whose segments change with it.
@@ -53,11 +53,11 @@ func (t *tail) replace(base, size, end int64, segments func()) {
 	t.done()
 }
 
-// tailView is a consistent reading.
+// tailView is a consistent snapshot of the tail.
 type tailView struct {
 	end, base, size int64
-	// position of the remembered batch that holds the offset (or bound) asked
-	// for and its end, -1 when it is not among those remembered
+	// Start and end position of the cached batch that contains the requested offset, and
+	// the position of the one that contains the bound; -1 if not cached.
 	pos, next, boundPos int64
 }
 

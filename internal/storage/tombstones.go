@@ -53,7 +53,7 @@ func (r *cleanerRun) publishExpiry() error {
 		return err
 	}
 	if ask := r.k.m.o.FullyReplicated; ask != nil && !ask(l.tp) {
-		return errMoved
+		return errAborted
 	}
 	return nil
 }

@@ -4,7 +4,7 @@ package storage
 // first record. Records that survived power loss without their id would be
 // adopted by a later topic of the same name.
 func (l *Log) readyToAppend() error {
-	if err := l.ready(); err != nil || !l.idNew.Load() {
+	if err := l.ready(); err != nil || !l.idUnsynced.Load() {
 		return err
 	}
 	if err := l.syncTopicID(); err != nil {
@@ -16,15 +16,15 @@ func (l *Log) readyToAppend() error {
 func (l *Log) syncTopicID() error {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	if !l.idNew.Load() || l.state.Load() != loaded || !l.dir().online() {
+	if !l.idUnsynced.Load() || l.state.Load() != loaded || !l.dir().online() {
 		return nil
 	}
 	err := l.syncNamed(partitionFile)
 	if err == nil {
-		err = l.dir().syncDir(l.folder())
+		err = l.dir().syncDir(l.path())
 	}
 	if err == nil {
-		l.idNew.Store(false)
+		l.idUnsynced.Store(false)
 	}
 	return err
 }

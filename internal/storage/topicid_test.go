@@ -21,7 +21,7 @@ func TestTheTopicIDIsDurableBeforeTheFirstRecord(t *testing.T) {
 	_, err = l.AppendFollower(batch)
 	must(t, err)
 	must(t, mem.SyncDir(l.Dir())) // the partition's directory survives
-	if got, err := readPartitionFile(mem.CrashClone(vfs.LoseUnsynced, nil), l.folder()); got != id {
+	if got, err := readPartitionFile(mem.CrashClone(vfs.LoseUnsynced, nil), l.path()); got != id {
 		t.Errorf("after power loss the topic id is %v (%v), want %v", got, err, id)
 	}
 }

@@ -16,41 +16,41 @@ func (l *Log) TruncateTo(offset int64) error {
 		return err
 	}
 	if end := l.EndOffset(); offset >= end {
-		// An epoch without records, begun here as the leader before another
-		// was elected, must not stay the latest (invariant 14).
+		// An epoch without records, assigned while this replica led, must not stay the latest
+		// (invariant 14).
 		l.epochs.truncateFromEnd(end)
 		return nil
 	}
-	l.cutCopy(offset)
+	l.truncateCopy(offset)
 	cleaned := l.cleaned.Load()
-	err := l.alone(func() error { return l.truncate(offset) })
+	err := l.exclusive(func() error { return l.truncate(offset) })
 	if err == nil && l.cleaned.Load() != cleaned {
 		err = l.dir().saveCleaned(false)
 	}
 	if err != nil || l.recovery.Load() < l.tail.end.Load() {
 		return err
 	}
-	// The recovery point is now the end: what was cut must not come back below
-	// it, and the checkpoint must not vouch for other records to come.
+	// The recovery point is now the log end. Truncated records must not reappear below it,
+	// and the old checkpoint must not cover future records.
 	if err := l.checkpoint(); err != nil {
 		return err
 	}
 	return l.dir().saveRecoveryPoints(true)
 }
 
-// alone runs f with maintenance held and appends kept out.
-func (l *Log) alone(f func() error) error {
+// exclusive runs f with maintenance held and appends blocked.
+func (l *Log) exclusive(f func() error) error {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	l.beginWork()
-	defer l.endWork()
+	l.blockAppends()
+	defer l.unblockAppends()
 	if l.state.Load() != loaded {
 		return ErrClosed
 	}
 	return f()
 }
 
-// truncate cuts the log at an offset; alone calls it.
+// truncate truncates the log at an offset; it runs under exclusive.
 func (l *Log) truncate(offset int64) error {
 	if offset < 0 {
 		return fmt.Errorf("%w: truncate to %d", ErrOffsetOutOfRange, offset)
@@ -78,8 +78,8 @@ func (l *Log) truncate(offset int64) error {
 	return err
 }
 
-// truncateHeld cuts the log within its segments, with maintenance held and appends
-// kept out. After a CorruptionError nothing has changed.
+// truncateHeld truncates within the log's segments, with maintenance held and appends
+// blocked. After a CorruptionError nothing has changed.
 func (l *Log) truncateHeld(segs []*segment, offset int64) error {
 	n := floorSegment(segs, offset) + 1
 	affected, gone, segs := segs[n-1:], segs[n:], segs[:n:n]
@@ -96,7 +96,7 @@ func (l *Log) truncateHeld(segs []*segment, offset int64) error {
 	if err != nil {
 		return err
 	}
-	// Readers first: nothing they may still find is taken away under them.
+	// Publish first, so that readers cannot reach the bytes being removed.
 	l.mu.Lock()
 	l.publish(segs)
 	l.tail.reset(active.base, size, whole)
@@ -104,7 +104,7 @@ func (l *Log) truncateHeld(segs []*segment, offset int64) error {
 	l.flushed.Store(min(l.flushed.Load(), whole))
 	l.hw.Store(min(l.hw.Load(), whole))
 	l.cleaned.Store(min(l.cleaned.Load(), whole))
-	l.cutTo.Store(min(l.cutTo.Load(), whole))
+	l.truncatedTo.Store(min(l.truncatedTo.Load(), whole))
 	l.changes.Add(1)
 	l.mu.Unlock()
 
@@ -117,7 +117,7 @@ func (l *Log) truncateHeld(segs []*segment, offset int64) error {
 	if err := l.discard(backward(gone)); err != nil {
 		return err
 	}
-	if err := l.cutActive(active, size, whole); err != nil {
+	if err := l.truncateSegment(active, size, whole); err != nil {
 		return err
 	}
 	active.active.Store(true)
@@ -125,8 +125,8 @@ func (l *Log) truncateHeld(segs []*segment, offset int64) error {
 	return l.reloadProducers(segs, whole)
 }
 
-// lowerStart moves a start that DeleteRecords had raised back to the new end. The
-// checkpoint says so at once: a start after a crash would drop the records to come.
+// lowerStart lowers a log start offset raised by DeleteRecords to the new end. It is
+// checkpointed at once, or loading after a crash would drop the next records.
 func (l *Log) lowerStart(end int64) error {
 	if l.start.Load() <= end {
 		return nil
@@ -135,16 +135,16 @@ func (l *Log) lowerStart(end int64) error {
 	return l.dir().saveStarts(true)
 }
 
-// backward is the order in which the end of a log is taken away: after a crash in
-// between there is no hole in it.
+// backward returns the segments newest first. Removing them in that order leaves no
+// gap after a crash.
 func backward(segs []*segment) []*segment {
 	segs = slices.Clone(segs)
 	slices.Reverse(segs)
 	return segs
 }
 
-// cutActive shortens a segment and its indexes.
-func (l *Log) cutActive(s *segment, size, offset int64) error {
+// truncateSegment truncates a segment and its indexes.
+func (l *Log) truncateSegment(s *segment, size, offset int64) error {
 	flag := os.O_RDWR
 	if size == 0 { // it may have had no record yet, and so no file
 		flag |= os.O_CREATE
@@ -155,13 +155,13 @@ func (l *Log) cutActive(s *segment, size, offset int64) error {
 	}
 	defer ref.release()
 	if size == 0 {
-		l.namesNew.Store(true)
+		l.entriesUnsynced.Store(true)
 	}
 	if err := ref.file.Truncate(size); err != nil {
 		return err
 	}
 	s.size.Store(size)
-	s.room = 0
+	s.reservedTo = 0
 	s.dirty.Store(true)
 	if err := s.checkIndexes(); err != nil {
 		return err
@@ -186,8 +186,8 @@ func (l *Log) cutActive(s *segment, size, offset int64) error {
 	}
 	s.times.keep(n)
 	s.txns.truncate(offset)
-	// Entries of what is gone must not be found in the files after a crash.
-	swap := func(f func()) { f() } // busy keeps appends out
+	// Entries for truncated records must not survive a crash.
+	swap := func(f func()) { f() } // busy blocks appends
 	if _, err := s.offsets.flush(l.dir().syncFile, swap); err != nil {
 		return err
 	}
@@ -197,13 +197,13 @@ func (l *Log) cutActive(s *segment, size, offset int64) error {
 	if _, err = l.findEnd(s); err != nil {
 		return err
 	}
-	// The time index covers all up to the recovery point, which may be here.
+	// The time index must cover the log up to the recovery point, which may be here.
 	l.timeEntryLocked(s)
 	_, err = s.times.flush(l.dir().syncFile, swap)
 	return err
 }
 
-// reloadProducers makes the producer state that of an earlier end.
+// reloadProducers rebuilds the producer state for an earlier log end offset.
 func (l *Log) reloadProducers(segs []*segment, end int64) error {
 	l.mu.Lock()
 	kept := l.mu.snapshots[:0]
@@ -242,22 +242,22 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	if offset < 0 {
 		return fmt.Errorf("%w: start at %d", ErrOffsetOutOfRange, offset)
 	}
-	l.cutCopy(0)
-	if err := l.alone(func() error { return l.restartHeld(offset) }); err != nil {
+	l.truncateCopy(0)
+	if err := l.exclusive(func() error { return l.restartHeld(offset) }); err != nil {
 		return err
 	}
-	// On the disk before the checkpoint says so.
+	// The log must be durable before the recovery point is checkpointed.
 	if err := l.checkpoint(); err != nil {
 		return err
 	}
 	return l.dir().saveRecoveryPoints(true)
 }
 
-// restartHeld replaces all segments by an empty one, with maintenance held and
-// appends kept out.
+// restartHeld replaces all segments with an empty one, with maintenance held and
+// appends blocked.
 func (l *Log) restartHeld(offset int64) error {
 	err := l.restartAt(offset)
-	if err != nil { // halfway the log is of no use
+	if err != nil { // the log is in an inconsistent state
 		l.dir().fail(err)
 	}
 	return err
@@ -291,7 +291,7 @@ func (l *Log) restartAt(offset int64) error {
 	l.flushed.Store(offset)
 	l.startRaised.Store(false)
 	l.cleaned.Store(-1)
-	l.cutTo.Store(0)
+	l.truncatedTo.Store(0)
 	l.changes.Add(1)
 	l.mu.Unlock()
 	l.epochs.clear()
@@ -300,5 +300,5 @@ func (l *Log) restartAt(offset int64) error {
 	if err := l.removeSnapshots(func(int64) bool { return true }); err != nil {
 		return err
 	}
-	return l.dir().fs.SyncDir(l.folder())
+	return l.dir().fs.SyncDir(l.path())
 }

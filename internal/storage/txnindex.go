@@ -24,8 +24,8 @@ import (
 // The file exists only when there is an entry.
 const txnEntry = 34
 
-// maxTxnIndex is more than a segment's file can be: a segment has up to 2 GiB, and
-// each transaction that ends in it a marker of 78 bytes.
+// maxTxnIndex exceeds any valid index: a segment has up to 2 GiB, and each transaction
+// that ends in it has a marker of 78 bytes.
 const maxTxnIndex = 1 << 30
 
 type abortedTxn struct {
@@ -39,7 +39,7 @@ type txnIndex struct {
 		sync.Mutex
 		loaded bool
 		all    []abortedTxn
-		saved  int // entries that the file holds; -1: it must be written anew
+		saved  int // entries in the file; -1 if it must be rewritten
 	}
 }
 
@@ -76,7 +76,7 @@ func formatTxnIndex(b []byte, all []abortedTxn) []byte {
 	return b
 }
 
-// load reads the file once. errTxnIndex: it is damaged, see Log.loadTxns.
+// load reads the file once. It returns errTxnIndex if it is corrupt; see Log.loadTxns.
 func (x *txnIndex) load(fsys vfs.FS) error {
 	x.mu.Lock()
 	loaded := x.mu.loaded
@@ -85,7 +85,7 @@ func (x *txnIndex) load(fsys vfs.FS) error {
 		return nil
 	}
 	data, err := vfs.ReadFile(fsys, x.path(), maxTxnIndex)
-	if errors.Is(err, fs.ErrNotExist) { // none were aborted, or the folder is there no more
+	if errors.Is(err, fs.ErrNotExist) { // no aborts, or the directory is gone
 		_, err = fsys.Stat(filepath.Dir(x.path()))
 	}
 	if errors.Is(err, vfs.ErrTooLong) {
@@ -106,14 +106,14 @@ func (x *txnIndex) load(fsys vfs.FS) error {
 	return nil
 }
 
-// replace has the index hold what was worked out; the next flush writes it anew.
+// replace sets rebuilt entries; the next flush rewrites the file.
 func (x *txnIndex) replace(all []abortedTxn) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.mu.loaded, x.mu.all, x.mu.saved = true, all, -1
 }
 
-// reset makes the index that of a segment without a file of it.
+// reset empties the index of a segment that has no index file.
 func (x *txnIndex) reset() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -126,7 +126,7 @@ func (x *txnIndex) add(t abortedTxn) {
 	x.mu.all = append(x.mu.all, t)
 }
 
-// has tells whether the transaction that ended at last is in the index.
+// has reports whether the transaction that ended at last is in the index.
 func (x *txnIndex) has(last int64) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -147,8 +147,8 @@ func (x *txnIndex) truncate(offset int64) {
 	}
 }
 
-// collect appends the transactions that have records in [from, upTo), and tells
-// whether later segments need not be asked (Kafka's TxnIndexSearchResult).
+// collect appends the transactions that have records in [from, upTo), and reports
+// whether later segments can be skipped (Kafka's TxnIndexSearchResult).
 func (x *txnIndex) collect(out []AbortedTxn, from, upTo int64) ([]AbortedTxn, bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -163,7 +163,7 @@ func (x *txnIndex) collect(out []AbortedTxn, from, upTo int64) ([]AbortedTxn, bo
 	return out, false
 }
 
-// flush writes what the file lacks, and syncs it. made: the file may be new.
+// flush writes and fsyncs unsaved entries. made reports that the file may be new.
 func (x *txnIndex) flush(d *logDir) (made bool, err error) {
 	x.mu.Lock()
 	all, saved := x.mu.all, x.mu.saved
@@ -178,7 +178,7 @@ func (x *txnIndex) flush(d *logDir) (made bool, err error) {
 	}
 	from := max(saved, 0)
 	_, err = f.WriteAt(formatTxnIndex(nil, all[from:]), int64(from*txnEntry))
-	if err == nil && saved < 0 { // after the write: what stays is there at each moment
+	if err == nil && saved < 0 { // after the write, so that retained entries are never missing
 		err = f.Truncate(int64(len(all) * txnEntry))
 	}
 	if err == nil {

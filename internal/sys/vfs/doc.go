@@ -1,22 +1,20 @@
-// Package vfs is the seam between the broker and the file system.
+// Package vfs is the file system interface of the broker.
 //
-// [OS] is the real one: raw pread, pwrite and fdatasync on descriptors that
-// sendfile can use. [NewMem] makes an in-memory twin which knows what was
-// synced: [Mem.CrashClone] returns the tree as it could look after the machine
-// lost power. [NewFaulty] wraps either and lets a test make any call fail, or
-// write short.
+// [OS] is the host's: raw pread, pwrite and fdatasync on descriptors that sendfile can
+// use. [NewMem] returns an in-memory file system that tracks what was synced;
+// [Mem.CrashClone] returns its possible state after a power loss. [NewFaulty] wraps
+// either to inject errors and short writes.
 //
-// The package refuses to buffer: what is written is in the page cache when the
-// call returns, and nothing is durable until Sync (of the file) and SyncDir (of
-// the folder that names it) have returned.
+// Nothing is buffered: a write is in the page cache when the call returns, and is
+// durable only after Sync of the file and SyncDir of its directory.
 //
-// Locks: Mem has one mutex over the whole tree; it is held while bytes are
-// copied, never while anything else is waited for. OS has none.
+// Locks: Mem has one mutex for the whole tree, held while bytes are copied and never
+// while blocking. OS has none.
 //
 // Invariants:
 //  1. WriteAt writes all of its bytes or returns an error with the count that
 //     was written; ReadAt fills its buffer or returns io.EOF or an error, as
-//     io.ReaderAt says.
+//     io.ReaderAt specifies.
 //  2. Errors are *fs.PathError (or *os.LinkError), so that errors.Is works with
 //     fs.ErrNotExist and with system error numbers such as ENOSPC.
 //  3. A File stays usable after its name was removed or renamed, until Close.

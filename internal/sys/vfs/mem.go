@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// Mem is a file system in memory, for tests. It remembers what was synced: a
-// file's bytes up to its last Sync, a folder's names up to its last SyncDir.
+// Mem is an in-memory file system for tests. It tracks each file's content as of its
+// last Sync and each directory's entries as of its last SyncDir.
 type Mem struct {
 	mu struct {
 		sync.Mutex
@@ -24,14 +24,14 @@ type Mem struct {
 	}
 }
 
-// node is a file or folder; Mem.mu guards all nodes.
+// node is a file or directory; Mem.mu guards all nodes.
 type node struct {
 	dir      bool
 	modified time.Time
 	// of a file
 	data   []byte
 	synced []byte
-	// of a folder
+	// of a directory
 	names       map[string]*node
 	syncedNames map[string]*node
 }
@@ -39,12 +39,12 @@ type node struct {
 // NewMem returns an empty file system whose root is durable.
 func NewMem() *Mem {
 	m := &Mem{}
-	m.mu.root = newFolder()
+	m.mu.root = newDir()
 	m.mu.locks = map[*node]bool{}
 	return m
 }
 
-func newFolder() *node {
+func newDir() *node {
 	return &node{dir: true, names: map[string]*node{}, syncedNames: map[string]*node{}}
 }
 
@@ -74,7 +74,7 @@ func (m *Mem) findLocked(name string) (*node, error) {
 	return n, nil
 }
 
-// parentLocked returns the folder that holds a name, and the name's last part.
+// parentLocked returns the directory that holds a name, and the name's last part.
 func (m *Mem) parentLocked(name string) (*node, string, error) {
 	parts := split(name)
 	if len(parts) == 0 {
@@ -123,7 +123,7 @@ func (m *Mem) Mkdir(name string, _ fs.FileMode) error {
 	if err != nil {
 		return fail("mkdir", name, err)
 	}
-	parent.names[last] = newFolder()
+	parent.names[last] = newDir()
 	return nil
 }
 
@@ -135,7 +135,7 @@ func (m *Mem) MkdirAll(name string, _ fs.FileMode) error {
 	for _, part := range split(name) {
 		next := n.names[part]
 		if next == nil {
-			next = newFolder()
+			next = newDir()
 			n.names[part] = next
 		}
 		if !next.dir {
@@ -323,7 +323,7 @@ func (l *memLock) Close() error {
 	return nil
 }
 
-// Crash says what survives of what was never synced.
+// Crash selects which unsynced data survives a crash.
 type Crash int
 
 // The kinds of crash.
@@ -339,8 +339,8 @@ const (
 
 const page = 4096
 
-// CrashClone returns the tree as it could be found after a crash; m itself goes
-// on unharmed. rng is used for LoseSome only.
+// CrashClone returns a possible state of the tree after a crash, and leaves m
+// unchanged. rng is used for LoseSome only.
 func (m *Mem) CrashClone(how Crash, rng *rand.Rand) *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -382,7 +382,7 @@ type survivor struct {
 	old  bool // as synced, not as it is now
 }
 
-// survivors chooses the names of a folder, in a fixed order so that a seed
+// survivors chooses the names of a directory, in a fixed order so that a seed
 // repeats a run.
 func (c *cloner) survivors(n *node) []survivor {
 	all := map[string]bool{}
@@ -428,7 +428,7 @@ func (c *cloner) bytes(n *node) []byte {
 			copy(out[at:min(at+page, size)], from[at:])
 		}
 	}
-	// what both agree on was not in doubt
+	// unchanged bytes always survive
 	for i := 0; i < min(len(n.data), len(n.synced), size); i++ {
 		if n.data[i] == n.synced[i] {
 			out[i] = n.data[i]

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Changed returns when a file or folder was last changed in any way: its content, its
+// Changed returns when a file or directory was last changed in any way: its content, its
 // owner or its name. What copies files can't preset that time.
 func Changed(info fs.FileInfo) time.Time {
 	if s, ok := info.Sys().(*syscall.Stat_t); ok {

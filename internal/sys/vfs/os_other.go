@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Changed returns when a file's content, or the names in a folder, last changed.
+// Changed returns when a file's content, or the names in a directory, last changed.
 func Changed(info fs.FileInfo) time.Time { return info.ModTime() }
 
 // osFile is the portable twin of the Linux one, on package os.

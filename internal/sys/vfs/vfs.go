@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// ErrLocked is what [FS.Lock] answers while somebody else holds the lock.
+// ErrLocked is returned by [FS.Lock] if the lock is already held.
 var ErrLocked = errors.New("locked by another process")
 
 // FS is a file system. Names are host paths; both separators and relative names
@@ -18,36 +18,36 @@ type FS interface {
 	// OpenFile opens name with the flags of package os (O_RDONLY, O_RDWR,
 	// O_CREATE, O_EXCL and O_TRUNC).
 	OpenFile(name string, flag int, perm fs.FileMode) (File, error)
-	// Mkdir makes one folder.
+	// Mkdir makes one directory.
 	Mkdir(name string, perm fs.FileMode) error
-	// MkdirAll makes a folder and its parents.
+	// MkdirAll makes a directory and its parents.
 	MkdirAll(name string, perm fs.FileMode) error
-	// Remove removes a file or an empty folder.
+	// Remove removes a file or an empty directory.
 	Remove(name string) error
 	// RemoveAll removes a tree; a name that does not exist is no error.
 	RemoveAll(name string) error
-	// Rename moves a file or folder, replacing a file of the new name.
+	// Rename moves a file or directory, replacing a file of the new name.
 	Rename(from, to string) error
 	// SetModTime sets when a file was last changed.
 	SetModTime(name string, t time.Time) error
-	// Stat describes a file or folder.
+	// Stat describes a file or directory.
 	Stat(name string) (fs.FileInfo, error)
-	// ReadDir lists a folder in the order of names.
+	// ReadDir lists a directory in the order of names.
 	ReadDir(name string) ([]fs.DirEntry, error)
-	// SyncDir makes the names in a folder durable.
+	// SyncDir makes the names in a directory durable.
 	SyncDir(name string) error
 	// SyncAll makes everything durable that was written to the file system which
-	// holds the folder: cheaper than many single syncs. It is
+	// holds the directory: cheaper than many single syncs. It is
 	// errors.ErrUnsupported where there is no such call.
 	SyncAll(dir string) error
 	// Free returns the bytes that may still be written to the file system which
-	// holds the folder, and how many it has in all; errors.ErrUnsupported where
+	// holds the directory, and how many it has in all; errors.ErrUnsupported where
 	// that can't be known.
 	Free(dir string) (free, total int64, err error)
-	// Lock makes the file if need be and takes an exclusive lock on it, one that
-	// java.nio.channels.FileLock (Kafka's .lock) respects. It does not wait: the
-	// error is ErrLocked when the lock is held, also by this process. Close gives
-	// it back; so does the end of the process.
+	// Lock creates the file if necessary and takes an exclusive lock that
+	// java.nio.channels.FileLock (Kafka's .lock) respects. It does not wait: the error is
+	// ErrLocked if the lock is held, even by this process. Close or process exit releases
+	// it.
 	Lock(name string) (io.Closer, error)
 }
 
@@ -59,15 +59,13 @@ type File interface {
 	io.Closer
 	// Size returns the length in bytes.
 	Size() (int64, error)
-	// Truncate cuts the file, or extends it with zeros.
+	// Truncate shortens the file, or extends it with zeros.
 	Truncate(size int64) error
-	// Sync makes the content and the length durable (fdatasync where there is
-	// one). After an error the content must be taken for lost: the kernel has
-	// dropped the mark that it was dirty.
+	// Sync makes the content and length durable (fdatasync where available). After an
+	// error the content must be considered lost: the kernel has marked the pages clean.
 	Sync() error
-	// Reserve asks for room on the disk for size bytes at off; the file's length
-	// stays. Truncate gives back what lies behind the end. Where there is no such
-	// call it does nothing.
+	// Reserve allocates disk space for size bytes at off without changing the file's
+	// length. Truncate releases space beyond the end. It does nothing where unsupported.
 	Reserve(off, size int64) error
 	// Fd returns the descriptor for sendfile, or false when there is none.
 	Fd() (fd uintptr, ok bool)
@@ -75,7 +73,7 @@ type File interface {
 	Name() string
 }
 
-// ErrTooLong is what [ReadFile] answers to a file beyond its limit.
+// ErrTooLong is returned by [ReadFile] for a file that exceeds the limit.
 var ErrTooLong = errors.New("file is too long")
 
 // ReadFile returns the whole of a file, which must not be longer than limit
@@ -121,7 +119,7 @@ func WriteFileAtomic(fsys FS, name string, data []byte, perm fs.FileMode, durabl
 	return fsys.SyncDir(filepath.Dir(name))
 }
 
-// ReplaceFile is WriteFileAtomic without the sync of the folder: with synced set
+// ReplaceFile is WriteFileAtomic without the sync of the directory: with synced set
 // the content is durable when the call returns, and the name after a SyncDir.
 func ReplaceFile(fsys FS, name string, data []byte, perm fs.FileMode, synced bool) error {
 	tmp := name + ".tmp"
@@ -139,8 +137,7 @@ func ReplaceFile(fsys FS, name string, data []byte, perm fs.FileMode, synced boo
 	return fsys.Rename(tmp, name)
 }
 
-// Exists tells whether a name exists; errors other than its absence are
-// returned.
+// Exists reports whether a name exists. It returns errors other than absence.
 func Exists(fsys FS, name string) (bool, error) {
 	_, err := fsys.Stat(name)
 	if errors.Is(err, fs.ErrNotExist) {

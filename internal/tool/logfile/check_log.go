@@ -120,7 +120,7 @@ func listLogs(dir string) (logs, folders, others []string, err error) {
 		name := filepath.Join(dir, e.Name())
 		switch info, err := os.Stat(name); {
 		case err != nil:
-		case info.IsDir() && storage.IsLogFolder(e.Name()):
+		case info.IsDir() && storage.IsPartitionDir(e.Name()):
 			folders = append(folders, name)
 		case info.IsDir() && !strings.HasSuffix(name, "-delete"):
 			others = append(others, name)

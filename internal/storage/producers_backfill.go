@@ -10,35 +10,35 @@ import (
 )
 
 const (
-	// recallBytes before a snapshot's offset are looked at.
-	recallBytes = 1 << 20
-	// recallAge is more than clients try to send a record
-	// (delivery.timeout.ms is two minutes).
-	recallAge = 10 * time.Minute
+	// backfillBytes is how far before a snapshot's offset the log is scanned.
+	backfillBytes = 1 << 20
+	// backfillAge exceeds the time for which clients retry (delivery.timeout.ms defaults
+	// to two minutes).
+	backfillAge = 10 * time.Minute
 )
 
-// A snapshot knows the last batch of each producer; a client that lost its
-// connection when the broker stopped repeats all to which it got no answer. The
-// batches before the last are recalled from the log when the first repeat asks for
-// them, and before records go: a start reads nothing for it.
+// A snapshot holds only the last batch of each producer, but a client that was
+// disconnected by a shutdown retries all unacknowledged batches. The earlier ones are
+// backfilled from the log at the first such retry, or before records are removed, so
+// that startup reads nothing for them.
 
-// mayRepeat tells whether b, which is no duplicate of a batch that is remembered
-// and does not follow the last, may be one of a batch that the snapshot left out.
+// mayRepeat reports whether b, which matches no cached batch, is out of sequence and
+// may repeat a batch that the snapshot omitted.
 func (p *producers) mayRepeat(b record.Batch) bool {
 	e := p.byID[b.ProducerID()]
 	return e != nil && p.lacks(e) && e.epoch == b.ProducerEpoch() && !inSequence(e.batches[e.n-1].lastSeq, b.BaseSequence())
 }
 
-// lacks tells whether the log may hold batches of a producer that the snapshot
-// left out.
+// lacks reports whether the log may hold batches of a producer that the snapshot
+// omitted.
 func (p *producers) lacks(e *producer) bool {
-	return e.n > 0 && e.n < remembered && e.batches[0].lastOffset < p.snapshot
+	return e.n > 0 && e.n < cachedBatches && e.batches[0].lastOffset < p.snapshot
 }
 
-// recallLocked adds the batches to the producers that their snapshot left out.
-// The log is read while mu is free and busy keeps appends out. What can't be read
-// is not recalled; who reads it for its own sake will say so.
-func (l *Log) recallLocked() {
+// backfillLocked adds the batches that the snapshot omitted to the producer state. It
+// reads the log with mu released and busy blocking appends. Unreadable batches are
+// skipped; a fetch of them reports the error.
+func (l *Log) backfillLocked() {
 	p := l.mu.producers
 	segs := *l.segments.Load()
 	l.mu.busy = true
@@ -58,9 +58,9 @@ func (l *Log) recallLocked() {
 	p.snapshot = 0
 }
 
-// recallBeforeLoss is recallLocked for who takes records away, if somebody may
-// still repeat them.
-func (l *Log) recallBeforeLoss() error {
+// backfillBeforeRemoval backfills before records are removed, if a client may still
+// retry them.
+func (l *Log) backfillBeforeRemoval() error {
 	l.mu.Lock()
 	segs, upTo := *l.segments.Load(), l.mu.producers.snapshot
 	idle := len(l.mu.producers.byID) == 0
@@ -68,26 +68,26 @@ func (l *Log) recallBeforeLoss() error {
 	if idle || upTo <= segs[0].base {
 		return nil
 	}
-	// The records' own times are what clients say.
+	// Record timestamps are set by clients, so use the file's.
 	info, err := l.dir().fs.Stat(segs[floorSegment(segs, upTo-1)].path())
-	if err != nil || l.dir().now().Sub(info.ModTime()) > recallAge {
+	if err != nil || l.dir().now().Sub(info.ModTime()) > backfillAge {
 		return err
 	}
 	l.lockIdle()
 	defer l.mu.Unlock()
 	if l.mu.producers.snapshot > 0 {
-		l.recallLocked()
+		l.backfillLocked()
 	}
 	return nil
 }
 
-// producersBefore returns the producers of the last batches in front of an offset.
+// producersBefore returns the producer state of the last batches before an offset.
 func (l *Log) producersBefore(segs []*segment, upTo int64) (*producers, error) {
 	p := newProducers()
 	if upTo <= segs[0].base {
 		return p, nil
 	}
-	from, err := before(segs, upTo, recallBytes)
+	from, err := before(segs, upTo, backfillBytes)
 	if err == nil {
 		err = l.eachBatch(segs, from, func(_ *segment, sc *scanner) error {
 			h := sc.header
@@ -106,20 +106,19 @@ func (l *Log) producersBefore(segs []*segment, upTo int64) (*producers, error) {
 	return p, err
 }
 
-// precede puts batches in front of those that are remembered, as many as there is
-// room for.
+// precede inserts older batches before the cached ones, as many as fit.
 func (e *producer) precede(older []producerBatch) {
 	for len(older) > 0 && older[len(older)-1].lastOffset >= e.batches[0].lastOffset {
 		older = older[:len(older)-1]
 	}
-	older = older[max(0, len(older)-(remembered-int(e.n))):]
+	older = older[max(0, len(older)-(cachedBatches-int(e.n))):]
 	copy(e.batches[len(older):], e.batches[:e.n])
 	copy(e.batches[:], older)
 	e.n += int8(len(older))
 }
 
-// before returns an offset that lies at least some bytes before another, as far
-// as the indexes lead, or the first.
+// before returns an indexed offset at least the given number of bytes before offset,
+// or the log's first offset.
 func before(segs []*segment, offset, bytes int64) (int64, error) {
 	for i := floorSegment(segs, offset-1); i >= 0; i-- {
 		s := segs[i]

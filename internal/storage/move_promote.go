@@ -8,20 +8,20 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// finishMove puts the copy in the log's place if it has caught up.
+// finishMove replaces the log with its copy, if that has caught up.
 func (m *Manager) finishMove(mv *move) (bool, error) {
 	l, c := mv.log, mv.copy
-	// What the copy lacks on the disk is synced before anybody has to wait.
+	// Flush the copy before appends are blocked.
 	if err := errors.Join(c.SetTopicID(l.TopicID()), c.checkpoint()); err != nil {
 		return false, err
 	}
 	m.changing.Lock()
 	defer m.changing.Unlock()
 	if m.moveOf(l.tp) != mv || m.closed.Load() {
-		return false, errMoved
+		return false, errAborted
 	}
 	old := l.home.Load()
-	if err := m.takePlace(mv); err != nil {
+	if err := m.promote(mv); err != nil {
 		return false, err
 	}
 	m.forgetMove(mv)
@@ -35,24 +35,25 @@ func (m *Manager) finishMove(mv *move) (bool, error) {
 	return true, nil
 }
 
-// takePlace does the swap, with changing held. The folders take new names, one after
-// the other, each on the disk before the next step:
+// promote replaces the log with its copy, with changing held. The directories are
+// renamed in order, each durably:
 //
-//	copy       topic-P.X-future  ->  topic-P           with .barnabas_copy in it
+//	copy       topic-P.X-future  ->  topic-P           containing .barnabas_copy
 //	original   topic-P           ->  topic-P.Y-delete
 //
-// The second is what decides: a folder with the mark counts only where there is no
-// other (see settleCopies), and nothing is appended before the mark has gone.
-// Whichever disk fails on the way, the log goes on, or is offline, where it was.
-func (m *Manager) takePlace(mv *move) error {
+// The second rename is the commit point: a directory with the marker is used only if
+// there is no other (see resolveCopies), and nothing is appended until the marker is
+// removed. If either disk fails earlier, the log continues, or is offline, in its
+// original directory.
+func (m *Manager) promote(mv *move) error {
 	l, c := mv.log, mv.copy
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	if l.state.Load() != loaded {
 		return ErrClosed
 	}
-	l.beginWork()
-	defer l.endWork()
+	l.blockAppends()
+	defer l.unblockAppends()
 	for {
 		n, _, err := mv.step()
 		if err != nil {
@@ -65,7 +66,7 @@ func (m *Manager) takePlace(mv *move) error {
 	}
 	c.maintenance.Lock()
 	defer c.maintenance.Unlock()
-	if err := c.become(l); err != nil {
+	if err := c.inheritState(l); err != nil {
 		return err
 	}
 	if err := c.takeName(); err != nil {
@@ -82,38 +83,38 @@ func (m *Manager) takePlace(mv *move) error {
 		return err
 	}
 	l.dir().removeLater([]string{aside}, l.config.Load().FileDeleteDelayMs)
-	if err = fsys.Remove(filepath.Join(c.folder(), CopyFile)); err == nil {
-		err = fsys.SyncDir(c.folder())
+	if err = fsys.Remove(filepath.Join(c.path(), CopyFile)); err == nil {
+		err = fsys.SyncDir(c.path())
 	}
 	l.adopt(c)
 	if err != nil {
 		l.dir().fail(err)
 	}
-	if !l.dir().online() { // whoever was told of it may have looked before the log came
-		l.dir().tellAgain()
+	if !l.dir().online() { // the failure may have been handled before the log arrived
+		l.dir().notifyAgain()
 	}
 	return nil
 }
 
-// CopyFile marks the folder of a copy that has the name of the log already.
+// CopyFile marks a future log whose directory already has the partition's name.
 const CopyFile = ".barnabas_copy"
 
-// takeName gives the folder of a whole copy the mark, then the log's name.
+// takeName writes the marker into a complete copy, then gives it the partition's name.
 func (c *Log) takeName() error {
 	fsys := c.dir().fs
-	if err := vfs.WriteFile(fsys, filepath.Join(c.folder(), CopyFile), nil, 0o644); err != nil {
+	if err := vfs.WriteFile(fsys, filepath.Join(c.path(), CopyFile), nil, 0o644); err != nil {
 		return err
 	}
-	if err := fsys.SyncDir(c.folder()); err != nil {
+	if err := fsys.SyncDir(c.path()); err != nil {
 		return err
 	}
 	return c.rename(c.tp.String())
 }
 
-// rename gives the folder of a log that nobody reads another name, on the disk.
+// rename durably renames the directory of a log that has no readers.
 func (l *Log) rename(name string) error {
 	now := &home{l.dir(), filepath.Join(l.dir().path, name)}
-	if err := now.dir.fs.Rename(l.folder(), now.folder); err != nil {
+	if err := now.dir.fs.Rename(l.path(), now.path); err != nil {
 		return err
 	}
 	l.home.Store(now)
@@ -123,9 +124,9 @@ func (l *Log) rename(name string) error {
 	return now.dir.fs.SyncDir(now.dir.path)
 }
 
-// become gives a whole copy what the log knows beyond its batches, and makes it
-// durable. Maintenance of both is held, and appends to the log are kept out.
-func (c *Log) become(l *Log) error {
+// inheritState gives a complete copy the log's state other than batches, and makes it
+// durable. The caller holds maintenance of both and has blocked appends to the log.
+func (c *Log) inheritState(l *Log) error {
 	if err := c.inheritProducers(l); err != nil {
 		return err
 	}
@@ -136,14 +137,14 @@ func (c *Log) become(l *Log) error {
 	c.start.Store(l.start.Load())
 	c.startRaised.Store(c.start.Load() > (*c.segments.Load())[0].base)
 	c.mu.Unlock()
-	c.epochs.take(&l.epochs)
+	c.epochs.copyFrom(&l.epochs)
 	if err := c.checkpointHeld(true); err != nil {
 		return err
 	}
 	return c.dir().saveStarts(true)
 }
 
-// adopt makes the log that of its copy.
+// adopt switches the log to its copy's segments.
 func (l *Log) adopt(c *Log) {
 	c.state.Store(closed)
 	segs := *c.segments.Load()
@@ -157,12 +158,12 @@ func (l *Log) adopt(c *Log) {
 	l.unflushed.Store(0)
 	l.unsynced.Store(0)
 	l.unsyncedAt.Store(0)
-	l.namesNew.Store(c.namesNew.Load())
-	l.folderNew.Store(false)
+	l.entriesUnsynced.Store(c.entriesUnsynced.Load())
+	l.dirUnsynced.Store(false)
 	l.startRaised.Store(l.start.Load() > segs[0].base)
 	l.changes.Add(1)
 	l.mu.snapshots = nil
-	l.snapshotAt, l.snapshotLoose, l.sinceSnapshot = c.snapshotAt, c.snapshotLoose, c.sinceSnapshot
+	l.snapshotAt, l.snapshotUnsynced, l.sinceSnapshot = c.snapshotAt, c.snapshotUnsynced, c.sinceSnapshot
 	l.mu.Unlock()
 	l.epochs.savedAs(&c.epochs)
 	for _, s := range old {
@@ -170,19 +171,19 @@ func (l *Log) adopt(c *Log) {
 	}
 }
 
-// isCopy tells whether a folder has the mark of a copy.
+// isCopy reports whether the directory contains CopyFile.
 func (l *Log) isCopy() (bool, error) {
-	has, err := vfs.Exists(l.dir().fs, filepath.Join(l.folder(), CopyFile))
+	has, err := vfs.Exists(l.dir().fs, filepath.Join(l.path(), CopyFile))
 	if err != nil {
 		l.dir().fail(err)
 	}
 	return has, err
 }
 
-// settleCopy decides between two folders of a partition, which a crash or a failing
-// disk at the end of a move leaves: the one with the mark is a copy again, and the
-// move goes on. It is ErrExists when it was not that.
-func (m *Manager) settleCopy(a, b *Log) (stays *Log, err error) {
+// resolveCopies chooses between two directories of a partition, left by a crash or
+// disk failure at the end of a move. The one with the marker becomes a future log
+// again and the move resumes. It returns ErrExists unless exactly one has the marker.
+func (m *Manager) resolveCopies(a, b *Log) (stays *Log, err error) {
 	copyA, errA := a.isCopy()
 	copyB, errB := b.isCopy()
 	switch {
@@ -197,7 +198,7 @@ func (m *Manager) settleCopy(a, b *Log) (stays *Log, err error) {
 	if copyA {
 		a, b = b, a
 	}
-	if err := b.rename(futureFolderName(b.tp)); err != nil {
+	if err := b.rename(futureDirName(b.tp)); err != nil {
 		b.dir().fail(err)
 		return a, nil
 	}
@@ -205,8 +206,8 @@ func (m *Manager) settleCopy(a, b *Log) (stays *Log, err error) {
 	return a, nil
 }
 
-// hideCopies leaves copies alone that have the name of their log already, while a log
-// directory is offline: the log may lie there, with more records.
+// hideCopies hides renamed copies while a log directory is offline: the original may
+// be there, with more records.
 func (m *Manager) hideCopies() {
 	for tp, l := range m.mu.logs {
 		if is, err := l.isCopy(); err != nil || !is {
