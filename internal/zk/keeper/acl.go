@@ -67,14 +67,14 @@ func fixACL(acl []jute.ACL, auth []jute.ID) ([]jute.ACL, jute.Error) {
 	return fixed, jute.OK
 }
 
-// superID is the identity of a connection that showed the super user's password
-// (DigestAuthenticationProvider.superDigest): nothing is refused to it.
+// superID is the identity of a connection that authenticated as the super user
+// (DigestAuthenticationProvider.superDigest). It bypasses all ACLs.
 var superID = jute.ID{Scheme: "super"}
 
 // saslSuperID matches every sasl entry, as in ZooKeeper.
 var saslSuperID = jute.ID{Scheme: "sasl", ID: "super"}
 
-// allowed says whether one of the identities has one of the permissions
+// allowed reports whether one of the identities has one of the permissions
 // (ZooKeeperServer.checkACL).
 func allowed(acl []jute.ACL, perm int32, auth []jute.ID) bool {
 	if len(acl) == 0 || slices.Contains(auth, superID) {
@@ -107,8 +107,8 @@ func aclOf(acl []jute.ACL) []jute.ACL {
 	return acl
 }
 
-// hideDigests returns the ACL as one sees it who may read but not administer
-// the node: without the hashes.
+// hideDigests masks the password hashes, for clients that may read the node but not
+// administer it.
 func hideDigests(acl []jute.ACL) []jute.ACL {
 	acl = slices.Clone(acl)
 	for i, a := range acl {
@@ -134,8 +134,8 @@ func validDigest(id string) bool {
 	return strings.Count(id, ":") == 1
 }
 
-// parseIP reads an IPv4 address or a prefix of one, as ZooKeeper's ip scheme
-// has them: "10.0.0.0/8".
+// parseIP parses an IPv4 address or prefix of ZooKeeper's ip scheme, such as
+// "10.0.0.0/8".
 func parseIP(s string) (netip.Prefix, bool) {
 	addr, length, cut := strings.Cut(s, "/")
 	parts := strings.Split(addr, ".")

@@ -7,7 +7,8 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// apply makes a committed write show: tree, watches, reply.
+// apply makes a committed write visible: it updates the tree, triggers watches and
+// queues the reply.
 func (c *core) apply(t *txn, now time.Time) {
 	r := t.session.queue[0]
 	c.lastZxid = max(c.lastZxid, t.zxid)
@@ -28,7 +29,7 @@ func (c *core) apply(t *txn, now time.Time) {
 		t.session.fresh = false
 		if t.client != nil {
 			t.client.lastOp, t.client.lastXid, t.client.lastZxid, t.client.lastReply = shortNames[t.op], 0, c.lastZxid, now
-			c.welcome(t.client)
+			c.sendConnected(t.client)
 		}
 		return
 	case jute.OpCloseSession:
@@ -37,7 +38,7 @@ func (c *core) apply(t *txn, now time.Time) {
 			c.reply(r, jute.OK, nil, now)
 			c.close(t.client)
 		}
-		if t.session.client != nil { // it expired, or closed itself over an older connection
+		if t.session.client != nil { // it expired, or was closed over an older connection
 			c.close(t.session.client)
 		}
 		return
@@ -58,9 +59,8 @@ func (c *core) apply(t *txn, now time.Time) {
 	c.reply(r, jute.OK, body, now)
 }
 
-// applyStep changes the tree and fires watches: first those of the node, then
-// those of its parent. The Stat in the result is that of this moment, between
-// the operations of a multi.
+// applyStep updates the tree and triggers the node's watches, then its parent's. The
+// result has the Stat as of this operation, not as of the end of a multi.
 func (c *core) applyStep(st *step, zxid int64) jute.MultiResult {
 	res := jute.MultiResult{Op: st.op, Err: st.err, Path: st.path}
 	if st.op == jute.OpError {
@@ -84,8 +84,8 @@ func (c *core) applyStep(st *step, zxid int64) jute.MultiResult {
 		c.trigger(dataWatch, st.path, jute.EventNodeCreated, n.acl, nil)
 		c.trigger(childWatch, parentPath, jute.EventNodeChildrenChanged, c.tree.get(parentPath).acl, nil)
 	case jute.OpDelete:
-		told := c.trigger(dataWatch, st.path, jute.EventNodeDeleted, gone, nil)
-		c.trigger(childWatch, st.path, jute.EventNodeDeleted, gone, told)
+		notified := c.trigger(dataWatch, st.path, jute.EventNodeDeleted, gone, nil)
+		c.trigger(childWatch, st.path, jute.EventNodeDeleted, gone, notified)
 		c.trigger(childWatch, parentPath, jute.EventNodeChildrenChanged, c.tree.get(parentPath).acl, nil)
 	case jute.OpSetData:
 		n := c.tree.get(st.path)
@@ -98,7 +98,7 @@ func (c *core) applyStep(st *step, zxid int64) jute.MultiResult {
 	return res
 }
 
-// apply changes the tree by one operation, and with it the counts of quotas.
+// apply updates the tree and the quota counts for one operation.
 func (t *tree) apply(st *step) {
 	var before int
 	if st.op == jute.OpDelete || st.op == jute.OpSetData {
@@ -121,7 +121,7 @@ func (t *tree) apply(st *step) {
 	}
 }
 
-// reply queues the answer to a request.
+// reply queues the reply to a request.
 func (c *core) reply(r *request, err jute.Error, body jute.Record, now time.Time) {
 	if r.client == nil {
 		return
@@ -137,9 +137,9 @@ func (c *core) reply(r *request, err jute.Error, body jute.Record, now time.Time
 	c.send(r.client, &jute.ReplyHeader{Xid: r.xid, Zxid: c.lastZxid, Err: err}, body)
 }
 
-// answerRead answers a request that changes nothing from the committed state
+// serveRead serves a read-only request from the committed state
 // (FinalRequestProcessor).
-func (c *core) answerRead(r *request, now time.Time) {
+func (c *core) serveRead(r *request, now time.Time) {
 	if r.client.closed || r.client.gone {
 		c.done(r)
 		return
@@ -198,7 +198,7 @@ func (c *core) read(r *request) (jute.Record, jute.Error) {
 	return nil, jute.OK // ping
 }
 
-// readNode answers exists, getData, getChildren and getChildren2.
+// readNode handles exists, getData, getChildren and getChildren2.
 func (c *core) readNode(cl *client, op jute.Op, q *jute.PathWatchRequest) (jute.Record, jute.Error) {
 	if op == jute.OpExists && strings.Contains(q.Path, "\x00") {
 		return nil, jute.ErrBadArguments
@@ -232,7 +232,7 @@ func (c *core) readNode(cl *client, op jute.Op, q *jute.PathWatchRequest) (jute.
 	return &stat, jute.OK
 }
 
-// readPath answers getACL, getEphemerals and getAllChildrenNumber.
+// readPath handles getACL, getEphemerals and getAllChildrenNumber.
 func (c *core) readPath(r *request, path string) (jute.Record, jute.Error) {
 	if r.op == jute.OpGetEphemerals {
 		return c.ephemeralsOf(r.session, path), jute.OK

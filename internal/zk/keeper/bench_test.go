@@ -8,7 +8,7 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-func BenchmarkOpenOnAnEmptyFolder(b *testing.B) {
+func BenchmarkOpenEmptyDirectory(b *testing.B) {
 	for b.Loop() {
 		o := quiet()
 		o.Dir = b.TempDir()

@@ -15,34 +15,33 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// firstChunk is what a frame gets before its bytes arrive.
+// firstChunk bounds the buffer allocated for a frame before its bytes arrive.
 const firstChunk = 16 << 10
 
-// conn is one connection. Until its first frame has come it is of a goroutine
-// that waits for that; then a poller serves it, or a goroutine that reads and
-// one that writes.
+// conn is a client connection. One goroutine waits for its first frame; then either a
+// poller or a reader and a writer goroutine serve it.
 type conn struct {
 	s    *Server
 	addr string
 	polled
 
 	// Guarded by s.mu.
-	nc      net.Conn // nil: a poller has it
-	client  *client
-	sending bool          // somebody has taken output and has not sent it yet
-	behind  bool          // more requests have come than were read
-	spare   []byte        // for the next output
-	direct  *directWriter // nil: only the writer writes
+	nc        net.Conn // nil while a poller owns the descriptor
+	client    *client
+	sending   bool          // a goroutine has taken output and is sending it
+	pipelined bool          // more requests are buffered, so replies are batched
+	spare     []byte        // reusable output buffer
+	direct    *directWriter // nil: only the writer writes
 
-	// Of a connection with goroutines.
-	wake chan struct{} // the writer has something to do; capacity 1
-	room chan struct{} // the reader may go on; capacity 1
-	over chan struct{} // the reader has ended
+	// Used only with a reader and a writer goroutine.
+	wake       chan struct{} // wakes the writer; capacity 1
+	resume     chan struct{} // resumes the reader; capacity 1
+	readerDone chan struct{} // closed when the reader exits
 	// flushed is closed by the writer when it will send no more.
 	flushed chan struct{}
 }
 
-// errMalformed is a frame that ends its connection.
+// errMalformed is returned for a frame that closes its connection.
 var errMalformed = errors.New("keeper: malformed frame")
 
 // begin reads the first frame.
@@ -69,7 +68,7 @@ func (c *conn) begin() {
 	c.s.mu.Unlock()
 }
 
-// hello returns the first frame, or nil if it was a word, which it answers.
+// hello returns the connect request, or serves a four-letter word and returns nil.
 func (c *conn) hello(nc net.Conn) (*jute.ConnectRequest, error) {
 	_ = nc.SetReadDeadline(time.Now().Add(c.s.o.HandshakeTimeout))
 	var head [4]byte
@@ -126,12 +125,12 @@ func (c *conn) linger(nc net.Conn) {
 	}
 }
 
-// startLocked starts the goroutines. in is what has come and is not read yet.
+// startLocked starts the reader and the writer. in is input not yet handled.
 func (c *conn) startLocked(in []byte) {
 	c.direct = newDirectWriter(c.nc)
-	c.wake, c.room, c.over, c.flushed = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}), make(chan struct{})
+	c.wake, c.resume, c.readerDone, c.flushed = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}), make(chan struct{})
 	notify(c.wake)
-	notify(c.room)
+	notify(c.resume)
 	nc := c.nc
 	c.s.wg.Go(func() { c.readLoop(nc, in) })
 	c.s.wg.Go(func() { c.writeLoop(nc) })
@@ -142,7 +141,7 @@ func (c *conn) readLoop(nc net.Conn, in []byte) {
 	c.logEnd(err)
 	_ = nc.Close()
 	c.s.detach(c)
-	close(c.over)
+	close(c.readerDone)
 }
 
 func (c *conn) logEnd(err error) {
@@ -155,8 +154,8 @@ func (c *conn) logEnd(err error) {
 	}
 }
 
-// read handles the connection's requests until it ends, each when there is room
-// for it.
+// read handles requests until the connection closes, pausing at the limits on
+// outstanding requests.
 func (c *conn) read(in *bufio.Reader) error {
 	var buf []byte
 	for full, ended := true, false; ; {
@@ -208,8 +207,8 @@ func (c *conn) readBody(in io.Reader, buf []byte, length uint32) ([]byte, error)
 	return buf, nil
 }
 
-// decodeRequest reads a request's frame. A body that makes no sense is answered,
-// a header that makes none is an error.
+// decodeRequest decodes a request frame. A malformed body gets an error reply; a
+// malformed header is an error.
 func decodeRequest(frame []byte) (incoming, error) {
 	d := jute.NewDecoder(frame)
 	in := incoming{size: len(frame)}
@@ -223,26 +222,25 @@ func decodeRequest(frame []byte) (incoming, error) {
 	return in, nil
 }
 
-// request gives one request to the core. behind says that more has come than
-// that.
-func (c *conn) request(frame []byte, behind bool) (full, ended bool, err error) {
+// request passes one request to the core. pipelined is true if more input is buffered.
+func (c *conn) request(frame []byte, pipelined bool) (full, ended bool, err error) {
 	in, err := decodeRequest(frame)
 	if err != nil {
 		return false, false, err
 	}
 	c.s.step(func(core *core, now time.Time) {
-		c.behind = behind
+		c.pipelined = pipelined
 		core.request(c.client, in, now)
 		full, ended = core.full(c.client), c.client.closed
 	})
 	return full, ended, nil
 }
 
-// wait returns when there is room for the next request.
+// wait blocks until the next request may be read.
 func (c *conn) wait(full, ended bool) error {
 	for full && !ended {
 		select {
-		case <-c.room:
+		case <-c.resume:
 		case <-c.s.done:
 			return ErrClosed
 		}
@@ -250,7 +248,7 @@ func (c *conn) wait(full, ended bool) error {
 		full, ended = c.s.mu.core.full(c.client), c.client.closed
 		c.s.mu.Unlock()
 	}
-	if ended { // nothing more is read; the last answers go out first
+	if ended { // stop reading, but send the remaining replies
 		select {
 		case <-c.flushed:
 		case <-c.s.done:

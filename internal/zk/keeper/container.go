@@ -8,22 +8,21 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// containerPolicy says when containers and nodes with a time to live go
+// containerPolicy configures the deletion of containers and TTL nodes
 // (ContainerManager).
 type containerPolicy struct {
-	every     time.Duration // between two looks
-	perLook   int           // deletions at most in one
-	neverUsed time.Duration // a container without a first child goes after this; 0: never
+	every     time.Duration // check interval
+	perCheck  int           // maximum deletions per check
+	neverUsed time.Duration // lifetime of a container that never had a child; 0: unlimited
 }
 
-// perish ends containers that lost their last child, and nodes whose time to
-// live is over.
-func (c *core) perish(now time.Time) {
-	if len(c.tree.perishable) == 0 || c.failed {
+// expireNodes deletes containers that lost their last child, and expired TTL nodes.
+func (c *core) expireNodes(now time.Time) {
+	if len(c.tree.expirable) == 0 || c.failed {
 		return
 	}
-	left := c.containers.perLook
-	for _, path := range slices.Sorted(maps.Keys(c.tree.perishable)) {
+	left := c.containers.perCheck
+	for _, path := range slices.Sorted(maps.Keys(c.tree.expirable)) {
 		n := c.tree.nodes[path]
 		age := time.Duration(now.UnixMilli()-n.mtime) * time.Millisecond
 		switch {
@@ -31,7 +30,7 @@ func (c *core) perish(now time.Time) {
 			continue
 		case kindOf(n.owner) == containerOwner:
 			if n.cversion == 0 && (c.containers.neverUsed == 0 || age <= c.containers.neverUsed) {
-				continue // a client made it and is about to fill it
+				continue // its creator has not added a child yet
 			}
 		case n.owner&maxTTL == 0 || age <= time.Duration(n.owner&maxTTL)*time.Millisecond:
 			continue
@@ -43,7 +42,7 @@ func (c *core) perish(now time.Time) {
 	}
 }
 
-// prepareDeleteContainer checks the deletion again, against what is pending.
+// prepareDeleteContainer validates the deletion against the pending state.
 func (c *core) prepareDeleteContainer(path string) (step, jute.Error) {
 	n, ok := c.node(path)
 	switch {

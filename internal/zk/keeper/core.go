@@ -9,66 +9,65 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// core decides. It holds the committed tree, what is pending on top of it, the
-// sessions and the watches. It does no I/O, reads no clock and has no lock: the
-// Server calls it under its own, and passes the time.
+// core is the server's state machine. It holds the committed tree, the pending changes
+// on top of it, the sessions and the watches. It has no I/O, clock or lock: the Server
+// calls it under Server.mu and passes in the time.
 //
-// A write is prepared against the pending state (which sees all earlier
-// writes), waits in pending, is taken into a batch, and shows only when the
-// batch was committed: then the tree changes, watches fire and the reply goes
-// out, write by write in the order of their zxids.
+// A write is prepared against the pending state, which includes all earlier writes,
+// and waits in pending for the next batch. Once the batch is committed, its writes
+// update the tree, trigger watches and are acknowledged in zxid order.
 type core struct {
 	tick                   time.Duration
 	minTimeout, maxTimeout time.Duration
-	secret                 []byte // of the passwords
-	super                  string // "user:hash" of the one who may do everything; "": nobody
-	extended               bool   // TTL nodes may be made
+	secret                 []byte // key for session passwords
+	super                  string // "user:hash" of the super user, or ""
+	extended               bool   // TTL nodes are enabled
 	hardQuotas             bool   // quotas' hard limits are enforced
 	containers             containerPolicy
 	auth                   Authentication
 	nonceKey               []byte // random for each run
 
 	tree     *tree
-	lastZxid int64 // of the last transaction that shows
+	lastZxid int64 // of the last applied transaction
 
-	zxid    int64 // of the last transaction that was prepared
-	overlay map[string]pendingNode
-	undo    []undoEntry // filled while a multi is prepared
-	pending []*txn      // prepared, not yet in a batch
-	flying  *batch      // being committed
-	fresh   bool        // the store is empty: the first batch brings it the secret
-	saved   bool        // the store knows the epoch of zxid
-	failed  bool        // a commit failed in a way that leaves open what is on the disk: no more writes
-	notes   []note      // to be logged
+	zxid       int64 // of the last transaction that was prepared
+	overlay    map[string]pendingNode
+	undo       []undoEntry      // filled while a multi is prepared
+	pending    []*txn           // prepared, not yet in a batch
+	inFlight   *batch           // being committed
+	fresh      bool             // the store is empty: the first batch writes the secret
+	saved      bool             // the current epoch is in the store
+	failed     bool             // a commit left the disk in an unknown state: writes are rejected
+	violations []quotaViolation // to be logged
 
 	authFailures []authFailure // to be logged
 
 	sessions    map[int64]*session
-	self        *session // asks for what the server itself does
+	self        *session // issues the server's own requests
 	lastSession int64
 	expiry      expiryQueue
 
 	clients map[*client]struct{}
 	watches [watchKinds]watchTable
-	dirty   []*client // have output since the last call of takeDirty
+	dirty   []*client // have new output, or capacity for more requests
 
-	numbers int64 // connections so far
-	bytes   int   // of all requests without an answer
+	numbers int64 // connections accepted so far
+	bytes   int   // size of all outstanding requests
 	stats   stats
 }
 
-// How much of one connection, and of all, may be without an answer, and how
-// much may wait for a client that does not read, before no more requests are
-// read. The counts are ZooKeeper's globalOutstandingLimit, per connection.
+// A connection is not read while its outstanding requests, those of all connections,
+// or its unsent output exceed these limits. maxOutstanding is ZooKeeper's
+// globalOutstandingLimit, applied per connection.
 const (
-	maxOutstanding = 1000
-	maxUnanswered  = 4 << 20
-	maxAll         = 64 << 20
-	maxUnsent      = 1 << 20
+	maxOutstanding      = 1000
+	maxOutstandingBytes = 4 << 20
+	maxTotalBytes       = 64 << 20
+	maxUnsent           = 1 << 20
 )
 
-// client is one connection as the core sees it. out and closed are filled by
-// the core and taken by the Server.
+// client is the core's view of a connection. The core sets out and closed, and the
+// Server acts on them.
 type client struct {
 	session *session
 	timeout time.Duration // granted to this connection
@@ -76,11 +75,11 @@ type client struct {
 	nonce   string // of the SASL challenge that was sent
 	owner   bool   // see Server.DialAsOwner
 	watches [watchKinds]map[string]struct{}
-	old     bool // a client that knows no read-only flag
+	old     bool // the client predates the read-only flag
 
-	// What cons shows.
+	// Reported by the cons command.
 	addr      string // of the peer, with the port
-	number    int64  // in the order of their coming
+	number    int64  // sequence number of the connection
 	since     time.Time
 	stats     stats
 	lastOp    string
@@ -90,17 +89,17 @@ type client struct {
 
 	out         []byte // frames to send
 	closed      bool   // close the connection when out is sent
-	gone        bool   // the connection is no more
+	gone        bool   // the connection has been closed
 	dirty       bool
-	outstanding int // requests without an answer
-	bytes       int // of their frames
+	outstanding int // requests without a reply
+	bytes       int // their total size
 }
 
 // pendingNode is the state of a path after all prepared writes.
 type pendingNode struct {
 	r        *record // nil: deleted
 	children int
-	zxid     int64 // the write that made it so
+	zxid     int64 // of the last write to the path
 }
 
 type undoEntry struct {
@@ -109,8 +108,8 @@ type undoEntry struct {
 	had  bool
 }
 
-// newCore makes a core of what a store holds. seed is 32 random bytes, used
-// for SASL nonces, and as the secret when the store is empty.
+// newCore creates a core from the content of a store. seed is 32 random bytes, used
+// for SASL nonces and, if the store is empty, as the secret.
 func newCore(img image, seed []byte, o Options, now time.Time) *core {
 	c := &core{
 		tick: o.TickTime, minTimeout: o.MinSessionTimeout, maxTimeout: o.MaxSessionTimeout,
@@ -128,8 +127,8 @@ func newCore(img image, seed []byte, o Options, now time.Time) *core {
 	if c.tree == nil {
 		c.tree = firstTree()
 	} else {
-		// Zxids of failed writes are answered without a commit. A new epoch,
-		// as after an election, is above all that were ever given out.
+		// Failed writes expose zxids that are never committed. Start a new epoch, as after an
+		// election, to stay above all of them.
 		c.zxid = (img.zxid>>32 + 1) << 32
 	}
 	c.lastZxid = c.zxid
@@ -149,14 +148,14 @@ func newCore(img image, seed []byte, o Options, now time.Time) *core {
 	return c
 }
 
-// password returns the password of a session: it needs no room in the store.
+// password derives the password of a session, so that it need not be stored.
 func (c *core) password(id int64) []byte {
 	h := hmac.New(sha256.New, c.secret)
 	_ = binary.Write(h, binary.BigEndian, id)
 	return h.Sum(nil)[:jute.PasswordSize]
 }
 
-// node returns the pending state of a path: what a write is checked against.
+// node returns the pending state of a path, which writes are validated against.
 func (c *core) node(path string) (pendingNode, bool) {
 	if path == "" {
 		path = rootPath
@@ -177,7 +176,7 @@ func (c *core) setNode(path string, p pendingNode) {
 	c.overlay[path] = p
 }
 
-// rollback takes back what setNode did since mark.
+// rollback undoes the calls of setNode since mark.
 func (c *core) rollback(mark int) {
 	for i := len(c.undo) - 1; i >= mark; i-- {
 		if u := c.undo[i]; u.had {
@@ -189,10 +188,10 @@ func (c *core) rollback(mark int) {
 	c.undo = c.undo[:mark]
 }
 
-// takeBatch returns everything that is prepared, or nil. The caller commits it
-// and then calls committed or commitFailed.
+// takeBatch returns all prepared writes, or nil. The caller commits the batch and then
+// calls committed, commitRejected or commitFailed.
 func (c *core) takeBatch() *batch {
-	if c.flying != nil || len(c.pending) == 0 {
+	if c.inFlight != nil || len(c.pending) == 0 {
 		return nil
 	}
 	b := &batch{txns: c.pending, zxid: c.zxid}
@@ -203,14 +202,14 @@ func (c *core) takeBatch() *batch {
 	if b.durable && c.fresh {
 		b.secret = c.secret
 	}
-	c.flying = b
+	c.inFlight = b
 	return b
 }
 
-// committed makes a batch show: write by write, each followed by the reads
-// that its session had waiting behind it.
+// committed applies a batch. Each write is followed by the reads that its session had
+// queued behind it.
 func (c *core) committed(b *batch, now time.Time) {
-	c.flying = nil
+	c.inFlight = nil
 	if b.durable {
 		c.saved, c.fresh = true, false
 	}
@@ -220,12 +219,12 @@ func (c *core) committed(b *batch, now time.Time) {
 	}
 }
 
-// advance takes t, which was just answered, off its session's queue, and
-// answers the reads behind it.
+// advance removes the completed write t from its session's queue and serves the reads
+// behind it.
 func (c *core) advance(t *txn, now time.Time) {
 	q := t.session.queue[1:]
 	for len(q) > 0 && q[0].txn == nil {
-		c.answerRead(q[0], now)
+		c.serveRead(q[0], now)
 		q = q[1:]
 	}
 	if t.session.queue = q; len(q) == 0 {
@@ -233,11 +232,11 @@ func (c *core) advance(t *txn, now time.Time) {
 	}
 }
 
-// commitFailed gives up everything that is prepared: nobody can tell whether
-// the batch is on the disk, so its connections are closed without an answer,
-// as if the server had crashed. From now on writes are refused.
+// commitFailed aborts all prepared writes. The batch may or may not be on disk, so
+// their connections are closed without a reply, as in a crash. All later writes are
+// rejected.
 func (c *core) commitFailed(b *batch, now time.Time) {
-	c.flying, c.failed = nil, true
+	c.inFlight, c.failed = nil, true
 	for _, t := range append(b.txns, c.pending...) {
 		for _, r := range t.session.queue {
 			if r.client != nil {
@@ -252,8 +251,7 @@ func (c *core) commitFailed(b *batch, now time.Time) {
 	clear(c.overlay)
 }
 
-// unprepare takes back what a write that is given up did to its session when it
-// was prepared.
+// unprepare undoes the effect that preparing an aborted write had on its session.
 func (c *core) unprepare(t *txn, now time.Time) {
 	switch t.op {
 	case jute.OpCreateSession:
@@ -264,12 +262,12 @@ func (c *core) unprepare(t *txn, now time.Time) {
 	}
 }
 
-// commitRefused gives up everything that is prepared after a commit of which
-// nothing was written, as on a full disk: its writes are answered with
-// ErrSystemError, and the next may go better. A session that could not be made
-// is not welcomed, one that could not be ended lives on.
-func (c *core) commitRefused(b *batch, now time.Time) {
-	c.flying = nil
+// commitRejected aborts all prepared writes after a commit that wrote nothing, as on a
+// full disk. They fail with ErrSystemError, and the next commit is attempted as usual.
+// A connection whose session could not be created is closed; a session that could not
+// be closed stays open.
+func (c *core) commitRejected(b *batch, now time.Time) {
+	c.inFlight = nil
 	all := append(b.txns, c.pending...)
 	c.pending = nil
 	clear(c.overlay)
@@ -283,7 +281,7 @@ func (c *core) commitRefused(b *batch, now time.Time) {
 			switch {
 			case r.client == nil:
 			case r.txn == nil:
-				c.answerRead(r, now)
+				c.serveRead(r, now)
 			case r.op == jute.OpCreateSession:
 				c.close(r.client)
 			case r.op == jute.OpSync:
@@ -314,7 +312,7 @@ func (c *core) send(cl *client, records ...jute.Record) {
 	c.mark(cl)
 }
 
-// close asks for the end of a connection after what is queued for it.
+// close marks a connection to be closed once its queued output is sent.
 func (c *core) close(cl *client) {
 	if cl != nil && !cl.gone && !cl.closed {
 		cl.closed = true
@@ -329,8 +327,8 @@ func (c *core) mark(cl *client) {
 	}
 }
 
-// connected makes a connection known. addr is the peer's IP address, peer the
-// same with its port.
+// connected registers a connection. addr is the peer's IP address, and peer includes
+// the port.
 func (c *core) connected(addr, peer string, now time.Time) *client {
 	c.numbers++
 	cl := &client{auth: []jute.ID{{Scheme: "ip", ID: addr}}, addr: peer, number: c.numbers, since: now, lastXid: -1, lastOp: "NA"}
@@ -338,7 +336,7 @@ func (c *core) connected(addr, peer string, now time.Time) *client {
 	return cl
 }
 
-// disconnected forgets a connection and its watches. Its session lives on.
+// disconnected removes a connection and its watches. Its session stays open.
 func (c *core) disconnected(cl *client) {
 	cl.gone = true
 	cl.out = nil
@@ -349,7 +347,7 @@ func (c *core) disconnected(cl *client) {
 	}
 }
 
-// take counts a request in, done counts it out.
+// take counts a request as outstanding, until done is called.
 func (c *core) take(r *request) {
 	r.client.outstanding++
 	r.client.bytes += r.size
@@ -363,11 +361,11 @@ func (c *core) done(r *request) {
 	r.client.outstanding--
 	r.client.bytes -= r.size
 	c.bytes -= r.size
-	c.mark(r.client) // it may wait for room
+	c.mark(r.client) // its reader may be paused
 }
 
-// full says whether a connection must wait before its next request is read.
-// One that has nothing under way never waits for others.
+// full reports whether a connection must wait before its next request is read. The
+// global limit never blocks a connection without outstanding requests.
 func (c *core) full(cl *client) bool {
 	switch {
 	case cl.closed || cl.gone:
@@ -375,5 +373,5 @@ func (c *core) full(cl *client) bool {
 	case len(cl.out) >= maxUnsent:
 		return true
 	}
-	return cl.outstanding >= maxOutstanding || cl.bytes >= maxUnanswered || cl.outstanding > 0 && c.bytes >= maxAll
+	return cl.outstanding >= maxOutstanding || cl.bytes >= maxOutstandingBytes || cl.outstanding > 0 && c.bytes >= maxTotalBytes
 }

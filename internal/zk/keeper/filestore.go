@@ -18,24 +18,23 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// The files of a store, in Options.Dir. What is in the folder "version-2" is
-// Apache ZooKeeper's own format: that server can be started on the folder, and
-// this one on its.
+// The files of a store, in Options.Dir. The directory "version-2" is in Apache
+// ZooKeeper's format, so either server can start on the other's files.
 const (
-	dataFolder  = "version-2"
+	dataSubdir  = "version-2"
 	lockFile    = "lock"
 	secretFile  = "secret"
-	spareFile   = "spare"        // zeros, to become the next log
-	newSnapshot = "snapshot.new" // one that is being written
+	spareFile   = "spare"        // preallocated next log
+	newSnapshot = "snapshot.new" // snapshot in progress
 
 	secretSize = 32
 	spareSize  = 16 << 20
-	spareAfter = 64 // commits: until then a log grows as it is written
+	spareAfter = 64 // commits before preallocation starts
 
-	// syncedPiece is how much is written beside commits between two syncs: a
-	// commit's sync waits for what is on its way to the disk. With 4 MiB the
-	// p99 of writes doubled while a snapshot was taken.
-	syncedPiece = 256 << 10
+	// syncInterval is the number of bytes that background writers write between fsyncs,
+	// because a commit's fsync also waits for their dirty pages. With 4 MiB the p99 write
+	// latency doubled during a snapshot.
+	syncInterval = 256 << 10
 
 	keptSnapshots = 2
 	minLogged     = 16 << 20 // bytes of log before a snapshot is worth taking
@@ -43,9 +42,9 @@ const (
 
 // fileStore keeps the state in transaction logs and snapshots.
 //
-// A commit is one write and one sync of the newest log. A file that grows costs
-// the disk's journal a second write on each sync: so, once a server turns out to
-// be a busy one, each next log is a file that was filled with zeros beforehand.
+// A commit is one write and one fsync of the newest log. Extending a file costs an
+// extra journal write per fsync, so once the server is busy, new logs are preallocated
+// with zeros.
 type fileStore struct {
 	fs     vfs.FS
 	dir    string
@@ -53,31 +52,31 @@ type fileStore struct {
 	logger *slog.Logger
 	lock   io.Closer
 
-	readOnly bool     // somebody else's files: nothing is mended
-	unsynced []string // folders with names that were made and not synced yet
-	log      vfs.File // nil: none yet
-	first    bool     // no log is there: the next one is the first of all
-	end      int64    // where its next entry goes
-	room     int64    // bytes that were filled with zeros
-	commits  int      // since this store was opened
-	scratch  []byte
+	readOnly  bool     // another server's files: never repaired
+	unsynced  []string // directories with entries that are not fsynced yet
+	log       vfs.File // nil: none yet
+	first     bool     // no log exists, so the next one is log.1
+	end       int64    // position of the next entry
+	allocated int64    // preallocated size of log
+	commits   int      // since this store was opened
+	scratch   []byte
 
-	logged   atomic.Int64 // bytes of log that the newest snapshot does not have
+	logged   atomic.Int64 // log bytes written since the newest snapshot
 	snapSize atomic.Int64 // bytes of the newest snapshot
 
 	spare struct {
 		sync.Mutex
 		file    vfs.File // ready to become a log
-		working bool     // one is being made
+		working bool     // preallocation is in progress
 		closed  bool
 	}
 	wg sync.WaitGroup
 }
 
-// openFiles opens or makes the store in dir. Nothing but the lock is written
-// before the first commit.
+// openFiles opens or creates the store in dir. Only the lock file is written before
+// the first commit.
 func openFiles(fsys vfs.FS, dir string, logger *slog.Logger) (*fileStore, error) {
-	data := filepath.Join(dir, dataFolder)
+	data := filepath.Join(dir, dataSubdir)
 	unsynced, err := missingParents(fsys, data)
 	if err == nil {
 		err = fsys.MkdirAll(data, 0o700)
@@ -95,7 +94,7 @@ func openFiles(fsys vfs.FS, dir string, logger *slog.Logger) (*fileStore, error)
 	return &fileStore{fs: fsys, dir: dir, logger: logger, lock: lock, unsynced: unsynced}, nil
 }
 
-// missingParents lists the folders in which a name will be made for dir to be.
+// missingParents lists the directories that gain an entry when dir is created.
 func missingParents(fsys vfs.FS, dir string) ([]string, error) {
 	var parents []string
 	for {
@@ -109,7 +108,7 @@ func missingParents(fsys vfs.FS, dir string) ([]string, error) {
 	}
 }
 
-func (s *fileStore) path(name string) string { return filepath.Join(s.dir, dataFolder, name) }
+func (s *fileStore) path(name string) string { return filepath.Join(s.dir, dataSubdir, name) }
 
 func (s *fileStore) logs() string {
 	if s.logDir != "" {
@@ -119,7 +118,7 @@ func (s *fileStore) logs() string {
 }
 
 func (s *fileStore) logPath(zxid int64) string {
-	return filepath.Join(s.logs(), dataFolder, logName(zxid))
+	return filepath.Join(s.logs(), dataSubdir, logName(zxid))
 }
 
 func logName(zxid int64) string { return "log." + strconv.FormatInt(zxid, 16) }
@@ -132,7 +131,7 @@ func (s *fileStore) files(prefix string) ([]int64, error) {
 	if prefix == "log." {
 		dir = s.logs()
 	}
-	entries, err := s.fs.ReadDir(filepath.Join(dir, dataFolder))
+	entries, err := s.fs.ReadDir(filepath.Join(dir, dataSubdir))
 	if err != nil {
 		return nil, err
 	}
@@ -181,7 +180,7 @@ func (s *fileStore) commit(b *batch) error {
 		return fmt.Errorf("%w: %w", errNotWritten, err)
 	}
 	if secret != nil {
-		defer func() { _ = secret.Close() }() // it is synced, or of no use
+		defer func() { _ = secret.Close() }() // fsynced or discarded
 	}
 	buf := s.scratch[:0]
 	first := int64(0)
@@ -200,7 +199,7 @@ func (s *fileStore) commit(b *batch) error {
 		return fmt.Errorf("%w: %w", errNotWritten, err)
 	}
 	if _, err := s.log.WriteAt(buf, s.end); err != nil {
-		return s.cut(err)
+		return s.rollback(err)
 	}
 	syncs := []func() error{s.log.Sync}
 	if secret != nil {
@@ -209,20 +208,20 @@ func (s *fileStore) commit(b *batch) error {
 	for _, dir := range s.unsynced {
 		syncs = append(syncs, func() error { return s.fs.SyncDir(dir) })
 	}
-	if err := together(syncs); err != nil {
+	if err := syncConcurrently(syncs); err != nil {
 		return fmt.Errorf("keeper: %w", err)
 	}
 	s.unsynced = nil
 	s.end += int64(len(buf))
 	s.logged.Add(int64(len(buf)))
-	if s.commits++; s.commits >= spareAfter && s.end+spareSize/2 > s.room {
+	if s.commits++; s.commits >= spareAfter && s.end+spareSize/2 > s.allocated {
 		s.makeSpare()
 	}
 	return nil
 }
 
-// writeSecret writes the secret, if there is one to write. Until the caller has
-// synced it and the log, the store is an empty one.
+// writeSecret writes the secret, unless it is nil. The store counts as empty until the
+// caller has fsynced both the secret and the log.
 func (s *fileStore) writeSecret(secret []byte) (vfs.File, error) {
 	if secret == nil {
 		return nil, nil
@@ -237,8 +236,8 @@ func (s *fileStore) writeSecret(secret []byte) (vfs.File, error) {
 	return f, nil
 }
 
-// together makes several syncs at a time: the disk's journal takes them as one.
-func together(syncs []func() error) error {
+// syncConcurrently runs fsyncs in parallel, so that they share a journal commit.
+func syncConcurrently(syncs []func() error) error {
 	if len(syncs) == 1 {
 		return syncs[0]()
 	}
@@ -251,9 +250,8 @@ func together(syncs []func() error) error {
 	return errors.Join(errs...)
 }
 
-// cut takes back what a failed write left, so that it is certain that nothing
-// of it is there.
-func (s *fileStore) cut(cause error) error {
+// rollback truncates a failed write, so that none of it can be recovered.
+func (s *fileStore) rollback(cause error) error {
 	err := s.log.Truncate(s.end)
 	if err == nil {
 		err = s.log.Sync()
@@ -261,15 +259,15 @@ func (s *fileStore) cut(cause error) error {
 	if err != nil {
 		return fmt.Errorf("keeper: %w; rollback failed: %w", cause, err)
 	}
-	s.room = 0
+	s.allocated = 0
 	return fmt.Errorf("%w: %w", errNotWritten, cause)
 }
 
-// roll makes a log to write to if there is none, or if the one there is has no
-// more room and a spare is ready. It never writes over a log that is there. The
-// log's name is left to be synced.
+// roll creates a log if there is none, or switches to the spare if one is ready and
+// the current log is nearly full. It never overwrites an existing log. The caller
+// fsyncs the directory.
 func (s *fileStore) roll(zxid int64) (err error) {
-	if s.log != nil && s.end < s.room-spareSize/16 {
+	if s.log != nil && s.end < s.allocated-spareSize/16 {
 		return nil
 	}
 	s.spare.Lock()
@@ -277,9 +275,9 @@ func (s *fileStore) roll(zxid int64) (err error) {
 	s.spare.file = nil
 	s.spare.Unlock()
 	if s.log != nil && next == nil {
-		return nil // it grows
+		return nil // keep extending the current log
 	}
-	name, room := s.path(logName(zxid)), int64(spareSize)
+	name, allocated := s.path(logName(zxid)), int64(spareSize)
 	if s.first {
 		name = s.path(logName(1))
 	}
@@ -287,15 +285,15 @@ func (s *fileStore) roll(zxid int64) (err error) {
 		if next, err = s.fs.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600); err != nil {
 			return err
 		}
-		room = 0
+		allocated = 0
 	}
 	_, err = next.WriteAt(fileHeader(logMagic, 0), 0)
-	if err == nil && room > 0 {
+	if err == nil && allocated > 0 {
 		err = s.fs.Rename(filepath.Join(s.dir, spareFile), name)
 	}
 	if err != nil {
 		err = errors.Join(err, next.Close())
-		if room == 0 {
+		if allocated == 0 {
 			err = errors.Join(err, s.fs.Remove(name))
 		}
 		return err
@@ -305,12 +303,12 @@ func (s *fileStore) roll(zxid int64) (err error) {
 			s.logger.Warn("failed to close a transaction log", "err", err)
 		}
 	}
-	s.log, s.first, s.end, s.room = next, false, headerSize, room
-	s.unsynced = append(s.unsynced, filepath.Join(s.dir, dataFolder))
+	s.log, s.first, s.end, s.allocated = next, false, headerSize, allocated
+	s.unsynced = append(s.unsynced, filepath.Join(s.dir, dataSubdir))
 	return nil
 }
 
-// makeSpare fills a file with zeros, beside the commits.
+// makeSpare preallocates the next log in the background.
 func (s *fileStore) makeSpare() {
 	s.spare.Lock()
 	defer s.spare.Unlock()
@@ -324,7 +322,7 @@ func (s *fileStore) makeSpare() {
 		defer s.spare.Unlock()
 		s.spare.working = false
 		s.spare.file = f
-		if err != nil { // logs grow as they are written, then
+		if err != nil { // fall back to extending the log
 			s.logger.Debug("failed to preallocate a transaction log", "err", err)
 		}
 	})
@@ -336,8 +334,8 @@ func (s *fileStore) fillSpare() (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	zeros := make([]byte, syncedPiece)
-	for at := int64(0); at < spareSize && err == nil; at += syncedPiece {
+	zeros := make([]byte, syncInterval)
+	for at := int64(0); at < spareSize && err == nil; at += syncInterval {
 		if _, err = f.WriteAt(zeros, at); err == nil {
 			err = f.Sync()
 		}
@@ -397,7 +395,7 @@ func (s *fileStore) recover() (image, error) {
 	from := 0
 	for i, zxid := range logs {
 		if zxid <= img.zxid+1 {
-			from = i // what is before it is in the snapshot
+			from = i // earlier logs are covered by the snapshot
 		}
 	}
 	for i, zxid := range logs[from:] {
@@ -408,7 +406,7 @@ func (s *fileStore) recover() (image, error) {
 	return img, nil
 }
 
-// loadLog replays one log, and stays in the last.
+// loadLog replays one log. The last log stays open for appends.
 func (s *fileStore) loadLog(img *image, zxid int64, last bool) error {
 	name := logName(zxid)
 	mode := os.O_RDWR
@@ -435,14 +433,14 @@ func (s *fileStore) loadLog(img *image, zxid int64, last bool) error {
 		s.first = zxid <= 1
 		return nil
 	}
-	s.log, s.end, s.room = f, end, size
+	s.log, s.end, s.allocated = f, end, size
 	if !whole {
 		s.logger.Warn("truncating incomplete transaction log tail", "file", name, "position", end, "bytes", size-end)
-		s.room = 0
+		s.allocated = 0
 		err = f.Truncate(end)
 	}
-	// A kill may have come before the log, or its name, was synced.
-	if err = errors.Join(err, f.Sync(), s.fs.SyncDir(filepath.Join(s.dir, dataFolder))); err != nil {
+	// The process may have been killed before it fsynced the log or the directory.
+	if err = errors.Join(err, f.Sync(), s.fs.SyncDir(filepath.Join(s.dir, dataSubdir))); err != nil {
 		return fmt.Errorf("keeper: %w", err)
 	}
 	return nil
@@ -557,8 +555,8 @@ func (s *fileStore) due() bool {
 	return s.logged.Load() > max(minLogged, s.snapSize.Load()/4)
 }
 
-// tidy removes snapshots but the newest, and the logs that only older ones need.
-func (s *fileStore) tidy() error {
+// purge removes old snapshots and the logs that only they need.
+func (s *fileStore) purge() error {
 	snapshots, err := s.files("snapshot.")
 	if err != nil {
 		return err

@@ -54,7 +54,7 @@ func withSnapshot(t *testing.T, o Options, n int) {
 	}
 	c := connect(t, s)
 	s.startSnapshot()
-	for s.taking.Load() {
+	for s.snapshotting.Load() {
 		call(t, c, jute.OpExists, &jute.PathWatchRequest{Path: "/"}, jute.OK)
 	}
 	call(t, c, jute.OpCreate, create("/after", "", jute.Persistent), jute.OK)
@@ -80,8 +80,8 @@ func count(t *testing.T, o Options) (nodes int, err error) {
 	return len(s.mu.core.tree.nodes) - 4, nil
 }
 
-// The table of recovery: a damage, and what must be left of 50 nodes, or the error.
-func TestWhatIsLeftOfADamagedStore(t *testing.T) {
+// Each case corrupts a store of 50 nodes and lists the nodes that must survive.
+func TestRecoveryFromCorruptFiles(t *testing.T) {
 	logOf := func(b []byte) int { return bytes.LastIndexByte(bytes.TrimRight(b, "\x00"), 'B') + 1 }
 	for _, c := range []struct {
 		name   string
@@ -109,7 +109,7 @@ func TestWhatIsLeftOfADamagedStore(t *testing.T) {
 			o := quiet()
 			o.Dir = t.TempDir()
 			c.make(t, o, 50)
-			files, err := filepath.Glob(filepath.Join(o.Dir, dataFolder, c.file+"*"))
+			files, err := filepath.Glob(filepath.Join(o.Dir, dataSubdir, c.file+"*"))
 			if err != nil || len(files) != 1 {
 				t.Fatal(files, err)
 			}
@@ -150,20 +150,20 @@ func TestAPowerLossWhileALogIsRolledLosesNothing(t *testing.T) {
 			s := open(t, o)
 			c := connect(t, s)
 			s.startSnapshot()
-			for s.taking.Load() {
+			for s.snapshotting.Load() {
 				call(t, c, jute.OpExists, &jute.PathWatchRequest{Path: "/"}, jute.OK)
 			}
 			if err := s.Close(); err != nil {
 				t.Fatal(err)
 			}
-			first := filepath.Join(o.Dir, dataFolder, logName(1))
+			first := filepath.Join(o.Dir, dataSubdir, logName(1))
 			if purged {
 				if err := os.Remove(first); err != nil {
 					t.Fatal(err)
 				}
 			}
 			for i := range 3 {
-				newest := filepath.Join(o.Dir, dataFolder, logName(int64(i+2)<<32+1)) // as the next write's
+				newest := filepath.Join(o.Dir, dataSubdir, logName(int64(i+2)<<32+1)) // as the next write's
 				if err := os.WriteFile(newest, make([]byte, 5000), 0o600); err != nil {
 					t.Fatal(err)
 				}
@@ -184,7 +184,7 @@ func TestAPowerLossWhileALogIsRolledLosesNothing(t *testing.T) {
 	}
 }
 
-func TestADamagedSnapshotIsPassedOverForTheOneBefore(t *testing.T) {
+func TestCorruptSnapshotFallsBackToPrevious(t *testing.T) {
 	o := quiet()
 	o.Dir = t.TempDir()
 	withSnapshot(t, o, 20)
@@ -193,7 +193,7 @@ func TestADamagedSnapshotIsPassedOverForTheOneBefore(t *testing.T) {
 		c := connect(t, s)
 		call(t, c, jute.OpCreate, create("/more", "", jute.Persistent), jute.OK)
 		s.startSnapshot()
-		for s.taking.Load() {
+		for s.snapshotting.Load() {
 			call(t, c, jute.OpExists, &jute.PathWatchRequest{Path: "/"}, jute.OK)
 		}
 		if err := s.Close(); err != nil {
@@ -201,7 +201,7 @@ func TestADamagedSnapshotIsPassedOverForTheOneBefore(t *testing.T) {
 		}
 	}
 	withSnapshot2()
-	files, _ := filepath.Glob(filepath.Join(o.Dir, dataFolder, "snapshot.*"))
+	files, _ := filepath.Glob(filepath.Join(o.Dir, dataSubdir, "snapshot.*"))
 	slices.SortFunc(files, func(a, b string) int {
 		if len(a) != len(b) {
 			return len(a) - len(b)
@@ -219,13 +219,13 @@ func TestADamagedSnapshotIsPassedOverForTheOneBefore(t *testing.T) {
 	}
 }
 
-// Writes, snapshots and crashes by chance: what was answered is there, and what
-// is there was asked for.
-func TestACrashAnywhereLosesNothingThatWasAnswered(t *testing.T) {
+// After random writes, snapshots and crashes, the store holds exactly the acknowledged
+// nodes.
+func TestCrashLosesNoAcknowledgedWrite(t *testing.T) {
 	g := rand.New(rand.NewPCG(testSeed(t), 3))
 	for range 6 {
 		disk := vfs.NewMem()
-		answered := map[string]bool{}
+		acked := map[string]bool{}
 		for life := range 3 {
 			s, err := Open(onMemory(disk))
 			if err != nil {
@@ -235,10 +235,10 @@ func TestACrashAnywhereLosesNothingThatWasAnswered(t *testing.T) {
 			for i := range g.IntN(60) {
 				path := fmt.Sprintf("/n%d-%d", life, i)
 				call(t, c, jute.OpCreate, create(path, strings.Repeat("x", g.IntN(3000)), jute.Persistent), jute.OK)
-				if answered[path] = true; g.IntN(3) == 0 {
-					path = slices.Sorted(maps.Keys(answered))[g.IntN(len(answered))]
+				if acked[path] = true; g.IntN(3) == 0 {
+					path = slices.Sorted(maps.Keys(acked))[g.IntN(len(acked))]
 					call(t, c, jute.OpDelete, &jute.PathVersionRequest{Path: path, Version: -1}, jute.OK)
-					delete(answered, path)
+					delete(acked, path)
 				}
 				if g.IntN(20) == 0 {
 					s.startSnapshot()
@@ -254,19 +254,19 @@ func TestACrashAnywhereLosesNothingThatWasAnswered(t *testing.T) {
 		c := connect(t, s)
 		names := call(t, c, jute.OpGetChildren, &jute.PathWatchRequest{Path: "/"}, jute.OK).Body.(*jute.GetChildrenResponse).Children
 		for _, name := range names {
-			if name != "zookeeper" && !answered["/"+name] {
+			if name != "zookeeper" && !acked["/"+name] {
 				t.Errorf("%s is there", name)
 			}
-			delete(answered, "/"+name)
+			delete(acked, "/"+name)
 		}
-		if len(answered) > 0 {
-			t.Fatalf("lost: %v", slices.Sorted(maps.Keys(answered)))
+		if len(acked) > 0 {
+			t.Fatalf("lost: %v", slices.Sorted(maps.Keys(acked)))
 		}
 	}
 }
 
-// A disk that is full refuses writes, and takes them again when there is room.
-func TestAFullDiskRefusesWritesUntilThereIsRoom(t *testing.T) {
+// Writes are rejected while the disk is full and succeed once there is space.
+func TestFullDiskRejectsWritesUntilSpaceIsFreed(t *testing.T) {
 	var full bool
 	fsys := vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op, name string, n int) error {
 		if full && op == vfs.OpWrite {
@@ -296,8 +296,8 @@ func TestAFullDiskRefusesWritesUntilThereIsRoom(t *testing.T) {
 	}
 }
 
-// The name of a log that a refused commit made is not forgotten by the next.
-func TestALogOfARefusedCommitIsThereAfterAPowerLoss(t *testing.T) {
+// The next commit fsyncs the directory entry of a log that a rejected commit created.
+func TestLogOfRejectedCommitSurvivesPowerLoss(t *testing.T) {
 	disk := vfs.NewMem()
 	var full bool
 	fsys := &closeCounter{FS: vfs.NewFaulty(disk, func(op vfs.Op, name string, n int) error {
@@ -355,7 +355,7 @@ func TestALogThatAKillLeftUnsyncedIsSyncedAtTheStart(t *testing.T) {
 		disk := vfs.NewMem()
 		o := onMemory(disk)
 		fill(t, o, 10)
-		data := filepath.Join(o.Dir, dataFolder)
+		data := filepath.Join(o.Dir, dataSubdir)
 		name := filepath.Join(data, logName(1))
 		b, err := vfs.ReadFile(disk, name, 1<<20)
 		if err == nil {
@@ -378,7 +378,7 @@ func TestALogThatAKillLeftUnsyncedIsSyncedAtTheStart(t *testing.T) {
 }
 
 // While a snapshot is taken, writes change what it still has to take.
-func TestASnapshotIsOfOneMoment(t *testing.T) {
+func TestSnapshotIsConsistent(t *testing.T) {
 	g := rand.New(rand.NewPCG(testSeed(t), 4))
 	for range 50 {
 		tr := firstTree()
@@ -422,8 +422,7 @@ func TestASnapshotIsOfOneMoment(t *testing.T) {
 	}
 }
 
-// A snapshot that waits for the disk holds no write up, and none is lost that
-// was answered meanwhile.
+// A snapshot that is blocked on the disk neither delays nor loses writes.
 func TestWritesGoOnWhileASnapshotIsWritten(t *testing.T) {
 	began, goOn := make(chan struct{}), make(chan struct{})
 	var once sync.Once
@@ -451,7 +450,7 @@ func TestWritesGoOnWhileASnapshotIsWritten(t *testing.T) {
 	for range 50 {
 		write(1)
 	}
-	if !s.taking.Load() {
+	if !s.snapshotting.Load() {
 		t.Error("the snapshot is over")
 	}
 	close(goOn)
@@ -492,7 +491,7 @@ func TestASnapshotWhoseFileCantBeOpenedIsLeftOut(t *testing.T) {
 	}
 }
 
-func TestOldLogsAndSnapshotsGo(t *testing.T) {
+func TestOldLogsAndSnapshotsArePurged(t *testing.T) {
 	o := quiet()
 	o.Dir = t.TempDir()
 	s := open(t, o)
@@ -505,14 +504,14 @@ func TestOldLogsAndSnapshotsGo(t *testing.T) {
 			call(t, c, jute.OpSetData, &jute.SetDataRequest{Path: "/", Version: -1}, jute.OK)
 		}
 	}
-	for s.taking.Load() {
+	for s.snapshotting.Load() {
 		call(t, c, jute.OpExists, &jute.PathWatchRequest{Path: "/"}, jute.OK)
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
 	var sum int64
-	files, _ := filepath.Glob(filepath.Join(o.Dir, dataFolder, "*"))
+	files, _ := filepath.Glob(filepath.Join(o.Dir, dataSubdir, "*"))
 	for _, f := range files {
 		info, err := os.Stat(f)
 		if err != nil {

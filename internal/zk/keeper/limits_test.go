@@ -17,7 +17,7 @@ import (
 
 // 10,000 connections that say nothing cost some memory each, hold nobody up,
 // and are closed.
-func TestTenThousandConnectionsThatSayNothing(t *testing.T) {
+func TestTenThousandIdleConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, err := Open(quiet())
 		if err != nil {
@@ -41,7 +41,7 @@ func TestTenThousandConnectionsThatSayNothing(t *testing.T) {
 		start := time.Now()
 		for _, nc := range silent {
 			if _, err := nc.Read(make([]byte, 1)); err == nil {
-				t.Fatal("answered")
+				t.Fatal("got a reply")
 			}
 			_ = nc.Close()
 		}
@@ -109,7 +109,7 @@ func TestAThousandSessionsAndTenThousandWatches(t *testing.T) {
 }
 
 // Paths that are no paths, and one of a megabyte.
-func TestPathsThatAreNone(t *testing.T) {
+func TestInvalidPaths(t *testing.T) {
 	c := connect(t, open(t, quiet()))
 	for _, path := range []string{"", "x", "//", "//x", "/x//y", "/.", "/..", "/x/.", "/./x", "/x/../y", "/x/", "/\x00", "/a\x00b", "/\x1f", "/\u0080", "/\ud7ff\ue000", "/\ufff0", "/\U0001f600", "/\xff\xfe", strings.Repeat("/", 1<<20)} {
 		f, _, err := c.Call(jute.OpCreate, create(path, "", jute.Persistent))
@@ -140,7 +140,7 @@ func TestFramesOfAnySize(t *testing.T) {
 		for _, fill := range []byte{0, 1, 0x7f, 0xff} {
 			for _, after := range []bool{false, true} {
 				nc := dial(t, s)
-				_ = nc.SetDeadline(time.Now().Add(keepertest.Patience))
+				_ = nc.SetDeadline(time.Now().Add(keepertest.Timeout))
 				if after {
 					c, err := keepertest.Connect(nc, jute.ConnectRequest{Timeout: 10000})
 					if err != nil {
@@ -163,7 +163,7 @@ func TestFramesOfAnySize(t *testing.T) {
 
 // A container goes when it loses its last child, a node with a time to live
 // when it is over.
-func TestContainersAndNodesWithATimeToLiveGo(t *testing.T) {
+func TestContainersAndTTLNodesExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := quiet()
 		o.ContainerNeverUsed = 5 * time.Minute

@@ -55,7 +55,7 @@ func attach(t testing.TB, s *Server, r jute.ConnectRequest) *keepertest.Client {
 	return c
 }
 
-// call sends a request and fails the test unless it is answered with want.
+// call sends a request and fails the test unless it gets the result want.
 func call(t testing.TB, c *keepertest.Client, op jute.Op, body jute.Record, want jute.Error) keepertest.Frame {
 	t.Helper()
 	f, _, err := c.Call(op, body)

@@ -17,7 +17,7 @@ import (
 // The model: the tree as a map that is copied whole at each write. It knows
 // what a client must be told when, from three rules: writes take effect one
 // after the other in the order in which they came; a read sees the state as of
-// its session's last write, or, if that is answered already, as of the last
+// its session's last write, or, if that is served already, as of the last
 // write that was committed; nothing else is seen.
 
 type modelNode struct {
@@ -104,7 +104,7 @@ func (m *model) one(session string, op jute.Op, body jute.Record) (string, jute.
 	panic("no such write")
 }
 
-// write does a request and returns its answer.
+// write does a request and returns its reply.
 func (m *model) write(session string, op jute.Op, body jute.Record) string {
 	m.zxid++
 	multi, ok := body.(*jute.MultiRequest)
@@ -152,7 +152,7 @@ func (m *model) read(op jute.Op, path string) string {
 	return fmt.Sprint(m.children(path))
 }
 
-// brief cuts the core's answer to what the model knows.
+// brief reduces the core's reply to the fields that the model tracks.
 func brief(op jute.Op, body string) string {
 	body = strings.TrimPrefix(body, "ok ")
 	switch op {
@@ -190,7 +190,7 @@ func testSeed(t *testing.T) uint64 {
 	return seed
 }
 
-func TestRandomOperationsAnswerAsTheModel(t *testing.T) {
+func TestRandomOperationsMatchTheModel(t *testing.T) {
 	g := rand.New(rand.NewPCG(testSeed(t), 2))
 	for range 30 {
 		runModel(t, g)
@@ -206,7 +206,7 @@ type modelRun struct {
 	states []*model
 	shown  int                        // states[shown] is what is committed
 	last   map[string]int             // the state after each client's last write
-	due    map[string][]func() string // answers in their order, as functions of when
+	due    map[string][]func() string // replies in their order, as functions of when
 	ops    map[string][]jute.Op
 }
 
@@ -256,10 +256,10 @@ func (r *modelRun) sendWrite(name string) {
 	}
 	next := r.states[len(r.states)-1].clone()
 	result := next.write(name, op, body)
-	answer := fmt.Sprintf("zxid %x %s", next.zxid, result)
+	reply := fmt.Sprintf("zxid %x %s", next.zxid, result)
 	r.states = append(r.states, next)
 	r.last[name] = len(r.states) - 1
-	r.owe(name, op, func() string { return answer })
+	r.owe(name, op, func() string { return reply })
 	r.send(name, op, body)
 }
 
@@ -270,8 +270,8 @@ func (r *modelRun) sendRead(name string) {
 	r.send(name, op, &jute.PathWatchRequest{Path: p})
 }
 
-func (r *modelRun) owe(name string, op jute.Op, answer func() string) {
-	r.due[name], r.ops[name] = append(r.due[name], answer), append(r.ops[name], op)
+func (r *modelRun) owe(name string, op jute.Op, reply func() string) {
+	r.due[name], r.ops[name] = append(r.due[name], reply), append(r.ops[name], op)
 }
 
 // settle compares what came with what was due.
@@ -314,7 +314,7 @@ func runModel(t *testing.T, g *rand.Rand) {
 	r.settle()
 	for n, d := range r.due {
 		if len(d) > 0 {
-			t.Fatalf("%s got no answer to %d requests", n, len(d))
+			t.Fatalf("%s got no reply to %d requests", n, len(d))
 		}
 	}
 	// What is on the disk is what is shown.

@@ -10,22 +10,22 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// ErrNotEmpty says that a move would write over a store that is there.
+// ErrNotEmpty is returned if an import or export would overwrite a store.
 var ErrNotEmpty = errors.New("keeper: the destination already holds data")
 
-// Moved says what a move brought over.
+// Moved summarizes an import or export.
 type Moved struct {
 	Nodes, Sessions int
 	Zxid            int64
 	File            string // the snapshot that was written
 }
 
-// Export writes the store in dir, whose server is stopped, as a snapshot from
-// which Apache ZooKeeper 3.5 to 3.9 starts: to is its dataDir, which has no data
-// yet. Tree, Stats, ACLs and zxids are the same; sessions are there too but
-// can't be attached to, so that they expire and their nodes go.
+// Export writes the store in dir, whose server must be stopped, as a snapshot that
+// Apache ZooKeeper 3.5 to 3.9 can start from. to is its empty dataDir. The tree,
+// Stats, ACLs and zxids are preserved. Clients cannot reattach to the exported
+// sessions, which expire with their ephemeral nodes.
 func Export(dir, to string) (Moved, error) {
-	if ok, err := vfs.Exists(vfs.OS, filepath.Join(dir, dataFolder)); err != nil || !ok {
+	if ok, err := vfs.Exists(vfs.OS, filepath.Join(dir, dataSubdir)); err != nil || !ok {
 		return Moved{}, fmt.Errorf("keeper: %s: there is no store (%w)", dir, errors.Join(err, os.ErrNotExist))
 	}
 	s, err := openFiles(vfs.OS, dir, slog.Default())
@@ -43,17 +43,17 @@ func Export(dir, to string) (Moved, error) {
 	return writeStore(to, &img)
 }
 
-// Import reads what Apache ZooKeeper 3.4 to 3.9 left, stopped: from is its
-// dataDir, logs its dataLogDir or "", when both are one. It makes the store in
-// dir, which has no data yet. Compressed snapshots can't be read.
+// Import creates a store in the empty directory dir from the files of a stopped Apache
+// ZooKeeper 3.4 to 3.9. from is its dataDir and logs its dataLogDir, or "" if they are
+// the same. Compressed snapshots are not supported.
 func Import(from, logs, dir string) (Moved, error) {
 	s := &fileStore{fs: vfs.OS, dir: from, logger: slog.Default(), readOnly: true}
 	if logs != "" {
 		s.logDir = logs
 	}
 	for _, d := range []string{from, s.logs()} {
-		if ok, err := vfs.Exists(vfs.OS, filepath.Join(d, dataFolder)); err != nil || !ok {
-			return Moved{}, fmt.Errorf("keeper: %s has no directory %s: is it ZooKeeper's dataDir? (%w)", d, dataFolder, errors.Join(err, os.ErrNotExist))
+		if ok, err := vfs.Exists(vfs.OS, filepath.Join(d, dataSubdir)); err != nil || !ok {
+			return Moved{}, fmt.Errorf("keeper: %s has no directory %s: is it ZooKeeper's dataDir? (%w)", d, dataSubdir, errors.Join(err, os.ErrNotExist))
 		}
 	}
 	img, err := s.load()
@@ -72,11 +72,11 @@ func writeStore(dir string, img *image) (Moved, error) {
 	if err != nil {
 		return Moved{}, err
 	}
-	defer func() { _ = s.close() }() // all that counts is synced
+	defer func() { _ = s.close() }() // the snapshot is already fsynced
 	for _, prefix := range []string{"log.", "snapshot."} {
 		zxids, err := s.files(prefix)
 		if err != nil || len(zxids) > 0 {
-			return Moved{}, errors.Join(fmt.Errorf("%w: %s", ErrNotEmpty, filepath.Join(dir, dataFolder)), err)
+			return Moved{}, errors.Join(fmt.Errorf("%w: %s", ErrNotEmpty, filepath.Join(dir, dataSubdir)), err)
 		}
 	}
 	snap := img.tree.begin(img.zxid, img.sessions)

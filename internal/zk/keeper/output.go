@@ -9,16 +9,16 @@ import (
 	"barnabas/internal/sys/poll"
 )
 
-// Whoever queued output for a connection sends it, as far as its socket takes
-// it at once: an answer needs no other goroutine then. The rest is of the
-// connection's poller or writer, and so is all output of connections that can't
-// be asked not to wait (TLS, inside the process) or whose peer has sent several
-// requests: their answers are collected.
+// The goroutine that queued output sends as much as the socket accepts without
+// blocking, which saves a goroutine switch per reply. The connection's poller or
+// writer sends the rest. It also sends all output of connections without non-blocking
+// writes (TLS, in-process) and of those with pipelined requests, whose replies are
+// batched.
 
 // maxSpare is the largest buffer that a connection keeps for its next output.
 const maxSpare = 64 << 10
 
-// directWriter writes to a socket and never waits.
+// directWriter writes to a socket without blocking.
 type directWriter struct {
 	raw   syscall.RawConn
 	once  func(fd uintptr) (done bool)
@@ -26,7 +26,7 @@ type directWriter struct {
 	wrote int
 }
 
-// newDirectWriter returns nil where there is none.
+// newDirectWriter returns nil unless nc is a plain TCP connection.
 func newDirectWriter(nc net.Conn) *directWriter {
 	tcp, ok := nc.(*net.TCPConn)
 	if !ok {
@@ -38,13 +38,13 @@ func newDirectWriter(nc net.Conn) *directWriter {
 	}
 	w := &directWriter{raw: raw}
 	w.once = func(fd uintptr) bool {
-		w.wrote, _ = syscall.Write(int(fd), w.out) // an error comes back when the writer tries again
+		w.wrote, _ = syscall.Write(int(fd), w.out) // the writer's retry reports any error
 		return true
 	}
 	return w
 }
 
-// write returns how many of the bytes the socket took.
+// write returns the number of bytes that the socket accepted.
 func (w *directWriter) write(b []byte) int {
 	w.out, w.wrote = b, 0
 	_ = w.raw.Write(w.once)
@@ -52,7 +52,7 @@ func (w *directWriter) write(b []byte) int {
 	return max(0, w.wrote)
 }
 
-// outputs are what a step leaves to be sent by the goroutine that made it.
+// outputs is the output that the goroutine that ran a step sends itself.
 type outputs struct {
 	list [8]output
 	n    int
@@ -63,10 +63,10 @@ type output struct {
 	out []byte
 }
 
-// addLocked takes a connection's output; if it says false somebody else has to
-// send it.
+// addLocked takes a connection's output. If it returns false, the poller or writer
+// must send it.
 func (o *outputs) addLocked(c *conn) bool {
-	if o.n == len(o.list) || c.sending || c.behind || c.p == nil && (c.direct == nil || c.client.closed) {
+	if o.n == len(o.list) || c.sending || c.pipelined || c.p == nil && (c.direct == nil || c.client.closed) {
 		return false
 	}
 	if len(c.client.out) > 0 || c.p != nil && c.client.closed {
@@ -82,7 +82,7 @@ func (o *outputs) send() {
 	}
 }
 
-// transmit sends what was taken, as far as the socket takes it.
+// transmit sends as much of out as the socket accepts.
 func (c *conn) transmit(out []byte) {
 	n, failed := 0, false
 	switch {
@@ -97,7 +97,7 @@ func (c *conn) transmit(out []byte) {
 	c.sent(out, out[n:], failed)
 }
 
-// takeLocked takes what is to be sent. Until sent is called nobody else sends.
+// takeLocked takes the queued output. No other goroutine sends until sent is called.
 func (c *conn) takeLocked() []byte {
 	out := c.client.out
 	c.client.out, c.spare = c.spare, nil
@@ -105,46 +105,46 @@ func (c *conn) takeLocked() []byte {
 	return out
 }
 
-// sent says that out was sent but for the rest, or can't be.
+// sent records that out was sent except for rest, or that sending failed.
 func (c *conn) sent(out, rest []byte, failed bool) {
 	c.s.mu.Lock()
 	defer c.s.mu.Unlock()
 	c.sending = false
 	if len(rest) > 0 {
 		c.client.out = slices.Concat(rest, c.client.out)
-		c.leaves = true
+		c.mustLeave = true
 	}
-	c.ends = c.ends || failed
+	c.mustClose = c.mustClose || failed
 	if cap(out) <= maxSpare {
 		c.spare = out[:0]
 	}
-	if c.p != nil && c.leaves || c.ends || len(c.client.out) > 0 || c.client.closed {
+	if c.p != nil && c.mustLeave || c.mustClose || len(c.client.out) > 0 || c.client.closed {
 		c.wakeLocked()
 	}
-	notify(c.room)
+	notify(c.resume)
 }
 
-// wakeLocked has the connection's poller or writer look after it.
+// wakeLocked wakes the connection's poller or writer.
 func (c *conn) wakeLocked() {
 	switch {
 	case c.p == nil:
 		notify(c.wake)
-	case !c.sending && !c.behind: // or the poller does it after that
+	case !c.sending && !c.pipelined:
 		c.p.Post(c.settle)
 	}
 }
 
-// writeLoop sends what nobody else did, and closes the connection when the core
-// has said so.
+// writeLoop sends the output that was not sent directly, and closes the connection
+// when the core requests it.
 func (c *conn) writeLoop(nc net.Conn) {
 	for {
 		select {
 		case <-c.wake:
-		case <-c.over:
+		case <-c.readerDone:
 			return
 		}
 		c.s.mu.Lock()
-		if c.sending { // sent wakes this one
+		if c.sending { // sent wakes the writer again
 			c.s.mu.Unlock()
 			continue
 		}
@@ -159,10 +159,10 @@ func (c *conn) writeLoop(nc net.Conn) {
 			_ = nc.Close()
 			close(c.flushed)
 			c.s.mu.Lock()
-			c.client.closed = true // the reader waits for no room any more
+			c.client.closed = true // unblocks the reader
 			c.s.mu.Unlock()
-			notify(c.room)
-			<-c.over
+			notify(c.resume)
+			<-c.readerDone
 			return
 		}
 		c.sent(out, nil, false)

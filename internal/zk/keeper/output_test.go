@@ -39,16 +39,16 @@ func overTCP(t testing.TB, s *Server) (connect func() *keepertest.Client) {
 	}
 }
 
-// More than a socket takes: answers and events come whole and in their order,
+// More than a socket takes: replies and events come whole and in their order,
 // whoever sends them.
-func TestAnswersThatASocketDoesNotTakeComeWhole(t *testing.T) {
+func TestRepliesSurvivePartialWrites(t *testing.T) {
 	connect := overTCP(t, open(t, quiet()))
 	slow, writer := connect(), connect()
 	const reads, writes = 60, 2000
 	big := bytes.Repeat([]byte("0123456789"), 70_000)
 	call(t, writer, jute.OpCreate, &jute.CreateRequest{Path: "/big", Data: big, ACL: jute.WorldACL()}, jute.OK)
 	call(t, slow, jute.OpAddWatch, &jute.AddWatchRequest{Path: "/", Mode: jute.WatchPersistentRecursive}, jute.OK)
-	for range reads { // some are answered into the socket, the rest waits
+	for range reads { // some are served into the socket, the rest waits
 		if _, err := slow.Send(jute.OpGetData, &jute.PathWatchRequest{Path: "/big"}); err != nil {
 			t.Fatal(err)
 		}
@@ -56,12 +56,12 @@ func TestAnswersThatASocketDoesNotTakeComeWhole(t *testing.T) {
 	for i := range writes { // each is an event behind that
 		call(t, writer, jute.OpCreate, create(fmt.Sprint("/n", i), "", jute.Persistent), jute.OK)
 	}
-	answers, events, last := 0, 0, int32(1)
-	for answers < reads || events < writes {
+	replies, events, last := 0, 0, int32(1)
+	for replies < reads || events < writes {
 		f, err := slow.Recv()
 		switch {
 		case err != nil:
-			t.Fatal(answers, events, err)
+			t.Fatal(replies, events, err)
 		case f.Event != nil:
 			if want := fmt.Sprint("/n", events); f.Event.Path != want {
 				t.Fatalf("event of %s, expected %s", f.Event.Path, want)
@@ -69,9 +69,9 @@ func TestAnswersThatASocketDoesNotTakeComeWhole(t *testing.T) {
 			events++
 		default:
 			if last++; f.Xid != last || !bytes.Equal(f.Body.(*jute.GetDataResponse).Data, big) {
-				t.Fatalf("answer %d has xid %d", answers, f.Xid)
+				t.Fatalf("reply %d has xid %d", replies, f.Xid)
 			}
-			answers++
+			replies++
 		}
 	}
 }

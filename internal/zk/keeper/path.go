@@ -2,11 +2,10 @@ package keeper
 
 import "strings"
 
-// validPath says whether ZooKeeper takes path (PathUtils.validatePath): it
-// begins with / and does not end with one, no name is empty, "." or "..", and
-// no character is a control, a surrogate, of the private use area below U+F900
-// or of U+FFF0 to U+FFFF. Bytes that are not UTF-8 read as U+FFFD and fall
-// under the last.
+// validPath reports whether ZooKeeper accepts path (PathUtils.validatePath): it starts
+// with / and does not end with one, no element is empty, "." or "..", and it has no
+// control characters, surrogates, private use characters below U+F900 or characters
+// from U+FFF0 to U+FFFF. Invalid UTF-8 decodes as U+FFFD and is rejected.
 func validPath(path string) bool {
 	if path == "/" {
 		return true
@@ -43,7 +42,7 @@ func parentOf(path string) (parent, name string, ok bool) {
 	return path[:i], path[i+1:], true
 }
 
-// The nodes that every tree has and that nobody deletes (ZooDefs, Quotas).
+// The nodes that always exist and cannot be deleted (ZooDefs, Quotas).
 const (
 	rootPath      = "/"
 	zookeeperPath = "/zookeeper"

@@ -2,7 +2,7 @@ package keeper
 
 import "testing"
 
-func TestPathsAreTakenAsZooKeeperTakesThem(t *testing.T) {
+func TestPathValidationMatchesZooKeeper(t *testing.T) {
 	for path, want := range map[string]bool{
 		"/": true, "/a": true, "/a/b": true, "/.a": true, "/a.": true, "/...": true, "/a/..b": true, "/ü/日本": true, "/a b": true, "/\ufeff": true,
 		"": false, "a": false, "//": false, "/a/": false, "/a//b": false, "/.": false, "/..": false, "/a/.": false, "/a/./b": false,

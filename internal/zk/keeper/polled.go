@@ -12,19 +12,19 @@ import (
 )
 
 // A plain TCP connection with a session needs no goroutine: a poller reads its
-// requests, and whoever queued its answers sends them. One whose client doesn't
-// take its answers, or has too much under way, gets goroutines of its own.
+// requests, and the goroutine that queues a reply sends it. A connection whose client
+// reads slowly or has too many outstanding requests gets its own goroutines.
 
-// readAtOnce is how much is read of a connection before others have their turn.
+// readAtOnce is the most that is read from one connection per poll.
 const readAtOnce = 64 << 10
 
 // poller is a goroutine that serves connections.
 type poller struct {
 	*poll.Poller
-	buf []byte // what was read last; of the poller's goroutine
+	buf []byte // read buffer, owned by the poller's goroutine
 }
 
-// poller returns that of the next connection, or nil where there is none.
+// poller returns the poller for the next connection, or nil if there is none.
 func (s *Server) poller() *poller {
 	s.polling.Do(func() {
 		for range runtime.GOMAXPROCS(0) {
@@ -44,21 +44,21 @@ func (s *Server) poller() *poller {
 	return s.pollers[s.turn.Add(1)%uint32(len(s.pollers))]
 }
 
-// polled is what a connection has that a poller serves.
+// polled is the state of a connection that a poller serves.
 type polled struct {
 	// Guarded by s.mu. p and fd don't change while sending is set.
-	p      *poller // nil: the connection has goroutines
-	fd     int
-	leaves bool // it is to get goroutines
-	ends   bool // it is over
+	p         *poller // nil: the connection has goroutines
+	fd        int
+	mustLeave bool // must move to its own goroutines
+	mustClose bool // must be closed
 
-	// Of the poller's goroutine.
+	// Owned by the poller's goroutine.
 	watched bool
-	part    []byte // what came last of a request that is not whole yet
+	part    []byte // an incomplete request
 }
 
-// poll gives the connection to a poller, which calls first before it reads. It
-// says false if the connection has to have goroutines.
+// poll hands the connection to a poller, which calls first before it reads. It returns
+// false if the connection needs its own goroutines.
 func (c *conn) poll(first func()) bool {
 	nc, ok := c.nc.(*net.TCPConn)
 	if !ok {
@@ -72,13 +72,13 @@ func (c *conn) poll(first func()) bool {
 	if err != nil {
 		return false
 	}
-	c.s.wg.Add(1) // until it ends or leaves
+	c.s.wg.Add(1) // until it closes or leaves the poller
 	c.s.mu.Lock()
-	c.p, c.fd, c.nc, c.ends = p, fd, nil, c.s.mu.closed
+	c.p, c.fd, c.nc, c.mustClose = p, fd, nil, c.s.mu.closed
 	c.s.mu.Unlock()
 	p.Post(func() {
 		c.s.mu.Lock()
-		_, on := c.s.mu.conns[c] // Close may have come first and had it ended: the descriptor may be another's
+		_, on := c.s.mu.conns[c] // if Close has closed it, the descriptor may have been reused
 		c.s.mu.Unlock()
 		if !on {
 			return
@@ -86,15 +86,15 @@ func (c *conn) poll(first func()) bool {
 		first()
 		c.watched = p.Add(fd, c.ready) == nil
 		if !c.watched {
-			c.stop(&c.ends)
+			c.stop(&c.mustClose)
 		}
 		c.settle()
 	})
 	return true
 }
 
-// ready reads what has come, and handles the requests in it. As the rest of
-// this file, it is called by the poller.
+// ready reads the available input and handles its requests. Like the rest of this
+// file, it runs on the poller's goroutine.
 func (c *conn) ready() {
 	n, err := poll.Read(c.fd, c.p.buf)
 	if errors.Is(err, poll.ErrAgain) {
@@ -104,31 +104,31 @@ func (c *conn) ready() {
 		err = c.requests(c.p.buf[:n])
 	}
 	switch {
-	case err == nil && !c.behind: // of this goroutine, while it is set
+	case err == nil && !c.pipelined: // only this goroutine writes the field
 	case err == nil:
-		c.catchUp()
+		c.flushReplies()
 	case errors.Is(err, errFull):
-		c.stop(&c.leaves)
-	case errors.Is(err, net.ErrClosed): // the last answers go out first
+		c.stop(&c.mustLeave)
+	case errors.Is(err, net.ErrClosed): // send the remaining replies first
 		c.stop(nil)
 	default:
 		c.logEnd(err)
-		c.stop(&c.ends)
+		c.stop(&c.mustClose)
 	}
 }
 
-// errFull says that the next request has to wait.
+// errFull means that the next request must wait.
 var errFull = errors.New("keeper: too many requests in flight")
 
-// requests handles those that are whole with what has come.
+// requests handles the requests that in completes.
 func (c *conn) requests(in []byte) error {
 	if c.part != nil {
 		c.part = append(c.part, in...)
 		in = c.part
 	}
-	all, behind := len(in), false
+	all, pipelined := len(in), false
 	for {
-		frame, rest, err := c.cut(in)
+		frame, rest, err := c.splitFrame(in)
 		if err != nil {
 			return err
 		}
@@ -136,14 +136,14 @@ func (c *conn) requests(in []byte) error {
 			break
 		}
 		in = rest
-		behind = behind || len(in) > 0 // the answers are collected
-		full, ended, err := c.request(frame, behind)
+		pipelined = pipelined || len(in) > 0 // batch the replies
+		full, ended, err := c.request(frame, pipelined)
 		switch {
 		case err != nil:
 			return err
 		case ended:
 			return net.ErrClosed
-		case full && c.fullAfterAll():
+		case full && c.fullAfterFlush():
 			c.part = bytes.Clone(in)
 			return errFull
 		}
@@ -157,8 +157,8 @@ func (c *conn) requests(in []byte) error {
 	return nil
 }
 
-// cut returns the first frame of in, nil if it is not whole, and what follows.
-func (c *conn) cut(in []byte) (frame, rest []byte, err error) {
+// splitFrame returns the first frame of in, or nil if it is incomplete, and the rest.
+func (c *conn) splitFrame(in []byte) (frame, rest []byte, err error) {
 	if len(in) < 4 {
 		return nil, in, nil
 	}
@@ -172,10 +172,11 @@ func (c *conn) cut(in []byte) (frame, rest []byte, err error) {
 	return in[4 : 4+n], in[4+n:], nil
 }
 
-// fullAfterAll sends what was collected and says whether there is still no room.
-func (c *conn) fullAfterAll() bool {
+// fullAfterFlush sends the batched replies and reports whether the connection is still
+// at its limit.
+func (c *conn) fullAfterFlush() bool {
 	c.s.mu.Lock()
-	if c.sending || c.leaves || c.ends || len(c.client.out) == 0 {
+	if c.sending || c.mustLeave || c.mustClose || len(c.client.out) == 0 {
 		defer c.s.mu.Unlock()
 		return c.s.mu.core.full(c.client)
 	}
@@ -187,30 +188,30 @@ func (c *conn) fullAfterAll() bool {
 	return c.s.mu.core.full(c.client)
 }
 
-// catchUp has what was collected sent.
-func (c *conn) catchUp() {
+// flushReplies stops batching and sends the queued replies.
+func (c *conn) flushReplies() {
 	c.s.mu.Lock()
-	c.behind = false
+	c.pipelined = false
 	c.s.mu.Unlock()
 	c.settle()
 }
 
-// stop ends the reading, and sets what is to become of the connection.
-func (c *conn) stop(fate *bool) {
+// stop stops reading and sets flag, if not nil, for settle to act on.
+func (c *conn) stop(flag *bool) {
 	if c.watched {
 		c.watched = false
 		c.p.Remove(c.fd)
 	}
 	c.s.mu.Lock()
-	if fate != nil {
-		*fate = true
+	if flag != nil {
+		*flag = true
 	}
 	c.s.mu.Unlock()
-	c.catchUp()
+	c.flushReplies()
 }
 
-// settle does what has to be done now: it ends the connection, or has it leave,
-// or sends. While somebody else is sending it does nothing: he calls it later.
+// settle closes the connection, moves it off the poller or sends its output, as
+// needed. If another goroutine is sending it does nothing; that one posts it again.
 func (c *conn) settle() {
 	c.s.mu.Lock()
 	if c.p == nil || c.sending {
@@ -218,8 +219,8 @@ func (c *conn) settle() {
 		return
 	}
 	switch {
-	case c.ends || c.client.closed && len(c.client.out) == 0:
-		c.sending = true // for good: the descriptor is used no more
+	case c.mustClose || c.client.closed && len(c.client.out) == 0:
+		c.sending = true // never cleared: the descriptor must not be used again
 		c.s.detachLocked(c)
 		c.s.mu.Unlock()
 		if c.watched {
@@ -227,7 +228,7 @@ func (c *conn) settle() {
 		}
 		poll.Close(c.fd)
 		c.s.wg.Done()
-	case c.leaves:
+	case c.mustLeave:
 		c.sending = true
 		c.s.mu.Unlock()
 		c.leave()
@@ -240,7 +241,7 @@ func (c *conn) settle() {
 	}
 }
 
-// leave gives the connection goroutines, while sending is set.
+// leave moves the connection to its own goroutines. sending must be set.
 func (c *conn) leave() {
 	defer c.s.wg.Done()
 	if c.watched {
@@ -261,7 +262,7 @@ func (c *conn) leave() {
 	if c.client.closed {
 		_ = nc.SetWriteDeadline(time.Now().Add(c.s.o.HandshakeTimeout))
 	}
-	if c.ends || c.s.mu.closed {
+	if c.mustClose || c.s.mu.closed {
 		_ = nc.Close()
 	}
 	c.startLocked(in)

@@ -41,7 +41,7 @@ func TestQuietConnectionsCostNoGoroutine(t *testing.T) {
 		clients = append(clients, server.connect(t))
 	}
 	server.untilPolled(t, n)
-	for end := time.Now().Add(keepertest.Patience); runtime.NumGoroutine() > few+n/10; runtime.Gosched() {
+	for end := time.Now().Add(keepertest.Timeout); runtime.NumGoroutine() > few+n/10; runtime.Gosched() {
 		if time.Now().After(end) { // those of the handshakes have ended by then
 			t.Fatalf("%d goroutines for a connection, %d for %d", few, runtime.NumGoroutine(), n)
 		}

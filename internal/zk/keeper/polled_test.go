@@ -76,7 +76,7 @@ func (s *tcpServer) connect(t testing.TB) *keepertest.Client {
 // until waits until a condition on the server's state holds.
 func (s *tcpServer) until(t testing.TB, what string, f func() bool) {
 	t.Helper()
-	for end := time.Now().Add(keepertest.Patience); ; runtime.Gosched() {
+	for end := time.Now().Add(keepertest.Timeout); ; runtime.Gosched() {
 		s.mu.Lock()
 		ok := f()
 		s.mu.Unlock()
@@ -113,8 +113,8 @@ func frames(op jute.Op, bodies ...jute.Record) []byte {
 	return e.B
 }
 
-// answered reads the answers to n requests and checks their order.
-func answered(t testing.TB, c *keepertest.Client, n int) {
+// expectReplies reads the replies to n requests and checks their order.
+func expectReplies(t testing.TB, c *keepertest.Client, n int) {
 	t.Helper()
 	for i := range n {
 		b, err := c.ReadFrame()
@@ -129,7 +129,7 @@ func answered(t testing.TB, c *keepertest.Client, n int) {
 }
 
 // Requests come cut anywhere, several in one piece, larger than what is read at
-// once: they are answered in their order, and no buffer stays.
+// once: they are served in their order, and no buffer stays.
 func TestRequestsComeInPieces(t *testing.T) {
 	bothWays(t, func(t *testing.T, pollers bool) {
 		s := serving(t, quiet(), pollers)
@@ -152,13 +152,13 @@ func TestRequestsComeInPieces(t *testing.T) {
 				}
 				rest = rest[n:]
 			}
-			answered(t, c, 4)
+			expectReplies(t, c, 4)
 			gone := frames(jute.OpDelete, &jute.PathVersionRequest{Path: "/a", Version: -1}, &jute.PathVersionRequest{Path: "/b", Version: -1},
 				&jute.PathVersionRequest{Path: "/c", Version: -1}, &jute.PathVersionRequest{Path: "/d", Version: -1})
 			if err := c.WriteRaw(gone); err != nil {
 				t.Fatal(err)
 			}
-			answered(t, c, 4)
+			expectReplies(t, c, 4)
 		}
 		if pollers {
 			kept := make(chan int)
@@ -171,8 +171,8 @@ func TestRequestsComeInPieces(t *testing.T) {
 	})
 }
 
-// What has come with a write is answered although that write's commit is held.
-func TestAnAnswerDoesNotWaitForTheRequestBehindIt(t *testing.T) {
+// What has come with a write is served although that write's commit is held.
+func TestReplyDoesNotWaitForTheNextRequest(t *testing.T) {
 	bothWays(t, func(t *testing.T, pollers bool) {
 		o, gate := quiet(), newGate()
 		o.store = gate
@@ -186,16 +186,16 @@ func TestAnAnswerDoesNotWaitForTheRequestBehindIt(t *testing.T) {
 		if err := c.WriteRaw(both); err != nil {
 			t.Fatal(err)
 		}
-		answered(t, c, 1)
+		expectReplies(t, c, 1)
 		<-gate.came
 		gate.let <- nil
-		answered(t, c, 1)
+		expectReplies(t, c, 1)
 	})
 }
 
-// A client that has more writes under way than may be gets goroutines, is read
-// no further, and has all its answers in the end.
-func TestTooMuchUnderWayIsNotRead(t *testing.T) {
+// A client with too many outstanding writes gets its own goroutines, is paused, and
+// eventually receives all replies.
+func TestTooManyOutstandingRequestsPauseReading(t *testing.T) {
 	bothWays(t, func(t *testing.T, pollers bool) {
 		o, gate := quiet(), newGate()
 		o.store = gate
@@ -231,19 +231,19 @@ func TestTooMuchUnderWayIsNotRead(t *testing.T) {
 				}
 			}
 		}()
-		answered(t, c, n)
+		expectReplies(t, c, n)
 		close(done)
 	})
 }
 
 // Ends of connections, from either side: the server forgets each, and what was
-// answered before the end comes.
+// served before the end comes.
 func TestConnectionsEnd(t *testing.T) {
 	bothWays(t, func(t *testing.T, pollers bool) {
 		s := serving(t, quiet(), pollers)
 		ended := func(t *testing.T, nc net.Conn) {
 			t.Helper()
-			_ = nc.SetReadDeadline(time.Now().Add(keepertest.Patience))
+			_ = nc.SetReadDeadline(time.Now().Add(keepertest.Timeout))
 			if b, err := io.ReadAll(nc); len(b) > 0 || err != nil && !errors.Is(err, net.ErrClosed) && !strings.Contains(err.Error(), "reset") {
 				t.Errorf("%q, %v", b, err)
 			}
@@ -269,7 +269,7 @@ func TestConnectionsEnd(t *testing.T) {
 			_ = nc.Close()
 			s.untilConnections(t, 0)
 		})
-		t.Run("reset with answers on their way", func(t *testing.T) {
+		t.Run("reset with replies on their way", func(t *testing.T) {
 			nc := s.dial(t)
 			c := s.attach(t, nc, jute.ConnectRequest{Timeout: 40000})
 			reads := make([]jute.Record, 5000)
@@ -294,8 +294,8 @@ func TestConnectionsEnd(t *testing.T) {
 			if err := c.WriteRaw(append(append(exists, frames(jute.OpCloseSession, raw(nil))...), exists...)); err != nil {
 				t.Fatal(err)
 			}
-			answered(t, c, 1)
-			answered(t, c, 1)
+			expectReplies(t, c, 1)
+			expectReplies(t, c, 1)
 			s.untilConnections(t, 0)
 		})
 		t.Run("an operation that is unknown", func(t *testing.T) {
@@ -349,7 +349,7 @@ func TestConnectionsEnd(t *testing.T) {
 	})
 }
 
-// A session that expires ends its connection, also one that takes no answers:
+// A session that expires ends its connection, also one that takes no replies:
 // nobody waits for that longer than for a first frame.
 func TestAnExpiredSessionsConnectionEndsWhateverItReads(t *testing.T) {
 	bothWays(t, func(t *testing.T, pollers bool) {
@@ -374,8 +374,8 @@ func TestAnExpiredSessionsConnectionEndsWhateverItReads(t *testing.T) {
 }
 
 // Clients of every kind, while the server is closed or not: whole, cut and
-// pipelined requests, answers that nobody reads, sessions that move, connections
-// that break. Nobody gets an answer that is not his, and nothing is left.
+// pipelined requests, replies that nobody reads, sessions that move, connections
+// that break. Nobody gets a reply that is not theirs, and nothing is left.
 func TestClientsOfEveryKind(t *testing.T) {
 	seed := testSeed(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(6)) // for several pollers
@@ -405,7 +405,7 @@ func TestClientsOfEveryKind(t *testing.T) {
 }
 
 // wildClient makes some connections one after the other, until the server
-// refuses one.
+// rejects one.
 func (s *tcpServer) wildClient(t *testing.T, r *rand.Rand, prefix string) {
 	made := 0
 	for range 6 {
@@ -434,7 +434,7 @@ func (s *tcpServer) wildClient(t *testing.T, r *rand.Rand, prefix string) {
 			}
 			out := frames(op, bodies...)
 			sent := make(chan struct{})
-			go func() { // answers may have to be read before all is sent
+			go func() { // replies may have to be read before all is sent
 				defer close(sent)
 				for len(out) > 0 {
 					k := 1 + r.IntN(len(out))
@@ -461,7 +461,7 @@ func (s *tcpServer) wildClient(t *testing.T, r *rand.Rand, prefix string) {
 		case 0:
 			_ = c.Write(&jute.RequestHeader{Xid: 1, Op: jute.OpCloseSession})
 			_, _ = io.Copy(io.Discard, nc)
-		case 1: // leaves answers unread
+		case 1: // leaves replies unread
 			_ = c.WriteRaw(frames(jute.OpGetData, slicesOf(&jute.PathWatchRequest{Path: "/big"}, 30)...))
 			_ = tcp.SetLinger(0)
 		case 2: // moves

@@ -10,21 +10,21 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// request is one request of a client, or the end of a session that expired.
+// request is a client request, or the close of an expired session.
 type request struct {
-	client  *client // nil when the server itself asks
+	client  *client // nil for the server's own requests
 	session *session
 	xid     int32
 	op      jute.Op
 	body    jute.Record // nil: the request has none
 	bad     bool        // the body could not be decoded
-	late    bool        // the end of the session was prepared before it came
+	late    bool        // arrived after the session's close was prepared
 	at      time.Time
 	size    int  // bytes of its frame
 	txn     *txn // a write; nil for a read
 }
 
-// incoming is a request as it came from a connection.
+// incoming is a request as decoded from a connection.
 type incoming struct {
 	jute.RequestHeader
 	body jute.Record // nil: the operation has none
@@ -32,16 +32,16 @@ type incoming struct {
 	size int         // bytes of the frame
 }
 
-// txn is a prepared write: what will change, and what the reply will say.
+// txn is a prepared write: its changes and its result.
 type txn struct {
-	zxid    int64 // 0: nothing but a place in the order (sync)
+	zxid    int64 // 0 for a sync, which is only ordered
 	session *session
 	client  *client
 	op      jute.Op
 	xid     int32
 	at      int64      // milliseconds since 1970
 	err     jute.Error // of the whole request
-	steps   []step     // one; as many as operations in a multi; one a node at the end of a session
+	steps   []step     // one, one per operation of a multi, or one per ephemeral node of a closed session
 }
 
 func (t *txn) failed() bool {
@@ -69,9 +69,8 @@ type write struct {
 	r    *record // nil: removed
 }
 
-// request takes one request of a connection, in the order of their arrival.
-// Reads are answered at once, unless the session has writes under way: then
-// they wait behind these.
+// request handles a connection's next request. A read is served immediately, unless it
+// must wait for the session's outstanding writes.
 func (c *core) request(cl *client, in incoming, now time.Time) {
 	c.stats.received++
 	cl.stats.received++
@@ -106,7 +105,7 @@ func (c *core) request(cl *client, in incoming, now time.Time) {
 	}
 }
 
-// enqueue puts a request in its session's order. t is nil for a read.
+// enqueue appends a request to its session's queue. t is nil for a read.
 func (c *core) enqueue(r *request, t *txn) {
 	r.txn = t
 	if t != nil {
@@ -115,15 +114,15 @@ func (c *core) enqueue(r *request, t *txn) {
 	} else if len(r.session.queue) > 0 {
 		r.session.queue = append(r.session.queue, r)
 	} else {
-		c.answerRead(r, r.at)
+		c.serveRead(r, r.at)
 	}
 }
 
-// prepare checks a write against the pending state and puts it in the order.
-// Each takes the next zxid, those that fail too.
+// prepare validates a write against the pending state and queues it. Every write
+// consumes a zxid, even if it fails.
 func (c *core) prepare(r *request, now time.Time) {
 	t := &txn{session: r.session, client: r.client, op: r.op, xid: r.xid, at: now.UnixMilli()}
-	if c.failed && r.op != jute.OpSync { // reads continue, and a broker's begin with a sync or a barrier
+	if c.failed && r.op != jute.OpSync { // keep serving reads, which a broker precedes with a sync or a barrier
 		if m, ok := r.body.(*jute.MultiRequest); ok && !r.bad && len(m.Ops) == 1 && m.Ops[0].Op == jute.OpCheck {
 			c.undo = c.undo[:0]
 			c.prepareMulti(t, r, m, now)
@@ -144,7 +143,7 @@ func (c *core) prepare(r *request, now time.Time) {
 		c.prepareClose(r, now)
 		return
 	case jute.OpReconfig:
-		if r.bad { // ZooKeeper reads this one before it takes a zxid
+		if r.bad { // ZooKeeper decodes a reconfig before it assigns a zxid
 			t.err = jute.ErrMarshallingError
 			c.enqueue(r, t)
 			return
@@ -175,10 +174,10 @@ func (c *core) prepareMulti(t *txn, r *request, m *jute.MultiRequest, now time.T
 	for _, op := range m.Ops {
 		switch body := op.Request.(type) {
 		case *jute.CreateRequest:
-			if body.Mode < jute.Persistent || body.Mode > jute.Container { // a TTL is createTTL's
+			if body.Mode < jute.Persistent || body.Mode > jute.Container { // TTL modes require createTTL
 				t.err = jute.ErrMarshallingError
 			}
-		case *jute.PathWatchRequest: // a read has no place here
+		case *jute.PathWatchRequest: // reads are not allowed in a multi
 			t.err = jute.ErrMarshallingError
 		}
 	}
@@ -188,7 +187,7 @@ func (c *core) prepareMulti(t *txn, r *request, m *jute.MultiRequest, now time.T
 	t.steps = make([]step, 0, len(m.Ops))
 	for i, op := range m.Ops {
 		kind := op.Op
-		switch body := op.Request.(type) { // in a multi the mode may make it another operation (Op.Create)
+		switch body := op.Request.(type) { // in a multi the mode determines the operation (Op.Create)
 		case *jute.CreateRequest:
 			if body.Mode == jute.Container {
 				kind = jute.OpCreateContainer
@@ -228,9 +227,9 @@ func checkSession(r *request) jute.Error {
 	return jute.OK
 }
 
-// prepareStep checks one operation, changes the pending state and returns what
-// is to be done (PrepRequestProcessor.pRequest2Txn). The checks stand in
-// ZooKeeper's order: it decides which of several errors a client gets.
+// prepareStep validates one operation, updates the pending state and returns the step
+// to apply (PrepRequestProcessor.pRequest2Txn). The checks are in ZooKeeper's order,
+// which determines the error that a client gets.
 func (c *core) prepareStep(r *request, op jute.Op, body jute.Record, now time.Time) (step, jute.Error) {
 	switch body := body.(type) {
 	case *jute.CreateTTLRequest:
@@ -312,7 +311,7 @@ func (c *core) prepareCreate(r *request, op jute.Op, q *jute.CreateRequest, ttl 
 		child.owner = r.session.id
 	}
 	p := *parent.r
-	if p.cversion+1 > p.cversion { // at its end the counter stays, as in DataTree.createNode
+	if p.cversion+1 > p.cversion { // the counter saturates, as in DataTree.createNode
 		p.cversion++
 		p.pzxid = c.zxid
 	}
@@ -348,8 +347,8 @@ func (c *core) prepareDelete(r *request, q *jute.PathVersionRequest) (step, jute
 	return c.deleteStep(n.r, parent), jute.OK
 }
 
-// deleteStep removes a node from the pending state. Only the parent's pzxid
-// tells of it: its cversion counts creates.
+// deleteStep removes a node from the pending state. Only the parent's pzxid changes,
+// because its cversion counts creates.
 func (c *core) deleteStep(r *record, parent pendingNode) step {
 	p := *parent.r
 	p.pzxid = max(p.pzxid, c.zxid)
@@ -411,7 +410,7 @@ func (c *core) prepareCheck(r *request, q *jute.PathVersionRequest) (step, jute.
 	return step{op: jute.OpCheck, path: q.Path}, jute.OK
 }
 
-// target returns the pending state of the node that a request is about.
+// target returns the pending state of the node that a request addresses.
 func (c *core) target(r *request, path string, perm int32) (pendingNode, jute.Error) {
 	if r.late {
 		return pendingNode{}, jute.ErrSessionExpired
@@ -434,7 +433,8 @@ func (c *core) changeStep(op jute.Op, next *record, children int) step {
 	return step{op: op, path: next.path, writes: []write{{next.path, next}}}
 }
 
-// prepareClose prepares the end of a session: its ephemeral nodes go with it.
+// prepareClose prepares the close of a session and the deletion of its ephemeral
+// nodes.
 func (c *core) prepareClose(r *request, now time.Time) {
 	c.zxid++
 	t := &txn{zxid: c.zxid, session: r.session, client: r.client, op: jute.OpCloseSession, xid: r.xid, at: now.UnixMilli()}

@@ -8,11 +8,11 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// Quotas, as ZooKeeper has them: /zookeeper/quota/PATH/zookeeper_limits holds
-// what PATH and all below it may have, zookeeper_stats beside it what they have.
-// The server keeps the second up to date: its data changes without a zxid, a
-// version or an event. A soft limit is logged; a hard one is enforced if
-// Options.EnforceQuota says so (Quotas, StatsTrack, DataTree).
+// Quotas work as in ZooKeeper (Quotas, StatsTrack, DataTree):
+// /zookeeper/quota/PATH/zookeeper_limits holds the limits of the subtree at PATH and
+// zookeeper_stats its usage. The server updates the usage without a zxid, version
+// change or event. Soft limits are logged; hard limits are enforced if
+// Options.EnforceQuota is set.
 const (
 	limitName = "zookeeper_limits"
 	statName  = "zookeeper_stats"
@@ -32,7 +32,7 @@ func (t *tree) quotaOf(path string) string {
 	return ""
 }
 
-// quotaCreated follows the creation of a node, which is in the tree.
+// quotaCreated accounts for a node that was added to the tree.
 func (t *tree) quotaCreated(path string, size int) {
 	if under, ok := strings.CutPrefix(path, quotaPath+"/"); ok {
 		switch parent, name, _ := parentOf("/" + under); {
@@ -46,7 +46,7 @@ func (t *tree) quotaCreated(path string, size int) {
 	t.quotaChanged(path, size, 1)
 }
 
-// quotaDeleted follows the deletion of a node.
+// quotaDeleted accounts for a deleted node.
 func (t *tree) quotaDeleted(path string, size int) {
 	if under, ok := strings.CutPrefix(path, quotaPath+"/"); ok {
 		if parent, name, _ := parentOf("/" + under); name == limitName {
@@ -56,7 +56,7 @@ func (t *tree) quotaDeleted(path string, size int) {
 	t.quotaChanged(path, -size, -1)
 }
 
-// quotaChanged counts a change of so many bytes and nodes at path.
+// quotaChanged adjusts the usage of the quota that covers path.
 func (t *tree) quotaChanged(path string, bytes, nodes int) {
 	if q := t.quotaOf(path); q != "" {
 		if n := t.nodes[quotaPath+q+"/"+statName]; n != nil {
@@ -68,7 +68,7 @@ func (t *tree) quotaChanged(path string, bytes, nodes int) {
 	}
 }
 
-// recount sets the stats node of a path anew.
+// recount recomputes the stats node of a path.
 func (t *tree) recount(path string) {
 	if n := t.nodes[quotaPath+path+"/"+statName]; n != nil {
 		count, bytes := t.sum(t.nodes[path])
@@ -82,8 +82,8 @@ func (t *tree) setQuiet(n *node, v znode.StatsTrack) {
 	t.put(&r)
 }
 
-// loadQuotas finds the limits of a tree that was read from files, which have
-// no stats that are up to date.
+// loadQuotas indexes the limits of a loaded tree and recomputes the usage, which is
+// stale on disk.
 func (t *tree) loadQuotas() {
 	top := t.nodes[quotaPath]
 	if top == nil || top.children() == 0 {
@@ -102,9 +102,9 @@ func (t *tree) loadQuotas() {
 	}
 }
 
-// checkQuota says whether a create or setData would break a hard limit
-// (ZooKeeperServer.checkQuota): it looks at committed counts only. A limit that
-// is broken and not hard is noted for the log.
+// checkQuota rejects a create or setData that would exceed a hard limit
+// (ZooKeeperServer.checkQuota). It considers committed usage only. Exceeded limits,
+// hard or soft, are recorded for logging.
 func (c *core) checkQuota(path string, bytes, nodes int64) jute.Error {
 	if !c.hardQuotas {
 		return jute.OK
@@ -131,7 +131,7 @@ func (c *core) checkQuota(path string, bytes, nodes int64) jute.Error {
 			most, hard = limit.Get(l.soft), false
 		}
 		if now := have.Get(l.name) + l.by; l.by != 0 && most >= 0 && now > most {
-			c.notes = append(c.notes, note{q, l.name, now, most, hard})
+			c.violations = append(c.violations, quotaViolation{q, l.name, now, most, hard})
 			if hard {
 				return jute.ErrQuotaExceeded
 			}
@@ -140,8 +140,8 @@ func (c *core) checkQuota(path string, bytes, nodes int64) jute.Error {
 	return jute.OK
 }
 
-// note is a line for the log that the core has to say.
-type note struct {
+// quotaViolation is logged by the Server.
+type quotaViolation struct {
 	path, what  string
 	have, limit int64
 	hard        bool

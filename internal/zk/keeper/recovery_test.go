@@ -123,7 +123,7 @@ func TestImportRejectsACorruptLog(t *testing.T) {
 	log, _ := writeCommits(t, 100, 1, 1, 1)
 	log[len(log)/2] ^= 1
 	from := t.TempDir()
-	dir := filepath.Join(from, dataFolder)
+	dir := filepath.Join(from, dataSubdir)
 	if err := errors.Join(os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, "log.1"), log, 0o600)); err != nil {
 		t.Fatal(err)
 	}
@@ -152,7 +152,7 @@ func TestAMissingLogAfterTheSnapshotStopsStartup(t *testing.T) {
 	log, starts := writeCommits(t, 10, 1, 1, 1)
 	from, dir := t.TempDir(), t.TempDir()
 	put := func(dir, name string, b []byte) {
-		dir = filepath.Join(dir, dataFolder)
+		dir = filepath.Join(dir, dataSubdir)
 		if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, name), b, 0o600)); err != nil {
 			t.Fatal(err)
 		}
@@ -168,7 +168,7 @@ func TestAMissingLogAfterTheSnapshotStopsStartup(t *testing.T) {
 	if n, err := count(t, o); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("corrupt snapshot and no log: %d nodes, %v", n, err)
 	}
-	if err := os.Remove(filepath.Join(dir, dataFolder, "snapshot.2")); err != nil {
+	if err := os.Remove(filepath.Join(dir, dataSubdir, "snapshot.2")); err != nil {
 		t.Fatal(err)
 	}
 	put(dir, "log.3", append(fileHeader(logMagic, 0), log[starts[2]:]...))

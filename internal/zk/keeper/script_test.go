@@ -13,7 +13,7 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-var update = flag.Bool("update", false, "write the scripts' results anew")
+var update = flag.Bool("update", false, "write the scripts' results again")
 
 // TestScripts runs testdata/scripts: commands, a line of dashes, and what the
 // clients get. Commands:
@@ -24,7 +24,7 @@ var update = flag.Bool("update", false, "write the scripts' results anew")
 //
 // Requests are named as in the protocol; words after the path: data=X,
 // version=N, mode=N, acl=SCHEME:ID:PERMS, watch. "NAME multi REQUEST; REQUEST".
-// Between hold and let or fail, a commit is under way.
+// Between hold and let or fail, a commit is in progress.
 func TestScripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/scripts/*.txt")
 	if err != nil || len(files) == 0 {

@@ -17,39 +17,39 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// ErrClosed says that the Server was closed.
+// ErrClosed is returned after the Server was closed.
 var ErrClosed = errors.New("keeper: closed")
 
 // Options of a Server. The zero value of each field but Dir has a default.
 type Options struct {
-	Dir                  string        // of the store; "": nothing is kept (for tests)
+	Dir                  string        // store directory; "": nothing is persisted (for tests)
 	TickTime             time.Duration // 2 s
 	MinSessionTimeout    time.Duration // 2 ticks
 	MaxSessionTimeout    time.Duration // 20 ticks
-	MaxClientConnections int           // of one address; 0: no limit
+	MaxClientConnections int           // per address; 0: no limit
 	MaxConnections       int           // from outside the process (maxCnxns); 0: no limit
 	MaxBuffer            int           // bytes of a frame (jute.maxbuffer); 4 MiB, as Kafka's clients set it
 	HandshakeTimeout     time.Duration // 10 s for the first frame
 	Words                []string      // four-letter words that are served (4lw.commands.whitelist), "*" all; ruok, srvr, mntr, isro
-	SuperDigest          string        // "user:hash" of who may do everything (DigestAuthenticationProvider.superDigest); "": nobody
-	NoTTLNodes           bool          // refuse them, as ZooKeeper does unless extendedTypesEnabled is set
+	SuperDigest          string        // "user:hash" of the super user (DigestAuthenticationProvider.superDigest); "": none
+	NoTTLNodes           bool          // reject TTL nodes, as ZooKeeper does without extendedTypesEnabled
 	EnforceQuota         bool          // hard limits are enforced (enforceQuota)
-	ContainerInterval    time.Duration // between two looks for containers to delete (znode.container.checkIntervalMs); 1 min
-	ContainersPerMinute  int           // deletions at most (znode.container.maxPerMinute); 10,000
-	ContainerNeverUsed   time.Duration // a container that never had a child goes after this (znode.container.maxNeverUsedIntervalMs); 0: never
+	ContainerInterval    time.Duration // between checks for expired containers (znode.container.checkIntervalMs); 1 min
+	ContainersPerMinute  int           // maximum deletions (znode.container.maxPerMinute); 10,000
+	ContainerNeverUsed   time.Duration // lifetime of a container that never had a child (znode.container.maxNeverUsedIntervalMs); 0: unlimited
 	Auth                 Authentication
 	Logger               *slog.Logger
 	FS                   vfs.FS // holds Dir; vfs.OS
 
-	store store // a test's own
+	store store // set by tests
 }
 
-// dataDir is where ZooKeeper would say that its data is.
+// dataDir returns the data directory as ZooKeeper reports it.
 func (o Options) dataDir() string {
 	if o.Dir == "" {
 		return "<memory>"
 	}
-	dir := filepath.Join(o.Dir, dataFolder)
+	dir := filepath.Join(o.Dir, dataSubdir)
 	if absolute, err := filepath.Abs(dir); err == nil {
 		return absolute
 	}
@@ -58,7 +58,7 @@ func (o Options) dataDir() string {
 
 func (o Options) containers() containerPolicy {
 	return containerPolicy{every: o.ContainerInterval, neverUsed: o.ContainerNeverUsed,
-		perLook: max(1, int(float64(o.ContainersPerMinute)*o.ContainerInterval.Minutes()))}
+		perCheck: max(1, int(float64(o.ContainersPerMinute)*o.ContainerInterval.Minutes()))}
 }
 
 func (o Options) withDefaults() (Options, error) {
@@ -97,19 +97,19 @@ func (o Options) withDefaults() (Options, error) {
 // Server is an embedded ZooKeeper server. Its methods may be called from any
 // goroutine.
 type Server struct {
-	o       Options
-	store   store
-	started time.Time
-	done    chan struct{} // closed by Close
-	work    chan struct{} // there are pending writes; capacity 1
-	timer   chan struct{} // sessions came: the expirer must look again; capacity 1
-	taking  atomic.Bool   // a snapshot is being taken
-	full    bool          // the last commit was refused; of commitLoop
-	wg      sync.WaitGroup
+	o            Options
+	store        store
+	started      time.Time
+	done         chan struct{} // closed by Close
+	work         chan struct{} // there are pending writes; capacity 1
+	timer        chan struct{} // wakes expireLoop after a connect; capacity 1
+	snapshotting atomic.Bool   // a snapshot is being taken
+	full         bool          // the last commit was rejected; owned by commitLoop
+	wg           sync.WaitGroup
 
 	polling sync.Once
 	pollers []*poller     // set by polling
-	turn    atomic.Uint32 // whose the next connection is
+	turn    atomic.Uint32 // round-robin index into pollers
 
 	// mu guards the core and with it all output buffers, the listeners and the
 	// connections. Nothing is read, written or committed while it is held.
@@ -123,8 +123,8 @@ type Server struct {
 	}
 }
 
-// Open loads the store, or makes it, and starts the server. It listens to
-// nobody before Serve or Dial.
+// Open loads or creates the store and starts the server. Clients connect through Serve
+// or Dial.
 func Open(o Options) (*Server, error) {
 	o, err := o.withDefaults()
 	if err != nil {
@@ -220,7 +220,7 @@ func (s *Server) DialAsOwner(ctx context.Context, owner string) (net.Conn, error
 	return near, nil
 }
 
-// attach makes a connection of nc and starts it.
+// attach registers nc and starts serving it.
 func (s *Server) attach(nc net.Conn, owner string) error {
 	addr, peer := "127.0.0.1", "127.0.0.1:0" // inside the process
 	outside, _ := nc.RemoteAddr().(*net.TCPAddr)
@@ -259,7 +259,7 @@ func (s *Server) attach(nc net.Conn, owner string) error {
 	return nil
 }
 
-// detach forgets a connection.
+// detach unregisters a connection.
 func (s *Server) detach(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -272,8 +272,8 @@ func (s *Server) detachLocked(c *conn) {
 	delete(s.mu.byClient, c.client)
 }
 
-// step runs f on the core, sends what came of it and wakes whoever else has
-// something to do then.
+// step runs f on the core, sends the resulting output and wakes the goroutines that
+// now have work.
 func (s *Server) step(f func(*core, time.Time)) {
 	var out outputs
 	s.decide(f, &out)
@@ -284,36 +284,36 @@ func (s *Server) decide(f func(*core, time.Time), out *outputs) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := s.mu.core
-	f(c, time.Now()) // within the lock: times never run backwards
+	f(c, time.Now()) // read under the lock, so that time is monotonic for the core
 	for _, cl := range c.dirty {
 		cl.dirty = false
 		if conn := s.mu.byClient[cl]; conn != nil {
-			if cl.closed && conn.nc != nil { // nobody waits long for a last answer to be read
+			if cl.closed && conn.nc != nil { // bound the wait for the client to read its last replies
 				_ = conn.nc.SetWriteDeadline(time.Now().Add(s.o.HandshakeTimeout))
 			}
 			if !out.addLocked(conn) {
 				conn.wakeLocked()
 			}
-			if cl.outstanding == 0 || cl.outstanding < maxOutstanding/2 && cl.bytes < maxUnanswered/2 {
-				notify(conn.room)
+			if cl.outstanding == 0 || cl.outstanding < maxOutstanding/2 && cl.bytes < maxOutstandingBytes/2 {
+				notify(conn.resume)
 			}
 		}
 	}
 	c.dirty = c.dirty[:0]
-	for _, n := range c.notes {
+	for _, n := range c.violations {
 		s.o.Logger.Warn("ZooKeeper quota exceeded", "path", n.path, "quota", n.what, "usage", n.have, "limit", n.limit, "rejected", n.hard)
 	}
-	c.notes = c.notes[:0]
+	c.violations = c.violations[:0]
 	for _, f := range c.authFailures {
 		s.o.Logger.Warn("ZooKeeper client failed to authenticate", "client", f.client, "user", f.user, "err", f.err)
 	}
 	c.authFailures = nil
-	if len(c.pending) > 0 && c.flying == nil {
+	if len(c.pending) > 0 && c.inFlight == nil {
 		notify(s.work)
 	}
 }
 
-// notify leaves a token that wakes the owner of a channel of capacity 1.
+// notify signals a channel of capacity 1 without blocking.
 func notify(ch chan struct{}) {
 	select {
 	case ch <- struct{}{}:
@@ -321,9 +321,8 @@ func notify(ch chan struct{}) {
 	}
 }
 
-// commitLoop is the one goroutine that commits: it takes everything that was
-// prepared while the last commit was under way, so that N writes in a row cost
-// far less than N commits.
+// commitLoop is the only goroutine that commits. It group-commits all writes that were
+// prepared during the previous commit.
 func (s *Server) commitLoop() {
 	for {
 		select {
@@ -352,19 +351,19 @@ func (s *Server) commitOnce() bool {
 		case err == nil:
 			c.committed(b, now)
 		case errors.Is(err, errNotWritten):
-			c.commitRefused(b, now)
+			c.commitRejected(b, now)
 		default:
 			c.commitFailed(b, now)
 		}
 	})
-	switch refused := errors.Is(err, errNotWritten); {
+	switch rejected := errors.Is(err, errNotWritten); {
 	case err == nil && s.full && b.durable:
 		s.full = false
 		s.o.Logger.Info("transaction log is writable again")
-	case refused && !s.full:
+	case rejected && !s.full:
 		s.full = true
 		s.o.Logger.Error("transaction log write failed; rejecting writes until it succeeds", "err", err)
-	case err != nil && !refused:
+	case err != nil && !rejected:
 		s.o.Logger.Error("transaction log failed; rejecting writes until restart", "err", err, "unacknowledged", len(b.txns))
 	}
 	if err == nil && b.durable && s.store.due() {
@@ -377,18 +376,18 @@ func (s *Server) commitOnce() bool {
 // some tens of microseconds.
 const recordsAtOnce = 256
 
-// startSnapshot starts one unless one is being taken or the server is closing.
+// startSnapshot starts a snapshot unless one is in progress or the server is closing.
 func (s *Server) startSnapshot() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.mu.closed && s.taking.CompareAndSwap(false, true) {
+	if !s.mu.closed && s.snapshotting.CompareAndSwap(false, true) {
 		s.wg.Go(s.takeSnapshot)
 	}
 }
 
-// takeSnapshot writes a snapshot beside what else goes on.
+// takeSnapshot writes a snapshot concurrently with requests.
 func (s *Server) takeSnapshot() {
-	defer s.taking.Store(false)
+	defer s.snapshotting.Store(false)
 	s.mu.Lock()
 	snap := s.mu.core.beginSnapshot()
 	tree := s.mu.core.tree
@@ -425,7 +424,7 @@ func (s *Server) takeSnapshot() {
 	}
 }
 
-// containerLoop ends containers and nodes whose time to live is over.
+// containerLoop deletes empty containers and expired TTL nodes.
 func (s *Server) containerLoop() {
 	tick := time.NewTicker(s.o.ContainerInterval)
 	defer tick.Stop()
@@ -434,12 +433,12 @@ func (s *Server) containerLoop() {
 		case <-s.done:
 			return
 		case <-tick.C:
-			s.step((*core).perish)
+			s.step((*core).expireNodes)
 		}
 	}
 }
 
-// expireLoop ends sessions whose time is up.
+// expireLoop closes expired sessions.
 func (s *Server) expireLoop() {
 	for {
 		s.mu.Lock()
@@ -459,8 +458,8 @@ func (s *Server) expireLoop() {
 	}
 }
 
-// Close stops the server: what was prepared is committed, connections are
-// closed, sessions stay in the store. It returns when all is done.
+// Close shuts the server down and waits for its goroutines. Prepared writes are
+// committed and connections closed; sessions remain in the store.
 func (s *Server) Close() error {
 	s.mu.Lock()
 	if s.mu.closed {
@@ -478,7 +477,7 @@ func (s *Server) Close() error {
 		if c.nc != nil {
 			conns = append(conns, c.nc)
 		} else {
-			c.ends = true
+			c.mustClose = true
 			c.wakeLocked()
 		}
 	}

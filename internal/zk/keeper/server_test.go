@@ -35,7 +35,7 @@ func (g gateStore) commit(b *batch) error {
 
 func newGate() gateStore { return gateStore{came: make(chan *batch), let: make(chan error)} }
 
-func TestNothingOfAHeldCommitShows(t *testing.T) {
+func TestUncommittedWritesAreInvisible(t *testing.T) {
 	o := quiet()
 	gate := newGate()
 	o.store = gate
@@ -58,7 +58,7 @@ func TestNothingOfAHeldCommitShows(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	<-gate.came // the commit of /x is under way
+	<-gate.came // the commit of /x is in progress
 	for range 3 {
 		if f, events, err := b.Call(jute.OpExists, &jute.PathWatchRequest{Path: "/x"}); err != nil || len(events) > 0 || f.Err != jute.ErrNoNode {
 			t.Fatal(f, events, err)
@@ -115,7 +115,7 @@ func TestWritesThatComeDuringACommitShareTheNext(t *testing.T) {
 	}
 }
 
-func TestAfterAFailedCommitWritesAreRefusedAndReadsServed(t *testing.T) {
+func TestFailedCommitRejectsWritesAndServesReads(t *testing.T) {
 	o := quiet()
 	var log lockedBuffer
 	o.Logger = slog.New(slog.NewTextHandler(&log, nil))
@@ -132,7 +132,7 @@ func TestAfterAFailedCommitWritesAreRefusedAndReadsServed(t *testing.T) {
 	}()
 	a, b := connect(t, s), connect(t, s)
 	if f, _, err := a.Call(jute.OpCreate, create("/x", "", jute.Persistent)); err == nil {
-		t.Fatal("answered", f)
+		t.Fatal("got a reply", f)
 	}
 	call(t, b, jute.OpExists, &jute.PathWatchRequest{Path: "/x"}, jute.ErrNoNode)
 	call(t, b, jute.OpCreate, create("/y", "", jute.Persistent), jute.ErrSystemError)
@@ -250,7 +250,7 @@ func TestAClientThatNeverReadsHoldsNobodyUp(t *testing.T) {
 	})
 }
 
-func TestManyRequestsOfOneClientAreAnsweredInOrder(t *testing.T) {
+func TestPipelinedRepliesAreInOrder(t *testing.T) {
 	c := connect(t, open(t, quiet()))
 	const n = 5 * maxOutstanding
 	go func() {
@@ -313,7 +313,7 @@ func TestHostileBytesEndTheirConnectionOnly(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer nc.Close()
-			_ = nc.SetDeadline(time.Now().Add(keepertest.Patience))
+			_ = nc.SetDeadline(time.Now().Add(keepertest.Timeout))
 			if _, err := io.WriteString(nc, bad); err != nil {
 				t.Fatal(err)
 			}
@@ -331,7 +331,7 @@ func TestHostileBytesEndTheirConnectionOnly(t *testing.T) {
 	}
 }
 
-// A body that makes no sense is answered with MarshallingError, as ZooKeeper does.
+// A malformed body gets a MarshallingError, as in ZooKeeper.
 func TestABodyThatIsCutAnywhereIsAMarshallingError(t *testing.T) {
 	c := connect(t, open(t, quiet()))
 	for op, body := range map[jute.Op]jute.Record{
@@ -365,7 +365,7 @@ func TestFourLetterWords(t *testing.T) {
 	ask := func(word string) string {
 		nc := dial(t, s)
 		defer nc.Close()
-		_ = nc.SetDeadline(time.Now().Add(keepertest.Patience))
+		_ = nc.SetDeadline(time.Now().Add(keepertest.Timeout))
 		if _, err := io.WriteString(nc, word); err != nil {
 			t.Fatal(err)
 		}
@@ -404,7 +404,7 @@ func TestFourLetterWords(t *testing.T) {
 }
 
 // conf tells the ports of both kinds.
-func TestConfTellsThePorts(t *testing.T) {
+func TestConfReportsThePorts(t *testing.T) {
 	o := quiet()
 	o.Words = []string{"conf"}
 	s := open(t, o)
@@ -436,7 +436,7 @@ func TestConfTellsThePorts(t *testing.T) {
 	}
 }
 
-func TestTooManyConnectionsOfOneAddressAreRefused(t *testing.T) {
+func TestConnectionsPerAddressAreLimited(t *testing.T) {
 	o := quiet()
 	o.MaxClientConnections = 2
 	s := open(t, o)
@@ -492,14 +492,14 @@ func TestConnectionsFromOutsideTheProcessAreLimited(t *testing.T) {
 	}
 }
 
-func TestAClosedServerRefuses(t *testing.T) {
+func TestClosedServerRejectsConnections(t *testing.T) {
 	s := open(t, quiet())
 	c := connect(t, s)
 	if err := errors.Join(s.Close(), s.Close()); err != nil {
 		t.Fatal(err)
 	}
 	if _, _, err := c.Call(jute.OpPing, nil); err == nil {
-		t.Error("answered")
+		t.Error("got a reply")
 	}
 	if _, err := s.Dial(t.Context()); !errors.Is(err, ErrClosed) {
 		t.Error(err)
@@ -551,7 +551,7 @@ func TestConcurrentClientsCountTogether(t *testing.T) {
 }
 
 // While a commit hangs, a client can't fill the memory with what it sends.
-func TestUnansweredRequestsAreBoundedInBytes(t *testing.T) {
+func TestOutstandingRequestsAreBoundedInBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := quiet()
 		gate := newGate()
@@ -576,7 +576,7 @@ func TestUnansweredRequestsAreBoundedInBytes(t *testing.T) {
 			}
 		}()
 		synctest.Wait() // the commit hangs, and so does the sender
-		if sent < 20 || sent > maxUnanswered/len(data)+2 {
+		if sent < 20 || sent > maxOutstandingBytes/len(data)+2 {
 			t.Errorf("%d requests of %d bytes were taken", sent, len(data))
 		}
 		c.Close()

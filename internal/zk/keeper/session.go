@@ -15,21 +15,21 @@ type session struct {
 	id      int64
 	timeout time.Duration // as granted at its creation
 	client  *client       // the connection it is attached to, if any
-	fresh   bool          // its beginning is not committed yet
-	closing bool          // its end is prepared: it can do nothing more
+	fresh   bool          // its creation is not committed yet
+	closing bool          // its close is prepared, so further requests fail
 	expires int64         // bucket in the expiry queue
-	queue   []*request    // not answered yet, the first a write
+	queue   []*request    // requests awaiting a reply; the first is a write
 }
 
-// firstSession returns the first session id of a server that starts at now:
-// server number 1, the milliseconds, and room for 65,536 sessions a
-// millisecond (SessionTrackerImpl.initializeNextSessionId).
+// firstSession returns the first session id of a server that starts at now. It encodes
+// server id 1 and the time, and allows 65,536 sessions per millisecond
+// (SessionTrackerImpl.initializeNextSessionId).
 func firstSession(now time.Time) int64 {
 	return int64(uint64(now.UnixMilli())<<24>>8) | 1<<56
 }
 
-// expiryStep is how much later than its timeout a session may expire: ZooKeeper
-// takes a tick, which is what a failover then takes longer.
+// expiryStep is the granularity of session expiry. ZooKeeper uses a whole tick, which
+// adds to the failover time.
 const expiryStep = 100 * time.Millisecond
 
 // expiryQueue sorts sessions into buckets of time, as ZooKeeper does, so that a
@@ -71,7 +71,7 @@ func (q *expiryQueue) remove(s *session) {
 	s.expires = 0
 }
 
-// poll returns the sessions whose bucket is over, by id.
+// poll removes and returns the expired sessions, sorted by id.
 func (q *expiryQueue) poll(now time.Time) []*session {
 	if q.base.IsZero() {
 		return nil
@@ -92,8 +92,8 @@ func (q *expiryQueue) poll(now time.Time) []*session {
 	return over
 }
 
-// wait returns how long nothing can expire; ok is false when there is nothing
-// to wait for.
+// wait returns the time until the next possible expiry. ok is false if there are no
+// sessions.
 func (q *expiryQueue) wait(now time.Time) (d time.Duration, ok bool) {
 	if len(q.buckets) == 0 {
 		return 0, false
@@ -102,10 +102,10 @@ func (q *expiryQueue) wait(now time.Time) (d time.Duration, ok bool) {
 	return q.base.Add(time.Duration(first) * q.tick).Sub(now), true
 }
 
-// expire ends the sessions that were silent for too long.
+// expire closes the sessions that have timed out.
 func (c *core) expire(now time.Time) {
 	for _, s := range c.expiry.poll(now) {
-		if c.failed { // its end can't be written: ask again later
+		if c.failed { // the close cannot be logged: retry later
 			c.expiry.touch(s, now, s.timeout)
 			continue
 		}
@@ -121,18 +121,18 @@ func (c *core) removeSession(s *session) {
 	delete(c.sessions, s.id)
 }
 
-// clampTimeout returns the session timeout that is granted for the one asked.
+// clampTimeout returns the negotiated session timeout.
 func (c *core) clampTimeout(ms int32) time.Duration {
 	return min(max(time.Duration(ms)*time.Millisecond, c.minTimeout), c.maxTimeout)
 }
 
-// connect answers a ConnectRequest (ZooKeeperServer.processConnectRequest).
+// connect handles a ConnectRequest (ZooKeeperServer.processConnectRequest).
 func (c *core) connect(cl *client, r *jute.ConnectRequest, now time.Time) {
 	c.stats.received++
 	cl.stats.received++
 	cl.old = r.OldClient
 	cl.timeout = c.clampTimeout(r.Timeout)
-	if r.LastZxidSeen > c.lastZxid { // it saw a server that knows more
+	if r.LastZxidSeen > c.lastZxid { // the client has seen a newer state
 		c.close(cl)
 		return
 	}
@@ -163,11 +163,11 @@ func (c *core) connect(cl *client, r *jute.ConnectRequest, now time.Time) {
 	}
 	s.client, cl.session = cl, s
 	c.expiry.touch(s, now, cl.timeout)
-	c.welcome(cl)
+	c.sendConnected(cl)
 }
 
-// welcome tells a connection that its session is there.
-func (c *core) welcome(cl *client) {
+// sendConnected sends the ConnectResponse of an established session.
+func (c *core) sendConnected(cl *client) {
 	c.send(cl, &jute.ConnectResponse{
 		Timeout: int32(cl.timeout / time.Millisecond), SessionID: cl.session.id,
 		Password: c.password(cl.session.id), OldClient: cl.old,

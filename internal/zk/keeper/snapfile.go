@@ -28,7 +28,7 @@ import (
 //
 // Apache 3.6 and later add a digest of the tree, which is not read.
 
-// statPersisted is the bytes of the counters of a node in a snapshot.
+// statPersisted is the encoded size of a node's StatPersisted.
 const statPersisted = 4*8 + 3*4 + 2*8
 
 // snapshotFile writes one snapshot.
@@ -50,7 +50,7 @@ func (s *fileStore) snapshot(snap *snapshot) (snapshotWriter, error) {
 }
 
 func (s *fileStore) openSnapshot(snap *snapshot) (*snapshotFile, error) {
-	s.logged.Store(0) // one that fails is tried again after as much more
+	s.logged.Store(0) // a failed snapshot is retried after the same amount of log
 	f, err := s.fs.OpenFile(filepath.Join(s.dir, newSnapshot), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return nil, err
@@ -95,7 +95,7 @@ func (w *snapshotFile) write(records []*record) error {
 		w.e.Long(r.owner)
 		w.e.Long(r.pzxid)
 	}
-	if len(w.e.B) < syncedPiece {
+	if len(w.e.B) < syncInterval {
 		return nil
 	}
 	return errors.Join(w.flush(), w.f.Sync())
@@ -110,7 +110,7 @@ func (w *snapshotFile) flush() error {
 	return err
 }
 
-// seal writes the end and makes the file durable.
+// seal writes the trailer and fsyncs the file.
 func (w *snapshotFile) seal() error {
 	w.e.String("/")
 	if err := w.flush(); err != nil {
@@ -132,19 +132,19 @@ func (w *snapshotFile) finish() error {
 	if err := s.fs.Rename(filepath.Join(s.dir, newSnapshot), s.path(snapshotName(w.snap.zxid))); err != nil {
 		return err
 	}
-	if err := s.fs.SyncDir(filepath.Join(s.dir, dataFolder)); err != nil {
+	if err := s.fs.SyncDir(filepath.Join(s.dir, dataSubdir)); err != nil {
 		return err
 	}
 	s.snapSize.Store(w.at)
-	return s.tidy()
+	return s.purge()
 }
 
 func (w *snapshotFile) drop() {
-	_ = w.f.Close() // it is of no use any more
+	_ = w.f.Close() // the file is discarded
 	_ = w.s.fs.Remove(filepath.Join(w.s.dir, newSnapshot))
 }
 
-// writeAll writes the records of a snapshot of a tree that nobody changes.
+// writeAll writes all records of a tree that is not modified concurrently.
 func (w *snapshotFile) writeAll(t *tree) error {
 	for records := make([]*record, 0, batchOfNodes); ; {
 		if records = t.take(batchOfNodes, records[:0]); len(records) == 0 {
@@ -156,13 +156,13 @@ func (w *snapshotFile) writeAll(t *tree) error {
 	}
 }
 
-// window reads a file in pieces and shows the bytes from at on.
+// window is a buffered reader that exposes the bytes from position at.
 type window struct {
 	r    io.ReaderAt
 	size int64
-	at   int64  // of buf[0]
-	buf  []byte // what is read and not yet skipped
-	mem  []byte // what buf is a part of
+	at   int64  // file position of buf[0]
+	buf  []byte // read and not yet skipped
+	mem  []byte // backing array of buf
 }
 
 // need returns at least n bytes, fewer only at the file's end.
@@ -224,7 +224,7 @@ func (w *window) tail() (logTail, error) {
 	}
 }
 
-// batchOfNodes is how many nodes the reader of a snapshot gives on at a time.
+// batchOfNodes is the number of nodes or entries that a decoder sends at a time.
 const batchOfNodes = 1024
 
 // readSnapshot reads a snapshot: one goroutine decodes, this one builds the tree.
@@ -260,11 +260,11 @@ type snapshotReader struct {
 	stop chan struct{}
 	err  error // set before out is closed
 
-	records []record // made beforehand
+	records []record // preallocated
 	bytes   []byte   // for paths and data
 }
 
-// take returns n bytes and counts them in; fewer are an error.
+// take returns the next n bytes and adds them to the checksum.
 func (p *snapshotReader) take(n int) ([]byte, error) {
 	if n < 0 {
 		return nil, fmt.Errorf("%w: byte %d: invalid length %d", ErrCorrupt, p.w.at, n)
@@ -289,7 +289,7 @@ func (p *snapshotReader) int() (int32, error) {
 	return int32(binary.BigEndian.Uint32(b)), nil
 }
 
-// begin reads what comes before the nodes.
+// begin reads the header, the sessions and the ACLs.
 func (p *snapshotReader) begin() (map[int64]int32, error) {
 	head, err := p.take(headerSize)
 	if err != nil {
@@ -346,7 +346,7 @@ func (p *snapshotReader) acl() error {
 	return nil
 }
 
-// run reads the nodes and gives them on.
+// run decodes the nodes and sends them to out.
 func (p *snapshotReader) run() {
 	defer close(p.out)
 	for {
@@ -375,7 +375,7 @@ func (p *snapshotReader) run() {
 	}
 }
 
-// node reads one node; nil ends them.
+// node reads one node. It returns nil after the last.
 func (p *snapshotReader) node() (*record, error) {
 	n, err := p.int()
 	if err != nil {
@@ -420,7 +420,7 @@ func (p *snapshotReader) node() (*record, error) {
 	return r, nil
 }
 
-// end checks the sum at the end.
+// end verifies the trailing checksum.
 func (p *snapshotReader) end() error {
 	sum := p.sum.Sum32()
 	b, err := p.take(8 + 5)
@@ -433,8 +433,7 @@ func (p *snapshotReader) end() error {
 	return nil
 }
 
-// hold copies b into a larger piece: a million nodes are a million allocations
-// otherwise.
+// hold copies b into a shared chunk, to avoid one allocation per node.
 func (p *snapshotReader) hold(b []byte) []byte {
 	if len(b) > 1024 {
 		return bytes.Clone(b)

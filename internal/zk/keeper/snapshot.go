@@ -6,10 +6,9 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// snapshot is the state of the tree at one moment, taken piece by piece while
-// writes go on: records never change, so only those that are replaced or
-// removed before their turn have to be kept. Taking it also closes the gaps
-// that removed nodes left in tree.slots.
+// snapshot is a point-in-time view of the tree, read incrementally while writes
+// continue. Records are immutable, so only those replaced or removed before they are
+// read must be saved. Reading it also compacts tree.slots.
 type snapshot struct {
 	zxid     int64
 	sessions map[int64]int32 // id to timeout in milliseconds
@@ -18,11 +17,11 @@ type snapshot struct {
 	next    int // the next slot to take
 	filled  int // slots[:filled] have no gap
 	saved   map[uint32]*record
-	acls    []*sharedACL     // those of its nodes
-	indexes map[string]int64 // of each, by its encoding
+	acls    []*sharedACL     // the ACLs of its nodes
+	indexes map[string]int64 // ACL index by encoding
 }
 
-// beginSnapshot begins one; at most one is taken at a time.
+// beginSnapshot starts a snapshot. At most one is in progress.
 func (c *core) beginSnapshot() *snapshot {
 	sessions := map[int64]int32{}
 	for id, session := range c.sessions {
@@ -43,7 +42,7 @@ func (t *tree) begin(zxid int64, sessions map[int64]int32) *snapshot {
 	return s
 }
 
-// keep keeps the record of a node that is about to be replaced or removed.
+// keep saves the record of a node that is about to be replaced or removed.
 func (s *snapshot) keep(n *node) {
 	if s == nil || int(n.slot) < s.next || int(n.slot) >= s.end {
 		return
@@ -53,7 +52,7 @@ func (s *snapshot) keep(n *node) {
 	}
 }
 
-// take appends at most n records to out; none are left when it appends none.
+// take appends at most n records to out. It appends none once all are taken.
 func (t *tree) take(n int, out []*record) []*record {
 	s := t.snap
 	for ; s.next < s.end && n > 0; s.next++ {
@@ -78,11 +77,11 @@ func (t *tree) take(n int, out []*record) []*record {
 	return out
 }
 
-// endSnapshot forgets the snapshot, and moves up what was created meanwhile.
+// endSnapshot releases the snapshot and compacts the slots created during it.
 func (t *tree) endSnapshot() {
 	s := t.snap
 	t.snap = nil
-	if s.next < s.end || s.filled == s.end { // given up half way, or there was no gap
+	if s.next < s.end || s.filled == s.end { // aborted, or there was no gap
 		return
 	}
 	for _, n := range t.slots[s.end:] {
@@ -96,8 +95,8 @@ func (t *tree) endSnapshot() {
 	t.slots = t.slots[:s.filled]
 }
 
-// replay does to a tree what a logged transaction did (DataTree.processTxn).
-// It may have been done already: then it changes nothing but what it sets again.
+// replay applies a logged transaction (DataTree.processTxn). It is idempotent, because
+// a snapshot may already contain the transaction.
 func (img *image) replay(h txnHeader, t loggedTxn) {
 	switch t.op {
 	case jute.OpCreateSession:

@@ -2,15 +2,14 @@ package keeper
 
 import "time"
 
-// stats counts what srvr and mntr show, of the server, and what cons shows, of
-// a connection.
+// stats holds the counters of the server (srvr, mntr) or of a connection (cons).
 type stats struct {
 	received, sent   int64 // frames
 	expired          int64 // sessions
 	authFailed       int64
 	rejected         int64 // connections
 	last             time.Duration
-	answered         int64
+	replies          int64
 	minTime, maxTime time.Duration
 	sumTime          time.Duration
 }
@@ -18,18 +17,18 @@ type stats struct {
 func (s *stats) latency(d time.Duration) {
 	d = max(d, 0)
 	s.last = d
-	if s.answered == 0 || d < s.minTime {
+	if s.replies == 0 || d < s.minTime {
 		s.minTime = d
 	}
 	s.maxTime = max(s.maxTime, d)
 	s.sumTime += d
-	s.answered++
+	s.replies++
 }
 
 // average returns the average latency in milliseconds.
 func (s *stats) average() float64 {
-	if s.answered == 0 {
+	if s.replies == 0 {
 		return 0
 	}
-	return float64(s.sumTime) / float64(s.answered) / float64(time.Millisecond)
+	return float64(s.sumTime) / float64(s.replies) / float64(time.Millisecond)
 }

@@ -2,15 +2,14 @@ package keeper
 
 import "errors"
 
-// ErrCorrupt says that the store holds what the server never wrote. It wraps
-// a text that says where.
+// ErrCorrupt is returned, wrapped with the location, if the store is corrupt.
 var ErrCorrupt = errors.New("keeper: the store is corrupt")
 
-// ErrLocked says that another process has the store open.
+// ErrLocked is returned if another process has the store open.
 var ErrLocked = errors.New("keeper: the store is locked by another process")
 
-// errNotWritten wraps the error of a commit that left the store as it was: the
-// disk is full, say. It may be tried again.
+// errNotWritten wraps the error of a commit that left the store unchanged, for example
+// on a full disk. The commit may be retried.
 var errNotWritten = errors.New("keeper: nothing was written")
 
 // image is the whole content of a store.
@@ -21,40 +20,38 @@ type image struct {
 	sessions map[int64]int32
 }
 
-// batch is what one commit brings to the disk.
+// batch is the content of one commit.
 type batch struct {
 	txns    []*txn
 	zxid    int64
-	secret  []byte // nil: as it is
-	durable bool   // something in it must reach the disk before it shows
+	secret  []byte // nil: unchanged
+	durable bool   // must be on disk before it becomes visible
 }
 
-// store keeps a server's state. commit is called by one goroutine at a time;
-// when it returns nil, the batch survives a crash of the machine. When it fails
-// with errNotWritten, the batch is not there; with another error it may be there
-// or not after the next load.
+// store persists a server's state. commit is called by one goroutine at a time. If it
+// returns nil, the batch survives a power loss. If it fails with errNotWritten, the
+// batch was not stored; after any other error the next load may or may not contain it.
 type store interface {
 	load() (image, error)
 	commit(*batch) error
-	// due says that enough was committed since the last snapshot. The caller
-	// takes one and writes its pieces with the writer that snapshot returns,
-	// beside commits.
+	// due reports whether enough was committed to warrant a snapshot. The caller then
+	// writes one, concurrently with commits, to the writer that snapshot returns.
 	due() bool
 	snapshot(*snapshot) (snapshotWriter, error)
-	// size returns the bytes on the disk of snapshots and of logs.
+	// size returns the disk usage of snapshots and logs.
 	size() (snapshots, logs int64)
 	close() error
 }
 
-// snapshotWriter takes the records of a snapshot in their order. finish makes
-// it durable, and what it replaces goes away; drop forgets it.
+// snapshotWriter receives the records of a snapshot in order. finish makes it durable
+// and purges obsolete files; drop discards it.
 type snapshotWriter interface {
 	write([]*record) error
 	finish() error
 	drop()
 }
 
-// memoryStore forgets everything with the process.
+// memoryStore persists nothing.
 type memoryStore struct{}
 
 func (memoryStore) load() (image, error) { return image{}, nil }

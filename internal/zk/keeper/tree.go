@@ -7,9 +7,8 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// record is what the server keeps of one node. It never changes: a write makes
-// a new one, so that what is committed, what is pending and what a snapshot
-// still has to write can stand side by side.
+// record is the immutable state of a node. A write creates a new record, so the
+// committed, pending and snapshot versions can coexist.
 type record struct {
 	path string
 	data []byte     // nil is null
@@ -21,17 +20,17 @@ type record struct {
 	owner                       int64 // see ownerKind
 }
 
-// The kinds of nodes by what ends them, other than a delete (EphemeralType).
+// ownerKind classifies nodes by what deletes them automatically (EphemeralType).
 type ownerKind int
 
 const (
-	noOwner        ownerKind = iota // nothing does
-	sessionOwner                    // the end of the session of that id
-	containerOwner                  // losing its last child
-	ttlOwner                        // being without children, and unchanged, for its time to live
+	noOwner        ownerKind = iota // nothing
+	sessionOwner                    // the close of the owning session
+	containerOwner                  // the deletion of its last child
+	ttlOwner                        // being childless and unmodified for its TTL
 )
 
-// Values of Stat.ephemeralOwner that are no session's id.
+// Values of Stat.ephemeralOwner that are not session ids.
 const (
 	containerValue = -1 << 63
 	ttlMask        = -1 << 56 // and the time in milliseconds in the lowest 40 bits
@@ -50,10 +49,9 @@ func kindOf(owner int64) ownerKind {
 	return sessionOwner
 }
 
-// stat returns the counters as clients see them. ZooKeeper stores the number
-// of creates and shows the number of changes: creates and deletes, which is
-// twice the creates less the children that are still there. What is no session
-// in owner is not shown (DataNode.copyStat).
+// stat returns the Stat that clients see (DataNode.copyStat). ZooKeeper stores the
+// number of child creates and reports creates plus deletes, which is twice the creates
+// minus the current children. An owner that is not a session is reported as 0.
 func (r *record) stat(children int) jute.Stat {
 	owner := r.owner
 	if kindOf(owner) != sessionOwner {
@@ -66,16 +64,16 @@ func (r *record) stat(children int) jute.Stat {
 	}
 }
 
-// node is the place of a record in the tree.
+// node is a record's position in the tree.
 type node struct {
 	*record
-	kids *kids  // nil: never had any
-	at   uint32 // its index in its parent's kids
-	slot uint32 // its index in tree.slots
+	kids *childSet // nil if it has no children
+	at   uint32    // its index in its parent's childSet
+	slot uint32    // its index in tree.slots
 }
 
-// kids are the children of a node, in no order.
-type kids struct {
+// childSet holds the children of a node, unordered.
+type childSet struct {
 	nodes  []*node
 	sorted []string // the names in order; nil after a change
 }
@@ -103,16 +101,16 @@ func (n *node) names() []string {
 	return k.sorted
 }
 
-func (n *node) adopt(child *node) {
+func (n *node) addChild(child *node) {
 	if n.kids == nil {
-		n.kids = &kids{}
+		n.kids = &childSet{}
 	}
 	child.at = uint32(len(n.kids.nodes))
 	n.kids.nodes = append(n.kids.nodes, child)
 	n.kids.sorted = nil
 }
 
-func (n *node) orphan(child *node) {
+func (n *node) removeChild(child *node) {
 	k := n.kids
 	last := k.nodes[len(k.nodes)-1]
 	k.nodes[child.at], last.at = last, child.at
@@ -127,23 +125,23 @@ func (n *node) orphan(child *node) {
 // tree is the committed state of the nodes.
 type tree struct {
 	nodes      map[string]*node
-	slots      []*node                       // in the order of their creation, so parents before children; nil where one was removed
+	slots      []*node                       // in creation order, so parents precede children; nil for removed nodes
 	ephemerals map[int64]map[string]struct{} // by session
-	perishable map[string]struct{}           // containers and nodes with a time to live
+	expirable  map[string]struct{}           // containers and TTL nodes
 	quotas     map[string]struct{}           // paths that have a limit
-	acls       map[string]*sharedACL         // of the nodes that have one of their own, by their encoding
+	acls       map[string]*sharedACL         // interned ACLs by encoding
 	bytes      int64                         // of paths and data
-	snap       *snapshot                     // being taken
+	snap       *snapshot                     // snapshot in progress
 }
 
 func newTree(size int) *tree {
 	return &tree{
 		nodes: make(map[string]*node, size), slots: make([]*node, 0, size), ephemerals: map[int64]map[string]struct{}{},
-		perishable: map[string]struct{}{}, quotas: map[string]struct{}{}, acls: map[string]*sharedACL{},
+		expirable: map[string]struct{}{}, quotas: map[string]struct{}{}, acls: map[string]*sharedACL{},
 	}
 }
 
-// get returns a node or nil. The root also answers to "", as in ZooKeeper.
+// get returns a node or nil. "" also names the root, as in ZooKeeper.
 func (t *tree) get(path string) *node {
 	if path == "" {
 		path = rootPath
@@ -151,7 +149,7 @@ func (t *tree) get(path string) *node {
 	return t.nodes[path]
 }
 
-// put installs a record: a new node, whose parent is there, or a new state of one.
+// put inserts or replaces a record. The parent must exist.
 func (t *tree) put(r *record) {
 	if n := t.nodes[r.path]; n != nil {
 		t.change(n, r)
@@ -161,7 +159,7 @@ func (t *tree) put(r *record) {
 	t.add(&node{record: r}, nil)
 }
 
-// change gives a node a new state.
+// change replaces the record of a node.
 func (t *tree) change(n *node, r *record) {
 	t.snap.keep(n)
 	t.bytes += int64(len(r.data) - len(n.data))
@@ -172,13 +170,13 @@ func (t *tree) change(n *node, r *record) {
 	n.record = r
 }
 
-// sharedACL is an ACL that several nodes have.
+// sharedACL is a reference-counted ACL.
 type sharedACL struct {
 	list  []jute.ACL
 	nodes int
 }
 
-// share returns the ACL that stands for all that are equal.
+// share interns an ACL and adds a reference to it.
 func (t *tree) share(acl []jute.ACL) []jute.ACL {
 	if acl == nil {
 		return nil
@@ -193,7 +191,7 @@ func (t *tree) share(acl []jute.ACL) []jute.ACL {
 	return a.list
 }
 
-// release takes back one share.
+// release drops a reference to an ACL.
 func (t *tree) release(acl []jute.ACL) {
 	if acl == nil {
 		return
@@ -212,7 +210,7 @@ func aclKey(acl []jute.ACL) string {
 	return string(e.B)
 }
 
-// add puts a new node in. parent may be nil: then it is looked up.
+// add inserts a new node. If parent is nil, it is looked up.
 func (t *tree) add(n *node, parent *node) {
 	r := n.record
 	n.slot = uint32(len(t.slots))
@@ -224,7 +222,7 @@ func (t *tree) add(n *node, parent *node) {
 			path, _, _ := parentOf(r.path)
 			parent = t.nodes[path]
 		}
-		parent.adopt(n)
+		parent.addChild(n)
 	}
 	switch kindOf(r.owner) {
 	case sessionOwner:
@@ -233,11 +231,11 @@ func (t *tree) add(n *node, parent *node) {
 		}
 		t.ephemerals[r.owner][r.path] = struct{}{}
 	case containerOwner, ttlOwner:
-		t.perishable[r.path] = struct{}{}
+		t.expirable[r.path] = struct{}{}
 	}
 }
 
-// remove takes a node out.
+// remove deletes a node.
 func (t *tree) remove(path string) {
 	n := t.nodes[path]
 	t.snap.keep(n)
@@ -246,30 +244,30 @@ func (t *tree) remove(path string) {
 	delete(t.nodes, path)
 	t.bytes -= int64(len(path) + len(n.data))
 	parent, _, _ := parentOf(path)
-	t.nodes[parent].orphan(n)
+	t.nodes[parent].removeChild(n)
 	switch kindOf(n.owner) {
 	case sessionOwner:
 		if delete(t.ephemerals[n.owner], path); len(t.ephemerals[n.owner]) == 0 {
 			delete(t.ephemerals, n.owner)
 		}
 	case containerOwner, ttlOwner:
-		delete(t.perishable, path)
+		delete(t.expirable, path)
 	}
 }
 
-// countBelow returns how many nodes stand below path (getAllChildrenNumber).
+// countBelow returns the number of descendants of path (getAllChildrenNumber).
 func (t *tree) countBelow(path string) int {
 	switch path {
 	case rootPath:
 		return len(t.nodes) - 1
-	case "": // ZooKeeper counts the root to what is below the root's other name
+	case "": // ZooKeeper counts "/" as a descendant of ""
 		return len(t.nodes)
 	}
 	n, _ := t.sum(t.get(path))
 	return n - 1
 }
 
-// sum counts a node and all below it, and the bytes of their data.
+// sum returns the node count and data size of the subtree at n.
 func (t *tree) sum(n *node) (count int, bytes int64) {
 	if n == nil {
 		return 0, 0
@@ -287,8 +285,8 @@ func (t *tree) sum(n *node) (count int, bytes int64) {
 	return count, bytes
 }
 
-// firstRecords are the nodes of an empty server. /zookeeper/config may be read
-// by all and written by none, which ZooKeeper stores with an ACL version of -1.
+// firstRecords returns the nodes of an empty server. /zookeeper/config is read-only
+// for everyone and has ACL version -1, as in ZooKeeper.
 func firstRecords() []*record {
 	return []*record{
 		{path: rootPath, data: []byte{}},
@@ -308,5 +306,5 @@ func firstTree() *tree {
 	return t
 }
 
-// nameOf returns the last name of a path.
+// nameOf returns the last element of a path.
 func nameOf(path string) string { return path[strings.LastIndexByte(path, '/')+1:] }

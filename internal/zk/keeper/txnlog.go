@@ -30,11 +30,11 @@ const (
 	entryEnd    = 'B'
 	sameCommit  = 'C'
 	entryPrefix = 8 + 4           // checksum and length
-	entryFixed  = entryPrefix + 1 // bytes of an entry beside the header and the record
-	maxEntry    = 1 << 30         // jute.maxbuffer of whoever wrote it
+	entryFixed  = entryPrefix + 1 // size of an entry without its header and record
+	maxEntry    = 1 << 30         // bounds the writer's jute.maxbuffer
 )
 
-// txnHeader goes before each transaction.
+// txnHeader precedes each transaction.
 type txnHeader struct {
 	session int64
 	xid     int32
@@ -43,8 +43,7 @@ type txnHeader struct {
 	op      jute.Op
 }
 
-// loggedTxn is a transaction as the log has it: which fields are set depends on
-// the operation.
+// loggedTxn is a decoded transaction. The operation determines which fields are set.
 type loggedTxn struct {
 	op            jute.Op
 	path          string
@@ -66,7 +65,8 @@ func fileHeader(magic int32, dbid int64) []byte {
 	return e.B
 }
 
-// appendEntry appends the log's entry of a prepared write.
+// appendEntry appends the log entry of a prepared write. continues is true for all
+// entries of a commit but the first.
 func appendEntry(b []byte, t *txn, continues bool) []byte {
 	e := jute.Encoder{B: append(b, 0, 0, 0, 0, 0, 0, 0, 0)}
 	sum := len(b)
@@ -188,7 +188,7 @@ func decodeTxn(d *jute.Decoder, op jute.Op) (t loggedTxn, ok bool) {
 		t.path, t.version = d.String(), d.Int()
 	case jute.OpCreateSession:
 		t.timeout = d.Int()
-	case jute.OpCloseSession: // its paths, if any, are those of the session anyway
+	case jute.OpCloseSession: // its paths are implied by the session
 	case jute.OpError:
 		t.version = d.Int()
 	case jute.OpMulti:
@@ -206,7 +206,7 @@ func decodeTxn(d *jute.Decoder, op jute.Op) (t loggedTxn, ok bool) {
 	return t, d.Err() == nil
 }
 
-// storedACL is an ACL as records hold it.
+// storedACL returns the form that records use: nil for the open ACL.
 func storedACL(acl []jute.ACL) []jute.ACL {
 	if len(acl) == 1 && acl[0] == worldACL {
 		return nil

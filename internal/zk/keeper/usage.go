@@ -18,7 +18,7 @@ func (s *Server) Usage() Usage {
 	defer s.mu.Unlock()
 	c := s.mu.core
 	u := Usage{Znodes: c.nodeCount(), Sessions: len(c.sessions), Connections: len(c.clients), Outstanding: c.outstanding(),
-		DataBytes: c.tree.bytes, Requests: c.stats.answered, ExpiredSessions: c.stats.expired, RequestTime: c.stats.sumTime}
+		DataBytes: c.tree.bytes, Requests: c.stats.replies, ExpiredSessions: c.stats.expired, RequestTime: c.stats.sumTime}
 	for kind := range watchKinds {
 		u.Watches += c.watches[kind].total
 	}

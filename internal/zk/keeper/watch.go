@@ -6,28 +6,27 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// watchKind tells the two tables of watches apart (DataTree.dataWatches and
+// watchKind selects one of the two watch tables (DataTree.dataWatches and
 // childWatches).
 type watchKind int
 
 const (
-	dataWatch  watchKind = iota // left by getData and exists
-	childWatch                  // left by getChildren
+	dataWatch  watchKind = iota // set by getData and exists
+	childWatch                  // set by getChildren
 	watchKinds
 )
 
-// watchMode is how long a watch stays and what it sees (WatcherMode). A
-// connection has one watch of a kind on a path: the last mode that was asked
-// for counts, as in ZooKeeper 3.8.
+// watchMode is a watch's lifetime and scope (WatcherMode). A connection has one watch
+// of each kind per path, and the last requested mode wins, as in ZooKeeper 3.8.
 type watchMode uint8
 
 const (
-	once       watchMode = iota // gone when it fires
-	persistent                  // stays
-	recursive                   // stays, and sees all nodes below too, but no NodeChildrenChanged
+	once       watchMode = iota // removed when triggered
+	persistent                  // kept when triggered
+	recursive                   // persistent, covers descendants, and omits NodeChildrenChanged
 )
 
-// watch leaves a watch of a connection on a path, which need not exist.
+// watch sets a connection's watch on a path, which need not exist.
 func (c *core) watch(kind watchKind, path string, cl *client, mode watchMode) {
 	t := &c.watches[kind]
 	if t.byPath[path] == nil {
@@ -46,7 +45,7 @@ func (c *core) watch(kind watchKind, path string, cl *client, mode watchMode) {
 // watchTable holds the watches of one kind.
 type watchTable struct {
 	byPath    map[string]map[*client]watchMode
-	recursive int // how many see more than their own path
+	recursive int // number of recursive watches
 	total     int
 }
 
@@ -60,7 +59,7 @@ func (t *watchTable) count(mode watchMode, there bool, by int) {
 	}
 }
 
-// unwatch takes a watch of any mode away and says whether there was one.
+// unwatch removes a watch of any mode and reports whether there was one.
 func (c *core) unwatch(kind watchKind, path string, cl *client) bool {
 	t := &c.watches[kind]
 	mode, ok := t.byPath[path][cl]
@@ -75,7 +74,7 @@ func (c *core) unwatch(kind watchKind, path string, cl *client) bool {
 	return true
 }
 
-// unwatchAll drops what a connection watches.
+// unwatchAll removes all watches of a connection.
 func (c *core) unwatchAll(cl *client) {
 	for kind := range watchKinds {
 		for path := range cl.watches[kind] {
@@ -85,11 +84,11 @@ func (c *core) unwatchAll(cl *client) {
 	}
 }
 
-// trigger fires the watches on path, and the recursive ones above it, and
-// returns the connections that had one, so that a deletion tells each of them
-// once only. An event goes only to those that may read the node; a one-shot
-// watch of others is spent without a word.
-func (c *core) trigger(kind watchKind, path string, event jute.EventType, acl []jute.ACL, told map[*client]struct{}) map[*client]struct{} {
+// trigger fires the watches on path and the recursive watches on its ancestors. It
+// skips the connections in notified and returns those that had a watch, so that a
+// deletion notifies each once. Only clients that may read the node get the event; the
+// one-shot watches of others are removed silently.
+func (c *core) trigger(kind watchKind, path string, event jute.EventType, acl []jute.ACL, notified map[*client]struct{}) map[*client]struct{} {
 	t := &c.watches[kind]
 	if t.total == 0 {
 		return nil
@@ -123,7 +122,7 @@ func (c *core) trigger(kind watchKind, path string, event jute.EventType, acl []
 		}
 	}
 	for cl := range watchers {
-		if _, ok := told[cl]; !ok && allowed(acl, jute.PermRead, cl.auth) {
+		if _, ok := notified[cl]; !ok && allowed(acl, jute.PermRead, cl.auth) {
 			c.notify(cl, event, path)
 		}
 	}
@@ -136,7 +135,7 @@ func (c *core) notify(cl *client, event jute.EventType, path string) {
 		&jute.WatcherEvent{Type: event, State: jute.StateSyncConnected, Path: path})
 }
 
-// addWatch answers addWatch (DataTree.addWatch).
+// addWatch handles an addWatch request (DataTree.addWatch).
 func (c *core) addWatch(cl *client, q *jute.AddWatchRequest) (jute.Record, jute.Error) {
 	var mode watchMode
 	switch q.Mode {
@@ -153,7 +152,7 @@ func (c *core) addWatch(cl *client, q *jute.AddWatchRequest) (jute.Record, jute.
 	return &jute.ErrorResponse{}, jute.OK
 }
 
-// watchesOf answers checkWatches and removeWatches.
+// watchesOf handles checkWatches and removeWatches.
 func (c *core) watchesOf(cl *client, op jute.Op, q *jute.WatchTypeRequest) jute.Error {
 	if q.Type < jute.WatchTypeChildren || q.Type > jute.WatchTypeAny {
 		return jute.ErrMarshallingError
@@ -165,7 +164,7 @@ func (c *core) watchesOf(cl *client, op jute.Op, q *jute.WatchTypeRequest) jute.
 		}
 		if op == jute.OpRemoveWatches {
 			found = c.unwatch(kind, q.Path, cl) || found
-		} else { // ZooKeeper 3.8 does not look whose they are
+		} else { // ZooKeeper 3.8 ignores which connection owns them
 			found = q.Path != "" && len(c.watches[kind].byPath[q.Path]) > 0 || found
 		}
 	}
@@ -175,8 +174,8 @@ func (c *core) watchesOf(cl *client, op jute.Op, q *jute.WatchTypeRequest) jute.
 	return jute.OK
 }
 
-// setWatches puts back the watches that a client had on an earlier connection,
-// and tells at once what changed since (DataTree.setWatches).
+// setWatches restores the watches of a client's earlier connection and immediately
+// triggers those whose node has changed (DataTree.setWatches).
 func (c *core) setWatches(cl *client, r *jute.SetWatchesRequest) {
 	for _, path := range r.Data {
 		switch n := c.tree.get(path); {
@@ -207,8 +206,8 @@ func (c *core) setWatches(cl *client, r *jute.SetWatchesRequest) {
 	}
 }
 
-// setWatches2 is setWatches and the watches that stay: these are told nothing
-// of what they missed.
+// setWatches2 also restores persistent watches, which get no events for missed
+// changes.
 func (c *core) setWatches2(cl *client, r *jute.SetWatches2Request) {
 	c.setWatches(cl, &r.SetWatchesRequest)
 	for kind := range watchKinds {
@@ -221,8 +220,7 @@ func (c *core) setWatches2(cl *client, r *jute.SetWatches2Request) {
 	}
 }
 
-// whoAmI answers with the identities of a connection: the user of a digest, the
-// address of an ip.
+// whoAmI lists a connection's identities, without the hashes of digests.
 func whoAmI(auth []jute.ID) *jute.WhoAmIResponse {
 	r := &jute.WhoAmIResponse{}
 	for _, id := range auth {

@@ -18,35 +18,33 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// version is what srvr and mntr give as ZooKeeper's version: tools look at the
-// number to tell which commands a server has.
+// version is the ZooKeeper version that srvr and mntr report. Tools use it to detect
+// which commands a server supports.
 const version = "3.8.4-barnabas, built on 2024-02-12 22:16 UTC"
 
-// words are ZooKeeper's four-letter words (FourLetterCommands). Those that are
-// not in Options.Words are answered as ZooKeeper answers one that is not in its
-// whitelist. Each is called with the lock held.
+// words are ZooKeeper's four-letter words (FourLetterCommands). Those not in
+// Options.Words get ZooKeeper's whitelist error. Each is called with the lock held.
 var words = map[string]func(wordInput) string{
 	"conf": conf, "cons": cons, "crst": crst, "dirs": dirs, "dump": dumpWord, "envi": envi, "gtmk": gtmk, "hash": noWord, "isro": isro, "mntr": mntr,
 	"ruok": ruok, "srst": srst, "srvr": srvr, "stat": stat, "stmk": stmk, "wchc": wchc, "wchp": wchp, "wchs": wchs,
 }
 
-// wordInput is what a word may tell of.
+// wordInput is the state that a four-letter word can report.
 type wordInput struct {
 	c                   *core
 	o                   Options
 	now                 time.Time
 	up                  time.Duration
-	port, secure        int // of the first listener of each kind; 0, and -1 as ZooKeeper has it, if there is none
+	port, secure        int // lowest port of each kind; if there is none, 0 and -1, as in ZooKeeper
 	snapshots, logs     int64
 	openFiles, maxFiles uint64
 	mask                int64 // the argument of stmk
 }
 
-// defaultWords may be asked when Options.Words is nil. srvr may be always.
+// defaultWords are enabled if Options.Words is nil. srvr is always enabled.
 var defaultWords = []string{"ruok", "srvr", "mntr", "isro"}
 
-// wordOf returns the four-letter word that stands where a connection's first
-// frame has its length, or "".
+// wordOf returns the four-letter word that a first frame's length spells, or "".
 func wordOf(length uint32) string {
 	word := string(binary.BigEndian.AppendUint32(nil, length))
 	if _, ok := words[word]; ok {
@@ -55,7 +53,7 @@ func wordOf(length uint32) string {
 	return ""
 }
 
-// word answers a four-letter word; argument is what follows stmk.
+// word returns the output of a four-letter word. argument is that of stmk.
 func (s *Server) word(word string, argument int64) string {
 	if !slices.Contains(s.o.Words, word) && !slices.Contains(s.o.Words, "*") && word != "srvr" {
 		return word + " is not executed because it is not in the whitelist.\n"
@@ -88,7 +86,8 @@ func ruok(wordInput) string { return "imok" }
 
 func isro(wordInput) string { return "rw" }
 
-// There is no trace: gtmk tells ZooKeeper's default mask, stmk what it was given.
+// Tracing is not implemented: gtmk returns ZooKeeper's default mask, and stmk echoes
+// its argument.
 func gtmk(wordInput) string { return "306" }
 
 func stmk(in wordInput) string { return strconv.FormatInt(in.mask, 10) }
@@ -235,8 +234,8 @@ func dumpWord(in wordInput) string {
 	return b.String()
 }
 
-// The words on watches tell of data watches only, as ZooKeeper's
-// (DataTree.dumpWatches); a connection counts once it had one.
+// The watch commands report data watches only, as in ZooKeeper (DataTree.dumpWatches).
+// A connection counts once it has had a watch.
 func wchs(in wordInput) string {
 	watching := 0
 	for cl := range in.c.clients {
@@ -347,5 +346,5 @@ func (c *core) outstanding() int {
 	return n
 }
 
-// nodeCount counts as ZooKeeper, whose table has the root twice.
+// nodeCount counts the root twice, as ZooKeeper does.
 func (c *core) nodeCount() int { return len(c.tree.nodes) + 1 }

@@ -1,9 +1,9 @@
-// Package keepertest is a raw ZooKeeper client for tests: it sends exactly what
-// it is told, keeps no watches, retries nothing and reconnects never. It drives
-// our server and Apache ZooKeeper alike.
+// Package keepertest is a raw ZooKeeper client for tests. It sends exactly the given
+// requests and does not track watches, retry or reconnect. It works with both the
+// embedded server and Apache ZooKeeper.
 //
-// It owns its connection and starts no goroutine. A Client is for one goroutine,
-// or for one that sends and one that receives.
+// A Client owns its connection and starts no goroutine. It may be used by one
+// goroutine, or by one sender and one receiver.
 package keepertest
 
 import (
@@ -19,14 +19,14 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// Patience is how long a Client waits for a frame.
-const Patience = time.Minute
+// Timeout bounds each read and write.
+const Timeout = time.Minute
 
 // Client is one connection.
 type Client struct {
 	nc   net.Conn
 	in   *bufio.Reader
-	mu   sync.Mutex        // over ops
+	mu   sync.Mutex        // guards ops
 	ops  map[int32]jute.Op // of the requests without a reply
 	xid  int32
 	Resp jute.ConnectResponse
@@ -40,12 +40,13 @@ type Frame struct {
 	Raw   []byte      // what follows the header
 }
 
-// New makes a client of a connection, without a handshake.
+// New wraps a connection without a handshake.
 func New(nc net.Conn) *Client {
 	return &Client{nc: nc, in: bufio.NewReader(nc), ops: map[int32]jute.Op{}}
 }
 
-// Connect makes the handshake. A session that is gone gives jute.ErrSessionExpired.
+// Connect performs the handshake. It returns jute.ErrSessionExpired for an expired
+// session.
 func Connect(nc net.Conn, req jute.ConnectRequest) (*Client, error) {
 	c := New(nc)
 	if req.Password == nil {
@@ -67,7 +68,7 @@ func Connect(nc net.Conn, req jute.ConnectRequest) (*Client, error) {
 	return c, nil
 }
 
-// Close drops the connection. The session lives on.
+// Close closes the connection but not the session.
 func (c *Client) Close() { _ = c.nc.Close() }
 
 // Write sends records as one frame.
@@ -85,7 +86,7 @@ func (c *Client) Write(records ...jute.Record) error {
 
 // WriteRaw sends bytes.
 func (c *Client) WriteRaw(b []byte) error {
-	_ = c.nc.SetWriteDeadline(time.Now().Add(Patience))
+	_ = c.nc.SetWriteDeadline(time.Now().Add(Timeout))
 	_, err := c.nc.Write(b)
 	return err
 }
@@ -112,7 +113,7 @@ func (c *Client) Send(op jute.Op, body jute.Record) (int32, error) {
 
 // ReadFrame returns the next frame.
 func (c *Client) ReadFrame() ([]byte, error) {
-	_ = c.nc.SetReadDeadline(time.Now().Add(Patience))
+	_ = c.nc.SetReadDeadline(time.Now().Add(Timeout))
 	var head [4]byte
 	if _, err := io.ReadFull(c.in, head[:]); err != nil {
 		return nil, err
@@ -126,7 +127,7 @@ func (c *Client) ReadFrame() ([]byte, error) {
 	return b, err
 }
 
-// sent returns the operation that a reply is to.
+// sent returns the operation of the request with the given xid.
 func (c *Client) sent(xid int32) (jute.Op, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
