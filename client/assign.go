@@ -12,25 +12,24 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// ErrAssignment is the error when the members' subscriptions do not allow the
-// strategy.
+// ErrAssignment is returned if the members' subscriptions are incompatible with the
+// assignment strategy.
 var ErrAssignment = errors.New("client: the subscriptions of the group do not fit the assignment strategy")
 
-// Strategy says how the partitions of a group are shared out. All members of a
-// group must use the same one (partition.assignment.strategy).
+// Strategy selects how partitions are assigned to the members of a group. All members
+// must use the same one (partition.assignment.strategy).
 type Strategy int8
 
 // The strategies of 0.8.2.
 const (
-	// Range gives each thread neighbouring partitions, topic by topic.
+	// Range assigns each thread a contiguous range of each topic's partitions.
 	Range Strategy = iota
-	// RoundRobinAssignment deals the partitions of all topics out in turn. All
-	// members must have the same topics with the same number of streams.
+	// RoundRobinAssignment assigns the partitions of all topics in turn. All members must
+	// subscribe to the same topics with the same number of streams.
 	RoundRobinAssignment
 )
 
-// member is a consumer of the group as its registration says, its filter
-// already turned into topics.
+// member is a registered consumer, with its filter expanded into topics.
 type member struct {
 	id     string
 	topics map[string]int // number of streams
@@ -48,9 +47,8 @@ func (t thread) String() string { return znode.ConsumerThreadID(t.consumer, t.in
 // text, so that c-10 comes before c-2.
 func compareThreads(a, b thread) int { return compareUTF16(a.String(), b.String()) }
 
-// compareUTF16 orders as java.lang.String does, by UTF-16 units. It differs
-// from the order of bytes only where one has a character above U+FFFF and the
-// other one from U+E000 on.
+// compareUTF16 orders by UTF-16 code units, as java.lang.String does. This differs
+// from byte order only between a character above U+FFFF and one from U+E000 to U+FFFF.
 func compareUTF16(a, b string) int {
 	ra, rb := []rune(a), []rune(b)
 	for i := range min(len(ra), len(rb)) {
@@ -71,9 +69,9 @@ func firstUnit(r rune) rune {
 	return r
 }
 
-// share returns the partitions of one member, with the stream of each.
-// partitions are the partitions of every topic of the group, in order.
-func share(strategy Strategy, group []member, partitions map[string][]int32, me string) (map[wire.TopicPartition]int, error) {
+// assignPartitions returns one member's partitions and the stream index of each.
+// partitions holds the sorted partitions of every topic of the group.
+func assignPartitions(strategy Strategy, group []member, partitions map[string][]int32, me string) (map[wire.TopicPartition]int, error) {
 	threads := map[string][]thread{}
 	for _, m := range group {
 		for topic, streams := range m.topics {
@@ -86,15 +84,14 @@ func share(strategy Strategy, group []member, partitions map[string][]int32, me 
 		slices.SortFunc(list, compareThreads)
 	}
 	if strategy == RoundRobinAssignment {
-		return shareRoundRobin(threads, partitions, me)
+		return assignRoundRobin(threads, partitions, me)
 	}
-	return shareRange(threads, partitions, me), nil
+	return assignRange(threads, partitions, me), nil
 }
 
-// shareRange is kafka.consumer.RangeAssignor: of p partitions in order, the
-// thread at place i of t takes p/t, beginning at p/t*i+min(i, p%t), and one more
-// if i < p%t.
-func shareRange(threads map[string][]thread, partitions map[string][]int32, me string) map[wire.TopicPartition]int {
+// assignRange is kafka.consumer.RangeAssignor: of p sorted partitions, thread i of t
+// gets p/t starting at p/t*i+min(i, p%t), and one more if i < p%t.
+func assignRange(threads map[string][]thread, partitions map[string][]int32, me string) map[wire.TopicPartition]int {
 	mine := map[wire.TopicPartition]int{}
 	for topic, list := range threads {
 		parts := partitions[topic]
@@ -115,10 +112,9 @@ func shareRange(threads map[string][]thread, partitions map[string][]int32, me s
 	return mine
 }
 
-// shareRoundRobin is kafka.consumer.RoundRobinAssignor: the partitions of all
-// topics, in the order of Java's hash code of "[topic,partition]", are dealt out
-// to the threads in their order.
-func shareRoundRobin(threads map[string][]thread, partitions map[string][]int32, me string) (map[wire.TopicPartition]int, error) {
+// assignRoundRobin is kafka.consumer.RoundRobinAssignor: the partitions of all topics,
+// sorted by Java's hash code of "[topic,partition]", go to the sorted threads in turn.
+func assignRoundRobin(threads map[string][]thread, partitions map[string][]int32, me string) (map[wire.TopicPartition]int, error) {
 	var ring []thread
 	var first string
 	for _, topic := range slices.Sorted(maps.Keys(threads)) {
@@ -149,8 +145,8 @@ func shareRoundRobin(threads map[string][]thread, partitions map[string][]int32,
 	return mine, nil
 }
 
-// expand turns a registration into a member: a filter into the topics that it
-// lets pass.
+// expand converts a registration into a member, resolving a filter to the topics that
+// it matches.
 func expand(id string, r znode.ConsumerRegistration, topics []string, hideInternal bool) (member, error) {
 	m := member{id, map[string]int{}}
 	if r.Pattern == znode.PatternStatic {

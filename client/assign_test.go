@@ -19,7 +19,7 @@ func drawn(t *testing.T, strategy Strategy, group []member, partitions map[strin
 	t.Helper()
 	var lines []string
 	for _, m := range group {
-		mine, err := share(strategy, group, partitions, m.id)
+		mine, err := assignPartitions(strategy, group, partitions, m.id)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -53,7 +53,7 @@ func consumers(streams int, ids ...string) (group []member) {
 
 // Four partitions and three consumers, with one stream each and with two: the
 // usual examples of range assignment.
-func TestRangeSharesFourPartitionsAmongThreeConsumers(t *testing.T) {
+func TestRangeAssignsFourPartitionsToThreeConsumers(t *testing.T) {
 	four := map[string][]int32{"report-log": {0, 1, 2, 3}}
 	for _, c := range []struct {
 		streams int
@@ -88,7 +88,7 @@ func TestThreadsAreInTheOrderOfTheirText(t *testing.T) {
 	}
 }
 
-func TestRoundRobinDealsInTheOrderOfHashCodes(t *testing.T) {
+func TestRoundRobinAssignsInHashCodeOrder(t *testing.T) {
 	topics := map[string]int{"a": 1, "b": 1}
 	group := []member{{"x", topics}, {"y", topics}}
 	got := drawn(t, RoundRobinAssignment, group, map[string][]int32{"a": {0, 1, 2}, "b": {0, 1}})
@@ -97,7 +97,7 @@ func TestRoundRobinDealsInTheOrderOfHashCodes(t *testing.T) {
 		t.Errorf("%s\nwant\n%s", got, want)
 	}
 	group[1].topics = map[string]int{"a": 2, "b": 1}
-	if _, err := share(RoundRobinAssignment, group, nil, "x"); !errors.Is(err, ErrAssignment) {
+	if _, err := assignPartitions(RoundRobinAssignment, group, nil, "x"); !errors.Is(err, ErrAssignment) {
 		t.Errorf("unequal streams: %v", err)
 	}
 }
@@ -133,7 +133,7 @@ func TestEachPartitionHasOneOwnerInEveryGroup(t *testing.T) {
 		owners := map[wire.TopicPartition]string{}
 		total := 0
 		for _, m := range group {
-			mine, err := share(strategy, group, partitions, m.id)
+			mine, err := assignPartitions(strategy, group, partitions, m.id)
 			if err != nil {
 				t.Fatal(err)
 			}

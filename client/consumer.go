@@ -18,42 +18,41 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// ErrStarted is the error when a consumer is asked for streams a second time
+// ErrStarted is returned if a consumer's streams are requested a second time
 // (MessageStreamsExistException).
 var ErrStarted = errors.New("client: the consumer's streams were already created")
 
-// ErrRebalance is the error when the consumer could not get its share within
-// rebalance.max.retries tries (ConsumerRebalanceFailedException).
+// ErrRebalance is returned if the consumer could not claim its assigned partitions
+// within rebalance.max.retries (ConsumerRebalanceFailedException).
 var ErrRebalance = errors.New("client: the rebalance failed")
 
-// Consumer is a member of a group that ZooKeeper coordinates: the high-level
-// consumer of 0.8 (kafka.consumer.ZookeeperConsumerConnector), of whose kind the
-// other members of the group may be. All methods may be called by several
-// goroutines.
+// Consumer is a member of a ZooKeeper-coordinated consumer group. It can share a group
+// with the high-level consumer of Kafka 0.8
+// (kafka.consumer.ZookeeperConsumerConnector). It is safe for concurrent use.
 //
-// One goroutine, run, owns the membership: the session, what is owned, the
-// commits. Lock: mu guards started and closed.
+// One goroutine, run, owns the session, the partition ownership and the commits. mu
+// guards started and closed.
 type Consumer struct {
-	config *consumerConfig
-	id     string // group_host-ms-random
-	zk     *zookeeper.Client
-	kafka  *kgo.Client // nil until brokers were found
-	feed   *feed
-	store  *offsetStore
+	config  *consumerConfig
+	id      string // group_host-ms-random
+	zk      *zookeeper.Client
+	kafka   *kgo.Client // nil until brokers were found
+	fetcher *fetcher
+	store   *offsetStore
 
 	// set by start, before run
 	registration znode.ConsumerRegistration
 	streams      map[string][]*Stream // by topic; "" for a filter's
 	first        chan error           // the outcome of the first rebalance
 
-	// of run only
-	owned map[wire.TopicPartition]*owned
-	stale map[wire.TopicPartition]string // owner nodes whose deletion is not certain
+	// owned by run
+	owned map[wire.TopicPartition]*ownedPartition
+	stale map[wire.TopicPartition]string // owner znodes that may still need deleting
 
 	commits chan commitRequest
 	ctx     context.Context
 	cancel  context.CancelFunc
-	done    chan struct{} // run has ended
+	done    chan struct{} // closed when run returns
 
 	mu              sync.Mutex
 	started, closed bool
@@ -64,9 +63,8 @@ type commitRequest struct {
 	done chan error
 }
 
-// NewConsumer connects to ZooKeeper, and fails if that takes longer than its
-// connection timeout or ctx. The consumer joins its group when it is asked for
-// streams. Close it.
+// NewConsumer connects to ZooKeeper, within the connection timeout and ctx. The
+// consumer joins its group when its streams are requested. The caller must call Close.
 func NewConsumer(ctx context.Context, opts ...ConsumerOption) (*Consumer, error) {
 	config := defaultConsumerConfig()
 	for _, o := range opts {
@@ -84,7 +82,7 @@ func NewConsumer(ctx context.Context, opts ...ConsumerOption) (*Consumer, error)
 	}
 	c := &Consumer{
 		config: config, commits: make(chan commitRequest), done: make(chan struct{}), first: make(chan error, 1),
-		owned: map[wire.TopicPartition]*owned{}, stale: map[wire.TopicPartition]string{},
+		owned: map[wire.TopicPartition]*ownedPartition{}, stale: map[wire.TopicPartition]string{},
 	}
 	c.id = config.group + "_" + config.id
 	if config.id == "" {
@@ -112,12 +110,12 @@ func NewConsumer(ctx context.Context, opts ...ConsumerOption) (*Consumer, error)
 	return c, nil
 }
 
-// ID returns the name of this consumer's node in ZooKeeper.
+// ID returns the name of this consumer's znode.
 func (c *Consumer) ID() string { return c.id }
 
-// Streams joins the group and returns, for each topic, as many streams as
-// asked for. It returns when the first rebalance is done. Each stream is to be
-// read, as one that is not holds up its partitions.
+// Streams joins the group and returns the requested number of streams for each topic,
+// once the first rebalance has completed. Every stream must be read; an unread stream
+// stalls its partitions.
 func (c *Consumer) Streams(ctx context.Context, topics map[string]int) (map[string][]*Stream, error) {
 	subscription := map[string]int32{}
 	streams := map[string][]*Stream{}
@@ -135,9 +133,8 @@ func (c *Consumer) Streams(ctx context.Context, topics map[string]int) (map[stri
 	return streams, nil
 }
 
-// FilterStreams joins the group with the topics, present and future, that a
-// filter picks, and returns n streams of all of them. It returns when the first
-// rebalance is done.
+// FilterStreams joins the group with all current and future topics that match filter,
+// and returns n streams over them once the first rebalance has completed.
 func (c *Consumer) FilterStreams(ctx context.Context, filter TopicFilter, n int) ([]*Stream, error) {
 	if n < 1 || filter.compiled == nil {
 		return nil, badOption("%d streams of a topic filter %q", n, filter)
@@ -157,8 +154,8 @@ func (c *Consumer) makeStreams(n int) []*Stream {
 	list := make([]*Stream, n)
 	for i := range list {
 		s := newStream(i, c.config.timeout, c.config.chunks*c.config.fetchBytes, nil)
-		s.room = func() {
-			if f := c.feed; f != nil {
+		s.onDrained = func() {
+			if f := c.fetcher; f != nil {
 				f.resume(s)
 			}
 		}
@@ -195,10 +192,10 @@ func (c *Consumer) start(ctx context.Context, r znode.ConsumerRegistration, stre
 		return err
 	}
 	c.kafka = kafka
-	c.feed = newFeed(kafka)
+	c.fetcher = newFetcher(kafka)
 	admin := kadm.NewClient(kafka)
 	c.store = &offsetStore{c.config.storage, c.config.group, c.zk, admin}
-	go c.feed.run(c.ctx)
+	go c.fetcher.run(c.ctx)
 	go c.run()
 	select {
 	case err := <-c.first:
@@ -210,8 +207,8 @@ func (c *Consumer) start(ctx context.Context, r znode.ConsumerRegistration, stre
 	}
 }
 
-// connectKafka makes a client without brokers; each rebalance tells it those
-// that ZooKeeper names.
+// connectKafka creates a client without real seed brokers. Each rebalance sets them
+// from ZooKeeper.
 func (c *Consumer) connectKafka() (*kgo.Client, error) {
 	reset := kgo.NewOffset().AtEnd()
 	switch c.config.reset {
@@ -233,7 +230,7 @@ func (c *Consumer) connectKafka() (*kgo.Client, error) {
 	return kafka, nil
 }
 
-// Commit writes the offsets of what was taken from the streams.
+// Commit commits the offsets of the records that the streams have returned.
 func (c *Consumer) Commit(ctx context.Context) error {
 	request := commitRequest{ctx, make(chan error, 1)}
 	select {
@@ -251,8 +248,8 @@ func (c *Consumer) Commit(ctx context.Context) error {
 	}
 }
 
-// Close ends the streams, commits (with AutoCommit), leaves the group and ends
-// the session. It returns when all of that is done.
+// Close closes the streams, commits if AutoCommit is on, leaves the group and closes
+// the session. It blocks until all of this is done.
 func (c *Consumer) Close() {
 	c.mu.Lock()
 	started, closed := c.started, c.closed
@@ -265,8 +262,8 @@ func (c *Consumer) Close() {
 	if closed {
 		return
 	}
-	if c.feed != nil {
-		<-c.feed.done
+	if c.fetcher != nil {
+		<-c.fetcher.done
 		c.kafka.Close()
 	}
 	c.zk.Close()

@@ -12,45 +12,45 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Reset says where a partition begins that has no offset, or one that is not in
-// the log any more (auto.offset.reset).
+// Reset selects where to start if a partition has no committed offset or the offset is
+// out of range (auto.offset.reset).
 type Reset int8
 
 // The values of Reset.
 const (
 	Largest   Reset = iota // after the newest record
 	Smallest               // at the oldest record
-	FailReset              // Next answers with the error
+	FailReset              // Next returns an error
 )
 
-// Storage says where offsets are kept (offsets.storage, dual.commit.enabled).
+// Storage selects where offsets are stored (offsets.storage, dual.commit.enabled).
 type Storage int8
 
 // The values of Storage.
 const (
 	InZooKeeper Storage = iota
 	InKafka
-	// InBoth writes both, as a group does while it moves from ZooKeeper to
-	// Kafka, and begins at the larger of the two.
+	// InBoth commits to both, for a migration from ZooKeeper to Kafka, and starts at the
+	// larger offset.
 	InBoth
 )
 
-// Listener is told of rebalances, in the goroutine that does them: what it
-// calls must return, and may not call the Consumer. Each field may be nil.
+// Listener holds rebalance callbacks, each of which may be nil. They run on the
+// rebalancing goroutine, so they must return and must not call the Consumer.
 type Listener struct {
-	// BeforeRelease is called when no more records of the partitions come out,
-	// before their offsets are committed and their owner nodes deleted
-	// (ConsumerRebalanceListener.beforeReleasingPartitions). commit writes
-	// their offsets; with AutoCommit that follows by itself.
+	// BeforeRelease is called after the partitions have stopped delivering records, and
+	// before their offsets are committed and their owner znodes deleted
+	// (ConsumerRebalanceListener.beforeReleasingPartitions). commit commits their offsets;
+	// with AutoCommit that happens anyway.
 	BeforeRelease func(partitions map[string][]int32, commit func(context.Context) error)
-	// Lost is called instead when the ZooKeeper session is gone: others may
-	// own the partitions already, and nothing is committed.
+	// Lost is called instead if the ZooKeeper session is lost. Other members may already
+	// own the partitions, and nothing is committed.
 	Lost func(partitions map[string][]int32)
-	// BeforeStart is called when the partitions are owned, before records of
-	// them come out.
+	// BeforeStart is called after the partitions are claimed and before their records are
+	// delivered.
 	BeforeStart func(partitions map[string][]int32)
-	// Failed is called when rebalance.max.retries tries did not get all of this
-	// consumer's share. It goes on trying.
+	// Failed is called if the consumer has not claimed all its partitions after
+	// rebalance.max.retries. It keeps retrying.
 	Failed func(error)
 }
 
@@ -124,21 +124,20 @@ func AssignBy(s Strategy) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.strategy = s })
 }
 
-// OffsetReset sets where to begin without an offset; Largest by default
+// OffsetReset sets where to start without a valid offset; Largest by default
 // (auto.offset.reset).
 func OffsetReset(r Reset) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.reset = r })
 }
 
-// OffsetStorage sets where offsets are; InZooKeeper by default
+// OffsetStorage sets where offsets are stored; InZooKeeper by default
 // (offsets.storage, dual.commit.enabled).
 func OffsetStorage(s Storage) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.storage = s })
 }
 
-// AutoCommit sets how often offsets are committed; every minute by default. 0
-// turns it off: then only Commit does it (auto.commit.enable,
-// auto.commit.interval.ms).
+// AutoCommit sets the commit interval; one minute by default. With 0, only Commit
+// commits offsets (auto.commit.enable, auto.commit.interval.ms).
 func AutoCommit(interval time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) {
 		if c.autoCommit = interval > 0; c.autoCommit {
@@ -147,27 +146,26 @@ func AutoCommit(interval time.Duration) ConsumerOption {
 	})
 }
 
-// ExcludeInternalTopics says whether filters pass __consumer_offsets; they do
-// not by default (exclude.internal.topics).
+// ExcludeInternalTopics sets whether filters exclude __consumer_offsets; true by
+// default (exclude.internal.topics).
 func ExcludeInternalTopics(hide bool) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.hideInternal = hide })
 }
 
-// OnRebalance sets who is told of rebalances.
+// OnRebalance sets the rebalance callbacks.
 func OnRebalance(l Listener) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.listener = l })
 }
 
-// SessionTimeout is how long ZooKeeper keeps the consumer in the group when
-// nothing is heard of it; 6 s by default (zookeeper.session.timeout.ms).
+// SessionTimeout sets the ZooKeeper session timeout, after which an unresponsive
+// consumer is removed from the group; 6 s by default (zookeeper.session.timeout.ms).
 func SessionTimeout(d time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.sessionTimeout = d })
 }
 
-// Rebalances sets how often a rebalance is tried and the pause between tries; 4
-// more times and 2 s by default (rebalance.max.retries, rebalance.backoff.ms).
-// A try that waits for another owner is made again at once when that owner
-// lets go.
+// Rebalances sets the number of rebalance retries and the backoff between them; 4 and
+// 2 s by default (rebalance.max.retries, rebalance.backoff.ms). A rebalance that waits
+// for another owner is retried as soon as that owner releases the partition.
 func Rebalances(retries int, backoff time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.retries, c.backoff = retries, backoff })
 }
@@ -179,15 +177,14 @@ func Fetches(bytes int, wait time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.fetchBytes, c.fetchWait = bytes, wait })
 }
 
-// NextTimeout makes Next answer ErrTimeout after so long without a record
-// (consumer.timeout.ms). There is none by default.
+// NextTimeout makes Next return ErrTimeout if no record arrives within d
+// (consumer.timeout.ms). There is no timeout by default.
 func NextTimeout(d time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.timeout = d })
 }
 
-// ConsumerProperties takes Kafka's properties, as a consumer.properties of 0.8
-// has them; see [ReadProperties]. They are applied after all other options.
-// Unknown names are logged.
+// ConsumerProperties applies the properties of a Kafka 0.8 consumer.properties; see
+// [ReadProperties]. They override all other options. Unknown names are logged.
 func ConsumerProperties(props map[string]string) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.props = props })
 }
@@ -253,7 +250,7 @@ func (c *consumerConfig) readChoices(r *propertyReader) {
 		case "zookeeper":
 			c.storage = InZooKeeper
 		case "kafka":
-			c.storage = InBoth // as dual.commit.enabled is true then, unless set
+			c.storage = InBoth // dual.commit.enabled defaults to true here
 		default:
 			r.bad(name, v, "zookeeper or kafka")
 		}

@@ -1,34 +1,34 @@
-// Package client holds the Go clients of the era in which Kafka was coordinated
-// by ZooKeeper: a [Producer], synchronous or asynchronous, and a [Consumer], a
-// member of a consumer group that ZooKeeper coordinates. Both take code or the
-// properties files of Kafka, with the names of 0.8 and with today's.
+// Package client provides Go clients for ZooKeeper-era Kafka: a synchronous or
+// asynchronous [Producer], and a [Consumer] whose group is coordinated by ZooKeeper.
+// Both are configured with options or with Kafka's properties, under their 0.8 or
+// current names.
 //
-// It owns no file. It refuses to lose a record silently: each record that is
-// handed to a producer comes back, with its partition and offset or with its
-// error, in the return value, in its callback or in the producer's error
-// callback. It starts goroutines that end with Close.
+// A producer never drops a record silently. It reports every record's partition and
+// offset, or its error, through the return value, the record's callback or the
+// producer's error callback. The package writes no files, and Close stops its
+// goroutines.
 //
 // Producer:
 //
-//  1. A record is retried message.send.max.retries times (3) and then given
-//     back in a [SendError], together with those that were waiting behind it in
-//     the same partition, so that their order holds.
-//  2. The queue holds at most the configured records and bytes. With a full
-//     queue Send waits, waits at most a time, or drops, and what is dropped is
-//     counted and told to a callback.
-//  3. The same key and number of partitions give the same partition as the
-//     Java or Scala partitioner whose name the partitioner bears.
+//  1. A record is retried message.send.max.retries times (3) and then returned
+//     in a [SendError], together with the records queued behind it in the same
+//     partition, which preserves their order.
+//  2. The queue is bounded in records and bytes. If it is full, Send blocks,
+//     blocks up to a timeout, or drops the record. Dropped records are counted
+//     and passed to a callback.
+//  3. For the same key and partition count, each partitioner chooses the same
+//     partition as the Java or Scala partitioner that it is named after.
 //
 // Consumer:
 //
-//  4. A partition is consumed only while the node of its owner in ZooKeeper
-//     names this consumer's thread, in a session that is known to be alive.
-//  5. An offset is committed only for records that the caller has taken from a
-//     stream; a partition's offset is committed before its owner node is given
-//     up, and read after its owner node is made.
-//  6. Shares are computed by the pure functions in assign.go from what ZooKeeper
-//     holds, as every member of the group computes them, whichever program it
-//     is (kafka.consumer.PartitionAssignor of 0.8.2).
+//  4. A partition is consumed only while its owner znode names one of this
+//     consumer's threads and the session is known to be alive.
+//  5. Offsets are committed only for records that a stream has returned. A
+//     partition's offset is committed before its owner znode is deleted, and
+//     read after its owner znode is created.
+//  6. Assignments are computed from ZooKeeper's content by the pure functions in
+//     assign.go, with the same result as in any other implementation
+//     (kafka.consumer.PartitionAssignor of 0.8.2).
 //
-// Locks: each type names its own; none is held over I/O.
+// Each type documents its own locks. None is held during I/O.
 package client

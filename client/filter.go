@@ -6,21 +6,20 @@ import (
 	"strings"
 )
 
-// TopicFilter picks topics by a regular expression that must match the whole
-// name (kafka.consumer.TopicFilter).
+// TopicFilter selects topics by a regular expression that must match the whole name
+// (kafka.consumer.TopicFilter).
 type TopicFilter struct {
 	expression string
 	black      bool
 	compiled   *regexp.Regexp
 }
 
-// WhiteList picks the topics that match. In the expression, blanks at its ends,
-// spaces, and quotes around it are dropped, and a comma stands for |, so that
-// "a, b" picks two topics. Syntax is RE2's: what Java has beyond it, looking
-// ahead and behind and back references, is an error here.
+// WhiteList selects the topics that match. Surrounding whitespace and quotes and all
+// spaces are removed from the expression, and a comma stands for |, so "a, b" selects
+// two topics. The syntax is RE2: Java's lookaround and backreferences are errors.
 func WhiteList(expression string) (TopicFilter, error) { return newFilter(expression, false) }
 
-// BlackList picks the topics that do not match.
+// BlackList selects the topics that do not match.
 func BlackList(expression string) (TopicFilter, error) { return newFilter(expression, true) }
 
 func newFilter(expression string, black bool) (TopicFilter, error) {
@@ -34,15 +33,15 @@ func newFilter(expression string, black bool) (TopicFilter, error) {
 	return TopicFilter{e, black, compiled}, nil
 }
 
-// String returns the expression as it stands in ZooKeeper.
+// String returns the expression as it is stored in ZooKeeper.
 func (f TopicFilter) String() string { return f.expression }
 
-// internalTopic is the one topic that kafka.common.Topic of 0.8.2 takes for
-// internal. All members must agree on the topics of a filter, so
-// __transaction_state, which came later, is not among them.
+// internalTopic is the only internal topic of Kafka 0.8.2 (kafka.common.Topic). All
+// members must agree on the topics that a filter matches, so the later
+// __transaction_state is not excluded.
 const internalTopic = "__consumer_offsets"
 
-// Allows tells whether the filter picks a topic. hideInternal leaves out
+// Allows reports whether the filter selects a topic. hideInternal excludes
 // __consumer_offsets (exclude.internal.topics).
 func (f TopicFilter) Allows(topic string, hideInternal bool) bool {
 	if hideInternal && topic == internalTopic {

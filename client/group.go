@@ -16,26 +16,25 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
-// errTaken is the error of a try when partitions of our share still have
-// another owner.
+// errTaken fails a rebalance attempt while assigned partitions have another owner.
 var errTaken = errors.New("assigned partitions are owned by another consumer")
 
-// life is what run keeps between events.
-type life struct {
+// loopState is the state of run between events.
+type loopState struct {
 	need     bool // a rebalance is due
-	register bool // our registration is to be made first
+	register bool // the consumer must register first
 	first    bool // the first rebalance is not done
-	lost     bool // what was owned was given up when ZooKeeper was silent
+	lost     bool // ownership was dropped during a ZooKeeper outage
 	tries    int
-	again    <-chan time.Time // the next try
-	silent   <-chan time.Time // by then ZooKeeper holds the session for dead
+	again    <-chan time.Time // fires for the next attempt
+	expiry   <-chan time.Time // fires when the session must have expired
 	lastErr  error
 }
 
-// run is the consumer's life in its group.
+// run is the consumer's event loop.
 func (c *Consumer) run() {
 	defer close(c.done)
-	l := &life{need: true, register: true, first: true}
+	l := &loopState{need: true, register: true, first: true}
 	var commits <-chan time.Time
 	if c.config.autoCommit {
 		ticker := time.NewTicker(c.config.commitInterval)
@@ -53,42 +52,42 @@ func (c *Consumer) run() {
 			if !ok {
 				return
 			}
-			c.take(l, e)
+			c.handleEvents(l, e)
 		case <-commits:
 			if !c.zk.Connected() {
-				continue // nothing is written to a ZooKeeper that is away
+				continue // do not commit while ZooKeeper is unreachable
 			}
-			if err := c.commitSoon(c.ctx, c.all()); err != nil {
+			if err := c.commitWithTimeout(c.ctx, c.all()); err != nil {
 				c.config.logger.Warn("offset commit failed; retrying at the next interval", "err", err)
 			}
 		case r := <-c.commits:
-			r.done <- c.commitSoon(r.ctx, c.all())
+			r.done <- c.commitWithTimeout(r.ctx, c.all())
 		case <-l.again:
 			l.again = nil
 			l.need = true
 			c.countTry(l)
-		case <-l.silent:
-			l.silent, l.lost = nil, true
+		case <-l.expiry:
+			l.expiry, l.lost = nil, true
 			c.lose()
 		}
 	}
 	c.leave()
 }
 
-// take notes an event, and all that wait behind it.
-func (c *Consumer) take(l *life, e zookeeper.Event) {
+// handleEvents handles e and all queued events.
+func (c *Consumer) handleEvents(l *loopState, e zookeeper.Event) {
 	for more := true; more; {
 		switch {
 		case e.Type != jute.EventNone:
 			l.need = true
 		case e.State == jute.StateExpired:
 			c.lose()
-			l.need, l.register, l.silent, l.lost = true, true, nil, false
+			l.need, l.register, l.expiry, l.lost = true, true, nil, false
 		case e.State == jute.StateDisconnected:
-			l.silent = time.After(c.zk.SessionTimeout())
+			l.expiry = time.After(c.zk.SessionTimeout())
 		case e.State == jute.StateSyncConnected:
 			l.need = l.need || l.lost || l.again != nil
-			l.silent, l.lost = nil, false
+			l.expiry, l.lost = nil, false
 		}
 		select {
 		case e, more = <-c.zk.Events():
@@ -98,8 +97,8 @@ func (c *Consumer) take(l *life, e zookeeper.Event) {
 	}
 }
 
-// try makes one try of a rebalance and plans the next if it fails.
-func (c *Consumer) try(l *life) {
+// try attempts a rebalance and schedules a retry if it fails.
+func (c *Consumer) try(l *loopState) {
 	l.need = false
 	err := c.attempt(l)
 	switch {
@@ -113,11 +112,11 @@ func (c *Consumer) try(l *life) {
 		}
 		return
 	case errors.Is(err, jute.ErrSessionExpired):
-		return // the event of it is on its way
+		return // a session event will follow
 	}
 	l.lastErr = err
 	if errors.Is(err, context.DeadlineExceeded) && !c.zk.Connected() {
-		l.silent, l.lost = nil, true // by now the session may be gone
+		l.expiry, l.lost = nil, true // by now the session may be gone
 		c.lose()
 	}
 	if l.again == nil {
@@ -125,16 +124,15 @@ func (c *Consumer) try(l *life) {
 	}
 }
 
-// commitSoon is commit which does not hold the loop up for so long that the
-// session may end unseen.
-func (c *Consumer) commitSoon(ctx context.Context, parts []*owned) error {
+// commitWithTimeout bounds a commit, so that the loop cannot miss a session expiry.
+func (c *Consumer) commitWithTimeout(ctx context.Context, parts []*ownedPartition) error {
 	ctx, cancel := context.WithTimeout(ctx, c.zk.SessionTimeout()/3)
 	defer cancel()
 	return c.commit(ctx, parts)
 }
 
-// countTry counts the pauses that passed without success.
-func (c *Consumer) countTry(l *life) {
+// countTry counts a backoff that elapsed without a successful rebalance.
+func (c *Consumer) countTry(l *loopState) {
 	if l.tries++; l.tries <= c.config.retries {
 		return
 	}
@@ -150,7 +148,7 @@ func (c *Consumer) countTry(l *life) {
 	}
 }
 
-func (c *Consumer) attempt(l *life) error {
+func (c *Consumer) attempt(l *loopState) error {
 	if l.register {
 		if err := c.zk.Renew(c.ctx); err != nil {
 			return err
@@ -164,7 +162,7 @@ func (c *Consumer) attempt(l *life) error {
 	defer cancel()
 	view, err := c.read(ctx)
 	if err != nil {
-		l.register = l.register || errors.Is(err, jute.ErrNoNode) // somebody deleted the group
+		l.register = l.register || errors.Is(err, jute.ErrNoNode) // the group's znode was deleted
 		return err
 	}
 	if !slices.ContainsFunc(view.group, func(m member) bool { return m.id == c.id }) {
@@ -173,20 +171,20 @@ func (c *Consumer) attempt(l *life) error {
 		return nil
 	}
 	if len(view.brokers) == 0 {
-		return nil // as 0.8: nothing changes until one comes; it is watched
+		return nil // as in 0.8: keep the assignment until the watch reports a broker
 	}
 	if err := c.kafka.UpdateSeedBrokers(view.brokers...); err != nil {
 		c.config.logger.Warn("cannot use the brokers registered in ZooKeeper", "err", err)
 	}
-	want, err := share(c.config.strategy, view.group, view.partitions, c.id)
+	want, err := assignPartitions(c.config.strategy, view.group, view.partitions, c.id)
 	if err != nil {
 		return err
 	}
 	return c.apply(ctx, want)
 }
 
-// register makes this consumer's ephemeral node. While one of another session
-// has the name, it tries on.
+// register creates this consumer's ephemeral znode. It retries while another session
+// holds the name.
 func (c *Consumer) register(ctx context.Context) error {
 	path, data := znode.ConsumerIDPath(c.config.group, c.id), c.registration.Encode()
 	for {
@@ -210,14 +208,14 @@ func (c *Consumer) register(ctx context.Context) error {
 	}
 }
 
-// view is what a rebalance knows.
+// view is the input of a rebalance.
 type view struct {
 	group      []member
 	partitions map[string][]int32
 	brokers    []string // host:port
 }
 
-// read reads what every member reads, and leaves the watches.
+// read reads the members, topics and brokers, and sets watches on them.
 func (c *Consumer) read(ctx context.Context) (view, error) {
 	v := view{partitions: map[string][]int32{}}
 	ids, _, err := c.zk.ChildrenW(ctx, znode.ConsumerIDsPath(c.config.group))
@@ -237,7 +235,7 @@ func (c *Consumer) read(ctx context.Context) (view, error) {
 	wild := false
 	for i, r := range reads {
 		if errors.Is(r.Err, jute.ErrNoNode) {
-			continue // it left just now; the watch tells
+			continue // the member just left; the watch will fire
 		}
 		if r.Err != nil {
 			return v, r.Err
@@ -344,8 +342,8 @@ func (c *Consumer) readBrokers(ctx context.Context, v *view) error {
 	return nil
 }
 
-// all returns what is owned.
-func (c *Consumer) all() []*owned { return slices.Collect(maps.Values(c.owned)) }
+// all returns the owned partitions.
+func (c *Consumer) all() []*ownedPartition { return slices.Collect(maps.Values(c.owned)) }
 
 func (c *Consumer) ownerPath(tp wire.TopicPartition) string {
 	return znode.ConsumerOwnerPath(c.config.group, tp.Topic, tp.Partition)

@@ -6,16 +6,16 @@ import (
 	"unicode/utf8"
 )
 
-// JavaHasher is a key whose Java twin has a hashCode of its own, for
+// JavaHasher is a key that computes the hashCode of its Java equivalent, for
 // [ScalaHash].
 type JavaHasher interface {
 	JavaHash() int32
 }
 
-// JavaHash returns the hashCode that the value's twin in Java has: of String
-// for string, java.util.Arrays.hashCode for []byte (kafka.producer.
-// ByteArrayPartitioner), of Integer for int32, int16 and int8, of Long for int64
-// and int, of Boolean, Float and Double.
+// JavaHash returns the hashCode of the equivalent Java value: String for string,
+// java.util.Arrays.hashCode for []byte (kafka.producer.ByteArrayPartitioner), Integer
+// for int32, int16 and int8, Long for int64 and int, and Boolean, Float and Double for
+// the corresponding Go types.
 func JavaHash(value any) (int32, error) {
 	switch v := value.(type) {
 	case string:
@@ -55,7 +55,7 @@ func JavaHash(value any) (int32, error) {
 
 func hashLong(v uint64) int32 { return int32(v ^ v>>32) }
 
-// hashString is that of java.lang.String: over UTF-16 units.
+// hashString is java.lang.String.hashCode, which hashes UTF-16 code units.
 func hashString(s string) int32 {
 	var h uint32
 	for _, r := range s {
@@ -81,8 +81,7 @@ func hashBytes(b []byte) int32 {
 	return int32(h)
 }
 
-// absolute is kafka.utils.Utils.abs of 0.8.2: the one number without a positive
-// twin becomes 0.
+// absolute is kafka.utils.Utils.abs of 0.8.2, which maps MinInt32 to 0.
 func absolute(n int32) int32 {
 	switch {
 	case n == math.MinInt32:
@@ -93,8 +92,8 @@ func absolute(n int32) int32 {
 	return n
 }
 
-// Murmur2Hash is the hash of org.apache.kafka.common.utils.Utils.murmur2, which
-// the Java producers take of a record's serialized key.
+// Murmur2Hash is org.apache.kafka.common.utils.Utils.murmur2, which the Java producer
+// applies to a record's serialized key.
 func Murmur2Hash(data []byte) int32 {
 	const m, r = uint32(0x5bd1e995), 24
 	h := uint32(0x9747b28c) ^ uint32(len(data))

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The expected values are what java.lang and java.util answer (JDK 17).
+// The expected values come from java.lang and java.util (JDK 17).
 func TestHashCodesAreThoseOfJava(t *testing.T) {
 	for _, c := range []struct {
 		value any

@@ -22,7 +22,7 @@ type offsetStore struct {
 	admin *kadm.Client
 }
 
-// load returns the offsets of partitions; those without any are missing.
+// load returns the committed offsets. Partitions without one are omitted.
 func (s *offsetStore) load(ctx context.Context, parts []wire.TopicPartition) (map[wire.TopicPartition]int64, error) {
 	found := map[wire.TopicPartition]int64{}
 	if s.where != InKafka {
@@ -93,36 +93,35 @@ func (s *offsetStore) store(ctx context.Context, offsets map[wire.TopicPartition
 	return errors.Join(errs...)
 }
 
-// storeInZooKeeper writes all offsets at once, and the nodes that were not there
-// in a second turn: the first commit of a group is one for each of its
-// partitions.
+// storeInZooKeeper sets all offsets in one pipelined round and creates the missing
+// znodes in a second. A group's first commit creates one per partition.
 func (s *offsetStore) storeInZooKeeper(ctx context.Context, offsets map[wire.TopicPartition]int64) error {
 	set := func(path string, data []byte) zookeeper.Op { return zookeeper.SetOp(path, data, zookeeper.AnyVersion) }
 	missing, err := s.write(ctx, offsets, set, jute.ErrNoNode)
 	if err != nil || len(missing) == 0 {
 		return err
 	}
-	var folders []string
+	var parents []string
 	for tp := range missing {
-		folders = append(folders, znode.ConsumerOffsetsPath(s.group, tp.Topic))
+		parents = append(parents, znode.ConsumerOffsetsPath(s.group, tp.Topic))
 	}
-	slices.Sort(folders)
-	if err := s.zk.EnsurePaths(ctx, slices.Compact(folders)...); err != nil {
+	slices.Sort(parents)
+	if err := s.zk.EnsurePaths(ctx, slices.Compact(parents)...); err != nil {
 		return err
 	}
 	create := func(path string, data []byte) zookeeper.Op {
 		return zookeeper.CreateOp(path, data, zookeeper.Persistent)
 	}
-	made, err := s.write(ctx, missing, create, jute.ErrNodeExists) // by an earlier try whose answer was lost
+	made, err := s.write(ctx, missing, create, jute.ErrNodeExists) // created by an earlier attempt whose response was lost
 	if err == nil {
 		_, err = s.write(ctx, made, set, nil)
 	}
 	return err
 }
 
-// write performs an operation for each offset. It returns the offsets whose
-// operation failed with but.
-func (s *offsetStore) write(ctx context.Context, offsets map[wire.TopicPartition]int64, op func(path string, data []byte) zookeeper.Op, but error) (rest map[wire.TopicPartition]int64, err error) {
+// write performs an operation for each offset. It returns the offsets whose operation
+// failed with the tolerated error.
+func (s *offsetStore) write(ctx context.Context, offsets map[wire.TopicPartition]int64, op func(path string, data []byte) zookeeper.Op, tolerated error) (rest map[wire.TopicPartition]int64, err error) {
 	var ops []zookeeper.Op
 	var parts []wire.TopicPartition
 	for tp, offset := range offsets {
@@ -131,7 +130,7 @@ func (s *offsetStore) write(ctx context.Context, offsets map[wire.TopicPartition
 	}
 	rest = map[wire.TopicPartition]int64{}
 	for i, call := range s.zk.GoAll(ops) {
-		if _, err := call.Wait(ctx); but != nil && errors.Is(err, but) {
+		if _, err := call.Wait(ctx); tolerated != nil && errors.Is(err, tolerated) {
 			rest[parts[i]] = offsets[parts[i]]
 		} else if err != nil {
 			return nil, err

@@ -10,8 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// ErrOption is the cause of the error for options or properties that cannot be
-// used.
+// ErrOption is wrapped by errors for invalid options or properties.
 var ErrOption = errors.New("client: bad option")
 
 func badOption(format string, args ...any) error {
@@ -24,7 +23,7 @@ type ProducerOption interface{ producer(*producerConfig) }
 // ConsumerOption configures a Consumer.
 type ConsumerOption interface{ consumer(*consumerConfig) }
 
-// Option is for both.
+// Option configures a Producer or a Consumer.
 type Option interface {
 	ProducerOption
 	ConsumerOption
@@ -42,7 +41,7 @@ type option struct {
 func (o option) producer(c *producerConfig) { o.p(c) }
 func (o option) consumer(c *consumerConfig) { o.c(c) }
 
-// Mode says what Producer.Send does.
+// Mode selects the behavior of Producer.Send.
 type Mode int8
 
 // The modes of a producer (producer.type).
@@ -53,13 +52,13 @@ const (
 	Async
 )
 
-// Acks says when a broker answers (request.required.acks, acks).
+// Acks selects when a broker acknowledges a record (request.required.acks, acks).
 type Acks int8
 
 // The values of Acks.
 const (
-	AllAcks   Acks = -1 // when all replicas in sync have the record
-	NoAcks    Acks = 0  // never: what is lost is not noticed
+	AllAcks   Acks = -1 // when all in-sync replicas have it
+	NoAcks    Acks = 0  // never: losses go unnoticed
 	LeaderAck Acks = 1  // when the leader has it
 )
 
@@ -71,7 +70,7 @@ type producerConfig struct {
 	retries    int
 	backoff    time.Duration
 	timeout    time.Duration // of a request
-	delivery   time.Duration // of a record, 0: what the retries take at most
+	delivery   time.Duration // of a record; 0: derived from the retries
 	idempotent bool
 
 	transactionalID    string
@@ -110,8 +109,8 @@ func defaultProducerConfig() *producerConfig {
 	}
 }
 
-// Brokers names brokers, host:port, from which the others are learnt
-// (bootstrap.servers, metadata.broker.list).
+// Brokers sets the bootstrap brokers, as host:port (bootstrap.servers,
+// metadata.broker.list).
 func Brokers(addresses ...string) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.brokers = addresses })
 }
@@ -121,7 +120,7 @@ func ClientID(id string) Option {
 	return option{func(c *producerConfig) { c.clientID = id }, func(c *consumerConfig) { c.clientID = id }}
 }
 
-// Logger takes what a producer or consumer has to say; none by default.
+// Logger sets the logger. Nothing is logged by default.
 func Logger(l *slog.Logger) Option {
 	return option{func(c *producerConfig) { c.logger = l }, func(c *consumerConfig) { c.logger = l }}
 }
@@ -131,33 +130,32 @@ func SendMode(m Mode) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.mode = m })
 }
 
-// RequiredAcks sets when a broker answers; AllAcks by default.
+// RequiredAcks sets when a broker acknowledges a record; AllAcks by default.
 func RequiredAcks(a Acks) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.acks = a })
 }
 
-// Retries sets how often a record that failed is sent again, and the pause
-// before each; 3 times and 100 ms by default (message.send.max.retries,
-// retry.backoff.ms).
+// Retries sets the number of retries of a failed record and the backoff before each; 3
+// and 100 ms by default (message.send.max.retries, retry.backoff.ms).
 func Retries(n int, backoff time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.retries, c.backoff = n, backoff })
 }
 
-// RequestTimeout sets how long a broker may take to answer; 30 s by default
+// RequestTimeout sets how long a broker may take to respond; 30 s by default
 // (request.timeout.ms).
 func RequestTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.timeout = d })
 }
 
-// DeliveryTimeout bounds the time from Send to the end of a record, whatever
-// the retries (delivery.timeout.ms). By default it is what the retries can take.
+// DeliveryTimeout bounds the time from Send until a record succeeds or fails,
+// including retries (delivery.timeout.ms). The default allows for all retries.
 func DeliveryTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.delivery = d })
 }
 
-// Idempotent makes brokers drop repetitions (KIP-98, since 0.11). It needs
-// AllAcks, and makes a record whose fate is unknown be retried past the number
-// of Retries, until DeliveryTimeout. Off by default.
+// Idempotent makes brokers discard duplicates (KIP-98, since 0.11). It requires
+// AllAcks. A record whose outcome is unknown is then retried beyond Retries, until
+// DeliveryTimeout. Off by default.
 func Idempotent() ProducerOption {
 	return producerOption(func(c *producerConfig) { c.idempotent = true })
 }
@@ -186,25 +184,25 @@ func PartitionWith(p Partitioner) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.partitioner = p })
 }
 
-// KeySerializer sets how keys become bytes; ByType by default
-// (key.serializer.class, key.serializer).
+// KeySerializer sets the key serializer; ByType by default (key.serializer.class,
+// key.serializer).
 func KeySerializer(s Serializer) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.keys = s })
 }
 
-// ValueSerializer sets how values become bytes; ByType by default
-// (serializer.class, value.serializer).
+// ValueSerializer sets the value serializer; ByType by default (serializer.class,
+// value.serializer).
 func ValueSerializer(s Serializer) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.values = s })
 }
 
-// Batches says when the queue is sent: as soon as records, over all topics, or
-// bytes, of one partition, are there (0: no limit of records), or the oldest
-// has waited so long (batch.num.messages, batch.size, queue.buffering.max.ms,
-// linger.ms). By default 1,000,000 bytes and no waiting. A larger record is sent
-// alone. A transactional producer counts bytes over all partitions, and its
-// batches may grow to the topic's max.message.bytes; without the right to
-// describe the topic's configs it rejects a larger record.
+// Batches sets when queued records are sent: once there are that many records over all
+// topics (0: no limit) or that many bytes for one partition, or the oldest record has
+// waited for wait (batch.num.messages, batch.size, queue.buffering.max.ms, linger.ms).
+// The defaults are 1,000,000 bytes and no wait. A larger record is sent alone. A
+// transactional producer counts bytes over all partitions, and its batches may grow to
+// the topic's max.message.bytes; without permission to describe the topic's configs it
+// rejects a larger record.
 func Batches(records, bytes int, wait time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.batchRecords, c.batchBytes, c.batchTime = records, bytes, wait })
 }
@@ -216,41 +214,41 @@ func Queue(records, bytes int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.queueRecords, c.queueBytes = records, bytes })
 }
 
-// WhenFull says what Send does when the queue is full: it waits without limit
-// (-1, the default), at most so long, or not at all (0). Then the record is
-// dropped: Send answers ErrQueueFull (queue.enqueue.timeout.ms, max.block.ms).
+// WhenFull sets how long Send blocks on a full queue: indefinitely (-1, the default),
+// up to wait, or not at all (0). It then drops the record and returns ErrQueueFull
+// (queue.enqueue.timeout.ms, max.block.ms).
 func WhenFull(wait time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.queueWait = wait })
 }
 
-// OnDropped is told of each record that a full queue made drop, in the
-// goroutine that called Send.
+// OnDropped sets a callback for records dropped because the queue is full. It runs on
+// the goroutine that called Send.
 func OnDropped(f func(*Record)) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.dropped = f })
 }
 
-// OnFailed is told of each record that was queued without a callback and could
-// not be sent. Calls do not overlap; the producer waits for their end.
+// OnFailed sets a callback for failed records that were queued without their own
+// callback. Calls do not overlap, and they block the producer.
 func OnFailed(f func(*SendError)) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.failed = f })
 }
 
-// ProducerProperties takes Kafka's properties, with the names of 0.8 and of
-// today, as a producer.properties has them; see [ReadProperties]. They are
-// applied after all other options. Unknown names are logged.
+// ProducerProperties applies the properties of a Kafka producer.properties, under
+// their 0.8 or current names; see [ReadProperties]. They override all other options.
+// Unknown names are logged.
 func ProducerProperties(props map[string]string) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.props = props })
 }
 
-// Classes gives names, as partitioner.class and the serializers' properties
-// have them, to partitioners and serializers of one's own.
+// Classes registers custom partitioners and serializers under the class names that
+// partitioner.class and the serializer properties refer to.
 func Classes(byName map[string]any) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.classes = byName })
 }
 
-// Native passes options to the franz-go client that does the sending and
-// fetching: TLS, SASL, dialing. A Consumer has its own pool of records, and no
-// other may go with it: it would be told that what a Message holds is free.
+// Native passes options, such as TLS, SASL or a dialer, to the underlying franz-go
+// client. Do not give a Consumer a pool: it has its own, and another would be handed
+// memory that a Message still references.
 func Native(opts ...kgo.Opt) Option {
 	return option{func(c *producerConfig) { c.native = append(c.native, opts...) }, func(c *consumerConfig) { c.native = append(c.native, opts...) }}
 }

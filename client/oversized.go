@@ -27,7 +27,7 @@ type oversized struct {
 	batches *kgo.Client
 	limit   int // of the batches of that client
 	options []kgo.Opt
-	life    context.Context // ends when Close gives up
+	ctx     context.Context // canceled when Close gives up
 
 	mu struct {
 		sync.RWMutex
@@ -43,19 +43,19 @@ type queuedRecord struct {
 }
 
 func (o *oversized) exceeds(r *kgo.Record) bool {
-	return sendingOf(r).size+batchOverhead+headerOverhead*len(r.Headers) > o.limit
+	return inFlightOf(r).size+batchOverhead+headerOverhead*len(r.Headers) > o.limit
 }
 
 // produce is kgo's Produce for a record of any size. It does not block.
 func (o *oversized) produce(r *kgo.Record, promise func(*kgo.Record, error)) {
 	o.mu.RLock()
 	if o.mu.drained == nil && !o.exceeds(r) {
-		o.batches.Produce(sendingOf(r).Context, r, promise)
+		o.batches.Produce(inFlightOf(r).Context, r, promise)
 		o.mu.RUnlock()
 		return
 	}
 	o.mu.RUnlock()
-	sendingOf(r).reuse = false // the second client may not know the topic yet
+	inFlightOf(r).reuse = false // the second client may not know the topic yet
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.mu.queue = append(o.mu.queue, queuedRecord{r, promise})
@@ -97,10 +97,10 @@ func (o *oversized) drain() {
 			if o.exceeds(q.record) {
 				q.promise(q.record, o.sendAlone(q.record))
 			} else {
-				o.batches.Produce(sendingOf(q.record).Context, q.record, q.promise)
+				o.batches.Produce(inFlightOf(q.record).Context, q.record, q.promise)
 			}
 		}
-		_ = o.batches.Flush(over) // these have waited already: do not linger
+		_ = o.batches.Flush(canceledCtx) // these have waited already: do not linger
 	}
 }
 
@@ -110,13 +110,13 @@ func (o *oversized) sendAlone(r *kgo.Record) error {
 	if err != nil {
 		return err
 	}
-	return single.ProduceSync(sendingOf(r).Context, r).FirstErr()
+	return single.ProduceSync(inFlightOf(r).Context, r).FirstErr()
 }
 
 func (o *oversized) client() (_ *kgo.Client, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.life.Err() != nil {
+	if o.ctx.Err() != nil {
 		return nil, ErrClosed
 	}
 	if o.mu.single == nil {
@@ -142,7 +142,8 @@ func (o *oversized) wait(ctx context.Context) error {
 	}
 }
 
-// close fails the queued records. life has ended, and the first client is closed.
+// close fails the queued records. The caller has canceled ctx and closed the first
+// client.
 func (o *oversized) close() {
 	o.mu.Lock()
 	single := o.mu.single

@@ -13,11 +13,11 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
-// apply brings what is owned to what the share says: what falls away is
-// committed and released first, then the rest is claimed. What stays is
-// consumed on without a break; 0.8 releases and claims all of it.
+// apply moves to a new assignment. Revoked partitions are committed and released
+// before new ones are claimed. Retained partitions are consumed without interruption,
+// whereas 0.8 releases and reclaims them.
 func (c *Consumer) apply(ctx context.Context, want map[wire.TopicPartition]int) error {
-	var release []*owned
+	var release []*ownedPartition
 	for tp, o := range c.owned {
 		if thread, keep := want[tp]; !keep || c.streamOf(tp.Topic, thread) != o.stream {
 			release = append(release, o)
@@ -26,13 +26,13 @@ func (c *Consumer) apply(ctx context.Context, want map[wire.TopicPartition]int) 
 	if err := c.release(ctx, release, 0); err != nil {
 		return err
 	}
-	var claim []*owned
+	var claim []*ownedPartition
 	for tp, t := range want {
 		if c.owned[tp] == nil {
-			claim = append(claim, &owned{TopicPartition: tp, stream: c.streamOf(tp.Topic, t), owner: thread{c.id, t}.String(), next: -1, committed: -1})
+			claim = append(claim, &ownedPartition{TopicPartition: tp, stream: c.streamOf(tp.Topic, t), owner: thread{c.id, t}.String(), next: -1, committed: -1})
 		}
 	}
-	slices.SortFunc(claim, func(a, b *owned) int { return comparePartitions(a.TopicPartition, b.TopicPartition) })
+	slices.SortFunc(claim, func(a, b *ownedPartition) int { return comparePartitions(a.TopicPartition, b.TopicPartition) })
 	got, taken, err := c.claim(ctx, claim)
 	if err != nil {
 		return err
@@ -53,16 +53,16 @@ func comparePartitions(a, b wire.TopicPartition) int {
 	return int(a.Partition) - int(b.Partition)
 }
 
-// stop ends the streams' part in partitions: nothing more of them comes out.
-func (c *Consumer) stop(parts []*owned) {
+// stop stops fetching and delivering the records of partitions.
+func (c *Consumer) stop(parts []*ownedPartition) {
 	for _, o := range parts {
 		o.stream.revoke(o)
 	}
-	c.feed.remove(parts)
+	c.fetcher.remove(parts)
 }
 
 // release gives partitions up. A commit that fails is tried again so many times.
-func (c *Consumer) release(ctx context.Context, parts []*owned, retries int) error {
+func (c *Consumer) release(ctx context.Context, parts []*ownedPartition, retries int) error {
 	if len(parts) > 0 {
 		c.stop(parts)
 		if f := c.config.listener.BeforeRelease; f != nil {
@@ -90,8 +90,8 @@ func (c *Consumer) release(ctx context.Context, parts []*owned, retries int) err
 	return c.deleteStale(ctx)
 }
 
-// deleteStale deletes the owner nodes that we do not want any more, if they are
-// still ours.
+// deleteStale deletes the owner znodes of released partitions, if this session still
+// owns them.
 func (c *Consumer) deleteStale(ctx context.Context) error {
 	if len(c.stale) == 0 {
 		return nil
@@ -123,22 +123,22 @@ func (c *Consumer) deleteStale(ctx context.Context) error {
 	return nil
 }
 
-// claim makes owner nodes and returns those partitions that are ours now, and
-// how many another has; those are watched.
-func (c *Consumer) claim(ctx context.Context, parts []*owned) (got []*owned, taken int, err error) {
+// claim creates owner znodes. It returns the claimed partitions and the number that
+// have another owner, whose znodes it watches.
+func (c *Consumer) claim(ctx context.Context, parts []*ownedPartition) (got []*ownedPartition, taken int, err error) {
 	if len(parts) == 0 {
 		return nil, 0, nil
 	}
-	var folders []string
+	var parents []string
 	var ops []zookeeper.Op
 	for _, o := range parts {
-		if folder := znode.ConsumerOwnersPath(c.config.group, o.Topic); len(folders) == 0 || folders[len(folders)-1] != folder {
-			folders = append(folders, folder)
+		if parent := znode.ConsumerOwnersPath(c.config.group, o.Topic); len(parents) == 0 || parents[len(parents)-1] != parent {
+			parents = append(parents, parent)
 		}
 		ops = append(ops, zookeeper.CreateOp(c.ownerPath(o.TopicPartition), []byte(o.owner), zookeeper.Ephemeral))
-		c.stale[o.TopicPartition] = o.owner // until it is known to be ours and begun
+		c.stale[o.TopicPartition] = o.owner // until it is claimed and started
 	}
-	if err := c.zk.EnsurePaths(ctx, folders...); err != nil {
+	if err := c.zk.EnsurePaths(ctx, parents...); err != nil {
 		return nil, 0, err
 	}
 	for i, call := range c.zk.GoAll(ops) {
@@ -162,9 +162,9 @@ func (c *Consumer) claim(ctx context.Context, parts []*owned) (got []*owned, tak
 	return got, taken, nil
 }
 
-// ownedAlready tells whether an owner node that exists is this session's, of an
-// earlier try. If it is not, its deletion is watched.
-func (c *Consumer) ownedAlready(ctx context.Context, o *owned) (bool, error) {
+// ownedAlready reports whether an existing owner znode is from an earlier attempt of
+// this session. Otherwise it watches for its deletion.
+func (c *Consumer) ownedAlready(ctx context.Context, o *ownedPartition) (bool, error) {
 	data, stat, err := c.zk.GetW(ctx, c.ownerPath(o.TopicPartition))
 	switch {
 	case errors.Is(err, jute.ErrNoNode):
@@ -175,8 +175,8 @@ func (c *Consumer) ownedAlready(ctx context.Context, o *owned) (bool, error) {
 	return stat.EphemeralOwner == c.zk.SessionID() && string(data) == o.owner, nil
 }
 
-// begin reads the offsets of partitions that are ours now, and starts them.
-func (c *Consumer) begin(ctx context.Context, parts []*owned) error {
+// begin loads the offsets of newly claimed partitions and starts fetching them.
+func (c *Consumer) begin(ctx context.Context, parts []*ownedPartition) error {
 	if len(parts) == 0 {
 		return nil
 	}
@@ -188,7 +188,7 @@ func (c *Consumer) begin(ctx context.Context, parts []*owned) error {
 	if err != nil {
 		return err
 	}
-	var without []*owned
+	var without []*ownedPartition
 	for _, o := range parts {
 		if offset, ok := offsets[o.TopicPartition]; ok && offset >= 0 {
 			o.begin(offset)
@@ -198,11 +198,11 @@ func (c *Consumer) begin(ctx context.Context, parts []*owned) error {
 		}
 	}
 	failed, reset := c.resetOffsets(c.ctx, without)
-	parts = slices.DeleteFunc(parts, func(o *owned) bool { return failed[o] })
+	parts = slices.DeleteFunc(parts, func(o *ownedPartition) bool { return failed[o] })
 	if f := c.config.listener.BeforeStart; f != nil && len(parts) > 0 {
 		f(byTopic(parts))
 	}
-	var start []*owned
+	var start []*ownedPartition
 	for _, o := range parts {
 		c.owned[o.TopicPartition] = o
 		delete(c.stale, o.TopicPartition)
@@ -210,13 +210,13 @@ func (c *Consumer) begin(ctx context.Context, parts []*owned) error {
 			start = append(start, o)
 		}
 	}
-	c.feed.add(start)
+	c.fetcher.add(start)
 	return reset
 }
 
-// resetOffsets gives partitions without an offset the one that
-// auto.offset.reset says. It returns those that it could not, and why.
-func (c *Consumer) resetOffsets(ctx context.Context, parts []*owned) (failed map[*owned]bool, err error) {
+// resetOffsets applies auto.offset.reset to partitions without an offset. It returns
+// those for which that failed, and the error.
+func (c *Consumer) resetOffsets(ctx context.Context, parts []*ownedPartition) (failed map[*ownedPartition]bool, err error) {
 	if len(parts) == 0 {
 		return nil, nil
 	}
@@ -237,7 +237,7 @@ func (c *Consumer) resetOffsets(ctx context.Context, parts []*owned) (failed map
 		list = c.store.admin.ListStartOffsets
 	}
 	listed, err := list(ctx, topics...)
-	failed = map[*owned]bool{}
+	failed = map[*ownedPartition]bool{}
 	for _, o := range parts {
 		l, ok := listed.Lookup(o.Topic, o.Partition)
 		switch {
@@ -254,13 +254,13 @@ func (c *Consumer) resetOffsets(ctx context.Context, parts []*owned) (failed map
 		}
 	}
 	if len(failed) == 0 {
-		err = nil // of partitions that are not ours
+		err = nil // the errors concern other partitions
 	}
 	return failed, err
 }
 
-// commit writes the offsets of partitions that have moved.
-func (c *Consumer) commit(ctx context.Context, parts []*owned) error {
+// commit commits the offsets that have changed.
+func (c *Consumer) commit(ctx context.Context, parts []*ownedPartition) error {
 	moved := map[wire.TopicPartition]int64{}
 	for _, o := range parts {
 		if at := o.position(); at >= 0 && at != o.committed {
@@ -278,8 +278,8 @@ func (c *Consumer) commit(ctx context.Context, parts []*owned) error {
 	return nil
 }
 
-// lose forgets what was owned: the session is gone or as good as gone, and
-// others may own it.
+// lose drops all ownership without a commit. The session has probably expired, so
+// other members may own the partitions.
 func (c *Consumer) lose() {
 	parts := c.all()
 	clear(c.owned)
@@ -295,12 +295,12 @@ func (c *Consumer) lose() {
 	}
 }
 
-// closing bounds what Close takes when ZooKeeper or the brokers are away.
-const closing = 10 * time.Second
+// closeTimeout bounds Close if ZooKeeper or the brokers are unreachable.
+const closeTimeout = 10 * time.Second
 
-// leave is the last thing that run does.
+// leave closes the streams and releases all partitions when run exits.
 func (c *Consumer) leave() {
-	ctx, cancel := context.WithTimeout(context.Background(), closing)
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	for _, list := range c.streams {
 		for _, s := range list {

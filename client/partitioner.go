@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Partitioner chooses the partition of a record that names none.
+// Partitioner chooses the partition of a record that does not specify one.
 type Partitioner interface {
 	// Partition returns 0 to n-1, n being the number of the topic's
 	// partitions; another value fails the record. key is the serialized key,
@@ -14,7 +14,7 @@ type Partitioner interface {
 	Partition(r *Record, key []byte, n int) int
 }
 
-// PartitionerFunc is a function as a Partitioner.
+// PartitionerFunc adapts a function to a Partitioner.
 type PartitionerFunc func(r *Record, key []byte, n int) int
 
 // Partition calls the function.
@@ -27,39 +27,35 @@ type builtin struct {
 	native kgo.Partitioner
 }
 
-// Murmur2 is the Java producer's default, since 0.8.2: a key's partition is
-// murmur2 of its bytes modulo the partitions. Without a key, records fill one
-// batch after another, over the partitions that have a leader, those that take
-// records fastest first (KIP-480, KIP-794).
+// Murmur2 is the Java producer's default since 0.8.2: murmur2 of the serialized key
+// modulo the partition count. Records without a key fill one batch at a time on
+// partitions that have a leader, preferring the fastest (KIP-480, KIP-794).
 func Murmur2() Partitioner {
 	return builtin{PartitionerFunc(byMurmur2), kgo.UniformBytesPartitioner(64<<10, true, true, nil)}
 }
 
 func byMurmur2(_ *Record, key []byte, n int) int { return int(Murmur2Hash(key)&0x7fffffff) % n }
 
-// Sticky is Murmur2 for keys; without a key, a partition is kept until its
-// batch ends, then another is drawn (KIP-480).
+// Sticky is Murmur2 for records with a key. Others go to one partition until its batch
+// is complete, then to a random other one (KIP-480).
 func Sticky() Partitioner {
 	return builtin{PartitionerFunc(byMurmur2), kgo.StickyKeyPartitioner(nil)}
 }
 
-// RoundRobin deals the records out in turn, whatever their keys, over the
-// partitions that have a leader
+// RoundRobin ignores keys and cycles through the partitions that have a leader
 // (org.apache.kafka.clients.producer.RoundRobinPartitioner).
 func RoundRobin() Partitioner {
 	return builtin{PartitionerFunc(byMurmur2), kgo.RoundRobinPartitioner()}
 }
 
-// ScalaHash is that of the Scala producer of 0.8 (kafka.producer.
-// DefaultPartitioner, and ByteArrayPartitioner for []byte keys): the absolute
-// value of Java's hashCode of the key, not yet serialized, modulo the
-// partitions; see [JavaHash]. Without a key records go round robin over the
-// partitions that have a leader; 0.8 keeps one at random for
-// topic.metadata.refresh.interval.ms.
+// ScalaHash matches the Scala producer of 0.8 (kafka.producer.DefaultPartitioner, and
+// ByteArrayPartitioner for []byte keys): the absolute value of the unserialized key's
+// Java hashCode modulo the partition count; see [JavaHash]. Records without a key go
+// round robin over the partitions that have a leader, whereas 0.8 sticks to a random
+// one for topic.metadata.refresh.interval.ms.
 //
-// The hash code of a Java array is its identity, so what 0.8's
-// DefaultPartitioner does with byte[] keys is random, and only its
-// ByteArrayPartitioner can be matched.
+// A Java array's hash code is its identity, so DefaultPartitioner is random for byte[]
+// keys and only ByteArrayPartitioner can be matched.
 func ScalaHash() Partitioner { return builtin{PartitionerFunc(byScalaHash), scalaPartitioner{}} }
 
 func byScalaHash(r *Record, _ []byte, n int) int {
@@ -69,7 +65,7 @@ func byScalaHash(r *Record, _ []byte, n int) int {
 	}
 	h, err := JavaHash(key)
 	if err != nil {
-		return -1 // checked when the record was taken
+		return -1 // serialize has already rejected such a key
 	}
 	return int(absolute(h)) % n
 }
@@ -84,17 +80,16 @@ type scalaTopic struct{ rest kgo.TopicPartitioner }
 
 func keyed(r *Record) bool { return r.Key != nil || r.PartitionKey != nil }
 
-func (t *scalaTopic) RequiresConsistency(k *kgo.Record) bool { return keyed(sendingOf(k).record) }
+func (t *scalaTopic) RequiresConsistency(k *kgo.Record) bool { return keyed(inFlightOf(k).record) }
 
 func (t *scalaTopic) Partition(k *kgo.Record, n int) int {
-	if r := sendingOf(k).record; keyed(r) {
-		return int(absolute(sendingOf(k).hash)) % n
+	if r := inFlightOf(k).record; keyed(r) {
+		return int(absolute(inFlightOf(k).hash)) % n
 	}
 	return t.rest.Partition(k, n)
 }
 
-// PartitionerNames maps the names of Kafka's classes, as partitioner.class has
-// them, to partitioners.
+// PartitionerNames maps the class names of partitioner.class to partitioners.
 func PartitionerNames() map[string]Partitioner {
 	const java = "org.apache.kafka.clients.producer."
 	return map[string]Partitioner{
@@ -107,37 +102,36 @@ func PartitionerNames() map[string]Partitioner {
 	}
 }
 
-// nativePartitioner is what kgo asks: our record's own partition first, then
-// the partitioner.
+// nativePartitioner adapts p for kgo. A record's explicit partition takes precedence.
 func nativePartitioner(p Partitioner) kgo.Partitioner {
 	if b, ok := p.(builtin); ok {
 		return chosenFirst{b.native}
 	}
-	return chosenFirst{&ownPartitioner{p: p}}
+	return chosenFirst{&customPartitioner{p: p}}
 }
 
-// ownPartitioner calls the user's partitioner. A producer's two clients share it.
-type ownPartitioner struct {
+// customPartitioner calls the user's partitioner. A producer's two clients share it.
+type customPartitioner struct {
 	p     Partitioner
 	locks sync.Map // a *sync.Mutex for each topic
 }
 
-func (o *ownPartitioner) ForTopic(topic string) kgo.TopicPartitioner {
+func (o *customPartitioner) ForTopic(topic string) kgo.TopicPartitioner {
 	lock, _ := o.locks.LoadOrStore(topic, new(sync.Mutex))
-	return ownTopic{o.p, lock.(*sync.Mutex)}
+	return customTopic{o.p, lock.(*sync.Mutex)}
 }
 
-type ownTopic struct {
+type customTopic struct {
 	p  Partitioner
 	mu *sync.Mutex
 }
 
-func (ownTopic) RequiresConsistency(*kgo.Record) bool { return true }
+func (customTopic) RequiresConsistency(*kgo.Record) bool { return true }
 
-func (o ownTopic) Partition(k *kgo.Record, n int) int {
+func (o customTopic) Partition(k *kgo.Record, n int) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.p.Partition(sendingOf(k).record, k.Key, n)
+	return o.p.Partition(inFlightOf(k).record, k.Key, n)
 }
 
 type chosenFirst struct{ next kgo.Partitioner }
@@ -160,11 +154,11 @@ func (c chosenFirst) ForTopic(topic string) kgo.TopicPartitioner {
 type chosenTopic struct{ next kgo.TopicPartitioner }
 
 func (c *chosenTopic) RequiresConsistency(k *kgo.Record) bool {
-	return sendingOf(k).record.Partition != nil || c.next.RequiresConsistency(k)
+	return inFlightOf(k).record.Partition != nil || c.next.RequiresConsistency(k)
 }
 
 func (c *chosenTopic) Partition(k *kgo.Record, n int) int {
-	if p := sendingOf(k).record.Partition; p != nil {
+	if p := inFlightOf(k).record.Partition; p != nil {
 		return int(*p)
 	}
 	return c.next.Partition(k, n)
@@ -183,7 +177,7 @@ type chosenBackup struct {
 }
 
 func (c *chosenBackup) PartitionByBackup(k *kgo.Record, n int, iter kgo.TopicBackupIter) int {
-	if p := sendingOf(k).record.Partition; p != nil {
+	if p := inFlightOf(k).record.Partition; p != nil {
 		return int(*p)
 	}
 	return c.backup.PartitionByBackup(k, n, iter)

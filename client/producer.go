@@ -13,46 +13,46 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Producer sends records. All methods may be called by several goroutines.
+// Producer sends records. It is safe for concurrent use.
 //
-// Lock: mu guards closed, and is held for reading while a record is handed
-// over, so that none comes after Close has begun to wait.
+// mu guards closed. It is read-locked while a record is submitted, so that none is
+// submitted after Close has started to flush.
 type Producer struct {
 	config    *producerConfig
 	kafka     *kgo.Client
 	oversized *oversized // every record reaches kafka through it
-	room      *room
-	topics    *newTopics
+	limiter   *queueLimiter
+	topics    *topicGate
 	scala     bool // the partitioner wants hash codes
 
-	unsent      atomic.Int64 // records queued since the queue was last told to go
+	unsent      atomic.Int64 // records queued since the last dispatch
 	unsentBytes atomic.Int64 // likewise, counted only with batchLimits
 	counts      struct{ dropped, waited, late atomic.Int64 }
 
 	failure atomic.Pointer[error] // of the first record that failed since Begin
 
-	finished func(*kgo.Record, error) // finish, made a value once
+	finished func(*kgo.Record, error) // finish, bound once to avoid an allocation per record
 
-	life context.Context // ends when Close gives up
-	end  context.CancelFunc
+	ctx context.Context // canceled when Close gives up
+	end context.CancelFunc
 
 	mu     sync.RWMutex
 	closed bool
 }
 
-// ProducerStats counts since the producer was made.
+// ProducerStats holds a producer's counters since its creation.
 type ProducerStats struct {
-	Queued      int   // records in the queue or on their way, just now
+	Queued      int   // records currently queued or in flight
 	QueuedBytes int   // of their keys and values
 	Sent        int64 // acknowledged, or written when acks is 0
-	Failed      int64 // given back with an error after they were taken
+	Failed      int64 // accepted and later failed
 	Waited      int64 // calls that found the queue full and waited
-	Dropped     int64 // records that a full queue turned away, Late among them
-	Late        int64 // records dropped after waiting as long as WhenFull says
+	Dropped     int64 // records dropped because the queue was full, including Late
+	Late        int64 // records dropped after the WhenFull timeout
 }
 
-// NewProducer makes a producer. It connects when the first record is sent. The
-// error is ErrOption's.
+// NewProducer creates a producer, which connects when the first record is sent. Its
+// errors wrap ErrOption.
 func NewProducer(opts ...ProducerOption) (*Producer, error) {
 	c := defaultProducerConfig()
 	for _, o := range opts {
@@ -76,13 +76,13 @@ func NewProducer(opts ...ProducerOption) (*Producer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrOption, err)
 	}
-	p := &Producer{config: c, kafka: kafka, room: &room{maxRecords: c.queueRecords, maxBytes: c.queueBytes}, topics: newNewTopics(kafka, limits)}
+	p := &Producer{config: c, kafka: kafka, limiter: &queueLimiter{maxRecords: c.queueRecords, maxBytes: c.queueBytes}, topics: newTopicGate(kafka, limits)}
 	p.finished = p.finish
 	if c.batchTime > 0 {
-		p.room.full = p.dispatch // a full queue is no time to wait for more
+		p.limiter.full = p.dispatch // stop lingering when the queue is full
 	}
-	p.life, p.end = context.WithCancel(context.Background())
-	p.oversized = &oversized{batches: kafka, limit: int(kafka.OptValue(kgo.ProducerBatchMaxBytes).(int32)), options: options, life: p.life}
+	p.ctx, p.end = context.WithCancel(context.Background())
+	p.oversized = &oversized{batches: kafka, limit: int(kafka.OptValue(kgo.ProducerBatchMaxBytes).(int32)), options: options, ctx: p.ctx}
 	if transactional, _ := kafka.OptValues(kgo.TransactionalID)[1].(bool); transactional {
 		p.oversized.limit = math.MaxInt // a second client would fence the first
 	}
@@ -108,7 +108,7 @@ func (c *producerConfig) check() (errs []error) {
 	return errs
 }
 
-// maxRetries keeps (retries+1) times the request timeout a duration.
+// maxRetries keeps (retries+1) times the request timeout from overflowing.
 const maxRetries = 1 << 20
 
 func (c *producerConfig) batchLimit() int32 {
@@ -122,7 +122,7 @@ func (c *producerConfig) kafkaOptions() []kgo.Opt {
 	}
 	inFlight := c.inFlight
 	if inFlight <= 0 {
-		inFlight = 1 // order holds through retries
+		inFlight = 1 // preserves order across retries
 	}
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(BootstrapAddresses(c.brokers...)...), kgo.ClientID(c.clientID), kgo.AllowAutoTopicCreation(),
@@ -131,7 +131,7 @@ func (c *producerConfig) kafkaOptions() []kgo.Opt {
 		kgo.RetryBackoffFn(func(int) time.Duration { return c.backoff }),
 		kgo.ProduceRequestTimeout(c.timeout), kgo.RecordDeliveryTimeout(delivery),
 		kgo.MetadataMinAge(max(min(c.backoff, c.metadataAge/2), 10*time.Millisecond)), kgo.MetadataMaxAge(c.metadataAge),
-		// The bounds are room's: kgo's own would make Send wait past them.
+		// queueLimiter enforces the limits; kgo's would block Send beyond its timeout.
 		kgo.MaxBufferedRecords(1 << 30),
 		kgo.ProducerBatchMaxBytes(c.batchLimit()),
 		kgo.ProducerLinger(c.batchTime), kgo.DisableClientMetrics(),
@@ -156,23 +156,23 @@ func (c *producerConfig) kafkaOptions() []kgo.Opt {
 	return opts
 }
 
-// sending is a record on its way. It is the kgo record's context, by which the
-// partitioner finds our record.
-type sending struct {
+// inFlightRecord is the state of an accepted record. It is also the kgo record's
+// context, through which the partitioner finds the Record.
+type inFlightRecord struct {
 	context.Context
 	record *Record
 	kafka  kgo.Record
 	hash   int32 // of the key, for ScalaHash
 	size   int
 	done   func(Result)
-	// reuse: nothing holds on to it after its promise. While the client below
-	// does not know a topic, a goroutine of it looks at the record's context.
+	// reuse is true if nothing references it after its promise has run. While kgo does not
+	// know the topic, one of its goroutines reads the record's context.
 	reuse bool
 }
 
-func sendingOf(k *kgo.Record) *sending { return k.Context.(*sending) }
+func inFlightOf(k *kgo.Record) *inFlightRecord { return k.Context.(*inFlightRecord) }
 
-// serialized is what is made of a record before it takes a place in the queue.
+// serialized is a record's serialized form, computed before it is queued.
 type serialized struct {
 	key, value []byte
 	hash       int32 // of the key, for ScalaHash
@@ -206,9 +206,9 @@ func (p *Producer) serialize(r *Record) (b serialized, err error) {
 	return b, nil
 }
 
-// fill makes s, which is zero, ready. It reads nothing of s: that memory is
-// last in the cache of the processor that saw the record before off.
-func (s *sending) fill(ctx context.Context, r *Record, b *serialized, done func(Result)) {
+// fill initializes the zeroed s. It only writes to s, because that memory is probably
+// cached by the CPU that completed the previous record.
+func (s *inFlightRecord) fill(ctx context.Context, r *Record, b *serialized, done func(Result)) {
 	s.Context, s.record, s.done, s.hash, s.size = ctx, r, done, b.hash, b.size
 	s.kafka.Context, s.kafka.Topic, s.kafka.Timestamp, s.kafka.Key, s.kafka.Value = s, r.Topic, r.Timestamp, b.key, b.value
 	if len(r.Headers) > 0 {
@@ -220,7 +220,7 @@ func (s *sending) fill(ctx context.Context, r *Record, b *serialized, done func(
 	}
 }
 
-func (s *sending) result(err error) Result {
+func (s *inFlightRecord) result(err error) Result {
 	r := Result{Record: s.record, Partition: -1, Offset: -1, Err: err}
 	if err == nil {
 		r.Partition, r.Offset = s.kafka.Partition, s.kafka.Offset
@@ -228,9 +228,9 @@ func (s *sending) result(err error) Result {
 	return r
 }
 
-// Send sends records in the producer's mode: with Sync as SendSync does, with
-// Async each as SendAsync does without a callback. The error is a *SendError,
-// which holds the records that were not taken or not acknowledged.
+// Send sends records according to the producer's mode: like SendSync with Sync, and
+// like SendAsync without a callback with Async. The error is a *SendError with the
+// records that were not accepted or not acknowledged.
 func (p *Producer) Send(ctx context.Context, records ...*Record) error {
 	if p.config.mode == Sync {
 		_, err := p.SendSync(ctx, records...)
@@ -248,9 +248,9 @@ func (p *Producer) Send(ctx context.Context, records ...*Record) error {
 	return nil
 }
 
-// SendSync sends records and returns when each is acknowledged or has failed
-// for good: results in the order of records, and a *SendError if any failed. It
-// does not use the queue.
+// SendSync sends records, bypassing the queue, and waits until each is acknowledged or
+// has failed permanently. It returns the results in the order of records, and a
+// *SendError if any failed.
 func (p *Producer) SendSync(ctx context.Context, records ...*Record) ([]Result, error) {
 	results := make([]Result, len(records))
 	list := make([]*kgo.Record, 0, len(records))
@@ -268,7 +268,7 @@ func (p *Producer) SendSync(ctx context.Context, records ...*Record) ([]Result, 
 			results[i] = Result{r, -1, -1, err}
 			continue
 		}
-		s := new(sending)
+		s := new(inFlightRecord)
 		s.fill(ctx, r, &b, nil)
 		p.topics.wait(ctx, r.Topic)
 		place[&s.kafka] = i
@@ -276,7 +276,7 @@ func (p *Producer) SendSync(ctx context.Context, records ...*Record) ([]Result, 
 	}
 	for _, done := range p.oversized.produceSync(ctx, list) {
 		p.noteFailure(done.Err)
-		results[place[done.Record]] = sendingOf(done.Record).result(own(done.Err))
+		results[place[done.Record]] = inFlightOf(done.Record).result(translateError(done.Err))
 	}
 	var failed []Result
 	for _, r := range results {
@@ -284,32 +284,32 @@ func (p *Producer) SendSync(ctx context.Context, records ...*Record) ([]Result, 
 			failed = append(failed, r)
 		}
 	}
-	p.room.count(len(records)-len(failed), len(failed))
+	p.limiter.count(len(records)-len(failed), len(failed))
 	if failed != nil {
 		return results, &SendError{failed}
 	}
 	return results, nil
 }
 
-// own turns the errors of the client below into ours.
-func own(err error) error {
+// translateError maps kgo's errors to this package's.
+func translateError(err error) error {
 	if errors.Is(err, kgo.ErrClientClosed) {
 		return ErrClosed
 	}
 	return err
 }
 
-// SendAsync puts a record in the queue. done, which may be nil, is called once
-// with what became of it, in another goroutine; calls do not overlap, and no
-// other record goes on while one lasts. With an error the record was not taken:
-// ErrQueueFull if there was no room, ErrSerialize, ErrClosed or ctx's. ctx also
-// ends the record's own way, if it is not yet sent.
+// SendAsync queues a record. done, which may be nil, is called once with the result on
+// another goroutine. Callbacks do not overlap, and no other record completes while one
+// runs. If SendAsync returns an error (ErrQueueFull, ErrSerialize, ErrClosed or that
+// of ctx), the record was not accepted. Canceling ctx also fails the record if it has
+// not been sent yet.
 func (p *Producer) SendAsync(ctx context.Context, r *Record, done func(Result)) error {
 	b, err := p.serialize(r)
 	if err != nil {
 		return err
 	}
-	s, waited, err := p.room.enter(ctx, b.size, p.config.queueWait)
+	s, waited, err := p.limiter.acquire(ctx, b.size, p.config.queueWait)
 	if waited {
 		p.counts.waited.Add(1)
 	}
@@ -328,18 +328,18 @@ func (p *Producer) SendAsync(ctx context.Context, r *Record, done func(Result)) 
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	if p.closed {
-		p.room.leave(b.size)
+		p.limiter.release(b.size)
 		return ErrClosed
 	}
 	if s == nil {
-		s = new(sending)
+		s = new(inFlightRecord)
 	}
 	s.fill(ctx, r, &b, done)
-	if ready, proven := p.topics.isReady(r.Topic); ready {
-		s.reuse = proven
+	if ready, acked := p.topics.isReady(r.Topic); ready {
+		s.reuse = acked
 		p.oversized.produce(&s.kafka, p.finished)
 	} else {
-		p.topics.whenReady(p.life, r.Topic, func() { p.oversized.produce(&s.kafka, p.finished) })
+		p.topics.whenReady(p.ctx, r.Topic, func() { p.oversized.produce(&s.kafka, p.finished) })
 	}
 	if n := int64(p.config.batchRecords); n > 0 && p.config.batchTime > 0 && p.unsent.Add(1) >= n {
 		p.unsent.Store(0)
@@ -352,27 +352,27 @@ func (p *Producer) SendAsync(ctx context.Context, r *Record, done func(Result)) 
 	return nil
 }
 
-// over is a context that has ended.
-var over = func() context.Context {
+// canceledCtx is an already canceled context.
+var canceledCtx = func() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	return ctx
 }()
 
-// dispatch makes all that lingers go now; it does not wait.
-func (p *Producer) dispatch() { _ = p.kafka.Flush(over) }
+// dispatch sends all lingering batches without waiting for them.
+func (p *Producer) dispatch() { _ = p.kafka.Flush(canceledCtx) }
 
 func (p *Producer) finish(k *kgo.Record, err error) {
 	p.noteFailure(err)
-	s := sendingOf(k)
-	r, size, done := s.result(own(err)), s.size, s.done
+	s := inFlightOf(k)
+	r, size, done := s.result(translateError(err)), s.size, s.done
 	alone := p.oversized.exceeds(k) // then only the second client knows the topic
 	if s.reuse && err == nil {
-		*s = sending{}
+		*s = inFlightRecord{}
 	} else {
 		s = nil
 	}
-	p.room.comeBack(size, err == nil, s)
+	p.limiter.complete(size, err == nil, s)
 	switch {
 	case done != nil:
 		done(r)
@@ -383,12 +383,11 @@ func (p *Producer) finish(k *kgo.Record, err error) {
 		p.config.logger.Error("failed to send record", "topic", r.Record.Topic, "err", r.Err)
 	}
 	if err == nil && s == nil && !alone {
-		p.topics.prove(r.Record.Topic)
+		p.topics.markAcked(r.Record.Topic)
 	}
 }
 
-// Flush sends what is queued and returns when each record came back, or with
-// ctx's error.
+// Flush sends the queued records and waits until all have completed or ctx ends.
 func (p *Producer) Flush(ctx context.Context) error {
 	if err := p.topics.drained(ctx); err != nil {
 		return err
@@ -399,9 +398,8 @@ func (p *Producer) Flush(ctx context.Context) error {
 	return p.kafka.Flush(ctx)
 }
 
-// Close takes no more records, sends what is queued and returns when each came
-// back; once ctx ends, the rest fails with ErrClosed, and Close returns ctx's
-// error.
+// Close rejects new records, sends the queued ones and waits for them to complete. If
+// ctx ends first, the rest fail with ErrClosed and Close returns the error of ctx.
 func (p *Producer) Close(ctx context.Context) error {
 	p.mu.Lock()
 	p.closed = true
@@ -416,7 +414,7 @@ func (p *Producer) Close(ctx context.Context) error {
 
 // Stats returns the counters.
 func (p *Producer) Stats() ProducerStats {
-	stats := p.room.stats()
+	stats := p.limiter.stats()
 	stats.Waited, stats.Dropped, stats.Late = p.counts.waited.Load(), p.counts.dropped.Load(), p.counts.late.Load()
 	return stats
 }

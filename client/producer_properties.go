@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// applyProperties lays Kafka's properties over the options.
+// applyProperties overrides the options with Kafka's properties.
 func (c *producerConfig) applyProperties() {
 	if c.props == nil {
 		return
@@ -13,7 +13,7 @@ func (c *producerConfig) applyProperties() {
 	r := newPropertyReader(c.props)
 	_, _, old := r.text("metadata.broker.list")
 	if old {
-		c.partitioner = ScalaHash() // what 0.8 has unless partitioner.class is set
+		c.partitioner = ScalaHash() // the default partitioner.class of 0.8
 	}
 	r.list(&c.brokers, "bootstrap.servers", "metadata.broker.list")
 	r.string(&c.clientID, "client.id")

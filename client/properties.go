@@ -23,7 +23,7 @@ func ReadProperties(r io.Reader) (map[string]string, error) {
 	return props, err
 }
 
-// propertyReader takes properties one by one, noting what is wrong with them.
+// propertyReader reads properties and collects their errors.
 type propertyReader struct {
 	props map[string]string
 	known map[string]bool
@@ -68,7 +68,7 @@ func (r *propertyReader) int(to *int, least int64, names ...string) {
 	}
 }
 
-// ms reads milliseconds. Below 0, where least allows it, is no limit.
+// ms reads milliseconds. A negative value, if least allows it, means no limit.
 func (r *propertyReader) ms(to *time.Duration, least int64, names ...string) {
 	n := -1 << 40
 	r.int(&n, least, names...)
@@ -101,7 +101,7 @@ func (r *propertyReader) list(to *[]string, names ...string) {
 	}
 }
 
-// unknown returns the names that nothing asked for.
+// unknown returns the names that were never read.
 func (r *propertyReader) unknown() (names []string) {
 	for n := range r.props {
 		if !r.known[n] {

@@ -51,8 +51,8 @@ func TestBadPropertiesAreNamedTogether(t *testing.T) {
 			t.Errorf("the error does not name %s: %v", name, err)
 		}
 	}
-	own := PartitionerFunc(func(*Record, []byte, int) int { return 0 })
-	p, err := NewProducer(Classes(map[string]any{"com.example.Own": own}),
+	translateError := PartitionerFunc(func(*Record, []byte, int) int { return 0 })
+	p, err := NewProducer(Classes(map[string]any{"com.example.Own": translateError}),
 		ProducerProperties(map[string]string{"bootstrap.servers": "x:1", "partitioner.class": "com.example.Own"}))
 	if err != nil {
 		t.Fatal(err)

@@ -8,61 +8,57 @@ import (
 	"time"
 )
 
-// ErrQueueFull is the error of a record for which the queue had no room, at
-// once or in time (kafka.common.QueueFullException).
+// ErrQueueFull is returned for a record that could not be queued within the WhenFull
+// timeout (kafka.common.QueueFullException).
 var ErrQueueFull = errors.New("client: the producer's queue is full")
 
 // ErrClosed is the error of calls on a producer or consumer that was closed, and
 // of records that Close could not send in time.
 var ErrClosed = errors.New("client: closed")
 
-// room counts what an asynchronous producer holds. Who finds no room waits in
-// line: the first to come is the first to enter. Acknowledgements come in
-// bursts, so the line is let in once a quarter of the room is free, or after
-// a tick if any is: a sender then runs for a while instead of waking for each
-// record.
+// queueLimiter bounds the records and bytes that an asynchronous producer holds.
+// Blocked senders are admitted in FIFO order. Acknowledgements arrive in bursts, so
+// waiters are admitted once a quarter of the capacity is free, or after a tick if any
+// is. A sender then runs for a while instead of waking for each record.
 //
-// A place may come with memory for a record's way, that of an earlier one. It
-// goes round in the order of the records, so that all who see them on their way
-// read it as it lies, ahead of which a processor reads.
+// It also recycles inFlightRecords. They are reused in record order, so that memory is
+// accessed sequentially and the CPU can prefetch it.
 //
-// Lock: mu, over everything, held for a few instructions.
-type room struct {
+// mu guards all mutable state and is held only briefly.
+type queueLimiter struct {
 	maxRecords, maxBytes int
-	full                 func() // told when somebody has to wait; may be nil
+	full                 func() // called when a sender must wait; may be nil
 
 	mu struct {
 		sync.Mutex
 		records, bytes int
-		line           list.List // of *waiter
+		waiters        list.List // of *waiter
 		sent, failed   int64
-		idle, back     []*sending // of idle the first are used; back is idle next
+		idle, back     []*inFlightRecord // idle[used:] are free; back replaces idle when it runs out
 		used           int
 	}
 }
 
-// maxIdle bounds the memory that a queue keeps when it is empty, to some
-// megabytes.
+// maxIdle limits the recycled records of an empty queue to a few megabytes.
 const maxIdle = 1 << 14
 
-// tick is how long a place may stay free while somebody waits.
+// tick is the longest that capacity stays unused while a sender waits.
 const tick = time.Millisecond
 
 type waiter struct {
-	bytes int
-	enter chan struct{} // closed when it has its place
+	bytes    int
+	admitted chan struct{} // closed on admission
 }
 
-func (q *room) fitsLocked(bytes int) bool {
+func (q *queueLimiter) fitsLocked(bytes int) bool {
 	return q.mu.records == 0 || q.mu.records < q.maxRecords && q.mu.bytes+bytes <= q.maxBytes
 }
 
-// enter takes a place for a record of so many bytes. With a full queue it waits
-// without limit (limit < 0), for at most limit, or not at all (0). waited tells
-// whether it had to. s is memory for the record's way, zero, or nil.
-func (q *room) enter(ctx context.Context, bytes int, limit time.Duration) (s *sending, waited bool, err error) {
+// acquire reserves capacity for a record. If the queue is full, it waits indefinitely
+// (limit < 0), up to limit, or not at all (0). s is a zeroed recycled record, or nil.
+func (q *queueLimiter) acquire(ctx context.Context, bytes int, limit time.Duration) (s *inFlightRecord, waited bool, err error) {
 	q.mu.Lock()
-	if q.mu.line.Len() == 0 && q.fitsLocked(bytes) {
+	if q.mu.waiters.Len() == 0 && q.fitsLocked(bytes) {
 		q.mu.records++
 		q.mu.bytes += bytes
 		if q.mu.used == len(q.mu.idle) {
@@ -80,7 +76,7 @@ func (q *room) enter(ctx context.Context, bytes int, limit time.Duration) (s *se
 		return nil, false, ErrQueueFull
 	}
 	w := &waiter{bytes, make(chan struct{})}
-	place := q.mu.line.PushBack(w)
+	place := q.mu.waiters.PushBack(w)
 	q.mu.Unlock()
 	if q.full != nil {
 		q.full()
@@ -96,7 +92,7 @@ func (q *room) enter(ctx context.Context, bytes int, limit time.Duration) (s *se
 	defer look.Stop()
 	for err == nil {
 		select {
-		case <-w.enter:
+		case <-w.admitted:
 			return nil, true, nil
 		case <-look.C:
 			q.mu.Lock()
@@ -111,18 +107,18 @@ func (q *room) enter(ctx context.Context, bytes int, limit time.Duration) (s *se
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	select {
-	case <-w.enter: // the place came just now
+	case <-w.admitted: // admitted concurrently
 		return nil, true, nil
 	default:
 	}
-	q.mu.line.Remove(place)
+	q.mu.waiters.Remove(place)
 	q.admitLocked() // the next in line may be smaller
 	return nil, true, err
 }
 
-// comeBack is leave for a record that was taken: it counts it, and takes the
-// memory of its way, all zero, or nil.
-func (q *room) comeBack(bytes int, sent bool, s *sending) {
+// complete is release for an accepted record. It counts the outcome and recycles s,
+// which is zeroed or nil.
+func (q *queueLimiter) complete(bytes int, sent bool, s *inFlightRecord) {
 	q.mu.Lock()
 	if sent {
 		q.mu.sent++
@@ -132,47 +128,47 @@ func (q *room) comeBack(bytes int, sent bool, s *sending) {
 	if s != nil && len(q.mu.back) < maxIdle {
 		q.mu.back = append(q.mu.back, s)
 	}
-	q.leaveLocked(bytes)
+	q.releaseLocked(bytes)
 	q.mu.Unlock()
 }
 
-// leave gives a place back.
-func (q *room) leave(bytes int) {
+// release frees the capacity of a record.
+func (q *queueLimiter) release(bytes int) {
 	q.mu.Lock()
-	q.leaveLocked(bytes)
+	q.releaseLocked(bytes)
 	q.mu.Unlock()
 }
 
-func (q *room) leaveLocked(bytes int) {
+func (q *queueLimiter) releaseLocked(bytes int) {
 	q.mu.records--
 	q.mu.bytes -= bytes
-	if q.mu.line.Len() > 0 && q.maxRecords-q.mu.records > q.maxRecords/4 && q.maxBytes-q.mu.bytes > q.maxBytes/4 {
+	if q.mu.waiters.Len() > 0 && q.maxRecords-q.mu.records > q.maxRecords/4 && q.maxBytes-q.mu.bytes > q.maxBytes/4 {
 		q.admitLocked()
 	}
 }
 
-func (q *room) admitLocked() {
-	for front := q.mu.line.Front(); front != nil; front = q.mu.line.Front() {
+func (q *queueLimiter) admitLocked() {
+	for front := q.mu.waiters.Front(); front != nil; front = q.mu.waiters.Front() {
 		w := front.Value.(*waiter)
 		if !q.fitsLocked(w.bytes) {
 			return
 		}
 		q.mu.records++
 		q.mu.bytes += w.bytes
-		q.mu.line.Remove(front)
-		close(w.enter)
+		q.mu.waiters.Remove(front)
+		close(w.admitted)
 	}
 }
 
-// count counts records that took no place.
-func (q *room) count(sent, failed int) {
+// count counts records that bypassed the queue.
+func (q *queueLimiter) count(sent, failed int) {
 	q.mu.Lock()
 	q.mu.sent += int64(sent)
 	q.mu.failed += int64(failed)
 	q.mu.Unlock()
 }
 
-func (q *room) stats() ProducerStats {
+func (q *queueLimiter) stats() ProducerStats {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return ProducerStats{Queued: q.mu.records, QueuedBytes: q.mu.bytes, Sent: q.mu.sent, Failed: q.mu.failed}

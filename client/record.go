@@ -5,29 +5,29 @@ import (
 	"time"
 )
 
-// Header is a key and value that travel with a record, since 0.11.
+// Header is a record header (since 0.11).
 type Header struct {
 	Key   string
 	Value []byte
 }
 
-// Record is what a Producer sends. It must not be changed until it came back.
+// Record is a record to produce. It must not be modified until it has completed.
 type Record struct {
 	Topic string
 	// Key and Value go through the producer's serializers; nil is null.
 	Key, Value any
-	// PartitionKey, if not nil, is what [ScalaHash] and partitioners of one's
-	// own hash in place of Key (partKey of kafka.producer.KeyedMessage, 0.8).
+	// PartitionKey, if not nil, replaces Key for [ScalaHash] and custom partitioners
+	// (partKey of kafka.producer.KeyedMessage, 0.8).
 	PartitionKey any
-	// Partition, if not nil, is where the record goes; no partitioner is asked.
+	// Partition, if not nil, overrides the partitioner.
 	Partition *int32
 	Headers   []Header
-	// Timestamp is when the record was made, to the millisecond; zero: when it
-	// is sent.
+	// Timestamp is the create time, in millisecond precision. Zero means the time of
+	// sending.
 	Timestamp time.Time
 }
 
-// Result is what became of a record.
+// Result is the outcome of sending a record.
 type Result struct {
 	Record    *Record
 	Partition int32 // -1 when it was never chosen
@@ -35,14 +35,14 @@ type Result struct {
 	Err       error
 }
 
-// SendError gives back the records that were not acknowledged, in the order in
-// which they were sent. They may still have reached the log if the answer was
-// lost. Records of the same call that are not in it were acknowledged.
+// SendError holds the records that were not acknowledged, in the order in which they
+// were sent. They may still be in the log if a response was lost. The other records of
+// the same call were acknowledged.
 type SendError struct {
 	Failed []Result
 }
 
-// Error tells how many records failed, and why the first did.
+// Error reports the number of failed records and the first error.
 func (e *SendError) Error() string {
 	if len(e.Failed) == 0 {
 		return "client: no record failed"
@@ -60,7 +60,7 @@ func (e *SendError) Unwrap() []error {
 	return errs
 }
 
-// Records returns the records that failed, to be sent again or stored away.
+// Records returns the failed records, for example to retry them.
 func (e *SendError) Records() []*Record {
 	list := make([]*Record, len(e.Failed))
 	for i, f := range e.Failed {

@@ -7,17 +7,17 @@ import (
 	"math"
 )
 
-// ErrSerialize is the cause of a record's error when its key or value can't be
+// ErrSerialize is wrapped by the error of a record whose key or value cannot be
 // serialized.
 var ErrSerialize = errors.New("client: cannot serialize")
 
-// Serializer turns keys or values into bytes. It is called for one value at a
-// time by each goroutine that sends. nil never reaches it: null stays null.
+// Serializer converts keys or values to bytes. It is called on each goroutine that
+// sends, and never with nil, which stays null.
 type Serializer interface {
 	Serialize(topic string, value any) ([]byte, error)
 }
 
-// SerializerFunc is a function as a Serializer.
+// SerializerFunc adapts a function to a Serializer.
 type SerializerFunc func(topic string, value any) ([]byte, error)
 
 // Serialize calls the function.
@@ -31,17 +31,17 @@ var (
 	Bytes Serializer = SerializerFunc(serializeBytes)
 	// Strings writes string as UTF-8; what a []byte holds is passed through.
 	Strings Serializer = SerializerFunc(serializeBytes)
-	// Null writes null whatever the value.
+	// Null always writes null.
 	Null Serializer = SerializerFunc(func(string, any) ([]byte, error) { return nil, nil })
-	// Integers writes 4 bytes, the highest first.
+	// Integers writes 4 bytes, big-endian.
 	Integers Serializer = SerializerFunc(serializeInteger)
-	// Longs writes 8 bytes, the highest first.
+	// Longs writes 8 bytes, big-endian.
 	Longs Serializer = SerializerFunc(serializeLong)
-	// Shorts writes 2 bytes, the highest first.
+	// Shorts writes 2 bytes, big-endian.
 	Shorts Serializer = SerializerFunc(serializeShort)
-	// Floats writes IEEE 754 in 4 bytes, the highest first.
+	// Floats writes IEEE 754 in 4 bytes, big-endian.
 	Floats Serializer = SerializerFunc(serializeFloat)
-	// Doubles writes IEEE 754 in 8 bytes, the highest first.
+	// Doubles writes IEEE 754 in 8 bytes, big-endian.
 	Doubles Serializer = SerializerFunc(serializeDouble)
 	// Booleans writes one byte, 0 or 1.
 	Booleans Serializer = SerializerFunc(serializeBoolean)
@@ -142,9 +142,8 @@ func serializeByType(topic string, value any) ([]byte, error) {
 	return nil, fmt.Errorf("%w: %T has no serializer; set one with KeySerializer or ValueSerializer", ErrSerialize, value)
 }
 
-// SerializerNames maps the names of Kafka's classes, as serializer.class,
-// key.serializer.class (0.8), key.serializer and value.serializer have them, to
-// serializers.
+// SerializerNames maps the class names of serializer.class, key.serializer.class
+// (0.8), key.serializer and value.serializer to serializers.
 func SerializerNames() map[string]Serializer {
 	const java = "org.apache.kafka.common.serialization."
 	return map[string]Serializer{

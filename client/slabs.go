@@ -7,15 +7,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// slabs is a kgo.PoolRecords: the records of a batch, once all were taken from
-// a stream, are the memory of a later batch. What a Message holds is not of that
-// memory. Without it most of a consumer's garbage, and of its time, is records.
+// slabs is a kgo.PoolRecords: once a batch is consumed, its record structs are reused
+// for a later batch. A Message does not reference that memory. Without the pool, these
+// structs dominate a consumer's garbage and CPU time.
 //
-// Place i has slices of 1<<i records, so that a batch of one never holds the
-// memory of thousands.
+// Pool i holds slices of 1<<i records, so that a small batch never pins a large slice.
 type slabs [32]sync.Pool
 
-// GetRecords returns room for n records.
+// GetRecords returns a slice of at least n records.
 func (s *slabs) GetRecords(n int) []kgo.Record {
 	size := bits.Len(uint(max(n, 1) - 1))
 	if records, ok := s[size].Get().(*[]kgo.Record); ok {
@@ -24,7 +23,7 @@ func (s *slabs) GetRecords(n int) []kgo.Record {
 	return make([]kgo.Record, 1<<size)
 }
 
-// PutRecords takes it back, all zero.
+// PutRecords returns a zeroed slice to the pool.
 func (s *slabs) PutRecords(records []kgo.Record) {
 	s[bits.Len(uint(cap(records)))-1].Put(&records)
 }

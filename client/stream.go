@@ -12,12 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// ErrTimeout is the error of Next when no record came for NextTimeout
+// ErrTimeout is returned by Next if no record arrives within NextTimeout
 // (kafka.consumer.ConsumerTimeoutException).
 var ErrTimeout = errors.New("client: timeout waiting for a record")
 
-// Message is a record as a stream gives it out. Key and Value must not be
-// changed.
+// Message is a consumed record. Key and Value must not be modified.
 type Message struct {
 	Topic     string
 	Partition int32
@@ -25,38 +24,37 @@ type Message struct {
 	Key       []byte // nil: null
 	Value     []byte // nil: null
 	Headers   []Header
-	// Timestamp is the producer's or the broker's; zero with messages of
-	// before 0.10.
+	// Timestamp is the create time or log append time; zero for message formats before
+	// 0.10.
 	Timestamp time.Time
 }
 
-// owned is a partition that this consumer owns. The fields below mu are
-// guarded by the stream's.
-type owned struct {
+// ownedPartition is a partition that this consumer owns.
+type ownedPartition struct {
 	wire.TopicPartition
 	stream *Stream
-	owner  string // text of the owner node
+	owner  string // content of the owner znode
 
 	// guarded by stream.mu
 	next    int64 // the offset after the last record taken; -1: none known
-	revoked bool  // nothing of it may come out any more
+	revoked bool  // no more of its records may be delivered
 
-	committed int64 // as storage has it; of the run loop only
+	committed int64 // last committed offset; owned by the run loop
 }
 
-// chunk is what one fetch brought of one partition. Records that were taken stay
-// in it up to the last: to forget each alone costs more than to give it out, as
-// the collector must hear of it, and their bytes are in one piece of memory.
+// chunk holds one partition's records from one fetch. Consumed records stay referenced
+// until the chunk is exhausted: clearing each pointer costs a write barrier, more than
+// delivering it, and their bytes share one allocation anyway.
 type chunk struct {
-	of      *owned
+	of      *ownedPartition
 	records []*kgo.Record
 	taken   int // of records
 	bytes   int
 }
 
-// sizeOf returns about how many bytes the records of a chunk are. It looks at
-// some of them: of a large fetch most are in no cache of the processor, and
-// reading a length of each costs as much as giving it out.
+// sizeOf estimates the size of records by sampling. Most records of a large fetch are
+// not in the CPU cache, so reading each length would cost as much as delivering the
+// record.
 func sizeOf(records []*kgo.Record) (bytes int) {
 	step := len(records)/64 | 1
 	looked := 0
@@ -70,17 +68,17 @@ func sizeOf(records []*kgo.Record) (bytes int) {
 	return bytes * len(records) / looked
 }
 
-// Stream gives out the records of the partitions that fell to one of this
-// consumer's threads. It may be used by several goroutines, though order then
-// means little.
+// Stream delivers the records of the partitions assigned to one of this consumer's
+// threads. It is safe for concurrent use, but concurrent readers process records out
+// of order.
 //
-// Lock: mu, over what is queued and over the owned partitions' offsets, so that
-// a record is taken before its partition is revoked or not at all.
+// mu guards the queue and the offsets of the owned partitions, so that a record is
+// delivered either before its partition is revoked or not at all.
 type Stream struct {
-	thread  int
-	timeout time.Duration
-	room    func() // called when the queue has shrunk below half
-	limit   int    // of bytes queued
+	thread    int
+	timeout   time.Duration
+	onDrained func() // called when the queue has shrunk below half
+	limit     int    // of bytes queued
 
 	mu struct {
 		sync.Mutex
@@ -88,14 +86,14 @@ type Stream struct {
 		bytes  int
 		full   bool // over limit, and not yet below half of it
 		closed bool
-		last   *owned // the partition of the last record taken
-		err    error  // for the next call
+		last   *ownedPartition // the partition of the last record taken
+		err    error           // for the next call
 	}
 	wake chan struct{} // of capacity 1
 }
 
-func newStream(thread int, timeout time.Duration, limit int, room func()) *Stream {
-	return &Stream{thread: thread, timeout: timeout, room: room, limit: limit, wake: make(chan struct{}, 1)}
+func newStream(thread int, timeout time.Duration, limit int, onDrained func()) *Stream {
+	return &Stream{thread: thread, timeout: timeout, onDrained: onDrained, limit: limit, wake: make(chan struct{}, 1)}
 }
 
 func (s *Stream) signal() {
@@ -105,9 +103,9 @@ func (s *Stream) signal() {
 	}
 }
 
-// Next takes the next record, waiting until there is one. Its offset counts as
-// consumed from now on. Errors: ErrClosed, ErrTimeout, ctx's, or what a
-// partition could not go on from.
+// Next returns the next record, blocking until there is one. The record then counts as
+// consumed. The error is ErrClosed, ErrTimeout, that of ctx, or a partition's
+// unrecoverable error.
 func (s *Stream) Next(ctx context.Context) (m Message, err error) {
 	r, err := s.take()
 	if r == nil && err == nil {
@@ -139,7 +137,7 @@ func (s *Stream) Abandon() {
 	}
 }
 
-// await is take which waits.
+// await is a blocking take.
 func (s *Stream) await(ctx context.Context) (*kgo.Record, error) {
 	var late <-chan time.Time
 	if s.timeout >= 0 {
@@ -161,8 +159,7 @@ func (s *Stream) await(ctx context.Context) (*kgo.Record, error) {
 	}
 }
 
-// All gives out records until ctx ends or Next fails; the last pair has the
-// error.
+// All yields records until ctx ends or Next fails. The last pair has the error.
 func (s *Stream) All(ctx context.Context) iter.Seq2[Message, error] {
 	return func(yield func(Message, error) bool) {
 		for {
@@ -184,7 +181,7 @@ func (s *Stream) take() (r *kgo.Record, err error) {
 	}
 	if s.mu.closed {
 		s.mu.Unlock()
-		s.signal() // for whoever waits beside us
+		s.signal() // wake the next blocked reader
 		return nil, ErrClosed
 	}
 	if len(s.mu.chunks) == 0 {
@@ -210,13 +207,13 @@ func (s *Stream) take() (r *kgo.Record, err error) {
 		s.signal()
 	}
 	if drained {
-		s.room()
+		s.onDrained()
 	}
 	return r, nil
 }
 
-// put queues a chunk, unless its partition was revoked. full tells whether the
-// stream has enough for now.
+// put queues a chunk, unless its partition was revoked, and reports whether the stream
+// is full.
 func (s *Stream) put(c chunk) (full bool) {
 	s.mu.Lock()
 	if c.of.revoked || s.mu.closed {
@@ -243,8 +240,8 @@ func (s *Stream) fail(err error) {
 	s.signal()
 }
 
-// revoke ends a partition: nothing of it comes out any more.
-func (s *Stream) revoke(o *owned) {
+// revoke stops the delivery of a partition and discards its queued records.
+func (s *Stream) revoke(o *ownedPartition) {
 	s.mu.Lock()
 	o.revoked = true
 	kept := s.mu.chunks[:0]
@@ -263,7 +260,7 @@ func (s *Stream) revoke(o *owned) {
 	}
 	s.mu.Unlock()
 	if drained {
-		s.room()
+		s.onDrained()
 	}
 }
 
@@ -282,13 +279,13 @@ func (s *Stream) isFull() bool {
 }
 
 // position returns the offset after the last record taken.
-func (o *owned) position() int64 {
+func (o *ownedPartition) position() int64 {
 	o.stream.mu.Lock()
 	defer o.stream.mu.Unlock()
 	return o.next
 }
 
-func (o *owned) begin(offset int64) {
+func (o *ownedPartition) begin(offset int64) {
 	o.stream.mu.Lock()
 	o.next = offset
 	o.stream.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 )
 
 // fetched decodes a batch of n records as a fetch does.
-func fetched(t *testing.T, pool *slabs, o *owned, base int64, n int) chunk {
+func fetched(t *testing.T, pool *slabs, o *ownedPartition, base int64, n int) chunk {
 	t.Helper()
 	b := record.NewBuilder(record.BatchOptions{BaseOffset: base})
 	for i := range int64(n) {
@@ -34,9 +34,9 @@ func fetched(t *testing.T, pool *slabs, o *owned, base int64, n int) chunk {
 
 func TestMessagesOutliveTheMemoryOfTheirRecords(t *testing.T) {
 	pool := new(slabs)
-	roomy := make(chan struct{})
-	s := newStream(0, -1, 2000, func() { roomy <- struct{}{} })
-	o := &owned{TopicPartition: wire.TopicPartition{Topic: "t", Partition: 3}, stream: s}
+	resumed := make(chan struct{})
+	s := newStream(0, -1, 2000, func() { resumed <- struct{}{} })
+	o := &ownedPartition{TopicPartition: wire.TopicPartition{Topic: "t", Partition: 3}, stream: s}
 	const total = 10000
 	got := make([]Message, total)
 	var taken atomic.Int64
@@ -57,7 +57,7 @@ func TestMessagesOutliveTheMemoryOfTheirRecords(t *testing.T) {
 	}
 	for base, n := 0, 1; base < total; base, n = base+n, min(n%40+1, total-base-n) {
 		if s.put(fetched(t, pool, o, int64(base), n)) {
-			<-roomy
+			<-resumed
 		}
 	}
 	all.Wait()
@@ -68,7 +68,7 @@ func TestMessagesOutliveTheMemoryOfTheirRecords(t *testing.T) {
 	}
 }
 
-func TestRoomForRecordsComesBackWithItsSize(t *testing.T) {
+func TestSlabsAreReusedBySize(t *testing.T) {
 	pool := new(slabs)
 	for _, n := range []int{0, 1, 2, 3, 4, 5, 1000, 1024, 1025} {
 		r := pool.GetRecords(n)

@@ -11,33 +11,32 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// topicWait is how long the first records of a topic wait for it to be made and
-// to get its leaders. (Java's producers wait max.block.ms.)
+// topicWait is how long a topic's first records wait for it to be created and to get
+// leaders. Java's producers wait max.block.ms.
 const topicWait = 10 * time.Second
 
-// newTopics holds back the first records of each topic until the topic is
-// there, which a broker with auto.create.topics.enable makes when it is asked.
-// After that, a record costs one look into a map.
+// topicGate holds back the first records of each topic until the topic exists. With
+// auto.create.topics.enable, the metadata request creates it. Later records cost one
+// map lookup.
 //
-// Lock: mu, over what is held back; held while records are handed on, so that
-// they stay in order.
-type newTopics struct {
+// mu guards the held records. It is held while they are submitted, to preserve their
+// order.
+type topicGate struct {
 	kafka  *kgo.Client
 	limits *batchLimits // loaded before a topic is ready; nil without transactions
-	// ready holds the topics that are there, and whether a record was
-	// acknowledged: then the client below knows the topic too. It is replaced,
-	// never changed.
+	// ready is a copy-on-write map of the topics that exist. The value is true once a
+	// record was acknowledged, which proves that kgo knows the topic too.
 	ready atomic.Pointer[map[string]bool]
 
 	mu struct {
 		sync.Mutex
-		waiting map[string][]func() // what hands each record on
+		waiting map[string][]func() // submits each held record
 		idle    chan struct{}       // closed while nothing waits
 	}
 }
 
-func newNewTopics(kafka *kgo.Client, limits *batchLimits) *newTopics {
-	n := &newTopics{kafka: kafka, limits: limits}
+func newTopicGate(kafka *kgo.Client, limits *batchLimits) *topicGate {
+	n := &topicGate{kafka: kafka, limits: limits}
 	n.ready.Store(&map[string]bool{})
 	n.mu.waiting = map[string][]func(){}
 	n.mu.idle = make(chan struct{})
@@ -45,45 +44,45 @@ func newNewTopics(kafka *kgo.Client, limits *batchLimits) *newTopics {
 	return n
 }
 
-func (n *newTopics) isReady(topic string) (ready, proven bool) {
-	proven, ready = (*n.ready.Load())[topic]
-	return ready, proven
+func (n *topicGate) isReady(topic string) (ready, acked bool) {
+	acked, ready = (*n.ready.Load())[topic]
+	return ready, acked
 }
 
-// prove notes that a record was acknowledged.
-func (n *newTopics) prove(topic string) {
-	if _, proven := n.isReady(topic); !proven {
+// markAcked records that a record of the topic was acknowledged.
+func (n *topicGate) markAcked(topic string) {
+	if _, acked := n.isReady(topic); !acked {
 		n.mu.Lock()
 		n.addLocked(topic, true)
 		n.mu.Unlock()
 	}
 }
 
-// whenReady calls hand at once if the topic is there, and otherwise, from
-// another goroutine, as soon as it is, or has been waited for long enough.
-func (n *newTopics) whenReady(ctx context.Context, topic string, hand func()) {
+// whenReady calls submit immediately if the topic exists. Otherwise another goroutine
+// calls it once the topic exists or the wait times out.
+func (n *topicGate) whenReady(ctx context.Context, topic string, submit func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if ready, _ := n.isReady(topic); ready {
-		hand()
+		submit()
 		return
 	}
 	list, begun := n.mu.waiting[topic]
 	if len(n.mu.waiting) == 0 {
 		n.mu.idle = make(chan struct{})
 	}
-	n.mu.waiting[topic] = append(list, hand)
+	n.mu.waiting[topic] = append(list, submit)
 	if !begun {
 		go n.await(ctx, topic)
 	}
 }
 
-func (n *newTopics) await(ctx context.Context, topic string) {
+func (n *topicGate) await(ctx context.Context, topic string) {
 	there := n.exists(ctx, topic)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, hand := range n.mu.waiting[topic] {
-		hand()
+	for _, submit := range n.mu.waiting[topic] {
+		submit()
 	}
 	delete(n.mu.waiting, topic)
 	if there {
@@ -94,16 +93,16 @@ func (n *newTopics) await(ctx context.Context, topic string) {
 	}
 }
 
-func (n *newTopics) addLocked(topic string, proven bool) {
-	ready := map[string]bool{topic: proven}
+func (n *topicGate) addLocked(topic string, acked bool) {
+	ready := map[string]bool{topic: acked}
 	for t, p := range *n.ready.Load() {
 		ready[t] = ready[t] || p
 	}
 	n.ready.Store(&ready)
 }
 
-// wait is whenReady for a caller that waits.
-func (n *newTopics) wait(ctx context.Context, topic string) {
+// wait is a blocking whenReady.
+func (n *topicGate) wait(ctx context.Context, topic string) {
 	if ready, _ := n.isReady(topic); ready || !n.exists(ctx, topic) {
 		return
 	}
@@ -113,7 +112,7 @@ func (n *newTopics) wait(ctx context.Context, topic string) {
 }
 
 // drained returns when nothing is held back, or with ctx's error.
-func (n *newTopics) drained(ctx context.Context) error {
+func (n *topicGate) drained(ctx context.Context) error {
 	n.mu.Lock()
 	idle := n.mu.idle
 	n.mu.Unlock()
@@ -125,13 +124,13 @@ func (n *newTopics) drained(ctx context.Context) error {
 	}
 }
 
-// leaderWait is how long a topic that is there may lack leaders before its
-// records are handed on: sending has its own retries.
+// leaderWait is how long an existing topic may lack leaders before its records are
+// submitted anyway. Producing has its own retries.
 const leaderWait = time.Second
 
-// exists asks for a topic until it and its leaders are there. If no broker
-// answers it gives up at once: sending has its own retries.
-func (n *newTopics) exists(ctx context.Context, topic string) (found bool) {
+// exists polls the metadata until the topic and its leaders exist. If no broker
+// responds it gives up immediately, because producing has its own retries.
+func (n *topicGate) exists(ctx context.Context, topic string) (found bool) {
 	ctx, cancel := context.WithTimeout(ctx, topicWait)
 	defer cancel()
 	defer func() {

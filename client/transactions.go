@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Transactional makes a producer write in transactions (KIP-98, since 0.11):
-// between Begin and Commit or Abort. The id is the producer's own, also after
-// it starts again; a transaction that lasts longer than timeout is aborted
-// (transactional.id, transaction.timeout.ms). It implies Idempotent.
+// Transactional makes a producer write in transactions, between Begin and Commit or
+// Abort (KIP-98, since 0.11). id identifies the producer across restarts. A
+// transaction that lasts longer than timeout is aborted (transactional.id,
+// transaction.timeout.ms). It implies Idempotent.
 func Transactional(id string, timeout time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.transactionalID, c.transactionTimeout, c.idempotent = id, timeout, true })
 }
@@ -26,7 +26,7 @@ func (c *producerConfig) transactionOptions() []kgo.Opt {
 // Begin begins a transaction. Records can be sent only after it.
 func (p *Producer) Begin() error {
 	if err := p.kafka.BeginTransaction(); err != nil {
-		return own(err)
+		return translateError(err)
 	}
 	p.failure.Store(nil)
 	return nil
@@ -35,13 +35,12 @@ func (p *Producer) Begin() error {
 // noteFailure keeps Commit from succeeding: kgo would commit the other records.
 func (p *Producer) noteFailure(err error) {
 	if err != nil {
-		p.failure.CompareAndSwap(nil, new(own(err)))
+		p.failure.CompareAndSwap(nil, new(translateError(err)))
 	}
 }
 
-// Commit sends what is queued and ends the transaction: consumers of committed
-// records see all of it. If a record failed, or the transaction was aborted
-// meanwhile, that is the error, and Abort must follow.
+// Commit flushes the queue and commits the transaction. If a record failed or the
+// transaction was aborted, it returns that error and the caller must call Abort.
 func (p *Producer) Commit(ctx context.Context) error {
 	if err := p.Flush(ctx); err != nil {
 		return err
@@ -49,17 +48,17 @@ func (p *Producer) Commit(ctx context.Context) error {
 	if err := p.failure.Load(); err != nil {
 		return fmt.Errorf("a record of the transaction failed: %w", *err)
 	}
-	return own(p.kafka.EndTransaction(ctx, kgo.TryCommit))
+	return translateError(p.kafka.EndTransaction(ctx, kgo.TryCommit))
 }
 
-// Abort gives up what is queued and ends the transaction: consumers of
-// committed records see nothing of it.
+// Abort discards the queued records and aborts the transaction, whose records
+// read_committed consumers never see.
 func (p *Producer) Abort(ctx context.Context) error {
 	if err := p.topics.drained(ctx); err != nil {
 		return err
 	}
 	if err := p.kafka.AbortBufferedRecords(ctx); err != nil {
-		return own(err)
+		return translateError(err)
 	}
-	return own(p.kafka.EndTransaction(ctx, kgo.TryAbort))
+	return translateError(p.kafka.EndTransaction(ctx, kgo.TryAbort))
 }

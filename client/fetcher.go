@@ -10,37 +10,37 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// feed moves what is fetched from the brokers into the streams.
+// fetcher moves fetched records into the streams.
 //
-// Its goroutine and whoever takes partitions away take turns, so that no record
-// fetched in an earlier ownership of a partition is given out in a later one.
-// A stream that has enough does not hold up the others: its partitions are
-// paused. Only when all have enough does the fetching wait.
+// Polling and partition removal exclude each other, so a record fetched under an
+// earlier ownership of a partition is never delivered under a later one. The
+// partitions of a full stream are paused, so that it does not block the others.
+// Polling stops only if all streams are full.
 //
-// Lock: mu, over the table of partitions and the pending turn.
-type feed struct {
-	kafka *kgo.Client
-	turn  chan struct{} // holds the one token
-	roomy chan struct{} // of capacity 1: a stream has room again
-	done  chan struct{}
+// mu guards the partition table and the state of the current poll.
+type fetcher struct {
+	kafka   *kgo.Client
+	turn    chan struct{} // semaphore held during a poll or a removal
+	resumed chan struct{} // capacity 1: a stream is no longer full
+	done    chan struct{}
 
 	mu struct {
 		sync.Mutex
-		parts   map[wire.TopicPartition]*owned
-		waiting int                // those that want the turn
-		cancel  context.CancelFunc // of the poll that goes on
+		parts   map[wire.TopicPartition]*ownedPartition
+		waiting int                // removals waiting for the semaphore
+		cancel  context.CancelFunc // cancels the current poll
 	}
 }
 
-func newFeed(kafka *kgo.Client) *feed {
-	f := &feed{kafka: kafka, turn: make(chan struct{}, 1), roomy: make(chan struct{}, 1), done: make(chan struct{})}
-	f.mu.parts = map[wire.TopicPartition]*owned{}
+func newFetcher(kafka *kgo.Client) *fetcher {
+	f := &fetcher{kafka: kafka, turn: make(chan struct{}, 1), resumed: make(chan struct{}, 1), done: make(chan struct{})}
+	f.mu.parts = map[wire.TopicPartition]*ownedPartition{}
 	f.turn <- struct{}{}
 	return f
 }
 
 // byTopic groups partitions as kgo wants them.
-func byTopic(parts []*owned) map[string][]int32 {
+func byTopic(parts []*ownedPartition) map[string][]int32 {
 	m := map[string][]int32{}
 	for _, o := range parts {
 		m[o.Topic] = append(m[o.Topic], o.Partition)
@@ -48,8 +48,8 @@ func byTopic(parts []*owned) map[string][]int32 {
 	return m
 }
 
-// add begins to fetch partitions at their positions.
-func (f *feed) add(parts []*owned) {
+// add starts fetching partitions at their positions.
+func (f *fetcher) add(parts []*ownedPartition) {
 	offsets := map[string]map[int32]kgo.Offset{}
 	f.mu.Lock()
 	for _, o := range parts {
@@ -62,14 +62,14 @@ func (f *feed) add(parts []*owned) {
 		}
 		offsets[o.Topic][o.Partition] = kgo.NewOffset().At(o.position())
 	}
-	f.kafka.ResumeFetchPartitions(byTopic(parts)) // of an earlier ownership
+	f.kafka.ResumeFetchPartitions(byTopic(parts)) // an earlier ownership may have paused them
 	f.kafka.AddConsumePartitions(offsets)
-	f.hasRoom()
+	f.signalResumed()
 }
 
-// remove ends the fetching of partitions. When it returns nothing more of them
-// is on its way to a stream.
-func (f *feed) remove(parts []*owned) {
+// remove stops fetching partitions. Once it returns, none of their records is in
+// flight to a stream.
+func (f *fetcher) remove(parts []*ownedPartition) {
 	if len(parts) == 0 {
 		return
 	}
@@ -92,15 +92,15 @@ func (f *feed) remove(parts []*owned) {
 	f.turn <- struct{}{}
 }
 
-func (f *feed) hasRoom() {
+func (f *fetcher) signalResumed() {
 	select {
-	case f.roomy <- struct{}{}:
+	case f.resumed <- struct{}{}:
 	default:
 	}
 }
 
 // streamPartsLocked returns the partitions of a stream.
-func (f *feed) streamPartsLocked(s *Stream) (parts []*owned) {
+func (f *fetcher) streamPartsLocked(s *Stream) (parts []*ownedPartition) {
 	for _, o := range f.mu.parts {
 		if o.stream == s {
 			parts = append(parts, o)
@@ -109,17 +109,17 @@ func (f *feed) streamPartsLocked(s *Stream) (parts []*owned) {
 	return parts
 }
 
-// resume is called when a stream has room again.
-func (f *feed) resume(s *Stream) {
+// resume is called when a stream is no longer full.
+func (f *fetcher) resume(s *Stream) {
 	f.mu.Lock()
 	parts := f.streamPartsLocked(s)
 	f.mu.Unlock()
 	f.kafka.ResumeFetchPartitions(byTopic(parts))
-	f.hasRoom()
+	f.signalResumed()
 }
 
-// allFull tells whether there is no stream to fetch for.
-func (f *feed) allFull() bool {
+// allFull reports whether every stream with a partition is full.
+func (f *fetcher) allFull() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, o := range f.mu.parts {
@@ -131,12 +131,12 @@ func (f *feed) allFull() bool {
 }
 
 // run fetches until ctx ends.
-func (f *feed) run(ctx context.Context) {
+func (f *fetcher) run(ctx context.Context) {
 	defer close(f.done)
 	for ctx.Err() == nil {
 		if f.allFull() {
 			select {
-			case <-f.roomy:
+			case <-f.resumed:
 			case <-ctx.Done():
 				return
 			}
@@ -148,7 +148,7 @@ func (f *feed) run(ctx context.Context) {
 	}
 }
 
-func (f *feed) poll(ctx context.Context) {
+func (f *fetcher) poll(ctx context.Context) {
 	poll, cancel := context.WithCancel(ctx)
 	defer cancel()
 	f.mu.Lock()
