@@ -72,8 +72,7 @@ var (
 	entityDefaults = [][2]string{{"client-defaults", "clients"}, {"user-defaults", "users"}, {"broker-defaults", "brokers"}, {"ip-defaults", "ips"}}
 )
 
-// entity is what a config belongs to; a nil name is the default of its type, and
-// given is false when the type alone is meant.
+// entity is the subject of a config. given is false if only its type is named.
 type entity struct {
 	kind  string
 	name  string
@@ -175,8 +174,8 @@ func checkConfigs(a *cli.Args, list []entity) error {
 	return checkAction(a, list, kinds)
 }
 
-// checkKind refuses types that a command line can't have. With --zookeeper they
-// are those of 2.8.
+// checkKind rejects invalid entity types. With --zookeeper, the valid ones are those
+// of Kafka 2.8.
 func checkKind(a *cli.Args, kind string) error {
 	old := []string{"topics", "clients", "users", "brokers", "ips"}
 	allowed := entityTypes
@@ -371,7 +370,7 @@ var sourceNames = map[int8]string{
 	6: "DYNAMIC_BROKER_LOGGER_CONFIG", 7: "DYNAMIC_CLIENT_METRICS_CONFIG",
 }
 
-// known tells whether a quota or credential key may be set for a kind.
+// known reports whether a quota or credential key may be set for a kind.
 func known(kind config.EntityKind, key string) bool {
 	return slices.ContainsFunc(config.EntityDefinitions(kind), func(d *config.Definition) bool { return d.Name == key })
 }

@@ -33,8 +33,8 @@ type configEntry struct {
 	source    int8
 }
 
-// describeConfigs shows resources as they are asked for, as Kafka's script
-// does, so that what was printed stands when a later one fails.
+// describeConfigs prints each resource as it is fetched, as Kafka's script does, so
+// that earlier output remains when a later one fails.
 func describeConfigs(c *cli.Call, admin *kadm.Client, list []entity) error {
 	switch list[0].kind {
 	case "users", "clients", "ips":
@@ -99,8 +99,8 @@ func orNull(s *string) string {
 	return *s
 }
 
-// configEntries returns the configuration of a topic or broker: what is set for
-// it, or all.
+// configEntries returns the overrides of a topic or broker, or its whole
+// configuration.
 func configEntries(c *cli.Call, admin *kadm.Client, e entity, all bool) ([]configEntry, error) {
 	var configs kadm.ResourceConfigs
 	var err error

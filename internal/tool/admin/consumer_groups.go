@@ -163,9 +163,8 @@ func runConsumerGroups(c *cli.Call) error {
 	return nil // as Kafka's script: the exit status is 0
 }
 
-// onCoordinator calls f again while the topic of the groups' offsets is being
-// made: the first command of a new cluster asks for it. f has written nothing
-// when it fails so.
+// onCoordinator retries f while __consumer_offsets is being created, which the first
+// command on a new cluster triggers. f has printed nothing when it fails that way.
 func onCoordinator(c *cli.Call, f func() error) error {
 	for start := time.Now(); ; {
 		err := f()

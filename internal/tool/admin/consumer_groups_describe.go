@@ -26,7 +26,7 @@ type GroupRow struct {
 	Client    string `json:"clientId,omitempty"`
 }
 
-// GroupReport is what --describe says of a group.
+// GroupReport is the --describe output for a group.
 type GroupReport struct {
 	Group       string           `json:"group"`
 	State       string           `json:"state"`
@@ -96,8 +96,8 @@ func DescribeGroups(ctx context.Context, admin *kadm.Client, names ...string) ([
 	return reports, nil
 }
 
-// consumerProtocolGroups describes the groups that are of the protocol of
-// KIP-848: DescribeGroups calls them dead.
+// consumerProtocolGroups describes the groups of the KIP-848 protocol, which
+// DescribeGroups reports as Dead.
 func consumerProtocolGroups(ctx context.Context, admin *kadm.Client, described kadm.DescribedGroups) (kadm.DescribedConsumerGroups, error) {
 	var dead []string
 	for name, g := range described {
@@ -160,7 +160,7 @@ func (m *MemberReport) assign(topic string, partitions []int32) {
 	m.Count += len(partitions)
 }
 
-// reportMembers fills in what members a group has and what they own.
+// reportMembers fills in a group's members and their assignments.
 func reportMembers(ctx context.Context, admin *kadm.Client, members []MemberReport, r *GroupReport) error {
 	if r.State == "Dead" {
 		return nil
@@ -180,8 +180,8 @@ func reportMembers(ctx context.Context, admin *kadm.Client, members []MemberRepo
 	return reportOffsets(ctx, admin, r.Group, owners, r)
 }
 
-// reportOffsets fills in the rows: what members own, and what else is
-// committed.
+// reportOffsets fills in the rows of assigned partitions and of other committed
+// offsets.
 func reportOffsets(ctx context.Context, admin *kadm.Client, group string, owners map[string]map[int32]MemberReport, r *GroupReport) error {
 	committed, err := admin.FetchOffsets(ctx, group)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// reset is an offset that a group gets.
+// reset is a new offset for a group.
 type reset struct {
 	Group     string `json:"group"`
 	Topic     string `json:"topic"`
@@ -232,7 +232,7 @@ func boundsError(topic string, p int32, lists ...kadm.ListedOffsets) error {
 	return nil
 }
 
-// within keeps a new offset inside the log.
+// within clamps a new offset to the log's range.
 func within(c *cli.Call, topic string, p int32, at int64, starts, ends kadm.ListedOffsets) int64 {
 	if s, ok := starts.Lookup(topic, p); ok && at < s.Offset {
 		fmt.Fprintf(c.Err, "New offset (%d) is lower than earliest offset for topic partition %s-%d. Value will be set to %d\n", at, topic, p, s.Offset)
@@ -245,7 +245,7 @@ func within(c *cli.Call, topic string, p int32, at int64, starts, ends kadm.List
 	return at
 }
 
-// resetTarget returns what finds the new offset of a partition.
+// resetTarget returns the function that computes a partition's new offset.
 func resetTarget(c *cli.Call, admin *kadm.Client, set kadm.TopicsSet, committed kadm.OffsetResponses, starts, ends kadm.ListedOffsets) (func(string, int32) (int64, bool, error), error) {
 	a := c.Args
 	from := func(l kadm.ListedOffsets) func(string, int32) (int64, bool, error) {

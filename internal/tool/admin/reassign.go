@@ -125,7 +125,7 @@ func runReassign(c *cli.Call) error {
 	return cli.ErrReported
 }
 
-// bareError is told without "Error: " before it (TerseException).
+// bareError is printed without the "Error: " prefix (TerseException).
 type bareError struct{ cli.ScriptError }
 
 func bare(format string, args ...any) error {

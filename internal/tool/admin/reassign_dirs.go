@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// dirMove is one replica that is to lie in a log directory of its broker.
+// dirMove moves one replica to a log directory of its broker.
 type dirMove struct {
 	move
 	broker int32
@@ -38,8 +38,8 @@ func dirMoves(moves []move) (list []dirMove) {
 	return list
 }
 
-// moveDirs has the brokers begin the moves. A broker that the controller has yet
-// to tell of a replica is asked again, until --timeout.
+// moveDirs starts the moves. It retries, until --timeout, on a broker that has not yet
+// received the replica from the controller.
 func moveDirs(c *cli.Call, admin *kadm.Client, list []dirMove) error {
 	timeout, _, err := c.Args.Integer("timeout", 64)
 	if err != nil {
@@ -112,7 +112,7 @@ func joinDirs(list []dirMove) string {
 	return strings.Join(names, ",")
 }
 
-// How the move of a replica to a log directory stands.
+// The states of a move between log directories.
 const (
 	dirMoving    = "moving"
 	dirDone      = "done"
@@ -120,14 +120,14 @@ const (
 	dirMissing   = "missing"
 )
 
-// dirState is how a move stands, and what Kafka's script says of it.
+// dirState is the state of a move, and Kafka's text for it.
 type dirState struct {
 	dirMove
 	state, line string
 	now         string // the log directory that holds the replica
 }
 
-// dirStates tells how each move stands.
+// dirStates returns the state of each move.
 func dirStates(c *cli.Call, admin *kadm.Client, list []dirMove) (states []dirState, err error) {
 	brokers := map[int32]kadm.TopicsSet{}
 	for _, d := range list {

@@ -22,8 +22,8 @@ var (
 	topicThrottles  = []string{"leader.replication.throttled.replicas", "follower.replication.throttled.replicas"}
 )
 
-// active returns the reassignments that go on, of the partitions of moves or,
-// with none, of all. (kadm's call can't ask for all.)
+// active returns the reassignments in progress for the partitions of moves, or all if
+// there are no moves. (kadm's call cannot list all.)
 func active(c *cli.Call, k *kgo.Client, moves []move) (going []kadm.ListPartitionReassignmentsResponse, err error) {
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()
 	req.TimeoutMillis = int32(cli.RequestTimeout.Milliseconds())
@@ -178,14 +178,14 @@ func startMoves(c *cli.Call, admin *kadm.Client, moves []move) error {
 		fmt.Fprintf(c.Out, "Successfully started partition reassignment%s for %s\n", map[bool]string{true: "s"}[len(names) > 1], strings.Join(names, ","))
 	}
 	err = moveDirs(c, admin, dirMoves(moves))
-	if err == nil && c.JSON && !c.Args.Has("wait") { // else the document is how it ends
+	if err == nil && c.JSON && !c.Args.Has("wait") { // with --wait, the document is the final state
 		err = c.PrintJSON(map[string]any{"started": names})
 	}
 	return err
 }
 
-// throttle limits the moves, and with them those that go on: replicas that send,
-// and those that receive.
+// throttle sets the leader and follower throttles for the moves and for the
+// reassignments already in progress.
 func throttle(c *cli.Call, admin *kadm.Client, moves, current []move, going []kadm.ListPartitionReassignmentsResponse) error {
 	rate, _, err := c.Args.Integer("throttle", 64)
 	if err != nil {
@@ -264,7 +264,7 @@ func throttle(c *cli.Call, admin *kadm.Client, moves, current []move, going []ka
 
 // setRate sets a throttle of brokers, unless it is negative.
 func setRate(c *cli.Call, admin *kadm.Client, brokers map[int32]bool, rate int64, keys []string) error {
-	if rate < 0 || len(brokers) == 0 { // of no brokers it would be that of all
+	if rate < 0 || len(brokers) == 0 { // an empty list would set the cluster default
 		return nil
 	}
 	var changes []kadm.AlterConfig
@@ -321,9 +321,9 @@ func verifyMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	return err
 }
 
-// reportMoves tells how each move stands, removes the throttles if no move goes
-// on, of another plan neither, and returns how many partitions are somewhere else
-// than they should be.
+// reportMoves prints the state of each move, and removes the throttles if no
+// reassignment of any plan is in progress. It returns the number of partitions that do
+// not match the plan.
 func reportMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client, moves []move) (elsewhere int, err error) {
 	going, err := active(c, k, nil)
 	if err != nil {
@@ -370,9 +370,9 @@ func reportMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client, moves []move) (
 	return elsewhere, err
 }
 
-// reportDirs tells how the moves to log directories stand, in the document with
-// those of the partitions, whether all are over, and how many partitions that are
-// on the right brokers are in another one there.
+// reportDirs prints the state of the moves between log directories, in the same JSON
+// document as the partitions. It returns whether all have ended, and how many
+// partitions are on the right brokers but in the wrong directory.
 func reportDirs(c *cli.Call, admin *kadm.Client, moves []move, partitions map[string]string) (over bool, elsewhere int, err error) {
 	found, err := dirStates(c, admin, dirMoves(moves))
 	if err != nil {
@@ -445,8 +445,8 @@ func cancelMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	return clearThrottles(c, admin, moves, brokers)
 }
 
-// lateMetadata is how often a broker that has yet to hear of the end of moves is
-// asked again.
+// lateMetadata is the number of retries for a broker whose metadata does not yet show
+// the completed moves.
 const lateMetadata = 5
 
 // awaitMoves shows how many moves are done until all are.
@@ -459,8 +459,8 @@ func awaitMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client, moves []move) er
 			return err
 		}
 		if moving == 0 {
-			if there, err := areThere(c, admin, moves); there || err != nil {
-				break // an error comes again
+			if there, err := matchPlan(c, admin, moves); there || err != nil {
+				break // reportMoves hits the same error
 			}
 			late++
 		} else {
@@ -499,8 +499,8 @@ func moving(c *cli.Call, admin *kadm.Client, k *kgo.Client, moves []move) (int, 
 	return len(copied), err
 }
 
-// areThere tells whether all partitions have the replicas that they should.
-func areThere(c *cli.Call, admin *kadm.Client, moves []move) (bool, error) {
+// matchPlan reports whether all partitions have their planned replicas.
+func matchPlan(c *cli.Call, admin *kadm.Client, moves []move) (bool, error) {
 	current, _, err := checkMoves(c, admin, moves)
 	now := map[string][]int32{}
 	for _, m := range current {

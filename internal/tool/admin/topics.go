@@ -164,7 +164,7 @@ func runTopics(c *cli.Call) error {
 	}))
 }
 
-// topicsDone tells of an error as Kafka's script does.
+// topicsDone reports an error as Kafka's script does.
 func topicsDone(c *cli.Call, err error) error {
 	if err == nil || err == cli.ErrReported || c.JSON {
 		return err

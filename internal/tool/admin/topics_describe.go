@@ -17,7 +17,7 @@ import (
 // uuid writes an id as Kafka's Uuid does.
 func uuid(id [16]byte) string { return base64.RawURLEncoding.EncodeToString(id[:]) }
 
-// withMessage is answered for kadm's results.
+// withMessage attaches a broker's message to an error of kadm's results.
 func withMessage(err error, said string) error {
 	var code *kerr.Error
 	if errors.As(err, &code) {
@@ -26,7 +26,7 @@ func withMessage(err error, said string) error {
 	return err
 }
 
-// topicReport is what --describe says of a topic.
+// topicReport is the --describe output for a topic.
 type topicReport struct {
 	Name       string            `json:"name"`
 	ID         string            `json:"topicId,omitempty"`
@@ -110,7 +110,7 @@ func topicOfID(c *cli.Call, admin *kadm.Client) ([]string, kadm.TopicDetails, er
 	return nil, nil, cli.Wrapf(kerr.UnknownTopicOrPartition, "TopicId '%s' does not exist as expected", want)
 }
 
-// reassignments returns what moves; nothing if the broker will not say.
+// reassignments returns those in progress, or none if the request fails.
 func reassignments(c *cli.Call, admin *kadm.Client, all kadm.TopicDetails, names []string) kadm.ListPartitionReassignmentsResponses {
 	set := kadm.TopicsSet{}
 	for _, n := range names {
@@ -199,7 +199,7 @@ func (r topicReport) print(c *cli.Call) {
 			slices.Sort(p.Adding)
 			fmt.Fprintf(c.Out, "\tAdding Replicas: %s\tRemoving Replicas: %s", cli.JoinInts(p.Adding, ","), cli.JoinInts(p.Removing, ","))
 		}
-		if !c.Args.Has("zookeeper") { // 2.8 had not got them
+		if !c.Args.Has("zookeeper") { // Kafka 2.8 did not print them
 			fmt.Fprint(c.Out, "\tElr: N/A\tLastKnownElr: N/A")
 		}
 		fmt.Fprintln(c.Out)

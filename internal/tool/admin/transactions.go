@@ -61,8 +61,7 @@ func TransactionsCommand() *cli.Command {
 	}
 }
 
-// transactionVerb is one of the commands after the options: which of them it
-// takes, and which it must have.
+// transactionVerb is a subcommand, with its allowed and required options.
 type transactionVerb struct {
 	needs, takes []string
 	run          func(*transactionsRun) error
@@ -128,7 +127,7 @@ func runTransactions(c *cli.Call) error {
 	})
 }
 
-// argument tells that an option is missing as argparse4j does.
+// argument reports a missing option as argparse4j does.
 func argument(a *cli.Args, name string) error {
 	if !a.Has(name) {
 		return cli.Terse("argument --%s is required", name)
@@ -184,11 +183,11 @@ func (r *transactionsRun) listed(producers []int64, longer int64) ([]listedTrans
 		if shard.Err != nil {
 			return nil, shard.Err
 		}
-		answer := shard.Resp.(*kmsg.ListTransactionsResponse)
-		if err := kerr.ErrorForCode(answer.ErrorCode); err != nil {
+		resp := shard.Resp.(*kmsg.ListTransactionsResponse)
+		if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 			return nil, err
 		}
-		for _, t := range answer.TransactionStates {
+		for _, t := range resp.TransactionStates {
 			all = append(all, listedTransaction{t.TransactionalID, shard.Meta.NodeID, t.ProducerID, t.TransactionState})
 		}
 	}

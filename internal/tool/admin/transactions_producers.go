@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// activeProducer is a producer as one partition remembers it.
+// activeProducer is a producer's state in one partition.
 type activeProducer struct {
 	Topic            string `json:"topic"`
 	Partition        int32  `json:"partition"`
@@ -25,8 +25,8 @@ type activeProducer struct {
 	Start            int64  `json:"currentTransactionStartOffset"` // -1: no transaction is open
 }
 
-// producers asks the leaders of partitions, or one broker, for the producers
-// that they remember.
+// producers fetches the producer state of partitions from their leaders, or from one
+// broker.
 func (r *transactionsRun) producers(parts kadm.TopicsSet) ([]activeProducer, error) {
 	ask := kmsg.NewPtrDescribeProducersRequest()
 	for _, t := range parts.Sorted() {
@@ -36,12 +36,12 @@ func (r *transactionsRun) producers(parts kadm.TopicsSet) ([]activeProducer, err
 	if id, ok := r.numbers["broker-id"]; ok {
 		requestor = r.kafka.Broker(int(id))
 	}
-	answer, err := ask.RequestWith(r.Context, requestor)
+	resp, err := ask.RequestWith(r.Context, requestor)
 	if err != nil {
 		return nil, err
 	}
 	all := []activeProducer{}
-	for _, t := range answer.Topics {
+	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			if err := cli.ResponseError(p.ErrorCode, p.ErrorMessage); err != nil {
 				return nil, err
@@ -119,10 +119,10 @@ func (r *transactionsRun) abort() error {
 	// A producer whose first transaction hangs has not met a coordinator: no
 	// leader epoch is below 0.
 	marker.CoordinatorEpoch = max(marker.CoordinatorEpoch, 0)
-	answer, err := r.admin.WriteTxnMarkers(r.Context, marker)
+	resp, err := r.admin.WriteTxnMarkers(r.Context, marker)
 	if err == nil {
 		err = kerr.UnknownServerError
-		answer.EachPartition(func(p kadm.TxnMarkersPartitionResponse) { err = p.Err })
+		resp.EachPartition(func(p kadm.TxnMarkersPartitionResponse) { err = p.Err })
 	}
 	if err != nil {
 		return failed(err, "Failed to abort transaction AbortTransactionSpec(topicPartition=%s-%d, producerId=%d, producerEpoch=%d, coordinatorEpoch=%d)",
@@ -203,8 +203,8 @@ func (r *transactionsRun) searched() (set kadm.TopicsSet, err error) {
 	return set, nil
 }
 
-// unknownToCoordinators returns the open transactions that will never end: no
-// transactional id has the producer, or its transaction has not the partition.
+// unknownToCoordinators returns the hanging transactions: no transactional id has the
+// producer, or its transaction does not include the partition.
 func (r *transactionsRun) unknownToCoordinators(open []activeProducer) ([]activeProducer, error) {
 	hanging := []activeProducer{}
 	if len(open) == 0 {

@@ -17,8 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// WhyCommand asks what keeps a topic from its wanted state. Kafka has nothing
-// like it.
+// WhyCommand explains what blocks a topic. Kafka has no counterpart.
 func WhyCommand() *cli.Command {
 	return &cli.Command{
 		Name: "why", Short: "Explain why a topic is unavailable or stuck",
@@ -122,11 +121,11 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 func whyOf(ctx context.Context, broker *kgo.Broker, topic string) (reasons []string, ours bool, err error) {
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.UnknownTags.Set(wire.KinTag, []byte(topic))
-	answer, err := broker.RetriableRequest(ctx, request)
+	resp, err := broker.RetriableRequest(ctx, request)
 	if err != nil {
 		return nil, false, err
 	}
-	r := answer.(*kmsg.DescribeClusterResponse)
+	r := resp.(*kmsg.DescribeClusterResponse)
 	if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
 		return nil, false, err
 	}
@@ -139,8 +138,7 @@ func whyOf(ctx context.Context, broker *kgo.Broker, topic string) (reasons []str
 	return reasons, ours, err
 }
 
-// whySeen is what clients can see of a topic where the controller is Apache
-// Kafka.
+// whySeen derives reasons from the metadata alone, for a Kafka controller.
 func whySeen(ctx context.Context, admin *kadm.Client, topic string, meta kadm.Metadata) ([]string, error) {
 	t := meta.Topics[topic]
 	if t.Err != nil {
@@ -164,7 +162,7 @@ func whySeen(ctx context.Context, admin *kadm.Client, topic string, meta kadm.Me
 	return reasons, nil
 }
 
-// outOf returns what is in all and not in some.
+// outOf returns the elements of all that are not in some.
 func outOf(all, some []int32) (out []int32) {
 	for _, id := range all {
 		if !slices.Contains(some, id) {

@@ -218,9 +218,9 @@ func encodeCredentials(add map[string]string) error {
 	return nil
 }
 
-// prepareBroker refuses what a running broker would not notice, and encodes
-// passwords with the password.encoder.* properties among those to be added,
-// which are not stored.
+// prepareBroker rejects changes that a running broker would not notice. It encodes
+// passwords with the password.encoder.* properties among those to be added, which are
+// not stored.
 func prepareBroker(ctx context.Context, zk *zookeeper.Client, e znode.ConfigEntity, add map[string]string) error {
 	brokers, err := brokersIn(ctx, zk)
 	if err != nil || len(add) == 0 {

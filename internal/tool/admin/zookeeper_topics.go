@@ -61,8 +61,8 @@ func checkTopicsOld(a *cli.Args) error {
 	return nil
 }
 
-// topicsOld is kafka-topics as it was up to 2.8: it reads and writes the nodes
-// in ZooKeeper, and a controller carries out what they say.
+// topicsOld is kafka-topics up to Kafka 2.8: it reads and writes znodes, and the
+// controller acts on them.
 func topicsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
 	if c.Args.Has("create") {
 		return createOld(ctx, c, zk)
@@ -140,7 +140,7 @@ func readStates(ctx context.Context, zk *zookeeper.Client, all kadm.TopicDetails
 	}
 	for i, r := range reads {
 		if r.Err != nil {
-			continue // the controller has still to make it
+			continue // the controller has not created it yet
 		}
 		if s, err := znode.DecodePartitionState(r.Data); err == nil {
 			p := parts[i]

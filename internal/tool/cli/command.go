@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// Version is the release whose scripts these are; --version prints it first.
+// Version is the Kafka release whose scripts these commands match; --version prints it
+// first.
 const Version = "3.9.1"
 
 // Command is one subcommand.
@@ -18,19 +19,18 @@ type Command struct {
 	Script  string // of Kafka's script, without .sh: "kafka-topics"
 	Short   string // one line, for the list of commands
 	Purpose string // the first line of Kafka's help
-	Long    string // what is ours, in paragraphs
+	Long    string // our additions to the help, in paragraphs
 	Example []string
 	Options []Option
-	// Before is put before the message of a usage error, if Kafka does.
+	// Before is the prefix of error messages, if Kafka's script has one.
 	Before string
 	// Release is the Kafka release whose script this is, if not Version.
 	Release string
-	// Server: Run ends in Call.Main, which handles the signals.
+	// Server is set if Run calls Call.Main, which handles the signals.
 	Server bool
-	// OwnArgs: Run reads the command line itself.
+	// OwnArgs is set if Run parses the command line itself.
 	OwnArgs bool
-	// Words are what may stand without an option after a command line, for
-	// completion; nil: nothing.
+	// Words, if set, returns the completions of a positional argument.
 	Words func(ctx context.Context, c *Command, before []string) []string
 	Run   func(*Call) error
 }
@@ -41,11 +41,11 @@ type Call struct {
 	Args     *Args
 	In       io.Reader
 	Out, Err io.Writer
-	// Script: the command was called by the name of Kafka's script.
+	// Script is set if the command was invoked under the name of Kafka's script.
 	Script bool
-	// Keyboard is In if a person types there, else nil.
+	// Keyboard is In if that is a terminal, else nil.
 	Keyboard *os.File
-	// Screen tells whether Err is what a person looks at, Scrolls whether Out is.
+	// Screen is whether Err is a terminal, Scrolls whether Out is.
 	Screen, Scrolls bool
 	JSON            bool
 	// Main runs another command line of the program in this process.
@@ -55,13 +55,13 @@ type Call struct {
 	RawArgs []string
 }
 
-// ErrReported is the error of a command that failed and has said why.
+// ErrReported is returned by a command that has already printed its error.
 var ErrReported = errors.New("tool: error already reported")
 
-// UsageError is a command line that cannot be.
+// UsageError reports an invalid command line.
 type UsageError struct {
 	Message  string
-	Examples bool // whether those of the command are shown
+	Examples bool // whether to print the command's examples
 }
 
 // Error returns the message.
@@ -75,7 +75,7 @@ func Terse(format string, args ...any) error {
 	return &UsageError{fmt.Sprintf(format, args...), false}
 }
 
-// CommonOptions are the options that every command has and Kafka's have not.
+// CommonOptions are the options that every command accepts.
 var CommonOptions = []Option{
 	{Name: "output", Arg: "text or json", Default: "text", Ours: true, Text: "Output format.", Values: []string{"text", "json"}},
 	{Name: "help", Text: "Print usage information."},
@@ -99,7 +99,7 @@ func (c *Command) Execute(call *Call, args []string) error {
 		}
 	}
 	if err == nil && parsed.Has("help") {
-		if call.Script { // Kafka's exit with 1 after --help
+		if call.Script { // Kafka's scripts exit with 1 after --help
 			c.PrintHelp(call.Err)
 			return ErrReported
 		}
@@ -125,13 +125,13 @@ func (c *Command) Execute(call *Call, args []string) error {
 		err = c.Run(call)
 	}
 	if errors.Is(err, context.Canceled) && call.Context.Err() != nil {
-		return ErrReported // a signal, or nobody reads any more: there is nothing to tell
+		return ErrReported // interrupted by a signal or a closed pipe
 	}
 	var bad *UsageError
 	var exit *ExitError
 	if call.JSON && err != nil && !errors.Is(err, ErrReported) && !errors.As(err, &exit) {
 		if e := call.PrintJSON(map[string]string{"error": ErrorText(err)}); e != nil {
-			return ErrReported // nobody reads
+			return ErrReported // the pipe is closed
 		}
 	}
 	switch {

@@ -11,13 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// completionPatience is how long a shell waits for names of the cluster.
-const completionPatience = 2 * time.Second
+// completionTimeout bounds a completion's request to the cluster.
+const completionTimeout = 2 * time.Second
 
-// Complete returns what may stand at the end of a command line: names of
-// options, or the values of the option before. Topics and groups are asked of
-// the cluster that --bootstrap-server names, or of localhost:9092. files: it is
-// the name of a file.
+// Complete returns the completions of the last word: option names, or values of the
+// preceding option. Topics and groups come from the cluster of --bootstrap-server, or
+// localhost:9092. files is set if the word is a file name.
 func (c *Command) Complete(ctx context.Context, before []string, last string) (words []string, files bool) {
 	if len(before) > 0 {
 		name, ok := strings.CutPrefix(before[len(before)-1], "--")
@@ -56,8 +55,8 @@ func beginningWith(prefix string, words []string) []string {
 	return slices.DeleteFunc(slices.Clone(words), func(w string) bool { return !strings.HasPrefix(w, prefix) })
 }
 
-// propertyNames are those of brokers if the command line names one, else those
-// of topics; with = where a value follows.
+// propertyNames returns the broker properties if the command line names a broker, else
+// the topic properties. Each ends in = if a value must follow.
 func propertyNames(o Option, before []string) (all []string) {
 	definitions, after := config.TopicDefinitions(), "="
 	if slices.Contains(before, "brokers") || slices.Contains(before, "--broker") || slices.Contains(before, "--broker-defaults") {
@@ -72,7 +71,7 @@ func propertyNames(o Option, before []string) (all []string) {
 	return all
 }
 
-// ClusterNames asks the cluster; without an answer there are none.
+// ClusterNames returns the cluster's topics or groups, or nil after an error.
 func (c *Command) ClusterNames(ctx context.Context, o Option, before []string) []string {
 	args, err := c.Parse(before)
 	if err != nil {
@@ -81,7 +80,7 @@ func (c *Command) ClusterNames(ctx context.Context, o Option, before []string) [
 	if !args.Has("bootstrap-server") {
 		args.values["bootstrap-server"] = []string{"localhost:9092"}
 	}
-	ctx, cancel := context.WithTimeout(ctx, completionPatience)
+	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
 	call := &Call{Context: ctx, Args: args}
 	k, err := call.kafka()
@@ -91,7 +90,7 @@ func (c *Command) ClusterNames(ctx context.Context, o Option, before []string) [
 	defer k.Close()
 	admin := kadm.NewClient(k)
 	if o.Group {
-		groups, _ := admin.ListGroups(ctx) // those of the brokers that answer
+		groups, _ := admin.ListGroups(ctx) // a partial list is enough
 		return groups.Groups()
 	}
 	topics, err := admin.ListTopicsWithInternal(ctx)

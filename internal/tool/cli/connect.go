@@ -40,8 +40,8 @@ func ReadLiteralProperties(file string) (map[string]string, error) {
 	return properties.ReadFile(file)
 }
 
-// ApplyPairs lays name=value arguments over properties. bad names the first that
-// has no =.
+// ApplyPairs overrides properties with name=value arguments. bad is the first argument
+// without =.
 func ApplyPairs(props map[string]string, list []string) (bad string) {
 	for _, p := range list {
 		name, value, ok := strings.Cut(p, "=")
@@ -123,7 +123,7 @@ func ValidServers(list string) bool {
 	return len(seeds) > 0 && !slices.ContainsFunc(seeds, func(s string) bool { return !serverPattern.MatchString(s) })
 }
 
-// Pause waits; false: the command was interrupted.
+// Pause sleeps, and returns false if the command is interrupted.
 func Pause(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil

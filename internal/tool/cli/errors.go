@@ -16,13 +16,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// BrokerError is an error that a broker answered, with what it said of it.
+// BrokerError is an error code and message from a broker's response.
 type BrokerError struct {
 	Code    *kerr.Error
 	Message string
 }
 
-// Error returns the broker's words, or the general ones of the code.
+// Error returns the broker's message, or else the code's description.
 func (e *BrokerError) Error() string {
 	if e.Message != "" {
 		return e.Message
@@ -45,7 +45,7 @@ func ResponseError(code int16, message *string) error {
 	return e
 }
 
-// javaName is the class that Java's clients make of a code.
+// javaName returns the Java client's exception class for a code.
 func javaName(e *kerr.Error) string {
 	var b strings.Builder
 	for part := range strings.SplitSeq(e.Message, "_") {
@@ -77,7 +77,7 @@ func WithClass(err error) string {
 	return ErrorText(err)
 }
 
-// ErrorText is what a person should read of an error.
+// ErrorText returns the user-facing text of an error.
 func ErrorText(err error) string {
 	var code *kerr.Error
 	var said *BrokerError
@@ -116,17 +116,16 @@ func rootCause(err error) error {
 	return err
 }
 
-// isOtherServer tells whether what answers does not speak Kafka's protocol as it
-// was spoken to.
+// isOtherServer reports whether the peer closed the connection on the first request,
+// as happens with another protocol or security protocol.
 func isOtherServer(err error) bool {
 	var closed *kgo.ErrFirstReadEOF
 	return errors.As(err, &closed)
 }
 
-// Retriable reports whether a consumer's error may go away by itself, so that Java's
-// consumer tries on: what a broker calls so, what a member gets over by joining
-// its group again, what it has got over already, and whatever befell a connection
-// but that one side does not trust the other: an alert of TLS is a "remote error".
+// Retriable reports whether Java's consumer would retry after an error: a retriable
+// code, one that rejoining the group fixes, a data loss that the client has already
+// handled, or a connection error other than a TLS alert (a "remote error").
 func Retriable(err error) bool {
 	var code *kerr.Error
 	var op *net.OpError
@@ -141,7 +140,7 @@ func Retriable(err error) bool {
 		errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// Hint says what to do next about an error, if there is something.
+// Hint prints advice for an error, if there is any.
 func (c *Call) Hint(err error) {
 	var next string
 	_, brokers := c.Command.Option("bootstrap-server")
@@ -188,10 +187,10 @@ func (c *Command) clientConfigOption() string {
 	return CommandConfig.Name
 }
 
-// Errorf is an error in the words of Kafka's script.
+// Errorf returns an error with the text of Kafka's script.
 func Errorf(format string, args ...any) error { return Wrapf(nil, format, args...) }
 
-// Wrapf is says of an error for which there is a hint.
+// Wrapf is Errorf with a cause, from which Hint is derived.
 func Wrapf(cause error, format string, args ...any) error {
 	return &ScriptError{fmt.Sprintf(format, args...), cause}
 }
@@ -201,14 +200,13 @@ type ScriptError struct {
 	cause   error
 }
 
-// Error returns Kafka's words.
+// Error returns the text of Kafka's script.
 func (s *ScriptError) Error() string { return s.Message }
 
 // Unwrap returns the cause, or nil.
 func (s *ScriptError) Unwrap() error { return s.cause }
 
-// ExitError ends the program with a status other than 1; what was wrong has
-// been said.
+// ExitError exits with a status other than 1. The error has already been printed.
 type ExitError struct{ Code int }
 
 // Error names the status.

@@ -42,8 +42,8 @@ var Deserializers = map[string]func([]byte) string{
 	"BooleanDeserializer": func(b []byte) string { return strconv.FormatBool(len(b) == 1 && b[0] == 1) },
 }
 
-// javaString reads UTF-8 as Java does: one U+FFFD stands for each beginning of a
-// character that does not go on as one, for each surrogate and each other byte.
+// javaString decodes UTF-8 as Java does: one U+FFFD replaces each incomplete sequence,
+// each surrogate and each other invalid byte.
 func javaString(b []byte) string {
 	if utf8.Valid(b) {
 		return string(b)

@@ -33,7 +33,7 @@ func TopicFilter(expression string) (func(topic string, hideInternal bool) (bool
 	}, nil
 }
 
-// MatchingTopics returns the topics, by name, that a filter lets pass; "" lets all.
+// MatchingTopics returns the topics that match a filter, by name; "" matches all.
 func MatchingTopics(all kadm.TopicDetails, expression string, hideInternal bool) ([]string, error) {
 	allows, err := TopicFilter(cmp.Or(expression, ".*"))
 	if err != nil {
@@ -54,8 +54,7 @@ func MatchingTopics(all kadm.TopicDetails, expression string, hideInternal bool)
 // Collides reports whether a topic's name may be that of another in metrics.
 func Collides(topic string) bool { return strings.ContainsAny(topic, "._") }
 
-// HashOrder puts keys in the order in which a java.util.HashMap of that many
-// entries gives them out.
+// HashOrder sorts keys into the iteration order of a java.util.HashMap of that size.
 func HashOrder(keys []string, entries int) {
 	capacity := 16
 	for entries > capacity*3/4 {

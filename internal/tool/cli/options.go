@@ -10,23 +10,23 @@ import (
 type Option struct {
 	Name     string // without the dashes
 	Short    string // another name of one letter, if any
-	Arg      string // what its value is; "": it has none
+	Arg      string // describes the value; "" if it takes none
 	Optional bool   // the value may be left out
 	Default  string
 	Text     string
-	Required bool     // said in the help; the command checks
-	Values   []string // all that it can be, for completion
+	Required bool     // only for the help; the command checks it
+	Values   []string // the allowed values, for completion
 	Topic    bool     // the value is the name of a topic, for completion
 	Group    bool     // the value is the name of a group, for completion
 	Property bool     // the value begins with the name of a property of topics or brokers, for completion
-	Ours     bool     // Kafka's script has not got it
+	Ours     bool     // Kafka's script does not have it
 }
 
 // Args is a parsed command line.
 type Args struct {
 	Options []Option
-	values  map[string][]string // present, if only with an empty list
-	Rest    []string            // what is no option
+	values  map[string][]string // has a key for each option given, even without a value
+	Rest    []string            // the positional arguments
 }
 
 func (c *Command) Option(name string) (Option, bool) {
@@ -113,8 +113,7 @@ func Nearest(name string, known []string) string {
 	return best
 }
 
-// edits counts the letters to be put in, taken out or changed to make b of a
-// (Levenshtein).
+// edits returns the Levenshtein distance between a and b.
 func edits(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
@@ -135,7 +134,7 @@ func edits(a, b string) int {
 	return row[len(b)]
 }
 
-// Has tells whether an option was given.
+// Has reports whether an option was given.
 func (a *Args) Has(name string) bool {
 	_, ok := a.values[name]
 	return ok
@@ -165,8 +164,8 @@ func (a *Args) One(name string) (string, error) {
 	return "", nil
 }
 
-// Files returns the names in an option that has them with commas between. The error is
-// a *UsageError when it was given more than once, or has none.
+// Files splits an option's comma-separated file names. The error is a *UsageError if
+// the option is repeated or has no name.
 func (a *Args) Files(name string) (files []string, err error) {
 	list, err := a.One(name)
 	for file := range strings.SplitSeq(list, ",") {
@@ -189,8 +188,8 @@ func (a *Args) Text(name string) string {
 	return s
 }
 
-// Integer returns the value of an option as a number of so many bits; ok tells
-// whether there is one.
+// Integer parses an option as an integer of the given bit size; ok reports whether it
+// has a value.
 func (a *Args) Integer(name string, bits int) (n int64, ok bool, err error) {
 	s, err := a.One(name)
 	if err != nil || s == "" && !a.Has(name) {

@@ -22,22 +22,22 @@ func (c *Call) Printf(format string, args ...any) {
 	}
 }
 
-// Confirm asks before something is destroyed, if there is somebody to ask.
+// Confirm prompts before a destructive action, if standard input is a terminal.
 func (c *Call) Confirm(what string) error {
 	if c.Keyboard == nil || c.Args.Has("yes") {
 		return nil
 	}
 	fmt.Fprintf(c.Err, "%s Are you sure? Type yes: ", what)
 	line, err := bufio.NewReader(c.In).ReadString('\n')
-	if answer := strings.ToLower(strings.TrimSpace(line)); err == nil && (answer == "yes" || answer == "y") {
+	if reply := strings.ToLower(strings.TrimSpace(line)); err == nil && (reply == "yes" || reply == "y") {
 		return nil
 	}
 	fmt.Fprintln(c.Err, "Nothing was done.")
 	return ErrReported
 }
 
-// Progress is a bar on the screen; there is none when nobody looks, and none
-// for what is over within a moment.
+// Progress is a progress bar. It appears only on a terminal, and not for short
+// operations.
 type Progress struct {
 	c     *Call
 	what  string
@@ -46,7 +46,7 @@ type Progress struct {
 	drawn bool
 }
 
-// barEvery is the time between two looks of a bar.
+// barEvery is the redraw interval of a progress bar.
 const barEvery = 200 * time.Millisecond
 
 func (c *Call) Progress(what string, total int64) *Progress {
@@ -67,7 +67,7 @@ func (p *Progress) Show(done int64) {
 	fmt.Fprintf(p.c.Err, "\r[%s%s] %d of %d %s", strings.Repeat("#", full), strings.Repeat(".", width-full), done, p.Total, p.what)
 }
 
-// End takes the bar away.
+// End erases the bar.
 func (p *Progress) End() {
 	if p.drawn {
 		fmt.Fprint(p.c.Err, "\r\x1b[K")
@@ -75,10 +75,10 @@ func (p *Progress) End() {
 	}
 }
 
-// Yes is the option that confirm looks for.
+// Yes is the option that skips Confirm.
 var Yes = Option{Name: "yes", Ours: true, Text: "Do not ask to confirm a destructive action."}
 
-// bootstrap and commandConfig are options of most commands.
+// Bootstrap and CommandConfig are options of most commands.
 var (
 	Bootstrap     = Option{Name: "bootstrap-server", Arg: "String: server to connect to", Required: true, Text: "The Kafka server to connect to."}
 	CommandConfig = Option{Name: "command-config", Arg: "String: command config property file", Text: "Property file containing configs to be passed to Admin Client."}

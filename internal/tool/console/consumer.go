@@ -341,9 +341,9 @@ func consume(c *cli.Call, k *kgo.Client, o *consoleConsumer) error {
 	return bad
 }
 
-// commitStarts commits where partitions begin that have no offset yet, when they
-// are assigned. What comes from there on without being printed is then left to
-// the group, as by Java's consumer, which commits its positions.
+// commitStarts commits the start offsets of newly assigned partitions that have no
+// committed offset. Records that are not printed are then left to the group, as with
+// Java's consumer, which commits its positions.
 func commitStarts(list func(*kadm.Client, context.Context, ...string) (kadm.ListedOffsets, error)) []kgo.GroupOpt {
 	var k *kgo.Client // of the callback that comes first
 	return []kgo.GroupOpt{
@@ -374,11 +374,11 @@ func commitStarts(list func(*kadm.Client, context.Context, ...string) (kadm.List
 	}
 }
 
-// unset tells whether a partition has no committed offset: it begins where
-// the reset says.
+// unset reports whether a partition has no committed offset, so that the reset policy
+// applies.
 func unset(at kgo.Offset) bool { return at.EpochOffset().Offset < 0 }
 
-// anyGroup is the name of a group that nobody else has.
+// anyGroup returns a unique group id.
 func anyGroup() string { return "console-consumer-" + strconv.Itoa(rand.IntN(100000)) }
 
 func formatters() []string {

@@ -104,7 +104,7 @@ func refusedCertificate(t *testing.T) error {
 	}
 	defer nc.Close()
 	if _, err = nc.Read(make([]byte, 1)); err == nil {
-		t.Fatal("the server answered a client without a certificate")
+		t.Fatal("the server accepted a client without a certificate")
 	}
 	return err
 }

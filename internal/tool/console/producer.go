@@ -90,8 +90,8 @@ func runConsoleProducer(c *cli.Call) error {
 	return produceLines(c, p, reader)
 }
 
-// producerProperties lays the options over --producer.config, and
-// --producer-property over both.
+// producerProperties merges --producer.config, the options and --producer-property, in
+// increasing precedence.
 func producerProperties(c *cli.Call, servers string) (map[string]string, error) {
 	a := c.Args
 	props, err := cli.ReadProperties(a.Text("producer.config"))
@@ -195,7 +195,7 @@ func produceLines(c *cli.Call, p *client.Producer, reader *lineReader) error {
 	if failed != nil {
 		c.Hint(failed)
 	}
-	return nil // as Kafka's script: what could not be sent is told, and the status is 0
+	return nil // as Kafka's script: failed sends are reported, and the status is 0
 }
 
 // lineReader is kafka.tools.ConsoleProducer.LineMessageReader.
@@ -248,7 +248,7 @@ func (l *lineReader) null(s string) any {
 	return s
 }
 
-// cut takes what stands before a separator.
+// cut returns the text before a separator.
 func (l *lineReader) cut(wanted bool, line, separator, what string, n int) (before, rest string, found bool, err error) {
 	if !wanted {
 		return "", line, false, nil

@@ -83,7 +83,7 @@ func consumeOld(c *cli.Call) error {
 	return writeOld(c, stream, format, most)
 }
 
-// oldOffsets refuses --from-beginning for a group that has offsets, and deletes
+// oldOffsets rejects --from-beginning for a group that has offsets, and deletes
 // them if asked to.
 func oldOffsets(c *cli.Call, o zookeeper.Options, props map[string]string) error {
 	deleting := c.Args.Has("delete-consumer-offsets")

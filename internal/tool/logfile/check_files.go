@@ -20,10 +20,10 @@ import (
 // checkedSegment is a segment's file.
 type checkedSegment struct {
 	name  string
-	base  int64 // what its name says
+	base  int64 // from the file name
 	first int64 // offset of its first batch; -1: not known
 	empty bool
-	doubt bool // its batch does not lie where its name says, and one of the two is wrong
+	doubt bool // the name and the first batch's offset disagree
 }
 
 // start is the offset of the first batch as far as known.
@@ -34,14 +34,14 @@ func (s checkedSegment) start() int64 {
 	return s.base
 }
 
-// begins is where the segment before it has to end.
+// begins is the offset at which the previous segment must end.
 func (s checkedSegment) begins() int64 { return max(s.base, s.first) }
 
-// segmentsOf lists the segments of a partition in the order of their offsets, as a
-// start of the broker finds them: a .swap file, which a crash of the cleaner left
-// whole, takes the place of the segments it was made from, unless a .cleaned file at
-// or below it says that the originals are all there.
-func (k *checking) segmentsOf(dir string) ([]checkedSegment, error) {
+// segmentsOf lists a partition's segments in offset order, as broker startup would
+// find them. A complete .swap file from an interrupted compaction replaces its source
+// segments, unless a .cleaned file at or below it shows that the originals are all
+// there.
+func (k *checker) segmentsOf(dir string) ([]checkedSegment, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func (k *checking) segmentsOf(dir string) ([]checkedSegment, error) {
 			k.note(s.name, "output of an interrupted compaction; the original segments still exist")
 			continue
 		}
-		end, whole, err := wholeUpTo(s.name)
+		end, whole, err := validUpTo(s.name)
 		if err != nil {
 			k.unreadable(s.name, err)
 			continue
@@ -85,7 +85,7 @@ func (k *checking) segmentsOf(dir string) ([]checkedSegment, error) {
 		if !whole {
 			k.bad(s.name, "incomplete compaction output")
 			if slices.ContainsFunc(segments, func(x checkedSegment) bool { return x.base == s.base }) {
-				continue // what it was made from is there still
+				continue // its source segment still exists
 			}
 		}
 		segments = slices.DeleteFunc(segments, func(x checkedSegment) bool {
@@ -95,7 +95,7 @@ func (k *checking) segmentsOf(dir string) ([]checkedSegment, error) {
 		k.note(s.name, "complete compaction output: at startup it replaces the segments from %d up to %d", s.base, end)
 	}
 	for i := range segments {
-		_ = segments[i].begin() // of a file that can't be read the walk over it tells
+		_ = segments[i].begin() // the scan reports an unreadable file
 	}
 	slices.SortFunc(segments, func(a, b checkedSegment) int {
 		return cmp.Or(cmp.Compare(a.start(), b.start()), cmp.Compare(a.base, b.base))
@@ -103,10 +103,10 @@ func (k *checking) segmentsOf(dir string) ([]checkedSegment, error) {
 	return segments, nil
 }
 
-// begin looks for the offset of the segment's first batch. It stays -1 where the file
-// does not tell: batches of old formats have another, and that of a single batch is not
-// to be trusted, since no checksum covers it. The second one has to follow it; close
-// behind, if the name says something else.
+// begin finds the offset of the segment's first batch. It stays -1 if that is
+// uncertain: old formats store another offset, and no checksum covers the base offset,
+// so one batch alone is not trusted. The second batch must follow the first, and
+// without a gap if the file name disagrees.
 func (s *checkedSegment) begin() error {
 	f, err := os.Open(s.name)
 	if err != nil {
@@ -117,7 +117,7 @@ func (s *checkedSegment) begin() error {
 		s.empty = err == nil
 		return err
 	}
-	first, err := wholeBatch(f, 0)
+	first, err := validBatch(f, 0)
 	if err != nil || first == nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func (s *checkedSegment) begin() error {
 	if first.Magic() < 2 {
 		return nil
 	}
-	second, err := wholeBatch(f, int64(len(first)))
+	second, err := validBatch(f, int64(len(first)))
 	switch {
 	case err != nil || second == nil || second.BaseOffset() < first.NextOffset():
 	case first.BaseOffset() < s.base && second.BaseOffset() > first.NextOffset():
@@ -135,15 +135,15 @@ func (s *checkedSegment) begin() error {
 	return err
 }
 
-// wholeBatch reads the batch at a position; nil: there is none that is whole.
-func wholeBatch(f io.ReaderAt, pos int64) (record.Batch, error) {
+// validBatch reads the batch at a position, or returns nil if it is not valid.
+func validBatch(f io.ReaderAt, pos int64) (record.Batch, error) {
 	head := make([]byte, record.BatchHeaderSize)
 	n, err := f.ReadAt(head, pos)
 	if err != nil && err != io.EOF {
 		return nil, err
 	}
 	size, err := record.EntrySize(head[:n])
-	if err != nil || size == 0 || size > mostOfBatch {
+	if err != nil || size == 0 || size > maxBatchBytes {
 		return nil, nil
 	}
 	b := make(record.Batch, size)
@@ -158,9 +158,9 @@ func wholeBatch(f io.ReaderAt, pos int64) (record.Batch, error) {
 	return b, nil
 }
 
-// wholeUpTo returns the offset behind the last of the batches that begin a file, -1
-// for none, and whether there is nothing else in it.
-func wholeUpTo(name string) (end int64, whole bool, err error) {
+// validUpTo returns the offset after the valid batches at the start of a file, or -1
+// if there are none, and whether they fill the file.
+func validUpTo(name string) (end int64, whole bool, err error) {
 	end = -1
 	f, err := os.Open(name)
 	if err != nil {
@@ -172,7 +172,7 @@ func wholeUpTo(name string) (end int64, whole bool, err error) {
 		return end, false, err
 	}
 	for pos := int64(0); pos < info.Size(); {
-		b, err := wholeBatch(f, pos)
+		b, err := validBatch(f, pos)
 		if err != nil || b == nil {
 			return end, false, err
 		}
@@ -182,10 +182,10 @@ func wholeUpTo(name string) (end int64, whole bool, err error) {
 	return end, end >= 0, nil
 }
 
-// wholeWithin counts the whole batches in a stretch of a file, whatever their offsets.
-func wholeWithin(f io.ReaderAt, pos, end, next int64) (n int64, err error) {
+// validWithin counts the valid batches in a range of a file, whatever their offsets.
+func validWithin(f io.ReaderAt, pos, end, next int64) (n int64, err error) {
 	for pos < end {
-		b, err := wholeBatch(f, pos)
+		b, err := validBatch(f, pos)
 		if err != nil {
 			return n, err
 		}
@@ -194,25 +194,24 @@ func wholeWithin(f io.ReaderAt, pos, end, next int64) (n int64, err error) {
 			pos += int64(len(b))
 			continue
 		}
-		if pos, err = nextBatch(f, pos, end, max(next-1<<31, 0), mostOfBatch); err != nil {
+		if pos, err = nextBatch(f, pos, end, max(next-1<<31, 0), maxBatchBytes); err != nil {
 			return n, err
 		}
 	}
 	return n, nil
 }
 
-// indexEntries are the entries of an offset index that the walk over the segment has
-// not come to.
+// indexEntries are the offset index entries that the segment scan has not reached.
 type indexEntries struct {
-	k    *checking
+	k    *checker
 	name string
 	base int64
 	at   int // of the first of left
 	left []byte
 }
 
-func (k *checking) index(name string, base int64) *indexEntries {
-	data, err := os.ReadFile(name) // without one it is made anew
+func (k *checker) index(name string, base int64) *indexEntries {
+	data, err := os.ReadFile(name) // the broker rebuilds a missing index
 	if err == nil && len(data)%8 != 0 {
 		k.bad(name, "size %d is not a multiple of the entry size", len(data))
 		data = nil
@@ -220,9 +219,9 @@ func (k *checking) index(name string, base int64) *indexEntries {
 	return &indexEntries{k: k, name: name, base: base, left: data}
 }
 
-// passes tells of a batch. An entry for its position names its last offset, or that
-// of what was appended at once, which may be several batches from there on. One that
-// is passed without a batch at its position is wrong.
+// passes checks the entries up to a batch. An entry at its position holds its last
+// offset, or that of the same append, which may span several batches. An entry at a
+// position where no batch begins is wrong.
 func (x *indexEntries) passes(at, last int64) {
 	for len(x.left) > 0 {
 		offset, pos := x.base+int64(binary.BigEndian.Uint32(x.left)), int64(binary.BigEndian.Uint32(x.left[4:]))
@@ -244,7 +243,7 @@ func (x *indexEntries) passes(at, last int64) {
 }
 
 // ofLogDir checks the small files of a log directory.
-func (k *checking) ofLogDir(dir string) {
+func (k *checker) ofLogDir(dir string) {
 	lock := filepath.Join(dir, ".lock")
 	if _, err := os.Stat(lock); err == nil {
 		held, err := vfs.OS.Lock(lock)
@@ -265,7 +264,7 @@ func (k *checking) ofLogDir(dir string) {
 	}
 }
 
-func (k *checking) checkpoint(name string) {
+func (k *checker) checkpoint(name string) {
 	switch b, err := os.ReadFile(name); {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
@@ -276,7 +275,7 @@ func (k *checking) checkpoint(name string) {
 }
 
 // ofPartition checks the files beside the segments.
-func (k *checking) ofPartition(dir string) {
+func (k *checker) ofPartition(dir string) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		k.unreadable(dir, err)
@@ -308,9 +307,9 @@ func (k *checking) ofPartition(dir string) {
 	}
 }
 
-// lostSegments tells of those of which the indexes are left. A deletion that a crash
-// has ended leaves the segment under another name.
-func (k *checking) lostSegments(dir string, entries []fs.DirEntry) {
+// lostSegments reports missing segments whose indexes remain. An interrupted deletion
+// leaves the segment under another name.
+func (k *checker) lostSegments(dir string, entries []fs.DirEntry) {
 	has, told := map[string]bool{}, map[string]bool{}
 	for _, e := range entries {
 		has[e.Name()] = true
@@ -334,7 +333,8 @@ func faultOf(name string, fault func([]byte) string) string {
 	return fault(data)
 }
 
-// timeIndexFault: timestamps and offsets grow, up to the zeros that a crash left.
+// timeIndexFault checks that timestamps and offsets grow, up to the zeros that a crash
+// left.
 func timeIndexFault(b []byte) string {
 	if len(b)%12 != 0 {
 		return "size is not a multiple of the entry size"

@@ -197,8 +197,8 @@ func TestCheckLogNamesEachDamagedFile(t *testing.T) {
 	}
 }
 
-// Folders go by whatever name the file system has for them.
-func TestCheckLogFindsFolders(t *testing.T) {
+// Directories go by whatever name the file system has for them.
+func TestCheckLogFindsDirectories(t *testing.T) {
 	_, _, all := checked(t, "d", func(string) {})
 	if out, _, got := checked(t, "d[4]*?", func(string) {}); len(got) != len(all) {
 		t.Error("a name with signs of a pattern:", out)
@@ -236,7 +236,7 @@ func TestCheckLogFindsFolders(t *testing.T) {
 		t.Fatal(err, said.String())
 	}
 	if _, err := os.Stat(filepath.Join(to, "mixed-0", zero+".log")); err != nil {
-		t.Error("the folder itself:", err)
+		t.Error("the directory itself:", err)
 	}
 }
 
@@ -252,7 +252,7 @@ func TestCheckLogNamesWhatABrokerLeavesAlone(t *testing.T) {
 		"a lost segment": {func(dir string) error { return os.Remove(partition(dir, zero+".log")) }, zero + ".log: the segment is missing", false},
 		"a short name": {func(dir string) error { return os.Rename(partition(dir, forty+".log"), partition(dir, "40.log")) },
 			"40.log: ignored by the broker: its name does not have 20 digits", true},
-		"a folder's name": {func(dir string) error {
+		"a directory name": {func(dir string) error {
 			return os.CopyFS(filepath.Join(dir, "mixed_0"), os.DirFS(filepath.Join(dir, "mixed-0")))
 		},
 			"mixed_0: ignored by the broker", true},

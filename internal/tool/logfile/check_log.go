@@ -32,20 +32,20 @@ func CheckLogCommand() *cli.Command {
 	}
 }
 
-// checking is one run.
-type checking struct {
+// checker is one run of check-log.
+type checker struct {
 	c        *cli.Call
 	problems []problem
-	notes    []problem // what is told, and is no damage
+	notes    []problem // remarks that are not corruption
 	bytes    int64
 	batches  int64
-	apart    int64 // whole batches that are not in their place
-	read     int64 // bytes of segments, also those in no batch
-	said     int64 // read when progress was last told
+	apart    int64 // valid batches that are out of order
+	read     int64 // bytes of segments, including invalid ones
+	said     int64 // the value of read at the last progress line
 	bar      *cli.Progress
-	unread   bool              // there was something that could not be read
-	found    map[string]string // folder of each partition
-	repair   *repairing        // nil: nothing is written
+	unread   bool              // some file could not be read
+	found    map[string]string // the directory of each partition
+	repair   *repairer         // nil: nothing is written
 }
 
 // problem is something wrong with a file.
@@ -61,7 +61,7 @@ func runCheckLog(c *cli.Call) error {
 	if len(c.Args.Rest) > 0 {
 		return cli.Usage("%s: separate log directories with commas, not spaces", c.Args.Rest[0])
 	}
-	k := &checking{c: c, found: map[string]string{}}
+	k := &checker{c: c, found: map[string]string{}}
 	dirs, err := c.Args.Files("log-dirs")
 	if err != nil {
 		return err
@@ -94,13 +94,13 @@ func runCheckLog(c *cli.Call) error {
 	return nil
 }
 
-// segmentBytes is how much there is to check. Of what can't be read the check
-// itself tells.
+// segmentBytes returns the number of bytes to check. The check itself reports
+// unreadable files.
 func segmentBytes(dirs []string) (sum int64) {
 	for _, dir := range dirs {
-		own, folders, _, _ := listLogs(dir)
-		for _, folder := range folders {
-			more, _, _, _ := listLogs(folder)
+		own, partitionDirs, _, _ := listLogs(dir)
+		for _, partitionDir := range partitionDirs {
+			more, _, _, _ := listLogs(partitionDir)
 			own = append(own, more...)
 		}
 		for _, name := range own {
@@ -112,26 +112,26 @@ func segmentBytes(dirs []string) (sum int64) {
 	return sum
 }
 
-// listLogs returns the segments in a folder, and the partitions' folders and others in
-// it. A link to a folder is one, as for a broker.
-func listLogs(dir string) (logs, folders, others []string, err error) {
+// listLogs returns a directory's segments, partition directories and other
+// directories. It follows symbolic links, as a broker does.
+func listLogs(dir string) (logs, partitionDirs, others []string, err error) {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
 		name := filepath.Join(dir, e.Name())
 		switch info, err := os.Stat(name); {
 		case err != nil:
 		case info.IsDir() && storage.IsPartitionDir(e.Name()):
-			folders = append(folders, name)
+			partitionDirs = append(partitionDirs, name)
 		case info.IsDir() && !strings.HasSuffix(name, "-delete"):
 			others = append(others, name)
 		case !info.IsDir() && (strings.HasSuffix(name, ".log") || strings.HasSuffix(name, ".log.swap")):
 			logs = append(logs, name)
 		}
 	}
-	return logs, folders, others, err
+	return logs, partitionDirs, others, err
 }
 
-func (k *checking) report(partitions int) error {
+func (k *checker) report(partitions int) error {
 	if k.c.JSON {
 		document := map[string]any{"partitions": partitions, "batches": k.batches, "bytes": k.bytes, "problems": append([]problem{}, k.problems...), "notes": append([]problem{}, k.notes...)}
 		if k.repair != nil {
@@ -152,16 +152,16 @@ func (k *checking) report(partitions int) error {
 	return nil
 }
 
-// logDir checks a log directory, or a single partition's folder.
-func (k *checking) logDir(dir string, i, of int) (partitions int, err error) {
-	own, folders, others, err := listLogs(dir)
+// logDir checks a log directory, or a single partition's directory.
+func (k *checker) logDir(dir string, i, of int) (partitions int, err error) {
+	own, partitionDirs, others, err := listLogs(dir)
 	if errors.Is(err, syscall.ENOTDIR) {
 		return 0, cli.Usage("%s is not a directory; barnabas dump-log shows a single file", dir)
 	}
 	if err != nil {
 		return 0, err
 	}
-	full, err := filepath.Abs(dir) // "." is named by what it is
+	full, err := filepath.Abs(dir) // so that "." has a name
 	if err != nil {
 		return 0, err
 	}
@@ -170,7 +170,7 @@ func (k *checking) logDir(dir string, i, of int) (partitions int, err error) {
 		target = k.repair.dir(dir, i, of)
 	}
 	if len(own) > 0 {
-		folders = slices.Insert(folders, 0, dir)
+		partitionDirs = slices.Insert(partitionDirs, 0, dir)
 	} else {
 		k.ofLogDir(dir)
 		for _, other := range others {
@@ -184,41 +184,41 @@ func (k *checking) logDir(dir string, i, of int) (partitions int, err error) {
 			}
 		}
 	}
-	for j, folder := range folders {
-		name := filepath.Base(folder)
-		if folder == dir {
+	for j, partitionDir := range partitionDirs {
+		name := filepath.Base(partitionDir)
+		if partitionDir == dir {
 			name = filepath.Base(full)
 		}
-		if other := k.found[name]; other != "" && !isCopy(other) && !isCopy(folder) {
-			k.bad(folder, "the partition is in %s too: a broker does not start until one of the directories is moved away", other)
+		if other := k.found[name]; other != "" && !isCopy(other) && !isCopy(partitionDir) {
+			k.bad(partitionDir, "the partition is in %s too: a broker does not start until one of the directories is moved away", other)
 		}
-		k.found[name] = folder
-		if err := k.folder(folder, filepath.Join(target, name)); err != nil {
+		k.found[name] = partitionDir
+		if err := k.partition(partitionDir, filepath.Join(target, name)); err != nil {
 			return 0, err
 		}
 		if (j+1)%100 == 0 {
-			k.progress(fmt.Sprintf("%s: %d of %d partitions", dir, j+1, len(folders)))
+			k.progress(fmt.Sprintf("%s: %d of %d partitions", dir, j+1, len(partitionDirs)))
 		}
 	}
-	return len(folders), nil
+	return len(partitionDirs), nil
 }
 
-// isCopy tells whether a folder has the mark of a move between log directories that a
-// crash has ended: the next start goes on with it.
-func isCopy(folder string) bool {
-	_, err := os.Stat(filepath.Join(folder, storage.CopyFile))
+// isCopy reports whether a directory has the marker of an interrupted move between log
+// directories, which the next startup resumes.
+func isCopy(partitionDir string) bool {
+	_, err := os.Stat(filepath.Join(partitionDir, storage.CopyFile))
 	return err == nil
 }
 
-// progress tells in lines what a bar shows on a screen.
-func (k *checking) progress(what string) {
+// progress prints a progress line in place of the bar, if there is no terminal.
+func (k *checker) progress(what string) {
 	if !k.c.Args.Has("quiet") && !k.c.Screen {
 		fmt.Fprintf(k.c.Err, "%s, %d MiB\n", what, k.read>>20)
 	}
 	k.said = k.read
 }
 
-func (k *checking) bad(file, format string, args ...any) {
+func (k *checker) bad(file, format string, args ...any) {
 	p := problem{file, fmt.Sprintf(format, args...)}
 	k.problems = append(k.problems, p)
 	if !k.c.JSON {
@@ -227,8 +227,8 @@ func (k *checking) bad(file, format string, args ...any) {
 	}
 }
 
-// unreadable tells of a file or folder that the disk or its rights keep from us.
-func (k *checking) unreadable(file string, err error) {
+// unreadable reports a file or directory that cannot be read.
+func (k *checker) unreadable(file string, err error) {
 	k.unread = true
 	k.bad(file, "%s; the rest of it is not checked", unread(err))
 }
@@ -240,8 +240,8 @@ func unread(err error) string {
 	return err.Error()
 }
 
-// note tells of something that is no damage.
-func (k *checking) note(file, format string, args ...any) {
+// note reports something that is not corruption.
+func (k *checker) note(file, format string, args ...any) {
 	p := problem{file, fmt.Sprintf(format, args...)}
 	k.notes = append(k.notes, p)
 	if !k.c.JSON && !k.c.Args.Has("quiet") {
@@ -250,8 +250,8 @@ func (k *checking) note(file, format string, args ...any) {
 	}
 }
 
-// folder checks a partition; target is where the copy of it goes, if one is made.
-func (k *checking) folder(dir, target string) error {
+// partition checks a partition; target is the directory of its copy, if any.
+func (k *checker) partition(dir, target string) error {
 	if k.repair != nil {
 		if err := k.repair.files(dir, target); err != nil {
 			return err
@@ -281,13 +281,13 @@ func (k *checking) folder(dir, target string) error {
 				k.note(s.name, "there are no records from offset %d up to %d: the log was compacted, or a segment is missing", next, base)
 			}
 		}
-		for named[base] { // another file has what this one's name promises
+		for named[base] { // another file has this base offset
 			base = max(next, base+1)
 		}
 		named[base] = true
 		until := int64(math.MaxInt64)
 		for _, later := range segments[i+1:] {
-			if later.start() > s.start() && !later.empty && !later.doubt { // else both have the same records, or there is only a name
+			if later.start() > s.start() && !later.empty && !later.doubt { // else both have the same records, or only the name is known
 				until = later.begins()
 				break
 			}
@@ -314,13 +314,13 @@ func (k *checking) folder(dir, target string) error {
 	return nil
 }
 
-// mostOfBatch is larger than any batch that a broker takes.
-const mostOfBatch = 256 << 20
+// maxBatchBytes is larger than any batch that a broker accepts.
+const maxBatchBytes = 256 << 20
 
-// segment walks the batches from offset next on, which must lie below until, and
-// returns the offset after the last one. Behind a damage it goes on with the next
-// whole batch. An error is one of the copy.
-func (k *checking) segment(name string, next, base, until int64, out *copying) (int64, error) {
+// segment scans the batches from offset next, which must be below until, and returns
+// the offset after the last one. After corrupt bytes it continues with the next valid
+// batch. It returns an error only if the copy fails or is interrupted.
+func (k *checker) segment(name string, next, base, until int64, out *segmentCopy) (int64, error) {
 	f, err := os.Open(name)
 	if err != nil {
 		k.unreadable(name, err)
@@ -334,7 +334,7 @@ func (k *checking) segment(name string, next, base, until int64, out *copying) (
 	}
 	index := k.index(strings.TrimSuffix(strings.TrimSuffix(name, ".swap"), ".log")+".index", base)
 	if strings.HasSuffix(name, ".swap") {
-		index.left = nil // it is of the segment that was replaced, or made anew
+		index.left = nil // it is of the segment that was replaced, or made again
 	}
 	var b record.Batch
 	head := make([]byte, record.BatchHeaderSize)
@@ -348,7 +348,7 @@ func (k *checking) segment(name string, next, base, until int64, out *copying) (
 			return next, nil
 		}
 		size, err := record.EntrySize(head[:n])
-		good := err == nil && size > 0 && size <= mostOfBatch && pos+int64(size) <= info.Size()
+		good := err == nil && size > 0 && size <= maxBatchBytes && pos+int64(size) <= info.Size()
 		if good {
 			b = slices.Grow(b[:0], size)[:size]
 			if _, err := f.ReadAt(b, pos); err != nil {
@@ -375,13 +375,13 @@ func (k *checking) segment(name string, next, base, until int64, out *copying) (
 			k.advance(name, int64(size))
 			continue
 		}
-		to, err := nextBatch(f, pos, info.Size(), next, mostOfBatch)
+		to, err := nextBatch(f, pos, info.Size(), next, maxBatchBytes)
 		if err != nil {
 			k.unreadable(name, err)
 			return next, nil
 		}
 		k.bad(name, "%d invalid bytes at position %d, after offset %d", to-pos, pos, next-1)
-		apart, err := wholeWithin(f, pos, to, next)
+		apart, err := validWithin(f, pos, to, next)
 		if err != nil {
 			k.unreadable(name, err)
 			return next, nil
@@ -397,9 +397,9 @@ func (k *checking) segment(name string, next, base, until int64, out *copying) (
 	return next, nil
 }
 
-// fits tells whether the batch behind one that leaves a gap does not belong into the
-// gap: then it is the offset of the first that is wrong, which no checksum covers.
-func (k *checking) fits(f io.ReaderAt, name string, b record.Batch, pos, next int64) (bool, error) {
+// fits checks a batch that follows an offset gap. If the next batch belongs into the
+// gap, this one's base offset, which no checksum covers, is corrupt.
+func (k *checker) fits(f io.ReaderAt, name string, b record.Batch, pos, next int64) (bool, error) {
 	head := make(record.Batch, record.BatchHeaderSize)
 	at := pos + int64(len(b))
 	if n, err := f.ReadAt(head, at); n < len(head) || head.Magic() < 2 || head.BaseOffset() < next || head.BaseOffset() >= b.NextOffset() {
@@ -408,7 +408,7 @@ func (k *checking) fits(f io.ReaderAt, name string, b record.Batch, pos, next in
 		}
 		return true, err
 	}
-	behind, err := wholeBatch(f, at)
+	behind, err := validBatch(f, at)
 	if err != nil || behind == nil {
 		return true, err
 	}
@@ -416,8 +416,8 @@ func (k *checking) fits(f io.ReaderAt, name string, b record.Batch, pos, next in
 	return false, nil
 }
 
-// advance tells of progress from time to time.
-func (k *checking) advance(name string, bytes int64) {
+// advance reports progress periodically.
+func (k *checker) advance(name string, bytes int64) {
 	k.read += bytes
 	k.bar.Show(min(k.read, k.bar.Total))
 	if k.read-k.said > 1<<30 {
@@ -425,8 +425,8 @@ func (k *checking) advance(name string, bytes int64) {
 	}
 }
 
-// batch tells whether a batch is whole, and in its place.
-func (k *checking) batch(name string, b record.Batch, pos, next, until int64) bool {
+// batch reports whether a batch is valid and in order.
+func (k *checker) batch(name string, b record.Batch, pos, next, until int64) bool {
 	switch err := b.Check(); {
 	case err != nil:
 		k.bad(name, "position %d, offset %d: %v", pos, b.LastOffset(), err)

@@ -16,16 +16,16 @@ import (
 	"barnabas/internal/tool/cli"
 )
 
-// Folders that Apache Kafka wrote are found good, and each damage is named.
+// Directories that Apache Kafka wrote pass, and each corruption is reported.
 func TestCheckLogNamesDamages(t *testing.T) {
 	check := func(dir string) (string, error) {
 		var out bytes.Buffer
 		err := CheckLogCommand().Execute(&cli.Call{Context: t.Context(), Out: &out, Err: &out}, []string{"--log-dirs", dir})
 		return out.String(), err
 	}
-	for _, folder := range []string{"kafka-2.8.2", "kafka-3.9.1"} {
-		if out, err := check("../../storage/testdata/" + folder); err != nil || !strings.Contains(out, ": 0 problems") {
-			t.Fatal(folder, out, err)
+	for _, release := range []string{"kafka-2.8.2", "kafka-3.9.1"} {
+		if out, err := check("../../storage/testdata/" + release); err != nil || !strings.Contains(out, ": 0 problems") {
+			t.Fatal(release, out, err)
 		}
 	}
 	for name, do := range map[string]func(b []byte) []byte{
@@ -184,6 +184,6 @@ func TestCheckLogRepairsACopy(t *testing.T) {
 		t.Fatal("the copy may lie in the original")
 	}
 	if _, err := run("--log-dirs", from, "--repair-to", whole); err == nil {
-		t.Fatal("a folder that is not empty is taken")
+		t.Fatal("a non-empty directory was accepted")
 	}
 }

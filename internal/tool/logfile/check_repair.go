@@ -16,19 +16,19 @@ import (
 	"barnabas/internal/tool/cli"
 )
 
-// repairing writes a copy of log directories that holds every whole batch and
-// nothing else. What lies between goes to files of its own. Indexes, producer
-// snapshots, the recovery points and the clean mark are left out: the broker that
-// starts on the copy, of either kind, reads the segments through and makes them.
-type repairing struct {
-	k    *checking
+// repairer writes a copy of log directories with only the valid batches. The bytes
+// between them go to separate files. Indexes, producer snapshots, recovery points and
+// the clean shutdown marker are omitted, so that Barnabas or Kafka recovers the
+// segments at startup and rebuilds them.
+type repairer struct {
+	k    *checker
 	to   string
-	lost int64 // bytes that no batch has
+	lost int64 // bytes outside any batch
 }
 
-// newRepair makes the folder, which must be new or empty, and none of those that
-// are read.
-func newRepair(k *checking, to string, dirs []string) (*repairing, error) {
+// newRepair creates the target directory, which must be new or empty and not one of
+// those being read.
+func newRepair(k *checker, to string, dirs []string) (*repairer, error) {
 	absolute, err := filepath.Abs(to)
 	if err != nil {
 		return nil, err
@@ -49,7 +49,7 @@ func newRepair(k *checking, to string, dirs []string) (*repairing, error) {
 	if err == nil && len(entries) > 0 {
 		err = cli.Usage("--repair-to %s: the directory is not empty", to)
 	}
-	return &repairing{k: k, to: to}, err
+	return &repairer{k: k, to: to}, err
 }
 
 func within(name, dir string) bool {
@@ -57,30 +57,29 @@ func within(name, dir string) bool {
 	return err == nil && rel != ".." && !strings.HasPrefix(rel, ".."+string(filepath.Separator))
 }
 
-// dir returns where the copy of a log directory goes: one is the folder itself,
-// several lie in it by number.
-func (r *repairing) dir(dir string, i, of int) string {
+// dir returns the target of a log directory's copy: the target directory itself for a
+// single one, else a numbered subdirectory.
+func (r *repairer) dir(dir string, i, of int) string {
 	if of == 1 {
 		return r.to
 	}
 	return filepath.Join(r.to, strconv.Itoa(i+1)+"-"+filepath.Base(dir))
 }
 
-// kept are the small files that the copy takes over, of a log directory and of a
-// partition.
+// kept are the small files of a log directory or partition that are copied.
 var kept = []string{"meta.properties", "log-start-offset-checkpoint", "replication-offset-checkpoint", "partition.metadata", "leader-epoch-checkpoint"}
 
-func (r *repairing) files(from, to string) error {
+func (r *repairer) files(from, to string) error {
 	if err := os.MkdirAll(to, 0o755); err != nil {
 		return err
 	}
 	for _, name := range kept {
 		b, err := os.ReadFile(filepath.Join(from, name))
 		if err != nil {
-			continue // the check tells of it
+			continue // the check reports it
 		}
 		_, identity := storage.ReadIdentity(vfs.OS, []string{from})
-		switch { // the check tells of what is damaged
+		switch { // the check reports corrupt files
 		case strings.HasSuffix(name, "checkpoint") && !wholeCheckpoint(b), name == "partition.metadata" && metadataFault(b) != "", name == "meta.properties" && identity != nil:
 			continue
 		}
@@ -114,31 +113,31 @@ func wholeCheckpoint(b []byte) bool {
 	return true
 }
 
-// says is what to add to a line where a copy is made.
-func (r *repairing) says(text string) string {
+// says returns text to append to a message if a copy is being made.
+func (r *repairer) says(text string) string {
 	if r == nil {
 		return ""
 	}
 	return text
 }
 
-// copying is the copy of one segment; nil where none is made.
-type copying struct {
-	r    *repairing
+// segmentCopy is the copy of one segment; nil if none is made.
+type segmentCopy struct {
+	r    *repairer
 	out  *os.File
 	name string
 }
 
 // open begins the copy of a segment.
-func (r *repairing) open(name string) (*copying, error) {
+func (r *repairer) open(name string) (*segmentCopy, error) {
 	if r == nil {
 		return nil, nil
 	}
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
-	return &copying{r: r, out: f, name: name}, err
+	return &segmentCopy{r: r, out: f, name: name}, err
 }
 
-func (c *copying) batch(b record.Batch) error {
+func (c *segmentCopy) batch(b record.Batch) error {
 	if c == nil {
 		return nil
 	}
@@ -147,7 +146,7 @@ func (c *copying) batch(b record.Batch) error {
 }
 
 // setAside keeps bytes that are in no batch in a file beside the segment.
-func (c *copying) setAside(from io.ReaderAt, pos, end int64) error {
+func (c *segmentCopy) setAside(from io.ReaderAt, pos, end int64) error {
 	if c == nil {
 		return nil
 	}
@@ -160,23 +159,23 @@ func (c *copying) setAside(from io.ReaderAt, pos, end int64) error {
 	return errors.Join(err, f.Close())
 }
 
-func (c *copying) close() error {
+func (c *segmentCopy) close() error {
 	if c == nil {
 		return nil
 	}
 	return errors.Join(c.out.Sync(), c.out.Close())
 }
 
-// remove takes a copy without a batch away.
-func (c *copying) remove() error {
+// remove deletes a copy that has no batch.
+func (c *segmentCopy) remove() error {
 	if c == nil {
 		return nil
 	}
 	return os.Remove(c.name)
 }
 
-// nextBatch finds the first position behind pos at which a whole batch begins that
-// goes on from offset next; the end if there is none.
+// nextBatch returns the first position after pos with a valid batch at or above offset
+// next, or the end if there is none.
 func nextBatch(f io.ReaderAt, pos, end, next int64, most int) (int64, error) {
 	const window = 1 << 20
 	buf := make([]byte, window+record.BatchHeaderSize)

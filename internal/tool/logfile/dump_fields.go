@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// fields are what a line of dump-log says, "name: value name: value", or a
-// document of it.
+// fields are one line of dump-log, "name: value name: value", or its JSON form.
 type fields []field
 
 type field struct {
@@ -73,12 +72,12 @@ type names []string
 
 func (n names) String() string { return "[" + strings.Join(n, ",") + "]" }
 
-// braced is a number behind which Kafka's script writes a brace.
+// braced is a number that Kafka's script prints with a trailing brace.
 type braced uint32
 
 func (b braced) String() string { return fmt.Sprintf("%d}", uint32(b)) }
 
-// say writes a line that says nothing of the content.
+// say prints a status line, except in JSON mode.
 func (d *dump) say(line string) {
 	if !d.c.JSON {
 		fmt.Fprintln(d.c.Out, line)
@@ -91,11 +90,11 @@ func (d *dump) warn(format string, args ...any) {
 	fmt.Fprintf(d.c.Err, format+"\n", args...)
 }
 
-// line writes what there is to say of one thing in the file.
+// line prints the fields of one entry of the file.
 func (d *dump) line(prefix string, f fields, suffix ...string) {
 	if !d.c.JSON {
 		fmt.Fprintln(d.c.Out, prefix+f.String()+strings.Join(suffix, ""))
 		return
 	}
-	_ = d.c.PrintJSON(append(fields{{"file", d.name}}, f...)) // who reads no more ends the command
+	_ = d.c.PrintJSON(append(fields{{"file", d.name}}, f...)) // a closed pipe ends the command
 }

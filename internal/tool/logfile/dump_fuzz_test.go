@@ -53,10 +53,10 @@ func FuzzCoordinatorsRecords(f *testing.F) {
 
 // Whatever a file holds, dump-log and check-log get to its end.
 func FuzzFiles(f *testing.F) {
-	const folder, base = "../../storage/testdata/kafka-3.9.1/mixed-0", "00000000000000000000"
+	const source, base = "../../storage/testdata/kafka-3.9.1/mixed-0", "00000000000000000000"
 	kinds := []string{".log", ".index", ".timeindex", ".txnindex", ".snapshot"}
 	for i, kind := range kinds {
-		names, err := filepath.Glob(folder + "/*" + kind)
+		names, err := filepath.Glob(source + "/*" + kind)
 		if err != nil {
 			f.Fatal(err)
 		}
@@ -70,7 +70,7 @@ func FuzzFiles(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte, kind uint8) {
 		dir := filepath.Join(t.TempDir(), "mixed-0")
-		if err := os.CopyFS(dir, os.DirFS(folder)); err != nil {
+		if err := os.CopyFS(dir, os.DirFS(source)); err != nil {
 			t.Fatal(err)
 		}
 		name := filepath.Join(dir, base+kinds[int(kind)%len(kinds)])

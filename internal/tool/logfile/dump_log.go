@@ -16,8 +16,8 @@ import (
 	"barnabas/internal/tool/cli"
 )
 
-// DumpLogCommand is kafka-dump-log (kafka.tools.DumpLogSegments). What KRaft and
-// tiered storage write is left to that.
+// DumpLogCommand is kafka-dump-log (kafka.tools.DumpLogSegments), without the decoders
+// for KRaft and tiered storage.
 func DumpLogCommand() *cli.Command {
 	return &cli.Command{
 		Name: "dump-log", Script: "kafka-dump-log", Short: "Print the content of segments and their indexes",
@@ -43,7 +43,7 @@ func DumpLogCommand() *cli.Command {
 	}
 }
 
-// dump is one run; what is found wrong is told at the end, on the error stream.
+// dump is one run of dump-log. Mismatches are reported at the end, on standard error.
 type dump struct {
 	c             *cli.Call
 	deep, data    bool
@@ -107,8 +107,8 @@ func runDumpLog(c *cli.Call) error {
 	return d.report()
 }
 
-// toRead is how much of segments there is to read; 0, for which there is no bar,
-// where the lines themselves run over the screen.
+// toRead returns the number of segment bytes to read. It is 0, which disables the
+// progress bar, if the output goes to the terminal.
 func (d *dump) toRead(files []string) (sum int64) {
 	if d.c.Scrolls {
 		return 0
@@ -121,7 +121,7 @@ func (d *dump) toRead(files []string) (sum int64) {
 	return sum
 }
 
-// report tells of what does not fit together.
+// report prints the mismatches.
 func (d *dump) report() error {
 	if d.c.JSON {
 		return d.documents()
@@ -133,7 +133,7 @@ func (d *dump) report() error {
 		}
 		return none
 	}
-	// Kafka's script tells of one kind after another, and of what it found last first.
+	// Kafka's script reports by kind, the latest finding first.
 	for _, kind := range []struct {
 		what, line string
 		pairs      func(name string) [][2]int64
@@ -265,8 +265,8 @@ func (d *dump) index(name string, base int64) error {
 	return err
 }
 
-// sane makes the check of an index that a broker makes when it starts: of its
-// size, and that the last timestamp is not before the first.
+// sane runs the broker's startup check of an index: its size, and that the last
+// timestamp is not before the first.
 func (d *dump) sane(name string, width int) error {
 	data, err := os.ReadFile(name)
 	switch n := len(data); {
@@ -356,8 +356,8 @@ func (d *dump) log(name string, base int64) error {
 	return d.c.Context.Err()
 }
 
-// entrySize is record.EntrySize for what Kafka's script shows: a format that it does
-// not know is a damaged byte of the newest.
+// entrySize is record.EntrySize as in Kafka's script: an unknown magic counts as a
+// corrupt byte in the newest format.
 func entrySize(head []byte) (int, error) {
 	if len(head) > 16 && head[16] > 2 {
 		head = slices.Clone(head)

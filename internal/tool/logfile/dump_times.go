@@ -12,15 +12,14 @@ import (
 	"barnabas/internal/protocol/record"
 )
 
-// timeErrors are what a time index says that the log does not, in pairs: what is in
-// the index first (DumpLogSegments.TimeIndexDumpErrors).
+// timeErrors are the mismatches of a time index and its log, as pairs with the index's
+// value first (DumpLogSegments.TimeIndexDumpErrors).
 type timeErrors struct {
 	mismatches, notInOrder, notFound [][2]int64
 }
 
-// timeIndex prints a time index and looks each entry up in the segment: there is to
-// be a batch with this last offset, its largest timestamp is to be the entry's, and
-// timestamps are to grow.
+// timeIndex prints a time index and checks each entry: the segment must have a batch
+// with that last offset and largest timestamp, and timestamps must grow.
 func (d *dump) timeIndex(name string, base int64) error {
 	stem := strings.TrimSuffix(name, ".timeindex")
 	log, err := os.Open(stem + ".log")
@@ -72,7 +71,7 @@ func (d *dump) timeIndex(name string, base int64) error {
 	return err
 }
 
-// positionBefore is where the offset index has one look for an offset.
+// positionBefore looks up an offset in the offset index.
 func positionBefore(index []byte, base, offset int64) int64 {
 	n := sort.Search(len(index)/8, func(i int) bool {
 		return base+int64(binary.BigEndian.Uint32(index[8*i:])) > offset
@@ -109,7 +108,7 @@ func findBatch(log *os.File, pos, offset int64) (last, largest int64, err error)
 	}
 }
 
-// snapshotFault tells what is wrong with a producer snapshot, in the words of
+// snapshotFault describes the corruption of a producer snapshot, with the messages of
 // Kafka's ProducerStateManager.
 func snapshotFault(data []byte) string {
 	switch {
@@ -127,7 +126,7 @@ func snapshotFault(data []byte) string {
 	return ""
 }
 
-// fault tells that a file can't be read for what it is; the next one is looked at.
+// fault reports a malformed file. The command continues with the next.
 func (d *dump) fault(text string) {
 	if d.c.JSON {
 		d.line("", fields{{"fault", text}})

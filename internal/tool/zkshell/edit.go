@@ -11,7 +11,7 @@ import (
 	"golang.org/x/term"
 )
 
-// lines give the shell its lines, one for each call; io.EOF ends it.
+// lines returns the shell's next input line; io.EOF ends the shell.
 type lines func(prompt string) (string, error)
 
 // plainLines reads standard input as it is.
@@ -32,9 +32,8 @@ type keyboard struct {
 	io.Writer
 }
 
-// editedLines lets a person edit lines, walk through those before with the
-// arrow keys, and complete commands and paths with the tab key. The terminal is
-// raw only while a line is read.
+// editedLines reads lines with editing, history and tab completion of commands and
+// paths. The terminal is raw only while a line is read.
 func (s *shell) editedLines() lines {
 	fd := int(s.call.Keyboard.Fd())
 	t := term.NewTerminal(keyboard{s.call.In, s.call.Out}, "")

@@ -264,7 +264,7 @@ func (s *shell) deleteAll(flags map[string]string, args []string) error {
 	slices.Reverse(ops) // what is below goes first
 	for some := range slices.Chunk(ops, batch) {
 		if _, err := s.zk.Multi(s.call.Context, some...); err != nil {
-			return s.refuse("Failed to delete some node(s) in the subtree!")
+			return s.warn("Failed to delete some node(s) in the subtree!")
 		}
 	}
 	return nil

@@ -14,18 +14,18 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
-// Limits of a node and all below it are in quotaRoot/PATH/zookeeper_limits, and
-// what they have beside it (org.apache.zookeeper.Quotas).
+// The limits of a subtree are in quotaRoot/PATH/zookeeper_limits, and its usage in
+// zookeeper_stats (org.apache.zookeeper.Quotas).
 const (
 	quotaRoot  = "/zookeeper/quota"
 	limitsNode = "/zookeeper_limits"
 	statsNode  = "/zookeeper_stats"
 )
 
-// limitOf is what an option of setquota and delquota limits.
+// limitOf maps the options of setquota and delquota to limit names.
 var limitOf = map[string]string{"n": "count", "b": "bytes", "N": "countHardLimit", "B": "byteHardLimit"}
 
-// readLimits reads the limits of a node and what it has; nil: it has none.
+// readLimits reads a node's limits and usage, or nil if it has no quota.
 func (s *shell) readLimits(of string) (limit, has znode.StatsTrack, err error) {
 	ctx := s.call.Context
 	data, _, err := s.zk.Get(ctx, quotaRoot+of+limitsNode)
@@ -42,7 +42,7 @@ func (s *shell) readLimits(of string) (limit, has znode.StatsTrack, err error) {
 	return limits(data), limits(stat), nil
 }
 
-// limits reads a node's text; what makes no sense limits nothing.
+// limits parses a quota node. Malformed data sets no limit.
 func limits(data []byte) znode.StatsTrack {
 	t, ok := znode.ParseStatsTrack(data)
 	if !ok {
@@ -78,18 +78,18 @@ func (s *shell) setQuota(flags map[string]string, args []string) error {
 		name, value = limitOf[flag], n
 		switch bytes := flag == "b" || flag == "B"; {
 		case err != nil:
-			return s.refuse("NumberFormatException happens when parsing the option value")
+			return s.warn("NumberFormatException happens when parsing the option value")
 		case !bytes && n < 1:
-			return s.refuse("the num quota must be greater than zero")
+			return s.warn("the num quota must be greater than zero")
 		case bytes && n < 0:
-			return s.refuse("the bytes quota must be greater than or equal to zero")
+			return s.warn("the bytes quota must be greater than or equal to zero")
 		}
 	}
 	switch {
 	case name == "":
 		return cli.Errorf("Missing required option: [-n num soft quota, -b bytes soft quota, -N num hard quota, -B bytes hard quota]")
 	case strings.HasPrefix(of, quotaRoot):
-		return s.refuse("cannot set a quota under the path: " + quotaRoot)
+		return s.warn("cannot set a quota under the path: " + quotaRoot)
 	}
 	if _, exists, err := s.zk.Exists(s.call.Context, of); err != nil {
 		return err
@@ -114,13 +114,13 @@ func (s *shell) setQuota(flags map[string]string, args []string) error {
 	return nil
 }
 
-// refuse says what is wrong, which here is no failure.
-func (s *shell) refuse(what string) error {
+// warn prints an error without failing the command, as ZooKeeper's shell does.
+func (s *shell) warn(what string) error {
 	fmt.Fprintln(s.call.Err, what)
 	return nil
 }
 
-// newQuota limits a node that has no limits, nor any above or below it.
+// newQuota creates a node's quota, unless an ancestor or descendant has one.
 func (s *shell) newQuota(of, name string, value int64) error {
 	ctx := s.call.Context
 	for above := path.Dir(of); above != "/"; above = path.Dir(above) {

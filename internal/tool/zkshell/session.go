@@ -114,8 +114,8 @@ func (s *shell) version(map[string]string, []string) error {
 	return nil
 }
 
-// watch notes a one-shot watch before it is left, since its event may come with
-// the answer.
+// watch records a one-shot watch before it is set, since its event may arrive with the
+// response.
 func (s *shell) watch(kind watchKind, at string) {
 	s.watches.note(watch{kind, zookeeper.AddChroot(s.chroot, at)}, true)
 }
@@ -145,9 +145,9 @@ func (s *shell) addWatch(flags map[string]string, args []string) error {
 	return nil
 }
 
-// removeWatches takes the session's watches off a node. As ZooKeeper's client
-// does, it asks nobody about watches that it knows not to be there; with -l
-// those are gone even if no server can be asked.
+// removeWatches removes the session's watches from a node. Like ZooKeeper's client, it
+// sends no request for watches that it knows to be absent. With -l they are removed
+// locally even if no server is reachable.
 func (s *shell) removeWatches(flags map[string]string, args []string) error {
 	if err := zookeeper.ValidatePath(args[0]); err != nil {
 		return err

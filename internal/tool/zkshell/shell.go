@@ -48,11 +48,11 @@ type shell struct {
 	zk      *zookeeper.Client
 	chroot  string // before the paths of zk
 	watches *shellWatches
-	closed  bool // zk is
+	closed  bool // zk is closed
 	history []string
 	screen  io.Writer // where events of watches go
 	quiet   atomic.Bool
-	events  sync.WaitGroup // what shows them, until zk is closed
+	events  sync.WaitGroup // the goroutines that print them, until zk is closed
 	flush   chan chan struct{}
 	options map[string]string
 }
@@ -60,7 +60,7 @@ type shell struct {
 // shellCommand is one of the shell's commands.
 type shellCommand struct {
 	usage string
-	flags string // those that it takes; one before ':' takes a value
+	flags string // the accepted flags; a trailing ':' means that it takes a value
 	least int    // number of arguments
 	one   bool   // no two flags at once
 	alone bool   // needs no server
@@ -114,8 +114,8 @@ func shellHelp() string {
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// shellArgs takes the shell's own options, by name, off a command line; the
-// first that is none is the server, and the rest is the command.
+// shellArgs extracts the shell's own options. The first other argument is the server,
+// and the rest is the command.
 func shellArgs(raw []string) (options map[string]string, command []string) {
 	options = map[string]string{}
 	for i := 0; i < len(raw); i++ {
@@ -211,7 +211,7 @@ func (s *shell) ask(op jute.Op, request, response jute.Record) error {
 	return err
 }
 
-// end ends the session; false: it had ended.
+// end closes the session. It returns false if it was already closed.
 func (s *shell) end() bool {
 	if s.closed {
 		return false
@@ -222,7 +222,7 @@ func (s *shell) end() bool {
 	return true
 }
 
-// loop carries out lines until they end. Its exit status is that of the last
+// loop runs lines until the input ends. Its exit status is that of the last command
 // before quit.
 func (s *shell) loop(read lines) error {
 	var last error
@@ -262,8 +262,8 @@ func (s *shell) show(state, kind, path string) {
 	fmt.Fprintf(s.screen, "\nWATCHER::\n\nWatchedEvent state:%s type:%s path:%s\n", state, kind, path)
 }
 
-// seen waits until the events that have come are shown.
-func (s *shell) seen() {
+// flushEvents waits until the received events are printed.
+func (s *shell) flushEvents() {
 	if !s.closed {
 		done := make(chan struct{})
 		s.flush <- done
@@ -320,7 +320,7 @@ func (s *shell) run(line string) error {
 	return s.do(words)
 }
 
-// exit says what went wrong, and is the exit status of a single command.
+// exit prints an error and returns the exit status of a single command.
 func (s *shell) exit(err error) error {
 	var bad *cli.ExitError
 	switch {

@@ -7,9 +7,8 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// shellWatches are the watches that the shell has at the server, by the server's
-// paths: events of others are not shown. zookeeper.Client sets watches for
-// reasons of its own too.
+// shellWatches are the watches that the user has set, by server path. Only their
+// events are shown, since zookeeper.Client also sets watches of its own.
 type shellWatches struct {
 	mu sync.Mutex
 	at map[watch]bool
@@ -24,7 +23,7 @@ type watch struct {
 type watchKind int
 
 const (
-	watchData watchKind = iota // and those for a node that is not there yet
+	watchData watchKind = iota // includes watches for a node that does not exist yet
 	watchChildren
 	watchPersistent
 	watchRecursive
@@ -32,7 +31,7 @@ const (
 
 func newShellWatches() *shellWatches { return &shellWatches{at: map[watch]bool{}} }
 
-// note notes a watch, or that it is gone.
+// note adds or removes a watch.
 func (s *shellWatches) note(w watch, there bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,8 +61,8 @@ func (s *shellWatches) kept(path string, kinds ...watchKind) (all []watch) {
 	return all
 }
 
-// fired tells whether an event is of a watch that the shell has, and forgets
-// those that it uses up.
+// fired reports whether an event belongs to one of the shell's watches, and removes
+// the one-shot watches that it triggers.
 func (s *shellWatches) fired(t jute.EventType, at string) bool {
 	var once []watchKind
 	switch t {

@@ -12,7 +12,7 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
-// splitWords splits a line at blanks, save in quotes.
+// splitWords splits a line at blanks outside quotes.
 func splitWords(line string) (words []string) {
 	var word strings.Builder
 	quote, begun := byte(0), false
@@ -49,7 +49,7 @@ func (s *shell) do(words []string) error {
 		}
 		return &cli.ExitError{Code: 127}
 	}
-	s.seen()
+	s.flushEvents()
 	if s.closed && !c.alone {
 		s.print("Not connected")
 		return nil
@@ -65,7 +65,7 @@ func (s *shell) do(words []string) error {
 		return cli.Errorf("%s", c.usage)
 	}
 	err = c.run(s, flags, rest)
-	if errors.Is(err, jute.ErrAuthFailed) { // an identity was refused, which ends the session
+	if errors.Is(err, jute.ErrAuthFailed) { // an identity was rejected, which ends the session
 		_ = s.end()
 		s.print("Not connected")
 		return nil
@@ -73,8 +73,8 @@ func (s *shell) do(words []string) error {
 	return named(err, strings.Join(rest[:min(1, len(rest))], ""))
 }
 
-// split parts options from arguments, as Apache Commons' PosixParser does:
-// options may come anywhere before --, and several may share one -.
+// split separates options from arguments, as Apache Commons' PosixParser does: options
+// may come anywhere before --, and several may share one -.
 func (c shellCommand) split(words []string) (flags map[string]string, rest []string, err error) {
 	flags = map[string]string{}
 	known := strings.Fields(c.flags)
@@ -160,7 +160,7 @@ func pathError(path string) error {
 	return cli.Errorf("Invalid path string %q: it has a character that no node's name may have", path)
 }
 
-// keeperTexts are what the shell says of an error, before the path.
+// keeperTexts are the shell's error messages, which the path follows.
 var keeperTexts = map[jute.Error]string{
 	jute.ErrNoNode: "Node does not exist: ", jute.ErrNodeExists: "Node already exists: ", jute.ErrNotEmpty: "Node not empty: ",
 	jute.ErrBadVersion: "version No is not valid : ", jute.ErrNoAuth: "Insufficient permission : ", jute.ErrInvalidACL: "Acl is not valid : ",
@@ -168,7 +168,7 @@ var keeperTexts = map[jute.Error]string{
 	jute.ErrNotReadOnly: "Not a read-only call: ", jute.ErrQuotaExceeded: "Quota has exceeded : ",
 }
 
-// keeperNames are the other errors that a server answers.
+// keeperNames are the names of the server's other errors.
 var keeperNames = map[jute.Error]string{
 	jute.ErrConnectionLoss: "ConnectionLoss", jute.ErrSessionExpired: "Session expired", jute.ErrUnimplemented: "Unimplemented",
 	jute.ErrNoWatcher: "No such watcher", jute.ErrReconfigDisabled: "Reconfig is disabled", jute.ErrSystemError: "SystemError",
@@ -176,7 +176,7 @@ var keeperNames = map[jute.Error]string{
 	jute.ErrSessionClosedRequireSASLAuth: "Session closed because client failed to authenticate",
 }
 
-// named gives an error the words of ZooKeeper's shell.
+// named gives an error the text of ZooKeeper's shell.
 func named(err error, path string) error {
 	var code jute.Error
 	switch {
