@@ -261,7 +261,7 @@ func (g *group) resubscribe() {
 // not known, any is.
 func (g *group) isSubscribed(topic string) bool {
 	if g.consumer != nil {
-		return g.consumer.subscribers[topic] > 0
+		return g.consumer.subscribers[topic] > 0 || g.consumer.matches(topic)
 	}
 	if g.subscribed == nil {
 		return true

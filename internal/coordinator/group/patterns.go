@@ -56,6 +56,16 @@ func (m *consumerMember) wants(patterns map[string][]string) []string {
 	return sortedNames(slices.Concat(m.topics, patterns[m.pattern()]))
 }
 
+// matches reports whether one of the group's expressions matches a topic.
+func (c *consumerGroup) matches(topic string) bool {
+	for _, topics := range c.patterns {
+		if _, ok := slices.BinarySearch(topics, topic); ok {
+			return true
+		}
+	}
+	return false
+}
+
 // compilePattern rejects an expression that is not valid RE2 or is too large.
 func compilePattern(expression string) (*regexp.Regexp, error) {
 	tree, err := syntax.Parse(expression, syntax.Perl)
