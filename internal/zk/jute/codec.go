@@ -5,8 +5,8 @@ import (
 	"errors"
 )
 
-// ErrMalformed is what a Decoder ends with when a record is cut short, or
-// claims a length or a count that the bytes left can't hold.
+// ErrMalformed is a Decoder's error if a record is truncated, or has a length or count
+// that exceeds the remaining bytes.
 var ErrMalformed = errors.New("jute: malformed record")
 
 // Decoder is a cursor over the bytes of one frame.
@@ -18,13 +18,13 @@ type Decoder struct {
 // NewDecoder returns a cursor at the start of b. Buffers that it returns alias b.
 func NewDecoder(b []byte) *Decoder { return &Decoder{b: b} }
 
-// Err returns ErrMalformed if anything read so far was not there.
+// Err returns ErrMalformed if any read has failed.
 func (d *Decoder) Err() error { return d.err }
 
 // Rest returns the bytes that are not read yet.
 func (d *Decoder) Rest() []byte { return d.b }
 
-// Fail makes the record malformed; the caller found a value that can't be.
+// Fail marks the record as malformed, for callers that find an invalid value.
 func (d *Decoder) Fail() {
 	d.err = ErrMalformed
 	d.b = nil
@@ -77,8 +77,8 @@ func (d *Decoder) Buffer() []byte {
 	return []byte{}
 }
 
-// String reads a text; null comes out empty, since nothing in the protocol
-// tells the two apart to a server's or a client's use.
+// String reads a string. Null decodes as empty, because the protocol never depends on
+// the difference.
 func (d *Decoder) String() string { return string(d.Buffer()) }
 
 // Vector reads a count; -1 is null. Each element takes at least minSize bytes
@@ -95,7 +95,7 @@ func (d *Decoder) Vector(minSize int) int {
 	return n
 }
 
-// Strings reads a vector of texts; null is nil.
+// Strings reads a vector of strings; null is nil.
 func (d *Decoder) Strings() []string {
 	n := d.Vector(4)
 	if n < 0 || d.err != nil {
@@ -111,7 +111,7 @@ func (d *Decoder) Strings() []string {
 	return s
 }
 
-// Encoder appends primitives to B. The zero Encoder is ready.
+// Encoder appends primitives to B. The zero value is ready to use.
 type Encoder struct{ B []byte }
 
 // Int appends four bytes.
@@ -139,13 +139,13 @@ func (e *Encoder) Buffer(p []byte) {
 	e.B = append(e.B, p...)
 }
 
-// String appends a text.
+// String appends a string.
 func (e *Encoder) String(s string) {
 	e.Int(int32(len(s)))
 	e.B = append(e.B, s...)
 }
 
-// Strings appends a vector of texts; nil is null.
+// Strings appends a vector of strings; nil is null.
 func (e *Encoder) Strings(s []string) {
 	if s == nil {
 		e.Int(-1)
@@ -157,7 +157,7 @@ func (e *Encoder) Strings(s []string) {
 	}
 }
 
-// BeginFrame appends room for a frame's length and returns where it is, for EndFrame.
+// BeginFrame reserves a frame's length prefix and returns the position for EndFrame.
 func (e *Encoder) BeginFrame() int {
 	e.Int(0)
 	return len(e.B)
@@ -168,13 +168,13 @@ func (e *Encoder) EndFrame(start int) {
 	binary.BigEndian.PutUint32(e.B[start-4:start], uint32(len(e.B)-start))
 }
 
-// Record is anything that crosses the wire.
+// Record is a protocol message.
 type Record interface {
 	Encode(*Encoder)
 	Decode(*Decoder)
 }
 
-// Marshal returns the bytes of records, one after the other, without a frame length.
+// Marshal encodes consecutive records without a frame length.
 func Marshal(records ...Record) []byte {
 	var e Encoder
 	for _, r := range records {
@@ -183,7 +183,7 @@ func Marshal(records ...Record) []byte {
 	return e.B
 }
 
-// Unmarshal decodes records, one after the other. Bytes left over are ignored.
+// Unmarshal decodes consecutive records. Trailing bytes are ignored.
 func Unmarshal(b []byte, records ...Record) error {
 	d := NewDecoder(b)
 	for _, r := range records {

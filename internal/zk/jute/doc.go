@@ -20,8 +20,8 @@
 //
 // Invariants:
 //
-//  1. A Decoder never allocates more than the bytes that are left can back:
+//  1. A Decoder never allocates more than the remaining bytes justify:
 //     each length and count is checked against them first.
-//  2. After the first failure a Decoder returns zero values; Err tells.
-//  3. Bytes after the last field of a record are left alone, as ZooKeeper does.
+//  2. After the first failure a Decoder returns zero values, and Err reports it.
+//  3. Bytes after the last field of a record are ignored, as ZooKeeper does.
 package jute

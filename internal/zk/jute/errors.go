@@ -2,8 +2,8 @@ package jute
 
 import "strconv"
 
-// Error is the err field of a reply (KeeperException.Code). The zero Error is
-// success; use OrNil to make a Go error of one.
+// Error is the err field of a reply (KeeperException.Code). Zero means success; OrNil
+// converts it to a Go error.
 type Error int32
 
 // The codes of ZooKeeper 3.8.

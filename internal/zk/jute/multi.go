@@ -1,7 +1,7 @@
 package jute
 
-// MultiHeader goes before each operation and each result of a multi; one with
-// Done set ends the list.
+// MultiHeader precedes each operation and each result of a multi. A header with Done
+// set ends the list.
 type MultiHeader struct {
 	Op   Op // OpError in a result that is an error, and in the last header
 	Done bool
@@ -66,7 +66,7 @@ type MultiResult struct {
 	Children []string // getChildren
 }
 
-// MultiResponse answers multi and multiRead.
+// MultiResponse is the response to multi and multiRead.
 type MultiResponse struct{ Results []MultiResult }
 
 func (r *MultiResponse) Encode(e *Encoder) {

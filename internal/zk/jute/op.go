@@ -63,8 +63,8 @@ func (o Op) String() string {
 	return "op " + strconv.Itoa(int(o))
 }
 
-// The xids that a client does not count: they mark replies that answer no
-// numbered request (org.apache.zookeeper.ClientCnxn).
+// Reserved xids, for replies that belong to no numbered request
+// (org.apache.zookeeper.ClientCnxn).
 const (
 	XidNotification int32 = -1
 	XidPing         int32 = -2
@@ -86,15 +86,15 @@ const (
 	PersistentSequentialTTL CreateMode = 6
 )
 
-// Ephemeral tells whether the node goes with its session.
+// Ephemeral reports whether the node is deleted when its session ends.
 func (m CreateMode) Ephemeral() bool { return m == Ephemeral || m == EphemeralSequential }
 
-// Sequential tells whether the server appends the parent's counter to the name.
+// Sequential reports whether the server appends the parent's counter to the name.
 func (m CreateMode) Sequential() bool {
 	return m == PersistentSequential || m == EphemeralSequential || m == PersistentSequentialTTL
 }
 
-// TTL tells whether the node has a time to live.
+// TTL reports whether the node has a time to live.
 func (m CreateMode) TTL() bool { return m == PersistentTTL || m == PersistentSequentialTTL }
 
 // EventType is the type field of a WatcherEvent (Watcher.Event.EventType).

@@ -1,7 +1,7 @@
 package jute
 
-// Stat is what the server counts of a node. Zxids are transaction ids, times
-// are milliseconds since 1970.
+// Stat is a node's metadata. Zxids are transaction ids, and times are Unix
+// milliseconds.
 type Stat struct {
 	Czxid          int64 // the transaction that created the node
 	Mzxid          int64 // the last that changed its data
@@ -16,7 +16,7 @@ type Stat struct {
 	Pzxid          int64 // the last transaction that changed the children
 }
 
-// statSize is a Stat's bytes on the wire.
+// statSize is the encoded size of a Stat.
 const statSize = 68
 
 func (s *Stat) Encode(e *Encoder) {
@@ -45,7 +45,7 @@ func (s *Stat) Decode(d *Decoder) {
 	}
 }
 
-// ACL gives one identity a set of permissions (PermRead and its like, or-ed).
+// ACL grants an identity a bitmask of permissions, such as PermRead.
 type ACL struct {
 	Perms int32
 	ID    ID
@@ -55,7 +55,7 @@ type ACL struct {
 // ("digest", "user:hash"), ("auth", ""), ("ip", "10.0.0.0/8").
 type ID struct{ Scheme, ID string }
 
-// WorldACL lets everybody do everything (ZooDefs.Ids.OPEN_ACL_UNSAFE).
+// WorldACL grants all permissions to everyone (ZooDefs.Ids.OPEN_ACL_UNSAFE).
 func WorldACL() []ACL { return []ACL{{PermAll, ID{"world", "anyone"}}} }
 
 // ACLs appends a vector of ACLs; nil is null.
@@ -88,17 +88,17 @@ func (d *Decoder) ACLs() []ACL {
 	return acls
 }
 
-// PasswordSize is the bytes of a session's password.
+// PasswordSize is the length of a session password.
 const PasswordSize = 16
 
 // ConnectRequest is the first frame of a client.
 type ConnectRequest struct {
 	ProtocolVersion int32
 	LastZxidSeen    int64
-	Timeout         int32 // milliseconds, asked for
+	Timeout         int32 // requested, in milliseconds
 	SessionID       int64 // 0: a new session
 	Password        []byte
-	ReadOnly        bool // a read-only server would do
+	ReadOnly        bool // the client accepts a read-only server
 	OldClient       bool // the frame has no ReadOnly (clients before 3.4)
 }
 
@@ -120,8 +120,8 @@ func (r *ConnectRequest) Decode(d *Decoder) {
 	}
 }
 
-// ConnectResponse is the first frame of a server. SessionID 0 with Timeout 0
-// says that the session asked for is gone.
+// ConnectResponse is the first frame of a server. SessionID 0 with Timeout 0 means
+// that the requested session has expired.
 type ConnectResponse struct {
 	ProtocolVersion int32
 	Timeout         int32 // milliseconds, granted
@@ -148,7 +148,7 @@ func (r *ConnectResponse) Decode(d *Decoder) {
 	}
 }
 
-// RequestHeader goes before each request.
+// RequestHeader precedes each request.
 type RequestHeader struct {
 	Xid int32 // counted by the client, or one of the Xid constants
 	Op  Op
@@ -161,7 +161,7 @@ func (r *RequestHeader) Encode(e *Encoder) {
 
 func (r *RequestHeader) Decode(d *Decoder) { *r = RequestHeader{d.Int(), Op(d.Int())} }
 
-// ReplyHeader goes before each response and event.
+// ReplyHeader precedes each response and event.
 type ReplyHeader struct {
 	Xid  int32
 	Zxid int64 // the server's last transaction as this reply sees it; -1 for an event

@@ -99,16 +99,16 @@ func (r *SetACLRequest) Encode(e *Encoder) {
 
 func (r *SetACLRequest) Decode(d *Decoder) { *r = SetACLRequest{d.String(), d.ACLs(), d.Int()} }
 
-// CreateResponse answers create.
+// CreateResponse is the response to create.
 type CreateResponse = PathRequest
 
-// SyncResponse answers sync.
+// SyncResponse is the response to sync.
 type SyncResponse = PathRequest
 
-// StatResponse answers exists, setData and setACL.
+// StatResponse is the response to exists, setData and setACL.
 type StatResponse = Stat
 
-// Create2Response answers create2, createContainer and createTTL.
+// Create2Response is the response to create2, createContainer and createTTL.
 type Create2Response struct {
 	Path string
 	Stat Stat
@@ -124,7 +124,7 @@ func (r *Create2Response) Decode(d *Decoder) {
 	r.Stat.Decode(d)
 }
 
-// GetDataResponse answers getData.
+// GetDataResponse is the response to getData.
 type GetDataResponse struct {
 	Data []byte
 	Stat Stat
@@ -140,14 +140,14 @@ func (r *GetDataResponse) Decode(d *Decoder) {
 	r.Stat.Decode(d)
 }
 
-// GetChildrenResponse answers getChildren: names, not paths, in no order.
+// GetChildrenResponse is the response to getChildren: names, not paths, in no order.
 type GetChildrenResponse struct{ Children []string }
 
 func (r *GetChildrenResponse) Encode(e *Encoder) { e.Strings(r.Children) }
 
 func (r *GetChildrenResponse) Decode(d *Decoder) { r.Children = d.Strings() }
 
-// GetChildren2Response answers getChildren2.
+// GetChildren2Response is the response to getChildren2.
 type GetChildren2Response struct {
 	Children []string
 	Stat     Stat
@@ -163,7 +163,7 @@ func (r *GetChildren2Response) Decode(d *Decoder) {
 	r.Stat.Decode(d)
 }
 
-// GetACLResponse answers getACL.
+// GetACLResponse is the response to getACL.
 type GetACLResponse struct {
 	ACL  []ACL
 	Stat Stat
@@ -251,7 +251,7 @@ func NewResponse(op Op) Record {
 	return nil
 }
 
-// CountResponse answers getAllChildrenNumber.
+// CountResponse is the response to getAllChildrenNumber.
 type CountResponse struct{ Count int32 }
 
 func (r *CountResponse) Encode(e *Encoder) { e.Int(r.Count) }

@@ -20,7 +20,7 @@ const (
 	WatchTypeAny      WatchType = 3
 )
 
-// AddWatchRequest is the request of addWatch: a watch that stays when it fires.
+// AddWatchRequest is the request of addWatch, which sets a persistent watch.
 type AddWatchRequest struct {
 	Path string
 	Mode WatchMode
@@ -46,8 +46,8 @@ func (r *WatchTypeRequest) Encode(e *Encoder) {
 
 func (r *WatchTypeRequest) Decode(d *Decoder) { *r = WatchTypeRequest{d.String(), WatchType(d.Int())} }
 
-// SetWatches2Request is the request of setWatches2 (xid XidSetWatches): that of
-// setWatches, and the watches that stay.
+// SetWatches2Request is the request of setWatches2 (xid XidSetWatches). It adds
+// persistent watches to SetWatchesRequest.
 type SetWatches2Request struct {
 	SetWatchesRequest
 	Persistent          []string
@@ -65,14 +65,14 @@ func (r *SetWatches2Request) Decode(d *Decoder) {
 	r.Persistent, r.PersistentRecursive = d.Strings(), d.Strings()
 }
 
-// ErrorResponse answers addWatch; its code is 0.
+// ErrorResponse is the response to addWatch; its code is 0.
 type ErrorResponse struct{ Err Error }
 
 func (r *ErrorResponse) Encode(e *Encoder) { e.Int(int32(r.Err)) }
 
 func (r *ErrorResponse) Decode(d *Decoder) { r.Err = Error(d.Int()) }
 
-// WhoAmIResponse answers whoAmI, which has no request record: the identities of
+// WhoAmIResponse is the response to whoAmI, which has no request record: the identities of
 // the connection, with the user's name or the address in ID.
 type WhoAmIResponse struct{ IDs []ID }
 
@@ -91,7 +91,7 @@ func (r *WhoAmIResponse) Decode(d *Decoder) {
 	}
 }
 
-// ReconfigRequest is the request of reconfig, which only an ensemble knows.
+// ReconfigRequest is the request of reconfig, which only ensembles support.
 type ReconfigRequest struct {
 	Joining, Leaving, Members string
 	Config                    int64

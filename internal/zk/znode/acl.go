@@ -10,16 +10,16 @@ const (
 	ACLs = "/kafka-acl"
 	// ExtendedACLs is the root of the ACLs of other patterns (KIP-290).
 	ExtendedACLs = "/kafka-acl-extended"
-	// ACLChanges is the parent of the notes on literal resources.
+	// ACLChanges is the parent of the change notifications for literal resources.
 	ACLChanges = "/kafka-acl-changes"
-	// ExtendedACLChanges is the parent of the notes on other patterns.
+	// ExtendedACLChanges is the parent of the change notifications for other patterns.
 	ExtendedACLChanges = "/kafka-acl-extended-changes"
-	// ACLChangePrefix begins the name of each note, in both.
+	// ACLChangePrefix is the name prefix of both kinds of notification.
 	ACLChangePrefix = "acl_changes_"
 )
 
-// ResourceTypes are the folders below ACLs and ExtendedACLs/prefixed. User is
-// known from 3.3 on; 2.8 logs it and goes on.
+// ResourceTypes returns the children of ACLs and ExtendedACLs/prefixed. User exists
+// since 3.3; 2.8 logs and ignores it.
 func ResourceTypes() []string {
 	return []string{"Topic", "Group", "Cluster", "TransactionalId", "DelegationToken", "User"}
 }
@@ -29,7 +29,7 @@ type PatternType string
 
 // The pattern types that are stored.
 const (
-	Literal  PatternType = "LITERAL" // "*" is a literal name for all
+	Literal  PatternType = "LITERAL" // the literal name "*" matches everything
 	Prefixed PatternType = "PREFIXED"
 )
 
@@ -41,7 +41,7 @@ type ACLResource struct {
 	Pattern PatternType
 }
 
-// ACLBootPaths returns the persistent nodes that an authorizer makes at start.
+// ACLBootPaths returns the persistent nodes that an authorizer creates at startup.
 func ACLBootPaths() []string {
 	var paths []string
 	for _, root := range [...]string{ACLs, ExtendedACLs + "/prefixed"} {
@@ -53,8 +53,8 @@ func ACLBootPaths() []string {
 	return append(paths, ACLChanges, ExtendedACLChanges)
 }
 
-// ACLTypePath is the parent of all resources of a type. The folder of a
-// pattern is lower case.
+// ACLTypePath is the parent of all resources of a type. The pattern's path element is
+// lower case.
 func ACLTypePath(resourceType string, pattern PatternType) string {
 	if pattern == Literal {
 		return ACLs + "/" + resourceType
@@ -147,7 +147,7 @@ func (p *parser) aclEntry() (e ACLEntry) {
 	return e
 }
 
-// ACLChangesPath is the parent of the notes on resources of a pattern.
+// ACLChangesPath is the parent of the change notifications for a pattern type.
 func ACLChangesPath(pattern PatternType) string {
 	if pattern == Literal {
 		return ACLChanges
@@ -155,8 +155,8 @@ func ACLChangesPath(pattern PatternType) string {
 	return ExtendedACLChanges
 }
 
-// EncodeACLChange writes a note: for literal resources the text TYPE:name,
-// else JSON, version 1.
+// EncodeACLChange writes a notification: TYPE:name for literal resources, and
+// otherwise JSON, version 1.
 func EncodeACLChange(r ACLResource) []byte {
 	t := resourceEnum(r.Type)
 	if r.Pattern == Literal {
@@ -168,7 +168,7 @@ func EncodeACLChange(r ACLResource) []byte {
 	return append(dst, '}')
 }
 
-// DecodeACLChange reads a note of ACLChanges.
+// DecodeACLChange reads a child of ACLChanges.
 func DecodeACLChange(data []byte) (ACLResource, error) {
 	const kind = "ACL change"
 	t, name, ok := strings.Cut(string(data), ":")
@@ -178,7 +178,7 @@ func DecodeACLChange(data []byte) (ACLResource, error) {
 	return ACLResource{Type: t, Name: name, Pattern: Literal}, nil
 }
 
-// DecodeExtendedACLChange reads a note of ExtendedACLChanges.
+// DecodeExtendedACLChange reads a child of ExtendedACLChanges.
 func DecodeExtendedACLChange(data []byte) (ACLResource, error) {
 	const kind = "ACL change"
 	p := parse(kind, data)
@@ -218,8 +218,8 @@ func DecodeExtendedACLChange(data []byte) (ACLResource, error) {
 	return r, nil
 }
 
-// resourceEnum turns the form of the path into the enum's: TransactionalId
-// into TRANSACTIONAL_ID.
+// resourceEnum converts a type's path form to its enum form: TransactionalId to
+// TRANSACTIONAL_ID.
 func resourceEnum(t string) string {
 	var dst []byte
 	for i := range len(t) {
@@ -231,8 +231,8 @@ func resourceEnum(t string) string {
 	return strings.ToUpper(string(dst))
 }
 
-// resourcePath takes the enum's form or the path's, in any case, and returns
-// the path's; "" when there is no such type.
+// resourcePath returns the path form of a type given in either form and any case, or
+// "" if it is unknown.
 func resourcePath(t string) string {
 	for _, known := range ResourceTypes() {
 		if strings.EqualFold(t, known) || strings.EqualFold(t, resourceEnum(known)) {
@@ -242,7 +242,7 @@ func resourcePath(t string) string {
 	return ""
 }
 
-// ParseACLPath reads the path of a resource's node; else ErrPath.
+// ParseACLPath reads the path of a resource's node, or returns ErrPath.
 func ParseACLPath(path string) (ACLResource, error) {
 	parts := strings.SplitN(path, "/", 5)
 	switch {

@@ -11,10 +11,10 @@ const (
 	PreferredElection = "/admin/preferred_replica_election"
 )
 
-// DeleteTopicPath asks for the deletion of a topic.
+// DeleteTopicPath is the node that requests the deletion of a topic.
 func DeleteTopicPath(topic string) string { return DeleteTopics + "/" + topic }
 
-// Reassignment is one wish in /admin/reassign_partitions.
+// Reassignment is one entry of /admin/reassign_partitions.
 type Reassignment struct {
 	wire.TopicPartition
 	Replicas []int32 // the target, in order of preference
@@ -34,8 +34,8 @@ func EncodeReassignments(list []Reassignment) []byte {
 	return append(dst, "]}"...)
 }
 
-// DecodeReassignments reads the data of ReassignPartitions. The order is kept
-// and doubles are not removed; for the controller the last one counts.
+// DecodeReassignments reads the data of ReassignPartitions. It preserves order and
+// duplicates; the controller uses the last entry for a partition.
 func DecodeReassignments(data []byte) ([]Reassignment, error) {
 	p := parse("partition reassignment", data)
 	var list []Reassignment

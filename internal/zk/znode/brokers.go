@@ -19,7 +19,7 @@ const (
 // BrokerPath is the registration of broker id.
 func BrokerPath(id int32) string { return BrokerIDs + "/" + strconv.Itoa(int(id)) }
 
-// ParseBrokerID reads the name of a child of BrokerIDs; else ErrPath.
+// ParseBrokerID reads the name of a child of BrokerIDs, or returns ErrPath.
 func ParseBrokerID(name string) (int32, error) { return parseID(name) }
 
 // GeneratedBrokerID is the id for the data version that setting BrokerSeqID

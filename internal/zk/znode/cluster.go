@@ -3,8 +3,8 @@ package znode
 // ClusterIDPath holds the cluster's id; the first broker creates it.
 const ClusterIDPath = "/cluster/id"
 
-// EncodeClusterID writes version 1, which for once is a string. id is 22
-// characters of base64url.
+// EncodeClusterID writes version 1; unlike elsewhere, the version is a string. id is
+// 22 characters of base64url.
 func EncodeClusterID(id string) []byte {
 	dst := appendString([]byte(`{"version":"1","id":`), id)
 	return append(dst, '}')

@@ -16,7 +16,7 @@ const (
 	ConfigChangePrefix = "config_change_"
 )
 
-// EntityType is a folder below /config.
+// EntityType is a child of /config.
 type EntityType string
 
 // The entity types of ZooKeeper mode (kafka.server.ConfigType).
@@ -28,18 +28,17 @@ const (
 	IPEntity     EntityType = "ips"
 )
 
-// defaultName is what stands for the default entity in a path. A real name can
-// never equal it: '<' is encoded.
+// defaultName denotes the default entity in a path. No real name can equal it, because
+// '<' is encoded.
 const defaultName = "<default>"
 
-// EntityName is the name of one entity as its user knows it, or the default of
-// its type.
+// EntityName is an entity's unencoded name, or the default entity of its type.
 type EntityName struct {
 	Name    string
 	Default bool // then Name is ""
 }
 
-// ConfigEntity is what a config node belongs to. It is comparable.
+// ConfigEntity identifies the owner of a config node. It is comparable.
 //
 // The kinds are topics/T, brokers/N, brokers/<default>, clients/C, users/U,
 // users/U/clients/C and ips/IP, with <default> for each U, C and IP.
@@ -113,7 +112,7 @@ func (e ConfigEntity) EntityPath() string {
 	return path
 }
 
-// encoded tells whether names of this type are encoded in paths. Names of
+// encoded reports whether names of this type are encoded in paths. Names of
 // topics and brokers have no character that would need it.
 func (e ConfigEntity) encoded() bool {
 	return e.Type == ClientEntity || e.Type == UserEntity || e.Type == IPEntity
@@ -126,7 +125,7 @@ func (n EntityName) encode() string {
 	return EncodeName(n.Name)
 }
 
-// ParseEntityName reads a child of a config folder of type t; else ErrPath.
+// ParseEntityName reads the name of a child of ConfigPath(t), or returns ErrPath.
 func ParseEntityName(t EntityType, name string) (EntityName, error) {
 	if name == "" {
 		return EntityName{}, ErrPath
@@ -144,7 +143,7 @@ func ParseEntityName(t EntityType, name string) (EntityName, error) {
 	return EntityName{Name: plain}, nil
 }
 
-// ParseEntityPath reads what EntityPath writes; else ErrPath.
+// ParseEntityPath reads what EntityPath writes, or returns ErrPath.
 func ParseEntityPath(path string) (ConfigEntity, error) {
 	parts := strings.Split(path, "/")
 	if len(parts) != 2 && len(parts) != 4 {
@@ -230,11 +229,10 @@ func EncodeConfig(config map[string]string) []byte {
 	return append(dst, "}}"...)
 }
 
-// DecodeConfig reads the data of a config node. Null data (a folder such as
-// /config/users/U when only users/U/clients/C is set) and a node with only
-// "version" are an empty config. The map is never nil on success. Kafka also
-// takes data that is not JSON, or lacks "config", for an empty config; here it
-// is ErrFormat, so that the caller can say so.
+// DecodeConfig reads the data of a config node. Null data (as in /config/users/U when
+// only users/U/clients/C is set) and a node with only "version" are an empty config.
+// The map is never nil on success. Kafka also treats data that is not JSON, or lacks
+// "config", as empty; here it is ErrFormat, so that the caller can report it.
 func DecodeConfig(data []byte) (map[string]string, error) {
 	config := map[string]string{}
 	if len(data) == 0 {
@@ -257,8 +255,8 @@ func DecodeConfig(data []byte) (map[string]string, error) {
 	return config, nil
 }
 
-// EncodeConfigChange writes a change notification, version 2. It only tells
-// which entity to read again.
+// EncodeConfigChange writes a change notification, version 2. It only names the entity
+// to reload.
 func EncodeConfigChange(e ConfigEntity) []byte {
 	dst := appendString([]byte(`{"version":2,"entity_path":`), e.EntityPath())
 	return append(dst, '}')

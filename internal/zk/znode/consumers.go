@@ -58,7 +58,7 @@ func ConsumerThreadID(consumer string, thread int) string {
 const (
 	PatternStatic    = "static"
 	PatternWhiteList = "white_list" // the one key of Subscription is a regular expression
-	PatternBlackList = "black_list" // the same; topics that do not match are taken
+	PatternBlackList = "black_list" // the same, selecting the topics that do not match
 )
 
 // ConsumerRegistration is the data of /consumers/G/ids/C, version 1.

@@ -25,8 +25,8 @@ type Controller struct {
 	Version   int32
 	BrokerID  int32
 	Timestamp int64 // of the election, in ms since 1970; 0 when unreadable
-	// KRaftEpoch above 0 means that a KRaft controller owns the cluster: its
-	// brokers refuse to write configs. We always write NoKRaftEpoch.
+	// KRaftEpoch above 0 means that a KRaft controller owns the cluster, whose brokers
+	// reject config writes. We always write NoKRaftEpoch.
 	KRaftEpoch int32
 }
 
@@ -45,9 +45,8 @@ func (c Controller) Encode() []byte {
 	return append(dst, '}')
 }
 
-// DecodeController requires brokerid. The bare number that 0.8.0 wrote is
-// ErrFormat, as it is to Kafka since 2.0; whoever reads a node that cannot be
-// read treats it as naming no controller.
+// DecodeController requires brokerid. The bare number that 0.8.0 wrote is ErrFormat,
+// as in Kafka since 2.0. Callers treat an unreadable node as naming no controller.
 func DecodeController(data []byte) (Controller, error) {
 	p := parse("controller", data)
 	c := Controller{KRaftEpoch: NoKRaftEpoch}

@@ -10,16 +10,14 @@ var (
 	// lacks a required key, or that holds a value of the wrong type.
 	ErrFormat = errors.New("malformed znode data")
 	// ErrVersion is the cause of a DecodeError for a "version" that Kafka 3.9
-	// refuses too.
+	// rejects too.
 	ErrVersion = errors.New("unsupported znode version")
-	// ErrPath is what path parsers answer for a path or a node name that is
-	// not of their kind.
+	// ErrPath is returned by path parsers for a path or name of another kind.
 	ErrPath = errors.New("not a path of this kind")
 )
 
-// DecodeError tells why the data of a node could not be read. Its cause is
-// ErrFormat or ErrVersion. It is never retriable: the node has to
-// change first.
+// DecodeError describes why a node's data could not be decoded. Its cause is ErrFormat
+// or ErrVersion. It is not retriable until the node changes.
 type DecodeError struct {
 	Kind   string // what was decoded, in words: "broker registration"
 	Detail string // which key or position, and what is wrong with it

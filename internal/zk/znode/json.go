@@ -11,11 +11,11 @@ import (
 // maxDepth bounds how deep skipped JSON may nest.
 const maxDepth = 100
 
-// parser walks JSON in place. encoding/json is not used since it matches keys
-// without regard to case, takes invalid UTF-8, and costs ten times as much: a
-// controller decodes a state node for each partition.
+// parser parses JSON in place. encoding/json is not used because it matches keys
+// case-insensitively, accepts invalid UTF-8, and is ten times slower, which matters
+// when a controller decodes a state node per partition.
 //
-// The first error sticks: later calls return zero values, and end reports it.
+// The first error is sticky: later calls return zero values, and end reports it.
 type parser struct {
 	kind  string
 	data  []byte
@@ -82,7 +82,7 @@ func (p *parser) open(c byte, what string) bool {
 	return true
 }
 
-// next handles what stands between two members: true if one more follows.
+// next consumes the separator between members and reports whether another follows.
 func (p *parser) next(first bool, end byte) bool {
 	if p.err != nil {
 		return false
@@ -140,7 +140,7 @@ func (p *parser) elements() iter.Seq[struct{}] {
 	}
 }
 
-// null consumes a null and tells whether there was one.
+// null consumes a null and reports whether there was one.
 func (p *parser) null() bool {
 	if p.err == nil && p.peek() == 'n' {
 		p.literal("null")
@@ -233,8 +233,8 @@ func (p *parser) decimal() int64 {
 	return n
 }
 
-// timestamp reads milliseconds. Kafka reads no timestamp back, so whatever
-// stands there is taken; what is no number counts as 0.
+// timestamp reads milliseconds. Kafka never reads a timestamp back, so any value is
+// accepted, and a non-number counts as 0.
 func (p *parser) timestamp() int64 {
 	var text []byte
 	switch c := p.peek(); {
@@ -303,7 +303,7 @@ func (p *parser) rawString() []byte {
 	return nil
 }
 
-// escapedString goes on at the first escape of a string that began at start.
+// escapedString continues at the first escape of a string that began at start.
 func (p *parser) escapedString(start int) []byte {
 	out := append([]byte(nil), p.data[start:p.pos]...)
 	for p.pos < len(p.data) {

@@ -1,10 +1,10 @@
 package znode
 
 const (
-	// LogDirEvents is the parent of the notes by which a broker tells the
-	// controller that one of its log directories failed (KIP-112).
+	// LogDirEvents is the parent of the notifications that tell the controller that a
+	// broker's log directory failed (KIP-112).
 	LogDirEvents = "/log_dir_event_notification"
-	// LogDirEventPrefix begins the name of each note.
+	// LogDirEventPrefix begins the name of each notification.
 	LogDirEventPrefix = "log_dir_event_"
 )
 

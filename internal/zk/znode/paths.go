@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// BootPaths returns the persistent nodes that a broker makes at start, in
+// BootPaths returns the persistent nodes that a broker creates at startup, in
 // Kafka's order (KafkaZkClient.createTopLevelPaths over
 // ZkData.PersistentZkPaths), each with null data and after its parents.
 func BootPaths() []string {
@@ -27,9 +27,9 @@ func BootPaths() []string {
 	}
 }
 
-// Sensitive tells whether the node at path may be read by its creator only
-// when zookeeper.set.acl is on; other nodes are then also readable by the
-// world (kafka.zk.ZkData.sensitivePath).
+// Sensitive reports whether only its creator may read the node at path when
+// zookeeper.set.acl is on. Other nodes are world-readable
+// (kafka.zk.ZkData.sensitivePath).
 func Sensitive(path string) bool {
 	for _, root := range [...]string{ConfigPath(UserEntity), ConfigPath(BrokerEntity), DelegationTokens} {
 		if strings.HasPrefix(path, root) {
@@ -39,13 +39,13 @@ func Sensitive(path string) bool {
 	return false
 }
 
-// WorldWritable tells whether the node at path stays open to everybody even
+// WorldWritable reports whether the node at path stays open to everybody even
 // when zookeeper.set.acl is on: old consumers write below /consumers
 // (kafka.zk.ZkData.defaultAcls).
 func WorldWritable(path string) bool { return path == Consumers }
 
 // Sequence returns the counter that ZooKeeper appended to prefix in the name of
-// a sequential node. It answers ErrPath for a name of another kind.
+// a sequential node. It returns ErrPath for a name of another kind.
 func Sequence(name, prefix string) (int64, error) {
 	digits, ok := strings.CutPrefix(name, prefix)
 	if !ok {

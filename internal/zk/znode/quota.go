@@ -12,7 +12,7 @@ import (
 // "=;". A number that is missing is -1.
 type StatsTrack map[string]int64
 
-// ParseStatsTrack reads one; ok is false when it makes no sense.
+// ParseStatsTrack parses data. ok is false if it is malformed.
 func ParseStatsTrack(data []byte) (t StatsTrack, ok bool) {
 	t = StatsTrack{}
 	for pair := range strings.FieldsFuncSeq(string(data), func(r rune) bool { return r == ',' || r == ';' }) {

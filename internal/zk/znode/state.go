@@ -15,7 +15,7 @@ type PartitionState struct {
 	Leader          int32 // broker id, or NoLeader
 	LeaderEpoch     int32
 	ControllerEpoch int32   // of the controller that chose this leader
-	ISR             []int32 // in no order that counts
+	ISR             []int32 // order is not significant
 	// RecoveryState is written by 3.2-IV0 and later, and only when it is not
 	// Recovered.
 	RecoveryState int8

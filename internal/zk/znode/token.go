@@ -3,23 +3,23 @@ package znode
 const (
 	// DelegationTokens is the parent of the tokens (KIP-48).
 	DelegationTokens = "/delegation_token/tokens"
-	// DelegationTokenChanges is the parent of the notes; the data of a note is
+	// DelegationTokenChanges is the parent of the notifications; the data of a notification is
 	// the bare token id.
 	DelegationTokenChanges = "/delegation_token/token_changes"
-	// DelegationTokenChangePrefix begins the name of each note.
+	// DelegationTokenChangePrefix begins the name of each notification.
 	DelegationTokenChangePrefix = "token_change_"
 )
 
 // DelegationTokenPath holds one token.
 func DelegationTokenPath(id string) string { return DelegationTokens + "/" + id }
 
-// TokenBootPaths returns the persistent nodes that are made at start when
+// TokenBootPaths returns the persistent nodes that are created at startup when
 // tokens are on.
 func TokenBootPaths() []string { return []string{DelegationTokenChanges, DelegationTokens} }
 
 // DelegationToken is the data of a token node. The HMAC is never stored.
 //
-// Versions: 1 to 3.2; 3 (3.3, KIP-373) adds tokenRequester. 2.8 refuses any
+// Versions: 1 to 3.2; 3 (3.3, KIP-373) adds tokenRequester. 2.8 rejects any
 // version but 1.
 type DelegationToken struct {
 	Version   int32
@@ -27,7 +27,7 @@ type DelegationToken struct {
 	Owner     string // "User:alice"; in the node it is URL-encoded
 	Requester string // equals Owner below version 3
 	Renewers  []string
-	// Times are in ms since 1970, and JSON numbers for once.
+	// Times are Unix milliseconds and, unlike elsewhere, JSON numbers.
 	IssueTimestamp, MaxTimestamp, ExpiryTimestamp int64
 }
 

@@ -27,7 +27,7 @@ func StatePath(topic string, partition int32) string {
 	return PartitionPath(topic, partition) + "/state"
 }
 
-// ParsePartition reads the name of a child of PartitionsPath; else ErrPath.
+// ParsePartition reads the name of a child of PartitionsPath, or returns ErrPath.
 func ParsePartition(name string) (int32, error) { return parseID(name) }
 
 // Assignment says which brokers hold a partition.
@@ -35,8 +35,8 @@ type Assignment struct {
 	// Replicas in order of preference; while reassigning it holds both the
 	// old and the new ones.
 	Replicas []int32
-	Adding   []int32 // those of Replicas that a reassignment brings in
-	Removing []int32 // those of Replicas that a reassignment takes out
+	Adding   []int32 // the replicas that a reassignment adds
+	Removing []int32 // the replicas that a reassignment removes
 }
 
 // Topic is the data of /brokers/topics/T.

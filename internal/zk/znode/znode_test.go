@@ -22,7 +22,7 @@ func check[T any](t *testing.T, what string, decode func([]byte) (T, error), dat
 	}
 }
 
-func refuse[T any](t *testing.T, what string, decode func([]byte) (T, error), data string, cause error) {
+func expectError[T any](t *testing.T, what string, decode func([]byte) (T, error), data string, cause error) {
 	t.Helper()
 	got, err := decode([]byte(data))
 	if !errors.Is(err, cause) {
@@ -57,9 +57,9 @@ func TestBrokerVersions(t *testing.T) {
 		"big port":             `{"version":1,"host":"h","port":2147483648,"jmx_port":-1}`,
 		"fraction":             `{"version":1.0,"host":"h","port":1,"jmx_port":-1}`,
 	} {
-		refuse(t, what, DecodeBroker, data, ErrFormat)
+		expectError(t, what, DecodeBroker, data, ErrFormat)
 	}
-	refuse(t, "version 0", DecodeBroker, `{"version":0,"jmx_port":-1}`, ErrVersion)
+	expectError(t, "version 0", DecodeBroker, `{"version":0,"jmx_port":-1}`, ErrVersion)
 }
 
 func TestBrokerEncodeChoosesTheLayoutOfItsVersion(t *testing.T) {
@@ -110,7 +110,7 @@ func TestTopicVersions(t *testing.T) {
 		Topic{Partitions: map[int32]Assignment{}})
 	for _, bad := range []string{``, `null`, `[]`, `{"partitions":{"x":[1]}}`, `{"partitions":{"-1":[1]}}`, `{"partitions":{"0":[1.0]}}`,
 		`{"partitions":{"0":1}}`, `{"topic_id":"short"}`, `{"partitions":{"0":[1,2}}`, `{"partitions":{"0":[01]}}`} {
-		refuse(t, bad, DecodeTopic, bad, ErrFormat)
+		expectError(t, bad, DecodeTopic, bad, ErrFormat)
 	}
 	if _, err := DecodeTopic([]byte(`{"version":1,"partitions":{"0":[1]},"x":"` + strings.Repeat("a", 5<<20) + `"}`)); err != nil {
 		t.Error("only jute.maxbuffer limits the size:", err)
@@ -138,7 +138,7 @@ func TestPartitionState(t *testing.T) {
 		`{"controller_epoch":1,"leader":1,"leader_epoch":0,"isr":[1],"leader_recovery_state":2}`,
 		`{"controller_epoch":1,"Leader":1,"leader_epoch":0,"isr":[1]}`,
 	} {
-		refuse(t, bad, DecodePartitionState, bad, ErrFormat)
+		expectError(t, bad, DecodePartitionState, bad, ErrFormat)
 	}
 }
 
@@ -151,10 +151,10 @@ func TestController(t *testing.T) {
 		Controller{Version: 2, BrokerID: 3000, Timestamp: 1, KRaftEpoch: 4})
 	for _, bad := range []string{``, `1`, `{"version":1,"brokerid":"1"}`, `{"version":1}`, `{"brokerid":1.5}`,
 		"{\u201cversion\u201d:1}", `{"brokerid":1`} {
-		refuse(t, bad, DecodeController, bad, ErrFormat)
+		expectError(t, bad, DecodeController, bad, ErrFormat)
 	}
-	refuse(t, "epoch", DecodeControllerEpoch, "2147483648", ErrFormat)
-	refuse(t, "epoch", DecodeControllerEpoch, "", ErrFormat)
+	expectError(t, "epoch", DecodeControllerEpoch, "2147483648", ErrFormat)
+	expectError(t, "epoch", DecodeControllerEpoch, "", ErrFormat)
 	check(t, "epoch", DecodeControllerEpoch, "0", InitialControllerEpoch)
 }
 
@@ -197,10 +197,10 @@ func TestConfigEntities(t *testing.T) {
 func TestConfigChangeVersions(t *testing.T) {
 	check(t, "v1", DecodeConfigChange, `{"version":1,"entity_type":"topics","entity_name":"x"}`, TopicConfig("x"))
 	check(t, "v1", DecodeConfigChange, `{"version":1,"entity_type":"clients","entity_name":"x"}`, ClientConfig(EntityName{Name: "x"}))
-	refuse(t, "v1 users", DecodeConfigChange, `{"version":1,"entity_type":"users","entity_name":"x"}`, ErrFormat)
-	refuse(t, "v3", DecodeConfigChange, `{"version":3,"entity_path":"topics/x"}`, ErrVersion)
-	refuse(t, "v2 without path", DecodeConfigChange, `{"version":2}`, ErrFormat)
-	refuse(t, "not JSON", DecodeConfigChange, "topic", ErrFormat)
+	expectError(t, "v1 users", DecodeConfigChange, `{"version":1,"entity_type":"users","entity_name":"x"}`, ErrFormat)
+	expectError(t, "v3", DecodeConfigChange, `{"version":3,"entity_path":"topics/x"}`, ErrVersion)
+	expectError(t, "v2 without path", DecodeConfigChange, `{"version":2}`, ErrFormat)
+	expectError(t, "not JSON", DecodeConfigChange, "topic", ErrFormat)
 }
 
 func TestConfig(t *testing.T) {
@@ -216,7 +216,7 @@ func TestConfig(t *testing.T) {
 	for _, bad := range []string{`{"config":{"a":1}}`, `{"config":{"a":null}}`, `{"config":[]}`, "{\"config\":{\"a\":\"\xff\"}}",
 		"{\"config\":{\"a\":\"\n\"}}", `{"config":{"a":"\x"}}`, `{"config":{"a":"\u12"}}`, `{"config":{"a":"`, `{"config":{"a":"\`,
 		`{"x":` + strings.Repeat("[", 1000) + `}`, `{"x":-}`, `{"x":1.}`, `{"x":1e}`, `{"x":tru}`, `{"x" 1}`, `{x:1}`, `{"x":1,,}`} {
-		refuse(t, bad, DecodeConfig, bad, ErrFormat)
+		expectError(t, bad, DecodeConfig, bad, ErrFormat)
 	}
 }
 
@@ -229,7 +229,7 @@ func TestAdminNodes(t *testing.T) {
 	}
 	check(t, "reassign", DecodeReassignments, text, reassign)
 	check(t, "reassign with log_dirs", DecodeReassignments, `{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1,2],"log_dirs":["any","any"]}]}`, reassign[:1])
-	refuse(t, "no replicas", DecodeReassignments, `{"partitions":[{"topic":"t","partition":0}]}`, ErrFormat)
+	expectError(t, "no replicas", DecodeReassignments, `{"partitions":[{"topic":"t","partition":0}]}`, ErrFormat)
 	list := []wire.TopicPartition{a, b}
 	text = `{"version":1,"partitions":[{"topic":"t","partition":0},{"topic":"u","partition":3}]}`
 	if got := string(EncodePreferredElection(list)); got != text {
@@ -237,7 +237,7 @@ func TestAdminNodes(t *testing.T) {
 	}
 	check(t, "election", DecodePreferredElection, text, list)
 	check(t, "isr", DecodeISRChange, text, list)
-	refuse(t, "election", DecodePreferredElection, `{"partitions":[{"topic":"t"}]}`, ErrFormat)
+	expectError(t, "election", DecodePreferredElection, `{"partitions":[{"topic":"t"}]}`, ErrFormat)
 	check(t, "log dir", DecodeLogDirEvent, string(EncodeLogDirEvent(4)), 4)
 	if got := string(EncodeLogDirEvent(4)); got != `{"version":1,"broker":4,"event":1}` {
 		t.Errorf("got %s", got)
@@ -257,9 +257,9 @@ func TestFeatureVersions(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 	check(t, "v2", DecodeFeatures, text, v2)
-	refuse(t, "v1 without min", DecodeFeatures, `{"features":{"f":{"max_version_level":1}},"version":1,"status":1}`, ErrFormat)
-	refuse(t, "v3", DecodeFeatures, `{"features":{},"version":3,"status":1}`, ErrVersion)
-	refuse(t, "status", DecodeFeatures, `{"features":{},"version":1,"status":2}`, ErrFormat)
+	expectError(t, "v1 without min", DecodeFeatures, `{"features":{"f":{"max_version_level":1}},"version":1,"status":1}`, ErrFormat)
+	expectError(t, "v3", DecodeFeatures, `{"features":{},"version":3,"status":1}`, ErrVersion)
+	expectError(t, "status", DecodeFeatures, `{"features":{},"version":1,"status":2}`, ErrFormat)
 }
 
 func TestProducerIDBlocks(t *testing.T) {
@@ -274,8 +274,8 @@ func TestProducerIDBlocks(t *testing.T) {
 	if _, ok := (ProducerIDs{End: 9223372036854775000}).Next(1); ok {
 		t.Error("a block beyond the last id")
 	}
-	refuse(t, "number", DecodeProducerIDs, `{"version":1,"broker":2,"block_start":0,"block_end":"9"}`, ErrFormat)
-	refuse(t, "turned", DecodeProducerIDs, `{"version":1,"broker":2,"block_start":"10","block_end":"9"}`, ErrFormat)
+	expectError(t, "number", DecodeProducerIDs, `{"version":1,"broker":2,"block_start":0,"block_end":"9"}`, ErrFormat)
+	expectError(t, "turned", DecodeProducerIDs, `{"version":1,"broker":2,"block_start":"10","block_end":"9"}`, ErrFormat)
 }
 
 func TestConsumerNodes(t *testing.T) {
@@ -287,7 +287,7 @@ func TestConsumerNodes(t *testing.T) {
 	check(t, "consumer", DecodeConsumerRegistration, text, c)
 	check(t, "wildcard", DecodeConsumerRegistration, `{"version": 1, "subscription": {"a.*|b": 2}, "pattern": "white_list", "timestamp": "x"}`,
 		ConsumerRegistration{map[string]int32{"a.*|b": 2}, PatternWhiteList, 0})
-	refuse(t, "consumer", DecodeConsumerRegistration, `{"version":1,"pattern":"static"}`, ErrFormat)
+	expectError(t, "consumer", DecodeConsumerRegistration, `{"version":1,"pattern":"static"}`, ErrFormat)
 	id := ConsumerID("g", "host", 1533452008040, 0xabc)
 	if id != "g_host-1533452008040-00000abc" {
 		t.Error(id)
@@ -305,8 +305,8 @@ func TestConsumerNodes(t *testing.T) {
 		}
 	}
 	check(t, "offset", DecodeConsumerOffset, string(EncodeConsumerOffset(1<<40)), 1<<40)
-	refuse(t, "offset", DecodeConsumerOffset, "1.0", ErrFormat)
-	refuse(t, "offset", DecodeConsumerOffset, strings.Repeat("1", 100), ErrFormat)
+	expectError(t, "offset", DecodeConsumerOffset, "1.0", ErrFormat)
+	expectError(t, "offset", DecodeConsumerOffset, strings.Repeat("1", 100), ErrFormat)
 }
 
 func TestACLs(t *testing.T) {
@@ -317,8 +317,8 @@ func TestACLs(t *testing.T) {
 	}
 	check(t, "acls", DecodeACLs, text, entries)
 	check(t, "empty", DecodeACLs, "", nil)
-	refuse(t, "v2", DecodeACLs, `{"version":2,"acls":[]}`, ErrVersion)
-	refuse(t, "no host", DecodeACLs, `{"version":1,"acls":[{"principal":"User:a","permissionType":"Allow","operation":"Read"}]}`, ErrFormat)
+	expectError(t, "v2", DecodeACLs, `{"version":2,"acls":[]}`, ErrVersion)
+	expectError(t, "no host", DecodeACLs, `{"version":1,"acls":[{"principal":"User:a","permissionType":"Allow","operation":"Read"}]}`, ErrFormat)
 
 	literal := ACLResource{"TransactionalId", "a:b", Literal}
 	prefixed := ACLResource{"Topic", "n/\"", Prefixed}
@@ -342,9 +342,9 @@ func TestACLs(t *testing.T) {
 	check(t, "literal", DecodeACLChange, "TRANSACTIONAL_ID:a:b", literal)
 	check(t, "literal, other case", DecodeACLChange, "TransactionalId:a:b", literal)
 	check(t, "prefixed", DecodeExtendedACLChange, string(EncodeACLChange(prefixed)), prefixed)
-	refuse(t, "no colon", DecodeACLChange, "TOPIC", ErrFormat)
-	refuse(t, "no type", DecodeACLChange, "X:y", ErrFormat)
-	refuse(t, "pattern", DecodeExtendedACLChange, `{"version":1,"resourceType":"TOPIC","name":"n","patternType":"ANY"}`, ErrFormat)
+	expectError(t, "no colon", DecodeACLChange, "TOPIC", ErrFormat)
+	expectError(t, "no type", DecodeACLChange, "X:y", ErrFormat)
+	expectError(t, "pattern", DecodeExtendedACLChange, `{"version":1,"resourceType":"TOPIC","name":"n","patternType":"ANY"}`, ErrFormat)
 	if got := ACLChangesPath(Prefixed) + ACLChangesPath(Literal); got != "/kafka-acl-extended-changes/kafka-acl-changes" {
 		t.Error(got)
 	}
@@ -364,8 +364,8 @@ func TestDelegationTokenVersions(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 	check(t, "v3", DecodeDelegationToken, text, v3)
-	refuse(t, "v4", DecodeDelegationToken, strings.Replace(text, ":3,", ":4,", 1), ErrVersion)
-	refuse(t, "v3 without requester", DecodeDelegationToken, strings.Replace(text, "tokenRequester", "x", 1), ErrFormat)
+	expectError(t, "v4", DecodeDelegationToken, strings.Replace(text, ":3,", ":4,", 1), ErrVersion)
+	expectError(t, "v3 without requester", DecodeDelegationToken, strings.Replace(text, "tokenRequester", "x", 1), ErrFormat)
 }
 
 func TestSCRAMCredentialErrorsHideTheSecret(t *testing.T) {
@@ -460,7 +460,7 @@ func documented(err error) bool {
 }
 
 // Invariant 1, on every prefix of each kind and on random damage to it.
-func TestDamagedDataIsRefusedWithADocumentedError(t *testing.T) {
+func TestCorruptDataIsRejectedWithADocumentedError(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))

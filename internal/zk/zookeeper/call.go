@@ -8,45 +8,44 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// Bounds of what Go takes before it waits (invariant 8).
+// Limits at which Go blocks (invariant 8).
 const (
 	maxUnsent  = 4 << 20
 	maxPending = 16384
 )
 
 var (
-	// ErrClosed is the error of calls on a closed client, and of calls that
-	// Close cut off.
+	// ErrClosed is returned for calls on a closed client and calls that Close interrupted.
 	ErrClosed = errors.New("zookeeper: client closed")
-	// ErrRequestTooLarge is the error of a call whose request would exceed
-	// Options.MaxRequest; a server would answer it by dropping the connection.
+	// ErrRequestTooLarge is returned for a request that exceeds Options.MaxRequest, on
+	// which a server would drop the connection.
 	ErrRequestTooLarge = errors.New("zookeeper: request exceeds jute.maxbuffer; raise -Djute.maxbuffer on the servers and in KAFKA_OPTS")
 )
 
-// Call is an operation on its way.
+// Call is an operation in flight.
 type Call struct {
-	code   jute.Op
-	xid    int32
-	watch  bool
-	stays  jute.WatchMode // of an AddWatchOp
-	which  jute.WatchType // of a RemoveWatchesOp
-	raw    bool
-	chroot bool     // of our own, for the chroot
-	path   string   // server path, for the watch or the chroot
-	paths  []string // of a multi's ops, for its error
-	done   chan struct{}
-	queued time.Time
-	result Result
-	err    error
+	code      jute.Op
+	xid       int32
+	watch     bool
+	watchMode jute.WatchMode // of an AddWatchOp
+	watchType jute.WatchType // of a RemoveWatchesOp
+	raw       bool
+	chroot    bool     // an internal call that sets up the chroot
+	path      string   // server path, for the watch or the chroot
+	paths     []string // of a multi's ops, for its error
+	done      chan struct{}
+	queued    time.Time
+	result    Result
+	err       error
 
 	response jute.Record // of a RawOp
 }
 
-// Done is closed when the result is there.
+// Done returns a channel that is closed when the call completes.
 func (call *Call) Done() <-chan struct{} { return call.done }
 
-// Wait returns the result, or ctx's error if that ends first; the operation is
-// then still under way.
+// Wait returns the result. If ctx ends first, it returns its error and the operation
+// stays in flight.
 func (call *Call) Wait(ctx context.Context) (*Result, error) {
 	select {
 	case <-call.done:
@@ -66,20 +65,19 @@ func (call *Call) finish(err error) {
 	close(call.done)
 }
 
-// Go sends op after all earlier ones and returns at once (save invariant 8).
-// The order of Go calls in one goroutine is the order on the wire.
+// Go queues op and returns without waiting, except as in invariant 8. The calls of one
+// goroutine are sent in order.
 func (c *Client) Go(op Op) *Call {
 	call := newCall(&op)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.waitForRoomLocked()
+	c.waitForCapacityLocked()
 	c.queueLocked(call, &op)
 	return call
 }
 
-// GoAll is Go for several ops that must travel on one connection, as
-// neighbours. It never splits them, so they may exceed the bound on what is
-// unsent.
+// GoAll is Go for ops that must be sent consecutively on one connection. It never
+// splits them, so they may exceed the limit on unsent bytes.
 func (c *Client) GoAll(ops []Op) []*Call {
 	calls := make([]*Call, len(ops))
 	if len(ops) == 0 {
@@ -90,7 +88,7 @@ func (c *Client) GoAll(ops []Op) []*Call {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.waitForRoomLocked()
+	c.waitForCapacityLocked()
 	for i, call := range calls {
 		c.queueLocked(call, &ops[i])
 	}
@@ -98,7 +96,7 @@ func (c *Client) GoAll(ops []Op) []*Call {
 }
 
 func newCall(op *Op) *Call {
-	call := &Call{code: op.code, watch: op.watch, stays: op.stays, which: op.which, raw: op.raw, response: op.response, done: make(chan struct{})}
+	call := &Call{code: op.code, watch: op.watch, watchMode: op.watchMode, watchType: op.watchType, raw: op.raw, response: op.response, done: make(chan struct{})}
 	if op.code == jute.OpMulti {
 		call.paths = make([]string, len(op.ops))
 		for i := range op.ops {
@@ -108,17 +106,17 @@ func newCall(op *Op) *Call {
 	return call
 }
 
-func (c *Client) waitForRoomLocked() {
+func (c *Client) waitForCapacityLocked() {
 	for c.mu.state == connected && !c.mu.closing && (len(c.mu.out) >= maxUnsent || c.mu.pending.len() >= maxPending) {
 		c.mu.waiting++
-		c.room.Wait()
+		c.capacity.Wait()
 		c.mu.waiting--
 	}
 }
 
-// queueLocked encodes the request behind those that wait for the writer.
+// queueLocked appends the encoded request to the writer's buffer.
 func (c *Client) queueLocked(call *Call, op *Op) {
-	if err := c.refusalLocked(); err != nil {
+	if err := c.unavailableLocked(); err != nil {
 		call.finish(err)
 		return
 	}
@@ -146,8 +144,8 @@ func (c *Client) queueLocked(call *Call, op *Op) {
 	c.wakeWriterLocked()
 }
 
-// refusalLocked is why a call can't be taken now, or nil.
-func (c *Client) refusalLocked() error {
+// unavailableLocked returns the reason why calls are currently rejected, or nil.
+func (c *Client) unavailableLocked() error {
 	switch {
 	case c.mu.closing:
 		return ErrClosed
@@ -162,18 +160,18 @@ func (c *Client) refusalLocked() error {
 func (c *Client) nextXidLocked() int32 {
 	c.mu.xid++
 	if c.mu.xid <= 0 {
-		c.mu.xid = 1 // negative ones have a meaning of their own
+		c.mu.xid = 1 // negative xids are reserved
 	}
 	return c.mu.xid
 }
 
-// failAllLocked ends every call without a reply, in order.
+// failAllLocked fails all pending calls, in order.
 func (c *Client) failAllLocked(err error) {
 	for call := c.mu.pending.pop(); call != nil; call = c.mu.pending.pop() {
 		call.finish(err)
 	}
 	c.mu.out = c.mu.out[:0]
-	c.room.Broadcast()
+	c.capacity.Broadcast()
 }
 
 // callQueue is a FIFO.

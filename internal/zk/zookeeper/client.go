@@ -24,8 +24,7 @@ const (
 	authFailed // until Renew
 )
 
-// Client is one session with a ZooKeeper ensemble. All methods may be called
-// by several goroutines.
+// Client is one session with a ZooKeeper ensemble. It is safe for concurrent use.
 type Client struct {
 	options Options
 	servers []string
@@ -39,7 +38,7 @@ type Client struct {
 	cancel   context.CancelFunc
 	ended    chan struct{} // closed when run has ended
 	shutOnce sync.Once
-	room     *sync.Cond // on mu: there may be room for calls, or no connection
+	capacity *sync.Cond // on mu: signaled when capacity is freed or the connection is lost
 
 	mu struct {
 		sync.Mutex
@@ -47,8 +46,8 @@ type Client struct {
 		changed chan struct{} // closed and replaced when state or closing changes
 		started bool
 		closing bool
-		renew   bool  // Renew was called, run has not taken notice yet
-		lastErr error // of the last try to connect
+		renew   bool  // Renew was called and run has not yet seen it
+		lastErr error // of the last connection attempt
 		endErr  error // why the state is expired or authFailed
 
 		sessionID int64
@@ -60,15 +59,15 @@ type Client struct {
 		xid      int32
 		out      []byte    // encoded requests for the writer
 		pending  callQueue // calls without a reply, in the order of out
-		waiting  int       // callers that wait for room
+		waiting  int       // callers blocked on capacity
 		watches  watches
 		auth     []Auth
 		chrooted bool // the chroot is known to exist
 	}
 }
 
-// New checks options and makes a client that does nothing yet. The error is
-// ErrConnect.
+// New validates options and creates a client, which is idle until Start. Its errors
+// wrap ErrConnect.
 func New(options Options) (*Client, error) {
 	options.fill()
 	servers, chroot, err := parseConnect(options.Connect)
@@ -78,7 +77,7 @@ func New(options Options) (*Client, error) {
 	c := &Client{options: options, servers: servers, chroot: chroot, events: newEventQueue(), ended: make(chan struct{})}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.dial.addresses = map[string]int{}
-	c.room = sync.NewCond(&c.mu)
+	c.capacity = sync.NewCond(&c.mu)
 	c.mu.changed = make(chan struct{})
 	c.mu.sessionID = options.SessionID
 	c.mu.password = bytes.Clone(options.Password)
@@ -89,10 +88,10 @@ func New(options Options) (*Client, error) {
 	return c, nil
 }
 
-// Start connects, and makes the chroot if it is missing. It returns when the
-// session is there; or with jute.ErrSessionExpired if the one to re-attach is
-// gone (then Renew begins a new one); or with ctx's error joined to the last
-// one of connecting, and the client goes on trying until Close.
+// Start connects, creates the chroot if it is missing, and returns once the session is
+// established. It returns jute.ErrSessionExpired if the session to reattach has
+// expired; Renew then starts a new one. If ctx ends first, it returns its error joined
+// with the last connection error, and the client keeps trying until Close.
 func (c *Client) Start(ctx context.Context) error {
 	c.mu.Lock()
 	if !c.mu.started && !c.mu.closing {
@@ -103,10 +102,9 @@ func (c *Client) Start(ctx context.Context) error {
 	return c.WaitConnected(ctx)
 }
 
-// Renew begins a new session after an expiry, and waits as Start does. Without
-// an expiry it only waits. The owner first ends what it did under the old
-// session: nothing of that session is left, neither ephemeral nodes nor
-// watches.
+// Renew starts a new session after an expiry, and waits as Start does. Without an
+// expiry it only waits. The owner must first stop all work that relied on the old
+// session, whose ephemeral nodes and watches are gone.
 func (c *Client) Renew(ctx context.Context) error {
 	c.mu.Lock()
 	if !c.mu.closing && (c.mu.state == expired || c.mu.state == authFailed) {
@@ -118,13 +116,13 @@ func (c *Client) Renew(ctx context.Context) error {
 	return c.WaitConnected(ctx)
 }
 
-// WaitConnected returns when there is a connection. Its errors are
-// jute.ErrSessionExpired, jute.ErrAuthFailed, ErrClosed, or ctx's joined to
-// the last error of connecting.
+// WaitConnected blocks until the client is connected. It fails with
+// jute.ErrSessionExpired, jute.ErrAuthFailed, ErrClosed, or the error of ctx joined
+// with the last connection error.
 func (c *Client) WaitConnected(ctx context.Context) error {
 	for {
 		c.mu.Lock()
-		err, changed := c.refusalLocked(), c.mu.changed
+		err, changed := c.unavailableLocked(), c.mu.changed
 		c.mu.Unlock()
 		if !errors.Is(err, jute.ErrConnectionLoss) {
 			return err
@@ -142,12 +140,12 @@ func (c *Client) WaitConnected(ctx context.Context) error {
 	}
 }
 
-// AddAuth adds an identity to the session, on this connection and on each
-// further one. A server that refuses it ends the session (jute.ErrAuthFailed).
+// AddAuth adds an identity to the session, on this and every later connection. If the
+// server rejects it, the session ends with jute.ErrAuthFailed.
 func (c *Client) AddAuth(a Auth) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err := c.refusalLocked(); err != nil {
+	if err := c.unavailableLocked(); err != nil {
 		return err
 	}
 	c.mu.auth = append(c.mu.auth, a)
@@ -155,14 +153,13 @@ func (c *Client) AddAuth(a Auth) error {
 	return nil
 }
 
-// Close ends the session at the server, so that its ephemeral nodes go at
-// once, and all goroutines. Calls made before it are answered first. Without
-// a connection the session is left to time out. Events is closed. A second
-// Close waits for the first.
+// Close closes the session, which deletes its ephemeral nodes immediately, stops all
+// goroutines and closes Events. Earlier calls complete first. Without a connection the
+// session is left to expire. A second Close waits for the first.
 func (c *Client) Close() { c.shut(true) }
 
-// Detach ends the connection and all goroutines but not the session: another
-// client can re-attach it by SessionID and Password until it times out.
+// Detach closes the connection and stops all goroutines, but leaves the session open.
+// Another client can reattach with SessionID and Password until it expires.
 func (c *Client) Detach() { c.shut(false) }
 
 func (c *Client) shut(session bool) {
@@ -197,8 +194,8 @@ func (c *Client) shut(session bool) {
 	})
 }
 
-// Events is the one stream of watch events and changes of state, for one
-// reader. It is closed by Close.
+// Events returns the stream of watch events and state changes, for a single reader.
+// Close closes it.
 func (c *Client) Events() <-chan Event { return c.events.ch }
 
 // SessionID is the id of the session, 0 before the first connection.
@@ -208,32 +205,32 @@ func (c *Client) SessionID() int64 {
 	return c.mu.sessionID
 }
 
-// Password is what re-attaching the session takes.
+// Password returns the password needed to reattach to the session.
 func (c *Client) Password() []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return bytes.Clone(c.mu.password)
 }
 
-// SessionTimeout is what the server granted, and what was asked for before the
-// first connection.
+// SessionTimeout returns the negotiated timeout, or the requested one before the first
+// connection.
 func (c *Client) SessionTimeout() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.mu.timeout
 }
 
-// Connected tells whether there is a connection just now.
+// Connected reports whether the client is currently connected.
 func (c *Client) Connected() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.mu.state == connected
 }
 
-// setStateLocked wakes all who wait for a change.
+// setStateLocked sets the state and wakes all waiters.
 func (c *Client) setStateLocked(s state) {
 	c.mu.state = s
 	close(c.mu.changed)
 	c.mu.changed = make(chan struct{})
-	c.room.Broadcast()
+	c.capacity.Broadcast()
 }

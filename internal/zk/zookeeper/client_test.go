@@ -58,12 +58,12 @@ func TestPathsAreCheckedAsZooKeeperDoes(t *testing.T) {
 	}
 }
 
-func TestBytesThatAreNoReplyEndTheConnection(t *testing.T) {
+func TestMalformedRepliesCloseTheConnection(t *testing.T) {
 	header := func(xid int32, body ...jute.Record) []byte {
 		b := jute.Marshal(append([]jute.Record{&jute.ReplyHeader{Xid: xid, Zxid: 1}}, body...)...)
 		return append([]byte{0, 0, 0, byte(len(b))}, b...)
 	}
-	for name, answer := range map[string]func(xid int32) []byte{
+	for name, reply := range map[string]func(xid int32) []byte{
 		"negative length": func(int32) []byte { return []byte{0xff, 0xff, 0xff, 0xff} },
 		"2 GiB":           func(int32) []byte { return []byte{0x7f, 0xff, 0xff, 0xff} },
 		"above MaxFrame":  func(int32) []byte { return []byte{0, 0x40, 0, 1} },
@@ -85,7 +85,7 @@ func TestBytesThatAreNoReplyEndTheConnection(t *testing.T) {
 			c, p := f.started()
 			call := c.Go(GetOp("/a", false))
 			xid := p.request(jute.OpGetData)
-			p.raw(answer(xid))
+			p.raw(reply(xid))
 			if _, err := call.Wait(t.Context()); !errors.Is(err, jute.ErrConnectionLoss) {
 				t.Error(err)
 			}
@@ -138,15 +138,15 @@ func TestCallsWithoutAConnectionFailAtOnce(t *testing.T) {
 }
 
 func TestStartSaysWhyItCouldNotConnect(t *testing.T) {
-	refused := errors.New("refused")
-	c, err := New(Options{Connect: "x:1", Dial: func(context.Context, string) (net.Conn, error) { return nil, refused }})
+	dialErr := errors.New("connection refused")
+	c, err := New(Options{Connect: "x:1", Dial: func(context.Context, string) (net.Conn, error) { return nil, dialErr }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if err := c.Start(ctx); !errors.Is(err, refused) || !errors.Is(err, context.DeadlineExceeded) {
+	if err := c.Start(ctx); !errors.Is(err, dialErr) || !errors.Is(err, context.DeadlineExceeded) {
 		t.Error(err)
 	}
 }
@@ -161,7 +161,7 @@ func TestAllServersAreTriedInTurn(t *testing.T) {
 			default:
 			}
 			if addr != "b:2" {
-				return nil, errors.New("refused")
+				return nil, errors.New("connection refused")
 			}
 			return f.dial(ctx, addr)
 		}
@@ -397,7 +397,7 @@ func TestGoWaitsWhileTooMuchIsUnsent(t *testing.T) {
 	<-all
 }
 
-func TestCloseEndsTheSessionAfterWhatWasAsked(t *testing.T) {
+func TestCloseEndsTheSessionAfterPendingCalls(t *testing.T) {
 	f := newFake(t)
 	c, p := f.started()
 	call := c.Go(DeleteOp("/a", 1))
@@ -431,7 +431,7 @@ func TestCloseOfAClientThatNeverStarted(t *testing.T) {
 	c.Detach()
 }
 
-func TestPathsAboveComeFirstAndOnce(t *testing.T) {
+func TestAncestorsComeFirstAndOnce(t *testing.T) {
 	got := strings.Join(withParents([]string{"/a/b/c", "/a/d", "/", "/a"}), " ")
 	if got != "/a /a/b /a/b/c /a/d" {
 		t.Error(got)

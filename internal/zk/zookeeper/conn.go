@@ -15,8 +15,8 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// Waiting between rounds over all servers; a connection that lived for
-// steady resets it.
+// Backoff between rounds over all servers. A connection that lasts for steady resets
+// it.
 const (
 	minBackoff = 10 * time.Millisecond
 	maxBackoff = time.Second
@@ -26,7 +26,7 @@ const (
 // errProtocol ends a connection whose server breaks the protocol.
 var errProtocol = errors.New("zookeeper: protocol violation by the server")
 
-// errEnded ends run's work on a session that is over.
+// errEnded tells run that the session has ended.
 var errEnded = errors.New("session over")
 
 // run connects, reads, and connects again, until Close.
@@ -68,7 +68,7 @@ func (c *Client) isClosing() bool {
 	return c.mu.closing
 }
 
-// waitForRenewal is false when the client is closed instead.
+// waitForRenewal blocks until Renew is called. It returns false after Close.
 func (c *Client) waitForRenewal() bool {
 	for {
 		c.mu.Lock()
@@ -86,9 +86,9 @@ func (c *Client) waitForRenewal() bool {
 	}
 }
 
-// connection runs one connection to an address of host. established reports
-// whether it carried the session. errEnded: the session is over, and its owner
-// was told.
+// connection runs one connection to an address of host. established reports whether
+// the session was attached. errEnded means that the session has ended and its owner
+// was notified.
 func (c *Client) connection(host, addr string) (established bool, err error) {
 	exchange, token, err := c.startSASL(host, addr)
 	if err != nil {
@@ -118,7 +118,7 @@ func (c *Client) connection(host, addr string) (established bool, err error) {
 		return false, err
 	}
 	if response.Timeout <= 0 || response.SessionID == 0 {
-		c.over(expired, jute.StateExpired, jute.ErrSessionExpired)
+		c.endSession(expired, jute.StateExpired, jute.ErrSessionExpired)
 		return false, errEnded
 	}
 	if exchange != nil {
@@ -147,7 +147,7 @@ func (c *Client) connection(host, addr string) (established bool, err error) {
 	return true, c.detach(addr, err)
 }
 
-// handshake asks for the session.
+// handshake creates or reattaches the session.
 func (c *Client) handshake(nc net.Conn, in *reader) (jute.ConnectResponse, error) {
 	c.mu.Lock()
 	request := jute.ConnectRequest{
@@ -180,22 +180,22 @@ func (c *Client) handshake(nc net.Conn, in *reader) (jute.ConnectResponse, error
 	return response, nil
 }
 
-// noConnection notes a try that failed.
+// noConnection records a failed connection attempt.
 func (c *Client) noConnection(addr string, err error) {
 	if c.ctx.Err() != nil {
 		return
 	}
 	c.mu.Lock()
-	said := c.mu.lastErr != nil && c.mu.lastErr.Error() == err.Error()
+	logged := c.mu.lastErr != nil && c.mu.lastErr.Error() == err.Error()
 	c.mu.lastErr = err
 	c.mu.Unlock()
-	if !said {
+	if !logged {
 		c.options.Logger.Warn("failed to connect to ZooKeeper; retrying", "server", addr, "err", err)
 	}
 }
 
-// attach begins a connection with the identities and watches, and opens it for
-// calls; the first time only after the chroot is there.
+// attach restores the identities and watches on a new connection and opens it for
+// calls, the first time only once the chroot exists.
 func (c *Client) attach(wake chan struct{}, response *jute.ConnectResponse) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -210,7 +210,7 @@ func (c *Client) attach(wake chan struct{}, response *jute.ConnectResponse) {
 	for _, request := range c.mu.watches.requests(c.mu.lastZxid) {
 		if len(request.Persistent)+len(request.PersistentRecursive) > 0 {
 			c.queueFrameLocked(jute.XidSetWatches, jute.OpSetWatches2, &request)
-		} else { // which servers before 3.6 know
+		} else { // supported by servers before 3.6
 			c.queueFrameLocked(jute.XidSetWatches, jute.OpSetWatches, &request.SetWatchesRequest)
 		}
 	}
@@ -226,7 +226,7 @@ func (c *Client) openLocked() {
 	c.setStateLocked(connected)
 }
 
-// queueFrameLocked queues a request of our own behind all others.
+// queueFrameLocked queues an internal request.
 func (c *Client) queueFrameLocked(xid int32, op jute.Op, record jute.Record) {
 	e := jute.Encoder{B: c.mu.out}
 	start := e.BeginFrame()
@@ -245,15 +245,15 @@ func (c *Client) queueChrootLocked(op jute.Op, path string, record jute.Record) 
 	c.mu.pending.push(call)
 }
 
-// chrootReplyLocked takes a reply to queueChrootLocked: makes what is missing,
-// and opens the connection once the whole chroot exists.
+// chrootReplyLocked handles a reply to queueChrootLocked. It creates missing nodes and
+// opens the connection once the chroot exists.
 func (c *Client) chrootReplyLocked(call *Call, err jute.Error) error {
 	switch {
 	case call.code == jute.OpExists && err == jute.ErrNoNode:
 		for _, path := range withParents([]string{c.chroot}) {
 			c.queueChrootLocked(jute.OpCreate, path, &jute.CreateRequest{Path: path, ACL: c.options.ACL(path), Mode: jute.Persistent})
 		}
-	case call.path != c.chroot: // one above it, which may exist or not be ours to make
+	case call.path != c.chroot: // an ancestor, which may exist or be denied to us
 	case err == jute.OK, call.code == jute.OpCreate && err == jute.ErrNodeExists:
 		c.mu.chrooted = true
 		c.openLocked()
@@ -286,8 +286,8 @@ func (c *Client) detach(addr string, err error) error {
 	return err
 }
 
-// over ends the session for its owner (invariant 6).
-func (c *Client) over(s state, event jute.KeeperState, err error) {
+// endSession ends the session and notifies its owner (invariant 6).
+func (c *Client) endSession(s state, event jute.KeeperState, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.wake = nil
@@ -327,7 +327,7 @@ func (c *Client) write(nc net.Conn, wake, quit <-chan struct{}, idle time.Durati
 			batch = c.mu.out
 			c.mu.out = spare[:0]
 			if c.mu.waiting > 0 {
-				c.room.Broadcast()
+				c.capacity.Broadcast()
 			}
 			c.mu.Unlock()
 			spare = batch
@@ -336,8 +336,7 @@ func (c *Client) write(nc net.Conn, wake, quit <-chan struct{}, idle time.Durati
 			}
 		}
 		if len(batch) > 0 {
-			// A stuck write ends with the connection: the reader waits no
-			// longer than silence, and then closes it.
+			// The reader's timeout closes the connection, which unblocks a stuck write.
 			if _, err := nc.Write(batch); err != nil {
 				nc.Close() // the reader sees it
 				return
@@ -347,7 +346,7 @@ func (c *Client) write(nc net.Conn, wake, quit <-chan struct{}, idle time.Durati
 	}
 }
 
-// read takes replies and events until the connection ends.
+// read handles replies and events until the connection ends.
 func (c *Client) read(in *reader) error {
 	for {
 		frame, err := in.frame(c.options.MaxFrame)
@@ -364,11 +363,11 @@ func (c *Client) read(in *reader) error {
 		case jute.XidPing:
 		case jute.XidSetWatches:
 			if h.Err != jute.OK {
-				return fmt.Errorf("restoring watches: %w", h.Err) // they may be on the next connection
+				return fmt.Errorf("restoring watches: %w", h.Err) // retried on the next connection
 			}
 		case jute.XidAuth:
 			if h.Err != jute.OK {
-				c.over(authFailed, jute.StateAuthFailed, jute.ErrAuthFailed)
+				c.endSession(authFailed, jute.StateAuthFailed, jute.ErrAuthFailed)
 				return errEnded
 			}
 		case jute.XidNotification:
@@ -410,9 +409,9 @@ func (c *Client) reply(h *jute.ReplyHeader, d *jute.Decoder) error {
 			return fmt.Errorf("%w: malformed response to %v", errProtocol, call.code)
 		}
 	case jute.ErrSessionExpired:
-		c.over(expired, jute.StateExpired, jute.ErrSessionExpired)
+		c.endSession(expired, jute.StateExpired, jute.ErrSessionExpired)
 		return errEnded
-	case jute.ErrSessionMoved: // not carried out; the session goes on elsewhere
+	case jute.ErrSessionMoved: // not executed; the session has moved to another server
 		return jute.ErrSessionMoved
 	}
 	c.mu.Lock()
@@ -420,10 +419,10 @@ func (c *Client) reply(h *jute.ReplyHeader, d *jute.Decoder) error {
 	c.mu.pending.pop()
 	c.mu.lastZxid = max(c.mu.lastZxid, h.Zxid)
 	if call.path != "" && !call.chroot {
-		c.mu.watches.answered(call, h.Err)
+		c.mu.watches.onReply(call, h.Err)
 	}
 	if c.mu.waiting > 0 && c.mu.pending.len() < maxPending/2 {
-		c.room.Broadcast()
+		c.capacity.Broadcast()
 	}
 	if call.chroot {
 		return c.chrootReplyLocked(call, h.Err)
@@ -439,11 +438,11 @@ func (c *Client) reply(h *jute.ReplyHeader, d *jute.Decoder) error {
 	return nil
 }
 
-// reader cuts frames out of a connection.
+// reader reads frames from a connection.
 type reader struct {
 	*bufio.Reader
 	nc      net.Conn
-	timeout time.Duration // of silence; 0: the deadline is set already
+	timeout time.Duration // idle timeout; 0: the deadline is already set
 }
 
 // source sets the deadline before each read of the socket.
@@ -462,7 +461,7 @@ type readFunc func([]byte) (int, error)
 
 func (f readFunc) Read(p []byte) (int, error) { return f(p) }
 
-// frame returns the next frame in memory of its own.
+// frame returns the next frame in a new buffer.
 func (r *reader) frame(limit int) ([]byte, error) {
 	var prefix [4]byte
 	if _, err := io.ReadFull(r.Reader, prefix[:]); err != nil {

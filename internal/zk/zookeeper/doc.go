@@ -1,51 +1,48 @@
-// Package zookeeper is our client of ZooKeeper's protocol, for Apache
-// ZooKeeper 3.4 and later and for the embedded server.
+// Package zookeeper is a ZooKeeper client, for Apache ZooKeeper 3.4 and later and for
+// the embedded server.
 //
-// It owns one session and, at any time, at most one connection, which it makes
-// again whenever it is lost. It refuses policy: it repeats no write, makes no
-// new session by itself, and knows nothing of Kafka's nodes. It keeps no file.
+// A Client owns one session and at most one connection, and reconnects when that is
+// lost. It leaves policy to its callers: it never retries a write or starts a new
+// session by itself, and knows nothing about Kafka's znodes. It writes no files.
 //
-// What holds, in the order that callers rely on it:
+// Invariants:
 //
-//  1. Calls are sent in the order in which [Client.Go] took them, and are
-//     answered in that order. The calls of one [Client.GoAll] are neighbours,
-//     on one connection: if one of them fails by a lost connection, so do all
-//     those after it.
-//  2. The event for a change is in [Client.Events] before any reply that shows
-//     the change is given out. A watch that a call left is in force when the
-//     call's reply is given out.
-//  3. Events come in the order of the changes, those of the session in their
-//     place between them. None is dropped before Close, however slow the reader.
-//  4. A lost connection fails every call that has no reply with
-//     jute.ErrConnectionLoss, whether it was sent or not; whether the server
-//     carried it out is unknown. A call made while there is no connection
-//     fails so at once and was not carried out. Nothing waits for the next
-//     connection; [Client.Retry] does.
-//  5. A one-shot watch outlives its connection: on the next one it is set
-//     again, against the last change that this client saw, so that a change in
-//     between gives its event. One that stays ([AddWatchOp]) is set again too,
-//     and tells nothing of changes in between. A server that refuses to set
-//     them loses the connection.
-//  6. When the server says that the session is gone, an event of StateExpired
-//     is queued, then every call fails with jute.ErrSessionExpired, and so do
-//     later ones. All watches are gone. Nothing is sent until the owner calls
-//     [Client.Renew], so nothing meant for the old session reaches the new one.
-//  7. A call whose context ends is not taken back: its reply is dropped when
-//     it comes, the replies of others keep their order, and its watch stays.
-//  8. Memory is bounded by what callers hold, save the events that are not
-//     read: Go waits while 4 MiB are unsent or 16,384 calls unanswered. It
-//     waits no longer than a silent connection is kept, two thirds of the
-//     session timeout.
-//  9. Bytes from the server that are no frame, reply or event, or a reply out
-//     of order, end the connection with one log line. No length from the wire
-//     is allocated beyond MaxFrame.
+//  1. Calls are sent and completed in the order in which [Client.Go] accepted
+//     them. The calls of one [Client.GoAll] are consecutive on one connection: if
+//     one fails with a connection loss, so do all after it.
+//  2. The event for a change is in [Client.Events] before any reply that exposes
+//     the change is delivered. A call's watch is active when its reply is
+//     delivered.
+//  3. Watch events and session events arrive in the order in which they occurred.
+//     None is dropped before Close, however slow the reader.
+//  4. A connection loss fails every pending call, sent or not, with
+//     jute.ErrConnectionLoss; whether the server executed it is unknown. A call
+//     made while disconnected fails immediately with the same error and was not
+//     executed. Only [Client.Retry] waits for the next connection.
+//  5. One-shot watches are restored on reconnect, relative to the last zxid that
+//     the client saw, so a change in between triggers them. Persistent watches
+//     ([AddWatchOp]) are restored too, but miss changes in between. If the server
+//     rejects the restore, the client drops the connection.
+//  6. When the server reports that the session has expired, a StateExpired event
+//     is queued, and then all pending and later calls fail with
+//     jute.ErrSessionExpired. All watches are dropped. Nothing is sent until the
+//     owner calls [Client.Renew], so no request of the old session reaches the
+//     new one.
+//  7. Canceling a call's context does not withdraw the call: its reply is
+//     discarded, other replies keep their order, and its watch remains.
+//  8. Apart from unread events and what callers hold, memory is bounded: Go blocks
+//     while 4 MiB are unsent or 16,384 calls are pending. It blocks for at most
+//     the read timeout, two thirds of the session timeout.
+//  9. A malformed frame, reply or event, or a reply out of order, closes the
+//     connection with one log line. No length from the wire causes an allocation
+//     above MaxFrame.
 //  10. With SASL, a connection carries no other request before the exchange is
 //     complete.
 //
-// Paths given and returned are relative to the chroot.
+// Paths are relative to the chroot.
 //
-// Locks: one mutex, Client.mu, never held over I/O. Goroutines: one for the
-// life of the client, which connects and reads; one for each connection, which
-// writes and pings; one that moves events while the reader of Events lags.
-// All have ended when Close returns. No call starts one.
+// The one mutex, Client.mu, is never held during I/O. One goroutine connects and reads
+// for the life of the client, one per connection writes and pings, and one forwards
+// events while the reader of Events lags. All have exited when Close returns. No call
+// starts a goroutine.
 package zookeeper

@@ -17,13 +17,12 @@ type Event struct {
 	Path string
 }
 
-// eventBuffer is how many events wait in the channel itself.
+// eventBuffer is the capacity of the event channel.
 const eventBuffer = 1024
 
-// eventQueue is an unbounded queue with a channel at its end. An event goes
-// straight into the channel while that has room, so that it can be received
-// before push returns; else a goroutine, which lives until the backlog is
-// gone, moves it there.
+// eventQueue is an unbounded queue that feeds a channel. While the channel has
+// capacity, push sends directly, so the event can be received before push returns.
+// Otherwise a goroutine forwards the backlog until it is empty.
 type eventQueue struct {
 	ch   chan Event
 	quit chan struct{} // closed by close: a blocked mover gives up
@@ -71,7 +70,7 @@ func (q *eventQueue) move(e Event) {
 			return
 		}
 		q.mu.Lock()
-		// Only now, so that push does not overtake.
+		// Remove it only after the send, so that push cannot overtake it.
 		q.mu.backlog = q.mu.backlog[1:]
 		if more = len(q.mu.backlog) > 0; more {
 			e = q.mu.backlog[0]

@@ -21,7 +21,7 @@ type peer struct {
 	nc net.Conn
 }
 
-// fake is a server whose connections a test answers by hand.
+// fake is a server whose replies a test scripts.
 type fake struct {
 	t     *testing.T
 	conns chan net.Conn

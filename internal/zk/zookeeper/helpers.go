@@ -7,10 +7,10 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// Retry calls f again, on the next connection, for as long as it fails with
-// jute.ErrConnectionLoss. A write in f may have been carried out by a try that
-// failed so: f must take that as success. It ends with f's other errors, with
-// ctx's, or with WaitConnected's.
+// Retry calls f again on the next connection while it fails with
+// jute.ErrConnectionLoss. A failed attempt may have executed a write, which f must
+// treat as success. Retry returns any other error of f, or that of ctx or
+// WaitConnected.
 func (c *Client) Retry(ctx context.Context, f func() error) error {
 	for {
 		err := f()
@@ -23,9 +23,8 @@ func (c *Client) Retry(ctx context.Context, f func() error) error {
 	}
 }
 
-// CreateRecursive is Create which first makes the nodes above that are
-// missing: persistent, null data. As with Create, a lost connection is an
-// error.
+// CreateRecursive is Create that first creates missing ancestors, as persistent nodes
+// with null data. As with Create, a connection loss is an error.
 func (c *Client) CreateRecursive(ctx context.Context, path string, data []byte, mode CreateMode, acl ...jute.ACL) (string, jute.Stat, error) {
 	made, stat, err := c.Create(ctx, path, data, mode, acl...)
 	if !errors.Is(err, jute.ErrNoNode) {
@@ -56,10 +55,9 @@ func (c *Client) deniedButExists(ctx context.Context, path string, createErr err
 	return exists
 }
 
-// EnsurePaths makes those of the nodes, and of the nodes above them, that are
-// missing: persistent, null data, in the given order. It takes two round
-// trips, writes nothing when nothing is missing, and repeats itself over lost
-// connections.
+// EnsurePaths creates the missing nodes and ancestors in the given order, as
+// persistent nodes with null data. It takes two round trips, writes nothing if all
+// exist, and retries after a connection loss.
 func (c *Client) EnsurePaths(ctx context.Context, paths ...string) error {
 	all := withParents(paths)
 	return c.Retry(ctx, func() error {
@@ -93,19 +91,19 @@ type Read struct {
 	Data     []byte
 	Children []string
 	Stat     jute.Stat
-	Err      error // the node's own, see OfNode
+	Err      error // see IsNodeError
 }
 
-// OfNode tells whether the error of a read says something of the node: that it
-// is not there, or not to be read. Others are of the server, the session or the
-// connection, and leave open what there is.
+// IsNodeError reports whether a read failed because the node is missing or unreadable.
+// Other errors concern the server, session or connection, and say nothing about the
+// node.
 func OfNode(err error) bool {
 	return errors.Is(err, jute.ErrNoNode) || errors.Is(err, jute.ErrNoAuth) || errors.Is(err, jute.ErrBadArguments)
 }
 
-// GetMany reads the data of all paths, pipelined, in order, and leaves a watch
-// on each that exists if watch is set. A lost connection is bridged by reading
-// on; the error is what ended the whole.
+// GetMany reads the data of all paths, pipelined and in order. If watch is set, it
+// watches each node that exists. It resumes after a connection loss, and returns an
+// error only if it cannot complete.
 func (c *Client) GetMany(ctx context.Context, paths []string, watch bool) ([]Read, error) {
 	return c.readMany(ctx, paths, func(path string) Op { return GetOp(path, watch) })
 }

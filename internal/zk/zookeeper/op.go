@@ -30,25 +30,25 @@ type Op struct {
 	watch   bool
 	ops     []Op
 
-	stays jute.WatchMode // of AddWatchOp
-	which jute.WatchType // of RemoveWatchesOp
+	watchMode jute.WatchMode // of AddWatchOp
+	watchType jute.WatchType // of RemoveWatchesOp
 
 	raw               bool // of RawOp
 	request, response jute.Record
 }
 
-// CreateOp makes a node. Null data is nil, which differs from empty. Without
-// acl, Options.ACL decides. The result has Path only: ZooKeeper 3.4 lacks create2.
+// CreateOp creates a node. nil data is null, which differs from empty. Without acl,
+// Options.ACL applies. The result has only Path, because ZooKeeper 3.4 lacks create2.
 func CreateOp(path string, data []byte, mode CreateMode, acl ...jute.ACL) Op {
 	return Op{code: jute.OpCreate, path: path, data: data, mode: mode, acl: acl}
 }
 
-// DeleteOp deletes a node of this data version.
+// DeleteOp deletes a node if it has this data version.
 func DeleteOp(path string, version int32) Op {
 	return Op{code: jute.OpDelete, path: path, version: version}
 }
 
-// SetOp sets the data of a node of this data version. The result has Stat.
+// SetOp sets a node's data if it has this data version. The result has Stat.
 func SetOp(path string, data []byte, version int32) Op {
 	return Op{code: jute.OpSetData, path: path, data: data, version: version}
 }
@@ -77,40 +77,39 @@ func ChildrenOp(path string, watch bool) Op {
 	return Op{code: jute.OpGetChildren2, path: path, watch: watch}
 }
 
-// SyncOp lets a follower catch up with the server that it takes for the leader.
-// See [Client.Barrier] for a guarantee.
+// SyncOp lets a follower catch up with the server that it believes is the leader. See
+// [Client.Barrier] for a guarantee.
 func SyncOp(path string) Op { return Op{code: jute.OpSync, path: path} }
 
-// GetACLOp reads a node's access list. The result has ACL and Stat.
+// GetACLOp reads a node's ACL. The result has ACL and Stat.
 func GetACLOp(path string) Op { return Op{code: jute.OpGetACL, path: path} }
 
-// SetACLOp sets the access list of a node of this ACL version (Stat.Aversion).
+// SetACLOp sets the ACL of a node of this ACL version (Stat.Aversion).
 // The result has Stat.
 func SetACLOp(path string, acl []jute.ACL, version int32) Op {
 	return Op{code: jute.OpSetACL, path: path, acl: acl, version: version}
 }
 
-// AddWatchOp leaves a watch that stays when it fires, and that the client sets
-// anew on each connection of the session. Apache ZooKeeper has it since 3.6.
+// AddWatchOp sets a persistent watch, which the client restores on each connection of
+// the session. It requires Apache ZooKeeper 3.6.
 func AddWatchOp(path string, mode jute.WatchMode) Op {
-	return Op{code: jute.OpAddWatch, path: path, stays: mode}
+	return Op{code: jute.OpAddWatch, path: path, watchMode: mode}
 }
 
-// RemoveWatchesOp takes the session's watches of a type off a node, those that
-// stay with WatchTypeAny; jute.ErrNoWatcher if there is none.
-func RemoveWatchesOp(path string, which jute.WatchType) Op {
-	return Op{code: jute.OpRemoveWatches, path: path, which: which}
+// RemoveWatchesOp removes the session's watches of a type from a node; persistent
+// watches require WatchTypeAny. It fails with jute.ErrNoWatcher if there is none.
+func RemoveWatchesOp(path string, watchType jute.WatchType) Op {
+	return Op{code: jute.OpRemoveWatches, path: path, watchType: watchType}
 }
 
-// RawOp is a request that has no function here. Its paths are the server's: see
-// [AddChroot]. request and response may be nil; the response is there when the
-// call is done without an error.
+// RawOp sends a request that has no constructor here. Its paths must include the
+// chroot; see [AddChroot]. request and response may be nil. response is filled when
+// the call succeeds.
 func RawOp(code jute.Op, request, response jute.Record) Op {
 	return Op{code: code, raw: true, request: request, response: response}
 }
 
-// MultiOp does all of creates, deletes, sets and checks, or none. The result
-// has Multi.
+// MultiOp executes creates, deletes, sets and checks atomically. The result has Multi.
 func MultiOp(ops ...Op) Op { return Op{code: jute.OpMulti, ops: ops} }
 
 // MultiReadOp does gets and children reads at one point in time, without
@@ -121,7 +120,7 @@ func MultiReadOp(ops ...Op) Op { return Op{code: jute.OpMultiRead, ops: ops} }
 // MultiResult is the result of one op of a multi.
 type MultiResult = jute.MultiResult
 
-// Result is what an op gave; which fields are set stands with each op.
+// Result is the result of an op. Each op documents the fields that it sets.
 type Result struct {
 	Path     string
 	Data     []byte
@@ -131,7 +130,7 @@ type Result struct {
 	Multi    []MultiResult
 }
 
-// MultiError tells which op made a multi fail. It unwraps to Err.
+// MultiError identifies the op that made a multi fail. It unwraps to Err.
 type MultiError struct {
 	Index int // of the op
 	Path  string
@@ -173,9 +172,9 @@ func (c *Client) encode(e *jute.Encoder, op *Op) (path string, err error) {
 	case jute.OpSetACL:
 		(&jute.SetACLRequest{Path: path, ACL: op.acl, Version: op.version}).Encode(e)
 	case jute.OpAddWatch:
-		(&jute.AddWatchRequest{Path: path, Mode: op.stays}).Encode(e)
+		(&jute.AddWatchRequest{Path: path, Mode: op.watchMode}).Encode(e)
 	case jute.OpRemoveWatches:
-		(&jute.WatchTypeRequest{Path: path, Type: op.which}).Encode(e)
+		(&jute.WatchTypeRequest{Path: path, Type: op.watchType}).Encode(e)
 	default: // a check outside a multi, or the zero Op
 		return "", jute.ErrBadArguments
 	}

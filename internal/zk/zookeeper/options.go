@@ -18,8 +18,7 @@ import (
 const (
 	DefaultSessionTimeout = 18 * time.Second // zookeeper.session.timeout.ms of Kafka
 	DefaultConnectTimeout = 10 * time.Second
-	// DefaultMaxRequest is the longest frame that a ZooKeeper server takes
-	// unless its jute.maxbuffer is set.
+	// DefaultMaxRequest is the default jute.maxbuffer of a ZooKeeper server.
 	DefaultMaxRequest = 0xfffff
 	// DefaultMaxFrame is Kafka 3.9's jute.maxbuffer for its client.
 	DefaultMaxFrame = 4 << 20
@@ -28,8 +27,7 @@ const (
 // defaultPort is for servers of a connect string that name none.
 const defaultPort = "2181"
 
-// ErrConnect is the cause of New's error for a connect string that can't be
-// read.
+// ErrConnect is wrapped by New's error for an invalid connect string.
 var ErrConnect = errors.New("zookeeper: bad connect string")
 
 // Auth is one identity that is added to the session on each connection.
@@ -43,15 +41,15 @@ func DigestAuth(user, password string) Auth {
 	return Auth{"digest", []byte(user + ":" + password)}
 }
 
-// Options configure a Client. The zero value of each but Connect is good.
+// Options configure a Client. Only Connect is required.
 type Options struct {
 	// Connect is "host:port,host:port/chroot". A chroot that is missing is
 	// made at the first connection.
 	Connect string
 	// Standalone says that the server has no ensemble, so Barrier needs no quorum.
 	Standalone bool
-	// SessionTimeout is asked for; the server may grant another, see
-	// Client.SessionTimeout.
+	// SessionTimeout is the requested timeout; Client.SessionTimeout returns the
+	// negotiated one.
 	SessionTimeout time.Duration
 	// ConnectTimeout bounds one attempt on one address, handshake included. So
 	// does the session timeout divided by the number of addresses.
@@ -67,18 +65,18 @@ type Options struct {
 	SASL SASL
 	// RequireSASL makes a server without SASL an error instead of a warning.
 	RequireSASL bool
-	// SessionID and Password re-attach a session of before. If it is gone,
-	// the client starts out expired.
+	// SessionID and Password reattach to an existing session. If it has expired, the
+	// client starts in the expired state.
 	SessionID int64
 	Password  []byte
 	// Auth is sent on each connection before anything else.
 	Auth []Auth
-	// ACL gives the access list of a node that is created without one; nil:
+	// ACL gives the ACL of a node that is created without one; nil:
 	// world-open.
 	ACL func(path string) []jute.ACL
 	// MaxRequest bounds a request and MaxFrame a reply, in bytes.
 	MaxRequest, MaxFrame int
-	// Logger takes one line for each connection won and lost; nil: none.
+	// Logger gets one line for each connect and disconnect; nil: none.
 	Logger *slog.Logger
 }
 
@@ -111,9 +109,8 @@ func (o *Options) fill() {
 	}
 }
 
-// parseConnect splits a connect string as org.apache.zookeeper's
-// ConnectStringParser does. The servers come in random order, so that the
-// clients of an ensemble spread.
+// parseConnect splits a connect string as org.apache.zookeeper's ConnectStringParser
+// does. It shuffles the servers to spread clients over the ensemble.
 func parseConnect(connect string) (servers []string, chroot string, err error) {
 	hosts := connect
 	if i := strings.IndexByte(connect, '/'); i >= 0 {

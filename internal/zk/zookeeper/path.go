@@ -7,10 +7,10 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// ValidatePath tells whether a server would take path as a node's
-// (org.apache.zookeeper.common.PathUtils): it begins with '/', does not end
-// with one, has no empty, "." or ".." part and no control, private or
-// surrogate character. The error is jute.ErrBadArguments.
+// ValidatePath returns jute.ErrBadArguments unless a server would accept path
+// (org.apache.zookeeper.common.PathUtils): it must start with '/' and not end with
+// one, and have no empty, "." or ".." element and no control, private use or surrogate
+// character.
 func ValidatePath(path string) error {
 	if path == "/" {
 		return nil
@@ -31,8 +31,8 @@ func ValidatePath(path string) error {
 	return nil
 }
 
-// serverPath checks path and puts the chroot before it. A sequential node's
-// path is a prefix, which may end with '/'.
+// serverPath validates path and prepends the chroot. A sequential node's path is a
+// prefix, which may end with '/'.
 func (c *Client) serverPath(path string, sequential bool) (string, error) {
 	checked := path
 	if sequential {
@@ -44,7 +44,7 @@ func (c *Client) serverPath(path string, sequential bool) (string, error) {
 	return AddChroot(c.chroot, path), nil
 }
 
-// AddChroot puts a chroot, "" or one without '/' at its end, before a path.
+// AddChroot prepends a chroot, which is "" or has no trailing '/', to a path.
 func AddChroot(chroot, path string) string {
 	if path == "/" && chroot != "" {
 		return chroot
@@ -54,8 +54,8 @@ func AddChroot(chroot, path string) string {
 
 func (c *Client) clientPath(path string) string { return CutChroot(c.chroot, path) }
 
-// CutChroot takes a chroot off. A path outside of it, which no server should
-// send, comes back whole.
+// CutChroot strips the chroot. A path outside it, which no server should send, is
+// returned unchanged.
 func CutChroot(chroot, path string) string {
 	rest, ok := strings.CutPrefix(path, chroot)
 	switch {
@@ -78,8 +78,8 @@ func parent(path string) string {
 	return path[:i]
 }
 
-// withParents returns the paths and all nodes above them, each once and after
-// its parent, else in the given order; without "/".
+// withParents returns the paths and their ancestors except "/", without duplicates,
+// parents first and otherwise in the given order.
 func withParents(paths []string) []string {
 	var all []string
 	seen := map[string]bool{"/": true, "": true}

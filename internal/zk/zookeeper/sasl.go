@@ -100,12 +100,12 @@ func (c *Client) saslRoundTrip(in *reader, xid int32, token []byte) ([]byte, err
 func (c *Client) saslFailed(err error) error {
 	switch {
 	case !c.dial.authenticated && errors.Is(err, jute.ErrAuthFailed):
-		c.over(authFailed, jute.StateAuthFailed, err)
+		c.endSession(authFailed, jute.StateAuthFailed, err)
 		return errEnded
 	case c.dial.rejectedSince.IsZero():
 		c.dial.rejectedSince = time.Now()
 	case c.SessionID() != 0 && time.Since(c.dial.rejectedSince) > c.SessionTimeout():
-		c.over(expired, jute.StateExpired, jute.ErrSessionExpired)
+		c.endSession(expired, jute.StateExpired, jute.ErrSessionExpired)
 		return errEnded
 	}
 	return err

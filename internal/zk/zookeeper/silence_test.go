@@ -48,14 +48,14 @@ func TestPingsAndSilence(t *testing.T) {
 	})
 }
 
-// Rounds over servers that refuse wait longer and longer, up to a second.
+// The backoff between rounds over unreachable servers grows up to one second.
 func TestBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		var tries []time.Duration
 		c, err := New(Options{Connect: "a,b", Dial: func(context.Context, string) (net.Conn, error) {
 			tries = append(tries, time.Since(began))
-			return nil, errors.New("refused")
+			return nil, errors.New("connection refused")
 		}})
 		if err != nil {
 			t.Fatal(err)

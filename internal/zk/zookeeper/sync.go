@@ -7,7 +7,7 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// Do sends op and waits for its result. Once ctx is over nothing is sent.
+// Do sends op and waits for its result. It sends nothing if ctx has already ended.
 func (c *Client) Do(ctx context.Context, op Op) (*Result, error) {
 	if err := ctx.Err(); err != nil {
 		return &Result{}, err
@@ -27,7 +27,7 @@ func (c *Client) Create(ctx context.Context, path string, data []byte, mode Crea
 	return r.Path, stat, nil
 }
 
-// Delete deletes a node of this data version.
+// Delete deletes a node if it has this data version.
 func (c *Client) Delete(ctx context.Context, path string, version int32) error {
 	_, err := c.Do(ctx, DeleteOp(path, version))
 	return err
@@ -39,18 +39,18 @@ func (c *Client) Get(ctx context.Context, path string) ([]byte, jute.Stat, error
 	return r.Data, r.Stat, err
 }
 
-// GetW is Get and leaves a watch if the node exists.
+// GetW is Get and sets a watch if the node exists.
 func (c *Client) GetW(ctx context.Context, path string) ([]byte, jute.Stat, error) {
 	r, err := c.Do(ctx, GetOp(path, true))
 	return r.Data, r.Stat, err
 }
 
-// Exists tells whether a node exists. That it does not is no error.
+// Exists reports whether a node exists. A missing node is not an error.
 func (c *Client) Exists(ctx context.Context, path string) (jute.Stat, bool, error) {
 	return c.exists(ctx, path, false)
 }
 
-// ExistsW is Exists and leaves a watch in either case.
+// ExistsW is Exists and sets a watch in either case.
 func (c *Client) ExistsW(ctx context.Context, path string) (jute.Stat, bool, error) {
 	return c.exists(ctx, path, true)
 }
@@ -69,20 +69,20 @@ func (c *Client) Children(ctx context.Context, path string) ([]string, jute.Stat
 	return r.Children, r.Stat, err
 }
 
-// ChildrenW is Children and leaves a watch if the node exists.
+// ChildrenW is Children and sets a watch if the node exists.
 func (c *Client) ChildrenW(ctx context.Context, path string) ([]string, jute.Stat, error) {
 	r, err := c.Do(ctx, ChildrenOp(path, true))
 	return r.Children, r.Stat, err
 }
 
-// Set sets the data of a node of this data version.
+// Set sets a node's data if it has this data version.
 func (c *Client) Set(ctx context.Context, path string, data []byte, version int32) (jute.Stat, error) {
 	r, err := c.Do(ctx, SetOp(path, data, version))
 	return r.Stat, err
 }
 
-// Multi does all ops or none. If one fails, the error is a *MultiError, which
-// names it, and the results hold each op's code.
+// Multi executes ops atomically. If one fails, the error is a *MultiError that names
+// it, and the results hold each op's code.
 func (c *Client) Multi(ctx context.Context, ops ...Op) ([]MultiResult, error) {
 	r, err := c.Do(ctx, MultiOp(ops...))
 	return r.Multi, err
@@ -101,13 +101,13 @@ func (c *Client) Sync(ctx context.Context, path string) error {
 	return err
 }
 
-// GetACL reads a node's access list.
+// GetACL reads a node's ACL.
 func (c *Client) GetACL(ctx context.Context, path string) ([]jute.ACL, jute.Stat, error) {
 	r, err := c.Do(ctx, GetACLOp(path))
 	return r.ACL, r.Stat, err
 }
 
-// SetACL sets the access list of a node of this ACL version.
+// SetACL sets the ACL of a node of this ACL version.
 func (c *Client) SetACL(ctx context.Context, path string, acl []jute.ACL, version int32) (jute.Stat, error) {
 	r, err := c.Do(ctx, SetACLOp(path, acl, version))
 	return r.Stat, err

@@ -12,8 +12,7 @@ import (
 // any jute.maxbuffer.
 const maxSetWatches = 128 << 10
 
-// watches are the watches in force, by server path: those that one event uses
-// up, and those that stay.
+// watches holds the active one-shot and persistent watches by server path.
 type watches struct {
 	data, exist, child    map[string]struct{}
 	persistent, recursive map[string]struct{}
@@ -23,9 +22,8 @@ func newWatches() watches {
 	return watches{map[string]struct{}{}, map[string]struct{}{}, map[string]struct{}{}, map[string]struct{}{}, map[string]struct{}{}}
 }
 
-// answered notes what the reply to a call with a watch left at the server, or
-// took away.
-func (w *watches) answered(call *Call, err jute.Error) {
+// onReply records the watch that a completed call set or removed.
+func (w *watches) onReply(call *Call, err jute.Error) {
 	path := call.path
 	switch {
 	case call.code == jute.OpExists && err == jute.ErrNoNode:
@@ -35,32 +33,32 @@ func (w *watches) answered(call *Call, err jute.Error) {
 		w.data[path] = struct{}{}
 	case call.code == jute.OpGetChildren2:
 		w.child[path] = struct{}{}
-	case call.code == jute.OpAddWatch && call.stays == jute.WatchPersistentRecursive:
+	case call.code == jute.OpAddWatch && call.watchMode == jute.WatchPersistentRecursive:
 		w.recursive[path] = struct{}{}
 		delete(w.persistent, path)
 	case call.code == jute.OpAddWatch:
 		w.persistent[path] = struct{}{}
 		delete(w.recursive, path)
 	case call.code == jute.OpRemoveWatches:
-		w.remove(path, call.which)
+		w.remove(path, call.watchType)
 	}
 }
 
-func (w *watches) remove(path string, which jute.WatchType) {
-	if which != jute.WatchTypeData {
+func (w *watches) remove(path string, watchType jute.WatchType) {
+	if watchType != jute.WatchTypeData {
 		delete(w.child, path)
 	}
-	if which != jute.WatchTypeChildren {
+	if watchType != jute.WatchTypeChildren {
 		delete(w.data, path)
 		delete(w.exist, path)
 	}
-	if which == jute.WatchTypeAny {
+	if watchType == jute.WatchTypeAny {
 		delete(w.persistent, path)
 		delete(w.recursive, path)
 	}
 }
 
-// fired drops what an event used up.
+// fired removes the one-shot watches that an event consumed.
 func (w *watches) fired(t jute.EventType, path string) {
 	switch t {
 	case jute.EventNodeCreated, jute.EventNodeDataChanged:
@@ -75,7 +73,7 @@ func (w *watches) fired(t jute.EventType, path string) {
 	}
 }
 
-// requests are the setWatches for a new connection of a client that saw zxid.
+// requests returns the setWatches requests for a new connection, relative to zxid.
 func (w *watches) requests(zxid int64) []jute.SetWatches2Request {
 	var all []jute.SetWatches2Request
 	size := maxSetWatches

@@ -7,7 +7,7 @@ import (
 	"barnabas/internal/zk/jute"
 )
 
-// A server that is throttled answers so to whatever it is asked.
+// A throttled server may reject any request.
 
 func TestWatchesThatAreNotSetAgainEndTheConnection(t *testing.T) {
 	f := newFake(t)
@@ -19,12 +19,12 @@ func TestWatchesThatAreNotSetAgainEndTheConnection(t *testing.T) {
 	}
 	p.nc.Close()
 	nextEvent(t, c, Event{jute.EventNone, jute.StateDisconnected, ""})
-	for _, answer := range []jute.Error{jute.ErrThrottledOp, jute.OK} {
+	for _, code := range []jute.Error{jute.ErrThrottledOp, jute.OK} {
 		p, _ = f.welcome()
 		p.request(jute.OpSetWatches)
 		nextEvent(t, c, Event{jute.EventNone, jute.StateSyncConnected, ""})
-		p.send(&jute.ReplyHeader{Xid: jute.XidSetWatches, Err: answer, Zxid: 3})
-		if answer != jute.OK {
+		p.send(&jute.ReplyHeader{Xid: jute.XidSetWatches, Err: code, Zxid: 3})
+		if code != jute.OK {
 			nextEvent(t, c, Event{jute.EventNone, jute.StateDisconnected, ""})
 		}
 	}
@@ -32,23 +32,23 @@ func TestWatchesThatAreNotSetAgainEndTheConnection(t *testing.T) {
 	nextEvent(t, c, Event{jute.EventNodeCreated, jute.StateSyncConnected, "/a"})
 }
 
-func TestReadsThatAreRefusedAreNotTakenForMissingNodes(t *testing.T) {
+func TestRejectedReadsAreNotMissingNodes(t *testing.T) {
 	f := newFake(t)
 	c, p := f.started()
 	type outcome struct {
 		reads []Read
 		err   error
 	}
-	for _, answer := range []jute.Error{jute.ErrNoNode, jute.ErrNoAuth, jute.ErrThrottledOp, jute.ErrSystemError} {
+	for _, code := range []jute.Error{jute.ErrNoNode, jute.ErrNoAuth, jute.ErrThrottledOp, jute.ErrSystemError} {
 		got := make(chan outcome, 1)
 		go func() {
 			reads, err := c.GetMany(t.Context(), []string{"/a"}, false)
 			got <- outcome{reads, err}
 		}()
-		p.send(&jute.ReplyHeader{Xid: p.request(jute.OpGetData), Err: answer, Zxid: 3})
+		p.send(&jute.ReplyHeader{Xid: p.request(jute.OpGetData), Err: code, Zxid: 3})
 		o := <-got
-		if own := answer == jute.ErrNoNode || answer == jute.ErrNoAuth; own && (o.err != nil || o.reads[0].Err != answer) || !own && !errors.Is(o.err, answer) {
-			t.Errorf("%v: %+v", answer, o)
+		if own := code == jute.ErrNoNode || code == jute.ErrNoAuth; own && (o.err != nil || o.reads[0].Err != code) || !own && !errors.Is(o.err, code) {
+			t.Errorf("%v: %+v", code, o)
 		}
 	}
 }
