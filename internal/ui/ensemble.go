@@ -55,7 +55,7 @@ func (r *request) withZooKeeper(f func(*ensemble) error) error {
 		}
 		return f(zk)
 	})
-	if err != nil && !zookeeper.OfNode(err) {
+	if err != nil && !zookeeper.IsNodeError(err) {
 		return &problem{http.StatusBadGateway, "ZooKeeper request failed: " + err.Error(), "Check that ZooKeeper is running at " + connect + " and accepts the UI's credentials."}
 	}
 	return err

@@ -50,13 +50,13 @@ func getZnode(r *request) (any, error) {
 		at := zk.path("/")
 		for _, next := range append(strings.FieldsFunc(v.Path, func(r rune) bool { return r == '/' }), "") {
 			level, err := r.treeLevel(zk, at, next)
-			if err != nil && !zookeeper.OfNode(err) {
+			if err != nil && !zookeeper.IsNodeError(err) {
 				return err
 			}
 			v.Levels, at = append(v.Levels, level), path.Join(at, next)
 		}
 		data, stat, err := zk.Get(r.ctx, at)
-		if err != nil && !zookeeper.OfNode(err) {
+		if err != nil && !zookeeper.IsNodeError(err) {
 			return err
 		}
 		if v.Problem = explain(err); err != nil {

@@ -119,5 +119,5 @@ func nodeError(err error) (code jute.Error, ok bool) {
 	if err == nil {
 		return jute.OK, true
 	}
-	return code, errors.As(err, &code) && zookeeper.OfNode(err)
+	return code, errors.As(err, &code) && zookeeper.IsNodeError(err)
 }

@@ -30,7 +30,7 @@ func (c *Client) GoBarrier() (wait func(context.Context) error) {
 	call := c.Go(op)
 	return func(ctx context.Context) error {
 		_, err := call.Wait(ctx)
-		if failed := (*MultiError)(nil); errors.As(err, &failed) && OfNode(err) {
+		if failed := (*MultiError)(nil); errors.As(err, &failed) && IsNodeError(err) {
 			return nil // the root is unreadable or missing; a failed multi is committed too
 		}
 		return err

@@ -97,7 +97,7 @@ type Read struct {
 // IsNodeError reports whether a read failed because the node is missing or unreadable.
 // Other errors concern the server, session or connection, and say nothing about the
 // node.
-func OfNode(err error) bool {
+func IsNodeError(err error) bool {
 	return errors.Is(err, jute.ErrNoNode) || errors.Is(err, jute.ErrNoAuth) || errors.Is(err, jute.ErrBadArguments)
 }
 
@@ -126,7 +126,7 @@ func (c *Client) readMany(ctx context.Context, paths []string, op func(string) O
 		}
 		for _, call := range calls {
 			r, err := call.Wait(ctx)
-			if err != nil && !OfNode(err) {
+			if err != nil && !IsNodeError(err) {
 				return err
 			}
 			reads[done] = Read{r.Data, r.Children, r.Stat, err}
