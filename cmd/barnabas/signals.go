@@ -7,21 +7,36 @@ import (
 	"os/signal"
 	"syscall"
 	"time"
+
+	"barnabas/internal/sys/admission"
 )
 
-// together is how close two signals are one: timeout(1), and shells and process
-// managers that pass on a Ctrl-C that the program got already, send two.
+// prepareServer sets up a long-running process. It must be called first, because
+// it may execute the program again.
+func prepareServer() {
+	calmTimers()
+	signal.Ignore(syscall.SIGPIPE) // Go would exit when the reader of stdout or stderr does
+	admission.LimitHeap()
+}
+
+// together is the window in which two signals count as one: timeout(1), and shells
+// and process managers that forward a Ctrl-C, deliver it twice.
 const together = 500 * time.Millisecond
 
-// untilSignal returns a context that ends with the first SIGTERM or SIGINT. A
-// second one ends the process at once, unless it came together with the first:
-// whoever sends it has waited enough.
+// untilSignal returns a context that ends with the first SIGTERM, SIGINT or SIGHUP.
+// A later SIGTERM or SIGINT exits the process at once.
 func untilSignal() (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.Background())
-	signals := make(chan os.Signal, 1)
+	signals, hangups := make(chan os.Signal, 1), make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
+	if !signal.Ignored(syscall.SIGHUP) { // as under nohup
+		signal.Notify(hangups, syscall.SIGHUP)
+	}
 	go func() {
-		<-signals
+		select {
+		case <-signals:
+		case <-hangups:
+		}
 		cancel()
 		for window := time.NewTimer(together).C; window != nil; {
 			select {

@@ -29,13 +29,14 @@ If zookeeper.connect is unset, the broker runs an embedded ZooKeeper at
 keeper.listen (127.0.0.1:2181) and stores its data under ./barnabas-data. A
 single-node KRaft configuration also runs on the embedded ZooKeeper.
 
-SIGTERM or SIGINT starts a controlled shutdown; a second signal exits at once.`,
+SIGTERM, SIGINT or SIGHUP starts a controlled shutdown; a second SIGTERM or
+SIGINT exits at once.`,
 		Example: `  barnabas start
   barnabas start --from-env
   barnabas start server.properties --override listeners=PLAINTEXT://0.0.0.0:9092 --override advertised.listeners=PLAINTEXT://kafka.example.org:9092`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			calmTimers()
+			prepareServer()
 			if len(args) == 1 {
 				in.File = args[0]
 			}
@@ -97,7 +98,7 @@ func start(in preflight.Input, logs logFlags, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	uiURL, stopUI, err := startUI(report.Config, b.Info(), logger)
+	uiURL, stopUI, err := startUI(report.Config, b, logger)
 	if err != nil {
 		return errors.Join(err, b.Stop())
 	}

@@ -39,11 +39,13 @@ func probeUIPort(c *config.Broker) error {
 }
 
 // startUI serves ui.listen. url is empty if that is unset.
-func startUI(c *config.Broker, info broker.Info, logger *slog.Logger) (url string, stop func(), err error) {
+func startUI(c *config.Broker, b *broker.Broker, logger *slog.Logger) (url string, stop func(), err error) {
+	info := b.Info()
 	options, err := ui.FromBroker(c, info.Advertised, info.Keeper)
 	if options == nil {
 		return "", func() {}, err
 	}
+	options.Admission = b.Admission()
 	s, err := ui.Start(*options, logger)
 	if err != nil {
 		return "", nil, fmt.Errorf("ui.listen: %w", err)

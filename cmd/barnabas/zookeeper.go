@@ -65,7 +65,7 @@ section Server of the JAAS file named in KAFKA_OPTS.`,
 }
 
 func (f *zookeeperFlags) run() error {
-	calmTimers()
+	prepareServer()
 	logger, _, err := f.logs.logger()
 	if err != nil {
 		return err

@@ -28,6 +28,7 @@ import (
 	"barnabas/internal/server"
 	"barnabas/internal/server/listeners"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/keeper"
 	"barnabas/internal/zk/zookeeper"
@@ -96,7 +97,9 @@ type Broker struct {
 	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
 	bootID string
 
-	descriptors descriptors
+	admission   *admission.Controller
+	disks       *admission.Disks // fs, with bounded calls per log directory
+	descriptors admission.Descriptors
 
 	keeper   *keeper.Server // nil with an ensemble
 	member   *membership.Member
@@ -148,11 +151,10 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	b := &Broker{log: o.Logger, level: o.Level, config: config.NewDynamic(o.Config), started: time.Now(),
 		fs: o.FS, listen: o.Listen, dial: o.Dial, bootID: o.BootID, bootstrap: o.Bootstrap,
 		built: make(chan struct{}), failed: make(chan error, 1)}
-	b.descriptors = ownDescriptors(o.Config.EmbeddedKeeper())
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	b.secure()
 	steps := []func(context.Context) error{
-		b.loadMetricsRules, b.openKeeper, b.connect, b.identify, b.readDynamicConfig, b.bind, b.loadACLs, b.loadQuotas,
+		b.loadMetricsRules, b.shareResources, b.openKeeper, b.connect, b.identify, b.readDynamicConfig, b.bind, b.loadACLs, b.loadQuotas,
 		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.register, b.startController, b.createUsers, b.confirmAccess,
 		b.serve, b.createTopics, b.attachMetrics,
 	}

@@ -16,14 +16,16 @@ import (
 	"barnabas/internal/replica"
 	"barnabas/internal/server"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/admission"
 )
 
 func (b *Broker) openStorage(context.Context) error {
 	if err := b.member.Survey(); err != nil {
 		return err
 	}
+	b.disks = b.admission.Disks(b.fs, b.info.LogDirs)
 	manager, err := storage.Open(storage.Options{
-		FS: b.fs, BootID: b.bootID,
+		FS: b.disks, BootID: b.bootID,
 		Dirs: b.info.LogDirs, Config: b.config.Load(), BrokerID: b.info.ID, ClusterID: b.info.ClusterID,
 		Topic:         b.configs.Topic,
 		ConfirmConfig: func() bool { return b.configs.Confirm(b.ctx) },
@@ -51,7 +53,7 @@ func (b *Broker) openStorage(context.Context) error {
 				return true
 			}
 		},
-		MaxOpenFiles: b.descriptors.files,
+		MaxOpenFiles: b.descriptors.Files,
 		Logger:       b.log.With("part", "storage"),
 	})
 	if err != nil {
@@ -195,11 +197,13 @@ func (b *Broker) serve(ctx context.Context) error {
 	b.api.ProducerIDs = b.newProducerIDs(c)
 	b.handlers.Store(b.api)
 	b.onClose("handlers", func() error { b.api.Close(); return nil })
-	b.sayIfFew(c)
+	b.warnIfFewDescriptors(c)
 	of := server.NewAddressLimits(b.log)
 	of.Refresh(ctx, c)
+	memoryLimit := admission.MemoryLimit()
 	s, err := server.New(server.Options{
-		Listeners: b.listeners.Initial(), Broker: b.api, Quotas: b.quotas, Limits: b.limits(c, of), QueuedBytes: c.Int64("queued.max.request.bytes"),
+		Listeners: b.listeners.Initial(), Broker: b.api, Quotas: b.quotas, Limits: b.limits(c, of),
+		Admission: b.admission, MemoryLimit: memoryLimit, QueuedBytes: queuedBytes(c, memoryLimit),
 		SendBuffer: c.Int("socket.send.buffer.bytes"), ReceiveBuffer: c.Int("socket.receive.buffer.bytes"),
 		Metrics: b.metrics.Enabled(), SlowRequest: c.Duration("slow.request.threshold.ms"),
 		Logger: b.log.With("part", "server"),
@@ -226,7 +230,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	b.config.Subscribe(func(old, now *config.Broker) {
 		token(changed)
 		if now.Int("max.connections") != old.Int("max.connections") {
-			b.sayIfFew(now)
+			b.warnIfFewDescriptors(now)
 		}
 	})
 	token(changed) // of what has changed since c was read

@@ -25,7 +25,7 @@ func (b *Broker) openKeeper(context.Context) error {
 		return err
 	}
 	o.Dir, o.FS, o.Logger = dir, b.fs, b.log.With("part", "keeper")
-	o.MaxConnections, o.MaxSessionTimeout = b.descriptors.keeper, max(40*time.Second, sessionTimeout(c))
+	o.MaxConnections, o.MaxSessionTimeout = b.descriptors.Keeper, max(40*time.Second, sessionTimeout(c))
 	k, err := keeper.Open(o)
 	if err != nil {
 		return fmt.Errorf("keeper.dir %s: %w", absolute(dir), err)

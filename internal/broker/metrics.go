@@ -18,14 +18,14 @@ func (b *Broker) loadMetricsRules(context.Context) (err error) {
 func (b *Broker) serveHTTP(context.Context) error {
 	b.metrics.SetState(metrics.Recovery)
 	b.onClose("HTTP endpoints", b.metrics.Close)
-	return b.metrics.Start(b.listen)
+	return b.metrics.Start(b.listen, b.admission)
 }
 
 // attachMetrics is the last step of startup, and so the first to be undone.
 func (b *Broker) attachMetrics(context.Context) error {
 	b.metrics.Attach(&metrics.Sources{
 		API: b.api, Server: b.server, Controller: b.controller, ZooKeeper: b.zk, Keeper: b.keeper,
-		Configs: b.configs, Security: b.security, Peers: b.peers, Registered: b.member.Registered,
+		Configs: b.configs, Security: b.security, Peers: b.peers, Registered: b.member.Registered, Admission: b.admission,
 	})
 	b.onClose("metrics", func() error { b.metrics.Detach(); return nil })
 	return nil

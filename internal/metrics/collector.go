@@ -53,6 +53,7 @@ func (s *scrape) collect() {
 	s.cleaner()
 	s.requests()
 	s.connections()
+	s.admission()
 	s.quotas()
 	s.coordinators()
 	s.security()

@@ -20,13 +20,10 @@ import (
 	"barnabas/internal/metrics/jmx"
 
 	"github.com/klauspost/compress/gzip"
-	"golang.org/x/net/netutil"
 )
 
 const (
 	maxRuleFile = 4 << 20
-	// maxConnections keeps HTTP clients from using up the broker's descriptors.
-	maxConnections = 128
 	// maxResponses bounds the pages that are held in memory for slow readers.
 	maxResponses = 8
 )
@@ -123,7 +120,6 @@ func (e *endpoint) reloadRules() {
 }
 
 func (e *endpoint) serve(socket net.Listener) error {
-	socket = netutil.LimitListener(socket, maxConnections)
 	if e.access.tls != nil {
 		socket = tls.NewListener(socket, e.access.tls)
 	}

@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/java/keystore"
 	"barnabas/internal/metrics/jmx"
+	"barnabas/internal/sys/admission"
 	"barnabas/test/real"
 )
 
@@ -62,7 +63,7 @@ func serve(t *testing.T, rules string, properties ...string) *fixture {
 			f.addr = l.Addr().String()
 		}
 		return l, err
-	})
+	}, admission.New(s.log))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,6 +22,7 @@ import (
 	"barnabas/internal/metrics/exposition"
 	"barnabas/internal/security"
 	"barnabas/internal/server"
+	"barnabas/internal/sys/admission"
 	"barnabas/internal/zk/keeper"
 	"barnabas/internal/zk/zookeeper"
 )
@@ -48,6 +49,7 @@ type Sources struct {
 	Configs    *dynconfig.Watcher
 	Security   *security.Manager
 	Peers      *interbroker.Client
+	Admission  *admission.Controller
 	Registered func() bool
 }
 
@@ -93,8 +95,11 @@ func New(c *config.Broker, log *slog.Logger) (*Service, error) {
 // Enabled reports whether there is an endpoint.
 func (s *Service) Enabled() bool { return len(s.endpoints) > 0 }
 
+// Ports returns the number of endpoints.
+func (s *Service) Ports() int { return len(s.endpoints) }
+
 // Start opens the ports. Close must be called, even after an error.
-func (s *Service) Start(listen func(network, address string) (net.Listener, error)) error {
+func (s *Service) Start(listen func(network, address string) (net.Listener, error), limits *admission.Controller) error {
 	for _, e := range s.endpoints {
 		socket, err := listen("tcp", e.address)
 		if err != nil {
@@ -102,6 +107,7 @@ func (s *Service) Start(listen func(network, address string) (net.Listener, erro
 		}
 		s.log.Info("serving metrics over HTTP; JMX over RMI is not served", "address", socket.Addr().String(),
 			"rule_file", e.ruleFile, "naming", fmt.Sprintf("%d.x", e.naming), "tls", e.access.tls != nil, "authentication", e.access.login != nil)
+		limits.LimitHTTP(&e.http, socket.Addr().String())
 		s.serving.Go(func() {
 			if err := e.serve(socket); !errors.Is(err, http.ErrServerClosed) {
 				s.log.Error("metrics endpoint failed", "address", e.address, "err", err)

@@ -14,6 +14,7 @@ import (
 
 	"barnabas/internal/api"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/poll"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -44,6 +45,14 @@ type conn struct {
 	active    atomic.Int64             // unix nanoseconds of the last request
 	software  atomic.Pointer[Software] // nil until the client has named it
 	parkState parkState
+
+	accepted  time.Time
+	standing  atomic.Int32
+	receiving atomic.Bool  // a large frame has begun and is not yet in the queue
+	writes    atomic.Int64 // counts completed writes, to detect a stalled client
+
+	interrupt   func()        // closes interrupted; may be called repeatedly
+	interrupted chan struct{} // ends the reader's wait for memory
 
 	room chan struct{} // signals the reader that the queue shrank or the turn is free
 	wake chan struct{} // signals the writer that it has the turn or must exit
@@ -81,14 +90,16 @@ func newConn(s *Server, l *Listener, nc net.Conn, host string) *conn {
 	c := &conn{s: s, listener: l, nc: nc, room: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
 	c.info = api.Conn{ID: s.lastID.Add(1), Listener: l.Name, RemoteAddr: nc.RemoteAddr().String(), RemoteHost: host, Done: make(chan struct{})}
 	c.info.SASL = l.Security.Session()
-	c.active.Store(time.Now().UnixNano())
+	c.accepted, c.interrupted = time.Now(), make(chan struct{})
+	c.interrupt = sync.OnceFunc(func() { close(c.interrupted) })
+	c.active.Store(c.accepted.UnixNano())
 	c.parkState.required, c.parkState.readable, c.parkState.write = minStreak, c.readRequest, c.writeResponses
 	c.in.c = c
 	bufferSizes(nc, s.o.SendBuffer, s.o.ReceiveBuffer)
 	if secure := l.Security.TLS(); secure != nil {
 		c.nc = tls.Server(nc, secure)
 	}
-	c.out.init(c.nc, s)
+	c.out.init(c)
 	return c
 }
 
@@ -193,7 +204,7 @@ func (c *conn) logClose(err error) {
 	if c.info.SASL != nil {
 		args = append(args, "principal", c.info.SASL.Principal())
 	}
-	c.s.complaints.add(kind+c.info.RemoteHost, time.Now(), "closing connection", args...)
+	c.s.warn(kind+c.info.RemoteHost, "closing connection", args...)
 }
 
 // waitForRoom pauses reading while the in-flight queue is full.
@@ -281,6 +292,7 @@ func (c *conn) hangUp() {
 	}
 	c.mu.Unlock()
 	nc.Close()
+	c.interrupt()
 	signal(c.room) // the reader may be muted
 }
 
@@ -291,6 +303,7 @@ func (c *conn) stopReading() {
 	nc := c.nc
 	c.mu.Unlock()
 	nc.SetReadDeadline(time.Unix(1, 0))
+	c.interrupt()
 }
 
 func signal(ch chan struct{}) {
@@ -302,41 +315,41 @@ func signal(ch chan struct{}) {
 
 // frame is an undecoded request.
 type frame struct {
-	buf   *buffer
-	size  int
-	claim claim
-	paid  bool // claim already covers the decoded request
-	api   *api.API
+	buf    *buffer
+	size   int
+	claim  admission.Claim
+	budget *admission.Memory // of claim; nil for a small frame
+	paid   bool              // claim already covers the decoded request
+	api    *api.API
 }
 
 // handle decodes the header and runs the handler.
 func (c *conn) handle(f frame) error {
 	r := c.s.getRequest(c)
-	r.api, r.frame, r.claim, r.reuse = f.api, f.buf, f.claim, f.api.Reuse
-	if f.claim.over {
-		c.s.budget.moveOverdraft(&r.claim)
-	}
+	r.api, r.frame, r.reuse = f.api, f.buf, f.api.Reuse
 	r.Received = time.Now()
 	c.active.Store(r.Received.UnixNano())
 	if err := c.header(r, f); err != nil {
+		f.claim.Release()
 		r.recycle()
 		return err
 	}
-	if more := int64(f.api.Expansion) * int64(f.size); more > 0 && !f.paid && !c.s.budget.try(&r.claim, more) {
-		if !c.s.budget.take(&r.claim, more, c.s.stop) {
-			r.recycle()
-			return errShutdown
-		}
-		r.mark(RequestQueue)
+	if !c.admit(r, &f) {
+		r.recycle()
+		return errShutdown
 	}
 	r.W.B = append(r.W.B[:0], 0, 0, 0, 0)
 	if f.api != api.SASLToken {
 		r.W.B = wire.AppendResponseHeader(r.W.B, r.Header)
 	}
 	c.push(r, f.size)
+	if f.budget != nil {
+		c.receiving.Store(false)
+	}
 	c.run(f.api, r)
 	r.mark(Local)
 	c.noteSoftware()
+	c.promote(f.api.Key)
 	return c.afterHandler(r)
 }
 
@@ -382,6 +395,8 @@ func (c *conn) lookup(key, version int16, size int) (*api.API, error) {
 		return nil, fmt.Errorf("%w: key %d version %d", errUnsupported, key, version)
 	case a.MaxFrame > 0 && size > a.MaxFrame:
 		return nil, fmt.Errorf("%s request of %d bytes exceeds the limit of %d", a.Name, size, a.MaxFrame)
+	case !c.s.fitsProcess(a, size):
+		return nil, fmt.Errorf("%s request of %d bytes is too large to decode within the memory limit of %d bytes", a.Name, size, c.s.o.MemoryLimit)
 	}
 	return a, nil
 }

@@ -4,12 +4,17 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 var errTooManyFromAddress = errors.New("too many connections from this address (max.connections.per.ip)")
 
 // connLimit counts connections (Kafka's ConnectionQuotas).
 type connLimit struct {
+	evictIdle func() // called without mu when descriptors run out
+	waiting   atomic.Int64
+
 	mu struct {
 		sync.Mutex
 		limits     Limits
@@ -70,18 +75,41 @@ func (q *connLimit) enter(l *Listener, host string, stop <-chan struct{}, evict 
 			q.mu.Unlock()
 			return nil
 		}
-		changed := q.mu.changed
-		q.mu.Unlock()
-		select {
-		case <-changed:
-			q.mu.Lock()
-		case <-stop:
-			q.mu.Lock()
+		if !q.waitLocked(stop) {
 			q.leaveHostLocked(host)
 			q.mu.Unlock()
 			return net.ErrClosed
 		}
 	}
+}
+
+// waitLocked releases mu until a slot may be free. It returns false once stop is
+// closed.
+func (q *connLimit) waitLocked(stop <-chan struct{}) bool {
+	changed, descriptors := q.mu.changed, q.mu.limits.Descriptors
+	exhausted := descriptors > 0 && q.mu.total >= descriptors
+	q.mu.Unlock()
+	defer q.mu.Lock()
+	q.waiting.Add(1)
+	defer q.waiting.Add(-1)
+	var retry <-chan time.Time
+	if exhausted {
+		q.evictIdle()
+		retry = time.After(evictRetry)
+	}
+	select {
+	case <-changed:
+	case <-retry:
+	case <-stop:
+		return false
+	}
+	return true
+}
+
+func (q *connLimit) usage() (open, waiting int64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return int64(q.mu.total), q.waiting.Load()
 }
 
 func (q *connLimit) admitLocked(l *Listener) {

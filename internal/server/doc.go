@@ -34,10 +34,11 @@
 //
 // # Memory
 //
-// A frame's declared size is not trusted: its buffer grows as the bytes arrive. Each
-// growth, and the estimated size of the decoded request, is first charged to one
-// budget (queued.max.request.bytes). When that is exhausted, connections wait. One at
-// a time may overdraw it, so that incomplete frames cannot deadlock.
+// A frame's declared size is not trusted: its buffer grows as the bytes arrive.
+// Each growth, and the estimated size of the decoded request, is first charged to
+// a budget (memory.go). When that is exhausted, the connection waits. Small
+// requests fall back on a reserve, and unauthenticated clients have a budget of
+// their own. When descriptors run out, idle connections are evicted (evict.go).
 //
 // # Locks
 //
@@ -56,4 +57,7 @@
 //     firstGrowth or of a size that the same connection has already filled.
 //  4. Every goroutine ends within Close.
 //  5. Bad input or a handler's panic closes only that client's connection.
+//  6. Time spent waiting for memory never counts as the client's stall.
+//  7. An unauthenticated client holds only login memory while the server waits
+//     for it.
 package server

@@ -38,7 +38,7 @@ type frameReader struct {
 	frame   frame     // the frame being read
 }
 
-// next reads a frame into in.frame, with its memory taken from the budget.
+// next reads a frame into in.frame. A large one is charged as it arrives.
 func (in *frameReader) next() (err error) {
 	f := &in.frame
 	if err = in.fill(4); err != nil {
@@ -57,10 +57,13 @@ func (in *frameReader) next() (err error) {
 	} else if err = in.begin(f, size); err != nil {
 		return err
 	}
-	f.size = size
+	if f.size = size; size > smallFrame {
+		f.budget = in.c.budgetForLarge()
+		in.c.receiving.Store(true)
+	}
 	if err = in.body(f); err != nil {
 		putBuffer(f.buf)
-		in.c.s.budget.release(&f.claim)
+		f.claim.Release()
 		*f = frame{}
 		return err
 	}
@@ -204,6 +207,7 @@ func (in *frameReader) body(f *frame) error {
 			if !in.grow(f, min(f.size, 2*have)) {
 				return errShutdown
 			}
+			due = have // waiting for memory is not the client's stall
 		}
 		to := min(f.size, len(f.buf.b))
 		if have >= due {
@@ -219,7 +223,7 @@ func (in *frameReader) body(f *frame) error {
 				return errStalled
 			case time.Since(begun) >= in.c.s.o.Stall:
 				return errStalled
-			case in.c.s.budget.short():
+			case f.budget != nil && f.budget.Waiting() > 0:
 				return errStalledHoldingMemory
 			}
 			in.c.nc.SetReadDeadline(time.Now().Add(step))
@@ -233,13 +237,13 @@ func (in *frameReader) body(f *frame) error {
 }
 
 // grow replaces the frame's buffer with one of at least n bytes, charged to the budget
-// first. It returns false on shutdown.
+// first. It returns false if the connection is closing.
 func (in *frameReader) grow(f *frame, n int) bool {
 	had := 0
 	if f.buf != nil {
 		had = len(f.buf.b)
 	}
-	if !in.c.s.budget.take(&f.claim, int64(bufferSize(n)-had), in.c.s.stop) {
+	if f.budget != nil && !f.budget.Take(&f.claim, int64(bufferSize(n)-had), in.c.interrupted) {
 		return false
 	}
 	bigger := getBuffer(n)

@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/api"
 	"barnabas/internal/security"
 	"barnabas/internal/security/quota"
+	"barnabas/internal/sys/admission"
 )
 
 // ErrProtocol is returned by New for a listener whose security settings do not match
@@ -39,6 +40,9 @@ type Limits struct {
 	MaxPerIP        int            // max.connections.per.ip; 0 with a nil MaxPerIPOf: no limit
 	MaxPerIPOf      map[string]int // max.connections.per.ip.overrides, by address; nil: none
 	CreationRates   CreationRates
+	// Descriptors is the listeners' share of the open file limit; 0: unknown. If a
+	// connection has to wait while that many are open, idle ones are evicted.
+	Descriptors int
 }
 
 // Options are the arguments of [New]. Fields are required unless marked optional.
@@ -47,8 +51,12 @@ type Options struct {
 	Broker    *api.Broker
 	Limits    Limits         // optional
 	Quotas    *quota.Manager // optional: connection rates per IP address
-	// QueuedBytes is queued.max.request.bytes, the memory for frames and decoded requests;
-	// optional: 256 MiB.
+	// Admission reports the server's limits; optional.
+	Admission *admission.Controller
+	// MemoryLimit is the process's, from which the budgets are derived; optional.
+	MemoryLimit int64
+	// QueuedBytes is queued.max.request.bytes, the memory for frames and decoded
+	// requests; optional: an eighth of MemoryLimit, at most 256 MiB.
 	QueuedBytes int64
 	// SendBuffer and ReceiveBuffer are socket.send.buffer.bytes and
 	// socket.receive.buffer.bytes; 0 or less leaves them to the system.
@@ -69,8 +77,14 @@ func (o *Options) fill() error {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
+	if o.Admission == nil {
+		o.Admission = admission.New(o.Logger)
+	}
+	if o.MemoryLimit <= 0 {
+		o.MemoryLimit = admission.Unlimited
+	}
 	if o.QueuedBytes <= 0 {
-		o.QueuedBytes = 256 << 20
+		o.QueuedBytes = defaultBudget(o.MemoryLimit)
 	}
 	if o.Stall <= 0 {
 		o.Stall = 30 * time.Second

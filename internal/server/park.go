@@ -215,7 +215,7 @@ func (c *conn) reattach(nc *net.TCPConn, err error) {
 		c.nc = nc
 	} // otherwise c.nc remains the closed one
 	c.in.armed, c.in.stalled = time.Time{}, false
-	c.out.init(c.nc, c.s)
+	c.out.init(c)
 }
 
 // unpark starts a goroutine that continues with the bytes already read, or closes the
@@ -322,10 +322,10 @@ func (c *conn) briefFrame(b []byte) (f frame, ok bool) {
 	c.mu.Lock()
 	room := c.mu.n < maxInFlight-1 && c.mu.bytes < maxInFlightBytes
 	c.mu.Unlock()
-	if !room || !c.s.budget.try(&f.claim, int64(bufferSize(f.size)+a.Expansion*f.size)) {
+	if f.api = a; !room || !c.trySmall(&f) {
 		return f, false
 	}
-	f.api, f.paid, f.buf = a, true, getBuffer(f.size)
+	f.paid, f.buf = true, getBuffer(f.size)
 	copy(f.buf.b, b[4:])
 	return f, true
 }

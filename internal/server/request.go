@@ -2,6 +2,7 @@ package server
 
 import (
 	"barnabas/internal/api"
+	"barnabas/internal/sys/admission"
 )
 
 // largestKept is the largest response buffer that is reused.
@@ -11,19 +12,20 @@ const largestKept = 64 << 10
 // is sent.
 type request struct {
 	api.Request
-	s         *Server
-	c         *conn
-	frame     *buffer // nil once released
-	reuse     bool    // the frame's buffer may return to the pool
-	claim     claim
-	api       *api.API
-	ended     timing
-	prompt    bool // its response waited for nothing; guarded by conn.mu
-	next      *request
-	inHandler bool // its handler has not returned yet; guarded by conn.mu
-	done      bool // guarded by conn.mu
-	panicked  bool // its handler panicked; guarded by conn.mu
-	counted   int  // its share of conn.mu.bytes; guarded by conn.mu
+	s             *Server
+	c             *conn
+	frame         *buffer         // nil once released
+	reuse         bool            // the frame's buffer may return to the pool
+	claim         admission.Claim // of the frame and the decoded request
+	responseClaim admission.Claim
+	api           *api.API
+	ended         timing
+	prompt        bool // its response waited for nothing; guarded by conn.mu
+	next          *request
+	inHandler     bool // its handler has not returned yet; guarded by conn.mu
+	done          bool // guarded by conn.mu
+	panicked      bool // its handler panicked; guarded by conn.mu
+	counted       int  // its share of conn.mu.bytes; guarded by conn.mu
 
 	finish, release func(*api.Request)
 	resume          func(*api.Request, func(*api.Request))
@@ -38,7 +40,7 @@ func (r *request) releaseFrame() {
 		putBuffer(r.frame)
 	}
 	r.frame = nil
-	r.s.budget.release(&r.claim)
+	r.claim.Release()
 	r.c.mu.Lock()
 	r.c.mu.bytes -= r.counted
 	r.counted = 0
@@ -51,7 +53,8 @@ func (r *request) recycle() {
 		putBuffer(r.frame)
 	}
 	r.frame = nil
-	r.s.budget.release(&r.claim)
+	r.claim.Release()
+	r.responseClaim.Release()
 	for i := range r.Inserts {
 		r.Inserts[i].Slice.Release()
 	}

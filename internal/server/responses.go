@@ -193,12 +193,18 @@ func (c *conn) respond(r *request, closing bool) {
 	if !r.prompt {
 		r.mark(ResponseQueue)
 	}
+	r.claim.Release() // a client that reads slowly must not hold request memory
+	if r.Stats.FromFollower && c.standing.Load() != interBroker {
+		c.standing.Store(interBroker)
+	}
 	if !closing {
 		err = c.put(r)
 	}
 	if !r.panicked {
 		c.observe(r)
 		r.recycle()
+	} else {
+		r.responseClaim.Release()
 	}
 	if err == nil {
 		return
@@ -233,14 +239,14 @@ func (c *conn) logCloseReason(r *request) {
 	if errors.Is(r.Reason, api.ErrCanceled) {
 		c.logCanceled(r)
 	} else if r.Reason != nil {
-		c.s.complaints.add(r.api.Name+" "+c.info.RemoteHost, time.Now(), "closing connection", "client", c.info.RemoteAddr,
+		c.s.warn(r.api.Name+" "+c.info.RemoteHost, "closing connection", "client", c.info.RemoteAddr,
 			"listener", c.info.Listener, "client_id", r.ClientID, "err", r.Reason)
 	}
 }
 
 // logCanceled logs why a waiting request, such as JoinGroup, gets no response.
 func (c *conn) logCanceled(r *request) {
-	suppressed, due := c.s.complaints.due("canceled "+c.info.RemoteHost, time.Now())
+	suppressed, due := c.s.warnings.Allow("canceled "+c.info.RemoteHost, time.Now())
 	if !due {
 		return
 	}
@@ -265,5 +271,9 @@ func (c *conn) send(r *request) error {
 		return errResponseTooLarge
 	}
 	binary.BigEndian.PutUint32(r.W.B, uint32(n))
+	if len(r.W.B) > smallResponse {
+		return c.sendLarge(r)
+	}
+	r.responseClaim.Release()
 	return c.out.send(r.W.B, r.Inserts)
 }

@@ -29,20 +29,22 @@ var errShrunk = errors.New("segment was truncated while being sent")
 
 // sender writes responses to a connection. One goroutine uses it at a time.
 type sender struct {
-	nc    net.Conn
-	raw   syscall.RawConn // nil: not a TCP connection, everything is copied
-	tls   bool
-	idle  *atomic.Int64
-	armed time.Time
-	file  fileSender
+	nc     net.Conn
+	raw    syscall.RawConn // nil: not a TCP connection, everything is copied
+	tls    bool
+	idle   *atomic.Int64
+	writes *atomic.Int64
+	armed  time.Time
+	file   fileSender
 
 	parked bool // nc is closed and the socket is fd
 	fd     int
 	unsent []byte // bytes that the socket did not accept while parked
 }
 
-func (s *sender) init(nc net.Conn, server *Server) {
-	*s = sender{nc: nc, idle: &server.maxIdle}
+func (s *sender) init(c *conn) {
+	nc := c.nc
+	*s = sender{nc: nc, idle: &c.s.maxIdle, writes: &c.writes}
 	if secure, ok := nc.(*tls.Conn); ok {
 		s.tls, nc = true, secure.NetConn()
 	}
@@ -109,6 +111,7 @@ func (s *sender) write(b []byte) error {
 		if err != nil {
 			return err
 		}
+		s.writes.Add(1)
 		b = b[n:]
 	}
 	return nil

@@ -39,6 +39,7 @@ func (s *sender) sendfile(fd uintptr, pos int64, n int) error {
 		case f.n == 0:
 			return errShrunk
 		}
+		s.writes.Add(1)
 		n -= f.n
 	}
 	return nil

@@ -4,25 +4,30 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"barnabas/internal/api"
+	"barnabas/internal/sys/admission"
+	"barnabas/internal/sys/logburst"
 )
 
 // Server serves the connections of its listeners.
 type Server struct {
-	o          Options
-	connLimit  *connLimit
-	throttle   acceptThrottle
-	budget     *budget
-	complaints *complaints
-	counters   counters
-	timed      bool // requests are timed, for metrics or the slow request log
-	maxRequest atomic.Int64
-	maxIdle    atomic.Int64 // time.Duration
+	o           Options
+	connLimit   *connLimit
+	throttle    acceptThrottle
+	memory      budgets
+	descriptors *admission.Meter
+	warnings    logburst.Limiter[string]
+	counters    counters
+	timed       bool // requests are timed, for metrics or the slow request log
+	maxRequest  atomic.Int64
+	maxIdle     atomic.Int64 // time.Duration
 
 	stop     chan struct{} // closed when Close begins: accepting and reading end
 	deadline chan struct{} // closed at the shutdown deadline
@@ -50,8 +55,9 @@ func New(o Options) (*Server, error) {
 	s.timed = o.Metrics || o.SlowRequest > 0
 	o.Limits.fill()
 	s.connLimit = newConnLimit(o.Limits)
-	s.budget = newBudget(o.QueuedBytes)
-	s.complaints = newComplaints(o.Logger)
+	s.connLimit.evictIdle = s.evictIdle
+	s.memory = newBudgets(&o)
+	s.descriptors = o.Admission.Meter("connections", "", int64(o.Limits.Descriptors), s.connLimit.usage)
 	s.mu.conns = make(map[*conn]struct{})
 	s.mu.listeners = make(map[string]*Listener)
 	for i := range s.o.Listeners {
@@ -102,7 +108,7 @@ func (s *Server) accept(l *Listener) {
 		}
 		if err := s.connLimit.enter(l, host, l.removed, func() { s.closeIdlest(l) }); err != nil {
 			if errors.Is(err, errTooManyFromAddress) {
-				s.complaints.add(host, time.Now(), "connection rejected", "listener", l.Name, "client", nc.RemoteAddr().String(), "err", err)
+				s.warn(host, "connection rejected", "listener", l.Name, "client", nc.RemoteAddr().String(), "err", err)
 			}
 			nc.Close()
 			continue
@@ -131,7 +137,7 @@ func (s *Server) acceptFailed(l *Listener, err error) bool {
 		s.o.Logger.Error("listener closed unexpectedly", "listener", l.Name)
 		return false
 	}
-	s.complaints.add("accept "+l.Name, time.Now(), "accept failed; retrying", "listener", l.Name, "err", err)
+	s.warn("accept "+l.Name, "accept failed; retrying", "listener", l.Name, "err", err)
 	wait := time.NewTimer(50 * time.Millisecond)
 	defer wait.Stop()
 	select {
@@ -183,6 +189,12 @@ func (s *Server) closeIdlest(not *Listener) {
 		s.o.Logger.Info("max.connections reached; closing the least recently used connection to admit a broker", "client", idlest.info.RemoteAddr)
 		idlest.hangUp()
 	}
+}
+
+func (s *Server) connections() []*conn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.mu.conns))
 }
 
 // Connections returns the number of open connections.
@@ -243,6 +255,19 @@ func (s *Server) stopping() bool {
 }
 
 func (s *Server) log() *slog.Logger { return s.o.Logger }
+
+// warn logs a client's error. Lines are limited per key, usually an address, so
+// that a client cannot fill the disk.
+func (s *Server) warn(key, message string, args ...any) {
+	suppressed, ok := s.warnings.Allow(key, time.Now())
+	if !ok {
+		return
+	}
+	if suppressed > 0 {
+		args = append(args, "suppressed", suppressed)
+	}
+	s.log().Warn(message, args...)
+}
 
 func (s *Server) getRequest(c *conn) *request {
 	r, ok := s.requests.Get().(*request)

@@ -255,7 +255,7 @@ func TestMemoryFollowsWhatArrivesNotWhatIsClaimed(t *testing.T) {
 		c.write(claim)
 	}
 	eventually(t, "all have begun", func() bool { return h.server.Connections() == 200 })
-	eventually(t, "frames are in flight", func() bool { return h.server.budget.left.Load() <= h.server.o.QueuedBytes-200*firstGrowth })
+	eventually(t, "frames are in flight", func() bool { return h.server.memory.requests.Used() >= 200*firstGrowth })
 	runtime.GC()
 	runtime.ReadMemStats(&after)
 	if grown := int64(after.HeapAlloc) - int64(before.HeapAlloc); grown > 40<<20 {
@@ -290,7 +290,7 @@ func TestFramesWaitForTheBudgetAndAllGetThrough(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, "the budget is whole again", func() bool { return h.server.budget.left.Load() == 100<<10 })
+	eventually(t, "the budget is whole again", func() bool { return h.server.memory.requests.Used() == 0 })
 }
 
 func TestAFrameThatStopsInTheMiddleTimesOut(t *testing.T) {
@@ -312,7 +312,7 @@ func TestAStalledFrameGivesWayToThoseThatWait(t *testing.T) {
 	frame := encode(produceRequest("t", 0, 1, set(record.None, strings.Repeat("x", 300<<10))), 9, 7)
 	alone := h.dial()
 	alone.write(frame[:150<<10])
-	eventually(t, "half a frame has come", func() bool { return h.server.budget.left.Load() < 100<<10 })
+	eventually(t, "half a frame has come", func() bool { return h.server.memory.requests.Used() > 100<<10 })
 	<-time.After(3 * stall / stallChecks) // nobody waits: it may pause
 	alone.write(frame[150<<10:])
 	if _, err := alone.read(); err != nil {
@@ -320,7 +320,7 @@ func TestAStalledFrameGivesWayToThoseThatWait(t *testing.T) {
 	}
 	gone := h.dial()
 	gone.write(frame[:150<<10])
-	eventually(t, "half a frame has come", func() bool { return h.server.budget.left.Load() < 100<<10 })
+	eventually(t, "half a frame has come", func() bool { return h.server.memory.requests.Used() > 100<<10 })
 	began := time.Now()
 	c := h.dial()
 	c.nc.Write(frame)
@@ -437,7 +437,7 @@ func TestAClientThatGoesAwayLeavesNothingBehind(t *testing.T) {
 		c.nc.Close()
 		eventually(t, "the connection ends", func() bool { return h.server.Connections() == 0 })
 	}
-	eventually(t, "the budget is whole again", func() bool { return h.server.budget.left.Load() == h.server.o.QueuedBytes })
+	eventually(t, "the budget is whole again", func() bool { return h.server.memory.requests.Used() == 0 })
 }
 
 func TestAPanicCostsOneConnection(t *testing.T) {

@@ -2,7 +2,6 @@ package server
 
 import (
 	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -218,10 +217,8 @@ type ListenerStats struct {
 
 // Stats returns the current values. It visits every connection.
 func (s *Server) Stats() Stats {
-	s.mu.Lock()
-	conns := slices.Collect(maps.Keys(s.mu.conns))
-	s.mu.Unlock()
-	all := Stats{Listeners: map[string]ListenerStats{}, WaitingForMemory: int(s.budget.waiters.Load())}
+	conns, m := s.connections(), &s.memory
+	all := Stats{Listeners: map[string]ListenerStats{}, WaitingForMemory: int(m.requests.Waiting() + m.reserve.Waiting() + m.login.Waiting() + m.responses.Waiting())}
 	s.counters.mu.Lock()
 	for name, l := range s.counters.mu.listeners {
 		all.Listeners[name] = ListenerStats{Closed: l.closed.Load(), Accepted: l.accepted.Load(),

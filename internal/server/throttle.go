@@ -65,7 +65,7 @@ func (s *Server) admitRate(l *Listener, nc net.Conn, host string) bool {
 		s.pause(s.throttle.record(l, now))
 		return true
 	}
-	s.complaints.add(host, now, "connection rejected: connection_creation_rate exceeded", "listener", l.Name, "client", nc.RemoteAddr().String())
+	s.warn(host, "connection rejected: connection_creation_rate exceeded", "listener", l.Name, "client", nc.RemoteAddr().String())
 	// Holding the connection slows down a client that reconnects at once.
 	if s.throttle.held.Add(1) > maxHeldConnections {
 		delay = 0

@@ -69,7 +69,7 @@ func (c *conn) logIfSlow(r *request, d *[phases]time.Duration) {
 	if took < c.s.o.SlowRequest {
 		return
 	}
-	c.s.complaints.add("slow "+r.api.Name, time.Now(), "slow request", "api", r.api.Name, "version", r.Version,
+	c.s.warn("slow "+r.api.Name, "slow request", "api", r.api.Name, "version", r.Version,
 		"client", c.info.RemoteAddr, "client_id", r.ClientID, "principal", c.info.Principal(), "total", d[Total],
 		"request_queue", d[RequestQueue], "local", d[Local], "remote", d[Remote], "response_queue", d[ResponseQueue], "response_send", d[ResponseSend])
 }

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/admission"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/zookeeper"
 
@@ -38,6 +39,8 @@ type Options struct {
 	Properties map[string]string // of a Java client
 	JVM        config.JVMOptions
 	ZooKeeper  zookeeper.Options // unused if Connect is empty
+
+	Admission *admission.Controller // the broker's; nil in a standalone UI
 }
 
 func (o *Options) host() string {

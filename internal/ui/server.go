@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -11,6 +12,7 @@ import (
 	"net/url"
 	"time"
 
+	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/logburst"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -87,6 +89,7 @@ func Start(o Options, logger *slog.Logger) (*Server, error) {
 		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, WriteTimeout: 2 * time.Minute, IdleTimeout: time.Minute,
 		MaxHeaderBytes: 256 << 10,
 	}
+	cmp.Or(o.Admission, admission.New(logger)).LimitHTTP(s.http, listener.Addr().String())
 	go func() {
 		defer close(s.done)
 		if err := s.http.Serve(listener); !errors.Is(err, http.ErrServerClosed) {

@@ -1,4 +1,4 @@
-package broker
+package admission
 
 import (
 	"math"
@@ -8,21 +8,21 @@ import (
 func TestConnectionsLeaveDescriptorsToTheLogs(t *testing.T) {
 	for _, limit := range []int{256, 300, 1024, 4096, 65536, 1 << 20, 1 << 30} {
 		for _, embedded := range []bool{false, true} {
-			d := shareDescriptors(limit, embedded)
-			if used := d.files + d.keeper + d.connections; used > limit-48 || used < min(limit/2, limit-65536) {
+			d := ShareDescriptors(limit, embedded, 0)
+			if used := d.Files + d.Keeper + d.Connections; used > limit-48 || used < min(limit/2, limit-65536) {
 				t.Errorf("of %d descriptors %d are given away: %+v", limit, used, d)
 			}
-			if d.connections < 16 || embedded != (d.keeper > 0) {
+			if d.Connections < 16 || embedded != (d.Keeper > 0) {
 				t.Errorf("limit %d: %+v", limit, d)
 			}
 		}
 	}
-	if d := shareDescriptors(20, true); d.connections < 8 || d.keeper < 1 || d.files < 64 {
+	if d := ShareDescriptors(20, true, 0); d.Connections < 8 || d.Keeper < 1 || d.Files < 64 {
 		t.Errorf("with hardly any descriptors: %+v", d)
 	}
-	d := descriptors{connections: 100}
+	d := Descriptors{Connections: 100}
 	for configured, want := range map[int]int{0: 100, 7: 7, 101: 100, math.MaxInt32: 100} {
-		if got := d.bound(configured); got != want {
+		if got := d.Bound(configured); got != want {
 			t.Errorf("max.connections=%d: %d connections, expected %d", configured, got, want)
 		}
 	}

@@ -1,0 +1,50 @@
+package broker
+
+import (
+	"context"
+	"math"
+
+	"barnabas/internal/config"
+	"barnabas/internal/sys/admission"
+)
+
+// enoughConnections is the capacity below which a broker without max.connections
+// logs a warning.
+const enoughConnections = 1000
+
+// Admission returns the broker's resource limits, for ports that the caller serves.
+func (b *Broker) Admission() *admission.Controller { return b.admission }
+
+// shareResources divides the descriptors among the ports and the logs. It follows
+// loadMetricsRules, which determines the HTTP ports.
+func (b *Broker) shareResources(context.Context) error {
+	c, httpPorts := b.config.Load(), b.metrics.Ports()
+	if c.String("ui.listen") != "" {
+		httpPorts++
+	}
+	b.descriptors = admission.ShareDescriptors(admission.DescriptorLimit(), c.EmbeddedKeeper(), httpPorts)
+	b.admission = admission.New(b.log)
+	return nil
+}
+
+// queuedBytes returns queued.max.request.bytes, or 0 if the server is to derive it
+// from the memory limit.
+func queuedBytes(c *config.Broker, memoryLimit int64) int64 {
+	const key = "queued.max.request.bytes"
+	if n := c.Int64(key); c.IsSet(key) || n <= memoryLimit/8 {
+		return n
+	}
+	return 0
+}
+
+// warnIfFewDescriptors logs if the open file limit keeps max.connections out of reach.
+func (b *Broker) warnIfFewDescriptors(c *config.Broker) {
+	wanted := c.Int("max.connections")
+	if wanted == math.MaxInt32 {
+		wanted = enoughConnections
+	}
+	if d := b.descriptors; d.Connections < wanted {
+		b.log.Warn("the open file limit restricts connections; raise it (ulimit -n, LimitNOFILE)",
+			"connections", d.Connections, "max_connections", c.Int("max.connections"), "limit", d.Limit)
+	}
+}

@@ -1,0 +1,88 @@
+package server
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// standing orders connections for eviction, lowest first.
+type standing = int32
+
+const (
+	anonymous standing = iota // no request yet, or not authenticated
+	ordinary
+	interBroker // has carried replication or controller requests
+)
+
+// evictAfter is how long a connection must have been idle, or anonymous, to be
+// evicted when descriptors run out.
+var evictAfter = [...]time.Duration{anonymous: 2 * time.Second, ordinary: time.Second, interBroker: 10 * time.Second}
+
+const (
+	// floodGrace replaces evictAfter[anonymous] once anonymous connections exceed
+	// their allowance, a quarter of all connections.
+	floodGrace = 250 * time.Millisecond
+	// evictRetry is the delay before the search for an idle connection is repeated.
+	evictRetry = 50 * time.Millisecond
+)
+
+// promote raises the connection's standing after a request was handled. The
+// reading goroutine calls it.
+func (c *conn) promote(key int16) {
+	switch now := c.standing.Load(); {
+	case now == interBroker || c.in.authenticating():
+	case fromController(key) || key == int16(kmsg.AlterPartition):
+		c.standing.Store(interBroker)
+	case now == anonymous:
+		c.standing.CompareAndSwap(anonymous, ordinary)
+	}
+}
+
+// evictIdle frees a descriptor for a new connection, if a connection has been
+// idle for long enough. Clients reconnect when they next need the broker.
+func (s *Server) evictIdle() {
+	if c := s.idlest(time.Now()); c != nil {
+		s.descriptors.Reached("closing an idle connection")
+		c.hangUp()
+	}
+}
+
+func (s *Server) idlest(now time.Time) *conn {
+	var oldest [len(evictAfter)]*conn
+	var idle [len(evictAfter)]time.Duration
+	conns, unknown := s.connections(), 0
+	for _, c := range conns {
+		rank, since := c.standing.Load(), time.Unix(0, c.active.Load())
+		if rank == anonymous {
+			unknown++
+			since = c.accepted // requests before authentication do not extend its time
+		}
+		if d := now.Sub(since); d > idle[rank] && c.evictable(rank) {
+			oldest[rank], idle[rank] = c, d
+		}
+	}
+	if unknown > len(conns)/4 && oldest[anonymous] != nil {
+		if idle[anonymous] < floodGrace {
+			return nil
+		}
+		return oldest[anonymous]
+	}
+	for rank, c := range oldest {
+		if idle[rank] >= evictAfter[rank] {
+			return c
+		}
+	}
+	return nil
+}
+
+// evictable reports whether closing the connection would interrupt no request of
+// an authenticated client.
+func (c *conn) evictable(rank standing) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.mu.hungUp || c.mu.closing {
+		return false
+	}
+	return !c.receiving.Load() && c.mu.n == 0 && c.mu.turn == nobody || rank == anonymous && c.info.SASL != nil
+}

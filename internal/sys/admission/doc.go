@@ -1,0 +1,19 @@
+// Package admission bounds the resources that clients can make a broker use:
+// memory, threads blocked in disk calls, and file descriptors.
+//
+// A [Controller] creates the limits of one broker and reports their usage. It
+// starts no goroutine. docs/operations/sizing.md lists the limits.
+//
+// # Locks
+//
+// Below its limit, a [Memory] or [Gate] costs one atomic operation to acquire and
+// one to release. All locks are leaves.
+//
+// # Invariants
+//
+//  1. A request that waits for a limit makes progress once the holders release
+//     it, whatever its size and however much it already holds.
+//  2. Waiters are served in arrival order.
+//  3. Each limit is listed by [Controller.Usage], and logs at most one line per
+//     interval while it is reached.
+package admission

@@ -1,0 +1,189 @@
+// Package limits checks that a broker stays up and responsive when memory,
+// descriptors or a disk are exhausted.
+package limits
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"barnabas/internal/protocol/record"
+	"barnabas/test/raw"
+	"barnabas/test/real"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestMain(m *testing.M) { real.Main(m) }
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// startUnder starts a broker after a shell command that sets its limits.
+func startUnder(t *testing.T, limits string, properties ...string) *real.BarnabasBroker {
+	script := filepath.Join(t.TempDir(), "barnabas")
+	check(t, os.WriteFile(script, fmt.Appendf(nil, "#!/bin/sh\n%s && exec %s \"$@\"\n", limits, real.Binary(t)), 0o755))
+	return real.BarnabasFrom(t, script, 1, properties...)
+}
+
+func checkPeakMemory(t *testing.T, b *real.BarnabasBroker, limitMiB int) {
+	t.Helper()
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", b.PID()))
+	if err != nil {
+		t.Skip("peak memory is unavailable:", err)
+	}
+	kib, _ := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(status)[1]))
+	if t.Logf("peak memory: %d MiB", kib>>10); kib>>10 > limitMiB {
+		t.Errorf("the limit is %d MiB", limitMiB)
+	}
+}
+
+func dial(t *testing.T, addr string) net.Conn {
+	t.Helper()
+	nc, err := net.Dial("tcp", addr)
+	check(t, err)
+	t.Cleanup(func() { nc.Close() })
+	check(t, nc.SetDeadline(time.Now().Add(2*time.Minute)))
+	return nc
+}
+
+func frame(r kmsg.Request) []byte { return new(kmsg.RequestFormatter).AppendRequest(nil, r, 1) }
+
+// receive reads the response to a request of a version without tagged fields.
+func receive(nc net.Conn, r kmsg.Request) (kmsg.Response, error) {
+	var head [8]byte
+	if _, err := io.ReadFull(nc, head[:]); err != nil {
+		return nil, err
+	}
+	body := make([]byte, binary.BigEndian.Uint32(head[:])-4)
+	if _, err := io.ReadFull(nc, body); err != nil {
+		return nil, err
+	}
+	response := r.ResponseKind()
+	return response, response.ReadFrom(body)
+}
+
+func produceRequest(t *testing.T, topic string, partition int32, codec record.Codec, records, size int) *kmsg.ProduceRequest {
+	b := record.NewBuilder(record.BatchOptions{Codec: codec, LeaderEpoch: -1})
+	for range records {
+		b.Append(time.Now().UnixMilli(), nil, make([]byte, size))
+	}
+	batch, err := b.Build()
+	check(t, err)
+	return &kmsg.ProduceRequest{Version: 8, Acks: 1, TimeoutMillis: 60_000, Topics: []kmsg.ProduceRequestTopic{
+		{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: batch}}}}}
+}
+
+func checkProduced(t *testing.T, nc net.Conn, r *kmsg.ProduceRequest) {
+	response, err := receive(nc, r)
+	if err != nil {
+		t.Error(err)
+	} else if code := response.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode; code != 0 {
+		t.Errorf("error code %d", code)
+	}
+}
+
+// produceAtOnce sends a request on each of n new connections.
+func produceAtOnce(t *testing.T, addr string, n int, r *kmsg.ProduceRequest) {
+	request := frame(r)
+	var halfway, done sync.WaitGroup
+	halfway.Add(n)
+	for range n {
+		nc := dial(t, addr)
+		done.Go(func() {
+			first := min(len(request)/2, 32<<10) // fits the socket's buffers
+			_, _ = nc.Write(request[:first])     // a failure shows in the response
+			halfway.Done()
+			halfway.Wait()
+			_, _ = nc.Write(request[first:])
+			checkProduced(t, nc, r)
+		})
+	}
+	done.Wait()
+}
+
+func TestManyLargeRequestsStayWithinTheMemoryLimit(t *testing.T) {
+	b := startUnder(t, "export GOMEMLIMIT=128MiB")
+	topic := raw.NewTopic(t, b.Addr, 1)
+	produceAtOnce(t, b.Addr, 400, produceRequest(t, topic, 0, record.None, 887, 1000))
+	checkPeakMemory(t, b, 128)
+}
+
+func TestIdleConnectionsOnEveryPortLockNobodyOut(t *testing.T) {
+	metrics, ui := "127.0.0.1:"+real.FreePort(t), "127.0.0.1:"+real.FreePort(t)
+	b := startUnder(t, "ulimit -n 400", "http.listen="+metrics, "ui.listen="+ui)
+	b.UntilRunning(time.Minute, "the UI is up", func() bool { return strings.Contains(b.Output(), "web UI") })
+	for i := range 450 {
+		dial(t, ui)
+		dial(t, metrics)
+		if nc := dial(t, b.Addr); i%10 == 0 {
+			_, err := nc.Write(frame(kmsg.NewPtrApiVersionsRequest()))
+			check(t, err)
+		}
+	}
+	browser := http.Client{Timeout: 8 * time.Second} // below the ports' own timeouts
+	defer browser.CloseIdleConnections()
+	get := func(url string) string {
+		r, err := browser.Get("http://" + url)
+		check(t, err)
+		defer r.Body.Close()
+		body, err := io.ReadAll(r.Body)
+		if err != nil || r.StatusCode != http.StatusOK {
+			t.Fatal(url, r.Status, err)
+		}
+		return string(body)
+	}
+	get(metrics + "/healthz")
+	get(ui + "/")
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr), kgo.AllowAutoTopicCreation())
+	check(t, err)
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	check(t, client.ProduceSync(ctx, &kgo.Record{Topic: "new"}).FirstErr())
+	page := get(metrics + "/metrics")
+	for _, labels := range []string{`resource="connections",scope=""`, `resource="http_connections",scope="` + ui + `"`} {
+		if !regexp.MustCompile(`barnabas_admission_limited_total\{` + labels + `,?\} [1-9]`).MatchString(page) {
+			t.Errorf("no evictions are counted for %s", labels)
+		}
+	}
+	if code := b.Stop(); code != 0 {
+		t.Errorf("exit code %d", code)
+	}
+}
+
+func TestBrokerOutlivesItsOutputAndShutsDownOnHangup(t *testing.T) {
+	addr := "127.0.0.1:" + real.FreePort(t)
+	cmd := exec.CommandContext(t.Context(), "env", "--default-signal=HUP", real.Binary(t), "start",
+		"--override", "listeners=PLAINTEXT://"+addr, "--override", "keeper.listen=")
+	cmd.Dir = t.TempDir()
+	output, err := cmd.StdoutPipe()
+	check(t, err)
+	cmd.Stderr = cmd.Stdout
+	check(t, cmd.Start())
+	for lines := bufio.NewScanner(output); lines.Scan() && !strings.Contains(lines.Text(), "is ready"); {
+	}
+	check(t, output.Close())
+	raw.NewTopic(t, addr, 1) // logs several lines
+	check(t, cmd.Process.Signal(syscall.SIGHUP))
+	check(t, cmd.Wait())
+}
