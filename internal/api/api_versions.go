@@ -62,8 +62,8 @@ func handleAPIVersions(b *Broker, q *Request) {
 		r.ApiKeys = append(r.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: a.Key, MinVersion: a.Min, MaxVersion: newest})
 	}
 	r.FinalizedFeaturesEpoch = 0 // /feature never changes after its creation
-	if q.Conn.SoftwareName == wire.KinName {
-		r.UnknownTags.Set(wire.KinTag, []byte{wire.KinLevel})
+	if q.Conn.SoftwareName == wire.SoftwareName {
+		r.UnknownTags.Set(wire.ExtensionTag, []byte{wire.ExtensionLevel})
 	}
 	q.Reply(r)
 }

@@ -51,7 +51,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 			epoch := r.Int32()
 			wantsCompaction := false
 			if flexible {
-				r.EachTag(func(tag uint32, _ []byte) { wantsCompaction = wantsCompaction || tag == wire.KinTag })
+				r.EachTag(func(tag uint32, _ []byte) { wantsCompaction = wantsCompaction || tag == wire.ExtensionTag })
 			}
 			var log *storage.Log
 			end, code := storage.EpochEnd{Epoch: -1, EndOffset: -1}, wire.TopicAuthorizationFailed
@@ -69,7 +69,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 			w.Int64(end.EndOffset)
 			var tags kmsg.Tags
 			if wantsCompaction && code == wire.None {
-				tags.Set(wire.KinTag, log.Compaction().Encode())
+				tags.Set(wire.ExtensionTag, log.Compaction().Encode())
 			}
 			if flexible {
 				w.Uvarint(uint32(tags.Len()))

@@ -22,7 +22,7 @@ const mostReasons = 1000
 // of strings.
 func asksWhy(tags *kmsg.Tags) (topic string, asked bool) {
 	tags.Each(func(tag uint32, value []byte) {
-		if tag == wire.KinTag && badTopicName(string(value)) == "" {
+		if tag == wire.ExtensionTag && badTopicName(string(value)) == "" {
 			topic, asked = string(value), true
 		}
 	})
@@ -65,7 +65,7 @@ func (b *Broker) explainTopic(ctx context.Context, topic string, r *kmsg.Describ
 	}
 	value, err := json.Marshal(reasons)
 	if err == nil { // of strings, always
-		r.UnknownTags.Set(wire.KinTag, value)
+		r.UnknownTags.Set(wire.ExtensionTag, value)
 	}
 }
 

@@ -115,7 +115,7 @@ func (k *kin) ask(ctx context.Context, broker *metadata.Broker) {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		if r := k.mu.known[broker.ID]; ctx.Err() == nil { // or the question was asked anew
-			r.ours = versions.Kin() > 0
+			r.ours = versions.ExtensionLevel() > 0
 			k.mu.known[broker.ID] = r
 		}
 		return
@@ -132,7 +132,7 @@ func (c *Client) Identify(ctx context.Context, endpoints []controller.Endpoint) 
 	conn := c.kinConn(func() (string, bool) { return addressIn(endpoints, controlListener(c.o.Config.Load())) })
 	defer conn.Close()
 	versions, err := conn.Versions(ctx)
-	return err == nil && versions.Kin() > 0, err
+	return err == nil && versions.ExtensionLevel() > 0, err
 }
 
 // addressIn finds a listener's address among the endpoints of a registration.

@@ -29,7 +29,7 @@ func (m *Manager) ApplyLeaderAndISR(r *kmsg.LeaderAndISRRequest) *kmsg.LeaderAnd
 		case m.declinesLocked(tp, s):
 			// The one error that makes a Kafka controller take the replica offline.
 			out.ErrorCode = int16(wire.KafkaStorageError)
-			out.UnknownTags.Set(wire.KinTag, wire.LogEnd{Epoch: -1, Lost: true}.Encode())
+			out.UnknownTags.Set(wire.ExtensionTag, wire.LogEnd{Epoch: -1, Lost: true}.Encode())
 		default:
 			out.ErrorCode = int16(m.applyLocked(topic, id, s))
 			m.reportLocked(tp, s, &out)

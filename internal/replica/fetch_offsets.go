@@ -70,12 +70,12 @@ func (f *fetcher) epochEnds(ctx context.Context, list []*followed) ([]epochEnd, 
 		}
 		p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 		p.Partition, p.CurrentLeaderEpoch, p.LeaderEpoch = c.p.Index, c.epoch, c.at.epoch
-		p.UnknownTags.Set(wire.KinTag, nil)
+		p.UnknownTags.Set(wire.ExtensionTag, nil)
 		request.Topics[i].Partitions = append(request.Topics[i].Partitions, p)
 	}
 	resp, err := f.conn.RequestFor(ctx, func(leader *peer.Versions) (kmsg.Request, error) {
 		request.SetVersion(f.m.cluster.IBP.OffsetsForLeaderEpoch())
-		if leader != nil && leader.Kin() > 0 {
+		if leader != nil && leader.ExtensionLevel() > 0 {
 			request.SetVersion(flexibleEpochVersion)
 		}
 		return request, nil
@@ -88,7 +88,7 @@ func (f *fetcher) epochEnds(ctx context.Context, list []*followed) ([]epochEnd, 
 		for _, p := range t.Partitions {
 			e := epochEnd{code: wire.Code(p.ErrorCode), end: storage.EpochEnd{Epoch: p.LeaderEpoch, EndOffset: p.EndOffset}}
 			p.UnknownTags.Each(func(tag uint32, value []byte) {
-				if tag == wire.KinTag {
+				if tag == wire.ExtensionTag {
 					e.compaction = wire.DecodeCompaction(value)
 				}
 			})

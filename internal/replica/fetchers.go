@@ -82,7 +82,7 @@ func (s *fetchers) startLocked(key fetcherKey) *fetcher {
 		conn: peer.New(peer.Options{
 			Address:  func() (string, bool) { return o.Address(key.leader) },
 			ClientID: o.ClientID, Timeout: c.Duration("replica.socket.timeout.ms"), MaxPause: c.Duration("replica.fetch.backoff.ms"),
-			MaxAnswer: maxResponseSize(c), Dialer: o.Dialer,
+			MaxResponse: maxResponseSize(c), Dialer: o.Dialer,
 			Negotiate: o.IBP.OffsetsForLeaderEpoch() < flexibleEpochVersion, // see epochEnds
 		}),
 		topics:  map[string]*followedTopic{},

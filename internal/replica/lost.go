@@ -50,7 +50,7 @@ func (m *Manager) forgetLostLocked(tp wire.TopicPartition) {
 // The partition has no leader in this epoch, so the log cannot change.
 func (m *Manager) reportLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRRequestTopicPartition, resp *kmsg.LeaderAndISRResponseTopicPartition) {
 	requested := false
-	s.UnknownTags.Each(func(tag uint32, _ []byte) { requested = requested || tag == wire.KinTag })
+	s.UnknownTags.Each(func(tag uint32, _ []byte) { requested = requested || tag == wire.ExtensionTag })
 	if code := wire.Code(resp.ErrorCode); !requested || code != wire.None && code != wire.StaleControllerEpoch {
 		return
 	}
@@ -66,5 +66,5 @@ func (m *Manager) reportLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRReque
 	if end.Lost = m.Lost(tp); end.Lost {
 		m.mu.reportedLost[tp] = m.ControllerEpoch()
 	}
-	resp.UnknownTags.Set(wire.KinTag, end.Encode())
+	resp.UnknownTags.Set(wire.ExtensionTag, end.Encode())
 }

@@ -139,7 +139,7 @@ func (o *Options) kafkaOptions() ([]kgo.Opt, error) {
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(kmsg.Fetch.Int16(), 12)
 	return append(opts, kgo.MaxVersions(versions),
-		kgo.SoftwareNameAndVersion(wire.KinName, "ui"),                   // Barnabas brokers identify themselves to this name
+		kgo.SoftwareNameAndVersion(wire.SoftwareName, "ui"),              // Barnabas brokers identify themselves to this name
 		kgo.RequestRetries(3), kgo.RequestTimeoutOverhead(5*time.Second), // pages poll, so fail early
 		kgo.BrokerMaxReadBytes(maxBatchBytes), kgo.MaxDecompressBatchBytes(maxBatchBytes),
 	), err

@@ -147,13 +147,13 @@ func (r *request) probe(b *brokerRow) {
 	}
 	r, cancel := r.detail()
 	defer cancel()
-	resp, err := r.kafka.Broker(int(b.ID)).RetriableRequest(r.ctx, &kmsg.ApiVersionsRequest{ClientSoftwareName: wire.KinName, ClientSoftwareVersion: "ui"})
+	resp, err := r.kafka.Broker(int(b.ID)).RetriableRequest(r.ctx, &kmsg.ApiVersionsRequest{ClientSoftwareName: wire.SoftwareName, ClientSoftwareVersion: "ui"})
 	if err != nil {
 		return
 	}
 	b.State, b.Software = "Up", "Apache Kafka"
 	resp.(*kmsg.ApiVersionsResponse).UnknownTags.Each(func(tag uint32, _ []byte) {
-		if tag == wire.KinTag {
+		if tag == wire.ExtensionTag {
 			b.Software = "Barnabas"
 		}
 	})

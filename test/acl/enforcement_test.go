@@ -163,7 +163,7 @@ func TestConsumerProtocolAndWhy(t *testing.T) {
 	}
 	why := func(topic string) kmsg.Request {
 		r := kmsg.NewPtrDescribeClusterRequest()
-		r.UnknownTags.Set(wire.KinTag, []byte(topic))
+		r.UnknownTags.Set(wire.ExtensionTag, []byte(topic))
 		return r
 	}
 	byRegex, describe := heartbeat(`"SubscribedTopicRegex":".*"`), &kmsg.ConsumerGroupDescribeRequest{Groups: []string{"g"}}

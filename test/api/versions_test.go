@@ -51,13 +51,13 @@ func advertised(t *testing.T, addr string, version int16) map[int16][2]int16 {
 // test/replication.
 func TestTheTaggedFieldHarmsNoClient(t *testing.T) {
 	addr := real.Barnabas(t, 1).Addr
-	for name, want := range map[string]bool{wire.KinName: true, "apache-kafka-java": false} {
+	for name, want := range map[string]bool{wire.SoftwareName: true, "apache-kafka-java": false} {
 		r := kmsg.NewPtrApiVersionsRequest()
 		r.SetVersion(3)
 		r.ClientSoftwareName, r.ClientSoftwareVersion = name, "1"
 		told := false
 		answer := raw.Ask[*kmsg.ApiVersionsResponse](t, addr, r)
-		answer.UnknownTags.Each(func(tag uint32, _ []byte) { told = told || tag == wire.KinTag })
+		answer.UnknownTags.Each(func(tag uint32, _ []byte) { told = told || tag == wire.ExtensionTag })
 		if told != want {
 			t.Errorf("told to %s: %t", name, told)
 		}

@@ -92,7 +92,7 @@ func (c *client) healthy() error {
 // why collects what `barnabas why` would print.
 func (c *client) why(topic string) (reasons string) {
 	request := kmsg.NewPtrDescribeClusterRequest()
-	request.UnknownTags.Set(wire.KinTag, []byte(topic))
+	request.UnknownTags.Set(wire.ExtensionTag, []byte(topic))
 	for _, m := range c.w.machines {
 		if r := call[*kmsg.DescribeClusterResponse](c, int32(m.host), request); r != nil {
 			r.UnknownTags.Each(func(_ uint32, value []byte) { reasons += string(value) })

@@ -19,55 +19,55 @@ import (
 )
 
 var (
-	// ErrNoAddress: nobody knows where the broker listens: it is not registered.
+	// ErrNoAddress means that the broker is not registered.
 	ErrNoAddress = errors.New("broker address is unknown")
-	// ErrClosed: the connection was closed for good.
+	// ErrClosed means that Close was called.
 	ErrClosed = errors.New("connection is closed")
-	// ErrBadAnswer: what came is too large, cut short, or no answer to what was asked.
-	ErrBadAnswer = errors.New("invalid response")
-	// ErrUnsafe: the broker does not take this one's credentials or certificate,
-	// or the other way round.
+	// ErrBadResponse means that a response is too large, truncated or does not match the
+	// request.
+	ErrBadResponse = errors.New("invalid response")
+	// ErrUnsafe means that one side rejected the other's credentials or certificate.
 	ErrUnsafe = errors.New("secure connection failed")
-	// ErrVersion: the broker serves no version of the request that this one knows.
+	// ErrVersion means that the brokers have no version of the request in common.
 	ErrVersion = errors.New("broker does not support this request")
 )
 
 const (
-	firstPause = 10 * time.Millisecond // after the first failure; then it doubles
-	keptBuffer = 1 << 20               // a larger buffer goes after a few small answers
-	smallOnes  = 16
+	firstPause  = 10 * time.Millisecond // after the first failure; then it doubles
+	keptBuffer  = 1 << 20               // a larger buffer is released after shrinkAfter small responses
+	shrinkAfter = 16
 )
 
 // Options are the arguments of [New].
 type Options struct {
-	// Address returns the host:port of the broker as it is now; it is asked at
-	// each connection. False: not known.
+	// Address returns the broker's current host:port, or false if it is unknown. It is
+	// called for each connection attempt.
 	Address func() (string, bool)
 	// ClientID names this broker in the request headers.
 	ClientID string
-	// Negotiate asks for the broker's ApiVersions at each connection.
+	// Negotiate requests the broker's ApiVersions on each connection.
 	Negotiate bool
-	// Timeout bounds connecting, and the time to an answer. 0: 30 s.
+	// Timeout bounds connecting and each response. 0: 30 s.
 	Timeout time.Duration
-	// MaxAnswer bounds an answer's size in bytes. 0: 100 MiB, as
+	// MaxResponse bounds a response's size in bytes. 0: 100 MiB, like
 	// socket.request.max.bytes.
-	MaxAnswer int
-	// MaxPause bounds the pause before another connection after failures. 0: 1 s.
+	MaxResponse int
+	// MaxPause bounds the reconnect backoff. 0: 1 s.
 	MaxPause time.Duration
 	Dialer   Dialer // nil: Plaintext{}
 }
 
-// Conn is one connection for one purpose. Its methods may be called from any
-// goroutine; calls take turns.
+// Conn is a connection to one broker for one purpose. It is safe for concurrent use;
+// calls are serialized.
 type Conn struct {
-	o    Options
-	turn chan struct{} // holds one token; who has taken it owns what follows
+	o   Options
+	sem chan struct{} // semaphore that guards the following fields
 
 	nc        net.Conn
-	used      bool // nc has brought an answer
+	used      bool // nc has delivered a response
 	lastID    int32
 	out, in   []byte
-	small     int // answers in a row that needed little of in
+	small     int // consecutive responses that used little of in
 	versions  *Versions
 	failures  int
 	notBefore time.Time
@@ -75,17 +75,17 @@ type Conn struct {
 	mu struct {
 		sync.Mutex
 		closed bool
-		nc     net.Conn // what Close has to close
+		nc     net.Conn // the socket, for Close
 	}
 }
 
-// New returns a connection that is not made yet.
+// New returns a Conn, which connects on first use.
 func New(o Options) *Conn {
 	if o.Timeout <= 0 {
 		o.Timeout = 30 * time.Second
 	}
-	if o.MaxAnswer <= 0 {
-		o.MaxAnswer = 100 << 20
+	if o.MaxResponse <= 0 {
+		o.MaxResponse = 100 << 20
 	}
 	if o.MaxPause <= 0 {
 		o.MaxPause = time.Second
@@ -93,12 +93,12 @@ func New(o Options) *Conn {
 	if o.Dialer == nil {
 		o.Dialer = Plaintext{}
 	}
-	c := &Conn{o: o, turn: make(chan struct{}, 1)}
-	c.turn <- struct{}{}
+	c := &Conn{o: o, sem: make(chan struct{}, 1)}
+	c.sem <- struct{}{}
 	return c
 }
 
-// Close closes the connection for good; a call in progress fails.
+// Close closes the connection permanently. A call in progress fails.
 func (c *Conn) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -108,16 +108,15 @@ func (c *Conn) Close() {
 	}
 }
 
-// Request sends a request at its version and returns the answer. The request is
-// read only. An error means that no answer came; whether the request was
-// carried out is then not known.
+// Request sends r at its version, without modifying it, and returns the response.
+// After an error it is unknown whether the request was executed.
 func (c *Conn) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
 	return c.RequestFor(ctx, func(*Versions) (kmsg.Request, error) { return r, nil })
 }
 
-// RequestFor is Request for a request that depends on what the broker serves:
-// build is called with the versions of the connection it goes out on (nil
-// without Options.Negotiate), perhaps twice.
+// RequestFor is Request for a request that depends on the broker's versions. build is
+// called, possibly twice, with the versions of the connection that will carry the
+// request (nil without Options.Negotiate).
 func (c *Conn) RequestFor(ctx context.Context, build func(*Versions) (kmsg.Request, error)) (kmsg.Response, error) {
 	var response kmsg.Response
 	err := c.exchange(ctx, func(versions *Versions) (header wire.Header, appendBody func([]byte) []byte, err error) {
@@ -137,24 +136,24 @@ func (c *Conn) RequestFor(ctx context.Context, build func(*Versions) (kmsg.Reque
 	return response, nil
 }
 
-// Versions connects, if there is no connection, and returns what the broker
-// serves; nil without Options.Negotiate.
+// Versions connects if necessary and returns the broker's API versions, or nil without
+// Options.Negotiate.
 func (c *Conn) Versions(ctx context.Context) (*Versions, error) {
 	select {
-	case <-c.turn:
+	case <-c.sem:
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	defer func() { c.turn <- struct{}{} }()
+	defer func() { c.sem <- struct{}{} }()
 	if err := c.connect(ctx); err != nil {
 		return nil, err
 	}
 	return c.versions, nil
 }
 
-// RoundTrip sends a request whose body appendBody writes, and hands the body of
-// the answer to read, which must keep nothing of it. An error of read closes
-// the connection. appendBody may be called twice.
+// RoundTrip sends a request whose body appendBody writes, and passes the response body
+// to read, which must not retain it. An error from read closes the connection.
+// appendBody may be called twice.
 func (c *Conn) RoundTrip(ctx context.Context, key, version int16, appendBody func([]byte) []byte, read func(body []byte) error) error {
 	first, ok := wire.FirstFlexible(key)
 	h := wire.Header{Key: key, Version: version, Flexible: ok && version >= first}
@@ -165,11 +164,11 @@ type builder func(*Versions) (wire.Header, func([]byte) []byte, error)
 
 func (c *Conn) exchange(ctx context.Context, build builder, read func([]byte) error) error {
 	select {
-	case <-c.turn:
+	case <-c.sem:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	defer func() { c.turn <- struct{}{} }()
+	defer func() { c.sem <- struct{}{} }()
 	for {
 		stale := c.nc != nil && c.used
 		if err := c.connect(ctx); err != nil {
@@ -179,10 +178,10 @@ func (c *Conn) exchange(ctx context.Context, build builder, read func([]byte) er
 		if err != nil {
 			return err
 		}
-		body, err := c.ask(ctx, h, appendBody)
+		body, err := c.send(ctx, h, appendBody)
 		if err == nil {
 			if err = read(body); err != nil {
-				err = fmt.Errorf("%w: %w", ErrBadAnswer, err)
+				err = fmt.Errorf("%w: %w", ErrBadResponse, err)
 			}
 		}
 		if err == nil {
@@ -194,7 +193,7 @@ func (c *Conn) exchange(ctx context.Context, build builder, read func([]byte) er
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if stale && gone(err) {
+		if stale && closedByPeer(err) {
 			continue // the peer closed an idle connection, or was restarted
 		}
 		c.failed()
@@ -202,12 +201,12 @@ func (c *Conn) exchange(ctx context.Context, build builder, read func([]byte) er
 	}
 }
 
-// gone tells whether the other side closed the connection, a socket or a net.Pipe.
-func gone(err error) bool {
+// closedByPeer reports whether the other side closed a socket or net.Pipe.
+func closedByPeer(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrClosedPipe) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
-// failed puts the next attempt off.
+// failed increases the reconnect backoff.
 func (c *Conn) failed() {
 	pause := c.o.MaxPause
 	if c.failures < 16 {
@@ -217,13 +216,13 @@ func (c *Conn) failed() {
 	c.notBefore = time.Now().Add(pause - rand.N(pause/4+1))
 }
 
-// Eager forgets the pause after a failure: there is news of the broker.
+// Eager resets the reconnect backoff, for callers that know the broker is back.
 func (c *Conn) Eager() {
 	select {
-	case <-c.turn:
+	case <-c.sem:
 		c.failures, c.notBefore = 0, time.Time{}
-		c.turn <- struct{}{}
-	default: // a call is under way
+		c.sem <- struct{}{}
+	default: // a call is in flight
 	}
 }
 
@@ -239,7 +238,7 @@ func (c *Conn) drop() {
 	c.nc, c.used, c.versions = nil, false, nil
 }
 
-// connect makes the connection, if there is none, once the pause is over.
+// connect connects, unless already connected, once the backoff has elapsed.
 func (c *Conn) connect(ctx context.Context) error {
 	c.mu.Lock()
 	closed := c.mu.closed
@@ -248,7 +247,7 @@ func (c *Conn) connect(ctx context.Context) error {
 		c.drop()
 		return ErrClosed
 	}
-	if l, ok := c.nc.(limited); ok && time.Now().After(l.renew) {
+	if l, ok := c.nc.(expiringConn); ok && time.Now().After(l.renew) {
 		c.drop()
 	}
 	if c.nc != nil {
@@ -302,9 +301,8 @@ func (c *Conn) connect(ctx context.Context) error {
 	return nil
 }
 
-// ask writes a request and reads the answer, whose body it returns; it lies in
-// c.in.
-func (c *Conn) ask(ctx context.Context, h wire.Header, appendBody func([]byte) []byte) ([]byte, error) {
+// send writes a request and returns the response body, which aliases c.in.
+func (c *Conn) send(ctx context.Context, h wire.Header, appendBody func([]byte) []byte) ([]byte, error) {
 	c.lastID++
 	w := wire.Writer{B: append(c.out[:0], 0, 0, 0, 0)}
 	w.Int16(h.Key)
@@ -317,7 +315,7 @@ func (c *Conn) ask(ctx context.Context, h wire.Header, appendBody func([]byte) [
 	c.out = appendBody(w.B)
 	binary.BigEndian.PutUint32(c.out, uint32(len(c.out)-4))
 
-	// The deadline first: what ends the context then moves it.
+	// Set the deadline first, so that cancellation can override it.
 	if err := c.nc.SetDeadline(time.Now().Add(c.o.Timeout)); err != nil {
 		return nil, err
 	}
@@ -345,13 +343,13 @@ func (c *Conn) transfer(h wire.Header) ([]byte, error) {
 	id := r.Int32()
 	r.Tags(h.Flexible && h.Key != int16(kmsg.ApiVersions)) // its header has none (KIP-511)
 	if r.Err() != nil || id != c.lastID {
-		return nil, fmt.Errorf("%w: correlation id %d, expected %d", ErrBadAnswer, id, c.lastID)
+		return nil, fmt.Errorf("%w: correlation id %d, expected %d", ErrBadResponse, id, c.lastID)
 	}
 	return r.Rest(), nil
 }
 
-// readFrame reads one answer into c.in. Nothing can follow it, as one request
-// is in flight; memory grows as bytes arrive.
+// readFrame reads one response into c.in, which grows as bytes arrive. No bytes may
+// follow it, because only one request is in flight.
 func (c *Conn) readFrame() ([]byte, error) {
 	if cap(c.in) == 0 {
 		c.in = make([]byte, 0, 4096)
@@ -374,25 +372,25 @@ func (c *Conn) readFrame() ([]byte, error) {
 		}
 		if size == 4 && len(c.in) >= 4 {
 			length := int32(binary.BigEndian.Uint32(c.in))
-			if length < 4 || int(length) > c.o.MaxAnswer {
-				return nil, fmt.Errorf("%w: size of %d bytes is outside the limit of %d", ErrBadAnswer, length, c.o.MaxAnswer)
+			if length < 4 || int(length) > c.o.MaxResponse {
+				return nil, fmt.Errorf("%w: size of %d bytes is outside the limit of %d", ErrBadResponse, length, c.o.MaxResponse)
 			}
 			size = 4 + int(length)
 		}
 	}
 	if len(c.in) > size {
-		return nil, fmt.Errorf("%w: unexpected bytes after the response", ErrBadAnswer)
+		return nil, fmt.Errorf("%w: unexpected bytes after the response", ErrBadResponse)
 	}
 	return c.in[4:], nil
 }
 
-// trim gives a large buffer back once it is no longer needed.
+// trim releases a large buffer once it is no longer needed.
 func (c *Conn) trim(size int) {
 	if cap(c.in) <= keptBuffer || size > cap(c.in)/4 {
 		c.small = 0
 		return
 	}
-	if c.small++; c.small >= smallOnes {
+	if c.small++; c.small >= shrinkAfter {
 		c.in, c.small = nil, 0
 	}
 }

@@ -25,7 +25,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 type fake struct {
 	t     *testing.T
 	dials atomic.Int32
-	fail  atomic.Bool // refuse connections
+	fail  atomic.Bool // reject connections
 	serve func(n int32, c net.Conn)
 	all   sync.WaitGroup
 }
@@ -36,12 +36,12 @@ func newFake(t *testing.T, serve func(n int32, c net.Conn)) *fake {
 	return f
 }
 
-var errRefused = errors.New("refused")
+var errDial = errors.New("connection refused")
 
 func (f *fake) Dial(context.Context, string) (net.Conn, error) {
 	n := f.dials.Add(1)
 	if f.fail.Load() {
-		return nil, errRefused
+		return nil, errDial
 	}
 	near, far := net.Pipe()
 	f.all.Go(func() {
@@ -75,20 +75,20 @@ func readRequest(c net.Conn) (wire.Header, []byte, error) {
 	return h, r.Rest(), r.Err()
 }
 
-func answer(c net.Conn, h wire.Header, body []byte) {
+func respond(c net.Conn, h wire.Header, body []byte) {
 	b := append(wire.AppendResponseHeader(make([]byte, 4), h), body...)
 	binary.BigEndian.PutUint32(b, uint32(len(b)-4))
 	_, _ = c.Write(b) // the other side may have gone
 }
 
-// echo answers each request with its own body.
+// echo responds to each request with its own body.
 func echo(_ int32, c net.Conn) {
 	for {
 		h, body, err := readRequest(c)
 		if err != nil {
 			return
 		}
-		answer(c, h, body)
+		respond(c, h, body)
 	}
 }
 
@@ -101,7 +101,7 @@ func ask(ctx context.Context, c *Conn, what string) (string, error) {
 	return got, err
 }
 
-func TestEachCallGetsItsOwnAnswer(t *testing.T) {
+func TestEachCallGetsItsOwnResponse(t *testing.T) {
 	c := newFake(t, echo).conn()
 	var all sync.WaitGroup
 	for i := range 50 {
@@ -126,7 +126,7 @@ func TestHeaderFollowsTheRequestsVersion(t *testing.T) {
 			headers <- h
 			r := kmsg.NewPtrStopReplicaResponse()
 			r.SetVersion(h.Version)
-			answer(c, h, r.AppendTo(nil))
+			respond(c, h, r.AppendTo(nil))
 		}
 	})
 	c := f.conn()
@@ -158,7 +158,7 @@ func TestCancelledWaitClosesTheConnection(t *testing.T) {
 			_, _, _ = readRequest(c) // until the connection goes
 			return
 		}
-		answer(c, h, body)
+		respond(c, h, body)
 	}).conn()
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() { <-got; cancel() }()
@@ -166,14 +166,14 @@ func TestCancelledWaitClosesTheConnection(t *testing.T) {
 		t.Fatalf("%v", err)
 	}
 	if s, err := ask(t.Context(), c, "two"); s != "two" || err != nil {
-		t.Fatalf("%q, %v: an answer to another question", s, err)
+		t.Fatalf("%q, %v: response to another request", s, err)
 	}
 }
 
 func TestIdleConnectionThatThePeerClosedIsMadeAgain(t *testing.T) {
 	f := newFake(t, func(_ int32, c net.Conn) {
 		if h, body, err := readRequest(c); err == nil {
-			answer(c, h, body)
+			respond(c, h, body)
 		}
 	})
 	c := f.conn()
@@ -187,14 +187,14 @@ func TestIdleConnectionThatThePeerClosedIsMadeAgain(t *testing.T) {
 	}
 }
 
-func TestFailuresArePausedFor(t *testing.T) {
+func TestFailuresBackOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake(t, echo)
 		f.fail.Store(true)
 		c := f.conn(func(o *Options) { o.MaxPause = 200 * time.Millisecond })
 		began := time.Now()
 		for range 20 {
-			if _, err := ask(t.Context(), c, "x"); !errors.Is(err, errRefused) {
+			if _, err := ask(t.Context(), c, "x"); !errors.Is(err, errDial) {
 				t.Fatal(err)
 			}
 		}
@@ -212,7 +212,7 @@ func TestFailuresArePausedFor(t *testing.T) {
 	})
 }
 
-func TestAnswersThatCannotBe(t *testing.T) {
+func TestInvalidResponses(t *testing.T) {
 	length := func(n int32) []byte { return binary.BigEndian.AppendUint32(nil, uint32(n)) }
 	for name, bytes := range map[string][]byte{
 		"negative length":  length(-1),
@@ -220,7 +220,7 @@ func TestAnswersThatCannotBe(t *testing.T) {
 		"above the limit":  length(1001),
 		"too short":        append(length(2), 0, 1),
 		"another question": append(length(5), 0, 0, 0, 99, 0),
-		"two answers":      append(length(5), 0, 0, 0, 1, 0, 0),
+		"two responses":    append(length(5), 0, 0, 0, 1, 0, 0),
 		"cut":              append(length(50), 0, 0, 0, 1),
 		"header's tags":    append(length(4), 0, 0, 0, 1),
 	} {
@@ -229,7 +229,7 @@ func TestAnswersThatCannotBe(t *testing.T) {
 				if _, _, err := readRequest(c); err == nil {
 					_, _ = c.Write(bytes)
 				}
-			}).conn(func(o *Options) { o.MaxAnswer = 1000 })
+			}).conn(func(o *Options) { o.MaxResponse = 1000 })
 			if _, err := ask(t.Context(), c, "x"); err == nil {
 				t.Fatal("taken")
 			}
@@ -246,7 +246,7 @@ func TestPeerThatIsSilentTimesOut(t *testing.T) {
 		_, _, _ = readRequest(c)
 	}).conn(func(o *Options) { o.Timeout = time.Millisecond })
 	if _, err := ask(t.Context(), c, "x"); err == nil {
-		t.Fatal("an answer out of nowhere")
+		t.Fatal("unexpected response")
 	}
 }
 
@@ -260,7 +260,7 @@ func TestNegotiation(t *testing.T) {
 						return
 					}
 					if h.Key != int16(kmsg.ApiVersions) {
-						answer(c, h, body)
+						respond(c, h, body)
 						continue
 					}
 					r := kmsg.NewPtrApiVersionsResponse()
@@ -270,7 +270,7 @@ func TestNegotiation(t *testing.T) {
 						r.ErrorCode = int16(wire.UnsupportedVersion)
 						r.SetVersion(0)
 					}
-					answer(c, h, r.AppendTo(nil))
+					respond(c, h, r.AppendTo(nil))
 				}
 			}).conn(func(o *Options) { o.Negotiate = true })
 			_, err := c.RequestFor(t.Context(), func(v *Versions) (kmsg.Request, error) {

@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// A Dialer makes the transport of a connection to another broker, ready for
-// Kafka's requests.
+// A Dialer opens a connection to another broker that is ready for Kafka requests.
 type Dialer interface {
 	Dial(ctx context.Context, address string) (net.Conn, error)
 }

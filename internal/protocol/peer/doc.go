@@ -1,32 +1,30 @@
-// Package peer is how this broker speaks to the others: one connection to one
-// broker for one purpose (the controller's requests, a fetcher, transaction
-// markers, questions to the controller), with one request in flight, so that
-// what is asked first is answered first.
+// Package peer is the client for inter-broker requests. Each [Conn] connects to one
+// broker for one purpose (controller requests, a fetcher, transaction markers,
+// requests to the controller) and has one request in flight, which preserves order.
 //
-// A [Conn] connects when it is first used and again after a failure, with
-// growing pauses. It has no goroutine: whoever asks connects, writes and reads,
-// and the end of the caller's context ends the wait and the connection, since
-// an answer that nobody waited for must not be taken for the next one's.
+// A Conn connects on first use and reconnects after a failure with exponential
+// backoff. It has no goroutine: the caller connects, writes and reads. Canceling the
+// caller's context closes the connection, so that an abandoned response is never
+// mistaken for the next one.
 //
-// Control, fetch and marker connections never negotiate: the caller sets the
-// version, which follows inter.broker.protocol.version on both sides. Others
-// ask for the peer's ApiVersions when they connect ([Options.Negotiate]).
+// Control, fetch and marker connections never negotiate: the caller sets the version,
+// which follows inter.broker.protocol.version on both sides. Others request the peer's
+// ApiVersions when they connect ([Options.Negotiate]).
 //
-// A [Dialer] makes the transport; it is the one place where security towards
-// other brokers belongs: [Plaintext] is TCP alone, [TLS] and [SASL] are on top.
-// A connection whose SASL session is about to end is made anew before the next
-// request.
+// Inter-broker security lives in the [Dialer]: [Plaintext] is plain TCP, and [TLS] and
+// [SASL] wrap another Dialer. A connection whose SASL session is about to expire is
+// replaced before the next request.
 //
-// The package refuses answers that are larger than [Options.MaxAnswer] before
-// it takes memory for them, and answers that are not to the question.
+// Responses larger than [Options.MaxResponse] are rejected before memory is allocated
+// for them, and so are responses with the wrong correlation id.
 //
-// Locks: none is held over I/O but the turn itself, a channel of capacity one:
-// who has it owns the connection's fields.
+// The only lock held during I/O is Conn.sem, a channel of capacity one that guards the
+// connection's fields.
 //
 // Invariants:
-//  1. At most one request of a Conn is unanswered.
-//  2. An answer reaches the request that it is for, or nobody: any failure and
-//     any cancelled wait closes the connection.
-//  3. After Close returns no goroutine and no socket is left, once the call in
-//     progress has returned.
+//  1. A Conn has at most one request in flight.
+//  2. A response is delivered to its own request or discarded: any failure or
+//     cancellation closes the connection.
+//  3. Once Close and the call in progress have returned, no goroutine or socket
+//     remains.
 package peer

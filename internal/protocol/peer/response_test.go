@@ -17,7 +17,7 @@ func TestAResponseSurvivesTheNextRequest(t *testing.T) {
 			}
 			r := kmsg.LeaderAndISRResponse{Version: 5}
 			r.UnknownTags.Set(7, []byte(text))
-			answer(c, h, r.AppendTo(nil))
+			respond(c, h, r.AppendTo(nil))
 		}
 	}).conn()
 	first, err := c.Request(t.Context(), &kmsg.LeaderAndISRRequest{Version: 5})

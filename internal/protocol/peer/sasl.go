@@ -13,17 +13,17 @@ import (
 )
 
 const (
-	maxToken  = 512 << 10 // of an answer while authenticating
+	maxToken  = 512 << 10 // bounds a response during authentication
 	maxTokens = 16        // no mechanism needs as many
 )
 
-// SASL connects by another Dialer and then authenticates: SaslHandshake v1 and
-// SaslAuthenticate v1, which every broker from 2.2 on serves.
+// SASL wraps a Dialer and authenticates with SaslHandshake v1 and SaslAuthenticate v1,
+// which every broker since 2.2 supports.
 type SASL struct {
 	Dialer    Dialer
 	Mechanism sasl.Mechanism
 	ClientID  string
-	Timeout   time.Duration // of each answer; 0: 30 s
+	Timeout   time.Duration // per response; 0: 30 s
 }
 
 // Dial connects to host:port and authenticates.
@@ -40,27 +40,27 @@ func (s SASL) Dial(ctx context.Context, address string) (net.Conn, error) {
 	if lifetime == 0 {
 		return nc, nil
 	}
-	// Earlier than it has to be, as Java's clients do.
-	return limited{nc, time.Now().Add(lifetime - lifetime/8)}, nil
+	// Renew early, as Java's clients do.
+	return expiringConn{nc, time.Now().Add(lifetime - lifetime/8)}, nil
 }
 
-// limited is a connection whose session ends: it is made anew before that.
-type limited struct {
+// expiringConn is a connection that must be replaced before its SASL session expires.
+type expiringConn struct {
 	net.Conn
 	renew time.Time
 }
 
 func (s SASL) authenticate(ctx context.Context, nc net.Conn, address string) (lifetime time.Duration, err error) {
-	c := New(Options{ClientID: s.ClientID, Timeout: s.Timeout, MaxAnswer: maxToken})
+	c := New(Options{ClientID: s.ClientID, Timeout: s.Timeout, MaxResponse: maxToken})
 	c.nc = nc
 	hello := kmsg.NewPtrSASLHandshakeRequest()
 	hello.Version, hello.Mechanism = 1, s.Mechanism.Name()
-	answer := hello.ResponseKind().(*kmsg.SASLHandshakeResponse)
-	if err := c.once(ctx, hello, answer); err != nil {
+	resp := hello.ResponseKind().(*kmsg.SASLHandshakeResponse)
+	if err := c.once(ctx, hello, resp); err != nil {
 		return 0, err
 	}
-	if code := wire.Code(answer.ErrorCode); code != wire.None {
-		return 0, fmt.Errorf("%w; enabled mechanisms: %v", code, answer.SupportedMechanisms)
+	if code := wire.Code(resp.ErrorCode); code != wire.None {
+		return 0, fmt.Errorf("%w; enabled mechanisms: %v", code, resp.SupportedMechanisms)
 	}
 	session, token, err := s.Mechanism.Authenticate(ctx, address)
 	if err != nil {
@@ -70,37 +70,37 @@ func (s SASL) authenticate(ctx context.Context, nc net.Conn, address string) (li
 	for range maxTokens {
 		r := kmsg.NewPtrSASLAuthenticateRequest()
 		r.Version, r.SASLAuthBytes = 1, token
-		answer := r.ResponseKind().(*kmsg.SASLAuthenticateResponse)
-		if err := c.once(ctx, r, answer); err != nil {
+		resp := r.ResponseKind().(*kmsg.SASLAuthenticateResponse)
+		if err := c.once(ctx, r, resp); err != nil {
 			return 0, err
 		}
-		if code := wire.Code(answer.ErrorCode); code != wire.None {
-			if answer.ErrorMessage != nil {
-				return 0, fmt.Errorf("%w: %s", code, *answer.ErrorMessage)
+		if code := wire.Code(resp.ErrorCode); code != wire.None {
+			if resp.ErrorMessage != nil {
+				return 0, fmt.Errorf("%w: %s", code, *resp.ErrorMessage)
 			}
 			return 0, code
 		}
 		if token = nil; !done {
-			if done, token, err = session.Challenge(answer.SASLAuthBytes); err != nil {
+			if done, token, err = session.Challenge(resp.SASLAuthBytes); err != nil {
 				return 0, err
 			}
 		}
 		if done && len(token) == 0 {
-			return time.Duration(max(answer.SessionLifetimeMillis, 0)) * time.Millisecond, nil
+			return time.Duration(max(resp.SessionLifetimeMillis, 0)) * time.Millisecond, nil
 		}
 	}
-	return 0, fmt.Errorf("%w: too many SASL round trips", ErrBadAnswer)
+	return 0, fmt.Errorf("%w: too many SASL round trips", ErrBadResponse)
 }
 
-// once asks on a connection that is being made.
-func (c *Conn) once(ctx context.Context, r kmsg.Request, answer kmsg.Response) error {
-	body, err := c.ask(ctx, wire.Header{Key: r.Key(), Version: r.GetVersion(), Flexible: r.IsFlexible()}, r.AppendTo)
+// once sends a request on a connection that is still being set up.
+func (c *Conn) once(ctx context.Context, r kmsg.Request, resp kmsg.Response) error {
+	body, err := c.send(ctx, wire.Header{Key: r.Key(), Version: r.GetVersion(), Flexible: r.IsFlexible()}, r.AppendTo)
 	if err != nil {
 		return err
 	}
-	answer.SetVersion(r.GetVersion())
-	if err := answer.ReadFrom(body); err != nil {
-		return fmt.Errorf("%w: %s: %w", ErrBadAnswer, kmsg.NameForKey(r.Key()), err)
+	resp.SetVersion(r.GetVersion())
+	if err := resp.ReadFrom(body); err != nil {
+		return fmt.Errorf("%w: %s: %w", ErrBadResponse, kmsg.NameForKey(r.Key()), err)
 	}
 	return nil
 }

@@ -9,13 +9,13 @@ import (
 	"barnabas/internal/java/keystore"
 )
 
-// TLS connects by another Dialer and then by TLS.
+// TLS wraps a Dialer with TLS.
 type TLS struct {
 	Dialer Dialer
 	Config *tls.Config
 }
 
-// Dial connects to host:port and shakes hands.
+// Dial connects to host:port and performs the TLS handshake.
 func (t TLS) Dial(ctx context.Context, address string) (net.Conn, error) {
 	nc, err := t.Dialer.Dial(ctx, address)
 	if err != nil {

@@ -9,14 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Versions is what a broker serves, as its ApiVersions told.
+// Versions holds a broker's ApiVersions response.
 type Versions struct {
-	ranges map[int16][2]int16
-	kin    byte
+	ranges         map[int16][2]int16
+	extensionLevel byte
 }
 
-// Kin is the wire.KinLevel that the broker told; 0: it is none of ours.
-func (v *Versions) Kin() byte { return v.kin }
+// ExtensionLevel returns the broker's wire.ExtensionLevel, or 0 if it is not Barnabas.
+func (v *Versions) ExtensionLevel() byte { return v.extensionLevel }
 
 // Best returns the newest version of an API that the broker serves and that is
 // not above most; ErrVersion if there is none.
@@ -28,20 +28,20 @@ func (v *Versions) Best(key, most int16) (int16, error) {
 	return min(most, served[1]), nil
 }
 
-// Serves tells whether the broker serves any version of an API.
+// Serves reports whether the broker serves any version of an API.
 func (v *Versions) Serves(key int16) bool {
 	_, ok := v.ranges[key]
 	return ok
 }
 
-// negotiate asks for the broker's versions: in version 3, and in version 0 if
-// the broker is older than that (it then answers so in version 0, KIP-511).
+// negotiate sends ApiVersions v3, and falls back to v0 if the broker rejects that
+// version (KIP-511).
 func (c *Conn) negotiate(ctx context.Context) error {
 	for _, version := range []int16{3, 0} {
 		request := kmsg.NewPtrApiVersionsRequest()
 		request.SetVersion(version)
-		request.ClientSoftwareName, request.ClientSoftwareVersion = wire.KinName, "dev"
-		body, err := c.ask(ctx, wire.Header{Key: request.Key(), Version: version, Flexible: request.IsFlexible()}, request.AppendTo)
+		request.ClientSoftwareName, request.ClientSoftwareVersion = wire.SoftwareName, "dev"
+		body, err := c.send(ctx, wire.Header{Key: request.Key(), Version: version, Flexible: request.IsFlexible()}, request.AppendTo)
 		if err != nil {
 			return err
 		}
@@ -51,7 +51,7 @@ func (c *Conn) negotiate(ctx context.Context) error {
 		}
 		response.SetVersion(version)
 		if err := response.ReadFrom(body); err != nil {
-			return fmt.Errorf("%w: ApiVersions: %w", ErrBadAnswer, err)
+			return fmt.Errorf("%w: ApiVersions: %w", ErrBadResponse, err)
 		}
 		switch code := wire.Code(response.ErrorCode); code {
 		case wire.None:
@@ -60,8 +60,8 @@ func (c *Conn) negotiate(ctx context.Context) error {
 				v.ranges[k.ApiKey] = [2]int16{k.MinVersion, k.MaxVersion}
 			}
 			response.UnknownTags.Each(func(tag uint32, value []byte) {
-				if tag == wire.KinTag && len(value) > 0 {
-					v.kin = value[0]
+				if tag == wire.ExtensionTag && len(value) > 0 {
+					v.extensionLevel = value[0]
 				}
 			})
 			c.versions = v

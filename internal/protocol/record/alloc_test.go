@@ -6,7 +6,7 @@ package record
 
 import "testing"
 
-func TestValidateOfAStoredAsItCameBatchAllocatesNothing(t *testing.T) {
+func TestValidateOfAnUnchangedBatchAllocatesNothing(t *testing.T) {
 	for codec := None; codec <= Zstd; codec++ {
 		for _, size := range []int{100, 1024} {
 			set := sample(t, codec, 200, size)

@@ -5,9 +5,9 @@ import (
 	"hash/crc32"
 )
 
-// Batch is the bytes of one whole entry of a set, of any format, as a
-// [Splitter] hands it out. Its accessors read the header in place and its
-// setters write it; both take an entry that is whole (a Splitter's are) and
+// Batch is the bytes of one complete entry of a set, of any format, as a
+// [Splitter] returns it. Its accessors read the header in place and its
+// setters write it; both take an entry that is complete (a Splitter's are) and
 // have no meaning on anything shorter.
 //
 // Format v2 (KIP-98, Kafka 0.11; class DefaultRecordBatch):
@@ -44,7 +44,7 @@ import (
 //	  value length  varint   -1 for null
 //	  value
 //
-// where a varint is zig-zag, little end first, 7 bits a byte.
+// where a varint is zig-zag, little-endian, 7 bits a byte.
 type Batch []byte
 
 const (
@@ -69,8 +69,8 @@ const (
 	BatchHeaderSize = 61
 )
 
-// MinEntryPrefix is how many bytes from the start of an entry tell its size and
-// its format: offset, length, and all up to the magic byte.
+// MinEntryPrefix is the number of leading bytes that determine an entry's size and
+// format: everything up to the magic byte.
 const MinEntryPrefix = upToMagic
 
 const (
@@ -86,7 +86,7 @@ const (
 	maxSequenceNumber = 1<<31 - 1
 )
 
-// What stands in a header for "none".
+// Header values that mean "none".
 const (
 	NoTimestamp     int64 = -1
 	NoProducerID    int64 = -1
@@ -95,7 +95,7 @@ const (
 	NoLeaderEpoch   int32 = -1
 )
 
-// TimestampType tells what a timestamp means.
+// TimestampType is the meaning of a timestamp.
 type TimestampType int8
 
 // CreateTime is the time that the producer gave, LogAppendTime that of the
@@ -133,14 +133,12 @@ func (b Batch) Magic() int8 { return int8(b[magicAt]) }
 // Size returns the size of the entry in bytes, as its header has it.
 func (b Batch) Size() int { return entryOverhead + int(b.i32(lengthAt)) }
 
-// BaseOffset returns the offset of the first record of a v2 batch. The header
-// of a v0 or v1 entry has only the offset of its last message, which is the
-// same unless it is compressed; that is returned then. [Batch.Each] tells the
-// offsets of all.
+// BaseOffset returns the offset of the first record of a v2 batch. For a v0 or v1
+// entry it returns the only offset in the header, that of the last message, which
+// differs if the entry is compressed. [Batch.Each] yields all offsets.
 func (b Batch) BaseOffset() int64 { return b.i64(offsetAt) }
 
-// LastOffset returns the offset of the last record (of a compacted batch: that
-// of the last one it once had).
+// LastOffset returns the offset of the last record, even if compaction removed it.
 func (b Batch) LastOffset() int64 {
 	if b.Magic() < 2 {
 		return b.i64(offsetAt)
@@ -176,14 +174,13 @@ func (b Batch) Attributes() int16 {
 	return b.i16(attributesAt)
 }
 
-// Codec returns how the records are compressed. The value may be one that no
-// codec has (5 to 7).
+// Codec returns the compression codec, which may be an unknown value (5 to 7).
 func (b Batch) Codec() Codec { return Codec(b.Attributes() & codecMask) }
 
-// Compressed tells whether there is a codec.
+// Compressed reports whether the records are compressed.
 func (b Batch) Compressed() bool { return b.Codec() != None }
 
-// TimestampType tells what the timestamps of the entry mean.
+// TimestampType returns the entry's timestamp type.
 func (b Batch) TimestampType() TimestampType {
 	switch {
 	case b.Magic() == 0:
@@ -194,12 +191,12 @@ func (b Batch) TimestampType() TimestampType {
 	return CreateTime
 }
 
-// Transactional tells whether the records belong to a transaction.
+// Transactional reports whether the records belong to a transaction.
 func (b Batch) Transactional() bool {
 	return b.Magic() >= 2 && b.i16(attributesAt)&transactionalBit != 0
 }
 
-// Control tells whether the batch holds control records, such as transaction
+// Control reports whether the batch holds control records, such as transaction
 // markers, which no consumer sees.
 func (b Batch) Control() bool {
 	return b.Magic() >= 2 && b.i16(attributesAt)&controlBit != 0
@@ -244,7 +241,7 @@ func (b Batch) ProducerID() int64 {
 	return b.i64(producerIDAt)
 }
 
-// HasProducerID tells whether an idempotent producer wrote the batch.
+// HasProducerID reports whether an idempotent producer wrote the batch.
 func (b Batch) HasProducerID() bool { return b.ProducerID() > NoProducerID }
 
 // ProducerEpoch returns the producer's epoch, or NoProducerEpoch.
@@ -301,9 +298,9 @@ func (b Batch) SetLeaderEpoch(epoch int32) {
 	}
 }
 
-// SetMaxTimestamp writes the timestamp type and the largest timestamp of a v2
-// batch, and the CRC anew if one of them changed. With LogAppendTime each
-// record of the batch has that timestamp.
+// SetMaxTimestamp writes the timestamp type and the maximum timestamp of a v2 batch,
+// and updates the CRC if either changed. With LogAppendTime every record of the batch
+// has that timestamp.
 func (b Batch) SetMaxTimestamp(t TimestampType, timestamp int64) {
 	if b.TimestampType() == t && b.i64(maxTimestampAt) == timestamp {
 		return
@@ -325,8 +322,8 @@ func (b Batch) CRC() uint32 {
 	return binary.BigEndian.Uint32(b[crcAt:])
 }
 
-// ComputeCRC returns the checksum that the entry should carry: CRC-32C from the
-// attributes on for v2, CRC-32 (IEEE) from the magic byte on before.
+// ComputeCRC returns the correct checksum: CRC-32C starting at the attributes for v2,
+// and CRC-32 (IEEE) starting at the magic byte for older formats.
 func (b Batch) ComputeCRC() uint32 {
 	if b.Magic() < 2 {
 		return crc32.ChecksumIEEE(b[magicAt:])
@@ -334,7 +331,7 @@ func (b Batch) ComputeCRC() uint32 {
 	return crc32.Checksum(b[attributesAt:], castagnoli)
 }
 
-// UpdateCRC writes the checksum anew.
+// UpdateCRC recomputes and writes the checksum.
 func (b Batch) UpdateCRC() {
 	at := crcAt
 	if b.Magic() < 2 {
@@ -343,9 +340,8 @@ func (b Batch) UpdateCRC() {
 	binary.BigEndian.PutUint32(b[at:], b.ComputeCRC())
 }
 
-// Check verifies what the header alone can tell and the checksum: the size of
-// the entry, the CRC. The error is an [Error] with CorruptMessage. It does not
-// look at the records; [Batch.Each] does.
+// Check verifies the entry's size and CRC, and returns an [Error] with CorruptMessage
+// if either is wrong. It does not parse the records; [Batch.Each] does.
 func (b Batch) Check() error {
 	if err := b.checkSize(); err != nil {
 		return err

@@ -2,7 +2,7 @@ package record
 
 import "slices"
 
-// Producer are the fields of an idempotent producer.
+// Producer holds the batch header fields of an idempotent producer.
 type Producer struct {
 	ID       int64
 	Epoch    int16
@@ -31,7 +31,7 @@ type BatchOptions struct {
 // Builder makes one v2 batch.
 type Builder struct {
 	o BatchOptions
-	// buf has room for the header, then the records, not compressed.
+	// buf holds space for the header, followed by the uncompressed records.
 	buf           []byte
 	count         int32
 	lastDelta     int32
@@ -47,8 +47,8 @@ func NewBuilder(o BatchOptions) *Builder {
 	return b
 }
 
-// Reset makes b as new, for another batch, and keeps its memory. The batch
-// that was built before must not be used after.
+// Reset prepares b for another batch and keeps its memory. It invalidates the
+// previously built batch.
 func (b *Builder) Reset(o BatchOptions) {
 	buf := b.buf
 	if cap(buf) < BatchHeaderSize {
@@ -140,9 +140,8 @@ func (b *Builder) Count() int { return int(b.count) }
 // Size returns the size of the batch so far, before compression.
 func (b *Builder) Size() int { return len(b.buf) }
 
-// Build returns the bytes of the batch, with its CRC. Without compression they
-// are the Builder's own, so that it can only be used again after Reset. The
-// error is that of a codec that does not exist.
+// Build returns the batch with its CRC. An uncompressed batch aliases the Builder,
+// which can be reused only after Reset. Build fails only for an unknown codec.
 func (b *Builder) Build() (Batch, error) {
 	out := b.buf
 	if b.o.Codec != None {

@@ -32,7 +32,7 @@ func (c Codec) String() string {
 	return "codec-" + strconv.Itoa(int(c))
 }
 
-// Known tells whether c is a codec that a batch may have.
+// Known reports whether c is a codec that a batch may have.
 func (c Codec) Known() bool { return c >= None && c <= Zstd }
 
 // DefaultLevel as a compression level is the codec's own default, which is

@@ -59,14 +59,14 @@ func (s *scratch) decompress(c Codec, magic int8, src []byte, limit int) ([]byte
 }
 
 // gzipReader reads the members of a gzip stream as Java's GZIPInputStream does:
-// what follows a member is passed over if it is no header of another one.
+// trailing bytes are ignored unless they are the header of another member.
 type gzipReader struct {
 	zr gzip.Reader
 	br bytes.Reader
 }
 
-// gzipIgnored is how many bytes behind a member are passed over whatever they
-// are: with one more, a header and a trailer fit.
+// gzipIgnored is the number of trailing bytes that are ignored whatever their content.
+// With one more, a header and a trailer would fit.
 const gzipIgnored = 18
 
 // next begins the next member.
@@ -158,7 +158,7 @@ func decodeZstd(dst, src []byte, limit int) ([]byte, error) {
 	want := max(4*len(src), zstdBlock)
 	var h zstd.Header
 	if err := h.Decode(src); err == nil && h.HasFCS {
-		// The size is a claim. No block is shorter than 4 bytes.
+		// The declared size is untrusted. No block is shorter than 4 bytes.
 		if h.FrameContentSize > uint64(len(src))*(zstdBlock/4) {
 			return dst, errZstd
 		}
@@ -180,9 +180,8 @@ func decodeZstd(dst, src []byte, limit int) ([]byte, error) {
 			}
 			return out, nil
 		}
-		// The decoder has several errors for a lack of room, some of which look
-		// like others. It stops at a block, so room for one more means that it
-		// was not that.
+		// The decoder reports a full buffer with several errors, some ambiguous. It stops at a
+		// block boundary, so space for another block rules that cause out.
 		room := min(cap(dst), most) - len(out)
 		if !errors.Is(err, zstd.ErrDecoderSizeExceeded) && room > zstdBlock+zstdSlack {
 			return dst, err
@@ -285,8 +284,8 @@ func appendZstd(dst, src []byte, level int) ([]byte, error) {
 	return z.EncodeAll(src, dst), nil
 }
 
-// DecompressOnly decompresses an entry's records and drops them: what [Validate]
-// of a compressed batch is measured against.
+// DecompressOnly decompresses an entry's records and discards them. It is the baseline
+// for benchmarks of [Validate].
 func DecompressOnly(b Batch) error {
 	s := getScratch()
 	defer s.release()

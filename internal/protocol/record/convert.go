@@ -16,9 +16,9 @@ type ConvertOptions struct {
 	// uncompressed entry before it are dropped, since each becomes an entry of
 	// its own and some versions of librdkafka rely on it.
 	FirstOffset int64
-	// DecompressLimit bounds the decompressed bytes of an entry; 0 is 32 MiB or
-	// 16 times the entry's size, whichever is more, and at most DefaultLimit: what
-	// is converted has to be held as a whole.
+	// DecompressLimit bounds the decompressed bytes of an entry, which conversion holds in
+	// memory. 0 means 32 MiB or 16 times the entry's size, whichever is larger, up to
+	// DefaultLimit.
 	DecompressLimit int
 }
 
@@ -32,12 +32,12 @@ func (o *ConvertOptions) limit(b Batch) int {
 
 const (
 	convertLimit = 32 << 20
-	// convertAtOnce is up to what size entries are converted side by side.
+	// convertAtOnce is the largest size at which entries are converted concurrently.
 	convertAtOnce = maxPooledScratch
 )
 
-// converting is held by whoever converts an entry larger than convertAtOnce, so
-// that old fetches of highly compressed batches take memory for one of them.
+// converting serializes the conversion of entries larger than convertAtOnce, so that
+// old fetches of highly compressed batches need memory for only one.
 var converting sync.Mutex
 
 // ConvertDown returns the set in an older format, for an old fetch (Kafka's
@@ -72,7 +72,7 @@ func ConvertDown(set []byte, o ConvertOptions) ([]byte, error) {
 	return out, nil
 }
 
-// appendOlder appends what an entry becomes.
+// appendOlder appends an entry in the older format.
 func appendOlder(out []byte, b Batch, o *ConvertOptions) ([]byte, error) {
 	switch {
 	case b.Control():
@@ -113,7 +113,7 @@ func appendWrapper(out []byte, b Batch, o *ConvertOptions) ([]byte, error) {
 	}
 	converting.Lock()
 	defer converting.Unlock()
-	size := 0 // known beforehand, the memory need not grow by doubling
+	size := 0 // computed first, to allocate only once
 	if err := b.each(limit, func(r *Record) error {
 		size += len(r.Key) + len(r.Value) + entryOverhead + legacyHeader
 		return nil
@@ -123,7 +123,7 @@ func appendWrapper(out []byte, b Batch, o *ConvertOptions) ([]byte, error) {
 	return appendWrapperOf(out, b, o.Magic, limit, size)
 }
 
-// legacyHeader is more than a message has besides its key and value.
+// legacyHeader is an upper bound on a message's size without its key and value.
 const legacyHeader = 22
 
 func appendWrapperOf(out []byte, b Batch, magic int8, limit, size int) ([]byte, error) {

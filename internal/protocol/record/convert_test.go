@@ -10,7 +10,7 @@ import (
 )
 
 // A batch that decompresses to far more than its size is converted within bounds,
-// however many ask for it at a time, or refused.
+// however many ask for it at a time, or rejected.
 func TestConversionOfHighlyCompressedBatchesStaysWithinMemory(t *testing.T) {
 	zeros := func(codec Codec, megabytes int) Batch {
 		t.Helper()

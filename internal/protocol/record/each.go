@@ -2,17 +2,17 @@ package record
 
 import "errors"
 
-// Each calls f for each record of the entry, in order. The Record is the same
-// one each time and aliases buffers that are used again: f copies what it
-// keeps. An error of f ends the walk and is returned as it is.
+// Each calls f for each record of the entry, in order. The Record and the buffers that
+// it aliases are reused, so f must copy what it keeps. An error from f stops the
+// iteration and is returned unchanged.
 //
-// A compressed entry is decompressed first, up to limit bytes (0: DefaultLimit).
-// One that decompresses to more than 8 MiB waits for its turn, as in [Validate], and
-// keeps it until f has seen the last record: f must not read another entry.
-// The lengths of each record, the record count and, inside compressed v0 and
-// v1 entries, the CRCs are checked; the CRC of the entry itself is not (see
-// [Batch.Check]). What is wrong is an [Error]. Nothing is allocated for a
-// record.
+// A compressed entry is decompressed first, up to limit bytes (0: DefaultLimit). Above
+// 8 MiB, Each acquires the same semaphore as [Validate] and holds it until f has seen
+// the last record, so f must not read another entry.
+//
+// Each checks the record lengths, the record count and the CRCs inside compressed v0
+// and v1 entries, but not the entry's own CRC (see [Batch.Check]). It reports a
+// failure as an [Error], and allocates nothing per record.
 func (b Batch) Each(limit int, f func(*Record) error) error {
 	if limit <= 0 {
 		limit = DefaultLimit
@@ -26,7 +26,7 @@ func (b Batch) Each(limit int, f func(*Record) error) error {
 	return b.each(limit, f)
 }
 
-// each is Each for those who have a turn, or a small limit.
+// each is Each for callers that hold the semaphore or have a small limit.
 func (b Batch) each(limit int, f func(*Record) error) error {
 	if err := b.checkSize(); err != nil {
 		return err
@@ -37,9 +37,8 @@ func (b Batch) each(limit int, f func(*Record) error) error {
 	return b.eachV2(limit, f)
 }
 
-// Each calls f for each record of each whole entry of the set, with the entry.
-// It ends without an error at a torn tail, as a consumer does, and with an
-// [Error] at one that can't be an entry. See [Batch.Each].
+// Each calls f for each record of each complete entry of the set. Like a consumer, it
+// ignores a torn tail. It returns an [Error] for an invalid entry. See [Batch.Each].
 func Each(set []byte, limit int, f func(Batch, *Record) error) error {
 	s := Split(set)
 	var b Batch

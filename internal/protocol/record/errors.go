@@ -7,23 +7,22 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// ErrTorn is what a Splitter ends with when the bytes after the last whole
-// entry are the beginning of another one. Kafka ignores such a tail in a
-// request and cuts it from a log.
+// ErrTorn is a Splitter's error if the set ends with an incomplete entry. Kafka
+// ignores such a tail in a request and truncates it from a log.
 var ErrTorn = errors.New("incomplete batch at the end of the record set")
 
 // ErrDecompressedTooLarge is wrapped by the error of a compressed entry that
 // grows beyond the limit that was given.
 var ErrDecompressedTooLarge = errors.New("decompressed records exceed the limit")
 
-// Error is what is wrong with a set or an entry. Its Code is what Kafka answers
-// for it, and errors.Is(err, wire.CorruptMessage) holds for that code.
+// Error describes an invalid set or entry. Its Code is the one that Kafka responds
+// with, and errors.Is matches that code.
 type Error struct {
 	// Code is the error code for the client.
 	Code wire.Code
-	// Message says what is wrong, for people.
+	// Message is a human-readable description.
 	Message string
-	// Position is the byte position, in the set, of the entry that is wrong.
+	// Position is the byte position of the invalid entry in the set.
 	Position int
 	// Records are the records that were rejected, at most MaxRecordErrors.
 	// Empty when the whole batch is wrong. (Produce v8 and later, KIP-467.)
@@ -38,14 +37,13 @@ type RecordError struct {
 	Message string
 }
 
-// MaxRecordErrors bounds Error.Records. Kafka lists all; a client that finds a
-// record of a rejected batch missing in the list treats it as rejected because
-// of the others, which is so.
+// MaxRecordErrors bounds Error.Records. Kafka lists all records. A client treats an
+// unlisted record of a rejected batch as rejected because of the others.
 const MaxRecordErrors = 1000
 
 func (e *Error) Error() string { return e.Message }
 
-// Is tells whether target is the code of e.
+// Is reports whether target is the code of e.
 func (e *Error) Is(target error) bool {
 	c, ok := target.(wire.Code)
 	return ok && c == e.Code
@@ -54,8 +52,8 @@ func (e *Error) Is(target error) bool {
 // Unwrap returns the cause, such as ErrDecompressedTooLarge or ErrTorn.
 func (e *Error) Unwrap() error { return e.cause }
 
-// CodeOf returns the code that Kafka answers for err: that of an [Error], None
-// for nil, UnknownServerError for the rest.
+// CodeOf returns the error code for err: that of an [Error], None for nil, and
+// otherwise UnknownServerError.
 func CodeOf(err error) wire.Code {
 	var e *Error
 	var c wire.Code

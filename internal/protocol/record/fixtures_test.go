@@ -219,7 +219,7 @@ func codecOf(name string) Codec {
 	return Codec(slices.Index(codecNames[:], name))
 }
 
-// deliberate tells where we answer otherwise than Kafka 3.9.1, and why.
+// deliberate lists where our result differs from that of Kafka 3.9.1, and why.
 func (c *validateCase) deliberate(got wire.Code) bool {
 	switch c.code {
 	case wire.UnknownServerError:

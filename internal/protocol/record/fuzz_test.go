@@ -162,7 +162,7 @@ func checkValidated(t *testing.T, v Validated, o ValidateOptions) {
 	}
 	o.Version, o.Codec = 11, ProducerCodec
 	if o.TimestampType == LogAppendTime {
-		return // as a producer's, such a batch would be refused
+		return // as a producer's, such a batch would be rejected
 	}
 	stored := slices.Clone(v.Set)
 	again, err := Validate(v.Set, o)

@@ -4,7 +4,7 @@ package record
 // the entry or a buffer that is used again: copy what must outlive the callback
 // that got it.
 type Record struct {
-	// Offset is absolute as far as the header of the entry is.
+	// Offset is absolute if the offset in the entry's header is.
 	Offset int64
 	// Timestamp is in milliseconds since 1970, or NoTimestamp. For an entry
 	// with LogAppendTime it is that of the entry.
@@ -23,8 +23,7 @@ type Header struct {
 	Value []byte
 }
 
-// Headers are the headers of a record as they lie in it. They were checked when
-// the record was.
+// Headers holds the encoded headers of a record, which were validated with it.
 type Headers struct {
 	count int
 	raw   []byte
@@ -33,8 +32,8 @@ type Headers struct {
 // Len returns how many headers there are.
 func (h Headers) Len() int { return h.count }
 
-// Next takes the first header off and returns its key and its value (nil for
-// null); both alias the record. ok is false when there is none.
+// Next removes the first header and returns its key and value (nil for null), which
+// alias the record. ok is false if none is left.
 func (h *Headers) Next() (key, value []byte, ok bool) {
 	if h.count <= 0 {
 		return nil, nil, false

@@ -63,7 +63,7 @@ func TestSplitterStopsBeforeATornTail(t *testing.T) {
 	}
 }
 
-func TestSplitterRefusesLengthsThatNoEntryHas(t *testing.T) {
+func TestSplitterRejectsInvalidLengths(t *testing.T) {
 	for _, c := range []struct {
 		length int32
 		magic  byte
@@ -102,7 +102,7 @@ func TestSequenceNumbersWrapToZero(t *testing.T) {
 	}
 }
 
-func TestValidateAnswersTheCodesOfBadBatches(t *testing.T) {
+func TestValidateReturnsTheCodesOfBadBatches(t *testing.T) {
 	change := func(f func(Batch) Batch) []byte {
 		b := f(clientBatch(t, "k"))
 		return b
@@ -176,7 +176,7 @@ func TestValidateNamesTheRejectedRecords(t *testing.T) {
 	}
 }
 
-func TestValidateGivesTheFactsOfABatch(t *testing.T) {
+func TestValidateReturnsBatchMetadata(t *testing.T) {
 	b := NewBuilder(BatchOptions{LeaderEpoch: NoLeaderEpoch, Transactional: true,
 		Producer: &Producer{ID: 9, Epoch: 4, Sequence: math.MaxInt32}})
 	for _, ts := range []int64{10, 50, 50, 20} {
@@ -269,7 +269,7 @@ func TestOldLZ4FramesHaveTheChecksumOfTheirTime(t *testing.T) {
 		}
 		for reader := int8(0); reader <= 2; reader++ {
 			_, err := decodeLZ4(nil, frame, 100, reader)
-			// v0 readers do not check; newer ones refuse what v0 wrote.
+			// v0 readers do not check; newer ones reject what v0 wrote.
 			if wantErr := magic == 0 && reader > 0; (err != nil) != wantErr {
 				t.Errorf("written for v%d, read as v%d: %v", magic, reader, err)
 			}

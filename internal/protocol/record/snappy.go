@@ -10,7 +10,7 @@ import (
 )
 
 // Snappy as Kafka's clients write it, the stream of the Java library (xerial),
-// big end first:
+// big-endian:
 //
 //	0  magic       82 'S' 'N' 'A' 'P' 'P' 'Y' 00
 //	8  version     int32 1

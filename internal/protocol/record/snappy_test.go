@@ -10,7 +10,7 @@ import (
 	"github.com/klauspost/compress/snappy"
 )
 
-// An S2 block that repeats an offset is corrupt in Snappy: Kafka 3.9.1 refuses
+// An S2 block that repeats an offset is corrupt in Snappy: Kafka 3.9.1 rejects
 // it (FAILED_TO_UNCOMPRESS), and its consumers would.
 func TestAnS2BlockIsNoSnappyBlock(t *testing.T) {
 	const repeat = "\x11\x00" // a copy of 8 bytes with offset 0
@@ -30,7 +30,7 @@ func TestSnappyBlocksAreReadAsAStrictDecoderDoes(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
-	refused, repeats := 0, 0
+	rejected, repeats := 0, 0
 	for range 20000 {
 		var raw []byte
 		for range 1 + rng.IntN(30) {
@@ -78,14 +78,14 @@ func TestSnappyBlocksAreReadAsAStrictDecoderDoes(t *testing.T) {
 			t.Fatalf("%v, a strict decoder says %v: %x", err, wantErr, block)
 		}
 		if err != nil {
-			refused++
+			rejected++
 			if _, err := s2.Decode(nil, block); err == nil {
 				repeats++
 			}
 		}
 	}
-	if refused == 0 || repeats == 0 {
-		t.Fatalf("%d blocks refused, %d of them for repeats", refused, repeats)
+	if rejected == 0 || repeats == 0 {
+		t.Fatalf("%d blocks rejected, %d of them for repeats", rejected, repeats)
 	}
 }
 

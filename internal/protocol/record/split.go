@@ -2,7 +2,7 @@ package record
 
 import "encoding/binary"
 
-// Splitter walks the whole entries of a set. Use:
+// Splitter walks the complete entries of a set. Use:
 //
 //	s := record.Split(set)
 //	for s.Next() {
@@ -11,7 +11,7 @@ import "encoding/binary"
 //	}
 //	if err := s.Err(); err != nil { ... s.Whole() ... }
 //
-// It trusts no length: an entry that it hands out lies inside the set and has
+// It trusts no length: an entry that it returns lies inside the set and has
 // at least the header of its format. It does not look at CRCs. It allocates
 // nothing unless the set is corrupt.
 type Splitter struct {
@@ -25,7 +25,7 @@ type Splitter struct {
 // Split returns a Splitter at the start of set.
 func Split(set []byte) Splitter { return Splitter{set: set} }
 
-// Next moves to the next entry and tells whether there is one.
+// Next moves to the next entry and reports whether there is one.
 func (s *Splitter) Next() bool {
 	if s.done {
 		return false
@@ -56,19 +56,16 @@ func (s *Splitter) Batch() Batch { return s.set[s.pos:s.next:s.next] }
 // Position returns where in the set the current entry begins.
 func (s *Splitter) Position() int { return s.pos }
 
-// Whole returns how many bytes from the start of the set are whole entries that
-// Next has handed out so far.
+// Whole returns the total size of the entries that Next has returned so far.
 func (s *Splitter) Whole() int { return s.next }
 
-// Err tells why Next returned false: nil at the clean end of the set, ErrTorn
-// when the rest is the beginning of an entry, an [Error] with CorruptMessage
-// when the rest can't be one.
+// Err returns why Next returned false: nil at the end of the set, ErrTorn before an
+// incomplete entry, or an [Error] with CorruptMessage before an invalid one.
 func (s *Splitter) Err() error { return s.err }
 
-// EntrySize returns the size of the entry that begins with p, of which the
-// first MinEntryPrefix bytes are enough, or 0 if p is too short to tell. The
-// error is an [Error] with CorruptMessage: a length or a magic that no entry
-// has. The size may be more than len(p).
+// EntrySize returns the size of the entry that starts at p, which may exceed len(p).
+// It needs MinEntryPrefix bytes and returns 0 if p is too short. An invalid length or
+// magic is an [Error] with CorruptMessage.
 func EntrySize(p []byte) (int, error) {
 	if len(p) < entryOverhead {
 		return 0, nil

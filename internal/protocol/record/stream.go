@@ -9,17 +9,16 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// maxStreamWindow is the largest window of a zstd frame that is walked as it is
-// decompressed: the decoder takes memory for it when the frame begins. The
-// compressors of clients use 8 MiB at most, unless told to use their highest
-// levels.
+// maxStreamWindow is the largest zstd window that is validated as a stream, because
+// the decoder allocates the window up front. Clients use at most 8 MiB except at the
+// highest compression levels.
 const maxStreamWindow = 8 << 20
 
-// errNoStream: the records have to be decompressed as a whole.
+// errNoStream means that the records must be decompressed in full.
 var errNoStream = errors.New("not a stream")
 
-// runCompressed is run for records that are compressed, without ever holding
-// more of them than the codec's window; errNoStream for codecs that have none.
+// runCompressed is run for compressed records, holding no more than the codec's window
+// in memory. It returns errNoStream for codecs that cannot stream.
 func (w *walk) runCompressed(c Codec, src []byte, limit int, count int32) error {
 	in := &stream{left: limit}
 	switch c {
@@ -179,7 +178,7 @@ func (w *walk) runStream(in *stream, count int32) error {
 			w.outOfBounds = true
 		}
 	}
-	// One that does not end is broken, or too large, behind its records.
+	// The stream may still turn out corrupt or too large after its last record.
 	if n, err := io.Copy(io.Discard, in.buf); err == nil && n > 0 {
 		return invalid("batch has %d bytes after its %d records", n, count)
 	}

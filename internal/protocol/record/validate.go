@@ -8,7 +8,7 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// Origin is who appends (Kafka's AppendOrigin).
+// Origin is the source of an append (Kafka's AppendOrigin).
 type Origin int8
 
 // A client may not write control batches and must number its batches from 0; a
@@ -27,7 +27,7 @@ type ValidateOptions struct {
 	Origin  Origin
 	// Now is the broker's time in milliseconds since 1970.
 	Now int64
-	// Codec is compression.type; ProducerCodec keeps what came. Level is the
+	// Codec is compression.type; ProducerCodec keeps the producer's codec. Level is the
 	// level for that codec, or DefaultLevel.
 	Codec Codec
 	Level int
@@ -37,10 +37,10 @@ type ValidateOptions struct {
 	// message.timestamp.after.max.ms. Both are always applied (to CreateTime);
 	// Kafka's default for the first, 2^63-1, is no bound.
 	BeforeMaxMs, AfterMaxMs int64
-	// Compacted topics take no record without a key.
+	// Compacted topics reject records without a key.
 	Compacted bool
-	// MaxBatchBytes is max.message.bytes, checked on what came and again on
-	// what a conversion made. 0 is no limit.
+	// MaxBatchBytes is max.message.bytes, checked before and after a conversion. 0 is no
+	// limit.
 	MaxBatchBytes int
 	// MaxRecords bounds the records of the set; 0 is no limit.
 	MaxRecords int
@@ -52,12 +52,12 @@ type ValidateOptions struct {
 	stream bool
 }
 
-// Validated is a set that may be appended, with the facts that the log needs.
+// Validated is a set that may be appended, with the metadata that the log needs.
 type Validated struct {
 	// Set is one v2 batch with base offset 0 (invariant 1), or empty if the
 	// given set was, which only Produce v0 to v2 may send.
 	Set []byte
-	// Aliases tells that Set is part of the given set, changed in place.
+	// Aliases is true if Set is part of the input, modified in place.
 	Aliases bool
 	// Records is the number of records; LastOffsetDelta is one less.
 	Records         int32
@@ -79,22 +79,21 @@ type Validated struct {
 	LastSequence  int32
 	Transactional bool
 	Control       bool
-	// Converted is how many records were rebuilt: from an older format or for
-	// another codec. 0 for a set that is stored as it came.
+	// Converted is the number of records that were rebuilt, from an older format or for
+	// another codec.
 	Converted int32
 }
 
-// Validate checks a set as the leader of a partition does before it appends it
-// (Kafka's LogValidator and UnifiedLog.analyzeAndValidateRecords, and
-// ProduceRequest.validateRecords; the format of the log is v2). It may change
-// set in place: timestamp type and maximum timestamp, with the CRC. The error
-// is an [Error]; set has no use then.
+// Validate checks a set as a partition leader does before appending it to a v2 log
+// (Kafka's LogValidator, UnifiedLog.analyzeAndValidateRecords and
+// ProduceRequest.validateRecords). It may modify the timestamp type, maximum timestamp
+// and CRC in place. The error is an [Error], after which set must not be used.
 //
-// A batch of v2 that is stored as it came costs no allocation (invariant 2).
+// A v2 batch that is stored unchanged costs no allocation (invariant 2).
 //
-// A set that decompresses to more than 8 MiB is checked as it is decompressed, or,
-// where its records are needed as a whole, while at most one other such set is;
-// Validate waits for its turn (invariant 6).
+// A set that decompresses to more than 8 MiB is validated as a stream. If all its
+// records are needed at once, Validate waits until at most one other such set is being
+// processed (invariant 6).
 func Validate(set []byte, o ValidateOptions) (Validated, error) {
 	limit := o.DecompressLimit
 	if limit <= 0 {
@@ -116,8 +115,8 @@ func Validate(set []byte, o ValidateOptions) (Validated, error) {
 	return validate(set, o)
 }
 
-// commonLimit is what anyone may decompress to; large is held by those who need
-// more.
+// commonLimit is the decompressed size that needs no semaphore. Larger sets acquire
+// large.
 const commonLimit = 8 << 20
 
 var large = make(chan struct{}, 2)
@@ -140,9 +139,8 @@ func validate(set []byte, o ValidateOptions) (Validated, error) {
 	return validateLegacy(set, source, o)
 }
 
-// scan checks the entries of a set as far as their headers and their checksums
-// go. It returns the first, how many there are, and the codec of the last that
-// is compressed.
+// scan checks the headers and checksums of a set's entries. It returns the first
+// entry, their number, and the codec of the last compressed one.
 func scan(set []byte, o *ValidateOptions) (first Batch, n int, source Codec, err error) {
 	if o.Version >= 3 {
 		if err := checkSingle(set, o); err != nil {
@@ -220,7 +218,7 @@ func tooLarge(size int, o *ValidateOptions) *Error {
 		Message: fmt.Sprintf("batch of %d bytes exceeds the maximum of %d", size, o.MaxBatchBytes)}
 }
 
-// checkHeader checks the header of a v2 batch against itself.
+// checkHeader checks that the header of a v2 batch is consistent.
 func checkHeader(b Batch, o *ValidateOptions) *Error {
 	count, delta := b.Count(), b.LastOffsetDelta()
 	switch {
@@ -309,7 +307,7 @@ func validateV2(b Batch, o *ValidateOptions) (Validated, error) {
 		}
 		converted, aliases = b.Count(), false
 	}
-	v := o.facts(b, w.maxTimestamp, w.maxDelta)
+	v := o.result(b, w.maxTimestamp, w.maxDelta)
 	v.Aliases, v.Converted = aliases, converted
 	b.SetMaxTimestamp(o.TimestampType, v.MaxTimestamp)
 	return v, nil
@@ -324,8 +322,8 @@ func (o *ValidateOptions) bounds() (earliest, latest int64) {
 	return earliest, latest
 }
 
-// facts returns the result for a batch that is stored.
-func (o *ValidateOptions) facts(b Batch, maxTimestamp int64, maxDelta int32) Validated {
+// result returns the Validated of an accepted batch.
+func (o *ValidateOptions) result(b Batch, maxTimestamp int64, maxDelta int32) Validated {
 	v := Validated{
 		Set:               b,
 		Records:           b.Count(),
@@ -347,8 +345,8 @@ func (o *ValidateOptions) facts(b Batch, maxTimestamp int64, maxDelta int32) Val
 	return v
 }
 
-// recompress returns the batch with its records, which are given decompressed,
-// under another codec. The records keep their bytes.
+// recompress returns the batch with its decompressed records, unchanged, compressed
+// with another codec.
 func recompress(b Batch, records []byte, target Codec, o *ValidateOptions) (Batch, error) {
 	out := make([]byte, BatchHeaderSize, BatchHeaderSize+len(records)/2+64)
 	copy(out, b)
@@ -438,7 +436,7 @@ func (j *rejections) err() error {
 			j.total, j.errors[0].Message)}
 }
 
-// rejected looks at each record of a batch of which some may be not acceptable.
+// rejected validates each record of a batch that may contain invalid ones.
 func rejected(b Batch, records []byte, o ValidateOptions) error {
 	j := rejections{o: &o, batchType: b.TimestampType()}
 	var r Record
@@ -501,7 +499,7 @@ func validateLegacy(set []byte, source Codec, o ValidateOptions) (Validated, err
 	if o.MaxBatchBytes > 0 && len(batch) > o.MaxBatchBytes {
 		return Validated{}, tooLarge(len(batch), &o)
 	}
-	v := o.facts(batch, builder.maxTimestamp, builder.maxDelta)
+	v := o.result(batch, builder.maxTimestamp, builder.maxDelta)
 	v.Converted = v.Records
 	return v, nil
 }

@@ -28,10 +28,10 @@ func newWalk(baseTimestamp int64) walk {
 func (w *walk) run(p []byte, count int32) error {
 	at := 0
 	for i := int32(0); i < count; i++ {
-		delta, keyed, next := quick(p, at, i)
+		delta, keyed, next := parseFast(p, at, i)
 		if next < 0 {
 			var err error
-			if delta, keyed, next, err = careful(p, at, i); err != nil {
+			if delta, keyed, next, err = parseSlow(p, at, i); err != nil {
 				return err
 			}
 		}
@@ -55,14 +55,14 @@ func (w *walk) timestamp(ms int64, i int32) {
 	}
 }
 
-// window is how many bytes quick looks at in one place: more than five lengths
-// of three bytes take.
+// window is the number of bytes that parseFast reads at once, enough for five
+// three-byte varints.
 const window = 16 // a power of two
 
-// quick is careful for records as most are: without headers, with a value, with
-// numbers of up to three bytes, and not at the end of the batch. For others,
-// good or bad, next is -1.
-func quick(p []byte, at int, i int32) (delta int64, keyed bool, next int) {
+// parseFast is the fast path of parseSlow. It handles records with a value, no headers
+// and varints of up to three bytes that are not at the end of the batch. For all
+// others, valid or not, next is -1.
+func parseFast(p []byte, at int, i int32) (delta int64, keyed bool, next int) {
 	if len(p)-at < window {
 		return 0, false, -1
 	}
@@ -109,8 +109,8 @@ func short(b *[window]byte, k int) (uint32, int) {
 	return 0, k + 16*window
 }
 
-// careful reads one record at p[at:], which must have the offset delta i.
-func careful(p []byte, at int, i int32) (delta int64, keyed bool, next int, err error) {
+// parseSlow reads one record at p[at:], which must have the offset delta i.
+func parseSlow(p []byte, at int, i int32) (delta int64, keyed bool, next int, err error) {
 	n, q := varint(p, at)
 	if q < 0 || n < minRecordSize-1 || int(n) > len(p)-q {
 		return 0, false, 0, badRecord(p, at, i)

@@ -7,23 +7,23 @@ import (
 
 // Whatever quick accepts, careful accepts, with the same result; and it takes
 // nearly all records of an ordinary batch.
-func TestQuickAgreesWithCareful(t *testing.T) {
+func TestFastParserAgreesWithSlow(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 1))
 	taken, all := 0, 0
 	compare := func(p []byte, at int, i int32) int {
-		delta, keyed, next := quick(p, at, i)
+		delta, keyed, next := parseFast(p, at, i)
 		all++
 		if next < 0 {
-			_, _, after, err := careful(p, at, i)
+			_, _, after, err := parseSlow(p, at, i)
 			if err != nil {
 				return -1
 			}
 			return after
 		}
 		taken++
-		d, k, n, err := careful(p, at, i)
+		d, k, n, err := parseSlow(p, at, i)
 		if err != nil || d != delta || k != keyed || n != next {
 			t.Fatalf("record %d at %d of %x: quick says %d %v %d, careful %d %v %d %v", i, at, p, delta, keyed, next, d, k, n, err)
 		}
@@ -72,14 +72,14 @@ func TestQuickAgreesWithCareful(t *testing.T) {
 }
 
 // A walk agrees with careful alone, for valid batches and for ones corrupt in one place.
-func TestRunAgreesWithCareful(t *testing.T) {
+func TestRunAgreesWithSlowParser(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 1))
 	slow := func(w *walk, p []byte, count int32) (err error) {
 		at := 0
 		for i := range count {
-			delta, keyed, next, err := careful(p, at, i)
+			delta, keyed, next, err := parseSlow(p, at, i)
 			if err != nil {
 				return err
 			}

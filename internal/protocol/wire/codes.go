@@ -282,5 +282,5 @@ func (c Code) Err() error {
 	return c
 }
 
-// Retriable tells whether a client may send the same request again and hope.
+// Retriable reports whether the same request may succeed if it is retried.
 func (c Code) Retriable() bool { return codes[c].retriable }

@@ -3,7 +3,7 @@ package wire
 import "encoding/binary"
 
 // Compaction is what the cleaner has removed from a log, or from the logs that it was
-// copied from. A follower requests it with an empty KinTag field on a partition of
+// copied from. A follower requests it with an empty ExtensionTag field on a partition of
 // OffsetForLeaderEpoch, and the same field of the response carries it:
 //
 //	expired (int64) | cleaned (int64)

@@ -52,9 +52,9 @@ func ReadHeader(r *Reader) Header {
 	return h
 }
 
-// AppendResponseHeader appends the correlation id and, for flexible versions,
-// empty tagged fields. The answer to ApiVersions has header v0 at every
-// version (KIP-511), so that any client can read it.
+// AppendResponseHeader appends the correlation id and, for flexible versions, empty
+// tagged fields. An ApiVersions response has header v0 at every version (KIP-511), so
+// that any client can read it.
 func AppendResponseHeader(b []byte, h Header) []byte {
 	w := Writer{B: b}
 	w.Int32(h.CorrelationID)

@@ -13,7 +13,7 @@ type TopicPartition struct {
 	Partition int32
 }
 
-// String returns the name of the partition's folder: topic-partition.
+// String returns topic-partition, which is also the name of its directory.
 func (tp TopicPartition) String() string {
 	return tp.Topic + "-" + strconv.Itoa(int(tp.Partition))
 }
@@ -21,13 +21,13 @@ func (tp TopicPartition) String() string {
 // UUID is a topic id (KIP-516) or a cluster id. The zero UUID means none.
 type UUID [16]byte
 
-// ErrBadUUID is what ParseUUID answers for text that is not a UUID.
+// ErrBadUUID is returned by ParseUUID for invalid text.
 var ErrBadUUID = errors.New("not a 22-character base64url UUID")
 
 // String returns Kafka's text form: 22 characters of base64url, no padding.
 func (u UUID) String() string { return base64.RawURLEncoding.EncodeToString(u[:]) }
 
-// IsZero tells whether u means "none".
+// IsZero reports whether u means "none".
 func (u UUID) IsZero() bool { return u == UUID{} }
 
 // ParseUUID reads Kafka's text form.

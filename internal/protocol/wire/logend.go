@@ -3,7 +3,7 @@ package wire
 import "encoding/binary"
 
 // LogEnd is a replica's report for the election of the most complete log. The
-// controller requests it with an empty KinTag field on a leaderless partition of
+// controller requests it with an empty ExtensionTag field on a leaderless partition of
 // LeaderAndIsr, and the same field of the response carries it:
 //
 //	epoch (int32) | offset (int64) | lost (one byte)

@@ -5,9 +5,8 @@ import (
 	"errors"
 )
 
-// ErrMalformed is what a Reader ends with when a frame is cut short, claims
-// more than it holds, or has null where the protocol has none. The connection
-// that sent it is closed.
+// ErrMalformed is a Reader's error if a frame is truncated, has a length beyond its
+// end, or has null in a non-nullable field. The connection that sent it is closed.
 var ErrMalformed = errors.New("malformed frame")
 
 // Reader is a cursor over one frame. Byte slices that it returns alias the
@@ -21,13 +20,13 @@ type Reader struct {
 // NewReader returns a cursor at the start of b.
 func NewReader(b []byte) Reader { return Reader{b: b} }
 
-// Err returns ErrMalformed if anything read so far was not there.
+// Err returns ErrMalformed if any read has failed.
 func (r *Reader) Err() error { return r.err }
 
 // Rest returns the bytes that are not read yet.
 func (r *Reader) Rest() []byte { return r.b }
 
-// Fail makes the frame malformed; the caller found a value it can't be.
+// Fail marks the frame as malformed, for callers that find an invalid value.
 func (r *Reader) Fail() {
 	r.err = ErrMalformed
 	r.b = nil

@@ -120,7 +120,7 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 // whyOf asks one broker by a tagged field that only Barnabas knows.
 func whyOf(ctx context.Context, broker *kgo.Broker, topic string) (reasons []string, ours bool, err error) {
 	request := kmsg.NewPtrDescribeClusterRequest()
-	request.UnknownTags.Set(wire.KinTag, []byte(topic))
+	request.UnknownTags.Set(wire.ExtensionTag, []byte(topic))
 	resp, err := broker.RetriableRequest(ctx, request)
 	if err != nil {
 		return nil, false, err
@@ -130,7 +130,7 @@ func whyOf(ctx context.Context, broker *kgo.Broker, topic string) (reasons []str
 		return nil, false, err
 	}
 	r.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == wire.KinTag {
+		if tag == wire.ExtensionTag {
 			ours = true
 			err = json.Unmarshal(value, &reasons)
 		}

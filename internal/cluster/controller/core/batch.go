@@ -118,7 +118,7 @@ func (m *Machine) sendLeaderAndISR(b *broker, parts map[*partition]bool) {
 		s.Replicas, s.AddingReplicas, s.RemovingReplicas = p.replicas, p.adding, p.removing
 		s.IsNew, s.LeaderRecoveryState = parts[p], p.lead.RecoveryState
 		if p.wantsReport(b.id) {
-			s.UnknownTags.Set(wire.KinTag, nil)
+			s.UnknownTags.Set(wire.ExtensionTag, nil)
 		}
 		t := &r.TopicStates[len(r.TopicStates)-1]
 		t.PartitionStates = append(t.PartitionStates, s)

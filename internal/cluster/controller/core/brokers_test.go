@@ -110,10 +110,10 @@ func (b *fakeBroker) leaderAndISR(w *world, r *kmsg.LeaderAndISRRequest) kmsg.Re
 			}
 			part := kmsg.LeaderAndISRResponseTopicPartition{Topic: t.Topic, Partition: p.Partition, ErrorCode: int16(code)}
 			if end, ok := w.logs[b.id]; ok && p.UnknownTags.Len() > 0 {
-				part.UnknownTags.Set(wire.KinTag, end.Encode())
+				part.UnknownTags.Set(wire.ExtensionTag, end.Encode())
 			} else if end.Lost && p.Leader == b.id {
 				part.ErrorCode = int16(wire.KafkaStorageError)
-				part.UnknownTags.Set(wire.KinTag, end.Encode())
+				part.UnknownTags.Set(wire.ExtensionTag, end.Encode())
 			}
 			rt.Partitions = append(rt.Partitions, part)
 			if r.Version < 5 {

@@ -84,7 +84,7 @@ func (m *Machine) requestedReports(req *kmsg.LeaderAndISRRequest) map[*partition
 
 func logEndIn(resp *kmsg.LeaderAndISRResponseTopicPartition) (end wire.LogEnd, ok bool) {
 	resp.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == wire.KinTag {
+		if tag == wire.ExtensionTag {
 			end, ok = wire.DecodeLogEnd(value)
 		}
 	})

@@ -1,0 +1,20 @@
+package wire
+
+// ExtensionTag is the tagged field by which Barnabas brokers recognize each other in
+// ApiVersions v3 and later. Its number is far above those that Kafka assigns, and its
+// value is one byte, ExtensionLevel. It is sent only to clients that identify as SoftwareName:
+// others should ignore it (KIP-482), but librdkafka 2.0 misparses a second tagged
+// field.
+const ExtensionTag uint32 = 0x626e62
+
+// SoftwareName is the client software name in requests to other brokers.
+const SoftwareName = "barnabas"
+
+// ExtensionLevel identifies the extensions to Kafka that a peer may rely on. Level 1: the
+// broker moves aside the log of an older topic of the same name, so a topic deletion
+// need not wait for it.
+const ExtensionLevel byte = 1
+
+// YieldTag is an empty tagged field beside KAFKA_STORAGE_ERROR on a partition of a
+// LeaderAndIsr response: the replica is intact, but another should lead.
+const YieldTag = ExtensionTag + 1
