@@ -26,7 +26,6 @@ func (b *Broker) newGroups(c *config.Broker) *api.Groups {
 		MaxMetadata:   c.Int("offset.metadata.max.bytes"),
 		Retention:     c.Duration("offsets.retention.minutes"),
 		CheckInterval: c.Duration("offsets.retention.check.interval.ms"),
-		MaxRecord:     func() int { return b.config.Load().Int("message.max.bytes") },
 		NewID:         randomUUID,
 
 		ConsumerSession:   c.Duration("group.consumer.session.timeout.ms"),
@@ -51,13 +50,25 @@ func (b *Broker) newGroups(c *config.Broker) *api.Groups {
 	conf.Upgrade = policy == "upgrade" || policy == "bidirectional"
 	conf.Downgrade = policy == "downgrade" || policy == "bidirectional"
 	return coordinator.New(coordinator.Options[*group.Machine]{
-		Topic:         api.OffsetsTopic,
-		New:           func(int32, int32) *group.Machine { return group.New(conf) },
+		Topic: api.OffsetsTopic,
+		New: func(partition, _ int32) *group.Machine {
+			conf := conf
+			conf.MaxRecord = func() int { return b.maxGroupRecord(partition) }
+			return group.New(conf)
+		},
 		CommitTimeout: func() time.Duration { return b.config.Load().Duration("offsets.commit.timeout.ms") },
 		LoadBuffer:    c.Int("offsets.load.buffer.size"),
 		Codec:         record.Codec(c.Int("offsets.topic.compression.codec")),
 		Logger:        b.log.With("part", "groups"),
 	})
+}
+
+// maxGroupRecord returns max.message.bytes of a partition of the offsets topic.
+func (b *Broker) maxGroupRecord(partition int32) int {
+	if p := b.replicas.Partition(wire.TopicPartition{Topic: api.OffsetsTopic, Partition: partition}); p != nil && p.Log() != nil {
+		return int(p.Log().Config().MaxMessageBytes)
+	}
+	return b.config.Load().Int("message.max.bytes") // the replica was just removed
 }
 
 // roleChanged tells the coordinators which partitions of their topics this

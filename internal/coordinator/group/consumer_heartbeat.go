@@ -62,7 +62,7 @@ func (m *Machine) ConsumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clien
 	response, rejected := m.consumerHeartbeat(r, clientID, host, view, now, out)
 	if rejected == nil && m.tooLarge(out) {
 		m.invalidatePatterns(r.Group)
-		rejected = reject(wire.UnknownServerError, "The group metadata exceeds message.max.bytes.")
+		rejected = reject(wire.UnknownServerError, "The group metadata exceeds max.message.bytes of __consumer_offsets.")
 	}
 	if rejected != nil {
 		out.Reset() // nothing has changed yet: a group that was to become a consumer group stays

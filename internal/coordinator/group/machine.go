@@ -18,7 +18,7 @@ type Config struct {
 	MaxMetadata            int           // offset.metadata.max.bytes, of one offset
 	Retention              time.Duration // offsets.retention.minutes
 	CheckInterval          time.Duration // offsets.retention.check.interval.ms
-	MaxRecord              func() int    // bytes of a group's record: message.max.bytes, which is dynamic
+	MaxRecord              func() int    // bytes of a group's record: max.message.bytes of the offsets topic, which is dynamic
 
 	// Of groups of the consumer protocol (KIP-848).
 	ConsumerSession    time.Duration // group.consumer.session.timeout.ms
