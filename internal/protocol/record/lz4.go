@@ -104,11 +104,51 @@ func appendLZ4Block(dst, block []byte, stored bool, maxBlock, limit int) ([]byte
 		}
 		return dst, errLZ4
 	}
+	if !lz4EndsInLiterals(block, maxBlock-k) {
+		return dst, errLZ4
+	}
 	dst = dst[:len(dst)+k]
 	if len(dst) > limit {
 		return dst, ErrDecompressedTooLarge
 	}
 	return dst, nil
+}
+
+// lz4EndsInLiterals checks the end of a decodable block as liblz4 does and the Go
+// decoder does not. The last sequence must have no match, and after a match at
+// least 5 literals. The last match must also start 12 bytes before the end of a
+// buffer of the frame's block size, of which spare bytes stay unused.
+func lz4EndsInLiterals(block []byte, spare int) bool {
+	const minMatch, lastLiterals, matchLimit = 4, 5, 12
+	match := 0
+	for i := 0; i < len(block); {
+		token := block[i]
+		literals := int(token >> 4)
+		if i++; literals == 15 {
+			literals, i = lz4LongLength(block, i)
+		}
+		if i += literals; i >= len(block) {
+			return match == 0 || literals >= lastLiterals && match+literals+spare >= matchLimit
+		}
+		i += 2 // the offset
+		if match = int(token & 15); match == 15 {
+			match, i = lz4LongLength(block, i)
+		}
+		match += minMatch
+	}
+	return false
+}
+
+// lz4LongLength reads the bytes at i that extend a length of 15.
+func lz4LongLength(block []byte, i int) (length, next int) {
+	for length = 15; i < len(block); {
+		more := block[i]
+		length, i = length+int(more), i+1
+		if more != 255 {
+			break
+		}
+	}
+	return length, i
 }
 
 var (
