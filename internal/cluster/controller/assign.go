@@ -24,11 +24,11 @@ type Placement struct {
 	Shift             int // how far the second replica is from the first; random for a new topic
 }
 
-// AssignReplicas spreads replicas over brokers as Kafka does
-// (org.apache.kafka.admin.AdminUtils): first replicas round robin from Start,
-// the others each partition a bit further, and over different racks as far as
-// there are enough. If any broker has no rack, racks are not looked at (Kafka
-// refuses such a mixture). The brokers may come in any order.
+// AssignReplicas spreads replicas over brokers as Kafka's AdminUtils does: first
+// replicas round robin from Start, the others at a distance that grows with the
+// partition, in different racks as far as there are enough. If only some brokers
+// have a rack, which Kafka rejects, each of the others counts as a rack of its own.
+// The brokers may come in any order.
 func AssignReplicas(brokers []BrokerRack, p Placement) ([][]int32, error) {
 	switch {
 	case p.Partitions <= 0:
@@ -41,12 +41,11 @@ func AssignReplicas(brokers []BrokerRack, p Placement) ([][]int32, error) {
 	}
 	ordered := slices.SortedFunc(slices.Values(brokers), func(a, b BrokerRack) int { return cmp.Compare(a.ID, b.ID) })
 	racks := 1
-	if !slices.ContainsFunc(ordered, func(b BrokerRack) bool { return b.Rack == "" }) {
-		ordered, racks = alternateRacks(ordered)
-	} else {
-		for i := range ordered {
-			ordered[i].Rack = ""
+	if slices.ContainsFunc(ordered, func(b BrokerRack) bool { return b.Rack != "" }) {
+		for i, b := range ordered {
+			ordered[i].Rack = cmp.Or(b.Rack, fmt.Sprint("\x00", b.ID))
 		}
+		ordered, racks = alternateRacks(ordered)
 	}
 	shift := p.Shift
 	assignment := make([][]int32, p.Partitions)

@@ -55,10 +55,23 @@ func TestMoreReplicasThanRacksUseEveryBrokerOnce(t *testing.T) {
 	}
 }
 
-func TestBrokersWithoutRackMakeTheAssignmentUnaware(t *testing.T) {
-	got, err := AssignReplicas([]BrokerRack{{1, "a"}, {2, ""}, {3, "a"}}, Placement{Partitions: 3, ReplicationFactor: 2})
-	if err != nil || fmt.Sprint(got) != "[[1 2] [2 3] [3 1]]" {
-		t.Errorf("got %v, %v", got, err)
+func TestABrokerWithoutRackDoesNotDisableRackAwareness(t *testing.T) {
+	brokers := []BrokerRack{{0, "a"}, {1, "a"}, {2, "b"}, {3, ""}}
+	for start := range 4 {
+		got, err := AssignReplicas(brokers, Placement{Partitions: 24, ReplicationFactor: 2, Start: start, Shift: start})
+		if err != nil {
+			t.Fatal(err)
+		}
+		led := map[int32]int{}
+		for _, replicas := range got {
+			led[replicas[0]]++
+			if brokers[replicas[0]].Rack == brokers[replicas[1]].Rack {
+				t.Errorf("start %d: %v lie in one rack", start, replicas)
+			}
+		}
+		if fmt.Sprint(led) != "map[0:6 1:6 2:6 3:6]" {
+			t.Errorf("start %d: leaders %v", start, led)
+		}
 	}
 }
 
