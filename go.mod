@@ -2,6 +2,9 @@ module barnabas
 
 go 1.26.0
 
+// Java accepts certificates with a negative serial number, and old CAs have them.
+godebug x509negativeserial=1
+
 require (
 	github.com/IBM/sarama v1.61.1
 	github.com/MicahParks/jwkset v0.11.4
@@ -27,6 +30,7 @@ require (
 	golang.org/x/net v0.59.0
 	golang.org/x/sys v0.50.0
 	golang.org/x/term v0.46.0
+	golang.org/x/text v0.42.0
 	software.sslmate.com/src/go-pkcs12 v0.7.4
 )
 

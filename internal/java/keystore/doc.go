@@ -11,4 +11,5 @@
 //     configured lists, or a version below TLS 1.2.
 //  2. A configured trust store is never replaced by the system's.
 //  3. No password and no key appears in an error.
+//  4. Every chain that a connection accepts has passed checkConstraints.
 package keystore

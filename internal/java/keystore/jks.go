@@ -4,9 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/tls"
-	"crypto/x509"
+	"errors"
 	"fmt"
 	"strings"
+	"unicode"
 
 	jks "github.com/pavlo-v-chernykh/keystore-go/v4"
 )
@@ -27,6 +28,8 @@ func loadJKS(data []byte, password string) (jks.KeyStore, error) {
 	case err == nil:
 	case !strings.Contains(err.Error(), "invalid digest"):
 		return store, fmt.Errorf("%w: %w", ErrFormat, err)
+	case strings.ContainsFunc(password, func(r rune) bool { return r > unicode.MaxLatin1 }):
+		return store, errors.New("a JKS password with characters outside Latin-1 is not supported; convert the store with keytool -importkeystore -deststoretype PKCS12")
 	case password != "": // without one, Java skips the integrity check too
 		return store, ErrPassword
 	}
@@ -68,7 +71,7 @@ func jksKeyPair(store jks.KeyStore, alias, password string) (tls.Certificate, er
 
 // trusted returns the trusted entries and, as Java does, the first certificate
 // of each key entry, but not its issuers.
-func (jksFormat) trusted(data []byte, s Store) ([]*x509.Certificate, error) {
+func (jksFormat) trusted(data []byte, s Store) ([][]byte, error) {
 	store, err := loadJKS(data, s.Password)
 	if err != nil {
 		return nil, err
@@ -81,5 +84,5 @@ func (jksFormat) trusted(data []byte, s Store) ([]*x509.Certificate, error) {
 			ders = append(ders, chain[0].Content)
 		}
 	}
-	return parseUsable(ders), nil
+	return ders, nil
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
@@ -67,7 +66,16 @@ func pemKey(block *pem.Block, password string) (any, error) {
 	return parseKey(block.Bytes)
 }
 
-func (pemFormat) trusted(data []byte, _ Store) ([]*x509.Certificate, error) {
+func (pemFormat) trusted(data []byte, _ Store) ([][]byte, error) {
 	blocks, err := pemBlocks(data)
-	return parseUsable(pemCertificates(blocks)), err
+	return pemCertificates(blocks), err
 }
+
+// derFormat is one certificate without PEM armor, as keytool -exportcert writes it.
+type derFormat struct{}
+
+func (derFormat) keyPairs([]byte, Store) ([]tls.Certificate, error) {
+	return nil, fmt.Errorf("%w: it is a DER certificate", errNoKey)
+}
+
+func (derFormat) trusted(data []byte, _ Store) ([][]byte, error) { return [][]byte{data}, nil }

@@ -4,8 +4,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
-	"net/netip"
 	"strings"
 )
 
@@ -29,7 +27,7 @@ func FromProperties(get func(name string) (string, bool)) Settings {
 		Keys: Store{Location: text("ssl.keystore.location"), Type: text("ssl.keystore.type"),
 			Password: text("ssl.keystore.password"), KeyPassword: text("ssl.key.password")},
 		Trusted: Store{Location: text("ssl.truststore.location"), Type: text("ssl.truststore.type"),
-			Password: text("ssl.truststore.password"), PEM: text("ssl.truststore.certificates")},
+			Password: text("ssl.truststore.password"), KeyPassword: text("ssl.key.password"), PEM: text("ssl.truststore.certificates")},
 		Protocols: list("ssl.enabled.protocols"), CipherSuites: list("ssl.cipher.suites"),
 	}
 	if key := text("ssl.keystore.key"); key != "" {
@@ -66,16 +64,13 @@ func (s Settings) Load() (*Loaded, error) {
 	l := &Loaded{skipHostname: s.SkipHostname}
 	var errs [3]error
 	l.KeyPairs, errs[0] = s.Keys.keyPairs()
-	var expired []string
-	l.roots, expired, errs[1] = s.Trusted.pool()
+	var untrusted []string
+	l.roots, untrusted, errs[1] = s.Trusted.pool()
 	l.policy, l.Warnings, errs[2] = newPolicy(s.Protocols, s.CipherSuites)
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, err
 	}
-	if len(expired) > 0 {
-		l.Warnings = append(l.Warnings, fmt.Sprintf("trust store %s: unlike in Java, expired certificates are not trusted: %.500s",
-			s.Trusted, strings.Join(expired, "; ")))
-	}
+	l.Warnings = append(l.Warnings, untrusted...)
 	return l, nil
 }
 
@@ -86,7 +81,19 @@ func (l *Loaded) config() *tls.Config {
 	}
 }
 
-// Server returns the configuration of a listener.
+func (l *Loaded) verifyClient(peer []*x509.Certificate) error {
+	if len(peer) == 0 {
+		return nil
+	}
+	chain, err := verifyChain(peer, l.roots, x509.ExtKeyUsageClientAuth)
+	if err != nil {
+		return err
+	}
+	return verifyClientUsage(chain)
+}
+
+// Server returns the configuration of a listener. The PeerCertificates of its
+// connections are verified; their VerifiedChains stay empty.
 func (l *Loaded) Server(auth tls.ClientAuthType) (*tls.Config, error) {
 	if len(l.KeyPairs) == 0 {
 		return nil, errors.New("no key store")
@@ -95,8 +102,18 @@ func (l *Loaded) Server(auth tls.ClientAuthType) (*tls.Config, error) {
 		return nil, errors.New("no trust store to verify client certificates with")
 	}
 	c := l.config()
-	c.ClientAuth, c.ClientCAs = auth, l.roots
-	c.VerifyConnection = func(s tls.ConnectionState) error { return errors.Join(l.policy.verify(s), verifyClientUsage(s)) }
+	// Package tls would reject a chain with critical constraints on directory names.
+	// So it only checks that the client has the key, and verifyClient the chain.
+	switch c.ClientCAs = l.roots; auth {
+	case tls.NoClientCert:
+	case tls.RequireAndVerifyClientCert, tls.RequireAnyClientCert:
+		c.ClientAuth = tls.RequireAnyClientCert
+	default:
+		c.ClientAuth = tls.RequestClientCert
+	}
+	c.VerifyConnection = func(s tls.ConnectionState) error {
+		return errors.Join(l.policy.verify(s), l.verifyClient(s.PeerCertificates))
+	}
 	c.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		l.policy.narrow(hello)
 		return c, nil
@@ -108,6 +125,10 @@ func (l *Loaded) Server(auth tls.ClientAuthType) (*tls.Config, error) {
 func (l *Loaded) Client() *tls.Config {
 	c := l.config()
 	c.RootCAs = l.roots
+	c.VerifyConnection = func(s tls.ConnectionState) error {
+		_, err := firstPermitted(s.VerifiedChains) // empty under verifyServer
+		return errors.Join(err, l.policy.verify(s))
+	}
 	if l.skipHostname {
 		verifyServer(c, func(*x509.Certificate) error { return nil })
 	}
@@ -120,7 +141,7 @@ func (l *Loaded) Client() *tls.Config {
 func ForHost(client *tls.Config, host string) *tls.Config {
 	c := client.Clone()
 	c.ServerName = host
-	if _, err := netip.ParseAddr(host); err == nil || c.InsecureSkipVerify {
+	if c.InsecureSkipVerify {
 		return c
 	}
 	verifyServer(c, func(leaf *x509.Certificate) error { return VerifyHost(leaf, host) })
@@ -135,21 +156,15 @@ func VerifyHost(leaf *x509.Certificate, host string) error {
 	return leaf.VerifyHostname(host)
 }
 
-// verifyServer replaces Go's verification by the same check of the chain and
-// another check of the name.
+// verifyServer replaces Go's verification by [verifyChain] and checkName.
 func verifyServer(c *tls.Config, checkName func(leaf *x509.Certificate) error) {
 	next := c.VerifyConnection
 	c.InsecureSkipVerify = true
 	c.VerifyConnection = func(s tls.ConnectionState) error {
-		o := x509.VerifyOptions{Roots: c.RootCAs, Intermediates: x509.NewCertPool()}
-		for _, cert := range s.PeerCertificates[1:] {
-			o.Intermediates.AddCert(cert)
+		if _, err := verifyChain(s.PeerCertificates, c.RootCAs, x509.ExtKeyUsageServerAuth); err != nil {
+			return err
 		}
-		_, err := s.PeerCertificates[0].Verify(o)
-		if err == nil {
-			err = checkName(s.PeerCertificates[0])
-		}
-		if err != nil {
+		if err := checkName(s.PeerCertificates[0]); err != nil {
 			return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
 		}
 		if next != nil {

@@ -5,6 +5,7 @@ import (
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/asn1"
 	"errors"
 	"fmt"
 	"io"
@@ -59,7 +60,7 @@ func (s Store) String() string {
 // format decodes one kind of store.
 type format interface {
 	keyPairs(data []byte, s Store) ([]tls.Certificate, error)
-	trusted(data []byte, s Store) ([]*x509.Certificate, error)
+	trusted(data []byte, s Store) (ders [][]byte, err error)
 }
 
 func detect(data []byte) (format, error) {
@@ -73,6 +74,9 @@ func detect(data []byte) (format, error) {
 	case len(data) == 0:
 		return nil, fmt.Errorf("%w: the file is empty", ErrFormat)
 	case data[0] == 0x30: // an ASN.1 sequence
+		if _, err := x509.ParseCertificate(data); err == nil {
+			return derFormat{}, nil
+		}
 		return pkcs12Format{}, nil
 	}
 	return nil, ErrFormat
@@ -133,52 +137,55 @@ func (s Store) keyPairs() ([]tls.Certificate, error) {
 }
 
 // pool returns the trusted certificates, where nil stands for the system's, and
-// the subjects that have only expired ones.
-func (s Store) pool() (pool *x509.CertPool, expired []string, err error) {
+// warnings about those that are not used. A certificate that cannot be parsed is
+// no error: stores copied from a JDK's cacerts have some, and trusting fewer is safe.
+func (s Store) pool() (pool *x509.CertPool, warnings []string, err error) {
 	if !s.isSet() {
 		return nil, nil, nil
 	}
-	certs, err := decode(s, format.trusted)
-	if err == nil && len(certs) == 0 {
-		err = errors.New("it contains no usable certificate")
-	}
+	ders, err := decode(s, format.trusted)
 	if err != nil {
 		return nil, nil, fmt.Errorf("trust store %s: %w", s, err)
 	}
 	pool = x509.NewCertPool()
 	current := map[string]bool{}
-	for _, c := range certs {
-		pool.AddCert(c)
-		name := SubjectName(c)
-		current[name] = current[name] || time.Now().Before(c.NotAfter)
-	}
-	maps.DeleteFunc(current, func(_ string, valid bool) bool { return valid })
-	return pool, slices.Sorted(maps.Keys(current)), nil
-}
-
-// parseUsable skips certificates that cannot be parsed: trust stores copied from
-// a JDK's cacerts have some, and trusting fewer is safe.
-func parseUsable(ders [][]byte) (certs []*x509.Certificate) {
-	for _, der := range ders {
-		if c, err := x509.ParseCertificate(der); err == nil {
-			certs = append(certs, c)
-		}
-	}
-	return certs
-}
-
-// pair combines a private key with its certificate. The others follow in order.
-func pair(key any, ders [][]byte) (tls.Certificate, error) {
 	for i, der := range ders {
 		c, err := x509.ParseCertificate(der)
 		if err != nil {
-			return tls.Certificate{}, err
+			warnings = append(warnings, fmt.Sprintf("trust store %s: certificate %d cannot be parsed and is not trusted: %v", s, i+1, err))
+			continue
 		}
-		if certifies(c, key) {
-			return tls.Certificate{PrivateKey: key, Leaf: c, Certificate: slices.Concat(ders[i:i+1], ders[:i], ders[i+1:])}, nil
+		pool.AddCert(withConstraintsHandled(c))
+		name := SubjectName(c)
+		current[name] = current[name] || time.Now().Before(c.NotAfter)
+	}
+	if len(current) == 0 {
+		return nil, nil, fmt.Errorf("trust store %s: it contains no usable certificate", s)
+	}
+	if maps.DeleteFunc(current, func(_ string, valid bool) bool { return valid }); len(current) > 0 {
+		warnings = append(warnings, fmt.Sprintf("trust store %s: unlike in Java, expired certificates are not trusted: %.500s",
+			s, strings.Join(slices.Sorted(maps.Keys(current)), "; ")))
+	}
+	return pool, warnings, nil
+}
+
+// pair combines a private key with its certificate. The others follow in order.
+func pair(key any, ders [][]byte) (p tls.Certificate, err error) {
+	for i, der := range ders {
+		c, err := x509.ParseCertificate(der)
+		if err != nil {
+			// Peers may accept an issuer that is too unusual for package x509.
+			if rest, malformed := asn1.Unmarshal(der, new(asn1.RawValue)); p.Leaf == nil || malformed != nil || len(rest) > 0 {
+				return tls.Certificate{}, fmt.Errorf("certificate %d is corrupt: %w", i+1, err)
+			}
+		} else if p.Leaf == nil && certifies(c, key) {
+			p = tls.Certificate{PrivateKey: key, Leaf: c, Certificate: slices.Concat(ders[i:i+1], ders[:i], ders[i+1:])}
 		}
 	}
-	return tls.Certificate{}, errors.New("no certificate matches the private key")
+	if p.Leaf == nil {
+		return p, errors.New("no certificate matches the private key")
+	}
+	return p, nil
 }
 
 func certifies(c *x509.Certificate, key any) bool {

@@ -1,7 +1,6 @@
 package keystore
 
 import (
-	"crypto/tls"
 	"crypto/x509"
 	"encoding/asn1"
 	"fmt"
@@ -15,11 +14,11 @@ var (
 // verifyClientUsage rejects a client certificate that was issued for another
 // purpose. Go checks only the extended key usage. Like Java, it exempts a
 // certificate that is itself in the trust store.
-func verifyClientUsage(s tls.ConnectionState) error {
-	if len(s.VerifiedChains) == 0 || len(s.VerifiedChains[0]) == 1 {
+func verifyClientUsage(chain []*x509.Certificate) error {
+	if len(chain) == 1 {
 		return nil
 	}
-	leaf := s.VerifiedChains[0][0]
+	leaf := chain[0]
 	for _, e := range leaf.Extensions {
 		var types asn1.BitString
 		if e.Id.Equal(oidKeyUsage) && leaf.KeyUsage&x509.KeyUsageDigitalSignature == 0 {

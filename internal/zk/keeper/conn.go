@@ -108,8 +108,8 @@ func (c *conn) identifyCertificate(nc net.Conn) {
 	if !ok {
 		return
 	}
-	if chains := secure.ConnectionState().VerifiedChains; len(chains) > 0 {
-		id := jute.ID{Scheme: "x509", ID: keystore.SubjectName(chains[0][0])}
+	if certs := secure.ConnectionState().PeerCertificates; len(certs) > 0 { // the TLS configuration has verified them
+		id := jute.ID{Scheme: "x509", ID: keystore.SubjectName(certs[0])}
 		c.s.step(func(core *core, _ time.Time) { core.identify(c.client, id) })
 	}
 }

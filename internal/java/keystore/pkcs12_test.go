@@ -1,0 +1,114 @@
+package keystore
+
+import (
+	"crypto/x509"
+	"encoding/asn1"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// indefinite encodes DER again as Bouncy Castle does: without lengths, and with
+// octet strings in chunks.
+func indefinite(der []byte) (ber []byte) {
+	for len(der) > 0 {
+		var v asn1.RawValue
+		der, _ = asn1.Unmarshal(der, &v)
+		tag := v.FullBytes[0]
+		switch {
+		case v.IsCompound:
+			ber = slices.Concat(ber, []byte{tag, 0x80}, indefinite(v.Bytes), []byte{0, 0})
+		case (tag == tagOctetString || tag == 0x80) && len(v.Bytes) > 100:
+			ber = slices.Concat(ber, []byte{tag | constructed, 0x80}, element(tagOctetString, v.Bytes[:50]), element(tagOctetString, v.Bytes[50:]), []byte{0, 0})
+		default:
+			ber = append(ber, v.FullBytes...)
+		}
+	}
+	return ber
+}
+
+func TestPKCS12StoresThatJavaOpens(t *testing.T) {
+	w := workshop{t, t.TempDir()}
+	w.certificate("ca", "/CN=ca", "", authority)
+	w.certificate("other", "/CN=other", "", authority, "-set_serial", "-5")
+	w.certificate("leaf", "/CN=localhost", "ca", "")
+	export := func(name, password, options string) string {
+		w.run("openssl pkcs12 -export -inkey leaf.key -in leaf.pem -out " + name + " -passout pass:" + password + " " + options)
+		return w.read(name)
+	}
+	sections := func(store string) (list []typed) {
+		var pfx struct {
+			Version  int
+			AuthSafe typed
+		}
+		var content []byte
+		_, err1 := asn1.Unmarshal([]byte(store), &pfx)
+		_, err2 := asn1.Unmarshal(pfx.AuthSafe.Value.Bytes, &content)
+		_, err3 := asn1.Unmarshal(content, &list)
+		if err := errors.Join(err1, err2, err3); err != nil {
+			t.Fatal(err)
+		}
+		return list
+	}
+	plain := export("plain", "secret", "")
+	export("no-mac", "secret", "-nomac")
+	export("no-mac-encrypted", "secret", "-nomac -certpbe aes-256-cbc")
+	export("negative-serial", "secret", "-certfile other.pem")
+	export("legacy", "secret", "-certpbe PBE-SHA1-3DES -keypbe PBE-SHA1-3DES -macalg sha1")
+	export("unencrypted", "secret", "-certpbe NONE -keypbe NONE")
+	own := sections(plain)
+	w.write("key-password", string(sealPKCS12("secret", own[0].Raw, sections(export("foreign", "key-secret", ""))[1].Raw)))
+	w.write("ber", string(indefinite(sealPKCS12("secret", indefinite(own[0].Raw), indefinite(own[1].Raw)))))
+	for _, name := range []string{"plain", "no-mac", "no-mac-encrypted", "negative-serial", "legacy", "unencrypted", "key-password", "ber"} {
+		s := Store{Location: w.path(name), Password: "secret", KeyPassword: "key-secret"}
+		if pairs, err := s.keyPairs(); err != nil || len(pairs) != 1 || pairs[0].Leaf.Subject.CommonName != "localhost" {
+			t.Errorf("%s: %d keys, %v", name, len(pairs), err)
+		}
+		s.Password, s.KeyPassword = "wrong", ""
+		if _, err := s.keyPairs(); !errors.Is(err, ErrPassword) && !errors.Is(err, ErrKeyPassword) {
+			t.Errorf("%s with a wrong password: %v", name, err)
+		}
+	}
+
+	// The key entry has no issuer, which is imported after another CA.
+	for _, ca := range []string{"other", "ca"} {
+		w.run("keytool -J-XX:TieredStopAtLevel=1 -importcert -noprompt -keystore plain -storepass secret -alias " + ca + " -file " + ca + ".pem")
+	}
+	ders, err := decode(Store{Location: w.path("plain"), Password: "secret"}, format.trusted)
+	var trusted []string
+	for _, der := range ders {
+		c, _ := x509.ParseCertificate(der)
+		trusted = append(trusted, c.Subject.CommonName)
+	}
+	if err != nil || strings.Join(trusted, " ") != "localhost other ca" {
+		t.Errorf("trusted %q, %v", trusted, err)
+	}
+}
+
+func TestCertificatesWithAMissingLineOrWithoutArmor(t *testing.T) {
+	w := workshop{t, t.TempDir()}
+	w.certificate("ca", "/CN=ca", "", authority)
+	w.certificate("leaf", "/CN=localhost", "ca", "")
+	broken := strings.Join(slices.Delete(strings.Split(w.read("ca.pem"), "\n"), 3, 4), "\n")
+	if _, err := (Store{PEM: w.read("leaf.key", "leaf.pem") + broken}).keyPairs(); err == nil || !strings.Contains(err.Error(), "certificate 2 is corrupt") {
+		t.Errorf("key store: %v", err)
+	}
+	if _, warnings, err := (Store{PEM: w.read("leaf.pem") + broken}).pool(); err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], "certificate 2") {
+		t.Errorf("trust store: %q, %v", warnings, err)
+	}
+	w.run("openssl x509 -in ca.pem -outform DER -out ca.der")
+	if negotiate(t, Settings{Keys: Store{PEM: w.read("leaf.key", "leaf.pem")}}, Files("", w.path("ca.der"))) == "" {
+		t.Error("a DER certificate does not work as a trust store")
+	}
+}
+
+func FuzzBER(f *testing.F) {
+	f.Add(indefinite(sealPKCS12("", plainSection(keyBag(1, marshal(1))))))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		var v asn1.RawValue
+		if unmarshalBER(data, &v) == nil && len(v.FullBytes) > 4*len(data) {
+			t.Errorf("%d bytes became %d", len(data), len(v.FullBytes))
+		}
+	})
+}
