@@ -3,6 +3,7 @@ package kerberos
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,6 +39,7 @@ type Acceptor struct {
 
 	service identity
 	initial *keytab.Keytab // used while the file cannot be read
+	etypes  []int32        // permitted
 	skew    time.Duration
 	replays *ReplayCache
 }
@@ -51,7 +53,10 @@ func NewAcceptor(e jaas.Entry, o Options, replays *ReplayCache) (*Acceptor, erro
 	if err != nil {
 		return nil, err
 	}
-	a := &Acceptor{DefaultRealm: c.LibDefaults.DefaultRealm, skew: c.LibDefaults.Clockskew, replays: replays}
+	a := &Acceptor{DefaultRealm: c.LibDefaults.DefaultRealm, skew: c.LibDefaults.Clockskew, etypes: c.permitted, replays: replays}
+	if len(a.etypes) == 0 {
+		return nil, errors.New("krb5.conf: permitted_enctypes lists no usable encryption type; those other than AES need allow_weak_crypto")
+	}
 	if a.service, err = newIdentity(e, c); err != nil {
 		return nil, err
 	}
@@ -110,6 +115,11 @@ func (a *Acceptor) verify(token []byte, now time.Time) (r messages.APReq, client
 	}
 	if r.Unmarshal(message) != nil {
 		return r, "", errors.New("malformed Kerberos AP-REQ")
+	}
+	for _, etype := range []int32{r.Ticket.EncPart.EType, r.EncryptedAuthenticator.EType} {
+		if !slices.Contains(a.etypes, etype) {
+			return r, "", fmt.Errorf("krb5.conf does not permit encryption type %d; see permitted_enctypes and allow_weak_crypto", etype)
+		}
 	}
 	if err := a.decrypt(&r); err != nil {
 		return r, "", err

@@ -15,7 +15,6 @@ import (
 	"barnabas/internal/security/jaas"
 
 	"github.com/jcmturner/gokrb5/v8/client"
-	"github.com/jcmturner/gokrb5/v8/config"
 	"github.com/jcmturner/gokrb5/v8/credentials"
 	"github.com/jcmturner/gokrb5/v8/gssapi"
 	"github.com/jcmturner/gokrb5/v8/iana/chksumtype"
@@ -81,7 +80,7 @@ func ticketGrantingService(realm string) types.PrincipalName {
 	return types.NewPrincipalName(nametype.KRB_NT_SRV_INST, "krbtgt/"+realm)
 }
 
-func (c *Client) loginFromCache(conf *config.Config) (_ *client.Client, tgt ticket, err error) {
+func (c *Client) loginFromCache(conf settings) (_ *client.Client, tgt ticket, err error) {
 	defer contain(&err)
 	cache, err := credentials.LoadCCache(c.ccache)
 	if err != nil {
@@ -96,13 +95,13 @@ func (c *Client) loginFromCache(conf *config.Config) (_ *client.Client, tgt tick
 		return nil, tgt, fmt.Errorf("ticket cache %s has no valid ticket-granting ticket; run kinit", c.ccache)
 	}
 	tgt.key = entry.Key
-	kdc, err := client.NewFromCCache(cache, conf)
+	kdc, err := client.NewFromCCache(cache, conf.Config)
 	return kdc, tgt, err
 }
 
 // login returns a ticket-granting ticket. It avoids gokrb5's Login, which starts
 // a renewal goroutine.
-func (c *Client) login(conf *config.Config) (*client.Client, ticket, error) {
+func (c *Client) login(conf settings) (*client.Client, ticket, error) {
 	if c.ccache != "" {
 		return c.loginFromCache(conf)
 	}
@@ -112,16 +111,37 @@ func (c *Client) login(conf *config.Config) (*client.Client, ticket, error) {
 	}
 	wanted := &conf.LibDefaults.DefaultTktEnctypeIDs
 	*wanted = slices.DeleteFunc(*wanted, func(t int32) bool { return !slices.Contains(etypes, t) })
-	kdc := client.NewWithKeytab(c.user.name.PrincipalNameString(), c.user.realm, keys, conf, client.DisablePAFXFAST(true))
-	request, err := messages.NewASReqForTGT(c.user.realm, conf, c.user.name)
+	kdc := client.NewWithKeytab(c.user.name.PrincipalNameString(), c.user.realm, keys, conf.Config, client.DisablePAFXFAST(true))
+	request, err := messages.NewASReqForTGT(c.user.realm, conf.Config, c.user.name)
 	if err != nil {
 		return nil, ticket{}, err
 	}
+	for i, e := range keys.Entries { // gokrb5 takes the latest key, Java the highest version
+		keys.Entries[i].Timestamp = time.Unix(int64(e.KVNO), 0)
+	}
 	r, err := kdc.ASExchange(c.user.realm, request, 0)
+	if version, ok := missingKeyVersion(err); ok {
+		// Keytabs for Active Directory often have other key versions than the KDC.
+		// Java then uses the highest.
+		for i := range keys.Entries {
+			keys.Entries[i].KVNO = version
+		}
+		r, err = kdc.ASExchange(c.user.realm, request, 0)
+	}
 	if err != nil {
 		return nil, ticket{}, fmt.Errorf("login as %s: %w", c.user, err)
 	}
 	return kdc, ticket{Ticket: r.Ticket, client: c.user, key: r.DecryptedEncPart.Key}, nil
+}
+
+// missingKeyVersion returns the key version that gokrb5 failed to find in a keytab.
+func missingKeyVersion(err error) (version uint32, ok bool) {
+	if err == nil || !strings.Contains(err.Error(), "matching key not found in keytab") {
+		return 0, false
+	}
+	_, text, _ := strings.Cut(err.Error(), " kvno: ")
+	_, err = fmt.Sscan(text, &version)
+	return version, err == nil
 }
 
 // fetch asks the KDC for a service ticket. It rereads every file.
@@ -145,10 +165,12 @@ func (c *Client) fetch(service, host string) (t ticket, err error) {
 		return nil
 	}
 	realm := cmp.Or(conf.ResolveRealm(host), conf.LibDefaults.DefaultRealm, t.client.realm)
-	if realm != t.client.realm {
-		if err := exchange(ticketGrantingService(realm), t.client.realm); err != nil {
+	issuer := t.client.realm
+	for _, next := range conf.path(issuer, realm) {
+		if err := exchange(ticketGrantingService(next), issuer); err != nil {
 			return t, err
 		}
+		issuer = next
 	}
 	err = exchange(types.NewPrincipalName(nametype.KRB_NT_PRINCIPAL, service+"/"+host), realm)
 	return t, err

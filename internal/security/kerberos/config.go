@@ -5,15 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
-	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
-	"barnabas/internal/java/textfile"
 	"barnabas/internal/security/jaas"
 
 	"github.com/jcmturner/gokrb5/v8/config"
+	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/types"
 )
@@ -23,11 +24,6 @@ func IsLoginModule(e jaas.Entry) bool { return e.Is(LoginModule) }
 
 // LoginModule is the class of JAAS entries for Kerberos.
 const LoginModule = "com.sun.security.auth.module.Krb5LoginModule"
-
-const (
-	maxConfigSize   = 1 << 20
-	maxIncludeDepth = 8
-)
 
 // Options are the arguments of [NewClient] and [NewAcceptor].
 type Options struct {
@@ -43,70 +39,96 @@ func contain(err *error) {
 	}
 }
 
+// settings is krb5.conf: what gokrb5 uses, and what it does not know.
+type settings struct {
+	*config.Config
+	// permitted are the encryption types that a ticket may have.
+	permitted []int32
+	// paths are the realms between a client's realm and a service's.
+	paths *profile
+}
+
 // loadConfig reads krb5.conf. The default file may be missing.
-func (o Options) loadConfig() (c *config.Config, err error) {
+func (o Options) loadConfig() (c settings, err error) {
 	defer contain(&err)
 	named := cmp.Or(o.Property("java.security.krb5.conf"), os.Getenv("KRB5_CONFIG"))
-	path, sections := cmp.Or(named, "/etc/krb5.conf"), map[string][]string{}
+	path, file := cmp.Or(named, "/etc/krb5.conf"), newProfile()
 	if _, err := os.Stat(path); named != "" || !errors.Is(err, fs.ErrNotExist) {
-		if err := readSections(path, sections, 0); err != nil {
-			return nil, fmt.Errorf("krb5.conf: %w", err)
+		if err := file.read(path, 0); err != nil {
+			return c, fmt.Errorf("krb5.conf: %w", err)
 		}
 	}
-	// The first value of a setting counts, but gokrb5 takes the last.
-	defaults := append(sections["[libdefaults]"], "dns_lookup_kdc = true", "default_tkt_enctypes = "+aesNames+" rc4-hmac")
-	slices.Reverse(defaults)
-	c, err = config.NewFromString(strings.Join(slices.Concat(
-		[]string{"[libdefaults]"}, defaults, []string{"default_tgs_enctypes = " + aesNames},
-		[]string{"[realms]"}, sections["[realms]"], []string{"", "[domain_realm]"}, sections["[domain_realm]"]), "\n"))
-	if err != nil && !errors.As(err, new(config.UnsupportedDirective)) {
-		return nil, fmt.Errorf("%s: %w", path, err)
+	defaults := file.block("libdefaults")
+	lines := []string{"[libdefaults]", "dns_lookup_kdc = true", "default_tkt_enctypes = " + aesNames + " rc4-hmac", "default_tgs_enctypes = " + aesNames}
+	for _, name := range usedDefaults {
+		if value := defaults.first(name); value != "" {
+			lines = append(lines, name+" = "+value) // gokrb5 takes the last
+		}
+	}
+	if c.Config, err = config.NewFromString(strings.Join(lines, "\n")); err != nil {
+		return c, fmt.Errorf("%s: %w", path, err)
+	}
+	c.permitted, c.paths = permittedTypes(defaults), file.block("capaths")
+	for domain, realms := range file.block("domain_realm").values {
+		c.DomainRealm[strings.ToLower(domain)] = realms[0]
+	}
+	kdcs := map[string][]string{}
+	for realm, block := range file.block("realms").blocks {
+		kdcs[realm] = strings.Fields(strings.Join(block.values["kdc"], " "))
 	}
 	if realm, hosts := o.Property("java.security.krb5.realm"), o.Property("java.security.krb5.kdc"); realm != "" && hosts != "" {
+		c.LibDefaults.DefaultRealm, kdcs[realm] = realm, strings.Split(hosts, ":")
+	}
+	for realm, hosts := range kdcs {
 		r := config.Realm{Realm: realm}
-		for host := range strings.SplitSeq(hosts, ":") {
-			r.KDC = append(r.KDC, host+":88")
+		for _, host := range hosts {
+			host = strings.TrimSuffix(host, "*")
+			if _, _, err := net.SplitHostPort(host); err != nil {
+				host = net.JoinHostPort(strings.Trim(host, "[]"), "88")
+			}
+			r.KDC = append(r.KDC, host)
 		}
-		c.LibDefaults.DefaultRealm, c.Realms = realm, append(c.Realms, r)
+		c.Realms = append(c.Realms, r)
 	}
 	return c, nil
 }
 
-// readSections merges the lines of a file and of those it includes by section,
-// which gokrb5 does not do.
-func readSections(path string, sections map[string][]string, depth int) error {
-	if depth > maxIncludeDepth {
-		return fmt.Errorf("%s: includes are nested too deeply", path)
-	}
-	data, err := textfile.Read(path, maxConfigSize)
-	if err != nil {
-		return err
-	}
-	section := ""
-	for line := range strings.Lines(string(data)) {
-		line = strings.TrimSpace(line)
-		name, _, _ := strings.Cut(line, "=")
-		switch words := strings.Fields(line); {
-		case len(words) == 2 && words[0] == "include":
-			err = readSections(words[1], sections, depth+1)
-		case len(words) == 2 && words[0] == "includedir":
-			var files []fs.DirEntry
-			files, err = os.ReadDir(words[1])
-			for _, f := range files {
-				if ext := filepath.Ext(f.Name()); err == nil && !f.IsDir() && (ext == "" || ext == ".conf") {
-					err = readSections(filepath.Join(words[1], f.Name()), sections, depth+1)
-				}
+// permittedTypes reads permitted_enctypes. As in Java 17, types other than AES also
+// need allow_weak_crypto.
+func permittedTypes(defaults *profile) (permitted []int32) {
+	weak := slices.Contains([]string{"true", "yes"}, strings.ToLower(defaults.first("allow_weak_crypto")))
+	all := aesNames + " rc4-hmac des3-cbc-sha1-kd"
+	names := strings.NewReplacer(",", " ", "DEFAULT", all).Replace(cmp.Or(defaults.first("permitted_enctypes"), all))
+	for _, word := range strings.Fields(strings.ToLower(names)) {
+		family, remove := strings.CutPrefix(strings.TrimPrefix(word, "+"), "-")
+		for _, name := range strings.Fields(cmp.Or(typeFamilies[family], family)) {
+			id := etypeID.EtypeSupported(name)
+			if number, err := strconv.ParseInt(name, 10, 32); err == nil {
+				id = int32(number)
 			}
-		case strings.HasPrefix(line, "["):
-			section = words[0]
-		case section != "[libdefaults]" || slices.Contains(usedDefaults, strings.TrimSpace(name)):
-			sections[section] = append(sections[section], line)
-		}
-		if err != nil {
-			return err
+			permitted = slices.DeleteFunc(permitted, func(other int32) bool { return other == id })
+			if !remove && id != 0 && (weak || isAES(id)) {
+				permitted = append(permitted, id)
+			}
 		}
 	}
-	return nil
+	return permitted
+}
+
+// typeFamilies are the names of encryption types that gokrb5 does not know.
+var typeFamilies = map[string]string{"aes": aesNames, "rc4": "rc4-hmac", "des3": "des3-cbc-sha1-kd", "des3-cbc-sha1": "des3-cbc-sha1-kd", "des3-hmac-sha1": "des3-cbc-sha1-kd"}
+
+// path returns the realms through which a client reaches a service, the latter's last.
+func (c settings) path(client, service string) (realms []string) {
+	if client == service {
+		return nil
+	}
+	for _, realm := range strings.Fields(strings.Join(c.paths.block(client).values[service], " ")) {
+		if realm != "." && realm != service {
+			realms = append(realms, realm)
+		}
+	}
+	return append(realms, service)
 }
 
 // usedDefaults are the settings of [libdefaults] that matter here. gokrb5 rejects
@@ -124,7 +146,7 @@ type identity struct {
 
 func (id identity) String() string { return id.name.PrincipalNameString() + "@" + id.realm }
 
-func newIdentity(e jaas.Entry, c *config.Config) (id identity, err error) {
+func newIdentity(e jaas.Entry, c settings) (id identity, err error) {
 	if e.Options["principal"] == "" {
 		return id, errors.New("the Krb5LoginModule entry has no principal option")
 	}

@@ -2,6 +2,8 @@ package kerberos
 
 import (
 	"encoding/binary"
+	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +12,8 @@ import (
 
 	"barnabas/internal/security/jaas"
 	"barnabas/test/real"
+
+	"github.com/jcmturner/gokrb5/v8/keytab"
 )
 
 func must[T any](v T, err error) T {
@@ -65,6 +69,20 @@ func TestTicketsOfARealKDC(t *testing.T) {
 		wantError(t, err, "run kinit")
 		real.Run(t, time.Minute, kdc.Command(t, "kinit", "-c", cache, "-kt", user.Options["keyTab"], "alice"))
 		accepted(t, must(NewClient(e, o)))
+	})
+	t.Run("keytab with other key versions than the KDC", func(t *testing.T) {
+		keys := must(keytab.Load(user.Options["keyTab"]))
+		for i := range keys.Entries {
+			keys.Entries[i].KVNO, keys.Entries[i].KVNO8 = 9, 9
+		}
+		e := jaas.Entry{Options: maps.Clone(user.Options)}
+		e.Options["keyTab"] = write(t, string(must(keys.Marshal())))
+		accepted(t, must(NewClient(e, o)))
+	})
+	t.Run("encryption type that is not permitted", func(t *testing.T) {
+		strict := options(write(t, "[libdefaults]\npermitted_enctypes = aes128-cts\n"))
+		_, err := authenticate(t, alice, "kafka", must(NewAcceptor(server, strict, new(ReplayCache))), time.Now())
+		wantError(t, err, "does not permit encryption type 18")
 	})
 	t.Run("replay", func(t *testing.T) {
 		_, token, _ := alice.Mechanism("kafka").Authenticate(t.Context(), "localhost")
@@ -137,6 +155,63 @@ func TestConfigWithIncludes(t *testing.T) {
 	c := must(options(main).loadConfig())
 	if c.LibDefaults.DefaultRealm != "A" || len(c.Realms) != 2 || c.LibDefaults.Clockskew != 7*time.Second || c.ResolveRealm("x.b.test") != "B" {
 		t.Errorf("%+v", c)
+	}
+}
+
+func write(t *testing.T, text string) string {
+	path := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestConfigWithNestedBlocksAndLooseBraces(t *testing.T) {
+	c := must(options(write(t, `[libdefaults]
+ A = {
+  default_realm = WRONG
+ }
+ default_realm = A
+[realms]
+ A =
+ {
+  auth_to_local_names = {
+   kdc = somebody
+  }
+  auth_to_local = RULE:[1:$1](^.{3}$)s/x//
+  kdc = a.test # the first
+  kdc = [::1]:99
+ }
+ B = { kdc = b.test:1 }
+ C = {
+  auth_to_local_names = { x = y }
+  kdc = c.test
+ }
+[capaths]
+ A = {
+  B = .
+  D = B
+  D = C
+ }
+`)).loadConfig())
+	kdcs := map[string][]string{}
+	for _, r := range c.Realms {
+		kdcs[r.Realm] = r.KDC
+	}
+	got := fmt.Sprint(c.LibDefaults.DefaultRealm, kdcs, c.path("A", "A"), c.path("A", "B"), c.path("A", "D"), c.path("B", "A"))
+	if want := "Amap[A:[a.test:88 [::1]:99] B:[b.test:1] C:[c.test:88]] [] [B] [B C D] [A]"; got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+func TestWeakEncryptionTypesNeedPermission(t *testing.T) {
+	for text, want := range map[string]string{
+		"": "[18 17 20 19]", "permitted_enctypes = aes256-cts, rc4-hmac": "[18]", "permitted_enctypes = aes -aes128-cts": "[18 20 19]",
+		"allow_weak_crypto = true": "[18 17 20 19 23 16]", "allow_weak_crypto = true\npermitted_enctypes = 18 arcfour-hmac": "[18 23]",
+	} {
+		if got := fmt.Sprint(must(options(write(t, "[libdefaults]\n"+text)).loadConfig()).permitted); got != want {
+			t.Errorf("%q permits %s, want %s", text, got, want)
+		}
 	}
 }
 

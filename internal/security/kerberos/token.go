@@ -28,6 +28,10 @@ const noSecurityLayer = "\x01\x00\x00\x00"
 
 const aesNames = "aes256-cts-hmac-sha1-96 aes128-cts-hmac-sha1-96 aes256-cts-hmac-sha384-192 aes128-cts-hmac-sha256-128"
 
+func isAES(etype int32) bool {
+	return etype >= etypeID.AES128_CTS_HMAC_SHA1_96 && etype <= etypeID.AES256_CTS_HMAC_SHA384_192
+}
+
 func contextToken(id string, message []byte) ([]byte, error) {
 	return asn1.Marshal(asn1.RawValue{Class: asn1.ClassApplication, IsCompound: true, Bytes: append([]byte(mechanismOID+id), message...)})
 }
@@ -58,7 +62,7 @@ func usage(fromAcceptor bool) uint32 {
 
 // wrap signs a message (RFC 4121, section 4.2.6.2).
 func (c securityContext) wrap(payload string) ([]byte, error) {
-	if c.key.KeyType < etypeID.AES128_CTS_HMAC_SHA1_96 || c.key.KeyType > etypeID.AES256_CTS_HMAC_SHA384_192 {
+	if !isAES(c.key.KeyType) {
 		return nil, fmt.Errorf("the session key has encryption type %d; only AES is supported", c.key.KeyType)
 	}
 	t := gssapi.WrapToken{SndSeqNum: uint64(c.sequence), Payload: []byte(payload)}
