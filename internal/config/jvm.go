@@ -78,6 +78,12 @@ func splitWords(line string) []string {
 // Property returns a system property, or "" if it is not set.
 func (o JVMOptions) Property(name string) string { return o.properties[name] }
 
+// Lookup returns a system property and whether it is set, which it may be to "".
+func (o JVMOptions) Lookup(name string) (string, bool) {
+	text, set := o.properties[name]
+	return text, set
+}
+
 // Agents returns the text after each -javaagent:, which is JAR or JAR=ARGUMENTS.
 func (o JVMOptions) Agents() []string { return o.agents }
 

@@ -14,10 +14,11 @@ const allowedProvidersProperty = "org.apache.kafka.automatic.config.providers"
 // withAllowedProviders returns a layer without the providers that the JVM options
 // forbid, and reports those.
 func withAllowedProviders(layer map[string]string, jvm JVMOptions, p *problems) map[string]string {
-	allowed := strings.Fields(strings.ReplaceAll(jvm.Property(allowedProvidersProperty), ",", " "))
+	list, restricted := jvm.Lookup(allowedProvidersProperty)
+	allowed := strings.Fields(strings.ReplaceAll(list, ",", " "))
 	kept := make(map[string]string, len(layer))
 	for key, text := range layer {
-		if len(allowed) > 0 && declaresProvider(key) && !slices.Contains(allowed, trim(text)) {
+		if restricted && declaresProvider(key) && !slices.Contains(allowed, trim(text)) {
 			p.add(BadValue, key, key+": the class is not listed in -D"+allowedProvidersProperty)
 		} else {
 			kept[key] = text

@@ -99,7 +99,7 @@ func (n *numbers) endpoint(e jaas.Entry, urlKey, backoffKey, maxBackoffKey strin
 	if err != nil {
 		return oauth.Endpoint{}, fmt.Errorf("%s: %w", urlKey, err)
 	}
-	if allowed := commaList(n.JVM.Property(allowedURLsProperty)); len(allowed) > 0 && !slices.Contains(allowed, n.text(urlKey)) {
+	if allowed, set := n.JVM.Lookup(allowedURLsProperty); set && !slices.Contains(commaList(allowed), n.text(urlKey)) {
 		return oauth.Endpoint{}, fmt.Errorf("%s: %s is not listed in -D%s", urlKey, oauth.Endpoint{URL: u}, allowedURLsProperty)
 	}
 	t, err := Client{Properties: FromMap(e.Options), JVM: n.JVM}.TLS()
@@ -112,8 +112,12 @@ func (n *numbers) endpoint(e jaas.Entry, urlKey, backoffKey, maxBackoffKey strin
 		}
 		return oauth.Endpoint{}, fmt.Errorf("TLS for %s: %s", urlKey, text)
 	}
+	proxy, err := oauth.JavaProxy(n.JVM.Lookup)
+	if err != nil {
+		return oauth.Endpoint{}, err
+	}
 	return oauth.Endpoint{
-		URL: u, TLS: keystore.ForHost(t, u.Hostname()), Dial: n.dial, Timeout: providerTimeout,
+		URL: u, Proxy: proxy, TLS: keystore.ForHost(t, u.Hostname()), Dial: n.dial, Timeout: providerTimeout,
 		Backoff:    n.duration(backoffKey, time.Millisecond, 100*time.Millisecond),
 		MaxBackoff: n.duration(maxBackoffKey, time.Millisecond, 10*time.Second),
 	}, nil

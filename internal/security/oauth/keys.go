@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -66,9 +67,13 @@ func (k *Keys) fetch() (keys []jwkset.JWK, err error) {
 		return nil, fmt.Errorf("%s is not a JSON Web Key Set", k.endpoint)
 	}
 	for _, m := range set.Keys { // providers also publish keys for other purposes
-		public := jwkset.JWKMarshal{KTY: m.KTY, KID: m.KID, ALG: m.ALG, N: m.N, E: m.E, CRV: m.CRV, X: m.X, Y: m.Y}
+		public := jwkset.JWKMarshal{KTY: m.KTY, KID: m.KID, ALG: m.ALG, N: base64URL(m.N), E: base64URL(m.E), CRV: m.CRV, X: base64URL(m.X), Y: base64URL(m.Y)}
 		key, err := jwkset.NewJWKFromMarshal(public, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{SkipAll: true})
-		if err != nil || !verifies(m) {
+		if !verifies(m) {
+			continue
+		}
+		if err != nil {
+			k.log.Warn("ignoring JWKS key that cannot be parsed", "key_id", m.KID, "key_type", m.KTY, "err", err)
 			continue
 		}
 		if r, ok := key.Key().(*rsa.PublicKey); ok && r.N.BitLen() < minRSABits {
@@ -78,6 +83,11 @@ func (k *Keys) fetch() (keys []jwkset.JWK, err error) {
 		keys = append(keys, key)
 	}
 	return keys, nil
+}
+
+// base64URL converts standard base64, which some providers use and Java accepts.
+func base64URL(text string) string {
+	return strings.NewReplacer("+", "-", "/", "_", "=", "").Replace(text)
 }
 
 // verifies reports whether the provider published a key for checking signatures.

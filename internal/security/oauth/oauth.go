@@ -33,6 +33,7 @@ type Endpoint struct {
 	URL     *url.URL
 	TLS     *tls.Config
 	Dial    func(ctx context.Context, network, address string) (net.Conn, error) // optional
+	Proxy   func(*http.Request) (*url.URL, error)                                // optional; see JavaProxy
 	Timeout time.Duration                                                        // of one request
 	// Backoff is the delay after the first failure; it doubles up to MaxBackoff.
 	Backoff, MaxBackoff time.Duration
@@ -72,7 +73,7 @@ func (e Endpoint) read(ctx context.Context, form url.Values, user, password stri
 	}
 	client := http.Client{
 		Timeout:   e.Timeout,
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: e.Dial, TLSClientConfig: e.TLS, DisableKeepAlives: true},
+		Transport: &http.Transport{Proxy: e.Proxy, DialContext: e.Dial, TLSClientConfig: e.TLS, DisableKeepAlives: true},
 		CheckRedirect: func(next *http.Request, via []*http.Request) error {
 			if next.URL.Scheme != e.URL.Scheme || len(via) > 5 {
 				return http.ErrUseLastResponse

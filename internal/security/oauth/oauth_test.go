@@ -5,6 +5,8 @@ import (
 	"encoding/base64"
 	"fmt"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/config"
 	"barnabas/test/real"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -68,7 +71,7 @@ func TestOnlyStrongSignatureKeysAreUsed(t *testing.T) {
 		{2048, 1, ""}, {2048, 1, `,"use":"sig","key_ops":["verify"]`},
 		{1024, 0, ""}, {2048, 0, `,"use":"enc"`}, {2048, 0, `,"use":"tls"`}, {2048, 0, `,"key_ops":["encrypt"]`},
 	} {
-		modulus := base64.RawURLEncoding.EncodeToString(bytes.Repeat([]byte{0xff}, c.bits/8))
+		modulus := base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{0xff}, c.bits/8)) // as some providers wrongly do
 		if err := os.WriteFile(path, fmt.Appendf(nil, `{"keys":[{"kty":"RSA","n":%q,"e":"AQAB"%s}]}`, modulus, c.fields), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -100,5 +103,42 @@ func TestClientCredentials(t *testing.T) {
 	p.Close()
 	if token, err := eager(t.Context()); token == "" || p.Requests.Load() != 4 {
 		t.Errorf("provider down: %v after %d requests", err, p.Requests.Load())
+	}
+}
+
+func TestMalformedClaimsAreRejected(t *testing.T) {
+	p := real.StartOAuthProvider(t)
+	keys, err := NewKeys(endpoint(t, p.URL+"/keys"), time.Hour, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := &Validator{Keys: keys, Audience: []string{"kafka"}, SubjectClaim: "sub"}
+	for _, claims := range []jwt.MapClaims{nil, {"nbf": 1e19}, {"nbf": -1e19}, {"iat": "1"}, {"iat": 4e9}, {"exp": 1e16}, {"jti": 7}} {
+		if _, _, err := v.Validate(p.Token(jwt.SigningMethodRS256, claims), time.Now()); (err == nil) != (claims == nil) {
+			t.Errorf("%v: %v", claims, err)
+		}
+	}
+}
+
+func TestJavaProxyProperties(t *testing.T) {
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "proxied") }))
+	defer proxy.Close()
+	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "direct") }))
+	defer origin.Close()
+	via := endpoint(t, proxy.URL).URL
+	for options, want := range map[string]string{
+		"-Dhttp.nonProxyHosts=": "proxied", "": "direct", "-Dhttp.nonProxyHosts=*.test": "direct",
+	} {
+		e := endpoint(t, origin.URL)
+		var err error
+		if e.Proxy, err = JavaProxy(config.ParseJVMOptions("-Dhttp.proxyHost="+via.Hostname(), "-Dhttp.proxyPort="+via.Port(), options).Lookup); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := e.read(t.Context(), nil, "", ""); string(got) != want {
+			t.Errorf("%q: %s, %v", options, got, err)
+		}
+	}
+	if _, err := JavaProxy(config.ParseJVMOptions("-Dhttps.proxyHost=p -Dhttps.proxyPort=x").Lookup); err == nil {
+		t.Error("a malformed port was accepted")
 	}
 }

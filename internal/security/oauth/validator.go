@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -59,7 +60,7 @@ func (v *Validator) Validate(token string, now time.Time) (subject string, expir
 	} else {
 		err = v.parseSigned(token, claims, options, now)
 	}
-	if err != nil {
+	if err = cmp.Or(err, checkDates(claims)); err != nil {
 		return "", expires, err
 	}
 	subject, _ = claims[v.SubjectClaim].(string)
@@ -71,6 +72,24 @@ func (v *Validator) Validate(token string, now time.Time) (subject string, expir
 		return subject, exp.Add(v.ClockSkew), nil
 	}
 	return subject, exp.Time, nil
+}
+
+// checkDates rejects the dates that Kafka rejects. Package jwt lets large numbers
+// overflow, and does not look at the type of iat.
+func checkDates(claims jwt.MapClaims) error {
+	const maxSeconds = math.MaxInt64 / 1000 // Java converts them to milliseconds
+	exp, _ := claims["exp"].(float64)
+	for _, name := range []string{"exp", "nbf", "iat"} {
+		if claims[name] == nil {
+			continue
+		}
+		if seconds, ok := claims[name].(float64); !ok || math.Abs(seconds) > maxSeconds {
+			return fmt.Errorf("the token's %s claim is not a date", name)
+		} else if seconds > exp {
+			return fmt.Errorf("the token's %s claim is after its expiration", name)
+		}
+	}
+	return nil
 }
 
 func (v *Validator) parseSigned(token string, claims jwt.MapClaims, options []jwt.ParserOption, now time.Time) error {
@@ -85,6 +104,11 @@ func (v *Validator) parseSigned(token string, claims jwt.MapClaims, options []jw
 		return errors.New("token has no iat claim")
 	case claims["aud"] != nil && len(v.Audience) == 0:
 		return errors.New("token has an audience, but sasl.oauthbearer.expected.audience is not set")
+	}
+	for _, name := range []string{"iss", "sub", "jti"} {
+		if _, ok := claims[name].(string); !ok && claims[name] != nil {
+			return fmt.Errorf("the token's %s claim is not a string", name)
+		}
 	}
 	return nil
 }

@@ -104,16 +104,17 @@ func (p ServerProperties) Property(name string) string {
 var UnsupportedRestrictions = []string{"ssl.crl", "ssl.ocsp", "ssl.authProvider"}
 
 // ServerTLS loads the stores of a standalone server. They default to those that
-// zookeeper.properties names.
+// zookeeper.properties or the system properties name.
 func ServerTLS(jvm ServerProperties, keyStore, trustStore string) (*tls.Config, error) {
+	setting := func(key string) string { return jvm.Property("zookeeper." + key) }
 	for _, key := range UnsupportedRestrictions {
-		if value := jvm.File[key]; value != "" && !strings.EqualFold(value, "false") {
+		if value := setting(key); value != "" && !strings.EqualFold(value, "false") {
 			return nil, fmt.Errorf("%s restricts access and is not supported; remove it or run Apache ZooKeeper", key)
 		}
 	}
-	keyStore = cmp.Or(keyStore, jvm.File["ssl.keyStore.location"])
-	if auth := jvm.File["ssl.clientAuth"]; !strings.EqualFold(auth, "none") {
-		if trustStore = cmp.Or(trustStore, jvm.File["ssl.trustStore.location"]); trustStore == "" && auth != "" {
+	keyStore = cmp.Or(keyStore, setting("ssl.keyStore.location"))
+	if auth := setting("ssl.clientAuth"); !strings.EqualFold(auth, "none") {
+		if trustStore = cmp.Or(trustStore, setting("ssl.trustStore.location")); trustStore == "" && auth != "" {
 			return nil, errors.New("ssl.clientAuth needs ssl.trustStore.location")
 		}
 	}
