@@ -13,10 +13,10 @@ import (
 type Broker struct {
 	// The configured values by layer, with references to config providers resolved.
 	perBroker, clusterWide, static map[string]string
-	// defaults is Kafka's defaults with ours in their place.
+	// defaults holds Kafka's defaults, overridden by ours.
 	defaults map[string]string
 
-	// set is the layers put together, strongest on top.
+	// set merges the layers in order of precedence.
 	set map[string]string
 	// values has every defined property, parsed; nil for null.
 	values map[string]value
@@ -34,15 +34,15 @@ type Broker struct {
 	legacyUsed      []string // the legacyListenerKeys that are in effect
 	unappliedAccess []Warning
 
-	topicValues  map[string]value // what a topic without overrides has
+	topicValues  map[string]value // the values of a topic without overrides
 	topicDefault *Topic
 }
 
-// Format prints next to nothing: a snapshot holds passwords.
+// Format prints only the broker id, because a snapshot holds passwords.
 func (b *Broker) Format(f fmt.State, _ rune) { fmt.Fprintf(f, "config.Broker(%d)", b.id) }
 
-// NewBroker makes a snapshot from static properties alone, as if they stood in
-// server.properties. The error is an [Errors].
+// NewBroker creates a snapshot from static properties, as in server.properties. The
+// error is an [Errors].
 func NewBroker(static map[string]string) (*Broker, error) {
 	var p problems
 	b := build(resolveStatic(static, JVMOptions{}, &p), nil, nil, JVMOptions{}, &p)
@@ -52,12 +52,12 @@ func NewBroker(static map[string]string) (*Broker, error) {
 	return b, nil
 }
 
-// build makes a snapshot and gathers what is wrong with it; with problems, the
-// snapshot must not be handed out.
+// build creates a snapshot and collects its errors in p. If there are any, the
+// snapshot must not be used.
 func build(static, perBroker, clusterWide map[string]string, jvm JVMOptions, p *problems) *Broker {
 	b := &Broker{perBroker: maps.Clone(perBroker), clusterWide: maps.Clone(clusterWide), jvm: jvm}
-	var twin string
-	b.static, twin = withTwin(static, "broker.id", "node.id")
+	var alias string
+	b.static, alias = withAlias(static, "broker.id", "node.id")
 	b.set = maps.Clone(b.static)
 	override(b.set, clusterWide)
 	override(b.set, perBroker)
@@ -68,16 +68,16 @@ func build(static, perBroker, clusterWide map[string]string, jvm JVMOptions, p *
 	}
 	b.applyLegacyListeners(p)
 	b.values = b.parseAll(b.set, p)
-	// What is wrong with a value is said once, with the name that was written.
-	p.list = slices.DeleteFunc(p.list, func(e *Error) bool { return twin != "" && e.Key == twin })
+	// Report an invalid value once, under the name that was configured.
+	p.list = slices.DeleteFunc(p.list, func(e *Error) bool { return alias != "" && e.Key == alias })
 	b.id = int32(b.values["broker.id"].(int64))
 	b.derive(p)
 	return b
 }
 
-// withTwin copies a layer; where one of two names of the same thing is set, so
-// becomes the other, whose name is returned (KafkaConfig.populateSynonyms).
-func withTwin(layer map[string]string, a, b string) (out map[string]string, twin string) {
+// withAlias copies a layer. If only one of two equivalent keys is set, it sets the
+// other and returns its name (KafkaConfig.populateSynonyms).
+func withAlias(layer map[string]string, a, b string) (out map[string]string, alias string) {
 	out = make(map[string]string, len(layer)+1)
 	maps.Copy(out, layer)
 	va, hasA := out[a]
@@ -93,9 +93,8 @@ func withTwin(layer map[string]string, a, b string) (out map[string]string, twin
 	return out, ""
 }
 
-// override puts a dynamic layer on top of what is set. A dynamic value also
-// takes away what the other names of its family say: log.retention.ms set while
-// running makes a log.retention.hours of the file unset
+// override merges a dynamic layer into set. A dynamic value also unsets its synonyms:
+// a dynamic log.retention.ms removes a static log.retention.hours
 // (DynamicBrokerConfig.overrideProps).
 func override(set, layer map[string]string) {
 	for _, key := range slices.Sorted(maps.Keys(layer)) {
@@ -108,7 +107,7 @@ func override(set, layer map[string]string) {
 	}
 }
 
-// parseAll parses what is set, and the defaults of the rest.
+// parseAll parses the configured values and the defaults of all other properties.
 func (b *Broker) parseAll(set map[string]string, p *problems) map[string]value {
 	values := make(map[string]value, len(brokerTable.sorted))
 	for _, d := range brokerTable.sorted {
@@ -131,8 +130,8 @@ func (b *Broker) parseAll(set map[string]string, p *problems) map[string]value {
 	return values
 }
 
-// parseInto parses a value; in the place of a bad one it returns the default,
-// so that the checks that follow can go on.
+// parseInto parses a value. It substitutes the default for an invalid one, so that
+// validation can continue.
 func parseInto(p *problems, d *Definition, key, text string) value {
 	v, reason := d.parse(text)
 	if reason == "" {
@@ -146,12 +145,12 @@ func parseInto(p *problems, d *Definition, key, text string) value {
 	return v
 }
 
-// ID returns broker.id (or node.id), or -1 while it has still to be taken from
-// meta.properties or generated.
+// ID returns broker.id (or node.id), or -1 until it is read from meta.properties or
+// generated.
 func (b *Broker) ID() int32 { return b.id }
 
-// WithID returns a snapshot that carries a generated broker id. What broker.id
-// says is left as it is, as in Kafka.
+// WithID returns a snapshot with a generated broker id. The broker.id property is
+// unchanged, as in Kafka.
 func (b *Broker) WithID(id int32) *Broker {
 	c := *b
 	c.id = id
@@ -167,8 +166,7 @@ func (b *Broker) LogDirs() []string {
 	return splitList(dirs)
 }
 
-// splitList cuts a comma-separated text; blanks around the parts and empty
-// parts go away.
+// splitList splits a comma-separated list, trims the items and drops empty ones.
 func splitList(s string) []string {
 	var parts []string
 	for part := range strings.SplitSeq(s, ",") {
@@ -186,11 +184,11 @@ func (b *Broker) IBP() IBP { return b.ibp }
 // broker runs its own ZooKeeper server.
 func (b *Broker) EmbeddedKeeper() bool { return len(b.zookeeper.Servers) == 0 }
 
-// ZooKeeper returns zookeeper.connect taken apart.
+// ZooKeeper returns the parsed zookeeper.connect.
 func (b *Broker) ZooKeeper() Connect { return b.zookeeper }
 
-// definition returns the definition of a key. It panics when there is none: a
-// mistake in the program, not in the input.
+// definition returns the definition of a key. An undefined key is a programming error
+// and panics.
 func (b *Broker) definition(key string) *Definition {
 	d := brokerTable.get(key)
 	if d == nil {
@@ -239,15 +237,14 @@ func (b *Broker) String(key string) string { return typed[string](b, key) }
 // List returns the value of a list property; the caller must not change it.
 func (b *Broker) List(key string) []string { return typed[[]string](b, key) }
 
-// units are what the last word of a key says about its number.
+// units maps the last word of a key to its time unit.
 var units = map[string]time.Duration{
 	"ms": time.Millisecond, "seconds": time.Second, "secs": time.Second,
 	"minutes": time.Minute, "hours": time.Hour,
 }
 
-// Duration returns the value of an integer property as a time span, its unit
-// taken from the key's ending: ms, seconds, secs, minutes or hours. A value too
-// large for a Duration becomes the largest one; null is 0.
+// Duration returns an integer property in the unit that the key ends with: ms,
+// seconds, secs, minutes or hours. It saturates on overflow; null is 0.
 func (b *Broker) Duration(key string) time.Duration {
 	n := b.Int64(key)
 	unit, ok := units[key[strings.LastIndexByte(key, '.')+1:]]
@@ -285,15 +282,15 @@ func (b *Broker) ForListener(name string) *Broker {
 	return &c
 }
 
-// SetForListener tells whether a property is set with the prefix of a listener.
+// SetForListener reports whether a property is set with the prefix of a listener.
 func (b *Broker) SetForListener(listener, key string) bool {
 	_, ok := b.set[listenerPrefix+strings.ToLower(listener)+"."+b.definition(key).Name]
 	return ok
 }
 
-// MechanismProperty returns a property of a SASL mechanism on a listener, which
-// stands under listener.name.<listener>.<mechanism>.<base>, or else under
-// <mechanism>.<base>, and the key under which it stands or should.
+// MechanismProperty returns a property of a SASL mechanism on a listener:
+// listener.name.<listener>.<mechanism>.<base>, or else <mechanism>.<base>. key is the
+// key that was found, or the one to set.
 func (b *Broker) MechanismProperty(listener, mechanism, base string) (text, key string) {
 	plain := strings.ToLower(mechanism) + "." + base
 	key = listenerPrefix + strings.ToLower(listener) + "." + plain

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// listenerSecurityKeys can change while running for one listener at a time, and
-// never for all (DynamicBrokerConfig.DynamicSecurityConfigs).
+// listenerSecurityKeys can be changed dynamically only with a listener prefix
+// (DynamicBrokerConfig.DynamicSecurityConfigs).
 var listenerSecurityKeys = []string{
 	"ssl.key.password", "ssl.keystore.certificate.chain", "ssl.keystore.key", "ssl.keystore.location",
 	"ssl.keystore.password", "ssl.keystore.type", "ssl.truststore.certificates", "ssl.truststore.location",
@@ -22,7 +22,7 @@ var clusterListenerKeys = []string{"max.connections", "max.connection.creation.r
 // With returns the snapshot that results when the broker's own dynamic
 // properties and the cluster-wide dynamic defaults are these (whole maps, as
 // /config/brokers/N and /config/brokers/<default> hold them). The error is an
-// [Errors] that names every property that Kafka would refuse.
+// [Errors] that names every property that Kafka would reject.
 func (b *Broker) With(perBroker, clusterWide map[string]string) (*Broker, error) {
 	var p problems
 	perBroker, clusterWide = b.resolveDynamic(perBroker, &p), b.resolveDynamic(clusterWide, &p)
@@ -38,9 +38,8 @@ func (b *Broker) With(perBroker, clusterWide map[string]string) (*Broker, error)
 	return next.WithID(b.id), nil
 }
 
-// Alter is With for a change that a client asks for: it also refuses what is
-// too far from the snapshot in force, and what can't be done to a listener
-// that is open.
+// Alter is With for a client's request. It also rejects changes that are too large
+// relative to the current snapshot or not allowed for an open listener.
 func (b *Broker) Alter(perBroker, clusterWide map[string]string) (*Broker, error) {
 	var p problems
 	b.checkNewReferences(&p, perBroker, b.perBroker)
@@ -60,9 +59,8 @@ func (b *Broker) Alter(perBroker, clusterWide map[string]string) (*Broker, error
 	return next, nil
 }
 
-// checkDynamic refuses keys that can't be dynamic, or not in this layer, and
-// bad values. Keys that no definition has are let through, as in Kafka: a
-// plug-in might know them.
+// checkDynamic rejects invalid values and keys that cannot be set dynamically in this
+// layer. As in Kafka, unknown keys are accepted, because a plugin might use them.
 func checkDynamic(p *problems, layer map[string]string, perBroker bool) {
 	for _, key := range slices.Sorted(maps.Keys(layer)) {
 		d := brokerDefinition(key)
@@ -120,7 +118,7 @@ func (b *Broker) checkThreads(p *problems, next *Broker) {
 	}
 }
 
-// checkOpenListeners keeps the security protocol of a listener that stays
+// checkOpenListeners rejects a change of an existing listener's security protocol
 // (DynamicListenerConfig.validateReconfiguration).
 func (b *Broker) checkOpenListeners(p *problems, next *Broker) {
 	for _, old := range b.listeners {

@@ -15,7 +15,7 @@ func pairs(s string) map[string]string {
 	return m
 }
 
-func TestDynamicChangesAreRefusedAsInKafka(t *testing.T) {
+func TestDynamicChangesAreRejectedAsInKafka(t *testing.T) {
 	const own, all = true, false
 	tests := []struct {
 		perBroker bool
@@ -90,7 +90,7 @@ func TestDynamicChangesAreRefusedAsInKafka(t *testing.T) {
 	}
 }
 
-func TestDynamicLayersCoverEachOther(t *testing.T) {
+func TestDynamicLayerPrecedence(t *testing.T) {
 	b := mustBroker(t, map[string]string{"log.retention.hours": "1", "max.connections": "9"})
 	next, err := b.With(pairs("log.retention.ms=7"), pairs("log.retention.ms=8 max.connections=5"))
 	if err != nil {

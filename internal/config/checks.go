@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// derive works out what follows from more than one property, and checks what
-// Kafka checks across properties (KafkaConfig.validateValues), and that nothing
-// is asked for that this broker can't do.
+// derive computes the values that depend on several properties, applies Kafka's
+// cross-property checks (KafkaConfig.validateValues), and rejects unsupported
+// features.
 func (b *Broker) derive(p *problems) {
 	b.deriveVersion(p)
 	b.deriveListeners(p)
@@ -36,7 +36,7 @@ func (b *Broker) deriveVersion(p *problems) {
 	b.ibp = LatestIBP
 	text := b.String(key)
 	if resolveVersion(text) == "" {
-		return // its definition has said so
+		return // already reported by its validator
 	}
 	v, err := ParseIBP(text)
 	if err != nil {
@@ -84,7 +84,7 @@ func (b *Broker) deriveListeners(p *problems) {
 	}
 }
 
-// anyOf reports whether one of these keys has been found wrong already.
+// anyOf reports whether one of these keys already has an error.
 func anyOf(p *problems, keys ...string) bool {
 	return slices.ContainsFunc(p.list, func(e *Error) bool { return slices.Contains(keys, e.Key) })
 }
@@ -97,8 +97,8 @@ func listenerNames(all []Listener) []string {
 	return names
 }
 
-// wildcardText says what to write instead of an address that means every
-// interface here and nothing to a client.
+// wildcardText explains how to replace a wildcard address, which clients cannot
+// connect to.
 func wildcardText(key string, l Listener) string {
 	if key == "listeners" {
 		key = "advertised.listeners, which is not set and so the same as listeners,"
@@ -142,8 +142,7 @@ func (b *Broker) checkIdentity(p *problems) {
 	p.conflict(len(b.LogDirs()) > 0, "log.dirs", "At least one log directory must be defined via log.dirs or log.dir.")
 }
 
-// checkUnsupported refuses what would otherwise be ignored and change what the
-// broker is or what it allows.
+// checkUnsupported rejects features that would be unsafe to ignore.
 func (b *Broker) checkUnsupported(p *problems) {
 	p.conflict(!b.Bool("zookeeper.metadata.migration.enable"), "zookeeper.metadata.migration.enable",
 		"zookeeper.metadata.migration.enable: migration to KRaft is not supported")
@@ -156,13 +155,13 @@ func (b *Broker) checkUnsupported(p *problems) {
 	}
 }
 
-// policyClasses are properties that name a Java class by which a cluster allows
-// and refuses things: to go on without it would be worse than not to start.
+// policyClasses name Java classes that allow or deny operations. Running without one
+// would be worse than failing to start.
 var policyClasses = []string{
 	"alter.config.policy.class.name", "authorizer.class.name", "create.topic.policy.class.name",
 }
 
-// builtinClasses are Kafka's own classes whose work this broker does itself.
+// builtinClasses are the Kafka classes that this broker implements natively.
 var builtinClasses = map[string][]string{
 	"authorizer.class.name": authorizerClasses,
 }
@@ -203,8 +202,7 @@ func (b *Broker) rollJitterMs() int64 {
 	return b.firstOf("log.roll.jitter.ms", "log.roll.jitter.hours")
 }
 
-// retentionMs returns how long logs are kept, in milliseconds; every negative
-// value means for ever.
+// retentionMs returns the retention time in milliseconds, or -1 for unlimited.
 func (b *Broker) retentionMs() int64 {
 	return max(-1, b.firstOf("log.retention.ms", "log.retention.minutes", "log.retention.hours"))
 }
@@ -242,7 +240,7 @@ func (b *Broker) checkRequests(p *problems) {
 	}
 }
 
-// hostPattern is what Kafka takes for a host in max.connections.per.ip.overrides
+// hostPattern matches a host in max.connections.per.ip.overrides
 // (Utils.validHostPattern).
 var hostPattern = regexp.MustCompile(`^[0-9a-zA-Z\-%._:]*$`)
 
@@ -274,13 +272,14 @@ func (b *Broker) ConnectionOverrides() map[string]int {
 	return counts
 }
 
-// Consumers tells whether the group protocol of KIP-848 is on offer.
+// Consumers reports whether the consumer group protocol (KIP-848) is enabled.
 func (b *Broker) Consumers() bool {
 	return slices.Contains(b.List("group.coordinator.rebalance.protocols"), "consumer")
 }
 
-// checkGroups checks what offset commits wait for, and the three-part settings of the group protocols, whether
-// they are on offer or not, as Kafka does.
+// checkGroups validates offsets.commit.required.acks and the minimum, default and
+// maximum settings of the group protocols. As in Kafka, it also checks disabled
+// protocols.
 func (b *Broker) checkGroups(p *problems) {
 	acks := b.Int("offsets.commit.required.acks")
 	p.conflict(acks >= -1 && acks <= b.Int("offsets.topic.replication.factor"), "offsets.commit.required.acks",

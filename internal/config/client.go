@@ -53,9 +53,9 @@ var entityTables = map[EntityKind]*table{
 // The caller must not change what they point to.
 func EntityDefinitions(kind EntityKind) []*Definition { return slices.Clone(entityTables[kind].sorted) }
 
-// ValidateEntity checks quota properties (and SCRAM credentials of users) as
-// they stand under /config/users, /config/clients and /config/ips
-// (DynamicConfig.User, .Client and .Ip). The error is an [Errors].
+// ValidateEntity checks the quotas, and for users the SCRAM credentials, of an entity
+// under /config/users, /config/clients or /config/ips (DynamicConfig.User, .Client and
+// .Ip). The error is an [Errors].
 func ValidateEntity(kind EntityKind, props map[string]string) error {
 	var p problems
 	for _, key := range slices.Sorted(maps.Keys(props)) {
@@ -74,8 +74,8 @@ func ValidateEntity(kind EntityKind, props map[string]string) error {
 	return p.err()
 }
 
-// ValidIPEntity reports whether name can be an entity under /config/ips: an
-// address, a host name that resolves is not looked up here, or <default>.
+// ValidIPEntity reports whether name is an IP address or <default>, and so can be an
+// entity under /config/ips. Host names are not resolved.
 func ValidIPEntity(name string) bool { return name == "<default>" || net.ParseIP(name) != nil }
 
 // scramCredential is salt=<base64>,stored_key=<base64>,server_key=<base64>,iterations=<n>

@@ -5,18 +5,18 @@ import (
 	"strconv"
 )
 
-// The bound that queued.max.request.bytes has unless it is set. Kafka's default
-// is no bound, which lets clients choose how much memory a broker takes.
+// defaultQueuedBytes is the default of queued.max.request.bytes. Kafka's is unlimited,
+// which lets clients decide how much memory a broker uses.
 const defaultQueuedBytes = 256 << 20
 
-// The socket buffers unless they are set: the system grows them as they are
-// needed. Kafka's 100 KiB cost a wakeup for each 64 KiB on a fast network, and
-// are too little for a long one.
-const systemsBuffer = "-1"
+// autotunedBuffer, the default socket buffer size, lets the kernel grow the buffers.
+// Kafka's 100 KiB cost a wakeup per 64 KiB on a fast network and limit throughput on a
+// high-latency one.
+const autotunedBuffer = "-1"
 
-// embeddedDefaults replace Kafka's defaults, key by key, while zookeeper.connect
-// is unset: one broker alone, on a laptop or in a test, that starts at once,
-// keeps everything under one directory and listens to this machine only.
+// embeddedDefaults replace Kafka's defaults while zookeeper.connect is unset. They
+// suit a single broker on a laptop or in a test, which starts immediately, keeps all
+// data in one directory and listens on loopback only.
 var embeddedDefaults = map[string]string{
 	"broker.id":                        "0",
 	"node.id":                          "0",
@@ -41,12 +41,12 @@ var kafkaDefaults = func() map[string]string {
 	return m
 }()
 
-// defaultsFor returns the defaults that go with what is set.
+// defaultsFor returns the defaults that apply given the configured properties.
 func defaultsFor(set map[string]string) map[string]string {
 	m := maps.Clone(kafkaDefaults)
 	m["queued.max.request.bytes"] = strconv.Itoa(defaultQueuedBytes)
-	m["socket.receive.buffer.bytes"] = systemsBuffer
-	m["socket.send.buffer.bytes"] = systemsBuffer
+	m["socket.receive.buffer.bytes"] = autotunedBuffer
+	m["socket.send.buffer.bytes"] = autotunedBuffer
 	if n, err := strconv.Atoi(trim(set["socket.request.max.bytes"])); err == nil && n > defaultQueuedBytes {
 		// One request of the largest size has to fit.
 		m["queued.max.request.bytes"] = strconv.Itoa(n)

@@ -44,7 +44,7 @@ func (m Mode) String() string { return [...]string{"read-only", "per-broker", "c
 // DescribeConfigs v1 and later.
 type Source int8
 
-// The sources of values, strongest first.
+// The sources of values, in order of precedence.
 const (
 	SourceTopic                Source = 1
 	SourceDynamicBroker        Source = 2
@@ -53,7 +53,7 @@ const (
 	SourceDefault              Source = 5
 )
 
-// Importance is how much a reader of the documentation should care.
+// Importance ranks a property in the documentation.
 type Importance int8
 
 // The grades of importance.
@@ -66,12 +66,12 @@ const (
 // String returns the name in lower case.
 func (i Importance) String() string { return [...]string{"low", "medium", "high"}[i] }
 
-// Definition is what there is to know about a property.
+// Definition describes a property.
 type Definition struct {
 	Name       string
 	Type       Type
-	Default    string // as it would be written; see HasDefault
-	HasDefault bool   // false: null, which is how Kafka calls an unset value
+	Default    string // in its text form; see HasDefault
+	HasDefault bool   // false: the default is null
 	Valid      Validator
 	Importance Importance
 	Mode       Mode // of broker properties; topic and client properties may always change
@@ -86,8 +86,7 @@ type Definition struct {
 	// Unused properties are known, checked and described, but change nothing
 	// here; Doc gives the reason. See [Definition.Status].
 	Unused bool
-	// DynamicOnly properties can't stand in server.properties
-	// (DynamicConfig.Broker).
+	// DynamicOnly properties cannot be set in server.properties (DynamicConfig.Broker).
 	DynamicOnly bool
 	// Ours is a property that Kafka does not have; it is never described to
 	// clients.
@@ -99,7 +98,7 @@ type Definition struct {
 // Sensitive reports whether the value must not be shown.
 func (d *Definition) Sensitive() bool { return d.Type == TypePassword }
 
-// NeedsRestart reports whether a new value counts only after a restart.
+// NeedsRestart reports whether a change takes effect only after a restart.
 func (d *Definition) NeedsRestart() bool { return d.Mode == ReadOnly }
 
 // null, as a default, is Kafka's null: not set and no default.

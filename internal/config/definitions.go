@@ -31,10 +31,10 @@ var synonymFamilies = [][]string{
 	{"log.retention.ms", "log.retention.minutes", "log.retention.hours"},
 }
 
-// brokerSynonyms returns the names that can give the property its value,
-// strongest first: for listener.name.<listener>.<key> that and the plain key
-// (and, for SASL, the key without its mechanism), for a member of a family the
-// whole family.
+// brokerSynonyms returns the keys that can supply a property's value, in order of
+// precedence. For listener.name.<listener>.<key> these are itself, the plain key and,
+// for SASL, the key without its mechanism. For a member of a synonym family they are
+// the whole family.
 func brokerSynonyms(name string) []string {
 	if name == "log.flush.interval.ms" {
 		return []string{name, "log.flush.scheduler.interval.ms"}
@@ -57,8 +57,8 @@ func brokerSynonyms(name string) []string {
 
 const listenerPrefix = "listener.name."
 
-// listenerKey takes listener.name.<listener>. off a key. A listener's name has
-// no dot in it.
+// listenerKey strips listener.name.<listener>. from a key. Listener names contain no
+// dot.
 func listenerKey(name string) (base string, ok bool) {
 	rest, ok := strings.CutPrefix(name, listenerPrefix)
 	if !ok {
@@ -75,8 +75,8 @@ var mechanismKeys = []string{
 	"sasl.server.callback.handler.class", "connections.max.reauth.ms",
 }
 
-// mechanismKey takes a key of mechanismKeys apart that may stand with or without
-// a listener's prefix; without a mechanism before it, mechanism is "".
+// mechanismKey splits one of mechanismKeys, with or without a listener prefix, into
+// mechanism and base key. mechanism is "" if the key has none.
 func mechanismKey(name string) (mechanism, base string) {
 	if under, ok := listenerKey(name); ok {
 		name = under
@@ -95,8 +95,8 @@ func mechanismKey(name string) (mechanism, base string) {
 	return "", ""
 }
 
-// brokerDefinition finds the definition that a broker key is checked with, be
-// it plain or prefixed with a listener; nil if there is none.
+// brokerDefinition returns the definition of a plain or listener-prefixed broker key,
+// or nil.
 func brokerDefinition(name string) *Definition {
 	if d := brokerTable.get(name); d != nil {
 		return d

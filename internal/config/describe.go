@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Entry is one property in an answer of DescribeConfigs.
+// Entry is one property in a DescribeConfigs response.
 type Entry struct {
 	Name      string
 	Value     *string // nil for null and for sensitive values
@@ -13,11 +13,11 @@ type Entry struct {
 	ReadOnly  bool
 	Sensitive bool
 	Type      Type
-	Synonyms  []Synonym // strongest first; always filled, the caller drops them when not asked for
-	Doc       string    // "" for a key that no definition has
+	Synonyms  []Synonym // in order of precedence; the caller drops them unless requested
+	Doc       string    // "" for an unknown key
 }
 
-// IsDefault is what v0 of the answer reports in the place of a source.
+// IsDefault is what a v0 response reports instead of a source.
 func (e *Entry) IsDefault() bool { return e.Source == SourceDefault }
 
 // Synonym is one of the values an entry could have taken, and its source.
@@ -27,10 +27,9 @@ type Synonym struct {
 	Source Source
 }
 
-// Describe returns the broker's properties for DescribeConfigs, by name: all of
-// them, or those named by keys (nil or empty for all). Unknown keys are left
-// out; keys that are set but that no definition has are there without their
-// value, since it may be a secret (ConfigHelper).
+// Describe returns the broker's properties for DescribeConfigs, sorted by name: those
+// named by keys, or all if keys is empty. An unknown key is included only if it is
+// set, and then without its value, which may be a secret (ConfigHelper).
 func (b *Broker) Describe(keys []string) []Entry {
 	names := map[string]bool{}
 	for _, d := range brokerTable.sorted {
@@ -79,8 +78,8 @@ func (b *Broker) brokerEntry(name string, text *string) Entry {
 	if d != nil {
 		e.Type, e.Doc = d.Type, d.Doc
 	}
-	// Only the plain names count as dynamic here, whatever can really be
-	// changed: so says Kafka.
+	// Kafka reports only unprefixed names as dynamic, even where a prefixed one can be
+	// changed.
 	e.ReadOnly = d == nil || d.Name != name || d.Mode == ReadOnly || d.DynamicOnly
 	if e.Sensitive {
 		e.Value = nil
@@ -92,9 +91,8 @@ func (b *Broker) brokerEntry(name string, text *string) Entry {
 	return e
 }
 
-// synonyms returns every value that the key could take, layer by layer, without
-// those before the first that bears the key's own name (ConfigHelper
-// .configSynonyms).
+// synonyms returns the candidate values of a key, layer by layer, starting at the
+// first with the key's own name (ConfigHelper.configSynonyms).
 func (b *Broker) synonyms(name string, sensitive bool) []Synonym {
 	var all []Synonym
 	names := brokerSynonyms(name)
@@ -145,10 +143,9 @@ func (b *Broker) DescribeDefault(keys []string) []Entry {
 	return entries
 }
 
-// DescribeTopic returns a topic's properties for DescribeConfigs, by name: all
-// of them, or those named by keys (nil or empty for all). Overrides that no
-// definition has are there without their value. A bad override is described as
-// it was written.
+// DescribeTopic returns a topic's properties for DescribeConfigs, sorted by name:
+// those named by keys, or all if keys is empty. Unknown overrides are included without
+// their value, and invalid ones as they were written.
 func (b *Broker) DescribeTopic(overrides map[string]string, keys []string) []Entry {
 	names := map[string]bool{}
 	for _, d := range topicTable.sorted {

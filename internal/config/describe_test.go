@@ -105,7 +105,7 @@ func withKafkasDefaults(text string) string {
 	return text
 }
 
-func TestDescribeAnswersAsKafka(t *testing.T) {
+func TestDescribeMatchesKafka(t *testing.T) {
 	b := describedBroker(t)
 	compareText(t, "broker.txt", withKafkasDefaults(render(b.Describe(nil))))
 	compareText(t, "default.txt", render(b.DescribeDefault(nil)))

@@ -6,13 +6,13 @@ import (
 	"sync/atomic"
 )
 
-// Dynamic holds the snapshot in force and tells subscribers of each new one.
-// Its methods are safe for concurrent use.
+// Dynamic holds the current snapshot and notifies subscribers of each new one. It is
+// safe for concurrent use.
 type Dynamic struct {
 	current atomic.Pointer[Broker]
 
-	// mu orders the changes. It is held while subscribers are called, so that
-	// every one of them sees every change, and in one order.
+	// mu serializes changes. It is held while subscribers are called, so that each sees
+	// every change in the same order.
 	mu struct {
 		sync.Mutex
 		subscribers []*subscriber
@@ -21,18 +21,18 @@ type Dynamic struct {
 
 type subscriber struct{ changed func(old, now *Broker) }
 
-// NewDynamic returns a holder of this snapshot.
+// NewDynamic returns a Dynamic whose current snapshot is b.
 func NewDynamic(b *Broker) *Dynamic {
 	d := &Dynamic{}
 	d.current.Store(b)
 	return d
 }
 
-// Load returns the snapshot in force. It takes no lock.
+// Load returns the current snapshot without locking.
 func (d *Dynamic) Load() *Broker { return d.current.Load() }
 
-// Update puts a new snapshot in force, made with [Broker.With], and calls every
-// subscriber before it returns. With an error nothing changes.
+// Update installs the result of [Broker.With] and calls every subscriber before it
+// returns. On error nothing changes.
 func (d *Dynamic) Update(perBroker, clusterWide map[string]string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -44,8 +44,8 @@ func (d *Dynamic) Update(perBroker, clusterWide map[string]string) error {
 	return nil
 }
 
-// UpdateStored is Update with [Broker.WithStored]: what is wrong is left out
-// and comes back as warnings.
+// UpdateStored is Update with [Broker.WithStored]: invalid properties are omitted and
+// returned as warnings.
 func (d *Dynamic) UpdateStored(perBroker, clusterWide map[string]string) []Warning {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -54,8 +54,8 @@ func (d *Dynamic) UpdateStored(perBroker, clusterWide map[string]string) []Warni
 	return warnings
 }
 
-// SetID puts a generated broker id in force (see [Broker.WithID]) and calls
-// every subscriber before it returns.
+// SetID installs a generated broker id (see [Broker.WithID]) and calls every
+// subscriber before it returns.
 func (d *Dynamic) SetID(id int32) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -69,9 +69,8 @@ func (d *Dynamic) replaceLocked(next *Broker) {
 	}
 }
 
-// Subscribe calls changed for each later snapshot, one at a time and in order;
-// changed must not call Update or Subscribe. The returned function ends it:
-// once it has returned, changed is not called again.
+// Subscribe calls changed for each later snapshot, serially and in order. changed must
+// not call Update or Subscribe. It is not called again once cancel has returned.
 func (d *Dynamic) Subscribe(changed func(old, now *Broker)) (cancel func()) {
 	s := &subscriber{changed}
 	d.mu.Lock()

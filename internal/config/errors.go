@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// Kind is the kind of mistake that an [Error] tells of. Kafka answers different
-// error codes, or wraps the message in other words, depending on it.
+// Kind classifies an [Error]. It determines Kafka's error code and the wording around
+// the message.
 type Kind int8
 
-// The kinds of mistakes, and what Kafka 3.9.1 answers when one is met in
-// CreateTopics, AlterConfigs or IncrementalAlterConfigs. For a topic the code
-// is INVALID_CONFIG in every case; for a broker it is INVALID_REQUEST.
+// The kinds of errors. In CreateTopics, AlterConfigs and IncrementalAlterConfigs,
+// Kafka 3.9.1 responds to each with INVALID_CONFIG for a topic and INVALID_REQUEST for
+// a broker.
 const (
 	// UnknownKey: a topic or client key that does not exist.
 	UnknownKey Kind = iota
@@ -27,30 +27,29 @@ const (
 	BadValue
 	// NeedsBroker: a broker key that can't have a cluster-wide default.
 	NeedsBroker
-	// Conflict: two or more values that do not fit together, or a rule that is
-	// about more than bounds.
+	// Conflict: values that are inconsistent with each other, or that break a rule other
+	// than their bounds.
 	Conflict
 	// TooFarAtOnce: a value that is allowed, but too far from the current one.
 	TooFarAtOnce
 )
 
-// Error is one mistake in the properties.
+// Error is one configuration error.
 type Error struct {
 	Kind Kind
 	Key  string // of a Conflict, the key to look at first
 	Text string // what was found and what is allowed; never shows a password
-	File string // "--override" for an override, "" when the value is not from the start
+	File string // "--override" for an override; "" for a dynamic value
 	Line int    // from 1; 0 when the value did not come from a file
 }
 
-// Error returns the text, after the place if it is known.
+// Error returns the text, prefixed by its origin if that is known.
 func (e *Error) Error() string { return place(e.File, e.Line) + e.Text }
 
-// Errors is every mistake found, in the order of lines, then of kinds, then of
-// keys. It is never empty.
+// Errors is a non-empty list of errors, sorted by line, kind and key.
 type Errors []*Error
 
-// Error returns one line for each mistake.
+// Error returns one line per error.
 func (e Errors) Error() string {
 	lines := make([]string, len(e))
 	for i := range e {
@@ -59,7 +58,7 @@ func (e Errors) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// Unwrap returns the mistakes as errors.
+// Unwrap returns the individual errors.
 func (e Errors) Unwrap() []error {
 	errs := make([]error, len(e))
 	for i := range e {
@@ -68,8 +67,7 @@ func (e Errors) Unwrap() []error {
 	return errs
 }
 
-// First returns the first mistake of an error that this package returned, nil
-// if it is none: Kafka's answers hold one only.
+// First returns the first [Error] in err, or nil. Kafka's responses carry only one.
 func First(err error) *Error {
 	var all Errors
 	if errors.As(err, &all) && len(all) > 0 {
@@ -80,7 +78,7 @@ func First(err error) *Error {
 	return one
 }
 
-// problems gathers mistakes.
+// problems collects errors.
 type problems struct {
 	list Errors
 	// where finds file and line of a static key; nil when nothing came from a
@@ -96,7 +94,7 @@ func (p *problems) add(kind Kind, key, text string) {
 	p.list = append(p.list, e)
 }
 
-// value adds a bad value, in the words of Kafka's ConfigException.
+// value adds an invalid value, with the message of Kafka's ConfigException.
 func (p *problems) value(d *Definition, key, text string, v value, reason string) {
 	shown := text
 	switch {
@@ -115,7 +113,7 @@ func (p *problems) conflict(ok bool, key, text string) {
 	}
 }
 
-// err returns what was gathered, sorted, or nil.
+// err returns the sorted errors, or nil.
 func (p *problems) err() error {
 	if len(p.list) == 0 {
 		return nil

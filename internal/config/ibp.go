@@ -61,10 +61,9 @@ var allVersions = strings.Fields(`0.8.0 0.8.1 0.8.2 0.9.0 0.10.0-IV0 0.10.0-IV1
 
 var oldestIBP = slices.Index(allVersions, "2.4-IV0")
 
-// resolveVersion returns the full name of a version as MetadataVersion finds
-// it: only the first two numbers count (three, if the first is 0), and a name
-// without IV means the last of its kind, unless that was not released with 3.9
-// (4.0). It returns "" for no version.
+// resolveVersion returns the full name of a version as MetadataVersion resolves it, or
+// "" if there is none. Only the first two numbers count (three if the first is 0). A
+// name without IV means the latest IV, unless 3.9 does not release it (4.0).
 func resolveVersion(s string) string {
 	parts, keep := strings.Split(s, "."), 2
 	if strings.HasPrefix(s, "0.") {

@@ -32,8 +32,8 @@ func ParseProtocol(name string) (Protocol, bool) {
 	return Protocol(max(i, 0)), i >= 0
 }
 
-// Listener is one end point: of listeners, where the broker binds, or of
-// advertised.listeners, what it hands to clients.
+// Listener is an endpoint that the broker binds (listeners) or publishes to clients
+// (advertised.listeners).
 type Listener struct {
 	Name     string // upper case, such as PLAINTEXT or INTERNAL
 	Protocol Protocol
@@ -47,7 +47,7 @@ func (l Listener) Address() string { return net.JoinHostPort(l.Host, strconv.Ito
 // String returns NAME://host:port, as in the endpoints of /brokers/ids/N.
 func (l Listener) String() string { return l.Name + "://" + l.Address() }
 
-// endPoint is what a listener looks like (org.apache.kafka.network.EndPoint).
+// endPoint matches a listener (org.apache.kafka.network.EndPoint).
 var endPoint = regexp.MustCompile(`^(.*)://\[?([0-9a-zA-Z\-%._:]*)\]?:(-?[0-9]+)$`)
 
 // parseListener reads NAME://host:port.
@@ -131,8 +131,8 @@ func (b *Broker) Listeners() []Listener { return b.listeners }
 // [Broker.Advertise]. The caller must not change them.
 func (b *Broker) AdvertisedListeners() []Listener { return b.advertised }
 
-// Advertise returns what to hand to clients once the sockets are bound: ports
-// of 0 are taken from bound (by listener name), an empty host becomes hostname.
+// Advertise returns the endpoints to publish once the sockets are bound. Port 0 is
+// replaced from bound, by listener name, and an empty host by hostname.
 func (b *Broker) Advertise(bound map[string]int, hostname string) []Listener {
 	out := slices.Clone(b.advertised)
 	for i := range out {
@@ -154,8 +154,8 @@ func (b *Broker) InterBrokerListener() string { return b.interBroker }
 // requests, or "" when they share the inter-broker listener (KIP-291).
 func (b *Broker) ControlPlaneListener() string { return b.controlPlane }
 
-// ListenerProtocol returns what listener.security.protocol.map says of a
-// listener's name, be it one of this broker's or of another's.
+// ListenerProtocol looks up a listener of any broker in
+// listener.security.protocol.map.
 func (b *Broker) ListenerProtocol(name string) (Protocol, bool) {
 	p, ok := b.protocols[strings.ToUpper(name)]
 	return p, ok

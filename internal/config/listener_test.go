@@ -40,7 +40,7 @@ func TestListenersAreReadAsInKafka(t *testing.T) {
 	}
 }
 
-func TestAnAdvertisedWildcardIsRefusedWithWhatToWrite(t *testing.T) {
+func TestAnAdvertisedWildcardIsRejectedWithAHint(t *testing.T) {
 	for _, static := range []map[string]string{
 		{"advertised.listeners": "PLAINTEXT://0.0.0.0:9092"},
 		{"advertised.listeners": "PLAINTEXT://[::]:9092"},

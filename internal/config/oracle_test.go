@@ -166,14 +166,14 @@ func TestValuesAreReadAndPrintedAsInJava(t *testing.T) {
 	types := map[string]Type{"INT": TypeInt, "SHORT": TypeShort, "LONG": TypeLong, "DOUBLE": TypeDouble,
 		"BOOLEAN": TypeBoolean, "LIST": TypeList, "STRING": TypeString}
 	for _, row := range lines(t, "values.txt") {
-		typ, text, verdict, answer := row[0], row[1], row[2], row[3]
+		typ, text, verdict, result := row[0], row[1], row[2], row[3]
 		d := def("k", types[typ], null, anything, Low, ReadOnly, "")
 		v, reason := d.parse(text)
 		got := "ok " + format(v)
 		if reason != "" {
 			got = "error Invalid value " + text + " for configuration k: " + reason
 		}
-		if want := verdict + " " + answer; got != want {
+		if want := verdict + " " + result; got != want {
 			t.Errorf("%s %q: got %q, Kafka says %q", typ, text, got, want)
 		}
 	}

@@ -29,17 +29,16 @@ var keyFactories = map[string]func() hash.Hash{
 	"PBKDF2WithHmacSHA384": sha512.New384, "PBKDF2WithHmacSHA512": sha512.New,
 }
 
-// Bounds of what a stored password may ask for: each is work or memory that
-// somebody who can write to ZooKeeper would make every broker spend.
+// Limits on a stored password's parameters. Without them, anyone who can write to
+// ZooKeeper could make every broker spend unbounded CPU or memory.
 const (
-	mostIterations = 10_000_000
-	mostEncoded    = 1 << 20
+	maxIterations = 10_000_000
+	maxEncoded    = 1 << 20
 )
 
-// passwordEncoder writes and reads the passwords of dynamic properties as
-// Kafka keeps them in ZooKeeper
-// (org.apache.kafka.security.EncryptingPasswordEncoder): name:value pairs with
-// commas between, among them how it was encoded, so that any choice can be read.
+// passwordEncoder encodes dynamic passwords as Kafka stores them in ZooKeeper
+// (org.apache.kafka.security.EncryptingPasswordEncoder): comma-separated name:value
+// pairs that include the encoding parameters.
 type passwordEncoder struct {
 	secret             string
 	keyFactory, cipher string
@@ -59,7 +58,7 @@ func (b *Broker) passwordEncoder(secretKey string) (*passwordEncoder, error) {
 	return e, nil
 }
 
-// isGCM tells whether the cipher is AES/GCM, else it is AES/CBC.
+// isGCM reports whether the cipher is AES/GCM rather than AES/CBC.
 func (e *passwordEncoder) isGCM() bool { return e.cipher == "AES/GCM/NoPadding" }
 
 // block derives the key and makes the block cipher.
@@ -70,8 +69,8 @@ func (e *passwordEncoder) block(salt []byte) (cipher.Block, error) {
 		return nil, fmt.Errorf("unsupported key factory %s; use one of %s", e.keyFactory, strings.Join(slices.Sorted(maps.Keys(keyFactories)), ", "))
 	case e.cipher != "AES/CBC/PKCS5Padding" && !e.isGCM():
 		return nil, fmt.Errorf("unsupported cipher %s; use AES/CBC/PKCS5Padding or AES/GCM/NoPadding", e.cipher)
-	case e.iterations < 1 || e.iterations > mostIterations:
-		return nil, fmt.Errorf("%d iterations are not between 1 and %d", e.iterations, mostIterations)
+	case e.iterations < 1 || e.iterations > maxIterations:
+		return nil, fmt.Errorf("%d iterations are not between 1 and %d", e.iterations, maxIterations)
 	case e.keyLength != 128 && e.keyLength != 192 && e.keyLength != 256:
 		return nil, fmt.Errorf("an AES key has 128, 192 or 256 bits, not %d", e.keyLength)
 	}
@@ -122,9 +121,9 @@ func javaLength(s string) int { return len(utf16.Encode([]rune(s))) }
 
 var errPassword = errors.New("the password can't be decoded; was it encoded with another password.encoder.secret?")
 
-// decode reads a stored password. How it was encoded is said there.
+// decode decodes a stored password with the parameters stored in it.
 func (e *passwordEncoder) decode(stored string) (string, error) {
-	if len(stored) > mostEncoded {
+	if len(stored) > maxEncoded {
 		return "", errPassword
 	}
 	fields := map[string]string{}
@@ -134,11 +133,11 @@ func (e *passwordEncoder) decode(stored string) (string, error) {
 		}
 	}
 	number := func(name string) int {
-		n, _ := strconv.Atoi(fields[name]) // 0 is refused
+		n, _ := strconv.Atoi(fields[name]) // 0 is rejected
 		return n
 	}
 	raw := func(name string) []byte {
-		b, _ := base64.StdEncoding.DecodeString(fields[name]) // what is wrong does not decode
+		b, _ := base64.StdEncoding.DecodeString(fields[name]) // invalid base64 fails to decrypt later
 		return b
 	}
 	as := passwordEncoder{e.secret, fields["keyFactoryAlgorithm"], fields["cipherAlgorithm"], number("keyLength"), number("iterations")}
@@ -175,7 +174,7 @@ func (e *passwordEncoder) decode(stored string) (string, error) {
 	return string(text), nil
 }
 
-// IsPassword tells whether a dynamic property is stored encoded
+// IsPassword reports whether a dynamic property is stored encoded
 // (DynamicBrokerConfig.isPasswordConfig).
 func IsPassword(key string) bool {
 	return slices.ContainsFunc(brokerTable.sorted, func(d *Definition) bool {
@@ -203,8 +202,8 @@ func (b *Broker) EncodePasswords(perBroker map[string]string) (map[string]string
 	return out, nil
 }
 
-// DecodePasswords returns a broker's dynamic properties as they are meant. A
-// password that can't be decoded is left out, with a warning.
+// DecodePasswords returns a broker's dynamic properties with plaintext passwords. One
+// that cannot be decoded is omitted with a warning.
 func (b *Broker) DecodePasswords(stored map[string]string) (map[string]string, []Warning) {
 	return b.decodePasswords(stored, "password.encoder.secret")
 }
@@ -227,9 +226,9 @@ func (b *Broker) decodePasswords(stored map[string]string, secretKey string) (ou
 	return out, warnings
 }
 
-// ReencodePasswords returns stored properties in which those passwords are
-// encoded anew that password.encoder.old.secret decodes; changed is false if
-// there are none (DynamicBrokerConfig.maybeReEncodePasswords).
+// ReencodePasswords re-encodes the stored passwords that password.encoder.old.secret
+// decodes. changed is false if there are none
+// (DynamicBrokerConfig.maybeReEncodePasswords).
 func (b *Broker) ReencodePasswords(stored map[string]string) (out map[string]string, changed bool, err error) {
 	if !b.Has("password.encoder.old.secret") {
 		return stored, false, nil

@@ -48,7 +48,7 @@ func TestPasswordsComeBackWithTheSecretAlone(t *testing.T) {
 				t.Fatal(changed, err)
 			}
 			if plain, _ := next.DecodePasswords(again); plain[passwordKey] != password {
-				t.Errorf("encoded anew %q came back as %q", password, plain[passwordKey])
+				t.Errorf("re-encoded %q came back as %q", password, plain[passwordKey])
 			}
 			if same, changed, err := next.ReencodePasswords(again); changed || err != nil || !maps.Equal(same, again) {
 				t.Errorf("what has the new secret changed again: %v, %v", changed, err)

@@ -37,8 +37,8 @@ type Topic struct {
 	UncleanLeaderElectionEnable bool
 
 	LogAppendTime        bool  // message.timestamp.type is LogAppendTime
-	TimestampBeforeMaxMs int64 // how far a record's time may lie behind the broker's
-	TimestampAfterMaxMs  int64 // how far a record's time may lie ahead of the broker's
+	TimestampBeforeMaxMs int64 // how far a timestamp may be behind the broker's clock
+	TimestampAfterMaxMs  int64 // how far a timestamp may be ahead of the broker's clock
 
 	FlushMessages     int64 // math.MaxInt64: leave it to the system
 	FlushMs           int64 // math.MaxInt64: leave it to the system
@@ -91,8 +91,8 @@ func (t ThrottledReplicas) Has(partition, broker int32) bool {
 
 var throttledPair = regexp.MustCompile(`^([0-9]+):([0-9]+)$`)
 
-// parseThrottled reads a list of partition:broker, or a lone "*". Empty members
-// are let through, as in Kafka (ThrottledReplicaListValidator).
+// parseThrottled reads a list of partition:broker, or a lone "*". Empty items are
+// accepted, as in Kafka (ThrottledReplicaListValidator).
 func parseThrottled(items []string) (t ThrottledReplicas, ok bool) {
 	if trim(strings.Join(items, "")) == "*" {
 		return ThrottledReplicas{All: true}, true
@@ -124,8 +124,8 @@ func DefaultTopic() *Topic {
 	return b.topicDefault
 }
 
-// deriveTopic works out what a topic without overrides has, which is what the
-// broker's properties say (KafkaConfig.extractLogConfigMap).
+// deriveTopic computes the topic defaults from the broker's properties
+// (KafkaConfig.extractLogConfigMap).
 func (b *Broker) deriveTopic(p *problems) {
 	m := make(map[string]value, len(topicTable.sorted))
 	for _, d := range topicTable.sorted {
@@ -157,11 +157,10 @@ func (b *Broker) deriveTopic(p *problems) {
 	})
 }
 
-// Topic resolves a topic's properties: its overrides, else what the broker's
-// properties of the matching names say. The error is an [Errors] that names
-// every override that Kafka would refuse. Even then the Topic is usable: what
-// is wrong is left out of it, so that a znode somebody else wrote can't take a
-// topic away.
+// Topic resolves a topic's overrides against the broker's defaults. The error is an
+// [Errors] that names every override that Kafka would reject. Even then the Topic is
+// usable, without the invalid overrides, so that a znode written by another tool
+// cannot make a topic unavailable.
 func (b *Broker) Topic(overrides map[string]string) (*Topic, error) {
 	if len(overrides) == 0 {
 		return b.topicDefault, nil
@@ -197,9 +196,9 @@ func (b *Broker) topicOverrides(overrides map[string]string, p *problems) map[st
 	return values
 }
 
-// checkTopic checks values against each other (LogConfig.validateValues and the
-// rules on tiered storage in ZooKeeper mode). names maps topic keys to what the
-// reader wrote, where that differs.
+// checkTopic applies the cross-property checks (LogConfig.validateValues and the rules
+// on tiered storage in ZooKeeper mode). names maps topic keys to the configured keys,
+// where they differ.
 func checkTopic(p *problems, v map[string]value, names map[string]string) {
 	name := func(key string) string {
 		if n, ok := names[key]; ok {

@@ -60,9 +60,9 @@ func TestTopicTakesTheBrokersValuesUnlessOverridden(t *testing.T) {
 	}
 }
 
-func TestTopicOverridesAreRefusedAsInKafka(t *testing.T) {
+func TestTopicOverridesAreRejectedAsInKafka(t *testing.T) {
 	const throttled = "must be the literal '*' or a list of replicas in the following format: [partitionId]:[brokerId],[partitionId]:[brokerId],..."
-	tests := []struct{ overrides, want string }{ // the answers of CreateTopics; "" is taken
+	tests := []struct{ overrides, want string }{ // the error messages of CreateTopics; "" means accepted
 		{"foo=bar", "Unknown topic config name: foo"},
 		{"retention.ms=-2", "Invalid value -2 for configuration retention.ms: Value must be at least -1"},
 		{"retention.ms=abc", "Invalid value abc for configuration retention.ms: Not a number of type LONG"},

@@ -11,15 +11,15 @@ import (
 type Validator struct {
 	text string // "" when everything is allowed
 	fn   func(v value) string
-	each bool // of a list, look at one member at a time
+	each bool // validate each item of a list
 }
 
 // String describes what is allowed, in the notation of Kafka's documentation;
 // "" if everything is.
 func (v Validator) String() string { return v.text }
 
-// check returns why a value is refused, "" if it is not, and the value or the
-// member of a list that is.
+// check returns the offending value or list item and the reason. The reason is "" if
+// the value is valid.
 func (v Validator) check(x value) (value, string) {
 	if v.fn == nil {
 		return x, ""
@@ -102,8 +102,9 @@ var nonEmpty = Validator{text: "non-empty string", fn: func(x value) string {
 	return ""
 }}
 
-// nonNull and nonEmptyList only name themselves: a value that is set is not
-// null, and Kafka takes an empty list in the two places that say otherwise.
+// nonNull and nonEmptyList only supply documentation: a configured value is never
+// null, and Kafka accepts an empty list for the two properties documented as
+// non-empty.
 var (
 	nonNull      = Validator{text: "non-null string", fn: nil}
 	nonEmptyList = Validator{text: "non-empty list", fn: nil}

@@ -6,22 +6,21 @@ import (
 	"strings"
 )
 
-// A value is what text becomes for its type: bool, int64, float64, string or
-// []string; nil is null.
+// A value is a parsed property: bool, int64, float64, string, []string, or nil for
+// null.
 type value any
 
-// trim cuts what Java's String.trim cuts: anything up to the space character.
+// trim is Java's String.trim, which removes characters up to and including the space.
 func trim(s string) string {
 	return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' })
 }
 
-// parse reads text as ConfigDef.parseType does and checks it with the
-// definition. On failure it returns why, in Kafka's words for the kind of
-// mistake, and what is wrong if it was of the right type.
+// parse parses text as ConfigDef.parseType does and validates it. On failure it
+// returns Kafka's reason and, if the type was right, the offending value.
 func (d *Definition) parse(text string) (v value, reason string) {
 	v, reason = parseType(d.Type, trim(text))
 	if reason != "" {
-		return nil, reason // Kafka shows the text, not a value, then
+		return nil, reason // Kafka's message then shows the raw text
 	}
 	v, reason = d.Valid.check(v)
 	return v, strings.Replace(reason, nameHere, d.Name, 1)
@@ -61,8 +60,8 @@ func parseInt(s string, bits int, name string) (value, string) {
 	return n, ""
 }
 
-// parseDouble takes what Java's Double.parseDouble takes: exact names of the
-// special values, an f or d at the end, infinity when out of range.
+// parseDouble accepts what Java's Double.parseDouble does: the exact names of special
+// values, a trailing f or d, and overflow to infinity.
 func parseDouble(s string) (value, string) {
 	const reason = "Not a number of type DOUBLE"
 	switch s {

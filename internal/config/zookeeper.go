@@ -19,7 +19,7 @@ func (c Connect) String() string { return strings.Join(c.Servers, ",") + c.Chroo
 
 const defaultZooKeeperPort = 2181
 
-// parseConnect takes zookeeper.connect apart; reason says what is wrong with it.
+// parseConnect parses zookeeper.connect. reason is "" if it is valid.
 func parseConnect(s string) (c Connect, reason string) {
 	s = trim(s)
 	if s == "" {
@@ -64,7 +64,7 @@ func splitServer(server string) (host string, port int, reason string) {
 	return host, port, ""
 }
 
-// badPath says why ZooKeeper would refuse a path (PathUtils.validatePath).
+// badPath returns why ZooKeeper would reject a path, or "" (PathUtils.validatePath).
 func badPath(path string) string {
 	if path == "" {
 		return ""
