@@ -1,8 +1,8 @@
-// Command barnabas is a broker that speaks Apache Kafka's protocol and keeps
-// Kafka's files and znodes, with a ZooKeeper-protocol server inside.
+// Command barnabas is a broker compatible with Apache Kafka's protocol, log files and
+// znodes, with an embedded ZooKeeper-protocol server.
 //
-// This package holds flags and wiring only, one file for each subcommand; what
-// they do lives in internal/broker, internal/zk/keeper and internal/tool.
+// This package holds only flags and wiring, one file for each subcommand. The
+// implementations are in internal/broker, internal/zk/keeper and internal/tool.
 package main
 
 import (
@@ -49,7 +49,7 @@ func root() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:           "barnabas",
 		Short:         "A Kafka broker in one static binary, with its own ZooKeeper",
-		Version:       version + " (answers as Apache Kafka 3.9.1 in ZooKeeper mode)\ncommit " + revision(),
+		Version:       version + " (compatible with Apache Kafka 3.9.1 in ZooKeeper mode)\ncommit " + revision(),
 		SilenceUsage:  true,
 		SilenceErrors: true,
 

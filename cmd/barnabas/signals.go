@@ -14,7 +14,7 @@ import (
 // prepareServer sets up a long-running process. It must be called first, because
 // it may execute the program again.
 func prepareServer() {
-	calmTimers()
+	setTimerSlack()
 	signal.Ignore(syscall.SIGPIPE) // Go would exit when the reader of stdout or stderr does
 	admission.LimitHeap()
 }

@@ -8,29 +8,29 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// timerSlack is by how many nanoseconds the kernel may let a timer of a server be
-// late; Linux's default is 50,000.
+// timerSlack is how many nanoseconds the kernel may delay a server's timers. Linux's
+// default is 50,000.
 const timerSlack = 1_000_000
 
-// calmed is set in the environment of a program that calmTimers has run anew: where
-// the kernel forgets the slack it isn't tried again.
-const calmed = "BARNABAS_TIMERS_CALMED"
+// slackSet is in the environment of a process that setTimerSlack has re-executed, so
+// that a kernel that resets the slack does not cause a loop.
+const slackSet = "BARNABAS_TIMER_SLACK_SET"
 
-// calmTimers runs the program anew, as the same process, unless its timers have that
-// slack. While a server has something to do, Go's runtime looks after it each 20 µs,
-// in a thread that it begins before any code of ours and that has the slack of the
-// process's first one: a tenth of the processor time of a broker under load went
-// there. See docs/decisions/2026-12-24-timer-slack.md.
-func calmTimers() {
+// setTimerSlack re-executes the process with timerSlack, unless it has it already.
+// While a server is busy, the Go runtime's monitor thread wakes every 20 µs, which
+// took a tenth of a loaded broker's CPU time. That thread starts before any of our
+// code and inherits the main thread's slack. See
+// docs/decisions/2026-12-24-timer-slack.md.
+func setTimerSlack() {
 	runtime.LockOSThread() // prctl sets the slack of one thread, and exec keeps that of the thread that calls it
 	defer runtime.UnlockOSThread()
 	slack, err := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0)
-	if err != nil || slack >= timerSlack || os.Getenv(calmed) != "" {
+	if err != nil || slack >= timerSlack || os.Getenv(slackSet) != "" {
 		return
 	}
 	path, err := os.Executable()
 	if err != nil || unix.Prctl(unix.PR_SET_TIMERSLACK, timerSlack, 0, 0, 0) != nil {
 		return
 	}
-	_ = syscall.Exec(path, os.Args, append(os.Environ(), calmed+"=1")) // if it is refused, we go on as we are
+	_ = syscall.Exec(path, os.Args, append(os.Environ(), slackSet+"=1")) // on failure, continue in this process
 }

@@ -20,9 +20,9 @@ import (
 	"golang.org/x/term"
 )
 
-// addTools adds the commands that stand for Kafka's scripts. If the program was
-// called by the name of one, as through a link made by install-links, the whole
-// command line is that script's.
+// addTools adds the commands that replace Kafka's scripts. If the program was invoked
+// under a script's name, as through a link from install-links, the whole command line
+// is that script's.
 func addTools(root *cobra.Command, called []string) {
 	name := filepath.Base(called[0])
 	script := tool.Find(name)
@@ -37,7 +37,7 @@ func addTools(root *cobra.Command, called []string) {
 		return
 	}
 	args := called[1:]
-	if len(args) > 0 && strings.HasPrefix(args[0], "__complete") { // a shell asks what may come next
+	if len(args) > 0 && strings.HasPrefix(args[0], "__complete") { // shell completion
 		root.SetArgs(slices.Insert(slices.Clone(args), 1, script.Name))
 		return
 	}
@@ -66,8 +66,8 @@ func toolCommand(c *cli.Command, script bool) *cobra.Command {
 	return cmd
 }
 
-// runTool runs a command until it ends, a signal comes, or nobody reads what it
-// writes. A second signal ends the process at once.
+// runTool runs a command until it returns, a signal arrives, or its output pipe
+// closes. A second signal exits at once.
 func runTool(c *cli.Command, args []string, script bool) error {
 	if c.Server {
 		return runServer(c, args, script)
@@ -95,7 +95,7 @@ func runTool(c *cli.Command, args []string, script bool) error {
 	var exit *cli.ExitError
 	select {
 	case s := <-stopped:
-		os.Exit(128 + int(s)) // as a shell tells it
+		os.Exit(128 + int(s)) // the shell's convention
 	default:
 	}
 	switch {
@@ -109,7 +109,7 @@ func runTool(c *cli.Command, args []string, script bool) error {
 
 // runServer runs a start script. The server that it becomes handles the signals.
 func runServer(c *cli.Command, args []string, script bool) error {
-	calmTimers() // before the PID file is locked: exec would release the lock
+	setTimerSlack() // before the PID file is locked: exec would release the lock
 	call := &cli.Call{Context: context.Background(), Script: script, Out: os.Stdout, Err: os.Stderr, Main: func(args []string) error {
 		cmd := root()
 		cmd.SetArgs(args)
@@ -121,8 +121,7 @@ func runServer(c *cli.Command, args []string, script bool) error {
 	return nil
 }
 
-// interruptible is standard input whose reader does not wait when the command
-// is to end.
+// interruptible is standard input whose Read returns when the command is canceled.
 type interruptible struct {
 	ctx context.Context
 	in  io.Reader
@@ -146,7 +145,7 @@ func (r *interruptible) Read(p []byte) (int, error) {
 	}
 }
 
-// pipe is standard output; the command ends when nobody reads it any more.
+// pipe is standard output; the command is canceled when its reader closes it.
 type pipe struct {
 	out    io.Writer
 	cancel context.CancelFunc
