@@ -87,7 +87,7 @@ func TestGrowthCarriesOnThePattern(t *testing.T) {
 	}
 }
 
-func TestImpossiblePlacementsAreRefused(t *testing.T) {
+func TestImpossiblePlacementsAreRejected(t *testing.T) {
 	one := []BrokerRack{{1, ""}}
 	for _, c := range []struct {
 		p    Placement
