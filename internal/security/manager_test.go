@@ -32,7 +32,7 @@ func loaded(t *testing.T, c *config.Broker) *Manager {
 }
 
 // authenticate runs a client against a session and returns the last response.
-func authenticate(t *testing.T, s *Session, m sasl.Mechanism, now time.Time) (a Answer) {
+func authenticate(t *testing.T, s *Session, m sasl.Mechanism, now time.Time) (a Response) {
 	t.Helper()
 	client, token, err := m.Authenticate(t.Context(), "")
 	if err == nil {

@@ -25,7 +25,7 @@ type SCRAM struct {
 	hash          func() hash.Hash
 }
 
-// SCRAMs are the mechanisms that there are.
+// SCRAMs are the supported mechanisms.
 var SCRAMs = []*SCRAM{
 	{1, "SCRAM-SHA-256", 4096, sha256.New},
 	{2, "SCRAM-SHA-512", 4096, sha512.New},
@@ -46,8 +46,8 @@ func (m *SCRAM) sum(b []byte) []byte {
 	return h.Sum(nil)
 }
 
-// Credential makes the stored form of a salted password: the keys from which
-// neither the password nor the salted one can be found.
+// Credential returns the stored form of a salted password: keys that reveal neither
+// the password nor its salted form.
 func (m *SCRAM) Credential(salt, saltedPassword []byte, iterations int32) znode.SCRAMCredential {
 	text := base64.StdEncoding.EncodeToString
 	return znode.SCRAMCredential{
@@ -78,9 +78,8 @@ func NewCredentials() *Credentials {
 	return c
 }
 
-// Set takes the properties of a user's config node, nil for a user that has
-// none any more. A credential that can't be read counts as none; the error says
-// which.
+// Set applies the properties of a user's config znode; nil removes the user. An
+// unreadable credential counts as absent, and the error names it.
 func (c *Credentials) Set(user string, properties map[string]string) error {
 	var errs []error
 	var all []*credential
@@ -149,7 +148,7 @@ func (c *Credentials) find(m *SCRAM, user string) *credential {
 	return nil
 }
 
-// The messages as Kafka takes them (ScramMessages).
+// The message syntax that Kafka accepts (ScramMessages).
 const (
 	saslName   = `((?:[\x01-\x2b\x2d-\x3c\x3e-\x7f]|=2C|=3D)+)`
 	printable  = `([\x21-\x2b\x2d-\x7e]+)`
@@ -228,9 +227,9 @@ func (x *scramExchange) first(message string, now time.Time) ([]byte, error) {
 		return nil, fmt.Errorf("%d iterations are fewer than %d", x.found.iterations, x.m.MinIterations)
 	}
 	x.nonce = nonce + rand.Text()
-	answer := fmt.Sprintf("r=%s,s=%s,i=%d", x.nonce, x.found.salt, x.found.iterations)
-	x.messages = bare + "," + answer + ","
-	return []byte(answer), nil
+	response := fmt.Sprintf("r=%s,s=%s,i=%d", x.nonce, x.found.salt, x.found.iterations)
+	x.messages = bare + "," + response + ","
+	return []byte(response), nil
 }
 
 func (x *scramExchange) final(message string) ([]byte, error) {
@@ -239,7 +238,7 @@ func (x *scramExchange) final(message string) ([]byte, error) {
 		return nil, errors.New("invalid SCRAM client final message")
 	}
 	proof, err := base64.StdEncoding.DecodeString(m[4])
-	if err != nil || !strings.HasSuffix(m[2], x.nonce) { // before it librdkafka, up to 2.6.0, writes its own nonce once more
+	if err != nil || !strings.HasSuffix(m[2], x.nonce) { // librdkafka up to 2.6.0 repeats its own nonce before it
 		return nil, errors.New("invalid SCRAM client final message")
 	}
 	auth := x.messages + m[1]

@@ -30,11 +30,11 @@ func talk(t *testing.T, x exchange, m sasl.Mechanism) (user string, err error) {
 		t.Fatal(err)
 	}
 	for {
-		answer, id, err := x.next(token, start)
+		response, id, err := x.next(token, start)
 		if err != nil {
 			return "", err
 		}
-		done, next, err := session.Challenge(answer)
+		done, next, err := session.Challenge(response)
 		if err != nil || done != (id != nil) {
 			t.Fatalf("the client says %v, %v; the server %v", done, err, id)
 		}
@@ -98,13 +98,13 @@ func TestSCRAMWithTheKeysOfRFC7677(t *testing.T) {
 	const nonce = "rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0"
 	x := &scramExchange{m: m, id: userIdentity("user"), found: parsed, nonce: nonce,
 		messages: "n=user,r=rOprNGfwEbeRWgbNEkqO,r=" + nonce + ",s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096,"}
-	answer, user, err := x.next([]byte("c=biws,r="+nonce+",p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="), start)
-	if err != nil || user != x.id || string(answer) != "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=" {
-		t.Errorf("%s, %v, %v", answer, user, err)
+	response, user, err := x.next([]byte("c=biws,r="+nonce+",p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="), start)
+	if err != nil || user != x.id || string(response) != "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=" {
+		t.Errorf("%s, %v, %v", response, user, err)
 	}
 }
 
-func TestSCRAMRefusesWhatKafkaRefuses(t *testing.T) {
+func TestSCRAMRejectsWhatKafkaRejects(t *testing.T) {
 	m, c := SCRAMs[0], NewCredentials()
 	store(t, c, m, "alice", "x")
 	for _, message := range []string{
@@ -112,20 +112,20 @@ func TestSCRAMRefusesWhatKafkaRefuses(t *testing.T) {
 		"n,a=bob,n=alice,r=n", "n,,n=alice,r=n,tokenauth=true", "n,,n=alice,r=a b", "n,,n=alic\x00,r=n", "n,,n=alice,r=n\n",
 		"n,,n=alice,r=" + strings.Repeat("n", maxSCRAMMessage),
 	} {
-		if answer, _, err := (&scramExchange{m: m, credentials: c, tokens: new(Tokens)}).next([]byte(message), start); err == nil {
-			t.Errorf("%q: %s", message, answer)
+		if response, _, err := (&scramExchange{m: m, credentials: c, tokens: new(Tokens)}).next([]byte(message), start); err == nil {
+			t.Errorf("%q: %s", message, response)
 		}
 	}
 	for _, message := range []string{"n,,n=alice,r=n", "n,a=alice,n=alice,r=n", "n,,m=may,n=alice,r=n", "n,,n=alice,r=n,ext=1,tokenauth=false"} {
 		x := &scramExchange{m: m, credentials: c, tokens: new(Tokens)}
-		answer, _, err := x.next([]byte(message), start)
-		if err != nil || !strings.HasPrefix(string(answer), "r=n") {
-			t.Errorf("%q: %s, %v", message, answer, err)
+		response, _, err := x.next([]byte(message), start)
+		if err != nil || !strings.HasPrefix(string(response), "r=n") {
+			t.Errorf("%q: %s, %v", message, response, err)
 		}
 		for _, final := range []string{"", "c=biws,r=n,p=AAAA", "c=biws,r=" + x.nonce, "c=biws,r=" + x.nonce + ",p=", "c=biws,r=" + x.nonce + ",p=!", "c=biws,r=" + x.nonce + ",p=AAAA"} {
 			y := *x
-			if answer, user, err := y.next([]byte(final), start); err == nil {
-				t.Errorf("%q: %s %v", final, answer, user)
+			if response, user, err := y.next([]byte(final), start); err == nil {
+				t.Errorf("%q: %s %v", final, response, user)
 			}
 		}
 	}

@@ -26,22 +26,23 @@ const betweenReauthentications = time.Second
 const maxLifetime = 10 * 365 * 24 * time.Hour
 
 var (
-	// ErrUnauthenticated: a request came that has to wait for authentication.
+	// ErrUnauthenticated reports a request that is not allowed before authentication.
 	ErrUnauthenticated = errors.New("request before SASL authentication")
-	// ErrExpired: the session has outlived connections.max.reauth.ms or its token.
+	// ErrExpired reports a session that has outlived connections.max.reauth.ms or its
+	// token.
 	ErrExpired = errors.New("SASL session has expired without re-authentication (connections.max.reauth.ms or token expiry)")
-	// ErrOtherMechanism: a client wants to authenticate again in another way.
+	// ErrOtherMechanism reports a re-authentication with a different mechanism.
 	ErrOtherMechanism = errors.New("SASL mechanism differs from that of the first authentication")
 )
 
-// state is how far a session is (SaslServerAuthenticator.SaslState).
+// state is the progress of a session (SaslServerAuthenticator.SaslState).
 type state int8
 
 const (
-	initial       state = iota // SaslHandshake or ApiVersions may come
-	versionsKnown              // after ApiVersions: SaslHandshake must come
-	tokens                     // after SaslHandshake: the mechanism's tokens
-	wrongAgain                 // SaslHandshake of a session named another mechanism: the next token is refused
+	initial        state = iota // expects SaslHandshake or ApiVersions
+	versionsKnown               // after ApiVersions: expects SaslHandshake
+	tokens                      // after SaslHandshake: the mechanism's tokens
+	wrongMechanism              // a re-authentication named another mechanism: the next token is rejected
 	complete
 	failed
 )
@@ -59,25 +60,25 @@ type Session struct {
 	began     time.Time // of the last authentication after the first
 }
 
-// Answer is what a client is told.
-type Answer struct {
+// Response is the result of one authentication step.
+type Response struct {
 	Code     wire.Code
 	Message  string
 	Token    []byte        // nil: the mechanism has nothing to send
-	Lifetime time.Duration // of the session; 0: for ever, or not authenticated yet
-	Reason   error         // not nil: the connection ends after this answer, and why
+	Lifetime time.Duration // of the session; 0 if unlimited or not authenticated yet
+	Reason   error         // if not nil, why the connection closes after this response
 }
 
-// Authenticated tells whether requests of every kind may come.
+// Authenticated reports whether all requests are allowed.
 func (s *Session) Authenticated() bool { return s.state == complete }
 
-// Failed tells whether the connection is about to end: nothing more is read.
+// Failed reports whether authentication has failed. No further request is read.
 func (s *Session) Failed() bool { return s.state == failed }
 
-// Raw tells whether the next frame is a bare token.
+// Raw reports whether the next frame is a bare token.
 func (s *Session) Raw() bool { return s.raw && s.Exchanging() }
 
-// MaxReceive is the largest frame to be taken before authentication.
+// MaxReceive returns the maximum frame size before authentication.
 func (s *Session) MaxReceive() int { return s.listener.sasl.Load().maxReceive }
 
 // Principal returns the authenticated principal. Unlike the other methods, it
@@ -109,14 +110,14 @@ func (s *Session) StartBareGSSAPI(key int16) bool {
 	return err == nil
 }
 
-// Admit tells whether a request with this key may be read now; an error closes
-// the connection without an answer.
+// Admit checks whether a request with this key is allowed now. An error closes the
+// connection without a response.
 func (s *Session) Admit(key int16, now time.Time) error {
 	handshake, versions := key == int16(kmsg.SASLHandshake), key == int16(kmsg.ApiVersions)
 	ok := false
 	switch s.state {
 	case complete:
-		if !s.ends.IsZero() && now.After(s.ends) && !(handshake && s.mayBeginAgain(now)) {
+		if !s.ends.IsZero() && now.After(s.ends) && !(handshake && s.mayReauthenticate(now)) {
 			return ErrExpired
 		}
 		return nil
@@ -124,8 +125,8 @@ func (s *Session) Admit(key int16, now time.Time) error {
 		ok = handshake || versions
 	case versionsKnown:
 		ok = handshake
-	case tokens, wrongAgain:
-		ok = key == int16(kmsg.SASLAuthenticate) || handshake || versions // those two are told what is wrong
+	case tokens, wrongMechanism:
+		ok = key == int16(kmsg.SASLAuthenticate) || handshake || versions // the latter two get an error response
 	}
 	if ok {
 		return nil
@@ -136,37 +137,37 @@ func (s *Session) Admit(key int16, now time.Time) error {
 	return fmt.Errorf("%w: %s; is the client's security.protocol SASL_PLAINTEXT or SASL_SSL, as the listener's?", ErrUnauthenticated, kmsg.NameForKey(key))
 }
 
-func (s *Session) mayBeginAgain(now time.Time) bool {
+func (s *Session) mayReauthenticate(now time.Time) bool {
 	return !s.ends.IsZero() && (s.began.IsZero() || now.Sub(s.began) >= betweenReauthentications)
 }
 
-// VersionsAsked notes that ApiVersions was answered with the versions.
+// VersionsAsked records a successful ApiVersions request.
 func (s *Session) VersionsAsked() {
 	if s.state == initial {
 		s.state = versionsKnown
 	}
 }
 
-// Exchanging tells whether the mechanism's tokens are under way.
-func (s *Session) Exchanging() bool { return s.state == tokens || s.state == wrongAgain }
+// Exchanging reports whether the token exchange is in progress.
+func (s *Session) Exchanging() bool { return s.state == tokens || s.state == wrongMechanism }
 
-// Unexpected ends a session in which another request came than the tokens that
-// are under way; the client is told ILLEGAL_SASL_STATE.
+// Unexpected fails a session that received another request during the token exchange.
+// The client gets ILLEGAL_SASL_STATE.
 func (s *Session) Unexpected(key int16) error {
 	s.fail()
 	return fmt.Errorf("unexpected Kafka request of type %s during SASL authentication", kmsg.NameForKey(key))
 }
 
-// Handshake takes the mechanism that a client names and returns the code and
-// the mechanisms of the answer; with an error the connection ends after it.
+// Handshake selects the client's mechanism and returns the error code and mechanisms
+// for the response. With an error, the connection closes after the response.
 func (s *Session) Handshake(version int16, name string, now time.Time) (wire.Code, []string, error) {
 	switch s.state {
 	case complete:
-		if !s.mayBeginAgain(now) {
+		if !s.mayReauthenticate(now) {
 			return wire.IllegalSASLState, nil, nil
 		}
 		s.began = now
-	case tokens, wrongAgain:
+	case tokens, wrongMechanism:
 		return wire.IllegalSASLState, nil, s.Unexpected(int16(kmsg.SASLHandshake))
 	}
 	settings := s.listener.sasl.Load()
@@ -176,7 +177,7 @@ func (s *Session) Handshake(version int16, name string, now time.Time) (wire.Cod
 		}
 		s.raw, s.state = version == 0, tokens
 		if s.identity.Load() != nil && m.name != s.mechanism.name {
-			s.state = wrongAgain
+			s.state = wrongMechanism
 		} else {
 			s.mechanism, s.exchange = m, m.start()
 		}
@@ -186,16 +187,16 @@ func (s *Session) Handshake(version int16, name string, now time.Time) (wire.Cod
 	return wire.UnsupportedSASLMechanism, settings.names, fmt.Errorf("SASL mechanism %.100q is not in sasl.enabled.mechanisms", name)
 }
 
-// Authenticate takes the client's next token. With an error the connection
-// ends without an answer.
-func (s *Session) Authenticate(token []byte, now time.Time) (Answer, error) {
+// Authenticate takes the client's next token. With an error, the connection closes
+// without a response.
+func (s *Session) Authenticate(token []byte, now time.Time) (Response, error) {
 	switch s.state {
 	case tokens:
-	case wrongAgain:
+	case wrongMechanism:
 		s.fail()
-		return Answer{}, fmt.Errorf("%w, %s", ErrOtherMechanism, s.mechanism.name)
+		return Response{}, fmt.Errorf("%w, %s", ErrOtherMechanism, s.mechanism.name)
 	default:
-		return Answer{}, s.Unexpected(int16(kmsg.SASLAuthenticate))
+		return Response{}, s.Unexpected(int16(kmsg.SASLAuthenticate))
 	}
 	if s.rejection != nil {
 		return s.reject(s.rejection), nil
@@ -208,7 +209,7 @@ func (s *Session) Authenticate(token []byte, now time.Time) (Answer, error) {
 		if s.rejection = err; err != nil {
 			s.outcomes().failed.Add(1)
 		}
-		return Answer{Token: response}, nil
+		return Response{Token: response}, nil
 	case old != nil && old.principal != id.principal:
 		return s.reject(publicError("Cannot change principals during re-authentication from " +
 			strings.Replace(old.principal, ":", ".", 1) + ": " + strings.Replace(id.principal, ":", ".", 1))), nil
@@ -223,11 +224,11 @@ func (s *Session) Authenticate(token []byte, now time.Time) (Answer, error) {
 	if lifetime > 0 {
 		s.ends = now.Add(lifetime)
 	}
-	return Answer{Token: response, Lifetime: lifetime}, nil
+	return Response{Token: response, Lifetime: lifetime}, nil
 }
 
 // reject ends the session. The client learns the cause only if it is public.
-func (s *Session) reject(err error) Answer {
+func (s *Session) reject(err error) Response {
 	s.fail()
 	s.exchange, s.rejection = nil, nil
 	during := "authentication"
@@ -238,5 +239,5 @@ func (s *Session) reject(err error) Answer {
 	if !errors.As(err, &told) {
 		told = publicError("Authentication failed during " + during + " due to invalid credentials with SASL mechanism " + s.mechanism.name)
 	}
-	return Answer{Code: wire.SASLAuthenticationFailed, Message: string(told), Reason: fmt.Errorf("%s failed: %w", during, err)}
+	return Response{Code: wire.SASLAuthenticationFailed, Message: string(told), Reason: fmt.Errorf("%s failed: %w", during, err)}
 }
