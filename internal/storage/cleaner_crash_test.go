@@ -62,7 +62,7 @@ var (
 )
 
 // A value goes only when the one that supersedes it is on the disk.
-func TestLostPowerAmidCompactionCostsNoKey(t *testing.T) {
+func TestPowerLossAmidCompactionCostsNoKey(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m, l := compacted(t, c, mem, "segment.bytes", "600")
 	keyed(t, l, record.BatchOptions{}, 1, "a", "1", "b", longValue)
@@ -74,7 +74,7 @@ func TestLostPowerAmidCompactionCostsNoKey(t *testing.T) {
 }
 
 // A marker goes only when a producer snapshot that knows of it is on the disk.
-func TestLostPowerAfterCompactionOpensNoTransaction(t *testing.T) {
+func TestPowerLossAfterCompactionOpensNoTransaction(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m, l := compacted(t, c, mem, "cleanup.policy", "compact,delete", "retention.ms", "-1", "delete.retention.ms", "0")
 	keyed(t, l, ofProducer9, 1, "a", "1")

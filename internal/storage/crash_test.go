@@ -158,7 +158,7 @@ func (r *crashing) step() {
 	}
 }
 
-// restart goes on with what a clean stop, a kill or lost power leaves; false when
+// restart goes on with what a clean shutdown, a kill or a power loss leaves; false when
 // that was nothing.
 func (r *crashing) restart() bool {
 	left, config, start := r.mem, r.l.Config(), r.l.start.Load()
@@ -270,7 +270,7 @@ func (r *crashing) check() {
 		again := batch(r.t, record.BatchOptions{LeaderEpoch: -1, Producer: &record.Producer{ID: pid, Sequence: b.seq}, Transactional: b.txn}, int(b.last-b.first)+1, 1000, "v")
 		info, err := l.Append(AppendRequest{Records: again, LogAppendTime: -1})
 		if err != nil || !info.Duplicate || info.FirstOffset != b.first {
-			r.t.Errorf("[%d, %d): a repeat of producer %d's batch at %d is answered with %+v %v", start, end, pid, b.first, info, err)
+			r.t.Errorf("[%d, %d): a repeat of producer %d's batch at %d returns %+v %v", start, end, pid, b.first, info, err)
 		}
 	}
 }
@@ -347,7 +347,7 @@ func TestASyncAfterAKillCoversTheNamesOfFiles(t *testing.T) {
 	*n = 0
 	must(t, l.Flush())
 	if *n != 2 {
-		t.Error(*n, "of the two folders were synced")
+		t.Error(*n, "of the two directories were synced")
 	}
 	must(t, m.Close())
 }

@@ -94,7 +94,7 @@ func (d *disks) start() {
 		whole = whole && dir.Err == nil
 	}
 	l, found := d.m.Log(tp0)
-	if found && l.TopicID() != d.id && !l.TopicID().IsZero() && l.Err() == nil { // lost power brought it back
+	if found && l.TopicID() != d.id && !l.TopicID().IsZero() && l.Err() == nil { // a power loss brought it back
 		_, err := d.m.SetAside(tp0, d.id, time.Now().Add(time.Hour))
 		found = false
 		d.say("an older topic's log, set aside:", err)

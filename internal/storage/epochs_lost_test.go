@@ -9,7 +9,7 @@ import (
 )
 
 // epochScene is a log of several segments and the epochs 4 (from 0), 5 (from 20)
-// and 6 (from 100), as a clean stop leaves it and as a killed process does, with
+// and 6 (from 100), as a clean shutdown leaves it and as a killed process does, with
 // the recovery point at 50.
 func epochScene(t *testing.T, c *clock) (clean, killed *vfs.Mem) {
 	mem := vfs.NewMem()
@@ -34,7 +34,7 @@ func TestLostEpochsAreRebuiltFromTheBatches(t *testing.T) {
 	} {
 		c := newClock()
 		clean, killed := epochScene(t, c)
-		for stop, fsys := range map[string]*vfs.Mem{"clean stop": clean, "kill": killed} {
+		for stop, fsys := range map[string]*vfs.Mem{"clean shutdown": clean, "kill": killed} {
 			if ok, _ := vfs.Exists(fsys, part+"/"+epochFile); !ok {
 				t.Fatal("there is no file")
 			}

@@ -16,7 +16,7 @@ func entriesOf(e *epochs) string {
 	return fmt.Sprint(e.mu.entries)
 }
 
-func TestEpochAnswersAreThoseOfKafka(t *testing.T) {
+func TestEpochEndOffsetsMatchKafka(t *testing.T) {
 	var e epochs
 	if got := e.endFor(0, 100); got != (EpochEnd{-1, -1}) {
 		t.Fatal("nothing known:", got)
@@ -54,7 +54,7 @@ func TestEpochAnswersAreThoseOfKafka(t *testing.T) {
 	if got := entriesOf(&e); got != "[{4 35} {6 70}]" {
 		t.Error(got)
 	}
-	e.assign(1, 80) // epochs began anew
+	e.assign(1, 80) // epochs restarted
 	if got := entriesOf(&e); got != "[{1 80}]" {
 		t.Error(got)
 	}

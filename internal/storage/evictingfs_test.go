@@ -17,8 +17,8 @@ import (
 // others have taken some.
 type narrow struct {
 	vfs.FS
-	open, refused atomic.Int64
-	limit         atomic.Int64
+	open, rejected atomic.Int64
+	limit          atomic.Int64
 }
 
 type narrowFile struct {
@@ -34,7 +34,7 @@ func (f *narrowFile) Close() error {
 func (n *narrow) take(name string) error {
 	if n.open.Add(1) > n.limit.Load() {
 		n.open.Add(-1)
-		n.refused.Add(1)
+		n.rejected.Add(1)
 		return &fs.PathError{Op: "open", Path: name, Err: unix.EMFILE}
 	}
 	return nil
@@ -68,7 +68,7 @@ func (n *narrow) SyncDir(name string) error {
 	return n.FS.SyncDir(name)
 }
 
-func TestWithoutDescriptorsFilesOpenForLaterUseAreGivenUp(t *testing.T) {
+func TestCachedFilesAreEvictedOnEMFILE(t *testing.T) {
 	c := newClock()
 	narrow := &narrow{FS: vfs.NewMem()}
 	narrow.limit.Store(1 << 30)
@@ -98,7 +98,7 @@ func TestWithoutDescriptorsFilesOpenForLaterUseAreGivenUp(t *testing.T) {
 		must(t, d.Err)
 	}
 	must(t, m.Close())
-	if narrow.refused.Load() < 10 {
+	if narrow.rejected.Load() < 10 {
 		t.Error("there were descriptors all the time")
 	}
 }

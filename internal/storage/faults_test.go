@@ -11,7 +11,7 @@ import (
 )
 
 // Every operation fails once; with flush.messages=1 what was acknowledged is there
-// after lost power, and what is readable before is what is after.
+// after a power loss, and what is readable before is what is after.
 func TestEachOperationFails(t *testing.T) {
 	for _, cause := range []error{syscall.EIO, syscall.ENOSPC} {
 		for _, lasting := range []bool{false, true} {

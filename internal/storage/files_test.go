@@ -17,7 +17,7 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-func TestFolderNames(t *testing.T) {
+func TestDirectoryNames(t *testing.T) {
 	for name, want := range map[string]string{
 		"t-0": "t-0", "a-b-12": "a-b-12", "__consumer_offsets-49": "__consumer_offsets-49",
 		"t": "", "t-": "", "-1": "", "t-x": "", "t-01": "", "t--1": "t--1", "t-99999999999": "", "__cluster_metadata-0": "",
@@ -156,7 +156,7 @@ func TestACheckpointIsDurableWhenAsked(t *testing.T) {
 	}
 }
 
-// After lost power the file may be the one before the last that was not synced.
+// After a power loss the file may be the one before the last that was not synced.
 func TestACheckpointMayNameALogUntilItIsOnTheDisk(t *testing.T) {
 	mem, none := vfs.NewMem(), map[wire.TopicPartition]int64{}
 	must(t, mem.MkdirAll("/d", 0o755))

@@ -28,7 +28,7 @@ func TestANewLogInheritsNothingFromADeletedOne(t *testing.T) {
 		must(t, m.Checkpoint())
 		must(t, l.dir().saveCleaned(true))
 		must(t, m.Delete(tp0))
-		if unsynced { // after lost power the checkpoints are those before
+		if unsynced { // after a power loss the checkpoints are those before
 			d := l.dir()
 			must(t, errors.Join(d.saveRecoveryPoints(false), d.saveStarts(false), d.saveHighWatermarks(false), d.saveCleaned(false)))
 		}

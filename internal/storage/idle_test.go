@@ -35,7 +35,7 @@ func (c *counting) SyncDir(name string) error {
 	return c.FS.SyncDir(name)
 }
 
-func TestAStopDoesNothingForLogsInWhichNothingChanged(t *testing.T) {
+func TestAShutdownDoesNothingForLogsInWhichNothingChanged(t *testing.T) {
 	const n = 50
 	c := newClock()
 	fsys := &counting{FS: vfs.NewMem()}
@@ -68,17 +68,17 @@ func TestAStopDoesNothingForLogsInWhichNothingChanged(t *testing.T) {
 		}
 		must(t, m.Close())
 		if got := fmt.Sprint(fsys.opens.Load() < 10, fsys.renames.Load() < 6, fsys.syncs.Load() < 6); got != "true true true" {
-			t.Fatalf("a stop of %d logs: %d files opened, %d renames, %d folders synced", n, fsys.opens.Load(), fsys.renames.Load(), fsys.syncs.Load())
+			t.Fatalf("a stop of %d logs: %d files opened, %d renames, %d directories synced", n, fsys.opens.Load(), fsys.renames.Load(), fsys.syncs.Load())
 		}
 	}
 	files := list(t, fsys, "/d/idle-1")
 	if len(files) != 1 || !files[partitionFile] {
-		t.Fatal("the folder of an empty log has only its id, not", files)
+		t.Fatal("the directory of an empty log has only its id, not", files)
 	}
 }
 
-// All has been synced but the snapshots, which a start after a clean stop relies on.
-func TestAStopSyncsManyQuietLogsAtOnce(t *testing.T) {
+// All has been synced but the snapshots, which a start after a clean shutdown relies on.
+func TestAShutdownSyncsManyQuietLogsAtOnce(t *testing.T) {
 	c := newClock()
 	fsys := &counting{FS: vfs.NewMem()}
 	m := open(t, options(t, fsys, c))
@@ -91,7 +91,7 @@ func TestAStopSyncsManyQuietLogsAtOnce(t *testing.T) {
 	fsys.syncs.Store(0)
 	must(t, m.Close())
 	if got := fsys.syncs.Load(); got >= 10 {
-		t.Error(got, "folders were synced")
+		t.Error(got, "directories were synced")
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-var kafkaFolders = []string{"kafka-2.8.2", "kafka-3.9.1", "kafka-2.8.2-killed", "kafka-3.9.1-killed"}
+var kafkaDirs = []string{"kafka-2.8.2", "kafka-3.9.1", "kafka-2.8.2-killed", "kafka-3.9.1-killed"}
 
 type kafkaRecord struct {
 	offset, ts int64
@@ -72,7 +72,7 @@ func consume(t testing.TB, l *Log, from int64, maxBytes int) []kafkaRecord {
 	return out
 }
 
-func openKafkaFolder(t testing.TB, mem *vfs.Mem, dir string) *Manager {
+func openKafkaDirectory(t testing.TB, mem *vfs.Mem, dir string) *Manager {
 	t.Helper()
 	id, err := ReadIdentity(mem, []string{dir})
 	must(t, err)
@@ -81,12 +81,12 @@ func openKafkaFolder(t testing.TB, mem *vfs.Mem, dir string) *Manager {
 	return open(t, o)
 }
 
-func TestFoldersOfApacheKafkaAreReadAndContinued(t *testing.T) {
-	for _, name := range kafkaFolders {
+func TestDirectoriesOfApacheKafkaAreReadAndContinued(t *testing.T) {
+	for _, name := range kafkaDirs {
 		t.Run(name, func(t *testing.T) {
 			mem := vfs.NewMem()
 			copyTree(t, mem, filepath.Join("testdata", name), "/k")
-			m := openKafkaFolder(t, mem, "/k")
+			m := openKafkaDirectory(t, mem, "/k")
 			if n := len(m.Logs()); n == 0 {
 				t.Fatal("no logs found")
 			}
@@ -104,7 +104,7 @@ func TestFoldersOfApacheKafkaAreReadAndContinued(t *testing.T) {
 			}
 			must(t, m.Close())
 
-			m = openKafkaFolder(t, mem, "/k")
+			m = openKafkaDirectory(t, mem, "/k")
 			for _, l := range m.Logs() {
 				want := expected(t, filepath.Join("testdata", name, l.Partition().Topic+".txt"))
 				got := consume(t, l, 0, 1<<20)
@@ -148,12 +148,12 @@ func TestRebuiltIndexesEqualThoseOfApacheKafka(t *testing.T) {
 		must(t, mem.Remove("/k/"+cleanFile))
 		must(t, mem.Remove("/k/"+recoveryPointFile))
 		want := map[string][]byte{}
-		for folder := range list(t, mem, "/k") {
-			if _, ok := parsePartitionDir(folder); !ok {
+		for partDir := range list(t, mem, "/k") {
+			if _, ok := parsePartitionDir(partDir); !ok {
 				continue
 			}
-			for file := range list(t, mem, "/k/"+folder) {
-				path := filepath.Join("/k", folder, file)
+			for file := range list(t, mem, "/k/"+partDir) {
+				path := filepath.Join("/k", partDir, file)
 				if strings.HasSuffix(file, indexSuffix) || strings.HasSuffix(file, timeIndexSuffix) {
 					want[path] = readFile(t, mem, path)
 					must(t, mem.Remove(path))
@@ -178,7 +178,7 @@ func TestRebuiltIndexesEqualThoseOfApacheKafka(t *testing.T) {
 func TestCheckpointsOfApacheKafka(t *testing.T) {
 	mem := vfs.NewMem()
 	copyTree(t, mem, "testdata/kafka-3.9.1", "/k")
-	m := openKafkaFolder(t, mem, "/k")
+	m := openKafkaDirectory(t, mem, "/k")
 	defer m.Close()
 	l, _ := m.Log(wire.TopicPartition{Topic: "mixed", Partition: 0})
 	if l.state.Load() != unloaded {
@@ -186,7 +186,7 @@ func TestCheckpointsOfApacheKafka(t *testing.T) {
 	}
 	end := l.EndOffset()
 	if l.state.Load() != unloaded || end == 0 || l.HighWatermark() != end {
-		t.Fatal("after a clean stop the end is known without loading:", end, l.HighWatermark())
+		t.Fatal("after a clean shutdown the end is known without loading:", end, l.HighWatermark())
 	}
 	if l.TopicID().IsZero() {
 		t.Fatal("partition.metadata was not read")

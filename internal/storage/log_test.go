@@ -40,14 +40,14 @@ func TestRecordsAreReadBackAcrossSegmentsAndRestarts(t *testing.T) {
 		t.Fatal("only", n, "segments")
 	}
 	l.SetHighWatermark(300)
-	for _, how := range []string{"clean", "killed", "lost power"} {
+	for _, how := range []string{"clean", "killed", "power loss"} {
 		o := options(t, mem, c)
 		switch how {
 		case "clean":
 			must(t, m.Close())
 		case "killed":
 			o.FS = mem.CrashClone(vfs.KillProcess, nil)
-		case "lost power":
+		case "power loss":
 			must(t, l.Flush())
 			o.FS = mem.CrashClone(vfs.LoseUnsynced, nil)
 			o.BootID = "other"

@@ -20,7 +20,7 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-func TestASecondBrokerIsRefused(t *testing.T) {
+func TestASecondBrokerIsRejected(t *testing.T) {
 	for name, fsys := range map[string]vfs.FS{"os": vfs.OS, "mem": vfs.NewMem()} {
 		o := options(t, fsys, newClock())
 		o.Dirs = []string{filepath.Join(t.TempDir(), "data")}
@@ -102,7 +102,7 @@ func TestATopicsIDIsOnTheDiskWithItsFirstRecords(t *testing.T) {
 	after := open(t, options(t, mem.CrashClone(vfs.LoseUnsynced, nil), c))
 	defer after.Close()
 	if l, ok := after.Log(tp0); !ok || l.EndOffset() != 1 || l.TopicID() != (wire.UUID{7}) {
-		t.Error("after lost power the log may be taken for one of another topic of its name")
+		t.Error("after a power loss the log may be taken for one of another topic of its name")
 	}
 }
 
@@ -187,7 +187,7 @@ func TestDeletedPartitionsGoAfterTheDelay(t *testing.T) {
 	}
 }
 
-func TestTheCleanMark(t *testing.T) {
+func TestTheCleanShutdownMarker(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	has := func() bool {
 		ok, err := vfs.Exists(mem, "/d/"+cleanFile)
@@ -201,7 +201,7 @@ func TestTheCleanMark(t *testing.T) {
 	}
 	must(t, m.Close())
 	if !has() {
-		t.Fatal("after a clean stop")
+		t.Fatal("after a clean shutdown")
 	}
 	var failing atomic.Bool
 	o := options(t, vfs.NewFaulty(mem, func(op vfs.Op, name string, _ int) error {
@@ -313,7 +313,7 @@ func TestADiskThatTakesNoNewFilesGoesOffline(t *testing.T) {
 	}
 }
 
-func TestAFailedWriteIsCutBack(t *testing.T) {
+func TestAFailedWriteIsTruncated(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	var written atomic.Int64
 	written.Store(-1)
@@ -480,7 +480,7 @@ func TestLogsThatWereNeverUsedKeepTheirOffsets(t *testing.T) {
 }
 
 // Apache Kafka follows links to partitions' directories, too.
-func TestAPartitionsFolderMayBeALink(t *testing.T) {
+func TestAPartitionsDirectoryMayBeALink(t *testing.T) {
 	dir, other := filepath.Join(t.TempDir(), "d"), filepath.Join(t.TempDir(), "elsewhere")
 	must(t, os.CopyFS(dir, os.DirFS("testdata/kafka-3.9.1")))
 	must(t, os.Rename(filepath.Join(dir, "mixed-0"), other))
@@ -508,7 +508,7 @@ func TestAPartitionsFolderMayBeALink(t *testing.T) {
 
 // A stop syncs many logs by one sync of the log directory's file system; the directory
 // that a link leads to may lie in another.
-func TestAStopSyncsWhatALinkLeadsTo(t *testing.T) {
+func TestAShutdownSyncsWhatALinkLeadsTo(t *testing.T) {
 	dir := t.TempDir()
 	must(t, os.Symlink(t.TempDir(), filepath.Join(dir, tp0.String())))
 	fsys, syncs := countOf(vfs.OS, vfs.OpSync, func(name string) bool { return strings.Contains(name, tp0.String()+"/") })
@@ -540,9 +540,9 @@ func TestLogDirsHaveAbsoluteNames(t *testing.T) {
 	must(t, m.Move(tp0, filepath.Join(filepath.Dir(l.Dir()), "b")))
 }
 
-// With the records that lost power has to leave, it leaves the topic's id: without it
-// they would pass for those of a topic made anew under the name.
-func TestTheTopicsIDSurvivesLostPowerWithTheRecords(t *testing.T) {
+// With the records that a power loss has to leave, it leaves the topic's id: without it
+// they would pass for those of a topic re-created under the name.
+func TestTheTopicsIDSurvivesPowerLossWithTheRecords(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m := open(t, options(t, mem, c))
 	id := wire.NewUUID()
@@ -569,8 +569,8 @@ func TestTheTopicsIDSurvivesLostPowerWithTheRecords(t *testing.T) {
 	}
 }
 
-// A log that nobody uses has learned its id, and is left by a clean stop.
-func TestTheIDOfAnIdleLogSurvivesLostPowerAfterACleanStop(t *testing.T) {
+// A log that nobody uses has learned its id, and is left by a clean shutdown.
+func TestTheIDOfAnIdleLogSurvivesPowerLossAfterACleanShutdown(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m := open(t, options(t, mem, c))
 	appendPlain(t, create(t, m, nil), 3, 1000, "v")
@@ -588,8 +588,8 @@ func TestTheIDOfAnIdleLogSurvivesLostPowerAfterACleanStop(t *testing.T) {
 }
 
 // A topic that a znode or a controller names may have any name: one that can't be a
-// directory's is refused, and takes no directory offline.
-func TestATopicOfAnImpossibleNameIsRefused(t *testing.T) {
+// directory's is rejected, and takes no directory offline.
+func TestATopicOfAnImpossibleNameIsRejected(t *testing.T) {
 	dir := t.TempDir()
 	o := options(t, vfs.OS, newClock())
 	o.Dirs = []string{filepath.Join(dir, "log")}

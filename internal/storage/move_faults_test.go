@@ -155,7 +155,7 @@ func TestACopyServesWhereItsLogIsLost(t *testing.T) {
 }
 
 // A move waits for room on the disk that it goes to.
-func TestAMoveGoesOnWhenThereIsRoomAgain(t *testing.T) {
+func TestAMoveContinuesWhenThereIsSpaceAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		full := 0
 		m, l := movable(t, vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op, name string, _ int) error {
@@ -178,7 +178,7 @@ func TestAMoveGoesOnWhenThereIsRoomAgain(t *testing.T) {
 
 // The directory fails, for another partition's sake, in the moment in which a log comes
 // there: who looks for the logs in it when it is told must find this one, too.
-func TestAFailureIsToldOfALogThatCameAMomentAgo(t *testing.T) {
+func TestAFailureIsReportedALogThatCameAMomentAgo(t *testing.T) {
 	var m *Manager
 	var l *Log
 	var o Options

@@ -108,7 +108,7 @@ func TestALogMovesToAnotherDirectoryWithAllThatItKnows(t *testing.T) {
 	must(t, m.Close())
 }
 
-func TestAMoveIsCalledOffChangedAndRefused(t *testing.T) {
+func TestAMoveIsCanceledChangedAndRejected(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	o := options(t, mem, c)
 	o.Dirs = []string{"/a", "/b", "/c"}
@@ -152,7 +152,7 @@ func TestAMoveIsCalledOffChangedAndRefused(t *testing.T) {
 
 // A copy that an earlier run left is brought in line with the log, which went
 // another way meanwhile.
-func TestAMoveGoesOnAfterARestartAndATruncation(t *testing.T) {
+func TestAMoveContinuesAfterARestartAndATruncation(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m, l := movable(t, mem, c)
 	fillMovable(t, l)
@@ -250,7 +250,7 @@ func TestAMoveSurvivesCrashesAtEachStep(t *testing.T) {
 
 // A copy that was called off is not gone on with after the power went, when the
 // log may hold other records.
-func TestAMoveThatWasCalledOffStaysSo(t *testing.T) {
+func TestAMoveThatWasCanceledStaysSo(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m, l := movable(t, mem, c)
 	fillMovable(t, l)
@@ -272,7 +272,7 @@ func TestAMoveThatWasCalledOffStaysSo(t *testing.T) {
 }
 
 // A log whose records have all gone below its end has moved without a file.
-func TestALogWithoutRecordsIsCutAfterItMoved(t *testing.T) {
+func TestALogWithoutRecordsIsTruncatedAfterItMoved(t *testing.T) {
 	m, l := movable(t, vfs.NewMem(), newClock())
 	defer m.Close()
 	_, err := l.AppendFollower(batch(t, record.BatchOptions{BaseOffset: 3, LeaderEpoch: 1}, 2, 1000, "v"))
@@ -441,7 +441,7 @@ func TestAMoveKeepsWhatTheLogKnowsOfProducers(t *testing.T) {
 	}
 }
 
-func TestAMovedLogKnowsProducersOfDeletedRecordsAfterLostPower(t *testing.T) {
+func TestAMovedLogKnowsProducersOfDeletedRecordsAfterPowerLoss(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m, l := movable(t, mem, c, "retention.ms", "-1")
 	expectAt(t, 0, false)(produce(t, l, 9, 0, 0, 1))
@@ -472,7 +472,7 @@ func TestAMovedLogKnowsProducersOfDeletedRecordsAfterLostPower(t *testing.T) {
 
 // The disk of a copy that an earlier run made may have been away: its records have
 // been deleted since, with the tombstones that told of it, or the topic has.
-func TestACopyWhoseDiskWasAwayBeginsAnew(t *testing.T) {
+func TestACopyWhoseDiskWasAwayRestarts(t *testing.T) {
 	for _, again := range []bool{false, true} { // the topic is deleted and made again
 		mem, c := vfs.NewMem(), newClock()
 		o := options(t, mem, c)
@@ -511,7 +511,7 @@ func TestACopyWhoseDiskWasAwayBeginsAnew(t *testing.T) {
 	}
 }
 
-func TestACopyOfADeletedTopicIsNotGoneOnWith(t *testing.T) {
+func TestACopyOfADeletedTopicIsNotResumed(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m, l := movable(t, mem, c)
 	appendPlain(t, l, 1, 1000, "old")

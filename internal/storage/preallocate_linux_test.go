@@ -15,7 +15,7 @@ import (
 
 // With preallocate the active segment has its room on the disk from its first
 // record on, and gives back what it has not used when it is sealed or closed.
-func TestPreallocatedSegmentsHaveTheirRoomAtOnce(t *testing.T) {
+func TestPreallocatedSegmentsHaveTheirSpaceAtOnce(t *testing.T) {
 	dir := t.TempDir()
 	o := options(t, vfs.OS, newClock())
 	o.Dirs = []string{dir}
@@ -57,7 +57,7 @@ func TestPreallocatedSegmentsHaveTheirRoomAtOnce(t *testing.T) {
 
 // A large active segment has room for a few more records than it holds, and no
 // more than that; it gives it back when it is sealed or closed.
-func TestLargeSegmentsHaveRoomAhead(t *testing.T) {
+func TestLargeSegmentsHaveReservedSpace(t *testing.T) {
 	dir := t.TempDir()
 	o := options(t, vfs.OS, newClock())
 	o.Dirs = []string{dir}
@@ -115,7 +115,7 @@ func TestLargeSegmentsHaveRoomAhead(t *testing.T) {
 
 // A disk without room for more than the records still takes those, and is not
 // asked again with each of them.
-func TestRoomAheadIsNotNeeded(t *testing.T) {
+func TestReservedSpaceIsNotNeeded(t *testing.T) {
 	asked := 0
 	fsys := vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op, _ string, _ int) error {
 		if op == vfs.OpReserve {
@@ -138,7 +138,7 @@ func TestRoomAheadIsNotNeeded(t *testing.T) {
 
 // Room that is reserved counts as written, and none is where the disk is almost
 // full.
-func TestRoomAheadFillsNoDisk(t *testing.T) {
+func TestReservedSpaceFillsNoDisk(t *testing.T) {
 	asked, given := 0, 0
 	disk := &diskOf{free: 1 << 29}
 	disk.FS = vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op, name string, _ int) error {
@@ -179,7 +179,7 @@ func TestRoomAheadFillsNoDisk(t *testing.T) {
 }
 
 // A stop does not make an idle segment look younger.
-func TestRoomThatIsGivenBackChangesNoTime(t *testing.T) {
+func TestReleasingReservedSpaceKeepsTheModificationTime(t *testing.T) {
 	dir := t.TempDir()
 	o := options(t, vfs.OS, newClock())
 	o.Dirs = []string{dir}

@@ -29,7 +29,7 @@ func expectAt(t testing.TB, want int64, duplicate bool) func(AppendInfo, error) 
 			t.Fatalf("got %+v %v, expected offset %d, duplicate %v", info, err, want, duplicate)
 		}
 		if duplicate && info.LogAppendTime < 0 {
-			t.Fatal("a duplicate is answered with the time of the batch kept")
+			t.Fatal("a duplicate returns the time of the batch kept")
 		}
 	}
 }
@@ -44,7 +44,7 @@ func expectErr(t testing.TB, want error, code wire.Code) func(AppendInfo, error)
 }
 
 // Public bug reports, measured on Apache Kafka 2.8.2 and 3.9.1.
-func TestIdempotentRetriesAreAnsweredAsKafkaDoes(t *testing.T) {
+func TestIdempotentRetriesMatchKafka(t *testing.T) {
 	m := open(t, options(t, vfs.NewMem(), newClock()))
 	defer m.Close()
 	l := create(t, m, nil)
@@ -109,7 +109,7 @@ func TestProducersAreRememberedAcrossStops(t *testing.T) {
 
 // What a snapshot leaves out is read when a client repeats it, not when the log is
 // loaded, and is known also when other batches came first or the records went.
-func TestBatchesBeforeASnapshotAreRecalledWhenTheyAreNeeded(t *testing.T) {
+func TestBatchesBeforeASnapshotAreBackfilledWhenTheyAreNeeded(t *testing.T) {
 	const batches = 8
 	for _, first := range []string{"", "a batch of its own", "retention", "compaction"} {
 		t.Run(first, func(t *testing.T) {
@@ -345,7 +345,7 @@ func TestALeadersHighWatermarkDoesNotGoBack(t *testing.T) {
 	}
 }
 
-func TestMarkersOfOldCoordinatorsAndStrayBatchesAreRefused(t *testing.T) {
+func TestMarkersOfOldCoordinatorsAndStrayBatchesAreRejected(t *testing.T) {
 	m := open(t, options(t, vfs.NewMem(), newClock()))
 	defer m.Close()
 	l := create(t, m, nil)
@@ -359,7 +359,7 @@ func TestMarkersOfOldCoordinatorsAndStrayBatchesAreRefused(t *testing.T) {
 
 // A marker may come between the question whether a transaction has the partition
 // and the batch that was asked about: then the batch would hang.
-func TestABatchWhoseTransactionEndedWhileItWasVerifiedIsRefused(t *testing.T) {
+func TestABatchWhoseTransactionEndedWhileItWasVerifiedIsRejected(t *testing.T) {
 	m := open(t, options(t, vfs.NewMem(), newClock()))
 	defer m.Close()
 	l := create(t, m, nil)
@@ -467,6 +467,6 @@ func TestSnapshotsOfManyProducersAreNotTakenAtEachCheckpoint(t *testing.T) {
 	}
 	must(t, m.Close())
 	if got := snapshots(killed); got != 1 {
-		t.Error("a clean stop leaves", got)
+		t.Error("a clean shutdown leaves", got)
 	}
 }

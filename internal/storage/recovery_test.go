@@ -34,8 +34,8 @@ func TestLogsAreRecoveredAtTheSameTime(t *testing.T) {
 				return nil
 			}
 			mu.Lock()
-			if folder := filepath.Dir(name); !come[folder] {
-				if come[folder] = true; len(come) == 2 {
+			if partDir := filepath.Dir(name); !come[partDir] {
+				if come[partDir] = true; len(come) == 2 {
 					close(both)
 				}
 			}
@@ -60,7 +60,7 @@ func TestLogsAreRecoveredAtTheSameTime(t *testing.T) {
 
 // A log that takes long to check, here from a disk on which each read takes two
 // seconds, is told of while it does.
-func TestRecoveryTellsHowFarItIs(t *testing.T) {
+func TestRecoveryLogsProgress(t *testing.T) {
 	s := newScene(t)
 	must(t, s.fs.Remove("/d/"+recoveryPointFile))
 	var size int
@@ -138,7 +138,7 @@ func TestARenamedSegmentKeepsItsOffsets(t *testing.T) {
 
 // A damaged offset does not name a segment: what is behind the batch tells that the
 // name is right, also where compaction left a gap in front.
-func TestADamagedFirstOffsetRenamesNoSegment(t *testing.T) {
+func TestACorruptFirstOffsetRenamesNoSegment(t *testing.T) {
 	for _, batches := range []int64{1, 2} { // behind the damaged one
 		mem, c := vfs.NewMem(), newClock()
 		m := open(t, options(t, mem, c))
@@ -174,13 +174,13 @@ func TestADamagedFirstOffsetRenamesNoSegment(t *testing.T) {
 	}
 }
 
-// A clean stop does not vouch for a directory that was put there later, whatever its
+// A clean shutdown does not vouch for a directory that was put there later, whatever its
 // files' times.
-func TestARestoredFolderIsNotTakenForWhatAStopLeft(t *testing.T) {
+func TestARestoredDirectoryIsNotTakenForWhatAShutdownLeft(t *testing.T) {
 	dir := t.TempDir()
 	o := options(t, vfs.OS, newClock())
 	o.Dirs = []string{filepath.Join(dir, "logs")}
-	folder, saved := filepath.Join(dir, "logs", tp0.String()), filepath.Join(dir, "saved")
+	partDir, saved := filepath.Join(dir, "logs", tp0.String()), filepath.Join(dir, "saved")
 	for _, records := range []int{2, 3} {
 		m := open(t, o)
 		l, ok := m.Log(tp0)
@@ -190,16 +190,16 @@ func TestARestoredFolderIsNotTakenForWhatAStopLeft(t *testing.T) {
 		appendPlain(t, l, records, 1000, "v")
 		must(t, m.Close())
 		if records == 2 {
-			must(t, os.CopyFS(saved, os.DirFS(folder)))
+			must(t, os.CopyFS(saved, os.DirFS(partDir)))
 		}
 	}
 	stopped, err := os.Stat(filepath.Join(dir, "logs", cleanFile))
 	must(t, err)
-	must(t, os.RemoveAll(folder))
-	must(t, os.Rename(saved, folder))
+	must(t, os.RemoveAll(partDir))
+	must(t, os.Rename(saved, partDir))
 	for later := false; !later; { // file systems tell times in steps of some milliseconds
-		must(t, os.Chmod(folder, 0o755))
-		info, err := os.Stat(folder)
+		must(t, os.Chmod(partDir, 0o755))
+		info, err := os.Stat(partDir)
 		must(t, err)
 		later = vfs.Changed(info).After(vfs.Changed(stopped))
 	}
@@ -210,7 +210,7 @@ func TestARestoredFolderIsNotTakenForWhatAStopLeft(t *testing.T) {
 	}
 }
 
-func TestALogTellsWhenItsEndWasWrong(t *testing.T) {
+func TestALogReportsACorrectedEndOffset(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	o := options(t, mem, c)
 	m := open(t, o)

@@ -142,7 +142,7 @@ func TestDeleteRecordsAsKafkaDoes(t *testing.T) {
 	if at, found, err := l.OffsetForTimestamp(0); err != nil || !found || at.Offset != 2 {
 		t.Error(at, found, err)
 	}
-	// The answer survives kill -9.
+	// The new start offset survives kill -9.
 	m2 := open(t, options(t, mem.CrashClone(vfs.KillProcess, nil), c))
 	if l, _ := m2.Log(tp0); l.StartOffset() != 2 || l.EndOffset() != 5 {
 		t.Error(l.StartOffset(), l.EndOffset())
@@ -218,7 +218,7 @@ func TestAFollowersGapBeyondTheIndexBeginsASegment(t *testing.T) {
 	must(t, m.Close())
 }
 
-// After a clean stop, logs that nobody uses are not loaded for retention or
+// After a clean shutdown, logs that nobody uses are not loaded for retention or
 // compaction as long as their files show that there is nothing to do.
 func TestIdleLogsAreNotLoadedInTheBackground(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()

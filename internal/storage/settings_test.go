@@ -146,7 +146,7 @@ func TestTheCleanersMemoryFollowsItsSettings(t *testing.T) {
 
 // num.recovery.threads.per.data.dir is also for a stop: each log is written only
 // once all are.
-func TestAStopTakesTheThreadsThatWereSetMeanwhile(t *testing.T) {
+func TestAShutdownTakesTheThreadsThatWereSetMeanwhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		threads := 2*runtime.GOMAXPROCS(0) + 1
 		var come atomic.Int64

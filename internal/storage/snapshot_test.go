@@ -33,7 +33,7 @@ func TestProducersOfDeletedRecordsAreKnownAfterACrash(t *testing.T) {
 	must(t, m.Close())
 }
 
-func TestProducersOfDeletedRecordsAreKnownAfterLostPower(t *testing.T) {
+func TestProducersOfDeletedRecordsAreKnownAfterPowerLoss(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m := open(t, options(t, mem, c))
 	l := create(t, m, topicConfig(t, "retention.ms", "1000"))
@@ -54,15 +54,15 @@ func TestProducersOfDeletedRecordsAreKnownAfterLostPower(t *testing.T) {
 	l2, _ := m2.Log(tp0)
 	info, err := produce(t, l2, 1, 0, 0, 1)
 	if err != nil || !info.Duplicate {
-		t.Errorf("after retention and lost power the repeat is appended again: %+v %v", info, err)
+		t.Errorf("after retention and a power loss the repeat is appended again: %+v %v", info, err)
 	}
 	must(t, m2.Close())
 	must(t, m.Close())
 }
 
-// A start after a clean stop takes a directory without a snapshot for one that never had
+// A start after a clean shutdown takes a directory without a snapshot for one that never had
 // a producer.
-func TestACleanStopLeavesADurableSnapshot(t *testing.T) {
+func TestACleanShutdownLeavesADurableSnapshot(t *testing.T) {
 	for _, before := range []string{"", "checkpoint", "checkpoint, truncation"} { // which have written it already
 		mem, c := vfs.NewMem(), newClock()
 		m := open(t, options(t, mem, c))
@@ -131,7 +131,7 @@ func TestASnapshotOfManyProducersIsTakenWhenEnoughHasCome(t *testing.T) {
 	must(t, m.Close())
 }
 
-func TestRetentionMakesRoomOnAFullDisk(t *testing.T) {
+func TestRetentionMakesSpaceOnAFullDisk(t *testing.T) {
 	mem, c, full := vfs.NewMem(), newClock(), false
 	fsys := vfs.NewFaulty(mem, func(op vfs.Op, _ string, n int) error {
 		if op == vfs.OpWrite && full {
@@ -163,7 +163,7 @@ func TestRetentionMakesRoomOnAFullDisk(t *testing.T) {
 
 // The newest snapshot is older than the segment that stays: the process was killed
 // right after a roll.
-func TestAStopAfterTheLastSnapshotWasDeleted(t *testing.T) {
+func TestAShutdownAfterTheLastSnapshotWasDeleted(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m := open(t, options(t, mem, c))
 	l := create(t, m, nil)
@@ -186,7 +186,7 @@ func TestAStopAfterTheLastSnapshotWasDeleted(t *testing.T) {
 }
 
 // The process was killed before it had written the snapshot of a roll.
-func TestProducersOfDeletedRecordsAreKnownAfterAKillAndLostPower(t *testing.T) {
+func TestProducersOfDeletedRecordsAreKnownAfterAKillAndPowerLoss(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m := open(t, options(t, mem, c))
 	l := create(t, m, nil)
@@ -216,7 +216,7 @@ func TestProducersOfDeletedRecordsAreKnownAfterAKillAndLostPower(t *testing.T) {
 	must(t, m.Close())
 }
 
-// Records that were truncated come back with lost power, and so do segments that were
+// Records that were truncated come back with a power loss, and so do segments that were
 // deleted: a snapshot that tells of other records must not.
 func TestASnapshotIsOfTheRecordsThatAreOnTheDisk(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()

@@ -39,15 +39,15 @@ func TestTheLogOfAnOlderTopicIsSetAside(t *testing.T) {
 		"a topic without an id":         {wire.UUID{}, time.Now().Add(long)},
 		"a topic that is older than it": {now, time.Now().Add(-long)},
 	} {
-		if folder, err := m.SetAside(tp, at.id, at.created); folder != "" || err != nil {
-			t.Errorf("%s: moved to %q, %v", what, folder, err)
+		if partDir, err := m.SetAside(tp, at.id, at.created); partDir != "" || err != nil {
+			t.Errorf("%s: moved to %q, %v", what, partDir, err)
 		}
 	}
-	folder, err := m.SetAside(tp, now, time.Now().Add(long))
-	if err != nil || !strings.HasPrefix(filepath.Base(folder), "t.") || !strings.HasSuffix(folder, ".stray-0") {
-		t.Fatalf("moved to %q, %v", folder, err)
+	partDir, err := m.SetAside(tp, now, time.Now().Add(long))
+	if err != nil || !strings.HasPrefix(filepath.Base(partDir), "t.") || !strings.HasSuffix(partDir, ".stray-0") {
+		t.Fatalf("moved to %q, %v", partDir, err)
 	}
-	if _, err := os.Stat(filepath.Join(folder, "partition.metadata")); err != nil {
+	if _, err := os.Stat(filepath.Join(partDir, "partition.metadata")); err != nil {
 		t.Error(err)
 	}
 	l, err := m.Create(tp, now, nil)
@@ -103,7 +103,7 @@ func TestATopicIsDeletedWhileItsCopyCanNotBeTakenAway(t *testing.T) {
 }
 
 // Somebody has removed the directory by hand, to be rid of the topic.
-func TestATopicIsDeletedWhoseFolderHasGone(t *testing.T) {
+func TestATopicIsDeletedWhoseDirectoryHasGone(t *testing.T) {
 	mem := vfs.NewMem()
 	m := open(t, options(t, mem, newClock()))
 	create(t, m, nil)
@@ -115,7 +115,7 @@ func TestATopicIsDeletedWhoseFolderHasGone(t *testing.T) {
 }
 
 // A directory in the way is no failure of the disk.
-func TestAFolderInTheWayFailsThePartitionAlone(t *testing.T) {
+func TestADirectoryInTheWayFailsThePartitionAlone(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m := open(t, options(t, mem, c))
 	defer m.Close()

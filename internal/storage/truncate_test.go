@@ -14,7 +14,7 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-func TestTruncatingOverADamagedBatchFailsThePartitionAlone(t *testing.T) {
+func TestTruncatingOverACorruptBatchFailsThePartitionAlone(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m := open(t, options(t, mem, c))
 	defer m.Close()

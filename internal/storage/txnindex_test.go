@@ -40,7 +40,7 @@ func aborted(t *testing.T, l *Log) string {
 	return fmt.Sprint(got)
 }
 
-func TestADamagedTransactionIndexIsRebuiltWithWhatCameBefore(t *testing.T) {
+func TestACorruptTransactionIndexIsRebuiltWithWhatCameBefore(t *testing.T) {
 	for _, base := range []int64{3, 6} { // before and behind the newest snapshot
 		for _, snapshots := range []bool{true, false} {
 			mem, c := vfs.NewMem(), newClock()
@@ -75,7 +75,7 @@ func TestADamagedTransactionIndexIsRebuiltWithWhatCameBefore(t *testing.T) {
 	}
 }
 
-func TestTheCleanerRebuildsADamagedTransactionIndex(t *testing.T) {
+func TestTheCleanerRebuildsACorruptTransactionIndex(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m, _ := abortedLater(t, mem, c)
 	must(t, m.Close())
@@ -177,7 +177,7 @@ func TestASegmentDoesNotTakeOverWhatAnEarlierOneLeft(t *testing.T) {
 	l, _ := m.Log(tp0)
 	must(t, l.ready())
 	if list(t, mem.CrashClone(vfs.LoseUnsynced, nil), part)[left] {
-		t.Error("it comes back after lost power")
+		t.Error("it comes back after a power loss")
 	}
 	roll(t, l)
 	transactional(t, l, 1, 0, 2) // 3, 4

@@ -98,7 +98,7 @@ func TestARepeatedBatchWaitsForTheSyncOfTheFirst(t *testing.T) {
 			t.Error(info, err)
 		}
 		if l.FlushedOffset() != 1 {
-			t.Error("answered before the sync, duplicate:", info.Duplicate)
+			t.Error("acknowledged before the sync, duplicate:", info.Duplicate)
 		}
 	}
 	var sending sync.WaitGroup

@@ -273,7 +273,7 @@ var damages = []struct {
 	{name: "a missing segment in the middle", end: 300, do: func(t *testing.T, s *scene) {
 		remove(t, s.fs, s.name(2, logSuffix))
 	}},
-	{name: "unknown files and folders", end: 300, do: func(t *testing.T, s *scene) {
+	{name: "unknown files and directories", end: 300, do: func(t *testing.T, s *scene) {
 		must(t, vfs.WriteFile(s.fs, part+"/notes.txt", []byte("x"), 0o644))
 		must(t, vfs.WriteFile(s.fs, part+"/123.log", []byte("x"), 0o644))
 		must(t, s.fs.Mkdir("/d/lost+found", 0o755))
@@ -289,7 +289,7 @@ var lost = map[string][2]int64{
 	"a missing segment in the middle":             {120, 180},
 }
 
-func TestDamagesAndWhatSurvives(t *testing.T) {
+func TestRecoveryFromCorruption(t *testing.T) {
 	for _, boot := range []string{"boot", "another boot"} {
 		for _, d := range damages {
 			t.Run(d.name+"/"+boot, func(t *testing.T) {
@@ -315,7 +315,7 @@ func TestDamagesAndWhatSurvives(t *testing.T) {
 
 				m = open(t, options(t, s.fs, newClock()))
 				if l, _ = m.Log(tp0); l.StartOffset() != 0 || l.EndOffset() != d.end+5 {
-					t.Errorf("after a clean stop it is [%d, %d): %v", l.StartOffset(), l.EndOffset(), l.Err())
+					t.Errorf("after a clean shutdown it is [%d, %d): %v", l.StartOffset(), l.EndOffset(), l.Err())
 				}
 				must(t, m.Close())
 			})
@@ -355,7 +355,7 @@ func checkSurvivors(t *testing.T, m *Manager, damage string, end int64) {
 
 // A segment that has gone is told of, at start or when somebody comes to the gap,
 // once.
-func TestAMissingSegmentIsToldOf(t *testing.T) {
+func TestAMissingSegmentIsReported(t *testing.T) {
 	for name, i := range map[string]int{"below the recovery point": 2, "above it": 3} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t)
@@ -382,7 +382,7 @@ func TestAMissingSegmentIsToldOf(t *testing.T) {
 }
 
 // What recovery took off a log goes after a week.
-func TestWhatWasCutGoesAfterAWeek(t *testing.T) {
+func TestTruncatedBytesExpireAfterAWeek(t *testing.T) {
 	s, c := newScene(t), newClock()
 	patch(t, s.fs, s.name(4, logSuffix), appendBytes(random(40)))
 	kept := func() (name string) {
@@ -443,7 +443,7 @@ func TestATornTailOnAFullDisk(t *testing.T) {
 	}
 }
 
-// After lost power names may be there whose records' file is not whole. When only
+// After a power loss names may be there whose records' file is not whole. When only
 // the process was killed nothing is lost, and the log ends where it was rolled.
 func TestEmptySegmentsBehindALostTail(t *testing.T) {
 	for boot, want := range map[string]int64{"boot": 300, "another": 290} {

@@ -174,7 +174,7 @@ func TestConcurrentAppendersShareSyncs(t *testing.T) {
 			for range 20 {
 				info := appendPlain(t, l, 1, 1, "v")
 				if l.FlushedOffset() <= info.LastOffset {
-					t.Error("answered before it was synced")
+					t.Error("acknowledged before it was synced")
 				}
 			}
 		})

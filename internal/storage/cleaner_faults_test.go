@@ -45,7 +45,7 @@ func leftovers(t *testing.T, fsys vfs.FS) (names []string) {
 	return names
 }
 
-func TestTheCleanerGoesOnWhenThereIsRoomAgain(t *testing.T) {
+func TestTheCleanerContinuesWhenThereIsSpaceAgain(t *testing.T) {
 	d, c := newFilling(), newClock()
 	m, l := compacted(t, c, d)
 	defer m.Close()
@@ -70,7 +70,7 @@ func TestTheCleanerGoesOnWhenThereIsRoomAgain(t *testing.T) {
 	}
 }
 
-func TestTheCleanerLeavesTheLastRoomOfADisk(t *testing.T) {
+func TestTheCleanerLeavesTheLastSpaceOfADisk(t *testing.T) {
 	d, c := newFilling(), newClock()
 	m, l := compacted(t, c, d)
 	defer m.Close()
@@ -97,7 +97,7 @@ func TestTheCleanerLeavesTheLastRoomOfADisk(t *testing.T) {
 }
 
 // The disk fills while the cleaner copies.
-func TestTheCleanerStopsWhenTheRoomEnds(t *testing.T) {
+func TestTheCleanerStopsWhenTheSpaceEnds(t *testing.T) {
 	d, c := newFilling(), newClock()
 	m, l := compacted(t, c, d)
 	defer m.Close()
@@ -122,7 +122,7 @@ func TestTheCleanerStopsWhenTheRoomEnds(t *testing.T) {
 	}
 }
 
-func TestADamagedLogIsSetAsideByTheCleaner(t *testing.T) {
+func TestACorruptLogIsSetAsideByTheCleaner(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m, l := compacted(t, c, mem)
 	defer m.Close()

@@ -15,12 +15,12 @@ import (
 
 // A file of an old segment that can't be opened costs readers its records alone, and
 // the broker's log says so, once in a while.
-func TestAnUnreadableSegmentIsToldOf(t *testing.T) {
+func TestAnUnreadableSegmentIsReported(t *testing.T) {
 	s := newScene(t)
-	var refuse atomic.Bool
+	var reject atomic.Bool
 	c := newClock()
 	o := options(t, vfs.NewFaulty(s.fs, func(op vfs.Op, name string, _ int) error {
-		if refuse.Load() && op == vfs.OpOpen && name == s.name(1, logSuffix) {
+		if reject.Load() && op == vfs.OpOpen && name == s.name(1, logSuffix) {
 			return syscall.EACCES
 		}
 		return nil
@@ -30,7 +30,7 @@ func TestAnUnreadableSegmentIsToldOf(t *testing.T) {
 	m := open(t, o)
 	defer m.Close()
 	l, _ := m.Log(tp0)
-	refuse.Store(true)
+	reject.Store(true)
 	lines.Reset()
 	for range 3 {
 		if _, err := l.Read(s.bases[1], 1000, s.end, true); err == nil {
@@ -50,7 +50,7 @@ func TestAnUnreadableSegmentIsToldOf(t *testing.T) {
 }
 
 // What is left of an old segment that was cut is served, and then the next one.
-func TestACutSegmentIsReadPast(t *testing.T) {
+func TestATruncatedSegmentIsReadPast(t *testing.T) {
 	for _, more := range []int{0, 1, 30, 70} {
 		s := newScene(t)
 		patch(t, s.fs, s.name(1, logSuffix), func(b []byte) []byte { return b[:int(s.starts[s.bases[1]][6])+more] })
@@ -64,7 +64,7 @@ func TestACutSegmentIsReadPast(t *testing.T) {
 }
 
 // A reader that began before the last appends finds a damaged index after the segment
-// was rolled: what it makes anew has the later records' times, too.
+// was rolled: the rebuilt index has the later records' times, too.
 func TestAnIndexThatALateReaderRebuildsIsWhole(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
 	m := open(t, options(t, mem, c))
@@ -88,7 +88,7 @@ func TestAnIndexThatALateReaderRebuildsIsWhole(t *testing.T) {
 	}
 }
 
-// Where the disk refuses to tell up to where the cleaner's output goes, nothing is
+// If the end of the cleaner's output is unreadable, nothing is
 // put in its place.
 func TestAReadErrorLeavesWhatTheCleanerWasAt(t *testing.T) {
 	s := newScene(t)
@@ -111,7 +111,7 @@ func TestAReadErrorLeavesWhatTheCleanerWasAt(t *testing.T) {
 	}
 }
 
-// A disk that refuses a read is no reason to make the indexes anew, from what can be
+// A read error is no reason to rebuild the indexes, from what can be
 // read: retention goes by the newest time in them.
 func TestAReadErrorLeavesTheIndexes(t *testing.T) {
 	mem, c := vfs.NewMem(), newClock()
@@ -149,7 +149,7 @@ func TestAReadErrorLeavesTheIndexes(t *testing.T) {
 
 // A start that looks for producers in an old segment goes on without what the disk
 // does not give: one file costs no more than it holds.
-func TestAStartGoesOnWithoutAnUnreadableSegment(t *testing.T) {
+func TestAStartContinuesWithoutAnUnreadableSegment(t *testing.T) {
 	for _, readable := range []int{0, 1} {
 		s := newScene(t)
 		for name := range list(t, s.fs, part) {
