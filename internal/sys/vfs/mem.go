@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"sort"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -17,7 +18,8 @@ import (
 // Mem is an in-memory file system for tests. It tracks each file's content as of its
 // last Sync and each directory's entries as of its last SyncDir.
 type Mem struct {
-	mu struct {
+	mount int // counts the crashes that dropped the page cache
+	mu    struct {
 		sync.Mutex
 		root  *node
 		locks map[*node]bool
@@ -211,6 +213,9 @@ func (m *Mem) Rename(from, to string) error {
 // Free implements FS.
 func (m *Mem) Free(string) (free, total int64, err error) { return 0, 0, errors.ErrUnsupported }
 
+// MountID implements FS.
+func (m *Mem) MountID(string) string { return strconv.Itoa(m.mount) }
+
 // SetModTime implements FS.
 func (m *Mem) SetModTime(name string, t time.Time) error {
 	m.mu.Lock()
@@ -345,7 +350,10 @@ func (m *Mem) CrashClone(how Crash, rng *rand.Rand) *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	c := &cloner{how: how, rng: rng}
-	clone := &Mem{}
+	clone := &Mem{mount: m.mount}
+	if how != KillProcess {
+		clone.mount++
+	}
 	clone.mu.root = c.clone(m.mu.root)
 	clone.mu.locks = map[*node]bool{}
 	return clone

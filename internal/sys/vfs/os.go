@@ -34,8 +34,17 @@ func (osFS) Free(dir string) (free, total int64, err error) {
 	if err := unix.Statfs(dir, &st); err != nil {
 		return 0, 0, &fs.PathError{Op: "statfs", Path: dir, Err: err}
 	}
-	return int64(st.Bavail) * int64(st.Bsize), int64(st.Blocks) * int64(st.Bsize), nil
+	return spaceOf(&st)
 }
+
+func spaceOf(st *unix.Statfs_t) (free, total int64, err error) {
+	if st.Blocks == 0 { // ramfs and some FUSE file systems report no size
+		return 0, 0, errors.ErrUnsupported
+	}
+	return int64(st.Bavail) * blockSize(st), int64(st.Blocks) * blockSize(st), nil
+}
+
+func (osFS) MountID(dir string) string { return mountID(dir) }
 
 func (osFS) SyncAll(dir string) error { return syncAll(dir) }
 

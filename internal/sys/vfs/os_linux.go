@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"io/fs"
@@ -168,3 +169,7 @@ func lockFile(name string) (io.Closer, error) {
 	}
 	return nil, &fs.PathError{Op: "lock", Path: name, Err: err}
 }
+
+// blockSize returns the unit of the block counts. Bsize is only the preferred I/O
+// size, which is far larger on NFS and virtiofs.
+func blockSize(st *unix.Statfs_t) int64 { return int64(cmp.Or(st.Frsize, st.Bsize)) }

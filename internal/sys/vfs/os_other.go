@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // Changed returns when a file's content, or the names in a directory, last changed.
@@ -41,3 +43,9 @@ func syncAll(dir string) error {
 }
 
 func lockFile(name string) (io.Closer, error) { return lockRecord(name) }
+
+func blockSize(st *unix.Statfs_t) int64 { return int64(st.Bsize) }
+
+// mountID is not needed here: without a boot id, every unclean shutdown counts as a
+// power loss.
+func mountID(string) string { return "" }

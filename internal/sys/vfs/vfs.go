@@ -44,6 +44,10 @@ type FS interface {
 	// holds the directory, and how many it has in all; errors.ErrUnsupported where
 	// that can't be known.
 	Free(dir string) (free, total int64, err error)
+	// MountID identifies, within one boot, the mounted instance of the file system
+	// that holds dir. It changes when the file system is mounted again, which may
+	// have dropped unsynced writes. It is empty if there is no such identity.
+	MountID(dir string) string
 	// Lock creates the file if necessary and takes an exclusive lock that
 	// java.nio.channels.FileLock (Kafka's .lock) respects. It does not wait: the error is
 	// ErrLocked if the lock is held, even by this process. Close or process exit releases

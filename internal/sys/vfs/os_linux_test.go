@@ -1,0 +1,28 @@
+package vfs
+
+import (
+	"errors"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+func TestFreeSpaceCountsFragments(t *testing.T) {
+	free, total, err := spaceOf(&unix.Statfs_t{Bsize: 1 << 20, Frsize: 4096, Blocks: 100, Bavail: 10})
+	if free != 10*4096 || total != 100*4096 || err != nil {
+		t.Error(free, total, err)
+	}
+}
+
+func TestFreeSpaceIsUnknownWithoutASize(t *testing.T) {
+	if free, total, err := OS.Free("/proc"); !errors.Is(err, errors.ErrUnsupported) {
+		t.Error(free, total, err)
+	}
+}
+
+func TestMountIDIsPerFileSystem(t *testing.T) {
+	a, b, other := OS.MountID(t.TempDir()), OS.MountID(t.TempDir()), OS.MountID("/proc")
+	if a == "" || a != b || a == other {
+		t.Errorf("two directories have %q and %q, another file system %q", a, b, other)
+	}
+}
