@@ -352,7 +352,7 @@ func (l *Log) openFailed(err error) error {
 	if errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) {
 		l.dir().fail(err)
 	} else {
-		l.dir().complain(cannotWrite, l.tp, err)
+		l.dir().logFailure(cannotWrite, l.tp, err)
 	}
 	return err
 }
@@ -369,7 +369,7 @@ func (l *Log) undoWriteLocked(ref *FileRef, seg *segment, pos int64, cause error
 		return err
 	}
 	seg.reservedTo = 0
-	l.dir().complain(cannotWrite, l.tp, err)
+	l.dir().logFailure(cannotWrite, l.tp, err)
 	return err
 }
 

@@ -9,6 +9,7 @@ import (
 func (m *Manager) Tick(now time.Time) {
 	m.tick(now)
 	m.cleanup(now)
+	m.retainUnconfirmed(now)
 	for _, d := range m.dirs {
 		d.work(&m.o)
 	}
@@ -132,7 +133,7 @@ func (m *Manager) cleanup(now time.Time) {
 			d.removeDue(now)
 		}
 	}
-	if !due(&m.due.retention, now, m.config.Load().Duration("log.retention.check.interval.ms")) || !m.o.ConfirmConfig() {
+	if !due(&m.due.retention, now, m.config.Load().Duration("log.retention.check.interval.ms")) || !m.confirmConfig() {
 		return
 	}
 	for _, d := range m.dirs {
@@ -140,11 +141,16 @@ func (m *Manager) cleanup(now time.Time) {
 			d.expireSetAside(now, m.config.Load().Int64("log.set.aside.retention.ms"))
 		}
 	}
+	m.retain(now, (*logDir).online)
+}
+
+// retain applies retention to the logs of the matching directories.
+func (m *Manager) retain(now time.Time, match func(*logDir) bool) {
 	for _, l := range m.Logs() {
 		if m.closed.Load() {
 			return
 		}
-		if !l.dir().online() || m.o.Orphaned(l) {
+		if !match(l.dir()) || m.o.Orphaned(l) {
 			continue
 		}
 		if err := l.retain(now.UnixMilli()); err != nil {

@@ -112,7 +112,7 @@ func (k *cleaner) once(run *cleanerRun, now time.Time) bool {
 		return false
 	}
 	l, err := job.log, errStale
-	if k.m.o.ConfirmConfig() && l.config.Load() == job.config && job.config.Compact {
+	if (k.m.mayUseUnconfirmed(l.dir(), now) || k.m.confirmConfig()) && l.config.Load() == job.config && job.config.Compact {
 		err = run.clean(job, now.UnixMilli())
 	}
 	k.mu.Lock()

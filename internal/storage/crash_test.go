@@ -288,7 +288,8 @@ func TestProducersAndTransactionsAfterACrashAnywhere(t *testing.T) {
 	if n, err := strconv.Atoi(os.Getenv("BARNABAS_RUNS")); err == nil {
 		runs = n
 	}
-	crashOnce(t, 7314927169179477951) // left an abort in the index whose marker was lost
+	crashOnce(t, 7314927169179477951)  // left an abort in the index whose marker was lost
+	crashOnce(t, 14853877973809333640) // left an index that relied on a lost commit marker
 	rng := seed(t)
 	for range runs {
 		crashOnce(t, rng.Uint64())

@@ -11,7 +11,7 @@
 //	<log dir>/.lock                                     held while the directory is in use
 //	<log dir>/meta.properties                           which broker of which cluster this is
 //	<log dir>/.kafka_cleanshutdown                      present after a clean shutdown only
-//	<log dir>/.barnabas_boot_id                         the machine's boot id of the last start
+//	<log dir>/.barnabas_boot_id                         boot id and mount id of the last startup
 //	<log dir>/replication-offset-checkpoint             high watermarks
 //	<log dir>/recovery-point-offset-checkpoint          recovery points
 //	<log dir>/log-start-offset-checkpoint               log start offsets raised by DeleteRecords
@@ -57,7 +57,7 @@
 //     bytes are in the page cache.
 //  2. A failed or short write is truncated before the next append. If that fails too,
 //     the directory goes offline.
-//  3. A failed fsync takes the directory offline and is never retried.
+//  3. A failed fsync or close takes the directory offline and is never retried.
 //  4. The recovery point never passes the synced records with their topic id, epochs
 //     and indexes. After a truncation it is lowered durably before the log grows
 //     again. Nothing that a crash can restore (a removed snapshot, a renamed segment,
@@ -97,4 +97,7 @@
 //  21. Log.Compaction is durable before the log lacks a tombstone or marker that it
 //     covers, whether the cleaner removes it or a leader's has.
 //  22. After recovery, transaction indexes list only aborts whose markers are in the log.
+//  23. Unsynced writes of the previous run are trusted only in the same boot and mount,
+//     and if that run saw no I/O error.
+//  24. While topic configs cannot be confirmed, nothing is deleted until disk space is low.
 package storage

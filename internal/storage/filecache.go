@@ -64,8 +64,13 @@ func (r *FileRef) tryAcquire() bool {
 }
 
 func (r *FileRef) release() {
-	if r.refs.Add(-1) == 0 {
-		_ = r.file.Close() // only read from, or synced by name
+	if r.refs.Add(-1) != 0 {
+		return
+	}
+	// NFS reports failed writes on close, and a later fsync through a new descriptor
+	// would succeed (invariant 3). A closed handle's file was synced or deleted.
+	if err := r.file.Close(); err != nil && !r.handle.closed.Load() {
+		r.handle.at.home.Load().dir.fail(err)
 	}
 }
 
@@ -85,7 +90,7 @@ func (h *handle) acquireFlag(flag int) (*FileRef, error) {
 		if err != nil {
 			return nil, err
 		}
-		r := &FileRef{file: f}
+		r := &FileRef{file: f, handle: h}
 		r.refs.Store(2) // the cache's and the caller's
 		h.used.Store(true)
 		if h.ref.CompareAndSwap(nil, r) {

@@ -244,7 +244,7 @@ func FuzzLog(f *testing.F) {
 		must(f, err)
 		f.Add(b[:min(len(b), 4096)], false, false)
 	}
-	f.Fuzz(func(t *testing.T, b []byte, sameBoot, sum bool) {
+	f.Fuzz(func(t *testing.T, b []byte, sameCache, sum bool) {
 		if len(b) > 64<<10 {
 			return
 		}
@@ -256,17 +256,17 @@ func FuzzLog(f *testing.F) {
 				}
 			}
 		}
-		checkLog(t, b, sameBoot)
+		checkLog(t, b, sameCache)
 	})
 }
 
 // checkLog starts with b as the only segment.
-func checkLog(t *testing.T, b []byte, sameBoot bool) {
+func checkLog(t *testing.T, b []byte, sameCache bool) {
 	mem, c := vfs.NewMem(), newClock()
 	must(t, mem.MkdirAll(part, 0o755))
 	must(t, vfs.WriteFile(mem, part+"/"+offsetName(0, logSuffix), b, 0o644))
 	o := options(t, mem, c)
-	if sameBoot {
+	if sameCache {
 		must(t, vfs.WriteFile(mem, "/d/"+bootFile, []byte(o.BootID+"\n"), 0o644))
 	}
 	var l *Log

@@ -23,23 +23,25 @@ import (
 // logDir is one log directory: its lock, checkpoints, the queue of logs to be
 // synced, and whether it is online.
 type logDir struct {
-	path     string
-	fs       vfs.FS
-	cache    *fileCache
-	log      *slog.Logger
-	events   *logburst.Logger // for events that can affect many partitions at once
-	clock    func() time.Time
-	lock     io.Closer
-	cleanAt  time.Time // time of the last clean shutdown; zero if it was unclean
-	sameBoot bool      // the machine has not restarted since
-	links    bool      // a partition directory may be on another file system
-	logs     func() []*Log
+	path      string
+	fs        vfs.FS
+	cache     *fileCache
+	log       *slog.Logger
+	events    *logburst.Logger         // for events that can affect many partitions at once
+	failures  logburst.Limiter[string] // by message
+	clock     func() time.Time
+	lock      io.Closer
+	cleanAt   time.Time // time of the last clean shutdown; zero if it was unclean
+	sameCache bool      // the previous run's unsynced writes survived, see samePageCache
+	links     bool      // a partition directory may be on another file system
+	logs      func() []*Log
 
 	flushTime stats.Histogram
 
 	failure    atomic.Pointer[error]
 	bulk       atomic.Bool  // one SyncAll replaces individual fsyncs
 	full       atomic.Bool  // see checkSpace
+	low        atomic.Bool  // unconfirmed topic configs apply, see mayUseUnconfirmed
 	tight      atomic.Bool  // too little space to reserve ahead
 	scarce     atomic.Bool  // the cleaner stops too
 	exhausted  atomic.Bool  // another process has filled the disk; checkpoints would fail
@@ -52,16 +54,16 @@ type logDir struct {
 
 	setAside setAsideList
 
-	wake chan struct{} // holds at most one token: there is work in mu
+	becameLow chan<- struct{} // signaled when low is set
+	wake      chan struct{}   // holds at most one token: there is work in mu
 
 	// mu guards pending work; a leaf.
 	mu struct {
 		sync.Mutex
-		queue      []*Log
-		touched    map[*Log]struct{} // logs with pending writes
-		removals   []removal
-		notified   bool // OnDirFailure was called
-		complaints map[string]complaint
+		queue    []*Log
+		touched  map[*Log]struct{} // logs with pending writes
+		removals []removal
+		notified bool // OnDirFailure was called
 	}
 
 	// checkpoints guards the files below. It is held while one is written, so
@@ -118,41 +120,20 @@ func (d *logDir) notifyAgain() {
 	d.wakeFlusher()
 }
 
-const complaintEvery = 10 * time.Second
-
-// What is complained of.
+// Messages for logFailure.
 const (
 	cannotWrite = "partition write failed; producers will retry"
 	cannotRead  = "partition read failed"
 )
 
-// complaint is when something was last logged, and how often it was not since.
-type complaint struct {
-	at     time.Time
-	hidden int
-}
-
-// complain logs what failed, at most once in complaintEvery: a full disk or a damaged
-// file is no reason to go offline, but somebody has to be told.
-func (d *logDir) complain(what string, tp wire.TopicPartition, cause error) {
+// logFailure logs, at a limited rate, an error that leaves the directory online, such
+// as a full disk or a corrupt file.
+func (d *logDir) logFailure(message string, tp wire.TopicPartition, cause error) {
 	if errors.Is(cause, ErrClosed) || errors.Is(cause, ErrOffline) {
 		return
 	}
-	now := d.now()
-	d.mu.Lock()
-	last := d.mu.complaints[what]
-	say := now.Sub(last.at) >= complaintEvery
-	if d.mu.complaints == nil {
-		d.mu.complaints = map[string]complaint{}
-	}
-	if say {
-		d.mu.complaints[what] = complaint{at: now}
-	} else {
-		d.mu.complaints[what] = complaint{last.at, last.hidden + 1}
-	}
-	d.mu.Unlock()
-	if say {
-		d.log.Error(what, "partition", tp.String(), "dir", d.path, "err", cause, "suppressed", last.hidden)
+	if suppressed, ok := d.failures.Allow(message, d.now()); ok {
+		d.log.Error(message, "partition", tp.String(), "dir", d.path, "err", cause, "suppressed", suppressed)
 	}
 }
 
@@ -217,6 +198,9 @@ func (d *logDir) work(o *Options) {
 		report := !d.online() && !d.mu.notified
 		d.mu.notified = d.mu.notified || report
 		d.mu.Unlock()
+		if report {
+			d.distrustPageCache()
+		}
 		if report && o.OnDirFailure != nil {
 			o.OnDirFailure(d.path, d.err())
 		}
@@ -250,11 +234,16 @@ func (d *logDir) removeLater(paths []string, delay int64) {
 
 // removeDue performs the removals that are due.
 func (d *logDir) removeDue(now time.Time) {
+	d.removeMatching(func(r removal) bool { return !r.at.After(now) })
+}
+
+// removeMatching performs the scheduled removals that match.
+func (d *logDir) removeMatching(match func(removal) bool) {
 	var due []string
 	d.mu.Lock()
 	kept := d.mu.removals[:0]
 	for _, x := range d.mu.removals {
-		if x.at.After(now) {
+		if !match(x) {
 			kept = append(kept, x)
 		} else {
 			due = append(due, x.path)
@@ -320,7 +309,7 @@ func (d *logDir) open(o *Options) error {
 	return writeMeta(d.fs, d.path, meta, o, d.now())
 }
 
-// readMarkers reads and removes the clean shutdown marker, and compares the boot id.
+// readMarkers reads and removes the clean shutdown marker, and compares the page cache id.
 func (d *logDir) readMarkers(boot string) error {
 	clean := filepath.Join(d.path, cleanFile)
 	info, err := d.fs.Stat(clean)
@@ -334,28 +323,8 @@ func (d *logDir) readMarkers(boot string) error {
 			return err
 		}
 	}
-	last, err := vfs.ReadFile(d.fs, filepath.Join(d.path, bootFile), 4096)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	d.sameBoot = boot != "" && strings.TrimSpace(string(last)) == boot
-	return nil
-}
-
-// saveBootID allows the next startup in this boot to skip most checksums. So it is
-// written only once every log has passed recovery (invariant 19).
-func (d *logDir) saveBootID(boot string) {
-	if d.sameBoot || boot == "" || !d.online() {
-		return
-	}
-	for _, l := range d.logs() {
-		if l.dir() == d && l.state.Load() != loaded && !(l.found.clean && l.found.known) {
-			return
-		}
-	}
-	if err := vfs.WriteFile(d.fs, filepath.Join(d.path, bootFile), []byte(boot+"\n"), 0o644); err != nil {
-		d.fail(err)
-	}
+	d.sameCache, err = samePageCache(d.fs, d.path, boot)
+	return err
 }
 
 // unchangedSinceShutdown reports whether a partition directory is as a clean shutdown

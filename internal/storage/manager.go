@@ -54,6 +54,8 @@ type Manager struct {
 	cleaner *cleaner
 	visible *regexp.Regexp // topics whose records are visible only after an fsync, or nil
 
+	unconfirmed unconfirmed
+
 	due    schedule
 	stop   chan struct{}
 	wg     sync.WaitGroup
@@ -112,6 +114,7 @@ func Open(o Options) (*Manager, error) {
 	}
 	m.movers, m.pace = make(chan struct{}, movers), newPace(o.Config.Int64("replica.alter.log.dirs.io.max.bytes.per.second"))
 	m.cleaner = newCleaner(m)
+	m.unconfirmed.wake = make(chan struct{}, 1)
 	if pattern := o.Config.String("log.flush.visible.topics"); pattern != "" {
 		if m.visible, err = regexp.Compile("^(?:" + pattern + ")$"); err != nil {
 			return nil, fmt.Errorf("log.flush.visible.topics: %w", err)
@@ -125,7 +128,7 @@ func Open(o Options) (*Manager, error) {
 		}
 		m.dirs = append(m.dirs, &logDir{
 			path: path, fs: cache.fs, cache: cache, log: o.Logger, events: logburst.New(o.Logger, eventsPerSecond), clock: o.Now,
-			logs: m.everyLog, left: map[wire.TopicPartition]bool{}, wake: make(chan struct{}, 1),
+			logs: m.everyLog, left: map[wire.TopicPartition]bool{}, wake: make(chan struct{}, 1), becameLow: m.unconfirmed.wake,
 		})
 	}
 	if err := m.openDirs(); err != nil {
@@ -225,7 +228,7 @@ func (m *Manager) topic(name string) *config.Topic {
 	return m.defaults
 }
 
-// start launches one goroutine for periodic tasks, one for retention and removals, and
+// start launches one goroutine for periodic tasks, two for retention and removals, and
 // one flusher per directory. Close stops them.
 func (m *Manager) start() {
 	m.cleaner.configure(m.config.Load())
@@ -243,6 +246,7 @@ func (m *Manager) start() {
 			}
 		})
 	}
+	m.wg.Go(m.watchLowSpace)
 	for _, d := range m.dirs {
 		m.wg.Go(func() {
 			for {

@@ -54,7 +54,8 @@ type Options struct {
 	Logger *slog.Logger
 
 	// ConfirmConfig is called, with no lock held, before retention or compaction
-	// runs. It reports whether the logs' configuration is current. Optional.
+	// runs. It reports whether the logs' configuration is current. If not, they
+	// run only in directories that are low on disk space. Optional.
 	ConfirmConfig func() bool
 }
 

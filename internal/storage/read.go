@@ -12,8 +12,9 @@ import (
 // FileRef is a reference to an open segment file. It is never closed while a
 // slice of it is held.
 type FileRef struct {
-	file vfs.File
-	refs atomic.Int32
+	file   vfs.File
+	handle *handle
+	refs   atomic.Int32
 }
 
 // Fd returns the descriptor for sendfile, or false when the file system has
@@ -74,7 +75,7 @@ func (l *Log) Read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, 
 		s, err := l.read(offset, maxBytes, upTo, minOne)
 		if err != errStale {
 			if err != nil && !errors.Is(err, ErrOffsetOutOfRange) {
-				l.dir().complain(cannotRead, l.tp, err)
+				l.dir().logFailure(cannotRead, l.tp, err)
 			}
 			return s, err
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/logburst"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -43,7 +44,7 @@ func TestAnUnreadableSegmentIsReported(t *testing.T) {
 	if n := strings.Count(lines.String(), cannotRead); n != 1 {
 		t.Errorf("told %d times:\n%s", n, &lines)
 	}
-	c.advance(complaintEvery)
+	c.advance(logburst.Interval)
 	if _, err := l.Read(s.bases[1], 1000, s.end, true); err == nil || !strings.Contains(lines.String(), "suppressed=2") {
 		t.Errorf("%v, told:\n%s", err, &lines)
 	}

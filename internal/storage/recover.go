@@ -18,10 +18,10 @@ import (
 // keepTruncated is how long the bytes that recovery truncates are kept.
 const keepTruncated = 7 * 24 * time.Hour
 
-// sameBootCheck is how many bytes at the end of a log are checksummed after a process
+// sameCacheCheck is how many bytes at the end of a log are checksummed after a process
 // crash: the page cache has survived, and only the last write can be torn. After a
 // power loss, everything from the recovery point on is.
-const sameBootCheck = 64 << 20
+const sameCacheCheck = 64 << 20
 
 // maxOffset exceeds any real offset; a larger one is corrupt.
 const maxOffset = 1 << 62
@@ -139,14 +139,14 @@ func (l *Log) recover(segs []*segment) ([]*segment, int64, error) {
 			until = segs[i+1].base
 		}
 		if end >= 0 && end < s.base {
-			if s.base > point && allEmpty(segs[i:]) && !l.dir().sameBoot && !l.config.Load().Compact {
+			if s.base > point && allEmpty(segs[i:]) && !l.dir().sameCache && !l.config.Load().Compact {
 				// The empty files became durable but the records before them did not. With such a base
 				// as its log end, a follower would never fetch those.
 				return l.dropEmpty(segs, i, end)
 			}
 			l.warnGap(s, end)
 			if s.base > point {
-				if err := l.dropStateOfGap(segs[:i], end); err != nil {
+				if err := l.dropStateOfGap(segs[:i], segs[i:], end); err != nil {
 					return nil, 0, err
 				}
 			}
@@ -249,8 +249,8 @@ func (l *Log) walk(s *segment, start, until int64) (end, good int64, cause, err 
 	s.readFirstTimestamp(ref, *window)
 	size := s.size.Load()
 	checkFrom := start
-	if l.dir().sameBoot {
-		checkFrom = max(start, size-sameBootCheck)
+	if l.dir().sameCache {
+		checkFrom = max(start, size-sameCacheCheck)
 	}
 	ix := newIndexer(int(l.config.Load().IndexIntervalBytes))
 	if ix.after, err = s.lastIndexed(); err != nil {
@@ -452,7 +452,7 @@ func (l *Log) setAsideSegments(segs []*segment, i int, end int64, cause error) (
 // dropStateOfGap discards state derived from the records missing after end, the end
 // offset of the last of segs. A power loss can drop the tail of an unreplicated log's
 // segment and keep its transaction index and later snapshots (invariant 22).
-func (l *Log) dropStateOfGap(segs []*segment, end int64) error {
+func (l *Log) dropStateOfGap(segs, later []*segment, end int64) error {
 	s := segs[len(segs)-1]
 	if err := l.loadTxnsHeld(segs, s); err != nil {
 		return err
@@ -466,6 +466,15 @@ func (l *Log) dropStateOfGap(segs []*segment, end int64) error {
 	}
 	if err := l.removeSnapshots(func(offset int64) bool { return offset > end }); err != nil {
 		return err
+	}
+	// No snapshot may outlive the indexes below it. Replay rebuilds them.
+	if err := l.dir().fs.SyncDir(l.path()); err != nil {
+		return err
+	}
+	for _, s := range later {
+		if err := l.removeFiles(s.base, txnIndexSuffix); err != nil {
+			return err
+		}
 	}
 	return l.dir().fs.SyncDir(l.path())
 }

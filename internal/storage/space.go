@@ -13,6 +13,10 @@ const (
 // The cleaner keeps running on a full disk, where it may be the only way to free
 // space, but uses at most half of the reserve.
 
+// maxLowSpace bounds the free space, otherwise a quarter of the disk, below which a
+// directory is low on space.
+const maxLowSpace = 1 << 30
+
 // keepFree returns the reserve: one percent of the disk, within bounds.
 func keepFree(total int64) int64 { return min(max(total/100, minReserve), maxReserve) }
 
@@ -25,6 +29,12 @@ func (d *logDir) checkSpace() {
 	keep := keepFree(total)
 	d.sinceCheck.Store(0)
 	d.tight.Store(free < 2*keep+reserveStep)
+	if low := free < max(min(total/4, maxLowSpace), 2*keep); d.low.Swap(low) != low && low {
+		select {
+		case d.becameLow <- struct{}{}:
+		default:
+		}
+	}
 	d.scarce.Store(free < keep/2)
 	d.exhausted.Store(free < keep/16)
 	switch was := d.full.Load(); {

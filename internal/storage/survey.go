@@ -3,7 +3,6 @@ package storage
 import (
 	"fmt"
 	"path/filepath"
-	"strings"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/vfs"
@@ -32,9 +31,8 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 		}
 		// An unreadable marker counts as a missing one.
 		clean, _ := vfs.Exists(fsys, filepath.Join(dir, cleanFile))
-		lastBoot, _ := vfs.ReadFile(fsys, filepath.Join(dir, bootFile), 4096)
-		if !clean && (bootID == "" || strings.TrimSpace(string(lastBoot)) != bootID) {
-			s.Distrust(dir, "the machine restarted without a clean shutdown")
+		if same, _ := samePageCache(fsys, dir, bootID); !clean && !same {
+			s.Distrust(dir, "the machine restarted without a clean shutdown, or the volume failed or was remounted")
 		}
 		for _, name := range []string{recoveryPointFile, highWatermarkFile} {
 			checkpoint := offsetCheckpoint{fs: fsys, path: filepath.Join(dir, name)}
@@ -117,4 +115,18 @@ func (l *Log) StoredEpoch() int32 {
 		}
 	}
 	return l.LatestEpoch()
+}
+
+// ListPartitions returns the partitions that have a log or a future log in a log
+// directory. It changes no file.
+func ListPartitions(fsys vfs.FS, dir string) (all []wire.TopicPartition, err error) {
+	entries, err := fsys.ReadDir(dir)
+	for _, e := range entries {
+		if tp, ok := parsePartitionDir(e.Name()); ok {
+			all = append(all, tp)
+		} else if tp, ok := parseFutureDir(e.Name()); ok {
+			all = append(all, tp)
+		}
+	}
+	return all, err
 }

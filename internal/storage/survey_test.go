@@ -3,6 +3,7 @@ package storage
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"barnabas/internal/sys/vfs"
@@ -22,7 +23,7 @@ func TestSurveyDistrustsOnlyDirectoriesThatMayHaveLostWrites(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		for file, text := range tc.files {
-			if err := os.WriteFile(filepath.Join(dir, file), []byte(text), 0o644); err != nil {
+			if err := os.WriteFile(filepath.Join(dir, file), []byte(strings.Replace(text, "a\n", pageCacheID(vfs.OS, dir, "a"), 1)), 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}

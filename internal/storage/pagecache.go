@@ -1,0 +1,50 @@
+package storage
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"barnabas/internal/sys/vfs"
+)
+
+// pageCacheID identifies the page cache of a log directory. A reboot drops unsynced
+// writes, and so does a volume that fails and is mounted again (invariant 23).
+func pageCacheID(fsys vfs.FS, dir, boot string) string {
+	return strings.TrimSpace(boot + " " + fsys.MountID(dir))
+}
+
+// samePageCache reports whether the previous run's unsynced writes to dir have survived.
+func samePageCache(fsys vfs.FS, dir, boot string) (bool, error) {
+	last, err := vfs.ReadFile(fsys, filepath.Join(dir, bootFile), 4096)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return boot != "" && strings.TrimSpace(string(last)) == pageCacheID(fsys, dir, boot), err
+}
+
+// saveBootID allows the next startup with this page cache to skip most checksums. So it
+// is written only once every log has passed recovery (invariant 19).
+func (d *logDir) saveBootID(boot string) {
+	if d.sameCache || boot == "" || !d.online() {
+		return
+	}
+	for _, l := range d.logs() {
+		if l.dir() == d && l.state.Load() != loaded && !(l.found.clean && l.found.known) {
+			return
+		}
+	}
+	if err := vfs.WriteFile(d.fs, filepath.Join(d.path, bootFile), []byte(pageCacheID(d.fs, d.path, boot)+"\n"), 0o644); err != nil {
+		d.fail(err)
+	}
+}
+
+// distrustPageCache makes the next startup treat an I/O error like a power loss: the
+// kernel may drop pages that it failed to write.
+func (d *logDir) distrustPageCache() {
+	if errors.Is(d.err(), syscall.EIO) {
+		_ = d.fs.Remove(filepath.Join(d.path, bootFile)) // a file system that rejects this needs a remount
+	}
+}

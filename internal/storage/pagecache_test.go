@@ -1,0 +1,81 @@
+package storage
+
+import (
+	"io/fs"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
+)
+
+func distrusted(t *testing.T, fsys vfs.FS) bool {
+	t.Helper()
+	s, err := TakeSurvey(fsys, []string{"/d"}, "boot")
+	must(t, err)
+	return s.Distrusted()
+}
+
+func TestARemountWithoutARebootIsDistrusted(t *testing.T) {
+	mem := vfs.NewMem()
+	m := open(t, options(t, mem, newClock()))
+	defer m.Close()
+	l := create(t, m, nil)
+	must(t, mem.SyncAll("/"))
+	appendPlain(t, l, 1, 1000, "v")
+	if distrusted(t, mem.CrashClone(vfs.KillProcess, nil)) {
+		t.Error("distrusted after a process crash")
+	}
+	if !distrusted(t, mem.CrashClone(vfs.LoseUnsynced, nil)) {
+		t.Error("trusted after a remount that dropped a record")
+	}
+}
+
+// closeFailingFS fails to close segment files, as NFS does after a failed write.
+type closeFailingFS struct {
+	vfs.FS
+	failing atomic.Bool
+}
+
+type closeFailingFile struct {
+	vfs.File
+	fs *closeFailingFS
+}
+
+func (c *closeFailingFS) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, error) {
+	f, err := c.FS.OpenFile(name, flag, perm)
+	if err != nil || !strings.HasSuffix(name, logSuffix) {
+		return f, err
+	}
+	return closeFailingFile{f, c}, nil
+}
+
+func (f closeFailingFile) Close() error {
+	if err := f.File.Close(); err != nil || !f.fs.failing.Load() {
+		return err
+	}
+	return &fs.PathError{Op: "close", Path: f.Name(), Err: syscall.EIO}
+}
+
+func TestAFailedCloseTakesTheDirectoryOfflineAndDistrustsIt(t *testing.T) {
+	mem, c := vfs.NewMem(), newClock()
+	fsys := &closeFailingFS{FS: mem}
+	m := open(t, options(t, fsys, c))
+	l := create(t, m, nil)
+	appendPlain(t, l, 1, 1000, "v")
+	fsys.failing.Store(true)
+	l.dir().cache.shed(shedFiles)
+	if err := l.Flush(); err == nil || l.flushed.Load() != 0 {
+		t.Errorf("flushed up to %d after a failed close: %v", l.flushed.Load(), err)
+	}
+	if _, err := l.Append(AppendRequest{Records: batch(t, record.BatchOptions{}, 1, 1000, "v"), LogAppendTime: -1}); err == nil {
+		t.Error("an append succeeded")
+	}
+	m.Tick(c.Now())
+	must(t, m.Close())
+	if !distrusted(t, mem) {
+		t.Error("trusted after an I/O error")
+	}
+}

@@ -1,0 +1,79 @@
+package storage
+
+import (
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// confirmGrace is how long Options.ConfirmConfig may take before the configuration
+// counts as unconfirmed. The call blocks for longer than a small disk takes to fill.
+const confirmGrace = time.Second
+
+// unconfirmed tracks the suspension of retention and compaction while topic configs
+// cannot be confirmed, and its end when disk space is low (invariant 24).
+type unconfirmed struct {
+	since atomic.Pointer[time.Time] // start of the first attempt since the last success, or nil
+	wake  chan struct{}             // signaled when a directory becomes low on space
+	due   time.Time                 // of the next pass; owned by retainUnconfirmed
+}
+
+// confirmConfig calls Options.ConfirmConfig and records the outcome.
+func (m *Manager) confirmConfig() bool {
+	now := m.o.Now()
+	m.unconfirmed.since.CompareAndSwap(nil, &now)
+	if !m.o.ConfirmConfig() {
+		return false
+	}
+	m.unconfirmed.since.Store(nil)
+	return true
+}
+
+// mayUseUnconfirmed reports whether d must be cleaned up with the last confirmed
+// configuration, because it would otherwise fill.
+func (m *Manager) mayUseUnconfirmed(d *logDir, now time.Time) bool {
+	since := m.unconfirmed.since.Load()
+	if since == nil || now.Sub(*since) < confirmGrace || !d.low.Load() || !d.online() {
+		return false
+	}
+	const message = "disk space is low; applying the last confirmed retention and compaction settings"
+	if _, ok := d.failures.Allow(message, now); ok {
+		d.log.Warn(message, "dir", d.path, "unconfirmed_for", now.Sub(*since).Round(time.Second))
+	}
+	return true
+}
+
+// watchLowSpace runs retainUnconfirmed until the manager closes. It needs its own
+// goroutine because the one for regular retention blocks in Options.ConfirmConfig.
+func (m *Manager) watchLowSpace() {
+	t := time.NewTicker(time.Second)
+	defer t.Stop()
+	for {
+		select {
+		case <-m.stop:
+			return
+		case <-m.unconfirmed.wake:
+			m.unconfirmed.due = time.Time{}
+		case <-t.C:
+		}
+		m.retainUnconfirmed(m.o.Now())
+	}
+}
+
+// retainUnconfirmed applies retention in directories that are low on space. Their
+// deleted segments do not wait for file.delete.delay.ms (invariant 8 protects readers).
+func (m *Manager) retainUnconfirmed(now time.Time) {
+	low := map[*logDir]bool{}
+	for _, d := range m.dirs {
+		if m.mayUseUnconfirmed(d, now) {
+			low[d] = true
+		}
+	}
+	if len(low) > 0 && due(&m.unconfirmed.due, now, m.config.Load().Duration("log.retention.check.interval.ms")) {
+		m.retain(now, func(d *logDir) bool { return low[d] })
+	}
+	for d := range low {
+		d.removeMatching(func(r removal) bool { return strings.HasSuffix(r.path, deletedSuffix) })
+		d.checkSpace()
+	}
+}
