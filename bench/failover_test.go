@@ -12,6 +12,8 @@ import (
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/real"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const sessionTimeout = 6 * time.Second
@@ -24,7 +26,7 @@ func TestFailoverGaps(t *testing.T) {
 	barnabasOn := func(name string, zk func() string) func() *cluster {
 		return func() *cluster { return barnabasCluster(t, name, zk(), session) }
 	}
-	goals := map[string]string{"SIGTERM": "100 ms", "kill -9": "session timeout 6 s + 300 ms; on Apache's ZooKeeper one tickTime (2 s) more"}
+	goals := map[string]string{"SIGTERM": "100 ms", "kill -9": "1.5 s"}
 	for _, start := range []func() *cluster{
 		barnabasOn("barnabas, embedded ZooKeeper", func() string { return real.StartKeeper(t).Addr }),
 		barnabasOn("barnabas, Apache ZooKeeper", func() string { return real.ZooKeeper(t) }),
@@ -125,4 +127,91 @@ func (c *cluster) gapAt(signal syscall.Signal, target int32) float64 {
 	m.launch()
 	c.settle("gaps", 3)
 	return float64(gap.Microseconds()) / 1000
+}
+
+// TestFailoverTimes measures, with default settings and each broker as the victim,
+// how long it takes until every partition accepts acks=all again.
+func TestFailoverTimes(t *testing.T) {
+	keeper := func() string { return real.StartKeeper(t).Addr }
+	for _, run := range []struct {
+		name       string
+		partitions int
+		start      func() *cluster
+	}{
+		{"embedded", 3, func() *cluster { return barnabasCluster(t, "barnabas, embedded ZooKeeper", keeper()) }},
+		{"apache", 3, func() *cluster { return barnabasCluster(t, "barnabas, Apache ZooKeeper", real.ZooKeeper(t)) }},
+		{"kafka", 3, func() *cluster { return kafkaCluster(t, real.ZooKeeper(t)) }},
+		{"large", 10_000, func() *cluster { return barnabasCluster(t, "barnabas, embedded ZooKeeper", keeper()) }},
+	} {
+		t.Run(run.name, func(*testing.T) {
+			c := run.start()
+			defer c.end()
+			c.spread("times", run.partitions)
+			for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
+				var times series
+				for victim := int32(1); victim <= 3; victim++ {
+					times = append(times, c.failoverTime("times", run.partitions, victim, signal))
+				}
+				fmt.Printf("%-18s %6d partitions  %-28s %s ms\n", signal, run.partitions, c.name, times)
+			}
+		})
+	}
+}
+
+// failoverTime signals a broker, times the recovery, and brings the broker back.
+func (c *cluster) failoverTime(topic string, partitions int, victim int32, signal syscall.Signal) float64 {
+	c.t.Helper()
+	m, began := c.members[victim], time.Now()
+	m.process().Signal(signal)
+	pending := map[int32]bool{}
+	for p := range int32(partitions) {
+		pending[p] = true
+	}
+	for pause := time.Tick(10 * time.Millisecond); len(pending) > 0; <-pause {
+		if time.Since(began) > 2*time.Minute {
+			c.t.Fatalf("%d partitions have not recovered", len(pending))
+		}
+		for id := range c.members {
+			if id != victim {
+				c.offer(id, topic, pending)
+			}
+		}
+	}
+	elapsed := time.Since(began)
+	if signal == syscall.SIGSTOP {
+		m.process().Signal(syscall.SIGCONT)
+	} else {
+		<-m.process().Done()
+		m.launch()
+	}
+	c.settle(topic, partitions)
+	return float64(elapsed.Microseconds()) / 1000
+}
+
+// offer sends a record for each pending partition to one broker, whether it leads
+// them or not, so that no client's metadata refresh is measured. It removes the
+// partitions that were acknowledged.
+func (c *cluster) offer(id int32, topic string, pending map[int32]bool) {
+	r := kmsg.NewPtrProduceRequest()
+	r.Version, r.Acks, r.TimeoutMillis = 10, -1, int32(50+len(pending)/10)
+	r.Topics = []kmsg.ProduceRequestTopic{{Topic: topic}}
+	for p := range pending {
+		r.Topics[0].Partitions = append(r.Topics[0].Partitions, kmsg.ProduceRequestTopicPartition{Partition: p, Records: batchOf(100)})
+	}
+	conn := c.dial(id, time.Minute)
+	defer conn.close()
+	if conn == nil || len(pending) == 0 {
+		return
+	}
+	response, err := conn.do(r)
+	if err != nil {
+		return
+	}
+	for _, t := range response.(*kmsg.ProduceResponse).Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode == 0 {
+				delete(pending, p.Partition)
+			}
+		}
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/cluster/authorizer"
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/cluster/health"
 	"barnabas/internal/cluster/membership"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
@@ -118,6 +119,8 @@ type Broker struct {
 
 	controller *controller.Controller
 	peers      *interbroker.Client
+	health     *health.Monitor
+	disk       *health.Disk
 	api        *api.Broker
 	server     *server.Server
 	metrics    *metrics.Service
@@ -156,7 +159,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	steps := []func(context.Context) error{
 		b.loadMetricsRules, b.shareResources, b.openKeeper, b.connect, b.identify, b.readDynamicConfig, b.bind, b.loadACLs, b.loadQuotas,
 		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.register, b.startController, b.createUsers, b.confirmAccess,
-		b.serve, b.createTopics, b.attachMetrics,
+		b.serve, b.startMonitor, b.createTopics, b.attachMetrics,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

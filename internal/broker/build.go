@@ -23,7 +23,7 @@ func (b *Broker) openStorage(context.Context) error {
 	if err := b.member.Survey(); err != nil {
 		return err
 	}
-	b.disks = b.admission.Disks(b.fs, b.info.LogDirs)
+	b.disks = b.admission.Disks(b.logFS(), b.info.LogDirs)
 	manager, err := storage.Open(storage.Options{
 		FS: b.disks, BootID: b.bootID,
 		Dirs: b.info.LogDirs, Config: b.config.Load(), BrokerID: b.info.ID, ClusterID: b.info.ClusterID,
@@ -123,6 +123,7 @@ func (b *Broker) build(context.Context) error {
 		ImbalanceCheckInterval: c.Duration("leader.imbalance.check.interval.seconds"),
 		Logger:                 b.log.With("part", "controller"),
 	})
+	b.health = b.newMonitor(c)
 	b.onClose("inter-broker connections", func() error { b.peers.Close(); return nil })
 	cancel := b.config.Subscribe(func(old, now *config.Broker) {
 		if v := now.Bool("unclean.leader.election.enable"); v != old.Bool("unclean.leader.election.enable") {

@@ -29,13 +29,14 @@ type cluster struct {
 	t       *testing.T
 	keeper  string
 	extra   map[string]string
+	adjust  []func(i int, o *Options)
 	dirs    []string
 	ports   []int
 	brokers []*Broker // nil while stopped
 	log     io.Writer // optional: of brokers that are started
 }
 
-func startCluster(t *testing.T, brokers int, extra map[string]string) *cluster {
+func startCluster(t *testing.T, brokers int, extra map[string]string, adjust ...func(i int, o *Options)) *cluster {
 	t.Helper()
 	k, err := keeper.Open(keeper.Options{})
 	if err != nil {
@@ -54,7 +55,7 @@ func startCluster(t *testing.T, brokers int, extra map[string]string) *cluster {
 		}
 		<-served
 	})
-	c := &cluster{t: t, keeper: socket.Addr().String(), extra: extra}
+	c := &cluster{t: t, keeper: socket.Addr().String(), extra: extra, adjust: adjust}
 	for i := range brokers {
 		c.dirs = append(c.dirs, filepath.Join(t.TempDir(), strconv.Itoa(i)))
 	}
@@ -92,7 +93,11 @@ func (c *cluster) start(i int) {
 		out = c.t.Output()
 	}
 	log := slog.New(slog.NewTextHandler(out, nil)).With("broker", i+1)
-	b, err := Start(c.t.Context(), Options{Config: o, Logger: log})
+	options := Options{Config: o, Logger: log}
+	for _, adjust := range c.adjust {
+		adjust(i, &options)
+	}
+	b, err := Start(c.t.Context(), options)
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"barnabas/internal/cluster/membership"
 	"barnabas/internal/config"
+	"barnabas/internal/zk/zookeeper"
 )
 
 func (b *Broker) connect(ctx context.Context) error {
@@ -37,7 +38,11 @@ func (b *Broker) register(ctx context.Context) error { return b.member.Join(ctx,
 // watch keeps the broker registered until shutdown.
 func (b *Broker) watch() {
 	b.running.Go(func() { b.member.DropDeletedTopics(b.ctx, b.metadata, b.replicas) })
-	hooks := membership.Hooks{Event: b.controller.Event, Expired: b.controller.SessionExpired, Registered: b.controller.Elect}
+	hooks := membership.Hooks{
+		Event:      func(e zookeeper.Event) { b.controller.Event(e); b.health.Event(e) },
+		Expired:    b.controller.SessionExpired,
+		Registered: func() { b.controller.Elect(); b.health.Refresh() },
+	}
 	if err := b.member.Run(b.ctx, hooks); err != nil {
 		b.fail(err)
 	}

@@ -25,7 +25,7 @@ func (b *Broker) serveHTTP(context.Context) error {
 func (b *Broker) attachMetrics(context.Context) error {
 	b.metrics.Attach(&metrics.Sources{
 		API: b.api, Server: b.server, Controller: b.controller, ZooKeeper: b.zk, Keeper: b.keeper,
-		Configs: b.configs, Security: b.security, Peers: b.peers, Registered: b.member.Registered, Admission: b.admission,
+		Configs: b.configs, Security: b.security, Peers: b.peers, Health: b.health, Registered: b.member.Registered, Admission: b.admission,
 	})
 	b.onClose("metrics", func() error { b.metrics.Detach(); return nil })
 	return nil

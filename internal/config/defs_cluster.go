@@ -10,6 +10,8 @@ var clusterDefinitions = []Definition{
 		"Whether a metadata request for an unknown topic creates it."),
 	def("auto.leader.rebalance.enable", TypeBoolean, "true", anything, High, ReadOnly,
 		"Whether the controller periodically runs preferred leader elections."),
+	def("broker.failure.detection.ms", TypeInt, "3000", atLeast(0), Medium, ReadOnly,
+		"How long a broker may be silent before its peers move its leaderships; disk timeouts scale with it. 0 on any broker turns failure detection off, so that failover waits for the ZooKeeper session.").ours(),
 	def("controlled.shutdown.enable", TypeBoolean, "true", anything, Medium, ReadOnly,
 		"Whether leadership is moved to other brokers before shutdown."),
 	def("controlled.shutdown.max.retries", TypeInt, "3", anything, Medium, ReadOnly,

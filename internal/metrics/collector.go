@@ -47,6 +47,7 @@ func (s *scrape) collect() {
 	s.usedRates = map[any]*stats.Rate{}
 	s.identity()
 	s.controller()
+	s.failureDetection()
 	s.zooKeeper()
 	s.replicas()
 	s.logDirs()

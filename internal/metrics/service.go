@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/api"
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/cluster/health"
 	"barnabas/internal/config"
 	"barnabas/internal/interbroker"
 	"barnabas/internal/metrics/exposition"
@@ -50,6 +51,7 @@ type Sources struct {
 	Security   *security.Manager
 	Peers      *interbroker.Client
 	Admission  *admission.Controller
+	Health     *health.Monitor
 	Registered func() bool
 }
 

@@ -6,7 +6,7 @@ import "time"
 const (
 	reasonLagged     = "follower did not catch up within replica.lag.time.max.ms"
 	reasonReassigned = "replica was reassigned"
-	reasonOffline    = "controller took the replica offline (broker shutdown, ZooKeeper session expiry or log directory failure)"
+	reasonOffline    = "controller took the replica offline (broker shutdown, failure detection, ZooKeeper session expiry or log directory failure)"
 )
 
 // logTransition logs what a LeaderAndIsr request changed.

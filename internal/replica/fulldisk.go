@@ -31,12 +31,13 @@ func (p *Partition) shouldYield() bool {
 	if p.hw.Load() < p.log.EndOffset() {
 		return false // a follower, perhaps full too, lacks records of acks=1
 	}
-	others := without(v.ISR, []int32{p.m.o.BrokerID})
+	followers := without(v.Replicas, []int32{p.m.o.BrokerID})
 	if alive := p.m.cluster.Alive; alive != nil {
-		others = slices.DeleteFunc(others, func(id int32) bool { return !alive(id) })
+		followers = slices.DeleteFunc(followers, func(id int32) bool { return !alive(id) })
 	}
+	inSync := len(followers) - len(without(followers, v.ISR))
 	// Equal disks fill together, and must not hand over in turn until one replica is left.
-	return len(others) >= max(1, min(2, len(v.Replicas)-1), int(p.log.Config().MinInsyncReplicas))
+	return inSync >= max(1, min(2, len(followers)), int(p.log.Config().MinInsyncReplicas))
 }
 
 // yieldLocked amends the response to a LeaderAndIsr request that was applied.

@@ -16,6 +16,7 @@ type follower struct {
 	brokerEpoch int64           // -1 if unknown
 	hasFetched  bool            // has fetched since it left the ISR, or since the epoch began
 	session     FollowerSession // nil without a fetch session
+	rejected    bool            // the controller kept it out of the ISR, and it has not advanced since
 }
 
 // FollowerSession is a follower's fetch session. An incremental fetch implies that the
@@ -64,14 +65,15 @@ func (s *isrState) reset(local int32, replicas, isr []int32, minISR int32, now t
 
 // renew begins a new epoch of the same leader. The followers' offsets remain valid and
 // are kept, so that the high watermark need not wait for each to fetch again
-// (Replica.resetReplicaState).
+// (Replica.resetReplicaState). A follower that the controller has removed from the ISR is
+// forgotten: it may be dead but registered, and must not count as caught up.
 func (s *isrState) renew(local int32, replicas, isr []int32, minISR int32, leo int64, now time.Time) {
-	old := s.followers
+	old, removed := s.followers, without(s.committed, isr)
 	s.reset(local, replicas, isr, minISR, now)
 	for i := range s.followers {
 		f := &s.followers[i]
 		for j := range old {
-			if o := &old[j]; o.id == f.id && o.end >= 0 {
+			if o := &old[j]; o.id == f.id && o.end >= 0 && !slices.Contains(removed, f.id) {
 				f.end, f.start, f.brokerEpoch, f.session = o.end, o.start, o.brokerEpoch, o.session
 				f.endAtFetch, f.fetched = leo, now
 			}
@@ -96,11 +98,11 @@ func (s *isrState) propose(isr []int32) {
 func (s *isrState) commit(isr []int32) { s.committed, s.pending = slices.Clone(isr), nil }
 
 // ineligible records that the controller rejected isr. The high watermark ignores the
-// rejected followers until they fetch again.
+// rejected followers until they fetch at a new offset.
 func (s *isrState) ineligible(isr []int32) {
 	for i := range s.followers {
 		if f := &s.followers[i]; slices.Contains(isr, f.id) && !slices.Contains(s.committed, f.id) {
-			f.caughtUp = time.Time{}
+			f.caughtUp, f.rejected = time.Time{}, true
 		}
 	}
 }
@@ -146,7 +148,7 @@ func (s *isrState) highWatermark(leo, current int64, now time.Time, lag time.Dur
 	hw := leo
 	for i := range s.followers {
 		f := &s.followers[i]
-		if s.inMaximal(f.id) || f.end >= 0 && now.Sub(f.caughtUp) <= lag && s.isAlive(f.id) {
+		if s.inMaximal(f.id) || f.end >= 0 && !f.rejected && now.Sub(f.caughtUp) <= lag && s.isAlive(f.id) {
 			hw = min(hw, f.end)
 		}
 	}
@@ -166,6 +168,7 @@ func (s *isrState) fetched(id int32, offset, start, leo int64, now time.Time) bo
 		} else if f.endAtFetch >= 0 && offset >= f.endAtFetch && f.fetched.After(f.caughtUp) {
 			f.caughtUp = f.fetched
 		}
+		f.rejected = f.rejected && offset == f.end
 		f.end, f.start, f.fetched, f.endAtFetch, f.hasFetched = offset, start, now, leo, true
 		return true
 	}

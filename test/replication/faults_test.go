@@ -19,7 +19,8 @@ import (
 
 func TestBrokersThatSleptPastTheirSessionAreRefused(t *testing.T) {
 	onBothAs(t, []string{"3.9", "2.7-IV0"}, func(t *testing.T, zk kind, ibp string) {
-		brokers, seeds, _ := three(t, zk, "inter.broker.protocol.version="+ibp, "replica.lag.time.max.ms=4000", "replica.fetch.wait.max.ms=500")
+		brokers, seeds, _ := three(t, zk, "inter.broker.protocol.version="+ibp, "replica.lag.time.max.ms=4000", "replica.fetch.wait.max.ms=500",
+			"broker.failure.detection.ms=0") // so that the session does expire
 		a := load.NewAdmin(t, seeds)
 		const partitions = 4
 		load.CreateTopic(t, a, "t", partitions, []int32{1, 2, 3}, atLeastTwo)

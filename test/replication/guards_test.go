@@ -138,7 +138,7 @@ func startUnguarded(t *testing.T, binary string, properties ...string) *unguarde
 
 func (c *unguarded) start(binary string, id int, zk string, properties ...string) {
 	c.t.Helper()
-	b := real.BarnabasFrom(c.t, binary, id, append([]string{"zookeeper.connect=" + zk, "zookeeper.session.timeout.ms=6000"}, properties...)...)
+	b := real.BarnabasFrom(c.t, binary, id, append([]string{"zookeeper.connect=" + zk, "zookeeper.session.timeout.ms=6000", "broker.failure.detection.ms=0"}, properties...)...)
 	c.brokers[id], c.seeds = b, append(c.seeds, b.Addr)
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/controller/core"
+	"barnabas/internal/cluster/health"
 	"barnabas/internal/sys/logburst"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
@@ -30,6 +31,8 @@ type Controller struct {
 	checkAgain bool               // an event arrived since that check began
 	checkErr   string             // the last logged check error
 	later      *time.Timer        // schedules another check; nil if not set
+
+	health health.View // the latest of SetHealth; owned by the event loop
 
 	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
@@ -245,9 +248,12 @@ func (c *Controller) handle(ev any) {
 	case expired:
 		c.endTerm("the ZooKeeper session expired")
 		c.endCheck()
+		c.healthChanged(nil)
 		c.suspended = true // a check could win the election before the broker is registered
 		c.activeID.Store(-1)
 		close(ev.done)
+	case health.View:
+		c.healthChanged(ev)
 	case delivery:
 		var all []<-chan struct{}
 		if c.term != nil {

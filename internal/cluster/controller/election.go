@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"barnabas/internal/cluster/controller/core"
+	"barnabas/internal/cluster/health"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -28,6 +30,17 @@ var errNoEpoch = errors.New("controller: /controller_epoch cannot be read")
 // follow.
 const checkBackoff = time.Second
 
+// SetHealth passes on the failure detector's reports. It never blocks.
+func (c *Controller) SetHealth(view health.View) { c.push(view) }
+
+func (c *Controller) healthChanged(view health.View) {
+	c.health = view
+	c.step(core.HealthChanged{View: view})
+	if c.term == nil && len(view[c.opts.BrokerID].Unreachable) > 0 {
+		c.startCheck() // the controller may be among them
+	}
+}
+
 // startCheck runs an election check in a new goroutine, or schedules another if one is
 // in flight.
 func (c *Controller) startCheck() {
@@ -41,7 +54,7 @@ func (c *Controller) startCheck() {
 	found := make(chan checkResult, 1)
 	c.found = found
 	e := election{zk: c.opts.ZooKeeper, brokerID: c.opts.BrokerID, now: func() int64 { return c.opts.Now().UnixMilli() },
-		active: c.term != nil, warn: c.opts.Logger.Warn}
+		active: c.term != nil, health: c.health, warn: c.opts.Logger.Warn}
 	c.work.Add(1)
 	go func() {
 		defer c.work.Done()
@@ -122,6 +135,7 @@ type election struct {
 	brokerID int32
 	now      func() int64
 	active   bool // this broker is in a term: only read
+	health   health.View
 	warn     func(msg string, args ...any)
 
 	tried int32 // the epoch of a create whose response was lost, or 0
@@ -156,6 +170,7 @@ type controllerNode struct {
 	mine    bool  // owned by this session
 	owned   bool  // ephemeral, owned by any session
 	version int32
+	created int64 // czxid
 
 	hasEpoch     bool
 	epoch        int32
@@ -176,7 +191,7 @@ func (e *election) read(ctx context.Context) (n controllerNode, err error) {
 	}
 	switch r, err := calls[1].Wait(ctx); {
 	case err == nil:
-		n.exists, n.version = true, r.Stat.Version
+		n.exists, n.version, n.created = true, r.Stat.Version, r.Stat.Czxid
 		n.owned = r.Stat.EphemeralOwner != 0
 		n.mine = n.owned && r.Stat.EphemeralOwner == e.zk.SessionID()
 		var c znode.Controller
@@ -226,10 +241,19 @@ func (e *election) try(ctx context.Context) (s checkResult, done bool, err error
 		}
 		return s, false, err
 	}
+	if evidence := e.health.MayReplace(e.brokerID, n.id); evidence != "" && n.created > e.health[n.id].Epoch && n.badEpoch == nil {
+		// An older /controller would belong to another registration than the evidence.
+		if s, done, err = e.create(ctx, n); s.won {
+			e.warn("replaced a suspect controller", "broker", n.id, "evidence", evidence)
+		}
+		return s, done, err
+	}
 	return s, true, nil
 }
 
-// create creates /controller and increments the epoch in one transaction.
+// create creates /controller and increments the epoch in one transaction, which
+// also deletes the /controller of n, if any. Every election increments the epoch, so
+// the transaction cannot delete a later one.
 func (e *election) create(ctx context.Context, n controllerNode) (s checkResult, done bool, err error) {
 	if n.badEpoch != nil {
 		data, _, err := e.zk.GetW(ctx, znode.ControllerEpochPath)
@@ -242,6 +266,9 @@ func (e *election) create(ctx context.Context, n controllerNode) (s checkResult,
 		return s, false, errors.Join(errNoEpoch, n.badEpoch)
 	}
 	var ops []zookeeper.Op
+	if n.exists {
+		ops = append(ops, zookeeper.DeleteOp(znode.ControllerPath, n.version))
+	}
 	if !n.hasEpoch {
 		n.epoch, n.epochVersion = znode.InitialControllerEpoch, 0
 		ops = append(ops, zookeeper.CreateOp(znode.ControllerEpochPath, znode.EncodeControllerEpoch(n.epoch), zookeeper.Persistent))

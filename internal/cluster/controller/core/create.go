@@ -67,7 +67,7 @@ func (m *Machine) newTopic(index int, t NewTopic) *newTopic {
 	n.states = map[int32]znode.PartitionState{}
 	for i, replicas := range t.Assignment {
 		n.node.Partitions[int32(i)] = znode.Assignment{Replicas: replicas}
-		live := filter(replicas, func(id int32) bool { return m.online(id, nil) })
+		live := m.suspectsLast(filter(replicas, func(id int32) bool { return m.online(id, nil) }), nil)
 		if len(live) > 0 {
 			n.states[int32(i)] = znode.PartitionState{Leader: live[0], ControllerEpoch: m.epoch, ISR: live}
 		}
@@ -196,7 +196,7 @@ func (m *Machine) createPartitions(call uint64, r CreatePartitions) {
 	for i, replicas := range r.Added {
 		id := int32(r.From + i)
 		node.Partitions[id] = znode.Assignment{Replicas: replicas}
-		live := filter(replicas, func(id int32) bool { return m.online(id, nil) })
+		live := m.suspectsLast(filter(replicas, func(id int32) bool { return m.online(id, nil) }), nil)
 		if len(live) > 0 {
 			states[id] = znode.PartitionState{Leader: live[0], ControllerEpoch: m.epoch, ISR: live}
 		}

@@ -29,4 +29,7 @@
 //  8. An unverified replica is elected only after all replicas have reported,
 //     by an unclean election, or in a mixed cluster (see recovery.go).
 //  9. A reassignment does not finish while its partition has no leader.
+//  10. Suspicion changes a partition only if it then has a healthy leader from
+//     its ISR. An unreachable follower leaves the ISR only if that leader cannot
+//     reach it either (see suspects.go).
 package core

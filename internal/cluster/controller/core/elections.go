@@ -127,7 +127,7 @@ func (m *Machine) rebalance() {
 			continue
 		}
 		parts = append(parts, filter(misplaced[id], func(p *partition) bool {
-			return m.online(id, p) && slices.Contains(p.lead.ISR, id)
+			return m.online(id, p) && slices.Contains(p.lead.ISR, id) && m.suspected(id, p) == "" && m.hold(id) == 0
 		})...)
 	}
 	if len(parts) > 0 {

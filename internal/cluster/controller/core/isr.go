@@ -192,7 +192,7 @@ func (m *Machine) validateAlteration(p *partition, a *alteration, version int16,
 	for i, id := range a.want.ISR {
 		b := m.brokers[id]
 		stale := b != nil && version >= 3 && r.NewEpochISR[i].BrokerEpoch != -1 && r.NewEpochISR[i].BrokerEpoch != b.epoch
-		if b == nil || b.shuttingDown || stale {
+		if b == nil || b.shuttingDown || stale || m.excluded(id, p, p.lead.Leader) && !slices.Contains(p.lead.ISR, id) {
 			if version >= 2 {
 				return wire.IneligibleReplica
 			}

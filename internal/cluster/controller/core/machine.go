@@ -49,6 +49,9 @@ type Machine struct {
 	// the brokers.
 	marked map[*partition]struct{}
 	list   topicList
+	// unexamined are partitions whose state changed while there were suspects.
+	unexamined map[*partition]struct{}
+	health     suspicion
 	// noIDs is why the last producer id allocation failed, if it did.
 	noIDs string
 	// bouncing is set while restarted brokers are briefly absent from brokers.
@@ -84,6 +87,7 @@ func (m *Machine) reset() {
 	m.reassigning = map[*partition]struct{}{}
 	m.isrMoved = map[*partition]struct{}{}
 	m.marked = map[*partition]struct{}{}
+	m.unexamined = map[*partition]struct{}{}
 	m.hasReassignNode, m.bouncing, m.noIDs = false, false, ""
 	m.batch, m.list = batch{}, topicList{}
 	m.queue = nil
@@ -105,15 +109,21 @@ func (m *Machine) Step(now time.Time, ev Event, out []Effect) []Effect {
 		m.resume(e.Tag, e)
 	case WritesDone:
 		m.resume(e.Tag, e)
+	case HealthChanged:
+		m.healthChanged(e.View)
 	case Call:
 		m.calls[e.ID] = struct{}{}
 		m.queue = append(m.queue, ev)
 	default:
 		m.queue = append(m.queue, ev)
 	}
-	for len(m.waiting) == 0 && len(m.marked)+len(m.isrMoved)+len(m.queue) > 0 {
+	for len(m.waiting) == 0 && (len(m.marked)+len(m.isrMoved)+len(m.queue) > 0 || m.demotionDue()) {
 		if len(m.marked) > 0 {
 			m.announceMarked()
+			continue
+		}
+		if m.demotionDue() {
+			m.demoteSuspects()
 			continue
 		}
 		if len(m.isrMoved) > 0 {

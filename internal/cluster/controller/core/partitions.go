@@ -77,7 +77,7 @@ func (m *Machine) partitionsOnline(parts []*partition, s strategy, then func(ele
 func (m *Machine) initialize(parts []*partition, then func(initialized, found []*partition)) {
 	wanted := map[*partition]znode.PartitionState{}
 	for _, p := range parts {
-		live := m.onlineReplicas(p)
+		live := m.suspectsLast(m.onlineReplicas(p), p)
 		if len(live) == 0 {
 			p.offlineReason = "no replica is on a live broker"
 			p.electionFailure = p.offlineReason
@@ -198,6 +198,9 @@ func (m *Machine) choose(p *partition, s strategy, unclean bool) (next znode.Par
 	case electPreferred:
 		candidates = candidates[:1]
 		cause, why = "preferred leader election", "the preferred replica is not live and in sync"
+		if evidence := m.suspected(candidates[0], p); evidence != "" {
+			return next, "the preferred replica is suspect: " + evidence
+		}
 	case electReassigned:
 		cause, why = "reassignment", "none of the new replicas is live and in sync"
 	case electShutdown:
@@ -205,7 +208,7 @@ func (m *Machine) choose(p *partition, s strategy, unclean bool) (next znode.Par
 		next.ISR = filter(p.lead.ISR, func(id int32) bool { b := m.brokers[id]; return b == nil || !b.shuttingDown })
 		cause, why = "controlled shutdown", "no other replica is live and in sync"
 	}
-	for _, id := range candidates {
+	for _, id := range m.suspectsLast(candidates, p) {
 		if m.online(id, p) && slices.Contains(p.completeISR(), id) {
 			next.Leader = id
 			return next, cause
@@ -215,7 +218,7 @@ func (m *Machine) choose(p *partition, s strategy, unclean bool) (next znode.Par
 }
 
 func (m *Machine) chooseOffline(p *partition, next znode.PartitionState, s strategy, unclean bool) (znode.PartitionState, string) {
-	live := m.onlineReplicas(p)
+	live := m.suspectsLast(m.onlineReplicas(p), p)
 	if len(live) == 0 {
 		return next, "no replica is on a live broker"
 	}

@@ -123,6 +123,9 @@ func (m *Machine) setState(p *partition, s znode.PartitionState, version int32) 
 	if s.Leader != znode.NoLeader {
 		p.reports = nil
 	}
+	if len(m.health.suspects) > 0 {
+		m.unexamined[p] = struct{}{}
+	}
 	if _, moving := m.reassigning[p]; moving {
 		m.isrMoved[p] = struct{}{}
 	}

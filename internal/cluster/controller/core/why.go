@@ -26,7 +26,7 @@ func (m *Machine) why(name string) []string {
 			reasons = append(reasons, m.whyLeaderless(p))
 		}
 	}
-	return reasons
+	return append(reasons, m.whySuspects(t)...)
 }
 
 // whyMoving says which replicas a reassignment waits for.

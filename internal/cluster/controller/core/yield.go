@@ -18,13 +18,13 @@ func yields(resp *kmsg.LeaderAndISRResponseTopicPartition) (found bool) {
 // is live. The replica leaves the ISR but stays online, so its topic can be deleted.
 func (m *Machine) leadershipYielded(id int32, parts []*partition, then func()) {
 	handOver := func(p *partition) (znode.PartitionState, string) {
-		s, live := p.lead, m.liveISR(p)
-		next := slices.IndexFunc(p.replicas, func(other int32) bool { return other != id && slices.Contains(live, other) })
+		s, live, candidates := p.lead, m.liveISR(p), m.suspectsLast(p.replicas, p)
+		next := slices.IndexFunc(candidates, func(other int32) bool { return other != id && slices.Contains(live, other) })
 		if s.Leader != id || next < 0 || m.doomed(p.topic) {
 			return s, ""
 		}
 		s, _ = withoutReplicas(s, []int32{id})
-		s.Leader = p.replicas[next]
+		s.Leader = candidates[next]
 		return s, "the leader's disk is full"
 	}
 	m.updateStates(parts, handOver, func(moved []*partition) {

@@ -1,0 +1,204 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/znode"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// faults are the failures of one broker. Its ZooKeeper session is never affected,
+// so only the failure detector can move its partitions.
+type faults struct {
+	silent   atomic.Bool // it and its peers receive nothing from each other
+	writeErr atomic.Pointer[func() error]
+	healed   chan struct{}
+}
+
+// faultyConn holds back what it reads while a broker is silent.
+type faultyConn struct {
+	net.Conn
+	ends   []*faults
+	closed chan struct{}
+	once   sync.Once
+}
+
+func (c *faultyConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	for _, f := range c.ends {
+		if f.silent.Load() {
+			select {
+			case <-f.healed:
+			case <-c.closed:
+				return 0, net.ErrClosed
+			}
+		}
+	}
+	return n, err
+}
+
+func (c *faultyConn) Write(p []byte) (int, error) {
+	if _, err := c.Read(nil); err != nil {
+		return 0, err
+	}
+	return c.Conn.Write(p)
+}
+
+func (c *faultyConn) Close() error {
+	c.once.Do(func() { close(c.closed) })
+	return c.Conn.Close()
+}
+
+// startFaultyCluster starts three brokers and a topic t of three partitions.
+func startFaultyCluster(t *testing.T) (c *cluster, all []*faults, heal func()) {
+	healed := make(chan struct{})
+	for range 3 {
+		all = append(all, &faults{healed: healed})
+	}
+	var byAddress sync.Map
+	properties := map[string]string{failureDetection: "600", "replica.fetch.backoff.ms": "50", "replica.socket.timeout.ms": "2000",
+		"replica.lag.time.max.ms": "600000", "auto.leader.rebalance.enable": "false", "controlled.shutdown.enable": "false"}
+	c = startCluster(t, 3, properties, func(i int, o *Options) {
+		o.FS = vfs.NewFaulty(vfs.OS, func(op vfs.Op, name string, _ int) error {
+			if fail := all[i].writeErr.Load(); fail != nil && op == vfs.OpWrite && strings.HasSuffix(name, ".log") {
+				return (*fail)()
+			}
+			return nil
+		})
+		o.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := new(net.Dialer).DialContext(ctx, network, address)
+			if to, ok := byAddress.Load(address); ok && err == nil {
+				conn = &faultyConn{Conn: conn, ends: []*faults{all[i], to.(*faults)}, closed: make(chan struct{})}
+			}
+			return conn, err
+		}
+		o.Listen = func(network, address string) (net.Listener, error) {
+			l, err := net.Listen(network, address)
+			if err == nil {
+				byAddress.Store(l.Addr().String(), all[i])
+			}
+			return l, err
+		}
+	})
+	heal = sync.OnceFunc(func() {
+		for _, f := range all {
+			f.silent.Store(false)
+			f.writeErr.Store(nil)
+		}
+		close(healed)
+	})
+	t.Cleanup(heal)
+	until(t, "failure detection on all brokers", func() bool {
+		return !slices.ContainsFunc(c.brokers, func(b *Broker) bool { return len(b.health.Verdict().View) < 3 })
+	})
+	c.makeTopic("t", 3)
+	c.inSync("t", 3, 3)
+	if err := c.produceToAll(t.Context(), c.client()); err != nil {
+		t.Fatal(err)
+	}
+	return c, all, heal
+}
+
+func (c *cluster) produceToAll(ctx context.Context, client *kgo.Client) error {
+	return client.ProduceSync(ctx, &kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t", Partition: 1}, &kgo.Record{Topic: "t", Partition: 2}).FirstErr()
+}
+
+// awaitFailover waits until the other brokers lead everything without the victim,
+// and checks that acks=all succeeds and that the victim is still registered.
+func (c *cluster) awaitFailover(victim int) {
+	c.t.Helper()
+	id, other := int32(victim+1), c.brokers[(victim+1)%3]
+	until(c.t, "the victim to leave all ISRs", func() bool {
+		for i, b := range c.brokers {
+			for p := range int32(3) {
+				if i != victim && slices.Contains(b.replicas.Partition(wire.TopicPartition{Topic: "t", Partition: p}).View().ISR, id) {
+					return false
+				}
+			}
+		}
+		return true
+	})
+	client := c.client(kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+		if address == c.seeds()[victim] {
+			return nil, syscall.ECONNREFUSED
+		}
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}))
+	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+	defer cancel()
+	defer time.AfterFunc(time.Minute, client.Close).Stop() // ctx does not abort a record that was sent
+	if err := c.produceToAll(ctx, client); err != nil {
+		c.t.Fatalf("acks=all after the failover: %v", err)
+	}
+	if _, ok, err := other.zk.Exists(ctx, znode.BrokerPath(id)); !ok {
+		c.t.Fatalf("the victim's registration is gone: %v", err)
+	}
+}
+
+func (c *cluster) activeController() (index int) {
+	until(c.t, "a controller", func() bool {
+		index = slices.IndexFunc(c.brokers, func(b *Broker) bool { return b.controller.IsActive() })
+		return index >= 0
+	})
+	return index
+}
+
+func TestSilentBrokerIsDemotedAndReturns(t *testing.T) {
+	for offset, role := range []string{"controller", "other"} {
+		t.Run(role, func(t *testing.T) {
+			c, faults, heal := startFaultyCluster(t)
+			victim := (c.activeController() + offset) % 3
+			faults[victim].silent.Store(true)
+			c.awaitFailover(victim)
+			until(t, "the victim to step down", func() bool {
+				b := c.brokers[victim]
+				return !b.controller.IsActive() && !slices.ContainsFunc(b.replicas.Partitions(), func(p *replica.Partition) bool { return p.View().Role == replica.Leader })
+			})
+			why, err := c.brokers[c.activeController()].controller.Why(t.Context(), "t")
+			if want := fmt.Sprintf("Broker %d is suspect: unreachable", victim+1); !strings.Contains(fmt.Sprint(why), want) {
+				t.Errorf("why says %q (%v), want %q", why, err, want)
+			}
+			heal()
+			c.inSync("t", 3, 3)
+			c.same("t", 3)
+		})
+	}
+}
+
+func TestBrokerWithBrokenDiskHandsOver(t *testing.T) {
+	for _, fault := range []string{"EIO", "hang"} {
+		t.Run(fault, func(t *testing.T) {
+			c, faults, heal := startFaultyCluster(t)
+			victim := c.activeController()
+			fail := func() error {
+				if fault == "EIO" {
+					return syscall.EIO
+				}
+				<-faults[victim].healed
+				return nil
+			}
+			faults[victim].writeErr.Store(&fail)
+			client := c.client()
+			for p := range int32(3) {
+				client.Produce(t.Context(), &kgo.Record{Topic: "t", Partition: p}, nil)
+			}
+			c.awaitFailover(victim)
+			heal()
+			c.inSync("t", 3, 3)
+			c.same("t", 3)
+		})
+	}
+}

@@ -1,0 +1,38 @@
+package broker
+
+import (
+	"context"
+
+	"barnabas/internal/cluster/health"
+	"barnabas/internal/config"
+	"barnabas/internal/sys/vfs"
+)
+
+const failureDetection = "broker.failure.detection.ms"
+
+// logFS returns the file system for the logs, which the failure detector watches.
+func (b *Broker) logFS() vfs.FS {
+	b.disk = health.WatchDisk(b.fs)
+	return b.disk
+}
+
+func (b *Broker) newMonitor(c *config.Broker) *health.Monitor {
+	return health.New(health.Options{
+		BrokerID: b.info.ID, Timeout: c.Duration(failureDetection), ZooKeeper: b.zk, Disk: b.disk, Replicas: b.replicas,
+		Listener: c.InterBrokerListener(), Dialer: b.peers.Dialer(), AllBarnabas: b.peers.AllBarnabas,
+		DiskFull:   func() bool { return len(b.storage.FullDirs()) >= len(b.info.LogDirs) },
+		Controller: b.controller.ActiveID, Changed: b.controller.SetHealth, Logger: b.log.With("part", "health"),
+	})
+}
+
+// startMonitor runs the failure detector from the moment there is a second broker.
+func (b *Broker) startMonitor(context.Context) error {
+	if b.config.Load().Duration(failureDetection) > 0 {
+		b.running.Go(func() {
+			if b.metadata.WaitFor(func() bool { return len(b.metadata.Cluster().Brokers) > 1 }, b.ctx.Done()) {
+				b.health.Run(b.ctx)
+			}
+		})
+	}
+	return nil
+}

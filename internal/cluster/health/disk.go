@@ -1,0 +1,163 @@
+package health
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/znode"
+)
+
+// Thresholds, in ticks. A busy disk can legitimately take long over an fsync.
+const (
+	slowTicks      = ticksPerTimeout
+	stalledTicks   = 2 * ticksPerTimeout
+	syncTicks      = 10 * ticksPerTimeout
+	errorHoldTicks = 5 * ticksPerTimeout // how long an I/O error stays in the report
+)
+
+// maxFailed bounds a report. With more failed replicas the whole broker hands over.
+const maxFailed = 1000
+
+// Disk is a file system that notices when reads and writes of log segments fail
+// or hang. It issues no I/O of its own.
+type Disk struct {
+	vfs.FS
+	transfers, syncs inFlight
+
+	mu struct {
+		sync.Mutex
+		failed map[string]diskError // by partition directory
+	}
+}
+
+type diskError struct {
+	text string
+	age  int // ticks
+}
+
+// WatchDisk wraps a file system.
+func WatchDisk(fsys vfs.FS) *Disk {
+	d := &Disk{FS: fsys}
+	d.mu.failed = map[string]diskError{}
+	return d
+}
+
+// inFlight tracks the age of the oldest operation without reading a clock.
+// Operations count in the current generation, which ends once the previous one
+// has drained.
+type inFlight struct {
+	current atomic.Uint32
+	counts  [2]atomic.Int32
+	age     int // ticks for which the previous generation has not drained; owned by tick's caller
+}
+
+func (f *inFlight) begin() *atomic.Int32 {
+	count := &f.counts[f.current.Load()]
+	count.Add(1)
+	return count
+}
+
+// tick returns a lower bound of the age of the oldest operation.
+func (f *inFlight) tick() int {
+	previous := 1 - f.current.Load()
+	if f.age++; f.counts[previous].Load() == 0 {
+		f.age = 0
+		f.current.Store(previous)
+	}
+	return f.age
+}
+
+// tick ages the operations and errors, and adds their state to a report.
+func (d *Disk) tick(interval time.Duration, h *znode.Health) {
+	transfer, fsync := d.transfers.tick(), d.syncs.tick()
+	h.DiskSlow = transfer >= slowTicks || fsync >= syncTicks/2
+	switch {
+	case transfer >= stalledTicks:
+		h.DiskFault = fmt.Sprintf("a disk read or write has hung for over %v", stalledTicks*interval)
+	case fsync >= syncTicks:
+		h.DiskFault = fmt.Sprintf("an fsync has hung for over %v", syncTicks*interval)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if len(d.mu.failed) > 0 {
+		h.Failed = map[string]string{}
+	}
+	for partition, e := range d.mu.failed {
+		h.Failed[partition] = e.text
+		e.age++
+		if d.mu.failed[partition] = e; e.age >= errorHoldTicks {
+			delete(d.mu.failed, partition)
+		}
+	}
+	if len(h.Failed) > maxFailed {
+		h.Failed, h.DiskFault = nil, fmt.Sprintf("disk errors in more than %d partitions", maxFailed)
+	}
+}
+
+// observe records an error that is the disk's fault. ENOSPC is left to package
+// replica, which keeps equal disks from handing over in turn.
+func (d *Disk) observe(op, name string, err error) {
+	if err == nil {
+		return
+	}
+	for _, errno := range []syscall.Errno{syscall.EIO, syscall.EDQUOT, syscall.EROFS, syscall.ESTALE, syscall.ENXIO} {
+		if errors.Is(err, errno) {
+			d.mu.Lock()
+			d.mu.failed[filepath.Base(filepath.Dir(name))] = diskError{text: op + " failed: " + errno.Error()}
+			d.mu.Unlock()
+			return
+		}
+	}
+}
+
+// OpenFile watches segment files, including those that the cleaner is writing.
+func (d *Disk) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, error) {
+	if !strings.Contains(filepath.Base(name), ".log") {
+		return d.FS.OpenFile(name, flag, perm)
+	}
+	defer d.transfers.begin().Add(-1)
+	f, err := d.FS.OpenFile(name, flag, perm)
+	if err != nil {
+		d.observe("open", name, err)
+		return nil, err
+	}
+	return &segmentFile{f, d}, nil
+}
+
+type segmentFile struct {
+	vfs.File
+	d *Disk
+}
+
+func (f *segmentFile) ReadAt(p []byte, off int64) (int, error) {
+	defer f.d.transfers.begin().Add(-1)
+	n, err := f.File.ReadAt(p, off)
+	f.d.observe("read", f.Name(), err)
+	return n, err
+}
+
+func (f *segmentFile) WriteAt(p []byte, off int64) (int, error) {
+	defer f.d.transfers.begin().Add(-1)
+	n, err := f.File.WriteAt(p, off)
+	f.d.observe("write", f.Name(), err)
+	return n, err
+}
+
+func (f *segmentFile) Reserve(off, size int64) error {
+	defer f.d.transfers.begin().Add(-1)
+	return f.File.Reserve(off, size)
+}
+
+// Sync is only timed: an error takes the log directory offline.
+func (f *segmentFile) Sync() error {
+	defer f.d.syncs.begin().Add(-1)
+	return f.File.Sync()
+}

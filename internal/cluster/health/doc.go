@@ -1,0 +1,24 @@
+// Package health detects failed brokers long before their ZooKeeper sessions
+// expire. Each broker probes every other one, watches its own disks, and
+// publishes its findings in the ephemeral znode /barnabas_health/<id>. Each also
+// reads all reports into a [View], from which the controller derives a [Verdict].
+//
+// The package only gathers evidence. Safety rests on leader epochs and
+// conditional writes, so a wrong verdict costs a leader election and no record
+// that was acknowledged with acks=all.
+//
+// detector.go and verdict.go decide without I/O, clock, lock or goroutine.
+// [Monitor.Run] owns one goroutine that ticks, one that talks to ZooKeeper, one
+// that handles this broker's own demotion, and one per peer that probes it.
+// Monitor.mu and Disk.mu are leaves and are never held over I/O.
+//
+// Invariants:
+//  1. Nobody is suspect unless every registered broker has published a report
+//     for its current registration. That is the negotiation.
+//  2. Time is counted in ticks of this process, so its own pauses do not count
+//     against anybody. Silence counts only while another peer responds.
+//  3. A broker is unreachable only on the evidence of two brokers that reach
+//     each other and are not unreachable themselves.
+//  4. Evidence applies to one registration, and ends with the reporter's session.
+//  5. No registration is ever deleted, and publishing needs no disk.
+package health

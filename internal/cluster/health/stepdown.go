@@ -1,0 +1,42 @@
+package health
+
+import (
+	"context"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+	"barnabas/internal/zk/znode"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// stepDown stops leading the partitions that ZooKeeper shows to have another
+// leader. The controller's requests may not reach this broker, which would go on
+// acknowledging acks=1 for records that it must truncate later.
+func (m *Monitor) stepDown(ctx context.Context) {
+	var led []*replica.Partition
+	var epochs []int32
+	var paths []string
+	for _, p := range m.o.Replicas.Partitions() {
+		if v := p.View(); v.Role == replica.Leader && len(v.Replicas) > 1 {
+			led, epochs, paths = append(led, p), append(epochs, v.LeaderEpoch), append(paths, znode.StatePath(p.Topic, p.Index))
+		}
+	}
+	if len(led) == 0 || m.o.ZooKeeper.Barrier(ctx) != nil {
+		return
+	}
+	nodes, _ := m.o.ZooKeeper.GetMany(ctx, paths, false) // the next tick retries
+	r := kmsg.NewPtrStopReplicaRequest()
+	r.Version, r.ControllerEpoch, r.BrokerEpoch = 3, m.o.Replicas.ControllerEpoch(), -1
+	for i, node := range nodes {
+		s, err := znode.DecodePartitionState(node.Data)
+		if p := led[i]; err == nil && s.Leader != m.o.BrokerID && s.LeaderEpoch > epochs[i] && m.o.Replicas.Partition(p.TopicPartition) == p {
+			// With the old epoch, the request has no effect once the controller's has arrived.
+			state := kmsg.StopReplicaRequestTopicPartitionState{Partition: p.Index, LeaderEpoch: epochs[i]}
+			r.Topics = append(r.Topics, kmsg.StopReplicaRequestTopic{Topic: p.Topic, PartitionStates: []kmsg.StopReplicaRequestTopicPartitionState{state}})
+		}
+	}
+	if len(r.Topics) > 0 && wire.Code(m.o.Replicas.StopReplica(r).ErrorCode) == wire.None {
+		m.o.Logger.Warn("stopped leading partitions that moved while this broker was unreachable", "partitions", len(r.Topics))
+	}
+}

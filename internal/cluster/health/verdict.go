@@ -1,0 +1,135 @@
+package health
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"barnabas/internal/zk/znode"
+)
+
+// View has the current report of every registered broker. It is empty while the
+// detector is off (invariant 1), and is never modified.
+type View map[int32]znode.Health
+
+// evidence returns why one broker cannot reach another, or "".
+func (v View) evidence(by, against int32) string {
+	target, ok := v[against]
+	for _, u := range v[by].Unreachable {
+		if ok && by != against && u.Broker == against && u.Epoch == target.Epoch {
+			return u.Reason
+		}
+	}
+	return ""
+}
+
+// Accuses reports whether one broker has found another unreachable.
+func (v View) Accuses(by, against int32) bool { return v.evidence(by, against) != "" }
+
+// Connected reports whether neither of two brokers accuses the other.
+func (v View) Connected(a, b int32) bool { return !v.Accuses(a, b) && !v.Accuses(b, a) }
+
+// Verdict is the outcome of a View. The zero Verdict suspects nobody.
+type Verdict struct {
+	View
+	// Unreachable has the evidence against each broker that its peers cannot reach.
+	Unreachable map[int32]string
+}
+
+// Judge finds the unreachable brokers, the most accused first. Their own
+// accusations then no longer count, so one side of a split prevails: the larger
+// one, or else that of the controller.
+func (v View) Judge(controller int32) Verdict {
+	verdict := Verdict{View: v, Unreachable: map[int32]string{}}
+	trusted := slices.Sorted(maps.Keys(v))
+	for {
+		var suspect int32
+		var accusers []int32
+		best := 0
+		for _, id := range trusted {
+			by := v.confirmed(id, trusted)
+			score := 2 * len(by)
+			if slices.Contains(by, controller) {
+				score++
+			}
+			if score > best {
+				suspect, accusers, best = id, by, score
+			}
+		}
+		if best == 0 {
+			return verdict
+		}
+		evidence := make([]string, len(accusers))
+		for i, by := range accusers {
+			evidence[i] = fmt.Sprintf("broker %d: %s", by, v.evidence(by, suspect))
+		}
+		verdict.Unreachable[suspect] = "unreachable (" + strings.Join(evidence, "; ") + ")"
+		trusted = slices.DeleteFunc(trusted, func(id int32) bool { return id == suspect })
+	}
+}
+
+// confirmed returns the trusted accusers of a broker that reach another of them
+// (invariant 3).
+func (v View) confirmed(id int32, trusted []int32) (confirmed []int32) {
+	accusers := slices.DeleteFunc(slices.Clone(trusted), func(by int32) bool { return !v.Accuses(by, id) })
+	for _, a := range accusers {
+		if slices.ContainsFunc(accusers, func(b int32) bool { return a != b && v.Connected(a, b) }) {
+			confirmed = append(confirmed, a)
+		}
+	}
+	return confirmed
+}
+
+// MayReplace returns the evidence on which a candidate may take over from the
+// controller, or "". That takes a majority of the registered brokers, the
+// candidate among them.
+func (v View) MayReplace(candidate, controller int32) string {
+	if !v.Accuses(candidate, controller) {
+		return ""
+	}
+	verdict := v.Judge(controller)
+	if verdict.Unreachable[candidate] != "" || 2*len(v.confirmed(controller, slices.Collect(maps.Keys(v)))) <= len(v) {
+		return ""
+	}
+	return verdict.Unreachable[controller]
+}
+
+// Suspects returns the brokers that are unreachable or report a disk fault, in order.
+func (v Verdict) Suspects() (ids []int32) {
+	for id := range v.View {
+		if v.Evidence(id) != "" {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// Evidence returns why a broker is suspect, or "".
+func (v Verdict) Evidence(id int32) string {
+	switch h := v.View[id]; {
+	case v.Unreachable[id] != "":
+		return v.Unreachable[id]
+	case h.DiskFault != "":
+		return h.DiskFault
+	case len(h.Failed) > 0:
+		first := slices.Min(slices.Collect(maps.Keys(h.Failed)))
+		return fmt.Sprintf("disk errors in %d partitions (%s: %s)", len(h.Failed), first, h.Failed[first])
+	case h.DiskFull:
+		return DiskFull
+	}
+	return ""
+}
+
+// DiskFull is the evidence against a broker that has no disk space left.
+const DiskFull = "the disk is full"
+
+// DiskFault returns why a broker's disk cannot serve a partition, or "".
+func (v View) DiskFault(id int32, partition fmt.Stringer) string {
+	h := v[id]
+	if h.DiskFault != "" || len(h.Failed) == 0 {
+		return h.DiskFault
+	}
+	return h.Failed[partition.String()]
+}

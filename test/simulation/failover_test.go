@@ -1,0 +1,123 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+)
+
+// TestFailoverTimes checks the failure detector's bounds in virtual time, with its
+// default setting. Session expiry is too late for them.
+func TestFailoverTimes(t *testing.T) {
+	isolate := func(m *machine, d time.Duration) {
+		for _, other := range m.w.machines {
+			m.w.net.block(m.host, other.host, d)
+		}
+	}
+	for i, c := range []struct {
+		name   string
+		within time.Duration // 0: nothing may move
+		inject func(m *machine)
+	}{
+		{"kill", 1500 * time.Millisecond, func(m *machine) { m.current().exit(time.Minute) }},
+		{"long pause", 5 * time.Second, func(m *machine) { m.current().net.pause(time.Minute) }},
+		{"one-way partition", 5 * time.Second, func(m *machine) { isolate(m, time.Minute) }},
+		{"short pause", 0, func(m *machine) { m.current().net.pause(2800 * time.Millisecond) }},
+		{"stall of all links", 0, func(m *machine) {
+			for i, m := range m.w.machines {
+				isolate(m, 3500*time.Millisecond+time.Duration(i)*100*time.Millisecond)
+			}
+		}},
+	} {
+		for j, role := range []string{"controller", "other"} {
+			if c.within == 0 && j > 0 {
+				continue
+			}
+			t.Run(c.name+"/"+role, func(t *testing.T) {
+				onIdleCluster(t, uint64(2*i+j), func(check *client) error {
+					w := check.w
+					victim, before := w.machines[(int(w.tree.controller())-1+j)%len(w.machines)], w.leaderEpochs()
+					c.inject(victim)
+					if c.within > 0 {
+						wait(w.ctx, c.within)
+						return check.failedOver(victim)
+					}
+					if wait(w.ctx, 6*time.Second); !maps.Equal(before, w.leaderEpochs()) {
+						return fmt.Errorf("the leader epochs went from %v to %v", before, w.leaderEpochs())
+					}
+					return nil
+				})
+			})
+		}
+	}
+}
+
+// onIdleCluster runs f on a healthy cluster that has its topics.
+func onIdleCluster(t *testing.T, seed uint64, f func(*client) error) {
+	h := &history{}
+	var err error
+	synctest.Test(t, func(*testing.T) {
+		ctx, cancel := context.WithCancel(context.Background())
+		rng := newRandom(seed)
+		h.start = time.Now()
+		w := &world{ctx: ctx, history: h, totals: &totals{}, ledger: newLedger(), net: newNetwork(rng.fork(), time.Millisecond),
+			changes: make(chan struct{}), tree: &tree{nodes: map[string]*jute.GetDataResponse{}}}
+		defer w.running.Wait()
+		defer cancel()
+		w.wakeClients()
+		w.zk = startEnsemble(w)
+		w.startBrokers(rng.fork())
+		c := w.newClient(ctx, "check", rng.fork())
+		defer c.close()
+		if c.eventually(c.healthy) && c.eventually(c.createTopics) && c.eventually(c.healthy) {
+			wait(ctx, rng.between(2*time.Second, 3*time.Second))
+			err = f(c)
+		}
+	})
+	if err != nil || len(h.violations) > 0 {
+		t.Errorf("%v %v\n%s", err, h.violations, h.text(false))
+	}
+}
+
+func (w *world) leaderEpochs() map[string]int32 {
+	epochs := map[string]int32{znode.ControllerEpochPath: w.tree.node(znode.ControllerEpochPath).Stat.Version}
+	for _, p := range w.tree.partitions() {
+		epochs[p.String()] = p.LeaderEpoch
+	}
+	return epochs
+}
+
+// failedOver checks that no partition waits for a broker,
+// and that the other brokers know it.
+func (c *client) failedOver(victim *machine) error {
+	id := int32(victim.host)
+	for _, p := range c.w.tree.partitions() {
+		if len(p.Replicas) > 1 && (p.Leader < 0 || slices.Contains(p.ISR, id)) {
+			return fmt.Errorf("%v has leader %d and ISR %v", p, p.Leader, p.ISR)
+		}
+	}
+	for _, m := range c.w.machines {
+		if m == victim {
+			continue
+		}
+		r := c.metadata(int32(m.host))
+		if r == nil || r.ControllerID == id {
+			return fmt.Errorf("%s knows no working controller", m.name)
+		}
+		for _, t := range r.Topics {
+			for _, p := range t.Partitions {
+				if len(p.Replicas) > 1 && p.Leader == id {
+					return fmt.Errorf("%s takes the victim for the leader of %s-%d", m.name, *t.Topic, p.Partition)
+				}
+			}
+		}
+	}
+	return nil
+}
