@@ -36,7 +36,7 @@ type Client struct {
 	ctx context.Context
 
 	link        controllerLink
-	kin         kin
+	identities  identities
 	verifier    *verifier
 	markerConns markerConns
 
@@ -47,17 +47,17 @@ type Client struct {
 // ctx; Close must be called afterwards.
 func New(ctx context.Context, o Options) *Client {
 	c := &Client{o: o, ctx: ctx}
-	c.link.c, c.kin.c = c, c
+	c.link.c, c.identities.c = c, c
 	c.verifier = newVerifier(c)
 	c.markerConns.byBroker = map[int32]*peer.Conn{}
 	return c
 }
 
 // Run identifies the live brokers for AllBarnabas until the context of New ends.
-func (c *Client) Run() { c.kin.run(c.ctx) }
+func (c *Client) Run() { c.identities.run(c.ctx) }
 
 // AllBarnabas reports whether every live broker has identified itself as Barnabas.
-func (c *Client) AllBarnabas() bool { return c.kin.all() }
+func (c *Client) AllBarnabas() bool { return c.identities.all() }
 
 // Close closes the connections. Requests in flight fail.
 func (c *Client) Close() {
@@ -82,7 +82,7 @@ func controlListener(c *config.Broker) string {
 	return c.InterBrokerListener()
 }
 
-// clientID is how this broker's requests to others are signed, as Kafka's are.
+// clientID is the client id of requests to other brokers, as in Kafka.
 func (c *Client) clientID() string { return strconv.Itoa(int(c.o.BrokerID)) }
 
 // Dialer connects to the inter-broker listener of other brokers.

@@ -118,7 +118,7 @@ const (
 )
 
 // AllocateProducerIDs asks the active controller for a block of producer ids,
-// again after each refusal, until ctx ends.
+// again after each error, until ctx ends.
 func (c *Client) AllocateProducerIDs(ctx context.Context) (start int64, count int32, err error) {
 	for backoff := minAllocationBackoff; ; backoff = min(2*backoff, maxAllocationBackoff) {
 		if start, count, err = c.askForProducerIDs(ctx); err == nil {

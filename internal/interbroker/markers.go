@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// MarkerBackoff is the pause after a leader refused transaction markers, or while
+// MarkerBackoff is the pause after a leader rejected transaction markers, or while
 // a partition has no leader.
 const MarkerBackoff = 100 * time.Millisecond
 
@@ -43,7 +43,7 @@ func (c *Client) WriteMarkers(ctx context.Context, broker int32, ends []markers.
 	if err != nil {
 		return nil, err
 	}
-	// Kafka answers markers and partitions in any order.
+	// Kafka returns markers and partitions in any order.
 	type place struct {
 		producer int64
 		wire.TopicPartition

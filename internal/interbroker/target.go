@@ -13,7 +13,7 @@ import (
 )
 
 // controlPause bounds the pauses between tries to reach a broker for the
-// controller, who itself waits 100 ms after each.
+// controller, which itself waits 100 ms after each.
 const controlPause = 100 * time.Millisecond
 
 // remote is another broker. Its calls come from one sender, with one context,
@@ -41,11 +41,11 @@ func (c *Client) Target(id int32, endpoints []controller.Endpoint) controller.Ta
 	})}
 }
 
-func ask[R kmsg.Response](ctx context.Context, r *remote, request kmsg.Request) (answer R, err error) {
+func ask[R kmsg.Response](ctx context.Context, r *remote, request kmsg.Request) (result R, err error) {
 	r.once.Do(func() { context.AfterFunc(ctx, r.conn.Close) })
 	response, err := r.conn.Request(ctx, request)
 	if err != nil {
-		return answer, err
+		return result, err
 	}
 	return response.(R), nil
 }

@@ -119,11 +119,11 @@ func (v *verifier) send(conn *peer.Conn, all []*verification) {
 	found := map[string]map[wire.TopicPartition]wire.Code{}
 	failed := wire.None
 	if err == nil {
-		answer := response.(*kmsg.AddPartitionsToTxnResponse)
-		if failed = wire.Code(answer.ErrorCode); failed == wire.ClusterAuthorizationFailed {
+		result := response.(*kmsg.AddPartitionsToTxnResponse)
+		if failed = wire.Code(result.ErrorCode); failed == wire.ClusterAuthorizationFailed {
 			failed = wire.TransactionAbortable // which is not the producer's fault: it was not verified
 		}
-		for _, t := range answer.Transactions {
+		for _, t := range result.Transactions {
 			codes := map[wire.TopicPartition]wire.Code{}
 			for _, topic := range t.Topics {
 				for _, p := range topic.Partitions {

@@ -41,8 +41,8 @@ func (d *detector) responded(id peerID) (changed bool) {
 	return changed
 }
 
-// refused records a refused connection, and reports whether the evidence changed.
-func (d *detector) refused(id peerID) (changed bool) {
+// portClosed records ECONNREFUSED, and reports whether the evidence changed.
+func (d *detector) portClosed(id peerID) (changed bool) {
 	p := d.peers[id]
 	if p == nil || p.reason != "" {
 		return false

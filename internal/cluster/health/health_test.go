@@ -87,8 +87,8 @@ func TestSilenceCountsOnlyWhileAnotherPeerResponds(t *testing.T) {
 	if !d.responded(b) || d.evidence() != nil {
 		t.Error("a response did not withdraw the evidence")
 	}
-	if !d.refused(a) || len(d.evidence()) != 1 {
-		t.Error("a refused connection was no evidence")
+	if !d.portClosed(a) || len(d.evidence()) != 1 {
+		t.Error("ECONNREFUSED was no evidence")
 	}
 }
 

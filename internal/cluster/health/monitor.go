@@ -194,7 +194,7 @@ func (m *Monitor) probeLoop(ctx context.Context, id peerID, p *probe) {
 		m.mu.Lock()
 		switch {
 		case errors.Is(err, syscall.ECONNREFUSED):
-			changed = m.mu.detector.refused(id)
+			changed = m.mu.detector.portClosed(id)
 		case err == nil, rejectedCredentials(err):
 			changed = m.mu.detector.responded(id)
 		}

@@ -11,34 +11,34 @@ import (
 	"barnabas/internal/protocol/peer"
 )
 
-// kinTimeout bounds one question to a broker whether it is Barnabas.
-const kinTimeout = 5 * time.Second
+// identifyTimeout bounds one ApiVersions request that identifies a broker.
+const identifyTimeout = 5 * time.Second
 
-// kinWarnAttempt is the failed attempt that is logged, a few seconds after the first.
-const kinWarnAttempt = 10
+// identifyWarnAttempt is the failed attempt that is logged, a few seconds after the first.
+const identifyWarnAttempt = 10
 
-// kin knows which of the live brokers are Barnabas: each is asked when
-// UpdateMetadata tells of it, and again when it may be another process. One
-// goroutine, run, follows the metadata; each question has one of its own.
-type kin struct {
+// identities tracks which live brokers are Barnabas. Each is probed when it appears
+// in the metadata, and again when it may be another process. One goroutine, run,
+// follows the metadata; each probe has its own.
+type identities struct {
 	c  *Client
 	mu struct {
 		sync.Mutex
-		known map[int32]relation // all but this broker
+		known map[int32]identity // all but this broker
 	}
 }
 
-// relation is what is known of a broker. Since and the controller's epoch tell
-// whether to ask again: a new controller may have missed that a broker went.
-type relation struct {
+// identity is the result of a probe. A change of since or of the controller epoch
+// repeats the probe: a new controller may have missed that a broker restarted.
+type identity struct {
 	since uint64
 	epoch int32
-	stop  context.CancelFunc // of the question
+	stop  context.CancelFunc // cancels the probe
 	ours  bool
 }
 
-// all tells whether every live broker has said that it is Barnabas.
-func (k *kin) all() bool {
+// all reports whether every live broker has identified itself as Barnabas.
+func (k *identities) all() bool {
 	cluster := k.c.o.Metadata.Cluster()
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -49,15 +49,15 @@ func (k *kin) all() bool {
 }
 
 // run follows the live brokers until ctx ends.
-func (k *kin) run(ctx context.Context) {
+func (k *identities) run(ctx context.Context) {
 	k.mu.Lock()
-	k.mu.known = map[int32]relation{}
+	k.mu.known = map[int32]identity{}
 	k.mu.Unlock()
-	var asking sync.WaitGroup
-	defer asking.Wait()
+	var probes sync.WaitGroup
+	defer probes.Wait()
 	for {
 		changed := k.c.o.Metadata.Changed()
-		k.follow(ctx, k.c.o.Metadata.Cluster(), &asking)
+		k.follow(ctx, k.c.o.Metadata.Cluster(), &probes)
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -66,8 +66,8 @@ func (k *kin) run(ctx context.Context) {
 	}
 }
 
-// follow forgets who is gone and asks who is new.
-func (k *kin) follow(ctx context.Context, cluster *metadata.Cluster, asking *sync.WaitGroup) {
+// follow forgets departed brokers and probes new ones.
+func (k *identities) follow(ctx context.Context, cluster *metadata.Cluster, probes *sync.WaitGroup) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for id, r := range k.mu.known {
@@ -86,17 +86,17 @@ func (k *kin) follow(ctx context.Context, cluster *metadata.Cluster, asking *syn
 			r.stop()
 		}
 		ctx, cancel := context.WithCancel(ctx)
-		k.mu.known[broker.ID] = relation{since: broker.Since, epoch: cluster.ControllerEpoch, stop: cancel, ours: same && r.ours}
-		asking.Go(func() {
+		k.mu.known[broker.ID] = identity{since: broker.Since, epoch: cluster.ControllerEpoch, stop: cancel, ours: same && r.ours}
+		probes.Go(func() {
 			defer cancel()
-			k.ask(ctx, broker)
+			k.probe(ctx, broker)
 		})
 	}
 }
 
-// ask asks a broker until it answers.
-func (k *kin) ask(ctx context.Context, broker *metadata.Broker) {
-	conn := k.c.kinConn(func() (string, bool) {
+// probe retries until the broker responds.
+func (k *identities) probe(ctx context.Context, broker *metadata.Broker) {
+	conn := k.c.identifyConn(func() (string, bool) {
 		e := broker.Endpoint(k.c.o.Config.Load().InterBrokerListener())
 		if e == nil {
 			return "", false
@@ -107,14 +107,14 @@ func (k *kin) ask(ctx context.Context, broker *metadata.Broker) {
 	for attempt := 1; ctx.Err() == nil; attempt++ {
 		versions, err := conn.Versions(ctx)
 		if err != nil {
-			if attempt == kinWarnAttempt && ctx.Err() == nil {
+			if attempt == identifyWarnAttempt && ctx.Err() == nil {
 				k.c.o.Logger.Warn("registered broker is unreachable; retrying", "broker", broker.ID, "err", err)
 			}
-			continue // after a pause, which conn makes
+			continue // conn backs off
 		}
 		k.mu.Lock()
 		defer k.mu.Unlock()
-		if r := k.mu.known[broker.ID]; ctx.Err() == nil { // or the question was asked anew
+		if r := k.mu.known[broker.ID]; ctx.Err() == nil { // otherwise a newer probe has replaced this one
 			r.ours = versions.ExtensionLevel() > 0
 			k.mu.known[broker.ID] = r
 		}
@@ -122,14 +122,13 @@ func (k *kin) ask(ctx context.Context, broker *metadata.Broker) {
 	}
 }
 
-func (c *Client) kinConn(address func() (string, bool)) *peer.Conn {
-	return peer.New(peer.Options{Address: address, ClientID: c.clientID(), Negotiate: true, Timeout: kinTimeout, Dialer: c.Dialer()})
+func (c *Client) identifyConn(address func() (string, bool)) *peer.Conn {
+	return peer.New(peer.Options{Address: address, ClientID: c.clientID(), Negotiate: true, Timeout: identifyTimeout, Dialer: c.Dialer()})
 }
 
-// Identify asks for the controller whether a broker is Barnabas, by the
-// endpoints of its registration.
+// Identify reports whether the broker with these registered endpoints is Barnabas.
 func (c *Client) Identify(ctx context.Context, endpoints []controller.Endpoint) (bool, error) {
-	conn := c.kinConn(func() (string, bool) { return addressIn(endpoints, controlListener(c.o.Config.Load())) })
+	conn := c.identifyConn(func() (string, bool) { return addressIn(endpoints, controlListener(c.o.Config.Load())) })
 	defer conn.Close()
 	versions, err := conn.Versions(ctx)
 	return err == nil && versions.ExtensionLevel() > 0, err
