@@ -57,7 +57,7 @@ func dumpTree(t *testing.T, zk *zookeeper.Client, path string) []string {
 	}
 	slices.Sort(children)
 	for _, c := range children {
-		if path == "/" && c == "zookeeper" {
+		if path == "/" && (c == "zookeeper" || c == "barnabas_health") { // the server's own, and our documented addition
 			continue
 		}
 		out = append(out, dumpTree(t, zk, strings.TrimRight(path, "/")+"/"+c)...)
