@@ -69,7 +69,7 @@ func (b *Broker) deriveListeners(p *problems) {
 			wildcardText(advertisedKey, l))
 	}
 	instead := ""
-	if b.Has("security.inter.broker.protocol") { // both are too many
+	if b.Has("security.inter.broker.protocol") { // the two are mutually exclusive
 		instead = ", in place of security.inter.broker.protocol"
 	}
 	p.conflict(slices.Contains(names, b.interBroker), "inter.broker.listener.name",

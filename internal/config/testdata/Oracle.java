@@ -1,5 +1,5 @@
 // Asks Apache Kafka 3.9.1 what it makes of properties, for the files beside
-// this one. Run it with the folder of Kafka's jars on the class path:
+// this one. Run it with the directory of Kafka's jars on the class path:
 //
 //   java -cp "$JARS/*" Oracle.java definitions DIR   writes kafka-3.9.1-*.txt
 //   java -cp "$JARS/*" Oracle.java properties  <files.in  >../../java/properties/testdata/java.txt
@@ -29,7 +29,7 @@ public class Oracle {
         return HexFormat.of().formatHex(s.getBytes("UTF-8"));
     }
 
-    // A line is a file in hexadecimal; the answer is its keys and values, each in hexadecimal UTF-8.
+    // A line is a file in hexadecimal; the result is its keys and values, each in hexadecimal UTF-8.
     static String properties(String line) throws Exception {
         Properties p = new Properties();
         try {
@@ -43,7 +43,7 @@ public class Oracle {
         return b.toString();
     }
 
-    // A line is a type and a text; the answer is what the value is printed as.
+    // A line is a type and a text; the result is what the value is printed as.
     static String value(String line) {
         String[] f = line.split("\t", -1);
         ConfigDef.Type t = ConfigDef.Type.valueOf(f[0]);
@@ -54,7 +54,7 @@ public class Oracle {
         }
     }
 
-    // A line is properties, key=value, separated by a space-semicolon-space; the answer is Kafka's verdict.
+    // A line is properties, key=value, separated by a space-semicolon-space; the result is Kafka's verdict.
     static String statik(String line) {
         Properties p = new Properties();
         p.put("zookeeper.connect", "localhost:2181");
