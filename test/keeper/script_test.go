@@ -3,6 +3,8 @@ package keeper
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 
 	"barnabas/internal/zk/jute"
 )
@@ -233,7 +235,11 @@ func (g *generator) setWatches() op {
 		}
 		return list
 	}
-	one := jute.SetWatchesRequest{Data: paths(), Exist: paths(), Child: paths()}
+	// Apache 3.8 triggers restored watches without checking ACLs; see docs/differences.md.
+	public := func() []string {
+		return slices.DeleteFunc(paths(), func(p string) bool { return strings.HasPrefix(p, "/acl") })
+	}
+	one := jute.SetWatchesRequest{Data: public(), Exist: public(), Child: public()}
 	if g.chance(50) {
 		return op{op: jute.OpSetWatches, lag: int64(g.IntN(40)), body: &one}
 	}

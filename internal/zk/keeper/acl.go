@@ -14,15 +14,22 @@ import (
 // A nil ACL stands for world:anyone with every permission, which nearly every
 // node has.
 
+// maxExpandedACL bounds the encoded size that the "auth" entries of an ACL
+// expand to, since each is multiplied by the connection's identities.
+const maxExpandedACL = 1 << 20
+
 // fixACL returns the ACL that a create or setACL stores: without duplicates,
 // "auth" replaced by the authenticated identities of the connection
 // (PrepRequestProcessor.fixupACL).
 func fixACL(acl []jute.ACL, auth []jute.ID) ([]jute.ACL, jute.Error) {
 	var fixed []jute.ACL
-	for i, a := range acl {
-		if slices.Contains(acl[:i], a) {
+	seen := map[jute.ACL]struct{}{}
+	expanded := 0
+	for _, a := range acl {
+		if _, duplicate := seen[a]; duplicate {
 			continue
 		}
+		seen[a] = struct{}{}
 		switch a.ID.Scheme {
 		case "world":
 			if a.ID.ID != "anyone" {
@@ -34,9 +41,10 @@ func fixACL(acl []jute.ACL, auth []jute.ID) ([]jute.ACL, jute.Error) {
 			for _, id := range auth {
 				if id.Scheme != "ip" && id != superID { // an address alone does not authenticate
 					fixed = append(fixed, jute.ACL{Perms: a.Perms, ID: id})
+					expanded += 12 + len(id.Scheme) + len(id.ID)
 				}
 			}
-			if len(fixed) == before {
+			if len(fixed) == before || expanded > maxExpandedACL {
 				return nil, jute.ErrInvalidACL
 			}
 		case "digest":

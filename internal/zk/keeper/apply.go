@@ -172,30 +172,64 @@ func (c *core) read(r *request) (jute.Record, jute.Error) {
 	case *jute.WatchTypeRequest:
 		return nil, c.watchesOf(r.client, r.op, q)
 	case *jute.MultiRequest:
-		m := &jute.MultiResponse{}
-		for _, op := range q.Ops {
-			w, ok := op.Request.(*jute.PathWatchRequest)
-			if !ok {
-				return nil, jute.ErrMarshallingError
-			}
-			body, err := c.readNode(r.client, op.Op, &jute.PathWatchRequest{Path: w.Path}) // the watch flag is ignored
-			res := jute.MultiResult{Op: op.Op}
-			switch body := body.(type) {
-			case *jute.GetDataResponse:
-				res.Data, res.Stat = body.Data, body.Stat
-			case *jute.GetChildrenResponse:
-				res.Children = body.Children
-			default:
-				res = jute.MultiResult{Op: jute.OpError, Err: err}
-			}
-			m.Results = append(m.Results, res)
-		}
-		return m, jute.OK
+		return c.multiRead(r.client, q)
 	}
 	if r.op == jute.OpWhoAmI {
 		return whoAmI(r.client.auth), jute.OK
 	}
 	return nil, jute.OK // ping
+}
+
+// multiRead handles a multiRead. It rejects one whose results exceed
+// c.maxMultiRead, because a small request can name a large node many times.
+func (c *core) multiRead(cl *client, q *jute.MultiRequest) (jute.Record, jute.Error) {
+	m, size := &jute.MultiResponse{}, 0
+	for _, op := range q.Ops {
+		w, ok := op.Request.(*jute.PathWatchRequest)
+		if !ok {
+			return nil, jute.ErrMarshallingError
+		}
+		body, err := c.readNode(cl, op.Op, &jute.PathWatchRequest{Path: w.Path}) // the watch flag is ignored
+		res := jute.MultiResult{Op: op.Op}
+		switch body := body.(type) {
+		case *jute.GetDataResponse:
+			res.Data, res.Stat = body.Data, body.Stat
+		case *jute.GetChildrenResponse:
+			res.Children = body.Children
+		default:
+			res = jute.MultiResult{Op: jute.OpError, Err: err}
+		}
+		size += len(res.Data)
+		for _, name := range res.Children {
+			size += 4 + len(name)
+		}
+		if size > c.maxMultiRead {
+			return nil, jute.ErrBadArguments
+		}
+		m.Results = append(m.Results, res)
+	}
+	return m, jute.OK
+}
+
+// estimateResponse estimates the size of the response to a read that will be
+// served once the pending writes are committed.
+func (c *core) estimateResponse(op jute.Op, body jute.Record) (size int) {
+	const childName = 64
+	switch q := body.(type) {
+	case *jute.PathWatchRequest:
+		switch n, ok := c.node(q.Path); {
+		case !ok:
+		case op == jute.OpGetData:
+			size = len(n.r.data)
+		case op == jute.OpGetChildren || op == jute.OpGetChildren2:
+			size = n.children * childName
+		}
+	case *jute.MultiRequest:
+		for _, sub := range q.Ops {
+			size = min(size+c.estimateResponse(sub.Op, sub.Request), c.maxMultiRead)
+		}
+	}
+	return size
 }
 
 // readNode handles exists, getData, getChildren and getChildren2.

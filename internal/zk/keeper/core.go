@@ -23,6 +23,7 @@ type core struct {
 	super                  string // "user:hash" of the super user, or ""
 	extended               bool   // TTL nodes are enabled
 	hardQuotas             bool   // quotas' hard limits are enforced
+	maxMultiRead           int    // bytes of data and names in one response
 	containers             containerPolicy
 	auth                   Authentication
 	nonceKey               []byte // random for each run
@@ -65,6 +66,9 @@ const (
 	maxTotalBytes       = 64 << 20
 	maxUnsent           = 1 << 20
 )
+
+// minMultiReadLimit bounds a multiRead response unless jute.maxbuffer is larger.
+const minMultiReadLimit = 16 << 20
 
 // client is the core's view of a connection. The core sets out and closed, and the
 // Server acts on them.
@@ -114,7 +118,7 @@ func newCore(img image, seed []byte, o Options, now time.Time) *core {
 	c := &core{
 		tick: o.TickTime, minTimeout: o.MinSessionTimeout, maxTimeout: o.MaxSessionTimeout,
 		super: o.SuperDigest, extended: !o.NoTTLNodes, hardQuotas: o.EnforceQuota, containers: o.containers(),
-		auth: o.Auth, nonceKey: seed,
+		auth: o.Auth, nonceKey: seed, maxMultiRead: max(minMultiReadLimit, o.MaxBuffer),
 		secret: img.secret, tree: img.tree, overlay: map[string]pendingNode{}, self: &session{},
 		sessions: map[int64]*session{}, expiry: newExpiryQueue(min(o.TickTime, expiryStep)), clients: map[*client]struct{}{},
 	}

@@ -20,7 +20,7 @@ type request struct {
 	bad     bool        // the body could not be decoded
 	late    bool        // arrived after the session's close was prepared
 	at      time.Time
-	size    int  // bytes of its frame
+	size    int  // bytes of its frame, plus the expected response of a queued read
 	txn     *txn // a write; nil for a read
 }
 
@@ -97,6 +97,9 @@ func (c *core) request(cl *client, in incoming, now time.Time) {
 	case jute.OpExists, jute.OpGetData, jute.OpGetACL, jute.OpGetChildren, jute.OpGetChildren2, jute.OpMultiRead,
 		jute.OpPing, jute.OpSetWatches, jute.OpSetWatches2, jute.OpAddWatch, jute.OpCheckWatches, jute.OpRemoveWatches,
 		jute.OpGetEphemerals, jute.OpGetAllChildrenNumber, jute.OpWhoAmI:
+		if len(s.queue) > 0 { // queued reads are served in one burst, whatever the output limit
+			r.size += c.estimateResponse(r.op, r.body)
+		}
 		c.take(r)
 		c.enqueue(r, nil)
 	default:

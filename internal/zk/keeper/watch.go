@@ -176,19 +176,23 @@ func (c *core) watchesOf(cl *client, op jute.Op, q *jute.WatchTypeRequest) jute.
 
 // setWatches restores the watches of a client's earlier connection and immediately
 // triggers those whose node has changed (DataTree.setWatches).
+//
+// The watch on a node that the client may not read is set without an event,
+// whether or not the node has changed.
 func (c *core) setWatches(cl *client, r *jute.SetWatchesRequest) {
+	readable := func(n *node) bool { return allowed(n.acl, jute.PermRead, cl.auth) }
 	for _, path := range r.Data {
 		switch n := c.tree.get(path); {
 		case n == nil:
 			c.notify(cl, jute.EventNodeDeleted, path)
-		case n.mzxid > r.RelativeZxid:
+		case n.mzxid > r.RelativeZxid && readable(n):
 			c.notify(cl, jute.EventNodeDataChanged, path)
 		default:
 			c.watch(dataWatch, path, cl, once)
 		}
 	}
 	for _, path := range r.Exist {
-		if c.tree.get(path) != nil {
+		if n := c.tree.get(path); n != nil && readable(n) {
 			c.notify(cl, jute.EventNodeCreated, path)
 		} else {
 			c.watch(dataWatch, path, cl, once)
@@ -198,7 +202,7 @@ func (c *core) setWatches(cl *client, r *jute.SetWatchesRequest) {
 		switch n := c.tree.get(path); {
 		case n == nil:
 			c.notify(cl, jute.EventNodeDeleted, path)
-		case n.pzxid > r.RelativeZxid:
+		case n.pzxid > r.RelativeZxid && readable(n):
 			c.notify(cl, jute.EventNodeChildrenChanged, path)
 		default:
 			c.watch(childWatch, path, cl, once)

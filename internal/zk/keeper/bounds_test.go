@@ -1,0 +1,104 @@
+package keeper
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/internal/zk/jute"
+)
+
+func TestMultiReadResponseIsBounded(t *testing.T) {
+	c := connect(t, open(t, quiet()))
+	call(t, c, jute.OpCreate, create("/big", strings.Repeat("x", 1<<20), jute.Persistent), jute.OK)
+	call(t, c, jute.OpCreate, create("/big/"+strings.Repeat("n", 1<<20), "", jute.Persistent), jute.OK)
+	for _, op := range []jute.Op{jute.OpGetData, jute.OpGetChildren} {
+		read := []jute.MultiOp{{Op: op, Request: &jute.PathWatchRequest{Path: "/big"}}}
+		call(t, c, jute.OpMultiRead, &jute.MultiRequest{Ops: slices.Repeat(read, 400)}, jute.ErrBadArguments)
+		f := call(t, c, jute.OpMultiRead, &jute.MultiRequest{Ops: slices.Repeat(read, 8)}, jute.OK)
+		if n := len(f.Body.(*jute.MultiResponse).Results); n != 8 {
+			t.Errorf("%v: %d results", op, n)
+		}
+	}
+}
+
+// Reads that wait behind a write are all served when it commits, so their
+// responses must count against the connection's limit before they exist.
+func TestReadsBehindAWriteCountTheirResponses(t *testing.T) {
+	o, err := quiet().withDefaults()
+	if err != nil {
+		t.Fatal(err)
+	}
+	read := &jute.PathWatchRequest{Path: "/big"}
+	for op, body := range map[jute.Op]jute.Record{
+		jute.OpGetData:   read,
+		jute.OpMultiRead: &jute.MultiRequest{Ops: []jute.MultiOp{{Op: jute.OpGetData, Request: read}}},
+	} {
+		now := time.Unix(1, 0)
+		c := newCore(image{}, make([]byte, 32), o, now)
+		cl := c.connected("127.0.0.1", "127.0.0.1:1", now)
+		c.connect(cl, &jute.ConnectRequest{Timeout: 10000}, now)
+		c.committed(c.takeBatch(), now)
+		c.request(cl, incoming{RequestHeader: jute.RequestHeader{Op: jute.OpCreate}, body: create("/big", strings.Repeat("x", 1<<20), jute.Persistent)}, now)
+		for i := 0; i < 50 && !c.full(cl); i++ {
+			c.request(cl, incoming{RequestHeader: jute.RequestHeader{Op: op}, body: body, size: 20}, now)
+		}
+		c.committed(c.takeBatch(), now)
+		if n := len(cl.out); n < 1<<20 || n > 2*maxOutstandingBytes || c.bytes != 0 {
+			t.Errorf("%v: %d bytes of output, %d outstanding", op, n, c.bytes)
+		}
+	}
+}
+
+// With a quadratic search for duplicates this takes minutes.
+func TestLongACLsAreDeduplicated(t *testing.T) {
+	var acl []jute.ACL
+	for i := range 200_000 {
+		acl = append(acl, jute.ACL{Perms: jute.PermAll, ID: jute.ID{Scheme: "sasl", ID: fmt.Sprint(i)}})
+	}
+	if got, err := fixACL(slices.Concat(acl, acl), nil); err != jute.OK || !slices.Equal(got, acl) {
+		t.Fatalf("%d entries, %v", len(got), err)
+	}
+}
+
+func TestExpansionOfAuthEntriesIsBounded(t *testing.T) {
+	var acl []jute.ACL
+	var ids []jute.ID
+	for i := range 1000 {
+		acl = append(acl, jute.ACL{Perms: int32(i), ID: jute.ID{Scheme: "auth"}})
+		ids = append(ids, digestID(fmt.Append(nil, "user", i, ":password")))
+	}
+	if got, err := fixACL(acl[:2], ids); err != jute.OK || len(got) != 2000 {
+		t.Errorf("%d entries, %v", len(got), err)
+	}
+	if got, err := fixACL(acl, ids); err != jute.ErrInvalidACL {
+		t.Errorf("%d entries, %v", len(got), err)
+	}
+}
+
+func TestRestoredWatchesRequireReadPermission(t *testing.T) {
+	s := open(t, quiet())
+	owner, other := connect(t, s), connect(t, s)
+	call(t, owner, jute.OpAuth, &jute.AuthPacket{Scheme: "digest", Auth: []byte("u:p")}, jute.OK)
+	private := []jute.ACL{{Perms: jute.PermAll, ID: jute.ID{Scheme: "auth"}}}
+	call(t, owner, jute.OpCreate, &jute.CreateRequest{Path: "/secret", ACL: private}, jute.OK)
+	paths := []string{"/secret"}
+	watches := jute.SetWatchesRequest{Data: paths, Exist: paths, Child: paths}
+	for op, body := range map[jute.Op]jute.Record{
+		jute.OpSetWatches:  &watches,
+		jute.OpSetWatches2: &jute.SetWatches2Request{SetWatchesRequest: watches},
+	} {
+		if _, events, err := owner.Call(op, body); err != nil || len(events) != 3 {
+			t.Errorf("%v of the owner: %v, %v", op, events, err)
+		}
+		if _, events, err := other.Call(op, body); err != nil || len(events) != 0 {
+			t.Errorf("%v of another client: %v, %v", op, events, err)
+		}
+	}
+	call(t, owner, jute.OpSetData, &jute.SetDataRequest{Path: "/secret", Version: -1}, jute.OK)
+	if _, events, err := other.Call(jute.OpPing, nil); err != nil || len(events) != 0 {
+		t.Errorf("after a change: %v, %v", events, err)
+	}
+}
