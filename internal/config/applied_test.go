@@ -17,6 +17,7 @@ import (
 var readThrough = map[string]string{
 	"Advertise":            "advertised.listeners advertised.host.name advertised.port",
 	"CheckListenerClasses": "principal.builder.class",
+	"FlushVisibleTopics":   "log.flush.visible.topics",
 	"Consumers":            "group.coordinator.rebalance.protocols",
 	"ControlPlaneListener": "control.plane.listener.name",
 	"EncodePasswords":      "password.encoder.cipher.algorithm password.encoder.iterations password.encoder.key.length password.encoder.keyfactory.algorithm password.encoder.secret",

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -21,15 +22,16 @@ type Broker struct {
 	// values has every defined property, parsed; nil for null.
 	values map[string]value
 
-	jvm          JVMOptions
-	id           int32
-	ibp          IBP
-	zookeeper    Connect
-	listeners    []Listener
-	advertised   []Listener
-	protocols    map[string]Protocol // by listener name
-	interBroker  string
-	controlPlane string
+	jvm           JVMOptions
+	id            int32
+	ibp           IBP
+	zookeeper     Connect
+	visibleTopics *regexp.Regexp
+	listeners     []Listener
+	advertised    []Listener
+	protocols     map[string]Protocol // by listener name
+	interBroker   string
+	controlPlane  string
 
 	legacyUsed      []string // the legacyListenerKeys that are in effect
 	unappliedAccess []Warning
@@ -61,6 +63,10 @@ func build(static, perBroker, clusterWide map[string]string, jvm JVMOptions, p *
 	b.set = maps.Clone(b.static)
 	override(b.set, clusterWide)
 	override(b.set, perBroker)
+	// Kafka 4's default has this protocol, which Kafka 3.9 does not know. A warning says so.
+	if slices.Contains(splitList(b.set[rebalanceProtocols]), "streams") {
+		b.removeItems(rebalanceProtocols, func(name string) bool { return name == "streams" })
+	}
 	if b.KRaft() {
 		b.defaults = b.adaptKRaft()
 	} else {

@@ -43,7 +43,7 @@ var logDefinitions = []Definition{
 	def("log.flush.interval.ms", TypeLong, null, anything, High, ClusterWide,
 		"Maximum time between an append and its fsync."),
 	def("log.flush.visible.topics", TypeString, "", anything, Low, ReadOnly,
-		"Regular expression of topics whose records are acknowledged and visible only after fsync.").ours(),
+		"Comma-separated names or regular expressions of topics whose records are acknowledged and visible only after fsync.").ours(),
 	def("log.set.aside.retention.ms", TypeLong, "604800000", atLeast(-1), Low, ReadOnly,
 		"How long records that a follower truncated are kept in set-aside files; -1 keeps them until an operator deletes them.").ours(),
 	def("log.flush.offset.checkpoint.interval.ms", TypeInt, "60000", atLeast(0), High, ReadOnly,

@@ -44,14 +44,8 @@ func (b *Broker) adaptKRaft() (defaults map[string]string) {
 	for _, key := range ignoredByKRaft {
 		delete(b.set, key)
 	}
-	remove := func(key string, unwanted func(item string) bool) {
-		if text, ok := b.set[key]; ok {
-			b.set[key] = strings.Join(slices.DeleteFunc(splitList(text), unwanted), ",")
-		}
-	}
-	remove("listeners", b.isControllerListener)
-	remove("advertised.listeners", b.isControllerListener)
-	remove(rebalanceProtocols, func(name string) bool { return name == "streams" })
+	b.removeItems("listeners", b.isControllerListener)
+	b.removeItems("advertised.listeners", b.isControllerListener)
 
 	defaults = defaultsFor(b.set)
 	defaults["broker.id.generation.enable"] = "false" // lifts the bound of reserved.broker.max.id
@@ -63,6 +57,13 @@ func (b *Broker) adaptKRaft() (defaults map[string]string) {
 		}
 	}
 	return defaults
+}
+
+// removeItems removes items from the effective value of a list property.
+func (b *Broker) removeItems(key string, unwanted func(item string) bool) {
+	if text, ok := b.set[key]; ok {
+		b.set[key] = strings.Join(slices.DeleteFunc(splitList(text), unwanted), ",")
+	}
 }
 
 // isControllerListener takes a listener's name or its whole NAME://host:port.

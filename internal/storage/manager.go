@@ -115,11 +115,7 @@ func Open(o Options) (*Manager, error) {
 	m.movers, m.pace = make(chan struct{}, movers), newPace(o.Config.Int64("replica.alter.log.dirs.io.max.bytes.per.second"))
 	m.cleaner = newCleaner(m)
 	m.unconfirmed.wake = make(chan struct{}, 1)
-	if pattern := o.Config.String("log.flush.visible.topics"); pattern != "" {
-		if m.visible, err = regexp.Compile("^(?:" + pattern + ")$"); err != nil {
-			return nil, fmt.Errorf("log.flush.visible.topics: %w", err)
-		}
-	}
+	m.visible = o.Config.FlushVisibleTopics()
 	cache := newFileCache(o.FS, o.MaxOpenFiles)
 	for _, path := range o.Dirs {
 		path, err := filepath.Abs(path) // the form used by DescribeLogDirs and AlterReplicaLogDirs
