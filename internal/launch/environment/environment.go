@@ -132,6 +132,8 @@ func (t *translator) setVariable(name, key string) {
 	// except where it is the way to switch something off.
 	if value != "" || strings.HasSuffix(key, ".identification.algorithm") || strings.HasSuffix(key, ".listen") {
 		t.Set(name, key, value)
+	} else if key == "zookeeper.connect" && t.value(key) == "" && t.value("process.roles") == "" {
+		t.Warn(name, "the variable is empty, so the broker runs a cluster of its own on the embedded ZooKeeper")
 	}
 }
 

@@ -81,6 +81,10 @@ var translations = map[string]struct{ variables, files, want, finding string }{
 		variables: "KAFKA_ZOOKEEPER_CONECT=zk:2181",
 		finding:   "error: KAFKA_ZOOKEEPER_CONECT: zookeeper.conect looks like",
 	},
+	"empty zookeeper.connect": {
+		variables: "KAFKA_ZOOKEEPER_CONNECT=",
+		finding:   "a cluster of its own",
+	},
 	"wurstmeister volume": {
 		variables: "KAFKA_ADVERTISED_HOST_NAME=a | KAFKA_ZOOKEEPER_CONNECT=zk | KAFKA_BROKER_ID=1 | HOSTNAME=h",
 		files:     "/kafka/x=",
