@@ -52,7 +52,7 @@ func (b *Broker) activeProducers(topic string, index int32, result *kmsg.Describ
 		fail(b.missing([]byte(topic), index))
 		return nil
 	}
-	log, code := part.Leading(-1)
+	log, code := part.Serving(-1) // followers too: their state is compared to find hanging transactions
 	if code != wire.None {
 		fail(code)
 		return nil
