@@ -195,7 +195,8 @@ func (c *consumerGroup) waits(member *consumerMember) bool {
 }
 
 // leaveConsumers handles a LeaveGroup request to a consumer group
-// (classicGroupLeaveToConsumerGroup).
+// (classicGroupLeaveToConsumerGroup). As in Kafka 4, it also removes members of the
+// consumer protocol, because Admin.removeMembersFromConsumerGroup sends it.
 func (m *Machine) leaveConsumers(g *group, members []kmsg.LeaveGroupRequestMember, now time.Time, out *coordinator.Effects) (codes []wire.Code) {
 	c := g.consumer
 	var gone []*consumerMember
@@ -209,7 +210,7 @@ func (m *Machine) leaveConsumers(g *group, members []kmsg.LeaveGroupRequestMembe
 		}
 		switch {
 		case code != wire.None:
-		case member == nil || member.classic == nil || slices.Contains(gone, member):
+		case member == nil || slices.Contains(gone, member):
 			code = wire.UnknownMemberID
 		default:
 			gone = append(gone, member)
