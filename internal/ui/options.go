@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/java/keystore"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/tool/cli"
@@ -123,7 +124,7 @@ func (o *Options) tlsConfig() (*tls.Config, error) {
 	case key == "":
 		key = o.TLSCertFile
 	}
-	pair, err := tls.LoadX509KeyPair(o.TLSCertFile, key)
+	pair, err := keystore.LoadPEM(o.TLSCertFile, key)
 	if err != nil {
 		return nil, fmt.Errorf("TLS certificate %s: %w", o.TLSCertFile, err)
 	}

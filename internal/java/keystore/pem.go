@@ -7,10 +7,31 @@ import (
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
+	"slices"
 	"strings"
+
+	"barnabas/internal/java/textfile"
 )
 
 type pemFormat struct{}
+
+// LoadPEM reads a certificate chain and its key from two files, which may be the
+// same, with the tolerance of a PEM key store.
+func LoadPEM(chainFile, keyFile string) (tls.Certificate, error) {
+	var data []byte
+	for _, path := range slices.Compact([]string{chainFile, keyFile}) {
+		text, err := textfile.Read(path, maxStoreSize)
+		if err != nil {
+			return tls.Certificate{}, err
+		}
+		data = append(data, text...)
+	}
+	pairs, err := pemFormat{}.keyPairs(data, Store{})
+	if err != nil || len(pairs) == 0 {
+		return tls.Certificate{}, cmp.Or(err, errNoKey)
+	}
+	return pairs[0], nil
+}
 
 // pemBlocks is more lenient than package pem: a properties file joins continued
 // lines, so a block may be on one line with spaces in it.

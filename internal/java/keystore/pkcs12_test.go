@@ -103,6 +103,22 @@ func TestCertificatesWithAMissingLineOrWithoutArmor(t *testing.T) {
 	}
 }
 
+func TestPEMFilesAsEditorsSaveThem(t *testing.T) {
+	w := workshop{t, t.TempDir()}
+	w.certificate("ca", "/CN=ca", "", authority)
+	w.certificate("leaf", "/CN=localhost", "ca", "")
+	chain := w.read("leaf.pem", "ca.pem")
+	for name, text := range map[string]string{
+		"BOM": "\ufeff" + chain, "root first": w.read("ca.pem", "leaf.pem"), "indented": strings.ReplaceAll(chain, "\n", "\n  "),
+		"joined": strings.ReplaceAll(chain, "-\n-", "--"),
+	} {
+		w.write("chain", text)
+		if p, err := LoadPEM(w.path("chain"), w.path("leaf.key")); err != nil || len(p.Certificate) != 2 || p.Leaf.Subject.CommonName != "localhost" {
+			t.Errorf("%s: %d certificates, %v", name, len(p.Certificate), err)
+		}
+	}
+}
+
 func FuzzBER(f *testing.F) {
 	f.Add(indefinite(sealPKCS12("", plainSection(keyBag(1, marshal(1))))))
 	f.Fuzz(func(t *testing.T, data []byte) {
