@@ -22,7 +22,13 @@ func readList(c *cli.Call, file, list string, visit func(input.Value)) error {
 	if err != nil {
 		return err
 	}
-	fields := doc.Root().Fields("version", list)
+	fields := doc.Root().Fields("version", list, "proposed", "current")
+	if proposed := fields[2]; proposed.Present() { // from reassign-partitions --generate --output json
+		if fields[1].Present() {
+			proposed.Fail("expected either %q or \"proposed\", not both", list)
+		}
+		fields = proposed.Fields("version", list)
+	}
 	if version := fields[0]; version.Present() {
 		if n := version.Int(0, math.MaxInt32); n > 1 {
 			version.Fail("Not supported version field value %d", n)

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -135,5 +136,18 @@ func BenchmarkPlanOf100000Partitions(b *testing.B) {
 		if _, err := readInput("plan", file); err != nil {
 			b.Fatal(err)
 		}
+	}
+}
+
+func TestTheGeneratedJSONIsAPlan(t *testing.T) {
+	on := func(broker int32) plan { return plan{1, []move{{Topic: "t", Replicas: []int32{broker}}}} }
+	var out bytes.Buffer
+	c, file := &cli.Call{Out: &out, Err: &out}, filepath.Join(t.TempDir(), "plan.json")
+	if err := errors.Join(c.PrintJSON(map[string]any{"current": on(1), "proposed": on(2)}), os.WriteFile(file, out.Bytes(), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	out.Reset()
+	if moves, err := readPlan(c, file); err != nil || len(moves) != 1 || moves[0].Replicas[0] != 2 || out.Len() > 0 {
+		t.Errorf("%v, %v, %s", moves, err, &out)
 	}
 }

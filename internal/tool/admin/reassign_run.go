@@ -252,7 +252,9 @@ func throttle(c *cli.Call, admin *kadm.Client, moves, current []move, going []ka
 	if err != nil || c.JSON {
 		return err
 	}
-	fmt.Fprintln(c.Out, "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.")
+	if !c.Args.Has("wait") { // which removes the throttle itself
+		fmt.Fprintln(c.Out, "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.")
+	}
 	if rate >= 0 {
 		fmt.Fprintf(c.Out, "The inter-broker throttle limit was set to %d B/s\n", rate)
 	}
