@@ -35,8 +35,7 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
-// ErrStopped is what Start returns when its context ends before the broker
-// serves.
+// ErrStopped is returned by Start if its context is canceled during startup.
 var ErrStopped = errors.New("stopped while starting")
 
 // Options are the arguments of Start.
@@ -75,13 +74,13 @@ func (o *Options) fill() {
 	}
 }
 
-// Info is what a started broker tells of itself.
+// Info describes a started broker.
 type Info struct {
 	ID         int32
 	ClusterID  string
-	Listeners  []config.Listener // where it is bound
-	Advertised []config.Listener // what clients are told
-	Keeper     string            // host:port of the embedded ZooKeeper; "" if it serves nobody else or there is none
+	Listeners  []config.Listener // the bound addresses
+	Advertised []config.Listener // the addresses given to clients
+	Keeper     string            // host:port of the embedded ZooKeeper; "" if there is none or it has no listener
 	LogDirs    []string          // those that are online
 }
 
@@ -115,7 +114,7 @@ type Broker struct {
 	markers      *markers.Writer
 	security     *security.Manager
 	tokens       *dynconfig.Tokens          // nil if delegation tokens are disabled
-	handlers     atomic.Pointer[api.Broker] // api, once it is there
+	handlers     atomic.Pointer[api.Broker] // api, once it is built
 
 	controller *controller.Controller
 	peers      *interbroker.Client
@@ -128,18 +127,18 @@ type Broker struct {
 	quotas     *quota.Manager
 	configs    *dynconfig.Watcher
 
-	built   chan struct{}   // closed when the parts are there, see build
-	ctx     context.Context // ends when the broker stops
+	built   chan struct{}   // closed when build has created the components
+	ctx     context.Context // canceled at shutdown
 	cancel  context.CancelFunc
 	running sync.WaitGroup // the goroutines of this package
 
 	listeners *listeners.Set
 	bootstrap Bootstrap
 
-	// closers undo the start, last first. Start owns them, then Stop.
+	// closers undo startup, in reverse order. Start owns them, then Stop.
 	closers []closer
 
-	failed chan error // the first failure that ends the broker
+	failed chan error // the first fatal error
 }
 
 type closer struct {
@@ -147,8 +146,8 @@ type closer struct {
 	close func() error
 }
 
-// Start starts a broker and returns when it serves. With an error nothing of it
-// is left running. ctx ends the start early, not the broker.
+// Start starts a broker and returns once it serves. After an error nothing is left
+// running. Canceling ctx aborts startup, but does not stop a started broker.
 func Start(ctx context.Context, o Options) (*Broker, error) {
 	o.fill()
 	b := &Broker{log: o.Logger, level: o.Level, config: config.NewDynamic(o.Config), started: time.Now(),
@@ -175,14 +174,14 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	return b, nil
 }
 
-// Info returns what the broker tells of itself.
+// Info describes the broker.
 func (b *Broker) Info() Info {
 	info := b.info
 	info.Listeners, info.Advertised = b.listeners.Bound(), b.listeners.Advertised()
 	return info
 }
 
-// Failed returns a channel with the reason if the broker can't go on.
+// Failed returns a channel that receives the first fatal error.
 func (b *Broker) Failed() <-chan error { return b.failed }
 
 func (b *Broker) fail(err error) {
@@ -192,8 +191,9 @@ func (b *Broker) fail(err error) {
 	}
 }
 
-// Stop stops the broker cleanly: the controller moves leadership away, clients are let go, logs synced, checkpoints
-// and the clean mark written, the session closed.
+// Stop shuts the broker down cleanly: the controller moves leadership away,
+// connections are closed, logs are fsynced, checkpoints and the clean shutdown marker
+// are written, and the ZooKeeper session is closed.
 func (b *Broker) Stop() error {
 	b.metrics.SetState(metrics.PendingControlledShutdown)
 	b.replicas.Leave()
@@ -203,7 +203,7 @@ func (b *Broker) Stop() error {
 	return err
 }
 
-// closeAll undoes the start in reverse order.
+// closeAll undoes startup in reverse order.
 func (b *Broker) closeAll(clean bool) error {
 	b.cancel()
 	var errs []error

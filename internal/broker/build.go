@@ -70,8 +70,8 @@ func (b *Broker) openStorage(context.Context) error {
 	return nil
 }
 
-// dirFailed is called by the goroutine of a log dir, which may have failed when
-// it was opened.
+// dirFailed is called by a log directory's goroutine, possibly for a failure while the
+// directory was being opened.
 func (b *Broker) dirFailed(dir string, cause error) {
 	select {
 	case <-b.built:
@@ -82,14 +82,14 @@ func (b *Broker) dirFailed(dir string, cause error) {
 	b.replicas.DirFailed(dir)
 	for _, d := range b.storage.Dirs() {
 		if d.Err == nil {
-			b.tellOfDirFailure()
+			b.reportDirFailure()
 			return
 		}
 	}
 	b.fail(fmt.Errorf("all log directories have failed, most recently %s: %w", dir, cause))
 }
 
-// build makes the parts that keep the broker's state.
+// build creates the stateful components.
 func (b *Broker) build(context.Context) error {
 	c := b.config.Load()
 	b.metadata = metadata.New()
@@ -133,7 +133,7 @@ func (b *Broker) build(context.Context) error {
 			b.replicas.FetchersChanged()
 		}
 		b.replicas.DefaultsChanged()
-		b.storage.SetConfig(now) // the cleaner looks at once which logs are compacted now
+		b.storage.SetConfig(now) // the cleaner rechecks at once which logs are compacted
 	})
 	b.onClose("subscription", func() error { cancel(); return nil })
 	close(b.built)
@@ -141,7 +141,7 @@ func (b *Broker) build(context.Context) error {
 }
 
 func (b *Broker) startController(context.Context) error {
-	b.controller.Start() // before watch: it is to hear of a session's end
+	b.controller.Start() // before watch, so that it sees a session expiry
 	b.running.Add(3)
 	go func() { defer b.running.Done(); b.watch() }()
 	go func() { defer b.running.Done(); b.peers.Run() }()
@@ -151,21 +151,21 @@ func (b *Broker) startController(context.Context) error {
 	return nil
 }
 
-// token wakes the owner of a channel of capacity 1, unless one lies there.
-func token(changed chan<- struct{}) {
+// signal sends to a channel of capacity 1 without blocking.
+func signal(changed chan<- struct{}) {
 	select {
 	case changed <- struct{}{}:
 	default:
 	}
 }
 
-// firstMetadata bounds the wait for the controller's first word, which comes as
-// a request when the controller is another broker: so the server runs already.
-// Clients' Metadata requests wait as long (package api).
+// firstMetadata bounds the wait for the first UpdateMetadata. A remote controller
+// sends it as a request, so the server is already running. Clients' Metadata requests
+// wait as long (package api).
 const firstMetadata = 10 * time.Second
 
-// lastAnswers is how long a stop waits for the requests that are being worked on.
-const lastAnswers = 2 * time.Second
+// drainTimeout is how long shutdown waits for requests in flight.
+const drainTimeout = 2 * time.Second
 
 func (b *Broker) serve(ctx context.Context) error {
 	c := b.config.Load()
@@ -216,12 +216,12 @@ func (b *Broker) serve(ctx context.Context) error {
 	s.Start()
 	b.running.Go(func() { b.listeners.Run(b.ctx, s, b.member.Readvertise) })
 	b.onClose("server", func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), lastAnswers)
+		ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 		defer cancel()
 		if err := s.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			return err
 		}
-		b.log.Info("shutdown timeout; closed connections with requests in flight", "timeout", lastAnswers)
+		b.log.Info("shutdown timeout; closed connections with requests in flight", "timeout", drainTimeout)
 		return nil
 	})
 	changed := make(chan struct{}, 1)
@@ -229,12 +229,12 @@ func (b *Broker) serve(ctx context.Context) error {
 		of.Run(b.ctx, b.config, changed, func(c *config.Broker) { s.SetLimits(b.limits(c, of)) })
 	})
 	b.config.Subscribe(func(old, now *config.Broker) {
-		token(changed)
+		signal(changed)
 		if now.Int("max.connections") != old.Int("max.connections") {
 			b.warnIfFewDescriptors(now)
 		}
 	})
-	token(changed) // of what has changed since c was read
+	signal(changed) // for changes since c was read
 	wait, cancel := context.WithTimeout(ctx, firstMetadata)
 	defer cancel()
 	if !b.metadata.WaitFor(func() bool { return len(b.metadata.Cluster().Brokers) > 0 }, wait.Done()) {

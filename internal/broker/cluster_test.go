@@ -198,7 +198,7 @@ func (c *cluster) makeTopic(topic string, partitions int) {
 	}
 }
 
-func TestBrokersReplicateWhileTheyStopInTurn(t *testing.T) {
+func TestBrokersReplicateDuringARollingRestart(t *testing.T) {
 	for _, ibp := range []string{"3.9", "2.7-IV0"} {
 		t.Run("ibp-"+ibp, func(t *testing.T) {
 			c := startCluster(t, 3, map[string]string{"inter.broker.protocol.version": ibp})

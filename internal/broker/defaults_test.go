@@ -34,13 +34,13 @@ func led(t *testing.T, b *Broker, topic string) *replica.Partition {
 	return p
 }
 
-// refusal blocks the first warning about a topic that has no config in ZooKeeper.
-type refusal struct {
+// blockingLog blocks the first warning about a topic that has no config in ZooKeeper.
+type blockingLog struct {
 	held  chan struct{}
 	first atomic.Bool
 }
 
-func (r *refusal) Write(p []byte) (int, error) {
+func (r *blockingLog) Write(p []byte) (int, error) {
 	if bytes.Contains(p, []byte("compaction suspended")) && r.first.CompareAndSwap(false, true) {
 		r.held <- struct{}{}
 		<-r.held
@@ -50,9 +50,9 @@ func (r *refusal) Write(p []byte) (int, error) {
 
 // A default that changes between the look at a new partition's configuration and
 // the making of its log is in force there.
-func TestADefaultThatChangesWhileAPartitionIsMadeIsInForce(t *testing.T) {
+func TestDefaultChangedDuringPartitionCreationApplies(t *testing.T) {
 	c := startCluster(t, 0, nil) // min.insync.replicas is 2
-	r := &refusal{held: make(chan struct{})}
+	r := &blockingLog{held: make(chan struct{})}
 	c.log, c.dirs, c.ports, c.brokers = r, []string{t.TempDir()}, []int{0}, []*Broker{nil}
 	c.start(0)
 	defer c.stop(0)

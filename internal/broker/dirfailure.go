@@ -1,9 +1,8 @@
 package broker
 
-// tellOfDirFailure has the controller ask for the state of every replica here,
-// and so find leaders elsewhere for those that are gone (KIP-112). It returns at
-// once.
-func (b *Broker) tellOfDirFailure() {
+// reportDirFailure notifies the controller, which then queries every replica here and
+// elects other leaders for the offline ones (KIP-112). It does not block.
+func (b *Broker) reportDirFailure() {
 	if b.ctx.Err() != nil {
 		return
 	}

@@ -15,8 +15,7 @@ import (
 	"barnabas/internal/replica"
 )
 
-// newGroups makes the coordinator of consumer groups. It leads partitions when
-// roleChanged says so.
+// newGroups creates the group coordinator. roleChanged gives it its partitions.
 func (b *Broker) newGroups(c *config.Broker) *api.Groups {
 	conf := group.Config{
 		MinSession:    c.Duration("group.min.session.timeout.ms"),
@@ -93,26 +92,25 @@ func (b *Broker) roleChanged(p *replica.Partition) {
 	}
 }
 
-// partitionsDeleted has the committed offsets of partitions forgotten that are
-// no more.
+// partitionsDeleted deletes the committed offsets of deleted partitions.
 func (b *Broker) partitionsDeleted(gone []wire.TopicPartition) {
 	if len(gone) == 0 {
 		return
 	}
 	partitions, _ := b.groups.Led()
 	for _, partition := range partitions {
-		c := new(nobody)
+		c := new(discardReply)
 		b.groups.Do(partition, c, func(m *group.Machine, _ time.Time, out *coordinator.Effects) {
 			m.PartitionsDeleted(gone, c, out)
 		})
 	}
 }
 
-// nobody asks without waiting for an answer.
-type nobody struct{ _ byte }
+// discardReply is a coordinator.Caller that ignores the result.
+type discardReply struct{ _ byte }
 
-func (*nobody) Respond(any)    {}
-func (*nobody) Fail(wire.Code) {}
+func (*discardReply) Respond(any)    {}
+func (*discardReply) Fail(wire.Code) {}
 
 // randomUUID returns a UUID as Java's UUID.randomUUID prints it.
 func randomUUID() string {

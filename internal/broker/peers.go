@@ -19,7 +19,7 @@ func (b *Broker) newPeers() *interbroker.Client {
 	})
 }
 
-// clientID is how this broker's requests to others are signed, as Kafka's are.
+// clientID is the client id of inter-broker requests, as in Kafka.
 func (b *Broker) clientID() string { return strconv.Itoa(int(b.info.ID)) }
 
 // dialerTo connects to a listener of other brokers, which has the security of

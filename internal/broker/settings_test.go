@@ -13,7 +13,7 @@ import (
 // The properties of the logs and of the cleaner hold as soon as they are altered:
 // a log that was only to be deleted from, by a cleaner that rests for a day, is
 // compacted.
-func TestTheLogsTakeOtherDefaultsWhileTheBrokerRuns(t *testing.T) {
+func TestLogsApplyChangedDefaultsAtRuntime(t *testing.T) {
 	c := startCluster(t, 1, map[string]string{"log.cleaner.backoff.ms": "86400000", "log.segment.bytes": "500"})
 	client := c.client(kgo.DefaultProduceTopic("t"))
 	admin := kadm.NewClient(client)

@@ -5,12 +5,11 @@ import (
 	"time"
 )
 
-// controlledShutdown asks the active controller to move leadership away from
-// this broker before it stops, as often as controlled.shutdown.max.retries
-// says, until it leads nothing (KafkaServer.controlledShutdown). It is only
-// politeness: the stop goes on whatever comes of it. Without ZooKeeper nobody
-// can move a leadership, so one short try is enough: that of a broker that
-// alone has lost it.
+// controlledShutdown asks the active controller to move leadership away from this
+// broker, until it leads nothing or controlled.shutdown.max.retries is reached
+// (KafkaServer.controlledShutdown). It is best effort: shutdown continues whatever the
+// outcome. Leadership cannot move without ZooKeeper, so a disconnected broker makes
+// one short attempt, in case only its own connection is lost.
 func (b *Broker) controlledShutdown() {
 	c := b.config.Load()
 	if b.server == nil || !c.Bool("controlled.shutdown.enable") || len(b.metadata.Cluster().Brokers) < 2 {
@@ -40,12 +39,11 @@ func (b *Broker) controlledShutdown() {
 	}
 }
 
-// withoutZooKeeper is how long a stop waits for the controller while this
-// broker has no connection to ZooKeeper.
+// withoutZooKeeper is how long shutdown waits for the controller while this broker has
+// no connection to ZooKeeper.
 const withoutZooKeeper = 2 * time.Second
 
-// waitForOtherController waits before another try: less than the whole time
-// when another controller speaks.
+// waitForOtherController waits before a retry, or until the controller changes.
 func (b *Broker) waitForOtherController(most time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), most)
 	defer cancel()

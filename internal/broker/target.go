@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// local is this broker as the active controller talks to it: over the network,
-// through package api, or without one, when the controller is this broker's.
+// local applies the active controller's requests to this broker. They arrive through
+// package api, or directly from this broker's own controller.
 type local struct{ b *Broker }
 
 func (l local) LeaderAndISR(ctx context.Context, r *kmsg.LeaderAndISRRequest) (*kmsg.LeaderAndISRResponse, error) {

@@ -14,7 +14,7 @@ import (
 
 // An UpdateMetadata request of a controller that was deposed may pass the check
 // of its epoch and then be overtaken by the new controller's.
-func TestAnUpdateThatALaterControllersOvertookIsRefused(t *testing.T) {
+func TestUpdateMetadataOfAnOlderControllerIsRejected(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	b := c.brokers[0]
 	until(t, "it knows itself", func() bool { return len(b.metadata.Cluster().Brokers) == 1 })
@@ -42,7 +42,7 @@ func TestAnUpdateThatALaterControllersOvertookIsRefused(t *testing.T) {
 
 // What ZooKeeper does not show of one topic holds up no other, and has no log
 // made with the defaults.
-func TestATopicWhoseOverridesAreNotShownIsRefusedAlone(t *testing.T) {
+func TestUnreadableTopicConfigRejectsOnlyThatTopic(t *testing.T) {
 	dir := t.TempDir() // goes after the broker
 	c := startCluster(t, 0, nil)
 	zk := c.admin()
@@ -50,7 +50,7 @@ func TestATopicWhoseOverridesAreNotShownIsRefusedAlone(t *testing.T) {
 	c.log, c.dirs, c.ports, c.brokers = &log, []string{dir}, []int{0}, []*Broker{nil}
 	c.start(0)
 	b := c.brokers[0]
-	path := znode.TopicConfig("refused").Path()
+	path := znode.TopicConfig("rejected").Path()
 	if _, _, err := zk.CreateRecursive(t.Context(), path, znode.EncodeConfig(map[string]string{"retention.ms": "77"}), zookeeper.Persistent); err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func TestATopicWhoseOverridesAreNotShownIsRefusedAlone(t *testing.T) {
 		t.Helper()
 		r := kmsg.NewPtrLeaderAndISRRequest()
 		r.Version, r.ControllerEpoch, r.BrokerEpoch = 5, b.replicas.ControllerEpoch(), -1
-		for i, topic := range []string{"first", "refused", "last"} {
+		for i, topic := range []string{"first", "rejected", "last"} {
 			s := kmsg.NewLeaderAndISRRequestTopicState()
 			s.Topic, s.TopicID = topic, [16]byte{15: byte(i + 1)}
 			for partition := range int32(2) {
@@ -86,14 +86,14 @@ func TestATopicWhoseOverridesAreNotShownIsRefusedAlone(t *testing.T) {
 	if text := log.take(); strings.Count(text, "level=ERROR") != 1 || !strings.Contains(text, path) {
 		t.Errorf("logged:\n%s", text)
 	}
-	tp := wire.TopicPartition{Topic: "refused"}
+	tp := wire.TopicPartition{Topic: "rejected"}
 	b.replicas.DefaultsChanged()
 	if _, ok := b.storage.Log(tp); ok {
 		t.Error("a log was made without its topic's overrides")
 	}
 	permit(t, zk, path, jute.PermAll)
 	apply(2, wire.None, wire.None, wire.None)
-	if _, ok := b.storage.Log(tp); !ok || b.configs.Topic("refused").RetentionMs != 77 {
+	if _, ok := b.storage.Log(tp); !ok || b.configs.Topic("rejected").RetentionMs != 77 {
 		t.Error("there is no log, or it has not its topic's overrides")
 	}
 }

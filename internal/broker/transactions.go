@@ -16,8 +16,8 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// newTransactions makes the coordinator of transactions and what writes their
-// markers. It leads partitions when roleChanged says so.
+// newTransactions creates the transaction coordinator and its marker writer.
+// roleChanged gives it its partitions.
 func (b *Broker) newTransactions(c *config.Broker) {
 	conf := txn.Config{
 		MaxTimeout:   c.Duration("transaction.max.timeout.ms"),
@@ -64,7 +64,7 @@ func (b *Broker) leaderOf(p wire.TopicPartition) (int32, bool) {
 
 // markersWritten tells a transaction's coordinator that it may be completed.
 func (b *Broker) markersWritten(partition int32, id string, p coordinator.Producer) {
-	c := new(nobody)
+	c := new(discardReply)
 	b.transactions.Do(partition, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) { m.Complete(id, p, c, now, out) })
 }
 

@@ -21,9 +21,9 @@ func TestEveryBrokerLearnsThatTheOthersAreBarnabas(t *testing.T) {
 	until(t, "it is back", func() bool { return len(first.metadata.Cluster().Brokers) == 3 && first.api.AllOurs() })
 }
 
-// A live broker that answers ApiVersions without the tagged field is a stranger
+// A live broker whose ApiVersions response lacks the tagged field is not Barnabas
 // until it says otherwise.
-func TestABrokerThatDoesNotSaySoIsNotBarnabas(t *testing.T) {
+func TestBrokerWithoutTheTagIsNotBarnabas(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	b := c.brokers[0]
 	until(t, "alone", b.api.AllOurs)
@@ -40,7 +40,7 @@ func TestABrokerThatDoesNotSaySoIsNotBarnabas(t *testing.T) {
 			if err != nil {
 				return
 			}
-			answerVersions(conn)
+			serveVersions(conn)
 			asked <- struct{}{}
 		}
 	}()
@@ -63,8 +63,8 @@ func TestABrokerThatDoesNotSaySoIsNotBarnabas(t *testing.T) {
 	until(t, "the broker of the id is another one", b.api.AllOurs)
 }
 
-// answerVersions answers one ApiVersions request as Kafka does.
-func answerVersions(conn net.Conn) {
+// serveVersions responds to one ApiVersions request as Kafka does.
+func serveVersions(conn net.Conn) {
 	defer conn.Close()
 	b := make([]byte, 4096)
 	n, err := conn.Read(b)

@@ -62,8 +62,8 @@ func (l *logged) take() string {
 	return l.text.String()
 }
 
-// What ZooKeeper refuses a broker, which no event ends, is done once it does not.
-func TestWhatZooKeeperRefusesIsDoneOnceItDoesNot(t *testing.T) {
+// A broker retries operations that ZooKeeper rejects, although no event follows.
+func TestOperationsRejectedByZooKeeperAreRetried(t *testing.T) {
 	c := startCluster(t, 1, map[string]string{"log.dirs": t.TempDir() + "," + t.TempDir()})
 	zk := c.admin()
 	c.makeTopic("t", 1)
@@ -78,7 +78,7 @@ func TestWhatZooKeeperRefusesIsDoneOnceItDoesNot(t *testing.T) {
 		if err := zk.Delete(t.Context(), znode.BrokerPath(1), -1); err != nil {
 			t.Fatal(err)
 		}
-		until(t, "the registration is refused", func() bool { return log.has("registering again") && log.has("not authorised") })
+		until(t, "the registration is rejected", func() bool { return log.has("registering again") && log.has("not authorised") })
 		permit(t, zk, znode.BrokerIDs, jute.PermAll)
 		until(t, "it is registered", func() bool {
 			_, ok, err := zk.Exists(t.Context(), znode.BrokerPath(1))
@@ -94,7 +94,7 @@ func TestWhatZooKeeperRefusesIsDoneOnceItDoesNot(t *testing.T) {
 		if _, _, err := zk.Create(t.Context(), znode.ConfigChanges+"/"+znode.ConfigChangePrefix, znode.EncodeConfigChange(entity), zookeeper.PersistentSequential); err != nil {
 			t.Fatal(err)
 		}
-		until(t, "reading it is refused", func() bool { return log.has("failed to read config") })
+		until(t, "reading it is rejected", func() bool { return log.has("failed to read config") })
 		permit(t, zk, entity.Path(), jute.PermAll)
 		until(t, "it is in force", func() bool { return b.configs.Topic("t").RetentionMs == 77 })
 	})
@@ -106,7 +106,7 @@ func TestWhatZooKeeperRefusesIsDoneOnceItDoesNot(t *testing.T) {
 			t.Fatal("no log")
 		}
 		b.dirFailed(topicLog.Dir(), syscall.EIO) // as package storage calls it
-		until(t, "the note is refused", func() bool { return log.has("reporting a log directory failure") })
+		until(t, "the notification is rejected", func() bool { return log.has("reporting a log directory failure") })
 		permit(t, zk, znode.LogDirEvents, jute.PermAll)
 		until(t, "the partition is offline", func() bool { return b.metadata.Partition("t", 0).Leader == -1 })
 	})
