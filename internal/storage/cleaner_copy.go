@@ -186,10 +186,10 @@ func (r *cleanerRun) survivors(b record.Batch, drop, legacyTombstones bool) (kep
 
 // keep reports whether a record is retained.
 func (r *cleanerRun) keep(b record.Batch, x *record.Record, legacyTombstones bool) bool {
-	if b.Control() || x.Offset > r.keys.latest {
+	if b.Control() || x.Offset > r.keys.Latest {
 		return true
 	}
-	if x.Key == nil || x.Offset < r.keys.get(x.Key) {
+	if x.Key == nil || x.Offset < r.keys.Get(x.Key) {
 		return false
 	}
 	if x.Value != nil {

@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/storage/compact"
 )
 
 // cleanerRun is the state of one cleaner thread. Its offset map and buffers stay small
@@ -18,7 +19,7 @@ import (
 type cleanerRun struct {
 	k     *cleaner
 	cfg   *config.Broker // keys and chunk are sized for it
-	keys  *offsetMap
+	keys  *compact.OffsetMap
 	chunk int    // bytes to buffer before a write
 	batch []byte // read buffer
 	out   []byte // batches to be written
@@ -56,7 +57,7 @@ func (r *cleanerRun) configure(b *config.Broker) {
 	}
 	threads := max(b.Int64("log.cleaner.threads"), 1)
 	r.cfg = b
-	r.keys = newOffsetMap(b.Int64("log.cleaner.dedupe.buffer.size")/threads, b.Float64("log.cleaner.io.buffer.load.factor"))
+	r.keys = compact.NewOffsetMap(b.Int64("log.cleaner.dedupe.buffer.size")/threads, b.Float64("log.cleaner.io.buffer.load.factor"))
 	r.chunk = int(b.Int64("log.cleaner.io.buffer.size") / threads / 2) // the other half is for reading
 }
 
@@ -65,7 +66,7 @@ func (r *cleanerRun) clean(job cleaning, now int64) error {
 	l := job.log
 	began := l.dir().now()
 	r.configure(r.k.m.config.Load())
-	defer r.keys.clear()
+	defer r.keys.Clear()
 	*r = cleanerRun{k: r.k, cfg: r.cfg, keys: r.keys, chunk: r.chunk, batch: r.batch[:0], out: r.out[:0], build: r.build, job: job, now: now}
 	r.deleteMs = l.config.Load().DeleteRetentionMs
 	r.decided = *l.segments.Load()
@@ -77,7 +78,7 @@ func (r *cleanerRun) clean(job cleaning, now int64) error {
 	if err := r.readKeys(); err != nil {
 		return err
 	}
-	end := r.keys.latest + 1
+	end := r.keys.Latest + 1
 	if end <= job.firstDirty {
 		return r.done(job.limit)
 	}
@@ -110,7 +111,7 @@ func (r *cleanerRun) clean(job cleaning, now int64) error {
 		}
 		after += made.size.Load()
 	}
-	l.dir().events.Info("compacted log", "partition", l.tp.String(), "end_offset", end, "keys", r.keys.used,
+	l.dir().events.Info("compacted log", "partition", l.tp.String(), "end_offset", end, "keys", r.keys.Len(),
 		"bytes_before", before, "bytes_after", after, "duration", l.dir().now().Sub(began).Round(time.Millisecond))
 	return r.done(end)
 }
@@ -173,22 +174,22 @@ func (r *cleanerRun) readKeys() error {
 					if x.Key == nil || x.Offset < r.job.firstDirty {
 						return nil
 					}
-					if !r.keys.put(x.Key, x.Offset) {
+					if !r.keys.Put(x.Key, x.Offset) {
 						return full
 					}
-					r.keys.latest = x.Offset
+					r.keys.Latest = x.Offset
 					return nil
 				}); err != nil {
 					return err
 				}
 			}
 			if b.LastOffset() >= r.job.firstDirty {
-				r.keys.latest = b.LastOffset()
+				r.keys.Latest = b.LastOffset()
 			}
 			return nil
 		})
 		if err == full {
-			if r.keys.used == 0 && r.keys.latest < r.job.firstDirty {
+			if r.keys.Len() == 0 && r.keys.Latest < r.job.firstDirty {
 				return nil
 			}
 			break
@@ -200,7 +201,7 @@ func (r *cleanerRun) readKeys() error {
 		if i+1 < len(segs) {
 			next = segs[i+1].base
 		}
-		r.keys.latest = max(r.keys.latest, next-1) // a gap at the segment's end
+		r.keys.Latest = max(r.keys.Latest, next-1) // a gap at the segment's end
 	}
 	return nil
 }

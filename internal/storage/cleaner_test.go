@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/compact"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -219,7 +220,7 @@ func TestCompactionInSeveralPasses(t *testing.T) {
 	}
 	roll(t, l)
 	run := newCleanerRun(m.cleaner)
-	run.keys = newOffsetMap(30*mapEntrySize, 0.9)
+	run.keys = compact.NewOffsetMap(30*compact.EntrySize, 0.9)
 	passes := 0
 	for m.cleaner.once(run, c.Now()) {
 		passes++

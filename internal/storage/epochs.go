@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"barnabas/internal/storage/checkpoint"
 )
 
 // epochStart is the first offset of a leader epoch.
@@ -146,7 +148,7 @@ func (e *epochs) clear() {
 
 // parse reads the file's content; an error leaves e empty.
 func (e *epochs) parse(data []byte) error {
-	lines, err := checkpointLines(data)
+	lines, err := checkpoint.Lines(data)
 	if err != nil {
 		return err
 	}
@@ -154,16 +156,16 @@ func (e *epochs) parse(data []byte) error {
 	for _, line := range lines {
 		f := strings.Fields(line)
 		if len(f) != 2 {
-			return fmt.Errorf("%w: line %.100q", errCheckpoint, line)
+			return fmt.Errorf("%w: line %.100q", checkpoint.ErrMalformed, line)
 		}
 		epoch, eerr := strconv.ParseInt(f[0], 10, 32)
 		start, serr := strconv.ParseInt(f[1], 10, 64)
 		if eerr != nil || serr != nil || epoch < 0 || start < 0 {
-			return fmt.Errorf("%w: line %.100q", errCheckpoint, line)
+			return fmt.Errorf("%w: line %.100q", checkpoint.ErrMalformed, line)
 		}
 		n := len(entries)
 		if n > 0 && (int32(epoch) <= entries[n-1].epoch || start < entries[n-1].start) {
-			return fmt.Errorf("%w: line %.100q is out of order", errCheckpoint, line)
+			return fmt.Errorf("%w: line %.100q is out of order", checkpoint.ErrMalformed, line)
 		}
 		entries = append(entries, epochStart{int32(epoch), start})
 	}
@@ -191,7 +193,7 @@ func (e *epochs) unsaved(durable bool, end int64) (data []byte, entries []epochS
 	if slices.Equal(entries, e.mu.saved) && (!durable || e.mu.synced) {
 		return nil, nil
 	}
-	b := append([]byte(checkpointVersion+"\n"), strconv.Itoa(n)...)
+	b := append([]byte(checkpoint.Version+"\n"), strconv.Itoa(n)...)
 	b = append(b, '\n')
 	for _, entry := range entries {
 		b = append(strconv.AppendInt(b, int64(entry.epoch), 10), ' ')

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -38,26 +37,6 @@ func TestDirectoryNames(t *testing.T) {
 	}
 	if isDeleteDir("some-delete") || isDeleteDir("t-0.xyz-delete") {
 		t.Fatal("not ours to delete")
-	}
-}
-
-func TestCheckpointText(t *testing.T) {
-	offsets := map[wire.TopicPartition]int64{{Topic: "b", Partition: 10}: 7, {Topic: "b", Partition: 2}: 0, {Topic: "a", Partition: 0}: 1 << 40}
-	text := "0\n3\na 0 1099511627776\nb 2 0\nb 10 7\n"
-	if got := string(formatOffsets(sortedEntries(offsets))); got != text {
-		t.Fatalf("%q", got)
-	}
-	back, err := parseOffsets([]byte(text))
-	if err != nil || fmt.Sprint(back) != fmt.Sprint(offsets) {
-		t.Fatal(back, err)
-	}
-	if got, err := parseOffsets(nil); err != nil || len(got) != 0 {
-		t.Fatal("an empty file has no entries:", got, err)
-	}
-	for _, bad := range []string{"0", "0\n", "0\n1\n", "1\n0\n", "0\n2\na 0 1\n", "0\n1\na 0\n", "0\n1\na 0 x\n", "0\n1\na 0 -1\n", "0\n-1\n", "0\n99999999999999999999\n", "\x00\x00"} {
-		if _, err := parseOffsets([]byte(bad)); !errors.Is(err, errCheckpoint) {
-			t.Errorf("%q: %v", bad, err)
-		}
 	}
 }
 
@@ -137,38 +116,6 @@ func TestEveryErrorHasACode(t *testing.T) {
 			if got := Code(fmt.Errorf("wrapped: %w", err)); got != want {
 				t.Errorf("wrapped %v is %v, expected %v", err, got, want)
 			}
-		}
-	}
-}
-
-// What was written without a sync is written again when it is to be durable.
-func TestACheckpointIsDurableWhenAsked(t *testing.T) {
-	mem := vfs.NewMem()
-	must(t, mem.MkdirAll("/d", 0o755))
-	must(t, mem.SyncAll("/d"))
-	c := offsetCheckpoint{fs: mem, path: "/d/c"}
-	offsets := map[wire.TopicPartition]int64{tp0: 7}
-	must(t, c.write(slices.Values(sortedEntries(offsets)), false))
-	must(t, c.write(slices.Values(sortedEntries(offsets)), true))
-	lost := offsetCheckpoint{fs: mem.CrashClone(vfs.LoseUnsynced, nil), path: "/d/c"}
-	if got, err := lost.read(); err != nil || got[tp0] != 7 {
-		t.Error(got, err)
-	}
-}
-
-// After a power loss the file may be the one before the last that was not synced.
-func TestACheckpointMayNameALogUntilItIsOnTheDisk(t *testing.T) {
-	mem, none := vfs.NewMem(), map[wire.TopicPartition]int64{}
-	must(t, mem.MkdirAll("/d", 0o755))
-	c := offsetCheckpoint{fs: mem, path: "/d/c"}
-	for i, step := range []struct {
-		offsets map[wire.TopicPartition]int64
-		durable bool
-		want    bool
-	}{{none, true, false}, {map[wire.TopicPartition]int64{tp0: 7}, true, true}, {none, false, true}, {none, true, false}} {
-		must(t, c.write(slices.Values(sortedEntries(step.offsets)), step.durable))
-		if got := c.mayContain(tp0); got != step.want {
-			t.Errorf("step %d: %v", i, got)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/checkpoint"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -106,11 +107,11 @@ func FuzzOffsetCheckpoint(f *testing.F) {
 	addFiles(f, "*-checkpoint", "0\n2\ntopic 0 42\ntopic 1 17\n", "0\n0\n")
 	f.Fuzz(func(t *testing.T, b []byte) {
 		bounded(t, b, func() {
-			offsets, err := parseOffsets(b)
+			offsets, err := checkpoint.ParseOffsets(b)
 			if err != nil {
 				return
 			}
-			again, err := parseOffsets(formatOffsets(sortedEntries(offsets)))
+			again, err := checkpoint.ParseOffsets(checkpoint.FormatOffsets(checkpoint.SortedEntries(offsets)))
 			if err != nil || !reflect.DeepEqual(offsets, again) {
 				t.Fatal(err, offsets, again)
 			}

@@ -15,6 +15,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/checkpoint"
 	"barnabas/internal/sys/logburst"
 	"barnabas/internal/sys/stats"
 	"barnabas/internal/sys/vfs"
@@ -69,10 +70,10 @@ type logDir struct {
 	// checkpoints guards the files below. It is held while one is written, so
 	// that an older state never overwrites a newer one.
 	checkpoints    sync.Mutex
-	highWatermarks offsetCheckpoint
-	recoveryPoints offsetCheckpoint
-	starts         offsetCheckpoint
-	cleaned        offsetCheckpoint
+	highWatermarks checkpoint.OffsetFile
+	recoveryPoints checkpoint.OffsetFile
+	starts         checkpoint.OffsetFile
+	cleaned        checkpoint.OffsetFile
 }
 
 // removal is a file or directory scheduled for deletion.
@@ -351,10 +352,10 @@ type found struct {
 // list reads the checkpoints and the names of the partitions.
 func (d *logDir) list(deleteDelay int64) (found, error) {
 	var f found
-	read := func(c *offsetCheckpoint, name string) (map[wire.TopicPartition]int64, bool, error) {
-		*c = offsetCheckpoint{fs: d.fs, path: filepath.Join(d.path, name)}
-		offsets, err := c.read()
-		if errors.Is(err, errCheckpoint) {
+	read := func(c *checkpoint.OffsetFile, name string) (map[wire.TopicPartition]int64, bool, error) {
+		*c = checkpoint.NewOffsetFile(d.fs, filepath.Join(d.path, name))
+		offsets, err := c.Read()
+		if errors.Is(err, checkpoint.ErrMalformed) {
 			d.log.Warn("corrupt checkpoint file; rebuilding it from the logs", "err", err)
 			return nil, false, nil
 		}
@@ -423,19 +424,19 @@ func (d *logDir) isDir(e fs.DirEntry) bool {
 }
 
 // save writes one checkpoint with the value of each log.
-func (d *logDir) save(c *offsetCheckpoint, durable bool, value func(*Log) (int64, bool)) error {
+func (d *logDir) save(c *checkpoint.OffsetFile, durable bool, value func(*Log) (int64, bool)) error {
 	d.checkpoints.Lock()
 	defer d.checkpoints.Unlock()
 	if !d.online() {
 		return ErrOffline
 	}
 	logs := d.logs()
-	err := c.write(func(yield func(checkpointEntry) bool) {
+	err := c.Write(func(yield func(checkpoint.Entry) bool) {
 		for _, l := range logs {
 			if l.dir() != d {
 				continue
 			}
-			if v, ok := value(l); ok && !yield(checkpointEntry{l.tp, v}) {
+			if v, ok := value(l); ok && !yield(checkpoint.Entry{Partition: l.tp, Offset: v}) {
 				return
 			}
 		}
@@ -470,7 +471,7 @@ const maxLeft = 10_000
 func (d *logDir) mayContain(tp wire.TopicPartition) bool {
 	d.checkpoints.Lock()
 	defer d.checkpoints.Unlock()
-	return d.recoveryPoints.mayContain(tp) || d.starts.mayContain(tp) || d.highWatermarks.mayContain(tp) || d.cleaned.mayContain(tp)
+	return d.recoveryPoints.MayContain(tp) || d.starts.MayContain(tp) || d.highWatermarks.MayContain(tp) || d.cleaned.MayContain(tp)
 }
 
 // saveAll durably removes all departed partitions from the checkpoints and the

@@ -14,6 +14,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/storage/compact"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -225,7 +226,7 @@ func (r *run) clean() {
 	r.l.SetConfig(&c)
 	run := newCleanerRun(r.m.cleaner)
 	if r.rng.IntN(2) == 0 {
-		run.keys = newOffsetMap(int64(16+r.rng.IntN(8))*mapEntrySize, 0.9)
+		run.keys = compact.NewOffsetMap(int64(16+r.rng.IntN(8))*compact.EntrySize, 0.9)
 	}
 	for r.m.cleaner.once(run, r.clock.Now()) {
 	}

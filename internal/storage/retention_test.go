@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/checkpoint"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -304,7 +305,7 @@ func TestCheckpointsAreWrittenWhileRetentionSyncs(t *testing.T) {
 		<-syncing
 		l.SetHighWatermark(2)
 		<-time.After(10 * time.Second) // of the bubble's time
-		got, err := parseOffsets(readFile(t, mem, "/d/"+highWatermarkFile))
+		got, err := checkpoint.ParseOffsets(readFile(t, mem, "/d/"+highWatermarkFile))
 		if err != nil || got[tp0] != 2 {
 			t.Error("the high watermark on the disk is", got, err)
 		}
@@ -337,7 +338,7 @@ func TestCheckpointsAreWrittenWhileAPartitionIsRemoved(t *testing.T) {
 		<-removing
 		l.SetHighWatermark(2)
 		<-time.After(10 * time.Second) // of the bubble's time
-		got, err := parseOffsets(readFile(t, mem, "/d/"+highWatermarkFile))
+		got, err := checkpoint.ParseOffsets(readFile(t, mem, "/d/"+highWatermarkFile))
 		if err != nil || got[tp0] != 2 {
 			t.Error("the high watermark on the disk is", got, err)
 		}

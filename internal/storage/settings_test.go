@@ -138,8 +138,8 @@ func TestTheCleanersMemoryFollowsItsSettings(t *testing.T) {
 		if !m.cleaner.once(run, m.o.Now()) {
 			t.Fatal("nothing was cleaned")
 		}
-		if run.keys.most != x.keys || run.chunk != x.chunk || run.keys.load != run.cfg.Float64("log.cleaner.io.buffer.load.factor") {
-			t.Errorf("%+v: %d keys of %v, %d bytes", x, run.keys.most, run.keys.load, run.chunk)
+		if keys, load := run.keys.Limits(); keys != x.keys || run.chunk != x.chunk || load != run.cfg.Float64("log.cleaner.io.buffer.load.factor") {
+			t.Errorf("%+v: %d keys of %v, %d bytes", x, keys, load, run.chunk)
 		}
 	}
 }

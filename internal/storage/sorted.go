@@ -1,16 +1,11 @@
 package storage
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/checkpoint"
 )
-
-func comparePartitions(a, b wire.TopicPartition) int {
-	return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-}
 
 // sortedLogs caches the table of logs as a sorted slice, so that periodic work
 // neither walks a map nor sorts. Manager.mu guards it.
@@ -26,10 +21,10 @@ func (s *sortedLogs) of(table map[wire.TopicPartition]*Log) []*Log {
 	if len(s.stale) == 0 {
 		return s.logs
 	}
-	slices.SortFunc(s.stale, comparePartitions)
+	slices.SortFunc(s.stale, checkpoint.ComparePartitions)
 	merged, rest := make([]*Log, 0, len(table)), s.logs
 	for _, tp := range slices.Compact(s.stale) {
-		i, found := slices.BinarySearchFunc(rest, tp, func(l *Log, tp wire.TopicPartition) int { return comparePartitions(l.tp, tp) })
+		i, found := slices.BinarySearchFunc(rest, tp, func(l *Log, tp wire.TopicPartition) int { return checkpoint.ComparePartitions(l.tp, tp) })
 		merged, rest = append(merged, rest[:i]...), rest[i:]
 		if found {
 			rest = rest[1:]

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/checkpoint"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -35,8 +36,8 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 			s.Distrust(dir, "the machine restarted without a clean shutdown, or the volume failed or was remounted")
 		}
 		for _, name := range []string{recoveryPointFile, highWatermarkFile} {
-			checkpoint := offsetCheckpoint{fs: fsys, path: filepath.Join(dir, name)}
-			offsets, err := checkpoint.read()
+			file := checkpoint.NewOffsetFile(fsys, filepath.Join(dir, name))
+			offsets, err := file.Read()
 			if err != nil {
 				s.Distrust(dir, name+" is unreadable")
 			}

@@ -1,0 +1,91 @@
+package checkpoint
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
+)
+
+var tp0 = wire.TopicPartition{Topic: "t"}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestCheckpointText(t *testing.T) {
+	offsets := map[wire.TopicPartition]int64{{Topic: "b", Partition: 10}: 7, {Topic: "b", Partition: 2}: 0, {Topic: "a", Partition: 0}: 1 << 40}
+	text := "0\n3\na 0 1099511627776\nb 2 0\nb 10 7\n"
+	if got := string(FormatOffsets(SortedEntries(offsets))); got != text {
+		t.Fatalf("%q", got)
+	}
+	back, err := ParseOffsets([]byte(text))
+	if err != nil || fmt.Sprint(back) != fmt.Sprint(offsets) {
+		t.Fatal(back, err)
+	}
+	if got, err := ParseOffsets(nil); err != nil || len(got) != 0 {
+		t.Fatal("an empty file has no entries:", got, err)
+	}
+	for _, bad := range []string{"0", "0\n", "0\n1\n", "1\n0\n", "0\n2\na 0 1\n", "0\n1\na 0\n", "0\n1\na 0 x\n", "0\n1\na 0 -1\n", "0\n-1\n", "0\n99999999999999999999\n", "\x00\x00"} {
+		if _, err := ParseOffsets([]byte(bad)); !errors.Is(err, ErrMalformed) {
+			t.Errorf("%q: %v", bad, err)
+		}
+	}
+}
+
+// What was written without a sync is written again when it is to be durable.
+func TestACheckpointIsDurableWhenAsked(t *testing.T) {
+	mem := vfs.NewMem()
+	must(t, mem.MkdirAll("/d", 0o755))
+	must(t, mem.SyncAll("/d"))
+	c := NewOffsetFile(mem, "/d/c")
+	offsets := map[wire.TopicPartition]int64{tp0: 7}
+	must(t, c.Write(slices.Values(SortedEntries(offsets)), false))
+	must(t, c.Write(slices.Values(SortedEntries(offsets)), true))
+	lost := NewOffsetFile(mem.CrashClone(vfs.LoseUnsynced, nil), "/d/c")
+	if got, err := lost.Read(); err != nil || got[tp0] != 7 {
+		t.Error(got, err)
+	}
+}
+
+// After a power loss the file may be the one before the last that was not synced.
+func TestACheckpointMayNameALogUntilItIsOnTheDisk(t *testing.T) {
+	mem, none := vfs.NewMem(), map[wire.TopicPartition]int64{}
+	must(t, mem.MkdirAll("/d", 0o755))
+	c := NewOffsetFile(mem, "/d/c")
+	for i, step := range []struct {
+		offsets map[wire.TopicPartition]int64
+		durable bool
+		want    bool
+	}{{none, true, false}, {map[wire.TopicPartition]int64{tp0: 7}, true, true}, {none, false, true}, {none, true, false}} {
+		must(t, c.Write(slices.Values(SortedEntries(step.offsets)), step.durable))
+		if got := c.MayContain(tp0); got != step.want {
+			t.Errorf("step %d: %v", i, got)
+		}
+	}
+}
+
+// The copies of moving logs follow the sorted logs.
+func TestCheckpointSortsEntriesAndListsEachPartitionOnce(t *testing.T) {
+	c := NewOffsetFile(vfs.OS, t.TempDir()+"/checkpoint")
+	a, b := wire.TopicPartition{Topic: "a"}, wire.TopicPartition{Topic: "b"}
+	for _, step := range []struct {
+		entries []Entry
+		want    string
+	}{
+		{[]Entry{{b, 1}, {a, 2}, {b, 3}}, "0\n2\na 0 2\nb 0 3\n"},
+		{[]Entry{{a, 2}}, "0\n1\na 0 2\n"},
+		{nil, "0\n0\n"},
+	} {
+		must(t, c.Write(slices.Values(step.entries), false))
+		if got, err := vfs.ReadFile(c.fs, c.path, 100); err != nil || string(got) != step.want {
+			t.Errorf("got %q, %v; want %q", got, err, step.want)
+		}
+	}
+}
