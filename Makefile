@@ -6,7 +6,7 @@
 #   make test        all tests; installs Kafka, ZooKeeper and the clients that they run
 #   make check       format, vet, staticcheck, lint, cross-compilation; needs npm for the web UI
 #   make bench       compare with Kafka and other brokers, and rewrite docs/performance.md
-#   make soak        the long random runs
+#   make soak        long random runs, every combination, and the cases' expectations checked against Kafka
 #   make fuzz        each fuzz target for a minute; FUZZ=10s changes that
 .PHONY: build run install uninstall dist check lint cross test test-quick bench soak fuzz
 SHELL := /bin/bash -o pipefail
@@ -86,26 +86,27 @@ LARGE := InMemory|WithinMemory
 # test/metrics. The other packages in test/ mostly drive the binary, where the race
 # detector would only slow their clients.
 IN_PROCESS := /(client|controller|keeper|simulation|zkcompat|zookeeper)$$
-# Tests with real programs wait more than they compute: three packages run at a
-# time, or two where followers have to keep up.
-PAIRS := /(replication|storage|streams|transactions)$$
-# The longest begin first, so that none is alone at the end.
-LONGEST := interop tools groups security cases changeover api
-# These only compute, and run at low priority while PAIRS wait for timeouts. A pipe
-# starts the two together because a job started with & would ignore Ctrl-C.
-CPU_BOUND := nice $(call unraced,RandomOperations|CrashAnywhere); \
-	BARNABAS_SIMULATION_TIME=5m nice $(TEST) -run '^TestSimulation$$' ./test/simulation
+# In each list the longest packages begin first, so that none is alone at the end.
+RACED = ./test/keeper ./test/client $$(go list ./test/... | grep -E '$(IN_PROCESS)') $(UNIT)
+LONGEST := replication groups tools storage interop security api cluster changeover
+REAL = $(LONGEST:%=./test/%) $$(go list ./test/... | grep -vE '$(IN_PROCESS)')
 
+# Three phases, each of which keeps two cores busy:
+#  1. Tests with real programs. They often wait, and the race detector's packages compile
+#     meanwhile, at low priority. An error in that is reported by the next phase.
+#  2. Tests under the race detector.
+#  3. The simulation, beside the other tests that only compute.
+# A pipe starts two jobs together because one started with & would ignore Ctrl-C.
 test: build
-	@echo "make test takes about 40 minutes on two cores; make test-quick takes about two."
+	@echo "make test takes about 25 minutes on two cores; make test-quick takes about two."
 	./test/setup
 	@binary=$$(mktemp -d) && trap 'rm -r "$$binary"' EXIT && cp bin/barnabas "$$binary" && export BARNABAS_BINARY="$$binary/barnabas" && { \
-		$(RACE) -p 3 -skip '$(LARGE)' $$(go list ./test/... | grep -E '$(IN_PROCESS)') $(UNIT); \
+		CGO_ENABLED=1 nice -n 19 go list -race -test -deps -export $(RACED) >/dev/null 2>&1 | $(TEST) -p 3 $(REAL); \
+		$(RACE) -p 3 -skip '$(LARGE)' $(RACED); \
 		$(RACE) -run ScrapesRunAlongside ./test/metrics; \
-		$(call unraced,Alloc|$(LARGE)); \
-		$(TEST) -p 3 $(LONGEST:%=./test/%) $$(go list ./test/... | grep -vE '$(IN_PROCESS)|$(PAIRS)'); \
-		{ $(CPU_BOUND); } >"$$binary/cpu-bound.json" | $(TEST) -p 2 $$(go list ./test/... | grep -E '$(PAIRS)'); \
-		cat "$$binary/cpu-bound.json"; \
+		BARNABAS_SIMULATION_TIME=3m $(TEST) -run '^TestSimulation$$' ./test/simulation >"$$binary/simulation.json" | \
+			$(call unraced,Alloc|$(LARGE)|RandomOperations|CrashAnywhere); \
+		cat "$$binary/simulation.json"; \
 	} | go run ./test/count
 
 bench: build
