@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/test/load"
 	"barnabas/test/raw"
 	"barnabas/test/real"
 
@@ -15,13 +16,15 @@ import (
 // TestMaxTimestampIsOfARecordThatIsLeft asks for the record with the largest
 // timestamp after DeleteRecords took it away: Kafka still names it.
 func TestMaxTimestampIsOfARecordThatIsLeft(t *testing.T) {
-	for name, b := range map[string]struct {
+	type broker struct {
 		addr string
 		want int64
-	}{
-		"barnabas":    {real.Barnabas(t, 1).Addr, 1},
-		"kafka 3.9.1": {real.Kafka(t, "3.9.1", 1, real.ZooKeeper(t), "inter.broker.protocol.version=3.9").Addr, 0},
-	} {
+	}
+	brokers := map[string]broker{"barnabas": {real.Barnabas(t, 1).Addr, 1}}
+	if load.Soak() {
+		brokers["kafka 3.9.1"] = broker{real.Kafka(t, "3.9.1", 1, real.ZooKeeper(t), "inter.broker.protocol.version=3.9").Addr, 0}
+	}
+	for name, b := range brokers {
 		t.Run(name, func(t *testing.T) {
 			topic := raw.NewTopic(t, b.addr, 1)
 			client, err := kgo.NewClient(kgo.SeedBrokers(b.addr), kgo.DefaultProduceTopic(topic))

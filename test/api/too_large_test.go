@@ -13,7 +13,7 @@ import (
 
 // max.message.bytes=0 is a limit too: nothing is small enough for it.
 func TestMaxMessageBytesOfZeroLetsNothingIn(t *testing.T) {
-	raw.OnBoth(t, func(t *testing.T, addr string) {
+	raw.Case(t, func(t *testing.T, addr string) {
 		client, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.DefaultProduceTopic("nothing"), kgo.DisableIdempotentWrite())
 		if err != nil {
 			t.Fatal(err)

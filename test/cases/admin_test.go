@@ -59,7 +59,7 @@ func describe(t *testing.T, c *raw.Conn, kind kmsg.ConfigResourceType, name stri
 
 // TestTopicsAndConfigsThatOthersWrite is case 18.
 func TestTopicsAndConfigsThatOthersWrite(t *testing.T) {
-	onBoth(t, func(t *testing.T, to target) {
+	runCase(t, func(t *testing.T, to target) {
 		zk := connect(t, to.zk)
 		c := raw.Dial(t, to.addr)
 		create := func(path, data string, mode zookeeper.CreateMode) {
@@ -128,7 +128,7 @@ func TestDeletedTopicLeavesAMarkedFolder(t *testing.T) {
 
 // TestDescribeConfigs is the first half of case 20.
 func TestDescribeConfigs(t *testing.T) {
-	onBoth(t, func(t *testing.T, to target) {
+	runCase(t, func(t *testing.T, to target) {
 		topic, _ := newTopic(t, to, "cleanup.policy", "compact")
 		c := raw.Dial(t, to.addr)
 		one := describe(t, c, kmsg.ConfigResourceTypeTopic, topic, []string{"cleanup.policy"})

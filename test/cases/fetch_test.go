@@ -13,7 +13,7 @@ import (
 
 // TestFetchLimitsAndOffsets is case 3.
 func TestFetchLimitsAndOffsets(t *testing.T) {
-	onBoth(t, func(t *testing.T, to target) {
+	runCase(t, func(t *testing.T, to target) {
 		topic, id := newTopic(t, to)
 		c := raw.Dial(t, to.addr)
 		first := batch(t, 3, record.BatchOptions{})
@@ -60,7 +60,7 @@ func TestFetchLimitsAndOffsets(t *testing.T) {
 
 // TestFetchWaits is case 4.
 func TestFetchWaits(t *testing.T) {
-	onBoth(t, func(t *testing.T, to target) {
+	runCase(t, func(t *testing.T, to target) {
 		topic, id := newTopic(t, to)
 		c, producer := raw.Dial(t, to.addr), raw.Dial(t, to.addr)
 		began := time.Now()
@@ -119,7 +119,7 @@ func TestFetchWaits(t *testing.T) {
 
 // TestZstdToAnOldFetch is case 8.
 func TestZstdToAnOldFetch(t *testing.T) {
-	onBoth(t, func(t *testing.T, to target) {
+	runCase(t, func(t *testing.T, to target) {
 		topic, id := newTopic(t, to, "compression.type", "zstd")
 		c := raw.Dial(t, to.addr)
 		if got := produce(t, c, 3, topic, batch(t, 5, record.BatchOptions{})); got.ErrorCode != 0 {

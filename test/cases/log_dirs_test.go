@@ -7,14 +7,15 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/test/load"
 	"barnabas/test/raw"
 	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// onBothWithDirs is onBoth with two log directories.
-func onBothWithDirs(t *testing.T, f func(t *testing.T, to target, dirs []string), properties ...string) {
+// runCaseWithDirs is runCase with two log directories.
+func runCaseWithDirs(t *testing.T, f func(t *testing.T, to target, dirs []string), properties ...string) {
 	two := func(t *testing.T) []string {
 		return []string{filepath.Join(t.TempDir(), "a"), filepath.Join(t.TempDir(), "b")}
 	}
@@ -23,6 +24,9 @@ func onBothWithDirs(t *testing.T, f func(t *testing.T, to target, dirs []string)
 		b := real.Barnabas(t, 1, append([]string{"log.dirs=" + strings.Join(dirs, ",")}, properties...)...)
 		f(t, target{addr: b.Addr, zk: b.Keeper}, dirs)
 	})
+	if !load.Soak() {
+		return
+	}
 	t.Run("kafka-3.9.1", func(t *testing.T) {
 		dirs, zk := two(t), real.ZooKeeper(t)
 		k := real.Kafka(t, "3.9.1", 1, zk, append([]string{"inter.broker.protocol.version=3.9", "log.dirs=" + strings.Join(dirs, ",")}, properties...)...)
@@ -67,7 +71,7 @@ func alterLogDirs(version int16, dir string, topics ...string) *kmsg.AlterReplic
 }
 
 func TestReplicasMoveBetweenLogDirs(t *testing.T) {
-	onBothWithDirs(t, func(t *testing.T, to target, dirs []string) {
+	runCaseWithDirs(t, func(t *testing.T, to target, dirs []string) {
 		topic, id := newTopic(t, to, "segment.bytes", "2000")
 		c := raw.Dial(t, to.addr)
 		for range 40 {

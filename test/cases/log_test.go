@@ -14,7 +14,7 @@ import (
 
 // TestIdempotentRetries is case 9.
 func TestIdempotentRetries(t *testing.T) {
-	onBoth(t, func(t *testing.T, to target) {
+	runCase(t, func(t *testing.T, to target) {
 		topic, _ := newTopic(t, to)
 		c := raw.Dial(t, to.addr)
 		next := int64(0)
@@ -96,7 +96,7 @@ func TestDeleteRecords(t *testing.T) {
 		p := raw.Do[*kmsg.DeleteRecordsResponse](c, r).Topics[0].Partitions[0]
 		return p.LowWatermark, p.ErrorCode
 	}
-	onBoth(t, func(t *testing.T, to target) {
+	runCase(t, func(t *testing.T, to target) {
 		c := raw.Dial(t, to.addr)
 		newTopicNamed(t, to, "__transaction_state")
 		for v := int16(0); v <= 2; v++ {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/test/load"
 	"barnabas/test/raw"
 	"barnabas/test/real"
 
@@ -29,16 +30,32 @@ var topics atomic.Int32
 // retention check comes 30 s after a start.
 const oldRecordsStay = "log.retention.ms=-1"
 
-// onBoth asks a case of both brokers. Properties are name=value.
+// runCase runs a case that states its own expectations on Barnabas. A soak run also
+// checks the expectations against Kafka. Properties are name=value.
+func runCase(t *testing.T, f func(t *testing.T, to target), properties ...string) {
+	onBarnabas(t, f, properties)
+	if load.Soak() {
+		onKafka(t, f, properties)
+	}
+}
+
+// onBoth runs a case whose results the test compares between the two brokers.
 func onBoth(t *testing.T, f func(t *testing.T, to target), properties ...string) {
-	properties = append([]string{oldRecordsStay}, properties...)
+	onBarnabas(t, f, properties)
+	onKafka(t, f, properties)
+}
+
+func onBarnabas(t *testing.T, f func(t *testing.T, to target), properties []string) {
 	t.Run("barnabas", func(t *testing.T) {
-		b := real.Barnabas(t, 1, properties...)
+		b := real.Barnabas(t, 1, append([]string{oldRecordsStay}, properties...)...)
 		f(t, target{addr: b.Addr, zk: b.Keeper})
 	})
+}
+
+func onKafka(t *testing.T, f func(t *testing.T, to target), properties []string) {
 	t.Run("kafka-3.9.1", func(t *testing.T) {
 		zk := real.ZooKeeper(t)
-		k := real.Kafka(t, "3.9.1", 1, zk, append([]string{"inter.broker.protocol.version=3.9"}, properties...)...)
+		k := real.Kafka(t, "3.9.1", 1, zk, append([]string{"inter.broker.protocol.version=3.9", oldRecordsStay}, properties...)...)
 		f(t, target{addr: k.Addr, zk: zk, apache: true})
 	})
 }

@@ -28,7 +28,7 @@ func metadata(version int16, names []string, null bool) *kmsg.MetadataRequest {
 
 // TestMetadataNullEmptyUnknown is case 2.
 func TestMetadataNullEmptyUnknown(t *testing.T) {
-	onBoth(t, func(t *testing.T, to target) {
+	runCase(t, func(t *testing.T, to target) {
 		name, _ := newTopic(t, to)
 		c := raw.Dial(t, to.addr)
 		has := func(answer *kmsg.MetadataResponse) bool {
@@ -90,7 +90,7 @@ func createRequest(name string, configs ...kmsg.CreateTopicsRequestTopicConfig) 
 
 // TestTopicNames: what a name may be, by the answer of CreateTopics.
 func TestTopicNames(t *testing.T) {
-	onBoth(t, func(t *testing.T, to target) {
+	runCase(t, func(t *testing.T, to target) {
 		c := raw.Dial(t, to.addr)
 		long := make([]byte, 250)
 		for i := range long {

@@ -31,7 +31,7 @@ func be32(v int32) []byte { return binary.BigEndian.AppendUint32(nil, uint32(v))
 
 // TestAcksAndBadBatches is case 7.
 func TestAcksAndBadBatches(t *testing.T) {
-	onBoth(t, func(t *testing.T, to target) {
+	runCase(t, func(t *testing.T, to target) {
 		topic, id := newTopic(t, to)
 		compacted, _ := newTopic(t, to, "cleanup.policy", "compact")
 		c := raw.Dial(t, to.addr)
@@ -129,7 +129,7 @@ func finish(b []byte) []byte {
 func TestTimestampsAreTheProducersOrTheBrokers(t *testing.T) {
 	const hour = int64(time.Hour / time.Millisecond)
 	producers := []string{"message.timestamp.type", "CreateTime"}
-	onBoth(t, func(t *testing.T, to target) {
+	runCase(t, func(t *testing.T, to target) {
 		c := raw.Dial(t, to.addr)
 		for _, try := range []struct {
 			name    string

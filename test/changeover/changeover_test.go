@@ -181,13 +181,15 @@ func (c *cluster) finish() {
 	load.UntilEqual(c.t, c.dirs, topic, partitions)
 }
 
-// Two clusters at a time: most of it is waiting. On the embedded ZooKeeper one
-// broker goes back, elsewhere all do.
+// A soak run also starts from Kafka 2.8.2, and on the embedded ZooKeeper.
 func TestRunningClusterChangesOverAndBack(t *testing.T) {
 	for _, v := range []struct {
 		version, ibp string
 		embedded     bool
 	}{{"3.9.1", "3.9", false}, {"2.8.2", "2.8", false}, {"3.9.1", "3.9", true}} {
+		if (v.version != "3.9.1" || v.embedded) && !load.Soak() {
+			continue
+		}
 		name := v.version
 		if v.embedded {
 			name += "-embedded"
@@ -202,23 +204,11 @@ func TestRunningClusterChangesOverAndBack(t *testing.T) {
 			for _, m := range c.controllerLast() {
 				c.replace(m, "barnabas")
 			}
-			back := c.controllerLast()
-			if v.embedded && !load.Soak() {
-				back = back[2:]
-			}
-			for _, m := range back {
+			for _, m := range c.controllerLast() {
 				c.replace(m, v.version)
 			}
-			// Only a mixed cluster keeps its load during the election: a cluster of
-			// Kafka 2.8 brokers alone can hang in it.
-			mixed := len(back) < len(c.machines)
-			if !mixed {
-				c.finish()
-			}
+			c.finish() // under load, Kafka 2.8 can hang in the election
 			c.barnabas("leader-election", "--bootstrap-server", c.machines[0].addr, "--election-type", "preferred", "--all-topic-partitions")
-			if mixed {
-				c.finish()
-			}
 		})
 	}
 }

@@ -210,7 +210,7 @@ func TestControllerNodeDeletedByHand(t *testing.T) {
 func TestSecondBrokerWithALiveIDEnds(t *testing.T) {
 	zkAddr := real.ZooKeeper(t)
 	real.Barnabas(t, 1, "zookeeper.connect="+zkAddr)
-	second := start(t, t.TempDir(), "broker.id=1", "zookeeper.connect="+zkAddr)
+	second := start(t, t.TempDir(), "broker.id=1", "zookeeper.connect="+zkAddr, "zookeeper.session.timeout.ms=6000")
 	if code := second.Wait(time.Minute); code == 0 {
 		t.Error("the second broker ended with status 0")
 	}

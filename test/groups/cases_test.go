@@ -41,10 +41,10 @@ func heartbeat(c *raw.Conn, group, member string, generation int32) int16 {
 	return raw.Do[*kmsg.HeartbeatResponse](c, r).ErrorCode
 }
 
-// TestCases has what people filed bugs about asked of one broker of each kind.
+// TestCases covers behavior that people filed bugs about.
 func TestCases(t *testing.T) {
 	t.Parallel()
-	raw.OnBoth(t, func(t *testing.T, addr string) {
+	raw.Case(t, func(t *testing.T, addr string) {
 		for name, ask := range map[string]func(t *testing.T, addr string){
 			"bad joins": badJoins, "a pending member does not hold a rebalance": pendingMember, "a member that only heartbeats": onlyHeartbeats,
 			"a leader that never syncs": neverSyncs, "a member whose connection has closed": closedConnection, "the bytes of commits": bytesOfCommits,

@@ -1,7 +1,6 @@
 package groups
 
 import (
-	"bufio"
 	"fmt"
 	"os"
 	"os/exec"
@@ -10,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/test/raw"
 	"barnabas/test/real"
@@ -30,47 +28,6 @@ func groupCommand(version string) string {
 		return "kafka.admin.ConsumerGroupCommand"
 	}
 	return "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"
-}
-
-// commands is a JVM in which kafka-consumer-groups of a release runs again and
-// again: a JVM for each run takes longer to start than the tool to work.
-type commands struct {
-	in  *os.File
-	out *os.File
-	all *bufio.Reader // of out
-}
-
-func startCommands(t *testing.T, version string) *commands {
-	t.Helper()
-	pipe := func() (r, w *os.File) {
-		r, w, err := os.Pipe()
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { r.Close(); w.Close() })
-		return r, w
-	}
-	stdin, in := pipe()
-	out, stdout := pipe()
-	cmd := real.Java(t, version, "testdata/Commands.java", groupCommand(version))
-	cmd.Stdin, cmd.Stdout = stdin, stdout
-	p := real.Start(t, "commands-"+version, cmd)
-	go func() { <-p.Done(); stdout.Close() }() // who waits for output hears of the end
-	return &commands{in: in, out: out, all: bufio.NewReader(out)}
-}
-
-// run returns what the tool writes to its standard output.
-func (c *commands) run(t *testing.T, addr string, args ...string) string {
-	t.Helper()
-	if _, err := fmt.Fprintln(c.in, strings.Join(slices.Concat([]string{"--bootstrap-server", addr}, args, busy), "\t")); err != nil {
-		t.Fatal(err)
-	}
-	_ = c.out.SetReadDeadline(time.Now().Add(patience)) // pipes have deadlines
-	out, err := c.all.ReadString(4)
-	if err != nil {
-		t.Fatalf("%v: %v after %q", args, err, out)
-	}
-	return strings.TrimSuffix(out, "\x04")
 }
 
 var (
@@ -99,9 +56,9 @@ func TestConsumerGroupCommand(t *testing.T) {
 	t.Parallel()
 	outputs := map[string][]string{}
 	var steps []string
-	tools := map[string]*commands{}
+	tools := map[string]*real.Tools{}
 	for _, version := range []string{"2.8.2", "4.1.0"} {
-		tools[version] = startCommands(t, version)
+		tools[version] = real.StartTools(t, version)
 	}
 	raw.OnBoth(t, func(t *testing.T, addr string) {
 		broker := t.Name()[strings.LastIndex(t.Name(), "/")+1:]
@@ -117,7 +74,8 @@ func TestConsumerGroupCommand(t *testing.T) {
 			real.Until(t, patience, "all to be read", func() bool { return missing([]func() string{m.output}, 30) == 0 })
 			c := raw.Dial(t, addr)
 			run := func(args ...string) {
-				outputs[broker] = append(outputs[broker], plain(tools[version].run(t, addr, args...))) // some steps are refused
+				out, _ := tools[version].Run(t, groupCommand(version), slices.Concat([]string{"--bootstrap-server", addr}, args, busy)...) // some steps are rejected
+				outputs[broker] = append(outputs[broker], plain(out))
 				steps = append(steps, version+" "+strings.Join(args, " "))
 			}
 			real.Until(t, patience, "all to be committed", func() bool {

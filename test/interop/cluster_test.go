@@ -22,7 +22,7 @@ func TestScenarioOfTwoBrokers(t *testing.T) {
 	for _, c := range []struct {
 		name, golden  string
 		first, second func(t *testing.T, zk string, id int) string
-		embedded      bool // in a short run too
+		embedded      bool // a soak run uses both kinds of ZooKeeper
 	}{
 		{"barnabas", "znodes-2.8.2", ours, ours, true},
 		{"barnabas-and-kafka-2.8.2", "znodes-2.8.2", ours, apache("2.8.2"), false},
@@ -35,7 +35,9 @@ func TestScenarioOfTwoBrokers(t *testing.T) {
 			c.second(t, zk, 2)
 			runScenario(t, connect(t, zk), bootstrap, c.golden, wholeScenario(t))
 		}
-		t.Run(c.name, func(t *testing.T) { scenarioOn(t, real.ZooKeeper(t)) })
+		if !c.embedded || load.Soak() {
+			t.Run(c.name, func(t *testing.T) { scenarioOn(t, real.ZooKeeper(t)) })
+		}
 		if c.embedded || load.Soak() {
 			t.Run(c.name+"-embedded", func(t *testing.T) { scenarioOn(t, startKeeper(t)) })
 		}

@@ -74,10 +74,12 @@ func lastSteps(t *testing.T) []step {
 // runScenario goes through the steps and compares the tree after each with the
 // golden dump.
 func runScenario(t *testing.T, zk *zookeeper.Client, bootstrap, golden string, steps []step) {
+	tools := real.StartTools(t, "2.8.2")
 	for i, s := range steps {
 		for _, c := range s.commands {
-			args := append([]string{"--bootstrap-server", bootstrap}, c[1:]...)
-			real.Run(t, 3*time.Minute, real.Java(t, "2.8.2", c[0], args...))
+			if out, ok := tools.Run(t, c[0], append([]string{"--bootstrap-server", bootstrap}, c[1:]...)...); !ok {
+				t.Fatalf("%v failed: %s", c, out)
+			}
 		}
 		if s.do != nil {
 			s.do(bootstrap)

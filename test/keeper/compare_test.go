@@ -301,7 +301,7 @@ func seed(t *testing.T) uint64 {
 
 func steps(t *testing.T, standard int) int {
 	if os.Getenv("BARNABAS_SOAK") != "" {
-		standard *= 10
+		standard *= 25
 	}
 	if text := os.Getenv("BARNABAS_STEPS"); text != "" {
 		n, err := strconv.Atoi(text)
@@ -339,11 +339,11 @@ func ours(t testing.TB, o keeper.Options) string {
 }
 
 func TestARandomScriptGivesEqualAnswersOnApacheZooKeeper(t *testing.T) {
-	playScript(t, &generator{Rand: rand.New(rand.NewPCG(seed(t), 1))}, steps(t, 10_000))
+	playScript(t, &generator{Rand: rand.New(rand.NewPCG(seed(t), 1))}, steps(t, 4000))
 }
 
 func TestHardQuotasGiveEqualAnswersOnApacheZooKeeper(t *testing.T) {
-	playScript(t, &generator{Rand: rand.New(rand.NewPCG(seed(t), 2)), quotas: true}, steps(t, 10_000)/5)
+	playScript(t, &generator{Rand: rand.New(rand.NewPCG(seed(t), 2)), quotas: true}, steps(t, 4000)/2)
 }
 
 // playScript runs random steps on both servers until total operations are done,

@@ -66,11 +66,16 @@ func StartSome(t *testing.T, topic string, partitions int, seeds []string, most 
 	context.AfterFunc(ctx, func() { time.AfterFunc(timeout, closeClient) })
 	l.done.Go(func() {
 		defer closeClient()
-		pace := time.NewTicker(time.Millisecond)
+		// 3,000 records a second. Bursts need fewer requests, and so less CPU time.
+		burst := 9
+		if Soak() {
+			burst = 3
+		}
+		pace := time.NewTicker(time.Duration(burst) * time.Millisecond / 3)
 		defer pace.Stop()
 		for n := 0; n < most && ctx.Err() == nil; n++ {
 			client.Produce(context.WithoutCancel(ctx), &kgo.Record{Topic: topic, Partition: int32(n % partitions), Value: []byte(strconv.Itoa(n))}, l.answered)
-			if n%3 == 0 {
+			if n%burst == 0 {
 				<-pace.C
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/test/load"
 	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,6 +19,16 @@ func OnBoth(t *testing.T, f func(t *testing.T, addr string), properties ...strin
 	t.Run("kafka-3.9.1", func(t *testing.T) {
 		f(t, real.Kafka(t, "3.9.1", 1, real.ZooKeeper(t), append([]string{"inter.broker.protocol.version=3.9"}, properties...)...).Addr)
 	})
+}
+
+// Case runs a test that states its own expectations on Barnabas. A soak run also
+// checks the expectations against Kafka, which no change to Barnabas can affect.
+func Case(t *testing.T, f func(t *testing.T, addr string), properties ...string) {
+	if load.Soak() {
+		OnBoth(t, f, properties...)
+		return
+	}
+	t.Run("barnabas", func(t *testing.T) { f(t, real.Barnabas(t, 1, properties...).Addr) })
 }
 
 var topics atomic.Int32

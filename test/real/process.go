@@ -191,6 +191,9 @@ func Until(t testing.TB, limit time.Duration, what string, ok func() bool) {
 	defer cancel()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
+	// Many conditions send requests, so a long wait polls less often.
+	slower := time.AfterFunc(time.Second, func() { tick.Reset(50 * time.Millisecond) })
+	defer slower.Stop()
 	for !ok() {
 		select {
 		case <-ctx.Done():

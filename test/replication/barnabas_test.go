@@ -31,10 +31,10 @@ func (k kind) start(t testing.TB) *real.ZooKeeperServer {
 	return k.startAt(t, "127.0.0.1", real.FreePort(t), func(cmd *exec.Cmd) *exec.Cmd { return cmd })
 }
 
-// onBoth runs a test on either kind of ZooKeeper, at the same time: most of it
-// is waiting.
-func onBoth(t *testing.T, f func(t *testing.T, zk kind)) {
-	for _, zk := range []kind{apaches, embedded} {
+// on runs a test on each kind of ZooKeeper, in parallel: most of it is waiting.
+func on(t *testing.T, f func(t *testing.T, zk kind), kinds ...kind) {
+	t.Parallel()
+	for _, zk := range kinds {
 		t.Run(zk.name, func(t *testing.T) {
 			t.Parallel()
 			f(t, zk)
@@ -42,16 +42,26 @@ func onBoth(t *testing.T, f func(t *testing.T, zk kind)) {
 	}
 }
 
-// onBothAs is onBoth for versions of the brokers' protocol; in a short run the
-// embedded ZooKeeper sees the newest, which stands first.
+// onBoth is for faults that involve ZooKeeper itself.
+func onBoth(t *testing.T, f func(t *testing.T, zk kind)) { on(t, f, apaches, embedded) }
+
+// onEmbedded is for faults of brokers. A soak run repeats them on Apache ZooKeeper.
+func onEmbedded(t *testing.T, f func(t *testing.T, zk kind)) {
+	if load.Soak() {
+		onBoth(t, f)
+	} else {
+		on(t, f, embedded)
+	}
+}
+
+// onBothAs is onBoth for inter-broker protocol versions. The embedded ZooKeeper gets
+// the first and Apache's the others; in a soak run both get all.
 func onBothAs(t *testing.T, ibps []string, f func(t *testing.T, zk kind, ibp string)) {
 	onBoth(t, func(t *testing.T, zk kind) {
-		ibps := ibps
-		if zk.name == embedded.name && !load.Soak() {
-			ibps = ibps[:1]
-		}
-		for _, ibp := range ibps {
-			t.Run("ibp-"+ibp, func(t *testing.T) { f(t, zk, ibp) })
+		for i, ibp := range ibps {
+			if load.Soak() || (i == 0) == (zk.name == embedded.name) {
+				t.Run("ibp-"+ibp, func(t *testing.T) { f(t, zk, ibp) })
+			}
 		}
 	})
 }

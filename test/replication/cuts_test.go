@@ -61,7 +61,7 @@ func (c *scattered) untilLeftBy(id int) {
 // third, ZooKeeper and the clients. Each takes the other out of its ISRs, if it
 // reaches the controller.
 func TestCutsBetweenBrokersLoseNothing(t *testing.T) {
-	onBoth(t, func(t *testing.T, zk kind) {
+	onEmbedded(t, func(t *testing.T, zk kind) {
 		c := scatter(t, zk)
 		for round := range rounds() {
 			how := mannerOf(round)
@@ -120,7 +120,7 @@ func TestCutsFromZooKeeperLoseNothing(t *testing.T) {
 // one that clients still reach: it takes records as the leader that it was, and
 // must not acknowledge them.
 func TestLonelyLeadersLoseNothing(t *testing.T) {
-	onBoth(t, func(t *testing.T, zk kind) {
+	onEmbedded(t, func(t *testing.T, zk kind) {
 		c := scatter(t, zk)
 		for round := range rounds() {
 			how := mannerOf(round)
@@ -145,7 +145,7 @@ func TestLonelyLeadersLoseNothing(t *testing.T) {
 
 // TestUnpluggedBrokersLoseNothing takes a broker off the network.
 func TestUnpluggedBrokersLoseNothing(t *testing.T) {
-	onBoth(t, func(t *testing.T, zk kind) {
+	onEmbedded(t, func(t *testing.T, zk kind) {
 		c := scatter(t, zk)
 		for round := range rounds() {
 			id := untilController(t, c.admin)

@@ -57,7 +57,7 @@ func fill(t *testing.T, file string, leave int64) {
 // for a checkpoint its log directory goes offline and it ends, as Kafka does; it
 // is started again.
 func TestFullDiskLosesNothing(t *testing.T) {
-	onBoth(t, func(t *testing.T, zk kind) {
+	onEmbedded(t, func(t *testing.T, zk kind) {
 		server := zk.start(t)
 		var full *real.BarnabasBroker
 		var seeds, dirs []string

@@ -49,7 +49,7 @@ func TestBrokersThatSleptPastTheirSessionAreRefused(t *testing.T) {
 // two at a time, at moments that nothing waits for. The seed is printed; the
 // brokers' own timing is not in it.
 func TestRandomFaultsLoseNothing(t *testing.T) {
-	onBoth(t, func(t *testing.T, zk kind) {
+	onEmbedded(t, func(t *testing.T, zk kind) {
 		seed := uint64(time.Now().UnixNano())
 		if s := os.Getenv("BARNABAS_SEED"); s != "" {
 			seed, _ = strconv.ParseUint(s, 10, 64)
@@ -104,7 +104,7 @@ func TestRandomFaultsLoseNothing(t *testing.T) {
 }
 
 func TestAllBrokersKilledAtOnceComeBackWithEverything(t *testing.T) {
-	onBoth(t, func(t *testing.T, zk kind) {
+	onEmbedded(t, func(t *testing.T, zk kind) {
 		brokers, seeds, _ := three(t, zk)
 		a := load.NewAdmin(t, seeds)
 		const partitions = 4
@@ -148,7 +148,7 @@ func leadBy(t *testing.T, a *load.Admin, topic string, leader int) {
 // it out of the ISR before there is another, which makes the topics that are
 // asked for meanwhile.
 func TestControllerKilledAlone(t *testing.T) {
-	onBoth(t, func(t *testing.T, zk kind) {
+	onEmbedded(t, func(t *testing.T, zk kind) {
 		brokers, seeds, _ := three(t, zk)
 		a := load.NewAdmin(t, seeds)
 		load.CreateTopic(t, a, "t", 1, []int32{1, 2, 3}, atLeastTwo)
@@ -179,7 +179,7 @@ func TestControllerKilledAlone(t *testing.T) {
 }
 
 func TestControllerAndLeaderKilledTogether(t *testing.T) {
-	onBoth(t, func(t *testing.T, zk kind) {
+	onEmbedded(t, func(t *testing.T, zk kind) {
 		brokers, seeds, _ := three(t, zk)
 		a := load.NewAdmin(t, seeds)
 		load.CreateTopic(t, a, "t", 1, []int32{2, 1, 3}, map[string]*string{"min.insync.replicas": load.Text("1")})
@@ -210,7 +210,7 @@ func TestControllerAndLeaderKilledTogether(t *testing.T) {
 }
 
 func TestUncleanElectionIsDoneOnlyWhereItIsAllowed(t *testing.T) {
-	onBoth(t, func(t *testing.T, zk kind) {
+	onEmbedded(t, func(t *testing.T, zk kind) {
 		brokers, seeds, _ := three(t, zk, "replica.lag.time.max.ms=2000", "replica.fetch.wait.max.ms=500")
 		a := load.NewAdmin(t, seeds)
 		for round := range rounds() {

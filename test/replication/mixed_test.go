@@ -73,14 +73,19 @@ func common(ibp string) []string {
 		"offsets.topic.replication.factor=1", "group.initial.rebalance.delay.ms=0"}
 }
 
-// Two clusters at a time: most of it is waiting.
+// The controller is killed first, so it changes hands in every case. A soak run
+// starts each case with either broker as the controller.
 func TestMixedClusterLosesNothing(t *testing.T) {
+	t.Parallel()
 	cases := []struct{ version, ibp string }{{"3.9.1", "3.9"}, {"2.8.2", "2.8"}}
 	if load.Soak() {
 		cases = append(cases, []struct{ version, ibp string }{{"3.9.1", "2.8"}, {"2.8.2", "2.7-IV0"}, {"2.8.2", "2.4"}}...)
 	}
-	for _, c := range cases {
-		for _, controller := range []string{"barnabas", "kafka"} {
+	for i, c := range cases {
+		for j, controller := range []string{"kafka", "barnabas"} {
+			if i != j && !load.Soak() {
+				continue
+			}
 			t.Run(fmt.Sprintf("%s-ibp-%s-%s-is-controller", c.version, c.ibp, controller), func(t *testing.T) {
 				t.Parallel()
 				zk := real.ZooKeeper(t)

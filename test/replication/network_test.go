@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,7 +25,14 @@ type network struct {
 	prefix string // of the addresses: "198.18.N."
 }
 
-var networks atomic.Int32
+// networks holds the numbers of the networks that are not in use.
+var networks = make(chan int, 2)
+
+func init() {
+	for number := range cap(networks) {
+		networks <- number
+	}
+}
 
 func newNetwork(t *testing.T) *network {
 	t.Helper()
@@ -39,7 +45,8 @@ func newNetwork(t *testing.T) *network {
 	} else if err != nil {
 		t.Fatalf("no network namespaces: %v", err)
 	}
-	number := networks.Add(1) % 2 // no more at a time
+	number := <-networks
+	t.Cleanup(func() { networks <- number })
 	n := &network{t: t, name: fmt.Sprintf("bb%d%c", os.Getpid(), "ab"[number]), prefix: fmt.Sprintf("198.%d.%d.", 18+number, os.Getpid()%256)}
 	n.ip("link", "add", n.name, "type", "bridge")
 	t.Cleanup(func() { n.ip("link", "del", n.name) })

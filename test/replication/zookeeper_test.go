@@ -57,19 +57,19 @@ func TestZooKeeperRestartedLosesNothing(t *testing.T) {
 	})
 }
 
-// TestZooKeeperDownForAMinuteLosesNothing has ZooKeeper down for much longer
+// TestLongZooKeeperOutageLosesNothing has ZooKeeper down for much longer
 // than a session. Records go on; sessions begin again where they were.
-func TestZooKeeperDownForAMinuteLosesNothing(t *testing.T) {
+func TestLongZooKeeperOutageLosesNothing(t *testing.T) {
 	onBoth(t, func(t *testing.T, zk kind) {
 		server, brokers, a, l := onZooKeeper(t, zk)
-		rounds := 1
+		rounds, outage := 1, 15*time.Second
 		if load.Soak() {
-			rounds = 20
+			rounds, outage = 20, time.Minute
 		}
 		for round := range rounds {
 			server.Kill()
 			l.LongestGap()
-			for down := time.Now(); time.Since(down) < time.Minute; {
+			for down := time.Now(); time.Since(down) < outage; {
 				l.More(100)
 			}
 			without := l.LongestGap()

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/test/load"
 	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -87,7 +88,11 @@ func TestFoldersThatChangeAfterACleanStop(t *testing.T) {
 			return os.WriteFile(name, bytes.Replace(b, before, fmt.Appendf(nil, "%s 0 999999\n", topic), 1), 0o644)
 		}, true, 30, 0},
 	}
-	for _, kind := range []string{"3.9.1", "barnabas"} {
+	kinds := []string{"barnabas"}
+	if load.Soak() { // checks the table against Kafka
+		kinds = append(kinds, "3.9.1")
+	}
+	for _, kind := range kinds {
 		w := newWorld(t)
 		w.start(kind)
 		for i, x := range changes {

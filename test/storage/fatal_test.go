@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/test/load"
 	"barnabas/test/real"
 )
 
@@ -101,18 +102,20 @@ func TestDamagesThatEndKafkaAreRepairedOrNamed(t *testing.T) {
 	var b *real.BarnabasBroker
 	for _, d := range damages {
 		t.Log(d.name)
-		damage(d.do)
-		w.untilUnregistered()
-		if d.kafkaDies {
-			k.Launch(t)
-			if code := k.Wait(time.Minute); code == 0 {
-				t.Errorf("%s: Apache Kafka exits with 0", d.name)
+		if load.Soak() { // checks only what the table says of Kafka
+			damage(d.do)
+			w.untilUnregistered()
+			if d.kafkaDies {
+				k.Launch(t)
+				if code := k.Wait(time.Minute); code == 0 {
+					t.Errorf("%s: Apache Kafka exits with 0", d.name)
+				}
+			} else {
+				k.Restart(t)
+				w.addr = k.Addr
+				check("Apache Kafka, " + d.name)
+				k.Kill()
 			}
-		} else {
-			k.Restart(t)
-			w.addr = k.Addr
-			check("Apache Kafka, " + d.name)
-			k.Kill()
 		}
 		damage(d.do)
 		w.untilUnregistered()

@@ -1,17 +1,24 @@
 package storage
 
-import "testing"
+import (
+	"testing"
+
+	"barnabas/test/load"
+)
 
 // Folders go from one broker to the next and back: each serves all that the
-// others wrote, adds to it, and is stopped or killed. Two at a time: much of it
-// is waiting.
+// others wrote, adds to it, and is stopped or killed. The cases that always run
+// cover both with each release of Kafka; a soak run has every combination.
 func TestFoldersMoveBetweenKafkaAndBarnabas(t *testing.T) {
-	for _, turns := range [][]string{
+	for i, turns := range [][]string{
 		{"3.9.1", "barnabas", "3.9.1", "barnabas"},
 		{"2.8.2", "barnabas", "2.8.2", "barnabas", "3.9.1"}, // with records of formats v0 and v1
 		{"barnabas", "3.9.1", "barnabas", "2.8.2"},
 	} {
 		for _, killed := range []bool{false, true} {
+			if killed != (i < 2) && !load.Soak() {
+				continue
+			}
 			name := "stopped"
 			if killed {
 				name = "killed"

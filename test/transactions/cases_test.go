@@ -12,7 +12,7 @@ import (
 
 // TestFencing is case 10 of public reports.
 func TestFencing(t *testing.T) {
-	raw.OnBoth(t, func(t *testing.T, addr string) {
+	raw.Case(t, func(t *testing.T, addr string) {
 		raw.TransactionsCoordinated(t, addr, "T1")
 		topic := raw.NewTopic(t, addr, 1)
 		c := raw.Dial(t, addr)
@@ -78,7 +78,7 @@ func TestFencing(t *testing.T) {
 // TestTimeoutAborts: a transaction that takes too long is aborted, and its
 // producer fenced.
 func TestTimeoutAborts(t *testing.T) {
-	raw.OnBoth(t, func(t *testing.T, addr string) {
+	raw.Case(t, func(t *testing.T, addr string) {
 		raw.TransactionsCoordinated(t, addr, "slow")
 		topic := raw.NewTopic(t, addr, 1)
 		c := raw.Dial(t, addr)
@@ -125,7 +125,7 @@ func TestLatestOffsetAfterARestartAmidATransaction(t *testing.T) {
 // TestStatesAsToldToAdministrators compares DescribeTransactions and
 // ListTransactions.
 func TestStatesAsToldToAdministrators(t *testing.T) {
-	raw.OnBoth(t, func(t *testing.T, addr string) {
+	raw.Case(t, func(t *testing.T, addr string) {
 		raw.TransactionsCoordinated(t, addr, "told")
 		topic := raw.NewTopic(t, addr, 1)
 		c := raw.Dial(t, addr)
