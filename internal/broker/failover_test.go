@@ -25,7 +25,21 @@ import (
 type faults struct {
 	silent   atomic.Bool // it and its peers receive nothing from each other
 	writeErr atomic.Pointer[func() error]
+	full     atomic.Bool
 	healed   chan struct{}
+}
+
+// fillingFS reports no free space while a broker's disk is full.
+type fillingFS struct {
+	vfs.FS
+	*faults
+}
+
+func (f fillingFS) Free(string) (free, total int64, err error) {
+	if f.full.Load() {
+		return 8 << 20, 1 << 30, nil
+	}
+	return 1 << 30, 1 << 30, nil
 }
 
 // faultyConn holds back what it reads while a broker is silent.
@@ -70,9 +84,9 @@ func startFaultyCluster(t *testing.T) (c *cluster, all []*faults, heal func()) {
 	}
 	var byAddress sync.Map
 	properties := map[string]string{failureDetection: "600", "replica.fetch.backoff.ms": "50", "replica.socket.timeout.ms": "2000",
-		"replica.lag.time.max.ms": "600000", "auto.leader.rebalance.enable": "false", "controlled.shutdown.enable": "false"}
+		"replica.lag.time.max.ms": "600000", "auto.leader.rebalance.enable": "false", "controlled.shutdown.enable": "false", "min.insync.replicas": "1"}
 	c = startCluster(t, 3, properties, func(i int, o *Options) {
-		o.FS = vfs.NewFaulty(vfs.OS, func(op vfs.Op, name string, _ int) error {
+		o.FS = vfs.NewFaulty(fillingFS{vfs.OS, all[i]}, func(op vfs.Op, name string, _ int) error {
 			if fail := all[i].writeErr.Load(); fail != nil && op == vfs.OpWrite && strings.HasSuffix(name, ".log") {
 				return (*fail)()
 			}
@@ -124,7 +138,7 @@ func (c *cluster) awaitFailover(victim int) {
 	until(c.t, "the victim to leave all ISRs", func() bool {
 		for i, b := range c.brokers {
 			for p := range int32(3) {
-				if i != victim && slices.Contains(b.replicas.Partition(wire.TopicPartition{Topic: "t", Partition: p}).View().ISR, id) {
+				if i != victim && b != nil && slices.Contains(b.replicas.Partition(wire.TopicPartition{Topic: "t", Partition: p}).View().ISR, id) {
 					return false
 				}
 			}
@@ -201,4 +215,12 @@ func TestBrokerWithBrokenDiskHandsOver(t *testing.T) {
 			c.same("t", 3)
 		})
 	}
+}
+
+func TestFullBrokerHandsOverToTheOnlyOtherLiveReplica(t *testing.T) {
+	c, faults, _ := startFaultyCluster(t)
+	c.stop(2)
+	c.inSync("t", 3, 2)
+	faults[0].full.Store(true)
+	c.awaitFailover(0)
 }

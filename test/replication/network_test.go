@@ -154,7 +154,9 @@ func scatter(t *testing.T, zk kind, properties ...string) *scattered {
 		addr, data := c.address(id)+":"+brokerPort, filepath.Join(t.TempDir(), "data")
 		args := []string{"start"}
 		for _, p := range append([]string{fmt.Sprintf("broker.id=%d", id), "listeners=PLAINTEXT://" + addr, "log.dirs=" + data,
-			"zookeeper.connect=" + server.Addr, "zookeeper.session.timeout.ms=6000", "replica.lag.time.max.ms=4000"}, properties...) {
+			"zookeeper.connect=" + server.Addr, "zookeeper.session.timeout.ms=6000", "replica.lag.time.max.ms=4000",
+			"broker.failure.detection.ms=0", // a cut is to last until the session has expired
+		}, properties...) {
 			args = append(args, "--override", p)
 		}
 		c.brokers[id] = real.Start(t, fmt.Sprintf("barnabas-%d", id), c.in(id, exec.Command(real.Binary(t), args...)))
