@@ -20,6 +20,9 @@ import (
 )
 
 func (b *Broker) openStorage(context.Context) error {
+	if err := b.rejectTieredLogs(); err != nil {
+		return err
+	}
 	if err := b.member.Survey(); err != nil {
 		return err
 	}
