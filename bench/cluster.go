@@ -197,13 +197,13 @@ func (s *sender) run() {
 		r := kmsg.NewPtrProduceRequest()
 		r.Version, r.Acks, r.TimeoutMillis = 10, -1, 30_000
 		r.Topics = []kmsg.ProduceRequestTopic{{Topic: s.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: s.partition, Records: payload}}}}
-		answer, err := conn.do(r)
+		resp, err := conn.do(r)
 		if err != nil {
 			conn.close()
 			conn, leader = nil, -1
 			continue
 		}
-		p := answer.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+		p := resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 		if p.ErrorCode == 0 {
 			s.mu.Lock()
 			s.acks = append(s.acks, time.Now())
@@ -232,7 +232,7 @@ func batchOf(size int) []byte {
 	return set
 }
 
-// leader asks every broker that answers, and believes the newest leader epoch.
+// leader asks every broker that responds, and believes the newest leader epoch.
 func (s *sender) leader() int32 {
 	leader, epoch := int32(-1), int32(-1)
 	for id := range s.c.members {
@@ -242,12 +242,12 @@ func (s *sender) leader() int32 {
 		}
 		r := kmsg.NewPtrMetadataRequest()
 		r.Version, r.Topics = 9, []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(s.topic)}}
-		answer, err := conn.do(r)
+		resp, err := conn.do(r)
 		conn.close()
 		if err != nil {
 			continue
 		}
-		for _, t := range answer.(*kmsg.MetadataResponse).Topics {
+		for _, t := range resp.(*kmsg.MetadataResponse).Topics {
 			for _, p := range t.Partitions {
 				if p.Partition == s.partition && p.LeaderEpoch > epoch {
 					leader, epoch = p.Leader, p.LeaderEpoch
@@ -258,7 +258,7 @@ func (s *sender) leader() int32 {
 	return leader
 }
 
-// more waits for so many more answers.
+// more waits for so many more responses.
 func (s *sender) more(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -267,7 +267,7 @@ func (s *sender) more(n int) {
 	}
 }
 
-// gap ends the sender and returns the longest time between two answers since.
+// gap ends the sender and returns the longest time between two responses since.
 func (s *sender) gap(since time.Time) (longest time.Duration) {
 	close(s.stop)
 	s.ended.Wait()
@@ -318,13 +318,13 @@ func (r *rawConn) do(q kmsg.Request) (kmsg.Response, error) {
 		return nil, err
 	}
 	if len(b) < 5 {
-		return nil, errors.New("half an answer")
+		return nil, errors.New("half a response")
 	}
 	b = b[4:]
 	if q.IsFlexible() {
 		b = b[1:]
 	}
-	answer := q.ResponseKind()
-	answer.SetVersion(q.GetVersion())
-	return answer, answer.ReadFrom(b)
+	resp := q.ResponseKind()
+	resp.SetVersion(q.GetVersion())
+	return resp, resp.ReadFrom(b)
 }

@@ -28,7 +28,7 @@ const (
 	floorAt = "BARNABAS_BENCH_FLOOR_AT"
 )
 
-var floors = map[string]func(net.Listener) error{"answer": answerMembers}
+var floors = map[string]func(net.Listener) error{"response": serveMembers}
 
 // runFloor is the whole program, if floorOf says so.
 func runFloor() {
@@ -65,10 +65,10 @@ func startFloor(t *testing.T, name string) bare {
 	return bare{addr, p.PID()}
 }
 
-// answerMembers gives each Heartbeat and OffsetCommit of a group's members an
-// answer that says nothing went wrong, and does nothing else: one thread waits for
+// serveMembers gives each Heartbeat and OffsetCommit of a group's members an
+// response that says nothing went wrong, and does nothing else: one thread waits for
 // all connections and makes three system calls for each request.
-func answerMembers(l net.Listener) error {
+func serveMembers(l net.Listener) error {
 	epoll, err := unix.EpollCreate1(0)
 	if err != nil {
 		return err
@@ -89,7 +89,7 @@ func answerMembers(l net.Listener) error {
 			}
 		}
 	}()
-	events, request, answer := make([]unix.EpollEvent, 128), make([]byte, 4096), make([]byte, 0, 256)
+	events, request, resp := make([]unix.EpollEvent, 128), make([]byte, 4096), make([]byte, 0, 256)
 	for {
 		n, err := unix.EpollWait(epoll, events, -1)
 		if err != nil && err != unix.EINTR {
@@ -99,23 +99,23 @@ func answerMembers(l net.Listener) error {
 			fd := int(e.Fd)
 			if _, err := poll.Read(fd, request); err != nil {
 				poll.Close(fd)
-			} else if _, err := poll.Write(fd, appendAnswer(answer[:0], request)); err != nil {
+			} else if _, err := poll.Write(fd, appendResponse(resp[:0], request)); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// bodies of the answers to Heartbeat v3 and to OffsetCommit v6 of one partition.
+// bodies of the responses to Heartbeat v3 and to OffsetCommit v6 of one partition.
 var heartbeatBody, commitBody = make([]byte, 4+2), (&kmsg.OffsetCommitResponse{Version: 6,
 	Topics: []kmsg.OffsetCommitResponseTopic{{Topic: "topic", Partitions: make([]kmsg.OffsetCommitResponseTopicPartition, 1)}}}).AppendTo(nil)
 
-// appendAnswer appends the answer to a request.
-func appendAnswer(answer, request []byte) []byte {
+// appendResponse appends the response to a request.
+func appendResponse(resp, request []byte) []byte {
 	body := heartbeatBody
 	if binary.BigEndian.Uint16(request[4:]) == uint16(kmsg.OffsetCommit) {
 		body = commitBody
 	}
-	answer = binary.BigEndian.AppendUint32(answer, uint32(4+len(body)))
-	return append(append(answer, request[8:12]...), body...)
+	resp = binary.BigEndian.AppendUint32(resp, uint32(4+len(body)))
+	return append(append(resp, request[8:12]...), body...)
 }

@@ -37,11 +37,11 @@ func newGroupMember(addr, group, topic string, partitions int32) (*groupMember, 
 	return &groupMember{conn: &rawConn{nc: nc, limit: time.Minute}, group: group, topic: topic, partitions: partitions}, nil
 }
 
-var errRefused = errors.New("refused")
+var errRejected = errors.New("rejected")
 
-func refusedWith(code int16) error {
+func rejectedWith(code int16) error {
 	if code != 0 {
-		return fmt.Errorf("%w: %d", errRefused, code)
+		return fmt.Errorf("%w: %d", errRejected, code)
 	}
 	return nil
 }
@@ -68,7 +68,7 @@ func (m *groupMember) join() error {
 			r.MemberID = joined.MemberID
 		case 14, 15, 16:
 		default:
-			return refusedWith(joined.ErrorCode)
+			return rejectedWith(joined.ErrorCode)
 		}
 	}
 }
@@ -92,7 +92,7 @@ func (m *groupMember) sync() error {
 	if err != nil {
 		return err
 	}
-	return refusedWith(response.(*kmsg.SyncGroupResponse).ErrorCode)
+	return rejectedWith(response.(*kmsg.SyncGroupResponse).ErrorCode)
 }
 
 func (m *groupMember) heartbeat() error {
@@ -102,7 +102,7 @@ func (m *groupMember) heartbeat() error {
 	if err != nil {
 		return err
 	}
-	return refusedWith(response.(*kmsg.HeartbeatResponse).ErrorCode)
+	return rejectedWith(response.(*kmsg.HeartbeatResponse).ErrorCode)
 }
 
 func (m *groupMember) commit(partition int32, offset int64) error {
@@ -113,7 +113,7 @@ func (m *groupMember) commit(partition int32, offset int64) error {
 	if err != nil {
 		return err
 	}
-	return refusedWith(response.(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode)
+	return rejectedWith(response.(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode)
 }
 
 // every runs f for each member at the same time and returns the first error.
@@ -151,7 +151,7 @@ func coordinates(t *testing.T, addr, group string) {
 			return false
 		}
 		err := m.heartbeat() // nil while the group is being loaded
-		return err != nil && err.Error() == fmt.Sprintf("%v: 25", errRefused)
+		return err != nil && err.Error() == fmt.Sprintf("%v: 25", errRejected)
 	})
 }
 
@@ -167,7 +167,7 @@ func reportBoth(t *testing.T, what, unit string, got map[string]series, goal str
 }
 
 // TestManyGroups has 1,000 groups of 3 members, each of which sends a heartbeat
-// and commits an offset once a second. Beside it is what answering them alone
+// and commits an offset once a second. Beside it is what responding to them alone
 // costs.
 func TestManyGroups(t *testing.T) {
 	const groups, size = 1000, 3
@@ -184,14 +184,14 @@ func TestManyGroups(t *testing.T) {
 			m.conn.close()
 		}
 	}
-	floor := startFloor(t, "answer")
+	floor := startFloor(t, "response")
 	members := membersOf(t, floor.addr, groups, size)
 	for _, m := range members {
 		m.id, m.generation = "member-00000000-0000-0000-0000-000000000000", 1
 	}
 	bare := stay(t, members, size, floor.pid)
 	reportBoth(t, "1,000 groups of 3, heartbeat and commit a second", "% of a core", got, "under 15 %")
-	fmt.Printf("%-44s %s %% of a core   what answering the same requests without a coordinator costs\n", "the same, answers alone", bare)
+	fmt.Printf("%-44s %s %% of a core   what serving the same requests without a coordinator costs\n", "the same, responses alone", bare)
 }
 
 // membersOf connects the members of groups of size, who have not joined yet.
@@ -243,7 +243,7 @@ func stay(t *testing.T, members []*groupMember, size, pid int) (used series) {
 }
 
 // TestRebalance has the 100 members of a group on 1,000 partitions join again:
-// it takes from the last JoinGroup until the last answer to SyncGroup.
+// it takes from the last JoinGroup until the last response to SyncGroup.
 func TestRebalance(t *testing.T) {
 	const size, partitions = 100, 1000
 	got := map[string]series{}
@@ -270,7 +270,7 @@ func TestRebalance(t *testing.T) {
 
 // rebalance has the leader join again, and then the others, who learn of it by
 // their heartbeats. It returns the milliseconds from the last JoinGroup to the
-// last answer to SyncGroup.
+// last response to SyncGroup.
 func rebalance(t *testing.T, members []*groupMember) float64 {
 	t.Helper()
 	leader := slices.IndexFunc(members, func(m *groupMember) bool { return m.leads })
@@ -294,8 +294,8 @@ func rebalance(t *testing.T, members []*groupMember) float64 {
 }
 
 // TestLoadOffsets starts a broker with 100,000 committed offsets in one
-// partition: it takes from the first answer to Metadata until the offsets are
-// answered.
+// partition: it takes from the first response to Metadata until the offsets are
+// returned.
 func TestLoadOffsets(t *testing.T) {
 	const groups, partitions = 100, 1000
 	properties := []string{"offsets.topic.num.partitions=1"}
@@ -348,7 +348,7 @@ func commitAll(t *testing.T, addr, group string, partitions int32) {
 	}
 }
 
-// fetched tells whether a group's offsets are answered.
+// fetched reports whether a group's offsets are returned.
 func fetched(addr, group string, partitions int) bool {
 	m, err := newGroupMember(addr, group, "", 0)
 	if err != nil {
@@ -361,8 +361,8 @@ func fetched(addr, group string, partitions int) bool {
 	if err != nil {
 		return false
 	}
-	answer := response.(*kmsg.OffsetFetchResponse)
-	return answer.ErrorCode == 0 && len(answer.Topics) == 1 && len(answer.Topics[0].Partitions) == partitions
+	resp := response.(*kmsg.OffsetFetchResponse)
+	return resp.ErrorCode == 0 && len(resp.Topics) == 1 && len(resp.Topics[0].Partitions) == partitions
 }
 
 // TestSmallTransactions compares the rate of transactions of one record each:

@@ -27,7 +27,7 @@ import (
 type zookeeperSide struct {
 	name  string
 	addr  string
-	start func(*testing.T) *real.Process // again, on the same folder
+	start func(*testing.T) *real.Process // again, on the same directory
 	p     *real.Process
 }
 
@@ -114,7 +114,7 @@ func (s *zookeeperSide) load(t *testing.T, clients, n int, request func(client, 
 
 // loop has clients do n equal requests each, one at a time, and returns the rate
 // of all. What is measured is the server, which the load takes as little of the
-// machine from as it can: one thread for all, which looks at no more of an answer
+// machine from as it can: one thread for all, which looks at no more of a response
 // than the error.
 func (s *zookeeperSide) loop(t *testing.T, clients, n int, op jute.Op, body jute.Record) float64 {
 	t.Helper()
@@ -132,7 +132,7 @@ func (s *zookeeperSide) loop(t *testing.T, clients, n int, op jute.Op, body jute
 	var asks []func()
 	for range clients {
 		fd := s.ownSession(t)
-		answer, have := make([]byte, 1024), 0
+		resp, have := make([]byte, 1024), 0
 		ask := func() {
 			if k, err := poll.Write(fd, e.B); k != len(e.B) {
 				t.Errorf("%s: %d of %d bytes were taken: %v", s.name, k, len(e.B), err)
@@ -141,13 +141,13 @@ func (s *zookeeperSide) loop(t *testing.T, clients, n int, op jute.Op, body jute
 		left := n
 		wg.Add(1)
 		if err := p.Add(fd, func() {
-			k, err := poll.Read(fd, answer[have:])
+			k, err := poll.Read(fd, resp[have:])
 			have += k
-			if err == nil && !whole(answer[:have]) {
+			if err == nil && !whole(resp[:have]) {
 				return
 			}
 			if err == nil {
-				err = errorIn(answer)
+				err = errorIn(resp)
 			}
 			if left, have = left-1, 0; err != nil {
 				t.Error(s.name, err)
@@ -192,12 +192,12 @@ func (s *zookeeperSide) ownSession(t *testing.T) int {
 	return fd
 }
 
-// whole says whether all of an answer has come.
+// whole says whether all of a response has come.
 func whole(b []byte) bool { return len(b) >= 4 && len(b) >= 4+int(binary.BigEndian.Uint32(b)) }
 
-// errorIn returns the error in the header of an answer.
-func errorIn(answer []byte) error {
-	if code := jute.Error(int32(binary.BigEndian.Uint32(answer[4+4+8:]))); code != jute.OK {
+// errorIn returns the error in the header of a response.
+func errorIn(resp []byte) error {
+	if code := jute.Error(int32(binary.BigEndian.Uint32(resp[4+4+8:]))); code != jute.OK {
 		return code
 	}
 	return nil

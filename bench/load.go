@@ -53,7 +53,7 @@ func deleteTopic(t testing.TB, addr, topic string) {
 	}
 }
 
-// produce sends records of size bytes with acks=all and waits for every answer.
+// produce sends records of size bytes with acks=all and waits for every response.
 func produce(t testing.TB, addr, topic string, records, size int, opts ...kgo.Opt) {
 	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(addr), kgo.DefaultProduceTopic(topic), kgo.RequiredAcks(kgo.AllISRAcks()),
 		kgo.ProducerLinger(5 * time.Millisecond), kgo.ProducerBatchMaxBytes(1<<20 - 64), kgo.MaxBufferedRecords(200000),

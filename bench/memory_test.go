@@ -15,7 +15,7 @@ import (
 // warmMemory has memory ready for so many bytes of page cache, and gives back so
 // many a second, which should be about twice what the load writes, until stop is
 // called. stop returns the processor time that giving it back took. A virtual machine returns free memory to
-// its host, which makes each page anew at its next use, in the time of whoever
+// its host, which recreates each page at its next use, in the time of whoever
 // writes to it: more than all that a broker does with a small record, and not the
 // broker's doing. Memory that was given back a moment ago is still there.
 func warmMemory(t testing.TB, bytes, perSecond int64) (stop func() time.Duration) {

@@ -28,7 +28,7 @@ func many() int {
 }
 
 // untilAllLead waits until every partition of the topic has a leader in the
-// broker's own answer to Metadata, and ListOffsets finds each.
+// broker's own response to Metadata, and ListOffsets finds each.
 func untilAllLead(t testing.TB, addr, topic string, partitions int) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.RetryTimeout(time.Second), kgo.RequestRetries(0))

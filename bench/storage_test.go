@@ -163,7 +163,7 @@ func TestRandomOffsetOfALargeLog(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "log")
 	m, _ := openLog(t, dir, nil)
 	m.Close()
-	folder := filepath.Join(dir, "t-0")
+	directory := filepath.Join(dir, "t-0")
 	head := record.NewBuilder(record.BatchOptions{LeaderEpoch: 0})
 	for range perBatch {
 		head.Append(1000, nil, nil)
@@ -183,7 +183,7 @@ func TestRandomOffsetOfALargeLog(t *testing.T) {
 	var targets []int64
 	for s := range int64(segments) {
 		base := s * batches * perBatch
-		name := filepath.Join(folder, fmt.Sprintf("%020d", base))
+		name := filepath.Join(directory, fmt.Sprintf("%020d", base))
 		f, err := os.Create(name + ".log")
 		if err != nil {
 			t.Fatal(err)

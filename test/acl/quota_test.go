@@ -170,9 +170,9 @@ func testQuotas(t *testing.T, b *broker) {
 	}
 
 	b.setQuota(t, "ip", "127.0.0.1", "connection_creation_rate", 0)
-	real.Until(t, deadline, "rejected connection", func() bool { return !real.Answers(b.addr) })
+	real.Until(t, deadline, "rejected connection", func() bool { return !real.Responds(b.addr) })
 	b.setQuota(t, "ip", "127.0.0.1", "connection_creation_rate", -1)
-	real.Until(t, deadline, "accepted connection", func() bool { return real.Answers(b.addr) })
+	real.Until(t, deadline, "accepted connection", func() bool { return real.Responds(b.addr) })
 }
 
 func TestQuotas(t *testing.T) {

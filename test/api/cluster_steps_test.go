@@ -39,7 +39,7 @@ func ongoing(topic string, partitions ...int32) step {
 }
 
 // clusterSteps are requests of brokers and of administrators of several brokers,
-// as one broker answers them.
+// as one broker handles them.
 func clusterSteps() []step {
 	steps := []step{
 		create(7, 5000, false, topic("e", 2, 1)),

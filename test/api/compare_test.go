@@ -23,7 +23,7 @@ type step struct {
 	req     kmsg.Request // with its version set
 	body    []byte       // sent in the place of the request's own body, if not nil
 	leaders string       // the topic whose partitions must have leaders first
-	differs string       // why the answers differ on purpose: not compared, but there must be one
+	differs string       // why the responses differ on purpose: not compared, but there must be one
 }
 
 func at(version int16, r kmsg.Request) step {
@@ -109,16 +109,16 @@ func (p *peer) awaitLeaders(t *testing.T, topic string) {
 	r.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
 	conn := raw.Dial(t, p.addr)
 	real.Until(t, 20*time.Second, "leaders of "+topic, func() bool {
-		answer := raw.Do[*kmsg.MetadataResponse](conn, r).Topics[0]
-		ready := answer.ErrorCode == 0 && len(answer.Partitions) > 0
-		for _, p := range answer.Partitions {
+		resp := raw.Do[*kmsg.MetadataResponse](conn, r).Topics[0]
+		ready := resp.ErrorCode == 0 && len(resp.Partitions) > 0
+		for _, p := range resp.Partitions {
 			ready = ready && p.ErrorCode == 0
 		}
 		return ready
 	})
 }
 
-// canonical writes an answer as JSON in which what differs from run to run has
+// canonical writes a response as JSON in which what differs from run to run has
 // become a word, lists are in order of their text, and of messages only
 // remains whether there is one.
 func canonical(t *testing.T, r kmsg.Response) string {
@@ -188,7 +188,7 @@ func (b byText) Swap(i, j int) {
 	b.v[i], b.v[j] = b.v[j], b.v[i]
 }
 
-func TestAnswersEqualKafkas(t *testing.T) {
+func TestResponsesEqualKafkas(t *testing.T) {
 	zk := real.ZooKeeper(t)
 	kafka := &peer{addr: real.Kafka(t, "3.9.1", 1, zk, "inter.broker.protocol.version=3.9").Addr}
 	// With zookeeper.connect set, every default is Kafka's.
@@ -209,11 +209,11 @@ func TestAnswersEqualKafkas(t *testing.T) {
 				want := kafka.do(t, s)
 				got := ours.do(t, s)
 				if s.differs != "" {
-					if got == "closed" || strings.Contains(got, "no answer") {
+					if got == "closed" || strings.Contains(got, "no response") {
 						t.Errorf("step %d: %s\n  barnabas: %s", i, s, got)
 					}
 					if got == want {
-						t.Errorf("step %d: %s\n  the answers are equal; they were to differ: %s", i, s, s.differs)
+						t.Errorf("step %d: %s\n  the responses are equal; they were to differ: %s", i, s, s.differs)
 					}
 					continue
 				}
@@ -225,6 +225,6 @@ func TestAnswersEqualKafkas(t *testing.T) {
 	}
 	t.Run("znodes", func(t *testing.T) {
 		paths := []string{"/config", "/consumers", "/admin", "/brokers/topics"}
-		compareTrees(t, tree(t, zk, paths...), tree(t, zk+"/ours", paths...), refusedHere)
+		compareTrees(t, tree(t, zk, paths...), tree(t, zk+"/ours", paths...), rejectedHere)
 	})
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // Requests that go through ZooKeeper are done in the order they were sent, even
-// when the client did not wait for the answers.
+// when the client did not wait for the responses.
 func TestPipelinedAdministrationKeepsItsOrder(t *testing.T) {
 	b := real.Barnabas(t, 1)
 	conn := raw.Dial(t, b.Addr)

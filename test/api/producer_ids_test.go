@@ -16,11 +16,11 @@ func takeID(t *testing.T, conn *raw.Conn) int64 {
 	r := kmsg.NewPtrInitProducerIDRequest()
 	r.SetVersion(4)
 	r.TransactionTimeoutMillis = 1000
-	answer := raw.Do[*kmsg.InitProducerIDResponse](conn, r)
-	if answer.ErrorCode != 0 || answer.ProducerEpoch != 0 {
-		t.Fatalf("%+v", answer)
+	resp := raw.Do[*kmsg.InitProducerIDResponse](conn, r)
+	if resp.ErrorCode != 0 || resp.ProducerEpoch != 0 {
+		t.Fatalf("%+v", resp)
 	}
-	return answer.ProducerID
+	return resp.ProducerID
 }
 
 // From inter-broker protocol 3.0 on the controller hands out the blocks, below

@@ -21,7 +21,7 @@ func TestTokensAreOffForAuthenticatedClients(t *testing.T) {
 	real.Kafka(t, "3.9.1", 1, zk, properties(true)...)
 	real.Barnabas(t, 1, append(properties(false), "zookeeper.connect="+zk+"/ours")...)
 	steps := securitySteps()
-	answers := map[bool][]string{}
+	responses := map[bool][]string{}
 	for apache, addr := range addrs {
 		p := &peer{addr: addr}
 		for _, s := range steps {
@@ -31,11 +31,11 @@ func TestTokensAreOffForAuthenticatedClients(t *testing.T) {
 			if p.conn == nil {
 				p.conn = authenticated(t, addr)
 			}
-			answers[apache] = append(answers[apache], s.String()+"\n  "+p.do(t, s))
+			responses[apache] = append(responses[apache], s.String()+"\n  "+p.do(t, s))
 		}
 	}
-	for i, want := range answers[true] {
-		if got := answers[false][i]; got != want {
+	for i, want := range responses[true] {
+		if got := responses[false][i]; got != want {
 			t.Errorf("Kafka:    %s\nbarnabas: %s", want, got)
 		}
 	}

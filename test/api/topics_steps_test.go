@@ -52,8 +52,8 @@ func topicSteps() []step {
 		create(2, 5000, false, topic("dot.ted", 1, 1)), after("dot.ted", create(2, 5000, false, topic("dot_ted", 1, 1))),
 		create(2, 5000, false, topic("twice", -1, -1, on(0, 1), on(0, 1)), topic("same", 1, 1, withConfig("retention.ms", ptr("1")), withConfig("retention.ms", ptr("2")))),
 		create(7, 1000, false, topic("ghost", -1, -1, on(0, 99))), create(7, 3000, false, topic("half", -1, -1, on(0, 99, 1))),
-		otherwise("a partition on no broker is refused; Kafka makes a topic that can't live", create(7, 1000, false, topic("nowhere", -1, -1, on(0)))),
-		otherwise("a partition below 0 is refused; Kafka fails", create(7, 1000, false, topic("below", -1, -1, on(-1, 1)))),
+		otherwise("a partition on no broker is rejected; Kafka makes a topic that can't live", create(7, 1000, false, topic("nowhere", -1, -1, on(0)))),
+		otherwise("a partition below 0 is rejected; Kafka fails", create(7, 1000, false, topic("below", -1, -1, on(-1, 1)))),
 		create(7, 3000, false), create(0, 5000, false, topic("twins2", 1, 1), topic("twins3", 1, 1)),
 		rawBody(19, 0, 255, 255, 255, 255, 0, 0, 0, 0), rawBody(19, 5, 0, 0, 0, 0, 0, 0, 0),
 	}

@@ -85,9 +85,9 @@ func compareTrees(t *testing.T, kafka, ours map[string]string, skip func(path st
 	}
 }
 
-// refusedHere are the topics that Kafka made of requests which barnabas
-// refuses, and the empty folder of a topic whose brokers never lived, which
+// rejectedHere are the topics that Kafka made of requests which barnabas
+// rejects, and the empty directory of a topic whose brokers never lived, which
 // barnabas makes with the topic.
-func refusedHere(path string) bool {
+func rejectedHere(path string) bool {
 	return strings.Contains(path, "/nowhere") || strings.Contains(path, "/below") || path == "/brokers/topics/ghost/partitions"
 }

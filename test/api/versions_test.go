@@ -35,12 +35,12 @@ func advertised(t *testing.T, addr string, version int16) map[int16][2]int16 {
 	r := kmsg.NewPtrApiVersionsRequest()
 	r.SetVersion(version)
 	r.ClientSoftwareName, r.ClientSoftwareVersion = "test", "1"
-	answer := raw.Ask[*kmsg.ApiVersionsResponse](t, addr, r)
-	if answer.ErrorCode != 0 {
-		t.Fatalf("%s: %+v", addr, answer)
+	resp := raw.Ask[*kmsg.ApiVersionsResponse](t, addr, r)
+	if resp.ErrorCode != 0 {
+		t.Fatalf("%s: %+v", addr, resp)
 	}
 	served := map[int16][2]int16{}
-	for _, k := range answer.ApiKeys {
+	for _, k := range resp.ApiKeys {
 		served[k.ApiKey] = [2]int16{k.MinVersion, k.MaxVersion}
 	}
 	return served
@@ -56,8 +56,8 @@ func TestTheTaggedFieldHarmsNoClient(t *testing.T) {
 		r.SetVersion(3)
 		r.ClientSoftwareName, r.ClientSoftwareVersion = name, "1"
 		told := false
-		answer := raw.Ask[*kmsg.ApiVersionsResponse](t, addr, r)
-		answer.UnknownTags.Each(func(tag uint32, _ []byte) { told = told || tag == wire.ExtensionTag })
+		resp := raw.Ask[*kmsg.ApiVersionsResponse](t, addr, r)
+		resp.UnknownTags.Each(func(tag uint32, _ []byte) { told = told || tag == wire.ExtensionTag })
 		if told != want {
 			t.Errorf("told to %s: %t", name, told)
 		}

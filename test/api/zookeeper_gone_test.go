@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// While ZooKeeper is away what the broker knows is answered at once; what can't
-// be done is refused while the client still listens, with codes that make it ask
+// While ZooKeeper is away what the broker knows is served at once; what can't
+// be done is rejected while the client still listens, with codes that make it ask
 // again, and is not done later behind its back.
 func TestRequestsWithoutZooKeeper(t *testing.T) {
 	zk := real.StartZooKeeper(t)

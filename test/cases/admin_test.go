@@ -107,8 +107,8 @@ func TestTopicsAndConfigsThatOthersWrite(t *testing.T) {
 	})
 }
 
-// TestDeletedTopicLeavesAMarkedFolder: the name of the folder on its way out.
-func TestDeletedTopicLeavesAMarkedFolder(t *testing.T) {
+// TestDeletedTopicLeavesAMarkedDirectory: the name of the directory on its way out.
+func TestDeletedTopicLeavesAMarkedDirectory(t *testing.T) {
 	broker := real.Barnabas(t, 1)
 	to := target{addr: broker.Addr, zk: broker.Keeper}
 	name, _ := newTopic(t, to)
@@ -117,12 +117,12 @@ func TestDeletedTopicLeavesAMarkedFolder(t *testing.T) {
 		t.Fatal(err)
 	}
 	pattern := regexp.MustCompile(`^` + name + `-0\.[0-9a-f]{32}-delete$`)
-	real.Until(t, 20*time.Second, "the folder is renamed", func() bool {
+	real.Until(t, 20*time.Second, "the directory is renamed", func() bool {
 		entries, err := os.ReadDir(broker.Dir)
 		return err == nil && slices.ContainsFunc(entries, func(e os.DirEntry) bool { return pattern.MatchString(e.Name()) })
 	})
 	if _, err := os.Stat(filepath.Join(broker.Dir, name+"-0")); err == nil {
-		t.Error("the old folder is still there")
+		t.Error("the old directory is still there")
 	}
 }
 

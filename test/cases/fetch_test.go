@@ -90,7 +90,7 @@ func TestFetchWaits(t *testing.T) {
 		if _, err := c.Read(both, request, 20*time.Second); err != nil {
 			t.Errorf("with an idle partition beside: %v", err)
 		}
-		// As many bytes as the answer may have are enough, also where they end in
+		// As many bytes as the response may have are enough, also where they end in
 		// the middle of a large batch.
 		for range 3 {
 			b := record.NewBuilder(record.BatchOptions{LeaderEpoch: -1})
@@ -109,10 +109,10 @@ func TestFetchWaits(t *testing.T) {
 		request = c.Write(full)
 		response, err = c.Read(full, request, 20*time.Second)
 		if err != nil {
-			t.Fatalf("a full answer: %v", err)
+			t.Fatalf("a full response: %v", err)
 		}
 		if n := len(response.(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches); n < 40000 || n > 50000 {
-			t.Errorf("a full answer has %d bytes, want two batches or a piece of the third", n)
+			t.Errorf("a full response has %d bytes, want two batches or a piece of the third", n)
 		}
 	})
 }

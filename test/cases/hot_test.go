@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// asked is what one broker answered to a request, byte for byte.
-type asked struct{ what, answer string }
+// asked is what one broker responded to a request, byte for byte.
+type asked struct{ what, response string }
 
 // asker sends the requests of a script to one broker.
 type asker struct {
@@ -24,7 +24,7 @@ type asker struct {
 	out   []asked
 }
 
-// ask notes the answer, or that there is none. Topic ids differ from broker to
+// ask notes the response, or that there is none. Topic ids differ from broker to
 // broker, and messages for people are each broker's own.
 func (a *asker) ask(what string, r kmsg.Request) {
 	what = fmt.Sprintf("%s, v%d", what, r.GetVersion())
@@ -65,11 +65,11 @@ func stamped(t *testing.T, timestamp int64, n int, o record.BatchOptions) []byte
 	return set
 }
 
-// TestHotRequestsAreAnsweredByteForByte sends some 700 Produce, ListOffsets,
+// TestHotResponsesMatchByteForByte sends some 700 Produce, ListOffsets,
 // OffsetForLeaderEpoch and Fetch requests of every version, good and bad, to
-// both brokers and compares the answers.
-func TestHotRequestsAreAnsweredByteForByte(t *testing.T) {
-	answers := map[bool][]asked{}
+// both brokers and compares the responses.
+func TestHotResponsesMatchByteForByte(t *testing.T) {
+	responses := map[bool][]asked{}
 	onBoth(t, func(t *testing.T, to target) {
 		a := &asker{t: t, to: to, c: raw.Dial(t, to.addr)}
 		topics.Store(7000) // the same names for both
@@ -78,15 +78,15 @@ func TestHotRequestsAreAnsweredByteForByte(t *testing.T) {
 		a.produceScript(few)
 		a.offsetScript()
 		a.fetchScript()
-		answers[to.apache] = a.out
+		responses[to.apache] = a.out
 	})
-	ours, kafka := answers[false], answers[true]
+	ours, kafka := responses[false], responses[true]
 	if len(ours) != len(kafka) {
-		t.Fatalf("%d answers, and %d of Kafka", len(ours), len(kafka))
+		t.Fatalf("%d responses, and %d of Kafka", len(ours), len(kafka))
 	}
 	for i := range kafka {
 		if ours[i] != kafka[i] {
-			t.Errorf("%s\n ours: %.600s\nkafka: %.600s", kafka[i].what, ours[i].answer, kafka[i].answer)
+			t.Errorf("%s\n ours: %.600s\nkafka: %.600s", kafka[i].what, ours[i].response, kafka[i].response)
 		}
 	}
 }
@@ -170,7 +170,7 @@ func (a *asker) fetch(v int16, offset int64, partitions ...int32) *kmsg.FetchReq
 	return r
 }
 
-// fetchScript leaves out what versions 0 to 3 convert: Kafka fills such answers
+// fetchScript leaves out what versions 0 to 3 convert: Kafka fills such responses
 // up with an empty message to the size that was announced.
 func (a *asker) fetchScript() {
 	for v := int16(0); v <= 17; v++ {

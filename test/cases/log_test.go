@@ -52,12 +52,12 @@ func TestIdempotentRetries(t *testing.T) {
 		send("across the last sequence", pid+3, 0, math.MaxInt32, 3, 0, -1)
 		send("after that", pid+3, 0, 2, 1, 0, -1)
 		send("a new epoch that goes on", pid, 1, 7, 1, 45, -1)
-		send("a new epoch that starts anew", pid, 1, 0, 1, 0, -1)
+		send("a new epoch that starts again", pid, 1, 0, 1, 0, -1)
 		send("the old epoch", pid, 0, 7, 1, 47, -1)
 	})
 }
 
-// A producer that got no answers when the broker ended repeats its last five
+// A producer that got no responses when the broker ended repeats its last five
 // batches. Apache Kafka knows the last of them only, after a stop or a roll.
 func TestIdempotentRetriesAfterARestart(t *testing.T) {
 	broker := real.Barnabas(t, 1)

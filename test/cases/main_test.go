@@ -79,11 +79,11 @@ func newTopicNamed(t *testing.T, to target, name string, config ...string) (stri
 	}
 	r.Topics = append(r.Topics, topic)
 	c := raw.Dial(t, to.addr)
-	answer := raw.Do[*kmsg.CreateTopicsResponse](c, r)
-	if code := answer.Topics[0].ErrorCode; code != 0 {
+	resp := raw.Do[*kmsg.CreateTopicsResponse](c, r)
+	if code := resp.Topics[0].ErrorCode; code != 0 {
 		t.Fatalf("create %s: error %d", name, code)
 	}
-	return name, answer.Topics[0].TopicID
+	return name, resp.Topics[0].TopicID
 }
 
 // batch returns a v2 batch of n records with keys and values of one byte.
@@ -102,11 +102,11 @@ func batch(t *testing.T, n int, o record.BatchOptions) record.Batch {
 	return set
 }
 
-// produce sends a set to partition 0 and returns the partition's answer.
+// produce sends a set to partition 0 and returns the partition's response.
 func produce(t *testing.T, c *raw.Conn, version int16, topic string, set []byte) kmsg.ProduceResponseTopicPartition {
 	t.Helper()
-	answer := raw.Do[*kmsg.ProduceResponse](c, produceRequest(version, -1, topic, 0, set))
-	return answer.Topics[0].Partitions[0]
+	resp := raw.Do[*kmsg.ProduceResponse](c, produceRequest(version, -1, topic, 0, set))
+	return resp.Topics[0].Partitions[0]
 }
 
 func produceRequest(version, acks int16, topic string, partition int32, set []byte) *kmsg.ProduceRequest {
@@ -135,11 +135,11 @@ func fetchRequest(version int16, topic string, id [16]byte, partition int32, off
 
 func fetch(t *testing.T, c *raw.Conn, r *kmsg.FetchRequest) kmsg.FetchResponseTopicPartition {
 	t.Helper()
-	answer := raw.Do[*kmsg.FetchResponse](c, r)
-	if answer.ErrorCode != 0 {
-		t.Fatalf("fetch: error %d", answer.ErrorCode)
+	resp := raw.Do[*kmsg.FetchResponse](c, r)
+	if resp.ErrorCode != 0 {
+		t.Fatalf("fetch: error %d", resp.ErrorCode)
 	}
-	return answer.Topics[0].Partitions[0]
+	return resp.Topics[0].Partitions[0]
 }
 
 // started is a broker whose listeners a test chose itself.

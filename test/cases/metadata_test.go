@@ -31,21 +31,21 @@ func TestMetadataNullEmptyUnknown(t *testing.T) {
 	runCase(t, func(t *testing.T, to target) {
 		name, _ := newTopic(t, to)
 		c := raw.Dial(t, to.addr)
-		has := func(answer *kmsg.MetadataResponse) bool {
-			for _, topic := range answer.Topics {
+		has := func(resp *kmsg.MetadataResponse) bool {
+			for _, topic := range resp.Topics {
 				if *topic.Topic == name {
 					return true
 				}
 			}
 			return false
 		}
-		if answer := raw.Do[*kmsg.MetadataResponse](c, metadata(0, nil, false)); !has(answer) {
+		if resp := raw.Do[*kmsg.MetadataResponse](c, metadata(0, nil, false)); !has(resp) {
 			t.Error("v0 []: not all topics")
 		}
-		if answer := raw.Do[*kmsg.MetadataResponse](c, metadata(1, nil, false)); len(answer.Topics) != 0 {
-			t.Errorf("v1 []: %d topics, want none", len(answer.Topics))
+		if resp := raw.Do[*kmsg.MetadataResponse](c, metadata(1, nil, false)); len(resp.Topics) != 0 {
+			t.Errorf("v1 []: %d topics, want none", len(resp.Topics))
 		}
-		if answer := raw.Do[*kmsg.MetadataResponse](c, metadata(1, nil, true)); !has(answer) {
+		if resp := raw.Do[*kmsg.MetadataResponse](c, metadata(1, nil, true)); !has(resp) {
 			t.Error("v1 null: not all topics")
 		}
 		// v0 has no null: the connection closes.
@@ -56,11 +56,11 @@ func TestMetadataNullEmptyUnknown(t *testing.T) {
 		}
 		forbidden := metadata(4, []string{"never-made"}, false)
 		forbidden.AllowAutoTopicCreation = false
-		answer := raw.Do[*kmsg.MetadataResponse](c, forbidden)
-		if got := answer.Topics[0]; got.ErrorCode != 3 || len(got.Partitions) != 0 {
+		resp := raw.Do[*kmsg.MetadataResponse](c, forbidden)
+		if got := resp.Topics[0]; got.ErrorCode != 3 || len(got.Partitions) != 0 {
 			t.Errorf("v4 unknown without creation: error %d, %d partitions", got.ErrorCode, len(got.Partitions))
 		}
-		if answer := raw.Do[*kmsg.MetadataResponse](c, forbidden); answer.Topics[0].ErrorCode != 3 {
+		if resp := raw.Do[*kmsg.MetadataResponse](c, forbidden); resp.Topics[0].ErrorCode != 3 {
 			t.Error("it was created after all")
 		}
 		first := raw.Do[*kmsg.MetadataResponse](c, metadata(1, []string{"makes-itself"}, false)).Topics[0]
@@ -88,7 +88,7 @@ func createRequest(name string, configs ...kmsg.CreateTopicsRequestTopicConfig) 
 	return r
 }
 
-// TestTopicNames: what a name may be, by the answer of CreateTopics.
+// TestTopicNames: what a name may be, by the response of CreateTopics.
 func TestTopicNames(t *testing.T) {
 	runCase(t, func(t *testing.T, to target) {
 		c := raw.Dial(t, to.addr)
@@ -108,7 +108,7 @@ func TestTopicNames(t *testing.T) {
 				t.Errorf("%.20q: error %d, want %d", try.name, got.ErrorCode, try.code)
 			}
 			if try.code == 17 && (got.ErrorMessage == nil || *got.ErrorMessage == "") {
-				t.Errorf("%.20q: refused without a reason", try.name)
+				t.Errorf("%.20q: rejected without a reason", try.name)
 			}
 		}
 	})

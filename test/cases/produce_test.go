@@ -38,7 +38,7 @@ func TestAcksAndBadBatches(t *testing.T) {
 		good := func() record.Batch { return batch(t, 1, record.BatchOptions{}) }
 
 		c.Write(produceRequest(9, 0, topic, 0, good()))
-		// The next answer is that of Metadata: acks=0 has none.
+		// The next response is that of Metadata: acks=0 has none.
 		raw.Do[*kmsg.MetadataResponse](c, metadata(1, nil, false))
 		real.Until(t, 10*time.Second, "the record of acks=0", func() bool {
 			return fetch(t, c, fetchRequest(11, topic, id, 0, 0)).HighWatermark == 1
@@ -78,7 +78,7 @@ func TestAcksAndBadBatches(t *testing.T) {
 				t.Errorf("%s: error %d, want %d", try.name, got.ErrorCode, try.code)
 			}
 		}
-		if !to.apache { // Apache 3.9.1 never answers null records
+		if !to.apache { // Apache 3.9.1 never returns null records
 			if got := produce(t, c, 9, topic, nil); got.ErrorCode != 87 {
 				t.Errorf("null records: error %d, want 87", got.ErrorCode)
 			}

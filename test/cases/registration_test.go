@@ -35,7 +35,7 @@ func TestRegistrationOfNamedListeners(t *testing.T) {
 	inside, outside := "127.0.0.1:"+real.FreePort(t), "127.0.0.1:"+real.FreePort(t)
 	broker := start(t, "listeners=INSIDE://"+inside+",OUTSIDE://"+outside, "listener.security.protocol.map=INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT",
 		"inter.broker.listener.name=INSIDE", "broker.rack=r1")
-	broker.UntilRunning(30*time.Second, "answers on both listeners", func() bool { return real.Ready(inside) && real.Ready(outside) })
+	broker.UntilRunning(30*time.Second, "responses on both listeners", func() bool { return real.Ready(inside) && real.Ready(outside) })
 	fields := registered(t, broker.keeper)
 	if _, ok := fields["timestamp"].(string); !ok {
 		t.Errorf("timestamp %v is not a string", fields["timestamp"])
@@ -49,18 +49,18 @@ func TestRegistrationOfNamedListeners(t *testing.T) {
 	}
 	// Each listener names its own kind of address.
 	for _, addr := range []string{inside, outside} {
-		answer := raw.Ask[*kmsg.MetadataResponse](t, addr, metadata(1, nil, false))
-		if got := net.JoinHostPort(answer.Brokers[0].Host, portText(answer.Brokers[0].Port)); got != addr {
+		resp := raw.Ask[*kmsg.MetadataResponse](t, addr, metadata(1, nil, false))
+		if got := net.JoinHostPort(resp.Brokers[0].Host, portText(resp.Brokers[0].Port)); got != addr {
 			t.Errorf("listener %s sends clients to %s", addr, got)
 		}
 	}
-	// The first answer to Metadata says in the log what was handed out.
+	// The first response to Metadata says in the log what was handed out.
 	if out := broker.Output(); !strings.Contains(out, inside) || !strings.Contains(out, "advertised.listeners") {
 		t.Errorf("the log does not say where clients are sent:\n%s", out)
 	}
 }
 
-// TestCreateTopicsTellsEverything: v5 and later answer with partitions, factor
+// TestCreateTopicsTellsEverything: v5 and later respond with partitions, factor
 // and all configs (KIP-525), the same as Kafka's.
 func TestCreateTopicsTellsEverything(t *testing.T) {
 	seen := map[string][]string{}
@@ -69,7 +69,7 @@ func TestCreateTopicsTellsEverything(t *testing.T) {
 		r := createRequest("told", kmsg.CreateTopicsRequestTopicConfig{Name: "min.insync.replicas", Value: &three})
 		got := raw.Ask[*kmsg.CreateTopicsResponse](t, to.addr, r).Topics[0]
 		if got.ErrorCode != 0 || got.NumPartitions != 1 || got.ReplicationFactor != 1 || got.TopicID == [16]byte{} {
-			t.Errorf("answer %+v", got)
+			t.Errorf("response %+v", got)
 		}
 		for _, c := range got.Configs {
 			value := "null"
@@ -106,8 +106,8 @@ func TestFirstProduceMakesTheTopic(t *testing.T) {
 	}
 }
 
-// TestFirstInitProducerIDIsAnsweredAtOnce: Kafka 3.9.1 answers 14 once.
-func TestFirstInitProducerIDIsAnsweredAtOnce(t *testing.T) {
+// TestFirstInitProducerIDSucceeds: Kafka 3.9.1 returns 14 once.
+func TestFirstInitProducerIDSucceeds(t *testing.T) {
 	broker := real.Barnabas(t, 1)
 	r := kmsg.NewPtrInitProducerIDRequest()
 	r.Version = 4

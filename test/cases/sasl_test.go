@@ -31,7 +31,7 @@ func TestSASL(t *testing.T) {
 	seen := map[bool]string{}
 	onBoth(t, func(t *testing.T, to target) {
 		t.Run("framing", func(t *testing.T) { saslFraming(t, at.endless) })
-		t.Run("refusals", func(t *testing.T) { saslRefusals(t, at.endless) })
+		t.Run("rejections", func(t *testing.T) { saslRejections(t, at.endless) })
 		t.Run("order", func(t *testing.T) { saslOrder(t, to, at.endless) })
 		t.Run("sessions", func(t *testing.T) { saslSessions(t, at.short) })
 		seen[to.apache] = registeredWithoutAddr(t, to)
@@ -78,7 +78,7 @@ func token(version int16, bytes string) *kmsg.SASLAuthenticateRequest {
 	return r
 }
 
-// bare sends a token without a header and returns the answer.
+// bare sends a token without a header and returns the response.
 func bare(c *raw.Conn, bytes string) ([]byte, error) {
 	c.Send(append(binary.BigEndian.AppendUint32(nil, uint32(len(bytes))), bytes...))
 	return c.Frame(10 * time.Second)
@@ -87,9 +87,9 @@ func bare(c *raw.Conn, bytes string) ([]byte, error) {
 func shaken(t *testing.T, addr string, version int16) *raw.Conn {
 	t.Helper()
 	c := raw.Dial(t, addr)
-	answer := raw.Do[*kmsg.SASLHandshakeResponse](c, handshake(version, "PLAIN"))
-	if answer.ErrorCode != 0 || !slices.Equal(answer.SupportedMechanisms, []string{"PLAIN"}) {
-		t.Fatalf("handshake v%d: %+v", version, answer)
+	resp := raw.Do[*kmsg.SASLHandshakeResponse](c, handshake(version, "PLAIN"))
+	if resp.ErrorCode != 0 || !slices.Equal(resp.SupportedMechanisms, []string{"PLAIN"}) {
+		t.Fatalf("handshake v%d: %+v", version, resp)
 	}
 	return c
 }
@@ -104,8 +104,8 @@ func closed(t *testing.T, c *raw.Conn) {
 // served tells that a connection takes any request.
 func served(t *testing.T, c *raw.Conn) {
 	t.Helper()
-	if answer := raw.Do[*kmsg.MetadataResponse](c, metadata(1, nil, true)); len(answer.Brokers) != 1 {
-		t.Errorf("%d brokers", len(answer.Brokers))
+	if resp := raw.Do[*kmsg.MetadataResponse](c, metadata(1, nil, true)); len(resp.Brokers) != 1 {
+		t.Errorf("%d brokers", len(resp.Brokers))
 	}
 }
 
@@ -113,7 +113,7 @@ func served(t *testing.T, c *raw.Conn) {
 func saslFraming(t *testing.T, addr string) {
 	c := shaken(t, addr, 0)
 	if b, err := bare(c, "\x00alice\x00secret"); err != nil || len(b) != 0 {
-		t.Errorf("v0: answer %x, %v, want an empty token", b, err)
+		t.Errorf("v0: response %x, %v, want an empty token", b, err)
 	}
 	served(t, c)
 	if b, err := bare(shaken(t, addr, 0), "\x00alice\x00wrong"); !errors.Is(err, raw.ErrClosed) {
@@ -121,9 +121,9 @@ func saslFraming(t *testing.T, addr string) {
 	}
 	for version := range int16(3) {
 		c := shaken(t, addr, 1)
-		answer := raw.Do[*kmsg.SASLAuthenticateResponse](c, token(version, "\x00alice\x00secret"))
-		if answer.ErrorCode != 0 || answer.ErrorMessage == nil || *answer.ErrorMessage != "" || answer.SessionLifetimeMillis != 0 || len(answer.SASLAuthBytes) != 0 {
-			t.Errorf("v%d: %+v", version, answer)
+		resp := raw.Do[*kmsg.SASLAuthenticateResponse](c, token(version, "\x00alice\x00secret"))
+		if resp.ErrorCode != 0 || resp.ErrorMessage == nil || *resp.ErrorMessage != "" || resp.SessionLifetimeMillis != 0 || len(resp.SASLAuthBytes) != 0 {
+			t.Errorf("v%d: %+v", version, resp)
 		}
 		served(t, c)
 		if again := raw.Do[*kmsg.SASLAuthenticateResponse](c, token(version, "\x00alice\x00secret")); again.ErrorCode != 34 {
@@ -137,8 +137,8 @@ func saslFraming(t *testing.T, addr string) {
 	}
 }
 
-// saslRefusals are the words of a failure; Kafka's 58 closes the connection.
-func saslRefusals(t *testing.T, addr string) {
+// saslRejections are the words of a failure; Kafka's 58 closes the connection.
+func saslRejections(t *testing.T, addr string) {
 	for bad, text := range map[string]string{
 		"\x00alice\x00wrong":       "Authentication failed: Invalid username or password",
 		"\x00nobody\x00secret":     "Authentication failed: Invalid username or password",
@@ -150,17 +150,17 @@ func saslRefusals(t *testing.T, addr string) {
 		"alice\x00alice\x00secret": "",
 	} {
 		c := shaken(t, addr, 1)
-		answer := raw.Do[*kmsg.SASLAuthenticateResponse](c, token(1, bad))
+		resp := raw.Do[*kmsg.SASLAuthenticateResponse](c, token(1, bad))
 		switch {
-		case text == "" && answer.ErrorCode == 0:
+		case text == "" && resp.ErrorCode == 0:
 			served(t, c)
 			continue
-		case answer.ErrorCode != 58 || answer.ErrorMessage == nil || *answer.ErrorMessage != text:
+		case resp.ErrorCode != 58 || resp.ErrorMessage == nil || *resp.ErrorMessage != text:
 			message := "null"
-			if answer.ErrorMessage != nil {
-				message = *answer.ErrorMessage
+			if resp.ErrorMessage != nil {
+				message = *resp.ErrorMessage
 			}
-			t.Errorf("%q: error %d %q, want %q", bad, answer.ErrorCode, message, text)
+			t.Errorf("%q: error %d %q, want %q", bad, resp.ErrorCode, message, text)
 		}
 		closed(t, c)
 	}
@@ -174,16 +174,16 @@ func saslOrder(t *testing.T, to target, addr string) {
 	c := raw.Dial(t, addr)
 	future := kmsg.NewPtrApiVersionsRequest()
 	future.Version, future.ClientSoftwareName = 3, "!"
-	if answer := raw.Do[*kmsg.ApiVersionsResponse](c, future); answer.ErrorCode != 42 {
-		t.Errorf("a bad name: %+v", answer)
+	if resp := raw.Do[*kmsg.ApiVersionsResponse](c, future); resp.ErrorCode != 42 {
+		t.Errorf("a bad name: %+v", resp)
 	}
-	answer := raw.Do[*kmsg.ApiVersionsResponse](c, kmsg.NewPtrApiVersionsRequest())
+	resp := raw.Do[*kmsg.ApiVersionsResponse](c, kmsg.NewPtrApiVersionsRequest())
 	versions := map[int16]int16{}
-	for _, k := range answer.ApiKeys {
+	for _, k := range resp.ApiKeys {
 		versions[k.ApiKey] = k.MaxVersion
 	}
-	if answer.ErrorCode != 0 || versions[17] != 1 || versions[36] != 2 {
-		t.Errorf("ApiVersions before authentication: %+v", answer)
+	if resp.ErrorCode != 0 || versions[17] != 1 || versions[36] != 2 {
+		t.Errorf("ApiVersions before authentication: %+v", resp)
 	}
 	if _, err := c.Try(kmsg.NewPtrApiVersionsRequest()); !errors.Is(err, raw.ErrClosed) {
 		t.Errorf("ApiVersions for the second time: %v", err)
@@ -238,8 +238,8 @@ func saslSessions(t *testing.T, addr string) {
 	login := func() *raw.Conn {
 		c := raw.Dial(t, addr)
 		raw.Do[*kmsg.SASLHandshakeResponse](c, handshake(1, "PLAIN"))
-		if answer := raw.Do[*kmsg.SASLAuthenticateResponse](c, token(1, "\x00alice\x00secret")); answer.ErrorCode != 0 || answer.SessionLifetimeMillis != 1500 {
-			t.Fatalf("%+v", answer)
+		if resp := raw.Do[*kmsg.SASLAuthenticateResponse](c, token(1, "\x00alice\x00secret")); resp.ErrorCode != 0 || resp.SessionLifetimeMillis != 1500 {
+			t.Fatalf("%+v", resp)
 		}
 		return c
 	}
@@ -251,23 +251,23 @@ func saslSessions(t *testing.T, addr string) {
 	served(t, old)
 	began := time.Now()
 	raw.Do[*kmsg.SASLHandshakeResponse](again, handshake(1, "PLAIN"))
-	if answer := raw.Do[*kmsg.SASLAuthenticateResponse](again, token(2, "\x00alice\x00secret")); answer.ErrorCode != 0 || answer.SessionLifetimeMillis != 1500 {
-		t.Errorf("again: %+v", answer)
+	if resp := raw.Do[*kmsg.SASLAuthenticateResponse](again, token(2, "\x00alice\x00secret")); resp.ErrorCode != 0 || resp.SessionLifetimeMillis != 1500 {
+		t.Errorf("again: %+v", resp)
 	}
 	served(t, again)
 	if soon := raw.Do[*kmsg.SASLHandshakeResponse](again, handshake(1, "PLAIN")); soon.ErrorCode != 34 && time.Since(began) < time.Second {
 		t.Errorf("again within a second: %+v", soon)
 	}
-	if answer := raw.Do[*kmsg.SASLHandshakeResponse](other, handshake(1, "SCRAM-SHA-256")); answer.ErrorCode != 0 {
-		t.Errorf("handshake with the other mechanism: %+v", answer)
+	if resp := raw.Do[*kmsg.SASLHandshakeResponse](other, handshake(1, "SCRAM-SHA-256")); resp.ErrorCode != 0 {
+		t.Errorf("handshake with the other mechanism: %+v", resp)
 	}
 	if _, err := other.Try(token(1, "\x00alice\x00secret")); !errors.Is(err, raw.ErrClosed) {
 		t.Errorf("authenticated again with another mechanism: %v", err)
 	}
 	raw.Do[*kmsg.SASLHandshakeResponse](bob, handshake(1, "PLAIN"))
-	answer := raw.Do[*kmsg.SASLAuthenticateResponse](bob, token(1, "\x00bob\x00b"))
-	if answer.ErrorCode != 58 || answer.ErrorMessage == nil || *answer.ErrorMessage != "Cannot change principals during re-authentication from User.alice: User.bob" {
-		t.Errorf("as another user: %+v", answer)
+	resp := raw.Do[*kmsg.SASLAuthenticateResponse](bob, token(1, "\x00bob\x00b"))
+	if resp.ErrorCode != 58 || resp.ErrorMessage == nil || *resp.ErrorMessage != "Cannot change principals during re-authentication from User.alice: User.bob" {
+		t.Errorf("as another user: %+v", resp)
 	}
 	closed(t, bob)
 	for _, c := range []*raw.Conn{forgetful, old} {

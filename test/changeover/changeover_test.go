@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) { real.Main(m) }
 
-// machine is where a broker runs: the id, the folder and the server.properties
+// machine is where a broker runs: the id, the directory and the server.properties
 // stay, the program changes.
 type machine struct {
 	t         *testing.T
@@ -53,7 +53,7 @@ func (m *machine) start(program string) {
 	name := fmt.Sprintf("%s-%d", program, m.id)
 	if program == "barnabas" {
 		m.process = real.Start(m.t, name, exec.Command(real.Binary(m.t), "start", m.file))
-		m.process.UntilRunning(2*time.Minute, "answers", func() bool { return real.Ready(m.addr) })
+		m.process.UntilRunning(2*time.Minute, "a response", func() bool { return real.Ready(m.addr) })
 		return
 	}
 	m.process = real.Start(m.t, name, real.Java(m.t, program, "kafka.Kafka", "-Xmx384m", "--", m.file))

@@ -179,7 +179,7 @@ func TestEveryQueuedRecordComesBackWhenTheBrokerDies(t *testing.T) {
 		t.Fatal(err)
 	}
 	const total = 50000
-	var sent, failed, refused atomic.Int64
+	var sent, failed, rejected atomic.Int64
 	ctx := within(t, 2*time.Minute)
 	for i := range total {
 		err := p.SendAsync(ctx, &client.Record{Topic: "many", Value: fmt.Sprint(i)}, func(r client.Result) {
@@ -190,7 +190,7 @@ func TestEveryQueuedRecordComesBackWhenTheBrokerDies(t *testing.T) {
 			}
 		})
 		if err != nil {
-			refused.Add(1)
+			rejected.Add(1)
 		}
 		if i == total/2 {
 			broker.Kill()
@@ -199,15 +199,15 @@ func TestEveryQueuedRecordComesBackWhenTheBrokerDies(t *testing.T) {
 	if err := p.Close(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if sent.Load()+failed.Load()+refused.Load() != total || failed.Load() == 0 {
-		t.Errorf("of %d records %d were sent, %d failed and %d were refused", total, sent.Load(), failed.Load(), refused.Load())
+	if sent.Load()+failed.Load()+rejected.Load() != total || failed.Load() == 0 {
+		t.Errorf("of %d records %d were sent, %d failed and %d were rejected", total, sent.Load(), failed.Load(), rejected.Load())
 	}
 	if s := p.Stats(); s.Sent != sent.Load() || s.Failed != failed.Load() || s.Queued != 0 {
 		t.Errorf("%+v", s)
 	}
 }
 
-// deaf accepts connections and never answers.
+// deaf accepts connections and never responds.
 func deaf(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -259,7 +259,7 @@ func TestAFullQueueWaitsWaitsATimeOrDropsAndCounts(t *testing.T) {
 				}
 				err := send(limit)
 				if c.dropped > 0 && !errors.Is(err, client.ErrQueueFull) || err == nil {
-					t.Errorf("a full queue answers %v", err)
+					t.Errorf("a full queue returns %v", err)
 				}
 			}
 			s := p.Stats()

@@ -36,7 +36,7 @@ func residentMB(pid int) float64 {
 
 // send opens a connection, writes raw bytes, and returns what comes back until
 // the other side closes or nothing came for a while. closed tells which.
-func send(t *testing.T, addr string, raw []byte, wait time.Duration) (answer []byte, closed bool) {
+func send(t *testing.T, addr string, raw []byte, wait time.Duration) (resp []byte, closed bool) {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -45,11 +45,11 @@ func send(t *testing.T, addr string, raw []byte, wait time.Duration) (answer []b
 	defer c.Close()
 	_ = c.SetDeadline(time.Now().Add(wait))
 	_, _ = c.Write(raw) // the other side may close before it has read all
-	answer, err = io.ReadAll(c)
+	resp, err = io.ReadAll(c)
 	if e, ok := err.(net.Error); ok && e.Timeout() {
-		return answer, false
+		return resp, false
 	}
-	return answer, true
+	return resp, true
 }
 
 func unhex(t *testing.T, s string) []byte {
@@ -78,7 +78,7 @@ func TestApiVersionsFromTheFuture(t *testing.T) {
 		t.Fatal(err)
 	}
 	if want := unhex(t, "00000010 00000001 0023 00000001 0012 0000 0004"); string(got) != string(want) {
-		t.Errorf("answer %x, want %x", got, want)
+		t.Errorf("response %x, want %x", got, want)
 	}
 	// The connection stays open, and a v3 request with an empty client name is 42.
 	request := kmsg.NewPtrApiVersionsRequest()
@@ -95,7 +95,7 @@ func TestApiVersionsFromTheFuture(t *testing.T) {
 	}
 }
 
-// TestUnknownKeysAndVersionsClose: there is no answer that the client could read.
+// TestUnknownKeysAndVersionsClose: there is no response that the client could read.
 func TestUnknownKeysAndVersionsClose(t *testing.T) {
 	broker := real.Barnabas(t, 1)
 	for name, header := range map[string]string{
@@ -103,8 +103,8 @@ func TestUnknownKeysAndVersionsClose(t *testing.T) {
 		"Metadata v99": "0000000a 0003 0063 00000001 0000",
 		"key -1":       "0000000a ffff 0000 00000001 0000",
 	} {
-		if answer, closed := send(t, broker.Addr, unhex(t, header), time.Minute); !closed || len(answer) > 0 {
-			t.Errorf("%s: closed %v, %d bytes", name, closed, len(answer))
+		if resp, closed := send(t, broker.Addr, unhex(t, header), time.Minute); !closed || len(resp) > 0 {
+			t.Errorf("%s: closed %v, %d bytes", name, closed, len(resp))
 		}
 	}
 }
@@ -129,13 +129,13 @@ func TestHostileSizes(t *testing.T) {
 		"Produce v3, 2^31-1 bytes":   unhex(t, "0000002b 0000 0003 00000001 0000 ffff 0001 00001770 00000001 0001 74 00000001 00000000 7fffffff 0000000000000000"),
 	}
 	for name, raw := range attacks {
-		if answer, closed := send(t, broker.Addr, raw, time.Minute); !closed || len(answer) > 0 {
-			t.Errorf("%s: closed %v, %d bytes came back", name, closed, len(answer))
+		if resp, closed := send(t, broker.Addr, raw, time.Minute); !closed || len(resp) > 0 {
+			t.Errorf("%s: closed %v, %d bytes came back", name, closed, len(resp))
 		}
 	}
 	for _, name := range []string{"size -1", "size 0", "size 2^31-1", "size above the limit", "3-byte frame", "HTTP", "TLS hello"} {
-		if answer, closed := send(t, broker.Keeper, attacks[name], time.Minute); !closed || len(answer) > 0 {
-			t.Errorf("ZooKeeper's port, %s: closed %v, %d bytes came back", name, closed, len(answer))
+		if resp, closed := send(t, broker.Keeper, attacks[name], time.Minute); !closed || len(resp) > 0 {
+			t.Errorf("ZooKeeper's port, %s: closed %v, %d bytes came back", name, closed, len(resp))
 		}
 	}
 	// Bytes after a body are ignored.

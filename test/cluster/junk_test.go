@@ -166,16 +166,16 @@ func TestZnodesThatAnyoneMayWrite(t *testing.T) {
 	offsets := kmsg.NewPtrOffsetFetchRequest()
 	offsets.Group = "junk"
 	offsets.Topics = []kmsg.OffsetFetchRequestTopic{{Topic: "good", Partitions: []int32{0}}}
-	raw.Ask[*kmsg.OffsetFetchResponse](t, w.seeds[0], offsets) // any answer
+	raw.Ask[*kmsg.OffsetFetchResponse](t, w.seeds[0], offsets) // any response
 	// Ids that may have been given out can't be told from such a node: there are
-	// no new ones until it is mended.
+	// no new ones until it is repaired.
 	ids := kmsg.NewPtrInitProducerIDRequest()
 	ids.Version = 4
 	for _, value := range append(noJSON(), `{"version":1,"broker":1,"block_start":"5","block_end":"-5"}`, `{"version":1,"broker":1,"block_start":"9223372036854775000","block_end":"9223372036854775807"}`) {
 		w.put("/latest_producer_id_block", value)
 	}
-	for answered := 0; raw.Ask[*kmsg.InitProducerIDResponse](t, w.seeds[0], ids).ErrorCode == 0; answered++ {
-		if answered > 2000 {
+	for completed := 0; raw.Ask[*kmsg.InitProducerIDResponse](t, w.seeds[0], ids).ErrorCode == 0; completed++ {
+		if completed > 2000 {
 			t.Fatal("more ids than a block and its successor have")
 		}
 	}

@@ -220,7 +220,7 @@ func TestSecondBrokerWithALiveIDEnds(t *testing.T) {
 	}
 }
 
-// start runs "barnabas start" on a folder without waiting for anything.
+// start runs "barnabas start" on a directory without waiting for anything.
 func start(t *testing.T, dir string, properties ...string) *real.Process {
 	t.Helper()
 	args := []string{"start"}
@@ -245,7 +245,7 @@ func endsWith(t *testing.T, p *real.Process, words ...string) {
 	}
 }
 
-func TestStartRefusesWithAClearError(t *testing.T) {
+func TestStartRejectsWithAClearError(t *testing.T) {
 	t.Run("port in use", func(t *testing.T) {
 		first := real.Barnabas(t, 1)
 		endsWith(t, start(t, t.TempDir(), "listeners=PLAINTEXT://"+first.Addr), first.Addr, "in use")
@@ -278,7 +278,7 @@ func TestStartRefusesWithAClearError(t *testing.T) {
 		writeMeta(t, dir, "version=0\nbroker.id=0\ncluster.id=AAAAAAAAAAAAAAAAAAAAAA\n")
 		endsWith(t, start(t, dir), "meta.properties", "AAAAAAAAAAAAAAAAAAAAAA", "ZooKeeper")
 	})
-	t.Run("a folder that cannot be made", func(t *testing.T) {
+	t.Run("a directory that cannot be made", func(t *testing.T) {
 		dir := t.TempDir()
 		file := filepath.Join(dir, "file")
 		if err := os.WriteFile(file, nil, 0o644); err != nil {
@@ -286,7 +286,7 @@ func TestStartRefusesWithAClearError(t *testing.T) {
 		}
 		endsWith(t, start(t, dir, "log.dirs="+file+"/data"), file)
 	})
-	t.Run("a folder that cannot be written", func(t *testing.T) {
+	t.Run("a directory that cannot be written", func(t *testing.T) {
 		dir := t.TempDir()
 		locked := filepath.Join(dir, "locked")
 		if err := os.Mkdir(locked, 0o555); err != nil {
@@ -443,7 +443,7 @@ func TestUnknownPropertiesAreWarnedOf(t *testing.T) {
 	addr := "127.0.0.1:" + real.FreePort(t)
 	broker := real.Start(t, "barnabas", exec.Command(real.Binary(t), "start", file, "--override", "listeners=PLAINTEXT://"+addr,
 		"--override", "log.dirs="+filepath.Join(dir, "data"), "--override", "keeper.dir="+filepath.Join(dir, "keeper"), "--override", "keeper.listen="))
-	broker.UntilRunning(30*time.Second, "answers", func() bool { return real.Ready(addr) })
+	broker.UntilRunning(30*time.Second, "a response", func() bool { return real.Ready(addr) })
 	for _, want := range []string{file + ":2: unknown property num.partition has no effect; did you mean num.partitions?",
 		file + ":3: unknown property example.vendor.id"} {
 		if !strings.Contains(broker.Output(), want) {
@@ -513,7 +513,7 @@ func TestSecondSignalEndsAtOnce(t *testing.T) {
 	for range 20 { // more than the buffers of the sockets hold
 		produceOne(t, broker.Addr, "t", string(big))
 	}
-	// A client that does not read its answer holds a clean stop up.
+	// A client that does not read its response holds a clean stop up.
 	fetch := kmsg.NewPtrFetchRequest()
 	fetch.Version, fetch.ReplicaID, fetch.MaxBytes = 4, -1, 50<<20
 	topic := kmsg.NewFetchRequestTopic()
@@ -543,7 +543,7 @@ func TestSecondSignalEndsAtOnce(t *testing.T) {
 
 // A script that starts a broker and asks at once for a topic of yesterday is not
 // told that there is none.
-func TestTheFirstAnswerAfterARestartKnowsTheTopics(t *testing.T) {
+func TestTheFirstResponseAfterARestartKnowsTheTopics(t *testing.T) {
 	broker := real.Barnabas(t, 1)
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Version, create.TimeoutMillis = 4, 10_000

@@ -15,7 +15,7 @@ import (
 
 // TestOneBrokerThatIsKilledAndStoppedLosesNothing: a broker on its embedded
 // ZooKeeper ends at moments that nothing waits for, and starts again on the same
-// folders, under a producer and a consumer that go on. The seed is printed; the
+// directories, under a producer and a consumer that go on. The seed is printed; the
 // broker's own timing is not in it.
 func TestOneBrokerThatIsKilledAndStoppedLosesNothing(t *testing.T) {
 	runs, rounds := 1, 4

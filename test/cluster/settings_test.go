@@ -35,7 +35,7 @@ func TestSettingsOfARunningCluster(t *testing.T) {
 	}{
 		{"replicas are spread over racks", racks},
 		{"num.replica.fetchers changes under load", fetchersUnderLoad},
-		{"read-only and unknown properties are refused", readOnly},
+		{"read-only and unknown properties are rejected", readOnly},
 		{"leaderships go back to preferred leaders by themselves", imbalance},
 		{"unclean.leader.election.enable is turned on while nobody leads", uncleanLater},
 	} {
@@ -70,12 +70,12 @@ func (w *toolWorld) setAll(key, value string) error {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
 	defer cancel()
-	answers, err := w.admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: key, Value: &value}})
+	responses, err := w.admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: key, Value: &value}})
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	if answers[0].Err != nil {
-		return fmt.Errorf("%w: %s", answers[0].Err, answers[0].ErrMessage)
+	if responses[0].Err != nil {
+		return fmt.Errorf("%w: %s", responses[0].Err, responses[0].ErrMessage)
 	}
 	return nil
 }
@@ -116,8 +116,8 @@ func readOnly(w *toolWorld) {
 		r := kmsg.NewPtrIncrementalAlterConfigsRequest()
 		r.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: broker,
 			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "log.cleaner.threads", Value: load.Text("1")}}}}
-		if answer := raw.Do[*kmsg.IncrementalAlterConfigsResponse](conn, r).Resources[0]; answer.ErrorCode != 0 {
-			w.t.Errorf("a change of broker %q at broker 4: %d %s", broker, answer.ErrorCode, *answer.ErrorMessage)
+		if resp := raw.Do[*kmsg.IncrementalAlterConfigsResponse](conn, r).Resources[0]; resp.ErrorCode != 0 {
+			w.t.Errorf("a change of broker %q at broker 4: %d %s", broker, resp.ErrorCode, *resp.ErrorMessage)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func TestAThrottledReassignmentWaitsWhileOthersGoOn(t *testing.T) {
 		return info.Size()
 	}
 	real.Until(t, time.Minute, "the rate used up", func() bool { return moved() > 360_000 })
-	if got := moved(); got > 360_000+200_000 { // a fetch is up to 100,000, and may be under way
+	if got := moved(); got > 360_000+200_000 { // a fetch is up to 100,000, and may be in progress
 		t.Errorf("%d bytes have moved at 100 bytes a second over an hour", got)
 	}
 	if p := load.Describe(t, a, "slow")[0]; len(p.ISR) != 1 {

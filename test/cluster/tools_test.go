@@ -150,7 +150,7 @@ func TestToolsThatWriteZnodes(t *testing.T) {
 		{"kafka-kit throttles and maps", kafkaKit},
 		{"kafkat rewrites partition states", kafkat},
 		{"Burrow reads offsets by their times", burrow},
-		{"moves to brokers that are not there are refused", impossibleMoves},
+		{"moves to brokers that are not there are rejected", impossibleMoves},
 		{"a deleted controller node", deletedController},
 		{"CMAK deletes a topic", cmakDeletes},
 	} {
@@ -314,7 +314,7 @@ func impossibleMoves(w *toolWorld) {
 }
 
 // deletedController: the next controller's epoch is one more, and what the last
-// one sends is refused by every broker.
+// one sends is rejected by every broker.
 func deletedController(w *toolWorld) {
 	was, _ := w.get("/controller_epoch")
 	if err := w.zk.Delete(w.t.Context(), "/controller", -1); err != nil {

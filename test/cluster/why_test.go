@@ -49,7 +49,7 @@ func TestWhySaysWhatATopicWaitsFor(t *testing.T) {
 	why(t, seeds[0], "three", "Topic three waits for nothing.")
 	why(t, seeds[0], "nobody", "The controller knows no such topic.")
 
-	// A rate of 0 lets one answer through, and no more.
+	// A rate of 0 lets one response through, and no more.
 	rate := kadm.AlterConfig{Op: kadm.SetConfig, Name: "leader.replication.throttled.rate", Value: load.Text("0")}
 	if _, err := a.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{rate}, 1); err != nil {
 		t.Fatal(err)

@@ -35,9 +35,9 @@ var cases = []struct {
 	{"the next broker takes over", takeover},
 	{"junk in /controller is no controller", junkController},
 	{"junk in /controller_epoch holds up the election until it is repaired", junkEpoch},
-	{"an election that ZooKeeper refuses is held once it does not", refusedElection},
+	{"an election that ZooKeeper rejects is held once it does not", rejectedElection},
 	{"a connection that is cut again and again", cuts},
-	{"a broker that does not answer holds up nobody else", silentBroker},
+	{"a broker that does not respond holds up nobody else", silentBroker},
 	{"a thousand topics", thousandTopics},
 	{"a node that is written by two controllers' clients at once", racingGrowth},
 }
@@ -219,7 +219,7 @@ func fenced(w *world) {
 	b := w.broker(1)
 	w.active(1)
 	w.set(znode.ControllerEpochPath, "7")
-	w.create("/brokers/topics/t", `{"version":1,"partitions":{"0":[1]}}`) // to be written in the old term, and refused
+	w.create("/brokers/topics/t", `{"version":1,"partitions":{"0":[1]}}`) // to be written in the old term, and rejected
 	w.active(8)
 	w.knows("t", 1, b)
 	if got := w.get(znode.StatePath("t", 0)); !strings.Contains(got, `"controller_epoch":8`) {
@@ -294,7 +294,7 @@ func takeover(w *world) {
 		})
 	}
 	if _, err := first.ctl.Why(w.ctx(), "t"); !errors.Is(err, wire.NotController) {
-		w.t.Errorf("the old controller answers %v", err)
+		w.t.Errorf("the old controller returns %v", err)
 	}
 }
 
@@ -329,7 +329,7 @@ func hasWatch(w *world) bool {
 	return true
 }
 
-func refusedElection(w *world) {
+func rejectedElection(w *world) {
 	waits := make(said, 1)
 	w.broker(1, func(o *controller.Options) {
 		o.Logger = slog.New(heard{o.Logger.Handler(), "controller election failed; retrying", waits})
@@ -400,7 +400,7 @@ func silentBroker(w *world) {
 	w.create("/brokers/topics/t", `{"version":1,"partitions":{"0":[2,1]}}`)
 	w.knows("t", 1, one)
 	if two.metadata.Topic("t") != nil {
-		w.t.Error("broker 2 answered")
+		w.t.Error("broker 2 responded")
 	}
 	mute(false)
 	w.knows("t", 1, two)

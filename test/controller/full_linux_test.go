@@ -18,7 +18,7 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
-// The embedded server refuses all writes while its disk is full. A controller
+// The embedded server rejects all writes while its disk is full. A controller
 // that wanted to write meanwhile is one again when there is room, without a new
 // session or a change of /controller.
 func TestAControllerOnAFullDiskGoesOnWhenThereIsRoom(t *testing.T) {
@@ -58,7 +58,7 @@ func TestAControllerOnAFullDiskGoesOnWhenThereIsRoom(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	long := strings.Repeat("x", 249) // more than what was refused just now
+	long := strings.Repeat("x", 249) // more than what was rejected just now
 	if err := b.ctl.CreateTopics(ctx, []controller.NewTopic{{Name: long, Assignment: [][]int32{{1}}}})[0]; !errors.Is(err, wire.NotController) {
 		t.Errorf("a topic on a full disk: %v", err)
 	}

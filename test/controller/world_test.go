@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 // patience bounds every wait.
 const patience = 30 * time.Second
 
-// world is a ZooKeeper folder and the brokers on it.
+// world is a ZooKeeper directory and the brokers on it.
 type world struct {
 	t       *testing.T
 	connect string
@@ -92,7 +92,7 @@ type broker struct {
 		sync.Mutex
 		conns  []net.Conn
 		leads  map[string]int32 // partition to leader epoch, as LeaderAndIsr told
-		silent bool             // answers no request
+		silent bool             // responds to no request
 		closed bool
 	}
 }
@@ -230,7 +230,7 @@ func (t target) broker() (*broker, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.mu.closed || b.mu.silent {
-		return nil, fmt.Errorf("broker %d does not answer", t.id)
+		return nil, fmt.Errorf("broker %d does not respond", t.id)
 	}
 	return b, nil
 }

@@ -30,8 +30,8 @@ func residentMB(pid int) int {
 	return 0
 }
 
-// crowding are joins that are under way, each on a connection of its own, and
-// how those that were answered were answered.
+// crowding are joins that are in progress, each on a connection of its own, and
+// the error codes of those that completed.
 type crowding struct {
 	mu    sync.Mutex
 	codes map[int16]int
@@ -42,21 +42,21 @@ func (c *crowding) join(t *testing.T, addr string, r *kmsg.JoinGroupRequest) {
 	conn := raw.Dial(t, addr)
 	id := conn.Write(r)
 	go func() { // ends with the connection
-		if answer, err := conn.Read(r, id, time.Hour); err == nil {
+		if resp, err := conn.Read(r, id, time.Hour); err == nil {
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			c.codes[answer.(*kmsg.JoinGroupResponse).ErrorCode]++
+			c.codes[resp.(*kmsg.JoinGroupResponse).ErrorCode]++
 		}
 	}()
 }
 
-func (c *crowding) answeredBy(code int16) int {
+func (c *crowding) completedWith(code int16) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.codes[code]
 }
 
-func (c *crowding) answered() (n int) {
+func (c *crowding) completed() (n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, of := range c.codes {
@@ -96,14 +96,14 @@ func TestMembersAndGroupsWithoutEndTakeBoundedMemory(t *testing.T) {
 	for range 60 {
 		members.join(t, b.Addr, huge("crowded"))
 	}
-	n, refusals := 0, 0
-	real.Until(t, patience, "members to be refused", func() bool { return members.answered() >= 60-32 })
-	real.Until(t, patience, "each member to be in the group, or refused", func() bool { // an answer has 16 MB
-		n, refusals = len(describe(t, b.Addr, "crowded").Members), members.answered()
-		return n+refusals == 60
+	n, rejections := 0, 0
+	real.Until(t, patience, "members to be rejected", func() bool { return members.completed() >= 60-32 })
+	real.Until(t, patience, "each member to be in the group, or rejected", func() bool { // a response has 16 MB
+		n, rejections = len(describe(t, b.Addr, "crowded").Members), members.completed()
+		return n+rejections == 60
 	})
-	if members.answeredBy(81) != refusals || n < 24 || n > 32 {
-		t.Errorf("%d members, %d refused, %d of them as it should be", n, refusals, members.answeredBy(81))
+	if members.completedWith(81) != rejections || n < 24 || n > 32 {
+		t.Errorf("%d members, %d rejected, %d of them as it should be", n, rejections, members.completedWith(81))
 	}
 	serves(2)
 
@@ -112,26 +112,26 @@ func TestMembersAndGroupsWithoutEndTakeBoundedMemory(t *testing.T) {
 	for i := range 160 {
 		groups.join(t, b.Addr, huge(fmt.Sprint("group-", i)))
 	}
-	real.Until(t, patience, "the groups beyond 64 MiB to be refused", func() bool { return groups.answered() >= 160-128 })
-	if all := groups.answered(); groups.answeredBy(15) != all {
-		t.Errorf("%d of %d refused", groups.answeredBy(15), all)
+	real.Until(t, patience, "the groups beyond 64 MiB to be rejected", func() bool { return groups.completed() >= 160-128 })
+	if all := groups.completed(); groups.completedWith(15) != all {
+		t.Errorf("%d of %d rejected", groups.completedWith(15), all)
 	}
 	serves(3)
 
 	// And there may be a thousand of them.
-	given, refused := 0, 0
+	given, rejected := 0, 0
 	for i := range 3000 {
 		switch code := raw.Do[*kmsg.JoinGroupResponse](c, joinRequest(4, fmt.Sprint("idle-", i), "", 60000, 60000, "range")).ErrorCode; code {
 		case 79:
 			given++
 		case 15:
-			refused++
+			rejected++
 		default:
 			t.Fatalf("group %d: error %d", i, code)
 		}
 	}
-	if given == 0 || given > 1000 || given+refused != 3000 {
-		t.Errorf("%d ids were given out, %d refused", given, refused)
+	if given == 0 || given > 1000 || given+rejected != 3000 {
+		t.Errorf("%d ids were given out, %d rejected", given, rejected)
 	}
 	serves(4)
 	if mb := residentMB(b.PID()); mb > 400 {

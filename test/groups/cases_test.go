@@ -98,8 +98,8 @@ func pendingMember(t *testing.T, addr string) {
 	c := raw.Dial(t, addr)
 	join := func(r *kmsg.JoinGroupRequest) (*kmsg.JoinGroupResponse, time.Duration) {
 		began := time.Now()
-		answer := raw.Do[*kmsg.JoinGroupResponse](c, r)
-		return answer, time.Since(began)
+		resp := raw.Do[*kmsg.JoinGroupResponse](c, r)
+		return resp, time.Since(began)
 	}
 	join(joinRequest(4, "gp", "", 60000, 60000, "range"))
 	if a, took := join(joinRequest(3, "gp", "", 60000, 60000, "range")); a.ErrorCode != 0 || took > soon {
@@ -114,7 +114,7 @@ func pendingMember(t *testing.T, addr string) {
 	}
 }
 
-// soon is what an answer may take on a busy machine, and less than the
+// soon is what a response may take on a busy machine, and less than the
 // timeout that it must not wait for.
 const soon = 40 * time.Second
 
@@ -131,12 +131,12 @@ func stable(t *testing.T, c *raw.Conn, group string) string {
 	return r.MemberID
 }
 
-// about tells whether d is 4 s, the rebalance timeout, and not 60, the session's.
+// about reports whether d is 4 s, the rebalance timeout, and not 60, the session's.
 func about(d time.Duration) bool { return d > 3500*time.Millisecond && d < soon }
 
-// joinBeside has a second member join and returns its answer and how long that
+// joinBeside has a second member join and returns its response and how long that
 // took; meanwhile the first only heartbeats, which ends with its last error.
-func joinBeside(t *testing.T, addr, group string, beat func() int16) (answer *kmsg.JoinGroupResponse, took time.Duration, codes []int16) {
+func joinBeside(t *testing.T, addr, group string, beat func() int16) (resp *kmsg.JoinGroupResponse, took time.Duration, codes []int16) {
 	t.Helper()
 	b := raw.Dial(t, addr)
 	began := time.Now()
@@ -147,7 +147,7 @@ func joinBeside(t *testing.T, addr, group string, beat func() int16) (answer *km
 		r, err := b.Read(request, id, time.Minute)
 		took = time.Since(began)
 		if err == nil {
-			answer = r.(*kmsg.JoinGroupResponse)
+			resp = r.(*kmsg.JoinGroupResponse)
 		}
 		done <- err
 	}()
@@ -159,7 +159,7 @@ func joinBeside(t *testing.T, addr, group string, beat func() int16) (answer *km
 			if err != nil {
 				t.Fatal(err)
 			}
-			return answer, took, append(codes, beat())
+			return resp, took, append(codes, beat())
 		case <-tick.C:
 			codes = append(codes, beat())
 		}
@@ -305,11 +305,11 @@ func offsetsOf(t *testing.T, c *raw.Conn, partition int32) (all []record.Record)
 	top := kmsg.NewFetchRequestTopic()
 	top.Topic, top.Partitions = "__consumer_offsets", append(top.Partitions, p)
 	r.Topics = append(r.Topics, top)
-	answer := raw.Do[*kmsg.FetchResponse](c, r).Topics[0].Partitions[0]
-	if answer.ErrorCode != 0 {
-		t.Fatalf("fetch: %d", answer.ErrorCode)
+	resp := raw.Do[*kmsg.FetchResponse](c, r).Topics[0].Partitions[0]
+	if resp.ErrorCode != 0 {
+		t.Fatalf("fetch: %d", resp.ErrorCode)
 	}
-	err := record.Each(answer.RecordBatches, 0, func(_ record.Batch, r *record.Record) error {
+	err := record.Each(resp.RecordBatches, 0, func(_ record.Batch, r *record.Record) error {
 		all = append(all, record.Record{Offset: r.Offset, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)})
 		return nil
 	})

@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestAnswersAreKafkas sends the same requests of every version to both brokers:
-// the answers are the same but for member ids.
-func TestAnswersAreKafkas(t *testing.T) {
+// TestResponsesMatchKafka sends the same requests of every version to both brokers:
+// the responses are the same but for member ids.
+func TestResponsesMatchKafka(t *testing.T) {
 	t.Parallel()
-	answers := map[string][]string{}
+	responses := map[string][]string{}
 	var asked []string
 	raw.OnBoth(t, func(t *testing.T, addr string) {
 		broker := t.Name()[strings.LastIndex(t.Name(), "/")+1:]
@@ -32,21 +32,21 @@ func TestAnswersAreKafkas(t *testing.T) {
 				text = uuid.ReplaceAllString(fmt.Sprintf("%x", response.AppendTo(nil)), "UUID")
 				text = hexUUID.ReplaceAllString(text, "UUID")
 			}
-			answers[broker] = append(answers[broker], text)
+			responses[broker] = append(responses[broker], text)
 			asked = append(asked, fmt.Sprintf("%s v%d %+v", kmsg.NameForKey(r.Key()), r.GetVersion(), r))
 			return response
 		}
 		eachVersion(ask)
 		withMembers(ask)
 	}, "offset.metadata.max.bytes=10")
-	ours, theirs := answers["barnabas"], answers["kafka-3.9.1"]
+	ours, theirs := responses["barnabas"], responses["kafka-3.9.1"]
 	for i := range min(len(ours), len(theirs)) {
 		if ours[i] != theirs[i] {
 			t.Errorf("%.400s\nBarnabas: %.600s\nKafka:    %.600s", asked[i], ours[i], theirs[i])
 		}
 	}
 	if len(ours) != len(theirs) || len(ours) == 0 {
-		t.Errorf("%d answers, and %d of Kafka", len(ours), len(theirs))
+		t.Errorf("%d responses, and %d of Kafka", len(ours), len(theirs))
 	}
 }
 

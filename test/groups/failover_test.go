@@ -64,9 +64,9 @@ func (c *three) find(group string) int {
 		}
 		r := kmsg.NewPtrFindCoordinatorRequest()
 		r.Version, r.CoordinatorKey = 2, group
-		answer := raw.Ask[*kmsg.FindCoordinatorResponse](c.t, b.Addr, r)
-		says := int(answer.NodeID) - 1
-		if answer.ErrorCode != 0 || says == c.dead || at >= 0 && says != at {
+		resp := raw.Ask[*kmsg.FindCoordinatorResponse](c.t, b.Addr, r)
+		says := int(resp.NodeID) - 1
+		if resp.ErrorCode != 0 || says == c.dead || at >= 0 && says != at {
 			return -1
 		}
 		at = says

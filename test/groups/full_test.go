@@ -13,7 +13,7 @@ import (
 	"barnabas/test/real"
 )
 
-// The coordinators of groups and transactions refuse what a full disk does not
+// The coordinators of groups and transactions reject what a full disk does not
 // take, and go on when there is room.
 func TestCoordinatorsOutliveAFullDisk(t *testing.T) {
 	t.Parallel()
@@ -50,8 +50,8 @@ func TestCoordinatorsOutliveAFullDisk(t *testing.T) {
 	if err := os.WriteFile(ballast, make([]byte, 88<<20), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	real.Until(t, patience, "a commit to be refused", func() bool { return commit(5) != 0 })
-	real.Until(t, patience, "a producer to be refused", func() bool {
+	real.Until(t, patience, "a commit to be rejected", func() bool { return commit(5) != 0 })
+	real.Until(t, patience, "a producer to be rejected", func() bool {
 		before.ProducerEpoch++ // if not now, then when there is room
 		return initProducer().ErrorCode != 0
 	})

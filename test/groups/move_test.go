@@ -16,12 +16,12 @@ func fetchOffsets(t *testing.T, addr, group, topic string, partitions ...int32) 
 	r := kmsg.NewPtrOffsetFetchRequest()
 	r.Version, r.Group = 5, group
 	r.Topics = []kmsg.OffsetFetchRequestTopic{{Topic: topic, Partitions: partitions}}
-	answer := raw.Ask[*kmsg.OffsetFetchResponse](t, addr, r)
-	if answer.ErrorCode != 0 {
-		t.Fatalf("fetching the offsets of %s: error %d", group, answer.ErrorCode)
+	resp := raw.Ask[*kmsg.OffsetFetchResponse](t, addr, r)
+	if resp.ErrorCode != 0 {
+		t.Fatalf("fetching the offsets of %s: error %d", group, resp.ErrorCode)
 	}
 	var offsets []int64
-	for _, p := range answer.Topics[0].Partitions {
+	for _, p := range resp.Topics[0].Partitions {
 		offsets = append(offsets, p.Offset)
 	}
 	return offsets

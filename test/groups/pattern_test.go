@@ -57,7 +57,7 @@ func TestMembersSubscribeByRegularExpressions(t *testing.T) {
 	outputs = append(outputs, second.output)
 	settled(t, b.Addr, group, "earlier", 2, 1)
 	bad := pattern("(orders")
-	real.Until(t, patience, "an invalid expression to be refused", func() bool {
+	real.Until(t, patience, "an invalid expression to be rejected", func() bool {
 		return strings.Contains(bad.output(), "InvalidRegularExpression")
 	})
 

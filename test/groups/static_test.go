@@ -84,7 +84,7 @@ func statics(t *testing.T, addr, group string) map[string]instance {
 
 // TestAStaticMemberOfTheConsumerProtocolComesBackToItsPartitions is
 // TestAStaticMemberComesBackToItsPartitions with the protocol of KIP-848: there a
-// second process with the instance id of a member is refused.
+// second process with the instance id of a member is rejected.
 func TestAStaticMemberOfTheConsumerProtocolComesBackToItsPartitions(t *testing.T) {
 	t.Parallel()
 	b := real.Barnabas(t, 1, append(slices.Clone(consumerProtocol), "group.consumer.max.session.timeout.ms=1800000", "group.consumer.session.timeout.ms=1800000")...)
@@ -117,7 +117,7 @@ func TestAStaticMemberOfTheConsumerProtocolComesBackToItsPartitions(t *testing.T
 		t.Errorf("before %+v, after a restart %+v", before, after)
 	}
 	second := static("one")
-	real.Until(t, patience, "a second process to be refused", func() bool { return strings.Contains(second.output(), "UnreleasedInstanceId") })
+	real.Until(t, patience, "a second process to be rejected", func() bool { return strings.Contains(second.output(), "UnreleasedInstanceId") })
 	more("beside a second process")
 	if now := statics(t, b.Addr, group); !maps.Equal(now, after) {
 		t.Errorf("before the second process %+v, after it %+v", after, now)

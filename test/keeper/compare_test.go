@@ -184,7 +184,7 @@ func (s *side) run(st step) ([]string, error) {
 	return s.trace, s.settle(unordered)
 }
 
-// requests sends all, then takes all answers.
+// requests sends all, then takes all responses.
 func (s *side) requests(c *keepertest.Client, ops []op) error {
 	for _, o := range ops {
 		body := o.body
@@ -226,7 +226,7 @@ func (r rawBody) Encode(e *jute.Encoder) { e.B = append(e.B, r...) }
 func (r rawBody) Decode(*jute.Decoder)   {}
 
 // settle collects the events that each client has by now: they come before
-// the answer to a ping.
+// the response to a ping.
 func (s *side) settle(unordered bool) error {
 	for i := range s.actors {
 		c := s.actors[i].c
@@ -338,16 +338,16 @@ func ours(t testing.TB, o keeper.Options) string {
 	return l.Addr().String()
 }
 
-func TestARandomScriptGivesEqualAnswersOnApacheZooKeeper(t *testing.T) {
+func TestARandomScriptGivesEqualRepliesOnApacheZooKeeper(t *testing.T) {
 	playScript(t, &generator{Rand: rand.New(rand.NewPCG(seed(t), 1))}, steps(t, 4000))
 }
 
-func TestHardQuotasGiveEqualAnswersOnApacheZooKeeper(t *testing.T) {
+func TestHardQuotasGiveEqualRepliesOnApacheZooKeeper(t *testing.T) {
 	playScript(t, &generator{Rand: rand.New(rand.NewPCG(seed(t), 2)), quotas: true}, steps(t, 4000)/2)
 }
 
 // playScript runs random steps on both servers until total operations are done,
-// and stops at the first that is answered differently. Containers and TTL nodes
+// and stops at the first whose result differs. Containers and TTL nodes
 // stay: when a server looks for those to delete is its own affair.
 func playScript(t *testing.T, g *generator, total int) {
 	sides := [2]*side{

@@ -57,9 +57,9 @@ func child(t *testing.T, dir string) (cmd *exec.Cmd, addr string) {
 	return cmd, addr
 }
 
-func TestAKillAmidWritesLosesNoneThatWasAnswered(t *testing.T) {
+func TestAKillLosesNoAcknowledgedWrite(t *testing.T) {
 	dir := t.TempDir()
-	answered := map[string]bool{}
+	acked := map[string]bool{}
 	for round := range 5 {
 		cmd, addr := child(t, dir)
 		nc, err := net.Dial("tcp", addr)
@@ -88,7 +88,7 @@ func TestAKillAmidWritesLosesNoneThatWasAnswered(t *testing.T) {
 			if err := jute.Unmarshal(b, &h, &r); err != nil || h.Err != jute.OK {
 				t.Fatal(err, h)
 			}
-			answered[r.Path] = true
+			acked[r.Path] = true
 			if n == 1+40*round {
 				if err := cmd.Process.Kill(); err != nil {
 					t.Fatal(err)
@@ -117,14 +117,14 @@ func TestAKillAmidWritesLosesNoneThatWasAnswered(t *testing.T) {
 		there["/"+name] = true
 	}
 	lost := 0
-	for path := range answered {
+	for path := range acked {
 		if !there[path] {
 			lost++
 		}
 	}
-	t.Logf("%d answered, %d there", len(answered), len(there))
-	if lost > 0 || len(answered) < 500 {
-		t.Errorf("%d of %d answered writes are lost", lost, len(answered))
+	t.Logf("%d acknowledged, %d there", len(acked), len(there))
+	if lost > 0 || len(acked) < 500 {
+		t.Errorf("%d of %d acknowledged writes are lost", lost, len(acked))
 	}
 }
 

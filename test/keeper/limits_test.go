@@ -25,7 +25,7 @@ func TestAMillionNodes(t *testing.T) {
 		return jute.MultiOp{Op: jute.OpCreate, Request: &jute.CreateRequest{Path: path, Data: data, ACL: jute.WorldACL()}}
 	}
 	unanswered := 0
-	answer := func() {
+	receive := func() {
 		f, err := c.Recv()
 		if err != nil || f.Err != jute.OK {
 			t.Fatal(f.Err, err)
@@ -38,7 +38,7 @@ func TestAMillionNodes(t *testing.T) {
 			return
 		}
 		if unanswered == window {
-			answer()
+			receive()
 		}
 		if _, err := c.Send(jute.OpMulti, &jute.MultiRequest{Ops: ops}); err != nil {
 			t.Fatal(err)
@@ -55,7 +55,7 @@ func TestAMillionNodes(t *testing.T) {
 		}
 	}
 	for unanswered > 0 {
-		answer()
+		receive()
 	}
 	whole := func(c *keepertest.Client, p *real.Process) {
 		t.Helper()

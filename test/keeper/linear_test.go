@@ -23,8 +23,8 @@ type nodeState struct {
 	version int32
 }
 
-// nodeOp is one request on one node, nodeAnswer what came back. Without an
-// answer it may have happened, at any time later, or not.
+// nodeOp is one request on one node, nodeResult what came back. Without an
+// response it may have happened, at any time later, or not.
 type nodeOp struct {
 	op      jute.Op
 	path    string
@@ -32,31 +32,31 @@ type nodeOp struct {
 	version int32
 }
 
-type nodeAnswer struct {
+type nodeResult struct {
 	unknown bool
 	err     jute.Error
 	data    string
 	version int32
 }
 
-// step does an operation on the model and returns the answer that it must have.
-func (s nodeState) step(in nodeOp) (nodeState, nodeAnswer) {
+// step does an operation on the model and returns the response that it must have.
+func (s nodeState) step(in nodeOp) (nodeState, nodeResult) {
 	wrong := in.version != -1 && in.version != s.version
 	switch {
 	case in.op == jute.OpCreate && s.there:
-		return s, nodeAnswer{err: jute.ErrNodeExists}
+		return s, nodeResult{err: jute.ErrNodeExists}
 	case in.op == jute.OpCreate:
-		return nodeState{true, in.data, 0}, nodeAnswer{}
+		return nodeState{true, in.data, 0}, nodeResult{}
 	case !s.there:
-		return s, nodeAnswer{err: jute.ErrNoNode}
+		return s, nodeResult{err: jute.ErrNoNode}
 	case in.op == jute.OpGetData:
-		return s, nodeAnswer{data: s.data, version: s.version}
+		return s, nodeResult{data: s.data, version: s.version}
 	case wrong:
-		return s, nodeAnswer{err: jute.ErrBadVersion}
+		return s, nodeResult{err: jute.ErrBadVersion}
 	case in.op == jute.OpDelete:
-		return nodeState{}, nodeAnswer{}
+		return nodeState{}, nodeResult{}
 	}
-	return nodeState{true, in.data, s.version + 1}, nodeAnswer{version: s.version + 1}
+	return nodeState{true, in.data, s.version + 1}, nodeResult{version: s.version + 1}
 }
 
 var nodeModel = porcupine.Model{
@@ -75,7 +75,7 @@ var nodeModel = porcupine.Model{
 	Init: func() any { return nodeState{} },
 	Step: func(state, input, output any) (bool, any) {
 		next, want := state.(nodeState).step(input.(nodeOp))
-		got := output.(nodeAnswer)
+		got := output.(nodeResult)
 		return got.unknown || got == want, next
 	},
 	DescribeOperation: func(input, output any) string { return fmt.Sprintf("%+v -> %+v", input, output) },
@@ -88,7 +88,7 @@ type history struct {
 	o  []porcupine.Operation
 }
 
-func (h *history) add(client int, in nodeOp, call time.Duration, out nodeAnswer) {
+func (h *history) add(client int, in nodeOp, call time.Duration, out nodeResult) {
 	end := int64(time.Since(h.t0))
 	if out.unknown {
 		end = math.MaxInt64
@@ -99,7 +99,7 @@ func (h *history) add(client int, in nodeOp, call time.Duration, out nodeAnswer)
 }
 
 // one sends a request and notes what came of it; false: the server is gone.
-func (h *history) one(t *testing.T, c *keepertest.Client, client int, in nodeOp, seen *int64) (nodeAnswer, bool) {
+func (h *history) one(t *testing.T, c *keepertest.Client, client int, in nodeOp, seen *int64) (nodeResult, bool) {
 	var body jute.Record
 	switch in.op {
 	case jute.OpCreate:
@@ -114,10 +114,10 @@ func (h *history) one(t *testing.T, c *keepertest.Client, client int, in nodeOp,
 	call := time.Since(h.t0)
 	f, _, err := c.Call(in.op, body)
 	if err != nil {
-		h.add(client, in, call, nodeAnswer{unknown: true})
-		return nodeAnswer{}, false
+		h.add(client, in, call, nodeResult{unknown: true})
+		return nodeResult{}, false
 	}
-	out := nodeAnswer{err: f.Err}
+	out := nodeResult{err: f.Err}
 	switch b := f.Body.(type) {
 	case *jute.GetDataResponse:
 		out.data, out.version = string(b.Data), b.Stat.Version
@@ -134,7 +134,7 @@ func (h *history) one(t *testing.T, c *keepertest.Client, client int, in nodeOp,
 
 // Clients at work on a few nodes while the server is killed and started again:
 // there is an order of all their requests, in which each has its place between
-// its sending and its answer, that explains every answer.
+// its sending and its response, that explains every response.
 func TestConcurrentHistoriesAreLinearizable(t *testing.T) {
 	const workers, lives, paths = 6, 4, 4
 	random := seed(t)
@@ -155,13 +155,13 @@ func TestConcurrentHistoriesAreLinearizable(t *testing.T) {
 	result := porcupine.CheckOperationsTimeout(nodeModel, h.o, time.Minute)
 	unknown := 0
 	for _, o := range h.o {
-		if o.Output.(nodeAnswer).unknown {
+		if o.Output.(nodeResult).unknown {
 			unknown++
 		}
 	}
-	t.Logf("%d operations, %d without an answer: %s", len(h.o), unknown, result)
+	t.Logf("%d operations, %d without a response: %s", len(h.o), unknown, result)
 	if result != porcupine.Ok {
-		t.Error("no order explains the answers")
+		t.Error("no order explains the responses")
 	}
 }
 

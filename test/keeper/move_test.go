@@ -49,7 +49,7 @@ func describeTree(t *testing.T, c *keepertest.Client) []string {
 		if err != nil || err2 != nil || err3 != nil || data.Err != jute.OK || acl.Err != jute.OK {
 			t.Fatal(path, err, err2, err3, data.Err, acl.Err)
 		}
-		if strings.HasSuffix(path, "/zookeeper_stats") { // counted anew at each start, whatever clients wrote there
+		if strings.HasSuffix(path, "/zookeeper_stats") { // recomputed at each start, whatever clients wrote there
 			d := data.Body.(*jute.GetDataResponse)
 			d.Data, d.Stat.DataLength = nil, 0
 		}
@@ -116,7 +116,7 @@ func equalTrees(t *testing.T, what string, got, want []string) {
 
 var apacheOptions = []string{"extendedTypesEnabled=true", "DigestAuthenticationProvider.superDigest=" + superDigest, "-Dznode.container.checkIntervalMs=86400000"}
 
-// start serves our server's command on a folder.
+// start serves our server's command on a directory.
 func startOurs(t *testing.T, dir string) (addr string, p *real.Process) {
 	t.Helper()
 	addr = "127.0.0.1:" + real.FreePort(t)
@@ -169,15 +169,15 @@ func TestATreeMovesToApacheZooKeeperAndBack(t *testing.T) {
 	want = describeTree(t, c)
 	p.Kill()
 
-	// And each on the other's own folder.
+	// And each on the other's own directory.
 	z = real.StartZooKeeper(t, append(apacheOptions, "dataDir="+second)...)
 	c = super(t, z.Addr)
-	equalTrees(t, "Apache on the server's own folder", describeTree(t, c), want)
+	equalTrees(t, "Apache on the server's own directory", describeTree(t, c), want)
 	play(t, g, c, 500)
 	want = describeTree(t, c)
 	z.Kill()
 	addr, _ = startOurs(t, second)
-	equalTrees(t, "back on the same folder", describeTree(t, super(t, addr)), want)
+	equalTrees(t, "back on the same directory", describeTree(t, super(t, addr)), want)
 
 	// Nothing is written over.
 	if out, errs, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), "zookeeper", "import", "--from", apache, "--dir", first)); err == nil || !strings.Contains(errs, "already holds data") {

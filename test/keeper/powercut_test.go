@@ -55,8 +55,8 @@ func mount(t *testing.T, image, on string, kind ...string) (unmount func()) {
 
 // Power is cut again and again amid writes: the server is stopped, and what the disk
 // has at that moment, without what only the kernel's memory has, is copied,
-// mounted and started from. Every write that was answered is there.
-func TestAPowerCutLosesNothingThatWasAnswered(t *testing.T) {
+// mounted and started from. Every write that was acknowledged is there.
+func TestAPowerCutLosesNoAcknowledgedWrite(t *testing.T) {
 	dir := t.TempDir()
 	image, mounted := filepath.Join(dir, "disk"), filepath.Join(dir, "mnt")
 	if err := os.WriteFile(image, nil, 0o600); err != nil {
@@ -79,7 +79,7 @@ func TestAPowerCutLosesNothingThatWasAnswered(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	answered := 0 // the nodes /n0 to /n(answered-1)
+	acked := 0 // the nodes /n0 to /n(acked-1)
 	cuts := 5
 	if load.Soak() {
 		cuts = 20
@@ -90,15 +90,15 @@ func TestAPowerCutLosesNothingThatWasAnswered(t *testing.T) {
 			for i := range sent { // more than are waited for
 				_, _ = c.Send(jute.OpCreate, &jute.CreateRequest{Path: fmt.Sprint("/n", from+i), Data: make([]byte, 500), ACL: jute.WorldACL()})
 			}
-		}(answered)
+		}(acked)
 		for i := range sent {
 			f, err := c.Recv()
 			if err != nil || f.Err != jute.OK {
 				t.Fatal(f, err)
 			}
-			answered++
-			if i == sent-20 { // the rest is under way
-				cutPower(t, cmd, image, filepath.Join(dir, fmt.Sprint("cut", cut)), answered)
+			acked++
+			if i == sent-20 { // the rest is in progress
+				cutPower(t, cmd, image, filepath.Join(dir, fmt.Sprint("cut", cut)), acked)
 			}
 		}
 	}
@@ -107,7 +107,7 @@ func TestAPowerCutLosesNothingThatWasAnswered(t *testing.T) {
 	unmount()
 }
 
-func cutPower(t *testing.T, cmd *exec.Cmd, image, at string, answered int) {
+func cutPower(t *testing.T, cmd *exec.Cmd, image, at string, acked int) {
 	t.Helper()
 	if err := cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
@@ -122,7 +122,7 @@ func cutPower(t *testing.T, cmd *exec.Cmd, image, at string, answered int) {
 	unmount := mount(t, at, at+".mnt", "-o", "loop")
 	again, addr := child(t, filepath.Join(at+".mnt", "keeper"))
 	var f keepertest.Frame
-	real.Until(t, 10*time.Second, "an answer", func() bool {
+	real.Until(t, 10*time.Second, "a response", func() bool {
 		nc, err := net.Dial("tcp", addr)
 		if err != nil {
 			return false
@@ -139,9 +139,9 @@ func cutPower(t *testing.T, cmd *exec.Cmd, image, at string, answered int) {
 	for _, name := range f.Body.(*jute.GetChildrenResponse).Children {
 		there[name] = true
 	}
-	for i := range answered {
+	for i := range acked {
 		if !there[fmt.Sprint("n", i)] {
-			t.Errorf("/n%d was answered and is lost", i)
+			t.Errorf("/n%d was acknowledged and is lost", i)
 		}
 	}
 	_ = again.Process.Kill()
@@ -152,9 +152,9 @@ func cutPower(t *testing.T, cmd *exec.Cmd, image, at string, answered int) {
 	}
 }
 
-// On a file system that is full, writes are refused; with room again, they go
+// On a file system that is full, writes are rejected; with room again, they go
 // through, without a restart.
-func TestAFullFileSystemRefusesWritesUntilThereIsRoom(t *testing.T) {
+func TestAFullFileSystemRejectsWritesUntilThereIsRoom(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "full")
 	unmount := mount(t, "tmpfs", dir, "-t", "tmpfs", "-o", "size=4m")
 	cmd, addr := child(t, filepath.Join(dir, "keeper"))
@@ -207,7 +207,7 @@ func TestAFullFileSystemRefusesWritesUntilThereIsRoom(t *testing.T) {
 	again := super(t, addr)
 	f, _, err := again.Call(jute.OpGetAllChildrenNumber, &jute.PathRequest{Path: "/"})
 	if err != nil || int(f.Body.(*jute.CountResponse).Count) != n+3 {
-		t.Errorf("%v %v, %d were answered", f.Body, err, n)
+		t.Errorf("%v %v, %d were acknowledged", f.Body, err, n)
 	}
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait()

@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// ensemble is three servers of Apache ZooKeeper 3.8, started on folders that
+// ensemble is three servers of Apache ZooKeeper 3.8, started on directories that
 // may have data already.
 type ensemble struct {
 	dirs    [3]string
@@ -72,7 +72,7 @@ func (e *ensemble) mode(i int) string {
 	return ""
 }
 
-// stop ends the servers, the followers first, and returns the leader's folder.
+// stop ends the servers, the followers first, and returns the leader's directory.
 func (e *ensemble) stop(t *testing.T) string {
 	t.Helper()
 	leader := -1
@@ -183,7 +183,7 @@ func TestOneBrokerGrowsToThreeOnAnEnsembleAndComesBack(t *testing.T) {
 	for range 3 {
 		addrs = append(addrs, "127.0.0.1:"+real.FreePort(t))
 	}
-	// A broker's address stays when it is started anew with other properties; the
+	// A broker's address stays when it is restarted with other properties; the
 	// second listener is the one that is waited for.
 	broker := func(id int, more ...string) *real.BarnabasBroker {
 		return real.Barnabas(t, id, append([]string{"listeners=PLAINTEXT://" + addrs[id] + ",PROBE://{addr}",

@@ -301,7 +301,7 @@ func (g *generator) step() step {
 	for range burst {
 		o := g.op()
 		if burst > 1 && (o.op == jute.OpAuth || o.op == jute.OpSetWatches || o.op == jute.OpSetWatches2) {
-			continue // the one is answered out of order, the other has no xid of its own
+			continue // the one gets its reply out of order, the other has no xid of its own
 		}
 		if g.chance(1) && o.op != jute.OpAuth && o.body != nil {
 			o.cut = 1 + g.IntN(len(jute.Marshal(o.body)))

@@ -64,12 +64,12 @@ for options in (dict(use_ssl=True, ca=ca, certfile=strange, keyfile=strange, ver
         client(**options).start(timeout=5)
         print("connected")
     except KazooTimeoutError:
-        print("refused")
+        print("rejected")
 `), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	out := real.Run(t, time.Minute, real.Python(t, script, addr, pem.Authority, pem.Client, pem.Alone))
-	if out != "b'hello'\n500000\nrefused\nrefused\n" {
+	if out != "b'hello'\n500000\nrejected\nrejected\n" {
 		t.Error("kazoo:", out)
 	}
 }

@@ -20,9 +20,9 @@ import (
 	"barnabas/test/real"
 )
 
-// shape masks what differs from run to run, and keeps the rest of a word's answer.
-func shape(word, answer string) string {
-	lines := strings.SplitAfter(answer, "\n")
+// shape masks what differs from run to run, and keeps the rest of a word's response.
+func shape(word, resp string) string {
+	lines := strings.SplitAfter(resp, "\n")
 	switch word {
 	case "mntr": // the metrics of the Java server are many: those that ours has must be there
 		var names []string
@@ -37,18 +37,18 @@ func shape(word, answer string) string {
 			lines[i], _, _ = strings.Cut(line, "=")
 		}
 	}
-	answer = strings.Join(lines, "")
+	resp = strings.Join(lines, "")
 	for _, m := range []struct{ from, to string }{
 		{`3\.8\.4-.*`, "3.8.4"}, {`dataDir=.*|dataLogDir=.*`, "dir"}, {`expire at .*`, "expire at T"}, {`(0x)?[0-9a-f]*[0-9][0-9a-f]*(\.[0-9]+)?`, "N"}, {`(N\.)+N:N`, "ADDR"},
 	} {
-		answer = regexp.MustCompile(m.from).ReplaceAllString(answer, m.to)
+		resp = regexp.MustCompile(m.from).ReplaceAllString(resp, m.to)
 	}
-	return answer
+	return resp
 }
 
 func TestFourLetterWordsHaveZooKeepersShape(t *testing.T) {
 	words := []string{"ruok", "srvr", "stat", "mntr", "conf", "cons", "dump", "envi", "isro", "wchs", "wchc", "wchp", "dirs", "gtmk", "stmk\x00\x00\x00\x00\x00\x00\x00\x01", "crst", "srst", "xxxx"}
-	var answers [][]string
+	var responses [][]string
 	onBoth(t, func(t *testing.T, addr string) {
 		c := super(t, addr)
 		for _, o := range []op{
@@ -65,13 +65,13 @@ func TestFourLetterWordsHaveZooKeepersShape(t *testing.T) {
 		for _, w := range words {
 			list = append(list, shape(w, real.FourLetterWord(addr, w)))
 		}
-		answers = append(answers, list)
+		responses = append(responses, list)
 	})
-	if len(answers) < 2 {
+	if len(responses) < 2 {
 		return
 	}
 	for i, w := range words {
-		apache, ours := answers[0][i], answers[1][i]
+		apache, ours := responses[0][i], responses[1][i]
 		switch w {
 		case "mntr":
 			for name := range strings.SplitSeq(ours, "\n") {
@@ -154,7 +154,7 @@ func TestASequenceCounterAtItsEnd(t *testing.T) {
 }
 
 // What a handshake asks for, and what it is granted.
-func TestHandshakesAreAnsweredAsByZooKeeper(t *testing.T) {
+func TestHandshakesMatchZooKeeper(t *testing.T) {
 	var got [][]string
 	onBoth(t, func(t *testing.T, addr string) {
 		var list []string

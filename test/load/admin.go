@@ -117,12 +117,12 @@ func UntilEach(t *testing.T, a *Admin, seed int, topic string, partitions int, w
 	real.Until(t, 90*time.Second, fmt.Sprintf("broker %d of the seeds: %s", seed, what), func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		answer, err := a.Raw.SeedBrokers()[seed].Request(ctx, r)
+		resp, err := a.Raw.SeedBrokers()[seed].Request(ctx, r)
 		if err != nil {
 			seen = err.Error()
 			return false
 		}
-		list := answer.(*kmsg.MetadataResponse).Topics[0].Partitions
+		list := resp.(*kmsg.MetadataResponse).Topics[0].Partitions
 		seen = fmt.Sprintf("%+v", list)
 		for _, p := range list {
 			if !ok(p) {

@@ -30,7 +30,7 @@ type Report struct {
 	Unread error    // the topic can't be read to its end
 }
 
-// Clean tells whether nothing is wrong.
+// Clean reports whether nothing is wrong.
 func (r *Report) Clean() bool { return len(r.Lost)+len(r.Order)+len(r.Failed) == 0 && r.Unread == nil }
 
 // Finish ends the load and fails the test for each record that is not as it
@@ -166,11 +166,11 @@ func UntilEqual(t *testing.T, dirs []string, topic string, partitions int) {
 	}()
 	real.Until(t, 30*time.Second, "equal logs on all brokers", func() bool {
 		for p := range partitions {
-			folder := fmt.Sprintf("%s-%d", topic, p)
-			first := records(t, filepath.Join(dirs[0], folder))
+			directory := fmt.Sprintf("%s-%d", topic, p)
+			first := records(t, filepath.Join(dirs[0], directory))
 			for _, dir := range dirs[1:] {
-				if other := records(t, filepath.Join(dir, folder)); !bytes.Equal(first, other) {
-					differs = fmt.Sprintf("%s: %d bytes in %s, %d in %s", folder, len(first), dirs[0], len(other), dir)
+				if other := records(t, filepath.Join(dir, directory)); !bytes.Equal(first, other) {
+					differs = fmt.Sprintf("%s: %d bytes in %s, %d in %s", directory, len(first), dirs[0], len(other), dir)
 					return false
 				}
 			}
@@ -180,9 +180,9 @@ func UntilEqual(t *testing.T, dirs []string, topic string, partitions int) {
 }
 
 // records returns the bytes of all segments of a partition.
-func records(t *testing.T, folder string) []byte {
+func records(t *testing.T, directory string) []byte {
 	t.Helper()
-	names, err := filepath.Glob(filepath.Join(folder, "*.log"))
+	names, err := filepath.Glob(filepath.Join(directory, "*.log"))
 	if err != nil {
 		t.Fatal(err)
 	}

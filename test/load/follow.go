@@ -93,7 +93,7 @@ func (f *Follower) Finish(l *Load) {
 	}
 }
 
-// over tells whether all that was acknowledged was read, or something is wrong.
+// over reports whether all that was acknowledged was read, or something is wrong.
 func (f *Follower) over(l *Load) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

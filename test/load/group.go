@@ -27,13 +27,13 @@ type Group struct {
 	mu struct {
 		sync.Mutex
 		next      map[int32]int64 // after the last record that was delivered
-		committed map[int32]int64 // as answered
+		committed map[int32]int64 // as acknowledged
 		numbers   map[int32]map[int64]string
 		count     int
 		again     int // delivered again, within what was not committed
 		rebalance int
 		wrong     []string
-		failed    int // commits that were refused, by whatever came in between
+		failed    int // commits that were rejected, by whatever came in between
 	}
 }
 
@@ -88,7 +88,7 @@ func (g *Group) poll(ctx context.Context, client *kgo.Client) {
 	// The end of the test does not interrupt a commit: what was read is committed.
 	commit, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 	defer cancel()
-	client.CommitOffsetsSync(commit, client.UncommittedOffsets(), g.answered)
+	client.CommitOffsetsSync(commit, client.UncommittedOffsets(), g.onResult)
 }
 
 func (g *Group) delivered(r *kgo.Record) {
@@ -114,7 +114,7 @@ func (g *Group) delivered(r *kgo.Record) {
 	g.mu.count++
 }
 
-func (g *Group) answered(_ *kgo.Client, asked *kmsg.OffsetCommitRequest, answer *kmsg.OffsetCommitResponse, err error) {
+func (g *Group) onResult(_ *kgo.Client, asked *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if err != nil {
@@ -127,7 +127,7 @@ func (g *Group) answered(_ *kgo.Client, asked *kmsg.OffsetCommitRequest, answer 
 			offsets[p.Partition] = p.Offset
 		}
 	}
-	for _, t := range answer.Topics {
+	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			if p.ErrorCode != 0 {
 				g.mu.failed++
@@ -176,7 +176,7 @@ func (g *Group) Finish(l *Load) map[int32]int64 {
 		}
 		g.t.Error(what)
 	}
-	g.t.Logf("the group got %d records, %d of them again since not committed; %d assignments, %d commits refused", g.mu.count, g.mu.again, g.mu.rebalance, g.mu.failed)
+	g.t.Logf("the group got %d records, %d of them again since not committed; %d assignments, %d commits rejected", g.mu.count, g.mu.again, g.mu.rebalance, g.mu.failed)
 	return g.mu.committed
 }
 

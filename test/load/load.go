@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Soak tells whether the long runs were asked for.
+// Soak reports whether the long runs were asked for.
 func Soak() bool { return os.Getenv("BARNABAS_SOAK") != "" }
 
 // Load sends numbered records with acks=all and remembers each that was
@@ -74,7 +74,7 @@ func StartSome(t *testing.T, topic string, partitions int, seeds []string, most 
 		pace := time.NewTicker(time.Duration(burst) * time.Millisecond / 3)
 		defer pace.Stop()
 		for n := 0; n < most && ctx.Err() == nil; n++ {
-			client.Produce(context.WithoutCancel(ctx), &kgo.Record{Topic: topic, Partition: int32(n % partitions), Value: []byte(strconv.Itoa(n))}, l.answered)
+			client.Produce(context.WithoutCancel(ctx), &kgo.Record{Topic: topic, Partition: int32(n % partitions), Value: []byte(strconv.Itoa(n))}, l.onResult)
 			if n%burst == 0 {
 				<-pace.C
 			}
@@ -99,7 +99,7 @@ func closer(t *testing.T, client *kgo.Client) func() {
 	return func() { stop(); once() }
 }
 
-func (l *Load) answered(r *kgo.Record, err error) {
+func (l *Load) onResult(r *kgo.Record, err error) {
 	number, _ := strconv.Atoi(string(r.Value))
 	l.mu.Lock()
 	defer l.mu.Unlock()

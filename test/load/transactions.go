@@ -60,7 +60,7 @@ func (x *Transactions) run(ctx context.Context, id string) {
 	closeClient := func() {}
 	defer func() { closeClient() }()
 	for n := 0; ctx.Err() == nil; n++ {
-		if client == nil { // begins anew under the id, which ends what was left open
+		if client == nil { // starts again under the id, which ends what was left open
 			var err error
 			client, err = kgo.NewClient(kgo.SeedBrokers(x.seeds...), kgo.TransactionalID(id), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 				kgo.TransactionTimeout(time.Minute), kgo.RetryTimeout(2*time.Minute), kgo.RecordDeliveryTimeout(2*time.Minute),

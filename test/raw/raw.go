@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ErrClosed tells that the broker closed the connection without an answer.
-var ErrClosed = errors.New("connection closed without an answer")
+// ErrClosed tells that the broker closed the connection without a response.
+var ErrClosed = errors.New("connection closed without a response")
 
 // Conn is a connection to a broker.
 type Conn struct {
@@ -47,7 +47,7 @@ func (c *Conn) Send(b []byte) {
 	}
 }
 
-// Frame reads one answer of at most 64 MiB, without its length, or returns
+// Frame reads one response of at most 64 MiB, without its length, or returns
 // ErrClosed.
 func (c *Conn) Frame(wait time.Duration) ([]byte, error) {
 	_ = c.c.SetReadDeadline(time.Now().Add(wait))
@@ -55,17 +55,17 @@ func (c *Conn) Frame(wait time.Duration) ([]byte, error) {
 	if _, err := io.ReadFull(c.c, size[:]); err != nil {
 		var timeout net.Error
 		if errors.As(err, &timeout) && timeout.Timeout() {
-			return nil, fmt.Errorf("no answer within %v", wait)
+			return nil, fmt.Errorf("no response within %v", wait)
 		}
 		return nil, ErrClosed
 	}
 	n := binary.BigEndian.Uint32(size[:])
 	if n > 64<<20 {
-		return nil, fmt.Errorf("an answer of %d bytes", n)
+		return nil, fmt.Errorf("a response of %d bytes", n)
 	}
 	b := make([]byte, n)
 	if _, err := io.ReadFull(c.c, b); err != nil {
-		return nil, fmt.Errorf("half an answer: %w", err)
+		return nil, fmt.Errorf("half a response: %w", err)
 	}
 	return b, nil
 }
@@ -79,14 +79,14 @@ func (c *Conn) Write(r kmsg.Request) int32 {
 	return id
 }
 
-// Try sends a request and returns the answer, or ErrClosed.
+// Try sends a request and returns the response, or ErrClosed.
 func (c *Conn) Try(r kmsg.Request) (kmsg.Response, error) {
 	c.t.Helper()
 	id := c.Write(r)
 	return c.Read(r, id, 30*time.Second)
 }
 
-// Read reads the answer to a request that Write sent.
+// Read reads the response to a request that Write sent.
 func (c *Conn) Read(r kmsg.Request, id int32, wait time.Duration) (kmsg.Response, error) {
 	c.t.Helper()
 	b, err := c.Frame(wait)
@@ -94,7 +94,7 @@ func (c *Conn) Read(r kmsg.Request, id int32, wait time.Duration) (kmsg.Response
 		return nil, err
 	}
 	if len(b) < 4 || int32(binary.BigEndian.Uint32(b)) != id {
-		return nil, fmt.Errorf("answer %x is not to request %d", b[:min(len(b), 16)], id)
+		return nil, fmt.Errorf("response %x is not to request %d", b[:min(len(b), 16)], id)
 	}
 	b = b[4:]
 	if r.IsFlexible() && r.Key() != int16(kmsg.ApiVersions) {
@@ -108,7 +108,7 @@ func (c *Conn) Read(r kmsg.Request, id int32, wait time.Duration) (kmsg.Response
 	return response, response.ReadFrom(b)
 }
 
-// Do is Try for an answer that must come.
+// Do is Try for a response that must come.
 func Do[R kmsg.Response](c *Conn, r kmsg.Request) R {
 	c.t.Helper()
 	response, err := c.Try(r)

@@ -67,7 +67,7 @@ type BarnabasBroker struct {
 }
 
 // Barnabas starts a broker on its embedded ZooKeeper, or on the connect string
-// given as the property zookeeper.connect, and waits until it answers.
+// given as the property zookeeper.connect, and waits until it responds.
 // Properties are name=value; {addr} in a value stands for Addr.
 func Barnabas(t testing.TB, id int, properties ...string) *BarnabasBroker {
 	t.Helper()
@@ -104,9 +104,9 @@ func (b *BarnabasBroker) Launch(t testing.TB) {
 	b.Process = Start(t, "barnabas", exec.Command(b.binary, b.args...))
 }
 
-// Restart is Launch, and waits until the broker answers.
+// Restart is Launch, and waits until the broker responds.
 func (b *BarnabasBroker) Restart(t testing.TB) {
 	t.Helper()
 	b.Launch(t)
-	b.UntilRunning(2*time.Minute, "answers", func() bool { return b.ready(b.Addr) })
+	b.UntilRunning(2*time.Minute, "a response", func() bool { return b.ready(b.Addr) })
 }

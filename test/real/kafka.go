@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Jars returns the folder with the jars of a Kafka release: 0.8.2.2, 2.8.2,
+// Jars returns the directory with the jars of a Kafka release: 0.8.2.2, 2.8.2,
 // 3.9.1 (with ZooKeeper 3.8.4) or 4.1.0.
 func Jars(t testing.TB, version string) string {
 	t.Helper()
@@ -81,7 +81,7 @@ func (b *KafkaBroker) Launch(t testing.TB) {
 	b.Process = Start(t, b.name, java(t, b.jvm, b.version, "kafka.Kafka", b.file))
 }
 
-// Restart is Launch, and waits until the broker is registered and answers.
+// Restart is Launch, and waits until the broker is registered and responds.
 func (b *KafkaBroker) Restart(t testing.TB) {
 	t.Helper()
 	b.Launch(t)
@@ -91,7 +91,7 @@ func (b *KafkaBroker) Restart(t testing.TB) {
 }
 
 // Kafka starts an Apache Kafka broker (2.8.2 or 3.9.1) with this id on a
-// ZooKeeper connect string and waits until it is registered and answers. More
+// ZooKeeper connect string and waits until it is registered and responds. More
 // properties come as name=value and replace the defaults; {addr} in a value
 // stands for Addr.
 func Kafka(t testing.TB, version string, id int, zookeeper string, properties ...string) *KafkaBroker {

@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// Cache returns the folder that test/setup fills.
+// Cache returns the directory that test/setup fills.
 func Cache() string {
 	if dir := os.Getenv("BARNABAS_CACHE"); dir != "" {
 		return dir
@@ -59,7 +59,7 @@ func FreePort(t testing.TB) string {
 	return ""
 }
 
-// TakePort tells whether a TCP port of 127.0.0.1 is free, and keeps it from all
+// TakePort reports whether a TCP port of 127.0.0.1 is free, and keeps it from all
 // tests, those of other packages too, that ask before this process ends: a program
 // may need a while until it listens, and is stopped and started again.
 func TakePort(port string) bool {

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Ready asks the broker at addr for Metadata and tells whether an answer came
+// Ready asks the broker at addr for Metadata and reports whether a response came
 // that names a broker. Until then a broker knows nothing of its cluster.
 func Ready(addr string) bool {
 	c, err := net.DialTimeout("tcp", addr, time.Second)
@@ -23,19 +23,19 @@ func Ready(addr string) bool {
 	if _, err := c.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, request, 1)); err != nil {
 		return false
 	}
-	answer := make([]byte, 4096)
-	n, err := c.Read(answer)
+	resp := make([]byte, 4096)
+	n, err := c.Read(resp)
 	if err != nil || n < 8 {
 		return false
 	}
 	response := kmsg.NewPtrMetadataResponse()
 	response.Version = 1
-	return response.ReadFrom(answer[8:n]) == nil && len(response.Brokers) > 0
+	return response.ReadFrom(resp[8:n]) == nil && len(response.Brokers) > 0
 }
 
-// Answers asks for ApiVersions, which a broker answers to a client that has not
-// authenticated too, and tells whether an answer came.
-func Answers(addr string) bool {
+// Responds sends ApiVersions, which a broker serves to a client that has not
+// authenticated too, and reports whether a response came.
+func Responds(addr string) bool {
 	c, err := net.DialTimeout("tcp", addr, time.Second)
 	if err != nil {
 		return false
@@ -56,7 +56,7 @@ func withAddr(addr string, properties []string) ([]string, func(addr string) boo
 	out := make([]string, len(properties))
 	for i, p := range properties {
 		if strings.HasPrefix(p, "listeners=") && strings.Contains(p, "SASL_PLAINTEXT://{addr}") {
-			ready = Answers
+			ready = Responds
 		}
 		out[i] = strings.ReplaceAll(p, "{addr}", addr)
 	}

@@ -84,7 +84,7 @@ func StartKeeperAt(t testing.TB, host, port string, in func(*exec.Cmd) *exec.Cmd
 // Config returns the zoo.cfg of Apache's.
 func (z *ZooKeeperServer) Config() string { return z.conf }
 
-// Restart starts the server again on its folder and port.
+// Restart starts the server again on its directory and port.
 func (z *ZooKeeperServer) Restart(t testing.TB) {
 	t.Helper()
 	z.Process = Start(t, "zookeeper", z.command(t))
@@ -92,7 +92,7 @@ func (z *ZooKeeperServer) Restart(t testing.TB) {
 }
 
 // FourLetterWord sends one of ZooKeeper's four-letter words and returns the
-// answer, or "" if there is none.
+// response, or "" if there is none.
 func FourLetterWord(addr, word string) string {
 	c, err := net.DialTimeout("tcp", addr, time.Second)
 	if err != nil {
@@ -103,6 +103,6 @@ func FourLetterWord(addr, word string) string {
 	if _, err := io.WriteString(c, word); err != nil {
 		return ""
 	}
-	b, _ := io.ReadAll(c) // what came before an error is the answer
+	b, _ := io.ReadAll(c) // what came before an error is the response
 	return string(b)
 }

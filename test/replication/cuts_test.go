@@ -30,7 +30,7 @@ func (c *scattered) electPreferred() {
 	c.untilAll("preferred leaders", []int{1, 2, 3}, func(p state) bool { return p.Leader == p.Replicas[0] })
 }
 
-// around makes a fault, waits for what comes of it, mends it and waits until
+// around makes a fault, waits for what comes of it, repairs it and waits until
 // the cluster is whole.
 func (c *scattered) around(round int, what string, fault func() (heal func())) {
 	c.t.Helper()

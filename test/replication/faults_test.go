@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-func TestBrokersThatSleptPastTheirSessionAreRefused(t *testing.T) {
+func TestBrokersThatSleptPastTheirSessionAreRejected(t *testing.T) {
 	onBothAs(t, []string{"3.9", "2.7-IV0"}, func(t *testing.T, zk kind, ibp string) {
 		brokers, seeds, _ := three(t, zk, "inter.broker.protocol.version="+ibp, "replica.lag.time.max.ms=4000", "replica.fetch.wait.max.ms=500",
 			"broker.failure.detection.ms=0") // so that the session does expire
@@ -135,8 +135,8 @@ func leadBy(t *testing.T, a *load.Admin, topic string, leader int) {
 	defer cancel()
 	move := kadm.AlterPartitionAssignmentsReq{}
 	move.Assign(topic, 0, append([]int32{int32(leader)}, int32(leader%3+1), int32((leader+1)%3+1)))
-	if answers, err := a.AlterPartitionAssignments(ctx, move); err != nil || answers.Error() != nil {
-		t.Fatal(err, answers.Error())
+	if responses, err := a.AlterPartitionAssignments(ctx, move); err != nil || responses.Error() != nil {
+		t.Fatal(err, responses.Error())
 	}
 	if _, err := a.ElectLeaders(ctx, kadm.ElectPreferredReplica, kadm.TopicsSet{topic: {0: {}}}); err != nil {
 		t.Fatal(err)

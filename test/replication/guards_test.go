@@ -43,7 +43,7 @@ var guards = map[string]guard{
 		file:    "internal/replica/waits.go",
 		code:    "hw := p.hw.Load()\n\tif hw < offset {",
 		instead: "hw := max(p.hw.Load(), offset)\n\tif hw < offset {",
-		lose:    loseByEarlyAnswer,
+		lose:    loseByEarlyAck,
 	},
 	"truncation to what the leader has": {
 		file:    "internal/replica/fetch_session.go",
@@ -152,8 +152,8 @@ func (c *unguarded) whole() {
 	untilLeader(c.t, c.admin, "t", 1)
 }
 
-// loseByEarlyAnswer kills a leader whose followers have not copied for a moment.
-func loseByEarlyAnswer(t *testing.T, binary string) load.Report {
+// loseByEarlyAck kills a leader whose followers have not copied for a moment.
+func loseByEarlyAck(t *testing.T, binary string) load.Report {
 	c := startUnguarded(t, binary)
 	l := load.Start(t, "t", 1, c.seeds)
 	l.More(200)
@@ -173,7 +173,7 @@ func loseByEarlyAnswer(t *testing.T, binary string) load.Report {
 // comes back and has caught up, it leads again.
 func loseByDivergence(t *testing.T, binary string) load.Report {
 	c := startUnguarded(t, binary)
-	// A record a batch: else one would begin before the end of broker 1's log, and be refused.
+	// A record a batch: else one would begin before the end of broker 1's log, and be rejected.
 	l := load.Start(t, "t", 1, c.seeds, kgo.MaxBufferedRecords(1))
 	l.More(200)
 	for _, id := range []int{2, 3} {

@@ -15,7 +15,7 @@ import (
 // member is a broker of a mixed cluster.
 type member interface {
 	address() string
-	folder() string
+	directory() string
 	kill()
 	stop()
 	restart()
@@ -26,11 +26,11 @@ type barnabas struct {
 	*real.BarnabasBroker
 }
 
-func (b barnabas) address() string { return b.Addr }
-func (b barnabas) folder() string  { return b.Dir }
-func (b barnabas) kill()           { b.Kill() }
-func (b barnabas) stop()           { b.Stop() }
-func (b barnabas) restart()        { b.Restart(b.t) }
+func (b barnabas) address() string   { return b.Addr }
+func (b barnabas) directory() string { return b.Dir }
+func (b barnabas) kill()             { b.Kill() }
+func (b barnabas) stop()             { b.Stop() }
+func (b barnabas) restart()          { b.Restart(b.t) }
 
 // apache is an Apache Kafka broker that can be killed and started again.
 type apache struct {
@@ -42,10 +42,10 @@ type apache struct {
 	process   *real.Process
 }
 
-func (k *apache) address() string { return k.addr }
-func (k *apache) folder() string  { return k.dir }
-func (k *apache) kill()           { k.process.Kill() }
-func (k *apache) stop()           { k.process.Stop() }
+func (k *apache) address() string   { return k.addr }
+func (k *apache) directory() string { return k.dir }
+func (k *apache) kill()             { k.process.Kill() }
+func (k *apache) stop()             { k.process.Stop() }
 
 func (k *apache) restart() {
 	k.t.Helper()
@@ -104,7 +104,7 @@ func TestMixedClusterLosesNothing(t *testing.T) {
 				var seeds, dirs []string
 				for _, id := range order {
 					start(id)
-					seeds, dirs = append(seeds, members[id].address()), append(dirs, members[id].folder())
+					seeds, dirs = append(seeds, members[id].address()), append(dirs, members[id].directory())
 				}
 				a := load.NewAdmin(t, seeds)
 				const partitions = 3

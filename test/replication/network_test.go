@@ -90,8 +90,8 @@ func (n *network) in(i int, cmd *exec.Cmd) *exec.Cmd {
 type manner int
 
 const (
-	silent  manner = iota // packets vanish
-	refused               // the sender is told (a blackhole route)
+	silent   manner = iota // packets vanish
+	rejected               // the sender is told (a blackhole route)
 )
 
 func (m manner) String() string { return [...]string{"silently", "by blackhole routes"}[m] }
@@ -102,7 +102,7 @@ func (n *network) cut(a, b int, how manner) (heal func()) {
 	var undo [][]string
 	for _, way := range [][2]int{{a, b}, {b, a}} {
 		ns, to := n.namespace(way[0]), n.address(way[1])
-		if how == refused {
+		if how == rejected {
 			n.ip("-n", ns, "route", "add", "blackhole", to+"/32")
 			undo = append(undo, []string{"-n", ns, "route", "del", "blackhole", to + "/32"})
 		} else {
@@ -160,7 +160,7 @@ func scatter(t *testing.T, zk kind, properties ...string) *scattered {
 			args = append(args, "--override", p)
 		}
 		c.brokers[id] = real.Start(t, fmt.Sprintf("barnabas-%d", id), c.in(id, exec.Command(real.Binary(t), args...)))
-		c.brokers[id].UntilRunning(2*time.Minute, "answers", func() bool { return real.Ready(addr) })
+		c.brokers[id].UntilRunning(2*time.Minute, "a response", func() bool { return real.Ready(addr) })
 		c.seeds, c.dirs = append(c.seeds, addr), append(c.dirs, data)
 	}
 	c.admin = load.NewAdmin(t, c.seeds)

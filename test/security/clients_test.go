@@ -67,13 +67,13 @@ func setScram(t *testing.T, addr, user, password string, names ...kadm.ScramMech
 	for _, m := range names {
 		upserts = append(upserts, kadm.UpsertSCRAM{User: user, Mechanism: m, Iterations: 4096, Password: password})
 	}
-	answers, err := kadm.NewClient(connect(t, addr, "PLAIN", "admin", "of admin")).AlterUserSCRAMs(t.Context(), nil, upserts)
-	if err != nil || answers.Error() != nil {
-		t.Fatalf("SCRAM of %s: %v %+v", user, err, answers)
+	responses, err := kadm.NewClient(connect(t, addr, "PLAIN", "admin", "of admin")).AlterUserSCRAMs(t.Context(), nil, upserts)
+	if err != nil || responses.Error() != nil {
+		t.Fatalf("SCRAM of %s: %v %+v", user, err, responses)
 	}
 }
 
-// pingAs tells whether a user may connect.
+// pingAs reports whether a user may connect.
 func pingAs(t *testing.T, addr, name, user, password string) error {
 	t.Helper()
 	client := connect(t, addr, name, user, password)
@@ -276,8 +276,8 @@ func TestCredentialsChangeAtOnce(t *testing.T) {
 	broker.Restart(t)
 	check("after a restart", "two", true)
 	admin := kadm.NewClient(connect(t, addr, "PLAIN", "admin", "of admin"))
-	if answers, err := admin.AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: "carol", Mechanism: kadm.ScramSha512}}, nil); err != nil || answers.Error() != nil {
-		t.Fatalf("%v %v", err, answers)
+	if responses, err := admin.AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: "carol", Mechanism: kadm.ScramSha512}}, nil); err != nil || responses.Error() != nil {
+		t.Fatalf("%v %v", err, responses)
 	}
 	check("deleted", "two", false)
 }

@@ -153,7 +153,7 @@ func TestABrokerThatOthersDoNotTakeSaysWhy(t *testing.T) {
 		` required username="broker" password="not the others'" user_broker="not the others'" user_admin="of admin";`)...)
 	const why = "Invalid username or password"
 	good.UntilRunning(30*time.Second, "says why it can't ask broker 2", func() bool { return strings.Contains(good.Output(), "inter-broker TLS or SASL handshake failed") })
-	bad.UntilRunning(30*time.Second, "says whom it refused", func() bool { return strings.Contains(bad.Output(), why) })
+	bad.UntilRunning(30*time.Second, "says whom it rejected", func() bool { return strings.Contains(bad.Output(), why) })
 	if out := good.Output(); !strings.Contains(out, why) || !strings.Contains(out, bad.Addr) {
 		t.Errorf("it says:\n%s", out)
 	}

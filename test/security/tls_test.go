@@ -70,12 +70,12 @@ func javaTLS(t *testing.T, trusted string, lines ...string) string {
 }
 
 // TestClientsOverTLS has kcat, Java and Go write and read over both listeners,
-// large answers too, and tells who gets nowhere and hears why.
+// large responses too, and tells who gets nowhere and hears why.
 func TestClientsOverTLS(t *testing.T) {
 	pem := real.PEM(t)
 	ssl, saslSSL, broker := encrypted(t, pem)
 	client := tlsClient(t, ssl, pem.Client, pem.Authority, kgo.ConsumeTopics("large"), kgo.ProducerBatchCompression(kgo.NoCompression()))
-	broker.UntilRunning(30*time.Second, "answers", func() bool { return client.Ping(t.Context()) == nil })
+	broker.UntilRunning(30*time.Second, "a response", func() bool { return client.Ping(t.Context()) == nil })
 	big := bytes.Repeat([]byte("0123456789abcdef"), 50_000)
 	for i := range 10 {
 		if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "large", Value: append(fmt.Append(nil, i, " "), big...)}).FirstErr(); err != nil {
@@ -118,13 +118,13 @@ func TestClientsOverTLS(t *testing.T) {
 			t.Errorf("read %q", got)
 		}
 	})
-	t.Run("refused", func(t *testing.T) { refusedOverTLS(t, pem, ssl, saslSSL) })
+	t.Run("rejected", func(t *testing.T) { rejectedOverTLS(t, pem, ssl, saslSSL) })
 	if out := broker.Output(); !strings.Contains(out, "TLS handshake") {
 		t.Errorf("the log says nothing of failed handshakes:\n%s", out)
 	}
 }
 
-func refusedOverTLS(t *testing.T, pem real.PEMStores, ssl, saslSSL string) {
+func rejectedOverTLS(t *testing.T, pem real.PEMStores, ssl, saslSSL string) {
 	for _, bad := range []struct {
 		what   string
 		client *kgo.Client

@@ -37,7 +37,7 @@ func TestCommandsOverTLS(t *testing.T) {
 	pem := real.PEM(t)
 	ssl, _, broker := encrypted(t, pem)
 	client := tlsClient(t, ssl, pem.Client, pem.Authority)
-	broker.UntilRunning(30*time.Second, "answers", func() bool { return client.Ping(t.Context()) == nil })
+	broker.UntilRunning(30*time.Second, "a response", func() bool { return client.Ping(t.Context()) == nil })
 	key, chain := inlinePEM(t, pem.Client)
 	_, authority := inlinePEM(t, pem.Authority)
 	files := writeLines(t, "security.protocol=SSL", "ssl.truststore.type=PEM", "ssl.truststore.location="+pem.Authority,

@@ -110,7 +110,7 @@ func (w *world) batches(topic string) []string {
 	return lines
 }
 
-// Both cleaners get a copy of the same folder, and keep the same records in the
+// Both cleaners get a copy of the same directory, and keep the same records in the
 // same batches. Kafka 2.8 writes no delete horizon into them.
 func TestTheCleanersKeepTheSameRecords(t *testing.T) {
 	for _, kafka := range []string{"3.9.1", "2.8.2"} {

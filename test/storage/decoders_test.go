@@ -59,8 +59,8 @@ func TestDumpLogDecodesTheCoordinatorsTopicsAsKafkasToolDoes(t *testing.T) {
 		p.Offset, p.Metadata, p.LeaderEpoch = 42, &metadata, 3
 		r.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: "in", Partitions: []kmsg.OffsetCommitRequestTopicPartition{p}}}
 		pinned := w.client(kgo.MaxVersions(versions(8, version)))
-		if answer, err := r.RequestWith(t.Context(), pinned); err != nil || answer.Topics[0].Partitions[0].ErrorCode != 0 {
-			t.Fatal(err, answer)
+		if resp, err := r.RequestWith(t.Context(), pinned); err != nil || resp.Topics[0].Partitions[0].ErrorCode != 0 {
+			t.Fatal(err, resp)
 		}
 	}
 	commit(2, "by hand", "with \"quotes\", \\ and ünïcode", 3600_000)
@@ -70,10 +70,10 @@ func TestDumpLogDecodesTheCoordinatorsTopicsAsKafkasToolDoes(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.stop()
-	for flag, folder := range map[string]string{"--offsets-decoder": "__consumer_offsets-0", "--transaction-log-decoder": "__transaction_state-0"} {
-		files, err := filepath.Glob(filepath.Join(w.dir, folder, "*.log"))
+	for flag, directory := range map[string]string{"--offsets-decoder": "__consumer_offsets-0", "--transaction-log-decoder": "__transaction_state-0"} {
+		files, err := filepath.Glob(filepath.Join(w.dir, directory, "*.log"))
 		if err != nil || len(files) == 0 {
-			t.Fatal(folder, err)
+			t.Fatal(directory, err)
 		}
 		for _, more := range [][]string{nil, {"--skip-record-metadata"}} {
 			args := append([]string{flag, "--files", strings.Join(files, ",")}, more...)

@@ -123,14 +123,14 @@ func TestConnectionsWithoutEndLeaveTheLogsTheirDescriptors(t *testing.T) {
 // descriptors counts what a process has open that begins with kind.
 func descriptors(t *testing.T, pid int, kind string) int {
 	t.Helper()
-	folder := fmt.Sprintf("/proc/%d/fd", pid)
-	entries, err := os.ReadDir(folder)
+	dir := fmt.Sprintf("/proc/%d/fd", pid)
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	n := 0
 	for _, e := range entries {
-		if to, err := os.Readlink(filepath.Join(folder, e.Name())); err == nil && strings.HasPrefix(to, kind) {
+		if to, err := os.Readlink(filepath.Join(dir, e.Name())); err == nil && strings.HasPrefix(to, kind) {
 			n++
 		}
 	}

@@ -76,8 +76,8 @@ func TestAFailingLogDirTakesItsPartitionsOfflineAndNoOthers(t *testing.T) {
 				r.TimeoutMillis = 10000
 				r.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: -1, ReplicationFactor: -1,
 					ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}}}}
-				if answer, err := r.RequestWith(t.Context(), client); err != nil || answer.Topics[0].ErrorCode != 0 {
-					t.Fatal(err, answer)
+				if resp, err := r.RequestWith(t.Context(), client); err != nil || resp.Topics[0].ErrorCode != 0 {
+					t.Fatal(err, resp)
 				}
 				real.Until(t, 20*time.Second, topic+" is led", func() bool {
 					return client.ProduceSync(context.Background(), &kgo.Record{Topic: topic, Value: []byte("before")}).FirstErr() == nil
@@ -141,9 +141,9 @@ func moveTo(t *testing.T, client *kgo.Client, dir, topic string) int16 {
 	t.Helper()
 	r := kmsg.NewPtrAlterReplicaLogDirsRequest()
 	r.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: dir, Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: topic, Partitions: []int32{0}}}}}
-	answer, err := client.Broker(1).Request(t.Context(), r)
+	resp, err := client.Broker(1).Request(t.Context(), r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return answer.(*kmsg.AlterReplicaLogDirsResponse).Topics[0].Partitions[0].ErrorCode
+	return resp.(*kmsg.AlterReplicaLogDirsResponse).Topics[0].Partitions[0].ErrorCode
 }

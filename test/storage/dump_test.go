@@ -10,7 +10,7 @@ import (
 	"barnabas/test/real"
 )
 
-// dump-log prints what kafka-dump-log prints, for every file of every folder
+// dump-log prints what kafka-dump-log prints, for every file of every directory
 // that Apache Kafka wrote for the unit tests.
 func TestDumpLogPrintsWhatKafkasToolPrints(t *testing.T) {
 	var files []string

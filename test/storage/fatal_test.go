@@ -130,7 +130,7 @@ func TestDamagesThatEndKafkaAreRepairedOrNamed(t *testing.T) {
 			}
 			continue
 		}
-		b.UntilRunning(30*time.Second, "answers", func() bool { return real.Ready(b.Addr) })
+		b.UntilRunning(30*time.Second, "a response", func() bool { return real.Ready(b.Addr) })
 		w.addr = b.Addr
 		check(d.name)
 		b.Kill()

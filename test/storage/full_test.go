@@ -18,9 +18,9 @@ import (
 	"barnabas/test/real"
 )
 
-// One of two log directories runs full: its partitions refuse records and serve
+// One of two log directories runs full: its partitions reject records and serve
 // reads, the other goes on, and when there is room all is as before.
-func TestAFullDiskRefusesRecordsUntilThereIsRoom(t *testing.T) {
+func TestAFullDiskRejectsRecordsUntilThereIsRoom(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("mounting a tmpfs takes root")
 	}

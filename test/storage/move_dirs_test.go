@@ -64,7 +64,7 @@ func TestAReplicaMovesBetweenLogDirsAcrossKillsAndBrokers(t *testing.T) {
 	}
 	underWay := func() {
 		t.Helper()
-		real.Until(t, 30*time.Second, "the move is under way", func() bool {
+		real.Until(t, 30*time.Second, "the move is in progress", func() bool {
 			now, future := w.whereIs(t, "moved")
 			return now == from && future == to
 		})

@@ -6,10 +6,10 @@ import (
 	"barnabas/test/load"
 )
 
-// Folders go from one broker to the next and back: each serves all that the
+// Directories go from one broker to the next and back: each serves all that the
 // others wrote, adds to it, and is stopped or killed. The cases that always run
 // cover both with each release of Kafka; a soak run has every combination.
-func TestFoldersMoveBetweenKafkaAndBarnabas(t *testing.T) {
+func TestDirectoriesMoveBetweenKafkaAndBarnabas(t *testing.T) {
 	for i, turns := range [][]string{
 		{"3.9.1", "barnabas", "3.9.1", "barnabas"},
 		{"2.8.2", "barnabas", "2.8.2", "barnabas", "3.9.1"}, // with records of formats v0 and v1

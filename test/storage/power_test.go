@@ -109,7 +109,7 @@ func losePowerAgainAndAgain(t *testing.T, rounds int, flush, segmentBytes string
 		if err := os.WriteFile(filepath.Join(logs, sessionFile), session, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.RemoveAll(filepath.Join(logs, ".barnabas_boot_id")); err != nil { // the machine starts anew
+		if err := os.RemoveAll(filepath.Join(logs, ".barnabas_boot_id")); err != nil { // the machine starts again
 			t.Fatal(err)
 		}
 		b.Restart(t)
@@ -120,7 +120,7 @@ func losePowerAgainAndAgain(t *testing.T, rounds int, flush, segmentBytes string
 			}
 		}
 	}
-	t.Logf("%d answers and reads held good", len(promised))
+	t.Logf("%d responses and reads held good", len(promised))
 	b.Stop()
 }
 

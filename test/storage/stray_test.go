@@ -27,8 +27,8 @@ func TestKafkaStartsBesideALogThatWasSetAside(t *testing.T) {
 	if _, err := m.Create(tp, wire.NewUUID(), nil); err != nil {
 		t.Fatal(err)
 	}
-	if folder, err := m.SetAside(tp, wire.NewUUID(), time.Now().Add(time.Hour)); err != nil || folder == "" {
-		t.Fatal(folder, err)
+	if directory, err := m.SetAside(tp, wire.NewUUID(), time.Now().Add(time.Hour)); err != nil || directory == "" {
+		t.Fatal(directory, err)
 	}
 	if err := m.Close(); err != nil {
 		t.Fatal(err)

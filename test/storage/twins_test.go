@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// twins are two data folders that get the same requests, one by Apache Kafka and
-// one by Barnabas, and whose brokers must give the same answers.
+// twins are two data directories that get the same requests, one by Apache Kafka and
+// one by Barnabas, and whose brokers must give the same responses.
 type twins struct {
 	t      *testing.T
 	rng    *rand.Rand
@@ -44,9 +44,9 @@ type sender struct {
 var twinTopics = []string{"unordered", "stamped", "timeless", "deleted"}
 
 // Idempotent producers with sequences and epochs right and wrong, transactions that
-// end, stay open or are mixed up: both brokers take and refuse the same, tell the same
+// end, stay open or are mixed up: both brokers take and reject the same, tell the same
 // of offsets, times, epochs and producers, and show the same committed records; also
-// after restarts, and on the folder of the other.
+// after restarts, and on the directory of the other.
 func TestBothBrokersKnowTheSameOfALog(t *testing.T) {
 	seed := rand.Uint64()
 	t.Log("seed", seed)
@@ -92,7 +92,7 @@ func (w *twins) start() {
 	}
 }
 
-// same compares what both say. An answer that an append got is returned.
+// same compares what both say. A response that an append got is returned.
 func (w *twins) same(what string, say func(c *raw.Conn) string) string {
 	w.t.Helper()
 	said := [2]string{say(w.conns[0]), say(w.conns[1])}
@@ -106,7 +106,7 @@ func (w *twins) same(what string, say func(c *raw.Conn) string) string {
 	return said[0]
 }
 
-// forgets tells whether Apache Kafka has forgotten a topic's producers at the restart,
+// forgets reports whether Apache Kafka has forgotten a topic's producers at the restart,
 // as it does with all whose records are old or have no time, see docs/differences.md.
 func (w *twins) forgets(topic string) bool { return topic == "timeless" && w.recalls && !w.kill }
 
@@ -174,7 +174,7 @@ func (w *twins) produce(topic string) {
 	}
 }
 
-// send tells whether the batch was appended.
+// send reports whether the batch was appended.
 func (w *twins) send(topic string, set record.Batch) bool {
 	what := fmt.Sprintf("producer %d epoch %d sequence %d-%d transactional %v to %s", set.ProducerID(), set.ProducerEpoch(), set.BaseSequence(), set.LastSequence(), set.Transactional(), topic)
 	at := int64(-1)

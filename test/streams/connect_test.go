@@ -44,8 +44,8 @@ func startWorker(t *testing.T, classPath, bootstrap string) *worker {
 	return w
 }
 
-// ask sends a request to a worker; false: no answer, or a refusal.
-func (w *worker) ask(method, path string, body string, answer any) bool {
+// ask sends a request to a worker; false: no response, or a rejection.
+func (w *worker) ask(method, path string, body string, resp any) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, method, "http://"+w.rest+path, strings.NewReader(body))
@@ -58,7 +58,7 @@ func (w *worker) ask(method, path string, body string, answer any) bool {
 		return false
 	}
 	defer response.Body.Close()
-	return response.StatusCode < 300 && (answer == nil || json.NewDecoder(response.Body).Decode(answer) == nil)
+	return response.StatusCode < 300 && (resp == nil || json.NewDecoder(response.Body).Decode(resp) == nil)
 }
 
 // runs returns the worker that runs the connector's task, "" for none.
@@ -105,7 +105,7 @@ func TestConnectGoesOnWhenAWorkerIsKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, w := range workers {
-		w.UntilRunning(patience, "answers", func() bool { return w.ask("GET", "/connectors", "", nil) })
+		w.UntilRunning(patience, "a response", func() bool { return w.ask("GET", "/connectors", "", nil) })
 	}
 	real.Until(t, patience, "the connector to be made", func() bool { return workers[0].ask("POST", "/connectors", string(config), nil) })
 

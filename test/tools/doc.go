@@ -2,15 +2,15 @@
 // Kafka's scripts.
 //
 // testdata/*.golden are sessions of command lines with what the scripts of
-// Apache Kafka 3.9.1 answered; ours must answer the same, on an Apache Kafka
+// Apache Kafka 3.9.1 printed; ours must print the same, on an Apache Kafka
 // broker and on a barnabas broker; those named cluster-* on three brokers of
 // either, and those named 2.8.2-* are of that release. "go test -tags record -run Record" runs Kafka's scripts and writes the
-// files anew (those whose name holds BARNABAS_RECORD, if it is set). In a
+// files again (those whose name holds BARNABAS_RECORD, if it is set). In a
 // session a line that begins with
 //
 //   - "#" is a comment,
 //   - "$" is a command line: the subcommand's name and its arguments, where @B
-//     is the broker and @D a folder of this session's files; with "$~" the
+//     is the broker and @D a directory of this session's files; with "$~" the
 //     lines may come in any order, with "$=" only the words count, with "$+" the
 //     lines are those of standard error too, and the events of watches last,
 //   - "<" is a line of its standard input,

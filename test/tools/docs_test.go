@@ -23,7 +23,7 @@ import (
 // come out, "..." standing for anything. A comment "<!-- test: WHAT -->" before
 // a block tells what a reader is told in words:
 //
-//   - "in the repository": that is the current folder,
+//   - "in the repository": that is the current directory,
 //   - "runs on as NAME [in the repository] [once "TEXT" is there]": in a terminal
 //     of its own, until
 //   - "ctrl-c NAME", with or without a block after it,

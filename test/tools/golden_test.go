@@ -24,7 +24,7 @@ import (
 
 func TestMain(m *testing.M) { real.Main(m) }
 
-// step is one command line of a session and what is known of its answer.
+// step is one command line of a session and what is known of its output.
 type step struct {
 	comments []string // and files, as they stand
 	line     string
@@ -183,14 +183,14 @@ func (p place) sentence(errOut string) string {
 	return ""
 }
 
-// isWatch tells whether a line is one that zookeeper-shell prints when it likes.
+// isWatch reports whether a line is one that zookeeper-shell prints when it likes.
 func isWatch(s step, line string) bool {
 	return strings.HasPrefix(s.line, "zookeeper-shell") && (line == "" || line == "WATCHER::" || strings.HasPrefix(line, "WatchedEvent "))
 }
 
 var javaTrace = regexp.MustCompile(`^(\tat |\t\.\.\. |Caused by: |(java|org|kafka)\.[\w.$]*(Exception|Error): )`)
 
-// isTrace tells whether a line is of a Java stack trace, which some scripts
+// isTrace reports whether a line is of a Java stack trace, which some scripts
 // print to standard output.
 func isTrace(line string) bool { return javaTrace.MatchString(line) }
 
@@ -208,7 +208,7 @@ func (p place) run(t *testing.T, s step, cmd *exec.Cmd) step {
 		t.Fatal(err)
 	}
 	timer := time.AfterFunc(2*time.Minute, func() { _ = cmd.Process.Kill() })
-	_ = cmd.Wait() // the exit status is part of the answer
+	_ = cmd.Wait() // the exit status is part of the output
 	timer.Stop()
 	s.out = nil
 	var events []string
@@ -334,7 +334,7 @@ func (p place) act(t *testing.T, comments []string) {
 	}
 }
 
-// settled tells whether each broker knows a leader of every partition.
+// settled reports whether each broker knows a leader of every partition.
 func settled(t *testing.T, k *kgo.Client) bool {
 	brokers, err := kadm.NewClient(k).ListBrokers(t.Context())
 	if err != nil {
@@ -354,7 +354,7 @@ func settled(t *testing.T, k *kgo.Client) bool {
 	return true
 }
 
-// throttled tells whether each broker has taken a rate over from ZooKeeper.
+// throttled reports whether each broker has taken a rate over from ZooKeeper.
 func throttled(t *testing.T, admin *kadm.Client, rate string) bool {
 	brokers, err := admin.ListBrokers(t.Context())
 	if err != nil {
@@ -371,7 +371,7 @@ func throttled(t *testing.T, admin *kadm.Client, rate string) bool {
 	return err == nil && len(configs) == len(brokers)
 }
 
-// everybodyKnowsTheReplicas tells whether each broker says of each partition the
+// everybodyKnowsTheReplicas reports whether each broker says of each partition the
 // replicas that its topic's node has: the controller tells the brokers after it
 // has ended a move.
 func (p place) everybodyKnowsTheReplicas(t *testing.T, k *kgo.Client) bool {
@@ -412,7 +412,7 @@ func led(m kadm.Metadata, id int32) (found bool) {
 	return found
 }
 
-// inSync tells whether a broker is in sync wherever there is a leader to say so.
+// inSync reports whether a broker is in sync wherever there is a leader to say so.
 func inSync(m kadm.Metadata, id int32) bool {
 	all := true
 	m.Topics.EachPartition(func(p kadm.PartitionDetail) {
@@ -421,7 +421,7 @@ func inSync(m kadm.Metadata, id int32) bool {
 	return all
 }
 
-func TestCommandsAnswerAsKafkasScripts(t *testing.T) {
+func TestCommandsMatchKafkasScripts(t *testing.T) {
 	for _, cluster := range []struct {
 		name  string
 		start func(t *testing.T, file string) place

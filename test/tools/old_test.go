@@ -13,7 +13,7 @@ import (
 )
 
 // The scripts of 0.8 beside ours, against one cluster.
-func TestCommandsWithZooKeeperAnswerAsThoseOf08(t *testing.T) {
+func TestCommandsWithZooKeeperMatchThoseOf08(t *testing.T) {
 	b := real.Barnabas(t, 1)
 	ours := func(args ...string) *exec.Cmd { return exec.Command(real.Binary(t), args...) }
 	real.Run(t, time.Minute, ours("topics", "--bootstrap-server", b.Addr, "--create", "--topic", "old", "--partitions", "2"))

@@ -14,7 +14,7 @@ import (
 // other when it takes the broker's place, also when the secret changes.
 func TestPasswordsOfABrokerAreReadByTheOne(t *testing.T) {
 	zk := real.ZooKeeper(t)
-	// Kafka encodes anew only while another broker is the controller.
+	// Kafka re-encodes only while another broker is the controller.
 	other := real.Barnabas(t, 2, "zookeeper.connect="+zk, "inter.broker.protocol.version=2.8")
 	const first, second = "listener.name.plaintext.ssl.key.password", "listener.name.plaintext.plain.sasl.jaas.config"
 	const password = "pässwörd: 1"

@@ -101,7 +101,7 @@ func TestAnAdditionalPlanKeepsTheThrottledReplicasOfAnother(t *testing.T) {
 
 // A plan that names log directories moves a replica within its broker and makes
 // another where it is to be on a new broker, which the controller tells of it
-// only later. It is under way, and its throttle stays, until the copy within the
+// only later. It is in progress, and its throttle stays, until the copy within the
 // broker is done.
 func TestAPlanMovesReplicasToItsLogDirectories(t *testing.T) {
 	broker := func(id int, more ...string) (*real.BarnabasBroker, []string) {

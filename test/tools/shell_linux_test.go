@@ -13,7 +13,7 @@ import (
 // What needs a server of its own: ZooKeeper's shell and ours do the same below
 // two chroots of one Apache ZooKeeper that knows nodes with a time to live, and
 // ours does so on the embedded server, which always knows them.
-func TestTheShellAnswersAsZooKeepersBelowAChroot(t *testing.T) {
+func TestTheShellMatchesZooKeepersBelowAChroot(t *testing.T) {
 	input := strings.Join([]string{
 		"ls /", "create /a one", "create -t 100000 /a/short x", "create -t 100000 -s /a/short- x", "create -c /a/box", "create -e /mine", "get -s /a/short",
 		"getEphemerals", "getAllChildrenNumber /", "getAllChildrenNumber /a", "config -c",
@@ -22,7 +22,7 @@ func TestTheShellAnswersAsZooKeepersBelowAChroot(t *testing.T) {
 	}, "\n") + "\n"
 	run := func(cmd *exec.Cmd, server, chroot string) []string {
 		cmd.Stdin = strings.NewReader(input)
-		p := place{broker: "no broker", zookeeper: server + chroot, dir: "no folder"}
+		p := place{broker: "no broker", zookeeper: server + chroot, dir: "no directory"}
 		got := p.run(t, step{line: "zookeeper-shell", mark: "+", input: []string{input}}, cmd)
 		for i, line := range got.out {
 			got.out[i] = strings.ReplaceAll(line, "["+chroot, "[@CHROOT")
@@ -43,7 +43,7 @@ func TestTheShellAnswersAsZooKeepersBelowAChroot(t *testing.T) {
 	}
 }
 
-// A refused identity ends the session.
+// A rejected identity ends the session.
 func TestTheShellSaysThatASessionIsOver(t *testing.T) {
 	for name, server := range map[string]string{"zookeeper": real.ZooKeeper(t), "barnabas": real.Barnabas(t, 1).Keeper} {
 		cmd := exec.Command(real.Binary(t), "zookeeper-shell", server)

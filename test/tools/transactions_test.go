@@ -32,8 +32,8 @@ func kafkaTransactions(t *testing.T, args ...string) *exec.Cmd {
 	return real.Java(t, "3.9.1", "org.apache.kafka.tools.TransactionsCommand", args...)
 }
 
-// answer is what a command wrote and how it ended.
-func answer(t *testing.T, cmd *exec.Cmd) string {
+// outcome is what a command wrote and how it ended.
+func outcome(t *testing.T, cmd *exec.Cmd) string {
 	t.Helper()
 	out, errOut, err := real.Try(t, time.Minute, cmd)
 	if strings.Contains(out, "Duration(min)") {
@@ -65,7 +65,7 @@ func TestTransactionsCommand(t *testing.T) {
 			same := func(args ...string) string {
 				t.Helper()
 				args = append([]string{"--bootstrap-server", addr}, args...)
-				theirs, ours := answer(t, kafkaTransactions(t, args...)), answer(t, exec.Command(real.Binary(t), append([]string{"transactions"}, args...)...))
+				theirs, ours := outcome(t, kafkaTransactions(t, args...)), outcome(t, exec.Command(real.Binary(t), append([]string{"transactions"}, args...)...))
 				if ours != theirs {
 					t.Errorf("%s\nKafka's script:\n%s\nours:\n%s", strings.Join(args, " "), theirs, ours)
 				}
@@ -95,8 +95,8 @@ func TestTransactionsCommand(t *testing.T) {
 			}
 			same("abort", "--topic", "t", "--partition", "1", "--start-offset", "77")
 			abort := []string{"--bootstrap-server", addr, "abort", "--topic", "t", "--partition", "1", "--start-offset"}
-			theirs := answer(t, kafkaTransactions(t, append(slices.Clone(abort), "0")...))
-			if ours := answer(t, exec.Command(real.Binary(t), append(append([]string{"transactions"}, abort...), "1")...)); ours != theirs {
+			theirs := outcome(t, kafkaTransactions(t, append(slices.Clone(abort), "0")...))
+			if ours := outcome(t, exec.Command(real.Binary(t), append(append([]string{"transactions"}, abort...), "1")...)); ours != theirs {
 				t.Errorf("abort\nKafka's script:\n%s\nours:\n%s", theirs, ours)
 			}
 			if found := same("find-hanging", "--topic", "t", "--max-transaction-timeout", "0"); strings.Count(found, "\n") != 2 {
@@ -181,7 +181,7 @@ func TestFindHangingSearchesInternalTopics(t *testing.T) {
 		return raw.Do[*kmsg.FindCoordinatorResponse](conn, find).ErrorCode == 0 &&
 			raw.Do[*kmsg.TxnOffsetCommitResponse](conn, commit).Topics[0].Partitions[0].ErrorCode == 0
 	})
-	found := answer(t, exec.Command(real.Binary(t), "transactions", "--bootstrap-server", addr, "find-hanging", "--broker-id", "1", "--max-transaction-timeout", "0"))
+	found := outcome(t, exec.Command(real.Binary(t), "transactions", "--bootstrap-server", addr, "find-hanging", "--broker-id", "1", "--max-transaction-timeout", "0"))
 	if !regexp.MustCompile(`__consumer_offsets\s+0\s+9100`).MatchString(found) {
 		t.Errorf("found:\n%s", found)
 	}

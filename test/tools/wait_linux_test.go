@@ -75,7 +75,7 @@ func TestCommandsWaitForMovesBetweenThreeBrokers(t *testing.T) {
 				_, _, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), c.args("leader-election --bootstrap-server @B --election-type preferred --topic still --partition 0")...))
 				return err == nil
 			})
-			real.Until(t, time.Minute, "every broker to know of the election", func() bool { // the controller answers first
+			real.Until(t, time.Minute, "every broker to know of the election", func() bool { // the controller responds first
 				return strings.Contains(c.run("topics --bootstrap-server @B --describe --topic still", ""), "Leader: 1\t")
 			})
 		})

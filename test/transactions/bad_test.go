@@ -55,13 +55,13 @@ func TestForeignBytesInTheTransactionTopicAreSkipped(t *testing.T) {
 }
 
 // TestEpochsThatGoBack sends markers and commits with epochs, generations and
-// names that are not those of today: both brokers refuse them alike.
+// names that are not those of today: both brokers reject them alike.
 func TestEpochsThatGoBack(t *testing.T) {
-	answers := map[string][]string{}
+	responses := map[string][]string{}
 	raw.OnBoth(t, func(t *testing.T, addr string) {
 		broker := t.Name()[strings.LastIndex(t.Name(), "/")+1:]
 		told := func(what string, codes ...int16) {
-			answers[broker] = append(answers[broker], fmt.Sprintf("%s: %v", what, codes))
+			responses[broker] = append(responses[broker], fmt.Sprintf("%s: %v", what, codes))
 		}
 		raw.TransactionsCoordinated(t, addr, "back")
 		raw.Coordinated(t, addr, "group")
@@ -111,7 +111,7 @@ func TestEpochsThatGoBack(t *testing.T) {
 			offsets(version, r.ProducerID, 0, "", 7, topic, 0, 1)
 		}
 	})
-	ours, theirs := answers["barnabas"], answers["kafka-3.9.1"]
+	ours, theirs := responses["barnabas"], responses["kafka-3.9.1"]
 	same := func(s string) string { // the producer ids are not those of the other broker
 		return s[strings.LastIndex(s, ":"):]
 	}
@@ -121,7 +121,7 @@ func TestEpochsThatGoBack(t *testing.T) {
 		}
 	}
 	if len(ours) != len(theirs) || len(ours) == 0 {
-		t.Errorf("%d answers, and %d of Kafka", len(ours), len(theirs))
+		t.Errorf("%d responses, and %d of Kafka", len(ours), len(theirs))
 	}
 	if !slices.Contains(ours, "one of 3: [52]") {
 		t.Errorf("a marker of an older coordinator was taken: %v", ours)

@@ -15,7 +15,7 @@ func initProducer(c *raw.Conn, id string, timeout int32, known int64, epoch int1
 	r := kmsg.NewPtrInitProducerIDRequest()
 	r.Version, r.TransactionalID, r.TransactionTimeoutMillis, r.ProducerID, r.ProducerEpoch = 4, &id, timeout, known, epoch
 	for {
-		// Kafka answers COORDINATOR_LOAD_IN_PROGRESS while it fetches producer ids.
+		// Kafka returns COORDINATOR_LOAD_IN_PROGRESS while it fetches producer ids.
 		if a := raw.Do[*kmsg.InitProducerIDResponse](c, r); a.ErrorCode != 14 {
 			return a
 		}

@@ -66,7 +66,7 @@ func TestKafkaAndBarnabasShareTransactions(t *testing.T) {
 }
 
 // verified writes to a partition whose leader is not the transaction's
-// coordinator: without the partition in the transaction the leader refuses.
+// coordinator: without the partition in the transaction the leader rejects.
 func verified(t *testing.T, coordinator, leader, topic string, partition int32, id string) {
 	t.Helper()
 	at, to := raw.Dial(t, coordinator), raw.Dial(t, leader)

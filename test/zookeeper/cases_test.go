@@ -30,7 +30,7 @@ func create(t *testing.T, c *zookeeper.Client, path, data string) jute.Stat {
 	return stat
 }
 
-func pipelinedCallsAreAnsweredInOrder(t *testing.T, w *world) {
+func pipelinedCallsCompleteInOrder(t *testing.T, w *world) {
 	c, ctx := w.client(t), timeout(t)
 	create(t, c, "/a", "")
 	const n = 500
@@ -148,13 +148,13 @@ func watchesOutliveACutConnection(t *testing.T, w *world) {
 	}
 	_, _, err := c.ExistsW(ctx, "/quiet")
 	ok(t, err)
-	w.refuse(true)
+	w.reject(true)
 	_, err = other.Set(ctx, "/set", nil, 0)
 	ok(t, err)
 	ok(t, other.Delete(ctx, "/deleted", 0))
 	create(t, other, "/made", "")
 	create(t, other, "/parent/x", "")
-	w.refuse(false)
+	w.reject(false)
 	want := map[zookeeper.Event]bool{
 		event(jute.EventNodeDataChanged, "/set"):        true,
 		event(jute.EventNodeDeleted, "/deleted"):        true,
@@ -281,12 +281,12 @@ func thousandsOfReads(t *testing.T, w *world) {
 		w.cut()
 	}
 	ok(t, <-done)
-	w.refuse(true)
+	w.reject(true)
 	for i := 0; i < n; i += 1000 {
 		_, err := other.Set(ctx, paths[i], nil, 0)
 		ok(t, err)
 	}
-	w.refuse(false)
+	w.reject(false)
 	got := map[string]bool{}
 	for range n / 1000 {
 		got[next(t, c).Path] = true
@@ -315,7 +315,7 @@ func expiry(t *testing.T, w *world) {
 	if _, exists, err := other.Exists(ctx, "/e"); err != nil || !exists {
 		t.Fatal(exists, err)
 	}
-	w.refuse(true)
+	w.reject(true)
 	real.Until(t, 20*time.Second, "the ephemeral node to go", func() bool {
 		_, exists, err := other.Exists(ctx, "/e")
 		ok(t, err)
@@ -323,7 +323,7 @@ func expiry(t *testing.T, w *world) {
 	})
 	_, err = other.Set(ctx, "/a", nil, 0)
 	ok(t, err)
-	w.refuse(false)
+	w.reject(false)
 	var states []jute.KeeperState
 	for len(states) < 3 {
 		e := nextAny(t, c)
@@ -401,13 +401,13 @@ func takeOver(t *testing.T, w *world) {
 	c, ctx := w.client(t), timeout(t)
 	_, _, err := c.Create(ctx, "/e", nil, ephemeral)
 	ok(t, err)
-	w.refuse(true) // c "died"; nothing closed its session
+	w.reject(true) // c "died"; nothing closed its session
 	heir := w.other(t, func(o *zookeeper.Options) { o.SessionID, o.Password = c.SessionID(), c.Password() })
 	if _, exists, err := heir.Exists(ctx, "/e"); err != nil || !exists {
 		t.Fatal(exists, err)
 	}
 	heir.Close()
-	w.refuse(false)
+	w.reject(false)
 	for e := nextAny(t, c); e.State != jute.StateExpired; e = nextAny(t, c) {
 	}
 	ok(t, c.Renew(ctx))

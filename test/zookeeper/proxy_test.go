@@ -16,7 +16,7 @@ type proxy struct {
 	mu struct {
 		sync.Mutex
 		conns  map[net.Conn]struct{} // both ends of all that are open
-		refuse bool
+		reject bool
 	}
 }
 
@@ -32,7 +32,7 @@ func newProxy(t *testing.T, target string) *proxy {
 	go p.accept()
 	t.Cleanup(func() {
 		l.Close()
-		p.refuse(true)
+		p.reject(true)
 		p.wg.Wait()
 	})
 	return p
@@ -64,7 +64,7 @@ func (p *proxy) accept() {
 func (p *proxy) keep(conns ...net.Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.mu.refuse {
+	if p.mu.reject {
 		return false
 	}
 	for _, c := range conns {
@@ -92,10 +92,10 @@ func (p *proxy) cut() {
 	}
 }
 
-// refuse cuts, and takes no new connections until refuse(false).
-func (p *proxy) refuse(on bool) {
+// reject closes all connections and accepts no new ones until reject(false).
+func (p *proxy) reject(on bool) {
 	p.mu.Lock()
-	p.mu.refuse = on
+	p.mu.reject = on
 	p.mu.Unlock()
 	if on {
 		p.cut()

@@ -29,7 +29,7 @@ var cases = []struct {
 	name string
 	run  func(*testing.T, *world)
 }{
-	{"pipelined calls are answered in order", pipelinedCallsAreAnsweredInOrder},
+	{"pipelined calls complete in order", pipelinedCallsCompleteInOrder},
 	{"a neighbour after a lost call is lost too", neighboursAreLostTogether},
 	{"the event comes before the reply that shows the change", eventBeforeReply},
 	{"watches outlive a cut connection", watchesOutliveACutConnection},
@@ -40,7 +40,7 @@ var cases = []struct {
 	{"a session taken over and closed is expired for the first client", takeOver},
 	{"the chroot is made and stays hidden", chroot},
 	{"a multi does all or nothing and names what failed", multi},
-	{"multiRead answers each read by itself", multiRead},
+	{"multiRead serves each read by itself", multiRead},
 	{"nodes, stats and null data", nodes},
 	{"digest identities come back with the connection", digest},
 	{"paths are ensured once", ensurePaths},

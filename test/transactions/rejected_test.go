@@ -14,10 +14,10 @@ import (
 )
 
 // Records of a transaction that comes without its id, or with those of another
-// producer, are refused with all that is in their request: nobody would end the
+// producer, are rejected with all that is in their request: nobody would end the
 // transaction, and read_committed would end before it for ever.
-func TestRecordsOfNoOneTransactionAreRefused(t *testing.T) {
-	answers := map[string][]string{}
+func TestRecordsOfNoOneTransactionAreRejected(t *testing.T) {
+	responses := map[string][]string{}
 	raw.OnBoth(t, func(t *testing.T, addr string) {
 		broker := t.Name()[strings.LastIndex(t.Name(), "/")+1:]
 		topic := raw.NewTopic(t, addr, 3)
@@ -45,7 +45,7 @@ func TestRecordsOfNoOneTransactionAreRefused(t *testing.T) {
 				top.Partitions = append(top.Partitions, p)
 			}
 			r.Topics = append(r.Topics, top)
-			answer := what
+			resp := what
 			partitions := raw.Do[*kmsg.ProduceResponse](c, r).Topics[0].Partitions
 			slices.SortFunc(partitions, func(a, b kmsg.ProduceResponseTopicPartition) int { return int(a.Partition - b.Partition) }) // Kafka's order is that of a hash map
 			for _, p := range partitions {
@@ -53,9 +53,9 @@ func TestRecordsOfNoOneTransactionAreRefused(t *testing.T) {
 				if p.ErrorMessage != nil {
 					message = *p.ErrorMessage
 				}
-				answer += fmt.Sprintf(" [%d: %d %d %d %d %q]", p.Partition, p.ErrorCode, p.BaseOffset, p.LogAppendTime, p.LogStartOffset, message)
+				resp += fmt.Sprintf(" [%d: %d %d %d %d %q]", p.Partition, p.ErrorCode, p.BaseOffset, p.LogAppendTime, p.LogStartOffset, message)
 			}
-			answers[broker] = append(answers[broker], answer)
+			responses[broker] = append(responses[broker], resp)
 		}
 		id := "mine"
 		r := initProducer(c, id, 60000, -1, -1)
@@ -74,7 +74,7 @@ func TestRecordsOfNoOneTransactionAreRefused(t *testing.T) {
 		}
 		send("its own, at offset 0", 9, &id, sent{0, own, true}, sent{1, own, true}, sent{2, own, true})
 	})
-	if ours, theirs := answers["barnabas"], answers["kafka-3.9.1"]; !slices.Equal(ours, theirs) || len(ours) != 22 {
+	if ours, theirs := responses["barnabas"], responses["kafka-3.9.1"]; !slices.Equal(ours, theirs) || len(ours) != 22 {
 		for i := range min(len(ours), len(theirs)) {
 			if ours[i] != theirs[i] {
 				t.Errorf("Barnabas: %s\nKafka:    %s", ours[i], theirs[i])
