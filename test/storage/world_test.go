@@ -116,7 +116,7 @@ func (w *world) kcat(topic string, more ...string) []string {
 		return nil
 	}
 	args := append([]string{"-b", w.addr, "-C", "-t", topic, "-p", "0", "-o", "beginning", "-e", "-q", "-f", `%o %k %S %s %h %T\n`,
-		"-X", "check.crcs=true"}, more...)
+		"-X", "check.crcs=true", "-X", "fetch.wait.max.ms=50"}, more...)
 	return strings.Split(strings.TrimSpace(real.Run(w.t, time.Minute, real.Kcat(w.t, args...))), "\n")
 }
 
