@@ -58,6 +58,9 @@ func (b *Broker) deleteRecords(waiting context.Context, q *Request, in *kmsg.Del
 				result.ErrorCode = int16(wire.TopicAuthorizationFailed)
 				continue
 			}
+			if b.acceptLoss(q, t.Topic, &p, result) {
+				continue
+			}
 			part, target, code := b.deleteBelow(q, t.Topic, p.Partition, p.Offset)
 			if code != wire.None {
 				result.ErrorCode = int16(code)

@@ -1,6 +1,9 @@
 package api
 
-import "barnabas/internal/security/acl"
+import (
+	"barnabas/internal/replica"
+	"barnabas/internal/security/acl"
+)
 
 // fetchAccess holds every input of a fetch's authorization other than the topic.
 // While it is unchanged, so are the decisions.
@@ -36,6 +39,8 @@ func (f *fetching) mayRead(p *fetchPartition) bool {
 		p.allowed = f.b.allowsCluster(f.q, acl.ClusterAction)
 	case p.topic == "" && f.q.Version >= 13:
 		return true // UNKNOWN_TOPIC_ID needs no permission, and the id may resolve later
+	case f.replica == replica.RepairReplicaID && f.b.allowsClusterQuietly(f.q, acl.ClusterAction):
+		return true // not cached: fetchAccess does not tell it from a consumer
 	default:
 		p.allowed = f.b.allows(f.q, acl.Read, acl.Topic, p.topic)
 	}

@@ -27,9 +27,7 @@ var _ = register(API{
 func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 	r := wire.NewReader(q.Body)
 	w, v, flexible := &q.W, q.Version, q.Flexible
-	if v >= 3 {
-		r.Int32() // replica id
-	}
+	repair := v >= 3 && r.Int32() == replica.RepairReplicaID
 	if throttle := q.throttleMillis(); v >= 2 {
 		w.Int32(throttle)
 	}
@@ -57,6 +55,11 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 			end, code := storage.EpochEnd{Epoch: -1, EndOffset: -1}, wire.TopicAuthorizationFailed
 			if allowed {
 				log, code = leaderLog(b, name, t, index, current)
+			}
+			if code == wire.NotLeaderOrFollower && repair && wantsCompaction && t != nil {
+				if p := t.Partition(index); p != nil {
+					log, code = p.Serving(current)
+				}
 			}
 			if code == wire.None {
 				end = log.EndOffsetForEpoch(epoch)

@@ -49,6 +49,7 @@ func (b *Broker) explainTopic(ctx context.Context, topic string, r *kmsg.Describ
 		for index := range t.Len() {
 			if p := t.Partition(int32(index)); p != nil {
 				reasons = append(reasons, b.whyReplicas(p)...)
+				reasons = append(reasons, b.whyDamage(p)...)
 				reasons = append(reasons, b.whyCleanup(p)...)
 				if log := p.Log(); log != nil {
 					suspended = log.Config().CleanupSuspended

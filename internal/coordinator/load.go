@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"barnabas/internal/protocol/record"
@@ -124,6 +125,9 @@ func (l *loader[M]) all() error {
 		split := record.Split(read)
 		for split.Next() {
 			b := split.Batch()
+			if err := b.Check(); err != nil { // skipping it would serve its state as absent
+				return fmt.Errorf("batch at offset %d: %w", b.BaseOffset(), err)
+			}
 			l.batch(b, at)
 			next = max(next, b.NextOffset())
 		}
@@ -146,10 +150,6 @@ func (l *loader[M]) all() error {
 // batch replays the records of a batch that lie at or above offset from.
 func (l *loader[M]) batch(b record.Batch, from int64) {
 	if b.LastOffset() < from {
-		return
-	}
-	if err := b.Check(); err != nil {
-		l.complain(b.BaseOffset(), err)
 		return
 	}
 	err := b.Each(maxLoadBatch, func(r *record.Record) error {

@@ -52,6 +52,7 @@ func (l leaderLog) Epoch() int32 { return l.since }
 func (l leaderLog) MaxBatch() int { return int(l.Log().Config().MaxMessageBytes) }
 
 func (l leaderLog) Read(offset, upTo int64, buf []byte) ([]byte, error) {
+	l.Log().Verify(offset, len(buf)) // so that corruption is repaired, not only reported
 	s, err := l.Log().Read(offset, len(buf), upTo, true)
 	if err != nil {
 		return nil, err

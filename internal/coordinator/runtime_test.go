@@ -378,7 +378,7 @@ func TestTransactionsCountWhenTheirMarkerIsThere(t *testing.T) {
 	})
 }
 
-func TestForeignBytesAreSkipped(t *testing.T) {
+func TestUnknownRecordsAreSkippedButCorruptOnesFailTheLoad(t *testing.T) {
 	batch := func(key string) record.Batch {
 		b := record.NewBuilder(record.BatchOptions{LeaderEpoch: -1})
 		b.Append(1, []byte(key), []byte("v"))
@@ -388,21 +388,26 @@ func TestForeignBytesAreSkipped(t *testing.T) {
 		}
 		return append(record.Batch(nil), set...)
 	}
-	inWorld(t, func(w *world) {
-		for i, key := range []string{"a", "foreign", "b", "c"} {
-			b := batch(key)
-			b.SetBaseOffset(int64(i))
-			if key == "b" {
-				b[len(b)-1] ^= 1 // its checksum is wrong
+	for _, corrupt := range []bool{false, true} {
+		inWorld(t, func(w *world) {
+			for i, key := range []string{"a", "foreign", "b"} {
+				b := batch(key)
+				b.SetBaseOffset(int64(i))
+				if key == "b" && corrupt {
+					b[len(b)-1] ^= 1
+				}
+				w.p.Put(b, 1)
 			}
-			w.p.Put(b, 1)
-		}
-		w.lead()
-		w.want(w.get("a"), "=v")
-		w.want(w.get("b"), "=")
-		w.want(w.get("c"), "=v")
-		w.want(w.put("d", "w"), "ok")
-	})
+			w.lead()
+			if corrupt {
+				w.want(w.get("b"), "COORDINATOR_NOT_AVAILABLE")
+				return
+			}
+			w.want(w.get("a"), "=v")
+			w.want(w.get("b"), "=v")
+			w.want(w.put("d", "w"), "ok")
+		})
+	}
 }
 
 func TestManyRecordsOfOneEventAreSplit(t *testing.T) {

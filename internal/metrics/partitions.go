@@ -149,6 +149,8 @@ func (s *scrape) logDirs() {
 		s.out.Sample(float64(oneIf(d.Full)), "dir", d.Path)
 	}
 
+	s.damage()
+
 	aside := s.API.Storage.SetAsideStats()
 	s.out.Gauge("barnabas_set_aside_records", "Truncated records that are kept on disk.").Sample(float64(aside.Records))
 	s.out.Gauge("barnabas_set_aside_bytes", "Size of the truncated records that are kept on disk.").Sample(float64(aside.Bytes))

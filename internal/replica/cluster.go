@@ -44,6 +44,7 @@ func (m *Manager) startReplication() {
 	m.isr = newISRChanges(m)
 	m.work.Go(func() { m.isr.run(m.ctx) })
 	m.work.Go(func() { m.watchISRs(m.ctx) })
+	m.work.Go(func() { m.repairLogs(m.ctx) })
 	if m.cluster.NotifyLogDirEvent != nil {
 		m.work.Go(func() { m.watchFullDisks(m.ctx) })
 	}

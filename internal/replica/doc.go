@@ -79,4 +79,6 @@
 //     removed while it holds a record that needs it.
 //  12. A throttle never delays an in-sync follower, and forgets excess bytes after
 //     replication.quota.window.num windows.
+//  13. A replica with a damaged log does not join the ISR until its repair has
+//     succeeded or stalled. One goroutine runs all repairs; see repair.go.
 package replica

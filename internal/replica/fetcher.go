@@ -303,6 +303,10 @@ func (f *fetcher) truncateTo(c *followed, target int64, reason string) {
 
 // ready resumes fetching from the log end offset.
 func (f *fetcher) ready(c *followed) {
+	if c.p.awaitsRepair() {
+		f.backOff(c)
+		return
+	}
 	if c.p.awaitsDiskSpace() && !c.startRaised {
 		f.handleLogError(c, storage.ErrDiskFull)
 		return

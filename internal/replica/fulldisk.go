@@ -47,8 +47,12 @@ func (m *Manager) yieldLocked(tp wire.TopicPartition, resp *kmsg.LeaderAndISRRes
 	delete(m.mu.yielded, p)
 	switch {
 	case p == nil || code != wire.None && code != wire.StaleControllerEpoch:
-	case p.shouldYield():
-		m.events.Warn("disk is full; handing leadership to another replica", "partition", tp.String(), "dir", p.log.Dir())
+	case p.shouldYield(), p.yieldsForDamage():
+		message := "disk is full; handing leadership to another replica"
+		if p.log.Damaged() {
+			message = "log is damaged; handing leadership to another replica"
+		}
+		m.events.Warn(message, "partition", tp.String(), "dir", p.log.Dir())
 		m.mu.yielded[p] = true
 		resp.ErrorCode = int16(wire.KafkaStorageError)
 		resp.UnknownTags.Set(wire.YieldTag, nil)

@@ -40,6 +40,7 @@ func (p *Partition) Fetched(f *FollowerFetch, leo int64) {
 	now, end := p.m.o.Now(), p.log.CommitEnd()
 	p.mu.Lock()
 	v := p.view.Load() // under the lock, so that a proposal uses the current partition epoch
+	p.suspectLocked(f)
 	if v.Role != Leader || v.LeaderEpoch != old.LeaderEpoch || !p.mu.isr.fetched(f.Replica, f.Offset, f.LogStart, leo, now) {
 		p.mu.Unlock()
 		return

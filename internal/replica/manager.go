@@ -50,7 +50,8 @@ type Manager struct {
 	events     *logburst.Logger // for events that may affect many partitions at once
 	controller atomic.Int32     // highest controller epoch seen
 
-	leaving atomic.Bool // see Leave
+	suspects atomic.Bool // some partition has a repairState.suspect
+	leaving  atomic.Bool // see Leave
 
 	counters Counters
 

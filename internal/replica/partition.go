@@ -61,7 +61,8 @@ type Partition struct {
 	role sync.RWMutex // shared for an append, exclusive for a role change
 
 	traffic  atomic.Pointer[Traffic] // its topic's; nil until it is in the table
-	fetchLag atomic.Int64            // see FetchLag
+	repair   repairState
+	fetchLag atomic.Int64 // see FetchLag
 
 	mu struct {
 		sync.Mutex

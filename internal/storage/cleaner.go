@@ -114,6 +114,7 @@ func (k *cleaner) once(run *cleanerRun, now time.Time) bool {
 	l, err := job.log, errStale
 	if (k.m.mayUseUnconfirmed(l.dir(), now) || k.m.confirmConfig()) && l.config.Load() == job.config && job.config.Compact {
 		err = run.clean(job, now.UnixMilli())
+		l.inspectAfter(err)
 	}
 	k.mu.Lock()
 	delete(k.mu.busy, l)
@@ -130,7 +131,7 @@ func (k *cleaner) once(run *cleanerRun, now time.Time) bool {
 	switch {
 	case !bad:
 	case until.IsZero():
-		l.dir().log.Error("compaction failed; partition is uncleanable until restart", "partition", l.tp.String(), "err", err)
+		l.dir().log.Error("compaction failed; partition is uncleanable until it is repaired or the broker restarts", "partition", l.tp.String(), "err", err)
 	default:
 		l.dir().log.Error("compaction failed; will retry", "partition", l.tp.String(), "retry_in", cleanRetry, "err", err)
 	}
@@ -233,7 +234,7 @@ type cleaning struct {
 // the last stable offset, the active segment, and records younger than
 // min.compaction.lag.ms.
 func (l *Log) cleanable(now int64) (cleaning, bool) {
-	if l.ready() != nil {
+	if l.ready() != nil || l.Damaged() {
 		return cleaning{}, false
 	}
 	c := l.config.Load()

@@ -286,6 +286,9 @@ func (r *cleanerRun) install(group []*segment, made *segment) error {
 	if at < 0 || at+len(group) >= len(segs) || !slices.Equal(segs[at:at+len(group)], group) {
 		return errAborted // retention deleted them first
 	}
+	if err := l.unlist(made.base, segs[at+len(group)].base); err != nil {
+		return err
+	}
 	err := l.swapIn(group, made)
 	if err != nil {
 		l.dir().fail(err)

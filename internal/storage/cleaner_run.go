@@ -141,6 +141,13 @@ func (r *cleanerRun) done(end int64) error {
 	if l.move.Load() != nil || l.changes.Load() != r.job.changes { // the segments that replace these may be dirty
 		l.cleaned.Store(min(before, l.tail.end.Load()))
 	}
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	if l.readyLoaded() == nil {
+		if err := l.saveManifest(); err != nil {
+			return err
+		}
+	}
 	return l.dir().saveCleaned(true)
 }
 

@@ -360,6 +360,7 @@ func TestAMissingSegmentIsReported(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t)
 			remove(t, s.fs, s.name(i, logSuffix))
+			must(t, s.fs.RemoveAll(filepath.Join(part, manifestFile))) // as in a directory of Kafka
 			if i == 3 {
 				must(t, s.fs.Remove("/d/"+recoveryPointFile))
 			}

@@ -12,6 +12,7 @@
 //	<log dir>/meta.properties                           which broker of which cluster this is
 //	<log dir>/.kafka_cleanshutdown                      present after a clean shutdown only
 //	<log dir>/.barnabas_boot_id                         boot id and mount id of the last startup
+//	<log dir>/.barnabas_scrub                           the scrubber's progress
 //	<log dir>/replication-offset-checkpoint             high watermarks
 //	<log dir>/recovery-point-offset-checkpoint          recovery points
 //	<log dir>/log-start-offset-checkpoint               log start offsets raised by DeleteRecords
@@ -25,6 +26,7 @@
 //	<log dir>/topic-P/leader-epoch-checkpoint           epoch -> first offset
 //	<log dir>/topic-P/partition.metadata                the topic's id
 //	<log dir>/topic-P/00000000000000000000.log.7.cut    bytes that recovery truncated at position 7
+//	<log dir>/topic-P/.barnabas_segments                the inactive segments that the log should hold
 //	<log dir>/topic-P/.barnabas_copy                    marks a future log being promoted, see promote
 //	<log dir>/topic-P.<32 hex digits>-delete            a deleted partition awaiting removal
 //	<log dir>/topic-P.<32 hex digits>-future            a future log, see move
@@ -100,4 +102,8 @@
 //  23. Unsynced writes of the previous run are trusted only in the same boot and mount,
 //     and if that run saw no I/O error.
 //  24. While topic configs cannot be confirmed, nothing is deleted until disk space is low.
+//  25. A segment is in the manifest only while it is durable, and leaves it durably
+//     before it is removed. A listed segment that is missing or short is Damage.
+//  26. A read never skips Damage, and a damaged log is neither compacted nor moved.
+//     Damage ends only by a repair, an accepted loss, truncation or deletion.
 package storage

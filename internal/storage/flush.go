@@ -159,7 +159,7 @@ func (l *Log) checkpointHeld(last bool) error {
 		return err
 	}
 	l.recovery.Store(max(l.recovery.Load(), end))
-	return nil
+	return l.saveManifest()
 }
 
 // writeMetadata writes and fsyncs the indexes and epochs. It also writes the

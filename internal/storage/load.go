@@ -22,6 +22,7 @@ type listing struct {
 	swaps     []string // cleaner output that is complete
 	cleaned   int64    // lowest base of a .cleaned file, -1
 	compacted bool     // it has a compactionFile
+	manifest  bool     // it has a manifestFile
 }
 
 // load finds the segments and the end of the log, once.
@@ -38,6 +39,9 @@ func (l *Log) load() error {
 	}
 	checkpointed, cleaned := l.found.recovery, l.cleaned.Load()
 	err := l.loadHeld()
+	if err == nil {
+		err = l.checkManifest()
+	}
 	if err == nil && l.copying {
 		err = l.keepDurable(checkpointed)
 	}
@@ -114,6 +118,11 @@ func (l *Log) loadHeld() error {
 			}
 		}
 	}
+	if f.manifest {
+		if segs, err = l.applyManifest(segs); err != nil {
+			return err
+		}
+	}
 	if segs, end, err = l.applyStart(segs, end); err != nil {
 		return err
 	}
@@ -132,6 +141,9 @@ func (l *Log) loadHeld() error {
 	p, err := l.loadProducers(f.snapshots, segs, end, intact)
 	if err != nil {
 		return err
+	}
+	for _, s := range segs {
+		s.cold.Store(s.size.Load())
 	}
 	active := segs[len(segs)-1]
 	active.active.Store(true)
@@ -172,6 +184,8 @@ func (l *Log) readListing() (listing, error) {
 		wasCopy = wasCopy || name == CopyFile
 		switch {
 		case e.IsDir():
+		case name == manifestFile:
+			f.manifest = true
 		case name == compactionFile:
 			f.compacted = true
 		case name == CopyFile, strings.HasSuffix(name, deletedSuffix), strings.HasSuffix(name, tmpSuffix):

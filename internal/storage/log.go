@@ -91,6 +91,13 @@ type Log struct {
 	// -1 for none. Guarded by maintenance.
 	assigned int32
 
+	// everDamaged spares healthy logs the search for damaged segments.
+	everDamaged atomic.Bool
+	// manifest is the content of manifestFile, and acceptedLoss the offsets that a
+	// repair may skip. Guarded by maintenance.
+	manifest     manifest
+	acceptedLoss []extent
+
 	// mu is the append lock; see the package comment.
 	mu struct {
 		sync.Mutex
@@ -292,6 +299,9 @@ func (l *Log) AbortedTransactions(from, upTo int64) ([]AbortedTxn, error) {
 	var out []AbortedTxn
 	segs := *l.segments.Load()
 	for i := max(floorSegment(segs, from), 0); i < len(segs); i++ {
+		if err := segs[i].checkMarkers(from); err != nil {
+			return nil, err
+		}
 		if err := l.loadTxns(segs[i]); err != nil {
 			return nil, err
 		}

@@ -54,6 +54,8 @@ type logDir struct {
 	left map[wire.TopicPartition]bool
 
 	setAside setAsideList
+	damage   damageCounters
+	scrub    scrubCounters
 
 	becameLow chan<- struct{} // signaled when low is set
 	wake      chan struct{}   // holds at most one token: there is work in mu

@@ -228,6 +228,7 @@ func (m *Manager) topic(name string) *config.Topic {
 // one flusher per directory. Close stops them.
 func (m *Manager) start() {
 	m.cleaner.configure(m.config.Load())
+	m.startScrubbers()
 	for _, work := range []func(time.Time){m.tick, m.cleanup} {
 		m.wg.Go(func() {
 			t := time.NewTicker(time.Second)

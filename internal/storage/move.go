@@ -280,6 +280,9 @@ func (mv *move) step() (n int, last bool, err error) {
 	if err := errors.Join(l.ready(), c.ready()); err != nil {
 		return 0, false, err
 	}
+	if l.Damaged() { // the copy would hide it
+		return 0, false, ErrDamaged
+	}
 	if changes := l.changes.Load(); !mv.reconciled || changes != mv.seen {
 		if err := mv.reconcile(); err != nil {
 			return 0, false, err

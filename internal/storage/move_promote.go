@@ -162,6 +162,7 @@ func (l *Log) adopt(c *Log) {
 	l.dirUnsynced.Store(false)
 	l.startRaised.Store(l.start.Load() > segs[0].base)
 	l.changes.Add(1)
+	l.manifest = c.manifest
 	l.mu.snapshots = nil
 	l.snapshotAt, l.snapshotUnsynced, l.sinceSnapshot = c.snapshotAt, c.snapshotUnsynced, c.sinceSnapshot
 	l.mu.Unlock()

@@ -71,12 +71,24 @@ func (l *Log) Read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, 
 	if err := l.ready(); err != nil {
 		return Slice{}, err
 	}
+	s, err := l.readCurrent(offset, maxBytes, upTo, minOne)
+	if err == nil || errors.Is(err, ErrOffsetOutOfRange) {
+		return s, err
+	}
+	if l.inspectAfter(err) {
+		s, err = l.readCurrent(offset, maxBytes, upTo, minOne)
+	}
+	if err != nil && !errors.Is(err, ErrDamaged) { // which was logged when it was found
+		l.dir().logFailure(cannotRead, l.tp, err)
+	}
+	return s, err
+}
+
+// readCurrent repeats a read whose segment was replaced meanwhile.
+func (l *Log) readCurrent(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, error) {
 	for seen := (*[]*segment)(nil); ; {
 		s, err := l.read(offset, maxBytes, upTo, minOne)
 		if err != errStale {
-			if err != nil && !errors.Is(err, ErrOffsetOutOfRange) {
-				l.dir().logFailure(cannotRead, l.tp, err)
-			}
 			return s, err
 		}
 		if seen, err = l.refreshSegments(seen, offset); err != nil {
@@ -129,24 +141,19 @@ func (l *Log) read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, 
 			return out, nil // a gap up to the end
 		}
 		seg := segs[i]
-		limit, err := seg.bound(view, upTo)
+		at, limit, ok, err := seg.readPosition(view, offset, upTo)
 		if err != nil {
 			return out, err
 		}
-		pos, size, ok := view.pos, view.next-view.pos, view.pos >= 0
-		if !ok || seg.base != view.base {
-			var at place
-			at, ok, err = seg.locate(offset, seg.readable(view))
-			if err != nil && (seg.active.Load() || !errors.Is(err, errTorn)) { // a truncated inactive segment is a gap
-				return out, err
-			}
-			pos, size = at.pos, at.size
-			if ok && at.base >= upTo {
-				return out, nil
-			}
+		if !ok {
+			at.pos = seg.readable(view)
+		}
+		stop := at.pos + max(min(limit-at.pos, int64(maxBytes)), 1)
+		if err := l.verifyCold(view, segs, i, at.pos, stop, !ok || at.base > offset); err != nil || ok && at.base >= upTo {
+			return out, err
 		}
 		if ok {
-			return l.slice(out, seg, pos, size, limit, maxBytes, minOne)
+			return l.slice(out, seg, at.pos, at.size, limit, maxBytes, minOne)
 		}
 		if seg.base == view.base {
 			return out, nil
@@ -155,6 +162,22 @@ func (l *Log) read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, 
 			l.warnGap(segs[i+1], offset)
 		}
 	}
+}
+
+// readPosition finds the first batch that reaches an offset, and the position at which
+// a read of the offsets below upTo ends.
+func (s *segment) readPosition(view tailView, offset, upTo int64) (at place, limit int64, ok bool, err error) {
+	if d := s.damage.Load(); d != nil {
+		return d.locate(s, offset, upTo)
+	}
+	if limit, err = s.bound(view, upTo); err != nil {
+		return at, 0, false, err
+	}
+	if view.pos >= 0 && s.base == view.base {
+		return place{pos: view.pos, size: view.next - view.pos}, limit, true, nil
+	}
+	at, ok, err = s.locate(offset, s.readable(view))
+	return at, limit, ok, err
 }
 
 // readable is how many bytes of the segment were published in view.

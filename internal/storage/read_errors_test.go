@@ -50,20 +50,6 @@ func TestAnUnreadableSegmentIsReported(t *testing.T) {
 	}
 }
 
-// What is left of an old segment that was cut is served, and then the next one.
-func TestATruncatedSegmentIsReadPast(t *testing.T) {
-	for _, more := range []int{0, 1, 30, 70} {
-		s := newScene(t)
-		patch(t, s.fs, s.name(1, logSuffix), func(b []byte) []byte { return b[:int(s.starts[s.bases[1]][6])+more] })
-		m := open(t, options(t, s.fs, newClock()))
-		l, _ := m.Log(tp0)
-		if got := readAll(t, l, 0, s.end, 1); len(got) != int(s.end)-30 {
-			t.Errorf("with %d bytes of a batch: %d records of %d", more, len(got), s.end)
-		}
-		must(t, m.Close())
-	}
-}
-
 // A reader that began before the last appends finds a damaged index after the segment
 // was rolled: the rebuilt index has the later records' times, too.
 func TestAnIndexThatALateReaderRebuildsIsWhole(t *testing.T) {

@@ -98,6 +98,9 @@ func (l *Log) retain(now int64) error {
 		l.dir().fail(err)
 		return err
 	}
+	if err := l.unlist(0, (*l.segments.Load())[n].base); err != nil {
+		return err
+	}
 	l.lockIdle()
 	segs = *l.segments.Load()
 	gone, kept := segs[:n], segs[n:]

@@ -26,6 +26,9 @@ func (l *Log) OffsetForTimestamp(ts int64) (at TimestampOffset, found bool, err 
 				continue
 			}
 			at, ok, err := seg.searchTime(ts, l.start.Load(), seg.readable(view))
+			if ok && err == nil {
+				err = l.checkNotAfterDamage(at.Offset)
+			}
 			if ok || err != nil {
 				return at, ok, err
 			}

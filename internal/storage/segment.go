@@ -13,6 +13,7 @@ import (
 // segment is one .log file with its indexes.
 type segment struct {
 	location
+	segmentHealth
 	file    handle
 	offsets index
 	times   index

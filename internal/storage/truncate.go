@@ -60,6 +60,9 @@ func (l *Log) truncate(offset int64) error {
 		return nil
 	}
 	if offset < segs[0].base {
+		if err := l.unlist(0, maxOffset); err != nil {
+			return err
+		}
 		plan, err := l.prepareSetAside(segs, offset, -1)
 		if err != nil {
 			return err
@@ -85,7 +88,7 @@ func (l *Log) truncateHeld(segs []*segment, offset int64) error {
 	affected, gone, segs := segs[n-1:], segs[n:], segs[:n:n]
 	active := segs[n-1]
 	size, whole := active.size.Load(), offset // whole batches end here
-	at, ok, err := active.locate(offset, size)
+	at, ok, err := active.truncationPoint(offset)
 	if err != nil {
 		return err
 	}
@@ -96,6 +99,10 @@ func (l *Log) truncateHeld(segs []*segment, offset int64) error {
 	if err != nil {
 		return err
 	}
+	if err := l.unlist(active.base, maxOffset); err != nil {
+		return err
+	}
+	active.truncated(size)
 	// Publish first, so that readers cannot reach the bytes being removed.
 	l.mu.Lock()
 	l.publish(segs)
@@ -264,7 +271,7 @@ func (l *Log) restartHeld(offset int64) error {
 }
 
 func (l *Log) restartAt(offset int64) error {
-	if err := l.lowerStart(offset); err != nil {
+	if err := errors.Join(l.unlist(0, maxOffset), l.lowerStart(offset)); err != nil {
 		return err
 	}
 	old := *l.segments.Load()

@@ -42,6 +42,7 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		logfile.RestoreRecordsCommand(),
 		admin.OffsetCheckerCommand(),
 		admin.WhyCommand(),
+		admin.AcceptLossCommand(),
 	}, service.Commands()...)
 })
 

@@ -73,6 +73,23 @@ groups:
           summary: "{{ $labels.instance }} set aside {{ $value }} committed records"
           runbook: docs/operations/monitoring.md#barnabascommittedrecordstruncated
 
+      - alert: BarnabasLogDamaged
+        expr: barnabas_damaged_partitions{job="barnabas"} > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot repair {{ $value }} partitions"
+          runbook: docs/operations/monitoring.md#barnabaslogdamaged
+
+      - alert: BarnabasScrubFailing
+        expr: increase(barnabas_scrub_errors_total{job="barnabas"}[1d]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot read files in {{ $labels.dir }}"
+          runbook: docs/operations/monitoring.md#barnabasscrubfailing
+
       - alert: BarnabasLogDirectoryOffline
         expr: kafka_log_logmanager_offlinelogdirectorycount{job="barnabas"} > 0
         labels:

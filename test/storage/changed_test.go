@@ -123,6 +123,9 @@ func TestFoldersThatChangeAfterACleanStop(t *testing.T) {
 				return end == x.end
 			})
 			w.produce(w.client(kgo.DefaultProduceTopic(topic)), &kgo.Record{Value: []byte("last")})
+			if kind == "barnabas" && x.lost > 0 { // Kafka skips them silently
+				real.Run(t, time.Minute, exec.Command(real.Binary(t), "accept-loss", "--bootstrap-server", w.addr, "--topic", topic, "--partition", "0", "--offsets", "15-19"))
+			}
 			if got := w.kcat(topic); int64(len(got)) != x.end-x.lost+1 {
 				t.Errorf("%s, %s: after another record %d are read", kind, x.name, len(got))
 			}

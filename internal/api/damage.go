@@ -1,0 +1,58 @@
+package api
+
+import (
+	"fmt"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// whyDamage names the offsets that this broker's replica cannot serve.
+func (b *Broker) whyDamage(p *replica.Partition) (reasons []string) {
+	if p.Log() == nil {
+		return nil
+	}
+	failure := p.RepairError()
+	for _, d := range p.Log().Damage() {
+		if d.First == d.End {
+			continue
+		}
+		state, remedy := "corrupt", "They are being copied from another replica."
+		if d.Missing {
+			state = "missing"
+		}
+		if failure != nil {
+			remedy = fmt.Sprintf("The repair is being retried after: %v. Start any replica that is down, or accept the loss: "+
+				"barnabas accept-loss --bootstrap-server HOST:PORT --topic %s --partition %d --offsets %d-%d", failure, p.Topic, p.Index, d.First, d.End-1)
+		}
+		reasons = append(reasons, fmt.Sprintf("Partition %d: offsets %d-%d are %s on broker %d (%s). %s", p.Index, d.First, d.End-1, state, b.ID, d.File, remedy))
+	}
+	return reasons
+}
+
+// acceptLoss handles a partition of a DeleteRecords request if it has a wire.LossTag
+// field, and reports whether it has. Any replica accepts it, of internal topics too.
+func (b *Broker) acceptLoss(q *Request, topic string, in *kmsg.DeleteRecordsRequestTopicPartition, out *kmsg.DeleteRecordsResponseTopicPartition) (found bool) {
+	var offsets wire.OffsetRange
+	var valid bool
+	in.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == wire.LossTag {
+			found = true
+			offsets, valid = wire.DecodeOffsetRange(value)
+		}
+	})
+	switch p := b.Replicas.Partition(wire.TopicPartition{Topic: topic, Partition: in.Partition}); {
+	case !found:
+	case !valid:
+		out.ErrorCode = int16(wire.InvalidRequest)
+	case p != nil && p.AcceptLoss(offsets.First, offsets.End):
+		b.Log.Warn("loss of damaged records accepted", "partition", p.TopicPartition.String(), "first_offset", offsets.First, "last_offset", offsets.End-1,
+			"principal", q.Conn.Principal(), "client", q.Conn.RemoteAddr, "client_id", q.ClientID)
+		out.UnknownTags.Set(wire.LossTag, []byte{1})
+	default:
+		out.UnknownTags.Set(wire.LossTag, []byte{0})
+	}
+	return found
+}

@@ -1,0 +1,199 @@
+package replica
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/storage"
+)
+
+// A replica whose log has damage (storage.Damage) copies the range from the other
+// replicas, in any role, and keeps serving the rest of the log. Until several attempts
+// have failed, it also hands leadership over and stays out of the ISR, so that clients
+// and reassignments rely on an intact replica. After that it takes part again: if no
+// replica has the range, staying out would only cost availability.
+
+const (
+	repairInterval   = 250 * time.Millisecond
+	maxRepairBackoff = 5 * time.Second
+	// stalledBackoff is reached by the fourth failure, later than a race at startup.
+	stalledBackoff = 2 * time.Second
+)
+
+// repairState is a partition's part in repairs.
+type repairState struct {
+	// failure is the last failed attempt at the present damage, or nil.
+	failure atomic.Pointer[repairFailure]
+	// suspect is one more than an offset at which a follower is stuck, or 0.
+	suspect atomic.Int64
+}
+
+type repairFailure struct {
+	err     error
+	backoff time.Duration
+	retryAt time.Time
+}
+
+// RepairError returns why the last attempt to repair the log failed, or nil.
+func (p *Partition) RepairError() error {
+	if f := p.repair.failure.Load(); f != nil {
+		return f.err
+	}
+	return nil
+}
+
+func (p *Partition) repairStalled() bool {
+	f := p.repair.failure.Load()
+	return f != nil && f.backoff >= stalledBackoff
+}
+
+// AcceptLoss lets the next repair drop the offsets in [first, end) that no replica
+// has. It reports whether this replica has damage among them.
+func (p *Partition) AcceptLoss(first, end int64) bool {
+	if p.log == nil || !p.log.AcceptLoss(first, end) {
+		return false
+	}
+	if f := p.repair.failure.Load(); f != nil {
+		p.repair.failure.CompareAndSwap(f, &repairFailure{err: f.err, backoff: f.backoff}) // retry now
+	}
+	return true
+}
+
+// awaitsRepair reports whether a follower must not fetch, lest it join the ISR.
+func (p *Partition) awaitsRepair() bool {
+	return p.log.Damaged() && !p.repairStalled() && !slices.Contains(p.view.Load().ISR, p.m.o.BrokerID)
+}
+
+// yieldsForDamage reports whether a leader's damage is a reason for another to lead.
+func (p *Partition) yieldsForDamage() bool {
+	v := p.view.Load()
+	if v.Role != Leader || p.m.cluster == nil {
+		return false
+	}
+	damage, hw := p.log.Damage(), p.hw.Load()
+	if len(damage) == 0 {
+		return false
+	}
+	others := slices.DeleteFunc(without(v.ISR, []int32{p.m.o.BrokerID}), func(id int32) bool { return !p.m.isAlive(id) })
+	if damage[len(damage)-1].End > hw { // no follower can get past it
+		return len(others) > 0
+	}
+	// Neither records of acks=1 nor the minimum ISR are worth a handover.
+	return !p.repairStalled() && hw >= p.log.EndOffset() && len(others) >= max(1, int(p.log.Config().MinInsyncReplicas))
+}
+
+func (m *Manager) isAlive(id int32) bool { return m.cluster.Alive == nil || m.cluster.Alive(id) }
+
+// suspectLocked notes a follower that fetches an offset again although there were
+// records for it: it may have rejected them. The caller holds p.mu.
+func (p *Partition) suspectLocked(fetch *FollowerFetch) {
+	for i := range p.mu.isr.followers {
+		if f := &p.mu.isr.followers[i]; f.id == fetch.Replica && f.end == fetch.Offset && f.end < f.endAtFetch {
+			p.repair.suspect.Store(fetch.Offset + 1)
+			p.m.suspects.Store(true)
+		}
+	}
+}
+
+// verifySuspects checks the records that followers are stuck at.
+func (m *Manager) verifySuspects() {
+	if !m.suspects.Swap(false) {
+		return
+	}
+	for _, p := range m.table.all() {
+		if offset := p.repair.suspect.Swap(0) - 1; offset >= 0 && !p.Throttled() {
+			p.log.Verify(offset, m.cluster.Config.Load().Int("replica.fetch.max.bytes"))
+		}
+	}
+}
+
+// repairLogs repairs one log at a time, until ctx ends.
+func (m *Manager) repairLogs(ctx context.Context) {
+	tick := time.NewTicker(repairInterval)
+	defer tick.Stop()
+	var failed []*Partition
+	for {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+		m.verifySuspects()
+		var due []*Partition
+		for _, log := range m.o.Storage.DamagedLogs() {
+			if p := m.Partition(log.Partition()); p != nil && p.log == log {
+				if f := p.repair.failure.Load(); f == nil || !time.Now().Before(f.retryAt) {
+					due = append(due, p)
+				}
+			}
+		}
+		if m.cluster.NotifyLogDirEvent != nil && slices.ContainsFunc(due, (*Partition).yieldsForDamage) {
+			m.cluster.NotifyLogDirEvent(ctx)
+		}
+		for _, p := range due {
+			if err := p.repairLog(ctx); err != nil && ctx.Err() == nil && p.repairFailed(err) {
+				failed = append(failed, p)
+			}
+		}
+		failed = slices.DeleteFunc(failed, func(p *Partition) bool {
+			if p.log.Damaged() { // retention and truncation can end it too
+				return false
+			}
+			p.repair.failure.Store(nil)
+			return true
+		})
+	}
+}
+
+// repairFailed schedules the next attempt, and reports whether this was the first.
+func (p *Partition) repairFailed(err error) (first bool) {
+	last, f := p.repair.failure.Load(), &repairFailure{err: err, backoff: repairInterval}
+	if last != nil {
+		f.backoff = min(2*last.backoff, maxRepairBackoff)
+	} else {
+		p.m.events.Warn("failed to repair log; retrying with backoff, see barnabas why", "partition", p.TopicPartition.String(), "err", err)
+	}
+	f.retryAt = time.Now().Add(f.backoff)
+	p.repair.failure.Store(f)
+	return last == nil
+}
+
+func (p *Partition) repairLog(ctx context.Context) error {
+	v := p.view.Load()
+	if len(v.Replicas) == 1 && !p.log.Config().Compact {
+		if err := p.skipRemovedPrefix(); err != nil {
+			return err
+		}
+	}
+	var peers []storage.Peer
+	for _, id := range without(v.Replicas, []int32{p.m.o.BrokerID}) {
+		peer := p.newRepairPeer(ctx, id)
+		defer peer.conn.Close()
+		if id == v.LeaderID {
+			peers = slices.Insert(peers, 0, storage.Peer(peer))
+		} else {
+			peers = append(peers, peer)
+		}
+	}
+	return p.m.o.Storage.Repair(p.log, peers)
+}
+
+// skipRemovedPrefix treats the removal of the oldest segments of a partition's only
+// replica as retention, as Kafka does. Reads of them fail with OFFSET_OUT_OF_RANGE.
+func (p *Partition) skipRemovedPrefix() error {
+	first := p.log.StartOffset()
+	start := first
+	for _, d := range p.log.Damage() {
+		if d.Missing && d.First == start {
+			start = d.End
+		}
+	}
+	if start == first {
+		return nil
+	}
+	p.m.o.Logger.Error("the only replica of a partition has lost its oldest segments", "partition", p.TopicPartition.String(), "first_offset", first, "log_start_offset", start)
+	defer p.StartMoved()
+	return p.log.RaiseStartOffset(start)
+}

@@ -1,0 +1,117 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// RepairReplicaID is the replica id of a repair's fetches: Kafka's debugging consumer,
+// which any replica serves up to its high watermark.
+const RepairReplicaID = -2
+
+const (
+	repairFetchBytes = 1 << 20
+	repairFetchWait  = 500 * time.Millisecond // for a peer's high watermark to catch up
+	repairTimeout    = 10 * time.Second
+)
+
+var errPartitionOmitted = errors.New("response lacks the partition")
+
+// repairPeer is a storage.Peer for one repair attempt.
+type repairPeer struct {
+	ctx  context.Context
+	p    *Partition
+	id   int32
+	conn *peer.Conn
+	down error // after a failed request, so that a dead peer costs one timeout
+}
+
+func (p *Partition) newRepairPeer(ctx context.Context, id int32) *repairPeer {
+	c := p.m.cluster
+	r := &repairPeer{ctx: ctx, p: p, id: id, conn: peer.New(peer.Options{
+		Address:  func() (string, bool) { return c.Address(id) },
+		ClientID: c.ClientID, Timeout: repairTimeout, MaxResponse: maxResponseSize(c.Config.Load()), Dialer: c.Dialer, Negotiate: true,
+	})}
+	if !p.m.isAlive(id) {
+		r.down = errors.New("it is not running")
+	}
+	return r
+}
+
+func (r *repairPeer) String() string { return fmt.Sprintf("broker %d", r.id) }
+
+func (r *repairPeer) request(build func(*peer.Versions) (kmsg.Request, error)) (response kmsg.Response, err error) {
+	if r.down == nil {
+		response, r.down = r.conn.RequestFor(r.ctx, build)
+	}
+	return response, r.down
+}
+
+// Fetch names the topic by its id if the inter-broker protocol allows that.
+func (r *repairPeer) Fetch(offset int64) ([]byte, error) {
+	part := kmsg.NewFetchRequestTopicPartition()
+	part.Partition, part.FetchOffset, part.PartitionMaxBytes = r.p.Index, offset, repairFetchBytes
+	id := r.p.log.TopicID()
+	request := kmsg.NewPtrFetchRequest()
+	request.ReplicaID, request.MinBytes, request.MaxBytes = RepairReplicaID, 1, repairFetchBytes
+	request.MaxWaitMillis = int32(repairFetchWait.Milliseconds())
+	request.Topics = []kmsg.FetchRequestTopic{{Topic: r.p.Topic, TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
+	if request.SetVersion(11); r.p.m.cluster.IBP.Fetch() >= 13 && !id.IsZero() {
+		request.SetVersion(13)
+	}
+	response, err := r.request(func(*peer.Versions) (kmsg.Request, error) { return request, nil })
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range response.(*kmsg.FetchResponse).Topics {
+		for _, p := range t.Partitions {
+			switch code := wire.Code(p.ErrorCode); code {
+			case wire.None:
+				return p.RecordBatches, nil
+			case wire.KafkaStorageError, wire.CorruptMessage:
+				return nil, errors.New("its copy is damaged or offline")
+			default:
+				return nil, code
+			}
+		}
+	}
+	return nil, errPartitionOmitted
+}
+
+// Expired asks as a follower does before it appends across a gap. Kafka brokers, and
+// followers of older releases, do not report it.
+func (r *repairPeer) Expired() (int64, error) {
+	part := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
+	part.Partition = r.p.Index
+	part.UnknownTags.Set(wire.ExtensionTag, nil)
+	request := kmsg.NewPtrOffsetForLeaderEpochRequest()
+	request.ReplicaID = RepairReplicaID
+	request.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: r.p.Topic, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{part}}}
+	response, err := r.request(func(v *peer.Versions) (kmsg.Request, error) {
+		version, err := v.Best(request.Key(), flexibleEpochVersion)
+		request.SetVersion(version)
+		return request, err
+	})
+	if err != nil {
+		return 0, err
+	}
+	expired := int64(math.MaxInt64)
+	for _, t := range response.(*kmsg.OffsetForLeaderEpochResponse).Topics {
+		for _, p := range t.Partitions {
+			p.UnknownTags.Each(func(tag uint32, value []byte) {
+				if tag == wire.ExtensionTag {
+					expired = wire.DecodeCompaction(value).Expired
+				}
+			})
+		}
+	}
+	return expired, nil
+}

@@ -1,0 +1,344 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"sync/atomic"
+)
+
+// ErrDamaged is the error of a read of offsets whose records are missing or corrupt on
+// this replica. Clients get KAFKA_STORAGE_ERROR, and retry.
+var ErrDamaged = errors.New("records are missing or corrupt on this replica")
+
+// Damage is a range of offsets [First, End) that a log should hold but cannot serve.
+// The range is empty if the corrupt bytes lie between consecutive records.
+type Damage struct {
+	First, End int64
+	File       string
+	Missing    bool // the file was removed or shortened; otherwise bytes are corrupt
+}
+
+// segmentDamage is the immutable result of inspecting a damaged segment. Only
+// inactive segments have one.
+type segmentDamage struct{ intact, holes []extent }
+
+// segmentHealth is what a segment knows about the integrity of its file.
+type segmentHealth struct {
+	damage atomic.Pointer[segmentDamage] // written under Log.maintenance
+	// expected is the size in the manifest, or 0. Guarded by Log.maintenance.
+	expected int64
+	// cold is how many bytes an earlier process wrote. They are verified before they
+	// are served; verified is a range of them that has been, as from<<32 | to.
+	cold, verified atomic.Int64
+}
+
+// DamageStats counts damage and repairs since startup.
+type DamageStats struct {
+	Partitions    int64 // that are damaged now
+	Detected      int64 // segments
+	Repaired      int64 // ranges
+	RepairedBytes int64 // copied from other replicas
+	LostOffsets   int64 // whose loss was accepted
+}
+
+// damageCounters are a log directory's part of DamageStats.
+type damageCounters struct {
+	detected, repaired, repairedBytes, lostOffsets atomic.Int64
+}
+
+// DamageStats sums up all log directories. It does no I/O.
+func (m *Manager) DamageStats() (s DamageStats) {
+	for _, d := range m.dirs {
+		s.Detected += d.damage.detected.Load()
+		s.Repaired += d.damage.repaired.Load()
+		s.RepairedBytes += d.damage.repairedBytes.Load()
+		s.LostOffsets += d.damage.lostOffsets.Load()
+	}
+	s.Partitions = int64(len(m.DamagedLogs()))
+	return s
+}
+
+// DamagedLogs returns the logs with known damage.
+func (m *Manager) DamagedLogs() (logs []*Log) {
+	if !slices.ContainsFunc(m.dirs, func(d *logDir) bool { return d.damage.detected.Load() > 0 }) {
+		return nil
+	}
+	for _, l := range m.Logs() {
+		if l.Damaged() {
+			logs = append(logs, l)
+		}
+	}
+	return logs
+}
+
+// Damaged reports whether the log has known damage.
+func (l *Log) Damaged() bool { return len(l.Damage()) > 0 }
+
+// Damage returns the known damage above the log start offset, in offset order. It does
+// no I/O and does not load the log.
+func (l *Log) Damage() (all []Damage) {
+	if !l.everDamaged.Load() || l.readyLoaded() != nil {
+		return nil
+	}
+	start := l.start.Load()
+	for _, s := range *l.segments.Load() {
+		if d := s.damage.Load(); d != nil {
+			for _, h := range d.holes {
+				if h.end > start || h.first >= start {
+					all = append(all, Damage{max(h.first, start), h.end, s.path(), h.pos == h.limit})
+				}
+			}
+		}
+	}
+	return all
+}
+
+// Verify checks about n bytes from an offset on, and records any damage in their
+// segment. It is for callers with a reason to distrust what Read returned.
+func (l *Log) Verify(offset int64, n int) {
+	if l.ready() != nil {
+		return
+	}
+	view, segs := l.published(-1, -1)
+	i := floorSegment(segs, offset)
+	if i < 0 || offset >= view.end || segs[i].base > view.base {
+		return
+	}
+	at, ok, err := segs[i].locate(offset, segs[i].readable(view))
+	if ok {
+		_, err = l.verifyRange(view, segs, i, at.pos, at.pos+int64(n))
+	}
+	if d := segs[i].damage.Load(); d == nil || !slices.ContainsFunc(d.holes, func(h extent) bool { return h.end > offset }) {
+		l.inspectAfter(err)
+	}
+}
+
+// verifyRange checks the batches of segs[i] that start in [from, stop), and returns
+// where they end.
+func (l *Log) verifyRange(view tailView, segs []*segment, i int, from, stop int64) (int64, error) {
+	s := segs[i]
+	ref, err := s.file.acquire()
+	if err != nil {
+		return 0, stale(err)
+	}
+	defer ref.release()
+	v := verifier{file: ref.file, size: s.readable(view), base: s.base, end: view.end, epochs: &l.epochs}
+	if s.base < view.base {
+		v.end = segs[i+1].base
+	}
+	if stop = min(stop, v.size); from >= stop {
+		return from, nil
+	}
+	if err := v.run(from, stop); err != nil {
+		return 0, err
+	}
+	if v.doubt || !v.covers(from, stop) {
+		return 0, s.corrupt(-1, from, errors.New("a batch failed verification"))
+	}
+	return v.intact[0].limit, nil
+}
+
+// verifyCold checks the bytes [from, stop) of segs[i] if an earlier process wrote them:
+// sendfile checks nothing. With gap, the reader has skipped offsets to get there, so
+// the preceding batches are checked too.
+func (l *Log) verifyCold(view tailView, segs []*segment, i int, from, stop int64, gap bool) error {
+	s := segs[i]
+	cold := s.cold.Load()
+	if cold == 0 || from > cold || s.damage.Load() != nil {
+		return nil
+	}
+	for n := 0; gap && n < 2 && from > 0; n++ {
+		var e [offsetEntry]byte // stays zero without an entry
+		if _, err := s.offsets.floor(positionOf, from-1, e[:]); err != nil {
+			return stale(err)
+		}
+		from = min(positionOf(e[:]), from)
+	}
+	stop = min(stop, cold)
+	first, known := from, s.verified.Load()
+	if lo, hi := known>>32, known&(1<<32-1); lo <= from && from <= hi {
+		first, from = lo, hi
+	}
+	if from >= stop {
+		return nil
+	}
+	end, err := l.verifyRange(view, segs, i, from, stop)
+	if err == nil {
+		s.verified.Store(first<<32 | end)
+	}
+	return err
+}
+
+// inspectAfter inspects the segment that a CorruptionError names, and reports whether
+// the failed read is worth repeating.
+func (l *Log) inspectAfter(err error) bool {
+	var corrupt *CorruptionError
+	if !errors.As(err, &corrupt) {
+		return false
+	}
+	offset := corrupt.Segment
+	if offset < 0 {
+		offset = corrupt.Offset
+	}
+	return l.inspect(offset) == nil
+}
+
+// inspect verifies the whole segment that holds an offset and records its damage. A
+// damaged active segment is rolled first.
+func (l *Log) inspect(offset int64) error {
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	if err := l.readyLoaded(); err != nil {
+		return err
+	}
+	view, segs := l.published(-1, -1)
+	i := floorSegment(segs, offset)
+	if i < 0 || segs[i].base > view.base {
+		return nil
+	}
+	if s := segs[i]; s.base == view.base {
+		if d, err := l.findDamage(s, view.size, view.end); d == nil {
+			return err
+		}
+		if err := l.seal(s); err != nil {
+			return err
+		}
+		segs = *l.segments.Load()
+	}
+	return l.inspectInactive(segs[i], segs[i+1].base)
+}
+
+// seal rolls the log if s is its active segment.
+func (l *Log) seal(s *segment) error {
+	l.lockIdle()
+	defer l.mu.Unlock()
+	if s != l.active() {
+		return nil
+	}
+	return l.rollLocked(l.tail.end.Load(), l.dir().now().UnixMilli())
+}
+
+// inspectInactive records the damage of a segment that ends at the offset end. The
+// caller holds maintenance.
+func (l *Log) inspectInactive(s *segment, end int64) error {
+	d, err := l.findDamage(s, s.size.Load(), end)
+	if err != nil {
+		return err
+	}
+	old := s.damage.Swap(d)
+	if d == nil {
+		s.expected = min(s.expected, s.size.Load())
+		return nil
+	}
+	l.everDamaged.Store(true)
+	if old == nil || !slices.Equal(old.holes, d.holes) {
+		l.dir().damage.detected.Add(1)
+		l.dir().events.Warn("records are missing or corrupt; reads of them fail until they are repaired", "partition", l.tp.String(),
+			"file", s.path(), "ranges", len(d.holes), "first_offset", d.holes[0].first, "last_offset", d.holes[len(d.holes)-1].end-1)
+	}
+	return nil
+}
+
+// findDamage verifies the first size bytes of a segment, and returns nil if they are
+// intact. The caller holds maintenance.
+func (l *Log) findDamage(s *segment, size, end int64) (*segmentDamage, error) {
+	v := verifier{base: s.base, end: end, epochs: &l.epochs}
+	switch ref, err := s.file.acquire(); {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return nil, err
+	default:
+		defer ref.release()
+		if v.size, err = ref.file.Size(); err != nil {
+			return nil, err
+		}
+		v.file, v.size = ref.file, min(v.size, size)
+		if err := v.run(0, v.size); err != nil {
+			return nil, err
+		}
+	}
+	if holes := v.holes(v.size < max(size, s.expected)); len(holes) > 0 {
+		return &segmentDamage{v.intact, holes}, nil
+	}
+	s.cold.Store(0)
+	return nil, nil
+}
+
+// locate finds the first intact batch that reaches an offset, and the position at which
+// the intact bytes or the offsets below upTo end. It is ErrDamaged if a hole comes first.
+func (d *segmentDamage) locate(s *segment, offset, upTo int64) (at place, limit int64, ok bool, err error) {
+	i := slices.IndexFunc(d.intact, func(e extent) bool { return e.end > offset })
+	for _, h := range d.holes {
+		if h.end > max(offset, h.first) && h.first < upTo && (i < 0 || h.pos <= d.intact[i].pos) {
+			return at, 0, false, fmt.Errorf("%w: offsets %d-%d in %s", ErrDamaged, h.first, h.end-1, s.path())
+		}
+	}
+	if i < 0 {
+		return at, 0, false, nil
+	}
+	e := d.intact[i]
+	find := func(offset int64) (place, bool, error) {
+		if start, err := s.floor(offset); err == nil && start > e.pos && start < e.limit {
+			if at, ok, _, err := s.find(start, offset, e.limit); err == nil && ok && at.base <= offset {
+				return at, true, nil
+			}
+		}
+		at, ok, _, err := s.find(e.pos, offset, e.limit)
+		return at, ok, err
+	}
+	if limit = e.limit; upTo < e.end {
+		if at, _, err = find(upTo); err != nil {
+			return at, 0, false, err
+		}
+		limit = at.pos
+	}
+	at, ok, err = find(offset)
+	return at, limit, ok, err
+}
+
+// truncationPoint is locate for a truncation. The segment becomes the active one, so
+// its first hole is truncated too and the follower fetches those offsets again.
+func (s *segment) truncationPoint(offset int64) (place, bool, error) {
+	d := s.damage.Load()
+	if d == nil {
+		return s.locate(offset, s.size.Load())
+	}
+	h := d.holes[0]
+	if offset < h.first {
+		if at, _, ok, err := d.locate(s, offset, maxOffset); ok || err != nil {
+			return at, ok, err
+		}
+	}
+	return place{pos: h.pos, base: h.first}, true, nil
+}
+
+// truncated resets the health of a segment that is truncated at its truncationPoint.
+func (h *segmentHealth) truncated(size int64) {
+	h.damage.Store(nil)
+	h.cold.Store(min(h.cold.Load(), size))
+	h.verified.Store(0)
+}
+
+// checkMarkers fails if records after an offset are missing. The transaction index may
+// have gone with them, and aborted records would pass for committed.
+func (s *segment) checkMarkers(offset int64) error {
+	if d := s.damage.Load(); d != nil {
+		if h := d.holes[len(d.holes)-1]; h.pos == h.limit && h.end > offset {
+			return fmt.Errorf("%w: offsets %d-%d in %s", ErrDamaged, h.first, h.end-1, s.path())
+		}
+	}
+	return nil
+}
+
+// checkNotAfterDamage fails if a search by timestamp has found the first record after
+// damage: the right one may be in it.
+func (l *Log) checkNotAfterDamage(offset int64) error {
+	for _, d := range l.Damage() {
+		if d.First < offset && offset == d.End {
+			return fmt.Errorf("%w: offsets %d-%d in %s", ErrDamaged, d.First, d.End-1, d.File)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,205 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"barnabas/internal/sys/vfs"
+)
+
+// The manifest lists the inactive segments that a log should hold, so that loading
+// can tell a missing or shortened file from retention, compaction and truncation. A
+// segment is listed once it is durable, and unlisted durably before it is removed or
+// rewritten. A log with a single segment has no manifest.
+//
+//	version: 0
+//	cleaned: -1            the cleaner's checkpoint at the time
+//	0 100 16384            base offset, end offset, bytes
+//	crc: 0a1b2c3d          CRC-32C of everything above
+//
+// Kafka and older releases ignore the file and leave it stale. So an entry counts only
+// if nothing that they maintain explains its absence; see applyManifest.
+const (
+	manifestFile    = ".barnabas_segments"
+	manifestHeader  = "version: 0\ncleaned: %d\n"
+	manifestLine    = "%d %d %d\n"
+	manifestTrailer = "crc: %08x\n"
+)
+
+type manifest struct {
+	cleaned int64
+	entries []manifestEntry
+}
+
+type manifestEntry struct{ base, end, size int64 }
+
+func (m manifest) encode() []byte {
+	b := fmt.Appendf(nil, manifestHeader, m.cleaned)
+	for _, e := range m.entries {
+		b = fmt.Appendf(b, manifestLine, e.base, e.end, e.size)
+	}
+	return fmt.Appendf(b, manifestTrailer, crc32.Checksum(b, castagnoli))
+}
+
+func decodeManifest(data []byte) (m manifest, ok bool) {
+	r := bytes.NewReader(data)
+	if _, err := fmt.Fscanf(r, manifestHeader, &m.cleaned); err != nil {
+		return manifest{}, false
+	}
+	for {
+		var e manifestEntry
+		if _, err := fmt.Fscanf(r, manifestLine, &e.base, &e.end, &e.size); err != nil {
+			return m, bytes.Equal(m.encode(), data)
+		}
+		m.entries = append(m.entries, e)
+	}
+}
+
+// saveManifest lists the durable inactive segments. The caller holds maintenance.
+func (l *Log) saveManifest() error { return l.unlist(0, 0) }
+
+// unlist saves the manifest without the segments that overlap the offsets [from, to),
+// which are about to be removed or rewritten. The caller holds maintenance.
+func (l *Log) unlist(from, to int64) error {
+	m := manifest{cleaned: l.cleaned.Load()}
+	segs := *l.segments.Load()
+	for i := 0; i+1 < len(segs); i++ {
+		s, end := segs[i], segs[i+1].base
+		if s.base < to && end > from {
+			s.expected = 0
+			continue
+		}
+		if end <= l.recovery.Load() {
+			s.expected = max(s.expected, s.size.Load())
+		}
+		if s.expected > 0 {
+			m.entries = append(m.entries, manifestEntry{s.base, end, s.expected})
+		}
+	}
+	if slices.Equal(m.entries, l.manifest.entries) && (len(m.entries) == 0 || m.cleaned <= l.manifest.cleaned) {
+		return nil
+	}
+	if err := l.writeManifest(m); err != nil {
+		l.dir().fail(err)
+		return err
+	}
+	return nil
+}
+
+// writeManifest removes the file if there is no disk space for it: retention must
+// work on a full disk.
+func (l *Log) writeManifest(m manifest) error {
+	d, path := l.dir(), filepath.Join(l.path(), manifestFile)
+	if len(m.entries) > 0 && !d.exhausted.Load() {
+		err := vfs.WriteFile(d.fs, path+tmpSuffix, m.encode(), 0o644)
+		if err == nil {
+			if err := l.syncNamed(manifestFile + tmpSuffix); err != nil {
+				return err
+			}
+			err = d.fs.Rename(path+tmpSuffix, path)
+		}
+		if err == nil {
+			l.manifest = m
+			return d.syncDir(l.path())
+		}
+		if !errors.Is(err, syscall.ENOSPC) {
+			return err
+		}
+	}
+	l.manifest = manifest{}
+	if err := d.fs.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return d.syncDir(l.path())
+}
+
+// applyManifest compares the segments on disk with the manifest, while the log loads.
+// It puts an empty segment in place of each missing one, so that the log start offset
+// does not move. The end of the log is not its concern: [Survey] checks that.
+func (l *Log) applyManifest(segs []*segment) ([]*segment, error) {
+	path := filepath.Join(l.path(), manifestFile)
+	data, err := vfs.ReadFile(l.dir().fs, path, maxSmallFile)
+	if err != nil {
+		return nil, err
+	}
+	m, ok := decodeManifest(data)
+	if !ok {
+		l.dir().log.Warn("corrupt segment manifest; rebuilding it from the log", "file", path)
+		return segs, l.writeManifest(manifest{})
+	}
+	l.manifest = m
+	// Retention, by any broker, moves the first leader epoch up to the log start offset.
+	start := max(l.found.start, l.epochs.firstOffset(segs[0].base))
+	for _, e := range m.entries {
+		i := floorSegment(segs, e.base)
+		compacted := l.cleaned.Load() > m.cleaned && e.base < l.cleaned.Load()
+		if l.copying || compacted || e.end <= start || i+1 == len(segs) || segs[i+1].base < e.end {
+			continue
+		}
+		if i < 0 || segs[i].base != e.base {
+			if i >= 0 {
+				if _, merged, _ := segs[i].locate(e.base, segs[i].size.Load()); merged { // an error is found by readers
+					continue
+				}
+			}
+			s, err := l.placeholder(e.base, segs[i+1])
+			if err != nil {
+				return nil, err
+			}
+			i++
+			segs = slices.Insert(segs, i, s)
+		}
+		segs[i].expected = e.size
+	}
+	return segs, nil
+}
+
+// placeholder creates an empty segment that retention deletes no later than next.
+func (l *Log) placeholder(base int64, next *segment) (*segment, error) {
+	d := l.dir()
+	s := newSegment(l.home.Load(), base, d.now().UnixMilli())
+	info, err := d.fs.Stat(next.path())
+	if err != nil {
+		return nil, err
+	}
+	if err := vfs.WriteFile(d.fs, s.path(), nil, 0o644); err != nil {
+		return nil, err
+	}
+	return s, errors.Join(d.fs.SetModTime(s.path(), info.ModTime()), d.syncDir(l.path()))
+}
+
+// checkManifest completes loading: it inspects the segments that are shorter than
+// listed, and unlists those that recovery has removed before their offsets are reused.
+func (l *Log) checkManifest() error {
+	segs, listed := *l.segments.Load(), 0
+	for i, s := range segs[:len(segs)-1] {
+		if s.size.Load() < s.expected {
+			if err := l.inspectInactive(s, segs[i+1].base); err != nil {
+				return err
+			}
+		}
+		if s.expected > 0 {
+			listed++
+		}
+	}
+	if listed == len(l.manifest.entries) {
+		return nil
+	}
+	return l.saveManifest()
+}
+
+// firstOffset returns where the oldest epoch starts, or otherwise if there is none.
+func (e *epochs) firstOffset(otherwise int64) int64 {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if len(e.mu.entries) == 0 {
+		return otherwise
+	}
+	return e.mu.entries[0].start
+}

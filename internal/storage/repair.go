@@ -1,0 +1,335 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"slices"
+
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
+)
+
+// A repair writes a new segment from the intact bytes of a damaged one and the batches
+// that other replicas have for one of its holes, and swaps it in as the cleaner does.
+
+// Peer is another replica of the same partition and topic id.
+type Peer interface {
+	// Fetch returns batches below the peer's high watermark, from the one that holds
+	// the offset. The last may be incomplete.
+	Fetch(offset int64) ([]byte, error)
+	// Expired returns the peer's wire.Compaction.Expired, or math.MaxInt64 if it does
+	// not report that.
+	Expired() (int64, error)
+	String() string
+}
+
+// ErrNoIntactCopy wraps the reasons why no peer could supply a damaged range.
+var ErrNoIntactCopy = errors.New("no intact copy")
+
+// AcceptLoss allows Repair to skip the offsets in [first, end) that no peer supplies.
+// It reports whether any of them are damaged. It is forgotten at shutdown.
+func (l *Log) AcceptLoss(first, end int64) bool {
+	if l.ready() != nil || !slices.ContainsFunc(l.Damage(), func(d Damage) bool { return d.First < end && d.End > first }) {
+		return false
+	}
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	l.acceptedLoss = append(l.acceptedLoss, extent{first: first, end: end})
+	return true
+}
+
+// Repair repairs as many of the log's damaged ranges as it can, and returns the error
+// of the first that remains.
+func (m *Manager) Repair(l *Log, peers []Peer) error {
+	release, err := m.excludeCleaner(l)
+	if err != nil {
+		return err
+	}
+	defer release()
+	var first error
+	for _, d := range l.Damage() {
+		first = cmp.Or(first, l.repair(d, peers))
+	}
+	if !l.Damaged() {
+		m.cleaner.forget(l) // it may have failed on the damage
+		l.maintenance.Lock()
+		defer l.maintenance.Unlock()
+		l.acceptedLoss = nil
+	}
+	return first
+}
+
+// excludeCleaner keeps the cleaner and other rewrites, which use the same file names,
+// away from a log.
+func (m *Manager) excludeCleaner(l *Log) (release func(), err error) {
+	k := m.cleaner
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.mu.busy[l] {
+		return nil, errors.New("the log is being rewritten")
+	}
+	k.mu.busy[l] = true
+	return func() {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		delete(k.mu.busy, l)
+	}, nil
+}
+
+// rewrite replaces adjacent inactive segments with a single new one.
+type rewrite struct {
+	log     *Log
+	changes uint64 // Log.changes when it was planned
+	group   []*segment
+	end     int64 // the base offset of the segment after the group
+	// hole is replaced by batches from peers; the other bytes of group[0] are kept.
+	hole     extent
+	damage   *segmentDamage // of group[0]
+	accepted []extent
+	peers    []Peer
+	sparse   bool // compaction explains gaps between batches
+	// verify, if set, runs after the copy and before the swap.
+	verify func() error
+
+	file         vfs.File
+	size         int64
+	copied, lost int64 // bytes and offsets
+}
+
+// planRewrite plans to rewrite the inactive segments that overlap [from, to].
+func (l *Log) planRewrite(from, to int64) (*rewrite, error) {
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	if err := l.readyLoaded(); err != nil {
+		return nil, err
+	}
+	if s := l.active(); to >= s.base && s.size.Load() > 0 {
+		if err := l.seal(s); err != nil {
+			return nil, err
+		}
+	}
+	segs := *l.segments.Load()
+	i, j := floorSegment(segs, from), min(floorSegment(segs, to)+1, len(segs)-1)
+	if i < 0 || i >= j {
+		return nil, errAborted
+	}
+	return &rewrite{
+		log: l, changes: l.changes.Load(), group: segs[i:j], end: segs[j].base, damage: segs[i].damage.Load(),
+		accepted: l.acceptedLoss, sparse: l.config.Load().Compact || l.cleaned.Load() >= 0 || l.compaction.Load() != nil,
+	}, nil
+}
+
+func (l *Log) repair(d Damage, peers []Peer) error {
+	for _, s := range *l.segments.Load() {
+		if s.damage.Load() == nil || s.path() != d.File {
+			continue
+		}
+		r, err := l.planRewrite(s.base, s.base)
+		if err != nil || r.damage == nil {
+			return err
+		}
+		if i := slices.IndexFunc(r.damage.holes, func(h extent) bool { return h.end == d.End }); i >= 0 {
+			r.hole, r.peers = r.damage.holes[i], peers
+			if r.sparse && d.First < d.End {
+				return r.runCompacted()
+			}
+			return r.run()
+		}
+	}
+	return nil // repaired along with an earlier range
+}
+
+// runCompacted repairs a hole in a compacted log. Replicas compact independently: if
+// either has removed a tombstone or marker at or after the hole, a mix of their records
+// could revive a key or a transaction. Then everything up to there comes from one peer.
+func (r *rewrite) runCompacted() error {
+	l, own := r.log, r.log.storedCompaction().Expired
+	var failures []error
+	var mixable []Peer
+	expired := map[Peer]int64{}
+	for _, p := range r.peers {
+		e, err := p.Expired()
+		if err != nil {
+			failures = append(failures, fmt.Errorf("%w: %s: %w", ErrNoIntactCopy, p, err))
+		} else if max(e, own) <= r.hole.first {
+			mixable = append(mixable, p)
+		} else {
+			expired[p] = e
+		}
+	}
+	for _, p := range r.peers {
+		if e, ok := expired[p]; ok && len(mixable) == 0 {
+			err := l.copyPrefix(p, e, max(own, r.hole.end))
+			if err == nil {
+				return nil
+			}
+			failures = append(failures, err)
+		}
+	}
+	r.peers = mixable
+	r.verify = func() error {
+		for _, p := range mixable {
+			if e, err := p.Expired(); r.copied > 0 && (err != nil || e > r.hole.first) {
+				return cmp.Or(err, errAborted)
+			}
+		}
+		return nil
+	}
+	err := r.run()
+	if errors.Is(err, ErrNoIntactCopy) && len(failures) > 0 {
+		return failures[0]
+	}
+	return err
+}
+
+// copyPrefix replaces the log with the peer's, up to at least end and to where the peer
+// has removed tombstones. The old segments stay until the copy is durable.
+func (l *Log) copyPrefix(p Peer, expired, end int64) error {
+	first := (*l.segments.Load())[0].base
+	r, err := l.planRewrite(first, max(end, min(expired, l.hw.Load()))-1)
+	if err != nil {
+		return err
+	}
+	r.hole, r.peers, r.accepted = extent{0, math.MaxInt64, first, r.end}, []Peer{p}, nil
+	r.verify = func() error {
+		if now, err := p.Expired(); err != nil || now != expired {
+			return cmp.Or(err, errAborted)
+		}
+		return l.updateCompaction(func(c *wire.Compaction) { c.Expired = max(c.Expired, min(expired, r.end)) })
+	}
+	return r.run()
+}
+
+func (r *rewrite) run() error {
+	l, d := r.log, r.log.dir()
+	from := max(r.hole.first, l.start.Load()) // never restore what DeleteRecords removed
+	// The first fetch precedes the copy, so that a hopeless attempt costs no disk I/O.
+	set, next, err := r.fetch(from)
+	if err != nil {
+		return err
+	}
+	if r.file, err = d.fs.OpenFile(r.tempName(logSuffix), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644); err != nil {
+		return err
+	}
+	defer r.file.Close()
+	err = r.keep(0, r.hole.pos)
+	for err == nil {
+		r.copied += int64(len(set))
+		if _, err = r.Write(set); err != nil || next >= r.hole.end {
+			break
+		}
+		set, next, err = r.fetch(next)
+	}
+	if err == nil {
+		err = r.keep(r.hole.limit, math.MaxInt64)
+	}
+	if err == nil {
+		err = r.commit()
+	}
+	if err != nil {
+		return errors.Join(err, l.dropCleaned())
+	}
+	d.damage.repaired.Add(1)
+	d.damage.repairedBytes.Add(r.copied)
+	d.damage.lostOffsets.Add(r.lost)
+	attrs := []any{"partition", l.tp.String(), "file", r.group[0].path(), "first_offset", from, "end_offset", r.hole.end, "copied_bytes", r.copied}
+	if r.lost > 0 {
+		d.log.Error("removed damaged records after their loss was accepted", append(attrs, "lost_offsets", r.lost)...)
+	} else {
+		d.events.Info("repaired segment", attrs...)
+	}
+	return nil
+}
+
+func (r *rewrite) tempName(suffix string) string { return r.group[0].name(suffix) + cleanedSuffix }
+
+// Write appends to the new segment.
+func (r *rewrite) Write(b []byte) (int, error) {
+	d := r.log.dir()
+	if d.full.Load() {
+		return 0, fmt.Errorf("%w: %s", ErrDiskFull, d.path)
+	}
+	if r.size+int64(len(b)) > math.MaxInt32 {
+		return 0, errors.New("the copy exceeds the maximum size of a segment")
+	}
+	n, err := r.file.WriteAt(b, r.size)
+	r.size += int64(n)
+	d.wrote(n)
+	return n, err
+}
+
+// keep copies the bytes [from, to) of the old segment, as far as its file has them.
+func (r *rewrite) keep(from, to int64) error {
+	s := r.group[0]
+	if to = min(to, s.size.Load()); from >= to || r.damage != nil && len(r.damage.intact) == 0 {
+		return nil
+	}
+	ref, err := s.file.acquire()
+	if err != nil {
+		return err
+	}
+	defer ref.release()
+	buf := scanBuffers.Get().(*[]byte)
+	defer scanBuffers.Put(buf)
+	_, err = io.CopyBuffer(r, io.NewSectionReader(ref.file, from, to-from), *buf)
+	return err
+}
+
+// fetch returns verified batches from the first peer that has the offset, and the offset
+// to continue at. So peers with different damage complement each other.
+func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
+	if offset >= r.hole.end {
+		return nil, offset, nil
+	}
+	reasons := ""
+	for _, p := range r.peers {
+		if set, err = p.Fetch(offset); err == nil {
+			if set, next, err = r.usable(set, offset); next > offset {
+				return set, next, nil
+			}
+		}
+		reasons += fmt.Sprintf("; %s: %v", p, err)
+	}
+	for _, a := range r.accepted {
+		if a.first <= offset && offset < a.end {
+			next = min(a.end, r.hole.end)
+			r.lost += next - offset
+			return nil, next, nil
+		}
+	}
+	return nil, offset, fmt.Errorf("%w of offset %d%s", ErrNoIntactCopy, offset, reasons)
+}
+
+// usable returns the leading batches of a peer's response that belong in the hole, and
+// why the batch after them does not.
+func (r *rewrite) usable(set []byte, offset int64) (prefix []byte, next int64, err error) {
+	l, n := r.log, 0
+	next = offset
+	for s := record.Split(set); s.Next(); {
+		b := s.Batch()
+		first, epoch := b.BaseOffset(), l.epochs.forOffset(b.LastOffset())
+		switch err := b.Check(); {
+		case err != nil:
+			return set[:n], next, err
+		case first > next && !r.sparse && b.Magic() >= 2:
+			return set[:n], next, errors.New("its log lacks the offset too")
+		case first >= r.hole.end:
+			return set[:n], r.hole.end, nil
+		case b.LastOffset() < next || b.LastOffset() >= r.hole.end || first < next && (next != l.start.Load() || first < r.hole.first):
+			return set[:n], next, errors.New("its batches have other offsets")
+		case b.LastOffset()-r.group[0].base > math.MaxInt32:
+			return set[:n], next, errors.New("the offsets do not fit in one segment")
+		case epoch >= 0 && b.LeaderEpoch() != epoch:
+			return set[:n], next, fmt.Errorf("it has leader epoch %d, expected %d", b.LeaderEpoch(), epoch)
+		}
+		if n, next = n+len(b), b.NextOffset(); next == r.hole.end {
+			break
+		}
+	}
+	return set[:n], next, errors.New("the offset is not below its high watermark")
+}

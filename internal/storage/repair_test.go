@@ -1,0 +1,441 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
+)
+
+// testReplica is a log on a disk of its own, and a Peer for other logs.
+type testReplica struct {
+	t       *testing.T
+	fs      *vfs.Mem
+	c       *clock
+	m       *Manager
+	l       *Log
+	unknown bool // it does not report expired tombstones, like Kafka
+}
+
+func newTestReplica(t *testing.T, kv ...string) *testReplica {
+	r := &testReplica{t: t, fs: vfs.NewMem(), c: newClock()}
+	r.m = open(t, options(t, r.fs, r.c))
+	r.l = create(t, r.m, topicConfig(t, kv...))
+	t.Cleanup(func() { must(t, r.m.Close()) })
+	return r
+}
+
+// filledReplica has five segments of 20 offsets, in batches of two.
+func filledReplica(t *testing.T) *testReplica {
+	r := newTestReplica(t)
+	for i := range 50 {
+		if i > 0 && i%10 == 0 {
+			roll(t, r.l)
+		}
+		_, err := r.l.Append(AppendRequest{Records: plain(t, 2, r.c.Now().UnixMilli(), fmt.Sprint("value ", i)), LeaderEpoch: int32(i / 25), LogAppendTime: -1})
+		must(t, err)
+	}
+	r.l.SetHighWatermark(100)
+	return r
+}
+
+func (r *testReplica) String() string { return "peer" }
+
+func (r *testReplica) Fetch(offset int64) ([]byte, error) {
+	s, err := r.l.Read(offset, 300, r.l.HighWatermark(), true)
+	defer s.Release()
+	b := make([]byte, s.Len)
+	if len(b) > 0 {
+		_, err = s.ReadAt(b, 0)
+	}
+	return b, err
+}
+
+func (r *testReplica) Expired() (int64, error) {
+	if r.unknown {
+		return math.MaxInt64, nil
+	}
+	return r.l.Compaction().Expired, nil
+}
+
+// restart changes the files while the log is closed.
+func (r *testReplica) restart(change func()) {
+	c := r.l.Config()
+	must(r.t, r.m.Close())
+	change()
+	r.m = open(r.t, options(r.t, r.fs, r.c))
+	r.l, _ = r.m.Log(tp0)
+	r.l.SetConfig(c)
+}
+
+func segmentFile(base int64) string { return filepath.Join(part, offsetName(base, logSuffix)) }
+
+func (r *testReplica) removeSegments(bases ...int64) {
+	r.restart(func() {
+		for name := range list(r.t, r.fs, part) {
+			if slices.ContainsFunc(bases, func(base int64) bool { return strings.HasPrefix(name, offsetName(base, ".")) }) {
+				remove(r.t, r.fs, filepath.Join(part, name))
+			}
+		}
+	})
+	must(r.t, r.l.ready())
+}
+
+func (r *testReplica) flip(base int64, bit int) {
+	patch(r.t, r.fs, segmentFile(base), func(b []byte) []byte { b[bit/8] ^= 1 << (bit % 8); return b })
+}
+
+func (r *testReplica) bytes() (all []byte) {
+	for _, name := range slices.Sorted(maps.Keys(list(r.t, r.fs, part))) {
+		if strings.HasSuffix(name, logSuffix) {
+			all = append(all, readFile(r.t, r.fs, filepath.Join(part, name))...)
+		}
+	}
+	return all
+}
+
+func (r *testReplica) epochsOf(base int64) []int32 {
+	epochs := make([]int32, 10)
+	for i, s := 0, record.Split(readFile(r.t, r.fs, segmentFile(base))); s.Next(); i++ {
+		epochs[i] = s.Batch().LeaderEpoch()
+	}
+	return epochs
+}
+
+func (r *testReplica) scrub() {
+	s := r.m.newScrubber(r.m.dirs[0])
+	s.pace.set(math.MaxInt64)
+	s.pass()
+}
+
+func (r *testReplica) wantDamage(want string) {
+	r.t.Helper()
+	var got []string
+	for _, d := range r.l.Damage() {
+		got = append(got, fmt.Sprint(d.First, "-", d.End-1))
+	}
+	if strings.Join(got, " ") != want {
+		r.t.Fatalf("damage is %v, want %q", got, want)
+	}
+}
+
+func (r *testReplica) repairFrom(peers ...Peer) error { return r.m.Repair(r.l, peers) }
+
+func TestMissingRecordsAreAnErrorUntilTheyAreRepaired(t *testing.T) {
+	shorten := func(size func(int) int) func(*testReplica) {
+		return func(r *testReplica) {
+			r.restart(func() { patch(t, r.fs, segmentFile(20), func(b []byte) []byte { return b[:size(len(b))] }) })
+		}
+	}
+	peer := filledReplica(t)
+	for want, damage := range map[string]func(*testReplica){
+		"0-19 20-39": func(r *testReplica) { r.removeSegments(0, 20) },
+		"60-79":      func(r *testReplica) { r.removeSegments(60) },
+		"30-39":      shorten(func(n int) int { return n / 2 }),
+		"38-39":      shorten(func(n int) int { return n - 1 }),
+	} {
+		r := filledReplica(t)
+		damage(r)
+		for range 2 {
+			if start := r.l.StartOffset(); start != 0 {
+				t.Fatalf("%s: the log start offset is %d", want, start)
+			}
+			r.wantDamage(want)
+			if _, err := r.Fetch(r.l.Damage()[0].First); !errors.Is(err, ErrDamaged) {
+				t.Fatalf("%s: read error is %v", want, err)
+			}
+			if n := len(readAll(t, r.l, 80, 100, 1000)); n != 20 {
+				t.Fatalf("%s: read %d records after the damage", want, n)
+			}
+			if err := r.repairFrom(); !errors.Is(err, ErrNoIntactCopy) {
+				t.Fatal(err)
+			}
+			r.restart(func() {})
+		}
+		must(t, r.l.ready())
+		must(t, r.repairFrom(peer))
+		if copied := r.m.DamageStats().RepairedBytes; !bytes.Equal(r.bytes(), peer.bytes()) || copied > int64(len(peer.bytes())*2/5) {
+			t.Errorf("%s: the logs differ, or %d bytes are too many", want, copied)
+		}
+		r.restart(func() {})
+		r.scrub()
+		r.wantDamage("")
+	}
+}
+
+// Any bit of a cold segment may flip, also in the offsets and epochs that no CRC covers.
+func TestAFlippedBitIsNeverServedAndIsRepaired(t *testing.T) {
+	peer, r, rng := filledReplica(t), filledReplica(t), seed(t)
+	want, size := readAll(t, peer.l, 0, 100, 1000), len(peer.bytes())/5-20
+	for range 300 {
+		base, bit := 20*rng.Int64N(4), rng.IntN(8*size)
+		if rng.IntN(2) == 0 {
+			bit = rng.IntN(8 * 17) // of the first header
+		}
+		r.restart(func() { r.flip(base, bit) })
+		if epochs := r.epochsOf(40); base == 40 && slices.IsSorted(epochs) && epochs[0] == 0 && epochs[9] == 1 && epochs[4] == epochs[5] {
+			r.flip(base, bit) // it moved the change of epoch by one batch, which nothing can tell
+			continue
+		}
+		for offset := int64(0); offset < 100; offset += 2 {
+			if _, err := r.Fetch(offset); err == nil && !slices.Equal(readAll(t, r.l, offset, offset+2, 1), want[offset:offset+2]) {
+				t.Fatalf("bit %d of segment %d: wrong records at offset %d", bit, base, offset)
+			}
+		}
+		if d := r.l.Damage(); len(d) != 1 || d[0].End-d[0].First != 2 {
+			t.Fatalf("bit %d of segment %d: damage is %v, want one batch", bit, base, d)
+		}
+		must(t, r.repairFrom(peer))
+		if !bytes.Equal(r.bytes(), peer.bytes()) {
+			t.Fatalf("bit %d of segment %d: the logs differ", bit, base)
+		}
+	}
+}
+
+func TestMissingRecordsFailTheQueriesThatDependOnThem(t *testing.T) {
+	r := filledReplica(t)
+	r.removeSegments(0)
+	if _, _, err := r.l.OffsetForTimestamp(0); !errors.Is(err, ErrDamaged) {
+		t.Error("search by timestamp:", err)
+	}
+	r.removeSegments(40)
+	if _, err := r.l.AbortedTransactions(20, 100); !errors.Is(err, ErrDamaged) {
+		t.Error("aborted transactions before the damage:", err)
+	}
+	_, err := r.l.AbortedTransactions(60, 100)
+	must(t, err)
+}
+
+func TestPeersWithOtherDamageComplementEachOther(t *testing.T) {
+	a, b, c := filledReplica(t), filledReplica(t), filledReplica(t)
+	want := a.bytes()
+	a.removeSegments(20)
+	b.restart(func() { b.flip(20, 8*70) })
+	c.restart(func() { c.flip(20, 8*400) })
+	must(t, a.repairFrom(b, c))
+	if !bytes.Equal(a.bytes(), want) {
+		t.Error("the log differs")
+	}
+}
+
+func TestRepairRejectsOtherHistories(t *testing.T) {
+	r := filledReplica(t)
+	r.removeSegments(60)
+	lagging, diverged, gapped := filledReplica(t), newTestReplica(t), filledReplica(t)
+	lagging.l.SetHighWatermark(70)
+	for range 50 {
+		appendPlain(t, diverged.l, 2, 0, "of epoch 0")
+	}
+	diverged.l.SetHighWatermark(100)
+	gapped.restart(func() { remove(t, gapped.fs, segmentFile(60), filepath.Join(part, manifestFile)) })
+	for reason, peer := range map[string]Peer{"high watermark": lagging, "leader epoch 0, expected 1": diverged, "lacks the offset": gapped} {
+		if err := r.repairFrom(peer); !errors.Is(err, ErrNoIntactCopy) || !strings.Contains(err.Error(), reason) {
+			t.Errorf("error is %v, want %q", err, reason)
+		}
+		r.wantDamage("60-79")
+	}
+}
+
+func TestRepairDoesNotRestoreDeletedRecords(t *testing.T) {
+	r := filledReplica(t)
+	_, err := r.l.DeleteRecordsTo(31)
+	must(t, err)
+	r.removeSegments(0, 20)
+	r.wantDamage("31-39")
+	must(t, r.repairFrom(filledReplica(t)))
+	if r.l.StartOffset() != 31 || bytes.Contains(r.bytes(), []byte("value 14")) || len(readAll(t, r.l, 31, 100, 1000)) != 69 {
+		t.Error("the log does not have exactly the offsets from 31 on")
+	}
+}
+
+func TestAnAcceptedLossDropsOnlyWhatNoPeerHas(t *testing.T) {
+	a, b := filledReplica(t), filledReplica(t)
+	a.removeSegments(20)
+	b.restart(func() { b.flip(20, 8*70) })
+	if a.l.AcceptLoss(0, 20) || !a.l.AcceptLoss(20, 22) {
+		t.Fatal("only damaged offsets can be accepted")
+	}
+	must(t, a.repairFrom(b))
+	a.restart(func() {})
+	if n := len(readAll(t, a.l, 0, 100, 1000)); n != 98 {
+		t.Errorf("read %d records, want 98", n)
+	}
+}
+
+func TestTruncationRefetchesTheDamageOfItsSegment(t *testing.T) {
+	r := filledReplica(t)
+	r.removeSegments(60)
+	must(t, r.l.TruncateTo(70))
+	if r.wantDamage(""); r.l.EndOffset() != 60 {
+		t.Errorf("the log ends at %d, want 60", r.l.EndOffset())
+	}
+}
+
+// Kafka and older releases do not update the manifest.
+func TestAStaleManifestReportsNoDamage(t *testing.T) {
+	for name, change := range map[string]func(*testReplica){
+		"retention": func(r *testReplica) {
+			r.l.SetConfig(topicConfig(t, "retention.bytes", "1000"))
+			must(t, r.l.retain(r.c.Now().UnixMilli()))
+		},
+		"compaction": func(r *testReplica) {
+			r.l.SetConfig(topicConfig(t, "cleanup.policy", "compact"))
+			cleanAll(t, r.m)
+		},
+		"truncation": func(r *testReplica) {
+			must(t, r.l.TruncateTo(30))
+			for range 3 {
+				_, err := r.l.Append(AppendRequest{Records: plain(t, 25, 0, ""), LeaderEpoch: 2, LogAppendTime: -1})
+				must(t, err)
+				roll(t, r.l)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, path := filledReplica(t), filepath.Join(part, manifestFile)
+			must(t, r.l.checkpoint())
+			stale := readFile(t, r.fs, path)
+			change(r)
+			want := contents(t, r.l)
+			r.restart(func() { must(t, vfs.WriteFile(r.fs, path, stale, 0o644)) })
+			if got := contents(t, r.l); got != want {
+				t.Errorf("the log has %s, want %s", got, want)
+			}
+			r.wantDamage("")
+		})
+	}
+}
+
+func TestRepairOfACompactedLogRevivesNothing(t *testing.T) {
+	build := func(compact bool) *testReplica {
+		r := newTestReplica(t, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0", "delete.retention.ms", "0", "segment.index.bytes", "1000")
+		txn := record.BatchOptions{Transactional: true, Producer: &record.Producer{ID: 1}}
+		for i, step := range []func(){
+			func() { keyed(t, r.l, record.BatchOptions{}, 1, "before", "1", "kept", "1") },
+			func() {
+				keyed(t, r.l, record.BatchOptions{}, 1, "before", "-", "after", "1", "also kept", "1")
+				keyed(t, r.l, txn, 1, "aborted", "1")
+			},
+			func() {
+				keyed(t, r.l, record.BatchOptions{}, 1, "after", "-")
+				_, err := r.l.Append(AppendRequest{Records: control(t, 1, 0, false, 1), Origin: Coordinator, LogAppendTime: -1})
+				must(t, err)
+			},
+			func() { keyed(t, r.l, record.BatchOptions{}, 1, "last", "1") },
+		} {
+			step()
+			roll(t, r.l)
+			if r.l.SetHighWatermark(r.l.EndOffset()); compact && i >= 2 {
+				c := *r.l.Config()
+				r.l.SetConfig(topicConfig(t, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0", "delete.retention.ms", "0", "segment.bytes", "14"))
+				cleanAll(t, r.m)
+				r.l.SetConfig(&c)
+				r.c.advance(time.Second)
+			}
+		}
+		return r
+	}
+	for i := range 8 {
+		r, peer := build(i&1 != 0), build(i&2 != 0)
+		peer.unknown = i&4 != 0
+		if expired := r.l.Compaction().Expired; (expired > 0) != (i&1 != 0) {
+			t.Fatalf("case %d: tombstones have expired below %d", i, expired)
+		}
+		r.removeSegments(2)
+		r.wantDamage("2-5")
+		must(t, r.repairFrom(peer))
+		r.restart(func() {})
+		view := committedView(t, r.l)
+		maps.DeleteFunc(view, func(_, v string) bool { return strings.HasSuffix(v, " ") }) // tombstones
+		if got := fmt.Sprint(view); got != "map[also kept:4 1 kept:1 1 last:8 1]" {
+			t.Errorf("case %d: %s", i, got)
+		}
+	}
+}
+
+func TestARepairSurvivesACrashAtEachStep(t *testing.T) {
+	peer, rng := filledReplica(t), seed(t)
+	r := filledReplica(t)
+	r.restart(func() { r.flip(40, 8*70); remove(t, r.fs, segmentFile(0)) })
+	must(t, r.m.Close())
+	var crashes []*vfs.Mem
+	r.m = open(t, options(t, vfs.NewFaulty(r.fs, func(op vfs.Op, _ string, _ int) error {
+		if op != vfs.OpRead && op != vfs.OpOpen {
+			crashes = append(crashes, r.fs.CrashClone(vfs.KillProcess, rng))
+		}
+		return nil
+	}), r.c))
+	r.l, _ = r.m.Log(tp0)
+	r.l.Verify(40, 1)
+	must(t, r.repairFrom(peer))
+	for i, fsys := range crashes {
+		after := &testReplica{t: t, fs: fsys, c: r.c, m: open(t, options(t, fsys, r.c))}
+		after.l, _ = after.m.Log(tp0)
+		after.scrub()
+		must(t, after.repairFrom(peer))
+		if !bytes.Equal(after.bytes(), peer.bytes()) {
+			t.Errorf("the log differs after crash %d", i)
+		}
+		must(t, after.m.Close())
+	}
+}
+
+func TestScrubbingLoadsOnlyDamagedLogs(t *testing.T) {
+	r := filledReplica(t)
+	r.restart(func() {})
+	r.scrub()
+	if s := r.m.ScrubStats()[0]; r.l.state.Load() != unloaded || s.Bytes < int64(len(r.bytes())) || !s.Completed.Equal(r.c.Now()) {
+		t.Fatalf("state %d, %+v", r.l.state.Load(), s)
+	}
+	r.flip(20, 8*70)
+	r.scrub()
+	r.wantDamage("20-21")
+}
+
+func TestScrubbingCoversTheActiveSegmentAndRemovedFiles(t *testing.T) {
+	r := filledReplica(t)
+	want := r.bytes()
+	remove(t, r.fs, segmentFile(40)) // still open, so it is rewritten without a peer
+	r.flip(80, 8*70)
+	r.scrub()
+	r.wantDamage("80-81")
+	must(t, r.repairFrom(filledReplica(t)))
+	if !bytes.Equal(r.bytes(), want) {
+		t.Error("the log differs")
+	}
+	if info := appendPlain(t, r.l, 1, 0, "next"); info.FirstOffset != 100 {
+		t.Error("appended at", info.FirstOffset)
+	}
+}
+
+func TestScrubbingKeepsToItsRateAndResumesAfterARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := filledReplica(t)
+		must(t, r.m.Close())
+		o := options(t, r.fs, r.c)
+		o.Manual, o.Now, o.Config = false, time.Now, nil
+		var err error
+		o.Config, err = config.NewBroker(map[string]string{"broker.id": "1", "log.retention.ms": "-1", "log.scrub.bytes.per.second": "1024"})
+		must(t, err)
+		// A pass takes over three minutes, and starts after one.
+		for run, complete := range []bool{false, true} {
+			r.m = open(t, o)
+			<-time.After(4*time.Minute + time.Second)
+			if s := r.m.ScrubStats()[0]; s.Completed.IsZero() == complete || s.Bytes == 0 {
+				t.Errorf("run %d: %+v", run, s)
+			}
+			must(t, r.m.Close())
+		}
+	})
+}

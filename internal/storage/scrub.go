@@ -1,0 +1,288 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/checkpoint"
+	"barnabas/internal/sys/vfs"
+)
+
+// scrubFile records a log directory's progress, so that restarts do not keep a pass
+// from completing: when the last pass completed (ms, or 0), and the partition and
+// segment at which the current one continues. If it is lost, a new pass starts.
+const (
+	scrubFile   = ".barnabas_scrub"
+	scrubFormat = "version: 0\ncompleted: %d\nnext: %q %d %d\n"
+	// scrubPoll is how often an idle scrubber checks whether a pass is due, and how often
+	// a busy one saves its progress.
+	scrubPoll = time.Minute
+	// scrubFileCost is charged for each directory and file, which bounds their rate too.
+	scrubFileCost = 32 << 10
+)
+
+var errScrubStopped = errors.New("scrub stopped")
+
+// scrubCounters are written by a log directory's scrubber.
+type scrubCounters struct {
+	bytes, errors atomic.Int64
+	completed     atomic.Int64 // ms; 0: never
+}
+
+// ScrubStats describes the scrubbing of a log directory.
+type ScrubStats struct {
+	Dir           string
+	Bytes, Errors int64     // read, and failed reads, since startup
+	Completed     time.Time // of the last full pass; zero if there was none
+}
+
+// ScrubStats returns the state of each log directory's scrubber. It does no I/O.
+func (m *Manager) ScrubStats() []ScrubStats {
+	all := make([]ScrubStats, len(m.dirs))
+	for i, d := range m.dirs {
+		all[i] = ScrubStats{Dir: d.path, Bytes: d.scrub.bytes.Load(), Errors: d.scrub.errors.Load()}
+		if ms := d.scrub.completed.Load(); ms > 0 {
+			all[i].Completed = time.UnixMilli(ms)
+		}
+	}
+	return all
+}
+
+// scrubber verifies every segment of a log directory in the background. It bypasses
+// the page cache, and loads a log only if something is wrong with it. One goroutine
+// owns it, which ends with the Manager.
+type scrubber struct {
+	m    *Manager
+	d    *logDir
+	pace *pace
+
+	next     wire.TopicPartition // no topic: between passes
+	nextBase int64
+	savedAt  time.Time
+}
+
+func (m *Manager) newScrubber(d *logDir) *scrubber {
+	s := &scrubber{m: m, d: d, pace: newPace(m.o.Config.Int64("log.scrub.bytes.per.second")), savedAt: d.now()}
+	var completed int64
+	data, _ := vfs.ReadFile(d.fs, filepath.Join(d.path, scrubFile), 4096)
+	if _, err := fmt.Sscanf(string(data), scrubFormat, &completed, &s.next.Topic, &s.next.Partition, &s.nextBase); err == nil {
+		d.scrub.completed.Store(completed)
+	}
+	return s
+}
+
+func (m *Manager) startScrubbers() {
+	if m.o.Config.Int64("log.scrub.bytes.per.second") == 0 {
+		return
+	}
+	for _, d := range m.dirs {
+		m.wg.Go(func() { m.newScrubber(d).run() })
+	}
+}
+
+func (s *scrubber) run() {
+	c := s.m.o.Config
+	interval := c.Duration("log.scrub.interval.ms")
+	for wait := max(c.Duration("log.initial.task.delay.ms"), min(interval, scrubPoll)); s.d.online(); wait = min(interval, scrubPoll) {
+		select {
+		case <-s.m.stop:
+			return
+		case <-time.After(wait):
+		}
+		if s.next.Topic != "" || s.d.now().Sub(time.UnixMilli(s.d.scrub.completed.Load())).Abs() >= interval {
+			s.pass()
+		}
+	}
+}
+
+// pass verifies the logs from s.next on.
+func (s *scrubber) pass() {
+	defer s.save()
+	for _, l := range s.m.Logs() {
+		if l.dir() != s.d || checkpoint.ComparePartitions(l.tp, s.next) < 0 {
+			continue
+		}
+		if l.tp != s.next {
+			s.next, s.nextBase = l.tp, 0
+		}
+		if s.charge(scrubFileCost) != nil || s.scrubLog(l) != nil {
+			return
+		}
+	}
+	s.next, s.nextBase = wire.TopicPartition{}, 0
+	s.d.scrub.completed.Store(s.d.now().UnixMilli())
+}
+
+func (s *scrubber) save() {
+	if s.savedAt = s.d.now(); !s.d.online() || s.d.exhausted.Load() {
+		return
+	}
+	data := fmt.Appendf(nil, scrubFormat, s.d.scrub.completed.Load(), s.next.Topic, s.next.Partition, s.nextBase)
+	if err := vfs.WriteFileAtomic(s.d.fs, filepath.Join(s.d.path, scrubFile), data, 0o644, false); err != nil {
+		s.d.log.Warn("failed to save scrub progress", "dir", s.d.path, "err", err)
+	}
+}
+
+// charge waits until the rate allows n more bytes.
+func (s *scrubber) charge(n int) error {
+	if s.d.now().Sub(s.savedAt).Abs() >= scrubPoll {
+		s.save()
+	}
+	if !s.d.online() || !s.pace.wait(n, 0, s.d.now, s.m.stop, nil) {
+		return errScrubStopped
+	}
+	return nil
+}
+
+// scrubLog returns only errScrubStopped; it logs other failures.
+func (s *scrubber) scrubLog(l *Log) error {
+	files, err := l.filesToScrub()
+	s.report(l, err)
+	for _, f := range files {
+		if f.end <= s.nextBase || f.size == 0 {
+			continue
+		}
+		s.nextBase = f.base
+		changes := l.changes.Load()
+		intact, err := s.verify(l, f)
+		if errors.Is(err, errScrubStopped) {
+			return err
+		}
+		if err == nil && !intact {
+			err = s.m.recheck(l, f, changes)
+		}
+		s.report(l, err)
+	}
+	return nil
+}
+
+func (s *scrubber) report(l *Log, err error) {
+	if err != nil && l.Err() == nil && !errors.Is(err, errAborted) {
+		s.d.scrub.errors.Add(1)
+		s.d.events.Warn("scrub failed to read a log", "partition", l.tp.String(), "err", err)
+	}
+}
+
+// scrubTarget is a segment file with the bytes and offsets that it should have.
+type scrubTarget struct {
+	manifestEntry
+	segment *segment // nil if the log is not loaded
+}
+
+func (l *Log) filesToScrub() (files []scrubTarget, err error) {
+	if l.state.Load() == unloaded {
+		if files, ok := l.idleFiles(); ok {
+			return files, nil
+		}
+	}
+	if err := l.ready(); err != nil {
+		return nil, err
+	}
+	view, segs := l.published(-1, -1)
+	for i, s := range segs {
+		if s.base == view.base {
+			return append(files, scrubTarget{manifestEntry{s.base, view.end, view.size}, s}), nil
+		}
+		if i+1 < len(segs) {
+			files = append(files, scrubTarget{manifestEntry{s.base, segs[i+1].base, s.size.Load()}, s})
+		}
+	}
+	return files, nil
+}
+
+// idleFiles lists the segments of a log that is not loaded; false if they disagree with
+// its manifest or cannot be listed.
+func (l *Log) idleFiles() (files []scrubTarget, ok bool) {
+	fsys := l.dir().fs
+	entries, err := fsys.ReadDir(l.path())
+	if err != nil {
+		return nil, false
+	}
+	for _, e := range entries {
+		if base, ok := parseOffsetName(e.Name(), logSuffix); ok {
+			info, err := e.Info()
+			if err != nil {
+				return nil, false
+			}
+			if n := len(files); n > 0 {
+				files[n-1].end = base
+			}
+			files = append(files, scrubTarget{manifestEntry: manifestEntry{base, max(l.found.recovery, base+1), info.Size()}})
+		}
+	}
+	data, _ := vfs.ReadFile(fsys, filepath.Join(l.path(), manifestFile), maxSmallFile)
+	m, _ := decodeManifest(data)
+	return files, len(m.entries) <= len(files) && slices.EqualFunc(m.entries, files[:len(m.entries)], func(e manifestEntry, f scrubTarget) bool { return e == f.manifestEntry })
+}
+
+// verify reads a file by its name, so it also notices the removal of an open file.
+func (s *scrubber) verify(l *Log, f scrubTarget) (intact bool, err error) {
+	if err := s.charge(scrubFileCost); err != nil {
+		return false, err
+	}
+	file, err := vfs.OpenUncached(s.d.fs, filepath.Join(l.path(), offsetName(f.base, logSuffix)))
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	defer file.Close()
+	v := verifier{file: pacedReader{file, s}, size: f.size, base: f.base, end: f.end}
+	if f.segment != nil {
+		v.epochs = &l.epochs
+	}
+	err = v.run(0, f.size)
+	return v.covers(0, f.size), err
+}
+
+type pacedReader struct {
+	io.ReaderAt
+	s *scrubber
+}
+
+func (r pacedReader) ReadAt(p []byte, off int64) (int, error) {
+	if err := r.s.charge(len(p)); err != nil {
+		return 0, &os.PathError{Op: "read", Err: err} // which is not taken for corruption
+	}
+	r.s.d.scrub.bytes.Add(int64(len(p)))
+	return r.ReaderAt.ReadAt(p, off)
+}
+
+// recheck inspects a segment that failed its scrub, which a concurrent deletion or
+// truncation can also cause. If the page cache or an open descriptor still has the
+// right bytes, the file is rewritten from them.
+func (m *Manager) recheck(l *Log, f scrubTarget, changes uint64) error {
+	if err := l.ready(); err != nil {
+		return err
+	}
+	if err := l.inspect(f.base); err != nil {
+		return err
+	}
+	s := f.segment
+	if s == nil || s.damage.Load() != nil || s.size.Load() < f.size || l.changes.Load() != changes {
+		return nil
+	}
+	release, err := m.excludeCleaner(l)
+	if err != nil {
+		return errAborted
+	}
+	defer release()
+	if !slices.Contains(*l.segments.Load(), s) {
+		return nil
+	}
+	r, err := l.planRewrite(s.base, s.base)
+	if err != nil || r.damage != nil {
+		return err
+	}
+	l.dir().damage.detected.Add(1)
+	r.hole = extent{first: s.base, end: s.base}
+	return r.run()
+}

@@ -1,0 +1,189 @@
+package storage
+
+import (
+	"io"
+
+	"barnabas/internal/protocol/record"
+)
+
+// extent is a run of adjacent batches: bytes [pos, limit) and offsets [first, end).
+type extent struct{ pos, limit, first, end int64 }
+
+// verifier finds the intact batches of a segment file. A batch's CRC omits its offset
+// and leader epoch, so those are checked against the neighboring batches.
+type verifier struct {
+	file      io.ReaderAt
+	size      int64
+	base, end int64   // all offsets lie in [base, end)
+	epochs    *epochs // nil if the log is not loaded
+	// each, if set, is called with the header of every intact batch.
+	each func(header record.Batch, at extent) error
+
+	intact    []extent
+	doubt     bool  // something is wrong that only a run over the whole file can place
+	floor     int64 // the offset after the last intact batch
+	lastEpoch int32 // of that batch
+}
+
+// candidate is a batch with a valid CRC whose successor has not been read yet.
+type candidate struct {
+	extent
+	header [record.BatchHeaderSize]byte
+	epoch  int32
+}
+
+const noNeighbor int32 = -2 // in place of a leader epoch
+
+// run verifies the batches that start in [from, stop). Only I/O errors are returned.
+func (v *verifier) run(from, stop int64) error {
+	window, scratch := scanBuffers.Get().(*[]byte), scanBuffers.Get().(*[]byte)
+	defer scanBuffers.Put(window)
+	defer scanBuffers.Put(scratch)
+	v.intact, v.floor, v.lastEpoch = nil, v.base, noNeighbor
+	sc := scan(v.file, from, v.size, (*window)[:min(scanWindow, stop-from+lookupWindow)])
+	var previous, current candidate // a zero limit means none
+	for sc.next < v.size {
+		pos := sc.next
+		_, err := sc.step()
+		hop := err == nil && sc.header.Magic() < 2
+		if err == nil && pos < stop {
+			err = sc.check(*scratch)
+		}
+		if isIOError(err) {
+			return err
+		}
+		if err == nil && pos == 0 && sc.header.BaseOffset() < v.base && v.continues(&sc, *scratch) {
+			v.floor = sc.header.BaseOffset() // the file name is wrong, not the batch
+		}
+		if h := sc.header; err == nil && h.BaseOffset() >= v.floor && h.BaseOffset() < v.end && h.LastOffset() < v.end {
+			current.extent, current.epoch = extent{pos, sc.next, h.BaseOffset(), h.LastOffset() + 1}, h.LeaderEpoch()
+			copy(current.header[:], h)
+			if previous, err = v.order(&previous, &current); err != nil || pos >= stop {
+				return err
+			}
+			continue
+		}
+		v.doubt = true
+		if err := v.accept(&previous, noNeighbor); err != nil || pos >= stop {
+			return err
+		}
+		previous = candidate{}
+		if err != nil && !hop {
+			if sc.next, err = v.resync(pos+1, stop, *scratch); err != nil {
+				return err
+			}
+		}
+	}
+	return v.accept(&previous, noNeighbor)
+}
+
+// continues reports whether the batch after the current one has the next offset.
+func (v *verifier) continues(sc *scanner, buf []byte) bool {
+	next := scan(v.file, sc.next, v.size, buf[:lookupWindow])
+	ok, _ := next.step()
+	return ok && next.header.BaseOffset() == sc.header.NextOffset()
+}
+
+// order decides on the previous batch and returns the one that is undecided now. If
+// the two overlap, the one that starts at the expected offset is right.
+func (v *verifier) order(previous, current *candidate) (candidate, error) {
+	if current.first >= previous.end {
+		return *current, v.accept(previous, current.epoch)
+	}
+	v.doubt = true
+	switch {
+	case previous.first == v.floor:
+		return candidate{}, v.accept(previous, noNeighbor)
+	case current.first == v.floor+previous.end-previous.first:
+		return *current, nil
+	}
+	return candidate{}, nil
+}
+
+func (v *verifier) accept(c *candidate, nextEpoch int32) error {
+	if c.limit == 0 || v.wrongEpoch(c, nextEpoch) {
+		return nil
+	}
+	if n := len(v.intact); n > 0 && v.intact[n-1].limit == c.pos {
+		v.intact[n-1].limit, v.intact[n-1].end = c.limit, c.end
+	} else {
+		v.intact = append(v.intact, c.extent)
+	}
+	v.floor, v.lastEpoch = c.end, c.epoch
+	if v.each == nil {
+		return nil
+	}
+	header := c.header // a copy, so that candidates stay off the heap
+	return v.each(header[:], c.extent)
+}
+
+// wrongEpoch reports whether a batch's leader epoch is corrupt. The epoch checkpoint
+// has no checksum either, so it needs a neighboring batch on its side.
+func (v *verifier) wrongEpoch(c *candidate, next int32) bool {
+	if v.epochs == nil {
+		return v.lastEpoch >= 0 && v.lastEpoch == next && c.epoch != next
+	}
+	want := v.epochs.forOffset(c.first)
+	if want < 0 || c.epoch == want {
+		return false
+	}
+	v.doubt = true
+	if v.lastEpoch != want && next != want {
+		return false
+	}
+	// Next to a change of epoch, the checkpoint is as likely to be off by one batch.
+	return c.epoch < 0 || c.epoch != v.epochs.forOffset(c.first-1) && c.epoch != v.epochs.forOffset(c.end)
+}
+
+// resync returns the position of the next v2 batch in [from, stop), or the file size.
+// Another header must follow it, which rules out a batch inside a record's value.
+func (v *verifier) resync(from, stop int64, buf []byte) (int64, error) {
+	window, scratch := make([]byte, lookupWindow), make([]byte, lookupWindow)
+	for from < stop {
+		n, err := v.file.ReadAt(buf[:min(int64(len(buf)), v.size-from)], from)
+		if isIOError(err) {
+			return 0, err
+		}
+		if n < record.BatchHeaderSize {
+			break
+		}
+		for i := 0; i+record.BatchHeaderSize <= n; i++ {
+			if h := record.Batch(buf[i:n]); h.Magic() != 2 || h.BaseOffset() < v.floor || h.BaseOffset() >= v.end {
+				continue
+			}
+			sc := scan(v.file, from+int64(i), v.size, window)
+			if _, err = sc.step(); err == nil {
+				if err = sc.check(scratch); err == nil {
+					_, err = sc.step()
+				}
+			}
+			if err == nil || isIOError(err) {
+				return from + int64(i), err
+			}
+		}
+		from += int64(n - record.BatchHeaderSize + 1)
+	}
+	return v.size, nil
+}
+
+// covers reports whether the last run found all of [from, stop) intact.
+func (v *verifier) covers(from, stop int64) bool {
+	return from >= stop || len(v.intact) > 0 && v.intact[0].pos == from && v.intact[0].limit >= stop
+}
+
+// holes returns what lies between the intact batches of a whole file. If the file is
+// short, the offsets after its last batch are a hole too.
+func (v *verifier) holes(short bool) (holes []extent) {
+	var last extent
+	last.end = v.base
+	for _, e := range v.intact {
+		if e.pos > last.limit {
+			holes = append(holes, extent{last.limit, e.pos, last.end, e.first})
+		}
+		last = e
+	}
+	if last.limit < v.size || short && last.end < v.end {
+		holes = append(holes, extent{last.limit, v.size, last.end, v.end})
+	}
+	return holes
+}

@@ -1,0 +1,5 @@
+package vfs
+
+import "syscall"
+
+const directFlag = syscall.O_DIRECT
