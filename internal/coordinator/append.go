@@ -109,14 +109,19 @@ func (s *shard[M]) appendBatch(verified int64) (end int64, err error) {
 	return end, err
 }
 
-// flush appends the batch; its replies wait for the high watermark.
+// flush appends the batch synchronously; its replies wait for the high watermark.
 func (s *shard[M]) flush() {
+	s.finishAppend()
 	if s.batch.Count() == 0 {
 		return
 	}
 	end, err := s.appendBatch(0)
 	replies := s.replies
 	s.replies = nil
+	s.afterAppend(end, replies, err)
+}
+
+func (s *shard[M]) afterAppend(end int64, replies []Reply, err error) {
 	if err != nil {
 		s.r.o.Logger.Warn("coordinator append failed; reloading partition", "topic", s.r.o.Topic, "partition", s.partition, "err", err)
 		s.fail(replies, Code(err))

@@ -41,6 +41,7 @@ const (
 	elected
 	resigned
 	loaded
+	appended
 	committed
 	tick
 	ended
@@ -55,6 +56,7 @@ type event[M Machine] struct {
 	result loadResult[M]
 	seq    uint64 // of committed
 	code   wire.Code
+	append *backgroundAppend // of appended
 }
 
 // shard is one partition of the internal topic.
@@ -69,6 +71,7 @@ type shard[M Machine] struct {
 		phase      phase
 		run        uint64 // counts the loads; an older one's result is discarded
 		closed     bool
+		appending  bool // a background append has not returned
 	}
 
 	// The remaining fields belong to the goroutine that drains the queue.
@@ -88,6 +91,9 @@ type shard[M Machine] struct {
 	reload   time.Time     // when to load again; zero: never
 	pause    time.Duration // the last reload backoff; zero once an append succeeds
 	spare    []event[M]
+
+	appending  *backgroundAppend // nil if none is in flight
+	spareBatch *record.Builder   // holds its records
 }
 
 // pendingBatch is an appended batch and the replies that wait for its commit.
@@ -129,24 +135,24 @@ func (s *shard[M]) enqueueLocked(e event[M]) bool {
 	return true
 }
 
-// do submits a request. If no goroutine is draining the queue, it handles the request
-// inline, which saves a handoff.
+// do handles a request. If the shard is idle, it does so on the caller's goroutine,
+// which saves a handoff.
 func (s *shard[M]) do(c Caller, f func(M, time.Time, *Effects)) {
+	e := event[M]{kind: request, caller: c, decide: f}
 	s.mu.Lock()
 	p := s.mu.phase
 	ok := p == serving && !s.mu.closed
-	here := ok && !s.mu.running
-	if ok {
-		s.mu.queue = append(s.mu.queue, event[M]{kind: request, caller: c, decide: f})
-	}
+	here := ok && !s.mu.running && !s.mu.appending
 	if here {
 		s.mu.running = true
 		s.r.running.Add(1)
+	} else if ok {
+		s.enqueueLocked(e)
 	}
 	s.mu.Unlock()
 	switch {
 	case here:
-		s.workHere()
+		s.workHere(&e)
 	case ok:
 	case p == serving:
 		c.Fail(wire.NotCoordinator)
@@ -192,13 +198,11 @@ func (s *shard[M]) work() {
 	}
 }
 
-// maxHere is how many rounds of events the caller of do handles for others.
-const maxHere = 8
-
-// workHere is work on the caller's goroutine. A panic must crash the process, as it
-// does on the shard's own goroutine: a caller that recovered would leave the queue
-// without a worker forever.
-func (s *shard[M]) workHere() {
+// workHere handles one event on the caller's goroutine, and leaves later ones to a
+// worker: the caller may serve many connections, and they may block. A panic must
+// crash the process, as it does on the shard's own goroutine: a caller that recovered
+// would leave the queue without a worker forever.
+func (s *shard[M]) workHere(e *event[M]) {
 	defer s.r.running.Done()
 	defer func() {
 		if p := recover(); p != nil {
@@ -207,12 +211,14 @@ func (s *shard[M]) workHere() {
 			select {}
 		}
 	}()
-	for range maxHere {
-		if !s.round() {
-			return
-		}
+	s.handle(e)
+	s.startAppend()
+	s.arm()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.running = len(s.mu.queue) > 0; s.mu.running {
+		s.r.running.Go(s.work)
 	}
-	s.r.running.Go(s.work)
 }
 
 // round handles the queued events. If there are none, it gives up the worker role and
@@ -232,7 +238,7 @@ func (s *shard[M]) round() bool {
 		queue[i] = event[M]{}
 	}
 	s.spare = queue[:0]
-	s.flush()
+	s.startAppend()
 	s.arm()
 	return true
 }
@@ -251,19 +257,26 @@ func (s *shard[M]) handle(e *event[M]) {
 	case forgotten:
 		delete(s.parked, e.caller)
 	case elected:
+		s.finishAppend()
 		s.drop(wire.NotCoordinator)
 		s.log, s.pause = e.log, 0
 		s.load(e.run)
 	case resigned:
+		s.finishAppend()
 		s.drop(wire.NotCoordinator)
 	case loaded:
 		s.install(e, now)
+	case appended:
+		if e.append == s.appending {
+			s.finishAppend()
+		}
 	case committed:
 		s.settle(e.seq, e.code)
 	case tick:
 		s.armed = time.Time{}
 		s.expire(now)
 	case ended:
+		s.finishAppend()
 		s.drop(wire.NotCoordinator)
 		for _, f := range s.pending {
 			s.fail(f.replies, wire.NotCoordinator)
@@ -333,10 +346,12 @@ func (s *shard[M]) absorb(now time.Time) {
 		}
 		delete(s.parked, reply.To)
 		switch {
-		case reply.Now, s.batch.Count() == 0 && len(s.pending) == 0:
+		case reply.Now, s.batch.Count() == 0 && s.appending == nil && len(s.pending) == 0:
 			s.send(reply)
 		case s.batch.Count() > 0:
 			s.replies = append(s.replies, reply)
+		case s.appending != nil:
+			s.appending.replies = append(s.appending.replies, reply)
 		default:
 			last := &s.pending[len(s.pending)-1]
 			if hasCaller(reply) && last.deadline.IsZero() {

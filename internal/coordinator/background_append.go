@@ -1,0 +1,68 @@
+package coordinator
+
+import "barnabas/internal/protocol/record"
+
+// backgroundAppend is a batch being written by a goroutine of its own, so that a
+// stalled disk does not delay events that write nothing, such as heartbeats.
+type backgroundAppend struct {
+	replies []Reply // wait for the batch; owned by the shard's worker
+	done    chan struct{}
+	end     int64 // valid once done is closed, like err
+	err     error
+}
+
+// startAppend begins to append the batch, unless an earlier append is in flight.
+func (s *shard[M]) startAppend() {
+	if s.appending != nil || s.batch.Count() == 0 {
+		return
+	}
+	set, err := s.batch.Build()
+	if err != nil || !s.current() {
+		s.flush() // fails without I/O
+		return
+	}
+	a, log := &backgroundAppend{replies: s.replies, done: make(chan struct{})}, s.log
+	if s.spareBatch == nil {
+		s.spareBatch = record.NewBuilder(s.batchOptions(nil))
+	}
+	s.appending, s.replies, s.batch, s.spareBatch = a, nil, s.spareBatch, s.batch // set aliases the builder
+	s.batch.Reset(s.batchOptions(nil))
+	s.mu.Lock()
+	s.mu.appending = true
+	s.mu.Unlock()
+	s.r.running.Go(func() {
+		a.end, a.err = log.Append(set, 0)
+		if s.announce(a) {
+			s.work()
+		}
+	})
+}
+
+// announce queues the end of an append. It reports whether the caller has become
+// the shard's worker.
+func (s *shard[M]) announce(a *backgroundAppend) (worker bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.appending = false
+	close(a.done)
+	if s.mu.closed { // the last event finishes it
+		return false
+	}
+	s.mu.queue = append(s.mu.queue, event[M]{kind: appended, append: a})
+	worker, s.mu.running = !s.mu.running, true
+	return worker
+}
+
+// finishAppend waits for the append in flight, if any, and handles its result.
+// It must precede any other append and any change of the machine or the log.
+func (s *shard[M]) finishAppend() {
+	a := s.appending
+	if a == nil {
+		return
+	}
+	<-a.done
+	if s.appending = nil; a.err == nil {
+		s.pause = 0
+	}
+	s.afterAppend(a.end, a.replies, a.err)
+}
