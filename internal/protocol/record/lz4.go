@@ -35,6 +35,11 @@ const (
 var errLZ4 = errors.New("malformed LZ4 frame")
 
 func decodeLZ4(dst, src []byte, limit int, magic int8) ([]byte, error) {
+	return decodeLZ4Blocks(dst, src, limit, magic, nil)
+}
+
+// decodeLZ4Blocks accumulates the blocks in dst, or passes each to yield if that is set.
+func decodeLZ4Blocks(dst, src []byte, limit int, magic int8, yield func([]byte) bool) ([]byte, error) {
 	dst = dst[:0]
 	if len(src) < 7 || binary.LittleEndian.Uint32(src) != lz4Magic {
 		return dst, errLZ4
@@ -83,6 +88,12 @@ func decodeLZ4(dst, src []byte, limit int, magic int8) ([]byte, error) {
 		var err error
 		if dst, err = appendLZ4Block(dst, block, stored, maxBlock, limit); err != nil {
 			return dst, err
+		}
+		if yield != nil {
+			if !yield(dst) {
+				return dst, nil
+			}
+			dst = dst[:0]
 		}
 	}
 }

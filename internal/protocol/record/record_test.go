@@ -339,10 +339,12 @@ func TestManyLargeSetsAreValidatedTwoAtATime(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	recompress := producerOptions()
+	recompress.Codec = Snappy // cannot be streamed
 	var wg sync.WaitGroup
 	for range 8 {
 		wg.Go(func() {
-			if v, err := Validate(slices.Clone(set), producerOptions()); err != nil || v.Records != 1 {
+			if v, err := Validate(slices.Clone(set), recompress); err != nil || v.Records != 1 {
 				t.Error(v.Records, err)
 			}
 			if len(large) > cap(large) {

@@ -33,6 +33,12 @@ func hasSnappyMagic(p []byte) bool {
 }
 
 func decodeSnappy(dst, src []byte, limit int) ([]byte, error) {
+	return decodeSnappyBlocks(dst, src, limit, nil)
+}
+
+// decodeSnappyBlocks accumulates the blocks in dst, or passes each to yield if that is
+// set. yield requires the framed format.
+func decodeSnappyBlocks(dst, src []byte, limit int, yield func([]byte) bool) ([]byte, error) {
 	dst = dst[:0]
 	if !hasSnappyMagic(src) {
 		return appendSnappyBlock(dst, src, limit)
@@ -56,6 +62,12 @@ func decodeSnappy(dst, src []byte, limit int) ([]byte, error) {
 			return dst, err
 		}
 		src = src[n:]
+		if yield != nil {
+			if !yield(dst) {
+				break
+			}
+			dst = dst[:0]
+		}
 	}
 	return dst, nil
 }

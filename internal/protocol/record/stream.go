@@ -3,8 +3,10 @@ package record
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
+	"iter"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -18,7 +20,7 @@ const maxStreamWindow = 8 << 20
 var errNoStream = errors.New("not a stream")
 
 // runCompressed is run for compressed records, holding no more than the codec's window
-// in memory. It returns errNoStream for codecs that cannot stream.
+// in memory. It returns errNoStream for input that cannot be streamed.
 func (w *walk) runCompressed(c Codec, src []byte, limit int, count int32) error {
 	in := &stream{left: limit}
 	switch c {
@@ -39,6 +41,13 @@ func (w *walk) runCompressed(c Codec, src []byte, limit int, count int32) error 
 		}
 		defer d.Close()
 		in.from = d
+	case LZ4, Snappy:
+		if c == Snappy && !hasSnappyMagic(src) { // a single block
+			return errNoStream
+		}
+		blocks := newBlockReader(c, src, limit)
+		defer blocks.stop()
+		in.from = blocks
 	default:
 		return errNoStream
 	}
@@ -183,4 +192,36 @@ func (w *walk) runStream(in *stream, count int32) error {
 		return invalid("batch has %d bytes after its %d records", n, count)
 	}
 	return nil
+}
+
+// blockReader decompresses an LZ4 or framed Snappy stream one block at a time.
+type blockReader struct {
+	next  func() ([]byte, bool)
+	stop  func()
+	block []byte
+	err   error // valid once next has returned false
+}
+
+func newBlockReader(c Codec, src []byte, limit int) *blockReader {
+	r := &blockReader{}
+	r.next, r.stop = iter.Pull(func(yield func([]byte) bool) {
+		if c == LZ4 {
+			_, r.err = decodeLZ4Blocks(nil, src, limit, 2, yield)
+		} else {
+			_, r.err = decodeSnappyBlocks(nil, src, limit, yield)
+		}
+	})
+	return r
+}
+
+func (r *blockReader) Read(p []byte) (int, error) {
+	for len(r.block) == 0 {
+		var ok bool
+		if r.block, ok = r.next(); !ok {
+			return 0, cmp.Or(r.err, io.EOF)
+		}
+	}
+	n := copy(p, r.block)
+	r.block = r.block[n:]
+	return n, nil
 }

@@ -38,7 +38,7 @@ func TestAStreamedWalkAgreesWithTheWalkInMemory(t *testing.T) {
 		case 1:
 			p = append(p, 0)
 		}
-		for _, c := range []Codec{Gzip, Zstd} {
+		for _, c := range []Codec{Gzip, Zstd, LZ4, Snappy} {
 			packed, err := compress(nil, c, 0, 2, p)
 			if err != nil {
 				t.Fatal(err)
@@ -58,7 +58,7 @@ func TestAStreamedWalkAgreesWithTheWalkInMemory(t *testing.T) {
 }
 
 func TestALargeSetIsNotHeldInMemory(t *testing.T) {
-	for _, c := range []Codec{Gzip, Zstd} {
+	for _, c := range []Codec{Gzip, Zstd, LZ4, Snappy} {
 		b := NewBuilder(BatchOptions{LeaderEpoch: NoLeaderEpoch, Codec: c})
 		b.Append(validateNow, nil, make([]byte, 100<<20))
 		b.Append(validateNow, nil, make([]byte, 100<<20))
