@@ -72,6 +72,16 @@ func (a Access) String() string {
 	return strings.Join(parts, "; ")
 }
 
+// maxDeniedBody is the largest denied controller request that is decoded. A larger
+// one gets only the top-level error.
+const maxDeniedBody = 1 << 20
+
+// FromController reports whether key is one of the requests that the controller
+// sends to brokers, whose size grows with the cluster.
+func FromController(key int16) bool {
+	return key == int16(kmsg.LeaderAndISR) || key == int16(kmsg.UpdateMetadata) || key == int16(kmsg.StopReplica)
+}
+
 // guard puts the check of onCluster in front of a handler.
 func (a Access) guard(handle func(*Broker, *Request)) func(*Broker, *Request) {
 	if a.denied == nil {
@@ -80,7 +90,7 @@ func (a Access) guard(handle func(*Broker, *Request)) func(*Broker, *Request) {
 	return func(b *Broker, q *Request) {
 		if b.allowsCluster(q, a.checks[0].op) {
 			handle(b, q)
-		} else if in := kmsg.RequestForKey(q.Key); q.Decode(in) {
+		} else if in := kmsg.RequestForKey(q.Key); FromController(q.Key) && len(q.Body) > maxDeniedBody || q.Decode(in) {
 			q.Reply(a.denied(in))
 		}
 	}

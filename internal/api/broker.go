@@ -100,6 +100,7 @@ type Broker struct {
 	AllOurs func() bool
 	// CheckConfig, optional, rejects per-broker dynamic values that cannot be applied.
 	CheckConfig func(next *config.Broker) error
+	Limits      Limits // optional
 	Log         *slog.Logger
 	// LogLevel is the level of Log; nil if it can't change.
 	LogLevel *slog.LevelVar

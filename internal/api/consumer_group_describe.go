@@ -27,6 +27,7 @@ func handleConsumerGroupDescribe(b *Broker, q *Request) {
 		return
 	}
 	r := kmsg.NewPtrConsumerGroupDescribeResponse()
+	in.Groups = limitRepeats(in.Groups)
 	r.Groups = make([]kmsg.ConsumerGroupDescribeResponseGroup, len(in.Groups))
 	on := b.Config.Load().Consumers()
 	all := gatherOf(q, len(in.Groups), func() { q.Reply(r) })

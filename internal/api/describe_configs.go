@@ -34,6 +34,7 @@ func handleDescribeConfigs(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
+	limitResourceRepeats(in)
 	for _, res := range in.Resources {
 		if !knownResource(res.ResourceType) { // Kafka rejects the whole request
 			b.replyConfigs(q, in, func(kmsg.DescribeConfigsRequestResource) ([]config.Entry, error) {
@@ -49,6 +50,18 @@ func handleDescribeConfigs(b *Broker, q *Request) {
 			}
 			return b.describe(ctx, res)
 		})
+	})
+}
+
+// limitResourceRepeats applies maxRepeats to the resources that ask for all configs.
+func limitResourceRepeats(in *kmsg.DescribeConfigsRequest) {
+	var named repeats[resourceKey]
+	in.Resources = slices.DeleteFunc(in.Resources, func(res kmsg.DescribeConfigsRequestResource) bool {
+		key := resourceKey{res.ResourceType, res.ResourceName}
+		if id, err := strconv.Atoi(key.name); err == nil && key.kind == brokerResource {
+			key.name = strconv.Itoa(id) // 1, +1 and 01 are the same broker
+		}
+		return len(res.ConfigNames) == 0 && named.excess(key)
 	})
 }
 

@@ -32,6 +32,7 @@ func handleDescribeGroups(b *Broker, q *Request) {
 		return
 	}
 	r := kmsg.NewPtrDescribeGroupsResponse()
+	in.Groups = limitRepeats(in.Groups)
 	r.Groups = make([]kmsg.DescribeGroupsResponseGroup, len(in.Groups))
 	all := gatherOf(q, len(in.Groups), func() { q.Reply(r) })
 	for i, id := range in.Groups {

@@ -22,11 +22,15 @@ func handleDescribeProducers(b *Broker, q *Request) {
 		return
 	}
 	r := kmsg.NewPtrDescribeProducersResponse()
+	var named repeats[wire.TopicPartition]
 	for _, t := range in.Topics {
 		topic := kmsg.NewDescribeProducersResponseTopic()
 		topic.Topic = t.Topic
 		allowed := b.allows(q, acl.Read, acl.Topic, t.Topic)
 		for _, index := range t.Partitions {
+			if named.excess(wire.TopicPartition{Topic: t.Topic, Partition: index}) {
+				continue
+			}
 			p := kmsg.NewDescribeProducersResponseTopicPartition()
 			p.Partition = index
 			if allowed {

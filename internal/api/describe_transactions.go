@@ -26,6 +26,7 @@ func handleDescribeTransactions(b *Broker, q *Request) {
 		return
 	}
 	r := kmsg.NewPtrDescribeTransactionsResponse()
+	in.TransactionalIDs = limitRepeats(in.TransactionalIDs)
 	r.TransactionStates = make([]kmsg.DescribeTransactionsResponseTransactionState, len(in.TransactionalIDs))
 	all := gatherOf(q, len(in.TransactionalIDs), func() { q.Reply(r) })
 	for i, id := range in.TransactionalIDs {

@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/replica"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/admission"
 )
 
 var _ = register(API{
@@ -102,8 +103,8 @@ type fetched struct {
 	hw, lso, start int64
 	bound          int64 // the offset up to which this client may read
 	slice          storage.Slice
-	converted      []byte // records in an old format, instead of slice
-	conversions    int64  // records in converted
+	converted      *Conversion     // sent instead of slice, if set
+	disk           *admission.Gate // bounds the reads of slice
 	aborted        []storage.AbortedTxn
 	withAborted    bool
 	diverging      storage.EpochEnd
@@ -114,7 +115,19 @@ func newFetched(p *fetchPartition) fetched {
 	return fetched{of: p, hw: -1, lso: -1, start: -1, diverging: storage.EpochEnd{Epoch: -1, EndOffset: -1}, preferred: -1}
 }
 
-func (f *fetched) size() int { return f.slice.Len + len(f.converted) }
+func (d *fetched) size() int {
+	if d.converted != nil {
+		return d.converted.size
+	}
+	return d.slice.Len
+}
+
+// release drops the records.
+func (d *fetched) release() {
+	d.converted.release()
+	d.slice.Release()
+	d.converted, d.slice = nil, storage.Slice{Spared: d.slice.Spared}
+}
 
 var fetchings = sync.Pool{New: func() any { return new(fetching) }}
 

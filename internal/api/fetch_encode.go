@@ -72,10 +72,8 @@ func (f *fetching) encodePartition(d *fetched, endpoints *leaderEndpoints) {
 		w.Int32(d.preferred) // -1 with records: anything else makes clients drop them
 	}
 	w.Length(flexible, d.size())
-	if d.converted != nil {
-		w.B = append(w.B, d.converted...)
-	} else {
-		q.InsertSlice(d.slice)
+	if d.size() > 0 {
+		q.Inserts = append(q.Inserts, Insert{At: len(w.B), Slice: d.slice, Converted: d.converted, Disk: d.disk})
 	}
 	if !flexible {
 		return

@@ -1,9 +1,6 @@
 package api
 
 import (
-	"io"
-
-	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
@@ -47,7 +44,7 @@ func (f *fetching) read() {
 // dropResults releases the results of an earlier read.
 func (f *fetching) dropResults() {
 	for i := range f.results {
-		f.results[i].slice.Release()
+		f.results[i].release()
 	}
 	clear(f.results)
 	f.results, f.bytes, f.failed = f.results[:0], 0, false
@@ -114,8 +111,11 @@ func (f *fetching) readPartitionOf(d *fetched, left int, minOne bool) {
 	if code == wire.KafkaStorageError && f.q.Version <= 5 {
 		code = wire.NotLeaderOrFollower // old clients don't know it, and must look for another leader
 	}
+	if code == wire.None && d.slice.Len > 0 {
+		d.disk = f.b.Limits.disks.Reads(log.Dir())
+	}
 	if d.code = code; code != wire.None {
-		d.slice.Release()
+		d.release()
 		*d = newFetched(p)
 		d.code = code
 	}
@@ -212,79 +212,4 @@ func (f *fetching) readLog(d *fetched, log *storage.Log, left int, minOne bool) 
 		}
 	}
 	return wire.None
-}
-
-// convert down-converts the records to the client's format
-// (KafkaApis.maybeConvertFetchedData). A transaction marker, or a batch whose last
-// records were compacted away, converts to nothing, and the client would fetch the
-// same offset forever; it gets the next record instead. Before version 3, a record
-// above the client's size limit is sent truncated, which signals that it is too large.
-func (f *fetching) convert(d *fetched, log *storage.Log) wire.Code {
-	v, c := f.q.Version, log.Config()
-	if v < 10 && record.Codec(c.Compression) == record.Zstd {
-		return wire.UnsupportedCompressionType
-	}
-	if v > 3 || d.slice.Len == 0 {
-		return wire.None
-	}
-	o := record.ConvertOptions{Magic: 1, FirstOffset: d.of.offset}
-	if v <= 1 {
-		o.Magic = 0
-	}
-	most := d.slice.Len
-	for from, again := d.of.offset, false; ; again = true {
-		set := make([]byte, d.slice.Len)
-		if n, err := d.slice.ReadAt(set, 0); n < len(set) && err != nil && err != io.EOF {
-			return storage.Code(err)
-		}
-		d.slice.Release()
-		d.slice = storage.Slice{Spared: d.slice.Spared}
-		if !c.MessageDownconversionEnable && newerThan(set, o.Magic) {
-			return wire.UnsupportedVersion
-		}
-		converted, err := record.ConvertDown(set, o)
-		if err != nil && len(converted) == 0 {
-			return record.CodeOf(err)
-		}
-		if again && v < 3 && len(converted) > most {
-			if most >= record.MinEntryPrefix { // less is of no use
-				d.converted = converted[:most]
-			}
-			return wire.None
-		}
-		if d.converted = converted; len(converted) > 0 {
-			d.conversions = convertedRecords(set, o)
-			return wire.None
-		}
-		if from = max(from, endOf(set)); from >= d.bound {
-			return wire.None
-		}
-		next, err := log.Read(from, most, d.bound, true)
-		if err != nil {
-			return storage.Code(err)
-		}
-		if d.slice = next; next.Len == 0 {
-			return wire.None
-		}
-	}
-}
-
-// endOf returns the offset after the last complete entry of a set, or -1.
-func endOf(set []byte) int64 {
-	end := int64(-1)
-	for s := record.Split(set); s.Next(); {
-		end = s.Batch().NextOffset()
-	}
-	return end
-}
-
-// newerThan reports whether a set has an entry of a newer format than magic.
-func newerThan(set []byte, magic int8) bool {
-	s := record.Split(set)
-	for s.Next() {
-		if s.Batch().Magic() > magic {
-			return true
-		}
-	}
-	return false
 }

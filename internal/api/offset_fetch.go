@@ -55,6 +55,7 @@ func handleOffsetFetch(b *Broker, q *Request) {
 			asked[0].Topics = append(asked[0].Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: in.Topics[i].Topic, Partitions: in.Topics[i].Partitions})
 		}
 	}
+	asked = limitOffsetRepeats(asked)
 	results := make([]*kmsg.OffsetFetchResponseGroup, len(asked))
 	all := gatherOf(q, len(asked), func() { replyOffsets(q, asked, results) })
 	for i := range asked {
@@ -182,4 +183,20 @@ func (b *Broker) committedOffset(ctx context.Context, group, topic string, parti
 		return -1, err
 	}
 	return offset, nil
+}
+
+// limitOffsetRepeats applies maxRepeats to whole groups and to single partitions.
+func limitOffsetRepeats(asked []kmsg.OffsetFetchRequestGroup) []kmsg.OffsetFetchRequestGroup {
+	type key struct {
+		group, topic string
+		partition    int32
+	}
+	var whole repeats[string]
+	var named repeats[key]
+	return slices.DeleteFunc(asked, func(g kmsg.OffsetFetchRequestGroup) bool {
+		for i, t := range g.Topics {
+			g.Topics[i].Partitions = slices.DeleteFunc(t.Partitions, func(p int32) bool { return named.excess(key{g.Group, t.Topic, p}) })
+		}
+		return g.Topics == nil && whole.excess(g.Group)
+	})
 }

@@ -242,7 +242,7 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 		d.code = code
 		return
 	}
-	checked, err := record.Validate(records, validateOptions(log.Config(), p.q.Version, p.now))
+	checked, err := p.b.Limits.validate(records, validateOptions(log.Config(), p.q.Version, p.now))
 	switch {
 	case err != nil:
 		d.code = record.CodeOf(err)

@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/security"
 	"barnabas/internal/security/quota"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/admission"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -57,8 +58,24 @@ type Conn struct {
 // Insert is a run of file bytes that is sent in the middle of a response. The
 // server sends it without copying where it can, then releases it.
 type Insert struct {
-	At    int // how many bytes of W come before
-	Slice storage.Slice
+	At        int // how many bytes of W come before
+	Slice     storage.Slice
+	Converted *Conversion     // if set, read from it instead of Slice
+	Disk      *admission.Gate // to be held while Slice's descriptor is read directly
+}
+
+// Len returns the number of bytes to send.
+func (i *Insert) Len() int {
+	if i.Converted != nil {
+		return i.Converted.size
+	}
+	return i.Slice.Len
+}
+
+// Release must be called exactly once, whether or not the bytes were sent.
+func (i *Insert) Release() {
+	i.Converted.release()
+	i.Slice.Release()
 }
 
 // Request is one client request and the buffer for its response.
@@ -125,13 +142,6 @@ func (q *Request) Later(f func(*Request)) {
 	q.Resume(q, q.timed(f))
 }
 
-// InsertSlice puts file bytes at this point of the response.
-func (q *Request) InsertSlice(s storage.Slice) {
-	if s.Len > 0 {
-		q.Inserts = append(q.Inserts, Insert{At: len(q.W.B), Slice: s})
-	}
-}
-
 // Reply sends a kmsg response at the request's version.
 func (q *Request) Reply(r kmsg.Response) {
 	q.write(r)
@@ -150,7 +160,11 @@ func (q *Request) write(r kmsg.Response) {
 // Trailing bytes are ignored, as in Kafka.
 func (q *Request) Decode(r kmsg.Request) bool {
 	r.SetVersion(q.Version)
-	if err := r.ReadFrom(q.Body); err != nil || hasForbiddenNull(r, q.Body) {
+	body, ok := q.inspect(r)
+	if !ok {
+		return false
+	}
+	if err := r.ReadFrom(body); err != nil || hasForbiddenNull(r, body) {
 		q.malformed()
 		return false
 	}

@@ -141,8 +141,8 @@ func (f *fetching) countTraffic(d *fetched) {
 		f.b.Replicas.Counters().ReplicationBytesOut.Add(bytes)
 	default:
 		p.Count(replica.BytesOut, bytes)
-		if d.conversions > 0 {
-			p.Count(replica.FetchConversions, d.conversions)
+		if d.converted != nil && d.converted.records > 0 {
+			p.Count(replica.FetchConversions, d.converted.records)
 		}
 	}
 }

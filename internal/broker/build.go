@@ -199,12 +199,13 @@ func (b *Broker) serve(ctx context.Context) error {
 	}
 	b.api.RackAware = c.String("replica.selector.class") == "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 	b.api.ProducerIDs = b.newProducerIDs(c)
+	memoryLimit := admission.MemoryLimit()
+	b.api.Limits = api.NewLimits(b.admission, b.disks, memoryLimit)
 	b.handlers.Store(b.api)
 	b.onClose("handlers", func() error { b.api.Close(); return nil })
 	b.warnIfFewDescriptors(c)
 	of := server.NewAddressLimits(b.log)
 	of.Refresh(ctx, c)
-	memoryLimit := admission.MemoryLimit()
 	s, err := server.New(server.Options{
 		Listeners: b.listeners.Initial(), Broker: b.api, Quotas: b.quotas, Limits: b.limits(c, of),
 		Admission: b.admission, MemoryLimit: memoryLimit, QueuedBytes: queuedBytes(c, memoryLimit),

@@ -3,6 +3,8 @@ package server
 import (
 	"time"
 
+	"barnabas/internal/api"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -32,7 +34,7 @@ const (
 func (c *conn) promote(key int16) {
 	switch now := c.standing.Load(); {
 	case now == interBroker || c.in.authenticating():
-	case fromController(key) || key == int16(kmsg.AlterPartition):
+	case api.FromController(key) || key == int16(kmsg.AlterPartition):
 		c.standing.Store(interBroker)
 	case now == anonymous:
 		c.standing.CompareAndSwap(anonymous, ordinary)

@@ -122,11 +122,7 @@ var listsState = func() (lists [apiKeys]bool) {
 // memory limit. The controller's requests are exempt: the broker cannot work
 // without them, and large ones are decoded only for an authorized sender.
 func (s *Server) fitsProcess(a *api.API, size int) bool {
-	return int64(size)*int64(1+a.Expansion) <= s.o.MemoryLimit/2 || fromController(a.Key)
-}
-
-func fromController(key int16) bool {
-	return key == int16(kmsg.LeaderAndISR) || key == int16(kmsg.UpdateMetadata) || key == int16(kmsg.StopReplica)
+	return int64(size)*int64(1+a.Expansion) <= s.o.MemoryLimit/2 || api.FromController(a.Key)
 }
 
 // sendLarge sends a response above smallResponse. While other requests wait for

@@ -56,7 +56,7 @@ func (r *request) recycle() {
 	r.claim.Release()
 	r.responseClaim.Release()
 	for i := range r.Inserts {
-		r.Inserts[i].Slice.Release()
+		r.Inserts[i].Release()
 	}
 	clear(r.Inserts)
 	w := r.W.B[:0]

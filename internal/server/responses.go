@@ -265,7 +265,7 @@ func (c *conn) logCanceled(r *request) {
 func (c *conn) send(r *request) error {
 	n := len(r.W.B) - 4
 	for i := range r.Inserts {
-		n += r.Inserts[i].Slice.Len
+		n += r.Inserts[i].Len()
 	}
 	if n > 1<<31-1 {
 		return errResponseTooLarge

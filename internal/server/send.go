@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"barnabas/internal/api"
-	"barnabas/internal/storage"
 	"barnabas/internal/sys/poll"
 )
 
@@ -124,8 +123,8 @@ func (s *sender) send(b []byte, inserts []api.Insert) error {
 	}
 	total, large := len(b), false
 	for i := range inserts {
-		total += inserts[i].Slice.Len
-		large = large || s.isLarge(inserts[i].Slice)
+		total += inserts[i].Len()
+		large = large || s.isLarge(&inserts[i])
 	}
 	most := gatherMax
 	if s.tls {
@@ -144,7 +143,7 @@ func (s *sender) send(b []byte, inserts []api.Insert) error {
 			return err
 		}
 		at = ins.At
-		if err := g.addFile(ins.Slice); err != nil {
+		if err := g.addInsert(ins); err != nil {
 			return err
 		}
 	}
@@ -154,8 +153,9 @@ func (s *sender) send(b []byte, inserts []api.Insert) error {
 	return g.flush()
 }
 
-func (s *sender) isLarge(f storage.Slice) bool {
-	if s.raw == nil || s.tls || s.parked || f.Len < minSendfile {
+func (s *sender) isLarge(ins *api.Insert) bool {
+	f := ins.Slice
+	if s.raw == nil || ins.Converted != nil || s.tls || s.parked || f.Len < minSendfile {
 		return false
 	}
 	_, ok := f.File.Fd()
@@ -183,22 +183,28 @@ func (g *gather) add(b []byte) error {
 	return nil
 }
 
-func (g *gather) addFile(f storage.Slice) error {
-	if g.s.isLarge(f) {
+func (g *gather) addInsert(ins *api.Insert) error {
+	f, size := ins.Slice, ins.Len()
+	if g.s.isLarge(ins) {
 		if err := g.flush(); err != nil {
 			return err
 		}
 		fd, _ := f.File.Fd()
-		return g.s.sendfile(fd, f.Pos, f.Len)
+		return g.s.sendfile(fd, f.Pos, f.Len, ins.Disk)
 	}
-	for off := 0; off < f.Len; {
+	for off := 0; off < size; {
 		if g.n == len(g.buf.b) {
 			if err := g.flush(); err != nil {
 				return err
 			}
 		}
-		n := min(len(g.buf.b)-g.n, f.Len-off)
-		if m, err := f.ReadAt(g.buf.b[g.n:g.n+n], int64(off)); m < n {
+		n := min(len(g.buf.b)-g.n, size-off)
+		if ins.Converted != nil {
+			var err error
+			if n, err = ins.Converted.Read(g.buf.b[g.n : g.n+n]); err != nil {
+				return err
+			}
+		} else if m, err := f.ReadAt(g.buf.b[g.n:g.n+n], int64(off)); m < n {
 			return errors.Join(errShrunk, err)
 		}
 		g.n += n

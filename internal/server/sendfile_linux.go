@@ -1,6 +1,8 @@
 package server
 
 import (
+	"barnabas/internal/sys/admission"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -11,6 +13,7 @@ const canSendfile = true
 type fileSender struct {
 	fd   uintptr
 	pos  int64
+	disk *admission.Gate
 	n    int // bytes wanted, then bytes sent
 	err  error
 	cork int
@@ -24,9 +27,9 @@ func (f *fileSender) init() {
 
 // sendfile sends n bytes of a file, starting at pos. It leaves the descriptor's offset
 // alone, so all readers of a segment share one descriptor.
-func (s *sender) sendfile(fd uintptr, pos int64, n int) error {
+func (s *sender) sendfile(fd uintptr, pos int64, n int, disk *admission.Gate) error {
 	f := &s.file
-	f.fd, f.pos = fd, pos
+	f.fd, f.pos, f.disk = fd, pos, disk
 	for n > 0 {
 		s.arm()
 		f.n = min(n, sendChunk)
@@ -48,6 +51,8 @@ func (s *sender) sendfile(fd uintptr, pos int64, n int) error {
 // trySend is retried whenever the socket becomes writable, until it returns true. The
 // kernel advances f.pos.
 func (f *fileSender) trySend(socket uintptr) bool {
+	f.disk.Enter() // the socket does not block, but the disk may
+	defer f.disk.Leave()
 	for {
 		sent, err := unix.Sendfile(int(socket), int(f.fd), &f.pos, f.n)
 		switch err {

@@ -2,7 +2,11 @@
 
 package server
 
-import "errors"
+import (
+	"errors"
+
+	"barnabas/internal/sys/admission"
+)
 
 // Elsewhere file bytes are copied: sendfile's interface differs on each system.
 const canSendfile = false
@@ -11,6 +15,6 @@ type fileSender struct{}
 
 func (*fileSender) init() {}
 
-func (s *sender) sendfile(uintptr, int64, int) error { return errors.ErrUnsupported }
+func (s *sender) sendfile(uintptr, int64, int, *admission.Gate) error { return errors.ErrUnsupported }
 
 func (s *sender) cork(bool) {}

@@ -187,3 +187,45 @@ func TestBrokerOutlivesItsOutputAndShutsDownOnHangup(t *testing.T) {
 	check(t, cmd.Process.Signal(syscall.SIGHUP))
 	check(t, cmd.Wait())
 }
+
+func TestSlowOldConsumersStayWithinTheMemoryLimit(t *testing.T) {
+	const partitions, consumers = 16, 12
+	b := startUnder(t, "export GOMEMLIMIT=128MiB")
+	topic, producer := raw.NewTopic(t, b.Addr, partitions), dial(t, b.Addr)
+	fetch := &kmsg.FetchRequest{Version: 3, ReplicaID: -1, MaxBytes: 50 << 20, Topics: []kmsg.FetchRequestTopic{{Topic: topic}}}
+	for p := range int32(partitions) {
+		r := produceRequest(t, topic, p, record.None, 900, 1000)
+		_, err := producer.Write(frame(r))
+		check(t, err)
+		checkProduced(t, producer, r)
+		fetch.Topics[0].Partitions = append(fetch.Topics[0].Partitions, kmsg.FetchRequestTopicPartition{Partition: p, PartitionMaxBytes: 1 << 20})
+	}
+	var size [4]byte
+	for range consumers { // each stops reading after the response's size
+		nc := dial(t, b.Addr)
+		_, err := nc.Write(frame(fetch))
+		check(t, err)
+		_, err = io.ReadFull(nc, size[:])
+		check(t, err)
+	}
+	nc := dial(t, b.Addr)
+	_, err := nc.Write(frame(fetch))
+	check(t, err)
+	response, err := receive(nc, fetch)
+	check(t, err)
+	for _, p := range response.(*kmsg.FetchResponse).Topics[0].Partitions {
+		if len(p.RecordBatches) < 900*1000 {
+			t.Errorf("partition %d: %d bytes, error code %d", p.Partition, len(p.RecordBatches), p.ErrorCode)
+		}
+	}
+	checkPeakMemory(t, b, 128)
+}
+
+func TestHighlyCompressedBatchesStayWithinTheMemoryLimit(t *testing.T) {
+	b := startUnder(t, "export GOMEMLIMIT=256MiB", "message.max.bytes=4000000")
+	topic := raw.NewTopic(t, b.Addr, 1)
+	for _, codec := range []record.Codec{record.Gzip, record.Snappy, record.LZ4, record.Zstd} {
+		produceAtOnce(t, b.Addr, 10, produceRequest(t, topic, 0, codec, 32, 1<<20))
+	}
+	checkPeakMemory(t, b, 256)
+}
