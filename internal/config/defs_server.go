@@ -53,7 +53,7 @@ var serverDefinitions = []Definition{
 	def("num.network.threads", TypeInt, "3", atLeast(1), High, ClusterWide,
 		"Connections are served by goroutines on all cores; GOMAXPROCS limits the cores.").unused(),
 	def("queued.max.request.bytes", TypeLong, "-1", anything, Medium, ReadOnly,
-		"Memory limit for in-flight requests; -1 selects the built-in limit of 256 MiB."),
+		"Memory limit for in-flight requests; -1 selects an eighth of the process's memory limit, at most 256 MiB."),
 	def("queued.max.requests", TypeInt, "500", atLeast(1), High, ReadOnly,
 		"There is no request queue; queued.max.request.bytes bounds in-flight requests.").unused(),
 	def("quota.window.num", TypeInt, "11", atLeast(1), Low, ReadOnly,

@@ -75,7 +75,8 @@ log directory. No formatting step is needed. Other KRaft configurations and dire
 
 ## Defaults that differ from Kafka's
 
-~queued.max.request.bytes~ defaults to 256 MiB, or to ~socket.request.max.bytes~ if that is larger. ~socket.send.buffer.bytes~ and
+~queued.max.request.bytes~ defaults to 256 MiB, or to ~socket.request.max.bytes~ if that is larger, but to at most an eighth of the
+[memory limit](operations/sizing.md). ~socket.send.buffer.bytes~ and
 ~socket.receive.buffer.bytes~ default to -1. On the embedded ZooKeeper these defaults also apply:
 
 | property | default |
