@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/test/load"
 	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -153,8 +154,11 @@ func TestACorruptOffsetCommitIsAnErrorUntilItIsRepaired(t *testing.T) {
 		t.Fatalf("OffsetFetch succeeded without the commit: %+v", response.Groups[0])
 	}
 	c.brokers[3].Restart(t)
-	fetched, err := admin.FetchOffsets(deadline(t), "group")
-	must(t, err)
+	var fetched kadm.OffsetResponses
+	real.Until(t, time.Minute, "OffsetFetch succeeds", func() bool {
+		fetched, err = admin.FetchOffsets(deadline(t), "group")
+		return err == nil
+	})
 	if o, _ := fetched.Lookup("orders", 0); o.At != 42 {
 		t.Errorf("fetched %+v, want offset 42", o)
 	}
@@ -171,8 +175,9 @@ func TestALossWithoutAnIntactCopyIsNamedAndCanBeAccepted(t *testing.T) {
 	c.removeSegments(2, "single", 0, 2)
 	c.brokers[2].Restart(t)
 	c.untilWhy("orders", "offsets 20-20 are corrupt on broker 1")
+	c.untilWhy("orders", "offsets 20-20 are corrupt on broker 2")
 	c.untilWhy("orders", "broker 1: its copy is damaged")
-	c.untilISR("orders", 1, 2)
+	load.UntilEach(t, c.admin, 0, "orders", 1, "both replicas in sync", func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) == 2 })
 	accept := strings.Replace(regexp.MustCompile(`accept-loss .*`).FindString(barnabas(t, "why", "orders", "--bootstrap-server", c.addr)), "HOST:PORT", c.addr, 1)
 	rejected(t, "nothing was changed", strings.Fields(strings.Replace(accept, "20-20", "21-30", 1))...)
 	rejected(t, "FIRST-LAST", strings.Fields(strings.Replace(accept, "20-20", "20", 1))...)
