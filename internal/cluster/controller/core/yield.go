@@ -14,7 +14,7 @@ func yields(resp *kmsg.LeaderAndISRResponseTopicPartition) (found bool) {
 	return found
 }
 
-// leadershipYielded replaces a leader whose disk is full, where another in-sync replica
+// leadershipYielded replaces a leader with a full disk or a damaged log, if another in-sync replica
 // is live. The replica leaves the ISR but stays online, so its topic can be deleted.
 func (m *Machine) leadershipYielded(id int32, parts []*partition, then func()) {
 	handOver := func(p *partition) (znode.PartitionState, string) {
@@ -25,7 +25,7 @@ func (m *Machine) leadershipYielded(id int32, parts []*partition, then func()) {
 		}
 		s, _ = withoutReplicas(s, []int32{id})
 		s.Leader = candidates[next]
-		return s, "the leader's disk is full"
+		return s, "the leader's disk is full or its log is damaged"
 	}
 	m.updateStates(parts, handOver, func(moved []*partition) {
 		for _, p := range moved {
