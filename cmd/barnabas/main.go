@@ -49,7 +49,7 @@ func root() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:           "barnabas",
 		Short:         "A Kafka broker in one static binary, with its own ZooKeeper",
-		Version:       version + " (compatible with Apache Kafka 3.9.1 in ZooKeeper mode)\ncommit " + revision(),
+		Version:       version + " (answers as Apache Kafka 3.9.1 in ZooKeeper mode)\ncommit " + revision(),
 		SilenceUsage:  true,
 		SilenceErrors: true,
 
