@@ -10,7 +10,7 @@ import (
 )
 
 // The LZ4 frame as Kafka's clients write and read it (classes
-// KafkaLZ4BlockOutputStream and KafkaLZ4BlockInputStream), all little end first:
+// KafkaLZ4BlockOutputStream and KafkaLZ4BlockInputStream), all little-endian:
 //
 //	0  magic        04 22 4d 18
 //	4  flags        bits 6-7 version (1), 5 blocks are independent (must be 1),
@@ -105,7 +105,7 @@ func appendLZ4Block(dst, block []byte, stored bool, maxBlock, limit int) ([]byte
 		}
 		return append(dst, block...), nil
 	}
-	// A byte of a block makes at most 255 bytes.
+	// One byte of a block decodes to at most 255 bytes.
 	most := min(maxBlock, 255*len(block)+16, limit-len(dst)+1)
 	dst = slices.Grow(dst, most)
 	k, err := lz4.UncompressBlock(block, dst[len(dst):len(dst)+most])
