@@ -61,7 +61,7 @@ func loadPKCS12(data []byte, password string) (c pkcs12Content, err error) {
 		return c, ErrFormat
 	}
 	if hasMAC {
-		if err := verifyMAC(store.AuthSafe.Raw, store.MAC.FullBytes, password); err != nil {
+		if err := verifyMAC(dataSection(content), store.MAC.FullBytes, password); err != nil {
 			return c, err
 		}
 	}
@@ -175,10 +175,13 @@ func keyBag(kind int, key []byte) []byte {
 	return element(tagSequence, rsadsiOID(1, 12, 10, 1, kind), element(tagExplicit0, key))
 }
 
-// plainSection returns a ContentInfo of type data with a list of elements.
-func plainSection(list ...[]byte) []byte {
-	return element(tagSequence, rsadsiOID(1, 7, 1), element(tagExplicit0, element(tagOctetString, element(tagSequence, list...))))
+// dataSection returns a ContentInfo of type data.
+func dataSection(content []byte) []byte {
+	return element(tagSequence, rsadsiOID(1, 7, 1), element(tagExplicit0, element(tagOctetString, content)))
 }
+
+// plainSection returns a section with a list of elements.
+func plainSection(list ...[]byte) []byte { return dataSection(element(tagSequence, list...)) }
 
 // sealPKCS12 returns a store of these sections. It never leaves memory; its MAC
 // (RFC 9579) is there because the library needs one.

@@ -29,8 +29,9 @@ func openPKCS12(data []byte, s Store) (pkcs12Content, error) {
 	return c, nil
 }
 
-func issuedBy(c, ca *x509.Certificate) bool {
-	return !bytes.Equal(c.RawIssuer, c.RawSubject) && bytes.Equal(ca.RawSubject, c.RawIssuer) && c.CheckSignatureFrom(ca) == nil
+// namesIssuer reports whether c names ca as its issuer.
+func namesIssuer(c, ca *x509.Certificate) bool {
+	return !bytes.Equal(c.RawIssuer, c.RawSubject) && bytes.Equal(ca.RawSubject, c.RawIssuer)
 }
 
 // chain returns the certificate of a key and its issuers. PKCS12 keeps the
@@ -40,7 +41,8 @@ func (c pkcs12Content) chain(key any) (chain []*x509.Certificate) {
 		if len(chain) == 0 {
 			return certifies(cert, key)
 		}
-		return !slices.ContainsFunc(chain, cert.Equal) && issuedBy(chain[len(chain)-1], cert)
+		last := chain[len(chain)-1]
+		return !slices.ContainsFunc(chain, cert.Equal) && namesIssuer(last, cert) && last.CheckSignatureFrom(cert) == nil
 	}
 	all := slices.Concat(c.certs, c.trusted)
 	for i := slices.IndexFunc(all, next); i >= 0; i = slices.IndexFunc(all, next) {
@@ -80,7 +82,7 @@ func (pkcs12Format) trusted(data []byte, s Store) ([][]byte, error) {
 			continue
 		}
 		end := first + 1
-		for end < len(rest) && issuedBy(rest[end-1], rest[end]) {
+		for end < len(rest) && namesIssuer(rest[end-1], rest[end]) { // not by signature, which may be SHA-1
 			end++
 		}
 		certs, lastIssuer = append(certs, rest[first]), slices.Clone(rest[end-1:end])

@@ -75,15 +75,35 @@ func TestPKCS12StoresThatJavaOpens(t *testing.T) {
 	for _, ca := range []string{"other", "ca"} {
 		w.run("keytool -J-XX:TieredStopAtLevel=1 -importcert -noprompt -keystore plain -storepass secret -alias " + ca + " -file " + ca + ".pem")
 	}
-	ders, err := decode(Store{Location: w.path("plain"), Password: "secret"}, format.trusted)
-	var trusted []string
+	if got := w.trusted("plain"); got != "localhost other ca" {
+		t.Errorf("trusted %q", got)
+	}
+}
+
+func TestTheIssuerInAKeyEntryIsNotTrusted(t *testing.T) {
+	w := workshop{t, t.TempDir()}
+	w.certificate("ca", "/CN=ca", "", authority)
+	w.certificate("other", "/CN=other", "", authority)
+	w.certificate("leaf", "/CN=localhost", "ca", "", "-sha1")
+	w.run("openssl pkcs12 -export -inkey leaf.key -in leaf.pem -certfile ca.pem -out store -passout pass:secret")
+	w.run("keytool -J-XX:TieredStopAtLevel=1 -importcert -noprompt -keystore store -storepass secret -alias other -file other.pem")
+	if got := w.trusted("store"); got != "localhost other" {
+		t.Errorf("trusted %q", got)
+	}
+}
+
+// trusted returns the common names of what a store trusts.
+func (w workshop) trusted(store string) string {
+	ders, err := decode(Store{Location: w.path(store), Password: "secret"}, format.trusted)
+	if err != nil {
+		w.Fatal(err)
+	}
+	var names []string
 	for _, der := range ders {
 		c, _ := x509.ParseCertificate(der)
-		trusted = append(trusted, c.Subject.CommonName)
+		names = append(names, c.Subject.CommonName)
 	}
-	if err != nil || strings.Join(trusted, " ") != "localhost other ca" {
-		t.Errorf("trusted %q, %v", trusted, err)
-	}
+	return strings.Join(names, " ")
 }
 
 func TestCertificatesWithAMissingLineOrWithoutArmor(t *testing.T) {
