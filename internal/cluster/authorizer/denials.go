@@ -63,6 +63,10 @@ func (a *Authorizer) Denied(d Denial, now time.Time) {
 func (a *Authorizer) Denials() int64 { return a.denials.total.Load() }
 
 func (l *denialLog) allow(d Denial, now time.Time) bool {
+	// Suppressed denials stay out of distinct, which one client could otherwise fill.
+	if l.bySubject.Exhausted(d.Subject, now) || l.overall.Exhausted(struct{}{}, now) {
+		return false
+	}
 	_, ok := l.distinct.Allow(d, now)
 	if ok {
 		_, ok = l.bySubject.Allow(d.Subject, now)

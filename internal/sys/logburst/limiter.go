@@ -10,7 +10,7 @@ const (
 	Interval = 10 * time.Second
 	// maxKeys bounds a Limiter's memory. When it is reached the Limiter forgets
 	// all keys, and so errs on the side of logging.
-	maxKeys = 1024
+	maxKeys = 4096
 )
 
 // Limiter limits the lines of each key to Burst per Interval. The zero value
@@ -49,4 +49,12 @@ func (l *Limiter[K]) Allow(key K, now time.Time) (suppressed int, ok bool) {
 	}
 	l.mu.keys[key] = u
 	return suppressed, ok
+}
+
+// Exhausted reports whether Allow would suppress a line for key. It counts nothing.
+func (l *Limiter[K]) Exhausted(key K, now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	u := l.mu.keys[key]
+	return u.allowed >= max(l.Burst, 1) && now.Sub(u.since) < Interval
 }

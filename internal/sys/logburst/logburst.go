@@ -5,6 +5,7 @@ package logburst
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -64,7 +65,7 @@ func (l *Logger) Log(level slog.Level, message string, args ...any) {
 		if args[i] == "reason" {
 			k.reason, _ = args[i+1].(string)
 		} else if i == 0 {
-			subject, _ = args[1].(string)
+			subject = fmt.Sprint(args[1])
 		}
 	}
 	if !l.admit(k, subject) {

@@ -237,7 +237,7 @@ func (m *Machine) dropUnseenGrowth(name string, n znode.Topic, stat jute.Stat, p
 // rejectTopic marks a topic znode as invalid and logs it once.
 func (m *Machine) rejectTopic(name, why string) {
 	if !m.unreadable[name] {
-		m.warn("ignoring an invalid topic znode until it changes", "topic", name, "reason", why)
+		m.warn("ignoring an invalid topic znode until it changes", "topic", name, "err", why)
 	}
 	m.unreadable[name] = true
 }
