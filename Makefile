@@ -105,7 +105,7 @@ test: build
 		$(RACE) -p 3 -skip '$(LARGE)' $(RACED); \
 		$(RACE) -run ScrapesRunAlongside ./test/metrics; \
 		BARNABAS_SIMULATION_TIME=3m $(TEST) -run '^TestSimulation$$' ./test/simulation >"$$binary/simulation.json" | \
-			$(call unraced,Alloc|$(LARGE)|RandomOperations|CrashAnywhere); \
+			$(call unraced,Alloc|$(LARGE)|RandomOperations|CrashAnywhere|CrashLosesNo); \
 		cat "$$binary/simulation.json"; \
 	} | go run ./test/count
 

@@ -204,11 +204,17 @@ func TestRunningClusterChangesOverAndBack(t *testing.T) {
 			for _, m := range c.controllerLast() {
 				c.replace(m, "barnabas")
 			}
-			for _, m := range c.controllerLast() {
-				c.replace(m, v.version)
+			elect := func() {
+				c.barnabas("leader-election", "--bootstrap-server", c.machines[0].addr, "--election-type", "preferred", "--all-topic-partitions")
 			}
-			c.finish() // under load, Kafka 2.8 can hang in the election
-			c.barnabas("leader-election", "--bootstrap-server", c.machines[0].addr, "--election-type", "preferred", "--all-topic-partitions")
+			for i, m := range c.controllerLast() {
+				c.replace(m, v.version)
+				if i == 0 && v.version != "2.8.2" { // under load, Kafka 2.8 can hang in the election
+					elect()
+				}
+			}
+			c.finish()
+			elect()
 		})
 	}
 }

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"encoding/json"
 	"io"
 	"maps"
 	"net/http"
@@ -101,23 +102,29 @@ func TestReleasedHTTPRoutesAreServed(t *testing.T) {
 	if len(routes) < 20 {
 		t.Fatalf("the routes were not parsed: %v", routes)
 	}
-	statuses := func(binary string) map[string]int {
+	type response struct {
+		status int
+		json   bool // a route's own 404 is JSON, unlike that of a missing route
+	}
+	responses := func(binary string) map[string]response {
 		_, metrics, ui := startWithHTTP(t, binary)
-		got := map[string]int{}
+		got := map[string]response{}
 		for _, path := range []string{"/", "/metrics", "/metrics/", "/healthz", "/-/healthy", "/readyz", "/debug/pprof/"} {
-			got["http.listen: GET "+path], _ = request(t, "GET", metrics+path)
+			status, _ := request(t, "GET", metrics+path)
+			got["http.listen: GET "+path] = response{status: status}
 		}
 		for _, route := range routes {
 			method, path, _ := strings.Cut(route, " ")
-			got["ui.listen: "+route], _ = request(t, method, ui+path)
+			status, body := request(t, method, ui+path)
+			got["ui.listen: "+route] = response{status, json.Valid([]byte(body))}
 		}
 		return got
 	}
-	old, now := statuses(r.binary), statuses(real.Binary(t))
+	old, now := responses(r.binary), responses(real.Binary(t))
 	t.Log(old)
 	for route, want := range old {
-		if want == 0 || now[route] != want {
-			t.Errorf("%s: status %d, and %d in the release", route, now[route], want)
+		if want.status == 0 || now[route] != want {
+			t.Errorf("%s: %+v, and %+v in the release", route, now[route], want)
 		}
 	}
 }

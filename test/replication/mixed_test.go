@@ -83,7 +83,7 @@ func TestMixedClusterLosesNothing(t *testing.T) {
 	}
 	for i, c := range cases {
 		for j, controller := range []string{"kafka", "barnabas"} {
-			if i != j && !load.Soak() {
+			if i == j && !load.Soak() {
 				continue
 			}
 			t.Run(fmt.Sprintf("%s-ibp-%s-%s-is-controller", c.version, c.ibp, controller), func(t *testing.T) {

@@ -16,7 +16,7 @@ func TestDirectoriesMoveBetweenKafkaAndBarnabas(t *testing.T) {
 		{"barnabas", "3.9.1", "barnabas", "2.8.2"},
 	} {
 		for _, killed := range []bool{false, true} {
-			if killed != (i < 2) && !load.Soak() {
+			if killed != (i < 2) && i != 1 && !load.Soak() {
 				continue
 			}
 			name := "stopped"
