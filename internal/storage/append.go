@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/storage/producerstate"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -78,9 +79,9 @@ func (l *Log) Append(req AppendRequest) (AppendInfo, error) {
 	if err != nil {
 		return AppendInfo{}, err
 	}
-	var m marker
+	var m producerstate.Marker
 	if sum.control {
-		if m, err = readMarker(record.Batch(req.Records)); err != nil {
+		if m, err = producerstate.ReadMarker(record.Batch(req.Records)); err != nil {
 			return AppendInfo{}, fmt.Errorf("%w: %w", ErrInvalidBatch, err)
 		}
 	}
@@ -96,7 +97,7 @@ func (l *Log) Append(req AppendRequest) (AppendInfo, error) {
 	return info, l.afterAppend(info, len(req.Records))
 }
 
-func (l *Log) appendLocked(req AppendRequest, sum summary, m marker) (AppendInfo, error) {
+func (l *Log) appendLocked(req AppendRequest, sum summary, m producerstate.Marker) (AppendInfo, error) {
 	info := AppendInfo{MaxTimestamp: sum.maxTs, LogAppendTime: req.LogAppendTime, LogStartOffset: l.start.Load()}
 	if l.state.Load() != loaded {
 		return info, ErrClosed
@@ -107,17 +108,17 @@ func (l *Log) appendLocked(req AppendRequest, sum summary, m marker) (AppendInfo
 	if sum.producer {
 		b := record.Batch(req.Records)
 		if req.Origin == Client && !b.Control() {
-			if old, ok := l.mu.producers.duplicate(b); ok {
-				info.FirstOffset, info.LastOffset = old.firstOffset(), old.lastOffset
-				info.LogAppendTime, info.Duplicate = old.timestamp, true
+			if old, ok := l.mu.producers.Duplicate(b); ok {
+				info.FirstOffset, info.LastOffset = old.FirstOffset(), old.LastOffset
+				info.LogAppendTime, info.Duplicate = old.Timestamp, true
 				return info, nil
 			}
-			if l.mu.producers.mayRepeat(b) {
+			if l.mu.producers.MayRepeat(b) {
 				l.backfillLocked()
 				return l.appendLocked(req, sum, m)
 			}
 		}
-		if err := l.mu.producers.check(b, m, req.Origin, req.Verified); err != nil {
+		if err := l.mu.producers.Check(b, m, req.Origin == Client, req.Verified); err != nil {
 			return info, err
 		}
 	}
@@ -195,9 +196,9 @@ func (l *Log) appendFollowerLocked(set []byte, sum summary) (AppendInfo, error) 
 			l.epochs.clear() // as in Kafka: the latest epoch must not claim these records
 		}
 		if b.HasProducerID() {
-			m, err := marker{}, error(nil)
+			m, err := producerstate.Marker{}, error(nil)
 			if b.Control() {
-				m, err = readMarker(b)
+				m, err = producerstate.ReadMarker(b)
 			}
 			if err == nil {
 				l.applyLocked(b, m)
@@ -270,7 +271,7 @@ func (l *Log) writeLocked(set []byte, sum summary) error {
 		l.unstable.Store(sum.first) // before the high watermark can reach it
 	}
 	if n, err := ref.file.WriteAt(set, pos); err != nil || n < len(set) {
-		l.unstable.Store(l.mu.producers.firstUnstable(l.hw.Load()))
+		l.unstable.Store(l.mu.producers.FirstUnstable(l.hw.Load()))
 		return l.undoWriteLocked(ref, seg, pos, err)
 	}
 	if !seg.dirty.Load() {
@@ -373,13 +374,13 @@ func (l *Log) undoWriteLocked(ref *FileRef, seg *segment, pos int64, cause error
 	return err
 }
 
-func (l *Log) applyLocked(b record.Batch, m marker) {
-	done, ok := l.mu.producers.apply(b, m)
-	if ok && done.aborted {
-		l.active().txns.add(abortedTxn{done.txn.producer, done.txn.first, done.txn.last, done.stable})
+func (l *Log) applyLocked(b record.Batch, m producerstate.Marker) {
+	done, ok := l.mu.producers.Apply(b, m)
+	if ok && done.Aborted {
+		l.active().txns.add(done.Txn)
 	}
 	if ok || b.Transactional() || l.unstable.Load() >= 0 {
-		l.unstable.Store(l.mu.producers.firstUnstable(l.hw.Load()))
+		l.unstable.Store(l.mu.producers.FirstUnstable(l.hw.Load()))
 	}
 }
 
@@ -485,7 +486,7 @@ func (l *Log) rollLocked(base, now int64) error {
 	l.timeEntryLocked(old)
 	old.knownMax.Store(true)
 	old.active.Store(false)
-	l.mu.snapshots = append(l.mu.snapshots, pendingSnapshot{base, l.mu.producers.encode()})
+	l.mu.snapshots = append(l.mu.snapshots, pendingSnapshot{base, l.mu.producers.Encode()})
 	l.mu.jitter = jitter(l.config.Load())
 	segs := *l.segments.Load()
 	l.publish(append(segs[:len(segs):len(segs)], next))

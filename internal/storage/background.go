@@ -166,7 +166,7 @@ func (m *Manager) expireProducers(since time.Time) {
 			continue
 		}
 		l.mu.Lock()
-		l.mu.producers.expire(since.UnixMilli())
+		l.mu.producers.Expire(since.UnixMilli())
 		l.mu.Unlock()
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/storage/txnindex"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -35,7 +36,7 @@ func (r *cleanerRun) copyGroup(group []*segment) (*segment, error) {
 	}
 	defer file.Close()
 	c := &copying{file: file, base: base, index: newIndexer(int(l.config.Load().IndexIntervalBytes))}
-	r.txns.keep = nil
+	r.txns.Retained = nil
 	for _, s := range group {
 		if err := r.copySegment(c, s); err != nil {
 			return nil, err
@@ -49,7 +50,7 @@ func (r *cleanerRun) copyGroup(group []*segment) (*segment, error) {
 	}
 	c.index.finish(base)
 	for suffix, data := range map[string][]byte{
-		indexSuffix: c.index.offsets, timeIndexSuffix: c.index.times, txnIndexSuffix: formatTxnIndex(nil, r.txns.keep),
+		indexSuffix: c.index.offsets, timeIndexSuffix: c.index.times, txnIndexSuffix: txnindex.Append(nil, r.txns.Retained),
 	} {
 		if suffix == txnIndexSuffix && len(data) == 0 {
 			continue
@@ -68,7 +69,7 @@ func (r *cleanerRun) copyGroup(group []*segment) (*segment, error) {
 	s.lastTimeEntry = c.index.lastTs
 	s.knownMax.Store(true)
 	s.txns.reset()
-	s.txns.mu.all, s.txns.mu.saved = slices.Clone(r.txns.keep), len(r.txns.keep)
+	s.txns.mu.all, s.txns.mu.saved = slices.Clone(r.txns.Retained), len(r.txns.Retained)
 	err = l.dir().fs.SyncDir(l.path())
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, errStale // the partition was deleted
@@ -98,7 +99,7 @@ func (r *cleanerRun) copySegment(c *copying, s *segment) error {
 	}
 	c.modified = info.ModTime()
 	legacy := info.ModTime().UnixMilli() > r.legacyMs
-	r.txns.add(r.decided, s.base, r.endOf(s))
+	r.addAborts(r.txns, s.base, r.endOf(s))
 	return r.each(s, func(b record.Batch) error {
 		kept, err := r.filter(b, legacy)
 		if err != nil || len(kept) == 0 {
@@ -138,9 +139,9 @@ func (r *cleanerRun) write(c *copying) error {
 func (r *cleanerRun) filter(b record.Batch, legacyTombstones bool) (record.Batch, error) {
 	idle := false // aborted data, or a marker whose transaction has no records left
 	if b.Control() {
-		idle = r.txns.control(b)
+		idle = r.txns.Control(b)
 	} else {
-		idle = r.txns.data(b)
+		idle = r.txns.Data(b)
 	}
 	horizon, has := b.DeleteHorizon()
 	drop := idle
@@ -209,10 +210,10 @@ func (r *cleanerRun) lastOfProducer(b record.Batch) bool {
 	if !ok {
 		return false
 	}
-	if at.offset >= 0 {
-		return b.LastOffset() == at.offset
+	if at.Offset >= 0 {
+		return b.LastOffset() == at.Offset
 	}
-	return b.Control() && b.ProducerEpoch() == at.epoch
+	return b.Control() && b.ProducerEpoch() == at.Epoch
 }
 
 func headerOf(b record.Batch) record.BatchOptions {

@@ -40,7 +40,7 @@ func crashAt(t *testing.T, m *Manager, l *Log, mem *vfs.Mem, c *clock, how vfs.C
 func more(t *testing.T, m *Manager, l *Log, c *clock) {
 	t.Helper()
 	l.mu.Lock()
-	l.mu.producers.expire(1 << 62)
+	l.mu.producers.Expire(1 << 62)
 	l.mu.Unlock()
 	keyed(t, l, record.BatchOptions{}, 1, "x", "1")
 	roll(t, l)

@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage/compact"
+	"barnabas/internal/storage/producerstate"
 )
 
 // cleanerRun is the state of one cleaner thread. Its offset map and buffers stay small
@@ -28,20 +29,13 @@ type cleanerRun struct {
 	// State of the current pass.
 	job        cleaning
 	now        int64
-	txns       *cleanedTxns
+	txns       *compact.Transactions
 	decided    []*segment // all segments, for their transaction indexes: a marker may be in the active one
-	last       map[int64]lastRecord
+	last       map[int64]producerstate.LastBatch
 	deleteMs   int64
 	tombstones tombstoneVerdict
 	expired    int64 // the offset after the last tombstone or marker removed from this group
 	legacyMs   int64 // v0 and v1 tombstones are retained in segments modified after this
-}
-
-// lastRecord identifies the batch that must be retained to preserve a producer's
-// sequence.
-type lastRecord struct {
-	offset int64 // of its last batch, -1 when it sent none
-	epoch  int16
 }
 
 func newCleanerRun(k *cleaner) *cleanerRun {
@@ -83,7 +77,7 @@ func (r *cleanerRun) clean(job cleaning, now int64) error {
 		return r.done(job.limit)
 	}
 	r.legacyMs = r.legacyHorizon()
-	r.txns = newCleanedTxns()
+	r.txns = compact.NewTransactions()
 	if err := l.backfillBeforeRemoval(); err != nil {
 		return stale(err)
 	}
@@ -169,14 +163,14 @@ func (r *cleanerRun) aborted() error {
 // until the map is full.
 func (r *cleanerRun) readKeys() error {
 	segs := r.job.segments
-	txns := newCleanedTxns()
-	txns.add(r.decided, r.job.firstDirty, r.job.limit)
+	txns := compact.NewTransactions()
+	r.addAborts(txns, r.job.firstDirty, r.job.limit)
 	full := errors.New("full")
 	for i := max(floorSegment(segs, r.job.firstDirty), 0); i < len(segs) && segs[i].base < r.job.limit; i++ {
 		err := r.each(segs[i], func(b record.Batch) error {
 			if b.Control() {
-				txns.control(b)
-			} else if !txns.data(b) {
+				txns.Control(b)
+			} else if !txns.Data(b) {
 				if err := b.Each(0, func(x *record.Record) error {
 					if x.Key == nil || x.Offset < r.job.firstDirty {
 						return nil
@@ -280,18 +274,10 @@ func (r *cleanerRun) legacyHorizon() int64 {
 }
 
 // lastRecords returns the last batch of each active producer.
-func (l *Log) lastRecords() map[int64]lastRecord {
+func (l *Log) lastRecords() map[int64]producerstate.LastBatch {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	out := make(map[int64]lastRecord, len(l.mu.producers.byID))
-	for id, p := range l.mu.producers.byID {
-		at := lastRecord{-1, p.epoch}
-		if p.n > 0 {
-			at.offset = p.batches[p.n-1].lastOffset
-		}
-		out[id] = at
-	}
-	return out
+	return l.mu.producers.LastBatches()
 }
 
 // groups merges adjacent segments as long as they fit into one.
@@ -346,4 +332,13 @@ func (l *Log) dropCleaned() error {
 		}
 	}
 	return nil
+}
+
+// addAborts registers the aborted transactions that have records in [from, upTo).
+func (r *cleanerRun) addAborts(txns *compact.Transactions, from, upTo int64) {
+	for _, s := range r.decided {
+		s.txns.mu.Lock()
+		txns.Add(s.txns.mu.all, from, upTo)
+		s.txns.mu.Unlock()
+	}
 }

@@ -194,7 +194,7 @@ func TestCompactionLetsMarkersGoAfterTheirRecords(t *testing.T) {
 		}
 		if round == 1 {
 			l.mu.Lock()
-			l.mu.producers.expire(1 << 62)
+			l.mu.producers.Expire(1 << 62)
 			l.mu.Unlock()
 		}
 		keyed(t, l, record.BatchOptions{}, c.Now().UnixMilli(), "x", fmt.Sprint(round))

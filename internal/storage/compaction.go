@@ -96,8 +96,5 @@ func (l *Log) loadCompaction(end int64) error {
 func (l *Log) FirstOpenTransaction() (int64, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if open := l.mu.producers.ongoing; len(open) > 0 {
-		return open[0].first, true
-	}
-	return 0, false
+	return l.mu.producers.FirstOpen()
 }

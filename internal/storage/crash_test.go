@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/storage/producerstate"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -224,9 +225,9 @@ func (r *crashing) read(l *Log) (all []sent) {
 			b := sp.Batch()
 			x := sent{first: b.BaseOffset(), last: b.LastOffset(), pid: b.ProducerID(), seq: b.BaseSequence(), txn: b.Transactional()}
 			if b.Control() {
-				m, err := readMarker(b)
+				m, err := producerstate.ReadMarker(b)
 				must(r.t, err)
-				x.commit = m.kind == 1
+				x.commit = m.Kind == producerstate.Commit
 			}
 			all = append(all, x)
 			from = b.NextOffset()

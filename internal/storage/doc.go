@@ -31,6 +31,9 @@
 //	<log dir>/topic-P.<32 hex digits>-delete            a deleted partition awaiting removal
 //	<log dir>/topic-P.<32 hex digits>-future            a future log, see move
 //
+// Packages below this one hold the state and codecs that need none of the log's locks:
+// checkpoint, producerstate, txnindex and compact.
+//
 // The package does not validate or convert records (package record does), knows
 // nothing of replicas, and does not compute the high watermark.
 //

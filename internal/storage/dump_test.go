@@ -8,8 +8,8 @@ import (
 // dump shows the segments and producers of a log, for a failed run.
 func (l *Log) dump() string {
 	out := ""
-	for id, e := range l.mu.producers.byID {
-		out += fmt.Sprintf("producer %d %+v\n", id, *e)
+	for _, p := range l.mu.producers.Describe() {
+		out += fmt.Sprintf("producer %+v\n", p)
 	}
 	offs, _ := l.snapshotOffsets()
 	out += fmt.Sprintf("snapshots %v recovery %d\n", offs, l.recovery.Load())

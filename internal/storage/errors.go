@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/producerstate"
 )
 
 // The errors of this package; all but [CorruptionError] are compared with
@@ -25,13 +26,13 @@ var (
 	ErrBatchTooLarge = errors.New("record set is larger than a segment")
 	// ErrOutOfOrderSequence: an idempotent producer skipped a sequence, or repeated a
 	// batch that is no longer cached.
-	ErrOutOfOrderSequence = errors.New("producer sequence out of order")
+	ErrOutOfOrderSequence = producerstate.ErrOutOfOrderSequence
 	// ErrProducerFenced: the producer's epoch is older than one seen.
-	ErrProducerFenced = errors.New("producer epoch is fenced")
+	ErrProducerFenced = producerstate.ErrProducerFenced
 	// ErrInvalidTxnState: a batch does not fit the producer's transaction.
-	ErrInvalidTxnState = errors.New("invalid transaction state for batch")
+	ErrInvalidTxnState = producerstate.ErrInvalidTxnState
 	// ErrCoordinatorFenced: a transaction marker from an older coordinator.
-	ErrCoordinatorFenced = errors.New("transaction coordinator epoch is fenced")
+	ErrCoordinatorFenced = producerstate.ErrCoordinatorFenced
 	// ErrInvalidBatch: the record set is malformed.
 	ErrInvalidBatch = errors.New("malformed record set")
 	// ErrInconsistentTopicID: the directory belongs to another topic of the same name.

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"barnabas/internal/storage/producerstate"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -139,11 +140,11 @@ func (l *Log) checkpointHeld(last bool) error {
 	end := l.tail.end.Load()
 	snapshots := l.mu.snapshots
 	l.mu.snapshots = nil
-	known := len(l.mu.producers.byID) > 0 || l.snapshotAt >= 0 || len(snapshots) > 0 || l.active().size.Load() > snapshotWorth
+	known := l.mu.producers.Len() > 0 || l.snapshotAt >= 0 || len(snapshots) > 0 || l.active().size.Load() > snapshotWorth
 	l.sinceSnapshot += l.unsynced.Swap(0)
-	worth := last || int64(len(l.mu.producers.byID)*snapshotEntry) <= max(snapshotCheap, l.sinceSnapshot/snapshotShare)
+	worth := last || int64(l.mu.producers.Len()*producerstate.SnapshotEntrySize) <= max(snapshotCheap, l.sinceSnapshot/snapshotShare)
 	if known && worth && (last || end > l.recovery.Load()) && end != l.snapshotAt {
-		snapshots = append(snapshots, pendingSnapshot{end, l.mu.producers.encode()})
+		snapshots = append(snapshots, pendingSnapshot{end, l.mu.producers.Encode()})
 	}
 	l.unsyncedAt.Store(0)
 	l.mu.Unlock()
@@ -271,7 +272,7 @@ func (l *Log) syncNamed(name string) error {
 // usable. The caller holds maintenance.
 func (l *Log) keepProducers(first int64) error {
 	l.mu.Lock()
-	if len(l.mu.producers.byID) == 0 && l.snapshotAt < 0 {
+	if l.mu.producers.Len() == 0 && l.snapshotAt < 0 {
 		l.mu.Unlock()
 		return nil
 	}
@@ -290,7 +291,7 @@ func (l *Log) keepProducers(first int64) error {
 	p, from, err := l.producersAt(segs, first)
 	if err == nil && from < first { // a crash prevented its write
 		if err = l.flushTxns(segs); err == nil {
-			err = l.writeSnapshot(pendingSnapshot{first, p.encode()})
+			err = l.writeSnapshot(pendingSnapshot{first, p.Encode()})
 		}
 	}
 	if err != nil {

@@ -14,6 +14,8 @@ import (
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/checkpoint"
+	"barnabas/internal/storage/producerstate"
+	"barnabas/internal/storage/txnindex"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -54,11 +56,11 @@ func bounded(t *testing.T, input []byte, f func()) {
 // What is read, and written, is read as the same again.
 
 func FuzzTxnIndex(f *testing.F) {
-	f.Add(formatTxnIndex(nil, []abortedTxn{{1, 2, 3, 2}, {4, 2, 9, 10}}))
+	f.Add(txnindex.Append(nil, []txnindex.Entry{{ProducerID: 1, First: 2, Last: 3, LastStable: 2}, {ProducerID: 4, First: 2, Last: 9, LastStable: 10}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		bounded(t, b, func() {
-			all, err := parseTxnIndex(b)
-			if err == nil && !bytes.Equal(formatTxnIndex(nil, all), b) {
+			all, err := txnindex.Parse(b)
+			if err == nil && !bytes.Equal(txnindex.Append(nil, all), b) {
 				t.Fatal(all)
 			}
 		})
@@ -69,13 +71,13 @@ func FuzzSnapshot(f *testing.F) {
 	addFiles(f, "*-0/*.snapshot")
 	f.Fuzz(func(t *testing.T, b []byte) {
 		bounded(t, b, func() {
-			p, err := decodeProducers(b)
+			p, err := producerstate.Decode(b)
 			if err != nil {
 				return
 			}
-			again, err := decodeProducers(p.encode())
-			if err != nil || !reflect.DeepEqual(p.byID, again.byID) {
-				t.Fatal(err, p.byID, again)
+			again, err := producerstate.Decode(p.Encode())
+			if err != nil || !reflect.DeepEqual(p.LastBatches(), again.LastBatches()) || !bytes.Equal(p.Encode(), again.Encode()) {
+				t.Fatal(err, p, again)
 			}
 		})
 	})

@@ -197,8 +197,8 @@ func TestCheckpointsOfApacheKafka(t *testing.T) {
 	if got := fmt.Sprint(l.LatestEpoch(), l.EndOffsetForEpoch(0)); got != fmt.Sprintf("0 {0 %d}", end) {
 		t.Fatal("epochs:", got)
 	}
-	if p := l.mu.producers; len(p.byID) != 2 {
-		t.Fatal("producers:", len(p.byID))
+	if p := l.mu.producers; p.Len() != 2 {
+		t.Fatal("producers:", p.Len())
 	}
 }
 

@@ -165,7 +165,7 @@ func (l *Log) loadHeld() error {
 	defer l.mu.Unlock()
 	l.mu.producers = p
 	l.mu.jitter = jitter(l.config.Load())
-	l.unstable.Store(p.firstUnstable(l.hw.Load()))
+	l.unstable.Store(p.FirstUnstable(l.hw.Load()))
 	l.publish(segs)
 	l.tail.reset(active.base, active.size.Load(), end)
 	return nil

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"barnabas/internal/storage/producerstate"
+	"barnabas/internal/storage/txnindex"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -13,19 +15,19 @@ import (
 // clean shutdown, no snapshot means no producers (Kafka also writes none for old
 // logs). Expiry is left to the next periodic check: a producer of old records always
 // looks expired, yet may be about to retry its last batches.
-func (l *Log) loadProducers(snapshots []int64, segs []*segment, end int64, intact bool) (*producers, error) {
-	p, from, gone := newProducers(), segs[0].base, false
+func (l *Log) loadProducers(snapshots []int64, segs []*segment, end int64, intact bool) (*producerstate.State, error) {
+	p, from, gone := producerstate.New(), segs[0].base, false
 	l.snapshotAt, l.sinceSnapshot = -1, 0
 	for _, offset := range slices.Backward(snapshots) {
 		name := filepath.Join(l.path(), offsetName(offset, snapshotSuffix))
 		if offset >= segs[0].base && offset <= end {
 			got, err := l.readSnapshot(name)
-			if err != nil && !errors.Is(err, errSnapshot) {
+			if err != nil && !errors.Is(err, producerstate.ErrSnapshot) {
 				return nil, err
 			}
 			if err == nil {
 				p, from, l.snapshotAt, l.snapshotUnsynced = got, offset, offset, !intact // a clean shutdown synced its newest
-				p.snapshot = offset
+				p.Snapshot = offset
 				intact = false
 				break
 			}
@@ -58,30 +60,30 @@ func (l *Log) loadProducers(snapshots []int64, segs []*segment, end int64, intac
 	for _, s := range segs[max(floorSegment(segs, from), 0):] {
 		l.sinceSnapshot += s.size.Load()
 	}
-	return p, l.replay(p, segs, from, func(s *segment, t abortedTxn) {
-		if !s.txns.has(t.last) {
+	return p, l.replay(p, segs, from, func(s *segment, t txnindex.Entry) {
+		if !s.txns.has(t.Last) {
 			s.txns.add(t)
 		}
 	})
 }
 
-// readSnapshot reads a producer snapshot. It returns errSnapshot if it is corrupt.
-func (l *Log) readSnapshot(name string) (*producers, error) {
+// readSnapshot reads a producer snapshot. It returns producerstate.ErrSnapshot if it is corrupt.
+func (l *Log) readSnapshot(name string) (*producerstate.State, error) {
 	data, err := vfs.ReadFile(l.dir().fs, name, maxSnapshot)
 	if errors.Is(err, vfs.ErrTooLong) {
-		return nil, fmt.Errorf("%w: %w", errSnapshot, err)
+		return nil, fmt.Errorf("%w: %w", producerstate.ErrSnapshot, err)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return decodeProducers(data)
+	return producerstate.Decode(data)
 }
 
 // loadTxns reads a segment's transaction index and rebuilds a corrupt one. The caller
 // does not hold maintenance.
 func (l *Log) loadTxns(s *segment) error {
 	err := s.txns.load(l.dir().fs)
-	if !errors.Is(err, errTxnIndex) {
+	if !errors.Is(err, txnindex.ErrMalformed) {
 		return err
 	}
 	l.maintenance.Lock()
@@ -100,7 +102,7 @@ func (l *Log) loadTxns(s *segment) error {
 // earlier segment, so a rebuild starts from the producer state at the segment's base.
 func (l *Log) loadTxnsHeld(segs []*segment, s *segment) error {
 	err := s.txns.load(l.dir().fs)
-	if !errors.Is(err, errTxnIndex) {
+	if !errors.Is(err, txnindex.ErrMalformed) {
 		return err
 	}
 	l.dir().log.Warn("corrupt transaction index; rebuilding it from the log", "err", err)
@@ -108,9 +110,9 @@ func (l *Log) loadTxnsHeld(segs []*segment, s *segment) error {
 	if err != nil {
 		return err
 	}
-	var all []abortedTxn
+	var all []txnindex.Entry
 	i := slices.Index(segs, s)
-	if err := l.replay(p, segs[i:i+1], s.base, func(_ *segment, t abortedTxn) { all = append(all, t) }); err != nil {
+	if err := l.replay(p, segs[i:i+1], s.base, func(_ *segment, t txnindex.Entry) { all = append(all, t) }); err != nil {
 		return err
 	}
 	s.txns.replace(all)
@@ -119,12 +121,12 @@ func (l *Log) loadTxnsHeld(segs []*segment, s *segment) error {
 
 // producersAt computes the producer state at a segment's base from the newest valid
 // snapshot up to there; from is that snapshot's offset.
-func (l *Log) producersAt(segs []*segment, base int64) (p *producers, from int64, err error) {
+func (l *Log) producersAt(segs []*segment, base int64) (p *producerstate.State, from int64, err error) {
 	offsets, err := l.snapshotOffsets()
 	if err != nil {
 		return nil, 0, err
 	}
-	p, from = newProducers(), segs[0].base
+	p, from = producerstate.New(), segs[0].base
 	for _, offset := range slices.Backward(offsets) {
 		if offset < segs[0].base || offset > base {
 			continue
@@ -134,12 +136,12 @@ func (l *Log) producersAt(segs []*segment, base int64) (p *producers, from int64
 			p, from = got, offset
 			break
 		}
-		if !errors.Is(err, errSnapshot) {
+		if !errors.Is(err, producerstate.ErrSnapshot) {
 			return nil, 0, err
 		}
 	}
 	if from < base {
-		err = l.replay(p, segs[:floorSegment(segs, base)], from, func(*segment, abortedTxn) {})
+		err = l.replay(p, segs[:floorSegment(segs, base)], from, func(*segment, txnindex.Entry) {})
 	}
 	return p, from, err
 }
@@ -149,9 +151,9 @@ func (l *Log) producersAt(segs []*segment, base int64) (p *producers, from int64
 // maintenance of both.
 func (c *Log) inheritProducers(l *Log) error {
 	l.mu.Lock()
-	state := l.mu.producers.encode()
+	state := l.mu.producers.Encode()
 	l.mu.Unlock()
-	now, err := decodeProducers(state)
+	now, err := producerstate.Decode(state)
 	if err != nil {
 		return err
 	}
@@ -163,34 +165,34 @@ func (c *Log) inheritProducers(l *Log) error {
 	c.mu.Lock()
 	c.mu.producers, c.mu.snapshots = now, nil
 	c.mu.Unlock()
-	if len(gone.byID) == 0 {
+	if gone.Len() == 0 {
 		return nil
 	}
 	c.snapshotAt = segs[0].base
-	return errors.Join(c.writeSnapshot(pendingSnapshot{c.snapshotAt, gone.encode()}), c.syncSnapshot(c.snapshotAt))
+	return errors.Join(c.writeSnapshot(pendingSnapshot{c.snapshotAt, gone.Encode()}), c.syncSnapshot(c.snapshotAt))
 }
 
 // replay applies the batches from an offset on to the producer state, and calls
 // aborted for each aborted transaction with the segment of its marker.
-func (l *Log) replay(p *producers, segs []*segment, from int64, aborted func(*segment, abortedTxn)) error {
+func (l *Log) replay(p *producerstate.State, segs []*segment, from int64, aborted func(*segment, txnindex.Entry)) error {
 	return l.eachBatch(segs, from, func(s *segment, sc *scanner) error {
 		h := sc.header
 		if !h.HasProducerID() || h.BaseOffset() < from {
 			return nil
 		}
-		var m marker
+		var m producerstate.Marker
 		if h.Control() {
 			b, err := sc.whole()
 			if err != nil {
 				return err
 			}
-			if m, err = readMarker(b); err != nil {
+			if m, err = producerstate.ReadMarker(b); err != nil {
 				return nil // as a follower does
 			}
 		}
-		done, ok := p.apply(h, m)
-		if ok && done.aborted {
-			aborted(s, abortedTxn{done.txn.producer, done.txn.first, done.txn.last, done.stable})
+		done, ok := p.Apply(h, m)
+		if ok && done.Aborted {
+			aborted(s, done.Txn)
 		}
 		return nil
 	})

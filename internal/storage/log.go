@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/producerstate"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -103,7 +104,7 @@ type Log struct {
 		sync.Mutex
 		idle      sync.Cond // signalled when busy ends
 		busy      bool      // appends are blocked while mu is released for I/O
-		producers *producers
+		producers *producerstate.State
 		snapshots []pendingSnapshot // taken at rolls, not written yet
 		jitter    int64             // of the active segment, ms
 	}
@@ -146,7 +147,7 @@ func newLog(tp wire.TopicPartition, at home, c *config.Topic) *Log {
 	l.home.Store(&at)
 	l.config.Store(c)
 	l.mu.idle.L = &l.mu
-	l.mu.producers = newProducers()
+	l.mu.producers = producerstate.New()
 	l.epochs.mu.synced = true
 	l.snapshotAt, l.assigned = -1, -1
 	l.unstable.Store(-1)
@@ -273,7 +274,7 @@ func (l *Log) highWatermarkMoved() {
 		return
 	}
 	l.mu.Lock()
-	l.unstable.Store(l.mu.producers.firstUnstable(l.hw.Load()))
+	l.unstable.Store(l.mu.producers.FirstUnstable(l.hw.Load()))
 	l.mu.Unlock()
 }
 

@@ -422,10 +422,10 @@ func TestAMoveKeepsWhatTheLogKnowsOfProducers(t *testing.T) {
 	if segs := *l.segments.Load(); segs[0].base != 1 {
 		t.Fatal(segs[0].base)
 	}
-	_, err = produce(t, l, 8, 0, 0, 1)
+	_, err = l.Append(AppendRequest{Records: batch(t, record.BatchOptions{Producer: &record.Producer{ID: 8}}, 1, 1000, "v"), LogAppendTime: -1})
 	must(t, err)
 	l.mu.Lock()
-	delete(l.mu.producers.byID, 8)
+	l.mu.producers.Expire(1000) // only 8: the marker of 9 is newer
 	l.mu.Unlock()
 	must(t, m.Move(tp0, "/b"))
 	m.Tick(c.advance(time.Second))

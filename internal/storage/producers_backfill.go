@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"barnabas/internal/protocol/record"
+	"barnabas/internal/storage/producerstate"
 )
 
 const (
@@ -22,19 +22,6 @@ const (
 // backfilled from the log at the first such retry, or before records are removed, so
 // that startup reads nothing for them.
 
-// mayRepeat reports whether b, which matches no cached batch, is out of sequence and
-// may repeat a batch that the snapshot omitted.
-func (p *producers) mayRepeat(b record.Batch) bool {
-	e := p.byID[b.ProducerID()]
-	return e != nil && p.lacks(e) && e.epoch == b.ProducerEpoch() && !inSequence(e.batches[e.n-1].lastSeq, b.BaseSequence())
-}
-
-// lacks reports whether the log may hold batches of a producer that the snapshot
-// omitted.
-func (p *producers) lacks(e *producer) bool {
-	return e.n > 0 && e.n < cachedBatches && e.batches[0].lastOffset < p.snapshot
-}
-
 // backfillLocked adds the batches that the snapshot omitted to the producer state. It
 // reads the log with mu released and busy blocking appends. Unreadable batches are
 // skipped; a fetch of them reports the error.
@@ -43,27 +30,22 @@ func (l *Log) backfillLocked() {
 	segs := *l.segments.Load()
 	l.mu.busy = true
 	l.mu.Unlock()
-	found, err := l.producersBefore(segs, p.snapshot)
+	found, err := l.producersBefore(segs, p.Snapshot)
 	if err != nil {
 		l.dir().log.Warn("failed to read earlier batches for duplicate detection", "partition", l.tp.String(), "err", err)
 	}
 	l.mu.Lock()
 	l.mu.busy = false
 	l.mu.idle.Broadcast()
-	for id, e := range p.byID {
-		if old := found.byID[id]; old != nil && old.epoch == e.epoch && p.lacks(e) {
-			e.precede(old.batches[:old.n])
-		}
-	}
-	p.snapshot = 0
+	p.Backfill(found)
 }
 
 // backfillBeforeRemoval backfills before records are removed, if a client may still
 // retry them.
 func (l *Log) backfillBeforeRemoval() error {
 	l.mu.Lock()
-	segs, upTo := *l.segments.Load(), l.mu.producers.snapshot
-	idle := len(l.mu.producers.byID) == 0
+	segs, upTo := *l.segments.Load(), l.mu.producers.Snapshot
+	idle := l.mu.producers.Len() == 0
 	l.mu.Unlock()
 	if idle || upTo <= segs[0].base {
 		return nil
@@ -75,15 +57,15 @@ func (l *Log) backfillBeforeRemoval() error {
 	}
 	l.lockIdle()
 	defer l.mu.Unlock()
-	if l.mu.producers.snapshot > 0 {
+	if l.mu.producers.Snapshot > 0 {
 		l.backfillLocked()
 	}
 	return nil
 }
 
 // producersBefore returns the producer state of the last batches before an offset.
-func (l *Log) producersBefore(segs []*segment, upTo int64) (*producers, error) {
-	p := newProducers()
+func (l *Log) producersBefore(segs []*segment, upTo int64) (*producerstate.State, error) {
+	p := producerstate.New()
 	if upTo <= segs[0].base {
 		return p, nil
 	}
@@ -95,7 +77,7 @@ func (l *Log) producersBefore(segs []*segment, upTo int64) (*producers, error) {
 				return io.EOF
 			}
 			if h.HasProducerID() && !h.Control() {
-				p.apply(h, marker{})
+				p.Apply(h, producerstate.Marker{})
 			}
 			return nil
 		})
@@ -104,17 +86,6 @@ func (l *Log) producersBefore(segs []*segment, upTo int64) (*producers, error) {
 		err = nil
 	}
 	return p, err
-}
-
-// precede inserts older batches before the cached ones, as many as fit.
-func (e *producer) precede(older []producerBatch) {
-	for len(older) > 0 && older[len(older)-1].lastOffset >= e.batches[0].lastOffset {
-		older = older[:len(older)-1]
-	}
-	older = older[max(0, len(older)-(cachedBatches-int(e.n))):]
-	copy(e.batches[len(older):], e.batches[:e.n])
-	copy(e.batches[:], older)
-	e.n += int8(len(older))
 }
 
 // before returns an indexed offset at least the given number of bytes before offset,

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/producerstate"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -129,10 +130,10 @@ func TestBatchesBeforeASnapshotAreBackfilledWhenTheyAreNeeded(t *testing.T) {
 			l, _ = m.Log(tp0)
 			l.SetConfig(cfg)
 			must(t, l.ready())
-			if e := l.mu.producers.byID[1]; e.n != 1 {
-				t.Fatalf("%d batches are known of a log that was loaded, the snapshot has one", e.n)
+			if l.mu.producers.Snapshot == 0 {
+				t.Fatal("loading did not leave the batches before the snapshot unread")
 			}
-			oldest, size := int32(batches-cachedBatches), l.Size()
+			oldest, size := int32(batches-producerstate.CachedBatches), l.Size()
 			l.SetHighWatermark(batches)
 			switch first {
 			case "a batch of its own":
@@ -375,39 +376,13 @@ func TestABatchWhoseTransactionEndedWhileItWasVerifiedIsRejected(t *testing.T) {
 	expectAt(t, 3, false)(verified(2, before)) // the next transaction has begun: it has the partition
 }
 
-func TestSnapshotCodec(t *testing.T) {
-	p := newProducers()
-	if b := p.encode(); len(b) != 10 {
-		t.Fatal("an empty snapshot has 10 bytes, not", len(b))
-	}
-	p.put(7, &producer{epoch: 2, n: 1, coordinatorEpoch: 5, lastTimestamp: 99, txnFirst: 4, batches: [5]producerBatch{{10, 20, 3, 99}}})
-	good := p.encode()
-	got, err := decodeProducers(good)
-	must(t, err)
-	if e := got.byID[7]; e == nil || *e != *p.byID[7] || len(got.ongoing) != 1 {
-		t.Fatalf("%+v", e)
-	}
-	for cut := range good {
-		if _, err := decodeProducers(good[:cut]); !errors.Is(err, errSnapshot) {
-			t.Fatal(cut, err)
-		}
-	}
-	for i := range good {
-		bad := append([]byte(nil), good...)
-		bad[i] ^= 1
-		if _, err := decodeProducers(bad); !errors.Is(err, errSnapshot) {
-			t.Fatal("bit of byte", i, err)
-		}
-	}
-}
-
 func TestASnapshotOfManyProducers(t *testing.T) {
 	const n = 1_500_000
 	mem, c := vfs.NewMem(), newClock()
 	m := open(t, options(t, mem, c))
 	appendPlain(t, create(t, m, nil), 1, 1000, "v")
 	must(t, m.Close())
-	b := binary.BigEndian.AppendUint16(make([]byte, 0, snapshotHeader+n*snapshotEntry), 1)
+	b := binary.BigEndian.AppendUint16(make([]byte, 0, producerstate.SnapshotHeaderSize+n*producerstate.SnapshotEntrySize), 1)
 	b = binary.BigEndian.AppendUint32(append(b, 0, 0, 0, 0), n)
 	for id := range uint64(n) {
 		b = binary.BigEndian.AppendUint64(b, id)
@@ -424,8 +399,8 @@ func TestASnapshotOfManyProducers(t *testing.T) {
 	if got := len(readAll(t, l, 0, 1, 100)); got != 1 || m.Dirs()[0].Err != nil {
 		t.Fatal(got, m.Dirs())
 	}
-	if e := l.mu.producers.byID[n-1]; e == nil || e.batches[0].lastSeq != 5 {
-		t.Error(e)
+	if all := l.mu.producers.Describe(); len(all) != n || all[n-1].LastSequence != 5 {
+		t.Error(len(all), "producers")
 	}
 }
 
@@ -462,8 +437,8 @@ func TestSnapshotsOfManyProducersAreNotTakenAtEachCheckpoint(t *testing.T) {
 	must(t, m.Close())
 	m = open(t, options(t, killed, c))
 	l, _ = m.Log(tp0)
-	if got := len(readAll(t, l, 0, 2000, 1<<20)); got != 2000 || len(l.mu.producers.byID) != 2000 {
-		t.Error(got, "records,", len(l.mu.producers.byID), "producers after a crash")
+	if got := len(readAll(t, l, 0, 2000, 1<<20)); got != 2000 || l.mu.producers.Len() != 2000 {
+		t.Error(got, "records,", l.mu.producers.Len(), "producers after a crash")
 	}
 	must(t, m.Close())
 	if got := snapshots(killed); got != 1 {

@@ -9,6 +9,8 @@ import (
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/producerstate"
+	"barnabas/internal/storage/txnindex"
 )
 
 // commit indexes the new segment, makes it durable and swaps it in.
@@ -47,7 +49,7 @@ func (r *rewrite) commit() error {
 
 // transactionsBefore returns the producer state at the start of the group, and the
 // aborted transactions that the old segment lists, whose markers may be in a hole.
-func (r *rewrite) transactionsBefore() (*producers, []abortedTxn, error) {
+func (r *rewrite) transactionsBefore() (*producerstate.State, []txnindex.Entry, error) {
 	l, s := r.log, r.group[0]
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
@@ -81,7 +83,7 @@ func (r *rewrite) current() ([]*segment, int, error) {
 }
 
 // index verifies the new file, applies its batches to p and writes its indexes.
-func (r *rewrite) index(p *producers, aborted []abortedTxn) (*segment, error) {
+func (r *rewrite) index(p *producerstate.State, aborted []txnindex.Entry) (*segment, error) {
 	l, base := r.log, r.group[0].base
 	ix := newIndexer(int(l.config.Load().IndexIntervalBytes))
 	v := verifier{file: r.file, size: r.size, base: base, end: r.end, epochs: &l.epochs, each: func(h record.Batch, at extent) error {
@@ -89,19 +91,19 @@ func (r *rewrite) index(p *producers, aborted []abortedTxn) (*segment, error) {
 		if !h.HasProducerID() {
 			return nil
 		}
-		var m marker
+		var m producerstate.Marker
 		if h.Control() {
 			b := make([]byte, at.limit-at.pos)
 			_, err := r.file.ReadAt(b, at.pos)
 			if err != nil {
 				return err
 			}
-			if m, err = readMarker(b); err != nil {
+			if m, err = producerstate.ReadMarker(b); err != nil {
 				return nil // emptied by compaction
 			}
 		}
-		if done, ok := p.apply(h, m); ok && done.aborted {
-			aborted = append(aborted, abortedTxn{done.txn.producer, done.txn.first, done.txn.last, done.stable})
+		if done, ok := p.Apply(h, m); ok && done.Aborted {
+			aborted = append(aborted, done.Txn)
 		}
 		return nil
 	}}
@@ -128,22 +130,22 @@ func (r *rewrite) index(p *producers, aborted []abortedTxn) (*segment, error) {
 	}
 	err := errors.Join(l.dir().writeSynced(r.tempName(indexSuffix), ix.offsets), l.dir().writeSynced(r.tempName(timeIndexSuffix), ix.times))
 	if err == nil && len(aborted) > 0 {
-		err = l.dir().writeSynced(r.tempName(txnIndexSuffix), formatTxnIndex(nil, aborted))
+		err = l.dir().writeSynced(r.tempName(txnIndexSuffix), txnindex.Append(nil, aborted))
 	}
 	return s, err
 }
 
 // with returns the entries of the index and those of more whose marker it lacks.
-func (x *txnIndex) with(more []abortedTxn) []abortedTxn {
+func (x *txnIndex) with(more []txnindex.Entry) []txnindex.Entry {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	all := slices.Concat(x.mu.all, more)
-	slices.SortStableFunc(all, func(a, b abortedTxn) int { return cmp.Compare(a.last, b.last) })
-	return slices.CompactFunc(all, func(a, b abortedTxn) bool { return a.last == b.last })
+	slices.SortStableFunc(all, func(a, b txnindex.Entry) int { return cmp.Compare(a.Last, b.Last) })
+	return slices.CompactFunc(all, func(a, b txnindex.Entry) bool { return a.Last == b.Last })
 }
 
 // install swaps the new segment in. p is the producer state at its end.
-func (r *rewrite) install(made *segment, p *producers) error {
+func (r *rewrite) install(made *segment, p *producerstate.State) error {
 	l := r.log
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
@@ -151,7 +153,7 @@ func (r *rewrite) install(made *segment, p *producers) error {
 	if err != nil {
 		return err
 	}
-	if r.sparse && len(p.ongoing) > 0 {
+	if r.sparse && p.OpenTransactions() > 0 {
 		if err := r.restoreAborts(segs, segs[at+len(r.group):len(segs)-1], p); err != nil {
 			return err
 		}
@@ -173,10 +175,10 @@ func (r *rewrite) install(made *segment, p *producers) error {
 
 // restoreAborts indexes the later aborts of transactions in the new segment. The cleaner
 // dropped their entries along with their records, which the peer may still have had.
-func (r *rewrite) restoreAborts(segs, later []*segment, p *producers) error {
-	l, found := r.log, map[*segment][]abortedTxn{}
-	err := l.replay(p, later, r.end, func(s *segment, t abortedTxn) {
-		if t.first < r.end {
+func (r *rewrite) restoreAborts(segs, later []*segment, p *producerstate.State) error {
+	l, found := r.log, map[*segment][]txnindex.Entry{}
+	err := l.replay(p, later, r.end, func(s *segment, t txnindex.Entry) {
+		if t.First < r.end {
 			found[s] = append(found[s], t)
 		}
 	})

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"slices"
+
+	"barnabas/internal/storage/producerstate"
 )
 
 // TruncateTo sets aside all batches that reach offset or beyond; the end becomes
@@ -236,7 +238,7 @@ func (l *Log) reloadProducers(segs []*segment, end int64) error {
 	defer l.mu.Unlock()
 	l.mu.snapshots = nil
 	l.mu.producers = p
-	l.unstable.Store(p.firstUnstable(l.hw.Load()))
+	l.unstable.Store(p.FirstUnstable(l.hw.Load()))
 	return nil
 }
 
@@ -289,7 +291,7 @@ func (l *Log) restartAt(offset int64) error {
 	l.mu.Lock()
 	l.publish([]*segment{seg})
 	l.tail.reset(offset, 0, offset)
-	l.mu.producers = newProducers()
+	l.mu.producers = producerstate.New()
 	l.mu.snapshots = nil
 	l.unstable.Store(-1)
 	l.start.Store(offset)

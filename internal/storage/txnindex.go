@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,74 +8,24 @@ import (
 	"path/filepath"
 	"sync"
 
+	"barnabas/internal/storage/txnindex"
 	"barnabas/internal/sys/vfs"
 )
 
-// The aborted transactions of a segment, .txnindex (Kafka's TransactionIndex),
-// 34 bytes each, big-endian, in the order in which they ended:
-//
-//	version             int16  0
-//	producer id         int64
-//	first offset        int64
-//	last offset         int64  of the marker
-//	last stable offset  int64  at the time
-//
-// The file exists only when there is an entry.
-const txnEntry = 34
-
-// maxTxnIndex exceeds any valid index: a segment has up to 2 GiB, and each transaction
-// that ends in it has a marker of 78 bytes.
-const maxTxnIndex = 1 << 30
-
-type abortedTxn struct {
-	producer, first, last, stable int64
-}
-
-// txnIndex keeps the entries in memory: there are few. Its mutex is a leaf.
+// txnIndex is a segment's transaction index, held in memory because it is small. Its mutex is a leaf.
 type txnIndex struct {
 	at *location
 	mu struct {
 		sync.Mutex
 		loaded bool
-		all    []abortedTxn
+		all    []txnindex.Entry
 		saved  int // entries in the file; -1 if it must be rewritten
 	}
 }
 
 func (x *txnIndex) path() string { return x.at.name(txnIndexSuffix) }
 
-var errTxnIndex = errors.New("malformed transaction index")
-
-func parseTxnIndex(data []byte) ([]abortedTxn, error) {
-	if len(data)%txnEntry != 0 {
-		return nil, fmt.Errorf("%w: %d bytes", errTxnIndex, len(data))
-	}
-	var all []abortedTxn
-	for ; len(data) > 0; data = data[txnEntry:] {
-		if v := binary.BigEndian.Uint16(data); v != 0 {
-			return nil, fmt.Errorf("%w: version %d", errTxnIndex, v)
-		}
-		at := func(i int) int64 { return int64(binary.BigEndian.Uint64(data[i:])) }
-		t := abortedTxn{at(2), at(10), at(18), at(26)}
-		if t.first > t.last || len(all) > 0 && t.last < all[len(all)-1].last {
-			return nil, fmt.Errorf("%w: offsets out of order", errTxnIndex)
-		}
-		all = append(all, t)
-	}
-	return all, nil
-}
-
-func formatTxnIndex(b []byte, all []abortedTxn) []byte {
-	for _, t := range all {
-		b = binary.BigEndian.AppendUint16(b, 0)
-		for _, v := range [...]int64{t.producer, t.first, t.last, t.stable} {
-			b = binary.BigEndian.AppendUint64(b, uint64(v))
-		}
-	}
-	return b
-}
-
-// load reads the file once. It returns errTxnIndex if it is corrupt; see Log.loadTxns.
+// load reads the file once. It returns txnindex.ErrMalformed if it is corrupt; see Log.loadTxns.
 func (x *txnIndex) load(fsys vfs.FS) error {
 	x.mu.Lock()
 	loaded := x.mu.loaded
@@ -84,17 +33,17 @@ func (x *txnIndex) load(fsys vfs.FS) error {
 	if loaded {
 		return nil
 	}
-	data, err := vfs.ReadFile(fsys, x.path(), maxTxnIndex)
+	data, err := vfs.ReadFile(fsys, x.path(), txnindex.MaxSize)
 	if errors.Is(err, fs.ErrNotExist) { // no aborts, or the directory is gone
 		_, err = fsys.Stat(filepath.Dir(x.path()))
 	}
 	if errors.Is(err, vfs.ErrTooLong) {
-		err = fmt.Errorf("%w: %w", errTxnIndex, err)
+		err = fmt.Errorf("%w: %w", txnindex.ErrMalformed, err)
 	}
 	if err != nil {
 		return err
 	}
-	all, err := parseTxnIndex(data)
+	all, err := txnindex.Parse(data)
 	if err != nil {
 		return fmt.Errorf("%s: %w", x.path(), err)
 	}
@@ -107,7 +56,7 @@ func (x *txnIndex) load(fsys vfs.FS) error {
 }
 
 // replace sets rebuilt entries; the next flush rewrites the file.
-func (x *txnIndex) replace(all []abortedTxn) {
+func (x *txnIndex) replace(all []txnindex.Entry) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.mu.loaded, x.mu.all, x.mu.saved = true, all, -1
@@ -120,7 +69,7 @@ func (x *txnIndex) reset() {
 	x.mu.loaded, x.mu.all, x.mu.saved = true, nil, 0
 }
 
-func (x *txnIndex) add(t abortedTxn) {
+func (x *txnIndex) add(t txnindex.Entry) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.mu.all = append(x.mu.all, t)
@@ -131,7 +80,7 @@ func (x *txnIndex) has(last int64) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	n := len(x.mu.all)
-	return n > 0 && x.mu.all[n-1].last >= last
+	return n > 0 && x.mu.all[n-1].Last >= last
 }
 
 // truncate drops the transactions that end at or beyond offset.
@@ -139,7 +88,7 @@ func (x *txnIndex) truncate(offset int64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	n := len(x.mu.all)
-	for n > 0 && x.mu.all[n-1].last >= offset {
+	for n > 0 && x.mu.all[n-1].Last >= offset {
 		n--
 	}
 	if n < len(x.mu.all) {
@@ -153,10 +102,10 @@ func (x *txnIndex) collect(out []AbortedTxn, from, upTo int64) ([]AbortedTxn, bo
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for _, t := range x.mu.all {
-		if t.last >= from && t.first < upTo {
-			out = append(out, AbortedTxn{t.producer, t.first})
+		if t.Last >= from && t.First < upTo {
+			out = append(out, AbortedTxn{t.ProducerID, t.First})
 		}
-		if t.stable >= upTo {
+		if t.LastStable >= upTo {
 			return out, true
 		}
 	}
@@ -177,9 +126,9 @@ func (x *txnIndex) flush(d *logDir) (made bool, err error) {
 		return false, err
 	}
 	from := max(saved, 0)
-	_, err = f.WriteAt(formatTxnIndex(nil, all[from:]), int64(from*txnEntry))
+	_, err = f.WriteAt(txnindex.Append(nil, all[from:]), int64(from*txnindex.EntrySize))
 	if err == nil && saved < 0 { // after the write, so that retained entries are never missing
-		err = f.Truncate(int64(len(all) * txnEntry))
+		err = f.Truncate(int64(len(all) * txnindex.EntrySize))
 	}
 	if err == nil {
 		err = d.syncFile(f)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/storage/txnindex"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -67,7 +68,7 @@ func TestACorruptTransactionIndexIsRebuiltWithWhatCameBefore(t *testing.T) {
 				}
 				must(t, m.Close())
 			}
-			all, err := parseTxnIndex(readFile(t, mem, part+"/"+offsetName(base, txnIndexSuffix)))
+			all, err := txnindex.Parse(readFile(t, mem, part+"/"+offsetName(base, txnIndexSuffix)))
 			if err != nil || len(all) != 1 {
 				t.Errorf("segment %d holds %v %v", base, all, err)
 			}
@@ -171,7 +172,7 @@ func TestASegmentDoesNotTakeOverWhatAnEarlierOneLeft(t *testing.T) {
 	appendPlain(t, create(t, m, nil), 3, 1000, "v")
 	must(t, m.Close())
 	left := offsetName(3, txnIndexSuffix)
-	must(t, vfs.WriteFile(mem, part+"/"+left, formatTxnIndex(nil, []abortedTxn{{1, 3, 5, 3}}), 0o644))
+	must(t, vfs.WriteFile(mem, part+"/"+left, txnindex.Append(nil, []txnindex.Entry{{ProducerID: 1, First: 3, Last: 5, LastStable: 3}}), 0o644))
 	must(t, mem.SyncDir(part))
 	m = open(t, options(t, mem, c))
 	l, _ := m.Log(tp0)

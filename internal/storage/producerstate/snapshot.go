@@ -1,4 +1,4 @@
-package storage
+package producerstate
 
 import (
 	"encoding/binary"
@@ -8,8 +8,8 @@ import (
 	"slices"
 )
 
-// A producer snapshot, NNN.snapshot (Kafka's ProducerStateManager), says what
-// was known of each idempotent producer up to offset NNN, big-endian:
+// A producer snapshot, NNN.snapshot (Kafka's ProducerStateManager), holds the
+// state of each idempotent producer up to offset NNN, big-endian:
 //
 //	 0  version  int16   1
 //	 2  crc      uint32  CRC-32C of all that follows
@@ -24,15 +24,18 @@ import (
 //	     coordinator epoch        int32   -1
 //	     first offset of its open transaction  int64   -1
 const (
-	snapshotHeader = 10
-	snapshotEntry  = 46
+	SnapshotHeaderSize = 10
+	SnapshotEntrySize  = 46
 )
 
-var errSnapshot = errors.New("malformed producer snapshot")
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// encode returns the snapshot's bytes.
-func (p *producers) encode() []byte {
-	b := make([]byte, snapshotHeader, snapshotHeader+len(p.byID)*snapshotEntry)
+// ErrSnapshot is wrapped by all errors of Decode.
+var ErrSnapshot = errors.New("malformed producer snapshot")
+
+// Encode returns the snapshot's bytes.
+func (p *State) Encode() []byte {
+	b := make([]byte, SnapshotHeaderSize, SnapshotHeaderSize+len(p.byID)*SnapshotEntrySize)
 	binary.BigEndian.PutUint16(b, 1)
 	binary.BigEndian.PutUint32(b[6:], uint32(len(p.byID)))
 	ids := make([]int64, 0, len(p.byID))
@@ -42,14 +45,14 @@ func (p *producers) encode() []byte {
 	slices.Sort(ids)
 	for _, id := range ids {
 		e := p.byID[id]
-		last := producerBatch{lastSeq: -1, lastOffset: -1, timestamp: e.lastTimestamp}
+		last := Batch{lastSeq: -1, LastOffset: -1, Timestamp: e.lastTimestamp}
 		if e.n > 0 {
 			last = e.batches[e.n-1]
 		}
 		b = binary.BigEndian.AppendUint64(b, uint64(id))
 		b = binary.BigEndian.AppendUint16(b, uint16(e.epoch))
 		b = binary.BigEndian.AppendUint32(b, uint32(last.lastSeq))
-		b = binary.BigEndian.AppendUint64(b, uint64(last.lastOffset))
+		b = binary.BigEndian.AppendUint64(b, uint64(last.LastOffset))
 		b = binary.BigEndian.AppendUint32(b, uint32(last.delta))
 		b = binary.BigEndian.AppendUint64(b, uint64(e.lastTimestamp))
 		b = binary.BigEndian.AppendUint32(b, uint32(e.coordinatorEpoch))
@@ -59,30 +62,30 @@ func (p *producers) encode() []byte {
 	return b
 }
 
-// decodeProducers reads a snapshot.
-func decodeProducers(b []byte) (*producers, error) {
-	if len(b) < snapshotHeader {
-		return nil, fmt.Errorf("%w: %d bytes", errSnapshot, len(b))
+// Decode reads a snapshot.
+func Decode(b []byte) (*State, error) {
+	if len(b) < SnapshotHeaderSize {
+		return nil, fmt.Errorf("%w: %d bytes", ErrSnapshot, len(b))
 	}
 	if v := binary.BigEndian.Uint16(b); v != 1 {
-		return nil, fmt.Errorf("%w: version %d", errSnapshot, v)
+		return nil, fmt.Errorf("%w: version %d", ErrSnapshot, v)
 	}
 	if crc32.Checksum(b[6:], castagnoli) != binary.BigEndian.Uint32(b[2:]) {
-		return nil, fmt.Errorf("%w: %w", errSnapshot, errChecksum)
+		return nil, fmt.Errorf("%w: checksum mismatch", ErrSnapshot)
 	}
 	n := int64(binary.BigEndian.Uint32(b[6:]))
-	if n*snapshotEntry != int64(len(b)-snapshotHeader) {
-		return nil, fmt.Errorf("%w: %d producers in %d bytes", errSnapshot, n, len(b))
+	if n*SnapshotEntrySize != int64(len(b)-SnapshotHeaderSize) {
+		return nil, fmt.Errorf("%w: %d producers in %d bytes", ErrSnapshot, n, len(b))
 	}
-	p := newProducers()
-	for b = b[snapshotHeader:]; len(b) > 0; b = b[snapshotEntry:] {
+	p := New()
+	for b = b[SnapshotHeaderSize:]; len(b) > 0; b = b[SnapshotEntrySize:] {
 		u64 := func(i int) int64 { return int64(binary.BigEndian.Uint64(b[i:])) }
 		u32 := func(i int) int32 { return int32(binary.BigEndian.Uint32(b[i:])) }
 		e := &producer{
 			epoch: int16(binary.BigEndian.Uint16(b[8:])), lastTimestamp: u64(26),
 			coordinatorEpoch: u32(34), txnFirst: u64(38),
 		}
-		if last := (producerBatch{lastSeq: u32(10), lastOffset: u64(14), delta: u32(22), timestamp: u64(26)}); last.lastOffset >= 0 {
+		if last := (Batch{lastSeq: u32(10), LastOffset: u64(14), delta: u32(22), Timestamp: u64(26)}); last.LastOffset >= 0 {
 			e.batches[0], e.n = last, 1
 		}
 		id := u64(0)
