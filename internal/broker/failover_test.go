@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -145,7 +146,7 @@ func (c *cluster) awaitFailover(victim int) {
 		}
 		return true
 	})
-	client := c.client(kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+	client := c.client(kgo.DisableIdempotentWrite(), kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address == c.seeds()[victim] {
 			return nil, syscall.ECONNREFUSED
 		}
@@ -154,7 +155,11 @@ func (c *cluster) awaitFailover(victim int) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
 	defer cancel()
 	defer time.AfterFunc(time.Minute, client.Close).Stop() // ctx does not abort a record that was sent
-	if err := c.produceToAll(ctx, client); err != nil {
+	err := c.produceToAll(ctx, client)
+	for errors.Is(err, syscall.ECONNREFUSED) && ctx.Err() == nil { // it asked the victim for metadata
+		err = c.produceToAll(ctx, client)
+	}
+	if err != nil {
 		c.t.Fatalf("acks=all after the failover: %v", err)
 	}
 	if _, ok, err := other.zk.Exists(ctx, znode.BrokerPath(id)); !ok {

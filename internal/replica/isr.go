@@ -17,6 +17,7 @@ type follower struct {
 	hasFetched  bool            // has fetched since it left the ISR, or since the epoch began
 	session     FollowerSession // nil without a fetch session
 	rejected    bool            // the controller kept it out of the ISR, and it has not advanced since
+	rejections  int             // in this leader epoch
 }
 
 // FollowerSession is a follower's fetch session. An incremental fetch implies that the
@@ -103,6 +104,7 @@ func (s *isrState) ineligible(isr []int32) {
 	for i := range s.followers {
 		if f := &s.followers[i]; slices.Contains(isr, f.id) && !slices.Contains(s.committed, f.id) {
 			f.caughtUp, f.rejected = time.Time{}, true
+			f.rejections++
 		}
 	}
 }
@@ -201,11 +203,18 @@ func (s *isrState) toExpand(id int32, hw, epochStart int64) bool {
 // expansion returns the ISR with all followers that may join it now, or nil.
 func (s *isrState) expansion(hw, epochStart int64) []int32 {
 	var add []int32
+	var next *follower // the candidate with the fewest rejections
+	rejections := 0
 	for i := range s.followers {
-		id := s.followers[i].id
-		if s.toExpand(id, hw, epochStart) && s.isAlive(id) {
-			add = append(add, id)
+		if f := &s.followers[i]; s.toExpand(f.id, hw, epochStart) && s.isAlive(f.id) {
+			add, rejections = append(add, f.id), rejections+f.rejections
+			if next == nil || f.rejections < next.rejections {
+				next = f
+			}
 		}
+	}
+	if rejections > 0 {
+		add = []int32{next.id} // one ineligible follower fails a whole proposal, so they take turns
 	}
 	if add == nil {
 		return nil

@@ -118,3 +118,16 @@ func TestFollowerJoinsTheISROnceItHasTheStartOfTheEpoch(t *testing.T) {
 		t.Fatal("two changes at once")
 	}
 }
+
+func TestAnIneligibleFollowerKeepsNoOtherOut(t *testing.T) {
+	s := threeReplicas(1)
+	s.fetched(2, 10, 0, 10, t0)
+	s.fetched(3, 10, 0, 10, t0)
+	for _, want := range [][]int32{{1, 2, 3}, {1, 2}, {1, 3}, {1, 2}} {
+		got := s.expansion(10, 0)
+		if !slices.Equal(got, want) {
+			t.Fatalf("proposed %v, want %v", got, want)
+		}
+		s.ineligible(got)
+	}
+}

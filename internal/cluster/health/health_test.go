@@ -1,6 +1,8 @@
 package health
 
 import (
+	"errors"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -8,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/protocol/peer"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/znode"
 )
@@ -89,6 +92,14 @@ func TestSilenceCountsOnlyWhileAnotherPeerResponds(t *testing.T) {
 	}
 	if !d.portClosed(a) || len(d.evidence()) != 1 {
 		t.Error("ECONNREFUSED was no evidence")
+	}
+}
+
+func TestOnlyAnActiveRejectionCountsAsAResponse(t *testing.T) {
+	for cause, want := range map[error]bool{errors.New("bad certificate"): true, io.EOF: false, syscall.ECONNRESET: false, os.ErrDeadlineExceeded: false} {
+		if got := rejectedCredentials(errors.Join(peer.ErrUnsafe, cause)); got != want {
+			t.Errorf("%v counts as a response: %t", cause, got)
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"strings"
 	"sync"
@@ -209,5 +210,10 @@ func (m *Monitor) probeLoop(ctx context.Context, id peerID, p *probe) {
 // peer took part in it, which shows that it is running.
 func rejectedCredentials(err error) bool {
 	var timeout interface{ Timeout() bool }
+	for _, closed := range []error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE} {
+		if errors.Is(err, closed) {
+			return false // as a proxy in front of a dead broker does
+		}
+	}
 	return errors.Is(err, peer.ErrUnsafe) && !(errors.As(err, &timeout) && timeout.Timeout())
 }

@@ -122,6 +122,18 @@ func (v Verdict) Evidence(id int32) string {
 	return ""
 }
 
+// SharedStall reports whether a broker's only fault is a hung disk, and most brokers
+// have a slow one. Their storage is probably shared, and the rest are merely idle.
+func (v Verdict) SharedStall(id int32) bool {
+	slow := 0
+	for _, h := range v.View {
+		if h.DiskSlow {
+			slow++
+		}
+	}
+	return v.View[id].DiskSlow && v.Unreachable[id] == "" && 2*slow > len(v.View)
+}
+
 // DiskFull is the evidence against a broker that has no disk space left.
 const DiskFull = "the disk is full"
 

@@ -163,7 +163,7 @@ func (m *Machine) withoutSuspects(p *partition) (next znode.PartitionState, caus
 	var out []int32
 	if m.suspected(next.Leader, p) != "" {
 		i := slices.IndexFunc(p.replicas, func(id int32) bool { return m.dependable(id, p) && slices.Contains(p.completeISR(), id) })
-		if i < 0 {
+		if i < 0 || m.health.verdict.SharedStall(next.Leader) {
 			return next, ""
 		}
 		// It leaves the ISR too, since it may never hear that it has to follow.

@@ -21,7 +21,7 @@ func (w *world) report(findings string) {
 				h.Unreachable = append(h.Unreachable, znode.Unreachable{Broker: other, Epoch: o.epoch, Reason: "silent"})
 			}
 		}
-		h.DiskSlow, h.DiskFull = has("slow:%d", id), has("full:%d", id)
+		h.DiskSlow, h.DiskFull = has("slow:%d", id) || has("hung:%d", id), has("full:%d", id)
 		if has("hung:%d", id) {
 			h.DiskFault = "hung"
 		}
@@ -32,6 +32,18 @@ func (w *world) report(findings string) {
 	}
 	w.step(HealthChanged{view})
 	w.settle()
+}
+
+func TestLeaderDoesNotYieldToASuspect(t *testing.T) {
+	w := cluster(t, []string{"1,2,3,4"})
+	command(t, &w, "elect")
+	command(t, &w, "create t 2,4")
+	w.report("1>4 3>4")
+	p := w.m.topics["t"].partitions[0]
+	w.m.leadershipYielded(2, []*partition{p}, func() {})
+	if !w.m.Idle() {
+		t.Error("the controller is writing a new state")
+	}
 }
 
 func TestSuspects(t *testing.T) {
@@ -52,6 +64,7 @@ func TestSuspects(t *testing.T) {
 		{"a restart ends suspicion", "create t 2,4;" + dead + "; bounce 4; isr t-0 2,4", "2 [2 4]"},
 		{"a failing leader hands over and stays out", "create t 4,2; report eio:4; isr t-0 2,4", "2 [2]"},
 		{"a hung follower leaves", "create t 2,4; report hung:4", "2 [2]"},
+		{"a stall of most disks moves nothing", "create t 4,2,3; report hung:4 hung:1 slow:3", "4 [4 2 3]"},
 		{"a full follower leaves", "create t 2,4; report full:4", "2 [2]"},
 		{"disks that all fill move nothing", "create t 2,4; report full:4 full:2", "2 [2 4]"},
 		{"disks that all stall move nothing", "create t 4,2,3; report hung:4 slow:2 slow:3", "4 [4 2 3]"},
