@@ -78,6 +78,7 @@ func TestUnauthenticatedClientsDelayNobodyElse(t *testing.T) {
 
 func TestAClientThatDoesNotReadGivesUpResponseMemory(t *testing.T) {
 	h := start(t, func(o *Options) { o.MemoryLimit, o.Stall = 512<<20, 3*time.Second })
+	h.topic("t", 1)
 	budget := h.server.memory.responses
 	var others admission.Claim
 	budget.Charge(&others, budget.Limit())

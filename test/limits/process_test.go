@@ -51,8 +51,9 @@ func checkPeakMemory(t *testing.T, b *real.BarnabasBroker, limitMiB int) {
 	if err != nil {
 		t.Skip("peak memory is unavailable:", err)
 	}
+	const executableMiB = 32 // resident, but outside GOMEMLIMIT
 	kib, _ := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(status)[1]))
-	if t.Logf("peak memory: %d MiB", kib>>10); kib>>10 > limitMiB {
+	if t.Logf("peak memory: %d MiB", kib>>10); kib>>10 > limitMiB+executableMiB {
 		t.Errorf("the limit is %d MiB", limitMiB)
 	}
 }
