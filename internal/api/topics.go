@@ -136,7 +136,7 @@ func (b *Broker) checkUnused(ctx context.Context, name string, names func() ([]s
 // name. With many topics, a few lookups cost less than listing them.
 func (b *Broker) collisionCandidates(ctx context.Context, name string, names func() ([]string, error)) (found []string, err error) {
 	const topicsPerLookup, maxLookups = 200, 31
-	spellings := otherSpellings(name, int(min(b.Metadata.Came()/topicsPerLookup, maxLookups)))
+	spellings := otherSpellings(name, int(min(b.Metadata.TopicsAdded()/topicsPerLookup, maxLookups)))
 	if spellings == nil {
 		return names()
 	}

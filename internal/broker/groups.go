@@ -43,7 +43,7 @@ func (b *Broker) newGroups(c *config.Broker) *api.Groups {
 			return "", false
 		},
 		Topics:      b.metadata.Names,
-		TopicsAdded: b.metadata.Came,
+		TopicsAdded: b.metadata.TopicsAdded,
 	}
 	policy := strings.ToLower(c.String("group.consumer.migration.policy"))
 	conf.Upgrade = policy == "upgrade" || policy == "bidirectional"

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"barnabas/internal/cluster/membership"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/protocol/wire"
 
@@ -15,7 +16,7 @@ import (
 type local struct{ b *Broker }
 
 func (l local) LeaderAndISR(ctx context.Context, r *kmsg.LeaderAndISRRequest) (*kmsg.LeaderAndISRResponse, error) {
-	if err := l.b.configs.PrepareReplicas(ctx, r, l.b.replicas, l.b.storage); err != nil {
+	if err := l.b.member.PrepareReplicas(ctx, r, l.b.replicas, l.b.configs); err != nil {
 		return nil, err
 	}
 	return l.b.replicas.ApplyLeaderAndISR(r), nil
@@ -46,6 +47,6 @@ func sameBrokers(a, b *metadata.Cluster) bool {
 }
 
 func (l local) StopReplica(_ context.Context, r *kmsg.StopReplicaRequest) (*kmsg.StopReplicaResponse, error) {
-	defer l.b.configs.ReleaseReplicas(r, l.b.replicas)
+	defer membership.ReleaseReplicas(r, l.b.replicas, l.b.configs)
 	return l.b.replicas.StopReplica(r), nil
 }

@@ -17,8 +17,8 @@ type defaults struct {
 	doubtful []string
 }
 
-// setDefaults runs before the subscribers that resolve topics again, so they see
-// a snapshot and its doubts together.
+// setDefaults runs before the subscribers that resolve topics again, so they see a
+// snapshot together with its list of doubtful settings.
 func (w *Watcher) setDefaults(b *config.Broker) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// logChange logs one line for each key that differs. The caller holds w.turn.
+// logChange logs one line for each key that differs. The caller holds w.serial.
 func (w *Watcher) logChange(e znode.ConfigEntity, old, now map[string]string) {
 	if !w.opened {
 		return

@@ -15,7 +15,7 @@
 //  5. Reading an entity and applying the result are one step, so an older read
 //     never replaces a newer one.
 //
-// Locks, in order: Follower.turn, Watcher.turn, Watcher.mu. The first two are
+// Locks, in order: Follower.serial, Watcher.serial, Watcher.mu. The first two are
 // channels, held across ZooKeeper calls and callbacks. Watcher.mu is held across
 // neither. Goroutines live only within a call of Run.
 package dynconfig

@@ -20,11 +20,11 @@ const (
 	retryBackoff = time.Second
 )
 
-// turn is a lock that may be held across network calls.
-type turn chan struct{}
+// ctxLock is a lock that may be held across network calls.
+type ctxLock chan struct{}
 
 // do runs f while holding the lock, unless ctx ends first.
-func (t turn) do(ctx context.Context, f func() error) error {
+func (t ctxLock) do(ctx context.Context, f func() error) error {
 	select {
 	case t <- struct{}{}:
 		defer func() { <-t }()
@@ -56,15 +56,15 @@ type FollowerOptions struct {
 type Follower struct {
 	o FollowerOptions
 
-	turn    turn  // guards the fields below
-	session int64 // of the last Reload
-	parent  int64 // czxid of Path at the last Reload
-	next    int64 // sequence number of the first notification not yet applied
+	serial  ctxLock // guards the fields below
+	session int64   // of the last Reload
+	parent  int64   // czxid of Path at the last Reload
+	next    int64   // sequence number of the first notification not yet applied
 }
 
 // NewFollower returns a Follower that has read nothing yet.
 func NewFollower(o FollowerOptions) *Follower {
-	return &Follower{o: o, turn: make(turn, 1)}
+	return &Follower{o: o, serial: make(ctxLock, 1)}
 }
 
 // CatchUp returns once every change announced before the call is applied. It may
@@ -108,7 +108,7 @@ func (f *Follower) Run(ctx context.Context) {
 // poll applies new notifications and leaves a watch. It returns the paths of all
 // notifications, oldest first.
 func (f *Follower) poll(ctx context.Context) (paths []string, err error) {
-	err = f.turn.do(ctx, func() error {
+	err = f.serial.do(ctx, func() error {
 		session := f.o.ZooKeeper.SessionID()
 		names, stat, err := f.list(ctx)
 		if err != nil {

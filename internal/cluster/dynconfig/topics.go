@@ -18,16 +18,16 @@ var errNoConfig = errors.New("the topic has no config in ZooKeeper")
 // guarded by Watcher.mu.
 type topic struct {
 	stored
-	resolved *config.Topic // nil until a log asks for it
+	resolved *config.Topic // nil until a log needs it
 	against  *defaults     // the basis of resolved; nil once the overrides change
 	invalid  string        // the last reported validation error
 	unknown  []string      // the last reported unknown keys
 }
 
-// loadTopics reads the overrides of topics whose logs are about to be opened:
-// topic creation sends no notification. The controller may have used another
-// ZooKeeper server, hence the barrier (invariant 1).
-func (w *Watcher) loadTopics(ctx context.Context, names []string) error {
+// LoadTopics reads the overrides of topics whose logs are about to be opened: topic
+// creation sends no notification. The controller may have used another ZooKeeper
+// server, hence the barrier (invariant 1).
+func (w *Watcher) LoadTopics(ctx context.Context, names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
@@ -35,7 +35,7 @@ func (w *Watcher) loadTopics(ctx context.Context, names []string) error {
 	for i, name := range names {
 		entities[i] = znode.TopicConfig(name)
 	}
-	return w.turn.do(ctx, func() error {
+	return w.serial.do(ctx, func() error {
 		if err := w.o.ZooKeeper.Barrier(ctx); err != nil {
 			return err
 		}
@@ -49,12 +49,19 @@ func (w *Watcher) loadTopics(ctx context.Context, names []string) error {
 	})
 }
 
-// applyTopic applies a topic that was read again. The caller holds w.turn.
+// ForgetTopic stops tracking a topic that no longer has a replica on this broker.
+func (w *Watcher) ForgetTopic(name string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.mu.topics, name)
+}
+
+// applyTopic applies a topic that was read again. The caller holds w.serial.
 func (w *Watcher) applyTopic(name string, s stored) {
 	w.mu.Lock()
 	tracked := w.mu.topics[name] != nil
 	w.mu.Unlock()
-	// The controller needs to hear of topics that have no replica here, too.
+	// The controller must also be notified of topics that have no replica here.
 	if changed := w.setTopic(name, s, !w.opened); w.opened && (changed || !tracked && s.err == nil) {
 		w.o.TopicChanged(name)
 	}

@@ -130,9 +130,9 @@ func (s Store) write(ctx context.Context, e znode.ConfigEntity, current Config, 
 	return ErrNoTopic
 }
 
-// removeEmptied deletes the znode of a user, client or IP that has no properties
-// left, and its parents if they are empty then, as Kafka 3.9 does. It gives way
-// to any concurrent writer.
+// removeEmptied deletes the znode of a user, client or IP that has no properties left,
+// and then its parents if they are empty, as Kafka 3.9 does. A concurrent write takes
+// precedence.
 func (s Store) removeEmptied(ctx context.Context, e znode.ConfigEntity) {
 	if e.Type == znode.TopicEntity || e.Type == znode.BrokerEntity {
 		return

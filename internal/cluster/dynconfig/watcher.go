@@ -37,7 +37,7 @@ type Watcher struct {
 	running  chan struct{} // closed by Run
 	stale    atomic.Bool   // the last Confirm failed
 
-	turn          turn // invariant 5; guards the fields below
+	serial        ctxLock // invariant 5; guards the fields below
 	subscriptions map[znode.EntityType][]func(znode.ConfigEntity, map[string]string)
 	delivered     map[znode.ConfigEntity]map[string]string // non-empty configs that subscribers hold
 	failed        map[znode.ConfigEntity]error             // entities to read again
@@ -74,7 +74,7 @@ func (s stored) orLast(last stored) stored {
 // o.Config.
 func Open(ctx context.Context, o Options) (*Watcher, error) {
 	w := &Watcher{
-		o: o, retry: make(chan struct{}, 1), turn: make(turn, 1), running: make(chan struct{}),
+		o: o, retry: make(chan struct{}, 1), serial: make(ctxLock, 1), running: make(chan struct{}),
 		subscriptions: map[znode.EntityType][]func(znode.ConfigEntity, map[string]string){},
 		delivered:     map[znode.ConfigEntity]map[string]string{},
 		failed:        map[znode.ConfigEntity]error{},
@@ -122,7 +122,7 @@ func (w *Watcher) Run(ctx context.Context) {
 			return
 		case <-time.After(retryBackoff):
 		}
-		if w.turn.do(ctx, func() error { return w.reload(ctx, slices.Collect(maps.Keys(w.failed))) }) != nil {
+		if w.serial.do(ctx, func() error { return w.reload(ctx, slices.Collect(maps.Keys(w.failed))) }) != nil {
 			w.scheduleRetry()
 		}
 	}
@@ -173,12 +173,12 @@ func (w *Watcher) changed(ctx context.Context, notifications [][]byte) error {
 		}
 		entities = append(entities, e)
 	}
-	return w.turn.do(ctx, func() error { return w.reload(ctx, entities) })
+	return w.serial.do(ctx, func() error { return w.reload(ctx, entities) })
 }
 
 // reloadAll reads every entity that is stored now or was stored before.
 func (w *Watcher) reloadAll(ctx context.Context) error {
-	return w.turn.do(ctx, func() error {
+	return w.serial.do(ctx, func() error {
 		entities := []znode.ConfigEntity{znode.BrokerDefaultConfig()}
 		for _, t := range append(slices.Collect(maps.Keys(w.subscriptions)), znode.TopicEntity) {
 			listed, err := list(ctx, w.o.ZooKeeper, t)
@@ -197,7 +197,7 @@ func (w *Watcher) reloadAll(ctx context.Context) error {
 	})
 }
 
-// reload reads and applies entities. The caller holds w.turn.
+// reload reads and applies entities. The caller holds w.serial.
 func (w *Watcher) reload(ctx context.Context, entities []znode.ConfigEntity) error {
 	own, all := znode.BrokerConfig(w.o.BrokerID), znode.BrokerDefaultConfig()
 	var wanted []znode.ConfigEntity
@@ -229,7 +229,7 @@ func (w *Watcher) reload(ctx context.Context, entities []znode.ConfigEntity) err
 }
 
 // read reads entities and schedules a retry of those that fail (invariant 3).
-// The caller holds w.turn.
+// The caller holds w.serial.
 func (w *Watcher) read(ctx context.Context, entities []znode.ConfigEntity) (map[znode.ConfigEntity]stored, error) {
 	found, err := readEntities(ctx, w.o.ZooKeeper, entities)
 	for e, s := range found {
@@ -251,7 +251,7 @@ func (w *Watcher) read(ctx context.Context, entities []znode.ConfigEntity) (map[
 // clients. Empty props mean that the entity was removed or is unreadable. Calls
 // are serialized; apply must not modify props or call the Watcher.
 func (w *Watcher) Subscribe(ctx context.Context, t znode.EntityType, apply func(e znode.ConfigEntity, props map[string]string)) error {
-	return w.turn.do(ctx, func() error {
+	return w.serial.do(ctx, func() error {
 		if len(w.subscriptions[t]) == 0 {
 			if err := w.loadType(ctx, t); err != nil {
 				return err

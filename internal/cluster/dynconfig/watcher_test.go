@@ -72,7 +72,7 @@ func TestLogWithoutConfigIsKept(t *testing.T) {
 		h.wantRetention("t", -1)
 		h.must(h.w.reloadAll(h.Context()))
 		h.wantRetention("t", -1)
-		h.must(h.w.loadTopics(h.Context(), []string{"t"}))
+		h.must(h.w.LoadTopics(h.Context(), []string{"t"}))
 		h.wantRetention("t", -1)
 		h.store(znode.TopicConfig("t"), "")
 		h.notify(znode.TopicConfig("t"))
@@ -134,7 +134,7 @@ func TestOlderReadNeverReplacesNewer(t *testing.T) {
 		h.open()
 		for i := range int64(100) {
 			var loading sync.WaitGroup
-			loading.Go(func() { _ = h.w.loadTopics(h.Context(), []string{"t"}) })
+			loading.Go(func() { _ = h.w.LoadTopics(h.Context(), []string{"t"}) })
 			h.store(znode.TopicConfig("t"), fmt.Sprint("retention.ms=", i))
 			h.notify(znode.TopicConfig("t"))
 			loading.Wait()

@@ -61,9 +61,9 @@ func (m *Member) dropDeletedTopics(ctx context.Context, cache *metadata.Cache, r
 	return nil
 }
 
-// Orphaned reports whether a log is of no partition that is known to exist. A topic that
-// a restored ZooKeeper lacks is soon auto-created with default retention, which must not
-// apply to the old logs. A log that a reassignment left behind is no orphan.
+// Orphaned reports whether a log belongs to no known partition. A topic that is
+// missing from a restored ZooKeeper is soon auto-created with default retention, which
+// must not apply to the old logs. A log left behind by a reassignment is not orphaned.
 func Orphaned(log *storage.Log, cache *metadata.Cache, replicas *replica.Manager) bool {
 	tp := log.Partition()
 	if replicas.Partition(tp) != nil {

@@ -1,5 +1,5 @@
-// Package membership decides who this broker is and when it may join the
-// cluster. It owns the broker's ZooKeeper session, its registration under
+// Package membership determines this broker's identity and when it may join the
+// cluster, and reconciles its logs with ZooKeeper. It owns the broker's ZooKeeper session, its registration under
 // /brokers/ids, and four files:
 //
 //	<first log dir>/.barnabas_session    the session, for the next run to close

@@ -48,7 +48,7 @@ func (l *LostLogs) Has(tp wire.TopicPartition) bool {
 	return l.mu.set[tp]
 }
 
-// Remove takes the partition out of the set. The file follows within a second.
+// Remove removes the partition from the set. The file is updated within a second.
 func (l *LostLogs) Remove(tp wire.TopicPartition) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

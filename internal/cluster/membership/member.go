@@ -46,6 +46,7 @@ type Member struct {
 	epoch atomic.Int64
 	saved atomic.Bool // this run has written sessionFile
 	lost  *LostLogs
+	logs  *storage.Manager // set by Join
 
 	registered atomic.Bool
 	unverified atomic.Bool // a replica may have lost records before this run

@@ -17,9 +17,9 @@ import (
 	"barnabas/internal/zk/zookeeper"
 )
 
-// rejoiningFile stands in for the evidence that opening the logs overwrites
-// (invariant 3). It needs no fsync: power loss is evidence in itself, and a
-// clean shutdown fsyncs the directory.
+// rejoiningFile preserves the evidence of loss that opening the logs overwrites
+// (invariant 3). It needs no fsync: power loss is evidence in itself, and a clean
+// shutdown fsyncs the directory.
 const rejoiningFile = ".barnabas_rejoining"
 
 // intactTimeout bounds the wait for another broker to become controller, for a
@@ -54,6 +54,7 @@ func (m *Member) Survey() (err error) {
 
 // Join registers the broker once that is safe (invariant 2).
 func (m *Member) Join(ctx context.Context, logs *storage.Manager) error {
+	m.logs = logs
 	holder, err := m.awaitFreeID(ctx)
 	if err != nil {
 		return err
@@ -70,7 +71,7 @@ func (m *Member) Join(ctx context.Context, logs *storage.Manager) error {
 			online = append(online, d.Path)
 		}
 	}
-	r := rejoin{Member: m, logs: logs}
+	r := rejoin{Member: m}
 	if r.lostBefore, err = m.lost.open(m.o.FS, online); err != nil {
 		return err
 	}
@@ -93,7 +94,6 @@ func (m *Member) Join(ctx context.Context, logs *storage.Manager) error {
 // rejoin is the state of one call of Join.
 type rejoin struct {
 	*Member
-	logs       *storage.Manager
 	lostBefore map[wire.TopicPartition]bool // according to the previous run
 
 	controllerSeen time.Duration // how far into the wait /controller last existed

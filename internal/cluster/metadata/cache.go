@@ -12,13 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Cache is a broker's view of its cluster. Its methods are safe for concurrent
-// use; all but Update are free of locks that an update could hold for long.
+// Cache is a broker's view of its cluster. It is safe for concurrent use, and lookups
+// never wait for an update.
 type Cache struct {
 	cluster atomic.Pointer[Cluster]
 	topics  sync.Map // topic name to *Topic
 	ids     sync.Map // wire.UUID to topic name
-	came    atomic.Uint64
+	added   atomic.Uint64
 
 	mu struct {
 		sync.Mutex
@@ -27,7 +27,7 @@ type Cache struct {
 	}
 }
 
-// New returns a cache that knows nothing.
+// New returns an empty cache.
 func New() *Cache {
 	c := &Cache{}
 	c.cluster.Store(&Cluster{ControllerID: -1})
@@ -37,7 +37,7 @@ func New() *Cache {
 // Cluster returns the live brokers and the controller.
 func (c *Cache) Cluster() *Cluster { return c.cluster.Load() }
 
-// Topic returns what is known of a topic, or nil.
+// Topic returns a topic, or nil if it is unknown.
 func (c *Cache) Topic(name string) *Topic {
 	if v, ok := c.topics.Load(name); ok {
 		return v.(*Topic)
@@ -45,7 +45,7 @@ func (c *Cache) Topic(name string) *Topic {
 	return nil
 }
 
-// TopicByID returns what is known of the topic with this id, or nil.
+// TopicByID returns the topic with this id, or nil.
 func (c *Cache) TopicByID(id wire.UUID) *Topic {
 	name, ok := c.ids.Load(id)
 	if !ok {
@@ -57,7 +57,7 @@ func (c *Cache) TopicByID(id wire.UUID) *Topic {
 	return nil
 }
 
-// Partition returns what is known of a partition, or nil.
+// Partition returns a partition, or nil if it is unknown.
 func (c *Cache) Partition(topic string, index int32) *Partition {
 	if t := c.Topic(topic); t != nil {
 		return t.Partition(index)
@@ -81,11 +81,11 @@ func (c *Cache) Names(f func(string) bool) {
 	c.topics.Range(func(name, _ any) bool { return f(name.(string)) })
 }
 
-// Came counts the topics that have come.
-func (c *Cache) Came() uint64 { return c.came.Load() }
+// TopicsAdded returns how many topics have been added to the cache since startup.
+func (c *Cache) TopicsAdded() uint64 { return c.added.Load() }
 
-// Changed returns a channel that is closed at the next update. A waiter takes
-// it first, then looks, then waits.
+// Changed returns a channel that is closed at the next update. Call it before checking
+// the condition to wait for.
 func (c *Cache) Changed() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -95,8 +95,8 @@ func (c *Cache) Changed() <-chan struct{} {
 	return c.mu.changed
 }
 
-// WaitFor returns true once ok does, which is asked now and after each update,
-// or false when one of the stop channels is closed or sends first.
+// WaitFor calls ok now and after each update, until it returns true or expired is
+// ready. It returns the last result.
 func (c *Cache) WaitFor(ok func() bool, expired <-chan struct{}) bool {
 	for {
 		changed := c.Changed()
@@ -111,12 +111,11 @@ func (c *Cache) WaitFor(ok func() bool, expired <-chan struct{}) bool {
 	}
 }
 
-// Update applies an UpdateMetadata request of any version, which it does not
-// keep, and returns the partitions that it removed. Topic ids of requests below
-// version 7, which have none, leave the known ones alone only as far as Kafka
-// does: such a request removes the ids of the topics it names.
+// Update applies an UpdateMetadata request of any version, which it does not retain,
+// and returns the partitions that it removed. As in Kafka, a request below version 7,
+// which has no topic ids, removes the ids of the topics it lists.
 //
-// A request that a later controller's has overtaken changes nothing: ok is false.
+// If a newer controller's request has been applied, nothing changes and ok is false.
 func (c *Cache) Update(r *kmsg.UpdateMetadataRequest) (removed []wire.TopicPartition, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -125,7 +124,7 @@ func (c *Cache) Update(r *kmsg.UpdateMetadataRequest) (removed []wire.TopicParti
 	}
 	c.mu.updates++
 	now := clusterOf(r)
-	now.follow(c.Cluster(), c.mu.updates)
+	now.setSince(c.Cluster(), c.mu.updates)
 	c.cluster.Store(now)
 	if r.Version < 5 {
 		for name, parts := range groupByTopic(r.PartitionStates) {
@@ -181,8 +180,8 @@ func clusterOf(r *kmsg.UpdateMetadataRequest) *Cluster {
 	return cluster
 }
 
-// follow takes over since when the brokers are there from the cluster before.
-func (c *Cluster) follow(before *Cluster, update uint64) {
+// setSince sets Broker.Since, keeping the previous value for unchanged brokers.
+func (c *Cluster) setSince(before *Cluster, update uint64) {
 	for _, b := range c.Brokers {
 		b.Since = update
 		if old := before.Broker(b.ID); old != nil && slices.Equal(old.Endpoints, b.Endpoints) {
@@ -259,7 +258,7 @@ func (c *Cache) updateTopicLocked(name string, id wire.UUID, states []*kmsg.Upda
 	}
 	c.topics.Store(name, now)
 	if len(old.Partitions) == 0 || old.ID != id {
-		c.came.Add(1) // after it is there: who has seen the number has seen the topic
+		c.added.Add(1) // after the store, so that a reader of the count also sees the topic
 	}
 	if !id.IsZero() {
 		c.ids.Store(id, name)

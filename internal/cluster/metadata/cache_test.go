@@ -85,7 +85,7 @@ func TestTopicIDsMergeAndZeroRemoves(t *testing.T) {
 	c.Update(update(1, nil, topicState("t", a, part(0, 1))))
 	c.Update(update(1, nil, topicState("t", b, part(0, 1))))
 	if c.TopicByID(a) != nil || c.TopicByID(b) == nil {
-		t.Fatal("a topic answers to its former id")
+		t.Fatal("a topic is found by its former id")
 	}
 	c.Update(update(1, nil, topicState("t", wire.UUID{}, part(0, 1))))
 	if c.TopicByID(b) != nil || !c.Topic("t").ID.IsZero() {
@@ -93,7 +93,7 @@ func TestTopicIDsMergeAndZeroRemoves(t *testing.T) {
 	}
 }
 
-func TestAnUpdateOfAnEarlierControllerIsRefused(t *testing.T) {
+func TestAnUpdateOfAnEarlierControllerIsRejected(t *testing.T) {
 	c := New()
 	of := func(epoch int32, states ...kmsg.UpdateMetadataRequestTopicState) *kmsg.UpdateMetadataRequest {
 		r := update(epoch, brokers(epoch), states...)
@@ -102,7 +102,7 @@ func TestAnUpdateOfAnEarlierControllerIsRefused(t *testing.T) {
 	}
 	for _, epoch := range []int32{1, 3, 3} {
 		if _, ok := c.Update(of(epoch, topicState("t", wire.UUID{}, part(0, epoch)))); !ok || c.Partition("t", 0).Leader != epoch {
-			t.Fatalf("an update of epoch %d is refused", epoch)
+			t.Fatalf("an update of epoch %d is rejected", epoch)
 		}
 	}
 	cluster, topic, changed := c.Cluster(), c.Topic("t"), c.Changed()
@@ -116,7 +116,7 @@ func TestTopicsThatComeAreCounted(t *testing.T) {
 	c, a := New(), wire.NewUUID()
 	for i, step := range []struct {
 		states []kmsg.UpdateMetadataRequestTopicState
-		came   uint64
+		added  uint64
 	}{
 		{[]kmsg.UpdateMetadataRequestTopicState{topicState("t", a, part(0, 1)), topicState("u", wire.NewUUID(), part(0, 1))}, 2},
 		{[]kmsg.UpdateMetadataRequestTopicState{topicState("t", a, part(0, 2), part(1, 1))}, 2},
@@ -124,8 +124,8 @@ func TestTopicsThatComeAreCounted(t *testing.T) {
 		{[]kmsg.UpdateMetadataRequestTopicState{topicState("t", a, part(0, LeaderDuringDelete), part(1, LeaderDuringDelete))}, 3},
 		{[]kmsg.UpdateMetadataRequestTopicState{topicState("t", wire.NewUUID(), part(0, 1))}, 4},
 	} {
-		if c.Update(update(1, nil, step.states...)); c.Came() != step.came {
-			t.Errorf("step %d: %d topics have come, want %d", i, c.Came(), step.came)
+		if c.Update(update(1, nil, step.states...)); c.TopicsAdded() != step.added {
+			t.Errorf("step %d: %d topics were added, want %d", i, c.TopicsAdded(), step.added)
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 // NoLeader is the leader of a partition that has none.
 const NoLeader = -1
 
-// LeaderDuringDelete is the leader that UpdateMetadata gives to a partition
-// that is going away (LeaderAndIsr.LeaderDuringDelete).
+// LeaderDuringDelete is the leader in UpdateMetadata of a partition that is being
+// deleted (LeaderAndIsr.LeaderDuringDelete).
 const LeaderDuringDelete = -2
 
 // Endpoint is the address of one listener of a broker.
@@ -26,8 +26,7 @@ type Broker struct {
 	ID        int32
 	Rack      *string // nil for none
 	Endpoints []Endpoint
-	// Since is the number of the update with which the broker came, or changed
-	// its endpoints.
+	// Since is the number of the update that added the broker or changed its endpoints.
 	Since uint64
 }
 
@@ -79,7 +78,7 @@ type Partition struct {
 	Offline         []int32 // replicas on failed log dirs or dead brokers
 }
 
-// Topic is a topic with the partitions that are known of it.
+// Topic is a topic with its known partitions.
 type Topic struct {
 	Name       string
 	ID         wire.UUID    // zero: it has none (IBP below 2.8)

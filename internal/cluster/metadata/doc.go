@@ -1,25 +1,24 @@
-// Package metadata keeps what the controller's UpdateMetadata requests told
-// this broker: the live brokers with their addresses, who the controller is,
-// and each partition's leader, ISR and replicas. It is what Metadata answers
-// come from, and nothing else is: a broker that has heard nothing yet knows no
-// broker, not even itself.
+// Package metadata caches the contents of the controller's UpdateMetadata requests:
+// the live brokers and their addresses, the controller, and each partition's leader,
+// ISR and replicas. It is the only source of Metadata responses, so until the first
+// update a broker lists no brokers, not even itself.
 //
-// It owns no file, no connection and no goroutine. Whether a request is stale is
-// decided by who took it from the wire; what only [Cache.Update] can tell is that
-// a later controller's was applied meanwhile.
+// It owns no file, connection or goroutine. The caller validates a request's epochs;
+// [Cache.Update] only detects that a newer controller's request was applied in the
+// meantime.
 //
-// Locks: Cache.mu serializes updates and guards the waiters' channel. Readers
-// take no lock.
+// Locks: Cache.mu serializes updates and guards the waiters' channel. Readers take no
+// lock.
 //
 // Invariants:
-//  1. A [Cluster], a [Broker], a [Topic] and a [Partition] never change once
-//     published. An update copies the topics it names and no others.
-//  2. The live brokers and the controller replace what was known; partitions
-//     merge; a leader of -2 removes its partition, and the last partition its
-//     topic; topic ids merge, and a zero id removes the topic's
+//  1. A [Cluster], [Broker], [Topic] or [Partition] is immutable once published.
+//     An update copies only the topics that it lists.
+//  2. An update replaces the live brokers and the controller, and merges
+//     partitions and topic ids. A leader of -2 removes its partition, and a topic
+//     is removed with its last partition. A zero id removes the topic's id
 //     (ZkMetadataCache of Apache Kafka 3.9).
-//  3. Brokers are published before topics: a reader may meet a partition whose
-//     leader just went away, but none whose leader is not announced yet.
-//  4. Whoever took the channel of [Cache.Changed] before looking misses no
-//     later change.
+//  3. Brokers are published before topics: a reader may see a partition whose
+//     leader has just left, but none whose leader is not listed yet.
+//  4. A caller that gets the channel from [Cache.Changed] before reading misses
+//     no later change.
 package metadata

@@ -19,17 +19,17 @@ func (m *Machine) deletionsChanged() {
 	})
 }
 
-// queueDeletions marks topics for deletion, and removes the wishes that name no
-// topic or that the settings forbid. A topic whose node cannot be read has no
-// replicas to stop: its nodes go at once.
+// queueDeletions marks topics for deletion, and drops the requests that name no topic
+// or that delete.topic.enable forbids. A topic whose znode is unreadable has no
+// replicas to stop, so its znodes are deleted at once.
 func (m *Machine) queueDeletions(names []string, then func()) {
 	var units []Unit
-	var junk []string
+	var unreadable []string
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		t := m.topics[name]
 		switch {
 		case t == nil && m.unreadable[name] && m.cfg.DeleteTopicEnable:
-			junk = append(junk, name)
+			unreadable = append(unreadable, name)
 		case t == nil || !m.cfg.DeleteTopicEnable:
 			m.info("dropping a deletion request: the topic does not exist, or delete.topic.enable is false", "topic", name)
 			units = append(units, Unit{{Kind: OpDelete, Path: znode.DeleteTopicPath(name), Version: -1}})
@@ -38,7 +38,7 @@ func (m *Machine) queueDeletions(names []string, then func()) {
 			m.queued[name] = t
 		}
 	}
-	m.write(units, func([]UnitResult) { m.deleteEach(junk, then) })
+	m.write(units, func([]UnitResult) { m.deleteEach(unreadable, then) })
 }
 
 func (m *Machine) deleteEach(names []string, then func()) {
@@ -50,7 +50,7 @@ func (m *Machine) deleteEach(names []string, then func()) {
 	m.deleteTree(names[0], func(bool) { m.deleteEach(names[1:], then) })
 }
 
-// resumeDeletions carries on every queued deletion that can go on
+// resumeDeletions continues every queued deletion that is not blocked
 // (TopicDeletionManager.resumeDeletions).
 func (m *Machine) resumeDeletions(then func()) {
 	var complete, eligible []*topic
@@ -78,7 +78,7 @@ func (m *Machine) resumeDeletions(then func()) {
 	})
 }
 
-// held tells whether a reassignment holds up the deletion of a topic.
+// held reports whether a reassignment blocks the deletion of a topic.
 func (m *Machine) held(t *topic) bool {
 	for p := range m.reassigning {
 		if p.topic == t {
@@ -88,8 +88,8 @@ func (m *Machine) held(t *topic) bool {
 	return false
 }
 
-// doomed tells whether nothing but deletion is done to a topic any more. One
-// whose deletion waits for a reassignment lives on until that is through.
+// doomed reports whether deletion is the only remaining operation on a topic. A topic
+// whose deletion waits for a reassignment is managed normally until that completes.
 func (m *Machine) doomed(t *topic) bool { return t.deletion && (t.started || !m.held(t)) }
 
 func (t *topic) allReplicas(s replicaState) bool {
@@ -117,9 +117,9 @@ func (t *topic) replicasIn(s replicaState) []replica {
 	return list
 }
 
-// startDeletions tells brokers that topics are going, and asks for their
-// replicas to be deleted. A replica on a dead broker holds the deletion up,
-// unless mayForget.
+// startDeletions announces the deletions to the brokers, and requests the deletion of
+// the replicas. A replica on a dead broker blocks the deletion, unless maySkip allows
+// otherwise.
 func (m *Machine) startDeletions(topics []*topic, then func()) {
 	if len(topics) == 0 {
 		then()
@@ -136,7 +136,7 @@ func (m *Machine) startDeletions(topics []*topic, then func()) {
 		t.started = true
 	}
 	m.flush()
-	forgotten := false
+	skipped := false
 	for _, t := range topics {
 		var dead []replica
 		for _, p := range t.ordered() {
@@ -150,13 +150,13 @@ func (m *Machine) startDeletions(topics []*topic, then func()) {
 				}
 			}
 		}
-		if m.leaveDead(t, dead) {
-			forgotten = true
+		if m.handleDeadReplicas(t, dead) {
+			skipped = true
 		}
 	}
 	m.replicasOffline(alive, func() {
 		m.replicasDeletionStarted(alive)
-		if forgotten || slices.ContainsFunc(topics, func(t *topic) bool { return t.allReplicas(replicaDeleted) }) {
+		if skipped || slices.ContainsFunc(topics, func(t *topic) bool { return t.allReplicas(replicaDeleted) }) {
 			m.resumeDeletions(then)
 			return
 		}
@@ -164,13 +164,13 @@ func (m *Machine) startDeletions(topics []*topic, then func()) {
 	})
 }
 
-// leaveDead decides about replicas that nobody can delete now. It tells whether
-// they are forgotten.
-func (m *Machine) leaveDead(t *topic, dead []replica) bool {
+// handleDeadReplicas skips the replicas that cannot be deleted now, or blocks the
+// deletion. It reports whether they were skipped.
+func (m *Machine) handleDeadReplicas(t *topic, dead []replica) bool {
 	if len(dead) == 0 {
 		return false
 	}
-	if m.mayForget(t, dead) {
+	if m.maySkip(t, dead) {
 		for _, r := range dead {
 			r.replicaStates[r.broker] = replicaDeleted
 		}
@@ -183,16 +183,16 @@ func (m *Machine) leaveDead(t *topic, dead []replica) bool {
 		}
 	}
 	t.ineligible = "replicas are on brokers that are not live"
-	m.warn("topic deletion is blocked", "topic", t.name, "brokers", brokersOf(dead), "reason", t.ineligible+m.whyNotForget(t))
+	m.warn("topic deletion is blocked", "topic", t.name, "brokers", brokersOf(dead), "reason", t.ineligible+m.whyNotSkip(t))
 	return false
 }
 
-// mayForget tells whether a deletion may finish without dead replicas: the
-// topic has an id, so that an old log cannot come back under a new topic of the
-// name, every registered broker puts logs of unknown ids aside, and the
-// brokers of these replicas are not registered: one that is shutting down, or
-// whose log directory has failed, still holds what it was told.
-func (m *Machine) mayForget(t *topic, dead []replica) bool {
+// maySkip reports whether a deletion may complete without dead replicas. The topic
+// must have an id, so that a new topic of the same name cannot adopt an old log. Every
+// registered broker must be one that sets such logs aside. And the replicas' brokers
+// must be unregistered: one that is shutting down, or whose log directory has failed,
+// still has the topic's state.
+func (m *Machine) maySkip(t *topic, dead []replica) bool {
 	if t.id.IsZero() || m.bouncing || len(m.brokers) == 0 ||
 		slices.ContainsFunc(dead, func(r replica) bool { return m.brokers[r.broker] != nil }) {
 		return false
@@ -200,12 +200,12 @@ func (m *Machine) mayForget(t *topic, dead []replica) bool {
 	return len(m.others()) == 0
 }
 
-// others are the registered brokers that are not known to be Barnabas.
+// others returns the registered brokers that are not known to be Barnabas.
 func (m *Machine) others() []int32 {
 	return filter(m.brokerIDs(), func(id int32) bool { return id != m.cfg.BrokerID && !m.brokers[id].ours })
 }
 
-// identified notes that a broker is Barnabas: a deletion may have waited for that.
+// identified records that a broker is Barnabas, which may unblock a deletion.
 func (m *Machine) identified(e Identified) {
 	if b := m.brokers[e.Broker]; b != nil && b.epoch == e.Epoch {
 		b.ours = true
@@ -213,19 +213,18 @@ func (m *Machine) identified(e Identified) {
 	}
 }
 
-// forgetDead carries on the deletions that waited for dead brokers and need to
-// no longer.
+// forgetDead resumes the deletions that no longer need to wait for dead brokers.
 func (m *Machine) forgetDead(then func()) {
 	for _, t := range m.queued {
-		if t.ineligible != "" && m.mayForget(t, t.replicasIn(replicaDeletionIneligible)) {
+		if t.ineligible != "" && m.maySkip(t, t.replicasIn(replicaDeletionIneligible)) {
 			t.ineligible = ""
 		}
 	}
 	m.resumeDeletions(then)
 }
 
-// whyNotForget says why a deletion does not finish without dead brokers.
-func (m *Machine) whyNotForget(t *topic) string {
+// whyNotSkip explains why a deletion cannot complete without dead brokers.
+func (m *Machine) whyNotSkip(t *topic) string {
 	switch {
 	case t.id.IsZero():
 		return ": the topic has no id, so they could not detect their stale logs"
@@ -243,7 +242,7 @@ func brokersOf(replicas []replica) []int32 {
 	return sortedKeys(ids)
 }
 
-// replicaDeletionFailed puts deletions off whose replicas could not be deleted.
+// replicaDeletionFailed postpones the deletions whose replicas could not be deleted.
 func (m *Machine) replicaDeletionFailed(replicas []replica, why string, then func()) {
 	replicas = filter(replicas, func(r replica) bool { return r.topic.deletion })
 	if len(replicas) == 0 {
@@ -254,9 +253,9 @@ func (m *Machine) replicaDeletionFailed(replicas []replica, why string, then fun
 		if s := r.replicaStates[r.broker]; s == replicaDeletionStarted || s == replicaOffline {
 			r.replicaStates[r.broker] = replicaDeletionIneligible
 		}
-		if m.mayForget(r.topic, []replica{r}) {
+		if m.maySkip(r.topic, []replica{r}) {
 			r.replicaStates[r.broker] = replicaDeleted
-			r.topic.ineligible = "" // what else is dead is looked at again
+			r.topic.ineligible = "" // other dead replicas are checked again
 			continue
 		}
 		r.topic.ineligible = why
@@ -265,7 +264,7 @@ func (m *Machine) replicaDeletionFailed(replicas []replica, why string, then fun
 	m.resumeDeletions(then)
 }
 
-// handleStopReplicaResponse takes the outcome of deletions from a StopReplica.
+// handleStopReplicaResponse applies the deletion results of a StopReplica response.
 func (m *Machine) handleStopReplicaResponse(b *broker, req *kmsg.StopReplicaRequest, resp *kmsg.StopReplicaResponse) {
 	failures := map[wire.TopicPartition]wire.Code{}
 	for _, p := range resp.Partitions {
@@ -309,8 +308,8 @@ func deletedIn(req *kmsg.StopReplicaRequest) []wire.TopicPartition {
 	return list
 }
 
-// completeDeletions removes the nodes of topics whose replicas are all gone:
-// the topic, its configuration, the wish.
+// completeDeletions removes the znodes of topics whose replicas are all deleted: the
+// topic, its config and the deletion request.
 func (m *Machine) completeDeletions(topics []*topic, then func()) {
 	var units []Unit
 	ends := make([]int, len(topics)) // index after a topic's last unit
@@ -347,7 +346,7 @@ func (m *Machine) completeDeletions(topics []*topic, then func()) {
 	})
 }
 
-// deleteTree removes a topic's nodes whatever is below them.
+// deleteTree removes a topic's znodes recursively.
 func (m *Machine) deleteTree(name string, then func(ok bool)) {
 	m.collect([]string{znode.TopicPath(name)}, nil, func(paths []string) {
 		units := make([]Unit, 0, len(paths)+2)

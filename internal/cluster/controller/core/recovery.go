@@ -143,7 +143,7 @@ func (m *Machine) leadershipDeclined(id int32, parts []*partition, then func()) 
 	})
 }
 
-// announceMarked tells the replicas of states that were marked, which also
+// announceMarked sends the states that were marked to their replicas, which also
 // requests their reports.
 func (m *Machine) announceMarked() {
 	parts := filter(inOrder(m.marked), func(p *partition) bool { return len(p.lead.Unverified) > 0 && !m.doomed(p.topic) })

@@ -1,4 +1,4 @@
-package dynconfig
+package membership
 
 import (
 	"context"
@@ -14,13 +14,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// TopicConfigs holds the configs of the topics that have a replica on this broker.
+type TopicConfigs interface {
+	LoadTopics(ctx context.Context, names []string) error
+	ForgetTopic(name string)
+}
+
 // PrepareReplicas does the ZooKeeper reads that must precede a LeaderAndIsr
 // request: it sets aside the logs of deleted topics whose names were reused, and
 // loads the overrides of topics that get a new replica here.
-func (w *Watcher) PrepareReplicas(ctx context.Context, r *kmsg.LeaderAndISRRequest, replicas *replica.Manager, logs *storage.Manager) error {
+func (m *Member) PrepareReplicas(ctx context.Context, r *kmsg.LeaderAndISRRequest, replicas *replica.Manager, configs TopicConfigs) error {
 	if replicas.CheckController(r.ControllerEpoch, r.BrokerEpoch) == wire.None {
 		for i := range r.TopicStates {
-			if err := w.setStraysAside(ctx, &r.TopicStates[i], replicas, logs); err != nil {
+			if err := m.setStraysAside(ctx, &r.TopicStates[i], replicas); err != nil {
 				return err
 			}
 		}
@@ -42,18 +48,16 @@ func (w *Watcher) PrepareReplicas(ctx context.Context, r *kmsg.LeaderAndISRReque
 	for i := range r.PartitionStates { // v0 and v1
 		consider(r.PartitionStates[i].Topic, &r.PartitionStates[i])
 	}
-	return w.loadTopics(ctx, topics)
+	return configs.LoadTopics(ctx, topics)
 }
 
 // ReleaseReplicas forgets the topics that a StopReplica request has left without
 // a replica here.
-func (w *Watcher) ReleaseReplicas(r *kmsg.StopReplicaRequest, replicas *replica.Manager) {
+func ReleaseReplicas(r *kmsg.StopReplicaRequest, replicas *replica.Manager, configs TopicConfigs) {
 	for _, t := range r.Topics {
 		deleted := r.DeletePartitions || len(t.PartitionStates) > 0 && t.PartitionStates[0].Delete
 		if deleted && replicas.Topic([]byte(t.Topic)) == nil {
-			w.mu.Lock()
-			delete(w.mu.topics, t.Topic)
-			w.mu.Unlock()
+			configs.ForgetTopic(t.Topic)
 		}
 	}
 }
@@ -61,30 +65,27 @@ func (w *Watcher) ReleaseReplicas(r *kmsg.StopReplicaRequest, replicas *replica.
 // setStraysAside handles a topic that was deleted and re-created while this
 // broker was down. A log of the current topic stays even if the topic's id was
 // lost and regenerated: it is then older than the id, but not than the znode.
-func (w *Watcher) setStraysAside(ctx context.Context, t *kmsg.LeaderAndISRRequestTopicState, replicas *replica.Manager, logs *storage.Manager) error {
-	strays := mismatchedLogs(t, logs)
+func (m *Member) setStraysAside(ctx context.Context, t *kmsg.LeaderAndISRRequestTopicState, replicas *replica.Manager) error {
+	strays := mismatchedLogs(t, m.logs)
 	if len(strays) == 0 {
 		return nil
 	}
-	if err := w.o.ZooKeeper.Barrier(ctx); err != nil {
-		return err
-	}
-	data, stat, err := NewStore(w.o.ZooKeeper).Get(ctx, znode.TopicPath(t.Topic))
+	node, err := m.read(ctx, znode.TopicPath(t.Topic))
 	if errors.Is(err, jute.ErrNoNode) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if current, err := znode.DecodeTopic(data); err != nil || current.ID != t.TopicID {
+	if current, err := znode.DecodeTopic(node.Data); err != nil || current.ID != t.TopicID {
 		return nil // the request is older than the topic
 	}
 	for _, tp := range strays {
-		switch dir, err := replicas.SetAside(tp, t.TopicID, time.UnixMilli(stat.Ctime)); {
+		switch dir, err := replicas.SetAside(tp, t.TopicID, time.UnixMilli(node.Stat.Ctime)); {
 		case err != nil:
-			w.o.Logger.Error("failed to set aside the log of a deleted topic", "partition", tp.String(), "err", err)
+			m.log.Error("failed to set aside the log of a deleted topic", "partition", tp.String(), "err", err)
 		case dir != "":
-			w.o.Logger.Warn("set aside the log of a deleted topic of the same name", "partition", tp.String(), "dir", dir)
+			m.log.Warn("set aside the log of a deleted topic of the same name", "partition", tp.String(), "dir", dir)
 		}
 	}
 	return nil
