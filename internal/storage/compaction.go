@@ -67,7 +67,7 @@ func (l *Log) saveCompaction(c wire.Compaction) error {
 	if d.exhausted.Load() {
 		return fmt.Errorf("%w: %s", ErrDiskFull, d.path)
 	}
-	data := fmt.Appendf(nil, compactionFormat, c.Expired, c.Cleaned)
+	data := vfs.AppendChecksum(fmt.Appendf(nil, compactionFormat, c.Expired, c.Cleaned))
 	if err := vfs.WriteFileAtomic(d.fs, filepath.Join(l.path(), compactionFile), data, 0o644, true); err != nil {
 		d.fail(err)
 		return err
@@ -83,7 +83,11 @@ func (l *Log) loadCompaction(end int64) error {
 		return err
 	}
 	var c wire.Compaction
-	if _, err := fmt.Sscanf(string(data), compactionFormat, &c.Expired, &c.Cleaned); err != nil {
+	_, err = fmt.Sscanf(string(data), compactionFormat, &c.Expired, &c.Cleaned)
+	if err == nil && string(data) != fmt.Sprintf(compactionFormat, c.Expired, c.Cleaned) { // earlier releases wrote no checksum
+		_, err = vfs.VerifyChecksum(data)
+	}
+	if err != nil {
 		l.dir().log.Warn("corrupt compaction state; assuming that any tombstone may have expired", "file", path, "err", err)
 		c = wire.Compaction{Expired: end}
 	}

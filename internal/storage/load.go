@@ -137,6 +137,8 @@ func (l *Log) loadHeld() error {
 		if err := l.rebuildEpochs(segs); err != nil {
 			return err
 		}
+	} else if err := l.verifyEpochs(segs, end); err != nil {
+		return err
 	}
 	p, err := l.loadProducers(f.snapshots, segs, end, intact)
 	if err != nil {

@@ -26,4 +26,6 @@
 //     the next one, and runs again only once the broker is registered.
 //  6. A broker that finds ZooKeeper behind its logs raises producer ids, and the
 //     leader epochs of partitions without a live leader, before it registers.
+//  7. A replica outside the ISR replaces it only on the evidence of two batches:
+//     no checksum covers a leader epoch.
 package membership

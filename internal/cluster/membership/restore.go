@@ -27,7 +27,7 @@ const producerIDFile = ".barnabas_producer_id"
 // SaveProducerID records the last id of a new block. It needs no fsync, since it
 // matters only if ZooKeeper loses data too.
 func (m *Member) SaveProducerID(id int64) {
-	if err := vfs.WriteFileAtomic(m.o.FS, filepath.Join(m.sessionDir(), producerIDFile), fmt.Appendln(nil, id), 0o644, false); err != nil {
+	if err := vfs.WriteFileAtomic(m.o.FS, filepath.Join(m.sessionDir(), producerIDFile), vfs.AppendChecksum(fmt.Appendln(nil, id)), 0o644, false); err != nil {
 		m.log.Warn("saving the latest producer id failed", "err", err)
 	}
 }
@@ -35,8 +35,15 @@ func (m *Member) SaveProducerID(id int64) {
 // restoreProducerIDs moves /latest_producer_id_block past the ids that this broker had.
 func (m *Member) restoreProducerIDs(ctx context.Context) error {
 	data, _ := vfs.ReadFile(m.o.FS, filepath.Join(m.sessionDir(), producerIDFile), 64) // missing before the first block
+	if len(data) == 0 {
+		return nil
+	}
+	if text, err := vfs.VerifyChecksum(data); err == nil { // earlier releases wrote only the number
+		data = text
+	}
 	used, err := strconv.ParseInt(strings.TrimSpace(string(data)), 10, 64)
 	if err != nil || used < 0 {
+		m.log.Warn("ignoring corrupt producer id file", "file", filepath.Join(m.sessionDir(), producerIDFile))
 		return nil
 	}
 	for {
@@ -101,12 +108,24 @@ func (r *rejoin) restoreState(ctx context.Context, rep assignment, stored *versi
 	if !ok {
 		return nil
 	}
-	epoch := log.StoredEpoch()
-	if epoch < 0 || stored != nil && stored.LeaderEpoch >= epoch || log.TopicID() != rep.topicID {
+	newer := func(epoch int32) bool { return epoch >= 0 && (stored == nil || epoch > stored.LeaderEpoch) }
+	if !newer(log.StoredEpoch()) || log.TopicID() != rep.topicID {
 		return nil
 	}
-	if rep.topicID.IsZero() && stored != nil && !slices.Contains(stored.ISR, r.id) {
-		return nil // the log may be that of a deleted topic of the same name
+	end, err := log.LogEnd() // loading verifies the checkpoint against the batches
+	epoch := end.Epoch
+	if err != nil || !newer(epoch) {
+		return nil
+	}
+	if stored != nil && !slices.Contains(stored.ISR, r.id) {
+		if rep.topicID.IsZero() {
+			return nil // the log may be that of a deleted topic of the same name
+		}
+		if !newer(log.ConfirmedEpoch()) { // invariant 7
+			r.log.Warn("only the last batch has a leader epoch beyond ZooKeeper's; keeping the ISR", "partition", rep.String(),
+				"batch_epoch", epoch, "leader_epoch", stored.LeaderEpoch)
+			return nil
+		}
 	}
 	// The ISR is as old as the epoch, so the most complete log is to be elected.
 	s := znode.PartitionState{Leader: znode.NoLeader, LeaderEpoch: epoch + 1, ISR: []int32{r.id}}

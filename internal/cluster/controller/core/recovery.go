@@ -94,6 +94,9 @@ func logEndIn(resp *kmsg.LeaderAndISRResponseTopicPartition) (end wire.LogEnd, o
 func (p *partition) takeReport(b *broker, resp *kmsg.LeaderAndISRResponseTopicPartition) {
 	r := report{status: reportFailed, brokerEpoch: b.epoch, leaderEpoch: p.lead.LeaderEpoch}
 	if end, ok := logEndIn(resp); ok {
+		if end.Epoch > p.lead.LeaderEpoch { // no such epoch has begun, so it is corrupt
+			end.Epoch = -1
+		}
 		r.LogEnd, r.status = end, reportReceived
 	} else if code := wire.Code(resp.ErrorCode); code == wire.None || code == wire.StaleControllerEpoch {
 		r.status = reportUnsupported

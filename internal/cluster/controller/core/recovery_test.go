@@ -36,6 +36,7 @@ func TestElectionWithoutACompleteISR(t *testing.T) {
 	}{
 		"the longest log wins":                   {usual, all, 3},
 		"the latest epoch beats the longest log": {logs{1: end(1, 5), 2: end(2, 10), 3: end(1, 20)}, all, 2},
+		"an epoch that has not begun is ignored": {logs{1: end(1, 20), 2: end(64, 10), 3: end(1, 5)}, all, 1},
 		"a log emptied by retention can win":     {logs{1: lost, 2: end(2, 10), 3: end(-1, 20)}, all, 3},
 		"an absent replica is awaited":           {usual, []string{mark, "up 1", "up 2"}, -1},
 		"a new controller waits too":             {usual, []string{mark, "up 1", "up 2", "failover"}, -1},

@@ -1,0 +1,109 @@
+package broker
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/znode"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// produceBatches writes n batches of one record to partition 0 of t, with acks=all.
+func (c *cluster) produceBatches(n int) {
+	c.t.Helper()
+	client := c.client(kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0))
+	defer client.Close()
+	for range n {
+		if err := client.ProduceSync(c.t.Context(), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr(); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+}
+
+// partitionState reads the state of partition 0 of t.
+func (c *cluster) partitionState(broker int) znode.PartitionState {
+	c.t.Helper()
+	data, _, err := c.brokers[broker].zk.Get(c.t.Context(), znode.StatePath("t", 0))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	s, err := znode.DecodePartitionState(data)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return s
+}
+
+func editFile(t *testing.T, path string, edit func([]byte) []byte) {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	if err == nil {
+		err = os.WriteFile(path, edit(data), 0o644)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestCorruptEpochDoesNotElectAStaleReplica(t *testing.T) {
+	for name, corrupt := range map[string]func(t *testing.T, dir string){
+		"checkpoint": func(t *testing.T, dir string) {
+			editFile(t, filepath.Join(dir, "t-0", "leader-epoch-checkpoint"), func(b []byte) []byte { b[len("0\n1\n")] ^= 8; return b })
+		},
+		"last batch, which recovery reads": func(t *testing.T, dir string) {
+			editFile(t, filepath.Join(dir, "t-0", "00000000000000000000.log"), func(b []byte) []byte {
+				record.AssignOffsets(b[len(b)/3*2:], 2, 8)
+				return b
+			})
+			for _, file := range []string{".kafka_cleanshutdown", "recovery-point-offset-checkpoint"} {
+				if err := os.Remove(filepath.Join(dir, file)); err != nil {
+					t.Fatal(err)
+				}
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := startCluster(t, 3, nil)
+			c.makeTopic("t", 1)
+			c.inSync("t", 1, 3)
+			c.produceBatches(3)
+			c.stop(2)
+			c.produceBatches(7)
+			c.stop(1)
+			c.stop(0)
+			corrupt(t, c.dirs[2])
+			c.start(2)
+			if s := c.partitionState(2); slices.Contains(s.ISR, 3) {
+				t.Fatalf("the stale replica replaced the ISR: %+v", s)
+			}
+			c.start(0)
+			c.start(1)
+			until(t, "all records are committed", func() bool {
+				p := c.brokers[0].replicas.Partition(wire.TopicPartition{Topic: "t"})
+				return p != nil && p.HighWatermark() == 10
+			})
+			if name == "checkpoint" {
+				c.inSync("t", 1, 3)
+			}
+		})
+	}
+}
+
+func TestCorruptProducerIDFileDoesNotOverwriteZooKeeper(t *testing.T) {
+	c := startCluster(t, 1, nil)
+	if _, _, err := c.client().ProducerID(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	c.stop(0)
+	editFile(t, filepath.Join(c.dirs[0], ".barnabas_producer_id"), func(b []byte) []byte { return append([]byte("9"), b...) })
+	c.start(0)
+	data, _, err := c.admin().Get(t.Context(), znode.ProducerIDBlock)
+	if block, _ := znode.DecodeProducerIDs(data); err != nil || block.End != 999 {
+		t.Errorf("%s, %v", data, err)
+	}
+}
