@@ -13,8 +13,8 @@ func (b *Broker) whyCleanup(p *replica.Partition) (reasons []string) {
 	if log == nil {
 		return nil
 	}
-	if absent := p.AbsentReplicas(); len(absent) > 0 && log.Config().Compact {
-		reasons = append(reasons, fmt.Sprintf("Partition %d: tombstones and transaction markers are retained until replicas %v are in sync or reassigned.", p.Index, absent))
+	if lagging := p.CatchingUp(); len(lagging) > 0 && log.Config().Compact {
+		reasons = append(reasons, fmt.Sprintf("Partition %d: tombstones and transaction markers are retained until replicas %v are in sync, stopped or reassigned.", p.Index, lagging))
 	}
 	if f := log.FutureTimestamp(); f != nil {
 		remedy := "Set it to 0 until the segment is compacted."

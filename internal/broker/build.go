@@ -40,10 +40,10 @@ func (b *Broker) openStorage(context.Context) error {
 			default: // no partition has asked yet
 			}
 		},
-		FullyReplicated: func(tp wire.TopicPartition) bool {
+		MayExpireTombstones: func(tp wire.TopicPartition) bool {
 			select {
 			case <-b.built:
-				return b.replicas.FullyReplicated(tp)
+				return b.replicas.MayExpireTombstones(tp)
 			default:
 				return false
 			}

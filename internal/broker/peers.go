@@ -33,8 +33,9 @@ func (b *Broker) dialerTo(listener string) peer.Dialer {
 func (b *Broker) cluster(c *config.Broker) *replica.Cluster {
 	return &replica.Cluster{
 		IBP: c.IBP(), Config: b.config, Address: b.peers.Address,
-		Alive:  func(id int32) bool { return b.metadata.Cluster().Broker(id) != nil },
-		Dialer: b.peers.Dialer(), ClientID: "broker-" + b.clientID() + "-fetcher",
+		Alive:   func(id int32) bool { return b.metadata.Cluster().Broker(id) != nil },
+		Offline: b.metadata.Offline,
+		Dialer:  b.peers.Dialer(), ClientID: "broker-" + b.clientID() + "-fetcher",
 		AlterPartition: b.peers.AlterPartition, ZooKeeper: b.zk, NotifyLogDirEvent: b.member.ReportLogDirFailure,
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,7 +19,9 @@ type Cluster struct {
 	// Address returns host:port of a live broker's inter-broker listener.
 	Address func(broker int32) (string, bool)
 	// Alive reports whether a broker is registered.
-	Alive    func(broker int32) bool
+	Alive func(broker int32) bool
+	// Offline reports whether a replica's broker is unregistered or its log directory has failed. Optional.
+	Offline  func(tp wire.TopicPartition, broker int32) bool
 	Dialer   peer.Dialer
 	ClientID string
 	// AlterPartition sends a request to the active controller. build creates it in the

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"context"
 
 	"barnabas/internal/protocol/record"
@@ -8,12 +9,11 @@ import (
 	"barnabas/internal/storage"
 )
 
-// Tombstones and markers expire only when every assigned replica has them, but a
-// replica can be added or rolled back later. If it held a key or an open transaction
-// and then copied a range whose tombstone or marker is gone, it would keep them
-// forever. So a follower compares its log with the leader's wire.Compaction before it
-// appends across a gap (invariant 11). Once per leader epoch is enough: nothing more
-// expires until it is in the ISR.
+// Tombstones and markers expire while a replica is offline, and a replica can be added
+// or rolled back later. If it held a key or an open transaction and then copied a range
+// whose tombstone or marker is gone, it would keep them forever. So a follower appends
+// across a gap only if its log agrees with the leader's wire.Compaction, and nothing
+// has expired between that check and another one after the fetch (invariant 11).
 
 // compactionCheck is how far a follower has compared its log with the leader's.
 type compactionCheck int8
@@ -21,20 +21,37 @@ type compactionCheck int8
 const (
 	compactionUnchecked compactionCheck = iota
 	compactionInherited                 // it may append up to the first gap
-	compactionVerified                  // it may append anything
+	compactionVerified                  // it has every tombstone that it needs below followed.expired
 )
 
 // neededCheck returns the check that must precede the append of d.
 func (c *followed) neededCheck(d *partitionData) compactionCheck {
 	switch log := c.p.log; {
-	case c.checked == compactionVerified || len(d.set) == 0:
-		return compactionUnchecked
-	case hasGap(d), c.at.start == c.at.end && d.offset < d.hw && log.Config().Compact:
+	case len(d.set) == 0 || d == c.held:
+	case hasGap(d):
 		return compactionVerified
-	case d.offset < log.Compaction().Cleaned: // which may not hold for this leader
+	case c.checked == compactionVerified:
+	case c.at.start == c.at.end && d.offset < d.hw && log.Config().Compact:
+		return compactionVerified
+	case c.checked == compactionUnchecked && d.offset < log.Compaction().Cleaned: // which may not hold for this leader
 		return compactionInherited
 	}
 	return compactionUnchecked
+}
+
+// holdForCheck reports whether d must wait for checkCompaction, and queues it if so.
+func (f *fetcher) holdForCheck(c *followed, d *partitionData) bool {
+	if c.needs = c.neededCheck(d); c.needs == compactionUnchecked {
+		return false
+	}
+	if c.checked == compactionVerified { // otherwise the records are fetched again
+		held := *d
+		held.set = bytes.Clone(d.set)
+		c.held = &held
+	}
+	f.s.forget(c)
+	f.unchecked = append(f.unchecked, c)
+	return true
 }
 
 // hasGap reports whether the leader's cleaner may have removed records from the
@@ -67,9 +84,14 @@ func (f *fetcher) checkCompaction(ctx context.Context) {
 			f.retry(c, err)
 		case ends[i].code != wire.None:
 			f.handleOffsetError(c, ends[i].code)
+		case c.held != nil && ends[i].compaction.Expired == c.expired:
+			if f.ready(c); c.state == fetching {
+				f.handleData(c, c.held)
+			}
 		default:
 			f.applyCompaction(c, ends[i].compaction)
 		}
+		c.held = nil
 	}
 }
 
@@ -87,7 +109,7 @@ func (f *fetcher) applyCompaction(c *followed, leader wire.Compaction) {
 		f.handleLogError(c, err)
 		return
 	}
-	c.checked = c.needs
+	c.checked, c.expired = c.needs, leader.Expired
 	f.ready(c)
 }
 

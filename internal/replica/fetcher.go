@@ -96,6 +96,8 @@ type followed struct {
 	startRaised bool // on a full disk; only a fetch reports that to the leader
 
 	checked, needs compactionCheck
+	expired        int64          // the leader's Compaction.Expired at the last check
+	held           *partitionData // fetched, and waiting for checkCompaction
 
 	truncatedTo int64 // after the last divergence
 	truncations int   // to that offset, in a row
@@ -432,9 +434,7 @@ func (f *fetcher) handleData(c *followed, d *partitionData) {
 		f.diverged(c, storage.EpochEnd{Epoch: d.divergingEpoch, EndOffset: d.divergingEndOffset})
 		return
 	}
-	if c.needs = c.neededCheck(d); c.needs > c.checked {
-		f.s.forget(c) // the records are fetched again afterwards
-		f.unchecked = append(f.unchecked, c)
+	if f.holdForCheck(c, d) {
 		return
 	}
 	at, err := c.p.appendFetched(c.epoch, d)

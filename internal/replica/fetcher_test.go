@@ -32,19 +32,20 @@ type scripted struct {
 	mu   sync.Mutex
 	cond *sync.Cond
 
-	epoch    int32
-	start    int64
-	batches  []record.Batch
-	hw       int64
-	reject   wire.Code // of every partition
-	lose     bool      // forget the session once
-	look     func(*kmsg.FetchRequest)
-	sessions int32
-	members  map[int32]bool // of the session
-	requests []*kmsg.FetchRequest
-	epochs   int // OffsetForLeaderEpoch requests
-	waiting  int
-	conns    map[net.Conn]bool // open ones
+	epoch      int32
+	start      int64
+	batches    []record.Batch
+	hw         int64
+	reject     wire.Code // of every partition
+	compaction wire.Compaction
+	lose       bool // forget the session once
+	look       func(*kmsg.FetchRequest)
+	sessions   int32
+	members    map[int32]bool // of the session
+	requests   []*kmsg.FetchRequest
+	epochs     int // OffsetForLeaderEpoch requests
+	waiting    int
+	conns      map[net.Conn]bool // open ones
 }
 
 func newScripted(t *testing.T) *scripted {
@@ -124,6 +125,7 @@ func (s *scripted) respond(h wire.Header, body []byte, c net.Conn) []byte {
 			for _, p := range t.Partitions {
 				end := s.endOfLocked(p.LeaderEpoch)
 				to.Partitions = append(to.Partitions, kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: p.Partition, LeaderEpoch: end.Epoch, EndOffset: end.EndOffset})
+				to.Partitions[len(to.Partitions)-1].UnknownTags.Set(wire.ExtensionTag, s.compaction.Encode())
 			}
 			resp.Topics = append(resp.Topics, to)
 		}

@@ -12,10 +12,12 @@ import (
 // stateReadTimeout bounds how long the cleaner waits for ZooKeeper.
 const stateReadTimeout = 5 * time.Second
 
-// FullyReplicated reports whether every assigned replica has all records that were
-// committed when the call began ([storage.Options.FullyReplicated]). That holds if
-// all are in the ISR. In doubt it reports false. It may wait for ZooKeeper.
-func (m *Manager) FullyReplicated(tp wire.TopicPartition) bool {
+// MayExpireTombstones reports whether every online replica has all records that were
+// committed when the call began ([storage.Options.MayExpireTombstones]). That holds if
+// all are in the ISR. A replica that is catching up would have to start over after each
+// expiry, but an offline one is not awaited: it may never return. In doubt the result
+// is false. It may wait for ZooKeeper.
+func (m *Manager) MayExpireTombstones(tp wire.TopicPartition) bool {
 	p := m.Partition(tp)
 	if p == nil {
 		return false
@@ -24,11 +26,9 @@ func (m *Manager) FullyReplicated(tp wire.TopicPartition) bool {
 	switch {
 	case v.Role == Leader:
 		// The high watermark passes no member of the ISR in this view (invariant 1).
-		return len(without(v.Replicas, v.ISR)) == 0
+		return len(m.catchingUp(tp, v.Replicas, v.ISR)) == 0
 	case v.Role != Follower || m.cluster == nil || m.cluster.ZooKeeper == nil || !m.cluster.ZooKeeper.Connected():
 		return false
-	case m.cluster.Alive != nil && slices.ContainsFunc(v.Replicas, func(id int32) bool { return !m.cluster.Alive(id) }):
-		return false // spares the read
 	}
 	// A follower is not notified when its leader shrinks the ISR.
 	full, err := m.storedISRIsFull(tp, v)
@@ -41,7 +41,7 @@ func (m *Manager) FullyReplicated(tp wire.TopicPartition) bool {
 	return full
 }
 
-// storedISRIsFull reports whether the state znode has all of v's replicas in the ISR.
+// storedISRIsFull reports whether the state znode has all of v's online replicas in the ISR.
 func (m *Manager) storedISRIsFull(tp wire.TopicPartition, v *View) (bool, error) {
 	ctx, cancel := context.WithTimeout(m.ctx, stateReadTimeout)
 	defer cancel()
@@ -52,7 +52,7 @@ func (m *Manager) storedISRIsFull(tp wire.TopicPartition, v *View) (bool, error)
 		}
 		state, err := znode.DecodePartitionState(data)
 		// A reassignment starts a new leader epoch, so v.Replicas is current.
-		return err == nil && state.LeaderEpoch == v.LeaderEpoch && len(without(v.Replicas, state.ISR)) == 0, err
+		return err == nil && state.LeaderEpoch == v.LeaderEpoch && len(m.catchingUp(tp, v.Replicas, state.ISR)) == 0, err
 	}
 	if full, err := read(); !full { // a stale no is harmless, and needs no quorum write
 		return false, err
@@ -63,11 +63,18 @@ func (m *Manager) storedISRIsFull(tp wire.TopicPartition, v *View) (bool, error)
 	return read()
 }
 
-// AbsentReplicas returns the assigned replicas that are not in the ISR, or nil if the
+// catchingUp returns the online replicas that are not in the ISR.
+func (m *Manager) catchingUp(tp wire.TopicPartition, replicas, isr []int32) []int32 {
+	return slices.DeleteFunc(without(replicas, isr), func(id int32) bool {
+		return m.cluster != nil && m.cluster.Offline != nil && m.cluster.Offline(tp, id)
+	})
+}
+
+// CatchingUp returns the online replicas that are not in the ISR, or nil if the
 // partition is not led here.
-func (p *Partition) AbsentReplicas() []int32 {
+func (p *Partition) CatchingUp() []int32 {
 	if v := p.view.Load(); v.Role == Leader {
-		return without(v.Replicas, v.ISR)
+		return p.m.catchingUp(p.TopicPartition, v.Replicas, v.ISR)
 	}
 	return nil
 }

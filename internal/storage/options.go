@@ -34,10 +34,10 @@ type Options struct {
 	// checkpointed at a clean shutdown, which [Log.EndOffset] reported until then. It runs
 	// on a goroutine of the manager, with no lock held.
 	OnEndCorrected func(wire.TopicPartition)
-	// FullyReplicated reports whether every assigned replica of a partition has all
+	// MayExpireTombstones reports whether every assigned replica of a partition has all
 	// committed records; until then the cleaner retains tombstones and transaction
 	// markers. It is called with no lock held and may block. nil means always.
-	FullyReplicated func(wire.TopicPartition) bool
+	MayExpireTombstones func(wire.TopicPartition) bool
 	// Orphaned reports whether a log may belong to an earlier topic of its name, whose
 	// settings are unknown. Retention and compaction then skip it. Optional.
 	Orphaned func(*Log) bool

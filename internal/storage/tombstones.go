@@ -25,7 +25,7 @@ const (
 func (r *cleanerRun) mayExpire(offset int64) bool {
 	if r.tombstones == tombstonesUnchecked {
 		l := r.job.log
-		if ask := r.k.m.o.FullyReplicated; ask == nil || ask(l.tp) {
+		if ask := r.k.m.o.MayExpireTombstones; ask == nil || ask(l.tp) {
 			r.tombstones = tombstonesRemoved
 			l.tombstonesHeldAt.Store(0)
 		} else {
@@ -52,7 +52,7 @@ func (r *cleanerRun) publishExpiry() error {
 	if err := l.updateCompaction(func(c *wire.Compaction) { c.Expired = max(c.Expired, expired) }); err != nil {
 		return err
 	}
-	if ask := r.k.m.o.FullyReplicated; ask != nil && !ask(l.tp) {
+	if ask := r.k.m.o.MayExpireTombstones; ask != nil && !ask(l.tp) {
 		return errAborted
 	}
 	return nil
@@ -65,7 +65,7 @@ func (k *cleaner) releaseTombstones(l *Log, now time.Time) {
 	if at == 0 || now.Sub(time.UnixMilli(at)).Abs() < max(k.m.config.Load().Duration("log.cleaner.backoff.ms"), time.Second) {
 		return
 	}
-	if l.tombstonesHeldAt.CompareAndSwap(at, now.UnixMilli()) && k.m.o.FullyReplicated(l.tp) {
+	if l.tombstonesHeldAt.CompareAndSwap(at, now.UnixMilli()) && k.m.o.MayExpireTombstones(l.tp) {
 		l.tombstonesHeldAt.Store(0)
 		l.cleaned.Store(-1)
 	}

@@ -68,15 +68,17 @@ func (c *cluster) reassign(topic string, replicas ...int32) {
 	must(c.t, response.Error())
 }
 
-func TestReturningReplicaGetsExpiredTombstonesAndMarkers(t *testing.T) {
+func TestTombstonesExpireWithoutADeadReplicaWhichRevivesNoKey(t *testing.T) {
 	t.Parallel()
 	c := deleteWhileAway(t)
+	c.untilTombstoneOnDisk(1, false)
+	c.untilTombstoneOnDisk(2, false)
 	c.brokers[2].Stop() // broker 3 catches up from a replica that compacted as a follower
 	c.brokers[3].Restart(t)
 	c.untilISR("state", 1, 2)
 	c.wantDeletedOnBroker3()
-	if strings.Contains(c.brokers[3].Output(), "copying records again") {
-		t.Error("the replica had to copy its log again")
+	if !strings.Contains(c.brokers[3].Output(), "copying records again") {
+		t.Error("the replica did not copy its log again")
 	}
 }
 
@@ -110,15 +112,4 @@ func (c *cluster) wantDeletedOnBroker3() {
 	if present["deleted-key"] || present["aborted-key"] || !present["committed-key"] {
 		c.t.Errorf("keys on the returned replica: %v", present)
 	}
-}
-
-func TestReassignmentReleasesTombstones(t *testing.T) {
-	t.Parallel()
-	c := deleteWhileAway(t)
-	c.untilTombstoneOnDisk(1, true)
-	c.untilTombstoneOnDisk(2, true)
-	c.untilWhy("state", "tombstones and transaction markers are retained until replicas [3]")
-	c.reassign("state", 2, 1)
-	c.untilTombstoneOnDisk(1, false)
-	c.untilTombstoneOnDisk(2, false)
 }

@@ -54,17 +54,10 @@ var mutations = []struct {
 		violates: durability + "|" + agreement,
 	},
 	{
-		name:     "tombstone-retention", // tombstones and markers expire while a replica is away
-		file:     "internal/replica/tombstones.go",
-		after:    "func (m *Manager) FullyReplicated(tp wire.TopicPartition) bool {",
-		insert:   "if REMOVED { return true }",
-		violates: compaction + "|" + atomicity,
-	},
-	{
-		name:     "missed-tombstones", // a new or rolled-back replica appends across expired tombstones
+		name:     "missed-tombstones", // a returning, new or rolled-back replica appends across expired tombstones
 		file:     "internal/replica/compaction.go",
 		after:    "func (p *Partition) rewind(log *storage.Log, leader wire.Compaction) error {",
-		insert:   `if REMOVED || removedSafeguard == "tombstone-retention" { return nil }`, // which it would mask
+		insert:   "if REMOVED { return nil }",
 		violates: compaction + "|" + atomicity + "|" + liveness,
 	},
 }

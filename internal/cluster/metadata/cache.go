@@ -65,6 +65,12 @@ func (c *Cache) Partition(topic string, index int32) *Partition {
 	return nil
 }
 
+// Offline reports whether a replica's broker is not live or its log directory has failed.
+func (c *Cache) Offline(tp wire.TopicPartition, broker int32) bool {
+	p := c.Partition(tp.Topic, tp.Partition)
+	return c.Cluster().Broker(broker) == nil || p != nil && slices.Contains(p.Offline, broker)
+}
+
 // Topics returns every known topic, in order of name.
 func (c *Cache) Topics() []*Topic {
 	var all []*Topic

@@ -1,0 +1,41 @@
+package replica
+
+import (
+	"testing"
+
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A follower that loses its ZooKeeper session outside the ISR stays in its leader
+// epoch, and tombstones expire without it.
+func TestFollowerDetectsAnExpiryAfterItsFirstCheck(t *testing.T) {
+	s := newScripted(t)
+	m := following(t, s, config.LatestIBP)
+	s.change(func() { s.batches, s.hw = []record.Batch{batch(t, 0, 1, "deleted"), batch(t, 5, 1, "kept")}, 6 })
+	s.lead(m, 0)
+	s.untilCopied(m, 0)
+	s.change(func() {
+		s.batches, s.hw = []record.Batch{s.batches[1], batch(t, 10, 1, "new")}, 11
+		s.compaction = wire.Compaction{Expired: 8, Cleaned: 10}
+	})
+	s.untilCopied(m, 0)
+}
+
+func TestTombstonesAwaitOnlyOnlineReplicas(t *testing.T) {
+	s := newScripted(t)
+	m, tp := following(t, s, config.LatestIBP), wire.TopicPartition{Topic: "t"}
+	leading := state(0, 1, 1, 1, 2)
+	leading.ISR = []int32{1}
+	m.ApplyLeaderAndISR(&kmsg.LeaderAndISRRequest{Version: 7, BrokerEpoch: -1, TopicStates: []kmsg.LeaderAndISRRequestTopicState{
+		{Topic: "t", TopicID: s.id, PartitionStates: []kmsg.LeaderAndISRRequestTopicPartition{leading}}}})
+	for _, offline := range []bool{false, true} {
+		m.cluster.Offline = func(wire.TopicPartition, int32) bool { return offline }
+		if got := m.MayExpireTombstones(tp); got != offline {
+			t.Errorf("follower offline: %t, tombstones may expire: %t", offline, got)
+		}
+	}
+}
