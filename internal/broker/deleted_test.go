@@ -1,10 +1,15 @@
 package broker
 
 import (
+	"bytes"
+	"path/filepath"
 	"testing"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 func TestMissedTopicDeletionIsNoticed(t *testing.T) {
@@ -26,5 +31,61 @@ func TestMissedTopicDeletionIsNoticed(t *testing.T) {
 	}
 	if b.metadata.Topic("kept") == nil || b.replicas.Partition(wire.TopicPartition{Topic: "kept"}) == nil {
 		t.Error("an existing topic was dropped")
+	}
+}
+
+func TestTopicDeletedWhileABrokerIsDown(t *testing.T) {
+	for _, then := range []string{"nothing", "re-created", "rebuilt with its id", "record lost"} {
+		t.Run(then, func(t *testing.T) {
+			c := startCluster(t, 2, nil)
+			ctx, zk, tp := t.Context(), c.admin(), wire.TopicPartition{Topic: "t"}
+			check := func(err error) {
+				t.Helper()
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			c.makeTopic("t", 1)
+			c.inSync("t", 1, 2)
+			c.produceBatches(1)
+			id := c.brokers[1].replicas.Partition(tp).Log().TopicID()
+			assignment, _, err := zk.Get(ctx, znode.TopicPath("t"))
+			check(err)
+			c.stop(1)
+			_, err = kadm.NewClient(c.client()).DeleteTopic(ctx, "t")
+			check(err)
+			absent := func(path string) func() bool {
+				return func() bool { _, ok, err := zk.Exists(ctx, path); return err == nil && !ok }
+			}
+			until(t, "the deletion completes", absent(znode.DeleteTopicPath("t")))
+			record := znode.DeletedReplicasPath(2) + "/" + id.String()
+			if then == "record lost" { // as with a controller of an earlier release
+				check(zk.Delete(ctx, record, zookeeper.AnyVersion))
+			}
+			if then != "nothing" {
+				if then != "rebuilt with its id" {
+					assignment = bytes.Replace(assignment, []byte(id.String()), []byte(wire.NewUUID().String()), 1)
+				}
+				_, _, err = zk.Create(ctx, znode.TopicPath("t"), assignment, zookeeper.Persistent)
+				check(err)
+			}
+			c.start(1)
+			until(t, "the record is removed", absent(record))
+			switch then {
+			case "nothing":
+				if _, ok := c.brokers[1].storage.Log(tp); ok {
+					t.Error("the log was kept")
+				}
+			case "rebuilt with its id":
+				if deleted, _ := filepath.Glob(filepath.Join(c.dirs[1], "*-delete")); len(deleted) > 0 {
+					t.Error("the log was deleted")
+				}
+			default:
+				c.inSync("t", 1, 2)
+				if strays, _ := filepath.Glob(filepath.Join(c.dirs[1], "t.*.stray-0")); (len(strays) == 1) != (then == "record lost") {
+					t.Errorf("set aside: %v", strays)
+				}
+			}
+		})
 	}
 }

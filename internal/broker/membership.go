@@ -38,6 +38,7 @@ func (b *Broker) register(ctx context.Context) error { return b.member.Join(ctx,
 // watch keeps the broker registered until shutdown.
 func (b *Broker) watch() {
 	b.running.Go(func() { b.member.DropDeletedTopics(b.ctx, b.metadata, b.replicas) })
+	b.running.Go(func() { b.member.ApplyMissedDeletions(b.ctx, b.replicas) })
 	hooks := membership.Hooks{
 		Event:      func(e zookeeper.Event) { b.controller.Event(e); b.health.Event(e) },
 		Expired:    b.controller.SessionExpired,

@@ -1,5 +1,11 @@
 package replica
 
+import (
+	"fmt"
+
+	"barnabas/internal/protocol/wire"
+)
+
 // Drop stops serving a partition of a deleted topic and keeps its log, unless the
 // partition has changed since it had this view.
 func (m *Manager) Drop(p *Partition, view *View) {
@@ -9,4 +15,18 @@ func (m *Manager) Drop(p *Partition, view *View) {
 		m.table.remove(p)
 		p.end(Gone)
 	}
+}
+
+// DeleteTopic deletes the logs of the topic with this name and id, as StopReplica would.
+func (m *Manager) DeleteTopic(name string, id wire.UUID) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, log := range m.o.Storage.Logs() {
+		if tp := log.Partition(); tp.Topic == name && log.TopicID() == id {
+			if code := m.stopLocked(tp, leaderEpochOfDelete, true); code != wire.None {
+				return fmt.Errorf("deleting %s: %w", tp, code)
+			}
+		}
+	}
+	return nil
 }

@@ -79,8 +79,8 @@ func TestADeadBrokerStopsADeletionOnlyWhileKafkaIsThere(t *testing.T) {
 	real.Until(t, 30*time.Second, "deletion of mixed", deleted(zk, "mixed"))
 }
 
-// A broker that was away while a topic was deleted and made again puts its old
-// log aside and copies the new topic.
+// A broker that was away while a topic was deleted and made again deletes its old
+// log and copies the new topic.
 func TestALogOfADeletedTopicDoesNotComeBack(t *testing.T) {
 	server := real.ZooKeeper(t)
 	var brokers []*real.BarnabasBroker
@@ -111,7 +111,7 @@ func TestALogOfADeletedTopicDoesNotComeBack(t *testing.T) {
 	}
 	load.UntilInSync(t, a, "again", 1, 2)
 	load.UntilEqual(t, []string{brokers[0].Dir, brokers[1].Dir}, "again", 1)
-	if strays, err := filepath.Glob(filepath.Join(brokers[1].Dir, "again.*.stray-0")); err != nil || len(strays) != 1 {
+	if strays, err := filepath.Glob(filepath.Join(brokers[1].Dir, "again.*.stray-0")); err != nil || len(strays) != 0 {
 		t.Errorf("set aside: %v, %v", strays, err)
 	}
 }

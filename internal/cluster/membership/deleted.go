@@ -13,7 +13,7 @@ import (
 // DropDeletedTopics runs until ctx ends. A controller announces a deletion only
 // once, so a broker misses it while it is unregistered or if that controller
 // fails. After either event, it stops serving the topics that ZooKeeper no longer
-// has. Their logs stay on disk, as they would after a restart.
+// has. Their logs stay on disk, unless the controller has recorded the deletion.
 func (m *Member) DropDeletedTopics(ctx context.Context, cache *metadata.Cache, replicas *replica.Manager) {
 	var controllerEpoch int32
 	var brokerEpoch int64

@@ -9,8 +9,9 @@
 //
 // Startup calls [Connect], [Member.Identify], [Member.Survey] and, once the logs
 // are open, [Member.Join]. From then on one goroutine, [Member.Run], receives
-// every ZooKeeper event and keeps the broker registered, and another runs
-// [Member.DropDeletedTopics]. The only lock, that of [LostLogs], is a leaf and
+// every ZooKeeper event and keeps the broker registered, and others run
+// [Member.DropDeletedTopics] and [Member.ApplyMissedDeletions].
+// The only lock, that of [LostLogs], is a leaf and
 // is never held over I/O.
 //
 // Invariants:
@@ -28,4 +29,6 @@
 //     leader epochs of partitions without a live leader, before it registers.
 //  7. A replica outside the ISR replaces it only on the evidence of two batches:
 //     no checksum covers a leader epoch.
+//  8. A log is deleted only if a controller has named its topic id, never because
+//     its topic is missing from ZooKeeper.
 package membership

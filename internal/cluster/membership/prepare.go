@@ -80,7 +80,10 @@ func (m *Member) setStraysAside(ctx context.Context, t *kmsg.LeaderAndISRRequest
 	if current, err := znode.DecodeTopic(node.Data); err != nil || current.ID != t.TopicID {
 		return nil // the request is older than the topic
 	}
-	for _, tp := range strays {
+	if err := m.applyMissedDeletions(ctx, replicas); err != nil {
+		return err
+	}
+	for _, tp := range strays { // those that are left
 		switch dir, err := replicas.SetAside(tp, t.TopicID, time.UnixMilli(node.Stat.Ctime)); {
 		case err != nil:
 			m.log.Error("failed to set aside the log of a deleted topic", "partition", tp.String(), "err", err)

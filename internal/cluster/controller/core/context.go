@@ -78,9 +78,10 @@ type topic struct {
 	pending    map[int32]znode.Assignment // added externally; their watch event has not arrived yet
 	watched    bool                       // the topic znode has a watch
 
-	deletion   bool   // queued for deletion
-	started    bool   // its partitions are NonExistent
-	ineligible string // why its deletion is blocked, if it is
+	deletion   bool    // queued for deletion
+	started    bool    // its partitions are NonExistent
+	missedBy   []int32 // unregistered brokers whose replicas the deletion has skipped
+	ineligible string  // why its deletion is blocked, if it is
 }
 
 // partition is one partition of a topic.

@@ -172,7 +172,7 @@ func (m *Machine) handleDeadReplicas(t *topic, dead []replica) bool {
 	}
 	if m.maySkip(t, dead) {
 		for _, r := range dead {
-			r.replicaStates[r.broker] = replicaDeleted
+			r.skipDeletion()
 		}
 		m.info("deleting topic without its offline replicas", "topic", t.name, "brokers", brokersOf(dead))
 		return true
@@ -185,6 +185,33 @@ func (m *Machine) handleDeadReplicas(t *topic, dead []replica) bool {
 	t.ineligible = "replicas are on brokers that are not live"
 	m.warn("topic deletion is blocked", "topic", t.name, "brokers", brokersOf(dead), "reason", t.ineligible+m.whyNotSkip(t))
 	return false
+}
+
+// skipDeletion counts a dead replica as deleted. Its broker deletes the log later.
+func (r replica) skipDeletion() {
+	r.replicaStates[r.broker] = replicaDeleted
+	if !slices.Contains(r.topic.missedBy, r.broker) {
+		r.topic.missedBy = append(r.topic.missedBy, r.broker)
+	}
+}
+
+// missedDeletions returns the writes that record the deletion of topics for the brokers
+// that have missed it. A topic's absence is no evidence: ZooKeeper may have been restored.
+func missedDeletions(topics []*topic) (units []Unit) {
+	created := map[string]bool{}
+	for _, t := range topics {
+		for _, id := range t.missedBy {
+			dir := znode.DeletedReplicasPath(id)
+			for _, parent := range []string{znode.DeletedReplicas, dir} {
+				if !created[parent] { // it may exist already, so it is a unit of its own
+					created[parent] = true
+					units = append(units, Unit{{Kind: OpCreate, Path: parent}})
+				}
+			}
+			units = append(units, Unit{{Kind: OpCreate, Path: dir + "/" + t.id.String(), Data: []byte(t.name)}})
+		}
+	}
+	return units
 }
 
 // maySkip reports whether a deletion may complete without dead replicas. The topic
@@ -254,7 +281,7 @@ func (m *Machine) replicaDeletionFailed(replicas []replica, why string, then fun
 			r.replicaStates[r.broker] = replicaDeletionIneligible
 		}
 		if m.maySkip(r.topic, []replica{r}) {
-			r.replicaStates[r.broker] = replicaDeleted
+			r.skipDeletion()
 			r.topic.ineligible = "" // other dead replicas are checked again
 			continue
 		}
@@ -311,7 +338,7 @@ func deletedIn(req *kmsg.StopReplicaRequest) []wire.TopicPartition {
 // completeDeletions removes the znodes of topics whose replicas are all deleted: the
 // topic, its config and the deletion request.
 func (m *Machine) completeDeletions(topics []*topic, then func()) {
-	var units []Unit
+	units := missedDeletions(topics)
 	ends := make([]int, len(topics)) // index after a topic's last unit
 	for i, t := range topics {
 		for _, p := range t.ordered() {
