@@ -103,6 +103,7 @@ func (b *Broker) build(context.Context) error {
 		BrokerID: b.info.ID, Storage: b.storage, Topic: b.configs.ReadableTopic, BrokerEpoch: b.member.Epoch, Lost: b.member.LostLogs(),
 		LagTime:     func() time.Duration { return b.config.Load().Duration("replica.lag.time.max.ms") },
 		RoleChanged: b.roleChanged,
+		Covered:     b.member.Covered,
 		Logger:      b.log.With("part", "replica"),
 		Cluster:     b.cluster(c),
 	})

@@ -39,6 +39,7 @@ func (b *Broker) register(ctx context.Context) error { return b.member.Join(ctx,
 func (b *Broker) watch() {
 	b.running.Go(func() { b.member.DropDeletedTopics(b.ctx, b.metadata, b.replicas) })
 	b.running.Go(func() { b.member.ApplyMissedDeletions(b.ctx, b.replicas) })
+	b.running.Go(func() { b.member.TrackAbsentReplicas(b.ctx, b.metadata, b.replicas) })
 	hooks := membership.Hooks{
 		Event:      func(e zookeeper.Event) { b.controller.Event(e); b.health.Event(e) },
 		Expired:    b.controller.SessionExpired,

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"barnabas/internal/protocol/record"
@@ -11,6 +12,7 @@ import (
 	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // produceBatches writes n batches of one record to partition 0 of t, with acks=all.
@@ -106,4 +108,89 @@ func TestCorruptProducerIDFileDoesNotOverwriteZooKeeper(t *testing.T) {
 	if block, _ := znode.DecodeProducerIDs(data); err != nil || block.End != 999 {
 		t.Errorf("%s, %v", data, err)
 	}
+}
+
+// losePower makes a stopped broker's directory look as it does after a power loss.
+func (c *cluster) losePower(i int) {
+	c.t.Helper()
+	for _, file := range []string{".kafka_cleanshutdown", ".barnabas_boot_id"} {
+		if err := os.RemoveAll(filepath.Join(c.dirs[i], file)); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+}
+
+func TestElectionAfterPowerLossAwaitsADeadReplicaOnlyWithoutProof(t *testing.T) {
+	const file = ".barnabas_absent_replicas"
+	for name, breakProof := range map[string]func(c *cluster){
+		"proof":                    nil,
+		"it registered in between": func(c *cluster) { c.start(2); c.stop(2) },
+		"the logs are shorter": func(c *cluster) {
+			for _, dir := range c.dirs[:2] {
+				editFile(c.t, filepath.Join(dir, "t-0", "00000000000000000000.log"), func(b []byte) []byte { return b[:len(b)/5*2] })
+				for _, checkpoint := range []string{"recovery-point-offset-checkpoint", "replication-offset-checkpoint"} {
+					editFile(c.t, filepath.Join(dir, checkpoint), func([]byte) []byte { return []byte("0\n0\n") })
+				}
+			}
+		},
+		"the file is corrupt": func(c *cluster) {
+			editFile(c.t, filepath.Join(c.dirs[0], file), func(b []byte) []byte { return []byte(strings.Replace(string(b), "t 0 3 3", "t 0 3 1", 1)) })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := startCluster(t, 3, nil)
+			create := kmsg.NewPtrCreateTopicsRequest()
+			create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "t", NumPartitions: -1, ReplicationFactor: -1,
+				ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 2, 3}}}}}
+			if _, err := create.RequestWith(t.Context(), c.client()); err != nil {
+				t.Fatal(err)
+			}
+			c.inSync("t", 1, 3)
+			c.produceBatches(3)
+			c.stop(2)
+			until(t, "the leader records the absence", func() bool {
+				data, _ := os.ReadFile(filepath.Join(c.dirs[0], file))
+				return strings.Contains(string(data), "t 0 3 3\n")
+			})
+			c.produceBatches(2)
+			for _, i := range []int{1, 0} {
+				c.stop(i)
+				c.losePower(i)
+			}
+			if breakProof != nil {
+				breakProof(c)
+			}
+			c.start(0)
+			c.start(1)
+			want := int64(5)
+			if breakProof != nil {
+				until(t, "the controller waits for broker 3", func() bool { return strings.Contains(c.why("t"), "Replicas [3] have not reported") })
+				c.start(2)
+			}
+			if name == "the logs are shorter" {
+				want = 3
+			}
+			until(t, "the records are committed", func() bool {
+				p := c.brokers[0].replicas.Partition(wire.TopicPartition{Topic: "t"})
+				return p != nil && p.View().LeaderID > 0 && p.HighWatermark() == want
+			})
+		})
+	}
+}
+
+// why collects the running brokers' explanations for a topic.
+func (c *cluster) why(topic string) (reasons string) {
+	client := c.client()
+	defer client.Close()
+	for i, b := range c.brokers {
+		if b == nil {
+			continue
+		}
+		request := kmsg.NewPtrDescribeClusterRequest()
+		request.UnknownTags.Set(wire.ExtensionTag, []byte(topic))
+		if r, err := request.RequestWith(c.t.Context(), client.SeedBrokers()[i]); err == nil {
+			r.UnknownTags.Each(func(_ uint32, value []byte) { reasons += string(value) })
+		}
+	}
+	return reasons
 }

@@ -3,6 +3,7 @@ package replica
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"barnabas/internal/protocol/wire"
 )
@@ -103,4 +104,22 @@ func (p *Partition) LowWatermark(alive func(int32) bool) (int64, bool) {
 		low = min(low, f.start)
 	}
 	return low, true
+}
+
+// Inactive reports whether a follower has stopped replicating from this leader: it is
+// outside the maximal ISR, and has not fetched in this leader epoch or for
+// replica.lag.time.max.ms. lastFetch is no earlier than its last fetch.
+func (p *Partition) Inactive(id int32) (inactive bool, lastFetch time.Time) {
+	now, lag := p.m.o.Now(), p.m.o.LagTime()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	i := slices.IndexFunc(p.mu.isr.followers, func(f follower) bool { return f.id == id })
+	if i < 0 || p.view.Load().Role != Leader {
+		return false, lastFetch
+	}
+	f := &p.mu.isr.followers[i]
+	if lastFetch = f.fetched; f.session != nil && f.session.LastFetch().After(lastFetch) {
+		lastFetch = f.session.LastFetch()
+	}
+	return !p.mu.isr.inMaximal(id) && (!f.hasFetched || now.Sub(lastFetch) > lag), lastFetch
 }

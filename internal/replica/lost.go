@@ -65,6 +65,10 @@ func (m *Manager) reportLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRReque
 	}
 	if end.Lost = m.Lost(tp); end.Lost {
 		m.mu.reportedLost[tp] = m.ControllerEpoch()
+	} else if m.o.Covered != nil {
+		if covered := m.o.Covered(tp, end.Offset); len(covered) > 0 {
+			resp.UnknownTags.Set(wire.CoveredTag, wire.EncodeCovered(covered))
+		}
 	}
 	resp.UnknownTags.Set(wire.ExtensionTag, end.Encode())
 }

@@ -27,6 +27,9 @@ type Options struct {
 	BrokerEpoch func() int64
 	// Lost are the partitions that this broker declines to lead. Optional.
 	Lost LostLogs
+	// Covered returns the absent replicas that hold no acknowledged record beyond a
+	// local log with this end offset. It is called under Manager.mu. Optional.
+	Covered func(tp wire.TopicPartition, end int64) []int32
 	// LagTime is replica.lag.time.max.ms; optional: 30 s.
 	LagTime func() time.Duration
 	// RoleChanged is called, in order, for each change of a partition's role or leader

@@ -1,18 +1,20 @@
 // Package membership determines this broker's identity and when it may join the
 // cluster, and reconciles its logs with ZooKeeper. It owns the broker's ZooKeeper session, its registration under
-// /brokers/ids, and four files:
+// /brokers/ids, and five files:
 //
 //	<first log dir>/.barnabas_session    the session, for the next run to close
 //	<first log dir>/.barnabas_producer_id  the last producer id that this broker was given
+//	<first log dir>/.barnabas_absent_replicas  how far the replicas on dead brokers can reach
 //	<log dir>/.barnabas_rejoining        present from log recovery until the ISRs are left
 //	<log dir>/.barnabas_lost_logs        partitions that this broker declines to lead
 //
 // Startup calls [Connect], [Member.Identify], [Member.Survey] and, once the logs
 // are open, [Member.Join]. From then on one goroutine, [Member.Run], receives
 // every ZooKeeper event and keeps the broker registered, and others run
-// [Member.DropDeletedTopics] and [Member.ApplyMissedDeletions].
-// The only lock, that of [LostLogs], is a leaf and
-// is never held over I/O.
+// [Member.DropDeletedTopics], [Member.ApplyMissedDeletions] and
+// [Member.TrackAbsentReplicas].
+// The lock of [LostLogs] is a leaf and is never held over I/O.
+// Member.absentLock is a channel, held over ZooKeeper reads and the write of its file.
 //
 // Invariants:
 //  1. A registration of another session is never deleted, and a session is
@@ -31,4 +33,6 @@
 //     no checksum covers a leader epoch.
 //  8. A log is deleted only if a controller has named its topic id, never because
 //     its topic is missing from ZooKeeper.
+//  9. A replica is reported as covered only if its broker has not registered since
+//     this broker, as the leader, recorded a log end offset that it still has.
 package membership

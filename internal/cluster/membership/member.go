@@ -48,6 +48,10 @@ type Member struct {
 	lost  *LostLogs
 	logs  *storage.Manager // set by Join
 
+	absent      atomic.Pointer[absences]
+	absentLock  chan struct{} // serializes updates of absent; held over I/O
+	absentSaved string        // the content of absentFile; guarded by absentLock
+
 	registered atomic.Bool
 	unverified atomic.Bool // a replica may have lost records before this run
 
@@ -63,7 +67,8 @@ type Member struct {
 // retries until ZooKeeper responds, ctx ends or zookeeper.connection.timeout.ms,
 // if set, has passed.
 func Connect(ctx context.Context, o Options) (*Member, error) {
-	m := &Member{o: o, log: o.Logger, lost: newLostLogs()}
+	m := &Member{o: o, log: o.Logger, lost: newLostLogs(), absentLock: make(chan struct{}, 1)}
+	m.absent.Store(&absences{})
 	if key := "zookeeper.connection.timeout.ms"; o.Config.Has(key) && !o.Config.EmbeddedKeeper() {
 		timeout := o.Config.Duration(key)
 		var cancel context.CancelFunc

@@ -21,7 +21,8 @@ type TopicConfigs interface {
 }
 
 // PrepareReplicas does the ZooKeeper reads that must precede a LeaderAndIsr
-// request: it sets aside the logs of deleted topics whose names were reused, and
+// request: it sets aside the logs of deleted topics whose names were reused,
+// verifies which replicas are still absent if the request asks for log ends, and
 // loads the overrides of topics that get a new replica here.
 func (m *Member) PrepareReplicas(ctx context.Context, r *kmsg.LeaderAndISRRequest, replicas *replica.Manager, configs TopicConfigs) error {
 	if replicas.CheckController(r.ControllerEpoch, r.BrokerEpoch) == wire.None {
@@ -32,7 +33,9 @@ func (m *Member) PrepareReplicas(ctx context.Context, r *kmsg.LeaderAndISRReques
 		}
 	}
 	var topics []string
+	reports := false
 	consider := func(topic string, p *kmsg.LeaderAndISRRequestTopicPartition) {
+		reports = reports || p.UnknownTags.Len() > 0
 		if len(topics) > 0 && topics[len(topics)-1] == topic {
 			return
 		}
@@ -47,6 +50,14 @@ func (m *Member) PrepareReplicas(ctx context.Context, r *kmsg.LeaderAndISRReques
 	}
 	for i := range r.PartitionStates { // v0 and v1
 		consider(r.PartitionStates[i].Topic, &r.PartitionStates[i])
+	}
+	if reports && len(m.absent.Load().bounds) > 0 {
+		if err := m.zk.Barrier(ctx); err != nil {
+			return err
+		}
+		if err := m.updateAbsences(ctx, nil); err != nil {
+			return err
+		}
 	}
 	return configs.LoadTopics(ctx, topics)
 }

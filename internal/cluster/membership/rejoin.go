@@ -55,6 +55,7 @@ func (m *Member) Survey() (err error) {
 // Join registers the broker once that is safe (invariant 2).
 func (m *Member) Join(ctx context.Context, logs *storage.Manager) error {
 	m.logs = logs
+	m.loadAbsences()
 	holder, err := m.awaitFreeID(ctx)
 	if err != nil {
 		return err

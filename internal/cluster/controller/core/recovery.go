@@ -28,6 +28,7 @@ const (
 // report is valid for one registration of its broker and one leader epoch.
 type report struct {
 	wire.LogEnd
+	covered     []int32 // see wire.CoveredTag
 	status      reportStatus
 	brokerEpoch int64
 	leaderEpoch int32
@@ -59,8 +60,13 @@ func (m *Machine) withStatus(p *partition, status reportStatus) []int32 {
 	return filter(p.replicas, func(id int32) bool { return m.reportOf(p, id).status == status })
 }
 
+// unreported returns the replicas whose reports an election waits for. It omits those
+// on dead brokers that provably hold no more acknowledged records than a reported log.
 func (m *Machine) unreported(p *partition) []int32 {
-	return without(p.replicas, m.withStatus(p, reportReceived))
+	reported := m.withStatus(p, reportReceived)
+	return filter(without(p.replicas, reported), func(id int32) bool {
+		return m.brokers[id] != nil || !slices.ContainsFunc(reported, func(by int32) bool { return slices.Contains(p.reports[by].covered, id) })
+	})
 }
 
 // requestedReports returns the partitions for which a request asked for a report
@@ -98,6 +104,11 @@ func (p *partition) takeReport(b *broker, resp *kmsg.LeaderAndISRResponseTopicPa
 			end.Epoch = -1
 		}
 		r.LogEnd, r.status = end, reportReceived
+		resp.UnknownTags.Each(func(tag uint32, value []byte) {
+			if tag == wire.CoveredTag {
+				r.covered = wire.DecodeCovered(value)
+			}
+		})
 	} else if code := wire.Code(resp.ErrorCode); code == wire.None || code == wire.StaleControllerEpoch {
 		r.status = reportUnsupported
 	}
@@ -225,7 +236,7 @@ func (m *Machine) whyRecovering(p *partition) string {
 			why += fmt.Sprintf(" in leader epoch %d", epoch)
 		}
 	}
-	if down := without(p.replicas, m.onlineReplicas(p)); len(down) > 0 {
+	if down := without(m.unreported(p), m.onlineReplicas(p)); len(down) > 0 {
 		why += fmt.Sprintf(". Start brokers %v, or repair their log directories", down)
 	}
 	return why + fmt.Sprintf(". To elect a live replica now, at the risk of losing records: "+

@@ -1,0 +1,270 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"barnabas/internal/cluster/metadata"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/znode"
+)
+
+// After a power loss, an election waits for every replica, because even one outside the
+// ISR may hold records that the others have lost. This file keeps the proof that ends
+// the wait for a broker that was already gone (invariant 9).
+//
+// When a follower is unregistered and has stopped fetching, its leader records its own
+// log end offset. The follower can get later records only by registering again. The
+// child version of /brokers/ids counts registrations, whatever the brokers and the
+// controller run, so it shows whether one can have been missed.
+
+// absentFile holds an absences value:
+//
+//	REGISTRATIONS ZXID
+//	TOPIC PARTITION BROKER OFFSET    one line per bound
+//	crc32: 8 hex digits
+const absentFile = ".barnabas_absent_replicas"
+
+// The bounds are updated with backoff after the live brokers have changed, because the
+// LeaderAndIsr requests that follow may be late.
+const (
+	minAbsenceInterval = 20 * time.Millisecond
+	maxAbsenceInterval = 5 * time.Second
+)
+
+// absences is immutable once published.
+type absences struct {
+	registrations int64 // ever created under /brokers/ids
+	zxid          int64 // of the last change of its children
+	bounds        map[wire.TopicPartition]map[int32]bound
+}
+
+// bound limits the acknowledged records of an absent replica.
+type bound struct {
+	offset int64     // exclusive
+	at     time.Time // when it was recorded; zero if by an earlier run
+}
+
+func (a *absences) set(tp wire.TopicPartition, broker int32, b bound) {
+	if a.bounds[tp] == nil {
+		a.bounds[tp] = map[int32]bound{}
+	}
+	a.bounds[tp][broker] = b
+}
+
+// encode returns the file's content without its checksum, or "" if none is needed.
+func (a *absences) encode() string {
+	var lines []string
+	for tp, bounds := range a.bounds {
+		for broker, b := range bounds {
+			lines = append(lines, fmt.Sprintln(tp.Topic, tp.Partition, broker, b.offset))
+		}
+	}
+	if len(lines) == 0 {
+		return ""
+	}
+	slices.Sort(lines)
+	return fmt.Sprintln(a.registrations, a.zxid) + strings.Join(lines, "")
+}
+
+func decodeAbsences(data []byte) (*absences, error) {
+	text, err := vfs.VerifyChecksum(data)
+	if err != nil {
+		return nil, err
+	}
+	a := &absences{bounds: map[wire.TopicPartition]map[int32]bound{}}
+	header, rest, _ := strings.Cut(string(text), "\n")
+	if _, err := fmt.Sscan(header, &a.registrations, &a.zxid); err != nil {
+		return nil, err
+	}
+	for line := range strings.Lines(rest) {
+		var tp wire.TopicPartition
+		var broker int32
+		var b bound
+		if _, err := fmt.Sscan(line, &tp.Topic, &tp.Partition, &broker, &b.offset); err != nil {
+			return nil, err
+		}
+		a.set(tp, broker, b)
+	}
+	return a, nil
+}
+
+// loadAbsences reads the previous run's bounds. Without them, elections wait.
+func (m *Member) loadAbsences() {
+	path := filepath.Join(m.sessionDir(), absentFile)
+	data, err := vfs.ReadFile(m.o.FS, path, 256<<20)
+	if errors.Is(err, fs.ErrNotExist) {
+		return
+	}
+	m.absentSaved = string(data) // differs from any encoding, so the first update replaces it
+	var a *absences
+	if err == nil {
+		a, err = decodeAbsences(data)
+	}
+	if err != nil {
+		m.log.Warn("ignoring unreadable list of absent replicas", "file", path, "err", err)
+		return
+	}
+	m.absent.Store(a)
+}
+
+// Covered returns the absent replicas that hold no acknowledged record beyond a local
+// log with this end offset. PrepareReplicas has verified that they are still absent.
+func (m *Member) Covered(tp wire.TopicPartition, end int64) (brokers []int32) {
+	for broker, b := range m.absent.Load().bounds[tp] {
+		if b.offset <= end {
+			brokers = append(brokers, broker)
+		}
+	}
+	slices.Sort(brokers)
+	return brokers
+}
+
+// TrackAbsentReplicas keeps the bounds current until ctx ends.
+func (m *Member) TrackAbsentReplicas(ctx context.Context, cache *metadata.Cache, replicas *replica.Manager) {
+	var seen []*metadata.Broker
+	changed := func() bool {
+		return !slices.EqualFunc(seen, cache.Cluster().Brokers, func(a, b *metadata.Broker) bool { return a.ID == b.ID && a.Since == b.Since })
+	}
+	for cache.WaitFor(changed, ctx.Done()) && ctx.Err() == nil {
+		seen = cache.Cluster().Brokers
+		for interval := minAbsenceInterval; ctx.Err() == nil && !changed(); interval = min(2*interval, maxAbsenceInterval) {
+			var led []*replica.Partition
+			for _, p := range replicas.Partitions() {
+				dead := func(id int32) bool { return cache.Cluster().Broker(id) == nil }
+				if v := p.View(); v.Role == replica.Leader && len(v.Replicas) > 1 && slices.ContainsFunc(v.Replicas, dead) {
+					led = append(led, p)
+				}
+			}
+			if len(led) > 0 || len(m.absent.Load().bounds) > 0 {
+				_ = m.updateAbsences(ctx, led) // retried; Run logs ZooKeeper's state
+			} else if interval == maxAbsenceInterval {
+				break
+			}
+			waiting, cancel := context.WithTimeout(ctx, interval)
+			cache.WaitFor(changed, waiting.Done())
+			cancel()
+		}
+	}
+}
+
+// updateAbsences drops the bounds that may no longer hold, and adds those of the led
+// partitions. A stale read only makes a later update drop more.
+func (m *Member) updateAbsences(ctx context.Context, led []*replica.Partition) error {
+	select {
+	case m.absentLock <- struct{}{}:
+		defer func() { <-m.absentLock }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	old := m.absent.Load()
+	next, live, err := m.readRegistrations(ctx)
+	if err != nil {
+		return err
+	}
+	if next.explains(old, live) {
+		for tp, bounds := range old.bounds {
+			_, hosted := m.logs.Log(tp)
+			for broker, b := range bounds {
+				if _, back := live[broker]; hosted && !back {
+					next.set(tp, broker, b)
+				}
+			}
+		}
+	}
+	for _, p := range led {
+		for _, broker := range p.View().Replicas {
+			if _, ok := live[broker]; !ok && broker != m.id {
+				next.observe(p, broker)
+			}
+		}
+	}
+	maps.DeleteFunc(next.bounds, func(_ wire.TopicPartition, b map[int32]bound) bool { return len(b) == 0 })
+	m.absent.Store(next)
+	m.saveAbsences(next.encode())
+	return nil
+}
+
+// explains reports whether every registration since old belongs to a live broker.
+func (a *absences) explains(old *absences, live map[int32]int64) bool {
+	unexplained := a.registrations - old.registrations
+	for _, czxid := range live {
+		if old.zxid < czxid && czxid <= a.zxid {
+			unexplained--
+		}
+	}
+	return unexplained == 0 && a.zxid >= old.zxid
+}
+
+// observe updates the bound of an unregistered follower, which may still be fetching in
+// the leader epoch that it knows.
+func (a *absences) observe(p *replica.Partition, broker int32) {
+	view, now := p.View(), time.Now()
+	inactive, lastFetch := p.Inactive(broker)
+	end := p.Log().EndOffset()
+	b, ok := a.bounds[p.TopicPartition][broker]
+	switch {
+	case ok && !lastFetch.After(b.at):
+	case inactive && p.View() == view:
+		a.set(p.TopicPartition, broker, bound{end, now})
+	default:
+		delete(a.bounds[p.TopicPartition], broker)
+	}
+}
+
+// readRegistrations returns absences without bounds, and each live broker's czxid.
+func (m *Member) readRegistrations(ctx context.Context) (*absences, map[int32]int64, error) {
+	reads, err := m.zk.ChildrenMany(ctx, []string{znode.BrokerIDs}, false)
+	if err != nil {
+		return nil, nil, err
+	}
+	parent := reads[0]
+	if parent.Err != nil {
+		return nil, nil, parent.Err
+	}
+	var ids []int32
+	var paths []string
+	for _, name := range parent.Children {
+		if id, err := znode.ParseBrokerID(name); err == nil {
+			ids, paths = append(ids, id), append(paths, znode.BrokerPath(id))
+		}
+	}
+	if reads, err = m.zk.GetMany(ctx, paths, false); err != nil {
+		return nil, nil, err
+	}
+	live := map[int32]int64{}
+	for i, id := range ids {
+		live[id] = reads[i].Stat.Czxid // zero if it has just left, which explains nothing
+	}
+	// Cversion counts creations and deletions.
+	created := (int64(parent.Stat.Cversion) + int64(parent.Stat.NumChildren)) / 2
+	return &absences{created, parent.Stat.Pzxid, map[wire.TopicPartition]map[int32]bound{}}, live, nil
+}
+
+func (m *Member) saveAbsences(text string) {
+	if text == m.absentSaved {
+		return
+	}
+	path := filepath.Join(m.sessionDir(), absentFile)
+	var err error
+	if text != "" {
+		if err = vfs.WriteFileAtomic(m.o.FS, path, vfs.AppendChecksum([]byte(text)), 0o644, true); err != nil {
+			m.log.Warn("saving the list of absent replicas failed; after a power loss, elections will wait for them", "err", err)
+		}
+	}
+	if text == "" || err != nil {
+		if err := m.o.FS.Remove(path); err == nil {
+			_ = m.o.FS.SyncDir(m.sessionDir()) // an old file is verified like any other
+		}
+	}
+	m.absentSaved = text
+}
