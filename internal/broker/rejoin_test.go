@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
@@ -18,7 +19,7 @@ import (
 // produceBatches writes n batches of one record to partition 0 of t, with acks=all.
 func (c *cluster) produceBatches(n int) {
 	c.t.Helper()
-	client := c.client(kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0))
+	client := c.client(kgo.SeedBrokers(c.seeds()[0]), kgo.DisableIdempotentWrite(), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }), kgo.ProducerLinger(0))
 	defer client.Close()
 	for range n {
 		if err := client.ProduceSync(c.t.Context(), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr(); err != nil {
@@ -57,7 +58,7 @@ func TestCorruptEpochDoesNotElectAStaleReplica(t *testing.T) {
 		"checkpoint": func(t *testing.T, dir string) {
 			editFile(t, filepath.Join(dir, "t-0", "leader-epoch-checkpoint"), func(b []byte) []byte { b[len("0\n1\n")] ^= 8; return b })
 		},
-		"last batch, which recovery reads": func(t *testing.T, dir string) {
+		"last batch before recovery": func(t *testing.T, dir string) {
 			editFile(t, filepath.Join(dir, "t-0", "00000000000000000000.log"), func(b []byte) []byte {
 				record.AssignOffsets(b[len(b)/3*2:], 2, 8)
 				return b

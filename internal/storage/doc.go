@@ -94,7 +94,7 @@
 //  17. Truncated records at or above the log start offset are durable in a set-aside
 //     file before they leave the log.
 //  18. The cleaner removes a tombstone or transaction marker only after
-//     Options.MayExpireTombstones has confirmed that every replica has it.
+//     Options.MayExpireTombstones has confirmed that every online replica has it.
 //  19. A recovery that is interrupted is repeated with the same checks and leaves no
 //     gap: the boot id is written last, and segments are removed from the end.
 //  20. A power loss leaves a prefix of a replicated log: a segment is synced before

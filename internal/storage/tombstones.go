@@ -8,7 +8,8 @@ import (
 
 // A replica that misses a tombstone keeps the deleted key forever, and one that
 // misses a transaction marker takes the producer's next marker for it. So the
-// cleaner removes neither until every replica has them (invariant 18).
+// cleaner removes neither until every online replica has them (invariant 18), and
+// records the removal for the others (invariant 21).
 
 // tombstoneVerdict is what one cleaner pass does with expired tombstones and markers.
 type tombstoneVerdict int8
@@ -31,7 +32,7 @@ func (r *cleanerRun) mayExpire(offset int64) bool {
 		} else {
 			r.tombstones = tombstonesRetained
 			if l.tombstonesHeldAt.Swap(r.now) == 0 {
-				l.dir().events.Info("retaining expired tombstones and transaction markers until all replicas are in sync", "partition", l.tp.String())
+				l.dir().events.Info("retaining expired tombstones and transaction markers until all online replicas are in sync", "partition", l.tp.String())
 			}
 		}
 	}
