@@ -37,7 +37,7 @@ func TestMissedTopicDeletionIsNoticed(t *testing.T) {
 func TestTopicDeletedWhileABrokerIsDown(t *testing.T) {
 	for _, then := range []string{"nothing", "re-created", "rebuilt with its id", "record lost"} {
 		t.Run(then, func(t *testing.T) {
-			c := startCluster(t, 2, nil)
+			c := startRestartable(t, 2)
 			ctx, zk, tp := t.Context(), c.admin(), wire.TopicPartition{Topic: "t"}
 			check := func(err error) {
 				t.Helper()

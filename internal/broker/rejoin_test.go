@@ -16,6 +16,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// startRestartable returns once the brokers know each other. The last in-sync replica
+// stops without waiting for a successor.
+func startRestartable(t *testing.T, brokers int) *cluster {
+	c := startCluster(t, brokers, map[string]string{"controlled.shutdown.retry.backoff.ms": "10"})
+	until(t, "all brokers are live", func() bool {
+		return !slices.ContainsFunc(c.brokers, func(b *Broker) bool { return len(b.metadata.Cluster().Brokers) < brokers })
+	})
+	return c
+}
+
 // produceBatches writes n batches of one record to partition 0 of t, with acks=all.
 func (c *cluster) produceBatches(n int) {
 	c.t.Helper()
@@ -71,7 +81,7 @@ func TestCorruptEpochDoesNotElectAStaleReplica(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := startCluster(t, 3, nil)
+			c := startRestartable(t, 3)
 			c.makeTopic("t", 1)
 			c.inSync("t", 1, 3)
 			c.produceBatches(3)
@@ -139,7 +149,7 @@ func TestElectionAfterPowerLossAwaitsADeadReplicaOnlyWithoutProof(t *testing.T) 
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := startCluster(t, 3, nil)
+			c := startRestartable(t, 3)
 			create := kmsg.NewPtrCreateTopicsRequest()
 			create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "t", NumPartitions: -1, ReplicationFactor: -1,
 				ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 2, 3}}}}}
