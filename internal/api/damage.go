@@ -48,7 +48,7 @@ func (b *Broker) acceptLoss(q *Request, topic string, in *kmsg.DeleteRecordsRequ
 	case !valid:
 		out.ErrorCode = int16(wire.InvalidRequest)
 	case p != nil && p.AcceptLoss(offsets.First, offsets.End):
-		b.Log.Warn("loss of damaged records accepted", "partition", p.TopicPartition.String(), "first_offset", offsets.First, "last_offset", offsets.End-1,
+		b.Log.Warn("loss of missing or corrupt records accepted", "partition", p.TopicPartition.String(), "first_offset", offsets.First, "last_offset", offsets.End-1,
 			"principal", q.Conn.Principal(), "client", q.Conn.RemoteAddr, "client_id", q.ClientID)
 		out.UnknownTags.Set(wire.LossTag, []byte{1})
 	default:

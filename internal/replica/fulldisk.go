@@ -50,7 +50,7 @@ func (m *Manager) yieldLocked(tp wire.TopicPartition, resp *kmsg.LeaderAndISRRes
 	case p.shouldYield(), p.yieldsForDamage():
 		message := "disk is full; handing leadership to another replica"
 		if p.log.Damaged() {
-			message = "log is damaged; handing leadership to another replica"
+			message = "records are missing or corrupt; handing leadership to another replica"
 		}
 		m.events.Warn(message, "partition", tp.String(), "dir", p.log.Dir())
 		m.mu.yielded[p] = true

@@ -239,7 +239,7 @@ func (r *rewrite) run() error {
 	d.damage.lostOffsets.Add(r.lost)
 	attrs := []any{"partition", l.tp.String(), "file", r.group[0].path(), "first_offset", from, "end_offset", r.hole.end, "copied_bytes", r.copied}
 	if r.lost > 0 {
-		d.log.Error("removed damaged records after their loss was accepted", append(attrs, "lost_offsets", r.lost)...)
+		d.log.Error("dropped missing or corrupt records after their loss was accepted", append(attrs, "lost_offsets", r.lost)...)
 	} else {
 		d.events.Info("repaired segment", attrs...)
 	}
