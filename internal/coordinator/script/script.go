@@ -1,4 +1,4 @@
-// Package script runs a coordinator's machine by hand, from text scripts: a
+// Package script drives a coordinator's state machine from test scripts. It owns the
 // clock, the log, the timers, and a trace of all effects. Everything is
 // committed at once.
 //
