@@ -17,7 +17,9 @@ func metered(a API) func(*Broker, *Request) {
 	interBroker := len(a.Access.checks) > 0 && a.Access.checks[0].op == acl.ClusterAction
 	return func(b *Broker, q *Request) {
 		c := q.Conn
-		if !b.Quotas.Enabled() || c.SASL != nil && !c.SASL.Authenticated() || interBroker && b.allowsClusterQuietly(q, acl.ClusterAction) {
+		// A throttled probe would let a client of the same principal get a broker demoted.
+		probe := a.Key == 18 && string(q.ClientID) == wire.ProbeClientID
+		if !b.Quotas.Enabled() || probe || c.SASL != nil && !c.SASL.Authenticated() || interBroker && b.allowsClusterQuietly(q, acl.ClusterAction) {
 			a.Handle(b, q)
 			return
 		}

@@ -215,6 +215,12 @@ func TestBrokerWithBrokenDiskHandsOver(t *testing.T) {
 				client.Produce(t.Context(), &kgo.Record{Topic: "t", Partition: p}, nil)
 			}
 			c.awaitFailover(victim)
+			until(t, "the victim rejects requests for every partition", func() bool {
+				return !slices.ContainsFunc(c.brokers[victim].replicas.Partitions(), func(p *replica.Partition) bool {
+					_, code := p.Leading(-1)
+					return p.Topic == "t" && code == wire.None
+				})
+			})
 			heal()
 			c.inSync("t", 3, 3)
 			c.same("t", 3)

@@ -57,8 +57,10 @@ type Partition struct {
 	m    *Manager
 	log  *storage.Log // nil if its directory was already offline
 	view atomic.Pointer[View]
-	hw   atomic.Int64
-	role sync.RWMutex // shared for an append, exclusive for a role change
+	// deposed is the leader epoch that ZooKeeper shows to have ended, or nil.
+	deposed atomic.Pointer[int32]
+	hw      atomic.Int64
+	role    sync.RWMutex // shared for an append, exclusive for a role change
 
 	traffic  atomic.Pointer[Traffic] // its topic's; nil until it is in the table
 	repair   repairState
@@ -122,7 +124,20 @@ func (p *Partition) Leading(epoch int32) (*storage.Log, wire.Code) {
 	if v.Role != Leader {
 		return nil, v.notLeaderCode()
 	}
+	if p.isDeposed(v) {
+		return nil, wire.NotLeaderOrFollower
+	}
 	return p.log, wire.None
+}
+
+// Depose makes a leader reject requests for the rest of this leader epoch, because
+// another broker leads in a later one. It takes no lock, so it works while a hung
+// write holds up the controller's requests.
+func (p *Partition) Depose(epoch int32) { p.deposed.Store(&epoch) }
+
+func (p *Partition) isDeposed(v *View) bool {
+	epoch := p.deposed.Load()
+	return epoch != nil && *epoch == v.LeaderEpoch && v.Role == Leader
 }
 
 // Serving is like Leading for consumers that may fetch from any replica (KIP-392). A
@@ -163,6 +178,9 @@ func (p *Partition) appendAndAdvance(req storage.AppendRequest, all bool, since 
 }
 
 func (p *Partition) append(req storage.AppendRequest, all bool, since int32) (storage.AppendInfo, error) {
+	if p.isDeposed(p.view.Load()) { // before the lock, which a hung write may keep from a role change
+		return storage.AppendInfo{FirstOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, wire.NotLeaderOrFollower
+	}
 	p.role.RLock()
 	defer p.role.RUnlock()
 	v := p.view.Load()
@@ -261,6 +279,9 @@ func (p *Partition) become(v *View) error {
 	p.role.Lock()
 	defer p.role.Unlock()
 	old := p.view.Load()
+	if v.LeaderEpoch != old.LeaderEpoch {
+		defer p.deposed.Store(nil) // epochs can repeat after ZooKeeper is restored
+	}
 	p.log.SetReplicated(len(v.Replicas) > 1)
 	end := p.log.EndOffset()
 	if v.Role == Leader {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
@@ -117,7 +118,7 @@ func (m *Monitor) Run(ctx context.Context) {
 	defer timer.Stop()
 	for await(ctx, timer.C) {
 		m.tick()
-		if m.Verdict().Unreachable[m.o.BrokerID] != "" {
+		if m.Verdict().Unreachable[m.o.BrokerID] != "" || m.diskFailed() {
 			signal(demoted)
 		}
 		timer.Reset(m.interval)
@@ -186,7 +187,7 @@ func (m *Monitor) setPeers(ctx context.Context, peers map[peerID]string) {
 func (m *Monitor) probeLoop(ctx context.Context, id peerID, p *probe) {
 	conn := peer.New(peer.Options{
 		Address:  func() (string, bool) { return *p.address.Load(), true },
-		ClientID: "barnabas-health", Timeout: 2 * ticksPerTimeout * m.interval, MaxPause: m.interval / 2, Dialer: m.o.Dialer,
+		ClientID: wire.ProbeClientID, Timeout: 2 * ticksPerTimeout * m.interval, MaxPause: m.interval / 2, Dialer: m.o.Dialer,
 	})
 	defer conn.Close()
 	for await(ctx, p.due) {

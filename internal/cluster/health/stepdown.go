@@ -13,6 +13,7 @@ import (
 // stepDown stops leading the partitions that ZooKeeper shows to have another
 // leader. The controller's requests may not reach this broker, which would go on
 // acknowledging acks=1 for records that it must truncate later.
+// A hung write would block StopReplica too, so then the partitions are only deposed.
 func (m *Monitor) stepDown(ctx context.Context) {
 	var led []*replica.Partition
 	var epochs []int32
@@ -31,12 +32,16 @@ func (m *Monitor) stepDown(ctx context.Context) {
 	for i, node := range nodes {
 		s, err := znode.DecodePartitionState(node.Data)
 		if p := led[i]; err == nil && s.Leader != m.o.BrokerID && s.LeaderEpoch > epochs[i] && m.o.Replicas.Partition(p.TopicPartition) == p {
+			p.Depose(epochs[i])
 			// With the old epoch, the request has no effect once the controller's has arrived.
 			state := kmsg.StopReplicaRequestTopicPartitionState{Partition: p.Index, LeaderEpoch: epochs[i]}
 			r.Topics = append(r.Topics, kmsg.StopReplicaRequestTopic{Topic: p.Topic, PartitionStates: []kmsg.StopReplicaRequestTopicPartitionState{state}})
 		}
 	}
-	if len(r.Topics) > 0 && wire.Code(m.o.Replicas.StopReplica(r).ErrorCode) == wire.None {
+	if len(r.Topics) > 0 && !m.diskFailed() && wire.Code(m.o.Replicas.StopReplica(r).ErrorCode) == wire.None {
 		m.o.Logger.Warn("stopped leading partitions that moved while this broker was unreachable", "partitions", len(r.Topics))
 	}
 }
+
+// diskFailed reports whether this broker has reported a disk fault for all partitions.
+func (m *Monitor) diskFailed() bool { return m.Verdict().View[m.o.BrokerID].DiskFault != "" }

@@ -18,3 +18,6 @@ const ExtensionLevel byte = 1
 // YieldTag is an empty tagged field beside KAFKA_STORAGE_ERROR on a partition of a
 // LeaderAndIsr response: the replica is intact, but another should lead.
 const YieldTag = ExtensionTag + 1
+
+// ProbeClientID is the client id of the ApiVersions requests by which brokers watch each other.
+const ProbeClientID = "barnabas-health"
