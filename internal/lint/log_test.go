@@ -24,7 +24,7 @@ var messageAt = map[string]int{
 // an effect. Their callers are checked in their place. The key is a
 // call's function expression, the value the position of the message.
 var logWrappers = map[string]int{
-	"s.complaints.add": 2, "c.s.complaints.add": 2, "out.Log": 0, "c.log": 1, "m.warn": 0, "m.info": 0,
+	"s.warn": 1, "c.s.warn": 1, "out.Log": 0, "c.log": 1, "m.warn": 0, "m.info": 0,
 }
 
 var (

@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A clean stop vouches for what a folder held then. Somebody may delete, cut or
+// A clean stop vouches for what a directory held then. Somebody may delete, cut or
 // restore its files before the next start: each broker goes by what it finds.
-func TestFoldersThatChangeAfterACleanStop(t *testing.T) {
+func TestDirectoriesThatChangeAfterACleanStop(t *testing.T) {
 	const records = 30
 	run := func(name string, args ...string) error {
 		_, err := exec.Command(name, args...).Output()
@@ -59,7 +59,7 @@ func TestFoldersThatChangeAfterACleanStop(t *testing.T) {
 		{"half of an old segment gone, and a piece of a batch", func(dir, _ string) error {
 			return cut(segments(dir)[1], 100)
 		}, true, 30, 5},
-		{"another folder's files, with their times", func(dir, full string) error {
+		{"another directory's files, with their times", func(dir, full string) error {
 			id := filepath.Join(dir, "partition.metadata")
 			metadata, err := os.ReadFile(id)
 			if err != nil {
@@ -106,9 +106,9 @@ func TestFoldersThatChangeAfterACleanStop(t *testing.T) {
 			}
 		}
 		w.stop()
-		folder := func(i int) string { return filepath.Join(w.dir, fmt.Sprintf("changed%d-0", i)) }
+		directory := func(i int) string { return filepath.Join(w.dir, fmt.Sprintf("changed%d-0", i)) }
 		for i, x := range changes {
-			if err := x.do(folder(i), folder(0)); err != nil {
+			if err := x.do(directory(i), directory(0)); err != nil {
 				t.Fatal(kind, x.name, err)
 			}
 		}

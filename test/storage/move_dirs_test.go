@@ -62,7 +62,7 @@ func TestAReplicaMovesBetweenLogDirsAcrossKillsAndBrokers(t *testing.T) {
 	if out := reassign("--execute", "--replica-alter-log-dirs-throttle", "400000"); !strings.Contains(out, "Successfully started moving log directory to "+to) {
 		t.Fatal(out)
 	}
-	underWay := func() {
+	inProgress := func() {
 		t.Helper()
 		real.Until(t, 30*time.Second, "the move is in progress", func() bool {
 			now, future := w.whereIs(t, "moved")
@@ -73,7 +73,7 @@ func TestAReplicaMovesBetweenLogDirsAcrossKillsAndBrokers(t *testing.T) {
 			t.Fatalf("%d records, expected %d", got, n)
 		}
 	}
-	underWay()
+	inProgress()
 	if out := reassign("--verify", "--preserve-throttles"); !strings.Contains(out, "is still in progress") {
 		t.Fatal(out)
 	}
@@ -85,7 +85,7 @@ func TestAReplicaMovesBetweenLogDirsAcrossKillsAndBrokers(t *testing.T) {
 		w.process.Kill()
 		w.start(kind, properties...)
 		w.ends("moved")
-		underWay()
+		inProgress()
 		if again, _ := filepath.Glob(filepath.Join(to, "moved-0.*-future")); !slices.Equal(again, futures) {
 			t.Fatalf("%s does not go on with %v, there is %v", kind, futures, again)
 		}

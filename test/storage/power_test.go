@@ -68,7 +68,7 @@ func (d *disk) losePower(image string) {
 // The power is cut while a producer writes and a consumer reads, 20 times in all: every
 // record that was acknowledged or seen is there afterwards. A copy of the disk's image
 // holds what had reached the disk, and not the page cache.
-func TestWhatWasAcknowledgedOrSeenSurvivesLostPower(t *testing.T) {
+func TestWhatWasAcknowledgedOrSeenSurvivesPowerLoss(t *testing.T) {
 	const each, pattern = "log.flush.interval.messages=1", "log.flush.visible.topics=dur.*"
 	t.Run("many segments", func(t *testing.T) { losePowerAgainAndAgain(t, 7, each, "200000", 200) })
 	t.Run("a segment with room ahead", func(t *testing.T) { losePowerAgainAndAgain(t, 7, each, "1073741824", 20_000) })

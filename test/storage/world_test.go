@@ -19,7 +19,7 @@ import (
 
 func TestMain(m *testing.M) { real.Main(m) }
 
-// world is one data folder and one ZooKeeper on which brokers take turns.
+// world is one data directory and one ZooKeeper on which brokers take turns.
 type world struct {
 	t   *testing.T
 	zk  *real.ZooKeeperServer
@@ -34,7 +34,7 @@ func newWorld(t *testing.T) *world {
 	return &world{t: t, zk: real.StartZooKeeper(t, "tickTime=500"), dir: filepath.Join(t.TempDir(), "log")}
 }
 
-// start runs a broker on the folder: "barnabas", "2.8.2" or "3.9.1".
+// start runs a broker on the directory: "barnabas", "2.8.2" or "3.9.1".
 func (w *world) start(kind string, properties ...string) {
 	w.t.Helper()
 	// A log.segment.delete.delay.ms of 0 hangs the stop of Kafka 2.8 (LogManager.deleteLogs).
@@ -120,7 +120,7 @@ func (w *world) kcat(topic string, more ...string) []string {
 	return strings.Split(strings.TrimSpace(real.Run(w.t, time.Minute, real.Kcat(w.t, args...))), "\n")
 }
 
-// dumpLogSegments runs Kafka's own check over every segment of the folder.
+// dumpLogSegments runs Kafka's own check over every segment of the directory.
 func (w *world) dumpLogSegments(version string) {
 	w.t.Helper()
 	files, err := filepath.Glob(filepath.Join(w.dir, "*-0", "*.log"))

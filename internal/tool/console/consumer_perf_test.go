@@ -70,9 +70,9 @@ func TestPerfLinesAreOfTheirWindow(t *testing.T) {
 	}
 }
 
-// refusedCertificate is how a client's read ends when the server takes none of
+// rejectedCertificate is how a client's read ends when the server takes none of
 // its certificates.
-func refusedCertificate(t *testing.T) error {
+func rejectedCertificate(t *testing.T) error {
 	t.Helper()
 	pem := real.PEM(t)
 	pair, err := tls.LoadX509KeyPair(pem.Server, pem.Server)
@@ -117,7 +117,7 @@ func TestWhatAConsumerGetsOverIsNoEnd(t *testing.T) {
 		kerr.InconsistentGroupProtocol: false, &kgo.ErrGroupSession{Err: kerr.GroupAuthorizationFailed}: false,
 		&kgo.ErrGroupSession{Err: fmt.Errorf("unable to dial: %w", &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED})}: true,
 		&kgo.ErrGroupSession{Err: io.ErrUnexpectedEOF}:                                                                   true, &kgo.ErrFirstReadEOF{}: true, context.DeadlineExceeded: true, &kgo.ErrDataLoss{}: true,
-		refusedCertificate(t): false, &tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}: false, errors.New("a broken batch"): false,
+		rejectedCertificate(t): false, &tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}: false, errors.New("a broken batch"): false,
 	} {
 		if got := cli.Retriable(err); got != want {
 			t.Errorf("%v: %v", err, got)
