@@ -101,7 +101,11 @@ func (v *verifier) order(previous, current *candidate) (candidate, error) {
 }
 
 func (v *verifier) accept(c *candidate, nextEpoch int32) error {
-	if c.limit == 0 || v.wrongEpoch(c, nextEpoch) {
+	if c.limit == 0 {
+		return nil
+	}
+	if v.wrongEpoch(c, nextEpoch) {
+		v.lastEpoch = noNeighbor
 		return nil
 	}
 	if n := len(v.intact); n > 0 && v.intact[n-1].limit == c.pos {
@@ -120,6 +124,9 @@ func (v *verifier) accept(c *candidate, nextEpoch int32) error {
 // wrongEpoch reports whether a batch's leader epoch is corrupt. The epoch checkpoint
 // has no checksum either, so it needs a neighboring batch on its side.
 func (v *verifier) wrongEpoch(c *candidate, next int32) bool {
+	if c.epoch == -1 { // as in the old formats, which Kafka can append after v2 batches
+		return false
+	}
 	if v.epochs == nil {
 		return v.lastEpoch >= 0 && v.lastEpoch == next && c.epoch != next
 	}
