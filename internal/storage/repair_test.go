@@ -176,17 +176,17 @@ func TestMissingRecordsAreAnErrorUntilTheyAreRepaired(t *testing.T) {
 
 // Any bit of a cold segment may flip, also in the offsets and epochs that no CRC covers.
 func TestAFlippedBitIsNeverServedAndIsRepaired(t *testing.T) {
-	peer, r, rng := filledReplica(t), filledReplica(t), seed(t)
+	peer, rng := filledReplica(t), seed(t)
 	want, size := readAll(t, peer.l, 0, 100, 1000), len(peer.bytes())/5-20
 	for range 300 {
+		r := filledReplica(t)
 		base, bit := 20*rng.Int64N(4), rng.IntN(8*size)
 		if rng.IntN(2) == 0 {
 			bit = rng.IntN(8 * 17) // of the first header
 		}
 		r.restart(func() { r.flip(base, bit) })
 		if epochs := r.epochsOf(40); base == 40 && slices.IsSorted(epochs) && epochs[0] == 0 && epochs[9] == 1 && epochs[4] == epochs[5] {
-			r.flip(base, bit) // it moved the change of epoch by one batch, which nothing can tell
-			continue
+			continue // it moved the change of epoch by one batch, which nothing can tell
 		}
 		for offset := int64(0); offset < 100; offset += 2 {
 			if _, err := r.Fetch(offset); err == nil && !slices.Equal(readAll(t, r.l, offset, offset+2, 1), want[offset:offset+2]) {
