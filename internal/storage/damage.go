@@ -299,17 +299,27 @@ func (d *segmentDamage) locate(s *segment, offset, upTo int64) (at place, limit 
 }
 
 // truncationPoint is locate for a truncation. The segment becomes the active one, so
-// its first hole is truncated too and the follower fetches those offsets again.
-func (s *segment) truncationPoint(offset int64) (place, bool, error) {
+// its first hole above the log start is truncated too, and the follower fetches those
+// offsets again. It fails if that would take intact records below offset along: they
+// may be committed, so the hole has to be repaired first.
+func (s *segment) truncationPoint(offset, start int64) (place, bool, error) {
 	d := s.damage.Load()
 	if d == nil {
 		return s.locate(offset, s.size.Load())
 	}
-	h := d.holes[0]
+	i := slices.IndexFunc(d.holes, func(h extent) bool { return h.end > min(start, offset) || h.first >= start })
+	if i < 0 {
+		at, _, ok, err := d.locate(s, offset, maxOffset)
+		return at, ok, err
+	}
+	h := d.holes[i]
 	if offset < h.first {
 		if at, _, ok, err := d.locate(s, offset, maxOffset); ok || err != nil {
 			return at, ok, err
 		}
+	}
+	if slices.ContainsFunc(d.intact, func(e extent) bool { return e.pos >= h.limit && e.first < offset }) {
+		return place{}, false, s.corrupt(h.first, h.pos, errors.New("the truncation waits for the repair of earlier records"))
 	}
 	return place{pos: h.pos, base: h.first}, true, nil
 }

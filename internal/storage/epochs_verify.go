@@ -64,7 +64,10 @@ func (l *Log) verifyEpochs(segs []*segment, end int64) error {
 	}
 	var rebuilt epochs
 	mismatches, previous, corrupt := 0, int32(-1), false
+	last, ordered := int64(-1), true // no checksum covers the offsets either
 	err := l.eachBatch(segs, start, func(_ *segment, sc *scanner) error {
+		ordered = ordered && sc.header.LastOffset() > last && sc.header.LastOffset() < end
+		last = sc.header.LastOffset()
 		epoch, stored := sc.header.LeaderEpoch(), l.epochs.forOffset(sc.header.LastOffset())
 		if epoch >= 0 && epoch != stored {
 			mismatches++
@@ -74,7 +77,7 @@ func (l *Log) verifyEpochs(segs []*segment, end int64) error {
 		previous = epoch
 		return nil
 	})
-	if err != nil || !corrupt || slices.Equal(rebuilt.mu.entries, l.epochs.mu.entries) {
+	if err != nil || !corrupt || !ordered || slices.Equal(rebuilt.mu.entries, l.epochs.mu.entries) {
 		return err
 	}
 	l.dir().log.Warn("corrupt leader-epoch-checkpoint; rebuilding it from the log", "partition", l.tp.String(),

@@ -136,10 +136,14 @@ func (l *Log) applyManifest(segs []*segment) ([]*segment, error) {
 	l.manifest = m
 	// Retention, by any broker, moves the first leader epoch up to the log start offset.
 	start := max(l.found.start, l.epochs.firstOffset(segs[0].base))
+	var placed []*segment
 	for _, e := range m.entries {
 		i := floorSegment(segs, e.base)
 		compacted := l.cleaned.Load() > m.cleaned && e.base < l.cleaned.Load()
 		if l.copying || compacted || e.end <= start || i+1 == len(segs) || segs[i+1].base < e.end {
+			continue
+		}
+		if i >= 0 && (segs[i].base != e.base || segs[i].size.Load() < e.size) && !slices.Contains(placed, segs[i]) && l.cleanedSince(segs[i], path) {
 			continue
 		}
 		if i < 0 || segs[i].base != e.base {
@@ -153,11 +157,26 @@ func (l *Log) applyManifest(segs []*segment) ([]*segment, error) {
 				return nil, err
 			}
 			i++
-			segs = slices.Insert(segs, i, s)
+			segs, placed = slices.Insert(segs, i, s), append(placed, s)
 		}
 		segs[i].expected = e.size
 	}
+	if len(placed) > 0 { // so that the next load does not take them for a cleaner's output
+		return segs, l.writeManifest(m)
+	}
 	return segs, nil
+}
+
+// cleanedSince reports whether a cleaner has replaced a segment since the manifest was
+// written. Kafka and older releases checkpoint only at the end of a pass, so one that
+// was interrupted shows only in the file: it is new, with an old modification time.
+func (l *Log) cleanedSince(s *segment, manifestPath string) bool {
+	if !l.config.Load().Compact && l.cleaned.Load() < 0 {
+		return false
+	}
+	file, err1 := l.dir().fs.Stat(s.path())
+	listed, err2 := l.dir().fs.Stat(manifestPath)
+	return err1 == nil && err2 == nil && vfs.Changed(file).After(vfs.Changed(listed)) && vfs.Changed(file).After(file.ModTime())
 }
 
 // placeholder creates an empty segment that retention deletes no later than next.

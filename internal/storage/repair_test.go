@@ -282,6 +282,48 @@ func TestTruncationRefetchesTheDamageOfItsSegment(t *testing.T) {
 	}
 }
 
+func TestTruncationKeepsTheRecordsAfterDamage(t *testing.T) {
+	for _, start := range []int64{0, 64} { // damage below the start is never repaired
+		r := filledReplica(t)
+		r.restart(func() { r.flip(60, 8*70) })
+		r.l.Verify(60, 1)
+		_, err := r.l.DeleteRecordsTo(start)
+		must(t, err)
+		if start == 0 {
+			if err := r.l.TruncateTo(76); err == nil || r.l.EndOffset() != 100 {
+				t.Fatalf("the log ends at %d: %v", r.l.EndOffset(), err)
+			}
+			must(t, r.repairFrom(filledReplica(t)))
+		}
+		must(t, r.l.TruncateTo(76))
+		if n := len(readAll(t, r.l, start, 76, 1000)); r.l.StartOffset() != start || r.l.EndOffset() != 76 || n != int(76-start) {
+			t.Errorf("%d records in [%d, %d)", n, r.l.StartOffset(), r.l.EndOffset())
+		}
+	}
+}
+
+func TestAWrongStartInTheEpochCheckpointIsNoDamage(t *testing.T) {
+	for _, start := range []int64{44, 56} { // instead of 50, and too old for a load to verify
+		r := filledReplica(t)
+		r.restart(func() {})
+		must(t, r.l.ready())
+		r.l.epochs.mu.entries[1].start = start
+		r.scrub()
+		r.wantDamage("")
+	}
+}
+
+func TestAFlippedOffsetDoesNotChangeTheEpochs(t *testing.T) {
+	for bit := range 64 {
+		r := filledReplica(t)
+		want := slices.Clone(r.l.epochs.mu.entries)
+		r.restart(func() { r.flip(0, bit) })
+		if must(t, r.l.ready()); !slices.Equal(r.l.epochs.mu.entries, want) {
+			t.Errorf("bit %d: epochs are %v", bit, r.l.epochs.mu.entries)
+		}
+	}
+}
+
 // Kafka and older releases do not update the manifest.
 func TestAStaleManifestReportsNoDamage(t *testing.T) {
 	for name, change := range map[string]func(*testReplica){

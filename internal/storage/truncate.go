@@ -90,7 +90,7 @@ func (l *Log) truncateHeld(segs []*segment, offset int64) error {
 	affected, gone, segs := segs[n-1:], segs[n:], segs[:n:n]
 	active := segs[n-1]
 	size, whole := active.size.Load(), offset // whole batches end here
-	at, ok, err := active.truncationPoint(offset)
+	at, ok, err := active.truncationPoint(offset, l.start.Load())
 	if err != nil {
 		return err
 	}

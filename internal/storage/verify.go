@@ -122,7 +122,8 @@ func (v *verifier) accept(c *candidate, nextEpoch int32) error {
 }
 
 // wrongEpoch reports whether a batch's leader epoch is corrupt. The epoch checkpoint
-// has no checksum either, so it needs a neighboring batch on its side.
+// has no checksum either, so it needs a neighboring batch on its side, and none on
+// the batch's.
 func (v *verifier) wrongEpoch(c *candidate, next int32) bool {
 	if c.epoch == -1 { // as in the old formats, which Kafka can append after v2 batches
 		return false
@@ -135,7 +136,7 @@ func (v *verifier) wrongEpoch(c *candidate, next int32) bool {
 		return false
 	}
 	v.doubt = true
-	if v.lastEpoch != want && next != want {
+	if v.lastEpoch != want && next != want || v.lastEpoch == c.epoch || next == c.epoch {
 		return false
 	}
 	// Next to a change of epoch, the checkpoint is as likely to be off by one batch.
