@@ -306,7 +306,8 @@ func (r *cleanerRun) install(group []*segment, made *segment) error {
 // swapIn performs the renames described at the cleaner type.
 func (l *Log) swapIn(group []*segment, made *segment) error {
 	base := filepath.Join(l.path(), offsetName(made.base, ""))
-	kinds := []string{txnIndexSuffix, indexSuffix, timeIndexSuffix, logSuffix} // the log last
+	// The offset index is first (see finishTxnIndexSwap) and the log last.
+	kinds := []string{indexSuffix, txnIndexSuffix, timeIndexSuffix, logSuffix}
 	rename := func(from, to string) error {
 		for _, kind := range kinds {
 			err := l.dir().fs.Rename(base+kind+from, base+kind+to)

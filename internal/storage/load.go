@@ -248,15 +248,15 @@ func orphanedIndexes(entries []fs.DirEntry, bases []int64) (names []string) {
 	return names
 }
 
-// finishSwaps completes an interrupted compaction. A .swap file replaces its source
-// segments, unless a .cleaned file at or below it shows that the pass was incomplete
-// and the originals still exist.
+// finishSwaps completes an interrupted compaction or repair. A .swap file replaces its
+// source segments, unless a .cleaned file at or below it shows that the pass was
+// incomplete and the originals still exist.
 func (l *Log) finishSwaps(f *listing) error {
 	for _, name := range f.swaps {
 		target := strings.TrimSuffix(name, swapSuffix)
 		base, isLog := parseOffsetName(target, logSuffix)
 		if !isLog {
-			f.leftovers = append(f.leftovers, name) // indexes are rebuilt
+			f.leftovers = append(f.leftovers, name) // rebuilt, or renamed along with its log
 			continue
 		}
 		if f.cleaned >= 0 && base >= f.cleaned && slices.Contains(f.bases, base) {
@@ -272,6 +272,11 @@ func (l *Log) finishSwaps(f *listing) error {
 			f.leftovers = append(f.leftovers, name)
 			continue
 		}
+		if slices.Contains(f.bases, base) || slices.Contains(f.swaps, offsetName(base, indexSuffix+swapSuffix)) {
+			if err := l.removeFiles(base, txnIndexSuffix); err != nil { // the old segment's
+				return err
+			}
+		}
 		kept := f.bases[:0]
 		for _, b := range f.bases {
 			if b >= base && b < next || b == base {
@@ -283,7 +288,10 @@ func (l *Log) finishSwaps(f *listing) error {
 				kept = append(kept, b)
 			}
 		}
-		if err := l.removeFiles(base, indexSuffix, timeIndexSuffix, txnIndexSuffix); err != nil { // the old segment's; they are rebuilt
+		if err := l.removeFiles(base, indexSuffix, timeIndexSuffix); err != nil { // they are rebuilt
+			return err
+		}
+		if err := l.finishTxnIndexSwap(base); err != nil {
 			return err
 		}
 		if err := l.dir().fs.Rename(filepath.Join(l.path(), name), filepath.Join(l.path(), target)); err != nil {
@@ -292,6 +300,24 @@ func (l *Log) finishSwaps(f *listing) error {
 		f.bases = append(kept, base)
 	}
 	return nil
+}
+
+// finishTxnIndexSwap puts the transaction index of a .swap segment in place: nothing
+// rebuilds it, and a repaired segment holds aborted records. As in swapIn, it is renamed
+// only when B.log and B.index.swap are gone, so after a crash B.txnindex belongs to the
+// old segment if either exists, and otherwise to the new one.
+func (l *Log) finishTxnIndexSwap(base int64) error {
+	fsys, name := l.dir().fs, filepath.Join(l.path(), offsetName(base, txnIndexSuffix))
+	if err := l.removeFiles(base, indexSuffix+swapSuffix); err != nil {
+		return err
+	}
+	if err := fsys.SyncDir(l.path()); err != nil {
+		return err
+	}
+	if err := fsys.Rename(name+swapSuffix, name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return fsys.SyncDir(l.path())
 }
 
 // removeFiles removes the given files of a segment, if they exist.
