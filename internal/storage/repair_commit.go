@@ -153,10 +153,8 @@ func (r *rewrite) install(made *segment, p *producerstate.State) error {
 	if err != nil {
 		return err
 	}
-	if r.sparse && p.OpenTransactions() > 0 {
-		if err := r.restoreAborts(segs, segs[at+len(r.group):len(segs)-1], p); err != nil {
-			return err
-		}
+	if err := r.restoreAborts(segs, segs[at+len(r.group):], p); err != nil {
+		return err
 	}
 	if err := r.setCorruptBytesAside(); err != nil {
 		return err
@@ -174,20 +172,35 @@ func (r *rewrite) install(made *segment, p *producerstate.State) error {
 }
 
 // restoreAborts indexes the later aborts of transactions in the new segment. The cleaner
-// dropped their entries along with their records, which the peer may still have had.
+// dropped their entries along with their records, which the peer may still have had, or
+// recovery rebuilt the indexes without those records (dropStateOfGap).
 func (r *rewrite) restoreAborts(segs, later []*segment, p *producerstate.State) error {
-	l, found := r.log, map[*segment][]txnindex.Entry{}
-	err := l.replay(p, later, r.end, func(s *segment, t txnindex.Entry) {
-		if t.First < r.end {
-			found[s] = append(found[s], t)
-		}
-	})
-	for s, aborted := range found {
-		if err = cmp.Or(err, l.loadTxnsHeld(segs, s)); err == nil {
-			s.txns.replace(s.txns.with(aborted))
-		}
+	l, damage := r.log, r.log.Damage()
+	// Across offsets that are still missing, replay may take two transactions for one.
+	exact := func(t txnindex.Entry) bool {
+		return !slices.ContainsFunc(damage, func(d Damage) bool {
+			repaired := r.lost == 0 && d.First >= r.hole.first && d.End <= r.hole.end
+			return !repaired && d.First < t.Last && d.End > t.First
+		})
 	}
-	return cmp.Or(err, l.flushTxns(later))
+	for _, s := range later {
+		if first, ok := p.FirstOpen(); !ok || first >= r.end {
+			break
+		}
+		var found []txnindex.Entry
+		err := l.replay(p, []*segment{s}, r.end, func(_ *segment, t txnindex.Entry) {
+			if min(t.First, t.LastStable) < r.end {
+				found = append(found, t)
+			}
+		})
+		if err := cmp.Or(err, l.loadTxnsHeld(segs, s)); err != nil {
+			return err
+		}
+		l.mu.Lock() // an append that replay has seen must add its own entries first
+		s.txns.merge(found, exact)
+		l.mu.Unlock()
+	}
+	return l.flushTxns(later)
 }
 
 // setCorruptBytesAside keeps the bytes that the rewrite drops, as recovery does.

@@ -71,3 +71,66 @@ func TestACrashDuringARepairRevivesNoAbortedRecord(t *testing.T) {
 		after.wantCommitted("map[a:0 v b:3 v]")
 	}
 }
+
+// killedWithout returns the replica after a kill and the loss of a segment above the
+// recovery point.
+func (r *testReplica) killedWithout(base int64) *testReplica {
+	must(r.t, r.l.checkpoint())
+	mem := r.fs.CrashClone(vfs.KillProcess, nil)
+	remove(r.t, mem, segmentFile(base))
+	must(r.t, vfs.WriteFile(mem, "/d/recovery-point-offset-checkpoint", []byte("0\n1\nt 0 0\n"), 0o644))
+	return r.reopenedOn(mem, mem)
+}
+
+func TestRepairRestoresTheAbortsOfTransactionsThatBeganInAGap(t *testing.T) {
+	for _, markersInActive := range []bool{false, true} {
+		peer := newTestReplica(t)
+		keyed(t, peer.l, record.BatchOptions{}, 1, "a", "v")
+		roll(t, peer.l)
+		peer.produceTxn(1, 0, "only in the gap")
+		peer.produceTxn(2, 0, "begun in the gap")
+		roll(t, peer.l)
+		peer.produceTxn(3, 0, "after the gap")
+		mark(t, peer.l, 3, false)
+		peer.produceTxn(2, 1, "continued")
+		mark(t, peer.l, 2, false)
+		mark(t, peer.l, 1, false)
+		if !markersInActive {
+			roll(t, peer.l)
+		}
+		r := peer.killedWithout(1)
+		r.wantDamage("1-2")
+		must(t, r.repairFrom(peer))
+		for range 2 {
+			r.wantCommitted("map[a:0 v]")
+			if got, err := r.l.AbortedTransactions(1, 3); err != nil || len(got) != 2 {
+				t.Errorf("aborted transactions of the gap: %v, %v", got, err)
+			}
+			r.restart(func() {})
+		}
+	}
+}
+
+// A commit marker in a later hole must not join its transaction to the next, aborted one.
+func TestRepairExtendsNoAbortAcrossOtherDamage(t *testing.T) {
+	build := func() *testReplica {
+		r := newTestReplica(t)
+		r.produceTxn(1, 0, "a")
+		roll(t, r.l)
+		mark(t, r.l, 1, true)
+		roll(t, r.l)
+		r.produceTxn(1, 1, "aborted")
+		mark(t, r.l, 1, false)
+		return r
+	}
+	r := build()
+	r.removeSegments(0, 1)
+	must(t, r.repairFrom(build()))
+	r.wantCommitted("map[a:0 v]")
+
+	r = build()
+	r.removeSegments(1)
+	r.l.AcceptLoss(1, 2)
+	must(t, r.repairFrom())
+	r.wantCommitted("map[a:0 v]")
+}

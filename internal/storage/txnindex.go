@@ -1,11 +1,13 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"barnabas/internal/storage/txnindex"
@@ -73,6 +75,28 @@ func (x *txnIndex) add(t txnindex.Entry) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.mu.all = append(x.mu.all, t)
+}
+
+// merge adds the entries whose marker the index lacks. For the others it keeps the lower
+// last stable offset and, if the entry is exact, the lower first offset.
+func (x *txnIndex) merge(more []txnindex.Entry, exact func(txnindex.Entry) bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	all := slices.Clone(x.mu.all) // flush reads the old slice without the lock
+	for _, t := range more {
+		i, ok := slices.BinarySearchFunc(all, t.Last, func(e txnindex.Entry, last int64) int { return cmp.Compare(e.Last, last) })
+		if !ok {
+			all = slices.Insert(all, i, t)
+			continue
+		}
+		all[i].LastStable = min(all[i].LastStable, t.LastStable)
+		if exact(t) {
+			all[i].First = min(all[i].First, t.First)
+		}
+	}
+	if !slices.Equal(all, x.mu.all) {
+		x.mu.all, x.mu.saved = all, -1
+	}
 }
 
 // has reports whether the transaction that ended at last is in the index.

@@ -41,9 +41,6 @@ func (p *State) HasTransaction(id int64, epoch int16) bool {
 	return e != nil && e.epoch == epoch && e.txnFirst >= 0
 }
 
-// OpenTransactions returns the number of transactions without a marker.
-func (p *State) OpenTransactions() int { return len(p.ongoing) }
-
 // FirstOpen returns the first offset of the earliest open transaction, or false.
 func (p *State) FirstOpen() (int64, bool) {
 	if len(p.ongoing) == 0 {
