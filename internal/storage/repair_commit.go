@@ -20,6 +20,9 @@ func (r *rewrite) commit() error {
 	if err != nil {
 		return err
 	}
+	if err := r.replaceLostMarkers(p, aborted); err != nil {
+		return err
+	}
 	made, err := r.index(p, aborted)
 	if err != nil {
 		return err

@@ -134,3 +134,29 @@ func TestRepairExtendsNoAbortAcrossOtherDamage(t *testing.T) {
 	must(t, r.repairFrom())
 	r.wantCommitted("map[a:0 v]")
 }
+
+func TestAnAcceptedLossOfAbortMarkersHidesNoLaterCommit(t *testing.T) {
+	r := newTestReplica(t)
+	r.produceTxn(1, 0, "aborted 1")
+	r.produceTxn(2, 0, "aborted 2")
+	first := int(r.l.Size())
+	mark(t, r.l, 1, false)
+	second := int(r.l.Size())
+	mark(t, r.l, 2, false)
+	r.produceTxn(1, 1, "a")
+	mark(t, r.l, 1, true)
+	roll(t, r.l)
+	r.produceTxn(2, 1, "b")
+	mark(t, r.l, 2, true)
+	r.restart(func() { r.flip(0, 8*(first+65)); r.flip(0, 8*(second+65)) })
+	r.scrub()
+	r.wantDamage("2-3")
+	r.l.AcceptLoss(2, 4)
+	must(t, r.repairFrom())
+	for range 2 {
+		r.wantCommitted("map[a:4 v b:6 v]")
+		r.restart(func() {})
+		r.scrub()
+		r.wantDamage("")
+	}
+}
