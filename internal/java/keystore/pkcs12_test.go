@@ -57,10 +57,15 @@ func TestPKCS12StoresThatJavaOpens(t *testing.T) {
 	export("negative-serial", "secret", "-certfile other.pem")
 	export("legacy", "secret", "-certpbe PBE-SHA1-3DES -keypbe PBE-SHA1-3DES -macalg sha1")
 	export("unencrypted", "secret", "-certpbe NONE -keypbe NONE")
+	w.run("keytool -J-XX:TieredStopAtLevel=1 -genkeypair -keystore keytool -storepass secret -keyalg EC -dname CN=localhost")
+	export("empty-password", "", "")
+	if _, err := (Store{Location: w.path("empty-password")}).keyPairs(); err != nil {
+		t.Error(err)
+	}
 	own := sections(plain)
 	w.write("key-password", string(sealPKCS12("secret", own[0].Raw, sections(export("foreign", "key-secret", ""))[1].Raw)))
 	w.write("ber", string(indefinite(sealPKCS12("secret", indefinite(own[0].Raw), indefinite(own[1].Raw)))))
-	for _, name := range []string{"plain", "no-mac", "no-mac-encrypted", "negative-serial", "legacy", "unencrypted", "key-password", "ber"} {
+	for _, name := range []string{"plain", "keytool", "no-mac", "no-mac-encrypted", "negative-serial", "legacy", "unencrypted", "key-password", "ber"} {
 		s := Store{Location: w.path(name), Password: "secret", KeyPassword: "key-secret"}
 		if pairs, err := s.keyPairs(); err != nil || len(pairs) != 1 || pairs[0].Leaf.Subject.CommonName != "localhost" {
 			t.Errorf("%s: %d keys, %v", name, len(pairs), err)
