@@ -28,10 +28,12 @@ func decryptPKCS8(der []byte, password string) (any, error) {
 		if err == nil {
 			return key, nil
 		}
-		if strings.Contains(err.Error(), "incorrect password") {
+		// That library misreads keytool's parameters, and takes no empty password.
+		key, second := decryptKeyBag(der, password)
+		if errors.Is(second, errKeyEncryption) && !strings.Contains(err.Error(), "unsupported") {
 			return nil, ErrKeyPassword
 		}
-		return decryptKeyBag(der, password) // keytool's parameters, or an empty password
+		return key, second
 	case "1.2.840.113549.1.12.1.3", "1.2.840.113549.1.12.1.5", "1.2.840.113549.1.12.1.6": // SHA-1 with 3DES or RC2
 		// Kafka on Java 17 cannot read PBES2, so its users have these.
 		return decryptKeyBag(der, password)
