@@ -87,7 +87,9 @@ LARGE := InMemory|WithinMemory
 # detector would only slow their clients.
 IN_PROCESS := /(client|controller|keeper|simulation|zkcompat|zookeeper)$$
 # In each list the longest packages begin first, so that none is alone at the end.
-RACED = ./test/keeper ./test/client $$(go list ./test/... | grep -E '$(IN_PROCESS)') $(UNIT)
+# "make check" runs the lint test, which has no goroutines.
+RACED = ./internal/storage ./test/keeper ./test/client ./internal/zk/keeper ./internal/server \
+	$$(go list ./test/... | grep -E '$(IN_PROCESS)') $$(go list $(UNIT) | grep -v /lint)
 LONGEST := replication groups tools storage interop security api cluster changeover
 REAL = $(LONGEST:%=./test/%) $$(go list ./test/... | grep -vE '$(IN_PROCESS)')
 
