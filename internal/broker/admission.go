@@ -48,3 +48,7 @@ func (b *Broker) warnIfFewDescriptors(c *config.Broker) {
 			"connections", d.Connections, "max_connections", c.Int("max.connections"), "limit", d.Limit)
 	}
 }
+
+// keeperMemory returns the budget of the embedded ZooKeeper's connections. The
+// minimum holds the largest response and request.
+func keeperMemory() int { return int(min(max(admission.MemoryLimit()/8, 24<<20), 256<<20)) }

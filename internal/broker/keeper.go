@@ -26,6 +26,7 @@ func (b *Broker) openKeeper(context.Context) error {
 	}
 	o.Dir, o.FS, o.Logger = dir, b.fs, b.log.With("part", "keeper")
 	o.MaxConnections, o.MaxSessionTimeout = b.descriptors.Keeper, max(40*time.Second, sessionTimeout(c))
+	o.Admission, o.MaxMemory = b.admission, keeperMemory()
 	k, err := keeper.Open(o)
 	if err != nil {
 		return fmt.Errorf("keeper.dir %s: %w", absolute(dir), err)

@@ -14,17 +14,16 @@ import (
 // A nil ACL stands for world:anyone with every permission, which nearly every
 // node has.
 
-// maxExpandedACL bounds the encoded size that the "auth" entries of an ACL
+// maxExpandedACL bounds the encoded size that the "auth" entries of a request
 // expand to, since each is multiplied by the connection's identities.
 const maxExpandedACL = 1 << 20
 
 // fixACL returns the ACL that a create or setACL stores: without duplicates,
 // "auth" replaced by the authenticated identities of the connection
-// (PrepRequestProcessor.fixupACL).
-func fixACL(acl []jute.ACL, auth []jute.ID) ([]jute.ACL, jute.Error) {
+// (PrepRequestProcessor.fixupACL). It adds the size of the replacements to expanded.
+func fixACL(acl []jute.ACL, auth []jute.ID, expanded *int) ([]jute.ACL, jute.Error) {
 	var fixed []jute.ACL
 	seen := map[jute.ACL]struct{}{}
-	expanded := 0
 	for _, a := range acl {
 		if _, duplicate := seen[a]; duplicate {
 			continue
@@ -41,10 +40,10 @@ func fixACL(acl []jute.ACL, auth []jute.ID) ([]jute.ACL, jute.Error) {
 			for _, id := range auth {
 				if id.Scheme != "ip" && id != superID { // an address alone does not authenticate
 					fixed = append(fixed, jute.ACL{Perms: a.Perms, ID: id})
-					expanded += 12 + len(id.Scheme) + len(id.ID)
+					*expanded += 12 + len(id.Scheme) + len(id.ID)
 				}
 			}
-			if len(fixed) == before || expanded > maxExpandedACL {
+			if len(fixed) == before || *expanded > maxExpandedACL {
 				return nil, jute.ErrInvalidACL
 			}
 		case "digest":
@@ -105,6 +104,40 @@ func allowed(acl []jute.ACL, perm int32, auth []jute.ID) bool {
 		}
 	}
 	return false
+}
+
+// aclCheck identifies a stored ACL, which is immutable, and a permission.
+type aclCheck struct {
+	first *jute.ACL
+	perm  int32
+}
+
+// may is allowed for the connection's identities. A long ACL is checked in linear
+// time and once per request, because a request can name its node many times.
+func (cl *client) may(acl []jute.ACL, perm int32) bool {
+	const cheap = 64 // comparisons
+	if len(acl)*len(cl.auth) <= cheap {
+		return allowed(acl, perm, cl.auth)
+	}
+	key := aclCheck{&acl[0], perm}
+	verdict, known := cl.verdicts[key]
+	if known {
+		return verdict
+	}
+	exact := make(map[jute.ID]bool, len(cl.auth))
+	var wildcards []jute.ID // match entries other than themselves
+	for _, id := range cl.auth {
+		exact[id] = true
+		if id.Scheme == "ip" || id == superID || id == saslSuperID {
+			wildcards = append(wildcards, id)
+		}
+	}
+	verdict = allowed(acl, perm, wildcards) || slices.ContainsFunc(acl, func(a jute.ACL) bool { return a.Perms&perm != 0 && exact[a.ID] })
+	if cl.verdicts == nil {
+		cl.verdicts = map[aclCheck]bool{}
+	}
+	cl.verdicts[key] = verdict
+	return verdict
 }
 
 // aclOf returns an ACL as it is shown to clients.

@@ -140,6 +140,9 @@ func (c *core) reply(r *request, err jute.Error, body jute.Record, now time.Time
 // serveRead serves a read-only request from the committed state
 // (FinalRequestProcessor).
 func (c *core) serveRead(r *request, now time.Time) {
+	if len(r.client.out) > c.maxMultiRead+maxOutstandingBytes { // the queued reads far exceed their estimates
+		c.close(r.client)
+	}
 	if r.client.closed || r.client.gone {
 		c.done(r)
 		return
@@ -183,7 +186,7 @@ func (c *core) read(r *request) (jute.Record, jute.Error) {
 // multiRead handles a multiRead. It rejects one whose results exceed
 // c.maxMultiRead, because a small request can name a large node many times.
 func (c *core) multiRead(cl *client, q *jute.MultiRequest) (jute.Record, jute.Error) {
-	m, size := &jute.MultiResponse{}, 0
+	m, size := &jute.MultiResponse{Results: make([]jute.MultiResult, 0, len(q.Ops))}, 0
 	for _, op := range q.Ops {
 		w, ok := op.Request.(*jute.PathWatchRequest)
 		if !ok {
@@ -213,7 +216,7 @@ func (c *core) multiRead(cl *client, q *jute.MultiRequest) (jute.Record, jute.Er
 
 // estimateResponse estimates the size of the response to a read that will be
 // served once the pending writes are committed.
-func (c *core) estimateResponse(op jute.Op, body jute.Record) (size int) {
+func (c *core) estimateResponse(cl *client, op jute.Op, body jute.Record) (size int) {
 	const childName = 64
 	switch q := body.(type) {
 	case *jute.PathWatchRequest:
@@ -224,9 +227,17 @@ func (c *core) estimateResponse(op jute.Op, body jute.Record) (size int) {
 		case op == jute.OpGetChildren || op == jute.OpGetChildren2:
 			size = n.children * childName
 		}
+	case *jute.PathRequest:
+		if n, ok := c.node(q.Path); ok && op == jute.OpGetACL {
+			size = len(n.r.acl) * childName
+		}
+	case nil:
+		if op == jute.OpWhoAmI {
+			size = cl.retained
+		}
 	case *jute.MultiRequest:
 		for _, sub := range q.Ops {
-			size = min(size+c.estimateResponse(sub.Op, sub.Request), c.maxMultiRead)
+			size = min(size+c.estimateResponse(cl, sub.Op, sub.Request), c.maxMultiRead)
 		}
 	}
 	return size
@@ -244,7 +255,7 @@ func (c *core) readNode(cl *client, op jute.Op, q *jute.PathWatchRequest) (jute.
 		}
 		return nil, jute.ErrNoNode
 	}
-	if !allowed(n.acl, jute.PermRead, cl.auth) {
+	if !cl.may(n.acl, jute.PermRead) {
 		return nil, jute.ErrNoAuth
 	}
 	if q.Watch {
@@ -279,14 +290,14 @@ func (c *core) readPath(r *request, path string) (jute.Record, jute.Error) {
 	if r.op == jute.OpGetACL {
 		perm |= jute.PermAdmin
 	}
-	if !allowed(n.acl, perm, r.client.auth) {
+	if !r.client.may(n.acl, perm) {
 		return nil, jute.ErrNoAuth
 	}
 	if r.op == jute.OpGetAllChildrenNumber {
 		return &jute.CountResponse{Count: int32(c.tree.countBelow(path))}, jute.OK
 	}
 	acl := aclOf(n.acl)
-	if !allowed(n.acl, jute.PermAdmin, r.client.auth) {
+	if !r.client.may(n.acl, jute.PermAdmin) {
 		acl = hideDigests(acl)
 	}
 	return &jute.GetACLResponse{ACL: acl, Stat: n.stat(n.children())}, jute.OK

@@ -38,7 +38,8 @@ func (c *core) identify(cl *client, id jute.ID) {
 		c.identify(cl, superID)
 	}
 	if !slices.Contains(cl.auth, id) {
-		cl.auth = append(cl.auth, id)
+		cl.auth, cl.verdicts = append(cl.auth, id), nil
+		cl.retained += len(id.ID)
 	}
 }
 

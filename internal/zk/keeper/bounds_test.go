@@ -58,7 +58,7 @@ func TestLongACLsAreDeduplicated(t *testing.T) {
 	for i := range 200_000 {
 		acl = append(acl, jute.ACL{Perms: jute.PermAll, ID: jute.ID{Scheme: "sasl", ID: fmt.Sprint(i)}})
 	}
-	if got, err := fixACL(slices.Concat(acl, acl), nil); err != jute.OK || !slices.Equal(got, acl) {
+	if got, err := fixACL(slices.Concat(acl, acl), nil, new(int)); err != jute.OK || !slices.Equal(got, acl) {
 		t.Fatalf("%d entries, %v", len(got), err)
 	}
 }
@@ -70,10 +70,10 @@ func TestExpansionOfAuthEntriesIsBounded(t *testing.T) {
 		acl = append(acl, jute.ACL{Perms: int32(i), ID: jute.ID{Scheme: "auth"}})
 		ids = append(ids, digestID(fmt.Append(nil, "user", i, ":password")))
 	}
-	if got, err := fixACL(acl[:2], ids); err != jute.OK || len(got) != 2000 {
+	if got, err := fixACL(acl[:2], ids, new(int)); err != jute.OK || len(got) != 2000 {
 		t.Errorf("%d entries, %v", len(got), err)
 	}
-	if got, err := fixACL(acl, ids); err != jute.ErrInvalidACL {
+	if got, err := fixACL(acl, ids, new(int)); err != jute.ErrInvalidACL {
 		t.Errorf("%d entries, %v", len(got), err)
 	}
 }
@@ -100,5 +100,17 @@ func TestRestoredWatchesRequireReadPermission(t *testing.T) {
 	call(t, owner, jute.OpSetData, &jute.SetDataRequest{Path: "/secret", Version: -1}, jute.OK)
 	if _, events, err := other.Call(jute.OpPing, nil); err != nil || len(events) != 0 {
 		t.Errorf("after a change: %v, %v", events, err)
+	}
+}
+
+func TestLongACLsGrantOnlyMatchingIdentities(t *testing.T) {
+	acl := append(numberedACL("digest", 100), jute.ACL{Perms: jute.PermRead, ID: jute.ID{Scheme: "ip", ID: "10.0.0.0/8"}})
+	for _, id := range []jute.ID{acl[7].ID, {Scheme: "sasl", ID: "7:h"}, {Scheme: "ip", ID: "10.1.2.3"}, {Scheme: "ip", ID: "11.1.2.3"}, superID, saslSuperID} {
+		cl := &client{auth: []jute.ID{id}}
+		for _, perm := range []int32{jute.PermRead, jute.PermWrite, jute.PermRead} {
+			if got, want := cl.may(acl, perm), allowed(acl, perm, cl.auth); got != want {
+				t.Errorf("%v, permission %d: %v, want %v", id, perm, got, want)
+			}
+		}
 	}
 }

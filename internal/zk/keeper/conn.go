@@ -28,6 +28,7 @@ type conn struct {
 	// Guarded by s.mu.
 	nc        net.Conn // nil while a poller owns the descriptor
 	client    *client
+	usage     usage
 	sending   bool          // a goroutine has taken output and is sending it
 	pipelined bool          // more requests are buffered, so replies are batched
 	spare     []byte        // reusable output buffer
@@ -192,10 +193,16 @@ func (c *conn) readBody(in io.Reader, buf []byte, length uint32) ([]byte, error)
 	if err := c.checkLength(length); err != nil {
 		return nil, err
 	}
+	if length > firstChunk {
+		defer c.holdInput(0)
+	}
 	buf = buf[:0]
 	for n := int(length); len(buf) < n; {
 		have := len(buf)
 		want := min(n, max(cap(buf), firstChunk, 2*have))
+		if want > firstChunk {
+			c.holdInput(want)
+		}
 		if want > cap(buf) {
 			buf = append(make([]byte, 0, want), buf...)
 		}
@@ -229,7 +236,10 @@ func (c *conn) request(frame []byte, pipelined bool) (full, ended bool, err erro
 		return false, false, err
 	}
 	c.s.step(func(core *core, now time.Time) {
-		c.pipelined = pipelined
+		c.pipelined, c.usage.input = pipelined, 0
+		if in.Op != jute.OpPing {
+			c.usage.active = now
+		}
 		core.request(c.client, in, now)
 		full, ended = core.full(c.client), c.client.closed
 	})

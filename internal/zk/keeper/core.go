@@ -24,6 +24,7 @@ type core struct {
 	extended               bool   // TTL nodes are enabled
 	hardQuotas             bool   // quotas' hard limits are enforced
 	maxMultiRead           int    // bytes of data and names in one response
+	maxTotal               int    // bytes of all outstanding requests
 	containers             containerPolicy
 	auth                   Authentication
 	nonceKey               []byte // random for each run
@@ -81,6 +82,9 @@ type client struct {
 	watches [watchKinds]map[string]struct{}
 	old     bool // the client predates the read-only flag
 
+	retained int               // bytes of its watches and identities
+	verdicts map[aclCheck]bool // see may
+
 	// Reported by the cons command.
 	addr      string // of the peer, with the port
 	number    int64  // sequence number of the connection
@@ -121,6 +125,9 @@ func newCore(img image, seed []byte, o Options, now time.Time) *core {
 		auth: o.Auth, nonceKey: seed, maxMultiRead: max(minMultiReadLimit, o.MaxBuffer),
 		secret: img.secret, tree: img.tree, overlay: map[string]pendingNode{}, self: &session{},
 		sessions: map[int64]*session{}, expiry: newExpiryQueue(min(o.TickTime, expiryStep)), clients: map[*client]struct{}{},
+	}
+	if c.maxTotal = maxTotalBytes; o.MaxMemory > 0 {
+		c.maxTotal = min(c.maxTotal, o.MaxMemory/4)
 	}
 	for kind := range watchKinds {
 		c.watches[kind].byPath = map[string]map[*client]watchMode{}
@@ -377,5 +384,5 @@ func (c *core) full(cl *client) bool {
 	case len(cl.out) >= maxUnsent:
 		return true
 	}
-	return cl.outstanding >= maxOutstanding || cl.bytes >= maxOutstandingBytes || cl.outstanding > 0 && c.bytes >= maxTotalBytes
+	return cl.outstanding >= maxOutstanding || cl.bytes >= maxOutstandingBytes || cl.outstanding > 0 && c.bytes >= c.maxTotal
 }

@@ -101,7 +101,7 @@ func (c *conn) transmit(out []byte) {
 func (c *conn) takeLocked() []byte {
 	out := c.client.out
 	c.client.out, c.spare = c.spare, nil
-	c.sending = true
+	c.sending, c.usage.output = true, len(out)
 	return out
 }
 
@@ -109,12 +109,13 @@ func (c *conn) takeLocked() []byte {
 func (c *conn) sent(out, rest []byte, failed bool) {
 	c.s.mu.Lock()
 	defer c.s.mu.Unlock()
-	c.sending = false
+	c.sending, c.usage.output = false, 0
 	if len(rest) > 0 {
 		c.client.out = slices.Concat(rest, c.client.out)
 		c.mustLeave = true
 	}
 	c.mustClose = c.mustClose || failed
+	c.s.accountLocked(c)
 	if cap(out) <= maxSpare {
 		c.spare = out[:0]
 	}

@@ -74,13 +74,14 @@ func (c *conn) poll(first func()) bool {
 	}
 	c.s.wg.Add(1) // until it closes or leaves the poller
 	c.s.mu.Lock()
-	c.p, c.fd, c.nc, c.mustClose = p, fd, nil, c.s.mu.closed
+	c.p, c.fd, c.nc, c.mustClose = p, fd, nil, c.s.mu.closed || c.usage.evicted
 	c.s.mu.Unlock()
 	p.Post(func() {
 		c.s.mu.Lock()
 		_, on := c.s.mu.conns[c] // if Close has closed it, the descriptor may have been reused
 		c.s.mu.Unlock()
 		if !on {
+			c.settle() // closes it if it was evicted
 			return
 		}
 		first()
@@ -153,6 +154,9 @@ func (c *conn) requests(in []byte) error {
 		c.part = nil
 	case len(in) < all || c.part == nil:
 		c.part = bytes.Clone(in)
+	}
+	if len(c.part) > firstChunk {
+		c.holdInput(cap(c.part))
 	}
 	return nil
 }

@@ -22,6 +22,8 @@ type request struct {
 	at      time.Time
 	size    int  // bytes of its frame, plus the expected response of a queued read
 	txn     *txn // a write; nil for a read
+
+	expanded int // see fixACL
 }
 
 // incoming is a request as decoded from a connection.
@@ -77,6 +79,7 @@ func (c *core) request(cl *client, in incoming, now time.Time) {
 	if cl.closed || cl.gone || cl.session == nil {
 		return
 	}
+	cl.verdicts = nil
 	s := cl.session
 	if !s.closing {
 		c.expiry.touch(s, now, cl.timeout)
@@ -94,11 +97,14 @@ func (c *core) request(cl *client, in incoming, now time.Time) {
 		jute.OpMulti, jute.OpCloseSession, jute.OpSync, jute.OpCreateContainer, jute.OpCreateTTL, jute.OpReconfig:
 		c.take(r)
 		c.prepare(r, now)
+		r.size += r.expanded
+		cl.bytes += r.expanded
+		c.bytes += r.expanded
 	case jute.OpExists, jute.OpGetData, jute.OpGetACL, jute.OpGetChildren, jute.OpGetChildren2, jute.OpMultiRead,
 		jute.OpPing, jute.OpSetWatches, jute.OpSetWatches2, jute.OpAddWatch, jute.OpCheckWatches, jute.OpRemoveWatches,
 		jute.OpGetEphemerals, jute.OpGetAllChildrenNumber, jute.OpWhoAmI:
 		if len(s.queue) > 0 { // queued reads are served in one burst, whatever the output limit
-			r.size += c.estimateResponse(r.op, r.body)
+			r.size += c.estimateResponse(cl, r.op, r.body)
 		}
 		c.take(r)
 		c.enqueue(r, nil)
@@ -275,7 +281,7 @@ func (c *core) prepareCreate(r *request, op jute.Op, q *jute.CreateRequest, ttl 
 	if !ok || strings.Contains(path, "\x00") {
 		return step{}, jute.ErrBadArguments
 	}
-	acl, err := fixACL(q.ACL, r.client.auth)
+	acl, err := fixACL(q.ACL, r.client.auth, &r.expanded)
 	if err != jute.OK {
 		return step{}, err
 	}
@@ -283,7 +289,7 @@ func (c *core) prepareCreate(r *request, op jute.Op, q *jute.CreateRequest, ttl 
 	if !ok {
 		return step{}, jute.ErrNoNode
 	}
-	if !allowed(parent.r.acl, jute.PermCreate, r.client.auth) {
+	if !r.client.may(parent.r.acl, jute.PermCreate) {
 		return step{}, jute.ErrNoAuth
 	}
 	if q.Mode.Sequential() {
@@ -335,7 +341,7 @@ func (c *core) prepareDelete(r *request, q *jute.PathVersionRequest) (step, jute
 	if !ok {
 		return step{}, jute.ErrNoNode
 	}
-	if !allowed(parent.r.acl, jute.PermDelete, r.client.auth) {
+	if !r.client.may(parent.r.acl, jute.PermDelete) {
 		return step{}, jute.ErrNoAuth
 	}
 	n, ok := c.node(q.Path)
@@ -385,7 +391,7 @@ func (c *core) prepareSetACL(r *request, q *jute.SetACLRequest) (step, jute.Erro
 	if !validPath(q.Path) {
 		return step{}, jute.ErrBadArguments
 	}
-	acl, err := fixACL(q.ACL, r.client.auth)
+	acl, err := fixACL(q.ACL, r.client.auth, &r.expanded)
 	if err != jute.OK {
 		return step{}, err
 	}
@@ -425,7 +431,7 @@ func (c *core) target(r *request, path string, perm int32) (pendingNode, jute.Er
 	if !ok {
 		return n, jute.ErrNoNode
 	}
-	if !allowed(n.r.acl, perm, r.client.auth) {
+	if !r.client.may(n.r.acl, perm) {
 		return n, jute.ErrNoAuth
 	}
 	return n, jute.OK

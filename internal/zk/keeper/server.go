@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/jute"
 )
@@ -40,6 +41,11 @@ type Options struct {
 	Auth                 Authentication
 	Logger               *slog.Logger
 	FS                   vfs.FS // holds Dir; vfs.OS
+
+	// Admission, if set, makes a new connection evict an idle one at MaxConnections,
+	// and bounds the bytes that connections hold to MaxMemory, unless that is 0.
+	Admission *admission.Controller
+	MaxMemory int
 
 	store store // set by tests
 }
@@ -119,6 +125,7 @@ type Server struct {
 		listeners map[net.Listener]bool // true: TLS
 		conns     map[*conn]struct{}
 		byClient  map[*client]*conn
+		limits    limits
 		closed    bool
 	}
 }
@@ -150,6 +157,7 @@ func Open(o Options) (*Server, error) {
 		return nil, errors.Join(err, s.store.close())
 	}
 	s.mu.listeners, s.mu.conns, s.mu.byClient = map[net.Listener]bool{}, map[*conn]struct{}{}, map[*client]*conn{}
+	s.registerLimits()
 	s.wg.Go(s.commitLoop)
 	s.wg.Go(s.expireLoop)
 	s.wg.Go(s.containerLoop)
@@ -227,13 +235,13 @@ func (s *Server) attach(nc net.Conn, owner string) error {
 	if outside != nil {
 		addr, peer = outside.IP.String(), outside.String()
 	}
-	c := &conn{s: s, nc: nc, addr: addr}
+	c := &conn{s: s, nc: nc, addr: addr, usage: usage{outside: outside != nil, active: time.Now()}}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.closed {
 		return ErrClosed
 	}
-	if n := len(s.mu.conns); outside != nil && s.o.MaxConnections > 0 && n >= s.o.MaxConnections {
+	if n := len(s.mu.conns); outside != nil && s.o.MaxConnections > 0 && n >= s.o.MaxConnections && !s.evictIdleLocked(time.Now()) {
 		s.mu.core.stats.rejected++
 		return fmt.Errorf("keeper: too many connections: %d", n)
 	}
@@ -268,6 +276,7 @@ func (s *Server) detach(c *conn) {
 
 func (s *Server) detachLocked(c *conn) {
 	s.mu.core.disconnected(c.client)
+	s.accountLocked(c)
 	delete(s.mu.conns, c)
 	delete(s.mu.byClient, c.client)
 }
@@ -297,6 +306,7 @@ func (s *Server) decide(f func(*core, time.Time), out *outputs) {
 			if cl.outstanding == 0 || cl.outstanding < maxOutstanding/2 && cl.bytes < maxOutstandingBytes/2 {
 				notify(conn.resume)
 			}
+			s.accountLocked(conn)
 		}
 	}
 	c.dirty = c.dirty[:0]

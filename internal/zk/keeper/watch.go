@@ -26,6 +26,9 @@ const (
 	recursive                   // persistent, covers descendants, and omits NodeChildrenChanged
 )
 
+// watchSize is the approximate memory of a watch without its path.
+const watchSize = 256
+
 // watch sets a connection's watch on a path, which need not exist.
 func (c *core) watch(kind watchKind, path string, cl *client, mode watchMode) {
 	t := &c.watches[kind]
@@ -34,6 +37,9 @@ func (c *core) watch(kind watchKind, path string, cl *client, mode watchMode) {
 	}
 	was, had := t.byPath[path][cl]
 	t.byPath[path][cl] = mode
+	if !had {
+		cl.retained += watchSize + len(path)
+	}
 	t.count(was, had, -1)
 	t.count(mode, true, +1)
 	if cl.watches[kind] == nil {
@@ -71,6 +77,7 @@ func (c *core) unwatch(kind watchKind, path string, cl *client) bool {
 		delete(t.byPath, path)
 	}
 	delete(cl.watches[kind], path)
+	cl.retained -= watchSize + len(path)
 	return true
 }
 
@@ -122,7 +129,7 @@ func (c *core) trigger(kind watchKind, path string, event jute.EventType, acl []
 		}
 	}
 	for cl := range watchers {
-		if _, ok := notified[cl]; !ok && allowed(acl, jute.PermRead, cl.auth) {
+		if _, ok := notified[cl]; !ok && cl.may(acl, jute.PermRead) {
 			c.notify(cl, event, path)
 		}
 	}
@@ -180,7 +187,7 @@ func (c *core) watchesOf(cl *client, op jute.Op, q *jute.WatchTypeRequest) jute.
 // The watch on a node that the client may not read is set without an event,
 // whether or not the node has changed.
 func (c *core) setWatches(cl *client, r *jute.SetWatchesRequest) {
-	readable := func(n *node) bool { return allowed(n.acl, jute.PermRead, cl.auth) }
+	readable := func(n *node) bool { return cl.may(n.acl, jute.PermRead) }
 	for _, path := range r.Data {
 		switch n := c.tree.get(path); {
 		case n == nil:
