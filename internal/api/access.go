@@ -145,13 +145,15 @@ func (b *Broker) allowsCreating(q *Request, topic string) bool {
 	return b.allowsClusterQuietly(q, acl.Create) || b.allows(q, acl.Create, acl.Topic, topic)
 }
 
-// authorizeConfig checks op on the topic, or on the cluster for every other
+// authorizeConfig checks op on the topic or group, or on the cluster for every other
 // kind of config resource.
 func (b *Broker) authorizeConfig(q *Request, op acl.Operation, key resourceKey) wire.Code {
 	switch {
 	case key.kind == topicResource && !b.allows(q, op, acl.Topic, key.name):
 		return wire.TopicAuthorizationFailed
-	case key.kind != topicResource && !b.allowsCluster(q, op):
+	case key.kind == groupResource && !b.allows(q, op, acl.Group, key.name):
+		return wire.GroupAuthorizationFailed
+	case key.kind != topicResource && key.kind != groupResource && !b.allowsCluster(q, op):
 		return wire.ClusterAuthorizationFailed
 	}
 	return wire.None

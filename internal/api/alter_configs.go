@@ -15,7 +15,7 @@ var _ = register(API{
 		"throttling starts after the response (KIP-219)",
 		"flexible encoding",
 	},
-	Access: needs(acl.AlterConfigs, acl.Topic).and(acl.AlterConfigs, acl.Cluster).note("broker configs"),
+	Access: needs(acl.AlterConfigs, acl.Topic).and(acl.AlterConfigs, acl.Group).and(acl.AlterConfigs, acl.Cluster).note("broker configs"),
 	Handle: handleAlterConfigs,
 })
 
@@ -45,7 +45,7 @@ func handleAlterConfigs(b *Broker, q *Request) {
 }
 
 func (b *Broker) replaceConfig(ctx context.Context, key resourceKey, configs []kmsg.AlterConfigsRequestResourceConfig, validateOnly bool) error {
-	if key.kind != topicResource && key.kind != brokerResource {
+	if key.kind != topicResource && key.kind != groupResource && key.kind != brokerResource {
 		return unsupportedResource(key.kind)
 	}
 	names, null := make([]string, len(configs)), make([]bool, len(configs))

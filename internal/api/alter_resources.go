@@ -65,10 +65,13 @@ func (a alteration) touches(key string) bool {
 	return a.replacement != nil || slices.ContainsFunc(a.changes, func(c configChange) bool { return c.Name == key })
 }
 
-// alterConfig alters the properties of a broker or a topic.
+// alterConfig alters the properties of a broker, a group or a topic.
 func (b *Broker) alterConfig(ctx context.Context, key resourceKey, validateOnly bool, a alteration) error {
 	if key.kind == brokerResource {
 		return b.alterBrokerConfig(ctx, key.name, validateOnly, a)
+	}
+	if key.kind == groupResource {
+		return b.alterGroupConfig(ctx, key.name, validateOnly, a)
 	}
 	if err := b.alterableTopic(ctx, key.name); err != nil {
 		return err

@@ -180,9 +180,9 @@ func checkChanges(keys []string, null []bool) error {
 	return nil
 }
 
-// knownResource reports whether Kafka 3.9 knows the kind of resource.
+// knownResource reports whether Kafka knows the kind of resource.
 func knownResource(t kmsg.ConfigResourceType) bool {
-	return t == topicResource || t == brokerResource || t == loggerResource || t == metricsResource
+	return t == topicResource || t == brokerResource || t == loggerResource || t == metricsResource || t == groupResource
 }
 
 // unsupportedResource is the error for resource types that cannot be altered.

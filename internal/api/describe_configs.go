@@ -22,7 +22,7 @@ var _ = register(API{
 		"types and documentation (KIP-569)",
 		"flexible encoding",
 	},
-	Access: needs(acl.DescribeConfigs, acl.Topic).and(acl.DescribeConfigs, acl.Cluster).note("broker configs"),
+	Access: needs(acl.DescribeConfigs, acl.Topic).and(acl.DescribeConfigs, acl.Group).and(acl.DescribeConfigs, acl.Cluster).note("broker configs"),
 	Handle: handleDescribeConfigs,
 })
 
@@ -115,6 +115,8 @@ func (b *Broker) describe(ctx context.Context, res kmsg.DescribeConfigsRequestRe
 			return nil, reject(wire.InvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d or empty string, but received %s", b.ID, name))
 		}
 		return c.Describe(keys), nil
+	case groupResource:
+		return b.describeGroupConfig(ctx, name, keys)
 	case loggerResource:
 		if err := b.loggerBroker(name); err != nil {
 			return nil, err

@@ -19,7 +19,7 @@ var _ = register(API{
 		"sets, deletes, appends and subtracts single configs (KIP-339); log levels (KIP-412)",
 		"flexible encoding",
 	},
-	Access: needs(acl.AlterConfigs, acl.Topic).and(acl.AlterConfigs, acl.Cluster).note("broker configs"),
+	Access: needs(acl.AlterConfigs, acl.Topic).and(acl.AlterConfigs, acl.Group).and(acl.AlterConfigs, acl.Cluster).note("broker configs"),
 	Handle: handleIncrementalAlterConfigs,
 })
 
@@ -52,7 +52,7 @@ func handleIncrementalAlterConfigs(b *Broker, q *Request) {
 type configChange = kmsg.IncrementalAlterConfigsRequestResourceConfig
 
 func (b *Broker) changeConfig(ctx context.Context, key resourceKey, changes []configChange, validateOnly bool) error {
-	if key.kind != topicResource && key.kind != brokerResource && key.kind != loggerResource {
+	if key.kind != topicResource && key.kind != groupResource && key.kind != brokerResource && key.kind != loggerResource {
 		return unsupportedResource(key.kind)
 	}
 	names, null := make([]string, len(changes)), make([]bool, len(changes))

@@ -127,6 +127,8 @@ type Broker struct {
 	quotas     *quota.Manager
 	configs    *dynconfig.Watcher
 
+	groupConfigs *dynconfig.Groups
+
 	built   chan struct{}   // closed when build has created the components
 	ctx     context.Context // canceled at shutdown
 	cancel  context.CancelFunc

@@ -8,7 +8,7 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// readDynamicConfig applies the broker properties, topic overrides and SCRAM
+// readDynamicConfig applies the broker properties, topic and group overrides and SCRAM
 // credentials that are stored in ZooKeeper.
 func (b *Broker) readDynamicConfig(ctx context.Context) (err error) {
 	b.configs, err = dynconfig.Open(ctx, dynconfig.Options{
@@ -20,6 +20,9 @@ func (b *Broker) readDynamicConfig(ctx context.Context) (err error) {
 	})
 	if err == nil { // even without a SASL listener: one may be added at runtime
 		err = b.configs.Subscribe(ctx, znode.UserEntity, b.setCredentials)
+	}
+	if err == nil {
+		b.groupConfigs, err = b.configs.Groups(ctx)
 	}
 	if err != nil {
 		return fmt.Errorf("reading dynamic configuration from ZooKeeper: %w", err)

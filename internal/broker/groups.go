@@ -30,6 +30,7 @@ func (b *Broker) newGroups(c *config.Broker) *api.Groups {
 		ConsumerSession:   c.Duration("group.consumer.session.timeout.ms"),
 		ConsumerHeartbeat: c.Duration("group.consumer.heartbeat.interval.ms"),
 		ConsumerMaxSize:   c.Int("group.consumer.max.size"),
+		Group:             b.groupConfigs.Of,
 		Topic: func(name string) (wire.UUID, int32) {
 			if t := b.metadata.Topic(name); t != nil {
 				return t.ID, int32(len(t.Partitions))

@@ -7,8 +7,8 @@ import (
 
 var (
 	brokerTable = makeTable(serverDefinitions, metricsDefinitions, uiDefinitions, clusterDefinitions, logDefinitions,
-		coordinatorDefinitions, securityDefinitions, unusedDefinitions, kraftDefinitions, legacyDefinitions)
-	topicTable = makeTable(topicDefinitions)
+		coordinatorDefinitions, shareDefinitions, securityDefinitions, unusedDefinitions, kraftDefinitions, legacyDefinitions)
+	topicTable = makeTable(topicDefinitions, shareTopicDefinitions)
 )
 
 func sortDefinitions(d []*Definition) {

@@ -4,7 +4,6 @@ package config
 const (
 	kraftOnly       = "KRaft only."
 	noJavaClasses   = "Java classes cannot be loaded."
-	noShareGroups   = "Share groups (KIP-932) are not supported."
 	noTieredStorage = "Tiered storage is not supported."
 )
 
@@ -33,20 +32,10 @@ var unusedDefinitions = []Definition{
 		"One coordinator serves both group protocols; see group.coordinator.rebalance.protocols.").hidden().unused(),
 	def("group.coordinator.threads", TypeInt, "1", atLeast(1), Medium, ReadOnly,
 		"Tunes Kafka's new group coordinator.").unused(),
-	def("group.share.delivery.count.limit", TypeInt, "5", between(2, 10), Medium, ReadOnly, noShareGroups).unused(),
-	def("group.share.enable", TypeBoolean, "false", anything, Medium, ReadOnly, noShareGroups).hidden().unused(),
-	def("group.share.heartbeat.interval.ms", TypeInt, "5000", atLeast(1), Medium, ReadOnly, noShareGroups).unused(),
-	def("group.share.max.groups", TypeShort, "10", between(1, 100), Medium, ReadOnly, noShareGroups).unused(),
-	def("group.share.max.heartbeat.interval.ms", TypeInt, "15000", atLeast(1), Medium, ReadOnly, noShareGroups).unused(),
-	def("group.share.max.record.lock.duration.ms", TypeInt, "60000", between(30000, 3600000), Medium, ReadOnly, noShareGroups).unused(),
-	def("group.share.max.session.timeout.ms", TypeInt, "60000", atLeast(1), Medium, ReadOnly, noShareGroups).unused(),
-	def("group.share.max.size", TypeShort, "200", between(10, 1000), Medium, ReadOnly, noShareGroups).unused(),
-	def("group.share.min.heartbeat.interval.ms", TypeInt, "5000", atLeast(1), Medium, ReadOnly, noShareGroups).unused(),
-	def("group.share.min.record.lock.duration.ms", TypeInt, "15000", between(1000, 30000), Medium, ReadOnly, noShareGroups).unused(),
-	def("group.share.min.session.timeout.ms", TypeInt, "45000", atLeast(1), Medium, ReadOnly, noShareGroups).unused(),
-	def("group.share.partition.max.record.locks", TypeInt, "200", between(100, 10000), Medium, ReadOnly, noShareGroups).unused(),
-	def("group.share.record.lock.duration.ms", TypeInt, "30000", between(1000, 60000), Medium, ReadOnly, noShareGroups).unused(),
-	def("group.share.session.timeout.ms", TypeInt, "45000", atLeast(1), Medium, ReadOnly, noShareGroups).unused(),
+	def("group.share.enable", TypeBoolean, "false", anything, Medium, ReadOnly,
+		"Share groups are enabled by group.coordinator.rebalance.protocols.").hidden().unused(),
+	def("group.share.max.groups", TypeShort, "10", between(1, 100), Medium, ReadOnly,
+		"The number of share groups is not limited, as in Kafka 4.").unused(),
 	def("initial.broker.registration.timeout.ms", TypeInt, "60000", anything, Medium, ReadOnly, kraftOnly).unused(),
 	def("kafka.metrics.polling.interval.secs", TypeInt, "10", atLeast(1), Low, ReadOnly,
 		"Polling interval of Java metrics reporters, which cannot be loaded.").unused(),

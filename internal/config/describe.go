@@ -149,7 +149,9 @@ func (b *Broker) DescribeDefault(keys []string) []Entry {
 func (b *Broker) DescribeTopic(overrides map[string]string, keys []string) []Entry {
 	names := map[string]bool{}
 	for _, d := range topicTable.sorted {
-		names[d.Name] = true
+		if !d.Ours {
+			names[d.Name] = true
+		}
 	}
 	for key := range overrides {
 		names[key] = true

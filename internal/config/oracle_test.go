@@ -111,6 +111,9 @@ func TestTopicDefinitionsEqualKafkas(t *testing.T) {
 		want = append(want, normal(row))
 	}
 	for _, d := range TopicDefinitions() {
+		if d.Ours {
+			continue
+		}
 		synonym := d.BrokerKey
 		if synonym == "" {
 			synonym = "-"

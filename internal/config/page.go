@@ -95,6 +95,7 @@ func Page() string {
 	appliedSection(&w, "Broker", brokerTable, func(d *Definition) bool { return !d.Ours })
 	appliedSection(&w, "Properties of Kafka 2.x", brokerTable, func(d *Definition) bool { return d.Legacy })
 	appliedSection(&w, "Topic", topicTable, all)
+	appliedSection(&w, "Group", groupTable, all)
 	appliedSection(&w, "User", entityTables[Users], all)
 	appliedSection(&w, "Client", entityTables[Clients], all)
 	appliedSection(&w, "IP address", entityTables[IPs], all)
@@ -109,7 +110,7 @@ func Page() string {
 
 func appliedSection(w *strings.Builder, title string, t *table, want func(*Definition) bool) {
 	column := "update mode"
-	if t == topicTable {
+	if t == topicTable || t == groupTable {
 		column = "broker default"
 	}
 	fmt.Fprintf(w, "\n## %s\n\n| property | type | default | valid values | %s | description |\n|---|---|---|---|---|---|\n", title, column)
@@ -121,7 +122,7 @@ func appliedSection(w *strings.Builder, title string, t *table, want func(*Defin
 		if d.HasDefault {
 			dflt = code(d.Default, "empty")
 		}
-		if t == topicTable {
+		if t == topicTable || t == groupTable {
 			mode = code(d.BrokerKey, "none")
 		}
 		fmt.Fprintf(w, "| `%s` | %s | %s | %s | %s | %s |\n", d.Name, d.Type, dflt, cell(d.Valid.String()), mode, cell(d.Doc))

@@ -52,7 +52,8 @@ var foreignKeys = []struct {
 }{
 	{"Specific to Confluent Platform.", []string{"confluent.", "kafka.rest."}},
 	{"Configures a Java metrics reporter.", []string{"cruise.control.", "kafka.csv.metrics.", "kafka.ganglia.", "kafka.timeline.", "kafka.http.metrics.", "external.kafka.", "metrics.jmx."}},
-	{"Share groups and Streams groups are not supported.", []string{"share.", "group.share.", "group.streams."}},
+	{"Tunes Kafka's implementation of share groups.", []string{"share.", "group.share."}},
+	{"Streams groups are not supported.", []string{"group.streams."}},
 	{"Removed from Kafka before 3.0.", []string{"controller.message.queue.size", "log.cleanup.interval.mins", "replica.lag.max.messages", "zookeeper.sync.time.ms"}},
 }
 

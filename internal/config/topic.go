@@ -182,7 +182,7 @@ func (b *Broker) topicOverrides(overrides map[string]string, p *problems) map[st
 	values := maps.Clone(b.topicValues)
 	for key, text := range overrides {
 		d := topicTable.get(key)
-		if d == nil {
+		if d == nil || d.Ours && !b.Shares() {
 			p.add(UnknownKey, key, "Unknown topic config name: "+key)
 			continue
 		}

@@ -38,6 +38,8 @@ func loggedValue(t znode.EntityType, key string, props map[string]string) string
 		ok = slices.ContainsFunc(config.TopicDefinitions(), isPublic)
 	case znode.BrokerEntity:
 		ok = slices.ContainsFunc(config.BrokerDefinitions(), isPublic)
+	case znode.GroupEntity:
+		ok = slices.ContainsFunc(config.GroupDefinitions(), isPublic)
 	default: // quotas, as opposed to SCRAM credentials
 		ok = strings.HasSuffix(key, "_rate") || key == "request_percentage"
 	}

@@ -1,4 +1,4 @@
-// Package dynconfig owns the /config tree in ZooKeeper: topic overrides, dynamic
+// Package dynconfig owns the /config tree in ZooKeeper: topic and group overrides, dynamic
 // broker properties, quotas and SCRAM credentials. [Watcher] applies the tree to
 // a running broker, [Store] reads and writes it for request handlers, and
 // [Follower] follows a directory of change notifications.

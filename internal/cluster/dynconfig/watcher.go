@@ -218,6 +218,8 @@ func (w *Watcher) reload(ctx context.Context, entities []znode.ConfigEntity) err
 		case znode.BrokerEntity:
 		case znode.TopicEntity:
 			w.applyTopic(e.Name, s)
+		case znode.GroupEntity: // the defaults would drop dead letters and deliver aborted records
+			w.deliver(e, s.orLast(stored{props: w.delivered[e]}).props)
 		default:
 			w.deliver(e, s.props)
 		}
@@ -246,7 +248,7 @@ func (w *Watcher) read(ctx context.Context, entities []znode.ConfigEntity) (map[
 	return found, err
 }
 
-// Subscribe calls apply for every stored user, client or IP entity of type t
+// Subscribe calls apply for every stored user, client, IP or group entity of type t
 // before it returns, and afterwards for each change. Users include their
 // clients. Empty props mean that the entity was removed or is unreadable. Calls
 // are serialized; apply must not modify props or call the Watcher.

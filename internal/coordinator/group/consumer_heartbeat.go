@@ -107,9 +107,10 @@ func (m *Machine) consumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clien
 		return nil, rejected
 	}
 	after = m.assignMember(g, c, before, after, h)
-	out.Set(consumerSessionOf(g.id, after.id), now.Add(m.c.ConsumerSession))
+	session, interval := m.consumerTimeouts(g.id)
+	out.Set(consumerSessionOf(g.id, after.id), now.Add(session))
 	response := kmsg.NewPtrConsumerGroupHeartbeatResponse()
-	response.MemberID, response.MemberEpoch, response.HeartbeatIntervalMillis = &after.id, after.epoch, int32(m.c.ConsumerHeartbeat.Milliseconds())
+	response.MemberID, response.MemberEpoch, response.HeartbeatIntervalMillis = &after.id, after.epoch, int32(interval.Milliseconds())
 	// A full request gets the full assignment; others get it only if it changed.
 	full := h.create || r.RebalanceTimeoutMillis != -1 && (r.SubscribedTopicNames != nil || r.SubscribedTopicRegex != nil) && r.Topics != nil
 	if full || !after.partitions.equal(before.partitions) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/config"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/protocol/wire"
 )
@@ -25,6 +26,9 @@ type Config struct {
 	ConsumerHeartbeat  time.Duration // group.consumer.heartbeat.interval.ms
 	ConsumerMaxSize    int           // group.consumer.max.size
 	Upgrade, Downgrade bool          // group.consumer.migration.policy
+	// Group returns a group's config. Optional for consumer groups, whose timeouts it
+	// replaces.
+	Group func(id string) *config.Group
 	// Topic returns a topic's id and how many partitions it has, 0 for none.
 	Topic func(name string) (id wire.UUID, partitions int32)
 	// TopicName returns the name of the topic with an id.
@@ -93,6 +97,14 @@ func syncOf(g *group) coordinator.Timer { return coordinator.Timer{Kind: syncTim
 // no heartbeats yet, so its death would go unnoticed (Kafka's NewMemberJoinTimeoutMs,
 // KAFKA-7610).
 const newMemberTimeout = 5 * time.Minute
+
+func (m *Machine) consumerTimeouts(id string) (session, heartbeat time.Duration) {
+	if m.c.Group == nil {
+		return m.c.ConsumerSession, m.c.ConsumerHeartbeat
+	}
+	c := m.c.Group(id)
+	return c.ConsumerSession, c.ConsumerHeartbeat
+}
 
 func (m *Machine) groupOrNew(id string, now time.Time) *group {
 	g := m.groups[id]
@@ -254,7 +266,8 @@ func (m *Machine) Loaded(now time.Time, out *coordinator.Effects) {
 		g := m.groups[id]
 		if c := g.consumer; c != nil {
 			for _, id := range c.order {
-				member, session := c.members[id], m.c.ConsumerSession
+				member := c.members[id]
+				session, _ := m.consumerTimeouts(g.id)
 				if member.classic != nil {
 					session = time.Duration(member.classic.sessionTimeout) * time.Millisecond
 				}

@@ -131,7 +131,12 @@ const (
 	TelemetryTooLarge                  Code = 118
 	InvalidRegistration                Code = 119
 	TransactionAbortable               Code = 120
+	InvalidRecordState                 Code = 121
+	ShareSessionNotFound               Code = 122
+	InvalidShareSessionEpoch           Code = 123
+	FencedStateEpoch                   Code = 124
 	InvalidRegularExpression           Code = 128 // of Kafka 4.0 and later
+	ShareSessionLimitReached           Code = 133
 )
 
 var codes = map[Code]struct {
@@ -261,6 +266,11 @@ var codes = map[Code]struct {
 	InvalidRegistration:                {"INVALID_REGISTRATION", false},
 	TransactionAbortable:               {"TRANSACTION_ABORTABLE", false},
 	InvalidRegularExpression:           {"INVALID_REGULAR_EXPRESSION", false},
+	InvalidRecordState:                 {"INVALID_RECORD_STATE", false},
+	ShareSessionNotFound:               {"SHARE_SESSION_NOT_FOUND", true},
+	InvalidShareSessionEpoch:           {"INVALID_SHARE_SESSION_EPOCH", true},
+	FencedStateEpoch:                   {"FENCED_STATE_EPOCH", false},
+	ShareSessionLimitReached:           {"SHARE_SESSION_LIMIT_REACHED", true},
 }
 
 // String returns Kafka's name of the code, such as UNKNOWN_TOPIC_OR_PARTITION.

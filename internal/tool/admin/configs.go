@@ -24,7 +24,7 @@ func ConfigsCommand() *cli.Command {
 		return cli.Option{Name: name, Arg: "String", Text: text, Property: name == "add-config" || name == "delete-config"}
 	}
 	return &cli.Command{
-		Name: "configs", Script: "kafka-configs", Short: "Show and change the configuration of topics, brokers, clients, users and addresses",
+		Name: "configs", Script: "kafka-configs", Short: "Show and change the configuration of topics, groups, brokers, clients, users and addresses",
 		Purpose: "This tool helps to manipulate and describe entity config for a topic, client, user, broker, ip or client-metrics",
 		Example: []string{
 			"barnabas configs --bootstrap-server localhost:9092 --alter --topic orders --add-config retention.ms=3600000",
@@ -47,9 +47,10 @@ func ConfigsCommand() *cli.Command {
 			value("delete-config", "config keys to remove 'k1,k2'"),
 			flag("describe", "List configs for the given entity."),
 			flag("entity-default", "Default entity name for clients/users/brokers/ips (applies to corresponding entity type in command line)"),
-			value("entity-name", "Name of entity (topic name/client id/user principal name/broker id/ip/client metrics)"),
-			{Name: "entity-type", Arg: "String", Text: "Type of entity (topics/clients/users/brokers/broker-loggers/ips/client-metrics)", Values: entityTypes},
+			value("entity-name", "Name of entity (topic name/client id/user principal name/broker id/ip/client metrics/group id)"),
+			{Name: "entity-type", Arg: "String", Text: "Type of entity (topics/clients/users/brokers/broker-loggers/ips/client-metrics/groups)", Values: entityTypes},
 			flag("force", "Suppress console prompts"),
+			value("group", "The group's ID."),
 			value("ip", "The IP address."),
 			flag("ip-defaults", "The config defaults for all IPs."),
 			{Name: "topic", Arg: "String", Topic: true, Text: "The topic's name."},
@@ -62,13 +63,13 @@ func ConfigsCommand() *cli.Command {
 	}
 }
 
-var entityTypes = []string{"topics", "clients", "users", "brokers", "ips", "broker-loggers", "client-metrics"}
+var entityTypes = []string{"topics", "clients", "users", "brokers", "ips", "broker-loggers", "client-metrics", "groups"}
 
 // entityFlags are the options that name an entity and its type at once, in
 // Kafka's order; entityDefaults those that name the default of a type.
 var (
 	entityFlags = [][2]string{{"topic", "topics"}, {"client", "clients"}, {"user", "users"}, {"broker", "brokers"}, {"broker-logger", "broker-loggers"},
-		{"ip", "ips"}, {"client-metrics", "client-metrics"}}
+		{"ip", "ips"}, {"client-metrics", "client-metrics"}, {"group", "groups"}}
 	entityDefaults = [][2]string{{"client-defaults", "clients"}, {"user-defaults", "users"}, {"broker-defaults", "brokers"}, {"ip-defaults", "ips"}}
 )
 
@@ -191,6 +192,7 @@ func checkKind(a *cli.Args, kind string) error {
 			return cli.Terse("Invalid entity type %s, the entity type must be one of %s with a --zookeeper argument", kind, strings.Join(allowed, ", "))
 		}
 	case !slices.Contains(allowed, kind):
+		allowed = allowed[:slices.Index(allowed, "groups")] // the message of Kafka 3.9
 		return cli.Terse("Invalid entity type %s, the entity type must be one of %s with a --bootstrap-server or --bootstrap-controller argument", kind, strings.Join(allowed, ", "))
 	}
 	return nil
@@ -254,11 +256,11 @@ func runConfigs(c *cli.Call) error {
 	if err := checkConfigs(c.Args, list); err != nil {
 		return err
 	}
-	err := withAdminOrOld(c, list, func(admin *kadm.Client, _ *kgo.Client) error {
+	err := withAdminOrOld(c, list, func(_ *kadm.Client, client *kgo.Client) error {
 		if c.Args.Has("describe") {
-			return describeConfigs(c, admin, list)
+			return describeConfigs(c, client, list)
 		}
-		return alterConfigs(c, admin, list)
+		return alterConfigs(c, client, list)
 	})
 	switch err.(type) {
 	case nil, *cli.UsageError:
@@ -367,7 +369,7 @@ func updated(c *cli.Call, e entity) error {
 // sourceNames are ConfigEntry.ConfigSource by number.
 var sourceNames = map[int8]string{
 	1: "DYNAMIC_TOPIC_CONFIG", 2: "DYNAMIC_BROKER_CONFIG", 3: "DYNAMIC_DEFAULT_BROKER_CONFIG", 4: "STATIC_BROKER_CONFIG", 5: "DEFAULT_CONFIG",
-	6: "DYNAMIC_BROKER_LOGGER_CONFIG", 7: "DYNAMIC_CLIENT_METRICS_CONFIG",
+	6: "DYNAMIC_BROKER_LOGGER_CONFIG", 7: "DYNAMIC_CLIENT_METRICS_CONFIG", 8: "DYNAMIC_GROUP_CONFIG",
 }
 
 // known reports whether a quota or credential key may be set for a kind.

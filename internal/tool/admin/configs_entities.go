@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -35,7 +36,8 @@ type configEntry struct {
 
 // describeConfigs prints each resource as it is fetched, as Kafka's script does, so
 // that earlier output remains when a later one fails.
-func describeConfigs(c *cli.Call, admin *kadm.Client, list []entity) error {
+func describeConfigs(c *cli.Call, client *kgo.Client, list []entity) error {
+	admin := kadm.NewClient(client)
 	switch list[0].kind {
 	case "users", "clients", "ips":
 		return describeQuotas(c, admin, list)
@@ -52,6 +54,14 @@ func describeConfigs(c *cli.Call, admin *kadm.Client, list []entity) error {
 		}
 		for _, t := range all.Names() {
 			names = append(names, entity{e.kind, t, true, false})
+		}
+	case e.kind == "groups":
+		ids, err := configurableGroups(c, client)
+		if err != nil {
+			return err
+		}
+		for _, id := range ids {
+			names = append(names, entity{e.kind, id, true, false})
 		}
 	case e.kind == "brokers":
 		brokers, err := admin.ListBrokers(c.Context)
@@ -75,7 +85,7 @@ func describeConfigs(c *cli.Call, admin *kadm.Client, list []entity) error {
 				fmt.Fprintf(c.Out, "Dynamic configs for %s %s are:\n", strings.TrimSuffix(n.kind, "s"), n.name)
 			}
 		}
-		entries, err := configEntries(c, admin, n, c.Args.Has("all"))
+		entries, err := configEntries(c, client, n, c.Args.Has("all"))
 		if err != nil {
 			return err
 		}
@@ -101,7 +111,8 @@ func orNull(s *string) string {
 
 // configEntries returns the overrides of a topic or broker, or its whole
 // configuration.
-func configEntries(c *cli.Call, admin *kadm.Client, e entity, all bool) ([]configEntry, error) {
+func configEntries(c *cli.Call, client *kgo.Client, e entity, all bool) ([]configEntry, error) {
+	admin := kadm.NewClient(client)
 	var configs kadm.ResourceConfigs
 	var err error
 	var dynamic int8
@@ -109,6 +120,9 @@ func configEntries(c *cli.Call, admin *kadm.Client, e entity, all bool) ([]confi
 	case e.kind == "topics":
 		dynamic = 1
 		configs, err = admin.DescribeTopicConfigs(c.Context, e.name)
+	case e.kind == "groups":
+		dynamic = 8
+		configs, err = describeGroupConfigs(c, client, e.name)
 	case e.kind == "brokers" && e.all:
 		dynamic = 3
 		configs, err = admin.DescribeBrokerConfigs(c.Context)
@@ -145,7 +159,8 @@ func configEntries(c *cli.Call, admin *kadm.Client, e entity, all bool) ([]confi
 	return entries, nil
 }
 
-func alterConfigs(c *cli.Call, admin *kadm.Client, list []entity) error {
+func alterConfigs(c *cli.Call, client *kgo.Client, list []entity) error {
+	admin := kadm.NewClient(client)
 	add, remove, err := changes(c)
 	if err != nil {
 		return err
@@ -155,7 +170,7 @@ func alterConfigs(c *cli.Call, admin *kadm.Client, list []entity) error {
 		return alterQuotas(c, admin, list, add, remove)
 	}
 	e := list[0]
-	old, err := configEntries(c, admin, e, false)
+	old, err := configEntries(c, client, e, false)
 	if err != nil {
 		return err
 	}
@@ -172,9 +187,12 @@ func alterConfigs(c *cli.Call, admin *kadm.Client, list []entity) error {
 		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: k})
 	}
 	var done kadm.AlterConfigsResponses
-	if e.kind == "topics" {
+	switch e.kind {
+	case "topics":
 		done, err = admin.AlterTopicConfigs(c.Context, changes, e.name)
-	} else {
+	case "groups":
+		err = alterGroupConfigs(c, client, changes, e.name)
+	default:
 		var ids []int32
 		if !e.all {
 			id, err := cli.Atoi(e.name)

@@ -26,6 +26,8 @@ const (
 	UserEntity   EntityType = "users"
 	BrokerEntity EntityType = "brokers"
 	IPEntity     EntityType = "ips"
+	// GroupEntity is not in Kafka 3.9, which logs an error for its notifications.
+	GroupEntity EntityType = "groups"
 )
 
 // defaultName denotes the default entity in a path. No real name can equal it, because
@@ -41,7 +43,7 @@ type EntityName struct {
 // ConfigEntity identifies the owner of a config node. It is comparable.
 //
 // The kinds are topics/T, brokers/N, brokers/<default>, clients/C, users/U,
-// users/U/clients/C and ips/IP, with <default> for each U, C and IP.
+// users/U/clients/C, ips/IP and groups/G, with <default> for each U, C and IP.
 type ConfigEntity struct {
 	Type EntityType
 	EntityName
@@ -85,6 +87,11 @@ func IPConfig(ip EntityName) ConfigEntity {
 	return ConfigEntity{Type: IPEntity, EntityName: ip}
 }
 
+// GroupConfig is the entity of a group.
+func GroupConfig(id string) ConfigEntity {
+	return ConfigEntity{Type: GroupEntity, EntityName: EntityName{Name: id}}
+}
+
 // ConfigPath is the parent of all entities of a type.
 func ConfigPath(t EntityType) string { return Config + "/" + string(t) }
 
@@ -115,7 +122,7 @@ func (e ConfigEntity) EntityPath() string {
 // encoded reports whether names of this type are encoded in paths. Names of
 // topics and brokers have no character that would need it.
 func (e ConfigEntity) encoded() bool {
-	return e.Type == ClientEntity || e.Type == UserEntity || e.Type == IPEntity
+	return e.Type == ClientEntity || e.Type == UserEntity || e.Type == IPEntity || e.Type == GroupEntity
 }
 
 func (n EntityName) encode() string {
@@ -151,7 +158,7 @@ func ParseEntityPath(path string) (ConfigEntity, error) {
 	}
 	e := ConfigEntity{Type: EntityType(parts[0])}
 	switch e.Type {
-	case TopicEntity, BrokerEntity, ClientEntity, UserEntity, IPEntity:
+	case TopicEntity, BrokerEntity, ClientEntity, UserEntity, IPEntity, GroupEntity:
 	default:
 		return ConfigEntity{}, ErrPath
 	}

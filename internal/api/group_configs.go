@@ -1,0 +1,67 @@
+package api
+
+import (
+	"context"
+
+	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/znode"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const groupResource = kmsg.ConfigResourceTypeGroupConfig
+
+// maxConfiguredGroupID bounds a name that becomes part of a znode's path.
+const maxConfiguredGroupID = 4096
+
+// groupEntity returns the entity of a group's config. The group need not exist.
+func (b *Broker) groupEntity(id string) (znode.ConfigEntity, error) {
+	var problem string
+	switch {
+	case !b.Config.Load().GroupConfigs():
+		problem = "Group configs need consumer or share in group.coordinator.rebalance.protocols."
+	case id == "":
+		problem = "Default group resources are not allowed."
+	case id == "." || id == ".." || len(id) > maxConfiguredGroupID:
+		problem = "The group id cannot be the name of a znode, so the group cannot have configs."
+	default:
+		return znode.GroupConfig(id), nil
+	}
+	return znode.ConfigEntity{}, reject(wire.InvalidRequest, problem)
+}
+
+func (b *Broker) describeGroupConfig(ctx context.Context, id string, keys []string) ([]config.Entry, error) {
+	e, err := b.groupEntity(id)
+	if err != nil {
+		return nil, err
+	}
+	overrides, err := b.entityConfig(ctx, e)
+	if err != nil {
+		return nil, err
+	}
+	return b.Config.Load().DescribeGroup(overrides, keys), nil
+}
+
+func (b *Broker) alterGroupConfig(ctx context.Context, id string, validateOnly bool, a alteration) error {
+	e, err := b.groupEntity(id)
+	if err != nil {
+		return err
+	}
+	return b.updateConfig(ctx, e, validateOnly, func(stored dynconfig.Config) (map[string]string, error) {
+		props, err := a.apply(stored, config.GroupDefinitions())
+		if err != nil {
+			return nil, err
+		}
+		c := b.Config.Load()
+		g, err := c.Group(props)
+		if err != nil {
+			return nil, reject(wire.InvalidConfig, config.First(err).Text)
+		}
+		if bad := badTopicName(g.DeadLetterTopic); g.DeadLetterTopic != "" && bad != "" {
+			return nil, reject(wire.InvalidConfig, "errors.deadletterqueue.topic.name: "+bad)
+		}
+		return props, nil
+	})
+}

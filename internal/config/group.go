@@ -1,0 +1,181 @@
+package config
+
+import (
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+var groupTable = makeTable(groupDefinitions)
+
+// GroupDefinitions returns the definitions of all group properties, by name.
+// The caller must not change what they point to.
+func GroupDefinitions() []*Definition { return slices.Clone(groupTable.sorted) }
+
+// Shares reports whether share groups (KIP-932) are enabled.
+func (b *Broker) Shares() bool { return slices.Contains(b.List(rebalanceProtocols), "share") }
+
+// GroupConfigs reports whether groups may have configs. Kafka 3.9 does not know their
+// znodes, so they need one of the protocols that use them.
+func (b *Broker) GroupConfigs() bool { return b.Consumers() || b.Shares() }
+
+// Group is the immutable, resolved configuration of a group.
+type Group struct {
+	ConsumerSession, ConsumerHeartbeat time.Duration
+	ShareSession, ShareHeartbeat       time.Duration
+
+	LockDuration        time.Duration
+	DeliveryLimit       int16
+	MaxLocks            int
+	ReadCommitted       bool
+	Renew               bool
+	Backoff, MaxBackoff time.Duration
+	Reset               OffsetReset
+
+	DeadLetterTopic string // "" for none
+	DeadLetterCopy  bool
+}
+
+// OffsetReset is share.auto.offset.reset. The zero value is latest.
+type OffsetReset struct {
+	Earliest   bool
+	ByDuration bool
+	Duration   time.Duration
+}
+
+// isoDuration matches the non-negative forms of java.time.Duration.
+var isoDuration = regexp.MustCompile(`(?i)^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d{0,9})?)S)?)?$`)
+
+func parseOffsetReset(s string) (OffsetReset, bool) {
+	text, ok := strings.CutPrefix(s, "by_duration:")
+	if !ok {
+		return OffsetReset{Earliest: s == "earliest"}, s == "earliest" || s == "latest"
+	}
+	parts := isoDuration.FindStringSubmatch(text)
+	if parts == nil || strings.ContainsAny(text[len(text)-1:], "PTpt") {
+		return OffsetReset{}, false
+	}
+	var seconds float64
+	for i, unit := range []float64{86400, 3600, 60, 1} {
+		n, _ := strconv.ParseFloat(parts[i+1], 64) // an absent part is 0
+		seconds += n * unit
+	}
+	return OffsetReset{ByDuration: true, Duration: time.Duration(min(seconds*1e9, math.MaxInt64/2))}, true
+}
+
+var offsetReset = Validator{text: "[latest, earliest, by_duration:PnDTnHnMn.nS]", fn: func(x value) string {
+	if _, ok := parseOffsetReset(x.(string)); !ok {
+		return "The value must be either 'earliest', 'latest' or of the format 'by_duration:<PnDTnHnMn.nS>'."
+	}
+	return ""
+}}
+
+// Group resolves a group's overrides against the broker's defaults. The error is an
+// [Errors]. Even then the Group is usable: a number outside this broker's bounds is
+// clamped, and other invalid overrides are ignored.
+func (b *Broker) Group(overrides map[string]string) (*Group, error) {
+	var p problems
+	v := b.groupValues(overrides, &p)
+	millis := func(key string) time.Duration { return time.Duration(v[key].(int64)) * time.Millisecond }
+	g := &Group{
+		ConsumerSession: millis("consumer.session.timeout.ms"), ConsumerHeartbeat: millis("consumer.heartbeat.interval.ms"),
+		ShareSession: millis("share.session.timeout.ms"), ShareHeartbeat: millis("share.heartbeat.interval.ms"),
+		LockDuration:    millis("share.record.lock.duration.ms"),
+		DeliveryLimit:   int16(v["share.delivery.count.limit"].(int64)),
+		MaxLocks:        int(v["share.partition.max.record.locks"].(int64)),
+		ReadCommitted:   v["share.isolation.level"] == "read_committed",
+		Renew:           v["share.renew.acknowledge.enable"].(bool),
+		Backoff:         millis("share.redelivery.backoff.ms"),
+		MaxBackoff:      millis("share.redelivery.backoff.max.ms"),
+		DeadLetterTopic: v["errors.deadletterqueue.topic.name"].(string),
+		DeadLetterCopy:  v["errors.deadletterqueue.copy.record.enable"].(bool),
+	}
+	g.Reset, _ = parseOffsetReset(v["share.auto.offset.reset"].(string))
+	for _, kind := range []string{"consumer", "share"} {
+		session, heartbeat := kind+".session.timeout.ms", kind+".heartbeat.interval.ms"
+		if overrides[session] != "" || overrides[heartbeat] != "" {
+			p.conflict(millis(session) > millis(heartbeat), session, session+" must be greater than "+heartbeat)
+		}
+	}
+	p.conflict(g.Backoff <= g.MaxBackoff, "share.redelivery.backoff.ms",
+		"share.redelivery.backoff.ms must be less than or equal to share.redelivery.backoff.max.ms")
+	// An invalid name stays in effect, so that records wait for a valid one.
+	if err := b.CheckDeadLetterTopic(g.DeadLetterTopic); err != nil {
+		p.add(Conflict, "errors.deadletterqueue.topic.name", err.Error())
+	}
+	return g, p.err()
+}
+
+// CheckDeadLetterTopic reports why a topic of this name cannot take dead letters.
+func (b *Broker) CheckDeadLetterTopic(name string) error {
+	const key, prefixKey = "errors.deadletterqueue.topic.name", "errors.deadletterqueue.topic.name.prefix"
+	switch prefix := b.String(prefixKey); {
+	case strings.HasPrefix(name, "__"):
+		return fmt.Errorf("%s: DLQ topic name must not start with '__'", key)
+	case name != "" && !strings.HasPrefix(name, prefix):
+		return fmt.Errorf("%s: DLQ topic name must start with '%s' (%s)", key, prefix, prefixKey)
+	}
+	return nil
+}
+
+func (b *Broker) groupValues(overrides map[string]string, p *problems) map[string]value {
+	values := make(map[string]value, len(groupTable.sorted))
+	for _, d := range groupTable.sorted {
+		if values[d.Name], _ = d.parse(d.Default); d.BrokerKey != "" {
+			values[d.Name] = b.values[d.BrokerKey]
+		}
+	}
+	for key, text := range overrides {
+		d := groupTable.get(key)
+		if d == nil {
+			p.add(UnknownKey, key, "Unknown group config name: "+key)
+			continue
+		}
+		v, reason := d.parse(text)
+		if reason != "" {
+			p.value(d, key, text, v, reason)
+			continue
+		}
+		if d.BrokerKey != "" { // group.KIND.NAME is bounded by group.KIND.min.NAME and group.KIND.max.NAME
+			kind, name, _ := strings.Cut(key, ".")
+			low, high := b.Int64("group."+kind+".min."+name), b.Int64("group."+kind+".max."+name)
+			n := v.(int64)
+			p.conflict(low <= n && n <= high, key, fmt.Sprintf("%s must be in the range %d to %d inclusive.", key, low, high))
+			v = min(max(n, low), high)
+		}
+		values[key] = v
+	}
+	return values
+}
+
+// sourceGroup is DYNAMIC_GROUP_CONFIG.
+const sourceGroup Source = 8
+
+// DescribeGroup returns a group's properties for DescribeConfigs, sorted by name: those
+// named by keys, or all if keys is empty.
+func (b *Broker) DescribeGroup(overrides map[string]string, keys []string) []Entry {
+	values := b.groupValues(overrides, new(problems))
+	var entries []Entry
+	for _, d := range groupTable.sorted {
+		if len(keys) > 0 && !slices.Contains(keys, d.Name) {
+			continue
+		}
+		shown := format(values[d.Name])
+		e := Entry{Name: d.Name, Value: &shown, Source: SourceDefault, Type: d.Type, Doc: d.Doc}
+		if text, ok := overrides[d.Name]; ok {
+			e.Synonyms = []Synonym{{d.Name, &text, sourceGroup}}
+		}
+		if d.BrokerKey != "" {
+			e.Synonyms = append(e.Synonyms, b.synonyms(d.BrokerKey, false)...)
+		}
+		if len(e.Synonyms) > 0 {
+			e.Source = e.Synonyms[0].Source
+		}
+		entries = append(entries, e)
+	}
+	return entries
+}

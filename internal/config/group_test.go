@@ -1,0 +1,53 @@
+package config
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestGroupOverridesAreValidated(t *testing.T) {
+	b, err := NewBroker(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for setting, want := range map[string]string{
+		"share.auto.offset.reset=by_duration:P1DT2H0.5S": "",
+		"share.auto.offset.reset=by_duration:PT":         "must be either",
+		"share.auto.offset.reset=by_duration:-PT1H":      "must be either",
+		"share.auto.offset.reset=none":                   "must be either",
+		"share.delivery.count.limit=11":                  "range 2 to 10",
+		"share.partition.max.record.locks=4001":          "range 100 to 4000",
+		"share.record.lock.duration.ms=1000":             "range 15000 to 60000",
+		"consumer.session.timeout.ms=60000":              "",
+		"consumer.heartbeat.interval.ms=1":               "range 5000 to 15000",
+		"share.redelivery.backoff.ms=300001":             "less than or equal",
+		"errors.deadletterqueue.topic.name=orders":       "must start with 'dlq.'",
+		"errors.deadletterqueue.topic.name=__x":          "must not start with '__'",
+		"retention.ms=1":                                 "Unknown group config name",
+	} {
+		key, value, _ := strings.Cut(setting, "=")
+		_, err := b.Group(map[string]string{key: value})
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", setting, err, want)
+		}
+	}
+}
+
+func TestInvalidStoredGroupOverrideLeavesTheOthersInEffect(t *testing.T) {
+	b, _ := NewBroker(nil)
+	g, err := b.Group(map[string]string{"share.delivery.count.limit": "99", "share.isolation.level": "x",
+		"share.auto.offset.reset": "by_duration:PT1H30M", "errors.deadletterqueue.topic.name": "orders"})
+	if err == nil || g.DeliveryLimit != 10 || g.ReadCommitted || g.Reset.Duration != 90*time.Minute || g.DeadLetterTopic != "orders" {
+		t.Errorf("got %+v, %v", g, err)
+	}
+}
+
+func TestDeadLetterTopicKeyNeedsShareGroups(t *testing.T) {
+	for protocols, allowed := range map[string]bool{"classic,consumer": false, "classic,share": true} {
+		b, _ := NewBroker(map[string]string{"zookeeper.connect": "zk:2181", rebalanceProtocols: protocols})
+		if err := b.ValidateTopic(map[string]string{DeadLetterTopicKey: "true"}); (err == nil) != allowed {
+			t.Errorf("%s: %v", protocols, err)
+		}
+	}
+}
