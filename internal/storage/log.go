@@ -50,6 +50,7 @@ type Log struct {
 	entriesUnsynced atomic.Bool  // the partition directory needs an fsync
 	dirUnsynced     atomic.Bool  // so does the log directory, for this partition's entry
 	idUnsynced      atomic.Bool  // so does partition.metadata
+	tailDropped     atomic.Bool  // recovery has removed batches, which may have been acknowledged
 	corrected       atomic.Bool  // loading found another end offset than EndOffset had reported
 	startRaised     atomic.Bool  // DeleteRecords moved start above the first segment
 

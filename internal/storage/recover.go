@@ -209,17 +209,19 @@ func (l *Log) recoverSegment(s *segment, point, until int64) (end, good int64, c
 		s.times.replace(nil)
 		start = 0
 	}
-	for again := true; again; { // each time an offset was restored
-		end, good, cause, err = l.walk(s, start, until)
-		again = err == errRestored
+	walk := func(start int64) {
+		for again := true; again; again = err == errRestored { // each time an offset was restored
+			end, good, cause, err = l.walk(s, start, until)
+		}
 	}
+	walk(start)
 	if err == nil && start > 0 && good == start {
 		// The last index entry is wrong; scan the whole file.
 		s.offsets.replace(nil)
 		s.times.replace(nil)
 		s.maxTimestamp.Store(-1)
 		s.lastTimeEntry = -1
-		end, good, cause, err = l.walk(s, 0, until)
+		walk(0)
 	}
 	s.knownMax.Store(true)
 	return end, good, cause, err
@@ -267,6 +269,10 @@ func (l *Log) walk(s *segment, start, until int64) (end, good int64, cause, err 
 			break
 		}
 		if !ok {
+			break
+		}
+		if sc.pos == start && start > 0 && sc.header.BaseOffset() > ix.after { // the index or the batch is wrong
+			cause, sc.next = errOrder, sc.pos
 			break
 		}
 		if cause, err = l.checkBatch(&sc, end, checkFrom, *scratch); cause == errOrder && err == nil {
@@ -322,6 +328,7 @@ func (l *Log) checkBatch(sc *scanner, end, checkFrom int64, scratch []byte) (cau
 // truncateCorrupt truncates a segment to good bytes. It saves the rest in
 // <base>.log.<position>.cut, unless that is all zeros or there is no disk space.
 func (l *Log) truncateCorrupt(s *segment, good, end int64, cause error) error {
+	l.tailDropped.Store(true)
 	size := s.size.Load()
 	aside, err := l.truncatedName(s, good)
 	if err != nil {
@@ -425,6 +432,7 @@ func belowEnd(end int64) error {
 
 // setAsideSegments sets whole segments aside, from index i on.
 func (l *Log) setAsideSegments(segs []*segment, i int, end int64, cause error) ([]*segment, int64, error) {
+	l.tailDropped.Store(true)
 	for _, s := range backward(segs[i:]) {
 		aside, err := l.truncatedName(s, 0)
 		if err != nil {

@@ -3,7 +3,6 @@ package storage
 import (
 	"encoding/binary"
 	"errors"
-	"math"
 	"math/bits"
 )
 
@@ -15,10 +14,26 @@ import (
 // errRestored means that a batch's offset was repaired and the scan must restart.
 var errRestored = errors.New("batch offset repaired")
 
+// implausibleGap is the size from which a gap that one bit explains is taken for
+// corruption, not for compaction.
+const implausibleGap = 1 << 16
+
 // scannedBatch is a batch that recovery has accepted.
 type scannedBatch struct {
 	pos, base, last int64
 	before          int64 // the log end offset before it
+}
+
+// unflipped returns the base offset of a batch that reaches beyond its successor's base
+// offset next, if clearing one high bit puts it in order. Unlike the log end offset
+// before it, that holds after a compaction gap too.
+func (p scannedBatch) unflipped(next int64) (int64, bool) {
+	for bit := int64(maxOffset); bit >= implausibleGap && p.pos >= 0 && p.last >= next; bit >>= 1 {
+		if p.base&bit != 0 && p.base-bit >= p.before && p.last-bit < next {
+			return p.base - bit, true
+		}
+	}
+	return 0, false
 }
 
 // restore repairs the offset of the current batch, which does not follow end, or of
@@ -28,6 +43,9 @@ func (l *Log) restore(s *segment, ref *FileRef, sc *scanner, p scannedBatch, end
 	h := sc.header
 	if p.pos >= 0 && p.base > p.before && h.BaseOffset() == p.before+p.last-p.base+1 {
 		return l.restoreAt(s, ref, p.pos, p.before, scratch)
+	}
+	if base, ok := p.unflipped(h.BaseOffset()); ok {
+		return l.restoreAt(s, ref, p.pos, base, scratch)
 	}
 	if h.Magic() < 2 || h.BaseOffset() >= end || h.LastOffsetDelta() < 0 {
 		return nil
@@ -55,13 +73,22 @@ func (l *Log) restoreLast(s *segment, ref *FileRef, p scannedBatch, until int64,
 		return nil
 	}
 	sure := p.last >= until && p.before+p.last-p.base+1 == until
-	if until < 0 { // a smaller gap may be from compaction; this one overflows a segment
-		sure = p.last-s.base > math.MaxInt32 && bits.OnesCount64(uint64(p.base^p.before)) == 1
+	if until < 0 && bits.OnesCount64(uint64(p.base^p.before)) == 1 {
+		switch end := p.before + p.last - p.base + 1; {
+		case l.found.clean && l.found.known && end == l.found.recovery:
+			sure = true
+		case p.last+1 == l.found.recovery:
+		default:
+			sure = p.base-p.before >= implausibleGap
+		}
 	}
-	if !sure {
-		return nil
+	if sure {
+		return l.restoreAt(s, ref, p.pos, p.before, scratch)
 	}
-	return l.restoreAt(s, ref, p.pos, p.before, scratch)
+	if base, ok := p.unflipped(until); ok && until >= 0 {
+		return l.restoreAt(s, ref, p.pos, base, scratch)
+	}
+	return nil
 }
 
 // restoreAt overwrites a batch's base offset if its checksum is valid.

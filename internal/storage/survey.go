@@ -88,6 +88,9 @@ func (s Survey) Loss(m *Manager, tp wire.TopicPartition, topicID wire.UUID) Loss
 	if end := l.EndOffset(); end < s.ends[tp] {
 		return Loss{Certain: true, Reason: fmt.Sprintf("the log ends at offset %d but had reached %d", end, s.ends[tp])}
 	}
+	if l.tailDropped.Load() { // the checkpoints lag
+		return Loss{Reason: "recovery truncated the log at a corrupt batch"}
+	}
 	return Loss{Reason: s.distrusted[l.Dir()]}
 }
 
