@@ -222,7 +222,9 @@ func (m *Manager) StopReplica(r *kmsg.StopReplicaRequest) *kmsg.StopReplicaRespo
 		resp.ErrorCode = int16(rejected)
 		return resp
 	}
+	deletes := false
 	stop := func(topic string, partition, epoch int32, del bool) {
+		deletes = deletes || del
 		code := m.stopLocked(wire.TopicPartition{Topic: topic, Partition: partition}, epoch, del)
 		resp.Partitions = append(resp.Partitions, kmsg.StopReplicaResponsePartition{
 			Topic: topic, Partition: partition, ErrorCode: int16(code)})
@@ -241,6 +243,9 @@ func (m *Manager) StopReplica(r *kmsg.StopReplicaRequest) *kmsg.StopReplicaRespo
 				stop(t.Topic, s.Partition, s.LeaderEpoch, s.Delete)
 			}
 		}
+	}
+	if deletes {
+		_ = m.o.Storage.SyncDeletions() // a failure takes the directory offline
 	}
 	return resp
 }

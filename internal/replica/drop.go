@@ -28,5 +28,5 @@ func (m *Manager) DeleteTopic(name string, id wire.UUID) error {
 			}
 		}
 	}
-	return nil
+	return m.o.Storage.SyncDeletions()
 }

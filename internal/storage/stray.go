@@ -34,6 +34,19 @@ func (m *Manager) SetAside(tp wire.TopicPartition, id wire.UUID, created time.Ti
 	return path, m.detach(l, path)
 }
 
+// SyncDeletions makes the preceding calls of [Manager.Delete] durable. The controller
+// asks only once, so a log that a power loss brought back would stay forever.
+func (m *Manager) SyncDeletions() (err error) {
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	for _, d := range m.dirs {
+		if len(d.left) > 0 && d.online() {
+			err = errors.Join(err, d.syncDir(d.path))
+		}
+	}
+	return err
+}
+
 // detach closes a log and renames its directory. The caller holds changing.
 func (m *Manager) detach(l *Log, path string) error {
 	m.mu.Lock()
