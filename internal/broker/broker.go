@@ -52,6 +52,8 @@ type Options struct {
 	// BootID changes whenever FS may have lost writes that were not fsynced.
 	// It defaults to the kernel's boot id, and stays empty where there is none.
 	BootID string
+	// Now is the wall clock of retention, compaction and segment rolls; nil means time.Now.
+	Now func() time.Time
 
 	Bootstrap Bootstrap // optional
 }
@@ -96,6 +98,7 @@ type Broker struct {
 	listen func(network, addr string) (net.Listener, error)
 	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
 	bootID string
+	now    func() time.Time
 
 	admission   *admission.Controller
 	disks       *admission.Disks // fs, with bounded calls per log directory
@@ -153,7 +156,7 @@ type closer struct {
 func Start(ctx context.Context, o Options) (*Broker, error) {
 	o.fill()
 	b := &Broker{log: o.Logger, level: o.Level, config: config.NewDynamic(o.Config), started: time.Now(),
-		fs: o.FS, listen: o.Listen, dial: o.Dial, bootID: o.BootID, bootstrap: o.Bootstrap,
+		fs: o.FS, listen: o.Listen, dial: o.Dial, bootID: o.BootID, now: o.Now, bootstrap: o.Bootstrap,
 		built: make(chan struct{}), failed: make(chan error, 1)}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	b.secure()

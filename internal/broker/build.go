@@ -28,7 +28,7 @@ func (b *Broker) openStorage(context.Context) error {
 	}
 	b.disks = b.admission.Disks(b.logFS(), b.info.LogDirs)
 	manager, err := storage.Open(storage.Options{
-		FS: b.disks, BootID: b.bootID,
+		FS: b.disks, BootID: b.bootID, Now: b.now,
 		Dirs: b.info.LogDirs, Config: b.config.Load(), BrokerID: b.info.ID, ClusterID: b.info.ClusterID,
 		Topic:         b.configs.Topic,
 		ConfirmConfig: func() bool { return b.configs.Confirm(b.ctx) },

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"bytes"
 	"cmp"
 	"math"
 	"path"
@@ -92,12 +93,15 @@ func (log entries) committed() (visible entries) {
 }
 
 // readFiles decodes the files of a directory that match a pattern, without the
-// help of package storage. A missing directory holds nothing.
-func readFiles(disk *vfs.Mem, dir, pattern string) (log entries) {
+// help of package storage. A missing directory holds nothing, nor does a corrupt batch.
+func readFiles(disk *vfs.Mem, dir, pattern string, corrupt ...corruptBatch) (log entries) {
 	files, _ := disk.ReadDir(dir)
 	for _, f := range files {
 		if ok, _ := path.Match(pattern, f.Name()); ok {
 			data, _ := vfs.ReadFile(disk, path.Join(dir, f.Name()), math.MaxInt32)
+			for _, b := range corrupt {
+				data = bytes.Replace(data, b.data, nil, 1)
+			}
 			part, _ := decode(data)
 			log = append(log, part...)
 		}
@@ -119,7 +123,7 @@ func (i image) logLocked(p partitionID) (log entries) {
 		dir = path.Join(dir, p.String())
 		meta, _ := vfs.ReadFile(i.disk, path.Join(dir, "partition.metadata"), 1<<10)
 		if _, id, _ := strings.Cut(string(meta), "topic_id: "); len(id) < 22 || id[:22] == p.topicID.String() {
-			log = slices.Concat(log, readFiles(i.disk, dir, "*.log"), readFiles(i.disk, dir, "*.log.swap"))
+			log = slices.Concat(log, readFiles(i.disk, dir, "*.log", i.m.corrupt...), readFiles(i.disk, dir, "*.log.swap", i.m.corrupt...))
 		}
 	}
 	slices.SortStableFunc(log, func(a, b entry) int { return cmp.Compare(a.offset, b.offset) })

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"slices"
 	"time"
 
 	"barnabas/internal/sys/vfs"
@@ -32,6 +33,22 @@ var faults = []fault{
 	{"stale-reads", staleReads},
 }
 
+// extraFaults run only if BARNABAS_SIMULATION_FAULTS names them.
+var extraFaults = []fault{
+	{"flip-record", flipRecord},
+	{"remove-segment", removeSegments},
+	{"flip-index", flipIn("*.index", "*.timeindex", "*.snapshot")},
+	{"flip-txnindex", flipIn("*.txnindex")},
+	{"flip-epochs", flipIn("leader-epoch-checkpoint")},
+	{"flip-checkpoint", flipIn("*-offset-checkpoint")},
+	{"flip-metadata", flipIn(".*", "partition.metadata", "meta.properties")},
+	{"remount", remount},
+	{"near-thresholds", nearThresholds},
+	{"broker-loss", loseBroker},
+	{"throttle", leaveThrottle},
+	{"clock-jump", jumpClock},
+}
+
 const (
 	longestFault = 25 * time.Second
 	longestPause = 10 * time.Second
@@ -52,13 +69,24 @@ func (w *world) injectFaults(ctx context.Context, rng *random) {
 			d := pick(rng, rng.spread(time.Millisecond, time.Second), rng.between(0, time.Second),
 				rng.between(time.Second, 2*sessionTimeout), rng.between(sessionTimeout, longestFault))
 			f := pick(rng, w.faults...)
-			f.inject(w.victim(rng.fork()), rng.fork(), d)
-			w.totals.faults.Add(1)
-			w.mu.Lock()
-			w.healed = later(w.healed, time.Now().Add(d))
-			w.mu.Unlock()
+			w.inject(f, w.victim(rng.fork()), rng.fork(), d)
 		}
 	}
+}
+
+func (w *world) inject(f fault, victim *machine, rng *random, d time.Duration) {
+	declared := w.impairments.declared.Load()
+	f.inject(victim, rng, d)
+	if w.impairments.declared.Load() == declared {
+		for _, m := range w.machines {
+			m.impair(unbounded, d+timeoutBound)
+		}
+		w.history.noteFault()
+	}
+	w.totals.faults.Add(1)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.healed = later(w.healed, time.Now().Add(d))
 }
 
 // awaitChanges waits a few seconds for n changes in ZooKeeper, so that the next
@@ -97,6 +125,7 @@ func (m *machine) crash(rng *random, f func(when string)) {
 }
 
 func (m *machine) setTrap(rng *random, t *trap) {
+	m.impair(0, 0) // until it springs
 	t.countdown.Store(1 + rng.Int32N(60))
 	m.current().trap.Store(t)
 }
@@ -105,6 +134,11 @@ func kill(m *machine, rng *random, d time.Duration) {
 	m.crash(rng, func(when string) {
 		m.w.history.add("fault", "kill -9 %s%s, down for %v", m.name, when, brief(d))
 		m.process.exitLocked(d)
+		if d > crashBound {
+			m.impair(crashBound, d)
+		} else { // its port is open again before it serves
+			m.impair(silenceBound, d)
+		}
 	})
 }
 
@@ -112,6 +146,7 @@ func restart(m *machine, _ *random, d time.Duration) {
 	m.w.mu.Lock()
 	defer m.w.mu.Unlock()
 	m.w.history.add("fault", "shut down %s, down for %v", m.name, brief(d))
+	m.impair(silenceBound, d)
 	m.downUntil = later(m.downUntil, time.Now().Add(d))
 	m.process.terminate()
 }
@@ -122,6 +157,7 @@ func (m *machine) powerOffLocked(d time.Duration) {
 	for _, other := range m.w.hosts() {
 		m.w.net.block(m.host, other, d)
 	}
+	m.impair(silenceBound, d)
 	m.process.exitLocked(d)
 	m.boots++
 }
@@ -155,6 +191,10 @@ func clusterPowerLoss(m *machine, rng *random, d time.Duration) {
 func emptyDisk(m *machine, rng *random, d time.Duration) {
 	m.w.mu.Lock()
 	defer m.w.mu.Unlock()
+	if m.impair(0, 0); m.w.tampered {
+		return // it may hold the spare copy
+	}
+	m.impair(silenceBound, d)
 	m.process.exitLocked(d)
 	dir := pick(rng, m.dirs...)
 	gone := pick(rng, path.Dir(dir), path.Dir(dir), dir, path.Join(dir, pick(rng, m.w.tree.partitions()...).String()))
@@ -181,9 +221,11 @@ func (w *world) takeBackups(ctx context.Context, rng *random) {
 func staleDisk(m *machine, rng *random, d time.Duration) {
 	m.w.mu.Lock()
 	defer m.w.mu.Unlock()
-	if m.backup == nil {
+	if m.impair(0, 0); m.backup == nil || m.w.tampered {
 		return
 	}
+	m.impair(silenceBound, d)
+	m.restored = true
 	reboot := rng.chance(0.7)
 	m.w.history.add("fault", "restore %s from its backup (reboot: %t), down for %v", m.name, reboot, brief(d))
 	if reboot {
@@ -207,6 +249,7 @@ func (i image) cleanShutdown() bool {
 func fillDisk(m *machine, rng *random, d time.Duration) {
 	free := pick[int64](rng, 0, 1<<20, 64<<20)
 	m.w.history.add("fault", "the disk of %s has %d bytes free for %v", m.name, free, brief(d))
+	m.impair(timeoutBound, d)
 	m.full.Store(&fullDisk{time.Now().Add(d), free})
 }
 
@@ -218,42 +261,61 @@ func ioError(m *machine, rng *random, _ time.Duration) {
 
 func partitionNetwork(m *machine, rng *random, d time.Duration) {
 	share, direction := pick(rng, 0.3, 0.6, 1), pick(rng, "to", "from", "to and from")
-	var others []host
-	for _, h := range m.w.hosts() {
-		if h == m.host || !rng.chance(share) {
-			continue
-		}
-		others = append(others, h)
+	m.cut(slices.DeleteFunc(m.w.hosts(), func(host) bool { return !rng.chance(share) }), direction, d)
+}
+
+// cut blocks the links between this machine and some hosts.
+func (m *machine) cut(hosts []host, direction string, d time.Duration) {
+	w := m.w
+	others := slices.DeleteFunc(hosts, func(h host) bool { return h == m.host })
+	brokers := 0
+	for _, h := range others {
 		if direction != "from" {
-			m.w.net.block(m.host, h, d)
+			w.net.block(m.host, h, d)
 		}
 		if direction != "to" {
-			m.w.net.block(h, m.host, d)
+			w.net.block(h, m.host, d)
+		}
+		if int(h) <= len(w.machines) {
+			brokers++
 		}
 	}
-	m.w.history.add("fault", "%s has no traffic %s %v for %v (%d: ZooKeeper, %d: clients)", m.name, direction, others, brief(d), zookeeperHost, clientHost)
+	switch controller := host(w.tree.controller()); {
+	case brokers == len(w.machines)-1:
+		m.impair(silenceBound, d)
+	case slices.Contains(others, clientHost), brokers > 0 && (m.host == controller || slices.Contains(others, controller)):
+		m.impair(unbounded, d)
+	default:
+		m.impair(timeoutBound, d)
+	}
+	w.history.add("fault", "%s has no traffic %s %v for %v (%d: ZooKeeper, %d: clients)", m.name, direction, others, brief(d), zookeeperHost, clientHost)
 }
 
 func resetConnections(m *machine, _ *random, _ time.Duration) {
 	m.w.history.add("fault", "reset the connections of %s", m.name)
+	m.impair(silenceBound, 0)
 	m.current().net.reset()
 }
 
 func pause(m *machine, _ *random, d time.Duration) {
 	d = min(d, longestPause)
 	m.w.history.add("fault", "pause %s for %v", m.name, brief(d))
+	m.impair(silenceBound, d)
 	m.current().net.pause(d)
 }
 
 func expireSession(m *machine, _ *random, _ time.Duration) {
 	m.w.history.add("fault", "expire the ZooKeeper session of %s", m.name)
+	m.impair(silenceBound, 0)
 	m.w.zk.expire(m.host)
 }
 
 func loseResponse(m *machine, _ *random, _ time.Duration) {
+	m.impair(0, 0)
 	m.w.zk.update(m.host, func(f *follower) { f.loseResponse = true })
 }
 
 func staleReads(m *machine, _ *random, d time.Duration) {
+	m.impair(timeoutBound, min(d, sessionTimeout/2))
 	m.w.zk.delay(m.host, min(d, sessionTimeout/2))
 }

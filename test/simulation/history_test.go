@@ -17,6 +17,29 @@ type history struct {
 	mu         sync.Mutex
 	events     []event
 	violations []string
+	quiet      *quietTime
+}
+
+// quietTime is the time from one fault to the next.
+type quietTime struct{ next chan struct{} } // closed at its end
+
+// faults returns the present quietTime.
+func (h *history) faults() *quietTime {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.quiet == nil {
+		h.quiet = &quietTime{make(chan struct{})}
+	}
+	return h.quiet
+}
+
+func (h *history) noteFault() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.quiet != nil {
+		close(h.quiet.next)
+		h.quiet = nil
+	}
 }
 
 // event is formatted only if the history is printed.
@@ -38,6 +61,9 @@ func (h *history) record(e event) {
 }
 
 func (h *history) add(source, format string, args ...any) {
+	if source == "fault" {
+		h.noteFault()
+	}
 	h.record(event{source: source, format: format, args: args})
 }
 
@@ -47,15 +73,17 @@ func (h *history) detail(source, format string, args ...any) {
 
 // The invariants, by the names that violations are reported under.
 const (
-	durability = "durability"
-	ordering   = "ordering"
-	atomicity  = "atomicity"
-	agreement  = "agreement"
-	retention  = "retention"
-	compaction = "compaction"
-	liveness   = "liveness"
-	validation = "validation"
-	panics     = "panic"
+	durability   = "durability"
+	ordering     = "ordering"
+	atomicity    = "atomicity"
+	agreement    = "agreement"
+	retention    = "retention"
+	compaction   = "compaction"
+	liveness     = "liveness"
+	availability = "availability"
+	space        = "space"
+	validation   = "validation"
+	panics       = "panic"
 )
 
 // violate records a violation; only the first few are kept.

@@ -96,6 +96,7 @@ type ledger struct {
 	accounts map[partitionID]*account
 	policies map[string][]policy
 	commits  map[groupPartition][]*offsetCommit
+	ahead    time.Duration // the most by which a broker's clock has been
 }
 
 func newLedger() *ledger {
@@ -154,6 +155,12 @@ func (l *ledger) noteSetAside(p partitionID, log entries) {
 
 func (l *ledger) rollBack(p partitionID) { l.update(p, func(a *account) { a.rolledBack = true }) }
 
+func (l *ledger) clockAhead(by time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ahead = max(l.ahead, by)
+}
+
 func (l *ledger) newCommit(to groupPartition, txn *transaction) *offsetCommit {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -190,7 +197,7 @@ const configDelay = sessionTimeout + longestPause
 // expiredLocked reports whether retention has ever allowed the deletion of m.
 func (l *ledger) expiredLocked(m *message) bool {
 	for _, p := range l.policies[m.to.Topic] {
-		expires := m.timestamp.Add(p.retention)
+		expires := m.timestamp.Add(p.retention - l.ahead)
 		if p.retention >= 0 && !expires.After(time.Now()) && (p.replaced.IsZero() || expires.Before(p.replaced.Add(configDelay))) {
 			return true
 		}

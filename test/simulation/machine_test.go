@@ -25,13 +25,21 @@ type machine struct {
 	dirs   []string
 	config *config.Broker
 	full   atomic.Pointer[fullDisk]
+	slow   atomic.Pointer[slowness]
+	jump   atomic.Pointer[clockJump]
 
 	// Guarded by world.mu.
-	disk      *vfs.Mem
-	backup    *vfs.Mem
-	boots     int
-	process   *process // the latest
-	downUntil time.Time
+	disk        *vfs.Mem
+	backup      *vfs.Mem
+	boots       int
+	process     *process // the latest
+	downUntil   time.Time
+	gone        bool // until the faults have ended
+	restored    bool // from a backup, which may hold deleted topics
+	beforeStart []func()
+	tampered    map[partitionID]bool // records were corrupted or removed
+	corrupt     []corruptBatch
+	identity    *savedFile // meta.properties, while it is corrupt
 	// torn is where power loss has left a hole in a log, until a broker has
 	// recovered it. Records behind the hole do not count as held.
 	torn map[wire.TopicPartition]int64
@@ -68,7 +76,8 @@ func newMachine(w *world, h host, dirs []string, common map[string]string) *mach
 	properties["log.dirs"] = strings.Join(dirs, ",")
 	c, err := config.NewBroker(properties)
 	w.must(err)
-	return &machine{w: w, host: h, name: fmt.Sprint("broker ", h), dirs: dirs, config: c, disk: vfs.NewMem(), torn: map[wire.TopicPartition]int64{}}
+	return &machine{w: w, host: h, name: fmt.Sprint("broker ", h), dirs: dirs, config: c, disk: vfs.NewMem(),
+		torn: map[wire.TopicPartition]int64{}, tampered: map[partitionID]bool{}}
 }
 
 func brokerAddress(id int32) string { return host(id).addr(9092).String() }
@@ -79,6 +88,9 @@ func (m *machine) supervise() {
 	for w.ctx.Err() == nil {
 		w.mu.Lock()
 		down := time.Until(m.downUntil)
+		if m.gone {
+			down = time.Second
+		}
 		if down <= 0 {
 			m.launchLocked()
 		}
@@ -94,13 +106,17 @@ func (m *machine) supervise() {
 }
 
 func (m *machine) launchLocked() {
+	for _, f := range m.beforeStart {
+		f()
+	}
+	m.beforeStart = nil
 	p := &process{m: m, net: m.w.net.endpoint(m.host), exited: make(chan struct{})}
 	p.ctx, p.terminate = context.WithCancel(context.Background())
 	m.process = p
 	o := broker.Options{
 		Config: m.config, Logger: slog.New(logHandler{history: m.w.history, source: m.name, net: p.net}),
 		FS: processFS{vfs.NewFaulty(m.disk, p.beforeIO), m}, Listen: p.net.Listen, Dial: p.net.Dial,
-		BootID: fmt.Sprintf("boot-%d-%d", m.host, m.boots),
+		BootID: fmt.Sprintf("boot-%d-%d", m.host, m.boots), Now: m.now,
 	}
 	m.w.running.Go(func() { p.run(o) })
 }
@@ -174,7 +190,7 @@ func (m *machine) freeSpace() int64 {
 
 // beforeIO is the vfs.Hook of a process.
 func (p *process) beforeIO(op vfs.Op, name string, n int) error {
-	if p.net.dead.Load() {
+	if p.delayIO(op); p.net.dead.Load() {
 		return syscall.EIO
 	}
 	read := op == vfs.OpRead || op == vfs.OpStat || op == vfs.OpReadDir

@@ -67,29 +67,55 @@ func (c *client) newBatch(s *session, tp wire.TopicPartition, txn *transaction) 
 	return messages, batch
 }
 
-// produce sends a new batch with acks=all and retries it a few times. After an
-// error the session must not be used again.
-func (c *client) produce(s *session, tp wire.TopicPartition, txn *transaction) wire.Code {
+// produceAttempt is a new batch with its request for acks=all.
+type produceAttempt struct {
+	to       partitionID
+	messages []*message
+	request  *kmsg.ProduceRequest
+	sent     int
+}
+
+func (c *client) newProduce(s *session, tp wire.TopicPartition, txn *transaction) *produceAttempt {
 	messages, batch := c.newBatch(s, tp, txn)
-	first, last := messages[0].id, messages[len(messages)-1].id
-	request := &kmsg.ProduceRequest{Version: 9, TransactionID: s.transactionalID, Acks: -1, TimeoutMillis: 3000,
-		Topics: []kmsg.ProduceRequestTopic{{Topic: tp.Topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: tp.Partition, Records: batch}}}}}
-	p := c.w.tree.id(tp)
+	return &produceAttempt{to: c.w.tree.id(tp), messages: messages, request: &kmsg.ProduceRequest{Version: 9, TransactionID: s.transactionalID, Acks: -1, TimeoutMillis: 3000,
+		Topics: []kmsg.ProduceRequestTopic{{Topic: tp.Topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: tp.Partition, Records: batch}}}}}}
+}
+
+func (c *client) send(broker int32, a *produceAttempt) wire.Code {
+	sent := c.sent
+	r := call[*kmsg.ProduceResponse](c, broker, a.request)
+	a.sent += c.sent - sent
+	return c.handle(broker, a, r)
+}
+
+// handle records a response, which is nil if none came, and returns its error code.
+func (c *client) handle(broker int32, a *produceAttempt, r *kmsg.ProduceResponse) wire.Code {
+	first, last, code := a.messages[0].id, a.messages[len(a.messages)-1].id, noResponse
+	if r != nil {
+		code = wire.Code(r.Topics[0].Partitions[0].ErrorCode)
+	}
+	if code != wire.None {
+		c.w.history.detail(c.name, "messages %d-%d to %v on broker %d: %v", first, last, a.to, broker, code)
+		return code
+	}
+	offset := r.Topics[0].Partitions[0].BaseOffset
+	c.w.history.detail(c.name, "broker %d acknowledges messages %d-%d at offset %d of %v", broker, first, last, offset, a.to)
+	if c.w.tree.id(a.to.TopicPartition) == a.to { // or the topic was re-created meanwhile
+		c.w.ledger.acknowledge(a.to, a.messages, offset, a.sent == 1)
+		c.w.totals.records.Add(int64(len(a.messages)))
+	}
+	return code
+}
+
+// produce sends a new batch and retries it a few times. After an error the session
+// must not be used again.
+func (c *client) produce(s *session, tp wire.TopicPartition, txn *transaction) wire.Code {
+	a := c.newProduce(s, tp, txn)
 	for attempt := 0; ; attempt++ {
-		leader := c.leader(tp)
-		code, sent := noResponse, c.sent
-		if r := call[*kmsg.ProduceResponse](c, leader, request); r != nil {
-			result := r.Topics[0].Partitions[0]
-			if code = wire.Code(result.ErrorCode); code == wire.None {
-				c.w.history.detail(c.name, "broker %d acknowledges messages %d-%d at offset %d of %v", leader, first, last, result.BaseOffset, tp)
-				if c.w.tree.id(tp) == p { // or the topic was re-created meanwhile
-					c.w.ledger.acknowledge(p, messages, result.BaseOffset, attempt == 0 && c.sent == sent+1)
-					c.w.totals.records.Add(int64(len(messages)))
-				}
-				return code
-			}
+		code := c.send(c.leader(tp), a)
+		if code == wire.None {
+			return code
 		}
-		c.w.history.detail(c.name, "messages %d-%d to %v on broker %d: %v", first, last, tp, leader, code)
 		delete(c.leaders, tp)
 		if !code.Retriable() || attempt == 5 || !c.backOff(attempt) {
 			return code

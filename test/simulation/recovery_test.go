@@ -33,8 +33,8 @@ func (c *client) eventually(f func() error) bool {
 	}
 }
 
-// heal waits for the faults to end, and restarts the brokers that have seen disk
-// errors, since a log directory stays offline until then.
+// heal waits for the faults to end, replaces a broker that is gone, and restarts those
+// that have seen disk errors, since a log directory stays offline until then.
 func (w *world) heal() {
 	for _, m := range w.machines {
 		m.current().trap.Store(nil)
@@ -45,10 +45,17 @@ func (w *world) heal() {
 	w.mu.Unlock()
 	wait(w.ctx, time.Until(healed)+time.Second)
 	w.history.add("check", "faults have ended")
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	for _, m := range w.machines {
-		if p := m.current(); p.degraded.Load() {
-			p.terminate()
+		if m.gone {
+			w.history.add("operator", "replace %s", m.name)
 		}
+		m.gone, m.beforeStart = false, nil
+		if m.process.degraded.Load() || m.identity != nil {
+			m.process.terminate()
+		}
+		m.restoreIdentityLocked()
 	}
 }
 
@@ -166,9 +173,10 @@ func (w *world) audit(f func(audit)) {
 // verify checks all invariants once the faults and the workload have ended.
 func (c *client) verify() {
 	w := c.w
-	if !c.eventually(c.healthy) {
+	if !c.eventually(c.healthy) || !c.awaitRepairs() {
 		return
 	}
+	defer w.checkSpace()
 	for _, p := range w.tree.partitions() {
 		if !c.eventually(func() error { return c.verifyPartition(p.partitionID) }) {
 			return

@@ -22,7 +22,7 @@ import (
 
 // totals count what all seeds have done.
 type totals struct {
-	seeds, failures, faults, records, transactions, commits atomic.Int64
+	seeds, failures, faults, records, transactions, commits, probes atomic.Int64
 }
 
 // settings come from BARNABAS_SIMULATION_*; see docs/simulation.md.
@@ -60,12 +60,16 @@ func readSettings(t *testing.T) settings {
 		return strconv.Atoi(text)
 	})
 	s.faults = setting(t, "FAULTS", faults, func(text string) (chosen []fault, _ error) {
-		for name := range strings.SplitSeq(text, ",") {
-			i := slices.IndexFunc(faults, func(f fault) bool { return f.name == name })
-			if i < 0 {
-				return nil, fmt.Errorf("unknown fault %q", name)
+		known := slices.Concat(faults, extraFaults)
+		if durableLocks {
+			known = append(known, slowFaults...)
+		}
+		for pattern := range strings.SplitSeq(text, ",") {
+			matching := slices.DeleteFunc(slices.Clone(known), func(f fault) bool { return !matches(f.name, pattern) })
+			if len(matching) == 0 {
+				return nil, fmt.Errorf("this build has no fault %q", pattern)
 			}
-			chosen = append(chosen, faults[i])
+			chosen = append(chosen, matching...)
 		}
 		return chosen, nil
 	})
@@ -91,9 +95,9 @@ func TestSimulation(t *testing.T) {
 		})
 	}
 	workers.Wait()
-	fmt.Printf("simulation: %d seeds from %d, %d failed, in %v: %d faults; acknowledged %d records, %d transactions, %d offset commits\n",
+	fmt.Printf("simulation: %d seeds from %d, %d failed, in %v: %d faults, %d probes of availability; acknowledged %d records, %d transactions, %d offset commits\n",
 		total.seeds.Load(), s.first, total.failures.Load(), brief(time.Since(began)),
-		total.faults.Load(), total.records.Load(), total.transactions.Load(), total.commits.Load())
+		total.faults.Load(), total.probes.Load(), total.records.Load(), total.transactions.Load(), total.commits.Load())
 }
 
 // hangTimeout is the real time after which a seed counts as hung: a goroutine

@@ -45,6 +45,7 @@ var brokerProperties = map[string]string{
 	"controller.socket.timeout.ms":            "8000",
 	"request.timeout.ms":                      "8000",
 	"controlled.shutdown.retry.backoff.ms":    "1000",
+	"replication.quota.window.num":            "3",
 	"leader.imbalance.check.interval.seconds": "15",
 }
 
@@ -64,8 +65,12 @@ type world struct {
 	changes  chan struct{}                 // signals a change in ZooKeeper, if somebody waits
 	alarm    atomic.Pointer[chan struct{}] // closed and replaced to wake idle clients
 
-	mu     sync.Mutex // also guards the machines
-	healed time.Time  // when the last fault ends
+	impairments impairments
+	assignments sync.Map // the latest znode.Assignment of each scratchTopic, by its id as text
+
+	mu       sync.Mutex // also guards the machines
+	tampered bool       // some records depend on a spare copy, see spareCopyLocked
+	healed   time.Time  // when the last fault ends
 }
 
 // simulate runs one seed inside a synctest bubble.
@@ -92,8 +97,10 @@ func simulate(seed uint64, allowed []fault, h *history, totals *totals) {
 	c := w.newClient(ctx, "check", rng.fork())
 	defer c.close()
 	if c.eventually(c.healthy) && c.eventually(c.createTopics) {
+		stopProbes := w.startProbes(rng.fork())
 		w.runWorkload(rng.fork())
 		w.heal()
+		stopProbes()
 		c.verify()
 	}
 }
@@ -112,6 +119,13 @@ func (w *world) startBrokers(rng *random) {
 		"auto.leader.rebalance.enable":  pick(rng, "true", "false"),
 		"log.flush.interval.ms":         pick(rng, "1000", "10000", "3600000"),
 		"log.roll.ms":                   pick(rng, "5000", "3600000"),
+	}
+	if w.injects("flip-record") || w.injects("remove-segment") {
+		chosen["log.scrub.interval.ms"] = fmt.Sprint((scrubInterval / 2).Milliseconds())
+		chosen["log.roll.ms"] = pick(rng, "2000", "5000")
+	}
+	if w.injects("flip-index") {
+		chosen["log.index.interval.bytes"] = "200"
 	}
 	brokers, dirs := pick[host](rng, 3, 3, 4, 4, 5), []string{"/data/a", "/data/b"}[:pick(rng, 1, 1, 2)]
 	w.history.add("setup", "%d brokers with log.dirs %v and %v", brokers, dirs, chosen)
@@ -154,6 +168,7 @@ func (w *world) runWorkload(rng *random) {
 		{"producer1", 1, idempotentProducer(eventsTopic)},
 		{"producer2", 0.7, idempotentProducer(compactedTopic)},
 		{"producer3", 0.7, idempotentProducer(expiringTopic, scratchTopic)},
+		{"pipeline", 0.4, pipelinedProducer},
 		{"txn1", 0.7, transactionalProducer},
 		{"txn2", 0.2, transactionalProducer},
 		{"member1", 0.6, groupMember},
@@ -213,6 +228,10 @@ func (w *world) znodeChanged(name string, n *jute.GetDataResponse) {
 		w.history.add("zookeeper", "%s-%s: leader %d, epoch %d, ISR %v, unverified %v", strings.Split(name, "/")[3], path.Base(parent), s.Leader, s.LeaderEpoch, s.ISR, s.Unverified)
 	case len(n.Data) > 0:
 		w.history.add("zookeeper", "%s = %s", name, n.Data)
+		if name == znode.TopicPath(scratchTopic) {
+			topic, _ := znode.DecodeTopic(n.Data) // the controller wrote it
+			w.assignments.Store(topic.ID.String(), topic.Partitions[0])
+		}
 		if parent == znode.ConfigPath(znode.TopicEntity) {
 			overrides, _ := znode.DecodeConfig(n.Data)
 			w.ledger.configure(base, overrides)
