@@ -48,6 +48,7 @@ var layers = []string{
 var decisions = []string{
 	"internal/security/acl",
 	"internal/cluster/controller/core",
+	"internal/cluster/balance",
 	"internal/coordinator/group",
 	"internal/coordinator/txn",
 	"internal/zk/keeper/acl.go", "internal/zk/keeper/apply.go", "internal/zk/keeper/container.go", "internal/zk/keeper/core.go", "internal/zk/keeper/path.go",

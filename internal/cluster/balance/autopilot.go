@@ -1,0 +1,73 @@
+package balance
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// The automatic mode stands still beyond either limit: so many missing brokers suggest a
+// network or ZooKeeper outage, and the others could not absorb their replicas.
+const (
+	mostMissing        = 10
+	mostMissingPercent = 40
+)
+
+// longestSettling bounds the wait after a broker joins, during which more may follow.
+const longestSettling = 30 * time.Second
+
+// Autopilot chooses the goal of the automatic mode. It measures absence from its own
+// first observation, so a new controller never takes a broker for long dead. The zero
+// value is ready to use.
+type Autopilot struct {
+	missing map[int32]time.Time // since when
+	alive   []int32
+	changed time.Time // when alive last changed
+}
+
+// Decision is what the automatic mode does now.
+type Decision struct {
+	Goal    Goal
+	Waiting string        // why it does less than balance the cluster, or ""
+	Recheck time.Duration // when a timer changes the decision; 0 if none runs
+}
+
+// Decide observes a snapshot. grace is how long a broker may be missing before its
+// replicas are rebuilt elsewhere.
+func (a *Autopilot) Decide(now time.Time, c *Cluster, grace time.Duration) Decision {
+	missing := c.Missing(nil)
+	var alive []int32
+	for _, b := range c.Brokers {
+		if b.Alive {
+			alive = append(alive, b.ID)
+		}
+	}
+	if a.missing == nil || !slices.Equal(alive, a.alive) {
+		a.alive, a.changed = alive, now
+	}
+	if a.missing == nil {
+		a.missing = map[int32]time.Time{}
+	}
+	if len(missing) > mostMissing || len(missing)*100 > len(c.Brokers)*mostMissingPercent {
+		clear(a.missing) // brokers that return last get a whole grace period
+		return Decision{Waiting: fmt.Sprintf("%d of %d brokers are missing", len(missing), len(c.Brokers))}
+	}
+	maps.DeleteFunc(a.missing, func(id int32, _ time.Time) bool { return !slices.Contains(missing, id) })
+	var d Decision
+	for _, id := range missing {
+		if _, ok := a.missing[id]; !ok {
+			a.missing[id] = now
+		}
+		if left := a.missing[id].Add(grace).Sub(now); left <= 0 {
+			d.Goal.Remove = append(d.Goal.Remove, id)
+		} else if d.Recheck == 0 || left < d.Recheck {
+			d.Recheck, d.Waiting = left, fmt.Sprintf("broker %d is missing; its replicas are rebuilt after %v", id, grace)
+		}
+	}
+	if left := a.changed.Add(min(grace, longestSettling)).Sub(now); d.Waiting == "" && left > 0 {
+		d.Recheck, d.Waiting = left, "the set of live brokers changed recently"
+	}
+	d.Goal.Balance = d.Waiting == ""
+	return d
+}

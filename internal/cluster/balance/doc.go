@@ -1,0 +1,21 @@
+// Package balance decides where replicas belong. [NewPlan] turns a snapshot of a
+// cluster and a [Goal] into moves, [Place] adjusts the assignment of a new topic, and
+// [Autopilot] chooses the goal of the automatic mode. Package mover executes plans.
+//
+// The package has no I/O, clock, lock or goroutine. Equal input gives equal output.
+//
+// Goals, in order of priority: racks; disk limits; replicas per topic; replicas in
+// total; bytes; preferred leaders per topic and in total; bytes across the log
+// directories of each broker. A broker without a rack counts as a rack of its own.
+//
+// Invariants:
+//  1. No step worsens a goal of higher priority, and each improves its own, so planning
+//     terminates and a balanced cluster gets an empty plan.
+//  2. A partition keeps its replication factor unless the goal changes it.
+//  3. A partition that is offline or being reassigned does not change. Nor does one
+//     that would keep an offline replica, because its reassignment could not finish.
+//  4. A reassignment in progress counts as finished, but its old replicas still take
+//     disk space. So do the replicas that the plan removes.
+//  5. A dead, cordoned or leaving broker gains no replica.
+//  6. A required move that is impossible is listed with its partition and reason.
+package balance
