@@ -19,7 +19,7 @@ var _ = register(API{
 
 func handleAlterPartitionReassignments(b *Broker, q *Request) {
 	in := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	if !q.Decode(in) {
+	if !q.Decode(in) || b.submitsIntent(q, &in.UnknownTags) {
 		return
 	}
 	b.background(q, func(ctx context.Context) {
@@ -38,7 +38,7 @@ func (b *Broker) reassign(ctx context.Context, requested []controller.Reassignme
 	r := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	r.ErrorMessage = new(string) // Kafka's is empty, not null
 	r.Topics = []kmsg.AlterPartitionAssignmentsResponseTopic{}
-	outcomes, err := b.Services.Reassign(ctx, requested)
+	outcomes, err := b.reassignUncordoned(ctx, requested)
 	if rejected := b.toError("reassigning partitions", err); rejected != nil {
 		message := rejected.Message
 		if message == "" {

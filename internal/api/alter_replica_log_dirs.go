@@ -56,6 +56,9 @@ func (b *Broker) moveReplica(tp wire.TopicPartition, dir string) wire.Code {
 		return wire.InvalidTopicException
 	}
 	p := b.Replicas.Partition(tp)
+	if b.Storage.Cordoned(dir) && (p == nil || p.Log() == nil || p.Log().Dir() != dir) {
+		return wire.InvalidReplicaAssignment
+	}
 	if p == nil || p.Log() == nil {
 		if err := b.Storage.Prefer(tp, dir); err != nil {
 			return storage.Code(err)

@@ -88,6 +88,8 @@ type Broker struct {
 	Controller Controller
 	// Services are the same controller's, for other brokers and administrators.
 	Services ControllerServices
+	// Balancer moves replicas while this broker is the active controller.
+	Balancer Balancer
 	// Controlled applies the active controller's requests.
 	Controlled Controlled
 	// ProducerIDs assigns producer ids.
@@ -118,6 +120,7 @@ type Broker struct {
 	}
 	advertised sync.Map // listener names whose address has been logged
 	creating   sync.Map // topics that are being created automatically
+	loads      brokerLoads
 }
 
 // Go runs f on a new goroutine, which Close waits for. Close cancels ctx. After Close,

@@ -129,7 +129,7 @@ func (b *Broker) growTopic(ctx context.Context, q *Request, t kmsg.CreatePartiti
 			return reject(wire.ReassignmentInProgress, "A partition reassignment is in progress for the topic '"+t.Topic+"'.")
 		}
 	}
-	added, err := b.planGrowth(t, topic)
+	added, err := b.planGrowth(t, topic, b.readCordons(ctx))
 	if err != nil || validateOnly {
 		return err
 	}
@@ -143,7 +143,7 @@ func (b *Broker) growTopic(ctx context.Context, q *Request, t kmsg.CreatePartiti
 	return nil
 }
 
-func (b *Broker) planGrowth(t kmsg.CreatePartitionsRequestTopic, topic znode.Topic) ([][]int32, error) {
+func (b *Broker) planGrowth(t kmsg.CreatePartitionsRequestTopic, topic znode.Topic, cordons cordons) ([][]int32, error) {
 	old := len(topic.Partitions)
 	grow := int(t.Count) - old
 	switch {
@@ -160,14 +160,21 @@ func (b *Broker) planGrowth(t kmsg.CreatePartitionsRequestTopic, topic znode.Top
 	if !ok || len(first.Replicas) == 0 {
 		return nil, reject(wire.UnknownServerError, "Unexpected existing replica assignment for topic '"+t.Topic+"', partition id 0 is missing.")
 	}
-	brokers := b.liveBrokers()
 	if t.Assignment == nil {
+		brokers, err := cordons.eligible(b.liveBrokers(), len(first.Replicas))
+		if err != nil {
+			return nil, err
+		}
 		start := controller.StartForGrowth(brokers, first.Replicas[0])
 		return controller.AssignReplicas(brokers, controller.Placement{
 			Partitions: grow, ReplicationFactor: len(first.Replicas), FirstPartition: old, Start: start, Shift: start,
 		})
 	}
-	return checkGrowth(t.Assignment, brokers, old, grow, len(first.Replicas))
+	added, err := checkGrowth(t.Assignment, b.liveBrokers(), old, grow, len(first.Replicas))
+	if err != nil {
+		return nil, err
+	}
+	return added, cordons.check(added...)
 }
 
 func checkGrowth(list []kmsg.CreatePartitionsRequestTopicAssignment, brokers []controller.BrokerRack, old, grow, factor int) ([][]int32, error) {

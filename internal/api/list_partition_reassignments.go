@@ -18,7 +18,7 @@ var _ = register(API{
 
 func handleListPartitionReassignments(b *Broker, q *Request) {
 	in := kmsg.NewPtrListPartitionReassignmentsRequest()
-	if !q.Decode(in) {
+	if !q.Decode(in) || b.asksBalance(q, &in.UnknownTags) {
 		return
 	}
 	b.background(q, func(ctx context.Context) {

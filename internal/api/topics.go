@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,7 +36,8 @@ func (b *Broker) planTopic(ctx context.Context, w topicRequest, names func() ([]
 	if b.Metadata.Topic(w.name) != nil {
 		return none, topicExists(w.name)
 	}
-	assignment, err := b.chooseReplicas(c, w)
+	cordons := b.readCordons(ctx)
+	assignment, err := b.chooseReplicas(c, cordons, w)
 	if err != nil {
 		return none, err
 	}
@@ -49,6 +49,9 @@ func (b *Broker) planTopic(ctx context.Context, w topicRequest, names func() ([]
 	}
 	if w.assignment != nil {
 		if assignment, err = checkAssignment(w.assignment); err != nil {
+			return none, err
+		}
+		if err := cordons.check(assignment...); err != nil {
 			return none, err
 		}
 	}
@@ -66,7 +69,7 @@ func topicExists(name string) *Error {
 	return reject(wire.TopicAlreadyExists, "Topic '"+name+"' already exists.")
 }
 
-func (b *Broker) chooseReplicas(c *config.Broker, w topicRequest) ([][]int32, error) {
+func (b *Broker) chooseReplicas(c *config.Broker, cordons cordons, w topicRequest) ([][]int32, error) {
 	if w.assignment != nil {
 		return nil, nil
 	}
@@ -80,11 +83,7 @@ func (b *Broker) chooseReplicas(c *config.Broker, w topicRequest) ([][]int32, er
 	if partitions > maxPartitions {
 		return nil, reject(wire.InvalidPartitions, fmt.Sprintf("Number of partitions must not be larger than %d.", maxPartitions))
 	}
-	brokers := b.liveBrokers()
-	return controller.AssignReplicas(brokers, controller.Placement{
-		Partitions: int(partitions), ReplicationFactor: int(factor),
-		Start: rand.IntN(max(1, len(brokers))), Shift: rand.IntN(max(1, len(brokers))),
-	})
+	return b.placeTopic(cordons, int(partitions), int(factor))
 }
 
 // maxPartitions bounds a topic: its znode must stay under jute.maxbuffer, and a client

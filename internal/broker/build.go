@@ -181,6 +181,7 @@ func (b *Broker) serve(ctx context.Context) error {
 		ZooKeeper:         dynconfig.NewStore(b.zk),
 		Controller:        b.controller,
 		Services:          b.controller,
+		Balancer:          b.startBalancer(),
 		Controlled:        local{b},
 		Replicas:          b.replicas,
 		Groups:            b.groups,

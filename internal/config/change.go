@@ -70,7 +70,7 @@ func checkDynamic(p *problems, layer map[string]string, perBroker bool) {
 			if !perBroker && Known(key) { // a setting of a SASL mechanism
 				p.add(NeedsBroker, key, fmt.Sprintf(needsBrokerText, key))
 			}
-		case plain && (d.Mode == ReadOnly || d.Ours):
+		case plain && d.Mode == ReadOnly:
 			p.add(NotDynamic, key, fmt.Sprintf("Cannot update these configs dynamically: Set(%s)", key))
 		case slices.Contains(listenerSecurityKeys, key):
 			p.add(NeedsListener, key, fmt.Sprintf(

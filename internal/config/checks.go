@@ -25,6 +25,7 @@ func (b *Broker) derive(p *problems) {
 	b.checkSecurity(p)
 	b.checkAuthorizer(p)
 	b.checkLogs(p)
+	b.checkCordon(p)
 	b.checkReplication(p)
 	b.checkRequests(p)
 	b.checkGroups(p)

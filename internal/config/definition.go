@@ -88,8 +88,8 @@ type Definition struct {
 	Unused bool
 	// DynamicOnly properties cannot be set in server.properties (DynamicConfig.Broker).
 	DynamicOnly bool
-	// Ours is a property that Kafka does not have; it is never described to
-	// clients.
+	// Ours is a property that Kafka does not have; it is described to clients only
+	// if it is dynamic and set.
 	Ours bool
 	// Legacy marks those of Ours that Kafka had before 3.0.
 	Legacy bool

@@ -6,7 +6,7 @@ import (
 )
 
 var (
-	brokerTable = makeTable(serverDefinitions, metricsDefinitions, uiDefinitions, clusterDefinitions, logDefinitions,
+	brokerTable = makeTable(serverDefinitions, metricsDefinitions, uiDefinitions, clusterDefinitions, balanceDefinitions, logDefinitions,
 		coordinatorDefinitions, shareDefinitions, securityDefinitions, unusedDefinitions, kraftDefinitions, legacyDefinitions)
 	topicTable = makeTable(topicDefinitions, shareTopicDefinitions)
 )

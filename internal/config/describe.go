@@ -38,7 +38,7 @@ func (b *Broker) Describe(keys []string) []Entry {
 		}
 	}
 	for key := range b.set {
-		if d := brokerTable.get(key); d == nil || !d.Ours {
+		if d := brokerTable.get(key); d == nil || !d.Ours || d.Mode != ReadOnly {
 			names[key] = true
 		}
 	}

@@ -39,12 +39,15 @@ type logDir struct {
 
 	flushTime stats.Histogram
 
-	failure    atomic.Pointer[error]
-	bulk       atomic.Bool  // one SyncAll replaces individual fsyncs
-	full       atomic.Bool  // see checkSpace
-	low        atomic.Bool  // unconfirmed topic configs apply, see mayUseUnconfirmed
-	tight      atomic.Bool  // too little space to reserve ahead
-	scarce     atomic.Bool  // the cleaner stops too
+	failure atomic.Pointer[error]
+	bulk    atomic.Bool // one SyncAll replaces individual fsyncs
+	full    atomic.Bool // see checkSpace
+	low     atomic.Bool // unconfirmed topic configs apply, see mayUseUnconfirmed
+	tight   atomic.Bool // too little space to reserve ahead
+	scarce  atomic.Bool // the cleaner stops too
+
+	usedPercent atomic.Int32 // of the file system
+
 	exhausted  atomic.Bool  // another process has filled the disk; checkpoints would fail
 	released   bool         // reserved space was released since tight was set; owned by the manager's tick
 	sinceCheck atomic.Int64 // bytes appended since checkSpace

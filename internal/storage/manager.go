@@ -285,7 +285,7 @@ func (m *Manager) everyLog() []*Log {
 }
 
 // Create creates a partition's log in the directory set by Prefer, or else in the
-// online one with the fewest logs. id may be zero, and a nil configuration means
+// one that emptiest picks. id may be zero, and a nil configuration means
 // Options.Topic. An existing log is returned, with ErrInconsistentTopicID if its topic
 // id differs.
 func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) (*Log, error) {
@@ -335,27 +335,6 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 		m.placed[d]++
 	}
 	return l, nil
-}
-
-// emptiest returns the online directory with the fewest logs, preferring those that
-// are not full.
-func (m *Manager) emptiest() *logDir {
-	if m.placed == nil && len(m.dirs) > 1 {
-		m.placed = map[*logDir]int{}
-		for _, l := range m.everyLog() {
-			m.placed[l.dir()]++
-		}
-	}
-	var best *logDir
-	for _, d := range m.dirs {
-		if !d.online() {
-			continue
-		}
-		if best == nil || best.full.Load() && !d.full.Load() || best.full.Load() == d.full.Load() && m.placed[d] < m.placed[best] {
-			best = d
-		}
-	}
-	return best
 }
 
 // newEmptyLog creates the directory of a new partition.

@@ -27,6 +27,7 @@ func (d *logDir) checkSpace() {
 		return // unknown; rely on write errors
 	}
 	keep := keepFree(total)
+	d.usedPercent.Store(int32((total - free) / max(total/100, 1)))
 	d.sinceCheck.Store(0)
 	d.tight.Store(free < 2*keep+reserveStep)
 	if low := free < max(min(total/4, maxLowSpace), 2*keep); d.low.Swap(low) != low && low {

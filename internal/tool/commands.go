@@ -41,6 +41,9 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		logfile.CheckLogCommand(),
 		logfile.RestoreRecordsCommand(),
 		admin.OffsetCheckerCommand(),
+		admin.StatusCommand(),
+		admin.RebalanceCommand(),
+		admin.DecommissionCommand(),
 		admin.WhyCommand(),
 		admin.AcceptLossCommand(),
 	}, service.Commands()...)

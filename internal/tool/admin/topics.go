@@ -20,11 +20,12 @@ func TopicsCommand() *cli.Command {
 	return &cli.Command{
 		Name: "topics", Script: "kafka-topics", Short: "Create, list, describe, grow, empty and delete topics",
 		Purpose: "This tool helps to create, delete, describe, or change a topic.",
-		Long:    "--empty deletes the records of a topic and keeps the topic, its configuration and its offsets: new records continue at the log end offset.",
+		Long:    "--empty deletes the records of a topic and keeps the topic, its configuration and its offsets: new records continue at the log end offset. --alter --replication-factor adds or removes replicas, of internal topics too, and waits until that is done; barnabas rebalance --cancel stops it.",
 		Example: []string{
 			"barnabas topics --bootstrap-server localhost:9092 --create --topic orders --partitions 3",
 			"barnabas topics --bootstrap-server localhost:9092 --describe --topic orders",
 			"barnabas topics --bootstrap-server localhost:9092 --empty --topic orders",
+			"barnabas topics --bootstrap-server localhost:9092 --alter --topic orders --replication-factor 3",
 		},
 		Options: []cli.Option{
 			{Name: "alter", Text: "Alter the number of partitions and replica assignment. Update the configuration of an existing topic via --alter is no longer supported here (the kafka-configs CLI supports altering topic configs with a --bootstrap-server option)."},
@@ -43,7 +44,7 @@ func TopicsCommand() *cli.Command {
 			{Name: "partition-size-limit-per-response", Arg: "Integer: maximum number of partitions in one response.", Text: "the maximum partition size to be included in one DescribeTopicPartitions response."},
 			{Name: "partitions", Arg: "Integer: # of partitions", Text: "The number of partitions for the topic being created or altered (WARNING: If partitions are increased for a topic that has a key, the partition logic or ordering of the messages will be affected). If not supplied for create, defaults to the cluster default."},
 			{Name: "replica-assignment", Arg: "String: broker_id_for_part1_replica1 : broker_id_for_part1_replica2 , broker_id_for_part2_replica1 : broker_id_for_part2_replica2 , ...", Text: "A list of manual partition-to-broker assignments for the topic being created or altered."},
-			{Name: "replication-factor", Arg: "Integer: replication factor", Text: "The replication factor for each partition in the topic being created. If not supplied, defaults to the cluster default."},
+			{Name: "replication-factor", Arg: "Integer: replication factor", Text: "The replication factor for each partition in the topic being created. If not supplied, defaults to the cluster default. With --alter, the new replication factor."},
 			{Name: "topic", Arg: "String: topic", Topic: true, Text: "The topic to create, alter, describe or delete. It also accepts a regular expression, except for --create option. Put topic name in double quotes and use the '\\' prefix to escape regular expression symbols; e.g. \"test\\.topic\"."},
 			{Name: "topic-id", Arg: "String: topic-id", Text: "The topic-id to describe."},
 			{Name: "topics-with-overrides", Text: "if set when describing topics, only show topics that have overridden configs"},
@@ -51,7 +52,7 @@ func TopicsCommand() *cli.Command {
 			{Name: "zookeeper", Arg: "String: hosts", Text: "DEPRECATED, The connection string for the zookeeper connection in the form host:port. Multiple hosts can be given to allow fail-over. (In Kafka's script up to 2.8.)"},
 			{Name: "under-min-isr-partitions", Text: "if set when describing topics, only show partitions whose isr count is less than the configured minimum."},
 			{Name: "under-replicated-partitions", Text: "if set when describing topics, only show under replicated partitions"},
-			cli.Yes,
+			throttleOption, cli.Yes,
 		},
 		Run: runTopics,
 	}
@@ -107,9 +108,15 @@ func checkTopics(a *cli.Args) error {
 		if a.Has("config") {
 			return cli.Usage("Option combination \"[[bootstrap-server], [config]]\" can't be used with option \"[alter]\" (the kafka-configs CLI supports altering topic configs with a --bootstrap-server option)")
 		}
-		if err := a.Require("partitions"); err != nil {
+		if err := a.Require("partitions"); err != nil && !a.Has("replication-factor") {
 			return err
 		}
+	}
+	factorActions := []string{"create"}
+	if a.Has("alter") && a.Count("zookeeper", "partitions", "replica-assignment") == 0 {
+		factorActions = append(factorActions, "alter")
+	} else if a.Has("throttle") {
+		return cli.Usage("--throttle applies only to --alter --replication-factor")
 	}
 	reports := []string{"under-replicated-partitions", "under-min-isr-partitions", "at-min-isr-partitions", "unavailable-partitions"}
 	for _, rule := range []struct {
@@ -119,7 +126,7 @@ func checkTopics(a *cli.Args) error {
 		{"config", without(topicActions, "alter", "create")},
 		{"delete-config", append(without(topicActions, "alter"), "bootstrap-server")},
 		{"partitions", without(topicActions, "alter", "create")},
-		{"replication-factor", without(topicActions, "create")},
+		{"replication-factor", without(topicActions, factorActions...)},
 		{"replica-assignment", without(topicActions, "create", "alter")},
 		{"under-replicated-partitions", append(without(topicActions, "describe"), "topics-with-overrides")},
 		{"under-min-isr-partitions", append(without(topicActions, "describe"), "topics-with-overrides")},
@@ -155,6 +162,8 @@ func runTopics(c *cli.Call) error {
 			return listTopics(c, admin)
 		case c.Args.Has("describe"):
 			return describeTopics(c, admin)
+		case c.Args.Has("alter") && c.Args.Has("replication-factor"):
+			return changeReplicationFactor(c, admin, k)
 		case c.Args.Has("alter"):
 			return growTopics(c, admin, k)
 		case c.Args.Has("empty"):

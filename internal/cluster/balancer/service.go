@@ -1,0 +1,219 @@
+package balancer
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/cluster/balance"
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/cluster/metadata"
+	"barnabas/internal/cluster/mover"
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
+)
+
+// The properties of the balancer.
+const (
+	autoKey      = "balance.auto.enable"
+	graceKey     = "balance.auto.grace.ms"
+	diskLimitKey = "balance.disk.limit.percent"
+	throttleKey  = "balance.throttle.bytes.per.second"
+)
+
+// Options are the arguments of [New].
+type Options struct {
+	BrokerID   int32
+	Config     *config.Dynamic
+	Metadata   *metadata.Cache
+	Controller *controller.Controller
+	ZooKeeper  *zookeeper.Client
+	// Address and Dialer reach the inter-broker listener of a broker, this one included.
+	Address func(broker int32) (string, bool)
+	Dialer  func() peer.Dialer
+	// AllBarnabas reports whether every live broker has identified itself as Barnabas.
+	AllBarnabas func() bool
+	// Capacity reports whether all of this broker's log directories are cordoned, and
+	// whether those that are not are all above the disk limit.
+	Capacity func() (cordoned, full bool)
+	Logger   *slog.Logger
+}
+
+// Service is a broker's balancer. It is safe for concurrent use.
+type Service struct {
+	o       Options
+	backend *backend
+	wake    chan struct{} // capacity 1; the intent or the configuration changed
+	report  atomic.Pointer[report]
+}
+
+// report is the outcome of the last step.
+type report struct {
+	progress mover.Progress
+	paused   string
+}
+
+// New returns a Service that does nothing until Run.
+func New(o Options) *Service {
+	s := &Service{o: o, wake: make(chan struct{}, 1)}
+	s.backend = &backend{o: &s.o, store: dynconfig.NewStore(o.ZooKeeper)}
+	s.backend.mu.conns = map[int32]*peer.Conn{}
+	s.report.Store(&report{})
+	return s
+}
+
+func signal(ch chan<- struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
+}
+
+// stored is the content of the intent's znode.
+type stored struct {
+	mover.Intent
+	exists  bool
+	version int32
+}
+
+// pending reports whether an operator waits for the intent. The automatic mode stores an
+// empty one.
+func (in stored) pending() bool { return in.Cancel || !in.Goal.IsZero() }
+
+func (s *Service) load(ctx context.Context) (stored, error) {
+	data, stat, err := s.backend.store.Get(ctx, znode.BalanceIntent)
+	if errors.Is(err, jute.ErrNoNode) {
+		return stored{}, nil
+	}
+	in := stored{exists: true, version: stat.Version}
+	if err == nil && json.Unmarshal(data, &in.Intent) != nil {
+		s.o.Logger.Warn("ignoring malformed znode", "path", znode.BalanceIntent)
+		in.Intent = mover.Intent{}
+	}
+	return in, err
+}
+
+func (s *Service) save(ctx context.Context, in stored) (err error) {
+	data, _ := json.Marshal(in.Intent) // cannot fail for these types
+	if in.exists {
+		_, err = s.backend.store.Set(ctx, znode.BalanceIntent, data, in.version)
+		return err
+	}
+	return s.backend.store.CreateRecursive(ctx, znode.BalanceIntent, data)
+}
+
+func conflict(err error) bool {
+	return errors.Is(err, jute.ErrBadVersion) || errors.Is(err, jute.ErrNodeExists) || errors.Is(err, jute.ErrNoNode)
+}
+
+// Status describes the balancer. Active controller only.
+func (s *Service) Status(ctx context.Context) (mover.Status, error) {
+	if !s.o.Controller.IsActive() {
+		return mover.Status{}, wire.NotController
+	}
+	c, r := s.o.Config.Load(), s.report.Load()
+	status := mover.Status{Auto: c.Bool(autoKey), Paused: r.paused, Progress: r.progress, DiskLimit: c.Int(diskLimitKey)}
+	in, err := s.load(ctx)
+	if in.pending() {
+		status.Intent = &in.Intent
+	}
+	return status, err
+}
+
+// identifyTime is how long a broker that has just registered may take to identify itself.
+const identifyTime = 3 * time.Second
+
+func (s *Service) mixed(ctx context.Context) bool {
+	for deadline := time.Now().Add(identifyTime); !s.o.AllBarnabas(); {
+		if time.Now().After(deadline) || !sleep(ctx, 50*time.Millisecond) {
+			return true
+		}
+	}
+	return false
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// Submit adds to the stored intent, or cancels it, and cordons the brokers to remove.
+// Active controller only. A goal that cannot be reached is INVALID_REPLICA_ASSIGNMENT.
+func (s *Service) Submit(ctx context.Context, request mover.Intent) (mover.Status, error) {
+	if !s.o.Controller.IsActive() {
+		return mover.Status{}, wire.NotController
+	}
+	for {
+		in, err := s.load(ctx)
+		switch {
+		case err != nil:
+			return mover.Status{}, err
+		case !in.exists && s.mixed(ctx):
+			return mover.Status{Mixed: true}, nil
+		case request.Cancel:
+			request.Goal.Remove = slices.Concat(request.Goal.Remove, in.Goal.Remove)
+			in.Intent = mover.Intent{Cancel: true}
+		default:
+			in.Intent = mover.Intent{Goal: in.Goal.Merge(request.Goal), Throttle: cmp.Or(request.Throttle, in.Throttle), ElectAll: in.ElectAll || request.ElectAll}
+			if err := s.check(ctx, in.Intent, request.Goal.Balance); err != nil {
+				return mover.Status{}, err
+			}
+		}
+		if err := s.cordon(ctx, request.Goal.Remove, !request.Cancel); err != nil {
+			return mover.Status{}, err
+		}
+		if err = s.save(ctx, in); conflict(err) {
+			continue
+		}
+		signal(s.wake)
+		if err != nil {
+			return mover.Status{}, err
+		}
+		s.o.Logger.Info("balancing requested", "rebalance", request.Goal.Balance, "remove", request.Goal.Remove,
+			"replication_factors", request.Goal.Factors, "cancel", request.Cancel)
+		return s.Status(ctx)
+	}
+}
+
+func (s *Service) check(ctx context.Context, in mover.Intent, rebalance bool) error {
+	if in.Throttle < 0 || slices.ContainsFunc(in.Goal.Remove, func(id int32) bool { return id < 0 }) {
+		return &controller.Error{Code: wire.InvalidRequest, Message: "Throttles and broker ids must not be negative."}
+	}
+	c, err := mover.Snapshot(ctx, s.backend)
+	if err != nil {
+		return err
+	}
+	goal := in.Goal
+	goal.Balance, goal.DiskLimit = false, cmp.Or(goal.DiskLimit, s.o.Config.Load().Int(diskLimitKey))
+	plan := balance.NewPlan(c, goal)
+	goal.Balance = rebalance
+	if err := balance.Check(c, goal, &plan); err != nil {
+		return &controller.Error{Code: wire.InvalidReplicaAssignment, Message: err.Error()}
+	}
+	return nil
+}
+
+// cordon sets or removes the cordon of whole brokers.
+func (s *Service) cordon(ctx context.Context, brokers []int32, on bool) error {
+	for _, id := range brokers {
+		if err := mover.Cordon(ctx, s.backend, id, on); err != nil {
+			return fmt.Errorf("changing the cordon of broker %d: %w", id, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,266 @@
+package mover
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"barnabas/internal/cluster/balance"
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Client is a Backend on the Admin API, as Kafka 2.4 and later serve it.
+type Client struct{ Kafka *kgo.Client }
+
+// Request implements Backend.
+func (c Client) Request(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
+	return c.Kafka.Broker(int(broker)).Request(ctx, r)
+}
+
+// Metadata implements Backend. It asks the controller, whose metadata lags least.
+func (c Client) Metadata(ctx context.Context) (*balance.Cluster, error) {
+	request := kmsg.NewPtrMetadataRequest()
+	request.Topics = []kmsg.MetadataRequestTopic{}
+	r, err := request.RequestWith(ctx, c.Kafka)
+	if err != nil {
+		return nil, err
+	}
+	if r.ControllerID < 0 {
+		return nil, wire.NotController
+	}
+	if r, err = kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.Kafka.Broker(int(r.ControllerID))); err != nil {
+		return nil, err
+	}
+	cluster := &balance.Cluster{Controller: r.ControllerID}
+	for _, b := range r.Brokers {
+		broker := balance.Broker{ID: b.NodeID, Address: net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))}
+		if b.Rack != nil {
+			broker.Rack = *b.Rack
+		}
+		cluster.Brokers = append(cluster.Brokers, broker)
+	}
+	for _, t := range r.Topics {
+		for _, p := range t.Partitions {
+			if t.Topic != nil && len(p.Replicas) > 0 {
+				cluster.Partitions = append(cluster.Partitions, balance.Partition{TopicPartition: wire.TopicPartition{Topic: *t.Topic, Partition: p.Partition},
+					Replicas: p.Replicas, ISR: p.ISR, Offline: p.OfflineReplicas, Leader: p.Leader})
+			}
+		}
+	}
+	return cluster, nil
+}
+
+// Reassignments implements Backend.
+func (c Client) Reassignments(ctx context.Context) (list []Ongoing, err error) {
+	r, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, c.Kafka)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range r.Topics {
+		for _, p := range t.Partitions {
+			list = append(list, Ongoing{wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}, p.Replicas, p.AddingReplicas, p.RemovingReplicas})
+		}
+	}
+	return list, codeError(r.ErrorCode, r.ErrorMessage)
+}
+
+// Reassign implements Backend.
+func (c Client) Reassign(ctx context.Context, moves []balance.Move) (map[wire.TopicPartition]error, error) {
+	request := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	for i, m := range moves {
+		if i == 0 || moves[i-1].Topic != m.Topic {
+			request.Topics = append(request.Topics, kmsg.AlterPartitionAssignmentsRequestTopic{Topic: m.Topic})
+		}
+		t := &request.Topics[len(request.Topics)-1]
+		t.Partitions = append(t.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: m.Partition, Replicas: m.To})
+	}
+	r, err := request.RequestWith(ctx, c.Kafka)
+	if err != nil {
+		return nil, err
+	}
+	rejected := map[wire.TopicPartition]error{}
+	for _, t := range r.Topics {
+		for _, p := range t.Partitions {
+			rejected[wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = codeError(p.ErrorCode, p.ErrorMessage)
+		}
+	}
+	return rejected, codeError(r.ErrorCode, r.ErrorMessage)
+}
+
+// ElectPreferred implements Backend.
+func (c Client) ElectPreferred(ctx context.Context, parts []wire.TopicPartition) error {
+	request := kmsg.NewPtrElectLeadersRequest()
+	for i, tp := range parts {
+		if i == 0 || parts[i-1].Topic != tp.Topic {
+			request.Topics = append(request.Topics, kmsg.ElectLeadersRequestTopic{Topic: tp.Topic})
+		}
+		t := &request.Topics[len(request.Topics)-1]
+		t.Partitions = append(t.Partitions, tp.Partition)
+	}
+	r, err := request.RequestWith(ctx, c.Kafka)
+	if err != nil {
+		return err
+	}
+	return codeError(r.ErrorCode, nil)
+}
+
+// Configs implements Backend.
+func (c Client) Configs(ctx context.Context, resources []Resource, keys []string) (map[Resource]map[string]string, error) {
+	configs := map[Resource]map[string]string{}
+	for batch := range slices.Chunk(resources, 500) {
+		request := kmsg.NewPtrDescribeConfigsRequest()
+		for _, r := range batch {
+			request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: r.Type, ResourceName: r.Name, ConfigNames: keys})
+		}
+		response, err := request.RequestWith(ctx, c.Kafka)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range response.Resources {
+			if err := codeError(r.ErrorCode, r.ErrorMessage); err != nil && !errors.Is(err, wire.UnknownTopicOrPartition) {
+				return nil, err
+			}
+			props := map[string]string{}
+			for _, entry := range r.Configs {
+				if entry.Source == kmsg.ConfigSourceDefaultConfig {
+					continue
+				}
+				if props[entry.Name] = ""; entry.Value != nil {
+					props[entry.Name] = *entry.Value
+				}
+			}
+			configs[Resource{r.ResourceType, r.ResourceName}] = props
+		}
+	}
+	return configs, nil
+}
+
+// SetConfig implements Backend.
+func (c Client) SetConfig(ctx context.Context, r Resource, changes map[string]string) error {
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: r.Type, ResourceName: r.Name}
+	for _, key := range slices.Sorted(maps.Keys(changes)) {
+		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete}
+		if value := changes[key]; value != "" {
+			change.Op, change.Value = kmsg.IncrementalAlterConfigOpSet, &value
+		}
+		resource.Configs = append(resource.Configs, change)
+	}
+	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	request.Resources = append(request.Resources, resource)
+	response, err := request.RequestWith(ctx, c.Kafka)
+	if err != nil {
+		return err
+	}
+	for _, r := range response.Resources {
+		if err := codeError(r.ErrorCode, r.ErrorMessage); !errors.Is(err, wire.UnknownTopicOrPartition) {
+			return err
+		}
+	}
+	return nil
+}
+
+// Status returns the state of the controller's balancer, or nil if it has none.
+func (c Client) Status(ctx context.Context) (*Status, error) {
+	request := kmsg.NewPtrListPartitionReassignmentsRequest()
+	request.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{}
+	request.UnknownTags.Set(Tag, nil)
+	r, err := request.RequestWith(ctx, c.Kafka)
+	if err != nil {
+		return nil, err
+	}
+	return decodeStatus(&r.UnknownTags, r.ErrorCode, r.ErrorMessage)
+}
+
+// Submit hands an intent to the controller. It reports false, and nothing has changed, if
+// the controller cannot run it and the caller must.
+func (c Client) Submit(ctx context.Context, in Intent) (accepted bool, err error) {
+	request := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	data, _ := json.Marshal(in) // cannot fail for these types
+	request.UnknownTags.Set(Tag, data)
+	r, err := request.RequestWith(ctx, c.Kafka)
+	if err != nil {
+		return false, err
+	}
+	status, err := decodeStatus(&r.UnknownTags, r.ErrorCode, r.ErrorMessage)
+	return err == nil && status != nil && !status.Mixed, err
+}
+
+func decodeStatus(tags *kmsg.Tags, code int16, message *string) (status *Status, err error) {
+	err = codeError(code, message)
+	tags.Each(func(tag uint32, value []byte) {
+		if tag == Tag && err == nil {
+			err = json.Unmarshal(value, &status)
+		}
+	})
+	return status, err
+}
+
+// Quorum is the replicated metadata quorum.
+type Quorum struct {
+	Leader int32   `json:"leader"`
+	Voters []int32 `json:"voters"`
+	// Lagging are the voters that the leader has not heard from for voterSilence.
+	Lagging []int32 `json:"lagging,omitempty"`
+}
+
+const voterSilence = 10 * time.Second
+
+// Quorum describes the metadata quorum, or returns nil if no live broker serves
+// DescribeQuorum.
+func (c Client) Quorum(ctx context.Context, cluster *balance.Cluster) (*Quorum, error) {
+	var failure error
+	for _, b := range cluster.Brokers {
+		if !b.Alive {
+			continue
+		}
+		q, err := c.quorumOf(ctx, c.Kafka.Broker(int(b.ID)))
+		if q != nil {
+			return q, nil
+		}
+		failure = errors.Join(failure, err)
+	}
+	return nil, failure
+}
+
+func (c Client) quorumOf(ctx context.Context, broker *kgo.Broker) (*Quorum, error) {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	request := kmsg.NewPtrDescribeQuorumRequest()
+	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, broker)
+	if err != nil || !slices.ContainsFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == request.Key() }) {
+		return nil, err
+	}
+	request.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	r, err := request.RequestWith(ctx, broker)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range r.Topics {
+		for _, p := range t.Partitions {
+			if err := codeError(p.ErrorCode, p.ErrorMessage); err != nil {
+				return nil, err
+			}
+			q := &Quorum{Leader: p.LeaderID}
+			var latest int64 // by the leader's clock
+			for _, voter := range p.CurrentVoters {
+				latest = max(latest, voter.LastFetchTimestamp)
+			}
+			for _, voter := range p.CurrentVoters {
+				if voter.ReplicaID != p.LeaderID && latest-voter.LastFetchTimestamp > voterSilence.Milliseconds() {
+					q.Lagging = append(q.Lagging, voter.ReplicaID)
+				}
+				q.Voters = append(q.Voters, voter.ReplicaID)
+			}
+			return q, nil
+		}
+	}
+	return nil, codeError(r.ErrorCode, r.ErrorMessage)
+}

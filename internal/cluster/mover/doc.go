@@ -1,0 +1,16 @@
+// Package mover executes the plans of package balance: it paces and throttles moves,
+// reports their progress, and elects the preferred leaders. The same [Mover] runs in a
+// command, over the Admin API ([Client]), and in the controller (package balancer).
+//
+// A Mover keeps nothing that a successor needs. It marks the throttles that it sets, and
+// a successor takes over the marked throttles and the reassignments that they name. It
+// has no lock and belongs to one goroutine. The goroutines of [Snapshot] end with it.
+//
+// Invariants:
+//  1. A move starts only if a later snapshot than its plan's shows the same replicas,
+//     a leader, and every replica that stays in sync.
+//  2. Reassignments that others started are never changed.
+//  3. Throttle rates and replica lists that an operator set are never changed.
+//  4. A throttle is set before its move starts, and removed before Progress.Idle.
+//  5. A reassignment is canceled only while an original replica is in sync.
+package mover

@@ -1,0 +1,423 @@
+package mover
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	"barnabas/internal/cluster/balance"
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// movesPerBroker bounds the copies that a broker sends, and those that it receives.
+	movesPerBroker = 8
+	// logMovesPerBroker bounds a broker's copies between its directories.
+	logMovesPerBroker = 2
+	mostMoves         = 1000
+	// metadataLag is how long metadata may take to show what the controller did.
+	metadataLag = 5 * time.Second
+)
+
+// Mover takes a cluster to a goal, one Step at a time.
+type Mover struct {
+	backend   Backend
+	throttles throttles
+	loaded    bool
+
+	goal    balance.Goal
+	plan    balance.Plan // what has not started
+	flights map[flightKey]*flight
+	// foreign has the partitions that others were reassigning, until metadata shows the result.
+	foreign map[wire.TopicPartition]*flight
+	elect   []wire.TopicPartition
+	meter   meter
+}
+
+// flightKey names a reassignment, with broker -1, or one broker's log move.
+type flightKey struct {
+	wire.TopicPartition
+	broker int32
+}
+
+// flight is a move that has started.
+type flight struct {
+	balance.Move
+	log      *balance.LogMove // set instead of Move
+	seen     time.Time        // when it was last known to be in progress
+	lag      int64            // bytes left
+	leastLag int64
+	improved time.Time // when leastLag fell
+}
+
+// New returns a Mover that has no goal.
+func New(b Backend) *Mover {
+	return &Mover{backend: b, throttles: throttles{backend: b}, flights: map[flightKey]*flight{}, foreign: map[wire.TopicPartition]*flight{}}
+}
+
+// Pause returns how long to wait after a snapshot and step that took this long, so that
+// a large cluster is polled less often.
+func Pause(took time.Duration) time.Duration {
+	return min(max(4*took, 250*time.Millisecond), 5*time.Second)
+}
+
+// Step advances toward an intent, given a new snapshot. After an error it can be called
+// again. A goal that shrinks lets the moves in flight finish; Intent.Cancel stops them.
+func (m *Mover) Step(ctx context.Context, now time.Time, c *balance.Cluster, in Intent) (Progress, error) {
+	if err := m.adopt(ctx, now, c); err != nil {
+		return Progress{}, fmt.Errorf("reading throttles: %w", err)
+	}
+	goal := balance.Goal{}.Merge(in.Goal)
+	if in.Cancel {
+		goal = balance.Goal{}
+	}
+	changed := !reflect.DeepEqual(goal, m.goal)
+	if changed {
+		m.goal, m.plan = goal, balance.Plan{}
+	}
+	var p Progress
+	m.track(now, c)
+	if err := m.cancel(ctx, c, in.Cancel); err != nil {
+		return p, fmt.Errorf("canceling moves: %w", err)
+	}
+	if err := m.start(ctx, now, c, in.Throttle, &p); err != nil {
+		return p, err
+	}
+	if changed || len(m.flights) == 0 {
+		m.replan(c, &p)
+	}
+	p.Idle = len(m.flights) == 0 && m.plan.Empty()
+	m.explain(now, c, &p)
+	p.Done = p.Idle && len(p.Waiting) == 0
+	if err := m.electLeaders(ctx, c, p.Done && in.ElectAll); err != nil {
+		return Progress{}, fmt.Errorf("electing leaders: %w", err)
+	}
+	m.measure(now, &p)
+	if p.Idle {
+		if err := m.throttles.setRate(ctx, 0); err != nil {
+			return Progress{}, fmt.Errorf("removing throttles: %w", err)
+		}
+		m.meter = meter{}
+	}
+	return p, nil
+}
+
+// adopt takes over what a predecessor started.
+func (m *Mover) adopt(ctx context.Context, now time.Time, c *balance.Cluster) error {
+	if m.loaded {
+		return nil
+	}
+	named, err := m.throttles.load(ctx, c)
+	if err != nil {
+		return err
+	}
+	m.loaded = true
+	for i := range c.Partitions {
+		p := &c.Partitions[i]
+		if named[p.TopicPartition] && p.Reassigning() {
+			m.launch(now, flight{Move: balance.Move{Topic: p.Topic, Partition: p.Partition, To: p.Replicas,
+				From: slices.Concat(balance.Without(p.Replicas, p.Adding), p.Removing), Bytes: p.Size * int64(len(p.Adding))}})
+		}
+		for _, l := range p.Logs {
+			if from := p.Log(l.Broker, false); l.Future && from != nil && m.throttles.rate != 0 {
+				m.launch(now, flight{log: &balance.LogMove{Topic: p.Topic, Partition: p.Partition, Broker: l.Broker, From: from.Dir, To: l.Dir, Bytes: p.Size}})
+			}
+		}
+	}
+	return nil
+}
+
+func (f *flight) key() flightKey {
+	if f.log != nil {
+		return flightKey{f.log.TopicPartition(), f.log.Broker}
+	}
+	return flightKey{f.TopicPartition(), -1}
+}
+
+func (m *Mover) launch(now time.Time, f flight) {
+	if f.log != nil {
+		f.Bytes = f.log.Bytes
+	}
+	f.seen, f.improved, f.lag, f.leastLag = now, now, f.Bytes, f.Bytes
+	m.flights[f.key()] = &f
+}
+
+// ordered returns the flights in a stable order.
+func (m *Mover) ordered() []*flight {
+	return slices.SortedFunc(maps.Values(m.flights), func(a, b *flight) int {
+		if order := balance.ComparePartitions(a.key().TopicPartition, b.key().TopicPartition); order != 0 {
+			return order
+		}
+		return int(a.key().broker) - int(b.key().broker)
+	})
+}
+
+// observe updates a flight from a snapshot.
+func (f *flight) observe(now time.Time, p *balance.Partition) (active, finished bool) {
+	remaining := func(broker int32, future bool) int64 {
+		if l := p.Log(broker, future); l != nil {
+			return max(0, p.Size-l.Size)
+		}
+		return p.Size
+	}
+	if f.log != nil {
+		current, future := p.Log(f.log.Broker, false), p.Log(f.log.Broker, true)
+		active, finished = future != nil, future == nil && current != nil && current.Dir == f.log.To
+		f.lag = remaining(f.log.Broker, true)
+	} else if same := slices.Equal(p.Replicas, f.To); same {
+		// The union of old and new replicas equals a target that only adds.
+		synced := len(balance.Without(balance.Without(f.To, f.From), p.ISR)) == 0
+		active, finished, f.lag = p.Reassigning(), !p.Reassigning() && synced, 0
+		for _, id := range p.Adding {
+			f.lag += remaining(id, false)
+		}
+	}
+	if active {
+		f.seen = now
+	}
+	if f.lag < f.leastLag {
+		f.leastLag, f.improved = f.lag, now
+	}
+	return active, finished
+}
+
+// track retires the flights that have finished or vanished.
+func (m *Mover) track(now time.Time, c *balance.Cluster) {
+	for _, f := range m.ordered() {
+		p := c.Partition(f.key().TopicPartition)
+		if p == nil {
+			delete(m.flights, f.key())
+			continue
+		}
+		switch active, finished := f.observe(now, p); {
+		case finished:
+			m.meter.moves, m.meter.bytes = m.meter.moves+1, m.meter.bytes+f.Bytes
+			m.elect = append(m.elect, p.TopicPartition)
+			delete(m.flights, f.key())
+		case !active && now.Sub(f.seen) > metadataLag:
+			delete(m.flights, f.key())
+		}
+	}
+	for i := range c.Partitions {
+		if p := &c.Partitions[i]; p.Reassigning() && m.flights[flightKey{p.TopicPartition, -1}] == nil {
+			m.foreign[p.TopicPartition] = &flight{Move: balance.Move{To: p.Replicas}, seen: now}
+		}
+	}
+	maps.DeleteFunc(m.foreign, func(tp wire.TopicPartition, f *flight) bool {
+		p := c.Partition(tp)
+		return p == nil || !p.Reassigning() && (slices.Equal(p.Replicas, f.To) || now.Sub(f.seen) > metadataLag)
+	})
+}
+
+// cancel stops all flights, or those that wait for a dead broker that is being removed.
+func (m *Mover) cancel(ctx context.Context, c *balance.Cluster, all bool) error {
+	doomed := func(id int32) bool { return slices.Contains(m.goal.Remove, id) && !c.Alive(id) }
+	var moves []balance.Move
+	for _, f := range m.ordered() {
+		p := c.Partition(f.key().TopicPartition)
+		switch {
+		case f.log != nil:
+			if all && c.Alive(f.log.Broker) {
+				if err := m.moveLog(ctx, f.log.Broker, p.TopicPartition, f.log.From); err != nil {
+					return err
+				}
+				delete(m.flights, f.key())
+			}
+		case !all && !slices.ContainsFunc(f.To, doomed) || !p.Reassigning() || !slices.Equal(p.Replicas, f.To):
+		case p.Leader >= 0 && len(balance.Without(p.ISR, p.Adding)) > 0:
+			moves = append(moves, balance.Move{Topic: p.Topic, Partition: p.Partition})
+		}
+	}
+	if len(moves) == 0 {
+		return nil
+	}
+	rejected, err := m.backend.Reassign(ctx, moves)
+	for _, move := range moves {
+		if key := (flightKey{move.TopicPartition(), -1}); err == nil && rejected[key.TopicPartition] == nil {
+			f := m.flights[key]
+			m.foreign[key.TopicPartition] = &flight{Move: balance.Move{To: f.From}, seen: f.seen}
+			delete(m.flights, key)
+		}
+	}
+	return err
+}
+
+// whyNotYet returns why a move cannot start now, or "".
+func whyNotYet(c *balance.Cluster, p *balance.Partition, move balance.Move) string {
+	if p.Leader < 0 || !c.Alive(p.Leader) {
+		return "it has no leader"
+	}
+	for _, id := range move.To {
+		if !c.Alive(id) {
+			return fmt.Sprintf("broker %d is down", id)
+		}
+		if p.On(id) && !slices.Contains(p.ISR, id) {
+			return fmt.Sprintf("its replica on broker %d is not in sync", id)
+		}
+	}
+	return ""
+}
+
+// admit takes from the plan the moves that can start now, and drops the stale ones.
+func (m *Mover) admit(now time.Time, c *balance.Cluster, progress *Progress) (moves []balance.Move) {
+	sending, receiving := map[int32]int{}, map[int32]int{}
+	count := func(move balance.Move) {
+		for _, id := range balance.Without(move.To, move.From) {
+			sending[c.Partition(move.TopicPartition()).Leader]++
+			receiving[id]++
+		}
+	}
+	for _, f := range m.flights {
+		count(f.Move) // empty for a log move
+	}
+	m.plan.Moves = slices.DeleteFunc(m.plan.Moves, func(move balance.Move) bool {
+		if len(m.flights) >= mostMoves {
+			return false
+		}
+		tp := move.TopicPartition()
+		p, adding := c.Partition(tp), balance.Without(move.To, move.From)
+		if p == nil || p.Reassigning() || !slices.Equal(p.Replicas, move.From) || m.foreign[tp] != nil || m.flights[flightKey{tp, -1}] != nil ||
+			slices.ContainsFunc(adding, func(id int32) bool { return c.Broker(id) == nil || c.Broker(id).Cordoned }) {
+			return true
+		}
+		if why := whyNotYet(c, p, move); why != "" {
+			progress.wait("%s cannot move yet: %s", tp, why)
+			return false
+		}
+		if slices.ContainsFunc(adding, func(id int32) bool { return max(receiving[id], sending[p.Leader]) >= movesPerBroker }) {
+			return false
+		}
+		count(move)
+		moves = append(moves, move)
+		m.launch(now, flight{Move: move})
+		return true
+	})
+	return moves
+}
+
+// admitLogs is admit for log moves.
+func (m *Mover) admitLogs(now time.Time, c *balance.Cluster) (moves []balance.LogMove) {
+	busy := map[int32]int{}
+	for key := range m.flights {
+		busy[key.broker]++
+	}
+	m.plan.LogMoves = slices.DeleteFunc(m.plan.LogMoves, func(move balance.LogMove) bool {
+		p := c.Partition(move.TopicPartition())
+		if p == nil || p.Log(move.Broker, false) == nil || p.Log(move.Broker, false).Dir != move.From {
+			return true
+		}
+		if busy[move.Broker] >= logMovesPerBroker {
+			return false
+		}
+		busy[move.Broker]++
+		moves = append(moves, move)
+		m.launch(now, flight{log: &move})
+		return true
+	})
+	return moves
+}
+
+// start begins as many moves as pacing allows, and updates the throttles.
+func (m *Mover) start(ctx context.Context, now time.Time, c *balance.Cluster, rate int64, p *Progress) error {
+	moves, logMoves := m.admit(now, c, p), m.admitLogs(now, c)
+	var throttled []balance.Move
+	for _, f := range m.ordered() {
+		throttled = append(throttled, f.Move)
+	}
+	if len(m.flights) > 0 {
+		if err := m.throttles.setRate(ctx, rate); err != nil {
+			return fmt.Errorf("setting the throttle: %w", err)
+		}
+	}
+	if err := m.throttles.setLists(ctx, c, throttled); err != nil {
+		return fmt.Errorf("setting the throttled replicas: %w", err)
+	}
+	for _, move := range logMoves {
+		if err := m.moveLog(ctx, move.Broker, move.TopicPartition(), move.To); err != nil {
+			p.wait("broker %d did not move %s to %s: %v", move.Broker, move.TopicPartition(), move.To, err)
+		}
+	}
+	if len(moves) == 0 {
+		return nil
+	}
+	for _, move := range moves {
+		for _, broker := range slices.Sorted(maps.Keys(move.Dirs)) {
+			// The broker rejects this but remembers the directory. If not, it chooses one.
+			_ = m.moveLog(ctx, broker, move.TopicPartition(), move.Dirs[broker])
+		}
+	}
+	rejected, err := m.backend.Reassign(ctx, moves)
+	if err != nil {
+		return fmt.Errorf("starting moves: %w", err)
+	}
+	for _, move := range moves {
+		if err := rejected[move.TopicPartition()]; err != nil { // its flight expires, which delays the retry
+			p.wait("the controller rejected the move of %s: %v", move.TopicPartition(), err)
+		}
+	}
+	return nil
+}
+
+func (m *Mover) moveLog(ctx context.Context, broker int32, tp wire.TopicPartition, dir string) error {
+	request := kmsg.NewPtrAlterReplicaLogDirsRequest()
+	request.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: dir,
+		Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: tp.Topic, Partitions: []int32{tp.Partition}}}}}
+	response, err := m.backend.Request(ctx, broker, request)
+	if err != nil {
+		return err
+	}
+	for _, t := range response.(*kmsg.AlterReplicaLogDirsResponse).Topics {
+		for _, p := range t.Partitions {
+			return codeError(p.ErrorCode, nil)
+		}
+	}
+	return nil
+}
+
+// replan replaces the plan. Balancing without a broker that may return would move
+// replicas twice, so only required moves are planned while one is missing.
+func (m *Mover) replan(c *balance.Cluster, p *Progress) {
+	goal := m.goal
+	if missing := c.Missing(goal.Remove); goal.Balance && len(missing) > 0 {
+		goal.Balance = false
+		p.wait("brokers %v are down; start or decommission them", missing)
+	}
+	if m.plan = (balance.Plan{}); !goal.IsZero() {
+		m.plan = balance.NewPlan(c, goal)
+		p.Planned = reasons(&m.plan)
+	}
+}
+
+// electLeaders runs preferred elections for the partitions that moved, or for all.
+func (m *Mover) electLeaders(ctx context.Context, c *balance.Cluster, all bool) error {
+	var parts []wire.TopicPartition
+	consider := func(p *balance.Partition) {
+		if p != nil && !p.Reassigning() && p.Leader >= 0 && p.Leader != p.Replicas[0] && slices.Contains(p.ISR, p.Replicas[0]) && c.Alive(p.Replicas[0]) {
+			parts = append(parts, p.TopicPartition)
+		}
+	}
+	if all {
+		for i := range c.Partitions {
+			consider(&c.Partitions[i])
+		}
+	} else {
+		for _, tp := range slices.Compact(m.elect) {
+			consider(c.Partition(tp))
+		}
+	}
+	for batch := range slices.Chunk(parts, mostMoves) {
+		if err := m.backend.ElectPreferred(ctx, batch); err != nil {
+			return err
+		}
+	}
+	m.elect = nil
+	return nil
+}
+
+// Discard drops the moves that have not started, so that the next Step starts none.
+func (m *Mover) Discard() { m.plan = balance.Plan{} }

@@ -1,0 +1,120 @@
+package mover
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"barnabas/internal/cluster/balance"
+)
+
+const (
+	// stallTime is how long a move may copy without reducing its lag before it is reported.
+	stallTime = 30 * time.Second
+	// mostWaiting bounds Progress.Waiting.
+	mostWaiting = 10
+)
+
+// Progress is the state of a run.
+type Progress struct {
+	Moves    int   `json:"moves"` // finished, in flight and planned
+	Finished int   `json:"finished"`
+	Moving   int   `json:"moving"`
+	Bytes    int64 `json:"bytes"`
+	Copied   int64 `json:"copied_bytes"`
+	// SecondsLeft is an estimate from the rate so far, or -1.
+	SecondsLeft int64 `json:"seconds_left"`
+	// Waiting says what keeps the run from advancing.
+	Waiting []string `json:"waiting,omitempty"`
+
+	// Planned counts the moves of a plan that this step made, by reason.
+	Planned map[balance.Reason]int `json:"-"`
+	// Idle reports that nothing is in flight, planned or throttled.
+	Idle bool `json:"-"`
+	// Done reports that the goal is reached, too.
+	Done bool `json:"-"`
+}
+
+func (p *Progress) wait(format string, args ...any) {
+	if len(p.Waiting) < mostWaiting {
+		p.Waiting = append(p.Waiting, fmt.Sprintf(format, args...))
+	}
+}
+
+func (p Progress) String() string {
+	s := fmt.Sprintf("%d of %d moves finished, %d in flight, %s of %s copied", p.Finished, p.Moves, p.Moving, balance.FormatBytes(p.Copied), balance.FormatBytes(p.Bytes))
+	if p.SecondsLeft > 0 {
+		s += fmt.Sprintf(", about %v left", time.Duration(p.SecondsLeft)*time.Second)
+	}
+	return s
+}
+
+func reasons(plan *balance.Plan) map[balance.Reason]int {
+	counts := map[balance.Reason]int{}
+	for _, move := range plan.Moves {
+		counts[move.Reason]++
+	}
+	for _, move := range plan.LogMoves {
+		counts[move.Reason]++
+	}
+	return counts
+}
+
+// meter counts the finished moves of a run.
+type meter struct {
+	moves int
+	bytes int64
+	began time.Time
+	base  int64 // bytes that a predecessor had copied
+}
+
+func (m *Mover) measure(now time.Time, p *Progress) {
+	p.Finished, p.Moving, p.SecondsLeft = m.meter.moves, len(m.flights), -1
+	p.Moves = p.Finished + p.Moving + len(m.plan.Moves) + len(m.plan.LogMoves)
+	p.Bytes, p.Copied = m.meter.bytes, m.meter.bytes
+	for _, f := range m.flights {
+		p.Bytes, p.Copied = p.Bytes+max(f.Bytes, f.lag), p.Copied+max(0, f.Bytes-f.lag)
+	}
+	for _, move := range m.plan.Moves {
+		p.Bytes += move.Bytes
+	}
+	for _, move := range m.plan.LogMoves {
+		p.Bytes += move.Bytes
+	}
+	if m.meter.began.IsZero() {
+		m.meter.began, m.meter.base = now, p.Copied
+	}
+	if copied := p.Copied - m.meter.base; copied > 0 {
+		p.SecondsLeft = int64(now.Sub(m.meter.began).Seconds() * float64(p.Bytes-p.Copied) / float64(copied))
+	}
+}
+
+// explain adds to Progress.Waiting what the flights and the goal wait for.
+func (m *Mover) explain(now time.Time, c *balance.Cluster, progress *Progress) {
+	for _, f := range m.ordered() {
+		p := c.Partition(f.key().TopicPartition)
+		if why := whyNotYet(c, p, balance.Move{To: balance.Without(f.To, p.Adding)}); why != "" {
+			progress.wait("the move of %s is stalled: %s", p.TopicPartition, why)
+			f.improved = now
+		} else if i := slices.IndexFunc(p.Adding, func(id int32) bool { return !c.Alive(id) }); i >= 0 {
+			progress.wait("the move of %s is stalled: broker %d is down", p.TopicPartition, p.Adding[i])
+			f.improved = now
+		} else if now.Sub(f.improved) >= stallTime {
+			progress.wait("the move of %s is not catching up; raise the throttle above the rate at which its brokers' moving partitions are written", p.TopicPartition)
+		}
+	}
+	for _, b := range m.plan.Blocked {
+		if b.Required() {
+			progress.wait("cannot move %s", b)
+		}
+	}
+	if !progress.Idle || m.goal.IsZero() {
+		return
+	}
+	for i := range c.Partitions {
+		p := &c.Partitions[i]
+		if m.foreign[p.TopicPartition] != nil && (m.goal.Factors[p.Topic] > 0 || slices.ContainsFunc(m.goal.Remove, p.On)) {
+			progress.wait("another reassignment of %s must finish first", p.TopicPartition)
+		}
+	}
+}

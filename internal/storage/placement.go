@@ -1,0 +1,65 @@
+package storage
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Cordoned reports whether cordoned.log.dirs includes the log directory at path.
+func (m *Manager) Cordoned(path string) bool { return m.config.Load().Cordoned(path) }
+
+// significantLogs is the size below which this broker's logs are not what fills a disk.
+const significantLogs = 1 << 30
+
+// Capacity reports whether all log directories are cordoned, and whether its logs have
+// filled all the others above the disk limit.
+func (m *Manager) Capacity() (cordoned, full bool) {
+	open := slices.DeleteFunc(slices.Clone(m.dirs), func(d *logDir) bool { return m.Cordoned(d.path) })
+	if len(open) == 0 || slices.ContainsFunc(open, func(d *logDir) bool { return d.online() && !m.aboveLimit(d) }) {
+		return len(open) == 0, false
+	}
+	var size int64
+	for _, l := range m.Logs() {
+		size += l.Size()
+	}
+	return false, size >= significantLogs
+}
+
+func (m *Manager) aboveLimit(d *logDir) bool {
+	return int(d.usedPercent.Load()) > m.config.Load().Int("balance.disk.limit.percent")
+}
+
+// clearlyEmptier is the difference in percentage points that breaks a tie between
+// directories. A smaller one may be two readings of one file system.
+const clearlyEmptier = 10
+
+// emptiest returns the best online directory for a new log: one that is not full, not
+// cordoned, below the disk limit, has the fewest logs and the most space, in that order.
+// An assigned replica must be created even if all are cordoned.
+func (m *Manager) emptiest() *logDir {
+	if m.placed == nil && len(m.dirs) > 1 {
+		m.placed = map[*logDir]int{}
+		for _, l := range m.everyLog() {
+			m.placed[l.dir()]++
+		}
+	}
+	rank := func(d *logDir) int {
+		switch {
+		case d.full.Load():
+			return 3
+		case m.Cordoned(d.path):
+			return 2
+		case m.aboveLimit(d):
+			return 1
+		}
+		return 0
+	}
+	var best *logDir
+	for _, d := range m.dirs {
+		if d.online() && (best == nil ||
+			cmp.Or(rank(d)-rank(best), m.placed[d]-m.placed[best], int(d.usedPercent.Load()-best.usedPercent.Load())/clearlyEmptier) < 0) {
+			best = d
+		}
+	}
+	return best
+}

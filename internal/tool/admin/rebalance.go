@@ -1,0 +1,234 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"barnabas/internal/cluster/balance"
+	"barnabas/internal/cluster/mover"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// mostPlanned bounds the moves of a plan in text output.
+const mostPlanned = 30
+
+const movesHelp = "Under a Barnabas controller the moves continue if this command is interrupted. " +
+	"If any broker is Apache Kafka, this command drives them: after an interruption, run it again or with --cancel."
+
+var throttleOption = cli.Option{Name: "throttle", Arg: "Long: bytes per second", Ours: true,
+	Text: "The rate at which each broker sends, and receives, moving replicas. The default is the controller's balance.throttle.bytes.per.second, or 32 MiB/s. A replication throttle that is already set takes precedence."}
+
+var moveOptions = []cli.Option{
+	localBootstrap, cli.CommandConfig, throttleOption,
+	{Name: "execute", Text: "Run the plan to the end and elect the preferred leaders."},
+	{Name: "cancel", Text: "Stop all moves of rebalance, decommission and topics --replication-factor. Finished moves stay."},
+	{Name: "disk-limit", Arg: "Integer: percent", Text: "How full a disk may be. The default is the controller's balance.disk.limit.percent, or 80."},
+}
+
+// RebalanceCommand evens out a cluster. Kafka has no counterpart.
+func RebalanceCommand() *cli.Command {
+	return &cli.Command{
+		Name: "rebalance", Short: "Even out replicas, leaders and disks with few moves",
+		Purpose: "This tool plans the moves that spread partitions over racks, relieve full disks, empty cordoned log directories, and even out replicas, leaders and bytes. Without --execute it changes nothing.",
+		Long:    movesHelp,
+		Example: []string{"barnabas rebalance --bootstrap-server localhost:9092", "barnabas rebalance --bootstrap-server localhost:9092 --execute"},
+		Options: moveOptions,
+		Run:     func(c *cli.Call) error { return runMoves(c, RebalanceIntent()) },
+	}
+}
+
+// RebalanceIntent returns the intent of the rebalance command.
+func RebalanceIntent() mover.Intent {
+	return mover.Intent{Goal: balance.Goal{Balance: true, EmptyCordoned: true}, ElectAll: true}
+}
+
+// DecommissionCommand drains brokers. Kafka has no counterpart.
+func DecommissionCommand() *cli.Command {
+	return &cli.Command{
+		Name: "decommission", Short: "Move all replicas off a live or dead broker",
+		Purpose: "This tool cordons a broker, moves its replicas to the others, and says when it is safe to turn off. The broker may be dead. Without --execute it changes nothing.",
+		Long:    "The broker stays cordoned until --cancel. The exit status is 2 if it is drained but still needed for the cluster's metadata. " + movesHelp,
+		Example: []string{"barnabas decommission --bootstrap-server localhost:9092 --broker 3", "barnabas decommission --bootstrap-server localhost:9092 --broker 3 --execute"},
+		Options: append([]cli.Option{{Name: "broker", Arg: "String: broker ids", Required: true, Text: "The broker, or several separated by commas."}}, moveOptions...),
+		Run: func(c *cli.Call) error {
+			if err := c.Args.Require("broker"); err != nil {
+				return err
+			}
+			var goal balance.Goal
+			for text := range strings.SplitSeq(strings.Join(c.Args.All("broker"), ","), ",") {
+				id, err := strconv.ParseUint(strings.TrimSpace(text), 10, 31)
+				if err != nil {
+					return cli.Usage("--broker takes broker ids, not %q.", text)
+				}
+				goal = goal.Merge(balance.Goal{Remove: []int32{int32(id)}})
+			}
+			return runMoves(c, mover.Intent{Goal: goal})
+		},
+	}
+}
+
+// movesResult is the JSON output of the commands that move replicas.
+type movesResult struct {
+	Plan     *balance.Plan `json:"plan,omitempty"`
+	Executed bool          `json:"executed"`
+	Canceled bool          `json:"canceled,omitempty"`
+	Brokers  []removal     `json:"brokers,omitempty"`
+}
+
+// removal says whether a drained broker can be turned off.
+type removal struct {
+	Broker int32  `json:"broker"`
+	Safe   bool   `json:"safe_to_turn_off"`
+	Note   string `json:"note"`
+}
+
+func parseThrottle(c *cli.Call) (int64, error) {
+	throttle, given, err := c.Args.Integer("throttle", 63)
+	if err == nil && given && throttle < 1 {
+		err = cli.Usage("--throttle must be at least 1 byte per second.")
+	}
+	return throttle, err
+}
+
+func runMoves(c *cli.Call, intent mover.Intent) (err error) {
+	if len(c.Args.Rest) > 0 {
+		return cli.Usage("Unexpected argument %q.", c.Args.Rest[0])
+	}
+	if err := c.Args.Exclude("cancel", "execute", "throttle", "disk-limit"); err != nil {
+		return err
+	}
+	if intent.Throttle, err = parseThrottle(c); err != nil {
+		return err
+	}
+	limit, given, err := c.Args.Integer("disk-limit", 32)
+	if err != nil {
+		return err
+	} else if given && (limit < 10 || limit > 100) {
+		return cli.Usage("--disk-limit must be between 10 and 100 percent.")
+	}
+	intent.Goal.DiskLimit, intent.Cancel = int(limit), c.Args.Has("cancel")
+	return c.WithAdmin(func(_ *kadm.Client, k *kgo.Client) error {
+		if intent.Cancel {
+			return cancelIntent(c, mover.Client{Kafka: k}, intent)
+		}
+		return planAndMove(c, k, intent, c.Args.Has("execute"))
+	})
+}
+
+// PlanMoves returns the plan for a goal, or the reason why the goal is rejected.
+func PlanMoves(ctx context.Context, k *kgo.Client, goal balance.Goal) (*balance.Plan, error) {
+	client := mover.Client{Kafka: k}
+	cluster, err := mover.Snapshot(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	status, err := client.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if status != nil {
+		goal.DiskLimit = cmp.Or(goal.DiskLimit, status.DiskLimit)
+		if status.Intent != nil {
+			goal = balance.Goal{Remove: status.Intent.Goal.Remove}.Merge(goal)
+		}
+	}
+	plan := balance.NewPlan(cluster, goal)
+	if err := balance.Check(cluster, goal, &plan); err != nil {
+		return &plan, cli.Errorf("%v; nothing was changed", err)
+	}
+	return &plan, checkMinISR(ctx, client, &plan)
+}
+
+func planAndMove(c *cli.Call, k *kgo.Client, intent mover.Intent, execute bool) error {
+	plan, err := PlanMoves(c.Context, k, intent.Goal)
+	if err != nil {
+		if plan != nil && len(plan.Blocked) > 1 {
+			printSome(c, "Impossible moves", plan.Blocked, mostPlanned, balance.Blocked.String)
+		}
+		return err
+	}
+	printPlan(c, plan)
+	result, client := movesResult{Plan: plan, Executed: execute}, mover.Client{Kafka: k}
+	if execute {
+		if err := runIntent(c, client, intent); err != nil {
+			return err
+		}
+		if result.Brokers, err = verifyGoal(c, client, intent.Goal); err != nil {
+			return err
+		}
+		c.Printf("Finished.\n")
+	} else if !plan.Empty() || len(intent.Goal.Remove) > 0 {
+		c.Printf("Nothing was changed. Add --execute to run this plan.\n")
+	}
+	for _, r := range result.Brokers {
+		c.Printf("%s\n", r.Note)
+	}
+	if c.JSON {
+		err = c.PrintJSON(result)
+	}
+	if err == nil && slices.ContainsFunc(result.Brokers, func(r removal) bool { return !r.Safe }) {
+		return &cli.ExitError{Code: exitDegraded}
+	}
+	return err
+}
+
+func printPlan(c *cli.Call, plan *balance.Plan) {
+	printSome(c, "Moves", plan.Moves, mostPlanned, func(m balance.Move) string {
+		return fmt.Sprintf("%s: %v -> %v, %s (%s)", m.TopicPartition(), m.From, m.To, balance.FormatBytes(m.Bytes), m.Reason)
+	})
+	printSome(c, "Moves between log directories", plan.LogMoves, mostPlanned, func(m balance.LogMove) string {
+		return fmt.Sprintf("%s on broker %d: %s -> %s, %s (%s)", m.TopicPartition(), m.Broker, m.From, m.To, balance.FormatBytes(m.Bytes), m.Reason)
+	})
+	printSome(c, "Impossible moves", plan.Blocked, mostPlanned, balance.Blocked.String)
+	if plan.Empty() {
+		c.Printf("Nothing to move.\n")
+	} else {
+		c.Printf("The plan copies %d replicas, %s in all.\n", plan.Copies+len(plan.LogMoves), balance.FormatBytes(plan.Bytes))
+	}
+}
+
+// changeReplicationFactor is topics --alter --replication-factor.
+func changeReplicationFactor(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
+	factor, _, err := c.Args.Integer("replication-factor", 32)
+	if err != nil {
+		return err
+	}
+	if factor < 1 || factor > 32767 {
+		return cli.Errorf("The replication factor must be between 1 and 32767 inclusive")
+	}
+	intent := mover.Intent{Goal: balance.Goal{Factors: map[string]int{}}}
+	if intent.Throttle, err = parseThrottle(c); err != nil {
+		return err
+	}
+	names, _, err := topicsNamed(c, admin)
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	for _, name := range names {
+		intent.Goal.Factors[name] = int(factor)
+	}
+	return planAndMove(c, k, intent, true)
+}
+
+// checkMinISR rejects a plan that shrinks a partition below min.insync.replicas.
+func checkMinISR(ctx context.Context, client mover.Client, plan *balance.Plan) error {
+	shrinking := slices.DeleteFunc(slices.Clone(plan.Moves), func(m balance.Move) bool { return len(m.To) >= len(m.From) })
+	var topics []mover.Resource
+	for _, m := range shrinking {
+		topics = append(topics, mover.TopicResource(m.Topic))
+	}
+	configs, err := client.Configs(ctx, slices.Compact(topics), []string{minISRKey})
+	for _, m := range shrinking {
+		if least, _ := strconv.Atoi(configs[mover.TopicResource(m.Topic)][minISRKey]); least > len(m.To) {
+			return cli.Errorf("topic %s has %s=%d, so writes with acks=all would fail; lower that first. Nothing was changed", m.Topic, minISRKey, least)
+		}
+	}
+	return err
+}
