@@ -22,6 +22,7 @@ type limits struct {
 // usage is what limits knows of one connection. It is guarded by Server.mu.
 type usage struct {
 	outside bool
+	relayed bool // only the leader knows its session, and evicts it if necessary
 	evicted bool
 	active  time.Time // of the last request other than a ping
 	input   int       // bytes buffered for an incomplete frame
@@ -57,7 +58,7 @@ func (s *Server) evictIdleLocked(now time.Time) bool {
 	for c := range s.mu.conns {
 		rank, cl := 0, c.client
 		switch {
-		case !c.usage.outside:
+		case !c.usage.outside || c.usage.relayed:
 			continue
 		case cl.session == nil:
 		case cl.outstanding > 0 || now.Sub(c.usage.active) < minIdle || len(s.mu.core.tree.ephemerals[cl.session.id]) > 0:

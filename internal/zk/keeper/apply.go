@@ -25,8 +25,11 @@ func (c *core) apply(t *txn, now time.Time) {
 		return
 	}
 	switch t.op {
+	case opRejectSession:
+		c.sendExpired(t.client)
+		return
 	case jute.OpCreateSession:
-		t.session.fresh = false
+		t.session.fresh, t.session.imported = false, false
 		if t.client != nil {
 			t.client.lastOp, t.client.lastXid, t.client.lastZxid, t.client.lastReply = shortNames[t.op], 0, c.lastZxid, now
 			c.sendConnected(t.client)

@@ -21,8 +21,9 @@ const firstChunk = 16 << 10
 // conn is a client connection. One goroutine waits for its first frame; then either a
 // poller or a reader and a writer goroutine serve it.
 type conn struct {
-	s    *Server
-	addr string
+	s      *Server
+	addr   string
+	origin Origin
 	polled
 
 	// Guarded by s.mu.
@@ -49,13 +50,12 @@ var errMalformed = errors.New("keeper: malformed frame")
 func (c *conn) begin() {
 	nc := c.nc
 	hello, err := c.hello(nc)
-	if err != nil || hello == nil {
+	if err != nil || hello == nil || !c.servedLocally(nc, hello) {
 		c.logEnd(err)
 		_ = nc.Close()
 		c.s.detach(c)
 		return
 	}
-	c.identifyCertificate(nc)
 	first := func() {
 		c.s.step(func(core *core, now time.Time) { core.connect(c.client, hello, now) })
 		notify(c.s.timer)
@@ -103,16 +103,29 @@ func (c *conn) hello(nc net.Conn) (*jute.ConnectRequest, error) {
 	return r, nil
 }
 
-// identifyCertificate adds the x509 identity of a verified client certificate.
-func (c *conn) identifyCertificate(nc net.Conn) {
-	secure, ok := nc.(*tls.Conn)
-	if !ok {
-		return
+// servedLocally adds the identity of the client's certificate and reports whether this
+// server serves the connection. If another member does, it returns when that has ended.
+func (c *conn) servedLocally(nc net.Conn, hello *jute.ConnectRequest) bool {
+	from := c.origin
+	if secure, ok := nc.(*tls.Conn); ok && from.Hops == 0 {
+		if certs := secure.ConnectionState().PeerCertificates; len(certs) > 0 { // the TLS configuration has verified them
+			from.X509 = keystore.SubjectName(certs[0])
+		}
 	}
-	if certs := secure.ConnectionState().PeerCertificates; len(certs) > 0 { // the TLS configuration has verified them
-		id := jute.ID{Scheme: "x509", ID: keystore.SubjectName(certs[0])}
-		c.s.step(func(core *core, _ time.Time) { core.identify(c.client, id) })
+	if from.X509 != "" {
+		c.s.step(func(core *core, _ time.Time) { core.identify(c.client, jute.ID{Scheme: "x509", ID: from.X509}) })
 	}
+	if c.s.replication == nil {
+		return true
+	}
+	var e jute.Encoder
+	start := e.BeginFrame()
+	hello.Encode(&e)
+	e.EndFrame(start)
+	setRelayed := func(v bool) { c.s.step(func(*core, time.Time) { c.usage.relayed = v }) }
+	setRelayed(true)
+	defer setRelayed(false)
+	return c.s.replication.Forward(nc, from, e.B)
 }
 
 // linger ends the output and discards input, such as the newline after a word,

@@ -18,7 +18,7 @@ type containerPolicy struct {
 
 // expireNodes deletes containers that lost their last child, and expired TTL nodes.
 func (c *core) expireNodes(now time.Time) {
-	if len(c.tree.expirable) == 0 || c.failed {
+	if len(c.tree.expirable) == 0 || c.failed || c.following {
 		return
 	}
 	left := c.containers.perCheck

@@ -28,6 +28,8 @@ type core struct {
 	containers             containerPolicy
 	auth                   Authentication
 	nonceKey               []byte // random for each run
+	replicated             bool   // see replicated.go
+	following              bool   // another member leads, or none
 
 	tree     *tree
 	lastZxid int64 // of the last applied transaction
@@ -143,11 +145,7 @@ func newCore(img image, seed []byte, o Options, now time.Time) *core {
 		c.zxid = (img.zxid>>32 + 1) << 32
 	}
 	c.lastZxid = c.zxid
-	for _, r := range firstRecords() { // ZooKeeper before 3.5 had no /zookeeper/config
-		if c.tree.nodes[r.path] == nil {
-			c.tree.put(r)
-		}
-	}
+	c.tree.addFirstRecords()
 	c.tree.loadQuotas()
 	c.lastSession = firstSession(now) - 1
 	for id, timeout := range img.sessions {
@@ -247,8 +245,14 @@ func (c *core) advance(t *txn, now time.Time) {
 // their connections are closed without a reply, as in a crash. All later writes are
 // rejected.
 func (c *core) commitFailed(b *batch, now time.Time) {
-	c.inFlight, c.failed = nil, true
-	for _, t := range append(b.txns, c.pending...) {
+	c.failed, c.pending = true, append(b.txns, c.pending...)
+	c.abortPending(now)
+}
+
+// abortPending discards the prepared writes and closes their connections.
+func (c *core) abortPending(now time.Time) {
+	c.inFlight = nil
+	for _, t := range c.pending {
 		for _, r := range t.session.queue {
 			if r.client != nil {
 				c.done(r)
@@ -266,7 +270,9 @@ func (c *core) commitFailed(b *batch, now time.Time) {
 func (c *core) unprepare(t *txn, now time.Time) {
 	switch t.op {
 	case jute.OpCreateSession:
-		c.removeSession(t.session)
+		if t.session.fresh {
+			c.removeSession(t.session)
+		}
 	case jute.OpCloseSession:
 		t.session.closing = false
 		c.expiry.touch(t.session, now, t.session.timeout)
@@ -366,7 +372,7 @@ func (c *core) take(r *request) {
 }
 
 func (c *core) done(r *request) {
-	if r.op == jute.OpCreateSession {
+	if r.op == jute.OpCreateSession || r.op == opRejectSession {
 		return // it was not counted
 	}
 	r.client.outstanding--

@@ -2,8 +2,9 @@
 // ZooKeeper 3.8 and stores its tree in that server's file formats.
 //
 // It owns the znode tree, sessions, watches, quotas, the store and client connections.
-// It does not support ensembles (reconfig) or Kerberos, and it rejects deleteContainer
-// from clients, which ZooKeeper accepts from anyone. It knows nothing about Kafka.
+// It does not support reconfig or Kerberos, and it rejects deleteContainer from clients,
+// which ZooKeeper accepts from anyone. It knows nothing about Kafka. A Replica is a Server
+// without a store, whose batches package quorum replicates.
 //
 // # Structure
 //
@@ -68,8 +69,8 @@
 // memory.
 //
 // Only a torn write at the end of the newest log, which was never acknowledged, is
-// truncated (tail.go). Any other invalid entry, a gap between the snapshot and the
-// first log, or the lack of a valid snapshot is ErrCorrupt, and no file is changed. If
+// truncated (tail.go). Any other invalid entry, a log that is missing before another,
+// or the lack of a valid snapshot is ErrCorrupt, and no file is changed. If
 // the newest snapshot is corrupt, recovery uses the previous one, whose logs are
 // retained. filestore_test.go and recovery_test.go list the cases.
 package keeper

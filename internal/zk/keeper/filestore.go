@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 
 	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/jute"
 )
 
 // The files of a store, in Options.Dir. The directory "version-2" is in Apache
@@ -40,6 +41,13 @@ const (
 	minLogged     = 16 << 20 // bytes of log before a snapshot is worth taking
 )
 
+// A member of a quorum keeps its files in QuorumSubdir, and has a regular file in place of
+// StoreSubdir, so that no single server starts in its directory.
+const (
+	StoreSubdir  = dataSubdir
+	QuorumSubdir = "quorum"
+)
+
 // fileStore keeps the state in transaction logs and snapshots.
 //
 // A commit is one write and one fsync of the newest log. Extending a file costs an
@@ -58,6 +66,7 @@ type fileStore struct {
 	first     bool     // no log exists, so the next one is log.1
 	end       int64    // position of the next entry
 	allocated int64    // preallocated size of log
+	lastZxid  int64    // of the last entry in the logs; 0: unknown
 	commits   int      // since this store was opened
 	scratch   []byte
 
@@ -76,7 +85,13 @@ type fileStore struct {
 // openFiles opens or creates the store in dir. Only the lock file is written before
 // the first commit.
 func openFiles(fsys vfs.FS, dir string, logger *slog.Logger) (*fileStore, error) {
+	if ok, _ := vfs.Exists(fsys, filepath.Join(dir, QuorumSubdir)); ok {
+		return nil, fmt.Errorf("%w: %s", ErrReplicated, dir)
+	}
 	data := filepath.Join(dir, dataSubdir)
+	if info, err := fsys.Stat(data); err == nil && !info.IsDir() {
+		return nil, fmt.Errorf("%w: %s", ErrReplicated, dir)
+	}
 	unsynced, err := missingParents(fsys, data)
 	if err == nil {
 		err = fsys.MkdirAll(data, 0o700)
@@ -84,6 +99,14 @@ func openFiles(fsys vfs.FS, dir string, logger *slog.Logger) (*fileStore, error)
 	if err != nil {
 		return nil, fmt.Errorf("keeper: %w", err)
 	}
+	lock, err := lockDir(fsys, dir)
+	if err != nil {
+		return nil, err
+	}
+	return &fileStore{fs: fsys, dir: dir, logger: logger, lock: lock, unsynced: unsynced}, nil
+}
+
+func lockDir(fsys vfs.FS, dir string) (io.Closer, error) {
 	lock, err := fsys.Lock(filepath.Join(dir, lockFile))
 	switch {
 	case errors.Is(err, vfs.ErrLocked):
@@ -91,7 +114,7 @@ func openFiles(fsys vfs.FS, dir string, logger *slog.Logger) (*fileStore, error)
 	case err != nil:
 		return nil, fmt.Errorf("keeper: %w", err)
 	}
-	return &fileStore{fs: fsys, dir: dir, logger: logger, lock: lock, unsynced: unsynced}, nil
+	return lock, nil
 }
 
 // missingParents lists the directories that gain an entry when dir is created.
@@ -182,21 +205,22 @@ func (s *fileStore) commit(b *batch) error {
 	if secret != nil {
 		defer func() { _ = secret.Close() }() // fsynced or discarded
 	}
-	buf := s.scratch[:0]
-	first := int64(0)
+	first := slices.IndexFunc(b.txns, func(t *txn) bool { return t.zxid != 0 })
+	if err := s.roll(b.txns[first].zxid); err != nil {
+		return fmt.Errorf("%w: %w", errNotWritten, err)
+	}
+	buf, last := s.scratch[:0], s.lastZxid
+	var mark []byte
+	if s.end == headerSize && last != 0 {
+		mark = previousLogMark(last)
+	}
 	for _, t := range b.txns {
 		if t.zxid != 0 {
-			if first == 0 {
-				first = t.zxid
-			}
-			buf = appendEntry(buf, t, len(buf) > 0)
+			buf, last, mark = appendEntry(buf, t, mark), t.zxid, sameCommitMark
 		}
 	}
 	if s.scratch = buf; cap(buf) > 1<<20 {
 		s.scratch = nil
-	}
-	if err := s.roll(first); err != nil {
-		return fmt.Errorf("%w: %w", errNotWritten, err)
 	}
 	if _, err := s.log.WriteAt(buf, s.end); err != nil {
 		return s.rollback(err)
@@ -211,7 +235,7 @@ func (s *fileStore) commit(b *batch) error {
 	if err := syncConcurrently(syncs); err != nil {
 		return fmt.Errorf("keeper: %w", err)
 	}
-	s.unsynced = nil
+	s.unsynced, s.lastZxid = nil, last
 	s.end += int64(len(buf))
 	s.logged.Add(int64(len(buf)))
 	if s.commits++; s.commits >= spareAfter && s.end+spareSize/2 > s.allocated {
@@ -464,6 +488,9 @@ func (s *fileStore) replayLog(f vfs.File, img *image) (tail logTail, size int64,
 		return tail, size, fmt.Errorf("%w: invalid transaction log header", ErrCorrupt)
 	case len(head) == headerSize:
 		in.skip(headerSize)
+		if err := s.checkFollows(in, img); err != nil {
+			return tail, size, err
+		}
 		entries := make(chan []entry, 8)
 		go func() {
 			defer close(entries)
@@ -478,6 +505,7 @@ func (s *fileStore) replayLog(f vfs.File, img *image) (tail logTail, size int64,
 			}
 		}
 	}
+	s.lastZxid = max(s.lastZxid, lastZxid)
 	if err == nil {
 		tail, err = in.tail()
 	}
@@ -489,6 +517,25 @@ func (s *fileStore) replayLog(f vfs.File, img *image) (tail logTail, size int64,
 			"or truncate the file to %[2]d bytes and remove later logs to discard the acknowledged transactions from there on", ErrCorrupt, tail.pos, err)
 	}
 	return tail, size, nil
+}
+
+// checkFollows returns an error if the first entry of a log shows that transactions
+// between img and it are missing. Our zxids have gaps, so the entry names its predecessor.
+// Apache ZooKeeper logs every zxid of an epoch.
+func (s *fileStore) checkFollows(in *window, img *image) error {
+	first, err := in.entry()
+	if first == nil {
+		return err
+	}
+	previous := previousLog(first)
+	if zxid := decodeHeader(jute.NewDecoder(first)).zxid; s.readOnly && img.secret == nil && previous == 0 && zxid>>32 == img.zxid>>32 {
+		previous = zxid - 1
+	}
+	if previous > img.zxid {
+		return fmt.Errorf("%w: an earlier transaction log is missing or truncated: this one follows zxid %#x, but the files before it end at %#x",
+			ErrCorrupt, previous, img.zxid)
+	}
+	return nil
 }
 
 // entry is one transaction of a log.

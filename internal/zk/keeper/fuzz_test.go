@@ -101,7 +101,7 @@ func FuzzEntries(f *testing.F) {
 		{zxid: 5, session: s, op: jute.OpSetData, steps: []step{{op: jute.OpSetData, path: "/", writes: []write{{"/", &record{path: "/"}}}}}},
 		{zxid: 6, session: s, op: jute.OpMulti, steps: []step{{op: jute.OpCheck, path: "/"}, {op: jute.OpSetACL, path: "/", writes: []write{{"/", &record{path: "/"}}}}}},
 	} {
-		entry := appendEntry(nil, t, false)
+		entry := appendEntry(nil, t, nil)
 		f.Add(entry[12 : len(entry)-1])
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -174,6 +174,10 @@ func (c *core) prepare(r *request, now time.Time) {
 			t.steps = []step{st}
 		}
 	}
+	if c.replicated && t.encodedSize() > MaxBatch-entryOverhead {
+		c.rollback(0)
+		t.err, t.steps = jute.ErrBadArguments, nil
+	}
 	c.enqueue(r, t)
 }
 

@@ -2,7 +2,6 @@ package keeper
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -105,6 +104,7 @@ func (o Options) withDefaults() (Options, error) {
 type Server struct {
 	o            Options
 	store        store
+	replication  Replication // nil for a single server
 	started      time.Time
 	done         chan struct{} // closed by Close
 	work         chan struct{} // there are pending writes; capacity 1
@@ -137,7 +137,7 @@ func Open(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{o: o, store: o.store, started: time.Now(), done: make(chan struct{}), work: make(chan struct{}, 1), timer: make(chan struct{}, 1)}
+	s := newServer(o)
 	switch {
 	case s.store != nil:
 	case o.Dir == "":
@@ -149,19 +149,22 @@ func Open(o Options) (*Server, error) {
 	}
 	img, err := s.store.load()
 	if err == nil {
-		seed := make([]byte, 32)
-		_, _ = rand.Read(seed) // never fails
-		s.mu.core = newCore(img, seed, o, s.started)
+		s.mu.core = newCore(img, newSecret(), o, s.started)
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.store.close())
 	}
-	s.mu.listeners, s.mu.conns, s.mu.byClient = map[net.Listener]bool{}, map[*conn]struct{}{}, map[*client]*conn{}
 	s.registerLimits()
 	s.wg.Go(s.commitLoop)
 	s.wg.Go(s.expireLoop)
 	s.wg.Go(s.containerLoop)
 	return s, nil
+}
+
+func newServer(o Options) *Server {
+	s := &Server{o: o, store: o.store, started: time.Now(), done: make(chan struct{}), work: make(chan struct{}, 1), timer: make(chan struct{}, 1)}
+	s.mu.listeners, s.mu.conns, s.mu.byClient = map[net.Listener]bool{}, map[*conn]struct{}{}, map[*client]*conn{}
+	return s
 }
 
 // Serve accepts connections until the listener or the server is closed. It
@@ -230,25 +233,32 @@ func (s *Server) DialAsOwner(ctx context.Context, owner string) (net.Conn, error
 
 // attach registers nc and starts serving it.
 func (s *Server) attach(nc net.Conn, owner string) error {
-	addr, peer := "127.0.0.1", "127.0.0.1:0" // inside the process
+	from := Origin{Addr: "127.0.0.1", Peer: "127.0.0.1:0", Owner: owner} // inside the process
 	outside, _ := nc.RemoteAddr().(*net.TCPAddr)
 	if outside != nil {
-		addr, peer = outside.IP.String(), outside.String()
+		from.Addr, from.Peer, from.Outside = outside.IP.String(), outside.String(), true
 	}
-	c := &conn{s: s, nc: nc, addr: addr, usage: usage{outside: outside != nil, active: time.Now()}}
+	return s.attachFrom(nc, from)
+}
+
+// attachFrom is attach for a known origin. The limit per address applies at the member
+// that the client dialed.
+func (s *Server) attachFrom(nc net.Conn, from Origin) error {
+	addr := from.Addr
+	c := &conn{s: s, nc: nc, addr: addr, origin: from, usage: usage{outside: from.Outside, active: time.Now()}}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.closed {
 		return ErrClosed
 	}
-	if n := len(s.mu.conns); outside != nil && s.o.MaxConnections > 0 && n >= s.o.MaxConnections && !s.evictIdleLocked(time.Now()) {
+	if n := len(s.mu.conns); from.Outside && s.o.MaxConnections > 0 && n >= s.o.MaxConnections && !s.evictIdleLocked(time.Now()) {
 		s.mu.core.stats.rejected++
 		return fmt.Errorf("keeper: too many connections: %d", n)
 	}
-	if s.o.MaxClientConnections > 0 {
+	if s.o.MaxClientConnections > 0 && from.Hops == 0 {
 		n := 0
 		for other := range s.mu.conns {
-			if other.addr == addr {
+			if other.addr == addr && other.origin.Hops == 0 {
 				n++
 			}
 		}
@@ -257,9 +267,9 @@ func (s *Server) attach(nc net.Conn, owner string) error {
 			return fmt.Errorf("keeper: too many connections from %s: %d", addr, n)
 		}
 	}
-	c.client = s.mu.core.connected(addr, peer, time.Now())
-	if c.client.owner = owner != ""; c.client.owner {
-		c.client.auth = append(c.client.auth, superID, jute.ID{Scheme: "sasl", ID: owner})
+	c.client = s.mu.core.connected(addr, from.Peer, time.Now())
+	if c.client.owner = from.Owner != ""; c.client.owner {
+		c.client.auth = append(c.client.auth, superID, jute.ID{Scheme: "sasl", ID: from.Owner})
 	}
 	s.mu.conns[c] = struct{}{}
 	s.mu.byClient[c.client] = c

@@ -12,13 +12,14 @@ import (
 
 // session is a client's session: it outlives connections and restarts.
 type session struct {
-	id      int64
-	timeout time.Duration // as granted at its creation
-	client  *client       // the connection it is attached to, if any
-	fresh   bool          // its creation is not committed yet
-	closing bool          // its close is prepared, so further requests fail
-	expires int64         // bucket in the expiry queue
-	queue   []*request    // requests awaiting a reply; the first is a write
+	id       int64
+	timeout  time.Duration // as granted at its creation
+	client   *client       // the connection it is attached to, if any
+	fresh    bool          // its creation is not committed yet
+	closing  bool          // its close is prepared, so further requests fail
+	imported bool          // Apache ZooKeeper created it, and its client has not reattached yet
+	expires  int64         // bucket in the expiry queue
+	queue    []*request    // requests awaiting a reply; the first is a write
 }
 
 // firstSession returns the first session id of a server that starts at now. It encodes
@@ -132,7 +133,7 @@ func (c *core) connect(cl *client, r *jute.ConnectRequest, now time.Time) {
 	cl.stats.received++
 	cl.old = r.OldClient
 	cl.timeout = c.clampTimeout(r.Timeout)
-	if r.LastZxidSeen > c.lastZxid { // the client has seen a newer state
+	if c.following || r.LastZxidSeen > c.lastZxid { // the client may have seen a newer state
 		c.close(cl)
 		return
 	}
@@ -152,9 +153,8 @@ func (c *core) connect(cl *client, r *jute.ConnectRequest, now time.Time) {
 		return
 	}
 	s := c.sessions[r.SessionID]
-	if s == nil || s.closing || !hmac.Equal(r.Password, c.password(s.id)) {
-		c.send(cl, &jute.ConnectResponse{Password: make([]byte, jute.PasswordSize), OldClient: cl.old})
-		c.close(cl)
+	if s == nil || s.closing || !c.validPassword(s, r.Password) {
+		c.rejectSession(cl, now)
 		return
 	}
 	if s.client != nil {
@@ -164,6 +164,34 @@ func (c *core) connect(cl *client, r *jute.ConnectRequest, now time.Time) {
 	s.client, cl.session = cl, s
 	c.expiry.touch(s, now, cl.timeout)
 	c.sendConnected(cl)
+	if s.imported { // logging its creation again retires Apache's guessable password
+		c.zxid++
+		c.enqueue(&request{session: s, op: jute.OpCreateSession, at: now},
+			&txn{zxid: c.zxid, session: s, op: jute.OpCreateSession, at: now.UnixMilli()})
+	}
+}
+
+func (c *core) validPassword(s *session, password []byte) bool {
+	return hmac.Equal(password, c.password(s.id)) || s.imported && hmac.Equal(password, apachePassword(s.id))
+}
+
+// opRejectSession is an internal operation without a zxid. It is ordered like a sync.
+const opRejectSession jute.Op = -1000
+
+// rejectSession tells a client that its session has expired. A replicated core first
+// commits a batch, because a newer leader may know the session.
+func (c *core) rejectSession(cl *client, now time.Time) {
+	if !c.replicated {
+		c.sendExpired(cl)
+		return
+	}
+	s := &session{}
+	c.enqueue(&request{client: cl, session: s, op: opRejectSession, at: now}, &txn{session: s, client: cl, op: opRejectSession})
+}
+
+func (c *core) sendExpired(cl *client) {
+	c.send(cl, &jute.ConnectResponse{Password: make([]byte, jute.PasswordSize), OldClient: cl.old})
+	c.close(cl)
 }
 
 // sendConnected sends the ConnectResponse of an established session.

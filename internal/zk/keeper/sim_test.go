@@ -78,7 +78,7 @@ func (s *sim) save(b *batch) {
 		if t.zxid == 0 {
 			continue
 		}
-		entry := appendEntry(nil, t, false)
+		entry := appendEntry(nil, t, nil)
 		h, logged, ok := decodeEntry(entry[12 : len(entry)-1])
 		if !ok || h.zxid != t.zxid {
 			panic("a transaction does not survive its encoding")

@@ -22,14 +22,17 @@ type snapshot struct {
 }
 
 // beginSnapshot starts a snapshot. At most one is in progress.
-func (c *core) beginSnapshot() *snapshot {
+func (c *core) beginSnapshot() *snapshot { return c.tree.begin(c.lastZxid, c.committedSessions()) }
+
+// committedSessions returns the timeouts in milliseconds by session id.
+func (c *core) committedSessions() map[int64]int32 {
 	sessions := map[int64]int32{}
 	for id, session := range c.sessions {
 		if !session.fresh {
 			sessions[id] = int32(session.timeout.Milliseconds())
 		}
 	}
-	return c.tree.begin(c.lastZxid, sessions)
+	return sessions
 }
 
 func (t *tree) begin(zxid int64, sessions map[int64]int32) *snapshot {

@@ -8,6 +8,9 @@ var ErrCorrupt = errors.New("keeper: the store is corrupt")
 // ErrLocked is returned if another process has the store open.
 var ErrLocked = errors.New("keeper: the store is locked by another process")
 
+// ErrReplicated is returned for the directory of a quorum member.
+var ErrReplicated = errors.New("keeper: the directory belongs to a quorum and cannot be opened by a single server; configure its voters")
+
 // errNotWritten wraps the error of a commit that left the store unchanged, for example
 // on a full disk. The commit may be retried.
 var errNotWritten = errors.New("keeper: nothing was written")

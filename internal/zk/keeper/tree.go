@@ -132,6 +132,8 @@ type tree struct {
 	acls       map[string]*sharedACL         // interned ACLs by encoding
 	bytes      int64                         // of paths and data
 	snap       *snapshot                     // snapshot in progress
+	digested   bool                          // digest is maintained
+	digest     uint64
 }
 
 func newTree(size int) *tree {
@@ -167,6 +169,7 @@ func (t *tree) change(n *node, r *record) {
 		t.release(n.acl)
 		r.acl = t.share(r.acl)
 	}
+	t.digest += t.digestOf(r) - t.digestOf(n.record)
 	n.record = r
 }
 
@@ -216,6 +219,7 @@ func (t *tree) add(n *node, parent *node) {
 	n.slot = uint32(len(t.slots))
 	t.slots = append(t.slots, n)
 	t.nodes[r.path] = n
+	t.digest += t.digestOf(r)
 	t.bytes += int64(len(r.path) + len(r.data))
 	if r.path != rootPath {
 		if parent == nil {
@@ -242,6 +246,7 @@ func (t *tree) remove(path string) {
 	t.slots[n.slot] = nil
 	t.release(n.acl)
 	delete(t.nodes, path)
+	t.digest -= t.digestOf(n.record)
 	t.bytes -= int64(len(path) + len(n.data))
 	parent, _, _ := parentOf(path)
 	t.nodes[parent].removeChild(n)
@@ -300,10 +305,18 @@ func firstRecords() []*record {
 // firstTree is the tree of an empty server.
 func firstTree() *tree {
 	t := newTree(0)
-	for _, r := range firstRecords() {
-		t.put(r)
-	}
+	t.addFirstRecords()
 	return t
+}
+
+// addFirstRecords adds those that are missing. ZooKeeper before 3.5 had no
+// /zookeeper/config.
+func (t *tree) addFirstRecords() {
+	for _, r := range firstRecords() {
+		if t.nodes[r.path] == nil {
+			t.put(r)
+		}
+	}
 }
 
 // nameOf returns the last element of a path.

@@ -1,6 +1,7 @@
 package keeper
 
 import (
+	"bytes"
 	"encoding/binary"
 	"hash/adler32"
 
@@ -18,10 +19,11 @@ import (
 //	TxnHeader: long session, int cxid, long zxid, long time, int type
 //	the transaction's record; Apache 3.6 and later add a digest, which is not read
 //	byte 'C'        only if the entry belongs to the same commit as the previous one
+//	byte 'P', long  only in the first entry of a log: the last zxid of the previous log
 //	byte 'B'
 //
-// The byte 'C' is our addition. It is covered by the length and the checksum, and
-// is too short to be a digest, so Apache ZooKeeper ignores it.
+// The marks 'C' and 'P' are our additions. They are covered by the length and the
+// checksum, and are too short to be a digest, so Apache ZooKeeper ignores them.
 const (
 	logMagic    = 0x5a4b4c47
 	snapMagic   = 0x5a4b534e
@@ -29,6 +31,7 @@ const (
 	headerSize  = 16
 	entryEnd    = 'B'
 	sameCommit  = 'C'
+	followsLog  = 'P'
 	entryPrefix = 8 + 4           // checksum and length
 	entryFixed  = entryPrefix + 1 // size of an entry without its header and record
 	maxEntry    = 1 << 30         // bounds the writer's jute.maxbuffer
@@ -65,9 +68,14 @@ func fileHeader(magic int32, dbid int64) []byte {
 	return e.B
 }
 
-// appendEntry appends the log entry of a prepared write. continues is true for all
-// entries of a commit but the first.
-func appendEntry(b []byte, t *txn, continues bool) []byte {
+var sameCommitMark = []byte{sameCommit}
+
+func previousLogMark(zxid int64) []byte {
+	return binary.BigEndian.AppendUint64([]byte{followsLog}, uint64(zxid))
+}
+
+// appendEntry appends the log entry of a prepared write. mark may be nil.
+func appendEntry(b []byte, t *txn, mark []byte) []byte {
 	e := jute.Encoder{B: append(b, 0, 0, 0, 0, 0, 0, 0, 0)}
 	sum := len(b)
 	start := e.BeginFrame()
@@ -101,9 +109,7 @@ func appendEntry(b []byte, t *txn, continues bool) []byte {
 	default:
 		appendStep(&e, &t.steps[0])
 	}
-	if continues {
-		e.B = append(e.B, sameCommit)
-	}
+	e.B = append(e.B, mark...)
 	e.EndFrame(start)
 	binary.BigEndian.PutUint64(e.B[sum:], uint64(adler32.Checksum(e.B[start:])))
 	return append(e.B, entryEnd)
@@ -156,17 +162,30 @@ func decodeHeader(d *jute.Decoder) txnHeader {
 
 // continuesCommit reports whether an entry was written in the same commit as
 // the previous one.
-func continuesCommit(b []byte) bool {
+func continuesCommit(b []byte) bool { return bytes.Equal(markOf(b), sameCommitMark) }
+
+// previousLog returns the zxid in an entry's 'P' mark, or 0.
+func previousLog(b []byte) int64 {
+	if mark := markOf(b); len(mark) == 1+8 && mark[0] == followsLog {
+		return int64(binary.BigEndian.Uint64(mark[1:]))
+	}
+	return 0
+}
+
+// markOf returns the bytes that follow the record of an entry.
+func markOf(b []byte) []byte {
 	d := jute.NewDecoder(b)
 	op := decodeHeader(d).op
 	if _, ok := decodeTxn(d, op); !ok {
-		return false
+		return nil
 	}
 	if op == jute.OpCloseSession {
 		d.Strings()
 	}
-	rest := d.Rest()
-	return d.Err() == nil && len(rest) == 1 && rest[0] == sameCommit
+	if d.Err() != nil {
+		return nil
+	}
+	return d.Rest()
 }
 
 func decodeTxn(d *jute.Decoder, op jute.Op) (t loggedTxn, ok bool) {

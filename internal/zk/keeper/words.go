@@ -33,6 +33,7 @@ var words = map[string]func(wordInput) string{
 type wordInput struct {
 	c                   *core
 	o                   Options
+	report              Report
 	now                 time.Time
 	up                  time.Duration
 	port, secure        int // lowest port of each kind; if there is none, 0 and -1, as in ZooKeeper
@@ -58,7 +59,17 @@ func (s *Server) word(word string, argument int64) string {
 	if !slices.Contains(s.o.Words, word) && !slices.Contains(s.o.Words, "*") && word != "srvr" {
 		return word + " is not executed because it is not in the whitelist.\n"
 	}
-	in := wordInput{o: s.o, mask: argument, secure: -1}
+	in := wordInput{o: s.o, mask: argument, secure: -1, report: Report{Mode: "standalone"}}
+	if s.replication != nil {
+		in.report = s.replication.Report()
+	}
+	switch {
+	case in.report.Mode != "" || slices.Contains([]string{"ruok", "envi", "gtmk", "stmk"}, word):
+	case word == "isro":
+		return "null"
+	default:
+		return "This ZooKeeper instance is not currently serving requests\n"
+	}
 	if word == "mntr" {
 		in.openFiles, in.maxFiles = fileDescriptors()
 	}
@@ -107,7 +118,7 @@ func srst(in wordInput) string {
 }
 
 func srvr(in wordInput) string {
-	return "Zookeeper version: " + version + "\n" + serverStats(in.c)
+	return "Zookeeper version: " + version + "\n" + serverStats(in)
 }
 
 func stat(in wordInput) string {
@@ -116,13 +127,14 @@ func stat(in wordInput) string {
 	for _, cl := range in.c.ordered() {
 		b.WriteString(cl.describe(true) + "\n")
 	}
-	return b.String() + "\n" + serverStats(in.c)
+	return b.String() + "\n" + serverStats(in)
 }
 
-func serverStats(c *core) string {
-	return fmt.Sprintf("Latency min/avg/max: %d/%s/%d\nReceived: %d\nSent: %d\nConnections: %d\nOutstanding: %d\nZxid: 0x%x\nMode: standalone\nNode count: %d\n",
+func serverStats(in wordInput) string {
+	c := in.c
+	return fmt.Sprintf("Latency min/avg/max: %d/%s/%d\nReceived: %d\nSent: %d\nConnections: %d\nOutstanding: %d\nZxid: 0x%x\nMode: %s\nNode count: %d\n",
 		c.stats.minTime.Milliseconds(), decimal(c.stats.average()), c.stats.maxTime.Milliseconds(),
-		c.stats.received, c.stats.sent, len(c.clients), c.outstanding(), c.lastZxid, c.nodeCount())
+		c.stats.received, c.stats.sent, len(c.clients), c.outstanding(), c.lastZxid, in.report.Mode, c.nodeCount())
 }
 
 func cons(in wordInput) string {
@@ -168,9 +180,9 @@ var shortNames = map[jute.Op]string{
 
 func conf(in wordInput) string {
 	return fmt.Sprintf("clientPort=%d\nsecureClientPort=%d\ndataDir=%s\ndataDirSize=%d\ndataLogDir=%s\ndataLogSize=%d\ntickTime=%d\nmaxClientCnxns=%d\n"+
-		"minSessionTimeout=%d\nmaxSessionTimeout=%d\nclientPortListenBacklog=-1\nserverId=0\n",
+		"minSessionTimeout=%d\nmaxSessionTimeout=%d\nclientPortListenBacklog=-1\nserverId=%d\n",
 		in.port, in.secure, in.o.dataDir(), in.snapshots+in.logs, in.o.dataDir(), in.snapshots+in.logs, in.o.TickTime.Milliseconds(), in.o.MaxClientConnections,
-		in.o.MinSessionTimeout.Milliseconds(), in.o.MaxSessionTimeout.Milliseconds())
+		in.o.MinSessionTimeout.Milliseconds(), in.o.MaxSessionTimeout.Milliseconds(), in.report.ServerID)
 }
 
 func dirs(in wordInput) string {
@@ -290,7 +302,7 @@ func mntr(in wordInput) string {
 		value any
 	}{
 		{"version", version},
-		{"server_state", "standalone"},
+		{"server_state", in.report.Mode},
 		{"ephemerals_count", ephemerals},
 		{"num_alive_connections", len(c.clients)},
 		{"avg_latency", decimal(c.stats.average())},
@@ -314,7 +326,7 @@ func mntr(in wordInput) string {
 	} {
 		fmt.Fprintf(&b, "zk_%s\t%v\n", v.name, v.value)
 	}
-	return b.String()
+	return b.String() + in.report.Monitor
 }
 
 // fileDescriptors returns the process's count and limit, each 0 if unknown.

@@ -1,0 +1,226 @@
+package quorum
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// peer is what a node says about itself in every request and response.
+type peer struct {
+	NodeID    int32
+	Process   uint64  // random for each Open
+	Addr      string  `json:",omitempty"`
+	Voters    []int32 `json:",omitempty"` // configured, sorted; nil until all bootstrap addresses have responded
+	Observer  bool    `json:",omitempty"`
+	ClusterID string  `json:",omitempty"`
+
+	Dir        uint64   // its directory id, or the one that it will create
+	Quorum     string   `json:",omitempty"` // "" if it has no usable quorum directory
+	Supersedes []string `json:",omitempty"`
+	Former     bool     `json:",omitempty"` // it was a member and has lost its state
+	Store      *store   `json:",omitempty"` // it has the files of a single server or of Apache ZooKeeper
+}
+
+type store struct {
+	Zxid   int64
+	Secret string // a hash; "" for Apache ZooKeeper's files
+}
+
+// anyID is the id of an address in Options.Bootstrap.
+const anyID = -1
+
+// probe is the result of asking one configured address.
+type probe struct {
+	Voter
+	err        error
+	from       peer
+	leaderAddr string // of the leader that it knows, or ""
+}
+
+// verdict is the next step of a node without a leader. At most one field is set.
+type verdict struct {
+	fatal error
+	join  string // the leader's address
+	seed  bool   // create the quorum
+	wait  string // the reason
+}
+
+func waitFor(format string, args ...any) verdict { return verdict{wait: fmt.Sprintf(format, args...)} }
+
+func fatal(kind error, format string, args ...any) verdict {
+	return verdict{fatal: fmt.Errorf("%w: %s", kind, fmt.Sprintf(format, args...))}
+}
+
+// decide chooses the next step from one round of probes.
+func decide(self peer, probes []probe) verdict {
+	var others []probe
+	var problems []string
+	for _, p := range probes {
+		itself := p.err == nil && p.from.Process == self.Process
+		switch {
+		case itself && p.ID != anyID && p.ID != self.NodeID:
+			return fatal(ErrVoterList, "this node has id %d, but its address %s is listed with id %d", self.NodeID, p.Addr, p.ID)
+		case itself, p.err != nil && p.ID == self.NodeID: // a node need not reach its own address
+		case p.err != nil && p.ID == anyID:
+			problems = append(problems, fmt.Sprintf("%s: %v", p.Addr, p.err))
+		case p.err != nil:
+			problems = append(problems, fmt.Sprintf("node %d at %s: %v", p.ID, p.Addr, p.err))
+		case p.from.NodeID == self.NodeID && (p.ID == self.NodeID || p.ID == anyID && self.Quorum == ""):
+			return fatal(ErrDuplicateID, "the node at %s also has id %d", p.Addr, self.NodeID)
+		case p.ID != anyID && p.from.NodeID != p.ID:
+			problems = append(problems, fmt.Sprintf("node %d at %s: the node there has id %d", p.ID, p.Addr, p.from.NodeID))
+		default:
+			others = append(others, p)
+		}
+	}
+	if self.Quorum != "" || slices.ContainsFunc(others, func(p probe) bool { return p.from.Quorum != "" }) {
+		return findLeader(self, others, problems, len(probes))
+	}
+	if v := compareLists(self, others); v != (verdict{}) {
+		return v
+	}
+	if len(problems) > 0 {
+		return waitFor("a new quorum needs every voter; waiting for %s", strings.Join(problems, "; "))
+	}
+	return chooseSeed(self, others)
+}
+
+// findLeader decides for a node that belongs to a quorum or has found one.
+func findLeader(self peer, others []probe, problems []string, listed int) verdict {
+	superseded := slices.Clone(self.Supersedes)
+	for _, p := range others {
+		superseded = append(superseded, p.from.Supersedes...)
+	}
+	members := map[string][]int32{}
+	for _, p := range others {
+		if q := p.from.Quorum; q != "" && !slices.Contains(superseded, q) {
+			members[q] = append(members[q], p.from.NodeID)
+		}
+	}
+	quorum := self.Quorum
+	for q, ids := range members {
+		majority := 2*len(ids) > listed
+		if self.Quorum == "" && (majority || len(members) == 1) {
+			quorum = q
+		}
+		if majority && q != quorum {
+			return fatal(ErrOtherCluster, "its directory is of quorum %s, but that of %s is %s", self.Quorum, nodes(ids), q)
+		}
+	}
+	for _, p := range others {
+		switch {
+		case p.from.Quorum == "":
+			problems = append(problems, fmt.Sprintf("node %d, which has lost its state or is new and cannot vote", p.from.NodeID))
+		case p.from.Quorum != quorum:
+			problems = append(problems, fmt.Sprintf("node %d, which belongs to another quorum (%s)", p.from.NodeID, p.from.Quorum))
+		case p.leaderAddr != "":
+			return verdict{join: p.leaderAddr}
+		}
+	}
+	if self.Quorum == "" {
+		problems = append(problems, "this node, which can join only through a leader")
+	}
+	if len(problems) == 0 {
+		return waitFor("the voters are electing a leader")
+	}
+	return waitFor("no leader: an election needs a majority of the voters; unavailable: %s", strings.Join(problems, "; "))
+}
+
+// compareLists rejects differing voter lists. It stops this node only if most voters
+// agree on another list.
+func compareLists(self peer, others []probe) verdict {
+	if !slices.Contains(self.Voters, self.NodeID) {
+		return verdict{}
+	}
+	var v verdict
+	for _, p := range others {
+		list := p.from.Voters
+		if list == nil || slices.Equal(list, self.Voters) {
+			continue
+		}
+		var agree []int32
+		for _, q := range others {
+			if slices.Equal(q.from.Voters, list) {
+				agree = append(agree, q.from.NodeID)
+			}
+		}
+		const text = "this node lists the voters %s, but the list of %s is %s"
+		if len(agree) > 1 && 2*len(agree) > len(list) {
+			return fatal(ErrVoterList, text, idList(self.Voters), nodes(agree), idList(list))
+		}
+		v = waitFor("wrong voter list: "+text, idList(self.Voters), nodes(agree), idList(list))
+	}
+	return v
+}
+
+// chooseSeed decides once every voter has responded and none belongs to a quorum.
+func chooseSeed(self peer, others []probe) verdict {
+	if !slices.Contains(self.Voters, self.NodeID) || self.Observer {
+		return waitFor("waiting for the voters to form the quorum")
+	}
+	all := []peer{self}
+	for _, p := range others {
+		if p.from.Voters == nil {
+			return waitFor("waiting for node %d to reach every voter", p.from.NodeID)
+		}
+		if slices.ContainsFunc(all, func(q peer) bool { return q.NodeID == p.from.NodeID && q.Process != p.from.Process }) {
+			return waitFor("two nodes have id %d", p.from.NodeID)
+		}
+		all = append(all, p.from)
+	}
+	if i := slices.IndexFunc(all, func(p peer) bool { return p.Former }); i >= 0 {
+		return waitFor("node %d was a member of a quorum of which no voter has an intact directory; restore one, or recover the quorum offline", all[i].NodeID)
+	}
+	if v := compareClusters(all); v != (verdict{}) {
+		return v
+	}
+	zxid := func(p peer) int64 {
+		if p.Store == nil {
+			return -1
+		}
+		return p.Store.Zxid
+	}
+	seed := slices.MinFunc(all, func(a, b peer) int { return cmp.Or(cmp.Compare(zxid(b), zxid(a)), cmp.Compare(a.NodeID, b.NodeID)) })
+	named := slices.IndexFunc(all, func(p peer) bool { return p.ClusterID != "" })
+	const lost = "the logs of node %d belong to cluster %s, but the ZooKeeper directories of all voters are empty; check that the directory setting has not changed"
+	switch {
+	case seed.Store == nil && named == 0:
+		return fatal(ErrNoMetadata, lost, self.NodeID, self.ClusterID)
+	case seed.Store == nil && named > 0:
+		return waitFor(lost, all[named].NodeID, all[named].ClusterID)
+	case seed.NodeID != self.NodeID:
+		return waitFor("waiting for node %d to create the quorum", seed.NodeID)
+	}
+	return verdict{seed: true}
+}
+
+// compareClusters rejects voters with data of different clusters. It stops this node,
+// all[0], if more voters contradict it than confirm it.
+func compareClusters(all []peer) verdict {
+	differ := func(a, b peer) bool {
+		return a.Store != nil && b.Store != nil && a.Store.Secret != b.Store.Secret ||
+			a.ClusterID != "" && b.ClusterID != "" && a.ClusterID != b.ClusterID
+	}
+	var against []int32
+	confirming := 0
+	for _, p := range all[1:] {
+		if differ(all[0], p) {
+			against = append(against, p.NodeID)
+		} else if p.Store != nil || p.ClusterID != "" {
+			confirming++
+		}
+	}
+	if len(against) > confirming {
+		return fatal(ErrOtherCluster, "its data and that of %s are from different clusters", nodes(against))
+	}
+	for i, a := range all {
+		for _, b := range all[:i] {
+			if differ(a, b) {
+				return waitFor("nodes %d and %d hold data of different clusters", b.NodeID, a.NodeID)
+			}
+		}
+	}
+	return verdict{}
+}

@@ -1,0 +1,47 @@
+// Package quorum replicates the embedded ZooKeeper server with etcd's Raft.
+//
+// It owns a member's directory, the membership and the peer protocol. It is given
+// authenticated byte streams and knows nothing about TLS or SASL. Peers bypass all ACLs.
+//
+// Only the leader serves clients. It proposes the results of its writes, never requests,
+// and followers replay them. Other members relay client connections to it as bytes. When
+// a leader loses its term it closes all connections, and clients resume their sessions.
+//
+// # Invariants
+//
+//  1. Every batch goes through the log, including failed writes, barriers and syncs.
+//  2. A batch is proposed only in the term that prepared it.
+//  3. "Session expired" is sent only after a quorum round.
+//  4. Zxids never decrease. A leader serves only after it has committed the start of the
+//     next zxid epoch.
+//  5. A new leader restarts all session timers. Nothing expires without a quorum.
+//  6. A voter is a directory, not a node id. Its Raft id is random and is created with
+//     the directory. A directory that is corrupt or rolled back is never used again.
+//  7. Peers check the quorum id and the protocol version before any Raft message. An
+//     entry of an unknown type stops the member, so a new type must wait until all
+//     members support it.
+//  8. Every batch carries the digest of the leader's tree, which followers compare with
+//     their own.
+//  9. A quorum is created only when all listed voters have responded, list the same ids
+//     and have never belonged to one. It serves only after all of them have joined.
+//  10. A node changes its disk only after the leader has committed its seat, or as the
+//     seed.
+//
+// # Goroutines
+//
+// Node.run reads the directory, joins or bootstraps, and then is the member's event loop,
+// which owns Raft and applies entries. It starts over after a snapshot has been fetched or
+// the disk has failed. A member also has a goroutine that writes the log, one that
+// looks for the leader while there is none, two for each outbound link, and one for a
+// snapshot being written or fetched. Each inbound connection has one, and each relay two
+// more. Close waits for them.
+//
+// # Locks
+//
+// Node.mu is a leaf lock. The event loop takes the keeper's lock, and the keeper never
+// calls this package while it holds that.
+//
+// # On disk
+//
+// docs/formats/quorum.md describes the files; log.go shows the layout of the log.
+package quorum

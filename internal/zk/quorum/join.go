@@ -1,0 +1,216 @@
+package quorum
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/keeper"
+)
+
+const (
+	probeTimeout     = 2 * time.Second
+	ownProbeTimeout  = 300 * time.Millisecond // the node's own entry may be unreachable from itself
+	requestTimeout   = 10 * time.Second       // for a request that the leader must commit
+	snapshotPatience = 2 * time.Minute        // for the leader to write a snapshot, or to send more of it
+	reportInterval   = 10 * time.Second       // between log lines of a node that waits
+)
+
+// search looks for a leader. One goroutine owns it.
+type search struct {
+	n        *Node
+	rounds   int // since the last news
+	reported time.Time
+}
+
+// wait publishes the reason and pauses before the next round. It reports whether ctx is
+// still active.
+func (s *search) wait(ctx context.Context, reason string) bool {
+	if s.n.setWaiting(reason) {
+		s.rounds = 0
+	}
+	if s.reported.IsZero() { // nodes that start together do not wait for long
+		s.reported = time.Now().Add(time.Second - reportInterval)
+	}
+	if time.Since(s.reported) >= reportInterval && ctx.Err() == nil {
+		s.reported = time.Now()
+		s.n.log.Warn("waiting for the quorum", "reason", reason)
+	}
+	s.rounds++
+	return pause(ctx, min(time.Duration(s.rounds)*25*time.Millisecond, 500*time.Millisecond), s.n.news)
+}
+
+// survey probes the configured addresses and decides on the results.
+func (n *Node) survey(ctx context.Context) verdict {
+	probes := make([]probe, 0, len(n.o.Voters)+len(n.o.Bootstrap))
+	for _, v := range n.o.Voters {
+		probes = append(probes, probe{Voter: v})
+	}
+	for _, addr := range n.o.Bootstrap {
+		probes = append(probes, probe{Voter: Voter{anyID, addr}})
+	}
+	var wg sync.WaitGroup
+	for i := range probes {
+		wg.Go(func() {
+			p, timeout := &probes[i], probeTimeout
+			if p.ID == n.o.NodeID {
+				timeout = ownProbeTimeout
+			}
+			resp, err := n.ask(ctx, timeout, p.Addr, request{Kind: kindProbe})
+			if p.from, p.leaderAddr, p.err = resp.From, resp.LeaderAddr, err; resp.Leads {
+				p.leaderAddr = p.Addr
+			}
+		})
+	}
+	wg.Wait()
+	if len(n.o.Bootstrap) > 0 {
+		n.resolve(probes)
+	}
+	return decide(n.self(), probes)
+}
+
+// resolve learns the node ids of the bootstrap addresses.
+func (n *Node) resolve(probes []probe) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	var ids []int32
+	for _, p := range probes {
+		if p.err != nil {
+			continue
+		}
+		ids = append(ids, p.from.NodeID)
+		n.mu.listed[p.from.NodeID] = p.Addr
+		if p.from.Process == n.mu.self.Process && n.o.Advertise == "" {
+			n.mu.self.Addr = p.Addr
+		}
+	}
+	if len(ids) == len(probes) {
+		slices.Sort(ids)
+		n.mu.self.Voters = slices.Compact(ids)
+	}
+}
+
+// enter creates the quorum directory, as the seed or from the leader's snapshot. st is
+// the state of the node's earlier store, or nil.
+func (n *Node) enter(st *keeper.State) error {
+	for s := (search{n: n}); ; {
+		v := n.survey(n.work)
+		switch {
+		case v.fatal != nil:
+			return v.fatal
+		case v.seed:
+			return n.seed(st)
+		case v.join != "":
+			err := n.join(v.join)
+			if err == nil || isFatal(err) {
+				return err
+			}
+			v.wait = fmt.Sprintf("cannot join through the leader at %s: %v", v.join, err)
+		}
+		if !s.wait(n.work, v.wait) {
+			return nil
+		}
+	}
+}
+
+// seed creates the quorum. It serves no client until all voters have joined.
+func (n *Node) seed(st *keeper.State) error {
+	if st == nil {
+		st = keeper.NewState()
+	}
+	self := n.self()
+	n.log.Info("creating the quorum", "voters", idList(self.Voters), "znodes", st.Znodes(), "zxid", fmt.Sprintf("%#x", st.Header().Zxid))
+	sole := len(self.Voters) == 1
+	return n.dir.found(seat{NodeID: self.NodeID, Dir: self.Dir, Addr: self.Addr},
+		roster{Origin: st.Header().Zxid, Wanted: self.Voters, Formed: sole, Sole: sole}, st)
+}
+
+// join changes the disk only after the leader has committed this node's seat.
+func (n *Node) join(addr string) error {
+	leader, err := n.ask(n.work, requestTimeout, addr, request{Kind: kindJoin})
+	if err != nil {
+		return err
+	}
+	self := n.self()
+	n.log.Info("joining the quorum", "leader", leader.From.NodeID, "quorum", leader.From.Quorum)
+	return n.dir.create(self.NodeID, self.Dir, func(name string) (snapshotHeader, error) {
+		return n.fetchSnapshot(n.work, addr, leader.From.Quorum, name)
+	})
+}
+
+// fetchSnapshot stores and verifies the snapshot of another member.
+func (n *Node) fetchSnapshot(ctx context.Context, addr, quorum, name string) (snapshotHeader, error) {
+	nc, resp, err := n.openWithin(ctx, snapshotPatience, addr, request{Kind: kindSnapshot})
+	if err != nil {
+		return snapshotHeader{}, errors.New(err.Error()) // never fatal: the leader may have changed
+	}
+	defer nc.Close()
+	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
+	err = writeFile(n.dir.fs, name, func(f vfs.File) error {
+		const syncInterval = 1 << 20 // bounds the dirty pages that other fsyncs wait for
+		for at := int64(0); at < resp.Size; at += syncInterval {
+			if _, err := io.CopyN(io.NewOffsetWriter(f, at), patientConn{nc, requestTimeout}, min(syncInterval, resp.Size-at)); err != nil {
+				return err
+			}
+			if err := f.Sync(); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return snapshotHeader{}, err
+	}
+	c, err := readSnapshot(n.dir.fs, name)
+	if err != nil {
+		return snapshotHeader{}, err
+	}
+	if q := c.snapshot.Roster.Quorum; q != quorum {
+		return snapshotHeader{}, fmt.Errorf("the snapshot from %s is of quorum %s", addr, q)
+	}
+	return c.snapshot, nil
+}
+
+// watch runs beside a member. While that has no leader, it finds out why, and asks for a
+// seat in case it has lost its own.
+func (n *Node) watch(ctx context.Context) {
+	for {
+		r := n.route()
+		if r.leader != NoLeader {
+			if !pause(ctx, reportInterval, r.done) {
+				return
+			}
+			if r.local && len(n.memberAddresses()) == 0 { // a sole member hears from nobody
+				if v := n.survey(ctx); errors.Is(v.fatal, ErrOtherCluster) {
+					n.fail(v.fatal)
+				}
+			}
+			continue
+		}
+		if !pause(ctx, 3*tickInterval, r.done) { // most elections end sooner
+			return
+		}
+		for s := (search{n: n}); n.route().leader == NoLeader; {
+			v := n.survey(ctx)
+			if v.join != "" {
+				_, err := n.ask(ctx, requestTimeout, v.join, request{Kind: kindJoin})
+				if v.wait = "waiting to hear from the leader at " + v.join; isFatal(err) {
+					v.fatal = err
+				} else if err != nil {
+					v.wait += ": " + err.Error()
+				}
+			}
+			if v.fatal != nil {
+				n.fail(v.fatal)
+			}
+			if n.route().leader == NoLeader && !s.wait(ctx, v.wait) {
+				return
+			}
+		}
+	}
+}

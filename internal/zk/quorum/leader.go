@@ -1,0 +1,271 @@
+package quorum
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+
+	"barnabas/internal/zk/znode"
+)
+
+const (
+	// stallTicks is for how long a leader's disk may hold up committed entries.
+	stallTicks = 20
+	// learnerTimeout is when a silent learner loses its seat. It gets a new one if it returns.
+	learnerTimeout = 5 * time.Minute
+	// promotionLag is how many entries a learner may lack when it is promoted.
+	promotionLag = 64
+	maxSeats     = 256
+)
+
+// Errors of requests that can be retried.
+var (
+	errNotLeader = errors.New("the node is not the leader")
+	errPending   = errors.New("the change is not committed yet")
+)
+
+// leadership is a member's state as the leader of one term.
+type leadership struct {
+	resigned      bool // the node is closing; kept across terms
+	since         time.Time
+	epochProposed bool
+	serving       bool // the replica leads
+	changing      bool // a configuration change is not applied yet
+	stalled       int  // ticks for which the applied index has been stalledAt
+	stalledAt     uint64
+	joint         int // ticks in a joint configuration
+	caughtUp      map[uint64]time.Time
+}
+
+// propose proposes whatever the leader has to do next.
+func (m *member) propose() {
+	if m.status.LeadTransferee != raft.None { // Raft would drop it
+		return
+	}
+	if !m.roster.Formed {
+		m.reconcile()
+		return
+	}
+	if !m.epochProposed {
+		m.epochProposed = m.raft.Propose([]byte{entryEpoch}) == nil // invariant 4
+	}
+	if !m.serving {
+		return
+	}
+	if batch := m.n.replica.TakeBatch(); batch != nil && m.raft.Propose(append([]byte{entryBatch}, batch...)) != nil {
+		m.n.replica.Follow()
+		m.serving, m.epochProposed = false, false
+		m.n.setRoute(m.n.o.NodeID, false)
+	}
+}
+
+func (m *member) leaderTick() {
+	if m.caughtUp == nil {
+		m.caughtUp = map[uint64]time.Time{}
+	}
+	m.raft.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
+		if pr.Match >= m.status.GetCommit() && id != m.id {
+			m.caughtUp[id] = m.heard[id]
+		}
+	})
+	// Committed entries wait only for this node's fsync, so a majority is faster than it.
+	if m.stalled++; m.applied.Index != m.stalledAt || m.applied.Index >= m.status.GetCommit() {
+		m.stalled, m.stalledAt = 0, m.applied.Index
+	}
+	if m.stalled >= stallTicks && m.transfer() {
+		m.n.log.Warn("quorum log is stalled; transferring leadership", "dir", m.n.o.Dir)
+		m.stalled = 0
+	}
+	if m.joint++; len(m.conf.Outgoing) == 0 {
+		m.joint = 0
+	}
+	if m.joint > electionTicks { // Raft drops its own proposal to leave during a transfer
+		m.joint = 0
+		_ = m.raft.ProposeConfChange(&pb.ConfChangeV2{})
+	}
+	m.reconcile()
+}
+
+// active reports whether a directory is connected and has responded lately.
+func (m *member) active(dir uint64) bool {
+	in := m.inbound[m.nodeOf[dir]]
+	return dir == m.id || in != nil && in.from.Dir == dir && time.Since(m.heard[dir]) < electionTicks*tickInterval
+}
+
+// transfer starts to hand leadership to the active voter with the longest log, and
+// reports whether there is one.
+func (m *member) transfer() bool {
+	var best, match uint64
+	m.raft.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
+		if s, _ := m.roster.seat(id); id != m.id && s.Voter && m.active(id) && pr.Match > match {
+			best, match = id, pr.Match
+		}
+	})
+	if best != 0 {
+		m.raft.TransferLeader(best)
+	}
+	return best != 0
+}
+
+// resign returns errPending until leadership has moved, if it can.
+func (m *member) resign() error {
+	if m.status.Lead == m.id {
+		m.resigned = true
+		if m.transfer() {
+			return errPending
+		}
+	}
+	if m.resigned && m.status.Lead == raft.None && len(m.inbound) > 0 { // the successor may need this vote
+		return errPending
+	}
+	return nil
+}
+
+// mayChange reports whether Raft accepts a configuration change now.
+func (m *member) mayChange() bool {
+	return m.status.Lead == m.id && m.applied.Term == m.status.GetTerm() && !m.changing && len(m.conf.Outgoing) == 0
+}
+
+// change proposes c if no other change is in progress. It returns errPending either way.
+func (m *member) change(c change, what string, node int32) error {
+	if !m.mayChange() {
+		return errPending
+	}
+	cc := &pb.ConfChangeV2{Context: encodeJSON(c.next)}
+	add := func(kind pb.ConfChangeType, dir uint64) {
+		if dir != 0 {
+			cc.Changes = append(cc.Changes, &pb.ConfChangeSingle{Type: kind.Enum(), NodeId: &dir})
+		}
+	}
+	add(pb.ConfChangeAddLearnerNode, c.learner)
+	add(pb.ConfChangeAddNode, c.promote)
+	add(pb.ConfChangeRemoveNode, c.remove)
+	if len(cc.Changes) == 0 { // only the roster changes
+		add(pb.ConfChangeUpdateNode, m.id)
+	}
+	if m.changing = m.raft.ProposeConfChange(cc) == nil; m.changing {
+		m.n.log.Info("changing the quorum", "change", what, "node", node)
+	}
+	return errPending
+}
+
+// promotable reports whether a learner is in contact and has caught up. That it is
+// connected also means that its node's earlier directory is not.
+func (m *member) promotable(s seat) (ok bool) {
+	m.raft.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
+		if id == s.Dir {
+			ok = pr.State == tracker.StateReplicate && pr.Match+promotionLag >= m.status.GetCommit()
+		}
+	})
+	return ok && m.active(s.Dir) && !m.inbound[s.NodeID].from.Observer
+}
+
+// reconcile makes the changes that need no operator.
+func (m *member) reconcile() {
+	if !m.mayChange() {
+		return
+	}
+	r := m.roster
+	if listed := m.n.self().Voters; r.Sole && len(listed) > 1 && slices.Contains(listed, m.n.o.NodeID) {
+		_ = m.change(change{next: r.wanting(listed...)}, "expect the configured voters", m.n.o.NodeID)
+	}
+	for _, s := range r.Seats {
+		switch {
+		case s.Voter:
+		case slices.Contains(r.Wanted, s.NodeID) && m.promotable(s):
+			_ = m.change(r.promote(s), "promote to voter", s.NodeID)
+		case time.Since(m.since) > learnerTimeout && time.Since(m.heard[s.Dir]) > learnerTimeout:
+			_ = m.change(r.drop(s), "remove silent learner", s.NodeID)
+		}
+	}
+}
+
+// checkJoin rejects a node that holds data of another cluster.
+func (m *member) checkJoin(p peer) error {
+	if m.status.Lead != m.id {
+		return errNotLeader
+	}
+	cluster, _ := znode.DecodeClusterID(m.n.replica.Data(znode.ClusterIDPath))
+	switch {
+	case p.NodeID == m.n.o.NodeID:
+		return fmt.Errorf("%w: the leader also has id %d", ErrDuplicateID, p.NodeID)
+	case p.Quorum != "" && p.Quorum != m.roster.Quorum:
+		return fmt.Errorf("%w: its directory is of quorum %s, not %s", ErrOtherCluster, p.Quorum, m.roster.Quorum)
+	case p.ClusterID != "" && cluster != "" && p.ClusterID != cluster:
+		return fmt.Errorf("%w: its logs are of cluster %s, but this is cluster %s", ErrOtherCluster, p.ClusterID, cluster)
+	case p.Store != nil && (p.Store.Zxid > m.roster.Origin || p.Store.Secret != "" && p.Store.Secret != m.secret):
+		return fmt.Errorf("%w: it has a ZooKeeper store that this quorum did not start from; move its directory away to join", ErrOtherCluster)
+	}
+	return nil
+}
+
+// admit gives a directory a seat as a learner.
+func (m *member) admit(p peer) error {
+	if _, ok := m.roster.seat(p.Dir); ok {
+		return nil
+	}
+	if len(m.roster.Seats) >= maxSeats {
+		return fmt.Errorf("the quorum has %d members already", maxSeats)
+	}
+	m.heard[p.Dir] = time.Now()
+	c := m.roster.admit(seat{NodeID: p.NodeID, Dir: p.Dir, Addr: p.Addr})
+	if c.learner == 0 {
+		return m.change(c, "remove earlier learner", p.NodeID)
+	}
+	return m.change(c, "add learner", p.NodeID)
+}
+
+func (m *member) addVoter(v Voter) error {
+	if _, ok := m.roster.seatOf(v.ID, true); ok {
+		return nil
+	}
+	s, ok := m.roster.seatOf(v.ID, false)
+	switch in := m.inbound[v.ID]; {
+	case in != nil && in.from.Observer:
+		return fmt.Errorf("%w: node %d is configured as an observer", ErrRejected, v.ID)
+	case !ok:
+		return fmt.Errorf("node %d has not joined as a learner; start it first", v.ID)
+	case !m.promotable(s):
+		return fmt.Errorf("node %d has not caught up with the leader", v.ID)
+	case v.Addr != "":
+		s.Addr = v.Addr
+	}
+	return m.change(m.roster.wanting(v.ID).promote(s), "add voter", v.ID)
+}
+
+func (m *member) removeVoter(id int32) error {
+	c, err := m.roster.removeVoter(id, m.active)
+	switch {
+	case err != nil && time.Since(m.since) < electionTicks*tickInterval: // not every voter has responded yet
+		return err
+	case err != nil:
+		return fmt.Errorf("%w: %w", ErrRejected, err)
+	case c.remove == m.id:
+		m.transfer()
+		return errPending
+	}
+	return m.change(c, "remove voter", id)
+}
+
+func (m *member) describeProgress(members []Member) {
+	commit, now := m.status.GetCommit(), time.Now()
+	m.raft.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
+		i := slices.IndexFunc(members, func(e Member) bool { return e.DirectoryID == id })
+		if i < 0 {
+			return
+		}
+		e := &members[i]
+		e.Match, e.Lag, e.LastContact, e.LastCaughtUp = pr.Match, commit-min(commit, pr.Match), m.heard[id], m.caughtUp[id]
+		if id == m.id {
+			e.LastContact = now
+		}
+		if e.Lag == 0 {
+			e.LastCaughtUp = e.LastContact
+		}
+	})
+}

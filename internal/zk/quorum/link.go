@@ -1,0 +1,241 @@
+package quorum
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+)
+
+// Each member dials every other and sends its Raft messages over that connection, a link.
+// Both ends send an empty frame every pingInterval, and close a link that is silent.
+
+const pingInterval = time.Second
+
+var ping = []byte{0, 0, 0, 0}
+
+// link is the sending end.
+type link struct {
+	queue  chan *pb.Message
+	redial chan struct{} // the peer has just connected; capacity 1
+	close  context.CancelFunc
+}
+
+// inbound is the receiving end. A node id has at most one.
+type inbound struct {
+	from peer
+	nc   net.Conn
+}
+
+// addressOf prefers the configuration, then the node's own word, then the roster.
+func (m *member) addressOf(node int32) string {
+	if addr := m.n.listedAddress(node); addr != "" {
+		return addr
+	}
+	if in := m.inbound[node]; in != nil && in.from.Addr != "" {
+		return in.from.Addr
+	}
+	s, ok := m.roster.seatOf(node, false) // a learner is the node's newer directory
+	if !ok {
+		s, _ = m.roster.seatOf(node, true)
+	}
+	return s.Addr
+}
+
+func (n *Node) listedAddress(node int32) string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.mu.listed[node]
+}
+
+// updateLinks keeps a link to every node that has a seat or has connected.
+func (m *member) updateLinks() {
+	var peers []int32
+	for _, s := range m.roster.Seats {
+		peers = append(peers, s.NodeID)
+	}
+	for node := range m.inbound {
+		peers = append(peers, node)
+	}
+	for node, l := range m.outbound {
+		if !slices.Contains(peers, node) {
+			l.close()
+			delete(m.outbound, node)
+		}
+	}
+	addresses := map[int32]string{}
+	for _, node := range peers {
+		if node == m.n.o.NodeID {
+			continue
+		}
+		if addresses[node] = m.addressOf(node); m.outbound[node] == nil {
+			ctx, cancel := context.WithCancel(m.ctx)
+			l := &link{queue: make(chan *pb.Message, 512), redial: make(chan struct{}, 1), close: cancel}
+			m.outbound[node] = l
+			m.wg.Go(func() { m.runLink(ctx, node, l) })
+		}
+	}
+	m.n.mu.Lock()
+	m.n.mu.members = addresses
+	m.n.mu.Unlock()
+}
+
+// send queues a message, or drops it. Raft repeats what matters.
+func (m *member) send(msg *pb.Message) {
+	to := msg.GetTo()
+	if msg.GetType() == pb.MsgSnap { // only a hint to fetch it, to be repeated
+		m.raft.ReportSnapshot(to, raft.SnapshotFailure)
+	}
+	if node, ok := m.nodeOf[to]; ok && m.outbound[node] != nil {
+		select {
+		case m.outbound[node].queue <- msg:
+		default:
+			m.raft.ReportUnreachable(to)
+		}
+	}
+}
+
+// runLink dials a node and sends its messages, until ctx ends.
+func (m *member) runLink(ctx context.Context, node int32, l *link) {
+	for delay := 25 * time.Millisecond; ; delay = min(2*delay, time.Second) {
+		var addr string
+		m.post(func() { addr = m.addressOf(node) })
+		nc, _, err := m.n.openWithin(ctx, silence, addr, request{Kind: kindLink, Voter: Voter{ID: node}})
+		if err == nil {
+			err, delay = l.pump(ctx, nc), 25*time.Millisecond
+		}
+		m.n.log.Debug("no link to quorum member", "node", node, "addr", addr, "err", err)
+		for len(l.queue) > 0 {
+			<-l.queue
+		}
+		if !pause(ctx, delay, l.redial) {
+			return
+		}
+	}
+}
+
+// pump writes messages until the connection fails, and closes it.
+func (l *link) pump(ctx context.Context, nc net.Conn) error {
+	silent := make(chan struct{})
+	go func() {
+		defer close(silent)
+		_, _ = io.CopyBuffer(struct{ io.Writer }{io.Discard}, struct{ io.Reader }{patientConn{nc, silence}}, make([]byte, 64))
+		_ = nc.Close() // also ends a write that is blocked
+	}()
+	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
+	defer func() { _ = nc.Close(); <-silent }()
+	ticker := time.NewTicker(pingInterval)
+	defer ticker.Stop()
+	const flushAt = 64 << 10
+	for buf := []byte(nil); ; {
+		select {
+		case <-silent:
+			return net.ErrClosed
+		case <-ticker.C:
+			buf = append(buf, ping...)
+		case msg := <-l.queue:
+			start := len(buf)
+			buf, _ = proto.MarshalOptions{}.MarshalAppend(append(buf, ping...), msg) // has no required field
+			binary.BigEndian.PutUint32(buf[start:], uint32(len(buf)-start-4))
+		}
+		if len(l.queue) > 0 && len(buf) < flushAt {
+			continue
+		}
+		if _, err := nc.Write(buf); err != nil {
+			return err
+		}
+		if buf = buf[:0]; cap(buf) > 2*flushAt {
+			buf = nil
+		}
+	}
+}
+
+// accept registers an inbound link. While a node's link is open, no other process with
+// its id gets one, so a cloned directory cannot vote beside the original.
+func (m *member) accept(in *inbound) error {
+	p, old := in.from, m.inbound[in.from.NodeID]
+	switch s, seated := m.roster.seat(p.Dir); {
+	case p.Quorum != m.roster.Quorum:
+		return fmt.Errorf("node %d belongs to quorum %s, not %s", m.n.o.NodeID, m.roster.Quorum, p.Quorum)
+	case p.Dir == m.id || p.NodeID == m.n.o.NodeID || seated && s.NodeID != p.NodeID || old != nil && old.from.Process != p.Process:
+		return fmt.Errorf("another process has node id %d or its directory", p.NodeID)
+	case old == nil && len(m.inbound) >= maxSeats:
+		return fmt.Errorf("%d members are connected already", maxSeats)
+	case old != nil:
+		go old.nc.Close() // may block with TLS
+	}
+	m.inbound[p.NodeID], m.nodeOf[p.Dir] = in, p.NodeID
+	m.updateLinks()
+	notify(m.outbound[p.NodeID].redial)
+	if m.status.Lead == raft.None {
+		m.campaignSoon(0, stagger) // once the peer has dialed and been dialed
+	}
+	return nil
+}
+
+// release unregisters an inbound link. If it was the leader's, an election starts now
+// rather than after the timeout.
+func (m *member) release(in *inbound) {
+	if m.inbound[in.from.NodeID] != in {
+		return
+	}
+	delete(m.inbound, in.from.NodeID)
+	m.updateLinks()
+	if m.status.Lead == in.from.Dir {
+		for len(m.inbox) > 0 { // its last messages would make it the leader again
+			m.receive(<-m.inbox)
+			m.advance()
+		}
+	}
+	if m.status.Lead == in.from.Dir {
+		_ = m.raft.ForgetLeader()
+		m.campaignSoon(in.from.Dir, stagger/5) // once the others have noticed too
+	}
+}
+
+// readLink passes the messages of an accepted link to the member.
+func (m *member) readLink(in *inbound) error {
+	defer context.AfterFunc(m.ctx, func() { _ = in.nc.Close() })()
+	r := bufio.NewReader(&echoReader{nc: patientConn{in.nc, silence}})
+	for {
+		frame, err := readFrame(r, maxMessage)
+		if err != nil {
+			return err
+		}
+		if len(frame) == 0 {
+			continue
+		}
+		msg, err := decodeMessage(frame, in.from.Dir)
+		if err != nil {
+			return err
+		}
+		select {
+		case m.inbox <- msg:
+		case <-m.ctx.Done():
+			return nil
+		}
+	}
+}
+
+// echoReader sends a ping now and then while bytes arrive, even within a long frame.
+type echoReader struct {
+	nc   net.Conn
+	last time.Time
+}
+
+func (r *echoReader) Read(b []byte) (int, error) {
+	n, err := r.nc.Read(b)
+	if now := time.Now(); err == nil && now.Sub(r.last) > pingInterval/2 {
+		r.last = now
+		_, err = r.nc.Write(ping)
+	}
+	return n, err
+}

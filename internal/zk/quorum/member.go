@@ -1,0 +1,409 @@
+package quorum
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"barnabas/internal/zk/keeper"
+)
+
+const (
+	tickInterval  = 100 * time.Millisecond
+	electionTicks = 10
+	// leaderTimeout is when a member that cannot campaign gives up on a silent leader.
+	leaderTimeout = 2 * electionTicks * tickInterval
+	// stagger separates the campaigns of voters that have lost their leader together.
+	stagger = 25 * time.Millisecond
+)
+
+// The first byte of a normal entry. An entry without data is Raft's own.
+const (
+	entryBatch = 1 // a batch of the keeper
+	entryEpoch = 2 // the next zxid epoch begins
+)
+
+// Reasons for which a member ends although its disk works.
+var (
+	errFetched    = errors.New("a snapshot has been fetched")
+	errRolledBack = errors.New("the log lacks entries that this member has acknowledged")
+)
+
+// member runs Raft on one quorum directory. The goroutine that calls run owns every field
+// but the channels; other goroutines use call.
+type member struct {
+	n      *Node
+	id     uint64
+	secret string // a hash
+	raft   *raft.RawNode
+	ctx    context.Context // its cause is why the member ends
+	stop   context.CancelCauseFunc
+	wg     sync.WaitGroup
+	inbox  chan *pb.Message
+	calls  chan func()
+
+	roster  roster
+	conf    confState
+	applied position
+	last    uint64 // index of the last entry, stored or not
+	status  raft.BasicStatus
+
+	nodeOf   map[uint64]int32     // of every directory that was seen
+	heard    map[uint64]time.Time // last Raft message
+	outbound map[int32]*link
+	inbound  map[int32]*inbound
+	hurry    *time.Timer // for a campaign ahead of the election timeout
+	hurryIn  uint64      // the term in which it was set
+	reported time.Time   // last warning about the digest
+
+	disk
+	leadership
+}
+
+// runMember runs Raft until the node stops or the directory must be read again.
+func (n *Node) runMember(c *contents) error {
+	if c.snapshot.Roster.Sole && len(n.o.Voters) > 1 { // it would lead without meeting its new peers
+		if v := n.survey(n.work); v.fatal != nil {
+			return v.fatal
+		}
+	}
+	log, err := n.dir.resume(c)
+	if err != nil {
+		return err
+	}
+	m := &member{
+		n: n, id: c.log.Dir, secret: hashSecret(c.snapshot.Keeper.Secret), inbox: make(chan *pb.Message, 64), calls: make(chan func()),
+		conf: c.snapshot.Raft, applied: c.snapshot.At, last: c.log.last(), hurry: time.NewTimer(time.Hour),
+		nodeOf: map[uint64]int32{}, heard: map[uint64]time.Time{}, outbound: map[int32]*link{}, inbound: map[int32]*inbound{},
+	}
+	m.hurry.Stop()
+	m.ctx, m.stop = context.WithCancelCause(n.work)
+	n.replica.Restore(c.state)
+	m.startDisk(c, log)
+	m.setRoster(c.snapshot.Roster)
+	*c = contents{} // the caller must not keep compacted entries or a replaced tree alive
+	n.setWaiting("the voters are electing a leader")
+	m.run()
+	n.mu.Lock()
+	n.mu.member = nil
+	n.mu.Unlock()
+	n.replica.Follow()
+	n.setRoute(NoLeader, false)
+	m.wg.Wait()
+
+	switch err := context.Cause(m.ctx); {
+	case errors.Is(err, errFetched):
+		return m.installSnapshot()
+	case errors.Is(err, errRolledBack):
+		n.log.Error("quorum directory was rolled back; this node sets it aside and rejoins as a new member", "err", err)
+		return n.dir.setAside()
+	default:
+		return err
+	}
+}
+
+// run is the member's event loop. It never waits for the disk or the network.
+func (m *member) run() {
+	defer func() {
+		switch p := recover().(type) {
+		case nil:
+		case raftPanic:
+			m.stop(fmt.Errorf("%w: raft: %s", errInternal, p))
+		default:
+			panic(p)
+		}
+	}()
+	var err error
+	m.raft, err = raft.NewRawNode(&raft.Config{
+		ID: m.id, ElectionTick: electionTicks, HeartbeatTick: 1, Storage: m.entries, Applied: m.applied.Index,
+		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 256, MaxInflightBytes: 16 << 20, Logger: raftLogger{m.n.log},
+		AsyncStorageWrites: true, CheckQuorum: true, PreVote: true, DisableProposalForwarding: true, StepDownOnRemoval: true,
+	})
+	if err != nil {
+		m.stop(fmt.Errorf("%w: %w", errInternal, err))
+		return
+	}
+	m.advance()
+	m.n.mu.Lock()
+	m.n.mu.member = m
+	m.n.mu.Unlock()
+	m.wg.Go(func() { m.n.watch(m.ctx) })
+	if len(m.conf.Voters) == 1 {
+		m.campaignSoon(0, 0)
+	}
+	ticker := time.NewTicker(tickInterval)
+	defer ticker.Stop()
+	for ; m.ctx.Err() == nil; m.advance() {
+		select {
+		case <-m.ctx.Done():
+			return
+		case <-ticker.C:
+			m.tick()
+		case msg := <-m.inbox:
+			m.receive(msg)
+		case job := <-m.written:
+			m.finishWrite(job)
+		case <-m.n.replica.Work():
+		case <-m.hurry.C:
+			if m.status.Lead == raft.None && m.status.GetTerm() == m.hurryIn && m.status.RaftState != raft.StateCandidate {
+				_ = m.raft.Campaign() // a pre-vote, which disturbs no leader
+			}
+		case f := <-m.calls:
+			f()
+		}
+	}
+}
+
+// call runs f on the member's goroutine and waits for it.
+func (m *member) call(f func() error) error {
+	err, done := errNotMember, make(chan struct{})
+	select {
+	case m.calls <- func() { defer close(done); err = f() }:
+		<-done
+	case <-m.ctx.Done():
+	}
+	return err
+}
+
+// post is call for a function without a result.
+func (m *member) post(f func()) { _ = m.call(func() error { f(); return nil }) }
+
+func (m *member) tick() {
+	m.raft.Tick()
+	m.observe()
+	switch lead := m.status.Lead; {
+	case lead == m.id:
+		m.leaderTick()
+	case lead != raft.None && time.Since(m.heard[lead]) > leaderTimeout:
+		_ = m.raft.ForgetLeader()
+	}
+}
+
+// campaignSoon schedules a campaign after delay, and after those of the voters with a
+// lower node id, except gone.
+func (m *member) campaignSoon(gone uint64, delay time.Duration) {
+	for _, s := range m.roster.Seats {
+		switch {
+		case s.Dir == m.id && s.Voter:
+			m.hurryIn = m.status.GetTerm()
+			m.hurry.Reset(delay)
+			return
+		case s.Voter && s.Dir != gone:
+			delay += stagger
+		}
+	}
+}
+
+// receive steps a peer's message, unless it needs more than Raft can do.
+func (m *member) receive(msg *pb.Message) {
+	if msg.GetTo() != m.id { // for an earlier directory of this node
+		return
+	}
+	m.heard[msg.GetFrom()] = time.Now()
+	current := msg.GetTerm() >= m.status.GetTerm()
+	switch kind := msg.GetType(); {
+	case kind == pb.MsgHeartbeat && current && msg.GetCommit() > m.last:
+		m.stop(fmt.Errorf("%w: it ends at index %d, and the leader has seen %d", errRolledBack, m.last, msg.GetCommit()))
+	case kind == pb.MsgSnap && msg.GetSnapshot().GetMetadata().GetIndex() > m.status.GetCommit():
+		m.startFetch(m.nodeOf[msg.GetFrom()])
+	case kind == pb.MsgAppResp && msg.GetTerm() == m.status.GetTerm() && msg.GetIndex() > m.last:
+	case kind == pb.MsgTimeoutNow && m.resigned:
+	default:
+		_ = m.raft.Step(msg) // fails for a directory that has been removed
+	}
+}
+
+// advance does the work that Raft and the keeper have ready.
+func (m *member) advance() {
+	for m.ctx.Err() == nil {
+		m.observe()
+		if m.status.Lead == m.id {
+			m.propose()
+		}
+		if !m.raft.HasReady() {
+			m.startWrite()
+			m.maybeSnapshot()
+			return
+		}
+		rd := m.raft.Ready()
+		if n := len(rd.Entries); n > 0 {
+			m.last = rd.Entries[n-1].GetIndex()
+		}
+		for _, msg := range rd.Messages {
+			switch msg.GetTo() {
+			case raft.LocalAppendThread:
+				m.queued.appends = append(m.queued.appends, msg)
+			case raft.LocalApplyThread:
+				m.applyAll(msg)
+			default:
+				m.send(msg)
+			}
+		}
+	}
+}
+
+// observe acts on a change of term or leader, before anything is proposed or applied.
+func (m *member) observe() {
+	was := m.status
+	m.status = m.raft.BasicStatus()
+	lead := m.status.Lead
+	if lead == was.Lead && m.status.GetTerm() == was.GetTerm() {
+		return
+	}
+	m.n.replica.Follow() // invariant 2
+	m.leadership = leadership{resigned: m.resigned, since: time.Now()}
+	if lead == raft.None {
+		m.n.setWaiting("the voters are electing a leader")
+		m.n.setRoute(NoLeader, false)
+		return
+	}
+	m.n.leaderChanges.Add(1)
+	m.n.log.Info("quorum has a leader", "leader", m.nodeOf[lead], "term", m.status.GetTerm())
+	m.n.setRoute(m.nodeOf[lead], false)
+}
+
+// deliver passes on the responses to a finished append or apply.
+func (m *member) deliver(done *pb.Message) {
+	for _, msg := range done.Responses {
+		if msg.GetTo() == m.id {
+			_ = m.raft.Step(msg)
+		} else {
+			m.send(msg)
+		}
+	}
+}
+
+func (m *member) applyAll(msg *pb.Message) {
+	for _, e := range msg.Entries {
+		if err := m.apply(e); err != nil {
+			if !errors.Is(err, ErrUnsupported) {
+				err = fmt.Errorf("%w: %w", errInternal, err)
+			}
+			m.stop(fmt.Errorf("log entry %d: %w", e.GetIndex(), err))
+			return
+		}
+		m.applied = position{e.GetIndex(), e.GetTerm()}
+		m.logged += int64(len(e.Data)) + entryMemory
+	}
+	m.deliver(msg)
+}
+
+// command is a decoded entry. At most one of batch, epoch and conf is set.
+type command struct {
+	batch  []byte
+	epoch  bool
+	conf   *pb.ConfChangeV2
+	roster *roster // nil if conf only leaves a joint configuration
+}
+
+func decodeEntry(e *pb.Entry) (c command, err error) {
+	normal := e.GetType() == pb.EntryNormal
+	switch {
+	case normal && len(e.Data) == 0:
+	case normal && e.Data[0] == entryBatch:
+		c.batch = e.Data[1:]
+	case normal && e.Data[0] == entryEpoch:
+		c.epoch = true
+	case e.GetType() == pb.EntryConfChangeV2:
+		c.conf = &pb.ConfChangeV2{}
+		if err = proto.Unmarshal(e.Data, c.conf); err == nil && len(c.conf.Context) > 0 {
+			err = json.Unmarshal(c.conf.Context, &c.roster)
+		}
+		if err != nil {
+			err = fmt.Errorf("%w: %w", keeper.ErrCorrupt, err)
+		}
+	default: // invariant 7
+		err = fmt.Errorf("%w: unknown entry type; upgrade this node", ErrUnsupported)
+	}
+	return c, err
+}
+
+func (m *member) apply(e *pb.Entry) error {
+	c, err := decodeEntry(e)
+	switch {
+	case err != nil:
+		return err
+	case c.batch != nil:
+		same, err := m.n.replica.Apply(c.batch)
+		if err == nil && !same {
+			m.reportMismatch(e.GetIndex())
+		}
+		return err
+	case c.epoch:
+		m.n.replica.NextEpoch()
+		if m.epochProposed && e.GetTerm() == m.status.GetTerm() {
+			m.n.replica.Lead()
+			m.serving = true
+			m.n.setRoute(m.n.o.NodeID, true)
+		}
+	case c.conf != nil:
+		state := m.raft.ApplyConfChange(c.conf)
+		m.conf, m.changing = confState{state.Voters, state.VotersOutgoing, state.Learners}, false
+		if c.roster != nil {
+			m.setRoster(*c.roster)
+		}
+	}
+	return nil
+}
+
+// reportMismatch does not stop the member: the leader may be the one that is wrong, and
+// all followers would stop together.
+func (m *member) reportMismatch(index uint64) {
+	m.n.mismatches.Add(1)
+	if time.Since(m.reported) > time.Minute {
+		m.reported = time.Now()
+		m.n.log.Error("this member's znodes differ from the leader's; stop it and move its quorum directory away to copy them again", "index", index)
+	}
+}
+
+func (m *member) setRoster(r roster) {
+	m.roster = r
+	for _, s := range r.Seats {
+		m.nodeOf[s.Dir] = s.NodeID
+	}
+	m.updateLinks()
+}
+
+// describe fills in the member's part of a Status.
+func (m *member) describe(s *Status) {
+	own, _ := m.roster.seat(m.id)
+	lead := m.status.Lead
+	s.Voters = slices.Clone(m.roster.Wanted)
+	s.DirectoryID, s.Term, s.Commit, s.Applied = m.id, m.status.GetTerm(), m.status.GetCommit(), m.applied.Index
+	switch {
+	case lead == m.id:
+		s.Role = Leader
+	case !own.Voter:
+		s.Role = Learner
+	case m.status.RaftState == raft.StateFollower:
+		s.Role = Follower
+	default:
+		s.Role = Candidate
+	}
+	for _, seat := range m.roster.Seats {
+		s.Members = append(s.Members, Member{NodeID: seat.NodeID, DirectoryID: seat.Dir, Addr: m.addressOf(seat.NodeID), Voter: seat.Voter})
+	}
+	if lead == raft.None {
+		return
+	}
+	s.Leader, s.Serving, s.Waiting = m.nodeOf[lead], m.serving || lead != m.id && m.roster.Formed, ""
+	switch {
+	case !m.roster.Formed:
+		s.Waiting = fmt.Sprintf("a new quorum needs every voter; waiting for %s to join", nodes(m.roster.missing()))
+	case !s.Serving:
+		s.Waiting = "the new leader is committing its first entry"
+	case !slices.Contains(m.roster.Wanted, s.NodeID) && slices.Contains(m.n.self().Voters, s.NodeID):
+		s.Waiting = fmt.Sprintf("this node is listed as a voter, but the quorum's voters are %s; it is a learner until it is added with metadata-quorum", idList(m.roster.Wanted))
+	}
+	if lead == m.id {
+		m.describeProgress(s.Members)
+	}
+}

@@ -1,0 +1,303 @@
+package quorum
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/tls"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/keeper"
+)
+
+// diskRetry is the pause before a node whose disk has failed tries it again.
+const diskRetry = 5 * time.Second
+
+// Node is one process's part of a quorum. Its methods may be called from any goroutine.
+type Node struct {
+	o       Options
+	log     *slog.Logger
+	dir     directory
+	lock    io.Closer
+	replica *keeper.Replica
+
+	ctx    context.Context // ends with Close
+	cancel context.CancelFunc
+	work   context.Context // ends with Close or a fatal error, which is its cause
+	fail   context.CancelCauseFunc
+	failed chan error    // capacity 1
+	news   chan struct{} // a peer has started or joined; capacity 1
+	wg     sync.WaitGroup
+	closed sync.Once
+
+	leaderChanges, mismatches atomic.Int64
+
+	// mu guards what the run goroutine publishes. It is a leaf lock.
+	mu struct {
+		sync.Mutex
+		self    peer
+		member  *member // nil while the node is not running Raft
+		route   *route
+		waiting string
+		listed  map[int32]string // addresses from the configuration
+		members map[int32]string // addresses of the other members; replaced, never changed
+		known   map[int32]peer   // the last word of other nodes
+		closed  bool
+	}
+}
+
+// Open reads the directory and starts the node. Bootstrap, joining and elections run in
+// the background.
+func Open(o Options) (*Node, error) {
+	o, err := o.withDefaults()
+	if err != nil {
+		return nil, err
+	}
+	n := &Node{o: o, log: o.Keeper.Logger, dir: directory{o.Keeper.FS, o.Dir}, failed: make(chan error, 1), news: make(chan struct{}, 1)}
+	n.mu.self = peer{NodeID: o.NodeID, Process: randomID(), Addr: o.Advertise, Observer: o.Learner, ClusterID: o.ClusterID}
+	n.mu.listed, n.mu.known, n.mu.route, n.mu.waiting = map[int32]string{}, map[int32]peer{}, newRoute(NoLeader, false), "starting"
+	for _, v := range o.Voters {
+		n.mu.listed[v.ID] = v.Addr
+		n.mu.self.Voters = append(n.mu.self.Voters, v.ID)
+	}
+	slices.Sort(n.mu.self.Voters)
+	if n.lock, err = keeper.Lock(o.Keeper.FS, o.Dir); err != nil {
+		return nil, err
+	}
+	found, err := n.load()
+	if err == nil {
+		n.replica, err = keeper.OpenReplica(o.Keeper, replication{n})
+	}
+	if err != nil {
+		return nil, errors.Join(err, n.lock.Close())
+	}
+	n.ctx, n.cancel = context.WithCancel(context.Background())
+	n.work, n.fail = context.WithCancelCause(n.ctx)
+	n.wg.Go(func() { n.run(found) })
+	return n, nil
+}
+
+// randomID returns a number that is valid as a Raft id.
+func randomID() uint64 {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // never fails
+	return binary.BigEndian.Uint64(b[:])>>1 | 1
+}
+
+func hashSecret(secret []byte) string { return fmt.Sprintf("%x", sha256.Sum256(secret)) }
+
+// holdings is what a node finds on its disk.
+type holdings struct {
+	quorum *contents     // nil: it must join or bootstrap
+	store  *keeper.State // of a single server or Apache ZooKeeper
+}
+
+// load reads the directory, changes nothing, and publishes the node's identity.
+func (n *Node) load() (h holdings, err error) {
+	d, self := n.dir, n.self()
+	self.Dir, self.Quorum, self.Supersedes, self.Store, self.Former = randomID(), "", nil, nil, IsDir(d.fs, d.root)
+	if info, err := d.fs.Stat(d.store()); err == nil && info.IsDir() {
+		var own bool
+		if h.store, own, err = keeper.ReadStore(d.fs, d.root, n.o.LogDir, n.log); err != nil {
+			return h, err
+		}
+		if h.store != nil {
+			self.Store = &store{Zxid: h.store.Header().Zxid}
+		}
+		if own {
+			self.Store.Secret = hashSecret(h.store.Header().Secret)
+		}
+	}
+	member, err := vfs.Exists(d.fs, d.quorum())
+	if member {
+		h.quorum, err = readContents(d.fs, d.quorum())
+	}
+	switch c := h.quorum; {
+	case errors.Is(err, keeper.ErrCorrupt) && !slices.Equal(self.Voters, []int32{self.NodeID}):
+		n.log.Error("quorum directory is corrupt; this node will set it aside and rejoin as a new member", "err", err)
+		h.quorum = nil
+	case err != nil:
+		return h, err
+	case c == nil:
+	case c.log.NodeID != self.NodeID:
+		return h, fmt.Errorf("%w: %s belongs to node %d, but this node has id %d", ErrVoterList, d.root, c.log.NodeID, self.NodeID)
+	case self.Store != nil && self.Store.Zxid > c.snapshot.Roster.Origin:
+		return h, fmt.Errorf("%w: a single server has written to %s since %s was created; remove the one that is obsolete", ErrOtherCluster, d.store(), d.quorum())
+	default:
+		h.store, self.Store, self.Former = nil, nil, false
+		self.Dir, self.Quorum, self.Supersedes = c.log.Dir, c.log.Quorum, c.snapshot.Roster.Supersedes
+		if s, ok := c.snapshot.Roster.seat(self.Dir); ok && self.Addr == "" {
+			self.Addr = s.Addr
+		}
+	}
+	n.mu.Lock()
+	n.mu.self = self
+	n.mu.Unlock()
+	return h, nil
+}
+
+// run takes the node from its directory to a running member, and again after every
+// change of the directory or failure of the disk.
+func (n *Node) run(h holdings) {
+	for err := error(nil); ; {
+		switch {
+		case err != nil:
+		case h.quorum == nil:
+			err = n.enter(h.store)
+		default:
+			err = n.runMember(h.quorum)
+		}
+		if isFatal(err) {
+			n.fail(err)
+		}
+		if err != nil && n.work.Err() == nil {
+			n.log.Error("quorum storage failed; this node does not vote until it works again", "dir", n.o.Dir, "err", err)
+			n.setWaiting(fmt.Sprintf("this node's disk has failed: %v", err))
+			pause(n.work, diskRetry, nil)
+		}
+		if n.work.Err() != nil {
+			break
+		}
+		h, err = n.load()
+	}
+	if err := context.Cause(n.work); isFatal(err) {
+		n.log.Error("quorum member stopped", "err", err)
+		n.setWaiting(err.Error())
+		n.failed <- err
+	}
+}
+
+// errInternal wraps a broken invariant, after which the member must not continue.
+var errInternal = errors.New("quorum: internal error")
+
+func isFatal(err error) bool {
+	return slices.ContainsFunc([]error{ErrVoterList, ErrDuplicateID, ErrOtherCluster, ErrNoMetadata, ErrUnsupported, errInternal},
+		func(kind error) bool { return errors.Is(err, kind) })
+}
+
+// pause waits for d or wake, and reports whether ctx is still active.
+func pause(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-ctx.Done():
+	case <-wake:
+	case <-t.C:
+	}
+	return ctx.Err() == nil
+}
+
+// notify signals a channel of capacity 1 without blocking.
+func notify(ch chan struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
+}
+
+func (n *Node) self() peer {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.mu.self
+}
+
+// maxKnown bounds the peers that are remembered.
+const maxKnown = 1024
+
+// met records what a peer said about itself.
+func (n *Node) met(p peer) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	own := n.mu.self
+	if own.Quorum != "" && slices.Contains(p.Supersedes, own.Quorum) {
+		n.fail(fmt.Errorf("%w: node %d has recovered the quorum without this node; move %s away to rejoin", ErrOtherCluster, p.NodeID, n.dir.quorum()))
+	}
+	was, ok := n.mu.known[p.NodeID]
+	if p.NodeID == own.NodeID || !ok && len(n.mu.known) >= maxKnown {
+		return
+	}
+	if was.Process != p.Process || was.Quorum != p.Quorum || len(was.Voters) != len(p.Voters) {
+		notify(n.news)
+	}
+	n.mu.known[p.NodeID] = p
+}
+
+// setWaiting publishes why the node has no leader, and reports whether that is news.
+func (n *Node) setWaiting(reason string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	changed := n.mu.waiting != reason
+	n.mu.waiting = reason
+	return changed
+}
+
+// errNotMember is returned while the node is not running Raft.
+var errNotMember = errors.New("the node is not a running member of the quorum")
+
+// call runs f on the member's goroutine.
+func (n *Node) call(f func(*member) error) error {
+	n.mu.Lock()
+	m := n.mu.member
+	n.mu.Unlock()
+	if m == nil {
+		return errNotMember
+	}
+	return m.call(func() error { return f(m) })
+}
+
+// Status returns this node's view. Only the leader's has the progress of the members.
+func (n *Node) Status() Status {
+	n.mu.Lock()
+	s := Status{NodeID: n.o.NodeID, QuorumID: n.mu.self.Quorum, Role: Joining, Leader: NoLeader, Waiting: n.mu.waiting,
+		LeaderChanges: n.leaderChanges.Load(), DigestMismatches: n.mismatches.Load()}
+	n.mu.Unlock()
+	_ = n.call(func(m *member) error { m.describe(&s); return nil })
+	return s
+}
+
+// Failed delivers the error that has stopped the node for good. It must still be closed.
+func (n *Node) Failed() <-chan error { return n.failed }
+
+// Dial is keeper.Server.Dial. The connection is held while there is no leader.
+func (n *Node) Dial(ctx context.Context) (net.Conn, error) { return n.replica.Dial(ctx) }
+
+// DialAsOwner is keeper.Server.DialAsOwner.
+func (n *Node) DialAsOwner(ctx context.Context, owner string) (net.Conn, error) {
+	return n.replica.DialAsOwner(ctx, owner)
+}
+
+// Serve is keeper.Server.Serve.
+func (n *Node) Serve(l net.Listener) error { return n.replica.Serve(l) }
+
+// ServeTLS is keeper.Server.ServeTLS.
+func (n *Node) ServeTLS(l net.Listener, c *tls.Config) error { return n.replica.ServeTLS(l, c) }
+
+// Usage describes this member's copy of the tree. Only the leader has watches and requests.
+func (n *Node) Usage() keeper.Usage { return n.replica.Usage() }
+
+// Close hands leadership to another voter, waiting at most a second, and stops the node.
+func (n *Node) Close() (err error) {
+	n.closed.Do(func() {
+		ctx, cancel := context.WithTimeout(n.work, time.Second)
+		defer cancel()
+		for errors.Is(n.call((*member).resign), errPending) && pause(ctx, 2*time.Millisecond, nil) {
+		}
+		n.mu.Lock()
+		n.mu.closed = true
+		n.mu.Unlock()
+		n.cancel()
+		n.wg.Wait()
+		err = errors.Join(n.replica.Close(), n.lock.Close())
+	})
+	return err
+}

@@ -1,0 +1,134 @@
+package quorum
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// roster is the replicated description of a quorum. Every configuration change carries
+// the whole of the next one. It is immutable.
+type roster struct {
+	Quorum     string
+	Supersedes []string `json:",omitempty"` // the quorums that this one was recovered from
+	Origin     int64    // zxid of the store that the quorum started from
+	Seats      []seat
+	Wanted     []int32 // node ids that should have a voter, sorted
+	Formed     bool    // every wanted node has been a voter, so clients may be served
+	Sole       bool    `json:",omitempty"` // created from a list of one; a longer list extends Wanted
+}
+
+// seat is a directory's membership.
+type seat struct {
+	NodeID int32
+	Dir    uint64
+	Addr   string // used only if no configuration or connection gives one
+	Voter  bool
+}
+
+func (r roster) seat(dir uint64) (seat, bool) {
+	return r.find(func(s seat) bool { return s.Dir == dir })
+}
+
+func (r roster) seatOf(node int32, voter bool) (seat, bool) {
+	return r.find(func(s seat) bool { return s.NodeID == node && s.Voter == voter })
+}
+
+func (r roster) find(match func(seat) bool) (seat, bool) {
+	if i := slices.IndexFunc(r.Seats, match); i >= 0 {
+		return r.Seats[i], true
+	}
+	return seat{}, false
+}
+
+// missing returns the wanted nodes that have no voter.
+func (r roster) missing() []int32 {
+	return slices.DeleteFunc(slices.Clone(r.Wanted), func(id int32) bool {
+		_, ok := r.seatOf(id, true)
+		return ok
+	})
+}
+
+// change is a step from one roster to the next. Dirs that are 0 are absent.
+type change struct {
+	next                     roster
+	learner, promote, remove uint64
+}
+
+func (r roster) without(dir uint64) roster {
+	r.Seats = slices.DeleteFunc(slices.Clone(r.Seats), func(s seat) bool { return s.Dir == dir })
+	return r
+}
+
+func (r roster) with(s seat) roster {
+	r = r.without(s.Dir)
+	r.Seats = append(r.Seats, s)
+	slices.SortStableFunc(r.Seats, func(a, b seat) int { return int(a.NodeID) - int(b.NodeID) })
+	return r
+}
+
+func (r roster) wanting(ids ...int32) roster {
+	r.Wanted, r.Sole = slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Wanted, ids)))), false
+	return r
+}
+
+// admit returns the next step towards a seat for a new directory. A node has at most one
+// learner.
+func (r roster) admit(s seat) change {
+	if old, ok := r.seatOf(s.NodeID, false); ok {
+		return r.drop(old)
+	}
+	return change{next: r.with(s), learner: s.Dir}
+}
+
+func (r roster) drop(s seat) change { return change{next: r.without(s.Dir), remove: s.Dir} }
+
+// promote makes a learner its node's voter. If the node has one, the two are swapped in
+// one joint change.
+func (r roster) promote(s seat) change {
+	old, _ := r.seatOf(s.NodeID, true)
+	s.Voter = true
+	next := r.without(old.Dir).with(s)
+	next.Formed = next.Formed || len(next.missing()) == 0
+	return change{next: next, promote: s.Dir, remove: old.Dir}
+}
+
+// removeVoter removes a node from the voters. active reports whether a directory is in
+// contact with the leader.
+func (r roster) removeVoter(id int32, active func(dir uint64) bool) (change, error) {
+	old, _ := r.seatOf(id, true)
+	next := r.without(old.Dir)
+	next.Wanted = slices.DeleteFunc(slices.Clone(r.Wanted), func(w int32) bool { return w == id })
+	var up, down []int32
+	for _, s := range next.Seats {
+		switch {
+		case s.Voter && active(s.Dir):
+			up = append(up, s.NodeID)
+		case s.Voter:
+			down = append(down, s.NodeID)
+		}
+	}
+	switch {
+	case len(up)+len(down) == 0:
+		return change{}, fmt.Errorf("node %d is the only voter", id)
+	case len(up) <= len(down):
+		return change{}, fmt.Errorf("the other voters would have no majority, because %s cannot be reached", nodes(down))
+	}
+	return change{next: next, remove: old.Dir}, nil
+}
+
+func idList(ids []int32) string {
+	texts := make([]string, len(ids))
+	for i, id := range ids {
+		texts[i] = strconv.Itoa(int(id))
+	}
+	return strings.Join(texts, ", ")
+}
+
+func nodes(ids []int32) string {
+	if len(ids) == 1 {
+		return "node " + idList(ids)
+	}
+	return "nodes " + idList(ids)
+}
