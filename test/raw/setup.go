@@ -31,6 +31,15 @@ func Case(t *testing.T, f func(t *testing.T, addr string), properties ...string)
 	t.Run("barnabas", func(t *testing.T) { f(t, real.Barnabas(t, 1, properties...).Addr) })
 }
 
+// CurrentCase is Case for behavior that Kafka has only without ZooKeeper. A soak run
+// checks it against Kafka 4.4.0.
+func CurrentCase(t *testing.T, f func(t *testing.T, addr string), properties ...string) {
+	t.Run("barnabas", func(t *testing.T) { f(t, real.Barnabas(t, 1, properties...).Addr) })
+	if load.Soak() {
+		t.Run("kafka-4.4.0", func(t *testing.T) { f(t, real.KRaft(t, properties...).Addr) })
+	}
+}
+
 var topics atomic.Int32
 
 // NewTopic makes a topic with a name of its own and one replica.
@@ -82,4 +91,11 @@ func coordinated(t testing.TB, addr, key string, kind int8, serves func(*Conn) b
 		r.Version, r.CoordinatorKey, r.CoordinatorType = 2, key, kind
 		return Do[*kmsg.FindCoordinatorResponse](c, r).ErrorCode == 0 && serves(c)
 	})
+}
+
+// TopicID returns the id of an existing topic.
+func TopicID(t testing.TB, addr, topic string) [16]byte {
+	t.Helper()
+	r := &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
+	return Ask[*kmsg.MetadataResponse](t, addr, r).Topics[0].TopicID
 }

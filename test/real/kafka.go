@@ -11,7 +11,7 @@ import (
 )
 
 // Jars returns the directory with the jars of a Kafka release: 0.8.2.2, 2.8.2,
-// 3.9.1 (with ZooKeeper 3.8.4) or 4.1.0.
+// 3.9.1 (with ZooKeeper 3.8.4), 4.1.0 or 4.4.0.
 func Jars(t testing.TB, version string) string {
 	t.Helper()
 	need(t, "Java", "java")
@@ -86,7 +86,8 @@ func (b *KafkaBroker) Restart(t testing.TB) {
 	t.Helper()
 	b.Launch(t)
 	b.UntilRunning(5*time.Minute, "started", func() bool {
-		return strings.Contains(b.Output(), "started (kafka.server.KafkaServer)") && b.ready(b.Addr)
+		// A KRaft node has no logging library here, and responds only once it is registered.
+		return (b.version == kraftVersion || strings.Contains(b.Output(), "started (kafka.server.KafkaServer)")) && b.ready(b.Addr)
 	})
 }
 
