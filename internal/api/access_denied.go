@@ -115,7 +115,9 @@ func denyElectLeaders(in *kmsg.ElectLeadersRequest) kmsg.Response {
 }
 
 func denyAlterPartitionReassignments(in *kmsg.AlterPartitionAssignmentsRequest) kmsg.Response {
-	r := &kmsg.AlterPartitionAssignmentsResponse{ErrorCode: clusterDenied, ErrorMessage: clusterDeniedMessage()}
+	r := &kmsg.AlterPartitionAssignmentsResponse{
+		ErrorCode: clusterDenied, ErrorMessage: clusterDeniedMessage(), AllowReplicationFactorChange: in.AllowReplicationFactorChange,
+	}
 	for _, t := range in.Topics {
 		topic := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {

@@ -51,6 +51,6 @@ func handleAddOffsetsToTxn(b *Broker, q *Request) {
 	c := laterCall(q, func(result any) { reply(result.(wire.Code)) }, reply)
 	b.atTransaction(in.TransactionalID, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {
 		m.Add(in.TransactionalID, coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch},
-			[]wire.TopicPartition{{Topic: OffsetsTopic, Partition: partition}}, c, now, out)
+			[]wire.TopicPartition{{Topic: OffsetsTopic, Partition: partition}}, clientAddWait, c, now, out)
 	})
 }

@@ -27,6 +27,15 @@ var _ = register(API{
 	Handle: handleAddPartitionsToTxn,
 })
 
+// An addition waits for the markers of the previous transaction. Kafka returns
+// CONCURRENT_TRANSACTIONS at once, after which a client backs off much longer than the
+// markers take. A broker's request holds up other producers, so it waits less and is
+// repeated.
+const (
+	clientAddWait = time.Second
+	brokerAddWait = 25 * time.Millisecond
+)
+
 // txnAddition is the part of a request that concerns one transaction.
 type txnAddition struct {
 	id         string
@@ -117,8 +126,12 @@ func (b *Broker) addPartitions(g *gather, a *txnAddition, version int16) {
 		c.Respond(codes)
 		return
 	}
+	wait := brokerAddWait
+	if fromClient {
+		wait = clientAddWait
+	}
 	b.atTransaction(a.id, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {
-		m.Add(a.id, a.producer, a.partitions, c, now, out)
+		m.Add(a.id, a.producer, a.partitions, wait, c, now, out)
 	})
 }
 

@@ -2,6 +2,8 @@ package api
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/protocol/wire"
@@ -11,8 +13,8 @@ import (
 )
 
 var _ = register(API{
-	Key: 45, Name: "AlterPartitionReassignments", Min: 0, Max: 0, Expansion: 24,
-	Versions: []string{"starts or cancels reassignments (KIP-455)"},
+	Key: 45, Name: "AlterPartitionReassignments", Min: 0, Max: 1, Expansion: 24,
+	Versions: []string{"starts or cancels reassignments (KIP-455)", "may forbid a change of the replication factor (KIP-860)"},
 	Access:   onCluster(acl.Alter, denyAlterPartitionReassignments),
 	Handle:   handleAlterPartitionReassignments,
 })
@@ -30,15 +32,21 @@ func handleAlterPartitionReassignments(b *Broker, q *Request) {
 					TopicPartition: wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Replicas: p.Replicas})
 			}
 		}
-		q.Reply(b.reassign(ctx, requested))
+		r := b.reassign(ctx, requested, q.Version == 0 || in.AllowReplicationFactorChange)
+		r.AllowReplicationFactorChange = in.AllowReplicationFactorChange
+		q.Reply(r)
 	})
 }
 
-func (b *Broker) reassign(ctx context.Context, requested []controller.Reassignment) *kmsg.AlterPartitionAssignmentsResponse {
+func (b *Broker) reassign(ctx context.Context, requested []controller.Reassignment, mayChangeFactor bool) *kmsg.AlterPartitionAssignmentsResponse {
 	r := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	r.ErrorMessage = new(string) // Kafka's is empty, not null
 	r.Topics = []kmsg.AlterPartitionAssignmentsResponseTopic{}
-	outcomes, err := b.reassignUncordoned(ctx, requested)
+	start := b.reassignUncordoned
+	if !mayChangeFactor {
+		start = b.reassignKeepingFactor
+	}
+	outcomes, err := start(ctx, requested)
 	if rejected := b.toError("reassigning partitions", err); rejected != nil {
 		message := rejected.Message
 		if message == "" {
@@ -65,4 +73,39 @@ func (b *Broker) reassign(ctx context.Context, requested []controller.Reassignme
 		r.Topics = append(r.Topics, t)
 	}
 	return r
+}
+
+// reassignKeepingFactor rejects the reassignments that would change a replication
+// factor, and starts the others. A moving partition's factor is that of its target.
+func (b *Broker) reassignKeepingFactor(ctx context.Context, requested []controller.Reassignment) ([]controller.PartitionError, error) {
+	ongoing, err := b.Services.ListReassignments(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	targets := map[wire.TopicPartition]int{}
+	for _, o := range ongoing {
+		targets[o.TopicPartition] = len(o.Replicas) - len(o.Removing)
+	}
+	var kept []controller.Reassignment
+	var rejected []controller.PartitionError
+	for _, w := range requested {
+		p := b.Metadata.Partition(w.Topic, w.Partition)
+		factor := targets[w.TopicPartition]
+		if factor == 0 && p != nil {
+			factor = len(p.Replicas)
+		}
+		if len(w.Replicas) == 0 || factor == len(w.Replicas) {
+			kept = append(kept, w)
+			continue
+		}
+		e := reject(wire.InvalidReplicationFactor, fmt.Sprintf("The replication factor is changed from %d to %d", factor, len(w.Replicas)))
+		if p == nil {
+			e = reject(wire.UnknownTopicOrPartition, "The partition does not exist.")
+		} else if slices.ContainsFunc(w.Replicas, func(id int32) bool { return b.Metadata.Cluster().Broker(id) == nil && !slices.Contains(p.Replicas, id) }) {
+			e = reject(wire.InvalidReplicaAssignment, fmt.Sprintf("Replica assignment has brokers that are not alive: %v", w.Replicas))
+		}
+		rejected = append(rejected, controller.PartitionError{TopicPartition: w.TopicPartition, Err: e})
+	}
+	outcomes, err := b.reassignUncordoned(ctx, kept)
+	return append(outcomes, rejected...), err
 }

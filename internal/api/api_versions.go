@@ -1,19 +1,21 @@
 package api
 
 import (
+	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 var _ = register(API{
-	Key: 18, Name: "ApiVersions", Min: 0, Max: 4, MaxFrame: 64 << 10, Expansion: 16,
+	Key: 18, Name: "ApiVersions", Min: 0, Max: 5, MaxFrame: 64 << 10, Expansion: 16,
 	Versions: []string{
 		"the supported APIs and versions",
 		"throttle time",
 		"throttling starts after the response (KIP-219)",
 		"flexible encoding, but with the old response header; the client's name and version (KIP-511); finalized features (KIP-584); a tagged field that identifies Barnabas brokers, for clients named barnabas",
 		"features whose minimum is 0 (KAFKA-17011)",
+		"the cluster and the broker that the client expects (KIP-1242)",
 	},
 	Access: unrestricted("precedes authentication"),
 	Handle: handleAPIVersions,
@@ -41,11 +43,17 @@ func handleAPIVersions(b *Broker, q *Request) {
 	}
 	if q.Version >= 3 {
 		var in kmsg.ApiVersionsRequest
+		in.Default()
 		if !q.Decode(&in) {
 			return
 		}
 		if !softwareName(in.ClientSoftwareName) || !softwareName(in.ClientSoftwareVersion) {
 			r.ErrorCode = int16(wire.InvalidRequest)
+			q.Reply(r)
+			return
+		}
+		if code := b.checkDestination(&in); code != wire.None {
+			r.ErrorCode = int16(code)
 			q.Reply(r)
 			return
 		}
@@ -59,13 +67,32 @@ func handleAPIVersions(b *Broker, q *Request) {
 		if a.Key == int16(kmsg.ConsumerGroupHeartbeat) && !b.Config.Load().Consumers() {
 			newest = 0 // as listed by Kafka 3.9.1, which also rejects the requests
 		}
+		if version, ok := firstByTopicID[kmsg.Key(a.Key)]; ok && b.Config.Load().IBP() < config.V2_8IV0 {
+			newest = version - 1
+		}
 		r.ApiKeys = append(r.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: a.Key, MinVersion: a.Min, MaxVersion: newest})
 	}
-	r.FinalizedFeaturesEpoch = 0 // /feature never changes after its creation
+	if r.FinalizedFeaturesEpoch = 0; q.Version >= 4 { // the first version that allows a minimum of 0
+		b.describeFeatures(r)
+	}
 	if q.Conn.SoftwareName == wire.SoftwareName {
 		r.UnknownTags.Set(wire.ExtensionTag, []byte{wire.ExtensionLevel})
 	}
 	q.Reply(r)
+}
+
+// firstByTopicID has the versions that are not listed while topics have no ids.
+var firstByTopicID = map[kmsg.Key]int16{kmsg.Produce: 13, kmsg.OffsetCommit: 10, kmsg.OffsetFetch: 10, kmsg.TxnOffsetCommit: 6}
+
+// checkDestination detects a client whose address for a broker now leads to another.
+func (b *Broker) checkDestination(in *kmsg.ApiVersionsRequest) wire.Code {
+	switch {
+	case (in.ClusterID == nil) != (in.NodeID < 0):
+		return wire.InvalidRequest
+	case in.ClusterID != nil && (*in.ClusterID != b.ClusterID || in.NodeID != b.ID):
+		return wire.RebootstrapRequired
+	}
+	return wire.None
 }
 
 // softwareName reports whether s matches Kafka's

@@ -100,6 +100,11 @@ type Broker struct {
 	// AllOurs reports whether every live broker has identified itself as Barnabas. It is
 	// briefly false after a broker registers.
 	AllOurs func() bool
+	// Features holds the feature levels that are stored in ZooKeeper. If it is nil,
+	// ApiVersions lists no features.
+	Features Features
+	// AllServeTransactionsV2 reports whether every live broker does.
+	AllServeTransactionsV2 func() bool
 	// CheckConfig, optional, rejects per-broker dynamic values that cannot be applied.
 	CheckConfig func(next *config.Broker) error
 	Limits      Limits // optional

@@ -13,8 +13,8 @@ import (
 )
 
 var _ = register(API{
-	Key: 69, Name: "ConsumerGroupDescribe", Min: 0, Max: 0, MaxFrame: 16 << 20, Expansion: 64,
-	Versions: []string{"describes groups of the consumer protocol (KIP-848)"},
+	Key: 69, Name: "ConsumerGroupDescribe", Min: 0, Max: 1, MaxFrame: 16 << 20, Expansion: 64,
+	Versions: []string{"describes groups of the consumer protocol (KIP-848)", "whether a member uses the classic protocol (KIP-1099)"},
 	Access:   needs(acl.Describe, acl.Group).and(acl.Describe, acl.Topic).note("assigned topics"),
 	Handle:   handleConsumerGroupDescribe,
 })

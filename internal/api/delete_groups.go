@@ -12,11 +12,12 @@ import (
 )
 
 var _ = register(API{
-	Key: 42, Name: "DeleteGroups", Min: 0, Max: 2, MaxFrame: 16 << 20, Expansion: 8,
+	Key: 42, Name: "DeleteGroups", Min: 0, Max: 3, MaxFrame: 16 << 20, Expansion: 8,
 	Versions: []string{
 		"deletes empty groups and their offsets (KIP-229)",
 		"throttling starts after the response (KIP-219)",
 		"flexible encoding",
+		"error message",
 	},
 	Access: needs(acl.Delete, acl.Group),
 	Handle: handleDeleteGroups,

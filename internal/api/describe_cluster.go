@@ -11,10 +11,11 @@ import (
 )
 
 var _ = register(API{
-	Key: 60, Name: "DescribeCluster", Min: 0, Max: 1, MaxFrame: 64 << 10, Expansion: 8,
+	Key: 60, Name: "DescribeCluster", Min: 0, Max: 2, MaxFrame: 64 << 10, Expansion: 8,
 	Versions: []string{
 		"brokers, controller, cluster id, authorized operations (KIP-700)",
 		"endpoint type: brokers or controllers (KIP-919)",
+		"fenced brokers, which exist only under KRaft (KIP-1073)",
 	},
 	Access: needs(acl.Describe, acl.Cluster).note("only for authorized operations and `barnabas why`").
 		and(acl.Describe, acl.Topic).note("only for `barnabas why`"),

@@ -12,7 +12,7 @@ import (
 )
 
 var _ = register(API{
-	Key: 15, Name: "DescribeGroups", Min: 0, Max: 5, MaxFrame: 16 << 20, Expansion: 8,
+	Key: 15, Name: "DescribeGroups", Min: 0, Max: 6, MaxFrame: 16 << 20, Expansion: 8,
 	Versions: []string{
 		"state, members and assignments",
 		"throttle time",
@@ -20,6 +20,7 @@ var _ = register(API{
 		"authorized operations (KIP-430)",
 		"static members (KIP-345)",
 		"flexible encoding",
+		"GROUP_ID_NOT_FOUND instead of the state Dead (KIP-1043)",
 	},
 	Access: needs(acl.Describe, acl.Group),
 	Handle: handleDescribeGroups,
@@ -41,7 +42,10 @@ func handleDescribeGroups(b *Broker, q *Request) {
 			func(result any) {
 				*at = *result.(*kmsg.DescribeGroupsResponseGroup)
 				at.AuthorizedOperations = noOperations
-				if in.IncludeAuthorizedOperations {
+				if q.Version < 6 {
+					at.ErrorCode = int16(wire.None)
+				}
+				if in.IncludeAuthorizedOperations && at.ErrorCode == int16(wire.None) {
 					at.AuthorizedOperations = b.operations(q, acl.Group, id)
 				}
 			},

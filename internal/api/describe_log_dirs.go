@@ -11,13 +11,14 @@ import (
 )
 
 var _ = register(API{
-	Key: 35, Name: "DescribeLogDirs", Min: 0, Max: 4, MaxFrame: 16 << 20, Expansion: 24,
+	Key: 35, Name: "DescribeLogDirs", Min: 0, Max: 5, MaxFrame: 16 << 20, Expansion: 24,
 	Versions: []string{
 		"log directories and the size of each partition (KIP-113)",
 		"throttling starts after the response (KIP-219)",
 		"flexible encoding",
 		"top-level error code",
 		"total and usable bytes (KIP-827)",
+		"whether a directory is cordoned (KIP-1066)",
 	},
 	Access: onCluster(acl.Describe, denyDescribeLogDirs),
 	Handle: handleDescribeLogDirs,

@@ -12,13 +12,14 @@ import (
 )
 
 var _ = register(API{
-	Key: 26, Name: "EndTxn", Min: 0, Max: 4, MaxFrame: 64 << 10, Expansion: 4,
+	Key: 26, Name: "EndTxn", Min: 0, Max: 5, MaxFrame: 64 << 10, Expansion: 4,
 	Versions: []string{
 		"commits or aborts a transaction (KIP-98)",
 		"throttling starts after the response (KIP-219)",
 		"PRODUCER_FENCED (KIP-588)",
 		"flexible encoding",
 		"TRANSACTION_ABORTABLE (KIP-890)",
+		"bumps the producer's epoch (KIP-890)",
 	},
 	Access: needs(acl.Write, acl.TransactionalID),
 	Handle: handleEndTxn,
@@ -31,17 +32,28 @@ func handleEndTxn(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
-	reply := func(code wire.Code) {
+	reply := func(a txn.Initialized) {
 		r := kmsg.NewPtrEndTxnResponse()
-		r.ErrorCode = transactionCode(code, q.Version >= 2)
+		r.ErrorCode, r.ProducerID, r.ProducerEpoch = transactionCode(a.Code, q.Version >= 2), a.ID, a.Epoch
 		q.Reply(r)
 	}
+	onlyCode := func(code wire.Code) {
+		reply(txn.Initialized{Code: code, Producer: coordinator.Producer{ID: -1, Epoch: -1}})
+	}
 	if !b.allows(q, acl.Write, acl.TransactionalID, in.TransactionalID) {
-		reply(wire.TransactionalIDAuthorizationFailed)
+		onlyCode(wire.TransactionalIDAuthorizationFailed)
 		return
 	}
-	c := laterCall(q, func(result any) { reply(result.(wire.Code)) }, reply)
+	producer := coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch}
+	if q.Version >= 5 {
+		finalized := b.Features.Load().Transactions >= 2
+		b.withProducerID(q, reply, onlyCode, in.TransactionalID, func(m *txn.Machine, fresh int64, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
+			m.EndAndBump(txn.End{TransactionalID: in.TransactionalID, Producer: producer, Commit: in.Commit, Fresh: fresh, Finalized: finalized}, c, now, out)
+		})
+		return
+	}
+	c := laterCall(q, func(result any) { onlyCode(result.(wire.Code)) }, onlyCode)
 	b.atTransaction(in.TransactionalID, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {
-		m.EndTxn(in.TransactionalID, coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch}, in.Commit, c, now, out)
+		m.EndTxn(in.TransactionalID, producer, in.Commit, c, now, out)
 	})
 }

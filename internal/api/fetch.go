@@ -12,7 +12,7 @@ import (
 )
 
 var _ = register(API{
-	Key: 1, Name: "Fetch", Min: 0, Max: 17, Reuse: true, Expansion: 8,
+	Key: 1, Name: "Fetch", Min: 0, Max: 18, Reuse: true, Expansion: 8,
 	Versions: []string{
 		"format v0",
 		"throttle time",
@@ -32,6 +32,7 @@ var _ = register(API{
 		"the follower's state as a tagged field (KIP-903)",
 		"current leader and its address (KIP-951)",
 		"the follower's directory id (KIP-853)",
+		"the high watermark of a KRaft follower, which is ignored (KIP-1166)",
 	},
 	Access: needs(acl.Read, acl.Topic).note("consumers").and(acl.ClusterAction, acl.Cluster).note("followers"),
 	Handle: handleFetch,

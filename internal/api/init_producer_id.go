@@ -93,8 +93,7 @@ func (b *Broker) authorizeProducer(q *Request, transactionalID *string) wire.Cod
 	return wire.None
 }
 
-// initTransactional asks a transactional id's coordinator, and once more with a
-// fresh producer id if it needs one.
+// initTransactional asks a transactional id's coordinator.
 func (b *Broker) initTransactional(q *Request, in *kmsg.InitProducerIDRequest) {
 	reply := func(a txn.Initialized) {
 		r := kmsg.NewPtrInitProducerIDResponse()
@@ -104,35 +103,10 @@ func (b *Broker) initTransactional(q *Request, in *kmsg.InitProducerIDRequest) {
 	fail := func(code wire.Code) {
 		reply(txn.Initialized{Code: code, Producer: coordinator.Producer{ID: -1, Epoch: -1}})
 	}
-	ask := func(fresh int64, then func(txn.Initialized)) {
-		init := txn.Init{
+	b.withProducerID(q, reply, fail, *in.TransactionalID, func(m *txn.Machine, fresh int64, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
+		m.Init(txn.Init{
 			TransactionalID: *in.TransactionalID, Timeout: in.TransactionTimeoutMillis,
 			Known: coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch}, Fresh: fresh,
-		}
-		c := laterCall(q, func(result any) { then(result.(txn.Initialized)) }, fail)
-		b.atTransaction(init.TransactionalID, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) { m.Init(init, c, now, out) })
-	}
-	ask(-1, func(a txn.Initialized) {
-		if !a.NeedsID {
-			reply(a)
-			return
-		}
-		if id, ok, _ := b.ProducerIDs.Next(); ok {
-			ask(id, reply)
-			return
-		}
-		ok := b.Go(func(ctx context.Context) {
-			ctx, cancel := context.WithTimeout(ctx, zooKeeperTimeout)
-			defer cancel()
-			id, err := b.ProducerIDs.Wait(ctx)
-			if err != nil {
-				fail(wire.CoordinatorLoadInProgress) // retriable
-				return
-			}
-			ask(id, reply)
-		})
-		if !ok {
-			q.Fail(ErrClosing)
-		}
+		}, c, now, out)
 	})
 }

@@ -8,7 +8,7 @@ import (
 )
 
 var _ = register(API{
-	Key: 2, Name: "ListOffsets", Min: 0, Max: 9, Reuse: true,
+	Key: 2, Name: "ListOffsets", Min: 0, Max: 11, Reuse: true,
 	Versions: []string{
 		"several offsets at once, by segment",
 		"one offset, with its timestamp",
@@ -20,6 +20,8 @@ var _ = register(API{
 		"the offset of the largest timestamp, -3 (KIP-734)",
 		"the earliest local offset, -4 (KIP-405)",
 		"the latest tiered offset, -5 (KIP-1005)",
+		"a timeout for tiered storage, which is ignored (KIP-1075)",
+		"the earliest offset that awaits tiering, -6 (KIP-1023)",
 	},
 	Access: needs(acl.Describe, acl.Topic),
 	Handle: handleListOffsets,
@@ -32,6 +34,7 @@ const (
 	maxTimestampOffset = -3 // since version 7
 	earliestLocal      = -4 // since version 8
 	latestTiered       = -5 // since version 9
+	pendingUpload      = -6 // since version 11
 )
 
 const consumerReplica = -1
@@ -71,6 +74,9 @@ func handleListOffsets(b *Broker, q *Request) {
 		}
 		r.Tags(flexible)
 		q.W.Tags(flexible)
+	}
+	if q.Version >= 10 {
+		r.Int32()
 	}
 	r.Tags(flexible)
 	q.W.Tags(flexible)
@@ -163,6 +169,8 @@ func supported(timestamp int64, version int16) bool {
 		return version >= 8
 	case latestTiered:
 		return version >= 9
+	case pendingUpload:
+		return version >= 11
 	default:
 		return timestamp >= 0
 	}
@@ -200,7 +208,7 @@ func (l *listing) find(p *replica.Partition, name []byte, index, epoch int32, ti
 	case earliestOffset, earliestLocal:
 		start := log.StartOffset()
 		return storage.TimestampOffset{Timestamp: -1, Offset: start, LeaderEpoch: log.EpochForOffset(start)}, wire.None
-	case latestTiered: // nothing is tiered
+	case latestTiered, pendingUpload: // nothing is tiered
 		return none, wire.None
 	}
 	return byTime(log, timestamp, last, lagging)

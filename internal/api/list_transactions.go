@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/coordinator"
+	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
@@ -14,10 +15,11 @@ import (
 )
 
 var _ = register(API{
-	Key: 66, Name: "ListTransactions", Min: 0, Max: 1, MaxFrame: 1 << 20, Expansion: 8,
+	Key: 66, Name: "ListTransactions", Min: 0, Max: 2, MaxFrame: 1 << 20, Expansion: 8,
 	Versions: []string{
 		"the transactional ids that this broker coordinates, by state or producer id (KIP-664)",
 		"duration filter (KIP-994)",
+		"pattern of transactional ids (KIP-1152)",
 	},
 	Access: needs(acl.Describe, acl.TransactionalID).note("filters the list"),
 	Handle: handleListTransactions,
@@ -36,6 +38,15 @@ func handleListTransactions(b *Broker, q *Request) {
 			states = append(states, s)
 		} else {
 			r.UnknownStateFilters = append(r.UnknownStateFilters, name)
+		}
+	}
+	matches := func(string) bool { return true }
+	if in.TransactionalIDPattern != nil && *in.TransactionalIDPattern != "" {
+		var err error
+		if matches, err = groups.Matcher(*in.TransactionalIDPattern); err != nil {
+			r.ErrorCode = int16(wire.InvalidRegularExpression)
+			q.Reply(r)
+			return
 		}
 	}
 	partitions, loading := b.Transactions.Led()
@@ -58,7 +69,7 @@ func handleListTransactions(b *Broker, q *Request) {
 			r.TransactionStates = append(r.TransactionStates, some...)
 		}
 		r.TransactionStates = slices.DeleteFunc(r.TransactionStates, func(s kmsg.ListTransactionsResponseTransactionState) bool {
-			return !b.allowsQuietly(q, acl.Describe, acl.TransactionalID, s.TransactionalID)
+			return !matches(s.TransactionalID) || !b.allowsQuietly(q, acl.Describe, acl.TransactionalID, s.TransactionalID)
 		})
 		q.Reply(r)
 	})

@@ -12,7 +12,7 @@ import (
 )
 
 var _ = register(API{
-	Key: 3, Name: "Metadata", Min: 0, Max: 12, MaxFrame: 64 << 20, Expansion: 24,
+	Key: 3, Name: "Metadata", Min: 0, Max: 13, MaxFrame: 64 << 20, Expansion: 24,
 	Versions: []string{
 		"brokers, topics, partitions; an empty list means all topics",
 		"null means all topics, an empty list none; controller id, rack, internal topics",
@@ -27,6 +27,7 @@ var _ = register(API{
 		"topic ids in the response (KIP-516)",
 		"cluster authorized operations moved to DescribeCluster (KIP-700)",
 		"topics by id",
+		"top-level error code (KIP-1102)",
 	},
 	Access: needs(acl.Describe, acl.Topic).
 		and(acl.Create, acl.Topic).note("automatic creation").
@@ -291,6 +292,9 @@ func (w *metadataWriter) write(clusterID *string, results []metadataResult, clus
 	}
 	if w.version >= 8 && w.version <= 10 {
 		w.Int32(clusterOps)
+	}
+	if w.version >= 13 {
+		w.Int16(int16(wire.None))
 	}
 	w.Tags(w.flexible)
 }

@@ -142,7 +142,7 @@ func TestTheAddressOfAListenerIsLoggedOnce(t *testing.T) {
 func TestAPIVersionsFromTheFuture(t *testing.T) {
 	b := handlersBroker(t, nil)
 	q := ask(b, 18, 99, []byte{2, 0x75, 0x77, 0, 4, 0x61, 0x62, 0x63, 4, 0x31, 0x2e, 0x30, 0})
-	if got := hex.EncodeToString(q.W.B); got != "0023"+"00000001"+"0012"+"0000"+"0004" {
+	if got := hex.EncodeToString(q.W.B); got != "0023"+"00000001"+"0012"+"0000"+"0005" {
 		t.Errorf("got %s", got)
 	}
 	r := call[*kmsg.ApiVersionsResponse](t, b, 0, kmsg.NewPtrApiVersionsRequest())

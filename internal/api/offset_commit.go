@@ -17,7 +17,7 @@ import (
 )
 
 var _ = register(API{
-	Key: 8, Name: "OffsetCommit", Min: 0, Max: 9, MaxFrame: 16 << 20, Expansion: 24, Brief: true,
+	Key: 8, Name: "OffsetCommit", Min: 0, Max: 10, MaxFrame: 16 << 20, Expansion: 24, Brief: true,
 	Versions: []string{
 		"offsets into ZooKeeper, under /consumers, for consumers of 0.8",
 		"offsets into __consumer_offsets, by group members or standalone consumers; commit timestamp",
@@ -29,6 +29,7 @@ var _ = register(API{
 		"static members (KIP-345)",
 		"flexible encoding",
 		"errors of the consumer protocol (KIP-848)",
+		"topic ids",
 	},
 	Access: needs(acl.Read, acl.Group).and(acl.Read, acl.Topic),
 	Handle: handleOffsetCommit,
@@ -55,10 +56,11 @@ func handleOffsetCommit(b *Broker, q *Request) {
 	valid := false
 	for i := range in.Topics {
 		t := &in.Topics[i]
-		code := b.authorizeOffsets(q, denied, t.Topic)
+		var code wire.Code
+		t.Topic, code = b.committedTopic(q, denied, q.Version >= 10, t.Topic, t.TopicID)
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
-			o := groups.CommitOffset{Topic: t.Topic, Partition: p.Partition, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Time: now, Expire: -1}
+			o := groups.CommitOffset{Topic: t.Topic, TopicID: t.TopicID, Partition: p.Partition, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Time: now, Expire: -1}
 			if q.Version == 1 && p.Timestamp != -1 {
 				o.Time = p.Timestamp
 			}
@@ -90,6 +92,25 @@ func handleOffsetCommit(b *Broker, q *Request) {
 		})
 }
 
+// committedTopic returns the name of a commit's topic, which newer versions give by id,
+// and the error of its offsets.
+func (b *Broker) committedTopic(q *Request, denied wire.Code, byID bool, name string, id wire.UUID) (string, wire.Code) {
+	if byID && denied == wire.None {
+		t := b.Metadata.TopicByID(id)
+		if t == nil {
+			return "", wire.UnknownTopicID
+		}
+		name = t.Name
+	}
+	return name, b.authorizeOffsets(q, denied, name)
+}
+
+// topicKey identifies a topic of a request, whether by name or by id.
+type topicKey struct {
+	name string
+	id   wire.UUID
+}
+
 // authorizeOffsets returns the authorization error of a topic's offsets. An error
 // of the whole request, denied, takes precedence.
 func (b *Broker) authorizeOffsets(q *Request, denied wire.Code, topic string) wire.Code {
@@ -101,13 +122,13 @@ func (b *Broker) authorizeOffsets(q *Request, denied wire.Code, topic string) wi
 
 func replyCommit(q *Request, c *groups.Commit) {
 	r := kmsg.NewPtrOffsetCommitResponse()
-	index := map[string]int{}
+	index := map[topicKey]int{}
 	eachCommitted(c, func(o *groups.CommitOffset) {
-		at, ok := index[o.Topic]
+		at, ok := index[topicKey{o.Topic, o.TopicID}]
 		if !ok {
 			at = len(r.Topics)
-			index[o.Topic] = at
-			r.Topics = append(r.Topics, kmsg.OffsetCommitResponseTopic{Topic: o.Topic})
+			index[topicKey{o.Topic, o.TopicID}] = at
+			r.Topics = append(r.Topics, kmsg.OffsetCommitResponseTopic{Topic: o.Topic, TopicID: o.TopicID})
 		}
 		r.Topics[at].Partitions = append(r.Topics[at].Partitions, kmsg.OffsetCommitResponseTopicPartition{Partition: o.Partition, ErrorCode: int16(o.Code)})
 	})

@@ -17,7 +17,7 @@ import (
 )
 
 var _ = register(API{
-	Key: 9, Name: "OffsetFetch", Min: 0, Max: 9, MaxFrame: 16 << 20, Expansion: 16,
+	Key: 9, Name: "OffsetFetch", Min: 0, Max: 10, MaxFrame: 16 << 20, Expansion: 16,
 	Versions: []string{
 		"offsets from ZooKeeper, under /consumers, for consumers of 0.8",
 		"offsets from __consumer_offsets",
@@ -29,6 +29,7 @@ var _ = register(API{
 		"require_stable (KIP-447)",
 		"several groups at once (KIP-709)",
 		"member ids and epochs of the consumer protocol (KIP-848)",
+		"topic ids",
 	},
 	Access: needs(acl.Describe, acl.Group).and(acl.Describe, acl.Topic),
 	Handle: handleOffsetFetch,
@@ -55,6 +56,9 @@ func handleOffsetFetch(b *Broker, q *Request) {
 			asked[0].Topics = append(asked[0].Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: in.Topics[i].Topic, Partitions: in.Topics[i].Partitions})
 		}
 	}
+	if q.Version >= 10 {
+		b.nameOffsetTopics(asked)
+	}
 	asked = limitOffsetRepeats(asked)
 	results := make([]*kmsg.OffsetFetchResponseGroup, len(asked))
 	all := gatherOf(q, len(asked), func() { replyOffsets(q, asked, results) })
@@ -64,6 +68,9 @@ func handleOffsetFetch(b *Broker, q *Request) {
 			func(result any) {
 				results[i] = result.(*kmsg.OffsetFetchResponseGroup)
 				b.hideOffsets(q, results[i], g.Topics == nil)
+				if q.Version >= 10 && g.Topics == nil {
+					b.identifyOffsetTopics(results[i])
+				}
 			},
 			func(code wire.Code) {
 				results[i] = &kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: int16(code)}
@@ -78,6 +85,29 @@ func handleOffsetFetch(b *Broker, q *Request) {
 	}
 }
 
+// nameOffsetTopics fills in the names of topics that are given by id. An unknown
+// topic keeps the empty name.
+func (b *Broker) nameOffsetTopics(asked []kmsg.OffsetFetchRequestGroup) {
+	for _, g := range asked {
+		for i := range g.Topics {
+			if t := b.Metadata.TopicByID(g.Topics[i].TopicID); t != nil {
+				g.Topics[i].Topic = t.Name
+			}
+		}
+	}
+}
+
+// identifyOffsetTopics fills in the ids in a listing of all topics, and drops the
+// topics that have none.
+func (b *Broker) identifyOffsetTopics(g *kmsg.OffsetFetchResponseGroup) {
+	for i := range g.Topics {
+		if t := b.Metadata.Topic(g.Topics[i].Topic); t != nil {
+			g.Topics[i].TopicID = t.ID
+		}
+	}
+	g.Topics = slices.DeleteFunc(g.Topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool { return wire.UUID(t.TopicID).IsZero() })
+}
+
 // hideOffsets removes the offsets of topics that the sender may not describe:
 // silently from a listing of all topics, otherwise with an error.
 func (b *Broker) hideOffsets(q *Request, g *kmsg.OffsetFetchResponseGroup, allTopics bool) {
@@ -88,12 +118,15 @@ func (b *Broker) hideOffsets(q *Request, g *kmsg.OffsetFetchResponseGroup, allTo
 		return
 	}
 	for _, t := range g.Topics {
-		if b.allows(q, acl.Describe, acl.Topic, t.Topic) {
+		code := wire.TopicAuthorizationFailed
+		if q.Version >= 10 && t.Topic == "" {
+			code = wire.UnknownTopicID
+		} else if b.allows(q, acl.Describe, acl.Topic, t.Topic) {
 			continue
 		}
 		for i, p := range t.Partitions {
 			t.Partitions[i] = kmsg.OffsetFetchResponseGroupTopicPartition{
-				Partition: p.Partition, Offset: -1, LeaderEpoch: -1, Metadata: new(""), ErrorCode: int16(wire.TopicAuthorizationFailed)}
+				Partition: p.Partition, Offset: -1, LeaderEpoch: -1, Metadata: new(""), ErrorCode: int16(code)}
 		}
 	}
 }
@@ -189,13 +222,14 @@ func (b *Broker) committedOffset(ctx context.Context, group, topic string, parti
 func limitOffsetRepeats(asked []kmsg.OffsetFetchRequestGroup) []kmsg.OffsetFetchRequestGroup {
 	type key struct {
 		group, topic string
+		topicID      wire.UUID
 		partition    int32
 	}
 	var whole repeats[string]
 	var named repeats[key]
 	return slices.DeleteFunc(asked, func(g kmsg.OffsetFetchRequestGroup) bool {
 		for i, t := range g.Topics {
-			g.Topics[i].Partitions = slices.DeleteFunc(t.Partitions, func(p int32) bool { return named.excess(key{g.Group, t.Topic, p}) })
+			g.Topics[i].Partitions = slices.DeleteFunc(t.Partitions, func(p int32) bool { return named.excess(key{g.Group, t.Topic, t.TopicID, p}) })
 		}
 		return g.Topics == nil && whole.excess(g.Group)
 	})

@@ -2,6 +2,7 @@ package api
 
 import (
 	"errors"
+	"unsafe"
 
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
@@ -14,7 +15,7 @@ import (
 )
 
 var _ = register(API{
-	Key: 0, Name: "Produce", Min: 0, Max: 11, Reuse: true,
+	Key: 0, Name: "Produce", Min: 0, Max: 13, Reuse: true,
 	Versions: []string{
 		"message sets of format v0",
 		"throttle time",
@@ -28,6 +29,8 @@ var _ = register(API{
 		"flexible encoding",
 		"current leader and its address with NOT_LEADER_OR_FOLLOWER (KIP-951)",
 		"TRANSACTION_ABORTABLE (KIP-890)",
+		"adds the partitions to the transaction (KIP-890)",
+		"topic ids (KIP-516)",
 	},
 	Access: needs(acl.Write, acl.Topic).and(acl.Write, acl.TransactionalID).note("transactional records"),
 	Handle: handleProduce,
@@ -39,18 +42,18 @@ const adminClientID = "__admin_client"
 // producing is one Produce request in progress. The response is written into q.W
 // partition by partition.
 type producing struct {
-	b         *Broker
-	q         *Request
-	flexible  bool
-	start     int // of the response's body in q.W
-	acks      int16
-	timeout   int32
-	now       int64 // ms
-	rejection requestError
-	denied    bool // the sender may not write to the current topic
-	failed    wire.Code
-	waits     []pendingAck
-	endpoints leaderEndpoints
+	b          *Broker
+	q          *Request
+	flexible   bool
+	start      int // of the response's body in q.W
+	acks       int16
+	timeout    int32
+	now        int64 // ms
+	rejection  requestError
+	topicError wire.Code // of all partitions of the current topic
+	failed     wire.Code
+	waits      []pendingAck
+	endpoints  leaderEndpoints
 
 	transactionalID []byte     // nil: none
 	transaction     *verifying // nil without one
@@ -117,8 +120,8 @@ func (e errProduceWithoutAcks) Error() string {
 
 func (e errProduceWithoutAcks) Unwrap() error { return e.code }
 
-// walkProduce calls f for each partition of a body. It returns false if the body
-// is not what the version says.
+// walkProduce calls f for each partition of a body, with its topic as readProduceTopic
+// returns it. It returns false if the body is not what the version says.
 func walkProduce(q *Request, f func(topic []byte, index int32, records []byte)) bool {
 	r := wire.NewReader(q.Body)
 	if q.Version >= 3 {
@@ -127,7 +130,7 @@ func walkProduce(q *Request, f func(topic []byte, index int32, records []byte)) 
 	r.Int16()
 	r.Int32()
 	for topics := r.Array(q.Flexible, 3); topics > 0 && r.Err() == nil; topics-- {
-		topic := r.String(q.Flexible)
+		topic := readProduceTopic(q, &r)
 		for parts := r.Array(q.Flexible, 5); parts > 0 && r.Err() == nil; parts-- {
 			index, records := r.Int32(), r.NullableBytes(q.Flexible)
 			r.Tags(q.Flexible)
@@ -139,13 +142,47 @@ func walkProduce(q *Request, f func(topic []byte, index int32, records []byte)) 
 	return r.Err() == nil
 }
 
+// readProduceTopic returns a topic's name or, from version 13 on, its id.
+func readProduceTopic(q *Request, r *wire.Reader) []byte {
+	if q.Version >= 13 {
+		return r.Take(len(wire.UUID{}))
+	}
+	return r.String(q.Flexible)
+}
+
+// producedTopic returns the name and the local replicas of what readProduceTopic
+// returned. The name is nil for an unknown id, and must not be modified.
+func (b *Broker) producedTopic(q *Request, topic []byte) ([]byte, *replica.Topic) {
+	if q.Version < 13 {
+		return topic, b.Replicas.Topic(topic)
+	}
+	if t := b.Replicas.TopicByID(wire.UUID(topic)); t != nil {
+		return unsafe.Slice(unsafe.StringData(t.Name), len(t.Name)), t
+	}
+	if t := b.Metadata.TopicByID(wire.UUID(topic)); t != nil {
+		return []byte(t.Name), nil
+	}
+	return nil, nil
+}
+
 func (p *producing) topic(r *wire.Reader) {
-	name := r.String(p.flexible)
+	topic := readProduceTopic(p.q, r)
 	parts := r.Array(p.flexible, 1)
-	p.q.W.StringBytes(p.flexible, name)
+	if p.q.Version >= 13 {
+		p.q.W.UUID(wire.UUID(topic))
+	} else {
+		p.q.W.StringBytes(p.flexible, topic)
+	}
 	p.q.W.Length(p.flexible, parts)
-	t := p.b.Replicas.Topic(name)
-	p.denied = p.rejection.code == wire.None && !p.b.allowsTopic(p.q, acl.Write, name)
+	name, t := p.b.producedTopic(p.q, topic)
+	switch {
+	case p.q.Version >= 13 && name == nil:
+		p.topicError = wire.UnknownTopicID
+	case p.rejection.code == wire.None && !p.b.allowsTopic(p.q, acl.Write, name):
+		p.topicError = wire.TopicAuthorizationFailed
+	default:
+		p.topicError = wire.None
+	}
 	for range parts {
 		index := r.Int32()
 		records := r.NullableBytes(p.flexible)
@@ -221,8 +258,8 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 		d.part = t.Partition(index)
 	}
 	switch {
-	case p.denied:
-		d.code = wire.TopicAuthorizationFailed
+	case p.topicError != wire.None:
+		d.code = p.topicError
 		return
 	case d.part == nil:
 		d.code = p.b.missing(name, index)

@@ -103,6 +103,9 @@ func (d *delayedProduce) nameLeaders(q *Request) {
 	}
 	var endpoints leaderEndpoints
 	for i := range r.Topics {
+		if t := d.b.Metadata.TopicByID(r.Topics[i].TopicID); q.Version >= 13 && t != nil {
+			r.Topics[i].Topic = t.Name
+		}
 		for j := range r.Topics[i].Partitions {
 			if p := &r.Topics[i].Partitions[j]; wire.Code(p.ErrorCode) == wire.NotLeaderOrFollower {
 				p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = d.b.currentLeader(r.Topics[i].Topic, p.Partition)

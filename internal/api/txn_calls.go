@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
@@ -34,6 +35,40 @@ func (b *Broker) atTransaction(id string, c coordinator.Caller, decide func(m *t
 		return
 	}
 	b.Transactions.Do(partition, c, decide)
+}
+
+// withProducerID runs decide, which responds with a txn.Initialized, on a transactional
+// id's coordinator, and once more with a fresh producer id if it needs one. Either reply
+// or fail is called, and must end the request.
+func (b *Broker) withProducerID(q *Request, reply func(txn.Initialized), fail func(wire.Code), id string,
+	decide func(m *txn.Machine, fresh int64, c coordinator.Caller, now time.Time, out *coordinator.Effects)) {
+	ask := func(fresh int64, then func(txn.Initialized)) {
+		c := laterCall(q, func(result any) { then(result.(txn.Initialized)) }, fail)
+		b.atTransaction(id, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) { decide(m, fresh, c, now, out) })
+	}
+	ask(-1, func(a txn.Initialized) {
+		if !a.NeedsID {
+			reply(a)
+			return
+		}
+		if id, ok, _ := b.ProducerIDs.Next(); ok {
+			ask(id, reply)
+			return
+		}
+		ok := b.Go(func(ctx context.Context) {
+			ctx, cancel := context.WithTimeout(ctx, zooKeeperTimeout)
+			defer cancel()
+			id, err := b.ProducerIDs.Wait(ctx)
+			if err != nil {
+				fail(wire.CoordinatorLoadInProgress) // retriable
+				return
+			}
+			ask(id, reply)
+		})
+		if !ok {
+			q.Fail(ErrClosing)
+		}
+	})
 }
 
 // laterCall returns a callback that runs on the connection's writing goroutine.

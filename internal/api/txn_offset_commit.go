@@ -12,13 +12,15 @@ import (
 )
 
 var _ = register(API{
-	Key: 28, Name: "TxnOffsetCommit", Min: 0, Max: 4, MaxFrame: 16 << 20, Expansion: 24,
+	Key: 28, Name: "TxnOffsetCommit", Min: 0, Max: 6, MaxFrame: 16 << 20, Expansion: 24,
 	Versions: []string{
 		"commits offsets within a transaction (KIP-98)",
 		"throttling starts after the response (KIP-219)",
 		"leader epochs (KIP-320)",
 		"flexible encoding; member id and generation, to fence zombies (KIP-447)",
 		"TRANSACTION_ABORTABLE (KIP-890)",
+		"adds the group's offsets to the transaction (KIP-890)",
+		"topic ids; errors of the consumer protocol (KIP-1319)",
 	},
 	Access: needs(acl.Write, acl.TransactionalID).and(acl.Read, acl.Group).and(acl.Read, acl.Topic),
 	Handle: handleTxnOffsetCommit,
@@ -30,7 +32,7 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
-	c := &groups.Commit{Group: in.Group, Member: in.MemberID, Instance: in.InstanceID, Generation: in.Generation}
+	c := &groups.Commit{Group: in.Group, Member: in.MemberID, Instance: in.InstanceID, Generation: in.Generation, Version: q.Version}
 	c.Producer = &coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch}
 	denied := wire.None
 	if !b.allows(q, acl.Write, acl.TransactionalID, in.TransactionalID) {
@@ -40,9 +42,10 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 	}
 	valid := false
 	for _, t := range in.Topics {
-		code := b.authorizeOffsets(q, denied, t.Topic)
+		var code wire.Code
+		t.Topic, code = b.committedTopic(q, denied, q.Version >= 6, t.Topic, t.TopicID)
 		for _, p := range t.Partitions {
-			o := groups.CommitOffset{Topic: t.Topic, Partition: p.Partition, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Time: q.Received.UnixMilli(), Expire: -1}
+			o := groups.CommitOffset{Topic: t.Topic, TopicID: t.TopicID, Partition: p.Partition, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Time: q.Received.UnixMilli(), Expire: -1}
 			if p.Metadata != nil {
 				o.Metadata = *p.Metadata
 			}
@@ -55,13 +58,13 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 	}
 	reply := func() {
 		r := kmsg.NewPtrTxnOffsetCommitResponse()
-		index := map[string]int{}
+		index := map[topicKey]int{}
 		eachCommitted(c, func(o *groups.CommitOffset) {
-			at, ok := index[o.Topic]
+			at, ok := index[topicKey{o.Topic, o.TopicID}]
 			if !ok {
 				at = len(r.Topics)
-				index[o.Topic] = at
-				r.Topics = append(r.Topics, kmsg.TxnOffsetCommitResponseTopic{Topic: o.Topic})
+				index[topicKey{o.Topic, o.TopicID}] = at
+				r.Topics = append(r.Topics, kmsg.TxnOffsetCommitResponseTopic{Topic: o.Topic, TopicID: o.TopicID})
 			}
 			r.Topics[at].Partitions = append(r.Topics[at].Partitions, kmsg.TxnOffsetCommitResponseTopicPartition{Partition: o.Partition, ErrorCode: int16(o.Code)})
 		})
@@ -80,7 +83,7 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 	})
 	if partition, ok := b.groupPartition(in.Group); ok {
 		v := []verdict{{TopicPartition: wire.TopicPartition{Topic: OffsetsTopic, Partition: partition}}}
-		b.verify(in.TransactionalID, *c.Producer, v)
+		b.verify(in.TransactionalID, *c.Producer, v, q.Version >= 5)
 		if code := codeForCommitter(v[0].code, q.Version >= 4); code != wire.None {
 			from.Fail(code)
 			return
@@ -94,7 +97,7 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 // (GroupMetadataManager.maybeConvertOffsetCommitError).
 func codeForCommitter(code wire.Code, abortable bool) wire.Code {
 	switch code {
-	case wire.NetworkException:
+	case wire.NetworkException, wire.ConcurrentTransactions:
 		return wire.CoordinatorLoadInProgress // every client retries this
 	case wire.TransactionAbortable:
 		if !abortable {

@@ -4,10 +4,14 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"barnabas/internal/coordinator"
+	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
+	"barnabas/internal/storage"
 )
 
 // Verification asks which of the partitions belong to a producer's transaction.
@@ -15,6 +19,7 @@ type Verification struct {
 	TransactionalID string
 	coordinator.Producer
 	Partitions []wire.TopicPartition
+	Add        bool // the coordinator adds them first (transactions v2)
 }
 
 // ErrNotVerified reports that a transaction's coordinator predates KIP-890. All
@@ -26,7 +31,8 @@ type verdict struct {
 	wire.TopicPartition
 	code wire.Code
 	// since is the log end offset before the verification, plus one: a later marker has
-	// ended the transaction. It is 0 if nothing was verified.
+	// ended the transaction. It is 0 if nothing was verified, and storage.TransactionV2
+	// if the epoch identifies the transaction.
 	since int64
 }
 
@@ -34,9 +40,9 @@ type verdict struct {
 // (KIP-890): its transaction must be open in the log, or include the partition at the
 // coordinator. It fills in the codes. It blocks while a remote coordinator is queried,
 // because later batches of the connection have higher sequence numbers and must not be
-// appended first.
-func (b *Broker) verify(id string, p coordinator.Producer, verdicts []verdict) {
-	if !b.Config.Load().Bool("transaction.partition.verification.enable") {
+// appended first. With add, the coordinator adds the partitions that it lacks.
+func (b *Broker) verify(id string, p coordinator.Producer, verdicts []verdict, add bool) {
+	if !add && !b.Config.Load().Bool("transaction.partition.verification.enable") {
 		return
 	}
 	var ask []wire.TopicPartition
@@ -44,14 +50,21 @@ func (b *Broker) verify(id string, p coordinator.Producer, verdicts []verdict) {
 		v := &verdicts[i]
 		part := b.Replicas.Partition(v.TopicPartition)
 		if part == nil || part.Log() == nil {
-			continue // the append reports this error
+			if add { // the append reports a better error, unless the replica appears meanwhile
+				v.code = wire.CoordinatorLoadInProgress
+			}
+			continue
 		}
-		v.since = part.Log().EndOffset() + 1
+		if v.since = part.Log().EndOffset() + 1; add {
+			v.since = storage.TransactionV2
+		}
 		if part.Log().HasTransaction(p.ID, p.Epoch) {
 			continue
 		}
 		code, known := b.OpenTransactions.Verify(p, v.TopicPartition)
-		if !known {
+		if add && code != wire.None {
+			code = wire.NotCoordinator
+		} else if !known {
 			if code = b.unknownProducer(id); code == wire.TransactionAbortable {
 				code, _ = b.OpenTransactions.Verify(p, v.TopicPartition) // it may have been added meanwhile
 			}
@@ -63,10 +76,36 @@ func (b *Broker) verify(id string, p coordinator.Producer, verdicts []verdict) {
 	if len(ask) == 0 {
 		return
 	}
-	codes := b.askVerification(Verification{id, p, ask})
+	consult := b.askVerification
+	if add {
+		consult = b.addToTransaction
+	}
+	codes := consult(Verification{id, p, ask, add})
 	for i := range verdicts {
 		if verdicts[i].code == wire.NotCoordinator {
 			verdicts[i].code, codes = codes[0], codes[1:]
+		}
+	}
+}
+
+// addToTransaction has a transaction's coordinator, on any broker, add partitions.
+// There is a code for each.
+func (b *Broker) addToTransaction(v Verification) []wire.Code {
+	partition, ok := b.transactionPartition(v.TransactionalID)
+	if !ok {
+		return slices.Repeat([]wire.Code{wire.InvalidProducerIDMapping}, len(v.Partitions))
+	}
+	if leads, _ := b.Transactions.Leads(partition); leads {
+		added := make(chan wire.Code, 1)
+		c := &callback{respond: func(r any) { added <- r.(wire.Code) }, fail: func(code wire.Code) { added <- code }}
+		b.Transactions.Do(partition, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {
+			m.Add(v.TransactionalID, v.Producer, v.Partitions, clientAddWait, c, now, out)
+		})
+		return slices.Repeat([]wire.Code{timeoutAs(<-added, wire.CoordinatorNotAvailable)}, len(v.Partitions))
+	}
+	for waited := time.Duration(0); ; waited += brokerAddWait {
+		if codes := b.askVerification(v); codes[0] != wire.ConcurrentTransactions || waited >= clientAddWait {
+			return codes
 		}
 	}
 }
@@ -119,7 +158,8 @@ func codeForProducer(code wire.Code, abortable bool) wire.Code {
 		}
 	case wire.ProducerFenced:
 		return wire.InvalidProducerEpoch
-	case wire.ConcurrentTransactions, wire.NetworkException, wire.CoordinatorLoadInProgress, wire.CoordinatorNotAvailable, wire.NotCoordinator:
+	case wire.ConcurrentTransactions, wire.NetworkException, wire.CoordinatorLoadInProgress, wire.CoordinatorNotAvailable, wire.NotCoordinator,
+		wire.OperationNotAttempted:
 		return wire.NotEnoughReplicas // every producer retries this
 	}
 	return code
@@ -128,7 +168,8 @@ func codeForProducer(code wire.Code, abortable bool) wire.Code {
 // verifying holds the verdicts for the partitions of a transactional Produce.
 type verifying []verdict
 
-// of returns the verdict on a partition, a zero one if none was asked for.
+// of returns the verdict on a partition. Without one, the partition or the permission
+// to write it appeared during the request, and the producer must retry.
 func (v *verifying) of(topic []byte, index int32) verdict {
 	if v == nil {
 		return verdict{}
@@ -138,7 +179,7 @@ func (v *verifying) of(topic []byte, index int32) verdict {
 			return *at
 		}
 	}
-	return verdict{}
+	return verdict{code: wire.NotEnoughReplicas}
 }
 
 // verifyProduce verifies all partitions of a transactional request at once. It rejects
@@ -146,21 +187,24 @@ func (v *verifying) of(topic []byte, index int32) verdict {
 func (b *Broker) verifyProduce(q *Request, id string) (*verifying, requestError) {
 	var producer coordinator.Producer
 	var v verifying
-	several := false
+	seen, several := false, false
 	walkProduce(q, func(topic []byte, index int32, records []byte) {
 		r := record.Batch(records)
 		if !ofTransaction(records) || !r.HasProducerID() {
 			return
 		}
 		p := coordinator.Producer{ID: r.ProducerID(), Epoch: r.ProducerEpoch()}
-		several = several || len(v) > 0 && p != producer
-		producer = p
-		v = append(v, verdict{TopicPartition: wire.TopicPartition{Topic: string(topic), Partition: index}})
+		several = several || seen && p != producer
+		producer, seen = p, true
+		name, t := b.producedTopic(q, topic)
+		if t != nil && b.allowsQuietly(q, acl.Write, acl.Topic, t.Name) && (!internalName(name) || q.ClientID == adminClientID) {
+			v = append(v, verdict{TopicPartition: wire.TopicPartition{Topic: t.Name, Partition: index}})
+		}
 	})
 	if several {
 		return nil, requestError{wire.InvalidProducerIDMapping, &record.Error{Message: "Transactional records contained more than one producer ID"}}
 	}
-	b.verify(id, producer, v)
+	b.verify(id, producer, v, q.Version >= 12)
 	for i := range v {
 		v[i].code = codeForProducer(v[i].code, q.Version >= 11)
 	}

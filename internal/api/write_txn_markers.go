@@ -10,8 +10,8 @@ import (
 )
 
 var _ = register(API{
-	Key: 27, Name: "WriteTxnMarkers", Min: 0, Max: 1, MaxFrame: 16 << 20, Expansion: 16,
-	Versions: []string{"writes commit and abort markers (KIP-98)", "flexible encoding"},
+	Key: 27, Name: "WriteTxnMarkers", Min: 0, Max: 2, MaxFrame: 16 << 20, Expansion: 16,
+	Versions: []string{"writes commit and abort markers (KIP-98)", "flexible encoding", "transaction version, to reject late markers (KIP-1228)"},
 	Access:   needs(acl.ClusterAction, acl.Cluster).and(acl.Alter, acl.Cluster).note("alternative"),
 	Handle:   handleWriteTxnMarkers,
 })
@@ -31,6 +31,7 @@ func handleWriteTxnMarkers(b *Broker, q *Request) {
 		m := &in.Markers[i]
 		e := markers.End{Marker: coordinator.Marker{
 			Producer: coordinator.Producer{ID: m.ProducerID, Epoch: m.ProducerEpoch}, Commit: m.Committed, CoordinatorEpoch: m.CoordinatorEpoch,
+			Bumped: m.TransactionVersion >= 2,
 		}}
 		for _, t := range m.Topics {
 			for _, p := range t.Partitions {

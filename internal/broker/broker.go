@@ -116,6 +116,7 @@ type Broker struct {
 	open         *producers.OpenTransactions
 	markers      *markers.Writer
 	security     *security.Manager
+	features     *dynconfig.Features
 	tokens       *dynconfig.Tokens          // nil if delegation tokens are disabled
 	handlers     atomic.Pointer[api.Broker] // api, once it is built
 
@@ -162,7 +163,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	b.secure()
 	steps := []func(context.Context) error{
 		b.loadMetricsRules, b.shareResources, b.openKeeper, b.connect, b.identify, b.readDynamicConfig, b.bind, b.loadACLs, b.loadQuotas,
-		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.register, b.startController, b.createUsers, b.confirmAccess,
+		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.loadFeatures, b.register, b.startController, b.createUsers, b.confirmAccess,
 		b.serve, b.startMonitor, b.createTopics, b.attachMetrics,
 	}
 	for _, step := range steps {

@@ -199,6 +199,7 @@ func (b *Broker) serve(ctx context.Context) error {
 		LogLevel:          b.level,
 		Now:               time.Now,
 	}
+	b.api.Features, b.api.AllServeTransactionsV2 = b.features, b.peers.AllServeTransactionsV2
 	b.api.RackAware = c.String("replica.selector.class") == "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 	b.api.ProducerIDs = b.newProducerIDs(c)
 	memoryLimit := admission.MemoryLimit()

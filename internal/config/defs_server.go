@@ -42,6 +42,8 @@ var serverDefinitions = []Definition{
 		"Overrides of max.connections.per.ip, as host:count,host:count."),
 	def("max.incremental.fetch.session.cache.slots", TypeInt, "1000", atLeast(0), Medium, ReadOnly,
 		"Maximum number of cached fetch sessions."),
+	def("max.request.partition.size.limit", TypeInt, "2000", atLeast(1), Medium, ReadOnly,
+		"Maximum number of partitions in a DescribeTopicPartitions response."),
 	def("metrics.num.samples", TypeInt, "2", atLeast(1), Low, ReadOnly,
 		"Sizes the sample windows of Kafka's Java metrics.").unused(),
 	def("metrics.sample.window.ms", TypeLong, "30000", atLeast(1), Low, ReadOnly,

@@ -58,6 +58,7 @@ func (s *shard[M]) appendApart(now int64) {
 		return
 	}
 	if e.Marker != nil {
+		e.Verified = e.Marker.verified()
 		s.batch.Reset(markerOptions(*e.Marker))
 		key, value := markerBytes(*e.Marker)
 		s.batch.Append(now, key, value)

@@ -37,6 +37,9 @@ type Marker struct {
 	Producer
 	Commit           bool
 	CoordinatorEpoch int32
+	// Bumped means that the epoch is above that of the transaction's records (KIP-1228).
+	// It is not stored in the log.
+	Bumped bool
 }
 
 // Entry is a record as it is replayed.

@@ -20,8 +20,16 @@ func AppendMarker(p *replica.Partition, m Marker, now time.Time) (end int64, cod
 	if err != nil {
 		return 0, wire.UnknownServerError
 	}
-	info, err := p.Append(storage.AppendRequest{Records: set, LogAppendTime: -1, Origin: storage.Coordinator}, true)
+	info, err := p.Append(storage.AppendRequest{Records: set, LogAppendTime: -1, Origin: storage.Coordinator, Verified: m.verified()}, true)
 	return info.LastOffset + 1, storage.Code(err)
+}
+
+// verified returns the marker's storage.AppendRequest.Verified.
+func (m Marker) verified() int64 {
+	if m.Bumped {
+		return storage.TransactionV2
+	}
+	return 0
 }
 
 func markerOptions(m Marker) record.BatchOptions {

@@ -9,6 +9,8 @@ import (
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/protocol/peer"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // identifyTimeout bounds one ApiVersions request that identifies a broker.
@@ -25,16 +27,18 @@ type identities struct {
 	mu struct {
 		sync.Mutex
 		known map[int32]identity // all but this broker
+		v2    bool               // the last result of allServeTransactionsV2
 	}
 }
 
 // identity is the result of a probe. A change of since or of the controller epoch
 // repeats the probe: a new controller may have missed that a broker restarted.
 type identity struct {
-	since uint64
-	epoch int32
-	stop  context.CancelFunc // cancels the probe
-	ours  bool
+	since    uint64
+	epoch    int32
+	stop     context.CancelFunc // cancels the probe
+	ours     bool
+	versions *peer.Versions // nil until the broker responds
 }
 
 // all reports whether every live broker has identified itself as Barnabas.
@@ -46,6 +50,31 @@ func (k *identities) all() bool {
 		r := k.mu.known[b.ID]
 		return b.ID != k.c.o.BrokerID && !(r.ours && r.since == b.Since)
 	})
+}
+
+// AllServeTransactionsV2 reports whether every live broker serves transactions v2. It
+// keeps its last result while a broker is being identified, so that a restart does not
+// make clients change protocols.
+func (c *Client) AllServeTransactionsV2() bool {
+	k := &c.identities
+	cluster := c.o.Metadata.Cluster()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	identified := len(cluster.Brokers) > 0
+	for _, b := range cluster.Brokers {
+		switch r := k.mu.known[b.ID]; {
+		case b.ID == c.o.BrokerID:
+		case r.versions == nil || r.since != b.Since:
+			identified = false
+		default:
+			if version, _ := r.versions.Best(int16(kmsg.EndTxn), 5); version < 5 {
+				k.mu.v2 = false
+				return false
+			}
+		}
+	}
+	k.mu.v2 = k.mu.v2 || identified
+	return k.mu.v2
 }
 
 // run follows the live brokers until ctx ends.
@@ -115,7 +144,7 @@ func (k *identities) probe(ctx context.Context, broker *metadata.Broker) {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		if r := k.mu.known[broker.ID]; ctx.Err() == nil { // otherwise a newer probe has replaced this one
-			r.ours = versions.ExtensionLevel() > 0
+			r.ours, r.versions = versions.ExtensionLevel() > 0, versions
 			k.mu.known[broker.ID] = r
 		}
 		return

@@ -27,9 +27,12 @@ type markerConns struct {
 // for each partition of each transaction.
 func (c *Client) WriteMarkers(ctx context.Context, broker int32, ends []markers.End) ([][]wire.Code, error) {
 	request := kmsg.NewPtrWriteTxnMarkersRequest()
-	request.Version = c.o.Config.Load().IBP().WriteTxnMarkers()
+	bumped := false
 	for _, e := range ends {
 		m := kmsg.WriteTxnMarkersRequestMarker{ProducerID: e.ID, ProducerEpoch: e.Epoch, Committed: e.Commit, CoordinatorEpoch: e.CoordinatorEpoch}
+		if e.Bumped {
+			m.TransactionVersion, bumped = 2, true
+		}
 		for _, p := range e.Partitions {
 			if n := len(m.Topics); n == 0 || m.Topics[n-1].Topic != p.Topic {
 				m.Topics = append(m.Topics, kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: p.Topic})
@@ -39,7 +42,12 @@ func (c *Client) WriteMarkers(ctx context.Context, broker int32, ends []markers.
 		}
 		request.Markers = append(request.Markers, m)
 	}
-	response, err := c.markerConn(broker).Request(ctx, request)
+	response, err := c.markerConn(broker).RequestFor(ctx, func(versions *peer.Versions) (_ kmsg.Request, err error) {
+		if request.Version = c.o.Config.Load().IBP().WriteTxnMarkers(); bumped {
+			request.Version, err = versions.Best(request.Key(), 2)
+		}
+		return request, err
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +85,7 @@ func (c *Client) markerConn(broker int32) *peer.Conn {
 		conn = peer.New(peer.Options{
 			Address:  func() (string, bool) { return c.Address(broker) },
 			ClientID: "broker-" + c.clientID() + "-txn-marker-sender", Timeout: c.o.Config.Load().Duration("request.timeout.ms"),
-			MaxPause: MarkerBackoff, Dialer: c.Dialer(),
+			MaxPause: MarkerBackoff, Negotiate: true, Dialer: c.Dialer(),
 		})
 		c.markerConns.byBroker[broker] = conn
 		if c.markerConns.closed {

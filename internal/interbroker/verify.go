@@ -153,7 +153,7 @@ func verificationRequest(version int16, all []*verification) *kmsg.AddPartitions
 	r := kmsg.NewPtrAddPartitionsToTxnRequest()
 	r.Version = version
 	for _, q := range all {
-		t := kmsg.AddPartitionsToTxnRequestTransaction{TransactionalID: q.TransactionalID, ProducerID: q.ID, ProducerEpoch: q.Epoch, VerifyOnly: true}
+		t := kmsg.AddPartitionsToTxnRequestTransaction{TransactionalID: q.TransactionalID, ProducerID: q.ID, ProducerEpoch: q.Epoch, VerifyOnly: !q.Add}
 		topics := map[string]int{}
 		for _, p := range q.Partitions {
 			at, ok := topics[p.Topic]

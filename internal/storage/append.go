@@ -38,9 +38,13 @@ type AppendRequest struct {
 	Origin        Origin
 	// Verified is the log end offset plus one at the time that verification of the
 	// producer's transaction began, or 0 if it was not verified. The set is rejected if
-	// the transaction has ended since (KIP-890).
+	// the transaction has ended since (KIP-890). It may also be TransactionV2.
 	Verified int64
 }
+
+// TransactionV2 as AppendRequest.Verified says that each transaction of the producer has
+// its own epoch. Its sequence then starts at 0, and its marker has the next epoch.
+const TransactionV2 = producerstate.TransactionV2
 
 // AppendInfo describes the result of an append.
 type AppendInfo struct {

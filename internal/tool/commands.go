@@ -32,6 +32,7 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		admin.BrokerAPIVersionsCommand(),
 		admin.LogDirsCommand(),
 		admin.ClusterCommand(),
+		admin.FeaturesCommand(),
 		admin.ReplicaVerificationCommand(),
 		admin.ReassignPartitionsCommand(),
 		console.ProducerPerfCommand(),

@@ -1,6 +1,12 @@
 package api
 
 import (
+	"archive/zip"
+	"encoding/json"
+	"io/fs"
+	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -12,21 +18,49 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// User interfaces give up when one request is missing, and clients choose by
-// the versions: so the list is Kafka's, key by key.
-func TestTheAdvertisedRequestsAreKafkas(t *testing.T) {
+// User interfaces give up when one request is missing, and clients choose by the
+// versions: so the list has every version of Kafka 3.9.
+func TestTheAdvertisedRequestsIncludeKafkas(t *testing.T) {
 	kafka := real.Kafka(t, "3.9.1", 1, real.ZooKeeper(t), "inter.broker.protocol.version=3.9").Addr
 	ours := real.Barnabas(t, 1, "group.coordinator.rebalance.protocols=classic").Addr
 	for version := range int16(5) {
-		want, got := advertised(t, kafka, version), advertised(t, ours, version)
-		for key, versions := range want {
-			if have, ok := got[key]; !ok || have != versions {
+		got := advertised(t, ours, version)
+		for key, versions := range advertised(t, kafka, version) {
+			if have, ok := got[key]; !ok || have[0] != versions[0] || have[1] < versions[1] {
 				t.Errorf("v%d: %s: Kafka serves %v, Barnabas %v", version, kmsg.NameForKey(key), versions, have)
 			}
-			delete(got, key)
 		}
-		for key, versions := range got {
-			t.Errorf("v%d: %s: Kafka does not serve it, Barnabas %v", version, kmsg.NameForKey(key), versions)
+	}
+}
+
+// The newest version of each API is the one in the schemas of Kafka 4.4's client.
+func TestTheNewestVersionsAreThoseOfKafka4(t *testing.T) {
+	jar, err := zip.OpenReader(filepath.Join(real.Jars(t, "4.4.0"), "kafka-clients-4.4.0.jar"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer jar.Close()
+	ours := advertised(t, real.Barnabas(t, 1).Addr, 4)
+	schemas, _ := fs.Glob(jar, "common/message/*Request.json")
+	if len(schemas) < 90 {
+		t.Fatalf("only %d schemas", len(schemas))
+	}
+	for _, name := range schemas {
+		text, _ := fs.ReadFile(jar, name)
+		var schema struct {
+			APIKey                int16
+			ValidVersions         string
+			LatestVersionUnstable bool
+		}
+		if err := json.Unmarshal(regexp.MustCompile(`(?m)^\s*//.*$`).ReplaceAll(text, nil), &schema); err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		newest, err := strconv.Atoi(schema.ValidVersions[strings.LastIndex(schema.ValidVersions, "-")+1:])
+		if schema.LatestVersionUnstable {
+			newest--
+		}
+		if have, served := ours[schema.APIKey]; served && err == nil && int(have[1]) != newest {
+			t.Errorf("%s: Kafka's newest version is %d, ours %d", name, newest, have[1])
 		}
 	}
 }
@@ -65,7 +99,7 @@ func TestTheTaggedFieldHarmsNoClient(t *testing.T) {
 	for version, class := range map[string]string{
 		"2.8.2": "kafka.admin.BrokerApiVersionsCommand", "3.9.1": "kafka.admin.BrokerApiVersionsCommand", "4.1.0": "org.apache.kafka.tools.BrokerApiVersionsCommand",
 	} {
-		if out := real.Run(t, time.Minute, real.Java(t, version, class, "--bootstrap-server", addr)); !strings.Contains(out, "Produce(0): 0 to 11") {
+		if out := real.Run(t, time.Minute, real.Java(t, version, class, "--bootstrap-server", addr)); !strings.Contains(out, "Produce(0): 0 to 13") {
 			t.Errorf("%s prints:\n%s", version, out)
 		}
 	}

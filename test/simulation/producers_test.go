@@ -20,6 +20,8 @@ type session struct {
 	epoch           int16
 	transactionalID *string
 	sequences       map[wire.TopicPartition]int32
+	v2              bool                // transactions v2
+	previous        *kmsg.EndTxnRequest // of the last transaction, under v2
 }
 
 // initProducer returns a new session, or nil.
@@ -36,7 +38,7 @@ func (c *client) initProducer(transactionalID *string) *session {
 		return nil
 	}
 	c.w.history.detail(c.name, "producer id %d, epoch %d", r.ProducerID, r.ProducerEpoch)
-	return &session{r.ProducerID, r.ProducerEpoch, transactionalID, map[wire.TopicPartition]int32{}}
+	return &session{r.ProducerID, r.ProducerEpoch, transactionalID, map[wire.TopicPartition]int32{}, false, nil}
 }
 
 // newBatch registers a few messages and encodes them. Keys come from a window
@@ -77,7 +79,11 @@ type produceAttempt struct {
 
 func (c *client) newProduce(s *session, tp wire.TopicPartition, txn *transaction) *produceAttempt {
 	messages, batch := c.newBatch(s, tp, txn)
-	return &produceAttempt{to: c.w.tree.id(tp), messages: messages, request: &kmsg.ProduceRequest{Version: 9, TransactionID: s.transactionalID, Acks: -1, TimeoutMillis: 3000,
+	version := int16(9)
+	if s.v2 {
+		version = 12
+	}
+	return &produceAttempt{to: c.w.tree.id(tp), messages: messages, request: &kmsg.ProduceRequest{Version: version, TransactionID: s.transactionalID, Acks: -1, TimeoutMillis: 3000,
 		Topics: []kmsg.ProduceRequestTopic{{Topic: tp.Topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: tp.Partition, Records: batch}}}}}}
 }
 
@@ -151,7 +157,9 @@ func transactionalProducer(c *client) {
 	var s *session
 	for c.idle(4 * time.Second) {
 		if s == nil {
-			s = c.initProducer(&c.name)
+			if s = c.initProducer(&c.name); s != nil {
+				s.v2 = c.rng.chance(0.5)
+			}
 		}
 		if s != nil && !c.transact(s) {
 			s = nil
@@ -166,10 +174,16 @@ func (c *client) transact(s *session) bool {
 		tp := c.anyPartition(eventsTopic, eventsTopic, compactedTopic)
 		add := &kmsg.AddPartitionsToTxnRequest{Version: 3, TransactionalID: c.name, ProducerID: s.id, ProducerEpoch: s.epoch,
 			Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: tp.Topic, Partitions: []int32{tp.Partition}}}}
-		_, code := coordinate(c, transactionCoordinator, c.name, add, func(r *kmsg.AddPartitionsToTxnResponse) int16 { return r.Topics[0].Partitions[0].ErrorCode })
+		code := wire.None
+		if !s.v2 {
+			_, code = coordinate(c, transactionCoordinator, c.name, add, func(r *kmsg.AddPartitionsToTxnResponse) int16 { return r.Topics[0].Partitions[0].ErrorCode })
+		}
 		if code != wire.None || c.produce(s, tp, txn) != wire.None {
 			return false
 		}
+	}
+	if s.previous != nil && c.rng.chance(0.3) { // a delayed copy, which must not end this transaction
+		coordinate(c, transactionCoordinator, c.name, s.previous, func(r *kmsg.EndTxnResponse) int16 { return r.ErrorCode })
 	}
 	if c.rng.chance(0.3) && !c.commitInTransaction(s, txn) {
 		return false
@@ -178,8 +192,11 @@ func (c *client) transact(s *session) bool {
 		return false // abandoned
 	}
 	end := &kmsg.EndTxnRequest{Version: 3, TransactionalID: c.name, ProducerID: s.id, ProducerEpoch: s.epoch, Commit: c.rng.chance(0.7)}
+	if s.v2 {
+		end.Version = 5
+	}
 	sent := c.sent
-	_, code := coordinate(c, transactionCoordinator, c.name, end, func(r *kmsg.EndTxnResponse) int16 { return r.ErrorCode })
+	r, code := coordinate(c, transactionCoordinator, c.name, end, func(r *kmsg.EndTxnResponse) int16 { return r.ErrorCode })
 	c.w.history.detail(c.name, "EndTxn (commit: %t) of %v: %v", end.Commit, txn.messages, code)
 	switch {
 	case end.Commit && code == wire.None:
@@ -188,7 +205,13 @@ func (c *client) transact(s *session) bool {
 	case end.Commit:
 		txn.outcome = uncertain
 	}
-	// In this protocol a delayed copy of EndTxn would end the next transaction
+	if s.v2 && code == wire.None {
+		s.id, s.epoch = r.ProducerID, r.ProducerEpoch
+		clear(s.sequences)
+		s.previous = end
+		return true
+	}
+	// In transactions v1 a delayed copy of EndTxn would end the next transaction
 	// (KAFKA-17754). A new epoch fences it.
 	return code == wire.None && c.sent == sent+1
 }
@@ -196,11 +219,15 @@ func (c *client) transact(s *session) bool {
 func (c *client) commitInTransaction(s *session, txn *transaction) bool {
 	group := c.w.currentGroup(c.name)
 	add := &kmsg.AddOffsetsToTxnRequest{Version: 3, TransactionalID: c.name, ProducerID: s.id, ProducerEpoch: s.epoch, Group: group}
-	if _, code := coordinate(c, transactionCoordinator, c.name, add, func(r *kmsg.AddOffsetsToTxnResponse) int16 { return r.ErrorCode }); code != wire.None {
-		return false
+	version := int16(5)
+	if !s.v2 {
+		version = 3
+		if _, code := coordinate(c, transactionCoordinator, c.name, add, func(r *kmsg.AddOffsetsToTxnResponse) int16 { return r.ErrorCode }); code != wire.None {
+			return false
+		}
 	}
 	commit := c.w.ledger.newCommit(groupPartition{group, 0}, txn)
-	request := &kmsg.TxnOffsetCommitRequest{Version: 3, TransactionalID: c.name, Group: group, ProducerID: s.id, ProducerEpoch: s.epoch, Generation: -1,
+	request := &kmsg.TxnOffsetCommitRequest{Version: version, TransactionalID: c.name, Group: group, ProducerID: s.id, ProducerEpoch: s.epoch, Generation: -1,
 		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: eventsTopic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: commit.value, LeaderEpoch: -1}}}}}
 	code := noResponse
 	if c.fetchOffset(groupPartition{group, 0}, false) >= -1 { // finds the coordinator

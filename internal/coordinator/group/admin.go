@@ -12,13 +12,17 @@ import (
 )
 
 // Describe handles one group of a DescribeGroups request. The response is a
-// *kmsg.DescribeGroupsResponseGroup; an unknown group is Dead.
+// *kmsg.DescribeGroupsResponseGroup; an unknown group is Dead, with GROUP_ID_NOT_FOUND.
 func (m *Machine) Describe(id string, from coordinator.Caller, out *coordinator.Effects) {
 	r := kmsg.NewDescribeGroupsResponseGroup()
 	r.Group = id
 	g := m.groups[id]
 	if g == nil || g.consumer != nil { // those are for ConsumerGroupDescribe
-		r.State = "Dead"
+		text := "Group " + id + " not found."
+		if g != nil {
+			text = "Group " + id + " is not a classic group."
+		}
+		r.State, r.ErrorCode, r.ErrorMessage = "Dead", int16(wire.GroupIDNotFound), &text
 		out.Reply(from, &r)
 		return
 	}
@@ -126,6 +130,9 @@ func (m *Machine) ConsumerDescribe(id string, from coordinator.Caller, out *coor
 			MemberID: id, InstanceID: member.instance, RackID: member.rack, MemberEpoch: member.epoch, ClientID: member.clientID, ClientHost: member.host,
 			SubscribedTopics: member.topics, SubscribedTopicRegex: member.regex,
 			Assignment: m.described(member.partitions), TargetAssignment: m.described(c.target[id]),
+		}
+		if member.classic == nil {
+			d.MemberType = 1
 		}
 		r.Members = append(r.Members, d)
 	}

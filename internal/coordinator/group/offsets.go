@@ -21,13 +21,14 @@ type Commit struct {
 	// Producer is set for TxnOffsetCommit.
 	Producer *coordinator.Producer
 	Verified int64 // see coordinator.Effects
-	Version  int16 // of OffsetCommit
+	Version  int16 // of the request
 	Offsets  []CommitOffset
 }
 
 // CommitOffset is one offset of a Commit. One with a Code is already rejected.
 type CommitOffset struct {
 	Topic       string
+	TopicID     wire.UUID // as the request gave it, for the response
 	Partition   int32
 	Offset      int64
 	LeaderEpoch int32
@@ -54,6 +55,8 @@ func (m *Machine) Commit(c *Commit, from coordinator.Caller, now time.Time, out 
 	switch {
 	case g != nil:
 		code = m.checkCommit(g, c)
+	case c.Generation >= 0 && (c.Version >= 10 || c.Producer != nil && c.Version >= 6):
+		code = wire.GroupIDNotFound
 	case c.Producer != nil && (c.Generation >= 0 || c.Member != "" || c.Instance != nil):
 		code = wire.UnknownMemberID
 	case c.Generation >= 0:
@@ -127,13 +130,15 @@ func (c *consumerGroup) checkCommit(commit *Commit) wire.Code {
 	}
 	member := c.members[commit.Member]
 	switch {
+	case commit.Producer != nil && commit.Generation < 0 && commit.Member == "" && commit.Instance == nil:
+		return wire.None // a producer that knows only the group id
 	case member == nil:
 		return wire.UnknownMemberID
 	case commit.Producer == nil && member.classic == nil && commit.Version < 9:
 		return wire.UnsupportedVersion
 	case member.epoch == commit.Generation:
 		return wire.None
-	case member.classic != nil:
+	case member.classic != nil, commit.Producer != nil && commit.Version < 6:
 		return wire.IllegalGeneration
 	}
 	return wire.StaleMemberEpoch
@@ -180,7 +185,7 @@ func (m *Machine) Fetch(ask *kmsg.OffsetFetchRequestGroup, requireStable bool, f
 	}
 	r.Topics = make([]kmsg.OffsetFetchResponseGroupTopic, 0, len(topics))
 	for _, t := range topics {
-		response := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, Partitions: make([]kmsg.OffsetFetchResponseGroupTopicPartition, 0, len(t.Partitions))}
+		response := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: make([]kmsg.OffsetFetchResponseGroupTopicPartition, 0, len(t.Partitions))}
 		for _, index := range t.Partitions {
 			response.Partitions = append(response.Partitions, g.fetch(t.Topic, index, requireStable))
 		}

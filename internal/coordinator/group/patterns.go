@@ -66,6 +66,17 @@ func (c *consumerGroup) matches(topic string) bool {
 	return false
 }
 
+// Matcher returns a function that reports whether an RE2 expression matches a whole name.
+func Matcher(expression string) (func(name string) bool, error) {
+	re, err := compilePattern(expression)
+	return func(name string) bool { return matchesWhole(re, name) }, err
+}
+
+func matchesWhole(re *regexp.Regexp, name string) bool {
+	at := re.FindStringIndex(name)
+	return at != nil && at[0] == 0 && at[1] == len(name)
+}
+
 // compilePattern rejects an expression that is not valid RE2 or is too large.
 func compilePattern(expression string) (*regexp.Regexp, error) {
 	tree, err := syntax.Parse(expression, syntax.Perl)
@@ -108,7 +119,7 @@ func (m *Machine) matching(expression string, view TopicView) (topics []string) 
 		return nil // stored by another release
 	}
 	m.c.Topics(func(name string) bool {
-		if at := re.FindStringIndex(name); at != nil && at[0] == 0 && at[1] == len(name) {
+		if matchesWhole(re, name) {
 			topics = append(topics, name)
 		}
 		return true

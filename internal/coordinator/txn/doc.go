@@ -22,4 +22,6 @@
 //  3. No transaction begins for an id before the Complete* of the previous one.
 //  4. lastEpoch, which lets an InitProducerId be retried after a lost response,
 //     lives in memory only, as in Kafka.
+//  5. Under transactions v2 (end.go), ending a transaction bumps the epoch, so a
+//     delayed request cannot affect the next transaction.
 package txn

@@ -126,7 +126,9 @@ func (m *Machine) Replay(e coordinator.Entry) error {
 		t = &transaction{id: id, lastEpoch: noEpoch, lastProducer: noProducer}
 		m.ids[id] = t
 	}
-	t.stored = s
+	if t.stored = s; s.rotated && !s.decided() {
+		t.lastProducer = s.other
+	}
 	return nil
 }
 
@@ -138,7 +140,7 @@ func (m *Machine) Loaded(now time.Time, out *coordinator.Effects) {
 	for _, id := range slices.Sorted(maps.Keys(m.ids)) {
 		t := m.ids[id]
 		m.announce(id, t.stored, out)
-		if t.state == PrepareCommit || t.state == PrepareAbort {
+		if t.decided() {
 			m.send(t, out)
 		}
 	}
@@ -150,6 +152,7 @@ func (m *Machine) Loaded(now time.Time, out *coordinator.Effects) {
 func (m *Machine) send(t *transaction, out *coordinator.Effects) {
 	out.Perform(Send{TransactionalID: t.id, Partitions: t.partitions, Marker: coordinator.Marker{
 		Producer: coordinator.Producer{ID: t.producer, Epoch: t.epoch}, Commit: t.state == PrepareCommit, CoordinatorEpoch: m.epoch,
+		Bumped: t.bumped,
 	}})
 }
 

@@ -73,12 +73,18 @@ func (c *cluster) ask(f func(m *txn.Machine, from coordinator.Caller, now time.T
 	return a.response, a.code
 }
 
-// settle asks until the response is one that a client does not retry.
-func (c *cluster) settle(f func(m *txn.Machine, from coordinator.Caller, now time.Time, out *coordinator.Effects)) wire.Code {
+// settle asks until the response is one that a client does not retry. It updates me if
+// the response has the next epoch.
+func (c *cluster) settle(me *coordinator.Producer, f func(m *txn.Machine, from coordinator.Caller, now time.Time, out *coordinator.Effects)) wire.Code {
 	for {
 		response, code := c.ask(f)
-		if code == wire.None {
-			code = response.(wire.Code)
+		switch r := response.(type) {
+		case wire.Code:
+			code = r
+		case txn.Initialized:
+			if code = r.Code; code == wire.None {
+				*me = r.Producer
+			}
 		}
 		switch code {
 		case wire.CoordinatorLoadInProgress, wire.CoordinatorNotAvailable, wire.NotCoordinator, wire.ConcurrentTransactions, wire.RequestTimedOut:
@@ -152,8 +158,8 @@ func (c *cluster) produce(id string, random *rand.Rand) {
 	}
 	for renew() {
 		for range 1 + random.IntN(5) {
-			code := c.settle(func(m *txn.Machine, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
-				m.Add(id, me, all, from, now, out)
+			code := c.settle(&me, func(m *txn.Machine, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
+				m.Add(id, me, all, time.Second, from, now, out)
 			})
 			if code != wire.None {
 				break
@@ -169,8 +175,12 @@ func (c *cluster) produce(id string, random *rand.Rand) {
 				break
 			}
 			commit := random.IntN(4) > 0
-			code = c.settle(func(m *txn.Machine, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
-				m.EndTxn(id, me, commit, from, now, out)
+			code = c.settle(&me, func(m *txn.Machine, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
+				if id == "id-0" {
+					m.EndTxn(id, me, commit, from, now, out)
+					return
+				}
+				m.EndAndBump(txn.End{TransactionalID: id, Producer: me, Commit: commit, Fresh: -1, Finalized: true}, from, now, out)
 			})
 			if code == wire.None {
 				c.mu.Lock()

@@ -13,9 +13,14 @@ import (
 //	partitions []{topic string | []int32}? | last update int64 | start int64
 //
 // partitions is null in state Empty; times are ms since 1970, start is -1
-// without a transaction. Version 1 is the same, flexible; it is read, and only
-// Kafka with KRaft writes it.
-const version = 0
+// without a transaction. Version 1 is the same, flexible, with the tagged fields
+// below. Kafka 2.8 cannot read it, so it is written only where transactions v2 need a
+// tag.
+const (
+	previousProducerTag = 0 // int64
+	nextProducerTag     = 1 // int64
+	clientVersionTag    = 2 // int16
+)
 
 // State is the state of a transactional id, numbered as in the log.
 type State int8
@@ -54,7 +59,16 @@ type stored struct {
 	state         State
 	partitions    []wire.TopicPartition // in order
 	update, start int64
+	// bumped means that ending the transaction bumped the epoch (transactions v2).
+	bumped bool
+	// rotated means that this exhausted the epochs. other is then the next producer id
+	// while the markers are written, and the previous one afterwards.
+	rotated bool
+	other   int64
 }
+
+// decided reports whether the transaction's markers are being written.
+func (s *stored) decided() bool { return s.state == PrepareCommit || s.state == PrepareAbort }
 
 func keyOf(id string) []byte {
 	w := wire.Writer{B: make([]byte, 0, 4+len(id))}
@@ -75,36 +89,85 @@ func decodeKey(b []byte) (string, error) {
 
 func valueOf(s *stored) []byte {
 	var w wire.Writer
-	w.Int16(version)
+	flexible := s.rotated || s.bumped
+	if flexible {
+		w.Int16(1)
+	} else {
+		w.Int16(0)
+	}
 	w.Int64(s.producer)
 	w.Int16(s.epoch)
 	w.Int32(s.timeout)
 	w.Int8(int8(s.state))
 	if s.state == Empty {
-		w.Int32(-1)
+		w.Length(flexible, -1)
 	} else {
-		topics := 0
-		for i, p := range s.partitions {
-			if i == 0 || s.partitions[i-1].Topic != p.Topic {
-				topics++
-			}
-		}
-		w.Int32(int32(topics))
-		for i := 0; i < len(s.partitions); {
-			n := i
-			for n < len(s.partitions) && s.partitions[n].Topic == s.partitions[i].Topic {
-				n++
-			}
-			w.String(false, s.partitions[i].Topic)
-			w.Int32(int32(n - i))
-			for ; i < n; i++ {
-				w.Int32(s.partitions[i].Partition)
-			}
-		}
+		appendPartitions(&w, flexible, s.partitions)
 	}
 	w.Int64(s.update)
 	w.Int64(s.start)
+	if flexible {
+		appendTags(&w, s)
+	}
 	return w.B
+}
+
+func appendPartitions(w *wire.Writer, flexible bool, partitions []wire.TopicPartition) {
+	topics := 0
+	for i, p := range partitions {
+		if i == 0 || partitions[i-1].Topic != p.Topic {
+			topics++
+		}
+	}
+	w.Length(flexible, topics)
+	for i := 0; i < len(partitions); {
+		n := i
+		for n < len(partitions) && partitions[n].Topic == partitions[i].Topic {
+			n++
+		}
+		w.String(flexible, partitions[i].Topic)
+		w.Length(flexible, n-i)
+		for ; i < n; i++ {
+			w.Int32(partitions[i].Partition)
+		}
+		w.Tags(flexible)
+	}
+}
+
+func appendTags(w *wire.Writer, s *stored) {
+	if s.rotated && s.bumped {
+		w.Uvarint(2)
+	} else {
+		w.Uvarint(1)
+	}
+	if s.rotated {
+		if s.decided() {
+			w.Uvarint(nextProducerTag)
+		} else {
+			w.Uvarint(previousProducerTag)
+		}
+		w.Uvarint(8)
+		w.Int64(s.other)
+	}
+	if s.bumped {
+		w.Uvarint(clientVersionTag)
+		w.Uvarint(2)
+		w.Int16(2)
+	}
+}
+
+func (s *stored) readTags(r *wire.Reader) {
+	r.EachTag(func(tag uint32, data []byte) {
+		value := wire.NewReader(data)
+		switch {
+		case tag == nextProducerTag && s.decided(), tag == previousProducerTag && !s.decided():
+			if id := value.Int64(); id >= 0 && value.Err() == nil {
+				s.rotated, s.other = true, id
+			}
+		case tag == clientVersionTag:
+			s.bumped = value.Int16() >= 2
+		}
+	})
 }
 
 func decodeValue(b []byte) (s stored, err error) {
@@ -123,6 +186,9 @@ func decodeValue(b []byte) (s stored, err error) {
 		r.Tags(flexible)
 	}
 	s.update, s.start = r.Int64(), r.Int64()
+	if flexible {
+		s.readTags(&r)
+	}
 	switch {
 	case r.Err() != nil:
 		return s, fmt.Errorf("%w: truncated value", errForeign)

@@ -53,8 +53,8 @@ func TestTooFewReplicasAreRetriedWithBackoff(t *testing.T) {
 				m.Init(txn.Init{TransactionalID: "id", Timeout: 5000, Known: coordinator.Producer{ID: -1, Epoch: -1}, Fresh: me.ID}, from, now, out)
 			})
 			add := func() wire.Code {
-				return c.settle(func(m *txn.Machine, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
-					m.Add("id", me, []wire.TopicPartition{{Topic: "t"}}, from, now, out)
+				return c.settle(&me, func(m *txn.Machine, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
+					m.Add("id", me, []wire.TopicPartition{{Topic: "t"}}, time.Second, from, now, out)
 				})
 			}
 			if code := add(); code != wire.None {

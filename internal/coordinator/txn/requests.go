@@ -41,14 +41,14 @@ func (m *Machine) Init(r Init, from coordinator.Caller, now time.Time, out *coor
 		out.Reply(from, Initialized{Code: code, Producer: coordinator.Producer{ID: noProducer, Epoch: noEpoch}})
 	}
 	known := r.Known.ID >= 0
-	if known && t.epoch != noEpoch && r.Known.ID != t.producer && !(r.Known.ID == t.lastProducer && r.Known.Epoch >= lastUsableEpoch) {
+	if known && t.epoch != noEpoch && r.Known.ID != t.producer && !t.awaits(r.Known) && !(r.Known.ID == t.lastProducer && r.Known.Epoch >= lastUsableEpoch) {
 		reject(wire.ProducerFenced)
 		return
 	}
 	s := stored{producer: t.producer, timeout: r.Timeout, state: Empty, update: now.UnixMilli(), start: -1}
 	lastEpoch, lastProducer := int16(noEpoch), t.lastProducer
 	switch {
-	case t.state == PrepareCommit || t.state == PrepareAbort:
+	case t.decided():
 		reject(wire.ConcurrentTransactions)
 		return
 	case t.state == Ongoing: // the client retries and gets the next epoch
@@ -86,6 +86,7 @@ func (m *Machine) check(id string, p coordinator.Producer) (*transaction, wire.C
 	switch {
 	case id == "":
 		return nil, wire.InvalidRequest
+	case t != nil && t.awaits(p):
 	case t == nil || t.producer != p.ID:
 		return nil, wire.InvalidProducerIDMapping
 	case t.epoch != p.Epoch:
@@ -95,27 +96,23 @@ func (m *Machine) check(id string, p coordinator.Producer) (*transaction, wire.C
 }
 
 // Add adds partitions to a producer's transaction, beginning one if necessary
-// (TransactionCoordinator.handleAddPartitionsToTransaction). It waits briefly for the
-// previous transaction's markers. Kafka returns CONCURRENT_TRANSACTIONS at once, after
-// which the client backs off much longer than the markers take. The response is a
+// (TransactionCoordinator.handleAddPartitionsToTransaction). It waits for the previous
+// transaction's markers, or else fails with CONCURRENT_TRANSACTIONS. The response is a
 // wire.Code.
-func (m *Machine) Add(id string, p coordinator.Producer, partitions []wire.TopicPartition, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
+func (m *Machine) Add(id string, p coordinator.Producer, partitions []wire.TopicPartition, wait time.Duration, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
 	t, code := m.check(id, p)
 	switch {
 	case code != wire.None:
 		out.Reply(from, code)
-	case t.state == PrepareCommit || t.state == PrepareAbort:
+	case t.decided():
 		if len(t.waiting) == 0 {
-			out.Set(waitOf(id), now.Add(longestWait))
+			out.Set(waitOf(id), now.Add(wait))
 		}
 		t.waiting = append(t.waiting, waitingAdd{p, partitions, from})
 	default:
 		m.add(t, t.stored, partitions, from, now, out)
 	}
 }
-
-// longestWait is how long an Add waits for the transaction before.
-const longestWait = time.Second
 
 // waitingAdd is an Add that waits for the end of the transaction before.
 type waitingAdd struct {
@@ -136,6 +133,7 @@ func (m *Machine) add(t *transaction, s stored, partitions []wire.TopicPartition
 		s.partitions = all
 	} else {
 		s.start, s.partitions = now.UnixMilli(), merged(nil, partitions)
+		s.bumped, s.rotated, s.other = false, false, 0
 	}
 	s.state, s.update = Ongoing, now.UnixMilli()
 	m.write(t, s, out)
@@ -162,7 +160,7 @@ func merged(a, b []wire.TopicPartition) []wire.TopicPartition {
 // (handleVerifyPartitionsInTransaction). The response is a []wire.Code.
 func (m *Machine) Verify(id string, p coordinator.Producer, partitions []wire.TopicPartition, from coordinator.Caller, out *coordinator.Effects) {
 	t, code := m.check(id, p)
-	if code == wire.None && (t.state == PrepareCommit || t.state == PrepareAbort) {
+	if code == wire.None && t.decided() {
 		code = wire.ConcurrentTransactions
 	}
 	codes := make([]wire.Code, len(partitions))
@@ -218,6 +216,9 @@ func (m *Machine) Complete(id string, p coordinator.Producer, from coordinator.C
 		return
 	}
 	s.partitions, s.update = nil, now.UnixMilli()
+	if s.rotated {
+		s.producer, s.epoch, s.other = s.other, 0, s.producer
+	}
 	m.write(t, s, out)
 	out.Reply(from, wire.None)
 	if len(t.waiting) == 0 {

@@ -19,6 +19,7 @@ var update = flag.Bool("update", false, "regenerate the traces of testdata/*.txt
 //
 //	init ID [known=P:E] [fresh=P]    add ID P:E t-0 t-1 ...    verify ID P:E t-0 ...
 //	end ID P:E commit|abort          complete ID P:E           pass 3s    restart
+//	bump ID P:E commit|abort [fresh=P]                         have ID P:E
 type world struct {
 	script.World[*Machine]
 	asked int
@@ -97,11 +98,22 @@ func (w *world) command(name string, words []string) error {
 		}
 		w.Step(func() { w.M.Init(r, from, w.Now, &w.Out) })
 	case "add":
-		w.Step(func() { w.M.Add(id, pair(rest[0]), parts, from, w.Now, &w.Out) })
+		w.Step(func() { w.M.Add(id, pair(rest[0]), parts, time.Second, from, w.Now, &w.Out) })
 	case "verify":
 		w.Step(func() { w.M.Verify(id, pair(rest[0]), parts, from, &w.Out) })
 	case "end":
 		w.Step(func() { w.M.EndTxn(id, pair(rest[0]), rest[1] == "commit", from, w.Now, &w.Out) })
+	case "bump":
+		r := End{TransactionalID: id, Producer: pair(rest[0]), Commit: rest[1] == "commit", Fresh: -1, Finalized: true}
+		if v, ok := strings.CutPrefix(rest[len(rest)-1], "fresh="); ok {
+			r.Fresh = pair(v).ID
+		}
+		w.Step(func() { w.M.EndAndBump(r, from, w.Now, &w.Out) })
+	case "have":
+		p := pair(rest[0])
+		w.Step(func() {
+			w.Out.Append(keyOf(id), valueOf(&stored{producer: p.ID, epoch: p.Epoch, timeout: 60000, start: -1}))
+		})
 	case "complete":
 		w.Step(func() { w.M.Complete(id, pair(rest[0]), from, w.Now, &w.Out) })
 	default:

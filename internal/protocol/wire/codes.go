@@ -137,6 +137,7 @@ const (
 	FencedStateEpoch                   Code = 124
 	InvalidRegularExpression           Code = 128 // of Kafka 4.0 and later
 	ShareSessionLimitReached           Code = 133
+	RebootstrapRequired                Code = 129
 )
 
 var codes = map[Code]struct {
@@ -271,6 +272,7 @@ var codes = map[Code]struct {
 	InvalidShareSessionEpoch:           {"INVALID_SHARE_SESSION_EPOCH", true},
 	FencedStateEpoch:                   {"FENCED_STATE_EPOCH", false},
 	ShareSessionLimitReached:           {"SHARE_SESSION_LIMIT_REACHED", true},
+	RebootstrapRequired:                {"REBOOTSTRAP_REQUIRED", false},
 }
 
 // String returns Kafka's name of the code, such as UNKNOWN_TOPIC_OR_PARTITION.

@@ -56,6 +56,10 @@ func (in *inspector) walk(f *field) {
 			in.size += f.size
 			in.walk(&f.fields[0])
 		}
+	case nullableField:
+		if in.r.Int8() != -1 {
+			in.walk(&f.fields[0])
+		}
 	case structField:
 		for i := range f.fields {
 			in.walk(&f.fields[i])

@@ -23,6 +23,7 @@ const (
 	bytesField
 	arrayField
 	structField
+	nullableField // a byte that is -1 for null, or else followed by its one field
 )
 
 var layouts sync.Map // [2]int16{key, version} to *field
@@ -76,6 +77,10 @@ func (p prober) field(v reflect.Value) (field, bool) {
 	case t == reflect.TypeFor[*string]():
 		v.Set(reflect.ValueOf(new("x")))
 		return field{kind: stringField}, growth() == 1
+	case t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Struct:
+		v.Set(reflect.New(t.Elem()))
+		inner, ok := p.field(v.Elem())
+		return field{kind: nullableField, fields: []field{inner}}, ok
 	case t == reflect.TypeFor[[]byte]():
 		v.SetBytes([]byte("x"))
 		return field{kind: bytesField}, growth() == 1

@@ -130,6 +130,9 @@ func inSequence(last, next int32) bool {
 	return int64(next) == int64(last)+1 || next == 0 && last == 1<<31-1
 }
 
+// TransactionV2 is documented in package storage.
+const TransactionV2 int64 = -1
+
 // Check validates a batch against its producer's state (Kafka's ProducerAppendInfo). m
 // is the marker of a control batch; verified is as in
 // storage.AppendRequest. Sequences are checked only for batches from clients.
@@ -137,6 +140,9 @@ func (p *State) Check(b record.Batch, m Marker, fromClient bool, verified int64)
 	id, epoch := b.ProducerID(), b.ProducerEpoch()
 	e := p.byID[id]
 	if e == nil {
+		if verified == TransactionV2 && fromClient && b.BaseSequence() != 0 { // the first batch failed and will be retried
+			return fmt.Errorf("%w: producer %d begins a transaction with sequence %d", ErrOutOfOrderSequence, id, b.BaseSequence())
+		}
 		return nil // an unknown producer may start anywhere (KIP-360)
 	}
 	if epoch < e.epoch {
@@ -145,6 +151,9 @@ func (p *State) Check(b record.Batch, m Marker, fromClient bool, verified int64)
 	if b.Control() {
 		if m.Kind >= 0 && m.CoordinatorEpoch < e.coordinatorEpoch {
 			return fmt.Errorf("%w: producer %d: current epoch is %d, the marker has %d", ErrCoordinatorFenced, id, e.coordinatorEpoch, m.CoordinatorEpoch)
+		}
+		if verified == TransactionV2 && epoch == e.epoch && e.txnFirst >= 0 {
+			return fmt.Errorf("%w: the marker of producer %d belongs to the transaction before epoch %d", ErrProducerFenced, id, epoch)
 		}
 		return nil
 	}

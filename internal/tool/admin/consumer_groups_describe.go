@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -69,7 +70,7 @@ func describeGroups(c *cli.Call, admin *kadm.Client) error {
 
 // DescribeGroups returns a report for each name. An unknown group is Dead.
 func DescribeGroups(ctx context.Context, admin *kadm.Client, names ...string) ([]GroupReport, error) {
-	described, err := admin.DescribeGroups(ctx, names...)
+	described, err := describeClassic(ctx, admin, names)
 	if err != nil && !cli.PartialFailure(err) {
 		return nil, err
 	}
@@ -94,6 +95,19 @@ func DescribeGroups(ctx context.Context, admin *kadm.Client, names ...string) ([
 		reports = append(reports, r)
 	}
 	return reports, nil
+}
+
+// describeClassic sends DescribeGroups. Any other group is Dead, although newer brokers
+// report it with an error.
+func describeClassic(ctx context.Context, admin *kadm.Client, names []string) (kadm.DescribedGroups, error) {
+	described, err := admin.DescribeGroups(ctx, names...)
+	for name, g := range described {
+		if errors.Is(g.Err, kerr.GroupIDNotFound) {
+			g.Err, g.State = nil, "Dead"
+			described[name] = g
+		}
+	}
+	return described, err
 }
 
 // consumerProtocolGroups describes the groups of the KIP-848 protocol, which

@@ -35,7 +35,7 @@ func resetOffsets(c *cli.Call, admin *kadm.Client, rows []resetRow) error {
 	if err := checkResetGroups(c, rows, names); err != nil {
 		return err
 	}
-	described, err := admin.DescribeGroups(c.Context, names...)
+	described, err := describeClassic(c.Context, admin, names)
 	if err != nil && !cli.PartialFailure(err) {
 		return err
 	}
