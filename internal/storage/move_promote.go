@@ -117,11 +117,23 @@ func (l *Log) rename(name string) error {
 	if err := now.dir.fs.Rename(l.path(), now.path); err != nil {
 		return err
 	}
+	now.dir.redirectRemovals(l.path(), now.path)
 	l.home.Store(now)
 	for _, s := range *l.segments.Load() {
 		s.home.Store(now)
 	}
 	return now.dir.fs.SyncDir(now.dir.path)
+}
+
+// redirectRemovals keeps the scheduled removals within a renamed directory.
+func (d *logDir) redirectRemovals(from, to string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for i, r := range d.mu.removals {
+		if filepath.Dir(r.path) == from {
+			d.mu.removals[i].path = filepath.Join(to, filepath.Base(r.path))
+		}
+	}
 }
 
 // inheritState gives a complete copy the log's state other than batches, and makes it
