@@ -145,7 +145,7 @@ func without(ids, others []int32) []int32 {
 func (c *client) probe(due []partition, impaired []int32) error {
 	w := c.w
 	for _, p := range due {
-		deadline := time.Now().Add(probeTime + roundTrips*w.net.latency)
+		deadline := time.Now().Add(w.probePatience() + roundTrips*w.net.latency)
 		for w.unchanged(p) {
 			w.totals.probes.Add(1)
 			err := c.probeOnce(p, pick(c.rng, without(p.ISR, impaired)...), deadline)
@@ -169,7 +169,7 @@ func (w *world) unchanged(p partition) bool {
 
 func (c *client) probeOnce(p partition, via int32, deadline time.Time) error {
 	outer := c.ctx
-	ctx, cancel := context.WithDeadline(outer, deadline)
+	ctx, cancel := context.WithTimeout(outer, min(time.Until(deadline), time.Second+roundTrips*c.w.net.latency))
 	c.ctx = ctx
 	defer func() { cancel(); c.ctx = outer }()
 	leader := int32(-1)

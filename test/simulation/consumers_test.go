@@ -126,3 +126,34 @@ func (c *client) fetchOffset(of groupPartition, stable bool) int64 {
 	}
 	return r.Topics[0].Partitions[0].Offset
 }
+
+// offsetReader commits once each for many groups, and reads their offsets back. That shows
+// a coordinator that serves a corrupt commit as absent, even if another one takes over later.
+func offsetReader(c *client) {
+	w := c.w
+	var committed []groupPartition
+	for n := 0; c.idle(time.Second); n++ {
+		state := w.tree.node(znode.StatePath(offsetsPartition.Topic, 0))
+		s, _ := znode.DecodePartitionState(w.tree.data(znode.StatePath(offsetsPartition.Topic, 0))) // no state: no leader
+		to := groupPartition{group: fmt.Sprint(c.name, "-", n)}
+		if c.coordinators[to.group] = s.Leader; n%2 == 0 && c.commitOffset(to, "", -1) == wire.None {
+			committed = append(committed, to)
+		}
+		request := &kmsg.OffsetFetchRequest{Version: 8}
+		for _, of := range committed {
+			request.Groups = append(request.Groups, kmsg.OffsetFetchRequestGroup{Group: of.group,
+				Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: eventsTopic, Partitions: []int32{of.partition}}}})
+		}
+		r := call[*kmsg.OffsetFetchResponse](c, s.Leader, request)
+		if r == nil || w.tree.node(znode.StatePath(offsetsPartition.Topic, 0)) != state {
+			continue // a deposed coordinator may be stale
+		}
+		w.audit(func(a audit) {
+			for _, g := range r.Groups {
+				if g.ErrorCode == 0 && g.Topics[0].Partitions[0].ErrorCode == 0 {
+					a.checkOffset(groupPartition{group: g.Group}, g.Topics[0].Partitions[0].Offset)
+				}
+			}
+		})
+	}
+}

@@ -20,6 +20,10 @@ import (
 
 const scrubInterval = 8 * time.Second
 
+func (w *world) corruptsRecords() bool {
+	return w.injects("flip-record") || w.injects("remove-segment")
+}
+
 // corruptBatch is a batch with a flipped bit, as it is stored.
 type corruptBatch struct {
 	partitionID
@@ -38,7 +42,7 @@ func (m *machine) tamper(rng *random, d time.Duration, f func()) {
 			}
 		}
 	}
-	pause := rng.between(200*time.Millisecond, 3*time.Second)
+	pause := rng.spread(200*time.Millisecond, 3*time.Second)
 	switch order {
 	case "first":
 		d = pause + 2*time.Second
@@ -60,7 +64,9 @@ func (m *machine) tamper(rng *random, d time.Duration, f func()) {
 	}
 	m.impair(repairBound, d+scrubInterval)
 	if order == "first" {
-		wait(w.ctx, pause)
+		wait(w.ctx, pause/2)
+		w.wakeClients()
+		wait(w.ctx, pause/2)
 		stopOthers(3 * time.Second)
 	}
 }
@@ -128,6 +134,9 @@ func flipIn(patterns ...string) func(*machine, *random, time.Duration) {
 			for try := 0; try < 4 && (data[at] < '0' || data[at] > '9'); try++ {
 				at, bit = rng.IntN(len(data)), rng.IntN(4) // a digit that stays one is harder to notice
 			}
+			if path.Base(name) == "leader-epoch-checkpoint" && rng.chance(0.5) { // the latest epoch decides elections
+				at, bit = bytes.LastIndexByte(data[:len(data)-1], '\n')+1, pick(rng, 2, 3, 3)
+			}
 			if path.Base(name) == "meta.properties" {
 				m.identity = &savedFile{name, slices.Clone(data)}
 			}
@@ -186,6 +195,9 @@ func (m *machine) spareCopyLocked(p partition, lost entries) bool {
 // anyPartitionLocked picks one of the partitions with at least n segments on this machine.
 func (m *machine) anyPartitionLocked(rng *random, n int) (_ partition, segments []string) {
 	all := m.w.tree.partitions()
+	if i := slices.IndexFunc(all, func(p partition) bool { return p.TopicPartition == offsetsPartition }); i >= 0 {
+		all = append(all, all[i], all[i]) // its damage takes the most to show
+	}
 	for _, i := range rng.Perm(len(all)) {
 		if segments = m.partitionFilesLocked(all[i].partitionID, "*.log"); len(segments) >= n {
 			return all[i], segments
@@ -284,6 +296,12 @@ func removeSegments(m *machine, rng *random, d time.Duration) {
 
 // remount drops the pages that were not fsynced, without a reboot.
 func remount(m *machine, rng *random, d time.Duration) {
+	// The kernel has written the older pages back, and the newest records are in no checkpoint.
+	m.w.mu.Lock()
+	m.w.must(m.disk.SyncAll("/"))
+	m.w.mu.Unlock()
+	m.w.wakeClients()
+	wait(m.w.ctx, rng.between(0, 30*m.w.net.latency))
 	m.tamper(rng, d, func() {
 		m.w.history.add("fault", "the volume of %s failed and is mounted again", m.name)
 		m.damageLocked(m.disk.CrashClone(pick(rng, vfs.LoseUnsynced, vfs.LoseSome), rng.Rand))

@@ -3,8 +3,10 @@
 package simulation
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +20,7 @@ import (
 var mutations = []struct {
 	name, file, after, insert string
 	violates                  string // a pattern; empty for a further part of the previous mutation
+	faults                    string // that the seeds draw from; empty for the default ones
 }{
 	{
 		name:     "rejoin-rule", // a broker that has lost data registers while its ISRs have other members
@@ -60,6 +63,93 @@ var mutations = []struct {
 		insert:   "if REMOVED { return nil }",
 		violates: compaction + "|" + atomicity + "|" + liveness,
 	},
+	{
+		name:     "verified-epochs", // a stale replica's corrupt epoch checkpoint overrules ZooKeeper
+		file:     "internal/cluster/membership/restore.go",
+		after:    "epoch := end.Epoch",
+		insert:   "if REMOVED { epoch = log.StoredEpoch() }",
+		violates: durability + "|" + liveness,
+		faults:   "flip-epochs",
+	},
+	{
+		name:   "verified-epochs",
+		file:   "internal/storage/epochs_verify.go",
+		after:  "start := l.start.Load()",
+		insert: "if REMOVED { return nil }",
+	},
+	{
+		name:   "verified-epochs",
+		file:   "internal/storage/epochs_verify.go",
+		after:  "func (l *Log) ConfirmedEpoch() int32 {",
+		insert: "if REMOVED { return l.LatestEpoch() }",
+	},
+	{
+		name:     "mount-id", // a remounted volume is trusted because the boot id is unchanged
+		file:     "internal/storage/pagecache.go",
+		after:    "func pageCacheID(fsys vfs.FS, dir, boot string) string {",
+		insert:   "if REMOVED { return boot }",
+		violates: durability,
+		faults:   "remount",
+	},
+	{
+		name:     "missing-first-segment", // its removal passes for retention, and the followers delete theirs
+		file:     "internal/storage/manifest.go",
+		after:    "i := floorSegment(segs, e.base)",
+		insert:   "if REMOVED && i < 0 { continue }",
+		violates: retention + "|" + durability,
+		faults:   "remove-segment",
+	},
+	{
+		name:     "missing-middle-segment", // its removal passes for a gap
+		file:     "internal/storage/manifest.go",
+		after:    "i := floorSegment(segs, e.base)",
+		insert:   "if REMOVED && i >= 0 { continue }",
+		violates: durability + "|" + agreement,
+		faults:   "remove-segment",
+	},
+	{
+		name:     "corrupt-commit", // a coordinator skips a corrupt batch, and serves its state as absent
+		file:     "internal/coordinator/load.go",
+		after:    "b := split.Batch()",
+		insert:   "if REMOVED && b.Check() != nil { next = max(next, b.NextOffset()); continue }",
+		violates: durability,
+		faults:   "flip-record",
+	},
+	{
+		name:   "corrupt-commit",
+		file:   "internal/storage/damage.go",
+		after:  "cold := s.cold.Load()",
+		insert: `if REMOVED && l.tp.Topic == "__consumer_offsets" { return nil }`,
+	},
+	{
+		name:  "corrupt-commit",
+		file:  "internal/coordinator/log.go",
+		after: "func (l leaderLog) Read(offset, upTo int64, buf []byte) ([]byte, error) {",
+		insert: "if REMOVED { s, err := l.Log().Read(offset, len(buf), upTo, true); if err != nil { return nil, err }; " +
+			"defer s.Release(); buf = make([]byte, s.Len); n, _ := s.ReadAt(buf, 0); return buf[:n], nil }",
+	},
+	{
+		name:   "corrupt-commit", // a handover would load the other replica's copy, and mask it
+		file:   "internal/replica/repair.go",
+		after:  "func (p *Partition) yieldsForDamage() bool {",
+		insert: `if REMOVED && p.Topic == "__consumer_offsets" { return false }`,
+	},
+	{
+		name:     "absent-replicas", // an election waits for a broker that was gone before the power loss
+		file:     "internal/replica/lost.go",
+		after:    "end, err := p.log.LogEnd()",
+		insert:   "if REMOVED { m.o.Covered = nil }",
+		violates: availability,
+		faults:   "broker-loss",
+	},
+	{
+		name:     "throttle-debt", // the debt of a replication throttle has no limit
+		file:     "internal/replica/throttle.go",
+		after:    "b.Used += float64(bytes)",
+		insert:   "if REMOVED && b.Debt() > 0 { return max(b.Delay(maxThrottleDelay), time.Millisecond) }",
+		violates: liveness + "|" + availability,
+		faults:   "throttle,restart",
+	},
 }
 
 const mutationSwitch = `package %s
@@ -69,8 +159,35 @@ import "os"
 var removedSafeguard = os.Getenv("BARNABAS_MUTATION")
 `
 
-// buildMutant compiles the simulation once, with all mutations selectable.
-func buildMutant(t *testing.T) string {
+// lockingPackages hold locks over disk operations, or wait for those that do.
+var lockingPackages = []string{"api", "broker", "cluster", "config", "coordinator", "interbroker", "replica", "server", "storage", "sys/admission"}
+
+var importsSync = regexp.MustCompile(`(?m)^(\t|import )"sync"$`)
+
+// useDurableLocks makes lockingPackages import testdata/sync.
+func useDurableLocks(root string, sources map[string]string) error {
+	sources[filepath.Join(root, "test/simulation/instrumented_test.go")] = "package simulation\n\nfunc init() { durableLocks = true }\n"
+	for _, name := range lockingPackages {
+		err := filepath.WalkDir(filepath.Join(root, "internal", name), func(file string, _ fs.DirEntry, err error) error {
+			if err != nil || !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {
+				return err
+			}
+			data, err := os.ReadFile(file)
+			text := cmp.Or(sources[file], string(data))
+			if importsSync.MatchString(text) {
+				sources[file] = importsSync.ReplaceAllString(text, `$1"barnabas/test/simulation/testdata/sync"`)
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// buildInstrumented compiles the simulation with durableLocks, and with all mutations selectable.
+func buildInstrumented(t *testing.T) string {
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -94,6 +211,7 @@ func buildMutant(t *testing.T) string {
 		sources[file] = strings.Replace(sources[file], m.after, m.after+"\n"+code, 1)
 		sources[filepath.Join(filepath.Dir(file), "mutation.go")] = fmt.Sprintf(mutationSwitch, filepath.Base(filepath.Dir(file)))
 	}
+	must(useDurableLocks(root, sources))
 	dir, replace := t.TempDir(), map[string]string{}
 	for file, text := range sources {
 		name := filepath.Join(dir, fmt.Sprint(len(replace), ".go"))
@@ -112,22 +230,38 @@ func buildMutant(t *testing.T) string {
 
 // A simulation that finds nothing proves little, unless it finds known faults.
 func TestRemovedSafeguardsAreFound(t *testing.T) {
-	binary := buildMutant(t)
+	binary := buildInstrumented(t)
 	for _, m := range mutations {
 		if m.violates == "" {
 			continue
 		}
 		t.Run(m.name, func(t *testing.T) {
-			cmd := exec.CommandContext(t.Context(), binary, "-test.run=^TestSimulation$", "-test.cpu=1")
-			cmd.Env = append(os.Environ(), "BARNABAS_MUTATION="+m.name, "BARNABAS_SIMULATION_FIRST_SEED=random",
-				"BARNABAS_SIMULATION_SEEDS=5000", "BARNABAS_SIMULATION_TIME=", "BARNABAS_SIMULATION_FAILURES=1")
-			out, _ := cmd.CombinedOutput() // it is meant to fail
-			violation := regexp.MustCompile(`(violates|and) (` + m.violates + `): .*`).Find(out)
-			seeds := regexp.MustCompile(`\d+ seeds from \d+`).Find(out)
-			if violation == nil || seeds == nil {
-				t.Fatalf("no violation of %s:\n%s", m.violates, out)
+			var out []byte
+			for range 10 { // it may have other effects first
+				cmd := exec.CommandContext(t.Context(), binary, "-test.run=^TestSimulation$", "-test.cpu=1")
+				cmd.Env = append(os.Environ(), "BARNABAS_MUTATION="+m.name, "BARNABAS_SIMULATION_FIRST_SEED=random", "BARNABAS_SIMULATION_SEEDS=5000",
+					"BARNABAS_SIMULATION_TIME=", "BARNABAS_SIMULATION_FAILURES=1", "BARNABAS_SIMULATION_FAULTS="+m.faults)
+				var err error
+				if out, err = cmd.CombinedOutput(); err == nil {
+					break
+				}
+				if violation := regexp.MustCompile(`(violates|and) (` + m.violates + `): .*`).Find(out); violation != nil {
+					t.Logf("found after %s: %s", regexp.MustCompile(`\d+ seeds from \d+`).Find(out), violation)
+					return
+				}
 			}
-			t.Logf("found after %s: %s", seeds, violation)
+			t.Fatalf("no violation of %s:\n%s", m.violates, out)
 		})
+	}
+}
+
+// TestSlowDisks runs the faults that need the instrumented build, among others.
+func TestSlowDisks(t *testing.T) {
+	cmd := exec.CommandContext(t.Context(), buildInstrumented(t), "-test.run=^TestSimulation$", "-test.timeout=0")
+	cmd.Env = append(os.Environ(), "BARNABAS_SIMULATION_FIRST_SEED=random", "BARNABAS_SIMULATION_SEEDS=2000",
+		"BARNABAS_SIMULATION_FAULTS=slow-disk,hung-disk,kill,restart,power-loss,partition")
+	out, err := cmd.CombinedOutput()
+	if t.Logf("%s", out); err != nil {
+		t.Fatal(err)
 	}
 }

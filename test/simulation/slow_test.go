@@ -33,17 +33,27 @@ func slowDisk(m *machine, rng *random, d time.Duration) {
 }
 
 // hangDisk hangs all writes, or all operations. An idle broker notices only at its next
-// write, so the probe of availability may be that write.
+// write, so diskBound counts from the start of a probe, see probePatience.
 func hangDisk(m *machine, rng *random, d time.Duration) {
 	all, until := rng.chance(0.5), time.Now().Add(d)
 	m.w.history.add("fault", "the disk of %s hangs for %v (reads too: %t)", m.name, brief(d), all)
-	m.impair(diskBound+2*time.Second, d)
+	m.impair(time.Second, d)
 	m.slow.Store(&slowness{until, func(op vfs.Op) time.Duration {
 		if all || op == vfs.OpWrite {
 			return time.Until(until)
 		}
 		return 0
 	}})
+}
+
+// probePatience returns for how long a probe of availability is retried.
+func (w *world) probePatience() time.Duration {
+	for _, m := range w.machines {
+		if s := m.slow.Load(); s != nil && time.Now().Before(s.until) {
+			return diskBound
+		}
+	}
+	return probeTime
 }
 
 // delayIO waits for as long as the disk takes for an operation.

@@ -120,7 +120,7 @@ func (w *world) startBrokers(rng *random) {
 		"log.flush.interval.ms":         pick(rng, "1000", "10000", "3600000"),
 		"log.roll.ms":                   pick(rng, "5000", "3600000"),
 	}
-	if w.injects("flip-record") || w.injects("remove-segment") {
+	if w.corruptsRecords() {
 		chosen["log.scrub.interval.ms"] = fmt.Sprint((scrubInterval / 2).Milliseconds())
 		chosen["log.roll.ms"] = pick(rng, "2000", "5000")
 	}
@@ -183,6 +183,13 @@ func (w *world) runWorkload(rng *random) {
 				actor.run(c)
 			})
 		}
+	}
+	if w.corruptsRecords() {
+		c := w.newClient(ctx, "offsets", rng.fork())
+		actors.Go(func() {
+			defer c.close()
+			offsetReader(c)
+		})
 	}
 	if backups := rng.fork(); w.injects("stale-disk") {
 		actors.Go(func() { w.takeBackups(ctx, backups) })
