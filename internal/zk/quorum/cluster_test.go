@@ -128,12 +128,16 @@ func (c *cluster) must(err error) {
 	}
 }
 
+type spaciousFS struct{ vfs.FS }
+
+func (spaciousFS) Free(string) (free, total int64, err error) { return 1 << 30, 1 << 30, nil }
+
 func (m *machine) setHook(h vfs.Hook) { m.hook.Store(&h) }
 
 func (m *machine) open() error {
 	c, o, p := m.c, m.options, m.c.net.process(m.host)
 	o.Dial, o.Keeper.Logger = p.dial, slog.New(slog.NewTextHandler(c, nil)).With("machine", m.host)
-	o.Keeper.FS = vfs.NewFaulty(m.disk, func(op vfs.Op, name string, n int) error {
+	o.Keeper.FS = vfs.NewFaulty(spaciousFS{m.disk}, func(op vfs.Op, name string, n int) error {
 		if h := m.hook.Load(); h != nil && *h != nil {
 			return (*h)(op, name, n)
 		}

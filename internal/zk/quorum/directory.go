@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"syscall"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -20,13 +21,15 @@ const (
 	logFile      = "log"
 	snapshotFile = "snapshot"
 	fetchedFile  = "snapshot.fetched" // being received from the leader
+	reserveFile  = "reserve"
 	tmpSuffix    = ".tmp"
 	newSuffix    = ".new" // a quorum directory that is being created
 	oldSuffix    = ".old" // the last one that was set aside
 	storeSuffix  = ".before-quorum"
 
-	markerText = "This directory belongs to a Barnabas quorum. A single server must not start in it.\n"
-	maxHeader  = 64 << 20 // of a snapshot
+	markerText  = "This directory belongs to a Barnabas quorum. A single server must not start in it.\n"
+	reserveSize = 16 << 20
+	maxHeader   = 64 << 20 // of a snapshot
 )
 
 // snapshotHeader is the first frame of a snapshot file. ZooKeeper's format follows.
@@ -263,5 +266,20 @@ func (d directory) resume(c *contents) (*logWriter, error) {
 			return nil, err
 		}
 	}
-	return createLog(d.fs, d.quorum(), c.log)
+	w, err := createLog(d.fs, d.quorum(), c.log)
+	if errors.Is(err, syscall.ENOSPC) && d.fs.Remove(d.file(reserveFile)) == nil {
+		return createLog(d.fs, d.quorum(), c.log)
+	}
+	if err == nil {
+		d.reserve()
+	}
+	return w, err
+}
+
+// reserve allocates space for the log to use on a full disk, if there is plenty. Brokers
+// that share the disk need the quorum in order to delete anything.
+func (d directory) reserve() {
+	if free, _, err := d.fs.Free(d.root); err == nil && free > 8*reserveSize {
+		_ = writeFile(d.fs, d.file(reserveFile), func(f vfs.File) error { return f.Reserve(0, reserveSize) }) // optional
+	}
 }

@@ -17,7 +17,7 @@ const (
 	probeTimeout     = 2 * time.Second
 	ownProbeTimeout  = 300 * time.Millisecond // the node's own entry may be unreachable from itself
 	requestTimeout   = 10 * time.Second       // for a request that the leader must commit
-	snapshotPatience = 2 * time.Minute        // for the leader to write a snapshot, or to send more of it
+	snapshotPatience = 2 * time.Minute        // for the receiver of a snapshot to read more of it
 	reportInterval   = 10 * time.Second       // between log lines of a node that waits
 )
 
@@ -145,7 +145,7 @@ func (n *Node) join(addr string) error {
 
 // fetchSnapshot stores and verifies the snapshot of another member.
 func (n *Node) fetchSnapshot(ctx context.Context, addr, quorum, name string) (snapshotHeader, error) {
-	nc, resp, err := n.openWithin(ctx, snapshotPatience, addr, request{Kind: kindSnapshot})
+	nc, resp, err := n.open(ctx, addr, request{Kind: kindSnapshot})
 	if err != nil {
 		return snapshotHeader{}, errors.New(err.Error()) // never fatal: the leader may have changed
 	}

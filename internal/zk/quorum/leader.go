@@ -192,6 +192,8 @@ func (m *member) checkJoin(p peer) error {
 	}
 	cluster, _ := znode.DecodeClusterID(m.n.replica.Data(znode.ClusterIDPath))
 	switch {
+	case p.Process == m.n.self().Process:
+		return errors.New("the node has become the leader itself")
 	case p.NodeID == m.n.o.NodeID:
 		return fmt.Errorf("%w: the leader also has id %d", ErrDuplicateID, p.NodeID)
 	case p.Quorum != "" && p.Quorum != m.roster.Quorum:

@@ -472,3 +472,21 @@ func TestLeaderWithABadDiskHandsOverAndKeepsRelaying(t *testing.T) {
 		})
 	}
 }
+
+func TestQuorumReleasesItsReserveWhenAllDisksAreFull(t *testing.T) {
+	simulate(t, 3, func(c *cluster) {
+		zk := c.client(c.startAll())
+		for _, m := range c.all() {
+			m.setHook(func(op vfs.Op, _ string, _ int) error {
+				if reserved, _ := vfs.Exists(m.disk, dataDir+"/quorum/reserve"); reserved && op == vfs.OpWrite {
+					return syscall.ENOSPC
+				}
+				return nil
+			})
+		}
+		c.must(zk.Barrier(c.context()))
+		if !strings.Contains(c.logText(), syscall.ENOSPC.Error()) {
+			c.Fatal("the disks were never full")
+		}
+	})
+}

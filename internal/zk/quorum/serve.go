@@ -139,9 +139,17 @@ func (c peerConn) sendSnapshot() error {
 		c.respond(response{}, err)
 		return err
 	}
-	select {
-	case <-taken:
-	case <-ended:
+	for waiting := true; waiting; {
+		select {
+		case <-taken:
+			waiting = false
+		case <-ended:
+			waiting = false
+		case <-time.After(pingInterval):
+			if _, err := (patientConn{c.nc, silence}).Write(ping); err != nil {
+				return err
+			}
+		}
 	}
 	f, err := c.n.dir.fs.OpenFile(c.n.dir.file(snapshotFile), os.O_RDONLY, 0)
 	var size int64

@@ -106,8 +106,12 @@ func readFrame(r io.Reader, limit int) ([]byte, error) {
 	return b, nil
 }
 
+// readJSON skips empty frames, which show that a slow response is still coming.
 func readJSON(r io.Reader, v any) error {
 	b, err := readFrame(r, maxRequest)
+	for err == nil && len(b) == 0 {
+		b, err = readFrame(r, maxRequest)
+	}
 	if err != nil {
 		return err
 	}
@@ -161,14 +165,17 @@ func decodeMessage(frame []byte, from uint64) (*pb.Message, error) {
 // the connection, which is nil if there is an error.
 func (n *Node) open(ctx context.Context, addr string, req request) (net.Conn, response, error) {
 	var resp response
-	nc, err := n.o.Dial(ctx, addr)
+	dialing, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	nc, err := n.o.Dial(dialing, addr)
 	if err != nil {
 		return nil, resp, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
 	req.Version, req.From = protocolVersion, n.self()
 	if _, err = nc.Write(appendJSONFrame([]byte(Magic), req)); err == nil {
-		err = readJSON(nc, &resp)
+		err = readJSON(patientConn{nc, requestTimeout}, &resp)
+		_ = nc.SetReadDeadline(time.Time{})
 	}
 	switch {
 	case !stop():
