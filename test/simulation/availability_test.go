@@ -130,7 +130,14 @@ func watchAvailability(c *client) {
 			return
 		}
 		due := slices.DeleteFunc(before, func(p partition) bool { return len(without(p.ISR, impaired)) < 2 || p.Leader < 0 })
-		if err := c.probe(due, impaired); err != nil && c.ctx.Err() == nil && w.history.faults() == seen {
+		// Where the detector has no evidence, an idle follower lags only from the next write on.
+		patience := probeTime
+		if bound >= timeoutBound {
+			patience = timeoutBound
+		} else if bound >= diskBound || w.hanging() {
+			patience = diskBound
+		}
+		if err := c.probe(due, impaired, patience); err != nil && c.ctx.Err() == nil && w.history.faults() == seen {
 			w.history.violate(availability, "%v after a fault of brokers %v: %v", bound, impaired, err)
 		}
 	}
@@ -142,10 +149,10 @@ func without(ids, others []int32) []int32 {
 
 // probe checks that partitions serve, apart from those that were reassigned or deleted.
 // It asks a healthy broker for their leaders.
-func (c *client) probe(due []partition, impaired []int32) error {
+func (c *client) probe(due []partition, impaired []int32, patience time.Duration) error {
 	w := c.w
 	for _, p := range due {
-		deadline := time.Now().Add(w.probePatience() + roundTrips*w.net.latency)
+		deadline := time.Now().Add(patience + roundTrips*w.net.latency)
 		for w.unchanged(p) {
 			w.totals.probes.Add(1)
 			err := c.probeOnce(p, pick(c.rng, without(p.ISR, impaired)...), deadline)
@@ -263,7 +270,7 @@ func loseBroker(m *machine, rng *random, _ time.Duration) {
 	c := w.newClient(w.ctx, "probe", rng)
 	defer c.close()
 	wait(w.ctx, 2*sessionTimeout+roundTrips*w.net.latency)
-	if err := c.probe(whole, []int32{int32(m.host)}); err != nil && w.history.faults() == quiet {
+	if err := c.probe(whole, []int32{int32(m.host)}, probeTime); err != nil && w.history.faults() == quiet {
 		w.history.violate(availability, "without %s, which was gone before the power loss: %v", m.name, err)
 	}
 }

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"slices"
 	"time"
 
 	"barnabas/internal/sys/vfs"
@@ -33,7 +34,7 @@ func slowDisk(m *machine, rng *random, d time.Duration) {
 }
 
 // hangDisk hangs all writes, or all operations. An idle broker notices only at its next
-// write, so diskBound counts from the start of a probe, see probePatience.
+// write, so diskBound counts from the start of a probe.
 func hangDisk(m *machine, rng *random, d time.Duration) {
 	all, until := rng.chance(0.5), time.Now().Add(d)
 	m.w.history.add("fault", "the disk of %s hangs for %v (reads too: %t)", m.name, brief(d), all)
@@ -46,14 +47,12 @@ func hangDisk(m *machine, rng *random, d time.Duration) {
 	}})
 }
 
-// probePatience returns for how long a probe of availability is retried.
-func (w *world) probePatience() time.Duration {
-	for _, m := range w.machines {
-		if s := m.slow.Load(); s != nil && time.Now().Before(s.until) {
-			return diskBound
-		}
-	}
-	return probeTime
+// hanging reports whether a disk is slow or hangs now.
+func (w *world) hanging() bool {
+	return slices.ContainsFunc(w.machines, func(m *machine) bool {
+		s := m.slow.Load()
+		return s != nil && time.Now().Before(s.until)
+	})
 }
 
 // delayIO waits for as long as the disk takes for an operation.
