@@ -48,6 +48,11 @@ func TestRejectedRequestsNameTheCauseAndChangeNothing(t *testing.T) {
 		{"log-dirs?broker=9", "", "Broker 9 is down or does not exist"},
 		{"configs?kind=broker&name=9", "", "Broker 9 is down or does not exist"},
 		{"alter-config", `{"kind":"broker","name":"9","key":"log.cleaner.threads","value":"2"}`, "Broker 9 is down or does not exist"},
+		{"moves-plan?action=shuffle&name=t", "", "Unknown action"},
+		{"moves-plan?action=decommission&name=x", "", "not a broker id"},
+		{"moves-plan?action=replication-factor&name=t&factor=0", "", "at least 1"},
+		{"moves-plan?action=replication-factor&name=t&factor=2", "", "needs 2 brokers"},
+		{"start-moves", `{"action":"rebalance","name":"rebalance"}`, "to confirm"},
 		{"znode?path=brokers", "", "not a valid znode path"},
 	} {
 		if resp, body := call(t, s, "api/"+c[0], c[1]); resp.StatusCode < http.StatusBadRequest || resp.StatusCode >= http.StatusInternalServerError || !strings.Contains(body, c[2]) {

@@ -131,6 +131,8 @@ func (s *Server) routes() http.Handler {
 		"GET /api/znode":      getZnode,
 		"GET /api/acls":       getACLs,
 		"GET /api/quotas":     getQuotas,
+		"GET /api/balance":    getBalance,
+		"GET /api/moves-plan": getMovesPlan,
 
 		"POST /api/create-topic":  action(createTopic),
 		"POST /api/grow-topic":    action(growTopic),
@@ -139,6 +141,8 @@ func (s *Server) routes() http.Handler {
 		"POST /api/alter-config":  action(alterConfig),
 		"POST /api/produce":       action(produce),
 		"POST /api/reset-offsets": action(resetOffsets),
+		"POST /api/start-moves":   action(startMoves),
+		"POST /api/cancel-moves":  action(cancelMoves),
 	} {
 		mux.Handle(pattern, s.authorize(s.api(handle)))
 	}

@@ -25,7 +25,7 @@ func TestEveryPageAndActionOnThreeBrokers(t *testing.T) {
 	zookeeper := real.StartKeeper(t).Addr
 	var brokers []*real.BarnabasBroker
 	for i, rack := range []string{"zone-a", "zone-b", "zone-c"} {
-		brokers = append(brokers, real.Barnabas(t, i+1, brokerProperties(3, "zookeeper.connect="+zookeeper, "zookeeper.session.timeout.ms=6000", "broker.rack="+rack)...))
+		brokers = append(brokers, real.Barnabas(t, i+1, brokerProperties(3, "zookeeper.connect="+zookeeper, "zookeeper.session.timeout.ms=6000", "balance.disk.limit.percent=100", "broker.rack="+rack)...))
 	}
 	addr := brokers[0].Addr
 	awaitBrokers(t, addr, 3)

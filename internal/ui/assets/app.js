@@ -2,6 +2,7 @@
 import { forgetToken, get, problemOf, storeToken } from "./api.js";
 import { h, render, withFields } from "./dom.js";
 import { aclsPage } from "./pages/acls.js";
+import { balancePage } from "./pages/balance.js";
 import { brokerPage } from "./pages/broker.js";
 import { groupPage } from "./pages/group.js";
 import { groupsPage } from "./pages/groups.js";
@@ -20,6 +21,7 @@ const SECTIONS = [
   { name: "overview", title: "Overview", pages: { "": overviewPage, overview: overviewPage, broker: brokerPage } },
   { name: "topics", title: "Topics", pages: { topics: topicsPage, topic: topicPage } },
   { name: "groups", title: "Groups", pages: { groups: groupsPage, group: groupPage } },
+  { name: "balance", title: "Balance", pages: { balance: balancePage } },
   { name: "zookeeper", title: "ZooKeeper", pages: { zookeeper: zookeeperPage } },
   { name: "acls", title: "ACLs", pages: { acls: aclsPage } },
   { name: "quotas", title: "Quotas", pages: { quotas: quotasPage } },

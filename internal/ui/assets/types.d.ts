@@ -95,7 +95,51 @@ interface Member {
   assignment: Record<string, number[] | null>;
 }
 
+interface BrokerLoad {
+  id: number;
+  rack: string;
+  state: "up" | "cordoned" | "down";
+  replicas: number;
+  leaders: number;
+  bytes: number;
+  dirs: { total_bytes: number; usable_bytes: number }[];
+}
+
+interface Balancer {
+  auto: boolean;
+  paused?: string;
+  intent?: object;
+  progress: {
+    moves: number;
+    finished: number;
+    bytes: number;
+    copied_bytes: number;
+    seconds_left: number;
+    waiting?: string[];
+  };
+}
+
+interface Move {
+  topic: string;
+  partition: number;
+  bytes: number;
+}
+
 interface Endpoints {
+  balance: {
+    brokers: BrokerLoad[];
+    skew: { replicas: number; leaders: number; bytes: number };
+    moves: (Move & { adding: number[]; removing: number[]; dir?: string; copied_bytes: number })[];
+    movesTotal: number;
+    balancer: Balancer | null;
+  };
+  "moves-plan": {
+    moves: (Move & { from: number[]; to: number[]; reason: string })[];
+    logMoves: (Move & { broker: number; from: string; to: string; reason: string })[];
+    blocked: { topic: string; partition: number; reason: string }[];
+    total: number;
+    bytes: number;
+  };
   session: { bootstrap: string; writes: boolean; token: boolean };
   overview: Health & {
     clusterId: string | null;

@@ -7,6 +7,7 @@ const ICONS = {
   overview: "M3 12h4l3-8 4 16 3-8h4",
   topics: "M3 8l9-5 9 5-9 5zM3 12l9 5 9-5M3 16l9 5 9-5",
   groups: "M9 4a3.5 3.5 0 100 7 3.5 3.5 0 000-7M2 20c1-7 13-7 14 0M16 4c4 1 4 6 0 7M18 15c2 1 4 2 4 5",
+  balance: "M12 4v16M8 20h8M5 7h14M2 14l3-7 3 7zM16 14l3-7 3 7z",
   zookeeper: "M3 3h7v5H3zM14 10h7v4h-7zM14 17h7v4h-7zM6 8v11h8M6 12h8",
   acls: "M12 3l8 3v6c0 4-3 7-8 9-5-2-8-5-8-9V6zM9 12l2 2 4-4",
   quotas: "M5 19a9 9 0 1114 0zM12 14l4-5",

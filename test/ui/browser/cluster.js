@@ -127,6 +127,28 @@ await step("reset offsets in Kafka and in ZooKeeper", async () => {
   }
 });
 
+await step("preview and start moves", async () => {
+  command("topics --create --topic thin --replica-assignment 1");
+  await open("balance");
+  await see("tr", "Broker 3", "Up");
+  await checkLayout("balance");
+  await press("Decommission");
+  await press("Preview");
+  await see("dialog [role=alert]", "needs 3 brokers");
+  await page.keyboard.press("Escape");
+  await press("Replication factor");
+  await field("Topic").fill("thin");
+  await field("Replication factor").fill("3");
+  await press("Preview");
+  await see("dialog tr", "thin-0", "replication factor");
+  await checkLayout("moves");
+  await confirm("thin");
+  await open("topic?name=thin");
+  await see(".stats", "Replicas3");
+  // The next step sets a throttle of its own, so these moves must have ended.
+  command("topics --alter --topic thin --replication-factor 3");
+});
+
 await readReassignment();
 
 await step("a killed broker shows without a reload", async () => {

@@ -1,0 +1,106 @@
+package ui
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"strconv"
+
+	"barnabas/internal/cluster/balance"
+	"barnabas/internal/cluster/mover"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/tool/admin"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// mostMoves bounds each list of moves that is sent to the browser.
+const mostMoves = 50
+
+func firstMoves[T any](list []T) []T { return list[:min(len(list), mostMoves)] }
+
+// balanceError converts an error of package mover for explain.
+func balanceError(err error) error {
+	for _, code := range []wire.Code{wire.ClusterAuthorizationFailed, wire.TopicAuthorizationFailed, wire.InvalidReplicaAssignment, wire.NotController} {
+		if errors.Is(err, code) {
+			return withMessage(kerr.ErrorForCode(int16(code)), err.Error())
+		}
+	}
+	return err
+}
+
+func getBalance(r *request) (any, error) {
+	s, err := admin.DescribeStatus(r.ctx, r.kafka)
+	if err != nil {
+		return nil, balanceError(err)
+	}
+	return map[string]any{"brokers": s.Brokers, "skew": s.Skew, "moves": firstMoves(s.Moves), "movesTotal": len(s.Moves), "balancer": s.Balancer}, nil
+}
+
+// movesRequest is a rebalance, the decommissioning of the broker Name, or a new
+// replication factor for the topic Name.
+type movesRequest struct {
+	target
+	Action string
+	Factor int
+}
+
+func (in movesRequest) intent(r *request) (mover.Intent, error) {
+	switch in.Action {
+	case "rebalance":
+		return admin.RebalanceIntent(), nil
+	case "decommission":
+		id, err := strconv.ParseUint(in.Name, 10, 31)
+		if err != nil {
+			return mover.Intent{}, invalid("%q is not a broker id.", in.Name)
+		}
+		return mover.Intent{Goal: balance.Goal{Remove: []int32{int32(id)}}}, nil
+	case "replication-factor":
+		_, err := r.topic(in.Name)
+		return mover.Intent{Goal: balance.Goal{Factors: map[string]int{in.Name: in.Factor}}}, err
+	}
+	return mover.Intent{}, invalid("Unknown action %q.", in.Action)
+}
+
+// plan returns the intent with its plan, or why it is rejected.
+func (in movesRequest) plan(r *request) (mover.Intent, *balance.Plan, error) {
+	intent, err := in.intent(r)
+	if err != nil {
+		return intent, nil, err
+	}
+	plan, err := admin.PlanMoves(r.ctx, r.kafka, intent.Goal)
+	return intent, plan, balanceError(err)
+}
+
+func getMovesPlan(r *request) (any, error) {
+	factor, _ := strconv.Atoi(r.query.Get("factor")) // 0 is rejected where it matters
+	_, plan, err := movesRequest{target{Name: r.query.Get("name")}, r.query.Get("action"), factor}.plan(r)
+	if err != nil {
+		return nil, err
+	}
+	return map[string]any{"moves": firstMoves(plan.Moves), "logMoves": firstMoves(plan.LogMoves), "blocked": firstMoves(plan.Blocked),
+		"total": len(plan.Moves) + len(plan.LogMoves), "bytes": plan.Bytes}, nil
+}
+
+func startMoves(r *request, in movesRequest) (string, error) {
+	intent, _, err := in.plan(r)
+	if err := cmp.Or(in.confirmed(), err); err != nil {
+		return "", err
+	}
+	return "The controller has started the moves.", r.submit(intent)
+}
+
+func cancelMoves(r *request, _ target) (string, error) {
+	return "The controller is canceling the moves.", r.submit(mover.Intent{Cancel: true})
+}
+
+// submit hands an intent to the controller. The UI never drives moves itself, because it
+// may be closed at any time.
+func (r *request) submit(intent mover.Intent) error {
+	accepted, err := mover.Client{Kafka: r.kafka}.Submit(r.ctx, intent)
+	if err == nil && !accepted {
+		return &problem{http.StatusNotImplemented, "The UI moves replicas only if every broker is Barnabas.",
+			`Use "barnabas rebalance", "barnabas decommission" or "barnabas topics --alter".`}
+	}
+	return balanceError(err)
+}
