@@ -97,10 +97,12 @@ func simulate(seed uint64, allowed []fault, h *history, totals *totals) {
 	c := w.newClient(ctx, "check", rng.fork())
 	defer c.close()
 	if c.eventually(c.healthy) && c.eventually(c.createTopics) {
+		awaitBalance := c.startBalancing(allowed)
 		stopProbes := w.startProbes(rng.fork())
 		w.runWorkload(rng.fork())
 		w.heal()
 		stopProbes()
+		awaitBalance()
 		c.verify()
 	}
 }
