@@ -118,7 +118,7 @@ bench: build
 
 # Each longer set runs the tests of these files in bench/.
 bench-scale: FILES = scale partitions
-bench-failover: FILES = failover
+bench-failover: FILES = failover rebalance
 bench-groups: FILES = groups
 bench-zookeeper: FILES = keeper
 bench-storage: FILES = storage latency

@@ -51,7 +51,7 @@ func handleDescribeLogDirs(b *Broker, q *Request) {
 	r := kmsg.NewPtrDescribeLogDirsResponse()
 	for _, info := range b.Storage.Dirs() {
 		dir := kmsg.NewDescribeLogDirsResponseDir()
-		dir.Dir = info.Path
+		dir.Dir, dir.IsCordoned = info.Path, b.Storage.Cordoned(info.Path)
 		if info.Err != nil {
 			dir.ErrorCode = int16(wire.KafkaStorageError)
 		} else {

@@ -46,7 +46,7 @@ func (c *cluster) start(id int32, properties ...string) {
 	b := real.Barnabas(c.t, int(id), append([]string{"zookeeper.connect=" + c.zookeeper, "zookeeper.session.timeout.ms=4000",
 		"balance.disk.limit.percent=100", "replica.fetch.max.bytes=20000", "replica.fetch.backoff.ms=100", "replica.fetch.wait.max.ms=100"}, properties...)...)
 	c.brokers[id], c.seeds = b, append(c.seeds, b.Addr)
-	c.until(fmt.Sprint("broker ", id), func(s *admin.ClusterStatus) bool { return broker(s, id).State != "" })
+	c.until(fmt.Sprint("broker ", id), func(s *admin.ClusterStatus) bool { return broker(s, id).State == "up" })
 }
 
 func (c *cluster) admin() *load.Admin { return load.NewAdmin(c.t, c.seeds) }

@@ -86,8 +86,8 @@ func (s *state) evenTotals(most int) {
 			groups = append(groups, rack)
 		}
 	}
-	s.shiftTotals(s.open, 0, unbounded, free)
 	for _, group := range groups {
+		s.shiftTotals(group, 0, unbounded, free)
 		sum := 0
 		for _, n := range group {
 			sum += s.nodes[n].replicas
@@ -107,6 +107,15 @@ const unbounded = 1 << 30
 func (s *state) shiftTotals(group []int, above, below, most int) {
 	order, count := slices.Clone(group), s.topic.count
 	total := func(n int) int { return s.nodes[n].replicas }
+	var racks []int
+	for _, n := range group {
+		racks = append(racks, s.nodes[n].rack)
+	}
+	racks = slices.Compact(slices.Sorted(slices.Values(racks)))
+	// A topic with one replica of each partition in each rack moves only within racks.
+	pinned := func() bool {
+		return len(racks) > 1 && !slices.ContainsFunc(racks, func(rack int) bool { return s.topic.inRack[rack] != s.topic.partitions })
+	}
 	useful := func(from, to int) bool { return total(from) > above && total(to) < below && total(from)-total(to) >= 2 }
 	sort := func() bool {
 		insertionSort(order, func(a, b int) int { return total(a) - total(b) })
@@ -114,6 +123,9 @@ func (s *state) shiftTotals(group []int, above, below, most int) {
 	}
 	shiftOne := func() bool {
 		for _, from := range slices.Backward(order) {
+			if !useful(from, order[0]) {
+				break
+			}
 			for _, to := range order {
 				if count[from] == 0 || !useful(from, to) {
 					break
@@ -130,7 +142,7 @@ func (s *state) shiftTotals(group []int, above, below, most int) {
 		return
 	}
 	s.eachTopic(func(parts []part) {
-		if most == free && !slices.ContainsFunc(parts, func(p part) bool { return p.reason != "" }) {
+		if pinned() || most == free && !slices.ContainsFunc(parts, func(p part) bool { return p.reason != "" }) {
 			return
 		}
 		for uneven && shiftOne() {

@@ -156,6 +156,13 @@ func verifyGoal(c *cli.Call, client mover.Client, goal balance.Goal) (removals [
 			return nil, cli.Errorf("the moves have ended, but %s is on brokers %v; they were canceled, or it is new. Run this command again", p.TopicPartition, slices.Concat(p.Replicas, p.Removing))
 		}
 	}
+	if goal.Balance {
+		// Sizes keep changing, so only counts and racks show that the moves ended early.
+		plan, err := PlanMoves(c.Context, client.Kafka, goal)
+		if err == nil && slices.ContainsFunc(plan.Moves, func(m balance.Move) bool { return m.Reason == balance.ForReplicas || m.Reason == balance.ForRacks }) {
+			return nil, cli.Errorf("the moves have ended, but the cluster is uneven; they were canceled, or it has changed. Run this command again")
+		}
+	}
 	for _, id := range goal.Remove {
 		r := removal{Broker: id}
 		embedded := false

@@ -1,0 +1,148 @@
+package mover
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/internal/cluster/balance"
+	"barnabas/internal/protocol/wire"
+)
+
+// model is a cluster whose reassignments finish only when the test says so.
+type model struct {
+	Backend // a Step that is given its snapshot needs no other method
+	t       *testing.T
+	cluster balance.Cluster
+	configs map[Resource]map[string]string
+	now     time.Time
+}
+
+// newModel has three brokers, and partitions of one replica on broker 0.
+func newModel(t *testing.T, partitions int32) *model {
+	m := &model{t: t, configs: map[Resource]map[string]string{}, now: time.Unix(1, 0)}
+	for id := range int32(3) {
+		m.cluster.Brokers = append(m.cluster.Brokers, balance.Broker{ID: id, Alive: true})
+	}
+	for p := range partitions {
+		m.cluster.Partitions = append(m.cluster.Partitions, balance.Partition{
+			TopicPartition: wire.TopicPartition{Topic: "t", Partition: p}, Replicas: []int32{0}, ISR: []int32{0}, Size: 1000})
+	}
+	return m
+}
+
+func (m *model) Reassign(_ context.Context, moves []balance.Move) (map[wire.TopicPartition]error, error) {
+	for _, move := range moves {
+		p := m.cluster.Partition(move.TopicPartition())
+		if move.To == nil {
+			p.Replicas, p.Adding, p.Removing = slices.Concat(balance.Without(p.Replicas, p.Adding), p.Removing), nil, nil
+			continue
+		}
+		if len(m.configs[clusterDefault]) == 0 || m.configs[TopicResource("t")][listKeys[1]] == "" {
+			m.t.Errorf("%v starts without a throttle", p.TopicPartition)
+		}
+		p.Replicas, p.Adding, p.Removing = move.To, balance.Without(move.To, move.From), balance.Without(move.From, move.To)
+	}
+	return nil, nil
+}
+
+func (m *model) Configs(_ context.Context, resources []Resource, _ []string) (map[Resource]map[string]string, error) {
+	configs := map[Resource]map[string]string{}
+	for _, r := range resources {
+		configs[r] = maps.Clone(m.configs[r])
+	}
+	return configs, nil
+}
+
+func (m *model) SetConfig(_ context.Context, r Resource, changes map[string]string) error {
+	if m.configs[r] == nil {
+		m.configs[r] = map[string]string{}
+	}
+	maps.Copy(m.configs[r], changes)
+	maps.DeleteFunc(m.configs[r], func(_, value string) bool { return value == "" })
+	return nil
+}
+
+// steps runs n steps, a second apart, and returns the last progress.
+func (m *model) steps(mover *Mover, in Intent, n int) (p Progress) {
+	m.t.Helper()
+	for range n {
+		var err error
+		m.now = m.now.Add(time.Second)
+		if p, err = mover.Step(m.t.Context(), m.now, &m.cluster, in); err != nil {
+			m.t.Fatal(err)
+		}
+	}
+	return p
+}
+
+func (m *model) finishMoves() {
+	for i := range m.cluster.Partitions {
+		p := &m.cluster.Partitions[i]
+		p.Adding, p.Removing, p.ISR, p.Leader = nil, nil, p.Replicas, p.Replicas[0]
+	}
+}
+
+var drain = Intent{Goal: balance.Goal{Remove: []int32{0}}, Throttle: 100}
+
+func TestMovesArePacedAndASuccessorCleansUp(t *testing.T) {
+	m := newModel(t, 12)
+	if p := m.steps(New(m), drain, 3); p.Moving != movesPerBroker || p.Moves != 12 || p.Bytes != 12_000 {
+		t.Fatalf("progress: %+v", p)
+	}
+	m.configs[clusterDefault][rateKeys[0]] = "7" // the operator takes this rate over
+	successor := New(m)
+	for range 2 {
+		m.steps(successor, drain, 3)
+		m.finishMoves()
+	}
+	p := m.steps(successor, drain, 1)
+	if !p.Done || p.Finished != 12 || len(m.configs[TopicResource("t")]) > 0 || !maps.Equal(m.configs[clusterDefault], map[string]string{rateKeys[0]: "7"}) {
+		t.Errorf("progress %+v, configs %v", p, m.configs)
+	}
+}
+
+func TestAMoveThatDoesNotCatchUpIsReported(t *testing.T) {
+	m := newModel(t, 1)
+	mover, p := New(m), &m.cluster.Partitions[0]
+	if progress := m.steps(mover, drain, 20); len(progress.Waiting) > 0 {
+		t.Errorf("too early: %v", progress.Waiting)
+	}
+	p.Size, p.Logs = 5000, []balance.Log{{Broker: p.Adding[0], Size: 3000}}
+	if progress := m.steps(mover, drain, 20); len(progress.Waiting) != 1 || !strings.Contains(progress.Waiting[0], "t-0 is not catching up") {
+		t.Errorf("waiting: %v", progress.Waiting)
+	}
+	p.Logs[0].Size = 4500
+	if progress := m.steps(mover, drain, 1); len(progress.Waiting) > 0 || progress.SecondsLeft < 1 {
+		t.Errorf("progress: %+v", progress)
+	}
+}
+
+func TestAMoveToADeadBrokerIsRedirectedOnceThatIsRemoved(t *testing.T) {
+	m := newModel(t, 1)
+	mover, p := New(m), &m.cluster.Partitions[0]
+	m.steps(mover, drain, 2)
+	m.cluster.Brokers[1].Alive = false
+	if progress := m.steps(mover, drain, 10); !slices.Equal(p.Adding, []int32{1}) || len(progress.Waiting) != 1 {
+		t.Errorf("adding %v, waiting %v", p.Adding, progress.Waiting)
+	}
+	m.steps(mover, Intent{Goal: balance.Goal{Remove: []int32{0, 1}}, Throttle: 100}, 5)
+	if !slices.Equal(p.Replicas, []int32{2}) {
+		t.Errorf("the target is %v", p.Replicas)
+	}
+}
+
+func TestCancelLeavesOtherReassignmentsAlone(t *testing.T) {
+	m := newModel(t, 2)
+	theirs, ours := &m.cluster.Partitions[0], &m.cluster.Partitions[1]
+	theirs.Replicas, theirs.Adding, theirs.Removing = []int32{2}, []int32{2}, []int32{0}
+	m.steps(New(m), drain, 2)
+	started := ours.Reassigning()
+	p := m.steps(New(m), Intent{Cancel: true, Throttle: 100}, 2)
+	if !started || !p.Done || ours.Reassigning() || !theirs.Reassigning() || len(m.configs[clusterDefault]) > 0 {
+		t.Errorf("progress %+v, partitions %+v, configs %v", p, m.cluster.Partitions, m.configs)
+	}
+}
