@@ -20,6 +20,9 @@ var balanceDefinitions = []Definition{
 		"Log directories that receive no new replicas, or * for all (KIP-1066). Existing replicas keep working.").ours(),
 }
 
+// ThrottleMarkerPrefix begins the dynamic keys that mark a throttle as temporary.
+const ThrottleMarkerPrefix = "balance.owned."
+
 const cordonKey = "cordoned.log.dirs"
 
 // Cordoned reports whether cordoned.log.dirs includes a log directory.

@@ -166,7 +166,7 @@ func (b *Broker) DynamicNoEffect() []Warning {
 	slices.Sort(keys)
 	var found []Warning
 	for _, key := range slices.Compact(keys) {
-		if reason := cmp.Or(b.noEffect(key), b.misplaced(key)); reason != "" {
+		if reason := cmp.Or(b.noEffect(key), b.misplaced(key)); reason != "" && !strings.HasPrefix(key, ThrottleMarkerPrefix) {
 			found = append(found, Warning{Key: key, Text: reason})
 		}
 	}

@@ -22,6 +22,7 @@ type Broker struct {
 	Alive    bool  // registered and responding
 	Cordoned bool  // no log directory accepts new replicas
 	Dirs     []Dir // empty if unknown
+	Unlisted int   // logs of partitions that the snapshot lacks
 }
 
 // Dir is a log directory.

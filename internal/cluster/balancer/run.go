@@ -18,8 +18,10 @@ const (
 	autoInterval = 30 * time.Second
 	// retryInterval follows a failed step, and one that only waits.
 	retryInterval = time.Second
-	stepTimeout   = time.Minute
-	never         = time.Duration(1<<63 - 1)
+	// deliveryTimeout keeps an unreachable broker from blocking a new controller's first step.
+	deliveryTimeout = 10 * time.Second
+	stepTimeout     = time.Minute
+	never           = time.Duration(1<<63 - 1)
 )
 
 // term is the balancer's state while this broker is the controller. Run owns it.
@@ -28,6 +30,7 @@ type term struct {
 	epoch     int32
 	mover     *mover.Mover
 	autopilot balance.Autopilot
+	informed  bool   // this broker's metadata has all partitions
 	running   bool   // a plan has been logged, and its end has not
 	problem   string // the last that was logged
 }
@@ -110,6 +113,9 @@ func (t *term) advance(ctx context.Context) (time.Duration, error) {
 		t.publish(report{})
 		return never, nil
 	}
+	if err := t.awaitMetadata(ctx); err != nil {
+		return 0, err
+	}
 	cluster, err := mover.Snapshot(ctx, t.backend)
 	if err != nil {
 		return 0, err
@@ -145,6 +151,22 @@ func (t *term) advance(ctx context.Context) (time.Duration, error) {
 		return max(retryInterval, mover.Pause(time.Since(began))), err
 	}
 	return mover.Pause(time.Since(began)), err
+}
+
+// awaitMetadata waits for the first requests of a new controller. A broker that has just
+// started knows no partition until then, and would take every goal for reached.
+func (t *term) awaitMetadata(ctx context.Context) error {
+	if t.informed {
+		return nil
+	}
+	if _, err := t.backend.Reassignments(ctx); err != nil { // queued behind the failover
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
+	defer cancel()
+	t.o.Controller.Delivered(ctx)
+	t.informed = true
+	return nil
 }
 
 // reached reports whether an idle mover waits only for the automatic mode's goal.

@@ -106,7 +106,7 @@ func Snapshot(ctx context.Context, b Backend) (*balance.Cluster, error) {
 			return nil, fmt.Errorf("describing broker %d: %w", c.Brokers[i].ID, errs[i])
 		}
 		c.Brokers[i].Alive = errs[i] == nil
-		addLogs(c, c.Brokers[i].ID, dirs[i])
+		addLogs(c, &c.Brokers[i], dirs[i])
 	}
 	complete(c)
 	return c, ctx.Err()
@@ -145,12 +145,14 @@ func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]k
 	return r.Dirs, nil
 }
 
-func addLogs(c *balance.Cluster, broker int32, dirs []kmsg.DescribeLogDirsResponseDir) {
+func addLogs(c *balance.Cluster, broker *balance.Broker, dirs []kmsg.DescribeLogDirsResponseDir) {
 	for _, d := range dirs {
 		for _, t := range d.Topics {
 			for _, l := range t.Partitions {
-				if p := c.Partition(wire.TopicPartition{Topic: t.Topic, Partition: l.Partition}); p != nil && p.On(broker) {
-					p.Logs = append(p.Logs, balance.Log{Broker: broker, Dir: d.Dir, Size: l.Size, Future: l.IsFuture})
+				if p := c.Partition(wire.TopicPartition{Topic: t.Topic, Partition: l.Partition}); p == nil {
+					broker.Unlisted++
+				} else if p.On(broker.ID) {
+					p.Logs = append(p.Logs, balance.Log{Broker: broker.ID, Dir: d.Dir, Size: l.Size, Future: l.IsFuture})
 				}
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"barnabas/internal/cluster/balance"
+	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 )
 
@@ -18,7 +19,7 @@ const DefaultThrottle = 32 << 20
 // A rate is set as a cluster default, so that a broker's own rate takes precedence and a
 // dead broker keeps none. The same request sets a marker, whose name has the rate because
 // Kafka hides the values of unknown keys. A rate is ours while it equals its marker's.
-const markerPrefix = "balance.owned."
+const markerPrefix = config.ThrottleMarkerPrefix
 
 const dirRateKey = "replica.alter.log.dirs.io.max.bytes.per.second"
 

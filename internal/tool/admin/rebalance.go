@@ -54,7 +54,7 @@ func DecommissionCommand() *cli.Command {
 	return &cli.Command{
 		Name: "decommission", Short: "Move all replicas off a live or dead broker",
 		Purpose: "This tool cordons a broker, moves its replicas to the others, and says when it is safe to turn off. The broker may be dead. Without --execute it changes nothing.",
-		Long:    "The broker stays cordoned until --cancel. The exit status is 2 if it is drained but still needed for the cluster's metadata. " + movesHelp,
+		Long:    "The broker stays cordoned until --cancel. The exit status is 2 if it is drained but not yet safe to turn off. " + movesHelp,
 		Example: []string{"barnabas decommission --bootstrap-server localhost:9092 --broker 3", "barnabas decommission --bootstrap-server localhost:9092 --broker 3 --execute"},
 		Options: append([]cli.Option{{Name: "broker", Arg: "String: broker ids", Required: true, Text: "The broker, or several separated by commas."}}, moveOptions...),
 		Run: func(c *cli.Call) error {

@@ -176,6 +176,9 @@ func verifyGoal(c *cli.Call, client mover.Client, goal balance.Goal) (removals [
 			r.Note = fmt.Sprintf("Broker %d has no replicas, but it is a voter. Remove it from the quorum (barnabas metadata-quorum remove-controller) before you turn it off.", id)
 		case embedded:
 			r.Note = fmt.Sprintf("Broker %d has no replicas, but it runs the cluster's embedded ZooKeeper. Do not turn it off.", id)
+		case cluster.Alive(id) && cluster.Broker(id).Unlisted > 0:
+			r.Note = fmt.Sprintf("Broker %d still has %d logs of topics that are not listed: they are being deleted, or this principal may not describe them. Check that before you turn it off.",
+				id, cluster.Broker(id).Unlisted)
 		case cluster.Alive(id):
 			r.Safe, r.Note = true, fmt.Sprintf("Broker %d has no replicas and stays cordoned. It is safe to turn off.", id)
 		default:

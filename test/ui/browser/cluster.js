@@ -147,6 +147,8 @@ await step("preview and start moves", async () => {
   await see(".stats", "Replicas3");
   // The next step sets a throttle of its own, so these moves must have ended.
   command("topics --alter --topic thin --replication-factor 3");
+  await open("overview");
+  command("topics --delete --topic thin");
 });
 
 await readReassignment();
