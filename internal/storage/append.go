@@ -12,7 +12,6 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage/producerstate"
-	"barnabas/internal/sys/vfs"
 )
 
 // Origin identifies the source of an append, which selects the producer state checks.
@@ -68,6 +67,7 @@ type summary struct {
 	producer    bool // a batch has a producer id
 	control     bool
 	old         bool // the first batch is of format v0 or v1
+	overGap     bool // the set may start a segment above the log end, see appendOverGap
 }
 
 // Append writes a leader's record set at the end of the log, to the page cache. It is
@@ -169,6 +169,9 @@ func (l *Log) AppendFollower(set []byte) (AppendInfo, error) {
 	l.lockIdle()
 	info, err := l.appendFollowerLocked(set, sum)
 	l.mu.Unlock()
+	if err == errRollOverGap {
+		info, err = l.appendOverGap(set, sum)
+	}
 	if err != nil {
 		return info, err
 	}
@@ -268,9 +271,6 @@ func (l *Log) writeLocked(set []byte, sum summary) error {
 	}
 	defer ref.release()
 	pos := seg.size.Load()
-	if end := pos + int64(len(set)); end > max(seg.reservedTo, reserveStep) {
-		l.reserveAheadLocked(seg, ref, pos, end)
-	}
 	if sum.producer && l.unstable.Load() < 0 && record.Batch(set).Transactional() {
 		l.unstable.Store(sum.first) // before the high watermark can reach it
 	}
@@ -298,6 +298,7 @@ func (l *Log) writeLocked(set []byte, sum summary) error {
 	l.tail.size.Store(pos + int64(len(set)))
 	l.tail.end.Store(sum.last + 1)
 	l.tail.done()
+	l.grewLocked(seg, pos+int64(len(set)))
 	return nil
 }
 
@@ -343,7 +344,6 @@ func (l *Log) openActiveLocked(seg *segment) (*FileRef, error) {
 	ref, err := seg.file.acquireFlag(flag)
 	if err == nil && flag&os.O_CREATE != 0 {
 		l.entriesUnsynced.Store(true) // only after the create, or an fsync could miss the file
-		l.reserve(seg, ref)
 	}
 	l.mu.Lock()
 	l.mu.busy = false
@@ -373,7 +373,7 @@ func (l *Log) undoWriteLocked(ref *FileRef, seg *segment, pos int64, cause error
 		l.dir().fail(err)
 		return err
 	}
-	seg.reservedTo = 0
+	seg.reservedTo.Store(0)
 	l.dir().logFailure(cannotWrite, l.tp, err)
 	return err
 }
@@ -409,7 +409,7 @@ func (l *Log) afterAppend(info AppendInfo, bytes int) error {
 	if n >= c.FlushMessages || l.visible {
 		return l.flushTo(info.LastOffset + 1)
 	}
-	if l.unsynced.Load() >= syncBytes {
+	if l.unsynced.Load() >= syncBytes || l.needsMark(c.SegmentBytes) {
 		l.dir().enqueue(l)
 	}
 	return nil
@@ -441,6 +441,9 @@ func (l *Log) rollIfNeededLocked(size int, sum summary) error {
 	first := sum.first
 	if sum.old { // a compressed message has the offset of its last record (UnifiedLog.maybeRoll)
 		first = sum.last - math.MaxInt32
+	}
+	if first > l.tail.end.Load() && !sum.overGap && !l.copying {
+		return errRollOverGap
 	}
 	return l.rollLocked(max(first, l.tail.end.Load()), now)
 }
@@ -499,29 +502,6 @@ func (l *Log) rollLocked(base, now int64) error {
 	return nil
 }
 
-// SetReplicated records whether the partition has other replicas.
-func (l *Log) SetReplicated(replicated bool) { l.replicated.Store(replicated) }
-
-// syncBeforeRoll makes the active segment of a replicated log durable before another
-// follows it (invariant 20). Otherwise a power loss could leave a gap between the two,
-// which recovery cannot tell from compaction and a follower would never fetch.
-// Appends are kept out and mu is not held.
-func (l *Log) syncBeforeRoll() error {
-	s := l.active()
-	if !l.replicated.Load() || s.size.Load() == 0 || l.flushed.Load() >= l.tail.end.Load() {
-		return nil
-	}
-	ref, err := s.file.acquire()
-	if err != nil {
-		return err
-	}
-	defer ref.release()
-	if err := l.dir().syncFile(ref.file); err != nil || l.flushed.Load() > s.base { // then its directory entry is durable
-		return err
-	}
-	return l.dir().syncDir(l.path())
-}
-
 // longestSegment returns how long a segment stays active, in ms. The cleaner skips the
 // active segment, so max.compaction.lag.ms bounds it too (Kafka's
 // LogConfig.maxSegmentMs).
@@ -546,61 +526,9 @@ func (l *Log) createSegment(base, now int64) (*segment, error) {
 	if err != nil {
 		return nil, l.openFailed(fmt.Errorf("new segment: %w", err))
 	}
-	l.reserve(seg, ref)
 	ref.release()
 	l.entriesUnsynced.Store(true)
 	return seg, nil
-}
-
-// reserve allocates a new segment's disk space up front (preallocate). Unlike Kafka it
-// does not extend the file, so a crash leaves no zeros for recovery to read. If there
-// is no space, the writes report it.
-func (l *Log) reserve(seg *segment, ref *FileRef) {
-	if c := l.config.Load(); c.Preallocate && ref.file.Reserve(0, int64(c.SegmentBytes)) == nil {
-		seg.reserved.Store(true)
-		seg.reservedTo = int64(c.SegmentBytes)
-	}
-}
-
-// reserveStep is the unit in which disk space is reserved ahead of an active segment
-// of at least this size.
-const reserveStep = 4 << 20
-
-// reserveAheadLocked reserves disk space up to the first step beyond end, which saves
-// the file system about a third of its work per written page. If there is no space,
-// the write reports it. Reserved space counts as written, and none is reserved on a
-// nearly full disk.
-func (l *Log) reserveAheadLocked(seg *segment, ref *FileRef, pos, end int64) {
-	seg.reservedTo = (end/reserveStep + 1) * reserveStep
-	if l.dir().tight.Load() {
-		return
-	}
-	seg.reserved.Store(true)
-	l.dir().sinceCheck.Add(seg.reservedTo - pos)
-	if ref.file.Reserve(pos, seg.reservedTo-pos) != nil {
-		seg.reservedTo = math.MaxInt64 // do not try again
-	}
-}
-
-// unreserve releases a segment's unused reserved space. It preserves the modification
-// time, which retention uses for records without timestamps.
-func (s *segment) unreserve(fsys vfs.FS) error {
-	if !s.reserved.Swap(false) {
-		return nil
-	}
-	ref, err := s.file.acquire()
-	if err != nil {
-		return err
-	}
-	defer ref.release()
-	info, err := fsys.Stat(s.path())
-	if err != nil {
-		return err
-	}
-	if err := ref.file.Truncate(s.size.Load()); err != nil {
-		return err
-	}
-	return fsys.SetModTime(s.path(), info.ModTime())
 }
 
 // emptySegment returns a segment whose file is created with its first record: most

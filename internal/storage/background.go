@@ -11,6 +11,7 @@ func (m *Manager) Tick(now time.Time) {
 	m.cleanup(now)
 	m.retainUnconfirmed(now)
 	for _, d := range m.dirs {
+		d.writeBack()
 		d.work(&m.o)
 	}
 	for _, l := range m.Logs() {

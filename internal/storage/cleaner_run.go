@@ -120,6 +120,9 @@ func (r *cleanerRun) syncBeforeCleaning() error {
 	if err := r.aborted(); err != nil {
 		return err
 	}
+	if err := l.allowGapsBelow(r.job.next); err != nil {
+		return err
+	}
 	if l.flushed.Load() < r.job.next {
 		if _, err := l.syncHeld(nil); err != nil {
 			return err

@@ -27,6 +27,7 @@
 //	<log dir>/topic-P/partition.metadata                the topic's id
 //	<log dir>/topic-P/00000000000000000000.log.7.cut    bytes that recovery truncated at position 7
 //	<log dir>/topic-P/.barnabas_segments                the inactive segments that the log should hold
+//	<log dir>/topic-P/.barnabas_unsynced.<offset>       rolls above this offset did not wait for an fsync
 //	<log dir>/topic-P/.barnabas_copy                    marks a future log being promoted, see promote
 //	<log dir>/topic-P.<32 hex digits>-delete            a deleted partition awaiting removal
 //	<log dir>/topic-P.<32 hex digits>-future            a future log, see move
@@ -48,11 +49,11 @@
 // Log.maintenance (loading, fsync, truncation, deletion), Manager.changing (creating
 // and deleting logs) and logDir.checkpoints (checkpoint files) serialize slow work and
 // are held over its I/O. Appends to and reads of a loaded log do not take them, except
-// for the fsyncs of flush.messages and of a new topic id. The append that rolls a
-// replicated log waits for an fsync without them (invariant 20). Manager.mu guards the
-// table of logs and is never held over I/O.
+// for the fsyncs of flush.messages and of a new topic id. A roll waits for an fsync only in
+// a replicated log that has no mark yet, or over a gap (unsynced.go). Manager.mu guards
+// the table of logs and is never held over I/O.
 //
-// Order: Manager.changing, Log.maintenance (of a log, then of its copy),
+// Order: Manager.changing, Log.flusher, Log.maintenance (of a log, then of its copy),
 // logDir.checkpoints, Manager.mu, index.check, Log.mu, then the leaves (epochs,
 // txnIndex, logDir.mu, fileCache), which call nothing.
 //
@@ -62,7 +63,8 @@
 //     bytes are in the page cache.
 //  2. A failed or short write is truncated before the next append. If that fails too,
 //     the directory goes offline.
-//  3. A failed fsync or close takes the directory offline and is never retried.
+//  3. A failed fsync, writeback or close takes the directory offline and is never
+//     retried.
 //  4. The recovery point never passes the synced records with their topic id, epochs
 //     and indexes. After a truncation it is lowered durably before the log grows
 //     again. Nothing that a crash can restore (a removed snapshot, a renamed segment,
@@ -98,7 +100,7 @@
 //  19. A recovery that is interrupted is repeated with the same checks and leaves no
 //     gap: the boot id is written last, and segments are removed from the end.
 //  20. A power loss leaves a prefix of a replicated log: a segment is synced before
-//     the next one is created.
+//     the next one is created, unless the log's mark lets recovery recognize the gap.
 //  21. Log.Compaction is durable before the log lacks a tombstone or marker that it
 //     covers, whether the cleaner removes it or a leader's has.
 //  22. After recovery, transaction indexes list only aborts whose markers are in the log.

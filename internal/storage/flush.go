@@ -160,6 +160,9 @@ func (l *Log) checkpointHeld(last bool) error {
 		return err
 	}
 	l.recovery.Store(max(l.recovery.Load(), end))
+	if err := l.updateMark(segs[len(segs)-1].base, end, last); err != nil {
+		return err
+	}
 	return l.saveManifest()
 }
 

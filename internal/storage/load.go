@@ -23,6 +23,7 @@ type listing struct {
 	cleaned   int64    // lowest base of a .cleaned file, -1
 	compacted bool     // it has a compactionFile
 	manifest  bool     // it has a manifestFile
+	mark      int64    // see markPrefix; -1
 }
 
 // load finds the segments and the end of the log, once.
@@ -41,6 +42,9 @@ func (l *Log) load() error {
 	err := l.loadHeld()
 	if err == nil {
 		err = l.checkManifest()
+	}
+	if err == nil && l.mark > l.tail.end.Load() {
+		err = l.dropMark()
 	}
 	if err == nil && l.copying {
 		err = l.keepDurable(checkpointed)
@@ -90,6 +94,7 @@ func (l *Log) loadHeld() error {
 	if err != nil {
 		return err
 	}
+	l.mark = f.mark
 	segs, err := l.openSegments(f)
 	if err != nil {
 		return err
@@ -175,7 +180,7 @@ func (l *Log) loadHeld() error {
 
 // readListing classifies the files and completes operations that a crash interrupted.
 func (l *Log) readListing() (listing, error) {
-	f := listing{cleaned: -1}
+	f := listing{cleaned: -1, mark: -1}
 	entries, err := l.dir().fs.ReadDir(l.path())
 	if err != nil {
 		return f, err
@@ -209,6 +214,8 @@ func (l *Log) readListing() (listing, error) {
 				f.bases = append(f.bases, base)
 			} else if offset, ok := parseOffsetName(name, snapshotSuffix); ok {
 				f.snapshots = append(f.snapshots, offset)
+			} else if offset, ok := parseMark(name); ok {
+				f.addMark(offset)
 			} else if strings.HasSuffix(name, logSuffix) {
 				l.dir().log.Warn("ignoring file: a segment's name is its base offset in 20 digits", "path", l.path(), "file", name)
 			}

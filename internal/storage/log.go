@@ -30,7 +30,11 @@ type Log struct {
 	state   atomic.Int32
 	failure atomic.Pointer[error] // why loading failed
 
-	replicated atomic.Bool // see syncBeforeRoll
+	// See unsynced.go.
+	replicated    atomic.Bool
+	mark          int64       // the offset in the mark's name, or -1; guarded by maintenance
+	marked        atomic.Bool // the mark is durable, so rolls need no fsync
+	markRequested atomic.Bool // a checkpoint was queued to create it
 
 	// Read without a lock.
 	segments atomic.Pointer[[]*segment] // by base offset; the last is active
@@ -73,6 +77,9 @@ type Log struct {
 	found foundOffsets
 	// listed caches Stats while the log is not loaded.
 	listed atomic.Pointer[LogStats]
+
+	// flusher is held by the background flush of this log, before maintenance.
+	flusher sync.Mutex
 
 	// maintenance serializes loading, syncing, truncating, deleting and closing. It is
 	// held over I/O, and not taken to append to or read a loaded log.
@@ -150,7 +157,7 @@ func newLog(tp wire.TopicPartition, at home, c *config.Topic) *Log {
 	l.mu.idle.L = &l.mu
 	l.mu.producers = producerstate.New()
 	l.epochs.mu.synced = true
-	l.snapshotAt, l.assigned = -1, -1
+	l.snapshotAt, l.assigned, l.mark = -1, -1, -1
 	l.unstable.Store(-1)
 	l.truncatedTo.Store(math.MaxInt64)
 	l.cleaned.Store(-1)

@@ -62,11 +62,13 @@ type logDir struct {
 
 	becameLow chan<- struct{} // signaled when low is set
 	wake      chan struct{}   // holds at most one token: there is work in mu
+	grew      chan struct{}   // the same for mu.grown
 
 	// mu guards pending work; a leaf.
 	mu struct {
 		sync.Mutex
 		queue    []*Log
+		grown    []grownSegment    // see writeBack
 		touched  map[*Log]struct{} // logs with pending writes
 		removals []removal
 		notified bool // OnDirFailure was called
@@ -194,9 +196,16 @@ func (d *logDir) enqueue(l *Log) {
 	d.wakeFlusher()
 }
 
-// work flushes the queued logs, and calls OnDirFailure and OnEndCorrected once per
+// maxFlushers is how many logs of a directory are flushed at once: enough for a file
+// system to commit their fsyncs together, and an eighth of its admitted writes.
+const maxFlushers = 8
+
+// work is dispatch in the calling goroutine.
+func (d *logDir) work(o *Options) { d.dispatch(o, func(flush func()) { flush() }) }
+
+// dispatch passes the flush of each queued log to run, and calls OnDirFailure once per
 // event.
-func (d *logDir) work(o *Options) {
+func (d *logDir) dispatch(o *Options, run func(flush func())) {
 	for {
 		d.mu.Lock()
 		queue := d.mu.queue
@@ -214,14 +223,22 @@ func (d *logDir) work(o *Options) {
 			return
 		}
 		for _, l := range queue {
-			l.queued.Store(false)
-			if l.corrected.Swap(false) && o.OnEndCorrected != nil {
-				o.OnEndCorrected(l.tp)
-			}
-			if err := l.checkpoint(); err != nil && d.online() && !errors.Is(err, ErrClosed) {
-				d.log.Error("fsync failed", "partition", l.tp.String(), "err", err)
-			}
+			run(func() { d.flush(l, o) })
 		}
+	}
+}
+
+// flush checkpoints a queued log. It stays queued until its previous flush has ended, so
+// that a busy log occupies at most two flushers.
+func (d *logDir) flush(l *Log, o *Options) {
+	l.flusher.Lock()
+	defer l.flusher.Unlock()
+	l.queued.Store(false)
+	if l.corrected.Swap(false) && o.OnEndCorrected != nil {
+		o.OnEndCorrected(l.tp)
+	}
+	if err := l.checkpoint(); err != nil && d.online() && !errors.Is(err, ErrClosed) {
+		d.log.Error("fsync failed", "partition", l.tp.String(), "err", err)
 	}
 }
 

@@ -124,7 +124,7 @@ func Open(o Options) (*Manager, error) {
 		}
 		m.dirs = append(m.dirs, &logDir{
 			path: path, fs: cache.fs, cache: cache, log: o.Logger, events: logburst.New(o.Logger, eventsPerSecond), clock: o.Now,
-			logs: m.everyLog, left: map[wire.TopicPartition]bool{}, wake: make(chan struct{}, 1), becameLow: m.unconfirmed.wake,
+			logs: m.everyLog, left: map[wire.TopicPartition]bool{}, wake: make(chan struct{}, 1), grew: make(chan struct{}, 1), becameLow: m.unconfirmed.wake,
 		})
 	}
 	if err := m.openDirs(); err != nil {
@@ -225,7 +225,7 @@ func (m *Manager) topic(name string) *config.Topic {
 }
 
 // start launches one goroutine for periodic tasks, two for retention and removals, and
-// one flusher per directory. Close stops them.
+// two per directory, for writeback and to start its flushes. Close stops them.
 func (m *Manager) start() {
 	m.cleaner.configure(m.config.Load())
 	m.startScrubbers()
@@ -245,16 +245,28 @@ func (m *Manager) start() {
 	}
 	m.wg.Go(m.watchLowSpace)
 	for _, d := range m.dirs {
-		m.wg.Go(func() {
-			for {
-				select {
-				case <-m.stop:
-					return
-				case <-d.wake:
-					d.work(&m.o)
-				}
-			}
-		})
+		flushers := make(chan struct{}, maxFlushers)
+		inParallel := func(flush func()) {
+			flushers <- struct{}{}
+			m.wg.Go(func() {
+				defer func() { <-flushers }()
+				flush()
+			})
+		}
+		m.wg.Go(func() { m.onSignal(d.wake, func() { d.dispatch(&m.o, inParallel) }) })
+		m.wg.Go(func() { m.onSignal(d.grew, d.writeBack) })
+	}
+}
+
+// onSignal calls work after each signal, until Close.
+func (m *Manager) onSignal(signal <-chan struct{}, work func()) {
+	for {
+		select {
+		case <-m.stop:
+			return
+		case <-signal:
+			work()
+		}
 	}
 }
 

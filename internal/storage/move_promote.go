@@ -174,7 +174,9 @@ func (l *Log) adopt(c *Log) {
 	l.dirUnsynced.Store(false)
 	l.startRaised.Store(l.start.Load() > segs[0].base)
 	l.changes.Add(1)
-	l.manifest = c.manifest
+	l.manifest, l.mark = c.manifest, c.mark
+	l.marked.Store(false)
+	l.markRequested.Store(false)
 	l.mu.snapshots = nil
 	l.snapshotAt, l.snapshotUnsynced, l.sinceSnapshot = c.snapshotAt, c.snapshotUnsynced, c.sinceSnapshot
 	l.mu.Unlock()

@@ -22,6 +22,7 @@ func TestPreallocatedSegmentsHaveTheirSpaceAtOnce(t *testing.T) {
 	m := open(t, o)
 	l := create(t, m, topicConfig(t, "preallocate", "true", "segment.bytes", "1000000"))
 	appendPlain(t, l, 1, 1000, "value")
+	l.dir().writeBack()
 	room := func(name string) (length, blocks int64) {
 		t.Helper()
 		var st unix.Stat_t
@@ -36,6 +37,7 @@ func TestPreallocatedSegmentsHaveTheirSpaceAtOnce(t *testing.T) {
 	}
 	roll(t, l)
 	appendPlain(t, l, 1, 2000, "value")
+	l.dir().writeBack()
 	if _, blocks := room(second); blocks < 1_000_000 {
 		t.Fatal("the second segment has", blocks)
 	}
@@ -74,6 +76,7 @@ func TestLargeSegmentsHaveReservedSpace(t *testing.T) {
 	first, second := offsetName(0, logSuffix), offsetName(7, logSuffix)
 	for i := range 3 {
 		appendPlain(t, l, 1, int64(i), value)
+		l.dir().writeBack()
 	}
 	must(t, l.Flush())
 	if blocks := room(first); blocks > l.Size()+slack {
@@ -81,6 +84,7 @@ func TestLargeSegmentsHaveReservedSpace(t *testing.T) {
 	}
 	for i := range 4 {
 		appendPlain(t, l, 1, int64(i), value)
+		l.dir().writeBack()
 	}
 	must(t, l.Flush())
 	if blocks := room(first); blocks <= l.Size()+slack {
@@ -93,6 +97,7 @@ func TestLargeSegmentsHaveReservedSpace(t *testing.T) {
 	roll(t, l)
 	for i := range 5 {
 		appendPlain(t, l, 1, int64(i), value)
+		l.dir().writeBack()
 	}
 	must(t, l.checkpoint())
 	if blocks := room(first); blocks > 7*(1<<20)+slack {
@@ -129,6 +134,7 @@ func TestReservedSpaceIsNotNeeded(t *testing.T) {
 	value := strings.Repeat("v", 1<<20)
 	for i := range 12 {
 		appendPlain(t, l, 1, int64(i), value)
+		l.dir().writeBack()
 	}
 	if got := readAll(t, l, 0, 12, 2<<20); len(got) != 12 || asked != 1 {
 		t.Fatalf("%d records, asked %d times", len(got), asked)
@@ -156,6 +162,7 @@ func TestReservedSpaceFillsNoDisk(t *testing.T) {
 	l := create(t, m, topicConfig(t, "max.message.bytes", "5000000"))
 	value := strings.Repeat("v", reserveStep)
 	appendPlain(t, l, 1, 1, value)
+	l.dir().writeBack()
 	if asked != 1 {
 		t.Fatal("reserved", asked, "times")
 	}
@@ -172,6 +179,7 @@ func TestReservedSpaceFillsNoDisk(t *testing.T) {
 	disk.free = 1 << 29
 	m.Tick(c.Now())
 	appendPlain(t, l, 1, 3, value)
+	l.dir().writeBack()
 	if asked != 2 {
 		t.Fatal("reserved", asked, "times")
 	}
@@ -186,6 +194,7 @@ func TestReleasingReservedSpaceKeepsTheModificationTime(t *testing.T) {
 	m := open(t, o)
 	l := create(t, m, topicConfig(t, "max.message.bytes", "7000000"))
 	appendPlain(t, l, 1, 1, strings.Repeat("v", 6<<20))
+	l.dir().writeBack()
 	name, old := filepath.Join(dir, "t-0", offsetName(0, logSuffix)), time.Unix(1_700_000_000, 0)
 	must(t, os.Chtimes(name, old, old))
 	must(t, m.Close())

@@ -139,6 +139,9 @@ func (l *Log) recover(segs []*segment) ([]*segment, int64, error) {
 			until = segs[i+1].base
 		}
 		if end >= 0 && end < s.base {
+			if l.followsTornTail(s) {
+				return l.endAtTornTail(segs, i, end)
+			}
 			if s.base > point && allEmpty(segs[i:]) && !l.dir().sameCache && !l.config.Load().Compact {
 				// The empty files became durable but the records before them did not. With such a base
 				// as its log end, a follower would never fetch those.

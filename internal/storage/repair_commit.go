@@ -156,6 +156,9 @@ func (r *rewrite) install(made *segment, p *producerstate.State) error {
 	if err != nil {
 		return err
 	}
+	if err := l.allowGapsBelow(segs[at+len(r.group)].base); err != nil {
+		return err
+	}
 	if err := r.restoreAborts(segs, segs[at+len(r.group):], p); err != nil {
 		return err
 	}

@@ -92,6 +92,9 @@ func (l *Log) retain(now int64) error {
 	if err := l.backfillBeforeRemoval(); err != nil {
 		return err
 	}
+	if err := l.syncBeforeDeletion((*l.segments.Load())[n].base); err != nil {
+		return err
+	}
 	if err := l.keepProducers((*l.segments.Load())[n].base); errors.Is(err, syscall.ENOSPC) && l.dir().online() { // the deletion frees space
 		l.dir().log.Warn("no disk space for a producer snapshot; deleting segments without it", "partition", l.tp.String(), "err", err)
 	} else if err != nil {

@@ -31,7 +31,10 @@ type segment struct {
 	firstTimestamp int64 // of the first batch, -1 while there is none
 	sinceIndex     int   // bytes since the last index entry
 	lastTimeEntry  int64 // timestamp of the last time index entry, -1
-	reservedTo     int64 // this process reserved disk space up to here
+	writebackAt    int64 // the size at which writeback is next due
+
+	growing    atomic.Bool  // is queued for writeback
+	reservedTo atomic.Int64 // this process reserved disk space up to here
 
 	active   atomic.Bool // appends go here; its indexes are not rebuilt by readers
 	reserved atomic.Bool // disk space may be reserved beyond its end

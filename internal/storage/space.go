@@ -79,7 +79,7 @@ func (l *Log) releaseReserved() error {
 		return nil
 	}
 	active := l.active()
-	active.reservedTo = 0
+	active.reservedTo.Store(0)
 	return active.unreserve(l.dir().fs)
 }
 

@@ -61,6 +61,9 @@ func (l *Log) truncate(offset int64) error {
 	if offset >= l.tail.end.Load() {
 		return nil
 	}
+	if err := l.dropMark(); err != nil { // the log may come to end in a gap, or below its mark
+		return err
+	}
 	if offset < segs[0].base {
 		if err := l.unlist(0, maxOffset); err != nil {
 			return err
@@ -170,7 +173,8 @@ func (l *Log) truncateSegment(s *segment, size, offset int64) error {
 		return err
 	}
 	s.size.Store(size)
-	s.reservedTo = 0
+	s.reservedTo.Store(0)
+	s.writebackAt = 0
 	s.dirty.Store(true)
 	if err := s.checkIndexes(); err != nil {
 		return err
@@ -273,7 +277,7 @@ func (l *Log) restartHeld(offset int64) error {
 }
 
 func (l *Log) restartAt(offset int64) error {
-	if err := errors.Join(l.unlist(0, maxOffset), l.lowerStart(offset)); err != nil {
+	if err := errors.Join(l.dropMark(), l.unlist(0, maxOffset), l.lowerStart(offset)); err != nil {
 		return err
 	}
 	old := *l.segments.Load()

@@ -10,19 +10,20 @@ type Op string
 
 // The operations, as [Hook] sees them.
 const (
-	OpOpen     Op = "open"
-	OpMkdir    Op = "mkdir"
-	OpRemove   Op = "remove"
-	OpRename   Op = "rename"
-	OpReadDir  Op = "readdir"
-	OpStat     Op = "stat"
-	OpRead     Op = "read"
-	OpWrite    Op = "write"
-	OpTruncate Op = "truncate"
-	OpReserve  Op = "reserve"
-	OpSync     Op = "sync"
-	OpSyncDir  Op = "syncdir"
-	OpLock     Op = "lock"
+	OpOpen      Op = "open"
+	OpMkdir     Op = "mkdir"
+	OpRemove    Op = "remove"
+	OpRename    Op = "rename"
+	OpReadDir   Op = "readdir"
+	OpStat      Op = "stat"
+	OpRead      Op = "read"
+	OpWrite     Op = "write"
+	OpTruncate  Op = "truncate"
+	OpReserve   Op = "reserve"
+	OpWriteback Op = "writeback"
+	OpSync      Op = "sync"
+	OpSyncDir   Op = "syncdir"
+	OpLock      Op = "lock"
 )
 
 // Hook decides before each call whether it fails: nil lets it pass. For OpWrite
@@ -173,6 +174,13 @@ func (f *faultyFile) Reserve(off, size int64) error {
 		return err
 	}
 	return f.File.Reserve(off, size)
+}
+
+func (f *faultyFile) StartWriteback(size int64) error {
+	if err := f.fs.check(OpWriteback, f.Name()); err != nil {
+		return err
+	}
+	return f.File.StartWriteback(size)
 }
 
 func (f *faultyFile) Sync() error {

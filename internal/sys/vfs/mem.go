@@ -530,6 +530,8 @@ func (f *memFile) Sync() error {
 	return nil
 }
 
+func (f *memFile) StartWriteback(int64) error { return nil }
+
 func (f *memFile) Reserve(_, _ int64) error { return nil }
 
 func (f *memFile) Fd() (uintptr, bool) { return 0, false }

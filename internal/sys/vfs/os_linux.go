@@ -105,6 +105,17 @@ func (f *osFile) Sync() error {
 	return nil
 }
 
+// StartWriteback passes no wait flag, which would consume an earlier write error and
+// hide it from the next fsync.
+func (f *osFile) StartWriteback(size int64) error {
+	switch err := retry(func() error { return unix.SyncFileRange(f.fd, 0, size, unix.SYNC_FILE_RANGE_WRITE) }); err {
+	case nil, unix.ENOSYS, unix.EOPNOTSUPP, unix.EINVAL, unix.ESPIPE, unix.EPERM: // EPERM: a seccomp filter
+		return nil
+	default:
+		return f.fail("writeback", err)
+	}
+}
+
 func (f *osFile) Reserve(off, size int64) error {
 	err := retry(func() error { return unix.Fallocate(f.fd, unix.FALLOC_FL_KEEP_SIZE, off, size) })
 	if err != nil && !errors.Is(err, unix.EOPNOTSUPP) {

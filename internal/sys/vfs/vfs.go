@@ -68,6 +68,10 @@ type File interface {
 	// Sync makes the content and length durable (fdatasync where available). After an
 	// error the content must be considered lost: the kernel has marked the pages clean.
 	Sync() error
+	// StartWriteback starts writing the changed pages among the first size bytes to disk,
+	// and does not wait for them. It makes nothing durable. An error is like one of Sync.
+	// It does nothing where unsupported.
+	StartWriteback(size int64) error
 	// Reserve allocates disk space for size bytes at off without changing the file's
 	// length. Truncate releases space beyond the end. It does nothing where unsupported.
 	Reserve(off, size int64) error

@@ -1,0 +1,120 @@
+package storage
+
+import (
+	"math"
+	"math/rand/v2"
+
+	"barnabas/internal/sys/vfs"
+)
+
+// Left to the kernel, dirty pages accumulate until an fsync or its 30-second expiry
+// writes them in a burst, and under even load all logs reach that point together. So one
+// goroutine per log directory starts writeback as segments grow. It also reserves disk
+// space ahead of them. Appends only queue that work, and never wait for it.
+const (
+	// writebackStep is the mean growth between two writebacks of a segment.
+	writebackStep = 512 << 10
+	// writebackAlign keeps writeback off the page that the next append changes.
+	writebackAlign = 64 << 10
+	// reserveStep is the least disk space reserved ahead of an active segment of at least
+	// this size, which saves the file system about a third of its work per written page.
+	reserveStep = 4 << 20
+	// maxReserveStep is the most.
+	maxReserveStep = 16 << 20
+)
+
+// grewLocked queues the active segment, which now has the given size, if it is due.
+func (l *Log) grewLocked(seg *segment, size int64) {
+	if size < seg.writebackAt {
+		return
+	}
+	idle := seg.writebackAt == 0 && size < writebackStep && !l.config.Load().Preallocate
+	seg.writebackAt = size + writebackStep/2 + rand.Int64N(writebackStep)
+	if idle || seg.growing.Swap(true) {
+		return
+	}
+	d := l.dir()
+	d.mu.Lock()
+	d.mu.grown = append(d.mu.grown, grownSegment{l, seg})
+	d.mu.Unlock()
+	select {
+	case d.grew <- struct{}{}:
+	default:
+	}
+}
+
+type grownSegment struct {
+	log *Log
+	seg *segment
+}
+
+// writeBack starts the writeback of the queued segments. That makes nothing durable, so
+// no offset advances; but an error is that of a failed fsync (invariant 3).
+func (d *logDir) writeBack() {
+	d.mu.Lock()
+	grown := d.mu.grown
+	d.mu.grown = nil
+	d.mu.Unlock()
+	for _, g := range grown {
+		g.seg.growing.Store(false)
+		ref := g.seg.file.cached()
+		if ref == nil { // deleted, or left to its next fsync
+			continue
+		}
+		if d.online() {
+			size := g.seg.size.Load()
+			g.log.reserveAhead(g.seg, ref, size)
+			if whole := size &^ (writebackAlign - 1); whole > 0 {
+				_ = d.synced(ref.file.StartWriteback(whole))
+			}
+		}
+		ref.release()
+	}
+}
+
+// reserveAhead reserves disk space beyond an active segment's size; with preallocate, all
+// that it can use. Unlike Kafka it does not extend the file, so a crash leaves no zeros
+// for recovery to read. If there is no space, the writes report it. Reserved space
+// counts as written, and only preallocate reserves any on a nearly full disk.
+func (l *Log) reserveAhead(seg *segment, ref *FileRef, size int64) {
+	c, d, reserved := l.config.Load(), l.dir(), seg.reservedTo.Load()
+	to := int64(c.SegmentBytes)
+	if !c.Preallocate {
+		step := min(max(size/4, reserveStep), maxReserveStep)
+		if size < reserveStep || size+step/2 < reserved || d.tight.Load() {
+			return
+		}
+		to = min(to, size+step)
+	}
+	from := max(size, reserved)
+	if to <= from || !seg.active.Load() {
+		return
+	}
+	seg.reservedTo.Store(to)
+	if ref.file.Reserve(from, to-from) != nil {
+		seg.reservedTo.Store(math.MaxInt64) // do not try again
+	}
+	seg.reserved.Store(true) // afterwards, or a concurrent release could miss it
+	d.wrote(int(to - from))
+}
+
+// unreserve releases a segment's unused reserved space. It preserves the modification
+// time, which retention uses for records without timestamps.
+func (s *segment) unreserve(fsys vfs.FS) error {
+	if !s.reserved.Swap(false) {
+		return nil
+	}
+	ref, err := s.file.acquire()
+	if err != nil {
+		return err
+	}
+	defer ref.release()
+	info, err := fsys.Stat(s.path())
+	if err != nil {
+		return err
+	}
+	if err := ref.file.Truncate(s.size.Load()); err != nil {
+		return err
+	}
+	return fsys.SetModTime(s.path(), info.ModTime())
+}
