@@ -59,7 +59,8 @@ type fetching struct {
 	sessionID   int32
 	epoch       int32
 	incremental bool
-	overQuota   bool // the response must be empty
+	mode        wire.FetchMode // see fetch_pipeline.go
+	overQuota   bool           // the response must be empty
 
 	set     *fetchSet     // the partitions to read: the session's, or own
 	session *fetchSession // nil: none
@@ -87,6 +88,7 @@ type fetchPartition struct {
 	leaderEpoch int32
 	fetchEpoch  int32 // last fetched epoch; -1 if not sent
 	logStart    int64 // a follower's
+	next        int64 // where the last pipelined response ended, or noCursor
 
 	part    *replica.Partition // nil: not found yet
 	allowed bool               // authorized under set.access
@@ -95,6 +97,7 @@ type fetchPartition struct {
 	// The values last sent to the session's client; -1 before the first response.
 	hw, lso, start int64
 	told           bool
+	toldAhead      bool // by a pipelined response
 }
 
 // fetched is the result for one partition.
@@ -102,6 +105,7 @@ type fetched struct {
 	of             *fetchPartition
 	code           wire.Code
 	hw, lso, start int64
+	from, next     int64 // of a follower's slice; next only if it is pipelined
 	bound          int64 // the offset up to which this client may read
 	slice          storage.Slice
 	converted      *Conversion     // sent instead of slice, if set
@@ -198,6 +202,9 @@ func (f *fetching) wellFormed(r wire.Reader) bool {
 				state := wire.NewReader(value)
 				f.replica, f.brokerEpoch = state.Int32(), state.Int64()
 			}
+			if tag == wire.PipelineTag && len(value) == 1 {
+				f.mode = wire.FetchMode(value[0])
+			}
 		})
 	}
 	return r.Err() == nil
@@ -234,8 +241,11 @@ func (f *fetching) begin(r wire.Reader) {
 	f.maxBytes = min(f.maxBytes, limit)
 	f.applyQuota()
 	f.minBytes = min(f.minBytes, f.maxBytes)
-	if f.epoch != fullFetch && f.epoch != endSession {
-		f.incremental = true
+	f.incremental = f.epoch != fullFetch && f.epoch != endSession
+	if f.mode != wire.FetchUntagged && (!f.fromFollower() || f.mode.Pipelined() && !f.incremental) {
+		f.mode = wire.FetchUntagged
+	}
+	if f.incremental {
 		f.b.Fetches.enter(f, r)
 		return
 	}
@@ -316,7 +326,7 @@ func (f *fetching) respond() {
 	f.encode()
 	f.own.unsubscribe()
 	if f.session != nil {
-		f.session.recordSent(f.results)
+		f.session.recordSent(f.results, f.mode.Pipelined())
 		f.session.leave()
 	}
 	f.wait.stop()

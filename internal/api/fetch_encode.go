@@ -35,7 +35,7 @@ func (f *fetching) encode() {
 		w.Tags(flexible)
 	}
 	if flexible {
-		endpoints.append(w, 0)
+		f.encodeTags(&endpoints)
 	}
 }
 
@@ -88,6 +88,8 @@ func (f *fetching) encodePartition(d *fetched, endpoints *leaderEndpoints) {
 		w.Tags(true)
 	case v >= 16 && (d.code == wire.NotLeaderOrFollower || d.code == wire.FencedLeaderEpoch):
 		endpoints.appendCurrentLeader(w, 1, f.b, q.Conn.Listener, d.of.topic, d.of.index)
+	case f.mode.Pipelined() && d.code == wire.None:
+		encodePipelineTag(w, d.from)
 	default:
 		w.Tags(true)
 	}

@@ -61,7 +61,7 @@ func (d *fetched) mustRespond() bool {
 // again reports whether the session's next fetch must read the partition even if
 // nothing changes: it has more records, or an error that is repeated until it clears.
 func (d *fetched) again() bool {
-	return d.code != wire.None || d.diverging.Epoch >= 0 || d.preferred >= 0 || d.of.offset < d.bound
+	return d.code != wire.None || d.diverging.Epoch >= 0 || d.preferred >= 0 || max(d.of.offset, d.next) < d.bound
 }
 
 // find resolves a partition that was not on this broker before, or no longer is.
@@ -70,7 +70,7 @@ func (f *fetching) find(p *fetchPartition) wire.Code {
 		return wire.None
 	}
 	p.sub.Unsubscribe()
-	p.part = nil
+	p.part, p.next = nil, noCursor
 	t, topic := f.findTopic([]byte(p.topic), p.id)
 	if f.q.Version >= 13 && topic == "" {
 		return wire.UnknownTopicID
@@ -142,14 +142,16 @@ func (d *fetched) diverges(log *storage.Log) wire.Code {
 // stands when it asks: not when it is looked at again because something came.
 func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOne bool) wire.Code {
 	p := d.of
-	at := replica.FollowerFetch{Replica: f.replica, BrokerEpoch: f.brokerEpoch, Offset: p.offset, LogStart: p.logStart, LeaderEpoch: p.leaderEpoch}
+	at := f.position(p)
 	if f.session != nil {
 		at.Session = f.session.asked
 	}
 	if code := p.part.Follows(&at); code != wire.None {
 		return code
 	}
-	if code := d.diverges(log); code != wire.None {
+	if d.from = p.offset; f.mode.Pipelined() && p.next > p.offset {
+		d.from, d.next = p.next, p.next // what lies between was sent in this leader epoch
+	} else if code := d.diverges(log); code != wire.None {
 		return code
 	}
 	d.hw, d.lso, d.start = p.part.HighWatermark(), p.part.LastStableOffset(), log.StartOffset()
@@ -158,8 +160,8 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 	if d.diverging.Epoch >= 0 {
 		return wire.None
 	}
-	if p.offset != leo && !p.part.ShouldThrottle(f.replica) {
-		slice, err := log.Read(p.offset, min(max(p.maxBytes, 0), max(left, 0)), leo, minOne)
+	if d.from != leo && !p.part.ShouldThrottle(f.replica) {
+		slice, err := f.readRecords(d, log, min(max(p.maxBytes, 0), max(left, 0)), minOne)
 		if err != nil {
 			return storage.Code(err)
 		}
@@ -169,7 +171,7 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 		}
 		d.slice = slice
 	}
-	if !f.wait.parked {
+	if !f.wait.parked && d.from == p.offset { // otherwise a queued request may have reported more
 		p.part.Fetched(&at, leo)
 		d.hw = p.part.HighWatermark() // which this fetch may have moved
 	}

@@ -15,11 +15,13 @@ import (
 // only changes and its cost is proportional to them.
 //
 // Locks: FetchSessions.mu guards the table, fetchSession.mu a session's request queue.
-// Neither is held while the other is taken, nor while a partition is read.
+// Neither is held while the other is taken, nor while a partition is read. An
+// incremental fetch does not take the former.
 type FetchSessions struct {
 	slots    int           // max.incremental.fetch.session.cache.slots
 	eviction time.Duration // min.incremental.fetch.session.eviction.ms: 120 s
 	now      func() time.Time
+	lookup   sync.Map // mu.byID, for reading without the lock
 
 	mu struct {
 		sync.Mutex
@@ -52,20 +54,20 @@ func (s *FetchSessions) Len() int {
 
 // fetchSession is one session. Its active request owns the unguarded fields.
 type fetchSession struct {
-	id      int32
-	all     *FetchSessions
-	usesIDs bool
-	set     fetchSet
-	byName  map[string]map[int32]*fetchPartition
-	byID    map[wire.UUID]map[int32]*fetchPartition
-	created time.Time
-	asked   *lastAsked // of a follower; nil: a consumer's session
+	id         int32
+	all        *FetchSessions
+	usesIDs    bool
+	set        fetchSet
+	byName     map[string]map[int32]*fetchPartition
+	byID       map[wire.UUID]map[int32]*fetchPartition
+	created    time.Time
+	asked      *lastAsked // of a follower; nil: a consumer's session
+	privileged bool       // a follower's
+	epoch      int32      // that the next request must have
 
-	// Guarded by FetchSessions.mu.
-	epoch      int32 // that the next request must have
-	used       time.Time
-	size       int
-	privileged bool // a follower's
+	// For eviction.
+	used atomic.Int64 // the time of the last request, as a duration since created
+	size atomic.Int64 // partitions
 
 	mu struct {
 		sync.Mutex
@@ -85,10 +87,10 @@ func (l *lastAsked) LastFetch() time.Time { return time.Unix(0, l.nano.Load()) }
 // If the cache is full, f continues without a session.
 func (s *FetchSessions) create(f *fetching) {
 	now := s.now()
-	session := &fetchSession{all: s, usesIDs: f.q.Version >= 13, created: now, epoch: 1, used: now,
-		size: len(f.own.list), privileged: f.fromFollower(),
+	session := &fetchSession{all: s, usesIDs: f.q.Version >= 13, created: now, epoch: 1, privileged: f.fromFollower(),
 		byName: make(map[string]map[int32]*fetchPartition), byID: make(map[wire.UUID]map[int32]*fetchPartition)}
 	session.mu.busy = true
+	session.size.Store(int64(len(f.own.list)))
 	if session.privileged {
 		session.asked = new(lastAsked)
 		session.asked.nano.Store(now.UnixNano())
@@ -115,12 +117,14 @@ func (s *FetchSessions) enterNew(session *fetchSession, now time.Time) bool {
 			return false
 		}
 		delete(s.mu.byID, victim.id)
+		s.lookup.Delete(victim.id)
 		s.mu.evictions++
 	}
 	for session.id == 0 || s.mu.byID[session.id] != nil {
 		session.id = rand.Int32N(1<<31-1) + 1
 	}
 	s.mu.byID[session.id] = session
+	s.lookup.Store(session.id, session)
 	s.mu.Unlock()
 	if victim != nil {
 		victim.retire()
@@ -133,7 +137,7 @@ func (s *FetchSessions) enterNew(session *fetchSession, now time.Time) bool {
 func (s *FetchSessions) victimLocked(session *fetchSession, now time.Time) *fetchSession {
 	var oldest, least *fetchSession
 	for _, other := range s.mu.byID {
-		if oldest == nil || other.used.Before(oldest.used) {
+		if oldest == nil || other.lastUsed().Before(oldest.lastUsed()) {
 			oldest = other
 		}
 		evictable := now.Sub(other.created) > s.eviction || session.privileged && !other.privileged
@@ -141,7 +145,7 @@ func (s *FetchSessions) victimLocked(session *fetchSession, now time.Time) *fetc
 			least = other
 		}
 	}
-	if oldest != nil && now.Sub(oldest.used) > s.eviction {
+	if oldest != nil && now.Sub(oldest.lastUsed()) > s.eviction {
 		return oldest
 	}
 	if least != nil && least.lessThan(session) {
@@ -150,11 +154,13 @@ func (s *FetchSessions) victimLocked(session *fetchSession, now time.Time) *fetc
 	return nil
 }
 
+func (s *fetchSession) lastUsed() time.Time { return s.created.Add(time.Duration(s.used.Load())) }
+
 func (s *fetchSession) lessThan(other *fetchSession) bool {
 	if s.privileged != other.privileged {
 		return other.privileged
 	}
-	return s.size < other.size
+	return s.size.Load() < other.size.Load()
 }
 
 // end removes a session at its client's request.
@@ -162,21 +168,30 @@ func (s *FetchSessions) end(id int32) {
 	s.mu.Lock()
 	session := s.mu.byID[id]
 	delete(s.mu.byID, id)
+	s.lookup.Delete(id)
 	s.mu.Unlock()
 	if session != nil {
 		session.retire()
 	}
 }
 
+// find returns the session of an id, or nil.
+func (s *FetchSessions) find(id int32) *fetchSession {
+	found, _ := s.lookup.Load(id)
+	session, _ := found.(*fetchSession)
+	return session
+}
+
 // enter makes f the active request of its session, now or when the preceding request
 // completes.
 func (s *FetchSessions) enter(f *fetching, body wire.Reader) {
-	s.mu.Lock()
-	session := s.mu.byID[f.sessionID]
-	s.mu.Unlock()
+	session := s.find(f.sessionID)
 	if session == nil {
 		f.reject(wire.FetchSessionIDNotFound)
 		return
+	}
+	if f.mode.Pipelined() && session.privileged {
+		f.arriveAhead(session, body)
 	}
 	f.session, f.body = session, body
 	session.mu.Lock()
@@ -207,6 +222,9 @@ func (f *fetching) turn() {
 		f.reject(code)
 		return
 	}
+	if f.mode == wire.FetchPlain {
+		s.set.endDrain()
+	}
 	s.update(f)
 	if f.wait.queued {
 		f.q.ReleaseFrame()
@@ -226,10 +244,8 @@ func (f *fetching) turn() {
 
 // admit checks the request's epoch and advances the session's.
 func (s *fetchSession) admit(f *fetching) wire.Code {
-	s.all.mu.Lock()
-	defer s.all.mu.Unlock()
 	switch {
-	case s.all.mu.byID[s.id] != s:
+	case s.all.find(s.id) != s:
 		return wire.FetchSessionIDNotFound
 	case s.epoch != f.epoch:
 		return wire.InvalidFetchSessionEpoch
@@ -239,9 +255,10 @@ func (s *fetchSession) admit(f *fetching) wire.Code {
 	if s.epoch++; s.epoch <= 0 {
 		s.epoch = 1
 	}
-	s.used = s.all.now()
-	if s.asked != nil && f.fromFollower() {
-		s.asked.nano.Store(s.used.UnixNano())
+	now := s.all.now()
+	s.used.Store(int64(now.Sub(s.created)))
+	if s.asked != nil && f.fromFollower() && !f.mode.Pipelined() { // which counted on arrival
+		s.asked.nano.Store(now.UnixNano())
 	}
 	return wire.None
 }
@@ -272,6 +289,9 @@ func (s *fetchSession) update(f *fetching) {
 			}
 			p.offset, p.maxBytes, p.leaderEpoch, p.fetchEpoch = now.offset, now.maxBytes, now.leaderEpoch, now.fetchEpoch
 			p.logStart = now.logStart
+			if !f.mode.Pipelined() {
+				p.rewind()
+			}
 			if p.part != nil && !p.sub.Subscribed() {
 				p.sub.Follower = f.replica >= 0 // read by the partition from then on
 				p.part.Subscribe(&p.sub)
@@ -293,9 +313,7 @@ func (s *fetchSession) update(f *fetching) {
 	if len(s.set.list) < size {
 		s.set.dropRemoved()
 	}
-	s.all.mu.Lock()
-	s.size = len(s.set.list)
-	s.all.mu.Unlock()
+	s.size.Store(int64(len(s.set.list)))
 }
 
 func (s *fetchSession) find(name []byte, id wire.UUID, index int32) *fetchPartition {
@@ -338,10 +356,13 @@ func forgetIn[K comparable](m map[K]map[int32]*fetchPartition, key K, index int3
 }
 
 // recordSent records the values sent to the client.
-func (s *fetchSession) recordSent(results []fetched) {
+func (s *fetchSession) recordSent(results []fetched, pipelined bool) {
 	for i := range results {
 		d := &results[i]
 		d.of.told, d.of.hw, d.of.lso, d.of.start = true, d.hw, d.lso, d.start
+		if d.of.toldAhead = pipelined; pipelined && d.size() > 0 {
+			d.of.next = d.next
+		}
 	}
 }
 

@@ -22,11 +22,12 @@ type fetchSet struct {
 
 	mu struct {
 		sync.Mutex
-		dirty   []*fetchPartition // may have changed; in the order in which they will be read
-		changes int               // counts calls of Changed
-		seen    int               // the value of changes at the last read
-		parked  *fetching         // waits for changes; nil: none
-		bytes   int               // that the parked one has found so far
+		dirty    []*fetchPartition // may have changed; in the order in which they will be read
+		changes  int               // counts calls of Changed
+		seen     int               // the value of changes at the last read
+		parked   *fetching         // waits for changes; nil: none
+		bytes    int               // that the parked one has found so far
+		draining bool              // pipelined requests do not wait
 	}
 }
 
@@ -36,7 +37,7 @@ func (s *fetchSet) add() *fetchPartition {
 	if n := len(s.free); n > 0 {
 		p, s.free = s.free[n-1], s.free[:n-1]
 	} else {
-		p = &fetchPartition{hw: -1, lso: -1, start: -1}
+		p = &fetchPartition{hw: -1, lso: -1, start: -1, next: noCursor}
 	}
 	p.set, p.sub.Owner, p.at = s, p, len(s.list)
 	s.list = append(s.list, p)
@@ -139,7 +140,7 @@ const keptPartitions = 64
 func (s *fetchSet) memory() fetchSet {
 	for _, p := range s.list {
 		if len(s.free) < keptPartitions {
-			*p = fetchPartition{hw: -1, lso: -1, start: -1}
+			*p = fetchPartition{hw: -1, lso: -1, start: -1, next: noCursor}
 			s.free = append(s.free, p)
 		}
 	}

@@ -63,7 +63,7 @@ func (f *fetching) park() {
 func (s *fetchSet) park(f *fetching, found int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.changes != s.mu.seen || f.wait.expired || f.wait.cancelled {
+	if s.mu.changes != s.mu.seen || f.wait.expired || f.wait.cancelled || f.drainedLocked() {
 		return false
 	}
 	s.mu.parked, s.mu.bytes = f, found
@@ -73,7 +73,7 @@ func (s *fetchSet) park(f *fetching, found int) bool {
 func (f *fetching) over() bool {
 	f.set.mu.Lock()
 	defer f.set.mu.Unlock()
-	return f.wait.expired || f.wait.cancelled
+	return f.wait.expired || f.wait.cancelled || f.drainedLocked()
 }
 
 // wakened reads again, on the connection's writing goroutine.

@@ -173,7 +173,7 @@ func (s *FetchSessions) Stats() FetchSessionStats {
 	defer s.mu.Unlock()
 	all := FetchSessionStats{Sessions: len(s.mu.byID), Evictions: s.mu.evictions}
 	for _, session := range s.mu.byID {
-		all.Partitions += session.size
+		all.Partitions += int(session.size.Load())
 	}
 	return all
 }

@@ -62,6 +62,8 @@ var clusterDefinitions = []Definition{
 		"Backoff after a failed replica fetch."),
 	def("replica.fetch.max.bytes", TypeInt, "1048576", atLeast(0), Medium, ReadOnly,
 		"Maximum bytes per partition in a replica fetch."),
+	def("replica.fetch.max.in.flight", TypeInt, "32", between(1, 48), Low, ReadOnly,
+		"Maximum fetches that a fetcher keeps in flight to a distant Barnabas leader; 1 disables pipelining.").ours(),
 	def("replica.fetch.min.bytes", TypeInt, "1", anything, High, ReadOnly,
 		"Minimum bytes that a replica fetch waits for."),
 	def("replica.fetch.response.max.bytes", TypeInt, "10485760", atLeast(0), Medium, ReadOnly,

@@ -13,7 +13,7 @@
 // [Manager.Close]:
 //
 //   - num.replica.fetchers fetchers per leader, each with one connection and one
-//     fetch session;
+//     fetch session, and at times a goroutine that raises log start offsets;
 //   - one that checks for lagging followers twice per replica.lag.time.max.ms;
 //   - one that checks for leaders with a full disk;
 //   - one that submits ISR changes, one request at a time, with AlterPartition.
@@ -66,7 +66,7 @@
 //  5. A new leader epoch is recorded in the log's epoch cache before the first
 //     append in it, even if none follows.
 //  6. A follower appends and truncates only in the current leader epoch, and
-//     appends only the response to a fetch at its log end offset.
+//     appends only records that were read from its log end offset.
 //  7. While an ISR change is pending, the larger of the proposed and the committed
 //     ISR applies. An unknown outcome never reverts the proposal.
 //  8. A follower joins the ISR only when it has reached both the high watermark
@@ -81,4 +81,7 @@
 //     replication.quota.window.num windows.
 //  13. A replica with a damaged log does not join the ISR until its repair has
 //     succeeded or stalled. One goroutine runs all repairs; see repair.go.
+//  14. The fetches in flight to a leader ask for at most
+//     replica.fetch.response.max.bytes together. Only offsets that a follower has
+//     reported count toward the high watermark, never those that were sent to it.
 package replica

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"time"
 
@@ -17,6 +18,7 @@ type fetchSession struct {
 	id      int32
 	epoch   int32 // of the next request; 0 for a full fetch
 	usesIDs bool
+	moved   bool // some partition is; see followed.moved
 
 	members int         // number of partitions being fetched
 	dirty   []*followed // candidates for the next incremental request
@@ -31,8 +33,14 @@ type forgotten struct {
 	index int32
 }
 
-// include lists c in the next request, with its current position.
+// include makes the leader read c from its current position.
 func (s *fetchSession) include(c *followed) {
+	c.moved, s.moved = true, true
+	s.report(c)
+}
+
+// report lists c in the next request, with its current position.
+func (s *fetchSession) report(c *followed) {
 	if !c.member {
 		c.member = true
 		s.members++
@@ -58,7 +66,30 @@ func (s *fetchSession) forget(c *followed) {
 // restart makes the next request a full fetch, which closes the old session.
 func (s *fetchSession) restart() { s.epoch = 0 }
 
-// fetch sends one Fetch request and handles its response.
+// advance moves to the epoch of the next incremental request.
+func (s *fetchSession) advance() {
+	if s.epoch++; s.epoch <= 0 {
+		s.epoch = 1
+	}
+}
+
+// sent clears the lists of the request that was encoded.
+func (s *fetchSession) sent() {
+	for _, t := range s.topics {
+		t.sending = t.sending[:0]
+	}
+}
+
+// fetchRequest holds what a Fetch request needs besides the session.
+type fetchRequest struct {
+	version  int16
+	mode     wire.FetchMode
+	wait     time.Duration
+	maxBytes int32
+	gone     []forgotten
+}
+
+// fetch sends one plain Fetch request and handles its response.
 func (f *fetcher) fetch(ctx context.Context) error {
 	now := time.Now()
 	wait := f.untilNext(fetchWait(now.Sub(f.joined), f.m.cluster.Config.Load().Duration("replica.fetch.wait.max.ms")))
@@ -74,15 +105,18 @@ func (f *fetcher) fetch(ctx context.Context) error {
 	}
 	full := f.s.epoch == 0
 	f.collect(full)
-	gone := f.collectGone(full)
-	err := f.conn.RoundTrip(ctx, int16(kmsg.Fetch), version,
-		func(b []byte) []byte { return f.appendFetch(b, version, wait, gone) },
-		func(body []byte) error { return f.readFetch(body, version, full) })
-	for _, t := range f.s.topics {
-		t.sending = t.sending[:0]
+	request := fetchRequest{version: version, wait: wait, maxBytes: f.responseBudget(), gone: f.collectGone(full)}
+	if f.maxInFlight > 1 && version >= 12 {
+		request.mode = wire.FetchPlain
 	}
+	f.s.moved = false
+	err := f.conn.RoundTrip(ctx, int16(kmsg.Fetch), version,
+		func(b []byte) []byte { return f.appendFetch(b, request) },
+		func(body []byte) error { return f.readFetch(body, version, full, now) })
+	f.s.sent()
 	if err != nil {
 		f.s.restart()
+		f.pipe.link = link{}
 		return err
 	}
 	f.fetches.Add(1)
@@ -102,7 +136,7 @@ func (f *fetcher) collect(full bool) {
 			s.topics = append(s.topics, c.topic)
 		}
 		c.topic.sending = append(c.topic.sending, c)
-		c.inSession = true
+		c.inSession, c.moved = true, false
 	}
 	for _, c := range s.dirty {
 		if c.dirty = false; c.member && !full {
@@ -141,16 +175,16 @@ func (f *fetcher) collectGone(full bool) []forgotten {
 	return left
 }
 
-func (f *fetcher) appendFetch(b []byte, v int16, wait time.Duration, gone []forgotten) []byte {
-	c := f.m.cluster.Config.Load()
+func (f *fetcher) appendFetch(b []byte, request fetchRequest) []byte {
+	c, v, gone := f.m.cluster.Config.Load(), request.version, request.gone
 	flexible := v >= 12
 	w := wire.Writer{B: b}
 	if v < 15 {
 		w.Int32(f.m.o.BrokerID)
 	}
-	w.Int32(int32(wait.Milliseconds()))
+	w.Int32(int32(request.wait.Milliseconds()))
 	w.Int32(c.Int32("replica.fetch.min.bytes"))
-	w.Int32(c.Int32("replica.fetch.response.max.bytes"))
+	w.Int32(request.maxBytes)
 	w.Int8(0) // read_uncommitted
 	w.Int32(f.s.id)
 	w.Int32(f.s.epoch)
@@ -170,7 +204,7 @@ func (f *fetcher) appendFetch(b []byte, v int16, wait time.Duration, gone []forg
 			if v >= 12 {
 				w.Int32(c.lastFetchedEpoch())
 			}
-			w.Int64(c.at.start)
+			w.Int64(c.reportedStart())
 			w.Int32(maxBytes)
 			w.Tags(flexible)
 		}
@@ -188,21 +222,39 @@ func (f *fetcher) appendFetch(b []byte, v int16, wait time.Duration, gone []forg
 		w.Tags(flexible)
 	}
 	w.String(flexible, "") // rack id, for consumers only
-	if v >= 15 {
-		w.Uvarint(1)
+	if flexible {
+		f.appendTags(&w, request)
+	}
+	return w.B
+}
+
+func (f *fetcher) appendTags(w *wire.Writer, request fetchRequest) {
+	hasState, hasMode := request.version >= 15, request.mode != wire.FetchUntagged
+	tags := uint32(0)
+	for _, has := range []bool{hasState, hasMode} {
+		if has {
+			tags++
+		}
+	}
+	w.Uvarint(tags)
+	if hasState {
 		w.Uvarint(1) // ReplicaState
 		w.Uvarint(4 + 8 + 1)
 		w.Int32(f.m.o.BrokerID)
 		w.Int64(f.m.brokerEpoch())
 		w.Tags(true)
-	} else {
-		w.Tags(flexible)
 	}
-	return w.B
+	if hasMode {
+		w.Uvarint(wire.PipelineTag)
+		w.Uvarint(1)
+		w.Int8(int8(request.mode))
+	}
 }
 
-// readFetch handles a Fetch response. Records alias body.
-func (f *fetcher) readFetch(body []byte, v int16, full bool) error {
+// readFetch handles the response to a request sent at the given time. Records alias body.
+func (f *fetcher) readFetch(body []byte, v int16, full bool, sent time.Time) error {
+	received := time.Now()
+	f.response = responseSummary{}
 	flexible := v >= 12
 	r := wire.NewReader(body)
 	r.Int32() // throttle time
@@ -219,10 +271,8 @@ func (f *fetcher) readFetch(body []byte, v int16, full bool) error {
 		f.s.id, f.s.epoch = 0, 0
 	case full:
 		f.s.id, f.s.epoch = id, 1
-	default:
-		if f.s.epoch++; f.s.epoch <= 0 {
-			f.s.epoch = 1
-		}
+	case f.pipe.conn == nil: // a pipeline advances when it sends
+		f.s.advance()
 	}
 	for topics := r.Array(flexible, 3); topics > 0 && r.Err() == nil; topics-- {
 		var t *followedTopic
@@ -236,7 +286,15 @@ func (f *fetcher) readFetch(body []byte, v int16, full bool) error {
 		}
 		r.Tags(flexible)
 	}
-	r.Tags(flexible)
+	held := time.Duration(-1)
+	if flexible {
+		r.EachTag(func(tag uint32, value []byte) {
+			if tag == wire.PipelineTag && len(value) == 8 {
+				held = time.Duration(binary.BigEndian.Uint64(value)) * time.Microsecond
+			}
+		})
+	}
+	f.pipe.responded(sent, received, held, f.response)
 	return r.Err()
 }
 
@@ -244,7 +302,7 @@ func (f *fetcher) readPartition(r *wire.Reader, t *followedTopic, v int16) {
 	flexible := v >= 12
 	index, code := r.Int32(), wire.Code(r.Int16())
 	d := &f.in
-	*d = partitionData{divergingEpoch: -1, divergingEndOffset: -1}
+	*d = partitionData{offset: -1, divergingEpoch: -1, divergingEndOffset: -1}
 	d.hw = r.Int64()
 	r.Int64() // last stable offset
 	d.start = r.Int64()
@@ -260,12 +318,20 @@ func (f *fetcher) readPartition(r *wire.Reader, t *followedTopic, v int16) {
 				diverging := wire.NewReader(value)
 				d.divergingEpoch, d.divergingEndOffset = diverging.Int32(), diverging.Int64()
 			}
+			if tag == wire.PipelineTag && len(value) == 8 {
+				d.offset = int64(binary.BigEndian.Uint64(value))
+			}
 		})
 	}
 	if r.Err() != nil || t == nil {
 		return
 	}
-	if c := t.parts[index]; c != nil && c.member && c.inSession {
+	f.response.records = f.response.records || len(d.set) > 0
+	switch c := t.parts[index]; {
+	case c == nil || !c.member || !c.inSession || c.moved:
+	case f.pipe.conn != nil && code == wire.None && d.divergingEpoch < 0 && d.offset != c.at.end:
+		f.s.include(c) // invariant 6
+	default:
 		d.offset = c.at.end
 		f.handlePartition(c, code, d)
 	}

@@ -42,6 +42,8 @@ type fetcher struct {
 	wake    chan struct{} // capacity one; signals that pending is not empty
 	onFetch bool          // Fetch responses report diverging epochs (IBP 2.7-IV1)
 
+	maxInFlight int // replica.fetch.max.in.flight
+
 	topics       map[string]*followedTopic
 	ids          map[[16]byte]*followedTopic
 	count        int         // partitions
@@ -52,7 +54,10 @@ type fetcher struct {
 	delayedParts []*followed // in backoff or throttled
 	unchecked    []*followed // wait for checkCompaction, which follows each fetch
 	s            fetchSession
+	pipe         pipeline
+	starts       startRaises
 	in           partitionData
+	response     responseSummary
 	joined       time.Time // when partitions were last added
 
 	failures int       // consecutive, for logging
@@ -88,12 +93,15 @@ type followed struct {
 	member    bool      // is being fetched
 	inSession bool      // is in the leader's session
 	dirty     bool      // is in fetchSession.dirty
+	moved     bool      // the leader must learn its position from a plain request
 	epochless bool      // the leader keeps no epochs, so none is sent
 	inSync    bool      // had reached the high watermark in the last response; initially, is in the ISR
 
 	postponed *postponedTruncation
 
-	startRaised bool // on a full disk; only a fetch reports that to the leader
+	startRaised bool  // on a full disk; only a fetch reports that to the leader
+	raising     bool  // see startRaises
+	savedStart  int64 // the log start offset to report meanwhile
 
 	checked, needs compactionCheck
 	expired        int64          // the leader's Compaction.Expired at the last check
@@ -135,6 +143,7 @@ func (f *fetcher) changeLocked(p *Partition, v *View) {
 
 func (f *fetcher) run(ctx context.Context) {
 	defer f.conn.Close()
+	defer f.closePipeline()
 	for ctx.Err() == nil {
 		f.applyChanges()
 		if f.count == 0 {
@@ -144,18 +153,28 @@ func (f *fetcher) run(ctx context.Context) {
 			continue
 		}
 		f.resumeDelayed(time.Now())
-		f.truncate(ctx)
-		f.followStartOffsets(ctx)
-		f.applyThrottle(f.m.o.Now())
-		if f.s.members == 0 {
-			f.sleep(ctx, f.untilNext(time.Hour))
-			continue
+		f.raiseStarts()
+		if f.pipe.conn == nil { // these need the connection
+			f.truncate(ctx)
+			f.followStartOffsets(ctx)
 		}
-		if err := f.fetch(ctx); err != nil && ctx.Err() == nil {
+		f.applyThrottle(f.m.o.Now())
+		var err error
+		switch {
+		case f.openPipeline():
+			err = f.fetchAhead(ctx)
+		case f.s.members == 0:
+			f.sleep(ctx, f.untilNext(time.Hour))
+		default:
+			err = f.fetch(ctx)
+		}
+		if err != nil && ctx.Err() == nil {
 			f.failed(err) // the connection applies the backoff
 		}
-		f.resetOffsets(ctx)
-		f.checkCompaction(ctx)
+		if f.pipe.conn == nil {
+			f.resetOffsets(ctx)
+			f.checkCompaction(ctx)
+		}
 	}
 }
 
@@ -183,8 +202,12 @@ func (f *fetcher) sleep(ctx context.Context, limit time.Duration) {
 	}
 }
 
-// untilNext returns the time until the first delay ends, at most limit.
+// untilNext returns the time until the first delay ends or raiseStarts is due, at most
+// limit.
 func (f *fetcher) untilNext(limit time.Duration) time.Duration {
+	if f.starts.running != nil {
+		limit = min(limit, cancelDelay)
+	}
 	for _, p := range f.delayedParts {
 		limit = min(limit, time.Until(p.until))
 	}
@@ -218,6 +241,7 @@ func (f *fetcher) applyChanges() {
 	isRemoved := func(c *followed) bool { return c.state == removed }
 	f.toTruncate = slices.DeleteFunc(f.toTruncate, isRemoved)
 	f.outOfRange = slices.DeleteFunc(f.outOfRange, isRemoved)
+	f.unchecked = slices.DeleteFunc(f.unchecked, isRemoved)
 	f.delayedParts = slices.DeleteFunc(f.delayedParts, isRemoved)
 }
 
@@ -446,6 +470,10 @@ func (f *fetcher) handleData(c *followed, d *partitionData) {
 	f.m.counters.ReplicationBytesIn.Add(int64(len(d.set)))
 	if len(d.set) > 0 && c.p.followerThrottled() {
 		f.m.following.record(len(d.set), f.m.o.Now())
+		f.response.throttled = f.response.throttled || d.hw > at.end
+	}
+	if at.start < d.start && d.start <= at.end {
+		f.raiseStart(c, d.start)
 	}
 	if len(d.set) > 0 && at.end == c.at.end {
 		f.retry(c, errors.New("response contains no complete batch"))
@@ -457,7 +485,7 @@ func (f *fetcher) handleData(c *followed, d *partitionData) {
 	c.attempts, c.inSync = 0, d.hw <= at.end
 	if at != c.at {
 		c.at = at
-		f.s.include(c)
+		f.s.report(c)
 	}
 }
 

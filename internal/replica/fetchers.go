@@ -85,9 +85,10 @@ func (s *fetchers) startLocked(key fetcherKey) *fetcher {
 			MaxResponse: maxResponseSize(c), Dialer: o.Dialer,
 			Negotiate: o.IBP.OffsetsForLeaderEpoch() < flexibleEpochVersion, // see epochEnds
 		}),
-		topics:  map[string]*followedTopic{},
-		onFetch: o.IBP >= config.V2_7IV1,
-		ids:     map[[16]byte]*followedTopic{},
+		topics:      map[string]*followedTopic{},
+		maxInFlight: c.Int("replica.fetch.max.in.flight"),
+		onFetch:     o.IBP >= config.V2_7IV1,
+		ids:         map[[16]byte]*followedTopic{},
 	}
 	f.pending = map[*Partition]*View{}
 	s.mu.all[key] = f

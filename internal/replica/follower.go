@@ -51,8 +51,8 @@ func positionOf(log *storage.Log) position {
 	return position{log.StartOffset(), log.EndOffset(), log.LatestEpoch()}
 }
 
-// appendFetched appends the leader's records, and adopts its high watermark and log
-// start offset (ReplicaFetcherThread.processPartitionData).
+// appendFetched appends the leader's records, and adopts its high watermark
+// (ReplicaFetcherThread.processPartitionData).
 func (p *Partition) appendFetched(epoch int32, d *partitionData) (at position, err error) {
 	set, err := wholeBatches(d.set)
 	if err != nil {
@@ -69,11 +69,6 @@ func (p *Partition) appendFetched(epoch int32, d *partitionData) (at position, e
 			}
 		}
 		p.setFollowerHW(log, min(d.hw, log.EndOffset()))
-		if d.start > log.StartOffset() {
-			if err := log.RaiseStartOffset(d.start); err != nil {
-				return err
-			}
-		}
 		at = positionOf(log)
 		return nil
 	})

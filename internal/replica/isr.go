@@ -18,6 +18,10 @@ type follower struct {
 	session     FollowerSession // nil without a fetch session
 	rejected    bool            // the controller kept it out of the ISR, and it has not advanced since
 	rejections  int             // in this leader epoch
+
+	// goal is the log end offset that the leader had at goalAt; see pursue.
+	goal   int64
+	goalAt time.Time
 }
 
 // FollowerSession is a follower's fetch session. An incremental fetch implies that the
@@ -175,6 +179,22 @@ func (s *isrState) fetched(id int32, offset, start, leo int64, now time.Time) bo
 		return true
 	}
 	return false
+}
+
+// pursue tracks the progress of a follower that pipelines its fetches. Under steady load
+// each of its offsets is a round trip old, and so below the log end offset at its
+// previous fetch. It is measured against one such offset until it has reached that.
+func (s *isrState) pursue(id int32, offset, leo int64, now time.Time) {
+	for i := range s.followers {
+		f := &s.followers[i]
+		if f.id != id || !f.goalAt.IsZero() && offset < f.goal {
+			continue
+		}
+		if f.goalAt.After(f.caughtUp) {
+			f.caughtUp = f.goalAt
+		}
+		f.goal, f.goalAt = leo, now
+	}
 }
 
 // setSession records a follower's fetch session and broker epoch.

@@ -16,6 +16,7 @@ type FollowerFetch struct {
 	LogStart    int64
 	LeaderEpoch int32           // the follower's current leader epoch; -1 if absent
 	Session     FollowerSession // nil without a fetch session
+	Pipelined   bool            // later records may be in flight
 }
 
 // Follows returns an error code unless the fetching broker is an assigned replica. The
@@ -45,6 +46,9 @@ func (p *Partition) Fetched(f *FollowerFetch, leo int64) {
 	if v.Role != Leader || v.LeaderEpoch != old.LeaderEpoch || !p.mu.isr.fetched(f.Replica, f.Offset, f.LogStart, leo, now) {
 		p.mu.Unlock()
 		return
+	}
+	if f.Pipelined {
+		p.mu.isr.pursue(f.Replica, f.Offset, leo, now)
 	}
 	p.mu.isr.setSession(f.Replica, f.Session, f.BrokerEpoch)
 	moved := p.raise(p.mu.isr.highWatermark(end, p.hw.Load(), now, p.m.o.LagTime()))

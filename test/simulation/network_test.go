@@ -35,6 +35,7 @@ type network struct {
 	listeners map[string]*listener
 	blocked   map[[2]host]time.Time // from, to: until when
 	ports     int
+	distance  time.Duration // added between brokers
 }
 
 func newNetwork(rng *random, latency time.Duration) *network {
@@ -59,7 +60,7 @@ func (n *network) block(from, to host, d time.Duration) {
 // arrivalLocked returns when a packet that is sent now arrives.
 func (n *network) arrivalLocked(from *endpoint, to host) time.Time {
 	sent := later(later(time.Now(), from.resumes), n.blocked[[2]host{from.host, to}])
-	return sent.Add(n.rng.between(n.latency/20, n.latency))
+	return sent.Add(n.distanceLocked(from.host, to) + n.rng.between(n.latency/20, n.latency))
 }
 
 // endpoint is the network as one process sees it.

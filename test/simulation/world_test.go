@@ -130,6 +130,7 @@ func (w *world) startBrokers(rng *random) {
 		chosen["log.index.interval.bytes"] = "200"
 	}
 	brokers, dirs := pick[host](rng, 3, 3, 4, 4, 5), []string{"/data/a", "/data/b"}[:pick(rng, 1, 1, 2)]
+	w.chooseReplication(rng, chosen)
 	w.history.add("setup", "%d brokers with log.dirs %v and %v", brokers, dirs, chosen)
 	properties := maps.Clone(brokerProperties)
 	maps.Copy(properties, chosen)

@@ -63,14 +63,15 @@ type Conn struct {
 	o   Options
 	sem chan struct{} // semaphore that guards the following fields
 
-	nc        net.Conn
-	used      bool // nc has delivered a response
-	lastID    int32
-	out, in   []byte
-	small     int // consecutive responses that used little of in
-	versions  *Versions
-	failures  int
-	notBefore time.Time
+	nc         net.Conn
+	used       bool // nc has delivered a response
+	lastID     int32
+	unanswered int32 // requests in flight in a Pipeline
+	out, in    []byte
+	small      int // consecutive responses that used little of in
+	versions   *Versions
+	failures   int
+	notBefore  time.Time
 
 	mu struct {
 		sync.Mutex
@@ -235,7 +236,7 @@ func (c *Conn) drop() {
 	c.mu.Lock()
 	c.mu.nc = nil
 	c.mu.Unlock()
-	c.nc, c.used, c.versions = nil, false, nil
+	c.nc, c.used, c.versions, c.unanswered = nil, false, nil, 0
 }
 
 // connect connects, unless already connected, once the backoff has elapsed.
@@ -247,7 +248,7 @@ func (c *Conn) connect(ctx context.Context) error {
 		c.drop()
 		return ErrClosed
 	}
-	if l, ok := c.nc.(expiringConn); ok && time.Now().After(l.renew) {
+	if l, ok := c.nc.(expiringConn); ok && time.Now().After(l.renew) || c.unanswered > 0 {
 		c.drop()
 	}
 	if c.nc != nil {
@@ -301,8 +302,8 @@ func (c *Conn) connect(ctx context.Context) error {
 	return nil
 }
 
-// send writes a request and returns the response body, which aliases c.in.
-func (c *Conn) send(ctx context.Context, h wire.Header, appendBody func([]byte) []byte) ([]byte, error) {
+// encode puts the next request into c.out.
+func (c *Conn) encode(h wire.Header, appendBody func([]byte) []byte) {
 	c.lastID++
 	w := wire.Writer{B: append(c.out[:0], 0, 0, 0, 0)}
 	w.Int16(h.Key)
@@ -314,7 +315,11 @@ func (c *Conn) send(ctx context.Context, h wire.Header, appendBody func([]byte) 
 	}
 	c.out = appendBody(w.B)
 	binary.BigEndian.PutUint32(c.out, uint32(len(c.out)-4))
+}
 
+// send writes a request and returns the response body, which aliases c.in.
+func (c *Conn) send(ctx context.Context, h wire.Header, appendBody func([]byte) []byte) ([]byte, error) {
+	c.encode(h, appendBody)
 	// Set the deadline first, so that cancellation can override it.
 	if err := c.nc.SetDeadline(time.Now().Add(c.o.Timeout)); err != nil {
 		return nil, err
@@ -339,11 +344,16 @@ func (c *Conn) transfer(h wire.Header) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	return responseBody(frame, h, c.lastID)
+}
+
+// responseBody checks a response's header and returns the rest.
+func responseBody(frame []byte, h wire.Header, want int32) ([]byte, error) {
 	r := wire.NewReader(frame)
 	id := r.Int32()
 	r.Tags(h.Flexible && h.Key != int16(kmsg.ApiVersions)) // its header has none (KIP-511)
-	if r.Err() != nil || id != c.lastID {
-		return nil, fmt.Errorf("%w: correlation id %d, expected %d", ErrBadResponse, id, c.lastID)
+	if r.Err() != nil || id != want {
+		return nil, fmt.Errorf("%w: correlation id %d, expected %d", ErrBadResponse, id, want)
 	}
 	return r.Rest(), nil
 }
@@ -371,17 +381,24 @@ func (c *Conn) readFrame() ([]byte, error) {
 			return nil, err
 		}
 		if size == 4 && len(c.in) >= 4 {
-			length := int32(binary.BigEndian.Uint32(c.in))
-			if length < 4 || int(length) > c.o.MaxResponse {
-				return nil, fmt.Errorf("%w: size of %d bytes is outside the limit of %d", ErrBadResponse, length, c.o.MaxResponse)
+			if size, err = c.frameSize(c.in); err != nil {
+				return nil, err
 			}
-			size = 4 + int(length)
 		}
 	}
 	if len(c.in) > size {
 		return nil, fmt.Errorf("%w: unexpected bytes after the response", ErrBadResponse)
 	}
 	return c.in[4:], nil
+}
+
+// frameSize returns the size, with its length prefix, of the response that b begins with.
+func (c *Conn) frameSize(b []byte) (int, error) {
+	length := int32(binary.BigEndian.Uint32(b))
+	if length < 4 || int(length) > c.o.MaxResponse {
+		return 0, fmt.Errorf("%w: size of %d bytes is outside the limit of %d", ErrBadResponse, length, c.o.MaxResponse)
+	}
+	return 4 + int(length), nil
 }
 
 // trim releases a large buffer once it is no longer needed.

@@ -1,6 +1,7 @@
 // Package peer is the client for inter-broker requests. Each [Conn] connects to one
 // broker for one purpose (controller requests, a fetcher, transaction markers,
 // requests to the controller) and has one request in flight, which preserves order.
+// A [Pipeline] lends its socket to several requests, and writes them on a goroutine.
 //
 // A Conn connects on first use and reconnects after a failure with exponential
 // backoff. It has no goroutine: the caller connects, writes and reads. Canceling the
@@ -22,9 +23,9 @@
 // connection's fields.
 //
 // Invariants:
-//  1. A Conn has at most one request in flight.
+//  1. A Conn has at most one request in flight, except in a Pipeline.
 //  2. A response is delivered to its own request or discarded: any failure or
-//     cancellation closes the connection.
+//     cancellation closes the connection. Only a Pipeline survives a cancellation.
 //  3. Once Close and the call in progress have returned, no goroutine or socket
 //     remains.
 package peer
