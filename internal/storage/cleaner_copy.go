@@ -127,6 +127,11 @@ func (r *cleanerRun) write(c *copying) error {
 		c.index.add(c.base, b, at, int64(len(b)))
 		at += int64(len(b))
 	}
+	if whole := at &^ (writebackStep - 1); whole > c.size { // or the final fsync would be one burst
+		if err := r.job.log.dir().synced(c.file.StartWriteback(whole)); err != nil {
+			return err
+		}
+	}
 	n := int64(len(r.out))
 	r.job.log.dir().wrote(len(r.out))
 	c.size = at

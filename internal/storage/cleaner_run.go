@@ -231,11 +231,8 @@ func (r *cleanerRun) each(s *segment, f func(record.Batch) error) error {
 		if !ok {
 			return nil
 		}
-		if int64(cap(r.batch)) < sc.size {
-			r.batch = make([]byte, sc.size)
-		}
-		b := record.Batch(r.batch[:sc.size])
-		if _, err := ref.file.ReadAt(b, sc.pos); err != nil {
+		b, err := r.batchOf(&sc)
+		if err != nil {
 			return err
 		}
 		if err := b.Check(); err != nil {
@@ -248,6 +245,22 @@ func (r *cleanerRun) each(s *segment, f func(record.Batch) error) error {
 			return err
 		}
 	}
+}
+
+// batchOf returns the scanner's current batch. It reads only the part that the scanner's
+// window lacks, so that each byte is copied from the page cache once.
+func (r *cleanerRun) batchOf(sc *scanner) (record.Batch, error) {
+	held := sc.window[sc.pos-sc.at : sc.have]
+	if int64(len(held)) >= sc.size {
+		return record.Batch(held[:sc.size:sc.size]), nil
+	}
+	if int64(cap(r.batch)) < sc.size {
+		r.batch = make([]byte, sc.size)
+	}
+	b := r.batch[:sc.size]
+	n := copy(b, held)
+	_, err := sc.file.ReadAt(b[n:], sc.pos+int64(n))
+	return record.Batch(b), err
 }
 
 // throttle enforces log.cleaner.io.max.bytes.per.second and checks for an abort.

@@ -94,7 +94,9 @@ func (l *Log) loadHeld() error {
 	if err != nil {
 		return err
 	}
-	l.mark = f.mark
+	if l.mark = f.mark; l.mark >= 0 {
+		l.entriesUnsynced.Store(true) // a lower one may just have been removed
+	}
 	segs, err := l.openSegments(f)
 	if err != nil {
 		return err

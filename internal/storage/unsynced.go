@@ -84,6 +84,7 @@ func (l *Log) raiseMark(base, end int64) error {
 	if old < 0 || old == l.mark {
 		return nil
 	}
+	l.entriesUnsynced.Store(true)
 	return l.removeMark(old)
 }
 
@@ -143,7 +144,7 @@ func (l *Log) dropMark() error {
 	if l.mark < 0 {
 		return nil
 	}
-	if l.flushed.Load() < l.active().base {
+	if l.flushed.Load() < l.active().base || l.entriesUnsynced.Load() { // or a crash could restore a lower mark alone
 		if _, err := l.syncHeld(nil); err != nil {
 			return err
 		}

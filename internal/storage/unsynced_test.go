@@ -2,6 +2,7 @@ package storage
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -98,6 +99,7 @@ func TestPowerLossAnywhereLeavesAPrefix(t *testing.T) {
 	if raceDetector {
 		runs = 60
 	}
+	prefixAfterPowerLoss(t, 13022669943742365173) // restored a lower mark while the current one was being removed
 	for range runs {
 		if prefixAfterPowerLoss(t, rng.Uint64()); t.Failed() {
 			return
@@ -151,6 +153,7 @@ func prefixAfterPowerLoss(t *testing.T, n uint64) {
 			must(t, err)
 		}
 	}
+	files := slices.Sorted(maps.Keys(list(t, crashed, part)))
 	after := reopenAfter(t, crashed, l.Config())
 	start, end := l.StartOffset(), after.EndOffset() // any deleted segment may be back
 	var got []int64
@@ -159,7 +162,7 @@ func prefixAfterPowerLoss(t *testing.T, n uint64) {
 	}
 	want := slices.DeleteFunc(offsets, func(o int64) bool { return o < start || o >= max(end, flushed) })
 	if !slices.Equal(got, want) || after.StartOffset() > start {
-		t.Errorf("run %d: [%d, %d), started at %d, flushed to %d: got %v, want %v", n, after.StartOffset(), end, start, flushed, got, want)
+		t.Errorf("run %d: [%d, %d), started at %d, flushed to %d: got %v, want %v, from %v", n, after.StartOffset(), end, start, flushed, got, want, files)
 	}
 }
 
