@@ -111,6 +111,7 @@ func onDistantCluster(t *testing.T, roundTrip time.Duration, inFlight string, f 
 		}
 		for _, m := range w.machines {
 			w.running.Go(m.supervise)
+			wait(ctx, 50*time.Millisecond)
 		}
 		c := w.newClient(ctx, "check", rng.fork())
 		defer c.close()
