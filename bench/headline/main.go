@@ -54,7 +54,7 @@ func run() error {
 	flag.TextVar(o.systems, "systems", o.systems, "start only the systems that match this `regexp`, such as 'Barnabas|floor'")
 	flag.IntVar(&o.rounds, "rounds", 5, "measured rounds per workload and system")
 	flag.DurationVar(&o.round, "round", 500*time.Millisecond, "duration of a round")
-	flag.DurationVar(&o.limit, "limit", 19*time.Minute, "workloads that have not run by then fail")
+	flag.DurationVar(&o.limit, "limit", 45*time.Minute, "workloads that have not run by then fail")
 	flag.BoolVar(&o.smoke, "smoke", false, "test the harness: one short round, little data, no warm-up")
 	renderOnly := flag.String("render", "", "measure nothing, and write the documentation from this results `file`")
 	flag.Parse()
@@ -83,7 +83,7 @@ func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	r := &runner{options: o}
-	if err := r.run(ctx, startupSuite, overheadSuite, cpuSuite, peerSuite, clusterSuite); err != nil {
+	if err := r.run(ctx, startupSuite, overheadSuite, cpuSuite, peerSuite, clusterSuite, steadySuite, distanceSuite(distances[0]), distanceSuite(distances[1])); err != nil {
 		return err
 	}
 	if publish {

@@ -30,6 +30,8 @@ func render(path string) error {
 	for name, c := range r.charts() {
 		err = errors.Join(err, os.WriteFile("docs/performance/"+name+".svg", []byte(c.svg()), 0o644))
 	}
+	timeline := r.timeline("sustained", "Longest acknowledgement in each second, RF 3 at 20 MB/s (lower is better)")
+	err = errors.Join(err, os.WriteFile("docs/performance/sustained.svg", []byte(timeline), 0o644))
 	return errors.Join(err, replaceSections("docs/performance.md", r.sections()), replaceSections("README.md", map[string]string{"headline": r.headline()}))
 }
 
@@ -86,7 +88,19 @@ func (r *results) sections() map[string]string {
 			rates = append(rates, r.row(figure{w.title, w.name, rate}, barnabas, kafka3, kafka4))
 		}
 	}
+	var distance []figure
+	for _, d := range distances {
+		name := fmt.Sprint("distance-", d)
+		distance = append(distance, figure{fmt.Sprint(d, ": p50, ms"), name, p50}, figure{"p99, ms", name, p99}, figure{"Records/s", name + "-rate", rate})
+	}
 	return map[string]string{
+		"sustained": r.bySystem(clusterSystems, figure{"p50, ms", "sustained", p50}, figure{"p99, ms", "sustained", p99}, figure{"p99.9, ms", "sustained", p999},
+			figure{"Maximum, ms", "sustained", longest}, figure{"Broker CPU, µs", "sustained", cpuPerRecord},
+			figure{"Machine CPU, µs", "sustained", machinePerRecord}, figure{"Machine idle, %", "sustained", idleShare}) +
+			"\n![Longest acknowledgement in each second](performance/sustained.svg)\n",
+		"distance": r.bySystem(clusterSystems, distance...),
+		"recovery": r.bySystem(clusterSystems, figure{"p99 alone, ms", "trickle", p99}, figure{"p99 beside the catch-up, ms", "catch-up", p99},
+			figure{"Maximum, ms", "catch-up", longest}, figure{"Catch-up, ms", "catch-up", elapsed}, figure{"Failover, ms", "failover", elapsed}),
 		"environment": table(slices.Concat([][]string{{"Run", fmt.Sprintf("`make bench`, %d min %d s", r.Seconds/60, r.Seconds%60)}}, r.Environment)),
 		"cpu":         table(cpu),
 		"rates":       table(rates),
@@ -110,7 +124,7 @@ func (r *results) relative(workload, system string, m metric) float64 {
 	return r.cell(workload, barnabas).median(m) / r.cell(workload, system).median(m)
 }
 
-var cpuTargets = map[string]float64{"small": 0.2, "plain": 0.33, "lz4": 0.33, "snappy": 0.33, "zstd": 0.33, "gzip": 0.6, "tls-produce": 0.4, "tls-consume": 0.4, "rf3": 0.3}
+var cpuTargets = map[string]float64{"small": 0.2, "plain": 0.33, "lz4": 0.33, "snappy": 0.33, "zstd": 0.33, "gzip": 0.6, "tls-produce": 0.4, "tls-consume": 0.4, "rf3": 0.3, "compaction": 0.5}
 
 func (r *results) targets() string {
 	rows := [][]string{{"Figure", "Result", "Target", "Status"}}
@@ -134,6 +148,16 @@ func (r *results) targets() string {
 				r.cell(w.name, kafka3).StillWarming)
 		}
 	}
+	versusKafka := func(title, workload string, m metric, target float64) {
+		add(title, r.relative(workload, kafka3, m), target, false, r.cell(workload, kafka3).StillWarming)
+	}
+	versusKafka("Sustained p99 / Kafka 3.9.1", "sustained", p99, 0.25)
+	versusKafka("Sustained p99.9 / Kafka 3.9.1", "sustained", p999, 0.25)
+	versusKafka("CPU / Kafka 3.9.1: RF 3 at 1,000 records/s", "trickle", cpuPerRecord, 0.25)
+	add("p50 at 10 ms between brokers, in round trips", r.cell("distance-10ms", barnabas).median(p50)/10, 1.2, false, false)
+	add("Kafka 3.9.1's throughput at that distance / ours", 1/r.relative("distance-10ms-rate", kafka3, rate), 0.25, false, r.cell("distance-10ms-rate", kafka3).StillWarming)
+	add("Startup / NATS JetStream", r.relative("startup", jetStream, elapsed), 1.25, false, false)
+	add("Idle memory / NATS JetStream", r.relative("startup", jetStream, resident), 1.25, false, false)
 	replay := r.cell("replay", barnabas)
 	add("p99 / NATS JetStream", r.relative("latency", jetStream, p99), 0.8, false, false)
 	add("p99 beside a cold replay / alone", replay.median(p99)/replay.median(p99Alone), 2, replay.median(p99) <= 1.25*replay.median(p99Floor), false)
@@ -147,6 +171,7 @@ func (r *results) headline() string {
 	for _, f := range []figure{
 		{"CPU to produce a 1 KiB record in 16 KiB batches, µs", "plain", cpuPerRecord}, {"The same with gzip, µs", "gzip", cpuPerRecord},
 		{"Acknowledgement p99 at 1,000 records/s, ms", "latency", p99},
+		{"p99.9 over a minute at RF 3 and 20 MB/s, ms", "sustained", p999}, {"Failover after `kill -9`, ms", "failover", elapsed},
 		{"Memory after produce and consume workloads, MB", "memory-mixed", resident}, {"Startup, ms", "startup", elapsed},
 	} {
 		row := []string{f.title}

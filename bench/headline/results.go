@@ -16,22 +16,31 @@ import (
 type metric string
 
 const (
-	cpuPerRecord metric = "cpu_us_per_record" // without the JIT compiler
-	jitCores     metric = "jit_cores"
-	rate         metric = "records_per_s"
-	consumeRate  metric = "consumed_per_s"
-	p50          metric = "p50_ms"
-	p99          metric = "p99_ms"
-	p99Alone     metric = "p99_alone_ms"
-	p99Floor     metric = "p99_floor_ms"
-	replayRate   metric = "replay_mb_per_s"
-	diskRate     metric = "disk_read_mb_per_s"
-	elapsed      metric = "elapsed_ms"
-	resident     metric = "resident_mb"
-	scraped      metric = "resident_after_scrape_mb"
-	scrapeCPU    metric = "scrape_cpu_ms"
-	overhead     metric = "overhead_percent"
+	cpuPerRecord     metric = "cpu_us_per_record" // without the JIT compiler
+	jitCores         metric = "jit_cores"
+	rate             metric = "records_per_s"
+	consumeRate      metric = "consumed_per_s"
+	p50              metric = "p50_ms"
+	p99              metric = "p99_ms"
+	p999             metric = "p99.9_ms"
+	longest          metric = "max_ms"
+	machinePerRecord metric = "machine_cpu_us_per_record" // with the client and the kernel
+	idleShare        metric = "machine_idle_percent"
+	p99Alone         metric = "p99_alone_ms"
+	p99Floor         metric = "p99_floor_ms"
+	replayRate       metric = "replay_mb_per_s"
+	diskRate         metric = "disk_read_mb_per_s"
+	elapsed          metric = "elapsed_ms"
+	resident         metric = "resident_mb"
+	scraped          metric = "resident_after_scrape_mb"
+	scrapeCPU        metric = "scrape_cpu_ms"
+	overhead         metric = "overhead_percent"
 )
+
+const secondPrefix = "max_ms_in_second_"
+
+// inSecond is the longest wait of the records sent in one second of a round.
+func inSecond(n int) metric { return metric(fmt.Sprint(secondPrefix, n)) }
 
 // sample is the result of one round.
 type sample map[metric]float64

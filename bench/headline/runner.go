@@ -11,6 +11,7 @@ import (
 	"math"
 	"os"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -31,7 +32,8 @@ type workload struct {
 	round       round
 	only        func(*system) bool // nil selects all systems
 	length      int                // of a round, in multiples of -round; default 1
-	rounds      int                // if set, that many rounds and no warm-up
+	rounds      int                // if set, that many rounds and no adaptive warm-up
+	jvmWarmUp   int                // with rounds: the unmeasured rounds of a JVM
 }
 
 // runner is used by the main goroutine only.
@@ -91,7 +93,7 @@ func (r *runner) runSuite(ctx context.Context, suite suite) error {
 		}
 		r.running = append(r.running, s)
 		if suite.startup > 0 { // otherwise the workloads start the systems
-			_, s.failed = r.bounded(ctx, func(ctx context.Context) (sample, error) { return nil, s.start(ctx) })
+			_, s.failed = r.bounded(ctx, r.round, func(ctx context.Context) (sample, error) { return nil, s.start(ctx) })
 		}
 	}
 	for _, w := range workloads {
@@ -122,7 +124,7 @@ func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
 			return
 		}
 		s, began := systems[i], time.Now()
-		got, err := r.bounded(ctx, func(ctx context.Context) (sample, error) { return w.round(ctx, s, d) })
+		got, err := r.bounded(ctx, d, func(ctx context.Context) (sample, error) { return w.round(ctx, s, d) })
 		if errors.Is(err, context.DeadlineExceeded) {
 			if s.timeouts++; s.timeouts == 2 { // a hung system must not use up the run
 				s.failed = errors.New("two earlier workloads timed out")
@@ -138,6 +140,12 @@ func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
 	rounds := r.rounds
 	if w.rounds > 0 {
 		rounds = min(rounds, w.rounds)
+		for i, c := range cells {
+			for n := 0; n < w.jvmWarmUp && systems[i].jvm && !r.smoke; n++ {
+				step(i, d, &c.WarmUp)
+				c.StillWarming = c.Error == "" && c.WarmUp[n][jitCores] >= 0.1
+			}
+		}
 	} else if !r.smoke {
 		for i, c := range cells {
 			step(i, d, &c.WarmUp)
@@ -174,7 +182,9 @@ func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
 		fmt.Printf("  %-24s%s", c.System, c.Error)
 		if c.Error == "" {
 			for _, m := range slices.Sorted(maps.Keys(c.Rounds[0])) {
-				fmt.Printf("  %s %s", m, c.format(m))
+				if !strings.HasPrefix(string(m), secondPrefix) {
+					fmt.Printf("  %s %s", m, c.format(m))
+				}
 			}
 		}
 		fmt.Println()
@@ -183,8 +193,8 @@ func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
 
 // bounded runs a step with a timeout. Not every client honors its context; such a
 // step is abandoned, and ends when the suite kills its systems.
-func (r *runner) bounded(ctx context.Context, step func(context.Context) (sample, error)) (sample, error) {
-	timeout := time.Minute + 10*r.round
+func (r *runner) bounded(ctx context.Context, d time.Duration, step func(context.Context) (sample, error)) (sample, error) {
+	timeout := 90*time.Second + 10*r.round + d
 	if r.smoke { // may share the machine
 		timeout = 5 * time.Minute
 	}

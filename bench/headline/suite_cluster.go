@@ -29,7 +29,7 @@ var clusterSuite = suite{
 	workloads: []workload{
 		{name: "rf3", title: "produce, RF 3, all three brokers", budget: 110 * time.Second, length: 2, round: producer{partitions: 4 * clusterSize}.round},
 		{name: "replay", budget: 50 * time.Second, length: 2, rounds: 5, round: coldReplay},
-		{name: "restart", budget: 40 * time.Second, rounds: clusterSize, round: restartNext},
+		{name: "restart", budget: 40 * time.Second, rounds: clusterSize, round: replaceNext(syscall.SIGTERM)},
 	},
 }
 
@@ -99,10 +99,17 @@ func coldReplay(ctx context.Context, s *system, d time.Duration) (_ sample, err 
 	return got, nil
 }
 
+func replaceNext(signal syscall.Signal) round {
+	return func(ctx context.Context, s *system, d time.Duration) (sample, error) {
+		return restartNext(ctx, s, d, signal)
+	}
+}
+
 // restartNext is one step of a rolling restart: it shuts down the broker that has run
 // longest, starts it, and moves its leadership back. The result is the longest wait
-// for an acknowledgement on any partition.
-func restartNext(ctx context.Context, s *system, d time.Duration) (_ sample, err error) {
+// for an acknowledgement on any partition. A killed broker stays down until its partitions
+// have failed over.
+func restartNext(ctx context.Context, s *system, d time.Duration, signal syscall.Signal) (_ sample, err error) {
 	t, err := createTopic(ctx, s, clusterSize)
 	if err != nil {
 		return nil, err
@@ -125,8 +132,11 @@ func restartNext(ctx context.Context, s *system, d time.Duration) (_ sample, err
 		})
 	}
 	broker := slices.MinFunc(s.brokers, func(a, b *process) int { return a.started.Compare(b.started) })
-	broker.stop(syscall.SIGTERM)
-	if err = broker.start(ctx); err == nil {
+	broker.stop(signal)
+	for p := int32(0); signal == syscall.SIGKILL && p < clusterSize && err == nil; p++ {
+		err = t.admin.ProduceSync(ctx, &kgo.Record{Partition: p, Value: event(0)}).FirstErr()
+	}
+	if err = errors.Join(err, broker.start(ctx)); err == nil {
 		err = await(ctx, func() error { return t.rebalance(ctx) })
 	}
 	time.Sleep(d) // the producers have yet to find the new leader

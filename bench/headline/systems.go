@@ -33,6 +33,7 @@ type system struct {
 	jvm               bool
 	helpers           []*process // started first and not measured
 	brokers           []*process
+	relays            []*relay
 	tlsAddr, httpAddr string
 	open              func(context.Context, *system, queueOptions) (queue, error)
 	prepare           func(context.Context, *system) error // optional, after startup
@@ -43,6 +44,11 @@ type system struct {
 func (s *system) addr() string { return s.brokers[0].addr }
 
 func (s *system) start(ctx context.Context) error {
+	for _, r := range s.relays {
+		if err := r.start(); err != nil {
+			return err
+		}
+	}
 	for _, p := range slices.Concat(s.helpers, s.brokers) {
 		if err := p.install(ctx); err != nil {
 			return err
@@ -62,6 +68,9 @@ func (s *system) stop() {
 	for _, p := range slices.Concat(s.brokers, s.helpers) {
 		p.stop(syscall.SIGKILL)
 		os.RemoveAll(p.dir)
+	}
+	for _, r := range s.relays {
+		r.stop()
 	}
 }
 
@@ -143,13 +152,36 @@ var commonProperties = []string{
 type brokerOptions struct {
 	count      int // default 1
 	tls        bool
+	roundTrip  time.Duration // between brokers
 	properties []string
+}
+
+const controllerID = 100
+
+// kraft makes p a node of Kafka 4.4, and returns its KRaft properties.
+func (p *process) kraft(id int, roles string, voter int, voterAddr string) []string {
+	jars := installed("kafka-4.4.0", "*")
+	p.format = java(jars, "kafka.tools.StorageTool", "format", "-t", "YmFybmFiYXMtYmVuY2gtMQ", "-c", "server.properties")
+	p.args = java(jars, "kafka.Kafka", "server.properties")
+	return []string{fmt.Sprint("node.id=", id), "process.roles=" + roles, "controller.listener.names=CONTROLLER", fmt.Sprint("controller.quorum.voters=", voter, "@", voterAddr)}
+}
+
+// kraftController stands in the place of a cluster's ZooKeeper.
+func (r *runner) kraftController() *process {
+	p := r.newProcess()
+	lines := append(p.kraft(controllerID, "controller", controllerID, p.addr), "listeners=CONTROLLER://"+p.addr, "log.dirs="+p.data(),
+		"auto.leader.rebalance.enable=false", "min.insync.replicas=2")
+	p.files = map[string]string{"server.properties": strings.Join(lines, "\n")}
+	return p
 }
 
 // kafkaSystem configures barnabas, kafka3 or kafka4.
 func (r *runner) kafkaSystem(name string, o brokerOptions) *system {
 	s := &system{name: name, jvm: name != barnabas, open: openKafka}
-	if name == kafka3 || o.count > 1 {
+	switch {
+	case name == kafka4 && o.count > 1:
+		s.helpers = []*process{r.kraftController()}
+	case name == kafka3 || o.count > 1:
 		s.helpers = []*process{r.zooKeeper()}
 	}
 	for id := range max(o.count, 1) {
@@ -165,8 +197,18 @@ func (r *runner) kafkaSystem(name string, o brokerOptions) *system {
 				lines = append(lines, "ssl.cipher.suites=TLS_AES_128_GCM_SHA256")
 			}
 		}
-		lines = append(lines, "advertised."+listeners)
-		if s.helpers != nil {
+		advertised := "advertised." + listeners
+		if o.roundTrip > 0 {
+			link := &relay{from: r.newAddr(), to: r.newAddr(), delay: o.roundTrip / 2}
+			s.relays = append(s.relays, link)
+			listeners, advertised = listeners+",REPLICATION://"+link.to, advertised+",REPLICATION://"+link.from
+			lines = append(lines, "inter.broker.listener.name=REPLICATION")
+		}
+		if o.roundTrip > 0 || name == kafka4 {
+			lines = append(lines, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT,REPLICATION:PLAINTEXT")
+		}
+		lines = append(lines, advertised)
+		if s.helpers != nil && name != kafka4 {
 			lines = append(lines, "zookeeper.connect="+s.helpers[0].addr, "inter.broker.protocol.version=3.9")
 		} else if name == barnabas {
 			lines = append(lines, "keeper.listen="+r.newAddr())
@@ -177,12 +219,13 @@ func (r *runner) kafkaSystem(name string, o brokerOptions) *system {
 		case kafka3:
 			p.args = java(installed("kafka-3.9.1", "*"), "kafka.Kafka", "server.properties")
 		case kafka4:
-			jars, controller := installed("kafka-4.4.0", "*"), r.newAddr()
+			if s.helpers != nil {
+				lines = append(lines, p.kraft(id, "broker", controllerID, s.helpers[0].addr)...)
+				break
+			}
+			controller := r.newAddr()
 			listeners += ",CONTROLLER://" + controller
-			lines = append(lines, "node.id=0", "process.roles=broker,controller", "controller.listener.names=CONTROLLER", "controller.quorum.voters=0@"+controller,
-				"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT")
-			p.format = java(jars, "kafka.tools.StorageTool", "format", "-t", "YmFybmFiYXMtYmVuY2gtMQ", "-c", "server.properties")
-			p.args = java(jars, "kafka.Kafka", "server.properties")
+			lines = append(lines, p.kraft(id, "broker,controller", id, controller)...)
 		}
 		p.files["server.properties"] = strings.Join(append(lines, listeners), "\n")
 		s.brokers = append(s.brokers, p)
