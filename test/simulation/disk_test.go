@@ -72,10 +72,11 @@ func (log entries) below(offset int64) entries {
 	return log[:i]
 }
 
-// covers reports whether the log holds e, or has cleaned up its offset.
+// covers reports whether the log holds e, or has cleaned up its offset. A log that
+// continues in an earlier epoch never had it.
 func (log entries) covers(e entry) bool {
 	i, found := log.search(e.offset)
-	return i < len(log) && (!found || log[i] == e)
+	return i < len(log) && (log[i] == e || !found && log[i].leaderEpoch >= e.leaderEpoch)
 }
 
 // committed returns the records that the log's own markers make visible.
