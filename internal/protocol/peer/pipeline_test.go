@@ -43,9 +43,10 @@ func TestPipelineDeliversResponsesInOrder(t *testing.T) {
 			p.Send(emptyBody)
 			stream = append(stream, responseFrame(uint32(i+1), body)...)
 		}
+		interrupted := make(chan struct{}, 1)
 		go func() {
 			for n := 3; len(stream) > 0; n *= 3 {
-				time.Sleep(time.Second)
+				<-interrupted
 				written, _ := broker.Write(stream[:min(n, len(stream))])
 				stream = stream[written:]
 			}
@@ -58,6 +59,7 @@ func TestPipelineDeliversResponsesInOrder(t *testing.T) {
 			cancel()
 			if errors.Is(err, ErrNotYet) {
 				interruptions++
+				interrupted <- struct{}{}
 				continue
 			}
 			if err != nil || !bytes.Equal(body, bodies[i]) {
