@@ -147,7 +147,9 @@ func (r *request) probe(b *brokerRow) {
 	}
 	r, cancel := r.detail()
 	defer cancel()
-	resp, err := r.kafka.Broker(int(b.ID)).RetriableRequest(r.ctx, &kmsg.ApiVersionsRequest{ClientSoftwareName: wire.SoftwareName, ClientSoftwareVersion: "ui"})
+	versions := kmsg.NewPtrApiVersionsRequest() // its default node id names no destination
+	versions.ClientSoftwareName, versions.ClientSoftwareVersion = wire.SoftwareName, "ui"
+	resp, err := r.kafka.Broker(int(b.ID)).RetriableRequest(r.ctx, versions)
 	if err != nil {
 		return
 	}
