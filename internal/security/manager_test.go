@@ -112,6 +112,8 @@ func TestRestrictionsOfTheJVMAreEnforcedOrRejected(t *testing.T) {
 	for _, c := range []struct{ option, property, want string }{
 		{allowedURLsProperty + "=file:/keys,http://localhost:1/keys", "", ""},
 		{allowedURLsProperty + "=http://localhost:1/", "", "is not listed in"},
+		{allowedURLsProperty + "=", "", "is not listed in"},
+		{allowedURLsProperty, "", "is not listed in"},
 		{disallowedModulesProperty + "=" + plainModule, "", ""},
 		{disallowedModulesProperty + "=" + plainModule + "," + oauthModule, "", "is listed in"},
 		{"java.security.properties=" + dir + "/dns", "", ""},

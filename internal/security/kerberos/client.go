@@ -157,7 +157,7 @@ func (c *Client) fetch(service, host string) (t ticket, err error) {
 	}
 	defer kdc.Destroy()
 	exchange := func(name types.PrincipalName, realm string) error {
-		_, r, err := kdc.TGSREQGenerateAndExchange(name, realm, t.Ticket, t.key, false)
+		r, err := requestTicket(kdc, t, name, realm)
 		if err != nil {
 			return fmt.Errorf("ticket for %s: %w", identity{name: name, realm: realm}, err)
 		}
@@ -174,6 +174,28 @@ func (c *Client) fetch(service, host string) (t ticket, err error) {
 	}
 	err = exchange(types.NewPrincipalName(nametype.KRB_NT_PRINCIPAL, service+"/"+host), realm)
 	return t, err
+}
+
+// requestTicket asks a realm's KDC for a ticket. gokrb5 takes the client's realm from
+// the ticket-granting ticket, which is wrong from the third realm of a path on. So it
+// gets a ticket with the client's realm, and the issuer is restored in its request.
+func requestTicket(kdc *client.Client, t ticket, name types.PrincipalName, realm string) (r messages.TGSRep, err error) {
+	relabeled := t.Ticket
+	relabeled.Realm = t.client.realm
+	request, err := messages.NewTGSReq(kdc.Credentials.CName(), realm, kdc.Config, relabeled, t.key, name, false)
+	if err != nil {
+		return r, err
+	}
+	var proof messages.APReq
+	if err = proof.Unmarshal(request.PAData[0].PADataValue); err != nil {
+		return r, err
+	}
+	proof.Ticket = t.Ticket
+	if request.PAData[0].PADataValue, err = proof.Marshal(); err != nil {
+		return r, err
+	}
+	_, r, err = kdc.TGSExchange(request, realm, t.Ticket, t.key, 0)
+	return r, err
 }
 
 func (c *Client) ticket(ctx context.Context, service, host string) (ticket, error) {
