@@ -37,8 +37,8 @@
 //  5. The offset and leader epoch are outside the CRC of v2, so assigning them
 //     changes 12 bytes and not the CRC. The timestamp type and maximum timestamp
 //     are inside it.
-//  6. Client sets that decompress to more than 8 MiB are validated as a stream.
-//     Where that is impossible (snappy, lz4, recompression, format conversion,
-//     per-record errors), at most two are validated at a time. Many small
+//  6. Client sets that decompress to more than 8 MiB are validated and
+//     recompressed as a stream. Where that is impossible (unframed snappy, format
+//     conversion, per-record errors), at most two are validated at a time. Many small
 //     requests that each expand to the limit therefore cannot exhaust memory.
 package record

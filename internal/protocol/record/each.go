@@ -1,6 +1,11 @@
 package record
 
-import "errors"
+import (
+	"encoding/binary"
+	"errors"
+	"io"
+	"slices"
+)
 
 // Each calls f for each record of the entry, in order. The Record and the buffers that
 // it aliases are reused, so f must copy what it keeps. An error from f stops the
@@ -8,7 +13,8 @@ import "errors"
 //
 // A compressed entry is decompressed first, up to limit bytes (0: DefaultLimit). Above
 // 8 MiB, Each acquires the same semaphore as [Validate] and holds it until f has seen
-// the last record, so f must not read another entry.
+// the last record, so f must not read another entry. It then holds one record at a
+// time if the format allows.
 //
 // Each checks the record lengths, the record count and the CRCs inside compressed v0
 // and v1 entries, but not the entry's own CRC (see [Batch.Check]). It reports a
@@ -23,7 +29,72 @@ func (b Batch) Each(limit int, f func(*Record) error) error {
 	}
 	large <- struct{}{}
 	defer func() { <-large }()
-	return b.each(limit, f)
+	if b.Magic() < 2 {
+		return b.each(limit, f)
+	}
+	seen := 0
+	err = readStream(b.Codec(), b[BatchHeaderSize:], limit, func(in *stream) error {
+		return b.eachStreamed(in, func(r *Record) error { seen++; return f(r) })
+	})
+	if err != errNoStream {
+		return err
+	}
+	return b.each(limit, func(r *Record) error {
+		if seen--; seen >= 0 { // a later zstd frame needed a larger window
+			return nil
+		}
+		return f(r)
+	})
+}
+
+// eachStreamed is eachV2 for the output of a decompressor.
+func (b Batch) eachStreamed(in *stream, f func(*Record) error) error {
+	count := b.Count()
+	if count < 0 {
+		return invalid("record count %d is negative", count)
+	}
+	var p []byte
+	r := new(Record)
+	for i := range count {
+		head, _ := in.buf.Peek(binary.MaxVarintLen32)
+		n, at := varint(head, 0)
+		if at < 0 || n < 0 {
+			return badRecord(head, 0, i)
+		}
+		p = p[:0]
+		for size := at + int(n); len(p) < size; { // the declared size is untrusted
+			have, more := len(p), min(size-len(p), max(len(p), 64<<10))
+			p = slices.Grow(p, more)[:have+more]
+			if _, err := io.ReadFull(in.buf, p[have:]); err != nil {
+				return invalid("record %d extends past the end of its batch", i)
+			}
+		}
+		timestampDelta, offsetDelta, next := parseV2(p, 0, r)
+		if next < 0 {
+			return badRecord(p, 0, i)
+		}
+		b.place(r, timestampDelta, offsetDelta)
+		if err := f(r); err != nil {
+			return err
+		}
+	}
+	if n, err := io.Copy(io.Discard, in.buf); err == nil && n > 0 {
+		return invalid("batch has %d bytes after its %d records", n, count)
+	}
+	return nil
+}
+
+// place sets the fields of a v2 record that are relative to its batch.
+func (b Batch) place(r *Record, timestampDelta int64, offsetDelta int32) {
+	r.Offset = b.BaseOffset() + int64(offsetDelta)
+	r.Timestamp = b.BaseTimestamp() + timestampDelta
+	if b.TimestampType() == LogAppendTime {
+		r.Timestamp = b.MaxTimestamp()
+	}
+	r.Sequence = NoSequence
+	if base := b.BaseSequence(); base >= 0 {
+		r.Sequence = AddSequence(base, offsetDelta)
+	}
 }
 
 // each is Each for callers that hold the semaphore or have a small limit.
@@ -72,8 +143,6 @@ func (b Batch) eachV2(limit int, f func(*Record) error) error {
 	if count < 0 {
 		return invalid("record count %d is negative", count)
 	}
-	baseOffset, baseTimestamp, baseSequence := b.BaseOffset(), b.BaseTimestamp(), b.BaseSequence()
-	appendTime := b.TimestampType() == LogAppendTime
 	r := new(Record)
 	at := 0
 	for i := int32(0); i < count; i++ {
@@ -82,15 +151,7 @@ func (b Batch) eachV2(limit int, f func(*Record) error) error {
 			return badRecord(p, at, i)
 		}
 		at = next
-		r.Offset = baseOffset + int64(offsetDelta)
-		r.Timestamp = baseTimestamp + timestampDelta
-		if appendTime {
-			r.Timestamp = b.MaxTimestamp()
-		}
-		r.Sequence = NoSequence
-		if baseSequence >= 0 {
-			r.Sequence = AddSequence(baseSequence, offsetDelta)
-		}
+		b.place(r, timestampDelta, offsetDelta)
 		if err := f(r); err != nil {
 			return err
 		}

@@ -22,6 +22,12 @@ var errNoStream = errors.New("not a stream")
 // runCompressed is run for compressed records, holding no more than the codec's window
 // in memory. It returns errNoStream for input that cannot be streamed.
 func (w *walk) runCompressed(c Codec, src []byte, limit int, count int32) error {
+	return readStream(c, src, limit, func(in *stream) error { return w.runStream(in, count) })
+}
+
+// readStream calls read with a decompressor for src. An error of the decompressor
+// takes precedence over that of read.
+func readStream(c Codec, src []byte, limit int, read func(*stream) error) error {
 	in := &stream{left: limit}
 	switch c {
 	case Gzip:
@@ -52,7 +58,7 @@ func (w *walk) runCompressed(c Codec, src []byte, limit int, count int32) error 
 		return errNoStream
 	}
 	in.buf = bufio.NewReaderSize(in, 64<<10)
-	err := w.runStream(in, count)
+	err := read(in)
 	switch {
 	case errors.Is(in.err, zstd.ErrWindowSizeExceeded):
 		return errNoStream

@@ -83,3 +83,17 @@ func TestALargeSetIsNotHeldInMemory(t *testing.T) {
 		}
 	}
 }
+
+func TestASetThatCannotBeStreamedIsBoundedByTheBufferLimit(t *testing.T) {
+	set, err := BuildMessageSet(1, Gzip, Message{Timestamp: validateNow, Value: make([]byte, 10<<20)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for limit, want := range map[int]error{0: nil, 24 << 20: nil, 16 << 20: ErrDecompressedTooLarge} {
+		o := producerOptions()
+		o.Version, o.BufferLimit = 2, limit
+		if _, err := Validate(set, o); !errors.Is(err, want) {
+			t.Errorf("limit %d: %v", limit, err)
+		}
+	}
+}

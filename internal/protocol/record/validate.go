@@ -46,6 +46,9 @@ type ValidateOptions struct {
 	MaxRecords int
 	// DecompressLimit bounds the decompressed bytes; 0 is DefaultLimit.
 	DecompressLimit int
+	// BufferLimit bounds the memory for a set that cannot be validated as a stream, unless
+	// four times its size or 8 MiB is more; 0 leaves that to DecompressLimit.
+	BufferLimit int
 
 	// stream walks through compressed records without holding them, or returns
 	// errNoStream.
@@ -110,6 +113,12 @@ func Validate(set []byte, o ValidateOptions) (Validated, error) {
 		return v, err
 	}
 	o.stream = false
+	if held := o.BufferLimit; held > 0 {
+		if Batch(set).Magic() < 2 {
+			held /= 2 // the records are copied into a new batch
+		}
+		o.DecompressLimit = min(limit, max(held, commonLimit, 4*len(set)))
+	}
 	large <- struct{}{}
 	defer func() { <-large }()
 	return validate(set, o)
@@ -264,7 +273,7 @@ func validateV2(b Batch, o *ValidateOptions) (Validated, error) {
 	}
 	appendTimeSet := b.TimestampType() == LogAppendTime
 	if o.stream {
-		if o.Codec != ProducerCodec && o.Codec != source || appendTimeSet {
+		if appendTimeSet {
 			return Validated{}, errNoStream
 		}
 		if err := w.runCompressed(source, records, o.DecompressLimit, b.Count()); err != nil {
@@ -297,9 +306,12 @@ func validateV2(b Batch, o *ValidateOptions) (Validated, error) {
 	aliases := true
 	if target != source {
 		var err error
-		if appendTimeSet {
+		switch {
+		case appendTimeSet:
 			b, err = retime(b, records, target, o)
-		} else {
+		case o.stream:
+			b, err = recompressStream(b, target, o)
+		default:
 			b, err = recompress(b, records, target, o)
 		}
 		if err != nil {
@@ -354,12 +366,17 @@ func recompress(b Batch, records []byte, target Codec, o *ValidateOptions) (Batc
 	if err != nil {
 		return nil, err
 	}
+	return sealRecompressed(out, target, o)
+}
+
+// sealRecompressed updates the header that precedes recompressed records.
+func sealRecompressed(out []byte, target Codec, o *ValidateOptions) (Batch, error) {
 	if o.MaxBatchBytes > 0 && len(out) > o.MaxBatchBytes {
 		return nil, tooLarge(len(out), o)
 	}
 	n := Batch(out)
 	n.putI32(lengthAt, int32(len(out)-entryOverhead))
-	n.putI16(attributesAt, b.i16(attributesAt)&(transactionalBit|controlBit)|int16(target))
+	n.putI16(attributesAt, n.i16(attributesAt)&(transactionalBit|controlBit)|int16(target))
 	n.UpdateCRC()
 	return n, nil
 }
