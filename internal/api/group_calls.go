@@ -8,6 +8,8 @@ import (
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Groups runs the groups of this broker.
@@ -83,7 +85,14 @@ func (b *Broker) askGroup(q *Request, id string, respond func(response any), fai
 			q.Fail(ErrCanceled)
 		}
 	}
-	b.atGroup(id, c, func(m *groups.Machine, now time.Time, out *coordinator.Effects) { decide(m, c, now, out) })
+	call := func(m *groups.Machine, now time.Time, out *coordinator.Effects) { decide(m, c, now, out) }
+	if q.Key == int16(kmsg.Heartbeat) {
+		if partition, ok := b.groupPartition(id); ok {
+			b.Groups.Heartbeat(partition, c, call)
+			return
+		}
+	}
+	b.atGroup(id, c, call)
 }
 
 // gather waits for several coordinator calls. After the last, done runs on the

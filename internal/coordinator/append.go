@@ -30,7 +30,9 @@ func (s *shard[M]) replay(now int64) {
 	}
 	for _, r := range e.Records {
 		if s.batch.Count() > 0 && s.batch.Size()+len(r.Key)+len(r.Value)+maxRecordOverhead > s.log.MaxBatch() {
+			s.replaying = true
 			s.flush()
+			s.replaying = false
 		}
 		if s.run == 0 {
 			return
@@ -101,7 +103,12 @@ func (s *shard[M]) appendBatch(verified int64) (end int64, err error) {
 	case !s.current():
 		err = wire.NotLeaderOrFollower
 	default:
-		end, err = s.log.Append(set, verified)
+		done, log := make(chan struct{}), s.log
+		s.r.running.Go(func() {
+			defer close(done)
+			end, err = log.Append(set, verified)
+		})
+		s.serveHeartbeats(done)
 	}
 	if err == nil {
 		s.pause = 0

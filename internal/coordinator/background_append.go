@@ -1,6 +1,11 @@
 package coordinator
 
-import "barnabas/internal/protocol/record"
+import (
+	"slices"
+	"time"
+
+	"barnabas/internal/protocol/record"
+)
 
 // backgroundAppend is a batch being written by a goroutine of its own, so that a
 // stalled disk does not delay events that write nothing, such as heartbeats.
@@ -60,9 +65,53 @@ func (s *shard[M]) finishAppend() {
 	if a == nil {
 		return
 	}
-	<-a.done
+	s.serveHeartbeats(a.done)
 	if s.appending = nil; a.err == nil {
 		s.pause = 0
 	}
 	s.afterAppend(a.end, a.replies, a.err)
+}
+
+// heartbeatDelay is how long an append may keep heartbeats waiting in arrival order.
+const heartbeatDelay = 100 * time.Millisecond
+
+// serveHeartbeats waits for an append on behalf of the current event. If the disk
+// stalls, it handles the queued heartbeats meanwhile.
+func (s *shard[M]) serveHeartbeats(done <-chan struct{}) {
+	if s.replaying {
+		<-done
+		return
+	}
+	select {
+	case <-done:
+		return
+	case <-time.After(heartbeatDelay):
+	}
+	interrupted := s.effects
+	s.effects = Effects{}
+	defer func() { s.effects = interrupted }()
+	for {
+		for _, e := range s.takeHeartbeats() {
+			s.handle(&e)
+		}
+		select {
+		case <-done:
+			return
+		case <-s.heartbeats:
+		}
+	}
+}
+
+func (s *shard[M]) takeHeartbeats() (taken []event[M]) {
+	take := func(e event[M]) bool {
+		if e.kind == heartbeat {
+			taken = append(taken, e)
+		}
+		return e.kind == heartbeat
+	}
+	s.next = slices.DeleteFunc(s.next, take)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.queue = slices.DeleteFunc(s.mu.queue, take)
+	return taken
 }

@@ -34,5 +34,6 @@
 //  5. The runtime responds to or fails each [Caller] exactly once.
 //  6. A load holds one read of the log at a time in memory, plus the state.
 //  7. At most one append per shard is in flight. It blocks the shard only for a
-//     transaction's records, a full batch or a change of leadership.
+//     transaction's records, a full batch or a change of leadership. Except for a
+//     full batch, heartbeats then overtake the waiting events, despite invariant 1.
 package coordinator

@@ -119,7 +119,18 @@ func (r *Runtime[M]) Do(partition int32, c Caller, f func(m M, now time.Time, ou
 		c.Fail(wire.NotCoordinator)
 		return
 	}
-	s.do(c, f)
+	s.do(request, c, f)
+}
+
+// Heartbeat is Do for a request that generates no record and responds with ReplyNow.
+// It overtakes earlier events while they wait for the disk.
+func (r *Runtime[M]) Heartbeat(partition int32, c Caller, f func(m M, now time.Time, out *Effects)) {
+	s := r.shard(partition)
+	if s == nil {
+		c.Fail(wire.NotCoordinator)
+		return
+	}
+	s.do(heartbeat, c, f)
 }
 
 // Forget abandons a request whose client is gone. The machine may still hold c.

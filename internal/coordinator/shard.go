@@ -36,7 +36,8 @@ func (p phase) errorCode() wire.Code {
 type eventKind int8
 
 const (
-	request eventKind = iota
+	request   eventKind = iota
+	heartbeat           // a request that may overtake those that wait for the disk
 	forgotten
 	elected
 	resigned
@@ -61,8 +62,9 @@ type event[M Machine] struct {
 
 // shard is one partition of the internal topic.
 type shard[M Machine] struct {
-	r         *Runtime[M]
-	partition int32
+	r          *Runtime[M]
+	partition  int32
+	heartbeats chan struct{} // capacity 1: one has been queued
 
 	mu struct {
 		sync.Mutex // guards what follows
@@ -91,7 +93,9 @@ type shard[M Machine] struct {
 	reload   time.Time     // when to load again; zero: never
 	pause    time.Duration // the last reload backoff; zero once an append succeeds
 	spare    []event[M]
+	next     []event[M] // the rest of the current round
 
+	replaying  bool              // the machine has seen only some records of the current event
 	appending  *backgroundAppend // nil if none is in flight
 	spareBatch *record.Builder   // holds its records
 }
@@ -105,7 +109,7 @@ type pendingBatch struct {
 }
 
 func newShard[M Machine](r *Runtime[M], partition int32) *shard[M] {
-	s := &shard[M]{r: r, partition: partition, parked: make(map[Caller]struct{})}
+	s := &shard[M]{r: r, partition: partition, heartbeats: make(chan struct{}, 1), parked: make(map[Caller]struct{})}
 	s.batch = record.NewBuilder(s.batchOptions(nil))
 	return s
 }
@@ -128,6 +132,12 @@ func (s *shard[M]) enqueueLocked(e event[M]) bool {
 		return false
 	}
 	s.mu.queue = append(s.mu.queue, e)
+	if e.kind == heartbeat {
+		select {
+		case s.heartbeats <- struct{}{}:
+		default:
+		}
+	}
 	if !s.mu.running {
 		s.mu.running = true
 		s.r.running.Go(s.work)
@@ -137,8 +147,8 @@ func (s *shard[M]) enqueueLocked(e event[M]) bool {
 
 // do handles a request. If the shard is idle, it does so on the caller's goroutine,
 // which saves a handoff.
-func (s *shard[M]) do(c Caller, f func(M, time.Time, *Effects)) {
-	e := event[M]{kind: request, caller: c, decide: f}
+func (s *shard[M]) do(kind eventKind, c Caller, f func(M, time.Time, *Effects)) {
+	e := event[M]{kind: kind, caller: c, decide: f}
 	s.mu.Lock()
 	p := s.mu.phase
 	ok := p == serving && !s.mu.closed
@@ -233,10 +243,12 @@ func (s *shard[M]) round() bool {
 	queue := s.mu.queue
 	s.mu.queue = s.spare
 	s.mu.Unlock()
-	for i := range queue {
-		s.handle(&queue[i])
-		queue[i] = event[M]{}
+	for s.next = queue; len(s.next) > 0; {
+		e := &s.next[0]
+		s.next = s.next[1:]
+		s.handle(e)
 	}
+	clear(queue)
 	s.spare = queue[:0]
 	s.startAppend()
 	s.arm()
@@ -246,7 +258,7 @@ func (s *shard[M]) round() bool {
 func (s *shard[M]) handle(e *event[M]) {
 	now := s.r.o.Now()
 	switch e.kind {
-	case request:
+	case request, heartbeat:
 		if !s.current() {
 			e.caller.Fail(wire.NotCoordinator)
 			return
