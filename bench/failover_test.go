@@ -3,8 +3,19 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -13,6 +24,7 @@ import (
 	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/real"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -129,45 +141,67 @@ func (c *cluster) gapAt(signal syscall.Signal, target int32) float64 {
 	return float64(gap.Microseconds()) / 1000
 }
 
+// eachFault runs a subtest for each system and fault, on a cluster of its own.
+func eachFault(t *testing.T, run func(t *testing.T, d *deployment, fault string)) {
+	for _, s := range systems {
+		for _, fault := range faults {
+			t.Run(s.name+"/"+fault, func(t *testing.T) { run(t, deploy(t, s, fault == "network"), fault) })
+		}
+	}
+}
+
+// setting returns a number from the environment, for shorter runs.
+func setting(name string, fallback int) int {
+	n, _ := strconv.Atoi(os.Getenv(name))
+	return cmp.Or(n, fallback)
+}
+
 // TestFailoverTimes measures, with default settings and each broker as the victim,
 // how long it takes until every partition accepts acks=all again.
 func TestFailoverTimes(t *testing.T) {
-	keeper := func() string { return real.StartKeeper(t).Addr }
-	for _, run := range []struct {
-		name       string
-		partitions int
-		start      func() *cluster
-	}{
-		{"embedded", 3, func() *cluster { return barnabasCluster(t, "barnabas, embedded ZooKeeper", keeper()) }},
-		{"apache", 3, func() *cluster { return barnabasCluster(t, "barnabas, Apache ZooKeeper", real.ZooKeeper(t)) }},
-		{"kafka", 3, func() *cluster { return kafkaCluster(t, real.ZooKeeper(t)) }},
-		{"large", 10_000, func() *cluster { return barnabasCluster(t, "barnabas, embedded ZooKeeper", keeper()) }},
-	} {
-		t.Run(run.name, func(*testing.T) {
-			c := run.start()
-			defer c.end()
-			c.spread("times", run.partitions)
-			for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
-				var times series
-				for victim := int32(1); victim <= 3; victim++ {
-					times = append(times, c.failoverTime("times", run.partitions, victim, signal))
-				}
-				fmt.Printf("%-18s %6d partitions  %-28s %s ms\n", signal, run.partitions, c.name, times)
-			}
+	eachFault(t, func(_ *testing.T, d *deployment, fault string) { d.reportFailover(fault, 3) })
+}
+
+// TestFailoverOfManyPartitions is TestFailoverTimes for kill -9 and 10,000 partitions.
+func TestFailoverOfManyPartitions(t *testing.T) {
+	for _, s := range systems {
+		t.Run(s.name, func(t *testing.T) {
+			deploy(t, s, false).reportFailover("kill", setting("BARNABAS_BENCH_PARTITIONS", 10_000))
 		})
 	}
 }
 
-// failoverTime signals a broker, times the recovery, and brings the broker back.
-func (c *cluster) failoverTime(topic string, partitions int, victim int32, signal syscall.Signal) float64 {
-	c.t.Helper()
-	m, began := c.members[victim], time.Now()
-	m.process().Signal(signal)
+func (d *deployment) reportFailover(fault string, partitions int) {
+	const perTopic = 2500 // Kafka 4 creates fewer than 10,000 partitions in one request
+	topics := map[string]int{}
+	for left := partitions; left > 0; left -= perTopic {
+		topic := fmt.Sprint("times", len(topics))
+		topics[topic] = min(left, perTopic)
+		d.spread(topic, topics[topic])
+	}
+	var times series
+	for victim := int32(1); victim <= 3; victim++ {
+		began := time.Now()
+		heal := d.inject(fault, victim)
+		for topic, n := range topics {
+			d.awaitWrites(topic, n, victim)
+		}
+		times = append(times, float64(time.Since(began).Milliseconds()))
+		heal()
+		for topic, n := range topics {
+			d.settle(topic, n)
+		}
+	}
+	fmt.Printf("%-20s %-8s %6d partitions  %s ms\n", d.name, fault, partitions, times)
+}
+
+// awaitWrites returns once each partition has acknowledged a record without the victim.
+func (c *cluster) awaitWrites(topic string, partitions int, victim int32) {
 	pending := map[int32]bool{}
 	for p := range int32(partitions) {
 		pending[p] = true
 	}
-	for pause := time.Tick(10 * time.Millisecond); len(pending) > 0; <-pause {
+	for began, pause := time.Now(), time.Tick(10*time.Millisecond); len(pending) > 0; <-pause {
 		if time.Since(began) > 2*time.Minute {
 			c.t.Fatalf("%d partitions have not recovered", len(pending))
 		}
@@ -177,15 +211,180 @@ func (c *cluster) failoverTime(topic string, partitions int, victim int32, signa
 			}
 		}
 	}
-	elapsed := time.Since(began)
-	if signal == syscall.SIGSTOP {
-		m.process().Signal(syscall.SIGCONT)
-	} else {
-		<-m.process().Done()
-		m.launch()
+}
+
+// TestFailoverSeenByProducers measures the longest wait of producers with default
+// settings whose leader fails.
+func TestFailoverSeenByProducers(t *testing.T) {
+	eachFault(t, func(t *testing.T, d *deployment, fault string) {
+		d.spread("seen", 3)
+		victim := d.controller()%3 + 1
+		args := []string{strings.Join(d.seeds(), ","), "seen", fmt.Sprint(victim - 1)}
+		producers := map[string]func() []int64{
+			"Java":       printedAcks(real.Start(t, "Java", real.Java(t, "4.4.0", "testdata/AckTimes.java", args...))),
+			"librdkafka": printedAcks(real.Start(t, "librdkafka", real.Python(t, "testdata/ack_times.py", args...))),
+			"franz-go":   d.produceSteadily("seen", victim-1),
+		}
+		awaitAcks := func() {
+			for name, acks := range producers {
+				want := len(acks()) + 20
+				real.Until(t, 5*time.Minute, name+" gets acknowledgements", func() bool { return len(acks()) >= want })
+			}
+		}
+		awaitAcks()
+		began := time.Now().UnixMilli()
+		d.inject(fault, victim)
+		awaitAcks()
+		for _, name := range slices.Sorted(maps.Keys(producers)) {
+			fmt.Printf("%-20s %-8s %-12s %d ms\n", d.name, fault, name, longestGap(producers[name](), began))
+		}
+	})
+}
+
+// printedAcks returns a function that lists the times that a producer has printed.
+func printedAcks(p *real.Process) func() []int64 {
+	line := regexp.MustCompile(`(?m)^ack (\d+)\n`)
+	return func() (times []int64) {
+		for _, match := range line.FindAllStringSubmatch(p.Output(), -1) {
+			ms, _ := strconv.ParseInt(match[1], 10, 64)
+			times = append(times, ms)
+		}
+		return times
 	}
-	c.settle(topic, partitions)
-	return float64(elapsed.Microseconds()) / 1000
+}
+
+// produceSteadily sends records in turn until the test ends. The function that it
+// returns lists the times of their acknowledgements.
+func (c *cluster) produceSteadily(topic string, partition int32) func() []int64 {
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.seeds()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.t.Cleanup(client.Close)
+	var mu sync.Mutex
+	var times []int64
+	go func() {
+		for ctx, pause := c.t.Context(), time.Tick(20*time.Millisecond); ctx.Err() == nil; <-pause {
+			if client.ProduceSync(ctx, &kgo.Record{Topic: topic, Partition: partition, Value: make([]byte, 100)}).FirstErr() == nil {
+				mu.Lock()
+				times = append(times, time.Now().UnixMilli())
+				mu.Unlock()
+			}
+		}
+	}()
+	return func() []int64 {
+		mu.Lock()
+		defer mu.Unlock()
+		return slices.Clone(times)
+	}
+}
+
+func longestGap(times []int64, since int64) (longest int64) {
+	for i := 1; i < len(times); i++ {
+		if times[i] >= since {
+			longest = max(longest, times[i]-times[i-1])
+		}
+	}
+	return longest
+}
+
+// TestFalseFailovers counts the leader changes of healthy brokers: on a machine that
+// it saturates, under whatever else runs on the machine, and with a pause of 2 s
+// for each broker in turn.
+func TestFalseFailovers(t *testing.T) {
+	for _, s := range systems[:2] {
+		for _, condition := range []string{"saturated", "ambient", "paused"} {
+			t.Run(s.name+"/"+condition, func(t *testing.T) {
+				d := deploy(t, s, false)
+				d.spread("steady", 3)
+				before := d.leaderEpochs("steady")
+				var producers []func() []int64
+				for p := range int32(3) {
+					producers = append(producers, d.produceSteadily("steady", p))
+				}
+				length := time.Duration(setting("BARNABAS_BENCH_SECONDS", 600)) * time.Second
+				switch condition {
+				case "saturated":
+					saturate(t, length)
+				case "ambient":
+					<-time.After(length)
+				case "paused":
+					for victim := int32(1); victim <= 3; victim++ {
+						resume := d.inject("stop", victim)
+						<-time.After(2 * time.Second)
+						resume()
+						<-time.After(3 * time.Second)
+					}
+				}
+				var suspicions int
+				var longest int64
+				for id, m := range d.members {
+					suspicions += strings.Count(m.process().Output(), "broker is suspect")
+					longest = max(longest, longestGap(producers[id-1](), 0))
+				}
+				fmt.Printf("%-20s %-10s %d new leader epochs, %d suspicions, longest wait %d ms\n",
+					d.name, condition, d.leaderEpochs("steady")-before, suspicions, longest)
+			})
+		}
+	}
+}
+
+// leaderEpochs returns the sum of a topic's leader epochs.
+func (c *cluster) leaderEpochs(topic string) (sum int32) {
+	m, err := c.admin.Metadata(c.t.Context(), topic)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	for _, p := range m.Topics[topic].Partitions {
+		sum += p.LeaderEpoch
+	}
+	return sum
+}
+
+// saturate runs four busy processes per core, and four writers that fsync, for a time.
+func saturate(t *testing.T, length time.Duration) {
+	for range 4 * runtime.NumCPU() {
+		defer real.Start(t, "busy loop", exec.Command("sh", "-c", "while :; do :; done")).Kill()
+	}
+	var writers sync.WaitGroup
+	end, block := time.Now().Add(length), make([]byte, 64<<20)
+	for range 4 {
+		f, err := os.Create(filepath.Join(t.TempDir(), "load"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		writers.Go(func() {
+			for time.Now().Before(end) {
+				_, err := f.WriteAt(block, 0)
+				if err = cmp.Or(err, f.Sync()); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	writers.Wait()
+}
+
+// TestFailureDetectionIdleCPU measures the CPU of idle brokers that probe each other.
+func TestFailureDetectionIdleCPU(t *testing.T) {
+	for _, s := range systems {
+		t.Run(s.name, func(t *testing.T) {
+			d := deploy(t, s, false)
+			d.spread("idle", 3)
+			seconds := setting("BARNABAS_BENCH_SECONDS", 60)
+			var percent series
+			for id := int32(1); id <= 3; id++ {
+				percent = append(percent, cpuSeconds(d.members[id].process().PID()))
+			}
+			<-time.After(time.Duration(seconds) * time.Second)
+			for i, before := range percent {
+				percent[i] = 100 * (cpuSeconds(d.members[int32(i+1)].process().PID()) - before) / float64(seconds)
+			}
+			fmt.Printf("%-20s idle  %s %% of a core\n", d.name, percent)
+		})
+	}
 }
 
 // offer sends a record for each pending partition to one broker, whether it leads
