@@ -1,9 +1,13 @@
 package api
 
 import (
+	"path/filepath"
 	"runtime"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+	"barnabas/internal/storage"
 	"barnabas/internal/sys/admission"
 )
 
@@ -14,7 +18,9 @@ type Limits struct {
 	// The runtime preempts goroutines, so without these gates every connection
 	// could hold a codec's buffers at the same time.
 	decompressions, conversions *admission.Gate
-	converted                   *admission.Memory // down-converted records kept until they are sent
+	converted                   *admission.Memory             // down-converted records kept until they are sent
+	bufferLimit                 int                           // see record.ValidateOptions
+	appends                     map[string]*admission.Appends // by log directory; nil if there is only one
 }
 
 // NewLimits derives the limits from the cores and the process's memory limit.
@@ -26,8 +32,39 @@ func NewLimits(c *admission.Controller, disks *admission.Disks, memoryLimit int6
 		decompressions: c.Gate("decompressions", "", codecs),
 		conversions:    c.Gate("conversions", "", max(2, codecs/2)),
 		converted:      c.Memory("conversion_memory", min(memoryLimit/16, 64<<20)),
+		bufferLimit:    int(min(memoryLimit/8, record.DefaultLimit*2)),
 	}
 }
+
+// IsolateDirs divides half of the request memory among several log directories.
+func (l *Limits) IsolateDirs(c *admission.Controller, dirs []string, requestMemory int64) {
+	if len(dirs) < 2 {
+		return
+	}
+	l.appends = map[string]*admission.Appends{}
+	for _, dir := range dirs {
+		l.appends[filepath.Clean(dir)] = c.Appends(dir, requestMemory/int64(2*len(dirs)))
+	}
+}
+
+// append is Partition.Append within the limit of the partition's log directory. A
+// request with acks=0 is exempt, because its producer would not retry.
+func (l *Limits) append(q *Request, p *replica.Partition, r storage.AppendRequest, acks int16) (storage.AppendInfo, error) {
+	if l.appends != nil && acks != 0 {
+		if dir := l.appends[filepath.Clean(p.Log().Dir())]; dir != nil {
+			claim := new(admission.Claim)
+			if !dir.Enter(claim, int64(len(q.Body))+requestOverhead) {
+				return storage.AppendInfo{}, wire.KafkaStorageError
+			}
+			defer dir.Leave(claim)
+			q.Claim.EndOverdraft()
+		}
+	}
+	return p.Append(r, acks == -1)
+}
+
+// requestOverhead approximates the smallest frame buffer.
+const requestOverhead = 1 << 10
 
 // validate is record.Validate within the limit on decompressions, which also
 // covers recompression.
@@ -36,5 +73,6 @@ func (l *Limits) validate(set []byte, o record.ValidateOptions) (record.Validate
 		l.decompressions.Enter()
 		defer l.decompressions.Leave()
 	}
+	o.BufferLimit = l.bufferLimit
 	return record.Validate(set, o)
 }

@@ -302,7 +302,7 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 		}
 		request.Verified = v.since
 	}
-	d.info, err = d.part.Append(request, p.acks == -1)
+	d.info, err = p.b.Limits.append(p.q, d.part, request, p.acks)
 	if err != nil {
 		d.info = storage.AppendInfo{FirstOffset: -1, LastOffset: -1, LogAppendTime: -1, LogStartOffset: -1}
 		if d.code = storage.Code(err); includesLogStart(d.code) {

@@ -88,6 +88,7 @@ type Request struct {
 	Body     []byte // what follows the header; aliases the frame
 	Conn     *Conn
 	Received time.Time
+	Claim    *admission.Claim // the server's: the memory of the frame; may be nil
 
 	W       wire.Writer // the response; the server has already written length and header
 	Inserts []Insert    // in order of At

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"barnabas/internal/config"
+	"barnabas/internal/server"
 	"barnabas/internal/sys/admission"
 )
 
@@ -27,14 +28,13 @@ func (b *Broker) shareResources(context.Context) error {
 	return nil
 }
 
-// queuedBytes returns queued.max.request.bytes, or 0 if the server is to derive it
-// from the memory limit.
-func queuedBytes(c *config.Broker, memoryLimit int64) int64 {
+// requestMemory returns queued.max.request.bytes, or its default under the memory limit.
+func requestMemory(c *config.Broker, memoryLimit int64) int64 {
 	const key = "queued.max.request.bytes"
-	if n := c.Int64(key); c.IsSet(key) || n <= memoryLimit/8 {
+	if n := c.Int64(key); n > 0 && (c.IsSet(key) || n <= memoryLimit/8) {
 		return n
 	}
-	return 0
+	return server.DefaultBudget(memoryLimit)
 }
 
 // warnIfFewDescriptors logs if the open file limit keeps max.connections out of reach.

@@ -204,6 +204,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	b.api.ProducerIDs = b.newProducerIDs(c)
 	memoryLimit := admission.MemoryLimit()
 	b.api.Limits = api.NewLimits(b.admission, b.disks, memoryLimit)
+	b.api.Limits.IsolateDirs(b.admission, b.info.LogDirs, requestMemory(c, memoryLimit))
 	b.handlers.Store(b.api)
 	b.onClose("handlers", func() error { b.api.Close(); return nil })
 	b.warnIfFewDescriptors(c)
@@ -211,10 +212,10 @@ func (b *Broker) serve(ctx context.Context) error {
 	of.Refresh(ctx, c)
 	s, err := server.New(server.Options{
 		Listeners: b.listeners.Initial(), Broker: b.api, Quotas: b.quotas, Limits: b.limits(c, of),
-		Admission: b.admission, MemoryLimit: memoryLimit, QueuedBytes: queuedBytes(c, memoryLimit),
+		Admission: b.admission, MemoryLimit: memoryLimit, QueuedBytes: requestMemory(c, memoryLimit),
 		SendBuffer: c.Int("socket.send.buffer.bytes"), ReceiveBuffer: c.Int("socket.receive.buffer.bytes"),
 		Metrics: b.metrics.Enabled(), SlowRequest: c.Duration("slow.request.threshold.ms"),
-		Logger: b.log.With("part", "server"),
+		WatchRead: b.disk.WatchRead, Logger: b.log.With("part", "server"),
 	})
 	if err != nil {
 		return err

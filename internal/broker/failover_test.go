@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/sys/vfs"
@@ -27,6 +28,7 @@ type faults struct {
 	silent   atomic.Bool // it and its peers receive nothing from each other
 	writeErr atomic.Pointer[func() error]
 	full     atomic.Bool
+	fullDir  atomic.Pointer[string] // only this log directory is full
 	healed   chan struct{}
 }
 
@@ -36,8 +38,8 @@ type fillingFS struct {
 	*faults
 }
 
-func (f fillingFS) Free(string) (free, total int64, err error) {
-	if f.full.Load() {
+func (f fillingFS) Free(dir string) (free, total int64, err error) {
+	if only := f.fullDir.Load(); f.full.Load() || only != nil && *only == dir {
 		return 8 << 20, 1 << 30, nil
 	}
 	return 1 << 30, 1 << 30, nil
@@ -77,8 +79,9 @@ func (c *faultyConn) Close() error {
 	return c.Conn.Close()
 }
 
-// startFaultyCluster starts three brokers and a topic t of three partitions.
-func startFaultyCluster(t *testing.T) (c *cluster, all []*faults, heal func()) {
+// startFaultyCluster starts three brokers and a topic t of three partitions. The first
+// broker also uses moreDirs.
+func startFaultyCluster(t *testing.T, moreDirs ...string) (c *cluster, all []*faults, heal func()) {
 	healed := make(chan struct{})
 	for range 3 {
 		all = append(all, &faults{healed: healed})
@@ -88,7 +91,7 @@ func startFaultyCluster(t *testing.T) (c *cluster, all []*faults, heal func()) {
 		"replica.lag.time.max.ms": "600000", "auto.leader.rebalance.enable": "false", "controlled.shutdown.enable": "false", "min.insync.replicas": "1"}
 	c = startCluster(t, 3, properties, func(i int, o *Options) {
 		o.FS = vfs.NewFaulty(fillingFS{vfs.OS, all[i]}, func(op vfs.Op, name string, _ int) error {
-			if fail := all[i].writeErr.Load(); fail != nil && op == vfs.OpWrite && strings.HasSuffix(name, ".log") {
+			if fail := all[i].writeErr.Load(); fail != nil && op == vfs.OpWrite && (strings.HasSuffix(name, ".log") || strings.HasSuffix(name, ".disk-check")) {
 				return (*fail)()
 			}
 			return nil
@@ -108,6 +111,11 @@ func startFaultyCluster(t *testing.T) (c *cluster, all []*faults, heal func()) {
 			return l, err
 		}
 	})
+	if len(moreDirs) > 0 {
+		c.stop(0)
+		c.dirs[0] += "," + strings.Join(moreDirs, ",")
+		c.start(0)
+	}
 	heal = sync.OnceFunc(func() {
 		for _, f := range all {
 			f.silent.Store(false)
@@ -221,6 +229,9 @@ func TestBrokerWithBrokenDiskHandsOver(t *testing.T) {
 					return p.Topic == "t" && code == wire.None
 				})
 			})
+			until(t, "the victim's metadata names the new leaders", func() bool {
+				return !slices.ContainsFunc(c.brokers[victim].metadata.Topic("t").Partitions, func(p *metadata.Partition) bool { return p.Leader == int32(victim+1) })
+			})
 			heal()
 			c.inSync("t", 3, 3)
 			c.same("t", 3)
@@ -234,4 +245,35 @@ func TestFullBrokerHandsOverToTheOnlyOtherLiveReplica(t *testing.T) {
 	c.inSync("t", 3, 2)
 	faults[0].full.Store(true)
 	c.awaitFailover(0)
+}
+
+func TestFollowerWithOneFullDirectoryLeavesTheISR(t *testing.T) {
+	c, faults, _ := startFaultyCluster(t, t.TempDir())
+	followed := slices.DeleteFunc(c.brokers[0].replicas.Partitions(), func(p *replica.Partition) bool { return p.View().Role == replica.Leader })[0]
+	dir := followed.Log().Dir()
+	faults[0].fullDir.Store(&dir)
+	until(t, "only the full directory's replicas are out of their ISRs", func() bool {
+		return !slices.ContainsFunc(c.brokers[0].replicas.Partitions(), func(p *replica.Partition) bool {
+			return slices.Contains(c.brokers[1].metadata.Partition("t", p.Index).ISR, 1) == (p.Log().Dir() == dir)
+		})
+	})
+	if err := c.produceToAll(t.Context(), c.client()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Only one leader writes, so the other brokers have no I/O of their own that could hang.
+func TestIdleBrokersNoticeAStallOfSharedStorage(t *testing.T) {
+	c, faults, _ := startFaultyCluster(t)
+	c.same("t", 3)
+	hang := func() error { <-faults[0].healed; return nil }
+	for _, f := range faults {
+		f.writeErr.Store(&hang)
+	}
+	leader := c.brokers[0].metadata.Partition("t", 0).Leader
+	c.client(kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.NoAck())).Produce(t.Context(), &kgo.Record{Topic: "t"}, nil) // never retried
+	until(t, "the stall is known to be shared", func() bool {
+		verdict := c.brokers[0].health.Verdict()
+		return verdict.View[leader].DiskFault != "" && verdict.SharedStall(leader)
+	})
 }

@@ -12,16 +12,17 @@ var errTooManyFromAddress = errors.New("too many connections from this address (
 
 // connLimit counts connections (Kafka's ConnectionQuotas).
 type connLimit struct {
-	evictIdle func() // called without mu when descriptors run out
+	evictIdle func(saturated time.Duration) // called without mu when descriptors run out
 	waiting   atomic.Int64
 
 	mu struct {
 		sync.Mutex
-		limits     Limits
-		total      int
-		byHost     map[string]int
-		byListener map[string]int
-		changed    chan struct{} // closed when a connection leaves or the limits change
+		limits               Limits
+		total                int
+		byHost               map[string]int
+		byListener           map[string]int
+		waitedFrom, waitedTo time.Time     // the last period in which connections waited for descriptors
+		changed              chan struct{} // closed when a connection leaves or the limits change
 	}
 }
 
@@ -88,13 +89,20 @@ func (q *connLimit) enter(l *Listener, host string, stop <-chan struct{}, evict 
 func (q *connLimit) waitLocked(stop <-chan struct{}) bool {
 	changed, descriptors := q.mu.changed, q.mu.limits.Descriptors
 	exhausted := descriptors > 0 && q.mu.total >= descriptors
+	if now := time.Now(); exhausted {
+		if now.Sub(q.mu.waitedTo) > time.Second {
+			q.mu.waitedFrom = now
+		}
+		q.mu.waitedTo = now
+	}
+	saturated := q.mu.waitedTo.Sub(q.mu.waitedFrom)
 	q.mu.Unlock()
 	defer q.mu.Lock()
 	q.waiting.Add(1)
 	defer q.waiting.Add(-1)
 	var retry <-chan time.Time
 	if exhausted {
-		q.evictIdle()
+		q.evictIdle(saturated)
 		retry = time.After(evictRetry)
 	}
 	select {

@@ -1,9 +1,11 @@
 package server
 
 import (
+	"slices"
 	"time"
 
 	"barnabas/internal/api"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -27,6 +29,9 @@ const (
 	floodGrace = 250 * time.Millisecond
 	// evictRetry is the delay before the search for an idle connection is repeated.
 	evictRetry = 50 * time.Millisecond
+	// saturationDelay is how long new connections must have been waiting before busy
+	// clients are evicted from the brokers' reserve, an eighth of the descriptors.
+	saturationDelay = 3 * time.Second
 )
 
 // promote raises the connection's standing after a request was handled. The
@@ -34,7 +39,7 @@ const (
 func (c *conn) promote(key int16) {
 	switch now := c.standing.Load(); {
 	case now == interBroker || c.in.authenticating():
-	case api.FromController(key) || key == int16(kmsg.AlterPartition):
+	case api.FromController(key) || key == int16(kmsg.AlterPartition) || key == int16(kmsg.ApiVersions) && c.clientID == wire.ProbeClientID:
 		c.standing.Store(interBroker)
 	case now == anonymous:
 		c.standing.CompareAndSwap(anonymous, ordinary)
@@ -43,11 +48,46 @@ func (c *conn) promote(key int16) {
 
 // evictIdle frees a descriptor for a new connection, if a connection has been
 // idle for long enough. Clients reconnect when they next need the broker.
-func (s *Server) evictIdle() {
-	if c := s.idlest(time.Now()); c != nil {
+func (s *Server) evictIdle(saturated time.Duration) {
+	now := time.Now()
+	if c := s.idlest(now); c != nil {
 		s.descriptors.Reached("closing an idle connection")
 		c.hangUp()
+	} else if saturated >= saturationDelay && s.brokersShareListener() {
+		if c := s.inReserve(now); c != nil {
+			s.descriptors.Reached("closing a new client connection, so that brokers can connect")
+			c.hangUp()
+		}
 	}
+}
+
+// brokersShareListener reports whether other brokers wait in the clients' accept queue.
+func (s *Server) brokersShareListener() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range s.mu.listeners {
+		if l.InterBroker {
+			return false
+		}
+	}
+	return len(s.o.Broker.Metadata.Cluster().Brokers) > 1
+}
+
+// inReserve returns a client among the newest connections that has had time to show
+// that it is no broker, or nil. A broker is known only by its requests, so the accept
+// queue has to pass through the reserve. Older connections are never disturbed.
+func (s *Server) inReserve(now time.Time) *conn {
+	conns := slices.DeleteFunc(s.connections(), func(c *conn) bool { return c.standing.Load() == interBroker })
+	slices.SortFunc(conns, func(a, b *conn) int { return a.accepted.Compare(b.accepted) })
+	for _, c := range conns[max(len(conns)-len(conns)/8-1, 0):] {
+		c.mu.Lock()
+		leaving := c.mu.hungUp || c.mu.closing
+		c.mu.Unlock()
+		if !leaving && c.standing.Load() == ordinary && now.Sub(c.accepted) >= time.Second {
+			return c
+		}
+	}
+	return nil
 }
 
 func (s *Server) idlest(now time.Time) *conn {

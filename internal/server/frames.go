@@ -58,7 +58,7 @@ func (in *frameReader) next() (err error) {
 		return err
 	}
 	if f.size = size; size > smallFrame {
-		f.budget = in.c.budgetForLarge()
+		f.budget = in.c.budgetForLarge(f)
 		in.c.receiving.Store(true)
 	}
 	if err = in.body(f); err != nil {

@@ -26,34 +26,39 @@ const (
 type budgets struct {
 	requests  *admission.Memory // frames and decoded requests
 	reserve   *admission.Memory // small requests and brokers, once requests is exhausted
+	overflow  *admission.Memory // large requests other than Produce, once requests is exhausted
 	login     *admission.Memory // large frames before authentication
 	responses *admission.Memory
 }
 
-// defaultBudget is the default of queued.max.request.bytes under a memory limit.
+// DefaultBudget is the default of queued.max.request.bytes under a memory limit.
 // Buffer pools and garbage take a multiple of what is in use.
-func defaultBudget(memoryLimit int64) int64 {
+func DefaultBudget(memoryLimit int64) int64 {
 	return min(max(memoryLimit/8, minBudget), maxDefaultBudget)
 }
 
 func newBudgets(o *Options) budgets {
-	share := defaultBudget(o.MemoryLimit)
+	share := DefaultBudget(o.MemoryLimit)
 	return budgets{
 		requests:  o.Admission.Memory("request_memory", o.QueuedBytes),
 		reserve:   o.Admission.Memory("reserve_memory", max(share/4, minBudget)),
+		overflow:  o.Admission.Memory("overflow_memory", max(share/4, minBudget)),
 		login:     o.Admission.Memory("login_memory", max(share/16, minBudget)),
 		responses: o.Admission.Memory("response_memory", max(share/2, minBudget)),
 	}
 }
 
 // budgetForLarge returns the budget for a frame above smallFrame.
-func (c *conn) budgetForLarge() *admission.Memory {
-	b := &c.s.memory
+func (c *conn) budgetForLarge(f *frame) *admission.Memory {
+	b, cost := &c.s.memory, int64(f.size)*int64(1+f.api.Expansion)
 	switch {
 	case c.in.authenticating():
 		return b.login
 	case c.listener.InterBroker && b.requests.Waiting() > 0 && b.reserve.Used() < b.reserve.Limit()/2:
 		return b.reserve
+	case !c.isBulk(f) && b.requests.Used()+cost > b.requests.Limit() && int64(f.size) <= b.overflow.Limit() &&
+		(cost <= c.s.o.MemoryLimit/8 || api.FromController(f.api.Key)):
+		return b.overflow // producers may hold the rest for as long as a disk stalls
 	}
 	return b.requests
 }

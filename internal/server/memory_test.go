@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -132,5 +133,38 @@ func TestEvictionOrder(t *testing.T) {
 	}
 	if h.server.idlest(later) != nil {
 		t.Error("a connection with a request in flight was chosen")
+	}
+}
+
+func TestLargeMetadataRequestsDoNotWaitForProducers(t *testing.T) {
+	h := start(t)
+	h.topic("t", 1)
+	exhaust(t, h.server.memory.requests)
+	r := kmsg.NewPtrMetadataRequest()
+	for i := range 100 {
+		r.Topics = append(r.Topics, kmsg.MetadataRequestTopic{Topic: kmsg.StringPtr(strings.Repeat("x", 140+i))})
+	}
+	equal(t, "topics", len(do[*kmsg.MetadataResponse](h.dial(), r, 9).Topics), 100)
+}
+
+func TestAFollowerConnectsWhileBusyClientsFillTheOnlyListener(t *testing.T) {
+	const limit = 16
+	h := start(t, func(o *Options) { o.Limits.MaxConnections, o.Limits.Descriptors = limit, limit })
+	id := h.topic("t", 1)
+	h.lead("t", id, 1, 1, []int32{1, 2}, []int32{1})
+	h.broker.Metadata.Update(&kmsg.UpdateMetadataRequest{Version: 8, ControllerEpoch: 1, LiveBrokers: []kmsg.UpdateMetadataRequestLiveBroker{{ID: 1}, {ID: 2}}})
+	fetch := fetchRequest("t", id, 0, 0)
+	fetch.MaxWaitMillis = 600_000
+	var consumers []*client
+	for i := range limit + 2 {
+		consumers = append(consumers, h.dial())
+		consumers[i].send(fetch, 11)
+	}
+	fetch.ReplicaID, fetch.MaxWaitMillis = 2, 0
+	equal(t, "the follower's fetch", h.dial().fetch(11, fetch).Topics[0].Partitions[0].ErrorCode, 0)
+	for _, oldest := range consumers[:limit*3/4] {
+		if !slices.ContainsFunc(h.server.connections(), func(c *conn) bool { return c.info.RemoteAddr == oldest.nc.LocalAddr().String() }) {
+			t.Error("an established client was disconnected")
+		}
 	}
 }

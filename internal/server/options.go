@@ -61,6 +61,8 @@ type Options struct {
 	// SendBuffer and ReceiveBuffer are socket.send.buffer.bytes and
 	// socket.receive.buffer.bytes; 0 or less leaves them to the system.
 	SendBuffer, ReceiveBuffer int
+	// WatchRead runs each sendfile call on the named file, for the failure detector; optional.
+	WatchRead func(name string, read func() error)
 	// Stall bounds a handshake, the wait for more of an incomplete frame, and the draining
 	// of a closing connection; optional: 30 s.
 	Stall  time.Duration
@@ -80,11 +82,14 @@ func (o *Options) fill() error {
 	if o.Admission == nil {
 		o.Admission = admission.New(o.Logger)
 	}
+	if o.WatchRead == nil {
+		o.WatchRead = func(_ string, read func() error) { _ = read() }
+	}
 	if o.MemoryLimit <= 0 {
 		o.MemoryLimit = admission.Unlimited
 	}
 	if o.QueuedBytes <= 0 {
-		o.QueuedBytes = defaultBudget(o.MemoryLimit)
+		o.QueuedBytes = DefaultBudget(o.MemoryLimit)
 	}
 	if o.Stall <= 0 {
 		o.Stall = 30 * time.Second

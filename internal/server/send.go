@@ -53,7 +53,7 @@ func (s *sender) init(c *conn) {
 	}
 	if raw, err := tcp.SyscallConn(); err == nil && canSendfile {
 		s.raw = raw
-		s.file.init()
+		s.file.init(c.s.o.WatchRead)
 	}
 }
 
@@ -189,8 +189,7 @@ func (g *gather) addInsert(ins *api.Insert) error {
 		if err := g.flush(); err != nil {
 			return err
 		}
-		fd, _ := f.File.Fd()
-		return g.s.sendfile(fd, f.Pos, f.Len, ins.Disk)
+		return g.s.sendfile(ins)
 	}
 	for off := 0; off < size; {
 		if g.n == len(g.buf.b) {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"barnabas/internal/api"
 	"barnabas/internal/sys/admission"
 
 	"golang.org/x/sys/unix"
@@ -11,25 +12,30 @@ const canSendfile = true
 // fileSender holds the arguments and results of the system calls below. Its callbacks
 // are bound once, because a closure per call would allocate.
 type fileSender struct {
-	fd   uintptr
-	pos  int64
-	disk *admission.Gate
-	n    int // bytes wanted, then bytes sent
-	err  error
-	cork int
-	send func(socket uintptr) bool
-	set  func(socket uintptr)
+	fd     uintptr
+	name   string
+	socket uintptr
+	pos    int64
+	disk   *admission.Gate
+	n      int // bytes wanted, then bytes sent
+	err    error
+	cork   int
+	send   func(socket uintptr) bool
+	set    func(socket uintptr)
+	read   func() error
+	watch  func(name string, read func() error)
 }
 
-func (f *fileSender) init() {
-	f.send, f.set = f.trySend, f.setCork
+func (f *fileSender) init(watch func(string, func() error)) {
+	f.send, f.set, f.read, f.watch = f.trySend, f.setCork, f.call, watch
 }
 
-// sendfile sends n bytes of a file, starting at pos. It leaves the descriptor's offset
-// alone, so all readers of a segment share one descriptor.
-func (s *sender) sendfile(fd uintptr, pos int64, n int, disk *admission.Gate) error {
-	f := &s.file
-	f.fd, f.pos, f.disk = fd, pos, disk
+// sendfile sends a slice of a file. It leaves the descriptor's offset alone, so all
+// readers of a segment share one descriptor.
+func (s *sender) sendfile(ins *api.Insert) error {
+	f, n := &s.file, ins.Slice.Len
+	f.fd, _ = ins.Slice.File.Fd()
+	f.name, f.pos, f.disk = ins.Slice.File.Name(), ins.Slice.Pos, ins.Disk
 	for n > 0 {
 		s.arm()
 		f.n = min(n, sendChunk)
@@ -53,15 +59,19 @@ func (s *sender) sendfile(fd uintptr, pos int64, n int, disk *admission.Gate) er
 func (f *fileSender) trySend(socket uintptr) bool {
 	f.disk.Enter() // the socket does not block, but the disk may
 	defer f.disk.Leave()
+	f.socket = socket
+	f.watch(f.name, f.read)
+	return f.err != unix.EAGAIN
+}
+
+func (f *fileSender) call() error {
 	for {
-		sent, err := unix.Sendfile(int(socket), int(f.fd), &f.pos, f.n)
-		switch err {
-		case unix.EINTR:
-		case unix.EAGAIN:
-			return false
-		default:
-			f.n, f.err = max(sent, 0), err
-			return true
+		sent, err := unix.Sendfile(int(f.socket), int(f.fd), &f.pos, f.n)
+		if err == nil {
+			f.n = sent
+		}
+		if f.err = err; err != unix.EINTR {
+			return err
 		}
 	}
 }

@@ -5,7 +5,7 @@ package server
 import (
 	"errors"
 
-	"barnabas/internal/sys/admission"
+	"barnabas/internal/api"
 )
 
 // Elsewhere file bytes are copied: sendfile's interface differs on each system.
@@ -13,8 +13,8 @@ const canSendfile = false
 
 type fileSender struct{}
 
-func (*fileSender) init() {}
+func (*fileSender) init(func(string, func() error)) {}
 
-func (s *sender) sendfile(uintptr, int64, int, *admission.Gate) error { return errors.ErrUnsupported }
+func (s *sender) sendfile(*api.Insert) error { return errors.ErrUnsupported }
 
 func (s *sender) cork(bool) {}

@@ -278,7 +278,7 @@ func (s *Server) getRequest(c *conn) *request {
 		r.resume = func(_ *api.Request, f func(*api.Request)) { r.c.later(r, f) }
 	}
 	r.c = c
-	r.Request.Conn = &c.info
+	r.Request.Conn, r.Request.Claim = &c.info, &r.claim
 	r.Request.Finish, r.Request.Frame, r.Request.Resume = r.finish, r.release, r.resume
 	return r
 }

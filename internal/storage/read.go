@@ -17,6 +17,9 @@ type FileRef struct {
 	refs   atomic.Int32
 }
 
+// Name returns the name under which the file was opened.
+func (r *FileRef) Name() string { return r.file.Name() }
+
 // Fd returns the descriptor for sendfile, or false when the file system has
 // none (the in-memory one): use [Slice.ReadAt] then.
 func (r *FileRef) Fd() (fd uintptr, ok bool) { return r.file.Fd() }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ import (
 // Thresholds, in ticks. A busy disk can legitimately take long over an fsync.
 const (
 	slowTicks      = ticksPerTimeout
+	checkTicks     = ticksPerTimeout / 3 // so that the report precedes that of the peer's fault
 	stalledTicks   = 2 * ticksPerTimeout
 	syncTicks      = 10 * ticksPerTimeout
 	errorHoldTicks = 5 * ticksPerTimeout // how long an I/O error stays in the report
@@ -27,10 +29,10 @@ const (
 const maxFailed = 1000
 
 // Disk is a file system that notices when reads and writes of log segments fail
-// or hang. It issues no I/O of its own.
+// or hang. Its only I/O of its own is check.
 type Disk struct {
 	vfs.FS
-	transfers, syncs inFlight
+	transfers, syncs, checks inFlight
 
 	mu struct {
 		sync.Mutex
@@ -78,7 +80,7 @@ func (f *inFlight) tick() int {
 // tick ages the operations and errors, and adds their state to a report.
 func (d *Disk) tick(interval time.Duration, h *znode.Health) {
 	transfer, fsync := d.transfers.tick(), d.syncs.tick()
-	h.DiskSlow = transfer >= slowTicks || fsync >= syncTicks/2
+	h.DiskSlow = d.checks.tick() >= checkTicks || transfer >= slowTicks || fsync >= syncTicks/2
 	switch {
 	case transfer >= stalledTicks:
 		h.DiskFault = fmt.Sprintf("a disk read or write has hung for over %v", stalledTicks*interval)
@@ -102,6 +104,25 @@ func (d *Disk) tick(interval time.Duration, h *znode.Health) {
 	}
 }
 
+// checkFile exists in a log directory during a check. Kafka ignores it.
+const checkFile = ".disk-check"
+
+// check writes to each log directory. Only its duration matters, not its errors.
+func (d *Disk) check(dirs []string) {
+	defer d.checks.begin().Add(-1)
+	for _, dir := range dirs {
+		name := filepath.Join(dir, checkFile)
+		f, err := d.FS.OpenFile(name, os.O_CREATE|os.O_RDWR, 0o644)
+		if err != nil {
+			continue
+		}
+		_, _ = f.WriteAt([]byte{0}, 0)
+		_ = f.Sync()
+		_ = f.Close()
+		_ = d.FS.Remove(name)
+	}
+}
+
 // observe records an error that is the disk's fault. ENOSPC is left to package
 // replica, which keeps equal disks from handing over in turn.
 func (d *Disk) observe(op, name string, err error) {
@@ -116,6 +137,13 @@ func (d *Disk) observe(op, name string, err error) {
 			return
 		}
 	}
+}
+
+// WatchRead calls read, which reads the named segment through its descriptor, as
+// sendfile does.
+func (d *Disk) WatchRead(name string, read func() error) {
+	defer d.transfers.begin().Add(-1)
+	d.observe("read", name, read())
 }
 
 // OpenFile watches segment files, including those that the cleaner is writing.

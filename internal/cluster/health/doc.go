@@ -9,7 +9,8 @@
 //
 // detector.go and verdict.go decide without I/O, clock, lock or goroutine.
 // [Monitor.Run] owns one goroutine that ticks, one that talks to ZooKeeper, one
-// that handles this broker's own demotion, and one per peer that probes it.
+// that handles this broker's own demotion, one that checks its disks, and one
+// per peer that probes it.
 // Monitor.mu and Disk.mu are leaves and are never held over I/O.
 //
 // Invariants:
@@ -18,7 +19,9 @@
 //  2. Time is counted in ticks of this process, so its own pauses do not count
 //     against anybody. Silence counts only while another peer responds.
 //  3. A broker is unreachable only on the evidence of two brokers that reach
-//     each other and are not unreachable themselves.
+//     each other and are not unreachable themselves. Only if no second broker is
+//     left does ZooKeeper stand in for it: a running broker contests the claim
+//     that its port is closed, and a dead one cannot.
 //  4. Evidence applies to one registration, and ends with the reporter's session.
 //  5. No registration is ever deleted, and publishing needs no disk.
 package health

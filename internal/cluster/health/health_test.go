@@ -153,3 +153,50 @@ func TestDiskReportsErrorsAndHangs(t *testing.T) {
 		t.Errorf("after the write returned: %+v", h)
 	}
 }
+
+func TestTheOnlySurvivorNeedsItsEvidenceUncontested(t *testing.T) {
+	for _, brokers := range []int32{2, 3} {
+		d, v := detector{peers: map[peerID]*peerState{}}, viewOf(brokers, "")
+		for id := int32(2); id <= brokers; id++ {
+			d.peers[peerID{id, int64(id)}] = &peerState{}
+			d.portClosed(peerID{id, int64(id)})
+		}
+		wait := func(ticks int) {
+			for range ticks {
+				d.awaitReactions(v, 1)
+			}
+			v[1] = znode.Health{Epoch: 1, Unreachable: d.evidence()}
+		}
+		expect := func(when string, dead bool) {
+			t.Helper()
+			if suspects := v.Judge(2).Suspects(); (len(suspects) == int(brokers-1)) != dead || (v.MayReplace(1, 2) != "") != dead || v.MayReplace(2, 1) != "" {
+				t.Errorf("%d brokers, %s: suspects %v", brokers, when, suspects)
+			}
+		}
+		wait(100)
+		expect("before the evidence was published", false)
+		wait(ticksPerTimeout - 1)
+		expect("before the timeout", false)
+		wait(1)
+		expect("at the timeout", true)
+		v[2] = znode.Health{Epoch: 2, Contests: v.contests(2)}
+		expect("once one contests", false)
+		wait(100)
+		expect("while one contests", false)
+	}
+}
+
+func TestDirectReadsAreWatched(t *testing.T) {
+	d := WatchDisk(vfs.NewMem())
+	var hung, failed znode.Health
+	d.WatchRead("/data/t-0/0.log", func() error {
+		for range stalledTicks + 1 {
+			d.tick(time.Second, &hung)
+		}
+		return syscall.EIO
+	})
+	d.WatchRead("/data/t-1/0.log", func() error { return syscall.EPIPE })
+	if d.tick(time.Second, &failed); hung.DiskFault == "" || len(failed.Failed) != 1 || failed.Failed["t-0"] == "" {
+		t.Errorf("during the read %+v, after it %+v", hung, failed)
+	}
+}

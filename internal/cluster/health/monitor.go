@@ -6,12 +6,14 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
@@ -33,8 +35,10 @@ type Options struct {
 	ZooKeeper *zookeeper.Client
 	Disk      *Disk
 	Replicas  *replica.Manager
-	// DiskFull reports whether all log directories are full. It does no I/O.
-	DiskFull func() bool
+	Metadata  *metadata.Cache
+	LogDirs   []string
+	// FullDirs returns the log directories that are full. It does no I/O.
+	FullDirs func() []string
 	// Listener is the inter-broker listener, which Dialer connects to.
 	Listener string
 	Dialer   peer.Dialer
@@ -53,6 +57,8 @@ type Monitor struct {
 	o        Options
 	interval time.Duration
 	wake     chan struct{} // capacity 1: there is something to publish or read
+	peerSlow chan struct{} // capacity 1: another broker reports a slow disk
+	slowFor  int           // ticks for which DiskSlow stays set; owned by Run
 	view     atomic.Pointer[View]
 	work     sync.WaitGroup
 
@@ -75,7 +81,7 @@ type probe struct {
 
 // New returns a Monitor that does nothing until Run.
 func New(o Options) *Monitor {
-	m := &Monitor{o: o, interval: max(o.Timeout/ticksPerTimeout, minInterval), wake: make(chan struct{}, 1)}
+	m := &Monitor{o: o, interval: max(o.Timeout/ticksPerTimeout, minInterval), wake: make(chan struct{}, 1), peerSlow: make(chan struct{}, 1)}
 	m.mu.detector = detector{timeout: o.Timeout, peers: map[peerID]*peerState{}}
 	m.mu.probes = map[peerID]*probe{}
 	m.view.Store(new(View))
@@ -109,8 +115,15 @@ func (m *Monitor) Run(ctx context.Context) {
 	m.Refresh()
 	m.work.Go(func() { m.syncLoop(ctx) })
 	m.work.Go(func() {
-		for await(ctx, demoted) {
+		for n := 0; await(ctx, demoted); n++ {
 			m.stepDown(ctx)
+			m.refreshLeaders(ctx, n%fullRefreshTicks == fullRefreshTicks-1)
+		}
+	})
+	m.work.Go(func() {
+		for await(ctx, m.peerSlow) {
+			m.o.Disk.check(m.o.LogDirs)
+			await(ctx, time.After(ticksPerTimeout/2*m.interval))
 		}
 	})
 	// A timer and not a ticker, so that no ticks are made up for after a pause.
@@ -136,13 +149,25 @@ func await[T any](ctx context.Context, ch <-chan T) bool {
 }
 
 func (m *Monitor) tick() {
-	disk := znode.Health{DiskFull: m.o.DiskFull()}
+	var disk znode.Health
+	if full := len(m.o.FullDirs()); full >= len(m.o.LogDirs) {
+		disk.DiskFull = true
+	} else if full > 0 {
+		disk.Full = m.fullReplicas()
+	}
 	m.o.Disk.tick(m.interval, &disk)
+	// When shared storage recovers, the faults must be withdrawn before the warnings.
+	if m.slowFor = max(m.slowFor-1, 0); disk.DiskSlow {
+		m.slowFor = ticksPerTimeout
+	}
+	disk.DiskSlow = m.slowFor > 0
+	m.checkDiskIfPeerIsSlow()
 	allBarnabas := m.o.AllBarnabas()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.mu.disk = disk
 	m.mu.detector.tick()
+	m.mu.detector.awaitReactions(*m.view.Load(), m.o.BrokerID)
 	for _, p := range m.mu.probes {
 		signal(p.due)
 	}
@@ -151,7 +176,28 @@ func (m *Monitor) tick() {
 	}
 }
 
-// findingsLocked returns this broker's report, without its epoch.
+// checkDiskIfPeerIsSlow lets an idle broker notice that it shares a peer's stall.
+func (m *Monitor) checkDiskIfPeerIsSlow() {
+	for id, h := range *m.view.Load() {
+		if h.DiskSlow && id != m.o.BrokerID {
+			signal(m.peerSlow)
+		}
+	}
+}
+
+// fullReplicas returns the replicas for [znode.Health.Full]. If there are too many,
+// the rest follow as the first ones leave their ISRs.
+func (m *Monitor) fullReplicas() (names []string) {
+	for _, p := range m.o.Replicas.Partitions() {
+		if isr := p.View().ISR; len(isr) > 1 && slices.Contains(isr, m.o.BrokerID) && p.Log() != nil && p.Log().DiskFull() {
+			names = append(names, p.TopicPartition.String())
+		}
+	}
+	slices.Sort(names)
+	return names[:min(len(names), maxFailed)]
+}
+
+// findingsLocked returns this broker's report, without the fields that sync adds.
 func (m *Monitor) findingsLocked() znode.Health {
 	h := m.mu.disk
 	h.Unreachable = m.mu.detector.evidence()

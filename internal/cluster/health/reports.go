@@ -74,7 +74,8 @@ func (m *Monitor) sync(ctx context.Context, findings znode.Health) (complete boo
 			m.setView(nil)
 			return false, nil
 		}
-		if findings.Epoch = self.epoch; self.report == nil || !bytes.Equal(self.report.Encode(), findings.Encode()) {
+		findings.Epoch, findings.Contests = self.epoch, view.contests(m.o.BrokerID)
+		if self.report == nil || !bytes.Equal(self.report.Encode(), findings.Encode()) {
 			err = m.publish(ctx, findings.Encode())
 		}
 	}
@@ -150,6 +151,7 @@ func (m *Monitor) setView(view View) {
 	before := m.Verdict()
 	m.view.Store(&view)
 	m.o.Changed(view)
+	m.checkDiskIfPeerIsSlow()
 	now := m.Verdict()
 	for _, id := range now.Suspects() {
 		if before.Evidence(id) == "" {

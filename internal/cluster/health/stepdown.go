@@ -3,6 +3,7 @@ package health
 import (
 	"context"
 
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/zk/znode"
@@ -40,6 +41,40 @@ func (m *Monitor) stepDown(ctx context.Context) {
 	}
 	if len(r.Topics) > 0 && !m.diskFailed() && wire.Code(m.o.Replicas.StopReplica(r).ErrorCode) == wire.None {
 		m.o.Logger.Warn("stopped leading partitions that moved while this broker was unreachable", "partitions", len(r.Topics))
+	}
+}
+
+// fullRefreshTicks is the interval at which a demoted broker reads all leaders.
+const fullRefreshTicks = 5 * ticksPerTimeout
+
+// refreshLeaders updates the metadata of the partitions that this broker is shown to
+// lead, or of all, from ZooKeeper. The controller's updates do not arrive, or wait
+// behind a request that needs the disk, and clients would keep returning here.
+func (m *Monitor) refreshLeaders(ctx context.Context, all bool) {
+	var topics []*metadata.Topic
+	var known []*metadata.Partition
+	var paths []string
+	for _, t := range m.o.Metadata.Topics() {
+		for _, p := range t.Partitions {
+			if len(p.Replicas) > 1 && (all || p.Leader == m.o.BrokerID) {
+				topics, known, paths = append(topics, t), append(known, p), append(paths, znode.StatePath(t.Name, p.Index))
+			}
+		}
+	}
+	if len(paths) == 0 || m.o.ZooKeeper.Barrier(ctx) != nil {
+		return
+	}
+	nodes, _ := m.o.ZooKeeper.GetMany(ctx, paths, false) // the next tick retries
+	newer := map[*metadata.Topic][]*metadata.Partition{}
+	for i, node := range nodes {
+		if s, err := znode.DecodePartitionState(node.Data); err == nil && s.LeaderEpoch > known[i].LeaderEpoch {
+			p := *known[i]
+			p.Leader, p.LeaderEpoch, p.ISR, p.PartitionEpoch = s.Leader, s.LeaderEpoch, s.ISR, node.Stat.Version
+			newer[topics[i]] = append(newer[topics[i]], &p)
+		}
+	}
+	for t, partitions := range newer {
+		m.o.Metadata.Amend(t, partitions)
 	}
 }
 

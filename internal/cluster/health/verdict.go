@@ -42,6 +42,14 @@ type Verdict struct {
 // one, or else that of the controller.
 func (v View) Judge(controller int32) Verdict {
 	verdict := Verdict{View: v, Unreachable: map[int32]string{}}
+	if survivor, ok := v.survivor(); ok {
+		for id := range v {
+			if id != survivor {
+				verdict.Unreachable[id] = fmt.Sprintf("unreachable (broker %d: %s; no reaction in ZooKeeper)", survivor, v.evidence(survivor, id))
+			}
+		}
+		return verdict
+	}
 	trusted := slices.Sorted(maps.Keys(v))
 	for {
 		var suspect int32
@@ -69,6 +77,40 @@ func (v View) Judge(controller int32) Verdict {
 	}
 }
 
+// survivor returns the only broker whose evidence against all others is uncontested
+// (invariant 3).
+func (v View) survivor() (survivor int32, ok bool) {
+	found := 0
+	for id, h := range v {
+		dead := 0
+		for _, u := range h.Unreachable {
+			if u.Uncontested && u.Epoch == v[u.Broker].Epoch && v.awaitsReaction(id, u.Broker) {
+				dead++
+			}
+		}
+		if dead > 0 && dead == len(v)-1 {
+			survivor, found = id, found+1
+		}
+	}
+	return survivor, found == 1
+}
+
+// awaitsReaction reports whether a broker has not contested another's evidence.
+func (v View) awaitsReaction(by, against int32) bool {
+	return v.Accuses(by, against) && !slices.Contains(v[against].Contests, by)
+}
+
+// contests returns the brokers that claim that a broker's port is closed, in order.
+func (v View) contests(id int32) (accusers []int32) {
+	for by := range v {
+		if v.evidence(by, id) == portClosed {
+			accusers = append(accusers, by)
+		}
+	}
+	slices.Sort(accusers)
+	return accusers
+}
+
 // confirmed returns the trusted accusers of a broker that reach another of them
 // (invariant 3).
 func (v View) confirmed(id int32, trusted []int32) (confirmed []int32) {
@@ -83,12 +125,15 @@ func (v View) confirmed(id int32, trusted []int32) (confirmed []int32) {
 
 // MayReplace returns the evidence on which a candidate may take over from the
 // controller, or "". That takes a majority of the registered brokers, the
-// candidate among them.
+// candidate among them, unless it is the only survivor.
 func (v View) MayReplace(candidate, controller int32) string {
 	if !v.Accuses(candidate, controller) {
 		return ""
 	}
 	verdict := v.Judge(controller)
+	if survivor, ok := v.survivor(); ok && survivor == candidate {
+		return verdict.Unreachable[controller]
+	}
 	if verdict.Unreachable[candidate] != "" || 2*len(v.confirmed(controller, slices.Collect(maps.Keys(v)))) <= len(v) {
 		return ""
 	}
@@ -118,6 +163,8 @@ func (v Verdict) Evidence(id int32) string {
 		return fmt.Sprintf("disk errors in %d partitions (%s: %s)", len(h.Failed), first, h.Failed[first])
 	case h.DiskFull:
 		return DiskFull
+	case len(h.Full) > 0:
+		return "a log directory is full"
 	}
 	return ""
 }
@@ -136,6 +183,16 @@ func (v Verdict) SharedStall(id int32) bool {
 
 // DiskFull is the evidence against a broker that has no disk space left.
 const DiskFull = "the disk is full"
+
+// Full reports whether a broker has no disk space for a partition.
+func (v View) Full(id int32, partition fmt.Stringer) bool {
+	h := v[id]
+	if h.DiskFull || len(h.Full) == 0 {
+		return h.DiskFull
+	}
+	_, found := slices.BinarySearch(h.Full, partition.String())
+	return found
+}
 
 // DiskFault returns why a broker's disk cannot serve a partition, or "".
 func (v View) DiskFault(id int32, partition fmt.Stringer) string {

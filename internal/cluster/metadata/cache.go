@@ -158,6 +158,22 @@ func (c *Cache) Drop(t *Topic) bool {
 	return true
 }
 
+// Amend replaces partitions of a topic ahead of the controller's update, unless the
+// topic has been updated since t was looked up.
+func (c *Cache) Amend(t *Topic, partitions []*Partition) {
+	now := &Topic{Name: t.Name, ID: t.ID, FirstCount: t.FirstCount, Partitions: slices.Clone(t.Partitions)}
+	for _, p := range partitions {
+		if i, known := now.find(p.Index); known {
+			now.Partitions[i] = p
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.topics.CompareAndSwap(t.Name, t, now) {
+		c.notifyLocked()
+	}
+}
+
 func (c *Cache) notifyLocked() {
 	if c.mu.changed != nil {
 		close(c.mu.changed)

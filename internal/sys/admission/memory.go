@@ -35,9 +35,13 @@ type Claim struct {
 
 // Memory registers a budget of limit bytes.
 func (c *Controller) Memory(resource string, limit int64) *Memory {
+	return c.scopedMemory(resource, "", limit)
+}
+
+func (c *Controller) scopedMemory(resource, scope string, limit int64) *Memory {
 	m := &Memory{}
 	m.free.Store(limit)
-	m.Meter = c.Meter(resource, "", limit, func() (int64, int64) { return m.Used(), m.Waiting() })
+	m.Meter = c.Meter(resource, scope, limit, func() (int64, int64) { return m.Used(), m.Waiting() })
 	return m
 }
 
@@ -146,5 +150,18 @@ func (c *Claim) Release() {
 	if overdraft {
 		m.mu.overdraft = false
 	}
+	m.grantLocked()
+}
+
+// EndOverdraft passes the right to overdraw to the next waiter, although c keeps its
+// bytes. It is for a claim that another limit now bounds. c may be nil.
+func (c *Claim) EndOverdraft() {
+	if c == nil || !c.overdraft {
+		return
+	}
+	m := c.from
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	c.overdraft, m.mu.overdraft = false, false
 	m.grantLocked()
 }

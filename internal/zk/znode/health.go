@@ -25,6 +25,10 @@ type Health struct {
 	DiskFull bool `json:"disk_full,omitempty"`
 	// Failed has the I/O errors of single replicas, by topic-partition.
 	Failed map[string]string `json:"failed,omitempty"`
+	// Full lists the in-sync replicas in full log directories, sorted, unless DiskFull is set.
+	Full []string `json:"full,omitempty"`
+	// Contests lists the brokers whose evidence against this one it has read.
+	Contests []int32 `json:"contests,omitempty"`
 }
 
 // Unreachable is evidence against one registration of another broker.
@@ -32,6 +36,8 @@ type Unreachable struct {
 	Broker int32  `json:"broker"`
 	Epoch  int64  `json:"broker_epoch"`
 	Reason string `json:"reason"`
+	// Uncontested is set if the port is closed and the broker has not reacted to this evidence.
+	Uncontested bool `json:"uncontested,omitempty"`
 }
 
 // Encode returns the data of the znode. Equal reports encode equally.

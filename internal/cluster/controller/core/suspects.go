@@ -89,7 +89,7 @@ func (m *Machine) diskFault(id int32, p *partition) string {
 		return ""
 	case p == nil:
 		return m.health.verdict.View[id].DiskFault
-	case m.health.verdict.View[id].DiskFull && id != p.lead.Leader: // for a leader, see yield.go
+	case m.health.verdict.Full(id, p) && id != p.lead.Leader: // for a leader, see yield.go
 		return health.DiskFull
 	}
 	return m.health.verdict.DiskFault(id, p)
@@ -116,7 +116,7 @@ func (m *Machine) suspectsLast(ids []int32, p *partition) []int32 {
 // leader. The replica must also be able to hear of that from this controller.
 func (m *Machine) dependable(id int32, p *partition) bool {
 	v := m.health.verdict
-	return m.online(id, p) && m.judged(id) && m.suspected(id, p) == "" && !v.View[id].DiskSlow && !v.View[id].DiskFull &&
+	return m.online(id, p) && m.judged(id) && m.suspected(id, p) == "" && !v.View[id].DiskSlow && !v.Full(id, p) &&
 		v.Connected(id, m.cfg.BrokerID)
 }
 

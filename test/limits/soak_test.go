@@ -1,0 +1,12 @@
+//go:build soak
+
+package limits
+
+import (
+	"testing"
+	"time"
+)
+
+func TestMixedLoadForTenMinutes(t *testing.T) { runMix(t, 10*time.Minute, 1) }
+
+func TestMixedLoadWithTenTimesTheConnections(t *testing.T) { runMix(t, 2*time.Minute, 10) }
