@@ -1,5 +1,6 @@
 # Needs Go 1.26 and make; the targets fetch everything else.
 #   make run         build and start a broker on its embedded ZooKeeper; ARGS='...' adds arguments, UI= omits the web UI
+#   make run-cluster build and start three nodes that replicate topics and metadata
 #   make install     install under PREFIX (/usr/local), staged in DESTDIR if set
 #   make dist        tarballs, packages and images in dist/; PLATFORMS=linux/amd64 limits them
 #   make test-quick  the tests that need only Go
@@ -8,7 +9,7 @@
 #   make bench       compare with Kafka and other brokers, and rewrite docs/performance.md
 #   make soak        long random runs, every combination, and the cases' expectations checked against Kafka
 #   make fuzz        each fuzz target for a minute; FUZZ=10s changes that
-.PHONY: build run install uninstall dist check lint cross test test-quick bench soak fuzz
+.PHONY: build run run-cluster install uninstall dist check lint cross test test-quick bench soak fuzz
 SHELL := /bin/bash -o pipefail
 # With equal flags, all targets and all checkouts share the build cache.
 export CGO_ENABLED := 0
@@ -29,6 +30,9 @@ run: build
 	@ui='$(UI)'; if [ -n "$$ui" ] && ! ./bin/barnabas check-config $$ui $(ARGS) >/dev/null 2>&1; then \
 		ui=; echo "starting without the web UI: check-config rejects it with these arguments (see docs/ui.md)"; fi; \
 		exec ./bin/barnabas start $$ui $(ARGS)
+
+run-cluster: build
+	@exec packaging/run-cluster ./bin/barnabas $(ARGS)
 
 ROOT = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))
 COMPLETIONS := bash:bash-completion/completions/barnabas zsh:zsh/site-functions/_barnabas fish:fish/vendor_completions.d/barnabas.fish
@@ -56,6 +60,7 @@ check: lint cross
 	staticcheck=$$(go tool -n staticcheck) && cd packaging/build && go vet . && "$$staticcheck" .
 	staticcheck=$$(go tool -n staticcheck) && cd bench/headline && export GOOS=linux && go vet . && "$$staticcheck" .
 	bash -n bench/setup
+	bash -n packaging/run-cluster
 
 lint:
 	go test -count=1 ./internal/lint
@@ -120,7 +125,7 @@ bench: build
 bench-scale: FILES = scale partitions
 bench-failover: FILES = failover rebalance
 bench-groups: FILES = groups
-bench-zookeeper: FILES = keeper
+bench-zookeeper: FILES = keeper quorum
 bench-storage: FILES = storage latency
 bench-clients: FILES = tools
 bench-scale bench-failover bench-groups bench-zookeeper bench-storage bench-clients: build

@@ -1,6 +1,7 @@
 package barnabastest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,18 +35,28 @@ type Cluster struct {
 	zookeeper string
 	addrs     []string
 	nodes     []*node // by broker id
+	voters    int     // the first nodes; 0 with a separate ZooKeeper
+	orphans   []session
 }
 
 // node is what outlasts the restarts of a broker.
 type node struct {
-	config  *config.Broker
-	process *process // nil while the broker is down
+	config   *config.Broker
+	process  *process // nil while the broker is down
+	starting *startup // nil unless it waits for a majority of the voters
 
 	accepting sync.WaitGroup // the goroutines of the ports
 	ports     struct {
 		sync.Mutex
 		all []*port
 	}
+}
+
+// startup is a broker.Start in progress.
+type startup struct {
+	process *process
+	cancel  context.CancelFunc
+	result  chan error
 }
 
 // Start starts a cluster, and returns when every broker serves and the topics
@@ -63,17 +74,29 @@ func Start(tb testing.TB, options ...Option) *Cluster {
 	dir, err := os.MkdirTemp("", "barnabastest")
 	c.check("creating the data directory", err)
 	tb.Cleanup(func() { c.check("removing the data directory", os.RemoveAll(dir)) })
-	c.check("starting ZooKeeper", c.startZooKeeper())
+	for range o.brokers {
+		c.nodes = append(c.nodes, &node{})
+	}
+	if c.voters = o.voters; c.voters == 0 {
+		c.check("starting ZooKeeper", c.startZooKeeper())
+	}
 	tb.Cleanup(c.close)
+	quorum := make([]map[string]string, o.brokers)
+	if c.voters > 0 {
+		quorum = c.reserveVoterPorts(cmp.Or(o.properties["listeners"], defaultListeners))
+	}
 	for _, w := range o.warnings() {
 		c.logger.Warn("configuration warning", "warning", w.String())
 	}
-	for id := range o.brokers {
-		conf, err := o.brokerConfig(id, filepath.Join(dir, strconv.Itoa(id)), c.zookeeper)
+	for id, n := range c.nodes {
+		n.config, err = o.brokerConfig(id, filepath.Join(dir, strconv.Itoa(id)), c.zookeeper, quorum[id])
 		c.check("invalid property", err)
-		c.nodes = append(c.nodes, &node{config: conf})
-		c.start(id)
-		c.addrs = append(c.addrs, c.nodes[id].process.broker.Info().Advertised[0].Address())
+		if c.start(id); id >= c.voters-1 { // a new quorum needs all of its voters
+			c.awaitStarts()
+		}
+	}
+	for _, n := range c.nodes {
+		c.addrs = append(c.addrs, n.process.broker.Info().Advertised[0].Address())
 	}
 	c.settle()
 	c.createTopics(o)
@@ -85,7 +108,7 @@ func Start(tb testing.TB, options ...Option) *Cluster {
 func (c *Cluster) Addrs() []string { return slices.Clone(c.addrs) }
 
 // ZooKeeper returns the host:port of the cluster's ZooKeeper, which keeps running
-// while brokers are down.
+// while brokers are down. With [WithVoters] it lists each voter's, separated by commas.
 func (c *Cluster) ZooKeeper() string { return c.zookeeper }
 
 // Leader returns the id of the broker that leads a partition, or -1 if none does.
@@ -103,6 +126,7 @@ func (c *Cluster) Leader(topic string, partition int) int {
 func (c *Cluster) Stop(id int) {
 	c.tb.Helper()
 	if p := c.detach(id); p != nil {
+		c.orphan(p)
 		c.check(fmt.Sprint("stopping broker ", id), p.broker.Stop())
 		c.settle()
 	}
@@ -114,6 +138,7 @@ func (c *Cluster) Stop(id int) {
 func (c *Cluster) Kill(id int) {
 	c.tb.Helper()
 	if p := c.detach(id); p != nil {
+		c.orphan(p)
 		p.kill()
 		c.settle()
 	}
@@ -155,21 +180,48 @@ func (c *Cluster) startZooKeeper() error {
 	return nil
 }
 
+// start begins to start a broker; awaitStarts completes it.
 func (c *Cluster) start(id int) {
-	c.tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
+	ctx, cancel := context.WithCancel(context.Background())
 	n := c.nodes[id]
-	p := &process{node: n, zookeeper: c.zookeeper}
+	p := &process{node: n}
+	if c.voters == 0 {
+		p.zookeeper = c.zookeeper
+	}
 	p.mu.conns = map[*conn]struct{}{}
-	b, err := broker.Start(ctx, broker.Options{
-		// Not "broker": many lines use that key for a peer.
-		Config: n.config, Logger: slog.New(logHandler{c.logger.Handler(), p}).With("node", id),
-		FS: vfs.NewFaulty(scratchFS{vfs.OS}, p.beforeIO), Listen: p.listen, Dial: p.dial,
-		BootID: "barnabastest", // no test outlives the page cache
-	})
-	c.check(fmt.Sprint("starting broker ", id), err)
-	p.broker, n.process = b, p
+	s := &startup{p, cancel, make(chan error, 1)}
+	n.starting = s
+	go func() {
+		var err error
+		p.broker, err = broker.Start(ctx, broker.Options{
+			// Not "broker": many lines use that key for a peer.
+			Config: n.config, Logger: slog.New(logHandler{c.logger.Handler(), p}).With("node", id),
+			FS: vfs.NewFaulty(scratchFS{vfs.OS}, p.beforeIO), Listen: p.listen, Dial: p.dial,
+			BootID: "barnabastest", // no test outlives the page cache
+		})
+		s.result <- err
+	}()
+}
+
+func (c *Cluster) awaitStarts() {
+	c.tb.Helper()
+	for id, n := range c.nodes {
+		if n.starting != nil {
+			c.check(fmt.Sprint("starting broker ", id), n.awaitStart(timeout))
+		}
+	}
+}
+
+// awaitStart cancels the startup after limit.
+func (n *node) awaitStart(limit time.Duration) error {
+	s := n.starting
+	defer s.cancel()
+	defer time.AfterFunc(limit, s.cancel).Stop()
+	err := <-s.result
+	if n.starting = nil; err == nil {
+		n.process = s.process
+	}
+	return err
 }
 
 // detach takes a broker's process out of the cluster; nil if it is down.
@@ -177,6 +229,9 @@ func (c *Cluster) detach(id int) *process {
 	c.tb.Helper()
 	if id < 0 || id >= len(c.nodes) {
 		c.tb.Fatalf("barnabastest: there is no broker %d: the ids are 0 to %d", id, len(c.nodes)-1)
+	}
+	if n := c.nodes[id]; n.starting != nil {
+		_ = n.awaitStart(0) // it fails, unless it had completed
 	}
 	p := c.nodes[id].process
 	c.nodes[id].process = nil
@@ -244,6 +299,11 @@ func (c *Cluster) createTopics(o *options) {
 
 func (c *Cluster) settle() {
 	c.tb.Helper()
+	if !c.hasMajority() {
+		return
+	}
+	c.closeOrphans()
+	c.awaitStarts()
 	c.await("the brokers to agree on leaders and ISRs", c.settled)
 }
 

@@ -8,6 +8,7 @@
 //
 // The brokers are those of the barnabas command. They listen on free loopback
 // ports, keep their logs in a temporary directory, and share an
-// in-memory ZooKeeper. Everything ends with the test. The package changes no
+// in-memory ZooKeeper, or replicate one among themselves ([WithVoters]).
+// Everything ends with the test. The package changes no
 // process-wide state, so parallel tests can each have a cluster.
 package barnabastest

@@ -1,6 +1,7 @@
 package barnabastest
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -16,6 +17,7 @@ type Option func(*options)
 
 type options struct {
 	brokers      int
+	voters       int
 	topics       map[string]int // partitions by name
 	topicConfigs map[string]map[string]string
 	properties   map[string]string
@@ -25,6 +27,12 @@ type options struct {
 // WithBrokers starts n brokers, with the ids 0 to n-1. The default is one.
 // Topics are replicated to three brokers, or to all if there are fewer.
 func WithBrokers(n int) Option { return func(o *options) { o.brokers = n } }
+
+// WithVoters replicates ZooKeeper in the first n brokers, as process.roles=broker,controller
+// does, so that [Cluster.Kill] ends a voter too. There are at least n brokers. While a
+// majority of the voters is down, leaders and ISRs cannot change, so Stop, Kill and
+// Restart return without waiting for that.
+func WithVoters(n int) Option { return func(o *options) { o.voters = n } }
 
 // WithTopic creates a topic. Other topics are created on first use if the client
 // asks for that, as in Kafka.
@@ -65,6 +73,10 @@ func newOptions(list []Option) (*options, error) {
 	if o.brokers < 1 {
 		return nil, fmt.Errorf("WithBrokers(%d): a cluster needs at least one broker", o.brokers)
 	}
+	if o.voters < 0 {
+		return nil, fmt.Errorf("WithVoters(%d): the number must not be negative", o.voters)
+	}
+	o.brokers = max(o.brokers, o.voters)
 	for name, partitions := range o.topics {
 		if !topicName.MatchString(name) || name == "." || name == ".." {
 			return nil, fmt.Errorf("WithTopic(%q): a name has up to 249 ASCII letters, digits, '.', '_' and '-'", name)
@@ -86,13 +98,16 @@ func newOptions(list []Option) (*options, error) {
 	return o, nil
 }
 
-func (o *options) brokerConfig(id int, dir, zookeeper string) (*config.Broker, error) {
+const defaultListeners = "PLAINTEXT://127.0.0.1:0"
+
+// brokerConfig takes the properties of a node of a quorum, or nil.
+func (o *options) brokerConfig(id int, dir, zookeeper string, quorum map[string]string) (*config.Broker, error) {
 	replicas := strconv.Itoa(min(o.brokers, 3))
 	properties := map[string]string{
 		"broker.id":                                strconv.Itoa(id),
 		"log.dirs":                                 dir,
 		"zookeeper.connect":                        zookeeper,
-		"listeners":                                "PLAINTEXT://127.0.0.1:0",
+		"listeners":                                defaultListeners,
 		"default.replication.factor":               replicas,
 		"offsets.topic.replication.factor":         replicas,
 		"offsets.topic.num.partitions":             replicas,
@@ -103,6 +118,12 @@ func (o *options) brokerConfig(id int, dir, zookeeper string) (*config.Broker, e
 		"controlled.shutdown.retry.backoff.ms":     "100",
 	}
 	maps.Copy(properties, o.properties)
+	if quorum != nil {
+		maps.Copy(properties, quorum)
+		const protocols = "listener.security.protocol.map"
+		properties[protocols] = controllerListener + ":PLAINTEXT," +
+			cmp.Or(properties[protocols], "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL")
+	}
 	return config.NewBroker(properties) // unlike Load, it ignores KAFKA_OPTS
 }
 

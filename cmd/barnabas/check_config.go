@@ -97,7 +97,15 @@ func (v verdict) printText(out io.Writer) {
 		for _, dir := range c.LogDirs() {
 			row("log dir", dir)
 		}
+		if q := c.Quorum(); q != nil {
+			for _, l := range q.Listeners {
+				row("controller", l)
+			}
+			row("voters", q)
+		}
 		switch {
+		case c.BrokerOnly():
+			row("ZooKeeper", "embedded in the voters")
 		case c.KRaft():
 			row("ZooKeeper", "embedded in place of the KRaft controller, data in "+c.String("keeper.dir"))
 		case c.EmbeddedKeeper():
@@ -109,6 +117,9 @@ func (v verdict) printText(out io.Writer) {
 	if c := v.Cluster; c != nil && c.ID != "" {
 		row("cluster", fmt.Sprintf("%s, brokers %v, controller %d, %d topics, %d partitions, ZooKeeper version %s",
 			c.ID, c.Brokers, c.Controller, c.Topics, c.Partitions, c.ZooKeeperVersion))
+	}
+	if c := v.Cluster; c != nil && c.Quorum != nil {
+		row("quorum", c.Quorum)
 	}
 	for _, f := range v.NoEffect {
 		f.Message = f.Key + ": " + f.Message

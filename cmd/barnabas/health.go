@@ -36,6 +36,9 @@ health check. For readiness and in-sync state use /readyz of http.listen.`,
 				return err
 			}
 			listeners := report.Config.Listeners()
+			if report.Config.ControllerOnly() {
+				listeners = report.Config.Quorum().Listeners
+			}
 			l := listeners[max(0, slices.IndexFunc(listeners, func(l config.Listener) bool { return !usesTLS(l) }))]
 			if err := probe(l); err != nil {
 				return fmt.Errorf("listener %s does not respond: %w", l, err)

@@ -27,7 +27,8 @@ func startCommand() *cobra.Command {
 
 If zookeeper.connect is unset, the broker runs an embedded ZooKeeper at
 keeper.listen (127.0.0.1:2181) and stores its data under ./barnabas-data. A
-single-node KRaft configuration also runs on the embedded ZooKeeper.
+KRaft configuration also runs on the embedded ZooKeeper, which the nodes with the
+role controller replicate; see docs/cluster.md.
 
 SIGTERM, SIGINT or SIGHUP starts a controlled shutdown; a second SIGTERM or
 SIGINT exits at once.`,
@@ -70,8 +71,11 @@ func loadConfig(in preflight.Input, logger *slog.Logger) (*preflight.Report, err
 		}
 		logger.Warn("some properties have no effect; check-config gives the reasons", "properties", strings.Join(keys, ","))
 	}
-	if c := report.Config; c.KRaft() {
-		logger.Info("single-node KRaft configuration: the embedded ZooKeeper replaces the controller, whose listener is not opened", "keeper_dir", c.String("keeper.dir"))
+	switch c := report.Config; {
+	case c.KRaft() && c.OwnsKeeper():
+		logger.Info("single-node KRaft configuration: the embedded ZooKeeper replaces the controller", "keeper_dir", c.String("keeper.dir"))
+	case c.KRaft():
+		logger.Info("KRaft configuration: the embedded ZooKeeper replaces the controllers", "roles", strings.Join(c.List("process.roles"), ","), "voters", c.Quorum().String())
 	}
 	return report, nil
 }
@@ -122,7 +126,11 @@ func start(in preflight.Input, logs logFlags, out io.Writer) error {
 // greet says where the broker listens, what it tells clients, and what to type
 // next.
 func greet(out io.Writer, info broker.Info, uiURL string) {
-	fmt.Fprintf(out, "barnabas: broker %d of cluster %s is ready\n", info.ID, info.ClusterID)
+	if len(info.Listeners) == 0 {
+		fmt.Fprintf(out, "barnabas: controller %d is ready\n", info.ID)
+	} else {
+		fmt.Fprintf(out, "barnabas: broker %d of cluster %s is ready\n", info.ID, info.ClusterID)
+	}
 	for _, l := range info.Listeners {
 		fmt.Fprintf(out, "  listens on        %s\n", l)
 		for _, advertised := range info.Advertised {
@@ -130,6 +138,9 @@ func greet(out io.Writer, info broker.Info, uiURL string) {
 				fmt.Fprintf(out, "  tells clients     %s\n", advertised)
 			}
 		}
+	}
+	for _, l := range info.Controllers {
+		fmt.Fprintf(out, "  other nodes use   %s\n", l)
 	}
 	if info.Keeper != "" {
 		fmt.Fprintf(out, "  ZooKeeper inside  %s\n", info.Keeper)

@@ -14,7 +14,7 @@ import (
 // loadReport is preflight.Load with the findings on the web UI, which is no part of the broker.
 func loadReport(in preflight.Input) *preflight.Report {
 	r := preflight.Load(in)
-	if len(r.Errors) > 0 {
+	if len(r.Errors) > 0 || r.Config.ControllerOnly() {
 		return r
 	}
 	switch warning, err := ui.CheckBroker(r.Config); {
@@ -28,7 +28,7 @@ func loadReport(in preflight.Input) *preflight.Report {
 
 // probeUIPort fails before the broker joins the cluster if the UI's port is taken.
 func probeUIPort(c *config.Broker) error {
-	if c.String("ui.listen") == "" {
+	if c.String("ui.listen") == "" || c.ControllerOnly() {
 		return nil
 	}
 	probe, err := net.Listen("tcp", c.String("ui.listen"))
@@ -40,6 +40,9 @@ func probeUIPort(c *config.Broker) error {
 
 // startUI serves ui.listen. url is empty if that is unset.
 func startUI(c *config.Broker, b *broker.Broker, logger *slog.Logger) (url string, stop func(), err error) {
+	if c.ControllerOnly() {
+		return "", func() {}, nil
+	}
 	info := b.Info()
 	options, err := ui.FromBroker(c, info.Advertised, info.Keeper)
 	if options == nil {

@@ -13,7 +13,9 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/java/properties"
 	"barnabas/internal/security/zkauth"
+	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/keeper"
+	"barnabas/internal/zk/quorum"
 
 	"github.com/spf13/cobra"
 )
@@ -26,15 +28,17 @@ type zookeeperFlags struct {
 	options                               keeper.Options
 	ttl                                   bool
 	logs                                  logFlags
+	ensemble                              ensembleFlags
 }
 
 func zookeeperCommand() *cobra.Command {
 	var f zookeeperFlags
 	cmd := &cobra.Command{
 		Use:   "zookeeper",
-		Short: "Run a standalone ZooKeeper server",
-		Long: `Run a standalone ZooKeeper server, for Kafka brokers and their tools.
-Every write is fsynced before it is acknowledged. The files have Apache
+		Short: "Run a ZooKeeper server, standalone or in an ensemble",
+		Long: `Run a ZooKeeper server, for Kafka brokers and their tools. With --id and
+--voters it is a member of an ensemble: see docs/operations/quorum.md. Every
+write is fsynced before it is acknowledged. A standalone server's files have Apache
 ZooKeeper's format: see "export" and "import". SASL users come from the
 section Server of the JAAS file named in KAFKA_OPTS.`,
 		Args: cobra.NoArgs,
@@ -59,6 +63,7 @@ section Server of the JAAS file named in KAFKA_OPTS.`,
 	flags.StringVar(&f.sslKeyStore, "ssl-keystore-location", "", "key store: JKS, PKCS12 or PEM (ssl.keyStore.location)")
 	flags.StringVar(&f.sslTrustStore, "ssl-truststore-location", "", "trust store; if set, clients must present a certificate (ssl.trustStore.location)")
 	flags.StringVar(&f.securityConfig, "security-config", "", "zookeeper.properties to read store passwords and authentication settings from")
+	f.ensemble.add(cmd)
 	f.logs.add(cmd)
 	cmd.AddCommand(exportCommand(), importCommand())
 	return cmd
@@ -91,10 +96,10 @@ func (f *zookeeperFlags) run() error {
 	if os.Getenv("GOGC") != "" {
 		debug.SetGCPercent(gcPercent)
 	}
-	server, err := keeper.Open(f.options)
+	server, failed, err := f.ensemble.open(f.options, system)
 	debug.SetGCPercent(gcPercent)
 	if err != nil {
-		return fmt.Errorf("%s: %w", f.dir, err)
+		return err
 	}
 	go debug.FreeOSMemory() // replaying a long log leaves garbage; ends by itself
 	var serve []func() error
@@ -127,6 +132,7 @@ func (f *zookeeperFlags) run() error {
 	}
 	select {
 	case <-ctx.Done():
+	case err = <-failed:
 	case err = <-served:
 		serve = serve[1:]
 	}
@@ -150,12 +156,17 @@ func exportCommand() *cobra.Command {
 		Long: `Write the data of the embedded ZooKeeper, which must be stopped, as a snapshot
 for Apache ZooKeeper 3.5 to 3.9: the same tree, Stats, ACLs and zxids. Open
 sessions expire there, with their ephemeral nodes. Copy the export to every
-server of an ensemble before starting any of them.
+server of an ensemble before starting any of them. Of a quorum, stop all voters
+and export the one that "metadata-quorum inspect" shows to be the newest.
 
 ` + consumerProtocolNote,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			m, err := keeper.Export(dir, to)
+			export := keeper.Export
+			if quorum.IsDir(vfs.OS, dir) {
+				export = quorum.Export
+			}
+			m, err := export(dir, to)
 			if err == nil {
 				fmt.Fprintln(os.Stderr, consumerProtocolNote)
 			}

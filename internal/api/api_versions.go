@@ -63,6 +63,9 @@ func handleAPIVersions(b *Broker, q *Request) {
 		q.Conn.SASL.VersionsAsked()
 	}
 	for _, a := range All() {
+		if b.Quorum == nil && aboutQuorum(a.Key) {
+			continue
+		}
 		newest := a.Max
 		if a.Key == int16(kmsg.ConsumerGroupHeartbeat) && !b.Config.Load().Consumers() {
 			newest = 0 // as listed by Kafka 3.9.1, which also rejects the requests

@@ -92,6 +92,8 @@ type Broker struct {
 	Balancer Balancer
 	// Controlled applies the active controller's requests.
 	Controlled Controlled
+	// Quorum serves the requests about the voters. It is nil without process.roles.
+	Quorum Quorum
 	// ProducerIDs assigns producer ids.
 	ProducerIDs *producers.IDs
 	// RackAware reports whether consumers are sent to a replica in their rack

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"log/slog"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -146,7 +147,7 @@ func TestAPIVersionsFromTheFuture(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 	r := call[*kmsg.ApiVersionsResponse](t, b, 0, kmsg.NewPtrApiVersionsRequest())
-	if len(r.ApiKeys) != len(All()) || r.ErrorCode != 0 {
+	if len(r.ApiKeys) != len(slices.DeleteFunc(All(), func(a *API) bool { return aboutQuorum(a.Key) })) || r.ErrorCode != 0 {
 		t.Errorf("%+v", r)
 	}
 	for name, ok := range map[string]bool{"x": true, "a-b.c": true, "": false, "-a": false, "a-": false, "a b": false, "a_b": false, "é": false} {

@@ -23,7 +23,7 @@ func (b *Broker) shareResources(context.Context) error {
 	if c.String("ui.listen") != "" {
 		httpPorts++
 	}
-	b.descriptors = admission.ShareDescriptors(admission.DescriptorLimit(), c.EmbeddedKeeper(), httpPorts)
+	b.descriptors = admission.ShareDescriptors(admission.DescriptorLimit(), c.EmbeddedKeeper() && !c.BrokerOnly(), httpPorts)
 	b.admission = admission.New(b.log)
 	return nil
 }

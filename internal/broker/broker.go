@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/cluster/health"
 	"barnabas/internal/cluster/membership"
 	"barnabas/internal/cluster/metadata"
+	"barnabas/internal/cluster/voters"
 	"barnabas/internal/config"
 	"barnabas/internal/coordinator/markers"
 	"barnabas/internal/coordinator/producers"
@@ -31,7 +32,6 @@ import (
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/vfs"
-	"barnabas/internal/zk/keeper"
 	"barnabas/internal/zk/zookeeper"
 )
 
@@ -84,6 +84,9 @@ type Info struct {
 	Advertised []config.Listener // the addresses given to clients
 	Keeper     string            // host:port of the embedded ZooKeeper; "" if there is none or it has no listener
 	LogDirs    []string          // those that are online
+	// Controllers are the bound controller listeners. A node with process.roles=controller
+	// has only these, ID and Keeper.
+	Controllers []config.Listener
 }
 
 // Broker is a running broker. Stop must be called.
@@ -104,7 +107,7 @@ type Broker struct {
 	disks       *admission.Disks // fs, with bounded calls per log directory
 	descriptors admission.Descriptors
 
-	keeper   *keeper.Server // nil with an ensemble
+	voters   *voters.Service // the embedded ZooKeeper; nil with an ensemble
 	member   *membership.Member
 	zk       *zookeeper.Client
 	storage  *storage.Manager
@@ -144,7 +147,9 @@ type Broker struct {
 	// closers undo startup, in reverse order. Start owns them, then Stop.
 	closers []closer
 
-	failed chan error // the first fatal error
+	failed     chan error              // the first fatal error
+	abortStart context.CancelCauseFunc // ends a startup that waits for ZooKeeper
+	httpOpen   bool                    // owned by Start
 }
 
 type closer struct {
@@ -162,14 +167,22 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	b.secure()
 	steps := []func(context.Context) error{
-		b.loadMetricsRules, b.shareResources, b.openKeeper, b.connect, b.identify, b.readDynamicConfig, b.bind, b.loadACLs, b.loadQuotas,
+		b.loadMetricsRules, b.shareResources, b.openKeeper, b.awaitQuorum, b.connect, b.identify, b.readDynamicConfig, b.bind, b.loadACLs, b.loadQuotas,
 		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.loadFeatures, b.register, b.startController, b.createUsers, b.confirmAccess,
 		b.serve, b.startMonitor, b.createTopics, b.attachMetrics,
 	}
+	if o.Config.ControllerOnly() {
+		steps = b.voterSteps()
+	}
+	starting, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	b.abortStart = abort
 	for _, step := range steps {
-		if err := step(ctx); err != nil {
+		if err := step(starting); err != nil {
 			if ctx.Err() != nil {
 				err = ErrStopped
+			} else if starting.Err() != nil {
+				err = context.Cause(starting)
 			}
 			if closing := b.closeAll(false); closing != nil {
 				err = errors.Join(err, closing)
@@ -183,7 +196,9 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 // Info describes the broker.
 func (b *Broker) Info() Info {
 	info := b.info
-	info.Listeners, info.Advertised = b.listeners.Bound(), b.listeners.Advertised()
+	if b.listeners != nil {
+		info.Listeners, info.Advertised = b.listeners.Bound(), b.listeners.Advertised()
+	}
 	return info
 }
 
@@ -199,10 +214,12 @@ func (b *Broker) fail(err error) {
 
 // Stop shuts the broker down cleanly: the controller moves leadership away,
 // connections are closed, logs are fsynced, checkpoints and the clean shutdown marker
-// are written, and the ZooKeeper session is closed.
+// are written, the ZooKeeper session is closed, and a voter hands over Raft leadership.
 func (b *Broker) Stop() error {
 	b.metrics.SetState(metrics.PendingControlledShutdown)
-	b.replicas.Leave()
+	if b.replicas != nil {
+		b.replicas.Leave()
+	}
 	b.controlledShutdown()
 	err := b.closeAll(true)
 	b.log.Info("shutdown complete", "uptime", time.Since(b.started).Round(time.Millisecond))

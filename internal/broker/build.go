@@ -182,6 +182,7 @@ func (b *Broker) serve(ctx context.Context) error {
 		Controller:        b.controller,
 		Services:          b.controller,
 		Balancer:          b.startBalancer(),
+		Quorum:            b.quorum(),
 		Controlled:        local{b},
 		Replicas:          b.replicas,
 		Groups:            b.groups,

@@ -5,34 +5,32 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
-	"path/filepath"
+	"sync"
 	"time"
 
+	"barnabas/internal/cluster/voters"
 	"barnabas/internal/config"
 	"barnabas/internal/security/zkauth"
+	"barnabas/internal/storage"
 	"barnabas/internal/zk/keeper"
 )
 
-// openKeeper starts the embedded ZooKeeper when no ensemble is configured.
+// openKeeper starts the embedded ZooKeeper when no ensemble is configured. A voter thus
+// votes before its logs are recovered, and until they are closed.
 func (b *Broker) openKeeper(context.Context) error {
 	c := b.config.Load()
 	if !c.EmbeddedKeeper() {
 		return nil
 	}
-	dir := c.String("keeper.dir")
 	o, secure, err := zkauth.Embedded(c)
 	if err != nil {
 		return err
 	}
-	o.Dir, o.FS, o.Logger = dir, b.fs, b.log.With("part", "keeper")
+	o.Dir, o.FS, o.Logger = c.String("keeper.dir"), b.fs, b.log.With("part", "keeper")
 	o.MaxConnections, o.MaxSessionTimeout = b.descriptors.Keeper, max(40*time.Second, sessionTimeout(c))
-	o.Admission, o.MaxMemory = b.admission, keeperMemory()
-	k, err := keeper.Open(o)
-	if err != nil {
-		return fmt.Errorf("keeper.dir %s: %w", absolute(dir), err)
+	if err := b.openVoters(c, o); err != nil || c.BrokerOnly() {
+		return err
 	}
-	b.keeper = k
-	b.onClose("keeper", k.Close)
 	if listen := c.String("keeper.listen"); listen != "" {
 		socket, err := b.listen("tcp", listen)
 		if err != nil {
@@ -54,12 +52,42 @@ func (b *Broker) openKeeper(context.Context) error {
 	return nil
 }
 
+func (b *Broker) openVoters(c *config.Broker, k keeper.Options) (err error) {
+	o := voters.Options{Config: c, Keeper: k, NewClusterID: b.bootstrap.ClusterID, MaxConnections: max(b.descriptors.Keeper, minPeerConnections),
+		Listen: b.listen, Dial: b.dial, Logger: b.log.With("part", "quorum")}
+	if c.KRaft() {
+		stored, err := storage.ReadIdentity(b.fs, c.LogDirs())
+		if err != nil {
+			return err
+		}
+		o.StoredClusterID = stored.ClusterID
+	}
+	if b.voters, err = voters.Open(o); err != nil {
+		return err
+	}
+	b.info.Controllers = b.voters.Listeners()
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		select {
+		case err := <-b.voters.Failed():
+			b.fail(err)
+			b.abortStart(err)
+		case <-b.ctx.Done():
+		}
+	})
+	b.onClose("keeper", func() error { watching.Wait(); return b.voters.Close() })
+	return nil
+}
+
+// minPeerConnections keeps a low open file limit from breaking the quorum.
+const minPeerConnections = 64
+
 // serveKeeper serves the embedded ZooKeeper at a socket until the broker stops,
 // over TLS if secure is not nil.
 func (b *Broker) serveKeeper(socket net.Listener, secure *tls.Config) {
-	serve := b.keeper.Serve
+	serve := b.voters.Local().Serve
 	if secure != nil {
-		serve = func(l net.Listener) error { return b.keeper.ServeTLS(l, secure) }
+		serve = func(l net.Listener) error { return b.voters.Local().ServeTLS(l, secure) }
 	}
 	served := make(chan struct{})
 	go func() {
@@ -73,13 +101,6 @@ func (b *Broker) serveKeeper(socket net.Listener, secure *tls.Config) {
 		<-served
 		return err
 	})
-}
-
-func absolute(path string) string {
-	if a, err := filepath.Abs(path); err == nil {
-		return a
-	}
-	return path
 }
 
 func sessionTimeout(c *config.Broker) time.Duration {

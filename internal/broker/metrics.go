@@ -17,6 +17,15 @@ func (b *Broker) loadMetricsRules(context.Context) (err error) {
 // during a long recovery.
 func (b *Broker) serveHTTP(context.Context) error {
 	b.metrics.SetState(metrics.Recovery)
+	return b.openHTTP()
+}
+
+func (b *Broker) openHTTP() error {
+	if b.httpOpen {
+		return nil
+	}
+	b.httpOpen = true
+	b.metrics.SetVoters(b.voters)
 	b.onClose("HTTP endpoints", b.metrics.Close)
 	return b.metrics.Start(b.listen, b.admission)
 }
@@ -24,7 +33,7 @@ func (b *Broker) serveHTTP(context.Context) error {
 // attachMetrics is the last step of startup, and so the first to be undone.
 func (b *Broker) attachMetrics(context.Context) error {
 	b.metrics.Attach(&metrics.Sources{
-		API: b.api, Server: b.server, Controller: b.controller, ZooKeeper: b.zk, Keeper: b.keeper,
+		API: b.api, Server: b.server, Controller: b.controller, ZooKeeper: b.zk,
 		Configs: b.configs, Security: b.security, Peers: b.peers, Health: b.health, Registered: b.member.Registered, Admission: b.admission,
 	})
 	b.onClose("metrics", func() error { b.metrics.Detach(); return nil })

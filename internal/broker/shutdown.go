@@ -2,26 +2,25 @@ package broker
 
 import (
 	"context"
+	"sync"
 	"time"
 )
 
 // controlledShutdown asks the active controller to move leadership away from this
 // broker, until it leads nothing or controlled.shutdown.max.retries is reached
 // (KafkaServer.controlledShutdown). It is best effort: shutdown continues whatever the
-// outcome. Leadership cannot move without ZooKeeper, so a disconnected broker makes
-// one short attempt, in case only its own connection is lost.
+// outcome. Leadership cannot move without ZooKeeper, so a disconnected broker soon
+// gives up. The last nodes of a full shutdown have no quorum.
 func (b *Broker) controlledShutdown() {
 	c := b.config.Load()
 	if b.server == nil || !c.Bool("controlled.shutdown.enable") || len(b.metadata.Cluster().Brokers) < 2 {
 		return
 	}
 	began := time.Now()
-	for tries := c.Int("controlled.shutdown.max.retries"); tries > 0; tries-- {
-		limit := c.Duration("controller.socket.timeout.ms")
-		if !b.zk.Connected() {
-			tries, limit = 1, min(limit, withoutZooKeeper)
-		}
-		ctx, cancel := context.WithTimeout(context.Background(), limit)
+	connected, stop := b.whileConnected()
+	defer stop()
+	for tries := c.Int("controlled.shutdown.max.retries"); tries > 0 && connected.Err() == nil; tries-- {
+		ctx, cancel := context.WithTimeout(connected, c.Duration("controller.socket.timeout.ms"))
 		rest, err := b.peers.ControlledShutdown(ctx)
 		cancel()
 		switch {
@@ -34,7 +33,7 @@ func (b *Broker) controlledShutdown() {
 			b.log.Warn("controlled shutdown incomplete; this broker still leads partitions", "partitions", rest, "retries_left", tries-1)
 		}
 		if tries > 1 {
-			b.waitForOtherController(c.Duration("controlled.shutdown.retry.backoff.ms"))
+			b.waitForOtherController(connected, c.Duration("controlled.shutdown.retry.backoff.ms"))
 		}
 	}
 }
@@ -43,9 +42,32 @@ func (b *Broker) controlledShutdown() {
 // no connection to ZooKeeper.
 const withoutZooKeeper = 2 * time.Second
 
+// whileConnected returns a context that ends once the broker has been disconnected
+// from ZooKeeper for withoutZooKeeper.
+func (b *Broker) whileConnected() (ctx context.Context, stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		defer cancel()
+		tick := time.NewTicker(withoutZooKeeper / 20)
+		defer tick.Stop()
+		for last := time.Now(); time.Since(last) < withoutZooKeeper; {
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick.C:
+			}
+			if b.zk.Connected() {
+				last = time.Now()
+			}
+		}
+	})
+	return ctx, func() { cancel(); watching.Wait() }
+}
+
 // waitForOtherController waits before a retry, or until the controller changes.
-func (b *Broker) waitForOtherController(most time.Duration) {
-	ctx, cancel := context.WithTimeout(context.Background(), most)
+func (b *Broker) waitForOtherController(ctx context.Context, most time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
 	before := b.metadata.Cluster().ControllerID
 	b.metadata.WaitFor(func() bool { return b.metadata.Cluster().ControllerID != before }, ctx.Done())

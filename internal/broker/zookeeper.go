@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"strings"
+	"time"
 
 	"barnabas/internal/config"
 	"barnabas/internal/security"
@@ -34,11 +36,18 @@ func ZooKeeperOptions(c *config.Broker) (zookeeper.Options, error) {
 	return o, nil
 }
 
+// voterConnectTimeout is when a broker-only node gives up on one voter and tries the
+// next. A voter holds the connection during an election, which takes less.
+const voterConnectTimeout = 3 * time.Second
+
 // zkOptions describes the connection to the ensemble or the embedded server.
 func (b *Broker) zkOptions(c *config.Broker) (o zookeeper.Options, err error) {
-	if b.keeper != nil {
-		o = zookeeper.Options{Connect: cmp.Or(b.info.Keeper, "embedded:0"), SessionTimeout: sessionTimeout(c), Standalone: true} // Connect is only logged
-		err = zkauth.ConnectEmbedded(c, b.keeper, &o)
+	if b.voters != nil {
+		o = zookeeper.Options{Connect: cmp.Or(b.info.Keeper, "embedded:0"), SessionTimeout: sessionTimeout(c), Standalone: b.voters.Standalone()} // Connect is only logged
+		if c.BrokerOnly() {
+			o.Connect, o.ConnectTimeout = strings.Join(c.Quorum().Addresses(), ","), voterConnectTimeout
+		}
+		err = zkauth.ConnectEmbedded(c, b.voters.DialAsOwner, &o)
 	} else {
 		o, err = ZooKeeperOptions(c)
 		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return b.dial(ctx, "tcp", addr) }

@@ -28,6 +28,7 @@ var readThrough = map[string]string{
 	"Listeners":            "listeners listener.security.protocol.map host.name port process.roles controller.listener.names",
 	"LogDirs":              "log.dir log.dirs",
 	"MaxReauth":            "connections.max.reauth.ms",
+	"Quorum":               "controller.quorum.bootstrap.servers controller.quorum.voters controller.listener.allow.unauthenticated metadata.log.dir sasl.mechanism.controller.protocol",
 	"ReencodePasswords":    "password.encoder.old.secret",
 	"SuperUsers":           "super.users",
 	"TokenSecret":          "delegation.token.master.key delegation.token.secret.key",
@@ -38,8 +39,6 @@ var readThrough = map[string]string{
 var constraints = map[string]string{
 	"authorizer.zookeeper.url":                 "other authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
 	"broker.id.generation.enable":              "false broker.id=-1",
-	"controller.quorum.bootstrap.servers":      "a:1 process.roles=broker,controller",
-	"controller.quorum.voters":                 "9@a:1 process.roles=broker,controller",
 	"group.consumer.max.heartbeat.interval.ms": "1",
 	"group.consumer.max.session.timeout.ms":    "1",
 	"group.consumer.min.heartbeat.interval.ms": "9000",

@@ -26,6 +26,7 @@ type Broker struct {
 	id            int32
 	ibp           IBP
 	zookeeper     Connect
+	quorum        *Quorum
 	visibleTopics *regexp.Regexp
 	listeners     []Listener
 	advertised    []Listener
@@ -186,8 +187,8 @@ func splitList(s string) []string {
 // IBP returns inter.broker.protocol.version.
 func (b *Broker) IBP() IBP { return b.ibp }
 
-// EmbeddedKeeper reports whether zookeeper.connect is unset, so that the
-// broker runs its own ZooKeeper server.
+// EmbeddedKeeper reports whether zookeeper.connect is unset, so that ZooKeeper
+// runs in this node or in the voters of its quorum. See [Broker.OwnsKeeper].
 func (b *Broker) EmbeddedKeeper() bool { return len(b.zookeeper.Servers) == 0 }
 
 // ZooKeeper returns the parsed zookeeper.connect.

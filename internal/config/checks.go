@@ -50,6 +50,9 @@ func (b *Broker) deriveVersion(p *problems) {
 
 func (b *Broker) deriveListeners(p *problems) {
 	b.protocols = parseProtocolMap(p, b.String("listener.security.protocol.map"))
+	if b.ControllerOnly() {
+		return
+	}
 	b.listeners = parseListeners(p, "listeners", b.String("listeners"), b.protocols, true)
 	advertisedKey := "listeners"
 	b.advertised = b.listeners

@@ -74,7 +74,7 @@ var securityDefinitions = []Definition{
 	def("sasl.login.retry.backoff.ms", TypeLong, "100", anything, Low, ReadOnly,
 		"The initial backoff between OAuth token requests."),
 	def("sasl.mechanism.controller.protocol", TypeString, "GSSAPI", anything, High, ReadOnly,
-		"KRaft only: the SASL mechanism towards controllers.").unused(),
+		"With process.roles: the SASL mechanism that a node uses on the controller listener."),
 	def("sasl.mechanism.inter.broker.protocol", TypeString, "GSSAPI", anything, Medium, PerBroker,
 		"The SASL mechanism for inter-broker connections."),
 	def("sasl.oauthbearer.clock.skew.seconds", TypeInt, "30", anything, Low, ReadOnly,

@@ -43,7 +43,6 @@ var unusedDefinitions = []Definition{
 	def("log.dir.failure.timeout.ms", TypeLong, "30000", atLeast(1), Low, ReadOnly, kraftOnly).unused(),
 	def("log.local.retention.bytes", TypeLong, "-2", atLeast(-2), Medium, ClusterWide, noTieredStorage).unused(),
 	def("log.local.retention.ms", TypeLong, "-2", atLeast(-2), Medium, ClusterWide, noTieredStorage).unused(),
-	def("metadata.log.dir", TypeString, null, anything, High, ReadOnly, kraftOnly).unused(),
 	def("metadata.log.max.record.bytes.between.snapshots", TypeLong, "20971520", atLeast(1), High, ReadOnly, kraftOnly).unused(),
 	def("metadata.log.max.snapshot.interval.ms", TypeLong, "3600000", atLeast(0), High, ReadOnly, kraftOnly).unused(),
 	def("metadata.log.segment.bytes", TypeInt, "1073741824", atLeast(12), High, ReadOnly, kraftOnly).unused(),

@@ -1,8 +1,8 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,17 +10,33 @@ import (
 	"strings"
 )
 
-// The properties that identify a single-node KRaft configuration.
+// The properties of a KRaft configuration, which runs on the embedded ZooKeeper.
 var kraftDefinitions = []Definition{
-	def("controller.listener.names", TypeString, null, anything, High, ReadOnly,
-		"With process.roles: the controller's listeners, which are not opened."),
-	def("controller.quorum.bootstrap.servers", TypeList, "", nonEmptyList, High, ReadOnly,
-		"With process.roles and without voters: must name only this node."),
-	def("controller.quorum.voters", TypeList, "", nonEmptyList, High, ReadOnly,
-		"With process.roles: must name only this node."),
+	def(AllowUnauthenticated, TypeBoolean, "false", anything, Medium, ReadOnly,
+		"Lets a sole voter open a controller listener without authentication although its clients are restricted. Whoever reaches that port can change all metadata.").ours(),
+	def(controllerListeners, TypeString, null, anything, High, ReadOnly,
+		"With process.roles: the listeners of the quorum. Nodes connect to each other on the first."),
+	def(quorumBootstrap, TypeList, "", nonEmptyList, High, ReadOnly,
+		"With process.roles, in place of controller.quorum.voters: host:port of every voter."),
+	def(quorumVoters, TypeList, "", nonEmptyList, High, ReadOnly,
+		"With process.roles: id@host:port of every voter."),
+	def(metadataLogDir, TypeString, null, anything, High, ReadOnly,
+		"With process.roles: the parent of the default keeper.dir, unless the first log directory already holds one."),
 	def("process.roles", TypeList, "", oneOf("broker", "controller"), High, ReadOnly,
-		"broker,controller selects a single-node KRaft configuration, which runs on the embedded ZooKeeper; other values are rejected."),
+		"broker serves clients; controller is a voter of the embedded ZooKeeper's quorum. A node may have both."),
 }
+
+// AllowUnauthenticated is the property that opens a sole voter's unauthenticated
+// controller listener.
+const AllowUnauthenticated = "controller.listener.allow.unauthenticated"
+
+const (
+	controllerListeners = "controller.listener.names"
+	quorumBootstrap     = "controller.quorum.bootstrap.servers"
+	quorumVoters        = "controller.quorum.voters"
+	metadataLogDir      = "metadata.log.dir"
+	controllerMechanism = "sasl.mechanism.controller.protocol"
+)
 
 // KeeperSubdirectory holds the embedded ZooKeeper's data when it must be on the
 // volume of the first log directory. No partition can have this name.
@@ -34,12 +50,32 @@ const rebalanceProtocols = "group.coordinator.rebalance.protocols"
 // ignoredByKRaft are the keys that Kafka ignores once process.roles is set.
 var ignoredByKRaft = []string{"zookeeper.connect", "zookeeper.set.acl", "inter.broker.protocol.version", "reserved.broker.max.id", "broker.id.generation.enable"}
 
-// KRaft reports whether the properties describe a single KRaft node, which the
-// embedded ZooKeeper stands in for.
+// KRaft reports whether the properties describe a KRaft node. The embedded
+// ZooKeeper stands in for its controllers.
 func (b *Broker) KRaft() bool { return trim(b.static["process.roles"]) != "" }
 
-// adaptKRaft removes from the effective properties what only KRaft's controller
-// would use, and returns the defaults that go with the rest.
+func (b *Broker) hasRole(role string) bool {
+	return slices.Contains(splitList(b.static["process.roles"]), role)
+}
+
+// ControllerOnly reports whether the node is a voter and no broker. It has no
+// [Broker.Listeners].
+func (b *Broker) ControllerOnly() bool { return b.hasRole("controller") && !b.hasRole("broker") }
+
+// BrokerOnly reports whether the embedded ZooKeeper runs on other nodes only.
+func (b *Broker) BrokerOnly() bool { return b.hasRole("broker") && !b.hasRole("controller") }
+
+// OwnsKeeper reports whether the embedded ZooKeeper runs in this broker and
+// nowhere else.
+func (b *Broker) OwnsKeeper() bool {
+	if !b.KRaft() {
+		return b.EmbeddedKeeper()
+	}
+	return b.hasRole("broker") && b.isSoleVoter()
+}
+
+// adaptKRaft removes from the effective properties what only the quorum uses,
+// and returns the defaults that go with the rest.
 func (b *Broker) adaptKRaft() (defaults map[string]string) {
 	for _, key := range ignoredByKRaft {
 		delete(b.set, key)
@@ -50,13 +86,48 @@ func (b *Broker) adaptKRaft() (defaults map[string]string) {
 	defaults = defaultsFor(b.set)
 	defaults["broker.id.generation.enable"] = "false" // lifts the bound of reserved.broker.max.id
 	defaults["keeper.listen"] = ""                    // nobody expects a ZooKeeper port
-	for _, dirs := range []string{b.set["log.dirs"], b.set["log.dir"]} {
-		if list := splitList(dirs); len(list) > 0 {
-			defaults["keeper.dir"] = filepath.Join(list[0], KeeperSubdirectory)
-			break
-		}
+	defaults["keeper.dir"] = cmp.Or(b.defaultKeeperDir(), defaults["keeper.dir"])
+	if !b.OwnsKeeper() {
+		b.replicateByDefault(defaults)
 	}
 	return defaults
+}
+
+// defaultKeeperDir prefers an existing store, because releases have ignored
+// metadata.log.dir.
+func (b *Broker) defaultKeeperDir() string {
+	var inLogDir string
+	if dirs := splitList(b.set["log.dirs"] + "," + b.set["log.dir"]); len(dirs) > 0 {
+		inLogDir = filepath.Join(dirs[0], KeeperSubdirectory)
+	}
+	parent := trim(b.set[metadataLogDir])
+	if parent == "" {
+		return inLogDir
+	}
+	wanted := filepath.Join(parent, KeeperSubdirectory)
+	for _, dir := range []string{wanted, cmp.Or(inLogDir, kafkaDefaults["keeper.dir"])} {
+		if _, err := os.Stat(dir); err == nil {
+			return dir
+		}
+	}
+	return wanted
+}
+
+// replicateByDefault withdraws the defaults that suit only a single broker. Two
+// nodes that are both voters and brokers cannot hold three replicas.
+func (b *Broker) replicateByDefault(defaults map[string]string) {
+	defaults["listeners"] = kafkaDefaults["listeners"]
+	replicas := 3
+	if b.hasRole("controller") && len(splitList(cmp.Or(trim(b.static[quorumVoters]), b.static[quorumBootstrap]))) == 2 {
+		replicas = 2
+	}
+	for key := range embeddedDefaults {
+		if strings.HasSuffix(key, ".replication.factor") {
+			defaults[key] = strconv.Itoa(replicas)
+		} else if strings.HasSuffix(key, ".min.isr") {
+			defaults[key] = "2"
+		}
+	}
 }
 
 // removeItems removes items from the effective value of a list property.
@@ -69,63 +140,46 @@ func (b *Broker) removeItems(key string, unwanted func(item string) bool) {
 // isControllerListener takes a listener's name or its whole NAME://host:port.
 func (b *Broker) isControllerListener(listener string) bool {
 	name, _, _ := strings.Cut(strings.ToUpper(listener), "://")
-	return slices.Contains(splitList(strings.ToUpper(b.static["controller.listener.names"])), name)
+	return slices.Contains(splitList(strings.ToUpper(b.static[controllerListeners])), name)
 }
 
-// checkKRaft accepts only a node that is a whole cluster. Any other would start
-// a cluster of its own beside the one that it was meant to join.
 func (b *Broker) checkKRaft(p *problems) {
-	const names = "controller.listener.names"
-	if !b.KRaft() {
-		p.conflict(b.String(names) == "", names, names+" must not be set when not running in KRaft mode.")
-		return
-	}
-	reject := func(key, found string) {
-		p.add(Conflict, key, fmt.Sprintf("%s %s: Barnabas cannot join a KRaft cluster, and accepts only process.roles=broker,controller with a quorum of this node alone. %s",
-			key, found, KRaftMigration))
-	}
-	roles, voters, bootstrap := b.List("process.roles"), b.List("controller.quorum.voters"), b.List("controller.quorum.bootstrap.servers")
 	switch {
+	case !b.KRaft():
+		p.conflict(b.String(controllerListeners) == "", controllerListeners, controllerListeners+" must not be set when not running in KRaft mode.")
 	case anyOf(p, "process.roles"):
-	case !slices.Contains(roles, "broker") || !slices.Contains(roles, "controller"):
-		reject("process.roles", "is "+strings.Join(roles, ","))
-	case len(voters) > 1 || len(voters) == 1 && !strings.HasPrefix(voters[0], strconv.Itoa(int(b.id))+"@"):
-		reject("controller.quorum.voters", fmt.Sprintf("names a node other than node.id %d", b.id))
-	case len(voters) == 0 && len(bootstrap) == 0:
-		reject("controller.quorum.voters", "is not set")
-	case len(voters) == 0 && (len(bootstrap) > 1 || !b.isOwnController(bootstrap[0])):
-		reject("controller.quorum.bootstrap.servers", "names an address that is not this node's controller listener (if it is, set controller.quorum.voters)")
+	case len(b.List(quorumVoters))+len(b.List(quorumBootstrap)) == 0:
+		p.add(Conflict, quorumVoters, quorumVoters+" is not set: with process.roles it lists id@host:port of every controller, such as "+
+			fmt.Sprintf("%d@localhost:9093", b.id))
+	case len(splitList(b.String(controllerListeners))) == 0:
+		p.add(Conflict, controllerListeners, controllerListeners+" must be set together with process.roles")
+	case b.OwnsKeeper():
+		b.deriveSoleVoter()
 	default:
-		p.conflict(b.String(names) != "", names, names+" must be set together with process.roles")
+		p.conflict(b.IsSet("node.id"), "node.id", "node.id must be set on every node of a cluster with process.roles")
+		b.quorum = b.deriveQuorum(p)
 	}
-}
-
-// isOwnController reports whether host:port has the port of a controller
-// listener and a host by which the configuration or the system calls this node.
-func (b *Broker) isOwnController(address string) bool {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return false
-	}
-	hostname, _ := os.Hostname()
-	ownPort, ownHost := false, host == "localhost" || host == hostname || net.ParseIP(host).IsLoopback()
-	for _, item := range splitList(b.static["listeners"] + "," + b.static["advertised.listeners"]) {
-		if m := endPoint.FindStringSubmatch(item); m != nil {
-			ownHost = ownHost || strings.EqualFold(m[2], host)
-			ownPort = ownPort || m[3] == port && b.isControllerListener(item)
-		}
-	}
-	return ownHost && ownPort
 }
 
 func (b *Broker) noEffectOfKRaft(key string) string {
 	switch {
 	case (!b.KRaft() || !Known(key)) && strings.HasPrefix(key, "controller.quorum."):
 		return kraftOnly
-	case b.KRaft() && slices.Contains(ignoredByKRaft, key):
+	case !b.KRaft() && (key == metadataLogDir || key == controllerMechanism || key == AllowUnauthenticated):
+		return "Applies only with process.roles."
+	case !b.KRaft():
+	case slices.Contains(ignoredByKRaft, key):
 		return "Ignored when process.roles is set."
-	case b.KRaft() && b.isControllerListener(listenerOf(key)):
-		return "The controller listener is not opened."
+	case b.BrokerOnly() && (strings.HasPrefix(key, "keeper.") || key == metadataLogDir):
+		return "The embedded ZooKeeper runs on the nodes with the role controller."
+	case key == metadataLogDir && filepath.Dir(b.String("keeper.dir")) != filepath.Clean(b.String(key)):
+		return "The embedded ZooKeeper's data is in " + b.String("keeper.dir") + "."
+	case key == quorumBootstrap && len(b.List(quorumVoters)) > 0:
+		return quorumVoters + " takes precedence."
+	case b.ControllerOnly() && strings.HasPrefix(key, "ui."):
+		return "The web UI runs on the nodes with the role broker."
+	case b.quorum != nil && b.quorum.Closed != "" && b.isControllerListener(listenerOf(key)):
+		return "The controller listener is not opened: " + b.quorum.Closed + "."
 	}
 	return ""
 }

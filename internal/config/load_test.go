@@ -46,7 +46,7 @@ max.connections=11
 
 func TestEveryBadValueIsAnErrorWithFileAndLine(t *testing.T) {
 	path := write(t, "num.partitions=x\n\nlog.retention.hours=0\nauto.create.topics.enable=yes\nlisteners=FOO://a:1\n"+
-		"ssl.key.password=\\u12\nlog.segment.bytes=5\nprocess.roles=broker\ncreate.topic.policy.class.name=a.B\nauthorizer.class.name=com.example.Authorizer\n")
+		"ssl.key.password=\\u12\nlog.segment.bytes=5\nprocess.roles=voter\ncreate.topic.policy.class.name=a.B\nauthorizer.class.name=com.example.Authorizer\n")
 	_, _, err := Load(path, []string{"min.insync.replicas=0"})
 	if err == nil {
 		t.Fatal("no error")
@@ -60,7 +60,7 @@ func TestEveryBadValueIsAnErrorWithFileAndLine(t *testing.T) {
 		"F:5: Error creating broker listeners from 'FOO://a:1': No security protocol defined for listener FOO; add FOO:PLAINTEXT or another protocol to listener.security.protocol.map",
 		`F:6: malformed \uxxxx encoding: \u must be followed by four hexadecimal digits`,
 		"F:7: Invalid value 5 for configuration log.segment.bytes: Value must be at least 14",
-		"F:8: process.roles is broker: Barnabas cannot join a KRaft cluster, and accepts only process.roles=broker,controller with a quorum of this node alone. " + KRaftMigration,
+		"F:8: Invalid value voter for configuration process.roles: String must be one of: broker, controller",
 		"F:9: create.topic.policy.class.name: the Java class a.B restricts clients and cannot be loaded; remove it only if the restriction is not needed",
 		"F:10: authorizer.class.name: the Java class com.example.Authorizer restricts clients and cannot be loaded; remove it only if the restriction is not needed",
 	}

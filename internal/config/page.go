@@ -67,11 +67,13 @@ The "update mode" column says whether ~barnabas configs --alter~ can change a pr
   starting broker exits. Remove the value with ~barnabas configs --zookeeper~. Until then, a per-broker change must set or delete it.
 - A broker with TLS, SASL or an authorizer does not start if its own config znode is malformed.
 
-## Single-node KRaft files
+## KRaft files
 
-A file with ~process.roles=broker,controller~ and a quorum of only this node runs on the embedded ZooKeeper. The controller
-listener is not opened, ~keeper.listen~ defaults to none, and ~keeper.dir~ defaults to ~` + KeeperSubdirectory + `~ in the first
-log directory. No formatting step is needed. Other KRaft configurations and directories that hold KRaft data are rejected.
+A file with ~process.roles~ runs on the embedded ZooKeeper, which the nodes with the role ~controller~ replicate: see
+[a cluster of three machines](cluster.md) and [the quorum](operations/quorum.md). ~keeper.listen~ defaults to none, and ~keeper.dir~
+to ~` + KeeperSubdirectory + `~ in ~metadata.log.dir~ or the first log directory. No formatting step is needed. Directories that hold
+KRaft data are rejected. Unless one node is both the broker and the sole voter, internal topics default to three replicas (two with
+two voters) and ~listeners~ has Kafka's default.
 
 ## Defaults that differ from Kafka's
 

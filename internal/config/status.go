@@ -95,7 +95,8 @@ func listenerOf(key string) string {
 }
 
 func (b *Broker) hasListenerPrefix(key string) bool {
-	return slices.ContainsFunc(b.listeners, func(l Listener) bool { return strings.ToLower(l.Name) == listenerOf(key) })
+	return b.KRaft() && b.isControllerListener(listenerOf(key)) && listenerOf(key) == strings.ToLower(listenerOf(key)) ||
+		slices.ContainsFunc(b.listeners, func(l Listener) bool { return strings.ToLower(l.Name) == listenerOf(key) })
 }
 
 // perListener reports whether a property is read with a listener prefix.

@@ -60,36 +60,6 @@ func TestListenerKeysOfKafka2(t *testing.T) {
 	}
 }
 
-func TestOnlySingleNodeKRaftIsAccepted(t *testing.T) {
-	const node = "process.roles=controller,broker node.id=2000 log.dirs=/a,/b controller.listener.names=C listeners=PLAINTEXT://:1,C://:2 advertised.listeners=PLAINTEXT://me:1,C://me:2 "
-	for settings, rejected := range map[string]string{
-		"controller.quorum.voters=2000@any:2":                      "",
-		"controller.quorum.voters=2000@any:2 zookeeper.connect=zk": "",
-		"controller.quorum.bootstrap.servers=localhost:2":          "",
-		"controller.quorum.bootstrap.servers=me:2":                 "",
-		"controller.quorum.bootstrap.servers=other:2":              "controller.quorum.bootstrap.servers",
-		"controller.quorum.bootstrap.servers=localhost:3":          "controller.quorum.bootstrap.servers",
-		"controller.quorum.bootstrap.servers=me:2,other:2":         "controller.quorum.bootstrap.servers",
-		"controller.quorum.voters=1@me:2":                          "controller.quorum.voters",
-		"controller.quorum.voters=2000@me:2,1@other:2":             "controller.quorum.voters",
-		"": "controller.quorum.voters",
-		"controller.quorum.voters=2000@me:2 process.roles=controller": "process.roles",
-	} {
-		r := check(node + settings)
-		if rejected != "" {
-			if len(r.Errors) != 1 || r.Errors[0].Key != rejected || !strings.Contains(r.Errors[0].Text, "MirrorMaker") {
-				t.Errorf("%s: got %v", settings, r.Errors)
-			}
-			continue
-		}
-		b := r.Config
-		got := words(b.ID(), b.Listeners(), b.AdvertisedListeners(), b.EmbeddedKeeper(), b.String("keeper.dir"), b.Consumers())
-		if got != "2000 [PLAINTEXT://:1] [PLAINTEXT://me:1] true /a/barnabas.keeper true" || len(r.Errors) > 0 {
-			t.Errorf("%s: got %s, %v", settings, got, r.Errors)
-		}
-	}
-}
-
 func TestOneInvalidStoredKeyDoesNotCancelOthers(t *testing.T) {
 	b := mustBroker(t, pairs("log.cleaner.min.compaction.lag.ms=100"))
 	for _, bad := range []string{"log.cleaner.max.compaction.lag.ms=50", "listener.name.plaintext.max.connections=x", "advertised.listeners=SSL://0.0.0.0:1"} {

@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/metrics/exposition"
 	"barnabas/internal/metrics/jmx"
 	"barnabas/internal/sys/stats"
+	"barnabas/internal/zk/keeper"
 )
 
 // componentTimeout bounds each of a scrape's three waits: for the controller, the
@@ -58,9 +59,6 @@ func (s *scrape) collect() {
 	s.quotas()
 	s.coordinators()
 	s.security()
-	if s.Keeper != nil {
-		s.keeper()
-	}
 	s.rates, s.previous = s.usedRates, s.now
 }
 
@@ -140,8 +138,7 @@ func (s *scrape) zooKeeper() {
 	s.out.Gauge("barnabas_topics_config_in_doubt", "Topics whose cleanup is suspended because their configuration is unreadable, invalid or stale.").Sample(float64(s.Configs.TopicsInDoubt()))
 }
 
-func (s *scrape) keeper() {
-	u := s.Keeper.Usage()
+func (s *scrape) keeper(u keeper.Usage) {
 	s.out.Gauge("barnabas_keeper_znodes", "Znodes in the embedded ZooKeeper.").Sample(float64(u.Znodes))
 	s.out.Gauge("barnabas_keeper_ephemeral_znodes", "Ephemeral znodes in the embedded ZooKeeper.").Sample(float64(u.Ephemerals))
 	s.out.Gauge("barnabas_keeper_data_bytes", "Approximate size of the embedded ZooKeeper's tree.").Sample(float64(u.DataBytes))

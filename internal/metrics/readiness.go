@@ -26,7 +26,13 @@ func (s *Service) serveReadiness(w http.ResponseWriter, r *http.Request) {
 
 func (s *Service) ready(inSync bool) error {
 	state, src := State(s.state.Load()), s.sources.Load()
+	// A broker that has lost the quorum still serves clients.
+	if err := s.quorumReady(inSync); err != nil && (src == nil || inSync) {
+		return err
+	}
 	switch {
+	case state == Running && src == nil: // process.roles=controller
+		return nil
 	case state == Starting:
 		return errors.New("starting")
 	case state == Recovery:

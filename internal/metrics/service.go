@@ -18,13 +18,13 @@ import (
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/cluster/health"
+	"barnabas/internal/cluster/voters"
 	"barnabas/internal/config"
 	"barnabas/internal/interbroker"
 	"barnabas/internal/metrics/exposition"
 	"barnabas/internal/security"
 	"barnabas/internal/server"
 	"barnabas/internal/sys/admission"
-	"barnabas/internal/zk/keeper"
 	"barnabas/internal/zk/zookeeper"
 )
 
@@ -46,7 +46,6 @@ type Sources struct {
 	Server     *server.Server
 	Controller *controller.Controller
 	ZooKeeper  *zookeeper.Client
-	Keeper     *keeper.Server // nil with an ensemble
 	Configs    *dynconfig.Watcher
 	Security   *security.Manager
 	Peers      *interbroker.Client
@@ -61,6 +60,7 @@ type Service struct {
 	started   time.Time
 	endpoints []*endpoint
 	serving   sync.WaitGroup
+	voters    *voters.Service // nil with Apache ZooKeeper
 
 	state   atomic.Int32
 	sources atomic.Pointer[Sources] // nil unless attached
@@ -175,6 +175,7 @@ func (s *Service) writePage(e *endpoint, out io.Writer) error {
 	e.page.Begin(sc.now)
 	sc.gauge(kafkaServer, "BrokerState", int(s.state.Load()))
 	sc.process()
+	sc.embedded(s.voters)
 	if s.collector != nil {
 		sc.collect()
 	}

@@ -122,7 +122,7 @@ func (b *builder) checkRenewal(old, next *tlsSettings) {
 		report(strict || sanSet, fmt.Sprintf("the new certificate lacks the alternative names %q", dropped), "that needs ssl.allow.san.changes=true")
 	}
 	if now := time.Now(); b.interBroker() && old.trusts(old, now) == nil {
-		if b.all.EmbeddedKeeper() && next.trusts(next, now) == nil {
+		if b.all.OwnsKeeper() && next.trusts(next, now) == nil {
 			strict = false // such a broker is usually alone, and may replace both stores at once
 		}
 		if err := old.trusts(next, now); err != nil {

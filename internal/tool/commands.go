@@ -33,6 +33,7 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		admin.LogDirsCommand(),
 		admin.ClusterCommand(),
 		admin.FeaturesCommand(),
+		admin.MetadataQuorumCommand(),
 		admin.ReplicaVerificationCommand(),
 		admin.ReassignPartitionsCommand(),
 		console.ProducerPerfCommand(),

@@ -79,6 +79,7 @@ type overview struct {
 	Brokers    []*brokerRow  `json:"brokers"`
 	Stuck      []*stuckTopic `json:"stuck"`
 	StuckTotal int           `json:"stuckTotal"`
+	Quorum     *quorumState  `json:"quorum"`
 }
 
 func getOverview(r *request) (any, error) {
@@ -89,7 +90,12 @@ func getOverview(r *request) (any, error) {
 	o := overview{ClusterID: meta.ClusterID, Controller: meta.ControllerID, Topics: len(meta.Topics), Brokers: brokerRows(meta)}
 	var wg sync.WaitGroup
 	var deleting []string
-	wg.Go(func() { inParallel(o.Brokers, func(_ int, b *brokerRow) { r.probe(b) }) })
+	wg.Go(func() {
+		inParallel(o.Brokers, func(_ int, b *brokerRow) { r.probe(b) })
+		if i := slices.IndexFunc(o.Brokers, func(b *brokerRow) bool { return b.State == "Up" }); i >= 0 {
+			o.Quorum = r.quorum(o.Brokers[i].ID)
+		}
+	})
 	wg.Go(func() { deleting = r.pendingDeletions() })
 	moving, err := r.reassignments()
 	minISR := r.minISR(meta.Topics...)

@@ -1,32 +1,30 @@
-# Three brokers on one Apache ZooKeeper server; production needs an ensemble.
+# Three nodes, each a broker and a voter; any one of them may be down.
 # Clients on the host use localhost:9091,localhost:9092,localhost:9093.
 x-broker: &broker
   image: localhost/barnabas:latest
   pull_policy: never
-  depends_on: [zookeeper]
+  restart: unless-stopped
   stop_grace_period: 1m
 
 x-environment: &environment
-  KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181
-  KAFKA_LISTENERS: HOST://0.0.0.0:9092,INTERNAL://0.0.0.0:19092
-  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: HOST:PLAINTEXT,INTERNAL:PLAINTEXT
+  KAFKA_PROCESS_ROLES: broker,controller
+  KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka-1:9093,2@kafka-2:9093,3@kafka-3:9093
+  KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
+  KAFKA_LISTENERS: HOST://0.0.0.0:9092,INTERNAL://0.0.0.0:19092,CONTROLLER://0.0.0.0:9093
+  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: HOST:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
   KAFKA_INTER_BROKER_LISTENER_NAME: INTERNAL
   KAFKA_DEFAULT_REPLICATION_FACTOR: "3"
-  KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: "3"
-  KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: "3"
   KAFKA_MIN_INSYNC_REPLICAS: "2"
+  KAFKA_BALANCE_AUTO_ENABLE: "true"
 
 services:
-  zookeeper:
-    image: zookeeper:3.8
-    volumes: ["zookeeper-data:/data", "zookeeper-log:/datalog"]
   kafka-1:
     <<: *broker
     ports: ["127.0.0.1:9091:9092"]
     volumes: ["kafka-1:/var/lib/kafka/data"]
     environment:
       <<: *environment
-      KAFKA_BROKER_ID: "1"
+      KAFKA_NODE_ID: "1"
       KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9091,INTERNAL://kafka-1:19092
   kafka-2:
     <<: *broker
@@ -34,7 +32,7 @@ services:
     volumes: ["kafka-2:/var/lib/kafka/data"]
     environment:
       <<: *environment
-      KAFKA_BROKER_ID: "2"
+      KAFKA_NODE_ID: "2"
       KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9092,INTERNAL://kafka-2:19092
   kafka-3:
     <<: *broker
@@ -42,12 +40,10 @@ services:
     volumes: ["kafka-3:/var/lib/kafka/data"]
     environment:
       <<: *environment
-      KAFKA_BROKER_ID: "3"
+      KAFKA_NODE_ID: "3"
       KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9093,INTERNAL://kafka-3:19092
 
 volumes:
-  zookeeper-data:
-  zookeeper-log:
   kafka-1:
   kafka-2:
   kafka-3:

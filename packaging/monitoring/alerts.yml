@@ -133,6 +133,41 @@ groups:
           summary: "{{ $labels.instance }} is disconnected from ZooKeeper"
           runbook: docs/operations/monitoring.md#barnabaszookeeperdisconnected
 
+      - alert: BarnabasQuorumNoLeader
+        expr: barnabas_quorum_serving{job="barnabas"} == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Voter {{ $labels.instance }} has no leader"
+          runbook: docs/operations/monitoring.md#barnabasquorumnoleader
+
+      - alert: BarnabasQuorumVoterDown
+        expr: barnabas_quorum_member_up{job="barnabas", voter="true"} == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The leader does not hear from voter {{ $labels.node_id }}"
+          runbook: docs/operations/monitoring.md#barnabasquorumvoterdown
+
+      - alert: BarnabasQuorumVoterLagging
+        expr: barnabas_quorum_member_lag_entries{job="barnabas", voter="true"} > 1000
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Voter {{ $labels.node_id }} lacks {{ $value }} entries"
+          runbook: docs/operations/monitoring.md#barnabasquorumvoterlagging
+
+      - alert: BarnabasQuorumDiverged
+        expr: increase(barnabas_quorum_digest_mismatches_total{job="barnabas"}[30m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "The znodes of {{ $labels.instance }} differed from the leader's"
+          runbook: docs/operations/monitoring.md#barnabasquorumdiverged
+
       - alert: BarnabasConsumerGroupStalled
         expr: barnabas_consumer_group_max_partition_lag{job="barnabas"} > 1 and changes(barnabas_consumer_group_committed_offsets{job="barnabas"}[2m]) == 0
         for: 5m

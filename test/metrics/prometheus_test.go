@@ -125,6 +125,8 @@ func TestDashboardAndAlertsWithPrometheus(t *testing.T) {
 	})
 	t.Run("every query has data", func(t *testing.T) {
 		selectors := regexp.MustCompile(`\w+\{job=[^}]+\}`).FindAllString(readFile(t, alertsFile), -1)
+		// These brokers have no quorum; test/quorum looks for its series.
+		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.HasPrefix(s, "barnabas_quorum_") })
 		for _, query := range append(dashboardQueries(t), selectors...) {
 			p.await(t, query)
 		}

@@ -46,6 +46,15 @@ var kinds = map[string]struct {
 		file:   kraftFile + "controller.quorum.voters=1@{addr2}\n",
 		output: []string{"single-node KRaft", "{dir}/data/barnabas.keeper"},
 		more: func(s *site) {
+			s.contains(s.run("metadata-quorum --bootstrap-controller {addr2} describe --status"), "LeaderId:               1")
+		},
+	},
+	"KRaft with an authorizer": {
+		file: kraftFile + `controller.quorum.voters=1@{addr2}
+			authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+			super.users=User:ANONYMOUS`,
+		output: []string{"controller.listener.allow.unauthenticated=true"},
+		more: func(s *site) {
 			if s.isOpen("{addr2}") {
 				s.t.Error("the controller listener is open")
 			}

@@ -97,7 +97,7 @@ func TestStartScriptsRejectWhatTheyCannotRun(t *testing.T) {
 	}
 	in.write("txn/version-2/log.1")
 	for line, want := range map[string]string{
-		"server.1=127.0.0.1:1:2\nserver.2=127.0.0.1:3:4": "ensemble", "dataLogDir=txn": "zookeeper import",
+		"server.1=127.0.0.1:1:2\nserver.2=127.0.0.1:3:4": "myid", "dataLogDir=txn": "zookeeper import",
 		"ssl.crl=true": "restricts access", "tickTime=2s": "tickTime=2s", "dataDir=": "dataDir is not set",
 	} {
 		in.write("zookeeper.properties", "dataDir=zk", "clientPortAddress=127.0.0.1", "clientPort="+real.FreePort(t), line)

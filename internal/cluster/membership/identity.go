@@ -96,6 +96,9 @@ func (m *Member) zooKeeperName() string {
 	if !m.o.Config.EmbeddedKeeper() {
 		return m.o.Config.String("zookeeper.connect")
 	}
+	if !m.o.Config.OwnsKeeper() {
+		return "the quorum " + m.o.Config.Quorum().String()
+	}
 	dir := m.o.Config.String("keeper.dir")
 	if abs, err := filepath.Abs(dir); err == nil {
 		dir = abs

@@ -109,10 +109,10 @@ func (m *Member) LostLogs() *LostLogs { return m.lost }
 
 // Close closes the session, which deletes the registration.
 func (m *Member) Close() {
-	connected := m.zk.Connected()
 	m.zk.Close()
-	if !connected {
+	if !m.zk.SessionClosed() {
 		m.log.Warn("ZooKeeper is unreachable; the session stays open until it expires or the broker restarts")
+		m.markSessionAbandoned()
 		return
 	}
 	m.removeSessionFile()

@@ -24,6 +24,7 @@ import (
 //	id=0x10000abcd0001
 //	password=32 hex digits
 //	origin=BOOT_ID/DEVICE/INODE
+//	abandoned=true          only if the broker exited while ZooKeeper was unreachable
 const sessionFile = ".barnabas_session"
 
 type savedSession struct {
@@ -31,6 +32,8 @@ type savedSession struct {
 	id       uint64
 	password []byte
 	origin   string // empty in files of the first release
+	// abandoned means that the owner has exited, even if this is a copy of its directory.
+	abandoned bool
 }
 
 func (m *Member) sessionDir() string  { return m.o.Config.LogDirs()[0] }
@@ -65,6 +68,8 @@ func (m *Member) readSession() (s savedSession, ok bool) {
 			s.password, err = hex.DecodeString(value)
 		case "origin":
 			s.origin = value
+		case "abandoned":
+			s.abandoned = value == "true"
 		}
 		if err != nil {
 			return s, false
@@ -84,6 +89,22 @@ func (m *Member) saveSession() {
 	m.saved.Store(true)
 }
 
+// markSessionAbandoned lets the next run close the session even after a reboot. The
+// last nodes of a quorum's full shutdown cannot close theirs, and no session expires
+// while there is no quorum.
+func (m *Member) markSessionAbandoned() {
+	if !m.saved.Load() {
+		return
+	}
+	data, err := vfs.ReadFile(m.o.FS, m.sessionPath(), 64<<10)
+	if err == nil {
+		err = vfs.WriteFileAtomic(m.o.FS, m.sessionPath(), append(data, "abandoned=true\n"...), 0o600, true)
+	}
+	if err != nil {
+		m.log.Warn("marking the ZooKeeper session as abandoned failed; a start after a reboot will wait for it to expire", "err", err)
+	}
+}
+
 // removeSessionFile removes the file if this run wrote it.
 func (m *Member) removeSessionFile() {
 	if !m.saved.Load() {
@@ -96,7 +117,8 @@ func (m *Member) removeSessionFile() {
 
 // closePreviousSession closes the session that a crash left open, so that its
 // registration disappears at once. The owner has certainly exited if the lock on
-// the very directory it used is free, or if the ZooKeeper server is our own.
+// the very directory it used is free, if it said so, or if the only ZooKeeper server is
+// our own.
 func (m *Member) closePreviousSession(ctx context.Context) error {
 	previous, ok := m.readSession()
 	if !ok || previous.connect != m.o.Config.String("zookeeper.connect") {
@@ -106,11 +128,11 @@ func (m *Member) closePreviousSession(ctx context.Context) error {
 		return err
 	}
 	m.previousID = int64(previous.id)
-	if previous.origin != m.origin() {
+	if previous.origin != m.origin() && !previous.abandoned {
 		if strings.HasPrefix(previous.origin, m.o.BootID+"/") { // a reboot is for Survey to judge
 			m.distrust = "the log directory is a copy of a running broker's"
 		}
-		if !m.o.Config.EmbeddedKeeper() {
+		if !m.o.Config.OwnsKeeper() {
 			return nil
 		}
 	}

@@ -42,7 +42,27 @@ func (t *translator) applyBitnami() {
 	}
 	if !t.embeddedKeeper() {
 		t.applyBitnamiZooKeeper()
+	} else if t.severalNodes() {
+		t.applyBitnamiController()
 	}
+}
+
+// applyBitnamiController creates the login that the nodes share on the controller listener.
+func (t *translator) applyBitnamiController() {
+	const source = "KAFKA_CONTROLLER_PASSWORD"
+	user, password := cmp.Or(t.secret("KAFKA_CONTROLLER_USER"), "controller_user"), t.secret(source)
+	names, mechanism := list(strings.ToLower(t.value("controller.listener.names"))), t.value("sasl.mechanism.controller.protocol")
+	if password == "" || len(names) == 0 || mechanism == "" {
+		return
+	}
+	module := "scram.ScramLoginModule required"
+	if mechanism == "PLAIN" {
+		module = "plain.PlainLoginModule required" + jaasOption("user_"+user, password)
+	}
+	prefix := listenerPrefix + names[0] + "."
+	t.setDefault(source, prefix+"sasl.enabled.mechanisms", mechanism)
+	t.setDefault(source, prefix+strings.ToLower(mechanism)+".sasl.jaas.config",
+		"org.apache.kafka.common.security."+module+jaasOption("username", user)+jaasOption("password", password)+";")
 }
 
 // mounted finds a file in the image's configuration directories.

@@ -33,7 +33,7 @@ func (t *translator) applyDefaults() {
 }
 
 // defaultRoles completes a KRaft configuration that relies on the image's
-// defaults. It also keeps a member of a larger quorum from starting alone.
+// defaults.
 func (t *translator) defaultRoles() {
 	if !t.embeddedKeeper() {
 		return
@@ -44,13 +44,23 @@ func (t *translator) defaultRoles() {
 	}
 	t.setDefault(fromEnv, "process.roles", "broker,controller")
 	t.setDefault(fromEnv, "controller.listener.names", "CONTROLLER")
+	// Each entry ends with a directory id, which the quorum chooses by itself.
+	initial := regexp.MustCompile(`(:\d+):[\w-]{22}(,|$)`).ReplaceAllString(t.vars["KAFKA_INITIAL_CONTROLLERS"], "$1$2")
+	t.setDefault("KAFKA_INITIAL_CONTROLLERS", "controller.quorum.voters", initial)
 	id := cmp.Or(t.value("node.id"), t.value("broker.id"), "1")
-	t.setDefault(fromEnv, "node.id", id)
-	t.setDefault("KAFKA_INITIAL_CONTROLLERS", "controller.quorum.voters", t.vars["KAFKA_INITIAL_CONTROLLERS"])
+	if !t.severalNodes() {
+		t.setDefault(fromEnv, "node.id", id)
+	}
 	// Bitnami's chart computes the quorum in a script, so only its first pod can be a whole cluster.
 	if quorum == "" && t.isBitnami() && strings.HasSuffix(cmp.Or(t.vars["MY_POD_NAME"], "-0"), "-0") {
 		t.setDefault(fromEnv, "controller.quorum.voters", id+"@localhost:9093")
 	}
+}
+
+// severalNodes reports whether a KRaft configuration describes more than this node.
+func (t *translator) severalNodes() bool {
+	voters := list(cmp.Or(t.value("controller.quorum.voters"), t.value("controller.quorum.bootstrap.servers")))
+	return len(voters) > 1 || len(list(t.value("process.roles"))) == 1
 }
 
 // defaultListeners binds every interface, since a container's loopback is
@@ -60,6 +70,8 @@ func (t *translator) defaultListeners() {
 	plain := advertised == "" || slices.Equal(t.listenerNames(), []string{"PLAINTEXT"})
 	switch {
 	case t.value("listeners") != "", plain && t.value("host.name") != "":
+	case t.severalNodes() && t.isBitnami() && plain:
+		t.setDefault(fromEnv, "listeners", "PLAINTEXT://:9092,CONTROLLER://:9093")
 	case plain && t.value("port") != "":
 		if t.embeddedKeeper() {
 			t.setDefault(fromEnv, "host.name", "0.0.0.0")
@@ -91,7 +103,7 @@ func (t *translator) defaultDirectories() {
 		dirs = filepath.Join(t.root, dir)
 		t.setDefault(fromEnv, "log.dirs", dirs)
 	}
-	if t.embeddedKeeper() {
+	if t.embeddedKeeper() && t.value("process.roles") == "" { // package config has the default with roles
 		first, _, _ := strings.Cut(strings.TrimLeft(dirs, ", "), ",")
 		t.setDefault(fromEnv, "keeper.dir", filepath.Join(strings.TrimSpace(first), config.KeeperSubdirectory))
 	}

@@ -90,8 +90,8 @@ func (t *translator) mapVariables() {
 		// These describe the image, or are read elsewhere.
 		reserved = oneOf(`VERSION|HOME|OPTS|JMX_OPTS|ENABLE_KRAFT|(KRAFT_)?CLUSTER_ID|CREATE_TOPICS(_SEPARATOR)?|INITIAL_CONTROLLERS`,
 			`(ZOOKEEPER_)?SSL_\w+_(FILENAME|CREDENTIALS)`, `(ZOOKEEPER_)?TLS_\w+|ZOOKEEPER_PROTOCOL`,
-			`(CLIENT|INTER_BROKER|ZOOKEEPER|CERTIFICATE)_(USER|PASSWORD)S?(_FILE)?`)
-		unused = oneOf(`\w+_OPTS|DEBUG|LOG|(TOOLS_)?LOG4J_\w+|JMX_\w+|CONTROLLER_(USER|PASSWORD)|CLIENT_(LISTENER_NAME|SASL_MECHANISM)`)
+			`(CLIENT|INTER_BROKER|CONTROLLER|ZOOKEEPER|CERTIFICATE)_(USER|PASSWORD)S?(_FILE)?`)
+		unused = oneOf(`\w+_OPTS|DEBUG|LOG|(TOOLS_)?LOG4J_\w+|JMX_\w+|CLIENT_(LISTENER_NAME|SASL_MECHANISM)`)
 	)
 	names := slices.Sorted(maps.Keys(t.vars))
 	for _, name := range []string{"HOSTNAME_COMMAND", "PORT_COMMAND", "BROKER_ID_COMMAND", "RACK_COMMAND", "CUSTOM_INIT_SCRIPT"} {
@@ -221,15 +221,19 @@ func (t *translator) listenerNames() []string {
 }
 
 // listenersWith returns the broker listeners whose security protocol contains
-// "SSL" or "SASL".
+// "SSL" or "SASL". For "SSL" it includes the controller listeners of a quorum, which
+// share the stores.
 func (t *translator) listenersWith(layer string) []string {
 	protocols := map[string]string{}
 	for pair := range strings.SplitSeq(strings.ToUpper(t.value("listener.security.protocol.map")), ",") {
 		name, protocol, _ := strings.Cut(pair, ":")
 		protocols[strings.TrimSpace(name)] = protocol
 	}
-	controllers := list(strings.ToUpper(t.value("controller.listener.names")))
-	return slices.DeleteFunc(t.listenerNames(), func(name string) bool {
+	names, controllers := t.listenerNames(), list(strings.ToUpper(t.value("controller.listener.names")))
+	if layer == "SSL" && t.severalNodes() {
+		names, controllers = append(names, controllers...), nil
+	}
+	return slices.DeleteFunc(names, func(name string) bool {
 		return slices.Contains(controllers, name) || !strings.Contains(cmp.Or(protocols[name], name), layer)
 	})
 }

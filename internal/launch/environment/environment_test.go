@@ -71,7 +71,11 @@ var translations = map[string]struct{ variables, files, want, finding string }{
 	},
 	"quorum with implied roles": {
 		variables: "KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=1@a:1,2@b:1",
-		finding:   "error: KAFKA_CFG_CONTROLLER_QUORUM_VOTERS: controller.quorum.voters names a node other",
+		finding:   "node.id must be set on every node",
+	},
+	"Bitnami's initial controllers": {
+		variables: "KAFKA_CFG_NODE_ID=2 | KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS=a:9093 | KAFKA_INITIAL_CONTROLLERS=1@a:9093:bcdefghijklmnopqrstuvw,2@b:9093:cdefghijklmnopqrstuvwx",
+		want:      "controller.quorum.voters=1@a:9093,2@b:9093 | listeners=PLAINTEXT://:9092,CONTROLLER://:9093",
 	},
 	"second pod of Bitnami's chart": {
 		variables: "MY_POD_NAME=kafka-1 | KAFKA_CFG_PROCESS_ROLES=broker,controller | KAFKA_CFG_LISTENERS=PLAINTEXT://:1,CONTROLLER://:2",

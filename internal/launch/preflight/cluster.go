@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"barnabas/internal/broker"
+	"barnabas/internal/cluster/voters"
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
@@ -36,6 +37,8 @@ type Cluster struct {
 	Partitions       int     `json:"partitions"`
 	UnderReplicated  int     `json:"under_replicated_partitions"`
 	Offline          int     `json:"offline_partitions"`
+
+	Quorum *voters.Summary `json:"quorum,omitempty"` // with process.roles
 }
 
 // inspection is the state of one CheckCluster.
@@ -61,8 +64,11 @@ func (r *Report) CheckCluster(ctx context.Context) {
 
 func (r *Report) inspect(ctx context.Context) error {
 	c := r.Config
+	if c.Quorum() != nil && !c.OwnsKeeper() {
+		return r.inspectQuorum(ctx)
+	}
 	if c.EmbeddedKeeper() {
-		return errors.New("--cluster needs a valid zookeeper.connect")
+		return errors.New("--cluster needs a valid zookeeper.connect, or a quorum of several nodes")
 	}
 	o, err := broker.ZooKeeperOptions(c)
 	if err != nil {
@@ -90,7 +96,11 @@ func (r *Report) inspect(ctx context.Context) error {
 			r.Cluster.ZooKeeperVersion = version
 		}
 	}
-	in := &inspection{Report: r, zk: zk, chroot: c.ZooKeeper().Chroot, brokers: map[int32]znode.Broker{}}
+	return r.inspectZnodes(ctx, zk)
+}
+
+func (r *Report) inspectZnodes(ctx context.Context, zk *zookeeper.Client) error {
+	in := &inspection{Report: r, zk: zk, chroot: r.Config.ZooKeeper().Chroot, brokers: map[int32]znode.Broker{}}
 	for _, step := range []func(context.Context) error{
 		zk.Barrier, in.checkClusterID, in.checkWriteAccess, in.readBrokers, in.checkController, in.applyBrokerConfigs, in.checkTopics,
 	} {

@@ -13,10 +13,12 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"barnabas/internal/api"
 	"barnabas/internal/broker"
+	"barnabas/internal/cluster/voters"
 	"barnabas/internal/config"
 	"barnabas/internal/launch/environment"
 	"barnabas/internal/metrics"
@@ -157,7 +159,7 @@ func (r *Report) checkIdentity() {
 	if id := r.identity.BrokerID; id >= 0 && c.ID() >= 0 && id != c.ID() {
 		r.Errors.addf("", "broker.id is %d, but meta.properties in %s has broker.id %d: set broker.id=%[3]d, or use other log.dirs", c.ID(), strings.Join(c.LogDirs(), ","), id)
 	}
-	if _, err := os.Stat(c.String("keeper.dir")); c.EmbeddedKeeper() && r.identity.ClusterID != "" && errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(c.String("keeper.dir")); c.OwnsKeeper() && r.identity.ClusterID != "" && errors.Is(err, fs.ErrNotExist) {
 		r.Errors.addf("", "the log directories belong to cluster %s (meta.properties), but the embedded ZooKeeper has no cluster id: keeper.dir %s does not exist. "+
 			"Point zookeeper.connect or keeper.dir at that cluster's ZooKeeper, restore its data, or use other log.dirs", r.identity.ClusterID, c.String("keeper.dir"))
 	}
@@ -181,7 +183,16 @@ func (r *Report) CheckResources() {
 	}
 	_, err = metrics.New(c, slog.New(loggedFindings{&r.Warnings}))
 	r.Errors.addError("", err)
-	for _, l := range c.Listeners() {
+	listeners := c.Listeners()
+	if q := c.Quorum(); q != nil && !c.OwnsKeeper() {
+		listeners = slices.Concat(listeners, q.Listeners)
+	}
+	remarks, err := voters.Check(c)
+	r.Errors.addError("", err)
+	for _, remark := range remarks {
+		r.Warnings.addf("", "%s", remark)
+	}
+	for _, l := range listeners {
 		// The port may still belong to the broker that is being replaced.
 		if probe, err := net.ListenPacket("udp", net.JoinHostPort(l.Host, "0")); err != nil {
 			r.Errors.addf("", "listeners: cannot bind %s on this machine: %v", l, errors.Unwrap(err))
@@ -198,7 +209,7 @@ func (r *Report) CheckResources() {
 	} else {
 		r.Warnings = append(r.Warnings, offline...)
 	}
-	if c.EmbeddedKeeper() {
+	if c.EmbeddedKeeper() && !c.BrokerOnly() {
 		r.Errors.addError("keeper.dir", checkWritable(c.String("keeper.dir")))
 	}
 }

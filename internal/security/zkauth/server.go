@@ -149,10 +149,10 @@ func BypassesAuthorizer(c *config.Broker, o keeper.Options) bool {
 	return c.String("authorizer.class.name") != "" && len(o.Auth.RequiredSchemes) == 0
 }
 
-// ConnectEmbedded points a broker's client at its own embedded server. Under
+// ConnectEmbedded points a broker's client at the embedded server. Under
 // zookeeper.set.acl, its znodes belong to the user of the JAAS section Client, or
 // to "kafka".
-func ConnectEmbedded(c *config.Broker, server *keeper.Server, o *zookeeper.Options) error {
+func ConnectEmbedded(c *config.Broker, dialAsOwner func(ctx context.Context, address, owner string) (net.Conn, error), o *zookeeper.Options) error {
 	entry, err := clientEntry(c.JVM())
 	if err = errors.Join(err, applyMaxBuffer(c.JVM(), o)); err != nil {
 		return err
@@ -161,8 +161,8 @@ func ConnectEmbedded(c *config.Broker, server *keeper.Server, o *zookeeper.Optio
 	if entry != nil {
 		user = cmp.Or(entry.Options["username"], user)
 	}
-	o.MaxFrame = math.MaxInt32 // the tree is in this process's memory already
-	o.Dial = func(ctx context.Context, _ string) (net.Conn, error) { return server.DialAsOwner(ctx, user) }
+	o.MaxFrame = math.MaxInt32 // the server is trusted with the whole tree
+	o.Dial = func(ctx context.Context, address string) (net.Conn, error) { return dialAsOwner(ctx, address, user) }
 	if c.Bool("zookeeper.set.acl") {
 		o.ACL = secureACL
 	}

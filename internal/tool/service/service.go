@@ -69,14 +69,14 @@ func Commands() []*cli.Command {
 		},
 		Run: kafkaServer.stop,
 	}, {
-		Name: "zookeeper-server-start", Script: "zookeeper-server-start", Short: "Start a standalone ZooKeeper from zookeeper.properties",
+		Name: "zookeeper-server-start", Script: "zookeeper-server-start", Short: "Start a ZooKeeper server from zookeeper.properties",
 		Purpose: "Starts the embedded ZooKeeper alone: [-daemon] zookeeper.properties",
-		Long:    zookeeperServer.daemonHelp() + " A configuration of an ensemble is rejected: run Apache ZooKeeper for that. Settings without effect are named at startup.",
+		Long:    zookeeperServer.daemonHelp() + " With server.N lines and a myid file it is a member of an ensemble of Barnabas servers (see docs/operations/quorum.md). Settings without effect are named at startup.",
 		Example: []string{"barnabas zookeeper-server-start -daemon zookeeper.properties"},
 		OwnArgs: true, Server: true, Run: startZooKeeper,
 	}, {
 		Name: "zookeeper-server-stop", Script: "zookeeper-server-stop", Short: "Stop the servers that zookeeper-server-start started",
-		Purpose: "Stops standalone ZooKeeper servers.", Long: stopHelp,
+		Purpose: "Stops ZooKeeper servers.", Long: stopHelp,
 		Example: []string{"barnabas zookeeper-server-stop"},
 		Run:     zookeeperServer.stop,
 	}}

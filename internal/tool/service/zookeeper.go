@@ -45,6 +45,10 @@ func zookeeperFlags(file map[string]string, jvm config.JVMOptions) (flags, ignor
 		}
 	}
 	maps.Copy(props, file)
+	ensemble, err := takeEnsemble(props)
+	if err != nil {
+		return nil, nil, err
+	}
 	if err := checkZooKeeper(props); err != nil {
 		return nil, nil, err
 	}
@@ -67,7 +71,7 @@ func zookeeperFlags(file map[string]string, jvm config.JVMOptions) (flags, ignor
 			flags = append(flags, "--"+setting.flag+"="+value+setting.unit)
 		}
 	}
-	return flags, ignored, nil
+	return append(flags, ensemble...), ignored, nil
 }
 
 // takeAddress removes a port and its address from props and returns host:port, or "".
@@ -84,23 +88,15 @@ func takeAddress(props map[string]string, key string) string {
 func checkZooKeeper(props map[string]string) error {
 	var problems []error
 	reject := func(format string, args ...any) { problems = append(problems, fmt.Errorf(format, args...)) }
-	servers := 0
 	for _, key := range cli.SortedKeys(props) {
 		value := props[key]
 		_, notInteger := strconv.Atoi(value)
 		switch {
-		case strings.HasPrefix(key, "server."):
-			if servers++; strings.Contains(value, ";") {
-				reject("%s: a client address after \";\" is not supported; use clientPort and clientPortAddress", key)
-			}
 		case slices.Contains(zkauth.UnsupportedRestrictions, key) && value != "" && !strings.EqualFold(value, "false"):
 			reject("%s restricts access and is not supported; remove it or run Apache ZooKeeper", key)
 		case notInteger != nil && (zookeeperSettings[key].unit != "" || strings.HasSuffix(key, "lientPort") || key == "maxClientCnxns"):
 			reject("%s=%s: expected an integer", key, value)
 		}
-	}
-	if servers > 1 || props["dynamicConfigFile"] != "" {
-		return errors.New("this configures an ensemble (server.N or dynamicConfigFile), but the embedded ZooKeeper is standalone; run Apache ZooKeeper for an ensemble")
 	}
 	if props["dataDir"] == "" {
 		reject("dataDir is not set")

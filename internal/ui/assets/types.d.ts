@@ -148,6 +148,10 @@ interface Endpoints {
     brokers: Broker[];
     stuck: (Health & { name: string; deleting: boolean; reasons: string[] })[];
     stuckTotal: number;
+    quorum: {
+      members: { id: number; role: string; endpoints: string[]; lag: number; up: boolean }[];
+      problem: string;
+    } | null;
   };
   totals: { time: number; topics: Record<string, [records: number, bytes: number]>; brokers: Record<number, number> };
   "log-dirs": { path: string; online: boolean; replicas: number; size: number; free: number; capacity: number }[];

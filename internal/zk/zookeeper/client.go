@@ -34,11 +34,12 @@ type Client struct {
 
 	counters Counters
 
-	ctx      context.Context // ends at Close
-	cancel   context.CancelFunc
-	ended    chan struct{} // closed when run has ended
-	shutOnce sync.Once
-	capacity *sync.Cond // on mu: signaled when capacity is freed or the connection is lost
+	ctx               context.Context // ends at Close
+	cancel            context.CancelFunc
+	ended             chan struct{} // closed when run has ended
+	shutOnce          sync.Once
+	closeAcknowledged bool       // written under shutOnce
+	capacity          *sync.Cond // on mu: signaled when capacity is freed or the connection is lost
 
 	mu struct {
 		sync.Mutex
@@ -158,6 +159,9 @@ func (c *Client) AddAuth(a Auth) error {
 // session is left to expire. A second Close waits for the first.
 func (c *Client) Close() { c.shut(true) }
 
+// SessionClosed reports, after Close, whether the server confirmed the end of the session.
+func (c *Client) SessionClosed() bool { return c.closeAcknowledged }
+
 // Detach closes the connection and stops all goroutines, but leaves the session open.
 // Another client can reattach with SessionID and Password until it expires.
 func (c *Client) Detach() { c.shut(false) }
@@ -181,6 +185,7 @@ func (c *Client) shut(session bool) {
 			timer := time.NewTimer(closeTimeout)
 			select {
 			case <-last.done:
+				c.closeAcknowledged = last.err == nil
 			case <-timer.C:
 			}
 			timer.Stop()

@@ -23,9 +23,10 @@ const REASONS_SHOWN = 2;
 const BUSIEST_SHOWN = 5;
 
 /** @param {Endpoints["overview"]} cluster */
-const verdict = ({ brokers, controller, offline, underMinIsr, underReplicated, stuckTotal }) => {
+const verdict = ({ brokers, controller, offline, underMinIsr, underReplicated, stuckTotal, quorum }) => {
   const faults = [
     controller < 0 && "There is no controller.",
+    ...(quorum?.members ?? []).map((m) => !m.up && `Quorum member ${m.id} is down.`),
     ...brokers.map((b) => b.state !== "Up" && `Broker ${b.id} is ${b.state.toLowerCase()}.`),
     ...brokers.map((b) => b.offlineDirs > 0 && `Broker ${b.id} has an offline log directory.`),
     offline > 0 && `${plural(offline, "partition")} offline.`,
@@ -34,6 +35,7 @@ const verdict = ({ brokers, controller, offline, underMinIsr, underReplicated, s
   ]
     .filter(Boolean)
     .join(" ");
+  if (quorum?.problem) return notice("bad", "The quorum has no leader", `${quorum.problem}. ${faults}`);
   if (offline > 0) return notice("bad", "Some partitions are unavailable", faults);
   if (underMinIsr > 0) return notice("bad", "Some partitions reject writes with acks=all", faults);
   if (faults) return notice("warn", "The cluster is degraded", faults);
@@ -87,6 +89,16 @@ const brokerTable = ({ brokers, controller }, sizes) =>
     { title: "Leaders", style: "number extra", cell: (b) => count(b.leaders) },
     { title: "Replicas", style: "number extra", cell: (b) => count(b.replicas) },
     { title: "Size", style: "number extra", cell: (b) => bytes(sizes?.[b.id]) },
+  ]);
+
+/** @param {NonNullable<Endpoints["overview"]["quorum"]>} quorum */
+const quorumTable = ({ members }) =>
+  table(members, [
+    { title: "Node", cell: (m) => `Node ${m.id}` },
+    { title: "Status", cell: (m) => badge(m.up ? "good" : "bad", m.up ? "Up" : "Down") },
+    { title: "Role", cell: (m) => m.role },
+    { title: "Address", style: "extra", cell: (m) => code(m.endpoints.join(", ") || "–") },
+    { title: "Lag", style: "number", cell: (m) => count(m.lag) },
   ]);
 
 /**
@@ -150,6 +162,7 @@ export const overviewPage = (view) => {
         h("div.columns", {}, records.draw(), growth.draw()),
         unmeasured > 0 && muted(`The rates leave out ${plural(unmeasured, "topic")} with an unreachable partition.`),
         card("Brokers", brokerTable(cluster, totals?.brokers)),
+        cluster.quorum !== null && !cluster.quorum.problem && card("Quorum", quorumTable(cluster.quorum)),
         busiest.length > 0 &&
           card(
             "Busiest topics",

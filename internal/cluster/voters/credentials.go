@@ -1,0 +1,124 @@
+package voters
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/peer"
+	"barnabas/internal/security"
+)
+
+// reloadInterval is the age at which the next connection rereads key stores and
+// JAAS files. A voter without a broker has no dynamic config that could trigger it.
+const reloadInterval = time.Minute
+
+// credentials are the TLS and SASL settings of both ends of the controller listener.
+type credentials struct {
+	config  *config.Broker
+	log     *slog.Logger
+	base    peer.Dialer
+	servers *security.Manager
+
+	mu struct {
+		sync.Mutex
+		loaded    time.Time
+		dialer    peer.Dialer
+		principal string // of this node's login; "" if unknown
+	}
+}
+
+func loadCredentials(c *config.Broker, base peer.Dialer, log *slog.Logger) (*credentials, error) {
+	k := &credentials{config: c, log: log, base: base, servers: security.NewManager(security.Options{Logger: log})}
+	return k, k.loadLocked()
+}
+
+func (k *credentials) loadLocked() error {
+	k.mu.loaded = time.Now()
+	dialer, principal, err := security.ControllerDialer(k.config, k.base, clientID(k.config))
+	if err == nil {
+		k.mu.dialer, k.mu.principal = dialer, principal
+	}
+	serverErr := k.servers.UpdateControllerListeners(k.config)
+	if err != nil && serverErr != nil { // usually the same cause
+		return serverErr
+	}
+	return errors.Join(err, serverErr)
+}
+
+func clientID(c *config.Broker) string { return "node-" + strconv.Itoa(int(c.ID())) }
+
+// current returns the dialer, and keeps the settings of both ends up to date.
+func (k *credentials) current() peer.Dialer {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if time.Since(k.mu.loaded) > reloadInterval {
+		if err := k.loadLocked(); err != nil {
+			k.log.Error("controller listener's security settings reload failed; keeping the previous settings", "err", err)
+		}
+	}
+	return k.mu.dialer
+}
+
+func (k *credentials) listener(name string) *security.Listener {
+	k.current()
+	return k.servers.Listener(name)
+}
+
+// authorize implements invariant 1.
+func (k *credentials) authorize(principal string) error {
+	if c := k.config; c.HasAuthorizer() && !slices.Contains(c.SuperUsers(), principal) {
+		return fmt.Errorf("%s is not in super.users of node %d, which the controller listener requires when there is an authorizer", principal, c.ID())
+	}
+	return nil
+}
+
+// Check reports the problems of a node's controller listener. It reads the files
+// that the configuration names, and has no side effects.
+func Check(c *config.Broker) (warnings []string, err error) {
+	q := c.Quorum()
+	if q == nil || q.Closed != "" {
+		return nil, nil
+	}
+	k, err := loadCredentials(c, peer.Plaintext{}, slog.New(slog.DiscardHandler))
+	if err != nil && c.OwnsKeeper() {
+		return []string{"the controller listener is not opened: " + err.Error()}, nil
+	} else if err != nil || c.OwnsKeeper() {
+		return nil, err
+	}
+	return k.warnings(), nil
+}
+
+func (k *credentials) warnings() (warnings []string) {
+	c, q, principal := k.config, k.config.Quorum(), k.mu.principal
+	listeners := q.Listeners
+	if c.BrokerOnly() && q.Protocol != config.SSL { // only a voter knows whether it requires certificates
+		listeners = []config.Listener{{Name: q.ListenerName, Protocol: q.Protocol}}
+	}
+	for _, l := range listeners {
+		if c.Authenticates(l) {
+			continue
+		}
+		if l.Name == q.ListenerName && l.Protocol == config.Plaintext {
+			principal = security.Anonymous
+		}
+		if c.RestrictsClients() {
+			warnings = append(warnings, "the controller listener "+l.Name+" has no authentication, although clients are authenticated or authorized: "+
+				"whoever reaches its port can change all metadata, ACLs and credentials included; give it SASL or ssl.client.auth=required")
+		}
+	}
+	if principal != "" && !c.BrokerOnly() {
+		if err := k.authorize(principal); err != nil {
+			warnings = append(warnings, "nodes with the same credentials will be rejected: "+err.Error())
+		}
+	}
+	if n := len(q.Voters); n > 0 && n%2 == 0 {
+		warnings = append(warnings, fmt.Sprintf("%d voters tolerate no more failures than %d; use one, three or five", n, n-1))
+	}
+	return warnings
+}

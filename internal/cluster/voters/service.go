@@ -1,0 +1,265 @@
+package voters
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/peer"
+	"barnabas/internal/sys/logburst"
+	"barnabas/internal/zk/keeper"
+	"barnabas/internal/zk/quorum"
+)
+
+// Options are the arguments of [Open].
+type Options struct {
+	Config *config.Broker // static properties only (invariant 2)
+	// Keeper configures the ZooKeeper server. Dir, FS and Logger are required.
+	Keeper keeper.Options
+	// StoredClusterID is from meta.properties, NewClusterID what a new cluster is to get.
+	// Both are optional.
+	StoredClusterID, NewClusterID string
+	// ApacheLogDir is the dataLogDir of an Apache ZooKeeper that is taken over.
+	ApacheLogDir   string
+	Observer       bool // the node is never promoted to a voter
+	MaxConnections int  // of other nodes to the controller listener
+
+	Listen func(network, address string) (net.Listener, error)
+	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
+	Logger *slog.Logger
+}
+
+// Server is a ZooKeeper server in this process: standalone, or a member of a quorum.
+type Server interface {
+	DialAsOwner(ctx context.Context, owner string) (net.Conn, error)
+	Serve(net.Listener) error
+	ServeTLS(net.Listener, *tls.Config) error
+	Usage() keeper.Usage
+	Close() error
+}
+
+// Service is a node's part in the embedded ZooKeeper. It is safe for concurrent use.
+type Service struct {
+	o      Options
+	log    *slog.Logger
+	ctx    context.Context // canceled by Close
+	cancel context.CancelFunc
+
+	local       Server       // nil on a broker-only node
+	node        *quorum.Node // local, if that is a member of a quorum
+	credentials *credentials // nil unless the node has a controller listener or uses one
+	listener    *listener    // nil unless it has one
+
+	clusterID atomic.Pointer[string] // once it is known
+
+	// Of a broker-only node.
+	lastFailure atomic.Pointer[error] // of the latest connection attempt; nil if it succeeded
+	failures    logburst.Limiter[string]
+}
+
+// Open starts the embedded ZooKeeper, or a client of it. It does not wait for
+// other nodes. Close must be called.
+func Open(o Options) (*Service, error) {
+	s := &Service{o: o, log: o.Logger}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	if o.StoredClusterID != "" {
+		s.clusterID.Store(&o.StoredClusterID)
+	}
+	if err := s.open(); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+func (s *Service) open() error {
+	c, dir := s.o.Config, s.o.Keeper.Dir
+	standalone := c.OwnsKeeper() && !quorum.IsDir(s.o.Keeper.FS, dir)
+	if absolute, err := filepath.Abs(dir); err == nil {
+		dir = absolute
+	}
+	if !standalone && !c.KRaft() { // invariant 4
+		return fmt.Errorf("keeper.dir %s belongs to a quorum: set process.roles and controller.quorum.voters as on its other nodes (see docs/operations/quorum.md)", dir)
+	}
+	if err := s.openListener(); err != nil && standalone {
+		s.log.Warn("controller listener is not opened, so no other node can join", "reason", err)
+	} else if err != nil {
+		return err
+	}
+	var err error
+	switch {
+	case c.BrokerOnly():
+		return nil
+	case standalone:
+		var server *keeper.Server
+		if server, err = keeper.Open(s.o.Keeper); err == nil {
+			s.local = server
+		}
+	default:
+		if s.node, err = quorum.Open(s.quorumOptions()); err == nil {
+			s.local = s.node
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("keeper.dir %s: %w", dir, err)
+	}
+	if s.listener != nil {
+		s.listener.start()
+	}
+	return nil
+}
+
+func (s *Service) openListener() (err error) {
+	c := s.o.Config
+	if !c.KRaft() {
+		return nil
+	}
+	if closed := c.Quorum().Closed; closed != "" {
+		s.log.Info("controller listener is not opened, so no other node can join", "reason", closed)
+		return nil
+	}
+	anonymous := slices.ContainsFunc(c.Quorum().Listeners, func(l config.Listener) bool { return !c.Authenticates(l) })
+	if c.OwnsKeeper() && anonymous && len(s.o.Keeper.Auth.RequiredSchemes) > 0 && !c.Bool(config.AllowUnauthenticated) {
+		return errors.New("the controller listener has no authentication, which ZooKeeper's clients need; secure it, or set " + config.AllowUnauthenticated + "=true")
+	}
+	if s.credentials, err = loadCredentials(c, peer.Plaintext{Connect: s.o.Dial}, s.log); err != nil {
+		return err
+	}
+	if !c.OwnsKeeper() {
+		for _, w := range s.credentials.warnings() {
+			s.log.Warn("configuration warning", "detail", w)
+		}
+	}
+	if !c.BrokerOnly() {
+		s.listener, err = bind(s)
+	}
+	return err
+}
+
+func (s *Service) quorumOptions() quorum.Options {
+	c, q := s.o.Config, s.o.Config.Quorum()
+	o := quorum.Options{NodeID: c.ID(), Dir: s.o.Keeper.Dir, LogDir: s.o.ApacheLogDir, Bootstrap: q.Bootstrap, Advertise: q.Advertised,
+		Learner: s.o.Observer, ClusterID: s.o.StoredClusterID, Keeper: s.o.Keeper,
+		Dial: func(ctx context.Context, address string) (net.Conn, error) {
+			if s.credentials == nil {
+				return nil, errors.New("the controller listener is not opened: " + q.Closed)
+			}
+			return s.dialStream(ctx, address, peerStream, "")
+		}}
+	for _, v := range q.Voters {
+		o.Voters = append(o.Voters, quorum.Voter(v))
+	}
+	return o
+}
+
+// Close hands over Raft leadership, then closes the server and the controller listener.
+func (s *Service) Close() (err error) {
+	if s.node != nil {
+		err = s.node.Close() // needs its peers' connections
+	}
+	s.cancel()
+	if s.listener != nil {
+		s.listener.close()
+	}
+	if s.node == nil && s.local != nil {
+		err = s.local.Close()
+	}
+	return err
+}
+
+// Local returns the server in this process, or nil on a broker-only node.
+func (s *Service) Local() Server { return s.local }
+
+// Standalone reports whether the server is in this process and not replicated.
+func (s *Service) Standalone() bool { return s.local != nil && s.node == nil }
+
+// Listeners returns the bound controller listeners.
+func (s *Service) Listeners() (bound []config.Listener) {
+	if s.listener == nil {
+		return nil
+	}
+	for i, l := range s.o.Config.Quorum().Listeners {
+		l.Port = s.listener.sockets[i].Addr().(*net.TCPAddr).Port
+		bound = append(bound, l)
+	}
+	return bound
+}
+
+// Failed returns a channel that receives a fatal error, such as a wrong voter list.
+func (s *Service) Failed() <-chan error {
+	if s.node == nil {
+		return nil
+	}
+	return s.node.Failed()
+}
+
+// Status returns this node's view of the quorum, if it is a member of one.
+func (s *Service) Status() (status quorum.Status, ok bool) {
+	if s.node == nil {
+		return status, false
+	}
+	return s.node.Status(), true
+}
+
+// Waiting returns for which nodes this one waits and why, or "" if it can reach
+// a ZooKeeper that serves.
+func (s *Service) Waiting() string {
+	if status, ok := s.Status(); ok && !status.Serving {
+		return status.Waiting
+	}
+	if err := s.lastFailure.Load(); err != nil {
+		return fmt.Sprintf("waiting for one of the voters %s: %v", s.o.Config.Quorum(), *err)
+	}
+	return ""
+}
+
+// Await returns once this node, if it is a member of a quorum, knows a leader that serves.
+func (s *Service) Await(ctx context.Context) error {
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	for s.node != nil && !s.node.Status().Serving {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-tick.C:
+		}
+	}
+	return nil
+}
+
+// DialAsOwner returns a ZooKeeper connection that has the SASL identity owner and
+// bypasses all ACLs. A broker-only node connects to the voter at address; other nodes
+// ignore it.
+func (s *Service) DialAsOwner(ctx context.Context, address, owner string) (net.Conn, error) {
+	if s.local != nil {
+		return s.local.DialAsOwner(ctx, owner)
+	}
+	nc, err := s.dialStream(ctx, address, zooKeeperStream, owner)
+	if err == nil {
+		s.lastFailure.Store(nil)
+		return nc, nil
+	}
+	s.lastFailure.Store(&err)
+	if _, ok := s.failures.Allow(address, time.Now()); ok && !errors.Is(err, context.Canceled) {
+		s.log.Warn("connection to a voter failed", "address", address, "err", err)
+	}
+	return nil, err
+}
+
+// Connect returns a Service that is only a client of the voters, whatever the roles in
+// c. It opens no file of theirs and no port. Close must be called.
+func Connect(c *config.Broker) (s *Service, err error) {
+	s = &Service{o: Options{Config: c}, log: slog.New(slog.DiscardHandler)}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	if s.credentials, err = loadCredentials(c, peer.Plaintext{}, s.log); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}

@@ -1,0 +1,80 @@
+package security
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/peer"
+)
+
+// ControllerDialer connects to the controller listener of the voters, with the
+// TLS and SASL settings that c has for that listener. The principal is that of a
+// PLAIN or SCRAM login, and otherwise "".
+func ControllerDialer(c *config.Broker, base peer.Dialer, clientID string) (d peer.Dialer, principal string, err error) {
+	q := c.Quorum()
+	if d = base; usesTLS(q.Protocol) {
+		settings, err := Client{Properties: c.Scoped(q.ListenerName, ""), JVM: c.JVM()}.TLS()
+		if err != nil {
+			return nil, "", fmt.Errorf("listener %s: %w", q.ListenerName, err)
+		}
+		d = peer.TLS{Dialer: d, Config: settings}
+	}
+	if !usesSASL(q.Protocol) {
+		return d, "", nil
+	}
+	l, err := controllerLogin(c)
+	if err == nil {
+		secured := peer.SASL{Dialer: d, ClientID: clientID}
+		secured.Mechanism, err = Client{Properties: c.Scoped(q.ListenerName, q.Mechanism), JVM: c.JVM()}.mechanism(q.Mechanism, l)
+		d = secured
+	}
+	if err != nil {
+		return nil, "", fmt.Errorf("listener %s: sasl.mechanism.controller.protocol=%s: %w", q.ListenerName, q.Mechanism, err)
+	}
+	return d, passwordPrincipal(q.Mechanism, l), nil
+}
+
+func controllerLogin(c *config.Broker) (login, error) {
+	q := c.Quorum()
+	if loginModule(q.Mechanism) == "" {
+		return login{}, ErrMechanism
+	}
+	text, key := c.MechanismProperty(q.ListenerName, q.Mechanism, "sasl.jaas.config")
+	return findLogin(text, key, c.JVM(), strings.ToLower(q.ListenerName)+".KafkaServer", "KafkaServer")
+}
+
+// UpdateControllerListeners is Update for the controller listeners of c. SCRAM
+// users are znodes, which do not exist before the quorum does, so the only SCRAM
+// user here is the one that this node logs in with.
+func (m *Manager) UpdateControllerListeners(c *config.Broker) error {
+	if err := m.Update(c.ForQuorum()); err != nil {
+		return err
+	}
+	q := c.Quorum()
+	if !usesSASL(q.Protocol) || len(q.Listeners) == 0 {
+		return nil
+	}
+	if enabled := c.ForListener(q.ListenerName).List("sasl.enabled.mechanisms"); !slices.Contains(enabled, q.Mechanism) {
+		return fmt.Errorf("listener %s: sasl.mechanism.controller.protocol=%s is not in sasl.enabled.mechanisms (%s), so no node could connect",
+			q.ListenerName, q.Mechanism, strings.Join(enabled, ","))
+	}
+	scram := slices.IndexFunc(SCRAMs, func(s *SCRAM) bool { return s.Name == q.Mechanism })
+	if scram < 0 {
+		return nil
+	}
+	l, err := controllerLogin(c)
+	i := slices.IndexFunc(l.entries, hasPassword)
+	if i < 0 {
+		return errors.Join(err, l.missing(q.Mechanism))
+	}
+	options := l.entries[i].Options
+	credential, err := SCRAMs[scram].FromPassword(options["password"], []byte(rand.Text()))
+	if err != nil {
+		return err
+	}
+	return m.Users.Set(options["username"], map[string]string{q.Mechanism: credential.String()})
+}

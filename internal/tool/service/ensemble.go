@@ -1,0 +1,133 @@
+package service
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"barnabas/internal/java/properties"
+	"barnabas/internal/sys/vfs"
+	"barnabas/internal/tool/cli"
+	"barnabas/internal/zk/quorum"
+)
+
+// serverLine is the value of server.N: host:port[:port][:type][;[host:]port]. Of several
+// addresses separated by "|", the first is used.
+const serverLine = `^(\[[^\]]+\]|[^:;|]*):(\d+)(?::\d+)?(?:\|[^;]*?)?(?::(?i:(participant|observer)))?(?:;(?:(\[[^\]]+\]|[^:]*):)?(\d+))?$`
+
+// member is a server.N line.
+type member struct {
+	id, host, port         string
+	observer               bool
+	clientHost, clientPort string
+}
+
+// takeEnsemble removes the settings of an ensemble from props, and returns them as
+// flags. A single server runs standalone, unless its directory is a quorum's.
+func takeEnsemble(props map[string]string) (flags []string, err error) {
+	members, err := takeMembers(props)
+	if err != nil || len(members) == 0 {
+		return nil, err
+	}
+	dir := props["dataDir"]
+	if len(members) == 1 && !quorum.IsDir(vfs.OS, dir) {
+		return nil, members[0].applyClientAddress(props)
+	}
+	if err := checkEnsemble(props); err != nil {
+		return nil, err
+	}
+	text, err := os.ReadFile(filepath.Join(dir, "myid"))
+	if err != nil {
+		return nil, fmt.Errorf("a server of an ensemble needs its id, the N of its server.N line, in the file myid of dataDir: %w", err)
+	}
+	var own *member
+	var voters []string
+	for i, m := range members {
+		if m.id == strings.TrimSpace(string(text)) {
+			own = &members[i]
+		}
+		if !m.observer {
+			voters = append(voters, m.id+"@"+m.host+":"+m.port)
+		}
+	}
+	if own == nil {
+		return nil, fmt.Errorf("%s has the id %.20q, but there is no server.N line for it", filepath.Join(dir, "myid"), strings.TrimSpace(string(text)))
+	}
+	listen := own.host
+	if strings.EqualFold(props["quorumListenOnAllIPs"], "true") {
+		listen = ""
+	}
+	flags = []string{"--id=" + own.id, "--voters=" + strings.Join(voters, ","), "--peer-listen=" + listen + ":" + own.port}
+	if own.observer {
+		flags = append(flags, "--observer="+own.host+":"+own.port)
+	}
+	if logs := props["dataLogDir"]; logs != "" {
+		flags = append(flags, "--apache-log-dir="+logs)
+	}
+	maps.DeleteFunc(props, func(key, _ string) bool { // the last two are read through --security-config
+		return key == "dataLogDir" || key == "quorumListenOnAllIPs" || key == "peerType" || key == "sslQuorum" || strings.HasPrefix(key, "ssl.quorum.")
+	})
+	return flags, own.applyClientAddress(props)
+}
+
+func takeMembers(props map[string]string) (members []member, err error) {
+	if file := props["dynamicConfigFile"]; file != "" {
+		dynamic, err := properties.Load(file)
+		if err != nil {
+			return nil, fmt.Errorf("dynamicConfigFile: %w", err)
+		}
+		delete(dynamic, "version")
+		delete(props, "dynamicConfigFile")
+		maps.Copy(props, dynamic)
+	}
+	syntax := regexp.MustCompile(serverLine)
+	var keys []string
+	for _, key := range cli.SortedKeys(props) {
+		if strings.HasPrefix(key, "server.") {
+			keys = append(keys, key)
+		}
+	}
+	for _, key := range keys {
+		id, err := strconv.ParseUint(strings.TrimPrefix(key, "server."), 10, 31)
+		m := syntax.FindStringSubmatch(strings.TrimSpace(props[key]))
+		switch {
+		case err == nil && m != nil:
+			members = append(members, member{strconv.FormatUint(id, 10), m[1], m[2], strings.EqualFold(m[3], "observer"), m[4], m[5]})
+			delete(props, key)
+		case len(keys) > 1 || strings.Contains(props[key], ";"): // a standalone server does not need its line
+			return nil, fmt.Errorf("%s=%s: expected server.N=host:port:port, optionally with :observer and ;clientPort", key, props[key])
+		}
+	}
+	return members, nil
+}
+
+func (m member) applyClientAddress(props map[string]string) error {
+	if m.clientPort == "" {
+		return nil
+	}
+	if port := props["clientPort"]; port != "" && port != m.clientPort {
+		return fmt.Errorf("clientPort=%s differs from the client port %s of server.%s", port, m.clientPort, m.id)
+	}
+	props["clientPort"] = m.clientPort
+	if !net.ParseIP(strings.Trim(m.clientHost, "[]")).IsUnspecified() {
+		props["clientPortAddress"] = cmp.Or(m.clientHost, props["clientPortAddress"])
+	}
+	return nil
+}
+
+func checkEnsemble(props map[string]string) error {
+	var problems []error
+	for _, key := range cli.SortedKeys(props) {
+		if strings.HasPrefix(key, "group.") || strings.HasPrefix(key, "weight.") || key == "oraclePath" {
+			problems = append(problems, fmt.Errorf("%s: only majority quorums are supported; remove it or run Apache ZooKeeper", key))
+		}
+	}
+	return errors.Join(problems...)
+}

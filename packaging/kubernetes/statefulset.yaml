@@ -1,0 +1,110 @@
+# Three nodes, each a broker and a voter; any one of them may be down. Needs Kubernetes 1.28.
+# Clients in the namespace use kafka:9092. Replace the image with your registry's copy.
+apiVersion: v1
+kind: Service
+metadata:
+  name: kafka
+spec:
+  selector: {app: kafka}
+  ports:
+    - {name: kafka, port: 9092}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: kafka-nodes
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true # no node is ready before the voters have found each other
+  selector: {app: kafka}
+  ports:
+    - {name: kafka, port: 9092}
+    - {name: controller, port: 9093}
+    - {name: metrics, port: 9404}
+---
+# The controller listener has no authentication here, so only the nodes may reach it.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: kafka
+spec:
+  podSelector:
+    matchLabels: {app: kafka}
+  ingress:
+    - ports: [{port: 9092}, {port: 9404}]
+    - ports: [{port: 9093}]
+      from:
+        - podSelector:
+            matchLabels: {app: kafka}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: kafka
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: kafka}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: kafka
+spec:
+  serviceName: kafka-nodes
+  replicas: 3
+  podManagementPolicy: Parallel # a new quorum needs all its voters
+  selector:
+    matchLabels: {app: kafka}
+  template:
+    metadata:
+      labels: {app: kafka}
+    spec:
+      terminationGracePeriodSeconds: 120
+      securityContext: {runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, fsGroupChangePolicy: OnRootMismatch}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchLabels: {app: kafka}
+      containers:
+        - name: kafka
+          image: localhost/barnabas:latest
+          imagePullPolicy: IfNotPresent
+          ports:
+            - {name: kafka, containerPort: 9092}
+            - {name: controller, containerPort: 9093}
+            - {name: metrics, containerPort: 9404}
+          env:
+            - name: KAFKA_NODE_ID
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
+            - name: NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - {name: KAFKA_PROCESS_ROLES, value: "broker,controller"}
+            - {name: KAFKA_CONTROLLER_QUORUM_VOTERS, value: "0@kafka-0.kafka-nodes:9093,1@kafka-1.kafka-nodes:9093,2@kafka-2.kafka-nodes:9093"}
+            - {name: KAFKA_CONTROLLER_LISTENER_NAMES, value: CONTROLLER}
+            - {name: KAFKA_LISTENERS, value: "PLAINTEXT://:9092,CONTROLLER://:9093"}
+            - {name: KAFKA_ADVERTISED_LISTENERS, value: "PLAINTEXT://kafka-$(KAFKA_NODE_ID).kafka-nodes.$(NAMESPACE).svc:9092"}
+            - {name: KAFKA_LOG_DIRS, value: /var/lib/kafka/data/logs} # the volume's root may have lost+found
+            - {name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3"}
+            - {name: KAFKA_MIN_INSYNC_REPLICAS, value: "2"}
+            - {name: KAFKA_BALANCE_AUTO_ENABLE, value: "true"}
+            - {name: KAFKA_HTTP_LISTEN, value: ":9404"}
+          livenessProbe:
+            httpGet: {path: /healthz, port: metrics}
+            failureThreshold: 6
+          readinessProbe: # a rolling update waits until the replicas have caught up
+            httpGet: {path: "/readyz?in-sync", port: metrics}
+            periodSeconds: 2
+          resources:
+            requests: {cpu: 500m, memory: 1Gi}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/kafka/data}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 20Gi}

@@ -1,0 +1,114 @@
+package quorum
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"barnabas/test/real"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// checkExample runs check-config, which connects to nothing.
+func checkExample(t *testing.T, env []string, args ...string) {
+	t.Helper()
+	cmd := exec.Command(real.Binary(t), append([]string{"check-config", "--override", "log.dirs=" + t.TempDir()}, args...)...)
+	cmd.Env = append([]string{}, env...)
+	out := real.Run(t, timeout, cmd)
+	if !regexp.MustCompile(`voters: +\d@.+,\d@.+,\d@`).MatchString(out) || strings.Contains(out, "warning") || strings.Contains(out, "no effect") {
+		t.Errorf("%v %v:\n%s", env, args, out)
+	}
+}
+
+func read(t *testing.T, path string) []byte {
+	t.Helper()
+	data, err := os.ReadFile(filepath.Join("..", "..", path))
+	must(t, err)
+	return data
+}
+
+func TestExamplesAreValidConfigurations(t *testing.T) {
+	t.Parallel()
+	var compose struct {
+		Services map[string]struct{ Environment map[string]string }
+	}
+	must(t, yaml.Unmarshal(read(t, "packaging/compose/three-brokers.yaml"), &compose))
+	for id := 1; id <= 3; id++ {
+		var env []string
+		for name, value := range compose.Services[fmt.Sprint("kafka-", id)].Environment {
+			env = append(env, name+"="+value)
+		}
+		checkExample(t, env, "--from-env")
+	}
+
+	var set struct {
+		Kind string
+		Spec struct {
+			Template struct {
+				Spec struct {
+					Containers []struct {
+						Env []struct{ Name, Value string }
+					}
+				}
+			}
+		}
+	}
+	for documents := yaml.NewDecoder(bytes.NewReader(read(t, "packaging/kubernetes/statefulset.yaml"))); set.Kind != "StatefulSet"; {
+		must(t, documents.Decode(&set))
+	}
+	var env []string
+	for _, v := range set.Spec.Template.Spec.Containers[0].Env {
+		if v.Value != "" {
+			env = append(env, v.Name+"="+strings.NewReplacer("$(KAFKA_NODE_ID)", "2", "$(NAMESPACE)", "default").Replace(v.Value))
+		}
+	}
+	checkExample(t, append(env, "KAFKA_NODE_ID=2"), "--from-env")
+
+	file := filepath.Join(t.TempDir(), "server.properties")
+	must(t, os.WriteFile(file, regexp.MustCompile("(?s)```properties\n(.*?)```").FindSubmatch(read(t, "docs/cluster.md"))[1], 0o600))
+	checkExample(t, nil, file)
+}
+
+func TestRunClusterServesAndStops(t *testing.T) {
+	t.Parallel()
+	port := 240
+	free := func() bool {
+		for _, offset := range []int{10000, 10001, 20000, 20001, 30000, 30001} {
+			if !real.TakePort(strconv.Itoa(port + offset)) {
+				return false
+			}
+		}
+		return true
+	}
+	for ; !free(); port += 2 {
+	}
+	cmd := exec.Command("../../packaging/run-cluster", real.Binary(t))
+	cmd.Env = append(os.Environ(), fmt.Sprint("PORT=", port), "DATA="+t.TempDir())
+	p := real.Start(t, "run-cluster", cmd)
+	t.Cleanup(func() { p.Stop() }) // SIGKILL would leave the nodes running
+	p.UntilRunning(timeout, "three nodes", func() bool { return strings.Count(p.Output(), "is ready") == 3 })
+	createTopic(t, []*node{{Addr: fmt.Sprint("localhost:", 10000+port)}}, "replicated", 1, 3)
+	if code := p.Stop(); code != 0 || strings.Count(p.Output(), "shutdown complete") != 3 {
+		t.Errorf("exit status %d:\n%s", code, p.Output())
+	}
+}
+
+func TestWebUIShowsTheVoters(t *testing.T) {
+	t.Parallel()
+	nodes := real.NewQuorum(t, 3)
+	ui := &node{HTTP: "127.0.0.1:" + real.FreePort(t)}
+	nodes[0].Properties = []string{"ui.listen=" + ui.HTTP}
+	real.StartNodes(t, nodes...)
+	ui.Process = nodes[0].Process
+	ui.AwaitPage(t, "/api/overview", `"role":"Leader"`)
+	nodes[1].Kill()
+	nodes[2].Kill()
+	ui.AwaitPage(t, "/api/overview", "node 1 has no leader")
+}

@@ -1,0 +1,5 @@
+//go:build soak
+
+package quorum
+
+const soak = true
