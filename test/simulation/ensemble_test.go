@@ -22,8 +22,10 @@ var zookeeperAddress = zookeeperHost.addr(2181).String()
 // serve sync at once, as a deposed leader does.
 type ensemble struct {
 	w      *world
-	leader *keeper.Server
-	admin  *zookeeper.Client // attached to the leader, without latency or faults
+	leader interface {
+		Dial(context.Context) (net.Conn, error)
+	}
+	admin *zookeeper.Client // attached to the leader, without latency or faults
 
 	mu        sync.Mutex
 	followers map[host]follower
@@ -43,10 +45,12 @@ type lag struct {
 }
 
 func startEnsemble(w *world) *ensemble {
-	e := &ensemble{w: w, followers: map[host]follower{}}
-	var err error
-	e.leader, err = keeper.Open(keeper.Options{TickTime: time.Second, Logger: slog.New(slog.DiscardHandler)})
+	if w.hasRealQuorum() {
+		return startQuorum(w)
+	}
+	leader, err := keeper.Open(keeper.Options{TickTime: time.Second, Logger: slog.New(slog.DiscardHandler)})
 	w.must(err)
+	e := &ensemble{w: w, leader: leader, followers: map[host]follower{}}
 	e.admin, err = zookeeper.New(e.direct())
 	w.must(err)
 	w.must(e.admin.Start(w.ctx))
@@ -64,7 +68,7 @@ func startEnsemble(w *world) *ensemble {
 		<-w.ctx.Done()
 		l.Close()
 		e.admin.Close()
-		e.leader.Close()
+		leader.Close()
 	})
 	return e
 }

@@ -147,10 +147,14 @@ func editConfigZnode(c *client) {
 		overrides[p[0]] = p[1]
 	}
 	c.w.history.add(c.name, "edit %s", entity.Path())
-	_, err := c.w.zk.admin.Set(c.w.ctx, entity.Path(), znode.EncodeConfig(overrides), -1)
-	c.w.must(err)
-	_, _, err = c.w.zk.admin.Create(c.w.ctx, znode.ConfigChanges+"/"+znode.ConfigChangePrefix, znode.EncodeConfigChange(entity), zookeeper.PersistentSequential)
-	c.w.must(err)
+	zk, ctx := c.w.zk.admin, c.w.ctx
+	c.w.must(zk.Retry(ctx, func() error {
+		_, err := zk.Set(ctx, entity.Path(), znode.EncodeConfig(overrides), -1)
+		if err == nil {
+			_, _, err = zk.Create(ctx, znode.ConfigChanges+"/"+znode.ConfigChangePrefix, znode.EncodeConfigChange(entity), zookeeper.PersistentSequential)
+		}
+		return err
+	}))
 }
 
 // reassign moves a partition, or cancels its reassignment.

@@ -60,7 +60,7 @@ func readSettings(t *testing.T) settings {
 		return strconv.Atoi(text)
 	})
 	s.faults = setting(t, "FAULTS", faults, func(text string) (chosen []fault, _ error) {
-		known := slices.Concat(faults, extraFaults)
+		known := slices.Concat(faults, voterFaults, extraFaults)
 		if durableLocks {
 			known = append(known, slowFaults...)
 		}

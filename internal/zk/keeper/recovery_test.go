@@ -180,3 +180,29 @@ func TestAMissingLogAfterTheSnapshotStopsStartup(t *testing.T) {
 		t.Errorf("all logs: %d nodes, %v", n, err)
 	}
 }
+
+func TestAMissingLogBetweenOthersStopsStartup(t *testing.T) {
+	for _, missing := range []int64{0, 5, 1<<32 + 1} {
+		disk := vfs.NewMem()
+		s, err := openFiles(disk, "/keeper", slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, zxid := range []int64{1, 5, 1<<32 + 1, 1<<32 + 9} { // barriers and restarts leave gaps
+			r := &record{path: fmt.Sprint("/n", i)}
+			st := step{op: jute.OpCreate, path: r.path, writes: []write{{r.path, r}, {"/", &record{cversion: int32(i + 1)}}}}
+			s.first = i == 0
+			if err := s.commit(&batch{txns: []*txn{{zxid: zxid, session: &session{id: 1}, op: jute.OpCreate, steps: []step{st}}}}); err != nil {
+				t.Fatal(err)
+			}
+			_, s.log = s.log.Close(), nil // the next commit starts a log
+		}
+		if err := errors.Join(s.close(), disk.RemoveAll(s.logPath(missing))); err != nil {
+			t.Fatal(err)
+		}
+		n, err := count(t, onMemory(disk))
+		if missing == 0 && (err != nil || n != 4) || missing != 0 && (!errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "log is missing")) {
+			t.Errorf("without log %x: %d nodes, %v", missing, n, err)
+		}
+	}
+}

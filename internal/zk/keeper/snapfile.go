@@ -172,7 +172,7 @@ func (w *window) need(n int) ([]byte, error) {
 	}
 	want := int(min(int64(max(n, 1<<20)), w.size-w.at))
 	if cap(w.mem) < want {
-		w.mem = make([]byte, max(want, 2<<20))
+		w.mem = make([]byte, max(want, int(min(2<<20, w.size))))
 	}
 	have := copy(w.mem, w.buf)
 	want = int(min(int64(cap(w.mem)), w.size-w.at))

@@ -169,10 +169,14 @@ func (m *machine) open() error {
 
 func (m *machine) start() { m.c.Helper(); m.c.must(m.open()) }
 
-// kill ends the process at once. After a power loss its peers hear nothing more.
+// kill ends the process at once. After a power loss its peers hear nothing for a while.
 func (m *machine) kill(how vfs.Crash) {
 	if n := m.Node; n != nil {
-		m.proc.die(how != vfs.KillProcess)
+		var unnoticed time.Duration
+		if how != vfs.KillProcess {
+			unnoticed = silence + time.Second
+		}
+		m.proc.die(unnoticed)
 		m.disk, m.Node = m.disk.CrashClone(how, m.c.rng), nil
 		m.c.closing.Go(func() { _ = n.Close() })
 	}
@@ -180,7 +184,7 @@ func (m *machine) kill(how vfs.Crash) {
 
 func (m *machine) stop() {
 	m.c.must(m.Close())
-	m.proc.die(false)
+	m.proc.die(0)
 	m.Node = nil
 }
 
@@ -421,3 +425,10 @@ func (c *cluster) resumes(host int32, r jute.ConnectRequest) bool {
 
 // elapse advances the bubble's virtual time.
 func elapse(d time.Duration) { <-time.After(d) }
+
+func soakOr(soak, otherwise int) int {
+	if os.Getenv("BARNABAS_SOAK") != "" {
+		return soak
+	}
+	return otherwise
+}

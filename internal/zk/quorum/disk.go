@@ -25,7 +25,8 @@ type disk struct {
 	queued  writeJob
 	writing bool
 
-	snapshotAt   position
+	floor        uint64 // entries up to here are dropped from memory at the next snapshot
+	floorLogged  int64  // bytes applied since floor was set
 	snapshotSize int64
 	logged       int64 // bytes applied since the last snapshot began
 	snapshotting bool
@@ -42,7 +43,7 @@ type writeJob struct {
 
 // startDisk starts the goroutine that owns the log file.
 func (m *member) startDisk(c *contents, log *logWriter) {
-	m.disk = disk{entries: raft.NewMemoryStorage(), jobs: make(chan writeJob, 1), written: make(chan writeJob, 1), snapshotAt: c.snapshot.At, snapshotSize: c.size}
+	m.disk = disk{entries: raft.NewMemoryStorage(), jobs: make(chan writeJob, 1), written: make(chan writeJob, 1), floor: c.snapshot.At.Index, snapshotSize: c.size}
 	at, state := c.snapshot.At, c.log.state
 	// None of these fails on a new storage.
 	_ = m.entries.ApplySnapshot(&pb.Snapshot{Metadata: &pb.SnapshotMetadata{Index: &at.Index, Term: &at.Term, ConfState: c.snapshot.Raft.proto()}})
@@ -131,7 +132,7 @@ func (m *member) finishWrite(job writeJob) {
 }
 
 // compact drops entries from memory. It keeps those that a follower is about to need, but
-// none from before the previous snapshot.
+// no more than about two snapshots' worth.
 func (m *member) compact(at position) {
 	to := at.Index - min(at.Index, keptEntries)
 	if m.status.Lead == m.id {
@@ -141,9 +142,13 @@ func (m *member) compact(at position) {
 			}
 		})
 	}
+	if m.floorLogged >= m.n.o.SnapshotBytes { // else one member's request could drop what another needs
+		to = max(to, m.floor)
+		m.floor, m.floorLogged = at.Index, 0
+	}
 	_, _ = m.entries.CreateSnapshot(at.Index, nil, nil) // only its index is sent; see startFetch
-	_ = m.entries.Compact(max(to, m.snapshotAt.Index))  // fails if there is nothing to drop
-	m.snapshotAt, m.snapshotting = at, false
+	_ = m.entries.Compact(to)                           // fails if there is nothing to drop
+	m.snapshotting = false
 }
 
 // maybeSnapshot starts a snapshot if one is due or requested.
@@ -152,6 +157,7 @@ func (m *member) maybeSnapshot() {
 		return
 	}
 	requests := m.requests
+	m.floorLogged += m.logged
 	m.requests, m.logged, m.snapshotting = nil, 0, true // a failure is retried after as much log again
 	d, h, snap := m.n.dir, snapshotHeader{At: m.applied, Roster: m.roster, Raft: m.conf}, m.n.replica.Snapshot()
 	m.wg.Go(func() {

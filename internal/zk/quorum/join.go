@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"slices"
 	"sync"
 	"time"
@@ -31,9 +32,7 @@ type search struct {
 // wait publishes the reason and pauses before the next round. It reports whether ctx is
 // still active.
 func (s *search) wait(ctx context.Context, reason string) bool {
-	if s.n.setWaiting(reason) {
-		s.rounds = 0
-	}
+	s.n.setWaiting(reason)
 	if s.reported.IsZero() { // nodes that start together do not wait for long
 		s.reported = time.Now().Add(time.Second - reportInterval)
 	}
@@ -42,7 +41,13 @@ func (s *search) wait(ctx context.Context, reason string) bool {
 		s.n.log.Warn("waiting for the quorum", "reason", reason)
 	}
 	s.rounds++
-	return pause(ctx, min(time.Duration(s.rounds)*25*time.Millisecond, 500*time.Millisecond), s.n.news)
+	select {
+	case <-s.n.news:
+		s.rounds = 0
+	case <-time.After(min(time.Duration(s.rounds)*25*time.Millisecond, 500*time.Millisecond)):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
 }
 
 // survey probes the configured addresses and decides on the results.
@@ -111,6 +116,10 @@ func (n *Node) enter(st *keeper.State) error {
 				return err
 			}
 			v.wait = fmt.Sprintf("cannot join through the leader at %s: %v", v.join, err)
+			if _, disk := errors.AsType[*fs.PathError](err); disk { // each attempt costs the leader a snapshot
+				n.setWaiting(v.wait)
+				pause(n.work, diskRetry, nil)
+			}
 		}
 		if !s.wait(n.work, v.wait) {
 			return nil

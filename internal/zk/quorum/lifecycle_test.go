@@ -477,8 +477,9 @@ func TestQuorumReleasesItsReserveWhenAllDisksAreFull(t *testing.T) {
 	simulate(t, 3, func(c *cluster) {
 		zk := c.client(c.startAll())
 		for _, m := range c.all() {
+			disk := m.disk
 			m.setHook(func(op vfs.Op, _ string, _ int) error {
-				if reserved, _ := vfs.Exists(m.disk, dataDir+"/quorum/reserve"); reserved && op == vfs.OpWrite {
+				if reserved, _ := vfs.Exists(disk, dataDir+"/quorum/reserve"); reserved && op == vfs.OpWrite {
 					return syscall.ENOSPC
 				}
 				return nil

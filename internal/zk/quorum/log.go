@@ -39,7 +39,7 @@ const (
 	stateSize     = 3 * 8
 	entryHead     = 8 + 8 + 1 + 4
 	sectorSize    = 512
-	// preallocation is how many zeros are written ahead, so that most fsyncs change no
+	// preallocation bounds the zeros that are written ahead, so that most fsyncs change no
 	// file metadata.
 	preallocation = 256 << 10
 )
@@ -275,10 +275,11 @@ func (w *logWriter) append(state hardState, entries []*pb.Entry) error {
 		return err
 	}
 	if w.end += int64(len(b)); w.end > w.allocated {
-		if _, err := w.f.WriteAt(zeros[:], w.end); err != nil {
+		ahead := min(max(w.end, preallocation/16), preallocation)
+		if _, err := w.f.WriteAt(zeros[:ahead], w.end); err != nil {
 			return err
 		}
-		w.allocated = w.end + preallocation
+		w.allocated = w.end + ahead
 	}
 	return w.f.Sync()
 }

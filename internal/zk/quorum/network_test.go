@@ -43,15 +43,16 @@ func (n *network) arrivalLocked(from, to int32) time.Time {
 	return slices.MaxFunc([]time.Time{time.Now(), n.blocked[[2]int32{from, to}]}, time.Time.Compare).Add(latency)
 }
 
-// die ends the process. Its peers see their connections close, unless it is silent.
-func (p *process) die(silent bool) {
+// die ends the process. Its peers see their connections close after the delay.
+func (p *process) die(delay time.Duration) {
 	p.net.mu.Lock()
 	defer p.net.mu.Unlock()
-	p.dead = silent
+	p.dead = true
 	for c := range p.conns {
 		c.closeLocked()
+		c.peer.inbox = append(c.peer.inbox, packet{arrives: p.net.arrivalLocked(p.host, c.peer.p.host).Add(delay)})
+		notify(c.peer.wake)
 	}
-	p.dead = true
 }
 
 // sever makes the hosts for which cut is true see their connections to p close, while p

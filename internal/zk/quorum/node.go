@@ -38,7 +38,9 @@ type Node struct {
 	failed chan error    // capacity 1
 	news   chan struct{} // a peer has started or joined; capacity 1
 	wg     sync.WaitGroup
-	closed sync.Once
+
+	closing atomic.Bool
+	closed  chan struct{} // closed when Close has finished
 
 	leaderChanges, mismatches atomic.Int64
 
@@ -51,7 +53,7 @@ type Node struct {
 		waiting string
 		listed  map[int32]string // addresses from the configuration
 		members map[int32]string // addresses of the other members; replaced, never changed
-		known   map[int32]peer   // the last word of other nodes
+		known   map[peerState]bool
 		closed  bool
 	}
 }
@@ -63,9 +65,9 @@ func Open(o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{o: o, log: o.Keeper.Logger, dir: directory{o.Keeper.FS, o.Dir}, failed: make(chan error, 1), news: make(chan struct{}, 1)}
+	n := &Node{o: o, log: o.Keeper.Logger, dir: directory{o.Keeper.FS, o.Dir}, failed: make(chan error, 1), news: make(chan struct{}, 1), closed: make(chan struct{})}
 	n.mu.self = peer{NodeID: o.NodeID, Process: randomID(), Addr: o.Advertise, Observer: o.Learner, ClusterID: o.ClusterID}
-	n.mu.listed, n.mu.known, n.mu.route, n.mu.waiting = map[int32]string{}, map[int32]peer{}, newRoute(NoLeader, false), "starting"
+	n.mu.listed, n.mu.known, n.mu.route, n.mu.waiting = map[int32]string{}, map[peerState]bool{}, newRoute(NoLeader, false), "starting"
 	for _, v := range o.Voters {
 		n.mu.listed[v.ID] = v.Addr
 		n.mu.self.Voters = append(n.mu.self.Voters, v.ID)
@@ -211,7 +213,14 @@ func (n *Node) self() peer {
 	return n.mu.self
 }
 
-// maxKnown bounds the peers that are remembered.
+// peerState is what must change about a peer for it to be worth probing again at once.
+type peerState struct {
+	process uint64
+	quorum  string
+	voters  int
+}
+
+// maxKnown bounds the states that are remembered.
 const maxKnown = 1024
 
 // met records what a peer said about itself.
@@ -222,23 +231,20 @@ func (n *Node) met(p peer) {
 	if own.Quorum != "" && slices.Contains(p.Supersedes, own.Quorum) {
 		n.fail(fmt.Errorf("%w: node %d has recovered the quorum without this node; move %s away to rejoin", ErrOtherCluster, p.NodeID, n.dir.quorum()))
 	}
-	was, ok := n.mu.known[p.NodeID]
-	if p.NodeID == own.NodeID || !ok && len(n.mu.known) >= maxKnown {
-		return
+	if len(n.mu.known) >= maxKnown {
+		clear(n.mu.known)
 	}
-	if was.Process != p.Process || was.Quorum != p.Quorum || len(was.Voters) != len(p.Voters) {
+	if state := (peerState{p.Process, p.Quorum, len(p.Voters)}); !n.mu.known[state] {
+		n.mu.known[state] = true
 		notify(n.news)
 	}
-	n.mu.known[p.NodeID] = p
 }
 
-// setWaiting publishes why the node has no leader, and reports whether that is news.
-func (n *Node) setWaiting(reason string) bool {
+// setWaiting publishes why the node has no leader.
+func (n *Node) setWaiting(reason string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	changed := n.mu.waiting != reason
 	n.mu.waiting = reason
-	return changed
 }
 
 // errNotMember is returned while the node is not running Raft.
@@ -286,18 +292,20 @@ func (n *Node) ServeTLS(l net.Listener, c *tls.Config) error { return n.replica.
 func (n *Node) Usage() keeper.Usage { return n.replica.Usage() }
 
 // Close hands leadership to another voter, waiting at most a second, and stops the node.
-func (n *Node) Close() (err error) {
-	n.closed.Do(func() {
-		ctx, cancel := context.WithTimeout(n.work, time.Second)
-		defer cancel()
-		for errors.Is(n.call((*member).resign), errPending) && pause(ctx, 2*time.Millisecond, nil) {
-		}
-		n.mu.Lock()
-		n.mu.closed = true
-		n.mu.Unlock()
-		n.cancel()
-		n.wg.Wait()
-		err = errors.Join(n.replica.Close(), n.lock.Close())
-	})
-	return err
+func (n *Node) Close() error {
+	if n.closing.Swap(true) {
+		<-n.closed
+		return nil
+	}
+	defer close(n.closed)
+	ctx, cancel := context.WithTimeout(n.work, time.Second)
+	defer cancel()
+	for errors.Is(n.call((*member).resign), errPending) && pause(ctx, 2*time.Millisecond, nil) {
+	}
+	n.mu.Lock()
+	n.mu.closed = true
+	n.mu.Unlock()
+	n.cancel()
+	n.wg.Wait()
+	return errors.Join(n.replica.Close(), n.lock.Close())
 }
