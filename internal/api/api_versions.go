@@ -63,7 +63,7 @@ func handleAPIVersions(b *Broker, q *Request) {
 		q.Conn.SASL.VersionsAsked()
 	}
 	for _, a := range All() {
-		if b.Quorum == nil && aboutQuorum(a.Key) {
+		if b.Quorum == nil && aboutQuorum(a.Key) || IsShareAPI(a.Key) && !b.Config.Load().Shares() {
 			continue
 		}
 		newest := a.Max

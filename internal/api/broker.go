@@ -75,6 +75,8 @@ type Broker struct {
 	// code for each partition. It returns ErrNotVerified if that broker does not support
 	// verification.
 	VerifyTransaction func(ctx context.Context, broker int32, v Verification) ([]wire.Code, error)
+	// Shares serves share groups.
+	Shares Shares
 	// Authorizer holds the ACLs. If it is nil, everything is allowed.
 	Authorizer *authorizer.Authorizer
 	// Tokens stores delegation tokens. It is nil if they are disabled.

@@ -71,10 +71,15 @@ const identifyGrace = 10 * time.Second
 // (KafkaApis.isConsumerGroupProtocolEnabled). Its records make Kafka's coordinators
 // drop groups or stop loading them, so every broker must be Barnabas.
 func (b *Broker) consumerProtocol(joins bool) wire.Code {
-	switch {
-	case !b.Config.Load().Consumers():
+	if !b.Config.Load().Consumers() {
 		return wire.UnsupportedVersion
-	case b.AllOurs():
+	}
+	return b.onlyBarnabas(joins)
+}
+
+// onlyBarnabas returns NONE if every live broker is Barnabas.
+func (b *Broker) onlyBarnabas(joins bool) wire.Code {
+	if b.AllOurs() {
 		b.mixedSince.Store(0)
 		return wire.None
 	}

@@ -1,10 +1,6 @@
 package api
 
 import (
-	"time"
-
-	"barnabas/internal/coordinator"
-	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 
@@ -42,6 +38,6 @@ func handleDeleteGroups(b *Broker, q *Request) {
 			c.Fail(wire.GroupAuthorizationFailed)
 			continue
 		}
-		b.atGroup(id, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) { m.Delete(id, c, out) })
+		b.deleteGroup(id, c)
 	}
 }

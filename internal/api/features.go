@@ -34,6 +34,7 @@ func (b *Broker) features(stored dynconfig.Levels) []feature {
 	}
 	return []feature{
 		byProtocol("group.version", 1, "consumer", c.Consumers()),
+		byProtocol("share.version", 2, "share", c.Shares()),
 		{name: dynconfig.TransactionVersion, max: 2, level: stored.Transactions},
 	}
 }

@@ -18,7 +18,7 @@ var _ = register(API{
 		"flexible encoding",
 		"many keys in one request (KIP-699)",
 		"TRANSACTION_ABORTABLE (KIP-890)",
-		"share groups (KIP-932), which are rejected",
+		"share groups (KIP-932)",
 	},
 	Access: needs(acl.Describe, acl.Group).
 		and(acl.Describe, acl.TransactionalID).
@@ -70,10 +70,7 @@ func handleFindCoordinator(b *Broker, q *Request) {
 		return
 	}
 	b.background(q, func(ctx context.Context) {
-		name := OffsetsTopic
-		if in.CoordinatorType == transactionCoordinator {
-			name = TransactionsTopic
-		}
+		name := [...]string{groupCoordinator: OffsetsTopic, transactionCoordinator: TransactionsTopic, shareCoordinator: ShareStateTopic}[in.CoordinatorType]
 		b.createAutomatically(ctx, []string{name})
 		replyCoordinators(q, keys, results)
 	})
@@ -100,7 +97,13 @@ func (b *Broker) findCoordinator(q *Request, kind int8, key string) (a coordinat
 		if !b.allowsCluster(q, acl.ClusterAction) {
 			return noCoordinator(wire.ClusterAuthorizationFailed, ""), false
 		}
-		return noCoordinator(wire.CoordinatorNotAvailable, ""), false
+		if b.shareProtocol(false) != wire.None {
+			return noCoordinator(wire.CoordinatorNotAvailable, ""), false
+		}
+		if !isShareKey(key) {
+			return noCoordinator(wire.InvalidRequest, ""), false
+		}
+		name = ShareStateTopic
 	default:
 		return noCoordinator(wire.InvalidRequest, explain(wire.InvalidRequest)), false
 	}

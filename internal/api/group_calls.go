@@ -36,6 +36,9 @@ func (b *Broker) coordinatorPartition(topic *metadata.Topic, id string) int32 {
 		if topic.Name == TransactionsTopic {
 			key = "transaction.state.log.num.partitions"
 		}
+		if c := b.Config.Load(); topic.Name == ShareStateTopic {
+			key = shareStateKey(c, "num.partitions")
+		}
 		if topic.FirstCount >= b.Config.Load().Int(key) {
 			n = topic.FirstCount
 		}

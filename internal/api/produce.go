@@ -407,7 +407,7 @@ func (b *Broker) missing(topic []byte, index int32) wire.Code {
 
 // internalName reports whether only coordinators write to a topic.
 func internalName(name []byte) bool {
-	return string(name) == "__consumer_offsets" || string(name) == "__transaction_state"
+	return string(name) == "__consumer_offsets" || string(name) == "__transaction_state" || string(name) == ShareStateTopic
 }
 
 // leaderEndpoints collects the addresses of the leaders that a response names

@@ -14,7 +14,7 @@ const raftTopic = "__cluster_metadata"
 // internalTopic reports whether clients see the topic as internal
 // (org.apache.kafka.common.internals.Topic; the last is of share groups).
 func internalTopic(name string) bool {
-	return name == OffsetsTopic || name == TransactionsTopic || name == "__share_group_state"
+	return name == OffsetsTopic || name == TransactionsTopic || name == ShareStateTopic
 }
 
 // maxTopicName is the longest name of a topic: a directory name less "-" and a

@@ -306,7 +306,7 @@ func (b *Broker) automaticCode(name string, err error) wire.Code {
 	}
 	details := []any{"topic", name, "err", r.Error()}
 	if r.Code == wire.InvalidReplicationFactor {
-		internal := map[string]string{OffsetsTopic: "offsets.topic", TransactionsTopic: "transaction.state.log"}
+		internal := map[string]string{OffsetsTopic: "offsets.topic", TransactionsTopic: "transaction.state.log", ShareStateTopic: "share.coordinator.state.topic"}
 		details = append(details, "property", cmp.Or(internal[name], "default")+".replication.factor")
 	}
 	b.Log.Warn("automatic topic creation failed", details...)
@@ -332,6 +332,14 @@ func (b *Broker) automaticTopic(name string) topicRequest {
 		w.configs["unclean.leader.election.enable"] = "false"
 		w.configs["min.insync.replicas"] = strconv.Itoa(c.Int("transaction.state.log.min.isr"))
 		w.configs["segment.bytes"] = strconv.Itoa(c.Int("transaction.state.log.segment.bytes"))
+	case ShareStateTopic: // the coordinator deletes what it no longer needs
+		w.partitions = c.Int32(shareStateKey(c, "num.partitions"))
+		w.factor = c.Int32(shareStateKey(c, "replication.factor"))
+		w.configs = map[string]string{
+			"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1", "compression.type": "producer", "unclean.leader.election.enable": "false",
+			"min.insync.replicas": strconv.Itoa(min(int(w.factor), c.Int(shareStateKey(c, "min.isr")))),
+			"segment.bytes":       strconv.Itoa(c.Int("share.coordinator.state.topic.segment.bytes")),
+		}
 	}
 	return w
 }

@@ -135,6 +135,7 @@ type Broker struct {
 	configs    *dynconfig.Watcher
 
 	groupConfigs *dynconfig.Groups
+	shareStates  *api.ShareStates
 
 	built   chan struct{}   // closed when build has created the components
 	ctx     context.Context // canceled at shutdown

@@ -99,6 +99,7 @@ func (b *Broker) build(context.Context) error {
 	b.peers = b.newPeers()
 	b.groups = b.newGroups(c)
 	b.newTransactions(c)
+	b.shareStates = b.newShareStates(c)
 	b.replicas = replica.NewManager(replica.Options{
 		BrokerID: b.info.ID, Storage: b.storage, Topic: b.configs.ReadableTopic, BrokerEpoch: b.member.Epoch, Lost: b.member.LostLogs(),
 		LagTime:     func() time.Duration { return b.config.Load().Duration("replica.lag.time.max.ms") },
@@ -109,6 +110,7 @@ func (b *Broker) build(context.Context) error {
 	})
 	b.onClose("replicas", func() error { b.replicas.Close(); return nil })
 	b.onClose("groups", func() error { b.groups.Close(); return nil })
+	b.onClose("share states", func() error { b.shareStates.Close(); return nil })
 	b.onClose("transactions", b.closeTransactions)
 	b.controller = controller.New(controller.Options{
 		BrokerID: b.info.ID, IBP: c.IBP(), ZooKeeper: b.zk,
@@ -206,6 +208,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	memoryLimit := admission.MemoryLimit()
 	b.api.Limits = api.NewLimits(b.admission, b.disks, memoryLimit)
 	b.api.Limits.IsolateDirs(b.admission, b.info.LogDirs, requestMemory(c, memoryLimit))
+	b.serveShares(c, memoryLimit)
 	b.handlers.Store(b.api)
 	b.onClose("handlers", func() error { b.api.Close(); return nil })
 	b.warnIfFewDescriptors(c)

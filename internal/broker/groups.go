@@ -31,6 +31,7 @@ func (b *Broker) newGroups(c *config.Broker) *api.Groups {
 		ConsumerHeartbeat: c.Duration("group.consumer.heartbeat.interval.ms"),
 		ConsumerMaxSize:   c.Int("group.consumer.max.size"),
 		Group:             b.groupConfigs.Of,
+		ShareMaxSize:      c.Int("group.share.max.size"),
 		Topic: func(name string) (wire.UUID, int32) {
 			if t := b.metadata.Topic(name); t != nil {
 				return t.ID, int32(len(t.Partitions))
@@ -56,6 +57,7 @@ func (b *Broker) newGroups(c *config.Broker) *api.Groups {
 			conf.MaxRecord = func() int { return b.maxGroupRecord(partition) }
 			return group.New(conf)
 		},
+		Perform:       b.performShareWork,
 		CommitTimeout: func() time.Duration { return b.config.Load().Duration("offsets.commit.timeout.ms") },
 		LoadBuffer:    c.Int("offsets.load.buffer.size"),
 		Codec:         record.Codec(c.Int("offsets.topic.compression.codec")),
@@ -83,6 +85,8 @@ func (b *Broker) roleChanged(p *replica.Partition) {
 		coordinators = b.groups
 	case api.TransactionsTopic:
 		coordinators = b.transactions
+	case api.ShareStateTopic:
+		coordinators = b.shareStates
 	default:
 		return
 	}
@@ -101,7 +105,8 @@ func (b *Broker) partitionsDeleted(gone []wire.TopicPartition) {
 	partitions, _ := b.groups.Led()
 	for _, partition := range partitions {
 		c := new(discardReply)
-		b.groups.Do(partition, c, func(m *group.Machine, _ time.Time, out *coordinator.Effects) {
+		b.groups.Do(partition, c, func(m *group.Machine, now time.Time, out *coordinator.Effects) {
+			m.ShareTopicsDeleted(gone, now, out)
 			m.PartitionsDeleted(gone, c, out)
 		})
 	}

@@ -32,6 +32,12 @@ var readThrough = map[string]string{
 	"ReencodePasswords":    "password.encoder.old.secret",
 	"SuperUsers":           "super.users",
 	"TokenSecret":          "delegation.token.master.key delegation.token.secret.key",
+	"CheckDeadLetterTopic": "errors.deadletterqueue.topic.name.prefix",
+	"Group": "group.share.delivery.count.limit group.share.min.delivery.count.limit group.share.max.delivery.count.limit " +
+		"group.share.heartbeat.interval.ms group.share.min.heartbeat.interval.ms group.share.max.heartbeat.interval.ms " +
+		"group.share.session.timeout.ms group.share.min.session.timeout.ms group.share.max.session.timeout.ms " +
+		"group.share.record.lock.duration.ms group.share.min.record.lock.duration.ms group.share.max.record.lock.duration.ms " +
+		"group.share.partition.max.record.locks group.share.min.partition.max.record.locks group.share.max.partition.max.record.locks",
 }
 
 // constraints are the properties whose only effect is to limit others, each with

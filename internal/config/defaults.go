@@ -1,8 +1,10 @@
 package config
 
 import (
+	"cmp"
 	"maps"
 	"strconv"
+	"strings"
 )
 
 // defaultQueuedBytes is the default of queued.max.request.bytes. Kafka's is unlimited,
@@ -25,7 +27,7 @@ var embeddedDefaults = map[string]string{
 	"offsets.topic.replication.factor": "1",
 	"transaction.state.log.replication.factor": "1",
 	"transaction.state.log.min.isr":            "1",
-	"group.coordinator.rebalance.protocols":    "classic,consumer",
+	"group.coordinator.rebalance.protocols":    "classic,consumer,share",
 	"group.consumer.migration.policy":          "bidirectional",
 	"group.initial.rebalance.delay.ms":         "0",
 }
@@ -59,6 +61,9 @@ func defaultsFor(set map[string]string) map[string]string {
 		if _, ok := set["log.dir"]; ok {
 			delete(m, "log.dirs") // else it would hide the one that is set
 		}
+	}
+	if strings.Contains(cmp.Or(set[rebalanceProtocols], m[rebalanceProtocols]), "share") {
+		m["group.share.partition.max.record.locks"] = "2000" // Kafka 4's
 	}
 	return m
 }

@@ -19,7 +19,7 @@ var coordinatorDefinitions = []Definition{
 	def("group.consumer.session.timeout.ms", TypeInt, "45000", atLeast(1), Medium, ReadOnly,
 		"Session timeout of the consumer protocol."),
 	def("group.coordinator.rebalance.protocols", TypeList, "classic", oneOf("consumer", "classic", "share", "unknown"), Medium, ReadOnly,
-		"Enabled group protocols; consumer (KIP-848) works only while every broker is Barnabas."),
+		"Enabled group protocols; consumer (KIP-848) and share (KIP-932) work only while every broker is Barnabas."),
 	def("group.initial.rebalance.delay.ms", TypeInt, "3000", anything, Medium, ReadOnly,
 		"Time for which the first rebalance of an empty group waits for more members."),
 	def("group.max.session.timeout.ms", TypeInt, "1800000", anything, Medium, ReadOnly,

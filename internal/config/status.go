@@ -148,8 +148,8 @@ func (b *Broker) suspicious(key, text string) string {
 		return key + `: principals begin with "User:" (case-sensitive) and are separated by semicolons; anything else matches no client`
 	case key == "authorizer.class.name" && text != "" && len(b.SuperUsers()) == 0 && !b.Bool("allow.everyone.if.no.acl.found"):
 		return "super.users is not set, so brokers and administrators are denied unless stored ACLs allow them"
-	case key == rebalanceProtocols && (strings.Contains(text, "share") || strings.Contains(text, "streams")):
-		return key + ": only the classic and consumer protocols are supported; the others have no effect"
+	case key == rebalanceProtocols && strings.Contains(text, "streams"):
+		return key + ": streams groups are not supported, so that entry has no effect"
 	case properties.HasReference(text) && trim(b.static[key]) == text:
 		return key + " contains ${...}, which is used literally because config.providers is not set"
 	case !d.Sensitive() && inlineComment.MatchString(text):

@@ -51,6 +51,7 @@ var decisions = []string{
 	"internal/cluster/balance",
 	"internal/coordinator/group",
 	"internal/coordinator/txn",
+	"internal/coordinator/share", "internal/replica/delivery/window.go",
 	"internal/zk/keeper/acl.go", "internal/zk/keeper/apply.go", "internal/zk/keeper/container.go", "internal/zk/keeper/core.go", "internal/zk/keeper/path.go",
 	"internal/zk/keeper/prepare.go", "internal/zk/keeper/quota.go", "internal/zk/keeper/session.go", "internal/zk/keeper/snapshot.go", "internal/zk/keeper/tree.go", "internal/zk/keeper/watch.go",
 	"internal/zk/keeper/replicated.go", "internal/zk/quorum/bootstrap.go", "internal/zk/quorum/roster.go",

@@ -58,6 +58,7 @@ func (s *scrape) collect() {
 	s.admission()
 	s.quotas()
 	s.coordinators()
+	s.shares()
 	s.security()
 	s.rates, s.previous = s.usedRates, s.now
 }

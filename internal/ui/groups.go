@@ -47,7 +47,13 @@ func getGroups(r *request) (any, error) {
 			}
 		}
 	}
-	add(kafkaGroup, listed.Groups())
+	for _, g := range listed.Sorted() {
+		if admin.IsShareGroup(g) {
+			add(shareGroup, []string{g.Group})
+		} else {
+			add(kafkaGroup, []string{g.Group})
+		}
+	}
 	if r.server.options.ZooKeeper.Connect != "" {
 		warning = cmp.Or(warning, r.withZooKeeper(func(zk *ensemble) error {
 			names, err := zk.children(r.ctx, znode.Consumers)
@@ -75,6 +81,10 @@ func getGroups(r *request) (any, error) {
 func (r *request) summarize(rows []*groupRow, topic string) error {
 	errs := make([]error, len(rows))
 	inParallel(rows, func(i int, row *groupRow) {
+		if row.Kind == shareGroup {
+			errs[i] = r.summarizeShare(row, topic)
+			return
+		}
 		var g admin.GroupReport
 		if g, errs[i] = r.describeGroup(row.Kind, row.Name); errs[i] != nil {
 			return

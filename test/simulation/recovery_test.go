@@ -182,6 +182,7 @@ func (c *client) verify() {
 			return
 		}
 	}
+	w.shares.verify(c)
 	var stable bool
 	w.audit(func(a audit) { stable = a.atomic(offsetsPartition) })
 	for of := range w.ledger.commits {

@@ -57,6 +57,7 @@ type world struct {
 	history  *history
 	totals   *totals
 	ledger   *ledger
+	shares   *shares
 	net      *network
 	tree     *tree
 	zk       *ensemble
@@ -78,7 +79,7 @@ func simulate(seed uint64, allowed []fault, h *history, totals *totals) {
 	ctx, cancel := context.WithCancel(context.Background())
 	rng := newRandom(seed)
 	h.start = time.Now()
-	w := &world{ctx: ctx, history: h, totals: totals, ledger: newLedger(),
+	w := &world{ctx: ctx, history: h, totals: totals, ledger: newLedger(), shares: newShares(seed),
 		changes: make(chan struct{}), tree: &tree{nodes: map[string]*jute.GetDataResponse{}}}
 	defer w.running.Wait()
 	defer cancel()
@@ -134,6 +135,7 @@ func (w *world) startBrokers(rng *random) {
 	w.history.add("setup", "%d brokers with log.dirs %v and %v", brokers, dirs, chosen)
 	properties := maps.Clone(brokerProperties)
 	maps.Copy(properties, chosen)
+	w.shares.configure(properties)
 	for h := range brokers {
 		w.machines = append(w.machines, newMachine(w, h+1, dirs, properties))
 	}
@@ -163,6 +165,7 @@ func (w *world) runWorkload(rng *random) {
 	defer cancel()
 	var actors sync.WaitGroup
 	defer actors.Wait()
+	w.shares.start(ctx, w, rng, &actors)
 	for _, actor := range []struct {
 		name   string
 		chance float64

@@ -63,6 +63,11 @@ func (m *Machine) List(states, types []string, from coordinator.Caller, out *coo
 			all = append(all, l)
 		}
 	}
+	for _, id := range m.shareIDs() {
+		if state := m.shares[id].state(); match(types, shareType) && match(states, state) {
+			all = append(all, kmsg.ListGroupsResponseGroup{Group: id, ProtocolType: shareType, GroupState: state, GroupType: shareType})
+		}
+	}
 	out.Reply(from, all)
 }
 
@@ -115,7 +120,7 @@ func (m *Machine) ConsumerDescribe(id string, from coordinator.Caller, out *coor
 	g := m.groups[id]
 	if g == nil || g.consumer == nil {
 		text := "Group " + id + " not found."
-		if g != nil {
+		if g != nil || m.HasShareGroup(id) {
 			text = "Group " + id + " is not a consumer group."
 		}
 		r.ErrorCode, r.ErrorMessage = int16(wire.GroupIDNotFound), &text

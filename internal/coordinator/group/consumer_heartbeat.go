@@ -161,6 +161,7 @@ func checkHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest) *rejection {
 func (m *Machine) consumersFor(h *heartbeat) (*group, *consumerGroup, *rejection) {
 	g := m.groups[h.group]
 	switch {
+	case m.HasShareGroup(h.group):
 	case g == nil && !h.create:
 		return nil, nil, reject(wire.GroupIDNotFound, "Consumer group %s not found.", h.group)
 	case g == nil:

@@ -3,7 +3,8 @@
 // A group uses the classic protocol, in which a member assigns partitions, or the
 // consumer protocol (KIP-848), in which the coordinator does
 // (org.apache.kafka.coordinator.group.GroupMetadataManager). A group with members can
-// convert between the two.
+// convert between the two. Share groups (KIP-932) have the same namespace, but no
+// committed offsets; see share.go.
 //
 // A [Machine] holds the groups of one partition of __consumer_offsets. It is a
 // coordinator.Machine: it takes requests, timers and records with the current time,
@@ -29,4 +30,6 @@
 //  6. Each partition of a consumer group has at most one owner. A member is
 //     assigned one only when no other member owns it or has yet to revoke it, and
 //     the assignment is stored before it is sent.
+//  7. A share group is assigned only partitions whose offsets are initialized, and
+//     has at most one change of its offsets in flight.
 package group

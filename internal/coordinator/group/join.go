@@ -41,6 +41,10 @@ func (m *Machine) Join(r *kmsg.JoinGroupRequest, clientID, host string, from coo
 		j.reject(wire.InvalidSessionTimeout)
 		return
 	}
+	if m.HasShareGroup(r.Group) {
+		j.reject(wire.InconsistentGroupProtocol)
+		return
+	}
 	g := m.groups[r.Group]
 	if g == nil {
 		if r.MemberID != "" {

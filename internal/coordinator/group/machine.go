@@ -26,6 +26,7 @@ type Config struct {
 	ConsumerHeartbeat  time.Duration // group.consumer.heartbeat.interval.ms
 	ConsumerMaxSize    int           // group.consumer.max.size
 	Upgrade, Downgrade bool          // group.consumer.migration.policy
+	ShareMaxSize       int           // group.share.max.size
 	// Group returns a group's config. Optional for consumer groups, whose timeouts it
 	// replaces.
 	Group func(id string) *config.Group
@@ -47,6 +48,7 @@ type Config struct {
 type Machine struct {
 	c      Config
 	groups map[string]*group
+	shares map[string]*shareGroup // no id is also in groups
 	// producers are the groups with offsets of a producer's open transaction.
 	producers map[int64]map[string]struct{}
 	// unstored are the groups that JoinGroup made, and perhaps some that were
@@ -56,7 +58,7 @@ type Machine struct {
 
 // New returns a Machine without groups.
 func New(c Config) *Machine {
-	return &Machine{c: c, groups: map[string]*group{}, producers: map[int64]map[string]struct{}{}, unstored: map[string]struct{}{}}
+	return &Machine{c: c, groups: map[string]*group{}, shares: map[string]*shareGroup{}, producers: map[int64]map[string]struct{}{}, unstored: map[string]struct{}{}}
 }
 
 // The timers of a machine. A is the group, B the member.
@@ -72,6 +74,7 @@ const (
 	consumerJoinTimer      // a classic member has not rejoined
 	consumerSyncTimer      // a classic member has not sent SyncGroup
 	downgradedTimer        // the group has become a classic one: rebalance
+	shareSessionTimer      // the session of a share group's member expires
 )
 
 func sessionOf(g *group, member string) coordinator.Timer {
@@ -124,6 +127,8 @@ func (m *Machine) Replay(e coordinator.Entry) error {
 		return err
 	}
 	switch {
+	case isShareKey(k.version) && !e.Transactional:
+		return m.replayShare(k, e)
 	case isConsumerKey(k.version):
 		if e.Transactional {
 			return errInTransaction
@@ -289,6 +294,7 @@ func (m *Machine) Loaded(now time.Time, out *coordinator.Effects) {
 			m.rebalance(g, cause{reason: reasonMaxSize}, now, out)
 		}
 	}
+	m.sharesLoaded(now, out)
 	out.Set(coordinator.Timer{Kind: expiryTimer}, now.Add(m.c.CheckInterval))
 }
 
@@ -297,6 +303,10 @@ func (m *Machine) Expired(t coordinator.Timer, now time.Time, out *coordinator.E
 	if t.Kind == expiryTimer {
 		m.removeExpired(now, out)
 		out.Set(t, now.Add(m.c.CheckInterval))
+		return
+	}
+	if t.Kind == shareSessionTimer {
+		m.shareExpired(t, out)
 		return
 	}
 	g := m.groups[t.A]

@@ -53,6 +53,8 @@ func (m *Machine) Commit(c *Commit, from coordinator.Caller, now time.Time, out 
 	g := m.groups[c.Group]
 	var code wire.Code
 	switch {
+	case m.HasShareGroup(c.Group):
+		code = wire.GroupIDNotFound
 	case g != nil:
 		code = m.checkCommit(g, c)
 	case c.Generation >= 0 && (c.Version >= 10 || c.Producer != nil && c.Version >= 6):

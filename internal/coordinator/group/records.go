@@ -28,7 +28,7 @@ import (
 //	assignment bytes
 //
 // and 4 is 3, flexible. Times are ms since 1970. Keys 3 to 8 and
-// 16 are in consumer_records.go: as Kafka 2.8 stops loading there, none is written unless
+// 16 are in consumer_records.go, and 10 to 15 in share_records.go: as Kafka 2.8 stops loading there, none is written unless
 // every broker is Barnabas. A key of another version is foreign.
 const (
 	offsetKeyVersion   = 1
@@ -151,9 +151,9 @@ func decodeKey(b []byte) (k key, err error) {
 		k.group, k.topic, k.index = string(r.String(false)), string(r.String(false)), r.Int32()
 	case v == groupKeyVersion:
 		k.group = string(r.String(false))
-	case isConsumerKey(v):
+	case isConsumerKey(v), isShareKey(v):
 		k.group = string(r.String(false))
-		if ofMember(v) {
+		if ofMember(v) || ofShareMember(v) {
 			k.member = string(r.String(false))
 		}
 	default:

@@ -10,6 +10,8 @@ func FixedPartitionsReason(topic string) string {
 		return prefix + topic + " cannot be changed: groups would map to other partitions and lose their committed offsets."
 	case "__transaction_state":
 		return prefix + topic + " cannot be changed: transactional ids would map to other partitions and lose their state."
+	case "__share_group_state":
+		return prefix + topic + " cannot be changed: share partitions would map to other partitions and lose their state."
 	}
 	return ""
 }

@@ -261,7 +261,7 @@ func groupNames(c *cli.Call, admin *kadm.Client) ([]string, error) {
 	if err != nil && !cli.PartialFailure(err) {
 		return nil, err
 	}
-	return listed.Groups(), nil
+	return slices.DeleteFunc(listed.Groups(), func(name string) bool { return IsShareGroup(listed[name]) }), nil
 }
 
 func deleteGroups(c *cli.Call, admin *kadm.Client) error {

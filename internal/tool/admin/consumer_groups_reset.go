@@ -61,12 +61,16 @@ func resetOffsets(c *cli.Call, admin *kadm.Client, rows []resetRow) error {
 			return err
 		}
 	}
+	return printResets(c, resets, len(names) > 1)
+}
+
+func printResets(c *cli.Call, resets []reset, severalGroups bool) error {
 	switch {
 	case c.JSON:
 		return c.PrintJSON(map[string]any{"executed": c.Args.Has("execute"), "offsets": append([]reset{}, resets...)})
 	case c.Args.Has("export"):
 		for _, r := range resets {
-			if len(names) > 1 {
+			if severalGroups {
 				if strings.ContainsAny(r.Group, ",\"\n") {
 					r.Group = `"` + strings.ReplaceAll(r.Group, `"`, `""`) + `"`
 				}

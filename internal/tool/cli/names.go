@@ -15,7 +15,7 @@ import (
 
 // IsInternal reports whether Kafka counts a topic among its own.
 func IsInternal(topic string) bool {
-	return topic == "__consumer_offsets" || topic == "__transaction_state"
+	return topic == "__consumer_offsets" || topic == "__transaction_state" || topic == "__share_group_state"
 }
 
 // TopicFilter is TopicFilter.IncludeList of Kafka's tools: a regular expression

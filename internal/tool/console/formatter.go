@@ -92,9 +92,9 @@ func (jsonFormat) write(w *bufio.Writer, r *kgo.Record) error {
 
 // defaultFormat is DefaultMessageFormatter.
 type defaultFormat struct {
-	timestamp, key, value, partition, offset, headers   bool
-	keySeparator, lineSeparator, headersSeparator, null string
-	readKey, readValue, readHeader                      func([]byte) string
+	timestamp, key, value, partition, offset, delivery, headers bool
+	keySeparator, lineSeparator, headersSeparator, null         string
+	readKey, readValue, readHeader                              func([]byte) string
 }
 
 func newDefaultFormat(a *cli.Args) (formatter, error) {
@@ -106,7 +106,7 @@ func newDefaultFormat(a *cli.Args) (formatter, error) {
 	f := &defaultFormat{value: true, keySeparator: "\t", lineSeparator: "\n", headersSeparator: ",", null: "null"}
 	for name, to := range map[string]*bool{
 		"print.timestamp": &f.timestamp, "print.key": &f.key, "print.value": &f.value,
-		"print.partition": &f.partition, "print.offset": &f.offset, "print.headers": &f.headers,
+		"print.partition": &f.partition, "print.offset": &f.offset, "print.headers": &f.headers, "print.delivery": &f.delivery,
 	} {
 		if v, ok := props[name]; ok {
 			*to = strings.EqualFold(strings.TrimSpace(v), "true")
@@ -164,6 +164,12 @@ func (f *defaultFormat) write(w *bufio.Writer, r *kgo.Record) error {
 	})
 	part(f.partition, func() string { return "Partition:" + cli.Itoa(r.Partition) })
 	part(f.offset, func() string { return "Offset:" + strconv.FormatInt(r.Offset, 10) })
+	part(f.delivery, func() string {
+		if n := r.DeliveryCount(); n > 0 {
+			return "Delivery:" + cli.Itoa(n)
+		}
+		return "Delivery:NOT_PRESENT"
+	})
 	part(f.headers, func() string {
 		if len(r.Headers) == 0 {
 			return "NO_HEADERS"

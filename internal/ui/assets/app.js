@@ -8,6 +8,7 @@ import { groupPage } from "./pages/group.js";
 import { groupsPage } from "./pages/groups.js";
 import { overviewPage } from "./pages/overview.js";
 import { quotasPage } from "./pages/quotas.js";
+import { shareGroupPage } from "./pages/share-group.js";
 import { topicPage } from "./pages/topic.js";
 import { topicsPage } from "./pages/topics.js";
 import { zookeeperPage } from "./pages/zookeeper.js";
@@ -20,7 +21,7 @@ const THEME = "barnabas.theme";
 const SECTIONS = [
   { name: "overview", title: "Overview", pages: { "": overviewPage, overview: overviewPage, broker: brokerPage } },
   { name: "topics", title: "Topics", pages: { topics: topicsPage, topic: topicPage } },
-  { name: "groups", title: "Groups", pages: { groups: groupsPage, group: groupPage } },
+  { name: "groups", title: "Groups", pages: { groups: groupsPage, group: groupPage, "share-group": shareGroupPage } },
   { name: "balance", title: "Balance", pages: { balance: balancePage } },
   { name: "zookeeper", title: "ZooKeeper", pages: { zookeeper: zookeeperPage } },
   { name: "acls", title: "ACLs", pages: { acls: aclsPage } },

@@ -176,6 +176,13 @@ interface Endpoints {
     members: Member[];
     totalLag: number;
   };
+  "share-group": {
+    state: string;
+    coordinator: string;
+    offsets: { topic: string; partition: number; startOffset: number; lag: number }[];
+    members: Member[];
+    totalLag: number;
+  };
   "reset-plan": { topic: string; partition: number; current: number; offset: number }[];
   znode: {
     path: string;

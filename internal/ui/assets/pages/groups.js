@@ -29,7 +29,8 @@ export const groupList = (view, topic) =>
           style: "name",
           cell: ({ name, kind }) =>
             inline(
-              link(name || "(empty id)", "group", { kind, name }),
+              link(name || "(empty id)", kind === "share" ? "share-group" : "group", { kind, name }),
+              kind === "share" && badge("plain", "Share"),
               kind === "zookeeper" && badge("plain", "ZooKeeper"),
             ),
         },

@@ -1,0 +1,85 @@
+package api
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"barnabas/internal/coordinator"
+	groups "barnabas/internal/coordinator/group"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security/acl"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+var _ = register(API{
+	Key: 91, Name: "AlterShareGroupOffsets", Min: 0, Max: 0, MaxFrame: 1 << 20, Expansion: 32,
+	Versions: []string{"sets the start offsets of an empty share group (KIP-932)"},
+	Access:   needs(acl.Read, acl.Group).and(acl.Read, acl.Topic),
+	Handle:   handleAlterShareGroupOffsets,
+})
+
+func handleAlterShareGroupOffsets(b *Broker, q *Request) {
+	in := kmsg.NewPtrAlterShareGroupOffsetsRequest()
+	if !q.Decode(in) {
+		return
+	}
+	if code := b.checkShareGroup(q, acl.Read, in.GroupID); code != wire.None {
+		q.Reply(&kmsg.AlterShareGroupOffsetsResponse{ErrorCode: int16(code)})
+		return
+	}
+	b.background(q, func(ctx context.Context) {
+		r, changes := b.checkShareOffsets(q, in)
+		w, err := b.administerShares(ctx, in.GroupID, func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
+			m.AlterShareOffsets(in.GroupID, changes, c, now, out)
+		})
+		if err != nil {
+			q.Reply(&kmsg.AlterShareGroupOffsetsResponse{ErrorCode: int16(err.Code), ErrorMessage: text(err.Message)})
+			return
+		}
+		codes := map[wire.TopicPartition]wire.Code{}
+		for _, c := range w.Changes {
+			if codes[wire.TopicPartition{Topic: c.Name, Partition: c.Partition}] = c.Code; c.Code == wire.None {
+				b.Log.Info("share group offset reset", "group", in.GroupID, "topic", c.Name, "partition", c.Partition, "offset", c.Start, "principal", q.Conn.Principal())
+			}
+		}
+		for _, t := range r.Topics {
+			for i := range t.Partitions {
+				if p := &t.Partitions[i]; p.ErrorCode == 0 {
+					p.ErrorCode = int16(codes[wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}])
+				}
+			}
+		}
+		q.Reply(r)
+	})
+}
+
+// checkShareOffsets returns the response with the rejected partitions, and the changes
+// for the others.
+func (b *Broker) checkShareOffsets(q *Request, in *kmsg.AlterShareGroupOffsetsRequest) (*kmsg.AlterShareGroupOffsetsResponse, []groups.ShareChange) {
+	r, changes := kmsg.NewPtrAlterShareGroupOffsetsResponse(), map[wire.TopicPartition]groups.ShareChange{}
+	for _, t := range in.Topics {
+		out := kmsg.AlterShareGroupOffsetsResponseTopic{Topic: t.Topic}
+		allowed, topic := b.allows(q, acl.Read, acl.Topic, t.Topic), b.Metadata.Topic(t.Topic)
+		for _, p := range t.Partitions {
+			code := wire.None
+			switch {
+			case !allowed:
+				code = wire.TopicAuthorizationFailed
+			case topic == nil || topic.ID.IsZero() || topic.Partition(p.Partition) == nil:
+				code = wire.UnknownTopicOrPartition
+			case p.StartOffset < -1:
+				code = wire.InvalidRequest
+			default:
+				out.TopicID = topic.ID
+				changes[wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = groups.ShareChange{ID: topic.ID, Name: t.Topic, Partition: p.Partition, Start: p.StartOffset}
+			}
+			out.Partitions = append(out.Partitions, kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})
+		}
+		r.Topics = append(r.Topics, out)
+	}
+	return r, slices.SortedFunc(maps.Values(changes), func(a, b groups.ShareChange) int { return strings.Compare(a.Name, b.Name) })
+}

@@ -1,0 +1,267 @@
+package api
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+	"barnabas/internal/replica/delivery"
+	"barnabas/internal/security/acl"
+	"barnabas/internal/security/quota"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+var _ = register(API{
+	Key: 78, Name: "ShareFetch", Min: 1, Max: 2, MaxFrame: 4 << 20, Expansion: 64,
+	Versions: []string{
+		"locks and returns records, and acknowledges earlier ones (KIP-932)",
+		"a strict record limit (KIP-1206); renews locks (KIP-1222)",
+	},
+	Access: needs(acl.Read, acl.Group).and(acl.Read, acl.Topic),
+	Handle: handleShareFetch,
+})
+
+// recordLimit is the acquire mode in which MaxRecords is strict.
+const recordLimit = 1
+
+// shareFetch is one ShareFetch request in progress.
+type shareFetch struct {
+	sharing
+	want     delivery.Fetch
+	minBytes int
+	maxWait  time.Duration
+	open     []*shareResult // those with a share partition, in the session's order
+}
+
+func handleShareFetch(b *Broker, q *Request) {
+	in := kmsg.NewPtrShareFetchRequest()
+	if !q.Decode(in) {
+		return
+	}
+	f := &shareFetch{sharing: sharing{b: b, q: q, renews: in.IsRenewAck}}
+	code := f.authorize(in.GroupID, in.MemberID)
+	if code == wire.None {
+		code = f.begin(in)
+	}
+	if code != wire.None {
+		q.Reply(&kmsg.ShareFetchResponse{ErrorCode: int16(code)})
+		return
+	}
+	f.acknowledge()
+	if in.ShareSessionEpoch == delivery.CloseEpoch {
+		f.session.Close()
+	} else if !f.renews {
+		f.prepare(in)
+	}
+	f.finish(func(ctx context.Context) {
+		f.awaitCommits(ctx)
+		f.fetch(ctx)
+		f.respond()
+	})
+}
+
+// begin finds the session and applies the request's changes to it.
+func (f *shareFetch) begin(in *kmsg.ShareFetchRequest) (code wire.Code) {
+	if in.ShareAcquireMode < 0 || in.ShareAcquireMode > recordLimit || f.renews && in.MaxBytes|in.MinBytes|in.MaxRecords|in.MaxWaitMillis != 0 {
+		return wire.InvalidRequest
+	}
+	var add, forget []delivery.Key
+	for _, t := range in.Topics {
+		for _, p := range t.Partitions {
+			r := f.result(t.TopicID, p.Partition)
+			r.named, add = true, append(add, r.key)
+			for _, a := range p.AcknowledgementBatches {
+				if in.ShareSessionEpoch == delivery.OpenEpoch {
+					return wire.InvalidRequest
+				}
+				r.acks = append(r.acks, delivery.Ack{First: a.FirstOffset, Last: a.LastOffset, Types: a.AcknowledgeTypes})
+			}
+		}
+	}
+	for _, t := range in.ForgottenTopicsData {
+		for _, p := range t.Partitions {
+			forget = append(forget, delivery.Key{Group: f.group, Topic: t.TopicID, Partition: p})
+		}
+	}
+	if in.ShareSessionEpoch == delivery.OpenEpoch {
+		f.session, code = f.b.Shares.Delivery.Open(f.group, f.member, f.q.Conn.Done)
+	} else {
+		f.session, code = f.b.Shares.Delivery.Continue(f.group, f.member, in.ShareSessionEpoch)
+	}
+	if code == wire.None && in.ShareSessionEpoch != delivery.CloseEpoch && !f.session.Update(add, forget) {
+		f.session.Close()
+		return wire.ShareSessionLimitReached
+	}
+	return code
+}
+
+// prepare sets the limits and opens the session's partitions.
+func (f *shareFetch) prepare(in *kmsg.ShareFetchRequest) {
+	q := f.q
+	f.want = delivery.Fetch{
+		Member: f.member, MaxRecords: int(in.MaxRecords), Strict: in.ShareAcquireMode == recordLimit, MinOne: true,
+		MaxBytes: max(0, min(int(in.MaxBytes), f.b.Config.Load().Int("fetch.max.bytes"))),
+	}
+	if meter := q.quotas.Meter(quota.Fetch); meter != nil { // as in fetching.applyQuota
+		delay, allowance := meter.Peek(q.Received)
+		if waited := q.Conn.quota.fetchWaited.Swap(false); delay > 0 && !waited {
+			q.throttleFor(delay)
+			return
+		}
+		f.want.MaxBytes = max(0, min(f.want.MaxBytes, int(min(allowance+1, math.MaxInt32))))
+	}
+	f.minBytes, f.maxWait = min(int(in.MinBytes), f.want.MaxBytes), time.Duration(in.MaxWaitMillis)*time.Millisecond
+	for _, k := range f.session.Keys() {
+		r := f.result(k.Topic, k.Partition)
+		if r.code != wire.None {
+			continue
+		}
+		if r.partition = f.session.Partition(k, r.replica); r.partition == nil {
+			r.code = wire.UnknownTopicOrPartition // which clients retry; the lack of memory is logged
+			continue
+		}
+		f.open = append(f.open, r)
+	}
+}
+
+// fetch locks records as soon as there are enough, or the wait is over. A partition that
+// could not be opened does not end the wait for the others, or the client would spin.
+func (f *shareFetch) fetch(ctx context.Context) {
+	if len(f.open) == 0 || f.want.MaxRecords <= 0 {
+		return
+	}
+	w := &delivery.Waiter{Wake: make(chan struct{}, 1), Picky: f.minBytes > 1}
+	for _, r := range f.open {
+		r.partition.Watch(w)
+		defer r.partition.Unwatch(w)
+	}
+	deadline := f.q.Received.Add(f.maxWait)
+	var expired <-chan time.Time
+	for ctx.Err() == nil {
+		over := !time.Now().Before(deadline)
+		if (over || f.enough()) && f.acquire() || over {
+			return
+		}
+		if expired == nil {
+			timer := time.NewTimer(time.Until(deadline))
+			defer timer.Stop()
+			expired = timer.C
+		}
+		select {
+		case <-w.Wake:
+		case <-expired:
+		case <-ctx.Done():
+		case <-f.session.Done:
+			return
+		}
+	}
+}
+
+func (f *shareFetch) enough() bool {
+	missing := f.minBytes
+	for i := 0; f.minBytes > 1 && missing > 0 && i < len(f.open); i++ {
+		missing -= f.open[i].partition.Available(f.minBytes)
+	}
+	return missing <= 0 || f.minBytes <= 1
+}
+
+// acquire reports whether there is something to respond with.
+func (f *shareFetch) acquire() (found bool) {
+	want := f.want
+	for _, r := range f.open {
+		if want.MaxRecords <= 0 || want.MaxBytes <= 0 && !want.MinOne {
+			break
+		}
+		r.fetched, r.code = r.partition.Acquire(want)
+		for _, locked := range r.fetched.Ranges {
+			want.MaxRecords -= int(locked.Last - locked.First + 1)
+			want.MinOne = false
+		}
+		want.MaxBytes -= r.fetched.Slice.Len
+		found = found || r.code != wire.None || r.fetched.Closed || len(r.fetched.Ranges) > 0
+	}
+	select {
+	case <-f.session.Done: // its locks may have been released before these were taken
+		for _, r := range f.open {
+			if len(r.fetched.Ranges) > 0 {
+				r.partition.Release(f.member)
+				r.fetched.Slice.Release()
+				r.fetched = delivery.Fetched{}
+			}
+		}
+	default:
+	}
+	return found
+}
+
+// respond writes the response. Records are file slices between the bytes of q.W.
+func (f *shareFetch) respond() {
+	q, w, bytes := f.q, &f.q.W, 0
+	results := slices.DeleteFunc(f.results, func(r *shareResult) bool {
+		return !r.named && r.code == wire.None && len(r.fetched.Ranges) == 0
+	})
+	for _, r := range results {
+		bytes += r.fetched.Slice.Len
+	}
+	if bytes > 0 && q.quotas.Meter(quota.Fetch) != nil {
+		q.charge(quota.Fetch, bytes, time.Now())
+	}
+	if q.Throttle > 0 {
+		q.Conn.quota.fetchWaited.Store(true)
+	}
+	w.Int32(q.throttleMillis())
+	w.Int16(q.Stats.count(wire.None))
+	w.NullableString(true, nil)
+	w.Int32(f.lockMillis())
+	var endpoints leaderEndpoints
+	topics := resultsByTopic(results)
+	w.Length(true, len(topics))
+	for _, partitions := range topics {
+		w.UUID(partitions[0].key.Topic)
+		w.Length(true, len(partitions))
+		for _, r := range partitions {
+			f.encodePartition(r, &endpoints)
+		}
+		w.Tags(true)
+	}
+	w.Length(true, len(endpoints.nodes))
+	for _, n := range endpoints.nodes {
+		w.Int32(n.id)
+		w.String(true, n.at.Host)
+		w.Int32(n.at.Port)
+		w.NullableString(true, n.rack)
+		w.Tags(true)
+	}
+	w.Tags(true)
+	q.Done()
+}
+
+func (f *shareFetch) encodePartition(r *shareResult, endpoints *leaderEndpoints) {
+	q, w := f.q, &f.q.W
+	w.Int32(r.key.Partition)
+	w.Int16(q.Stats.count(r.code))
+	w.NullableString(true, nil)
+	w.Int16(int16(r.ackErr.Code))
+	w.NullableString(true, text(r.ackErr.Message))
+	leader, epoch := f.leader(r, endpoints)
+	w.Int32(leader)
+	w.Int32(epoch)
+	w.Tags(true)
+	records := r.fetched.Slice
+	if w.Length(true, records.Len); records.Len > 0 {
+		q.Inserts = append(q.Inserts, Insert{At: len(w.B), Slice: records, Disk: f.b.Limits.disks.Reads(r.replica.Log().Dir())})
+		r.replica.Count(replica.BytesOut, int64(records.Len))
+	}
+	w.Length(true, len(r.fetched.Ranges))
+	for _, locked := range r.fetched.Ranges {
+		w.Int64(locked.First)
+		w.Int64(locked.Last)
+		w.Int16(locked.Deliveries)
+		w.Tags(true)
+	}
+	w.Tags(true)
+}

@@ -1,0 +1,307 @@
+package group
+
+import (
+	"slices"
+	"time"
+
+	"barnabas/internal/coordinator"
+	"barnabas/internal/protocol/wire"
+)
+
+// A share group's offsets are with the share coordinators. The group tracks which
+// partitions have them, and changes them through one ShareWork at a time.
+
+// ShareTopic is some partitions of a topic, sorted.
+type ShareTopic struct {
+	ID         wire.UUID
+	Name       string
+	Partitions []int32
+}
+
+// topicList is immutable. Its entries have at least one partition.
+type topicList []ShareTopic
+
+func (l topicList) of(id wire.UUID) []int32 {
+	if i := slices.IndexFunc(l, func(t ShareTopic) bool { return t.ID == id }); i >= 0 {
+		return l[i].Partitions
+	}
+	return nil
+}
+
+// with returns the list with other partitions for a topic.
+func (l topicList) with(id wire.UUID, name string, partitions []int32) topicList {
+	l = slices.DeleteFunc(slices.Clone(l), func(t ShareTopic) bool { return t.ID == id })
+	if len(partitions) == 0 {
+		return l
+	}
+	return append(l, ShareTopic{id, name, slices.Compact(slices.Sorted(slices.Values(partitions)))})
+}
+
+func holds(sorted []int32, p int32) bool {
+	_, ok := slices.BinarySearch(sorted, p)
+	return ok
+}
+
+// shareTopics is what a share group has stored with the share coordinators.
+type shareTopics struct {
+	// initializing are the partitions without offsets that a topic had when the group
+	// first saw it. Only they follow the reset policy: a partition that is added later is
+	// read from its beginning (KAFKA-20742).
+	initializing topicList
+	initialized  topicList // only these are assigned
+	deleting     topicList
+}
+
+// discard moves the matching topics to deleting.
+func (s shareTopics) discard(match func(ShareTopic) bool) (_ shareTopics, found bool) {
+	for _, t := range slices.Concat(s.initializing, s.initialized) {
+		if match(t) {
+			found = true
+			s.deleting = s.deleting.with(t.ID, t.Name, slices.Concat(s.deleting.of(t.ID), t.Partitions))
+			s.initializing, s.initialized = s.initializing.with(t.ID, "", nil), s.initialized.with(t.ID, "", nil)
+		}
+	}
+	return s, found
+}
+
+// notice records a topic that is new to the group.
+func (s shareTopics) notice(id wire.UUID, name string, partitions int32) shareTopics {
+	if s.initialized.of(id) != nil || s.initializing.of(id) != nil {
+		return s
+	}
+	s, _ = s.discard(func(t ShareTopic) bool { return t.Name == name }) // it was created again
+	all := make([]int32, partitions)
+	for i := range all {
+		all[i] = int32(i)
+	}
+	s.initializing = s.initializing.with(id, name, all)
+	return s
+}
+
+// ShareWorkTimeout bounds the execution of a ShareWork.
+const ShareWorkTimeout = 20 * time.Second
+
+// ShareWork is a list of changes for the share coordinators. Its executor sets their
+// codes and passes it to [Machine.ShareWorkDone].
+type ShareWork struct {
+	Group   string
+	Epoch   int32 // the state epoch of initializations
+	Changes []ShareChange
+
+	administrative bool // no member may join meanwhile
+	deleteGroup    bool
+	expires        time.Time
+}
+
+// ShareChange initializes or deletes the offsets of a partition.
+type ShareChange struct {
+	ID        wire.UUID
+	Name      string
+	Partition int32
+	Start     int64 // -1: by the reset policy
+	Delete    bool
+	Code      wire.Code
+}
+
+// ShareRejection is the response to an administrative request that cannot begin.
+type ShareRejection struct {
+	Code    wire.Code
+	Message string
+}
+
+func (w *ShareWork) delete(topics topicList) {
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			w.Changes = append(w.Changes, ShareChange{ID: t.ID, Name: t.Name, Partition: p, Delete: true})
+		}
+	}
+}
+
+func (g *shareGroup) busy(now time.Time) bool { return g.work != nil && now.Before(g.work.expires) }
+
+func (g *shareGroup) begin(w *ShareWork, now time.Time) {
+	g.work, w.expires = w, now.Add(ShareWorkTimeout*3/2)
+	if g.waitingSince.IsZero() && slices.ContainsFunc(w.Changes, func(c ShareChange) bool { return !c.Delete }) && !w.administrative {
+		g.waitingSince = now
+	}
+}
+
+// planShareWork returns what a subscription needs done, if anything, and the group's
+// topics from then on. It changes nothing.
+func (m *Machine) planShareWork(g *shareGroup, names []string, now time.Time) (*ShareWork, shareTopics) {
+	topics := g.topics
+	if g.busy(now) {
+		return nil, topics
+	}
+	w := &ShareWork{Group: g.id}
+	for _, t := range m.shapes(names) {
+		done := topics.initialized.of(t.id)
+		if len(done) >= int(t.partitions) || topics.deleting.of(t.id) != nil {
+			continue
+		}
+		topics = topics.notice(t.id, t.name, t.partitions)
+		original := topics.initializing.of(t.id)
+		for p := range t.partitions {
+			change := ShareChange{ID: t.id, Name: t.name, Partition: p}
+			if holds(original, p) {
+				change.Start = -1
+			}
+			if !holds(done, p) {
+				w.Changes = append(w.Changes, change)
+			}
+		}
+	}
+	if w.delete(topics.deleting); len(w.Changes) == 0 {
+		return nil, topics
+	}
+	return w, topics
+}
+
+// ShareWorkDone records the changes that succeeded. Heartbeats repeat the others. The
+// response is a wire.Code.
+func (m *Machine) ShareWorkDone(w *ShareWork, from coordinator.Caller, out *coordinator.Effects) {
+	g := m.shares[w.Group]
+	if g == nil || g.work != w {
+		out.Reply(from, wire.CoordinatorNotAvailable)
+		return
+	}
+	g.work = nil
+	topics, failed := g.topics, wire.None
+	for rest := w.Changes; len(rest) > 0; {
+		t, done := rest[0], []int32(nil)
+		for ; len(rest) > 0 && rest[0].ID == t.ID && rest[0].Delete == t.Delete; rest = rest[1:] {
+			if rest[0].Code == wire.None {
+				done = append(done, rest[0].Partition)
+			} else {
+				failed = rest[0].Code
+			}
+		}
+		slices.Sort(done)
+		without := func(l topicList) topicList {
+			return l.with(t.ID, t.Name, slices.DeleteFunc(slices.Clone(l.of(t.ID)), func(p int32) bool { return holds(done, p) }))
+		}
+		if t.Delete {
+			topics.deleting = without(topics.deleting)
+		} else if topics.deleting.of(t.ID) == nil {
+			topics.initializing = without(topics.initializing)
+			topics.initialized = topics.initialized.with(t.ID, t.Name, slices.Concat(topics.initialized.of(t.ID), done))
+		}
+	}
+	if failed == wire.None {
+		g.waitingSince = time.Time{}
+	}
+	switch {
+	case w.deleteGroup && failed == wire.None && len(g.members) == 0:
+		out.Append(shareKey(shareTopicsKey, g.id, ""), nil)
+		out.Append(shareKey(shareGroupKey, g.id, ""), nil)
+		out.Reply(from, wire.None)
+		return
+	case !w.deleteGroup:
+		failed = wire.None // the changes have their own codes
+	case failed == wire.None:
+		failed = wire.NonEmptyGroup
+	}
+	g.putEpoch(g.epoch+1, out)
+	g.putTopics(topics, out)
+	out.Reply(from, failed)
+}
+
+// administer begins work on an empty group. plan fills it in and returns the group's
+// topics. The response is the *ShareWork, or a ShareRejection.
+func (m *Machine) administer(id string, create bool, from coordinator.Caller, now time.Time, out *coordinator.Effects, plan func(*ShareWork, shareTopics) shareTopics) {
+	g, rejected := m.shareGroup(id, create)
+	switch {
+	case rejected != nil:
+	case len(g.members) > 0:
+		rejected = reject(wire.NonEmptyGroup, "The group is not empty.")
+	case g.busy(now):
+		rejected = reject(wire.CoordinatorLoadInProgress, "The group's offsets are being changed.")
+	default:
+		w := &ShareWork{Group: id, Epoch: g.epoch + 1, administrative: true}
+		g.putEpoch(w.Epoch, out)
+		if g.putTopics(plan(w, g.topics), out); !m.tooLarge(out) {
+			m.shares[id] = g
+			g.begin(w, now)
+			out.Reply(from, w)
+			return
+		}
+		out.Reset()
+		rejected = reject(wire.UnknownServerError, "The group metadata exceeds max.message.bytes of __consumer_offsets.")
+	}
+	out.ReplyNow(from, ShareRejection{rejected.code, rejected.text})
+}
+
+// AlterShareOffsets begins to set start offsets, and creates the group if necessary. The
+// changes are distinct, and those of a topic are adjacent.
+func (m *Machine) AlterShareOffsets(id string, changes []ShareChange, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
+	m.administer(id, true, from, now, out, func(w *ShareWork, topics shareTopics) shareTopics {
+		w.Changes = changes
+		for i, c := range changes {
+			if i > 0 && changes[i-1].ID == c.ID {
+				continue
+			}
+			topics.deleting = topics.deleting.with(c.ID, "", nil) // initialization replaces what is left
+			_, partitions := m.c.Topic(c.Name)
+			topics = topics.notice(c.ID, c.Name, partitions)
+		}
+		return topics
+	})
+}
+
+// DeleteShareOffsets begins to delete the offsets of topics. The work has no changes for
+// a topic that the group has no offsets of.
+func (m *Machine) DeleteShareOffsets(id string, names map[string]bool, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
+	m.administer(id, false, from, now, out, func(w *ShareWork, topics shareTopics) shareTopics {
+		topics, _ = topics.discard(func(t ShareTopic) bool { return names[t.Name] })
+		w.delete(topics.deleting)
+		return topics
+	})
+}
+
+// DeleteShareGroup begins to delete a group and its offsets.
+func (m *Machine) DeleteShareGroup(id string, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
+	m.administer(id, false, from, now, out, func(w *ShareWork, topics shareTopics) shareTopics {
+		topics, _ = topics.discard(func(ShareTopic) bool { return true })
+		w.deleteGroup = true
+		w.delete(topics.deleting)
+		return topics
+	})
+}
+
+// HasShareGroup reports whether the id is that of a share group.
+func (m *Machine) HasShareGroup(id string) bool { return m.shares[id] != nil }
+
+// ShareTopics responds with the partitions that a group has offsets of, a []ShareTopic.
+func (m *Machine) ShareTopics(id string, from coordinator.Caller, out *coordinator.Effects) {
+	var topics []ShareTopic
+	if g := m.shares[id]; g != nil {
+		topics = g.topics.initialized
+	}
+	out.Reply(from, topics)
+}
+
+// ShareTopicsDeleted deletes the offsets of deleted topics. A group that is busy does so
+// after a later heartbeat, or when it is deleted.
+func (m *Machine) ShareTopicsDeleted(gone []wire.TopicPartition, now time.Time, out *coordinator.Effects) {
+	names := map[string]bool{}
+	for _, p := range gone {
+		names[p.Topic] = true
+	}
+	for _, id := range m.shareIDs() {
+		g := m.shares[id]
+		topics, found := g.topics.discard(func(t ShareTopic) bool {
+			_, exists := m.c.TopicName(t.ID)
+			return names[t.Name] && !exists
+		})
+		if !found {
+			continue
+		}
+		g.putEpoch(g.epoch+1, out)
+		if g.putTopics(topics, out); !g.busy(now) {
+			w := &ShareWork{Group: id}
+			w.delete(topics.deleting)
+			g.begin(w, now)
+			out.Perform(w)
+		}
+	}
+}

@@ -1,0 +1,18 @@
+// Package share is the share coordinator's state machine (KIP-932). It stores which
+// records each share group has finished, on behalf of the partition leaders.
+//
+// A [Machine] holds the share partitions of one partition of __share_group_state. It is a
+// coordinator.Machine, without I/O, clock, lock or goroutine. Its records are those of
+// Kafka 4.4 (see records.go). The topic is not compacted: the machine periodically writes
+// a snapshot of every share partition and has everything before them deleted.
+//
+// # Invariants
+//
+//  1. Between two initializations, a state only advances: the start offset and delivery
+//     counts do not decrease, and a finished record stays finished. Writes may therefore
+//     be delayed, repeated and reordered.
+//  2. A write is accepted only from a leader that has read the current state, and has not
+//     been followed by a leader of a later epoch.
+//  3. Repeating an initialization changes nothing.
+//  4. Records are deleted only after the snapshots that replace them are committed.
+package share

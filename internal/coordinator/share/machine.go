@@ -1,0 +1,219 @@
+package share
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"barnabas/internal/coordinator"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica/delivery"
+)
+
+// Kind is an operation on a share partition's state, numbered as its API.
+type Kind int16
+
+// The operations.
+const (
+	Initialize Kind = 83 + iota // sets StateEpoch and Start, and forgets all ranges
+	Read                        // by the leader of LeaderEpoch
+	Write
+	Delete
+	Summarize // Read without ranges and without fencing
+)
+
+// Op is a request for one share partition.
+type Op struct {
+	Kind Kind
+	Key  delivery.Key
+	delivery.Stored
+}
+
+// Result is the response to an Op. Its ranges must not be modified.
+type Result struct {
+	Code    wire.Code
+	Message string
+	delivery.Stored
+}
+
+// Prune is the command to delete the partition's records below an offset.
+type Prune struct{ Below int64 }
+
+const (
+	// maxRanges keeps a snapshot below the default max.message.bytes. A leader needs four
+	// for each record of its lock limit, which is at most 10,000.
+	maxRanges = 48_000
+	// pruneAfter bounds the bytes of updates that a load replays.
+	pruneAfter = 32 << 20
+)
+
+var pruneTimer coordinator.Timer
+
+// Machine is the share partitions of one partition of __share_group_state.
+type Machine struct {
+	interval   time.Duration
+	partitions map[delivery.Key]*stored
+	next       int64 // the position after the last record
+	pruned     int64 // next, after the last snapshots
+	updated    int   // bytes of updates since then
+}
+
+// New returns an empty Machine that prunes its log at this interval.
+func New(interval time.Duration) *Machine {
+	return &Machine{interval: interval, partitions: map[delivery.Key]*stored{}}
+}
+
+// Replay applies a record.
+func (m *Machine) Replay(e coordinator.Entry) error {
+	m.next = e.Position + 1
+	kind, k, err := decodeKey(e.Key)
+	if err != nil {
+		return err
+	}
+	if e.Value == nil {
+		delete(m.partitions, k)
+		return nil
+	}
+	v, err := decodeValue(kind, e.Value)
+	if err != nil {
+		return err
+	}
+	s := m.partitions[k]
+	switch {
+	case kind == snapshotKey:
+		s = &v
+		m.partitions[k] = s
+	case s == nil:
+		return nil // its snapshot was pruned, so a later one follows
+	default:
+		m.updated += len(e.Key) + len(e.Value)
+		s.LeaderEpoch, s.Start = max(s.LeaderEpoch, v.LeaderEpoch), max(s.Start, v.Start)
+		s.Ranges = merge(s.Ranges, v.Ranges, s.Start)
+	}
+	s.Complete = countFinished(s.Ranges)
+	return nil
+}
+
+// End does nothing: the topic has no transactional writes.
+func (m *Machine) End(coordinator.Marker, int64) {}
+
+// Loaded starts the periodic pruning.
+func (m *Machine) Loaded(now time.Time, out *coordinator.Effects) {
+	out.Set(pruneTimer, now.Add(m.interval))
+}
+
+// Expired replaces the log by snapshots, if it has grown (invariant 4).
+func (m *Machine) Expired(_ coordinator.Timer, now time.Time, out *coordinator.Effects) {
+	out.Set(pruneTimer, now.Add(m.interval))
+	if m.next == m.pruned {
+		return
+	}
+	for _, k := range slices.SortedFunc(maps.Keys(m.partitions), compareKeys) {
+		s := *m.partitions[k]
+		s.snapshots++
+		out.Append(encodeKey(snapshotKey, k), encodeValue(snapshotKey, &s, now.UnixMilli()))
+	}
+	out.Perform(Prune{m.next})
+	m.pruned, m.updated = m.next+int64(len(m.partitions)), 0
+}
+
+func compareKeys(a, b delivery.Key) int {
+	return cmp.Or(cmp.Compare(a.Group, b.Group), slices.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Partition, b.Partition))
+}
+
+// Apply handles an operation. The response is a Result.
+func (m *Machine) Apply(op *Op, from coordinator.Caller, now time.Time, out *coordinator.Effects) {
+	out.Reply(from, m.apply(op, now, out))
+	if m.updated > pruneAfter {
+		out.Set(pruneTimer, now)
+	}
+}
+
+func (m *Machine) apply(op *Op, now time.Time, out *coordinator.Effects) Result {
+	s := m.partitions[op.Key]
+	switch {
+	case op.Key.Partition < 0:
+		return Result{Code: wire.InvalidRequest, Message: "The partition id cannot be a negative number."}
+	case op.Key.Group == "" || len(op.Key.Group) > math.MaxInt16:
+		return Result{Code: wire.InvalidRequest, Message: "The group id is empty or too long."}
+	case op.Kind == Initialize:
+		return initialize(op, s, now, out)
+	case op.Kind == Delete:
+		if s != nil {
+			out.Append(encodeKey(snapshotKey, op.Key), nil)
+		}
+		return Result{}
+	case op.Kind == Summarize && s == nil:
+		return Result{Stored: delivery.Stored{Start: -1, Complete: -1}}
+	case op.Kind == Summarize:
+		return Result{Stored: delivery.Stored{StateEpoch: s.StateEpoch, LeaderEpoch: max(0, s.LeaderEpoch), Start: s.Start, Complete: s.Complete}}
+	case s == nil:
+		return Result{Code: wire.InvalidRequest, Message: "The share partition is not initialized."}
+	case op.LeaderEpoch < 0:
+		return Result{Code: wire.InvalidRequest, Message: "The leader epoch cannot be a negative number."}
+	case op.LeaderEpoch < s.LeaderEpoch:
+		return Result{Code: wire.FencedLeaderEpoch}
+	case op.Kind == Write:
+		return write(op, s, now, out)
+	}
+	if op.LeaderEpoch > s.LeaderEpoch {
+		update(op.Key, s, delivery.Stored{LeaderEpoch: op.LeaderEpoch, Start: s.Start, Complete: s.Complete}, now, out)
+	}
+	return Result{Stored: s.Stored}
+}
+
+func initialize(op *Op, s *stored, now time.Time, out *coordinator.Effects) Result {
+	switch {
+	case op.StateEpoch < 0:
+		return Result{Code: wire.InvalidRequest, Message: "The state epoch cannot be a negative number."}
+	case s != nil && op.StateEpoch < s.StateEpoch:
+		return Result{Code: wire.FencedStateEpoch}
+	case s != nil && op.StateEpoch == s.StateEpoch: // invariant 3
+		return Result{}
+	}
+	fresh := stored{Stored: delivery.Stored{StateEpoch: op.StateEpoch, LeaderEpoch: -1, Start: max(-1, op.Start)}, created: now.UnixMilli()}
+	out.Append(encodeKey(snapshotKey, op.Key), encodeValue(snapshotKey, &fresh, now.UnixMilli()))
+	return Result{}
+}
+
+func write(op *Op, s *stored, now time.Time, out *coordinator.Effects) Result {
+	switch {
+	case op.StateEpoch != s.StateEpoch || s.LeaderEpoch < 0: // invariant 2: a group's epochs restart when it is deleted
+		return Result{Code: wire.FencedStateEpoch}
+	case !wellFormed(op.Ranges):
+		return Result{Code: wire.InvalidRequest, Message: "The state batches must be in order, disjoint and of known states."}
+	case len(op.Ranges) > maxRanges || len(s.Ranges)+2*len(op.Ranges) > maxRanges && len(merge(s.Ranges, op.Ranges, max(s.Start, op.Start))) > maxRanges:
+		return Result{Code: wire.InvalidRequest, Message: "The share partition has too many state batches."}
+	}
+	if op.Start > s.Start || len(op.Ranges) > 0 || op.LeaderEpoch > s.LeaderEpoch {
+		update(op.Key, s, op.Stored, now, out)
+	}
+	return Result{}
+}
+
+func update(k delivery.Key, s *stored, change delivery.Stored, now time.Time, out *coordinator.Effects) {
+	out.Append(encodeKey(updateKey, k), encodeValue(updateKey, &stored{Stored: change, snapshots: s.snapshots}, now.UnixMilli()))
+}
+
+// Position is how far a group has come in a partition.
+type Position struct {
+	Key      delivery.Key
+	Start    int64
+	Complete int32
+}
+
+// Lag returns the unfinished records, given the partition's high watermark.
+func (p Position) Lag(end int64) int64 { return max(0, end-p.Start-int64(max(0, p.Complete))) }
+
+// Positions returns those of the share partitions that have a start offset, in no order.
+func (m *Machine) Positions() []Position {
+	all := make([]Position, 0, len(m.partitions))
+	for k, s := range m.partitions {
+		if s.Start >= 0 {
+			all = append(all, Position{k, s.Start, s.Complete})
+		}
+	}
+	return all
+}

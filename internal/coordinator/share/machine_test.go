@@ -1,0 +1,107 @@
+package share
+
+import (
+	"reflect"
+	"testing"
+	"time"
+
+	"barnabas/internal/coordinator"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica/delivery"
+)
+
+var key = delivery.Key{Group: "g", Topic: wire.UUID{1}}
+
+// world runs a machine as the runtime does.
+type world struct {
+	t   *testing.T
+	m   *Machine
+	log []coordinator.Entry
+}
+
+func (w *world) step(f func(*coordinator.Effects)) any {
+	var out coordinator.Effects
+	f(&out)
+	for _, r := range out.Records {
+		w.log = append(w.log, coordinator.Entry{Position: int64(len(w.log)), Record: r})
+		if err := w.m.Replay(w.log[len(w.log)-1]); err != nil {
+			w.t.Fatal(err)
+		}
+	}
+	if len(out.Replies) == 0 {
+		return nil
+	}
+	return out.Replies[0].Response
+}
+
+func (w *world) do(kind Kind, s delivery.Stored) Result {
+	return w.step(func(out *coordinator.Effects) { w.m.Apply(&Op{kind, key, s}, nil, time.Time{}, out) }).(Result)
+}
+
+func loaded(t *testing.T) *world {
+	w := &world{t: t, m: New(time.Minute)}
+	w.do(Initialize, delivery.Stored{StateEpoch: 1})
+	w.do(Read, delivery.Stored{})
+	return w
+}
+
+func run(first, last int64, state delivery.State, deliveries int16) delivery.Range {
+	return delivery.Range{First: first, Last: last, State: state, Deliveries: deliveries}
+}
+
+var writes = []delivery.Stored{
+	{StateEpoch: 1, Start: 0, Ranges: []delivery.Range{run(0, 9, delivery.Available, 1)}},
+	{StateEpoch: 1, Start: 2, Ranges: []delivery.Range{run(4, 6, delivery.Archiving, 2), run(12, 14, delivery.Acknowledged, 2)}},
+	{StateEpoch: 1, Start: 3, Ranges: []delivery.Range{run(5, 5, delivery.Archived, 2), run(8, 9, delivery.Available, 2)}},
+}
+
+var afterWrites = delivery.Stored{StateEpoch: 1, Start: 3, Complete: 4, Ranges: []delivery.Range{
+	run(3, 3, delivery.Available, 1), run(4, 4, delivery.Archiving, 2), run(5, 5, delivery.Archived, 2), run(6, 6, delivery.Archiving, 2),
+	run(7, 7, delivery.Available, 1), run(8, 9, delivery.Available, 2), run(12, 14, delivery.Acknowledged, 2),
+}}
+
+// apache/kafka#23074
+func TestWritesMayBeReorderedAndRepeated(t *testing.T) {
+	for _, order := range [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}, {0, 1, 2, 1, 0}} {
+		w := loaded(t)
+		for _, i := range order {
+			w.do(Write, writes[i])
+		}
+		w.do(Initialize, delivery.Stored{StateEpoch: 1}) // a delayed duplicate
+		if got := w.do(Read, delivery.Stored{}).Stored; !reflect.DeepEqual(got, afterWrites) {
+			t.Errorf("%v: got %+v", order, got)
+		}
+	}
+}
+
+func TestTheLogRestoresTheStateWhereverPruningHasReached(t *testing.T) {
+	w := loaded(t)
+	w.do(Write, writes[0])
+	w.do(Write, writes[1])
+	expire := func(out *coordinator.Effects) { w.m.Expired(pruneTimer, time.Time{}, out) }
+	prune := w.step(expire).(Prune)
+	if w.step(expire) != nil {
+		t.Error("an idle partition is pruned again")
+	}
+	w.do(Write, writes[2])
+	for start := range prune.Below + 1 {
+		m := New(time.Minute)
+		for _, e := range w.log[start:] {
+			if err := m.Replay(e); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := m.partitions[key].Stored; !reflect.DeepEqual(got, afterWrites) {
+			t.Errorf("from offset %d: got %+v", start, got)
+		}
+	}
+}
+
+func TestALeaderMustReadAStateBeforeItWritesIt(t *testing.T) {
+	w := loaded(t)
+	w.do(Delete, delivery.Stored{})
+	w.do(Initialize, delivery.Stored{StateEpoch: 1})
+	if r := w.do(Write, writes[2]); r.Code != wire.FencedStateEpoch {
+		t.Errorf("a write for the deleted group: %v", r.Code)
+	}
+}

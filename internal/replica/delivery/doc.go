@@ -1,0 +1,32 @@
+// Package delivery is the partition leader's half of share groups (KIP-932): which
+// records are available, locked by a member or finished, and the share sessions of the
+// members.
+//
+// A [Manager] owns the sessions and the share partitions of a broker. A [Partition] is
+// one group's view of one partition during one period of leadership. Its goroutine loads
+// the state from the share coordinator, writes changes back and expires locks; a second
+// one runs while records wait for the dead-letter topic. Both exit when the partition
+// is unused and has nothing left to write. Each session has a goroutine that closes it
+// when its connection ends. The decisions are in window.go.
+//
+// # Locks
+//
+// The order is Manager.mu, Partition.reading, the replica's subscriber lock,
+// Partition.mu. Partition.reading is held while batch headers are read from the log, so
+// that members do not read the same batches only to lose the race for them.
+//
+// # Invariants
+//
+//  1. An acknowledgement succeeds only after a state write that includes it is
+//     committed. This holds for a repeated one too.
+//  2. A finished record is never available again. A failed write is repeated, not rolled
+//     back, and nothing is acquired meanwhile.
+//  3. The acknowledgements of one partition in one request apply together or not at all.
+//  4. A record of a group with a dead-letter topic is finished only when it is accepted
+//     or its dead letter is committed.
+//  5. A window has at most twice the lock limit in unfinished records, and one finished
+//     range between two of them. Its memory is charged to the Manager's budget.
+//  6. The start offset that the reset policy chose is stored before the first delivery.
+//  7. Locks are not stored. After a change of leader, offsets without a stored state are
+//     available.
+package delivery

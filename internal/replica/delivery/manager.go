@@ -1,0 +1,208 @@
+package delivery
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+	"barnabas/internal/sys/admission"
+	"barnabas/internal/sys/logburst"
+)
+
+// Options configure a Manager. All fields are required.
+type Options struct {
+	Config func(group string) *config.Group
+	// Read and Write reach the share coordinator, and retry until ctx ends.
+	Read  func(ctx context.Context, k Key, leaderEpoch int32) (Stored, wire.Code)
+	Write func(ctx context.Context, k Key, change Stored) wire.Code
+	// DeadLetters writes to the group's dead-letter topic. It returns the offsets that
+	// need no further attempt, and why there are others.
+	DeadLetters func(ctx context.Context, p *Partition, c *config.Group, letters []Letter) ([]Range, error)
+	Memory      *admission.Memory
+	MaxSessions int
+	Logger      *slog.Logger
+}
+
+// The memory that is charged, goroutine stacks included. Half of the budget is kept for
+// the windows, so that admitted partitions can always make progress.
+const (
+	partitionCost = 10 << 10
+	sessionCost   = 5 << 10
+	entryCost     = 512 // with its result in a waiting fetch
+)
+
+// Manager holds the share partitions and share sessions of a broker.
+type Manager struct {
+	o       Options
+	events  *logburst.Logger
+	ctx     context.Context
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	stats struct {
+		acknowledged                                   [Renew + 1]atomic.Int64
+		expired, exhausted                             atomic.Int64
+		writeFailures, deadLetters, deadLetterFailures atomic.Int64
+	}
+	mu struct {
+		sync.Mutex // guards what follows, the sessions' fields and Partition.users
+		groups     map[string]map[Key]*Partition
+		sessions   map[sessionKey]*Session
+		closed     bool
+	}
+}
+
+// NewManager returns a Manager. Close must be called.
+func NewManager(o Options) *Manager {
+	m := &Manager{o: o, events: logburst.New(o.Logger, 5)}
+	m.ctx, m.cancel = context.WithCancel(context.Background())
+	m.mu.groups, m.mu.sessions = map[string]map[Key]*Partition{}, map[sessionKey]*Session{}
+	return m
+}
+
+// Close ends all sessions and partitions, and waits for their goroutines.
+func (m *Manager) Close() {
+	m.mu.Lock()
+	m.mu.closed = true
+	m.mu.Unlock()
+	m.cancel()
+	m.running.Wait()
+	m.events.Flush()
+}
+
+func (m *Manager) admit(c *admission.Claim, n int) bool {
+	if m.o.Memory.TryLeaving(c, int64(n), m.o.Memory.Limit()/2) {
+		return true
+	}
+	m.o.Memory.Reached("new share sessions and share partitions are rejected")
+	return false
+}
+
+func (m *Manager) mayGrow() bool {
+	if m.o.Memory.Used() < m.o.Memory.Limit() {
+		return true
+	}
+	m.o.Memory.Reached("share groups get only redeliveries until records are acknowledged")
+	return false
+}
+
+// openLocked returns a share partition, which begins to load if it is new.
+func (m *Manager) openLocked(k Key, r *replica.Partition) *Partition {
+	if p := m.mu.groups[k.Group][k]; p != nil {
+		p.verify()
+		return p
+	}
+	v := r.View()
+	p := &Partition{Key: k, Replica: r, m: m, since: v.LeaderSince, leaderEpoch: v.LeaderEpoch, kick: make(chan struct{}, 1)}
+	if m.mu.closed || !m.admit(&p.base, partitionCost+len(k.Group)) {
+		return nil
+	}
+	if m.mu.groups[k.Group] == nil {
+		m.mu.groups[k.Group] = map[Key]*Partition{}
+	}
+	m.mu.groups[k.Group][k], p.sub.Owner = p, p
+	m.running.Go(func() { p.run(m.ctx) })
+	return p
+}
+
+// closeIfIdle closes a partition that has no session and nothing left to do.
+func (m *Manager) closeIfIdle(p *Partition) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if p.users > 0 {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	w := &p.mu.w
+	if w.dirty || w.acquired+w.archiving > 0 || p.mu.commit != nil || p.mu.forwarding {
+		return false
+	}
+	m.removeLocked(p, wire.None)
+	return true
+}
+
+func (m *Manager) remove(p *Partition, code wire.Code) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.mu.closed {
+		m.removeLocked(p, code)
+	}
+}
+
+// removeLocked needs both m.mu and p.mu.
+func (m *Manager) removeLocked(p *Partition, code wire.Code) {
+	if delete(m.mu.groups[p.Key.Group], p.Key); len(m.mu.groups[p.Key.Group]) == 0 {
+		delete(m.mu.groups, p.Key.Group)
+	}
+	p.mu.commit.end(cmp.Or(code, wire.NotLeaderOrFollower))
+	p.mu.closed, p.mu.code, p.mu.commit, p.mu.w, p.mu.charged = true, code, nil, window{}, 0
+	p.mu.spans.Release()
+	p.base.Release()
+	p.wakeLocked()
+}
+
+// Acknowledge applies a member's well-formed acknowledgements. They have succeeded once
+// the Commit, if there is one, has (invariant 1).
+func (m *Manager) Acknowledge(k Key, member string, acks []Ack) (*Commit, *Error) {
+	m.mu.Lock()
+	p := m.mu.groups[k.Group][k]
+	m.mu.Unlock()
+	if p == nil {
+		return nil, errNotLoaded
+	}
+	return p.acknowledge(member, acks)
+}
+
+// count moves n into the totals.
+func (m *Manager) count(n *Counts) {
+	if *n == (Counts{}) {
+		return
+	}
+	for kind, records := range n.Acknowledged {
+		m.stats.acknowledged[kind].Add(records)
+	}
+	m.stats.expired.Add(n.Expired)
+	m.stats.exhausted.Add(n.Exhausted)
+	*n = Counts{}
+}
+
+// Stats describes a Manager for metrics.
+type Stats struct {
+	Counts
+	WriteFailures, DeadLetters, DeadLetterFailures int64
+	Sessions, Partitions                           int
+	Acquired, Archiving                            int64 // records
+}
+
+// Stats returns the current totals.
+func (m *Manager) Stats() Stats {
+	s := Stats{WriteFailures: m.stats.writeFailures.Load(), DeadLetters: m.stats.deadLetters.Load(), DeadLetterFailures: m.stats.deadLetterFailures.Load()}
+	s.Expired, s.Exhausted = m.stats.expired.Load(), m.stats.exhausted.Load()
+	for kind := range s.Acknowledged {
+		s.Acknowledged[kind] = m.stats.acknowledged[kind].Load()
+	}
+	var all []*Partition
+	m.mu.Lock()
+	s.Sessions = len(m.mu.sessions)
+	for _, group := range m.mu.groups {
+		all = slices.AppendSeq(all, maps.Values(group))
+	}
+	m.mu.Unlock()
+	s.Partitions = len(all)
+	for _, p := range all {
+		p.mu.Lock()
+		s.Acquired, s.Archiving = s.Acquired+p.mu.w.acquired, s.Archiving+p.mu.w.archiving
+		p.mu.Unlock()
+	}
+	return s
+}

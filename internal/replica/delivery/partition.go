@@ -1,0 +1,435 @@
+package delivery
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+	"unsafe"
+
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+	"barnabas/internal/storage"
+	"barnabas/internal/sys/admission"
+)
+
+const (
+	// stateTimeout bounds a read or write of the state. An acknowledgement may wait for
+	// two, which fit into a client's request timeout.
+	stateTimeout = 8 * time.Second
+	firstPause   = 100 * time.Millisecond
+	longestPause = 5 * time.Second
+	// lettersAtOnce bounds the records of one call of Options.DeadLetters.
+	lettersAtOnce = 1000
+)
+
+// Partition is a share partition. It is safe for concurrent use.
+type Partition struct {
+	Key     Key
+	Replica *replica.Partition
+
+	m           *Manager
+	since       int32 // the replica's LeaderSince
+	leaderEpoch int32
+	stateEpoch  int32 // owned by run
+	sub         replica.Subscription
+	kick        chan struct{} // of capacity 1: run has work
+	users       int           // sessions; guarded by Manager.mu
+	base        admission.Claim
+
+	reading sync.Mutex
+	mu      struct {
+		sync.Mutex // guards what follows
+		w          window
+		loaded     bool
+		closed     bool
+		code       wire.Code // why it is closed; None if a new instance may follow at once
+		stalled    bool      // the last write failed
+		forwarding bool      // forward is running
+		commit     *Commit   // waits for the next write
+		armed      time.Time // when run wakes by itself; zero for never
+		waiters    []*Waiter
+		counts     Counts // not yet added to the Manager's
+		spans      admission.Claim
+		charged    int // the capacity that spans pays for
+	}
+}
+
+// Commit is the outcome of a state write.
+type Commit struct {
+	done chan struct{}
+	code wire.Code
+}
+
+// Wait returns None once the write is committed, or why that is unknown.
+func (c *Commit) Wait(ctx context.Context) wire.Code {
+	select {
+	case <-c.done:
+		return c.code
+	case <-ctx.Done():
+		return wire.RequestTimedOut
+	}
+}
+
+func (c *Commit) end(code wire.Code) {
+	if c != nil {
+		c.code = code
+		close(c.done)
+	}
+}
+
+// Waiter is a fetch that waits for records.
+type Waiter struct {
+	Wake  chan struct{} // of capacity 1
+	Picky bool          // may decline records, because it waits for more bytes
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// Watch adds w to the fetches that are woken in turn when records may be available.
+func (p *Partition) Watch(w *Waiter) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.mu.waiters = append(p.mu.waiters, w)
+}
+
+// Unwatch removes w and passes the turn on, since w may have left records.
+func (p *Partition) Unwatch(w *Waiter) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.mu.waiters = slices.DeleteFunc(p.mu.waiters, func(other *Waiter) bool { return other == w })
+	p.wakeLocked()
+}
+
+func (p *Partition) wakeLocked() {
+	for _, w := range p.mu.waiters {
+		if signal(w.Wake); !w.Picky {
+			return
+		}
+	}
+}
+
+// Changed is called by the replica.
+func (p *Partition) Changed(*replica.Subscription, int) {
+	if !p.leads() {
+		signal(p.kick)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.wakeLocked()
+}
+
+func (p *Partition) leads() bool {
+	v := p.Replica.View()
+	return v.Role == replica.Leader && v.LeaderSince == p.since
+}
+
+func (p *Partition) config() *config.Group { return p.m.o.Config(p.Key.Group) }
+
+func (p *Partition) isClosed() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.closed
+}
+
+// changedLocked follows every change of the window.
+func (p *Partition) changedLocked() {
+	w := &p.mu.w
+	if n := cap(w.spans); n != p.mu.charged {
+		p.mu.spans.Release()
+		p.m.o.Memory.Charge(&p.mu.spans, int64(n)*int64(unsafe.Sizeof(span{})))
+		p.mu.charged = n
+	}
+	p.m.count(&p.mu.counts)
+	if w.dirty || p.mu.commit != nil || !w.due.IsZero() && (p.mu.armed.IsZero() || w.due.Before(p.mu.armed)) {
+		signal(p.kick)
+	}
+}
+
+var errNotLoaded = &Error{wire.InvalidRecordState, "The member holds no locks on this broker; the leader may have changed."}
+
+// acknowledge returns the write that the acknowledgements wait for, nil for renewals.
+func (p *Partition) acknowledge(member string, acks []Ack) (*Commit, *Error) {
+	c, now := p.config(), time.Now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.mu.loaded || p.mu.closed {
+		return nil, errNotLoaded
+	}
+	if err := p.mu.w.acknowledge(member, acks, c, now, &p.mu.counts); err != nil {
+		return nil, err
+	}
+	defer p.changedLocked()
+	if !slices.ContainsFunc(acks, func(a Ack) bool { return slices.ContainsFunc(a.Types, func(t int8) bool { return t != Renew }) }) {
+		return nil, nil
+	}
+	if p.mu.commit == nil {
+		p.mu.commit = &Commit{done: make(chan struct{})}
+	}
+	p.wakeLocked()
+	return p.mu.commit, nil
+}
+
+// Release unlocks the records of a member.
+func (p *Partition) Release(member string) {
+	c, now := p.config(), time.Now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.mu.w.acquired > 0 {
+		p.mu.w.release(member, c, now, &p.mu.counts)
+		p.changedLocked()
+		p.wakeLocked()
+	}
+}
+
+// verify forces a write, which fails if the offsets were reset or deleted while the
+// session of an expired member kept the partition loaded.
+func (p *Partition) verify() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.mu.loaded {
+		p.mu.w.dirty = true
+		p.changedLocked()
+	}
+}
+
+// run owns the partition's life.
+func (p *Partition) run(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	var forwarders sync.WaitGroup
+	p.Replica.Subscribe(&p.sub)
+	code := p.load(ctx)
+	if code == wire.None {
+		code = p.serve(ctx, &forwarders)
+	}
+	p.m.remove(p, code)
+	p.sub.Unsubscribe()
+	cancel()
+	forwarders.Wait()
+}
+
+// isFinal reports whether repeating a read or write of the state is pointless.
+func isFinal(code wire.Code) bool {
+	return code == wire.FencedLeaderEpoch || code == wire.FencedStateEpoch || code == wire.InvalidRequest
+}
+
+// pause waits before the next attempt and reports whether there should be one.
+func (p *Partition) pause(ctx context.Context, attempt int) bool {
+	t := time.NewTimer(min(firstPause<<min(attempt, 10), longestPause))
+	defer t.Stop()
+	select {
+	case <-t.C:
+		return p.leads()
+	case <-ctx.Done():
+		return false
+	}
+}
+
+func (p *Partition) warn(message string, err error) {
+	p.m.events.Warn(message, "group", p.Key.Group, "partition", p.Replica.TopicPartition.String(), "err", err)
+}
+
+func (p *Partition) load(ctx context.Context) wire.Code {
+	for attempt := 0; ; attempt++ {
+		s, code := p.readState(ctx)
+		switch {
+		case code == wire.None:
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			p.mu.w = newWindow(s, p.config(), time.Now())
+			p.mu.w.expire(p.config(), time.Now(), &p.mu.counts)
+			p.mu.loaded = true
+			p.wakeLocked()
+			return wire.None
+		case code == wire.InvalidRequest: // the group was never assigned the partition
+			return wire.UnknownTopicOrPartition
+		case code == wire.FencedLeaderEpoch, ctx.Err() != nil, p.m.closeIfIdle(p):
+			return wire.NotLeaderOrFollower
+		}
+		p.warn("failed to load share partition; retrying", code)
+		if !p.pause(ctx, attempt) {
+			return wire.NotLeaderOrFollower
+		}
+	}
+}
+
+// readState reads the state and, if it has no start offset, stores one (invariant 6).
+func (p *Partition) readState(ctx context.Context) (Stored, wire.Code) {
+	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
+	defer cancel()
+	start, err := p.resetOffset() // first, so that records produced meanwhile are after it
+	s, code := p.m.o.Read(ctx, p.Key, p.leaderEpoch)
+	if p.stateEpoch = s.StateEpoch; code != wire.None || s.Start >= 0 {
+		return s, code
+	}
+	if err != nil {
+		return s, storage.Code(err)
+	}
+	s = Stored{StateEpoch: s.StateEpoch, LeaderEpoch: p.leaderEpoch, Start: start}
+	return s, p.m.o.Write(ctx, p.Key, s)
+}
+
+func (p *Partition) resetOffset() (int64, error) {
+	c, log := p.config(), p.Replica.Log()
+	end := p.limit(c)
+	switch {
+	case c.Reset.Earliest:
+		return log.StartOffset(), nil
+	case c.Reset.ByDuration:
+		if at, found, err := log.OffsetForTimestamp(max(0, time.Now().Add(-c.Reset.Duration).UnixMilli())); found || err != nil {
+			return min(at.Offset, end), err
+		}
+	}
+	return end, nil
+}
+
+// limit returns the offset below which the group may read.
+func (p *Partition) limit(c *config.Group) int64 {
+	if c.ReadCommitted {
+		return p.Replica.LastStableOffset()
+	}
+	return p.Replica.HighWatermark()
+}
+
+// serve expires locks and writes changes, one write at a time.
+func (p *Partition) serve(ctx context.Context, forwarders *sync.WaitGroup) wire.Code {
+	timer := time.NewTimer(time.Hour)
+	defer timer.Stop()
+	for failures := 0; p.leads(); {
+		change, commit, due := p.prepare(ctx, forwarders)
+		if change == nil {
+			if p.m.closeIfIdle(p) {
+				return wire.None
+			}
+			if timer.Stop(); !due.IsZero() {
+				timer.Reset(time.Until(due))
+			}
+			select {
+			case <-p.kick:
+			case <-timer.C:
+			case <-ctx.Done():
+				return wire.NotLeaderOrFollower
+			}
+			continue
+		}
+		switch code := p.write(ctx, *change); {
+		case code == wire.None:
+			failures = 0
+			commit.end(wire.None)
+		case isFinal(code):
+			commit.end(wire.NotLeaderOrFollower)
+			if code == wire.FencedLeaderEpoch {
+				return wire.NotLeaderOrFollower
+			}
+			return wire.None
+		default:
+			commit.end(wire.CoordinatorNotAvailable)
+			if ctx.Err() == nil {
+				p.warn("failed to write share partition state; retrying", code)
+			}
+			if !p.pause(ctx, failures) {
+				return wire.NotLeaderOrFollower
+			}
+			failures++
+		}
+	}
+	return wire.NotLeaderOrFollower
+}
+
+// prepare handles what is due, and returns the next write or else the next deadline.
+func (p *Partition) prepare(ctx context.Context, forwarders *sync.WaitGroup) (change *Stored, commit *Commit, due time.Time) {
+	c, now := p.config(), time.Now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	w := &p.mu.w
+	if !w.due.IsZero() && !w.due.After(now) {
+		w.expire(c, now, &p.mu.counts)
+		p.wakeLocked()
+	}
+	if w.archiving > 0 && !p.mu.forwarding {
+		p.mu.forwarding = true
+		forwarders.Go(func() { p.forward(ctx) })
+	}
+	if w.dirty || p.mu.commit != nil || p.mu.stalled {
+		s := w.changes(p.mu.stalled)
+		s.StateEpoch, s.LeaderEpoch = p.stateEpoch, p.leaderEpoch
+		change, commit, p.mu.commit = &s, p.mu.commit, nil
+	}
+	p.mu.armed = w.due
+	p.changedLocked()
+	return change, commit, w.due
+}
+
+func (p *Partition) write(ctx context.Context, change Stored) wire.Code {
+	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
+	defer cancel()
+	code := p.m.o.Write(ctx, p.Key, change)
+	if code != wire.None {
+		p.m.stats.writeFailures.Add(1)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if was := p.mu.stalled; was != (code != wire.None) {
+		p.mu.stalled = !was
+		p.wakeLocked()
+	}
+	return code
+}
+
+// forward writes dead letters until none is left (invariant 4). It sweeps the window,
+// so that a record that the topic rejects does not hold up the others.
+func (p *Partition) forward(ctx context.Context) {
+	var failed error
+	for from, attempt := int64(0), 0; ctx.Err() == nil; {
+		p.mu.Lock()
+		letters := p.mu.w.letters(from, lettersAtOnce)
+		more := p.mu.w.archiving > 0
+		p.mu.forwarding = more
+		p.mu.Unlock()
+		switch {
+		case !more:
+			signal(p.kick) // the partition may be idle now
+			return
+		case len(letters) > 0:
+			from = letters[len(letters)-1].Last + 1
+			if err := p.forwardSome(ctx, letters); err != nil {
+				failed = err
+			}
+		case failed == nil:
+			from, attempt = 0, 0
+		default:
+			p.m.stats.deadLetterFailures.Add(1)
+			p.warn("failed to write to the dead-letter topic; keeping the records and retrying", failed)
+			if !p.pause(ctx, attempt) {
+				return
+			}
+			from, attempt, failed = 0, attempt+1, nil
+		}
+	}
+}
+
+func (p *Partition) forwardSome(ctx context.Context, letters []Letter) (err error) {
+	var written []Range
+	if c := p.config(); c.DeadLetterTopic != "" {
+		written, err = p.m.o.DeadLetters(ctx, p, c, letters)
+		for _, r := range written {
+			p.m.stats.deadLetters.Add(r.Last - r.First + 1)
+		}
+	} else { // the group no longer wants them
+		for _, l := range letters {
+			written = append(written, l.Range)
+		}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.mu.w.archive(written)
+	p.changedLocked()
+	p.wakeLocked()
+	return err
+}

@@ -1,0 +1,274 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// ShareGroupsCommand is kafka-share-groups
+// (org.apache.kafka.tools.consumer.group.ShareGroupCommand).
+func ShareGroupsCommand() *cli.Command {
+	flag := func(name, text string) cli.Option { return cli.Option{Name: name, Text: text} }
+	return &cli.Command{
+		Name: "share-groups", Script: "kafka-share-groups", Short: "List, describe, reset and delete share groups",
+		Purpose: "This tool helps to list, describe, delete and manage the offsets of share groups.",
+		Example: []string{
+			"barnabas share-groups --bootstrap-server localhost:9092 --describe --group workers",
+			"barnabas share-groups --bootstrap-server localhost:9092 --reset-offsets --group workers --topic jobs --to-earliest --execute",
+		},
+		Options: []cli.Option{
+			flag("all-groups", "Apply to all share groups."),
+			flag("all-topics", "With --reset-offsets, apply to all topics of the group."),
+			cli.Bootstrap, cli.CommandConfig,
+			flag("delete", "Delete share groups that have no members, with their offsets."),
+			flag("delete-offsets", "Delete the offsets that one share group has of the given topics."),
+			flag("describe", "Show the offsets, members or state of share groups."),
+			flag("dry-run", "With --reset-offsets, show the new offsets without setting them. This is the default."),
+			flag("execute", "With --reset-offsets, set the new offsets."),
+			flag("export", "With --reset-offsets, print the new offsets as CSV."),
+			{Name: "from-file", Arg: "String: path to CSV file", Text: "Reset to the offsets in a CSV file."},
+			{Name: "group", Arg: "String: group id", Group: true, Text: "The share group id."},
+			flag("list", "List all share groups."),
+			flag("members", "With --describe, show the members."),
+			flag("offsets", "With --describe, show each partition's start offset and lag. This is the default."),
+			flag("reset-offsets", "Set the start offsets of a share group that has no members. The delivery state of all its records is discarded."),
+			{Name: "state", Arg: "String", Optional: true, Text: "With --describe, show the group's state. With --list, show the states, or only the groups in the given ones: Empty, Stable, Dead."},
+			{Name: "timeout", Arg: "Long: timeout (ms)", Default: "30000", Text: "How long to wait for the brokers."},
+			flag("to-current", "Reset to the current start offset."),
+			{Name: "to-datetime", Arg: "String: datetime", Text: "Reset to the offset at a time. Format: 'YYYY-MM-DDThh:mm:ss.sss'"},
+			flag("to-earliest", "Reset to the earliest offset."),
+			flag("to-latest", "Reset to the latest offset."),
+			{Name: "to-offset", Arg: "Long: offset", Text: "Reset to this offset."},
+			{Name: "topic", Arg: "String: topic", Topic: true, Text: "A topic whose offsets are reset or deleted. To reset some partitions, write topic:0,1,2."},
+			flag("verbose", "With --describe, also show epochs."),
+			cli.Yes,
+		},
+		Run: runShareGroups,
+	}
+}
+
+var shareResetWays = []string{"to-offset", "to-datetime", "to-earliest", "to-latest", "to-current", "from-file"}
+
+func checkShareGroups(a *cli.Args) error {
+	if a.Count(groupActions...) != 1 {
+		return cli.Usage("Command must include exactly one action: --list, --describe, --delete, --reset-offsets, --delete-offsets.")
+	}
+	switch {
+	case !a.Has("list") && a.Count("group", "all-groups") != 1:
+		return cli.Usage("Exactly one of --group and --all-groups is required.")
+	case a.Has("describe") && (a.Count("members", "offsets", "state") > 1 || a.Text("state") != ""):
+		return cli.Usage("Option [describe] takes at most one of these options, without a value: [members], [offsets], [state]")
+	case a.Has("delete-offsets") && (len(a.All("group")) != 1 || !a.Has("topic")):
+		return cli.Usage("Option [delete-offsets] takes one [group] and at least one [topic]")
+	case a.Has("reset-offsets") && a.Count(shareResetWays...) != 1:
+		return cli.Usage("Option [reset-offsets] requires one of the following scenarios: --%s", strings.Join(shareResetWays, ", --"))
+	}
+	return cmp.Or(a.Require("bootstrap-server"), a.Exclude("dry-run", "execute"), a.Exclude("group", "list"), a.Exclude("topic", "list", "describe", "delete", "all-topics"))
+}
+
+func runShareGroups(c *cli.Call) error {
+	if err := checkShareGroups(c.Args); err != nil {
+		return err
+	}
+	if _, _, err := c.Args.Integer("timeout", 32); err != nil {
+		return err
+	}
+	return c.WithAdmin(func(admin *kadm.Client, _ *kgo.Client) error {
+		if c.Args.Has("list") {
+			return listShareGroups(c, admin)
+		}
+		names := c.Args.All("group")
+		if c.Args.Has("all-groups") {
+			listed, err := shareGroupsIn(c, admin, nil)
+			if err != nil {
+				return err
+			}
+			names = listed.Groups()
+		}
+		return onCoordinator(c, func() error {
+			switch {
+			case c.Args.Has("describe"):
+				return describeShareGroups(c, admin, names)
+			case c.Args.Has("delete"):
+				return deleteShareGroups(c, admin, names)
+			case c.Args.Has("delete-offsets"):
+				return deleteShareOffsets(c, admin, names[0])
+			}
+			return resetShareOffsets(c, admin, names)
+		})
+	})
+}
+
+func shareGroupsIn(c *cli.Call, admin *kadm.Client, states []string) (kadm.ListedGroups, error) {
+	ctx, cancel := shareTimeout(c)
+	defer cancel()
+	listed, err := admin.ListGroups(ctx, states...)
+	for name, g := range listed {
+		if !IsShareGroup(g) {
+			delete(listed, name)
+		}
+	}
+	return listed, err
+}
+
+// IsShareGroup reports whether a listed group is a share group.
+func IsShareGroup(g kadm.ListedGroup) bool { return strings.EqualFold(g.GroupType, "share") }
+
+func listShareGroups(c *cli.Call, admin *kadm.Client) error {
+	states := strings.FieldsFunc(strings.ToLower(c.Args.Text("state")), func(r rune) bool { return r == ',' || r == ' ' })
+	if slices.ContainsFunc(states, func(s string) bool { return s != "empty" && s != "stable" && s != "dead" }) {
+		return cli.Usage("Invalid state list '%s'. Valid states are: Empty, Stable, Dead", c.Args.Text("state"))
+	}
+	listed, err := shareGroupsIn(c, admin, states)
+	if err != nil {
+		return err
+	}
+	groups, rows := []map[string]string{}, [][]string{{"GROUP", "STATE"}}
+	for _, g := range listed.Sorted() {
+		groups, rows = append(groups, map[string]string{"group": g.Group, "state": g.State}), append(rows, []string{g.Group, g.State})
+	}
+	switch {
+	case c.JSON:
+		return c.PrintJSON(map[string]any{"groups": groups})
+	case c.Args.Has("state"):
+		printColumns(c, 15, rows)
+	default:
+		for _, row := range rows[1:] {
+			fmt.Fprintln(c.Out, row[0])
+		}
+	}
+	return nil
+}
+
+// ShareReport is the --describe output for a share group.
+type ShareReport struct {
+	Group       string         `json:"group"`
+	State       string         `json:"state"`
+	Coordinator string         `json:"coordinator"`
+	Offsets     []ShareRow     `json:"offsets"`
+	Members     []MemberReport `json:"members"`
+	TotalLag    int64          `json:"totalLag"` // -1 while a partition's is unavailable
+
+	described kadm.DescribedShareGroup
+}
+
+// ShareRow is one partition of a share group. Unknown numbers are -1.
+type ShareRow struct {
+	Topic       string `json:"topic"`
+	Partition   int32  `json:"partition"`
+	LeaderEpoch int32  `json:"leaderEpoch"`
+	Start       int64  `json:"startOffset"`
+	Lag         int64  `json:"lag"`
+}
+
+// DescribeShareGroup returns a group's report, or an error that wraps kerr.GroupIDNotFound.
+func DescribeShareGroup(ctx context.Context, admin *kadm.Client, name string) (ShareReport, error) {
+	described, err := admin.DescribeShareGroups(ctx, name)
+	g := described[name]
+	if err = cmp.Or(err, g.Err); errors.Is(err, kerr.GroupIDNotFound) {
+		return ShareReport{}, cli.Wrapf(err, "Share group '%s' does not exist.", name)
+	} else if err != nil {
+		return ShareReport{}, err
+	}
+	r := ShareReport{Group: name, State: g.GroupState, Coordinator: fmt.Sprintf("%s:%d", g.Coordinator.Host, g.Coordinator.Port),
+		Offsets: []ShareRow{}, Members: []MemberReport{}, described: g}
+	for _, m := range g.Members {
+		member := MemberReport{ID: m.MemberID, Host: m.ClientHost, Client: m.ClientID, Assigned: map[string][]int32{}}
+		for _, t := range m.Assignment.Sorted() {
+			member.assign(t.Topic, t.Partitions)
+		}
+		r.Members = append(r.Members, member)
+	}
+	offsets, err := admin.DescribeShareGroupOffsets(ctx, name)
+	if err = cmp.Or(err, offsets[name].Err); err != nil {
+		return r, err
+	}
+	for _, o := range offsets[name].Offsets.Sorted() {
+		r.Offsets = append(r.Offsets, ShareRow{o.Topic, o.Partition, o.LeaderEpoch, o.StartOffset, o.Lag})
+		if o.Err != nil || o.StartOffset >= 0 && o.Lag < 0 {
+			r.TotalLag = -1
+		} else if r.TotalLag >= 0 {
+			r.TotalLag += max(0, o.Lag)
+		}
+	}
+	return r, nil
+}
+
+func describeShareGroup(c *cli.Call, admin *kadm.Client, name string) (ShareReport, error) {
+	ctx, cancel := shareTimeout(c)
+	defer cancel()
+	return DescribeShareGroup(ctx, admin, name)
+}
+
+func describeShareGroups(c *cli.Call, admin *kadm.Client, names []string) error {
+	reports := []ShareReport{}
+	for _, name := range names {
+		r, err := describeShareGroup(c, admin, name)
+		if err != nil {
+			return err
+		}
+		reports = append(reports, r)
+	}
+	if c.JSON {
+		return c.PrintJSON(map[string]any{"groups": reports})
+	}
+	for _, r := range reports {
+		switch rows := r.table(c.Args); {
+		case len(rows) > 1:
+			fmt.Fprintln(c.Out)
+			printColumns(c, 10, rows)
+		case c.Args.Has("members"):
+			fmt.Fprintf(c.Out, "\nShare group '%s' has no active members.\n", r.Group)
+		default:
+			fmt.Fprintf(c.Out, "\nShare group '%s' has no offset information.\n", r.Group)
+		}
+	}
+	return nil
+}
+
+// table returns the rows of --describe, with a header. Only --verbose shows epochs.
+func (r *ShareReport) table(a *cli.Args) (rows [][]string) {
+	number := func(n int64) string {
+		if n < 0 {
+			return "-"
+		}
+		return fmt.Sprint(n)
+	}
+	switch g := &r.described; {
+	case a.Has("state"):
+		rows = [][]string{{"GROUP", "COORDINATOR (ID)", "STATE", "GROUP-EPOCH", "ASSIGNMENT-EPOCH", "#MEMBERS"},
+			{r.Group, fmt.Sprintf("%s  (%d)", r.Coordinator, g.Coordinator.NodeID), r.State, cli.Itoa(g.GroupEpoch), cli.Itoa(g.AssignmentEpoch), fmt.Sprint(len(r.Members))}}
+	case a.Has("members"):
+		rows = [][]string{{"GROUP", "CONSUMER-ID", "HOST", "CLIENT-ID", "#PARTITIONS", "MEMBER-EPOCH", "ASSIGNMENT"}}
+		for i, m := range r.Members {
+			var topics []string
+			for _, topic := range cli.SortedKeys(m.Assigned) {
+				topics = append(topics, topic+":"+strings.ReplaceAll(strings.Trim(fmt.Sprint(m.Assigned[topic]), "[]"), " ", ","))
+			}
+			rows = append(rows, []string{r.Group, m.ID, m.Host, m.Client, fmt.Sprint(m.Count), cli.Itoa(g.Members[i].MemberEpoch), dash(strings.Join(topics, ";"))})
+		}
+	default:
+		rows = [][]string{{"GROUP", "TOPIC", "PARTITION", "LEADER-EPOCH", "START-OFFSET", "LAG"}}
+		for _, o := range r.Offsets {
+			rows = append(rows, []string{r.Group, o.Topic, cli.Itoa(o.Partition), number(int64(o.LeaderEpoch)), number(o.Start), number(o.Lag)})
+		}
+	}
+	for column := len(rows[0]) - 1; column >= 0 && !a.Has("verbose"); column-- {
+		if strings.HasSuffix(rows[0][column], "-EPOCH") {
+			for i := range rows {
+				rows[i] = slices.Delete(rows[i], column, column+1)
+			}
+		}
+	}
+	return rows
+}

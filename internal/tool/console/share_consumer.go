@@ -1,0 +1,198 @@
+package console
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// ConsoleShareConsumerCommand is kafka-console-share-consumer
+// (org.apache.kafka.tools.consumer.ConsoleShareConsumer).
+func ConsoleShareConsumerCommand() *cli.Command {
+	return &cli.Command{
+		Name: "console-share-consumer", Script: "kafka-console-share-consumer", Short: "Write a share group's records to standard output",
+		Purpose: "This tool helps to read data from Kafka topics using share groups and outputs it to standard output.",
+		Long:    "A record is acknowledged after it is written. A new group starts at the end of the topic unless its share.auto.offset.reset says otherwise.",
+		Example: []string{"barnabas console-share-consumer --bootstrap-server localhost:9092 --topic jobs --group workers"},
+		Options: []cli.Option{
+			cli.Bootstrap,
+			{Name: "command-config", Arg: "String: config file", Text: "A file of consumer properties. --command-property takes precedence."},
+			{Name: "command-property", Arg: "String: consumer_prop", Text: "A consumer property, as key=value."},
+			{Name: "consumer-config", Arg: "String: config file", Text: "The older name of --command-config."},
+			{Name: "consumer-property", Arg: "String: consumer_prop", Text: "The older name of --command-property."},
+			{Name: "enable-systest-events", Text: "Print shutdown_complete before exiting."},
+			{Name: "formatter", Arg: "String: class", Default: "org.apache.kafka.tools.consumer.DefaultMessageFormatter", Text: "The formatter of the records.", Values: formatters()},
+			{Name: "formatter-config", Arg: "String: config file", Text: "A file of formatter properties. --formatter-property takes precedence."},
+			{Name: "formatter-property", Arg: "String: prop", Text: "A formatter property, as for console-consumer; also print.delivery=true|false."},
+			{Name: "group", Arg: "String: share group id", Group: true, Text: "The share group. The default is console-share-consumer."},
+			{Name: "key-deserializer", Arg: "String: deserializer for keys", Text: "The class of the deserializer of keys."},
+			{Name: "max-messages", Arg: "Integer: num_messages", Text: "Exit after this many records."},
+			{Name: "property", Arg: "String: prop", Text: "The older name of --formatter-property."},
+			{Name: "reject", Text: "Reject the records instead of accepting them."},
+			{Name: "reject-message-on-error", Text: "Reject a record that cannot be formatted, instead of exiting."},
+			{Name: "release", Text: "Release the records instead of accepting them."},
+			{Name: "timeout-ms", Arg: "Integer: timeout_ms", Text: "Exit if no record arrives for this long."},
+			{Name: "topic", Arg: "String: topic", Topic: true, Text: "The topic to consume from."},
+			{Name: "value-deserializer", Arg: "String: deserializer for values", Text: "The class of the deserializer of values."},
+		},
+		Run: runShareConsumer,
+	}
+}
+
+// shareConsumer is a checked command line.
+type shareConsumer struct {
+	props   map[string]string
+	format  formatter
+	status  kgo.AckStatus
+	most    int64         // -1: no limit
+	timeout time.Duration // -1: none
+	count   int64
+}
+
+func checkShareConsumer(a *cli.Args) (o *shareConsumer, err error) {
+	if err := cmp.Or(a.Require("bootstrap-server", "topic"), a.Exclude("reject", "release"), a.Exclude("consumer-config", "command-config"),
+		a.Exclude("consumer-property", "command-property"), a.Exclude("property", "formatter-property")); err != nil {
+		return nil, err
+	}
+	o = &shareConsumer{status: kgo.AckAccept, most: -1, timeout: -1}
+	if a.Has("reject") {
+		o.status = kgo.AckReject
+	} else if a.Has("release") {
+		o.status = kgo.AckRelease
+	}
+	if o.props, err = cli.ReadProperties(cmp.Or(a.Text("command-config"), a.Text("consumer-config"))); err != nil {
+		return nil, err
+	}
+	cli.ApplyPairs(o.props, append(a.All("consumer-property"), a.All("command-property")...))
+	if group := o.props["group.id"]; group != "" && a.Has("group") && group != a.Text("group") {
+		return nil, cli.Terse("The group ids of --group and of the properties do not match: '%s', '%s'", a.Text("group"), group)
+	}
+	o.props["group.id"] = cmp.Or(a.Text("group"), o.props["group.id"], "console-share-consumer")
+	for _, key := range []string{"auto.offset.reset", "isolation.level"} {
+		if _, set := o.props[key]; set {
+			return nil, cli.Terse("%s cannot be set for a share consumer; set share.%s with configs --group", key, key)
+		}
+	}
+	if a.Has("formatter-property") {
+		a.Set("property", a.All("formatter-property")...)
+	}
+	if o.format, err = newFormatter(a); err != nil {
+		return nil, err
+	}
+	most, limited, err := a.Integer("max-messages", 32)
+	if limited {
+		o.most = most
+	}
+	millis, timed, badTimeout := a.Integer("timeout-ms", 64)
+	if timed {
+		o.timeout = time.Duration(millis) * time.Millisecond
+	}
+	return o, cmp.Or(err, badTimeout)
+}
+
+func runShareConsumer(c *cli.Call) error {
+	o, err := checkShareConsumer(c.Args)
+	if err != nil {
+		return err
+	}
+	opts, err := consumerOptions(c, o.props, "group.id")
+	if err != nil {
+		return err
+	}
+	unconfirmed := make(chan error, 1)
+	opts = append([]kgo.Opt{
+		kgo.ClientID(cmp.Or(o.props["client.id"], "console-share-consumer")), kgo.FetchMaxWait(500 * time.Millisecond),
+		kgo.ShareGroup(o.props["group.id"]), kgo.ConsumeTopics(c.Args.Text("topic")),
+		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
+			if err := results.Error(); err != nil {
+				select {
+				case unconfirmed <- err:
+				default:
+				}
+			}
+		}),
+	}, opts...)
+	if o.most > 0 { // each record that is locked but not printed costs it a delivery
+		opts = append(opts, kgo.ShareMaxRecords(int32(min(o.most, 500))), kgo.ShareMaxRecordsStrict())
+	}
+	k, err := c.Connect(c.Args.Text("bootstrap-server"), o.props, opts...)
+	if err != nil {
+		return err
+	}
+	err = o.consume(c, k)
+	flush, cancel := context.WithTimeout(context.WithoutCancel(c.Context), 10*time.Second)
+	defer cancel()
+	failed := k.FlushAcks(flush)
+	select {
+	case failed = <-unconfirmed:
+	default:
+	}
+	if k.Close(); failed != nil {
+		fmt.Fprintln(c.Err, "Some acknowledgements were not confirmed, so their records may be delivered again: "+cli.ErrorText(failed))
+	}
+	if fmt.Fprintf(c.Err, "Processed a total of %d messages\n", o.count); c.Args.Has("enable-systest-events") {
+		fmt.Fprintln(c.Out, "shutdown_complete")
+	}
+	return err
+}
+
+func (o *shareConsumer) consume(c *cli.Call, k *kgo.Client) error {
+	out := bufio.NewWriterSize(c.Out, 1<<16)
+	for last := time.Now(); o.count != o.most && c.Context.Err() == nil; {
+		poll, cancel := c.Context, context.CancelFunc(func() {})
+		if o.timeout >= 0 {
+			poll, cancel = context.WithDeadline(c.Context, last.Add(o.timeout))
+		}
+		fetches := k.PollRecords(poll, int(max(0, o.most-o.count)))
+		cancel()
+		if records := fetches.Records(); len(records) > 0 {
+			if err := o.print(c, out, records); err != nil {
+				return err
+			}
+			last = time.Now()
+		}
+		for _, f := range fetches.Errors() {
+			switch {
+			case errors.Is(f.Err, context.DeadlineExceeded):
+				fmt.Fprintln(c.Err, "Timeout: no record arrived within --timeout-ms.")
+				return nil
+			case errors.Is(f.Err, kerr.UnsupportedVersion):
+				return cli.Terse("The cluster does not serve share groups: group.coordinator.rebalance.protocols must list share on every broker.")
+			case !errors.Is(f.Err, context.Canceled) && !cli.Retriable(f.Err):
+				return f.Err
+			}
+		}
+	}
+	return nil
+}
+
+// print acknowledges records once they are written. Closing the client releases the others.
+func (o *shareConsumer) print(c *cli.Call, out *bufio.Writer, records []*kgo.Record) (bad error) {
+	var statuses []kgo.AckStatus
+	for _, r := range records {
+		status := o.status
+		if err := o.format.write(out, r); err != nil {
+			if status = kgo.AckReject; !c.Args.Has("reject-message-on-error") {
+				bad = err
+				break
+			}
+		}
+		statuses = append(statuses, status)
+	}
+	if err := out.Flush(); err != nil {
+		return cli.Terse("Unable to write to standard out, closing consumer.")
+	}
+	for i, status := range statuses {
+		records[i].Ack(status)
+		o.count++
+	}
+	return bad
+}

@@ -1,0 +1,41 @@
+// One share group: its backlog in each partition, and its members.
+import { count } from "../format.js";
+import { pagedTable, paginate, table } from "../table.js";
+import { card, empty, heading, link, loaded, stats } from "../widgets.js";
+import { stateBadge } from "./groups.js";
+
+/** @type {Page} */
+export const shareGroupPage = (view) => () => {
+  const name = view.param("name");
+  return [
+    heading(name, link("Share group", "groups")),
+    loaded(view.use("share-group", { name }), (g) => [
+      stats({
+        State: stateBadge(g.state),
+        "Unfinished records": count(g.totalLag),
+        Members: count(g.members.length),
+        Coordinator: g.coordinator,
+      }),
+      card(
+        "Partitions",
+        pagedTable(view, paginate(view, g.offsets), { noun: "partition", hint: "Start a share consumer." }, [
+          { title: "Topic", style: "name", cell: (p) => link(p.topic, "topic", { name: p.topic }) },
+          { title: "Partition", style: "number", cell: (p) => String(p.partition) },
+          { title: "Start offset", style: "number", cell: (p) => count(p.startOffset) },
+          { title: "Lag", style: "number", cell: (p) => count(p.lag) },
+        ]),
+      ),
+      card(
+        "Members",
+        g.members.length === 0
+          ? empty("No members", "Records wait in the topic until a share consumer joins.")
+          : table(g.members, [
+              { title: "Member", style: "name", cell: (m) => m.consumerId },
+              { title: "Client", cell: (m) => m.clientId },
+              { title: "Host", style: "extra", cell: (m) => m.host },
+              { title: "Partitions", style: "number", cell: (m) => count(m.partitions) },
+            ]),
+      ),
+    ]),
+  ];
+};
