@@ -83,7 +83,11 @@ func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	r := &runner{options: o}
-	if err := r.run(ctx, startupSuite, overheadSuite, cpuSuite, peerSuite, clusterSuite, steadySuite, distanceSuite(distances[0]), distanceSuite(distances[1])); err != nil {
+	suites := []suite{startupSuite, overheadSuite, cpuSuite, peerSuite, clusterSuite, steadySuite, distanceSuite(distances[0]), distanceSuite(distances[1])}
+	if o.workloads.String() != "" {
+		suites = append(suites, queueSuite)
+	}
+	if err := r.run(ctx, suites...); err != nil {
 		return err
 	}
 	if publish {

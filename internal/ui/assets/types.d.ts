@@ -180,7 +180,7 @@ interface Endpoints {
     state: string;
     coordinator: string;
     offsets: { topic: string; partition: number; startOffset: number; lag: number }[];
-    members: Member[];
+    members: (Member & { partitions: number })[];
     totalLag: number;
   };
   "reset-plan": { topic: string; partition: number; current: number; offset: number }[];
