@@ -69,14 +69,17 @@ func root() *cobra.Command {
 		}
 		return err
 	})
-	cmd.AddCommand(startCommand(), healthCommand(), checkConfigCommand(), zookeeperCommand())
+	cmd.AddCommand(startCommand(), healthCommand(), checkConfigCommand(), zookeeperCommand(), versionCommand())
 	addTools(cmd, os.Args)
+	groupByTask(cmd)
 	return cmd
 }
 
 func unknownCommand(cmd *cobra.Command, name string) error {
 	next := "barnabas --help lists the commands"
-	if near := cmd.SuggestionsFor(name); len(near) > 0 {
+	if meant, ok := synonyms[name]; ok {
+		next = "did you mean " + meant + "?"
+	} else if near := cmd.SuggestionsFor(name); len(near) > 0 {
 		next = "did you mean " + strings.Join(near, " or ") + "?"
 	}
 	return fmt.Errorf("unknown command %q; %s", name, next)

@@ -16,7 +16,7 @@ import (
 
 // Commands returns all commands, in the order of the help.
 var Commands = sync.OnceValue(func() []*cli.Command {
-	return append([]*cli.Command{
+	all := append([]*cli.Command{
 		admin.TopicsCommand(),
 		admin.GetOffsetsCommand(),
 		console.ConsoleProducerCommand(),
@@ -52,6 +52,10 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		admin.WhyCommand(),
 		admin.AcceptLossCommand(),
 	}, service.Commands()...)
+	for _, c := range all {
+		c.ReadOnly = readOnly[c.Name]
+	}
+	return all
 })
 
 // Find returns the command of a name: the subcommand's, or a script's with or

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/tool"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
 	"barnabas/test/real"
@@ -435,7 +436,7 @@ func TestCommandsMatchKafkasScripts(t *testing.T) {
 						start := time.Now()
 						makeFiles(t, p.dir, want.comments)
 						p.act(t, want.comments)
-						got := p.run(t, want, exec.Command(real.Binary(t), want.args(p.broker, p.zookeeper, p.dir)...))
+						got := p.run(t, want, asScript(t, want.args(p.broker, p.zookeeper, p.dir)))
 						if took := time.Since(start); took > 2*time.Second {
 							t.Logf("%.1f s: %s", took.Seconds(), want.line)
 						}
@@ -445,6 +446,15 @@ func TestCommandsMatchKafkasScripts(t *testing.T) {
 			}
 		})
 	}
+}
+
+// asScript invokes a command under the name of Kafka's script, which has no default server.
+func asScript(t *testing.T, args []string) *exec.Cmd {
+	cmd := exec.Command(real.Binary(t), args...)
+	if c := tool.Find(args[0]); c != nil && c.Script != "" {
+		cmd.Args = append([]string{c.Script}, args[1:]...)
+	}
+	return cmd
 }
 
 func compare(t *testing.T, want, got step) {

@@ -17,7 +17,7 @@ import (
 func ACLsCommand() *cli.Command {
 	return &cli.Command{
 		Name: "acls", Script: "kafka-acls", Short: "List, add and remove ACLs",
-		Purpose: "This tool helps to manage acls on kafka.",
+		Purpose: "This tool helps to manage ACLs on Kafka.",
 		Long: "Options that name resources, principals, hosts and operations can be repeated. " +
 			"With --authorizer-properties the command works directly on ZooKeeper and needs no running broker.",
 		Example: []string{

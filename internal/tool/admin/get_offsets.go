@@ -19,7 +19,7 @@ import (
 func GetOffsetsCommand() *cli.Command {
 	return &cli.Command{
 		Name: "get-offsets", Script: "kafka-get-offsets", Short: "Show the offsets of topics' partitions",
-		Purpose: "An interactive shell for getting topic-partition offsets.",
+		Purpose: "This tool prints the offsets of topic partitions.",
 		Example: []string{"barnabas get-offsets --bootstrap-server localhost:9092 --topic orders --time earliest"},
 		Before:  "Error occurred: ",
 		Options: []cli.Option{

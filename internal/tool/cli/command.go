@@ -13,6 +13,9 @@ import (
 // first.
 const Version = "3.9.1"
 
+// DefaultServer is the bootstrap server of a read-only command that names none.
+const DefaultServer = "localhost:9092"
+
 // Command is one subcommand.
 type Command struct {
 	Name    string // of the subcommand: "topics"
@@ -32,7 +35,10 @@ type Command struct {
 	OwnArgs bool
 	// Words, if set, returns the completions of a positional argument.
 	Words func(ctx context.Context, c *Command, before []string) []string
-	Run   func(*Call) error
+	// ReadOnly, if set, reports whether a command line changes nothing. Unless it is a
+	// script's, such a line may omit the server.
+	ReadOnly func(*Args) bool
+	Run      func(*Call) error
 }
 
 // Call is one run of a command.
@@ -112,6 +118,9 @@ func (c *Command) Execute(call *Call, args []string) error {
 	}
 	if err == nil {
 		call.Args = parsed
+		if c.ReadOnly != nil && !call.Script && parsed.Count("bootstrap-server", "bootstrap-controller", "broker-list", "zookeeper", "authorizer-properties") == 0 && c.ReadOnly(parsed) {
+			parsed.Set("bootstrap-server", DefaultServer)
+		}
 		switch out, e := parsed.One("output"); {
 		case e != nil:
 			err = e

@@ -31,15 +31,21 @@ func (o Option) head() string {
 	return "--" + o.Name + " <" + o.Arg + ">"
 }
 
-func (o Option) describe(script string) string {
+func (c *Command) describe(o Option) string {
 	text := o.Text
-	if o.Required {
+	if o.Name == "bootstrap-server" && c.ReadOnly != nil {
+		text += " An action that changes nothing defaults to " + DefaultServer
+		if c.Script != "" {
+			text += ", except under the script's name"
+		}
+		text += "."
+	} else if o.Required {
 		text = "REQUIRED: " + text
 	}
 	if o.Default != "" {
 		text += " (default: " + o.Default + ")"
 	}
-	if o.Ours && script != "" {
+	if o.Ours && c.Script != "" {
 		text += " (Not in Kafka's script.)"
 	}
 	return text
@@ -49,7 +55,7 @@ func (c *Command) printTable(w io.Writer) {
 	fmt.Fprintf(w, "%-*s%s\n%-*s%s\n", column, "Option", "Description", column, "------", "-----------")
 	for _, o := range c.sorted() {
 		head := o.head()
-		for i, line := range wrap(o.describe(c.Script), 39) {
+		for i, line := range wrap(c.describe(o), 39) {
 			if i > 0 {
 				line = "  " + line
 			}
@@ -112,7 +118,7 @@ func (c *Command) Page() string {
 	b.WriteString("| option | what it does |\n|---|---|\n")
 	cell := strings.NewReplacer("|", `\|`, "\n", " ", "<", "&lt;", ">", "&gt;")
 	for _, o := range c.sorted() {
-		fmt.Fprintf(&b, "| `%s` | %s |\n", strings.ReplaceAll(o.head(), "|", `\|`), cell.Replace(o.describe(c.Script)))
+		fmt.Fprintf(&b, "| `%s` | %s |\n", strings.ReplaceAll(o.head(), "|", `\|`), cell.Replace(c.describe(o)))
 	}
 	return b.String()
 }
