@@ -48,6 +48,64 @@ func getACLs(r *request) (any, error) {
 	return paginate(r, rows), cli.ResponseError(resp.ErrorCode, resp.ErrorMessage)
 }
 
+func (a aclRow) resource() string {
+	if a.Principal == "" || a.Resource == "" {
+		return ""
+	}
+	return strings.Join([]string{a.Permission, a.Principal, "from", a.Host, a.Operation, a.Type, a.Pattern, a.Resource}, " ")
+}
+
+// creation rejects the wildcards of a filter, so that deleting an ACL deletes only that one.
+func (a aclRow) creation() (c kmsg.CreateACLsRequestCreation, err error) {
+	c.Principal, c.Host, c.ResourceName = a.Principal, a.Host, a.Resource
+	c.ResourceType, _ = kmsg.ParseACLResourceType(a.Type)
+	c.ResourcePatternType, _ = kmsg.ParseACLResourcePatternType(a.Pattern)
+	c.Operation, _ = kmsg.ParseACLOperation(a.Operation)
+	c.PermissionType, _ = kmsg.ParseACLPermissionType(a.Permission)
+	switch {
+	case c.ResourceType <= kmsg.ACLResourceTypeAny, c.ResourcePatternType < kmsg.ACLResourcePatternTypeLiteral,
+		c.Operation <= kmsg.ACLOperationAny, c.PermissionType <= kmsg.ACLPermissionTypeAny, a.Host == "":
+		return c, invalid("Name a resource type, a pattern, an operation, a permission and a host.")
+	case !strings.Contains(a.Principal, ":"):
+		return c, invalid("A principal has the form User:NAME.")
+	}
+	return c, nil
+}
+
+func createACL(r *request, in aclRow) (string, error) {
+	c, err := in.creation()
+	if err != nil {
+		return "", err
+	}
+	resp, err := (&kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{c}}).RequestWith(r.ctx, r.kafka)
+	if err == nil && len(resp.Results) > 0 {
+		err = cli.ResponseError(resp.Results[0].ErrorCode, resp.Results[0].ErrorMessage)
+	}
+	return "Added the ACL.", err
+}
+
+func deleteACL(r *request, in aclRow) (string, error) {
+	c, err := in.creation()
+	if err != nil {
+		return "", err
+	}
+	resp, err := (&kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{
+		ResourceType: c.ResourceType, ResourceName: &c.ResourceName, ResourcePatternType: c.ResourcePatternType,
+		Principal: &c.Principal, Host: &c.Host, Operation: c.Operation, PermissionType: c.PermissionType,
+	}}}).RequestWith(r.ctx, r.kafka)
+	if err != nil || len(resp.Results) == 0 {
+		return "", cmp.Or(err, errors.New("the response has no result"))
+	}
+	result := resp.Results[0]
+	if result.ErrorCode != 0 {
+		return "", cli.ResponseError(result.ErrorCode, result.ErrorMessage)
+	}
+	if len(result.MatchingACLs) == 0 {
+		return "", invalid("The ACL does not exist.")
+	}
+	return "Deleted the ACL.", cli.ResponseError(result.MatchingACLs[0].ErrorCode, result.MatchingACLs[0].ErrorMessage)
+}
+
 type quotaRow struct {
 	Entity string  `json:"entity"`
 	Key    string  `json:"key"`

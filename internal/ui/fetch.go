@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -20,42 +21,66 @@ const (
 	lengthAt, magicAt, recordCountAt = 8, 16, 57
 )
 
-// fetch makes one Fetch request and visits the records in [from, to) until visit
+// fetch reads one Fetch response and visits the records in [from, to) until visit
 // returns false. It returns the offset to continue at. A record refers to the
-// whole response, so visit copies what it keeps.
+// whole response, so visit copies what it keeps. Meanwhile r.transactions describes it.
 func (r *request) fetch(leader replicaID, from, to int64, visit func(*kgo.Record) bool) (next int64, err error) {
-	partition := kmsg.NewFetchRequestTopicPartition()
-	partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes = leader.partition, from, fetchBytes
-	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID, req.MaxBytes = -1, fetchBytes
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: leader.topic, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
 	next = from
 	err = r.server.fetches.do(r.ctx, func() error {
-		raw, err := r.kafka.Broker(int(leader.broker)).RetriableRequest(r.ctx, req)
-		if err != nil {
+		p, err := r.fetchPartition(leader, from, readCommitted)
+		if p == nil {
 			return err
 		}
-		resp := raw.(*kmsg.FetchResponse)
-		if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-			return err
-		}
-		if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
-			if resp.ThrottleMillis > 0 {
-				return nil // the client delays the next request
+		if r.transactions = (transactionStates{aborted: p.AbortedTransactions}); len(p.RecordBatches) == 0 {
+			if p, err = r.fetchPartition(leader, from, readUncommitted); p == nil {
+				return err
 			}
-			return errors.New("the fetch response has no partition")
-		}
-		p := resp.Topics[0].Partitions[0]
-		if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-			return err
+			r.transactions.open = sync.OnceValue(func() map[int64]int64 { return r.openTransactions(leader) })
 		}
 		decompressor := r.kafka.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
-		if next, err = visitBatches(p.RecordBatches, decompressor, from, to, visit); next == from && err == nil {
+		next, err = visitBatches(p.RecordBatches, decompressor, from, to, func(record *kgo.Record) bool {
+			if record.Attrs.IsControl() {
+				r.transactions.pass(record)
+				return true
+			}
+			return visit(record)
+		})
+		if next == from && err == nil {
 			next = to // compaction has removed the rest
 		}
 		return err
 	})
 	return next, err
+}
+
+const readUncommitted, readCommitted int8 = 0, 1
+
+// fetchPartition returns nil without an error if the request was throttled.
+func (r *request) fetchPartition(leader replicaID, from int64, isolation int8) (*kmsg.FetchResponseTopicPartition, error) {
+	partition := kmsg.NewFetchRequestTopicPartition()
+	partition.Partition, partition.FetchOffset, partition.PartitionMaxBytes = leader.partition, from, fetchBytes
+	req := kmsg.NewPtrFetchRequest()
+	req.ReplicaID, req.MaxBytes, req.IsolationLevel = -1, fetchBytes, isolation
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: leader.topic, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
+	raw, err := r.kafka.Broker(int(leader.broker)).RetriableRequest(r.ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	resp := raw.(*kmsg.FetchResponse)
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return nil, err
+	}
+	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
+		if resp.ThrottleMillis > 0 {
+			return nil, nil // the client delays the next request
+		}
+		return nil, errors.New("the fetch response has no partition")
+	}
+	p := &resp.Topics[0].Partitions[0]
+	if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+		return nil, err
+	}
+	return p, nil
 }
 
 // visitBatches decodes one batch at a time, since each may expand to maxBatchBytes.
@@ -68,7 +93,7 @@ func visitBatches(data []byte, decompressor kgo.Decompressor, from, to int64, vi
 		if size >= recordCountAt+4 && data[magicAt] == 2 && binary.BigEndian.Uint32(data[recordCountAt:]) > maxBatchRecords {
 			return next, fmt.Errorf("the batch at offset %d has more than %d records", next, maxBatchRecords)
 		}
-		batch, after := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: next},
+		batch, after := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: next, KeepControlRecords: true},
 			&kmsg.FetchResponseTopicPartition{RecordBatches: data[:size]}, decompressor, nil)
 		if batch.Err != nil {
 			return next, fmt.Errorf("the batch at offset %d: %w", next, batch.Err)

@@ -2,6 +2,7 @@ package ui
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"net/http"
 	"slices"
@@ -9,6 +10,8 @@ import (
 	"barnabas/internal/tool/admin"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/znode"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // A Kafka group and a ZooKeeper group may have the same name.
@@ -138,4 +141,15 @@ func getGroup(r *request) (any, error) {
 	g, err := r.existingGroup(r.query.Get("kind"), r.query.Get("name"))
 	g.TotalLag = totalLag(g.Rows)
 	return g, err
+}
+
+func deleteGroup(r *request, in target) (string, error) {
+	if err := in.confirmed(); err != nil {
+		return "", err
+	}
+	resp, err := r.admin.DeleteGroup(r.ctx, in.Name)
+	if err = cmp.Or(err, resp.Err); errors.Is(err, kerr.NonEmptyGroup) {
+		err = invalid("%s has active members. Stop them first.", in.Name)
+	}
+	return "Deleted group " + in.Name + " and its offsets.", err
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"strconv"
@@ -15,6 +16,7 @@ import (
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/schema"
 	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -40,6 +42,11 @@ type Options struct {
 	Properties map[string]string // of a Java client
 	JVM        config.JVMOptions
 	ZooKeeper  zookeeper.Options // unused if Connect is empty
+
+	// SchemaRegistry replaces schema.registry.url of Properties, which also hold the
+	// registry's credentials.
+	SchemaRegistry string
+	SchemaDir      string // holds files such as TOPIC-value.avsc
 
 	Admission *admission.Controller // the broker's; nil in a standalone UI
 }
@@ -67,7 +74,22 @@ func (o *Options) protocol() config.Protocol {
 // needsToken counts all TLS as credentials, since a key store can come from several places.
 func (o *Options) needsToken() bool {
 	zk := o.ZooKeeper
-	return !o.local() || o.protocol() != config.Plaintext || zk.SASL != nil || zk.TLS != nil || len(zk.Auth) > 0
+	registry, _ := o.openSchemas() // newServer reports the error
+	return registry != nil && registry.Credentials || !o.local() || o.protocol() != config.Plaintext || zk.SASL != nil || zk.TLS != nil || len(zk.Auth) > 0
+}
+
+// openSchemas checks the schema directory and returns the registry's client, or nil.
+func (o *Options) openSchemas() (*schema.Registry, error) {
+	if o.SchemaDir != "" {
+		if _, err := os.ReadDir(o.SchemaDir); err != nil {
+			return nil, fmt.Errorf("schema directory: %w", err)
+		}
+	}
+	props := map[string]string{}
+	if maps.Copy(props, o.Properties); o.SchemaRegistry != "" {
+		props[schema.URLProperty] = o.SchemaRegistry
+	}
+	return schema.NewRegistry(props)
 }
 
 // Unencrypted reports whether the token and the data cross the network in clear text.

@@ -17,7 +17,7 @@ func FromBroker(c *config.Broker, advertised []config.Listener, keeper string) (
 	o := &Options{
 		Listen: c.String("ui.listen"), AllowedHosts: c.List("ui.allowed.hosts"), AllowWrites: c.Bool("ui.allow.writes"),
 		TokenFile: c.String("ui.token.file"), TLSCertFile: c.String("ui.tls.cert.file"), TLSKeyFile: c.String("ui.tls.key.file"),
-		Bootstrap: c.String("ui.bootstrap.servers"),
+		Bootstrap: c.String("ui.bootstrap.servers"), SchemaRegistry: c.String("ui.schema.registry.url"), SchemaDir: c.String("ui.schema.dir"),
 	}
 	if o.Listen == "" {
 		return nil, nil

@@ -26,6 +26,12 @@ type blob struct {
 	Binary    bool   `json:"binary"`
 	Size      int    `json:"size"`
 	Truncated bool   `json:"truncated"`
+
+	// Of a record's key or value, whose Size is that of the stored bytes.
+	Format   string `json:"format,omitempty"`
+	SchemaID int    `json:"schemaId,omitempty"`
+	Schema   *blob  `json:"schema,omitempty"`  // only for a single record
+	Problem  string `json:"problem,omitempty"` // why it is not decoded
 }
 
 func viewBytes(data []byte, limit int) *blob {
@@ -57,10 +63,15 @@ type recordView struct {
 	Headers       [][2]*blob `json:"headers"`
 	HeaderCount   int        `json:"headerCount"`
 	Transactional bool       `json:"transactional"`
+	Transaction   string     `json:"transaction"` // see transactionStates.of
 }
 
-func viewRecord(partition int32, r *kgo.Record, limit int) recordView {
-	v := recordView{partition, r.Offset, r.Timestamp.UnixMilli(), viewBytes(r.Key, limit), viewBytes(r.Value, limit), [][2]*blob{}, len(r.Headers), r.Attrs.IsTransactional()}
+func viewRecord(partition int32, r decodedRecord, limit int) recordView {
+	v := recordView{
+		Partition: partition, Offset: r.Offset, Time: r.Timestamp.UnixMilli(),
+		Key: viewDecoded(r.key, r.Key, limit), Value: viewDecoded(r.value, r.Value, limit), Headers: [][2]*blob{}, HeaderCount: len(r.Headers),
+		Transactional: r.Attrs.IsTransactional(), Transaction: r.transaction,
+	}
 	for _, h := range r.Headers {
 		v.Headers = append(v.Headers, [2]*blob{viewBytes([]byte(h.Key), limit), viewBytes(h.Value, limit)})
 		if limit -= len(h.Key) + len(h.Value) + 128; limit <= 0 { // empty headers count too
@@ -128,8 +139,12 @@ func (r *request) visitRecord(visit func(partitionID, *kgo.Record)) error {
 }
 
 func getRecord(r *request) (view any, err error) {
+	d, err := r.decoders(r.query.Get("name"))
+	if err != nil {
+		return nil, err
+	}
 	err = r.visitRecord(func(id partitionID, record *kgo.Record) {
-		view = viewRecord(id.partition, decodeInternal(id.topic, record), detailBytes)
+		view = viewRecord(id.partition, r.decode(d, id.topic, record), detailBytes)
 	})
 	return view, err
 }

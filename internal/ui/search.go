@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/schema"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,8 +31,9 @@ type span struct {
 // search finds one page of records across partitions.
 type search struct {
 	*request
-	backward bool // newest first
-	filter   []byte
+	backward bool           // newest first
+	filter   *schema.Filter // nil selects all
+	decoders *decoders
 	next     positions
 
 	Records   []recordView `json:"records"`
@@ -47,14 +48,17 @@ type search struct {
 // A fast topic therefore costs no more than a slow one.
 func getRecords(r *request) (any, error) {
 	from := r.query.Get("from")
-	s := &search{request: r, backward: from == "" || from == "newest", filter: []byte(r.query.Get("filter")), next: positions{}, Records: []recordView{}, Warnings: []string{}}
+	s := &search{request: r, backward: from == "" || from == "newest", next: positions{}, Records: []recordView{}, Warnings: []string{}}
 	spans, err := s.spans(from)
 	if err != nil {
 		return nil, err
 	}
-	budget := searchTime
-	if len(s.filter) == 0 {
-		budget = requestTimeout / 2
+	if s.decoders, err = r.decoders(r.query.Get("name")); err != nil {
+		return nil, err
+	}
+	budget := requestTimeout / 2
+	if text := r.query.Get("filter"); text != "" {
+		budget, s.filter = searchTime, schema.NewFilter(text, r.query.Get("case") != "")
 	}
 	end := time.Now().Add(budget)
 	byPartition := map[int32]*span{}
@@ -144,21 +148,25 @@ func (s *search) spans(from string) ([]*span, error) {
 	return spans, nil
 }
 
-func (s *search) accepts(r *kgo.Record) bool {
+// accept returns the view of a record that the filter selects.
+func (s *search) accept(p *span, r *kgo.Record) (recordView, bool) {
 	s.Scanned++
-	return bytes.Contains(r.Key, s.filter) || bytes.Contains(r.Value, s.filter) || slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool {
-		return bytes.Contains([]byte(h.Key), s.filter) || bytes.Contains(h.Value, s.filter)
-	})
+	d := s.decode(s.decoders, p.topic, r)
+	if s.filter != nil && !s.filter.Matches(readable(d.key, r.Key), readable(d.value, r.Value)) &&
+		!slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool { return s.filter.Contains([]byte(h.Key)) || s.filter.Contains(h.Value) }) {
+		return recordView{}, false
+	}
+	return viewRecord(p.partition, d, previewBytes), true
 }
 
 // scanForward takes up to a page of matches from the start of p.
 func (s *search) scanForward(p *span, deadline time.Time) (found []recordView, err error) {
 	for {
 		p.from, err = s.fetch(p.replicaID, p.from, p.to, func(r *kgo.Record) bool {
-			if s.accepts(decodeInternal(p.topic, r)) {
-				found = append(found, viewRecord(p.partition, r, previewBytes))
+			if view, ok := s.accept(p, r); ok {
+				found = append(found, view)
 			}
-			return len(found) < pageSize
+			return len(found) < pageSize && time.Now().Before(deadline)
 		})
 		if err != nil || p.from >= p.to || len(found) == pageSize || time.Now().After(deadline) {
 			return found, err
@@ -175,12 +183,12 @@ func (s *search) scanBackward(p *span, deadline time.Time) (found []recordView, 
 		for next := start; next < p.to; {
 			next, err = s.fetch(p.replicaID, next, p.to, func(r *kgo.Record) bool {
 				size += len(r.Key) + len(r.Value) + 16 // so that empty records count
-				if s.accepts(decodeInternal(p.topic, r)) {
-					if window = append(window, viewRecord(p.partition, r, previewBytes)); len(found)+len(window) > pageSize {
+				if view, ok := s.accept(p, r); ok {
+					if window = append(window, view); len(found)+len(window) > pageSize {
 						start, window = window[0].Offset+1, window[1:]
 					}
 				}
-				return true
+				return s.ctx.Err() == nil // the next fetch reports it
 			})
 			if err != nil {
 				return found, err

@@ -14,6 +14,7 @@ import (
 
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/logburst"
+	"barnabas/internal/tool/schema"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -33,6 +34,7 @@ type Server struct {
 	token        string // empty if none is required
 	tls          *tls.Config
 	kafkaOptions []kgo.Opt
+	registry     *schema.Registry // nil if there is none
 
 	kafka     onDemand[*kgo.Client]
 	zookeeper onDemand[*ensemble]
@@ -51,6 +53,9 @@ func newServer(o Options) (s *Server, err error) {
 	s = &Server{options: o, done: make(chan struct{}),
 		requests: make(semaphore, maxRequests), fetches: make(semaphore, 1), downloads: make(semaphore, 1)}
 	if err = o.checkAddresses(); err != nil {
+		return nil, err
+	}
+	if s.registry, err = o.openSchemas(); err != nil {
 		return nil, err
 	}
 	if s.token, err = o.readToken(); err != nil {
@@ -144,6 +149,9 @@ func (s *Server) routes() http.Handler {
 		"POST /api/reset-offsets": action(resetOffsets),
 		"POST /api/start-moves":   action(startMoves),
 		"POST /api/cancel-moves":  action(cancelMoves),
+		"POST /api/delete-group":  action(deleteGroup),
+		"POST /api/create-acl":    action(createACL),
+		"POST /api/delete-acl":    action(deleteACL),
 	} {
 		mux.Handle(pattern, s.authorize(s.api(handle)))
 	}
@@ -159,6 +167,8 @@ type request struct {
 	query  url.Values
 	kafka  *kgo.Client
 	admin  *kadm.Client
+
+	transactions transactionStates // of the response that fetch is visiting
 }
 
 // A handler returns the value to send as JSON, or nil if it has responded itself.
@@ -171,7 +181,7 @@ func (s *Server) api(handle handler) http.HandlerFunc {
 		var result any
 		err := s.requests.do(ctx, func() error {
 			return s.kafka.use(func(k *kgo.Client) (err error) {
-				result, err = handle(&request{s, ctx, r, w, r.URL.Query(), k, kadm.NewClient(k)})
+				result, err = handle(&request{server: s, ctx: ctx, http: r, out: w, query: r.URL.Query(), kafka: k, admin: kadm.NewClient(k)})
 				return err
 			})
 		})

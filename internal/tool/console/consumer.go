@@ -49,7 +49,7 @@ func ConsoleConsumerCommand() *cli.Command {
 			{Name: "max-messages", Arg: "Integer: num_messages", Text: "The maximum number of messages to consume before exiting. If not set, consumption is continual."},
 			{Name: "offset", Arg: "String: consume offset", Default: "latest", Values: []string{"earliest", "latest"}, Text: "The offset to consume from (a non-negative number), or 'earliest' which means from beginning, or 'latest' which means from end"},
 			{Name: "partition", Arg: "Integer: partition", Text: "The partition to consume from. Consumption starts from the end of the partition unless '--offset' is specified."},
-			{Name: "property", Arg: "String: prop", Text: "The properties to initialize the message formatter. Default properties include:\nprint.timestamp=true|false\nprint.key=true|false\nprint.offset=true|false\nprint.partition=true|false\nprint.headers=true|false\nprint.value=true|false\nkey.separator=<key.separator>\nline.separator=<line.separator>\nheaders.separator=<line.separator>\nnull.literal=<null.literal>\nkey.deserializer=<key.deserializer>\nvalue.deserializer=<value.deserializer>\nheader.deserializer=<header.deserializer>"},
+			{Name: "property", Arg: "String: prop", Text: "The properties to initialize the message formatter. Default properties include:\nprint.timestamp=true|false\nprint.key=true|false\nprint.offset=true|false\nprint.partition=true|false\nprint.headers=true|false\nprint.value=true|false\nkey.separator=<key.separator>\nline.separator=<line.separator>\nheaders.separator=<line.separator>\nnull.literal=<null.literal>\nkey.deserializer=<key.deserializer>\nvalue.deserializer=<value.deserializer>\nheader.deserializer=<header.deserializer>" + serdeHelp},
 			{Name: "skip-message-on-error", Text: "If there is an error when processing a message, skip it instead of halt."},
 			{Name: "timeout-ms", Arg: "Long: timeout_ms", Text: "If specified, exit if no message is available for consumption for the specified interval."},
 			{Name: "topic", Arg: "String: topic", Topic: true, Text: "The topic to consume on."},
@@ -142,7 +142,7 @@ func checkConsumer(c *cli.Call) (*consoleConsumer, error) {
 	if o.fetching, err = consumerOptions(c, o.props, "group.id", "auto.offset.reset", "enable.auto.commit", "exclude.internal.topics", "allow.auto.create.topics"); err != nil {
 		return nil, err
 	}
-	if o.format, err = newFormatter(a); err != nil {
+	if o.format, err = newFormatter(c); err != nil {
 		return nil, err
 	}
 	if n, ok, err := a.Integer("max-messages", 32); err != nil {

@@ -19,7 +19,8 @@ type formatter interface {
 	write(*bufio.Writer, *kgo.Record) error
 }
 
-func newFormatter(a *cli.Args) (formatter, error) {
+func newFormatter(c *cli.Call) (formatter, error) {
+	a := c.Args
 	class := a.Text("formatter")
 	if a.Text("output") == "json" {
 		class = "json"
@@ -30,10 +31,19 @@ func newFormatter(a *cli.Args) (formatter, error) {
 	switch class[strings.LastIndexByte(class, '.')+1:] {
 	case "NoOpMessageFormatter":
 		return noFormat{}, nil
-	case "json":
-		return jsonFormat{}, nil
-	case "DefaultMessageFormatter", "LoggingMessageFormatter":
-		return newDefaultFormat(a)
+	case "json", "DefaultMessageFormatter", "LoggingMessageFormatter":
+		props, err := cli.ReadLiteralProperties(a.Text("formatter-config"))
+		if err != nil {
+			return nil, err
+		}
+		cli.ApplyPairs(props, a.All("property"))
+		var f formatter = jsonFormat{}
+		if !strings.HasSuffix(class, "json") {
+			if f, err = newDefaultFormat(a, props); err != nil {
+				return nil, err
+			}
+		}
+		return withDecoding(c, props, f)
 	}
 	return nil, cli.Terse("Unknown formatter %s. Put a name with $ in single quotes. Available: %s", class, strings.Join(formatters(), ", "))
 }
@@ -97,12 +107,7 @@ type defaultFormat struct {
 	readKey, readValue, readHeader                              func([]byte) string
 }
 
-func newDefaultFormat(a *cli.Args) (formatter, error) {
-	props, err := cli.ReadLiteralProperties(a.Text("formatter-config"))
-	if err != nil {
-		return nil, err
-	}
-	cli.ApplyPairs(props, a.All("property"))
+func newDefaultFormat(a *cli.Args, props map[string]string) (formatter, error) {
 	f := &defaultFormat{value: true, keySeparator: "\t", lineSeparator: "\n", headersSeparator: ",", null: "null"}
 	for name, to := range map[string]*bool{
 		"print.timestamp": &f.timestamp, "print.key": &f.key, "print.value": &f.value,

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/schema"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -39,7 +40,7 @@ func ConsoleProducerCommand() *cli.Command {
 			{Name: "metadata-expiry-ms", Arg: "Long: metadata expiration interval", Default: "300000", Text: "The period of time in milliseconds after which we force a refresh of metadata even if we haven't seen any leadership changes."},
 			{Name: "producer-property", Arg: "String: producer_prop", Text: "A mechanism to pass user-defined properties in the form key=value to the producer."},
 			{Name: "producer.config", Arg: "String: config file", Text: "Producer config properties file. Note that [producer-property] takes precedence over this config."},
-			{Name: "property", Arg: "String: prop", Text: "A property in the form key=value for the reader of lines. Default properties include:\nparse.key=false\nparse.headers=false\nignore.error=false\nkey.separator=\\t\nheaders.delimiter=\\t\nheaders.separator=,\nheaders.key.separator=:\nnull.marker=   When set, any fields (key, value and headers) equal to this will be replaced by null\nDefault parsing pattern when:\nparse.headers=true and parse.key=true: \"h1:v1,h2:v2...\\tkey\\tvalue\"\nparse.key=true: \"key\\tvalue\"\nparse.headers=true: \"h1:v1,h2:v2...\\tvalue\""},
+			{Name: "property", Arg: "String: prop", Text: "A property in the form key=value for the reader of lines. Default properties include:\nparse.key=false\nparse.headers=false\nignore.error=false\nkey.separator=\\t\nheaders.delimiter=\\t\nheaders.separator=,\nheaders.key.separator=:\nnull.marker=   When set, any fields (key, value and headers) equal to this will be replaced by null\nDefault parsing pattern when:\nparse.headers=true and parse.key=true: \"h1:v1,h2:v2...\\tkey\\tvalue\"\nparse.key=true: \"key\\tvalue\"\nparse.headers=true: \"h1:v1,h2:v2...\\tvalue\"" + serdeHelp},
 			{Name: "reader-config", Arg: "String: config file", Text: "Config properties file for the message reader. Note that [property] takes precedence over this config."},
 			{Name: "request-required-acks", Arg: "String: request required acks", Default: "-1", Text: "The required `acks` of the producer requests"},
 			{Name: "request-timeout-ms", Arg: "Integer: request timeout ms", Default: "1500", Text: "The ack timeout of the producer requests. Value must be non-negative and non-zero."},
@@ -72,7 +73,7 @@ func runConsoleProducer(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	reader, err := newLineReader(a)
+	reader, err := newLineReader(c)
 	if err != nil {
 		return err
 	}
@@ -205,9 +206,11 @@ type lineReader struct {
 	headersSeparator, headersKeySeparator string
 	nullMarker                            string
 	hasNull                               bool
+	key, value                            encoder
 }
 
-func newLineReader(a *cli.Args) (*lineReader, error) {
+func newLineReader(c *cli.Call) (*lineReader, error) {
+	a := c.Args
 	props, err := cli.ReadLiteralProperties(a.Text("reader-config"))
 	if err != nil {
 		return nil, err
@@ -238,7 +241,18 @@ func newLineReader(a *cli.Args) (*lineReader, error) {
 	if l.headersSeparator == l.headersKeySeparator {
 		return nil, cli.Terse("headers.separator and headers.key.separator may not be equal")
 	}
-	return l, nil
+	registry, err := schema.NewRegistry(props)
+	if err != nil {
+		return nil, err
+	}
+	if l.key, err = newEncoder(c.Context, props, "key", a.Text("topic"), registry); err != nil {
+		return nil, err
+	}
+	if l.key != nil && !l.parseKey {
+		return nil, cli.Terse("A key's format or schema needs parse.key=true")
+	}
+	l.value, err = newEncoder(c.Context, props, "value", a.Text("topic"), registry)
+	return l, err
 }
 
 func (l *lineReader) null(s string) any {
@@ -291,8 +305,10 @@ func (l *lineReader) record(topic, line string, n int) (*client.Record, error) {
 		return nil, err
 	}
 	if found {
-		r.Key = l.null(key)
+		if r.Key, err = l.key.apply(l.null(key), "key", n); err != nil {
+			return nil, err
+		}
 	}
-	r.Value = l.null(rest)
-	return r, nil
+	r.Value, err = l.value.apply(l.null(rest), "value", n)
+	return r, err
 }

@@ -51,7 +51,7 @@ func consumeOld(c *cli.Call) error {
 	} else if ok {
 		most = n
 	}
-	format, err := newFormatter(a)
+	format, err := newFormatter(c)
 	if err != nil {
 		return err
 	}

@@ -40,6 +40,8 @@ export const time = (ms) => {
  */
 export const words = (name) => name.charAt(0) + name.slice(1).toLowerCase().replaceAll("_", " ");
 
+const PARTITIONS_SHOWN = 6;
+
 /**
  * Merges reasons that differ only in their partition.
  * @type {(reasons: string[]) => string[]}
@@ -48,5 +50,6 @@ export const byCause = (reasons) =>
   [...Map.groupBy(reasons, (reason) => reason.replace(/^Partition \d+: /, ""))].flatMap(([cause, same]) => {
     if (same.length === 1 || same.includes(cause)) return same;
     const partitions = same.map((reason) => Number(/\d+/.exec(reason))).toSorted((a, b) => a - b);
-    return `Partitions ${partitions.join(", ")}: ${cause}`;
+    const more = partitions.length - PARTITIONS_SHOWN;
+    return `Partitions ${partitions.slice(0, PARTITIONS_SHOWN).join(", ")}${more > 0 ? ` and ${count(more)} more` : ""}: ${cause}`;
   });

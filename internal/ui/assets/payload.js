@@ -60,8 +60,9 @@ const hexDump = (hex) =>
 
 /** @type {(data: Bytes) => Content} */
 export const preview = (data) => {
-  if (!data?.size) return muted(data ? "empty" : "null");
+  if (!data?.text) return muted(data ? "empty" : "null");
   return code([
+    data.problem && data.schemaId && muted(`schema ${data.schemaId} `),
     data.binary ? [muted("hex "), octets(data.text).join(" ")] : inStoredOrder(data.text),
     data.truncated && "…",
   ]);
@@ -69,11 +70,14 @@ export const preview = (data) => {
 
 /** @type {(data: Bytes) => Content} */
 export const payload = (data) => {
-  if (!data?.size) return h("pre", {}, preview(data));
-  const { binary, truncated, size } = data;
+  if (!data?.text) return h("pre", {}, preview(data));
+  const { binary, truncated, size, format, schemaId, schema, problem } = data;
+  const encoding = [format, schemaId && `schema ${schemaId}`].filter(Boolean).join(", ");
   const text = inStoredOrder(data.text);
   return [
     binary ? h("pre.hex", {}, hexDump(text)) : h("pre", {}, isJSON(text) ? formatJSON(text) : text),
     truncated && muted(`Showing the beginning of ${bytes(size)}.`),
+    problem && h("p.muted", {}, `Not decoded${encoding && ` (${encoding})`}: ${inStoredOrder(problem)}.`),
+    schema ? h("details", {}, h("summary", {}, encoding), payload(schema)) : !problem && encoding && muted(encoding),
   ];
 };

@@ -64,7 +64,16 @@ interface Config {
   documentation: string | null;
 }
 
-type Bytes = { text: string; binary: boolean; size: number; truncated: boolean } | null;
+type Bytes = {
+  text: string;
+  binary: boolean;
+  size: number;
+  truncated: boolean;
+  format?: string;
+  schemaId?: number;
+  schema?: Bytes;
+  problem?: string;
+} | null;
 
 interface KafkaRecord {
   partition: number;
@@ -74,7 +83,7 @@ interface KafkaRecord {
   value: Bytes;
   headers: [Bytes, Bytes][];
   headerCount: number;
-  transactional: boolean;
+  transaction: "" | "committed" | "aborted" | "open" | "unknown";
 }
 
 interface GroupOffset {

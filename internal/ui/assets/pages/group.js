@@ -61,6 +61,20 @@ const resetForm = (id, offsets) => ({
   },
 });
 
+/** @type {(name: string) => import("../dialog.js").Form} */
+const deleteForm = (name) => ({
+  title: `Delete group ${name}`,
+  action: "Delete group",
+  confirm: name,
+  body: () =>
+    h("p", {}, "Its committed offsets are deleted. A consumer that uses the group again starts at auto.offset.reset."),
+  submit: async (field) => {
+    const result = await post("delete-group", { name, confirm: field("confirm") });
+    location.hash = "#/groups";
+    return result;
+  },
+});
+
 /** @type {(view: View, offsets: GroupOffset[]) => Tag} */
 const offsetTable = (view, offsets) => {
   const highest = offsets.reduce((max, p) => Math.max(max, p.lag ?? 0), 0);
@@ -122,6 +136,10 @@ export const groupPage = (view) => {
         id.name,
         link("Consumer groups", "groups"),
         view.writes && offsets.length > 0 && button("Reset offsets", () => openDialog(view, resetForm(id, offsets))),
+        view.writes &&
+          id.kind === "kafka" &&
+          resource.data &&
+          button("Delete", () => openDialog(view, deleteForm(id.name))),
       ),
       loaded(resource, ({ state, members, assignmentStrategy, coordinator }) => [
         stats({

@@ -151,7 +151,6 @@ export const overviewPage = (view) => {
       heading("Overview", ["Cluster ", code(overview.data?.clusterId)]),
       loaded(overview, (cluster) => [
         verdict(cluster),
-        cluster.stuckTotal > 0 && stuckTopics(cluster),
         stats({
           "Brokers up": `${cluster.brokers.filter((b) => b.state === "Up").length} of ${cluster.brokers.length}`,
           Topics: count(cluster.topics),
@@ -159,9 +158,10 @@ export const overviewPage = (view) => {
           "Under-replicated": count(cluster.underReplicated),
           Offline: count(cluster.offline),
         }),
+        card("Brokers", brokerTable(cluster, totals?.brokers)),
+        cluster.stuckTotal > 0 && stuckTopics(cluster),
         h("div.columns", {}, records.draw(), growth.draw()),
         unmeasured > 0 && muted(`The rates leave out ${plural(unmeasured, "topic")} with an unreachable partition.`),
-        card("Brokers", brokerTable(cluster, totals?.brokers)),
         cluster.quorum !== null && !cluster.quorum.problem && card("Quorum", quorumTable(cluster.quorum)),
         busiest.length > 0 &&
           card(

@@ -23,6 +23,19 @@ import {
 
 const TAIL_ROWS = 200;
 const PAGE_ROWS = 50;
+const FORMATS = Object.entries({ "": "Automatic", text: "Text", integer: "Integer", uuid: "UUID", hex: "Hex" });
+const TRANSACTIONS = {
+  committed: "Its transaction is committed.",
+  aborted: "Its transaction was aborted: read_committed consumers skip it.",
+  open: "Its transaction is still open: read_committed consumers wait for it.",
+  unknown: "Its transaction's outcome shows once all earlier transactions have ended.",
+};
+
+/** @type {(record: KafkaRecord) => Content} */
+const transactionBadge = ({ transaction }) =>
+  ({ aborted: badge("bad", "Aborted"), open: badge("warn", "Open"), unknown: badge("plain", "Not stable") })[
+    String(transaction)
+  ];
 
 /** @type {(record: KafkaRecord) => string} */
 const idOf = ({ partition, offset }) => `${partition}.${offset}`;
@@ -32,6 +45,9 @@ const controls = (view, partitions) => {
   const [from, at, live] = [view.param("from"), view.param("at"), view.param("live")];
   /** @type {(changes: Params) => void} */
   const restart = (changes) => view.set({ ...changes, cursor: "", record: "" });
+  /** @type {(label: string, name: string, options: [string, string][]) => Tag} */
+  const choice = (label, name, options) =>
+    select(label, { value: view.param(name), onchange: withValue((value) => restart({ [name]: value })) }, options);
   const onsubmit = withFields((field) => {
     restart({ filter: field("filter"), at: from === "time" ? new Date(field("at")).getTime() : field("at") });
     view.refresh();
@@ -66,9 +82,12 @@ const controls = (view, partitions) => {
     input("Filter", {
       name: "filter",
       type: "search",
-      placeholder: "Exact text in key, value or headers",
+      placeholder: "Text, or a condition such as amount > 100",
       value: view.param("filter"),
     }),
+    choice("Case", "case", Object.entries({ "": "Ignore", match: "Match" })),
+    choice("Keys", "keys", FORMATS),
+    choice("Values", "values", FORMATS),
     h("button", {}, "Search"),
     h(
       "button.live",
@@ -101,7 +120,11 @@ const detail = (view) => {
     downloadValue(params, `${params.name}-${partition}-${offset}.bin`).catch((error) =>
       toast(problemOf(error).message),
     );
-  const resource = view.use("record", params, { next: () => false });
+  const resource = view.use(
+    "record",
+    { ...params, keys: view.param("keys"), values: view.param("values") },
+    { next: () => false },
+  );
   return loaded(resource.loading ? { loading: true } : resource, (/** @type {KafkaRecord} */ record) =>
     h(
       "div.record",
@@ -122,7 +145,7 @@ const detail = (view) => {
           ["Timestamp", time(record.time)],
           ["Time zone", new Intl.DateTimeFormat().resolvedOptions().timeZone],
         ]),
-        record.transactional && muted("Part of a transaction, which may have been aborted."),
+        record.transaction && muted(TRANSACTIONS[record.transaction]),
         inline(
           copyButton(record.value),
           record.value && button("Download value", download),
@@ -157,7 +180,7 @@ const recordTable = (view, rows) => {
       { title: "Partition", style: "extra", cell: (r) => r.partition },
       { title: "Timestamp", style: "extra muted", cell: (r) => time(r.time) },
       { title: "Key", style: "clip key", cell: (r) => preview(r.key) },
-      { title: "Value", style: "clip value", cell: (r) => preview(r.value) },
+      { title: "Value", style: "clip value", cell: (r) => [transactionBadge(r), " ", preview(r.value)] },
       { title: "Size", style: "number extra muted", cell: (r) => bytes(r.value?.size) },
     ],
     { expand: (r) => idOf(r) === open && detail(view) },
@@ -170,7 +193,7 @@ const noRecords = (view, topic) => {
   if (topic.records === 0)
     return empty("This topic is empty", 'Produce a record, for example with "barnabas console-producer".');
   if (view.param("filter"))
-    return empty("No records found", "The filter matches the stored bytes: case, spaces and JSON escapes count.");
+    return empty("No records found", "Search for text, or compare fields: status = paid and items.price > 100.");
   const selected = topic.layout.filter(({ id }) => ["", String(id)].includes(view.param("partition")));
   const end = Math.max(...selected.map((p) => p.end));
   return empty("No records found", `The highest end offset is ${count(end)}. Start earlier or in another partition.`);
@@ -232,7 +255,10 @@ export const recordsTab = (view) => {
 
   return (topic) => {
     const params = Object.fromEntries(
-      ["name", "from", "at", "partition", "filter", "cursor", "live"].map((name) => [name, view.param(name)]),
+      ["name", "from", "at", "partition", "filter", "case", "keys", "values", "cursor", "live"].map((name) => [
+        name,
+        view.param(name),
+      ]),
     );
     const open = view.param("record");
     return card(

@@ -1,0 +1,149 @@
+package console
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/schema"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// serdeHelp describes the properties that the console's producer and consumer share.
+const serdeHelp = "\nFor Avro, Protobuf and JSON Schema:\nschema.registry.url=URL\nvalue.schema.file=FILE.avsc|FILE.proto|FILE.json\n" +
+	"value.schema.message=NAME   The Protobuf message, if not the first\nvalue.format=text|integer|uuid|hex\nand the same with key. in place of value."
+
+// newDecoder reads the properties of one side, key or value.
+func newDecoder(props map[string]string, side string, registry *schema.Registry) (d schema.Decoder, err error) {
+	d = schema.Decoder{Format: strings.TrimSpace(props[side+".format"]), Registry: registry}
+	file := strings.TrimSpace(props[side+".schema.file"])
+	switch {
+	case d.Format != "" && !slices.Contains(schema.Formats, d.Format):
+		return d, cli.Terse("%s.format=%s: expected %s", side, d.Format, strings.Join(schema.Formats, ", "))
+	case d.Format != "" && file != "":
+		return d, cli.Terse("%s.format and %s.schema.file exclude each other", side, side)
+	case props[side+".schema"] != "":
+		return d, cli.Terse("%s.schema is not supported; save the schema and name it in %s.schema.file", side, side)
+	case file != "":
+		if d.Local, err = schema.Load(file); err == nil {
+			d.Local, err = selectMessage(props, side, d.Local)
+		}
+	}
+	return d, err
+}
+
+func selectMessage(props map[string]string, side string, s *schema.Schema) (*schema.Schema, error) {
+	name := strings.TrimSpace(props[side+".schema.message"])
+	if name == "" {
+		return s, nil
+	}
+	s, err := s.WithMessage(name)
+	if err != nil {
+		return nil, fmt.Errorf("%s.schema.message: %w", side, err)
+	}
+	return s, nil
+}
+
+// decodingFormat decodes keys and values for another formatter. What does not decode is
+// passed on as it is, with the reason on standard error.
+type decodingFormat struct {
+	formatter
+	c          *cli.Call
+	key, value schema.Decoder
+}
+
+// withDecoding adds the decoding that the properties ask for, if any.
+func withDecoding(c *cli.Call, props map[string]string, f formatter) (formatter, error) {
+	registry, err := schema.NewRegistry(props)
+	if err != nil {
+		return nil, err
+	}
+	d := &decodingFormat{formatter: f, c: c}
+	if d.key, err = newDecoder(props, "key", registry); err != nil {
+		return nil, err
+	}
+	if d.value, err = newDecoder(props, "value", registry); err != nil {
+		return nil, err
+	}
+	if plain, ok := f.(*defaultFormat); ok && (!plain.key || props["key.deserializer"]+c.Args.Text("key-deserializer") != "") {
+		d.key = schema.Decoder{}
+	}
+	return d, nil
+}
+
+func (f *decodingFormat) write(w *bufio.Writer, r *kgo.Record) error {
+	decode := func(side string, d *schema.Decoder, data []byte) []byte {
+		if data == nil || *d == (schema.Decoder{}) {
+			return data
+		}
+		decoded := d.Decode(f.c.Context, data)
+		if decoded.Err != nil {
+			fmt.Fprintf(f.c.Err, "The %s at offset %d of %s-%d is printed as bytes: %v\n", side, r.Offset, r.Topic, r.Partition, decoded.Err)
+		}
+		if decoded.Text == nil {
+			return data
+		}
+		return decoded.Text
+	}
+	shown := *r
+	shown.Key, shown.Value = decode("key", &f.key, r.Key), decode("value", &f.value, r.Value)
+	return f.formatter.write(w, &shown)
+}
+
+// encoder turns the text of a key or a value into its bytes.
+type encoder func(text []byte) ([]byte, error)
+
+// newEncoder reads the properties of one side. It returns nil if the text is sent as it
+// is. With a registry and no other property, a value uses the latest schema of its subject.
+func newEncoder(ctx context.Context, props map[string]string, side, topic string, registry *schema.Registry) (encoder, error) {
+	d, err := newDecoder(props, side, registry)
+	if err != nil {
+		return nil, err
+	}
+	s, subject, idText := d.Local, topic+"-"+side, strings.TrimSpace(props[side+".schema.id"])
+	switch id, notNumber := strconv.Atoi(idText); {
+	case idText != "" && (d.Format != "" || s != nil):
+		return nil, cli.Terse("%[1]s.schema.id excludes %[1]s.format and %[1]s.schema.file", side)
+	case d.Format != "":
+		return func(text []byte) ([]byte, error) { return schema.EncodePlain(d.Format, text) }, nil
+	case idText != "" && registry == nil:
+		return nil, cli.Terse("%s.schema.id needs %s", side, schema.URLProperty)
+	case s != nil && registry == nil:
+		return s.Encode, nil
+	case s != nil:
+		s, err = registry.Register(ctx, subject, s, !strings.EqualFold(strings.TrimSpace(props["auto.register.schemas"]), "false"))
+	case idText == "latest", idText == "" && registry != nil && side == "value":
+		s, err = registry.Latest(ctx, subject)
+	case idText == "":
+		return nil, nil
+	case notNumber != nil || id <= 0:
+		return nil, cli.Terse("%s.schema.id=%s: expected a positive number or latest", side, idText)
+	default:
+		s, err = registry.ByID(ctx, id)
+	}
+	if err == nil {
+		s, err = selectMessage(props, side, s)
+	}
+	if err != nil {
+		return nil, cli.Errorf("the %s's schema: %v", side, err) // unwrapped: the hints are about brokers
+	}
+	return s.Encode, nil
+}
+
+// apply encodes a field of a line, which is a string or nil.
+func (e encoder) apply(field any, side string, line int) (any, error) {
+	text, ok := field.(string)
+	if e == nil || !ok {
+		return field, nil
+	}
+	data, err := e([]byte(text))
+	if err != nil {
+		return nil, cli.Terse("The %s on line number %d %v", side, line, err)
+	}
+	return data, nil
+}

@@ -1,0 +1,138 @@
+package schema
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"unicode/utf8"
+)
+
+// Formats are the values of Decoder.Format, beside the empty one.
+var Formats = []string{"text", "integer", "uuid", "hex"}
+
+// Decoder decodes the keys, or the values, of one topic.
+type Decoder struct {
+	// Format is one of Formats. If it is empty, a schema is used where there is one.
+	Format   string
+	Registry *Registry // optional
+	Local    *Schema   // optional; for payloads that the registry does not describe
+}
+
+// Decoded is the result of decoding a key or a value.
+type Decoded struct {
+	// Text is the readable form, or nil if the data is to be shown as it is.
+	Text []byte
+	// Format names what it was decoded as.
+	Format   string
+	SchemaID int     // 0 if the data is not framed
+	Schema   *Schema // nil if none was found
+	// Err is why data that should have been decoded was not.
+	Err error
+}
+
+// ErrNoRegistry is the error for a framed payload that only a registry could describe.
+var ErrNoRegistry = errors.New("no schema registry is configured")
+
+const headerSize = 5
+
+// Decode decodes data, which must not be nil.
+func (d *Decoder) Decode(ctx context.Context, data []byte) (r Decoded) {
+	if d.Format != "" {
+		r.Format = d.Format
+		r.Text, r.Err = decodePlain(d.Format, data)
+		return r
+	}
+	if len(data) >= headerSize && data[0] == 0 {
+		r.SchemaID = max(0, int(int32(binary.BigEndian.Uint32(data[1:]))))
+	}
+	switch {
+	case r.SchemaID > 0 && d.Registry != nil:
+		if r.Schema, r.Err = d.Registry.ByID(ctx, r.SchemaID); r.Err == nil {
+			r.Text, r.Err = r.Schema.decode(data[headerSize:], true)
+		}
+	case d.Local != nil:
+		r = d.decodeLocally(data, r.SchemaID)
+	case r.SchemaID > 0:
+		r.Err = ErrNoRegistry
+	}
+	if r.Schema != nil {
+		r.Format = r.Schema.Format()
+	} else if r.SchemaID > 0 && isDocument(data[headerSize:]) {
+		r.Text, r.Format, r.Err = data[headerSize:], "JSON", nil
+	}
+	if r.Err != nil {
+		r.Text = nil
+	}
+	return r
+}
+
+func isDocument(data []byte) bool {
+	return len(data) > 0 && len(data) <= maxPayload && (data[0] == '{' || data[0] == '[') && json.Valid(data)
+}
+
+// decodeLocally tries a payload with and without a header, since unframed Avro may begin
+// with a zero too.
+func (d *Decoder) decodeLocally(data []byte, id int) Decoded {
+	bare := Decoded{Schema: d.Local}
+	if bare.Text, bare.Err = d.Local.decode(data, false); id == 0 {
+		return bare
+	}
+	framed := Decoded{Schema: d.Local, SchemaID: id}
+	framed.Text, framed.Err = d.Local.decode(data[headerSize:], true)
+	switch {
+	case bare.Err == nil && framed.Err == nil:
+		framed.Err = errors.New("it is valid both with and without a schema id")
+	case bare.Err == nil:
+		return bare
+	}
+	return framed
+}
+
+func decodePlain(format string, data []byte) ([]byte, error) {
+	switch n := len(data); {
+	case format == "hex":
+		return hex.AppendEncode([]byte{}, data), nil
+	case format == "text" && utf8.Valid(data):
+		return data, nil
+	case format == "text":
+		return nil, errors.New("it is not UTF-8")
+	case format == "integer" && (n == 1 || n == 2 || n == 4 || n == 8):
+		value := int64(int8(data[0]))
+		for _, b := range data[1:] {
+			value = value<<8 | int64(b)
+		}
+		return strconv.AppendInt(nil, value, 10), nil
+	case format == "integer":
+		return nil, fmt.Errorf("it has %d bytes, not 1, 2, 4 or 8", n)
+	case n == 16:
+		return fmt.Appendf(nil, "%x-%x-%x-%x-%x", data[:4], data[4:6], data[6:8], data[8:10], data[10:]), nil
+	case n == 36 && utf8.Valid(data): // as Kafka's UUIDSerializer writes it
+		return data, nil
+	default:
+		return nil, fmt.Errorf("it has %d bytes, not the 16 of a UUID", n)
+	}
+}
+
+// EncodePlain is the inverse of decoding in one of Formats. An integer takes 8 bytes.
+func EncodePlain(format string, text []byte) ([]byte, error) {
+	switch format {
+	case "integer":
+		n, err := strconv.ParseInt(string(text), 10, 64)
+		if err != nil {
+			return nil, errors.New("is not a 64-bit integer")
+		}
+		return binary.BigEndian.AppendUint64(nil, uint64(n)), nil
+	case "uuid", "hex":
+		data, err := hex.AppendDecode([]byte{}, bytes.ReplaceAll(text, []byte("-"), nil))
+		if err != nil || format == "uuid" && len(data) != 16 {
+			return nil, fmt.Errorf("is not valid in the format %s", format)
+		}
+		return data, nil
+	}
+	return text, nil
+}

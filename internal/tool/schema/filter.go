@@ -1,0 +1,170 @@
+package schema
+
+import (
+	"bytes"
+	"encoding/json"
+	"math/big"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Filter selects records by their decoded text or by their fields.
+type Filter struct {
+	text       []byte
+	matchCase  bool
+	conditions []condition
+}
+
+// condition compares the fields at a path with a literal.
+type condition struct {
+	path     []string
+	operator string
+	literal  string
+	quoted   bool
+}
+
+// NewFilter parses a filter. A record matches if it contains the text. If the text has
+// the form `amount > 100 and key.region = "eu"`, a record also matches if its fields
+// meet all conditions.
+func NewFilter(text string, matchCase bool) *Filter {
+	f := &Filter{matchCase: matchCase}
+	f.text = f.fold([]byte(text))
+	next := regexp.MustCompile(`^\s*([\pL\pN_$@.-]+)\s*(==|!=|>=|<=|=|>|<)\s*("[^"]*"|'[^']*'|[^\s"']+)(?:\s+(?i:and|&&)\s|\s*$)`)
+	for text != "" {
+		m := next.FindStringSubmatch(text)
+		if m == nil {
+			f.conditions = nil
+			break
+		}
+		c := condition{path: strings.Split(m[1], "."), operator: m[2], literal: m[3]}
+		if c.quoted = strings.ContainsAny(c.literal, `"'`); c.quoted {
+			c.literal = c.literal[1 : len(c.literal)-1]
+		}
+		f.conditions, text = append(f.conditions, c), text[len(m[0]):]
+	}
+	return f
+}
+
+func (f *Filter) fold(text []byte) []byte {
+	if f.matchCase {
+		return text
+	}
+	return bytes.ToLower(text)
+}
+
+// Contains reports whether data contains the filter's text. JSON counts with its escapes
+// resolved too.
+func (f *Filter) Contains(data []byte) bool {
+	if bytes.Contains(data, f.text) || !f.matchCase && bytes.Contains(f.fold(data), f.text) {
+		return true
+	}
+	if bytes.IndexByte(data, '\\') < 0 || len(data) > maxOutput {
+		return false
+	}
+	for tokens := json.NewDecoder(bytes.NewReader(data)); ; {
+		token, err := tokens.Token()
+		if err != nil {
+			return false
+		}
+		if s, ok := token.(string); ok && bytes.Contains(f.fold([]byte(s)), f.text) {
+			return true
+		}
+	}
+}
+
+// Matches reports whether a record with this decoded key and value is selected.
+func (f *Filter) Matches(key, value []byte) bool {
+	if f.Contains(value) || f.Contains(key) {
+		return true
+	}
+	if len(f.conditions) == 0 {
+		return false
+	}
+	fields := parseValue(value)
+	record := map[string]any{"key": parseValue(key), "value": fields}
+	return !slices.ContainsFunc(f.conditions, func(c condition) bool { return !f.holds(c, fields, c.path) && !f.holds(c, record, c.path) })
+}
+
+// parseValue returns data as JSON, or else as a string.
+func parseValue(data []byte) (v any) {
+	if data == nil || len(data) > maxOutput {
+		return nil
+	}
+	if !json.Valid(data) {
+		return string(data)
+	}
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.UseNumber()
+	_ = d.Decode(&v) // it is valid
+	return v
+}
+
+// holds reports whether a field at path meets a condition. One element of an array suffices.
+func (f *Filter) holds(c condition, v any, path []string) bool {
+	switch v := v.(type) {
+	case []any:
+		return slices.ContainsFunc(v, func(element any) bool { return f.holds(c, element, path) })
+	case map[string]any:
+		if len(path) == 0 {
+			return c.operator == "!="
+		}
+		for name, field := range v {
+			if (name == path[0] || !f.matchCase && strings.EqualFold(name, path[0])) && f.holds(c, field, path[1:]) {
+				return true
+			}
+		}
+		return false
+	}
+	if len(path) > 0 {
+		return false
+	}
+	order, ordered := f.compare(v, c)
+	switch c.operator {
+	case "!=":
+		return !ordered || order != 0
+	case ">":
+		return ordered && order > 0
+	case ">=":
+		return ordered && order >= 0
+	case "<":
+		return ordered && order < 0
+	case "<=":
+		return ordered && order <= 0
+	}
+	return ordered && order == 0
+}
+
+// compare orders a field and a literal: as numbers if the literal is one, which includes
+// the strings in which Protobuf's JSON has its 64-bit integers.
+func (f *Filter) compare(v any, c condition) (order int, ordered bool) {
+	var text string
+	switch v := v.(type) {
+	case nil:
+		return 0, c.literal == "null" && !c.quoted
+	case bool:
+		text = strconv.FormatBool(v)
+	case json.Number:
+		text = string(v)
+	case string:
+		text = v
+	}
+	if literal, ok := number(c.literal); ok && !c.quoted {
+		field, ok := number(text)
+		if !ok {
+			return 0, false
+		}
+		return field.Cmp(literal), true
+	}
+	return bytes.Compare(f.fold([]byte(text)), f.fold([]byte(c.literal))), true
+}
+
+// number parses a decimal number with more precision than a 64-bit id needs.
+func number(text string) (*big.Float, bool) {
+	if len(text) > 64 {
+		return nil, false
+	}
+	n, _, err := big.ParseFloat(text, 10, 192, big.ToNearestEven)
+	return n, err == nil && !n.IsInf()
+}

@@ -1,0 +1,238 @@
+package schema
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"barnabas/internal/java/keystore"
+
+	"github.com/twmb/franz-go/pkg/sr"
+)
+
+// URLProperty holds a registry's addresses. It and the other properties are those of
+// Confluent's serializers.
+const URLProperty = "schema.registry.url"
+
+const (
+	registryTimeout = 5 * time.Second
+	// retryAfter is how long a failure is cached, so that it costs one request and not one
+	// for each record.
+	retryAfter = 10 * time.Second
+	maxCached  = 256
+)
+
+// Registry is a client of a schema registry, with a cache.
+type Registry struct {
+	client *sr.Client
+	// Credentials is whether it authenticates.
+	Credentials bool
+	mu          struct {
+		sync.Mutex
+		byID map[int]lookup
+		down lookup // a failure that concerns every id
+	}
+}
+
+type lookup struct {
+	schema *Schema
+	err    error
+	at     time.Time
+}
+
+func (l lookup) valid() bool { return l.schema != nil || time.Since(l.at) < retryAfter }
+
+// NewRegistry returns the client that the properties describe, or nil if they have no
+// URLProperty. It opens no connection.
+func NewRegistry(props map[string]string) (*Registry, error) {
+	get := func(name string) string {
+		return strings.TrimSpace(cmp.Or(props["schema.registry."+name], props[name]))
+	}
+	addresses := strings.Fields(strings.ReplaceAll(props[URLProperty], ",", " "))
+	if len(addresses) == 0 {
+		return nil, nil
+	}
+	userInfo, token := get("basic.auth.user.info"), get("bearer.auth.token")
+	for i, address := range addresses {
+		u, err := url.Parse(address)
+		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+			return nil, errors.New(URLProperty + ": expected http://HOST:PORT or https://HOST:PORT") // the value may hold a password
+		}
+		if password, ok := u.User.Password(); ok && userInfo == "" {
+			userInfo = u.User.Username() + ":" + password
+		}
+		u.User = nil
+		addresses[i] = strings.TrimSuffix(u.String(), "/")
+	}
+	for name, supported := range map[string][]string{"basic.auth.credentials.source": {"", "URL", "USER_INFO"}, "bearer.auth.credentials.source": {"", "STATIC_TOKEN"}} {
+		if !slices.Contains(supported, get(name)) {
+			return nil, fmt.Errorf("%s=%s is not supported; use %s", name, get(name), strings.Join(supported[1:], " or "))
+		}
+	}
+	settings := keystore.FromProperties(func(name string) (string, bool) {
+		value, ok := props["schema.registry."+name]
+		return value, ok
+	})
+	loaded, err := settings.Load()
+	if err != nil {
+		return nil, fmt.Errorf("schema.registry.ssl: %w", err)
+	}
+	dialer := &tlsDialer{loaded.Client()}
+	options := []sr.ClientOpt{sr.URLs(addresses...), sr.UserAgent("barnabas"), sr.HTTPClient(&http.Client{
+		Transport:     limitedTransport{&http.Transport{DialTLSContext: dialer.dial, DisableKeepAlives: true}},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return errors.New("redirects are not followed") },
+	})}
+	if user, password, ok := strings.Cut(userInfo, ":"); ok {
+		options = append(options, sr.BasicAuth(user, password))
+	} else if userInfo != "" {
+		return nil, errors.New("basic.auth.user.info: expected USER:PASSWORD")
+	} else if token != "" {
+		options = append(options, sr.BearerToken(token))
+	}
+	r := &Registry{Credentials: userInfo != "" || token != "" || len(loaded.KeyPairs) > 0}
+	r.mu.byID = map[int]lookup{}
+	r.client, err = sr.NewClient(options...)
+	return r, err
+}
+
+// tlsDialer verifies each server as the Kafka clients do.
+type tlsDialer struct{ config *tls.Config }
+
+func (d *tlsDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	host, _, _ := net.SplitHostPort(address)
+	return (&tls.Dialer{Config: keystore.ForHost(d.config, host)}).DialContext(ctx, network, address)
+}
+
+// limitedTransport bounds the size of responses.
+type limitedTransport struct{ http.RoundTripper }
+
+func (t limitedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := t.RoundTripper.RoundTrip(request)
+	if err == nil {
+		response.Body = http.MaxBytesReader(nil, response.Body, maxSchema)
+	}
+	return response, err
+}
+
+// ByID returns the schema with this id.
+func (r *Registry) ByID(ctx context.Context, id int) (*Schema, error) {
+	r.mu.Lock()
+	l, down := r.mu.byID[id], r.mu.down
+	r.mu.Unlock()
+	if l.valid() {
+		return l.schema, l.err
+	}
+	if down.valid() {
+		return nil, down.err
+	}
+	bounded, cancel := context.WithTimeout(ctx, registryTimeout)
+	defer cancel()
+	source, err := r.client.SchemaByID(bounded, id)
+	response, responded := errors.AsType[*sr.ResponseError](err)
+	unusable := err != nil && (!responded || response.StatusCode != http.StatusNotFound)
+	if l = (lookup{err: explain(err), at: time.Now()}); err == nil {
+		l.schema, l.err = r.resolve(bounded, id, source)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case ctx.Err() != nil: // not the registry's fault
+	case unusable:
+		r.mu.down = l
+	default:
+		if len(r.mu.byID) >= maxCached {
+			maps.DeleteFunc(r.mu.byID, func(_ int, l lookup) bool { return l.err != nil || len(r.mu.byID) > maxCached/2 })
+		}
+		r.mu.byID[id] = l
+	}
+	return l.schema, l.err
+}
+
+// Latest returns the newest schema of a subject.
+func (r *Registry) Latest(ctx context.Context, subject string) (*Schema, error) {
+	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
+	defer cancel()
+	found, err := r.client.SchemaByVersion(ctx, subject, -1)
+	if err != nil {
+		return nil, fmt.Errorf("subject %s: %w", subject, explain(err))
+	}
+	return r.resolve(ctx, found.ID, found.Schema)
+}
+
+// Register returns a local schema as the registry has it under a subject. With create,
+// it registers the schema if that is new.
+func (r *Registry) Register(ctx context.Context, subject string, local *Schema, create bool) (*Schema, error) {
+	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
+	defer cancel()
+	if _, err := parse(local.source, nil, ""); err != nil {
+		return nil, fmt.Errorf("%w; register it with its references, and give its id", err)
+	}
+	registered := *local
+	found, err := r.client.LookupSchema(ctx, subject, local.source)
+	if response, ok := errors.AsType[*sr.ResponseError](err); ok && response.StatusCode == http.StatusNotFound && create {
+		found.ID, err = r.client.RegisterSchema(ctx, subject, local.source, -1, -1)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("subject %s: %w", subject, explain(err))
+	}
+	registered.id = found.ID
+	return &registered, nil
+}
+
+// resolve fetches a schema's references and parses it.
+func (r *Registry) resolve(ctx context.Context, id int, source sr.Schema) (*Schema, error) {
+	var documents []document
+	seen, size := map[sr.SchemaReference]bool{}, 0
+	var fetch func([]sr.SchemaReference) error
+	fetch = func(references []sr.SchemaReference) error {
+		for _, ref := range references {
+			if seen[ref] {
+				continue
+			}
+			if seen[ref] = true; len(seen) > maxReferences || size > maxSchema {
+				return fmt.Errorf("the schema's references exceed %d schemas or %d MiB", maxReferences, maxSchema>>20)
+			}
+			found, err := r.client.SchemaByVersion(ctx, ref.Subject, ref.Version)
+			if err != nil {
+				return fmt.Errorf("reference %s: %w", ref.Name, explain(err))
+			}
+			size += len(found.Schema.Schema)
+			if err := fetch(found.References); err != nil {
+				return err
+			}
+			documents = append(documents, document{ref.Name, found.Schema.Schema})
+		}
+		return nil
+	}
+	if err := fetch(source.References); err != nil {
+		return nil, err
+	}
+	s, err := parse(source, documents, "")
+	if err == nil {
+		s.id = id
+	}
+	return s, err
+}
+
+func explain(err error) error {
+	response, ok := errors.AsType[*sr.ResponseError](err)
+	switch {
+	case err == nil:
+		return nil
+	case !ok:
+		return fmt.Errorf("schema registry request failed: %w", err)
+	case response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden:
+		return fmt.Errorf("the schema registry responded with status %d; check basic.auth.user.info or bearer.auth.token", response.StatusCode)
+	}
+	return fmt.Errorf("the schema registry responded with status %d: %.200s", response.StatusCode, response.Message)
+}

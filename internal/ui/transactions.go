@@ -1,0 +1,63 @@
+package ui
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// transactionStates gives the outcome of the transactions in one fetch response.
+type transactionStates struct {
+	// aborted are those of a read_committed response whose markers have not been passed.
+	aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction
+	// open is set for a response beyond the last stable offset, for which brokers list no
+	// aborted transactions. It returns the first offset of each producer's open one.
+	open func() map[int64]int64
+}
+
+// pass notes a transaction marker.
+func (s *transactionStates) pass(marker *kgo.Record) {
+	s.aborted = slices.DeleteFunc(s.aborted, func(a kmsg.FetchResponseTopicPartitionAbortedTransaction) bool {
+		return a.ProducerID == marker.ProducerID && a.FirstOffset <= marker.Offset
+	})
+}
+
+// of returns committed, aborted, open or unknown, or "" outside a transaction. Records
+// and markers must be given in order.
+func (s *transactionStates) of(r *kgo.Record) string {
+	switch {
+	case !r.Attrs.IsTransactional():
+		return ""
+	case s.open != nil:
+		if first, ok := s.open()[r.ProducerID]; ok && first <= r.Offset {
+			return "open"
+		}
+		return "unknown"
+	case slices.ContainsFunc(s.aborted, func(a kmsg.FetchResponseTopicPartitionAbortedTransaction) bool {
+		return a.ProducerID == r.ProducerID && a.FirstOffset <= r.Offset
+	}):
+		return "aborted"
+	}
+	return "committed"
+}
+
+// openTransactions is empty if the broker does not serve DescribeProducers.
+func (r *request) openTransactions(leader replicaID) map[int64]int64 {
+	open := map[int64]int64{}
+	req := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: leader.topic, Partitions: []int32{leader.partition}}}}
+	resp, err := req.RequestWith(r.ctx, r.kafka.Broker(int(leader.broker)))
+	if err != nil {
+		return open
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			for _, producer := range p.ActiveProducers {
+				if producer.CurrentTxnStartOffset >= 0 {
+					open[producer.ProducerID] = producer.CurrentTxnStartOffset
+				}
+			}
+		}
+	}
+	return open
+}
