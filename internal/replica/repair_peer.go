@@ -86,9 +86,9 @@ func (r *repairPeer) Fetch(offset int64) ([]byte, error) {
 	return nil, errPartitionOmitted
 }
 
-// Expired asks as a follower does before it appends across a gap. Kafka brokers, and
+// Compaction asks as a follower does before it appends across a gap. Kafka brokers, and
 // followers of older releases, do not report it.
-func (r *repairPeer) Expired() (int64, error) {
+func (r *repairPeer) Compaction() (wire.Compaction, error) {
 	part := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 	part.Partition = r.p.Index
 	part.UnknownTags.Set(wire.ExtensionTag, nil)
@@ -101,17 +101,17 @@ func (r *repairPeer) Expired() (int64, error) {
 		return request, err
 	})
 	if err != nil {
-		return 0, err
+		return wire.Compaction{}, err
 	}
-	expired := int64(math.MaxInt64)
+	compaction := wire.Compaction{Expired: math.MaxInt64}
 	for _, t := range response.(*kmsg.OffsetForLeaderEpochResponse).Topics {
 		for _, p := range t.Partitions {
 			p.UnknownTags.Each(func(tag uint32, value []byte) {
 				if tag == wire.ExtensionTag {
-					expired = wire.DecodeCompaction(value).Expired
+					compaction = wire.DecodeCompaction(value)
 				}
 			})
 		}
 	}
-	return expired, nil
+	return compaction, nil
 }

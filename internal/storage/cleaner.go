@@ -114,7 +114,7 @@ func (k *cleaner) once(run *cleanerRun, now time.Time) bool {
 	l, err := job.log, errStale
 	if (k.m.mayUseUnconfirmed(l.dir(), now) || k.m.confirmConfig()) && l.config.Load() == job.config && job.config.Compact {
 		err = run.clean(job, now.UnixMilli())
-		l.inspectAfter(err)
+		l.inspectAfter(err, -1)
 	}
 	k.mu.Lock()
 	delete(k.mu.busy, l)

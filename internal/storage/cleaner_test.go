@@ -122,7 +122,7 @@ func TestCompactionKeepsTheLastRecordOfEachKey(t *testing.T) {
 			t.Fatal(got)
 		}
 		checkpoint := string(readFile(t, mem, "/d/"+cleanerFile))
-		if checkpoint != "0\n1\nt 0 8\n" {
+		if checkpoint != "0\n2\n#crc32 0 2636048138\nt 0 8\n" {
 			t.Fatalf("%q", checkpoint)
 		}
 		must(t, m.Close())

@@ -73,7 +73,6 @@ type crashing struct {
 	at      string   // the operation in whose place it came
 	start   int64    // of the log then
 	beside  bool     // syncs are slow enough for others to append
-	killed  bool     // mem takes for synced what the log does not
 	boots   int      // of the machine
 }
 
@@ -132,11 +131,7 @@ func (r *crashing) step() {
 		must(r.t, r.m.Checkpoint())
 	case 3:
 		to := hw + r.rng.Int64N(end-hw+1)
-		synced := r.killed || r.l.FlushedOffset() > to
 		must(r.t, r.l.TruncateTo(to))
-		if synced { // else what was cut could be there again below the start
-			must(r.t, r.l.checkpoint())
-		}
 		r.history = slices.DeleteFunc(r.history, func(b sent) bool { return b.last >= to })
 	case 4:
 		to := r.l.StartOffset()
@@ -165,7 +160,6 @@ func (r *crashing) restart() bool {
 	left, config, start := r.mem, r.l.Config(), r.l.start.Load()
 	how := r.rng.IntN(3)
 	if how > 0 {
-		r.killed = true
 		left = r.mem.CrashClone([]vfs.Crash{vfs.KillProcess, vfs.LoseUnsynced}[how-1], nil)
 	}
 	r.l = nil // no crash meanwhile
@@ -352,4 +346,24 @@ func TestASyncAfterAKillCoversTheNamesOfFiles(t *testing.T) {
 		t.Error(*n, "of the two directories were synced")
 	}
 	must(t, m.Close())
+}
+
+// Records that are appended during an fsync can be durable above the flushed offset.
+func TestAPowerLossRestoresNoTruncatedAbort(t *testing.T) {
+	for _, rolled := range []bool{false, true} {
+		r := newTestReplica(t)
+		r.produceTxn(1, 0, "a")
+		if rolled {
+			roll(t, r.l)
+		}
+		mark(t, r.l, 1, false)
+		must(t, r.l.Flush())
+		r.l.flushed.Store(0)
+		must(t, r.l.TruncateTo(1))
+		mark(t, r.l, 1, true)
+		mem := r.fs.CrashClone(vfs.LoseUnsynced, nil)
+		if aborted, err := r.reopenedOn(mem, mem).l.AbortedTransactions(0, 2); err != nil || len(aborted) > 0 {
+			t.Errorf("the truncated abort is back: %v, %v", aborted, err)
+		}
+	}
 }

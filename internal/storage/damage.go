@@ -6,6 +6,9 @@ import (
 	"io/fs"
 	"slices"
 	"sync/atomic"
+	"syscall"
+
+	"barnabas/internal/sys/vfs"
 )
 
 // ErrDamaged is the error of a read of offsets whose records are missing or corrupt on
@@ -22,13 +25,16 @@ type Damage struct {
 
 // segmentDamage is the immutable result of inspecting a damaged segment. Only
 // inactive segments have one.
-type segmentDamage struct{ intact, holes []extent }
+type segmentDamage struct{ intact, holes, unreadable []extent }
 
 // segmentHealth is what a segment knows about the integrity of its file.
 type segmentHealth struct {
 	damage atomic.Pointer[segmentDamage] // written under Log.maintenance
 	// expected is the size in the manifest, or 0. Guarded by Log.maintenance.
 	expected int64
+	// timeUnverified is set while the largest timestamp rests on the time index of an
+	// earlier process. Guarded by Log.maintenance.
+	timeUnverified bool
 	// cold is how many bytes an earlier process wrote. They are verified before they
 	// are served; verified is a range of them that has been, as from<<32 | to.
 	cold, verified atomic.Int64
@@ -111,7 +117,7 @@ func (l *Log) Verify(offset int64, n int) {
 		_, err = l.verifyRange(view, segs, i, at.pos, at.pos+int64(n))
 	}
 	if d := segs[i].damage.Load(); d == nil || !slices.ContainsFunc(d.holes, func(h extent) bool { return h.end > offset }) {
-		l.inspectAfter(err)
+		l.inspectAfter(err, offset)
 	}
 }
 
@@ -171,16 +177,17 @@ func (l *Log) verifyCold(view tailView, segs []*segment, i int, from, stop int64
 	return err
 }
 
-// inspectAfter inspects the segment that a CorruptionError names, and reports whether
-// the failed read is worth repeating.
-func (l *Log) inspectAfter(err error) bool {
+// inspectAfter inspects the segment that a CorruptionError names, or in which the read of
+// an offset failed with EIO, and reports whether that read is worth repeating.
+func (l *Log) inspectAfter(err error, offset int64) bool {
 	var corrupt *CorruptionError
-	if !errors.As(err, &corrupt) {
-		return false
-	}
-	offset := corrupt.Segment
-	if offset < 0 {
+	switch {
+	case errors.As(err, &corrupt) && corrupt.Segment >= 0:
+		offset = corrupt.Segment
+	case corrupt != nil:
 		offset = corrupt.Offset
+	case !errors.Is(err, syscall.EIO):
+		return false
 	}
 	return l.inspect(offset) == nil
 }
@@ -199,7 +206,7 @@ func (l *Log) inspect(offset int64) error {
 		return nil
 	}
 	if s := segs[i]; s.base == view.base {
-		if d, err := l.findDamage(s, view.size, view.end); d == nil {
+		if d, err := l.findDamage(s, view.size, view.end); err != nil || d == nil && !s.lacksIndexFile(l.dir().fs) {
 			return err
 		}
 		if err := l.seal(s); err != nil {
@@ -227,6 +234,11 @@ func (l *Log) inspectInactive(s *segment, end int64) error {
 	if err != nil {
 		return err
 	}
+	if s.lacksIndexFile(l.dir().fs) {
+		if err := s.rebuildIndexes(); err != nil && err != errStale {
+			return err
+		}
+	}
 	old := s.damage.Swap(d)
 	if d == nil {
 		s.expected = min(s.expected, s.size.Load())
@@ -236,15 +248,28 @@ func (l *Log) inspectInactive(s *segment, end int64) error {
 	if old == nil || !slices.Equal(old.holes, d.holes) {
 		l.dir().damage.detected.Add(1)
 		l.dir().events.Warn("records are missing or corrupt; reads of them fail until they are repaired", "partition", l.tp.String(),
-			"file", s.path(), "ranges", len(d.holes), "first_offset", d.holes[0].first, "last_offset", d.holes[len(d.holes)-1].end-1)
+			"file", s.path(), "ranges", len(d.holes), "io_errors", len(d.unreadable), "first_offset", d.holes[0].first, "last_offset", d.holes[len(d.holes)-1].end-1)
 	}
 	return nil
+}
+
+// lacksIndexFile reports whether an index file was removed while it was in use.
+func (s *segment) lacksIndexFile(fsys vfs.FS) bool {
+	for _, x := range []*index{&s.offsets, &s.times} {
+		if x.state.Load().inFile > 0 {
+			if _, err := fsys.Stat(x.file.path()); errors.Is(err, fs.ErrNotExist) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // findDamage verifies the first size bytes of a segment, and returns nil if they are
 // intact. The caller holds maintenance.
 func (l *Log) findDamage(s *segment, size, end int64) (*segmentDamage, error) {
-	v := verifier{base: s.base, end: end, epochs: &l.epochs}
+	file := sectorReader{discover: true}
+	v := verifier{file: &file, base: s.base, end: end, epochs: &l.epochs}
 	switch ref, err := s.file.acquire(); {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
@@ -254,13 +279,13 @@ func (l *Log) findDamage(s *segment, size, end int64) (*segmentDamage, error) {
 		if v.size, err = ref.file.Size(); err != nil {
 			return nil, err
 		}
-		v.file, v.size = ref.file, min(v.size, size)
+		file.file, v.size = ref.file, min(v.size, size)
 		if err := v.run(0, v.size); err != nil {
 			return nil, err
 		}
 	}
 	if holes := v.holes(v.size < max(size, s.expected)); len(holes) > 0 {
-		return &segmentDamage{v.intact, holes}, nil
+		return &segmentDamage{v.intact, holes, file.unreadable}, nil
 	}
 	s.cold.Store(0)
 	return nil, nil
@@ -331,11 +356,11 @@ func (h *segmentHealth) truncated(size int64) {
 	h.verified.Store(0)
 }
 
-// checkMarkers fails if records after an offset are missing. The transaction index may
-// have gone with them, and aborted records would pass for committed.
+// checkMarkers fails if records after an offset are missing, or corrupt while the
+// transaction index is lost too: aborted records would pass for committed.
 func (s *segment) checkMarkers(offset int64) error {
 	if d := s.damage.Load(); d != nil {
-		if h := d.holes[len(d.holes)-1]; h.pos == h.limit && h.end > offset {
+		if h := d.holes[len(d.holes)-1]; (h.pos == h.limit || s.txns.wasLost()) && h.end > offset {
 			return fmt.Errorf("%w: offsets %d-%d in %s", ErrDamaged, h.first, h.end-1, s.path())
 		}
 	}

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"math"
 	"slices"
 )
 
@@ -9,7 +10,7 @@ import (
 // Epochs decide elections and truncation, so each copy is checked against the other.
 
 // verifiedEpochs is how many of the newest checkpoint entries a load verifies. Older
-// ones matter only to a follower that has missed that many epochs with records.
+// ones are verified when a follower's truncation or a repair first depends on them.
 const verifiedEpochs = 4
 
 var errBatchFound = errors.New("batch found")
@@ -37,11 +38,11 @@ func epochAt(segs []*segment, offset int64) headerEpoch {
 	return h
 }
 
-// newestBoundaries returns the offsets on both sides of the newest epochs' starts.
-func (e *epochs) newestBoundaries(logStart int64) (offsets []int64) {
+// newestBoundaries returns the offsets on both sides of the n newest epochs' starts.
+func (e *epochs) newestBoundaries(logStart int64, n int) (offsets []int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, entry := range e.mu.entries[max(0, len(e.mu.entries)-verifiedEpochs):] {
+	for _, entry := range e.mu.entries[max(0, len(e.mu.entries)-n):] {
 		if entry.start > logStart {
 			offsets = append(offsets, entry.start-1, entry.start)
 		} else if len(e.mu.entries) > 1 {
@@ -51,16 +52,44 @@ func (e *epochs) newestBoundaries(logStart int64) (offsets []int64) {
 	return offsets
 }
 
-// verifyEpochs rebuilds a well-formed checkpoint that the batches contradict. If only
-// one batch does, either may be corrupt, and the lower plausible epoch is kept: it
-// cannot win an election.
-func (l *Log) verifyEpochs(segs []*segment, end int64) error {
+// isOld reports whether the end of an epoch depends on an entry that loading skips.
+func (e *epochs) isOld(epoch int32) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	n := len(e.mu.entries)
+	return n > verifiedEpochs && epoch < e.mu.entries[n-verifiedEpochs].epoch
+}
+
+// verifyAllEpochs verifies the entries that loading has skipped, once.
+func (l *Log) verifyAllEpochs() {
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	if l.readyLoaded() != nil || l.epochsVerified.Load() || l.epochs.isOld(-1) && l.verifyEpochs(*l.segments.Load(), l.tail.end.Load(), math.MaxInt32) != nil {
+		return
+	}
+	l.epochsVerified.Store(true)
+	l.touch()
+}
+
+// contradicts reports whether the checkpoint has another epoch for any offset of a batch.
+func (l *Log) contradicts(h headerEpoch) bool {
+	return h.epoch >= 0 && (h.epoch != l.epochs.forOffset(h.last) || h.epoch != l.epochs.forOffset(max(h.base, l.start.Load())))
+}
+
+// verifyEpochs rebuilds a well-formed checkpoint if the batches contradict its n newest
+// entries. If only one batch does, either may be corrupt, and the lower plausible epoch
+// is kept: it cannot win an election. The caller holds maintenance.
+func (l *Log) verifyEpochs(segs []*segment, end int64, n int) error {
 	start := l.start.Load()
-	if end <= start || !slices.ContainsFunc(append(l.epochs.newestBoundaries(start), end-1), func(offset int64) bool {
-		h := epochAt(segs, offset)
-		return h.epoch >= 0 && h.epoch != l.epochs.forOffset(h.last)
+	if end <= start || !slices.ContainsFunc(append(l.epochs.newestBoundaries(start, n), end-1), func(offset int64) bool {
+		return l.contradicts(epochAt(segs, offset))
 	}) {
 		return nil
+	}
+	if l.state.Load() == loaded {
+		l.blockAppends()
+		defer l.unblockAppends()
+		segs, end = *l.segments.Load(), l.tail.end.Load()
 	}
 	var rebuilt epochs
 	mismatches, previous, corrupt := 0, int32(-1), false
@@ -71,19 +100,35 @@ func (l *Log) verifyEpochs(segs []*segment, end int64) error {
 		epoch, stored := sc.header.LeaderEpoch(), l.epochs.forOffset(sc.header.LastOffset())
 		if epoch >= 0 && epoch != stored {
 			mismatches++
-			corrupt = mismatches > 1 || stored < 0 || previous <= epoch && epoch < stored
+			late := last+1 < end && epoch == l.epochs.forOffset(last+1) // an early start only makes followers truncate more
+			corrupt = corrupt || late || mismatches > 1 || stored < 0 || previous <= epoch && epoch < stored
+		} else if l.contradicts(headerEpoch{epoch, sc.header.BaseOffset(), last}) { // no epoch starts inside a batch
+			corrupt = true
 		}
 		rebuilt.assign(epoch, max(sc.header.BaseOffset(), start))
 		previous = epoch
 		return nil
 	})
-	if err != nil || !corrupt || !ordered || slices.Equal(rebuilt.mu.entries, l.epochs.mu.entries) {
+	if err != nil || !corrupt || !ordered || !l.epochs.replaceBelow(end, rebuilt.mu.entries) {
 		return err
 	}
 	l.dir().log.Warn("corrupt leader-epoch-checkpoint; rebuilding it from the log", "partition", l.tp.String(),
 		"err", "the batches have other epochs", "batches", mismatches)
-	l.epochs.copyFrom(&rebuilt)
 	return nil
+}
+
+// replaceBelow replaces the entries that start below end, and reports whether they differ.
+func (e *epochs) replaceBelow(end int64, entries []epochStart) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	old := e.mu.entries
+	for _, entry := range old {
+		if entry.start >= end && (len(entries) == 0 || entry.epoch > entries[len(entries)-1].epoch) {
+			entries = append(entries, entry)
+		}
+	}
+	e.mu.entries = entries
+	return !slices.Equal(old, entries)
 }
 
 // ConfirmedEpoch returns the latest leader epoch that the last two batches have both

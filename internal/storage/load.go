@@ -24,6 +24,7 @@ type listing struct {
 	compacted bool     // it has a compactionFile
 	manifest  bool     // it has a manifestFile
 	mark      int64    // see markPrefix; -1
+	txnSums   bool     // it has a txnSumsFile
 }
 
 // load finds the segments and the end of the log, once.
@@ -101,10 +102,18 @@ func (l *Log) loadHeld() error {
 	if err != nil {
 		return err
 	}
+	var sums map[int64]txnSum
+	if f.txnSums {
+		if sums, err = l.loadTxnSums(); err != nil {
+			return err
+		}
+		expectTxns(segs, sums)
+	}
 	lostEpochs, err := l.loadEpochs()
 	if err != nil {
 		return err
 	}
+	firstEpoch := l.epochs.firstOffset(-1) // recovery may add earlier ones
 	end, intact := int64(-1), false
 	if l.found.clean && l.found.known {
 		if end, err = l.findEnd(segs[len(segs)-1]); err != nil {
@@ -125,10 +134,12 @@ func (l *Log) loadHeld() error {
 			}
 		}
 	}
+	l.verifyStart(segs, firstEpoch, end)
 	if f.manifest {
 		if segs, err = l.applyManifest(segs); err != nil {
 			return err
 		}
+		expectTxns(segs, sums)
 	}
 	if segs, end, err = l.applyStart(segs, end); err != nil {
 		return err
@@ -144,7 +155,7 @@ func (l *Log) loadHeld() error {
 		if err := l.rebuildEpochs(segs); err != nil {
 			return err
 		}
-	} else if err := l.verifyEpochs(segs, end); err != nil {
+	} else if err := l.verifyEpochs(segs, end, verifiedEpochs); err != nil {
 		return err
 	}
 	p, err := l.loadProducers(f.snapshots, segs, end, intact)
@@ -153,6 +164,7 @@ func (l *Log) loadHeld() error {
 	}
 	for _, s := range segs {
 		s.cold.Store(s.size.Load())
+		s.timeUnverified = true
 	}
 	active := segs[len(segs)-1]
 	active.active.Store(true)
@@ -195,6 +207,8 @@ func (l *Log) readListing() (listing, error) {
 		case e.IsDir():
 		case name == manifestFile:
 			f.manifest = true
+		case name == txnSumsFile:
+			f.txnSums = true
 		case name == compactionFile:
 			f.compacted = true
 		case name == CopyFile, strings.HasSuffix(name, deletedSuffix), strings.HasSuffix(name, tmpSuffix):

@@ -95,7 +95,10 @@ func (l *Log) loadTxns(s *segment) error {
 	if !slices.Contains(segs, s) {
 		return errStale
 	}
-	return l.loadTxnsHeld(segs, s)
+	if err := l.loadTxnsHeld(segs, s); err != nil || s == segs[len(segs)-1] {
+		return err
+	}
+	return l.inspectInactive(s, segs[slices.Index(segs, s)+1].base) // the rebuild has skipped corrupt markers
 }
 
 // loadTxnsHeld is loadTxns with maintenance held. A transaction may have begun in an

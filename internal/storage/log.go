@@ -102,9 +102,12 @@ type Log struct {
 
 	// everDamaged spares healthy logs the search for damaged segments.
 	everDamaged atomic.Bool
-	// manifest is the content of manifestFile, and acceptedLoss the offsets that a
-	// repair may skip. Guarded by maintenance.
+	// epochsVerified is set once all leader epochs have been compared with the batches.
+	epochsVerified atomic.Bool
+	// manifest and txnSums are the content of manifestFile and txnSumsFile, and acceptedLoss
+	// the offsets that a repair may skip. Guarded by maintenance.
 	manifest     manifest
+	txnSums      []byte
 	acceptedLoss []extent
 
 	// mu is the append lock; see the package comment.
@@ -138,6 +141,8 @@ type foundOffsets struct {
 	known    bool  // recovery is from a checkpoint
 	recovery int64 // recovery point
 	start    int64 // log start offset; 0 if not checkpointed
+
+	startDoubt startDoubt
 }
 
 // The states of a log.
@@ -308,10 +313,10 @@ func (l *Log) AbortedTransactions(from, upTo int64) ([]AbortedTxn, error) {
 	var out []AbortedTxn
 	segs := *l.segments.Load()
 	for i := max(floorSegment(segs, from), 0); i < len(segs); i++ {
-		if err := segs[i].checkMarkers(from); err != nil {
+		if err := l.loadTxns(segs[i]); err != nil {
 			return nil, err
 		}
-		if err := l.loadTxns(segs[i]); err != nil {
+		if err := segs[i].checkMarkers(from); err != nil {
 			return nil, err
 		}
 		var done bool
@@ -428,6 +433,9 @@ func (l *Log) EndOffsetForEpoch(epoch int32) EpochEnd {
 	if l.ready() != nil {
 		return EpochEnd{-1, -1}
 	}
+	if !l.epochsVerified.Load() && l.epochs.isOld(epoch) {
+		l.verifyAllEpochs()
+	}
 	return l.epochs.endFor(epoch, l.tail.end.Load())
 }
 
@@ -450,13 +458,17 @@ func (l *Log) TopicID() wire.UUID {
 // SetTopicID stores the topic's id in partition.metadata when there is none
 // yet; ErrInconsistentTopicID when there is another.
 func (l *Log) SetTopicID(id wire.UUID) error {
-	has := l.TopicID()
+	has := l.CorrectedTopicID(id)
 	if has == id || id.IsZero() {
 		return nil
 	}
 	if !has.IsZero() {
 		return fmt.Errorf("%w: %s has topic id %s, expected %s. To keep its records in the topic, remove its partition.metadata; otherwise move the directory away. Then restart the broker", ErrInconsistentTopicID, l.path(), has, id)
 	}
+	return l.writeTopicID(id)
+}
+
+func (l *Log) writeTopicID(id wire.UUID) error {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	if l.state.Load() == closed {

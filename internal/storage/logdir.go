@@ -320,7 +320,7 @@ func (d *logDir) open(o *Options) error {
 		return err
 	}
 	d.lock = lock
-	meta, err := readMeta(d.fs, d.path)
+	meta, corrupt, err := readCorrectedMeta(d.fs, d.path, o.BrokerID)
 	if err != nil {
 		return err
 	}
@@ -328,6 +328,10 @@ func (d *logDir) open(o *Options) error {
 		if err := checkMeta(d.path, meta.identity(), o); err != nil {
 			return err
 		}
+	}
+	if corrupt {
+		d.log.Warn("corrupt meta.properties; rewriting it", "dir", d.path)
+		meta = nil
 	}
 	return writeMeta(d.fs, d.path, meta, o, d.now())
 }
@@ -376,6 +380,9 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 	var f found
 	read := func(c *checkpoint.OffsetFile, name string) (map[wire.TopicPartition]int64, bool, error) {
 		*c = checkpoint.NewOffsetFile(d.fs, filepath.Join(d.path, name))
+		if name == logStartFile || name == cleanerFile { // the others are compared with the logs
+			*c = checkpoint.NewChecksummedFile(d.fs, filepath.Join(d.path, name))
+		}
 		offsets, err := c.Read()
 		if errors.Is(err, checkpoint.ErrMalformed) {
 			d.log.Warn("corrupt checkpoint file; rebuilding it from the logs", "err", err)
@@ -395,6 +402,10 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 	}
 	if f.cleaned, _, err = read(&d.cleaned, cleanerFile); err != nil {
 		return f, err
+	}
+	if len(f.cleaned) > 0 && d.cleaned.Integrity() == checkpoint.Corrupt {
+		d.log.Warn("corrupt checkpoint file; compacting all logs from their start", "dir", d.path, "file", cleanerFile)
+		clear(f.cleaned)
 	}
 	entries, err := d.fs.ReadDir(d.path)
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/checkpoint"
 	"barnabas/internal/sys/logburst"
 	"barnabas/internal/sys/vfs"
 )
@@ -205,6 +206,12 @@ func (m *Manager) foundLog(f *found, tp wire.TopicPartition, at home) *Log {
 	l := newLog(tp, at, m.topic(tp.Topic))
 	point, ok := f.recovery[tp]
 	l.useCheckpoints(foundOffsets{clean: at.dir.unchangedSinceShutdown(at.path), known: ok && f.complete, recovery: point, start: f.starts[tp]}, f.hws[tp])
+	switch integrity := at.dir.starts.Integrity(); {
+	case integrity == checkpoint.Corrupt:
+		l.found.startDoubt = startCorrupt
+	case integrity == checkpoint.Unchecked && l.found.start > 0 && !at.dir.cleanAt.IsZero():
+		l.found.startDoubt = startUnchecked
+	}
 	l.visible = m.flushedFirst(tp)
 	l.cleaned.Store(cleanedBefore(f.cleaned, tp))
 	return l

@@ -61,8 +61,9 @@ func decodeManifest(data []byte) (m manifest, ok bool) {
 	}
 }
 
-// saveManifest lists the durable inactive segments. The caller holds maintenance.
-func (l *Log) saveManifest() error { return l.unlist(0, 0) }
+// saveManifest lists the durable inactive segments, and the checksums of the transaction
+// indexes. The caller holds maintenance.
+func (l *Log) saveManifest() error { return errors.Join(l.unlist(0, 0), l.saveTxnSums()) }
 
 // unlist saves the manifest without the segments that overlap the offsets [from, to),
 // which are about to be removed or rewritten. The caller holds maintenance.

@@ -135,6 +135,7 @@ func writeMeta(fsys vfs.FS, dir string, found metaProperties, o *Options, now ti
 	for _, k := range keys {
 		b.WriteString(properties.Format(k, want[k]))
 	}
+	b.WriteString(formatIdentityComment(want.identity()))
 	return vfs.WriteFileAtomic(fsys, filepath.Join(dir, metaFile), []byte(b.String()), 0o644, true)
 }
 
@@ -146,10 +147,23 @@ func ReadIdentity(fsys vfs.FS, dirs []string) (Identity, error) {
 	if fsys == nil {
 		fsys = vfs.OS
 	}
+	return readIdentity(dirs, func(dir string) (metaProperties, error) { return readMeta(fsys, dir) })
+}
+
+// ResolveIdentity is ReadIdentity for a broker whose broker.id is configured, or -1. It
+// reads a corrupt file as Open will rewrite it.
+func ResolveIdentity(fsys vfs.FS, dirs []string, brokerID int32) (Identity, error) {
+	return readIdentity(dirs, func(dir string) (metaProperties, error) {
+		m, _, err := readCorrectedMeta(fsys, dir, brokerID)
+		return m, err
+	})
+}
+
+func readIdentity(dirs []string, read func(dir string) (metaProperties, error)) (Identity, error) {
 	id := Identity{BrokerID: -1}
 	var idFrom, clusterFrom string
 	for _, dir := range dirs {
-		m, err := readMeta(fsys, dir)
+		m, err := read(dir)
 		if errors.Is(err, ErrMeta) {
 			return Identity{BrokerID: -1}, err
 		}

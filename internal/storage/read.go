@@ -78,7 +78,7 @@ func (l *Log) Read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, 
 	if err == nil || errors.Is(err, ErrOffsetOutOfRange) {
 		return s, err
 	}
-	if l.inspectAfter(err) {
+	if l.inspectAfter(err, offset) {
 		s, err = l.readCurrent(offset, maxBytes, upTo, minOne)
 	}
 	if err != nil && !errors.Is(err, ErrDamaged) { // which was logged when it was found

@@ -30,7 +30,7 @@ const maxOffset = 1 << 62
 func (m *Manager) recoverAll() {
 	var todo []*Log
 	for _, l := range m.mu.logs {
-		if !l.found.clean || !l.found.known {
+		if !l.found.clean || !l.found.known || l.found.startDoubt != startTrusted {
 			todo = append(todo, l)
 		}
 	}
@@ -385,7 +385,7 @@ func copyTail(d *logDir, s *segment, from, to int64, name string) (bool, error) 
 	var unwritten error
 	for at := from; at < to && unwritten == nil; {
 		b := (*buf)[:min(int64(len(*buf)), to-at)]
-		if _, err := ref.file.ReadAt(b, at); err != nil {
+		if _, err := s.knownSectors(ref.file).ReadAt(b, at); err != nil {
 			return false, errors.Join(err, out.Close())
 		}
 		for _, c := range b {

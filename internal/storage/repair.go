@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"slices"
+	"syscall"
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
@@ -22,9 +23,9 @@ type Peer interface {
 	// Fetch returns batches below the peer's high watermark, from the one that holds
 	// the offset. The last may be incomplete.
 	Fetch(offset int64) ([]byte, error)
-	// Expired returns the peer's wire.Compaction.Expired, or math.MaxInt64 if it does
-	// not report that.
-	Expired() (int64, error)
+	// Compaction returns what the peer's cleaner has removed. Expired is math.MaxInt64 if
+	// the peer does not report that.
+	Compaction() (wire.Compaction, error)
 	String() string
 }
 
@@ -51,9 +52,14 @@ func (m *Manager) Repair(l *Log, peers []Peer) error {
 		return err
 	}
 	defer release()
+	l.retryUnreadable()
+	l.verifyAllEpochs() // the copied batches are compared with them
 	var first error
 	for _, d := range l.Damage() {
-		first = cmp.Or(first, l.repair(d, peers))
+		err := l.repair(d, peers)
+		if first = cmp.Or(first, err); errors.Is(err, syscall.EIO) { // more sectors have failed
+			l.inspectAfter(err, d.First)
+		}
 	}
 	if !l.Damaged() {
 		m.cleaner.forget(l) // it may have failed on the damage
@@ -93,12 +99,17 @@ type rewrite struct {
 	accepted []extent
 	peers    []Peer
 	sparse   bool // compaction explains gaps between batches
+	// compaction is what the peers and this log have in common, if they have expired
+	// tombstones after the hole. noTransactions then rejects their transactional batches.
+	compaction     wire.Compaction
+	noTransactions bool
 	// verify, if set, runs after the copy and before the swap.
 	verify func() error
 
 	file         vfs.File
 	size         int64
-	copied, lost int64 // bytes and offsets
+	copied, lost int64    // bytes and offsets
+	skipped      []extent // the lost offsets
 }
 
 // planRewrite plans to rewrite the inactive segments that overlap [from, to].
@@ -144,79 +155,30 @@ func (l *Log) repair(d Damage, peers []Peer) error {
 	return nil // repaired along with an earlier range
 }
 
-// runCompacted repairs a hole in a compacted log. Replicas compact independently: if
-// either has removed a tombstone or marker at or after the hole, a mix of their records
-// could revive a key or a transaction. Then everything up to there comes from one peer.
-func (r *rewrite) runCompacted() error {
-	l, own := r.log, r.log.storedCompaction().Expired
-	var failures []error
-	var mixable []Peer
-	expired := map[Peer]int64{}
-	for _, p := range r.peers {
-		e, err := p.Expired()
-		if err != nil {
-			failures = append(failures, fmt.Errorf("%w: %s: %w", ErrNoIntactCopy, p, err))
-		} else if max(e, own) <= r.hole.first {
-			mixable = append(mixable, p)
-		} else {
-			expired[p] = e
-		}
-	}
-	for _, p := range r.peers {
-		if e, ok := expired[p]; ok && len(mixable) == 0 {
-			err := l.copyPrefix(p, e, max(own, r.hole.end))
-			if err == nil {
-				return nil
-			}
-			failures = append(failures, err)
-		}
-	}
-	r.peers = mixable
-	r.verify = func() error {
-		for _, p := range mixable {
-			if e, err := p.Expired(); r.copied > 0 && (err != nil || e > r.hole.first) {
-				return cmp.Or(err, errAborted)
-			}
-		}
-		return nil
-	}
-	err := r.run()
-	if errors.Is(err, ErrNoIntactCopy) && len(failures) > 0 {
-		return failures[0]
-	}
-	return err
-}
-
-// copyPrefix replaces the log with the peer's, up to at least end and to where the peer
-// has removed tombstones. The old segments stay until the copy is durable.
-func (l *Log) copyPrefix(p Peer, expired, end int64) error {
-	first := (*l.segments.Load())[0].base
-	r, err := l.planRewrite(first, max(end, min(expired, l.hw.Load()))-1)
-	if err != nil {
-		return err
-	}
-	r.hole, r.peers, r.accepted = extent{0, math.MaxInt64, first, r.end}, []Peer{p}, nil
-	r.verify = func() error {
-		if now, err := p.Expired(); err != nil || now != expired {
-			return cmp.Or(err, errAborted)
-		}
-		return l.updateCompaction(func(c *wire.Compaction) { c.Expired = max(c.Expired, min(expired, r.end)) })
-	}
-	return r.run()
-}
-
 func (r *rewrite) run() error {
-	l, d := r.log, r.log.dir()
-	from := max(r.hole.first, l.start.Load()) // never restore what DeleteRecords removed
-	// The first fetch precedes the copy, so that a hopeless attempt costs no disk I/O.
-	set, next, err := r.fetch(from)
+	err := r.copy()
+	if err == nil {
+		err = r.commit()
+	}
+	if err != nil {
+		return errors.Join(err, r.log.dropCleaned())
+	}
+	r.report()
+	return nil
+}
+
+// copy writes the new segment under a temporary name.
+func (r *rewrite) copy() (err error) {
+	// The first fetch precedes the copy, so that a hopeless attempt writes nothing.
+	set, next, err := r.fetch(max(r.hole.first, r.log.start.Load())) // never restore what DeleteRecords removed
 	if err != nil {
 		return err
 	}
+	d := r.log.dir()
 	if r.file, err = d.fs.OpenFile(r.tempName(logSuffix), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644); err != nil {
 		return err
 	}
-	defer r.file.Close()
+	defer func() { err = errors.Join(err, r.file.Close()) }()
 	err = r.keep(0, r.hole.pos)
 	for err == nil {
 		r.copied += int64(len(set))
@@ -229,21 +191,23 @@ func (r *rewrite) run() error {
 		err = r.keep(r.hole.limit, math.MaxInt64)
 	}
 	if err == nil {
-		err = r.commit()
+		err = d.syncFile(r.file) // through another descriptor, a write error could go unreported
 	}
-	if err != nil {
-		return errors.Join(err, l.dropCleaned())
-	}
+	return err
+}
+
+// report counts and logs a completed rewrite.
+func (r *rewrite) report() {
+	l, d := r.log, r.log.dir()
 	d.damage.repaired.Add(1)
 	d.damage.repairedBytes.Add(r.copied)
 	d.damage.lostOffsets.Add(r.lost)
-	attrs := []any{"partition", l.tp.String(), "file", r.group[0].path(), "first_offset", from, "end_offset", r.hole.end, "copied_bytes", r.copied}
+	attrs := []any{"partition", l.tp.String(), "file", r.group[0].path(), "first_offset", max(r.hole.first, l.start.Load()), "end_offset", r.hole.end, "copied_bytes", r.copied}
 	if r.lost > 0 {
 		d.log.Error("dropped missing or corrupt records after their loss was accepted", append(attrs, "lost_offsets", r.lost)...)
 	} else {
 		d.events.Info("repaired segment", attrs...)
 	}
-	return nil
 }
 
 func (r *rewrite) tempName(suffix string) string { return r.group[0].name(suffix) + cleanedSuffix }
@@ -276,7 +240,7 @@ func (r *rewrite) keep(from, to int64) error {
 	defer ref.release()
 	buf := scanBuffers.Get().(*[]byte)
 	defer scanBuffers.Put(buf)
-	_, err = io.CopyBuffer(r, io.NewSectionReader(ref.file, from, to-from), *buf)
+	_, err = io.CopyBuffer(r, io.NewSectionReader(s.knownSectors(ref.file), from, to-from), *buf)
 	return err
 }
 
@@ -298,7 +262,7 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 	for _, a := range r.accepted {
 		if a.first <= offset && offset < a.end {
 			next = min(a.end, r.hole.end)
-			r.lost += next - offset
+			r.lost, r.skipped = r.lost+next-offset, append(r.skipped, extent{first: offset, end: next})
 			return nil, next, nil
 		}
 	}
@@ -324,6 +288,8 @@ func (r *rewrite) usable(set []byte, offset int64) (prefix []byte, next int64, e
 			return set[:n], next, errors.New("its batches have other offsets")
 		case b.LastOffset()-r.group[0].base > math.MaxInt32:
 			return set[:n], next, errors.New("the offsets do not fit in one segment")
+		case r.noTransactions && b.Transactional():
+			return set[:n], next, errors.New("it has transactions, and is compacted up to another offset")
 		case epoch >= 0 && b.LeaderEpoch() != epoch:
 			return set[:n], next, fmt.Errorf("it has leader epoch %d, expected %d", b.LeaderEpoch(), epoch)
 		}

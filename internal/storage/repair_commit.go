@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"math"
+	"os"
 	"slices"
 
 	"barnabas/internal/protocol/record"
@@ -16,6 +17,12 @@ import (
 // commit indexes the new segment, makes it durable and swaps it in.
 func (r *rewrite) commit() error {
 	l, d := r.log, r.log.dir()
+	file, err := d.fs.OpenFile(r.tempName(logSuffix), os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	r.file = file
 	p, aborted, err := r.transactionsBefore()
 	if err != nil {
 		return err
@@ -41,8 +48,11 @@ func (r *rewrite) commit() error {
 		}
 	}
 	if r.sparse && r.copied > 0 { // the peer may have compacted less
-		l.cleaned.Store(min(l.cleaned.Load(), r.hole.first))
-		err := l.updateCompaction(func(c *wire.Compaction) { c.Cleaned = min(c.Cleaned, r.hole.first) })
+		cleaned := max(r.hole.first, r.compaction.Cleaned)
+		l.cleaned.Store(min(l.cleaned.Load(), cleaned))
+		err := l.updateCompaction(func(c *wire.Compaction) {
+			c.Expired, c.Cleaned = max(c.Expired, r.compaction.Expired), min(c.Cleaned, cleaned)
+		})
 		if err := errors.Join(err, d.saveCleaned(true)); err != nil {
 			return err
 		}
@@ -91,24 +101,11 @@ func (r *rewrite) index(p *producerstate.State, aborted []txnindex.Entry) (*segm
 	ix := newIndexer(int(l.config.Load().IndexIntervalBytes))
 	v := verifier{file: r.file, size: r.size, base: base, end: r.end, epochs: &l.epochs, each: func(h record.Batch, at extent) error {
 		ix.add(base, h, at.pos, at.limit-at.pos)
-		if !h.HasProducerID() {
-			return nil
-		}
-		var m producerstate.Marker
-		if h.Control() {
-			b := make([]byte, at.limit-at.pos)
-			_, err := r.file.ReadAt(b, at.pos)
-			if err != nil {
-				return err
-			}
-			if m, err = producerstate.ReadMarker(b); err != nil {
-				return nil // emptied by compaction
-			}
-		}
-		if done, ok := p.Apply(h, m); ok && done.Aborted {
+		done, err := r.apply(p, h, at)
+		if done.Aborted {
 			aborted = append(aborted, done.Txn)
 		}
-		return nil
+		return err
 	}}
 	if err := v.run(0, r.size); err != nil {
 		return nil, err
@@ -129,13 +126,32 @@ func (r *rewrite) index(p *producerstate.State, aborted []txnindex.Entry) (*segm
 		if r.damage == nil || len(holes) >= len(r.damage.holes) {
 			return nil, errors.New("the rewritten segment failed verification")
 		}
-		s.damage.Store(&segmentDamage{v.intact, holes})
+		s.damage.Store(&segmentDamage{intact: v.intact, holes: holes})
 	}
 	err := errors.Join(l.dir().writeSynced(r.tempName(indexSuffix), ix.offsets), l.dir().writeSynced(r.tempName(timeIndexSuffix), ix.times))
 	if err == nil && len(aborted) > 0 {
 		err = l.dir().writeSynced(r.tempName(txnIndexSuffix), txnindex.Append(nil, aborted))
 	}
 	return s, err
+}
+
+// apply applies a batch of the new file to p, and returns the transaction that it ends.
+func (r *rewrite) apply(p *producerstate.State, h record.Batch, at extent) (done producerstate.Ended, err error) {
+	if !h.HasProducerID() {
+		return done, nil
+	}
+	var m producerstate.Marker
+	if h.Control() {
+		b := make([]byte, at.limit-at.pos)
+		if _, err := r.file.ReadAt(b, at.pos); err != nil {
+			return done, err
+		}
+		if m, err = producerstate.ReadMarker(b); err != nil {
+			return done, nil // emptied by compaction
+		}
+	}
+	done, _ = p.Apply(h, m)
+	return done, nil
 }
 
 // with returns the entries of the index and those of more whose marker it lacks.
@@ -152,14 +168,14 @@ func (r *rewrite) install(made *segment, p *producerstate.State) error {
 	l := r.log
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	segs, at, err := r.current()
+	before, at, err := r.current()
 	if err != nil {
 		return err
 	}
-	if err := l.allowGapsBelow(segs[at+len(r.group)].base); err != nil {
+	if err := l.allowGapsBelow(before[at+len(r.group)].base); err != nil {
 		return err
 	}
-	if err := r.restoreAborts(segs, segs[at+len(r.group):], p); err != nil {
+	if err := r.restoreTransactions(at+len(r.group), p); err != nil {
 		return err
 	}
 	if err := r.setCorruptBytesAside(); err != nil {
@@ -170,17 +186,19 @@ func (r *rewrite) install(made *segment, p *producerstate.State) error {
 		return err
 	}
 	l.mu.Lock()
-	segs = *l.segments.Load()
+	segs := *l.segments.Load()
 	l.publish(slices.Concat(segs[:at], []*segment{made}, segs[at+len(r.group):]))
 	l.mu.Unlock()
 	l.changes.Add(1) // a move or scrub in progress has read the old files
 	return l.saveManifest()
 }
 
-// restoreAborts indexes the later aborts of transactions in the new segment. The cleaner
-// dropped their entries along with their records, which the peer may still have had, or
-// recovery rebuilt the indexes without those records (dropStateOfGap).
-func (r *rewrite) restoreAborts(segs, later []*segment, p *producerstate.State) error {
+// restoreTransactions follows the transactions that are open at the end of the new segment
+// through the segments from index next on. It indexes their aborts: the cleaner dropped the
+// entries along with their records, which the peer may still have had, or recovery rebuilt
+// the indexes without those records (dropStateOfGap). Those that are still open are added
+// to the log's producer state.
+func (r *rewrite) restoreTransactions(next int, p *producerstate.State) error {
 	l, damage := r.log, r.log.Damage()
 	// Across offsets that are still missing, replay may take two transactions for one.
 	exact := func(t txnindex.Entry) bool {
@@ -189,10 +207,21 @@ func (r *rewrite) restoreAborts(segs, later []*segment, p *producerstate.State) 
 			return !repaired && d.First < t.Last && d.End > t.First
 		})
 	}
-	for _, s := range later {
+	blocked := false
+	for ; ; next++ {
+		segs := *l.segments.Load()
 		if first, ok := p.FirstOpen(); !ok || first >= r.end {
-			break
+			return l.flushTxns(segs)
 		}
+		if next == len(segs)-1 && !blocked { // no marker may come between the replay and reopen
+			l.blockAppends()
+			defer l.unblockAppends()
+			blocked, segs = true, *l.segments.Load()
+		}
+		if next == len(segs) {
+			return errors.Join(l.flushTxns(segs), r.reopen(p, func(first int64) bool { return exact(txnindex.Entry{First: first, Last: maxOffset}) }))
+		}
+		s := segs[next]
 		var found []txnindex.Entry
 		err := l.replay(p, []*segment{s}, r.end, func(_ *segment, t txnindex.Entry) {
 			if min(t.First, t.LastStable) < r.end {
@@ -202,11 +231,25 @@ func (r *rewrite) restoreAborts(segs, later []*segment, p *producerstate.State) 
 		if err := cmp.Or(err, l.loadTxnsHeld(segs, s)); err != nil {
 			return err
 		}
-		l.mu.Lock() // an append that replay has seen must add its own entries first
 		s.txns.merge(found, exact)
-		l.mu.Unlock()
 	}
-	return l.flushTxns(later)
+}
+
+// reopen adds the open transactions of the new segment that the log's producer state has
+// missed. p is the state at the log end; appends are blocked.
+func (r *rewrite) reopen(p *producerstate.State, exact func(first int64) bool) error {
+	l, expired := r.log, r.log.storedCompaction().Expired
+	l.mu.Lock()
+	changed := l.mu.producers.Reopen(p, func(first int64) bool { return first < r.end && first >= expired && exact(first) })
+	if changed {
+		l.mu.snapshots = nil
+		l.unstable.Store(l.mu.producers.FirstUnstable(l.hw.Load()))
+	}
+	l.mu.Unlock()
+	if !changed {
+		return nil
+	}
+	return errors.Join(l.removeSnapshots(func(offset int64) bool { return offset > r.hole.first }), l.dir().syncDir(l.path()))
 }
 
 // setCorruptBytesAside keeps the bytes that the rewrite drops, as recovery does.

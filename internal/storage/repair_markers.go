@@ -2,6 +2,8 @@ package storage
 
 import (
 	"encoding/binary"
+	"maps"
+	"path/filepath"
 	"slices"
 
 	"barnabas/internal/protocol/record"
@@ -15,14 +17,125 @@ type insertion struct {
 	batch record.Batch
 }
 
-// replaceLostMarkers writes an abort marker for each entry of aborted whose marker an
-// accepted loss has dropped (invariant 22). Without it, consumers would also discard the
-// producer's next transaction. p is the producer state at the start of the segment.
+// lostMarker is a transaction marker that an accepted loss has dropped.
+type lostMarker struct {
+	producer, offset int64
+	kind             uint16
+}
+
+// replaceLostMarkers ends the transactions whose markers an accepted loss has dropped
+// (invariant 22). Otherwise they would share the outcome of their producer's next one.
+// p is the producer state at the start of the segment, and aborted its transaction index.
 func (r *rewrite) replaceLostMarkers(p *producerstate.State, aborted []txnindex.Entry) error {
 	if r.lost == 0 {
 		return nil
 	}
-	pending := slices.DeleteFunc(slices.Clone(aborted), func(t txnindex.Entry) bool { return t.Last < r.hole.first || t.Last >= r.hole.end })
+	var listed []lostMarker
+	for _, t := range aborted {
+		if t.Last >= r.hole.first && t.Last < r.hole.end {
+			listed = append(listed, lostMarker{t.ProducerID, t.Last, producerstate.Abort})
+		}
+	}
+	err := r.insertMarkers(p, listed)
+	for _, lost := range r.skipped {
+		var unlisted []lostMarker
+		if err == nil {
+			unlisted, err = r.unlistedMarkers(p, lost)
+		}
+		if err == nil {
+			err = r.insertMarkers(p, unlisted)
+		}
+	}
+	return err
+}
+
+// unlistedMarkers returns markers for the transactions that ended in a lost range and are
+// not in the transaction index. They were committed, unless the index was lost too: then
+// they are aborted, because aborted records must never be read.
+func (r *rewrite) unlistedMarkers(start *producerstate.State, lost extent) (markers []lostMarker, err error) {
+	p, err := producerstate.Decode(start.Encode())
+	if err != nil {
+		return nil, err
+	}
+	var open map[int64]int64 // after the range
+	taken, continued := map[int64]bool{}, map[int64]bool{}
+	v := verifier{file: r.file, size: r.size, base: r.group[0].base, end: r.end, epochs: &r.log.epochs, each: func(h record.Batch, at extent) error {
+		if at.first < lost.end {
+			if at.first >= lost.first {
+				taken[at.first] = true
+			}
+			_, err := r.apply(p, h, at)
+			return err
+		}
+		if open == nil {
+			open = p.OpenTransactions()
+		}
+		if id := h.ProducerID(); h.Control() && !continued[id] {
+			delete(open, id) // this is its marker
+		} else if h.HasProducerID() {
+			continued[id] = true
+		}
+		return nil
+	}}
+	if err := v.run(0, r.size); err != nil {
+		return nil, err
+	}
+	if open == nil {
+		open = p.OpenTransactions()
+	}
+	if err := r.dropOutlasting(open); err != nil {
+		return nil, err
+	}
+	kind := uint16(producerstate.Commit)
+	if r.group[0].txns.wasLost() {
+		kind = producerstate.Abort
+	}
+	offset := lost.end - 1
+	for _, id := range slices.Sorted(maps.Keys(open)) { // every replica picks the same offsets
+		for taken[offset] {
+			offset--
+		}
+		if offset >= lost.first {
+			markers, taken[offset] = slices.Insert(markers, 0, lostMarker{id, offset, kind}), true
+		}
+	}
+	return markers, nil
+}
+
+// dropOutlasting removes from open the transactions that are known to have ended later:
+// an index lists them, or they are open at the end of the segment or of the log.
+func (r *rewrite) dropOutlasting(open map[int64]int64) error {
+	l := r.log
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	segs, at, err := r.current()
+	if err != nil || len(open) == 0 {
+		return err
+	}
+	l.mu.Lock()
+	later := []map[int64]int64{l.mu.producers.OpenTransactions()}
+	l.mu.Unlock()
+	if p, err := l.readSnapshot(filepath.Join(l.path(), offsetName(r.end, snapshotSuffix))); err == nil {
+		later = append(later, p.OpenTransactions())
+	}
+	for _, s := range segs[at:] {
+		if err := l.loadTxnsHeld(segs, s); err != nil {
+			return err
+		}
+		for _, t := range s.txns.with(nil) {
+			if first, ok := open[t.ProducerID]; ok && t.First <= first && first < t.Last {
+				delete(open, t.ProducerID)
+			}
+		}
+	}
+	maps.DeleteFunc(open, func(id, first int64) bool {
+		return slices.ContainsFunc(later, func(then map[int64]int64) bool { was, ok := then[id]; return ok && was == first })
+	})
+	return nil
+}
+
+// insertMarkers adds markers, sorted by offset, unless the new segment has their offsets.
+func (r *rewrite) insertMarkers(p *producerstate.State, pending []lostMarker) error {
 	if len(pending) == 0 {
 		return nil
 	}
@@ -34,9 +147,9 @@ func (r *rewrite) replaceLostMarkers(p *producerstate.State, aborted []txnindex.
 	pos, timestamp := int64(0), int64(record.NoTimestamp) // of the preceding batch's end
 	// advance passes the entries below end. Those below first have no batch.
 	advance := func(first, end int64) error {
-		for ; len(pending) > 0 && pending[0].Last < end; pending = pending[1:] {
-			if t := pending[0]; t.Last < first {
-				b, err := abortMarker(t, producerEpochs[t.ProducerID], r.log.epochs.forOffset(t.Last), timestamp)
+		for ; len(pending) > 0 && pending[0].offset < end; pending = pending[1:] {
+			if t := pending[0]; t.offset < first {
+				b, err := t.build(producerEpochs[t.producer], r.log.epochs.forOffset(t.offset), timestamp)
 				if err != nil {
 					return err
 				}
@@ -62,14 +175,13 @@ func (r *rewrite) replaceLostMarkers(p *producerstate.State, aborted []txnindex.
 	return r.insert(markers)
 }
 
-// abortMarker builds the marker of an aborted transaction. Its coordinator epoch is 0,
-// which fences no coordinator.
-func abortMarker(t txnindex.Entry, producerEpoch int16, leaderEpoch int32, timestamp int64) (record.Batch, error) {
+// build returns the marker's batch. Its coordinator epoch is 0, which fences no coordinator.
+func (t lostMarker) build(producerEpoch int16, leaderEpoch int32, timestamp int64) (record.Batch, error) {
 	b := record.NewBuilder(record.BatchOptions{
-		BaseOffset: t.Last, LeaderEpoch: leaderEpoch, Transactional: true, Control: true,
-		Producer: &record.Producer{ID: t.ProducerID, Epoch: producerEpoch, Sequence: record.NoSequence},
+		BaseOffset: t.offset, LeaderEpoch: leaderEpoch, Transactional: true, Control: true,
+		Producer: &record.Producer{ID: t.producer, Epoch: producerEpoch, Sequence: record.NoSequence},
 	})
-	b.Append(timestamp, binary.BigEndian.AppendUint16([]byte{0, 0}, producerstate.Abort), make([]byte, 6))
+	b.Append(timestamp, binary.BigEndian.AppendUint16([]byte{0, 0}, t.kind), make([]byte, 6))
 	return b.Build()
 }
 

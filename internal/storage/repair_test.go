@@ -15,6 +15,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -62,11 +63,11 @@ func (r *testReplica) Fetch(offset int64) ([]byte, error) {
 	return b, err
 }
 
-func (r *testReplica) Expired() (int64, error) {
+func (r *testReplica) Compaction() (wire.Compaction, error) {
 	if r.unknown {
-		return math.MaxInt64, nil
+		return wire.Compaction{Expired: math.MaxInt64}, nil
 	}
-	return r.l.Compaction().Expired, nil
+	return r.l.Compaction(), nil
 }
 
 // restart changes the files while the log is closed.

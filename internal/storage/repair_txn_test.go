@@ -160,3 +160,62 @@ func TestAnAcceptedLossOfAbortMarkersHidesNoLaterCommit(t *testing.T) {
 		r.wantDamage("")
 	}
 }
+
+func TestRepairReopensATransactionThatBeganInAGap(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		peer := newTestReplica(t)
+		keyed(t, peer.l, record.BatchOptions{}, 1, "a", "v")
+		roll(t, peer.l)
+		peer.produceTxn(1, 0, "only in the gap")
+		peer.produceTxn(2, 0, "begun in the gap")
+		roll(t, peer.l)
+		peer.produceTxn(2, 1, "continued")
+		keyed(t, peer.l, record.BatchOptions{}, 1, "b", "v")
+		peer.l.SetHighWatermark(5)
+		r := peer.killedWithout(1)
+		must(t, r.l.checkpoint()) // with a snapshot that lacks the transactions
+		must(t, r.repairFrom(peer))
+		if restart {
+			mem := r.fs.CrashClone(vfs.KillProcess, nil)
+			r = r.reopenedOn(mem, mem)
+		}
+		r.wantCommitted("map[a:0 v]")
+		mark(t, r.l, 1, false)
+		r.wantCommitted("map[a:0 v]")
+		mark(t, r.l, 2, false)
+		r.wantCommitted("map[a:0 v b:4 v]")
+	}
+}
+
+func TestAnAcceptedLossEndsTheTransactionsWhoseMarkersItDrops(t *testing.T) {
+	for _, commit := range []bool{false, true} {
+		r := newTestReplica(t)
+		r.produceTxn(1, 0, "first")
+		r.produceTxn(2, 0, "outlasts")
+		roll(t, r.l)
+		mark(t, r.l, 1, commit)
+		keyed(t, r.l, record.BatchOptions{}, 1, "lost", "v")
+		roll(t, r.l)
+		mark(t, r.l, 2, true)
+		r.produceTxn(1, 1, "second")
+		mark(t, r.l, 1, !commit)
+		r.removeSegments(2) // with its transaction index
+		r.l.AcceptLoss(2, 4)
+		must(t, r.repairFrom())
+		r.l.SetHighWatermark(7)
+		follower := newTestReplica(t) // which knows only the batches
+		for follower.l.EndOffset() < 7 {
+			s, err := r.l.Read(follower.l.EndOffset(), 1<<20, 7, true)
+			must(t, err)
+			set := make([]byte, s.Len)
+			_, err = s.ReadAt(set, 0)
+			s.Release()
+			must(t, err)
+			_, err = follower.l.AppendFollower(set)
+			must(t, err)
+		}
+		want := map[bool]string{false: "map[outlasts:1 v second:5 v]", true: "map[first:0 v outlasts:1 v]"}[commit]
+		r.wantCommitted(want)
+		follower.wantCommitted(want)
+	}
+}

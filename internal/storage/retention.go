@@ -216,7 +216,7 @@ func (l *Log) expired(c *config.Topic, now int64, segs []*segment, logEnd int64)
 		big := spare >= 0 && spare >= s.size.Load()
 		old := false
 		if !below && !big && c.Delete && c.RetentionMs >= 0 {
-			largest, err := s.largest(l.dir().fs)
+			largest, err := l.verifiedLargest(s)
 			if err != nil {
 				return nil, err
 			}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"barnabas/internal/protocol/wire"
@@ -156,6 +157,10 @@ func (s *scrubber) scrubLog(l *Log) error {
 		if errors.Is(err, errScrubStopped) {
 			return err
 		}
+		if errors.Is(err, syscall.EIO) {
+			s.report(l, err)
+			intact, err = false, nil
+		}
 		if err == nil && !intact {
 			err = s.m.recheck(l, f, changes)
 		}
@@ -240,7 +245,7 @@ func (s *scrubber) verify(l *Log, f scrubTarget) (intact bool, err error) {
 		v.epochs = &l.epochs
 	}
 	err = v.run(0, f.size)
-	return v.covers(0, f.size), err
+	return v.covers(0, f.size) && (f.segment == nil || !f.segment.lacksIndexFile(s.d.fs)), err
 }
 
 type pacedReader struct {

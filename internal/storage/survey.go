@@ -79,7 +79,7 @@ func (s Survey) Loss(m *Manager, tp wire.TopicPartition, topicID wire.UUID) Loss
 		}
 		return Loss{Certain: true, Reason: "the log is missing"}
 	}
-	if id := l.TopicID(); !id.IsZero() && !topicID.IsZero() && id != topicID {
+	if id := l.CorrectedTopicID(topicID); !id.IsZero() && !topicID.IsZero() && id != topicID {
 		return Loss{Certain: true, Reason: "the log belongs to an earlier topic of the same name"}
 	}
 	if l.state.Load() == broken || !l.dir().online() {

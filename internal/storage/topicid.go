@@ -1,5 +1,21 @@
 package storage
 
+import "barnabas/internal/protocol/wire"
+
+// CorrectedTopicID is TopicID for a caller that knows the topic's id. It first rewrites
+// a partition.metadata that holds a corrupt copy of that id.
+func (l *Log) CorrectedTopicID(want wire.UUID) wire.UUID {
+	has := l.TopicID()
+	if has == want || has.IsZero() || !oneCharacterApart(has.String(), want.String()) {
+		return has
+	}
+	l.dir().log.Warn("corrupt partition.metadata; rewriting it", "partition", l.tp.String(), "found", has.String(), "topic_id", want.String())
+	if err := l.writeTopicID(want); err != nil {
+		l.dir().fail(err)
+	}
+	return l.TopicID()
+}
+
 // readyToAppend loads the log and, as Kafka does, fsyncs a new topic id before the
 // first record. Records that survived power loss without their id would be
 // adopted by a later topic of the same name.

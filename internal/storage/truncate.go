@@ -134,6 +134,11 @@ func (l *Log) truncateHeld(segs []*segment, offset int64) error {
 	}
 	active.active.Store(true)
 	l.epochs.truncateFromEnd(whole)
+	// Truncated records may be durable even above the flushed offset. After a power loss they
+	// must not reappear, beside the indexes and the log start offset of their successors.
+	if _, err := l.syncHeld(nil); err != nil {
+		return err
+	}
 	return l.reloadProducers(segs, whole)
 }
 

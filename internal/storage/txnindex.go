@@ -22,6 +22,10 @@ type txnIndex struct {
 		loaded bool
 		all    []txnindex.Entry
 		saved  int // entries in the file; -1 if it must be rewritten
+
+		listed txnSum // in txnSumsFile
+		sum    txnSum // of a prefix of the saved entries
+		lost   bool   // see wasLost
 	}
 }
 
@@ -30,7 +34,7 @@ func (x *txnIndex) path() string { return x.at.name(txnIndexSuffix) }
 // load reads the file once. It returns txnindex.ErrMalformed if it is corrupt; see Log.loadTxns.
 func (x *txnIndex) load(fsys vfs.FS) error {
 	x.mu.Lock()
-	loaded := x.mu.loaded
+	loaded, listed := x.mu.loaded, x.mu.listed
 	x.mu.Unlock()
 	if loaded {
 		return nil
@@ -46,6 +50,9 @@ func (x *txnIndex) load(fsys vfs.FS) error {
 		return err
 	}
 	all, err := txnindex.Parse(data)
+	if err == nil && !listed.matches(data) {
+		err = fmt.Errorf("%w: it is missing or fails its checksum", txnindex.ErrMalformed)
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", x.path(), err)
 	}
@@ -61,7 +68,7 @@ func (x *txnIndex) load(fsys vfs.FS) error {
 func (x *txnIndex) replace(all []txnindex.Entry) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.mu.loaded, x.mu.all, x.mu.saved = true, all, -1
+	x.mu.loaded, x.mu.all, x.mu.saved, x.mu.lost = true, all, -1, true
 }
 
 // reset empties the index of a segment that has no index file.
@@ -162,6 +169,8 @@ func (x *txnIndex) flush(d *logDir) (made bool, err error) {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.mu.saved = len(all)
+	if x.mu.saved = len(all); saved < 0 {
+		x.mu.sum = txnSum{}
+	}
 	return saved <= 0, nil
 }

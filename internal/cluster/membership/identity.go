@@ -19,7 +19,7 @@ import (
 // meta.properties and ZooKeeper, which must agree.
 func (m *Member) Identify(ctx context.Context) (id storage.Identity, err error) {
 	c := m.o.Config
-	if id, err = storage.ReadIdentity(m.o.FS, c.LogDirs()); err != nil {
+	if id, err = storage.ResolveIdentity(m.o.FS, c.LogDirs(), c.ID()); err != nil {
 		return id, err
 	}
 	if id.ClusterID, err = m.clusterID(ctx, id.ClusterID); err != nil {

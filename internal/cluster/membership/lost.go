@@ -1,11 +1,14 @@
 package membership
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -15,8 +18,23 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// lostLogsFile has one line, "TOPIC PARTITION", for each entry of LostLogs.
+// lostLogsFile has one line, "TOPIC PARTITION crc32:CHECKSUM", for each entry of LostLogs.
+// Operators may remove lines. Either the name or its checksum, which older releases omit,
+// identifies the partition, so no single corruption drops an entry.
 const lostLogsFile = ".barnabas_lost_logs"
+
+var lostChecksums = regexp.MustCompile(`crc32:[0-9a-f]{8}`)
+
+func lostChecksum(tp wire.TopicPartition) string {
+	return fmt.Sprintf("crc32:%08x", crc32.ChecksumIEEE([]byte(tp.String())))
+}
+
+// savedLostLogs holds the names and checksums in the previous run's files.
+type savedLostLogs map[string]bool
+
+func (s savedLostLogs) has(tp wire.TopicPartition) bool {
+	return len(s) > 0 && (s[tp.String()] || s[lostChecksum(tp)])
+}
 
 // LostLogs is the set of partitions whose log is missing or shorter than it was,
 // although this broker is the last member of the ISR. A Kafka controller ignores
@@ -71,9 +89,9 @@ func (l *LostLogs) list() (list []wire.TopicPartition) {
 }
 
 // open returns the set that the previous run saved.
-func (l *LostLogs) open(fsys vfs.FS, dirs []string) (map[wire.TopicPartition]bool, error) {
+func (l *LostLogs) open(fsys vfs.FS, dirs []string) (savedLostLogs, error) {
 	l.fs, l.dirs = fsys, dirs
-	previous := map[wire.TopicPartition]bool{}
+	previous := savedLostLogs{}
 	for _, dir := range dirs {
 		path := filepath.Join(dir, lostLogsFile)
 		data, err := vfs.ReadFile(fsys, path, 64<<20)
@@ -85,11 +103,15 @@ func (l *LostLogs) open(fsys vfs.FS, dirs []string) (map[wire.TopicPartition]boo
 			if strings.TrimSpace(line) == "" {
 				continue
 			}
+			for _, checksum := range lostChecksums.FindAllString(line, -1) {
+				previous[checksum] = true
+			}
 			var tp wire.TopicPartition
-			if _, err := fmt.Sscanf(line, "%s %d", &tp.Topic, &tp.Partition); err != nil {
+			if _, err := fmt.Sscanf(line, "%s %d", &tp.Topic, &tp.Partition); err == nil {
+				previous[tp.String()] = true
+			} else if !bytes.Contains(data, []byte("crc32:")) {
 				return nil, fmt.Errorf("%s: expected a topic and a partition number, found %.80q: correct or remove the line", path, line)
 			}
-			previous[tp] = true
 		}
 	}
 	return previous, nil
@@ -99,7 +121,7 @@ func (l *LostLogs) open(fsys vfs.FS, dirs []string) (map[wire.TopicPartition]boo
 func (l *LostLogs) save() error {
 	var lines []string
 	for _, tp := range l.list() {
-		lines = append(lines, fmt.Sprintf("%s %d\n", tp.Topic, tp.Partition))
+		lines = append(lines, fmt.Sprintf("%s %d %s\n", tp.Topic, tp.Partition, lostChecksum(tp)))
 	}
 	slices.Sort(lines)
 	text := strings.Join(lines, "")

@@ -113,7 +113,7 @@ func mismatchedLogs(t *kmsg.LeaderAndISRRequestTopicState, logs *storage.Manager
 	}
 	for i := range t.PartitionStates {
 		tp := wire.TopicPartition{Topic: t.Topic, Partition: t.PartitionStates[i].Partition}
-		if log, ok := logs.Log(tp); ok && !log.TopicID().IsZero() && log.TopicID() != id {
+		if log, ok := logs.Log(tp); ok && !log.TopicID().IsZero() && log.CorrectedTopicID(id) != id {
 			list = append(list, tp)
 		}
 	}

@@ -95,7 +95,7 @@ func (m *Member) Join(ctx context.Context, logs *storage.Manager) error {
 // rejoin is the state of one call of Join.
 type rejoin struct {
 	*Member
-	lostBefore map[wire.TopicPartition]bool // according to the previous run
+	lostBefore savedLostLogs // according to the previous run
 
 	controllerSeen time.Duration // how far into the wait /controller last existed
 }
@@ -264,7 +264,7 @@ func (r *rejoin) liveBrokers(ctx context.Context) (ids []int32, err error) {
 }
 
 func (r *rejoin) loss(rep assignment) storage.Loss {
-	if r.lostBefore[rep.TopicPartition] {
+	if r.lostBefore.has(rep.TopicPartition) {
 		return storage.Loss{Certain: true, Reason: "the partition is listed in " + lostLogsFile}
 	}
 	loss := r.survey.Loss(r.logs, rep.TopicPartition, rep.topicID)

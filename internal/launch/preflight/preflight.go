@@ -145,7 +145,7 @@ func exists(path ...string) bool {
 func (r *Report) checkIdentity() {
 	c := r.Config
 	var err error
-	r.identity, err = storage.ReadIdentity(vfs.OS, c.LogDirs())
+	r.identity, err = storage.ResolveIdentity(vfs.OS, c.LogDirs(), c.ID())
 	// A migration to KRaft that was rolled back leaves a metadata log in a valid directory.
 	if r.identity.ClusterID == "" {
 		for _, dir := range append(c.LogDirs(), c.String("metadata.log.dir")) {

@@ -6,8 +6,8 @@
 //	topic 0 42              topic, partition, offset
 //	topic 1 17
 //
-// The entries of leader-epoch-checkpoint are "epoch startOffset". The files have no
-// checksum. The package takes no locks.
+// The entries of leader-epoch-checkpoint are "epoch startOffset". The format has no
+// checksum; see checksumEntry for how one is added. The package takes no locks.
 package checkpoint
 
 import (
@@ -110,14 +110,19 @@ type OffsetFile struct {
 	path   string
 	last   []Entry // the file's content, sorted; nil if unknown
 	synced bool    // last is durable
+
+	checksummed bool
+	outdated    bool // the checksum is missing or wrong
+	integrity   Integrity
 }
 
 // NewOffsetFile returns the checkpoint at path, without reading it.
 func NewOffsetFile(fsys vfs.FS, path string) OffsetFile { return OffsetFile{fs: fsys, path: path} }
 
-// Read returns the entries, none if the file is absent. The error for a corrupt file
-// wraps ErrMalformed.
+// Read returns the entries, none if the file is absent. The error for a file that cannot
+// be parsed wraps ErrMalformed. A wrong checksum shows only in Integrity.
 func (c *OffsetFile) Read() (map[wire.TopicPartition]int64, error) {
+	c.integrity = Corrupt
 	ok, err := vfs.Exists(c.fs, c.path)
 	if err != nil || !ok {
 		return map[wire.TopicPartition]int64{}, err
@@ -130,7 +135,8 @@ func (c *OffsetFile) Read() (map[wire.TopicPartition]int64, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", c.path, err)
 	}
-	c.last = SortedEntries(offsets)
+	c.integrity = verify(offsets)
+	c.last, c.outdated = SortedEntries(offsets), c.checksummed && c.integrity != Intact
 	return offsets, nil
 }
 
@@ -144,7 +150,7 @@ func (c *OffsetFile) MayContain(tp wire.TopicPartition) bool {
 // holds reports whether the file has exactly these entries in this order, and is
 // synced if durable is set.
 func (c *OffsetFile) holds(entries iter.Seq[Entry], durable bool) bool {
-	if c.last == nil || durable && !c.synced {
+	if c.last == nil || c.outdated || durable && !c.synced {
 		return false
 	}
 	rest := c.last
@@ -176,11 +182,11 @@ func (c *OffsetFile) Write(entries iter.Seq[Entry], durable bool) error {
 	if c.holds(slices.Values(offsets), durable) {
 		return nil
 	}
-	if err := vfs.WriteFileAtomic(c.fs, c.path, FormatOffsets(offsets), 0o644, durable); err != nil {
+	if err := vfs.WriteFileAtomic(c.fs, c.path, c.format(offsets), 0o644, durable); err != nil {
 		c.last = nil
 		return err
 	}
-	c.last, c.synced = offsets, durable
+	c.last, c.synced, c.outdated = offsets, durable, false
 	return nil
 }
 

@@ -1,0 +1,200 @@
+package storage
+
+import (
+	"bytes"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
+)
+
+// withEachFault shuts the replica down, and opens a copy of its disk without a file and
+// with each step-th of the file's bits flipped.
+func (r *testReplica) withEachFault(name string, step int, check func(after *testReplica, fault string)) {
+	config := r.l.Config()
+	must(r.t, r.m.Close())
+	for bit := -1; bit < 8*len(readFile(r.t, r.fs, name)) && !r.t.Failed(); bit += step {
+		mem, fault := r.fs.CrashClone(vfs.KillProcess, nil), fmt.Sprint("bit ", bit, " of ", name)
+		if bit < 0 {
+			remove(r.t, mem, name)
+		} else {
+			patch(r.t, mem, name, func(b []byte) []byte { b[bit/8] ^= 1 << (bit % 8); return b })
+		}
+		after := &testReplica{t: r.t, fs: mem, c: r.c, m: open(r.t, options(r.t, mem, r.c))}
+		after.l, _ = after.m.Log(tp0)
+		after.l.SetConfig(config)
+		check(after, fault)
+		must(r.t, after.m.Close())
+	}
+}
+
+func TestNoFlippedBitMovesTheLogStartOffset(t *testing.T) {
+	r := filledReplica(t)
+	_, err := r.l.DeleteRecordsTo(13)
+	must(t, err)
+	r.withEachFault("/d/"+logStartFile, 1, func(after *testReplica, fault string) {
+		after.restart(func() {}) // before any use: the wrong value must not get a valid checksum
+		if start, end := after.l.StartOffset(), after.l.EndOffset(); start != 13 || end != 100 {
+			t.Errorf("%s: the log has [%d, %d), want [13, 100)", fault, start, end)
+		}
+	})
+}
+
+func TestALogStartOffsetWithoutAChecksumNeedsTheEpochsToAgree(t *testing.T) {
+	for _, stored := range []int{13, 93, 913} {
+		r := filledReplica(t)
+		_, err := r.l.DeleteRecordsTo(13)
+		must(t, err)
+		r.restart(func() {
+			must(t, vfs.WriteFile(r.fs, "/d/"+logStartFile, fmt.Appendf(nil, "0\n1\nt 0 %d\n", stored), 0o644))
+		})
+		if start := r.l.StartOffset(); start != 13 {
+			t.Errorf("the log starts at %d with a checkpoint of %d, want 13", start, stored)
+		}
+	}
+}
+
+func TestNoFlippedBitMakesTheCleanerSkipRecords(t *testing.T) {
+	r := filledReplica(t)
+	r.l.cleaned.Store(20)
+	must(t, r.m.dirs[0].saveCleaned(true))
+	r.withEachFault("/d/"+cleanerFile, 1, func(after *testReplica, fault string) {
+		if cleaned := after.l.cleaned.Load(); cleaned > 20 {
+			t.Errorf("%s: the log counts as compacted up to %d", fault, cleaned)
+		}
+	})
+}
+
+func TestNoFlippedBitMovesTheEndOfAnOldEpoch(t *testing.T) {
+	r := newTestReplica(t)
+	const epochs = 9
+	for i := range 3 * epochs {
+		_, err := r.l.Append(AppendRequest{Records: plain(t, 2, 0, "v"), LeaderEpoch: int32(i / 3 * 2), LogAppendTime: -1})
+		must(t, err)
+	}
+	r.withEachFault(filepath.Join(part, epochFile), 1, func(after *testReplica, fault string) {
+		must(t, after.l.ready())
+		must(t, after.l.AssignEpoch(100))
+		for i := range epochs {
+			if got, want := after.l.EndOffsetForEpoch(int32(2*i)), (EpochEnd{int32(2 * i), int64(6*i + 6)}); got != want {
+				t.Errorf("%s: the epoch ends at %v, want %v", fault, got, want)
+			}
+		}
+		if latest := after.l.LatestEpoch(); latest != 100 {
+			t.Errorf("%s: the latest epoch is %d", fault, latest)
+		}
+	})
+}
+
+func TestNoFlippedBitInATimeIndexChangesRetention(t *testing.T) {
+	for _, base := range []int64{0, 2} { // inactive and active
+		r := newTestReplica(t, "retention.ms", "1000")
+		now := r.c.Now().UnixMilli()
+		appendPlain(t, r.l, 2, now-1000*base, "v")
+		roll(t, r.l)
+		appendPlain(t, r.l, 2, now, "v")
+		r.l.SetHighWatermark(4)
+		r.withEachFault(filepath.Join(part, offsetName(base, timeIndexSuffix)), 1, func(after *testReplica, fault string) {
+			must(t, after.l.ready())
+			for at, want := range []int64{base, 4} {
+				if must(t, after.l.retain(now+2000*int64(at))); after.l.StartOffset() != want {
+					t.Errorf("%s: the log starts at %d, want %d", fault, after.l.StartOffset(), want)
+				}
+			}
+		})
+	}
+}
+
+func TestNoFaultInATransactionIndexChangesWhatIsCommitted(t *testing.T) {
+	for _, base := range []int64{0, 5} { // inactive and active
+		r := newTestReplica(t)
+		for i := range int32(2) {
+			if i > 0 {
+				roll(t, r.l)
+			}
+			r.produceTxn(1, 2*i, fmt.Sprint("committed ", i))
+			mark(t, r.l, 1, true)
+			r.produceTxn(1, 2*i+1, "aborted")
+			mark(t, r.l, 1, false)
+			keyed(t, r.l, record.BatchOptions{}, 1, "last", "v")
+		}
+		r.withEachFault(filepath.Join(part, offsetName(base, txnIndexSuffix)), 1, func(after *testReplica, _ string) {
+			for range 2 {
+				must(t, after.l.ready())
+				after.wantCommitted("map[committed 0:0 v committed 1:5 v last:9 v]")
+				after.restart(func() {})
+			}
+		})
+	}
+}
+
+func TestNoFlippedBitChangesTheTopicID(t *testing.T) {
+	r, id := filledReplica(t), wire.NewUUID()
+	must(t, r.l.SetTopicID(id))
+	r.withEachFault(filepath.Join(part, partitionFile), 1, func(after *testReplica, fault string) {
+		err := after.l.SetTopicID(id)
+		if after.restart(func() {}); err != nil || after.l.TopicID() != id {
+			t.Errorf("%s: the topic id is %s, want %s: %v", fault, after.l.TopicID(), id, err)
+		}
+		if after.l.SetTopicID(wire.NewUUID()) == nil {
+			t.Error("the log adopted another topic's id")
+		}
+	})
+}
+
+func TestACorruptMetaPropertiesIsRewrittenAndAnEditedOneKept(t *testing.T) {
+	mem, want := vfs.NewMem(), Identity{BrokerID: 1, ClusterID: "k0GXQSJzQhqPxGCRCRwuxg"}
+	o := options(t, mem, newClock())
+	o.ClusterID = want.ClusterID
+	must(t, open(t, o).Close())
+	intact := readFile(t, mem, "/d/"+metaFile)
+	read := func(data []byte, configured int32) (Identity, error) {
+		must(t, vfs.WriteFile(mem, "/d/"+metaFile, data, 0o644))
+		return ResolveIdentity(mem, o.Dirs, configured)
+	}
+	for bit := range 8 * len(intact) {
+		data := bytes.Clone(intact)
+		data[bit/8] ^= 1 << (bit % 8)
+		if got, err := read(data, 1); got != want {
+			t.Fatalf("%q is read as %v, %v", data, got, err)
+		}
+		must(t, open(t, o).Close())
+		if got, err := ReadIdentity(mem, o.Dirs); got != want {
+			t.Errorf("%q is rewritten as %v, %v", data, got, err)
+		}
+	}
+	edited := bytes.Replace(intact, []byte("broker.id=1"), []byte("broker.id=3"), 1)
+	if got, err := read(edited, 3); got.BrokerID != 3 {
+		t.Errorf("an edited broker.id is read as %v, %v", got, err)
+	}
+	if _, err := read(edited, -1); err == nil || !strings.Contains(err.Error(), "was written with 1") {
+		t.Errorf("a changed broker.id that is not configured: %v", err)
+	}
+	if got, err := read(regexp.MustCompile("cluster.id=.*").ReplaceAll(intact, []byte("cluster.id=other")), 1); got.ClusterID != "other" {
+		t.Errorf("an edited cluster.id is read as %v, %v", got, err)
+	}
+}
+
+func TestAnIndexThatIsRemovedWhileInUseIsRebuilt(t *testing.T) {
+	for _, active := range []bool{false, true} {
+		r := newTestReplica(t, "index.interval.bytes", "1")
+		for range 10 {
+			appendPlain(t, r.l, 1, 0, "v")
+		}
+		if !active {
+			roll(t, r.l)
+		}
+		r.restart(func() {})
+		want := contents(t, r.l)
+		remove(t, r.fs, filepath.Join(part, offsetName(0, indexSuffix)))
+		(*r.l.segments.Load())[0].offsets.file.drop()
+		if got := contents(t, r.l); got != want {
+			t.Errorf("the log has %s, want %s", got, want)
+		}
+	}
+}

@@ -1,0 +1,101 @@
+package storage
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
+)
+
+var unmerged = []string{"cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0", "delete.retention.ms", "0", "segment.bytes", "14"}
+
+// tableReplica has five segments that start stride offsets apart. Each keeps one key and
+// deletes one of the segment before. With expire, the tombstones are removed.
+func tableReplica(t *testing.T, stride int64, expire bool) *testReplica {
+	r := newTestReplica(t, "cleanup.policy", "compact")
+	for i := range int64(5) {
+		b := record.NewBuilder(record.BatchOptions{BaseOffset: i * stride})
+		b.Append(1, fmt.Append(nil, "kept ", i), []byte("v"))
+		b.Append(1, fmt.Append(nil, "deleted ", i), []byte("v"))
+		b.Append(1, fmt.Append(nil, "deleted ", i-1), nil)
+		set, err := b.Build()
+		must(t, err)
+		if i > 0 {
+			must(t, r.l.rollTo(i*stride))
+		}
+		_, err = r.l.AppendFollower(set)
+		must(t, err)
+	}
+	roll(t, r.l)
+	r.l.SetHighWatermark(r.l.EndOffset())
+	for i := 0; expire && i < 2; i++ {
+		r.l.SetConfig(topicConfig(t, unmerged...))
+		r.l.cleaned.Store(-1)
+		cleanAll(t, r.m)
+		r.c.advance(time.Second)
+	}
+	if expired := r.l.Compaction().Expired; expire != (expired > 4*stride) {
+		t.Fatalf("tombstones have expired below %d", expired)
+	}
+	return r
+}
+
+func (r *testReplica) wantTable() {
+	r.t.Helper()
+	r.wantDamage("")
+	r.l.SetHighWatermark(r.l.EndOffset())
+	view := committedView(r.t, r.l)
+	maps.DeleteFunc(view, func(_, v string) bool { return strings.HasSuffix(v, " ") }) // tombstones
+	if _, last := view["deleted 4"]; len(view) != 6 || !last {
+		r.t.Errorf("the log has %v, want the kept keys and the last other one", view)
+	}
+}
+
+func TestAWholeLogCopyIsNotLimitedToOneSegment(t *testing.T) {
+	const stride = 1 << 30
+	r, peer := tableReplica(t, stride, false), tableReplica(t, stride, true)
+	r.removeSegments(stride)
+	must(t, r.repairFrom(peer))
+	r.restart(func() {})
+	r.wantTable()
+}
+
+func TestAnInterruptedWholeLogCopyRevivesNothing(t *testing.T) {
+	for _, ownExpired := range []bool{false, true} {
+		r, peer := tableReplica(t, 3, ownExpired), tableReplica(t, 3, !ownExpired)
+		r.removeSegments(3, 9)
+		must(t, r.m.Close())
+		var crashes []*vfs.Mem
+		r = r.reopenedOn(r.fs, killedAtEachStep(r.fs, &crashes))
+		r.l.SetConfig(peer.l.Config())
+		must(t, r.repairFrom(peer))
+		r.wantTable()
+		for _, mem := range crashes {
+			after := r.reopenedOn(mem, mem)
+			after.l.SetConfig(peer.l.Config())
+			after.scrub()
+			must(t, after.repairFrom(peer))
+			after.wantTable()
+		}
+	}
+}
+
+func TestCompactedReplicasWithDifferentDamageRepairEachOther(t *testing.T) {
+	a, b, uncompacted := tableReplica(t, 3, true), tableReplica(t, 3, true), tableReplica(t, 3, false)
+	a.removeSegments(3, 9)
+	b.removeSegments(6)
+	uncompacted.removeSegments(12)
+	if a.repairFrom(uncompacted) == nil {
+		t.Fatal("the log took keys whose tombstones it has removed")
+	}
+	must(t, a.repairFrom(uncompacted, b))
+	must(t, b.repairFrom(a))
+	must(t, uncompacted.repairFrom(b))
+	for _, r := range []*testReplica{a, b, uncompacted} {
+		r.wantTable()
+	}
+}

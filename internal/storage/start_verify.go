@@ -1,0 +1,35 @@
+package storage
+
+// A wrong log start offset deletes records, and followers adopt it from their leader.
+// Its checkpoint has a checksum, unless Kafka or an older release wrote it. Every broker
+// also moves the first leader epoch up to the log start offset, which is a second copy.
+
+// startDoubt is the reason to compare a checkpointed log start offset with the epochs.
+type startDoubt int8
+
+const (
+	startTrusted   startDoubt = iota
+	startUnchecked            // no checksum; the clean shutdown has saved the epochs too
+	startCorrupt
+)
+
+// verifyStart corrects l.found.start while the log loads. firstEpoch is where the first
+// checkpointed leader epoch starts, or -1.
+func (l *Log) verifyStart(segs []*segment, firstEpoch, end int64) {
+	stored := l.found.start
+	switch {
+	case l.found.startDoubt == startTrusted:
+	case l.found.startDoubt == startUnchecked:
+		if firstEpoch >= 0 {
+			l.found.start = min(stored, firstEpoch)
+		}
+	case firstEpoch >= 0 && firstEpoch <= end && epochAt(segs, segs[0].base).epoch >= 0: // old formats precede the first epoch
+		l.found.start = firstEpoch
+	case stored != end: // a log without readable records has no epochs
+		l.found.start = 0
+	}
+	if base := segs[0].base; max(stored, base) != max(l.found.start, base) {
+		l.dir().log.Warn("log-start-offset-checkpoint is wrong; using the first leader epoch's offset", "partition", l.tp.String(),
+			"checkpointed", stored, "log_start_offset", max(l.found.start, base))
+	}
+}

@@ -1,0 +1,114 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"path/filepath"
+	"syscall"
+
+	"barnabas/internal/storage/txnindex"
+	"barnabas/internal/sys/vfs"
+)
+
+// txnSumsFile has the checksums of the transaction indexes, which have none themselves
+// and whose absence otherwise means that a segment has no aborts:
+//
+//	100 2 0a1b2c3d         base offset, entries, their CRC-32C
+//	crc32: 4e5f6a7b
+//
+// An index that does not begin with the listed entries is rebuilt from the log. So a
+// stale file, as Kafka or a crash leaves it, costs only a rebuild, and it is not fsynced.
+const (
+	txnSumsFile = ".barnabas_txnindexes"
+	txnSumsLine = "%d %d %08x\n"
+)
+
+// txnSum is the checksum of the first entries of a transaction index.
+type txnSum struct {
+	entries int
+	crc     uint32
+}
+
+// matches reports whether an index file begins with the entries.
+func (s txnSum) matches(data []byte) bool {
+	n := s.entries * txnindex.EntrySize
+	return n <= len(data) && crc32.Checksum(data[:n], castagnoli) == s.crc
+}
+
+// checksum returns the checksum of the saved entries. If those may be incomplete, because
+// they were rebuilt from a damaged segment, it is still that of the lost file.
+func (x *txnIndex) checksum(damaged bool) txnSum {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if !x.mu.loaded || x.mu.saved < 0 || damaged && x.mu.lost {
+		return x.mu.listed
+	}
+	if sum := x.mu.sum; sum.entries < x.mu.saved {
+		x.mu.sum = txnSum{x.mu.saved, crc32.Update(sum.crc, castagnoli, txnindex.Append(nil, x.mu.all[sum.entries:x.mu.saved]))}
+	}
+	x.mu.listed = x.mu.sum
+	return x.mu.sum
+}
+
+// wasLost reports whether the file was missing or corrupt, although it had entries.
+func (x *txnIndex) wasLost() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.mu.lost
+}
+
+// loadTxnSums reads txnSumsFile while the log loads.
+func (l *Log) loadTxnSums() (map[int64]txnSum, error) {
+	data, err := vfs.ReadFile(l.dir().fs, filepath.Join(l.path(), txnSumsFile), maxSmallFile)
+	if err != nil {
+		return nil, err
+	}
+	l.txnSums = data
+	text, _ := vfs.VerifyChecksum(data) // nothing, if it is corrupt
+	sums := map[int64]txnSum{}
+	for r := bytes.NewReader(text); ; {
+		var base int64
+		var sum txnSum
+		if _, err := fmt.Fscanf(r, txnSumsLine, &base, &sum.entries, &sum.crc); err != nil || sum.entries < 0 || sum.entries > txnindex.MaxSize {
+			return sums, nil
+		}
+		sums[base] = sum
+	}
+}
+
+// saveTxnSums writes txnSumsFile if it has changed. The caller holds maintenance.
+func (l *Log) saveTxnSums() error {
+	var data []byte
+	for _, s := range *l.segments.Load() {
+		if sum := s.txns.checksum(s.damage.Load() != nil); sum.entries > 0 {
+			data = fmt.Appendf(data, txnSumsLine, s.base, sum.entries, sum.crc)
+		}
+	}
+	if len(data) > 0 {
+		data = vfs.AppendChecksum(data)
+	}
+	if bytes.Equal(data, l.txnSums) {
+		return nil
+	}
+	err := vfs.WriteFile(l.dir().fs, filepath.Join(l.path(), txnSumsFile), data, 0o644)
+	switch {
+	case err == nil:
+		l.txnSums = data
+	case errors.Is(err, syscall.ENOSPC):
+		return nil
+	default:
+		l.dir().fail(err)
+	}
+	return err
+}
+
+// expectTxns gives segments the checksums that their transaction indexes must have.
+func expectTxns(segs []*segment, sums map[int64]txnSum) {
+	for _, s := range segs {
+		s.txns.mu.Lock()
+		s.txns.mu.listed = sums[s.base]
+		s.txns.mu.Unlock()
+	}
+}

@@ -1,0 +1,7 @@
+//go:build soak
+
+package safeguards
+
+import "testing"
+
+func TestReplicasRecoverFromAHundredFileFaults(t *testing.T) { runFileFaults(t, 100) }
