@@ -60,6 +60,9 @@ func handleDescribeLogDirs(b *Broker, q *Request) {
 				dir.TotalBytes, dir.UsableBytes = total, usable
 			}
 		}
+		if wire.HasTag(&in.UnknownTags, wire.IntegrityTag) {
+			dir.UnknownTags.Set(wire.IntegrityTag, b.Storage.Integrity(info.Path).Encode())
+		}
 		r.Dirs = append(r.Dirs, dir)
 	}
 	q.Reply(r)

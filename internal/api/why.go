@@ -100,7 +100,7 @@ func whyLagging(l *replica.Lagging) string {
 	case !l.Alive:
 		return "its broker is not registered"
 	case l.Behind < 0:
-		return "its broker is registered, but has not fetched since the last leader change; see its log"
+		return "its broker is registered, but has not fetched since the last leader change. If the leader is reachable from there, the cause is on that broker; see its log"
 	case l.Joining:
 		return "it has caught up, and an ISR expansion is in progress"
 	case l.Throttled:

@@ -14,7 +14,7 @@ func (b *Broker) whyCleanup(p *replica.Partition) (reasons []string) {
 		return nil
 	}
 	if lagging := p.CatchingUp(); len(lagging) > 0 && log.Config().Compact {
-		reasons = append(reasons, fmt.Sprintf("Partition %d: tombstones and transaction markers are retained until replicas %v are in sync, stopped or reassigned.", p.Index, lagging))
+		reasons = append(reasons, fmt.Sprintf("Partition %d: tombstones and transaction markers are retained until replicas %v are in sync, stopped or reassigned, for a day at most.", p.Index, lagging))
 	}
 	if f := log.FutureTimestamp(); f != nil {
 		remedy := "Set it to 0 until the segment is compacted."

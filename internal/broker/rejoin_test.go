@@ -205,3 +205,32 @@ func (c *cluster) why(topic string) (reasons string) {
 	}
 	return reasons
 }
+
+func TestAPowerLossNeedsNoOtherReplicaIfEachRecordWasSynced(t *testing.T) {
+	c, one := startRestartable(t, 3), "1"
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "t", NumPartitions: -1, ReplicationFactor: -1,
+		Configs:           []kmsg.CreateTopicsRequestTopicConfig{{Name: "flush.messages", Value: &one}},
+		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 2, 3}}}}}
+	if _, err := create.RequestWith(t.Context(), c.client()); err != nil {
+		t.Fatal(err)
+	}
+	c.inSync("t", 1, 3)
+	c.produceBatches(3)
+	until(t, "the leader lists the log", func() bool {
+		data, _ := os.ReadFile(filepath.Join(c.dirs[0], ".barnabas_synced_logs"))
+		return strings.Contains(string(data), "t 0 0\n")
+	})
+	for _, i := range []int{2, 1, 0} {
+		c.stop(i)
+		c.losePower(i)
+	}
+	if err := os.RemoveAll(filepath.Join(c.dirs[0], ".barnabas_absent_replicas")); err != nil { // the other proof
+		t.Fatal(err)
+	}
+	c.start(0)
+	until(t, "the records are committed", func() bool {
+		p := c.brokers[0].replicas.Partition(wire.TopicPartition{Topic: "t"})
+		return p != nil && p.View().LeaderID == 1 && p.HighWatermark() == 3
+	})
+}

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"testing"
+	"time"
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
@@ -36,6 +37,26 @@ func TestTombstonesAwaitOnlyOnlineReplicas(t *testing.T) {
 		m.cluster.Offline = func(wire.TopicPartition, int32) bool { return offline }
 		if got := m.MayExpireTombstones(tp); got != offline {
 			t.Errorf("follower offline: %t, tombstones may expire: %t", offline, got)
+		}
+	}
+}
+
+func TestTombstonesAwaitALaggingReplicaForABoundedTime(t *testing.T) {
+	s := newScripted(t)
+	m, tp := following(t, s, config.LatestIBP), wire.TopicPartition{Topic: "t"}
+	leading := state(0, 1, 1, 1, 2)
+	leading.ISR = []int32{1}
+	m.ApplyLeaderAndISR(&kmsg.LeaderAndISRRequest{Version: 7, BrokerEpoch: -1, TopicStates: []kmsg.LeaderAndISRRequestTopicState{
+		{Topic: "t", TopicID: s.id, PartitionStates: []kmsg.LeaderAndISRRequestTopicPartition{leading}}}})
+	p := m.Partition(tp)
+	short := *p.log.Config()
+	short.DeleteRetentionMs = 1000
+	p.log.SetConfig(&short)
+	for seconds, want := range map[time.Duration]bool{0: false, 90: true, 150: false, 200: false, 300: true, 400: false} {
+		since := m.o.Now().Add(-seconds * time.Second)
+		p.repair.tombstonesHeld.Store(&since)
+		if got := m.MayExpireTombstones(tp); got != want {
+			t.Errorf("after %d s, tombstones may expire: %t", seconds, got)
 		}
 	}
 }

@@ -34,6 +34,7 @@ func (m *Manager) ApplyLeaderAndISR(r *kmsg.LeaderAndISRRequest) *kmsg.LeaderAnd
 			out.ErrorCode = int16(m.applyLocked(topic, id, s))
 			m.reportLocked(tp, s, &out)
 			m.yieldLocked(tp, &out)
+			m.holdRemovalLocked(tp, s, &out)
 		}
 		return out
 	}

@@ -84,4 +84,6 @@
 //  14. The fetches in flight to a leader ask for at most
 //     replica.fetch.response.max.bytes together. Only offsets that a follower has
 //     reported count toward the high watermark, never those that were sent to it.
+//  15. A reassignment that only removes replicas waits until the first remaining one has
+//     verified and repaired its log. One goroutine verifies; see removal.go.
 package replica

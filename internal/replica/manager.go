@@ -66,6 +66,7 @@ type Manager struct {
 	ctx                context.Context // canceled by Close
 	cancel             context.CancelFunc
 	work               sync.WaitGroup // the background goroutines
+	removalHeld        chan struct{}  // wakes checkRemovals
 
 	mu struct {
 		sync.Mutex // serializes controller requests and table updates
@@ -73,6 +74,8 @@ type Manager struct {
 		reportedLost map[wire.TopicPartition]int32
 		// yielded has the partitions whose last LeaderAndIsr response asked for another leader.
 		yielded map[*Partition]bool
+		// removals has the partitions whose other replicas are being removed; see removal.go.
+		removals map[*Partition]*removalCheck
 	}
 }
 
@@ -90,6 +93,7 @@ func NewManager(o Options) *Manager {
 	m := &Manager{o: o, table: newTable(), events: logburst.New(o.Logger, eventsPerSecond)}
 	m.mu.reportedLost = map[wire.TopicPartition]int32{}
 	m.mu.yielded = map[*Partition]bool{}
+	m.mu.removals, m.removalHeld = map[*Partition]*removalCheck{}, make(chan struct{}, 1)
 	m.startReplication()
 	return m
 }

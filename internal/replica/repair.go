@@ -28,6 +28,8 @@ type repairState struct {
 	failure atomic.Pointer[repairFailure]
 	// suspect is one more than an offset at which a follower is stuck, or 0.
 	suspect atomic.Int64
+	// tombstonesHeld is when the cleaner began to wait for replicas to catch up, or nil.
+	tombstonesHeld atomic.Pointer[time.Time]
 }
 
 type repairFailure struct {

@@ -46,6 +46,7 @@ func (m *Manager) tick(now time.Time) {
 			}
 			if !d.exhausted.Load() {
 				m.flushTouched(d, now)
+				d.saveSynced()
 			}
 		}
 	}

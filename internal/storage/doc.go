@@ -13,6 +13,7 @@
 //	<log dir>/.kafka_cleanshutdown                      present after a clean shutdown only
 //	<log dir>/.barnabas_boot_id                         boot id and mount id of the last startup
 //	<log dir>/.barnabas_scrub                           the scrubber's progress
+//	<log dir>/.barnabas_synced_logs                     logs that fsync each record first
 //	<log dir>/replication-offset-checkpoint             high watermarks
 //	<log dir>/recovery-point-offset-checkpoint          recovery points
 //	<log dir>/log-start-offset-checkpoint               log start offsets raised by DeleteRecords
@@ -28,6 +29,7 @@
 //	<log dir>/topic-P/00000000000000000000.log.7.cut    bytes that recovery truncated at position 7
 //	<log dir>/topic-P/.barnabas_segments                the inactive segments that the log should hold
 //	<log dir>/topic-P/.barnabas_unsynced.<offset>       rolls above this offset did not wait for an fsync
+//	<log dir>/topic-P/.barnabas_txnindexes              checksums of the transaction indexes
 //	<log dir>/topic-P/.barnabas_copy                    marks a future log being promoted, see promote
 //	<log dir>/topic-P.<32 hex digits>-delete            a deleted partition awaiting removal
 //	<log dir>/topic-P.<32 hex digits>-future            a future log, see move
@@ -92,7 +94,7 @@
 //  15. Before segments are deleted, a producer snapshot at the base of the first
 //     remaining one is durable, unless there is no disk space for it.
 //  16. A read error is not corruption: nothing is rebuilt from a partly read file, or
-//     truncated at the error.
+//     truncated at the error. Sectors that keep failing are Damage.
 //  17. Truncated records at or above the log start offset are durable in a set-aside
 //     file before they leave the log.
 //  18. The cleaner removes a tombstone or transaction marker only after
@@ -111,4 +113,7 @@
 //     before it is removed. A listed segment that is missing or short is Damage.
 //  26. A read never skips Damage, and a damaged log is neither compacted nor moved.
 //     Damage ends only by a repair, an accepted loss, truncation or deletion.
+//  27. No value without a checksum deletes records, or decides a truncation or a
+//     transaction's outcome, unless a second copy or the batches confirm it.
+//  28. A truncation is durable before the log grows again.
 package storage

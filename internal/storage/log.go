@@ -100,6 +100,10 @@ type Log struct {
 	// -1 for none. Guarded by maintenance.
 	assigned int32
 
+	// syncedFrom is one more than the log end offset at which appends were first seen to
+	// wait for their fsync, or 0; see syncedFile.
+	syncedFrom atomic.Int64
+
 	// everDamaged spares healthy logs the search for damaged segments.
 	everDamaged atomic.Bool
 	// epochsVerified is set once all leader epochs have been compared with the batches.

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -55,6 +56,10 @@ type logDir struct {
 	// left holds the partitions removed since all checkpoints were last durable, which may
 	// still list them. Guarded by Manager.changing.
 	left map[wire.TopicPartition]bool
+
+	// synchronous is syncedFile, and hasSynced whether it exists. Owned by the manager's tick.
+	synchronous checkpoint.OffsetFile
+	hasSynced   bool
 
 	setAside setAsideList
 	damage   damageCounters
@@ -412,6 +417,8 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 		return f, err
 	}
 	d.findSetAside(entries)
+	d.synchronous = checkpoint.NewChecksummedFile(d.fs, filepath.Join(d.path, syncedFile))
+	d.hasSynced = slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == syncedFile })
 	here := map[wire.TopicPartition]bool{}
 	for _, e := range entries {
 		name := e.Name()

@@ -1,10 +1,12 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -57,6 +59,26 @@ func (m *Manager) ScrubStats() []ScrubStats {
 	return all
 }
 
+// Integrity describes the log directory with a path. It does no I/O.
+func (m *Manager) Integrity(path string) wire.Integrity {
+	i := wire.Integrity{ScrubAgeMs: -1}
+	for _, d := range m.dirs {
+		if d.path != path {
+			continue
+		}
+		i.Repairs, i.LostOffsets = d.damage.repaired.Load(), d.damage.lostOffsets.Load()
+		if ms := d.scrub.completed.Load(); ms > 0 {
+			i.ScrubAgeMs = max(d.now().UnixMilli()-ms, 0)
+		}
+	}
+	for _, l := range m.DamagedLogs() {
+		if l.Dir() == path {
+			i.Damaged++
+		}
+	}
+	return i
+}
+
 // scrubber verifies every segment of a log directory in the background. It bypasses
 // the page cache, and loads a log only if something is wrong with it. One goroutine
 // owns it, which ends with the Manager.
@@ -64,6 +86,9 @@ type scrubber struct {
 	m    *Manager
 	d    *logDir
 	pace *pace
+	// cancel is set for VerifyLog, which has no progress to save.
+	cancel <-chan struct{}
+	failed error // the last error that was reported
 
 	next     wire.TopicPartition // no topic: between passes
 	nextBase int64
@@ -134,10 +159,10 @@ func (s *scrubber) save() {
 
 // charge waits until the rate allows n more bytes.
 func (s *scrubber) charge(n int) error {
-	if s.d.now().Sub(s.savedAt).Abs() >= scrubPoll {
+	if s.cancel == nil && s.d.now().Sub(s.savedAt).Abs() >= scrubPoll {
 		s.save()
 	}
-	if !s.d.online() || !s.pace.wait(n, 0, s.d.now, s.m.stop, nil) {
+	if !s.d.online() || !s.pace.wait(n, 0, s.d.now, s.m.stop, s.cancel) {
 		return errScrubStopped
 	}
 	return nil
@@ -158,7 +183,7 @@ func (s *scrubber) scrubLog(l *Log) error {
 			return err
 		}
 		if errors.Is(err, syscall.EIO) {
-			s.report(l, err)
+			s.d.scrub.errors.Add(1) // even if the repair succeeds, the disk is failing
 			intact, err = false, nil
 		}
 		if err == nil && !intact {
@@ -169,7 +194,16 @@ func (s *scrubber) scrubLog(l *Log) error {
 	return nil
 }
 
+// VerifyLog scrubs one log now, at full speed, until cancel is closed. If it returns nil,
+// Log.Damage is complete.
+func (m *Manager) VerifyLog(l *Log, cancel <-chan struct{}) error {
+	s := &scrubber{m: m, d: l.dir(), pace: newPace(math.MaxInt64), cancel: cancel}
+	err := s.scrubLog(l)
+	return cmp.Or(err, s.failed)
+}
+
 func (s *scrubber) report(l *Log, err error) {
+	s.failed = cmp.Or(err, s.failed)
 	if err != nil && l.Err() == nil && !errors.Is(err, errAborted) {
 		s.d.scrub.errors.Add(1)
 		s.d.events.Warn("scrub failed to read a log", "partition", l.tp.String(), "err", err)

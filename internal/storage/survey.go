@@ -14,6 +14,9 @@ import (
 type Survey struct {
 	distrusted map[string]string             // the reason, by absolute path
 	ends       map[wire.TopicPartition]int64 // offsets that the logs had reached
+	// synced has the content of syncedFile for the directories whose only sign of loss is
+	// that their page cache is gone.
+	synced map[string]map[wire.TopicPartition]int64
 }
 
 // Loss describes records that a log held, or may have held, before a restart.
@@ -25,7 +28,7 @@ type Loss struct {
 // TakeSurvey must be called before [Open]. It fails only if a directory is in
 // use; Open reports all other problems.
 func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
-	s := Survey{distrusted: map[string]string{}, ends: map[wire.TopicPartition]int64{}}
+	s := Survey{distrusted: map[string]string{}, ends: map[wire.TopicPartition]int64{}, synced: map[string]map[wire.TopicPartition]int64{}}
 	for _, dir := range dirs {
 		if err := CheckUnused(fsys, dir); err != nil {
 			return s, err
@@ -34,6 +37,9 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 		clean, _ := vfs.Exists(fsys, filepath.Join(dir, cleanFile))
 		if same, _ := samePageCache(fsys, dir, bootID); !clean && !same {
 			s.Distrust(dir, "the machine restarted without a clean shutdown, or the volume failed or was remounted")
+			if abs, err := filepath.Abs(dir); err == nil {
+				s.synced[abs] = readSynced(fsys, dir)
+			}
 		}
 		for _, name := range []string{recoveryPointFile, highWatermarkFile} {
 			file := checkpoint.NewOffsetFile(fsys, filepath.Join(dir, name))
@@ -53,6 +59,7 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 func (s Survey) Distrust(dir, reason string) {
 	if abs, err := filepath.Abs(dir); err == nil { // otherwise Open fails
 		s.distrusted[abs] = reason
+		delete(s.synced, abs)
 	}
 }
 
@@ -90,6 +97,9 @@ func (s Survey) Loss(m *Manager, tp wire.TopicPartition, topicID wire.UUID) Loss
 	}
 	if l.tailDropped.Load() { // the checkpoints lag
 		return Loss{Reason: "recovery truncated the log at a corrupt batch"}
+	}
+	if _, synced := s.synced[l.Dir()][tp]; synced && l.flushFirst(l.config.Load()) {
+		return Loss{}
 	}
 	return Loss{Reason: s.distrusted[l.Dir()]}
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -31,5 +33,41 @@ func TestSurveyDistrustsOnlyDirectoriesThatMayHaveLostWrites(t *testing.T) {
 		if reason := s.distrusted[dir]; err != nil || (reason != "") != tc.distrust {
 			t.Errorf("%s: reason %q, error %v", name, reason, err)
 		}
+	}
+}
+
+func TestAPowerLossCostsNothingIfEachRecordWasSyncedFirst(t *testing.T) {
+	each, lazy := topicConfig(t, "flush.messages", "1"), topicConfig(t)
+	for name, tc := range map[string]struct {
+		before, then, after *config.Topic
+		trusted             bool
+	}{
+		"always":                    {each, each, each, true},
+		"set after unsynced writes": {lazy, each, each, false},
+		"set while it was down":     {lazy, lazy, each, false},
+		"removed and set again":     {each, lazy, each, false},
+		"removed at the last":       {each, each, lazy, false},
+	} {
+		mem, c := vfs.NewMem(), newClock()
+		m := open(t, options(t, mem, c))
+		l := create(t, m, tc.before)
+		appendPlain(t, l, 1, 0, "v")
+		must(t, l.Flush())
+		m.Tick(c.Now())
+		appendPlain(t, l, 1, 0, "v")
+		l.SetConfig(tc.then)
+		m.Tick(c.Now())
+		after := mem.CrashClone(vfs.LoseUnsynced, nil)
+		must(t, m.Close())
+
+		o := options(t, after, c)
+		o.BootID, o.Topic = "next boot", func(string) *config.Topic { return tc.after }
+		survey, err := TakeSurvey(after, o.Dirs, o.BootID)
+		must(t, err)
+		m = open(t, o)
+		if loss := survey.Loss(m, tp0, wire.UUID{}); (loss.Reason == "") != tc.trusted {
+			t.Errorf("%s: %+v", name, loss)
+		}
+		must(t, m.Close())
 	}
 }

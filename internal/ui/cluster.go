@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"sync"
 
+	"barnabas/internal/protocol/wire"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -125,7 +127,9 @@ func (r *request) bounds(timestamp int64, topics ...topicMetadata) (starts, ends
 
 // logDirs describes a broker's log directories with the given partitions; nil is all.
 func (r *request) logDirs(broker int32, topics []kmsg.DescribeLogDirsRequestTopic) ([]kmsg.DescribeLogDirsResponseDir, error) {
-	resp, err := r.kafka.Broker(int(broker)).RetriableRequest(r.ctx, &kmsg.DescribeLogDirsRequest{Topics: topics})
+	describe := &kmsg.DescribeLogDirsRequest{Topics: topics}
+	describe.UnknownTags.Set(wire.IntegrityTag, nil)
+	resp, err := r.kafka.Broker(int(broker)).RetriableRequest(r.ctx, describe)
 	if err != nil {
 		return nil, err
 	}

@@ -232,10 +232,12 @@ func getLogDirs(r *request) (any, error) {
 		Size     int64  `json:"size"`
 		Free     int64  `json:"free"`
 		Capacity int64  `json:"capacity"`
+
+		Integrity *wire.Integrity `json:"integrity,omitempty"` // Kafka reports none
 	}
 	rows := make([]row, len(dirs))
 	for i, dir := range dirs {
-		rows[i] = row{Path: dir.Dir, Online: dir.ErrorCode == 0, Free: dir.UsableBytes, Capacity: dir.TotalBytes}
+		rows[i] = row{Path: dir.Dir, Online: dir.ErrorCode == 0, Free: dir.UsableBytes, Capacity: dir.TotalBytes, Integrity: wire.IntegrityIn(&dir.UnknownTags)}
 		for _, t := range dir.Topics {
 			for _, p := range t.Partitions {
 				rows[i].Replicas++

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 )
 
 const filled = 60
@@ -192,5 +193,83 @@ func TestALossWithoutAnIntactCopyIsNamedAndCanBeAccepted(t *testing.T) {
 	untilLogged(t, c.brokers[2], "lost its oldest segments", "single-0")
 	if records := c.readCommitted("single"); records[0].Offset == 0 || records[len(records)-1].Offset != filled-1 {
 		t.Errorf("read offsets %d-%d of the only replica", records[0].Offset, records[len(records)-1].Offset)
+	}
+}
+
+func TestADamagedLeaderHandsOverAndRepairsWithoutPermissionToRead(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, "log.scrub.interval.ms=100", "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "allow.everyone.if.no.acl.found=true")
+	c.fill("orders", []int32{2, 3})
+	want := c.logBytes(2, "orders")
+	admin := kadm.NewClient(c.client())
+	_, err := admin.CreateACLs(deadline(t), kadm.NewACLs().Topics("orders").ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:*").AllowHosts("*").Operations(kadm.OpDescribe))
+	must(t, err)
+	real.Until(t, time.Minute, "broker 3 denies reads", func() bool {
+		fetch := kmsg.NewPtrFetchRequest()
+		fetch.Topics = []kmsg.FetchRequestTopic{{Topic: "orders", Partitions: []kmsg.FetchRequestTopicPartition{kmsg.NewFetchRequestTopicPartition()}}}
+		client := c.client(kgo.MaxVersions(kversion.V2_8_0()))
+		response, err := fetch.RequestWith(deadline(t), client.Broker(3))
+		return err == nil && wire.Code(response.Topics[0].Partitions[0].ErrorCode) == wire.TopicAuthorizationFailed
+	})
+	c.flipBit(2, "orders", "value-020")
+	c.untilLogIs(want, "orders", 2)
+	c.untilISR("orders", 3, 2)
+	c.untilWhy("orders", "ago; damaged replicas: 0; since startup, repairs: 1")
+}
+
+func TestRemovingAReplicaDoesNotDeleteTheLastIntactCopy(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, "log.scrub.bytes.per.second=0")
+	for topic, replicas := range map[string][]int32{"led": {2, 3}, "followed": {3, 2}, "away": {2, 3}} {
+		c.fill(topic, replicas)
+		want := c.logBytes(3, topic)
+		c.flipBit(2, topic, "value-020") // which nothing has noticed
+		if topic == "away" {
+			c.brokers[3].Stop()
+		}
+		c.reassign(topic, 2)
+		if topic == "away" {
+			c.untilWhy(topic, "it waits until replica 2 has verified its log")
+			c.untilWhy(topic, "broker 3: it is not running")
+			c.brokers[3].Restart(t)
+		}
+		real.Until(t, time.Minute, "the reassignment ends", func() bool { return len(c.segments(3, topic)) == 0 })
+		if !bytes.Equal(c.logBytes(2, topic), want) {
+			t.Errorf("%s: the intact copy was deleted before the repair", topic)
+		}
+	}
+}
+
+func TestKafkaSuppliesARepairAndOpensTheRepairedDirectory(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 2, "log.scrub.interval.ms=100", "inter.broker.protocol.version=3.9")
+	kafka := real.Kafka(t, "3.9.1", 3, c.zookeeper)
+	want := map[string][]byte{}
+	for _, policy := range []string{"delete", "compact"} {
+		c.fill(policy, []int32{2, 3}, "cleanup.policy="+policy, "min.cleanable.dirty.ratio=0")
+		want[policy] = c.logBytes(2, policy)
+	}
+	c.brokers[2].Stop()
+	for topic := range want {
+		c.flipBit(2, topic, "value-040")
+		c.removeSegments(2, topic, 1, 2)
+	}
+	c.brokers[2].Restart(t)
+	for topic := range want {
+		c.untilLogIs(want[topic], topic, 2)
+		c.untilISR(topic, 3, 2)
+	}
+	admin := kadm.NewClient(c.client())
+	_, err := admin.DeleteRecords(deadline(t), kadm.Offsets{"delete": {0: {Topic: "delete", At: 3}}})
+	must(t, err)
+
+	kafka.Stop()
+	c.untilISR("delete", 2, 1)
+	c.brokers[2].Stop()
+	real.Kafka(t, "3.9.1", 2, c.zookeeper, "log.dirs="+c.brokers[2].Dir)
+	for topic, n := range map[string]int{"delete": filled - 3, "compact": filled} {
+		if got := len(c.readCommitted(topic)); got != n {
+			t.Errorf("Kafka serves %d records of %s, want %d", got, topic, n)
+		}
 	}
 }

@@ -22,7 +22,7 @@ func WhyCommand() *cli.Command {
 	return &cli.Command{
 		Name: "why", Short: "Explain why a topic is unavailable or stuck",
 		Purpose: "This tool explains what is wrong with a topic: an offline partition and the replicas it needs, an out-of-sync replica, an ISR below min.insync.replicas, a blocked deletion or reassignment, suspended retention or compaction, and a failed or full log directory.",
-		Long:    "It queries every Barnabas broker: the controller for pending operations, leaders for follower lag, and all brokers for their log directories. For Apache Kafka brokers it can use only the metadata that clients see. The reasons are also in the brokers' logs.",
+		Long:    "It queries every Barnabas broker: the controller for pending operations, leaders for follower lag, and all brokers for their log directories. For Apache Kafka brokers it can use only the metadata that clients see. The reasons are also in the brokers' logs. It ends with the repairs and the last scrub of the log directories of the topic's brokers, once there has been either.",
 		Example: []string{"barnabas why --bootstrap-server localhost:9092 --topic orders", "barnabas why orders"},
 		Options: []cli.Option{
 			{Name: "bootstrap-server", Arg: "String: server to connect to", Default: "localhost:9092", Text: "The Kafka server to connect to."},
@@ -52,17 +52,22 @@ func runWhy(c *cli.Call) error {
 		if err != nil {
 			return err
 		}
+		disks := integrityOf(c.Context, admin, k, topic)
 		if c.JSON {
 			return c.PrintJSON(struct {
-				Topic   string   `json:"topic"`
-				Reasons []string `json:"reasons"`
-			}{topic, reasons})
+				Topic   string          `json:"topic"`
+				Reasons []string        `json:"reasons"`
+				Disks   []diskIntegrity `json:"log_dirs,omitempty"`
+			}{topic, reasons, disks})
 		}
 		for _, r := range reasons {
 			fmt.Fprintln(c.Out, r)
 		}
 		if len(reasons) == 0 {
 			fmt.Fprintf(c.Out, "Topic %s waits for nothing.\n", topic)
+		}
+		for _, d := range disks {
+			fmt.Fprintln(c.Out, d)
 		}
 		return nil
 	})
@@ -88,6 +93,7 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 		return 0
 	})
 	reasons, strangers := []string{}, map[int32]bool{}
+	var silent []int32
 	for _, id := range brokers {
 		said, ours, err := whyOf(ctx, k.Broker(int(id)), topic)
 		switch {
@@ -95,11 +101,13 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 			return nil, err
 		case err != nil:
 			reasons = append(reasons, fmt.Sprintf("Broker %d did not respond: %v.", id, cli.ErrorText(err)))
+			silent = append(silent, id)
 		case !ours:
 			strangers[id] = true
 		}
 		reasons = append(reasons, said...)
 	}
+	blameSilent(reasons, silent)
 	if meta.Controller < 0 {
 		reasons = append(reasons, "The responding broker knows of no controller. Check its connection to ZooKeeper, and the controller's log for connection or authorization errors.")
 	} else if strangers[meta.Controller] {
@@ -115,6 +123,17 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 		}
 	}
 	return reasons, nil
+}
+
+// blameSilent corrects the advice to read the log of a replica that has not fetched, if its
+// broker does not respond to this command either.
+func blameSilent(reasons []string, silent []int32) {
+	for i, reason := range reasons {
+		rest, _, advises := strings.Cut(reason, " If the leader is reachable from there")
+		if advises && slices.ContainsFunc(silent, func(id int32) bool { return strings.Contains(rest, fmt.Sprintf(": replica %d is not in sync", id)) }) {
+			reasons[i] = rest + " It is unreachable, paused, or down with a ZooKeeper session that has not expired yet."
+		}
+	}
 }
 
 // whyOf asks one broker by a tagged field that only Barnabas knows.

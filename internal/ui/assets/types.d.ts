@@ -163,7 +163,15 @@ interface Endpoints {
     } | null;
   };
   totals: { time: number; topics: Record<string, [records: number, bytes: number]>; brokers: Record<number, number> };
-  "log-dirs": { path: string; online: boolean; replicas: number; size: number; free: number; capacity: number }[];
+  "log-dirs": {
+    path: string;
+    online: boolean;
+    replicas: number;
+    size: number;
+    free: number;
+    capacity: number;
+    integrity?: { damaged: number; repairs: number; lost_offsets: number; scrub_age_ms: number };
+  }[];
   topics: Listing<Topic>;
   topic: Topic & { layout: Partition[]; reasons: string[] };
   configs: Config[];

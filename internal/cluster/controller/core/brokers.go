@@ -229,7 +229,11 @@ func (m *Machine) handleLeaderAndISRResponse(b *broker, req *kmsg.LeaderAndISRRe
 	requested := m.requestedReports(req)
 	var gone []replica
 	var declined, yielded []*partition
+	shrinking := map[*partition]*kmsg.LeaderAndISRResponseTopicPartition{}
 	see := func(p *partition, r *kmsg.LeaderAndISRResponseTopicPartition) {
+		if p != nil && len(p.removing) > 0 {
+			shrinking[p] = r
+		}
 		if requested[p] {
 			p.takeReport(b, r)
 		}
@@ -240,7 +244,7 @@ func (m *Machine) handleLeaderAndISRResponse(b *broker, req *kmsg.LeaderAndISRRe
 			delete(b.offline, p)
 		case code == wire.KafkaStorageError && end.Lost:
 			declined = append(declined, p)
-		case code == wire.KafkaStorageError && yields(r):
+		case code == wire.KafkaStorageError && wire.HasTag(&r.UnknownTags, wire.YieldTag):
 			yielded = append(yielded, p)
 		case code == wire.KafkaStorageError && !b.offline[p]:
 			b.offline[p] = true
@@ -268,5 +272,10 @@ func (m *Machine) handleLeaderAndISRResponse(b *broker, req *kmsg.LeaderAndISRRe
 		m.warn("replicas are offline after a log directory failure", "broker", b.id, "replicas", len(gone), "example", gone[0].String())
 		m.replicasFailed(gone, func() {}) // tries to elect for every leaderless partition
 	}
-	m.leadershipYielded(b.id, yielded, func() { m.leadershipDeclined(b.id, declined, elect) })
+	rest := func() { m.leadershipYielded(b.id, yielded, func() { m.leadershipDeclined(b.id, declined, elect) }) }
+	if verified := m.verifiedRemovals(b.id, req, shrinking); len(verified) > 0 {
+		m.checkReassigned(verified, rest)
+		return
+	}
+	rest()
 }

@@ -100,8 +100,9 @@ type partition struct {
 
 	replicaStates   map[int32]replicaState
 	reports         map[int32]report // by broker, while there is no leader
-	offlineReason   string           // why the partition is offline
-	electionFailure string           // why the last election, of any kind, found no leader
+	removal         removal
+	offlineReason   string // why the partition is offline
+	electionFailure string // why the last election, of any kind, found no leader
 }
 
 func (p *partition) tp() wire.TopicPartition {
@@ -145,6 +146,9 @@ func (m *Machine) setAssignment(p *partition, replicas, adding, removing []int32
 		if !slices.Contains(replicas, id) {
 			delete(m.onBroker[id], p)
 		}
+	}
+	if !p.assignment().equal(assignment{replicas, adding, removing}) {
+		p.removal = removal{}
 	}
 	p.replicas, p.adding, p.removing = replicas, adding, removing
 	for _, id := range replicas {

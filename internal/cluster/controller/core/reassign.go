@@ -65,9 +65,10 @@ func (m *Machine) reassign(moves []*move, then func()) {
 			}
 		}
 		m.refreshISRs(taken, func() {
-			through := func(p *partition) bool { return p.targetInSync() || !p.moving() }
+			through := func(p *partition) bool { return p.mayFinish() || !p.moving() }
 			ready := filter(taken, through)
-			waiting := filter(taken, func(p *partition) bool { return !through(p) })
+			waiting := filter(taken, func(p *partition) bool { return !through(p) && !p.targetInSync() })
+			m.requestVerification(filter(taken, func(p *partition) bool { return !through(p) && p.targetInSync() }))
 			m.finishReassignments(ready, func() { m.addReplicas(waiting, then) })
 		})
 	})
@@ -96,6 +97,7 @@ func (m *Machine) writeAssignments(moves []*move, then func()) {
 				m.setAssignment(v.p, had.replicas, had.adding, had.removing)
 				continue
 			}
+			m.abandonDead(v.p)
 			parts = append(parts, v.p)
 			gone = append(gone, replicasOf(v.p, without(had.replicas, v.to.replicas))...)
 		}
@@ -245,7 +247,7 @@ func (m *Machine) resumeReassignments(pick func(*partition) bool, then func()) {
 func (m *Machine) checkReassigned(parts []*partition, then func()) {
 	m.reassign(currentMoves(filter(parts, func(p *partition) bool {
 		_, moving := m.reassigning[p]
-		return moving && p.targetInSync()
+		return moving && p.mayFinish()
 	})), then)
 }
 

@@ -35,6 +35,9 @@ func (m *Machine) whyMoving(p *partition) string {
 	if len(wait) == 0 && !p.targetInSync() {
 		return "it waits for a leader"
 	}
+	if len(wait) == 0 && !p.mayFinish() {
+		return fmt.Sprintf("it waits until replica %d has verified its log and repaired any damage", p.target()[0])
+	}
 	if len(wait) == 0 {
 		return "it is about to complete"
 	}

@@ -3,16 +3,8 @@ package core
 import (
 	"slices"
 
-	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-func yields(resp *kmsg.LeaderAndISRResponseTopicPartition) (found bool) {
-	resp.UnknownTags.Each(func(tag uint32, _ []byte) { found = found || tag == wire.YieldTag })
-	return found
-}
 
 // leadershipYielded replaces a leader with a full disk or a damaged log, if another in-sync replica
 // is live and not suspect. The replica leaves the ISR but stays online, so its topic can be deleted.

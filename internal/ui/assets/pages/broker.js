@@ -1,5 +1,5 @@
 // One broker's log directories and configuration.
-import { bytes, count } from "../format.js";
+import { bytes, count, duration } from "../format.js";
 import { table } from "../table.js";
 import { badge, bar, card, code, heading, link, loaded } from "../widgets.js";
 import { configs } from "./configs.js";
@@ -21,6 +21,17 @@ export const brokerPage = (view) => () => [
         { title: "Replicas", style: "number extra", cell: (d) => count(d.replicas) },
         { title: "Size", style: "number extra", cell: (d) => bytes(d.size) },
         { title: "Free", style: "number", cell: (d) => bytes(d.free) },
+        {
+          title: "Damaged",
+          style: "number extra",
+          cell: ({ integrity: i }) => (i?.damaged ? badge("bad", count(i.damaged)) : count(i?.damaged ?? -1)),
+        },
+        { title: "Repairs", style: "number extra", cell: (d) => count(d.integrity?.repairs ?? -1) },
+        {
+          title: "Last scrub",
+          style: "number extra",
+          cell: ({ integrity: i }) => (i && i.scrub_age_ms >= 0 ? `${duration(i.scrub_age_ms)} ago` : "–"),
+        },
       ]),
     ),
   ),

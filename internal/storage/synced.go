@@ -1,0 +1,51 @@
+package storage
+
+import (
+	"path/filepath"
+	"slices"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/checkpoint"
+	"barnabas/internal/sys/vfs"
+)
+
+// syncedFile is a checksummed checkpoint whose offsets are all 0. It lists the logs that
+// fsync each record before it counts as replicated, and have fsynced all earlier ones.
+// A power loss costs them nothing that was acknowledged. The file lags by up to a second,
+// so it counts only while the topic still has the setting.
+const syncedFile = ".barnabas_synced_logs"
+
+// saveSynced updates syncedFile. Only the manager's tick calls it.
+func (d *logDir) saveSynced() {
+	var entries []checkpoint.Entry
+	for _, l := range d.logs() {
+		if l.dir() == d && l.syncsBeforeAck() {
+			entries = append(entries, checkpoint.Entry{Partition: l.tp})
+		}
+	}
+	if d.hasSynced = d.hasSynced || len(entries) > 0; !d.hasSynced {
+		return
+	}
+	if err := d.synchronous.Write(slices.Values(entries), true); err != nil {
+		d.fail(err)
+	}
+}
+
+// syncsBeforeAck reports whether the log belongs in syncedFile.
+func (l *Log) syncsBeforeAck() bool {
+	if !l.flushFirst(l.config.Load()) || l.move.Load() != nil {
+		l.syncedFrom.Store(0)
+		return false
+	}
+	l.syncedFrom.CompareAndSwap(0, l.EndOffset()+1)
+	return l.flushed.Load() >= l.syncedFrom.Load()-1
+}
+
+// readSynced returns the logs in a directory's syncedFile; none if it is corrupt.
+func readSynced(fsys vfs.FS, dir string) map[wire.TopicPartition]int64 {
+	file := checkpoint.NewChecksummedFile(fsys, filepath.Join(dir, syncedFile))
+	if logs, _ := file.Read(); file.Integrity() == checkpoint.Intact {
+		return logs
+	}
+	return nil
+}

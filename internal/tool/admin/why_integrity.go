@@ -1,0 +1,63 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// integrityTimeout is short because Why has already reported the brokers that do not respond.
+const integrityTimeout = 5 * time.Second
+
+// diskIntegrity is the state of one log directory.
+type diskIntegrity struct {
+	Broker int32  `json:"broker"`
+	Dir    string `json:"dir"`
+	wire.Integrity
+}
+
+func (d diskIntegrity) String() string {
+	scrubbed := "no scrub has completed"
+	if d.ScrubAgeMs >= 0 {
+		scrubbed = fmt.Sprintf("last scrubbed %v ago", (time.Duration(d.ScrubAgeMs) * time.Millisecond).Round(time.Second))
+	}
+	return fmt.Sprintf("Broker %d, %s: %s; damaged replicas: %d; since startup, repairs: %d, lost offsets: %d.", d.Broker, d.Dir, scrubbed, d.Damaged, d.Repairs, d.LostOffsets)
+}
+
+// integrityOf returns the log directories of a topic's brokers that have been scrubbed,
+// damaged or repaired.
+func integrityOf(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) []diskIntegrity {
+	ctx, cancel := context.WithTimeout(ctx, integrityTimeout)
+	defer cancel()
+	meta, _ := admin.Metadata(ctx, topic) // no brokers after an error
+	found := make([][]diskIntegrity, len(meta.Brokers))
+	var wg sync.WaitGroup
+	for i, id := range meta.Brokers.NodeIDs() {
+		if !slices.ContainsFunc(meta.Topics[topic].Partitions.Sorted(), func(p kadm.PartitionDetail) bool { return slices.Contains(p.Replicas, id) }) {
+			continue
+		}
+		wg.Go(func() {
+			request := &kmsg.DescribeLogDirsRequest{Topics: []kmsg.DescribeLogDirsRequestTopic{}}
+			request.UnknownTags.Set(wire.IntegrityTag, nil)
+			response, err := k.Broker(int(id)).Request(ctx, request)
+			if err != nil {
+				return
+			}
+			for _, dir := range response.(*kmsg.DescribeLogDirsResponse).Dirs {
+				if state := wire.IntegrityIn(&dir.UnknownTags); state != nil && *state != (wire.Integrity{ScrubAgeMs: -1}) {
+					found[i] = append(found[i], diskIntegrity{id, dir.Dir, *state})
+				}
+			}
+		})
+	}
+	wg.Wait()
+	return slices.Concat(found...)
+}
