@@ -198,3 +198,18 @@ func TestAnIndexThatIsRemovedWhileInUseIsRebuilt(t *testing.T) {
 		}
 	}
 }
+
+func TestAChecksumDecidesBetweenAnEpochAndItsOnlyBatch(t *testing.T) {
+	r := newTestReplica(t)
+	for i := range int32(3) {
+		_, err := r.l.Append(AppendRequest{Records: plain(t, 2, 0, "v"), LeaderEpoch: 3 * i, LogAppendTime: -1})
+		must(t, err)
+	}
+	r.withEachFault(filepath.Join(part, epochFile), 1, func(after *testReplica, fault string) {
+		for offset := range int64(6) {
+			if got := after.l.EpochForOffset(offset); got != int32(offset/2*3) {
+				t.Errorf("%s: offset %d has epoch %d", fault, offset, got)
+			}
+		}
+	})
+}

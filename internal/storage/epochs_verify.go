@@ -1,7 +1,9 @@
 package storage
 
 import (
+	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"math"
 	"slices"
 )
@@ -52,6 +54,20 @@ func (e *epochs) newestBoundaries(logStart int64, n int) (offsets []int64) {
 	return offsets
 }
 
+// checksum returns the checksum of the saved entries, except for the first one's offset,
+// which the retention of other brokers moves too.
+func (e *epochs) checksum() txnSum {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	var b []byte
+	for i, entry := range e.mu.saved {
+		if b = binary.BigEndian.AppendUint32(b, uint32(entry.epoch)); i > 0 {
+			b = binary.BigEndian.AppendUint64(b, uint64(entry.start))
+		}
+	}
+	return txnSum{len(e.mu.saved), crc32.Checksum(b, castagnoli)}
+}
+
 // isOld reports whether the end of an epoch depends on an entry that loading skips.
 func (e *epochs) isOld(epoch int32) bool {
 	e.mu.Lock()
@@ -77,8 +93,9 @@ func (l *Log) contradicts(h headerEpoch) bool {
 }
 
 // verifyEpochs rebuilds a well-formed checkpoint if the batches contradict its n newest
-// entries. If only one batch does, either may be corrupt, and the lower plausible epoch
-// is kept: it cannot win an election. The caller holds maintenance.
+// entries. If only one batch does, either may be corrupt, and the checkpoint's checksum
+// decides. Without one the lower plausible epoch is kept: it cannot win an election. The
+// caller holds maintenance.
 func (l *Log) verifyEpochs(segs []*segment, end int64, n int) error {
 	start := l.start.Load()
 	if end <= start || !slices.ContainsFunc(append(l.epochs.newestBoundaries(start, n), end-1), func(offset int64) bool {
@@ -109,6 +126,9 @@ func (l *Log) verifyEpochs(segs []*segment, end int64, n int) error {
 		previous = epoch
 		return nil
 	})
+	if mismatches == 1 && (l.epochsMatch || l.epochsMismatch) {
+		corrupt = l.epochsMismatch || l.epochs.firstOffset(start) > start
+	}
 	if err != nil || !corrupt || !ordered || !l.epochs.replaceBelow(end, rebuilt.mu.entries) {
 		return err
 	}

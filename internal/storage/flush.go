@@ -353,5 +353,5 @@ func (l *Log) saveEpochs(durable bool) error {
 		l.entriesUnsynced.Store(true) // the directory is synced next
 	}
 	l.epochs.markSaved(entries, durable)
-	return nil
+	return l.saveTxnSums()
 }

@@ -113,6 +113,9 @@ func (l *Log) loadHeld() error {
 	if err != nil {
 		return err
 	}
+	if listed, found := sums[epochsBase], l.epochs.checksum(); listed.entries > 0 && listed.entries == found.entries {
+		l.epochsMatch, l.epochsMismatch = listed == found, listed != found
+	}
 	firstEpoch := l.epochs.firstOffset(-1) // recovery may add earlier ones
 	end, intact := int64(-1), false
 	if l.found.clean && l.found.known {

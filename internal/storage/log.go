@@ -108,6 +108,9 @@ type Log struct {
 	everDamaged atomic.Bool
 	// epochsVerified is set once all leader epochs have been compared with the batches.
 	epochsVerified atomic.Bool
+	// Whether the epoch checkpoint had its checksum when it was loaded; both are false if
+	// it has none. Guarded by maintenance.
+	epochsMatch, epochsMismatch bool
 	// manifest and txnSums are the content of manifestFile and txnSumsFile, and acceptedLoss
 	// the offsets that a repair may skip. Guarded by maintenance.
 	manifest     manifest

@@ -15,13 +15,15 @@ import (
 // txnSumsFile has the checksums of the transaction indexes, which have none themselves
 // and whose absence otherwise means that a segment has no aborts:
 //
+//	-1 3 8c9d0e1f          leader-epoch-checkpoint, if it has several entries; see epochs.checksum
 //	100 2 0a1b2c3d         base offset, entries, their CRC-32C
 //	crc32: 4e5f6a7b
 //
 // An index that does not begin with the listed entries is rebuilt from the log. So a
 // stale file, as Kafka or a crash leaves it, costs only a rebuild, and it is not fsynced.
 const (
-	txnSumsFile = ".barnabas_txnindexes"
+	txnSumsFile = ".barnabas_checksums"
+	epochsBase  = -1
 	txnSumsLine = "%d %d %08x\n"
 )
 
@@ -81,6 +83,9 @@ func (l *Log) loadTxnSums() (map[int64]txnSum, error) {
 // saveTxnSums writes txnSumsFile if it has changed. The caller holds maintenance.
 func (l *Log) saveTxnSums() error {
 	var data []byte
+	if sum := l.epochs.checksum(); sum.entries > 1 {
+		data = fmt.Appendf(data, txnSumsLine, epochsBase, sum.entries, sum.crc)
+	}
 	for _, s := range *l.segments.Load() {
 		if sum := s.txns.checksum(s.damage.Load() != nil); sum.entries > 0 {
 			data = fmt.Appendf(data, txnSumsLine, s.base, sum.entries, sum.crc)

@@ -235,7 +235,7 @@ func (f *fileFaults) untilWhole(id int, topics ...string) {
 			real.Until(f.t, time.Minute, fmt.Sprintf("broker %d has all keys", id), func() bool { return keptKeys(f.logBytes(id, topic)) >= keys })
 		case "trimmed":
 			want := f.logBytes(2+(id-1)%3, topic)
-			want = want[bytes.Index(want, fmt.Appendf(nil, "value-%03d", trimmedStart-1))+90:]
+			want = want[bytes.Index(want, fmt.Appendf(nil, "value-%03d", trimmedStart-1))+91:] // after that batch
 			real.Until(f.t, time.Minute, fmt.Sprintf("broker %d has all of trimmed", id), func() bool { return bytes.Contains(f.logBytes(id, topic), want) })
 		default:
 			size := len(f.logBytes(2+(id-1)%3, topic))

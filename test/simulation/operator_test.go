@@ -2,8 +2,8 @@ package simulation
 
 import (
 	"fmt"
-	"slices"
 	"maps"
+	"slices"
 	"time"
 
 	"barnabas/internal/protocol/wire"
