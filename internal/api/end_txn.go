@@ -46,7 +46,8 @@ func handleEndTxn(b *Broker, q *Request) {
 	}
 	producer := coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch}
 	if q.Version >= 5 {
-		finalized := b.Features.Load().Transactions >= 2
+		levels := b.Features.Load()
+		finalized := levels.Transactions >= 2 || levels.Changes > 0 // producers outlast a downgrade
 		b.withProducerID(q, reply, onlyCode, in.TransactionalID, func(m *txn.Machine, fresh int64, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
 			m.EndAndBump(txn.End{TransactionalID: in.TransactionalID, Producer: producer, Commit: in.Commit, Fresh: fresh, Finalized: finalized}, c, now, out)
 		})

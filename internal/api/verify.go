@@ -139,7 +139,7 @@ func (b *Broker) askVerification(v Verification) []wire.Code {
 	defer cancel()
 	codes, err := b.VerifyTransaction(ctx, at.Leader, v)
 	switch {
-	case errors.Is(err, ErrNotVerified):
+	case errors.Is(err, ErrNotVerified) && !v.Add:
 		return fail(wire.None)
 	case err != nil || len(codes) != len(v.Partitions):
 		b.Log.Info("transaction verification request failed", "transactional_id", v.TransactionalID, "broker", at.Leader, "err", err)

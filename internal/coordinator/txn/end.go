@@ -15,8 +15,8 @@ type End struct {
 	coordinator.Producer
 	Commit bool
 	Fresh  int64 // as in Init
-	// Finalized is whether transaction.version is 2. Clients that connected before a
-	// downgrade are still served, but with records that Kafka 2.8 can read where possible.
+	// Finalized is whether transaction.version is 2, or may have been. If not, the request
+	// is served with records that Kafka 2.8 can read, where possible.
 	Finalized bool
 }
 
@@ -34,6 +34,13 @@ func (m *Machine) EndAndBump(r End, from coordinator.Caller, now time.Time, out 
 			reject(wire.InvalidTxnState)
 		case t.decided():
 			reject(wire.ConcurrentTransactions)
+		case t.epoch > lastUsableEpoch && r.Fresh < 0:
+			out.ReplyNow(from, Initialized{NeedsID: true})
+		case t.epoch > lastUsableEpoch: // a timeout took the last epoch
+			s := t.stored
+			s.producer, s.epoch, s.rotated, s.other, s.update = r.Fresh, 0, true, s.producer, now.UnixMilli()
+			m.write(t, s, out)
+			out.Reply(from, Initialized{Producer: coordinator.Producer{ID: r.Fresh}})
 		default:
 			out.Reply(from, Initialized{Producer: coordinator.Producer{ID: t.producer, Epoch: t.epoch}})
 		}
@@ -77,18 +84,17 @@ func (m *Machine) bump(t *transaction, r End, now time.Time, out *coordinator.Ef
 	return next
 }
 
-// ended reports whether the last transaction was p's, and ending it gave the producer
-// a usable successor of p.
+// ended reports whether the last transaction was p's, and ending it bumped p's epoch.
 func (t *transaction) ended(p coordinator.Producer) bool {
 	switch {
 	case t.state == Empty || t.state == Ongoing:
 		return false
 	case t.rotated && !t.decided():
 		return p == coordinator.Producer{ID: t.other, Epoch: lastUsableEpoch}
-	case (t.state == PrepareCommit || t.state == CompleteCommit) && !t.bumped && !t.rotated && t.lastEpoch != p.Epoch:
-		return false // a successor that uses transactions v1 has committed
+	case !t.bumped && !t.rotated && t.lastEpoch != p.Epoch:
+		return false // it ended under transactions v1, perhaps as a successor's
 	}
-	return p.ID == t.producer && int(p.Epoch)+1 == int(t.epoch) && (t.epoch <= lastUsableEpoch || t.rotated)
+	return p.ID == t.producer && int(p.Epoch)+1 == int(t.epoch)
 }
 
 // awaits reports whether p takes effect when the markers of the transaction are written.

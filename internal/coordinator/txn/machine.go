@@ -17,6 +17,8 @@ type Config struct {
 	IDExpiration time.Duration // transactional.id.expiration.ms
 	// IDCheck is transaction.remove.expired.transaction.cleanup.interval.ms.
 	IDCheck time.Duration
+	// V2, optional, reports whether transaction.version is 2.
+	V2 func() bool
 }
 
 // Send is the command to write a transaction's markers. Its executor then calls
@@ -174,13 +176,17 @@ func (m *Machine) Expired(timer coordinator.Timer, now time.Time, out *coordinat
 }
 
 // fence aborts an open transaction under a bumped epoch, which fences its producer. At
-// the maximum epoch, the transaction is aborted without a bump.
+// the maximum epoch, the transaction is aborted without a bump. Under transactions v2 the
+// producer may go on at the new epoch, unless a successor takes a later one.
 func (m *Machine) fence(t *transaction, reason string, now time.Time, out *coordinator.Effects) {
 	out.Log("aborting transaction", "transactional_id", t.id, "reason", reason, "producer_id", t.producer, "producer_epoch", t.epoch,
 		"timeout_ms", t.timeout, "age_ms", now.UnixMilli()-t.start, "partitions", len(t.partitions))
 	t.lastEpoch = noEpoch
 	s := t.stored
 	if s.epoch < math.MaxInt16 {
+		if s.bumped = m.c.V2 != nil && m.c.V2(); s.bumped {
+			t.lastEpoch = s.epoch
+		}
 		s.epoch++
 	}
 	m.decide(t, s, PrepareAbort, now, out)

@@ -55,14 +55,14 @@ func (m *Machine) Init(r Init, from coordinator.Caller, now time.Time, out *coor
 		m.fence(t, "producer fenced by InitProducerId", now, out)
 		reject(wire.ConcurrentTransactions)
 		return
-	case t.epoch >= lastUsableEpoch && (!known || r.Known.Epoch == t.epoch):
+	case t.epoch >= lastUsableEpoch && (!known || r.Known.Epoch == t.epoch), t.epoch > lastUsableEpoch && r.Known.Epoch == t.lastEpoch:
 		if r.Fresh < 0 {
 			out.ReplyNow(from, Initialized{NeedsID: true})
 			return
 		}
 		s.producer, s.epoch, lastProducer = r.Fresh, 0, t.producer
 		if known {
-			lastEpoch = t.epoch
+			lastEpoch = r.Known.Epoch
 		}
 	case !known:
 		s.epoch = t.epoch + 1

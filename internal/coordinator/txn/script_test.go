@@ -19,18 +19,19 @@ var update = flag.Bool("update", false, "regenerate the traces of testdata/*.txt
 //
 //	init ID [known=P:E] [fresh=P]    add ID P:E t-0 t-1 ...    verify ID P:E t-0 ...
 //	end ID P:E commit|abort          complete ID P:E           pass 3s    restart
-//	bump ID P:E commit|abort [fresh=P]                         have ID P:E
+//	bump ID P:E commit|abort [fresh=P]                         have ID P:E    version 2
 type world struct {
 	script.World[*Machine]
 	asked int
 	epoch int32
+	v2    bool
 }
 
 func newWorld() *world {
 	w := &world{}
 	w.Make = func() *Machine {
 		w.epoch++
-		return New(Config{IDExpiration: 24 * time.Hour, IDCheck: time.Hour}, w.epoch)
+		return New(Config{IDExpiration: 24 * time.Hour, IDCheck: time.Hour, V2: func() bool { return w.v2 }}, w.epoch)
 	}
 	w.Record, w.Reply, w.Command = showRecord, showReply, w.command
 	return w
@@ -55,7 +56,8 @@ func showReply(r coordinator.Reply) string {
 	case Initialized:
 		return fmt.Sprintf("%v <- %v %d:%d needs id %v", r.To, a.Code, a.ID, a.Epoch, a.NeedsID)
 	case Send:
-		return fmt.Sprintf("markers of %s %d:%d commit=%v coordinator=%d to %v", a.TransactionalID, a.Marker.ID, a.Marker.Epoch, a.Marker.Commit, a.Marker.CoordinatorEpoch, a.Partitions)
+		return fmt.Sprintf("markers of %s %d:%d commit=%v coordinator=%d to %v", a.TransactionalID, a.Marker.ID, a.Marker.Epoch, a.Marker.Commit, a.Marker.CoordinatorEpoch, a.Partitions) +
+			map[bool]string{true: " bumped"}[a.Marker.Bumped]
 	case Opened:
 		return fmt.Sprintf("opened %d:%d %v", a.ID, a.Epoch, a.Partitions)
 	case AllAnnounced:
@@ -109,6 +111,8 @@ func (w *world) command(name string, words []string) error {
 			r.Fresh = pair(v).ID
 		}
 		w.Step(func() { w.M.EndAndBump(r, from, w.Now, &w.Out) })
+	case "version":
+		w.v2 = id == "2"
 	case "have":
 		p := pair(rest[0])
 		w.Step(func() {
