@@ -105,7 +105,7 @@ REAL = $(LONGEST:%=./test/%) $$(go list ./test/... | grep -vE '$(IN_PROCESS)')
 #  3. The simulation, beside the other tests that only compute.
 # A pipe starts two jobs together because one started with & would ignore Ctrl-C.
 test: build
-	@echo "make test takes about 25 minutes on two cores; make test-quick takes about two."
+	@echo "make test takes about 30 minutes on two cores; make test-quick takes about two."
 	./test/setup
 	@binary=$$(mktemp -d) && trap 'rm -r "$$binary"' EXIT && cp bin/barnabas "$$binary" && export BARNABAS_BINARY="$$binary/barnabas" && { \
 		CGO_ENABLED=1 nice -n 19 go list -race -test -deps -export $(RACED) >/dev/null 2>&1 | $(TEST) -p 3 $(REAL); \
@@ -126,7 +126,7 @@ bench-scale: FILES = scale partitions
 bench-failover: FILES = failover rebalance
 bench-groups: FILES = groups
 bench-zookeeper: FILES = keeper quorum
-bench-storage: FILES = storage latency
+bench-storage: FILES = storage latency repair
 bench-clients: FILES = tools
 bench-scale bench-failover bench-groups bench-zookeeper bench-storage bench-clients: build
 	./test/setup
