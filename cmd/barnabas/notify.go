@@ -1,9 +1,12 @@
 package main
 
 import (
+	"context"
 	"log/slog"
 	"net"
 	"os"
+	"strings"
+	"sync/atomic"
 )
 
 // notifySystemd sends a state to the manager of a Type=notify unit, if there is
@@ -21,4 +24,24 @@ func notifySystemd(logger *slog.Logger, state string) {
 	if err != nil {
 		logger.Warn("systemd notification failed", "state", state, "err", err)
 	}
+}
+
+// startupStatus shows the warnings of a starting broker in "systemctl status", since
+// "systemctl start" waits without a word.
+type startupStatus struct {
+	slog.Handler
+	started *atomic.Bool
+}
+
+func (h startupStatus) Handle(ctx context.Context, r slog.Record) error {
+	if r.Level >= slog.LevelWarn && !h.started.Load() {
+		status := "STATUS=starting: " + r.Message
+		r.Attrs(func(a slog.Attr) bool { status += " " + a.String(); return true })
+		notifySystemd(slog.New(h.Handler), strings.ReplaceAll(status, "\n", " "))
+	}
+	return h.Handler.Handle(ctx, r)
+}
+
+func (h startupStatus) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return startupStatus{h.Handler.WithAttrs(attrs), h.started}
 }

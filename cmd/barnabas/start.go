@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 
 	"barnabas/internal/broker"
 	"barnabas/internal/config"
@@ -94,7 +95,9 @@ func start(in preflight.Input, logs logFlags, out io.Writer) error {
 	}
 	ctx, cancel := untilSignal()
 	defer cancel()
-	b, err := broker.Start(ctx, broker.Options{Config: report.Config, Bootstrap: report.Bootstrap, Logger: logger, Level: level})
+	status := startupStatus{logger.Handler(), new(atomic.Bool)}
+	b, err := broker.Start(ctx, broker.Options{Config: report.Config, Bootstrap: report.Bootstrap, Logger: slog.New(status), Level: level})
+	status.started.Store(true)
 	if err == broker.ErrStopped { // and all that was begun is undone: nothing failed
 		logger.Info("stopped while starting")
 		return nil
@@ -107,6 +110,7 @@ func start(in preflight.Input, logs logFlags, out io.Writer) error {
 		return errors.Join(err, b.Stop())
 	}
 	greet(out, b.Info(), uiURL)
+	notifySystemd(logger, "STATUS=serving")
 	notifySystemd(logger, "READY=1")
 	var failure error
 	select {

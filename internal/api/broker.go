@@ -19,6 +19,7 @@ import (
 	"barnabas/internal/replica"
 	"barnabas/internal/security/quota"
 	"barnabas/internal/storage"
+	"barnabas/internal/sys/logburst"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 )
@@ -129,7 +130,9 @@ type Broker struct {
 	}
 	advertised sync.Map // listener names whose address has been logged
 	creating   sync.Map // topics that are being created automatically
-	loads      brokerLoads
+
+	creationWarnings logburst.Limiter[wire.Code] // clients retry a failed automatic creation
+	loads            brokerLoads
 }
 
 // Go runs f on a new goroutine, which Close waits for. Close cancels ctx. After Close,

@@ -304,7 +304,11 @@ func (b *Broker) automaticCode(name string, err error) wire.Code {
 	case wire.TopicAlreadyExists, wire.RequestTimedOut:
 		return wire.LeaderNotAvailable
 	}
-	details := []any{"topic", name, "err", r.Error()}
+	suppressed, due := b.creationWarnings.Allow(r.Code, time.Now())
+	if !due {
+		return r.Code
+	}
+	details := []any{"topic", name, "err", r.Error(), "suppressed", suppressed}
 	if r.Code == wire.InvalidReplicationFactor {
 		internal := map[string]string{OffsetsTopic: "offsets.topic", TransactionsTopic: "transaction.state.log", ShareStateTopic: "share.coordinator.state.topic"}
 		details = append(details, "property", cmp.Or(internal[name], "default")+".replication.factor")

@@ -84,7 +84,7 @@ func (e *endpoint) readRules() (*jmx.Config, error) {
 	if e.lastRead = string(data); err != nil {
 		return nil, err
 	}
-	rules, err := jmx.Parse(data)
+	rules, err := jmx.Parse(bytes.ToValidUTF8(data, []byte("\ufffd"))) // as Java reads a file in another encoding
 	if err != nil {
 		return nil, err
 	}

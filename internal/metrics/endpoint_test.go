@@ -126,6 +126,10 @@ func TestABadRuleFileIsNamedWithItsLine(t *testing.T) {
 	f.expect("http://HOST/metrics", 200, "\nsecond 1\n")
 }
 
+func TestARuleFileInWindows1252Loads(t *testing.T) {
+	serve(t, "# R\xe8gles\r\nrules:\r\n- {pattern: State, name: first}\r\n").expect("http://HOST/metrics", 200, "\nfirst 1\n")
+}
+
 func TestBasicAuthentication(t *testing.T) {
 	t.Setenv("METRICS_PASSWORD", "secret")
 	for _, settings := range []string{ // the hashes are from Python's hashlib

@@ -15,6 +15,16 @@ import (
 	"github.com/goreleaser/nfpm/v2/rpm"
 )
 
+const debianCopyright = `Format: https://www.debian.org/doc/packaging-manuals/copyright-format/1.0/
+Upstream-Name: barnabas
+Comment: THIRD_PARTY_LICENSES has the licenses of the linked modules.
+
+Files: *
+Copyright: The Barnabas authors
+License: Apache-2.0
+ See /usr/share/common-licenses/Apache-2.0.
+`
+
 func (t *target) writeDeb(w io.Writer) error {
 	return t.writePackage(w, deb.Default, "passwd", "/lib/systemd/system", "vendor-completions")
 }
@@ -32,7 +42,11 @@ func (t *target) writePackage(w io.Writer, format nfpm.Packager, useradd, unitDi
 		Section: "net", License: "Apache-2.0", Maintainer: "The Barnabas authors",
 		Description: "Apache Kafka broker in one static binary, with an embedded ZooKeeper",
 	}
-	info.Depends = []string{useradd}
+	docs := t.docs
+	if info.Depends = []string{useradd}; format == nfpm.Packager(deb.Default) {
+		info.Depends, info.Deb.Predepends = nil, info.Depends // for the preinst script
+		docs = append(slices.Clone(docs), file{path: "copyright", data: []byte(debianCopyright)})
+	}
 	info.RPM.BuildHost = "localhost"
 	info.Scripts = nfpm.Scripts{PreInstall: source("linux/preinstall"), PostInstall: source("linux/postinstall"), PreRemove: source("linux/preremove")}
 	info.Contents = files.Contents{
@@ -40,7 +54,7 @@ func (t *target) writePackage(w io.Writer, format nfpm.Packager, useradd, unitDi
 		{Source: source("server.properties"), Destination: "/etc/barnabas/server.properties", Type: files.TypeConfigNoReplace,
 			FileInfo: &files.ContentFileInfo{Mode: 0o640, Group: "barnabas", MTime: t.time}}, // it may hold passwords
 	}
-	for i, f := range slices.Concat(t.systemFiles(), under("usr/share/doc/barnabas", t.docs), []file{
+	for i, f := range slices.Concat(t.systemFiles(), under("usr/share/doc/barnabas", docs), []file{
 		{path: "usr/share/bash-completion/completions/barnabas", data: t.completions["bash"]},
 		{path: "usr/share/zsh/" + zshDir + "/_barnabas", data: t.completions["zsh"]},
 		{path: "usr/share/fish/vendor_completions.d/barnabas.fish", data: t.completions["fish"]},

@@ -38,9 +38,14 @@ func serve(t *testing.T, scripts, config string) {
 	expect := func(want string) {
 		t.Helper()
 		_ = systemd.SetDeadline(time.Now().Add(2 * time.Minute))
-		message := make([]byte, 100)
-		if n, _, err := systemd.ReadFrom(message); err != nil || string(message[:n]) != want {
-			t.Fatalf("notification %q, %v; want %s", message, err, want)
+		for message := make([]byte, 1000); ; {
+			n, _, err := systemd.ReadFrom(message)
+			if string(message[:n]) == want {
+				return
+			}
+			if !strings.HasPrefix(string(message[:n]), "STATUS=") {
+				t.Fatalf("notification %q, %v; want %s", message[:n], err, want)
+			}
 		}
 	}
 	start := exec.Command(filepath.Join(scripts, "kafka-server-start.sh"), config, "--override", "listeners=PLAINTEXT://"+addr, "--override", "keeper.listen=")

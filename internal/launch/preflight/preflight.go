@@ -116,6 +116,10 @@ func Load(in Input) *Report {
 	for _, name := range env.NoEffect {
 		r.NoEffect = append(r.NoEffect, Finding{Key: name, Message: "Only Kafka's JVM or the image's scripts use this variable."})
 	}
+	if c := r.Config; c != nil && slices.ContainsFunc(c.List("metric.reporters"), func(class string) bool { return strings.HasSuffix(class, "CruiseControlMetricsReporter") }) {
+		r.Warnings = append(r.Warnings, Finding{Key: "metric.reporters",
+			Message: "Cruise Control's reporter is not loaded, and Cruise Control does not start without its samples; use its Prometheus sampler (docs/ecosystem.md#cruise-control)"})
+	}
 	r.checkIdentity()
 	return r
 }

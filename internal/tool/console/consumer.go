@@ -253,6 +253,12 @@ func (o *consoleConsumer) options(c *cli.Call) ([]kgo.Opt, error) {
 	return append(opts, kgo.ConsumeResetOffset(reset)), nil
 }
 
+// coordinatorPatience covers the creation of __consumer_offsets for a cluster's first group.
+const coordinatorPatience = 5 * time.Second
+
+const noCoordinator = "Waiting for the group's coordinator. If __consumer_offsets does not exist yet, " +
+	"it needs as many live brokers as offsets.topic.replication.factor."
+
 // consume writes records until there were enough, none came for the timeout, or
 // the command is interrupted.
 func consume(c *cli.Call, k *kgo.Client, o *consoleConsumer) error {
@@ -281,7 +287,11 @@ func consume(c *cli.Call, k *kgo.Client, o *consoleConsumer) error {
 				return
 			}
 			if errors.Is(err, kerr.CoordinatorNotAvailable) || errors.Is(err, kerr.CoordinatorLoadInProgress) {
-				return // the first group of a cluster waits for the topic of offsets
+				if !warned[noCoordinator] && time.Since(last) > coordinatorPatience {
+					warned[noCoordinator] = true
+					fmt.Fprintln(c.Err, noCoordinator)
+				}
+				return
 			}
 			name := topic
 			if partition >= 0 { // else it is about all
