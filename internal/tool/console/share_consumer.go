@@ -57,7 +57,8 @@ type shareConsumer struct {
 	count   int64
 }
 
-func checkShareConsumer(a *cli.Args) (o *shareConsumer, err error) {
+func checkShareConsumer(c *cli.Call) (o *shareConsumer, err error) {
+	a := c.Args
 	if err := cmp.Or(a.Require("bootstrap-server", "topic"), a.Exclude("reject", "release"), a.Exclude("consumer-config", "command-config"),
 		a.Exclude("consumer-property", "command-property"), a.Exclude("property", "formatter-property")); err != nil {
 		return nil, err
@@ -84,7 +85,7 @@ func checkShareConsumer(a *cli.Args) (o *shareConsumer, err error) {
 	if a.Has("formatter-property") {
 		a.Set("property", a.All("formatter-property")...)
 	}
-	if o.format, err = newFormatter(a); err != nil {
+	if o.format, err = newFormatter(c); err != nil {
 		return nil, err
 	}
 	most, limited, err := a.Integer("max-messages", 32)
@@ -99,7 +100,7 @@ func checkShareConsumer(a *cli.Args) (o *shareConsumer, err error) {
 }
 
 func runShareConsumer(c *cli.Call) error {
-	o, err := checkShareConsumer(c.Args)
+	o, err := checkShareConsumer(c)
 	if err != nil {
 		return err
 	}
