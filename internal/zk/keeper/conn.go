@@ -50,7 +50,12 @@ var errMalformed = errors.New("keeper: malformed frame")
 func (c *conn) begin() {
 	nc := c.nc
 	hello, err := c.hello(nc)
-	if err != nil || hello == nil || !c.servedLocally(nc, hello) {
+	var early []byte
+	var local bool
+	if err == nil && hello != nil {
+		early, local = c.servedLocally(nc, hello)
+	}
+	if !local {
 		c.logEnd(err)
 		_ = nc.Close()
 		c.s.detach(c)
@@ -60,12 +65,12 @@ func (c *conn) begin() {
 		c.s.step(func(core *core, now time.Time) { core.connect(c.client, hello, now) })
 		notify(c.s.timer)
 	}
-	if c.poll(first) {
+	if len(early) == 0 && c.poll(first) {
 		return
 	}
 	first()
 	c.s.mu.Lock()
-	c.startLocked(nil)
+	c.startLocked(early)
 	c.s.mu.Unlock()
 }
 
@@ -105,7 +110,7 @@ func (c *conn) hello(nc net.Conn) (*jute.ConnectRequest, error) {
 
 // servedLocally adds the identity of the client's certificate and reports whether this
 // server serves the connection. If another member does, it returns when that has ended.
-func (c *conn) servedLocally(nc net.Conn, hello *jute.ConnectRequest) bool {
+func (c *conn) servedLocally(nc net.Conn, hello *jute.ConnectRequest) (early []byte, local bool) {
 	from := c.origin
 	if secure, ok := nc.(*tls.Conn); ok && from.Hops == 0 {
 		if certs := secure.ConnectionState().PeerCertificates; len(certs) > 0 { // the TLS configuration has verified them
@@ -116,7 +121,7 @@ func (c *conn) servedLocally(nc net.Conn, hello *jute.ConnectRequest) bool {
 		c.s.step(func(core *core, _ time.Time) { core.identify(c.client, jute.ID{Scheme: "x509", ID: from.X509}) })
 	}
 	if c.s.replication == nil {
-		return true
+		return nil, true
 	}
 	var e jute.Encoder
 	start := e.BeginFrame()

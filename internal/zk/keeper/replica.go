@@ -10,8 +10,8 @@ import (
 type Replication interface {
 	// Forward waits for a leader. If that is another member, it relays the connection,
 	// starting with hello, until it closes. It returns true if the Replica should serve
-	// the connection itself.
-	Forward(nc net.Conn, from Origin, hello []byte) (local bool)
+	// the connection itself, and what it has read from it meanwhile.
+	Forward(nc net.Conn, from Origin, hello []byte) (early []byte, local bool)
 	// Report describes the member for the four-letter words.
 	Report() Report
 	// DiskUsage returns the size of the snapshots and of the logs.

@@ -53,8 +53,9 @@ func fatal(kind error, format string, args ...any) verdict {
 	return verdict{fatal: fmt.Errorf("%w: %s", kind, fmt.Sprintf(format, args...))}
 }
 
-// decide chooses the next step from one round of probes.
-func decide(self peer, probes []probe) verdict {
+// decide chooses the next step from one round of probes. voters is the size of the
+// quorum, as far as it is known.
+func decide(self peer, probes []probe, voters int) verdict {
 	var others []probe
 	var problems []string
 	for _, p := range probes {
@@ -76,7 +77,7 @@ func decide(self peer, probes []probe) verdict {
 		}
 	}
 	if self.Quorum != "" || slices.ContainsFunc(others, func(p probe) bool { return p.from.Quorum != "" }) {
-		return findLeader(self, others, problems, len(probes))
+		return findLeader(self, others, problems, voters)
 	}
 	if v := compareLists(self, others); v != (verdict{}) {
 		return v

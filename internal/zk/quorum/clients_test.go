@@ -281,6 +281,46 @@ func TestInvalidPeerInputChangesNothing(t *testing.T) {
 	})
 }
 
+func TestFrozenLeaderThatKeepsItsTermExpiresNoSession(t *testing.T) {
+	simulate(t, 3, func(c *cluster) {
+		lead := c.startAll()
+		_, session := c.session(lead)
+		c.others(lead)[0].stop()
+		c.must(lead.call(func(*member) error { elapse(20 * time.Second); return nil }))
+		elapse(time.Second)
+		if !c.resumes(lead.host, session) {
+			c.Fatal("the session expired")
+		}
+	})
+}
+
+// Java's Netty client sends requests directly behind its connect request.
+func TestHeldClientMaySendRequestsEarly(t *testing.T) {
+	simulate(t, 3, func(c *cluster) {
+		c.machines[1].start()
+		c.machines[2].start()
+		var held []*keepertest.Client
+		for _, addr := range []string{"m1:2181", "m2:2181"} { // the future leader and a follower
+			nc, err := c.clients.dial(c.context(), addr)
+			c.must(err)
+			zk := keepertest.New(nc)
+			c.must(zk.Write(&jute.ConnectRequest{Timeout: 4000, Password: make([]byte, jute.PasswordSize)}))
+			_, err = zk.Send(jute.OpExists, &jute.PathWatchRequest{Path: "/"})
+			c.must(err)
+			held = append(held, zk)
+		}
+		elapse(time.Second)
+		c.startAll()
+		for _, zk := range held {
+			_, err := zk.ReadFrame()
+			c.must(err)
+			if f, err := zk.Recv(); err != nil || f.Err != jute.OK {
+				c.Fatal(f.Err, err)
+			}
+		}
+	})
+}
+
 // A node that looks for the leader may be elected before its request arrives.
 func TestLeaderIsNotItsOwnDuplicate(t *testing.T) {
 	simulate(t, 3, func(c *cluster) {

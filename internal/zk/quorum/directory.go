@@ -279,6 +279,9 @@ func (d directory) resume(c *contents) (*logWriter, error) {
 // reserve allocates space for the log to use on a full disk, if there is plenty. Brokers
 // that share the disk need the quorum in order to delete anything.
 func (d directory) reserve() {
+	if ok, _ := vfs.Exists(d.fs, d.file(reserveFile)); ok {
+		return
+	}
 	if free, _, err := d.fs.Free(d.root); err == nil && free > 8*reserveSize {
 		_ = writeFile(d.fs, d.file(reserveFile), func(f vfs.File) error { return f.Reserve(0, reserveSize) }) // optional
 	}

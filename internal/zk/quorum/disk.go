@@ -15,15 +15,20 @@ const (
 	entryMemory = 160
 	// keptEntries stay in memory behind a snapshot, for followers that lag a little.
 	keptEntries = 128
+	// hungAfter is when a member whose write does not return stops responding to heartbeats,
+	// so that the leader does not count on it.
+	hungAfter = 5 * time.Second
 )
 
 // disk is a member's state about its log and snapshots.
 type disk struct {
-	entries *raft.MemoryStorage // those that are fsynced; it has its own lock
-	jobs    chan writeJob       // capacity 1
-	written chan writeJob       // capacity 1
-	queued  writeJob
-	writing bool
+	entries    *raft.MemoryStorage // those that are fsynced; it has its own lock
+	jobs       chan writeJob       // capacity 1
+	written    chan writeJob       // capacity 1
+	queued     writeJob
+	writing    bool
+	writeStart time.Time
+	hung       bool // the write in progress has taken longer than hungAfter
 
 	floor        uint64 // entries up to here are dropped from memory at the next snapshot
 	floorLogged  int64  // bytes applied since floor was set
@@ -38,6 +43,7 @@ type disk struct {
 // writeJob is the work of one fsync.
 type writeJob struct {
 	appends []*pb.Message
+	commit  bool     // the commit index must be stored, because it covers a configuration change
 	rebase  position // not zero: a snapshot covers the log up to here
 }
 
@@ -85,7 +91,7 @@ func (w *writer) write(job writeJob) error {
 		}
 	}
 	// A new commit index alone is not worth an fsync; the next frame carries it.
-	if len(entries) > 0 || w.state.term != was.term || w.state.vote != was.vote {
+	if job.commit || len(entries) > 0 || w.state.term != was.term || w.state.vote != was.vote {
 		if err := w.log.append(w.state, entries); err != nil {
 			return err
 		}
@@ -115,14 +121,14 @@ func (w *writer) write(job writeJob) error {
 
 // startWrite hands everything that is queued to the writer, if that is idle.
 func (m *member) startWrite() {
-	if !m.writing && (len(m.queued.appends) > 0 || m.queued.rebase.Index != 0) {
+	if !m.writing && (len(m.queued.appends) > 0 || m.queued.commit || m.queued.rebase.Index != 0) {
 		m.jobs <- m.queued
-		m.queued, m.writing = writeJob{}, true
+		m.queued, m.writing, m.writeStart = writeJob{}, true, time.Now()
 	}
 }
 
 func (m *member) finishWrite(job writeJob) {
-	m.writing = false
+	m.writing, m.hung = false, false
 	for _, msg := range job.appends {
 		m.deliver(msg)
 	}
@@ -168,6 +174,7 @@ func (m *member) maybeSnapshot() {
 		for _, done := range requests {
 			close(done)
 		}
+		d.reserve()
 		m.post(func() {
 			if err != nil {
 				m.n.log.Warn("quorum snapshot failed; the log grows until one succeeds", "err", err)

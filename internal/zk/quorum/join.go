@@ -19,6 +19,7 @@ const (
 	ownProbeTimeout  = 300 * time.Millisecond // the node's own entry may be unreachable from itself
 	requestTimeout   = 10 * time.Second       // for a request that the leader must commit
 	snapshotPatience = 2 * time.Minute        // for the receiver of a snapshot to read more of it
+	soleSeedDelay    = 2 * time.Second        // members redial a lost peer every second
 	reportInterval   = 10 * time.Second       // between log lines of a node that waits
 )
 
@@ -59,6 +60,13 @@ func (n *Node) survey(ctx context.Context) verdict {
 	for _, addr := range n.o.Bootstrap {
 		probes = append(probes, probe{Voter: Voter{anyID, addr}})
 	}
+	listed, voters := len(probes), 0
+	n.mu.Lock()
+	if listed == 1 && n.mu.self.Quorum == "" && n.mu.caller.Addr != "" { // voters may have been added to a list of one
+		probes = append(probes, probe{Voter: n.mu.caller})
+	}
+	n.mu.Unlock()
+	_ = n.call(func(m *member) error { voters = len(m.roster.Wanted); return nil })
 	var wg sync.WaitGroup
 	for i := range probes {
 		wg.Go(func() {
@@ -74,9 +82,9 @@ func (n *Node) survey(ctx context.Context) verdict {
 	}
 	wg.Wait()
 	if len(n.o.Bootstrap) > 0 {
-		n.resolve(probes)
+		n.resolve(probes[:listed])
 	}
-	return decide(n.self(), probes)
+	return decide(n.self(), probes, max(listed, voters))
 }
 
 // resolve learns the node ids of the bootstrap addresses.
@@ -103,11 +111,13 @@ func (n *Node) resolve(probes []probe) {
 // enter creates the quorum directory, as the seed or from the leader's snapshot. st is
 // the state of the node's earlier store, or nil.
 func (n *Node) enter(st *keeper.State) error {
-	for s := (search{n: n}); ; {
+	for s, start := (search{n: n}), time.Now(); ; {
 		v := n.survey(n.work)
 		switch {
 		case v.fatal != nil:
 			return v.fatal
+		case v.seed && len(n.self().Voters) == 1 && time.Since(start) < soleSeedDelay:
+			v.wait = "this is the only listed voter; waiting briefly for members of an existing quorum"
 		case v.seed:
 			return n.seed(st)
 		case v.join != "":

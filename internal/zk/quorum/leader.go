@@ -54,13 +54,26 @@ func (m *member) propose() {
 	if !m.epochProposed {
 		m.epochProposed = m.raft.Propose([]byte{entryEpoch}) == nil // invariant 4
 	}
-	if !m.serving {
+	if m.checkPause(); !m.serving {
 		return
 	}
 	if batch := m.n.replica.TakeBatch(); batch != nil && m.raft.Propose(append([]byte{entryBatch}, batch...)) != nil {
-		m.n.replica.Follow()
-		m.serving, m.epochProposed = false, false
-		m.n.setRoute(m.n.o.NodeID, false)
+		m.stopServing()
+	}
+}
+
+// stopServing discards the prepared writes. A leader serves again in a new epoch.
+func (m *member) stopServing() {
+	m.n.replica.Follow()
+	m.serving, m.epochProposed = false, false
+	m.n.setRoute(m.n.o.NodeID, false)
+}
+
+// checkPause restarts the session timers of a leader that was frozen and has kept its
+// term, before it proposes to expire the sessions that it could not hear (invariant 5).
+func (m *member) checkPause() {
+	if m.serving && time.Since(m.ticked) > leaderTimeout {
+		m.stopServing()
 	}
 }
 

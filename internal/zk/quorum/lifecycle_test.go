@@ -390,9 +390,12 @@ func TestMisconfiguredNodeStopsAndChangesNothing(t *testing.T) {
 			m.stop()
 			m.disk = vfs.NewMem()
 			m.options.Voters = voters(m.host)
+			m.host += 10 // where the others do not find it
+			m.options.Voters[0].Addr = peerAddr(m.host)
 			m.start()
 			c.settled(m)
 			m.stop()
+			m.host -= 10
 			m.options.Voters = voters(1, 2, 3)
 			return m
 		}, ErrOtherCluster, "its directory is of quorum"},
@@ -489,5 +492,57 @@ func TestQuorumReleasesItsReserveWhenAllDisksAreFull(t *testing.T) {
 		if !strings.Contains(c.logText(), syscall.ENOSPC.Error()) {
 			c.Fatal("the disks were never full")
 		}
+	})
+}
+
+func TestWipedNodeThatListsOnlyItselfRejoins(t *testing.T) {
+	simulate(t, 3, func(c *cluster) {
+		for _, m := range c.all() {
+			m.options.Voters, m.options.Bootstrap = nil, []string{peerAddr(1)}
+			m.start()
+		}
+		first := c.machines[1]
+		c.must(errors.Join(first.AddVoter(c.context(), Voter{ID: 2}), first.AddVoter(c.context(), Voter{ID: 3})))
+		c.put(first, "/a")
+		first.wipe()
+		elapse(10 * time.Second)
+		c.startAll()
+		c.has(first, "/a")
+	})
+}
+
+func TestRemovalOfAVoterSurvivesAPowerLoss(t *testing.T) {
+	simulate(t, 2, func(c *cluster) {
+		lead := c.startAll()
+		c.must(lead.RemoveVoter(c.context(), c.others(lead)[0].host))
+		c.others(lead)[0].kill(vfs.KillProcess)
+		elapse(time.Millisecond)
+		lead.kill(vfs.LoseUnsynced)
+		lead.start()
+		c.put(lead, "/a")
+	})
+}
+
+func TestFollowerWithAHungDiskIsNotCountedOn(t *testing.T) {
+	simulate(t, 3, func(c *cluster) {
+		lead := c.startAll()
+		hung, healthy := c.others(lead)[0], c.others(lead)[1]
+		hung.failFor(time.Second, vfs.OpSync, func(int) error { elapse(20 * time.Second); return nil })
+		c.put(lead, "/a")
+		hung.waits("does not return")
+		if err := lead.RemoveVoter(c.context(), healthy.host); !errors.Is(err, ErrRejected) {
+			c.Errorf("removing the healthy follower: %v", err)
+		}
+		c.settled(c.all()...)
+	})
+}
+
+func TestNodeThatCannotWriteAtStartupRelays(t *testing.T) {
+	simulate(t, 3, func(c *cluster) {
+		m := c.others(c.startAll())[0]
+		m.stop()
+		m.failFor(time.Hour, vfs.OpWrite, func(int) error { return syscall.EIO })
+		m.start()
+		c.put(m, "/a")
 	})
 }

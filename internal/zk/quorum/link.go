@@ -91,6 +91,9 @@ func (m *member) updateLinks() {
 // send queues a message, or drops it. Raft repeats what matters.
 func (m *member) send(msg *pb.Message) {
 	to := msg.GetTo()
+	if m.hung && msg.GetType() == pb.MsgHeartbeatResp {
+		return
+	}
 	if msg.GetType() == pb.MsgSnap { // only a hint to fetch it, to be repeated
 		m.raft.ReportSnapshot(to, raft.SnapshotFailure)
 	}

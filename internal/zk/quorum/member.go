@@ -62,7 +62,8 @@ type member struct {
 	inbound  map[int32]*inbound
 	hurry    *time.Timer // for a campaign ahead of the election timeout
 	hurryIn  uint64      // the term in which it was set
-	reported time.Time   // last warning about the digest
+	ticked   time.Time
+	reported time.Time // last warning about the digest
 
 	disk
 	leadership
@@ -81,7 +82,7 @@ func (n *Node) runMember(c *contents) error {
 	}
 	m := &member{
 		n: n, id: c.log.Dir, secret: hashSecret(c.snapshot.Keeper.Secret), inbox: make(chan *pb.Message, 64), calls: make(chan func()),
-		conf: c.snapshot.Raft, applied: c.snapshot.At, last: c.log.last(), hurry: time.NewTimer(time.Hour),
+		conf: c.snapshot.Raft, applied: c.snapshot.At, last: c.log.last(), ticked: time.Now(), hurry: time.NewTimer(time.Hour),
 		nodeOf: map[uint64]int32{}, heard: map[uint64]time.Time{}, outbound: map[int32]*link{}, inbound: map[int32]*inbound{},
 	}
 	m.hurry.Stop()
@@ -177,6 +178,12 @@ func (m *member) call(f func() error) error {
 func (m *member) post(f func()) { _ = m.call(func() error { f(); return nil }) }
 
 func (m *member) tick() {
+	m.checkPause()
+	m.ticked = time.Now()
+	if !m.hung && m.writing && time.Since(m.writeStart) > hungAfter {
+		m.hung = true
+		m.n.log.Error("quorum log write does not return; this node does not count towards the majority", "dir", m.n.o.Dir)
+	}
 	m.raft.Tick()
 	m.observe()
 	switch lead := m.status.Lead; {
@@ -347,6 +354,7 @@ func (m *member) apply(e *pb.Entry) error {
 	case c.conf != nil:
 		state := m.raft.ApplyConfChange(c.conf)
 		m.conf, m.changing = confState{state.Voters, state.VotersOutgoing, state.Learners}, false
+		m.queued.commit = true
 		if c.roster != nil {
 			m.setRoster(*c.roster)
 		}
@@ -360,7 +368,8 @@ func (m *member) reportMismatch(index uint64) {
 	m.n.mismatches.Add(1)
 	if time.Since(m.reported) > time.Minute {
 		m.reported = time.Now()
-		m.n.log.Error("this member's znodes differ from the leader's; stop it and move its quorum directory away to copy them again", "index", index)
+		m.n.log.Error("this member's znodes differ from the leader's", "index", index,
+			"remedy", "stop this member and move its quorum directory away; if several members report this, do so with the leader instead")
 	}
 }
 
@@ -396,6 +405,8 @@ func (m *member) describe(s *Status) {
 	}
 	s.Leader, s.Serving, s.Waiting = m.nodeOf[lead], m.serving || lead != m.id && m.roster.Formed, ""
 	switch {
+	case m.hung:
+		s.Serving, s.Waiting = false, "a write to this node's disk does not return"
 	case !m.roster.Formed:
 		s.Waiting = fmt.Sprintf("a new quorum needs every voter; waiting for %s to join", nodes(m.roster.missing()))
 	case !s.Serving:

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -54,6 +55,7 @@ type Node struct {
 		listed  map[int32]string // addresses from the configuration
 		members map[int32]string // addresses of the other members; replaced, never changed
 		known   map[peerState]bool
+		caller  Voter // the last member that was met while this node had no quorum
 		closed  bool
 	}
 }
@@ -73,6 +75,8 @@ func Open(o Options) (*Node, error) {
 		n.mu.self.Voters = append(n.mu.self.Voters, v.ID)
 	}
 	slices.Sort(n.mu.self.Voters)
+	n.mu.members = maps.Clone(n.mu.listed) // for relays, should the disk fail at once
+	delete(n.mu.members, o.NodeID)
 	if n.lock, err = keeper.Lock(o.Keeper.FS, o.Dir); err != nil {
 		return nil, err
 	}
@@ -230,6 +234,9 @@ func (n *Node) met(p peer) {
 	own := n.mu.self
 	if own.Quorum != "" && slices.Contains(p.Supersedes, own.Quorum) {
 		n.fail(fmt.Errorf("%w: node %d has recovered the quorum without this node; move %s away to rejoin", ErrOtherCluster, p.NodeID, n.dir.quorum()))
+	}
+	if own.Quorum == "" && p.Quorum != "" && p.Addr != "" && p.NodeID != own.NodeID {
+		n.mu.caller = Voter{p.NodeID, p.Addr}
 	}
 	if len(n.mu.known) >= maxKnown {
 		clear(n.mu.known)

@@ -62,37 +62,45 @@ func (n *Node) memberAddresses() map[int32]string {
 // replication implements keeper.Replication.
 type replication struct{ *Node }
 
-func (n replication) Forward(nc net.Conn, from keeper.Origin, hello []byte) (local bool) {
+func (n replication) Forward(nc net.Conn, from keeper.Origin, hello []byte) (early []byte, local bool) {
 	ctx, cancel := context.WithTimeout(n.work, holdTimeout)
 	defer cancel()
-	for start := time.Now(); ; {
-		r := n.route()
-		// The connect request of a client that has moved on would take its session back.
-		if time.Since(start) > tickInterval && !stillWaiting(nc) {
-			return false
+	start := time.Now()
+	// The connect request of a client that has moved on would take its session back.
+	present := func() (ok bool) {
+		if ok = time.Since(start) <= tickInterval; !ok {
+			early, ok = readAhead(nc, early)
 		}
+		return ok
+	}
+	for present() {
+		r := n.route()
 		if r.local {
-			return true
+			return early, true
 		}
 		if far := n.openRelay(ctx, r, from); far != nil {
-			if time.Since(start) <= tickInterval || stillWaiting(nc) {
-				n.relay(nc, far, hello, r)
+			if present() {
+				n.relay(nc, far, append(hello, early...), r)
 			}
 			_ = far.Close()
-			return false
+			break
 		}
 		if !pause(ctx, 2*tickInterval, r.done) {
-			return false
+			break
 		}
 	}
+	return nil, false
 }
 
-// stillWaiting reports whether a client has neither closed its connection nor sent more.
-func stillWaiting(nc net.Conn) bool {
+// readAhead appends what a client has sent behind its connect request, up to a bound, and
+// reports whether its connection may still be open.
+func readAhead(nc net.Conn, early []byte) ([]byte, bool) {
+	const bound = 16 << 10
 	_ = nc.SetReadDeadline(time.Now().Add(time.Millisecond))
-	_, err := nc.Read(make([]byte, 1))
-	_ = nc.SetReadDeadline(time.Time{})
-	return errors.Is(err, os.ErrDeadlineExceeded)
+	defer func() { _ = nc.SetReadDeadline(time.Time{}) }()
+	more, err := io.ReadAll(io.LimitReader(nc, int64(bound-len(early))))
+	early = append(early, more...)
+	return early, len(early) == bound || errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 // openRelay connects to the leader, or else to a member that can reach it. It returns nil
