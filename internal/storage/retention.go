@@ -252,18 +252,31 @@ func (l *Log) rollForRetention(now, end int64) (bool, error) {
 }
 
 // discard renames unpublished segments now and removes them after
-// file.delete.delay.ms.
+// file.delete.delay.ms. Each leaves durably before the next one and before its indexes,
+// so a power loss restores none after a gap, or without its aborted transactions.
 func (l *Log) discard(segs []*segment) error {
 	for _, s := range segs {
 		s.close()
 	}
-	if len(segs) == 0 {
-		return nil
+	d := l.dir()
+	for _, s := range segs {
+		deleted := s.path() + deletedSuffix
+		err := d.fs.Rename(s.path(), deleted)
+		if err == nil {
+			err = d.syncDir(l.path())
+			d.removeLater([]string{deleted}, l.config.Load().FileDeleteDelayMs)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		indexes, err := s.markDeleted(d.fs)
+		l.entriesUnsynced.Store(true)
+		d.removeLater(indexes, l.config.Load().FileDeleteDelayMs)
+		if err != nil {
+			return err
+		}
 	}
-	names, err := markAll(l.dir().fs, segs)
-	l.entriesUnsynced.Store(true)
-	l.dir().removeLater(names, l.config.Load().FileDeleteDelayMs)
-	return err
+	return nil
 }
 
 func markAll(fsys vfs.FS, segs []*segment) ([]string, error) {

@@ -271,14 +271,13 @@ func (l *Log) moveSetAside(p setAsidePart) error {
 	return l.discard([]*segment{p.segment})
 }
 
-// commitSetAside moves the whole segments out of the log, the last one first so that
-// a crash leaves no gap, and reports the truncation.
+// commitSetAside moves the whole segments out of the log, durably and the last one first
+// so that a crash leaves no gap, and reports the truncation.
 func (l *Log) commitSetAside(plan setAsidePlan) error {
 	if len(plan.parts) == 0 {
 		return nil
 	}
 	d := l.dir()
-	renamed := false
 	rest := plan.segments
 	for _, p := range slices.Backward(plan.parts) {
 		if !p.rename {
@@ -292,9 +291,6 @@ func (l *Log) commitSetAside(plan setAsidePlan) error {
 		if err := l.moveSetAside(p); err != nil {
 			return err
 		}
-		renamed = true
-	}
-	if renamed {
 		if err := d.syncDir(d.path); err != nil {
 			return err
 		}

@@ -27,7 +27,7 @@ func (l *Log) TruncateTo(offset int64) error {
 	cleaned := l.cleaned.Load()
 	err := l.exclusive(func() error { return l.truncate(offset) })
 	if err == nil && l.cleaned.Load() != cleaned {
-		err = l.dir().saveCleaned(false)
+		err = l.dir().saveCleaned(true) // a stale offset would hide a torn tail
 	}
 	if err != nil || l.recovery.Load() < l.tail.end.Load() {
 		return err
@@ -261,8 +261,14 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 		return fmt.Errorf("%w: start at %d", ErrOffsetOutOfRange, offset)
 	}
 	l.truncateCopy(0)
+	cleaned := l.cleaned.Load()
 	if err := l.exclusive(func() error { return l.restartHeld(offset) }); err != nil {
 		return err
+	}
+	if cleaned > offset { // as in TruncateTo
+		if err := l.dir().saveCleaned(true); err != nil {
+			return err
+		}
 	}
 	// The log must be durable before the recovery point is checkpointed.
 	if err := l.checkpoint(); err != nil {

@@ -118,12 +118,15 @@ func (l *Log) allowGapsBelow(offset int64) error {
 	return l.raiseMark(offset, end)
 }
 
-// syncBeforeDeletion precedes the deletion of the segments below base. A power loss may
-// restore any of them, which leaves gaps. And if it dropped the name of the segment at
-// base, the log would start beyond its records. The caller holds maintenance.
+// syncBeforeDeletion precedes the deletion of the segments below base. If a power loss
+// dropped the name of the segment at base, the log would start beyond its records, or
+// again at zero. The caller holds maintenance.
 func (l *Log) syncBeforeDeletion(base int64) error {
 	if l.mark < 0 {
-		return nil
+		if l.flushed.Load() > base {
+			return nil
+		}
+		return l.dir().syncDir(l.path())
 	}
 	if l.flushed.Load() <= base {
 		if _, err := l.syncHeld(nil); err != nil {

@@ -155,7 +155,7 @@ func prefixAfterPowerLoss(t *testing.T, n uint64) {
 	}
 	files := slices.Sorted(maps.Keys(list(t, crashed, part)))
 	after := reopenAfter(t, crashed, l.Config())
-	start, end := l.StartOffset(), after.EndOffset() // any deleted segment may be back
+	start, end := l.StartOffset(), after.EndOffset() // deleted segments may be back
 	var got []int64
 	for _, r := range readAll(t, after, start, end, 1<<20) {
 		got = append(got, r.offset)

@@ -1,0 +1,91 @@
+package storage
+
+import (
+	"testing"
+
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
+)
+
+// powerLossesDuring calls check with what a power loss may leave of a durable log of 14
+// records, at each rename and directory fsync of remove and after it.
+func powerLossesDuring(t *testing.T, replicated bool, remove func(*Log) error, check func(*Log)) {
+	var crashes []*vfs.Mem
+	mem, rng, armed := vfs.NewMem(), seed(t), false
+	crash := func() {
+		for range 3 {
+			crashes = append(crashes, mem.CrashClone(vfs.LoseSome, rng))
+		}
+	}
+	m := open(t, options(t, vfs.NewFaulty(mem, func(op vfs.Op, _ string, _ int) error {
+		if armed && (op == vfs.OpRename || op == vfs.OpSyncDir) {
+			crash()
+		}
+		return nil
+	}), newClock()))
+	defer m.Close()
+	l := create(t, m, topicConfig(t, "segment.bytes", "300", "retention.ms", "1"))
+	l.SetReplicated(replicated)
+	for range 14 {
+		appendPlain(t, l, 1, 1000, "v")
+	}
+	must(t, l.checkpoint())
+	l.SetHighWatermark(14)
+	armed = true
+	must(t, remove(l))
+	armed = false
+	crash()
+	for _, crashed := range crashes {
+		after := reopenAfter(t, crashed, l.Config())
+		start, end := after.StartOffset(), after.EndOffset()
+		if n := len(readAll(t, after, start, end, 1<<20)); int64(n) != end-start {
+			t.Fatalf("replicated %v: %d records in [%d, %d)", replicated, n, start, end)
+		}
+		check(after)
+	}
+}
+
+func TestPowerLossDuringRetentionLeavesASuffix(t *testing.T) {
+	for _, replicated := range []bool{false, true} {
+		powerLossesDuring(t, replicated, func(l *Log) error { return l.retain(2000) }, func(l *Log) {
+			if l.EndOffset() != 14 {
+				t.Fatalf("replicated %v: the log ends at %d", replicated, l.EndOffset())
+			}
+		})
+	}
+}
+
+func TestPowerLossDuringTruncationLeavesAPrefix(t *testing.T) {
+	powerLossesDuring(t, true, func(l *Log) error { return l.TruncateTo(2) }, func(l *Log) {
+		if l.StartOffset() != 0 || l.EndOffset() < 2 {
+			t.Fatalf("the log is [%d, %d)", l.StartOffset(), l.EndOffset())
+		}
+	})
+}
+
+// The cleaner's checkpoint for the earlier records must not explain a gap in the new ones.
+func TestTornTailAfterTruncatingACompactedLog(t *testing.T) {
+	for name, empty := range map[string]func(*Log, int64) error{"truncate": (*Log).TruncateTo, "restart": (*Log).TruncateFullyAndStartAt} {
+		mem := vfs.NewMem()
+		m := open(t, options(t, mem, newClock()))
+		l := markedLog(t, m, "cleanup.policy", "compact")
+		for range 13 {
+			appendPlain(t, l, 1, 1000, "v")
+		}
+		l.SetHighWatermark(14)
+		cleanAll(t, m)
+		must(t, l.dir().saveCleaned(true))
+		must(t, empty(l, 0))
+		for offset := range int64(10) {
+			_, err := l.AppendFollower(batch(t, record.BatchOptions{BaseOffset: offset, LeaderEpoch: 1}, 1, 1000, "v"))
+			if must(t, err); offset == 0 {
+				must(t, l.checkpoint())
+			}
+		}
+		syncNewest(t, mem, l)
+		if after := reopenAfter(t, mem.CrashClone(vfs.LoseUnsynced, nil), l.Config()); after.EndOffset() != 1 {
+			t.Errorf("%s: the log ends at %d", name, after.EndOffset())
+		}
+		must(t, m.Close())
+	}
+}
