@@ -89,8 +89,12 @@ func (p *Partition) yieldsForDamage() bool {
 func (m *Manager) isAlive(id int32) bool { return m.cluster.Alive == nil || m.cluster.Alive(id) }
 
 // suspectLocked notes a follower that fetches an offset again although there were
-// records for it: it may have rejected them. The caller holds p.mu.
+// records for it: it may have rejected them. A pipelined fetch repeats its offset while
+// the records are in flight. The caller holds p.mu.
 func (p *Partition) suspectLocked(fetch *FollowerFetch) {
+	if fetch.Pipelined {
+		return
+	}
 	for i := range p.mu.isr.followers {
 		if f := &p.mu.isr.followers[i]; f.id == fetch.Replica && f.end == fetch.Offset && f.end < f.endAtFetch {
 			p.repair.suspect.Store(fetch.Offset + 1)
