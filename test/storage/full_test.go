@@ -33,7 +33,8 @@ func TestAFullDiskRejectsRecordsUntilThereIsRoom(t *testing.T) {
 	if err := os.WriteFile(ballast, make([]byte, 40<<20), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	b := real.Barnabas(t, 1, "log.dirs="+filepath.Join(small, "log")+","+filepath.Join(large, "log"))
+	b := real.Barnabas(t, 1, "log.dirs="+filepath.Join(small, "log")+","+filepath.Join(large, "log"),
+		"balance.disk.limit.percent=100") // otherwise a full host disk sends both logs to the small one
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite(), kgo.RecordRetries(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		t.Fatal(err)

@@ -25,7 +25,7 @@ func TestABrokerStartsWhenItsFirstLogDirIsReadOnly(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = exec.Command("umount", disk).Run() })
 	dirs := []string{filepath.Join(disk, "log"), filepath.Join(t.TempDir(), "log")}
-	b := real.Barnabas(t, 1, "log.dirs="+dirs[0]+","+dirs[1])
+	b := real.Barnabas(t, 1, "log.dirs="+dirs[0]+","+dirs[1], "balance.disk.limit.percent=100") // a log in each, however full the host is
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		t.Fatal(err)
