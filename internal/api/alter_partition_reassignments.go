@@ -28,8 +28,9 @@ func handleAlterPartitionReassignments(b *Broker, q *Request) {
 		var requested []controller.Reassignment
 		for _, t := range in.Topics {
 			for _, p := range t.Partitions {
+				_, planned := balanceTag(&p.UnknownTags)
 				requested = append(requested, controller.Reassignment{
-					TopicPartition: wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Replicas: p.Replicas})
+					TopicPartition: wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Replicas: p.Replicas, NeedsLeader: planned})
 			}
 		}
 		r := b.reassign(ctx, requested, q.Version == 0 || in.AllowReplicationFactorChange)

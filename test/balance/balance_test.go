@@ -1,12 +1,16 @@
 package balance
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"barnabas/internal/cluster/balance"
+	"barnabas/internal/cluster/mover"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/admin"
 	"barnabas/test/load"
 	"barnabas/test/real"
@@ -79,16 +83,24 @@ func TestRemovalsThatWouldLoseReplicasAreRejected(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.topic("three", 1, []int32{1, 2, 3}, 0, map[string]*string{"min.insync.replicas": load.Text("2")})
+	c.topic("shrink", 1, []int32{1, 2, 3}, 1000, nil)
 	c.topic("single", 1, []int32{3}, 1000, nil)
-	c.expect(1, "three-0: replication factor 3 needs 3 brokers, but only 2", "decommission", "--broker", "3", "--execute")
+	c.expect(1, "shrink-0: replication factor 3 needs 3 brokers, but only 2", "decommission", "--broker", "3", "--execute")
 	c.expect(1, "needs 4 brokers", "topics", "--alter", "--topic", "three", "--replication-factor", "4")
 	c.expect(1, "min.insync.replicas=2", "topics", "--alter", "--topic", "three", "--replication-factor", "1")
 	c.expect(0, "Finished.", "topics", "--alter", "--topic", "three", "--replication-factor", "2")
 	c.brokers[3].Stop()
 	c.until("an offline partition", func(s *admin.ClusterStatus) bool { return s.State == "unavailable" })
 	c.expect(3, "single-0 is offline", "status")
-	c.expect(1, "single-0: it is offline", "decommission", "--broker", "3", "--execute")
 	c.expect(1, "brokers [3] are down", "rebalance", "--execute")
+	// A move that was planned before the partition went offline.
+	stale := balance.Move{Topic: "single", From: []int32{3}, To: []int32{1}}
+	rejected, err := mover.Client{Kafka: c.admin().Raw}.Reassign(t.Context(), []balance.Move{stale})
+	if err != nil || !errors.Is(rejected[stale.TopicPartition()], wire.LeaderNotAvailable) {
+		t.Errorf("the controller responded with %v, %v", rejected, err)
+	}
+	c.expect(0, "Finished.", "topics", "--alter", "--topic", "shrink", "--replication-factor", "2")
+	c.expect(1, "single-0: it is offline", "decommission", "--broker", "3", "--execute")
 	c.brokers[3].Restart(t)
 	s := c.until("recovery", func(s *admin.ClusterStatus) bool { return s.State == "healthy" })
 	if replicas := load.Describe(t, c.admin(), "single")[0].Replicas; broker(s, 3).State != "up" || s.Balancer.Intent != nil || !slices.Equal(replicas, []int32{3}) {

@@ -453,3 +453,29 @@ func BenchmarkPlan(b *testing.B) {
 		}
 	}
 }
+
+// Otherwise three brokers could not shrink to two after one has died: its removal needs a
+// lower replication factor first.
+func TestALowerReplicationFactorDropsOfflineReplicas(t *testing.T) {
+	for _, dead := range []bool{true, false} { // false: its log directory has failed
+		c := newCluster(3, 0)
+		c.add("t", 1000, []int32{0, 1, 2}, []int32{1, 2, 0}, []int32{0, 2, 1})
+		c.Brokers[2].Alive = !dead
+		for i := range c.Partitions {
+			c.Partitions[i].Offline = []int32{2}
+		}
+		goal := Goal{Factors: map[string]int{"t": 2}, Balance: !dead}
+		plan := NewPlan(c, goal)
+		if err := Check(c, goal, &plan); err != nil || len(plan.Moves) != 3 || slices.ContainsFunc(plan.Moves, func(m Move) bool { return slices.Contains(m.To, 2) }) {
+			t.Errorf("dead %t: %v, %+v", dead, err, plan)
+		}
+		goal.Remove = []int32{1} // the offline replica would have to stay
+		if plan = NewPlan(c, goal); Check(c, goal, &plan) == nil || !plan.Empty() {
+			t.Errorf("dead %t, with a removal: %+v", dead, plan)
+		}
+		goal.Remove, c.Partitions[0].Leader = nil, -1
+		if plan = NewPlan(c, goal); Check(c, goal, &plan) == nil || len(plan.Moves) != 2 {
+			t.Errorf("dead %t, without a leader: %+v", dead, plan)
+		}
+	}
+}

@@ -28,6 +28,9 @@ func (s *state) moveRequired(parts []part) {
 			continue
 		}
 		s.resize(p, want, why)
+		if slices.ContainsFunc(p.origin, func(r slot) bool { return s.nodes[r.node].open && s.offline(p, r.node) }) {
+			s.freeze(p, "it is dropping an offline replica") // which must not be chosen again
+		}
 	}
 }
 
@@ -95,10 +98,10 @@ func (s *state) resize(p *part, want int, why Reason) {
 	}
 }
 
-// dispensable ranks the replicas to drop: leaving, then out of sync, then sharing a rack.
+// dispensable ranks the replicas to drop: leaving or offline, then out of sync, then sharing a rack.
 func (s *state) dispensable(p *part, node int) int {
 	switch {
-	case s.nodes[node].leaving:
+	case s.nodes[node].leaving || s.offline(p, node):
 		return 3
 	case !slices.Contains(p.ISR, s.nodes[node].ID):
 		return 2

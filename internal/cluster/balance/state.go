@@ -132,9 +132,9 @@ func (s *state) load(p *part, index map[int32]int) {
 		d.logs, d.bytes = d.logs+1, d.bytes+p.Size
 		n.replicas, n.bytes = n.replicas+1, n.bytes+p.Size
 		p.origin[i], p.slots[i] = r, r
-		if !n.leaving && (!n.Alive || slices.Contains(p.Offline, id)) {
-			p.frozen = fmt.Sprintf("its replica on broker %d is offline", id)
-		}
+	}
+	if i := slices.IndexFunc(p.slots, func(r slot) bool { return !s.nodes[r.node].leaving && s.offline(p, r.node) }); i >= 0 && !s.shedsOffline(p) {
+		p.frozen = fmt.Sprintf("its replica on broker %d is offline", p.Replicas[i])
 	}
 	for _, id := range p.Removing {
 		n := &s.nodes[index[id]]
@@ -146,6 +146,23 @@ func (s *state) load(p *part, index map[int32]int) {
 	case p.Reassigning():
 		p.frozen = "it is being reassigned"
 	}
+}
+
+// offline reports whether p's replica on a node is on a dead broker or a failed directory.
+func (s *state) offline(p *part, node int) bool {
+	return !s.nodes[node].Alive || slices.Contains(p.Offline, s.nodes[node].ID)
+}
+
+// shedsOffline reports whether p reaches its new replication factor with replicas that are
+// online and stay, so that the offline ones can be dropped.
+func (s *state) shedsOffline(p *part) bool {
+	factor, usable := s.goal.Factors[p.Topic], 0
+	for _, r := range p.slots {
+		if !s.nodes[r.node].leaving && !s.offline(p, r.node) {
+			usable++
+		}
+	}
+	return factor > 0 && usable >= factor
 }
 
 func (n *node) diskOf(l *Log) int {

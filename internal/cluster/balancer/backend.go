@@ -79,7 +79,7 @@ func (b *backend) Reassign(ctx context.Context, moves []balance.Move) (map[wire.
 			rejected[m.TopicPartition()] = errStalePlan
 			continue
 		}
-		requests = append(requests, controller.Reassignment{TopicPartition: m.TopicPartition(), Replicas: m.To})
+		requests = append(requests, controller.Reassignment{TopicPartition: m.TopicPartition(), Replicas: m.To, NeedsLeader: m.To != nil})
 	}
 	results, err := b.o.Controller.Reassign(ctx, requests)
 	for _, r := range results {

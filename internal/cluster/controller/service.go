@@ -241,11 +241,14 @@ func (c *Controller) ElectLeaders(ctx context.Context, t ElectionType, parts []w
 type Reassignment struct {
 	wire.TopicPartition
 	Replicas []int32
+	// NeedsLeader marks a planned move. Only an operator's explicit assignment may change
+	// an offline partition, because that can give up the records of a dead broker.
+	NeedsLeader bool
 }
 
 // Reassign starts, supersedes or cancels reassignments. Errors of a partition:
 // UNKNOWN_TOPIC_OR_PARTITION, INVALID_REPLICA_ASSIGNMENT,
-// NO_REASSIGNMENT_IN_PROGRESS.
+// NO_REASSIGNMENT_IN_PROGRESS, and with NeedsLeader LEADER_NOT_AVAILABLE.
 func (c *Controller) Reassign(ctx context.Context, parts []Reassignment) ([]PartitionError, error) {
 	requests := make([]core.Reassignment, len(parts))
 	for i, p := range parts {

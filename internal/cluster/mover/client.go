@@ -80,7 +80,11 @@ func (c Client) Reassign(ctx context.Context, moves []balance.Move) (map[wire.To
 			request.Topics = append(request.Topics, kmsg.AlterPartitionAssignmentsRequestTopic{Topic: m.Topic})
 		}
 		t := &request.Topics[len(request.Topics)-1]
-		t.Partitions = append(t.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: m.Partition, Replicas: m.To})
+		p := kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: m.Partition, Replicas: m.To}
+		if m.To != nil {
+			p.UnknownTags.Set(Tag, nil)
+		}
+		t.Partitions = append(t.Partitions, p)
 	}
 	r, err := request.RequestWith(ctx, c.Kafka)
 	if err != nil {

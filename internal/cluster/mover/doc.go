@@ -8,7 +8,8 @@
 //
 // Invariants:
 //  1. A move starts only if a later snapshot than its plan's shows the same replicas,
-//     a leader, and every replica that stays in sync.
+//     a leader, and every replica that stays in sync. A snapshot can be stale, so a
+//     Barnabas controller checks again that there is a leader.
 //  2. Reassignments that others started are never changed.
 //  3. Throttle rates and replica lists that an operator set are never changed.
 //  4. A throttle is set before its move starts, and removed before Progress.Idle.

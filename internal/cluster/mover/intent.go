@@ -9,7 +9,8 @@ import (
 
 // Tag is a tagged field that only Barnabas knows. In an AlterPartitionReassignments
 // request it holds an [Intent]; in ListPartitionReassignments it is empty. Both responses
-// then carry a [Status]. All are JSON.
+// then carry a [Status]. All are JSON. On a partition of the former it is empty and marks a
+// planned move, which the controller rejects while the partition is offline.
 const Tag = wire.ExtensionTag + 32
 
 // Intent is what an operator has asked for. The controller stores it in ZooKeeper.

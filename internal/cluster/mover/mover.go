@@ -37,6 +37,7 @@ type Mover struct {
 	foreign map[wire.TopicPartition]*flight
 	elect   []wire.TopicPartition
 	meter   meter
+	planned time.Time // of the last plan, or the last step that had some of it left
 }
 
 // flightKey names a reassignment, with broker -1, or one broker's log move.
@@ -69,14 +70,17 @@ func Pause(took time.Duration) time.Duration {
 // Step advances toward an intent, given a new snapshot. After an error it can be called
 // again. A goal that shrinks lets the moves in flight finish; Intent.Cancel stops them.
 func (m *Mover) Step(ctx context.Context, now time.Time, c *balance.Cluster, in Intent) (Progress, error) {
-	if err := m.adopt(ctx, now, c); err != nil {
-		return Progress{}, fmt.Errorf("reading throttles: %w", err)
-	}
 	goal := balance.Goal{}.Merge(in.Goal)
 	if in.Cancel {
 		goal = balance.Goal{}
 	}
 	changed := !reflect.DeepEqual(goal, m.goal)
+	if len(m.flights) == 0 && (changed || in.Cancel) {
+		m.loaded = false // a command may have driven moves meanwhile
+	}
+	if err := m.adopt(ctx, now, c); err != nil {
+		return Progress{}, fmt.Errorf("reading throttles: %w", err)
+	}
 	if changed {
 		m.goal, m.plan = goal, balance.Plan{}
 	}
@@ -85,10 +89,15 @@ func (m *Mover) Step(ctx context.Context, now time.Time, c *balance.Cluster, in 
 	if err := m.cancel(ctx, c, in.Cancel); err != nil {
 		return p, fmt.Errorf("canceling moves: %w", err)
 	}
+	if !m.plan.Empty() {
+		m.planned = now
+	}
 	if err := m.start(ctx, now, c, in.Throttle, &p); err != nil {
 		return p, err
 	}
-	if changed || len(m.flights) == 0 {
+	// A flight may never end, and must not hold back what has become possible or necessary.
+	if changed || len(m.flights) == 0 || now.Sub(m.planned) >= stallTime {
+		m.planned = now
 		m.replan(c, &p)
 	}
 	p.Idle = len(m.flights) == 0 && m.plan.Empty()

@@ -146,3 +146,41 @@ func TestCancelLeavesOtherReassignmentsAlone(t *testing.T) {
 		t.Errorf("progress %+v, partitions %+v, configs %v", p, m.cluster.Partitions, m.configs)
 	}
 }
+
+func TestAStalledMoveDoesNotHoldBackOthers(t *testing.T) {
+	m := newModel(t, 2)
+	mover, late := New(m), &m.cluster.Partitions[1]
+	late.Leader = -1
+	m.steps(mover, drain, 3)
+	late.Leader = 0
+	if p := m.steps(mover, drain, 35); !late.Reassigning() || p.Moving != 2 {
+		t.Errorf("progress %+v, partition %+v", p, late)
+	}
+}
+
+func TestCancelFindsWhatACommandLeftAfterTheFirstStep(t *testing.T) {
+	m := newModel(t, 1)
+	controller := New(m)
+	m.steps(controller, Intent{}, 1)
+	m.steps(New(m), drain, 2)
+	p := m.steps(controller, Intent{Cancel: true, Throttle: 100}, 2)
+	if !p.Done || m.cluster.Partitions[0].Reassigning() || len(m.configs[clusterDefault])+len(m.configs[TopicResource("t")]) > 0 {
+		t.Errorf("progress %+v, partitions %+v, configs %v", p, m.cluster.Partitions, m.configs)
+	}
+}
+
+func TestTheThrottleIsNotBlamedForOtherStalls(t *testing.T) {
+	m := newModel(t, 1)
+	mover, p := New(m), &m.cluster.Partitions[0]
+	expect := func(text string) {
+		t.Helper()
+		if progress := m.steps(mover, drain, 40); len(progress.Waiting) != 1 || !strings.Contains(progress.Waiting[0], text) {
+			t.Errorf("waiting: %v", progress.Waiting)
+		}
+	}
+	m.steps(mover, drain, 2)
+	p.Offline = p.Adding
+	expect("log directory on broker 1 is offline")
+	p.Offline, p.Adding, p.ISR = nil, nil, []int32{0, 1}
+	expect("the removal of replicas of t-0 has not finished")
+}

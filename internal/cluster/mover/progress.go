@@ -99,7 +99,12 @@ func (m *Mover) explain(now time.Time, c *balance.Cluster, progress *Progress) {
 		} else if i := slices.IndexFunc(p.Adding, func(id int32) bool { return !c.Alive(id) }); i >= 0 {
 			progress.wait("the move of %s is stalled: broker %d is down", p.TopicPartition, p.Adding[i])
 			f.improved = now
-		} else if now.Sub(f.improved) >= stallTime {
+		} else if i := slices.IndexFunc(f.To, func(id int32) bool { return slices.Contains(p.Offline, id) }); i >= 0 {
+			progress.wait("the move of %s is stalled: its log directory on broker %d is offline", p.TopicPartition, f.To[i])
+			f.improved = now
+		} else if slow := now.Sub(f.improved) >= stallTime; slow && f.log == nil && len(p.Adding) == 0 {
+			progress.wait("the removal of replicas of %s has not finished; barnabas why --topic %s gives the reason", p.TopicPartition, p.Topic)
+		} else if slow {
 			progress.wait("the move of %s is not catching up; raise the throttle above the rate at which its brokers' moving partitions are written", p.TopicPartition)
 		}
 	}

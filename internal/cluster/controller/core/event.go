@@ -141,7 +141,8 @@ type ElectLeaders struct {
 // Reassignment holds the target replicas of a partition; nil Replicas cancel.
 type Reassignment struct {
 	wire.TopicPartition
-	Replicas []int32
+	Replicas    []int32
+	NeedsLeader bool // rejected while the partition is offline
 }
 
 // Reassign is a Call; its result is []PartitionResult.

@@ -131,7 +131,7 @@ func (c *chaos) act() {
 	case 10:
 		c.create(znode.DeleteTopicPath(c.topic()), "")
 	case 11, 12:
-		c.ask(Reassign{[]Reassignment{{c.partition(), c.replicas()}, {c.partition(), nil}}}, ignore)
+		c.ask(Reassign{[]Reassignment{{c.partition(), c.replicas(), false}, {c.partition(), nil, false}}}, ignore)
 	case 13:
 		c.set(znode.ReassignPartitions, string(znode.EncodeReassignments([]znode.Reassignment{{TopicPartition: c.partition(), Replicas: c.replicas()}, {TopicPartition: c.partition(), Replicas: c.replicas()}})))
 	case 14:

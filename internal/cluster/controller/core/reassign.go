@@ -270,6 +270,9 @@ func (m *Machine) validateReassignment(w Reassignment) Rejection {
 	if rejection := m.validateTarget(p, w); rejection.Code != wire.None {
 		return rejection
 	}
+	if w.NeedsLeader && (!p.led || p.lead.Leader == znode.NoLeader) {
+		return Rejection{wire.LeaderNotAvailable, "The partition is offline, and a replica that this would remove may hold the most complete log."}
+	}
 	// Only a reassignment in progress can leave replicas in sync that neither
 	// the origin nor the new target has. Kafka deletes them, and their data.
 	if p.led && len(without(p.lead.ISR, p.reassignTo(w.target(p)).replicas)) == len(p.lead.ISR) {
@@ -410,7 +413,7 @@ func (m *Machine) newReassignments(list []znode.Reassignment) []Reassignment {
 		if w.Replicas == nil {
 			w.Replicas = []int32{}
 		}
-		requests = append(requests, Reassignment{w.TopicPartition, w.Replicas})
+		requests = append(requests, Reassignment{TopicPartition: w.TopicPartition, Replicas: w.Replicas})
 	}
 	return requests
 }
