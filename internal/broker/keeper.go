@@ -53,7 +53,7 @@ func (b *Broker) openKeeper(context.Context) error {
 }
 
 func (b *Broker) openVoters(c *config.Broker, k keeper.Options) (err error) {
-	o := voters.Options{Config: c, Keeper: k, NewClusterID: b.bootstrap.ClusterID, MaxConnections: max(b.descriptors.Keeper, minPeerConnections),
+	o := voters.Options{Config: c, Keeper: k, NewClusterID: b.bootstrap.ClusterID, MaxConnections: b.descriptors.Keeper + peerConnections,
 		Listen: b.listen, Dial: b.dial, Logger: b.log.With("part", "quorum")}
 	if c.KRaft() {
 		stored, err := storage.ReadIdentity(b.fs, c.LogDirs())
@@ -79,8 +79,9 @@ func (b *Broker) openVoters(c *config.Broker, k keeper.Options) (err error) {
 	return nil
 }
 
-// minPeerConnections keeps a low open file limit from breaking the quorum.
-const minPeerConnections = 64
+// peerConnections are for Raft and brokers. Relayed ZooKeeper clients cannot take them,
+// because the leader's server reaches its own limit first.
+const peerConnections = 64
 
 // serveKeeper serves the embedded ZooKeeper at a socket until the broker stops,
 // over TLS if secure is not nil.

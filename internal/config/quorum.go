@@ -166,6 +166,9 @@ func (b *Broker) checkControllerListeners(p *problems, q *Quorum) {
 	if !slices.Contains(listenerNames(q.Listeners), q.ListenerName) && !anyOf(p, "listeners") {
 		p.add(Conflict, "listeners", fmt.Sprintf("listeners must have the controller listener when process.roles has controller, such as %s://:9093", q.ListenerName))
 	}
+	// Behind a load balancer each node could reach only itself, and form a quorum of its own.
+	p.conflict(len(q.Bootstrap) != 1 || b.isSoleVoter(), quorumBootstrap,
+		quorumBootstrap+" has one address, which is not this node's controller listener: list every voter, or set "+quorumVoters)
 	for _, l := range q.Listeners {
 		for _, other := range b.listeners {
 			p.conflict(l.Port != other.Port || l.Port == 0 || differentFamilies(l.Host, other.Host), "listeners",

@@ -1,14 +1,5 @@
 # Three nodes, each a broker and a voter; any one of them may be down. Needs Kubernetes 1.28.
-# Clients in the namespace use kafka:9092. Replace the image with your registry's copy.
-apiVersion: v1
-kind: Service
-metadata:
-  name: kafka
-spec:
-  selector: {app: kafka}
-  ports:
-    - {name: kafka, port: 9092}
----
+# Clients in the namespace use kafka-nodes:9092. Replace the image with your registry's copy.
 apiVersion: v1
 kind: Service
 metadata:

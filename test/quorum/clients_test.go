@@ -165,7 +165,7 @@ func TestApacheEnsembleIsTakenOverAndHandedBack(t *testing.T) {
 	for _, z := range apache.Servers {
 		dir := filepath.Dir(z.Config())
 		must(t, os.Remove(filepath.Join(dir, "version-2")))
-		must(t, os.CopyFS(dir, os.DirFS(export)))
+		must(t, os.CopyFS(filepath.Join(dir, "version-2"), os.DirFS(filepath.Join(export, "version-2"))))
 	}
 	for _, z := range apache.Servers {
 		z.Restart(t)

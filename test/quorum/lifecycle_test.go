@@ -71,9 +71,6 @@ func TestTwoWipedNodesStartNoSecondClusterAndRecoveryRestoresTheFirst(t *testing
 	survivor.Launch(t)
 	for _, n := range wiped {
 		n.AwaitPage(t, "/readyz", "ok\n")
-		if out, err := try(t, fmt.Sprintf("metadata-quorum add-controller -i %d --bootstrap-controller %s", n.ID, survivor.Controller)); err != nil {
-			contains(t, out, "already a voter")
-		}
 	}
 	awaitVoters(t, survivor, "1 2 3")
 	l.verify()

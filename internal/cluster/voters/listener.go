@@ -14,6 +14,10 @@ import (
 // maxStrangers bounds the connections that are not yet trusted (invariant 3).
 const maxStrangers = 64
 
+// handshakeGrace is how long a connection is safe from eviction. After a failover many
+// nodes connect at once, and must not evict each other in mid-handshake.
+const handshakeGrace = time.Second
+
 // listener accepts the connections of the controller listeners.
 type listener struct {
 	s       *Service
@@ -33,7 +37,8 @@ type listener struct {
 // trackedConn leaves the listener's sets when it is closed, also by package quorum.
 type trackedConn struct {
 	net.Conn
-	l *listener
+	l        *listener
+	accepted time.Time
 }
 
 func (c *trackedConn) Close() error {
@@ -84,7 +89,8 @@ func (l *listener) accept(socket net.Listener, name string) {
 			}
 			continue
 		}
-		c := &trackedConn{nc, l}
+		l.awaitSlot()
+		c := &trackedConn{nc, l, time.Now()}
 		if evicted := l.add(c); evicted != nil {
 			evicted.Close()
 		}
@@ -94,6 +100,23 @@ func (l *listener) accept(socket net.Listener, name string) {
 				l.warn(c.RemoteAddr().String(), "controller listener rejected a connection", err)
 			}
 		})
+	}
+}
+
+// awaitSlot returns once a stranger can be added without evicting a recent one.
+func (l *listener) awaitSlot() {
+	for {
+		l.mu.Lock()
+		full := len(l.mu.strangers) >= maxStrangers && time.Since(l.mu.strangers[0].accepted) < handshakeGrace
+		l.mu.Unlock()
+		if !full {
+			return
+		}
+		select {
+		case <-l.s.ctx.Done():
+			return
+		case <-time.After(5 * time.Millisecond):
+		}
 	}
 }
 

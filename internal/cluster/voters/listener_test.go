@@ -129,7 +129,7 @@ func FuzzControllerListener(f *testing.F) {
 	f.Add([]byte(string(login) + string(frames(DescribeRequest(), &kmsg.DescribeClusterRequest{Version: 1, EndpointType: 2},
 		&kmsg.AddRaftVoterRequest{}, &kmsg.RemoveRaftVoterRequest{}, &kmsg.MetadataRequest{}))))
 	f.Fuzz(func(t *testing.T, input []byte) {
-		tracked := &trackedConn{script{in: strings.NewReader(string(input))}, s.listener}
+		tracked := &trackedConn{Conn: script{in: strings.NewReader(string(input))}, l: s.listener}
 		s.listener.add(tracked)
 		defer tracked.Close()
 		settings := s.credentials.listener("C")

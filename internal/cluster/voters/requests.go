@@ -26,7 +26,8 @@ import (
 // MetadataTopic is the name under which DescribeQuorum reports the quorum's log.
 const MetadataTopic = "__cluster_metadata"
 
-// Silence is the time without contact after which a member is reported as down.
+// Silence is the time without contact, or without catching up, after which a member is
+// reported as down. A member whose disk hangs still responds to heartbeats.
 const Silence = 5 * time.Second
 
 const (
@@ -211,6 +212,9 @@ func (s *Service) readClusterID(ctx context.Context) (string, error) {
 }
 
 func (s *Service) addVoter(ctx context.Context, in *kmsg.AddRaftVoterRequest) kmsg.Response {
+	if len(s.o.Config.Quorum().Bootstrap) == 1 { // after the loss of its disk, that voter would form a second quorum
+		return Reject(in, wire.InvalidRequest, "controller.quorum.bootstrap.servers has only one address: restart the voters with a list of all of them")
+	}
 	v := quorum.Voter{ID: in.VoterID}
 	for _, l := range in.Listeners {
 		if l.Name == s.o.Config.Quorum().ListenerName && l.Host != "" {

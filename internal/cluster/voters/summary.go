@@ -31,7 +31,7 @@ type Member struct {
 	// Milliseconds since 1970 by the leader's clock, or -1.
 	LastFetch    int64 `json:"lastFetchTimestamp"`
 	LastCaughtUp int64 `json:"lastCaughtUpTimestamp"`
-	// Up reports whether the leader has heard from it within Silence.
+	// Up reports whether it has responded and been caught up within Silence.
 	Up bool `json:"up"`
 }
 
@@ -71,7 +71,7 @@ func Summarize(r *kmsg.DescribeQuorumResponse) (*Summary, error) {
 	for i, v := range append(p.CurrentVoters, p.Observers...) {
 		m := Member{ID: v.ReplicaID, DirectoryID: wire.UUID(v.ReplicaDirectoryID).String(), Role: Follower, Endpoints: endpoints(r, v.ReplicaID),
 			LogEndOffset: v.LogEndOffset, Lag: max(0, leader.LogEndOffset-v.LogEndOffset), LastFetch: v.LastFetchTimestamp, LastCaughtUp: v.LastCaughtUpTimestamp,
-			Up: leader.LastFetchTimestamp-v.LastFetchTimestamp < Silence.Milliseconds()}
+			Up: leader.LastFetchTimestamp-min(v.LastFetchTimestamp, v.LastCaughtUpTimestamp) < Silence.Milliseconds()}
 		if i >= len(p.CurrentVoters) {
 			m.Role = Observer
 		} else if m.ID == p.LeaderID {

@@ -71,9 +71,16 @@ func takeEnsemble(props map[string]string) (flags []string, err error) {
 	if logs := props["dataLogDir"]; logs != "" {
 		flags = append(flags, "--apache-log-dir="+logs)
 	}
-	maps.DeleteFunc(props, func(key, _ string) bool { // the last two are read through --security-config
-		return key == "dataLogDir" || key == "quorumListenOnAllIPs" || key == "peerType" || key == "sslQuorum" || strings.HasPrefix(key, "ssl.quorum.")
-	})
+	applied := []string{"dataLogDir", "quorumListenOnAllIPs", "peerType", "sslQuorum"}
+	if strings.EqualFold(props["sslQuorum"], "true") { // read through --security-config
+		for _, key := range []string{"keyStore.location", "keyStore.password", "keyStore.type", "trustStore.location", "trustStore.password",
+			"trustStore.type", "clientAuth", "hostnameVerification", "enabledProtocols", "ciphersuites"} {
+			applied = append(applied, "ssl.quorum."+key)
+		}
+	}
+	for _, key := range applied {
+		delete(props, key)
+	}
 	return flags, own.applyClientAddress(props)
 }
 
