@@ -104,8 +104,12 @@ func quorumNode(c *cli.Call, k *kgo.Client) (_ *kgo.Broker, err error) {
 	for _, seed := range k.SeedBrokers() {
 		ctx, cancel := context.WithTimeout(c.Context, 10*time.Second)
 		var r *kmsg.ApiVersionsResponse
-		r, err = (&kmsg.ApiVersionsRequest{ClientSoftwareName: wire.SoftwareName, ClientSoftwareVersion: "tool"}).RequestWith(ctx, seed)
-		cancel()
+		request := kmsg.NewPtrApiVersionsRequest() // its defaults name no destination
+		request.ClientSoftwareName, request.ClientSoftwareVersion = wire.SoftwareName, "tool"
+		r, err = request.RequestWith(ctx, seed)
+		if cancel(); err == nil {
+			err = cli.ResponseError(r.ErrorCode, nil)
+		}
 		if err != nil {
 			continue
 		}
