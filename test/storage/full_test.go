@@ -70,7 +70,9 @@ func TestAFullDiskRejectsRecordsUntilThereIsRoom(t *testing.T) {
 		err = send(full)
 	}
 	n--
-	if !errors.Is(err, kerr.KafkaStorageError) || n < 20 || n > 50 {
+	// 46 records fit above the reserve of 16 MiB. Free space is checked every 4 MiB, so a
+	// timed check just before the 47th lets 5 more through.
+	if !errors.Is(err, kerr.KafkaStorageError) || n < 20 || n > 51 {
 		t.Fatalf("the disk of 96 MB with 40 MB on it took %d records of 0.9 MB: %v", n, err)
 	}
 	if err := send(1 - full); err != nil {
