@@ -3,7 +3,6 @@ package simulation
 import (
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"barnabas/internal/protocol/wire"
@@ -163,9 +162,6 @@ func reassign(c *client) {
 	p, replicas := pick(c.rng, c.w.tree.partitions()...), c.anyReplicas()
 	if len(p.Adding) > 0 && c.rng.chance(0.5) {
 		replicas = nil
-	}
-	if p.Leader == znode.NoLeader && replicas != nil && slices.ContainsFunc(p.Replicas, func(id int32) bool { return !slices.Contains(replicas, id) }) {
-		return // it would give up the records of a replica that the election waits for
 	}
 	request := &kmsg.AlterPartitionAssignmentsRequest{TimeoutMillis: 2000, Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{
 		{Topic: p.Topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: p.Partition, Replicas: replicas}}}}}

@@ -97,7 +97,6 @@ func (m *Machine) writeAssignments(moves []*move, then func()) {
 				m.setAssignment(v.p, had.replicas, had.adding, had.removing)
 				continue
 			}
-			m.abandonDead(v.p)
 			parts = append(parts, v.p)
 			gone = append(gone, replicasOf(v.p, without(had.replicas, v.to.replicas))...)
 		}

@@ -61,12 +61,11 @@ func (m *Machine) withStatus(p *partition, status reportStatus) []int32 {
 }
 
 // unreported returns the replicas whose reports an election waits for. It omits those
-// on dead brokers that provably hold no more acknowledged records than a reported log,
-// or that an operator has given up.
+// on dead brokers that provably hold no more acknowledged records than a reported log.
 func (m *Machine) unreported(p *partition) []int32 {
 	reported := m.withStatus(p, reportReceived)
 	return filter(without(p.replicas, reported), func(id int32) bool {
-		return m.brokers[id] != nil || !m.givesUp(p, id) && !slices.ContainsFunc(reported, func(by int32) bool { return slices.Contains(p.reports[by].covered, id) })
+		return m.brokers[id] != nil || !slices.ContainsFunc(reported, func(by int32) bool { return slices.Contains(p.reports[by].covered, id) })
 	})
 }
 
@@ -238,7 +237,7 @@ func (m *Machine) whyRecovering(p *partition) string {
 		}
 	}
 	if down := without(m.unreported(p), m.onlineReplicas(p)); len(down) > 0 {
-		why += fmt.Sprintf(". Start brokers %v, or repair their log directories. Reassigning a dead broker away gives up the records that only it has", down)
+		why += fmt.Sprintf(". Start brokers %v, or repair their log directories", down)
 	}
 	return why + fmt.Sprintf(". To elect a live replica now, at the risk of losing records: "+
 		"barnabas leader-election --bootstrap-server HOST:PORT --election-type unclean --topic %s --partition %d", p.topic.name, p.id)

@@ -12,9 +12,6 @@ import (
 type removal struct {
 	// verified is set once the first target replica has responded without wire.VerifyingTag.
 	verified bool
-	// abandoned has the dead brokers that were reassigned away while an election waited for
-	// them. Like an unclean election, that request gives up the records that only they have.
-	abandoned []int32
 }
 
 // mayFinish reports whether the reassignment may delete the replicas that it removes. One
@@ -59,21 +56,4 @@ func (m *Machine) verifiedRemovals(id int32, req *kmsg.LeaderAndISRRequest, resp
 		}
 	}
 	return parts
-}
-
-// abandonDead notes the dead brokers that a new reassignment removes from a partition
-// whose election waits for them.
-func (m *Machine) abandonDead(p *partition) {
-	if p.recovering() {
-		p.removal.abandoned = filter(without(p.removing, p.lead.ISR), func(id int32) bool { return m.brokers[id] == nil })
-	}
-}
-
-// givesUp reports whether an election no longer waits for a replica. A log that is known
-// to have lost records is no substitute for it.
-func (m *Machine) givesUp(p *partition, id int32) bool {
-	return slices.Contains(p.removal.abandoned, id) && !slices.ContainsFunc(p.lead.ISR, func(member int32) bool {
-		r := m.reportOf(p, member)
-		return r.status != reportReceived || r.Lost
-	})
 }
