@@ -20,7 +20,7 @@ func (b *Broker) newMonitor(c *config.Broker) *health.Monitor {
 	return health.New(health.Options{
 		BrokerID: b.info.ID, Timeout: c.Duration(failureDetection), ZooKeeper: b.zk, Disk: b.disk, Replicas: b.replicas,
 		Listener: c.InterBrokerListener(), Dialer: b.peers.Dialer(), AllBarnabas: b.peers.AllBarnabas,
-		Metadata: b.metadata, LogDirs: b.info.LogDirs, FullDirs: b.storage.FullDirs,
+		Metadata: b.metadata, LogDirs: b.info.LogDirs, FullDirs: b.storage.FullDirs, OnlineDirs: b.storage.OnlineDirs,
 		Controller: b.controller.ActiveID, Changed: b.controller.SetHealth, Logger: b.log.With("part", "health"),
 	})
 }

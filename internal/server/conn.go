@@ -48,6 +48,7 @@ type conn struct {
 
 	accepted  time.Time
 	standing  atomic.Int32
+	probing   bool         // standing rests on probes alone; owned by the reading goroutine
 	receiving atomic.Bool  // a large frame has begun and is not yet in the queue
 	writes    atomic.Int64 // counts completed writes, to detect a stalled client
 

@@ -38,9 +38,16 @@ const (
 // reading goroutine calls it.
 func (c *conn) promote(key int16) {
 	switch now := c.standing.Load(); {
-	case now == interBroker || c.in.authenticating():
-	case api.FromController(key) || key == int16(kmsg.AlterPartition) || key == int16(kmsg.ApiVersions) && c.clientID == wire.ProbeClientID:
+	case c.in.authenticating():
+	case api.FromController(key) || key == int16(kmsg.AlterPartition):
+		c.probing = false
 		c.standing.Store(interBroker)
+	case key == int16(kmsg.ApiVersions) && c.clientID == wire.ProbeClientID:
+		c.probing = c.probing || now != interBroker
+		c.standing.Store(interBroker)
+	case c.probing: // a broker sends nothing else on that connection
+		c.probing = false
+		c.standing.Store(ordinary)
 	case now == anonymous:
 		c.standing.CompareAndSwap(anonymous, ordinary)
 	}

@@ -20,6 +20,9 @@ const maxLowSpace = 1 << 30
 // keepFree returns the reserve: one percent of the disk, within bounds.
 func keepFree(total int64) int64 { return min(max(total/100, minReserve), maxReserve) }
 
+// tightBelow returns the free space below which a directory is tight.
+func tightBelow(total int64) int64 { return 2*keepFree(total) + reserveStep }
+
 // checkSpace updates the directory's disk space flags.
 func (d *logDir) checkSpace() {
 	free, total, err := d.fs.Free(d.path)
@@ -29,7 +32,7 @@ func (d *logDir) checkSpace() {
 	keep := keepFree(total)
 	d.usedPercent.Store(int32((total - free) / max(total/100, 1)))
 	d.sinceCheck.Store(0)
-	d.tight.Store(free < 2*keep+reserveStep)
+	d.tight.Store(free < tightBelow(total))
 	if low := free < max(min(total/4, maxLowSpace), 2*keep); d.low.Swap(low) != low && low {
 		select {
 		case d.becameLow <- struct{}{}:
@@ -90,6 +93,16 @@ func (l *Log) DiskFull() bool { return l.dir().full.Load() }
 func (m *Manager) FullDirs() (paths []string) {
 	for _, d := range m.dirs {
 		if d.full.Load() {
+			paths = append(paths, d.path)
+		}
+	}
+	return paths
+}
+
+// OnlineDirs returns the log directories that have not failed.
+func (m *Manager) OnlineDirs() (paths []string) {
+	for _, d := range m.dirs {
+		if d.online() {
 			paths = append(paths, d.path)
 		}
 	}

@@ -5,11 +5,9 @@ import (
 	"io"
 	"net/http"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
-	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -66,27 +64,6 @@ func TestDetectionIsOffBesideOtherBrokers(t *testing.T) {
 			other.Stop()
 			awaitDetection(t, metrics, "1")
 		})
-	}
-}
-
-func TestTheSurvivorOfTwoBrokersTakesOverBeforeTheSessionExpires(t *testing.T) {
-	shared := []string{"zookeeper.connect=" + real.StartKeeper(t).Addr, "zookeeper.session.timeout.ms=40000", "broker.failure.detection.ms=600"}
-	metrics := "127.0.0.1:" + real.FreePort(t)
-	controller, survivor := real.Barnabas(t, 1, shared...), real.Barnabas(t, 2, append(shared, "http.listen="+metrics)...)
-	awaitDetection(t, metrics, "1")
-	raw.Ask[*kmsg.CreateTopicsResponse](t, controller.Addr, &kmsg.CreateTopicsRequest{TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{{
-		Topic: "t", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 2}}}}}})
-	r := produceRequest(t, "t", 0, record.None, 1, 10)
-	r.Acks = -1
-	accepts := func(addr string) func() bool {
-		c := raw.Dial(t, addr)
-		return func() bool { return raw.Do[*kmsg.ProduceResponse](c, r).Topics[0].Partitions[0].ErrorCode == 0 }
-	}
-	real.Until(t, time.Minute, "the controller accepts acks=all", accepts(controller.Addr))
-	controller.Kill()
-	real.Until(t, time.Minute, "the survivor accepts acks=all", accepts(survivor.Addr))
-	if !strings.Contains(survivor.Output(), "replaced a suspect controller") {
-		t.Error("the failover waited for the session")
 	}
 }
 

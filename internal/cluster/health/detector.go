@@ -31,7 +31,6 @@ type peerState struct {
 	responded bool   // since the last tick
 	missed    int    // ticks without a response (invariant 2)
 	reason    string // why it is unreachable; empty if it is not
-	ignored   int    // ticks for which it has not contested the report that its port is closed
 }
 
 // responded records a response, and reports whether the evidence changed.
@@ -71,21 +70,11 @@ func (d *detector) tick() {
 	}
 }
 
-// awaitReactions counts a probe interval against the peers that have not contested
-// the evidence of broker self, as published in view.
-func (d *detector) awaitReactions(view View, self int32) {
-	for id, p := range d.peers {
-		if p.ignored++; p.reason != portClosed || view.evidence(self, id.broker) != portClosed || !view.awaitsReaction(self, id.broker) {
-			p.ignored = 0
-		}
-	}
-}
-
 // evidence returns the unreachable peers in order of id.
 func (d *detector) evidence() (list []znode.Unreachable) {
 	for id, p := range d.peers {
 		if p.reason != "" {
-			list = append(list, znode.Unreachable{Broker: id.broker, Epoch: id.epoch, Reason: p.reason, Uncontested: p.ignored >= ticksPerTimeout})
+			list = append(list, znode.Unreachable{Broker: id.broker, Epoch: id.epoch, Reason: p.reason})
 		}
 	}
 	slices.SortFunc(list, func(a, b znode.Unreachable) int { return cmp.Compare(a.Broker, b.Broker) })

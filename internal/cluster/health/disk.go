@@ -33,6 +33,7 @@ const maxFailed = 1000
 type Disk struct {
 	vfs.FS
 	transfers, syncs, checks inFlight
+	checkHold                int // ticks for which DiskCheckSlow stays set; owned by tick's caller
 
 	mu struct {
 		sync.Mutex
@@ -80,7 +81,14 @@ func (f *inFlight) tick() int {
 // tick ages the operations and errors, and adds their state to a report.
 func (d *Disk) tick(interval time.Duration, h *znode.Health) {
 	transfer, fsync := d.transfers.tick(), d.syncs.tick()
-	h.DiskSlow = d.checks.tick() >= checkTicks || transfer >= slowTicks || fsync >= syncTicks/2
+	// When shared storage recovers, the peer's fault must be withdrawn first. A check that
+	// is merely slow is not held, or busy disks would block a failover.
+	check := d.checks.tick()
+	if d.checkHold = max(d.checkHold-1, 0); check >= 2*checkTicks {
+		d.checkHold = checkTicks + 1
+	}
+	h.DiskCheckSlow = check >= checkTicks || d.checkHold > 0
+	h.DiskSlow = transfer >= slowTicks || fsync >= syncTicks/2
 	switch {
 	case transfer >= stalledTicks:
 		h.DiskFault = fmt.Sprintf("a disk read or write has hung for over %v", stalledTicks*interval)

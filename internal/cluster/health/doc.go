@@ -19,9 +19,7 @@
 //  2. Time is counted in ticks of this process, so its own pauses do not count
 //     against anybody. Silence counts only while another peer responds.
 //  3. A broker is unreachable only on the evidence of two brokers that reach
-//     each other and are not unreachable themselves. Only if no second broker is
-//     left does ZooKeeper stand in for it: a running broker contests the claim
-//     that its port is closed, and a dead one cannot.
+//     each other and are not unreachable themselves.
 //  4. Evidence applies to one registration, and ends with the reporter's session.
 //  5. No registration is ever deleted, and publishing needs no disk.
 package health

@@ -154,35 +154,46 @@ func TestDiskReportsErrorsAndHangs(t *testing.T) {
 	}
 }
 
-func TestTheOnlySurvivorNeedsItsEvidenceUncontested(t *testing.T) {
+// Its peers may be running behind a firewall that also cuts them off from ZooKeeper.
+func TestAnIsolatedAccuserOfClosedPortsDemotesNobody(t *testing.T) {
 	for _, brokers := range []int32{2, 3} {
 		d, v := detector{peers: map[peerID]*peerState{}}, viewOf(brokers, "")
 		for id := int32(2); id <= brokers; id++ {
 			d.peers[peerID{id, int64(id)}] = &peerState{}
 			d.portClosed(peerID{id, int64(id)})
 		}
-		wait := func(ticks int) {
-			for range ticks {
-				d.awaitReactions(v, 1)
-			}
+		for range 100 {
+			d.tick()
 			v[1] = znode.Health{Epoch: 1, Unreachable: d.evidence()}
 		}
-		expect := func(when string, dead bool) {
-			t.Helper()
-			if suspects := v.Judge(2).Suspects(); (len(suspects) == int(brokers-1)) != dead || (v.MayReplace(1, 2) != "") != dead || v.MayReplace(2, 1) != "" {
-				t.Errorf("%d brokers, %s: suspects %v", brokers, when, suspects)
-			}
+		if suspects := v.Judge(2).Suspects(); suspects != nil || v.MayReplace(1, 2) != "" {
+			t.Errorf("%d brokers: suspects %v, takeover on %q", brokers, suspects, v.MayReplace(1, 2))
 		}
-		wait(100)
-		expect("before the evidence was published", false)
-		wait(ticksPerTimeout - 1)
-		expect("before the timeout", false)
-		wait(1)
-		expect("at the timeout", true)
-		v[2] = znode.Health{Epoch: 2, Contests: v.contests(2)}
-		expect("once one contests", false)
-		wait(100)
-		expect("while one contests", false)
+	}
+}
+
+func TestASlowCheckCountsOnlyTowardsASharedStall(t *testing.T) {
+	for ticks, held := range map[int]bool{checkTicks + 1: false, slowTicks: true} {
+		d := WatchDisk(vfs.NewMem())
+		v := View{1: {DiskSlow: true, DiskFault: "hung"}, 3: {}}
+		shared := func() bool {
+			var h znode.Health
+			if d.tick(time.Second, &h); h.DiskSlow {
+				t.Error("a check sets DiskSlow, which starts other checks and bars leadership")
+			}
+			v[2] = h
+			return v.Judge(3).SharedStall(1)
+		}
+		check := d.checks.begin()
+		for range ticks - 1 {
+			shared()
+		}
+		if !shared() {
+			t.Errorf("a check of %d ticks does not count", ticks)
+		}
+		if check.Add(-1); shared() != held || shared() != held || shared() {
+			t.Errorf("a check of %d ticks counts for the wrong time after it returned", ticks)
+		}
 	}
 }
 

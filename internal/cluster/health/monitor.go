@@ -37,8 +37,8 @@ type Options struct {
 	Replicas  *replica.Manager
 	Metadata  *metadata.Cache
 	LogDirs   []string
-	// FullDirs returns the log directories that are full. It does no I/O.
-	FullDirs func() []string
+	// FullDirs and OnlineDirs return the log directories in that state. They do no I/O.
+	FullDirs, OnlineDirs func() []string
 	// Listener is the inter-broker listener, which Dialer connects to.
 	Listener string
 	Dialer   peer.Dialer
@@ -122,7 +122,7 @@ func (m *Monitor) Run(ctx context.Context) {
 	})
 	m.work.Go(func() {
 		for await(ctx, m.peerSlow) {
-			m.o.Disk.check(m.o.LogDirs)
+			m.o.Disk.check(m.o.OnlineDirs())
 			await(ctx, time.After(ticksPerTimeout/2*m.interval))
 		}
 	})
@@ -167,7 +167,6 @@ func (m *Monitor) tick() {
 	defer m.mu.Unlock()
 	m.mu.disk = disk
 	m.mu.detector.tick()
-	m.mu.detector.awaitReactions(*m.view.Load(), m.o.BrokerID)
 	for _, p := range m.mu.probes {
 		signal(p.due)
 	}

@@ -74,8 +74,7 @@ func (m *Monitor) sync(ctx context.Context, findings znode.Health) (complete boo
 			m.setView(nil)
 			return false, nil
 		}
-		findings.Epoch, findings.Contests = self.epoch, view.contests(m.o.BrokerID)
-		if self.report == nil || !bytes.Equal(self.report.Encode(), findings.Encode()) {
+		if findings.Epoch = self.epoch; self.report == nil || !bytes.Equal(self.report.Encode(), findings.Encode()) {
 			err = m.publish(ctx, findings.Encode())
 		}
 	}

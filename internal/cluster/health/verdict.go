@@ -42,14 +42,6 @@ type Verdict struct {
 // one, or else that of the controller.
 func (v View) Judge(controller int32) Verdict {
 	verdict := Verdict{View: v, Unreachable: map[int32]string{}}
-	if survivor, ok := v.survivor(); ok {
-		for id := range v {
-			if id != survivor {
-				verdict.Unreachable[id] = fmt.Sprintf("unreachable (broker %d: %s; no reaction in ZooKeeper)", survivor, v.evidence(survivor, id))
-			}
-		}
-		return verdict
-	}
 	trusted := slices.Sorted(maps.Keys(v))
 	for {
 		var suspect int32
@@ -77,40 +69,6 @@ func (v View) Judge(controller int32) Verdict {
 	}
 }
 
-// survivor returns the only broker whose evidence against all others is uncontested
-// (invariant 3).
-func (v View) survivor() (survivor int32, ok bool) {
-	found := 0
-	for id, h := range v {
-		dead := 0
-		for _, u := range h.Unreachable {
-			if u.Uncontested && u.Epoch == v[u.Broker].Epoch && v.awaitsReaction(id, u.Broker) {
-				dead++
-			}
-		}
-		if dead > 0 && dead == len(v)-1 {
-			survivor, found = id, found+1
-		}
-	}
-	return survivor, found == 1
-}
-
-// awaitsReaction reports whether a broker has not contested another's evidence.
-func (v View) awaitsReaction(by, against int32) bool {
-	return v.Accuses(by, against) && !slices.Contains(v[against].Contests, by)
-}
-
-// contests returns the brokers that claim that a broker's port is closed, in order.
-func (v View) contests(id int32) (accusers []int32) {
-	for by := range v {
-		if v.evidence(by, id) == portClosed {
-			accusers = append(accusers, by)
-		}
-	}
-	slices.Sort(accusers)
-	return accusers
-}
-
 // confirmed returns the trusted accusers of a broker that reach another of them
 // (invariant 3).
 func (v View) confirmed(id int32, trusted []int32) (confirmed []int32) {
@@ -125,15 +83,12 @@ func (v View) confirmed(id int32, trusted []int32) (confirmed []int32) {
 
 // MayReplace returns the evidence on which a candidate may take over from the
 // controller, or "". That takes a majority of the registered brokers, the
-// candidate among them, unless it is the only survivor.
+// candidate among them.
 func (v View) MayReplace(candidate, controller int32) string {
 	if !v.Accuses(candidate, controller) {
 		return ""
 	}
 	verdict := v.Judge(controller)
-	if survivor, ok := v.survivor(); ok && survivor == candidate {
-		return verdict.Unreachable[controller]
-	}
 	if verdict.Unreachable[candidate] != "" || 2*len(v.confirmed(controller, slices.Collect(maps.Keys(v)))) <= len(v) {
 		return ""
 	}
@@ -174,7 +129,7 @@ func (v Verdict) Evidence(id int32) string {
 func (v Verdict) SharedStall(id int32) bool {
 	slow := 0
 	for _, h := range v.View {
-		if h.DiskSlow {
+		if h.DiskSlow || h.DiskCheckSlow {
 			slow++
 		}
 	}

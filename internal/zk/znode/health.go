@@ -21,14 +21,14 @@ type Health struct {
 	// the broker's replicas should hand over.
 	DiskSlow  bool   `json:"disk_slow,omitempty"`
 	DiskFault string `json:"disk_fault,omitempty"`
+	// DiskCheckSlow is set while a test write, prompted by a peer's DiskSlow, is overdue.
+	DiskCheckSlow bool `json:"disk_check_slow,omitempty"`
 	// DiskFull is set while no log directory accepts records.
 	DiskFull bool `json:"disk_full,omitempty"`
 	// Failed has the I/O errors of single replicas, by topic-partition.
 	Failed map[string]string `json:"failed,omitempty"`
 	// Full lists the in-sync replicas in full log directories, sorted, unless DiskFull is set.
 	Full []string `json:"full,omitempty"`
-	// Contests lists the brokers whose evidence against this one it has read.
-	Contests []int32 `json:"contests,omitempty"`
 }
 
 // Unreachable is evidence against one registration of another broker.
@@ -36,8 +36,6 @@ type Unreachable struct {
 	Broker int32  `json:"broker"`
 	Epoch  int64  `json:"broker_epoch"`
 	Reason string `json:"reason"`
-	// Uncontested is set if the port is closed and the broker has not reacted to this evidence.
-	Uncontested bool `json:"uncontested,omitempty"`
 }
 
 // Encode returns the data of the znode. Equal reports encode equally.

@@ -1,0 +1,25 @@
+package server
+
+import (
+	"testing"
+
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestAProbeKeepsItsStandingOnlyWhileItSendsNothingElse(t *testing.T) {
+	c := &conn{clientID: wire.ProbeClientID}
+	c.in.c = c
+	for i, step := range []struct {
+		key  kmsg.Key
+		want standing
+	}{
+		{kmsg.ApiVersions, interBroker}, {kmsg.ApiVersions, interBroker}, {kmsg.Produce, ordinary},
+		{kmsg.AlterPartition, interBroker}, {kmsg.ApiVersions, interBroker}, {kmsg.Metadata, interBroker},
+	} {
+		if c.promote(int16(step.key)); c.standing.Load() != step.want {
+			t.Errorf("step %d: standing %d, want %d", i, c.standing.Load(), step.want)
+		}
+	}
+}
