@@ -3,10 +3,12 @@ package storage
 import (
 	"bytes"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
@@ -212,4 +214,67 @@ func TestAChecksumDecidesBetweenAnEpochAndItsOnlyBatch(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Kafka does not rebuild a leader-epoch-checkpoint that was removed.
+func TestALateFirstEpochDoesNotRaiseTheLogStartOffset(t *testing.T) {
+	for _, first := range []int{50, 60} { // at a change of epoch, and within one
+		r := filledReplica(t)
+		r.restart(func() {
+			must(t, vfs.WriteFile(r.fs, filepath.Join(part, epochFile), fmt.Appendf(nil, "0\n1\n1 %d\n", first), 0o644))
+			must(t, vfs.WriteFile(r.fs, "/d/"+logStartFile, []byte("junk"), 0o644))
+		})
+		if must(t, r.l.ready()); r.l.StartOffset() != 0 {
+			t.Errorf("with a first epoch at %d the log starts at %d", first, r.l.StartOffset())
+		}
+	}
+}
+
+func TestAStaleChecksumDoesNotSideWithACorruptBatch(t *testing.T) {
+	r := newTestReplica(t)
+	for i := range int32(3) {
+		_, err := r.l.Append(AppendRequest{Records: plain(t, 2, 0, "v"), LeaderEpoch: 3 * i, LogAppendTime: -1})
+		must(t, err)
+	}
+	last := int(r.l.Size()) / 3 * 2
+	r.restart(func() { // Kafka has replaced the last batch with one of epoch 7, which then became 15
+		must(t, vfs.WriteFile(r.fs, filepath.Join(part, epochFile), []byte("0\n3\n0 0\n3 2\n7 4\n"), 0o644))
+		patch(t, r.fs, segmentFile(0), func(b []byte) []byte { b[last+15] = 15; return b })
+	})
+	if got := r.l.EpochForOffset(5); got != 7 {
+		t.Errorf("the last batch has epoch %d, want 7", got)
+	}
+}
+
+func TestTheTransactionIndexOfARewrittenSegmentIsNotReportedAsCorrupt(t *testing.T) {
+	for age, warns := range map[time.Duration]bool{-time.Hour: true, time.Hour: false} {
+		r := newTestReplica(t)
+		r.produceTxn(1, 0, "aborted")
+		mark(t, r.l, 1, false)
+		must(t, r.m.Close())
+		remove(t, r.fs, filepath.Join(part, offsetName(0, txnIndexSuffix)))
+		must(t, r.fs.SetModTime(segmentFile(0), time.Now().Add(age)))
+		var out bytes.Buffer
+		o := options(t, r.fs, r.c)
+		o.Logger = slog.New(slog.NewTextHandler(&out, nil))
+		r.m = open(t, o)
+		r.l, _ = r.m.Log(tp0)
+		must(t, r.l.ready())
+		r.wantCommitted("map[]")
+		if must(t, r.m.Close()); strings.Contains(out.String(), "corrupt transaction index") != warns {
+			t.Errorf("a segment that is %v newer than the checksums logs:\n%s", age, &out)
+		}
+	}
+}
+
+func TestKafkasMetaPropertiesGetsTheComment(t *testing.T) {
+	mem, kafkas := vfs.NewMem(), "#Kafka\nversion=0\nbroker.id=1\ncluster.id=cluster\n"
+	must(t, mem.MkdirAll("/d", 0o755))
+	must(t, vfs.WriteFile(mem, "/d/"+metaFile, []byte(kafkas), 0o644))
+	for range 2 {
+		must(t, open(t, options(t, mem, newClock())).Close())
+		if got := string(readFile(t, mem, "/d/"+metaFile)); got != kafkas+formatIdentityComment(Identity{1, "cluster"}) {
+			t.Errorf("meta.properties is %q", got)
+		}
+	}
 }

@@ -59,13 +59,17 @@ func (e *epochs) newestBoundaries(logStart int64, n int) (offsets []int64) {
 func (e *epochs) checksum() txnSum {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	return epochsChecksum(e.mu.saved)
+}
+
+func epochsChecksum(entries []epochStart) txnSum {
 	var b []byte
-	for i, entry := range e.mu.saved {
+	for i, entry := range entries {
 		if b = binary.BigEndian.AppendUint32(b, uint32(entry.epoch)); i > 0 {
 			b = binary.BigEndian.AppendUint64(b, uint64(entry.start))
 		}
 	}
-	return txnSum{len(e.mu.saved), crc32.Checksum(b, castagnoli)}
+	return txnSum{len(entries), crc32.Checksum(b, castagnoli)}
 }
 
 // isOld reports whether the end of an epoch depends on an entry that loading skips.
@@ -126,8 +130,11 @@ func (l *Log) verifyEpochs(segs []*segment, end int64, n int) error {
 		previous = epoch
 		return nil
 	})
-	if mismatches == 1 && (l.epochsMatch || l.epochsMismatch) {
-		corrupt = l.epochsMismatch || l.epochs.firstOffset(start) > start
+	if found := rebuilt.mu.entries; mismatches == 1 && l.epochsSum.entries > 0 {
+		// A checksum that fits neither is stale: Kafka or an older release has rewritten the file.
+		if confirmed := epochsChecksum(found[:min(len(found), l.epochsSum.entries)]) == l.epochsSum; confirmed || l.epochsMatch {
+			corrupt = !l.epochsMatch || l.epochs.firstOffset(start) > start
+		}
 	}
 	if err != nil || !corrupt || !ordered || !l.epochs.replaceBelow(end, rebuilt.mu.entries) {
 		return err

@@ -114,7 +114,7 @@ func (l *Log) loadHeld() error {
 		return err
 	}
 	if listed, found := sums[epochsBase], l.epochs.checksum(); listed.entries > 0 && listed.entries == found.entries {
-		l.epochsMatch, l.epochsMismatch = listed == found, listed != found
+		l.epochsSum, l.epochsMatch = listed, listed == found
 	}
 	firstEpoch := l.epochs.firstOffset(-1) // recovery may add earlier ones
 	end, intact := int64(-1), false
@@ -137,7 +137,7 @@ func (l *Log) loadHeld() error {
 			}
 		}
 	}
-	l.verifyStart(segs, firstEpoch, end)
+	l.verifyStart(segs, firstEpoch, end, sums[startBase])
 	if f.manifest {
 		if segs, err = l.applyManifest(segs); err != nil {
 			return err

@@ -108,7 +108,11 @@ func (l *Log) loadTxnsHeld(segs []*segment, s *segment) error {
 	if !errors.Is(err, txnindex.ErrMalformed) {
 		return err
 	}
-	l.dir().log.Warn("corrupt transaction index; rebuilding it from the log", "err", err)
+	if errors.Is(err, errTxnSum) && l.changedSinceTxnSums(s) {
+		l.dir().log.Info("segment is newer than the checksum of its transaction index; rebuilding the index", "file", s.txns.path())
+	} else {
+		l.dir().log.Warn("corrupt transaction index; rebuilding it from the log", "err", err)
+	}
 	p, _, err := l.producersAt(segs, s.base)
 	if err != nil {
 		return err

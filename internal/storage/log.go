@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
@@ -108,13 +109,15 @@ type Log struct {
 	everDamaged atomic.Bool
 	// epochsVerified is set once all leader epochs have been compared with the batches.
 	epochsVerified atomic.Bool
-	// Whether the epoch checkpoint had its checksum when it was loaded; both are false if
-	// it has none. Guarded by maintenance.
-	epochsMatch, epochsMismatch bool
+	// epochsSum is the listed checksum of the epoch checkpoint, if it has as many entries as
+	// were loaded, and epochsMatch whether they had it. Guarded by maintenance.
+	epochsSum   txnSum
+	epochsMatch bool
 	// manifest and txnSums are the content of manifestFile and txnSumsFile, and acceptedLoss
 	// the offsets that a repair may skip. Guarded by maintenance.
 	manifest     manifest
 	txnSums      []byte
+	txnSumsAt    time.Time // when the loaded txnSumsFile was written
 	acceptedLoss []extent
 
 	// mu is the append lock; see the package comment.

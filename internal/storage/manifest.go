@@ -77,6 +77,9 @@ func (l *Log) unlist(from, to int64) error {
 			continue
 		}
 		if end <= l.recovery.Load() {
+			if s.expected == 0 {
+				_ = s.txns.load(l.dir().fs) // so that it gets a checksum; readers report an error
+			}
 			s.expected = max(s.expected, s.size.Load())
 		}
 		if s.expected > 0 {

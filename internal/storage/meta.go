@@ -120,6 +120,7 @@ func writeMeta(fsys vfs.FS, dir string, found metaProperties, o *Options, now ti
 		}
 	}
 	if !missing {
+		addIdentityComment(fsys, dir, found.identity())
 		return nil
 	}
 	for k, v := range found {

@@ -23,6 +23,17 @@ func formatIdentityComment(id Identity) string {
 	return "#barnabas.identity=" + string(vfs.AppendChecksum(fmt.Appendf(nil, "%d %s ", id.BrokerID, id.ClusterID)))
 }
 
+// addIdentityComment adds the comment to a file that Kafka or an older release wrote. If
+// that fails, as on a full disk, the next startup retries.
+func addIdentityComment(fsys vfs.FS, dir string, id Identity) {
+	path, comment := filepath.Join(dir, metaFile), formatIdentityComment(id)
+	data, err := vfs.ReadFile(fsys, path, maxSmallFile)
+	text := string(data)
+	if err == nil && comment != "" && !identityComment.Match(data) && strings.HasSuffix(text, "\n") && !strings.Contains(text, `\`) { // no continued line
+		_ = vfs.WriteFileAtomic(fsys, path, []byte(text+comment), 0o644, true)
+	}
+}
+
 func parseIdentityComment(data []byte) (Identity, bool) {
 	match := identityComment.FindSubmatch(data)
 	if match == nil {

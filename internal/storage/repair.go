@@ -99,6 +99,7 @@ type rewrite struct {
 	accepted []extent
 	peers    []Peer
 	sparse   bool // compaction explains gaps between batches
+	large    bool // it is part of a copy of many segments, which must not fill the disk
 	// compaction is what the peers and this log have in common, if they have expired
 	// tombstones after the hole. noTransactions then rejects their transactional batches.
 	compaction     wire.Compaction
@@ -215,7 +216,7 @@ func (r *rewrite) tempName(suffix string) string { return r.group[0].name(suffix
 // Write appends to the new segment.
 func (r *rewrite) Write(b []byte) (int, error) {
 	d := r.log.dir()
-	if d.full.Load() {
+	if d.full.Load() || r.large && d.tight.Load() {
 		return 0, fmt.Errorf("%w: %s", ErrDiskFull, d.path)
 	}
 	if r.size+int64(len(b)) > math.MaxInt32 {

@@ -96,7 +96,10 @@ func (l *Log) copyPrefix(p Peer, expired, end int64) error {
 	if err != nil {
 		return err
 	}
-	whole.peers, whole.accepted = []Peer{p}, nil
+	if err := whole.checkRoom(); err != nil {
+		return err
+	}
+	whole.peers, whole.accepted, whole.large = []Peer{p}, nil, true
 	var intact, damaged []*rewrite
 	for i, s := range whole.group {
 		r := *whole
@@ -130,5 +133,20 @@ func (l *Log) copyPrefix(p Peer, expired, end int64) error {
 	}
 	whole.hole = extent{first: first, end: whole.end}
 	whole.report()
+	return nil
+}
+
+// checkRoom fails if a second copy of the group would leave too little disk space for
+// appends. The peer's copy may be larger, so Write checks too.
+func (r *rewrite) checkRoom() error {
+	d, size := r.log.dir(), int64(0)
+	r.log.maintenance.Lock()
+	for _, s := range r.group {
+		size += max(s.size.Load(), s.expected)
+	}
+	r.log.maintenance.Unlock()
+	if free, total, err := d.fs.Free(d.path); err == nil && free-size < tightBelow(total) {
+		return fmt.Errorf("copying the compacted log needs %d free bytes in %s, which has %d", size+tightBelow(total), d.path, free)
+	}
 	return nil
 }

@@ -99,3 +99,18 @@ func TestCompactedReplicasWithDifferentDamageRepairEachOther(t *testing.T) {
 		r.wantTable()
 	}
 }
+
+func TestAWholeLogCopyWaitsForDiskSpace(t *testing.T) {
+	r, peer := tableReplica(t, 3, false), tableReplica(t, 3, true)
+	r.removeSegments(3)
+	must(t, r.m.Close())
+	disk := &diskOf{FS: r.fs, free: tightBelow(1<<30) + 100}
+	r = r.reopenedOn(r.fs, disk)
+	r.l.SetConfig(peer.l.Config())
+	if err := r.repairFrom(peer); err == nil || !strings.Contains(err.Error(), "free bytes in /d") {
+		t.Fatalf("a repair without room for the copy returns %v", err)
+	}
+	disk.free = 1 << 29
+	must(t, r.repairFrom(peer))
+	r.wantTable()
+}

@@ -50,8 +50,9 @@ func (r *rewrite) replaceLostMarkers(p *producerstate.State, aborted []txnindex.
 }
 
 // unlistedMarkers returns markers for the transactions that ended in a lost range and are
-// not in the transaction index. They were committed, unless the index was lost too: then
-// they are aborted, because aborted records must never be read.
+// not in the transaction index. They were committed, unless the index may have been lost
+// too, as it is with a missing segment: then they are aborted, because aborted records must
+// never be read.
 func (r *rewrite) unlistedMarkers(start *producerstate.State, lost extent) (markers []lostMarker, err error) {
 	p, err := producerstate.Decode(start.Encode())
 	if err != nil {
@@ -87,7 +88,7 @@ func (r *rewrite) unlistedMarkers(start *producerstate.State, lost extent) (mark
 		return nil, err
 	}
 	kind := uint16(producerstate.Commit)
-	if r.group[0].txns.wasLost() {
+	if r.hole.pos == r.hole.limit || r.group[0].txns.wasLost() {
 		kind = producerstate.Abort
 	}
 	offset := lost.end - 1

@@ -129,7 +129,8 @@ func TestRepairExtendsNoAbortAcrossOtherDamage(t *testing.T) {
 	r.wantCommitted("map[a:0 v]")
 
 	r = build()
-	r.removeSegments(1)
+	r.restart(func() { r.flip(1, 8*65) })
+	r.scrub()
 	r.l.AcceptLoss(1, 2)
 	must(t, r.repairFrom())
 	r.wantCommitted("map[a:0 v]")
@@ -214,8 +215,40 @@ func TestAnAcceptedLossEndsTheTransactionsWhoseMarkersItDrops(t *testing.T) {
 			_, err = follower.l.AppendFollower(set)
 			must(t, err)
 		}
-		want := map[bool]string{false: "map[outlasts:1 v second:5 v]", true: "map[first:0 v outlasts:1 v]"}[commit]
+		want := map[bool]string{false: "map[outlasts:1 v second:5 v]", true: "map[outlasts:1 v]"}[commit] // the first outcome is unknown
 		r.wantCommitted(want)
 		follower.wantCommitted(want)
 	}
+}
+
+func TestAnAcceptedLossCommitsNothingWhoseIndexHadNoChecksum(t *testing.T) {
+	r := newTestReplica(t)
+	r.produceTxn(1, 0, "aborted")
+	roll(t, r.l)
+	mark(t, r.l, 1, false)
+	roll(t, r.l)
+	keyed(t, r.l, record.BatchOptions{}, 1, "a", "v")
+	r.restart(func() {
+		remove(t, r.fs, part+"/"+txnSumsFile)
+		remove(t, r.fs, segmentFile(1))
+	})
+	r.l.AcceptLoss(1, 2)
+	must(t, r.repairFrom())
+	r.wantCommitted("map[a:2 v]")
+}
+
+func TestATransactionIndexGetsAChecksumWhenItsSegmentIsListed(t *testing.T) {
+	r := newTestReplica(t)
+	r.produceTxn(1, 0, "aborted")
+	mark(t, r.l, 1, false)
+	roll(t, r.l)
+	keyed(t, r.l, record.BatchOptions{}, 1, "a", "v")
+	r.restart(func() { // as Kafka leaves it
+		remove(t, r.fs, part+"/"+txnSumsFile)
+		remove(t, r.fs, part+"/"+manifestFile)
+	})
+	must(t, r.l.ready())
+	r.restart(func() { remove(t, r.fs, part+"/"+offsetName(0, txnIndexSuffix)) })
+	must(t, r.l.ready())
+	r.wantCommitted("map[a:2 v]")
 }

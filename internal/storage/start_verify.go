@@ -1,8 +1,15 @@
 package storage
 
+import (
+	"encoding/binary"
+	"hash/crc32"
+)
+
 // A wrong log start offset deletes records, and followers adopt it from their leader.
 // Its checkpoint has a checksum, unless Kafka or an older release wrote it. Every broker
 // also moves the first leader epoch up to the log start offset, which is a second copy.
+// But the first epoch also starts late if its checkpoint was once removed under Kafka, so
+// it raises the offset only if txnSumsFile confirms it.
 
 // startDoubt is the reason to compare a checkpointed log start offset with the epochs.
 type startDoubt int8
@@ -14,8 +21,8 @@ const (
 )
 
 // verifyStart corrects l.found.start while the log loads. firstEpoch is where the first
-// checkpointed leader epoch starts, or -1.
-func (l *Log) verifyStart(segs []*segment, firstEpoch, end int64) {
+// checkpointed leader epoch starts, or -1; listed is the startSum in txnSumsFile.
+func (l *Log) verifyStart(segs []*segment, firstEpoch, end int64, listed txnSum) {
 	stored := l.found.start
 	switch {
 	case l.found.startDoubt == startTrusted:
@@ -24,7 +31,9 @@ func (l *Log) verifyStart(segs []*segment, firstEpoch, end int64) {
 			l.found.start = min(stored, firstEpoch)
 		}
 	case firstEpoch >= 0 && firstEpoch <= end && epochAt(segs, segs[0].base).epoch >= 0: // old formats precede the first epoch
-		l.found.start = firstEpoch
+		if firstEpoch < stored || listed == startSum(firstEpoch) {
+			l.found.start = firstEpoch
+		}
 	case stored != end: // a log without readable records has no epochs
 		l.found.start = 0
 	}
@@ -32,4 +41,9 @@ func (l *Log) verifyStart(segs []*segment, firstEpoch, end int64) {
 		l.dir().log.Warn("log-start-offset-checkpoint is wrong; using the first leader epoch's offset", "partition", l.tp.String(),
 			"checkpointed", stored, "log_start_offset", max(l.found.start, base))
 	}
+}
+
+// startSum returns the checksum of a log start offset.
+func startSum(offset int64) txnSum {
+	return txnSum{1, crc32.Checksum(binary.BigEndian.AppendUint64(nil, uint64(offset)), castagnoli)}
 }

@@ -40,13 +40,14 @@ func TestAPowerLossCostsNothingIfEachRecordWasSyncedFirst(t *testing.T) {
 	each, lazy := topicConfig(t, "flush.messages", "1"), topicConfig(t)
 	for name, tc := range map[string]struct {
 		before, then, after *config.Topic
-		trusted             bool
+		trusted, kafka      bool
 	}{
-		"always":                    {each, each, each, true},
-		"set after unsynced writes": {lazy, each, each, false},
-		"set while it was down":     {lazy, lazy, each, false},
-		"removed and set again":     {each, lazy, each, false},
-		"removed at the last":       {each, each, lazy, false},
+		"always":                    {each, each, each, true, false},
+		"set after unsynced writes": {lazy, each, each, false, false},
+		"set while it was down":     {lazy, lazy, each, false, false},
+		"removed and set again":     {each, lazy, each, false, false},
+		"Kafka has run since":       {each, each, each, false, true},
+		"removed at the last":       {each, each, lazy, false, false},
 	} {
 		mem, c := vfs.NewMem(), newClock()
 		m := open(t, options(t, mem, c))
@@ -59,6 +60,9 @@ func TestAPowerLossCostsNothingIfEachRecordWasSyncedFirst(t *testing.T) {
 		m.Tick(c.Now())
 		after := mem.CrashClone(vfs.LoseUnsynced, nil)
 		must(t, m.Close())
+		if tc.kafka {
+			must(t, vfs.WriteFile(after, "/d/"+highWatermarkFile, []byte("0\n1\nt 0 0\n"), 0o644))
+		}
 
 		o := options(t, after, c)
 		o.BootID, o.Topic = "next boot", func(string) *config.Topic { return tc.after }

@@ -13,6 +13,9 @@ import (
 // fsync each record before it counts as replicated, and have fsynced all earlier ones.
 // A power loss costs them nothing that was acknowledged. The file lags by up to a second,
 // so it counts only while the topic still has the setting.
+//
+// Kafka and older releases leave the file stale. So while it has entries, the high watermark
+// checkpoint has a checksum, which they drop with their first checkpoint.
 const syncedFile = ".barnabas_synced_logs"
 
 // saveSynced updates syncedFile. Only the manager's tick calls it.
@@ -28,6 +31,13 @@ func (d *logDir) saveSynced() {
 	}
 	if err := d.synchronous.Write(slices.Values(entries), true); err != nil {
 		d.fail(err)
+		return
+	}
+	d.checkpoints.Lock()
+	changed := d.highWatermarks.SetChecksummed(len(entries) > 0)
+	d.checkpoints.Unlock()
+	if changed {
+		_ = d.saveHighWatermarks(true) // a failure has taken the directory offline
 	}
 }
 
@@ -41,8 +51,12 @@ func (l *Log) syncsBeforeAck() bool {
 	return l.flushed.Load() >= l.syncedFrom.Load()-1
 }
 
-// readSynced returns the logs in a directory's syncedFile; none if it is corrupt.
+// readSynced returns the logs in a directory's syncedFile; none if it is corrupt or stale.
 func readSynced(fsys vfs.FS, dir string) map[wire.TopicPartition]int64 {
+	marks := checkpoint.NewOffsetFile(fsys, filepath.Join(dir, highWatermarkFile))
+	if offsets, _ := marks.Read(); len(offsets) == 0 || marks.Integrity() != checkpoint.Intact {
+		return nil
+	}
 	file := checkpoint.NewChecksummedFile(fsys, filepath.Join(dir, syncedFile))
 	if logs, _ := file.Read(); file.Integrity() == checkpoint.Intact {
 		return logs

@@ -51,7 +51,7 @@ func (x *txnIndex) load(fsys vfs.FS) error {
 	}
 	all, err := txnindex.Parse(data)
 	if err == nil && !listed.matches(data) {
-		err = fmt.Errorf("%w: it is missing or fails its checksum", txnindex.ErrMalformed)
+		err = errTxnSum
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", x.path(), err)

@@ -15,6 +15,7 @@ import (
 // txnSumsFile has the checksums of the transaction indexes, which have none themselves
 // and whose absence otherwise means that a segment has no aborts:
 //
+//	-2 1 6a7b8c9d          the log start offset, if it is above the first segment; see startSum
 //	-1 3 8c9d0e1f          leader-epoch-checkpoint, if it has several entries; see epochs.checksum
 //	100 2 0a1b2c3d         base offset, entries, their CRC-32C
 //	crc32: 4e5f6a7b
@@ -23,9 +24,12 @@ import (
 // stale file, as Kafka or a crash leaves it, costs only a rebuild, and it is not fsynced.
 const (
 	txnSumsFile = ".barnabas_checksums"
+	startBase   = -2
 	epochsBase  = -1
 	txnSumsLine = "%d %d %08x\n"
 )
+
+var errTxnSum = fmt.Errorf("%w: it is missing or fails its checksum", txnindex.ErrMalformed)
 
 // txnSum is the checksum of the first entries of a transaction index.
 type txnSum struct {
@@ -67,7 +71,11 @@ func (l *Log) loadTxnSums() (map[int64]txnSum, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.txnSums = data
+	info, err := l.dir().fs.Stat(filepath.Join(l.path(), txnSumsFile))
+	if err != nil {
+		return nil, err
+	}
+	l.txnSums, l.txnSumsAt = data, vfs.Changed(info)
 	text, _ := vfs.VerifyChecksum(data) // nothing, if it is corrupt
 	sums := map[int64]txnSum{}
 	for r := bytes.NewReader(text); ; {
@@ -83,6 +91,10 @@ func (l *Log) loadTxnSums() (map[int64]txnSum, error) {
 // saveTxnSums writes txnSumsFile if it has changed. The caller holds maintenance.
 func (l *Log) saveTxnSums() error {
 	var data []byte
+	if l.startRaised.Load() {
+		sum := startSum(l.start.Load())
+		data = fmt.Appendf(data, txnSumsLine, startBase, sum.entries, sum.crc)
+	}
 	if sum := l.epochs.checksum(); sum.entries > 1 {
 		data = fmt.Appendf(data, txnSumsLine, epochsBase, sum.entries, sum.crc)
 	}
@@ -116,4 +128,11 @@ func expectTxns(segs []*segment, sums map[int64]txnSum) {
 		s.txns.mu.listed = sums[s.base]
 		s.txns.mu.Unlock()
 	}
+}
+
+// changedSinceTxnSums reports whether a segment is newer than the checksums that loading
+// found, as it is after Kafka has compacted or truncated it. The caller holds maintenance.
+func (l *Log) changedSinceTxnSums(s *segment) bool {
+	info, err := l.dir().fs.Stat(s.path())
+	return err == nil && vfs.Changed(info).After(l.txnSumsAt)
 }

@@ -135,7 +135,7 @@ func (c *OffsetFile) Read() (map[wire.TopicPartition]int64, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", c.path, err)
 	}
-	c.integrity = verify(offsets)
+	c.integrity = verify(data, offsets)
 	c.last, c.outdated = SortedEntries(offsets), c.checksummed && c.integrity != Intact
 	return offsets, nil
 }

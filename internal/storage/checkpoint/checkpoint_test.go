@@ -89,3 +89,13 @@ func TestCheckpointSortsEntriesAndListsEachPartitionOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestAChecksumThatKafkaHasMovedIsStale(t *testing.T) {
+	c := NewChecksummedFile(vfs.OS, t.TempDir()+"/checkpoint")
+	for text, want := range map[string]Integrity{"0\n2\nt 0 5\n#crc32 0 7\n": Unchecked, "0\n2\n#crc32 0 7\nt 0 5\n": Corrupt} {
+		must(t, vfs.WriteFile(c.fs, c.path, []byte(text), 0o644))
+		if got, err := c.Read(); err != nil || len(got) != 1 || c.Integrity() != want {
+			t.Errorf("%q: %v, %v, integrity %d", text, got, err, c.Integrity())
+		}
+	}
+}
