@@ -34,11 +34,20 @@ func (l *Log) DeleteRecordsTo(offset int64) (int64, error) {
 	return l.start.Load(), err
 }
 
+// snapshotTopic is pruned to snapshots that replace all records before them. A start
+// offset that survived a power loss without them would lose the whole state.
+const snapshotTopic = "__share_group_state"
+
 // RaiseStartOffset is DeleteRecordsTo for a follower that applies its leader's start
 // offset, regardless of cleanup.policy.
 func (l *Log) RaiseStartOffset(offset int64) error {
 	if err := l.ready(); err != nil {
 		return err
+	}
+	if l.tp.Topic == snapshotTopic && offset > l.start.Load() {
+		if err := l.Flush(); err != nil {
+			return err
+		}
 	}
 	l.lockIdle() // not during the last step of a move
 	raise := offset > l.start.Load() && offset <= l.tail.end.Load()

@@ -15,4 +15,5 @@
 //     been followed by a leader of a later epoch.
 //  3. Repeating an initialization changes nothing.
 //  4. Records are deleted only after the snapshots that replace them are committed.
+//     Each replica's log also fsyncs them before it raises its start offset.
 package share
