@@ -95,7 +95,12 @@ func (b *Broker) applyShareOp(ctx context.Context, op *share.Op) share.Result {
 
 // shareOp runs op on its coordinator, and follows that to other brokers until ctx ends.
 func (b *Broker) shareOp(ctx context.Context, op *share.Op) share.Result {
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
+	return b.shareOpWhile(ctx, op, func() bool { return true })
+}
+
+// shareOpWhile is shareOp that asks before each attempt whether op is still wanted.
+func (b *Broker) shareOpWhile(ctx context.Context, op *share.Op, wanted func() bool) share.Result {
+	for pause := 5 * time.Millisecond; wanted(); pause = min(2*pause, 200*time.Millisecond) {
 		r := b.tryShareOp(ctx, op)
 		if r.Code != wire.NotCoordinator && r.Code != wire.CoordinatorNotAvailable && r.Code != wire.CoordinatorLoadInProgress {
 			return r
@@ -106,6 +111,7 @@ func (b *Broker) shareOp(ctx context.Context, op *share.Op) share.Result {
 			return share.Result{Code: wire.CoordinatorNotAvailable}
 		}
 	}
+	return share.Result{Code: wire.NotCoordinator}
 }
 
 func (b *Broker) tryShareOp(ctx context.Context, op *share.Op) share.Result {
@@ -175,10 +181,45 @@ func (b *Broker) PerformShareWork(w *groups.ShareWork, c coordinator.Caller) {
 	}
 }
 
+// ensureShareStateTopic reports whether the topic exists or is being created.
+func (b *Broker) ensureShareStateTopic(ctx context.Context) bool {
+	return b.Metadata.Topic(ShareStateTopic) != nil || b.createAutomatically(ctx, []string{ShareStateTopic})[0] == wire.LeaderNotAvailable
+}
+
+// CheckShareOffsets looks for a group's lost offsets in the background, and has them
+// initialized at offset 0: records may be delivered again, but none is skipped.
+func (b *Broker) CheckShareOffsets(check *groups.ShareCheck, c coordinator.Caller) {
+	b.Go(func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, groups.ShareWorkTimeout)
+		defer cancel()
+		var lost []groups.ShareChange
+		available := b.ensureShareStateTopic(ctx)
+		for _, t := range check.Topics {
+			missing := make([]bool, len(t.Partitions))
+			eachAtOnce(len(missing), func(i int) {
+				op := &share.Op{Kind: share.Summarize, Key: delivery.Key{Group: check.Group, Topic: t.ID, Partition: t.Partitions[i]}}
+				r := b.shareOpWhile(ctx, op, func() bool { return available && ctx.Err() == nil })
+				missing[i] = r.Code == wire.None && r.StateEpoch == 0 && r.Start < 0
+			})
+			for i, p := range t.Partitions {
+				if missing[i] {
+					lost = append(lost, groups.ShareChange{ID: t.ID, Name: t.Name, Partition: p})
+				}
+			}
+		}
+		b.atGroup(check.Group, c, func(m *groups.Machine, now time.Time, out *coordinator.Effects) {
+			m.ShareCheckDone(check, lost, c, now, out)
+		})
+	})
+}
+
 func (b *Broker) executeShareWork(ctx context.Context, w *groups.ShareWork) {
-	unavailable := false
-	if len(w.Changes) > 0 && b.Metadata.Topic(ShareStateTopic) == nil {
-		unavailable = b.createAutomatically(ctx, []string{ShareStateTopic})[0] != wire.LeaderNotAvailable
+	unavailable := len(w.Changes) > 0 && !b.ensureShareStateTopic(ctx)
+	// Delete has no epoch, so it could remove what the next coordinator has initialized.
+	coordinating := func() bool {
+		partition, ok := b.groupPartition(w.Group)
+		_, loaded := b.Groups.Leads(partition)
+		return ok && loaded
 	}
 	eachAtOnce(len(w.Changes), func(i int) {
 		c := &w.Changes[i]
@@ -187,7 +228,13 @@ func (b *Broker) executeShareWork(ctx context.Context, w *groups.ShareWork) {
 			op.Kind = share.Delete
 		}
 		if c.Code = wire.CoordinatorNotAvailable; !unavailable && ctx.Err() == nil {
-			c.Code = b.shareOp(ctx, op).Code
+			c.Code = b.shareOpWhile(ctx, op, coordinating).Code
+		}
+		switch restores := !c.Delete && w.Epoch == groups.RestoreEpoch; {
+		case restores && c.Code == wire.FencedStateEpoch: // the offsets exist after all
+			c.Code = wire.None
+		case restores && c.Code == wire.None:
+			b.Log.Warn("the state of a share partition was lost; delivering from the log start offset", "group", w.Group, "topic", c.Name, "partition", c.Partition)
 		}
 	})
 	var failed error

@@ -109,7 +109,7 @@ func (d *deadLetters) advance(last int64, done bool) {
 
 var errBatchFull = errors.New("the batch is full")
 
-// add adds the next pending record, which is nil if retention has deleted it.
+// add adds the next pending record, which is nil if the log no longer has it.
 func (d *deadLetters) add(r *record.Record) error {
 	l := d.pending[0]
 	cause := "Offset delivery count exceeded the threshold."
@@ -183,8 +183,7 @@ func (d *deadLetters) collectBatch(log *storage.Log, offset int64) error {
 	}
 	var full error
 	err = source.Each(maxDeadLetterSource, func(r *record.Record) error {
-		d.advance(r.Offset-1, true) // compaction has removed those before
-		if len(d.pending) > 0 && d.pending[0].First == r.Offset && !source.Control() {
+		if full = d.addCompacted(r.Offset - 1); full == nil && len(d.pending) > 0 && d.pending[0].First == r.Offset && !source.Control() {
 			full = d.add(r)
 		}
 		return full
@@ -193,7 +192,20 @@ func (d *deadLetters) collectBatch(log *storage.Log, offset int64) error {
 		return full
 	}
 	if err == nil {
-		d.advance(max(offset, source.LastOffset()), true)
+		err = d.addCompacted(max(offset, source.LastOffset()))
+	}
+	return err
+}
+
+// addCompacted handles the pending offsets up to last, whose records compaction has removed.
+// Only rejected ones get a letter: the others may have been gaps at every delivery.
+func (d *deadLetters) addCompacted(last int64) (err error) {
+	for err == nil && len(d.pending) > 0 && d.pending[0].First <= last {
+		if l := d.pending[0]; l.Rejected {
+			err = d.add(nil)
+		} else {
+			d.advance(min(l.Last, last), true)
+		}
 	}
 	return err
 }

@@ -70,10 +70,11 @@ func (f *shareFetch) begin(in *kmsg.ShareFetchRequest) (code wire.Code) {
 		return wire.InvalidRequest
 	}
 	var add, forget []delivery.Key
+	strays := false
 	for _, t := range in.Topics {
 		for _, p := range t.Partitions {
 			r := f.result(t.TopicID, p.Partition)
-			r.named, add = true, append(add, r.key)
+			r.named, add, strays = true, append(add, r.key), strays || r.stray()
 			for _, a := range p.AcknowledgementBatches {
 				if in.ShareSessionEpoch == delivery.OpenEpoch {
 					return wire.InvalidRequest
@@ -92,11 +93,38 @@ func (f *shareFetch) begin(in *kmsg.ShareFetchRequest) (code wire.Code) {
 	} else {
 		f.session, code = f.b.Shares.Delivery.Continue(f.group, f.member, in.ShareSessionEpoch)
 	}
-	if code == wire.None && in.ShareSessionEpoch != delivery.CloseEpoch && !f.session.Update(add, forget) {
+	if code != wire.None || in.ShareSessionEpoch == delivery.CloseEpoch {
+		return code
+	}
+	if strays && f.tooManyStrays(add, forget) || !f.session.Update(add, forget) {
 		f.session.Close()
 		return wire.ShareSessionLimitReached
 	}
-	return code
+	return wire.None
+}
+
+// maxStrays bounds a session's partitions that do not exist or that the client may not
+// read. They stay in it because metadata and ACLs may be about to arrive, but they take
+// memory that all groups share.
+const maxStrays = 1000
+
+func (r *shareResult) stray() bool {
+	return r.code == wire.UnknownTopicID || r.code == wire.UnknownTopicOrPartition || r.code == wire.TopicAuthorizationFailed
+}
+
+// tooManyStrays reports whether these changes would take the session beyond maxStrays.
+func (f *shareFetch) tooManyStrays(add, forget []delivery.Key) bool {
+	strays := map[delivery.Key]bool{}
+	note := func(keys []delivery.Key) {
+		for _, k := range keys {
+			if len(strays) <= maxStrays && f.result(k.Topic, k.Partition).stray() {
+				strays[k] = true
+			}
+		}
+	}
+	note(f.session.Without(forget))
+	note(add)
+	return len(strays) > maxStrays
 }
 
 // prepare sets the limits and opens the session's partitions.
@@ -134,8 +162,10 @@ func (f *shareFetch) fetch(ctx context.Context) {
 	if len(f.open) == 0 || f.want.MaxRecords <= 0 {
 		return
 	}
-	w := &delivery.Waiter{Wake: make(chan struct{}, 1), Picky: f.minBytes > 1}
-	for _, r := range f.open {
+	w, partitions := &delivery.Waiter{Wake: make(chan struct{}, 1)}, make([]*delivery.Partition, len(f.open))
+	w.Picky.Store(f.minBytes > 1)
+	for i, r := range f.open {
+		partitions[i] = r.partition
 		r.partition.Watch(w)
 		defer r.partition.Unwatch(w)
 	}
@@ -143,8 +173,14 @@ func (f *shareFetch) fetch(ctx context.Context) {
 	var expired <-chan time.Time
 	for ctx.Err() == nil {
 		over := !time.Now().Before(deadline)
-		if (over || f.enough()) && f.acquire() || over {
+		blocked, idle := delivery.Isolate(f.member, partitions)
+		if !blocked && (over || f.enough()) && f.acquire(idle) || over {
 			return
+		}
+		if blocked && !w.Picky.Swap(true) {
+			for _, p := range partitions {
+				p.Changed(nil, 0) // passes the turn on
+			}
 		}
 		if expired == nil {
 			timer := time.NewTimer(time.Until(deadline))
@@ -170,8 +206,9 @@ func (f *shareFetch) enough() bool {
 }
 
 // acquire reports whether there is something to respond with.
-func (f *shareFetch) acquire() (found bool) {
+func (f *shareFetch) acquire(idle bool) (found bool) {
 	want := f.want
+	want.Idle = idle
 	for _, r := range f.open {
 		if want.MaxRecords <= 0 || want.MaxBytes <= 0 && !want.MinOne {
 			break
@@ -179,10 +216,13 @@ func (f *shareFetch) acquire() (found bool) {
 		r.fetched, r.code = r.partition.Acquire(want)
 		for _, locked := range r.fetched.Ranges {
 			want.MaxRecords -= int(locked.Last - locked.First + 1)
-			want.MinOne = false
+			want.MinOne, want.Idle = false, false
 		}
 		want.MaxBytes -= r.fetched.Slice.Len
 		found = found || r.code != wire.None || r.fetched.Closed || len(r.fetched.Ranges) > 0
+		if r.fetched.Last {
+			break
+		}
 	}
 	select {
 	case <-f.session.Done: // its locks may have been released before these were taken

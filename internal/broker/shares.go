@@ -28,11 +28,18 @@ func (b *Broker) newShareStates(c *config.Broker) *api.ShareStates {
 	})
 }
 
-// performShareWork executes the group coordinator's only command. Work that is dropped
+// performShareWork executes the group coordinator's commands. Work that is dropped
 // during startup is planned again after a heartbeat.
 func (b *Broker) performShareWork(_ int32, command any) {
-	if h := b.handlers.Load(); h != nil {
-		h.PerformShareWork(command.(*group.ShareWork), new(discardReply))
+	h := b.handlers.Load()
+	if h == nil {
+		return
+	}
+	switch command := command.(type) {
+	case *group.ShareWork:
+		h.PerformShareWork(command, new(discardReply))
+	case *group.ShareCheck:
+		h.CheckShareOffsets(command, new(discardReply))
 	}
 }
 
@@ -42,6 +49,7 @@ func (b *Broker) serveShares(c *config.Broker, memoryLimit int64) {
 	b.api.Shares = api.Shares{States: b.shareStates, Config: b.groupConfigs.Of, Send: state.Request, Produce: letters.Request}
 	b.api.Shares.Delivery = delivery.NewManager(delivery.Options{
 		Config: b.groupConfigs.Of, Read: b.api.ReadShareState, Write: b.api.WriteShareState, DeadLetters: b.api.WriteDeadLetters,
+		CheckConfig: b.groupConfigs.Check, ConfirmConfig: b.groupConfigs.Confirm,
 		Memory: b.admission.Memory("share_memory", memoryLimit/8), MaxSessions: c.Int("group.share.max.share.sessions"),
 		Logger: b.log.With("part", "shares"),
 	})

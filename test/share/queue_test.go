@@ -24,6 +24,7 @@ func TestQueue(t *testing.T) {
 	for name, f := range map[string]func(q queue){
 		"first-record": firstRecord, "expiry": lockExpiry, "backoff": redeliveryBackoff, "stuck": stuckRecord, "dead-letters": deadLetters,
 		"added": addedPartition, "reset": resetUnderALiveSession, "retention": deletedRecords, "recreated": recreatedTopic, "quota": fetchQuota,
+		"lost": lostState, "last-attempt": lastAttempt, "strays": strayPartitions,
 		"franz-go": franzGo, "librdkafka": librdkafka, "java": java, "tools": tools,
 	} {
 		t.Run(name, func(t *testing.T) {

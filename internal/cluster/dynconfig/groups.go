@@ -2,6 +2,7 @@ package dynconfig
 
 import (
 	"context"
+	"fmt"
 	"sync"
 
 	"barnabas/internal/config"
@@ -10,6 +11,7 @@ import (
 
 // Groups holds the resolved configs of groups. It is safe for concurrent use.
 type Groups struct {
+	w        *Watcher
 	defaults *config.Group
 	byID     sync.Map // *config.Group; only groups with overrides
 }
@@ -17,7 +19,7 @@ type Groups struct {
 // Groups reads the configs of all groups and keeps them current. Their defaults are
 // read-only broker properties.
 func (w *Watcher) Groups(ctx context.Context) (*Groups, error) {
-	c, g := w.o.Config.Load(), new(Groups)
+	c, g := w.o.Config.Load(), &Groups{w: w}
 	g.defaults, _ = c.Group(nil) // only overrides can be invalid
 	if !c.GroupConfigs() {
 		return g, nil
@@ -41,4 +43,45 @@ func (g *Groups) Of(id string) *config.Group {
 		return c.(*config.Group)
 	}
 	return g.defaults
+}
+
+// Check returns an error if a group's config is unreadable and no earlier overrides are
+// known. Of returns the defaults then, which may be far from what was set.
+func (g *Groups) Check(id string) error {
+	if _, known := g.byID.Load(id); known {
+		return nil
+	}
+	return g.w.groupError(id)
+}
+
+// Confirm returns nil once Of reflects every change announced before the call. It
+// precedes decisions that cannot be undone.
+func (g *Groups) Confirm(ctx context.Context, id string) error {
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	select {
+	case <-g.w.running: // callbacks must not fire during startup
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if err := g.w.CatchUp(ctx); err != nil {
+		return fmt.Errorf("confirming the group config with ZooKeeper: %w", err)
+	}
+	return g.w.groupError(id)
+}
+
+// noteGroup records the outcome of reading a group's config, after it is applied.
+func (w *Watcher) noteGroup(id string, err error) {
+	if err == nil {
+		w.unreadableGroups.Delete(id)
+	} else {
+		w.unreadableGroups.Store(id, err)
+	}
+}
+
+func (w *Watcher) groupError(id string) error {
+	if err, ok := w.unreadableGroups.Load(id); ok {
+		return fmt.Errorf("the group config is unreadable: %w", err.(error))
+	}
+	return nil
 }

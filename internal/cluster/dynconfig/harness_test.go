@@ -74,7 +74,7 @@ func (h *harness) connect(dial func(context.Context, string) (net.Conn, error)) 
 }
 
 func (h *harness) open() {
-	static, err := config.NewBroker(props("zookeeper.connect=unused:1 log.retention.ms=1000 log.cleaner.min.compaction.lag.ms=2"))
+	static, err := config.NewBroker(props("zookeeper.connect=unused:1 log.retention.ms=1000 log.cleaner.min.compaction.lag.ms=2 group.coordinator.rebalance.protocols=classic,share"))
 	h.must(err)
 	h.w, err = Open(h.Context(), Options{
 		ZooKeeper: h.zk, Logger: slog.New(slog.NewTextHandler(h, nil)), BrokerID: 1, Config: config.NewDynamic(static),

@@ -37,6 +37,8 @@ type Watcher struct {
 	running  chan struct{} // closed by Run
 	stale    atomic.Bool   // the last Confirm failed
 
+	unreadableGroups sync.Map // by id, the error of the last read; written under serial
+
 	serial        ctxLock // invariant 5; guards the fields below
 	subscriptions map[znode.EntityType][]func(znode.ConfigEntity, map[string]string)
 	delivered     map[znode.ConfigEntity]map[string]string // non-empty configs that subscribers hold
@@ -220,6 +222,7 @@ func (w *Watcher) reload(ctx context.Context, entities []znode.ConfigEntity) err
 			w.applyTopic(e.Name, s)
 		case znode.GroupEntity: // the defaults would drop dead letters and deliver aborted records
 			w.deliver(e, s.orLast(stored{props: w.delivered[e]}).props)
+			w.noteGroup(e.Name, s.err)
 		default:
 			w.deliver(e, s.props)
 		}
@@ -281,6 +284,9 @@ func (w *Watcher) loadType(ctx context.Context, t znode.EntityType) error {
 	for e, s := range found {
 		if len(s.props) > 0 {
 			w.delivered[e] = s.props
+		}
+		if t == znode.GroupEntity {
+			w.noteGroup(e.Name, s.err)
 		}
 	}
 	return err

@@ -29,6 +29,9 @@ type shareGroup struct {
 
 	work         *ShareWork // in flight, or nil
 	waitingSince time.Time  // for the initialization of partitions; zero if not waiting
+
+	check   *ShareCheck // in flight, and no work has begun since; or nil
+	checkAt time.Time   // when the next one is due
 }
 
 // shareMember is a member of a share group.
@@ -177,6 +180,7 @@ func (m *Machine) shareHeartbeat(g *shareGroup, r *kmsg.ShareGroupHeartbeatReque
 		g.begin(work, now)
 		out.Perform(work)
 	}
+	g.checkOffsets(known == nil, now, out)
 	c := m.c.Group(g.id)
 	out.Set(shareSessionOf(g.id, id), now.Add(c.ShareSession))
 	response := kmsg.NewPtrShareGroupHeartbeatResponse()

@@ -120,7 +120,7 @@ func (w *ShareWork) delete(topics topicList) {
 func (g *shareGroup) busy(now time.Time) bool { return g.work != nil && now.Before(g.work.expires) }
 
 func (g *shareGroup) begin(w *ShareWork, now time.Time) {
-	g.work, w.expires = w, now.Add(ShareWorkTimeout*3/2)
+	g.work, g.check, w.expires = w, nil, now.Add(ShareWorkTimeout*3/2)
 	if g.waitingSince.IsZero() && slices.ContainsFunc(w.Changes, func(c ShareChange) bool { return !c.Delete }) && !w.administrative {
 		g.waitingSince = now
 	}

@@ -187,9 +187,8 @@ func write(op *Op, s *stored, now time.Time, out *coordinator.Effects) Result {
 	case len(op.Ranges) > maxRanges || len(s.Ranges)+2*len(op.Ranges) > maxRanges && len(merge(s.Ranges, op.Ranges, max(s.Start, op.Start))) > maxRanges:
 		return Result{Code: wire.InvalidRequest, Message: "The share partition has too many state batches."}
 	}
-	if op.Start > s.Start || len(op.Ranges) > 0 || op.LeaderEpoch > s.LeaderEpoch {
-		update(op.Key, s, op.Stored, now, out)
-	}
+	// Even if it changes nothing: it may repeat a write that was applied but not committed.
+	update(op.Key, s, op.Stored, now, out)
 	return Result{}
 }
 

@@ -105,3 +105,14 @@ func TestALeaderMustReadAStateBeforeItWritesIt(t *testing.T) {
 		t.Errorf("a write for the deleted group: %v", r.Code)
 	}
 }
+
+// Only an append checks that there are enough in-sync replicas.
+func TestARepeatedWriteIsAppendedAgain(t *testing.T) {
+	w := loaded(t)
+	for range 2 {
+		before := len(w.log)
+		if r := w.do(Write, delivery.Stored{StateEpoch: 1, Start: 5}); r.Code != wire.None || len(w.log) != before+1 {
+			t.Errorf("%v after %d records", r.Code, len(w.log)-before)
+		}
+	}
+}

@@ -29,4 +29,6 @@
 //  6. The start offset that the reset policy chose is stored before the first delivery.
 //  7. Locks are not stored. After a change of leader, offsets without a stored state are
 //     available.
+//  8. A record's last attempt goes to a member without other locks in the partitions of
+//     its session, and the member gets nothing more while it holds that one.
 package delivery

@@ -19,13 +19,40 @@ type Fetch struct {
 	MaxRecords, MaxBytes int
 	Strict               bool // MaxRecords may not be exceeded to finish a batch
 	MinOne               bool // the first batch may exceed MaxBytes
+	Idle                 bool // the member holds no locks, so it may get a last attempt
 }
 
 // Fetched is whole batches, and the records in them that the member has locked.
 type Fetched struct {
 	Slice  storage.Slice // the caller releases it
 	Ranges []Range
+	Last   bool // it is a last attempt: the member must get nothing else
 	Closed bool // the next fetch needs a new instance of the partition
+}
+
+// Isolate applies invariant 8 to a fetch from these partitions of one group. It reports
+// whether the member must get nothing now, and the value for Fetch.Idle. Locks are
+// searched only while some record is at its last attempt.
+func Isolate(member string, partitions []*Partition) (blocked, idle bool) {
+	if len(partitions) == 0 {
+		return false, false
+	}
+	c := partitions[0].config()
+	if !slices.ContainsFunc(partitions, func(p *Partition) bool {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return p.mu.w.attempt >= c.DeliveryLimit
+	}) {
+		return false, false
+	}
+	var t standing
+	now := time.Now()
+	for _, p := range partitions {
+		p.mu.Lock()
+		t.add(&p.mu.w, member, c, now)
+		p.mu.Unlock()
+	}
+	return t.blocked(), !t.locks
 }
 
 // skipRounds bounds the reads of one Acquire that find only batches to skip.
@@ -40,7 +67,7 @@ func (p *Partition) Acquire(f Fetch) (Fetched, wire.Code) {
 	}
 	p.reading.Lock()
 	defer p.reading.Unlock()
-	a := &acquisition{member: f.Member, left: int64(f.MaxRecords), strict: f.Strict, c: p.config(), now: time.Now(), grow: p.m.mayGrow()}
+	a := &acquisition{member: f.Member, left: int64(f.MaxRecords), strict: f.Strict, busy: !f.Idle, c: p.config(), now: time.Now(), grow: p.m.mayGrow()}
 	for range skipRounds {
 		limit := p.limit(a.c)
 		from, ok := p.next(a, log.StartOffset())
@@ -62,7 +89,7 @@ func (p *Partition) Acquire(f Fetch) (Fetched, wire.Code) {
 		}
 		err = p.takeFrom(&s, a, log, from, limit)
 		if len(a.ranges) > 0 { // an error after them recurs in the next fetch
-			return Fetched{Slice: s, Ranges: a.ranges}, wire.None
+			return Fetched{Slice: s, Ranges: a.ranges, Last: a.last}, wire.None
 		}
 		if s.Release(); err != nil && !errors.Is(err, storage.ErrOffsetOutOfRange) {
 			p.warn("failed to read records for a share group", err)

@@ -19,6 +19,10 @@ import (
 // Options configure a Manager. All fields are required.
 type Options struct {
 	Config func(group string) *config.Group
+	// CheckConfig fails while Config does not know a group's config. ConfirmConfig succeeds
+	// once it is current, and may wait for ZooKeeper.
+	CheckConfig   func(group string) error
+	ConfirmConfig func(ctx context.Context, group string) error
 	// Read and Write reach the share coordinator, and retry until ctx ends.
 	Read  func(ctx context.Context, k Key, leaderEpoch int32) (Stored, wire.Code)
 	Write func(ctx context.Context, k Key, change Stored) wire.Code

@@ -2,15 +2,16 @@ package delivery
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unsafe"
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
-	"barnabas/internal/storage"
 	"barnabas/internal/sys/admission"
 )
 
@@ -82,7 +83,7 @@ func (c *Commit) end(code wire.Code) {
 // Waiter is a fetch that waits for records.
 type Waiter struct {
 	Wake  chan struct{} // of capacity 1
-	Picky bool          // may decline records, because it waits for more bytes
+	Picky atomic.Bool   // may decline records: it waits for more bytes, or Isolate has blocked it
 }
 
 func signal(c chan struct{}) {
@@ -109,7 +110,7 @@ func (p *Partition) Unwatch(w *Waiter) {
 
 func (p *Partition) wakeLocked() {
 	for _, w := range p.mu.waiters {
-		if signal(w.Wake); !w.Picky {
+		if signal(w.Wake); !w.Picky.Load() {
 			return
 		}
 	}
@@ -189,7 +190,7 @@ func (p *Partition) Release(member string) {
 }
 
 // verify forces a write, which fails if the offsets were reset or deleted while the
-// session of an expired member kept the partition loaded.
+// session of an expired member, or a waiting dead letter, kept the partition loaded.
 func (p *Partition) verify() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -235,11 +236,13 @@ func (p *Partition) warn(message string, err error) {
 	p.m.events.Warn(message, "group", p.Key.Group, "partition", p.Replica.TopicPartition.String(), "err", err)
 }
 
+var errNoState = errors.New("it has no state: the group was not assigned the partition, or the state was lost")
+
 func (p *Partition) load(ctx context.Context) wire.Code {
 	for attempt := 0; ; attempt++ {
-		s, code := p.readState(ctx)
+		s, err := p.readState(ctx)
 		switch {
-		case code == wire.None:
+		case err == nil:
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			p.mu.w = newWindow(s, p.config(), time.Now())
@@ -247,12 +250,13 @@ func (p *Partition) load(ctx context.Context) wire.Code {
 			p.mu.loaded = true
 			p.wakeLocked()
 			return wire.None
-		case code == wire.InvalidRequest: // the group was never assigned the partition
+		case errors.Is(err, wire.InvalidRequest):
+			p.warn("failed to load share partition", errNoState)
 			return wire.UnknownTopicOrPartition
-		case code == wire.FencedLeaderEpoch, ctx.Err() != nil, p.m.closeIfIdle(p):
+		case errors.Is(err, wire.FencedLeaderEpoch), ctx.Err() != nil, p.m.closeIfIdle(p):
 			return wire.NotLeaderOrFollower
 		}
-		p.warn("failed to load share partition; retrying", code)
+		p.warn("failed to load share partition; retrying", err)
 		if !p.pause(ctx, attempt) {
 			return wire.NotLeaderOrFollower
 		}
@@ -260,23 +264,33 @@ func (p *Partition) load(ctx context.Context) wire.Code {
 }
 
 // readState reads the state and, if it has no start offset, stores one (invariant 6).
-func (p *Partition) readState(ctx context.Context) (Stored, wire.Code) {
+func (p *Partition) readState(ctx context.Context) (Stored, error) {
+	if err := p.m.o.CheckConfig(p.Key.Group); err != nil {
+		return Stored{}, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
 	defer cancel()
-	start, err := p.resetOffset() // first, so that records produced meanwhile are after it
+	c := p.config()
+	start, err := p.resetOffset(c) // first, so that records produced meanwhile are after it
 	s, code := p.m.o.Read(ctx, p.Key, p.leaderEpoch)
 	if p.stateEpoch = s.StateEpoch; code != wire.None || s.Start >= 0 {
-		return s, code
+		return s, code.Err()
+	}
+	if err := p.m.o.ConfirmConfig(ctx, p.Key.Group); err != nil {
+		return s, err
+	}
+	if current := p.config(); current.Reset != c.Reset || current.ReadCommitted != c.ReadCommitted {
+		start, err = p.resetOffset(current)
 	}
 	if err != nil {
-		return s, storage.Code(err)
+		return s, err
 	}
 	s = Stored{StateEpoch: s.StateEpoch, LeaderEpoch: p.leaderEpoch, Start: start}
-	return s, p.m.o.Write(ctx, p.Key, s)
+	return s, p.m.o.Write(ctx, p.Key, s).Err()
 }
 
-func (p *Partition) resetOffset() (int64, error) {
-	c, log := p.config(), p.Replica.Log()
+func (p *Partition) resetOffset(c *config.Group) (int64, error) {
+	log := p.Replica.Log()
 	end := p.limit(c)
 	switch {
 	case c.Reset.Earliest:
@@ -406,6 +420,7 @@ func (p *Partition) forward(ctx context.Context) {
 		default:
 			p.m.stats.deadLetterFailures.Add(1)
 			p.warn("failed to write to the dead-letter topic; keeping the records and retrying", failed)
+			p.verify()
 			if !p.pause(ctx, attempt) {
 				return
 			}
@@ -415,6 +430,11 @@ func (p *Partition) forward(ctx context.Context) {
 }
 
 func (p *Partition) forwardSome(ctx context.Context, letters []Letter) (err error) {
+	if p.config().DeadLetterTopic == "" {
+		if err := p.m.o.ConfirmConfig(ctx, p.Key.Group); err != nil {
+			return err
+		}
+	}
 	var written []Range
 	if c := p.config(); c.DeadLetterTopic != "" {
 		written, err = p.m.o.DeadLetters(ctx, p, c, letters)

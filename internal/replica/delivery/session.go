@@ -141,7 +141,28 @@ func (s *Session) Update(add, forget []Key) bool {
 	if len(forget) > 0 {
 		s.order = slices.DeleteFunc(s.order, func(k Key) bool { _, ok := s.partitions[k]; return !ok })
 	}
+	if len(s.order) < s.charged/2 {
+		s.shrinkLocked()
+	}
 	return true
+}
+
+// shrinkLocked frees the memory of forgotten partitions, which a map would keep.
+func (s *Session) shrinkLocked() {
+	s.order, s.partitions, s.charged = slices.Clone(s.order), maps.Collect(maps.All(s.partitions)), len(s.order)
+	s.claim.Release()
+	s.m.o.Memory.Charge(&s.claim, int64(sessionCost+len(s.key.group)+s.charged*entryCost))
+}
+
+// Without returns the session's partitions other than these.
+func (s *Session) Without(keys []Key) []Key {
+	s.m.mu.Lock()
+	rest := maps.Clone(s.partitions)
+	s.m.mu.Unlock()
+	for _, k := range keys {
+		delete(rest, k)
+	}
+	return slices.Collect(maps.Keys(rest))
 }
 
 // Keys returns the session's partitions. Each call starts at the next one, so that a

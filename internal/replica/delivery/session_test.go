@@ -32,3 +32,20 @@ func TestSessionsAreAdmittedAndGiveTheirMemoryBack(t *testing.T) {
 		t.Errorf("%d bytes are left", memory.Used())
 	}
 }
+
+func TestForgottenPartitionsGiveTheirMemoryBack(t *testing.T) {
+	log := slog.New(slog.DiscardHandler)
+	memory := admission.New(log).Memory("share_memory", 1<<20)
+	m := NewManager(Options{Memory: memory, MaxSessions: 1, Logger: log})
+	defer m.Close()
+	s, _ := m.Open("g", "a", nil)
+	keys := make([]Key, 100)
+	for i := range keys {
+		keys[i] = Key{Group: "g", Partition: int32(i)}
+	}
+	s.Update(keys[:1], nil)
+	want := memory.Used()
+	if !s.Update(keys, nil) || !s.Update(nil, keys[1:]) || memory.Used() != want || len(s.Keys()) != 1 {
+		t.Errorf("%d bytes for %d partitions, want %d for one", memory.Used(), len(s.Keys()), want)
+	}
+}

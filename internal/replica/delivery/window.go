@@ -23,6 +23,17 @@ func (s *span) size() int64 { return s.Last - s.First + 1 }
 
 func (s *span) ready(now time.Time) bool { return s.State == Available && !s.due.After(now) }
 
+// attempt returns the number of the delivery that is running or next, 0 if there is none.
+func (s *span) attempt() int16 {
+	switch s.State {
+	case Acquired:
+		return s.Deliveries
+	case Available:
+		return s.Deliveries + 1
+	}
+	return 0
+}
+
 // window is the state of the records from the first unfinished one to the last that was
 // delivered. Unlike Kafka's, it is bounded by its unfinished records and not by its
 // width, so one slow record does not stall the partition.
@@ -35,6 +46,7 @@ type window struct {
 	acquired   int64
 	archiving  int64
 	due        time.Time // the earliest of the spans
+	attempt    int16     // the highest of the spans
 }
 
 // maxWidth keeps the count of finished records within the int32 that stores it.
@@ -119,10 +131,10 @@ func (w *window) within(first, last int64) []span {
 // tidy merges spans, advances the start and recounts. Every change ends with it.
 func (w *window) tidy() {
 	kept := w.spans[:0]
-	w.unfinished, w.acquired, w.archiving, w.due = 0, 0, 0, time.Time{}
+	w.unfinished, w.acquired, w.archiving, w.attempt, w.due = 0, 0, 0, 0, time.Time{}
 	for i := range w.spans {
 		s := &w.spans[i]
-		w.dirty = w.dirty || s.dirty
+		w.dirty, w.attempt = w.dirty || s.dirty, max(w.attempt, s.attempt())
 		switch {
 		case s.State.Finished() && len(kept) == 0:
 			w.start = s.Last + 1
@@ -187,10 +199,12 @@ type acquisition struct {
 	left   int64 // records
 	strict bool  // left may not be exceeded to finish a batch
 	grow   bool
+	busy   bool // the member may hold other locks
 	c      *config.Group
 	now    time.Time
 
 	ranges []Range
+	last   bool // ranges is one record on its last attempt
 }
 
 func (a *acquisition) lock(s *span) {
@@ -218,13 +232,32 @@ func (a *acquisition) limit(n int64) int64 {
 func suspects(s *span, c *config.Group) int64 {
 	threshold := max(2, (c.DeliveryLimit+1)/2)
 	switch {
+	case s.attempt() >= c.DeliveryLimit:
+		return 1
 	case s.Deliveries < threshold:
 		return 0
-	case s.Deliveries >= c.DeliveryLimit-1:
-		return 1
 	}
 	return max(1, s.size()>>(s.Deliveries-threshold+1))
 }
+
+// standing is how a member relates to the last attempts of some windows (invariant 8).
+type standing struct {
+	locks     bool // it holds some
+	holdsLast bool // one of them is a last attempt
+	lastWaits bool // a last attempt is ready for delivery
+}
+
+func (t *standing) add(w *window, member string, c *config.Group, now time.Time) {
+	for i := range w.spans {
+		s := &w.spans[i]
+		held, last := s.State == Acquired && s.owner == member, s.attempt() >= c.DeliveryLimit
+		t.locks, t.holdsLast, t.lastWaits = t.locks || held, t.holdsLast || held && last, t.lastWaits || last && s.ready(now)
+	}
+}
+
+// blocked reports whether the member gets nothing until it has acknowledged its records.
+// A member that prefetches would otherwise never be free for a last attempt.
+func (t *standing) blocked() bool { return t.holdsLast || t.lastWaits && t.locks }
 
 // take locks the deliverable records of the batch with the offsets first to last, and
 // reports whether there were any. first is not beyond the end.
@@ -235,7 +268,8 @@ func (w *window) take(a *acquisition, first, last int64) (took bool) {
 			continue
 		}
 		n, alone := a.limit(min(s.Last, last)-s.First+1), suspects(&s, a.c)
-		if n <= 0 || alone > 0 && len(a.ranges) > 0 {
+		final := s.attempt() >= a.c.DeliveryLimit
+		if n <= 0 || alone > 0 && len(a.ranges) > 0 || final && a.busy {
 			a.left = 0
 			return took
 		}
@@ -245,7 +279,7 @@ func (w *window) take(a *acquisition, first, last int64) (took bool) {
 		w.split(s.First + n)
 		a.lock(&w.spans[i])
 		if took = true; alone > 0 {
-			a.left = 0
+			a.left, a.last = 0, final
 			return true
 		}
 	}
