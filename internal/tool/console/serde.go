@@ -90,9 +90,11 @@ func (f *decodingFormat) write(w *bufio.Writer, r *kgo.Record) error {
 		}
 		return decoded.Text
 	}
-	shown := *r
-	shown.Key, shown.Value = decode("key", &f.key, r.Key), decode("value", &f.value, r.Value)
-	return f.formatter.write(w, &shown)
+	// Not a copy: franz-go finds a record's delivery count by its address.
+	key, value := r.Key, r.Value
+	defer func() { r.Key, r.Value = key, value }()
+	r.Key, r.Value = decode("key", &f.key, key), decode("value", &f.value, value)
+	return f.formatter.write(w, r)
 }
 
 // encoder turns the text of a key or a value into its bytes.
