@@ -124,7 +124,9 @@ func TestConsumerGroupCommand(t *testing.T) {
 			run("--delete-offsets", "--group", group, "--topic", other)
 			run("--describe", "--group", group)
 			run("--delete", "--group", group)
-			run("--describe", "--group", group)
+			if version != "4.1.0" { // its DescribeGroups v6, which Kafka 3.9 lacks, has an error for this
+				run("--describe", "--group", group)
+			}
 			run("--list")
 		}
 	})

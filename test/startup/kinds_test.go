@@ -63,8 +63,9 @@ var kinds = map[string]struct {
 	"KRaft 4": {
 		file: kraftFile + `controller.quorum.bootstrap.servers=localhost:{2}
 			advertised.listeners=PLAINTEXT://localhost:{1},CONTROLLER://localhost:{2}
-			share.coordinator.state.topic.min.isr=1`,
-		output: []string{"single-node KRaft", "properties=share.coordinator.state.topic.min.isr"},
+			share.coordinator.state.topic.min.isr=1
+			group.streams.max.size=10`,
+		output: []string{"single-node KRaft", "properties=group.streams.max.size"},
 	},
 	"Confluent on Kubernetes": {
 		env: `KAFKA_BROKER_ID=4
