@@ -254,7 +254,7 @@ func (o *consoleConsumer) options(c *cli.Call) ([]kgo.Opt, error) {
 }
 
 // coordinatorPatience covers the creation of __consumer_offsets for a cluster's first group.
-const coordinatorPatience = 5 * time.Second
+const coordinatorPatience = 20 * time.Second
 
 const noCoordinator = "Waiting for the group's coordinator. If __consumer_offsets does not exist yet, " +
 	"it needs as many live brokers as offsets.topic.replication.factor."
