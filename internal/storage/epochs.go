@@ -226,3 +226,13 @@ func (e *epochs) markSaved(entries []epochStart, synced bool) {
 	defer e.mu.Unlock()
 	e.mu.saved, e.mu.synced = entries, synced
 }
+
+// malformedEpochs stands for the content of a file that could not be parsed.
+var malformedEpochs = []epochStart{{epoch: -1}}
+
+// malformed reports whether the file could not be parsed and has not been rewritten.
+func (e *epochs) malformed() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.Equal(e.mu.saved, malformedEpochs)
+}

@@ -31,7 +31,7 @@ func epochAt(segs []*segment, offset int64) headerEpoch {
 	h := headerEpoch{epoch: -1}
 	for _, s := range segs[max(floorSegment(segs, offset), 0):] {
 		if s.eachBatch(offset, *buf, func(_ *segment, sc *scanner) error {
-			h = headerEpoch{sc.header.LeaderEpoch(), sc.header.BaseOffset(), sc.header.LastOffset()}
+			h = headerEpochOf(sc.header)
 			return errBatchFound
 		}) != nil {
 			break
@@ -113,6 +113,7 @@ func (l *Log) verifyEpochs(segs []*segment, end int64, n int) error {
 		segs, end = *l.segments.Load(), l.tail.end.Load()
 	}
 	var rebuilt epochs
+	batches := rebuilt.rebuildFrom(start, l.epochs.all())
 	mismatches, previous, corrupt := 0, int32(-1), false
 	last, ordered := int64(-1), true // no checksum covers the offsets either
 	err := l.eachBatch(segs, start, func(_ *segment, sc *scanner) error {
@@ -126,10 +127,11 @@ func (l *Log) verifyEpochs(segs []*segment, end int64, n int) error {
 		} else if l.contradicts(headerEpoch{epoch, sc.header.BaseOffset(), last}) { // no epoch starts inside a batch
 			corrupt = true
 		}
-		rebuilt.assign(epoch, max(sc.header.BaseOffset(), start))
+		batches.add(headerEpochOf(sc.header))
 		previous = epoch
 		return nil
 	})
+	batches.flush()
 	if found := rebuilt.mu.entries; mismatches == 1 && l.epochsSum.entries > 0 {
 		// A checksum that fits neither is stale: Kafka or an older release has rewritten the file.
 		if confirmed := epochsChecksum(found[:min(len(found), l.epochsSum.entries)]) == l.epochsSum; confirmed || l.epochsMatch {

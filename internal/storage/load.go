@@ -542,7 +542,7 @@ func (l *Log) loadEpochs() (lost bool, err error) {
 		return false, err
 	}
 	if err := l.epochs.parse(data); err != nil {
-		l.epochs.markSaved([]epochStart{{epoch: -1}}, false) // force a rewrite
+		l.epochs.markSaved(malformedEpochs, false) // force a rewrite
 		l.dir().log.Warn("corrupt leader-epoch-checkpoint; rebuilding it from the log", "partition", l.tp.String(), "err", err)
 		return true, nil
 	}
@@ -558,10 +558,10 @@ func (l *Log) rebuildEpochs(segs []*segment) error {
 		return err
 	}
 	l.epochs.clear()
-	return l.eachBatch(segs, l.start.Load(), func(s *segment, sc *scanner) error {
-		if e := sc.header.LeaderEpoch(); e >= 0 {
-			l.epochs.assign(e, max(sc.header.BaseOffset(), l.start.Load()))
-		}
+	batches := l.epochs.rebuildFrom(l.start.Load(), nil)
+	defer batches.flush()
+	return l.eachBatch(segs, l.start.Load(), func(_ *segment, sc *scanner) error {
+		batches.add(headerEpochOf(sc.header))
 		return nil
 	})
 }

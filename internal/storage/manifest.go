@@ -139,12 +139,17 @@ func (l *Log) applyManifest(segs []*segment) ([]*segment, error) {
 	}
 	l.manifest = m
 	// Retention, by any broker, moves the first leader epoch up to the log start offset.
-	start := max(l.found.start, l.epochs.firstOffset(segs[0].base))
+	// That explains no segment after one that still exists, and a corrupt checkpoint none.
+	retained := l.epochs.firstOffset(segs[0].base)
+	if l.epochs.malformed() {
+		retained = 0
+	}
 	var placed []*segment
 	for _, e := range m.entries {
 		i := floorSegment(segs, e.base)
 		compacted := l.cleaned.Load() > m.cleaned && e.base < l.cleaned.Load()
-		if l.copying || compacted || e.end <= start || i+1 == len(segs) || segs[i+1].base < e.end {
+		deleted := e.end <= l.found.start || i < 0 && e.end <= retained
+		if l.copying || compacted || deleted || i+1 == len(segs) || segs[i+1].base < e.end {
 			continue
 		}
 		if i >= 0 && (segs[i].base != e.base || segs[i].size.Load() < e.size) && !slices.Contains(placed, segs[i]) && l.cleanedSince(segs[i], path) {

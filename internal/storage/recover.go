@@ -265,6 +265,7 @@ func (l *Log) walk(s *segment, start, until int64) (end, good int64, cause, err 
 	end = s.base
 	sc := scan(ref.file, start, size, *window)
 	before := scannedBatch{pos: -1}
+	batches := epochFilter{previous: -1, emit: func(h headerEpoch) { l.epochs.recovered(h.epoch, h.base) }}
 	for {
 		ok, serr := sc.step()
 		if serr != nil {
@@ -294,7 +295,7 @@ func (l *Log) walk(s *segment, start, until int64) (end, good int64, cause, err 
 			before.before = before.base // the preceding batches were not scanned
 		}
 		end = sc.header.LastOffset() + 1
-		l.epochs.recovered(sc.header.LeaderEpoch(), sc.header.BaseOffset())
+		batches.add(headerEpochOf(sc.header))
 		ix.add(s.base, sc.header, sc.pos, sc.size)
 	}
 	if cause == nil && err == nil {
@@ -305,6 +306,7 @@ func (l *Log) walk(s *segment, start, until int64) (end, good int64, cause, err 
 	if isIOError(cause) {
 		return 0, 0, nil, cause
 	}
+	batches.flush()
 	s.offsets.extend(ix.offsets)
 	s.times.extend(ix.times)
 	s.sinceIndex, s.lastTimeEntry = ix.since, ix.lastTs

@@ -254,7 +254,7 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 	reasons := ""
 	for _, p := range r.peers {
 		if set, err = p.Fetch(offset); err == nil {
-			if set, next, err = r.usable(set, offset); next > offset {
+			if set, next, err = r.usable(p, set, offset); next > offset {
 				return set, next, nil
 			}
 		}
@@ -272,7 +272,7 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 
 // usable returns the leading batches of a peer's response that belong in the hole, and
 // why the batch after them does not.
-func (r *rewrite) usable(set []byte, offset int64) (prefix []byte, next int64, err error) {
+func (r *rewrite) usable(p Peer, set []byte, offset int64) (prefix []byte, next int64, err error) {
 	l, n := r.log, 0
 	next = offset
 	for s := record.Split(set); s.Next(); {
@@ -291,7 +291,7 @@ func (r *rewrite) usable(set []byte, offset int64) (prefix []byte, next int64, e
 			return set[:n], next, errors.New("the offsets do not fit in one segment")
 		case r.noTransactions && b.Transactional():
 			return set[:n], next, errors.New("it has transactions, and is compacted up to another offset")
-		case epoch >= 0 && b.LeaderEpoch() != epoch:
+		case b.LeaderEpoch() != epoch && !r.adoptEpoch(p, b, next) && epoch >= 0:
 			return set[:n], next, fmt.Errorf("it has leader epoch %d, expected %d", b.LeaderEpoch(), epoch)
 		}
 		if n, next = n+len(b), b.NextOffset(); next == r.hole.end {

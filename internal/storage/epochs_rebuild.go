@@ -1,0 +1,108 @@
+package storage
+
+import (
+	"slices"
+
+	"barnabas/internal/protocol/record"
+)
+
+func headerEpochOf(b record.Batch) headerEpoch {
+	return headerEpoch{b.LeaderEpoch(), b.BaseOffset(), b.LastOffset()}
+}
+
+// epochFilter passes on the epochs of consecutive batches, except one that is out of order
+// between neighbors that are in order. That header is corrupt, and a lower epoch in it
+// would otherwise erase the epochs before it.
+type epochFilter struct {
+	emit     func(headerEpoch)
+	previous int32 // the last epoch passed on, or -1
+	pending  headerEpoch
+	waiting  bool // pending is set
+}
+
+func (f *epochFilter) add(next headerEpoch) {
+	if e := f.pending.epoch; f.previous < 0 || f.previous > next.epoch || f.previous <= e && e <= next.epoch {
+		f.flush()
+	}
+	f.pending, f.waiting = next, true
+}
+
+// flush passes on the last batch.
+func (f *epochFilter) flush() {
+	if f.waiting {
+		f.emit(f.pending)
+		f.previous, f.waiting = f.pending.epoch, false
+	}
+}
+
+// rebuildFrom returns a filter that fills e from the batches at and after start. Where
+// batches are missing or corrupt, it keeps the entries of old that fit between their
+// neighbors: a follower may have those records, and must not truncate them.
+func (e *epochs) rebuildFrom(start int64, old []epochStart) *epochFilter {
+	next := start
+	return &epochFilter{previous: -1, emit: func(h headerEpoch) {
+		for ; len(old) > 0 && old[0].start < h.base; old = old[1:] {
+			if o := old[0]; o.start >= next && o.epoch > e.latest() && o.epoch <= h.epoch {
+				e.assign(o.epoch, o.start)
+			}
+		}
+		e.assign(h.epoch, max(h.base, start))
+		next = h.last + 1
+	}}
+}
+
+func (e *epochs) all() []epochStart {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.Clone(e.mu.entries)
+}
+
+// correct gives the offsets [first, end) an epoch, unless an earlier offset has a higher
+// one. Later offsets keep theirs if it is higher.
+func (e *epochs) correct(epoch int32, first, end int64) bool {
+	before, after := e.forOffset(first-1), e.forOffset(end)
+	if before > epoch {
+		return false
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	var below, between, above []epochStart
+	for _, entry := range e.mu.entries {
+		if entry.start < first {
+			below = append(below, entry)
+		} else if entry.start > end && entry.epoch > epoch {
+			above = append(above, entry)
+		}
+	}
+	if before < epoch {
+		between = append(between, epochStart{epoch, first})
+	}
+	if after > epoch {
+		between = append(between, epochStart{after, end})
+	}
+	e.mu.entries = slices.Concat(below, between, above)
+	return true
+}
+
+// adoptEpoch corrects the log's epochs for the offsets of a peer's batch from first on, and
+// reports whether it did. Epochs that were rebuilt while the records were missing are a
+// guess. The peer's are right if it has the first batch after the hole with the same
+// epoch, because logs that agree on an offset's epoch agree on everything before it.
+func (r *rewrite) adoptEpoch(p Peer, b record.Batch, first int64) bool {
+	l := r.log
+	after := epochAt(*l.segments.Load(), r.hole.end)
+	if after.epoch < 0 || after.epoch < b.LeaderEpoch() || l.contradicts(after) {
+		return false
+	}
+	set, err := p.Fetch(after.base)
+	if s := record.Split(set); err != nil || !s.Next() || headerEpochOf(s.Batch()) != after {
+		return false
+	}
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	if _, _, err := r.current(); err != nil || !l.epochs.correct(b.LeaderEpoch(), first, b.NextOffset()) {
+		return false
+	}
+	l.touch()
+	return true
+}
