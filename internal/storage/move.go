@@ -208,7 +208,7 @@ func (m *Manager) forgetMove(mv *move) {
 	mv.log.move.CompareAndSwap(mv, nil)
 }
 
-// retryMove is how long a move waits when the disk is full.
+// retryMove is how long a move waits when the disk is full or the log awaits a repair.
 const retryMove = time.Second
 
 // runMove copies until the copy replaces the log, the move is canceled, or a log
@@ -221,7 +221,7 @@ func (m *Manager) runMove(mv *move) {
 		switch {
 		case errors.Is(err, errAborted):
 			return
-		case errors.Is(err, ErrDiskFull), errors.Is(err, syscall.ENOSPC) && mv.copy.dir().online():
+		case errors.Is(err, ErrDamaged), errors.Is(err, ErrDiskFull), errors.Is(err, syscall.ENOSPC) && mv.copy.dir().online():
 			wait = retryMove
 		case err != nil:
 			m.failMove(mv, err)
@@ -246,14 +246,24 @@ func (m *Manager) stepMove(mv *move) (done bool, n int, err error) {
 		return false, 0, errAborted
 	}
 	var last bool
+	mv.verifyNext()
 	n, last, err = mv.step()
 	if last && err == nil {
 		done, err = m.finishMove(mv)
 	}
 	if err == errStale { // a segment was deleted during the copy
 		err = mv.log.waitForMaintenance()
+	} else if err != nil && err != errAborted && mv.verifyNext() { // the step may have begun in another segment
+		err = ErrDamaged
 	}
 	return done, n, err
+}
+
+// verifyNext verifies the batches that are copied next, and reports whether the log is
+// damaged. The copy checks only their CRCs, and could not have them repaired.
+func (mv *move) verifyNext() bool {
+	mv.log.Verify(max(mv.copy.EndOffset(), mv.log.start.Load()), moveChunk)
+	return mv.log.Damaged()
 }
 
 // failMove marks a move as failed. DescribeLogDirs still shows it, with its lag.

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"barnabas/internal/protocol/record"
@@ -559,4 +560,28 @@ func TestAMoveThatBeginsWhileTheCleanerInstalls(t *testing.T) {
 		t.Error(armed, got)
 	}
 	must(t, m.Close())
+}
+
+func TestAMoveWaitsForTheRepairOfACorruptBatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		mem, c := vfs.NewMem(), newClock()
+		m, l := movable(t, mem, c)
+		defer m.Close()
+		fillMovable(t, l)
+		peer := &testReplica{}
+		peer.m, peer.l = movable(t, vfs.NewMem(), c)
+		defer peer.m.Close()
+		fillMovable(t, peer.l)
+		patch(t, mem, l.path()+"/"+offsetName(0, logSuffix), func(b []byte) []byte { b[record.BatchHeaderSize] ^= 1; return b })
+		must(t, m.Move(tp0, "/b"))
+		var mover sync.WaitGroup
+		mover.Go(func() { m.runMove(m.moveOf(tp0)) })
+		if synctest.Wait(); l.Dir() != "/a" || !l.Damaged() {
+			t.Fatalf("the log is in %s, with damage %v", l.Dir(), l.Damage())
+		}
+		must(t, m.Repair(l, []Peer{peer}))
+		if mover.Wait(); l.Dir() != "/b" {
+			t.Errorf("the log is still in %s", l.Dir())
+		}
+	})
 }
