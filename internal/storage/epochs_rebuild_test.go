@@ -24,9 +24,21 @@ func epochReplica(t *testing.T) *testReplica {
 	return r
 }
 
+// reusingPeer overwrites its previous response, as a connection does.
+type reusingPeer struct {
+	Peer
+	last []byte
+}
+
+func (p *reusingPeer) Fetch(offset int64) (_ []byte, err error) {
+	clear(p.last)
+	p.last, err = p.Peer.Fetch(offset)
+	return p.last, err
+}
+
 func (r *testReplica) wantRepairedFrom(peer *testReplica) {
 	r.t.Helper()
-	must(r.t, r.repairFrom(peer))
+	must(r.t, r.repairFrom(&reusingPeer{Peer: peer}))
 	r.restart(func() {})
 	must(r.t, r.l.ready())
 	r.wantDamage("")
@@ -73,6 +85,23 @@ func TestALoweredEpochInOneBatchErasesNoEarlierEpoch(t *testing.T) {
 		must(t, r.l.ready())
 		r.scrub()
 		r.wantDamage("64-65")
+		r.wantRepairedFrom(peer)
+	}
+}
+
+func TestACorruptManifestHidesNoMissingSegment(t *testing.T) {
+	for base, want := range map[int64]string{0: "0-19", 40: "40-59"} {
+		r, peer := epochReplica(t), epochReplica(t)
+		r.restart(func() {
+			patch(t, r.fs, filepath.Join(part, manifestFile), func(b []byte) []byte { return make([]byte, len(b)) })
+			remove(t, r.fs, segmentFile(base))
+		})
+		for range 2 {
+			must(t, r.l.ready())
+			r.wantDamage(want)
+			r.restart(func() {})
+		}
+		must(t, r.l.ready())
 		r.wantRepairedFrom(peer)
 	}
 }

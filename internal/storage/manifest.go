@@ -133,11 +133,13 @@ func (l *Log) applyManifest(segs []*segment) ([]*segment, error) {
 		return nil, err
 	}
 	m, ok := decodeManifest(data)
-	if !ok {
+	if l.manifest = m; !ok {
 		l.dir().log.Warn("corrupt segment manifest; rebuilding it from the log", "file", path)
-		return segs, l.writeManifest(manifest{})
+		m = l.inferManifest(segs)
+		if err := l.writeManifest(m); err != nil {
+			return nil, err
+		}
 	}
-	l.manifest = m
 	// Retention, by any broker, moves the first leader epoch up to the log start offset.
 	// That explains no segment after one that still exists, and a corrupt checkpoint none.
 	retained := l.epochs.firstOffset(segs[0].base)
@@ -174,6 +176,26 @@ func (l *Log) applyManifest(segs []*segment) ([]*segment, error) {
 		return segs, l.writeManifest(m)
 	}
 	return segs, nil
+}
+
+// inferManifest stands in for a corrupt manifest. It lists the offsets that are evidently
+// missing, as segments that are a byte short: those between the first leader epoch and the
+// first segment and, unless compaction explains them, those between durable segments.
+func (l *Log) inferManifest(segs []*segment) manifest {
+	m := manifest{cleaned: l.cleaned.Load()}
+	if first := l.epochs.firstOffset(segs[0].base); first < segs[0].base {
+		m.entries = append(m.entries, manifestEntry{first, segs[0].base, 1})
+	}
+	if l.config.Load().Compact || m.cleaned >= 0 {
+		return m
+	}
+	for i, s := range segs[:len(segs)-1] {
+		end := segs[i+1].base
+		if _, ok, err := s.locate(end-1, s.size.Load()); !ok && err == nil && end <= l.found.recovery {
+			m.entries = append(m.entries, manifestEntry{s.base, end, s.size.Load() + 1})
+		}
+	}
+	return m
 }
 
 // cleanedSince reports whether a cleaner has replaced a segment since the manifest was

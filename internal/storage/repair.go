@@ -21,7 +21,7 @@ import (
 // Peer is another replica of the same partition and topic id.
 type Peer interface {
 	// Fetch returns batches below the peer's high watermark, from the one that holds
-	// the offset. The last may be incomplete.
+	// the offset. The last may be incomplete. They are valid until the next call.
 	Fetch(offset int64) ([]byte, error)
 	// Compaction returns what the peer's cleaner has removed. Expired is math.MaxInt64 if
 	// the peer does not report that.
@@ -254,7 +254,7 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 	reasons := ""
 	for _, p := range r.peers {
 		if set, err = p.Fetch(offset); err == nil {
-			if set, next, err = r.usable(p, set, offset); next > offset {
+			if set, next, err = r.usable(p, slices.Clone(set), offset); next > offset { // it may fetch again
 				return set, next, nil
 			}
 		}
