@@ -100,12 +100,10 @@ func TestSimulation(t *testing.T) {
 		total.faults.Load(), total.probes.Load(), total.records.Load(), total.transactions.Load(), total.commits.Load())
 }
 
-// TestExtraFaults runs one seed of some of the faults that TestSimulation leaves out.
+// TestExtraFaults runs one seed of each fault that TestSimulation leaves out.
 func TestExtraFaults(t *testing.T) {
 	for i, f := range extraFaults {
-		if matches(f.name, "remount", "near-thresholds", "broker-loss", "throttle", "clock-jump") {
-			t.Run(f.name, func(t *testing.T) { runSeed(t, settings{faults: []fault{f}}, i, &totals{}) })
-		}
+		t.Run(f.name, func(t *testing.T) { runSeed(t, settings{faults: []fault{f}}, i, &totals{}) })
 	}
 }
 
