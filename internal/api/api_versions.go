@@ -90,6 +90,7 @@ var firstByTopicID = map[kmsg.Key]int16{kmsg.Produce: 13, kmsg.OffsetCommit: 10,
 // checkDestination detects a client whose address for a broker now leads to another.
 func (b *Broker) checkDestination(in *kmsg.ApiVersionsRequest) wire.Code {
 	switch {
+	case in.ClusterID == nil && in.NodeID == 0: // the zero request of a Go program, such as our earlier UI
 	case (in.ClusterID == nil) != (in.NodeID < 0):
 		return wire.InvalidRequest
 	case in.ClusterID != nil && (*in.ClusterID != b.ClusterID || in.NodeID != b.ID):

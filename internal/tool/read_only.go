@@ -14,6 +14,7 @@ var readOnly = map[string]func(*cli.Args) bool{
 	"configs":             withOption("describe"),
 	"console-consumer":    func(a *cli.Args) bool { return a.Count("group", "consumer-property", "consumer.config") == 0 }, // a group commits
 	"consumer-groups":     withOption("list", "describe"),
+	"decommission":        previews,
 	"delegation-tokens":   withOption("describe"),
 	"features":            withAction("describe"),
 	"get-offsets":         always,
@@ -21,7 +22,7 @@ var readOnly = map[string]func(*cli.Args) bool{
 	"log-dirs":            always,
 	"metadata-quorum":     withAction("describe"),
 	"reassign-partitions": withOption("list", "generate"),
-	"rebalance":           func(a *cli.Args) bool { return a.Count("execute", "cancel") == 0 },
+	"rebalance":           previews,
 	"share-groups":        withOption("list", "describe"),
 	"status":              always,
 	"topics":              withOption("list", "describe"),
@@ -29,6 +30,8 @@ var readOnly = map[string]func(*cli.Args) bool{
 }
 
 func always(*cli.Args) bool { return true }
+
+func previews(a *cli.Args) bool { return a.Count("execute", "cancel") == 0 }
 
 func withOption(names ...string) func(*cli.Args) bool {
 	return func(a *cli.Args) bool { return a.Count(names...) > 0 }

@@ -18,6 +18,8 @@ func TestOnlyReadingCommandsDefaultToLocalhost(t *testing.T) {
 		"console-consumer --topic t":           cli.DefaultServer,
 		"console-consumer --topic t --group g": "",
 		"console-producer --topic t":           "",
+		"decommission --broker 3":              cli.DefaultServer,
+		"decommission --broker 3 --execute":    "",
 		"features describe":                    cli.DefaultServer,
 		"features disable --feature x":         "",
 		"get-offsets --broker-list b:1":        "",

@@ -238,7 +238,12 @@ func (c Client) quorumOf(ctx context.Context, broker *kgo.Broker) (*Quorum, erro
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
 	request := kmsg.NewPtrDescribeQuorumRequest()
-	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, broker)
+	ask := kmsg.NewPtrApiVersionsRequest()
+	ask.ClientSoftwareName, ask.ClientSoftwareVersion = wire.SoftwareName, "tool" // a broker rejects empty ones
+	versions, err := ask.RequestWith(ctx, broker)
+	if err == nil {
+		err = codeError(versions.ErrorCode, nil)
+	}
 	if err != nil || !slices.ContainsFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == request.Key() }) {
 		return nil, err
 	}

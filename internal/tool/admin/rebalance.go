@@ -26,7 +26,7 @@ var throttleOption = cli.Option{Name: "throttle", Arg: "Long: bytes per second",
 	Text: "The rate at which each broker sends, and receives, moving replicas. The default is the controller's balance.throttle.bytes.per.second, or 32 MiB/s. A replication throttle that is already set takes precedence."}
 
 var moveOptions = []cli.Option{
-	localBootstrap, cli.CommandConfig, throttleOption,
+	cli.Bootstrap, cli.CommandConfig, throttleOption,
 	{Name: "execute", Text: "Run the plan to the end and elect the preferred leaders."},
 	{Name: "cancel", Text: "Stop all moves of rebalance, decommission and topics --replication-factor. Finished moves stay."},
 	{Name: "disk-limit", Arg: "Integer: percent", Text: "How full a disk may be. The default is the controller's balance.disk.limit.percent, or 80."},
@@ -100,6 +100,9 @@ func parseThrottle(c *cli.Call) (int64, error) {
 func runMoves(c *cli.Call, intent mover.Intent) (err error) {
 	if len(c.Args.Rest) > 0 {
 		return cli.Usage("Unexpected argument %q.", c.Args.Rest[0])
+	}
+	if err := c.Args.Require("bootstrap-server"); err != nil {
+		return err
 	}
 	if err := c.Args.Exclude("cancel", "execute", "throttle", "disk-limit"); err != nil {
 		return err

@@ -25,8 +25,6 @@ const (
 // mostListed bounds each list of partitions in text output.
 const mostListed = 10
 
-var localBootstrap = cli.Option{Name: "bootstrap-server", Arg: "String: server to connect to", Default: "localhost:9092", Text: "The Kafka server to connect to."}
-
 // StatusCommand summarizes a cluster. Kafka has no counterpart.
 func StatusCommand() *cli.Command {
 	return &cli.Command{
@@ -35,7 +33,7 @@ func StatusCommand() *cli.Command {
 		Long: "The exit status is 0 if the cluster is healthy, 1 if it could not be described, 2 if it is degraded, and 3 if a partition is offline or below min.insync.replicas. " +
 			"Degraded means that a broker, voter or log directory is down, a replica is out of sync, a disk is above the limit, or moves are stalled. Skew alone is healthy.",
 		Example: []string{"barnabas status --bootstrap-server localhost:9092", "barnabas status --output json"},
-		Options: []cli.Option{localBootstrap, cli.CommandConfig},
+		Options: []cli.Option{cli.Bootstrap, cli.CommandConfig},
 		Run:     runStatus,
 	}
 }
