@@ -80,7 +80,7 @@ func TestRunClusterServesAndStops(t *testing.T) {
 	t.Parallel()
 	port := 240
 	free := func() bool {
-		for _, offset := range []int{10000, 10001, 20000, 20001, 30000, 30001} {
+		for _, offset := range []int{10000, 10001, 10100, 10101, 10200, 10201} {
 			if !real.TakePort(strconv.Itoa(port + offset)) {
 				return false
 			}
@@ -98,6 +98,18 @@ func TestRunClusterServesAndStops(t *testing.T) {
 	if code := p.Stop(); code != 0 || strings.Count(p.Output(), "shutdown complete") != 3 {
 		t.Errorf("exit status %d:\n%s", code, p.Output())
 	}
+}
+
+func TestStatusAndDecommissionKnowTheVoters(t *testing.T) {
+	t.Parallel()
+	nodes := real.NewQuorum(t, 3)
+	real.StartNodes(t, nodes...)
+	server := " --bootstrap-server " + nodes[0].Addr
+	contains(t, run(t, "status"+server), "voters [1 2 3]")
+	contains(t, fail(t, "decommission --broker 3 --execute"+server), "it is a voter")
+	run(t, "metadata-quorum"+server+" remove-controller -i 3")
+	contains(t, run(t, "decommission --broker 3 --execute"+server), "It is safe to turn off")
+	contains(t, fail(t, "decommission --broker 3 --execute"), "bootstrap-server")
 }
 
 func TestWebUIShowsTheVoters(t *testing.T) {
