@@ -21,6 +21,11 @@ const serdeHelp = "\nFor Avro, Protobuf and JSON Schema:\nschema.registry.url=UR
 // newDecoder reads the properties of one side, key or value.
 func newDecoder(props map[string]string, side string, registry *schema.Registry) (d schema.Decoder, err error) {
 	d = schema.Decoder{Format: strings.TrimSpace(props[side+".format"]), Registry: registry}
+	for name := range props {
+		if rest, ok := strings.CutPrefix(name, side+".schema."); ok && !slices.Contains([]string{"file", "id", "message"}, rest) {
+			return d, cli.Terse("Unknown property %s; expected %[2]s.schema.file, %[2]s.schema.id or %[2]s.schema.message", name, side)
+		}
+	}
 	file := strings.TrimSpace(props[side+".schema.file"])
 	switch {
 	case d.Format != "" && !slices.Contains(schema.Formats, d.Format):
