@@ -77,9 +77,13 @@ func runScenario(t *testing.T, zk *zookeeper.Client, bootstrap, golden string, s
 	tools := real.StartTools(t, "2.8.2")
 	for i, s := range steps {
 		for _, c := range s.commands {
-			if out, ok := tools.Run(t, c[0], append([]string{"--bootstrap-server", bootstrap}, c[1:]...)...); !ok {
-				t.Fatalf("%v failed: %s", c, out)
-			}
+			real.Until(t, time.Minute, fmt.Sprint(c), func() bool {
+				out, ok := tools.Run(t, c[0], append([]string{"--bootstrap-server", bootstrap}, c[1:]...)...)
+				if !ok && c[0] != "kafka.admin.ConfigCommand" { // that one asks any broker, which may not know the new topic yet
+					t.Fatalf("%v failed: %s", c, out)
+				}
+				return ok
+			})
 		}
 		if s.do != nil {
 			s.do(bootstrap)
