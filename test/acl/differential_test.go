@@ -106,10 +106,13 @@ func TestAgainstKafka(t *testing.T) {
 			return succeeded(raw.Do[kmsg.Response](b.admin, kmsg.NewPtrInitProducerIDRequest()))
 		})
 	}
-	newest := map[kmsg.Key]int16{}
+	newest := map[kmsg.Key]int16{} // of Kafka 3.9; test/api has the denials of later versions and APIs
+	for _, api := range raw.Do[*kmsg.ApiVersionsResponse](kafka.admin, kmsg.NewPtrApiVersionsRequest()).ApiKeys {
+		newest[kmsg.Key(api.ApiKey)] = api.MaxVersion
+	}
 	for _, api := range raw.Do[*kmsg.ApiVersionsResponse](ours.admin, kmsg.NewPtrApiVersionsRequest()).ApiKeys {
 		key := kmsg.Key(api.ApiKey)
-		if newest[key] = api.MaxVersion; !slices.ContainsFunc(probes, func(p probe) bool { return p.key == key }) {
+		if key != kmsg.ListConfigResources && key != kmsg.DescribeTopicPartitions && !slices.ContainsFunc(probes, func(p probe) bool { return p.key == key }) {
 			t.Errorf("%s has no probe", key.Name())
 		}
 	}
@@ -262,6 +265,10 @@ func format(tree any) string {
 			case field == "ErrorMessage" && strings.HasSuffix(text, " is not authorized."): // Kafka dumps its request object
 				text = "Cluster authorization failed."
 			case field == "IsDefault": // Kafka always sends false; see docs/differences.md
+				continue
+			case field == "ApiKeys": // ours include Kafka 4's; test/api compares them
+				text = fmt.Sprint(text != "[]")
+			case strings.Contains(field, "Features"):
 				continue
 			case field == "ProducerID":
 				text = fmt.Sprint(text != "-1")

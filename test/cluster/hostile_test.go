@@ -77,7 +77,7 @@ func TestApiVersionsFromTheFuture(t *testing.T) {
 	if _, err := io.ReadFull(c, got); err != nil {
 		t.Fatal(err)
 	}
-	if want := unhex(t, "00000010 00000001 0023 00000001 0012 0000 0004"); string(got) != string(want) {
+	if want := unhex(t, "00000010 00000001 0023 00000001 0012 0000 0005"); string(got) != string(want) {
 		t.Errorf("response %x, want %x", got, want)
 	}
 	// The connection stays open, and a v3 request with an empty client name is 42.

@@ -122,6 +122,8 @@ var (
 	// Of Kafka's selector, only the connection counts have an equivalent.
 	selectorInternals = regexp.MustCompile(`socket_?server_?metrics_(io|network|select|request|response|incoming|outgoing|expired|failed|successful|reauth)`)
 	logDirectory      = regexp.MustCompile(`\\"/.*\\"`)
+	// Kafka 3.9 in ZooKeeper mode has no metrics for the APIs that it does not serve.
+	newerAPIs = regexp.MustCompile(`request="(\w*Share\w+|\w+RaftVoter|DescribeQuorum|DescribeTopicPartitions|ListConfigResources)"`)
 	// These values depend on timing, or on how brokers talk to each other.
 	incomparable = regexp.MustCompile(`(?i)rate|percent|quantile|_(mean|min|max|stddev)\b|_time\b|_time_|time-since|starttime|disk|latency|connection_|` +
 		`purgatorysize|delayedOperation="Fetch"|totalfetchrequests\w*($|\{topic="replicated")|request="(Fetch|FetchFollower)"\}|version="17"|` +
@@ -155,7 +157,9 @@ func differences(t *testing.T, kafka, ours page, hasFollower bool) (text string)
 		delete(ours, series)
 	}
 	for _, series := range slices.Sorted(maps.Keys(ours)) {
-		text += fmt.Sprintf("\nonly Barnabas: %s %v", series, ours[series])
+		if !newerAPIs.MatchString(series) {
+			text += fmt.Sprintf("\nonly Barnabas: %s %v", series, ours[series])
+		}
 	}
 	if text += unless(equal >= 100, "\nonly %d values were compared", equal); text == "" {
 		t.Logf("%d equal series, %d of them compared by value", len(kafka), equal)
