@@ -207,6 +207,14 @@ func TestAStalledFollowerShowsAsASlowRequestAndAnISRShrink(t *testing.T) {
 
 func TestEveryOwnMetricIsInTheManual(t *testing.T) {
 	manual, body := readFile(t, manualFile), awaitStatus(t, startWithTopic(t).http+"/metrics", http.StatusOK)
+	voters := real.NewQuorum(t, 3) // only their leader serves all metrics of the quorum
+	real.StartNodes(t, voters...)
+	real.Until(t, time.Minute, "a leader's metrics", func() bool {
+		for _, n := range voters {
+			body += awaitStatus(t, n.HTTP+"/metrics", http.StatusOK)
+		}
+		return strings.Contains(body, "# TYPE barnabas_quorum_member_up ")
+	})
 	for _, m := range regexp.MustCompile(`# TYPE (barnabas_\w+)`).FindAllStringSubmatch(body, -1) {
 		if !strings.Contains(manual, "`"+m[1]+"`") {
 			t.Errorf("%s is not in %s", m[1], manualFile)
