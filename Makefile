@@ -84,8 +84,8 @@ test-quick:
 # The race detector allocates, and slows the log's random runs tenfold. These run
 # without it, the latter in their full number.
 unraced = $(TEST) -run '$(1)' $$(grep -rlE --include='*_test.go' '^func Test.*($(1))' ./internal | xargs -n1 dirname | sort -u)
-# These decompress gigabytes in one goroutine.
-LARGE := InMemory|WithinMemory
+# These decompress gigabytes, or measure their own cost, in one goroutine.
+LARGE := InMemory|WithinMemory|BoundedCost
 
 # These run the product's goroutines in the test process, as does one test of
 # test/metrics. The other packages in test/ mostly drive the binary, where the race
