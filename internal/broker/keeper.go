@@ -28,6 +28,7 @@ func (b *Broker) openKeeper(context.Context) error {
 	}
 	o.Dir, o.FS, o.Logger = c.String("keeper.dir"), b.fs, b.log.With("part", "keeper")
 	o.MaxConnections, o.MaxSessionTimeout = b.descriptors.Keeper, max(40*time.Second, sessionTimeout(c))
+	o.Admission, o.MaxMemory = b.admission, keeperMemory()
 	if err := b.openVoters(c, o); err != nil || c.BrokerOnly() {
 		return err
 	}

@@ -191,7 +191,8 @@ func TestASlowCheckCountsOnlyTowardsASharedStall(t *testing.T) {
 		if !shared() {
 			t.Errorf("a check of %d ticks does not count", ticks)
 		}
-		if check.Add(-1); shared() != held || shared() != held || shared() {
+		check.Add(-1)
+		if first, second, third := shared(), shared(), shared(); first != held || second != held || third {
 			t.Errorf("a check of %d ticks counts for the wrong time after it returned", ticks)
 		}
 	}

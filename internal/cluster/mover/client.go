@@ -252,24 +252,23 @@ func (c Client) quorumOf(ctx context.Context, broker *kgo.Broker) (*Quorum, erro
 	if err != nil {
 		return nil, err
 	}
-	for _, t := range r.Topics {
-		for _, p := range t.Partitions {
-			if err := codeError(p.ErrorCode, p.ErrorMessage); err != nil {
-				return nil, err
-			}
-			q := &Quorum{Leader: p.LeaderID}
-			var latest int64 // by the leader's clock
-			for _, voter := range p.CurrentVoters {
-				latest = max(latest, voter.LastFetchTimestamp)
-			}
-			for _, voter := range p.CurrentVoters {
-				if voter.ReplicaID != p.LeaderID && latest-voter.LastFetchTimestamp > voterSilence.Milliseconds() {
-					q.Lagging = append(q.Lagging, voter.ReplicaID)
-				}
-				q.Voters = append(q.Voters, voter.ReplicaID)
-			}
-			return q, nil
-		}
+	if len(r.Topics) == 0 || len(r.Topics[0].Partitions) == 0 {
+		return nil, codeError(r.ErrorCode, r.ErrorMessage)
 	}
-	return nil, codeError(r.ErrorCode, r.ErrorMessage)
+	p := r.Topics[0].Partitions[0]
+	if err := codeError(p.ErrorCode, p.ErrorMessage); err != nil {
+		return nil, err
+	}
+	q := &Quorum{Leader: p.LeaderID}
+	var latest int64 // by the leader's clock
+	for _, voter := range p.CurrentVoters {
+		latest = max(latest, voter.LastFetchTimestamp)
+	}
+	for _, voter := range p.CurrentVoters {
+		if voter.ReplicaID != p.LeaderID && latest-voter.LastFetchTimestamp > voterSilence.Milliseconds() {
+			q.Lagging = append(q.Lagging, voter.ReplicaID)
+		}
+		q.Voters = append(q.Voters, voter.ReplicaID)
+	}
+	return q, nil
 }
