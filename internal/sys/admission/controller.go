@@ -55,11 +55,17 @@ type Meter struct {
 	limited         atomic.Int64
 }
 
-// Meter registers a limit that the caller enforces. Any goroutine may call read.
+// Meter registers a limit that the caller enforces. Any goroutine may call read. It
+// replaces an earlier meter of the resource and scope, as when a voter leads again.
 func (c *Controller) Meter(resource, scope string, limit int64, read func() (used, waiting int64)) *Meter {
 	m := &Meter{controller: c, resource: resource, scope: scope, limit: limit, read: read}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if i := slices.IndexFunc(c.mu.meters, func(old *Meter) bool { return old.resource == resource && old.scope == scope }); i >= 0 {
+		m.limited.Store(c.mu.meters[i].limited.Load())
+		c.mu.meters[i] = m
+		return m
+	}
 	c.mu.meters = append(c.mu.meters, m)
 	return m
 }
