@@ -495,6 +495,9 @@ func TestAnEmptyFollowerTakesTheBatchThatHoldsTheLeadersStart(t *testing.T) {
 		s.append(2, "e")
 		s.lead(m, 0)
 		s.untilCopied(m, 0)
+		s.untilFetches(func(r *kmsg.FetchRequest) bool { // the start is raised in the background
+			return len(r.Topics) > 0 && r.Topics[0].Partitions[0].LogStartOffset == int64(has+6)
+		})
 		log := m.Partition(wire.TopicPartition{Topic: "t"}).Log()
 		if err := log.Err(); err != nil || log.StartOffset() != s.start {
 			t.Errorf("the log starts at %d, not %d: %v", log.StartOffset(), s.start, err)
