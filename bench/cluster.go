@@ -142,14 +142,21 @@ func (c *cluster) settle(topic string, partitions int) {
 	})
 }
 
-func (c *cluster) controller() int32 {
+// brokerMetadata asks a broker each time. kadm would repeat the first list that it got.
+func (c *cluster) brokerMetadata() (*kmsg.MetadataResponse, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	m, err := c.admin.BrokerMetadata(ctx)
+	r := kmsg.NewPtrMetadataRequest()
+	r.Topics = []kmsg.MetadataRequestTopic{}
+	return r.RequestWith(ctx, c.client)
+}
+
+func (c *cluster) controller() int32 {
+	m, err := c.brokerMetadata()
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return m.Controller
+	return m.ControllerID
 }
 
 // sender sends one record after the other with acks=all to one partition over

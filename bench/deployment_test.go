@@ -100,7 +100,7 @@ func deploy(t *testing.T, s system, namespaces bool) *deployment {
 			if !real.Ready(m.addr) {
 				return false
 			}
-			all, err := d.admin.BrokerMetadata(t.Context())
+			all, err := d.brokerMetadata()
 			return err == nil && len(all.Brokers) == 3
 		})
 	}

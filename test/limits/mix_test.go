@@ -125,7 +125,7 @@ func (m *mix) stallDisk(dir string, length time.Duration) {
 func createMixTopics(t *testing.T, client *kgo.Client) {
 	admin := kadm.NewClient(client)
 	real.Until(t, time.Minute, "both brokers are registered", func() bool {
-		all, err := admin.BrokerMetadata(t.Context())
+		all, err := admin.BrokerMetadata(kadm.WithAuthorizedOps(t.Context())) // bypasses kadm's cache
 		return err == nil && len(all.Brokers) == 2
 	})
 	r := &kmsg.CreateTopicsRequest{TimeoutMillis: 60_000}

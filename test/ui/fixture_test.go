@@ -78,7 +78,7 @@ func connect(t testing.TB, addr string, opts ...kgo.Opt) *kgo.Client {
 func awaitBrokers(t testing.TB, addr string, n int) {
 	admin := kadm.NewClient(connect(t, addr))
 	real.Until(t, time.Minute, "all brokers are registered", func() bool {
-		brokers, _ := admin.ListBrokers(t.Context())
+		brokers, _ := admin.ListBrokers(kadm.WithAuthorizedOps(t.Context())) // bypasses kadm's cache
 		return len(brokers) == n
 	})
 }
