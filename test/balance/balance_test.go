@@ -14,6 +14,8 @@ import (
 	"barnabas/internal/tool/admin"
 	"barnabas/test/load"
 	"barnabas/test/real"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // The throttle is so low that each kill hits moves in flight; raising it lets them finish.
@@ -126,7 +128,7 @@ func TestCancelKeepsTheOperatorsThrottlesAndLiftsTheCordon(t *testing.T) {
 	})
 	c.expect(1, "Brokers 2 are cordoned", "topics", "--create", "--topic", "wide", "--replication-factor", "2")
 	c.expect(0, "Created", "topics", "--create", "--topic", "new", "--partitions", "4")
-	c.expect(0, "Canceled.", "decommission", "--broker", "2", "--cancel")
+	c.expect(0, "Broker 2 is no longer cordoned.", "decommission", "--broker", "2", "--cancel")
 	if status := run.Wait(patience); status != 1 || !strings.Contains(run.Output(), "canceled") {
 		t.Errorf("status %d: %s", status, run.Output())
 	}
@@ -170,6 +172,29 @@ func TestTheBrokerWithTheEmbeddedZooKeeperIsNotSafeToTurnOff(t *testing.T) {
 	c := &cluster{t: t, zookeeper: b.Keeper, brokers: map[int32]*real.BarnabasBroker{1: b}, seeds: []string{b.Addr}}
 	c.start(2)
 	c.expect(2, "Do not turn it off", "decommission", "--broker", "1", "--execute")
+	c.expect(0, "Brokers [1 2] stay in service", "decommission", "--broker", "11", "--execute")
+}
+
+func TestAnInternalTopicGetsAnotherReplica(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2, "offsets.topic.num.partitions=2", "offsets.topic.replication.factor=1")
+	c.topic("t", 1, []int32{1, 2}, 1000, nil)
+	offsets := kadm.Offsets{"t": {0: {Topic: "t", At: 1, LeaderEpoch: -1}}}
+	group := kadm.NewClient(c.admin().Raw)
+	if err := group.CommitAllOffsets(t.Context(), "g", offsets); err != nil {
+		t.Fatal(err)
+	}
+	c.expect(0, "Finished.", "topics", "--alter", "--topic", "__consumer_offsets", "--replication-factor", "2")
+	coordinator := group.FindGroupCoordinators(t.Context(), "g")["g"]
+	if coordinator.Err != nil {
+		t.Fatal(coordinator.Err)
+	}
+	c.brokers[coordinator.NodeID].Stop()
+	group = kadm.NewClient(c.admin().Raw) // the old client remembers the coordinator
+	real.Until(t, patience, "the offset on the other broker", func() bool {
+		got, _ := group.FetchOffsets(t.Context(), "g")
+		return got["t"][0].At == 1
+	})
 }
 
 // The commands drive the moves themselves. The soak run has only Kafka brokers.

@@ -242,7 +242,7 @@ func (s *state) reportUnfilled() {
 		}
 		for i := range s.parts {
 			if p := &s.parts[i]; p.has(from) && !p.has(to) && s.keepsRacks(p, from, to) {
-				s.block(p, ForReplicas, fmt.Sprintf("broker %d has too few replicas, but its disks are more than %d%% full", s.nodes[to].ID, s.optional()))
+				s.block(p, ForReplicas, fmt.Sprintf("broker %d has too few replicas, but its disks are more than %d%% full; free space, or raise --disk-limit or balance.disk.limit.percent", s.nodes[to].ID, s.optional()))
 				break
 			}
 		}
