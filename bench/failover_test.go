@@ -178,6 +178,7 @@ func (d *deployment) reportFailover(fault string, partitions int) {
 		topic := fmt.Sprint("times", len(topics))
 		topics[topic] = min(left, perTopic)
 		d.spread(topic, topics[topic])
+		d.awaitWrites(topic, topics[topic], -1) // the first write creates a log's files
 	}
 	var times series
 	for victim := int32(1); victim <= 3; victim++ {
