@@ -9,12 +9,13 @@ import (
 	"time"
 
 	"barnabas/internal/sys/admission"
+	"barnabas/internal/sys/timerslack"
 )
 
 // prepareServer sets up a long-running process. It must be called first, because
 // it may execute the program again.
 func prepareServer() {
-	setTimerSlack()
+	timerslack.Raise()
 	signal.Ignore(syscall.SIGPIPE) // Go would exit when the reader of stdout or stderr does
 	admission.LimitHeap()
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"barnabas/internal/sys/timerslack"
 	"barnabas/internal/tool"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/ui"
@@ -109,7 +110,7 @@ func runTool(c *cli.Command, args []string, script bool) error {
 
 // runServer runs a start script. The server that it becomes handles the signals.
 func runServer(c *cli.Command, args []string, script bool) error {
-	setTimerSlack() // before the PID file is locked: exec would release the lock
+	timerslack.Raise() // before the PID file is locked: exec would release the lock
 	call := &cli.Call{Context: context.Background(), Script: script, Out: os.Stdout, Err: os.Stderr, Main: func(args []string) error {
 		cmd := root()
 		cmd.SetArgs(args)

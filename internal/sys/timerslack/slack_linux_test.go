@@ -1,4 +1,4 @@
-package main
+package timerslack
 
 import (
 	"fmt"
@@ -14,7 +14,7 @@ import (
 func TestTimersOfAServerAreCalm(t *testing.T) {
 	const child = "BARNABAS_TEST_CHILD"
 	if os.Getenv(child) != "" {
-		setTimerSlack()
+		Raise()
 		threads, _ := filepath.Glob("/proc/self/task/*")
 		for _, thread := range threads {
 			slack, err := os.ReadFile("/proc/" + filepath.Base(thread) + "/timerslack_ns")
