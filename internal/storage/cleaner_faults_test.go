@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -138,6 +139,26 @@ func TestACorruptLogIsSetAsideByTheCleaner(t *testing.T) {
 	}
 	if m.cleaner.once(run, c.advance(time.Hour)) || l.Err() != nil {
 		t.Error("a log that can't be cleaned is tried again and again", l.Err())
+	}
+}
+
+// A batch's CRC omits its offset. After compaction, a wrong one could look like a gap.
+func TestTheCleanerDoesNotActOnAFlippedOffset(t *testing.T) {
+	for batch := 1; batch < 4; batch++ {
+		for bit := range 64 {
+			r := newTestReplica(t, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0")
+			for _, key := range []string{"a", "b", "a", "b"} {
+				keyed(t, r.l, record.BatchOptions{}, r.c.Now().UnixMilli(), key, "value")
+			}
+			size := int(r.l.Size()) / 4
+			roll(t, r.l)
+			r.flip(0, 8*batch*size+bit)
+			before := r.bytes()
+			r.m.cleaner.once(newCleanerRun(r.m.cleaner), r.c.Now())
+			if !slices.Equal(r.bytes(), before) || len(r.l.Damage()) == 0 {
+				t.Fatalf("batch %d, bit %d: %d of %d bytes are left; damage: %v", batch, bit, len(r.bytes()), len(before), r.l.Damage())
+			}
+		}
 	}
 }
 

@@ -210,7 +210,8 @@ func (r *cleanerRun) readKeys() error {
 	return nil
 }
 
-// each calls f for every batch of a segment, after verifying its checksum.
+// each calls f for every batch of a segment, after verifying its checksum and the order
+// of its offsets, which the checksum omits.
 func (r *cleanerRun) each(s *segment, f func(record.Batch) error) error {
 	if s.size.Load() == 0 {
 		return nil
@@ -223,7 +224,7 @@ func (r *cleanerRun) each(s *segment, f func(record.Batch) error) error {
 	window := scanBuffers.Get().(*[]byte)
 	defer scanBuffers.Put(window)
 	sc := scan(ref.file, 0, s.size.Load(), *window)
-	for {
+	for floor, end := s.base, r.endOf(s); ; {
 		ok, err := sc.step()
 		if err != nil {
 			return s.corrupt(-1, sc.next, err)
@@ -238,6 +239,10 @@ func (r *cleanerRun) each(s *segment, f func(record.Batch) error) error {
 		if err := b.Check(); err != nil {
 			return s.corrupt(b.BaseOffset(), sc.pos, err)
 		}
+		if b.BaseOffset() < floor || b.BaseOffset() >= end || b.LastOffset() >= end {
+			return s.corrupt(b.BaseOffset(), sc.pos, errOrder)
+		}
+		floor = b.NextOffset()
 		if err := f(b); err != nil {
 			return err
 		}
