@@ -195,7 +195,7 @@ func (r *cleanerRun) keep(b record.Batch, x *record.Record, legacyTombstones boo
 	if b.Control() || x.Offset > r.keys.Latest {
 		return true
 	}
-	if x.Key == nil || x.Offset < r.keys.Get(x.Key) {
+	if x.Key == nil || r.keys.Superseded(x.Key, x.Offset) {
 		return false
 	}
 	if x.Value != nil {

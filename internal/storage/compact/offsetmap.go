@@ -22,7 +22,17 @@ type OffsetMap struct {
 	used     int
 	load     float64
 	Latest   int64 // the last offset scanned, or -1
+
+	// superseded has a bit for each offset from first on, which is set if Put has
+	// replaced that offset. Reading it in offset order saves a hash and a cache miss.
+	superseded []uint64
+	first      int64
+	last       int64 // of the latest Put
+	unordered  bool  // an offset did not exceed the one before, so bits are ambiguous
 }
+
+// maxTracked bounds superseded to 4 MiB.
+const maxTracked = 32 << 20
 
 // NewOffsetMap returns a map that uses at most the given bytes and load factor.
 func NewOffsetMap(bytes int64, load float64) *OffsetMap {
@@ -38,7 +48,7 @@ func (m *OffsetMap) Clear() {
 		m.entries = nil
 	}
 	clear(m.entries)
-	m.used, m.Latest = 0, -1
+	m.used, m.Latest, m.superseded, m.unordered = 0, -1, nil, false
 }
 
 func (m *OffsetMap) find(hi, lo uint64) *mapEntry {
@@ -70,8 +80,18 @@ func (m *OffsetMap) Put(key []byte, offset int64) bool {
 	}
 	hi, lo := hashKey(key)
 	e := m.find(hi, lo)
-	if e.next == 0 {
+	if m.used == 0 {
+		m.first = offset
+	} else if offset <= m.last {
+		m.unordered = true
+	}
+	if m.last = offset; e.next == 0 {
 		m.used++
+	} else if bit, ok := m.bit(e.next - 1); ok {
+		if more := int(bit/64) + 1 - len(m.superseded); more > 0 {
+			m.superseded = append(m.superseded, make([]uint64, more)...)
+		}
+		m.superseded[bit/64] |= 1 << (bit % 64)
 	}
 	*e = mapEntry{hi, lo, offset + 1}
 	return true
@@ -87,12 +107,22 @@ func (m *OffsetMap) grow() {
 	}
 }
 
-// Get returns the last offset of a key, -1 when it is not in the map.
-func (m *OffsetMap) Get(key []byte) int64 {
+// bit returns the position of an offset in superseded, if it is tracked there.
+func (m *OffsetMap) bit(offset int64) (uint64, bool) {
+	bit := uint64(offset - m.first)
+	return bit, bit < maxTracked && !m.unordered
+}
+
+// Superseded reports whether the map has a later offset for a record's key. It may
+// return false for a record that was skipped between two calls of Put.
+func (m *OffsetMap) Superseded(key []byte, offset int64) bool {
 	if m.used == 0 {
-		return -1
+		return false
 	}
-	return m.find(hashKey(key)).next - 1
+	if bit, ok := m.bit(offset); ok {
+		return bit/64 < uint64(len(m.superseded)) && m.superseded[bit/64]&(1<<(bit%64)) != 0
+	}
+	return offset < m.find(hashKey(key)).next-1
 }
 
 // Len returns the number of keys.
