@@ -32,6 +32,10 @@ type Peer interface {
 // ErrNoIntactCopy wraps the reasons why no peer could supply a damaged range.
 var ErrNoIntactCopy = errors.New("no intact copy")
 
+// errPeerCompacted ends a rewrite that is not sparse. A replica may be the only one that
+// the cleaner has not reached when cleanup.policy is changed or becomes invalid.
+var errPeerCompacted = errors.New("the peer's log is compacted")
+
 // AcceptLoss allows Repair to skip the offsets in [first, end) that no peer supplies.
 // It reports whether any of them are damaged. It is forgotten at shutdown.
 func (l *Log) AcceptLoss(first, end int64) bool {
@@ -150,7 +154,12 @@ func (l *Log) repair(d Damage, peers []Peer) error {
 			if r.sparse && d.First < d.End {
 				return r.runCompacted()
 			}
-			return r.run()
+			first := *r
+			if err := first.run(); !errors.Is(err, errPeerCompacted) {
+				return err
+			}
+			r.sparse = true
+			return r.runCompacted()
 		}
 	}
 	return nil // repaired along with an earlier range
@@ -253,8 +262,10 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 	}
 	reasons := ""
 	for _, p := range r.peers {
-		if set, err = p.Fetch(offset); err == nil {
-			if set, next, err = r.usable(p, slices.Clone(set), offset); next > offset { // it may fetch again
+		if set, err = r.fetchFrom(p, offset); errors.Is(err, errPeerCompacted) {
+			return nil, offset, err
+		} else if err == nil {
+			if set, next, err = r.usable(p, set, offset); next > offset {
 				return set, next, nil
 			}
 		}
@@ -268,6 +279,19 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 		}
 	}
 	return nil, offset, fmt.Errorf("%w of offset %d%s", ErrNoIntactCopy, offset, reasons)
+}
+
+// fetchFrom returns a copy of a peer's batches, which outlives further requests.
+func (r *rewrite) fetchFrom(p Peer, offset int64) ([]byte, error) {
+	set, err := p.Fetch(offset)
+	if set = slices.Clone(set); err != nil || r.sparse {
+		return set, err
+	}
+	c, err := p.Compaction()
+	if err == nil && c != (wire.Compaction{}) && c.Expired != math.MaxInt64 {
+		err = errPeerCompacted
+	}
+	return set, err
 }
 
 // usable returns the leading batches of a peer's response that belong in the hole, and

@@ -99,7 +99,7 @@ func (l *Log) copyPrefix(p Peer, expired, end int64) error {
 	if err := whole.checkRoom(); err != nil {
 		return err
 	}
-	whole.peers, whole.accepted, whole.large = []Peer{p}, nil, true
+	whole.peers, whole.accepted, whole.sparse, whole.large = []Peer{p}, nil, true, true
 	var intact, damaged []*rewrite
 	for i, s := range whole.group {
 		r := *whole

@@ -114,3 +114,14 @@ func TestAWholeLogCopyWaitsForDiskSpace(t *testing.T) {
 	must(t, r.repairFrom(peer))
 	r.wantTable()
 }
+
+// Its cleanup.policy was changed, or made invalid, before its own cleaner ran.
+func TestAReplicaThatWasNeverCompactedIsRepairedFromACompactedOne(t *testing.T) {
+	for _, lost := range []int64{0, 3, 9} {
+		r, peer := tableReplica(t, 3, false), tableReplica(t, 3, true)
+		r.removeSegments(lost)
+		r.l.SetConfig(topicConfig(t, "cleanup.policy", "delete"))
+		must(t, r.repairFrom(peer))
+		r.wantTable()
+	}
+}
