@@ -169,7 +169,7 @@ func (p *process) exit(down time.Duration) {
 func (p *process) exitLocked(down time.Duration) {
 	p.m.downUntil = later(p.m.downUntil, time.Now().Add(down))
 	if !p.net.dead.Swap(true) {
-		p.net.reset()
+		p.net.exit()
 		p.terminate()
 		close(p.exited)
 	}

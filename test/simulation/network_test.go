@@ -70,6 +70,7 @@ type endpoint struct {
 	dead atomic.Bool // nothing that it writes is sent any more
 
 	resumes time.Time // the end of a pause
+	held    []*conn   // those that it has written to or closed during the pause
 	conns   map[*conn]bool
 }
 
@@ -81,6 +82,9 @@ func (n *network) endpoint(h host) *endpoint {
 func (e *endpoint) pause(d time.Duration) {
 	e.n.mu.Lock()
 	defer e.n.mu.Unlock()
+	if !time.Now().Before(e.resumes) {
+		e.held = nil
+	}
 	e.resumes = later(e.resumes, time.Now().Add(d))
 }
 
@@ -91,6 +95,24 @@ func (e *endpoint) reset() {
 	for c := range e.conns {
 		c.closeLocked()
 	}
+}
+
+// exit closes the connections of a process that has died. The kernel does that, so it does
+// not wait for the end of a pause. What the process was to send after the pause is never sent.
+func (e *endpoint) exit() {
+	e.n.mu.Lock()
+	now, held := time.Now(), e.held
+	e.resumes, e.held = time.Time{}, nil
+	for _, c := range held {
+		c.peer.inbox = slices.DeleteFunc(c.peer.inbox, func(p packet) bool { return p.leaves.After(now) })
+	}
+	for _, c := range held {
+		if c.closed {
+			c.sendLocked(nil)
+		}
+	}
+	e.n.mu.Unlock()
+	e.reset()
 }
 
 type listener struct {
@@ -175,6 +197,7 @@ type conn struct {
 }
 
 type packet struct {
+	leaves  time.Time // the end of its sender's latest pause
 	arrives time.Time
 	data    []byte // nil: the peer has closed
 }
@@ -248,7 +271,10 @@ func (c *conn) Write(p []byte) (int, error) {
 
 func (c *conn) sendLocked(data []byte) {
 	to := c.peer
-	if to.inbox = append(to.inbox, packet{c.e.n.arrivalLocked(c.e, to.e.host), data}); len(to.inbox) == 1 {
+	if time.Now().Before(c.e.resumes) {
+		c.e.held = append(c.e.held, c)
+	}
+	if to.inbox = append(to.inbox, packet{c.e.resumes, c.e.n.arrivalLocked(c.e, to.e.host), data}); len(to.inbox) == 1 {
 		to.scheduleLocked()
 	}
 }

@@ -263,7 +263,7 @@ func (v *voter) end(run *voterRun, how vfs.Crash, d time.Duration, edits ...func
 		}
 	}
 	run.net.dead.Store(true)
-	run.net.reset()
+	run.net.exit()
 	disk := run.disk.CrashClone(how, v.q.rng.Rand)
 	for _, edit := range edits {
 		w.must(edit(disk))

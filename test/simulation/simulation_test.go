@@ -107,6 +107,18 @@ func TestExtraFaults(t *testing.T) {
 	}
 }
 
+// TestSeedsThatFailed repeats seeds that are beyond the reach of a short run.
+func TestSeedsThatFailed(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		seed int
+	}{
+		{"a paused broker reboots and leads again", 1793},
+	} {
+		t.Run(c.name, func(t *testing.T) { runSeed(t, settings{faults: faults}, c.seed, &totals{}) })
+	}
+}
+
 // hangTimeout is the real time after which a seed counts as hung: a goroutine
 // spins, waits for a mutex whose holder waits for time to pass, or never ends.
 const hangTimeout = 2 * time.Minute
