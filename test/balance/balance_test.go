@@ -172,7 +172,7 @@ func TestTheBrokerWithTheEmbeddedZooKeeperIsNotSafeToTurnOff(t *testing.T) {
 	c := &cluster{t: t, zookeeper: b.Keeper, brokers: map[int32]*real.BarnabasBroker{1: b}, seeds: []string{b.Addr}}
 	c.start(2)
 	c.expect(2, "Do not turn it off", "decommission", "--broker", "1", "--execute")
-	c.expect(0, "Brokers [1 2] stay in service", "decommission", "--broker", "11", "--execute")
+	c.expect(1, "never existed; the running brokers are [1 2]", "decommission", "--broker", "11", "--execute")
 }
 
 func TestAnInternalTopicGetsAnotherReplica(t *testing.T) {

@@ -118,13 +118,18 @@ func (c Client) ElectPreferred(ctx context.Context, parts []wire.TopicPartition)
 
 // Configs implements Backend.
 func (c Client) Configs(ctx context.Context, resources []Resource, keys []string) (map[Resource]map[string]string, error) {
+	return ConfigsFrom(ctx, c.Kafka, resources, keys)
+}
+
+// ConfigsFrom is [Client.Configs] with a choice of the broker to ask.
+func ConfigsFrom(ctx context.Context, from kmsg.Requestor, resources []Resource, keys []string) (map[Resource]map[string]string, error) {
 	configs := map[Resource]map[string]string{}
 	for batch := range slices.Chunk(resources, 500) {
 		request := kmsg.NewPtrDescribeConfigsRequest()
 		for _, r := range batch {
 			request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: r.Type, ResourceName: r.Name, ConfigNames: keys})
 		}
-		response, err := request.RequestWith(ctx, c.Kafka)
+		response, err := request.RequestWith(ctx, from)
 		if err != nil {
 			return nil, err
 		}

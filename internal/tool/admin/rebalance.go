@@ -136,17 +136,38 @@ func PlanMoves(ctx context.Context, k *kgo.Client, goal balance.Goal) (*balance.
 	if err != nil {
 		return nil, err
 	}
+	var leaving []int32
 	if status != nil {
 		goal.DiskLimit = cmp.Or(goal.DiskLimit, status.DiskLimit)
 		if status.Intent != nil {
-			goal = balance.Goal{Remove: status.Intent.Goal.Remove}.Merge(goal)
+			leaving = status.Intent.Goal.Remove
 		}
 	}
+	if err := checkBrokersExist(cluster, balance.Without(goal.Remove, leaving)); err != nil {
+		return nil, err
+	}
+	goal = balance.Goal{Remove: leaving}.Merge(goal)
 	plan := balance.NewPlan(cluster, goal)
 	if err := balance.Check(cluster, goal, &plan); err != nil {
 		return &plan, cli.Errorf("%v; nothing was changed", err)
 	}
 	return &plan, checkMinISR(ctx, client, &plan)
+}
+
+// checkBrokersExist keeps a mistyped id from being reported as safe to turn off.
+func checkBrokersExist(cluster *balance.Cluster, ids []int32) error {
+	var running []int32
+	for _, b := range cluster.Brokers {
+		if b.Alive {
+			running = append(running, b.ID)
+		}
+	}
+	for _, id := range ids {
+		if !slices.Contains(running, id) && !slices.ContainsFunc(cluster.Partitions, func(p balance.Partition) bool { return p.On(id) }) {
+			return cli.Errorf("broker %d is not running and has no replicas, so it is already removed or never existed; the running brokers are %v", id, running)
+		}
+	}
+	return nil
 }
 
 func planAndMove(c *cli.Call, k *kgo.Client, intent mover.Intent, execute bool) error {

@@ -185,22 +185,11 @@ func verifyGoal(c *cli.Call, client mover.Client, goal balance.Goal) (removals [
 		case cluster.Alive(id):
 			r.Safe, r.Note = true, fmt.Sprintf("Broker %d has no replicas and stays cordoned. It is safe to turn off.", id)
 		default:
-			// A mistyped id looks the same, so the note lists the brokers that are running.
-			r.Safe, r.Note = true, fmt.Sprintf("Broker %d is not running and has no replicas. It is safe to leave off. Brokers %v stay in service.", id, running(cluster, goal.Remove))
+			r.Safe, r.Note = true, fmt.Sprintf("Broker %d is not running and has no replicas. It is safe to leave off.", id)
 		}
 		removals = append(removals, r)
 	}
 	return removals, nil
-}
-
-// running returns the live brokers that stay.
-func running(cluster *balance.Cluster, leaving []int32) (ids []int32) {
-	for _, b := range cluster.Brokers {
-		if b.Alive && !slices.Contains(leaving, b.ID) {
-			ids = append(ids, b.ID)
-		}
-	}
-	return ids
 }
 
 // runsZooKeeper reports whether a broker of a cluster without a quorum has no ensemble.

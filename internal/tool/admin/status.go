@@ -193,7 +193,8 @@ func (s *ClusterStatus) addUnhealthy(ctx context.Context, client mover.Client, c
 			topics = append(topics, mover.TopicResource(p.Topic))
 		}
 	}
-	configs, err := client.Configs(ctx, slices.Compact(topics), []string{minISRKey})
+	// The controller has just responded. Any other broker may be the one that is frozen.
+	configs, err := mover.ConfigsFrom(ctx, client.Kafka.Broker(int(c.Controller)), slices.Compact(topics), []string{minISRKey})
 	if err != nil || len(s.Unhealthy) == 0 {
 		return err
 	}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
@@ -48,11 +50,13 @@ func runWhy(c *cli.Call) error {
 		return cli.Usage("Name one topic.")
 	}
 	return c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error {
+		var disks []diskIntegrity
+		var wg sync.WaitGroup
+		wg.Go(func() { disks = integrityOf(c.Context, admin, k, topic) })
 		reasons, err := Why(c.Context, admin, k, topic)
-		if err != nil {
+		if wg.Wait(); err != nil {
 			return err
 		}
-		disks := integrityOf(c.Context, admin, k, topic)
 		if c.JSON {
 			return c.PrintJSON(struct {
 				Topic   string          `json:"topic"`
@@ -94,8 +98,8 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 	})
 	reasons, strangers := []string{}, map[int32]bool{}
 	var silent []int32
-	for _, id := range brokers {
-		said, ours, err := whyOf(ctx, k.Broker(int(id)), topic)
+	for i, response := range askBrokers(ctx, k, brokers, topic) {
+		id, said, ours, err := brokers[i], response.reasons, response.ours, response.err
 		switch {
 		case errors.Is(err, kerr.ClusterAuthorizationFailed), errors.Is(err, kerr.TopicAuthorizationFailed):
 			return nil, err
@@ -123,6 +127,34 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 		}
 	}
 	return reasons, nil
+}
+
+// whyTimeout keeps the responses close in time, so that they describe one state of the
+// cluster.
+const whyTimeout = 5 * time.Second
+
+type whyResponse struct {
+	reasons []string
+	ours    bool
+	err     error
+}
+
+// askBrokers asks all brokers at once, so that a frozen one delays no other.
+func askBrokers(ctx context.Context, k *kgo.Client, brokers []int32, topic string) []whyResponse {
+	ctx, cancel := context.WithTimeout(ctx, whyTimeout)
+	defer cancel()
+	responses := make([]whyResponse, len(brokers))
+	var wg sync.WaitGroup
+	for i, id := range brokers {
+		wg.Go(func() {
+			r := &responses[i]
+			if r.reasons, r.ours, r.err = whyOf(ctx, k.Broker(int(id)), topic); errors.Is(r.err, context.DeadlineExceeded) {
+				r.err = fmt.Errorf("timeout after %v", whyTimeout)
+			}
+		})
+	}
+	wg.Wait()
+	return responses
 }
 
 // blameSilent corrects the advice to read the log of a replica that has not fetched, if its

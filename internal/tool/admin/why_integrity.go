@@ -14,9 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// integrityTimeout is short because Why has already reported the brokers that do not respond.
-const integrityTimeout = 5 * time.Second
-
 // diskIntegrity is the state of one log directory.
 type diskIntegrity struct {
 	Broker int32  `json:"broker"`
@@ -35,7 +32,7 @@ func (d diskIntegrity) String() string {
 // integrityOf returns the log directories of a topic's brokers that have been scrubbed,
 // damaged or repaired.
 func integrityOf(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) []diskIntegrity {
-	ctx, cancel := context.WithTimeout(ctx, integrityTimeout)
+	ctx, cancel := context.WithTimeout(ctx, whyTimeout)
 	defer cancel()
 	meta, _ := admin.Metadata(ctx, topic) // no brokers after an error
 	found := make([][]diskIntegrity, len(meta.Brokers))
