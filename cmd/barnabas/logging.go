@@ -5,6 +5,9 @@ import (
 	"log/slog"
 	"os"
 	"strings"
+	"time"
+
+	"barnabas/internal/sys/logburst"
 
 	"github.com/spf13/cobra"
 )
@@ -26,9 +29,13 @@ func (f *logFlags) logger() (*slog.Logger, *slog.LevelVar, error) {
 	current := &slog.LevelVar{}
 	current.Set(level)
 	options := &slog.HandlerOptions{Level: current, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr { return bounded(a) }}
+	// A broker whose log shares a hung disk must still hand over its partitions.
+	var logger *slog.Logger
+	out := logburst.NewWriter(os.Stderr, func(lines int) { logger.Warn("log output was stalled; lines were dropped", "lines", lines) })
+	flushLog = func() { out.Flush(10 * time.Second) }
 	switch f.format {
 	case "text":
-		return slog.New(slog.NewTextHandler(os.Stderr, options)), current, nil
+		logger = slog.New(slog.NewTextHandler(out, options))
 	case "json":
 		options.ReplaceAttr = func(_ []string, a slog.Attr) slog.Attr {
 			if a.Value.Kind() == slog.KindDuration { // as in text, not a number of nanoseconds
@@ -36,10 +43,15 @@ func (f *logFlags) logger() (*slog.Logger, *slog.LevelVar, error) {
 			}
 			return bounded(a)
 		}
-		return slog.New(slog.NewJSONHandler(os.Stderr, options)), current, nil
+		logger = slog.New(slog.NewJSONHandler(out, options))
+	default:
+		return nil, nil, fmt.Errorf("invalid --log-format %q: expected text or json", f.format)
 	}
-	return nil, nil, fmt.Errorf("invalid --log-format %q: expected text or json", f.format)
+	return logger, current, nil
 }
+
+// flushLog waits for the log lines that are still pending at exit.
+var flushLog = func() {}
 
 // longest bounds a value in the log: it may hold what anybody wrote into a znode
 // or a request.

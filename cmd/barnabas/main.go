@@ -37,7 +37,9 @@ func revision() string {
 var errReported = errors.New("reported")
 
 func main() {
-	if err := root().Execute(); err != nil {
+	err := root().Execute()
+	flushLog()
+	if err != nil {
 		if !errors.Is(err, errReported) {
 			fmt.Fprintln(os.Stderr, "barnabas:", err)
 		}

@@ -1,6 +1,7 @@
 // Package logburst limits the rate of log lines. [Logger] summarizes a burst, such
 // as the thousands of leader changes of one failover. [Limiter] thins out a line
 // that recurs indefinitely, such as the error of a client that keeps retrying.
+// [Writer] absorbs the lines that arrive while the output is stalled.
 package logburst
 
 import (
