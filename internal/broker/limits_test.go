@@ -4,10 +4,12 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"testing"
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/sys/admission"
 )
 
 // limited starts a broker by itself and returns what dials it, each time with a
@@ -90,4 +92,29 @@ func TestAListenersLimitChangesWhileItRuns(t *testing.T) {
 			waitFor(t, "the second is let in", func() bool { return b.server.Connections() == 2 })
 		})
 	}
+}
+
+func TestEmbeddedZooKeeperIsUnderTheAdmissionBudget(t *testing.T) {
+	b, _ := limited(t, map[string]string{"keeper.listen": "127.0.0.1:0"})
+	usage := func(resource string) admission.Usage {
+		all := b.Admission().Usage()
+		i := slices.IndexFunc(all, func(u admission.Usage) bool { return u.Resource == resource })
+		if i < 0 {
+			t.Fatalf("%s has no limit: %+v", resource, all)
+		}
+		return all[i]
+	}
+	if u := usage("zookeeper_connections"); u.Limit != int64(b.descriptors.Keeper) {
+		t.Errorf("%+v, with %d descriptors", u, b.descriptors.Keeper)
+	}
+	if u := usage("zookeeper_memory"); u.Limit != int64(keeperMemory()) {
+		t.Errorf("%+v", u)
+	}
+	before := usage("zookeeper_connections").Used
+	nc, err := net.Dial("tcp", b.Info().Keeper)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer nc.Close()
+	waitFor(t, "a client is counted", func() bool { return usage("zookeeper_connections").Used > before })
 }

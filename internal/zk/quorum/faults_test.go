@@ -38,23 +38,24 @@ type outcome struct {
 	badVersion, unknown bool
 }
 
-var registerModel = porcupine.Model{
+var registerModel = porcupine.NondeterministicModel{
 	Partition: func(history []porcupine.Operation) (parts [][]porcupine.Operation) {
 		for _, path := range registers {
 			parts = append(parts, slices.DeleteFunc(slices.Clone(history), func(op porcupine.Operation) bool { return op.Input.(access).path != path }))
 		}
 		return parts
 	},
-	Init: func() any { return register{} },
-	Step: func(state, input, output any) (bool, any) {
+	Init: func() []any { return []any{register{}} },
+	Step: func(state, input, output any) (next []any) {
 		r, in, out := state.(register), input.(access), output.(outcome)
-		switch {
-		case !in.write:
-			return out.register == r, r
-		case in.expected != -1 && in.expected != r.version:
-			return out.unknown || out.badVersion, r
+		applies := in.write && (in.expected == -1 || in.expected == r.version)
+		if out.unknown || !in.write && out.register == r || out.badVersion && !applies {
+			next = append(next, r)
 		}
-		return out.unknown || !out.badVersion && out.version == r.version+1, register{in.value, r.version + 1}
+		if applies && (out.unknown || !out.badVersion && out.version == r.version+1) {
+			next = append(next, register{in.value, r.version + 1})
+		}
+		return next
 	},
 }
 
@@ -66,6 +67,9 @@ type workload struct {
 	clock atomic.Int64 // orders calls and returns
 	mu    sync.Mutex
 	ops   []porcupine.Operation
+	// undecided indexes each session's writes without a response. They cannot take effect
+	// after its next response, which also keeps the checker's search from exploding.
+	undecided map[*zookeeper.Client][]int
 }
 
 // access reads or writes a register. A read follows a barrier, a sync or a failed write.
@@ -96,11 +100,17 @@ func (w *workload) access(ctx context.Context, zk *zookeeper.Client, in access, 
 		}
 	}
 	out.version = stat.Version
-	if op.Output, op.Return = out, w.clock.Add(1); out.unknown {
-		op.Return = math.MaxInt64
-	}
+	op.Output, op.Return = out, w.clock.Add(1)
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if out.unknown {
+		op.Return, w.undecided[zk] = math.MaxInt64, append(w.undecided[zk], len(w.ops))
+	} else {
+		for _, i := range w.undecided[zk] {
+			w.ops[i].Return = op.Return
+		}
+		delete(w.undecided, zk)
+	}
 	w.ops = append(w.ops, op)
 	return out, stat.Mzxid, err
 }
@@ -256,7 +266,7 @@ func TestWritesAndBarrierReadsAreLinearizableUnderFaults(t *testing.T) {
 	first := envInt("BARNABAS_QUORUM_FIRST_SEED", 1)
 	for seed := first; seed < first+envInt("BARNABAS_QUORUM_SEEDS", soakOr(300, 2)) && !t.Failed(); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			w, hosts := &workload{}, []int32{5, 3, 3}[seed%3]
+			w, hosts := &workload{undecided: map[*zookeeper.Client][]int{}}, []int32{5, 3, 3}[seed%3]
 			simulate(t, hosts, func(c *cluster) {
 				w.c, c.rng = c, rand.New(rand.NewPCG(uint64(seed), 0))
 				fork := func() *rand.Rand { return rand.New(rand.NewPCG(c.rng.Uint64(), 0)) }
@@ -295,11 +305,8 @@ func TestWritesAndBarrierReadsAreLinearizableUnderFaults(t *testing.T) {
 				}
 			})
 			t.Log(len(w.ops), "operations")
-			switch porcupine.CheckOperationsTimeout(registerModel, w.ops, time.Minute) {
-			case porcupine.Illegal:
+			if !porcupine.CheckOperations(registerModel.ToModel(), w.ops) {
 				t.Errorf("the history of %d operations is not linearizable\n%s", len(w.ops), w.c.logText())
-			case porcupine.Unknown:
-				t.Skipf("the check of %d operations timed out", len(w.ops))
 			}
 		})
 	}
