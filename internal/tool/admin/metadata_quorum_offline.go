@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/zk/keeper"
 	"barnabas/internal/zk/quorum"
 )
 
@@ -20,10 +21,12 @@ func runOfflineQuorum(c *cli.Call, action string) error {
 	if inner := filepath.Join(dir, config.KeeperSubdirectory); quorum.IsDir(vfs.OS, inner) {
 		dir = inner
 	} else if !quorum.IsDir(vfs.OS, dir) {
-		return fmt.Errorf("%s is not the directory of a voter; check-config prints a node's", dir)
+		return fmt.Errorf("%s holds no voter's data: it is empty, or not the keeper.dir that check-config prints", dir)
 	}
 	stored, err := quorum.Inspect(vfs.OS, dir)
-	if err != nil {
+	if errors.Is(err, keeper.ErrLocked) {
+		return fmt.Errorf("%w; stop the node first", err)
+	} else if err != nil {
 		return err
 	}
 	recovering := action == "recover" && !c.Args.Has("dry-run")
@@ -46,6 +49,9 @@ func printStored(c *cli.Call, s quorum.Stored, recovered bool) error {
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"nodeId": s.NodeID, "quorumId": s.QuorumID, "term": s.Term, "index": s.Index, "zxid": s.Zxid,
 			"znodes": s.Znodes, "voters": s.Voters, "corrupt": s.Corrupt, "recovered": recovered})
+	}
+	if recovered {
+		c.Printf("Recovered from:\n")
 	}
 	c.Printf("NodeId:   %d\nQuorumId: %s\nTerm:     %d\nIndex:    %d\nZxid:     0x%x\nZnodes:   %d\nVoters:   %s\n",
 		s.NodeID, s.QuorumID, s.Term, s.Index, s.Zxid, s.Znodes, cli.JoinInts(s.Voters, ","))

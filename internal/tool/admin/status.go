@@ -1,19 +1,24 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/mover"
+	"barnabas/internal/cluster/voters"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // The exit statuses of the status command. 1 is an error, as for every command.
@@ -98,7 +103,7 @@ func DescribeStatus(ctx context.Context, k *kgo.Client) (*ClusterStatus, error) 
 	client := mover.Client{Kafka: k}
 	c, err := mover.Snapshot(ctx, client)
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(quorumOutage(ctx, k), err)
 	}
 	s := &ClusterStatus{State: "healthy", Problems: []string{}, Controller: c.Controller, Partitions: len(c.Partitions), Moves: []MoveStatus{}}
 	if s.Balancer, err = client.Status(ctx); err != nil {
@@ -119,6 +124,24 @@ func DescribeStatus(ctx context.Context, k *kgo.Client) (*ClusterStatus, error) 
 	s.addBrokers(c, limit)
 	s.addMoves(c)
 	return s, s.addUnhealthy(ctx, client, c)
+}
+
+// quorumOutage returns the reason if a bootstrap server reports that the quorum has no
+// leader. Its metadata then still lists the brokers that are down.
+func quorumOutage(ctx context.Context, k *kgo.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	for _, seed := range k.SeedBrokers() {
+		out, err := seed.Request(ctx, voters.DescribeRequest())
+		if err != nil {
+			continue
+		}
+		if r := out.(*kmsg.DescribeQuorumResponse); r.ErrorCode == kerr.LeaderNotAvailable.Code && r.ErrorMessage != nil {
+			return fmt.Errorf("the metadata quorum is unavailable: %s", *r.ErrorMessage)
+		}
+		break
+	}
+	return nil
 }
 
 func (s *ClusterStatus) degrade(format string, args ...any) {
