@@ -79,6 +79,55 @@ func TestTwoWipedNodesStartNoSecondClusterAndRecoveryRestoresTheFirst(t *testing
 	}
 }
 
+// The steps are those of docs/operations/quorum.md.
+func TestBackupOfOneVoterRestoresTheClusterWithLaterChangesRepeated(t *testing.T) {
+	t.Parallel()
+	nodes := real.NewQuorum(t, 3, quick...)
+	real.StartNodes(t, nodes...)
+	l, id := startLoad(t, nodes, 3), clusterID(t, nodes[0])
+	keeperDir := func(n *node) string { return filepath.Join(n.Dir, "barnabas.keeper") }
+	source, backup := real.QuorumLeader(t, nodes...), filepath.Join(t.TempDir(), "backup") // it has every committed change
+	source.Stop()
+	must(t, os.CopyFS(backup, os.DirFS(keeperDir(source))))
+	l.progress("during the backup")
+	real.StartNodes(t, source)
+	l.progress("after the backup")
+	l.stop()
+	for _, n := range without(nodes, source) {
+		n.Kill()
+	}
+	real.Until(t, timeout, "status to name the loss of the majority", func() bool {
+		out, _ := try(t, "status --bootstrap-server "+source.Addr)
+		return strings.Contains(out, "an election needs a majority")
+	})
+	source.Kill()
+	for _, n := range nodes {
+		must(t, os.RemoveAll(keeperDir(n)))
+	}
+
+	must(t, os.CopyFS(keeperDir(source), os.DirFS(backup)))
+	contains(t, run(t, "metadata-quorum recover --yes --dir "+keeperDir(source)), "is now the sole voter")
+	alone := real.Start(t, "recovered voter", exec.Command(real.Binary(t), "zookeeper", "--dir", keeperDir(source), "--listen", source.Keeper,
+		"--id", fmt.Sprint(source.ID), "--voters", fmt.Sprintf("%d@%s", source.ID, source.Controller)))
+	run(t, "configs --zookeeper "+source.Keeper+" --alter --topic "+l.topic+" --add-config retention.ms=987654321")
+	if code := alone.Stop(); code != 0 {
+		t.Errorf("the recovered voter exited with %d", code)
+	}
+	for _, n := range nodes {
+		for _, name := range []string{".kafka_cleanshutdown", ".barnabas_boot_id"} {
+			must(t, os.RemoveAll(filepath.Join(n.Dir, name)))
+		}
+	}
+	real.StartNodes(t, nodes...)
+	awaitVoters(t, source, "1 2 3")
+	l.verify()
+	other := without(nodes, source)[0]
+	contains(t, run(t, "configs --bootstrap-server "+other.Addr+" --describe --topic "+l.topic), "retention.ms=987654321")
+	if got := clusterID(t, other); got != id {
+		t.Errorf("%s became %s", id, got)
+	}
+}
+
 func TestReleasedNodeGrowsToThree(t *testing.T) {
 	t.Parallel()
 	_, released := real.ReleaseAt(t, real.LatestRelease)

@@ -10,6 +10,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"barnabas/internal/protocol/peer"
@@ -67,13 +68,18 @@ func (s *Service) Respond(ctx context.Context, in kmsg.Request) kmsg.Response {
 	return s.describeCluster(ctx, in.(*kmsg.DescribeClusterRequest))
 }
 
+// connect returns a connection to a controller listener, which dials on first use.
+func (s *Service) connect(address string) *peer.Conn {
+	return peer.New(peer.Options{Address: func() (string, bool) { return address, true }, ClientID: clientID(s.o.Config),
+		Negotiate: true, Timeout: changeTimeout + voterTimeout, MaxResponse: 1 << 20, Dialer: s.credentials.current()})
+}
+
 // forward passes a request to a voter. A change that may have been sent is not repeated.
 func (s *Service) forward(ctx context.Context, in kmsg.Request) kmsg.Response {
 	addresses := s.o.Config.Quorum().Addresses()
 	var failures []error
 	for _, i := range rand.Perm(len(addresses)) {
-		voter := peer.New(peer.Options{Address: func() (string, bool) { return addresses[i], true }, ClientID: clientID(s.o.Config),
-			Negotiate: true, Timeout: changeTimeout + voterTimeout, MaxResponse: 1 << 20, Dialer: s.credentials.current()})
+		voter := s.connect(addresses[i])
 		defer voter.Close()
 		connecting, cancel := context.WithTimeout(ctx, voterTimeout)
 		_, err := voter.Versions(connecting)
@@ -101,7 +107,7 @@ func (s *Service) describe(ctx context.Context) (quorum.Status, error) {
 	status, err := s.node.Describe(ctx)
 	if err != nil {
 		if waiting := s.Waiting(); waiting != "" {
-			err = errors.New(waiting)
+			err = errors.New(strings.TrimPrefix(waiting, "no leader: "))
 		}
 		err = fmt.Errorf("node %d has no leader: %w", s.o.Config.ID(), err)
 	}

@@ -17,6 +17,8 @@ import (
 	"barnabas/internal/sys/logburst"
 	"barnabas/internal/zk/keeper"
 	"barnabas/internal/zk/quorum"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Options are the arguments of [Open].
@@ -110,8 +112,47 @@ func (s *Service) open() error {
 	if err != nil {
 		return fmt.Errorf("keeper.dir %s: %w", dir, err)
 	}
-	if s.listener != nil {
-		s.listener.start()
+	if s.listener == nil {
+		return nil
+	}
+	s.listener.start()
+	if standalone && s.o.StoredClusterID == "" {
+		return s.checkOwnAddress()
+	}
+	return nil
+}
+
+// A new sole voter tries its bootstrap address this often, within this time.
+const (
+	ownAddressProbes  = 16
+	ownAddressTimeout = 500 * time.Millisecond
+)
+
+// checkOwnAddress fails if the only bootstrap address also leads to another node. A node
+// takes a name that it advertises for its own, but so do all nodes behind a load balancer.
+// An address that cannot be reached proves nothing.
+func (s *Service) checkOwnAddress() error {
+	c := s.o.Config
+	if len(c.Quorum().Bootstrap) == 0 {
+		return nil
+	}
+	address := c.Quorum().Bootstrap[0]
+	if host, _, _ := net.SplitHostPort(address); host == "localhost" || net.ParseIP(host).IsLoopback() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, ownAddressTimeout)
+	defer cancel()
+	for range ownAddressProbes {
+		voter := s.connect(address)
+		out, err := voter.Request(ctx, DescribeRequest())
+		voter.Close()
+		if err != nil {
+			continue
+		}
+		if there, err := Summarize(out.(*kmsg.DescribeQuorumResponse)); err == nil && there.Leader != c.ID() {
+			return fmt.Errorf("%w: controller.quorum.bootstrap.servers has only %s, which also leads to node %d, so each node would form a cluster of its own; list each voter by its own name",
+				quorum.ErrVoterList, address, there.Leader)
+		}
 	}
 	return nil
 }
@@ -220,18 +261,12 @@ func (s *Service) Waiting() string {
 	return ""
 }
 
-// Await returns once this node, if it is a member of a quorum, knows a leader that serves.
+// Await is [quorum.Node.Await] if this node is a member of a quorum.
 func (s *Service) Await(ctx context.Context) error {
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for s.node != nil && !s.node.Status().Serving {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-tick.C:
-		}
+	if s.node == nil {
+		return nil
 	}
-	return nil
+	return s.node.Await(ctx)
 }
 
 // DialAsOwner returns a ZooKeeper connection that has the SASL identity owner and

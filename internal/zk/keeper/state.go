@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"barnabas/internal/sys/vfs"
 )
@@ -107,12 +108,13 @@ func (s *State) Apply(batch []byte) error {
 func (s *State) NextEpoch() { s.core.skipEpochs(1) }
 
 // Fence separates the state from a history that may have continued without it. It skips
-// many zxid epochs and replaces the secret, so that no session can be resumed.
+// many zxid epochs and replaces the secret, so that no session can be resumed. The sessions
+// then expire at once, since new ones would only wait for their ephemeral nodes.
 func (s *State) Fence() {
 	s.core.skipEpochs(1 << 16)
 	s.core.secret = newSecret()
 	for _, session := range s.core.sessions {
-		session.imported = false
+		session.imported, session.timeout = false, time.Millisecond
 	}
 }
 

@@ -12,7 +12,7 @@ type peer struct {
 	NodeID    int32
 	Process   uint64  // random for each Open
 	Addr      string  `json:",omitempty"`
-	Voters    []int32 `json:",omitempty"` // configured, sorted; nil until all bootstrap addresses have responded
+	Voters    []int32 `json:",omitempty"` // configured, sorted; nil until each bootstrap address is known to be one node
 	Observer  bool    `json:",omitempty"`
 	ClusterID string  `json:",omitempty"`
 
@@ -20,6 +20,7 @@ type peer struct {
 	Quorum     string   `json:",omitempty"` // "" if it has no usable quorum directory
 	Supersedes []string `json:",omitempty"`
 	Former     bool     `json:",omitempty"` // it was a member and has lost its state
+	DiskFailed bool     `json:",omitempty"` // at some time; it may then relay without being a member
 	Store      *store   `json:",omitempty"` // it has the files of a single server or of Apache ZooKeeper
 }
 
@@ -37,6 +38,60 @@ type probe struct {
 	err        error
 	from       peer
 	leaderAddr string // of the leader that it knows, or ""
+}
+
+// A load balancer could show different nodes different voters, so a bootstrap address
+// stands for a node only after several rounds of probes have agreed.
+const (
+	confirmations            = 3
+	confirmationsAfterChange = 60 // half a minute; a corrected node id is a change too
+)
+
+// occupant is the node that last responded at a bootstrap address.
+type occupant struct {
+	id, earlier int32 // earlier is id unless there was a change
+	unconfirmed int   // rounds
+}
+
+// occupants is keyed by bootstrap address.
+type occupants map[string]occupant
+
+// record notes one round of probes. It returns the voters once every address is confirmed
+// to lead to a node of its own, and a problem if one does not.
+func (known occupants) record(probes []probe) (voters []int32, problem string) {
+	const remedy = "; list each voter by its own name, once"
+	exists := slices.ContainsFunc(probes, func(p probe) bool { return p.err == nil && p.from.Quorum != "" }) // so none is created
+	for i, p := range probes {
+		if p.err != nil {
+			continue
+		}
+		id := p.from.NodeID
+		o, seen := known[p.Addr]
+		switch {
+		case !seen:
+			o = occupant{id, id, confirmations}
+		case o.id != id:
+			o = occupant{id, o.id, confirmationsAfterChange}
+		case o.unconfirmed > 1:
+			o.unconfirmed--
+		default:
+			o = occupant{id, id, 0}
+		}
+		known[p.Addr] = o
+		switch j := slices.IndexFunc(probes[:i], func(q probe) bool { return q.err == nil && q.from.Process == p.from.Process }); {
+		case j >= 0:
+			problem = fmt.Sprintf("wrong voter list: both %s and %s lead to node %d"+remedy, probes[j].Addr, p.Addr, id)
+		case o.earlier != id:
+			problem = fmt.Sprintf("wrong voter list: %s has led to node %d and to node %d"+remedy, p.Addr, o.earlier, id)
+		case o.unconfirmed == 0 || exists:
+			voters = append(voters, id)
+		}
+	}
+	if len(voters) < len(probes) {
+		return nil, problem
+	}
+	slices.Sort(voters)
+	return slices.Compact(voters), ""
 }
 
 // verdict is the next step of a node without a leader. At most one field is set.
@@ -60,10 +115,11 @@ func decide(self peer, probes []probe, voters int) verdict {
 	var problems []string
 	for _, p := range probes {
 		itself := p.err == nil && p.from.Process == self.Process
+		misplaced := itself && p.ID != anyID && p.ID != self.NodeID
 		switch {
-		case itself && p.ID != anyID && p.ID != self.NodeID:
+		case misplaced && self.Quorum == "": // a member's id is certain, so for it the name is stale
 			return fatal(ErrVoterList, "this node has id %d, but its address %s is listed with id %d", self.NodeID, p.Addr, p.ID)
-		case itself, p.err != nil && p.ID == self.NodeID: // a node need not reach its own address
+		case itself && !misplaced, p.err != nil && p.ID == self.NodeID: // a node need not reach its own address
 		case p.err != nil && p.ID == anyID:
 			problems = append(problems, fmt.Sprintf("%s: %v", p.Addr, p.err))
 		case p.err != nil:
@@ -110,9 +166,11 @@ func findLeader(self peer, others []probe, problems []string, listed int) verdic
 			return fatal(ErrOtherCluster, "its directory is of quorum %s, but that of %s is %s", self.Quorum, nodes(ids), q)
 		}
 	}
+	empty := 0
 	for _, p := range others {
 		switch {
 		case p.from.Quorum == "":
+			empty++
 			problems = append(problems, fmt.Sprintf("node %d, which has lost its state or is new and cannot vote", p.from.NodeID))
 		case p.from.Quorum != quorum:
 			problems = append(problems, fmt.Sprintf("node %d, which belongs to another quorum (%s)", p.from.NodeID, p.from.Quorum))
@@ -121,7 +179,11 @@ func findLeader(self peer, others []probe, problems []string, listed int) verdic
 		}
 	}
 	if self.Quorum == "" {
+		empty++
 		problems = append(problems, "this node, which can join only through a leader")
+	}
+	if 2*empty >= listed {
+		problems = append(problems, "if their data is lost for good, see metadata-quorum recover in docs/operations/quorum.md")
 	}
 	if len(problems) == 0 {
 		return waitFor("the voters are electing a leader")
@@ -185,7 +247,7 @@ func chooseSeed(self peer, others []probe) verdict {
 	}
 	seed := slices.MinFunc(all, func(a, b peer) int { return cmp.Or(cmp.Compare(zxid(b), zxid(a)), cmp.Compare(a.NodeID, b.NodeID)) })
 	named := slices.IndexFunc(all, func(p peer) bool { return p.ClusterID != "" })
-	const lost = "the logs of node %d belong to cluster %s, but the ZooKeeper directories of all voters are empty; check that the directory setting has not changed"
+	const lost = "the logs of node %d belong to cluster %s, but the ZooKeeper directories of all voters are empty; check keeper.dir, whose default depends on process.roles"
 	switch {
 	case seed.Store == nil && named == 0:
 		return fatal(ErrNoMetadata, lost, self.NodeID, self.ClusterID)

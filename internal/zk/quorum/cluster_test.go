@@ -52,6 +52,7 @@ type machine struct {
 	options Options
 	disk    *vfs.Mem
 	hook    atomic.Pointer[vfs.Hook]
+	resolve func(addr string) string // its name service, or nil
 	proc    *process
 	*Node   // nil while it is down
 }
@@ -137,6 +138,9 @@ func (m *machine) setHook(h vfs.Hook) { m.hook.Store(&h) }
 func (m *machine) open() error {
 	c, o, p := m.c, m.options, m.c.net.process(m.host)
 	o.Dial, o.Keeper.Logger = p.dial, slog.New(slog.NewTextHandler(c, nil)).With("machine", m.host)
+	if resolve := m.resolve; resolve != nil {
+		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return p.dial(ctx, resolve(addr)) }
+	}
 	o.Keeper.FS = vfs.NewFaulty(spaciousFS{m.disk}, func(op vfs.Op, name string, n int) error {
 		if h := m.hook.Load(); h != nil && *h != nil {
 			return (*h)(op, name, n)

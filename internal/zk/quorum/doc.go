@@ -24,6 +24,7 @@
 //     their own.
 //  9. A quorum is created only when all listed voters have responded, list the same ids
 //     and have never belonged to one. It serves only after all of them have joined.
+//     Each bootstrap address must lead to a different node, and always to the same.
 //  10. A node changes its disk only after the leader has committed its seat, or as the
 //     seed.
 //

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"slices"
 	"sync"
 	"time"
 
@@ -81,31 +80,35 @@ func (n *Node) survey(ctx context.Context) verdict {
 		})
 	}
 	wg.Wait()
+	var problem string
 	if len(n.o.Bootstrap) > 0 {
-		n.resolve(probes[:listed])
+		problem = n.resolve(probes[:listed])
 	}
-	return decide(n.self(), probes, max(listed, voters))
+	v := decide(n.self(), probes, max(listed, voters))
+	if v.wait != "" && problem != "" {
+		v.wait += "; " + problem
+	}
+	return v
 }
 
-// resolve learns the node ids of the bootstrap addresses.
-func (n *Node) resolve(probes []probe) {
+// resolve learns the node ids of the bootstrap addresses, and returns what is wrong with them.
+func (n *Node) resolve(probes []probe) (problem string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	var ids []int32
+	voters, problem := n.mu.occupants.record(probes)
+	if voters != nil || problem != "" {
+		n.mu.self.Voters = voters
+	}
 	for _, p := range probes {
 		if p.err != nil {
 			continue
 		}
-		ids = append(ids, p.from.NodeID)
 		n.mu.listed[p.from.NodeID] = p.Addr
 		if p.from.Process == n.mu.self.Process && n.o.Advertise == "" {
 			n.mu.self.Addr = p.Addr
 		}
 	}
-	if len(ids) == len(probes) {
-		slices.Sort(ids)
-		n.mu.self.Voters = slices.Compact(ids)
-	}
+	return problem
 }
 
 // enter creates the quorum directory, as the seed or from the leader's snapshot. st is
@@ -114,6 +117,8 @@ func (n *Node) enter(st *keeper.State) error {
 	for s, start := (search{n: n}), time.Now(); ; {
 		v := n.survey(n.work)
 		switch {
+		case errors.Is(v.fatal, ErrNoMetadata):
+			return fmt.Errorf("%w (it is %s)", v.fatal, n.o.Dir)
 		case v.fatal != nil:
 			return v.fatal
 		case v.seed && len(n.self().Voters) == 1 && time.Since(start) < soleSeedDelay:
@@ -128,6 +133,7 @@ func (n *Node) enter(st *keeper.State) error {
 			v.wait = fmt.Sprintf("cannot join through the leader at %s: %v", v.join, err)
 			if _, disk := errors.AsType[*fs.PathError](err); disk { // each attempt costs the leader a snapshot
 				n.setWaiting(v.wait)
+				n.bypassDisk(err, v)
 				pause(n.work, diskRetry, nil)
 			}
 		}

@@ -182,6 +182,7 @@ func TestWipingTwoNeverGivesAnEmptyClusterAndRecoveryEndsTheWait(t *testing.T) {
 		empty.waits(fmt.Sprint("node ", survivor.host, " at"))
 		survivor.start()
 		survivor.waits("has lost its state")
+		survivor.waits("metadata-quorum recover")
 		empty.waits("no leader")
 		if _, err := Recover(survivor.disk, dataDir); !errors.Is(err, keeper.ErrLocked) {
 			c.Fatalf("recovery of a running member: %v", err)
@@ -193,6 +194,10 @@ func TestWipingTwoNeverGivesAnEmptyClusterAndRecoveryEndsTheWait(t *testing.T) {
 		}
 		c.startAll()
 		c.has(empty, "/a")
+		elapse(5 * time.Second)
+		if _, exists, err := c.client(empty).Exists(c.context(), "/e"); exists || err != nil {
+			c.Errorf("the ephemeral node of a session that cannot be resumed exists: %v, %v", exists, err)
+		}
 		if c.resumes(empty.host, jute.ConnectRequest{SessionID: before.EphemeralOwner, Password: zk.Password(), Timeout: 4000}) {
 			c.Error("a session survived the recovery")
 		}
@@ -277,6 +282,9 @@ func TestVotersAreAddedAndRemoved(t *testing.T) {
 		}
 		c.must(via.AddVoter(c.context(), Voter{4, peerAddr(4)}))
 		c.settled(c.all()...)
+		c.until("a warning about the outdated lists", func() bool {
+			return strings.Contains(c.logText(), `listed="1, 2, 3" voters="1, 2, 3, 4"`)
+		})
 
 		c.must(via.RemoveVoter(c.context(), lead.host))
 		rest := c.others(lead)
@@ -538,11 +546,31 @@ func TestFollowerWithAHungDiskIsNotCountedOn(t *testing.T) {
 }
 
 func TestNodeThatCannotWriteAtStartupRelays(t *testing.T) {
-	simulate(t, 3, func(c *cluster) {
-		m := c.others(c.startAll())[0]
+	for name, down := range map[string]func(*machine){"member": (*machine).stop, "empty": (*machine).wipe} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 3, func(c *cluster) {
+				m := c.others(c.startAll())[0]
+				down(m)
+				m.options.Voters, m.options.Bootstrap = nil, []string{peerAddr(1), peerAddr(2), peerAddr(3)}
+				m.failFor(time.Hour, vfs.OpWrite, func(int) error { return syscall.ENOSPC })
+				m.start()
+				c.must(m.Await(c.context()))
+				c.put(m, "/a")
+				m.setHook(nil)
+				c.startAll()
+			})
+		})
+	}
+}
+
+func TestStartupFailsWithNeitherADiskNorALeader(t *testing.T) {
+	simulate(t, 1, func(c *cluster) {
+		m := c.startAll()
 		m.stop()
 		m.failFor(time.Hour, vfs.OpWrite, func(int) error { return syscall.EIO })
 		m.start()
-		c.put(m, "/a")
+		if err := m.Await(c.context()); !errors.Is(err, syscall.EIO) {
+			c.Fatal(err)
+		}
 	})
 }

@@ -27,6 +27,7 @@ type link struct {
 	queue  chan *pb.Message
 	redial chan struct{} // the peer has just connected; capacity 1
 	close  context.CancelFunc
+	moved  string // the peer's own word, while the usual address fails; owned by the member
 }
 
 // inbound is the receiving end. A node id has at most one.
@@ -35,8 +36,12 @@ type inbound struct {
 	nc   net.Conn
 }
 
-// addressOf prefers the configuration, then the node's own word, then the roster.
+// addressOf prefers the configuration unless the node has moved, then the node's own word,
+// then the roster.
 func (m *member) addressOf(node int32) string {
+	if l := m.outbound[node]; l != nil && l.moved != "" {
+		return l.moved
+	}
 	if addr := m.n.listedAddress(node); addr != "" {
 		return addr
 	}
@@ -113,7 +118,12 @@ func (m *member) runLink(ctx context.Context, node int32, l *link) {
 		m.post(func() { addr = m.addressOf(node) })
 		nc, _, err := m.n.openWithin(ctx, silence, addr, request{Kind: kindLink, Voter: Voter{ID: node}})
 		if err == nil {
+			if listed := m.n.listedAddress(node); listed != "" && listed != addr {
+				m.n.log.Warn("quorum member is not at its listed address; update the voter list", "node", node, "listed", listed, "addr", addr)
+			}
 			err, delay = l.pump(ctx, nc), 25*time.Millisecond
+		} else {
+			m.post(func() { m.tryOtherAddress(node, l, addr) })
 		}
 		m.n.log.Debug("no link to quorum member", "node", node, "addr", addr, "err", err)
 		for len(l.queue) > 0 {
@@ -123,6 +133,16 @@ func (m *member) runLink(ctx context.Context, node int32, l *link) {
 			return
 		}
 	}
+}
+
+// tryOtherAddress alternates between a node's usual address and the one that it connected
+// with. A voter that has moved must count before the others restart with a new list.
+func (m *member) tryOtherAddress(node int32, l *link, failed string) {
+	l.moved = ""
+	if in := m.inbound[node]; in != nil && in.from.Addr != failed {
+		l.moved = in.from.Addr
+	}
+	m.updateLinks()
 }
 
 // pump writes messages until the connection fails, and closes it.

@@ -64,6 +64,7 @@ type member struct {
 	hurryIn  uint64      // the term in which it was set
 	ticked   time.Time
 	reported time.Time // last warning about the digest
+	compared []int32   // the voters with which the configured list was last compared
 
 	disk
 	leadership
@@ -186,11 +187,25 @@ func (m *member) tick() {
 	}
 	m.raft.Tick()
 	m.observe()
+	m.compareList()
 	switch lead := m.status.Lead; {
 	case lead == m.id:
 		m.leaderTick()
 	case lead != raft.None && time.Since(m.heard[lead]) > leaderTimeout:
 		_ = m.raft.ForgetLeader()
+	}
+}
+
+// compareList warns if the configuration does not list the voters. A member runs without
+// the list, so the mistake would otherwise show only when its disk is replaced.
+func (m *member) compareList() {
+	listed, r := m.n.self().Voters, m.roster
+	current := m.status.Lead != raft.None && m.applied.Term == m.status.GetTerm()
+	if !current || listed == nil || r.Sole || slices.Equal(m.compared, r.Wanted) {
+		return
+	}
+	if m.compared = r.Wanted; !slices.Equal(listed, r.Wanted) {
+		m.n.log.Warn("the configured voter list differs from the quorum's voters; update it", "listed", idList(listed), "voters", idList(r.Wanted))
 	}
 }
 

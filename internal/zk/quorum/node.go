@@ -21,8 +21,12 @@ import (
 	"barnabas/internal/zk/keeper"
 )
 
-// diskRetry is the pause before a node whose disk has failed tries it again.
-const diskRetry = 5 * time.Second
+const (
+	// diskRetry is the pause before a node whose disk has failed tries it again.
+	diskRetry = 5 * time.Second
+	// diskPatience is when Await gives up on a node with neither a disk nor a leader.
+	diskPatience = 30 * time.Second
+)
 
 // Node is one process's part of a quorum. Its methods may be called from any goroutine.
 type Node struct {
@@ -40,6 +44,9 @@ type Node struct {
 	news   chan struct{} // a peer has started or joined; capacity 1
 	wg     sync.WaitGroup
 
+	diskFailedAt time.Time  // the first time; owned by run
+	diskless     chan error // the result of Await for a node whose disk fails; capacity 1
+
 	closing atomic.Bool
 	closed  chan struct{} // closed when Close has finished
 
@@ -48,15 +55,16 @@ type Node struct {
 	// mu guards what the run goroutine publishes. It is a leaf lock.
 	mu struct {
 		sync.Mutex
-		self    peer
-		member  *member // nil while the node is not running Raft
-		route   *route
-		waiting string
-		listed  map[int32]string // addresses from the configuration
-		members map[int32]string // addresses of the other members; replaced, never changed
-		known   map[peerState]bool
-		caller  Voter // the last member that was met while this node had no quorum
-		closed  bool
+		self      peer
+		member    *member // nil while the node is not running Raft
+		route     *route
+		waiting   string
+		listed    map[int32]string // addresses from the configuration
+		members   map[int32]string // addresses of the other members; replaced, never changed
+		occupants occupants
+		known     map[peerState]bool
+		caller    Voter // the last member that was met while this node had no quorum
+		closed    bool
 	}
 }
 
@@ -70,6 +78,7 @@ func Open(o Options) (*Node, error) {
 	n := &Node{o: o, log: o.Keeper.Logger, dir: directory{o.Keeper.FS, o.Dir}, failed: make(chan error, 1), news: make(chan struct{}, 1), closed: make(chan struct{})}
 	n.mu.self = peer{NodeID: o.NodeID, Process: randomID(), Addr: o.Advertise, Observer: o.Learner, ClusterID: o.ClusterID}
 	n.mu.listed, n.mu.known, n.mu.route, n.mu.waiting = map[int32]string{}, map[peerState]bool{}, newRoute(NoLeader, false), "starting"
+	n.diskless, n.mu.occupants = make(chan error, 1), occupants{}
 	for _, v := range o.Voters {
 		n.mu.listed[v.ID] = v.Addr
 		n.mu.self.Voters = append(n.mu.self.Voters, v.ID)
@@ -169,6 +178,7 @@ func (n *Node) run(h holdings) {
 		if err != nil && n.work.Err() == nil {
 			n.log.Error("quorum storage failed; this node does not vote until it works again", "dir", n.o.Dir, "err", err)
 			n.setWaiting(fmt.Sprintf("this node's disk has failed: %v", err))
+			n.bypassDisk(err, n.survey(n.work))
 			pause(n.work, diskRetry, nil)
 		}
 		if n.work.Err() != nil {
@@ -181,6 +191,49 @@ func (n *Node) run(h holdings) {
 		n.setWaiting(err.Error())
 		n.failed <- err
 	}
+}
+
+// bypassDisk lets a node whose disk has failed relay to the leader that v names. Its broker
+// must be able to start: on a full disk, only that can delete anything.
+func (n *Node) bypassDisk(cause error, v verdict) {
+	n.mu.Lock()
+	n.mu.self.DiskFailed = true
+	members := maps.Clone(n.mu.listed)
+	maps.Copy(members, n.mu.members)
+	delete(members, n.o.NodeID)
+	n.mu.members = members
+	n.mu.Unlock()
+	if n.diskFailedAt.IsZero() {
+		n.diskFailedAt = time.Now()
+	}
+	var result error
+	if v.join == "" {
+		if time.Since(n.diskFailedAt) < diskPatience {
+			return
+		}
+		result = fmt.Errorf("quorum: %s cannot be written, and no other node leads: %w", n.o.Dir, cause)
+	}
+	select {
+	case n.diskless <- result:
+	default:
+	}
+}
+
+// Await returns once clients of this node reach a leader. It waits for other nodes
+// without limit, but not for its own disk. It is for one caller, at startup.
+func (n *Node) Await(ctx context.Context) error {
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	for !n.Status().Serving {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case err := <-n.diskless:
+			return err
+		case <-tick.C:
+		}
+	}
+	return nil
 }
 
 // errInternal wraps a broken invariant, after which the member must not continue.

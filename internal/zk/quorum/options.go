@@ -38,9 +38,10 @@ type Options struct {
 	// LogDir is Apache ZooKeeper's dataLogDir, if Dir holds its snapshots. It is only read.
 	LogDir string
 	// Voters is the configured list. Lists are compared by id, and these addresses take
-	// precedence over all others. A node that is not listed joins as a learner.
+	// precedence over all others while they work. A node that is not listed joins as a learner.
 	Voters []Voter
-	// Bootstrap lists addresses without ids, in place of Voters.
+	// Bootstrap lists addresses without ids, in place of Voters. To create a quorum, each
+	// must lead to a node of its own.
 	Bootstrap []string
 	// Advertise is the address of this node for peers that do not list it. It defaults
 	// to the node's entry in Voters or Bootstrap.

@@ -68,11 +68,12 @@ func (c peerConn) check() error {
 	}
 	c.n.met(p)
 	own := c.n.self().Quorum
+	joining := p.Quorum == "" && (kind == kindSnapshot || kind == kindRelay && p.DiskFailed)
 	switch {
 	case kind == kindProbe || kind == kindJoin:
 	case own == "":
 		return errNotMember
-	case p.Quorum != own && (kind != kindSnapshot || p.Quorum != ""):
+	case p.Quorum != own && !joining:
 		return fmt.Errorf("node %d belongs to quorum %s, not %q", c.n.o.NodeID, own, p.Quorum)
 	case kind == kindLink && c.req.Voter.ID != c.n.o.NodeID:
 		return fmt.Errorf("this is node %d, not %d", c.n.o.NodeID, c.req.Voter.ID)
@@ -167,8 +168,9 @@ func (c peerConn) sendSnapshot() error {
 // that very process.
 func (n *Node) admit(p peer) error {
 	var addr string
+	var vacant bool // no process with its id is connected
 	err := n.call(func(m *member) error {
-		if addr = m.addressOf(p.NodeID); n.listedAddress(p.NodeID) == "" && m.inbound[p.NodeID] == nil {
+		if addr, vacant = m.addressOf(p.NodeID), m.inbound[p.NodeID] == nil; vacant && n.listedAddress(p.NodeID) == "" {
 			addr = p.Addr
 		}
 		return m.checkJoin(p)
@@ -177,6 +179,10 @@ func (n *Node) admit(p peer) error {
 		return err
 	}
 	there, err := n.ask(n.work, probeTimeout, addr, request{Kind: kindProbe})
+	if gone := err != nil || there.From.NodeID != p.NodeID; gone && vacant && p.Addr != addr && slices.Contains(p.Voters, p.NodeID) {
+		addr = p.Addr // a replacement, which only its own list has yet
+		there, err = n.ask(n.work, probeTimeout, addr, request{Kind: kindProbe})
+	}
 	switch {
 	case err != nil:
 		return fmt.Errorf("the leader cannot reach node %d at %q: %v", p.NodeID, addr, err)
