@@ -44,6 +44,7 @@ type shareResult struct {
 	ackErr delivery.Error
 
 	partition *delivery.Partition
+	arrival   delivery.Arrival
 	fetched   delivery.Fetched
 }
 

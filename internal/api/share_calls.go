@@ -215,7 +215,6 @@ func (b *Broker) CheckShareOffsets(check *groups.ShareCheck, c coordinator.Calle
 
 func (b *Broker) executeShareWork(ctx context.Context, w *groups.ShareWork) {
 	unavailable := len(w.Changes) > 0 && !b.ensureShareStateTopic(ctx)
-	// Delete has no epoch, so it could remove what the next coordinator has initialized.
 	coordinating := func() bool {
 		partition, ok := b.groupPartition(w.Group)
 		_, loaded := b.Groups.Leads(partition)
@@ -233,6 +232,8 @@ func (b *Broker) executeShareWork(ctx context.Context, w *groups.ShareWork) {
 		switch restores := !c.Delete && w.Epoch == groups.RestoreEpoch; {
 		case restores && c.Code == wire.FencedStateEpoch: // the offsets exist after all
 			c.Code = wire.None
+		case c.Code == wire.FencedStateEpoch: // a retry will be under a later epoch
+			c.Code, c.Fence = wire.CoordinatorNotAvailable, b.shareOp(ctx, &share.Op{Kind: share.Summarize, Key: op.Key}).StateEpoch
 		case restores && c.Code == wire.None:
 			b.Log.Warn("the state of a share partition was lost; delivering from the log start offset", "group", w.Group, "topic", c.Name, "partition", c.Partition)
 		}

@@ -152,6 +152,7 @@ func (f *shareFetch) prepare(in *kmsg.ShareFetchRequest) {
 			r.code = wire.UnknownTopicOrPartition // which clients retry; the lack of memory is logged
 			continue
 		}
+		r.arrival = delivery.Arrival{Time: q.Received, LogEnd: r.replica.Log().EndOffset()}
 		f.open = append(f.open, r)
 	}
 }
@@ -174,7 +175,7 @@ func (f *shareFetch) fetch(ctx context.Context) {
 	for ctx.Err() == nil {
 		over := !time.Now().Before(deadline)
 		blocked, idle := delivery.Isolate(f.member, partitions)
-		if !blocked && (over || f.enough()) && f.acquire(idle) || over {
+		if !blocked && (over || f.enough()) && f.acquire(ctx, idle) || over {
 			return
 		}
 		if blocked && !w.Picky.Swap(true) {
@@ -205,14 +206,30 @@ func (f *shareFetch) enough() bool {
 	return missing <= 0 || f.minBytes <= 1
 }
 
+// renewLeases waits for all partitions that need it, or one with a current lease would
+// starve the others.
+func (f *shareFetch) renewLeases(ctx context.Context) {
+	var writes []*delivery.Commit
+	for _, r := range f.open {
+		if c := r.partition.RenewLease(r.arrival); c != nil {
+			writes = append(writes, c)
+		}
+	}
+	for _, c := range writes {
+		c.Written(ctx) // after a failure, Acquire returns nothing
+	}
+}
+
 // acquire reports whether there is something to respond with.
-func (f *shareFetch) acquire(idle bool) (found bool) {
+func (f *shareFetch) acquire(ctx context.Context, idle bool) (found bool) {
+	f.renewLeases(ctx)
 	want := f.want
 	want.Idle = idle
 	for _, r := range f.open {
 		if want.MaxRecords <= 0 || want.MaxBytes <= 0 && !want.MinOne {
 			break
 		}
+		want.Arrival = r.arrival
 		r.fetched, r.code = r.partition.Acquire(want)
 		for _, locked := range r.fetched.Ranges {
 			want.MaxRecords -= int(locked.Last - locked.First + 1)

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"encoding/binary"
 	"strconv"
 	"strings"
 
@@ -44,8 +45,10 @@ func shareStateRequest(op *share.Op) kmsg.Request {
 		return &kmsg.ReadShareGroupStateRequest{GroupID: k.Group, Topics: []kmsg.ReadShareGroupStateRequestTopic{{TopicID: k.Topic,
 			Partitions: []kmsg.ReadShareGroupStateRequestTopicPartition{{Partition: k.Partition, LeaderEpoch: op.LeaderEpoch}}}}}
 	case share.Delete:
-		return &kmsg.DeleteShareGroupStateRequest{GroupID: k.Group, Topics: []kmsg.DeleteShareGroupStateRequestTopic{{TopicID: k.Topic,
+		r := &kmsg.DeleteShareGroupStateRequest{GroupID: k.Group, Topics: []kmsg.DeleteShareGroupStateRequestTopic{{TopicID: k.Topic,
 			Partitions: []kmsg.DeleteShareGroupStateRequestTopicPartition{{Partition: k.Partition}}}}}
+		r.UnknownTags.Set(wire.ExtensionTag, binary.BigEndian.AppendUint32(nil, uint32(op.StateEpoch)))
+		return r
 	case share.Summarize:
 		return &kmsg.ReadShareGroupStateSummaryRequest{Version: 1, GroupID: k.Group, Topics: []kmsg.ReadShareGroupStateSummaryRequestTopic{{TopicID: k.Topic,
 			Partitions: []kmsg.ReadShareGroupStateSummaryRequestTopicPartition{{Partition: k.Partition}}}}}

@@ -116,6 +116,16 @@ func lag(t *testing.T, client *kgo.Client, group string) (sum int64) {
 	return sum
 }
 
+// coordinatorOf returns the address of a group's coordinator.
+func coordinatorOf(t *testing.T, addr, group string) string {
+	var c *kmsg.FindCoordinatorResponse
+	real.Until(t, patience, "the group has a coordinator", func() bool {
+		c = raw.Ask[*kmsg.FindCoordinatorResponse](t, addr, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: group})
+		return c.ErrorCode == 0
+	})
+	return fmt.Sprint(c.Host, ":", c.Port)
+}
+
 // member speaks the protocol for one topic on one connection.
 type member struct {
 	t         *testing.T

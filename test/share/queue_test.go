@@ -25,6 +25,7 @@ func TestQueue(t *testing.T) {
 		"first-record": firstRecord, "expiry": lockExpiry, "backoff": redeliveryBackoff, "stuck": stuckRecord, "dead-letters": deadLetters,
 		"added": addedPartition, "reset": resetUnderALiveSession, "retention": deletedRecords, "recreated": recreatedTopic, "quota": fetchQuota,
 		"lost": lostState, "last-attempt": lastAttempt, "strays": strayPartitions,
+		"deposed": deposedLeader, "delayed": delayedStateRequests, "forgotten": forgottenState,
 		"franz-go": franzGo, "librdkafka": librdkafka, "java": java, "tools": tools,
 	} {
 		t.Run(name, func(t *testing.T) {

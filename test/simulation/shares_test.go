@@ -166,10 +166,9 @@ func (w *world) sharesIntact() (intact bool) {
 	return intact
 }
 
-// checkDelivery checks that the leader returns no record whose acceptance was confirmed.
-// A deposed leader that has not heard of it yet may.
+// checkDelivery checks that no broker returns a record whose acceptance was confirmed.
 func (w *world) checkDelivery(broker int32, sent time.Time, locked []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord) {
-	bound := w.sharesIntact() && slices.ContainsFunc(w.tree.partitions(), func(p partition) bool { return p.TopicPartition == sharedPartition && p.Leader == broker })
+	bound := w.sharesIntact()
 	w.shares.mu.Lock()
 	defer w.shares.mu.Unlock()
 	for _, r := range locked {

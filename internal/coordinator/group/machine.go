@@ -49,6 +49,9 @@ type Machine struct {
 	c      Config
 	groups map[string]*group
 	shares map[string]*shareGroup // no id is also in groups
+	// deletedShareEpoch is the highest epoch of a deleted share group. New ones continue from
+	// it, so that the share coordinators fence delayed requests for a group of the same id.
+	deletedShareEpoch int32
 	// producers are the groups with offsets of a producer's open transaction.
 	producers map[int64]map[string]struct{}
 	// unstored are the groups that JoinGroup made, and perhaps some that were

@@ -85,7 +85,7 @@ const ShareWorkTimeout = 20 * time.Second
 // codes and passes it to [Machine.ShareWorkDone].
 type ShareWork struct {
 	Group   string
-	Epoch   int32 // the state epoch of initializations
+	Epoch   int32 // the state epoch of the changes
 	Changes []ShareChange
 
 	administrative bool // no member may join meanwhile
@@ -101,6 +101,7 @@ type ShareChange struct {
 	Start     int64 // -1: by the reset policy
 	Delete    bool
 	Code      wire.Code
+	Fence     int32 // the stored state epoch, if it is later than the work's
 }
 
 // ShareRejection is the response to an administrative request that cannot begin.
@@ -166,14 +167,14 @@ func (m *Machine) ShareWorkDone(w *ShareWork, from coordinator.Caller, out *coor
 		return
 	}
 	g.work = nil
-	topics, failed := g.topics, wire.None
+	topics, failed, epoch := g.topics, wire.None, g.epoch
 	for rest := w.Changes; len(rest) > 0; {
 		t, done := rest[0], []int32(nil)
 		for ; len(rest) > 0 && rest[0].ID == t.ID && rest[0].Delete == t.Delete; rest = rest[1:] {
 			if rest[0].Code == wire.None {
 				done = append(done, rest[0].Partition)
 			} else {
-				failed = rest[0].Code
+				failed, epoch = rest[0].Code, max(epoch, rest[0].Fence)
 			}
 		}
 		slices.Sort(done)
@@ -201,7 +202,7 @@ func (m *Machine) ShareWorkDone(w *ShareWork, from coordinator.Caller, out *coor
 	case failed == wire.None:
 		failed = wire.NonEmptyGroup
 	}
-	g.putEpoch(g.epoch+1, out)
+	g.putEpoch(epoch+1, out)
 	g.putTopics(topics, out)
 	out.Reply(from, failed)
 }
@@ -298,7 +299,7 @@ func (m *Machine) ShareTopicsDeleted(gone []wire.TopicPartition, now time.Time, 
 		}
 		g.putEpoch(g.epoch+1, out)
 		if g.putTopics(topics, out); !g.busy(now) {
-			w := &ShareWork{Group: id}
+			w := &ShareWork{Group: id, Epoch: g.epoch + 1}
 			w.delete(topics.deleting)
 			g.begin(w, now)
 			out.Perform(w)

@@ -136,6 +136,7 @@ func (m *Machine) replayShare(k key, e coordinator.Entry) error {
 		switch {
 		case g == nil:
 		case k.version == shareGroupKey:
+			m.deletedShareEpoch = max(m.deletedShareEpoch, g.epoch)
 			delete(m.shares, k.group)
 		case k.version == shareMemberKey:
 			delete(g.members, k.member)

@@ -16,4 +16,5 @@
 //  3. Repeating an initialization changes nothing.
 //  4. Records are deleted only after the snapshots that replace them are committed.
 //     Each replica's log also fsyncs them before it raises its start offset.
+//  5. A delayed deletion by a group coordinator does not remove a later initialization.
 package share

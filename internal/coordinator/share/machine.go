@@ -20,7 +20,7 @@ const (
 	Initialize Kind = 83 + iota // sets StateEpoch and Start, and forgets all ranges
 	Read                        // by the leader of LeaderEpoch
 	Write
-	Delete
+	Delete    // unless StateEpoch is set and the stored one is later
 	Summarize // Read without ranges and without fencing
 )
 
@@ -140,6 +140,8 @@ func (m *Machine) apply(op *Op, now time.Time, out *coordinator.Effects) Result 
 		return Result{Code: wire.InvalidRequest, Message: "The group id is empty or too long."}
 	case op.Kind == Initialize:
 		return initialize(op, s, now, out)
+	case op.Kind == Delete && s != nil && op.StateEpoch > 0 && op.StateEpoch < s.StateEpoch: // invariant 5
+		return Result{Code: wire.FencedStateEpoch}
 	case op.Kind == Delete:
 		if s != nil {
 			out.Append(encodeKey(snapshotKey, op.Key), nil)
@@ -180,7 +182,7 @@ func initialize(op *Op, s *stored, now time.Time, out *coordinator.Effects) Resu
 
 func write(op *Op, s *stored, now time.Time, out *coordinator.Effects) Result {
 	switch {
-	case op.StateEpoch != s.StateEpoch || s.LeaderEpoch < 0: // invariant 2: a group's epochs restart when it is deleted
+	case op.StateEpoch != s.StateEpoch || s.LeaderEpoch < 0: // invariant 2
 		return Result{Code: wire.FencedStateEpoch}
 	case !wellFormed(op.Ranges):
 		return Result{Code: wire.InvalidRequest, Message: "The state batches must be in order, disjoint and of known states."}

@@ -31,4 +31,6 @@
 //     available.
 //  8. A record's last attempt goes to a member without other locks in the partitions of
 //     its session, and the member gets nothing more while it holds that one.
+//  9. A fetch that arrives after an acceptance was confirmed does not get the record, even
+//     from a former leader that does not know of its successor. See lease.go.
 package delivery

@@ -20,6 +20,7 @@ type Fetch struct {
 	Strict               bool // MaxRecords may not be exceeded to finish a batch
 	MinOne               bool // the first batch may exceed MaxBytes
 	Idle                 bool // the member holds no locks, so it may get a last attempt
+	Arrival              Arrival
 }
 
 // Fetched is whole batches, and the records in them that the member has locked.
@@ -58,8 +59,8 @@ func Isolate(member string, partitions []*Partition) (blocked, idle bool) {
 // skipRounds bounds the reads of one Acquire that find only batches to skip.
 const skipRounds = 8
 
-// Acquire locks records for a member. The result is empty while there are none, or the
-// partition is loading.
+// Acquire locks records for a member. The result is empty while there are none, the
+// partition is loading, or its lease must be renewed.
 func (p *Partition) Acquire(f Fetch) (Fetched, wire.Code) {
 	log, code := p.Replica.Leading(-1)
 	if code != wire.None {
@@ -71,7 +72,7 @@ func (p *Partition) Acquire(f Fetch) (Fetched, wire.Code) {
 	for range skipRounds {
 		limit := p.limit(a.c)
 		from, ok := p.next(a, log.StartOffset())
-		if !ok || from >= limit {
+		if !ok || from >= limit || from < f.Arrival.LogEnd && !p.leased(f.Arrival) {
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			return Fetched{Closed: p.mu.closed}, p.mu.code

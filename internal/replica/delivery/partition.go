@@ -54,29 +54,9 @@ type Partition struct {
 		counts     Counts // not yet added to the Manager's
 		spans      admission.Claim
 		charged    int // the capacity that spans pays for
-	}
-}
 
-// Commit is the outcome of a state write.
-type Commit struct {
-	done chan struct{}
-	code wire.Code
-}
-
-// Wait returns None once the write is committed, or why that is unknown.
-func (c *Commit) Wait(ctx context.Context) wire.Code {
-	select {
-	case <-c.done:
-		return c.code
-	case <-ctx.Done():
-		return wire.RequestTimedOut
-	}
-}
-
-func (c *Commit) end(code wire.Code) {
-	if c != nil {
-		c.code = code
-		close(c.done)
+		leaseEnd    time.Time // of this leader's lease
+		formerLease time.Time // the latest end of a former leader's
 	}
 }
 
@@ -170,11 +150,8 @@ func (p *Partition) acknowledge(member string, acks []Ack) (*Commit, *Error) {
 	if !slices.ContainsFunc(acks, func(a Ack) bool { return slices.ContainsFunc(a.Types, func(t int8) bool { return t != Renew }) }) {
 		return nil, nil
 	}
-	if p.mu.commit == nil {
-		p.mu.commit = &Commit{done: make(chan struct{})}
-	}
 	p.wakeLocked()
-	return p.mu.commit, nil
+	return p.nextCommitLocked(), nil
 }
 
 // Release unlocks the records of a member.
@@ -247,7 +224,9 @@ func (p *Partition) load(ctx context.Context) wire.Code {
 			defer p.mu.Unlock()
 			p.mu.w = newWindow(s, p.config(), time.Now())
 			p.mu.w.expire(p.config(), time.Now(), &p.mu.counts)
-			p.mu.loaded = true
+			if p.mu.loaded = true; p.leaderEpoch > 0 {
+				p.mu.formerLease = time.Now().Add(Lease)
+			}
 			p.wakeLocked()
 			return wire.None
 		case errors.Is(err, wire.InvalidRequest):
@@ -383,12 +362,16 @@ func (p *Partition) prepare(ctx context.Context, forwarders *sync.WaitGroup) (ch
 func (p *Partition) write(ctx context.Context, change Stored) wire.Code {
 	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
 	defer cancel()
+	began := time.Now()
 	code := p.m.o.Write(ctx, p.Key, change)
 	if code != wire.None {
 		p.m.stats.writeFailures.Add(1)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if code == wire.None {
+		p.mu.leaseEnd = began.Add(Lease)
+	}
 	if was := p.mu.stalled; was != (code != wire.None) {
 		p.mu.stalled = !was
 		p.wakeLocked()
