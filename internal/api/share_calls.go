@@ -48,17 +48,24 @@ func (b *Broker) shareProtocol(joins bool) wire.Code {
 
 // await runs a coordinator call and waits for its outcome.
 func await(ctx context.Context, call func(coordinator.Caller)) (any, wire.Code) {
+	return startCall(call)(ctx)
+}
+
+// startCall runs a coordinator call and returns the function that waits for its outcome.
+func startCall(call func(coordinator.Caller)) func(context.Context) (any, wire.Code) {
 	type outcome struct {
 		response any
 		code     wire.Code
 	}
 	done := make(chan outcome, 1)
 	call(&callback{respond: func(r any) { done <- outcome{response: r} }, fail: func(code wire.Code) { done <- outcome{code: code} }})
-	select {
-	case o := <-done:
-		return o.response, timeoutAs(o.code, wire.CoordinatorNotAvailable)
-	case <-ctx.Done():
-		return nil, wire.CoordinatorNotAvailable
+	return func(ctx context.Context) (any, wire.Code) {
+		select {
+		case o := <-done:
+			return o.response, timeoutAs(o.code, wire.CoordinatorNotAvailable)
+		case <-ctx.Done():
+			return nil, wire.CoordinatorNotAvailable
+		}
 	}
 }
 

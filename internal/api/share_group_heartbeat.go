@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"time"
 
 	"barnabas/internal/coordinator"
@@ -40,10 +41,55 @@ func handleShareGroupHeartbeat(b *Broker, q *Request) {
 			return
 		}
 	}
+	if in.MemberEpoch == 0 {
+		b.joinShareGroup(q, *in, fail)
+		return
+	}
 	clientID, host := q.ClientID, clientHost(q)
 	b.askGroup(q, in.GroupID,
 		func(r any) { q.Reply(r.(*kmsg.ShareGroupHeartbeatResponse)) }, fail,
 		func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
 			m.ShareHeartbeat(in, clientID, host, c, now, out)
 		})
+}
+
+// shareJoinWait bounds how long a join waits for the initialization of its partitions.
+const shareJoinWait = 500 * time.Millisecond
+
+// joinShareGroup sends a new member's first heartbeats for it while they are due at short
+// intervals, because franz-go waits at least a second between two.
+func (b *Broker) joinShareGroup(q *Request, in kmsg.ShareGroupHeartbeatRequest, fail func(wire.Code)) {
+	clientID, host := q.ClientID, clientHost(q)
+	heartbeat := func(epoch int32) func(context.Context) (any, wire.Code) {
+		r := in
+		r.MemberEpoch = epoch
+		return startCall(func(c coordinator.Caller) {
+			b.atGroup(r.GroupID, c, func(m *groups.Machine, now time.Time, out *coordinator.Effects) {
+				m.ShareHeartbeat(&r, clientID, host, c, now, out)
+			})
+		})
+	}
+	outcome := heartbeat(0) // in the order of the connection's requests
+	b.backgroundWait(q, func(_, ctx context.Context) {
+		for {
+			result, code := outcome(ctx)
+			if code != wire.None {
+				fail(code)
+				return
+			}
+			r := result.(*kmsg.ShareGroupHeartbeatResponse)
+			interval := time.Duration(r.HeartbeatIntervalMillis) * time.Millisecond
+			if r.ErrorCode != 0 || len(r.Assignment.TopicPartitions) > 0 || time.Since(q.Received)+interval >= shareJoinWait {
+				q.Reply(r)
+				return
+			}
+			select {
+			case <-time.After(interval):
+				outcome = heartbeat(r.MemberEpoch)
+			case <-ctx.Done():
+				q.Reply(r)
+				return
+			}
+		}
+	})
 }
