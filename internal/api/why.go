@@ -61,6 +61,7 @@ func (b *Broker) explainTopic(ctx context.Context, topic string, r *kmsg.Describ
 		}
 	}
 	reasons = append(reasons, b.whyDisks(topic)...)
+	reasons = append(reasons, b.whyDeadLetters(topic)...)
 	if len(reasons) > mostReasons {
 		reasons = append(reasons[:mostReasons], fmt.Sprintf("And %d more.", len(reasons)-mostReasons))
 	}
@@ -130,6 +131,13 @@ func (b *Broker) whyDisks(topic string) (reasons []string) {
 	}
 	if slices.Sort(partitions); len(partitions) > 0 {
 		reasons = append(reasons, fmt.Sprintf("Broker %d: the disk of %v is almost full: partitions %v reject writes until disk space is freed.", b.ID, full, partitions))
+	}
+	return reasons
+}
+
+func (b *Broker) whyDeadLetters(topic string) (reasons []string) {
+	for _, s := range b.Shares.Delivery.Stuck(topic) {
+		reasons = append(reasons, fmt.Sprintf("Partition %d: share group %s cannot write the dead letters of %d record(s): %v.", s.Partition, s.Group, s.Records, s.Err))
 	}
 	return reasons
 }

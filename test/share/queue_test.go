@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -66,8 +67,10 @@ func (q queue) awaitMetric(present string) {
 func firstRecord(q queue) {
 	q.produce(0, 3)
 	m := newMember(q.t, q.addr, q.name, "a", q.name)
-	if r := m.heartbeat(0, q.name); r.ErrorCode != 0 || r.HeartbeatIntervalMillis > 100 {
-		q.t.Fatalf("a member without partitions is told to wait: %+v", r)
+	began, r := time.Now(), m.heartbeat(0, q.name)
+	took, interval := time.Since(began), time.Duration(r.HeartbeatIntervalMillis)*time.Millisecond
+	if r.ErrorCode != 0 || len(r.Assignment.TopicPartitions) == 0 && (took+interval < 500*time.Millisecond || interval > took) {
+		q.t.Fatalf("after %v, a member without partitions is told to wait: %+v", took, r)
 	}
 	m.join()
 	real.Until(q.t, patience, "the start offset is stored", func() bool { return m.poll() == "" && lag(q.t, connect(q.t, q.addr), q.name) == 0 })
@@ -124,6 +127,10 @@ func deadLetters(q queue) {
 	expect(t, m.fetch(10), "2-2×2")
 	expect(t, m.acknowledge(acks(2, 2, release)), "ok")
 	q.awaitMetric("barnabas_share_pending_dead_letters 2")
+	real.Until(t, patience, "barnabas why gives the cause", func() bool {
+		stdout, _, _ := real.Try(t, patience, exec.Command(real.Binary(t), "why", "--bootstrap-server", q.addr, "--topic", q.name))
+		return strings.Contains(stdout, "dead letters of 2 record(s): topic dlq.letters: it does not exist")
+	})
 	raw.CreateTopic(t, q.addr, dlq, 1)
 	q.awaitLag(2) // neither a missing topic nor one that has not opted in drops them
 	expect(t, fmt.Sprint(alterConfig(t, q.addr, kmsg.ConfigResourceTypeTopic, dlq, "errors.deadletterqueue.group.enable=true")), "0")

@@ -180,6 +180,35 @@ func (m *Manager) count(n *Counts) {
 	*n = Counts{}
 }
 
+// StuckLetters is the records of a share partition whose dead letters cannot be written.
+type StuckLetters struct {
+	Key
+	Records int64
+	Err     error
+}
+
+// Stuck returns those of a topic, in order of partition and group.
+func (m *Manager) Stuck(topic string) (all []StuckLetters) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, group := range m.mu.groups {
+		for _, p := range group {
+			if p.Replica.Topic != topic {
+				continue
+			}
+			p.mu.Lock()
+			if p.mu.letterErr != nil {
+				all = append(all, StuckLetters{p.Key, p.mu.w.archiving, p.mu.letterErr})
+			}
+			p.mu.Unlock()
+		}
+	}
+	slices.SortFunc(all, func(a, b StuckLetters) int {
+		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Group, b.Group))
+	})
+	return all
+}
+
 // Stats describes a Manager for metrics.
 type Stats struct {
 	Counts

@@ -48,6 +48,7 @@ type Partition struct {
 		code       wire.Code // why it is closed; None if a new instance may follow at once
 		stalled    bool      // the last write failed
 		forwarding bool      // forward is running
+		letterErr  error     // why its last sweep left records
 		commit     *Commit   // waits for the next write
 		armed      time.Time // when run wakes by itself; zero for never
 		waiters    []*Waiter
@@ -387,7 +388,12 @@ func (p *Partition) forward(ctx context.Context) {
 		p.mu.Lock()
 		letters := p.mu.w.letters(from, lettersAtOnce)
 		more := p.mu.w.archiving > 0
-		p.mu.forwarding = more
+		if p.mu.forwarding = more; len(letters) == 0 {
+			p.mu.letterErr = failed
+		}
+		if !more {
+			p.mu.letterErr = nil
+		}
 		p.mu.Unlock()
 		switch {
 		case !more:
