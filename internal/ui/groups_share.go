@@ -13,12 +13,32 @@ import (
 // shareGroup is the kind of a share group (KIP-932) in the list of groups.
 const shareGroup = "share"
 
-func getShareGroup(r *request) (any, error) {
-	g, err := admin.DescribeShareGroup(r.ctx, r.admin, r.query.Get("name"))
+func getShareGroup(r *request) (any, error) { return r.existingShareGroup(r.query.Get("name")) }
+
+func (r *request) existingShareGroup(name string) (admin.ShareReport, error) {
+	g, err := admin.DescribeShareGroup(r.ctx, r.admin, name)
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		err = &problem{http.StatusNotFound, "The share group does not exist.", "The Groups page lists those that do."}
 	}
 	return g, err
+}
+
+// resettableShare returns the start offsets of a share group that has no members.
+func (r *request) resettableShare(name string) (map[partitionID]int64, error) {
+	g, err := r.existingShareGroup(name)
+	if err != nil {
+		return nil, err
+	}
+	if len(g.Members) > 0 {
+		return nil, errActiveMembers
+	}
+	starts := map[partitionID]int64{}
+	for _, p := range g.Offsets {
+		if p.Start >= 0 {
+			starts[partitionID{p.Topic, p.Partition}] = p.Start
+		}
+	}
+	return starts, nil
 }
 
 // summarizeShare fills in the row of a share group, for one topic if given.

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 
@@ -17,8 +18,13 @@ type offsetChange struct {
 	Offset    int64  `json:"offset"`
 }
 
+var errActiveMembers = &problem{http.StatusConflict, "The group has active members.", "Stop its consumers, then reset the offsets."}
+
 // resettable returns the committed offsets of a group that has no members.
 func (r *request) resettable(kind, name string) (map[partitionID]int64, error) {
+	if kind == shareGroup {
+		return r.resettableShare(name)
+	}
 	var registered []string
 	// Kafka reports a group as Empty while ZooKeeper consumers commit to it.
 	if r.server.options.ZooKeeper.Connect != "" && validZooKeeperGroup(name) {
@@ -37,7 +43,7 @@ func (r *request) resettable(kind, name string) (map[partitionID]int64, error) {
 		return nil, err
 	}
 	if g.State != "Empty" || len(registered) > 0 {
-		return nil, &problem{http.StatusConflict, "The group has active members.", "Stop its consumers, then reset the offsets."}
+		return nil, errActiveMembers
 	}
 	committed := map[partitionID]int64{}
 	for _, p := range g.Rows {
@@ -112,9 +118,13 @@ func resetOffsets(r *request, in offsetReset) (string, error) {
 			return "", invalid("%s-%d is unavailable or has no offset %d.", c.Topic, c.Partition, c.Offset)
 		}
 	}
-	if in.Kind == zookeeperGroup {
+	switch in.Kind {
+	case zookeeperGroup:
 		err = r.commitToZooKeeper(in.Name, offsets)
-	} else {
+	case shareGroup:
+		results, failed := r.admin.AlterShareGroupOffsets(r.ctx, in.Name, offsets)
+		err = cmp.Or(failed, results.Error())
+	default:
 		err = r.admin.CommitAllOffsets(r.ctx, in.Name, offsets)
 	}
 	return fmt.Sprintf("Reset the offsets of %s.", in.Name), err

@@ -61,7 +61,7 @@ await step("delete a group", async () => {
   await press("Delete");
   await field("Type stale to confirm").fill("stale");
   await press("Delete group");
-  await see("h1", "Consumer groups");
+  await see("h1", "Groups");
   await see("footer", "1 group");
 });
 

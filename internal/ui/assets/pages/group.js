@@ -39,8 +39,8 @@ const previewForm = (id, changes) => ({
   submit: (field) => post("reset-offsets", { ...id, changes, confirm: field("confirm") }),
 });
 
-/** @type {(id: GroupID, offsets: GroupOffset[]) => import("../dialog.js").Form} */
-const resetForm = (id, offsets) => ({
+/** @type {(id: GroupID, offsets: { topic: string }[]) => import("../dialog.js").Form} */
+export const resetForm = (id, offsets) => ({
   title: `Reset offsets of ${id.name}`,
   action: "Preview",
   body: (field) => [
@@ -62,12 +62,12 @@ const resetForm = (id, offsets) => ({
 });
 
 /** @type {(name: string) => import("../dialog.js").Form} */
-const deleteForm = (name) => ({
+export const deleteForm = (name) => ({
   title: `Delete group ${name}`,
   action: "Delete group",
   confirm: name,
   body: () =>
-    h("p", {}, "Its committed offsets are deleted. A consumer that uses the group again starts at auto.offset.reset."),
+    h("p", {}, "Its offsets are deleted. A consumer that uses the group again starts by the offset reset policy."),
   submit: async (field) => {
     const result = await post("delete-group", { name, confirm: field("confirm") });
     location.hash = "#/groups";
@@ -134,7 +134,7 @@ export const groupPage = (view) => {
     return [
       heading(
         id.name,
-        link("Consumer groups", "groups"),
+        link("Groups", "groups"),
         view.writes && offsets.length > 0 && button("Reset offsets", () => openDialog(view, resetForm(id, offsets))),
         view.writes &&
           id.kind === "kafka" &&

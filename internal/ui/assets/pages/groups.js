@@ -51,4 +51,4 @@ export const groupList = (view, topic) =>
   );
 
 /** @type {Page} */
-export const groupsPage = (view) => () => [heading("Consumer groups", "Cluster"), groupList(view)];
+export const groupsPage = (view) => () => [heading("Groups", "Cluster"), groupList(view)];

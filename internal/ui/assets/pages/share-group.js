@@ -1,15 +1,26 @@
 // One share group: its backlog in each partition, and its members.
+import { openDialog } from "../dialog.js";
 import { count } from "../format.js";
 import { pagedTable, paginate, table } from "../table.js";
-import { card, empty, heading, link, loaded, stats } from "../widgets.js";
+import { button, card, empty, heading, link, loaded, stats } from "../widgets.js";
+import { deleteForm, resetForm } from "./group.js";
 import { stateBadge } from "./groups.js";
 
 /** @type {Page} */
 export const shareGroupPage = (view) => () => {
   const name = view.param("name");
+  const resource = view.use("share-group", { name });
+  const offsets = resource.data?.offsets ?? [];
   return [
-    heading(name, link("Share group", "groups")),
-    loaded(view.use("share-group", { name }), (g) => [
+    heading(
+      name,
+      link("Share group", "groups"),
+      view.writes &&
+        offsets.length > 0 &&
+        button("Reset offsets", () => openDialog(view, resetForm({ kind: "share", name }, offsets))),
+      view.writes && resource.data && button("Delete", () => openDialog(view, deleteForm(name))),
+    ),
+    loaded(resource, (g) => [
       stats({
         State: stateBadge(g.state),
         "Unfinished records": count(g.totalLag),
@@ -28,7 +39,7 @@ export const shareGroupPage = (view) => () => {
       card(
         "Members",
         g.members.length === 0
-          ? empty("No members", "Records wait in the topic until a share consumer joins.")
+          ? empty("No members", "A share consumer that joins gets the records that are still available.")
           : table(g.members, [
               { title: "Member", style: "name", cell: (m) => m.consumerId },
               { title: "Client", cell: (m) => m.clientId },
