@@ -17,7 +17,7 @@ var groupTypes = []string{"classic", "consumer", "share", "streams"}
 // GroupsCommand is kafka-groups (org.apache.kafka.tools.GroupsCommand).
 func GroupsCommand() *cli.Command {
 	return &cli.Command{
-		Name: "groups", Script: "kafka-groups", Short: "List groups of all types",
+		Name: "groups", Script: "kafka-groups", Release: "4.4.0", Short: "List groups of all types",
 		Purpose: "This tool helps to list groups of all types.",
 		Example: []string{"barnabas groups --bootstrap-server localhost:9092 --list"},
 		Options: []cli.Option{

@@ -20,7 +20,7 @@ import (
 func ShareGroupsCommand() *cli.Command {
 	flag := func(name, text string) cli.Option { return cli.Option{Name: name, Text: text} }
 	return &cli.Command{
-		Name: "share-groups", Script: "kafka-share-groups", Short: "List, describe, reset and delete share groups",
+		Name: "share-groups", Script: "kafka-share-groups", Release: "4.4.0", Short: "List, describe, reset and delete share groups",
 		Purpose: "This tool helps to list, describe, delete and manage the offsets of share groups.",
 		Example: []string{
 			"barnabas share-groups --bootstrap-server localhost:9092 --describe --group workers",

@@ -135,7 +135,7 @@ func planShareReset(c *cli.Call, admin *kadm.Client, name string, rows []resetRo
 	case err != nil && !errors.Is(err, kerr.GroupIDNotFound): // a reset creates the group
 		return nil, err
 	case len(g.Members) > 0:
-		return nil, cli.Terse("Share group '%s' is not empty.", name)
+		return nil, cli.Wrapf(kerr.NonEmptyGroup, "Share group '%s' is not empty.", name)
 	case c.Args.Has("from-file"):
 		return resetsFromFile(c, admin, name, rows)
 	}

@@ -161,8 +161,14 @@ func (c *Call) Hint(err error) {
 		next = "A topic has at most as many replicas as there are brokers; --replication-factor sets how many."
 	case errors.Is(err, kerr.TopicAlreadyExists):
 		next = "--if-not-exists suppresses this error."
+	case errors.Is(err, kerr.GroupIDNotFound) && c.Command.Name == "share-groups":
+		next = "\"barnabas share-groups --list\" lists the share groups."
 	case errors.Is(err, kerr.GroupIDNotFound):
-		next = "\"barnabas consumer-groups --list\" lists the groups."
+		next = "\"barnabas consumer-groups --list\" lists the groups. For a share group, use \"barnabas share-groups\"."
+	case errors.Is(err, kerr.InconsistentGroupProtocol):
+		next = "\"barnabas groups --list\" shows the group's type. For a share group, use \"barnabas console-share-consumer\"."
+	case errors.Is(err, kerr.NonEmptyGroup) && c.Command.Name == "share-groups":
+		next = "Stop the group's consumers first; \"barnabas share-groups --describe --members\" shows them."
 	case errors.Is(err, kerr.NonEmptyGroup):
 		next = "Stop the group's consumers first; \"barnabas consumer-groups --describe --members\" shows them."
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed):

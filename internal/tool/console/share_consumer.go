@@ -18,7 +18,7 @@ import (
 // (org.apache.kafka.tools.consumer.ConsoleShareConsumer).
 func ConsoleShareConsumerCommand() *cli.Command {
 	return &cli.Command{
-		Name: "console-share-consumer", Script: "kafka-console-share-consumer", Short: "Write a share group's records to standard output",
+		Name: "console-share-consumer", Script: "kafka-console-share-consumer", Release: "4.4.0", Short: "Write a share group's records to standard output",
 		Purpose: "This tool helps to read data from Kafka topics using share groups and outputs it to standard output.",
 		Long:    "A record is acknowledged after it is written. A new group starts at the end of the topic unless its share.auto.offset.reset says otherwise.",
 		Example: []string{"barnabas console-share-consumer --bootstrap-server localhost:9092 --topic jobs --group workers"},
@@ -32,6 +32,7 @@ func ConsoleShareConsumerCommand() *cli.Command {
 			{Name: "formatter", Arg: "String: class", Default: "org.apache.kafka.tools.consumer.DefaultMessageFormatter", Text: "The formatter of the records.", Values: formatters()},
 			{Name: "formatter-config", Arg: "String: config file", Text: "A file of formatter properties. --formatter-property takes precedence."},
 			{Name: "formatter-property", Arg: "String: prop", Text: "A formatter property, as for console-consumer; also print.delivery=true|false."},
+			{Name: "from-beginning", Ours: true, Text: "Rejected: the group's share.auto.offset.reset decides where it starts."},
 			{Name: "group", Arg: "String: share group id", Group: true, Text: "The share group. The default is console-share-consumer."},
 			{Name: "key-deserializer", Arg: "String: deserializer for keys", Text: "The class of the deserializer of keys."},
 			{Name: "max-messages", Arg: "Integer: num_messages", Text: "Exit after this many records."},
@@ -77,6 +78,9 @@ func checkShareConsumer(c *cli.Call) (o *shareConsumer, err error) {
 		return nil, cli.Terse("The group ids of --group and of the properties do not match: '%s', '%s'", a.Text("group"), group)
 	}
 	o.props["group.id"] = cmp.Or(a.Text("group"), o.props["group.id"], "console-share-consumer")
+	if a.Has("from-beginning") {
+		return nil, cli.Terse("A share consumer cannot choose where it starts. %s", startHint(o.props["group.id"], a.Text("topic")))
+	}
 	for _, key := range []string{"auto.offset.reset", "isolation.level"} {
 		if _, set := o.props[key]; set {
 			return nil, cli.Terse("%s cannot be set for a share consumer; set share.%s with configs --group", key, key)
@@ -97,6 +101,11 @@ func checkShareConsumer(c *cli.Call) (o *shareConsumer, err error) {
 		o.timeout = time.Duration(millis) * time.Millisecond
 	}
 	return o, cmp.Or(err, badTimeout)
+}
+
+func startHint(group, topic string) string {
+	return fmt.Sprintf("A new group starts at the end of the topic unless its share.auto.offset.reset is earliest. "+
+		"To read from the beginning: barnabas share-groups --reset-offsets --group %s --topic %s --to-earliest --execute", group, topic)
 }
 
 func runShareConsumer(c *cli.Call) error {
@@ -164,6 +173,9 @@ func (o *shareConsumer) consume(c *cli.Call, k *kgo.Client) error {
 			switch {
 			case errors.Is(f.Err, context.DeadlineExceeded):
 				fmt.Fprintln(c.Err, "Timeout: no record arrived within --timeout-ms.")
+				if o.count == 0 {
+					fmt.Fprintln(c.Err, "Check the topic's name. "+startHint(o.props["group.id"], c.Args.Text("topic")))
+				}
 				return nil
 			case errors.Is(f.Err, kerr.UnsupportedVersion):
 				return cli.Terse("The cluster does not serve share groups: group.coordinator.rebalance.protocols must list share on every broker.")
