@@ -17,7 +17,8 @@ type Quorum interface {
 // aboutQuorum reports whether an API is listed only with process.roles. Tools tell a
 // cluster on Apache ZooKeeper by the absence of these.
 func aboutQuorum(key int16) bool {
-	return key == int16(kmsg.DescribeQuorum) || key == int16(kmsg.AddRaftVoter) || key == int16(kmsg.RemoveRaftVoter)
+	return key == int16(kmsg.DescribeQuorum) || key == int16(kmsg.AddRaftVoter) || key == int16(kmsg.RemoveRaftVoter) ||
+		key == int16(kmsg.UnregisterBroker)
 }
 
 func denyQuorum(in kmsg.Request) kmsg.Response {

@@ -223,7 +223,7 @@ func (c current) features() {
 	c.want("upgrade as a downgrade", c.update(transactions, 2, 2, false), wire.InvalidUpdateVersion)
 }
 
-// denials restricts a topic, and then the cluster, to the brokers' own needs.
+// denials restricts a topic, a group, a transactional id, and then the cluster, to the brokers' own needs.
 func (c current) denials() {
 	secret := raw.TopicID(c.T, c.addr, "secret")
 	restrict := func(resource kmsg.ACLResourceType, name, principal string, operation kmsg.ACLOperation) {
@@ -233,6 +233,8 @@ func (c current) denials() {
 		c.want("CreateAcls", raw.Do[*kmsg.CreateACLsResponse](c.Conn, r).Results[0].ErrorCode, wire.None)
 	}
 	restrict(kmsg.ACLResourceTypeTopic, "secret", "User:other", kmsg.ACLOperationAll)
+	restrict(kmsg.ACLResourceTypeGroup, "secret", "User:other", kmsg.ACLOperationAll)
+	restrict(kmsg.ACLResourceTypeTransactionalId, "pay-1", "User:other", kmsg.ACLOperationAll)
 	restrict(kmsg.ACLResourceTypeCluster, "kafka-cluster", "User:*", kmsg.ACLOperationClusterAction)
 	real.Until(c.T, time.Minute, "the ACLs", func() bool { return c.resources() == "CLUSTER_AUTHORIZATION_FAILED []" })
 	c.want("denied Produce", c.produce(secret, 0), wire.TopicAuthorizationFailed)
@@ -241,4 +243,28 @@ func (c current) denials() {
 	c.want("denied topic", c.page(9, nil, "secret"), "[secret:TOPIC_AUTHORIZATION_FAILED]")
 	c.want("hidden topic", c.page(9, &kmsg.DescribeTopicPartitionsRequestCursor{Topic: "b", Partition: 2}), "[b-2@1]")
 	c.want("denied UpdateFeatures", c.update("transaction.version", 2, 1, false), wire.ClusterAuthorizationFailed)
+
+	fetch := kmsg.NewPtrFetchRequest()
+	fetch.Version, fetch.Topics = 18, []kmsg.FetchRequestTopic{{TopicID: secret, Partitions: []kmsg.FetchRequestTopicPartition{kmsg.NewFetchRequestTopicPartition()}}}
+	c.want("denied Fetch", raw.Do[*kmsg.FetchResponse](c.Conn, fetch).Topics[0].Partitions[0].ErrorCode, wire.TopicAuthorizationFailed)
+	list := &kmsg.ListOffsetsRequest{Version: 11, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{Topic: "secret", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Timestamp: -6}}}}}
+	c.want("denied ListOffsets", raw.Do[*kmsg.ListOffsetsResponse](c.Conn, list).Topics[0].Partitions[0].ErrorCode, wire.TopicAuthorizationFailed)
+	metadata := &kmsg.MetadataRequest{Version: 13, Topics: []kmsg.MetadataRequestTopic{{TopicID: secret}}}
+	c.want("denied Metadata", raw.Do[*kmsg.MetadataResponse](c.Conn, metadata).Topics[0].ErrorCode, wire.TopicAuthorizationFailed)
+	groups := []string{"secret"}
+	c.want("denied DescribeGroups", raw.Do[*kmsg.DescribeGroupsResponse](c.Conn, &kmsg.DescribeGroupsRequest{Version: 6, Groups: groups}).Groups[0].ErrorCode, wire.GroupAuthorizationFailed)
+	c.want("denied DeleteGroups", raw.Do[*kmsg.DeleteGroupsResponse](c.Conn, &kmsg.DeleteGroupsRequest{Version: 3, Groups: groups}).Groups[0].ErrorCode, wire.GroupAuthorizationFailed)
+	c.want("denied DescribeLogDirs", raw.Do[*kmsg.DescribeLogDirsResponse](c.Conn, &kmsg.DescribeLogDirsRequest{Version: 5}).ErrorCode, wire.ClusterAuthorizationFailed)
+	c.want("denied reassignment", raw.Do[*kmsg.AlterPartitionAssignmentsResponse](c.Conn, &kmsg.AlterPartitionAssignmentsRequest{Version: 1, TimeoutMillis: 30000}).ErrorCode, wire.ClusterAuthorizationFailed)
+	c.want("denied UnregisterBroker", raw.Do[*kmsg.UnregisterBrokerResponse](c.Conn, &kmsg.UnregisterBrokerRequest{BrokerID: 9}).ErrorCode, wire.ClusterAuthorizationFailed)
+	c.want("hidden transaction", len(raw.Do[*kmsg.ListTransactionsResponse](c.Conn, &kmsg.ListTransactionsRequest{Version: 2, DurationFilterMillis: -1}).TransactionStates), 0)
+	c.want("denied EndTxn", raw.Do[*kmsg.EndTxnResponse](c.Conn, &kmsg.EndTxnRequest{Version: 5, TransactionalID: "pay-1"}).ErrorCode, wire.TransactionalIDAuthorizationFailed)
+	commit := func(id, group string, topic [16]byte) int16 {
+		r := &kmsg.TxnOffsetCommitRequest{Version: 6, TransactionalID: id, Group: group, Generation: -1,
+			Topics: []kmsg.TxnOffsetCommitRequestTopic{{TopicID: topic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{}}}}}
+		return raw.Do[*kmsg.TxnOffsetCommitResponse](c.Conn, r).Topics[0].Partitions[0].ErrorCode
+	}
+	c.want("TxnOffsetCommit of a denied id", commit("pay-1", "g", c.id), wire.TransactionalIDAuthorizationFailed)
+	c.want("TxnOffsetCommit to a denied group", commit("other", "secret", c.id), wire.GroupAuthorizationFailed)
+	c.want("TxnOffsetCommit of a denied topic", commit("other", "g", secret), wire.TopicAuthorizationFailed)
 }

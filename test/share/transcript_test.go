@@ -311,4 +311,20 @@ func (s *script) denials() {
 	s.note("denied topic: fetch, acknowledge", spy.poll(), spy.acknowledge(acks(0, 0, accept)))
 	s.note("denied topic: describe offsets", s.offsetsOf("spies", "secret", true), s.offsetsOf("spies", "", true))
 	s.note("denied topic: change offsets", s.alter("workers", "secret", 0, 0), s.deleteOffsets("workers", "secret"))
+
+	cluster := deny(kmsg.ACLResourceTypeCluster, "kafka-cluster")
+	raw.Ask[*kmsg.CreateACLsResponse](s.t, s.addr, &kmsg.CreateACLsRequest{Version: 2, Creations: []kmsg.CreateACLsRequestCreation{cluster}})
+	id := outsider.topicID
+	summarize := func() int16 {
+		return raw.Do[*kmsg.ReadShareGroupStateSummaryResponse](spy.conn, &kmsg.ReadShareGroupStateSummaryRequest{Version: 1, GroupID: "g", Topics: []kmsg.ReadShareGroupStateSummaryRequestTopic{
+			{TopicID: id, Partitions: []kmsg.ReadShareGroupStateSummaryRequestTopicPartition{{}}}}}).Topics[0].Partitions[0].ErrorCode
+	}
+	real.Until(s.t, patience, "the cluster's ACL applies", func() bool { return summarize() != 0 })
+	s.note("denied cluster: summarize, write, initialize, read, delete", summarize(), outsider.writeState(1, 0, 0),
+		raw.Do[*kmsg.InitializeShareGroupStateResponse](spy.conn, &kmsg.InitializeShareGroupStateRequest{GroupID: "g", Topics: []kmsg.InitializeShareGroupStateRequestTopic{
+			{TopicID: id, Partitions: []kmsg.InitializeShareGroupStateRequestTopicPartition{{}}}}}).Topics[0].Partitions[0].ErrorCode,
+		raw.Do[*kmsg.ReadShareGroupStateResponse](spy.conn, &kmsg.ReadShareGroupStateRequest{GroupID: "g", Topics: []kmsg.ReadShareGroupStateRequestTopic{
+			{TopicID: id, Partitions: []kmsg.ReadShareGroupStateRequestTopicPartition{{}}}}}).Topics[0].Partitions[0].ErrorCode,
+		raw.Do[*kmsg.DeleteShareGroupStateResponse](spy.conn, &kmsg.DeleteShareGroupStateRequest{GroupID: "g", Topics: []kmsg.DeleteShareGroupStateRequestTopic{
+			{TopicID: id, Partitions: []kmsg.DeleteShareGroupStateRequestTopicPartition{{}}}}}).Topics[0].Partitions[0].ErrorCode)
 }

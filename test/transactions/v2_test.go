@@ -87,6 +87,41 @@ func TestDelayedRequestsDoNotReachTheNextTransaction(t *testing.T) {
 	}, "transaction.state.log.num.partitions=1")
 }
 
+func (p *bumping) init(what string, timeoutMillis int32, want int16) {
+	p.t.Helper()
+	r := &kmsg.InitProducerIDRequest{Version: 5, TransactionalID: &p.id, TransactionTimeoutMillis: timeoutMillis, ProducerID: -1, ProducerEpoch: -1}
+	var got *kmsg.InitProducerIDResponse
+	real.Until(p.t, 30*time.Second, what, func() bool {
+		got = raw.Do[*kmsg.InitProducerIDResponse](p.c, r)
+		return got.ErrorCode == 0
+	})
+	if got.ProducerEpoch != want {
+		p.t.Errorf("%s: epoch %d, want %d", what, got.ProducerEpoch, want)
+	}
+}
+
+func TestTheCoordinatorAbortsAV2Transaction(t *testing.T) {
+	raw.CurrentCase(t, func(t *testing.T, addr string) {
+		p := newBumping(t, addr, "aborted")
+		p.produce("first batch", 0, 0, wire.None)
+		p.init("a successor", 60_000, 2) // KAFKA-19367: the abort takes one epoch, not two
+		p.produce("the predecessor's batch", 0, 1, wire.InvalidProducerEpoch)
+		p.end("the predecessor's commit", 0, true, wire.ProducerFenced, -1)
+		p.end("the predecessor's abort", 0, false, wire.ProducerFenced, -1)
+		if code := p.marker(1); code != wire.None { // KAFKA-19999
+			t.Errorf("repeated marker: %v", code)
+		}
+
+		p = newBumping(t, addr, "timeout")
+		p.init("a short timeout", 1, 1)
+		produceTo(t, p.c, 12, p.id, p.topic, 0, p.producer, 1, 0) // the abort may overtake it
+		real.Until(t, 30*time.Second, "the abort marker", func() bool { return latest(p.c, p.topic, 1) > 0 })
+		p.produce("batch after the timeout", 1, 1, wire.InvalidProducerEpoch)
+		p.end("commit after the timeout", 1, true, wire.InvalidTxnState, -1)
+		p.end("abort after the timeout", 1, false, wire.None, 2)
+	}, "transaction.state.log.num.partitions=1", "transaction.abort.timed.out.transaction.cleanup.interval.ms=100")
+}
+
 func TestTxnOffsetCommitJoinsTheTransaction(t *testing.T) {
 	raw.CurrentCase(t, func(t *testing.T, addr string) {
 		p := newBumping(t, addr, "offsets")
