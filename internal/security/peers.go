@@ -47,7 +47,7 @@ func (l *Listener) CertificateProblems() []string {
 
 func (b *builder) certificateProblems(t *tlsSettings, verifyHost bool) (problems []string) {
 	pairs, at := t.client.Certificates, time.Now()
-	if !slices.ContainsFunc(pairs, func(p tls.Certificate) bool { return p.Leaf.NotAfter.After(at) }) {
+	if !slices.ContainsFunc(pairs, func(p tls.Certificate) bool { return p.Leaf.NotAfter.After(at) }) && t.trusts(t, at) != nil {
 		problems = append(problems, "brokers will reject this broker's expired certificate")
 		at = t.expiry // so that expiry does not hide an unknown CA
 	}

@@ -2,7 +2,6 @@ package security
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"slices"
 	"strings"
@@ -83,13 +82,7 @@ func (b *builder) tls() *tlsSettings {
 // trusts reports why t's trust store accepts none of other's certificates.
 func (t *tlsSettings) trusts(other *tlsSettings, at time.Time) (err error) {
 	for _, pair := range other.client.Certificates {
-		o := x509.VerifyOptions{Roots: t.client.RootCAs, Intermediates: x509.NewCertPool(), CurrentTime: at}
-		for _, der := range pair.Certificate[1:] {
-			if c, err := x509.ParseCertificate(der); err == nil {
-				o.Intermediates.AddCert(c)
-			}
-		}
-		if _, err = pair.Leaf.Verify(o); err == nil {
+		if err = keystore.Trusts(t.client, pair, at); err == nil {
 			break
 		}
 	}

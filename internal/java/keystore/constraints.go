@@ -6,6 +6,7 @@ import (
 	"encoding/asn1"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 
@@ -36,8 +37,8 @@ type nameConstraints struct {
 
 // checkConstraints applies the name constraints (RFC 5280, section 4.2.1.10) that
 // Java checks and package x509 does not: those on directory names, and those on
-// host names and email addresses that stand in the subject.
-func checkConstraints(chain []*x509.Certificate) error {
+// host names and addresses that stand in the subject.
+func checkConstraints(chain []*x509.Certificate, usage x509.ExtKeyUsage) error {
 	for i, ca := range chain {
 		for _, e := range ca.Extensions {
 			if i == 0 || !e.Id.Equal(oidNameConstraints) {
@@ -51,7 +52,11 @@ func checkConstraints(chain []*x509.Certificate) error {
 				if j > 0 && bytes.Equal(c.RawSubject, c.RawIssuer) {
 					continue // a CA's key rollover
 				}
-				if err := limits.check(c, j == 0, e.Critical); err != nil {
+				err := limits.check(c, e.Critical)
+				if err == nil && j == 0 {
+					err = limits.checkCommonName(c, usage)
+				}
+				if err != nil {
 					return fmt.Errorf("certificate %q violates the name constraints of %q: %w", SubjectName(c), SubjectName(ca), err)
 				}
 			}
@@ -60,7 +65,7 @@ func checkConstraints(chain []*x509.Certificate) error {
 	return nil
 }
 
-func (limits nameConstraints) check(c *x509.Certificate, leaf, critical bool) error {
+func (limits nameConstraints) check(c *x509.Certificate, critical bool) error {
 	var alternatives []asn1.RawValue
 	for _, e := range c.Extensions {
 		if e.Id.Equal(oidSubjectAltName) {
@@ -93,16 +98,31 @@ func (limits nameConstraints) check(c *x509.Certificate, leaf, critical bool) er
 			return errors.New("its distinguished name is not permitted")
 		}
 	}
-	// VerifyHost falls back to the common name.
-	if host := c.Subject.CommonName; leaf && len(c.DNSNames) == 0 && isHostName(host) &&
-		!limits.admit(formDNS, func(base []byte) (bool, bool) { return inDomain(host, string(base)), true }) {
-		return errors.New("its common name is not a permitted host name")
-	}
 	for _, a := range c.Subject.Names {
 		if address, _ := a.Value.(string); a.Type.Equal(oidEmailAddress) && len(alternatives) == 0 &&
 			!limits.admit(formEmail, func(base []byte) (bool, bool) { return inMailDomain(address, string(base)), true }) {
 			return errors.New("its email address is not permitted")
 		}
+	}
+	return nil
+}
+
+// checkCommonName treats a leaf's common name as an address or a host name, if the
+// leaf has no alternative name of that form.
+func (limits nameConstraints) checkCommonName(c *x509.Certificate, usage x509.ExtKeyUsage) error {
+	name := c.Subject.CommonName
+	if ip := net.ParseIP(name); ip != nil {
+		if len(c.IPAddresses) == 0 && !limits.admit(formIP, func(base []byte) (bool, bool) {
+			return (&net.IPNet{IP: base[:len(base)/2], Mask: base[len(base)/2:]}).Contains(ip), true
+		}) {
+			return errors.New("its common name is not a permitted address")
+		}
+		return nil
+	}
+	// VerifyHost matches a server by more names than Java takes for host names.
+	isHost := isDNSName(name) || usage == x509.ExtKeyUsageServerAuth && isHostName(name)
+	if isHost && len(c.DNSNames) == 0 && !limits.admit(formDNS, func(base []byte) (bool, bool) { return inDomain(name, string(base)), true }) {
+		return errors.New("its common name is not a permitted host name")
 	}
 	return nil
 }
@@ -157,6 +177,12 @@ func canonicalName(der []byte) (rdns []string, ok bool) {
 // isHostName reports whether a host name could match this common name.
 func isHostName(name string) bool {
 	return name != "" && strings.Trim(strings.ToLower(name), "abcdefghijklmnopqrstuvwxyz0123456789.-_*") == ""
+}
+
+// isDNSName reports whether Java takes this common name for a host name.
+func isDNSName(name string) bool {
+	return isHostName(name) && !strings.ContainsAny(name, "_*") &&
+		!slices.ContainsFunc(strings.Split(name, "."), func(label string) bool { return label == "" || label[0] == '-' })
 }
 
 func inDomain(host, domain string) bool {

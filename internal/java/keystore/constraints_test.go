@@ -1,6 +1,7 @@
 package keystore
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -46,7 +47,7 @@ func (w workshop) write(name, text string) {
 
 // certificate makes NAME.key and NAME.pem, self-signed if issuer is empty.
 func (w workshop) certificate(name, subject, issuer, extensions string, more ...string) {
-	w.write("openssl.cnf", "[req]\ndistinguished_name=dn\nx509_extensions=ext\n[dn]\n[team]\nO=TeamA\n[ext]\n"+extensions+"\n")
+	w.write("openssl.cnf", "[req]\ndistinguished_name=dn\nx509_extensions=ext\n[dn]\n[team]\nO=TeamA\n[policy]\npolicyIdentifier=1.2.3.4\nCPS.1=http://localhost/\n[ext]\n"+extensions+"\n")
 	if issuer != "" {
 		more = append(more, "-CA", issuer+".pem", "-CAkey", issuer+".key")
 	}
@@ -89,6 +90,37 @@ func TestNameConstraintsBindClientsAndServers(t *testing.T) {
 					t.Errorf("server %+v, %s under %s: accepted is %v", c, critical, anchor, got)
 				}
 			}
+		}
+	}
+}
+
+// Each verdict is that of Kafka 3.9.1 on Java 17. The chain is root, ca, leaf.
+func TestClientChainsAsKafkaJudgesThem(t *testing.T) {
+	w := workshop{t, t.TempDir()}
+	const serverOnly, unknown = "extendedKeyUsage=serverAuth", "1.2.3.4=critical,ASN1:NULL"
+	const domain, network = "nameConstraints=critical,permitted;DNS:team.test", "nameConstraints=critical,permitted;IP:10.0.0.0/255.0.0.0"
+	files := real.PEM(t)
+	for _, c := range []struct {
+		root, ca, leaf, name string
+		want                 bool
+	}{
+		{root: serverOnly, want: true}, {ca: serverOnly, want: true}, {leaf: serverOnly},
+		{root: unknown, want: true}, {ca: unknown}, {leaf: unknown},
+		{root: "basicConstraints=critical,CA:true,pathlen:0", want: true},
+		{root: "keyUsage=digitalSignature"}, {ca: "keyUsage=digitalSignature"},
+		{root: "basicConstraints=CA:false"}, {ca: "basicConstraints=CA:false"},
+		{leaf: "subjectAltName=critical,otherName:1.3.6.1.4.1.311.20.2.3;UTF8:a@b", want: true},
+		{leaf: "certificatePolicies=critical,@policy"},
+		{ca: domain, name: "alice"}, {ca: domain, name: "svc_app", want: true}, {ca: domain, name: "10.1.1.1", want: true},
+		{ca: network, name: "11.1.1.1"},
+	} {
+		w.certificate("root", "/CN=root", "", authority+c.root)
+		w.certificate("ca", "/CN=ca", "root", authority+c.ca)
+		w.certificate("leaf", "/CN="+cmp.Or(c.name, "app"), "ca", c.leaf)
+		client := Files("", files.Authority)
+		client.Keys.PEM = w.read("leaf.key", "leaf.pem", "ca.pem")
+		if got := negotiate(t, Files(files.Server, w.path("root.pem")), client) != ""; got != c.want {
+			t.Errorf("%+v: accepted is %v", c, got)
 		}
 	}
 }

@@ -99,12 +99,16 @@ func TestClientCertificatesForOtherPurposesAreRejected(t *testing.T) {
 		template     x509.Certificate
 		pinned, want bool
 	}{
-		"unrestricted":      {want: true},
-		"signing":           {template: x509.Certificate{KeyUsage: x509.KeyUsageDigitalSignature}, want: true},
-		"encryption":        {template: x509.Certificate{KeyUsage: x509.KeyUsageKeyEncipherment}},
-		"pinned encryption": {template: x509.Certificate{KeyUsage: x509.KeyUsageKeyEncipherment}, pinned: true, want: true},
-		"client and server": {template: x509.Certificate{ExtraExtensions: netscape(0xc0)}, want: true},
-		"server":            {template: x509.Certificate{ExtraExtensions: netscape(0x40)}},
+		"unrestricted":       {want: true},
+		"signing":            {template: x509.Certificate{KeyUsage: x509.KeyUsageDigitalSignature}, want: true},
+		"encryption":         {template: x509.Certificate{KeyUsage: x509.KeyUsageKeyEncipherment}},
+		"pinned encryption":  {template: x509.Certificate{KeyUsage: x509.KeyUsageKeyEncipherment}, pinned: true, want: true},
+		"client and server":  {template: x509.Certificate{ExtraExtensions: netscape(0xc0)}, want: true},
+		"server":             {template: x509.Certificate{ExtraExtensions: netscape(0x40)}},
+		"server only":        {template: x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}},
+		"pinned server only": {template: x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}, pinned: true, want: true},
+		"expired":            {template: x509.Certificate{NotAfter: time.Now().Add(-time.Hour)}},
+		"pinned expired":     {template: x509.Certificate{NotAfter: time.Now().Add(-time.Hour)}, pinned: true, want: true},
 	} {
 		c.template.Subject.CommonName = name
 		server, client := Files(files.Server, ""), Files("", files.Authority)
@@ -114,6 +118,21 @@ func TestClientCertificatesForOtherPurposesAreRejected(t *testing.T) {
 		}
 		if got := negotiate(t, server, client) != ""; got != c.want {
 			t.Errorf("%s: accepted is %v", name, got)
+		}
+	}
+}
+
+func TestAnExpiredCAIsValidOnlyInTheTrustStore(t *testing.T) {
+	named := func(name string, left time.Duration, issuer string) string {
+		return issue(t, x509.Certificate{Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true, NotAfter: time.Now().Add(left)}, issuer)
+	}
+	root := named("root", time.Hour, "")
+	ca := named("ca", -time.Hour, root)
+	keys := Store{PEM: named("localhost", time.Hour, ca) + ca}
+	for trusted, want := range map[string]bool{ca: true, root: false} {
+		s := Settings{Keys: keys, Trusted: Store{PEM: trusted}}
+		if got := negotiate(t, s, s) != ""; got != want {
+			t.Errorf("accepted is %v, want %v", got, want)
 		}
 	}
 }

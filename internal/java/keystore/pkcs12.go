@@ -5,59 +5,62 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"slices"
 )
 
 type pkcs12Format struct{}
 
-// openPKCS12 loads a store and decrypts its keys with either of its passwords.
-func openPKCS12(data []byte, s Store) (pkcs12Content, error) {
-	c, err := loadPKCS12(data, s.Password)
-	if err != nil {
-		return c, err
+// open decrypts a key with either of its store's passwords.
+func (k pkcs12Key) open(s Store) (any, error) {
+	if !k.encrypted {
+		return parseKey(k.der)
 	}
-	for _, der := range c.encrypted {
-		key, err := decryptPKCS8(der, cmp.Or(s.KeyPassword, s.Password))
-		if err != nil && s.KeyPassword != "" {
-			key, err = decryptPKCS8(der, s.Password)
-		}
-		if err != nil {
-			return c, err
-		}
-		c.keys = append(c.keys, key)
+	key, err := decryptPKCS8(k.der, cmp.Or(s.KeyPassword, s.Password))
+	if errors.Is(err, ErrKeyPassword) && s.KeyPassword != "" {
+		return decryptPKCS8(k.der, s.Password)
 	}
-	return c, nil
-}
-
-// namesIssuer reports whether c names ca as its issuer.
-func namesIssuer(c, ca *x509.Certificate) bool {
-	return !bytes.Equal(c.RawIssuer, c.RawSubject) && bytes.Equal(ca.RawSubject, c.RawIssuer)
+	return key, err
 }
 
 // chain returns the certificate of a key and its issuers. PKCS12 keeps the
-// certificates of all entries in one list.
-func (c pkcs12Content) chain(key any) (chain []*x509.Certificate) {
+// certificates of all entries in one list. That of the key's own entry is preferred to a
+// trusted entry for the same key, which may be from before a renewal.
+func (c pkcs12Content) chain(key any, id string) (ders [][]byte) {
+	var own, others, chain []*x509.Certificate
+	for _, bag := range c.certs {
+		if cert, err := x509.ParseCertificate(bag.der); err == nil && !bag.trusted && bag.keyID == id {
+			own = append(own, cert)
+		} else if err == nil {
+			others = append(others, cert)
+		}
+	}
 	next := func(cert *x509.Certificate) bool {
 		if len(chain) == 0 {
 			return certifies(cert, key)
 		}
 		last := chain[len(chain)-1]
-		return !slices.ContainsFunc(chain, cert.Equal) && namesIssuer(last, cert) && last.CheckSignatureFrom(cert) == nil
+		return !slices.ContainsFunc(chain, cert.Equal) && !bytes.Equal(last.RawIssuer, last.RawSubject) && bytes.Equal(cert.RawSubject, last.RawIssuer) &&
+			cert.CheckSignature(last.SignatureAlgorithm, last.RawTBSCertificate, last.Signature) == nil
 	}
-	all := slices.Concat(c.certs, c.trusted)
+	all := slices.Concat(own, others)
 	for i := slices.IndexFunc(all, next); i >= 0; i = slices.IndexFunc(all, next) {
-		chain = append(chain, all[i])
+		chain, ders = append(chain, all[i]), append(ders, all[i].Raw)
 	}
-	return chain
+	return ders
 }
 
 func (pkcs12Format) keyPairs(data []byte, s Store) (pairs []tls.Certificate, err error) {
-	c, err := openPKCS12(data, s)
+	c, err := loadPKCS12(data, s.Password)
 	if err != nil {
 		return nil, err
 	}
-	for _, key := range c.keys {
-		p, err := pair(key, rawCertificates(c.chain(key)))
+	for _, k := range c.keys {
+		key, err := k.open(s)
+		if err != nil {
+			return nil, err
+		}
+		p, err := pair(key, c.chain(key, k.id))
 		if err != nil {
 			return nil, err
 		}
@@ -66,40 +69,23 @@ func (pkcs12Format) keyPairs(data []byte, s Store) (pairs []tls.Certificate, err
 	return pairs, nil
 }
 
-// trusted follows the rule of [jksFormat.trusted]. Java writes the chain of a key
-// entry in one run, and an issuer a second time if it is also a trusted entry. So
-// the trusted entries are the certificates outside those runs.
-func (pkcs12Format) trusted(data []byte, s Store) ([][]byte, error) {
-	c, err := openPKCS12(data, s)
+// trusted follows the rule of [jksFormat.trusted]. Like Java, it finds the certificate
+// of a key by its id, so it needs no key password. A sole key may lack an id.
+func (pkcs12Format) trusted(data []byte, s Store) (ders [][]byte, err error) {
+	c, err := loadPKCS12(data, s.Password)
 	if err != nil {
 		return nil, err
 	}
-	certs, rest := c.trusted, slices.Clone(c.certs)
-	var lastIssuer []*x509.Certificate
-	for _, key := range c.keys {
-		first := slices.IndexFunc(rest, func(cert *x509.Certificate) bool { return certifies(cert, key) })
-		if first < 0 {
-			continue
+	for _, k := range c.keys {
+		i := slices.IndexFunc(c.certs, func(cert pkcs12Certificate) bool { return !cert.trusted && cert.keyID == k.id })
+		if i >= 0 && (k.id != "" || len(c.keys) == 1 && i == 0) {
+			ders = append(ders, c.certs[i].der)
 		}
-		end := first + 1
-		for end < len(rest) && namesIssuer(rest[end-1], rest[end]) { // not by signature, which may be SHA-1
-			end++
+	}
+	for _, cert := range c.certs {
+		if cert.trusted {
+			ders = append(ders, cert.der)
 		}
-		certs, lastIssuer = append(certs, rest[first]), slices.Clone(rest[end-1:end])
-		rest = slices.Delete(rest, first, end)
 	}
-	if c.hasTrusted {
-		if len(rest) == 0 && len(c.keys) == 1 { // the key entry was stored without its root
-			rest = lastIssuer
-		}
-		certs = append(certs, rest...)
-	}
-	return rawCertificates(certs), nil
-}
-
-func rawCertificates(certs []*x509.Certificate) (ders [][]byte) {
-	for _, c := range certs {
-		ders = append(ders, c.Raw)
-	}
-	return ders
+	return ders, nil
 }

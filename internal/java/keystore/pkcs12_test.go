@@ -1,6 +1,9 @@
 package keystore
 
 import (
+	"crypto/hmac"
+	"crypto/pbkdf2"
+	"crypto/sha256"
 	"crypto/x509"
 	"encoding/asn1"
 	"errors"
@@ -8,6 +11,27 @@ import (
 	"strings"
 	"testing"
 )
+
+// keyBag returns a bag of kind 1 (a plain key) or 2 (an encrypted one).
+func keyBag(kind int, key []byte) []byte {
+	return element(tagSequence, rsadsiOID(1, 12, 10, 1, kind), element(tagExplicit0, key))
+}
+
+// plainSection returns a section with a list of elements.
+func plainSection(list ...[]byte) []byte { return dataSection(element(tagSequence, list...)) }
+
+// sealPKCS12 returns a store of these sections. Its MAC is that of RFC 9579.
+func sealPKCS12(password string, sections ...[]byte) []byte {
+	salt := make([]byte, 16)
+	key, _ := pbkdf2.Key(sha256.New, password, salt, 1, sha256.Size) // without it the library rejects the MAC
+	mac := hmac.New(sha256.New, key)
+	mac.Write(element(tagSequence, sections...))
+	hmacSHA256 := element(tagSequence, rsadsiOID(2, 9))
+	kdf := element(tagSequence, rsadsiOID(1, 5, 12), element(tagSequence, element(tagOctetString, salt), marshal(1), marshal(sha256.Size), hmacSHA256))
+	pbmac1 := element(tagSequence, rsadsiOID(1, 5, 14), element(tagSequence, kdf, hmacSHA256))
+	digest := element(tagSequence, pbmac1, element(tagOctetString, mac.Sum(nil)))
+	return element(tagSequence, marshal(3), plainSection(sections...), element(tagSequence, digest, element(tagOctetString, salt)))
+}
 
 // indefinite encodes DER again as Bouncy Castle does: without lengths, and with
 // octet strings in chunks.
@@ -56,6 +80,12 @@ func TestPKCS12StoresThatJavaOpens(t *testing.T) {
 	export("no-mac-encrypted", "secret", "-nomac -certpbe aes-256-cbc")
 	export("negative-serial", "secret", "-certfile other.pem")
 	export("legacy", "secret", "-certpbe PBE-SHA1-3DES -keypbe PBE-SHA1-3DES -macalg sha1")
+	export("sha384", "secret", "-macalg sha384")
+	export("sha224", "secret", "-macalg sha224")
+	w.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:brainpoolP256r1 -nodes -subj /CN=brainpool -keyout brainpool.key -out brainpool.pem")
+	export("unusual-ca", "secret", "-certfile brainpool.pem")
+	w.run("openssl req -x509 -newkey ed25519 -nodes -subj /CN=localhost -keyout ed.key -out ed.pem")
+	w.run("openssl pkcs12 -export -inkey ed.key -in ed.pem -out ed25519 -passout pass:secret -keypbe PBE-SHA1-3DES")
 	export("unencrypted", "secret", "-certpbe NONE -keypbe NONE")
 	w.run("keytool -J-XX:TieredStopAtLevel=1 -genkeypair -keystore keytool -storepass secret -keyalg EC -dname CN=localhost")
 	export("empty-password", "", "")
@@ -65,7 +95,8 @@ func TestPKCS12StoresThatJavaOpens(t *testing.T) {
 	own := sections(plain)
 	w.write("key-password", string(sealPKCS12("secret", own[0].Raw, sections(export("foreign", "key-secret", ""))[1].Raw)))
 	w.write("ber", string(indefinite(sealPKCS12("secret", indefinite(own[0].Raw), indefinite(own[1].Raw)))))
-	for _, name := range []string{"plain", "keytool", "no-mac", "no-mac-encrypted", "negative-serial", "legacy", "unencrypted", "key-password", "ber"} {
+	for _, name := range []string{"plain", "keytool", "no-mac", "no-mac-encrypted", "negative-serial", "legacy", "unencrypted", "key-password", "ber",
+		"sha384", "sha224", "unusual-ca", "ed25519"} {
 		s := Store{Location: w.path(name), Password: "secret", KeyPassword: "key-secret"}
 		if pairs, err := s.keyPairs(); err != nil || len(pairs) != 1 || pairs[0].Leaf.Subject.CommonName != "localhost" {
 			t.Errorf("%s: %d keys, %v", name, len(pairs), err)
@@ -76,12 +107,31 @@ func TestPKCS12StoresThatJavaOpens(t *testing.T) {
 		}
 	}
 
-	// The key entry has no issuer, which is imported after another CA.
-	for _, ca := range []string{"other", "ca"} {
-		w.run("keytool -J-XX:TieredStopAtLevel=1 -importcert -noprompt -keystore plain -storepass secret -alias " + ca + " -file " + ca + ".pem")
-	}
-	if got := w.trusted("plain"); got != "localhost other ca" {
+	if got := w.trusted("key-password"); got != "localhost" { // as in Java, without the key's password
 		t.Errorf("trusted %q", got)
+	}
+
+	// One import stores the issuer directly after the key entry, where a chain would have it.
+	for _, ca := range []string{"ca", "other", "brainpool"} {
+		w.run("keytool -J-XX:TieredStopAtLevel=1 -importcert -noprompt -keystore cas -storepass secret -alias " + ca + " -file " + ca + ".pem")
+	}
+	w.run("keytool -J-XX:TieredStopAtLevel=1 -importkeystore -srckeystore cas -srcstorepass secret -destkeystore plain -deststorepass secret")
+	if got := w.trusted("plain"); got != "localhost ca other unparsable" {
+		t.Errorf("trusted %q", got)
+	}
+}
+
+func TestJKSPasswordsOutsideLatin1(t *testing.T) {
+	w := workshop{t, t.TempDir()}
+	t.Setenv("LC_ALL", "C.UTF-8")
+	w.run("keytool -J-XX:TieredStopAtLevel=1 -genkeypair -storetype JKS -keystore store -storepass s€cret -keypass ключ-🔑 -keyalg EC -dname CN=localhost")
+	for _, c := range []struct {
+		store, key string
+		want       error
+	}{{"s€cret", "ключ-🔑", nil}, {"", "ключ-🔑", nil}, {"s€cret", "", ErrKeyPassword}, {"s\u00accret", "ключ-🔑", ErrPassword}} {
+		if _, err := (Store{Location: w.path("store"), Password: c.store, KeyPassword: c.key}).keyPairs(); !errors.Is(err, c.want) {
+			t.Errorf("%+v: %v", c, err)
+		}
 	}
 }
 
@@ -105,8 +155,11 @@ func (w workshop) trusted(store string) string {
 	}
 	var names []string
 	for _, der := range ders {
-		c, _ := x509.ParseCertificate(der)
-		names = append(names, c.Subject.CommonName)
+		if c, err := x509.ParseCertificate(der); err == nil {
+			names = append(names, c.Subject.CommonName)
+		} else {
+			names = append(names, "unparsable")
+		}
 	}
 	return strings.Join(names, " ")
 }

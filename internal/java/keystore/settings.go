@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"strings"
+	"time"
 )
 
 // Settings are Java's TLS properties.
@@ -27,7 +28,7 @@ func FromProperties(get func(name string) (string, bool)) Settings {
 		Keys: Store{Location: text("ssl.keystore.location"), Type: text("ssl.keystore.type"),
 			Password: text("ssl.keystore.password"), KeyPassword: text("ssl.key.password")},
 		Trusted: Store{Location: text("ssl.truststore.location"), Type: text("ssl.truststore.type"),
-			Password: text("ssl.truststore.password"), KeyPassword: text("ssl.key.password"), PEM: text("ssl.truststore.certificates")},
+			Password: text("ssl.truststore.password"), PEM: text("ssl.truststore.certificates")},
 		Protocols: list("ssl.enabled.protocols"), CipherSuites: list("ssl.cipher.suites"),
 	}
 	if key := text("ssl.keystore.key"); key != "" {
@@ -85,7 +86,7 @@ func (l *Loaded) verifyClient(peer []*x509.Certificate) error {
 	if len(peer) == 0 {
 		return nil
 	}
-	chain, err := verifyChain(peer, l.roots, x509.ExtKeyUsageClientAuth)
+	chain, err := verifyChain(peer, l.roots, x509.ExtKeyUsageClientAuth, time.Now())
 	if err != nil {
 		return err
 	}
@@ -126,7 +127,7 @@ func (l *Loaded) Client() *tls.Config {
 	c := l.config()
 	c.RootCAs = l.roots
 	c.VerifyConnection = func(s tls.ConnectionState) error {
-		_, err := firstPermitted(s.VerifiedChains) // empty under verifyServer
+		_, err := firstPermitted(s.VerifiedChains, x509.ExtKeyUsageServerAuth) // empty under verifyServer
 		return errors.Join(err, l.policy.verify(s))
 	}
 	if l.skipHostname {
@@ -161,7 +162,7 @@ func verifyServer(c *tls.Config, checkName func(leaf *x509.Certificate) error) {
 	next := c.VerifyConnection
 	c.InsecureSkipVerify = true
 	c.VerifyConnection = func(s tls.ConnectionState) error {
-		if _, err := verifyChain(s.PeerCertificates, c.RootCAs, x509.ExtKeyUsageServerAuth); err != nil {
+		if _, err := verifyChain(s.PeerCertificates, c.RootCAs, x509.ExtKeyUsageServerAuth, time.Now()); err != nil {
 			return err
 		}
 		if err := checkName(s.PeerCertificates[0]); err != nil {

@@ -137,7 +137,7 @@ func (s Store) keyPairs() ([]tls.Certificate, error) {
 }
 
 // pool returns the trusted certificates, where nil stands for the system's, and
-// warnings about those that are not used. A certificate that cannot be parsed is
+// warnings about unusable and expired ones. A certificate that cannot be parsed is
 // no error: stores copied from a JDK's cacerts have some, and trusting fewer is safe.
 func (s Store) pool() (pool *x509.CertPool, warnings []string, err error) {
 	if !s.isSet() {
@@ -155,7 +155,7 @@ func (s Store) pool() (pool *x509.CertPool, warnings []string, err error) {
 			warnings = append(warnings, fmt.Sprintf("trust store %s: certificate %d cannot be parsed and is not trusted: %v", s, i+1, err))
 			continue
 		}
-		pool.AddCert(withConstraintsHandled(c))
+		pool.AddCert(asAnchor(c))
 		name := SubjectName(c)
 		current[name] = current[name] || time.Now().Before(c.NotAfter)
 	}
@@ -163,7 +163,7 @@ func (s Store) pool() (pool *x509.CertPool, warnings []string, err error) {
 		return nil, nil, fmt.Errorf("trust store %s: it contains no usable certificate", s)
 	}
 	if maps.DeleteFunc(current, func(_ string, valid bool) bool { return valid }); len(current) > 0 {
-		warnings = append(warnings, fmt.Sprintf("trust store %s: unlike in Java, expired certificates are not trusted: %.500s",
+		warnings = append(warnings, fmt.Sprintf("trust store %s: expired certificates stay trusted, as in Java; renew or remove them: %.500s",
 			s, strings.Join(slices.Sorted(maps.Keys(current)), "; ")))
 	}
 	return pool, warnings, nil
