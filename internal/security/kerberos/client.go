@@ -111,6 +111,9 @@ func (c *Client) login(conf settings) (*client.Client, ticket, error) {
 	}
 	wanted := &conf.LibDefaults.DefaultTktEnctypeIDs
 	*wanted = slices.DeleteFunc(*wanted, func(t int32) bool { return !slices.Contains(etypes, t) })
+	if len(*wanted) == 0 {
+		return nil, ticket{}, fmt.Errorf("login as %s: the keytab has no key of an encryption type in default_tkt_enctypes or permitted_enctypes", c.user)
+	}
 	kdc := client.NewWithKeytab(c.user.name.PrincipalNameString(), c.user.realm, keys, conf.Config, client.DisablePAFXFAST(true))
 	request, err := messages.NewASReqForTGT(c.user.realm, conf.Config, c.user.name)
 	if err != nil {

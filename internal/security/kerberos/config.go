@@ -59,22 +59,23 @@ func (o Options) loadConfig() (c settings, err error) {
 		}
 	}
 	defaults := file.block("libdefaults")
-	lines := []string{"[libdefaults]", "dns_lookup_kdc = true", "default_tkt_enctypes = " + aesNames + " rc4-hmac", "default_tgs_enctypes = " + aesNames}
+	lines := []string{"[libdefaults]"}
 	for _, name := range usedDefaults {
 		if value := defaults.first(name); value != "" {
-			lines = append(lines, name+" = "+value) // gokrb5 takes the last
+			lines = append(lines, name+" = "+value)
 		}
 	}
 	if c.Config, err = config.NewFromString(strings.Join(lines, "\n")); err != nil {
 		return c, fmt.Errorf("%s: %w", path, err)
 	}
+	setClientDefaults(&c.LibDefaults, defaults)
 	c.permitted, c.paths = permittedTypes(defaults), file.block("capaths")
 	for domain, realms := range file.block("domain_realm").values {
 		c.DomainRealm[strings.ToLower(domain)] = realms[0]
 	}
 	kdcs := map[string][]string{}
 	for realm, block := range file.block("realms").blocks {
-		kdcs[realm] = strings.Fields(strings.Join(block.values["kdc"], " "))
+		kdcs[realm] = strings.Fields(strings.ReplaceAll(strings.Join(block.values["kdc"], " "), ",", " "))
 	}
 	if realm, hosts := o.Property("java.security.krb5.realm"), o.Property("java.security.krb5.kdc"); realm != "" && hosts != "" {
 		c.LibDefaults.DefaultRealm, kdcs[realm] = realm, strings.Split(hosts, ":")
@@ -95,10 +96,16 @@ func (o Options) loadConfig() (c settings, err error) {
 
 // permittedTypes reads permitted_enctypes. As in Java 17, types other than AES also
 // need allow_weak_crypto.
-func permittedTypes(defaults *profile) (permitted []int32) {
+func permittedTypes(defaults *profile) []int32 {
 	weak := slices.Contains([]string{"true", "yes"}, strings.ToLower(defaults.first("allow_weak_crypto")))
+	return encryptionTypes(defaults.first("permitted_enctypes"), weak)
+}
+
+// encryptionTypes reads a list of types, where "" means all. gokrb5 takes neither
+// commas nor upper case.
+func encryptionTypes(list string, weak bool) (ids []int32) {
 	all := aesNames + " rc4-hmac des3-cbc-sha1-kd"
-	names := strings.NewReplacer(",", " ", "DEFAULT", all).Replace(cmp.Or(defaults.first("permitted_enctypes"), all))
+	names := strings.NewReplacer(",", " ", "DEFAULT", all).Replace(cmp.Or(list, all))
 	for _, word := range strings.Fields(strings.ToLower(names)) {
 		family, remove := strings.CutPrefix(strings.TrimPrefix(word, "+"), "-")
 		for _, name := range strings.Fields(cmp.Or(typeFamilies[family], family)) {
@@ -106,13 +113,29 @@ func permittedTypes(defaults *profile) (permitted []int32) {
 			if number, err := strconv.ParseInt(name, 10, 32); err == nil {
 				id = int32(number)
 			}
-			permitted = slices.DeleteFunc(permitted, func(other int32) bool { return other == id })
+			ids = slices.DeleteFunc(ids, func(other int32) bool { return other == id })
 			if !remove && id != 0 && (weak || isAES(id)) {
-				permitted = append(permitted, id)
+				ids = append(ids, id)
 			}
 		}
 	}
-	return permitted
+	return ids
+}
+
+// setClientDefaults applies the settings that gokrb5 reads more strictly than Java.
+func setClientDefaults(d *config.LibDefaults, defaults *profile) {
+	const maxUDPLimit = 32700
+	permitted := defaults.first("permitted_enctypes")
+	d.DefaultTktEnctypeIDs = encryptionTypes(cmp.Or(defaults.first("default_tkt_enctypes"), permitted, aesNames+" rc4-hmac"), true)
+	for _, list := range []string{defaults.first("default_tgs_enctypes"), permitted, aesNames} { // session keys must be AES
+		if d.DefaultTGSEnctypeIDs = encryptionTypes(list, false); list != "" && len(d.DefaultTGSEnctypeIDs) > 0 {
+			break
+		}
+	}
+	d.DNSLookupKDC = !slices.Contains([]string{"false", "no", "off", "n", "f", "0"}, strings.ToLower(defaults.first("dns_lookup_kdc")))
+	if limit, err := strconv.Atoi(defaults.first("udp_preference_limit")); err == nil && limit >= 0 {
+		d.UDPPreferenceLimit = min(limit, maxUDPLimit)
+	}
 }
 
 // typeFamilies are the names of encryption types that gokrb5 does not know.
@@ -131,11 +154,9 @@ func (c settings) path(client, service string) (realms []string) {
 	return append(realms, service)
 }
 
-// usedDefaults are the settings of [libdefaults] that matter here. gokrb5 rejects
+// usedDefaults are the settings of [libdefaults] that gokrb5 gets to read. It rejects
 // valid values of others, such as Red Hat's dns_canonicalize_hostname = fallback.
-var usedDefaults = []string{
-	"clockskew", "default_keytab_name", "default_realm", "default_tkt_enctypes", "dns_lookup_kdc", "ticket_lifetime", "udp_preference_limit",
-}
+var usedDefaults = []string{"clockskew", "default_keytab_name", "default_realm", "ticket_lifetime"}
 
 // identity is a principal and the keytab with its keys.
 type identity struct {

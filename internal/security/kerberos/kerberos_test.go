@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -78,6 +79,24 @@ func TestTicketsOfARealKDC(t *testing.T) {
 		e := jaas.Entry{Options: maps.Clone(user.Options)}
 		e.Options["keyTab"] = write(t, string(must(keys.Marshal())))
 		accepted(t, must(NewClient(e, o)))
+	})
+	t.Run("krb5.conf as Java reads it", func(t *testing.T) {
+		conf := string(must(os.ReadFile(kdc.Config)))
+		for _, line := range []string{
+			"default_tkt_enctypes = aes256-cts,des3-cbc-sha1", "default_tkt_enctypes = AES256-CTS-HMAC-SHA1-96",
+			"udp_preference_limit = 65535", "udp_preference_limit = -1", "dns_lookup_kdc = off",
+		} {
+			c, err := NewClient(user, options(write(t, "[libdefaults]\n"+line+"\n"+conf)))
+			if err == nil {
+				_, err = authenticate(t, c, "kafka", a, time.Now())
+			}
+			if err != nil {
+				t.Errorf("%s: %v", line, err)
+			}
+		}
+		accepted(t, must(NewClient(user, options(write(t, regexp.MustCompile(`\bkdc = (\S+)`).ReplaceAllString(conf, "kdc = $1,$1"))))))
+		_, err := authenticate(t, must(NewClient(user, options(write(t, "[libdefaults]\npermitted_enctypes = des3\n"+conf)))), "kafka", a, time.Now())
+		wantError(t, err, "no key of an encryption type")
 	})
 	t.Run("encryption type that is not permitted", func(t *testing.T) {
 		strict := options(write(t, "[libdefaults]\npermitted_enctypes = aes128-cts\n"))

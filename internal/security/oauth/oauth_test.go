@@ -113,7 +113,7 @@ func TestMalformedClaimsAreRejected(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := &Validator{Keys: keys, Audience: []string{"kafka"}, SubjectClaim: "sub"}
-	for _, claims := range []jwt.MapClaims{nil, {"nbf": 1e19}, {"nbf": -1e19}, {"iat": "1"}, {"iat": 4e9}, {"exp": 1e16}, {"jti": 7}} {
+	for _, claims := range []jwt.MapClaims{nil, {"nbf": 1e19}, {"nbf": -1e19}, {"iat": "1"}, {"iat": 4e9}, {"iat": -5}, {"exp": 1e16}, {"jti": 7}} {
 		if _, _, err := v.Validate(p.Token(jwt.SigningMethodRS256, claims), time.Now()); (err == nil) != (claims == nil) {
 			t.Errorf("%v: %v", claims, err)
 		}

@@ -85,6 +85,8 @@ func checkDates(claims jwt.MapClaims) error {
 		}
 		if seconds, ok := claims[name].(float64); !ok || math.Abs(seconds) > maxSeconds {
 			return fmt.Errorf("the token's %s claim is not a date", name)
+		} else if seconds < 0 && name == "iat" {
+			return errors.New("the token's iat claim is negative")
 		} else if seconds > exp {
 			return fmt.Errorf("the token's %s claim is after its expiration", name)
 		}
