@@ -44,10 +44,18 @@ func handleConsumerGroupHeartbeat(b *Broker, q *Request) {
 		}
 	}
 	clientID, host, view := q.ClientID, clientHost(q), b.topicView(q)
-	b.askGroup(q, in.Group,
-		func(r any) { q.Reply(r.(*kmsg.ConsumerGroupHeartbeatResponse)) }, fail,
-		func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
+	partition, ok := b.groupPartition(in.Group)
+	if !ok {
+		fail(wire.NotCoordinator)
+		return
+	}
+	c := b.groupCaller(q, in.Group, func(r any) { q.Reply(r.(*kmsg.ConsumerGroupHeartbeatResponse)) }, fail)
+	b.Groups.DoOrKeepAlive(partition, c,
+		func(m *groups.Machine, now time.Time, out *coordinator.Effects) {
 			m.ConsumerHeartbeat(in, clientID, host, view, c, now, out)
+		},
+		func(m *groups.Machine, now time.Time, out *coordinator.Effects) bool {
+			return m.KeepAlive(in, c, now, out)
 		})
 }
 

@@ -70,6 +70,19 @@ func (b *Broker) atGroup(id string, c coordinator.Caller, decide func(m *groups.
 // and fail run on the connection's writing goroutine and must end the request.
 func (b *Broker) askGroup(q *Request, id string, respond func(response any), fail func(code wire.Code),
 	decide func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects)) {
+	c := b.groupCaller(q, id, respond, fail)
+	call := func(m *groups.Machine, now time.Time, out *coordinator.Effects) { decide(m, c, now, out) }
+	if q.Key == int16(kmsg.Heartbeat) {
+		if partition, ok := b.groupPartition(id); ok {
+			b.Groups.Heartbeat(partition, c, call)
+			return
+		}
+	}
+	b.atGroup(id, c, call)
+}
+
+// groupCaller returns the caller of askGroup, and makes the request cancelable.
+func (b *Broker) groupCaller(q *Request, id string, respond func(response any), fail func(code wire.Code)) coordinator.Caller {
 	var ended atomic.Bool
 	once := func(f func()) {
 		if ended.CompareAndSwap(false, true) {
@@ -88,14 +101,7 @@ func (b *Broker) askGroup(q *Request, id string, respond func(response any), fai
 			q.Fail(ErrCanceled)
 		}
 	}
-	call := func(m *groups.Machine, now time.Time, out *coordinator.Effects) { decide(m, c, now, out) }
-	if q.Key == int16(kmsg.Heartbeat) {
-		if partition, ok := b.groupPartition(id); ok {
-			b.Groups.Heartbeat(partition, c, call)
-			return
-		}
-	}
-	b.atGroup(id, c, call)
+	return c
 }
 
 // gather waits for several coordinator calls. After the last, done runs on the

@@ -91,9 +91,7 @@ func (s *shard[M]) serveHeartbeats(done <-chan struct{}) {
 	s.effects = Effects{}
 	defer func() { s.effects = interrupted }()
 	for {
-		for _, e := range s.takeHeartbeats() {
-			s.handle(&e)
-		}
+		s.handleHeartbeats()
 		select {
 		case <-done:
 			return
@@ -102,16 +100,33 @@ func (s *shard[M]) serveHeartbeats(done <-chan struct{}) {
 	}
 }
 
-func (s *shard[M]) takeHeartbeats() (taken []event[M]) {
-	take := func(e event[M]) bool {
-		if e.kind == heartbeat {
-			taken = append(taken, e)
-		}
-		return e.kind == heartbeat
-	}
-	s.next = slices.DeleteFunc(s.next, take)
+// handleHeartbeats handles the queued heartbeats, and leaves the other events in order.
+func (s *shard[M]) handleHeartbeats() {
+	s.next = slices.DeleteFunc(s.next, s.overtake)
+	s.mu.Lock()
+	queue := s.mu.queue
+	s.mu.queue = nil
+	s.mu.Unlock()
+	queue = slices.DeleteFunc(queue, s.overtake)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.mu.queue = slices.DeleteFunc(s.mu.queue, take)
-	return taken
+	s.mu.queue = append(queue, s.mu.queue...)
+}
+
+// overtake handles an event if it needs no append, and reports whether it did.
+func (s *shard[M]) overtake(e event[M]) bool {
+	if e.kind == heartbeat {
+		s.handle(&e)
+		return true
+	}
+	if e.keepAlive == nil || !s.current() {
+		return false
+	}
+	now := s.r.o.Now()
+	if !e.keepAlive(s.machine, now, &s.effects) {
+		return false
+	}
+	s.parked[e.caller] = struct{}{}
+	s.absorb(now)
+	return true
 }

@@ -114,23 +114,28 @@ func (r *Runtime[M]) shard(partition int32) *shard[M] {
 // leave that to a later event. c fails if this broker does not lead the partition, or
 // stops leading it.
 func (r *Runtime[M]) Do(partition int32, c Caller, f func(m M, now time.Time, out *Effects)) {
-	s := r.shard(partition)
-	if s == nil {
-		c.Fail(wire.NotCoordinator)
-		return
-	}
-	s.do(request, c, f)
+	r.do(partition, event[M]{kind: request, caller: c, decide: f})
 }
 
 // Heartbeat is Do for a request that generates no record and responds with ReplyNow.
 // It overtakes earlier events while they wait for the disk.
 func (r *Runtime[M]) Heartbeat(partition int32, c Caller, f func(m M, now time.Time, out *Effects)) {
-	s := r.shard(partition)
-	if s == nil {
-		c.Fail(wire.NotCoordinator)
-		return
+	r.do(partition, event[M]{kind: heartbeat, caller: c, decide: f})
+}
+
+// DoOrKeepAlive is Do for a heartbeat that may generate records. While earlier events
+// wait for the disk, it is offered to keepAlive, perhaps repeatedly. That either handles
+// it under the rules of Heartbeat, in place of f, or returns false and has no effect.
+func (r *Runtime[M]) DoOrKeepAlive(partition int32, c Caller, f func(M, time.Time, *Effects), keepAlive func(M, time.Time, *Effects) bool) {
+	r.do(partition, event[M]{kind: request, caller: c, decide: f, keepAlive: keepAlive})
+}
+
+func (r *Runtime[M]) do(partition int32, e event[M]) {
+	if s := r.shard(partition); s != nil {
+		s.do(e)
+	} else {
+		e.caller.Fail(wire.NotCoordinator)
 	}
-	s.do(heartbeat, c, f)
 }
 
 // Forget abandons a request whose client is gone. The machine may still hold c.

@@ -58,6 +58,8 @@ type event[M Machine] struct {
 	seq    uint64 // of committed
 	code   wire.Code
 	append *backgroundAppend // of appended
+
+	keepAlive func(M, time.Time, *Effects) bool // of a request; see Runtime.DoOrKeepAlive
 }
 
 // shard is one partition of the internal topic.
@@ -132,7 +134,7 @@ func (s *shard[M]) enqueueLocked(e event[M]) bool {
 		return false
 	}
 	s.mu.queue = append(s.mu.queue, e)
-	if e.kind == heartbeat {
+	if e.kind == heartbeat || e.keepAlive != nil {
 		select {
 		case s.heartbeats <- struct{}{}:
 		default:
@@ -147,8 +149,7 @@ func (s *shard[M]) enqueueLocked(e event[M]) bool {
 
 // do handles a request. If the shard is idle, it does so on the caller's goroutine,
 // which saves a handoff.
-func (s *shard[M]) do(kind eventKind, c Caller, f func(M, time.Time, *Effects)) {
-	e := event[M]{kind: kind, caller: c, decide: f}
+func (s *shard[M]) do(e event[M]) {
 	s.mu.Lock()
 	p := s.mu.phase
 	ok := p == serving && !s.mu.closed
@@ -165,9 +166,9 @@ func (s *shard[M]) do(kind eventKind, c Caller, f func(M, time.Time, *Effects)) 
 		s.workHere(&e)
 	case ok:
 	case p == serving:
-		c.Fail(wire.NotCoordinator)
+		e.caller.Fail(wire.NotCoordinator)
 	default:
-		c.Fail(p.errorCode())
+		e.caller.Fail(p.errorCode())
 	}
 }
 

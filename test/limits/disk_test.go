@@ -211,6 +211,52 @@ func TestAStalledTransactionMarkerDelaysNoHeartbeats(t *testing.T) {
 	}
 }
 
+// The other group's write is a commit, which the coordinator appends in the background,
+// or a transaction marker, for which it waits.
+func TestAStalledWriteDelaysNoHeartbeatsOfTheConsumerProtocol(t *testing.T) {
+	for _, write := range []func(topic string) kmsg.Request{
+		func(topic string) kmsg.Request {
+			return &kmsg.OffsetCommitRequest{Version: 7, Group: "committing", Generation: -1,
+				Topics: []kmsg.OffsetCommitRequestTopic{{Topic: topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 5}}}}}
+		},
+		func(string) kmsg.Request {
+			return &kmsg.WriteTxnMarkersRequest{Markers: []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: 7,
+				Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "__consumer_offsets", Partitions: []int32{0}}}}}}
+		},
+	} {
+		b, disk, thaw := startFreezable(t)
+		addr := b.Info().Listeners[0].Address()
+		topic := raw.NewTopic(t, addr, 1)
+		raw.Coordinated(t, addr, "group")
+		member, writer, changer := raw.Dial(t, addr), dial(t, addr), dial(t, addr)
+		beat := kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: "group", MemberID: "m", RebalanceTimeoutMillis: -1}
+		join := beat
+		join.RebalanceTimeoutMillis, join.SubscribedTopicNames, join.Topics = 60_000, []string{topic}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+		real.Until(t, time.Minute, "the member has joined", func() bool {
+			beat.MemberEpoch = raw.Do[*kmsg.ConsumerGroupHeartbeatResponse](member, &join).MemberEpoch
+			return beat.MemberEpoch > 0
+		})
+		disk.frozen.Store(true)
+		_, err := writer.Write(frame(write(topic)))
+		check(t, err)
+		real.Until(t, time.Minute, "the write is blocked", func() bool { return disk.blocked.Load() > 0 })
+		for range 2 {
+			if r := raw.Do[*kmsg.ConsumerGroupHeartbeatResponse](member, &beat); r.ErrorCode != 0 || r.MemberEpoch != beat.MemberEpoch || r.HeartbeatIntervalMillis <= 0 {
+				t.Fatalf("%+v", r)
+			}
+		}
+		change := beat
+		change.SubscribedTopicNames = []string{"other"}
+		_, err = changer.Write(frame(&change))
+		check(t, err)
+		thaw()
+		real.Until(t, time.Minute, "the new subscription is applied", func() bool {
+			r := raw.Do[*kmsg.ConsumerGroupDescribeResponse](member, &kmsg.ConsumerGroupDescribeRequest{Groups: []string{"group"}})
+			return slices.Equal(r.Groups[0].Members[0].SubscribedTopics, change.SubscribedTopicNames)
+		})
+	}
+}
+
 // heartbeat expects the coordinator's response to an unknown member.
 func heartbeat(t *testing.T, nc net.Conn) {
 	t.Helper()

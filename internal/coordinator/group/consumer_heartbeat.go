@@ -69,6 +69,10 @@ func (m *Machine) ConsumerHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, clien
 		out.ReplyNow(from, ConsumerHeartbeatError(rejected.code, rejected.text))
 		return
 	}
+	if len(out.Records) == 0 && r.MemberEpoch > joinEpoch && response.MemberEpoch == r.MemberEpoch && response.Assignment == nil {
+		out.ReplyNow(from, response) // it reveals nothing uncommitted
+		return
+	}
 	out.Reply(from, response)
 }
 
