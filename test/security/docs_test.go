@@ -15,8 +15,10 @@ import (
 func TestTheGuideSecuresABroker(t *testing.T) {
 	real.Kcat(t)
 	dir, port := t.TempDir(), real.FreePort(t)
-	guide := strings.ReplaceAll(string(must(os.ReadFile("../../docs/operations/security.md"))), "9093", port)
-	blocks := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(guide, 4)
+	page := func(name string) string {
+		return strings.ReplaceAll(string(must(os.ReadFile("../../docs/operations/"+name))), "9093", port)
+	}
+	blocks := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(page("security.md"), 4)
 	shell := func(script string) *exec.Cmd {
 		cmd := exec.Command("sh", "-ec", script)
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), "PATH="+filepath.Dir(real.Binary(t))+":"+os.Getenv("PATH"))
@@ -32,7 +34,7 @@ func TestTheGuideSecuresABroker(t *testing.T) {
 	if got != "orders:0:1\n" {
 		t.Errorf("offsets: %q", got)
 	}
-	renew := regexp.MustCompile("(?s)### Renew.*?```sh\n(.*?)```").FindStringSubmatch(guide)[1]
+	renew := regexp.MustCompile("(?s)## Renew.*?```sh\n(.*?)```").FindStringSubmatch(page("tls.md"))[1]
 	real.Run(t, time.Minute, shell("mv cert.pem old.pem\n"+blocks[0][1]+"cp cert.pem new.pem; cat old.pem >>cert.pem\n"+renew))
 	broker.UntilRunning(time.Minute, "serves the new certificate", func() bool {
 		return shell("openssl s_client -verify_return_error -CAfile new.pem -connect localhost:"+port).Run() == nil
