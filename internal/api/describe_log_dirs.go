@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/sys/vfs"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -56,7 +57,7 @@ func handleDescribeLogDirs(b *Broker, q *Request) {
 			dir.ErrorCode = int16(wire.KafkaStorageError)
 		} else {
 			dir.Topics = describedTopics(byDir[info.Path])
-			if total, usable, ok := diskSpace(info.Path); ok {
+			if usable, total, err := vfs.OS.Free(info.Path); err == nil {
 				dir.TotalBytes, dir.UsableBytes = total, usable
 			}
 		}
