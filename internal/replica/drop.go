@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"time"
 
 	"barnabas/internal/protocol/wire"
 )
@@ -18,15 +19,35 @@ func (m *Manager) Drop(p *Partition, view *View) {
 }
 
 // DeleteTopic deletes the logs of the topic with this name and id, as StopReplica would.
-func (m *Manager) DeleteTopic(name string, id wire.UUID) error {
+// A log without an id is the topic's too, unless it is in use or was written after another
+// topic reused the name. reused is zero if none has.
+func (m *Manager) DeleteTopic(name string, id wire.UUID, reused time.Time) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, log := range m.o.Storage.Logs() {
-		if tp := log.Partition(); tp.Topic == name && log.TopicID() == id {
+		tp := log.Partition()
+		if tp.Topic != name {
+			continue
+		}
+		if has := log.TopicID(); has == id || has.IsZero() && m.Partition(tp) == nil && (reused.IsZero() || log.WrittenBefore(reused)) {
 			if code := m.stopLocked(tp, leaderEpochOfDelete, true); code != wire.None {
 				return fmt.Errorf("deleting %s: %w", tp, code)
 			}
 		}
+	}
+	return m.o.Storage.SyncDeletions()
+}
+
+// DeleteReplica deletes the log of a replica that was removed in a leader epoch, as
+// StopReplica would, unless it has been a replica again since.
+func (m *Manager) DeleteReplica(tp wire.TopicPartition, id wire.UUID, epoch int32) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if log, ok := m.o.Storage.Log(tp); !ok || log.TopicID() != id || log.LatestEpoch() > epoch {
+		return nil
+	}
+	if code := m.stopLocked(tp, epoch, true); code != wire.None && code != wire.FencedLeaderEpoch {
+		return fmt.Errorf("deleting %s: %w", tp, code)
 	}
 	return m.o.Storage.SyncDeletions()
 }

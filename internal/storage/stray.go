@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"barnabas/internal/protocol/wire"
@@ -32,6 +33,18 @@ func (m *Manager) SetAside(tp wire.TopicPartition, id wire.UUID, created time.Ti
 	}
 	path = filepath.Join(l.dir().path, strayDirName(tp))
 	return path, m.detach(l, path)
+}
+
+// WrittenBefore reports whether all segments were certainly last modified before t.
+func (l *Log) WrittenBefore(t time.Time) bool {
+	entries, err := l.dir().fs.ReadDir(l.path())
+	return err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		if _, ok := parseOffsetName(e.Name(), logSuffix); !ok {
+			return false
+		}
+		info, err := e.Info()
+		return err != nil || !info.ModTime().Before(t)
+	})
 }
 
 // SyncDeletions makes the preceding calls of [Manager.Delete] durable. The controller

@@ -26,6 +26,9 @@ type TopicConfigs interface {
 // loads the overrides of topics that get a new replica here.
 func (m *Member) PrepareReplicas(ctx context.Context, r *kmsg.LeaderAndISRRequest, replicas *replica.Manager, configs TopicConfigs) error {
 	if replicas.CheckController(r.ControllerEpoch, r.BrokerEpoch) == wire.None {
+		if err := m.deleteUnidentifiedLogs(ctx, r, replicas); err != nil {
+			return err
+		}
 		for i := range r.TopicStates {
 			if err := m.setStraysAside(ctx, &r.TopicStates[i], replicas); err != nil {
 				return err
@@ -71,6 +74,23 @@ func ReleaseReplicas(r *kmsg.StopReplicaRequest, replicas *replica.Manager, conf
 			configs.ForgetTopic(t.Topic)
 		}
 	}
+}
+
+// deleteUnidentifiedLogs applies missed deletions first if the request would give its topic
+// id to a log that has none: that log may be left from a deleted topic of the same name.
+func (m *Member) deleteUnidentifiedLogs(ctx context.Context, r *kmsg.LeaderAndISRRequest, replicas *replica.Manager) error {
+	for _, t := range r.TopicStates {
+		for i := range t.PartitionStates {
+			tp := wire.TopicPartition{Topic: t.Topic, Partition: t.PartitionStates[i].Partition}
+			if log, ok := m.logs.Log(tp); ok && !wire.UUID(t.TopicID).IsZero() && log.TopicID().IsZero() && replicas.Partition(tp) == nil {
+				if err := m.zk.Barrier(ctx); err != nil {
+					return err
+				}
+				return m.applyMissedDeletions(ctx, replicas)
+			}
+		}
+	}
+	return nil
 }
 
 // setStraysAside handles a topic that was deleted and re-created while this
