@@ -1,10 +1,12 @@
 package api
 
 import (
+	"errors"
 	"fmt"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
+	"barnabas/internal/storage"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -23,9 +25,11 @@ func (b *Broker) whyDamage(p *replica.Partition) (reasons []string) {
 		if d.Missing {
 			state = "missing"
 		}
-		if failure != nil {
-			remedy = fmt.Sprintf("The repair is being retried after: %v. Start any replica that is down, or accept the loss: "+
-				"barnabas accept-loss --bootstrap-server HOST:PORT --topic %s --partition %d --offsets %d-%d", failure, p.Topic, p.Index, d.First, d.End-1)
+		command := fmt.Sprintf("barnabas accept-loss --bootstrap-server HOST:PORT --topic %s --partition %d --offsets %d-%d", p.Topic, p.Index, d.First, d.End-1)
+		if errors.Is(failure, storage.ErrOutcomeLost) {
+			remedy = fmt.Sprintf("Nothing has been dropped: %v. Abort them, or use commit in place of abort: %s --transactions abort", failure, command)
+		} else if failure != nil {
+			remedy = fmt.Sprintf("The repair is being retried after: %v. Start any replica that is down, or accept the loss: %s", failure, command)
 		}
 		reasons = append(reasons, fmt.Sprintf("Partition %d: offsets %d-%d are %s on broker %d (%s). %s", p.Index, d.First, d.End-1, state, b.ID, d.File, remedy))
 	}
@@ -35,24 +39,38 @@ func (b *Broker) whyDamage(p *replica.Partition) (reasons []string) {
 // acceptLoss handles a partition of a DeleteRecords request if it has a wire.LossTag
 // field, and reports whether it has. Any replica accepts it, of internal topics too.
 func (b *Broker) acceptLoss(q *Request, topic string, in *kmsg.DeleteRecordsRequestTopicPartition, out *kmsg.DeleteRecordsResponseTopicPartition) (found bool) {
-	var offsets wire.OffsetRange
+	var loss wire.Loss
 	var valid bool
 	in.UnknownTags.Each(func(tag uint32, value []byte) {
 		if tag == wire.LossTag {
 			found = true
-			offsets, valid = wire.DecodeOffsetRange(value)
+			loss, valid = wire.DecodeLoss(value)
 		}
 	})
 	switch p := b.Replicas.Partition(wire.TopicPartition{Topic: topic, Partition: in.Partition}); {
 	case !found:
 	case !valid:
 		out.ErrorCode = int16(wire.InvalidRequest)
-	case p != nil && p.AcceptLoss(offsets.First, offsets.End):
-		b.Log.Warn("loss of missing or corrupt records accepted", "partition", p.TopicPartition.String(), "first_offset", offsets.First, "last_offset", offsets.End-1,
-			"principal", q.Conn.Principal(), "client", q.Conn.RemoteAddr, "client_id", q.ClientID)
-		out.UnknownTags.Set(wire.LossTag, []byte{1})
+	case p != nil:
+		out.UnknownTags.Set(wire.LossTag, b.acceptLossOf(q, p, loss))
 	default:
 		out.UnknownTags.Set(wire.LossTag, []byte{0})
 	}
 	return found
+}
+
+// acceptLossOf returns the value of the response's wire.LossTag field.
+func (b *Broker) acceptLossOf(q *Request, p *replica.Partition, loss wire.Loss) []byte {
+	damaged, changed := p.AcceptLoss(loss)
+	if !damaged {
+		return []byte{0}
+	}
+	if changed {
+		b.Log.Warn("loss of missing or corrupt records accepted", "partition", p.TopicPartition.String(), "first_offset", loss.First, "last_offset", loss.End-1,
+			"principal", q.Conn.Principal(), "client", q.Conn.RemoteAddr, "client_id", q.ClientID)
+	}
+	if err := p.RepairError(); loss.Outcome == wire.OutcomeUndecided && errors.Is(err, storage.ErrOutcomeLost) {
+		return append([]byte{1}, err.Error()...)
+	}
+	return []byte{1}
 }

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"errors"
+
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
@@ -209,7 +211,11 @@ func (f *fetching) readLog(d *fetched, log *storage.Log, left int, minOne bool) 
 	}
 	d.slice = slice
 	if d.withAborted && slice.Len > 0 {
-		if d.aborted, err = log.AbortedTransactions(p.offset, upTo); err != nil {
+		d.aborted, err = log.AbortedTransactions(p.offset, upTo)
+		if errors.Is(err, storage.ErrDamaged) { // the damage may lie beyond these records
+			d.aborted, err = log.AbortedTransactions(p.offset, slice.Limit)
+		}
+		if err != nil {
 			return storage.Code(err)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
 )
 
@@ -51,16 +52,17 @@ func (p *Partition) repairStalled() bool {
 	return f != nil && f.backoff >= stalledBackoff
 }
 
-// AcceptLoss lets the next repair drop the offsets in [first, end) that no replica
-// has. It reports whether this replica has damage among them.
-func (p *Partition) AcceptLoss(first, end int64) bool {
-	if p.log == nil || !p.log.AcceptLoss(first, end) {
-		return false
+// AcceptLoss lets the next repair drop the offsets of a loss that no replica has; see
+// storage.Log.AcceptLoss.
+func (p *Partition) AcceptLoss(loss wire.Loss) (damaged, changed bool) {
+	if p.log == nil {
+		return false, false
 	}
-	if f := p.repair.failure.Load(); f != nil {
+	damaged, changed = p.log.AcceptLoss(loss)
+	if f := p.repair.failure.Load(); changed && f != nil {
 		p.repair.failure.CompareAndSwap(f, &repairFailure{err: f.err, backoff: f.backoff}) // retry now
 	}
-	return true
+	return damaged, changed
 }
 
 // awaitsRepair reports whether a follower must not fetch, lest it join the ISR.

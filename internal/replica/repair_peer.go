@@ -77,7 +77,7 @@ func (r *repairPeer) Fetch(offset int64) ([]byte, error) {
 			case wire.None:
 				return p.RecordBatches, nil
 			case wire.KafkaStorageError, wire.CorruptMessage:
-				return nil, errors.New("its copy is damaged or offline")
+				return nil, errors.New("its copy is damaged too, or in an offline log directory")
 			default:
 				return nil, code
 			}

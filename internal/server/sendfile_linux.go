@@ -3,6 +3,7 @@ package server
 import (
 	"barnabas/internal/api"
 	"barnabas/internal/sys/admission"
+	"io"
 
 	"golang.org/x/sys/unix"
 )
@@ -44,8 +45,10 @@ func (s *sender) sendfile(ins *api.Insert) error {
 		}
 		switch {
 		case f.err != nil:
+			ins.Slice.File.ReadFailed(f.err)
 			return f.err
 		case f.n == 0:
+			ins.Slice.File.ReadFailed(io.EOF)
 			return errShrunk
 		}
 		s.writes.Add(1)

@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -524,7 +525,11 @@ func (l *Log) createSegment(base, now int64) (*segment, error) {
 	seg := l.emptySegment(base, now)
 	ref, err := seg.file.acquireFlag(os.O_RDWR | os.O_CREATE | os.O_TRUNC)
 	if err != nil {
-		return nil, l.openFailed(fmt.Errorf("new segment: %w", err))
+		err = fmt.Errorf("new segment: %w", err)
+		if errors.Is(err, fs.ErrNotExist) && l.directoryRemoved() { // as in Kafka; retries would fail until the next scrub
+			l.dir().fail(err)
+		}
+		return nil, l.openFailed(err)
 	}
 	ref.release()
 	l.entriesUnsynced.Store(true)

@@ -63,6 +63,10 @@ func (l *Log) saveCompaction(c wire.Compaction) error {
 	if c == l.storedCompaction() {
 		return nil
 	}
+	return l.writeCompaction(c)
+}
+
+func (l *Log) writeCompaction(c wire.Compaction) error {
 	d := l.dir()
 	if d.exhausted.Load() {
 		return fmt.Errorf("%w: %s", ErrDiskFull, d.path)

@@ -23,9 +23,14 @@ type Damage struct {
 	Missing    bool // the file was removed or shortened; otherwise bytes are corrupt
 }
 
-// segmentDamage is the immutable result of inspecting a damaged segment. Only
+// segmentDamage is the result of inspecting a damaged segment. Only
 // inactive segments have one.
-type segmentDamage struct{ intact, holes, unreadable []extent }
+type segmentDamage struct {
+	intact, holes, unreadable []extent
+	// stable caches stableBefore while Log.changes is stableAt-1. Guarded by Log.maintenance.
+	stable   int64
+	stableAt uint64
+}
 
 // segmentHealth is what a segment knows about the integrity of its file.
 type segmentHealth struct {
@@ -285,7 +290,7 @@ func (l *Log) findDamage(s *segment, size, end int64) (*segmentDamage, error) {
 		}
 	}
 	if holes := v.holes(v.size < max(size, s.expected)); len(holes) > 0 {
-		return &segmentDamage{v.intact, holes, file.unreadable}, nil
+		return &segmentDamage{intact: v.intact, holes: holes, unreadable: file.unreadable}, nil
 	}
 	s.cold.Store(0)
 	return nil, nil
@@ -356,15 +361,41 @@ func (h *segmentHealth) truncated(size int64) {
 	h.verified.Store(0)
 }
 
-// checkMarkers fails if records after an offset are missing, or corrupt while the
-// transaction index is lost too: aborted records would pass for committed.
-func (s *segment) checkMarkers(offset int64) error {
-	if d := s.damage.Load(); d != nil {
-		if h := d.holes[len(d.holes)-1]; (h.pos == h.limit || s.txns.wasLost()) && h.end > offset {
-			return fmt.Errorf("%w: offsets %d-%d in %s", ErrDamaged, h.first, h.end-1, s.path())
+// checkMarkers fails if a transaction with records in [from, upTo) may have ended in offsets
+// of s that are missing, or corrupt while the transaction index is lost too: aborted records
+// would pass for committed.
+func (l *Log) checkMarkers(s *segment, from, upTo int64) error {
+	d := s.damage.Load()
+	if d == nil {
+		return nil
+	}
+	h := d.holes[len(d.holes)-1]
+	if h.pos != h.limit && !s.txns.wasLost() || h.end <= from || upTo <= s.base && upTo <= l.stableBefore(s, d) {
+		return nil
+	}
+	return fmt.Errorf("%w: offsets %d-%d in %s", ErrDamaged, h.first, h.end-1, s.path())
+}
+
+// stableBefore returns the offset below which all transactions ended before a damaged
+// segment, or 0 if that is unknown.
+func (l *Log) stableBefore(s *segment, d *segmentDamage) int64 {
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	if at := l.changes.Load() + 1; d.stableAt != at {
+		segs := *l.segments.Load()
+		if l.readyLoaded() != nil || !slices.Contains(segs, s) {
+			return 0
+		}
+		p, _, err := l.producersAt(segs, s.base)
+		if err != nil {
+			return 0
+		}
+		d.stable, d.stableAt = s.base, at
+		if first, ok := p.FirstOpen(); ok {
+			d.stable = first
 		}
 	}
-	return nil
+	return d.stable
 }
 
 // checkNotAfterDamage fails if a search by timestamp has found the first record after

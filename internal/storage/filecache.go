@@ -45,7 +45,8 @@ type handle struct {
 	ref    atomic.Pointer[FileRef] // the cache's reference; nil while not open
 	used   atomic.Bool             // since the clock last passed
 	closed atomic.Bool
-	slot   int // in cache.mu.open, guarded by cache.mu
+	failed atomic.Bool // see FileRef.ReadFailed
+	slot   int         // in cache.mu.open, guarded by cache.mu
 }
 
 func (h *handle) path() string      { return h.at.name(h.suffix) }

@@ -22,7 +22,7 @@ type listing struct {
 	swaps     []string // cleaner output that is complete
 	cleaned   int64    // lowest base of a .cleaned file, -1
 	compacted bool     // it has a compactionFile
-	manifest  bool     // it has a manifestFile
+	manifest  bool     // it has a manifestFile or manifestCopy
 	mark      int64    // see markPrefix; -1
 	txnSums   bool     // it has a txnSumsFile
 }
@@ -210,6 +210,8 @@ func (l *Log) readListing() (listing, error) {
 		case e.IsDir():
 		case name == manifestFile:
 			f.manifest = true
+		case name == manifestCopy:
+			f.manifest, l.manifestCopied = true, true
 		case name == txnSumsFile:
 			f.txnSums = true
 		case name == compactionFile:

@@ -115,10 +115,11 @@ type Log struct {
 	epochsMatch bool
 	// manifest and txnSums are the content of manifestFile and txnSumsFile, and acceptedLoss
 	// the offsets that a repair may skip. Guarded by maintenance.
-	manifest     manifest
-	txnSums      []byte
-	txnSumsAt    time.Time // when the loaded txnSumsFile was written
-	acceptedLoss []extent
+	manifest       manifest
+	txnSums        []byte
+	txnSumsAt      time.Time // when the loaded txnSumsFile was written
+	acceptedLoss   []wire.Loss
+	manifestCopied bool // manifestCopy may exist
 
 	// mu is the append lock; see the package comment.
 	mu struct {
@@ -326,7 +327,7 @@ func (l *Log) AbortedTransactions(from, upTo int64) ([]AbortedTxn, error) {
 		if err := l.loadTxns(segs[i]); err != nil {
 			return nil, err
 		}
-		if err := segs[i].checkMarkers(from); err != nil {
+		if err := l.checkMarkers(segs[i], from, upTo); err != nil {
 			return nil, err
 		}
 		var done bool

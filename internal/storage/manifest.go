@@ -25,8 +25,12 @@ import (
 //
 // Kafka and older releases ignore the file and leave it stale. So an entry counts only
 // if nothing that they maintain explains its absence; see applyManifest.
+//
+// The gaps of a compacted log do not show what is missing, so it has a second copy. That
+// is not fsynced: it is read only if the first is lost, and may be stale like any manifest.
 const (
 	manifestFile    = ".barnabas_segments"
+	manifestCopy    = ".barnabas_segments_copy"
 	manifestHeader  = "version: 0\ncleaned: %d\n"
 	manifestLine    = "%d %d %d\n"
 	manifestTrailer = "crc: %08x\n"
@@ -102,6 +106,10 @@ func (l *Log) writeManifest(m manifest) error {
 	d, path := l.dir(), filepath.Join(l.path(), manifestFile)
 	if len(m.entries) > 0 && !d.exhausted.Load() {
 		err := vfs.WriteFile(d.fs, path+tmpSuffix, m.encode(), 0o644)
+		if err == nil && (l.manifestCopied || m.cleaned >= 0 || l.config.Load().Compact) {
+			l.manifestCopied = true
+			err = vfs.WriteFile(d.fs, filepath.Join(l.path(), manifestCopy), m.encode(), 0o644)
+		}
 		if err == nil {
 			if err := l.syncNamed(manifestFile + tmpSuffix); err != nil {
 				return err
@@ -117,6 +125,12 @@ func (l *Log) writeManifest(m manifest) error {
 		}
 	}
 	l.manifest = manifest{}
+	if l.manifestCopied {
+		if err := d.fs.Remove(filepath.Join(l.path(), manifestCopy)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		l.manifestCopied = false
+	}
 	if err := d.fs.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -127,19 +141,18 @@ func (l *Log) writeManifest(m manifest) error {
 // It puts an empty segment in place of each missing one, so that the log start offset
 // does not move. The end of the log is not its concern: [Survey] checks that.
 func (l *Log) applyManifest(segs []*segment) ([]*segment, error) {
-	path := filepath.Join(l.path(), manifestFile)
-	data, err := vfs.ReadFile(l.dir().fs, path, maxSmallFile)
+	m, path, err := l.readManifest()
 	if err != nil {
 		return nil, err
 	}
-	m, ok := decodeManifest(data)
-	if l.manifest = m; !ok {
-		l.dir().log.Warn("corrupt segment manifest; rebuilding it from the log", "file", path)
-		m = l.inferManifest(segs)
-		if err := l.writeManifest(m); err != nil {
-			return nil, err
-		}
+	lost := filepath.Base(path) != manifestFile
+	if lost {
+		l.dir().log.Warn("corrupt or missing segment manifest; rebuilding it", "file", filepath.Join(l.path(), manifestFile))
 	}
+	if path == "" {
+		m = l.inferManifest(segs)
+	}
+	l.manifest = m
 	// Retention, by any broker, moves the first leader epoch up to the log start offset.
 	// That explains no segment after one that still exists, and a corrupt checkpoint none.
 	retained := l.epochs.firstOffset(segs[0].base)
@@ -172,10 +185,25 @@ func (l *Log) applyManifest(segs []*segment) ([]*segment, error) {
 		}
 		segs[i].expected = e.size
 	}
-	if len(placed) > 0 { // so that the next load does not take them for a cleaner's output
+	if lost || len(placed) > 0 { // so that the next load does not take them for a cleaner's output
 		return segs, l.writeManifest(m)
 	}
 	return segs, nil
+}
+
+// readManifest returns the first intact copy of the manifest and its path, or no path.
+func (l *Log) readManifest() (manifest, string, error) {
+	for _, name := range []string{manifestFile, manifestCopy} {
+		path := filepath.Join(l.path(), name)
+		data, err := vfs.ReadFile(l.dir().fs, path, maxSmallFile)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return manifest{}, "", err
+		}
+		if m, ok := decodeManifest(data); ok {
+			return m, path, nil
+		}
+	}
+	return manifest{}, "", nil
 }
 
 // inferManifest stands in for a corrupt manifest. It lists the offsets that are evidently

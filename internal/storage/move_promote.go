@@ -174,7 +174,7 @@ func (l *Log) adopt(c *Log) {
 	l.dirUnsynced.Store(false)
 	l.startRaised.Store(l.start.Load() > segs[0].base)
 	l.changes.Add(1)
-	l.manifest, l.mark = c.manifest, c.mark
+	l.manifest, l.manifestCopied, l.mark = c.manifest, c.manifestCopied, c.mark
 	l.marked.Store(false)
 	l.markRequested.Store(false)
 	l.mu.snapshots = nil

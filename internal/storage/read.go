@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"sync/atomic"
+	"syscall"
 
 	"barnabas/internal/sys/vfs"
 )
@@ -24,6 +25,14 @@ func (r *FileRef) Name() string { return r.file.Name() }
 // none (the in-memory one): use [Slice.ReadAt] then.
 func (r *FileRef) Fd() (fd uintptr, ok bool) { return r.file.Fd() }
 
+// ReadFailed reports the result of a read through the descriptor that returned less than
+// a slice has. If the file is at fault, the next [Log.Read] inspects it.
+func (r *FileRef) ReadFailed(err error) {
+	if err == io.EOF || errors.Is(err, syscall.EIO) {
+		r.handle.failed.Store(true)
+	}
+}
+
 // Slice is a byte range of one segment file, starting with the batch that contains the
 // requested offset. The last batch may be partial. The zero Slice is empty and needs
 // no Release.
@@ -39,6 +48,8 @@ type Slice struct {
 	Spared int
 	// Start is the log's start offset at the time of the read.
 	Start int64
+	// Limit is an offset that no record of the slice reaches.
+	Limit int64
 }
 
 // ReadAt reads from the slice into p; off counts from the start of the slice.
@@ -52,6 +63,9 @@ func (s Slice) ReadAt(p []byte, off int64) (int, error) {
 		p = p[:int64(s.Len)-off]
 	}
 	n, err := s.File.file.ReadAt(p, s.Pos+off)
+	if n < len(p) {
+		s.File.ReadFailed(err)
+	}
 	if err == nil && short {
 		err = io.EOF
 	}
@@ -144,6 +158,9 @@ func (l *Log) read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, 
 			return out, nil // a gap up to the end
 		}
 		seg := segs[i]
+		if seg.file.failed.Load() && seg.file.failed.Swap(false) {
+			return out, seg.corrupt(offset, 0, errors.New("the file was short or unreadable when it was sent"))
+		}
 		at, limit, ok, err := seg.readPosition(view, offset, upTo)
 		if err != nil {
 			return out, err
@@ -156,6 +173,9 @@ func (l *Log) read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, 
 			return out, err
 		}
 		if ok {
+			if out.Limit = upTo; seg.base < view.base {
+				out.Limit = min(upTo, segs[i+1].base)
+			}
 			return l.slice(out, seg, at.pos, at.size, limit, maxBytes, minOne)
 		}
 		if seg.base == view.base {

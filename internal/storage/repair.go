@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"slices"
+	"sort"
 	"syscall"
 
 	"barnabas/internal/protocol/record"
@@ -36,21 +37,30 @@ var ErrNoIntactCopy = errors.New("no intact copy")
 // the cleaner has not reached when cleanup.policy is changed or becomes invalid.
 var errPeerCompacted = errors.New("the peer's log is compacted")
 
-// AcceptLoss allows Repair to skip the offsets in [first, end) that no peer supplies.
-// It reports whether any of them are damaged. It is forgotten at shutdown.
-func (l *Log) AcceptLoss(first, end int64) bool {
-	if l.ready() != nil || !slices.ContainsFunc(l.Damage(), func(d Damage) bool { return d.First < end && d.End > first }) {
-		return false
+// ErrOutcomeLost stops the repair of an accepted loss that has no wire.Outcome but needs one.
+var ErrOutcomeLost = errors.New("it is unknown whether transactions that ended in these offsets were committed")
+
+// AcceptLoss allows Repair to skip the offsets of a loss that no peer supplies. It reports
+// whether any of them are damaged, and whether the call has changed anything. It is
+// forgotten at shutdown.
+func (l *Log) AcceptLoss(loss wire.Loss) (damaged, changed bool) {
+	if l.ready() != nil || !slices.ContainsFunc(l.Damage(), func(d Damage) bool { return d.First < loss.End && d.End > loss.First }) {
+		return false, false
 	}
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	l.acceptedLoss = append(l.acceptedLoss, extent{first: first, end: end})
-	return true
+	if changed = len(l.acceptedLoss) == 0 || l.acceptedLoss[0] != loss; changed {
+		l.acceptedLoss = append([]wire.Loss{loss}, l.acceptedLoss...) // the latest counts
+	}
+	return true, changed
 }
 
 // Repair repairs as many of the log's damaged ranges as it can, and returns the error
 // of the first that remains.
 func (m *Manager) Repair(l *Log, peers []Peer) error {
+	if l.directoryRemoved() {
+		_ = m.VerifyLog(l, m.stop) // restores it, or logs why not
+	}
 	release, err := m.excludeCleaner(l)
 	if err != nil {
 		return err
@@ -100,7 +110,7 @@ type rewrite struct {
 	// hole is replaced by batches from peers; the other bytes of group[0] are kept.
 	hole     extent
 	damage   *segmentDamage // of group[0]
-	accepted []extent
+	accepted []wire.Loss
 	peers    []Peer
 	sparse   bool // compaction explains gaps between batches
 	large    bool // it is part of a copy of many segments, which must not fill the disk
@@ -113,8 +123,8 @@ type rewrite struct {
 
 	file         vfs.File
 	size         int64
-	copied, lost int64    // bytes and offsets
-	skipped      []extent // the lost offsets
+	copied, lost int64       // bytes and offsets
+	skipped      []wire.Loss // the lost offsets
 }
 
 // planRewrite plans to rewrite the inactive segments that overlap [from, to].
@@ -272,9 +282,12 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 		reasons += fmt.Sprintf("; %s: %v", p, err)
 	}
 	for _, a := range r.accepted {
-		if a.first <= offset && offset < a.end {
-			next = min(a.end, r.hole.end)
-			r.lost, r.skipped = r.lost+next-offset, append(r.skipped, extent{first: offset, end: next})
+		if a.First <= offset && offset < a.End {
+			next = min(a.End, r.hole.end)
+			for _, p := range r.peers {
+				next = nextServed(p, offset, next)
+			}
+			r.lost, r.skipped = r.lost+next-offset, append(r.skipped, wire.Loss{First: offset, End: next, Outcome: a.Outcome})
 			return nil, next, nil
 		}
 	}
@@ -292,6 +305,28 @@ func (r *rewrite) fetchFrom(p Peer, offset int64) ([]byte, error) {
 		err = errPeerCompacted
 	}
 	return set, err
+}
+
+// nextServed returns the first offset in (offset, end) from which a peer has batches again,
+// after a gap or damage of its own, or end. The steps double, so a few intact batches
+// between two long holes can be missed.
+func nextServed(p Peer, offset, end int64) int64 {
+	first := end
+	serves := func(at int64) bool {
+		set, err := p.Fetch(at)
+		if s := record.Split(set); err == nil && s.Next() && s.Batch().Check() == nil && s.Batch().BaseOffset() > offset {
+			first = min(first, s.Batch().BaseOffset())
+		}
+		return err == nil
+	}
+	failed, at := offset-1, offset
+	for ; !serves(at); failed, at = at, min(at+max(at-offset, 1), end-1) {
+		if at == end-1 {
+			return end
+		}
+	}
+	sort.Search(int(at-failed-1), func(i int) bool { return serves(failed + 1 + int64(i)) })
+	return first
 }
 
 // usable returns the leading batches of a peer's response that belong in the hole, and

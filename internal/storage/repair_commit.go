@@ -190,6 +190,8 @@ func (r *rewrite) install(made *segment, p *producerstate.State) error {
 	l.publish(slices.Concat(segs[:at], []*segment{made}, segs[at+len(r.group):]))
 	l.mu.Unlock()
 	l.changes.Add(1) // a move or scrub in progress has read the old files
+	// Even if it is unchanged: an older manifest would take the segment for a cleaner's (cleanedSince).
+	l.manifest = manifest{}
 	return l.saveManifest()
 }
 

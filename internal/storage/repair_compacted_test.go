@@ -125,3 +125,28 @@ func TestAReplicaThatWasNeverCompactedIsRepairedFromACompactedOne(t *testing.T) 
 		r.wantTable()
 	}
 }
+
+func TestALostManifestHidesNoSegmentOfACompactedLog(t *testing.T) {
+	for name, lose := range map[string]func(*testReplica){
+		"corrupt": func(r *testReplica) {
+			patch(t, r.fs, part+"/"+manifestFile, func(b []byte) []byte { return make([]byte, len(b)) })
+		},
+		"removed": func(r *testReplica) { remove(t, r.fs, part+"/"+manifestFile) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, peer := tableReplica(t, 3, true), tableReplica(t, 3, true)
+			r.restart(func() { lose(r) })
+			must(t, r.l.ready())
+			r.wantDamage("") // the gaps are compaction's
+			r.restart(func() { lose(r); remove(t, r.fs, segmentFile(6)) })
+			for range 2 {
+				must(t, r.l.ready())
+				r.wantDamage("6-8")
+				r.restart(func() {})
+			}
+			must(t, r.l.ready())
+			must(t, r.repairFrom(peer))
+			r.wantTable()
+		})
+	}
+}

@@ -2,11 +2,14 @@ package storage
 
 import (
 	"encoding/binary"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/producerstate"
 	"barnabas/internal/storage/txnindex"
 )
@@ -51,9 +54,9 @@ func (r *rewrite) replaceLostMarkers(p *producerstate.State, aborted []txnindex.
 
 // unlistedMarkers returns markers for the transactions that ended in a lost range and are
 // not in the transaction index. They were committed, unless the index may have been lost
-// too, as it is with a missing segment: then they are aborted, because aborted records must
-// never be read.
-func (r *rewrite) unlistedMarkers(start *producerstate.State, lost extent) (markers []lostMarker, err error) {
+// too, as it is with a missing segment: then the operator decides, unless a peer that
+// knows drops the range first and supplies its markers.
+func (r *rewrite) unlistedMarkers(start *producerstate.State, lost wire.Loss) (markers []lostMarker, err error) {
 	p, err := producerstate.Decode(start.Encode())
 	if err != nil {
 		return nil, err
@@ -61,8 +64,8 @@ func (r *rewrite) unlistedMarkers(start *producerstate.State, lost extent) (mark
 	var open map[int64]int64 // after the range
 	taken, continued := map[int64]bool{}, map[int64]bool{}
 	v := verifier{file: r.file, size: r.size, base: r.group[0].base, end: r.end, epochs: &r.log.epochs, each: func(h record.Batch, at extent) error {
-		if at.first < lost.end {
-			if at.first >= lost.first {
+		if at.first < lost.End {
+			if at.first >= lost.First {
 				taken[at.first] = true
 			}
 			_, err := r.apply(p, h, at)
@@ -88,19 +91,33 @@ func (r *rewrite) unlistedMarkers(start *producerstate.State, lost extent) (mark
 		return nil, err
 	}
 	kind := uint16(producerstate.Commit)
-	if r.hole.pos == r.hole.limit || r.group[0].txns.wasLost() {
-		kind = producerstate.Abort
+	if len(open) > 0 && (r.hole.pos == r.hole.limit || r.group[0].txns.wasLost()) {
+		switch lost.Outcome {
+		case wire.OutcomeUndecided:
+			return nil, outcomeLost(open)
+		case wire.OutcomeAbort:
+			kind = producerstate.Abort
+		}
 	}
-	offset := lost.end - 1
+	offset := lost.End - 1
 	for _, id := range slices.Sorted(maps.Keys(open)) { // every replica picks the same offsets
 		for taken[offset] {
 			offset--
 		}
-		if offset >= lost.first {
+		if offset >= lost.First {
 			markers, taken[offset] = slices.Insert(markers, 0, lostMarker{id, offset, kind}), true
 		}
 	}
 	return markers, nil
+}
+
+// outcomeLost names the first few transactions, by producer id and first offset.
+func outcomeLost(open map[int64]int64) error {
+	var names []string
+	for _, id := range slices.Sorted(maps.Keys(open))[:min(len(open), 10)] {
+		names = append(names, fmt.Sprintf("producer %d from offset %d", id, open[id]))
+	}
+	return fmt.Errorf("%w (%d in all: %s)", ErrOutcomeLost, len(open), strings.Join(names, ", "))
 }
 
 // dropOutlasting removes from open the transactions that are known to have ended later:

@@ -133,6 +133,11 @@ func (r *testReplica) wantDamage(want string) {
 
 func (r *testReplica) repairFrom(peers ...Peer) error { return r.m.Repair(r.l, peers) }
 
+func (r *testReplica) acceptLoss(first, end int64, outcome wire.Outcome) bool {
+	damaged, _ := r.l.AcceptLoss(wire.Loss{First: first, End: end, Outcome: outcome})
+	return damaged
+}
+
 func TestMissingRecordsAreAnErrorUntilTheyAreRepaired(t *testing.T) {
 	shorten := func(size func(int) int) func(*testReplica) {
 		return func(r *testReplica) {
@@ -264,7 +269,7 @@ func TestAnAcceptedLossDropsOnlyWhatNoPeerHas(t *testing.T) {
 	a, b := filledReplica(t), filledReplica(t)
 	a.removeSegments(20)
 	b.restart(func() { b.flip(20, 8*70) })
-	if a.l.AcceptLoss(0, 20) || !a.l.AcceptLoss(20, 22) {
+	if a.acceptLoss(0, 20, wire.OutcomeUndecided) || !a.acceptLoss(20, 22, wire.OutcomeUndecided) {
 		t.Fatal("only damaged offsets can be accepted")
 	}
 	must(t, a.repairFrom(b))
@@ -481,4 +486,30 @@ func TestScrubbingKeepsToItsRateAndResumesAfterARestart(t *testing.T) {
 			must(t, r.m.Close())
 		}
 	})
+}
+
+func TestAWideAcceptedLossLeavesTheReplicasEqual(t *testing.T) {
+	for _, peerFirst := range []bool{false, true} {
+		r, peer := filledReplica(t), filledReplica(t)
+		r.removeSegments(20)
+		size := len(readFile(t, peer.fs, segmentFile(20))) / 10
+		peer.restart(func() {
+			for _, batch := range []int{1, 2, 3, 7} {
+				peer.flip(20, 8*(batch*size+65))
+			}
+		})
+		peer.scrub()
+		peer.wantDamage("22-27 34-35")
+		order := []*testReplica{r, peer}
+		if peerFirst {
+			slices.Reverse(order)
+		}
+		for i, x := range order {
+			x.acceptLoss(20, 40, wire.OutcomeUndecided)
+			must(t, x.repairFrom(order[1-i]))
+		}
+		if !bytes.Equal(r.bytes(), peer.bytes()) {
+			t.Errorf("the replica has %d bytes, and its peer %d", len(r.bytes()), len(peer.bytes()))
+		}
+	}
 }

@@ -1,10 +1,12 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -131,7 +133,7 @@ func TestRepairExtendsNoAbortAcrossOtherDamage(t *testing.T) {
 	r = build()
 	r.restart(func() { r.flip(1, 8*65) })
 	r.scrub()
-	r.l.AcceptLoss(1, 2)
+	r.acceptLoss(1, 2, wire.OutcomeUndecided)
 	must(t, r.repairFrom())
 	r.wantCommitted("map[a:0 v]")
 }
@@ -152,7 +154,7 @@ func TestAnAcceptedLossOfAbortMarkersHidesNoLaterCommit(t *testing.T) {
 	r.restart(func() { r.flip(0, 8*(first+65)); r.flip(0, 8*(second+65)) })
 	r.scrub()
 	r.wantDamage("2-3")
-	r.l.AcceptLoss(2, 4)
+	r.acceptLoss(2, 4, wire.OutcomeUndecided)
 	must(t, r.repairFrom())
 	for range 2 {
 		r.wantCommitted("map[a:4 v b:6 v]")
@@ -201,7 +203,12 @@ func TestAnAcceptedLossEndsTheTransactionsWhoseMarkersItDrops(t *testing.T) {
 		r.produceTxn(1, 1, "second")
 		mark(t, r.l, 1, !commit)
 		r.removeSegments(2) // with its transaction index
-		r.l.AcceptLoss(2, 4)
+		r.acceptLoss(2, 4, wire.OutcomeUndecided)
+		if err := r.repairFrom(); !errors.Is(err, ErrOutcomeLost) {
+			t.Fatalf("a repair without a decision: %v", err)
+		}
+		r.wantDamage("2-3")
+		r.acceptLoss(2, 4, map[bool]wire.Outcome{false: wire.OutcomeAbort, true: wire.OutcomeCommit}[commit])
 		must(t, r.repairFrom())
 		r.l.SetHighWatermark(7)
 		follower := newTestReplica(t) // which knows only the batches
@@ -215,7 +222,7 @@ func TestAnAcceptedLossEndsTheTransactionsWhoseMarkersItDrops(t *testing.T) {
 			_, err = follower.l.AppendFollower(set)
 			must(t, err)
 		}
-		want := map[bool]string{false: "map[outlasts:1 v second:5 v]", true: "map[outlasts:1 v]"}[commit] // the first outcome is unknown
+		want := map[bool]string{false: "map[outlasts:1 v second:5 v]", true: "map[first:0 v outlasts:1 v]"}[commit]
 		r.wantCommitted(want)
 		follower.wantCommitted(want)
 	}
@@ -232,7 +239,7 @@ func TestAnAcceptedLossCommitsNothingWhoseIndexHadNoChecksum(t *testing.T) {
 		remove(t, r.fs, part+"/"+txnSumsFile)
 		remove(t, r.fs, segmentFile(1))
 	})
-	r.l.AcceptLoss(1, 2)
+	r.acceptLoss(1, 2, wire.OutcomeAbort)
 	must(t, r.repairFrom())
 	r.wantCommitted("map[a:2 v]")
 }
@@ -251,4 +258,50 @@ func TestATransactionIndexGetsAChecksumWhenItsSegmentIsListed(t *testing.T) {
 	r.restart(func() { remove(t, r.fs, part+"/"+offsetName(0, txnIndexSuffix)) })
 	must(t, r.l.ready())
 	r.wantCommitted("map[a:2 v]")
+}
+
+func TestAReplicaTakesALostOutcomeFromOneThatKnowsIt(t *testing.T) {
+	build := func() *testReplica {
+		r := newTestReplica(t)
+		r.produceTxn(1, 0, "committed")
+		roll(t, r.l)
+		keyed(t, r.l, record.BatchOptions{}, 1, "lost", "v")
+		mark(t, r.l, 1, true)
+		roll(t, r.l)
+		keyed(t, r.l, record.BatchOptions{}, 1, "a", "v")
+		r.l.SetHighWatermark(4)
+		return r
+	}
+	r, peer := build(), build()
+	r.removeSegments(1)
+	size := len(readFile(t, peer.fs, segmentFile(1)))
+	peer.restart(func() { peer.flip(1, 8*65); peer.flip(1, 8*(size-2)) })
+	peer.scrub()
+	r.acceptLoss(1, 3, wire.OutcomeUndecided)
+	peer.acceptLoss(1, 3, wire.OutcomeUndecided)
+	if err := r.repairFrom(peer); !errors.Is(err, ErrOutcomeLost) {
+		t.Fatal(err)
+	}
+	must(t, peer.repairFrom(r))
+	must(t, r.repairFrom(peer))
+	r.wantCommitted("map[a:3 v committed:0 v]")
+	peer.wantCommitted("map[a:3 v committed:0 v]")
+}
+
+func TestMissingOffsetsHideOnlyTheTransactionsThatMayEndInThem(t *testing.T) {
+	r := newTestReplica(t)
+	r.produceTxn(1, 0, "aborted")
+	mark(t, r.l, 1, false)
+	roll(t, r.l)
+	r.produceTxn(1, 1, "undecided")
+	roll(t, r.l)
+	mark(t, r.l, 1, false)
+	roll(t, r.l)
+	r.removeSegments(3)
+	if got, err := r.l.AbortedTransactions(0, 2); err != nil || len(got) != 1 {
+		t.Errorf("before the open transaction: %v, %v", got, err)
+	}
+	if got, err := r.l.AbortedTransactions(0, 3); !errors.Is(err, ErrDamaged) {
+		t.Errorf("with the open transaction: %v, %v", got, err)
+	}
 }

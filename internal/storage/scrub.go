@@ -186,6 +186,10 @@ func (s *scrubber) scrubLog(l *Log) error {
 			s.d.scrub.errors.Add(1) // even if the repair succeeds, the disk is failing
 			intact, err = false, nil
 		}
+		if err == nil && !intact && l.restoreDirectory() {
+			s.nextBase = 0
+			return s.scrubLog(l)
+		}
 		if err == nil && !intact {
 			err = s.m.recheck(l, f, changes)
 		}

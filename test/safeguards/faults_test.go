@@ -97,8 +97,11 @@ func runFileFaults(t *testing.T, faults int) {
 		if records := f.readCommitted("trimmed"); records[0].Offset != trimmedStart {
 			t.Errorf("broker %d serves trimmed from offset %d, want %d", id, records[0].Offset, trimmedStart)
 		}
-		offsets, err := admin.FetchOffsets(deadline(t), "group")
-		must(t, err)
+		var offsets kadm.OffsetResponses
+		real.Until(t, time.Minute, "OffsetFetch succeeds", func() bool { // the client does not retry FindCoordinator on a closed connection
+			offsets, err = admin.FetchOffsets(deadline(t), "group")
+			return err == nil
+		})
 		if o, _ := offsets.Lookup("orders", 0); o.At != committed[0] {
 			t.Errorf("broker %d has the committed offset %+v, want %d", id, o, committed[0])
 		}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"time"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
@@ -14,6 +15,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
+
+// The command asks again while replicas are dropping records, to learn whether one needs
+// --transactions. A drop that takes longer continues without it.
+const (
+	lossPolls        = 30
+	lossPollInterval = 100 * time.Millisecond
+)
+
+var outcomes = map[string]wire.Outcome{"abort": wire.OutcomeAbort, "commit": wire.OutcomeCommit}
 
 // AcceptLossCommand gives up on damaged records. Kafka has no equivalent.
 func AcceptLossCommand() *cli.Command {
@@ -28,6 +38,7 @@ func AcceptLossCommand() *cli.Command {
 			{Name: "topic", Arg: "String: topic", Topic: true, Required: true, Text: "The topic."},
 			{Name: "partition", Arg: "Integer: partition", Required: true, Text: "The partition."},
 			{Name: "offsets", Arg: "String: FIRST-LAST", Required: true, Text: "The first and last offset that may be dropped."},
+			{Name: "transactions", Arg: "String: abort or commit", Values: []string{"abort", "commit"}, Text: "How to end the transactions whose outcome is lost with these offsets. Without it, a replica that has any drops nothing, and names them."},
 		},
 		Run: runAcceptLoss,
 	}
@@ -49,6 +60,16 @@ func runAcceptLoss(c *cli.Call) error {
 	if firstErr != nil || lastErr != nil || first > last || last == math.MaxInt64 {
 		return cli.Usage("--offsets must be FIRST-LAST, such as 300-399, not %q.", text)
 	}
+	loss := wire.Loss{First: first, End: last + 1}
+	if c.Args.Has("transactions") {
+		outcome, err := c.Args.One("transactions")
+		if err != nil {
+			return err
+		}
+		if loss.Outcome = outcomes[outcome]; loss.Outcome == wire.OutcomeUndecided {
+			return cli.Usage("--transactions must be abort or commit, not %q.", outcome)
+		}
+	}
 	tp := wire.TopicPartition{Topic: topic, Partition: int32(partition)}
 	return c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error {
 		meta, err := admin.Metadata(c.Context, topic)
@@ -62,15 +83,13 @@ func runAcceptLoss(c *cli.Call) error {
 		if !ok {
 			return cli.Errorf("topic %s has no partition %d", topic, partition)
 		}
-		accepted := []int32{}
-		var failure error
-		for _, id := range p.Replicas {
-			switch damaged, err := acceptLossOn(c, k.Broker(int(id)), tp, wire.OffsetRange{First: first, End: last + 1}); {
-			case err != nil:
-				failure = cli.Wrapf(err, "broker %d did not accept the loss: %v", id, cli.ErrorText(err))
-			case damaged:
-				accepted = append(accepted, id)
-			}
+		accepted, undecided, failure := acceptLossOnAll(c, k, p.Replicas, tp, loss)
+		for n, dropping := 0, accepted; n < lossPolls && len(dropping) > 0 && c.Context.Err() == nil; n++ {
+			time.Sleep(lossPollInterval)
+			dropping, undecided, _ = acceptLossOnAll(c, k, dropping, tp, loss)
+		}
+		if undecided != nil {
+			return errors.Join(undecided, failure)
 		}
 		switch {
 		case len(accepted) == 0 && failure == nil:
@@ -85,24 +104,45 @@ func runAcceptLoss(c *cli.Call) error {
 	})
 }
 
-// acceptLossOn reports whether the broker's replica has damage in the range.
-func acceptLossOn(c *cli.Call, broker *kgo.Broker, tp wire.TopicPartition, offsets wire.OffsetRange) (damaged bool, err error) {
+// acceptLossOnAll returns the brokers whose replicas have damage in the range.
+func acceptLossOnAll(c *cli.Call, k *kgo.Client, brokers []int32, tp wire.TopicPartition, loss wire.Loss) (damaged []int32, undecided, failure error) {
+	for _, id := range brokers {
+		status, err := acceptLossOn(c, k.Broker(int(id)), tp, loss)
+		switch message, ok := strings.CutPrefix(status, "\x01"); {
+		case err != nil:
+			failure = cli.Wrapf(err, "broker %d did not accept the loss: %v", id, cli.ErrorText(err))
+		case ok:
+			if damaged = append(damaged, id); message != "" {
+				undecided = cli.Errorf("broker %d has dropped nothing: %s. Repeat the command with --transactions abort, which hides their records from "+
+					"read_committed consumers, or --transactions commit", id, message)
+			}
+		}
+	}
+	return damaged, undecided, failure
+}
+
+// acceptLossOn returns the value of the response's wire.LossTag field, if it has one.
+func acceptLossOn(c *cli.Call, broker *kgo.Broker, tp wire.TopicPartition, loss wire.Loss) (status string, err error) {
 	part := kmsg.DeleteRecordsRequestTopicPartition{Partition: tp.Partition}
-	part.UnknownTags.Set(wire.LossTag, offsets.Encode())
+	part.UnknownTags.Set(wire.LossTag, loss.Encode())
 	request := kmsg.NewPtrDeleteRecordsRequest()
 	request.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: tp.Topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{part}}}
 	response, err := request.RequestWith(c.Context, broker)
 	if err != nil {
-		return false, err
+		return "", err
 	}
 	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
 			// Other errors come from brokers that do not know the field, and report no damage.
 			if wire.Code(p.ErrorCode) == wire.TopicAuthorizationFailed {
-				return false, kerr.TopicAuthorizationFailed
+				return "", kerr.TopicAuthorizationFailed
 			}
-			p.UnknownTags.Each(func(tag uint32, value []byte) { damaged = damaged || tag == wire.LossTag && string(value) == "\x01" })
+			p.UnknownTags.Each(func(tag uint32, value []byte) {
+				if tag == wire.LossTag {
+					status = string(value)
+				}
+			})
 		}
 	}
-	return damaged, nil
+	return status, nil
 }

@@ -57,6 +57,9 @@ func runWhy(c *cli.Call) error {
 		if wg.Wait(); err != nil {
 			return err
 		}
+		for i, r := range reasons { // brokers do not know which of their addresses the user reaches
+			reasons[i] = strings.ReplaceAll(r, "--bootstrap-server HOST:PORT", "--bootstrap-server "+c.Args.Text("bootstrap-server"))
+		}
 		if c.JSON {
 			return c.PrintJSON(struct {
 				Topic   string          `json:"topic"`

@@ -1,0 +1,49 @@
+package storage
+
+import (
+	"errors"
+	"io/fs"
+
+	"barnabas/internal/protocol/wire"
+)
+
+// directoryRemoved reports whether the directory of a loaded log no longer exists. The
+// answer is certain only under maintenance, which a move or deletion holds.
+func (l *Log) directoryRemoved() bool {
+	if l.state.Load() != loaded || l.copying {
+		return false
+	}
+	_, err := l.dir().fs.Stat(l.path())
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// restoreDirectory re-creates a directory that was removed while the log was loaded, and
+// reports whether it has. Its segments are then repaired like any removed file.
+func (l *Log) restoreDirectory() bool {
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	d := l.dir()
+	if !d.online() || !l.directoryRemoved() {
+		return false
+	}
+	d.log.Warn("partition directory was removed; restoring it", "partition", l.tp.String(), "path", l.path())
+	err := d.fs.Mkdir(l.path(), 0o755)
+	if id := l.TopicID(); err == nil && !id.IsZero() {
+		err = writePartitionFile(d.fs, l.path(), id)
+		l.idUnsynced.Store(true)
+	}
+	if c := l.storedCompaction(); err == nil && c != (wire.Compaction{}) {
+		err = l.writeCompaction(c)
+	}
+	l.entriesUnsynced.Store(true)
+	l.dirUnsynced.Store(true)
+	l.txnSums = nil
+	l.epochs.markSaved(nil, false)
+	if err == nil {
+		err = errors.Join(l.saveEpochs(true), l.writeManifest(l.manifest))
+	}
+	if err != nil {
+		d.fail(err)
+	}
+	return err == nil
+}
