@@ -13,6 +13,7 @@ import (
 	"barnabas/test/load"
 	"barnabas/test/real"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -119,7 +120,7 @@ func TestABrokerDeletesTheLogsThatWereRemovedWhileItWasDown(t *testing.T) {
 
 func (c *cluster) untilBrokers(n int) {
 	real.Until(c.t, time.Minute, "the expected brokers are registered", func() bool {
-		brokers, err := c.admin.ListBrokers(deadline(c.t))
+		brokers, err := c.admin.ListBrokers(kadm.WithAuthorizedOps(deadline(c.t))) // bypasses the cache
 		return err == nil && len(brokers) == n
 	})
 }
