@@ -8,7 +8,7 @@ import (
 )
 
 // directoryRemoved reports whether the directory of a loaded log no longer exists. The
-// answer is certain only under maintenance, which a move or deletion holds.
+// result is certain only under maintenance, which a move or deletion holds.
 func (l *Log) directoryRemoved() bool {
 	if l.state.Load() != loaded || l.copying {
 		return false
