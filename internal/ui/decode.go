@@ -53,10 +53,10 @@ type decodedRecord struct {
 func (r *request) decode(d *decoders, topic string, record *kgo.Record) decodedRecord {
 	out := decodedRecord{Record: decodeInternal(topic, record), transaction: r.transactions.of(record)}
 	if record.Key != nil {
-		out.key = d.key.Decode(r.ctx, record.Key)
+		out.key = d.key.Decode(r.ctx, record.Key, schema.IDHeader(record, "key"))
 	}
 	if record.Value != nil {
-		out.value = d.value.Decode(r.ctx, record.Value)
+		out.value = d.value.Decode(r.ctx, record.Value, schema.IDHeader(record, "value"))
 	}
 	return out
 }

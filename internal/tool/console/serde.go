@@ -86,7 +86,7 @@ func (f *decodingFormat) write(w *bufio.Writer, r *kgo.Record) error {
 		if data == nil || *d == (schema.Decoder{}) {
 			return data
 		}
-		decoded := d.Decode(f.c.Context, data)
+		decoded := d.Decode(f.c.Context, data, schema.IDHeader(r, side))
 		if decoded.Err != nil {
 			fmt.Fprintf(f.c.Err, "The %s at offset %d of %s-%d is printed as bytes: %v\n", side, r.Offset, r.Topic, r.Partition, decoded.Err)
 		}

@@ -1,129 +1,191 @@
 package schema
 
 import (
-	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
-	"math/big"
+	"math"
 	"slices"
-	"sync"
+	"strings"
 
 	"github.com/twmb/avro"
 )
 
 type avroCodec struct {
 	schema *avro.Schema
-	mu     struct {
-		sync.Mutex // held while a payload is decoded
-		output     int
-	}
+	root   *avroType
 }
+
+// avroType is a node of a schema with its references resolved, so it may be part of a cycle.
+type avroType struct {
+	*avro.SchemaNode
+	name     string      // in a union: the full name, or else the type
+	logical  string      // empty unless it is valid for the type
+	children []*avroType // the fields, the branches, or the one type of the elements
+	tagged   bool        // a union whose branches have to be named, because several are JSON objects
+}
+
+func (t *avroType) isObject() bool { return t.Type == "record" || t.Type == "error" || t.Type == "map" }
 
 func parseAvro(text string, references []document) (*avroCodec, error) {
-	c := new(avroCodec)
-	options := []avro.SchemaOpt{avro.WithLaxNames(avro.JavaNaming),
-		avro.CustomType{AvroType: "record", Decode: c.count}, avro.CustomType{AvroType: "enum", Decode: c.count}}
-	var cache avro.SchemaCache
-	for _, r := range references {
-		if _, err := cache.Parse(r.text, options...); err != nil {
-			return nil, fmt.Errorf("reference %s: %w", r.name, err)
+	parse := func(edit func(string) string) (*avro.Schema, error) {
+		var cache avro.SchemaCache
+		for _, r := range references {
+			if _, err := cache.Parse(edit(r.text), avro.WithLaxNames(avro.JavaNaming)); err != nil {
+				return nil, fmt.Errorf("reference %s: %w", r.name, err)
+			}
 		}
+		return cache.Parse(edit(text), avro.WithLaxNames(avro.JavaNaming))
 	}
-	var err error
-	c.schema, err = cache.Parse(text, options...)
-	return c, err
-}
-
-// fieldCost approximates the memory of a decoded field, beside its name.
-const fieldCost = 32
-
-// count charges the names of fields and symbols, which are not in the payload.
-func (c *avroCodec) count(value any, _ *avro.SchemaNode) (any, error) {
-	switch value := value.(type) {
-	case string:
-		c.mu.output += len(value)
-	case map[string]any:
-		for name := range value {
-			c.mu.output += len(name) + fieldCost
-		}
-	}
-	if c.mu.output > maxOutput {
-		return nil, errTooLarge
-	}
-	return nil, avro.ErrSkipCustomType
-}
-
-func (c *avroCodec) decode(payload []byte, _ []int) ([]byte, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.mu.output = 0
-	var value any
-	rest, err := c.schema.Decode(payload, &value)
+	schema, err := parse(func(text string) string { return text })
 	if err != nil {
-		return nil, err
+		var again error
+		if schema, again = parse(withoutInvalidAttributes); again != nil {
+			return nil, err
+		}
 	}
-	if len(rest) > 0 {
-		return nil, fmt.Errorf("%d bytes follow the Avro value", len(rest))
-	}
-	text, err := c.schema.EncodeJSON(value)
-	if err != nil || !hasDecimal(value) {
-		return text, err
-	}
-	return appendDecimals(nil, json.NewDecoder(bytes.NewReader(text)), value)
+	named, tree := avroNames{}, schema.Root()
+	named.define(tree)
+	root, err := named.link(tree, "")
+	return &avroCodec{schema, root}, err
 }
 
-func hasDecimal(value any) bool {
+// avroNames are the records, enums and fixed types of a schema, by their full names.
+type avroNames map[string]*avroType
+
+func fullName(name, namespace string) string {
+	if namespace == "" || strings.Contains(name, ".") {
+		return strings.TrimPrefix(name, ".")
+	}
+	return namespace + "." + name
+}
+
+func isNamed(n *avro.SchemaNode) bool {
+	return n.Type == "record" || n.Type == "error" || n.Type == "enum" || n.Type == "fixed"
+}
+
+func childrenOf(n *avro.SchemaNode) (children []*avro.SchemaNode) {
+	switch n.Type {
+	case "array":
+		return []*avro.SchemaNode{n.Items}
+	case "map":
+		return []*avro.SchemaNode{n.Values}
+	case "union":
+		for i := range n.Branches {
+			children = append(children, &n.Branches[i])
+		}
+	case "record", "error":
+		for i := range n.Fields {
+			children = append(children, &n.Fields[i].Type)
+		}
+	}
+	return children
+}
+
+func (names avroNames) define(n *avro.SchemaNode) {
+	if name := fullName(n.Name, n.Namespace); isNamed(n) {
+		names[name] = &avroType{SchemaNode: n, name: name}
+	}
+	for _, child := range childrenOf(n) {
+		names.define(child)
+	}
+}
+
+func (names avroNames) link(n *avro.SchemaNode, namespace string) (*avroType, error) {
+	t := &avroType{SchemaNode: n, name: n.Type}
+	switch n.Type {
+	case "null", "boolean", "int", "long", "float", "double", "bytes", "string", "array", "map", "union":
+	case "record", "error", "enum", "fixed":
+		t = names[fullName(n.Name, n.Namespace)]
+		t.children, namespace = nil, t.name[:max(0, strings.LastIndexByte(t.name, '.'))]
+	default:
+		if t = cmp.Or(names[fullName(n.Type, namespace)], names[n.Type]); t == nil {
+			return nil, fmt.Errorf("unknown type %q", n.Type)
+		}
+		return t, nil
+	}
+	if n.OkLogicalType() {
+		t.logical = n.LogicalType
+	}
+	for _, child := range childrenOf(n) {
+		linked, err := names.link(child, namespace)
+		if err != nil {
+			return nil, err
+		}
+		t.children = append(t.children, linked)
+	}
+	first := slices.IndexFunc(t.children, (*avroType).isObject)
+	t.tagged = t.Type == "union" && slices.ContainsFunc(t.children[first+1:], (*avroType).isObject)
+	return t, nil
+}
+
+// withoutInvalidAttributes removes what registries accept, the library rejects, and no
+// payload depends on: invalid decimal types, and defaults that are not plainly valid.
+func withoutInvalidAttributes(text string) string {
+	tree, err := parseTree([]byte(text))
+	if err != nil {
+		return text
+	}
+	var visit func(node any)
+	visit = func(node any) {
+		list, _ := node.([]any)
+		for _, element := range list {
+			visit(element)
+		}
+		object, ok := node.(map[string]any)
+		if !ok {
+			return
+		}
+		if !plainDefault(object["type"], object["default"]) {
+			delete(object, "default")
+		}
+		number := func(key string) float64 {
+			text, _ := object[key].(json.Number)
+			n, _ := text.Float64() // 0 if it is missing
+			return n
+		}
+		precision, scale := number("precision"), number("scale")
+		if object["logicalType"] == "decimal" && (precision < max(1, scale) || scale < 0 || object["type"] == "fixed" && precision > (8*number("size")-1)*math.Log10(2)) {
+			delete(object, "logicalType")
+		}
+		for _, key := range []string{"type", "fields", "items", "values"} {
+			visit(object[key])
+		}
+	}
+	visit(tree)
+	edited, _ := json.Marshal(tree) // it was JSON
+	return string(edited)
+}
+
+func plainDefault(of, value any) bool {
+	if union, ok := of.([]any); ok && len(union) > 0 {
+		of = union[0]
+	}
+	if object, ok := of.(map[string]any); ok {
+		of = object["type"]
+	}
 	switch value := value.(type) {
-	case map[string]any:
-		return slices.ContainsFunc(slices.Collect(maps.Values(value)), hasDecimal)
+	case bool:
+		return of == "boolean"
+	case string:
+		return of == "string"
+	case json.Number:
+		n, err := value.Int64()
+		return of == "float" || of == "double" || err == nil && (of == "long" || of == "int" && n == int64(int32(n)))
 	case []any:
-		return slices.ContainsFunc(value, hasDecimal)
+		return of == "array" && len(value) == 0
+	case map[string]any:
+		return of == "map" && len(value) == 0
 	}
-	_, ok := value.(*big.Rat)
-	return ok
-}
-
-// appendDecimals copies the JSON of a value, but writes decimals as numbers. Avro's JSON
-// has their bytes, which nobody can read or compare.
-func appendDecimals(out []byte, text *json.Decoder, value any) ([]byte, error) {
-	fields, isObject := value.(map[string]any)
-	elements, isArray := value.([]any)
-	if !isObject && !isArray {
-		var raw json.RawMessage
-		err := text.Decode(&raw)
-		if decimal, ok := value.(*big.Rat); ok {
-			digits, _ := decimal.FloatPrec()
-			return append(out, decimal.FloatString(digits)...), err
-		}
-		return append(out, raw...), err
-	}
-	delimiter, err := text.Token()
-	out = fmt.Append(out, delimiter)
-	for i := 0; err == nil && text.More(); i++ {
-		if i > 0 {
-			out = append(out, ',')
-		}
-		if isArray {
-			out, err = appendDecimals(out, text, elements[i])
-			continue
-		}
-		token, _ := text.Token() // a failure recurs at the value
-		name, _ := token.(string)
-		quoted, _ := json.Marshal(name)
-		out, err = appendDecimals(append(append(out, quoted...), ':'), text, fields[name])
-	}
-	if err == nil {
-		delimiter, err = text.Token()
-	}
-	return fmt.Append(out, delimiter), err
+	return of == "null"
 }
 
 func (c *avroCodec) encode(text []byte, _ []int) ([]byte, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.mu.output = 0
-	if err := json.Unmarshal(text, new(json.RawMessage)); err != nil {
+	tree, err := parseTree(text)
+	if err != nil {
+		return nil, err
+	}
+	if text, err = json.Marshal(c.root.underlying(tree)); err != nil {
 		return nil, err
 	}
 	// Tagged, so that the value keeps the branch that the text chose.
@@ -132,4 +194,59 @@ func (c *avroCodec) encode(text []byte, _ []int) ([]byte, error) {
 		return nil, err
 	}
 	return c.schema.Encode(value)
+}
+
+// underlying replaces the dates, times and UUIDs in a JSON value with their form in Avro's JSON.
+func (t *avroType) underlying(value any) any {
+	switch value := value.(type) {
+	case string:
+		if raw, ok := t.parseLogical(value); ok {
+			return raw
+		}
+		if t.Type != "union" || slices.ContainsFunc(t.children, func(b *avroType) bool { return b.Type == "string" }) {
+			break
+		}
+		for _, branch := range t.children {
+			if raw, ok := branch.parseLogical(value); ok {
+				return map[string]any{branch.name: raw}
+			}
+		}
+	case []any:
+		for _, child := range t.children {
+			if t.Type == "union" && child.Type == "array" {
+				return child.underlying(value)
+			}
+		}
+		for i := 0; t.Type == "array" && i < len(value); i++ {
+			value[i] = t.children[0].underlying(value[i])
+		}
+	case map[string]any:
+		t.underlyingFields(value)
+	}
+	return value
+}
+
+func (t *avroType) underlyingFields(object map[string]any) {
+	switch t.Type {
+	case "map":
+		for key, value := range object {
+			object[key] = t.children[0].underlying(value)
+		}
+	case "record", "error":
+		for i, field := range t.Fields {
+			if value, ok := object[field.Name]; ok {
+				object[field.Name] = t.children[i].underlying(value)
+			}
+		}
+	case "union":
+		for _, branch := range t.children {
+			if value, ok := object[branch.name]; ok && len(object) == 1 {
+				object[branch.name] = branch.underlying(value)
+				return
+			}
+		}
+		if i := slices.IndexFunc(t.children, (*avroType).isObject); i >= 0 && !t.tagged {
+			t.children[i].underlyingFields(object)
+		}
+	}
 }

@@ -8,8 +8,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sr"
 )
 
 // Formats are the values of Decoder.Format, beside the empty one.
@@ -40,33 +44,79 @@ var ErrNoRegistry = errors.New("no schema registry is configured")
 
 const headerSize = 5
 
-// Decode decodes data, which must not be nil.
-func (d *Decoder) Decode(ctx context.Context, data []byte) (r Decoded) {
+// IDHeader returns the value of the record header that names the schema of a side, key or
+// value, or nil.
+func IDHeader(r *kgo.Record, side string) []byte {
+	for _, h := range slices.Backward(r.Headers) {
+		if h.Key == "__"+side+"_schema_id" {
+			return h.Value
+		}
+	}
+	return nil
+}
+
+// Decode decodes data, which must not be nil. idHeader is the record's IDHeader.
+func (d *Decoder) Decode(ctx context.Context, data, idHeader []byte) (r Decoded) {
 	if d.Format != "" {
 		r.Format = d.Format
 		r.Text, r.Err = decodePlain(d.Format, data)
 		return r
 	}
-	if len(data) >= headerSize && data[0] == 0 {
-		r.SchemaID = max(0, int(int32(binary.BigEndian.Uint32(data[1:]))))
+	payload, id := data, 0
+	if idHeader == nil && len(data) >= headerSize && data[0] == 0 {
+		payload, id = data[headerSize:], max(0, int(int32(binary.BigEndian.Uint32(data[1:]))))
 	}
-	switch {
-	case r.SchemaID > 0 && d.Registry != nil:
-		if r.Schema, r.Err = d.Registry.ByID(ctx, r.SchemaID); r.Err == nil {
-			r.Text, r.Err = r.Schema.decode(data[headerSize:], true)
+	switch r.SchemaID = id; {
+	case idHeader != nil:
+		r = d.decodeByHeader(ctx, data, idHeader)
+	case id > 0 && d.Registry != nil:
+		if r.Schema, r.Err = d.Registry.ByID(ctx, id); r.Err == nil {
+			r.Text, r.Err = r.Schema.decodeFramed(payload)
+		} else if d.Local != nil && errors.Is(r.Err, errNotFound) { // then the zero was no magic byte
+			if text, err := d.Local.decode(data, nil); err == nil {
+				r = Decoded{Text: text, Schema: d.Local}
+			}
 		}
 	case d.Local != nil:
-		r = d.decodeLocally(data, r.SchemaID)
-	case r.SchemaID > 0:
+		r = d.decodeLocally(data, id)
+	case id > 0:
 		r.Err = ErrNoRegistry
 	}
 	if r.Schema != nil {
 		r.Format = r.Schema.Format()
-	} else if r.SchemaID > 0 && isDocument(data[headerSize:]) {
-		r.Text, r.Format, r.Err = data[headerSize:], "JSON", nil
+	} else if r.Err != nil && isDocument(payload) {
+		r.Text, r.Format, r.Err = payload, "JSON", nil
 	}
 	if r.Err != nil {
 		r.Text = nil
+	}
+	return r
+}
+
+// decodeByHeader decodes a payload whose schema id or GUID, and message index, are in a record header.
+func (d *Decoder) decodeByHeader(ctx context.Context, payload, header []byte) (r Decoded) {
+	var key schemaKey
+	var rest []byte
+	var err error
+	if key.guid, rest, err = new(sr.ConfluentHeader).DecodeGUID(header); err != nil {
+		key.id, rest, err = new(sr.ConfluentHeader).DecodeID(header)
+	}
+	switch r.SchemaID = key.id; {
+	case err != nil:
+		r.Err = errors.New("its schema id header is invalid")
+	case d.Registry != nil:
+		r.Schema, r.Err = d.Registry.lookUp(ctx, key)
+	case d.Local != nil:
+		r.Schema = d.Local
+	default:
+		r.Err = ErrNoRegistry
+	}
+	if r.Err != nil {
+		return r
+	}
+	var index []int
+	if index, _, r.Err = r.Schema.splitIndex(rest); r.Err == nil {
+		r.Text, r.Err = r.Schema.decode(payload, index)
 	}
 	return r
 }
@@ -79,11 +129,11 @@ func isDocument(data []byte) bool {
 // with a zero too.
 func (d *Decoder) decodeLocally(data []byte, id int) Decoded {
 	bare := Decoded{Schema: d.Local}
-	if bare.Text, bare.Err = d.Local.decode(data, false); id == 0 {
+	if bare.Text, bare.Err = d.Local.decode(data, nil); id == 0 {
 		return bare
 	}
 	framed := Decoded{Schema: d.Local, SchemaID: id}
-	framed.Text, framed.Err = d.Local.decode(data[headerSize:], true)
+	framed.Text, framed.Err = d.Local.decodeFramed(data[headerSize:])
 	switch {
 	case bare.Err == nil && framed.Err == nil:
 		framed.Err = errors.New("it is valid both with and without a schema id")
@@ -100,7 +150,7 @@ func decodePlain(format string, data []byte) ([]byte, error) {
 	case format == "text" && utf8.Valid(data):
 		return data, nil
 	case format == "text":
-		return nil, errors.New("it is not UTF-8")
+		return nil, errNotUTF8
 	case format == "integer" && (n == 1 || n == 2 || n == 4 || n == 8):
 		value := int64(int8(data[0]))
 		for _, b := range data[1:] {
@@ -110,12 +160,16 @@ func decodePlain(format string, data []byte) ([]byte, error) {
 	case format == "integer":
 		return nil, fmt.Errorf("it has %d bytes, not 1, 2, 4 or 8", n)
 	case n == 16:
-		return fmt.Appendf(nil, "%x-%x-%x-%x-%x", data[:4], data[4:6], data[6:8], data[8:10], data[10:]), nil
+		return []byte(formatUUID(data)), nil
 	case n == 36 && utf8.Valid(data): // as Kafka's UUIDSerializer writes it
 		return data, nil
 	default:
 		return nil, fmt.Errorf("it has %d bytes, not the 16 of a UUID", n)
 	}
+}
+
+func formatUUID(data []byte) string {
+	return fmt.Sprintf("%x-%x-%x-%x-%x", data[:4], data[4:6], data[6:8], data[8:10], data[10:])
 }
 
 // EncodePlain is the inverse of decoding in one of Formats. An integer takes 8 bytes.

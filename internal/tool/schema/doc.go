@@ -6,6 +6,10 @@
 //
 //	0 int8 | schema id int32 | Protobuf only: message indexes, as zigzag varints | payload
 //
+// Or the record header __key_schema_id or __value_schema_id does, and the payload is bare:
+//
+//	1 int8 | schema GUID, 16 bytes | Protobuf only: message indexes
+//
 // # Invariants
 //
 //  1. A [Registry] contacts only the addresses of its properties. It follows no redirect,

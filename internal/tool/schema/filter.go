@@ -12,9 +12,9 @@ import (
 
 // Filter selects records by their decoded text or by their fields.
 type Filter struct {
-	text       []byte
-	matchCase  bool
-	conditions []condition
+	text         []byte
+	matchCase    bool
+	alternatives [][]condition // all conditions of one must hold
 }
 
 // condition compares the fields at a path with a literal.
@@ -27,22 +27,25 @@ type condition struct {
 
 // NewFilter parses a filter. A record matches if it contains the text. If the text has
 // the form `amount > 100 and key.region = "eu"`, a record also matches if its fields
-// meet all conditions.
+// meet the conditions. "and" binds more tightly than "or".
 func NewFilter(text string, matchCase bool) *Filter {
 	f := &Filter{matchCase: matchCase}
 	f.text = f.fold([]byte(text))
-	next := regexp.MustCompile(`^\s*([\pL\pN_$@.-]+)\s*(==|!=|>=|<=|=|>|<)\s*("[^"]*"|'[^']*'|[^\s"']+)(?:\s+(?i:and|&&)\s|\s*$)`)
+	next := regexp.MustCompile(`^\s*([\pL\pN_$@.-]+)\s*(==|!=|>=|<=|=|>|<)\s*("[^"]*"|'[^']*'|[^\s"']+)(?:\s+(?i:and|&&|(or|\|\|))\s|\s*$)`)
+	var all []condition
 	for text != "" {
 		m := next.FindStringSubmatch(text)
 		if m == nil {
-			f.conditions = nil
+			f.alternatives = nil
 			break
 		}
 		c := condition{path: strings.Split(m[1], "."), operator: m[2], literal: m[3]}
 		if c.quoted = strings.ContainsAny(c.literal, `"'`); c.quoted {
 			c.literal = c.literal[1 : len(c.literal)-1]
 		}
-		f.conditions, text = append(f.conditions, c), text[len(m[0]):]
+		if all, text = append(all, c), text[len(m[0]):]; m[4] != "" || text == "" {
+			f.alternatives, all = append(f.alternatives, all), nil
+		}
 	}
 	return f
 }
@@ -79,12 +82,13 @@ func (f *Filter) Matches(key, value []byte) bool {
 	if f.Contains(value) || f.Contains(key) {
 		return true
 	}
-	if len(f.conditions) == 0 {
+	if len(f.alternatives) == 0 {
 		return false
 	}
 	fields := parseValue(value)
 	record := map[string]any{"key": parseValue(key), "value": fields}
-	return !slices.ContainsFunc(f.conditions, func(c condition) bool { return !f.holds(c, fields, c.path) && !f.holds(c, record, c.path) })
+	fails := func(c condition) bool { return !f.holds(c, fields, c.path) && !f.holds(c, record, c.path) }
+	return slices.ContainsFunc(f.alternatives, func(all []condition) bool { return !slices.ContainsFunc(all, fails) })
 }
 
 // parseValue returns data as JSON, or else as a string.
@@ -111,7 +115,8 @@ func (f *Filter) holds(c condition, v any, path []string) bool {
 			return c.operator == "!="
 		}
 		for name, field := range v {
-			if (name == path[0] || !f.matchCase && strings.EqualFold(name, path[0])) && f.holds(c, field, path[1:]) {
+			n := min(1+strings.Count(name, "."), len(path)) // a name may contain dots
+			if start := strings.Join(path[:n], "."); (name == start || !f.matchCase && strings.EqualFold(name, start)) && f.holds(c, field, path[n:]) {
 				return true
 			}
 		}

@@ -12,6 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
+	"google.golang.org/protobuf/types/known/anypb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
 type protobufCodec struct {
@@ -60,10 +62,10 @@ func (c *protobufCodec) decode(payload []byte, index []int) ([]byte, error) {
 	if err := (proto.UnmarshalOptions{RecursionLimit: maxDepth, Resolver: c.types}).Unmarshal(payload, m); err != nil {
 		return nil, err
 	}
-	if err := inspect(m, new(int)); err != nil {
+	if err := c.inspect(m, 0, new(int)); err != nil {
 		return nil, err
 	}
-	text, err := protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true, Resolver: c.types}.Marshal(m)
+	text, err := protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true, Resolver: bytesForUnknown{c.types}}.Marshal(m)
 	if err != nil {
 		return nil, err
 	}
@@ -74,8 +76,42 @@ func (c *protobufCodec) decode(payload []byte, index []int) ([]byte, error) {
 
 var errUnknownFields = errors.New("it has fields that the Protobuf message lacks")
 
+// fieldCost approximates the memory of a decoded field, beside its name.
+const fieldCost = 32
+
+// bytesForUnknown makes JSON show an Any whose type the schema lacks in base64.
+type bytesForUnknown struct{ *dynamicpb.Types }
+
+func (t bytesForUnknown) FindMessageByURL(url string) (protoreflect.MessageType, error) {
+	if found, err := t.Types.FindMessageByURL(url); err == nil {
+		return found, nil
+	}
+	return new(wrapperspb.BytesValue).ProtoReflect().Type(), nil
+}
+
+// inspectAny inspects the message in an Any, which protojson would unpack without limits.
+// It wraps a value of an unknown type for bytesForUnknown.
+func (c *protobufCodec) inspectAny(m protoreflect.Message, depth int, output *int) (err error) {
+	fields := m.Descriptor().Fields()
+	url, value := m.Get(fields.ByName("type_url")).String(), m.Get(fields.ByName("value")).Bytes()
+	*output += len(value)
+	var content proto.Message = wrapperspb.Bytes(value)
+	if known, err := c.types.FindMessageByURL(url); err == nil {
+		content = known.New().Interface()
+		if err := (proto.UnmarshalOptions{RecursionLimit: maxDepth, Resolver: c.types}).Unmarshal(value, content); err != nil {
+			return err
+		}
+		if err := c.inspect(content.ProtoReflect(), depth+1, output); err != nil {
+			return err
+		}
+	}
+	value, err = proto.Marshal(content)
+	m.Set(fields.ByName("value"), protoreflect.ValueOfBytes(value))
+	return err
+}
+
 // inspect rejects a message whose JSON would omit data, or would be too large.
-func inspect(m protoreflect.Message, output *int) (err error) {
+func (c *protobufCodec) inspect(m protoreflect.Message, depth int, output *int) (err error) {
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {
 		*output += len(fields.Get(i).Name()) + fieldCost
@@ -85,12 +121,16 @@ func inspect(m protoreflect.Message, output *int) (err error) {
 		return errTooLarge
 	case len(m.GetUnknown()) > 0:
 		return fmt.Errorf("%w: %s", errUnknownFields, m.Descriptor().FullName())
+	case depth > maxDepth:
+		return errTooDeep
+	case m.Descriptor() == anypb.File_google_protobuf_any_proto.Messages().Get(0):
+		return c.inspectAny(m, depth, output)
 	}
 	var enum protoreflect.EnumDescriptor // of the current field
 	visit := func(v protoreflect.Value) bool {
 		switch v := v.Interface().(type) {
 		case protoreflect.Message:
-			err = inspect(v, output)
+			err = c.inspect(v, depth+1, output)
 		case protoreflect.EnumNumber:
 			if symbol := enum.Values().ByNumber(v); symbol != nil {
 				if *output += len(symbol.Name()); *output > maxOutput {

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -26,14 +27,6 @@ import (
 
 const rootFile = "schema"
 
-// confluentImports are files that a registry supplies without a reference. meta.proto
-// defines only options, which are not interpreted.
-var confluentImports = []document{
-	{"confluent/meta.proto", `syntax = "proto3"; package confluent;`},
-	{"confluent/type/decimal.proto", `syntax = "proto3"; package confluent.type;
-		message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }`},
-}
-
 // protoFiles links a .proto file with its imports. It uses protocompile's parser and not
 // its compiler, whose initialization would delay every start of the broker.
 type protoFiles struct {
@@ -44,7 +37,7 @@ type protoFiles struct {
 }
 
 func parseProtobuf(text string, references []document, dir string) (*protobufCodec, error) {
-	f := &protoFiles{documents: slices.Concat([]document{{rootFile, text}}, references, confluentImports), dir: dir, begun: map[string]bool{}}
+	f := &protoFiles{documents: slices.Concat([]document{{rootFile, text}}, references, builtinImports), dir: dir, begun: map[string]bool{}}
 	for _, known := range []protoreflect.FileDescriptor{
 		anypb.File_google_protobuf_any_proto, descriptorpb.File_google_protobuf_descriptor_proto, durationpb.File_google_protobuf_duration_proto,
 		emptypb.File_google_protobuf_empty_proto, fieldmaskpb.File_google_protobuf_field_mask_proto, structpb.File_google_protobuf_struct_proto,
@@ -98,18 +91,46 @@ func (f *protoFiles) read(name string) (_ *descriptorpb.FileDescriptorProto, err
 		compiled.Name = &name
 		return compiled, err
 	}
-	problems := reporter.NewHandler(nil)
+	// A registry prints the map entries of a compiled schema as messages, which protoc rejects.
+	problems := reporter.NewHandler(reporter.NewReporter(func(err reporter.ErrorWithPos) error {
+		if strings.Contains(err.Error(), "map_entry option should not be set") {
+			return nil
+		}
+		return err
+	}, nil))
 	tree, err := parser.Parse(name, strings.NewReader(text), problems)
 	if err != nil {
 		return nil, err
 	}
 	result, err := parser.ResultFromAST(tree, true, problems)
-	if err != nil {
+	if err != nil && !errors.Is(err, reporter.ErrInvalidSource) {
 		return nil, err
 	}
 	source := result.FileDescriptorProto()
 	allowAliases(source.EnumType, source.MessageType)
+	arrangeMapEntries(source.MessageType)
 	return source, nil
+}
+
+// arrangeMapEntries marks the map entries that the text spells out, and moves those that
+// the parser has added to the end: message indexes count only the messages of the text.
+func arrangeMapEntries(messages []*descriptorpb.DescriptorProto) {
+	var added []*descriptorpb.DescriptorProto
+	written := messages[:0]
+	for _, m := range messages {
+		if m.Options.GetMapEntry() {
+			added = append(added, m)
+			continue
+		}
+		written = append(written, m)
+		for _, option := range m.Options.GetUninterpretedOption() {
+			if option.Name[0].GetNamePart() == "map_entry" && option.GetIdentifierValue() == "true" {
+				m.Options.MapEntry = new(true)
+			}
+		}
+		arrangeMapEntries(m.NestedType)
+	}
+	copy(messages[len(written):], added)
 }
 
 // allowAliases stands in for the one option without which a valid file does not link. The

@@ -26,6 +26,8 @@ const URLProperty = "schema.registry.url"
 
 const (
 	registryTimeout = 5 * time.Second
+	// dialTimeout leaves time for the next address.
+	dialTimeout = 2 * time.Second
 	// retryAfter is how long a failure is cached, so that it costs one request and not one
 	// for each record.
 	retryAfter = 10 * time.Second
@@ -39,9 +41,15 @@ type Registry struct {
 	Credentials bool
 	mu          struct {
 		sync.Mutex
-		byID map[int]lookup
+		byID map[schemaKey]lookup
 		down lookup // a failure that concerns every id
 	}
+}
+
+// schemaKey names a schema by its id or by its GUID.
+type schemaKey struct {
+	id   int
+	guid string
 }
 
 type lookup struct {
@@ -89,7 +97,7 @@ func NewRegistry(props map[string]string) (*Registry, error) {
 	}
 	dialer := &tlsDialer{loaded.Client()}
 	options := []sr.ClientOpt{sr.URLs(addresses...), sr.UserAgent("barnabas"), sr.HTTPClient(&http.Client{
-		Transport:     limitedTransport{&http.Transport{DialTLSContext: dialer.dial, DisableKeepAlives: true}},
+		Transport:     limitedTransport{&http.Transport{DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, DialTLSContext: dialer.dial, DisableKeepAlives: true}},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return errors.New("redirects are not followed") },
 	})}
 	if user, password, ok := strings.Cut(userInfo, ":"); ok {
@@ -100,7 +108,7 @@ func NewRegistry(props map[string]string) (*Registry, error) {
 		options = append(options, sr.BearerToken(token))
 	}
 	r := &Registry{Credentials: userInfo != "" || token != "" || len(loaded.KeyPairs) > 0}
-	r.mu.byID = map[int]lookup{}
+	r.mu.byID = map[schemaKey]lookup{}
 	r.client, err = sr.NewClient(options...)
 	return r, err
 }
@@ -110,7 +118,7 @@ type tlsDialer struct{ config *tls.Config }
 
 func (d *tlsDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	host, _, _ := net.SplitHostPort(address)
-	return (&tls.Dialer{Config: keystore.ForHost(d.config, host)}).DialContext(ctx, network, address)
+	return (&tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: keystore.ForHost(d.config, host)}).DialContext(ctx, network, address)
 }
 
 // limitedTransport bounds the size of responses.
@@ -126,8 +134,12 @@ func (t limitedTransport) RoundTrip(request *http.Request) (*http.Response, erro
 
 // ByID returns the schema with this id.
 func (r *Registry) ByID(ctx context.Context, id int) (*Schema, error) {
+	return r.lookUp(ctx, schemaKey{id: id})
+}
+
+func (r *Registry) lookUp(ctx context.Context, key schemaKey) (*Schema, error) {
 	r.mu.Lock()
-	l, down := r.mu.byID[id], r.mu.down
+	l, down := r.mu.byID[key], r.mu.down
 	r.mu.Unlock()
 	if l.valid() {
 		return l.schema, l.err
@@ -137,11 +149,18 @@ func (r *Registry) ByID(ctx context.Context, id int) (*Schema, error) {
 	}
 	bounded, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
-	source, err := r.client.SchemaByID(bounded, id)
+	var found sr.SubjectSchema
+	var err error
+	if key.guid != "" {
+		found, err = r.client.SchemaByGUID(bounded, key.guid)
+	} else {
+		found.Schema, err = r.client.SchemaByID(bounded, key.id)
+	}
+	// A registry with ACLs forbids single schemas.
 	response, responded := errors.AsType[*sr.ResponseError](err)
-	unusable := err != nil && (!responded || response.StatusCode != http.StatusNotFound)
+	unusable := err != nil && (!responded || response.StatusCode != http.StatusNotFound && response.StatusCode != http.StatusForbidden)
 	if l = (lookup{err: explain(err), at: time.Now()}); err == nil {
-		l.schema, l.err = r.resolve(bounded, id, source)
+		l.schema, l.err = r.resolve(bounded, key.id, found.Schema)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -151,9 +170,9 @@ func (r *Registry) ByID(ctx context.Context, id int) (*Schema, error) {
 		r.mu.down = l
 	default:
 		if len(r.mu.byID) >= maxCached {
-			maps.DeleteFunc(r.mu.byID, func(_ int, l lookup) bool { return l.err != nil || len(r.mu.byID) > maxCached/2 })
+			maps.DeleteFunc(r.mu.byID, func(_ schemaKey, l lookup) bool { return l.err != nil || len(r.mu.byID) > maxCached/2 })
 		}
-		r.mu.byID[id] = l
+		r.mu.byID[key] = l
 	}
 	return l.schema, l.err
 }
@@ -224,6 +243,8 @@ func (r *Registry) resolve(ctx context.Context, id int, source sr.Schema) (*Sche
 	return s, err
 }
 
+var errNotFound = errors.New("the schema registry responded with status 404")
+
 func explain(err error) error {
 	response, ok := errors.AsType[*sr.ResponseError](err)
 	switch {
@@ -231,6 +252,8 @@ func explain(err error) error {
 		return nil
 	case !ok:
 		return fmt.Errorf("schema registry request failed: %w", err)
+	case response.StatusCode == http.StatusNotFound:
+		return fmt.Errorf("%w: %.200s", errNotFound, response.Message)
 	case response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden:
 		return fmt.Errorf("the schema registry responded with status %d; check basic.auth.user.info or bearer.auth.token", response.StatusCode)
 	}

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"barnabas/internal/java/textfile"
 
@@ -20,7 +22,11 @@ const (
 	maxReferences = 100
 )
 
-var errTooLarge = fmt.Errorf("it would decode to more than %d MiB", maxOutput>>20)
+var (
+	errTooLarge = fmt.Errorf("it would decode to more than %d MiB", maxOutput>>20)
+	errTooDeep  = fmt.Errorf("it is nested deeper than %d levels", maxDepth)
+	errNotUTF8  = errors.New("it is not UTF-8")
+)
 
 // codec converts between a payload and JSON. index selects a Protobuf message.
 type codec interface {
@@ -40,7 +46,7 @@ type Schema struct {
 type document struct{ name, text string }
 
 // parse parses a schema. Its references come in dependency order, and dir, if not empty,
-// holds the files that a Protobuf schema imports.
+// holds the files that a Protobuf or JSON schema refers to.
 func parse(source sr.Schema, references []document, dir string) (s *Schema, err error) {
 	s = &Schema{source: source}
 	switch source.Type {
@@ -48,7 +54,7 @@ func parse(source sr.Schema, references []document, dir string) (s *Schema, err 
 		s.codec, err = parseProtobuf(source.Schema, references, dir)
 		s.index = []int{0}
 	case sr.TypeJSON:
-		s.codec, err = parseJSON(source.Schema, references)
+		s.codec, err = parseJSON(source.Schema, references, dir)
 	default:
 		s.codec, err = parseAvro(source.Schema, references)
 	}
@@ -77,6 +83,10 @@ func Load(file string) (*Schema, error) {
 	var err error
 	if source.Schema, err = readText(file); err != nil {
 		return nil, err
+	}
+	if source.Type != sr.TypeProtobuf && !utf8.ValidString(source.Schema) {
+		line := slices.IndexFunc(strings.Split(source.Schema, "\n"), func(line string) bool { return !utf8.ValidString(line) })
+		return nil, fmt.Errorf("schema file %s: line %d is not UTF-8; save the file as UTF-8", file, line+1)
 	}
 	s, err := parse(source, nil, filepath.Dir(file))
 	if err != nil {
@@ -129,17 +139,33 @@ func (s *Schema) Encode(text []byte) ([]byte, error) {
 	return append(header, payload...), err
 }
 
-// decode converts a payload to JSON. framed means that it followed a schema id.
-func (s *Schema) decode(payload []byte, framed bool) ([]byte, error) {
-	index := s.index
-	if framed && s.source.Type == sr.TypeProtobuf {
-		var err error
-		if index, payload, err = new(sr.ConfluentHeader).DecodeIndex(payload, maxDepth); err != nil {
-			return nil, fmt.Errorf("invalid Protobuf message index: %w", err)
-		}
+// decodeFramed decodes what follows a schema id.
+func (s *Schema) decodeFramed(data []byte) ([]byte, error) {
+	index, payload, err := s.splitIndex(data)
+	if err != nil {
+		return nil, err
 	}
+	return s.decode(payload, index)
+}
+
+// splitIndex removes the message index, which only Protobuf has.
+func (s *Schema) splitIndex(data []byte) (index []int, rest []byte, err error) {
+	if s.source.Type != sr.TypeProtobuf {
+		return nil, data, nil
+	}
+	if index, rest, err = new(sr.ConfluentHeader).DecodeIndex(data, maxDepth); err != nil {
+		err = fmt.Errorf("invalid Protobuf message index: %w", err)
+	}
+	return index, rest, err
+}
+
+// decode converts a payload to JSON. A nil index selects the schema's own message.
+func (s *Schema) decode(payload []byte, index []int) ([]byte, error) {
 	if len(payload) > maxPayload {
 		return nil, fmt.Errorf("it is larger than %d MiB", maxPayload>>20)
+	}
+	if index == nil {
+		index = s.index
 	}
 	return s.codec.decode(payload, index)
 }

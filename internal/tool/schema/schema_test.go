@@ -64,14 +64,14 @@ func TestLocalSchemasAsEditorsSaveThem(t *testing.T) {
 		for _, saved := range []string{c.schema, "\ufeff" + strings.ReplaceAll(c.schema, "\n", "\r\n"), string(wide)} {
 			d := Decoder{Local: mustLoad(t, c.file, saved)}
 			payload, _ := hex.DecodeString(c.payload)
-			if got := show(d.Decode(t.Context(), payload)); got != c.text {
+			if got := show(d.Decode(t.Context(), payload, nil)); got != c.text {
 				t.Errorf("%s decodes to %s, want %s", c.file, got, c.text)
 			}
 			if got, err := d.Local.Encode([]byte(c.text)); err != nil || hex.EncodeToString(got) != c.payload {
 				t.Errorf("%s encodes to %x, want %s: %v", c.file, got, c.payload, err)
 			}
 			for _, bad := range [][]byte{payload[:len(payload)-1], append(payload, 0x78, 1)} {
-				if got := d.Decode(t.Context(), bad); got.Err == nil || got.Text != nil {
+				if got := d.Decode(t.Context(), bad, nil); got.Err == nil || got.Text != nil {
 					t.Errorf("%s: %x decodes to %s", c.file, bad, got.Text)
 				}
 			}
@@ -88,6 +88,7 @@ func TestInvalidSchemaFilesNameTheCause(t *testing.T) {
 	for _, c := range [][3]string{
 		{"a.txt", avroOrder, ".avsc"},
 		{"a.json", avroOrder, "this is an Avro schema"},
+		{"a.json", "{\n\"const\":\"Zo\xeb\"}", "line 2 is not UTF-8"},
 		{"a.avsc", avroOrder[:40], "invalid Avro schema"},
 		{"a.proto", "syntax = \"proto3\";\nmessage {", "schema:2:"},
 		{"a.proto", `syntax = "proto3"; import "../secret.proto";`, "not among the schema's references"},
@@ -121,7 +122,7 @@ func TestDecodingIsBounded(t *testing.T) {
 		{"symbols.proto", `syntax = "proto3"; message M { repeated E e = 1; } enum E { ` + long + ` = 0; }`, []byte(strings.Repeat("\x08\x00", 5000))},
 		{"large.json", `{}`, []byte(`"` + strings.Repeat("x", maxPayload) + `"`)},
 	} {
-		if got := (&Decoder{Local: mustLoad(t, c.file, c.schema)}).Decode(t.Context(), c.payload); got.Err == nil {
+		if got := (&Decoder{Local: mustLoad(t, c.file, c.schema)}).Decode(t.Context(), c.payload, nil); got.Err == nil {
 			t.Errorf("%s decodes to %d bytes", c.file, len(got.Text))
 		}
 	}
@@ -138,7 +139,7 @@ func TestDecodingWithoutASchema(t *testing.T) {
 		{"uuid", "0123456789abcdef", "30313233-3435-3637-3839-616263646566"},
 		{"text", "\xff", "error: it is not UTF-8"},
 	} {
-		if got := show((&Decoder{Format: c[0]}).Decode(t.Context(), []byte(c[1]))); got != c[2] {
+		if got := show((&Decoder{Format: c[0]}).Decode(t.Context(), []byte(c[1]), nil)); got != c[2] {
 			t.Errorf("%q as %q: %s, want %s", c[1], c[0], got, c[2])
 		}
 	}
@@ -151,7 +152,9 @@ func TestRegistryOverTLSWithCredentials(t *testing.T) {
 		switch user, password, _ := r.BasicAuth(); {
 		case user != "me" || password != "se:cret":
 			http.Error(w, `{"error_code":401}`, http.StatusUnauthorized)
-		case r.URL.Path == "/schemas/ids/1":
+		case r.URL.Path == "/schemas/ids/4":
+			http.Error(w, `{"error_code":40301}`, http.StatusForbidden)
+		case r.URL.Path == "/schemas/ids/1", r.URL.Path == "/schemas/guids/30313233-3435-3637-3839-616263646566":
 			fmt.Fprint(w, `{"schema":"{\"type\":\"array\",\"items\":\"E\"}","references":[{"name":"E","subject":"e","version":2}]}`)
 		case r.URL.Path == "/subjects/e/versions/2":
 			fmt.Fprint(w, `{"schema":"{\"type\":\"enum\",\"name\":\"E\",\"symbols\":[\"A\"]}"}`)
@@ -175,7 +178,7 @@ func TestRegistryOverTLSWithCredentials(t *testing.T) {
 	}
 	check := func(d *Decoder, id byte, want string) {
 		t.Helper()
-		if got := show(d.Decode(t.Context(), []byte{0, 0, 0, 0, id, 2, 0, 0})); !strings.Contains(got, want) {
+		if got := show(d.Decode(t.Context(), []byte{0, 0, 0, 0, id, 2, 0, 0}, nil)); !strings.Contains(got, want) {
 			t.Errorf("schema %d: %s, want %s", id, got, want)
 		}
 	}
@@ -187,6 +190,14 @@ func TestRegistryOverTLSWithCredentials(t *testing.T) {
 	if requests.Load() != 3 {
 		t.Errorf("%d requests for two ids and a reference", requests.Load())
 	}
+	check(d, 4, "status 403") // which concerns no other schema
+	for header, want := range map[string]string{"\x010123456789abcdef": `["A"]`, "\x00\x00\x00\x00\x01": `["A"]`, "\x01": "error: its schema id header is invalid"} {
+		if got := show(d.Decode(t.Context(), []byte{2, 0, 0}, []byte(header))); got != want {
+			t.Errorf("header %q: %s, want %s", header, got, want)
+		}
+	}
+	d.Local = mustLoad(t, "a.avsc", `{"type":"fixed","name":"F","size":8}`)
+	check(d, 2, `"\u0000`) // the registry has no schema 2, so the payload is bare
 	if check(d, 3, "redirects are not followed"); redirected.Load() > 0 {
 		t.Error("a redirect was followed")
 	}
@@ -195,13 +206,14 @@ func TestRegistryOverTLSWithCredentials(t *testing.T) {
 }
 
 func TestFilters(t *testing.T) {
-	const key, value = `{"region":"EU"}`, `{"name":"Zo\u00eb Smith","amount":120.5,"id":"9007199254740993","items":[{"n":1},{"n":7}],"paid":true,"note":null,"q":"a=b"}`
+	const key, value = `{"region":"EU"}`, `{"name":"Zo\u00eb Smith","amount":120.5,"id":"9007199254740993","items":[{"n":1},{"n":7}],"paid":true,"note":null,"q":"a=b","shop.Paid":{"n":2}}`
 	for filter, want := range map[string]bool{
 		"zoë": true, "ZOË SMITH": true, "absent": false, "a=b": true,
 		"amount > 100": true, "amount>120.5": false, "amount >= 120.50": true, "amount < 99": false, "value.amount != 1": true,
 		"id = 9007199254740993": true, "id = 9007199254740992": false, "items.n = 7": true, "items.n > 7": false,
 		`name = "zoë smith" and key.region = eu`: true, "paid = true AND amount < 1": false, "note = null": true,
-		"missing != 1": false, "name > 5": false, "amount > 100 or": false,
+		"missing != 1": false, "name > 5": false, "amount > 100 or": false, "shop.Paid.n = 2": true,
+		"amount < 1 or paid = true": true, "paid = true or amount < 1 and id = 0": true, "amount < 1 || paid = true and id = 0": false,
 	} {
 		if got := NewFilter(filter, false).Matches([]byte(key), []byte(value)); got != want {
 			t.Errorf("%s: %t", filter, got)
