@@ -206,7 +206,8 @@ func TestAStalledFollowerShowsAsASlowRequestAndAnISRShrink(t *testing.T) {
 }
 
 func TestEveryOwnMetricIsInTheManual(t *testing.T) {
-	manual, body := readFile(t, manualFile), awaitStatus(t, startWithTopic(t).http+"/metrics", http.StatusOK)
+	manual := readFile(t, manualFile) + readFile(t, "../../docs/operations/kafka-metrics.md")
+	body := awaitStatus(t, startWithTopic(t).http+"/metrics", http.StatusOK)
 	voters := real.NewQuorum(t, 3) // only their leader serves all metrics of the quorum
 	real.StartNodes(t, voters...)
 	real.Until(t, time.Minute, "a leader's metrics", func() bool {
