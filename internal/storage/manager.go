@@ -435,7 +435,7 @@ func (m *Manager) Close() error {
 	workers := max(2*runtime.GOMAXPROCS(0), m.config.Load().Int("num.recovery.threads.per.data.dir")*len(m.dirs))
 	var next atomic.Int64
 	var wg sync.WaitGroup
-	for range workers {
+	for range min(workers, len(logs)) {
 		wg.Go(func() {
 			for i := int(next.Add(1)) - 1; i < len(logs); i = int(next.Add(1)) - 1 {
 				if err := logs[i].close(true); err != nil {
