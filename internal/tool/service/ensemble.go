@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
 
 	"barnabas/internal/java/properties"
+	"barnabas/internal/java/textfile"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/quorum"
@@ -43,14 +43,18 @@ func takeEnsemble(props map[string]string) (flags []string, err error) {
 	if err := checkEnsemble(props); err != nil {
 		return nil, err
 	}
-	text, err := os.ReadFile(filepath.Join(dir, "myid"))
+	text, err := textfile.Read(filepath.Join(dir, "myid"), 1<<10)
 	if err != nil {
 		return nil, fmt.Errorf("a server of an ensemble needs its id, the N of its server.N line, in the file myid of dataDir: %w", err)
+	}
+	id := strings.TrimSpace(string(text))
+	if n, err := strconv.ParseUint(id, 10, 31); err == nil {
+		id = strconv.FormatUint(n, 10)
 	}
 	var own *member
 	var voters []string
 	for i, m := range members {
-		if m.id == strings.TrimSpace(string(text)) {
+		if m.id == id {
 			own = &members[i]
 		}
 		if !m.observer {
@@ -58,7 +62,7 @@ func takeEnsemble(props map[string]string) (flags []string, err error) {
 		}
 	}
 	if own == nil {
-		return nil, fmt.Errorf("%s has the id %.20q, but there is no server.N line for it", filepath.Join(dir, "myid"), strings.TrimSpace(string(text)))
+		return nil, fmt.Errorf("%s has the id %.20q, but there is no server.N line for it", filepath.Join(dir, "myid"), id)
 	}
 	listen := own.host
 	if strings.EqualFold(props["quorumListenOnAllIPs"], "true") {
@@ -84,9 +88,34 @@ func takeEnsemble(props map[string]string) (flags []string, err error) {
 	return flags, own.applyClientAddress(props)
 }
 
+// loadZooKeeperFile rejects a server.N line that would be lost, and leave a smaller
+// ensemble or a standalone server: one that is misspelled or repeats an id.
+func loadZooKeeperFile(file string) (map[string]string, error) {
+	text, err := textfile.Read(file, properties.MaxFileSize)
+	if err != nil {
+		return nil, err
+	}
+	repaired, _ := properties.Repair(string(text))
+	entries, _ := properties.Parse(repaired) // Load reports the malformed ones
+	key, servers := regexp.MustCompile(`^(?i:servers?)[._-]?0*(\d+)$`), map[string]string{}
+	for _, e := range entries {
+		m, value := key.FindStringSubmatch(e.Key), strings.TrimSpace(e.Value)
+		switch {
+		case m == nil:
+		case !strings.HasPrefix(e.Key, "server."):
+			return nil, fmt.Errorf("%s:%d: unknown setting %s; did you mean server.%s?", file, e.Line, e.Key, m[1])
+		case servers[m[1]] != "" && servers[m[1]] != value:
+			return nil, fmt.Errorf("%s:%d: server.%s is set twice; give each server its own id", file, e.Line, m[1])
+		default:
+			servers[m[1]] = value
+		}
+	}
+	return properties.Load(file)
+}
+
 func takeMembers(props map[string]string) (members []member, err error) {
 	if file := props["dynamicConfigFile"]; file != "" {
-		dynamic, err := properties.Load(file)
+		dynamic, err := loadZooKeeperFile(file)
 		if err != nil {
 			return nil, fmt.Errorf("dynamicConfigFile: %w", err)
 		}

@@ -125,7 +125,7 @@ func startZooKeeper(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	props, err := properties.Load(args[0])
+	props, err := loadZooKeeperFile(args[0])
 	if err != nil {
 		return err
 	}
