@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -42,7 +43,11 @@ SIGINT exits at once.`,
 			if len(args) == 1 {
 				in.File = args[0]
 			}
-			return start(in, logs, os.Stdout)
+			logger, level, err := logs.logger()
+			if err != nil {
+				return err
+			}
+			return start(in, logger, level, os.Stdout, untilSignal)
 		},
 	}
 	addInputFlags(cmd, &in)
@@ -81,11 +86,8 @@ func loadConfig(in preflight.Input, logger *slog.Logger) (*preflight.Report, err
 	return report, nil
 }
 
-func start(in preflight.Input, logs logFlags, out io.Writer) error {
-	logger, level, err := logs.logger()
-	if err != nil {
-		return err
-	}
+// start runs a broker until the context of lifetime ends.
+func start(in preflight.Input, logger *slog.Logger, level *slog.LevelVar, out io.Writer, lifetime func() (context.Context, context.CancelFunc)) error {
 	report, err := loadConfig(in, logger)
 	if err != nil {
 		return err
@@ -93,7 +95,7 @@ func start(in preflight.Input, logs logFlags, out io.Writer) error {
 	if err := probeUIPort(report.Config); err != nil {
 		return err
 	}
-	ctx, cancel := untilSignal()
+	ctx, cancel := lifetime()
 	defer cancel()
 	status := startupStatus{logger.Handler(), new(atomic.Bool)}
 	b, err := broker.Start(ctx, broker.Options{Config: report.Config, Bootstrap: report.Bootstrap, Logger: slog.New(status), Level: level})

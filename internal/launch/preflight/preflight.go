@@ -185,7 +185,7 @@ func (r *Report) CheckResources() {
 	if _, failure := broker.ZooKeeperOptions(c); failure != nil && !strings.Contains(fmt.Sprint(err), failure.Error()) {
 		r.Errors.addError("", failure)
 	}
-	_, err = metrics.New(c, slog.New(loggedFindings{&r.Warnings}))
+	endpoints, err := metrics.New(c, slog.New(loggedFindings{&r.Warnings}))
 	r.Errors.addError("", err)
 	listeners := c.Listeners()
 	if q := c.Quorum(); q != nil && !c.OwnsKeeper() {
@@ -197,12 +197,16 @@ func (r *Report) CheckResources() {
 		r.Warnings.addf("", "%s", remark)
 	}
 	for _, l := range listeners {
-		// The port may still belong to the broker that is being replaced.
-		if probe, err := net.ListenPacket("udp", net.JoinHostPort(l.Host, "0")); err != nil {
-			r.Errors.addf("", "listeners: cannot bind %s on this machine: %v", l, errors.Unwrap(err))
-		} else {
-			_ = probe.Close()
+		if err := probeHost(l.Host); err != nil {
+			r.Errors.addf("", "listeners: cannot bind %s on this machine: %v", l, err)
 		}
+	}
+	if c.EmbeddedKeeper() && !c.BrokerOnly() {
+		r.checkAddress("keeper.listen")
+		r.checkAddress("keeper.ssl.listen")
+	}
+	if endpoints != nil {
+		r.checkAddress("http.listen")
 	}
 	var offline Findings
 	for _, dir := range c.LogDirs() {
@@ -216,6 +220,33 @@ func (r *Report) CheckResources() {
 	if c.EmbeddedKeeper() && !c.BrokerOnly() {
 		r.Errors.addError("keeper.dir", checkWritable(c.String("keeper.dir")))
 	}
+}
+
+// checkAddress checks a property that is empty, or an address to listen on.
+func (r *Report) checkAddress(key string) {
+	address := r.Config.String(key)
+	if address == "" {
+		return
+	}
+	host, port, err := net.SplitHostPort(address)
+	if err == nil {
+		_, err = net.LookupPort("tcp", port)
+	}
+	if err != nil {
+		r.Errors.addf("", "invalid %s=%s: expected HOST:PORT or :PORT", key, address)
+	} else if err := probeHost(host); err != nil {
+		r.Errors.addf("", "%s: cannot bind %s on this machine: %v", key, address, err)
+	}
+}
+
+// probeHost binds another port than the configured one, which may still belong to the
+// broker that is being replaced.
+func probeHost(host string) error {
+	probe, err := net.ListenPacket("udp", net.JoinHostPort(host, "0"))
+	if err != nil {
+		return errors.Unwrap(err)
+	}
+	return probe.Close()
 }
 
 // checkWritable reports whether this user could create or write to a directory.
