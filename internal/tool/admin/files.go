@@ -100,7 +100,11 @@ func readPlan(c *cli.Call, file string) (moves []move, err error) {
 		}
 		if dirs.Present() {
 			for dir := range dirs.Items() {
-				m.LogDirs = append(m.LogDirs, dir.Text())
+				name := dir.Text()
+				if name != "any" && !strings.HasPrefix(name, "/") {
+					dir.Fail(`a log directory must be "any" or an absolute path, found %.80q`, name)
+				}
+				m.LogDirs = append(m.LogDirs, name)
 			}
 		}
 		if len(m.LogDirs) != 0 && len(m.LogDirs) != len(m.Replicas) {
