@@ -21,7 +21,10 @@ var tasks = []struct{ title, commands string }{
 }
 
 // synonyms are what users type for a command. They take precedence over similar names.
-var synonyms = map[string]string{"produce": "console-producer", "consume": "console-consumer", "producer": "console-producer", "consumer": "console-consumer"}
+var synonyms = map[string]string{
+	"produce": "console-producer", "consume": "console-consumer", "producer": "console-producer", "consumer": "console-consumer",
+	"queue": "console-share-consumer or share-groups", "queues": "console-share-consumer or share-groups",
+}
 
 // groupByTask sorts the commands into tasks. The others appear as additional commands.
 func groupByTask(root *cobra.Command) {

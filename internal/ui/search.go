@@ -36,12 +36,13 @@ type search struct {
 	decoders *decoders
 	next     positions
 
-	Records   []recordView `json:"records"`
-	Scanned   int64        `json:"scanned"`
-	Remaining int64        `json:"remaining"` // offsets that Cursor leads to
-	Cursor    string       `json:"cursor"`    // of the next page; empty on the last
-	Ends      string       `json:"ends"`      // a live tail passes it back as "after"
-	Warnings  []string     `json:"warnings"`
+	Records    []recordView `json:"records"`
+	Scanned    int64        `json:"scanned"`
+	Remaining  int64        `json:"remaining"` // offsets that Cursor leads to
+	Cursor     string       `json:"cursor"`    // of the next page; empty on the last
+	Ends       string       `json:"ends"`      // a live tail passes it back as "after"
+	Warnings   []string     `json:"warnings"`
+	Conditions bool         `json:"conditions"` // the filter compares fields
 }
 
 // getRecords also serves the live tail: the newest page after the previous ends.
@@ -59,6 +60,7 @@ func getRecords(r *request) (any, error) {
 	budget := requestTimeout / 2
 	if text := r.query.Get("filter"); text != "" {
 		budget, s.filter = searchTime, schema.NewFilter(text, r.query.Get("case") != "")
+		s.Conditions = s.filter.HasConditions()
 	}
 	end := time.Now().Add(budget)
 	byPartition := map[int32]*span{}

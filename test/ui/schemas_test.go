@@ -26,6 +26,7 @@ func startRegistry(t *testing.T) string {
 	type entry = map[string]any
 	var mu sync.Mutex
 	var byID []entry
+	const guidPrefix = "00000000-0000-4000-8000-00000000"
 	subjects := map[string][]entry{}
 	mux := http.NewServeMux()
 	handle := func(pattern string, find func(r *http.Request) entry) {
@@ -65,10 +66,12 @@ func startRegistry(t *testing.T) string {
 			return nil
 		}
 		posted["subject"], posted["id"], posted["version"] = subject, len(byID)+1, len(subjects[subject])+1
+		posted["guid"] = fmt.Sprint(guidPrefix, 1000+len(byID)+1)
 		byID, subjects[subject] = append(byID, posted), append(subjects[subject], posted)
 		return posted
 	}
 	handle("GET /schemas/ids/{id}", func(r *http.Request) entry { return nth(byID, r.PathValue("id")) })
+	handle("GET /schemas/guids/{guid}", func(r *http.Request) entry { return nth(byID, strings.TrimPrefix(r.PathValue("guid"), guidPrefix+"1")) })
 	handle("GET /subjects/{subject}/versions/{version}", func(r *http.Request) entry { return nth(subjects[r.PathValue("subject")], r.PathValue("version")) })
 	handle("POST /subjects/{subject}", func(r *http.Request) entry { return lookUp(r, false) })
 	handle("POST /subjects/{subject}/versions", func(r *http.Request) entry { return lookUp(r, true) })
@@ -80,7 +83,7 @@ func startRegistry(t *testing.T) string {
 func TestRecordsOfRealSerializers(t *testing.T) {
 	t.Parallel()
 	addr, registry := real.Barnabas(t, 1, brokerProperties(1)...).Addr, startRegistry(t)
-	for _, topic := range []string{"avro", "protobuf", "json", "local", "payments"} {
+	for _, topic := range []string{"avro", "protobuf", "json", "headers", "local", "payments"} {
 		raw.CreateTopic(t, addr, topic, 1)
 	}
 	python := func(action string) string {
@@ -109,6 +112,8 @@ func TestRecordsOfRealSerializers(t *testing.T) {
 	if out := python("read"); !strings.Contains(out, "avro 9 99 Go\nprotobuf 9 99 Go\njson 9 99 Go\n") {
 		t.Errorf("the deserializers read:\n%s", out)
 	}
+	expect("", "console-consumer --from-beginning --max-messages 1 --topic headers --output json", `"value":{"amount":"7"}`, true)
+	expect("", "console-producer --topic avro --property parse.key=true --property value.shema.file=a.avsc", "did you mean value.schema.file?", true)
 	file := filepath.Join(t.TempDir(), "order.proto")
 	must(t, os.WriteFile(file, []byte(`syntax = "proto3"; message Order { string item = 1; }`), 0o600))
 	expect("1\t{\"item\":\"tea\"}\n", "console-producer --topic local --property parse.key=true --property value.schema.file="+file, "", true)

@@ -66,25 +66,29 @@ func (noFormat) write(*bufio.Writer, *kgo.Record) error { return nil }
 
 // jsonFormat writes a record as one line of JSON. Keys and values that are no
 // UTF-8 are in base64, under another name.
-type jsonFormat struct{}
+type jsonFormat struct {
+	key, value bool // whether it was decoded to JSON, which is nested and not quoted
+}
 
-func (jsonFormat) write(w *bufio.Writer, r *kgo.Record) error {
+func (f jsonFormat) write(w *bufio.Writer, r *kgo.Record) error {
 	doc := map[string]any{"topic": r.Topic, "partition": r.Partition, "offset": r.Offset}
 	if r.Attrs.TimestampType() >= 0 {
 		doc["timestamp"] = r.Timestamp.UnixMilli()
 	}
-	put := func(name string, b []byte) {
+	put := func(name string, b []byte, nested bool) {
 		switch {
 		case b == nil:
 			doc[name] = nil
+		case nested && utf8.Valid(b):
+			doc[name] = json.RawMessage(b)
 		case utf8.Valid(b):
 			doc[name] = string(b)
 		default:
 			doc[name+"Base64"] = b
 		}
 	}
-	put("key", r.Key)
-	put("value", r.Value)
+	put("key", r.Key, f.key)
+	put("value", r.Value, f.value)
 	if len(r.Headers) > 0 {
 		var list []map[string]string
 		for _, h := range r.Headers {

@@ -12,7 +12,6 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/tool/cli"
-	"barnabas/internal/tool/schema"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -241,7 +240,7 @@ func newLineReader(c *cli.Call) (*lineReader, error) {
 	if l.headersSeparator == l.headersKeySeparator {
 		return nil, cli.Terse("headers.separator and headers.key.separator may not be equal")
 	}
-	registry, err := schema.NewRegistry(props)
+	registry, err := newRegistry(c, props)
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,20 @@ import (
 const serdeHelp = "\nFor Avro, Protobuf and JSON Schema:\nschema.registry.url=URL\nvalue.schema.file=FILE.avsc|FILE.proto|FILE.json\n" +
 	"value.schema.message=NAME   The Protobuf message, if not the first\nvalue.format=text|integer|uuid|hex\nand the same with key. in place of value."
 
+// newRegistry also warns of misspelled properties, without which records would pass as bytes.
+func newRegistry(c *cli.Call, props map[string]string) (*schema.Registry, error) {
+	known := []string{schema.URLProperty, "basic.auth.user.info", "bearer.auth.token", "auto.register.schemas", "key.format", "value.format"}
+	for _, side := range []string{"key", "value"} {
+		known = append(known, side+".schema.file", side+".schema.id", side+".schema.message")
+	}
+	for _, name := range cli.SortedKeys(props) {
+		if near := cli.Nearest(strings.ToLower(name), known); near != "" && near != name {
+			fmt.Fprintf(c.Err, "Warning: unknown property %q has no effect; did you mean %s?\n", name, near)
+		}
+	}
+	return schema.NewRegistry(props)
+}
+
 // newDecoder reads the properties of one side, key or value.
 func newDecoder(props map[string]string, side string, registry *schema.Registry) (d schema.Decoder, err error) {
 	d = schema.Decoder{Format: strings.TrimSpace(props[side+".format"]), Registry: registry}
@@ -60,15 +74,16 @@ type decodingFormat struct {
 	formatter
 	c          *cli.Call
 	key, value schema.Decoder
+	hint       bool // whether to suggest a registry at the next value with a schema id
 }
 
 // withDecoding adds the decoding that the properties ask for, if any.
 func withDecoding(c *cli.Call, props map[string]string, f formatter) (formatter, error) {
-	registry, err := schema.NewRegistry(props)
+	registry, err := newRegistry(c, props)
 	if err != nil {
 		return nil, err
 	}
-	d := &decodingFormat{formatter: f, c: c}
+	d := &decodingFormat{formatter: f, c: c, hint: c.Scrolls}
 	if d.key, err = newDecoder(props, "key", registry); err != nil {
 		return nil, err
 	}
@@ -82,23 +97,34 @@ func withDecoding(c *cli.Call, props map[string]string, f formatter) (formatter,
 }
 
 func (f *decodingFormat) write(w *bufio.Writer, r *kgo.Record) error {
-	decode := func(side string, d *schema.Decoder, data []byte) []byte {
+	if f.hint && f.value == (schema.Decoder{}) {
+		if id := f.value.Decode(f.c.Context, r.Value, nil).SchemaID; id > 0 {
+			f.hint = false
+			fmt.Fprintf(f.c.Err, "A value seems to begin with schema id %d; --property %s=URL decodes it.\n", id, schema.URLProperty)
+		}
+	}
+	decode := func(side string, d *schema.Decoder, data []byte) (_ []byte, isJSON bool) {
 		if data == nil || *d == (schema.Decoder{}) {
-			return data
+			return data, false
 		}
 		decoded := d.Decode(f.c.Context, data, schema.IDHeader(r, side))
 		if decoded.Err != nil {
 			fmt.Fprintf(f.c.Err, "The %s at offset %d of %s-%d is printed as bytes: %v\n", side, r.Offset, r.Topic, r.Partition, decoded.Err)
 		}
 		if decoded.Text == nil {
-			return data
+			return data, false
 		}
-		return decoded.Text
+		return decoded.Text, d.Format == ""
 	}
 	// Not a copy: franz-go finds a record's delivery count by its address.
 	key, value := r.Key, r.Value
 	defer func() { r.Key, r.Value = key, value }()
-	r.Key, r.Value = decode("key", &f.key, key), decode("value", &f.value, value)
+	var nested jsonFormat
+	r.Key, nested.key = decode("key", &f.key, key)
+	r.Value, nested.value = decode("value", &f.value, value)
+	if _, ok := f.formatter.(jsonFormat); ok {
+		return nested.write(w, r)
+	}
 	return f.formatter.write(w, r)
 }
 
@@ -150,7 +176,7 @@ func (e encoder) apply(field any, side string, line int) (any, error) {
 	}
 	data, err := e([]byte(text))
 	if err != nil {
-		return nil, cli.Terse("The %s on line number %d %v", side, line, err)
+		return nil, cli.Errorf("The %s on line number %d %v", side, line, err)
 	}
 	return data, nil
 }

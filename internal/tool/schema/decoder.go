@@ -55,7 +55,7 @@ func IDHeader(r *kgo.Record, side string) []byte {
 	return nil
 }
 
-// Decode decodes data, which must not be nil. idHeader is the record's IDHeader.
+// Decode decodes data. idHeader is the record's IDHeader.
 func (d *Decoder) Decode(ctx context.Context, data, idHeader []byte) (r Decoded) {
 	if d.Format != "" {
 		r.Format = d.Format

@@ -31,7 +31,7 @@ type condition struct {
 func NewFilter(text string, matchCase bool) *Filter {
 	f := &Filter{matchCase: matchCase}
 	f.text = f.fold([]byte(text))
-	next := regexp.MustCompile(`^\s*([\pL\pN_$@.-]+)\s*(==|!=|>=|<=|=|>|<)\s*("[^"]*"|'[^']*'|[^\s"']+)(?:\s+(?i:and|&&|(or|\|\|))\s|\s*$)`)
+	next := regexp.MustCompile(`^\s*([\pL\pN_$@.-]+)\s*(==|!=|>=|<=|=|>|<)\s*("[^"]*"|'[^']*'|[^\s"'<>=][^\s"']*)(?:\s+(?i:and|&&|(or|\|\|))\s|\s*$)`)
 	var all []condition
 	for text != "" {
 		m := next.FindStringSubmatch(text)
@@ -49,6 +49,9 @@ func NewFilter(text string, matchCase bool) *Filter {
 	}
 	return f
 }
+
+// HasConditions reports whether the text was understood as conditions.
+func (f *Filter) HasConditions() bool { return len(f.alternatives) > 0 }
 
 func (f *Filter) fold(text []byte) []byte {
 	if f.matchCase {

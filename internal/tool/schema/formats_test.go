@@ -86,7 +86,7 @@ func TestProtobufValues(t *testing.T) {
 		roundTrip(t, "a.proto", `syntax = "proto3"; `+c[0], c[1], c[2])
 	}
 	for _, file := range builtinImports {
-		mustLoad(t, "a.proto", `syntax = "proto3"; import "`+file.name+`";`)
+		mustLoad(t, "a.proto", `syntax = "proto3"; import "`+file.name+`"; message M {}`)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -162,6 +163,9 @@ func (r *Registry) lookUp(ctx context.Context, key schemaKey) (*Schema, error) {
 	if l = (lookup{err: explain(err), at: time.Now()}); err == nil {
 		l.schema, l.err = r.resolve(bounded, key.id, found.Schema)
 	}
+	if l.err != nil && !unusable {
+		l.err = fmt.Errorf("%w (schema %s)", l.err, cmp.Or(key.guid, strconv.Itoa(key.id)))
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
@@ -251,6 +255,9 @@ func explain(err error) error {
 	case err == nil:
 		return nil
 	case !ok:
+		if request, ok := errors.AsType[*url.Error](err); ok {
+			err = request // the client's own text repeats the address
+		}
 		return fmt.Errorf("schema registry request failed: %w", err)
 	case response.StatusCode == http.StatusNotFound:
 		return fmt.Errorf("%w: %.200s", errNotFound, response.Message)

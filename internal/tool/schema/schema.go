@@ -1,9 +1,11 @@
 package schema
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -84,20 +86,49 @@ func Load(file string) (*Schema, error) {
 	if source.Schema, err = readText(file); err != nil {
 		return nil, err
 	}
-	if source.Type != sr.TypeProtobuf && !utf8.ValidString(source.Schema) {
-		line := slices.IndexFunc(strings.Split(source.Schema, "\n"), func(line string) bool { return !utf8.ValidString(line) })
-		return nil, fmt.Errorf("schema file %s: line %d is not UTF-8; save the file as UTF-8", file, line+1)
+	if source.Type == sr.TypeAvro {
+		source.Schema = withoutComments(source.Schema)
+	}
+	if source.Type != sr.TypeProtobuf {
+		if err := checkSyntax(source.Schema); err != nil {
+			return nil, fmt.Errorf("schema file %s: %w", file, err)
+		}
 	}
 	s, err := parse(source, nil, filepath.Dir(file))
 	if err != nil {
 		return nil, fmt.Errorf("schema file %s: %w", file, err)
 	}
+	if p, ok := s.codec.(*protobufCodec); ok && p.file.Messages().Len() == 0 {
+		return nil, fmt.Errorf("schema file %s defines no message", file)
+	}
 	return s, nil
 }
 
+// readText ends lines with LF, without which a comment would not end.
 func readText(file string) (string, error) {
 	text, err := textfile.Read(file, maxSchema)
-	return string(text), err
+	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)), err
+}
+
+// withoutComments removes the comments that Java's Avro allows, and keeps the line numbers.
+func withoutComments(text string) string {
+	return regexp.MustCompile(`"(?:[^"\\]|\\.)*"|//.*|(?s:/\*.*?\*/)`).ReplaceAllStringFunc(text, func(token string) string {
+		if token[0] == '"' {
+			return token
+		}
+		return " " + strings.Repeat("\n", strings.Count(token, "\n"))
+	})
+}
+
+// checkSyntax names the line in which a text stops being JSON.
+func checkSyntax(text string) error {
+	if i := slices.IndexFunc(strings.Split(text, "\n"), func(line string) bool { return !utf8.ValidString(line) }); i >= 0 {
+		return fmt.Errorf("line %d is not UTF-8; save the file as UTF-8", i+1)
+	}
+	if err, ok := errors.AsType[*json.SyntaxError](json.Unmarshal([]byte(text), new(json.RawMessage))); ok {
+		return fmt.Errorf("line %d: invalid JSON: %w", 1+strings.Count(text[:max(0, err.Offset-1)], "\n"), err)
+	}
+	return nil
 }
 
 // Format returns Avro, Protobuf or JSON.

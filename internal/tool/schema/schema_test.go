@@ -61,7 +61,7 @@ func TestLocalSchemasAsEditorsSaveThem(t *testing.T) {
 		for _, unit := range utf16.Encode([]rune(c.schema)) {
 			wide = binary.LittleEndian.AppendUint16(wide, unit)
 		}
-		for _, saved := range []string{c.schema, "\ufeff" + strings.ReplaceAll(c.schema, "\n", "\r\n"), string(wide)} {
+		for _, saved := range []string{c.schema, "\ufeff" + strings.ReplaceAll(c.schema, "\n", "\r\n"), strings.ReplaceAll(c.schema, "\n", "\r"), string(wide)} {
 			d := Decoder{Local: mustLoad(t, c.file, saved)}
 			payload, _ := hex.DecodeString(c.payload)
 			if got := show(d.Decode(t.Context(), payload, nil)); got != c.text {
@@ -89,7 +89,9 @@ func TestInvalidSchemaFilesNameTheCause(t *testing.T) {
 		{"a.txt", avroOrder, ".avsc"},
 		{"a.json", avroOrder, "this is an Avro schema"},
 		{"a.json", "{\n\"const\":\"Zo\xeb\"}", "line 2 is not UTF-8"},
-		{"a.avsc", avroOrder[:40], "invalid Avro schema"},
+		{"a.avsc", avroOrder[:40], "line 2: invalid JSON"},
+		{"a.avsc", "/* a\n */ // b\n\"//\"", `unknown`},
+		{"a.proto", "", "defines no message"},
 		{"a.proto", "syntax = \"proto3\";\nmessage {", "schema:2:"},
 		{"a.proto", `syntax = "proto3"; import "../secret.proto";`, "not among the schema's references"},
 		{"a.proto", `syntax = "proto3"; import "a.proto";`, "cycle"},

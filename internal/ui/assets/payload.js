@@ -54,7 +54,7 @@ const hexDump = (hex) =>
     .map(octets)
     .map((line, i) => {
       const text = String.fromCodePoint(...line.map((octet) => Number.parseInt(octet, 16))).replaceAll(/[^ -~]/g, ".");
-      return `${(i * 16).toString(16).padStart(8, "0")}  ${line.join(" ").padEnd(47)}  ${text}`;
+      return `${(i * 16).toString(16).padStart(8, "0")}  ${line.join(" ").padEnd(i > 0 ? 47 : 0)}  ${text}`;
     })
     .join("\n");
 

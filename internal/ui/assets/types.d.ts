@@ -181,6 +181,7 @@ interface Endpoints {
     remaining: number;
     cursor: string;
     ends: string;
+    conditions: boolean;
     warnings: string[];
   };
   record: KafkaRecord;

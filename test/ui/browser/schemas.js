@@ -31,6 +31,8 @@ for (const [topic, format] of Object.entries({ avro: "Avro", protobuf: "Protobuf
     await search("ZOË");
     await see("footer", "1 record of 3 searched");
     await see("tr", "7001");
+    await search("amount => 100");
+    await see("main", "searched as text");
     await search("amount < 100");
     await see("footer", "2 records of 3 searched");
     await search("amount < 100 and key = 7000");

@@ -7,7 +7,7 @@ import struct
 import sys
 
 from confluent_kafka import Consumer, Producer, TopicPartition
-from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient
+from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient, header_schema_id_serializer
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
@@ -51,6 +51,9 @@ def write() -> None:
     for topic, serialize in serializers.items():
         for key, order in enumerate([{"amount": 50, "who": {"name": MARKUP}}, {"amount": 150, "who": {"name": "Zoë"}}]):
             producer.produce(topic, serialize(order, context(topic)), struct.pack(">q", 7000 + key))
+    headers: list = []
+    in_header = ProtobufSerializer(Order, registry, {**TOPIC_NAMES, "schema.id.serializer": header_schema_id_serializer})
+    producer.produce("headers", in_header(Order(amount=7), SerializationContext("headers", MessageField.VALUE, headers)), headers=headers)
     assert producer.flush(60) == 0
 
 

@@ -82,7 +82,7 @@ const controls = (view, partitions) => {
     input("Filter", {
       name: "filter",
       type: "search",
-      placeholder: "Text, or a condition such as amount > 100",
+      placeholder: "Text, or amount > 100",
       value: view.param("filter"),
     }),
     choice("Case", "case", Object.entries({ "": "Ignore", match: "Match" })),
@@ -187,13 +187,18 @@ const recordTable = (view, rows) => {
   );
 };
 
-/** @type {(view: View, topic: Endpoints["topic"]) => Tag} */
-const noRecords = (view, topic) => {
+/** @type {(view: View, topic: Endpoints["topic"], conditions: boolean) => Tag} */
+const noRecords = (view, topic, conditions) => {
   if (view.param("live")) return empty("Waiting for records", "They appear here as they are produced.");
   if (topic.records === 0)
     return empty("This topic is empty", 'Produce a record, for example with "barnabas console-producer".');
+  if (conditions)
+    return empty("No records found", "None meets the conditions. To compare a binary key, choose its format.");
   if (view.param("filter"))
-    return empty("No records found", "Search for text, or compare fields: status = paid and items.price > 100.");
+    return empty(
+      "No records found",
+      "The filter was searched as text. Conditions have this form: status = paid and items.price > 100.",
+    );
   const selected = topic.layout.filter(({ id }) => ["", String(id)].includes(view.param("partition")));
   const end = Math.max(...selected.map((p) => p.end));
   return empty("No records found", `The highest end offset is ${count(end)}. Start earlier or in another partition.`);
@@ -271,7 +276,7 @@ export const recordsTab = (view) => {
           page.warnings.length > 0 && notice("warn", "Some partitions could not be read", bullets(page.warnings)),
           h("footer", {}, progress(page)),
           open && !rows.some((r) => idOf(r) === open) && h("div.padded", {}, detail(view)),
-          rows.length > 0 ? recordTable(view, rows) : !searching && noRecords(view, topic),
+          rows.length > 0 ? recordTable(view, rows) : !searching && noRecords(view, topic, page.conditions),
         ),
       ),
     );
