@@ -77,7 +77,10 @@ func compareEveryProperty(t *testing.T, bad func(*config.Definition) []string) {
 // The value is no number, boolean, address, regular expression, class or existing file.
 func TestCheckConfigAgreesWithStart(t *testing.T) {
 	compareEveryProperty(t, func(d *config.Definition) []string {
-		if strings.HasSuffix(d.Name, ".listen") {
+		switch {
+		case d.Unused:
+			return nil // left to the soak test, since each takes a start
+		case strings.HasSuffix(d.Name, ".listen"):
 			return []string{"*[", "*:0", "127.0.0.1:99999"}
 		}
 		return []string{"*["}

@@ -25,6 +25,7 @@ import (
 	"barnabas/internal/security"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/zookeeper"
 
 	"golang.org/x/sys/unix"
 )
@@ -184,6 +185,13 @@ func (r *Report) CheckResources() {
 	}
 	if _, failure := broker.ZooKeeperOptions(c); failure != nil && !strings.Contains(fmt.Sprint(err), failure.Error()) {
 		r.Errors.addError("", failure)
+	}
+	if len(c.ZooKeeper().Servers) > 0 && len(r.Errors) == 0 {
+		if client, err := zookeeper.New(zookeeper.Options{Connect: c.String("zookeeper.connect")}); err != nil { // opens no connection
+			r.Errors.addError("zookeeper.connect", err)
+		} else {
+			client.Close()
+		}
 	}
 	endpoints, err := metrics.New(c, slog.New(loggedFindings{&r.Warnings}))
 	r.Errors.addError("", err)
