@@ -28,6 +28,8 @@ type machine struct {
 	slow   atomic.Pointer[slowness]
 	jump   atomic.Pointer[clockJump]
 
+	delayed atomic.Int32 // disk operations that are waiting in delayIO
+
 	// Guarded by world.mu.
 	disk        *vfs.Mem
 	backup      *vfs.Mem

@@ -47,17 +47,20 @@ func hangDisk(m *machine, rng *random, d time.Duration) {
 	}})
 }
 
-// hanging reports whether a disk is slow or hangs now.
+// hanging reports whether a disk is slow or hangs now. An operation that hangs outlasts
+// a shorter fault that began after it.
 func (w *world) hanging() bool {
 	return slices.ContainsFunc(w.machines, func(m *machine) bool {
 		s := m.slow.Load()
-		return s != nil && time.Now().Before(s.until)
+		return s != nil && time.Now().Before(s.until) || m.delayed.Load() > 0
 	})
 }
 
 // delayIO waits for as long as the disk takes for an operation.
 func (p *process) delayIO(op vfs.Op) {
 	if s := p.m.slow.Load(); s != nil && time.Now().Before(s.until) {
+		p.m.delayed.Add(1)
+		defer p.m.delayed.Add(-1)
 		select {
 		case <-time.After(min(s.delay(op), time.Until(s.until))):
 		case <-p.exited:
