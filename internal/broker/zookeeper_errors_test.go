@@ -111,3 +111,37 @@ func TestOperationsRejectedByZooKeeperAreRetried(t *testing.T) {
 		until(t, "the partition is offline", func() bool { return b.metadata.Partition("t", 0).Leader == -1 })
 	})
 }
+
+// The controller of another cluster would have the broker delete its logs.
+func TestAnExpiredSessionIsNotRenewedInAnotherCluster(t *testing.T) {
+	c := startCluster(t, 1, nil)
+	zk := c.admin()
+	c.stop(0)
+	var log logged
+	c.log = &log
+	c.start(0)
+	b := c.brokers[0]
+	setClusterID := func(id string) {
+		if _, err := zk.Set(t.Context(), znode.ClusterIDPath, znode.EncodeClusterID(id), -1); err != nil {
+			t.Fatal(err)
+		}
+	}
+	setClusterID("another")
+	until(t, "the session has expired", func() bool {
+		same, err := zookeeper.New(zookeeper.Options{Connect: c.keeper, SessionTimeout: 20 * time.Second, SessionID: b.zk.SessionID(), Password: b.zk.Password()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !log.has("session expired") {
+			_ = same.Start(t.Context()) // fails if an earlier attempt has closed the session
+		}
+		same.Close()
+		return log.has("session expired")
+	})
+	until(t, "the registration is rejected", func() bool { return log.has("to cluster another") })
+	if _, ok, err := zk.Exists(t.Context(), znode.BrokerPath(1)); ok || err != nil {
+		t.Errorf("registered: %t, %v", ok, err)
+	}
+	setClusterID(b.Info().ClusterID)
+	until(t, "the broker is registered", b.member.Registered)
+}

@@ -40,7 +40,7 @@ func (m *Member) Identify(ctx context.Context) (id storage.Identity, err error) 
 		id.BrokerID = znode.GeneratedBrokerID(stat.Version, c.Int32("reserved.broker.max.id"))
 		m.log.Info("generated a broker.id", "broker_id", id.BrokerID)
 	}
-	m.id = id.BrokerID
+	m.id, m.cluster = id.BrokerID, id.ClusterID
 	return id, nil
 }
 

@@ -48,6 +48,8 @@ type Member struct {
 	lost  *LostLogs
 	logs  *storage.Manager // set by Join
 
+	cluster string // its id; set by Identify
+
 	absent      atomic.Pointer[absences]
 	absentLock  chan struct{} // serializes updates of absent; held over I/O
 	absentSaved string        // the content of absentFile; guarded by absentLock
@@ -180,7 +182,11 @@ func (m *Member) renewSession(ctx context.Context, h Hooks) error {
 		if err := m.untilConnected(ctx, m.zk.Renew); err != nil {
 			return err
 		}
-		_, err := m.awaitFreeID(ctx)
+		// A session also expires when ZooKeeper is wiped, and may now be another cluster's.
+		_, err := m.clusterID(ctx, m.cluster)
+		if err == nil {
+			_, err = m.awaitFreeID(ctx)
+		}
 		if err == nil {
 			m.saveSession()
 			err = m.register(ctx)
