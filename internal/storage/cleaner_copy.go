@@ -292,7 +292,7 @@ func (r *cleanerRun) install(group []*segment, made *segment) error {
 	if at < 0 || at+len(group) >= len(segs) || !slices.Equal(segs[at:at+len(group)], group) {
 		return errAborted // retention deleted them first
 	}
-	if err := l.unlist(made.base, segs[at+len(group)].base); err != nil {
+	if err := l.relist(made.base, segs[at+len(group)].base, made.size.Load() > 0 && group[0].expected > 0); err != nil {
 		return err
 	}
 	err := l.swapIn(group, made)

@@ -36,6 +36,9 @@ const (
 	manifestTrailer = "crc: %08x\n"
 )
 
+// anySize is the listed size of a segment that the cleaner is replacing.
+const anySize = 1
+
 type manifest struct {
 	cleaned int64
 	entries []manifestEntry
@@ -71,13 +74,19 @@ func (l *Log) saveManifest() error { return errors.Join(l.unlist(0, 0), l.saveTx
 
 // unlist saves the manifest without the segments that overlap the offsets [from, to),
 // which are about to be removed or rewritten. The caller holds maintenance.
-func (l *Log) unlist(from, to int64) error {
+func (l *Log) unlist(from, to int64) error { return l.relist(from, to, false) }
+
+// relist is unlist. With replaced, the offsets stay listed as one segment of anySize, which
+// holds both before and after the cleaner's swap.
+func (l *Log) relist(from, to int64, replaced bool) error {
 	m := manifest{cleaned: l.cleaned.Load()}
 	segs := *l.segments.Load()
 	for i := 0; i+1 < len(segs); i++ {
 		s, end := segs[i], segs[i+1].base
 		if s.base < to && end > from {
-			s.expected = 0
+			if s.expected = 0; replaced && s.base == from {
+				m.entries = append(m.entries, manifestEntry{from, to, anySize})
+			}
 			continue
 		}
 		if end <= l.recovery.Load() {
@@ -167,7 +176,8 @@ func (l *Log) applyManifest(segs []*segment) ([]*segment, error) {
 		if l.copying || compacted || deleted || i+1 == len(segs) || segs[i+1].base < e.end {
 			continue
 		}
-		if i >= 0 && (segs[i].base != e.base || segs[i].size.Load() < e.size) && !slices.Contains(placed, segs[i]) && l.cleanedSince(segs[i], path) {
+		if i >= 0 && (segs[i].base != e.base || segs[i].size.Load() < e.size) && !slices.Contains(placed, segs[i]) &&
+			segs[i].expected != anySize && l.cleanedSince(segs[i], path) {
 			continue
 		}
 		if i < 0 || segs[i].base != e.base {

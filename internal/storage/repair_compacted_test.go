@@ -3,11 +3,13 @@ package storage
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -148,5 +150,27 @@ func TestALostManifestHidesNoSegmentOfACompactedLog(t *testing.T) {
 			must(t, r.repairFrom(peer))
 			r.wantTable()
 		})
+	}
+}
+
+func TestASegmentIsMissedAfterAKillDuringCompaction(t *testing.T) {
+	r := tableReplica(t, 3, true)
+	must(t, r.m.Close())
+	var crashes []*vfs.Mem
+	r = r.reopenedOn(r.fs, killedAtEachStep(r.fs, &crashes))
+	r.l.SetConfig(topicConfig(t, unmerged...))
+	r.m.o.MayExpireTombstones = func(wire.TopicPartition) bool { return true }
+	r.l.tombstonesHeldAt.Store(1)
+	r.m.cleaner.releaseTombstones(r.l, r.c.Now()) // the pass starts from the beginning
+	cleanAll(t, r.m)
+	for i, mem := range crashes {
+		whole := mem.CrashClone(vfs.KillProcess, nil)
+		r.reopenedOn(whole, whole).wantDamage("")
+		if files := list(t, mem, part); !slices.ContainsFunc(slices.Collect(maps.Keys(files)), func(name string) bool { return strings.HasSuffix(name, swapSuffix) }) {
+			remove(t, mem, segmentFile(6))
+			if !r.reopenedOn(mem, mem).l.Damaged() {
+				t.Errorf("a removed segment went unnoticed after a kill at step %d", i)
+			}
+		}
 	}
 }

@@ -69,5 +69,7 @@ func (k *cleaner) releaseTombstones(l *Log, now time.Time) {
 	if l.tombstonesHeldAt.CompareAndSwap(at, now.UnixMilli()) && k.m.o.MayExpireTombstones(l.tp) {
 		l.tombstonesHeldAt.Store(0)
 		l.cleaned.Store(-1)
+		// A checkpoint above the manifest's would explain any missing segment as compaction.
+		_ = l.dir().saveCleaned(true) // a failure takes the directory offline
 	}
 }
