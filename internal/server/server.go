@@ -177,16 +177,17 @@ func (s *Server) leave(c *conn) {
 // closeIdlest frees a slot for an inter-broker connection by closing the least
 // recently used connection of another listener.
 func (s *Server) closeIdlest(not *Listener) {
-	s.mu.Lock()
 	var idlest *conn
-	for c := range s.mu.conns {
-		if c.listener != not && (idlest == nil || c.active.Load() < idlest.active.Load()) {
+	for _, c := range s.connections() {
+		c.mu.Lock()
+		leaving := c.mu.hungUp || c.mu.closing
+		c.mu.Unlock()
+		if !leaving && c.listener != not && (idlest == nil || c.active.Load() < idlest.active.Load()) {
 			idlest = c
 		}
 	}
-	s.mu.Unlock()
 	if idlest != nil {
-		s.o.Logger.Info("max.connections reached; closing the least recently used connection to admit a broker", "client", idlest.info.RemoteAddr)
+		s.descriptors.Reached("closing the least recently used connection for one on the inter-broker listener (max.connections or ulimit -n)")
 		idlest.hangUp()
 	}
 }
