@@ -158,6 +158,9 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 	}
 	d.hw, d.lso, d.start = p.part.HighWatermark(), p.part.LastStableOffset(), log.StartOffset()
 	leo := log.EndOffset()
+	if p.part.Withholds(f.replica) {
+		return wire.NotLeaderOrFollower
+	}
 	d.bound = leo
 	if d.diverging.Epoch >= 0 {
 		return wire.None

@@ -105,6 +105,7 @@ func (b *Broker) build(context.Context) error {
 		LagTime:     func() time.Duration { return b.config.Load().Duration("replica.lag.time.max.ms") },
 		RoleChanged: b.roleChanged,
 		Covered:     b.member.Covered,
+		Withholds:   b.member.Withholds,
 		Logger:      b.log.With("part", "replica"),
 		Cluster:     b.cluster(c),
 	})

@@ -16,7 +16,8 @@ func (b *Broker) connect(ctx context.Context) error {
 	}
 	b.member, err = membership.Connect(ctx, membership.Options{
 		Config: c, FS: b.fs, BootID: b.bootID, ZooKeeper: zk, Logger: b.log,
-		Advertised:   func() []config.Listener { return b.listeners.Advertised() }, // bound by then
+		Advertised:   func() []config.Listener { return b.listeners.Advertised() },      // bound by then
+		Unreachable:  func() map[int32]string { return b.health.Verdict().Unreachable }, // called only once the broker is built
 		NewClusterID: b.bootstrap.ClusterID,
 	})
 	if err != nil {

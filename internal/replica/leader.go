@@ -32,6 +32,12 @@ func (p *Partition) Follows(f *FollowerFetch) wire.Code {
 	return wire.NotLeaderOrFollower
 }
 
+// Withholds reports whether a follower must retry its fetch, because a wire.Pledge has to be
+// withdrawn first. The caller has read the log end offset, and sends nothing beyond it.
+func (p *Partition) Withholds(follower int32) bool {
+	return p.m.o.Withholds != nil && p.m.o.Withholds(p.TopicPartition, follower)
+}
+
 // Fetched records a follower's position, read when the leader's log end offset was
 // leo. The high watermark may advance, and the follower may join the ISR.
 func (p *Partition) Fetched(f *FollowerFetch, leo int64) {

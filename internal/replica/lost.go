@@ -66,8 +66,12 @@ func (m *Manager) reportLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRReque
 	if end.Lost = m.Lost(tp); end.Lost {
 		m.mu.reportedLost[tp] = m.ControllerEpoch()
 	} else if m.o.Covered != nil {
-		if covered := m.o.Covered(tp, end.Offset); len(covered) > 0 {
+		covered, pledges := m.o.Covered(tp, end.Offset)
+		if len(covered) > 0 {
 			resp.UnknownTags.Set(wire.CoveredTag, wire.EncodeCovered(covered))
+		}
+		if len(pledges) > 0 {
+			resp.UnknownTags.Set(wire.PledgeTag, wire.EncodePledges(pledges))
 		}
 	}
 	resp.UnknownTags.Set(wire.ExtensionTag, end.Encode())

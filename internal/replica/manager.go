@@ -28,8 +28,11 @@ type Options struct {
 	// Lost are the partitions that this broker declines to lead. Optional.
 	Lost LostLogs
 	// Covered returns the absent replicas that hold no acknowledged record beyond a
-	// local log with this end offset. It is called under Manager.mu. Optional.
-	Covered func(tp wire.TopicPartition, end int64) []int32
+	// local log with this end offset, and this replica's pledges. It is called under
+	// Manager.mu. Optional.
+	Covered func(tp wire.TopicPartition, end int64) ([]int32, []wire.Pledge)
+	// Withholds reports whether a follower must not be sent records yet. Optional.
+	Withholds func(tp wire.TopicPartition, follower int32) bool
 	// LagTime is replica.lag.time.max.ms; optional: 30 s.
 	LagTime func() time.Duration
 	// RoleChanged is called, in order, for each change of a partition's role or leader

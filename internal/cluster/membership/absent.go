@@ -30,7 +30,7 @@ import (
 // absentFile holds an absences value:
 //
 //	REGISTRATIONS ZXID
-//	TOPIC PARTITION BROKER OFFSET    one line per bound
+//	TOPIC PARTITION BROKER OFFSET    one line per bound; a pledge adds its leader epoch
 //	crc32: 8 hex digits
 const absentFile = ".barnabas_absent_replicas"
 
@@ -52,6 +52,9 @@ type absences struct {
 type bound struct {
 	offset int64     // exclusive
 	at     time.Time // when it was recorded; zero if by an earlier run
+	// pledged is set if it holds only together with the other replicas' pledges, see pledge.go.
+	pledged bool
+	epoch   int32
 }
 
 func (a *absences) set(tp wire.TopicPartition, broker int32, b bound) {
@@ -66,7 +69,11 @@ func (a *absences) encode() string {
 	var lines []string
 	for tp, bounds := range a.bounds {
 		for broker, b := range bounds {
-			lines = append(lines, fmt.Sprintln(tp.Topic, tp.Partition, broker, b.offset))
+			fields := []any{tp.Topic, tp.Partition, broker, b.offset}
+			if b.pledged {
+				fields = append(fields, b.epoch)
+			}
+			lines = append(lines, fmt.Sprintln(fields...))
 		}
 	}
 	if len(lines) == 0 {
@@ -90,9 +97,11 @@ func decodeAbsences(data []byte) (*absences, error) {
 		var tp wire.TopicPartition
 		var broker int32
 		var b bound
-		if _, err := fmt.Sscan(line, &tp.Topic, &tp.Partition, &broker, &b.offset); err != nil {
+		n, err := fmt.Sscan(line, &tp.Topic, &tp.Partition, &broker, &b.offset, &b.epoch)
+		if n < 4 {
 			return nil, err
 		}
+		b.pledged = n == 5
 		a.set(tp, broker, b)
 	}
 	return a, nil
@@ -118,48 +127,56 @@ func (m *Member) loadAbsences() {
 }
 
 // Covered returns the absent replicas that hold no acknowledged record beyond a local
-// log with this end offset. PrepareReplicas has verified that they are still absent.
-func (m *Member) Covered(tp wire.TopicPartition, end int64) (brokers []int32) {
-	for broker, b := range m.absent.Load().bounds[tp] {
-		if b.offset <= end {
+// log with this end offset, and the pledges. PrepareReplicas has verified that they still hold.
+func (m *Member) Covered(tp wire.TopicPartition, end int64) (brokers []int32, pledges []wire.Pledge) {
+	bounds := m.absent.Load().bounds[tp]
+	for _, broker := range slices.Sorted(maps.Keys(bounds)) {
+		if b := bounds[broker]; b.pledged {
+			pledges = append(pledges, wire.Pledge{Broker: broker, LeaderEpoch: b.epoch, Covered: b.offset <= end})
+		} else if b.offset <= end {
 			brokers = append(brokers, broker)
 		}
 	}
-	slices.Sort(brokers)
-	return brokers
+	return brokers, pledges
 }
 
 // TrackAbsentReplicas keeps the bounds current until ctx ends.
 func (m *Member) TrackAbsentReplicas(ctx context.Context, cache *metadata.Cache, replicas *replica.Manager) {
 	var seen []*metadata.Broker
-	changed := func() bool {
-		return !slices.EqualFunc(seen, cache.Cluster().Brokers, func(a, b *metadata.Broker) bool { return a.ID == b.ID && a.Since == b.Since })
+	var unreachable map[int32]string
+	changed := func() bool { // the controller updates the metadata when it demotes an unreachable broker
+		return !slices.EqualFunc(seen, cache.Cluster().Brokers, func(a, b *metadata.Broker) bool { return a.ID == b.ID && a.Since == b.Since }) ||
+			!maps.EqualFunc(unreachable, m.o.Unreachable(), func(_, _ string) bool { return true })
 	}
 	for cache.WaitFor(changed, ctx.Done()) && ctx.Err() == nil {
-		seen = cache.Cluster().Brokers
+		seen, unreachable = cache.Cluster().Brokers, m.o.Unreachable()
 		for interval := minAbsenceInterval; ctx.Err() == nil && !changed(); interval = min(2*interval, maxAbsenceInterval) {
-			var led []*replica.Partition
+			var affected []*replica.Partition
 			for _, p := range replicas.Partitions() {
-				dead := func(id int32) bool { return cache.Cluster().Broker(id) == nil }
-				if v := p.View(); v.Role == replica.Leader && len(v.Replicas) > 1 && slices.ContainsFunc(v.Replicas, dead) {
-					led = append(led, p)
+				v := p.View()
+				absent := func(id int32) bool {
+					return v.Role == replica.Leader && cache.Cluster().Broker(id) == nil || unreachable[id] != ""
+				}
+				if len(v.Replicas) > 1 && slices.ContainsFunc(v.Replicas, absent) {
+					affected = append(affected, p)
 				}
 			}
-			if len(led) > 0 || len(m.absent.Load().bounds) > 0 {
-				_ = m.updateAbsences(ctx, led) // retried; Run logs ZooKeeper's state
+			if len(affected) > 0 || len(m.absent.Load().bounds) > 0 {
+				_ = m.updateAbsences(ctx, affected, replicas) // retried; Run logs ZooKeeper's state
 			} else if interval == maxAbsenceInterval {
 				break
 			}
 			waiting, cancel := context.WithTimeout(ctx, interval)
+			m.wakeAbsent.Store(&cancel)
 			cache.WaitFor(changed, waiting.Done())
 			cancel()
 		}
 	}
 }
 
-// updateAbsences drops the bounds that may no longer hold, and adds those of the led
+// updateAbsences drops the bounds that may no longer hold, and adds those of the affected
 // partitions. A stale read only makes a later update drop more.
-func (m *Member) updateAbsences(ctx context.Context, led []*replica.Partition) error {
+func (m *Member) updateAbsences(ctx context.Context, affected []*replica.Partition, replicas *replica.Manager) error {
 	select {
 	case m.absentLock <- struct{}{}:
 		defer func() { <-m.absentLock }()
@@ -171,26 +188,37 @@ func (m *Member) updateAbsences(ctx context.Context, led []*replica.Partition) e
 	if err != nil {
 		return err
 	}
+	unreachable := m.o.Unreachable()
 	if next.explains(old, live) {
 		for tp, bounds := range old.bounds {
 			_, hosted := m.logs.Log(tp)
 			for broker, b := range bounds {
-				if _, back := live[broker]; hosted && !back {
+				czxid, back := live[broker]
+				if b.pledged { // one from before a restart is kept until the election
+					p := replicas.Partition(tp)
+					needed := unreachable[broker] != "" || p == nil || p.View().LeaderID == znode.NoLeader
+					back = back && (czxid > old.zxid || !needed) || m.hasReturned(broker)
+				}
+				if hosted && !back {
 					next.set(tp, broker, b)
 				}
 			}
 		}
 	}
-	for _, p := range led {
+	for _, p := range affected {
 		for _, broker := range p.View().Replicas {
-			if _, ok := live[broker]; !ok && broker != m.id {
+			switch _, registered := live[broker]; {
+			case broker == m.id:
+			case !registered && p.View().Role == replica.Leader:
 				next.observe(p, broker)
+			case registered && unreachable[broker] != "" && !m.hasReturned(broker):
+				next.pledge(p, broker)
 			}
 		}
 	}
 	maps.DeleteFunc(next.bounds, func(_ wire.TopicPartition, b map[int32]bound) bool { return len(b) == 0 })
+	m.saveAbsences(next.encode()) // first, because Withholds ends with the next line
 	m.absent.Store(next)
-	m.saveAbsences(next.encode())
 	return nil
 }
 
@@ -213,9 +241,9 @@ func (a *absences) observe(p *replica.Partition, broker int32) {
 	end := p.Log().EndOffset()
 	b, ok := a.bounds[p.TopicPartition][broker]
 	switch {
-	case ok && !lastFetch.After(b.at):
+	case ok && !b.pledged && !lastFetch.After(b.at):
 	case inactive && p.View() == view:
-		a.set(p.TopicPartition, broker, bound{end, now})
+		a.set(p.TopicPartition, broker, bound{offset: end, at: now})
 	default:
 		delete(a.bounds[p.TopicPartition], broker)
 	}

@@ -35,4 +35,5 @@
 //     its topic is missing from ZooKeeper.
 //  9. A replica is reported as covered only if its broker has not registered since
 //     this broker, as the leader, recorded a log end offset that it still has.
+//  10. A pledge leaves the disk before its broker is sent a record.
 package membership

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,6 +33,8 @@ type Options struct {
 	ZooKeeper zookeeper.Options // includes the dialer
 	// Advertised returns the listeners to register.
 	Advertised func() []config.Listener
+	// Unreachable returns the registered brokers that the failure detector cannot reach.
+	Unreachable func() map[int32]string
 	// NewClusterID, optional, is the id of a cluster that has none yet.
 	NewClusterID string
 	Logger       *slog.Logger
@@ -51,8 +54,10 @@ type Member struct {
 	cluster string // its id; set by Identify
 
 	absent      atomic.Pointer[absences]
-	absentLock  chan struct{} // serializes updates of absent; held over I/O
-	absentSaved string        // the content of absentFile; guarded by absentLock
+	absentLock  chan struct{}                      // serializes updates of absent; held over I/O
+	absentSaved string                             // the content of absentFile; guarded by absentLock
+	returned    sync.Map                           // broker id -> time.Time of its last fetch that was withheld
+	wakeAbsent  atomic.Pointer[context.CancelFunc] // ends TrackAbsentReplicas' wait
 
 	registered atomic.Bool
 	unverified atomic.Bool // a replica may have lost records before this run

@@ -58,7 +58,7 @@ func (m *Member) PrepareReplicas(ctx context.Context, r *kmsg.LeaderAndISRReques
 		if err := m.zk.Barrier(ctx); err != nil {
 			return err
 		}
-		if err := m.updateAbsences(ctx, nil); err != nil {
+		if err := m.updateAbsences(ctx, nil, replicas); err != nil {
 			return err
 		}
 	}

@@ -29,6 +29,7 @@ const (
 type report struct {
 	wire.LogEnd
 	covered     []int32 // see wire.CoveredTag
+	pledges     []wire.Pledge
 	status      reportStatus
 	brokerEpoch int64
 	leaderEpoch int32
@@ -65,8 +66,26 @@ func (m *Machine) withStatus(p *partition, status reportStatus) []int32 {
 func (m *Machine) unreported(p *partition) []int32 {
 	reported := m.withStatus(p, reportReceived)
 	return filter(without(p.replicas, reported), func(id int32) bool {
-		return m.brokers[id] != nil || !slices.ContainsFunc(reported, func(by int32) bool { return slices.Contains(p.reports[by].covered, id) })
+		return m.brokers[id] != nil || !slices.ContainsFunc(reported, func(by int32) bool { return slices.Contains(p.reports[by].covered, id) }) &&
+			!m.coveredByPledges(p, id)
 	})
+}
+
+// coveredByPledges reports whether a reported log reaches as far as a leader's did when a
+// replica was last sent any record: all other replicas pledge that they have sent it none since.
+func (m *Machine) coveredByPledges(p *partition, id int32) bool {
+	since, covered := int32(-1), int32(-1)
+	for _, other := range without(p.replicas, []int32{id}) {
+		pledges := m.reportOf(p, other).pledges
+		i := slices.IndexFunc(pledges, func(x wire.Pledge) bool { return x.Broker == id })
+		if i < 0 {
+			return false
+		}
+		if since = max(since, pledges[i].LeaderEpoch); pledges[i].Covered {
+			covered = max(covered, pledges[i].LeaderEpoch)
+		}
+	}
+	return covered >= 0 && covered == since
 }
 
 // requestedReports returns the partitions for which a request asked for a report
@@ -105,8 +124,11 @@ func (p *partition) takeReport(b *broker, resp *kmsg.LeaderAndISRResponseTopicPa
 		}
 		r.LogEnd, r.status = end, reportReceived
 		resp.UnknownTags.Each(func(tag uint32, value []byte) {
-			if tag == wire.CoveredTag {
+			switch tag {
+			case wire.CoveredTag:
 				r.covered = wire.DecodeCovered(value)
+			case wire.PledgeTag:
+				r.pledges = wire.DecodePledges(value)
 			}
 		})
 	} else if code := wire.Code(resp.ErrorCode); code == wire.None || code == wire.StaleControllerEpoch {
