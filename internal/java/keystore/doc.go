@@ -3,7 +3,7 @@
 //
 // It reads JKS, PKCS12 and PEM, with or without encrypted keys, and detects the
 // format from the content. It rejects JCEKS, PKCS11 and DSA keys. It has no
-// state. Libraries do the cryptography, except for the SHA-1 mask of JKS keys.
+// state, and libraries do all cryptography.
 //
 // # Invariants
 //

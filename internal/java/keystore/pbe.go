@@ -6,9 +6,11 @@ import (
 	"crypto/sha512"
 	"crypto/x509/pkix"
 	"encoding/asn1"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash"
+	"unicode/utf16"
 	_ "unsafe" // for go:linkname
 
 	"software.sslmate.com/src/go-pkcs12"
@@ -38,6 +40,14 @@ type encryptedInfo struct {
 
 func (e encryptedInfo) Algorithm() pkix.AlgorithmIdentifier { return e.Scheme }
 func (e encryptedInfo) Data() []byte                        { return e.Ciphertext }
+
+// utf16Password returns a password as Java's characters.
+func utf16Password(password string) (b []byte) {
+	for _, unit := range utf16.Encode([]rune(password)) {
+		b = binary.BigEndian.AppendUint16(b, unit)
+	}
+	return b
+}
 
 // passwordForms returns a password as PKCS12 encodes it. Writers disagree on the empty one.
 func passwordForms(password string) [][]byte {

@@ -121,17 +121,12 @@ func TestPKCS12StoresThatJavaOpens(t *testing.T) {
 	}
 }
 
-func TestJKSPasswordsOutsideLatin1(t *testing.T) {
+func TestAJKSPasswordOutsideLatin1NeedsAConversion(t *testing.T) {
 	w := workshop{t, t.TempDir()}
 	t.Setenv("LC_ALL", "C.UTF-8")
-	w.run("keytool -J-XX:TieredStopAtLevel=1 -genkeypair -storetype JKS -keystore store -storepass s€cret -keypass ключ-🔑 -keyalg EC -dname CN=localhost")
-	for _, c := range []struct {
-		store, key string
-		want       error
-	}{{"s€cret", "ключ-🔑", nil}, {"", "ключ-🔑", nil}, {"s€cret", "", ErrKeyPassword}, {"s\u00accret", "ключ-🔑", ErrPassword}} {
-		if _, err := (Store{Location: w.path("store"), Password: c.store, KeyPassword: c.key}).keyPairs(); !errors.Is(err, c.want) {
-			t.Errorf("%+v: %v", c, err)
-		}
+	w.run("keytool -J-XX:TieredStopAtLevel=1 -genkeypair -storetype JKS -keystore store -storepass s€cret -keypass s€cret -keyalg EC -dname CN=localhost")
+	if _, err := (Store{Location: w.path("store"), Password: "s€cret"}).keyPairs(); err == nil || !strings.Contains(err.Error(), "keytool -importkeystore") {
+		t.Error(err)
 	}
 }
 
