@@ -132,7 +132,16 @@ type Broker struct {
 	creating   sync.Map // topics that are being created automatically
 
 	creationWarnings logburst.Limiter[wire.Code] // clients retry a failed automatic creation
+	recordErrors     logburst.Limiter[string]    // by message; clients retry these too
 	loads            brokerLoads
+}
+
+// logRecordError logs why records were rejected, which old clients do not learn. The cause
+// may be a limit that the operator can raise.
+func (b *Broker) logRecordError(q *Request, message string, tp wire.TopicPartition, err error) {
+	if suppressed, due := b.recordErrors.Allow(message, time.Now()); due {
+		b.Log.Info(message, "partition", tp.String(), "client_id", q.ClientID, "err", err, "suppressed", suppressed)
+	}
 }
 
 // Go runs f on a new goroutine, which Close waits for. Close cancels ctx. After Close,

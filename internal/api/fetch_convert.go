@@ -29,6 +29,7 @@ type Conversion struct {
 	records int64   // rewritten, for metrics
 	end     int64   // the offset after the last complete batch, or -1
 	sent    int     // of chunks[0]
+	failure error   // why the first batch cannot be converted
 }
 
 // chunk is a run of complete batches of the slice.
@@ -61,6 +62,9 @@ func (f *fetching) convert(d *fetched, log *storage.Log) wire.Code {
 		c := &Conversion{limits: &f.b.Limits, slice: d.slice, options: o, end: -1}
 		d.converted = c
 		if code := c.measure(config.MessageDownconversionEnable); code != wire.None {
+			if c.failure != nil {
+				f.b.logRecordError(f.q, "cannot convert a batch for an old consumer", log.Partition(), c.failure)
+			}
 			return code
 		}
 		if again && v < 3 && c.size > limit {
@@ -110,6 +114,7 @@ func (c *Conversion) measure(enabled bool) wire.Code {
 			c.records += convertedRecords(set, c.options)
 		}
 		if err != nil && c.size == 0 {
+			c.failure = err
 			return record.CodeOf(err)
 		} else if err != nil {
 			break

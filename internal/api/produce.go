@@ -283,6 +283,7 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 	switch {
 	case err != nil:
 		d.code = record.CodeOf(err)
+		p.b.logRecordError(p.q, "rejected a produced batch", d.part.TopicPartition, err)
 		if d.invalid = rejectedRecords(err); d.invalid != nil || d.code == wire.InvalidRecord && oneBatch(records) {
 			d.info.LogStartOffset = log.StartOffset() // Kafka detects these errors during the append
 		}
