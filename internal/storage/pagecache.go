@@ -19,7 +19,7 @@ func pageCacheID(fsys vfs.FS, dir, boot string) string {
 // samePageCache reports whether the previous run's unsynced writes to dir have survived.
 func samePageCache(fsys vfs.FS, dir, boot string) (bool, error) {
 	last, err := vfs.ReadFile(fsys, filepath.Join(dir, bootFile), 4096)
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, vfs.ErrTooLong) {
 		return false, nil
 	}
 	return boot != "" && strings.TrimSpace(string(last)) == pageCacheID(fsys, dir, boot), err

@@ -31,6 +31,11 @@ func TestARemountWithoutARebootIsDistrusted(t *testing.T) {
 	if !distrusted(t, mem.CrashClone(vfs.LoseUnsynced, nil)) {
 		t.Error("trusted after a remount that dropped a record")
 	}
+	corrupt := mem.CrashClone(vfs.KillProcess, nil)
+	must(t, vfs.WriteFile(corrupt, "/d/"+bootFile, make([]byte, 1<<20), 0o644))
+	if !distrusted(t, corrupt) {
+		t.Error("trusted with a corrupt boot id")
+	}
 }
 
 // closeFailingFS fails to close segment files, as NFS does after a failed write.
