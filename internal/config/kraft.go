@@ -151,6 +151,8 @@ func (b *Broker) checkKRaft(p *problems) {
 	case len(b.List(quorumVoters))+len(b.List(quorumBootstrap)) == 0:
 		p.add(Conflict, quorumVoters, quorumVoters+" is not set: with process.roles it lists id@host:port of every controller, such as "+
 			fmt.Sprintf("%d@localhost:9093", b.id))
+	case b.strayVoter() != "":
+		p.add(Conflict, quorumVoters, fmt.Sprintf("%s is on a line of its own, so it is not part of %s: join the lines, or end each but the last with a backslash", b.strayVoter(), quorumVoters))
 	case len(splitList(b.String(controllerListeners))) == 0:
 		p.add(Conflict, controllerListeners, controllerListeners+" must be set together with process.roles")
 	case b.OwnsKeeper():

@@ -53,6 +53,18 @@ func (q *Quorum) String() string {
 	return strings.Join(items, ",")
 }
 
+// strayVoter returns a property name of the form id@host. It is the rest of a voter list that
+// was broken across lines, and without it the node could found a cluster of its own.
+func (b *Broker) strayVoter() (first string) {
+	for name := range b.static {
+		id, _, ok := strings.Cut(strings.TrimPrefix(name, ","), "@")
+		if _, err := strconv.ParseUint(id, 10, 31); ok && err == nil && (first == "" || name < first) {
+			first = name
+		}
+	}
+	return first
+}
+
 // isSoleVoter reports whether the configured quorum is this node alone.
 func (b *Broker) isSoleVoter() bool {
 	voters, bootstrap := splitList(b.static[quorumVoters]), splitList(b.static[quorumBootstrap])

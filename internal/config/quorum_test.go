@@ -41,6 +41,7 @@ func TestInconsistentQuorumsAreRejected(t *testing.T) {
 		"": "controller.quorum.voters is not set",
 		voters + "1@me:2 advertised.listeners=PLAINTEXT://me:1":                       "does not list node.id 2000",
 		voters + "2000@me:2,2000@b:2":                                                 "the id 2000 twice",
+		voters + "2000@me:2, 1@b=2":                                                   "1@b is on a line of its own",
 		voters + "2000@me:2,1@me:2":                                                   "the address me:2 twice",
 		voters + "2000@me:2,b:2":                                                      `"b:2" is not id@host:port`,
 		voters + "2000@me:2,1@b:0":                                                    `"1@b:0" is not id@host:port`,
