@@ -494,10 +494,10 @@ func TestAnEmptyFollowerTakesTheBatchThatHoldsTheLeadersStart(t *testing.T) {
 		})
 		s.append(2, "e")
 		s.lead(m, 0)
-		s.untilCopied(m, 0)
 		s.untilFetches(func(r *kmsg.FetchRequest) bool { // the start is raised in the background
-			return len(r.Topics) > 0 && r.Topics[0].Partitions[0].LogStartOffset == int64(has+6)
+			return len(r.Topics) > 0 && r.Topics[0].Partitions[0].FetchOffset == int64(has+8) && r.Topics[0].Partitions[0].LogStartOffset == int64(has+6)
 		})
+		s.untilCopied(m, 0)
 		log := m.Partition(wire.TopicPartition{Topic: "t"}).Log()
 		if err := log.Err(); err != nil || log.StartOffset() != s.start {
 			t.Errorf("the log starts at %d, not %d: %v", log.StartOffset(), s.start, err)

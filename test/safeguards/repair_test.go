@@ -244,13 +244,13 @@ func TestKafkaSuppliesARepairAndOpensTheRepairedDirectory(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2, "log.scrub.interval.ms=100", "inter.broker.protocol.version=3.9")
 	kafka := real.Kafka(t, "3.9.1", 3, c.zookeeper)
-	want := map[string][]byte{}
-	for _, policy := range []string{"delete", "compact"} {
+	topics, want := []string{"delete", "compact"}, map[string][]byte{}
+	for _, policy := range topics {
 		c.fill(policy, []int32{2, 3}, "cleanup.policy="+policy, "min.cleanable.dirty.ratio=0")
-		want[policy] = c.logBytes(2, policy)
 	}
 	c.brokers[2].Stop()
-	for topic := range want {
+	for _, topic := range topics {
+		want[topic] = c.logBytes(2, topic) // only now, because the cleaner replaces segments
 		c.flipBit(2, topic, "value-040")
 		c.removeSegments(2, topic, 1, 2)
 	}
