@@ -165,6 +165,9 @@ func decodeMessage(frame []byte, from uint64) (*pb.Message, error) {
 // the connection, which is nil if there is an error.
 func (n *Node) open(ctx context.Context, addr string, req request) (net.Conn, response, error) {
 	var resp response
+	if addr == "" { // as when the member that knows it has stopped
+		return nil, resp, errors.New("the node's address is unknown")
+	}
 	dialing, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	nc, err := n.o.Dial(dialing, addr)
