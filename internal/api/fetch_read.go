@@ -173,6 +173,8 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 		if slice.FirstIncomplete {
 			slice.Release()
 			slice = storage.Slice{}
+		} else if slice.Len == 0 && (minOne || left > 0) {
+			p.part.FetchedNothing(d.from)
 		}
 		d.slice = slice
 	}

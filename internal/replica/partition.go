@@ -66,6 +66,8 @@ type Partition struct {
 	repair   repairState
 	fetchLag atomic.Int64 // see FetchLag
 
+	closingGap atomic.Bool // FetchedNothing's goroutine is running
+
 	mu struct {
 		sync.Mutex
 		isr    isrState   // valid while the role is Leader

@@ -114,6 +114,7 @@ func TestSeedsThatFailed(t *testing.T) {
 		seed int
 	}{
 		{"a paused broker reboots and leads again", 1793},
+		{"the most complete log ends in a gap", 429482145},
 	} {
 		t.Run(c.name, func(t *testing.T) { runSeed(t, settings{faults: faults}, c.seed, &totals{}) })
 	}

@@ -1,0 +1,29 @@
+package replica
+
+import (
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/storage"
+)
+
+// FetchedNothing notes that a follower below the log end offset got no records. A compacted
+// log can end in a gap after a crash during a roll. Only a later batch takes a follower
+// across it, and acks=all may be rejected until then, so the leader appends an empty one.
+func (p *Partition) FetchedNothing(offset int64) {
+	if p.m.ctx.Err() != nil || !p.log.ActiveSegmentIsEmpty() || !p.closingGap.CompareAndSwap(false, true) {
+		return
+	}
+	p.m.work.Go(func() {
+		defer p.closingGap.Store(false)
+		end := p.log.EndOffset()
+		rest, err := p.log.Read(offset, 1, end, true)
+		rest.Release()
+		if err != nil || rest.Len > 0 || offset >= end || !p.log.ActiveSegmentIsEmpty() {
+			return
+		}
+		empty, _ := record.NewBuilder(record.BatchOptions{}).Build() // fails only to compress
+		// After a failure, the follower's next fetch tries again.
+		if _, err := p.Append(storage.AppendRequest{Records: empty, LogAppendTime: -1}, false); err == nil {
+			p.m.events.Info("appended an empty batch, because the log ended in a gap", "partition", p.TopicPartition.String(), "offset", end)
+		}
+	})
+}
