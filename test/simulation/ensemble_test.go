@@ -56,7 +56,7 @@ func startEnsemble(w *world) *ensemble {
 	w.must(e.admin.Start(w.ctx))
 	_, err = e.admin.Do(w.ctx, zookeeper.AddWatchOp("/", jute.WatchPersistentRecursive))
 	w.must(err)
-	w.running.Go(func() { w.tree.follow(w.ctx, e.admin, w.znodeChanged) })
+	w.running.Go(func() { w.tree.follow(w.ctx, e.admin, w.znodeChanged, func() {}) })
 	l, err := w.net.endpoint(zookeeperHost).Listen("tcp", zookeeperAddress)
 	w.must(err)
 	w.running.Go(func() {

@@ -331,7 +331,7 @@ func (q *realQuorum) mirror(ready func()) {
 			o.SessionID, o.Password = zk.SessionID(), zk.Password()
 			if _, err := zk.Do(ctx, zookeeper.AddWatchOp("/", jute.WatchPersistentRecursive)); err == nil && w.reloadTree(ctx, zk) {
 				ready()
-				w.tree.follow(ctx, zk, w.znodeChanged)
+				w.tree.follow(ctx, zk, w.znodeChanged, func() { w.reloadTree(ctx, zk) })
 			}
 		})
 		stop = func() { cancel(); following.Wait() }

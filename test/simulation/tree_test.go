@@ -23,8 +23,9 @@ type tree struct {
 }
 
 // follow applies the events of a recursive watch until ctx ends, and calls
-// changed for each; the node is nil after a deletion.
-func (t *tree) follow(ctx context.Context, zk *zookeeper.Client, changed func(string, *jute.GetDataResponse)) {
+// changed for each; the node is nil after a deletion. Such a watch misses the changes
+// made while it is disconnected, so follow also calls reconnected.
+func (t *tree) follow(ctx context.Context, zk *zookeeper.Client, changed func(string, *jute.GetDataResponse), reconnected func()) {
 	refresh := func(name string) {
 		data, stat, err := zk.Get(ctx, name)
 		t.mu.Lock()
@@ -41,6 +42,9 @@ func (t *tree) follow(ctx context.Context, zk *zookeeper.Client, changed func(st
 			return
 		case e := <-zk.Events():
 			if e.Type == jute.EventNone {
+				if e.State == jute.StateSyncConnected {
+					reconnected()
+				}
 				continue
 			}
 			old := t.node(e.Path)
