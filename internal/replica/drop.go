@@ -37,17 +37,3 @@ func (m *Manager) DeleteTopic(name string, id wire.UUID, reused time.Time) error
 	}
 	return m.o.Storage.SyncDeletions()
 }
-
-// DeleteReplica deletes the log of a replica that was removed in a leader epoch, as
-// StopReplica would, unless it has been a replica again since.
-func (m *Manager) DeleteReplica(tp wire.TopicPartition, id wire.UUID, epoch int32) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if log, ok := m.o.Storage.Log(tp); !ok || log.TopicID() != id || log.LatestEpoch() > epoch {
-		return nil
-	}
-	if code := m.stopLocked(tp, epoch, true); code != wire.None && code != wire.FencedLeaderEpoch {
-		return fmt.Errorf("deleting %s: %w", tp, code)
-	}
-	return m.o.Storage.SyncDeletions()
-}

@@ -97,14 +97,13 @@ func TestALostTransactionOutcomeIsTheOperatorsDecision(t *testing.T) {
 func TestABrokerDeletesTheLogsThatWereRemovedWhileItWasDown(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2)
-	for _, topic := range []string{"moved", "deleted", "recreated"} {
+	for _, topic := range []string{"deleted", "recreated"} {
 		c.createTopic(topic, []int32{1, 2})
 		c.produce(c.client(kgo.DefaultProduceTopic(topic)), kgo.StringRecord("old record"))
 	}
 	b := c.brokers[2]
 	b.Stop()
 	c.untilBrokers(1)
-	c.reassign("moved", 1)
 	for _, topic := range []string{"deleted", "recreated"} {
 		must(t, os.Remove(filepath.Join(b.Dir, topic+"-0", "partition.metadata")))
 		barnabas(t, "topics", "--bootstrap-server", c.addr, "--delete", "--topic", topic)
@@ -115,7 +114,7 @@ func TestABrokerDeletesTheLogsThatWereRemovedWhileItWasDown(t *testing.T) {
 	c.produce(c.client(kgo.DefaultProduceTopic("recreated")), kgo.StringRecord("new record"))
 	b.Restart(t)
 	c.untilLogIs(c.logBytes(1, "recreated"), "recreated", 2)
-	real.Until(t, time.Minute, "the logs are deleted", func() bool { return len(c.segments(2, "moved"))+len(c.segments(2, "deleted")) == 0 })
+	real.Until(t, time.Minute, "the logs are deleted", func() bool { return len(c.segments(2, "deleted")) == 0 })
 }
 
 func (c *cluster) untilBrokers(n int) {

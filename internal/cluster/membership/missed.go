@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage"
 	"barnabas/internal/zk/jute"
@@ -16,8 +17,8 @@ import (
 // missedDeletionRetention is how long a deletion is kept for a broker that stays away.
 const missedDeletionRetention = 30 * 24 * time.Hour
 
-// ApplyMissedDeletions deletes the logs whose topic deletion or reassignment completed
-// without this broker (invariant 8), until ctx ends. It keeps watching, because one that
+// ApplyMissedDeletions deletes the logs of topics whose deletion completed without
+// this broker (invariant 8), until ctx ends. It keeps watching, because a deletion that
 // skipped the broker may complete after it has registered.
 func (m *Member) ApplyMissedDeletions(ctx context.Context, replicas *replica.Manager) {
 	dir := znode.DeletedReplicasPath(m.id)
@@ -57,30 +58,25 @@ func (m *Member) applyMissedDeletions(ctx context.Context, replicas *replica.Man
 		return err
 	}
 	for _, name := range names {
-		if err := m.applyMissedDeletion(ctx, name, replicas); err != nil && !errors.Is(err, jute.ErrNoNode) {
+		id, err := wire.ParseUUID(name)
+		if err != nil || id.IsZero() {
+			continue
+		}
+		if err := m.applyMissedDeletion(ctx, dir+"/"+name, id, replicas); err != nil && !errors.Is(err, jute.ErrNoNode) {
 			return err
 		}
 	}
 	return nil
 }
 
-func (m *Member) applyMissedDeletion(ctx context.Context, name string, replicas *replica.Manager) error {
-	path := znode.DeletedReplicasPath(m.id) + "/" + name
+func (m *Member) applyMissedDeletion(ctx context.Context, path string, id wire.UUID, replicas *replica.Manager) error {
 	node, err := m.read(ctx, path)
 	if err != nil {
 		return err
 	}
-	topic := string(node.Data)
-	removed, err := znode.DecodeRemovedReplica(name, node.Data)
-	reassigned := err == nil
-	id := removed.TopicID // also if the name is only that
-	if id.IsZero() || !reassigned && name != id.String() {
-		return nil
-	} else if reassigned {
-		topic = removed.Topic
-	}
+	name := string(node.Data)
 	// In this order, because the controller deletes the request after the topic.
-	reads, err := m.zk.GetMany(ctx, []string{znode.DeleteTopicPath(topic), znode.TopicPath(topic)}, false)
+	reads, err := m.zk.GetMany(ctx, []string{znode.DeleteTopicPath(name), znode.TopicPath(name)}, false)
 	if err != nil {
 		return err
 	}
@@ -93,21 +89,12 @@ func (m *Member) applyMissedDeletion(ctx context.Context, name string, replicas 
 	if reads[1].Err == nil && !same {
 		reused = time.UnixMilli(reads[1].Stat.Ctime)
 	}
-	switch err = nil; {
-	case reassigned && same && slices.Contains(t.Partitions[removed.Partition].Replicas, m.id):
-	case reassigned:
-		err = replicas.DeleteReplica(removed.TopicPartition, id, removed.LeaderEpoch)
-	case same && reads[0].Err != nil:
-		m.log.Warn("a deleted topic was rebuilt with its old id; keeping its logs", "topic", topic)
-		return m.zk.Delete(ctx, path, zookeeper.AnyVersion)
-	default:
-		err = replicas.DeleteTopic(topic, id, reused)
-	}
-	if err != nil {
-		m.log.Error("failed to delete the logs of a deleted topic or replica", "topic", topic, "err", err)
+	if same && reads[0].Err != nil {
+		m.log.Warn("a deleted topic was rebuilt with its old id; keeping its logs", "topic", name)
+	} else if err := replicas.DeleteTopic(name, id, reused); err != nil {
+		m.log.Error("failed to delete the logs of a deleted topic", "topic", name, "err", err)
 		return nil // the directory is offline until the next startup
-	}
-	if slices.ContainsFunc(m.logs.Dirs(), func(d storage.DirInfo) bool { return d.Err != nil }) {
+	} else if slices.ContainsFunc(m.logs.Dirs(), func(d storage.DirInfo) bool { return d.Err != nil }) {
 		return nil // it may hold further logs
 	}
 	return m.zk.Delete(ctx, path, zookeeper.AnyVersion)

@@ -6,8 +6,7 @@ const (
 	// DeleteTopics has a child, with null data, for each topic to delete.
 	DeleteTopics = "/admin/delete_topics"
 	// DeletedReplicas is our own znode. BROKER/TOPIC_ID below it holds the name of
-	// a topic that was deleted while that broker was unregistered, and
-	// BROKER/TOPIC_ID.PARTITION a RemovedReplica.
+	// a topic that was deleted while that broker was unregistered.
 	DeletedReplicas = "/admin/barnabas_deleted_replicas"
 	// ReassignPartitions is created by tools and deleted by the controller.
 	ReassignPartitions = "/admin/reassign_partitions"

@@ -195,21 +195,23 @@ func (r replica) skipDeletion() {
 	}
 }
 
-// missedDeletions collects the writes that record deletions for the brokers that have
-// missed them. Absence from ZooKeeper is no evidence: it may have been restored.
-type missedDeletions struct {
-	units   []Unit
-	parents []string
-}
-
-func (d *missedDeletions) add(broker int32, name string, data []byte) {
-	dir := znode.DeletedReplicasPath(broker)
-	for _, parent := range []string{znode.DeletedReplicas, dir} {
-		if !slices.Contains(d.parents, parent) { // it may exist already, so it is a unit of its own
-			d.parents, d.units = append(d.parents, parent), append(d.units, Unit{{Kind: OpCreate, Path: parent}})
+// missedDeletions returns the writes that record the deletion of topics for the brokers
+// that have missed it. A topic's absence is no evidence: ZooKeeper may have been restored.
+func missedDeletions(topics []*topic) (units []Unit) {
+	created := map[string]bool{}
+	for _, t := range topics {
+		for _, id := range t.missedBy {
+			dir := znode.DeletedReplicasPath(id)
+			for _, parent := range []string{znode.DeletedReplicas, dir} {
+				if !created[parent] { // it may exist already, so it is a unit of its own
+					created[parent] = true
+					units = append(units, Unit{{Kind: OpCreate, Path: parent}})
+				}
+			}
+			units = append(units, Unit{{Kind: OpCreate, Path: dir + "/" + t.id.String(), Data: []byte(t.name)}})
 		}
 	}
-	d.units = append(d.units, Unit{{Kind: OpCreate, Path: dir + "/" + name, Data: data}})
+	return units
 }
 
 // maySkip reports whether a deletion may complete without dead replicas. The topic
@@ -336,13 +338,7 @@ func deletedIn(req *kmsg.StopReplicaRequest) []wire.TopicPartition {
 // completeDeletions removes the znodes of topics whose replicas are all deleted: the
 // topic, its config and the deletion request.
 func (m *Machine) completeDeletions(topics []*topic, then func()) {
-	var missed missedDeletions
-	for _, t := range topics {
-		for _, id := range t.missedBy {
-			missed.add(id, t.id.String(), []byte(t.name))
-		}
-	}
-	units := missed.units
+	units := missedDeletions(topics)
 	ends := make([]int, len(topics)) // index after a topic's last unit
 	for i, t := range topics {
 		for _, p := range t.ordered() {

@@ -132,8 +132,7 @@ func (m *Machine) replicasBecome(replicas []replica, to replicaState) {
 }
 
 // removeReplicas asks brokers to delete the replicas that reassignments removed, and
-// drops them without waiting for the responses. A broker that may not get the request finds
-// it in ZooKeeper later.
+// drops them without waiting for the responses.
 func (m *Machine) removeReplicas(replicas []replica, then func()) {
 	if len(replicas) == 0 {
 		then()
@@ -141,18 +140,10 @@ func (m *Machine) removeReplicas(replicas []replica, then func()) {
 	}
 	m.replicasOffline(replicas, func() {
 		// One that is still in the ISR is its last member, and may have the only copy.
-		deleted := filter(replicas, func(r replica) bool { return m.doomed(r.topic) || !slices.Contains(r.lead.ISR, r.broker) })
-		m.replicasDeletionStarted(deleted)
-		var missed missedDeletions
-		for _, r := range deleted {
-			if !r.topic.id.IsZero() && (!m.online(r.broker, r.partition) || m.suspected(r.broker, r.partition) != "") {
-				name, data := znode.RemovedReplica{TopicPartition: r.tp(), TopicID: r.topic.id, LeaderEpoch: r.lead.LeaderEpoch}.Encode()
-				missed.add(r.broker, name, data)
-			}
-		}
+		m.replicasDeletionStarted(filter(replicas, func(r replica) bool { return m.doomed(r.topic) || !slices.Contains(r.lead.ISR, r.broker) }))
 		for _, r := range replicas {
 			delete(r.replicaStates, r.broker)
 		}
-		m.write(missed.units, func([]UnitResult) { then() })
+		then()
 	})
 }
