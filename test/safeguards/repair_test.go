@@ -211,10 +211,16 @@ func TestADamagedLeaderHandsOverAndRepairsWithoutPermissionToRead(t *testing.T) 
 		response, err := fetch.RequestWith(deadline(t), client.Broker(3))
 		return err == nil && wire.Code(response.Topics[0].Partitions[0].ErrorCode) == wire.TopicAuthorizationFailed
 	})
-	c.flipBit(2, "orders", "value-020")
-	c.untilLogIs(want, "orders", 2)
+	repairs := 0
+	// A repair that ends before the controller reacts makes the handover unnecessary.
+	real.Until(t, time.Minute, "the damaged leader hands over", func() bool {
+		c.flipBit(2, "orders", "value-020")
+		c.untilLogIs(want, "orders", 2)
+		repairs++
+		c.untilWhy("orders", fmt.Sprintf("ago; damaged replicas: 0; since startup, repairs: %d,", repairs))
+		return load.Describe(t, c.admin, "orders")[0].Leader == 3
+	})
 	c.untilISR("orders", 3, 2)
-	c.untilWhy("orders", "ago; damaged replicas: 0; since startup, repairs: 1")
 }
 
 func TestRemovingAReplicaDoesNotDeleteTheLastIntactCopy(t *testing.T) {
