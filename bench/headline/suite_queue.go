@@ -22,7 +22,7 @@ import (
 var queueSuite = suite{
 	startup: 15 * time.Second,
 	systems: func(r *runner) []*system {
-		o := brokerOptions{properties: []string{"log.flush.interval.messages=1", "share.coordinator.state.topic.num.partitions=1",
+		o := brokerOptions{properties: []string{"log.flush.interval.messages=1", "offsets.topic.replication.factor=1", "share.coordinator.state.topic.num.partitions=1",
 			"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1"}}
 		return []*system{r.kafkaSystem(barnabas, o), r.kafkaSystem(kafka4, o), r.rabbitMQ(rabbitLog), r.activeMQ(false, true)}
 	},
