@@ -87,19 +87,30 @@ type Process struct {
 	err  error // of Wait; read after done
 }
 
-// output keeps what a program printed.
+// output keeps what a program printed to a pipe.
 type output struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
+	pipe syscall.RawConn // does not block
+	mu   sync.Mutex
+	buf  bytes.Buffer
 }
 
-func (o *output) Write(p []byte) (int, error) {
+// drain reads what is in the pipe, and reports whether all writers have closed it.
+func (o *output) drain(fd uintptr) (ended bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.buf.Write(p)
+	var chunk [16 << 10]byte
+	for {
+		if n, err := syscall.Read(int(fd), chunk[:]); n > 0 {
+			o.buf.Write(chunk[:n])
+		} else if err != syscall.EINTR {
+			return err != syscall.EAGAIN
+		}
+	}
 }
 
+// String drains the pipe itself, because a response can overtake the goroutine that does.
 func (o *output) String() string {
+	_ = o.pipe.Control(func(fd uintptr) { o.drain(fd) }) // it is closed only after its end was read
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.buf.String()
@@ -109,17 +120,30 @@ func (o *output) String() string {
 // If the test fails, what it printed goes to the test's log.
 func Start(t testing.TB, name string, cmd *exec.Cmd) *Process {
 	t.Helper()
-	p := &Process{t: t, name: name, cmd: cmd, log: &output{}, done: make(chan struct{})}
-	if cmd.Stdout == nil {
-		cmd.Stdout = p.log
-	}
-	cmd.Stderr = p.log
-	cmd.SysProcAttr = dieWithParent()
-	if err := cmd.Start(); err != nil {
+	r, w, err := os.Pipe()
+	if err != nil {
 		t.Fatalf("%s: %v", name, err)
 	}
+	defer w.Close()
+	pipe, _ := r.SyscallConn() // fails only for a nil file
+	p := &Process{t: t, name: name, cmd: cmd, log: &output{pipe: pipe}, done: make(chan struct{})}
+	if cmd.Stdout == nil {
+		cmd.Stdout = w
+	}
+	cmd.Stderr = w
+	cmd.SysProcAttr = dieWithParent()
+	if err := cmd.Start(); err != nil {
+		r.Close()
+		t.Fatalf("%s: %v", name, err)
+	}
+	var reader sync.WaitGroup
+	reader.Go(func() {
+		defer r.Close()
+		_ = pipe.Read(p.log.drain) // nothing else closes it or sets a deadline
+	})
 	go func() {
 		p.err = cmd.Wait()
+		reader.Wait()
 		close(p.done)
 	}()
 	t.Cleanup(func() {
@@ -141,7 +165,7 @@ func tail(s string, n int) string {
 // PID returns the process id.
 func (p *Process) PID() int { return p.cmd.Process.Pid }
 
-// Output returns what the program has printed so far.
+// Output returns everything that the program has printed before the call.
 func (p *Process) Output() string { return p.log.String() }
 
 // Done is closed when the program has ended.
