@@ -62,19 +62,22 @@ func TestOutputEqualsKafkasOnTheSameBroker(t *testing.T) {
 
 func TestReplicaVerificationReportsWhatKafkasDoes(t *testing.T) {
 	zk := real.StartKeeper(t).Addr
-	leader, follower := real.Barnabas(t, 1, "zookeeper.connect="+zk), real.Barnabas(t, 2, "zookeeper.connect="+zk)
+	leader, follower := real.Barnabas(t, 1, "zookeeper.connect="+zk), real.Barnabas(t, 2, "zookeeper.connect="+zk, "log.scrub.bytes.per.second=0")
 	c := commands{t, leader.Addr, zk, t.TempDir()}
 	c.run("topics --bootstrap-server @B --create --topic t --replica-assignment 1:2", "")
-	c.run("console-producer --bootstrap-server @B --topic t --sync", "a\nb\n")
+	c.run("console-producer --bootstrap-server @B --topic t --sync --request-timeout-ms 50000", "a\nb\n") // a retry would add a record
 	segment, err := os.OpenFile(filepath.Join(follower.Dir, "t-0", "00000000000000000000.log"), os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer segment.Close()
-	if _, err := segment.WriteAt([]byte{0, 0, 0, 7}, 17); err != nil { // the first batch's CRC
+	// Kafka's threads race to fill a new HashMap, so its first round may miss a replica.
+	// Each round therefore fetches one batch, and the second has the wrong CRC.
+	const batchSize, crcPosition = 69, 17
+	if _, err := segment.WriteAt([]byte{0, 0, 0, 7}, batchSize+crcPosition); err != nil {
 		t.Fatal(err)
 	}
-	const line = "replica-verification --broker-list @B --topics-include t --time -2 --report-interval-ms 1 --max-wait-ms 100"
+	const line = "replica-verification --broker-list @B --topics-include t --time -2 --fetch-size 1 --report-interval-ms 1 --max-wait-ms 100"
 	report := regexp.MustCompile(`: (verification process is started|partition t-0 .*checksum 7|max lag is 0 .* offset 2 among 1 partitions)`) // Kafka logs amid these lines
 	var reports [2][]string
 	for i, cmd := range []*exec.Cmd{c.command(line), real.Java(t, "3.9.1", "org.apache.kafka.tools.ReplicaVerificationTool", c.args(line)[1:]...)} {
