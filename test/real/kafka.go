@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -108,6 +109,10 @@ func KafkaFullSize(t testing.TB, version string, id int, zookeeper string, prope
 		"-XX:+ExplicitGCInvokesConcurrent"}, version, id, zookeeper, properties...)
 }
 
+// PatientConnection is for a Kafka broker with a short session. By default it exits unless
+// it connects to ZooKeeper within one session timeout, which a slow JVM can miss.
+const PatientConnection = "zookeeper.connection.timeout.ms=120000"
+
 func kafka(t testing.TB, jvm []string, version string, id int, zookeeper string, properties ...string) *KafkaBroker {
 	t.Helper()
 	dir := t.TempDir()
@@ -115,6 +120,9 @@ func kafka(t testing.TB, jvm []string, version string, id int, zookeeper string,
 	b := &KafkaBroker{Addr: "127.0.0.1:" + port, Dir: filepath.Join(dir, "data"), jvm: jvm, version: version,
 		name: fmt.Sprintf("kafka-%s-%d", version, id), file: filepath.Join(dir, "server.properties")}
 	properties, b.ready = withAddr(b.Addr, properties)
+	if slices.ContainsFunc(properties, func(p string) bool { return strings.HasPrefix(p, "zookeeper.session.timeout.ms=") }) {
+		properties = append([]string{PatientConnection}, properties...)
+	}
 	lines := append([]string{fmt.Sprintf("broker.id=%d", id), "listeners=PLAINTEXT://" + b.Addr, "log.dirs=" + b.Dir,
 		"zookeeper.connect=" + zookeeper, "inter.broker.protocol.version=2.8", "offsets.topic.replication.factor=1",
 		"transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "group.initial.rebalance.delay.ms=0"}, properties...)
