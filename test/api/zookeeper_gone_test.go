@@ -17,10 +17,11 @@ func TestRequestsWithoutZooKeeper(t *testing.T) {
 	zk := real.StartZooKeeper(t)
 	b := real.Barnabas(t, 1, "zookeeper.connect="+zk.Addr)
 	conn := raw.Dial(t, b.Addr)
-	make := func(name string) int16 {
-		return raw.Do[*kmsg.CreateTopicsResponse](conn, create(7, 1000, false, topic(name, 1, 1)).req).Topics[0].ErrorCode
+	make := func(name string, timeoutMillis int32) int16 {
+		return raw.Do[*kmsg.CreateTopicsResponse](conn, create(7, timeoutMillis, false, topic(name, 1, 1)).req).Topics[0].ErrorCode
 	}
-	if code := make("known"); code != 0 {
+	const patient = 25_000 // a topic is created even if the wait for its leader times out
+	if code := make("known", patient); code != 0 {
 		t.Fatalf("code %d", code)
 	}
 	zk.Kill()
@@ -36,7 +37,7 @@ func TestRequestsWithoutZooKeeper(t *testing.T) {
 		}
 	}
 	const timedOut = 7
-	if code := make("late"); code != timedOut {
+	if code := make("late", 1000); code != timedOut {
 		t.Errorf("CreateTopics: code %d", code)
 	}
 	remove := kmsg.NewPtrDeleteTopicsRequest()
@@ -56,7 +57,7 @@ func TestRequestsWithoutZooKeeper(t *testing.T) {
 		t.Errorf("InitProducerId: %+v", r)
 	}
 	zk.Restart(t)
-	real.Until(t, time.Minute, "topics can be made again", func() bool { return make("after") == 0 })
+	real.Until(t, time.Minute, "topics can be made again", func() bool { return make("after", patient) == 0 })
 	real.Until(t, 30*time.Second, "the topic can be made by asking for it", func() bool {
 		return raw.Do[*kmsg.MetadataResponse](conn, metadata(4, true, "unknown").req).Topics[0].ErrorCode == 0
 	})

@@ -47,10 +47,17 @@ func racks(w *toolWorld) {
 	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
 	defer cancel()
 	const partitions = 12
+	for _, addr := range w.seeds { // the controller places replicas on the brokers in its own metadata
+		real.Until(w.t, time.Minute, "all brokers are known", func() bool {
+			return len(raw.Ask[*kmsg.MetadataResponse](w.t, addr, &kmsg.MetadataRequest{Version: 1}).Brokers) == len(w.seeds)
+		})
+	}
 	if _, err := w.admin.CreateTopic(ctx, partitions, 2, nil, "racks"); err != nil {
 		w.t.Fatal(err)
 	}
-	load.UntilInSync(w.t, w.admin, "racks", partitions, 2)
+	for seed := range w.seeds { // Describe asks any of them
+		load.UntilEach(w.t, w.admin, seed, "racks", partitions, "both replicas are in sync", func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader >= 0 && len(p.ISR) == 2 })
+	}
 	leads := map[int32]int{}
 	for _, p := range load.Describe(w.t, w.admin, "racks") {
 		leads[p.Replicas[0]]++

@@ -40,9 +40,9 @@ func TestCoordinatorTopicsCannotGrow(t *testing.T) {
 	barnabas(t, "zookeeper-shell", connect, "set", path, strings.Replace(stored, `"2":[1]`, `"2":[1],"3":[1],"4":[1]`, 1))
 	c.brokers[1].Restart(t)
 	untilLogged(t, c.brokers[1], "reverting")
-	if now := barnabas(t, "zookeeper-shell", connect, "get", path); !strings.Contains(now, stored) {
-		t.Errorf("the assignment is %s, want %s", now, stored)
-	}
+	real.Until(t, time.Minute, "the assignment is "+stored, func() bool { // the write follows the log line
+		return strings.Contains(barnabas(t, "zookeeper-shell", connect, "get", path), stored)
+	})
 	admin := kadm.NewClient(c.client())
 	for i := range 20 {
 		found, err := admin.FetchOffsets(deadline(t), fmt.Sprint("group-", i))

@@ -58,8 +58,7 @@ func (c *cluster) removeSegments(broker int, topic string, from, to int) {
 // flipBit corrupts the first occurrence of a text in a replica, in place.
 func (c *cluster) flipBit(broker int, topic, text string) {
 	for _, file := range c.segments(broker, topic) {
-		data, err := os.ReadFile(file)
-		must(c.t, err)
+		data, _ := os.ReadFile(file) // a repair of earlier damage may be replacing it
 		if i := bytes.Index(data, []byte(text)); i >= 0 {
 			f, err := os.OpenFile(file, os.O_WRONLY, 0)
 			must(c.t, err)

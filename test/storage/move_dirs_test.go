@@ -59,7 +59,8 @@ func TestAReplicaMovesBetweenLogDirsAcrossKillsAndBrokers(t *testing.T) {
 		return real.Run(t, time.Minute, real.Java(t, "3.9.1", "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
 			append([]string{"--bootstrap-server", w.addr, "--reassignment-json-file", file}, args...)...))
 	}
-	if out := reassign("--execute", "--replica-alter-log-dirs-throttle", "400000"); !strings.Contains(out, "Successfully started moving log directory to "+to) {
+	// The copy would take ten minutes, so it outlasts the slowest JVMs.
+	if out := reassign("--execute", "--replica-alter-log-dirs-throttle", "20000"); !strings.Contains(out, "Successfully started moving log directory to "+to) {
 		t.Fatal(out)
 	}
 	inProgress := func() {

@@ -305,14 +305,12 @@ func (p place) act(t *testing.T, comments []string) {
 		if _, err := fmt.Sscanf(c, "%% stop %d", &n); err == nil {
 			p.brokers[n-1].Stop()
 			real.Until(t, time.Minute, "broker to be gone", func() bool {
-				m, err := admin.Metadata(t.Context())
-				return err == nil && !slices.Contains(m.Brokers.NodeIDs(), int32(n)) && !led(m, int32(n))
+				return onEveryBroker(t, k, func(m *kmsg.MetadataResponse) bool { return !lists(m, int32(n)) && !led(m, int32(n)) })
 			})
 		} else if _, err := fmt.Sscanf(c, "%% start %d", &n); err == nil {
 			p.brokers[n-1].Restart(t)
 			real.Until(t, time.Minute, "broker to be in sync", func() bool {
-				m, err := admin.Metadata(t.Context())
-				return err == nil && slices.Contains(m.Brokers.NodeIDs(), int32(n)) && inSync(m, int32(n))
+				return onEveryBroker(t, k, func(m *kmsg.MetadataResponse) bool { return lists(m, int32(n)) && inSync(m, int32(n)) })
 			})
 		} else if topic, ok := strings.CutPrefix(c, "% fill "); ok {
 			for range 5 {
@@ -321,7 +319,7 @@ func (p place) act(t *testing.T, comments []string) {
 				}
 			}
 		} else if c == "% settle" {
-			real.Until(t, time.Minute, "every broker to know leaders of all partitions", func() bool { return settled(t, k) })
+			real.Until(t, time.Minute, "every broker to know leaders of all partitions", func() bool { return onEveryBroker(t, k, settled) })
 		} else if c == "% moved" {
 			real.Until(t, time.Minute, "all to be moved", func() bool {
 				resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(t.Context(), k)
@@ -335,24 +333,26 @@ func (p place) act(t *testing.T, comments []string) {
 	}
 }
 
-// settled reports whether each broker knows a leader of every partition.
-func settled(t *testing.T, k *kgo.Client) bool {
-	brokers, err := kadm.NewClient(k).ListBrokers(t.Context())
-	if err != nil {
-		return false
-	}
-	for _, id := range brokers.NodeIDs() {
-		resp, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), k.Broker(int(id)))
-		if err != nil {
-			return false
-		}
-		for _, topic := range resp.Topics {
-			if topic.ErrorCode != 0 || slices.ContainsFunc(topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 }) {
-				return false
-			}
-		}
-	}
-	return true
+// onEveryBroker reports whether each broker's metadata meets a condition. The next
+// command may ask any of them.
+func onEveryBroker(t *testing.T, k *kgo.Client, ok func(*kmsg.MetadataResponse) bool) bool {
+	first, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), k)
+	return err == nil && ok(first) && !slices.ContainsFunc(first.Brokers, func(b kmsg.MetadataResponseBroker) bool {
+		m, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), k.Broker(int(b.NodeID)))
+		return err != nil || !ok(m)
+	})
+}
+
+type partitionState = kmsg.MetadataResponseTopicPartition
+
+func anyPartition(m *kmsg.MetadataResponse, is func(partitionState) bool) bool {
+	return slices.ContainsFunc(m.Topics, func(t kmsg.MetadataResponseTopic) bool { return slices.ContainsFunc(t.Partitions, is) })
+}
+
+// settled reports whether every partition has a leader.
+func settled(m *kmsg.MetadataResponse) bool {
+	return !slices.ContainsFunc(m.Topics, func(t kmsg.MetadataResponseTopic) bool { return t.ErrorCode != 0 }) &&
+		!anyPartition(m, func(p partitionState) bool { return p.Leader < 0 })
 }
 
 // throttled reports whether each broker has taken a rate over from ZooKeeper.
@@ -408,18 +408,19 @@ func (p place) everybodyKnowsTheReplicas(t *testing.T, k *kgo.Client) bool {
 	return true
 }
 
-func led(m kadm.Metadata, id int32) (found bool) {
-	m.Topics.EachPartition(func(p kadm.PartitionDetail) { found = found || p.Leader == id })
-	return found
+func lists(m *kmsg.MetadataResponse, id int32) bool {
+	return slices.ContainsFunc(m.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == id })
+}
+
+func led(m *kmsg.MetadataResponse, id int32) bool {
+	return anyPartition(m, func(p partitionState) bool { return p.Leader == id })
 }
 
 // inSync reports whether a broker is in sync wherever there is a leader to say so.
-func inSync(m kadm.Metadata, id int32) bool {
-	all := true
-	m.Topics.EachPartition(func(p kadm.PartitionDetail) {
-		all = all && (p.Leader < 0 || !slices.Contains(p.Replicas, id) || slices.Contains(p.ISR, id))
+func inSync(m *kmsg.MetadataResponse, id int32) bool {
+	return !anyPartition(m, func(p partitionState) bool {
+		return p.Leader >= 0 && slices.Contains(p.Replicas, id) && !slices.Contains(p.ISR, id)
 	})
-	return all
 }
 
 func TestCommandsMatchKafkasScripts(t *testing.T) {

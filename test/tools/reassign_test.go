@@ -40,13 +40,25 @@ func (c commands) plan(file, topic, partition, replicas string) {
 // broker 3 this rate.
 func (c commands) hasThrottle(leaders, followers, rate string) {
 	c.t.Helper()
-	out := c.run("configs --bootstrap-server @B --describe --topic w", "") + c.run("configs --bootstrap-server @B --describe --broker 3", "")
+	out := c.run("configs --bootstrap-server @B --describe --topic w", "") +
+		c.untilBroker3Describes("the rate "+rate, func(out string) bool { return strings.Contains(out, "  leader.replication.throttled.rate="+rate+" ") })
 	for _, want := range []string{"leader.replication.throttled.replicas=" + leaders, "follower.replication.throttled.replicas=" + followers,
 		"leader.replication.throttled.rate=" + rate, "follower.replication.throttled.rate=" + rate} {
 		if !strings.Contains(out, "  "+want+" ") {
 			c.t.Errorf("no %s in\n%s", want, out)
 		}
 	}
+}
+
+// untilBroker3Describes returns the broker's dynamic configs, which it applies only after
+// the request that changed them has returned.
+func (c commands) untilBroker3Describes(what string, ok func(out string) bool) (out string) {
+	c.t.Helper()
+	real.Until(c.t, time.Minute, "broker 3 to describe "+what, func() bool {
+		out = c.run("configs --bootstrap-server @B --describe --broker 3", "")
+		return ok(out)
+	})
+	return out
 }
 
 // moves fails the test unless this is all that moves.
@@ -75,9 +87,10 @@ func TestTheEndOfAPlanLeavesTheThrottleOfAnother(t *testing.T) {
 	c.moves("w-0: replicas: 1,3,2. adding: 3. removing: 2.")
 	c.run("reassign-partitions --bootstrap-server @B --cancel --preserve-throttles --reassignment-json-file @D/slow.json", "")
 	c.run("reassign-partitions --bootstrap-server @B --verify --reassignment-json-file @D/over.json", "")
-	if out := c.run("configs --bootstrap-server @B --describe --topic w", "") + c.run("configs --bootstrap-server @B --describe --broker 3", ""); strings.Contains(out, "throttled") {
+	if out := c.run("configs --bootstrap-server @B --describe --topic w", ""); strings.Contains(out, "throttled") {
 		t.Errorf("a throttle is left: %s", out)
 	}
+	c.untilBroker3Describes("no throttle", func(out string) bool { return !strings.Contains(out, "throttled") })
 }
 
 // What is executed in addition throttles all that moves: the sources and targets
