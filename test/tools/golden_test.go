@@ -146,6 +146,8 @@ var (
 	// what Java's clients log of a broker that is gone
 	clientLog = regexp.MustCompile(`^\[(AdminClient|Producer|Consumer) `)
 	uptime    = regexp.MustCompile(`CreateTime:\d+`)
+	// what ours says when a slow broker takes 20 s to create __consumer_offsets
+	slowCoordinator = regexp.MustCompile(`^Waiting for the group's coordinator\.`)
 )
 
 type place struct {
@@ -177,7 +179,7 @@ func (p place) sentence(errOut string) string {
 		line = javaLog.ReplaceAllString(line, "")
 		line = logger.ReplaceAllString(line, "")
 		line = strings.TrimSpace(javaName.ReplaceAllString(line, ""))
-		if line != "" && !strings.HasPrefix(line, "at ") && !clientLog.MatchString(line) && line != "Unknown error when running consumer:" {
+		if line != "" && !strings.HasPrefix(line, "at ") && !clientLog.MatchString(line) && !slowCoordinator.MatchString(line) && line != "Unknown error when running consumer:" {
 			return p.clean(line)
 		}
 	}
