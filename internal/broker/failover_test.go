@@ -45,7 +45,7 @@ func (f fillingFS) Free(dir string) (free, total int64, err error) {
 	return 1 << 30, 1 << 30, nil
 }
 
-// faultyConn holds back what it reads while a broker is silent.
+// faultyConn holds back what it reads and writes while a broker is silent.
 type faultyConn struct {
 	net.Conn
 	ends   []*faults
@@ -53,23 +53,31 @@ type faultyConn struct {
 	once   sync.Once
 }
 
-func (c *faultyConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
+// hold waits while either end is silent, and reports whether the connection is still open.
+func (c *faultyConn) hold() bool {
 	for _, f := range c.ends {
 		if f.silent.Load() {
 			select {
 			case <-f.healed:
 			case <-c.closed:
-				return 0, net.ErrClosed
+				return false
 			}
 		}
+	}
+	return true
+}
+
+func (c *faultyConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if !c.hold() {
+		return 0, net.ErrClosed
 	}
 	return n, err
 }
 
 func (c *faultyConn) Write(p []byte) (int, error) {
-	if _, err := c.Read(nil); err != nil {
-		return 0, err
+	if !c.hold() {
+		return 0, net.ErrClosed
 	}
 	return c.Conn.Write(p)
 }
