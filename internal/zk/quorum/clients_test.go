@@ -223,15 +223,16 @@ func TestFollowersReplayEveryKindOfWrite(t *testing.T) {
 
 func TestDifferingTreeIsReported(t *testing.T) {
 	simulate(t, 3, func(c *cluster) {
+		const dropped = "/dropped" // too long to occur in a random id or a digest
 		lead := c.startAll()
-		c.put(lead, "/a")
+		c.put(lead, dropped)
 		c.settled(c.all()...)
 		m := c.others(lead)[0]
 		m.stop()
 		found, err := readContents(m.disk, dataDir+"/quorum")
 		c.must(err)
 		for _, e := range found.log.entries {
-			if strings.Contains(string(e.Data), "/a") {
+			if strings.Contains(string(e.Data), dropped) {
 				e.Data = nil
 			}
 		}

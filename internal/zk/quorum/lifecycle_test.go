@@ -227,13 +227,14 @@ func TestMembersOfARecoveredQuorumStop(t *testing.T) {
 
 func TestAllDirectoriesCorruptNeverGivesAnEmptyCluster(t *testing.T) {
 	simulate(t, 3, func(c *cluster) {
-		c.put(c.startAll(), "/a", "/b")
+		const damaged = "/damaged" // too long to occur in a random id or a checksum
+		c.put(c.startAll(), "/a", damaged)
 		c.settled(c.all()...)
 		for _, m := range c.all() {
 			m.kill(vfs.KillProcess)
 		}
 		for _, m := range c.all() {
-			m.edit(logFile, func(b []byte) []byte { b[bytes.Index(b, []byte("/b"))] ^= 1; return b })
+			m.edit(logFile, func(b []byte) []byte { b[bytes.Index(b, []byte(damaged))] ^= 1; return b })
 			m.start()
 		}
 		first := c.machines[1]
