@@ -87,6 +87,7 @@ type broker struct {
 	ctl      *controller.Controller
 	metadata *metadata.Cache
 	ended    chan struct{}
+	dialing  sync.Mutex // held to keep the broker from reconnecting
 
 	mu struct {
 		sync.Mutex
@@ -123,6 +124,8 @@ func (w *world) broker(id int32, change ...func(*controller.Options)) *broker {
 }
 
 func (b *broker) dial(ctx context.Context, addr string) (net.Conn, error) {
+	b.dialing.Lock()
+	defer b.dialing.Unlock()
 	dial := b.w.dial
 	if dial == nil {
 		dial = func(ctx context.Context, addr string) (net.Conn, error) {
@@ -202,6 +205,8 @@ func (b *broker) stop() {
 
 // expire makes ZooKeeper end the broker's session.
 func (b *broker) expire() {
+	b.dialing.Lock() // or the broker could take its session back before it is closed
+	defer b.dialing.Unlock()
 	thief, err := zookeeper.New(zookeeper.Options{Connect: b.w.connect, Dial: b.w.dial, SessionID: b.zk.SessionID(), Password: b.zk.Password()})
 	if err != nil {
 		b.w.t.Fatal(err)
