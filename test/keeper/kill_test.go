@@ -89,7 +89,7 @@ func TestAKillLosesNoAcknowledgedWrite(t *testing.T) {
 				t.Fatal(err, h)
 			}
 			acked[r.Path] = true
-			if n == 1+40*round {
+			if n == 1+50*round { // 510 in all, even if no response is in flight
 				if err := cmd.Process.Kill(); err != nil {
 					t.Fatal(err)
 				}
