@@ -159,6 +159,8 @@ func TestAFollowerConnectsWhileBusyClientsFillTheOnlyListener(t *testing.T) {
 	for i := range limit + 2 {
 		consumers = append(consumers, h.dial())
 		consumers[i].send(fetch, 11)
+		// Connections whose first request is still unread count as a flood, and are evicted.
+		eventually(t, "the fetch waits", func() bool { return i >= limit || int(h.server.Stats().Parked[kmsg.Fetch]) == i+1 })
 	}
 	fetch.ReplicaID, fetch.MaxWaitMillis = 2, 0
 	equal(t, "the follower's fetch", h.dial().fetch(11, fetch).Topics[0].Partitions[0].ErrorCode, 0)

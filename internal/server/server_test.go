@@ -342,7 +342,7 @@ func TestAStalledFrameGivesWayToThoseThatWait(t *testing.T) {
 
 // A reader that waits for all of a large frame is not woken by its pieces.
 func TestALargeFrameMayComeSlowly(t *testing.T) {
-	const stall, pieces = 600 * time.Millisecond, 8
+	const stall, pieces = 2 * time.Second, 8
 	h := start(t, func(o *Options) { o.Stall = stall })
 	h.topic("t", 1)
 	c := h.dial()
@@ -365,15 +365,16 @@ func TestALargeFrameMayComeSlowly(t *testing.T) {
 }
 
 func TestIdleConnectionsAreClosedAndWaitingOnesAreNot(t *testing.T) {
-	h := start(t, func(o *Options) { o.Limits.MaxIdle = 100 * time.Millisecond })
+	h := start(t, func(o *Options) { o.Limits.MaxIdle = 2 * time.Second })
 	h.topic("t", 1)
-	idle, waiting := h.dial(), h.dial()
-	r := fetchRequest("t", wire.UUID{}, 0, 0)
-	r.MaxWaitMillis = 500
+	waiting, r := h.dial(), fetchRequest("t", wire.UUID{}, 0, 0)
+	r.MaxWaitMillis = 60_000
 	waiting.send(r, 11)
-	if !idle.closed() {
+	eventually(t, "the fetch waits", func() bool { return subscribers(h, "t", 0) == 1 })
+	if idle := h.dial(); !idle.closed() { // its last activity is the later one
 		t.Fatal("idle connection stays")
 	}
+	h.dial().produce(9, "t", 0, 1, set(record.None, "wake"))
 	waiting.next()
 }
 

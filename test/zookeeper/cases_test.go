@@ -299,8 +299,9 @@ func thousandsOfReads(t *testing.T, w *world) {
 }
 
 func expiry(t *testing.T, w *world) {
-	c, other, ctx := w.client(t, func(o *zookeeper.Options) { o.SessionTimeout = time.Second }), w.other(t), timeout(t)
-	if got := c.SessionTimeout(); got != time.Second {
+	const session = 4 * time.Second // a server that pauses for a third of it loses the connection
+	c, other, ctx := w.client(t, func(o *zookeeper.Options) { o.SessionTimeout = session }), w.other(t), timeout(t)
+	if got := c.SessionTimeout(); got != session {
 		t.Errorf("timeout %v", got)
 	}
 	id := c.SessionID()
@@ -311,7 +312,7 @@ func expiry(t *testing.T, w *world) {
 	ok(t, err)
 	// Pings keep it alive for longer than its timeout.
 	began := time.Now()
-	real.Until(t, 10*time.Second, "three timeouts", func() bool { return time.Since(began) > 3*time.Second })
+	real.Until(t, time.Minute, "three timeouts", func() bool { return time.Since(began) > 3*session })
 	if _, exists, err := other.Exists(ctx, "/e"); err != nil || !exists {
 		t.Fatal(exists, err)
 	}

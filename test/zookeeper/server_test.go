@@ -50,11 +50,13 @@ var cases = []struct {
 }
 
 func TestOnApacheZooKeeper(t *testing.T) {
+	t.Parallel()
 	zk := real.StartZooKeeper(t, "tickTime=300", "minSessionTimeout=600", "maxSessionTimeout=60000")
 	runCases(t, zk.Addr)
 }
 
 func TestOnTheEmbeddedServer(t *testing.T) {
+	t.Parallel()
 	runCases(t, embedded(t).addr)
 }
 
@@ -134,7 +136,7 @@ func start(t *testing.T, connect string, change ...func(*zookeeper.Options)) *zo
 }
 
 func timeout(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
 	return ctx
 }

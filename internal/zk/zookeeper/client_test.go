@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"barnabas/internal/zk/jute"
@@ -138,17 +139,19 @@ func TestCallsWithoutAConnectionFailAtOnce(t *testing.T) {
 }
 
 func TestStartSaysWhyItCouldNotConnect(t *testing.T) {
-	dialErr := errors.New("connection refused")
-	c, err := New(Options{Connect: "x:1", Dial: func(context.Context, string) (net.Conn, error) { return nil, dialErr }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	if err := c.Start(ctx); !errors.Is(err, dialErr) || !errors.Is(err, context.DeadlineExceeded) {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) { // so that the deadline cannot precede the first dial
+		dialErr := errors.New("connection refused")
+		c, err := New(Options{Connect: "x:1", Dial: func(context.Context, string) (net.Conn, error) { return nil, dialErr }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		if err := c.Start(ctx); !errors.Is(err, dialErr) || !errors.Is(err, context.DeadlineExceeded) {
+			t.Error(err)
+		}
+	})
 }
 
 func TestAllServersAreTriedInTurn(t *testing.T) {
