@@ -100,6 +100,9 @@ func (r *cleanerRun) copySegment(c *copying, s *segment) error {
 	c.modified = info.ModTime()
 	legacy := info.ModTime().UnixMilli() > r.legacyMs
 	r.addAborts(r.txns, s.base, r.endOf(s))
+	if r.nothingRetained(s) {
+		return r.aborted()
+	}
 	return r.each(s, func(b record.Batch) error {
 		kept, err := r.filter(b, legacy)
 		if err != nil || len(kept) == 0 {
@@ -111,6 +114,21 @@ func (r *cleanerRun) copySegment(c *copying, s *segment) error {
 		}
 		return r.write(c)
 	})
+}
+
+// nothingRetained reports whether readKeys has already shown that all of a segment is
+// removed, so that it need not be read again.
+func (r *cleanerRun) nothingRetained(s *segment) bool {
+	end := r.endOf(s)
+	if !r.keys.AllSuperseded(s.base, end) || slices.Contains(r.withTxns, s) {
+		return false
+	}
+	for _, at := range r.last {
+		if at.Offset >= s.base && at.Offset < end {
+			return false
+		}
+	}
+	return true
 }
 
 // write appends the buffered batches to the new segment.

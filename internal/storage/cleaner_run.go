@@ -32,6 +32,7 @@ type cleanerRun struct {
 	txns       *compact.Transactions
 	decided    []*segment // all segments, for their transaction indexes: a marker may be in the active one
 	last       map[int64]producerstate.LastBatch
+	withTxns   []*segment // the dirty segments that have transactional batches
 	deleteMs   int64
 	tombstones tombstoneVerdict
 	expired    int64 // the offset after the last tombstone or marker removed from this group
@@ -170,7 +171,11 @@ func (r *cleanerRun) readKeys() error {
 	r.addAborts(txns, r.job.firstDirty, r.job.limit)
 	full := errors.New("full")
 	for i := max(floorSegment(segs, r.job.firstDirty), 0); i < len(segs) && segs[i].base < r.job.limit; i++ {
+		transactional := false
 		err := r.each(segs[i], func(b record.Batch) error {
+			if b.Transactional() && !transactional {
+				transactional, r.withTxns = true, append(r.withTxns, segs[i])
+			}
 			if b.Control() {
 				txns.Control(b)
 			} else if !txns.Data(b) {

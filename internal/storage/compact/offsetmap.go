@@ -120,9 +120,23 @@ func (m *OffsetMap) Superseded(key []byte, offset int64) bool {
 		return false
 	}
 	if bit, ok := m.bit(offset); ok {
-		return bit/64 < uint64(len(m.superseded)) && m.superseded[bit/64]&(1<<(bit%64)) != 0
+		return m.marked(bit)
 	}
 	return offset < m.find(hashKey(key)).next-1
+}
+
+// AllSuperseded reports whether Put has replaced every offset in [from, upTo).
+func (m *OffsetMap) AllSuperseded(from, upTo int64) bool {
+	for offset := from; offset < upTo; offset++ {
+		if bit, ok := m.bit(offset); !ok || !m.marked(bit) {
+			return false
+		}
+	}
+	return true
+}
+
+func (m *OffsetMap) marked(bit uint64) bool {
+	return bit/64 < uint64(len(m.superseded)) && m.superseded[bit/64]&(1<<(bit%64)) != 0
 }
 
 // Len returns the number of keys.
