@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // derive computes the values that depend on several properties, applies Kafka's
@@ -301,4 +302,9 @@ func (b *Broker) checkGroups(p *problems) {
 		p.conflict(low <= mid, s.mid, s.mid+" must be greater than or equal to "+s.low)
 		p.conflict(mid <= high, s.mid, s.mid+" must be less than or equal to "+s.high)
 	}
+}
+
+// lazyRegexp compiles a pattern on first use, so that startup does not pay for it.
+func lazyRegexp(pattern string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
 }

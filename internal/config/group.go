@@ -3,7 +3,6 @@ package config
 import (
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,14 +47,14 @@ type OffsetReset struct {
 }
 
 // isoDuration matches the non-negative forms of java.time.Duration.
-var isoDuration = regexp.MustCompile(`(?i)^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d{0,9})?)S)?)?$`)
+var isoDuration = lazyRegexp(`(?i)^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d{0,9})?)S)?)?$`)
 
 func parseOffsetReset(s string) (OffsetReset, bool) {
 	text, ok := strings.CutPrefix(s, "by_duration:")
 	if !ok {
 		return OffsetReset{Earliest: s == "earliest"}, s == "earliest" || s == "latest"
 	}
-	parts := isoDuration.FindStringSubmatch(text)
+	parts := isoDuration().FindStringSubmatch(text)
 	if parts == nil || strings.ContainsAny(text[len(text)-1:], "PTpt") {
 		return OffsetReset{}, false
 	}

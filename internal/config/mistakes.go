@@ -1,14 +1,13 @@
 package config
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 )
 
 var (
-	embeddedAssignment = regexp.MustCompile(`([\w.-]+)\s*=`)
-	variableName       = regexp.MustCompile(`^KAFKA_[A-Z0-9_]{1,100}$`)
+	embeddedAssignment = lazyRegexp(`([\w.-]+)\s*=`)
+	variableName       = lazyRegexp(`^KAFKA_[A-Z0-9_]{1,100}$`)
 )
 
 // fileMistake returns a warning for a line of a file that loses a setting
@@ -33,7 +32,7 @@ func (l *Loader) joinedProperty(key string) string {
 		return ""
 	}
 	const maxAssignments, maxName = 20, 200 // bound the work for a huge value
-	for _, m := range embeddedAssignment.FindAllStringSubmatch(inlineComment.Split(l.static[key], 2)[0], maxAssignments) {
+	for _, m := range embeddedAssignment().FindAllStringSubmatch(inlineComment.Split(l.static[key], 2)[0], maxAssignments) {
 		// The join leaves no separator, so any suffix may be the name.
 		for name := m[1][max(0, len(m[1])-maxName):]; name != ""; name = name[1:] {
 			if d := scopedDefinition(name); d != nil && d.Name != "port" { // "port" ends many words
@@ -62,7 +61,7 @@ func (l *Loader) lostConnect(key string) string {
 // for server.properties, or "".
 func otherKindOfFile(key string) string {
 	switch {
-	case variableName.MatchString(key):
+	case variableName().MatchString(key):
 		return key + " is an environment variable and has no effect as a property; export it and use --from-env"
 	case slices.Contains([]string{"clientPort", "dataDir", "dataLogDir", "initLimit", "maxClientCnxns", "syncLimit", "tickTime"}, key):
 		return key + " is a ZooKeeper setting and has no effect here; zookeeper-server-start reads zookeeper.properties"

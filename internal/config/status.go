@@ -132,7 +132,7 @@ func (b *Broker) misplaced(key string) string {
 
 var (
 	inlineComment       = regexp.MustCompile(`\s#`)
-	misspelledSuperUser = regexp.MustCompile(`(^|;)\s*(user|USER):|[^;\s]\s*[,\s]\s*User:`)
+	misspelledSuperUser = lazyRegexp(`(^|;)\s*(user|USER):|[^;\s]\s*[,\s]\s*User:`)
 )
 
 // suspicious returns a warning for a static value that is valid but may not do
@@ -144,7 +144,7 @@ func (b *Broker) suspicious(key, text string) string {
 		return key + " has no effect as a static property: set it with configs --alter"
 	case slices.Contains(legacyListenerKeys, key):
 		return key + " is applied as by Kafka 2.8, while Kafka 3.0 and later ignore it; prefer listeners and advertised.listeners"
-	case key == "super.users" && misspelledSuperUser.MatchString(text):
+	case key == "super.users" && misspelledSuperUser().MatchString(text):
 		return key + `: principals begin with "User:" (case-sensitive) and are separated by semicolons; anything else matches no client`
 	case key == "authorizer.class.name" && text != "" && len(b.SuperUsers()) == 0 && !b.Bool("allow.everyone.if.no.acl.found"):
 		return "super.users is not set, so brokers and administrators are denied unless stored ACLs allow them"

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -89,7 +88,7 @@ func (t ThrottledReplicas) Has(partition, broker int32) bool {
 	return t.All || slices.Contains(t.Of, PartitionReplica{partition, broker})
 }
 
-var throttledPair = regexp.MustCompile(`^([0-9]+):([0-9]+)$`)
+var throttledPair = lazyRegexp(`^([0-9]+):([0-9]+)$`)
 
 // parseThrottled reads a list of partition:broker, or a lone "*". Empty items are
 // accepted, as in Kafka (ThrottledReplicaListValidator).
@@ -101,7 +100,7 @@ func parseThrottled(items []string) (t ThrottledReplicas, ok bool) {
 		if item == "" {
 			continue
 		}
-		m := throttledPair.FindStringSubmatch(item)
+		m := throttledPair().FindStringSubmatch(item)
 		if m == nil {
 			return t, false
 		}

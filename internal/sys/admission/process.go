@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"golang.org/x/sys/unix"
 )
@@ -34,13 +35,15 @@ func systemLimit() int64 {
 	if runtime.GOOS != "linux" {
 		return Unlimited
 	}
-	limit := cgroupLimit(os.DirFS("/"))
+	limit := ownCgroupLimit()
 	var data unix.Rlimit
 	if unix.Getrlimit(unix.RLIMIT_DATA, &data) == nil && uint64(data.Cur) < uint64(limit) {
 		limit = int64(data.Cur)
 	}
 	return limit
 }
+
+var ownCgroupLimit = sync.OnceValue(func() int64 { return cgroupLimit(os.DirFS("/")) })
 
 // cgroupLimit returns the lowest memory limit of the process's cgroup and its
 // ancestors, under version 1 or 2. A container may see its own cgroup at the
