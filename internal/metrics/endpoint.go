@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
+	"runtime"
 	"strconv"
 	"strings"
 	"time"
@@ -53,6 +54,10 @@ func newEndpoint(s *Service, set settings) (e *endpoint, err error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("metrics rule file %s: %w", e.ruleFile, err)
+	}
+	if e.pprof { // the mutex and block profiles are otherwise empty
+		runtime.SetMutexProfileFraction(100)
+		runtime.SetBlockProfileRate(int(10 * time.Millisecond))
 	}
 	e.page = jmx.NewPage(e.rules, e.naming, s.started)
 	e.http = http.Server{Handler: e, ReadTimeout: 10 * time.Second, WriteTimeout: time.Minute, IdleTimeout: 2 * time.Minute,

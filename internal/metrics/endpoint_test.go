@@ -107,6 +107,7 @@ func TestPaths(t *testing.T) {
 	f.expect("http://HOST/debug/pprof/heap", 404, "")
 	f = serve(t, "", "http.pprof.enable=true")
 	f.expect("http://HOST/debug/pprof/goroutine?debug=1", 200, "goroutine profile")
+	f.expect("http://HOST/debug/pprof/mutex?debug=1", 200, "sampling period=100")
 	f.expect("http://HOST/debug/pprof/cmdline", 404, "")
 }
 
