@@ -411,7 +411,7 @@ func (l *Log) afterAppend(info AppendInfo, bytes int) error {
 		return l.flushTo(info.LastOffset + 1)
 	}
 	if l.unsynced.Load() >= syncBytes || l.needsMark(c.SegmentBytes) {
-		l.dir().enqueue(l)
+		l.dir().enqueueSoon(l)
 	}
 	return nil
 }
@@ -499,7 +499,7 @@ func (l *Log) rollLocked(base, now int64) error {
 	segs := *l.segments.Load()
 	l.publish(append(segs[:len(segs):len(segs)], next))
 	l.tail.reset(base, 0, base)
-	l.dir().enqueue(l)
+	l.dir().enqueueSoon(l)
 	return nil
 }
 

@@ -107,10 +107,13 @@ func (m *Manager) flushTouched(d *logDir, now time.Time) {
 			continue
 		}
 		wait := min(syncAfter.Milliseconds(), l.config.Load().FlushMs)
-		if waited := now.UnixMilli() - since; max(waited, -waited) >= wait { // the clock may have been set back
-			d.enqueue(l)
-		} else {
+		switch waited := now.UnixMilli() - since; {
+		case max(waited, -waited) < wait: // the clock may have been set back
 			l.touch()
+		case wait == l.config.Load().FlushMs:
+			d.enqueue(l)
+		default:
+			d.enqueueSoon(l)
 		}
 	}
 }

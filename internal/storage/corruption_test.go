@@ -43,7 +43,7 @@ func newScene(t *testing.T) *scene {
 		}
 	}
 	l.SetHighWatermark(300)
-	if !l.queued.Load() {
+	if !l.staggered.Load() {
 		t.Fatal("a roll asks for a sync")
 	}
 	s := &scene{fs: mem.CrashClone(vfs.KillProcess, nil), end: 300, starts: map[int64][]int64{}}

@@ -52,6 +52,7 @@ type Log struct {
 	unsyncedAt      atomic.Int64 // ms of the first of them, 0: none
 	unflushed       atomic.Int64 // records appended since the last sync
 	queued          atomic.Bool  // waits for the directory's flusher
+	staggered       atomic.Bool  // waits to be queued; see stagger
 	entriesUnsynced atomic.Bool  // the partition directory needs an fsync
 	dirUnsynced     atomic.Bool  // so does the log directory, for this partition's entry
 	idUnsynced      atomic.Bool  // so does partition.metadata

@@ -68,12 +68,14 @@ type logDir struct {
 	becameLow chan<- struct{} // signaled when low is set
 	wake      chan struct{}   // holds at most one token: there is work in mu
 	grew      chan struct{}   // the same for mu.grown
+	soon      chan struct{}   // the same for mu.soon
 
 	// mu guards pending work; a leaf.
 	mu struct {
 		sync.Mutex
 		queue    []*Log
 		grown    []grownSegment    // see writeBack
+		soon     []*Log            // see stagger
 		touched  map[*Log]struct{} // logs with pending writes
 		removals []removal
 		notified bool // OnDirFailure was called
@@ -205,8 +207,11 @@ func (d *logDir) enqueue(l *Log) {
 // system to commit their fsyncs together, and an eighth of its admitted writes.
 const maxFlushers = 8
 
-// work is dispatch in the calling goroutine.
-func (d *logDir) work(o *Options) { d.dispatch(o, func(flush func()) { flush() }) }
+// work does all scheduled flushes in the calling goroutine.
+func (d *logDir) work(o *Options) {
+	d.stagger(func(time.Time) bool { return true })
+	d.dispatch(o, func(flush func()) { flush() })
+}
 
 // dispatch passes the flush of each queued log to run, and calls OnDirFailure once per
 // event.

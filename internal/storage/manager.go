@@ -125,7 +125,8 @@ func Open(o Options) (*Manager, error) {
 		}
 		m.dirs = append(m.dirs, &logDir{
 			path: path, fs: cache.fs, cache: cache, log: o.Logger, events: logburst.New(o.Logger, eventsPerSecond), clock: o.Now,
-			logs: m.everyLog, left: map[wire.TopicPartition]bool{}, wake: make(chan struct{}, 1), grew: make(chan struct{}, 1), becameLow: m.unconfirmed.wake,
+			logs: m.everyLog, left: map[wire.TopicPartition]bool{}, wake: make(chan struct{}, 1), grew: make(chan struct{}, 1),
+			soon: make(chan struct{}, 1), becameLow: m.unconfirmed.wake,
 		})
 	}
 	if err := m.openDirs(); err != nil {
@@ -262,6 +263,7 @@ func (m *Manager) start() {
 		}
 		m.wg.Go(func() { m.onSignal(d.wake, func() { d.dispatch(&m.o, inParallel) }) })
 		m.wg.Go(func() { m.onSignal(d.grew, d.writeBack) })
+		m.wg.Go(func() { m.onSignal(d.soon, func() { d.stagger(m.pause) }) })
 	}
 }
 

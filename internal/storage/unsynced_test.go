@@ -214,14 +214,18 @@ func TestAppendsDoNotWaitForTheDisk(t *testing.T) {
 			}
 			logs = append(logs, l)
 		}
-		synctest.Wait()
+		staggered := func() {
+			pass(time.Duration(len(logs)+1) * staggerStep)
+			synctest.Wait()
+		}
+		staggered()
 		stalled.Store(true)
 		for _, l := range logs {
 			for range 5 {
 				appendPlain(t, l, 1, 1000, value) // a wait would be reported as a deadlock
 			}
 		}
-		synctest.Wait()
+		staggered()
 		if got := syncing.Load(); got != maxFlushers {
 			t.Errorf("%d concurrent flushes", got)
 		}
@@ -233,7 +237,7 @@ func TestAppendsDoNotWaitForTheDisk(t *testing.T) {
 			t.Errorf("%d segments, recovery point %d", n, last.RecoveryPoint())
 		}
 		close(resume)
-		synctest.Wait()
+		staggered()
 		if last.RecoveryPoint() != 36 {
 			t.Errorf("recovery point %d", last.RecoveryPoint())
 		}
