@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -252,20 +253,32 @@ func (l *latencies) report(c *cli.Call) error {
 	return nil
 }
 
+// addJavaDefaults completes props with the defaults of Kafka's producer. As there, a batch
+// holds at least one record, and a conflicting setting turns idempotence off. That includes
+// any other number of requests in flight than five, which an idempotent client cannot change.
+func addJavaDefaults(props map[string]string, recordSize int) {
+	const batchOverhead = 512
+	setDefault := func(name, value string) {
+		if _, set := props[name]; !set {
+			props[name] = value
+		}
+	}
+	setDefault("linger.ms", "0")
+	setDefault("retries", "2147483647")
+	setDefault("delivery.timeout.ms", "120000")
+	setDefault("batch.size", strconv.Itoa(max(16<<10, recordSize+batchOverhead)))
+	setDefault("max.in.flight.requests.per.connection", "5")
+	acks := strings.TrimSpace(cmp.Or(props["acks"], props["request.required.acks"]))
+	inFlight, _ := strconv.Atoi(strings.TrimSpace(props["max.in.flight.requests.per.connection"])) // the client rejects a bad one
+	setDefault("enable.idempotence", strconv.FormatBool(acks != "0" && acks != "1" && strings.TrimSpace(props["retries"]) != "0" && inFlight == 5))
+}
+
 func runProducerPerf(c *cli.Call) error {
 	r, err := readPerf(c)
 	if err != nil {
 		return err
 	}
-	if _, set := r.props["linger.ms"]; !set {
-		r.props["linger.ms"] = "0"
-	}
-	if _, set := r.props["retries"]; !set {
-		r.props["retries"] = "2147483647"
-	}
-	if _, set := r.props["delivery.timeout.ms"]; !set {
-		r.props["delivery.timeout.ms"] = "120000"
-	}
+	addJavaDefaults(r.props, len(r.payload(0)))
 	secure, err := c.TakeSecurity(r.props)
 	if err != nil {
 		return err
