@@ -29,6 +29,7 @@ type pipeline struct {
 	flowing bool // the last response had records, and none for a replica that may be throttled
 	window  int  // requests to keep in flight; grows by one per response up to depth
 	link    link
+	logged  bool // that this fetcher pipelines
 }
 
 type sentAhead struct {
@@ -76,6 +77,10 @@ func (f *fetcher) openPipeline() bool {
 	if p.conn == nil && f.steady() && f.s.usesIDs == (f.version() >= 13) {
 		p.version = f.version()
 		p.conn = f.conn.Pipeline(int16(kmsg.Fetch), p.version)
+		if !p.logged {
+			p.logged = true
+			f.m.o.Logger.Info("pipelining fetches to a distant leader", "leader", f.key.leader, "round_trip", p.link.roundTrip, "depth", f.depth())
+		}
 	}
 	return p.conn != nil
 }
