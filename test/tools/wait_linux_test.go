@@ -51,11 +51,10 @@ func TestCommandsWaitForMovesBetweenThreeBrokers(t *testing.T) {
 			waits.sees("rather than 3,1")
 			waits.sees("another command cancelled")
 			waits.ends(1)
-			for _, of := range []string{"--entity-type topics --entity-name m", "--entity-type brokers --entity-name 3"} {
-				if out := c.run("configs --bootstrap-server @B --describe "+of, ""); strings.Contains(out, "throttled") {
-					t.Errorf("a throttle is left: %s", out)
-				}
+			if out := c.run("configs --bootstrap-server @B --describe --entity-type topics --entity-name m", ""); strings.Contains(out, "throttled") {
+				t.Errorf("a throttle is left: %s", out)
 			}
+			c.untilBroker3Describes("no throttle", func(out string) bool { return !strings.Contains(out, "throttled") })
 
 			// What is not moved at all is waited for as long as it takes: not.
 			c.file("same.json", `{"version":1,"partitions":[{"topic":"still","partition":0,"replicas":[1,2]}]}`)
