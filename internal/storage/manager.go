@@ -342,6 +342,9 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 	if errors.Is(err, fs.ErrExist) { // created externally since startup
 		return nil, fmt.Errorf("%w; the directory appeared after startup: move it away, or restart the broker to load it", err)
 	}
+	if err == nil {
+		err = m.markSuccessor(l)
+	}
 	if err != nil {
 		d.fail(err)
 		return nil, err

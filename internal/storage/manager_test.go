@@ -59,6 +59,11 @@ func TestPartitionsAreSpreadOverDirectories(t *testing.T) {
 	must(t, m.Close())
 	must(t, mem.Mkdir("/a/t-8", 0o755)) // also in another one
 	must(t, mem.MkdirAll("/b/t-8", 0o755))
+	for _, dir := range []string{"/a", "/b", "/c"} {
+		if list(t, mem, dir)["t-8"] {
+			must(t, vfs.WriteFile(mem, dir+"/t-8/"+offsetName(0, logSuffix), plain(t, 1, 1, "v"), 0o644))
+		}
+	}
 	if _, err := Open(o); !errors.Is(err, ErrExists) {
 		t.Fatal(err)
 	}

@@ -2,7 +2,6 @@ package storage
 
 import (
 	"errors"
-	"fmt"
 	"path/filepath"
 
 	"barnabas/internal/sys/vfs"
@@ -193,32 +192,6 @@ func (l *Log) isCopy() (bool, error) {
 		l.dir().fail(err)
 	}
 	return has, err
-}
-
-// resolveCopies chooses between two directories of a partition, left by a crash or
-// disk failure at the end of a move. The one with the marker becomes a future log
-// again and the move resumes. It returns ErrExists unless exactly one has the marker.
-func (m *Manager) resolveCopies(a, b *Log) (stays *Log, err error) {
-	copyA, errA := a.isCopy()
-	copyB, errB := b.isCopy()
-	switch {
-	case errA != nil:
-		return b, nil
-	case errB != nil:
-		return a, nil
-	case copyA == copyB:
-		return nil, fmt.Errorf("%w: %s is in two log directories, %s and %s: move one of the copies away. Their checkpointed high watermarks are %d and %d",
-			ErrExists, a.tp, a.dir().path, b.dir().path, a.hw.Load(), b.hw.Load())
-	}
-	if copyA {
-		a, b = b, a
-	}
-	if err := b.rename(futureDirName(b.tp)); err != nil {
-		b.dir().fail(err)
-		return a, nil
-	}
-	m.found = append(m.found, b)
-	return a, nil
 }
 
 // hideCopies hides renamed copies while a log directory is offline: the original may

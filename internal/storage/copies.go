@@ -1,0 +1,112 @@
+package storage
+
+import (
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"barnabas/internal/sys/vfs"
+)
+
+// successorFile marks a log that was created while another log directory was offline, and
+// so may have a predecessor there.
+const successorFile = ".barnabas_successor"
+
+// resolveCopies chooses between two directories of a partition. After a crash or disk
+// failure at the end of a move, the one with CopyFile becomes a future log again and
+// the move resumes. Other pairs are left to resolveRecreated.
+func (m *Manager) resolveCopies(a, b *Log) (stays *Log, err error) {
+	copyA, errA := a.isCopy()
+	copyB, errB := b.isCopy()
+	switch {
+	case errA != nil:
+		return b, nil
+	case errB != nil:
+		return a, nil
+	case copyA == copyB:
+		return resolveRecreated(a, b)
+	}
+	if copyA {
+		a, b = b, a
+	}
+	if err := b.rename(futureDirName(b.tp)); err != nil {
+		b.dir().fail(err)
+		return a, nil
+	}
+	m.found = append(m.found, b)
+	return a, nil
+}
+
+// resolveRecreated chooses between two directories of a partition that was created again
+// after a log directory had failed. It returns ErrExists if either may be the current log.
+func resolveRecreated(a, b *Log) (stays *Log, err error) {
+	old := a
+	switch newA, newB := a.supersedes(b), b.supersedes(a); {
+	case newA && !newB:
+		stays, old = a, b
+	case newB && !newA, a.blank():
+		stays = b
+	case b.blank():
+		stays, old = a, b
+	default:
+		return nil, fmt.Errorf("%w: %s is in two log directories, %s and %s: move one of the copies away. Their checkpointed high watermarks are %d and %d",
+			ErrExists, a.tp, a.dir().path, b.dir().path, a.hw.Load(), b.hw.Load())
+	}
+	old.retire()
+	return stays, nil
+}
+
+// supersedes reports whether l was created while the other log was offline, and the other
+// has not been written since.
+func (l *Log) supersedes(other *Log) bool {
+	marker, err := l.dir().fs.Stat(filepath.Join(l.path(), successorFile))
+	return err == nil && other.WrittenBefore(marker.ModTime())
+}
+
+// blank reports whether an unloaded log certainly holds no record and never had one, as
+// after a failed creation.
+func (l *Log) blank() bool {
+	entries, err := l.dir().fs.ReadDir(l.path())
+	if err != nil || l.hw.Load() > 0 || l.found.recovery > 0 || l.found.start > 0 {
+		return false
+	}
+	return !slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		if name := e.Name(); name == partitionFile || name == successorFile || name == epochFile {
+			return false
+		}
+		info, err := e.Info()
+		return err != nil || e.IsDir() || info.Size() > 0 || !strings.HasPrefix(e.Name(), offsetName(0, "."))
+	})
+}
+
+// retire removes an unloaded log that is blank, and renames any other to a stray
+// directory. A failure takes its log directory offline.
+func (l *Log) retire() {
+	d := l.dir()
+	var err error
+	if l.blank() {
+		d.log.Warn("partition is in two log directories; removing the empty copy", "partition", l.tp.String(), "path", l.path())
+		err = d.fs.RemoveAll(l.path())
+	} else {
+		path := filepath.Join(d.path, strayDirName(l.tp))
+		d.log.Warn("partition was created again while this log directory was offline; setting the old log aside", "partition", l.tp.String(), "path", path)
+		err = d.fs.Rename(l.path(), path)
+	}
+	if err == nil {
+		err = d.syncDir(d.path)
+	}
+	if err != nil {
+		d.fail(err)
+	}
+}
+
+// markSuccessor writes successorFile into a new log if a log directory is offline. It
+// needs no fsync: without the file, startup leaves the choice to the operator.
+func (m *Manager) markSuccessor(l *Log) error {
+	if !slices.ContainsFunc(m.dirs, func(d *logDir) bool { return !d.online() }) {
+		return nil
+	}
+	return vfs.WriteFile(l.dir().fs, filepath.Join(l.path(), successorFile), nil, 0o644)
+}
