@@ -242,6 +242,7 @@ func (c *client) verifyPartition(id partitionID) error {
 // storedViews reads the in-sync replicas of a partition from the disks.
 func (w *world) storedViews(id partitionID) (views []view) {
 	state, _ := znode.DecodePartitionState(w.tree.data(znode.StatePath(id.Topic, id.Partition))) // no state: no ISR
+	topic, _ := znode.DecodeTopic(w.tree.data(znode.TopicPath(id.Topic)))                        // no topic: no replicas
 	// No broker changes its files while they are read.
 	synctest.Wait()
 	w.mu.Lock()
@@ -249,6 +250,11 @@ func (w *world) storedViews(id partitionID) (views []view) {
 	for _, m := range w.machines {
 		disk := image{m, m.disk}
 		w.ledger.noteSetAside(id, disk.setAside(id))
+		if !slices.Contains(topic.Partitions[id.Partition].Replicas, int32(m.host)) {
+			// A replica that was reassigned while its broker was down is never truncated.
+			// Its whole log is kept instead.
+			w.ledger.noteSetAside(id, disk.logLocked(id))
+		}
 		if slices.Contains(state.ISR, int32(m.host)) {
 			log := disk.logLocked(id)
 			views = append(views, view{id, "on " + m.name, log, log.committed()})
