@@ -25,6 +25,12 @@ func (b *Broker) newMonitor(c *config.Broker) *health.Monitor {
 	})
 }
 
+func (b *Broker) announceMonitor(ctx context.Context) {
+	if b.config.Load().Duration(failureDetection) > 0 {
+		b.health.Announce(ctx)
+	}
+}
+
 // startMonitor runs the failure detector from the moment there is a second broker.
 func (b *Broker) startMonitor(context.Context) error {
 	if b.config.Load().Duration(failureDetection) > 0 {

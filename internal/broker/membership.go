@@ -18,6 +18,7 @@ func (b *Broker) connect(ctx context.Context) error {
 		Config: c, FS: b.fs, BootID: b.bootID, ZooKeeper: zk, Logger: b.log,
 		Advertised:   func() []config.Listener { return b.listeners.Advertised() },      // bound by then
 		Unreachable:  func() map[int32]string { return b.health.Verdict().Unreachable }, // called only once the broker is built
+		Registering:  b.announceMonitor,
 		NewClusterID: b.bootstrap.ClusterID,
 	})
 	if err != nil {

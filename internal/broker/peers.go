@@ -15,6 +15,7 @@ func (b *Broker) newPeers() *interbroker.Client {
 	return interbroker.New(b.ctx, interbroker.Options{
 		BrokerID: b.info.ID, BrokerEpoch: b.member.Epoch, Config: b.config, Metadata: b.metadata,
 		Controller: func() *controller.Controller { return b.controller },
+		Identified: func() { b.health.Refresh() }, // a new cluster's first reports wait for it
 		Dialer:     b.dialerTo, Logger: b.log,
 	})
 }

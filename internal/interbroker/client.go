@@ -27,7 +27,10 @@ type Options struct {
 	// Dialer returns the transport, including TLS and SASL, to the named
 	// listener of other brokers.
 	Dialer func(listener string) peer.Dialer
-	Logger *slog.Logger
+	// Identified, optional, is called whenever a broker has been identified as
+	// Barnabas. It must not block.
+	Identified func()
+	Logger     *slog.Logger
 }
 
 // Client sends a broker's requests to other brokers. It is safe for concurrent use.

@@ -59,8 +59,52 @@ func TestFailoverTimes(t *testing.T) {
 	}
 }
 
+// A broker that dies as soon as it is registered must not turn failure detection off.
+func TestFailoverAfterDeathAtRegistration(t *testing.T) {
+	onIdleCluster(t, 1, func(check *client) error {
+		w := check.w
+		victim := w.machines[int(w.tree.controller())%len(w.machines)]
+		id := int32(victim.host)
+		before := w.tree.node(znode.BrokerPath(id)).Stat.Czxid
+		victim.current().terminate()
+		for ctx, cancel := context.WithTimeout(w.ctx, time.Minute); ; wait(ctx, 50*time.Microsecond) {
+			if n := w.tree.node(znode.BrokerPath(id)); ctx.Err() != nil || n != nil && n.Stat.Czxid != before {
+				cancel()
+				break
+			}
+		}
+		victim.current().exit(time.Minute)
+		wait(w.ctx, crashBound)
+		for _, m := range w.machines {
+			report, _ := znode.DecodeHealth(w.tree.data(znode.HealthPath(int32(m.host))))
+			if m != victim && (len(report.Unreachable) != 1 || report.Unreachable[0].Broker != id) {
+				return fmt.Errorf("%s does not report broker %d: %+v", m.name, id, report)
+			}
+		}
+		return nil
+	})
+}
+
+// In a new cluster, detection must be on by the time that the first topics exist.
+func TestFailureDetectionInNewCluster(t *testing.T) {
+	onNewCluster(t, 1, func(check *client, _ *random) error {
+		if reports := check.w.tree.children(znode.HealthReports); len(reports) < len(check.w.machines) {
+			return fmt.Errorf("only brokers %v have published a report", reports)
+		}
+		return nil
+	})
+}
+
 // onIdleCluster runs f on a healthy cluster that has its topics.
 func onIdleCluster(t *testing.T, seed uint64, f func(*client) error) {
+	onNewCluster(t, seed, func(c *client, rng *random) error {
+		wait(c.w.ctx, rng.between(2*time.Second, 3*time.Second))
+		return f(c)
+	})
+}
+
+// onNewCluster runs f as soon as a cluster is healthy and has its topics.
+func onNewCluster(t *testing.T, seed uint64, f func(*client, *random) error) {
 	h := &history{}
 	var err error
 	synctest.Test(t, func(*testing.T) {
@@ -77,8 +121,7 @@ func onIdleCluster(t *testing.T, seed uint64, f func(*client) error) {
 		c := w.newClient(ctx, "check", rng.fork())
 		defer c.close()
 		if c.eventually(c.healthy) && c.eventually(c.createTopics) && c.eventually(c.healthy) {
-			wait(ctx, rng.between(2*time.Second, 3*time.Second))
-			err = f(c)
+			err = f(c, rng)
 		}
 	})
 	if err != nil || len(h.violations) > 0 {

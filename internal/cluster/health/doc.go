@@ -15,7 +15,8 @@
 //
 // Invariants:
 //  1. Nobody is suspect unless every registered broker has published a report
-//     for its current registration. That is the negotiation.
+//     in the session of its registration. That is the negotiation. Once a cluster
+//     has used detection, the first report precedes the registration.
 //  2. Time is counted in ticks of this process, so its own pauses do not count
 //     against anybody. Silence counts only while another peer responds.
 //  3. A broker is unreachable only on the evidence of two brokers that reach

@@ -17,7 +17,10 @@ type member struct {
 	epoch   int64
 	session int64
 	address string        // of the inter-broker listener; empty if it has none
-	report  *znode.Health // nil unless it has one for this epoch
+	report  *znode.Health // nil unless its session has published one
+	// outdated means that the report precedes the registration, and so only shows that
+	// the broker takes part.
+	outdated bool
 }
 
 // syncLoop keeps this broker's report and its view current. The next tick
@@ -74,7 +77,7 @@ func (m *Monitor) sync(ctx context.Context, findings znode.Health) (complete boo
 			m.setView(nil)
 			return false, nil
 		}
-		if findings.Epoch = self.epoch; self.report == nil || !bytes.Equal(self.report.Encode(), findings.Encode()) {
+		if findings.Epoch = self.epoch; self.report == nil || self.outdated || !bytes.Equal(self.report.Encode(), findings.Encode()) {
 			err = m.publish(ctx, findings.Encode())
 		}
 	}
@@ -121,12 +124,32 @@ func (m *Monitor) readMembers(ctx context.Context) (map[int32]*member, error) {
 				b.address = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
 			}
 		}
-		if h, err := znode.DecodeHealth(report.Data); err == nil && h.Epoch == b.epoch && report.Stat.EphemeralOwner == b.session {
+		if h, err := znode.DecodeHealth(report.Data); err == nil && report.Stat.EphemeralOwner == b.session {
+			if b.outdated = h.Epoch != b.epoch; b.outdated {
+				h = znode.Health{Epoch: b.epoch}
+			}
 			b.report = &h
 		}
 		members[id] = b
 	}
 	return members, nil
+}
+
+// Announce publishes an empty report. The broker calls it before each registration, so
+// that it can be found dead from the moment it is registered. It adds nothing to a
+// cluster that has never used failure detection. After a failure, Run publishes.
+func (m *Monitor) Announce(ctx context.Context) {
+	zk := m.o.ZooKeeper
+	err := zk.Retry(ctx, func() error {
+		_, used, err := zk.Exists(ctx, znode.HealthReports)
+		if err != nil || !used {
+			return err
+		}
+		return m.publish(ctx, znode.Health{}.Encode())
+	})
+	if err != nil {
+		m.o.Logger.Debug("announcing failure detection failed", "err", err)
+	}
 }
 
 // publish writes this broker's report. The watch on it then brings the next sync.

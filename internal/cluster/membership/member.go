@@ -35,6 +35,8 @@ type Options struct {
 	Advertised func() []config.Listener
 	// Unreachable returns the registered brokers that the failure detector cannot reach.
 	Unreachable func() map[int32]string
+	// Registering, optional, is called before each registration, in its session.
+	Registering func(context.Context)
 	// NewClusterID, optional, is the id of a cluster that has none yet.
 	NewClusterID string
 	Logger       *slog.Logger

@@ -82,6 +82,9 @@ func (m *Member) registration() []byte {
 // is 1 as with Kafka, and takes its czxid as the broker epoch.
 func (m *Member) register(ctx context.Context) (err error) {
 	defer func() { m.registered.Store(err == nil) }()
+	if m.o.Registering != nil {
+		m.o.Registering(ctx)
+	}
 	path := znode.BrokerPath(m.id)
 	for {
 		results, err := m.zk.Multi(ctx, zookeeper.CreateOp(path, nil, zookeeper.Ephemeral), zookeeper.SetOp(path, m.registration(), 0))
