@@ -139,3 +139,23 @@ func (p *Partition) rewind(log *storage.Log, leader wire.Compaction) error {
 	}
 	return nil
 }
+
+// dropCompacted sets the rest of a log aside after it has diverged within its compacted
+// range. The cleaner may have removed any earlier record in favor of a truncated one, and
+// the leader still has it (invariant 16).
+func (p *Partition) dropCompacted(epoch int32) (at position, err error) {
+	err = p.following(epoch, func(log *storage.Log) error {
+		start, end := log.StartOffset(), log.EndOffset()
+		if start < end {
+			p.setFollowerHW(log, min(p.hw.Load(), start)) // first, as in rewind
+			if err := log.TruncateTo(start); err != nil {
+				return err
+			}
+			p.m.events.Warn("replica has diverged within its compacted range; copying records again", "partition", p.TopicPartition.String(),
+				"old_log_end_offset", end, "log_end_offset", log.EndOffset())
+		}
+		at = positionOf(log)
+		return nil
+	})
+	return at, err
+}

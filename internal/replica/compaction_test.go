@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"runtime"
 	"testing"
 	"time"
 
@@ -58,5 +59,48 @@ func TestTombstonesAwaitALaggingReplicaForABoundedTime(t *testing.T) {
 		if got := m.MayExpireTombstones(tp); got != want {
 			t.Errorf("after %d s, tombstones may expire: %t", seconds, got)
 		}
+	}
+}
+
+// The cleaner removed "old" in favor of records that the next leader never had.
+func TestFollowerThatDivergesInItsCompactedRangeCopiesTheLogAgain(t *testing.T) {
+	s := newScripted(t)
+	m := following(t, s, config.LatestIBP)
+	first := batch(t, 0, 1, "first")
+	s.change(func() {
+		s.batches, s.hw = []record.Batch{first, batch(t, 2, 1, "new")}, 3
+		s.compaction = wire.Compaction{Cleaned: 3}
+	})
+	s.lead(m, 0)
+	s.untilCopied(m, 0)
+	s.change(func() {
+		s.batches, s.hw, s.epoch = []record.Batch{first, batch(t, 1, 1, "old")}, 2, 3
+		s.compaction = wire.Compaction{}
+	})
+	s.lead(m, 0)
+	s.untilCopied(m, 0)
+}
+
+func TestLeaderClosesAGapThatATruncationLeft(t *testing.T) {
+	s := newScripted(t)
+	m := following(t, s, config.LatestIBP)
+	s.change(func() { s.batches, s.hw = []record.Batch{batch(t, 0, 1, "first"), batch(t, 5, 1, "lost")}, 6 })
+	s.lead(m, 0)
+	s.untilCopied(m, 0)
+	leading := state(0, 1, 4, 1, 2)
+	leading.ISR = []int32{1}
+	s.change(func() { s.reject = wire.NotLeaderOrFollower })
+	p := m.Partition(wire.TopicPartition{Topic: "t"})
+	if err := p.log.TruncateTo(3); err != nil {
+		t.Fatal(err)
+	}
+	m.ApplyLeaderAndISR(&kmsg.LeaderAndISRRequest{Version: 7, BrokerEpoch: -1, TopicStates: []kmsg.LeaderAndISRRequestTopicState{
+		{Topic: "t", TopicID: s.id, PartitionStates: []kmsg.LeaderAndISRRequestTopicPartition{leading}}}})
+	p.FetchedNothing(1)
+	for p.closingGap.Load() {
+		runtime.Gosched()
+	}
+	if end := p.log.EndOffset(); end != 4 {
+		t.Errorf("log end offset %d, want an empty batch at offset 3", end)
 	}
 }

@@ -86,4 +86,5 @@
 //     reported count toward the high watermark, never those that were sent to it.
 //  15. A reassignment that only removes replicas waits until the first remaining one has
 //     verified and repaired its log. One goroutine verifies; see removal.go.
+//  16. A follower that diverges below its compacted offset copies the whole log again.
 package replica

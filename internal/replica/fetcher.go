@@ -493,8 +493,11 @@ func (f *fetcher) handleData(c *followed, d *partitionData) {
 // false if the leader must be asked about an earlier epoch.
 func (f *fetcher) diverged(c *followed, leader storage.EpochEnd) (done bool) {
 	var target int64
+	var compacted bool
 	err := c.p.following(c.epoch, func(log *storage.Log) error {
 		target, done = truncation(leader, log.EndOffsetForEpoch, log.EndOffset(), c.p.hw.Load())
+		// Without an end offset, nothing shows that the leader lacks the truncated records.
+		compacted = leader.EndOffset >= 0 && target < min(log.EndOffset(), log.Compaction().Cleaned)
 		return log.Err()
 	})
 	if err != nil {
@@ -506,6 +509,9 @@ func (f *fetcher) diverged(c *followed, leader storage.EpochEnd) (done bool) {
 		return true
 	}
 	at, err := c.p.truncateTo(c.epoch, target, "log diverged from the leader")
+	if err == nil && compacted {
+		at, err = c.p.dropCompacted(c.epoch)
+	}
 	if err != nil {
 		f.handleLogError(c, err)
 		return true

@@ -6,10 +6,11 @@ import (
 )
 
 // FetchedNothing notes that a follower below the log end offset got no records. A compacted
-// log can end in a gap after a crash during a roll. Only a later batch takes a follower
-// across it, and acks=all may be rejected until then, so the leader appends an empty one.
+// log can end in a gap after a truncation, or a crash during a roll. Only a later batch takes
+// a follower across it, and acks=all may be rejected until then, so the leader appends an
+// empty one.
 func (p *Partition) FetchedNothing(offset int64) {
-	if p.m.ctx.Err() != nil || !p.log.ActiveSegmentIsEmpty() || !p.closingGap.CompareAndSwap(false, true) {
+	if p.m.ctx.Err() != nil || !p.closingGap.CompareAndSwap(false, true) {
 		return
 	}
 	p.m.work.Go(func() {
@@ -17,7 +18,7 @@ func (p *Partition) FetchedNothing(offset int64) {
 		end := p.log.EndOffset()
 		rest, err := p.log.Read(offset, 1, end, true)
 		rest.Release()
-		if err != nil || rest.Len > 0 || offset >= end || !p.log.ActiveSegmentIsEmpty() {
+		if err != nil || rest.Len > 0 || offset >= end || p.log.EndOffset() != end {
 			return
 		}
 		empty, _ := record.NewBuilder(record.BatchOptions{}).Build() // fails only to compress

@@ -101,12 +101,6 @@ func (l *Log) Read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, 
 	return s, err
 }
 
-// ActiveSegmentIsEmpty reports whether nothing was appended since the last roll.
-func (l *Log) ActiveSegmentIsEmpty() bool {
-	segs := l.segments.Load()
-	return segs != nil && len(*segs) > 0 && (*segs)[len(*segs)-1].base == l.EndOffset()
-}
-
 // readCurrent repeats a read whose segment was replaced meanwhile.
 func (l *Log) readCurrent(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, error) {
 	for seen := (*[]*segment)(nil); ; {
