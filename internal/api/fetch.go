@@ -94,6 +94,8 @@ type fetchPartition struct {
 	allowed bool               // authorized under set.access
 	dirty   bool               // guarded by set.mu: in set.mu.dirty
 
+	reported bool // part has learned the follower's position since a plain request listed it
+
 	// The values last sent to the session's client; -1 before the first response.
 	hw, lso, start int64
 	told           bool

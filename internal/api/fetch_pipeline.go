@@ -55,6 +55,13 @@ func (f *fetching) acknowledge(s *fetchSession, p *fetchPartition) {
 	}
 }
 
+// reportsAtTurn reports whether reading a partition also reports the follower's position.
+// A pipelined request did so on arrival, and the follower may since have failed or lost
+// records. It reports only a position that a full plain response had no room to read.
+func (f *fetching) reportsAtTurn(d *fetched) bool {
+	return !f.wait.parked && !(f.mode.Pipelined() && (d.of.reported || d.from != d.of.offset))
+}
+
 func (f *fetching) position(p *fetchPartition) replica.FollowerFetch {
 	return replica.FollowerFetch{Replica: f.replica, BrokerEpoch: f.brokerEpoch, Offset: p.offset, LogStart: p.logStart,
 		LeaderEpoch: p.leaderEpoch, Pipelined: f.mode.Pipelined()}
@@ -86,7 +93,7 @@ func (f *fetching) drainedLocked() bool { return f.set.mu.draining && f.mode.Pip
 // follower may have skipped pipelined responses, so their values are sent again.
 func (p *fetchPartition) rewind() {
 	p.told = p.told && !p.toldAhead
-	p.next, p.toldAhead = noCursor, false
+	p.next, p.toldAhead, p.reported = noCursor, false, false
 }
 
 // readRecords reads a follower's records from d.from on.

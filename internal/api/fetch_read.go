@@ -72,7 +72,7 @@ func (f *fetching) find(p *fetchPartition) wire.Code {
 		return wire.None
 	}
 	p.sub.Unsubscribe()
-	p.part, p.next = nil, noCursor
+	p.part, p.next, p.reported = nil, noCursor, false
 	t, topic := f.findTopic([]byte(p.topic), p.id)
 	if f.q.Version >= 13 && topic == "" {
 		return wire.UnknownTopicID
@@ -178,7 +178,8 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 		}
 		d.slice = slice
 	}
-	if !f.wait.parked && d.from == p.offset { // otherwise a queued request may have reported more
+	if f.reportsAtTurn(d) {
+		p.reported = true
 		p.part.Fetched(&at, leo)
 		d.hw = p.part.HighWatermark() // which this fetch may have moved
 	}
