@@ -47,6 +47,10 @@ type link struct {
 // is nearer than this gets plain fetches, whose responses are fewer and larger.
 const minSpacing = 500 * time.Microsecond
 
+// The leader times a request's wait on its own clock, which may gain one part in
+// clockTolerance. No sample may be too low, because the shortest is kept.
+const clockTolerance = 1000
+
 func (l *link) observe(roundTrip, handling time.Duration) {
 	if roundTrip = max(roundTrip, 1); l.roundTrip == 0 || roundTrip < l.roundTrip {
 		l.roundTrip = roundTrip
@@ -151,10 +155,11 @@ func (f *fetcher) sendAhead(mode wire.FetchMode, maxBytes int32) {
 	if f.s.topics = f.s.topics[:0]; mode == wire.FetchAhead {
 		f.collect(false)
 	}
+	sent := time.Now() // not later, or a pause here would make the round trip look short
 	p.conn.Send(func(b []byte) []byte { return f.appendFetch(b, request) })
 	f.s.sent()
 	f.s.advance()
-	p.sent, p.bytes = append(p.sent, sentAhead{time.Now(), maxBytes}), p.bytes+maxBytes
+	p.sent, p.bytes = append(p.sent, sentAhead{sent, maxBytes}), p.bytes+maxBytes
 }
 
 func (f *fetcher) closePipeline() {
@@ -178,7 +183,7 @@ func (p *pipeline) responded(sent, received time.Time, held time.Duration, r res
 	} else if !p.draining {
 		p.window = 0
 	}
-	p.link.observe(received.Sub(sent)-held, handling)
+	p.link.observe(received.Sub(sent)-held+held/clockTolerance, handling)
 }
 
 // responseSummary describes the response being handled.
