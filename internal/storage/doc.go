@@ -57,8 +57,8 @@
 // the table of logs and is never held over I/O.
 //
 // Order: Manager.changing, Log.flusher, Log.maintenance (of a log, then of its copy),
-// logDir.checkpoints, Manager.mu, index.check, Log.mu, then the leaves (epochs,
-// txnIndex, logDir.mu, fileCache), which call nothing.
+// Log.syncing, logDir.checkpoints, Manager.mu, index.check, Log.mu, then the leaves
+// (epochs, txnIndex, logDir.mu, fileCache), which call nothing.
 //
 // # Invariants
 //
@@ -67,7 +67,7 @@
 //  2. A failed or short write is truncated before the next append. If that fails too,
 //     the directory goes offline.
 //  3. A failed fsync, writeback or close takes the directory offline and is never
-//     retried.
+//     retried. No fsync of a segment that overlapped it counts.
 //  4. The recovery point never passes the synced records with their topic id, epochs
 //     and indexes. After a truncation it is lowered durably before the log grows
 //     again. Nothing that a crash can restore (a removed snapshot, a renamed segment,

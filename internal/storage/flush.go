@@ -95,17 +95,31 @@ func (l *Log) syncHeld(rest func() error) (int64, error) {
 
 func (l *Log) syncSegments(segs []*segment) error {
 	for _, s := range segs {
-		ref, err := s.file.acquire()
-		if err != nil {
-			return err
-		}
-		err = l.dir().syncFile(ref.file)
-		ref.release()
-		if err != nil {
+		if err := l.syncSegment(s); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// syncSegment fsyncs a segment. The kernel reports a failed write to one caller only, so
+// a roll and a flush take turns, and each fails if the other or a writeback has.
+func (l *Log) syncSegment(s *segment) error {
+	ref, err := s.file.acquire()
+	if err != nil {
+		return err
+	}
+	defer ref.release()
+	l.syncing.Lock()
+	defer l.syncing.Unlock()
+	d := l.dir()
+	if d.online() {
+		err = d.syncFile(ref.file)
+	}
+	if err == nil && !d.online() {
+		return ErrOffline
+	}
+	return err
 }
 
 // lacksSync reports whether closing the log requires an fsync.

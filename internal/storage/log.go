@@ -82,6 +82,8 @@ type Log struct {
 
 	// flusher is held by the background flush of this log, before maintenance.
 	flusher sync.Mutex
+	// syncing is held over the fsync of a segment; see syncSegment.
+	syncing sync.Mutex
 
 	// maintenance serializes loading, syncing, truncating, deleting and closing. It is
 	// held over I/O, and not taken to append to or read a loaded log.

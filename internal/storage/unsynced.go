@@ -211,12 +211,7 @@ func (l *Log) syncBeforeRoll() error {
 	if l.marked.Load() || !l.replicated.Load() || s.size.Load() == 0 || l.flushed.Load() >= l.tail.end.Load() {
 		return nil
 	}
-	ref, err := s.file.acquire()
-	if err != nil {
-		return err
-	}
-	defer ref.release()
-	if err := l.dir().syncFile(ref.file); err != nil || l.flushed.Load() > s.base { // then its directory entry is durable
+	if err := l.syncSegment(s); err != nil || l.flushed.Load() > s.base { // then its directory entry is durable
 		return err
 	}
 	return l.dir().syncDir(l.path())

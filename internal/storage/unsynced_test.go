@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -294,4 +295,98 @@ func TestRetentionNeedsNoSpaceForTheMark(t *testing.T) {
 	if l.StartOffset() == 0 || l.Err() != nil || list(t, mem, part)[markName(1)] {
 		t.Errorf("the log starts at %d, with error %v and files %v", l.StartOffset(), l.Err(), list(t, mem, part))
 	}
+}
+
+// The kernel reports a failed write to only one of the fsyncs in progress on a file.
+func TestFailedFsyncFailsTheOneBesideIt(t *testing.T) {
+	roll := func(l *Log) error {
+		_, err := l.AppendFollower(batch(t, record.BatchOptions{BaseOffset: 1}, 1, 1000, strings.Repeat("v", 200)))
+		return err
+	}
+	rolling := func(l *Log) bool {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return l.mu.busy
+	}
+	for name, c := range map[string]struct {
+		first, second func(*Log) error
+		begun         func(*Log) bool // of the second
+	}{
+		"flush beside a roll": {roll, (*Log).Flush, func(l *Log) bool { return !l.active().dirty.Load() }},
+		"roll beside a flush": {(*Log).Flush, roll, rolling},
+	} {
+		var l *Log
+		var failing atomic.Bool
+		second := make(chan error, 1)
+		m := open(t, options(t, vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op, _ string, _ int) error {
+			if op != vfs.OpSync || !failing.Swap(false) {
+				return nil
+			}
+			go func() { second <- c.second(l) }()
+			for !c.begun(l) && len(second) == 0 {
+				runtime.Gosched()
+			}
+			return syscall.EIO
+		}), newClock()))
+		l = create(t, m, topicConfig(t, "segment.bytes", "300"))
+		l.SetReplicated(true)
+		appendPlain(t, l, 1, 1000, "v")
+		failing.Store(true)
+		if first, second := c.first(l), <-second; first == nil || second == nil || l.FlushedOffset() != 0 || l.EndOffset() != 1 {
+			t.Errorf("%s: errors %v and %v; flushed to %d of %d", name, first, second, l.FlushedOffset(), l.EndOffset())
+		}
+		_ = m.Close() // reports the failure
+	}
+}
+
+func TestFailedWritebackFailsTheFsyncBesideIt(t *testing.T) {
+	var l *Log
+	m := open(t, options(t, vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op, name string, _ int) error {
+		if op == vfs.OpWriteback {
+			return syscall.EIO
+		}
+		if op == vfs.OpSync && strings.HasSuffix(name, logSuffix) {
+			l.dir().writeBack()
+		}
+		return nil
+	}), newClock()))
+	defer m.Close()
+	l = create(t, m, nil)
+	appendPlain(t, l, 1, 1000, strings.Repeat("v", writebackStep))
+	if err := l.checkpoint(); err == nil || l.FlushedOffset() != 0 || l.RecoveryPoint() != 0 {
+		t.Errorf("error %v; flushed to %d, recovery point %d", err, l.FlushedOffset(), l.RecoveryPoint())
+	}
+}
+
+// The log is appended to and rolls during each slow disk call of a deletion.
+func TestAppendsDoNotWaitForADeletion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l *Log
+		var deleting bool
+		c := newClock()
+		m := open(t, options(t, vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op, _ string, _ int) error {
+			if deleting && (op == vfs.OpSync || op == vfs.OpSyncDir || op == vfs.OpRename || op == vfs.OpRemove) {
+				deleting = false
+				for range 9 {
+					appendPlain(t, l, 1, 1000, "v") // a wait would be reported as a deadlock
+				}
+				deleting = true
+			}
+			return nil
+		}), c))
+		l = markedLog(t, m, "retention.bytes", "300")
+		for range 13 {
+			appendPlain(t, l, 1, 1000, "v")
+		}
+		l.SetHighWatermark(14)
+		deleting = true
+		must(t, l.retain(1000))
+		l.dir().removeDue(c.advance(time.Hour))
+		deleting = false
+		start, end := l.StartOffset(), l.EndOffset()
+		if n := len(readAll(t, l, start, end, 1<<20)); start == 0 || end == 14 || int64(n) != end-start {
+			t.Errorf("%d records in [%d, %d)", n, start, end)
+		}
+		must(t, m.Close())
+	})
 }
