@@ -3,6 +3,7 @@ package quorum
 import (
 	"errors"
 	"math"
+	"sync"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -55,13 +56,21 @@ func (m *member) startDisk(c *contents, log *logWriter) {
 	_ = m.entries.ApplySnapshot(&pb.Snapshot{Metadata: &pb.SnapshotMetadata{Index: &at.Index, Term: &at.Term, ConfState: c.snapshot.Raft.proto()}})
 	_ = m.entries.SetHardState(&pb.HardState{Term: &state.term, Vote: &state.vote, Commit: &state.commit})
 	_ = m.entries.Append(c.log.entries)
-	w := &writer{dir: m.n.dir, log: log, entries: m.entries, header: c.log.logHeader, state: state}
+	w := &writer{dir: m.n.dir, log: log, entries: m.entries, header: c.log.logHeader, state: state, wg: &m.wg, replaced: make(chan error, 1)}
 	m.wg.Go(func() {
-		defer func() { _ = w.log.f.Close() }() // what matters is fsynced
+		defer w.close()
 		for {
 			select {
 			case <-m.ctx.Done():
 				return
+			case err := <-w.replaced:
+				if err != nil {
+					m.stop(err)
+					return
+				}
+				old := w.log
+				w.log, w.next = w.next, nil
+				m.wg.Go(func() { _ = old.f.Close() }) // which deletes it
 			case job := <-m.jobs:
 				if err := w.write(job); err != nil {
 					m.stop(err)
@@ -80,6 +89,30 @@ type writer struct {
 	entries *raft.MemoryStorage
 	header  logHeader
 	state   hardState
+	wg      *sync.WaitGroup
+
+	// next replaces log in the background. Until that is durable, a crash may leave either
+	// one, so both get every frame.
+	next     *logWriter
+	replaced chan error // capacity 1
+}
+
+// close ignores errors: what matters is fsynced.
+func (w *writer) close() {
+	_ = w.log.f.Close()
+	if w.next != nil {
+		_ = w.next.f.Close()
+	}
+}
+
+func (w *writer) append(entries []*pb.Entry) error {
+	if w.next == nil {
+		return w.log.append(w.state, entries)
+	}
+	other := make(chan error)
+	go func() { other <- w.next.append(w.state, entries) }()
+	err := w.log.append(w.state, entries)
+	return errors.Join(err, <-other)
 }
 
 func (w *writer) write(job writeJob) error {
@@ -92,14 +125,14 @@ func (w *writer) write(job writeJob) error {
 	}
 	// A new commit index alone is not worth an fsync; the next frame carries it.
 	if job.commit || len(entries) > 0 || w.state.term != was.term || w.state.vote != was.vote {
-		if err := w.log.append(w.state, entries); err != nil {
+		if err := w.append(entries); err != nil {
 			return err
 		}
 	}
 	for _, msg := range job.appends {
 		_ = w.entries.Append(msg.Entries) // never fails
 	}
-	if job.rebase.Index == 0 {
+	if job.rebase.Index == 0 || w.next != nil { // the log may start before the snapshot until the next one
 		return nil
 	}
 	w.header.Base = job.rebase
@@ -110,12 +143,12 @@ func (w *writer) write(job writeJob) error {
 			return err
 		}
 	}
-	next, err := createLog(w.dir.fs, w.dir.quorum(), c)
+	next, commit, err := prepareLog(w.dir.fs, w.dir.quorum(), c)
 	if err != nil {
 		return err
 	}
-	_ = w.log.f.Close() // it has been replaced
-	w.log = next
+	w.next = next
+	w.wg.Go(func() { w.replaced <- commit() })
 	return nil
 }
 

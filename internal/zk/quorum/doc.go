@@ -34,8 +34,9 @@
 // which owns Raft and applies entries. It starts over after a snapshot has been fetched or
 // the disk has failed. A member also has a goroutine that writes the log, one that
 // looks for the leader while there is none, two for each outbound link, and one for a
-// snapshot being written or fetched. Each inbound connection has one, and each relay two
-// more. Close waits for them.
+// snapshot being written or fetched. Others replace the log after a snapshot, so that no
+// write waits for that. Each inbound connection has one, and each relay two more. Close
+// waits for them.
 //
 // # Locks
 //

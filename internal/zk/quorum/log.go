@@ -243,30 +243,61 @@ type logWriter struct {
 
 // createLog atomically replaces the log in dir.
 func createLog(fsys vfs.FS, dir string, c logContent) (*logWriter, error) {
-	name := filepath.Join(dir, logFile)
-	f, err := fsys.OpenFile(name+tmpSuffix, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	w, commit, err := prepareLog(fsys, dir, c)
 	if err != nil {
 		return nil, err
 	}
-	c.Version = formatVersion
-	head := headerFrame(c.logHeader)
-	w := &logWriter{f: f, salt: c.Dir, end: int64(len(head))}
-	if _, err = f.WriteAt(head, 0); err == nil {
-		err = w.append(c.state, c.entries)
-	}
-	if err == nil {
-		err = publish(fsys, name+tmpSuffix, name)
-	}
-	if err != nil {
-		err = errors.Join(err, f.Close())
-		_ = fsys.Remove(name + tmpSuffix) // frees space; the next attempt overwrites it anyway
-		return nil, err
+	if err := commit(); err != nil {
+		return nil, errors.Join(err, w.f.Close())
 	}
 	return w, nil
 }
 
+// prepareLog writes a new log under a temporary name, with no fsync. commit must be called
+// once, and replaces the log in dir durably. The new log can be appended to meanwhile.
+func prepareLog(fsys vfs.FS, dir string, c logContent) (w *logWriter, commit func() error, err error) {
+	name := filepath.Join(dir, logFile)
+	discard := func(err error) error {
+		if err != nil {
+			_ = fsys.Remove(name + tmpSuffix) // frees space; the next attempt overwrites it anyway
+		}
+		return err
+	}
+	f, err := fsys.OpenFile(name+tmpSuffix, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return nil, nil, err
+	}
+	c.Version = formatVersion
+	head := headerFrame(c.logHeader)
+	w = &logWriter{f: f, salt: c.Dir, end: int64(len(head))}
+	own, err := fsys.OpenFile(name+tmpSuffix, os.O_RDWR, 0) // a failed write is reported once per descriptor
+	if err != nil {
+		return nil, nil, discard(errors.Join(err, f.Close()))
+	}
+	if _, err = f.WriteAt(head, 0); err == nil {
+		err = w.write(c.state, c.entries)
+	}
+	if err != nil {
+		return nil, nil, discard(errors.Join(err, f.Close(), own.Close()))
+	}
+	return w, func() error {
+		err := errors.Join(own.Sync(), own.Close())
+		if err == nil {
+			err = publish(fsys, name+tmpSuffix, name)
+		}
+		return discard(err)
+	}, nil
+}
+
 // append writes and fsyncs one frame.
 func (w *logWriter) append(state hardState, entries []*pb.Entry) error {
+	if err := w.write(state, entries); err != nil {
+		return err
+	}
+	return w.f.Sync()
+}
+
+func (w *logWriter) write(state hardState, entries []*pb.Entry) error {
 	b := appendFrame(w.buf[:0], w.salt+uint64(w.end), func(b []byte) []byte { return appendRecords(b, state, entries) })
 	if w.buf = b; cap(b) > preallocation {
 		w.buf = nil
@@ -281,7 +312,7 @@ func (w *logWriter) append(state hardState, entries []*pb.Entry) error {
 		}
 		w.allocated = w.end + ahead
 	}
-	return w.f.Sync()
+	return nil
 }
 
 // zeros is never written to, so it occupies no memory.
