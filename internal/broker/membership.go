@@ -35,13 +35,20 @@ func (b *Broker) identify(ctx context.Context) error {
 	return err
 }
 
-func (b *Broker) register(ctx context.Context) error { return b.member.Join(ctx, b.storage) }
+func (b *Broker) register(ctx context.Context) error {
+	if err := b.member.Join(ctx, b.storage); err != nil {
+		return err
+	}
+	b.onClose("generation", func() error { b.member.FinishGenerations(b.replicas); return nil })
+	return nil
+}
 
 // watch keeps the broker registered until shutdown.
 func (b *Broker) watch() {
 	b.running.Go(func() { b.member.DropDeletedTopics(b.ctx, b.metadata, b.replicas) })
 	b.running.Go(func() { b.member.ApplyMissedDeletions(b.ctx, b.replicas) })
 	b.running.Go(func() { b.member.TrackAbsentReplicas(b.ctx, b.metadata, b.replicas) })
+	b.running.Go(func() { b.member.TrackGenerations(b.ctx, b.replicas) })
 	hooks := membership.Hooks{
 		Event:      func(e zookeeper.Event) { b.controller.Event(e); b.health.Event(e) },
 		Expired:    b.controller.SessionExpired,

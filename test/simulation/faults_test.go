@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/znode"
 )
 
 // A fault strikes a machine, or the cluster around it, for about d.
@@ -232,8 +233,8 @@ func staleDisk(m *machine, rng *random, d time.Duration) {
 		m.powerOffLocked(d)
 	}
 	m.process.exitLocked(d)
-	if !reboot || (image{m, m.backup}).cleanShutdown() {
-		// Nothing on the disk shows that it is old.
+	if backup := (image{m, m.backup}); (!reboot || backup.cleanShutdown()) && !backup.outdated() {
+		// Neither the disk nor ZooKeeper shows that it is old.
 		for _, p := range m.w.tree.partitions() {
 			m.w.ledger.rollBack(p.partitionID)
 		}
@@ -244,6 +245,17 @@ func staleDisk(m *machine, rng *random, d time.Duration) {
 func (i image) cleanShutdown() bool {
 	clean, _ := vfs.Exists(i.disk, path.Join(i.m.dirs[0], ".kafka_cleanshutdown"))
 	return clean
+}
+
+// outdated reports whether ZooKeeper has a later generation of every log directory.
+func (i image) outdated() bool {
+	stored, _ := znode.DecodeGenerations(i.m.w.tree.data(znode.GenerationsPath(int32(i.m.host)))) // none: not outdated
+	return !slices.ContainsFunc(i.m.dirs, func(dir string) bool {
+		var generation int64
+		data, _ := vfs.ReadFile(i.disk, path.Join(dir, ".barnabas_generation"), 64)
+		_, _ = fmt.Sscan(string(data), &generation) // missing: 0
+		return generation >= stored[dir]
+	})
 }
 
 func fillDisk(m *machine, rng *random, d time.Duration) {

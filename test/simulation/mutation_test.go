@@ -92,6 +92,14 @@ var mutations = []struct {
 		faults:   "remount",
 	},
 	{
+		name:     "generation", // a restored directory is trusted because it is consistent in itself
+		file:     "internal/cluster/membership/generation.go",
+		after:    "found, err := m.readGeneration(d.Path)",
+		insert:   "if REMOVED { continue }",
+		violates: durability + "|" + agreement,
+		faults:   "stale-disk,restart,kill",
+	},
+	{
 		name:     "missing-first-segment", // its removal passes for retention, and the followers delete theirs
 		file:     "internal/storage/manifest.go",
 		after:    "i := floorSegment(segs, e.base)",

@@ -223,11 +223,15 @@ func (w *world) hosts() (all []host) {
 
 // znodeChanged records a change in ZooKeeper; n is nil after a deletion.
 func (w *world) znodeChanged(name string, n *jute.GetDataResponse) {
+	parent, base := path.Dir(name), path.Base(name)
+	if parent == znode.Generations && n != nil { // periodic, so no moment for a fault
+		w.history.detail("zookeeper", "%s = %s", name, n.Data)
+		return
+	}
 	select {
 	case w.changes <- struct{}{}:
 	default:
 	}
-	parent, base := path.Dir(name), path.Base(name)
 	switch {
 	case n == nil:
 		w.history.add("zookeeper", "%s deleted", name)

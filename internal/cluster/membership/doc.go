@@ -1,18 +1,19 @@
 // Package membership determines this broker's identity and when it may join the
 // cluster, and reconciles its logs with ZooKeeper. It owns the broker's ZooKeeper session, its registration under
-// /brokers/ids, and five files:
+// /brokers/ids, its child of /brokers/barnabas_generations, and six files:
 //
 //	<first log dir>/.barnabas_session    the session, for the next run to close
 //	<first log dir>/.barnabas_producer_id  the last producer id that this broker was given
 //	<first log dir>/.barnabas_absent_replicas  how far the replicas on dead brokers can reach
 //	<log dir>/.barnabas_rejoining        present from log recovery until the ISRs are left
+//	<log dir>/.barnabas_generation       a counter that shows whether the directory was rolled back
 //	<log dir>/.barnabas_lost_logs        partitions that this broker declines to lead
 //
 // Startup calls [Connect], [Member.Identify], [Member.Survey] and, once the logs
 // are open, [Member.Join]. From then on one goroutine, [Member.Run], receives
 // every ZooKeeper event and keeps the broker registered, and others run
-// [Member.DropDeletedTopics], [Member.ApplyMissedDeletions] and
-// [Member.TrackAbsentReplicas].
+// [Member.DropDeletedTopics], [Member.ApplyMissedDeletions],
+// [Member.TrackAbsentReplicas] and [Member.TrackGenerations].
 // The lock of [LostLogs] is a leaf and is never held over I/O.
 // Member.absentLock is a channel, held over ZooKeeper reads and the write of its file.
 //
@@ -36,4 +37,6 @@
 //  9. A replica is reported as covered only if its broker has not registered since
 //     this broker, as the leader, recorded a log end offset that it still has.
 //  10. A pledge leaves the disk before its broker is sent a record.
+//  11. A generation is fsynced in a log directory before ZooKeeper has it for that
+//     directory, and none begins before invariant 2 holds.
 package membership

@@ -69,6 +69,8 @@ type Member struct {
 	survey     storage.Survey
 	distrust   string // why no log can be assumed complete; empty if there is no such reason
 
+	generations generations
+
 	retry <-chan time.Time // owned by Run: when to retry a rejected registration
 }
 

@@ -66,6 +66,9 @@ func (m *Member) Join(ctx context.Context, logs *storage.Manager) error {
 	if err := m.restoreProducerIDs(ctx); err != nil {
 		return fmt.Errorf("ZooKeeper: checking %s: %w", znode.ProducerIDBlock, err)
 	}
+	if err := m.checkGenerations(ctx); err != nil {
+		return err
+	}
 	var online []string
 	for _, d := range logs.Dirs() {
 		if d.Err == nil {
@@ -84,6 +87,7 @@ func (m *Member) Join(ctx context.Context, logs *storage.Manager) error {
 	}
 	m.survey = storage.Survey{}
 	m.saveSession()
+	m.catchUpGenerations()
 	for _, dir := range online {
 		if err := m.o.FS.Remove(filepath.Join(dir, rejoiningFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			m.log.Warn("removing the startup marker failed", "err", err)

@@ -1,0 +1,176 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/internal/replica"
+	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
+)
+
+// A log directory that was restored from a backup or a snapshot is consistent in itself.
+// So while its replicated logs change, a broker counts up a generation, first in each
+// directory and then in ZooKeeper (invariant 11). A directory below ZooKeeper's count has
+// gone back in time. Kafka and older releases change neither number.
+
+// generationFile holds the number and a checksum line.
+const generationFile = ".barnabas_generation"
+
+// minGenerationInterval limits the writes to ZooKeeper.
+const minGenerationInterval = time.Second
+
+// generations is owned by Join, then by TrackGenerations, then by FinishGenerations.
+type generations struct {
+	latest  int64            // the highest in any file or in ZooKeeper
+	dirs    map[string]int64 // what each log directory has certainly reached
+	ends    int64            // sumEnds before the last generation that ZooKeeper confirmed
+	behind  bool             // a directory was distrusted for its generation
+	created bool             // the znode exists
+	failing bool             // the last attempt to write a file failed
+}
+
+// checkGenerations distrusts the online log directories that are older than ZooKeeper
+// remembers. It relies on the barrier of awaitFreeID.
+func (m *Member) checkGenerations(ctx context.Context) error {
+	path := znode.GenerationsPath(m.id)
+	reads, err := m.zk.GetMany(ctx, []string{path}, false)
+	if err == nil && !errors.Is(reads[0].Err, jute.ErrNoNode) {
+		err = reads[0].Err
+	}
+	if err != nil {
+		return fmt.Errorf("ZooKeeper: reading %s: %w", path, err)
+	}
+	g := &m.generations
+	g.dirs, g.created = map[string]int64{}, reads[0].Err == nil
+	stored, err := znode.DecodeGenerations(reads[0].Data)
+	if g.created && err != nil {
+		m.log.Warn("replacing a malformed znode", "path", path, "err", err)
+	}
+	var lowest int64
+	if all := slices.Sorted(maps.Values(stored)); len(all) > 0 {
+		lowest, g.latest = all[0], all[len(all)-1]
+	}
+	for _, d := range m.logs.Dirs() {
+		want, known := stored[d.Path]
+		if !known { // it may have been restored to another path
+			want = lowest
+		}
+		if g.dirs[d.Path] = want; d.Err != nil {
+			continue // judged when it is back
+		}
+		found, err := m.readGeneration(d.Path)
+		if g.latest = max(g.latest, found); found >= want {
+			continue
+		}
+		reason := "the log directory is older than ZooKeeper remembers, as after a restore from backup"
+		if err != nil {
+			reason = generationFile + " is missing or unreadable"
+		}
+		if !errors.Is(err, fs.ErrNotExist) { // which is normal for a new disk
+			m.log.Warn("distrusting a log directory", "dir", d.Path, "reason", reason, "generation", found, "expected", want)
+		}
+		g.behind = true
+		m.survey.Distrust(d.Path, reason)
+		if first, _ := filepath.Abs(m.sessionDir()); first == d.Path { // its pledges may have been withdrawn since
+			m.saveAbsences("")
+			m.absent.Store(&absences{})
+		}
+	}
+	return nil
+}
+
+func (m *Member) readGeneration(dir string) (int64, error) {
+	data, err := vfs.ReadFile(m.o.FS, filepath.Join(dir, generationFile), 64)
+	if err == nil {
+		data, err = vfs.VerifyChecksum(data)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(strings.TrimSpace(string(data)), 10, 64)
+}
+
+// catchUpGenerations keeps the next startup from distrusting the same directories. Invariant 2
+// must hold.
+func (m *Member) catchUpGenerations() {
+	if m.generations.behind {
+		m.nextGeneration()
+	}
+}
+
+// TrackGenerations begins a generation as often as high watermarks are checkpointed, if a
+// replicated log has changed, until ctx ends.
+func (m *Member) TrackGenerations(ctx context.Context, replicas *replica.Manager) {
+	g := &m.generations
+	interval := max(minGenerationInterval, m.o.Config.Duration("replica.high.watermark.checkpoint.interval.ms"))
+	for failing := false; ; {
+		if sleep(ctx, interval); ctx.Err() != nil {
+			return
+		}
+		ends := sumEnds(replicas)
+		if ends == g.ends || !m.zk.Connected() {
+			continue
+		}
+		_, err := m.nextGeneration().Wait(ctx)
+		if g.created = err == nil; g.created {
+			g.ends = ends
+		} else if !failing && ctx.Err() == nil && !errors.Is(err, jute.ErrConnectionLoss) && !errors.Is(err, jute.ErrSessionExpired) {
+			m.log.Warn("znode write failed", "path", znode.GenerationsPath(m.id), "err", err)
+		}
+		failing = err != nil
+	}
+}
+
+// FinishGenerations begins a last generation at shutdown. It does not wait for ZooKeeper:
+// Close completes the write, if that is possible.
+func (m *Member) FinishGenerations(replicas *replica.Manager) {
+	if sumEnds(replicas) != m.generations.ends && m.zk.Connected() {
+		m.nextGeneration()
+	}
+}
+
+// sumEnds returns a number that changes when a replicated log grows.
+func sumEnds(replicas *replica.Manager) (sum int64) {
+	for _, p := range replicas.Partitions() {
+		if v := p.View(); len(v.Replicas) > 1 && (v.Role == replica.Leader || v.Role == replica.Follower) {
+			sum += p.Log().EndOffset()
+		}
+	}
+	return sum
+}
+
+// nextGeneration writes the files and returns the pending write to ZooKeeper.
+func (m *Member) nextGeneration() *zookeeper.Call {
+	g := &m.generations
+	g.latest++
+	var failed error
+	for _, dir := range m.logs.OnlineDirs() {
+		if err := vfs.WriteFileAtomic(m.o.FS, filepath.Join(dir, generationFile), vfs.AppendChecksum(fmt.Appendln(nil, g.latest)), 0o644, true); err != nil {
+			failed = err
+		} else {
+			g.dirs[dir] = g.latest
+		}
+	}
+	if failed != nil && !g.failing {
+		m.log.Warn("saving the generation of a log directory failed; a restore from a recent backup may go unnoticed", "err", failed)
+	}
+	g.failing = failed != nil
+	path, data := znode.GenerationsPath(m.id), znode.EncodeGenerations(g.dirs)
+	var ops []zookeeper.Op
+	if !g.created {
+		ops = append(ops, zookeeper.CreateOp(znode.Generations, nil, zookeeper.Persistent), zookeeper.CreateOp(path, data, zookeeper.Persistent))
+	}
+	ops = append(ops, zookeeper.SetOp(path, data, zookeeper.AnyVersion))
+	return m.zk.GoAll(ops)[len(ops)-1]
+}
