@@ -191,6 +191,9 @@ func (c *cluster) same(topic string, partitions int) {
 
 func (c *cluster) makeTopic(topic string, partitions int) {
 	c.t.Helper()
+	for _, b := range c.brokers {
+		until(c.t, "all brokers are live", func() bool { return len(b.metadata.Cluster().Brokers) == len(c.brokers) })
+	}
 	admin := kadm.NewClient(c.client())
 	made, err := admin.CreateTopic(c.t.Context(), int32(partitions), int16(len(c.brokers)), nil, topic)
 	if err != nil {
