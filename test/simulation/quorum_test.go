@@ -3,6 +3,7 @@ package simulation
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -319,19 +320,23 @@ func (q *realQuorum) mirror(ready func()) {
 		stop()
 		term = status.Term
 		o.Dial = func(ctx context.Context, _ string) (net.Conn, error) { return lead.run.Load().Dial(ctx) }
-		zk, err := zookeeper.New(o)
-		w.must(err)
 		ctx, cancel := context.WithCancel(w.ctx)
 		var following sync.WaitGroup
 		following.Go(func() {
-			defer zk.Detach()
-			if zk.Start(ctx) != nil {
-				return
-			}
-			o.SessionID, o.Password = zk.SessionID(), zk.Password()
-			if _, err := zk.Do(ctx, zookeeper.AddWatchOp("/", jute.WatchPersistentRecursive)); err == nil && w.reloadTree(ctx, zk) {
-				ready()
-				w.tree.follow(ctx, zk, w.znodeChanged, func() { w.reloadTree(ctx, zk) })
+			// A new leader may close a connection before it serves, and a session may have expired.
+			for again := true; again; again = wait(ctx, 10*time.Millisecond) {
+				zk, err := zookeeper.New(o)
+				w.must(err)
+				if err := zk.Start(ctx); errors.Is(err, jute.ErrSessionExpired) {
+					o.SessionID, o.Password = 0, nil
+				} else if err == nil {
+					o.SessionID, o.Password = zk.SessionID(), zk.Password()
+					if _, err := zk.Do(ctx, zookeeper.AddWatchOp("/", jute.WatchPersistentRecursive)); err == nil && w.reloadTree(ctx, zk) {
+						ready()
+						w.tree.follow(ctx, zk, w.znodeChanged, func() { w.reloadTree(ctx, zk) })
+					}
+				}
+				zk.Detach()
 			}
 		})
 		stop = func() { cancel(); following.Wait() }
