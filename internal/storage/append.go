@@ -68,7 +68,8 @@ type summary struct {
 	producer    bool // a batch has a producer id
 	control     bool
 	old         bool // the first batch is of format v0 or v1
-	overGap     bool // the set may start a segment above the log end, see appendOverGap
+	gaps        bool // offsets are missing between the batches
+	overGap     bool // the set may leave a gap, see appendOverGap
 }
 
 // Append writes a leader's record set at the end of the log, to the page cache. It is
@@ -170,7 +171,7 @@ func (l *Log) AppendFollower(set []byte) (AppendInfo, error) {
 	l.lockIdle()
 	info, err := l.appendFollowerLocked(set, sum)
 	l.mu.Unlock()
-	if err == errRollOverGap {
+	if err == errOverGap {
 		info, err = l.appendOverGap(set, sum)
 	}
 	if err != nil {
@@ -189,6 +190,9 @@ func (l *Log) appendFollowerLocked(set []byte, sum summary) (AppendInfo, error) 
 	}
 	if end := l.tail.end.Load(); sum.first < end {
 		return info, fmt.Errorf("%w: first offset is %d, log end offset is %d", ErrUnexpectedOffset, sum.first, end)
+	}
+	if (sum.gaps || !sum.old && sum.first > l.tail.end.Load()) && !sum.overGap && !l.copying {
+		return info, errOverGap
 	}
 	if err := l.rollIfNeededLocked(len(set), sum); err != nil {
 		return info, err
@@ -237,6 +241,8 @@ func summarize(set []byte, leader bool) (summary, error) {
 				sum.first, sum.old = b.BaseOffset(), b.Magic() < 2
 			} else if b.BaseOffset() <= sum.last {
 				return sum, fmt.Errorf("%w: %w", ErrInvalidBatch, errOrder)
+			} else if b.Magic() >= 2 && b.BaseOffset() > sum.last+1 {
+				sum.gaps = true
 			}
 			sum.last = b.LastOffset()
 			if sum.last < sum.first || sum.last >= maxOffset {
@@ -444,7 +450,7 @@ func (l *Log) rollIfNeededLocked(size int, sum summary) error {
 		first = sum.last - math.MaxInt32
 	}
 	if first > l.tail.end.Load() && !sum.overGap && !l.copying {
-		return errRollOverGap
+		return errOverGap
 	}
 	return l.rollLocked(max(first, l.tail.end.Load()), now)
 }

@@ -282,6 +282,15 @@ func (l *Log) walk(s *segment, start, until int64) (end, good int64, cause, err 
 		if cause, err = l.checkBatch(&sc, end, checkFrom, *scratch); cause == errOrder && err == nil {
 			err = l.restore(s, ref, &sc, before, end, until, *scratch)
 		}
+		if cause == nil && err == nil && until < 0 && l.raised(&sc, end, size, *scratch) {
+			if sc.pos == start && start > 0 { // end is unknown; only a scan of the whole file can tell
+				if sc.header.LastOffset() > ix.after {
+					cause = errOrder
+				}
+			} else {
+				cause, err = errRaised, l.restoreLast(s, ref, scannedBatch{sc.pos, sc.header.BaseOffset(), sc.header.LastOffset(), end}, until, *scratch)
+			}
+		}
 		if err == errRestored {
 			return 0, 0, nil, err
 		}

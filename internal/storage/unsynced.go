@@ -20,7 +20,8 @@ import (
 //
 // It states that the log is durable below that offset, and that each segment whose base
 // is above it began exactly where its predecessor ended. A gap before such a segment is
-// therefore a torn tail, and recovery ends the log there (invariant 20).
+// therefore a torn tail, and recovery ends the log there (invariant 20). Nor is there
+// a gap before a v2 batch above the mark, so one shows a corrupt offset (see raised).
 //
 // Checkpoints create and raise the mark. Whatever would leave another kind of gap above
 // it first raises or removes it. A log without a durable mark syncs before it rolls. A
@@ -181,8 +182,8 @@ func (l *Log) needsMark(segmentBytes int32) bool {
 	return !l.marked.Load() && l.replicated.Load() && l.tail.size.Load() > int64(segmentBytes)/2 && !l.markRequested.Swap(true)
 }
 
-// errRollOverGap means that a follower's set would start a segment above the log end.
-var errRollOverGap = errors.New("roll over a gap")
+// errOverGap means that a follower's set would leave a gap, which the mark rules out.
+var errOverGap = errors.New("append over a gap")
 
 // appendOverGap is the slow path of AppendFollower, taken by a replica that catches up
 // on a compacted log.
