@@ -135,7 +135,7 @@ func (l *Log) verifyRange(view tailView, segs []*segment, i int, from, stop int6
 		return 0, stale(err)
 	}
 	defer ref.release()
-	v := verifier{file: ref.file, size: s.readable(view), base: s.base, end: view.end, epochs: &l.epochs}
+	v := verifier{file: ref.file, size: s.readable(view), base: s.base, end: view.end, epochs: &l.epochs, confirmed: l.confirmedEpochs()}
 	if s.base < view.base {
 		v.end = segs[i+1].base
 	}
@@ -274,7 +274,7 @@ func (s *segment) lacksIndexFile(fsys vfs.FS) bool {
 // intact. The caller holds maintenance.
 func (l *Log) findDamage(s *segment, size, end int64) (*segmentDamage, error) {
 	file := sectorReader{discover: true}
-	v := verifier{file: &file, base: s.base, end: end, epochs: &l.epochs}
+	v := verifier{file: &file, base: s.base, end: end, epochs: &l.epochs, confirmed: l.confirmedEpochs()}
 	switch ref, err := s.file.acquire(); {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:

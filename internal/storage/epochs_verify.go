@@ -72,6 +72,17 @@ func epochsChecksum(entries []epochStart) txnSum {
 	return txnSum{len(entries), crc32.Checksum(b, castagnoli)}
 }
 
+// confirmedEpochs returns the offsets in which a single batch that contradicts the checkpoint
+// is damage: the checkpoint has its checksum, and there is a peer to settle the matter. If
+// the batch was right after all, adoptEpoch corrects the checkpoint. That takes a later
+// batch, so the verifier exempts the last one.
+func (l *Log) confirmedEpochs() extent {
+	if !l.epochsConfirmed.Load() || !l.replicated.Load() {
+		return extent{}
+	}
+	return extent{first: l.start.Load(), end: l.hw.Load()}
+}
+
 // isOld reports whether the end of an epoch depends on an entry that loading skips.
 func (e *epochs) isOld(epoch int32) bool {
 	e.mu.Lock()

@@ -161,6 +161,7 @@ func (l *Log) loadHeld() error {
 	} else if err := l.verifyEpochs(segs, end, verifiedEpochs); err != nil {
 		return err
 	}
+	l.epochsConfirmed.Store(l.epochsMatch && epochsChecksum(l.epochs.all()) == l.epochsSum)
 	p, err := l.loadProducers(f.snapshots, segs, end, intact)
 	if err != nil {
 		return err

@@ -116,6 +116,8 @@ type Log struct {
 	// were loaded, and epochsMatch whether they had it. Guarded by maintenance.
 	epochsSum   txnSum
 	epochsMatch bool
+	// epochsConfirmed is set if loading found that checksum and changed no entry.
+	epochsConfirmed atomic.Bool
 	// manifest and txnSums are the content of manifestFile and txnSumsFile, and acceptedLoss
 	// the offsets that a repair may skip. Guarded by maintenance.
 	manifest       manifest

@@ -280,7 +280,7 @@ func (s *scrubber) verify(l *Log, f scrubTarget) (intact bool, err error) {
 	defer file.Close()
 	v := verifier{file: pacedReader{file, s}, size: f.size, base: f.base, end: f.end}
 	if f.segment != nil {
-		v.epochs = &l.epochs
+		v.epochs, v.confirmed = &l.epochs, l.confirmedEpochs()
 	}
 	err = v.run(0, f.size)
 	return v.covers(0, f.size) && (f.segment == nil || !f.segment.lacksIndexFile(s.d.fs)), err

@@ -16,6 +16,8 @@ type verifier struct {
 	size      int64
 	base, end int64   // all offsets lie in [base, end)
 	epochs    *epochs // nil if the log is not loaded
+	// confirmed are the offsets whose epochs overrule a single batch; see Log.confirmedEpochs.
+	confirmed extent
 	// each, if set, is called with the header of every intact batch.
 	each func(header record.Batch, at extent) error
 
@@ -121,9 +123,9 @@ func (v *verifier) accept(c *candidate, nextEpoch int32) error {
 	return v.each(header[:], c.extent)
 }
 
-// wrongEpoch reports whether a batch's leader epoch is corrupt. The epoch checkpoint
-// has no checksum either, so it needs a neighboring batch on its side, and none on
-// the batch's.
+// wrongEpoch reports whether a batch's leader epoch is corrupt. Unless the epoch
+// checkpoint is confirmed, it needs a neighboring batch on its side, and none on the
+// batch's.
 func (v *verifier) wrongEpoch(c *candidate, next int32) bool {
 	if c.epoch == -1 { // as in the old formats, which Kafka can append after v2 batches
 		return false
@@ -136,6 +138,12 @@ func (v *verifier) wrongEpoch(c *candidate, next int32) bool {
 		return false
 	}
 	v.doubt = true
+	agrees := func(epoch int32, offset int64) bool {
+		return epoch == noNeighbor || epoch == v.epochs.forOffset(offset)
+	}
+	if c.first >= v.confirmed.first && c.end < v.confirmed.end && agrees(v.lastEpoch, v.floor-1) && agrees(next, c.end) {
+		return true
+	}
 	if v.lastEpoch != want && next != want || v.lastEpoch == c.epoch || next == c.epoch {
 		return false
 	}

@@ -1,0 +1,58 @@
+package storage
+
+import (
+	"bytes"
+	"path/filepath"
+	"testing"
+
+	"barnabas/internal/sys/vfs"
+)
+
+// fourEpochs has batches of two records with the epochs 2 2 3 3 6 7 7.
+func fourEpochs(t *testing.T) *testReplica {
+	r := newTestReplica(t)
+	for _, epoch := range []int32{2, 2, 3, 3, 6, 7, 7} {
+		_, err := r.l.Append(AppendRequest{Records: plain(t, 2, 1000, "v"), LeaderEpoch: epoch, LogAppendTime: -1})
+		must(t, err)
+	}
+	r.l.SetHighWatermark(14)
+	return r
+}
+
+func TestAFlippedEpochNextToAChangeOfEpochIsRepaired(t *testing.T) {
+	peer := fourEpochs(t)
+	size := len(peer.bytes()) / 7
+	for i, want := range map[int]string{1: "2-3", 2: "4-5", 4: "8-9", 5: "10-11"} {
+		for _, replicated := range []bool{false, true} {
+			r := fourEpochs(t)
+			r.restart(func() { r.flip(0, 8*(i*size+15)) })
+			r.l.SetReplicated(replicated)
+			if _, err := r.Fetch(int64(2 * i)); (err != nil) != replicated {
+				t.Fatalf("batch %d, replicated=%v: read error is %v", i, replicated, err)
+			}
+			if !replicated {
+				r.scrub()
+				r.wantDamage("")
+				continue
+			}
+			r.wantDamage(want)
+			if must(t, r.repairFrom(peer)); !bytes.Equal(r.bytes(), peer.bytes()) {
+				t.Errorf("batch %d: the logs differ", i)
+			}
+		}
+	}
+}
+
+func TestAnEpochCheckpointWithoutItsChecksumBlamesNoBatch(t *testing.T) {
+	for _, entries := range []string{"2 0\n3 2\n6 8\n7 10\n", "2 0\n3 6\n6 8\n7 10\n", "2 0\n3 4\n5 8\n7 10\n"} {
+		r := fourEpochs(t)
+		r.restart(func() { must(t, vfs.WriteFile(r.fs, filepath.Join(part, epochFile), []byte("0\n4\n"+entries), 0o644)) })
+		for range 2 {
+			r.l.SetReplicated(true)
+			must(t, r.l.ready())
+			r.scrub()
+			r.wantDamage("")
+			r.restart(func() {})
+		}
+	}
+}
