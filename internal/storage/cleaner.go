@@ -114,7 +114,9 @@ func (k *cleaner) once(run *cleanerRun, now time.Time) bool {
 	l, err := job.log, errStale
 	if (k.m.mayUseUnconfirmed(l.dir(), now) || k.m.confirmConfig()) && l.config.Load() == job.config && job.config.Compact {
 		err = run.clean(job, now.UnixMilli())
-		l.inspectAfter(err, -1)
+		if changes := l.changes.Load(); l.inspectAfter(err, -1) && l.changes.Load() != changes {
+			err = errStale // the inspection has restored an offset
+		}
 	}
 	k.mu.Lock()
 	delete(k.mu.busy, l)

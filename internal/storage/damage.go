@@ -43,6 +43,10 @@ type segmentHealth struct {
 	// cold is how many bytes an earlier process wrote. They are verified before they
 	// are served; verified is a range of them that has been, as from<<32 | to.
 	cold, verified atomic.Int64
+	// offsetSum is the digest of a segment that is being swapped in, for offsetSumsFile.
+	// offsetsChecked is set once the file was compared with its digest.
+	offsetSum      offsetSum
+	offsetsChecked atomic.Bool
 }
 
 // DamageStats counts damage and repairs since startup.
@@ -160,6 +164,11 @@ func (l *Log) verifyCold(view tailView, segs []*segment, i int, from, stop int64
 	if cold == 0 || from > cold || s.damage.Load() != nil {
 		return nil
 	}
+	if s.base < view.base {
+		if err := l.checkColdOffsets(s, segs[i+1].base); err != nil {
+			return err
+		}
+	}
 	for n := 0; gap && n < 2 && from > 0; n++ {
 		var e [offsetEntry]byte // stays zero without an entry
 		if _, err := s.offsets.floor(positionOf, from-1, e[:]); err != nil {
@@ -235,6 +244,9 @@ func (l *Log) seal(s *segment) error {
 // inspectInactive records the damage of a segment that ends at the offset end. The
 // caller holds maintenance.
 func (l *Log) inspectInactive(s *segment, end int64) error {
+	if err := l.restoreMoved(s, end); err != nil {
+		return err
+	}
 	d, err := l.findDamage(s, s.size.Load(), end)
 	if err != nil {
 		return err

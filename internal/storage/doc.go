@@ -30,6 +30,7 @@
 //	<log dir>/topic-P/.barnabas_segments                the inactive segments that the log should hold
 //	<log dir>/topic-P/.barnabas_segments_copy           the same, in a compacted log
 //	<log dir>/topic-P/.barnabas_unsynced.<offset>       rolls above this offset did not wait for an fsync
+//	<log dir>/topic-P/.barnabas_offsets                 digests of the offsets in compacted segments
 //	<log dir>/topic-P/.barnabas_checksums               of the transaction indexes and the epochs
 //	<log dir>/topic-P/.barnabas_copy                    marks a future log being promoted, see promote
 //	<log dir>/topic-P.<32 hex digits>-delete            a deleted partition awaiting removal

@@ -99,8 +99,12 @@ func (r *rewrite) current() ([]*segment, int, error) {
 func (r *rewrite) index(p *producerstate.State, aborted []txnindex.Entry) (*segment, error) {
 	l, base := r.log, r.group[0].base
 	ix := newIndexer(int(l.config.Load().IndexIntervalBytes))
+	var sum offsetSum
 	v := verifier{file: r.file, size: r.size, base: base, end: r.end, epochs: &l.epochs, each: func(h record.Batch, at extent) error {
 		ix.add(base, h, at.pos, at.limit-at.pos)
+		if r.sparse {
+			sum.add(h, at.pos)
+		}
 		done, err := r.apply(p, h, at)
 		if done.Aborted {
 			aborted = append(aborted, done.Txn)
@@ -113,6 +117,7 @@ func (r *rewrite) index(p *producerstate.State, aborted []txnindex.Entry) (*segm
 	ix.finish(base)
 	s := newSegment(l.home.Load(), base, l.dir().now().UnixMilli())
 	s.size.Store(r.size)
+	s.offsetSum = sum
 	s.txns.reset()
 	aborted = s.txns.with(aborted)
 	s.txns.mu.all, s.txns.mu.saved = aborted, len(aborted)
@@ -192,7 +197,7 @@ func (r *rewrite) install(made *segment, p *producerstate.State) error {
 	l.changes.Add(1) // a move or scrub in progress has read the old files
 	// Even if it is unchanged: an older manifest would take the segment for a cleaner's (cleanedSince).
 	l.manifest = manifest{}
-	return l.saveManifest()
+	return errors.Join(l.saveManifest(), l.saveOffsetSum(made, r.end))
 }
 
 // restoreTransactions follows the transactions that are open at the end of the new segment

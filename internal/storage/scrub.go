@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/checkpoint"
 	"barnabas/internal/sys/vfs"
@@ -282,7 +283,16 @@ func (s *scrubber) verify(l *Log, f scrubTarget) (intact bool, err error) {
 	if f.segment != nil {
 		v.epochs, v.confirmed = &l.epochs, l.confirmedEpochs()
 	}
-	err = v.run(0, f.size)
+	var sum offsetSum
+	v.each = func(h record.Batch, at extent) error {
+		sum.add(h, at.pos)
+		return nil
+	}
+	if err = v.run(0, f.size); err == nil && v.covers(0, f.size) {
+		if _, _, moved := l.movedBatch(v.file, f.manifestEntry, sum); moved {
+			return false, nil
+		}
+	}
 	return v.covers(0, f.size) && (f.segment == nil || !f.segment.lacksIndexFile(s.d.fs)), err
 }
 

@@ -1,0 +1,60 @@
+package storage
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"barnabas/internal/protocol/record"
+)
+
+// gappedReplica has a compacted segment with the offsets 7, 15, 23 and 27.
+func gappedReplica(t *testing.T) *testReplica {
+	r := newTestReplica(t, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0")
+	for i := range 28 {
+		keyed(t, r.l, record.BatchOptions{}, 1, fmt.Sprint("key ", i/8), "v")
+	}
+	r.compactAll()
+	return r
+}
+
+func (r *testReplica) compactAll() {
+	roll(r.t, r.l)
+	r.l.SetHighWatermark(r.l.EndOffset())
+	cleanAll(r.t, r.m)
+}
+
+func TestAnOffsetThatMovesWithinACompactionGapIsRestored(t *testing.T) {
+	for name, notice := range map[string]func(*testReplica){
+		"read":       func(r *testReplica) { readAll(t, r.l, 15, 28, 1000) },
+		"idle scrub": func(r *testReplica) { r.scrub() },
+		"scrub":      func(r *testReplica) { must(t, r.l.ready()); r.scrub() },
+		"cleaner": func(r *testReplica) {
+			keyed(t, r.l, record.BatchOptions{}, 1, "other", "v")
+			r.compactAll()
+		},
+	} {
+		for batch := range 3 {
+			r := gappedReplica(t)
+			want := readFile(t, r.fs, segmentFile(0))
+			r.restart(func() { r.flip(0, 8*(batch*len(want)/4+7)+batch) })
+			notice(r)
+			if r.wantDamage(""); !bytes.HasPrefix(r.bytes(), want) {
+				t.Errorf("%s: the offset of batch %d is still wrong", name, batch)
+			}
+		}
+	}
+}
+
+func TestASegmentThatAnotherBrokerRewroteKeepsItsOffsets(t *testing.T) {
+	r := gappedReplica(t)
+	r.restart(func() { // the same size, with another record in the first batch
+		patch(t, r.fs, segmentFile(0), func(b []byte) []byte { copy(b, b[len(b)/4:len(b)/2]); b[7] = 6; return b })
+	})
+	want := r.bytes()
+	readAll(t, r.l, 0, 28, 1000)
+	r.scrub()
+	if r.wantDamage(""); !bytes.Equal(r.bytes(), want) || r.m.DamageStats().Detected != 0 {
+		t.Errorf("the segment was changed or reported: %+v", r.m.DamageStats())
+	}
+}
