@@ -14,10 +14,12 @@ import (
 func TestScenarioOfTwoBrokers(t *testing.T) {
 	ours := func(t *testing.T, zk string, id int) string {
 		return real.Barnabas(t, id, "zookeeper.connect="+zk, "inter.broker.protocol.version=2.8",
-			"offsets.topic.replication.factor=1", "group.initial.rebalance.delay.ms=0").Addr
+			"offsets.topic.replication.factor=1", "group.initial.rebalance.delay.ms=0", manualElections).Addr
 	}
 	apache := func(version string) func(t *testing.T, zk string, id int) string {
-		return func(t *testing.T, zk string, id int) string { return real.Kafka(t, version, id, zk).Addr }
+		return func(t *testing.T, zk string, id int) string {
+			return real.Kafka(t, version, id, zk, manualElections).Addr
+		}
 	}
 	for _, c := range []struct {
 		name, golden  string

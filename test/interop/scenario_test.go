@@ -47,6 +47,10 @@ func scenario(one bool) []step {
 	}
 }
 
+// manualElections keeps a controller's first rebalance, five seconds after its election,
+// from falling between the scenario's reassignment and its election.
+const manualElections = "auto.leader.rebalance.enable=false"
+
 // wholeScenario is the life of a cluster of two brokers, groups included.
 func wholeScenario(t *testing.T) []step {
 	moves := filepath.Join(t.TempDir(), "reassign.json")
@@ -124,8 +128,8 @@ func TestApacheKafkaRunsOnTheEmbeddedZooKeeper(t *testing.T) {
 	for _, version := range []string{"2.8.2", "3.9.1"} {
 		t.Run(version, func(t *testing.T) {
 			addr := startKeeper(t)
-			first := real.Kafka(t, version, 1, addr)
-			real.Kafka(t, version, 2, addr)
+			first := real.Kafka(t, version, 1, addr, manualElections)
+			real.Kafka(t, version, 2, addr, manualElections)
 			runScenario(t, connect(t, addr), first.Addr, "znodes-"+version, wholeScenario(t))
 		})
 	}
