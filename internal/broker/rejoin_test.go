@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 )
 
 // startRestartable returns once the brokers know each other. The last in-sync replica
@@ -186,6 +187,40 @@ func TestElectionAfterPowerLossAwaitsADeadReplicaOnlyWithoutProof(t *testing.T) 
 				return p != nil && p.View().LeaderID > 0 && p.HighWatermark() == want
 			})
 		})
+	}
+}
+
+func TestAbsentReplicaIsAwaitedOnceItIsSentARecord(t *testing.T) {
+	c := startRestartable(t, 3)
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "t", NumPartitions: -1, ReplicationFactor: -1,
+		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 2, 3}}}}}
+	if _, err := create.RequestWith(t.Context(), c.client()); err != nil {
+		t.Fatal(err)
+	}
+	c.inSync("t", 1, 3)
+	c.produceBatches(3)
+	c.stop(2)
+	bounded := func() bool {
+		data, _ := os.ReadFile(filepath.Join(c.dirs[0], ".barnabas_absent_replicas"))
+		return strings.Contains(string(data), "t 0 3 3\n")
+	}
+	until(t, "the leader records the absence", bounded)
+	c.produceBatches(2)
+
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(int16(kmsg.Fetch), 11) // names the topic
+	leader := c.client(kgo.MaxVersions(versions)).SeedBrokers()[0]
+	from := kmsg.NewFetchRequestTopicPartition()
+	from.FetchOffset, from.PartitionMaxBytes = 3, 1<<20
+	fetch := kmsg.NewPtrFetchRequest()
+	fetch.ReplicaID, fetch.Topics = 3, []kmsg.FetchRequestTopic{{Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{from}}}
+	until(t, "the unregistered follower is sent records", func() bool {
+		r, err := fetch.RequestWith(t.Context(), leader)
+		return err == nil && len(r.Topics) == 1 && len(r.Topics[0].Partitions[0].RecordBatches) > 0
+	})
+	if bounded() {
+		t.Error("after a power loss now, the election would skip a replica that holds offsets 3 and 4")
 	}
 }
 

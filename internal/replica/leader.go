@@ -34,6 +34,7 @@ func (p *Partition) Follows(f *FollowerFetch) wire.Code {
 
 // Withholds reports whether a follower must retry its fetch, because a wire.Pledge has to be
 // withdrawn first. The caller has read the log end offset, and sends nothing beyond it.
+// It holds no lock of the partition: the first fetch of an absent follower waits for an fsync.
 func (p *Partition) Withholds(follower int32) bool {
 	return p.m.o.Withholds != nil && p.m.o.Withholds(p.TopicPartition, follower)
 }

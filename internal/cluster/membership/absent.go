@@ -23,9 +23,10 @@ import (
 // the wait for a broker that was already gone (invariant 9).
 //
 // When a follower is unregistered and has stopped fetching, its leader records its own
-// log end offset. The follower can get later records only by registering again. The
-// child version of /brokers/ids counts registrations, whatever the brokers and the
-// controller run, so it shows whether one can have been missed.
+// log end offset, and withdraws that bound if the follower resumes (invariant 10). From
+// another leader, the follower can get records only by registering again. The child
+// version of /brokers/ids counts registrations, whatever the brokers and the controller
+// run, so it shows whether one can have been missed.
 
 // absentFile holds an absences value:
 //
@@ -183,12 +184,16 @@ func (m *Member) updateAbsences(ctx context.Context, affected []*replica.Partiti
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	old := m.absent.Load()
 	next, live, err := m.readRegistrations(ctx)
 	if err != nil {
 		return err
 	}
 	unreachable := m.o.Unreachable()
+	m.absentWrite.Lock()
+	defer m.absentWrite.Unlock()
+	m.observing.Store(&live) // before any log end offset is read
+	defer m.observing.Store(nil)
+	old := m.absent.Load()
 	if next.explains(old, live) {
 		for tp, bounds := range old.bounds {
 			_, hosted := m.logs.Log(tp)
@@ -220,6 +225,42 @@ func (m *Member) updateAbsences(ctx context.Context, affected []*replica.Partiti
 	m.saveAbsences(next.encode()) // first, because Withholds ends with the next line
 	m.absent.Store(next)
 	return nil
+}
+
+// withdrawBounds removes the bounds of a follower that is about to be sent records of a
+// partition. It needs no ZooKeeper, so the fetch waits for it instead of being retried,
+// which would delay a follower that has just restarted.
+//
+// The caller has read the log end offset. An update that begins later records at least
+// that offset; one in progress may be about to record less, and is awaited.
+func (m *Member) withdrawBounds(tp wire.TopicPartition, follower int32) {
+	bounded := func() bool {
+		b, ok := m.absent.Load().bounds[tp][follower]
+		return ok && !b.pledged
+	}
+	registered := true
+	if live := m.observing.Load(); live != nil { // first, because an update clears it last
+		_, registered = (*live)[follower]
+	}
+	if registered && !bounded() {
+		return
+	}
+	m.absentWrite.Lock()
+	defer m.absentWrite.Unlock()
+	if !bounded() {
+		return
+	}
+	old := m.absent.Load()
+	next := &absences{old.registrations, old.zxid, map[wire.TopicPartition]map[int32]bound{}}
+	for partition, bounds := range old.bounds { // all at once, for a single fsync
+		for broker, b := range bounds {
+			if broker != follower || b.pledged {
+				next.set(partition, broker, b)
+			}
+		}
+	}
+	m.saveAbsences(next.encode())
+	m.absent.Store(next)
 }
 
 // explains reports whether every registration since old belongs to a live broker.

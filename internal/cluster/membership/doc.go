@@ -16,6 +16,7 @@
 // [Member.TrackAbsentReplicas] and [Member.TrackGenerations].
 // The lock of [LostLogs] is a leaf and is never held over I/O.
 // Member.absentLock is a channel, held over ZooKeeper reads and the write of its file.
+// Member.absentWrite is taken after it and held over that write only; a fetch may wait for it.
 //
 // Invariants:
 //  1. A registration of another session is never deleted, and a session is
@@ -36,7 +37,7 @@
 //     its topic is missing from ZooKeeper.
 //  9. A replica is reported as covered only if its broker has not registered since
 //     this broker, as the leader, recorded a log end offset that it still has.
-//  10. A pledge leaves the disk before its broker is sent a record.
+//  10. A bound or pledge leaves the disk before its broker is sent a record.
 //  11. A generation is fsynced in a log directory before ZooKeeper has it for that
 //     directory, and none begins before invariant 2 holds.
 package membership

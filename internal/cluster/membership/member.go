@@ -56,8 +56,10 @@ type Member struct {
 	cluster string // its id; set by Identify
 
 	absent      atomic.Pointer[absences]
-	absentLock  chan struct{}                      // serializes updates of absent; held over I/O
-	absentSaved string                             // the content of absentFile; guarded by absentLock
+	absentLock  chan struct{}                      // serializes updateAbsences; held over I/O
+	absentWrite sync.Mutex                         // serializes changes of absent; held over the write of absentFile
+	observing   atomic.Pointer[map[int32]int64]    // the live brokers, while an update may add bounds for the others
+	absentSaved string                             // the content of absentFile; guarded by absentWrite
 	returned    sync.Map                           // broker id -> time.Time of its last fetch that was withheld
 	wakeAbsent  atomic.Pointer[context.CancelFunc] // ends TrackAbsentReplicas' wait
 

@@ -37,8 +37,9 @@ func (a *absences) pledge(p *replica.Partition, broker int32) {
 }
 
 // Withholds reports whether a pledge forbids sending records to a follower. It then has
-// the follower's pledges withdrawn.
+// the follower's pledges withdrawn. Any other bound is withdrawn before it returns.
 func (m *Member) Withholds(tp wire.TopicPartition, follower int32) bool {
+	m.withdrawBounds(tp, follower)
 	if !m.absent.Load().bounds[tp][follower].pledged {
 		return false
 	}
