@@ -106,6 +106,7 @@ func (b *Broker) build(context.Context) error {
 		RoleChanged: b.roleChanged,
 		Covered:     b.member.Covered,
 		Withholds:   b.member.Withholds,
+		Lineages:    b.member,
 		Logger:      b.log.With("part", "replica"),
 		Cluster:     b.cluster(c),
 	})

@@ -49,6 +49,7 @@ func (b *Broker) watch() {
 	b.running.Go(func() { b.member.ApplyMissedDeletions(b.ctx, b.replicas) })
 	b.running.Go(func() { b.member.TrackAbsentReplicas(b.ctx, b.metadata, b.replicas) })
 	b.running.Go(func() { b.member.TrackGenerations(b.ctx, b.replicas) })
+	b.running.Go(func() { b.member.SaveLineages(b.ctx) })
 	hooks := membership.Hooks{
 		Event:      func(e zookeeper.Event) { b.controller.Event(e); b.health.Event(e) },
 		Expired:    b.controller.SessionExpired,

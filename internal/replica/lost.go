@@ -63,6 +63,7 @@ func (m *Manager) reportLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRReque
 		resp.ErrorCode = int16(wire.KafkaStorageError)
 		return
 	}
+	p.addLineage(&end)
 	if end.Lost = m.Lost(tp); end.Lost {
 		m.mu.reportedLost[tp] = m.ControllerEpoch()
 	} else if m.o.Covered != nil {

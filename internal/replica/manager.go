@@ -33,6 +33,7 @@ type Options struct {
 	Covered func(tp wire.TopicPartition, end int64) ([]int32, []wire.Pledge)
 	// Withholds reports whether a follower must not be sent records yet. Optional.
 	Withholds func(tp wire.TopicPartition, follower int32) bool
+	Lineages  Lineages // optional
 	// LagTime is replica.lag.time.max.ms; optional: 30 s.
 	LagTime func() time.Duration
 	// RoleChanged is called, in order, for each change of a partition's role or leader

@@ -66,6 +66,8 @@ type Partition struct {
 	repair   repairState
 	fetchLag atomic.Int64 // see FetchLag
 
+	inherited atomic.Pointer[inheritance] // set while a leader has yet to confirm its lineage
+
 	closingGap atomic.Bool // FetchedNothing's goroutine is running
 
 	mu struct {
@@ -271,6 +273,7 @@ func (p *Partition) raise(to int64) bool {
 // raised propagates a leader's new high watermark to the log and to waiting produce
 // requests. The caller holds no lock.
 func (p *Partition) raised() {
+	p.confirmInheritance()
 	p.log.RaiseHighWatermark(p.hw.Load())
 	p.completeAcks()
 }
@@ -283,6 +286,9 @@ func (p *Partition) become(v *View) error {
 	old := p.view.Load()
 	if v.LeaderEpoch != old.LeaderEpoch {
 		defer p.deposed.Store(nil) // epochs can repeat after ZooKeeper is restored
+	}
+	if v.Role != Leader || old.Role != Leader {
+		p.inherited.Store(nil)
 	}
 	p.log.SetReplicated(len(v.Replicas) > 1)
 	end := p.log.EndOffset()
@@ -304,6 +310,9 @@ func (p *Partition) become(v *View) error {
 	}
 	if v.Role == Leader && p.hw.Load() < end { // otherwise a cleanly closed log need not be loaded
 		p.raise(p.log.StartOffset()) // the start offset may still be advancing
+	}
+	if v.Role == Leader && old.Role != Leader {
+		p.inherit(v, end)
 	}
 	minISR := p.log.Config().MinInsyncReplicas
 	defer p.logTransition(old, v, end) // after p.mu is released
@@ -328,6 +337,7 @@ func (p *Partition) become(v *View) error {
 func (p *Partition) correctEnd() {
 	p.role.Lock()
 	p.mu.Lock()
+	p.inherited.Store(nil)
 	v := *p.view.Load()
 	v.EpochStart = min(v.EpochStart, p.log.EndOffset())
 	p.view.Store(&v)

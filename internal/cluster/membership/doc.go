@@ -1,10 +1,11 @@
 // Package membership determines this broker's identity and when it may join the
 // cluster, and reconciles its logs with ZooKeeper. It owns the broker's ZooKeeper session, its registration under
-// /brokers/ids, its child of /brokers/barnabas_generations, and six files:
+// /brokers/ids, its child of /brokers/barnabas_generations, and seven files:
 //
 //	<first log dir>/.barnabas_session    the session, for the next run to close
 //	<first log dir>/.barnabas_producer_id  the last producer id that this broker was given
 //	<first log dir>/.barnabas_absent_replicas  how far the replicas on dead brokers can reach
+//	<first log dir>/.barnabas_lineages   leader epochs whose records were never committed
 //	<log dir>/.barnabas_rejoining        present from log recovery until the ISRs are left
 //	<log dir>/.barnabas_generation       a counter that shows whether the directory was rolled back
 //	<log dir>/.barnabas_lost_logs        partitions that this broker declines to lead
@@ -13,7 +14,7 @@
 // are open, [Member.Join]. From then on one goroutine, [Member.Run], receives
 // every ZooKeeper event and keeps the broker registered, and others run
 // [Member.DropDeletedTopics], [Member.ApplyMissedDeletions],
-// [Member.TrackAbsentReplicas] and [Member.TrackGenerations].
+// [Member.TrackAbsentReplicas], [Member.SaveLineages] and [Member.TrackGenerations].
 // The lock of [LostLogs] is a leaf and is never held over I/O.
 // Member.absentLock is a channel, held over ZooKeeper reads and the write of its file.
 // Member.absentWrite is taken after it and held over that write only; a fetch may wait for it.

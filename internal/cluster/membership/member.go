@@ -63,6 +63,8 @@ type Member struct {
 	returned    sync.Map                           // broker id -> time.Time of its last fetch that was withheld
 	wakeAbsent  atomic.Pointer[context.CancelFunc] // ends TrackAbsentReplicas' wait
 
+	lineages *lineages
+
 	registered atomic.Bool
 	unverified atomic.Bool // a replica may have lost records before this run
 
@@ -80,7 +82,7 @@ type Member struct {
 // retries until ZooKeeper responds, ctx ends or zookeeper.connection.timeout.ms,
 // if set, has passed.
 func Connect(ctx context.Context, o Options) (*Member, error) {
-	m := &Member{o: o, log: o.Logger, lost: newLostLogs(), absentLock: make(chan struct{}, 1)}
+	m := &Member{o: o, log: o.Logger, lost: newLostLogs(), lineages: newLineages(), absentLock: make(chan struct{}, 1)}
 	m.absent.Store(&absences{})
 	if key := "zookeeper.connection.timeout.ms"; o.Config.Has(key) && !o.Config.EmbeddedKeeper() {
 		timeout := o.Config.Duration(key)

@@ -228,9 +228,9 @@ func (m *Machine) chooseRecovered(p *partition) (leader int32, why string) {
 	return znode.NoLeader, fmt.Sprintf("replica %d, the last one in sync, may have lost records", last)
 }
 
-// mostComplete returns the live replica with the latest epoch and the longest
-// log, as far as the reports show. Ties go by the order of the assignment. A
-// replica without a report beats only logs that are lost or empty.
+// mostComplete returns the live replica with the latest epoch and the longest log, as
+// far as the reports show, not counting superseded epochs. Ties go by the order of the
+// assignment. A replica without a report beats only logs that are lost or empty.
 func (m *Machine) mostComplete(p *partition) int32 {
 	reported := m.withStatus(p, reportReceived)
 	unknown := without(m.onlineReplicas(p), slices.Concat(reported, m.withStatus(p, reportFailed)))
@@ -240,13 +240,33 @@ func (m *Machine) mostComplete(p *partition) int32 {
 	if len(reported) == 0 {
 		return slices.Concat(without(unknown, p.lead.Unverified), unknown, m.onlineReplicas(p))[0]
 	}
+	lineage := p.latestLineage(reported)
+	end := func(id int32) wire.LogEnd {
+		e := p.reports[id].LogEnd
+		if lineage.Supersedes(e) { // only what precedes its last epoch can be committed
+			e.Epoch, e.Offset = lineage.Epoch, e.EpochStart
+		}
+		return e
+	}
 	best := reported[0]
 	for _, id := range reported[1:] {
-		if p.reports[best].Behind(p.reports[id].LogEnd) {
+		if end(best).Behind(end(id)) {
 			best = id
 		}
 	}
 	return best
+}
+
+// latestLineage returns the latest of the reported lineages, or zero. It skips one that its
+// own replica has since abandoned, as after an unclean election, or that ZooKeeper is older than.
+func (p *partition) latestLineage(reported []int32) (latest wire.Lineage) {
+	for _, id := range reported {
+		r := p.reports[id]
+		if l := r.Lineage; latest.LeaderEpoch < l.LeaderEpoch && l.LeaderEpoch < p.lead.LeaderEpoch && !l.Supersedes(r.LogEnd) {
+			latest = l
+		}
+	}
+	return latest
 }
 
 // whyRecovering explains the wait and how to end it.
