@@ -35,11 +35,24 @@ var steadySuite = suite{
 	startup: 30 * time.Second,
 	systems: clusters(0),
 	workloads: []workload{
-		{name: "sustained", budget: 460 * time.Second, length: 120, rounds: 1, jvmWarmUp: 2, round: sustained},
+		{name: "sustained", budget: 460 * time.Second, length: 120, rounds: 1, jvmWarmUp: 2, round: sustainedEvery(time.Millisecond)},
 		{name: "trickle", budget: 80 * time.Second, length: 10, rounds: 3, jvmWarmUp: 2, round: trickle},
 		{name: "catch-up", budget: 100 * time.Second, length: 10, rounds: 1, round: catchUp},
 		{name: "failover", budget: 120 * time.Second, rounds: 1, round: replaceNext(syscall.SIGKILL)},
 	},
+}
+
+// halfRateSuite is for a machine that Kafka saturates at the full rate. It runs only on request.
+var halfRateSuite = suite{
+	startup:   30 * time.Second,
+	systems:   clusters(0),
+	workloads: []workload{{name: "half-rate", budget: 460 * time.Second, length: 120, rounds: 1, jvmWarmUp: 2, round: sustainedEvery(2 * time.Millisecond)}},
+}
+
+func sustainedEvery(interval time.Duration) round {
+	return func(ctx context.Context, s *system, d time.Duration) (sample, error) {
+		return sustained(ctx, s, d, interval)
+	}
 }
 
 var distances = []time.Duration{2 * time.Millisecond, 10 * time.Millisecond}
@@ -56,9 +69,9 @@ func distanceSuite(roundTrip time.Duration) suite {
 	}
 }
 
-// sustained sends 20 MB/s to 48 partitions of small segments. Three quarters have
-// retention, and the others are compacted.
-func sustained(ctx context.Context, s *system, d time.Duration) (_ sample, err error) {
+// sustained sends records of 20 kB to 48 partitions of small segments. Three quarters
+// have retention, and the others are compacted.
+func sustained(ctx context.Context, s *system, d, interval time.Duration) (_ sample, err error) {
 	const expiring, compacted, size, keys = 36, 12, 20_000, 100
 	const segments = "segment.bytes=8388608"
 	first, err := createTopic(ctx, s, expiring, segments, "retention.bytes=8388608")
@@ -75,7 +88,7 @@ func sustained(ctx context.Context, s *system, d time.Duration) (_ sample, err e
 	for i := 0; len(value) < size; i++ {
 		value = append(value, event(i)...)
 	}
-	return steadyLoad(ctx, s, first.client(false), after(d), func(i int) *kgo.Record {
+	return steadyLoad(ctx, s, first.client(false), interval, after(d), func(i int) *kgo.Record {
 		r := &kgo.Record{Partition: int32(i % (expiring + compacted)), Value: value[:size]}
 		r.Key = binary.BigEndian.AppendUint64(nil, uint64(i/(expiring+compacted)%keys))
 		if r.Partition >= expiring {
@@ -92,7 +105,7 @@ func trickle(ctx context.Context, s *system, d time.Duration) (_ sample, err err
 		return nil, err
 	}
 	defer closeInto(ctx, &err, t)
-	return steadyLoad(ctx, s, t.admin, after(d), func(i int) *kgo.Record { return &kgo.Record{Value: event(i)} })
+	return steadyLoad(ctx, s, t.admin, time.Millisecond, after(d), func(i int) *kgo.Record { return &kgo.Record{Value: event(i)} })
 }
 
 // catchUp is trickle while a follower restarts and fetches 100 MB per second of d from the
@@ -118,7 +131,7 @@ func catchUp(ctx context.Context, s *system, d time.Duration) (_ sample, err err
 		caughtUp(await(ctx, func() error { time.Sleep(50 * time.Millisecond); return old.rebalance(ctx) }))
 	}()
 	began := time.Now()
-	got, err := steadyLoad(ctx, s, live.admin, func(time.Duration) bool { return behind.Err() != nil }, func(i int) *kgo.Record { return &kgo.Record{Value: event(i)} })
+	got, err := steadyLoad(ctx, s, live.admin, time.Millisecond, func(time.Duration) bool { return behind.Err() != nil }, func(i int) *kgo.Record { return &kgo.Record{Value: event(i)} })
 	if err != nil {
 		return nil, err
 	}
@@ -129,16 +142,16 @@ func after(d time.Duration) func(time.Duration) bool {
 	return func(at time.Duration) bool { return at >= d }
 }
 
-// steadyLoad sends a record every millisecond until it is over, and times each from its
+// steadyLoad sends a record at each interval until it is over, and times each from its
 // send to its acknowledgement.
-func steadyLoad(ctx context.Context, s *system, c *kgo.Client, over func(time.Duration) bool, next func(i int) *kgo.Record) (sample, error) {
+func steadyLoad(ctx context.Context, s *system, c *kgo.Client, interval time.Duration, over func(time.Duration) bool, next func(i int) *kgo.Record) (sample, error) {
 	var took []*float64
 	busy, total := machineCPU()
 	got, err := s.measure(func() (int, error) {
 		ctx, fail := context.WithCancelCause(ctx)
 		defer fail(nil)
 		began := time.Now()
-		for at := time.Duration(0); ctx.Err() == nil && (at == 0 || !over(at)); at += time.Millisecond {
+		for at := time.Duration(0); ctx.Err() == nil && (at == 0 || !over(at)); at += interval {
 			time.Sleep(time.Until(began.Add(at)))
 			ms, sent := new(float64), time.Now()
 			c.Produce(ctx, next(len(took)), func(_ *kgo.Record, err error) {
@@ -159,7 +172,8 @@ func steadyLoad(ctx context.Context, s *system, c *kgo.Client, over func(time.Du
 	all := make([]float64, len(took))
 	for i, ms := range took {
 		all[i] = *ms
-		got[inSecond(i/1000)] = max(got[inSecond(i/1000)], *ms)
+		second := inSecond(i / int(time.Second/interval))
+		got[second] = max(got[second], *ms)
 	}
 	slices.Sort(all)
 	n := len(all)
