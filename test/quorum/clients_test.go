@@ -53,6 +53,9 @@ func TestZooKeeperClientsWorkThroughAFollowerWhileLeadersAreKilled(t *testing.T)
 	}
 	awaitMode(servers[3], "observer")
 	voters := servers[:3]
+	for _, n := range voters {
+		awaitMode(n, "(follower|leader)")
+	}
 	follower := without(voters, real.QuorumLeader(t, voters...))[0]
 	contains(t, real.FourLetterWord(follower.Keeper, "mntr"), "zk_server_state")
 
