@@ -72,6 +72,7 @@ func TestFourLetterWordsHaveZooKeepersShape(t *testing.T) {
 	}
 	for i, w := range words {
 		apache, ours := responses[0][i], responses[1][i]
+		apache = strings.NewReplacer("Outstanding: -N", "Outstanding: N", "queued=-N", "queued=N").Replace(apache) // its counters can be negative
 		switch w {
 		case "mntr":
 			for name := range strings.SplitSeq(ours, "\n") {
