@@ -85,7 +85,7 @@ func run() error {
 	r := &runner{options: o}
 	suites := []suite{startupSuite, overheadSuite, cpuSuite, peerSuite, clusterSuite, steadySuite, distanceSuite(distances[0]), distanceSuite(distances[1])}
 	if o.workloads.String() != "" {
-		suites = append(suites, queueSuite, halfRateSuite)
+		suites = append(suites, queueSuite, halfRateSuite, roundTripSuite)
 	}
 	if err := r.run(ctx, suites...); err != nil {
 		return err

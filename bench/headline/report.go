@@ -154,7 +154,7 @@ func (r *results) targets() string {
 	versusKafka("Sustained p99 / Kafka 3.9.1", "sustained", p99, 0.25)
 	versusKafka("Sustained p99.9 / Kafka 3.9.1", "sustained", p999, 0.25)
 	versusKafka("CPU / Kafka 3.9.1: RF 3 at 1,000 records/s", "trickle", cpuPerRecord, 0.25)
-	add("p50 at 10 ms between brokers, in round trips", r.cell("distance-10ms", barnabas).median(p50)/10, 1.2, false, false)
+	add("p50 at 10 ms between brokers / 10 ms", r.cell("distance-10ms", barnabas).median(p50)/10, 1.2, false, false)
 	add("Kafka 3.9.1's throughput at that distance / ours", 1/r.relative("distance-10ms-rate", kafka3, rate), 0.25, false, r.cell("distance-10ms-rate", kafka3).StillWarming)
 	add("Startup / NATS JetStream", r.relative("startup", jetStream, elapsed), 1.25, false, false)
 	add("Idle memory / NATS JetStream", r.relative("startup", jetStream, resident), 1.25, false, false)

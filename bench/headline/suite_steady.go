@@ -49,6 +49,13 @@ var halfRateSuite = suite{
 	workloads: []workload{{name: "half-rate", budget: 460 * time.Second, length: 120, rounds: 1, jvmWarmUp: 2, round: sustainedEvery(2 * time.Millisecond)}},
 }
 
+// roundTripSuite measures one round trip through the relays. It runs only on request.
+var roundTripSuite = suite{
+	startup:   30 * time.Second,
+	systems:   clusters(distances[1]),
+	workloads: []workload{{name: "round-trip", budget: 50 * time.Second, length: 10, rounds: 3, round: oneAtATime}},
+}
+
 func sustainedEvery(interval time.Duration) round {
 	return func(ctx context.Context, s *system, d time.Duration) (sample, error) {
 		return sustained(ctx, s, d, interval)
@@ -98,14 +105,23 @@ func sustained(ctx context.Context, s *system, d, interval time.Duration) (_ sam
 	})
 }
 
-// trickle sends records of 1 KiB to one partition.
-func trickle(ctx context.Context, s *system, d time.Duration) (_ sample, err error) {
+// trickle sends 1,000 records of 1 KiB a second to one partition.
+func trickle(ctx context.Context, s *system, d time.Duration) (sample, error) {
+	return trickleEvery(ctx, s, d, time.Millisecond)
+}
+
+// oneAtATime is trickle at a rate at which no record waits for another.
+func oneAtATime(ctx context.Context, s *system, d time.Duration) (sample, error) {
+	return trickleEvery(ctx, s, d, 100*time.Millisecond)
+}
+
+func trickleEvery(ctx context.Context, s *system, d, interval time.Duration) (_ sample, err error) {
 	t, err := createTopic(ctx, s, 1)
 	if err != nil {
 		return nil, err
 	}
 	defer closeInto(ctx, &err, t)
-	return steadyLoad(ctx, s, t.admin, time.Millisecond, after(d), func(i int) *kgo.Record { return &kgo.Record{Value: event(i)} })
+	return steadyLoad(ctx, s, t.admin, interval, after(d), func(i int) *kgo.Record { return &kgo.Record{Value: event(i)} })
 }
 
 // catchUp is trickle while a follower restarts and fetches 100 MB per second of d from the
