@@ -23,7 +23,10 @@ const (
 	repairTimeout    = 10 * time.Second
 )
 
-var errPartitionOmitted = errors.New("response lacks the partition")
+var (
+	errPartitionOmitted = errors.New("response lacks the partition")
+	errPeerDamaged      = errors.New("its copy is damaged too, or in an offline log directory")
+)
 
 // repairPeer is a storage.Peer for one repair attempt.
 type repairPeer struct {
@@ -57,14 +60,21 @@ func (r *repairPeer) request(build func(*peer.Versions) (kmsg.Request, error)) (
 
 // Fetch names the topic by its id if the inter-broker protocol allows that.
 func (r *repairPeer) Fetch(offset int64) ([]byte, error) {
+	if r.p.m.cluster.IBP.Fetch() < 13 {
+		return r.fetch(wire.UUID{}, offset)
+	}
+	return r.fetch(r.p.log.TopicID(), offset)
+}
+
+// fetch names the topic by an id, unless that is zero.
+func (r *repairPeer) fetch(id wire.UUID, offset int64) ([]byte, error) {
 	part := kmsg.NewFetchRequestTopicPartition()
 	part.Partition, part.FetchOffset, part.PartitionMaxBytes = r.p.Index, offset, repairFetchBytes
-	id := r.p.log.TopicID()
 	request := kmsg.NewPtrFetchRequest()
 	request.ReplicaID, request.MinBytes, request.MaxBytes = RepairReplicaID, 1, repairFetchBytes
 	request.MaxWaitMillis = int32(repairFetchWait.Milliseconds())
 	request.Topics = []kmsg.FetchRequestTopic{{Topic: r.p.Topic, TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
-	if request.SetVersion(11); r.p.m.cluster.IBP.Fetch() >= 13 && !id.IsZero() {
+	if request.SetVersion(11); !id.IsZero() {
 		request.SetVersion(13)
 	}
 	response, err := r.request(func(*peer.Versions) (kmsg.Request, error) { return request, nil })
@@ -77,7 +87,7 @@ func (r *repairPeer) Fetch(offset int64) ([]byte, error) {
 			case wire.None:
 				return p.RecordBatches, nil
 			case wire.KafkaStorageError, wire.CorruptMessage:
-				return nil, errors.New("its copy is damaged too, or in an offline log directory")
+				return nil, errPeerDamaged
 			default:
 				return nil, code
 			}
