@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -123,7 +124,7 @@ func (i image) logLocked(p partitionID) (log entries) {
 	for _, dir := range i.m.dirs {
 		dir = path.Join(dir, p.String())
 		meta, _ := vfs.ReadFile(i.disk, path.Join(dir, "partition.metadata"), 1<<10)
-		if _, id, _ := strings.Cut(string(meta), "topic_id: "); len(id) < 22 || id[:22] == p.topicID.String() {
+		if _, id, _ := strings.Cut(string(meta), "topic_id: "); len(id) < 22 || namesTopic(id[:22], p.topicID) {
 			log = slices.Concat(log, readFiles(i.disk, dir, "*.log", i.m.corrupt...), readFiles(i.disk, dir, "*.log.swap", i.m.corrupt...))
 		}
 	}
@@ -133,6 +134,12 @@ func (i image) logLocked(p partitionID) (log entries) {
 		return log.below(hole)
 	}
 	return log
+}
+
+// namesTopic compares ids as a broker does: the last character has four unused bits.
+func namesTopic(text string, id wire.UUID) bool {
+	parsed, err := wire.ParseUUID(text)
+	return err == nil && parsed == id
 }
 
 // setAside returns what the machine has truncated from a partition and kept.
