@@ -139,7 +139,7 @@ func (l *Log) loadHeld() error {
 	}
 	l.verifyStart(segs, firstEpoch, end, sums[startBase])
 	if f.manifest {
-		if segs, err = l.applyManifest(segs); err != nil {
+		if segs, err = l.applyManifest(segs, firstEpoch); err != nil {
 			return err
 		}
 		expectTxns(segs, sums)
@@ -514,9 +514,11 @@ func (l *Log) applyStart(segs []*segment, end int64) ([]*segment, int64, error) 
 		l.dir().log.Warn("log start offset is beyond the log end; deleting all segments", "partition", l.tp.String(), "log_start_offset", start, "log_end_offset", end)
 		for _, s := range segs {
 			s.close()
-			if _, err := s.markDeleted(l.dir().fs); err != nil {
+			names, err := s.markDeleted(l.dir().fs)
+			if err != nil {
 				return nil, 0, err
 			}
+			l.dir().removeLater(names, l.config.Load().FileDeleteDelayMs)
 		}
 		s, err := l.createSegment(start, l.dir().now().UnixMilli())
 		if err != nil {

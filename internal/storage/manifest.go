@@ -149,7 +149,12 @@ func (l *Log) writeManifest(m manifest) error {
 // applyManifest compares the segments on disk with the manifest, while the log loads.
 // It puts an empty segment in place of each missing one, so that the log start offset
 // does not move. The end of the log is not its concern: [Survey] checks that.
-func (l *Log) applyManifest(segs []*segment) ([]*segment, error) {
+// firstEpoch is where the first checkpointed leader epoch starts, or -1.
+func (l *Log) applyManifest(segs []*segment, firstEpoch int64) ([]*segment, error) {
+	retained := l.epochs.firstOffset(segs[0].base)
+	if firstEpoch >= 0 { // recovery replaces a corrupt first epoch by one that starts later
+		retained = min(retained, firstEpoch)
+	}
 	m, path, err := l.readManifest()
 	if err != nil {
 		return nil, err
@@ -159,12 +164,11 @@ func (l *Log) applyManifest(segs []*segment) ([]*segment, error) {
 		l.dir().log.Warn("corrupt or missing segment manifest; rebuilding it", "file", filepath.Join(l.path(), manifestFile))
 	}
 	if path == "" {
-		m = l.inferManifest(segs)
+		m = l.inferManifest(segs, retained)
 	}
 	l.manifest = m
 	// Retention, by any broker, moves the first leader epoch up to the log start offset.
 	// That explains no segment after one that still exists, and a corrupt checkpoint none.
-	retained := l.epochs.firstOffset(segs[0].base)
 	if l.epochs.malformed() {
 		retained = 0
 	}
@@ -219,9 +223,9 @@ func (l *Log) readManifest() (manifest, string, error) {
 // inferManifest stands in for a corrupt manifest. It lists the offsets that are evidently
 // missing, as segments that are a byte short: those between the first leader epoch and the
 // first segment and, unless compaction explains them, those between durable segments.
-func (l *Log) inferManifest(segs []*segment) manifest {
+func (l *Log) inferManifest(segs []*segment, first int64) manifest {
 	m := manifest{cleaned: l.cleaned.Load()}
-	if first := l.epochs.firstOffset(segs[0].base); first < segs[0].base {
+	if first < segs[0].base {
 		m.entries = append(m.entries, manifestEntry{first, segs[0].base, 1})
 	}
 	if l.config.Load().Compact || m.cleaned >= 0 {

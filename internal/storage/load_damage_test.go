@@ -1,0 +1,66 @@
+package storage
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/internal/sys/vfs"
+)
+
+// afterCrash opens a copy of a running replica's disk, with a change.
+func (r *testReplica) afterCrash(change func(*vfs.Mem)) *testReplica {
+	mem := r.fs.CrashClone(vfs.KillProcess, nil)
+	change(mem)
+	after := &testReplica{t: r.t, fs: mem, c: r.c, m: open(r.t, options(r.t, mem, r.c))}
+	r.t.Cleanup(func() { must(r.t, after.m.Close()) })
+	after.l, _ = after.m.Log(tp0)
+	must(r.t, after.l.ready())
+	return after
+}
+
+// Recovery replaces a first epoch that the batches contradict by one that starts later.
+func TestAFlippedEpochHidesNoMissingSegmentAfterACrash(t *testing.T) {
+	fill := func() *testReplica {
+		r := newTestReplica(t)
+		for i := range 4 {
+			if i == 2 {
+				roll(t, r.l)
+				r.restart(func() {})
+			}
+			_, err := r.l.Append(AppendRequest{Records: plain(t, 10, r.c.Now().UnixMilli(), "value"), LogAppendTime: -1})
+			must(t, err)
+		}
+		r.l.SetHighWatermark(40)
+		return r
+	}
+	r, peer, name := fill(), fill(), filepath.Join(part, epochFile)
+	for bit := range 8 * len(readFile(t, r.fs, name)) {
+		after := r.afterCrash(func(mem *vfs.Mem) {
+			patch(t, mem, name, func(b []byte) []byte { b[bit/8] ^= 1 << (bit % 8); return b })
+			remove(t, mem, segmentFile(0))
+		})
+		after.wantDamage("0-19")
+		must(t, after.repairFrom(peer))
+		after.restart(func() {})
+		if must(t, after.l.ready()); after.l.StartOffset() != 0 || after.l.Damaged() {
+			t.Fatalf("bit %d: the log starts at %d, with damage %v", bit, after.l.StartOffset(), after.l.Damage())
+		}
+	}
+}
+
+func TestSegmentsBelowAStartBeyondTheEndAreRemoved(t *testing.T) {
+	r := newTestReplica(t)
+	appendPlain(t, r.l, 2, r.c.Now().UnixMilli(), "v")
+	r.l.SetHighWatermark(2)
+	_, err := r.l.DeleteRecordsTo(2)
+	must(t, err)
+	after := r.afterCrash(func(mem *vfs.Mem) { patch(t, mem, segmentFile(0), func(b []byte) []byte { return b[:10] }) })
+	after.m.dirs[0].removeDue(r.c.Now().Add(time.Hour))
+	for name := range list(t, after.fs, part) {
+		if strings.HasSuffix(name, deletedSuffix) {
+			t.Errorf("%s is left", name)
+		}
+	}
+}
