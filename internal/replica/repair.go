@@ -1,7 +1,9 @@
 package replica
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -176,16 +178,91 @@ func (p *Partition) repairLog(ctx context.Context) error {
 		}
 	}
 	var peers []storage.Peer
+	var asked []*recordingPeer
 	for _, id := range without(v.Replicas, []int32{p.m.o.BrokerID}) {
-		peer := p.newRepairPeer(ctx, id)
+		peer := &recordingPeer{p.newRepairPeer(ctx, id), map[int64]error{}}
 		defer peer.conn.Close()
-		if id == v.LeaderID {
+		if asked = append(asked, peer); id == v.LeaderID {
 			peers = slices.Insert(peers, 0, storage.Peer(peer))
 		} else {
 			peers = append(peers, peer)
 		}
 	}
-	return p.m.o.Storage.Repair(p.log, peers)
+	err := p.m.o.Storage.Repair(p.log, peers)
+	if err != nil {
+		if skipErr := p.skipDeletedRange(asked); skipErr != nil || !p.log.Damaged() {
+			return skipErr
+		}
+	}
+	return err
+}
+
+// recordingPeer notes the offsets for which a peer returned no batches.
+type recordingPeer struct {
+	*repairPeer
+	unserved map[int64]error // nil for an empty response
+}
+
+func (r *recordingPeer) Fetch(offset int64) ([]byte, error) {
+	set, err := r.repairPeer.Fetch(offset)
+	if len(set) == 0 {
+		r.unserved[offset] = err
+	}
+	return set, err
+}
+
+// skipDeletedRange moves a leader's log start offset past damage that no peer can supply
+// because retention or DeleteRecords has removed it there. Replicas apply retention
+// independently, and only followers adopt another's start offset. The result is that of
+// a handover to one of those peers.
+func (p *Partition) skipDeletedRange(peers []*recordingPeer) error {
+	if p.view.Load().Role != Leader || len(peers) == 0 {
+		return nil
+	}
+	first := p.log.StartOffset()
+	start := first
+	for _, d := range p.log.Damage() {
+		if d.First > start && !p.log.Config().Delete {
+			break // intact records would go too
+		}
+		for offset := range peers[0].unserved {
+			if d.First <= offset && offset < d.End {
+				start = max(start, min(p.deletedUpTo(offset, peers), d.End, p.hw.Load()))
+			}
+		}
+	}
+	if start == first {
+		return nil
+	}
+	p.m.o.Logger.Warn("the other replicas have deleted records that are missing or corrupt here; adopting their log start offset",
+		"partition", p.TopicPartition.String(), "first_offset", first, "log_start_offset", start)
+	defer p.StartMoved()
+	return p.log.RaiseStartOffset(start)
+}
+
+// deletedUpTo returns the lowest log start offset of the followers that have deleted an
+// offset, or 0 if none has or another may still supply it.
+func (p *Partition) deletedUpTo(offset int64, peers []*recordingPeer) (start int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, f := range p.mu.isr.followers {
+		i := slices.IndexFunc(peers, func(r *recordingPeer) bool { return r.id == f.id })
+		if i < 0 {
+			return 0
+		}
+		switch err, asked := peers[i].unserved[offset]; {
+		case !asked:
+			return 0
+		case errors.Is(err, wire.OffsetOutOfRange) && f.start > offset:
+			start = min(cmp.Or(start, f.start), f.start)
+		case errors.Is(err, errPeerDamaged):
+		case (err == nil || errors.Is(err, wire.OffsetOutOfRange)) && f.end <= offset && !slices.Contains(p.mu.isr.committed, f.id):
+			// It cannot replicate past the damage.
+		default:
+			return 0
+		}
+	}
+	return start
 }
 
 // skipRemovedPrefix treats the removal of the oldest segments of a partition's only
