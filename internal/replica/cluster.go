@@ -51,6 +51,7 @@ func (m *Manager) startReplication() {
 	if m.cluster.NotifyLogDirEvent != nil {
 		m.work.Go(func() { m.watchFullDisks(m.ctx) })
 		m.work.Go(func() { m.checkRemovals(m.ctx) })
+		m.work.Go(func() { m.identifyLogs(m.ctx) })
 	}
 }
 

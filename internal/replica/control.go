@@ -141,6 +141,9 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 			}
 		}
 		log, err := m.openLocked(tp, id, c)
+		if errors.Is(err, storage.ErrInconsistentTopicID) {
+			m.doubtLocked(tp, id, v)
+		}
 		if err != nil {
 			m.o.Logger.Error("failed to open partition log", "partition", tp.String(), "err", err)
 			return storage.Code(err)

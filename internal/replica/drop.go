@@ -29,7 +29,7 @@ func (m *Manager) DeleteTopic(name string, id wire.UUID, reused time.Time) error
 		if tp.Topic != name {
 			continue
 		}
-		if has := log.TopicID(); has == id || has.IsZero() && m.Partition(tp) == nil && (reused.IsZero() || log.WrittenBefore(reused)) {
+		if has := log.CorrectedTopicID(id); has == id || has.IsZero() && m.Partition(tp) == nil && (reused.IsZero() || log.WrittenBefore(reused)) {
 			if code := m.stopLocked(tp, leaderEpochOfDelete, true); code != wire.None {
 				return fmt.Errorf("deleting %s: %w", tp, code)
 			}

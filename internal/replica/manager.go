@@ -71,6 +71,7 @@ type Manager struct {
 	cancel             context.CancelFunc
 	work               sync.WaitGroup // the background goroutines
 	removalHeld        chan struct{}  // wakes checkRemovals
+	idDoubted          chan struct{}  // wakes identifyLogs
 
 	mu struct {
 		sync.Mutex // serializes controller requests and table updates
@@ -80,6 +81,8 @@ type Manager struct {
 		yielded map[*Partition]bool
 		// removals has the partitions whose other replicas are being removed; see removal.go.
 		removals map[*Partition]*removalCheck
+		// doubts has the logs that were not opened because of their topic id; see identify.go.
+		doubts map[wire.TopicPartition]*idDoubt
 	}
 }
 
@@ -98,6 +101,7 @@ func NewManager(o Options) *Manager {
 	m.mu.reportedLost = map[wire.TopicPartition]int32{}
 	m.mu.yielded = map[*Partition]bool{}
 	m.mu.removals, m.removalHeld = map[*Partition]*removalCheck{}, make(chan struct{}, 1)
+	m.mu.doubts, m.idDoubted = map[wire.TopicPartition]*idDoubt{}, make(chan struct{}, 1)
 	m.startReplication()
 	return m
 }

@@ -13,26 +13,50 @@ import (
 // SetAside renames the log of an earlier topic of the same name to a stray directory
 // (see strayDirName). It is for a topic that was deleted and re-created while this
 // broker was down. id and created describe the current topic; a newer log with records
-// belongs to it regardless of its id. It returns the new path, or "" if nothing was
-// moved.
+// may belong to it regardless of its id, and stays. If the id is unparsable, the age of
+// the records decides. It returns the new path, or "" if nothing was moved.
 func (m *Manager) SetAside(tp wire.TopicPartition, id wire.UUID, created time.Time) (path string, err error) {
-	m.changing.Lock()
-	defer m.changing.Unlock()
 	l, ok := m.Log(tp)
 	if !ok || id.IsZero() {
 		return "", nil
 	}
-	if has := l.TopicID(); has.IsZero() || has == id {
+	switch has := l.TopicID(); {
+	case l.TopicIDUnparsable() && l.begunBefore(created):
+	case has.IsZero() || has == id:
+		return "", nil
+	default:
+		info, err := l.dir().fs.Stat(filepath.Join(l.path(), partitionFile))
+		// A delayed request may have created a younger log of the deleted topic.
+		empty := l.ready() == nil && l.EndOffset() == 0
+		if err != nil || !info.ModTime().Before(created) && !empty {
+			return "", err
+		}
+	}
+	return m.SetAsideLog(l)
+}
+
+// SetAsideLog renames a log to a stray directory. It returns the new path, or "" if the
+// partition no longer has this log.
+func (m *Manager) SetAsideLog(l *Log) (path string, err error) {
+	m.changing.Lock()
+	defer m.changing.Unlock()
+	if current, _ := m.Log(l.tp); current != l {
 		return "", nil
 	}
-	info, err := l.dir().fs.Stat(filepath.Join(l.path(), partitionFile))
-	// A delayed request may have created a younger log of the deleted topic.
-	empty := l.ready() == nil && l.EndOffset() == 0
-	if err != nil || !info.ModTime().Before(created) && !empty {
-		return "", err
-	}
-	path = filepath.Join(l.dir().path, strayDirName(tp))
+	path = filepath.Join(l.dir().path, strayDirName(l.tp))
 	return path, m.detach(l, path)
+}
+
+// begunBefore reports whether a segment with records was last modified before t.
+func (l *Log) begunBefore(t time.Time) bool {
+	entries, _ := l.dir().fs.ReadDir(l.path()) // loading the log reports a failure
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		if _, ok := parseOffsetName(e.Name(), logSuffix); !ok {
+			return false
+		}
+		info, err := e.Info()
+		return err == nil && info.Size() > 0 && info.ModTime().Before(t)
+	})
 }
 
 // WrittenBefore reports whether all segments were certainly last modified before t.

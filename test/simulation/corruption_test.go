@@ -145,6 +145,22 @@ func flipIn(patterns ...string) func(*machine, *random, time.Duration) {
 	}
 }
 
+// corruptTopicID replaces some or all characters of the topic id of a stopped replica.
+func corruptTopicID(m *machine, rng *random, d time.Duration) {
+	m.tamper(rng, d, func() {
+		p, _ := m.anyPartitionLocked(rng, 1)
+		names := m.partitionFilesLocked(p.partitionID, "partition.metadata")
+		if len(names) != 1 || p.topicID.IsZero() || !m.spareCopyLocked(p, m.imageLocked().logLocked(p.partitionID)) {
+			return
+		}
+		text, other := m.readLocked(names[0]), rng.Perm(26)
+		for _, i := range rng.Perm(22)[:pick(rng, 2, 8, 15, 22, 22)] {
+			text[min(topicIDAt+i, len(text)-1)] = byte('a' + other[i])
+		}
+		m.overwriteLocked(names[0], string(text))
+	})
+}
+
 // savedFile is the original content of a corrupt file.
 type savedFile struct {
 	name string

@@ -48,6 +48,7 @@ var extraFaults = []fault{
 	{"broker-loss", loseBroker},
 	{"throttle", leaveThrottle},
 	{"clock-jump", jumpClock},
+	{"flip-topic-id", corruptTopicID},
 }
 
 const (

@@ -3,6 +3,7 @@ package membership
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"barnabas/internal/protocol/wire"
@@ -97,7 +98,7 @@ func (m *Member) deleteUnidentifiedLogs(ctx context.Context, r *kmsg.LeaderAndIS
 // broker was down. A log of the current topic stays even if the topic's id was
 // lost and regenerated: it is then older than the id, but not than the znode.
 func (m *Member) setStraysAside(ctx context.Context, t *kmsg.LeaderAndISRRequestTopicState, replicas *replica.Manager) error {
-	strays := mismatchedLogs(t, m.logs)
+	strays := mismatchedLogs(t, m.logs, m.id)
 	if len(strays) == 0 {
 		return nil
 	}
@@ -125,8 +126,9 @@ func (m *Member) setStraysAside(ctx context.Context, t *kmsg.LeaderAndISRRequest
 	return nil
 }
 
-// mismatchedLogs returns the partitions whose local log has another topic id.
-func mismatchedLogs(t *kmsg.LeaderAndISRRequestTopicState, logs *storage.Manager) (list []wire.TopicPartition) {
+// mismatchedLogs returns the partitions whose local log has another topic id, or an
+// unparsable one. A broker that missed a topic's creation is not in its ISR.
+func mismatchedLogs(t *kmsg.LeaderAndISRRequestTopicState, logs *storage.Manager, broker int32) (list []wire.TopicPartition) {
 	id := wire.UUID(t.TopicID)
 	if id.IsZero() {
 		return nil
@@ -134,6 +136,8 @@ func mismatchedLogs(t *kmsg.LeaderAndISRRequestTopicState, logs *storage.Manager
 	for i := range t.PartitionStates {
 		tp := wire.TopicPartition{Topic: t.Topic, Partition: t.PartitionStates[i].Partition}
 		if log, ok := logs.Log(tp); ok && !log.TopicID().IsZero() && log.CorrectedTopicID(id) != id {
+			list = append(list, tp)
+		} else if ok && log.TopicIDUnparsable() && !slices.Contains(t.PartitionStates[i].ISR, broker) {
 			list = append(list, tp)
 		}
 	}

@@ -1,0 +1,229 @@
+package simulation
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/znode"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// The tests of this file stage, on an idle cluster, what few random seeds reach.
+
+// replicasOf returns a partition and its machines, the leader's first.
+func (w *world) replicasOf(topic string) (p partition, machines []*machine) {
+	all := w.tree.partitions()
+	p = all[slices.IndexFunc(all, func(p partition) bool { return p.Topic == topic })]
+	machines = append(machines, w.machines[p.Leader-1])
+	for _, id := range p.Replicas {
+		if id != p.Leader {
+			machines = append(machines, w.machines[id-1])
+		}
+	}
+	return p, machines
+}
+
+// write produces n batches, with a pause after each.
+func (c *client) write(p partition, n int, pause time.Duration) {
+	for range n {
+		c.eventually(func() error { return c.writable(p.TopicPartition) })
+		wait(c.w.ctx, pause)
+	}
+}
+
+// shutDown stops brokers in turn, until startUp.
+func (w *world) shutDown(machines ...*machine) {
+	for _, m := range machines {
+		w.mu.Lock()
+		m.gone = true
+		p := m.process
+		w.mu.Unlock()
+		w.history.add("fault", "shut down %s", m.name)
+		p.terminate()
+		<-p.exited
+	}
+}
+
+func (w *world) startUp(machines ...*machine) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, m := range machines {
+		m.gone = false
+	}
+}
+
+func (m *machine) partitionFiles(p partition, patterns ...string) []string {
+	m.w.mu.Lock()
+	defer m.w.mu.Unlock()
+	return m.partitionFilesLocked(p.partitionID, patterns...)
+}
+
+// editTopicID rewrites the partition.metadata of a stopped broker, and keeps its time.
+func (m *machine) editTopicID(p partition, edit func(string) string) {
+	name := m.partitionFiles(p, "partition.metadata")[0]
+	m.w.mu.Lock()
+	defer m.w.mu.Unlock()
+	m.overwriteLocked(name, edit(string(m.readLocked(name))))
+}
+
+func (m *machine) overwriteLocked(name, text string) {
+	info, err := m.disk.Stat(name)
+	m.w.must(err)
+	m.w.history.add("fault", "overwrite %s on %s with %q", name, m.name, text)
+	m.w.must(vfs.WriteFile(m.disk, name, []byte(text), 0o644))
+	m.w.must(m.disk.SetModTime(name, info.ModTime()))
+}
+
+// strays counts the logs that were set aside.
+func (w *world) strays() (n int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, m := range w.machines {
+		for _, dir := range m.dirs {
+			list, _ := m.disk.ReadDir(dir)
+			for _, f := range list {
+				if matches(f.Name(), "*.stray-*") {
+					n++
+				}
+			}
+		}
+	}
+	return n
+}
+
+const topicIDAt = len("version: 0\ntopic_id: ")
+
+func unrelatedID(text string) string { return text[:topicIDAt] + wire.NewUUID().String() }
+
+func TestCorruptTopicIDHeals(t *testing.T) {
+	for name, edit := range map[string]func(string) string{
+		"several characters": func(text string) string { return text[:topicIDAt+2] + "-----" + text[topicIDAt+7:] },
+		"whole id":           unrelatedID,
+		"whole file":         func(text string) string { return strings.Repeat("\x00", len(text)) },
+	} {
+		for _, role := range []string{"follower", "last in sync"} {
+			t.Run(name+"/"+role, func(t *testing.T) {
+				onIdleCluster(t, 1, func(c *client) error {
+					w := c.w
+					p, replicas := w.replicasOf(eventsTopic)
+					c.write(p, 3, time.Second)
+					if role == "follower" {
+						replicas = replicas[2:]
+					}
+					w.shutDown(replicas...)
+					replicas[len(replicas)-1].editTopicID(p, edit)
+					w.startUp(replicas...)
+					if c.verify(); w.strays() > 0 {
+						return fmt.Errorf("the log of %v was set aside", p)
+					}
+					return nil
+				})
+			})
+		}
+	}
+}
+
+// No peer can identify a log whose records they have all deleted.
+func TestCorruptTopicIDOfAnOutdatedLogHeals(t *testing.T) {
+	onIdleCluster(t, 1, func(c *client) error {
+		w := c.w
+		p, replicas := w.replicasOf(expiringTopic)
+		c.write(p, 2, time.Second)
+		w.shutDown(replicas[2])
+		c.write(p, 5, 4*time.Second)
+		replicas[2].editTopicID(p, unrelatedID)
+		w.startUp(replicas[2])
+		if c.verify(); w.strays() != 1 {
+			return fmt.Errorf("%d logs were set aside", w.strays())
+		}
+		return nil
+	})
+}
+
+func TestDeletedTopicsLogWithCorruptIDIsNotAdopted(t *testing.T) {
+	for name, edit := range map[string]func(string) string{
+		"unparsable": func(text string) string { return "x" + text },
+		"whole id":   unrelatedID,
+	} {
+		t.Run(name, func(t *testing.T) {
+			onIdleCluster(t, 1, func(c *client) error {
+				w := c.w
+				p, replicas := w.replicasOf(scratchTopic)
+				c.write(p, 2, time.Second)
+				victim := replicas[2]
+				w.shutDown(victim)
+				request := &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 2000, TopicNames: []string{scratchTopic}}
+				c.eventually(func() error {
+					if call[*kmsg.DeleteTopicsResponse](c, max(w.tree.controller(), 1), request); w.tree.node(znode.TopicPath(scratchTopic)) != nil {
+						return fmt.Errorf("%s is not deleted", scratchTopic)
+					}
+					return nil
+				})
+				record := znode.DeletedReplicasPath(int32(victim.host)) + "/" + p.topicID.String()
+				w.must(w.zk.admin.Delete(w.ctx, record, -1)) // a Kafka controller writes none
+				create := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 2000, Topics: []kmsg.CreateTopicsRequestTopic{{
+					Topic: scratchTopic, NumPartitions: -1, ReplicationFactor: -1,
+					ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: p.Replicas}},
+					Configs:           []kmsg.CreateTopicsRequestTopicConfig{{Name: "retention.ms", Value: kmsg.StringPtr("-1")}},
+				}}}
+				if r := call[*kmsg.CreateTopicsResponse](c, w.tree.controller(), create); r == nil || r.Topics[0].ErrorCode != 0 {
+					return fmt.Errorf("creating the topic: %+v", r)
+				}
+				c.write(p, 8, 0)
+				victim.editTopicID(p, edit)
+				if name == "whole id" { // a write has changed the time too
+					w.must(victim.disk.SetModTime(victim.partitionFiles(p, "partition.metadata")[0], time.Now()))
+				}
+				w.startUp(victim)
+				if c.verify(); w.strays() != 1 {
+					return fmt.Errorf("%d logs were set aside", w.strays())
+				}
+				return nil
+			})
+		})
+	}
+}
+
+// Retention has deleted on the followers what the leader is missing, and is then turned off.
+func TestMissingRecordsThatExpiredOnTheOtherReplicas(t *testing.T) {
+	for name, missing := range map[string]int{"first segment": 0, "second segment": 1} {
+		t.Run(name, func(t *testing.T) {
+			onIdleCluster(t, 1, func(c *client) error {
+				w := c.w
+				p, replicas := w.replicasOf(expiringTopic)
+				retain := func(ms string) {
+					c.eventually(func() error { return c.setConfig(expiringTopic, "retention.ms", ms).Err() })
+				}
+				retain("-1")
+				c.write(p, 4, 4*time.Second)
+				victim, others := replicas[0], replicas[1:]
+				w.shutDown(others...)
+				w.shutDown(victim) // the last in sync
+				w.startUp(others...)
+				retain("1000")
+				wait(w.ctx, 6*time.Second)
+				retain("-1")
+				w.shutDown(others...)
+				w.must(victim.disk.Remove(victim.partitionFiles(p, "*.log")[missing]))
+				w.startUp(victim)
+				wait(w.ctx, 10*time.Second) // it gives up handing over
+				w.startUp(others...)
+				c.eventually(c.healthy)
+				c.eventually(func() error {
+					if why := c.why(expiringTopic); strings.Contains(why, " are missing on ") {
+						return fmt.Errorf("%v is not repaired: %s", p, why)
+					}
+					return nil
+				})
+				c.verify()
+				return nil
+			})
+		})
+	}
+}
