@@ -55,6 +55,7 @@ type fetching struct {
 	minBytes    int
 	maxBytes    int
 	isolation   int8
+	uncommitted bool   // see wire.UncommittedTag
 	rack        string // a consumer's, where there is a replica selector
 	sessionID   int32
 	epoch       int32
@@ -203,6 +204,9 @@ func (f *fetching) wellFormed(r wire.Reader) bool {
 			if tag == 1 && v >= 15 {
 				state := wire.NewReader(value)
 				f.replica, f.brokerEpoch = state.Int32(), state.Int64()
+			}
+			if tag == wire.UncommittedTag && f.replica == replica.RepairReplicaID {
+				f.uncommitted = f.b.allowsClusterQuietly(f.q, acl.ClusterAction)
 			}
 			if tag == wire.PipelineTag && len(value) == 1 {
 				f.mode = wire.FetchMode(value[0])

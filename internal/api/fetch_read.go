@@ -151,6 +151,9 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 	if code := p.part.Follows(&at); code != wire.None {
 		return code
 	}
+	if p.part.Compare(f.replica, p.fetchEpoch, p.offset) {
+		return wire.NotLeaderOrFollower
+	}
 	if d.from = p.offset; f.mode.Pipelined() && p.next > p.offset {
 		d.from, d.next = p.next, p.next // what lies between was sent in this leader epoch
 	} else if code := d.diverges(log); code != wire.None {
@@ -193,12 +196,17 @@ func (f *fetching) readLog(d *fetched, log *storage.Log, left int, minOne bool) 
 		d.withAborted = f.isolation == readCommitted
 		return wire.None
 	}
+	if p.part.Comparing() && p.offset > log.EndOffset() {
+		return wire.NotLeaderOrFollower
+	}
 	if code := d.diverges(log); code != wire.None {
 		return code
 	}
 	d.hw, d.lso, d.start = p.part.HighWatermark(), p.part.LastStableOffset(), log.StartOffset()
 	upTo := d.hw
-	if f.isolation == readCommitted {
+	if f.uncommitted {
+		upTo = log.EndOffset()
+	} else if f.isolation == readCommitted {
 		upTo = d.lso
 		d.withAborted = true
 	}

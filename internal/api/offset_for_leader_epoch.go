@@ -1,6 +1,8 @@
 package api
 
 import (
+	"encoding/binary"
+
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/security/acl"
@@ -27,7 +29,11 @@ var _ = register(API{
 func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 	r := wire.NewReader(q.Body)
 	w, v, flexible := &q.W, q.Version, q.Flexible
-	repair := v >= 3 && r.Int32() == replica.RepairReplicaID
+	sender := int32(-1)
+	if v >= 3 {
+		sender = r.Int32()
+	}
+	repair := sender == replica.RepairReplicaID
 	if throttle := q.throttleMillis(); v >= 2 {
 		w.Int32(throttle)
 	}
@@ -47,14 +53,22 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 				current = r.Int32()
 			}
 			epoch := r.Int32()
-			wantsCompaction := false
+			wantsCompaction, followerEnd := false, int64(-1)
 			if flexible {
-				r.EachTag(func(tag uint32, _ []byte) { wantsCompaction = wantsCompaction || tag == wire.ExtensionTag })
+				r.EachTag(func(tag uint32, value []byte) {
+					wantsCompaction = wantsCompaction || tag == wire.ExtensionTag
+					if tag == wire.UncommittedTag && len(value) == 8 && fromBroker {
+						followerEnd = int64(binary.BigEndian.Uint64(value))
+					}
+				})
 			}
 			var log *storage.Log
 			end, code := storage.EpochEnd{Epoch: -1, EndOffset: -1}, wire.TopicAuthorizationFailed
 			if allowed {
 				log, code = leaderLog(b, name, t, index, current)
+			}
+			if code == wire.None && mayAdopt(t.Partition(index), sender, epoch, followerEnd) {
+				code = wire.NotLeaderOrFollower
 			}
 			if code == wire.NotLeaderOrFollower && repair && wantsCompaction && t != nil {
 				if p := t.Partition(index); p != nil {
@@ -89,6 +103,18 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 		return
 	}
 	q.Done()
+}
+
+// mayAdopt reports whether the end of an epoch may still move, because the leader is about to
+// adopt a follower's records. Kafka's followers send no log end offset, and are not delayed.
+func mayAdopt(p *replica.Partition, sender, epoch int32, followerEnd int64) bool {
+	if p == nil {
+		return false
+	}
+	if sender >= 0 {
+		return followerEnd >= 0 && p.Compare(sender, epoch, followerEnd)
+	}
+	return p.Comparing()
 }
 
 func leaderLog(b *Broker, name []byte, t *replica.Topic, index, current int32) (*storage.Log, wire.Code) {

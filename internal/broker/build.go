@@ -104,6 +104,7 @@ func (b *Broker) build(context.Context) error {
 		BrokerID: b.info.ID, Storage: b.storage, Topic: b.configs.ReadableTopic, BrokerEpoch: b.member.Epoch, Lost: b.member.LostLogs(),
 		LagTime:     func() time.Duration { return b.config.Load().Duration("replica.lag.time.max.ms") },
 		RoleChanged: b.roleChanged,
+		Adopted:     b.recordsAdopted,
 		Covered:     b.member.Covered,
 		Withholds:   b.member.Withholds,
 		Lineages:    b.member,

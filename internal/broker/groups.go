@@ -75,7 +75,12 @@ func (b *Broker) maxGroupRecord(partition int32) int {
 
 // roleChanged tells the coordinators which partitions of their topics this
 // broker leads.
-func (b *Broker) roleChanged(p *replica.Partition) {
+func (b *Broker) roleChanged(p *replica.Partition) { b.updateCoordinator(p, false) }
+
+// recordsAdopted makes a coordinator load its partition again.
+func (b *Broker) recordsAdopted(p *replica.Partition) { b.updateCoordinator(p, true) }
+
+func (b *Broker) updateCoordinator(p *replica.Partition, reload bool) {
 	var coordinators interface {
 		Elected(int32, coordinator.Log)
 		Resigned(int32)
@@ -90,10 +95,12 @@ func (b *Broker) roleChanged(p *replica.Partition) {
 	default:
 		return
 	}
-	if p.View().Role == replica.Leader {
-		coordinators.Elected(p.Index, coordinator.LeaderLog(p))
-	} else {
+	leads := p.View().Role == replica.Leader
+	if !leads || reload {
 		coordinators.Resigned(p.Index)
+	}
+	if leads {
+		coordinators.Elected(p.Index, coordinator.LeaderLog(p))
 	}
 }
 

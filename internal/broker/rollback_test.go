@@ -13,8 +13,12 @@ import (
 
 // startOrdered returns three brokers with topic t, which broker 1 leads.
 func startOrdered(t *testing.T, checkpointInterval string) *cluster {
-	c := startCluster(t, 3, map[string]string{"controlled.shutdown.retry.backoff.ms": "10", "auto.leader.rebalance.enable": "false",
-		"replica.high.watermark.checkpoint.interval.ms": checkpointInterval})
+	return startOrderedWith(t, map[string]string{"replica.high.watermark.checkpoint.interval.ms": checkpointInterval})
+}
+
+func startOrderedWith(t *testing.T, properties map[string]string) *cluster {
+	properties["controlled.shutdown.retry.backoff.ms"], properties["auto.leader.rebalance.enable"] = "10", "false"
+	c := startCluster(t, 3, properties)
 	for _, b := range c.brokers {
 		until(t, "all brokers are live", func() bool { return len(b.metadata.Cluster().Brokers) == 3 })
 	}

@@ -31,11 +31,11 @@ type Log interface {
 
 // LeaderLog returns the Log of a partition for this broker's current period of
 // leadership.
-func LeaderLog(p *replica.Partition) Log { return leaderLog{p, p.View().LeaderSince} }
+func LeaderLog(p *replica.Partition) Log { return leaderLog{p, p.View()} }
 
 type leaderLog struct {
 	*replica.Partition
-	since int32
+	since *replica.View
 }
 
 func (l leaderLog) Append(set []byte, verified int64) (int64, error) {
@@ -47,7 +47,7 @@ func (l leaderLog) Bounds() (start, end int64) {
 	return l.Log().StartOffset(), l.Log().EndOffset()
 }
 
-func (l leaderLog) Epoch() int32 { return l.since }
+func (l leaderLog) Epoch() int32 { return l.since.LeaderSince }
 
 func (l leaderLog) MaxBatch() int { return int(l.Log().Config().MaxMessageBytes) }
 

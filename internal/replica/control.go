@@ -140,6 +140,7 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 				return wire.UnknownServerError
 			}
 		}
+		_, stored := m.o.Storage.Log(tp)
 		log, err := m.openLocked(tp, id, c)
 		if errors.Is(err, storage.ErrInconsistentTopicID) {
 			m.doubtLocked(tp, id, v)
@@ -149,6 +150,7 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 			return storage.Code(err)
 		}
 		p = newPartition(m, tp, log)
+		p.unconfirmed.Store(stored && m.cluster != nil && len(s.Replicas) > 1 && !m.Lost(tp))
 	}
 	if err := p.become(v); errors.Is(err, storage.ErrOffline) { // the directory failure has been logged
 		return storage.Code(err)

@@ -87,4 +87,7 @@
 //  15. A reassignment that only removes replicas waits until the first remaining one has
 //     verified and repaired its log. One goroutine verifies; see removal.go.
 //  16. A follower that diverges below its compacted offset copies the whole log again.
+//  17. A leader that has restarted in the ISR, and has neither caught up with another nor
+//     appended since, tells no follower to truncate records that continue its own log
+//     before it has tried to adopt them. One goroutine copies them; see adopt.go.
 package replica

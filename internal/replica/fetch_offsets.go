@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -71,6 +72,7 @@ func (f *fetcher) epochEnds(ctx context.Context, list []*followed) ([]epochEnd, 
 		p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 		p.Partition, p.CurrentLeaderEpoch, p.LeaderEpoch = c.p.Index, c.epoch, c.at.epoch
 		p.UnknownTags.Set(wire.ExtensionTag, nil)
+		p.UnknownTags.Set(wire.UncommittedTag, binary.BigEndian.AppendUint64(nil, uint64(c.at.end)))
 		request.Topics[i].Partitions = append(request.Topics[i].Partitions, p)
 	}
 	resp, err := f.conn.RequestFor(ctx, func(leader *peer.Versions) (kmsg.Request, error) {

@@ -70,6 +70,9 @@ func (p *Partition) appendFetched(epoch int32, d *partitionData) (at position, e
 		}
 		p.setFollowerHW(log, min(d.hw, log.EndOffset()))
 		at = positionOf(log)
+		if p.unconfirmed.Load() && at.end >= d.hw && (len(set) == 0 || at.epoch == epoch) {
+			p.unconfirmed.Store(false) // it has all that the leader took over
+		}
 		return nil
 	})
 	return at, err

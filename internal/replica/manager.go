@@ -40,8 +40,11 @@ type Options struct {
 	// epoch. It runs under Manager.mu, so it must be quick, must not block and must not
 	// call the Manager. Optional.
 	RoleChanged func(p *Partition)
-	Now         func() time.Time // optional
-	Logger      *slog.Logger     // optional
+	// Adopted is called like RoleChanged when a leader has adopted records, before it accepts
+	// appends again. State that was derived from its log is stale. Optional.
+	Adopted func(p *Partition)
+	Now     func() time.Time // optional
+	Logger  *slog.Logger     // optional
 	// Cluster connects to other brokers. Optional: without it there is no replication and
 	// no ISR changes.
 	Cluster *Cluster
@@ -72,6 +75,7 @@ type Manager struct {
 	work               sync.WaitGroup // the background goroutines
 	removalHeld        chan struct{}  // wakes checkRemovals
 	idDoubted          chan struct{}  // wakes identifyLogs
+	offered            chan struct{}  // wakes adoptOffers
 
 	mu struct {
 		sync.Mutex // serializes controller requests and table updates
@@ -102,6 +106,7 @@ func NewManager(o Options) *Manager {
 	m.mu.yielded = map[*Partition]bool{}
 	m.mu.removals, m.removalHeld = map[*Partition]*removalCheck{}, make(chan struct{}, 1)
 	m.mu.doubts, m.idDoubted = map[wire.TopicPartition]*idDoubt{}, make(chan struct{}, 1)
+	m.offered = make(chan struct{}, 1)
 	m.startReplication()
 	return m
 }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -29,6 +30,7 @@ type View struct {
 	ControllerEpoch int32 // of the controller that last changed it
 	EpochStart      int64 // the log end offset when this leader epoch began
 	LeaderSince     int32 // the first epoch of this broker's uninterrupted leadership
+	Adoptions       int32 // how often records of earlier epochs were appended as the leader; see adopt.go
 	Replicas, ISR   []int32
 	Adding          []int32
 	Removing        []int32
@@ -68,12 +70,17 @@ type Partition struct {
 
 	inherited atomic.Pointer[inheritance] // set while a leader has yet to confirm its lineage
 
+	// unconfirmed is set while only its own disk says that the log is complete; see adopt.go.
+	unconfirmed atomic.Bool
+
 	closingGap atomic.Bool // FetchedNothing's goroutine is running
 
 	mu struct {
 		sync.Mutex
 		isr    isrState   // valid while the role is Leader
 		change *isrChange // the pending ISR change, or nil
+
+		comparison comparison // valid while an unconfirmed replica leads
 	}
 	acks struct {
 		sync.Mutex
@@ -159,17 +166,17 @@ func (p *Partition) Serving(epoch int32) (*storage.Log, wire.Code) {
 // the ISR is too small. Records are in the page cache when it returns. The error is a
 // wire.Code or a storage error (see storage.Code).
 func (p *Partition) Append(req storage.AppendRequest, all bool) (storage.AppendInfo, error) {
-	return p.appendAndAdvance(req, all, -1)
+	return p.appendAndAdvance(req, all, nil)
 }
 
 // AppendSince is Append with acks=all, for records derived from the log's contents
 // during one period of leadership. It fails with NOT_LEADER_OR_FOLLOWER unless this
-// broker has led the partition continuously since epoch.
-func (p *Partition) AppendSince(epoch int32, req storage.AppendRequest) (storage.AppendInfo, error) {
-	return p.appendAndAdvance(req, true, epoch)
+// broker has led the partition continuously, and adopted no records, since that view.
+func (p *Partition) AppendSince(since *View, req storage.AppendRequest) (storage.AppendInfo, error) {
+	return p.appendAndAdvance(req, true, since)
 }
 
-func (p *Partition) appendAndAdvance(req storage.AppendRequest, all bool, since int32) (storage.AppendInfo, error) {
+func (p *Partition) appendAndAdvance(req storage.AppendRequest, all bool, since *View) (storage.AppendInfo, error) {
 	info, err := p.append(req, all, since)
 	if err != nil {
 		return info, err
@@ -181,31 +188,39 @@ func (p *Partition) appendAndAdvance(req storage.AppendRequest, all bool, since 
 	return info, nil
 }
 
-func (p *Partition) append(req storage.AppendRequest, all bool, since int32) (storage.AppendInfo, error) {
+func (p *Partition) append(req storage.AppendRequest, all bool, since *View) (storage.AppendInfo, error) {
 	if p.isDeposed(p.view.Load()) { // before the lock, which a hung write may keep from a role change
 		return storage.AppendInfo{FirstOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, wire.NotLeaderOrFollower
 	}
 	p.role.RLock()
 	defer p.role.RUnlock()
 	v := p.view.Load()
-	if v.Role != Leader || since >= 0 && v.LeaderSince != since {
+	if v.Role != Leader || since != nil && (v.LeaderSince != since.LeaderSince || v.Adoptions != since.Adoptions) {
 		return storage.AppendInfo{FirstOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, v.notLeaderCode()
 	}
 	if !v.solo {
 		end := p.log.EndOffset()
 		p.mu.Lock()
-		rejected := p.underMinLocked() && all
-		if !rejected {
+		rejected := wire.None
+		switch held := p.holdsLocked(all); {
+		case all && (p.underMinLocked() || held):
+			rejected = wire.NotEnoughReplicas
+		case held:
+			rejected = wire.NotLeaderOrFollower
+		default:
 			p.mu.isr.appending(end)
 		}
 		p.mu.Unlock()
-		if rejected {
-			return storage.AppendInfo{FirstOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, wire.NotEnoughReplicas
+		if rejected != wire.None {
+			return storage.AppendInfo{FirstOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, rejected
 		}
 	}
 	req.LeaderEpoch = v.LeaderEpoch
 	hw := p.hw.Load()
 	info, err := p.log.Append(req)
+	if p.unconfirmed.Load() && p.log.EndOffset() > v.EpochStart {
+		p.unconfirmed.Store(false)
+	}
 	if err == nil && hw > info.FirstOffset && !info.Duplicate { // the end offset recorded at shutdown was wrong; see correctEnd
 		p.mu.Lock()
 		p.hw.CompareAndSwap(hw, p.log.HighWatermark())
@@ -290,6 +305,9 @@ func (p *Partition) become(v *View) error {
 	if v.Role != Leader || old.Role != Leader {
 		p.inherited.Store(nil)
 	}
+	if v.Adoptions = old.Adoptions; !slices.Contains(v.ISR, p.m.o.BrokerID) {
+		p.unconfirmed.Store(false) // it has to catch up before it can lead
+	}
 	p.log.SetReplicated(len(v.Replicas) > 1)
 	end := p.log.EndOffset()
 	if v.Role == Leader {
@@ -325,6 +343,7 @@ func (p *Partition) become(v *View) error {
 		v.solo = p.mu.isr.solo()
 	case v.Role == Leader:
 		p.mu.isr.reset(p.m.o.BrokerID, v.Replicas, v.ISR, minISR, p.m.o.Now())
+		p.mu.comparison = comparison{until: p.m.o.Now().Add(comparisonWait)}
 		v.solo = p.mu.isr.solo()
 	}
 	p.mu.change = nil

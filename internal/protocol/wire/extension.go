@@ -19,5 +19,10 @@ const ExtensionLevel byte = 1
 // LeaderAndIsr response: the replica is intact, but another should lead.
 const YieldTag = ExtensionTag + 1
 
+// UncommittedTag lets a restarted leader adopt a follower's records. Empty, in a Fetch request
+// with the replica id of a repair, it asks for records above the high watermark too. On a
+// partition of OffsetForLeaderEpoch, it is the follower's log end offset (int64).
+const UncommittedTag = ExtensionTag + 2
+
 // ProbeClientID is the client id of the ApiVersions requests by which brokers watch each other.
 const ProbeClientID = "barnabas-health"

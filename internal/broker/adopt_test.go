@@ -1,0 +1,162 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// backUpUnnoticed is backUp within the directory's latest generation.
+func (c *cluster) backUpUnnoticed(i int) (restore func()) {
+	restoreAll, path := c.backUp(i), filepath.Join(c.dirs[i], ".barnabas_generation")
+	return func() {
+		generation, err := os.ReadFile(path)
+		if restoreAll(); err == nil {
+			err = os.WriteFile(path, generation, 0o644)
+		}
+		if err != nil {
+			c.t.Fatal(err)
+		}
+	}
+}
+
+func (c *cluster) untilLeadsAt(i int, end int64) {
+	c.t.Helper()
+	until(c.t, "the broker leads with the expected log", func() bool {
+		p := c.brokers[i].replicas.Partition(wire.TopicPartition{Topic: "t"})
+		return p != nil && p.View().Role == replica.Leader && p.Log().EndOffset() == end
+	})
+}
+
+func (c *cluster) wantEnd(end int64) {
+	c.t.Helper()
+	c.inSync("t", 1, 3)
+	c.same("t", 1)
+	if got := c.brokers[0].replicas.Partition(wire.TopicPartition{Topic: "t"}).HighWatermark(); got != end {
+		c.t.Errorf("the high watermark is %d, want %d", got, end)
+	}
+}
+
+func TestRolledBackLeaderAdoptsItsFollowersRecords(t *testing.T) {
+	for _, test := range []struct {
+		name, ibp string
+		kept      int
+	}{{"Fetch", "3.9", 3}, {"OffsetForLeaderEpoch", "2.6", 3}, {"empty log", "3.9", 0}} {
+		t.Run(test.name, func(t *testing.T) {
+			c := startOrderedWith(t, map[string]string{"inter.broker.protocol.version": test.ibp, "replica.high.watermark.checkpoint.interval.ms": "3600000"})
+			c.produceBatches(test.kept)
+			restore := c.backUpUnnoticed(0)
+			c.produceBatches(10 - test.kept)
+			c.stopInTurn()
+			restore()
+			for _, dir := range c.dirs[1:] { // nothing shows that the records were committed
+				editFile(t, filepath.Join(dir, "replication-offset-checkpoint"), func([]byte) []byte { return []byte("0\n0\n") })
+			}
+			c.start(0)
+			c.untilLeadsAt(0, int64(test.kept))
+			c.start(1)
+			c.produceBatches(1)
+			c.start(2)
+			c.wantEnd(11)
+		})
+	}
+}
+
+// Broker 3 has only a part of the lost records, and broker 2 returns after it.
+func TestLeaderAdoptsRecordsFromEachReturningFollower(t *testing.T) {
+	c := startOrdered(t, "3600000")
+	c.produceBatches(3)
+	restore := c.backUpUnnoticed(0)
+	c.produceBatches(2)
+	c.stop(2)
+	c.produceBatches(5)
+	c.stopInTurn()
+	restore()
+	c.start(0)
+	c.untilLeadsAt(0, 3)
+	c.start(2)
+	c.untilLeadsAt(0, 5)
+	c.start(1)
+	c.wantEnd(10)
+}
+
+func TestLeaderKeepsTheRecordsThatItHasAcknowledged(t *testing.T) {
+	c := startOrdered(t, "3600000")
+	c.produceBatches(3)
+	restore := c.backUpUnnoticed(0)
+	c.produceBatches(7)
+	c.stopInTurn()
+	restore()
+	c.leadAlone(0, 2)
+	c.start(1)
+	c.start(2)
+	c.wantEnd(5)
+}
+
+// Broker 2's log is longer, but does not continue broker 1's.
+func TestLeaderAdoptsNothingFromADivergedFollower(t *testing.T) {
+	c := startOrdered(t, "3600000")
+	c.produceBatches(3)
+	c.stopInTurn()
+	c.leadAlone(0, 2)
+	c.stop(0)
+	c.leadAlone(1, 7)
+	c.stop(1)
+	c.leadAlone(0, 0)
+	c.start(1)
+	c.start(2)
+	c.wantEnd(5)
+}
+
+func TestCoordinatorLoadsAdoptedOffsets(t *testing.T) {
+	c := startOrderedWith(t, map[string]string{"offsets.topic.num.partitions": "1", "replica.high.watermark.checkpoint.interval.ms": "3600000"})
+	request := func(do func(context.Context, *kadm.Client) error) {
+		until(t, "the coordinator responds", func() bool {
+			live := slices.IndexFunc(c.brokers, func(b *Broker) bool { return b != nil })
+			client := c.client(kgo.SeedBrokers(c.seeds()[live]), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }))
+			defer client.Close()
+			return do(t.Context(), kadm.NewClient(client)) == nil
+		})
+	}
+	commit := func(offset int64) {
+		request(func(ctx context.Context, admin *kadm.Client) error {
+			return admin.CommitAllOffsets(ctx, "g", kadm.Offsets{"t": {0: {Topic: "t", At: offset, LeaderEpoch: -1}}})
+		})
+	}
+	commit(1)
+	c.inSync("__consumer_offsets", 1, 3)
+	offsets := wire.TopicPartition{Topic: "__consumer_offsets"}
+	leader := int(c.brokers[0].replicas.Partition(offsets).View().LeaderID) - 1
+	restore := c.backUpUnnoticed(leader)
+	commit(2)
+	order := []int{(leader + 1) % 3, (leader + 2) % 3, leader}
+	for _, i := range order {
+		c.stop(i)
+	}
+	restore()
+	c.start(leader)
+	until(t, "the coordinator has loaded the short log", func() bool {
+		led, loading := c.brokers[leader].groups.Led()
+		return len(led) == 1 && !loading
+	})
+	c.start(order[0])
+	c.start(order[1])
+	c.inSync(offsets.Topic, 1, 3)
+	request(func(ctx context.Context, admin *kadm.Client) error {
+		fetched, err := admin.FetchOffsets(ctx, "g")
+		if err = errors.Join(err, fetched.Error()); err == nil && fetched["t"][0].At != 2 {
+			t.Errorf("the committed offset is %d, want 2", fetched["t"][0].At)
+		}
+		return err
+	})
+}

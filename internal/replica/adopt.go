@@ -1,0 +1,266 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A log can lose its newest records without any local sign, as when a recent snapshot is
+// restored. If its replica was in the ISR, it may be elected, and the followers would then
+// truncate committed records. So a replica that starts in the ISR is unconfirmed until it has
+// caught up with another leader or has appended a record. While it leads, it adopts the
+// records of any follower whose log continues its own (invariant 17). Those may also be
+// records that were never committed, which any new leader is free to commit.
+
+const (
+	adoptInterval = 50 * time.Millisecond
+	// adoptTimeout is how long attempts may fail before the follower is told to truncate.
+	adoptTimeout = 5 * time.Second
+	// divergenceVersion is the first version of Fetch that checks the last fetched epoch.
+	divergenceVersion = 12
+)
+
+// errNothingToAdopt ends the attempts to copy from a follower.
+var errNothingToAdopt = errors.New("its records do not continue this log")
+
+// Compare must be called with a follower's latest epoch and log end offset before the
+// follower is told where to truncate. It returns true if the follower must ask again.
+func (p *Partition) Compare(follower, epoch int32, end int64) bool {
+	if !p.unconfirmed.Load() {
+		return false
+	}
+	own := wire.LogEnd{Offset: p.log.EndOffset()}
+	if end > own.Offset {
+		own, _ = p.log.LogEnd() // the caller's own read reports a failure
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	v, c := p.view.Load(), &p.mu.comparison
+	if !p.unconfirmed.Load() || v.Role != Leader || !slices.Contains(v.Replicas, follower) {
+		return false
+	}
+	waits := c.report(offer{follower, epoch, end}, own.Epoch, own.Offset)
+	if len(c.offers) > 0 {
+		select {
+		case p.m.offered <- struct{}{}:
+		default:
+		}
+	}
+	return waits
+}
+
+// Comparing reports whether a leader's log may be about to grow by adopted records. It
+// must not tell a consumer that an offset is beyond its end meanwhile.
+func (p *Partition) Comparing() bool {
+	if !p.unconfirmed.Load() {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.holdsLocked(false)
+}
+
+func (p *Partition) holdsLocked(all bool) bool {
+	return p.unconfirmed.Load() && p.view.Load().Role == Leader && p.mu.comparison.holds(&p.mu.isr, all, p.m.o.Now())
+}
+
+// adoptOffers copies the records that followers offer, one log at a time, until ctx ends.
+func (m *Manager) adoptOffers(ctx context.Context) {
+	failing := map[*Partition]time.Time{} // since when
+	for pending := false; ; {
+		var retry <-chan time.Time
+		if pending {
+			retry = time.After(adoptInterval)
+		} else {
+			clear(failing)
+		}
+		select {
+		case <-m.offered:
+		case <-retry:
+		case <-ctx.Done():
+			return
+		}
+		pending = false
+		peers := map[int32]*repairPeer{}
+		for _, p := range m.table.all() {
+			if p.unconfirmed.Load() && p.adoptBest(ctx, peers, failing) {
+				pending = true
+			}
+		}
+		for _, r := range peers {
+			r.conn.Close()
+		}
+	}
+}
+
+// adoptBest makes one attempt at the best offer, and reports whether there was any offer.
+func (p *Partition) adoptBest(ctx context.Context, peers map[int32]*repairPeer, failing map[*Partition]time.Time) bool {
+	p.mu.Lock()
+	v := p.view.Load()
+	o, due := p.mu.comparison.best(&p.mu.isr, p.m.o.Now())
+	offered := v.Role == Leader && len(p.mu.comparison.offers) > 0
+	p.mu.Unlock()
+	if !offered || !due {
+		return offered
+	}
+	if peers[o.follower] == nil {
+		peers[o.follower] = p.newRepairPeer(ctx, o.follower)
+	}
+	from, first := peers[o.follower], p.log.EndOffset()
+	from.p = p // the partitions share the connection
+	err := p.adopt(from, v.LeaderEpoch, o.end)
+	if end := p.log.EndOffset(); p.view.Load().Adoptions != v.Adoptions {
+		delete(failing, p)
+		p.m.events.Warn("leader restarted with a shorter log than a follower; adopted its records", "partition", p.TopicPartition.String(),
+			"follower", o.follower, "first_offset", first, "log_end_offset", end)
+		p.m.adopted(p)
+	}
+	final := err == nil || errors.Is(err, errNothingToAdopt)
+	if !final && p.m.isAlive(o.follower) {
+		if failing[p].IsZero() {
+			failing[p] = time.Now()
+		}
+		if final = time.Since(failing[p]) >= adoptTimeout; !final {
+			return true
+		}
+		p.m.events.Warn("failed to adopt a follower's records; it will set them aside", "partition", p.TopicPartition.String(), "follower", o.follower, "err", err)
+	}
+	delete(failing, p)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.view.Load().LeaderSince == v.LeaderSince {
+		p.mu.comparison.withdraw(o.follower, final)
+	}
+	return true
+}
+
+func (m *Manager) adopted(p *Partition) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.o.Adopted != nil && m.Partition(p.TopicPartition) == p {
+		m.o.Adopted(p)
+	}
+}
+
+// adopt appends a follower's records up to end.
+func (p *Partition) adopt(from *repairPeer, epoch int32, end int64) error {
+	for {
+		at, err := p.log.LogEnd()
+		if err != nil || at.Offset >= end {
+			return err
+		}
+		set, err := from.fetchAfter(at, epoch)
+		if err != nil {
+			return err
+		}
+		if !continues(set, at, epoch) {
+			return errNothingToAdopt
+		}
+		var compaction *wire.Compaction
+		if hasGap(&partitionData{offset: at.Offset, set: set}) {
+			c, err := from.Compaction()
+			if err != nil {
+				return err
+			}
+			if !p.log.Config().Compact || c.Expired > at.Offset { // invariant 11
+				return errNothingToAdopt
+			}
+			compaction = &c
+		}
+		err = p.appendAdopted(set, epoch, compaction)
+		if p.changed(); err != nil {
+			return err
+		}
+	}
+}
+
+// continues reports whether a record set can follow a log's end before a leader epoch.
+func continues(set []byte, at wire.LogEnd, epoch int32) bool {
+	for s := record.Split(set); s.Next(); {
+		b := s.Batch()
+		if b.BaseOffset() < at.Offset || b.LeaderEpoch() < max(at.Epoch, 0) || b.LeaderEpoch() >= epoch {
+			return false
+		}
+		at.Epoch, at.Offset = b.LeaderEpoch(), b.NextOffset()
+	}
+	return len(set) > 0
+}
+
+// appendAdopted appends records of earlier epochs, and moves the start of this one behind them.
+func (p *Partition) appendAdopted(set []byte, epoch int32, compaction *wire.Compaction) error {
+	p.role.Lock()
+	defer p.role.Unlock()
+	switch v := p.view.Load(); {
+	case !p.unconfirmed.Load():
+		return errNothingToAdopt
+	case v.Role != Leader || v.LeaderEpoch != epoch:
+		return wire.NotLeaderOrFollower
+	}
+	if compaction != nil {
+		if err := p.log.InheritCompaction(*compaction); err != nil {
+			return err
+		}
+	}
+	first := p.log.EndOffset()
+	p.mu.Lock()
+	p.mu.isr.appending(first)
+	p.mu.Unlock()
+	_, err := p.log.AppendFollower(set) // a failed fsync leaves the records in the log
+	end := p.log.EndOffset()
+	if end == first {
+		return err
+	}
+	err = errors.Join(err, p.log.AssignEpoch(epoch))
+	p.inherit(p.view.Load(), end)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	v := *p.view.Load()
+	v.EpochStart, v.Adoptions = end, v.Adoptions+1
+	p.view.Store(&v)
+	return err
+}
+
+// fetchAfter returns the whole batches that follow a log's end on a follower in a leader
+// epoch. The follower checks that its log has the same prefix (KIP-595). Kafka and older
+// releases return only what is below their high watermark.
+func (r *repairPeer) fetchAfter(at wire.LogEnd, epoch int32) ([]byte, error) {
+	part := kmsg.NewFetchRequestTopicPartition()
+	part.Partition, part.FetchOffset, part.PartitionMaxBytes = r.p.Index, at.Offset, repairFetchBytes
+	part.CurrentLeaderEpoch, part.LastFetchedEpoch = epoch, at.Epoch
+	request := kmsg.NewPtrFetchRequest()
+	request.ReplicaID, request.MaxBytes, request.MaxWaitMillis = RepairReplicaID, repairFetchBytes, 0
+	request.Topics = []kmsg.FetchRequestTopic{{Topic: r.p.Topic, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
+	request.UnknownTags.Set(wire.UncommittedTag, nil)
+	request.SetVersion(divergenceVersion)
+	response, err := r.request(func(v *peer.Versions) (kmsg.Request, error) {
+		if version, err := v.Best(request.Key(), divergenceVersion); err != nil || version < divergenceVersion {
+			return nil, fmt.Errorf("%w: it cannot compare logs", errNothingToAdopt)
+		}
+		return request, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range response.(*kmsg.FetchResponse).Topics {
+		for _, p := range t.Partitions {
+			switch code := wire.Code(p.ErrorCode); code {
+			case wire.None: // without records if the logs diverge
+				return wholeBatches(p.RecordBatches)
+			case wire.OffsetOutOfRange, wire.OffsetNotAvailable:
+				return nil, errNothingToAdopt
+			default:
+				return nil, code
+			}
+		}
+	}
+	return nil, errPartitionOmitted
+}
