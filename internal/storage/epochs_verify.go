@@ -134,6 +134,7 @@ func (l *Log) verifyEpochs(segs []*segment, end int64, n int) error {
 		if epoch >= 0 && epoch != stored {
 			mismatches++
 			late := last+1 < end && epoch == l.epochs.forOffset(last+1) // an early start only makes followers truncate more
+			late = late || last+1 == end && l.epochs.savedBeyond(end, epoch)
 			corrupt = corrupt || late || mismatches > 1 || stored < 0 || previous <= epoch && epoch < stored
 		} else if l.contradicts(headerEpoch{epoch, sc.header.BaseOffset(), last}) { // no epoch starts inside a batch
 			corrupt = true
@@ -155,6 +156,13 @@ func (l *Log) verifyEpochs(segs []*segment, end int64, n int) error {
 	l.dir().log.Warn("corrupt leader-epoch-checkpoint; rebuilding it from the log", "partition", l.tp.String(),
 		"err", "the batches have other epochs", "batches", mismatches)
 	return nil
+}
+
+// savedBeyond reports whether the checkpoint has an epoch starting at or after the log end.
+func (e *epochs) savedBeyond(end int64, epoch int32) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.ContainsFunc(e.mu.saved, func(entry epochStart) bool { return entry.epoch == epoch && entry.start >= end })
 }
 
 // replaceBelow replaces the entries that start below end, and reports whether they differ.

@@ -64,3 +64,18 @@ func TestSegmentsBelowAStartBeyondTheEndAreRemoved(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEpochMovedPastTheLogEndBlamesNoBatch(t *testing.T) {
+	r := fourEpochs(t)
+	_, err := r.l.Append(AppendRequest{Records: plain(t, 2, 1000, "v"), LeaderEpoch: 8, LogAppendTime: -1})
+	must(t, err)
+	r.restart(func() {
+		patch(t, r.fs, filepath.Join(part, epochFile), func(b []byte) []byte { return []byte(strings.Replace(string(b), "8 14", "8 34", 1)) })
+		remove(t, r.fs, filepath.Join(part, txnSumsFile))
+	})
+	must(t, r.l.ready())
+	r.scrub()
+	if r.wantDamage(""); r.l.EpochForOffset(14) != 8 {
+		t.Errorf("epochs are %v", r.l.epochs.all())
+	}
+}
