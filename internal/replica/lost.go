@@ -23,14 +23,17 @@ func (m *Manager) Lost(tp wire.TopicPartition) bool { return m.o.Lost != nil && 
 // the followers would truncate theirs. A controller that has received this
 // replica's report elects it knowingly, and is obeyed.
 func (m *Manager) declinesLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRRequestTopicPartition) bool {
-	if !m.Lost(tp) {
-		return false
-	}
 	leads := s.Leader == m.o.BrokerID
 	reportedTo, reported := m.mu.reportedLost[tp]
 	informed := reported && reportedTo == m.ControllerEpoch()
+	if !m.Lost(tp) {
+		return leads && m.declinesShortenedLocked(tp, s, informed)
+	}
 	if !slices.Contains(s.ISR, m.o.BrokerID) || leads && (informed || s.IsNew || len(s.Replicas) == 1) {
 		m.forgetLostLocked(tp)
+		if log, ok := m.o.Storage.Log(tp); ok && leads {
+			log.ForgetShortened()
+		}
 		return false
 	}
 	if leads {
@@ -39,11 +42,31 @@ func (m *Manager) declinesLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRReq
 	return leads
 }
 
+// declinesShortenedLocked covers a loss that was found only when the log was loaded, after
+// the broker had registered as intact. The replica was in no ISR then, but an expansion that
+// the leader proposed before the restart can still admit it.
+func (m *Manager) declinesShortenedLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRRequestTopicPartition, informed bool) bool {
+	log, ok := m.o.Storage.Log(tp)
+	if !ok || m.o.Lost == nil {
+		return false
+	}
+	if len(s.Replicas) == 1 || s.IsNew || informed || s.LeaderRecoveryState != 0 || log.Config().UncleanLeaderElectionEnable || !log.Shortened() {
+		log.ForgetShortened()
+		delete(m.mu.reportedLost, tp)
+		return false
+	}
+	m.o.Logger.Error("declining leadership of a partition whose log has lost records since the last shutdown; see barnabas why", "partition", tp.String(), "replicas", s.Replicas)
+	if p := m.Partition(tp); p != nil {
+		m.mu.yielded[p] = true // a Kafka controller must be made to ask again
+	}
+	return true
+}
+
 func (m *Manager) forgetLostLocked(tp wire.TopicPartition) {
 	if m.Lost(tp) {
 		m.o.Lost.Remove(tp)
-		delete(m.mu.reportedLost, tp)
 	}
+	delete(m.mu.reportedLost, tp)
 }
 
 // reportLocked adds the log end to the response if the controller requested it.
@@ -64,9 +87,10 @@ func (m *Manager) reportLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRReque
 		return
 	}
 	p.addLineage(&end)
-	if end.Lost = m.Lost(tp); end.Lost {
+	if end.Lost = m.Lost(tp); end.Lost || p.log.Shortened() {
 		m.mu.reportedLost[tp] = m.ControllerEpoch()
-	} else if m.o.Covered != nil {
+	}
+	if !end.Lost && m.o.Covered != nil {
 		covered, pledges := m.o.Covered(tp, end.Offset)
 		if len(covered) > 0 {
 			resp.UnknownTags.Set(wire.CoveredTag, wire.EncodeCovered(covered))

@@ -55,6 +55,7 @@ func (l *Log) load() error {
 		l.state.Store(loaded)
 		if l.found.clean && l.found.known && l.tail.end.Load() != checkpointed {
 			l.corrected.Store(true)
+			l.endAtShutdown.CompareAndSwap(0, checkpointed)
 			l.dir().enqueue(l)
 		}
 		// Checkpoints beyond the log end must not cover future records.

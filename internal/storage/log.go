@@ -58,6 +58,7 @@ type Log struct {
 	idUnsynced      atomic.Bool  // so does partition.metadata
 	tailDropped     atomic.Bool  // recovery has removed batches, which may have been acknowledged
 	corrected       atomic.Bool  // loading found another end offset than EndOffset had reported
+	endAtShutdown   atomic.Int64 // if loading found another; -1 after ForgetShortened
 	startRaised     atomic.Bool  // DeleteRecords moved start above the first segment
 
 	move        atomic.Pointer[move] // the move in progress, or nil
