@@ -18,7 +18,8 @@ import (
 // time misleads, or the topic got a new id in ZooKeeper. The replicas that serve the topic
 // under the controller's id decide. If one has an identical batch, the log is the topic's
 // and its id is rewritten. If one has all committed records without that, the log is set
-// aside and replicated again. Otherwise it may be the only copy, and stays as it is.
+// aside and replicated again. Otherwise it may be the only copy: an id that is evidently
+// corrupt is rewritten, as an unparsable one is, and any other leaves the log as it is.
 
 // idDoubt is a log with another topic id than the controller's.
 type idDoubt struct {
@@ -36,7 +37,7 @@ const (
 )
 
 func (m *Manager) doubtLocked(tp wire.TopicPartition, id wire.UUID, v *View) {
-	if log, ok := m.o.Storage.Log(tp); ok && len(v.Replicas) > 1 {
+	if log, ok := m.o.Storage.Log(tp); ok {
 		m.mu.doubts[tp] = &idDoubt{log, id, v}
 		select {
 		case m.idDoubted <- struct{}{}:
@@ -92,7 +93,7 @@ func (m *Manager) resolve(d *idDoubt, v verdict) bool {
 	switch {
 	case m.mu.doubts[tp] != d || !m.unopenedLocked(d):
 		return false
-	case v == sameTopic:
+	case v == sameTopic, v == undecided && d.log.TopicIDLooksCorrupt(d.id):
 		d.log.RewriteTopicID(d.id)
 	case v == superseded && (m.Lost(tp) || !slices.Contains(d.view.ISR, m.o.BrokerID)): // an empty log must not lead
 		dir, err := m.o.Storage.SetAsideLog(d.log)

@@ -13,15 +13,15 @@ import (
 // SetAside renames the log of an earlier topic of the same name to a stray directory
 // (see strayDirName). It is for a topic that was deleted and re-created while this
 // broker was down. id and created describe the current topic; a newer log with records
-// may belong to it regardless of its id, and stays. If the id is unparsable, the age of
-// the records decides. It returns the new path, or "" if nothing was moved.
+// may belong to it regardless of its id, and stays. If the id is corrupt, the age of
+// the records counts too. It returns the new path, or "" if nothing was moved.
 func (m *Manager) SetAside(tp wire.TopicPartition, id wire.UUID, created time.Time) (path string, err error) {
 	l, ok := m.Log(tp)
 	if !ok || id.IsZero() {
 		return "", nil
 	}
 	switch has := l.TopicID(); {
-	case l.TopicIDUnparsable() && l.begunBefore(created):
+	case (l.TopicIDUnparsable() || l.TopicIDLooksCorrupt(id)) && l.begunBefore(created):
 	case has.IsZero() || has == id:
 		return "", nil
 	default:

@@ -20,15 +20,33 @@ func (l *Log) CorrectedTopicID(want wire.UUID) wire.UUID {
 // resembles reports whether has is a corrupt copy of want. Fewer than one in 10^12 pairs
 // of random ids agree in half of their characters.
 func resembles(has, want wire.UUID) bool {
-	a, b := has.String(), want.String()
-	same, distinct := 0, map[byte]bool{}
-	for i := range len(b) {
-		if distinct[b[i]] = true; a[i] == b[i] {
-			same++
+	return generated(want) && 2*commonCharacters(has, want) >= randomIDLength || oneCharacterApart(has.String(), want.String())
+}
+
+// generated reports whether an id looks like a random version 4 UUID, as brokers generate.
+func generated(id wire.UUID) bool {
+	distinct := map[rune]bool{}
+	for _, c := range id.String() {
+		distinct[c] = true
+	}
+	return id[6]>>4 == 4 && id[8]>>6 == 2 && len(distinct) > 8
+}
+
+func commonCharacters(a, b wire.UUID) (n int) {
+	x, y := a.String(), b.String()
+	for i := range len(x) {
+		if x[i] == y[i] {
+			n++
 		}
 	}
-	random := want[6]>>4 == 4 && want[8]>>6 == 2 && len(distinct) > 8 // a version 4 UUID, as Kafka generates
-	return random && 2*same >= len(b) || oneCharacterApart(a, b)
+	return n
+}
+
+// TopicIDLooksCorrupt reports whether the log's id is unlikely to be any topic's: no broker
+// generates one like it, or it has more in common with want than 1 in 10,000 ids has.
+func (l *Log) TopicIDLooksCorrupt(want wire.UUID) bool {
+	has := l.TopicID()
+	return has != want && !has.IsZero() && generated(want) && (!generated(has) || commonCharacters(has, want) >= 6)
 }
 
 // RewriteTopicID replaces the id in partition.metadata. The caller has established that

@@ -227,3 +227,21 @@ func TestMissingRecordsThatExpiredOnTheOtherReplicas(t *testing.T) {
 		})
 	}
 }
+
+// Retention leaves the peers no batch that could identify the log.
+func TestCorruptTopicIDOfTheLastInSyncReplicaWithoutCommonRecords(t *testing.T) {
+	onIdleCluster(t, 1, func(c *client) error {
+		w := c.w
+		p, replicas := w.replicasOf(expiringTopic)
+		c.write(p, 1, 3*time.Second) // the followers learn the high watermark
+		victim, others := replicas[0], replicas[1:]
+		w.shutDown(others...)
+		w.shutDown(victim)
+		victim.editTopicID(p, func(text string) string { return text[:topicIDAt] + "abcdefghijklmnopqrstug" })
+		w.startUp(others...)
+		wait(w.ctx, 20*time.Second)
+		w.startUp(victim)
+		c.verify()
+		return nil
+	})
+}
