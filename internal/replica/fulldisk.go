@@ -48,14 +48,14 @@ func (m *Manager) yieldLocked(tp wire.TopicPartition, resp *kmsg.LeaderAndISRRes
 	switch {
 	case p == nil || code != wire.None && code != wire.StaleControllerEpoch:
 	case p.shouldYield(), p.yieldsForDamage():
-		message := "disk is full; handing leadership to another replica"
-		if p.log.Damaged() {
-			message = "records are missing or corrupt; handing leadership to another replica"
+		message, cause := "disk is full; handing leadership to another replica", wire.YieldDiskFull
+		if !p.log.DiskFull() || p.yieldsForDamage() {
+			message, cause = "records are missing or corrupt; handing leadership to another replica", wire.YieldDamaged
 		}
 		m.events.Warn(message, "partition", tp.String(), "dir", p.log.Dir())
 		m.mu.yielded[p] = true
 		resp.ErrorCode = int16(wire.KafkaStorageError)
-		resp.UnknownTags.Set(wire.YieldTag, nil)
+		resp.UnknownTags.Set(wire.YieldTag, []byte(cause))
 	case yielded:
 		resp.ErrorCode = int16(wire.None) // even if the leader epoch is unchanged
 	}

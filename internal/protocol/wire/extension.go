@@ -15,9 +15,16 @@ const SoftwareName = "barnabas"
 // need not wait for it.
 const ExtensionLevel byte = 1
 
-// YieldTag is an empty tagged field beside KAFKA_STORAGE_ERROR on a partition of a
-// LeaderAndIsr response: the replica is intact, but another should lead.
+// YieldTag is a tagged field beside KAFKA_STORAGE_ERROR on a partition of a LeaderAndIsr
+// response: the replica stays online, but another should lead. Its value is the cause,
+// and is empty from older releases.
 const YieldTag = ExtensionTag + 1
+
+// The values of YieldTag.
+const (
+	YieldDiskFull = "disk-full"
+	YieldDamaged  = "damaged"
+)
 
 // UncommittedTag lets a restarted leader adopt a follower's records. Empty, in a Fetch request
 // with the replica id of a repair, it asks for records above the high watermark too. On a

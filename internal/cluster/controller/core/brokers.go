@@ -228,7 +228,8 @@ func (m *Machine) handleLeaderAndISRResponse(b *broker, req *kmsg.LeaderAndISRRe
 	}
 	requested := m.requestedReports(req)
 	var gone []replica
-	var declined, yielded []*partition
+	var declined []*partition
+	yielded := map[*partition]string{}
 	shrinking := map[*partition]*kmsg.LeaderAndISRResponseTopicPartition{}
 	see := func(p *partition, r *kmsg.LeaderAndISRResponseTopicPartition) {
 		if p != nil && len(p.removing) > 0 {
@@ -245,7 +246,7 @@ func (m *Machine) handleLeaderAndISRResponse(b *broker, req *kmsg.LeaderAndISRRe
 		case code == wire.KafkaStorageError && end.Lost:
 			declined = append(declined, p)
 		case code == wire.KafkaStorageError && wire.HasTag(&r.UnknownTags, wire.YieldTag):
-			yielded = append(yielded, p)
+			yielded[p] = yieldReason(r)
 		case code == wire.KafkaStorageError && !b.offline[p]:
 			b.offline[p] = true
 			gone = append(gone, replica{p, b.id})
