@@ -162,7 +162,7 @@ func TestElectionAfterPowerLossAwaitsADeadReplicaOnlyWithoutProof(t *testing.T) 
 			c.stop(2)
 			until(t, "the leader records the absence", func() bool {
 				data, _ := os.ReadFile(filepath.Join(c.dirs[0], file))
-				return strings.Contains(string(data), "t 0 3 3\n")
+				return strings.Contains(string(data), "t 0 3 3 led ")
 			})
 			c.produceBatches(2)
 			for _, i := range []int{1, 0} {
@@ -203,7 +203,7 @@ func TestAbsentReplicaIsAwaitedOnceItIsSentARecord(t *testing.T) {
 	c.stop(2)
 	bounded := func() bool {
 		data, _ := os.ReadFile(filepath.Join(c.dirs[0], ".barnabas_absent_replicas"))
-		return strings.Contains(string(data), "t 0 3 3\n")
+		return strings.Contains(string(data), "t 0 3 3 led ")
 	}
 	until(t, "the leader records the absence", bounded)
 	c.produceBatches(2)

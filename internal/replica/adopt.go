@@ -213,18 +213,25 @@ func (p *Partition) appendAdopted(set []byte, epoch int32, compaction *wire.Comp
 	first := p.log.EndOffset()
 	p.mu.Lock()
 	p.mu.isr.appending(first)
+	p.mu.adopting = true
 	p.mu.Unlock()
+	defer func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.mu.adopting = false
+	}()
 	_, err := p.log.AppendFollower(set) // a failed fsync leaves the records in the log
 	end := p.log.EndOffset()
 	if end == first {
 		return err
 	}
 	err = errors.Join(err, p.log.AssignEpoch(epoch))
-	p.inherit(p.view.Load(), end)
-	p.mu.Lock()
-	defer p.mu.Unlock()
 	v := *p.view.Load()
 	v.EpochStart, v.Adoptions = end, v.Adoptions+1
+	inherited := p.inherit(p.view.Load(), &v)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.setInheritedLocked(inherited)
 	p.view.Store(&v)
 	return err
 }

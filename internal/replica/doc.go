@@ -90,4 +90,6 @@
 //  17. A leader that has restarted in the ISR, and has neither caught up with another nor
 //     appended since, tells no follower to truncate records that continue its own log
 //     before it has tried to adopt them. One goroutine copies them; see adopt.go.
+//  18. A leader commits records that are older than an epoch which its log lacks only
+//     once its lineage is saved, or after lineageTimeout.
 package replica

@@ -58,7 +58,7 @@ func (p *Partition) Fetched(f *FollowerFetch, leo int64) {
 		p.mu.isr.pursue(f.Replica, f.Offset, leo, now)
 	}
 	p.mu.isr.setSession(f.Replica, f.Session, f.BrokerEpoch)
-	moved := p.raise(p.mu.isr.highWatermark(end, p.hw.Load(), now, p.m.o.LagTime()))
+	moved := p.commitLocked(end, now)
 	change := p.expandLocked(v, p.hw.Load())
 	p.mu.Unlock()
 	if moved {

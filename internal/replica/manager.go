@@ -30,7 +30,7 @@ type Options struct {
 	// Covered returns the absent replicas that hold no acknowledged record beyond a
 	// local log with this end offset, and this replica's pledges. It is called under
 	// Manager.mu. Optional.
-	Covered func(tp wire.TopicPartition, end int64) ([]int32, []wire.Pledge)
+	Covered func(tp wire.TopicPartition, end int64) ([]wire.Cover, []wire.Pledge)
 	// Withholds reports whether a follower must not be sent records yet. Optional.
 	Withholds func(tp wire.TopicPartition, follower int32) bool
 	Lineages  Lineages // optional

@@ -68,8 +68,6 @@ type Partition struct {
 	repair   repairState
 	fetchLag atomic.Int64 // see FetchLag
 
-	inherited atomic.Pointer[inheritance] // set while a leader has yet to confirm its lineage
-
 	// unconfirmed is set while only its own disk says that the log is complete; see adopt.go.
 	unconfirmed atomic.Bool
 
@@ -80,7 +78,9 @@ type Partition struct {
 		isr    isrState   // valid while the role is Leader
 		change *isrChange // the pending ISR change, or nil
 
-		comparison comparison // valid while an unconfirmed replica leads
+		comparison comparison   // valid while an unconfirmed replica leads
+		inherited  *Inheritance // a leader's unsaved lineage, or nil
+		adopting   bool         // the log may have adopted records that inherited does not describe yet
 	}
 	acks struct {
 		sync.Mutex
@@ -258,7 +258,7 @@ func (p *Partition) advance(leo int64, bytes int) {
 	p.mu.Lock()
 	moved := false
 	if in := p.view.Load(); in.Role == Leader && in.LeaderEpoch == v.LeaderEpoch { // otherwise the role change advances it
-		moved = p.raise(p.mu.isr.highWatermark(end, p.hw.Load(), now, p.m.o.LagTime()))
+		moved = p.commitLocked(end, now)
 	}
 	p.mu.Unlock()
 	if bytes > 0 {
@@ -288,7 +288,6 @@ func (p *Partition) raise(to int64) bool {
 // raised propagates a leader's new high watermark to the log and to waiting produce
 // requests. The caller holds no lock.
 func (p *Partition) raised() {
-	p.confirmInheritance()
 	p.log.RaiseHighWatermark(p.hw.Load())
 	p.completeAcks()
 }
@@ -301,9 +300,6 @@ func (p *Partition) become(v *View) error {
 	old := p.view.Load()
 	if v.LeaderEpoch != old.LeaderEpoch {
 		defer p.deposed.Store(nil) // epochs can repeat after ZooKeeper is restored
-	}
-	if v.Role != Leader || old.Role != Leader {
-		p.inherited.Store(nil)
 	}
 	if v.Adoptions = old.Adoptions; !slices.Contains(v.ISR, p.m.o.BrokerID) {
 		p.unconfirmed.Store(false) // it has to catch up before it can lead
@@ -329,9 +325,7 @@ func (p *Partition) become(v *View) error {
 	if v.Role == Leader && p.hw.Load() < end { // otherwise a cleanly closed log need not be loaded
 		p.raise(p.log.StartOffset()) // the start offset may still be advancing
 	}
-	if v.Role == Leader && old.Role != Leader {
-		p.inherit(v, end)
-	}
+	inherited := p.inherit(old, v)
 	minISR := p.log.Config().MinInsyncReplicas
 	defer p.logTransition(old, v, end) // after p.mu is released
 	// One critical section, so that no ISR change is proposed from the old view.
@@ -347,6 +341,7 @@ func (p *Partition) become(v *View) error {
 		v.solo = p.mu.isr.solo()
 	}
 	p.mu.change = nil
+	p.setInheritedLocked(inherited)
 	p.view.Store(v)
 	return nil
 }
@@ -356,7 +351,6 @@ func (p *Partition) become(v *View) error {
 func (p *Partition) correctEnd() {
 	p.role.Lock()
 	p.mu.Lock()
-	p.inherited.Store(nil)
 	v := *p.view.Load()
 	v.EpochStart = min(v.EpochStart, p.log.EndOffset())
 	p.view.Store(&v)

@@ -17,7 +17,7 @@ import (
 // pledged reports whether a broker has recorded that broker 3 gets no more records.
 func (c *cluster) pledged(id int, offset string) bool {
 	data, _ := os.ReadFile(filepath.Join(c.brokers[id].Dir, ".barnabas_absent_replicas"))
-	return regexp.MustCompile(`(?m)^t 0 3 ` + offset + `( \d+)?$`).Match(data)
+	return regexp.MustCompile(`(?m)^t 0 3 ` + offset + `( led)? \d+$`).Match(data)
 }
 
 func TestPowerLossWithinTheSessionOfADeadBroker(t *testing.T) {

@@ -31,7 +31,7 @@ import (
 // absentFile holds an absences value:
 //
 //	REGISTRATIONS ZXID
-//	TOPIC PARTITION BROKER OFFSET    one line per bound; a pledge adds its leader epoch
+//	TOPIC PARTITION BROKER OFFSET led LEADER_EPOCH    one line per bound; a pledge omits "led"
 //	crc32: 8 hex digits
 const absentFile = ".barnabas_absent_replicas"
 
@@ -55,7 +55,7 @@ type bound struct {
 	at     time.Time // when it was recorded; zero if by an earlier run
 	// pledged is set if it holds only together with the other replicas' pledges, see pledge.go.
 	pledged bool
-	epoch   int32
+	epoch   int32 // the leader epoch in which it was recorded, or -1
 }
 
 func (a *absences) set(tp wire.TopicPartition, broker int32, b bound) {
@@ -71,10 +71,10 @@ func (a *absences) encode() string {
 	for tp, bounds := range a.bounds {
 		for broker, b := range bounds {
 			fields := []any{tp.Topic, tp.Partition, broker, b.offset}
-			if b.pledged {
-				fields = append(fields, b.epoch)
+			if !b.pledged {
+				fields = append(fields, "led")
 			}
-			lines = append(lines, fmt.Sprintln(fields...))
+			lines = append(lines, fmt.Sprintln(append(fields, b.epoch)...))
 		}
 	}
 	if len(lines) == 0 {
@@ -97,12 +97,13 @@ func decodeAbsences(data []byte) (*absences, error) {
 	for line := range strings.Lines(rest) {
 		var tp wire.TopicPartition
 		var broker int32
-		var b bound
-		n, err := fmt.Sscan(line, &tp.Topic, &tp.Partition, &broker, &b.offset, &b.epoch)
+		line, epoch, led := strings.Cut(line, " led ")
+		b := bound{epoch: -1}
+		n, err := fmt.Sscan(line+" "+epoch, &tp.Topic, &tp.Partition, &broker, &b.offset, &b.epoch)
 		if n < 4 {
 			return nil, err
 		}
-		b.pledged = n == 5
+		b.pledged = n == 5 && !led
 		a.set(tp, broker, b)
 	}
 	return a, nil
@@ -129,16 +130,16 @@ func (m *Member) loadAbsences() {
 
 // Covered returns the absent replicas that hold no acknowledged record beyond a local
 // log with this end offset, and the pledges. PrepareReplicas has verified that they still hold.
-func (m *Member) Covered(tp wire.TopicPartition, end int64) (brokers []int32, pledges []wire.Pledge) {
+func (m *Member) Covered(tp wire.TopicPartition, end int64) (covers []wire.Cover, pledges []wire.Pledge) {
 	bounds := m.absent.Load().bounds[tp]
 	for _, broker := range slices.Sorted(maps.Keys(bounds)) {
 		if b := bounds[broker]; b.pledged {
 			pledges = append(pledges, wire.Pledge{Broker: broker, LeaderEpoch: b.epoch, Covered: b.offset <= end})
 		} else if b.offset <= end {
-			brokers = append(brokers, broker)
+			covers = append(covers, wire.Cover{Broker: broker, LeaderEpoch: b.epoch})
 		}
 	}
-	return brokers, pledges
+	return covers, pledges
 }
 
 // TrackAbsentReplicas keeps the bounds current until ctx ends.
@@ -284,7 +285,7 @@ func (a *absences) observe(p *replica.Partition, broker int32) {
 	switch {
 	case ok && !b.pledged && !lastFetch.After(b.at):
 	case inactive && p.View() == view:
-		a.set(p.TopicPartition, broker, bound{offset: end, at: now})
+		a.set(p.TopicPartition, broker, bound{offset: end, at: now, epoch: view.LeaderEpoch})
 	default:
 		delete(a.bounds[p.TopicPartition], broker)
 	}

@@ -1,11 +1,10 @@
 // Package membership determines this broker's identity and when it may join the
 // cluster, and reconciles its logs with ZooKeeper. It owns the broker's ZooKeeper session, its registration under
-// /brokers/ids, its child of /brokers/barnabas_generations, and seven files:
+// /brokers/ids, its child of /brokers/barnabas_generations, the lineages of the partitions that it leads, and six files:
 //
 //	<first log dir>/.barnabas_session    the session, for the next run to close
 //	<first log dir>/.barnabas_producer_id  the last producer id that this broker was given
 //	<first log dir>/.barnabas_absent_replicas  how far the replicas on dead brokers can reach
-//	<first log dir>/.barnabas_lineages   leader epochs whose records were never committed
 //	<log dir>/.barnabas_rejoining        present from log recovery until the ISRs are left
 //	<log dir>/.barnabas_generation       a counter that shows whether the directory was rolled back
 //	<log dir>/.barnabas_lost_logs        partitions that this broker declines to lead
@@ -41,4 +40,6 @@
 //  10. A bound or pledge leaves the disk before its broker is sent a record.
 //  11. A generation is fsynced in a log directory before ZooKeeper has it for that
 //     directory, and none begins before invariant 2 holds.
+//  12. A lineage is written only while the state znode has its leader epoch. So it never
+//     replaces a later one, and none changes while a partition has no leader.
 package membership

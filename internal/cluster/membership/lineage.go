@@ -3,133 +3,108 @@ package membership
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io/fs"
-	"maps"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
+	"time"
 
-	"barnabas/internal/protocol/wire"
-	"barnabas/internal/sys/vfs"
+	"barnabas/internal/replica"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 )
 
-// lineageFile holds the latest [wire.Lineage] that this broker established for each partition:
-//
-//	TOPIC PARTITION TOPIC_ID LEADER_EPOCH EPOCH OFFSET    one line each, the id in hex
-//	crc32: 8 hex digits
-//
-// A lineage stays true, so an outdated or missing file only gives an election less evidence.
-const lineageFile = ".barnabas_lineages"
+// minLineageBackoff is short because a write usually fails only by racing with an ISR change.
+const minLineageBackoff = 2 * time.Millisecond
 
-type lineageKey struct {
-	wire.TopicPartition
-	topicID wire.UUID
-}
-
+// lineages is the queue of the lineages that this broker's leaders have yet to save.
 type lineages struct {
-	unsaved chan struct{} // capacity 1
-	mu      struct {
+	added chan struct{} // capacity 1
+	mu    struct {
 		sync.Mutex // a leaf, never held over I/O
-		all        map[lineageKey]wire.Lineage
+		queued     map[*replica.Partition]*replica.Inheritance
 	}
 }
 
-func newLineages() *lineages {
-	l := &lineages{unsaved: make(chan struct{}, 1)}
-	l.mu.all = map[lineageKey]wire.Lineage{}
-	return l
-}
+func newLineages() *lineages { return &lineages{added: make(chan struct{}, 1)} }
 
-// Lineage returns the lineage recorded for a partition, or zero.
-func (m *Member) Lineage(tp wire.TopicPartition, topicID wire.UUID) wire.Lineage {
-	m.lineages.mu.Lock()
-	defer m.lineages.mu.Unlock()
-	return m.lineages.mu.all[lineageKey{tp, topicID}]
-}
-
-// RecordLineage has a lineage saved. It does not block.
-func (m *Member) RecordLineage(tp wire.TopicPartition, topicID wire.UUID, l wire.Lineage) {
-	if topicID.IsZero() {
-		return // it could be applied to a later topic of the same name
+// SaveLineage queues a lineage for SaveLineages. It does not block.
+func (m *Member) SaveLineage(in *replica.Inheritance) {
+	l := m.lineages
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.mu.queued == nil {
+		l.mu.queued = map[*replica.Partition]*replica.Inheritance{}
 	}
-	m.lineages.mu.Lock()
-	defer m.lineages.mu.Unlock()
-	m.lineages.mu.all[lineageKey{tp, topicID}] = l
+	l.mu.queued[in.Partition] = in
 	select {
-	case m.lineages.unsaved <- struct{}{}:
+	case l.added <- struct{}{}:
 	default:
 	}
 }
 
-// SaveLineages writes the recorded lineages until ctx ends.
+// SaveLineages writes the queued lineages to their partitions' znodes until ctx ends.
 func (m *Member) SaveLineages(ctx context.Context) {
-	for ctx.Err() == nil || len(m.lineages.unsaved) > 0 {
+	var list []*replica.Inheritance
+	var retry <-chan time.Time
+	for backoff := minLineageBackoff; ; {
 		select {
-		case <-m.lineages.unsaved:
-			m.saveLineages()
 		case <-ctx.Done():
-		}
-	}
-}
-
-// saveLineages also forgets the logs that are gone.
-func (m *Member) saveLineages() {
-	m.lineages.mu.Lock()
-	all := maps.Clone(m.lineages.mu.all)
-	m.lineages.mu.Unlock()
-	var lines []string
-	for k, l := range all {
-		if log, ok := m.logs.Log(k.TopicPartition); ok && log.TopicID() == k.topicID {
-			lines = append(lines, fmt.Sprintf("%s %d %x %d %d %d\n", k.Topic, k.Partition, k.topicID[:], l.LeaderEpoch, l.Epoch, l.Offset))
-			continue
+			return
+		case <-m.lineages.added:
+			backoff = minLineageBackoff
+		case <-retry:
 		}
 		m.lineages.mu.Lock()
-		delete(m.lineages.mu.all, k)
-		m.lineages.mu.Unlock()
-	}
-	slices.Sort(lines)
-	path := filepath.Join(m.sessionDir(), lineageFile)
-	if err := vfs.WriteFileAtomic(m.o.FS, path, vfs.AppendChecksum([]byte(strings.Join(lines, ""))), 0o644, true); err != nil {
-		m.log.Warn("saving the list of superseded leader epochs failed", "file", path, "err", err)
-	}
-}
-
-func (m *Member) loadLineages() {
-	path := filepath.Join(m.sessionDir(), lineageFile)
-	data, err := vfs.ReadFile(m.o.FS, path, 256<<20)
-	if errors.Is(err, fs.ErrNotExist) {
-		return
-	}
-	var all map[lineageKey]wire.Lineage
-	if err == nil {
-		all, err = decodeLineages(data)
-	}
-	if err != nil {
-		m.log.Warn("ignoring unreadable list of superseded leader epochs", "file", path, "err", err)
-		return
-	}
-	m.lineages.mu.Lock()
-	defer m.lineages.mu.Unlock()
-	m.lineages.mu.all = all
-}
-
-func decodeLineages(data []byte) (map[lineageKey]wire.Lineage, error) {
-	text, err := vfs.VerifyChecksum(data)
-	if err != nil {
-		return nil, err
-	}
-	all := map[lineageKey]wire.Lineage{}
-	for line := range strings.Lines(string(text)) {
-		var k lineageKey
-		var l wire.Lineage
-		var id []byte
-		if _, err := fmt.Sscanf(line, "%s %d %x %d %d %d", &k.Topic, &k.Partition, &id, &l.LeaderEpoch, &l.Epoch, &l.Offset); err != nil {
-			return nil, err
+		for _, in := range m.lineages.mu.queued {
+			list = append(list, in)
 		}
-		copy(k.topicID[:], id)
-		all[k] = l
+		m.lineages.mu.queued = nil
+		m.lineages.mu.Unlock()
+		list = slices.DeleteFunc(list, func(in *replica.Inheritance) bool { return !in.Current() })
+		if list, retry = m.writeLineages(ctx, list), nil; len(list) > 0 {
+			retry, backoff = time.After(backoff), min(2*backoff, retryBackoff)
+		}
 	}
-	return all, nil
+}
+
+// writeLineages returns the lineages to retry. Each write is conditional on a state that
+// still has its leader epoch (invariant 12).
+func (m *Member) writeLineages(ctx context.Context, list []*replica.Inheritance) (failed []*replica.Inheritance) {
+	if len(list) == 0 {
+		return nil
+	}
+	paths := make([]string, len(list))
+	for i, in := range list {
+		paths[i] = znode.StatePath(in.Partition.Topic, in.Partition.Index)
+	}
+	barrier := m.zk.GoBarrier()
+	states, err := m.zk.GetMany(ctx, paths, false)
+	if err != nil || barrier(ctx) != nil {
+		return list // Run logs ZooKeeper's state
+	}
+	calls := make([]*zookeeper.Call, len(list))
+	for i, in := range list {
+		if s, err := znode.DecodePartitionState(states[i].Data); err != nil || s.LeaderEpoch != in.LeaderEpoch || s.Leader != m.id {
+			continue // a request of the controller follows
+		}
+		p := in.Partition
+		calls[i] = m.zk.Go(zookeeper.MultiOp(
+			zookeeper.CheckOp(paths[i], states[i].Stat.Version),
+			zookeeper.SetOp(znode.PartitionPath(p.Topic, p.Index), znode.EncodeLineage(p.Log().TopicID(), in.Lineage), zookeeper.AnyVersion)))
+	}
+	for i, call := range calls {
+		if call == nil {
+			continue
+		}
+		switch _, err := call.Wait(ctx); {
+		case err == nil:
+			list[i].Saved()
+		case errors.Is(err, jute.ErrNoAuth):
+			m.log.Warn("saving a lineage failed", "partition", list[i].Partition.TopicPartition.String(), "err", err)
+			list[i].Saved() // waiting cannot help
+		default:
+			failed = append(failed, list[i])
+		}
+	}
+	return failed
 }

@@ -56,7 +56,6 @@ func (m *Member) Survey() (err error) {
 func (m *Member) Join(ctx context.Context, logs *storage.Manager) error {
 	m.logs = logs
 	m.loadAbsences()
-	m.loadLineages()
 	holder, err := m.awaitFreeID(ctx)
 	if err != nil {
 		return err

@@ -2,24 +2,27 @@ package wire
 
 import "encoding/binary"
 
-// CoveredTag is a tagged field beside a [LogEnd]. It lists, as int32 broker ids, the
-// absent replicas that hold no acknowledged record beyond the reported log.
+// CoveredTag is a tagged field beside a [LogEnd]. It lists Covers, each as two int32.
 const CoveredTag = ExtensionTag + 5
 
+// Cover states that a replica has been absent since the reporting one led in an epoch, and
+// that the reported log reaches as far as it did then.
+type Cover struct{ Broker, LeaderEpoch int32 }
+
 // EncodeCovered returns the value of CoveredTag.
-func EncodeCovered(brokers []int32) (b []byte) {
-	for _, id := range brokers {
-		b = binary.BigEndian.AppendUint32(b, uint32(id))
+func EncodeCovered(all []Cover) (b []byte) {
+	for _, c := range all {
+		b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, uint32(c.Broker)), uint32(c.LeaderEpoch))
 	}
 	return b
 }
 
 // DecodeCovered is the inverse of EncodeCovered.
-func DecodeCovered(b []byte) (brokers []int32) {
-	for ; len(b) >= 4; b = b[4:] {
-		brokers = append(brokers, int32(binary.BigEndian.Uint32(b)))
+func DecodeCovered(b []byte) (all []Cover) {
+	for ; len(b) >= 8; b = b[8:] {
+		all = append(all, Cover{int32(binary.BigEndian.Uint32(b)), int32(binary.BigEndian.Uint32(b[4:]))})
 	}
-	return brokers
+	return all
 }
 
 // PledgeTag is a tagged field beside a [LogEnd]. It lists Pledges, each as two int32 and a bool.

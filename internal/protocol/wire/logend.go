@@ -7,7 +7,7 @@ import "encoding/binary"
 // LeaderAndIsr, and the same field of the response carries it:
 //
 //	epoch (int32) | offset (int64) | lost (one byte) |
-//	epoch start (int64) | lineage: leader epoch (int32), epoch (int32), offset (int64)
+//	count (uint16) | that many of: epoch (int32), first offset (int64)
 //
 // Kafka ignores both fields. Earlier releases send only the first line, and later ones may
 // append bytes.
@@ -16,36 +16,30 @@ type LogEnd struct {
 	Offset int64 // log end offset
 	Lost   bool  // the log is known to be missing or shorter than it was
 
-	EpochStart int64   // no less than the first offset of Epoch
-	Lineage    Lineage // zero if the replica has recorded none
+	Epochs []EpochStart // the last MaxEpochs that have records, in ascending order; nil if unknown
 }
 
-// Lineage states that a leader took over a log and then committed records. The epochs between
-// that log's last and the leader's own are superseded: none of their records is committed.
-// It stands in for the empty record with which a Raft leader begins its term.
-type Lineage struct {
-	LeaderEpoch int32
-	Epoch       int32 // of the last record that the leader took over
-	Offset      int64 // its log end offset then
+// EpochStart is the first offset of a leader epoch in a log.
+type EpochStart struct {
+	Epoch  int32
+	Offset int64
 }
 
-// Supersedes reports whether a log has records of a superseded epoch in place of some that
-// the leader took over.
-func (l Lineage) Supersedes(e LogEnd) bool {
-	return l.Epoch < e.Epoch && e.Epoch < l.LeaderEpoch && e.EpochStart < l.Offset
-}
+// MaxEpochs bounds the size of a LogEnd and of a Lineage.
+const MaxEpochs = 100
 
 // Encode returns the value of the tagged field.
 func (e LogEnd) Encode() []byte {
-	b := binary.BigEndian.AppendUint32(make([]byte, 0, 37), uint32(e.Epoch))
+	b := binary.BigEndian.AppendUint32(make([]byte, 0, 15+12*len(e.Epochs)), uint32(e.Epoch))
 	b = binary.BigEndian.AppendUint64(b, uint64(e.Offset))
 	if b = append(b, 0); e.Lost {
 		b[12] = 1
 	}
-	b = binary.BigEndian.AppendUint64(b, uint64(e.EpochStart))
-	b = binary.BigEndian.AppendUint32(b, uint32(e.Lineage.LeaderEpoch))
-	b = binary.BigEndian.AppendUint32(b, uint32(e.Lineage.Epoch))
-	return binary.BigEndian.AppendUint64(b, uint64(e.Lineage.Offset))
+	b = binary.BigEndian.AppendUint16(b, uint16(len(e.Epochs)))
+	for _, s := range e.Epochs {
+		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(b, uint32(s.Epoch)), uint64(s.Offset))
+	}
+	return b
 }
 
 // DecodeLogEnd returns false if the value is too short.
@@ -54,9 +48,15 @@ func DecodeLogEnd(b []byte) (LogEnd, bool) {
 		return LogEnd{}, false
 	}
 	e := LogEnd{Epoch: int32(binary.BigEndian.Uint32(b)), Offset: int64(binary.BigEndian.Uint64(b[4:])), Lost: b[12] != 0}
-	if e.EpochStart = e.Offset; len(b) >= 37 {
-		e.EpochStart = int64(binary.BigEndian.Uint64(b[13:]))
-		e.Lineage = Lineage{int32(binary.BigEndian.Uint32(b[21:])), int32(binary.BigEndian.Uint32(b[25:])), int64(binary.BigEndian.Uint64(b[29:]))}
+	if len(b) < 15 {
+		return e, true
+	}
+	n := 12 * int(binary.BigEndian.Uint16(b[13:]))
+	if len(b) < 15+n {
+		return LogEnd{}, false
+	}
+	for b = b[15 : 15+n]; len(b) > 0; b = b[12:] {
+		e.Epochs = append(e.Epochs, EpochStart{int32(binary.BigEndian.Uint32(b)), int64(binary.BigEndian.Uint64(b[4:]))})
 	}
 	return e, true
 }

@@ -17,7 +17,7 @@ func TopicPath(topic string) string { return Topics + "/" + topic }
 // PartitionsPath is the parent of a topic's partitions; null data.
 func PartitionsPath(topic string) string { return Topics + "/" + topic + "/partitions" }
 
-// PartitionPath is the parent of a partition's state; null data.
+// PartitionPath is the parent of a partition's state. Its data is null or a lineage.
 func PartitionPath(topic string, partition int32) string {
 	return PartitionsPath(topic) + "/" + strconv.Itoa(int(partition))
 }

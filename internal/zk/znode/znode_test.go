@@ -421,6 +421,7 @@ var decoders = map[string]func([]byte) error{
 	"broker":       func(b []byte) error { _, err := DecodeBroker(b); return err },
 	"topic":        func(b []byte) error { _, err := DecodeTopic(b); return err },
 	"state":        func(b []byte) error { _, err := DecodePartitionState(b); return err },
+	"lineage":      func(b []byte) error { _, err := DecodeLineage(b, wire.UUID{}); return err },
 	"controller":   func(b []byte) error { _, err := DecodeController(b); return err },
 	"epoch":        func(b []byte) error { _, err := DecodeControllerEpoch(b); return err },
 	"config":       func(b []byte) error { _, err := DecodeConfig(b); return err },

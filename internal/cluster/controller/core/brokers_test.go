@@ -111,6 +111,9 @@ func (b *fakeBroker) leaderAndISR(w *world, r *kmsg.LeaderAndISRRequest) kmsg.Re
 			part := kmsg.LeaderAndISRResponseTopicPartition{Topic: t.Topic, Partition: p.Partition, ErrorCode: int16(code)}
 			if end, ok := w.logs[b.id]; ok && p.UnknownTags.Len() > 0 {
 				part.UnknownTags.Set(wire.ExtensionTag, end.Encode())
+				for tag, value := range w.evidence[b.id] {
+					part.UnknownTags.Set(tag, value)
+				}
 			} else if end.Lost && p.Leader == b.id {
 				part.ErrorCode = int16(wire.KafkaStorageError)
 				part.UnknownTags.Set(wire.ExtensionTag, end.Encode())

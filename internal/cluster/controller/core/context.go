@@ -100,6 +100,7 @@ type partition struct {
 
 	replicaStates   map[int32]replicaState
 	reports         map[int32]report // by broker, while there is no leader
+	lineage         wire.Lineage     // see readLineages
 	removal         removal
 	offlineReason   string // why the partition is offline
 	electionFailure string // why the last election, of any kind, found no leader

@@ -103,11 +103,12 @@ func (m *Machine) initialize(parts []*partition, then func(initialized, found []
 // ISRs themselves report them seconds later, so memory may lack a candidate that
 // exists: in that mode the states are reread first.
 func (m *Machine) elect(parts []*partition, s strategy, then func(elected []*partition)) {
+	elect := func() { m.readLineages(parts, func() { m.electKnown(parts, s, then) }) }
 	if m.lowISR() && len(parts) > 0 {
-		m.readStates(parts, func([]bool) { m.electKnown(parts, s, then) })
+		m.readStates(parts, func([]bool) { elect() })
 		return
 	}
-	m.electKnown(parts, s, then)
+	elect()
 }
 
 func (m *Machine) electKnown(parts []*partition, s strategy, then func(elected []*partition)) {

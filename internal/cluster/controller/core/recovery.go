@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,7 +29,7 @@ const (
 // report is valid for one registration of its broker and one leader epoch.
 type report struct {
 	wire.LogEnd
-	covered     []int32 // see wire.CoveredTag
+	covered     []wire.Cover
 	pledges     []wire.Pledge
 	status      reportStatus
 	brokerEpoch int64
@@ -66,9 +67,22 @@ func (m *Machine) withStatus(p *partition, status reportStatus) []int32 {
 func (m *Machine) unreported(p *partition) []int32 {
 	reported := m.withStatus(p, reportReceived)
 	return filter(without(p.replicas, reported), func(id int32) bool {
-		return m.brokers[id] != nil || !slices.ContainsFunc(reported, func(by int32) bool { return slices.Contains(p.reports[by].covered, id) }) &&
-			!m.coveredByPledges(p, id)
+		covers := func(by int32) bool {
+			return slices.ContainsFunc(p.reports[by].covered, func(c wire.Cover) bool { return c.Broker == id && m.boundHolds(p, by, c.LeaderEpoch) })
+		}
+		return m.brokers[id] != nil || !slices.ContainsFunc(reported, covers) && !m.coveredByPledges(p, id)
 	})
+}
+
+// boundHolds reports whether the log that a replica had as the leader of an epoch still bounds
+// an absent replica's committed records. It does not if that epoch, or the end of the present
+// log, is superseded: a later leader may have committed records that the log never had. A
+// reported log must then hold those.
+func (m *Machine) boundHolds(p *partition, by, epoch int32) bool {
+	if !p.lineage.Supersedes(epoch) && !p.lineage.Supersedes(p.reports[by].Epoch) {
+		return true
+	}
+	return slices.ContainsFunc(m.withStatus(p, reportReceived), func(id int32) bool { return !p.lineage.Lacks(p.reports[id].LogEnd, epoch+1) })
 }
 
 // coveredByPledges reports whether a reported log reaches as far as a leader's did when a
@@ -81,7 +95,7 @@ func (m *Machine) coveredByPledges(p *partition, id int32) bool {
 		if i < 0 {
 			return false
 		}
-		if since = max(since, pledges[i].LeaderEpoch); pledges[i].Covered {
+		if since = max(since, pledges[i].LeaderEpoch); pledges[i].Covered && m.boundHolds(p, other, pledges[i].LeaderEpoch) {
 			covered = max(covered, pledges[i].LeaderEpoch)
 		}
 	}
@@ -120,7 +134,7 @@ func (p *partition) takeReport(b *broker, resp *kmsg.LeaderAndISRResponseTopicPa
 	r := report{status: reportFailed, brokerEpoch: b.epoch, leaderEpoch: p.lead.LeaderEpoch}
 	if end, ok := logEndIn(resp); ok {
 		if end.Epoch > p.lead.LeaderEpoch { // no such epoch has begun, so it is corrupt
-			end.Epoch = -1
+			end.Epoch, end.Epochs = -1, nil
 		}
 		r.LogEnd, r.status = end, reportReceived
 		resp.UnknownTags.Each(func(tag uint32, value []byte) {
@@ -240,33 +254,47 @@ func (m *Machine) mostComplete(p *partition) int32 {
 	if len(reported) == 0 {
 		return slices.Concat(without(unknown, p.lead.Unverified), unknown, m.onlineReplicas(p))[0]
 	}
-	lineage := p.latestLineage(reported)
-	end := func(id int32) wire.LogEnd {
-		e := p.reports[id].LogEnd
-		if lineage.Supersedes(e) { // only what precedes its last epoch can be committed
-			e.Epoch, e.Offset = lineage.Epoch, e.EpochStart
-		}
-		return e
-	}
 	best := reported[0]
 	for _, id := range reported[1:] {
-		if end(best).Behind(end(id)) {
+		if p.lineage.Behind(p.reports[best].LogEnd, p.reports[id].LogEnd) {
 			best = id
 		}
 	}
 	return best
 }
 
-// latestLineage returns the latest of the reported lineages, or zero. It skips one that its
-// own replica has since abandoned, as after an unclean election, or that ZooKeeper is older than.
-func (p *partition) latestLineage(reported []int32) (latest wire.Lineage) {
-	for _, id := range reported {
-		r := p.reports[id]
-		if l := r.Lineage; latest.LeaderEpoch < l.LeaderEpoch && l.LeaderEpoch < p.lead.LeaderEpoch && !l.Supersedes(r.LogEnd) {
-			latest = l
+// readLineages reads the lineages that can affect an election. A partition with reports has no
+// leader, so its lineage cannot change.
+func (m *Machine) readLineages(parts []*partition, then func()) {
+	parts = filter(parts, func(p *partition) bool {
+		if len(p.reports) == 0 || len(m.liveISR(p)) > 0 {
+			return false
 		}
+		reported := m.withStatus(p, reportReceived)
+		return slices.ContainsFunc(reported, func(id int32) bool {
+			r := p.reports[id]
+			return r.Epoch != p.reports[reported[0]].Epoch || len(r.covered)+len(r.pledges) > 0
+		})
+	})
+	reads := make([]Read, len(parts))
+	for i, p := range parts {
+		reads[i] = Read{Kind: ReadData, Path: znode.PartitionPath(p.topic.name, p.id)}
 	}
-	return latest
+	m.read(reads, func(results []ReadResult) {
+		for i, r := range results {
+			p := parts[i]
+			l, err := znode.DecodeLineage(r.Data, p.topic.id)
+			if r.Err != jute.OK {
+				err = r.Err
+			} else if l.LeaderEpoch > p.lead.LeaderEpoch {
+				l, err = wire.Lineage{}, fmt.Errorf("leader epoch %d has not begun", l.LeaderEpoch)
+			}
+			if p.lineage = l; err != nil {
+				m.warn("ignoring an unusable lineage", "path", reads[i].Path, "err", err)
+			}
+		}
+		then()
+	})
 }
 
 // whyRecovering explains the wait and how to end it.

@@ -20,14 +20,6 @@ func TestElectionWithoutACompleteISR(t *testing.T) {
 	type logs = map[int32]wire.LogEnd // a broker without an entry is Kafka
 	end := func(epoch int32, offset int64) wire.LogEnd { return wire.LogEnd{Epoch: epoch, Offset: offset} }
 	lost := wire.LogEnd{Epoch: -1, Lost: true}
-	since := func(epoch int32, start, offset int64) wire.LogEnd {
-		return wire.LogEnd{Epoch: epoch, EpochStart: start, Offset: offset}
-	}
-	led := func(e wire.LogEnd, in, after int32, offset int64) wire.LogEnd {
-		e.Lineage = wire.Lineage{LeaderEpoch: in, Epoch: after, Offset: offset}
-		return e
-	}
-	heir, brief := led(end(1, 20), 3, 1, 20), since(2, 10, 12)
 	usual := logs{1: lost, 2: end(0, 10), 3: end(0, 20)}
 	const (
 		set    = `set /brokers/topics/t/partitions/0/state {"controller_epoch":1,"leader":-1,"leader_epoch":`
@@ -46,15 +38,6 @@ func TestElectionWithoutACompleteISR(t *testing.T) {
 		"the latest epoch beats the longest log": {logs{1: end(1, 5), 2: end(2, 10), 3: end(1, 20)}, all, 2},
 		"an epoch that has not begun is ignored": {logs{1: end(1, 20), 2: end(64, 10), 3: end(1, 5)}, all, 1},
 		"a log emptied by retention can win":     {logs{1: lost, 2: end(2, 10), 3: end(-1, 20)}, all, 3},
-		"a superseded epoch does not count":      {logs{1: end(1, 5), 2: brief, 3: heir}, all, 3},
-		"even in a longer log":                   {logs{1: end(1, 5), 2: since(2, 10, 30), 3: heir}, all, 3},
-		"nor against the leader's follower":      {logs{1: end(1, 15), 2: brief, 3: led(end(1, 5), 3, 1, 20)}, all, 1},
-		"the records before it do count":         {logs{1: end(1, 8), 2: brief, 3: led(end(1, 5), 3, 1, 20)}, all, 2},
-		"the leader's own epoch counts":          {logs{1: since(3, 20, 21), 2: brief, 3: heir}, all, 1},
-		"a later leader's epoch counts":          {logs{1: end(1, 5), 2: since(4, 10, 12), 3: heir}, all, 2},
-		"only the latest lineage counts":         {logs{1: end(1, 5), 2: led(brief, 5, 2, 12), 3: heir}, all, 2},
-		"an abandoned lineage does not":          {logs{1: end(1, 20), 2: brief, 3: led(brief, 3, 1, 20)}, all, 2},
-		"nor does one beyond ZooKeeper's epoch":  {logs{1: end(1, 5), 2: brief, 3: led(end(1, 20), 64, 1, 20)}, all, 2},
 		"an absent replica is awaited":           {usual, []string{mark, "up 1", "up 2"}, -1},
 		"a new controller waits too":             {usual, []string{mark, "up 1", "up 2", "failover"}, -1},
 		"a new controller asks again":            {usual, []string{mark, "up 1", "up 2", "failover", "up 3"}, 3},

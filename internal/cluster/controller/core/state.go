@@ -3,6 +3,7 @@ package core
 import (
 	"slices"
 
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 )
@@ -121,7 +122,7 @@ func (m *Machine) logChange(p *partition, s znode.PartitionState, cause string) 
 func (m *Machine) setState(p *partition, s znode.PartitionState, version int32) {
 	p.led, p.hasNode, p.lead, p.version = true, true, s, version
 	if s.Leader != znode.NoLeader {
-		p.reports = nil
+		p.reports, p.lineage = nil, wire.Lineage{}
 	}
 	if len(m.health.suspects) > 0 {
 		m.unexamined[p] = struct{}{}

@@ -43,6 +43,8 @@ type world struct {
 
 	timers []Timer
 	logs   map[int32]wire.LogEnd // what each broker reports of any partition
+	// evidence has the tagged fields that each broker adds to its reports.
+	evidence map[int32]map[uint32][]byte
 
 	trace    strings.Builder
 	problems []string
