@@ -287,6 +287,9 @@ func (s *fetchSession) update(f *fetching) {
 				}
 				s.index(p)
 			}
+			if f.replica >= 0 && p.leaderEpoch != now.leaderEpoch {
+				p.told = false // the follower may have dropped a response of the old epoch
+			}
 			p.offset, p.maxBytes, p.leaderEpoch, p.fetchEpoch = now.offset, now.maxBytes, now.leaderEpoch, now.fetchEpoch
 			p.logStart = now.logStart
 			if !f.mode.Pipelined() {
@@ -359,7 +362,8 @@ func forgetIn[K comparable](m map[K]map[int32]*fetchPartition, key K, index int3
 func (s *fetchSession) recordSent(results []fetched, pipelined bool) {
 	for i := range results {
 		d := &results[i]
-		d.of.told, d.of.hw, d.of.lso, d.of.start = true, d.hw, d.lso, d.start
+		d.of.told = d.diverging.Epoch < 0 // a follower ignores the offsets beside a diverging epoch
+		d.of.hw, d.of.lso, d.of.start = d.hw, d.lso, d.start
 		if d.of.toldAhead = pipelined; pipelined && d.size() > 0 {
 			d.of.next = d.next
 		}

@@ -192,7 +192,14 @@ func TestDeletedTopicsLogWithCorruptIDIsNotAdopted(t *testing.T) {
 
 // Retention has deleted on the followers what the leader is missing, and is then turned off.
 func TestMissingRecordsThatExpiredOnTheOtherReplicas(t *testing.T) {
-	for name, missing := range map[string]int{"first segment": 0, "second segment": 1} {
+	for name, damage := range map[string]struct {
+		segment int
+		alone   time.Duration // after two seconds, a leader gives up handing over
+	}{
+		"first segment":  {0, 10 * time.Second},
+		"second segment": {1, 10 * time.Second},
+		"handover":       {0, 0},
+	} {
 		t.Run(name, func(t *testing.T) {
 			onIdleCluster(t, 1, func(c *client) error {
 				w := c.w
@@ -210,10 +217,14 @@ func TestMissingRecordsThatExpiredOnTheOtherReplicas(t *testing.T) {
 				wait(w.ctx, 6*time.Second)
 				retain("-1")
 				w.shutDown(others...)
-				w.must(victim.disk.Remove(victim.partitionFiles(p, "*.log")[missing]))
-				w.startUp(victim)
-				wait(w.ctx, 10*time.Second) // it gives up handing over
+				w.must(victim.disk.Remove(victim.partitionFiles(p, "*.log")[damage.segment]))
+				if damage.alone > 0 {
+					w.startUp(victim)
+					wait(w.ctx, damage.alone)
+				}
 				w.startUp(others...)
+				wait(w.ctx, 3*time.Second)
+				w.startUp(victim)
 				c.eventually(c.healthy)
 				c.eventually(func() error {
 					if why := c.why(expiringTopic); strings.Contains(why, " are missing on ") {
@@ -242,6 +253,42 @@ func TestCorruptTopicIDOfTheLastInSyncReplicaWithoutCommonRecords(t *testing.T) 
 		wait(w.ctx, 20*time.Second)
 		w.startUp(victim)
 		c.verify()
+		return nil
+	})
+}
+
+// A follower ignores the offsets beside a diverging epoch, and drops a log start offset that
+// it has not applied by the end of the leader epoch. An idle leader must send them again.
+func TestSessionRepeatsTheOffsetsThatAFollowerIgnored(t *testing.T) {
+	onIdleCluster(t, 1, func(c *client) error {
+		w := c.w
+		p, replicas := w.replicasOf(eventsTopic)
+		c.write(p, 1, 0)
+		w.shutDown(replicas[2])
+		wait(w.ctx, 3*time.Second)
+		p, _ = w.replicasOf(eventsTopic)
+		request := kmsg.NewPtrFetchRequest()
+		request.Version, request.ReplicaID, request.SessionEpoch, request.MaxBytes = 12, int32(replicas[2].host), 0, 1<<20
+		fetch := func(leaderEpoch int32, offset int64) *kmsg.FetchResponseTopicPartition {
+			part := kmsg.NewFetchRequestTopicPartition()
+			part.Partition, part.CurrentLeaderEpoch, part.FetchOffset, part.LastFetchedEpoch = p.Partition, leaderEpoch, offset, 0
+			request.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
+			r := call[*kmsg.FetchResponse](c, p.Leader, request)
+			if r == nil || len(r.Topics) == 0 {
+				return nil
+			}
+			request.SessionID, request.SessionEpoch = r.SessionID, request.SessionEpoch+1
+			return &r.Topics[0].Partitions[0]
+		}
+		first := fetch(-1, 100)
+		if first == nil || first.DivergingEpoch.Epoch != 0 {
+			return fmt.Errorf("no divergence: %+v", first)
+		}
+		for _, epoch := range []int32{-1, p.LeaderEpoch} {
+			if r := fetch(epoch, first.DivergingEpoch.EndOffset); r == nil || r.ErrorCode != 0 || r.HighWatermark != first.HighWatermark {
+				return fmt.Errorf("the response in leader epoch %d is %+v", epoch, r)
+			}
+		}
 		return nil
 	})
 }
