@@ -121,3 +121,20 @@ func TestNewEpochsDoNotProlongTheWaitForALineage(t *testing.T) {
 		}
 	})
 }
+
+// Another broker may have led in the epoch between, and have made the followers truncate.
+func TestFollowerOffsetsDoNotOutliveASkippedEpoch(t *testing.T) {
+	for epoch, want := range map[int32]int64{6: 2, 7: 0} {
+		m := hosted(t, nil)
+		apply(t, m, 7, 1, wire.UUID{}, state(0, 1, 5, 1, 2, 3))
+		p := m.Partition(wire.TopicPartition{Topic: "t"})
+		p.put(t, 2)
+		p.Fetched(&FollowerFetch{Replica: 2, Offset: 2, LeaderEpoch: 5, BrokerEpoch: -1}, 2)
+		next := state(0, 1, epoch, 1, 2, 3)
+		next.ISR = []int32{1, 2}
+		apply(t, m, 7, 1, wire.UUID{}, next)
+		if got := p.HighWatermark(); got != want {
+			t.Errorf("the high watermark in epoch %d is %d, want %d", epoch, got, want)
+		}
+	}
+}

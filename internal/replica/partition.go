@@ -332,7 +332,7 @@ func (p *Partition) become(v *View) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
-	case v.Role == Leader && old.Role == Leader:
+	case v.Role == Leader && old.Role == Leader && v.LeaderEpoch <= old.LeaderEpoch+1: // else followers may have truncated for another leader
 		p.mu.isr.renew(p.m.o.BrokerID, v.Replicas, v.ISR, minISR, end, p.m.o.Now())
 		v.solo = p.mu.isr.solo()
 	case v.Role == Leader:
