@@ -42,7 +42,14 @@ func (e *epochs) assign(epoch int32, start int64) {
 	if n > 0 && entries[n-1].epoch == epoch && entries[n-1].start <= start {
 		return
 	}
-	for n > 0 && (entries[n-1].start >= start || entries[n-1].epoch >= epoch) {
+	for n > 0 && entries[n-1].start >= start {
+		n--
+	}
+	if n > 0 && entries[n-1].epoch == epoch { // it continues after epochs without records
+		e.mu.entries = entries[:n]
+		return
+	}
+	for n > 0 && entries[n-1].epoch >= epoch {
 		n--
 	}
 	e.mu.entries = append(entries[:n], epochStart{epoch, start})

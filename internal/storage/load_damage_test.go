@@ -2,6 +2,7 @@ package storage
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -77,5 +78,16 @@ func TestAnEpochMovedPastTheLogEndBlamesNoBatch(t *testing.T) {
 	r.scrub()
 	if r.wantDamage(""); r.l.EpochForOffset(14) != 8 {
 		t.Errorf("epochs are %v", r.l.epochs.all())
+	}
+}
+
+// A leader that adopts a follower's records continues an epoch after it has begun its own.
+func TestAnEpochThatContinuesAfterAnEmptyOneKeepsItsStart(t *testing.T) {
+	var e epochs
+	for _, entry := range []epochStart{{0, 0}, {1, 6}, {11, 25}, {1, 25}, {11, 28}} {
+		e.assign(entry.epoch, entry.start)
+	}
+	if got, want := e.all(), []epochStart{{0, 0}, {1, 6}, {11, 28}}; !slices.Equal(got, want) {
+		t.Errorf("epochs are %v, want %v", got, want)
 	}
 }
