@@ -7,7 +7,8 @@
 // that must wait (acks=all, a fetch's max wait) is parked and completed from another
 // goroutine. One that needs ZooKeeper runs in the background, on a goroutine that
 // Broker owns. State lives in the lower packages: a handler validates its input, calls
-// them, and writes the response.
+// them, and writes the response. Produce is the exception: to keep a connection's batches
+// in order, it blocks while it verifies a transaction or awaits a restarted leader.
 //
 // The package rejects nulls in non-nullable fields, unknown versions and types, and
 // whatever Apache Kafka 3.9 rejects, with Kafka's error codes. Any other error is

@@ -274,6 +274,7 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 		d.code = wire.InvalidTopicException
 		return
 	}
+	p.awaitComparison(d.part)
 	log, code := d.part.Leading(-1)
 	if code != wire.None {
 		d.code = code

@@ -143,3 +143,21 @@ func (d *delayedProduce) expire() {
 	}
 	d.done(moved)
 }
+
+// comparisonPoll is how often a request checks whether a restarted leader accepts appends.
+// The wait is rare, and ends with time and broker failures as well as with fetches.
+const comparisonPoll = 5 * time.Millisecond
+
+// awaitComparison waits while a restarted leader compares its log with its followers'. An
+// error would lose the records of acks=0, and exhaust a producer's few retries. It blocks,
+// because later batches of the connection must not be appended first.
+func (p *producing) awaitComparison(part *replica.Partition) {
+	limit := replica.MaxAppendDelay
+	if p.acks != 0 { // a producer that has timed out sends the records again
+		limit = min(limit, time.Duration(p.timeout)*time.Millisecond)
+	}
+	for part.DelaysAppend(p.acks == -1) && time.Since(p.q.Received) < limit {
+		p.q.Conn.quota.exempt = true // waiting is not processing time
+		time.Sleep(comparisonPoll)
+	}
+}

@@ -3,17 +3,23 @@ package broker
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 	"time"
 
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // backUpUnnoticed is backUp within the directory's latest generation.
@@ -159,4 +165,40 @@ func TestCoordinatorLoadsAdoptedOffsets(t *testing.T) {
 		}
 		return err
 	})
+}
+
+// Broker 2 is registered but does not fetch, as after a power loss. Kafka accepts these
+// requests, and a producer with acks=0 would not even repeat its own.
+func TestFirstAppendWaitsForASilentFollower(t *testing.T) {
+	c := startOrdered(t, "3600000")
+	c.produceBatches(1)
+	c.stopInTurn()
+	registration := `{"version":4,"jmx_port":-1,"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"},"endpoints":["PLAINTEXT://127.0.0.1:%d"],"timestamp":"1"}`
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	if _, _, err := c.admin().Create(t.Context(), znode.BrokerPath(2), fmt.Appendf(nil, registration, silent.Addr().(*net.TCPAddr).Port), zookeeper.Ephemeral); err != nil {
+		t.Fatal(err)
+	}
+	c.start(0)
+	c.untilLeadsAt(0, 1)
+	b := record.NewBuilder(record.BatchOptions{})
+	b.Append(time.Now().UnixMilli(), nil, []byte("v"))
+	set, err := b.Build()
+	if err != nil {
+		t.Fatal(err)
+	}
+	request := kmsg.NewPtrProduceRequest()
+	request.Topics = []kmsg.ProduceRequestTopic{{Topic: "t", TopicID: c.brokers[0].replicas.Partition(wire.TopicPartition{Topic: "t"}).Log().TopicID(),
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: set}}}}
+	client := c.client(kgo.SeedBrokers(c.seeds()[0]), kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck()))
+	response, err := request.RequestWith(t.Context(), client.SeedBrokers()[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	if code := wire.Code(response.Topics[0].Partitions[0].ErrorCode); code != wire.None {
+		t.Error(code)
+	}
 }

@@ -25,12 +25,18 @@ const (
 	adoptInterval = 50 * time.Millisecond
 	// adoptTimeout is how long attempts may fail before the follower is told to truncate.
 	adoptTimeout = 5 * time.Second
+	// adoptFetches is how many fetches one log gets before the others have their turn.
+	adoptFetches = 16
 	// divergenceVersion is the first version of Fetch that checks the last fetched epoch.
 	divergenceVersion = 12
 )
 
-// errNothingToAdopt ends the attempts to copy from a follower.
-var errNothingToAdopt = errors.New("its records do not continue this log")
+var (
+	// errNothingToAdopt ends the attempts to copy from a follower.
+	errNothingToAdopt = errors.New("its records do not continue this log")
+	// errMoreToAdopt ends a log's turn.
+	errMoreToAdopt = errors.New("more records remain")
+)
 
 // Compare must be called with a follower's latest epoch and log end offset before the
 // follower is told where to truncate. It returns true if the follower must ask again.
@@ -48,7 +54,11 @@ func (p *Partition) Compare(follower, epoch int32, end int64) bool {
 	if !p.unconfirmed.Load() || v.Role != Leader || !slices.Contains(v.Replicas, follower) {
 		return false
 	}
+	first := len(c.offers) == 0
 	waits := c.report(offer{follower, epoch, end}, own.Epoch, own.Offset)
+	if first && waits {
+		c.began = p.m.o.Now()
+	}
 	if len(c.offers) > 0 {
 		select {
 		case p.m.offered <- struct{}{}:
@@ -67,6 +77,17 @@ func (p *Partition) Comparing() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.holdsLocked(false)
+}
+
+// DelaysAppend reports whether a producer's append would be rejected only because of the
+// comparison, which is expected to end soon. The request should wait rather than fail.
+func (p *Partition) DelaysAppend(all bool) bool {
+	if !p.unconfirmed.Load() {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.holdsLocked(all) && !(all && p.underMinLocked()) && p.m.o.Now().Sub(p.mu.comparison.began) < MaxAppendDelay
 }
 
 func (p *Partition) holdsLocked(all bool) bool {
@@ -116,20 +137,22 @@ func (p *Partition) adoptBest(ctx context.Context, peers map[int32]*repairPeer, 
 		peers[o.follower] = p.newRepairPeer(ctx, o.follower)
 	}
 	from, first := peers[o.follower], p.log.EndOffset()
-	from.p = p // the partitions share the connection
-	err := p.adopt(from, v.LeaderEpoch, o.end)
+	err := p.adopt(ctx, from, v.LeaderEpoch, o.end)
 	if end := p.log.EndOffset(); p.view.Load().Adoptions != v.Adoptions {
 		delete(failing, p)
 		p.m.events.Warn("leader restarted with a shorter log than a follower; adopted its records", "partition", p.TopicPartition.String(),
 			"follower", o.follower, "first_offset", first, "log_end_offset", end)
 		p.m.adopted(p)
 	}
+	if errors.Is(err, errMoreToAdopt) {
+		return true
+	}
 	final := err == nil || errors.Is(err, errNothingToAdopt)
 	if !final && p.m.isAlive(o.follower) {
 		if failing[p].IsZero() {
 			failing[p] = time.Now()
 		}
-		if final = time.Since(failing[p]) >= adoptTimeout; !final {
+		if final = errors.Is(err, context.DeadlineExceeded) || time.Since(failing[p]) >= adoptTimeout; !final {
 			return true
 		}
 		p.m.events.Warn("failed to adopt a follower's records; it will set them aside", "partition", p.TopicPartition.String(), "follower", o.follower, "err", err)
@@ -151,36 +174,47 @@ func (m *Manager) adopted(p *Partition) {
 	}
 }
 
-// adopt appends a follower's records up to end.
-func (p *Partition) adopt(from *repairPeer, epoch int32, end int64) error {
-	for {
+// adopt appends a follower's records up to end, or as many as one turn allows.
+func (p *Partition) adopt(ctx context.Context, from *repairPeer, epoch int32, end int64) error {
+	for fetches := 0; ; fetches++ {
 		at, err := p.log.LogEnd()
-		if err != nil || at.Offset >= end {
+		switch {
+		case err != nil || at.Offset >= end:
 			return err
+		case fetches == adoptFetches:
+			return errMoreToAdopt
 		}
-		set, err := from.fetchAfter(at, epoch)
-		if err != nil {
-			return err
-		}
-		if !continues(set, at, epoch) {
-			return errNothingToAdopt
-		}
-		var compaction *wire.Compaction
-		if hasGap(&partitionData{offset: at.Offset, set: set}) {
-			c, err := from.Compaction()
-			if err != nil {
-				return err
-			}
-			if !p.log.Config().Compact || c.Expired > at.Offset { // invariant 11
-				return errNothingToAdopt
-			}
-			compaction = &c
-		}
-		err = p.appendAdopted(set, epoch, compaction)
-		if p.changed(); err != nil {
+		if err := p.adoptNext(ctx, from, at, epoch); err != nil {
 			return err
 		}
 	}
+}
+
+// adoptNext appends the records of one fetch.
+func (p *Partition) adoptNext(ctx context.Context, from *repairPeer, at wire.LogEnd, epoch int32) error {
+	ctx, cancel := context.WithTimeout(ctx, adoptTimeout)
+	defer cancel()
+	from.p, from.ctx = p, ctx // the partitions share the connection, and its failure
+	set, err := from.fetchAfter(at, epoch)
+	if err != nil {
+		return err
+	}
+	if !continues(set, at, epoch) {
+		return errNothingToAdopt
+	}
+	var compaction *wire.Compaction
+	if hasGap(&partitionData{offset: at.Offset, set: set}) {
+		c, err := from.Compaction()
+		if err != nil {
+			return err
+		}
+		if !p.log.Config().Compact || c.Expired > at.Offset { // invariant 11
+			return errNothingToAdopt
+		}
+		compaction = &c
+	}
+	defer p.changed()
+	return p.appendAdopted(set, epoch, compaction)
 }
 
 // continues reports whether a record set can follow a log's end before a leader epoch.
@@ -237,8 +271,9 @@ func (p *Partition) appendAdopted(set []byte, epoch int32, compaction *wire.Comp
 }
 
 // fetchAfter returns the whole batches that follow a log's end on a follower in a leader
-// epoch. The follower checks that its log has the same prefix (KIP-595). Kafka and older
-// releases return only what is below their high watermark.
+// epoch. The follower checks that its log has the same prefix (KIP-595). An empty log has no
+// epoch for that, so the follower's must start at its end: only committed records are
+// deleted. Kafka and older releases return only what is below their high watermark.
 func (r *repairPeer) fetchAfter(at wire.LogEnd, epoch int32) ([]byte, error) {
 	part := kmsg.NewFetchRequestTopicPartition()
 	part.Partition, part.FetchOffset, part.PartitionMaxBytes = r.p.Index, at.Offset, repairFetchBytes
@@ -261,6 +296,9 @@ func (r *repairPeer) fetchAfter(at wire.LogEnd, epoch int32) ([]byte, error) {
 		for _, p := range t.Partitions {
 			switch code := wire.Code(p.ErrorCode); code {
 			case wire.None: // without records if the logs diverge
+				if at.Epoch < 0 && p.LogStartOffset != at.Offset {
+					return nil, errNothingToAdopt
+				}
 				return wholeBatches(p.RecordBatches)
 			case wire.OffsetOutOfRange, wire.OffsetNotAvailable:
 				return nil, errNothingToAdopt

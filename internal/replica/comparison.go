@@ -6,14 +6,20 @@ import (
 	"time"
 )
 
-// comparisonWait is how long a restarted leader delays its first append for a live
-// follower that has not reported its log yet.
-const comparisonWait = 2 * time.Second
+const (
+	// comparisonWait is how long a restarted leader delays its first append for a live
+	// follower that has not reported its log yet.
+	comparisonWait = 2 * time.Second
+	// MaxAppendDelay is how long after an election or a first offer producers wait for the
+	// comparison. Then they are rejected, because a waiting request holds up its connection.
+	MaxAppendDelay = 5 * time.Second
+)
 
 // comparison is a restarted leader's knowledge of its followers' logs; see adopt.go. It
 // has no lock or clock.
 type comparison struct {
 	until  time.Time // the end of comparisonWait
+	began  time.Time // the start of MaxAppendDelay
 	done   []int32   // the followers whose records it has, or cannot use
 	offers []offer   // from the followers whose logs may continue this one
 }
@@ -36,7 +42,7 @@ func (c *comparison) report(o offer, epoch int32, end int64) bool {
 	case slices.Contains(c.done, o.follower):
 		return false
 	case c.offered(o.follower):
-	case o.end > end && o.epoch >= max(epoch, 0) && (epoch >= 0 || end == 0): // only epochs prove a common prefix
+	case o.end > end && o.epoch >= max(epoch, 0):
 		c.offers = append(c.offers, o)
 	default:
 		c.done = append(c.done, o.follower)

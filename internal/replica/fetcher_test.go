@@ -40,6 +40,7 @@ type scripted struct {
 	compaction wire.Compaction
 	lose       bool // forget the session once
 	look       func(*kmsg.FetchRequest)
+	versions   []kmsg.ApiVersionsResponseApiKey
 	sessions   int32
 	members    map[int32]bool // of the session
 	requests   []*kmsg.FetchRequest
@@ -115,6 +116,8 @@ func (s *scripted) respond(h wire.Header, body []byte, c net.Conn) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch r := request.(type) {
+	case *kmsg.ApiVersionsRequest:
+		response.(*kmsg.ApiVersionsResponse).ApiKeys = s.versions
 	case *kmsg.FetchRequest:
 		s.fetchLocked(r, response.(*kmsg.FetchResponse), c)
 	case *kmsg.OffsetForLeaderEpochRequest:

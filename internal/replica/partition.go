@@ -337,7 +337,7 @@ func (p *Partition) become(v *View) error {
 		v.solo = p.mu.isr.solo()
 	case v.Role == Leader:
 		p.mu.isr.reset(p.m.o.BrokerID, v.Replicas, v.ISR, minISR, p.m.o.Now())
-		p.mu.comparison = comparison{until: p.m.o.Now().Add(comparisonWait)}
+		p.mu.comparison = comparison{began: p.m.o.Now(), until: p.m.o.Now().Add(comparisonWait)}
 		v.solo = p.mu.isr.solo()
 	}
 	p.mu.change = nil
