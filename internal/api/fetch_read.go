@@ -135,6 +135,9 @@ func (d *fetched) diverges(log *storage.Log) wire.Code {
 	case end.EndOffset < 0 || p.offset < log.StartOffset(): // no epoch is known that far back
 		return wire.OffsetOutOfRange
 	case end.Epoch < p.fetchEpoch || end.EndOffset < p.offset:
+		if log.DefersTruncation(end.EndOffset) {
+			return wire.UnknownLeaderEpoch // the fetcher retries
+		}
 		d.diverging = end
 	}
 	return wire.None

@@ -76,7 +76,9 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 				}
 			}
 			if code == wire.None {
-				end = log.EndOffsetForEpoch(epoch)
+				if end = log.EndOffsetForEpoch(epoch); sender >= 0 && log.DefersTruncation(end.EndOffset) {
+					end, code = storage.EpochEnd{Epoch: -1, EndOffset: -1}, wire.UnknownLeaderEpoch // the follower retries
+				}
 			}
 			w.Int16(q.Stats.count(code))
 			w.Int32(index)

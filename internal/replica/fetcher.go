@@ -281,8 +281,9 @@ func (f *fetcher) add(p *Partition, v *View) {
 	f.count++
 	var hw int64
 	err := p.following(c.epoch, func(log *storage.Log) error {
+		err := p.prepareToFetch(log)
 		c.at, hw = positionOf(log), p.hw.Load()
-		return log.Err()
+		return err
 	})
 	switch {
 	case err != nil:
@@ -417,8 +418,9 @@ func (f *fetcher) resumeDelayed(now time.Time) {
 		}
 		c.state = fetching // so that backOff queues it again
 		err := c.p.following(c.epoch, func(log *storage.Log) error {
+			err := c.p.prepareToFetch(log)
 			c.at = positionOf(log)
-			return log.Err()
+			return err
 		})
 		switch {
 		case err != nil:
@@ -505,6 +507,7 @@ func (f *fetcher) diverged(c *followed, leader storage.EpochEnd) (done bool) {
 		return true
 	}
 	if target < c.at.end && c.truncations >= maxRepeatedTruncations && target == c.truncatedTo { // the same records would be fetched and set aside again and again
+		c.p.log.Doubt(target) // the leader may have sent a wrong epoch, and repaired it since
 		f.retry(c, fmt.Errorf("leader reports divergence from its own records at offset %d: %s", target, olderZooKeeper))
 		return true
 	}

@@ -28,18 +28,21 @@ var (
 	errPeerDamaged      = errors.New("its copy is damaged too, or in an offline log directory")
 )
 
-// repairPeer is a storage.Peer for one repair attempt.
+// repairPeer is a storage.Peer for one attempt at a repair or comparison.
 type repairPeer struct {
 	ctx  context.Context
 	p    *Partition
 	id   int32
 	conn *peer.Conn
 	down error // after a failed request, so that a dead peer costs one timeout
+
+	maxBytes int32 // of a fetch
+	wait     time.Duration
 }
 
 func (p *Partition) newRepairPeer(ctx context.Context, id int32) *repairPeer {
 	c := p.m.cluster
-	r := &repairPeer{ctx: ctx, p: p, id: id, conn: peer.New(peer.Options{
+	r := &repairPeer{ctx: ctx, p: p, id: id, maxBytes: repairFetchBytes, wait: repairFetchWait, conn: peer.New(peer.Options{
 		Address:  func() (string, bool) { return c.Address(id) },
 		ClientID: c.ClientID, Timeout: repairTimeout, MaxResponse: maxResponseSize(c.Config.Load()), Dialer: c.Dialer, Negotiate: true,
 	})}
@@ -69,10 +72,10 @@ func (r *repairPeer) Fetch(offset int64) ([]byte, error) {
 // fetch names the topic by an id, unless that is zero.
 func (r *repairPeer) fetch(id wire.UUID, offset int64) ([]byte, error) {
 	part := kmsg.NewFetchRequestTopicPartition()
-	part.Partition, part.FetchOffset, part.PartitionMaxBytes = r.p.Index, offset, repairFetchBytes
+	part.Partition, part.FetchOffset, part.PartitionMaxBytes = r.p.Index, offset, r.maxBytes
 	request := kmsg.NewPtrFetchRequest()
-	request.ReplicaID, request.MinBytes, request.MaxBytes = RepairReplicaID, 1, repairFetchBytes
-	request.MaxWaitMillis = int32(repairFetchWait.Milliseconds())
+	request.ReplicaID, request.MinBytes, request.MaxBytes = RepairReplicaID, 1, r.maxBytes
+	request.MaxWaitMillis = int32(r.wait.Milliseconds())
 	request.Topics = []kmsg.FetchRequestTopic{{Topic: r.p.Topic, TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
 	if request.SetVersion(11); !id.IsZero() {
 		request.SetVersion(13)

@@ -288,9 +288,13 @@ func (l *Log) writeLocked(set []byte, sum summary) error {
 	if !seg.dirty.Load() {
 		seg.dirty.Store(true)
 	}
+	if sum.gaps || !sum.old && sum.first > l.tail.end.Load() {
+		seg.gapped = true
+	}
 	at := pos
 	for s := record.Split(set); s.Next(); {
 		l.indexLocked(seg, at, s.Batch())
+		seg.appended.add(s.Batch(), at, int64(len(s.Batch())), false)
 		at += int64(len(s.Batch()))
 	}
 	seg.size.Store(pos + int64(len(set)))
@@ -498,6 +502,7 @@ func (l *Log) rollLocked(base, now int64) error {
 	}
 	old := l.active()
 	l.timeEntryLocked(old)
+	old.gapped = old.gapped || base > l.tail.end.Load()
 	old.knownMax.Store(true)
 	old.active.Store(false)
 	l.mu.snapshots = append(l.mu.snapshots, pendingSnapshot{base, l.mu.producers.Encode()})

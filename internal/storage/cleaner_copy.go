@@ -20,7 +20,7 @@ type copying struct {
 	base     int64
 	size     int64
 	index    *indexer
-	sum      offsetSum
+	sums     offsetSums
 	modified time.Time
 }
 
@@ -65,7 +65,7 @@ func (r *cleanerRun) copyGroup(group []*segment) (*segment, error) {
 	}
 	s := newSegment(l.home.Load(), base, l.dir().now().UnixMilli())
 	s.size.Store(c.size)
-	s.offsetSum = c.sum
+	s.offsetSums = c.sums
 	s.maxTimestamp.Store(c.index.maxTs)
 	s.maxOffset.Store(c.index.maxOff)
 	s.lastTimeEntry = c.index.lastTs
@@ -145,7 +145,7 @@ func (r *cleanerRun) write(c *copying) error {
 	for sp := record.Split(r.out); sp.Next(); {
 		b := sp.Batch()
 		c.index.add(c.base, b, at, int64(len(b)))
-		c.sum.add(b, at)
+		c.sums.add(b, at, int64(len(b)), false)
 		at += int64(len(b))
 	}
 	if whole := at &^ (writebackStep - 1); whole > c.size { // or the final fsync would be one burst
@@ -326,7 +326,7 @@ func (r *cleanerRun) install(group []*segment, made *segment) error {
 	next := append(slices.Clone(segs[:at]), made)
 	l.publish(append(next, segs[at+len(group):]...))
 	l.mu.Unlock()
-	return l.saveOffsetSum(made, segs[at+len(group)].base)
+	return l.replaceOffsetSums(made, made.offsetSums)
 }
 
 // swapIn performs the renames described at the cleaner type.

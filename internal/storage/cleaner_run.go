@@ -229,19 +229,20 @@ func (r *cleanerRun) each(s *segment, f func(record.Batch) error) error {
 	window := scanBuffers.Get().(*[]byte)
 	defer scanBuffers.Put(window)
 	sc := scan(ref.file, 0, s.size.Load(), *window)
-	var sum offsetSum
+	audit := newOffsetAudit(s.base, r.job.log.offsetSumsOf(s))
 	for floor, end := s.base, r.endOf(s); ; {
 		ok, err := sc.step()
 		if err != nil {
 			return s.corrupt(-1, sc.next, err)
 		}
 		if !ok {
-			if pos, _, moved := r.job.log.movedBatch(ref.file, manifestEntry{s.base, end, s.size.Load()}, sum); moved {
+			if pos, moved := audit.moved(ref.file); moved {
 				return s.corrupt(-1, pos, errOrder)
 			}
+			r.job.log.doubt(audit.finish(end)...)
 			return nil
 		}
-		sum.add(sc.header, sc.pos)
+		audit.add(sc.header, sc.pos, sc.size)
 		b, err := r.batchOf(&sc)
 		if err != nil {
 			return err

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -43,10 +44,13 @@ type segmentHealth struct {
 	// cold is how many bytes an earlier process wrote. They are verified before they
 	// are served; verified is a range of them that has been, as from<<32 | to.
 	cold, verified atomic.Int64
-	// offsetSum is the digest of a segment that is being swapped in, for offsetSumsFile.
-	// offsetsChecked is set once the file was compared with its digest.
-	offsetSum      offsetSum
-	offsetsChecked atomic.Bool
+	// offsetSums are the digests of a segment that is being swapped in, for offsetSumsFile.
+	offsetSums offsetSums
+	// unchecked are the listed digests that no read has checked yet; nil before the first.
+	unchecked atomic.Pointer[offsetSums]
+	// rejected are the positions of batches whose offset the peers have overruled. Guarded by
+	// Log.maintenance.
+	rejected []int64
 }
 
 // DamageStats counts damage and repairs since startup.
@@ -146,7 +150,7 @@ func (l *Log) verifyRange(view tailView, segs []*segment, i int, from, stop int6
 	if stop = min(stop, v.size); from >= stop {
 		return from, nil
 	}
-	if err := v.run(from, stop); err != nil {
+	if err := cmp.Or(v.run(from, stop), l.checkColdOffsets(s, from, stop)); err != nil {
 		return 0, err
 	}
 	if v.doubt || !v.covers(from, stop) {
@@ -163,11 +167,6 @@ func (l *Log) verifyCold(view tailView, segs []*segment, i int, from, stop int64
 	cold := s.cold.Load()
 	if cold == 0 || from > cold || s.damage.Load() != nil {
 		return nil
-	}
-	if s.base < view.base {
-		if err := l.checkColdOffsets(s, segs[i+1].base); err != nil {
-			return err
-		}
 	}
 	for n := 0; gap && n < 2 && from > 0; n++ {
 		var e [offsetEntry]byte // stays zero without an entry
@@ -219,7 +218,11 @@ func (l *Log) inspect(offset int64) error {
 	if i < 0 || segs[i].base > view.base {
 		return nil
 	}
-	if s := segs[i]; s.base == view.base {
+	if err := l.restoreOffsets(segs[i]); err != nil {
+		return err
+	}
+	if view, segs = l.published(-1, -1); segs[i].base == view.base {
+		s := segs[i]
 		if d, err := l.findDamage(s, view.size, view.end); err != nil || d == nil && !s.lacksIndexFile(l.dir().fs) {
 			return err
 		}
@@ -244,9 +247,6 @@ func (l *Log) seal(s *segment) error {
 // inspectInactive records the damage of a segment that ends at the offset end. The
 // caller holds maintenance.
 func (l *Log) inspectInactive(s *segment, end int64) error {
-	if err := l.restoreMoved(s, end); err != nil {
-		return err
-	}
 	d, err := l.findDamage(s, s.size.Load(), end)
 	if err != nil {
 		return err
@@ -263,6 +263,9 @@ func (l *Log) inspectInactive(s *segment, end int64) error {
 	}
 	l.everDamaged.Store(true)
 	if old == nil || !slices.Equal(old.holes, d.holes) {
+		for _, h := range d.holes { // if a neighbor is wrong, no peer's batches fit into the hole
+			l.doubt(offsetRange{h.first - 1, h.first}, offsetRange{h.end, h.end + 1})
+		}
 		l.dir().damage.detected.Add(1)
 		l.dir().events.Warn("records are missing or corrupt; reads of them fail until they are repaired", "partition", l.tp.String(),
 			"file", s.path(), "ranges", len(d.holes), "io_errors", len(d.unreadable), "first_offset", d.holes[0].first, "last_offset", d.holes[len(d.holes)-1].end-1)
@@ -286,7 +289,7 @@ func (s *segment) lacksIndexFile(fsys vfs.FS) bool {
 // intact. The caller holds maintenance.
 func (l *Log) findDamage(s *segment, size, end int64) (*segmentDamage, error) {
 	file := sectorReader{discover: true}
-	v := verifier{file: &file, base: s.base, end: end, epochs: &l.epochs, confirmed: l.confirmedEpochs()}
+	v := verifier{file: &file, base: s.base, end: end, epochs: &l.epochs, confirmed: l.confirmedEpochs(), rejected: s.rejected}
 	switch ref, err := s.file.acquire(); {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
@@ -300,6 +303,7 @@ func (l *Log) findDamage(s *segment, size, end int64) (*segmentDamage, error) {
 		if err := v.run(0, v.size); err != nil {
 			return nil, err
 		}
+		l.doubt(v.disputed...)
 	}
 	if holes := v.holes(v.size < max(size, s.expected)); len(holes) > 0 {
 		return &segmentDamage{intact: v.intact, holes: holes, unreadable: file.unreadable}, nil
@@ -369,6 +373,8 @@ func (s *segment) truncationPoint(offset, start int64) (place, bool, error) {
 // truncated resets the health of a segment that is truncated at its truncationPoint.
 func (h *segmentHealth) truncated(size int64) {
 	h.damage.Store(nil)
+	h.rejected = nil
+	h.unchecked.Store(nil)
 	h.cold.Store(min(h.cold.Load(), size))
 	h.verified.Store(0)
 }

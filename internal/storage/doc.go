@@ -30,8 +30,8 @@
 //	<log dir>/topic-P/.barnabas_segments                the inactive segments that the log should hold
 //	<log dir>/topic-P/.barnabas_segments_copy           the same, in a compacted log
 //	<log dir>/topic-P/.barnabas_unsynced.<offset>       rolls above this offset did not wait for an fsync
-//	<log dir>/topic-P/.barnabas_offsets                 digests of the offsets in compacted segments
-//	<log dir>/topic-P/.barnabas_checksums               of the transaction indexes and the epochs
+//	<log dir>/topic-P/.barnabas_offsets                 digests of the offsets in segments with gaps
+//	<log dir>/topic-P/.barnabas_checksums               of the transaction indexes and epochs; doubts
 //	<log dir>/topic-P/.barnabas_copy                    marks a future log being promoted, see promote
 //	<log dir>/topic-P.<32 hex digits>-delete            a deleted partition awaiting removal
 //	<log dir>/topic-P.<32 hex digits>-future            a future log, see move
@@ -59,7 +59,7 @@
 //
 // Order: Manager.changing, Log.flusher, Log.maintenance (of a log, then of its copy),
 // Log.syncing, logDir.checkpoints, Manager.mu, index.check, Log.mu, then the leaves
-// (epochs, txnIndex, logDir.mu, fileCache), which call nothing.
+// (epochs, headerDoubts, txnIndex, logDir.mu, fileCache), which call nothing.
 //
 // # Invariants
 //
@@ -118,4 +118,6 @@
 //  27. No value without a checksum deletes records, or decides a truncation or a
 //     transaction's outcome, unless a second copy or the batches confirm it.
 //  28. A truncation is durable before the log grows again.
+//  29. A digest or checksum of unconfirmed batch headers is saved no earlier than the
+//     doubt about them, which lasts until the other replicas were asked.
 package storage

@@ -75,7 +75,7 @@ func epochsChecksum(entries []epochStart) txnSum {
 // confirmedEpochs returns the offsets in which a single batch that contradicts the checkpoint
 // is damage: the checkpoint has its checksum, and there is a peer to settle the matter. If
 // the batch was right after all, adoptEpoch corrects the checkpoint. That takes a later
-// batch, so the verifier exempts the last one.
+// batch, so the verifier only disputes the last one.
 func (l *Log) confirmedEpochs() extent {
 	if !l.epochsConfirmed.Load() || !l.replicated.Load() {
 		return extent{}
@@ -95,9 +95,11 @@ func (e *epochs) isOld(epoch int32) bool {
 func (l *Log) verifyAllEpochs() {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
+	old := l.epochs.all()
 	if l.readyLoaded() != nil || l.epochsVerified.Load() || l.epochs.isOld(-1) && l.verifyEpochs(*l.segments.Load(), l.tail.end.Load(), math.MaxInt32) != nil {
 		return
 	}
+	l.doubtEpochs(old, l.tail.end.Load())
 	l.epochsVerified.Store(true)
 	l.touch()
 }
@@ -132,7 +134,9 @@ func (l *Log) verifyEpochs(segs []*segment, end int64, n int) error {
 		last = sc.header.LastOffset()
 		epoch, stored := sc.header.LeaderEpoch(), l.epochs.forOffset(sc.header.LastOffset())
 		if epoch >= 0 && epoch != stored {
-			mismatches++
+			if mismatches++; mismatches == 1 { // if more differ, the batches are right
+				l.doubt(offsetRange{sc.header.BaseOffset(), last + 1})
+			}
 			late := last+1 < end && epoch == l.epochs.forOffset(last+1) // an early start only makes followers truncate more
 			late = late || last+1 == end && l.epochs.savedBeyond(end, epoch)
 			corrupt = corrupt || late || mismatches > 1 || stored < 0 || previous <= epoch && epoch < stored

@@ -76,6 +76,9 @@ func (l *Log) syncHeld(rest func() error) (int64, error) {
 	if err == nil && l.idUnsynced.Swap(false) {
 		err = l.syncNamed(partitionFile)
 	}
+	if err == nil {
+		err = l.syncOffsetSums()
+	}
 	if err == nil && rest != nil {
 		err = rest()
 	}
@@ -206,7 +209,7 @@ func (l *Log) writeMetadata(segs []*segment, snapshots []pendingSnapshot, durabl
 	if err := l.flushTxns(segs); err != nil {
 		return err
 	}
-	if err := l.writeSnapshots(segs, snapshots); err != nil {
+	if err := errors.Join(l.writeSnapshots(segs, snapshots), l.saveOffsetSums(nil)); err != nil {
 		return err
 	}
 	if durable && l.snapshotUnsynced && l.snapshotAt >= 0 {

@@ -33,41 +33,59 @@ func (r *testReplica) crash(change func()) Loss {
 	return survey.Loss(r.m, tp0, wire.UUID{})
 }
 
-func TestARaisedLastBatchIsFetchedAgainAndACopiedGapKept(t *testing.T) {
-	for _, tc := range []struct {
-		replicated bool
-		last       int64
-		mask       byte
-		end        int64
-	}{
-		{true, 4, 0, 6},
-		{true, 4, 1, 4},
-		{true, 4, 8, 4},
-		{true, 12, 0, 14}, // the same bytes, from the leader
-		{false, 4, 8, 14}, // there is no other copy
+// dropDoubtfulTail is what a follower does before it fetches.
+func (r *testReplica) dropDoubtfulTail() {
+	_, err := r.l.DropDoubtfulTail()
+	must(r.t, err)
+}
+
+func TestARaisedLastBatchIsFetchedAgain(t *testing.T) {
+	for name, prepare := range map[string]func(*testReplica){
+		"never synced": func(r *testReplica) { r.follow(0, 2, 4) },
+		"raised to the mark": func(r *testReplica) {
+			r.l.SetReplicated(true)
+			r.follow(0, 2, 4)
+			must(t, r.l.checkpoint())
+		},
+		"truncated":    func(r *testReplica) { r.follow(0, 2, 4); must(t, r.l.TruncateTo(4)); r.follow(4) },
+		"copied a gap": func(r *testReplica) { r.follow(0, 10, 12) },
 	} {
-		t.Run(fmt.Sprint(tc), func(t *testing.T) {
-			r := newTestReplica(t)
-			r.l.SetReplicated(tc.replicated)
-			r.follow(0)
-			r.l.maintenance.Lock()
-			end, err := r.l.syncHeld(nil)
-			must(t, err)
-			must(t, r.l.raiseMark(0, end))
-			r.l.maintenance.Unlock()
-			r.follow(2, tc.last)
-			want := r.bytes()
-			loss := r.crash(func() {
-				patch(t, r.fs, segmentFile(0), func(b []byte) []byte { b[len(b)/3*2+7] ^= tc.mask; return b })
-			})
-			if r.l.EndOffset() != tc.end || (loss.Reason != "") != (tc.end == 4) {
-				t.Fatalf("the log ends at offset %d, want %d; %+v", r.l.EndOffset(), tc.end, loss)
-			}
-			if tc.end == 4 {
-				if r.follow(4); !bytes.Equal(r.bytes(), want) {
+		for _, by := range []int64{1, 2, 8} {
+			t.Run(fmt.Sprint(name, " ", by), func(t *testing.T) {
+				r := newTestReplica(t)
+				prepare(r)
+				want, last := r.bytes(), r.l.EndOffset()-2
+				loss := r.crash(func() { r.moveBatch(2, by) })
+				for range 2 {
+					end, err := r.l.LogEnd()
+					if must(t, err); r.l.EndOffset() != last+2+by || end.Offset != last || loss.Reason == "" {
+						t.Fatalf("the log ends at offset %d and reports %d; %+v", r.l.EndOffset(), end.Offset, loss)
+					}
+					r.restart(func() {})
+				}
+				r.dropDoubtfulTail()
+				if r.follow(last); !bytes.Equal(r.bytes(), want) {
 					t.Error("the log differs from the leader's")
 				}
-			}
-		})
+			})
+		}
+	}
+}
+
+func TestALastBatchAfterARealGapIsKept(t *testing.T) {
+	for name, prepare := range map[string]func(*testReplica){
+		"copied": func(r *testReplica) { r.follow(0, 2, 12) },
+		"truncated into it": func(r *testReplica) {
+			r.follow(0, 2, 20)
+			must(t, r.l.TruncateTo(12))
+			appendPlain(t, r.l, 2, 1000, "v")
+		},
+	} {
+		r := newTestReplica(t)
+		prepare(r)
+		loss := r.crash(func() {})
+		if r.dropDoubtfulTail(); r.l.EndOffset() != 14 || loss.Reason != "" {
+			t.Errorf("%s: the log ends at offset %d; %+v", name, r.l.EndOffset(), loss)
+		}
 	}
 }

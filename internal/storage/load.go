@@ -44,6 +44,9 @@ func (l *Log) load() error {
 	if err == nil {
 		err = l.checkManifest()
 	}
+	if err == nil && !(l.found.clean && l.found.known && l.tail.end.Load() == checkpointed) {
+		err = l.dropSavedEpochs()
+	}
 	if err == nil && l.mark > l.tail.end.Load() {
 		err = l.dropMark()
 	}
@@ -117,6 +120,10 @@ func (l *Log) loadHeld() error {
 	if listed, found := sums[epochsBase], l.epochs.checksum(); listed.entries > 0 && listed.entries == found.entries {
 		l.epochsSum, l.epochsMatch = listed, listed == found
 	}
+	trusted := l.epochs.all()
+	if len(trusted) > 1 && !l.epochsMatch { // it may have been rebuilt from a wrong batch
+		trusted = nil
+	}
 	firstEpoch := l.epochs.firstOffset(-1) // recovery may add earlier ones
 	end, intact := int64(-1), false
 	if l.found.clean && l.found.known {
@@ -155,6 +162,9 @@ func (l *Log) loadHeld() error {
 	}
 	l.epochs.truncateFromEnd(end)
 	l.epochs.truncateFromStart(l.start.Load())
+	if err := l.restoreEpochs(segs, trusted, end); err != nil {
+		return err
+	}
 	if lostEpochs && l.found.recovery > l.start.Load() { // otherwise there are no batches, or recovery scanned them all
 		if err := l.rebuildEpochs(segs); err != nil {
 			return err
@@ -163,6 +173,9 @@ func (l *Log) loadHeld() error {
 		return err
 	}
 	l.epochsConfirmed.Store(l.epochsMatch && epochsChecksum(l.epochs.all()) == l.epochsSum)
+	if l.doubtEpochs(trusted, end); !intact && end > max(l.found.recovery, l.start.Load()) {
+		l.doubt(offsetRange{end - 1, end}) // it may have begun an epoch that was not saved yet
+	}
 	p, err := l.loadProducers(f.snapshots, segs, end, intact)
 	if err != nil {
 		return err
@@ -216,6 +229,8 @@ func (l *Log) readListing() (listing, error) {
 			f.manifest, l.manifestCopied = true, true
 		case name == txnSumsFile:
 			f.txnSums = true
+		case name == offsetSumsFile:
+			l.hasOffsetSums.Store(true)
 		case name == compactionFile:
 			f.compacted = true
 		case name == CopyFile, strings.HasSuffix(name, deletedSuffix), strings.HasSuffix(name, tmpSuffix):

@@ -111,6 +111,12 @@ type Log struct {
 
 	// everDamaged spares healthy logs the search for damaged segments.
 	everDamaged atomic.Bool
+	// doubts are the offsets whose batch headers await a comparison with the peers.
+	doubts headerDoubts
+	// hasOffsetSums spares logs without gaps the reads of offsetSumsFile. gapUnsynced, which is
+	// guarded by maintenance, is set if the next fsync must include it.
+	hasOffsetSums atomic.Bool
+	gapUnsynced   bool
 	// epochsVerified is set once all leader epochs have been compared with the batches.
 	epochsVerified atomic.Bool
 	// epochsSum is the listed checksum of the epoch checkpoint, if it has as many entries as

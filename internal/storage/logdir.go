@@ -77,6 +77,7 @@ type logDir struct {
 		grown    []grownSegment    // see writeBack
 		soon     []*Log            // see stagger
 		touched  map[*Log]struct{} // logs with pending writes
+		doubted  map[*Log]struct{} // see Manager.TakeDoubted
 		removals []removal
 		notified bool // OnDirFailure was called
 	}

@@ -272,7 +272,7 @@ func (l *Log) checkManifest() error {
 	segs, listed := *l.segments.Load(), 0
 	for i, s := range segs[:len(segs)-1] {
 		if s.size.Load() < s.expected {
-			if err := l.inspectInactive(s, segs[i+1].base); err != nil {
+			if err := errors.Join(l.restoreOffsets(s), l.inspectInactive(s, segs[i+1].base)); err != nil {
 				return err
 			}
 		}

@@ -149,6 +149,7 @@ func (c *Log) inheritState(l *Log) error {
 	c.startRaised.Store(c.start.Load() > (*c.segments.Load())[0].base)
 	c.mu.Unlock()
 	c.epochs.copyFrom(&l.epochs)
+	c.inheritDoubts(l)
 	if err := c.checkpointHeld(true); err != nil {
 		return err
 	}
@@ -174,6 +175,8 @@ func (l *Log) adopt(c *Log) {
 	l.startRaised.Store(l.start.Load() > segs[0].base)
 	l.changes.Add(1)
 	l.manifest, l.manifestCopied, l.mark = c.manifest, c.manifestCopied, c.mark
+	l.txnSums = c.txnSums
+	l.hasOffsetSums.Store(c.hasOffsetSums.Load())
 	l.marked.Store(false)
 	l.markRequested.Store(false)
 	l.mu.snapshots = nil

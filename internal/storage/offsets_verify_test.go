@@ -3,6 +3,7 @@ package storage
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"testing"
 
 	"barnabas/internal/protocol/record"
@@ -56,5 +57,48 @@ func TestASegmentThatAnotherBrokerRewroteKeepsItsOffsets(t *testing.T) {
 	r.scrub()
 	if r.wantDamage(""); !bytes.Equal(r.bytes(), want) || r.m.DamageStats().Detected != 0 {
 		t.Errorf("the segment was changed or reported: %+v", r.m.DamageStats())
+	}
+}
+
+// moveBatch changes the base offset of batch i of the first segment.
+func (r *testReplica) moveBatch(i int, by int64) {
+	patch(r.t, r.fs, segmentFile(0), func(b []byte) []byte {
+		s := record.Split(b)
+		for range i + 1 {
+			s.Next()
+		}
+		s.Batch().SetBaseOffset(s.Batch().BaseOffset() + by)
+		return b
+	})
+}
+
+func TestAnOffsetThatMovesWithinACopiedGapIsRestored(t *testing.T) {
+	for name, stop := range map[string]func(*testReplica, func()){
+		"active":   (*testReplica).restart,
+		"inactive": func(r *testReplica, change func()) { roll(t, r.l); r.restart(change) },
+		"crash":    func(r *testReplica, change func()) { r.crash(change) },
+	} {
+		for i, by := range []int64{1, -2, 4, -1} {
+			r := newTestReplica(t)
+			r.follow(0)
+			r.follow(10, 20, 30)
+			want := r.bytes()
+			stop(r, func() { r.moveBatch(i, by) })
+			if got := readAll(t, r.l, 0, 32, 1000); len(got) != 8 || got[2*i].offset != int64(10*i) || !bytes.Equal(r.bytes(), want) || r.l.EndOffset() != 32 {
+				t.Errorf("%s: batch %d: read %v", name, i, got)
+			}
+		}
+	}
+}
+
+func TestAMovedOffsetInALargeSegmentIsNotServed(t *testing.T) {
+	r := newTestReplica(t, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0")
+	for i := range 36 {
+		keyed(t, r.l, record.BatchOptions{}, 1, fmt.Sprint("key ", i/2), strings.Repeat("v", 1<<20*(i%2)))
+	}
+	r.compactAll()
+	r.restart(func() { r.moveBatch(17, -1) })
+	if got := readAll(t, r.l, 34, 36, 1000); len(got) != 1 || got[0].offset != 35 {
+		t.Errorf("the record is at offset %d", got[0].offset)
 	}
 }

@@ -212,9 +212,13 @@ func (l *Log) recoverSegment(s *segment, point, until int64) (end, good int64, c
 		s.times.replace(nil)
 		start = 0
 	}
+	sums := l.readOffsetSums()[s.base].upTo(s.size.Load())
+	if _, err := l.restoreMoved(s, sums, start); err != nil {
+		return 0, 0, nil, err
+	}
 	walk := func(start int64) {
 		for again := true; again; again = err == errRestored { // each time an offset was restored
-			end, good, cause, err = l.walk(s, start, until)
+			end, good, cause, err = l.walk(s, sums, start, until)
 		}
 	}
 	walk(start)
@@ -242,7 +246,7 @@ func (s *segment) lastIndexed() (int64, error) {
 }
 
 // walk validates and indexes the batches from position start on.
-func (l *Log) walk(s *segment, start, until int64) (end, good int64, cause, err error) {
+func (l *Log) walk(s *segment, sums offsetSums, start, until int64) (end, good int64, cause, err error) {
 	ref, err := s.file.acquire()
 	if err != nil {
 		return 0, 0, nil, err
@@ -264,7 +268,7 @@ func (l *Log) walk(s *segment, start, until int64) (end, good int64, cause, err 
 	ix.maxTs, ix.maxOff, ix.lastTs = s.maxTimestamp.Load(), s.maxOffset.Load(), s.lastTimeEntry
 	end = s.base
 	sc := scan(ref.file, start, size, *window)
-	before := scannedBatch{pos: -1}
+	before, doubted := scannedBatch{pos: -1}, false
 	batches := epochFilter{previous: -1, emit: func(h headerEpoch) { l.epochs.recovered(h.epoch, h.base) }}
 	for {
 		ok, serr := sc.step()
@@ -282,14 +286,8 @@ func (l *Log) walk(s *segment, start, until int64) (end, good int64, cause, err 
 		if cause, err = l.checkBatch(&sc, end, checkFrom, *scratch); cause == errOrder && err == nil {
 			err = l.restore(s, ref, &sc, before, end, until, *scratch)
 		}
-		if cause == nil && err == nil && until < 0 && l.raised(&sc, end, size, *scratch) {
-			if sc.pos == start && start > 0 { // end is unknown; only a scan of the whole file can tell
-				if sc.header.LastOffset() > ix.after {
-					cause = errOrder
-				}
-			} else {
-				cause, err = errRaised, l.restoreLast(s, ref, scannedBatch{sc.pos, sc.header.BaseOffset(), sc.header.LastOffset(), end}, until, *scratch)
-			}
+		if sc.pos == start && start > 0 && sc.next == size && sc.header.LastOffset() > ix.after && cause == nil {
+			cause = errOrder // only a scan of the whole file can tell whether a gap is before it
 		}
 		if err == errRestored {
 			return 0, 0, nil, err
@@ -303,13 +301,17 @@ func (l *Log) walk(s *segment, start, until int64) (end, good int64, cause, err 
 		if sc.pos == start && start > 0 {
 			before.before = before.base // the preceding batches were not scanned
 		}
+		doubted = before.base > before.before && sc.header.Magic() >= 2 && l.doubtGap(&sc, sums, end)
 		end = sc.header.LastOffset() + 1
 		batches.add(headerEpochOf(sc.header))
 		ix.add(s.base, sc.header, sc.pos, sc.size)
 	}
-	if cause == nil && err == nil {
+	if err == nil && !isIOError(cause) && (cause == nil || until < 0 && doubted) {
 		if err = l.restoreLast(s, ref, before, until, *scratch); err != nil {
 			return 0, 0, nil, err
+		}
+		if until < 0 && doubted {
+			l.doubtTail(before)
 		}
 	}
 	if isIOError(cause) {

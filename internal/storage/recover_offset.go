@@ -14,9 +14,6 @@ import (
 // errRestored means that a batch's offset was repaired and the scan must restart.
 var errRestored = errors.New("batch offset repaired")
 
-// errRaised is why recovery drops a last batch that a follower must fetch again.
-var errRaised = errors.New("the last batch follows a gap that the log did not have")
-
 // implausibleGap is the size from which a gap that one bit explains is taken for
 // corruption, not for compaction.
 const implausibleGap = 1 << 16
@@ -92,21 +89,6 @@ func (l *Log) restoreLast(s *segment, ref *FileRef, p scannedBatch, until int64,
 		return l.restoreAt(s, ref, p.pos, base, scratch)
 	}
 	return nil
-}
-
-// raised reports whether the current batch is the last of a segment of the given size, and
-// follows a gap after the offset end that the log's mark rules out. Only a replicated log
-// has a mark. One at the batch's base may follow a truncation into a gap. The checkpoints
-// guard against a stale mark, left by another broker's run.
-func (l *Log) raised(sc *scanner, end, size int64, scratch []byte) bool {
-	h := sc.header
-	if h.BaseOffset() <= end || h.Magic() < 2 || l.mark < 0 || l.mark == h.BaseOffset() || !l.dir().cleanAt.IsZero() ||
-		h.LastOffset() < max(l.mark, l.found.recovery, l.hw.Load(), l.cleaned.Load()) {
-		return false
-	}
-	behind := scan(sc.file, sc.next, size, scratch[:lookupWindow])
-	ok, err := behind.step()
-	return !ok && !isIOError(err)
 }
 
 // restoreAt overwrites a batch's base offset if its checksum is valid.

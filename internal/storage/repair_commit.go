@@ -99,12 +99,10 @@ func (r *rewrite) current() ([]*segment, int, error) {
 func (r *rewrite) index(p *producerstate.State, aborted []txnindex.Entry) (*segment, error) {
 	l, base := r.log, r.group[0].base
 	ix := newIndexer(int(l.config.Load().IndexIntervalBytes))
-	var sum offsetSum
+	audit := newOffsetAudit(base, l.offsetSumsOf(r.group[0]))
 	v := verifier{file: r.file, size: r.size, base: base, end: r.end, epochs: &l.epochs, each: func(h record.Batch, at extent) error {
 		ix.add(base, h, at.pos, at.limit-at.pos)
-		if r.sparse {
-			sum.add(h, at.pos)
-		}
+		audit.add(h, at.pos, at.limit-at.pos)
 		done, err := r.apply(p, h, at)
 		if done.Aborted {
 			aborted = append(aborted, done.Txn)
@@ -117,7 +115,12 @@ func (r *rewrite) index(p *producerstate.State, aborted []txnindex.Entry) (*segm
 	ix.finish(base)
 	s := newSegment(l.home.Load(), base, l.dir().now().UnixMilli())
 	s.size.Store(r.size)
-	s.offsetSum = sum
+	if doubts := audit.finish(r.end); r.hole.limit != math.MaxInt64 { // the bytes that were kept
+		l.doubt(doubts...)
+	}
+	if audit.hasGaps() {
+		s.offsetSums = audit.found
+	}
 	s.txns.reset()
 	aborted = s.txns.with(aborted)
 	s.txns.mu.all, s.txns.mu.saved = aborted, len(aborted)
@@ -197,7 +200,7 @@ func (r *rewrite) install(made *segment, p *producerstate.State) error {
 	l.changes.Add(1) // a move or scrub in progress has read the old files
 	// Even if it is unchanged: an older manifest would take the segment for a cleaner's (cleanedSince).
 	l.manifest = manifest{}
-	return errors.Join(l.saveManifest(), l.saveOffsetSum(made, r.end))
+	return errors.Join(l.saveManifest(), l.replaceOffsetSums(made, made.offsetSums))
 }
 
 // restoreTransactions follows the transactions that are open at the end of the new segment

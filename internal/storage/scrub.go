@@ -251,6 +251,9 @@ func (l *Log) idleFiles() (files []scrubTarget, ok bool) {
 		return nil, false
 	}
 	for _, e := range entries {
+		if e.Name() == offsetSumsFile {
+			l.hasOffsetSums.Store(true)
+		}
 		if base, ok := parseOffsetName(e.Name(), logSuffix); ok {
 			info, err := e.Info()
 			if err != nil {
@@ -280,20 +283,48 @@ func (s *scrubber) verify(l *Log, f scrubTarget) (intact bool, err error) {
 	}
 	defer file.Close()
 	v := verifier{file: pacedReader{file, s}, size: f.size, base: f.base, end: f.end}
+	changes := l.changes.Load()
+	var audit *offsetAudit
 	if f.segment != nil {
 		v.epochs, v.confirmed = &l.epochs, l.confirmedEpochs()
+		audit = newOffsetAudit(f.base, l.offsetSumsOf(f.segment))
+	} else {
+		audit = newOffsetAudit(f.base, l.readOffsetSums()[f.base])
 	}
-	var sum offsetSum
 	v.each = func(h record.Batch, at extent) error {
-		sum.add(h, at.pos)
+		audit.add(h, at.pos, at.limit-at.pos)
 		return nil
 	}
 	if err = v.run(0, f.size); err == nil && v.covers(0, f.size) {
-		if _, _, moved := l.movedBatch(v.file, f.manifestEntry, sum); moved {
+		if _, moved := audit.moved(v.file); moved {
 			return false, nil
 		}
+		l.doubt(v.disputed...)
+		err = l.listGaps(f, audit, changes)
 	}
 	return v.covers(0, f.size) && (f.segment == nil || !f.segment.lacksIndexFile(s.d.fs)), err
+}
+
+// listGaps puts the gaps of a scrubbed segment in doubt that no digest confirms, and lists its digests.
+func (l *Log) listGaps(f scrubTarget, audit *offsetAudit, changes uint64) error {
+	doubts := audit.finish(f.end)
+	if len(doubts) == 0 {
+		return nil
+	}
+	if err := l.ready(); err != nil {
+		return err
+	}
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	segs := *l.segments.Load()
+	s := segs[max(floorSegment(segs, f.base), 0)]
+	if l.readyLoaded() != nil || l.changes.Load() != changes || s.base != f.base || f.segment != nil && s != f.segment || s.damage.Load() != nil {
+		return nil
+	}
+	if l.doubt(doubts...); s.size.Load() != f.size { // the next pass lists it
+		return nil
+	}
+	return l.replaceOffsetSums(s, audit.found)
 }
 
 type pacedReader struct {

@@ -98,6 +98,9 @@ func (s Survey) Loss(m *Manager, tp wire.TopicPartition, topicID wire.UUID) Loss
 	if l.tailDropped.Load() { // the checkpoints lag
 		return Loss{Reason: "recovery truncated the log at a corrupt batch"}
 	}
+	if !l.doubtfulTail().empty() {
+		return Loss{Reason: "the last batch follows an unconfirmed gap"}
+	}
 	if _, synced := s.synced[l.Dir()][tp]; synced && l.flushFirst(l.config.Load()) {
 		return Loss{}
 	}
@@ -111,6 +114,9 @@ func (l *Log) LogEnd() (wire.LogEnd, error) {
 		return wire.LogEnd{}, err
 	}
 	end := wire.LogEnd{Epoch: -1, Offset: l.EndOffset()}
+	if r := l.doubtfulTail(); !r.empty() {
+		end.Offset = r.first
+	}
 	if end.Offset > l.StartOffset() {
 		end.Epoch = l.EpochForOffset(end.Offset - 1)
 	}

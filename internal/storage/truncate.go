@@ -134,6 +134,9 @@ func (l *Log) truncateHeld(segs []*segment, offset int64) error {
 	}
 	active.active.Store(true)
 	l.epochs.truncateFromEnd(whole)
+	if err := errors.Join(l.truncateOffsetSums(active, whole), l.dropSavedEpochs()); err != nil {
+		return err
+	}
 	// Truncated records may be durable even above the flushed offset. After a power loss they
 	// must not reappear, beside the indexes and the log start offset of their successors.
 	if _, err := l.syncHeld(nil); err != nil {

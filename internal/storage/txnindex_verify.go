@@ -18,6 +18,7 @@ import (
 //	-2 1 6a7b8c9d          the log start offset, if it is above the first segment; see startSum
 //	-1 3 8c9d0e1f          leader-epoch-checkpoint, if it has several entries; see epochs.checksum
 //	100 2 0a1b2c3d         base offset, entries, their CRC-32C
+//	doubt: 99 101 false    see doubtLine
 //	crc32: 4e5f6a7b
 //
 // An index that does not begin with the listed entries is rebuilt from the log. So a
@@ -77,6 +78,9 @@ func (l *Log) loadTxnSums() (map[int64]txnSum, error) {
 	}
 	l.txnSums, l.txnSumsAt = data, vfs.Changed(info)
 	text, _ := vfs.VerifyChecksum(data) // nothing, if it is corrupt
+	if i := bytes.Index(text, []byte("doubt:")); i >= 0 {
+		l.loadDoubts(bytes.NewReader(text[i:]))
+	}
 	sums := map[int64]txnSum{}
 	for r := bytes.NewReader(text); ; {
 		var base int64
@@ -103,7 +107,7 @@ func (l *Log) saveTxnSums() error {
 			data = fmt.Appendf(data, txnSumsLine, s.base, sum.entries, sum.crc)
 		}
 	}
-	if len(data) > 0 {
+	if data = l.appendDoubts(data); len(data) > 0 {
 		data = vfs.AppendChecksum(data)
 	}
 	if bytes.Equal(data, l.txnSums) {

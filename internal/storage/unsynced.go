@@ -20,8 +20,7 @@ import (
 //
 // It states that the log is durable below that offset, and that each segment whose base
 // is above it began exactly where its predecessor ended. A gap before such a segment is
-// therefore a torn tail, and recovery ends the log there (invariant 20). Nor is there
-// a gap before a v2 batch above the mark, so one shows a corrupt offset (see raised).
+// therefore a torn tail, and recovery ends the log there (invariant 20).
 //
 // Checkpoints create and raise the mark. Whatever would leave another kind of gap above
 // it first raises or removes it. A log without a durable mark syncs before it rolls. A
@@ -201,8 +200,13 @@ func (l *Log) appendOverGap(set []byte, sum summary) (AppendInfo, error) {
 	}
 	sum.overGap = true
 	l.lockIdle()
-	defer l.mu.Unlock()
-	return l.appendFollowerLocked(set, sum)
+	info, err := l.appendFollowerLocked(set, sum)
+	l.mu.Unlock()
+	if err != nil {
+		return info, err
+	}
+	l.gapUnsynced = true
+	return info, l.saveOffsetSums(nil)
 }
 
 // syncBeforeRoll makes the active segment of a replicated log without a mark durable

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"io"
+	"slices"
 
 	"barnabas/internal/protocol/record"
 )
@@ -18,13 +19,16 @@ type verifier struct {
 	epochs    *epochs // nil if the log is not loaded
 	// confirmed are the offsets whose epochs overrule a single batch; see Log.confirmedEpochs.
 	confirmed extent
+	// rejected are the positions of batches that are known to be wrong.
+	rejected []int64
 	// each, if set, is called with the header of every intact batch.
 	each func(header record.Batch, at extent) error
 
 	intact    []extent
-	doubt     bool  // something is wrong that only a run over the whole file can place
-	floor     int64 // the offset after the last intact batch
-	lastEpoch int32 // of that batch
+	disputed  []offsetRange // intact batches that contradict the epoch checkpoint or their predecessor
+	doubt     bool          // something is wrong that only a run over the whole file can place
+	floor     int64         // the offset after the last intact batch
+	lastEpoch int32         // of that batch
 }
 
 // candidate is a batch with a valid CRC whose successor has not been read yet.
@@ -106,9 +110,14 @@ func (v *verifier) accept(c *candidate, nextEpoch int32) error {
 	if c.limit == 0 {
 		return nil
 	}
-	if v.wrongEpoch(c, nextEpoch) {
+	if slices.Contains(v.rejected, c.pos) || v.wrongEpoch(c, nextEpoch) {
 		v.lastEpoch = noNeighbor
 		return nil
+	}
+	if c.epoch >= 0 && v.epochs != nil && (c.epoch != v.lastEpoch || c.epoch != nextEpoch) {
+		if c.epoch < v.lastEpoch || c.epoch != v.epochs.forOffset(c.end-1) {
+			v.disputed = append(v.disputed, offsetRange{c.first, c.end})
+		}
 	}
 	if n := len(v.intact); n > 0 && v.intact[n-1].limit == c.pos {
 		v.intact[n-1].limit, v.intact[n-1].end = c.limit, c.end

@@ -1,0 +1,83 @@
+package replica
+
+import (
+	"context"
+	"time"
+
+	"barnabas/internal/storage"
+)
+
+const (
+	maxCompareBackoff = 30 * time.Second
+	// compareShare bounds the time spent on a doubt that stays, as it does while a replica is
+	// down: the backoff is at least this many times the last attempt.
+	compareShare = 10
+	// compareFetchBytes is small because most comparisons are of one or two batches.
+	compareFetchBytes = 64 << 10
+)
+
+type compareRetry struct {
+	backoff time.Duration
+	at      time.Time
+}
+
+// compareHeaders compares the batch headers that storage has in doubt with the other replicas,
+// one log at a time, until ctx ends. Nothing waits for it.
+func (m *Manager) compareHeaders(ctx context.Context) {
+	tick := time.NewTicker(repairInterval)
+	defer tick.Stop()
+	comparer := m.o.Storage.NewComparer(ctx.Done())
+	pending := map[*storage.Log]compareRetry{}
+	for {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+		for _, log := range m.o.Storage.TakeDoubted() {
+			pending[log] = compareRetry{}
+		}
+		for log, retry := range pending {
+			began := time.Now()
+			if began.Before(retry.at) || ctx.Err() != nil {
+				continue
+			}
+			if m.compareLog(ctx, comparer, log) {
+				delete(pending, log)
+				continue
+			}
+			retry.backoff = min(max(2*retry.backoff, repairInterval), maxCompareBackoff)
+			retry.at = time.Now().Add(max(retry.backoff, compareShare*time.Since(began)))
+			pending[log] = retry
+		}
+	}
+}
+
+// compareLog reports whether the log needs no further attempt.
+func (m *Manager) compareLog(ctx context.Context, comparer *storage.Comparer, log *storage.Log) bool {
+	p := m.Partition(log.Partition())
+	if p == nil || p.log != log {
+		return log.Err() != nil
+	}
+	v := p.view.Load()
+	if v.Role == Idle || len(v.Replicas) == 0 {
+		return log.Err() != nil
+	}
+	var peers []storage.Peer
+	for _, id := range without(v.Replicas, []int32{m.o.BrokerID}) {
+		peer := p.newRepairPeer(ctx, id)
+		defer peer.conn.Close()
+		peer.maxBytes, peer.wait = compareFetchBytes, 0
+		peers = append(peers, peer)
+	}
+	return comparer.Compare(log, peers, v.LeaderEpoch)
+}
+
+// prepareToFetch returns the log's error, or drops a last batch that the follower must fetch again.
+func (p *Partition) prepareToFetch(log *storage.Log) error {
+	dropped, err := log.DropDoubtfulTail()
+	if dropped {
+		p.setFollowerHW(log, min(p.hw.Load(), log.EndOffset()))
+	}
+	return err
+}

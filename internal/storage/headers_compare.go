@@ -1,0 +1,376 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"slices"
+	"sort"
+
+	"barnabas/internal/protocol/record"
+)
+
+// A batch in doubt is looked up on the peers by its CRC and size, at any offset between its
+// neighbors. One peer with the same header confirms it, unless the epoch checkpoint disagrees. It is overruled by two peers that agree
+// on another header, or by one that has local evidence on its side. A wrong epoch is then
+// rewritten in place. A wrong offset becomes Damage, because the log may lack the records that
+// belong there.
+
+const (
+	// compareBatches is how many batches are looked up at a time.
+	compareBatches = 1024
+	// compareRate applies if scrubbing is disabled, in bytes a second.
+	compareRate = 8 << 20
+)
+
+// Comparer compares batch headers with other replicas, at the scrubber's rate. One goroutine
+// owns it.
+type Comparer struct {
+	m      *Manager
+	pace   *pace
+	cancel <-chan struct{}
+}
+
+// NewComparer returns a Comparer that works until cancel is closed.
+func (m *Manager) NewComparer(cancel <-chan struct{}) *Comparer {
+	return &Comparer{m, newPace(cmp.Or(m.o.Config.Int64("log.scrub.bytes.per.second"), compareRate)), cancel}
+}
+
+// comparison is one call of Compare.
+type comparison struct {
+	*Comparer
+	log         *Log
+	peers       []Peer
+	leaderEpoch int32
+}
+
+// ownBatch is a batch of this log.
+type ownBatch struct {
+	extent
+	crc   uint32
+	epoch int32
+	// room is the offsets between its neighbors, or the bounds of its segment.
+	room offsetRange
+}
+
+// peerBatch is what a peer has of an ownBatch.
+type peerBatch struct {
+	found, absent bool // neither: the peer is down, damaged or behind
+	first         int64
+	epoch         int32
+	pinned        bool // no gap is next to it, so its offset cannot have moved
+}
+
+func (b ownBatch) header() headerEpoch { return headerEpoch{b.epoch, b.first, b.end - 1} }
+
+func (b peerBatch) confirms(own ownBatch) bool {
+	return b.found && b.first == own.first && b.epoch == own.epoch
+}
+
+// Compare settles as many of a log's doubts as it can, and reports whether none is left. peers
+// are all other replicas, running or not, and leaderEpoch is the partition's.
+func (c *Comparer) Compare(l *Log, peers []Peer, leaderEpoch int32) (done bool) {
+	if l.ready() != nil {
+		return true
+	}
+	l.doubts.set(offsetRange{math.MinInt64, l.start.Load()}, false)
+	l.doubts.set(offsetRange{l.tail.end.Load(), math.MaxInt64}, false)
+	if len(peers) == 0 {
+		l.doubts.set(offsetRange{0, math.MaxInt64}, false)
+	}
+	run := comparison{c, l, peers, leaderEpoch}
+	for _, r := range l.doubts.all() {
+		for !r.empty() {
+			r.first = run.step(r)
+		}
+	}
+	if l.doubts.empty() {
+		l.doubts.deferredAt.Store(nil)
+	}
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	return l.readyLoaded() != nil || l.saveTxnSums() == nil && l.doubts.empty()
+}
+
+// step compares the first batches of a range, and returns the offset to continue at.
+func (c *comparison) step(r offsetRange) (next int64) {
+	l := c.log
+	changes := l.changes.Load()
+	s, own, next, err := l.batchesIn(r)
+	if err != nil {
+		l.inspectAfter(err, r.first)
+		return next
+	}
+	var answers [][]peerBatch
+	confirmed := make([]bool, len(own))
+	for _, p := range c.peers {
+		if !slices.Contains(confirmed, false) {
+			break
+		}
+		found := c.lookUp(p, own)
+		for i, b := range found {
+			confirmed[i] = confirmed[i] || b.confirms(own[i]) && !l.contradicts(own[i].header())
+		}
+		answers = append(answers, found)
+	}
+	var open offsetRange
+	for i, b := range own {
+		if confirmed[i] {
+			continue
+		}
+		votes := make([]peerBatch, len(answers))
+		for j := range answers {
+			votes[j] = answers[j][i]
+		}
+		if !c.settle(s, b, votes, changes) {
+			open = open.hull(offsetRange{b.first, b.end})
+		}
+	}
+	if l.changes.Load() != changes {
+		return next
+	}
+	l.doubts.set(offsetRange{r.first, next}, false)
+	if open.empty() {
+		return next
+	}
+	l.doubts.set(open, true)
+	if !slices.ContainsFunc(slices.Concat(answers...), func(b peerBatch) bool { return b.found || b.absent }) {
+		return r.end // the rest would fail too
+	}
+	return next
+}
+
+// batchesIn returns the first v2 batches that overlap a range, from one segment, and the offset
+// up to which they are all.
+func (l *Log) batchesIn(r offsetRange) (s *segment, own []ownBatch, next int64, err error) {
+	view, segs := l.published(-1, -1)
+	i := floorSegment(segs, r.first)
+	if i < 0 || segs[i].base > view.base || r.first >= view.end {
+		return nil, nil, r.end, errStale
+	}
+	s, end := segs[i], view.end
+	if s.base < view.base {
+		end = segs[i+1].base
+	}
+	next = min(r.end, end)
+	within := extent{0, s.readable(view), s.base, end} // the bytes to read, and the offsets that they may have
+	if d := s.damage.Load(); d != nil {                // a wrong neighbor can keep a hole from being repaired
+		for _, h := range d.holes {
+			if h.first > r.first {
+				within.limit, within.end, next = h.pos, h.end, min(next, h.first)
+				break
+			}
+			if h.end > r.first {
+				return s, nil, min(next, h.end), ErrDamaged
+			}
+			within.pos, within.first = h.limit, h.first
+		}
+	}
+	at, _, ok, err := s.readPosition(view, r.first, next)
+	if !ok {
+		return s, nil, next, err
+	}
+	ref, err := s.file.acquire()
+	if err != nil {
+		return s, nil, next, stale(err)
+	}
+	defer ref.release()
+	buf := lookupBuffers.Get().(*[]byte)
+	defer lookupBuffers.Put(buf)
+	sc := scan(ref.file, max(s.indexedBefore(at.pos), within.pos), within.limit, *buf)
+	for floor := within.first; ; floor = sc.header.NextOffset() {
+		if ok, err := sc.step(); err != nil {
+			return s, nil, next, s.corrupt(r.first, sc.next, err)
+		} else if !ok {
+			return s, own, next, nil
+		}
+		h := sc.header
+		if h.BaseOffset() < floor || h.BaseOffset() >= within.end || h.LastOffset() >= within.end {
+			return s, nil, next, s.corrupt(r.first, sc.pos, errOrder)
+		}
+		if n := len(own); n > 0 {
+			own[n-1].room.end = min(own[n-1].room.end, h.BaseOffset())
+		}
+		if h.BaseOffset() >= r.end || len(own) == compareBatches {
+			return s, own, min(next, h.BaseOffset()), nil
+		}
+		if sc.pos >= at.pos && h.Magic() >= 2 {
+			own = append(own, ownBatch{extent{sc.pos, sc.next, h.BaseOffset(), h.NextOffset()}, h.CRC(), h.LeaderEpoch(), offsetRange{floor, within.end}})
+		}
+	}
+}
+
+// fetch returns a peer's whole, valid batches from an offset on.
+func (c *comparison) fetch(p Peer, offset int64) (batches []record.Batch) {
+	set, err := p.Fetch(offset)
+	if !c.pace.wait(len(set)+scrubFileCost, 0, c.m.o.Now, c.m.stop, c.cancel) || err != nil {
+		return nil
+	}
+	for s := record.Split(set); s.Next() && s.Batch().Check() == nil && s.Batch().LastOffset() >= offset; {
+		batches = append(batches, s.Batch())
+	}
+	return batches
+}
+
+// lookUp returns what a peer has of each batch.
+func (c *comparison) lookUp(p Peer, own []ownBatch) []peerBatch {
+	found, last := make([]peerBatch, len(own)), len(own)-1
+	next := max(own[0].room.first, c.log.start.Load())
+	var unpinned *peerBatch // the previous batch, if no gap is before it
+	for next < own[last].room.end && !(found[last].found && found[last].first == own[last].first) {
+		batches := c.fetch(p, next)
+		if len(batches) == 0 {
+			break
+		}
+		for _, b := range batches {
+			first, adjacent := b.BaseOffset(), b.BaseOffset() == next
+			if unpinned != nil {
+				unpinned.pinned, unpinned = adjacent, nil
+			}
+			next = max(next, b.NextOffset())
+			i := sort.Search(len(own), func(i int) bool { return own[i].room.end >= b.NextOffset() })
+			for ; i <= last && own[i].room.first <= first; i++ { // two batches share a gap
+				// A producer may have written the same batch twice.
+				if o := own[i]; o.crc == b.CRC() && o.limit-o.pos == int64(len(b)) && (!found[i].found || first == o.first) {
+					if found[i] = (peerBatch{found: true, first: first, epoch: b.LeaderEpoch()}); adjacent {
+						unpinned = &found[i]
+					}
+				}
+			}
+		}
+	}
+	if unpinned != nil && next == own[last].room.end { // this log's next batch starts there
+		unpinned.pinned = true
+	}
+	for i := range found {
+		found[i].absent = !found[i].found && next >= own[i].room.end
+	}
+	return found
+}
+
+// settle decides on a batch that no peer has confirmed or that contradicts the epoch checkpoint,
+// and reports whether that ends the doubt.
+func (c *comparison) settle(s *segment, b ownBatch, votes []peerBatch, changes uint64) bool {
+	l := c.log
+	for i, v := range votes {
+		if v.found && v.first == b.first && v.epoch != b.epoch && !c.sharesHistory(c.peers[i], b) {
+			votes[i] = peerBatch{absent: true} // a retried batch, in another leader's log
+		}
+	}
+	for i, v := range votes {
+		if !v.found || v.confirms(b) {
+			continue
+		}
+		seconded := slices.ContainsFunc(votes[i+1:], func(o peerBatch) bool { return o.found && o.first == v.first && o.epoch == v.epoch })
+		if v.first != b.first && (seconded || v.pinned) {
+			l.rejectBatch(s, b, changes)
+			return false // the repair is compared too
+		}
+		before, after := l.epochsAround(b)
+		if v.first != b.first || v.epoch < max(before, 0) || v.epoch > after {
+			continue
+		}
+		if seconded || b.epoch < before || b.epoch > min(after, c.leaderEpoch) ||
+			v.epoch == l.epochs.forOffset(b.end-1) || v.epoch == l.doubts.replaced.forOffset(b.end-1) {
+			return l.rewriteEpoch(s, b, v.epoch, changes) == nil
+		}
+	}
+	if slices.ContainsFunc(votes, func(v peerBatch) bool { return !v.found && !v.absent }) {
+		return false
+	}
+	if slices.ContainsFunc(votes, func(v peerBatch) bool { return v.confirms(b) }) {
+		l.confirmEpoch(b, changes)
+		return true
+	}
+	if before, _ := l.epochsAround(b); b.end == l.tail.end.Load() && before <= c.leaderEpoch && c.leaderEpoch < b.epoch {
+		l.doubts.setTail(offsetRange{b.room.first, b.end}, true) // with that epoch, a follower cannot fetch
+		return false
+	}
+	if i := slices.IndexFunc(votes, func(v peerBatch) bool { return v.found }); i >= 0 {
+		l.dir().events.Warn("replicas disagree on a batch's offset or leader epoch, and no other replica decides", "partition", l.tp.String(),
+			"base_offset", b.first, "leader_epoch", b.epoch, "peer", c.peers[i].String(), "peer_base_offset", votes[i].first, "peer_leader_epoch", votes[i].epoch)
+	}
+	return true
+}
+
+// sharesHistory reports whether a peer has the same log before a batch: two logs that agree on an
+// offset's epoch agree on everything up to it. Otherwise the batch's epoch must stay, because it
+// is what makes a follower truncate.
+func (c *comparison) sharesHistory(p Peer, b ownBatch) bool {
+	l := c.log
+	if b.first <= l.start.Load() {
+		return true
+	}
+	return slices.ContainsFunc([]int64{max(b.room.first-1, l.start.Load()), b.end}, func(offset int64) bool {
+		batches := c.fetch(p, offset)
+		if len(batches) == 0 || batches[0].BaseOffset() == b.first {
+			return false
+		}
+		h := headerEpochOf(batches[0])
+		return h == epochAt(*l.segments.Load(), h.base) || h.last < l.tail.end.Load() && h.epoch == l.epochs.forOffset(h.last)
+	})
+}
+
+// epochsAround returns the epochs in the headers of a batch's neighbors. A missing one sets no bound.
+func (l *Log) epochsAround(b ownBatch) (before, after int32) {
+	segs := *l.segments.Load()
+	before, after = -1, math.MaxInt32
+	if h := epochAt(segs, b.room.first-1); h.base < b.first {
+		before = h.epoch
+	}
+	if h := epochAt(segs, b.end); h.epoch >= 0 {
+		after = h.epoch
+	}
+	return before, after
+}
+
+// rejectBatch makes a batch Damage.
+func (l *Log) rejectBatch(s *segment, b ownBatch, changes uint64) {
+	l.maintenance.Lock()
+	if l.changes.Load() == changes {
+		s.rejected = append(s.rejected, b.pos)
+		l.truncatedTo.Store(min(l.truncatedTo.Load(), b.room.first)) // a move copies it again
+	}
+	l.maintenance.Unlock()
+	_ = l.inspect(b.first) // the doubt stays, so a failure is retried
+}
+
+// confirmEpoch corrects the epoch checkpoint from a batch that a peer has confirmed.
+func (l *Log) confirmEpoch(b ownBatch, changes uint64) {
+	_ = l.exclusive(func() error { // fails only if the log is closed
+		if l.changes.Load() == changes {
+			l.correctEpoch(b, b.epoch)
+		}
+		return nil
+	})
+}
+
+// correctEpoch gives a batch's offsets an epoch in the checkpoint, unless later offsets have a lower
+// one, as they do after epochs have restarted. It runs under exclusive.
+func (l *Log) correctEpoch(b ownBatch, epoch int32) {
+	after := l.epochs.forOffset(b.end)
+	last := b.end == l.tail.end.Load() && after == l.epochs.forOffset(b.end-1)
+	if (last || after >= epoch) && l.epochs.correct(epoch, max(b.first, l.start.Load()), b.end) && last {
+		l.epochs.truncateFromEnd(b.end) // the wrong epoch has no other records
+	}
+	l.touch()
+}
+
+// rewriteEpoch overwrites the leader epoch of a batch.
+func (l *Log) rewriteEpoch(s *segment, b ownBatch, epoch int32, changes uint64) error {
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	if l.readyLoaded() != nil || l.changes.Load() != changes || !slices.Contains(*l.segments.Load(), s) {
+		return errAborted
+	}
+	if err := l.writeEpoch(s, b.pos, b.header(), epoch, "other replicas"); err != nil {
+		return err
+	}
+	l.truncatedTo.Store(min(l.truncatedTo.Load(), b.first))
+	l.changes.Add(1) // a move, scrub or compaction in progress may have read the wrong epoch
+	l.blockAppends()
+	l.correctEpoch(b, epoch)
+	l.unblockAppends()
+	// The wrong epoch may have erased the entries before it.
+	return errors.Join(l.verifyEpochs(*l.segments.Load(), l.tail.end.Load(), math.MaxInt32), l.saveEpochs(true))
+}

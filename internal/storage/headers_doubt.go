@@ -1,0 +1,234 @@
+package storage
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// A batch's CRC omits its offset and leader epoch. Its neighbors determine both, except next
+// to a gap, next to a change of epoch, and at the log end. There a second copy does: a digest
+// in offsetSumsFile, or an epoch checkpoint with its checksum. Where that is missing or
+// disagrees, the offsets are in doubt until they were compared with the peers
+// (headers_compare.go). They are served meanwhile.
+//
+// Doubts are the last lines of txnSumsFile, so they are saved no later than a checksum or
+// digest that was taken from the doubtful batches.
+const doubtLine = "doubt: %d %d %t\n" // first offset, end offset, whether it is headerDoubts.tail
+
+// maxTruncationDelay bounds DefersTruncation.
+const maxTruncationDelay = 2 * time.Second
+
+// offsetRange is the offsets [first, end).
+type offsetRange struct{ first, end int64 }
+
+func (r offsetRange) empty() bool { return r.first >= r.end }
+
+// hull returns the smallest range that contains both.
+func (r offsetRange) hull(o offsetRange) offsetRange {
+	switch {
+	case o.empty():
+		return r
+	case r.empty():
+		return o
+	}
+	return offsetRange{min(r.first, o.first), max(r.end, o.end)}
+}
+
+// headerDoubts are the offsets of a log that are in doubt. Its mutex is a leaf.
+type headerDoubts struct {
+	mu      sync.Mutex
+	ranges  []offsetRange // ascending and apart
+	tail    offsetRange   // see Log.doubtTail
+	certain bool          // the tail is wrong even if it is below the high watermark
+
+	// replaced are the trusted epochs that were replaced with those of the batches.
+	replaced   epochs
+	deferredAt atomic.Pointer[time.Time] // see Log.DefersTruncation; nil again once no doubt is left
+}
+
+func (d *headerDoubts) all() []offsetRange {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.ranges)
+}
+
+func (d *headerDoubts) empty() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.ranges) == 0
+}
+
+// set puts a range in doubt, or takes it out.
+func (d *headerDoubts) set(r offsetRange, doubt bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	i, _ := slices.BinarySearchFunc(d.ranges, r.first, func(o offsetRange, first int64) int { return cmp.Compare(o.end, first) })
+	j, all := i, r
+	for ; j < len(d.ranges) && d.ranges[j].first <= r.end; j++ {
+		all = all.hull(d.ranges[j])
+	}
+	with := []offsetRange{all}
+	if !doubt {
+		with = []offsetRange{{all.first, r.first}, {r.end, all.end}}
+	}
+	d.ranges = slices.Replace(d.ranges, i, j, slices.DeleteFunc(with, offsetRange.empty)...)
+}
+
+func (d *headerDoubts) setTail(r offsetRange, certain bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.tail, d.certain = r, certain
+}
+
+// doubt puts ranges in doubt.
+func (l *Log) doubt(ranges ...offsetRange) {
+	for _, r := range ranges {
+		if r.empty() {
+			continue
+		}
+		l.doubts.set(r, true)
+		d := l.dir()
+		d.mu.Lock()
+		if d.mu.doubted == nil {
+			d.mu.doubted = map[*Log]struct{}{}
+		}
+		d.mu.doubted[l] = struct{}{}
+		d.mu.Unlock()
+	}
+}
+
+// Doubt has the batch at an offset compared with the peers. It is for a caller with a reason to
+// distrust its leader epoch.
+func (l *Log) Doubt(offset int64) { l.doubt(offsetRange{offset, offset + 1}) }
+
+// TakeDoubted returns the logs with new work for [Comparer.Compare] since the last call.
+func (m *Manager) TakeDoubted() (logs []*Log) {
+	for _, d := range m.dirs {
+		d.mu.Lock()
+		logs, d.mu.doubted = slices.AppendSeq(logs, maps.Keys(d.mu.doubted)), nil
+		d.mu.Unlock()
+	}
+	return logs
+}
+
+func (l *Log) appendDoubts(data []byte) []byte {
+	for _, r := range l.doubts.all() {
+		data = fmt.Appendf(data, doubtLine, r.first, r.end, false)
+	}
+	if r := l.doubtfulTail(); !r.empty() {
+		data = fmt.Appendf(data, doubtLine, r.first, r.end, true)
+	}
+	return data
+}
+
+func (l *Log) loadDoubts(text io.Reader) {
+	for {
+		var r offsetRange
+		var tail bool
+		if _, err := fmt.Fscanf(text, doubtLine, &r.first, &r.end, &tail); err != nil {
+			return
+		}
+		if l.doubt(r); tail {
+			l.doubts.setTail(r, false)
+		}
+	}
+}
+
+// inheritDoubts gives a complete copy the log's doubts. The copy has digests for all its gaps,
+// so the segments that had none are in doubt too.
+func (c *Log) inheritDoubts(l *Log) {
+	segs := *l.segments.Load()
+	for i, s := range segs {
+		end, copies := l.tail.end.Load(), *c.segments.Load()
+		if i+1 < len(segs) {
+			end = segs[i+1].base
+		}
+		c.mu.Lock()
+		gapped := copies[max(floorSegment(copies, s.base), 0)].gapped
+		c.mu.Unlock()
+		if gapped && s.size.Load() > 0 && len(l.offsetSumsOf(s)) == 0 {
+			l.doubt(offsetRange{s.base, end})
+		}
+	}
+	for _, r := range l.doubts.all() {
+		c.doubts.set(r, true)
+	}
+}
+
+// doubtEpochs puts the batches on both sides of a change of epoch in doubt, unless the log
+// has it as the trusted entries do. The log ends at end.
+func (l *Log) doubtEpochs(trusted []epochStart, end int64) {
+	for _, start := range l.changedEpochs(trusted, end) {
+		l.doubt(offsetRange{max(start-1, l.start.Load()), start + 1})
+		l.doubts.replaced.replaceBelow(math.MaxInt64, trusted)
+	}
+}
+
+// DefersTruncation reports whether a leader should not yet tell a follower that their logs diverge
+// at an offset. If its own epoch is wrong there, the follower has the evidence and would drop it.
+func (l *Log) DefersTruncation(offset int64) bool {
+	if !slices.ContainsFunc(l.doubts.all(), func(r offsetRange) bool { return r.first <= offset && offset < r.end }) {
+		return false
+	}
+	now := l.dir().now()
+	if l.doubts.deferredAt.CompareAndSwap(nil, &now) {
+		l.Doubt(offset) // ends the backoff of the comparison
+	}
+	since := l.doubts.deferredAt.Load()
+	return since != nil && now.Sub(*since).Abs() < maxTruncationDelay
+}
+
+// doubtGap is called by recovery for the current batch, which follows a gap after the
+// offset end. It reports whether the batch is in doubt, because no digest covers it.
+func (l *Log) doubtGap(sc *scanner, sums offsetSums, end int64) bool {
+	base := sc.header.BaseOffset()
+	if slices.ContainsFunc(sums, func(s offsetSum) bool {
+		return s.from <= sc.pos && sc.pos < s.to || s == offsetSum{from: sc.pos, to: sc.pos, offsets: uint64(base)}
+	}) {
+		return false
+	}
+	l.doubt(offsetRange{max(end-1, 0), base + 1})
+	return true
+}
+
+// doubtTail is called by recovery for a last batch after a gap that is in doubt. If its offset was
+// raised, a follower would skip records, and could win an election with them. So the replica is
+// unverified, reports the log end without the batch, and fetches it again if it comes to follow.
+// A replica that comes to lead keeps it: it may be the only copy.
+func (l *Log) doubtTail(b scannedBatch) {
+	if l.dir().cleanAt.IsZero() && b.last >= max(l.found.recovery, l.hw.Load(), l.cleaned.Load()) {
+		l.doubts.setTail(offsetRange{b.before, b.last + 1}, false)
+	}
+}
+
+// doubtfulTail returns the offsets from the gap before the last batch to the log end, while
+// doubtTail applies.
+func (l *Log) doubtfulTail() offsetRange {
+	l.doubts.mu.Lock()
+	defer l.doubts.mu.Unlock()
+	if r := l.doubts.tail; r.end == l.tail.end.Load() && (r.end > l.hw.Load() || l.doubts.certain) {
+		return r
+	}
+	return offsetRange{}
+}
+
+// DropDoubtfulTail sets a last batch aside whose offset or epoch may have been raised. A follower
+// calls it before it fetches.
+func (l *Log) DropDoubtfulTail() (dropped bool, err error) {
+	if err := l.ready(); err != nil {
+		return false, err
+	}
+	r := l.doubtfulTail()
+	if r.empty() {
+		return false, nil
+	}
+	l.dir().events.Warn("the last batch may have a wrong offset or leader epoch; fetching it again", "partition", l.tp.String(), "first_offset", r.first, "log_end_offset", r.end)
+	return true, l.TruncateTo(r.first)
+}
