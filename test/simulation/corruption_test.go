@@ -21,7 +21,7 @@ import (
 const scrubInterval = 8 * time.Second
 
 func (w *world) corruptsRecords() bool {
-	return w.injects("flip-record") || w.injects("remove-segment")
+	return w.injects("flip-record") || w.injects("flip-header") || w.injects("remove-segment")
 }
 
 // corruptBatch is a batch with a flipped bit, as it is stored.
@@ -260,7 +260,7 @@ func (m *machine) flipRecordLocked(rng *random, running bool) {
 	i := rng.IntN(len(batches))
 	b := batches[i]
 	at := rng.IntN(pick(rng, len(b), record.BatchHeaderSize, magicAt+1))
-	// These are the changes that docs/durability.md lists as undetectable.
+	// flipHeader makes the changes that the neighboring batches do not reveal.
 	sameEpoch := i > 0 && i+1 < len(batches) && batches[i-1].LeaderEpoch() == batches[i+1].LeaderEpoch()
 	mayBeGap := p.Topic == compactedTopic || !slices.Contains(userTopics, p.Topic) || i+1 == len(batches) && !m.imageLocked().cleanShutdown()
 	if running && at <= magicAt || at >= epochAt && at < magicAt && !sameEpoch || at >= lengthAt-2 && at < lengthAt && mayBeGap {

@@ -121,11 +121,13 @@ func (m *machine) imageLocked() image { return image{m, m.disk.CrashClone(vfs.Ki
 
 // logLocked returns the machine's replica of a partition.
 func (i image) logLocked(p partitionID) (log entries) {
+	// A marker with a flipped offset can equal one of another partition.
+	corrupt := slices.DeleteFunc(slices.Clone(i.m.corrupt), func(c corruptBatch) bool { return c.partitionID != p })
 	for _, dir := range i.m.dirs {
 		dir = path.Join(dir, p.String())
 		meta, _ := vfs.ReadFile(i.disk, path.Join(dir, "partition.metadata"), 1<<10)
 		if _, id, _ := strings.Cut(string(meta), "topic_id: "); len(id) < 22 || namesTopic(id[:22], p.topicID) {
-			log = slices.Concat(log, readFiles(i.disk, dir, "*.log", i.m.corrupt...), readFiles(i.disk, dir, "*.log.swap", i.m.corrupt...))
+			log = slices.Concat(log, readFiles(i.disk, dir, "*.log", corrupt...), readFiles(i.disk, dir, "*.log.swap", corrupt...))
 		}
 	}
 	slices.SortStableFunc(log, func(a, b entry) int { return cmp.Compare(a.offset, b.offset) })

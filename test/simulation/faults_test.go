@@ -49,6 +49,7 @@ var extraFaults = []fault{
 	{"throttle", leaveThrottle},
 	{"clock-jump", jumpClock},
 	{"flip-topic-id", corruptTopicID},
+	{"flip-header", flipHeader},
 }
 
 const (

@@ -1,0 +1,57 @@
+package simulation
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"barnabas/internal/protocol/record"
+)
+
+// flipHeader flips a low bit of an offset or leader epoch that the neighboring batches do not
+// determine: next to a gap or a change of epoch, or in the last batch of a segment.
+func flipHeader(m *machine, rng *random, d time.Duration) {
+	m.tamper(rng, d, func() {
+		p, segments := m.anyPartitionLocked(rng, 1)
+		// Two wrong headers in a row would confirm each other.
+		if segments == nil || slices.ContainsFunc(segments, func(name string) bool {
+			return slices.ContainsFunc(m.corrupt, func(c corruptBatch) bool { return bytes.Contains(m.readLocked(name), c.data) })
+		}) {
+			return
+		}
+		name := pick(rng, pick(rng, segments...), segments[len(segments)-1])
+		data := m.readLocked(name)
+		type field struct {
+			batch record.Batch
+			at    int // of its lowest byte, in the file
+		}
+		var fields []field
+		var previous record.Batch
+		at := 0
+		for s := record.Split(data); s.Next() && s.Batch().Check() == nil; at += len(previous) {
+			b := s.Batch()
+			if previous != nil && b.BaseOffset() > previous.NextOffset() {
+				fields = append(fields, field{previous, at - len(previous) + lengthAt - 1}, field{b, at + lengthAt - 1})
+			}
+			if previous != nil && b.LeaderEpoch() != previous.LeaderEpoch() {
+				fields = append(fields, field{previous, at - len(previous) + magicAt - 1}, field{b, at + magicAt - 1})
+			}
+			previous = b
+		}
+		if previous == nil {
+			return
+		}
+		at -= len(previous)
+		f := pick(rng, append(fields, field{previous, at + lengthAt - 1}, field{previous, at + magicAt - 1})...)
+		bit := rng.IntN(4)
+		// docs/durability.md lists this limit: it looks like a new epoch, and can spread if the replica leads.
+		if f.at == at+magicAt-1 && name == segments[len(segments)-1] && data[f.at]>>bit&1 == 0 && !m.imageLocked().cleanShutdown() {
+			return
+		}
+		log := m.imageLocked().logLocked(p.partitionID)
+		if m.spareCopyLocked(p, log[len(log.below(f.batch.BaseOffset())):]) {
+			m.flipLocked(name, data, f.at, bit)
+			m.corrupt = append(m.corrupt, corruptBatch{p.partitionID, f.batch})
+		}
+	})
+}
