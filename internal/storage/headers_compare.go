@@ -101,7 +101,7 @@ func (c *comparison) step(r offsetRange) (next int64) {
 		l.inspectAfter(err, r.first)
 		return next
 	}
-	var answers [][]peerBatch
+	var responses [][]peerBatch
 	confirmed := make([]bool, len(own))
 	for _, p := range c.peers {
 		if !slices.Contains(confirmed, false) {
@@ -111,16 +111,16 @@ func (c *comparison) step(r offsetRange) (next int64) {
 		for i, b := range found {
 			confirmed[i] = confirmed[i] || b.confirms(own[i]) && !l.contradicts(own[i].header())
 		}
-		answers = append(answers, found)
+		responses = append(responses, found)
 	}
 	var open offsetRange
 	for i, b := range own {
 		if confirmed[i] {
 			continue
 		}
-		votes := make([]peerBatch, len(answers))
-		for j := range answers {
-			votes[j] = answers[j][i]
+		votes := make([]peerBatch, len(responses))
+		for j := range responses {
+			votes[j] = responses[j][i]
 		}
 		if !c.settle(s, b, votes, changes) {
 			open = open.hull(offsetRange{b.first, b.end})
@@ -134,7 +134,7 @@ func (c *comparison) step(r offsetRange) (next int64) {
 		return next
 	}
 	l.doubts.set(open, true)
-	if !slices.ContainsFunc(slices.Concat(answers...), func(b peerBatch) bool { return b.found || b.absent }) {
+	if !slices.ContainsFunc(slices.Concat(responses...), func(b peerBatch) bool { return b.found || b.absent }) {
 		return r.end // the rest would fail too
 	}
 	return next

@@ -287,7 +287,7 @@ func (l *Log) walk(s *segment, sums offsetSums, start, until int64) (end, good i
 			err = l.restore(s, ref, &sc, before, end, until, *scratch)
 		}
 		if sc.pos == start && start > 0 && sc.next == size && sc.header.LastOffset() > ix.after && cause == nil {
-			cause = errOrder // only a scan of the whole file can tell whether a gap is before it
+			cause = errOrder // only a scan of the whole file shows a gap before it
 		}
 		if err == errRestored {
 			return 0, 0, nil, err
