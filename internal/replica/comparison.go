@@ -73,10 +73,15 @@ func (c *comparison) holds(s *isrState, all bool, now time.Time) bool {
 	return len(c.offers) > 0 || c.awaits(s, all, now)
 }
 
-// best returns the most complete offer, once all live followers have reported.
+// best returns the most complete offer, once all live followers have reported. A member of
+// the ISR has every committed record, whereas a later epoch may be a short-lived leader's.
 func (c *comparison) best(s *isrState, now time.Time) (offer, bool) {
 	if len(c.offers) == 0 || c.awaits(s, false, now) {
 		return offer{}, false
 	}
-	return slices.MaxFunc(c.offers, func(a, b offer) int { return cmp.Or(cmp.Compare(a.epoch, b.epoch), cmp.Compare(a.end, b.end)) }), true
+	offers := slices.DeleteFunc(slices.Clone(c.offers), func(o offer) bool { return !s.inMaximal(o.follower) })
+	if len(offers) == 0 {
+		offers = c.offers
+	}
+	return slices.MaxFunc(offers, func(a, b offer) int { return cmp.Or(cmp.Compare(a.epoch, b.epoch), cmp.Compare(a.end, b.end)) }), true
 }

@@ -53,6 +53,10 @@ func TestComparisonPrefersTheLatestEpochOfAllLiveFollowers(t *testing.T) {
 	if o, _ := c.best(&s, now); o.follower != 3 {
 		t.Errorf("chose %+v", o)
 	}
+	s.commit([]int32{1, 2})
+	if o, _ := c.best(&s, now); o.follower != 2 {
+		t.Errorf("chose %+v over a member of the ISR", o)
+	}
 	if c.withdraw(3, false); !c.report(offer{3, 4, 8}, 3, 5) {
 		t.Error("an interrupted offer cannot be repeated")
 	}
