@@ -40,6 +40,15 @@ func (b *Broker) openStorage(context.Context) error {
 			default: // no partition has asked yet
 			}
 		},
+		OnStartMoved: func(tp wire.TopicPartition) {
+			select {
+			case <-b.built:
+				if p := b.replicas.Partition(tp); p != nil {
+					p.StartMoved()
+				}
+			default: // there is no fetch session yet
+			}
+		},
 		MayExpireTombstones: func(tp wire.TopicPartition) bool {
 			select {
 			case <-b.built:

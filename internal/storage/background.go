@@ -158,8 +158,12 @@ func (m *Manager) retain(now time.Time, match func(*logDir) bool) {
 		if !match(l.dir()) || m.o.Orphaned(l) {
 			continue
 		}
+		start := l.start.Load()
 		if err := l.retain(now.UnixMilli()); err != nil {
 			m.o.Logger.Error("retention failed", "partition", l.tp.String(), "err", err)
+		}
+		if l.start.Load() > start && m.o.OnStartMoved != nil {
+			m.o.OnStartMoved(l.tp)
 		}
 	}
 }

@@ -34,6 +34,9 @@ type Options struct {
 	// checkpointed at a clean shutdown, which [Log.EndOffset] reported until then. It runs
 	// on a goroutine of the manager, with no lock held.
 	OnEndCorrected func(wire.TopicPartition)
+	// OnStartMoved is called after retention has raised a log's start offset, with no lock
+	// held. Optional.
+	OnStartMoved func(wire.TopicPartition)
 	// MayExpireTombstones reports whether every online replica of a partition has all
 	// committed records; until then the cleaner retains tombstones and transaction
 	// markers. It is called with no lock held and may block. nil means always.

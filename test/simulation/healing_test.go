@@ -292,3 +292,32 @@ func TestSessionRepeatsTheOffsetsThatAFollowerIgnored(t *testing.T) {
 		return nil
 	})
 }
+
+// A follower whose own retention is stuck on a damaged segment depends on the leader's log start offset.
+func TestIdleSessionLearnsThatRetentionMovedTheLogStart(t *testing.T) {
+	onIdleCluster(t, 1, func(c *client) error {
+		p, _ := c.w.replicasOf(expiringTopic)
+		c.write(p, 1, time.Second)
+		part := kmsg.NewFetchRequestTopicPartition()
+		part.Partition, part.FetchOffset = p.Partition, c.fetch(p.partitionID, 0, 0).HighWatermark
+		request := kmsg.NewPtrFetchRequest()
+		request.Version, request.SessionEpoch, request.MaxBytes = 12, 0, 1<<20
+		request.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
+		start := int64(-1)
+		for range 30 {
+			r := call[*kmsg.FetchResponse](c, p.Leader, request)
+			if r == nil || r.SessionID == 0 {
+				return fmt.Errorf("no session: %+v", r)
+			}
+			if len(r.Topics) > 0 {
+				start = r.Topics[0].Partitions[0].LogStartOffset
+			}
+			request.SessionID, request.SessionEpoch, request.Topics = r.SessionID, request.SessionEpoch+1, nil
+			wait(c.w.ctx, time.Second)
+		}
+		if want := c.earliest(p.TopicPartition); start != want || want != part.FetchOffset {
+			return fmt.Errorf("the session has log start offset %d, the leader %d, and the log ends at %d", start, want, part.FetchOffset)
+		}
+		return nil
+	})
+}
