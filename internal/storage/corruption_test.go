@@ -69,6 +69,11 @@ func (s *scene) name(i int, suffix string) string {
 	return filepath.Join(part, offsetName(s.bases[i], suffix))
 }
 
+// forgetRecoveryPoint leaves no sign that any segment is durable.
+func (s *scene) forgetRecoveryPoint(t *testing.T) {
+	remove(t, s.fs, "/d/"+recoveryPointFile, filepath.Join(part, manifestFile))
+}
+
 func remove(t *testing.T, fsys vfs.FS, names ...string) {
 	t.Helper()
 	for _, n := range names {
@@ -231,7 +236,7 @@ var damages = []struct {
 		must(t, s.fs.Rename(s.name(4, logSuffix), filepath.Join(part, offsetName(241, logSuffix))))
 	}},
 	{name: "segments and their indexes renamed above the recovery point", end: 300, do: func(t *testing.T, s *scene) {
-		must(t, s.fs.Remove("/d/"+recoveryPointFile))
+		s.forgetRecoveryPoint(t)
 		renameSegment(t, s, 2, 119)
 		renameSegment(t, s, 3, 181)
 	}},
@@ -239,7 +244,7 @@ var damages = []struct {
 		renameSegment(t, s, 2, 121)
 	}},
 	{name: "an empty file amid a segment above the recovery point", end: 300, kept: true, do: func(t *testing.T, s *scene) {
-		must(t, s.fs.Remove("/d/"+recoveryPointFile))
+		s.forgetRecoveryPoint(t)
 		must(t, vfs.WriteFile(s.fs, filepath.Join(part, offsetName(90, logSuffix)), nil, 0o644))
 	}},
 	{name: "an empty file amid a segment below the recovery point", end: 300, kept: true, do: func(t *testing.T, s *scene) {
@@ -254,7 +259,7 @@ var damages = []struct {
 		must(t, vfs.WriteFile(s.fs, filepath.Join(part, offsetName(300, logSuffix)), nil, 0o644))
 	}},
 	{name: "a copy of a segment amid it, above the recovery point", end: 300, kept: true, do: func(t *testing.T, s *scene) {
-		must(t, s.fs.Remove("/d/"+recoveryPointFile))
+		s.forgetRecoveryPoint(t)
 		must(t, vfs.WriteFile(s.fs, filepath.Join(part, offsetName(90, logSuffix)), readFile(t, s.fs, s.name(1, logSuffix)), 0o644))
 	}},
 	{name: "a copy of a segment amid it, below the recovery point", end: 300, do: func(t *testing.T, s *scene) {
@@ -264,7 +269,7 @@ var damages = []struct {
 		must(t, vfs.WriteFile(s.fs, s.name(1, logSuffix), nil, 0o644))
 	}},
 	{name: "an emptied segment above the recovery point", end: 300, do: func(t *testing.T, s *scene) {
-		must(t, s.fs.Remove("/d/"+recoveryPointFile))
+		s.forgetRecoveryPoint(t)
 		must(t, vfs.WriteFile(s.fs, s.name(1, logSuffix), nil, 0o644))
 	}},
 	{name: "garbage cleaner-offset-checkpoint", end: 300, do: func(t *testing.T, s *scene) {

@@ -1,9 +1,12 @@
 package storage
 
 import (
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
 )
 
 func headerEpochOf(b record.Batch) headerEpoch {
@@ -49,6 +52,69 @@ func (e *epochs) rebuildFrom(start int64, old []epochStart) *epochFilter {
 		e.assign(h.epoch, max(h.base, start))
 		next = h.last + 1
 	}}
+}
+
+// maxUnflipped is the size of the largest epoch checkpoint that is searched for a flipped bit.
+// The cost is quadratic.
+const maxUnflipped = 4 << 10
+
+// unflipEpochs restores, while the log loads, the entries of a checkpoint that is one bit away
+// from its listed checksum, unless a batch contradicts them. The batches do not show where an
+// epoch began among missing records. With too late a start, a leader would accept a follower
+// that has diverged there, and copy its records.
+func (l *Log) unflipEpochs(segs []*segment, listed txnSum, end int64) error {
+	current := l.epochs.all()
+	if listed.entries == 0 || l.epochsMatch || l.epochsSum != listed && !l.epochs.malformed() ||
+		epochsChecksum(current[:min(len(current), listed.entries)]) == listed {
+		return nil
+	}
+	data, err := vfs.ReadFile(l.dir().fs, filepath.Join(l.path(), epochFile), maxSmallFile)
+	if err != nil || len(data) > maxUnflipped {
+		return err
+	}
+	restored := unflippedEpochs(data, listed)
+	if restored == nil {
+		return nil
+	}
+	last := restored.all()[listed.entries-1]
+	for _, e := range current {
+		if e.epoch > last.epoch && e.start > last.start { // recovery has found it
+			restored.assign(e.epoch, e.start)
+		}
+	}
+	restored.truncateFromEnd(end)
+	restored.truncateFromStart(l.start.Load())
+	changed := l.changedEpochs(restored.all(), end)
+	for _, start := range changed {
+		for _, offset := range []int64{max(start-1, l.start.Load()), start} {
+			if h := epochAt(segs, offset); h.epoch >= 0 && (h.epoch != restored.forOffset(h.last) || h.epoch != restored.forOffset(max(h.base, l.start.Load()))) {
+				return nil // the checksum is stale
+			}
+		}
+	}
+	if len(changed) > 0 {
+		l.epochs.copyFrom(restored)
+		l.dir().log.Warn("corrected a flipped bit in leader-epoch-checkpoint by its checksum", "partition", l.tp.String())
+	}
+	return nil
+}
+
+// unflippedEpochs returns the entries that have a checksum and whose file differs from data in
+// one bit, or nil.
+func unflippedEpochs(data []byte, sum txnSum) *epochs {
+	for i, c := range data {
+		for bit := range 8 {
+			if data[i] = c ^ 1<<bit; strings.IndexByte("0123456789 \n", data[i]) < 0 {
+				continue
+			}
+			if e := new(epochs); e.parse(data) == nil && e.checksum() == sum {
+				data[i] = c
+				return e
+			}
+		}
+		data[i] = c
+	}
+	return nil
 }
 
 func (e *epochs) all() []epochStart {

@@ -125,18 +125,16 @@ func (l *Log) loadHeld() error {
 		trusted = nil
 	}
 	firstEpoch := l.epochs.firstOffset(-1) // recovery may add earlier ones
-	end, intact := int64(-1), false
-	if l.found.clean && l.found.known {
-		if end, err = l.findEnd(segs[len(segs)-1]); err != nil {
+	end, intact, err := l.cleanEnd(segs[len(segs)-1])
+	if err != nil {
+		return err
+	}
+	point := end // the recovery point
+	if !intact {
+		if point, err = l.durableEnd(segs); err != nil {
 			return err
 		}
-		intact = end == l.found.recovery
-		if !intact {
-			l.dir().log.Warn("log end offset changed since clean shutdown; recovering log", "partition", l.tp.String(), "log_end_offset", end, "expected", l.found.recovery)
-		}
-	}
-	if !intact {
-		if segs, end, err = l.recover(segs); err != nil {
+		if segs, end, err = l.recover(segs, point); err != nil {
 			return err
 		}
 		if len(f.snapshots) > 0 { // recovery may have removed some
@@ -165,15 +163,18 @@ func (l *Log) loadHeld() error {
 	if err := l.restoreEpochs(segs, trusted, end); err != nil {
 		return err
 	}
-	if lostEpochs && l.found.recovery > l.start.Load() { // otherwise there are no batches, or recovery scanned them all
+	if lostEpochs && point > l.start.Load() { // otherwise there are no batches, or recovery scanned them all
 		if err := l.rebuildEpochs(segs); err != nil {
 			return err
 		}
 	} else if err := l.verifyEpochs(segs, end, verifiedEpochs); err != nil {
 		return err
 	}
+	if err := l.unflipEpochs(segs, sums[epochsBase], end); err != nil {
+		return err
+	}
 	l.epochsConfirmed.Store(l.epochsMatch && epochsChecksum(l.epochs.all()) == l.epochsSum)
-	if l.doubtEpochs(trusted, end); !intact && end > max(l.found.recovery, l.start.Load()) {
+	if l.doubtEpochs(trusted, end); !intact && end > max(point, l.start.Load()) {
 		l.doubt(offsetRange{end - 1, end}) // it may have begun an epoch that was not saved yet
 	}
 	p, err := l.loadProducers(f.snapshots, segs, end, intact)
@@ -189,7 +190,7 @@ func (l *Log) loadHeld() error {
 	if size := active.size.Load(); size > reserveStep || size > 0 && l.config.Load().Preallocate {
 		active.reserved.Store(true) // by the previous run
 	}
-	l.recovery.Store(min(max(l.found.recovery, segs[0].base), end))
+	l.recovery.Store(min(max(point, segs[0].base), end))
 	l.flushed.Store(l.recovery.Load())
 	l.cleaned.Store(min(l.cleaned.Load(), end))
 	l.hw.Store(min(max(l.hw.Load(), l.start.Load()), end))
@@ -208,6 +209,24 @@ func (l *Log) loadHeld() error {
 	l.publish(segs)
 	l.tail.reset(active.base, active.size.Load(), end)
 	return nil
+}
+
+// cleanEnd returns the log end offset, and whether the log needs no recovery because a clean
+// shutdown has checkpointed that offset. The high watermark stands in for a recovery point that
+// is lost or too low.
+func (l *Log) cleanEnd(active *segment) (end int64, intact bool, err error) {
+	f := &l.found
+	if !f.clean || !f.known && f.highWatermark <= f.recovery {
+		return -1, false, nil
+	}
+	if end, err = l.findEnd(active); err != nil {
+		return -1, false, err
+	}
+	intact = f.known && end == f.recovery || end > f.recovery && end == f.highWatermark
+	if !intact && f.known {
+		l.dir().log.Warn("log end offset changed since clean shutdown; recovering log", "partition", l.tp.String(), "log_end_offset", end, "expected", f.recovery)
+	}
+	return end, intact, nil
 }
 
 // readListing classifies the files and completes operations that a crash interrupted.

@@ -160,6 +160,8 @@ type pendingSnapshot struct {
 
 // foundOffsets is a log's checkpointed state before it is loaded.
 type foundOffsets struct {
+	highWatermark int64 // as checkpointed; set by useCheckpoints
+
 	clean    bool  // the directory is unchanged since a clean shutdown
 	known    bool  // recovery is from a checkpoint
 	recovery int64 // recovery point
@@ -195,6 +197,7 @@ func newLog(tp wire.TopicPartition, at home, c *config.Topic) *Log {
 
 // useCheckpoints sets the offsets that apply until the log is loaded.
 func (l *Log) useCheckpoints(f foundOffsets, highWatermark int64) {
+	f.highWatermark = highWatermark
 	l.found = f
 	l.recovery.Store(f.recovery)
 	l.flushed.Store(f.recovery)

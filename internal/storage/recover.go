@@ -105,14 +105,31 @@ func (m *Manager) logProgress(todo []*Log, done *atomic.Int64, over <-chan struc
 	}
 }
 
+// durableEnd returns the offset that recovery starts at. The checkpoint may be lost or too low,
+// and truncating at a corrupt batch would then remove durable records, perhaps their last intact
+// copy. The manifest lists a segment only once the recovery point has passed it.
+func (l *Log) durableEnd(segs []*segment) (int64, error) {
+	point := l.found.recovery
+	if l.copying || point >= segs[len(segs)-1].base {
+		return point, nil
+	}
+	m, _, err := l.readManifest()
+	for _, e := range m.entries {
+		// Another broker may have left the entry stale.
+		if i := floorSegment(segs, e.base); i >= 0 && i+1 < len(segs) && e == (manifestEntry{segs[i].base, segs[i+1].base, segs[i].size.Load()}) {
+			point = max(point, e.end)
+		}
+	}
+	return point, err
+}
+
 // recover validates the log and rebuilds its indexes from the recovery point on, and
 // truncates it at the first corrupt batch (invariant 5).
-func (l *Log) recover(segs []*segment) ([]*segment, int64, error) {
+func (l *Log) recover(segs []*segment, point int64) ([]*segment, int64, error) {
 	segs, err := l.dropOverlappingEmpty(segs)
 	if err != nil {
 		return nil, 0, err
 	}
-	point := l.found.recovery
 	i := max(floorSegment(segs, point), 0)
 	for _, s := range segs[i:] {
 		l.toCheck.Add(s.size.Load())

@@ -62,7 +62,7 @@ func TestLogsAreRecoveredAtTheSameTime(t *testing.T) {
 // seconds, is told of while it does.
 func TestRecoveryLogsProgress(t *testing.T) {
 	s := newScene(t)
-	must(t, s.fs.Remove("/d/"+recoveryPointFile))
+	s.forgetRecoveryPoint(t)
 	var size int
 	for i := range s.bases {
 		size += len(readFile(t, s.fs, s.name(i, logSuffix)))

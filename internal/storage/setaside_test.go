@@ -122,7 +122,7 @@ func TestSetAsideFilesOutliveTheirPartitionAndExpire(t *testing.T) {
 
 func TestKillDuringRecoveryLeavesNoGap(t *testing.T) {
 	s := newScene(t)
-	must(t, s.fs.Remove("/d/"+recoveryPointFile))
+	s.forgetRecoveryPoint(t)
 	patch(t, s.fs, s.name(1, logSuffix), func(b []byte) []byte { b[s.starts[60][1]+70] ^= 4; return b })
 	var kills []*vfs.Mem
 	o := options(t, vfs.NewFaulty(s.fs, func(op vfs.Op, name string, _ int) error {

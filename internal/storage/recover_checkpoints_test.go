@@ -1,0 +1,91 @@
+package storage
+
+import (
+	"bytes"
+	"path/filepath"
+	"testing"
+)
+
+// With a wrong start for epoch 1, a leader would accept a follower that has other records
+// before it, and then copy them.
+func TestFlippedEpochCheckpointKeepsTheEpochsOfAMissingSegment(t *testing.T) {
+	const content = "0\n2\n0 0\n1 50\n"
+	for bit := range 8 * len(content) {
+		r := filledReplica(t)
+		r.restart(func() {
+			remove(t, r.fs, segmentFile(40))
+			patch(t, r.fs, filepath.Join(part, epochFile), func(b []byte) []byte {
+				if string(b) != content {
+					t.Fatalf("the checkpoint is %q", b)
+				}
+				b[bit/8] ^= 1 << (bit % 8)
+				return b
+			})
+		})
+		for range 2 {
+			if got := r.l.EndOffsetForEpoch(0); got != (EpochEnd{0, 50}) || r.l.EpochForOffset(50) != 1 {
+				t.Errorf("bit %d: the epochs are %s", bit, entriesOf(&r.l.epochs))
+				break
+			}
+			r.restart(func() {})
+		}
+	}
+}
+
+// Kafka leaves the checksum stale, and its checkpoint may differ from ours by one bit.
+func TestStaleChecksumDoesNotChangeEpochsThatTheBatchesConfirm(t *testing.T) {
+	r := filledReplica(t)
+	var sums []byte
+	r.restart(func() { sums = readFile(t, r.fs, filepath.Join(part, txnSumsFile)) })
+	must(t, r.l.TruncateTo(50))
+	for range 3 {
+		_, err := r.l.Append(AppendRequest{Records: plain(t, 2, r.c.Now().UnixMilli(), "v"), LeaderEpoch: 3, LogAppendTime: -1})
+		must(t, err)
+	}
+	r.restart(func() { patch(t, r.fs, filepath.Join(part, txnSumsFile), func([]byte) []byte { return sums }) })
+	must(t, r.l.ready())
+	if got := entriesOf(&r.l.epochs); got != "[{0 0} {3 50}]" {
+		t.Error(got)
+	}
+}
+
+// The records after a corrupt batch may be the last intact copy.
+func TestCorruptRecoveryPointTruncatesNoDurableRecords(t *testing.T) {
+	peer := filledReplica(t)
+	for name, edit := range map[string]func([]byte) []byte{
+		"malformed": func(b []byte) []byte { return append([]byte("x"), b...) },
+		"lowered":   func(b []byte) []byte { return bytes.Replace(b, []byte(" 100\n"), []byte(" 000\n"), 1) },
+	} {
+		for place, at := range map[string]struct {
+			base   int64
+			killed bool
+			damage string
+		}{
+			"inactive segment":               {20, false, "20-21"},
+			"inactive segment after a crash": {20, true, "20-21"},
+			"active segment":                 {80, false, "80-81"},
+		} {
+			t.Run(name+"/"+place, func(t *testing.T) {
+				r := filledReplica(t)
+				r.restart(func() {})
+				r.restart(func() {
+					if at.killed {
+						remove(t, r.fs, filepath.Join(filepath.Dir(part), cleanFile))
+					}
+					r.flip(at.base, 8*70)
+					patch(t, r.fs, filepath.Join(filepath.Dir(part), recoveryPointFile), edit)
+				})
+				must(t, r.l.ready())
+				if end := r.l.EndOffset(); end != 100 {
+					t.Fatalf("the log ends at %d", end)
+				}
+				r.scrub()
+				r.wantDamage(at.damage)
+				must(t, r.repairFrom(peer))
+				if !bytes.Equal(r.bytes(), peer.bytes()) {
+					t.Error("the logs differ")
+				}
+			})
+		}
+	}
+}
