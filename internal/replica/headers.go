@@ -37,24 +37,35 @@ func (m *Manager) compareHeaders(ctx context.Context) {
 		for _, log := range m.o.Storage.TakeDoubted() {
 			pending[log] = compareRetry{}
 		}
-		for log, retry := range pending {
-			began := time.Now()
-			if began.Before(retry.at) || ctx.Err() != nil {
-				continue
-			}
-			if m.compareLog(ctx, comparer, log) {
-				delete(pending, log)
-				continue
-			}
-			retry.backoff = min(max(2*retry.backoff, repairInterval), maxCompareBackoff)
-			retry.at = time.Now().Add(max(retry.backoff, compareShare*time.Since(began)))
-			pending[log] = retry
-		}
+		m.compareDue(ctx, comparer, pending)
 	}
 }
 
-// compareLog reports whether the log needs no further attempt.
-func (m *Manager) compareLog(ctx context.Context, comparer *storage.Comparer, log *storage.Log) bool {
+// compareDue makes an attempt at each pending log whose backoff has ended. After a crash that is
+// every log, so they share one connection to each broker, and one timeout if it is unresponsive.
+func (m *Manager) compareDue(ctx context.Context, comparer *storage.Comparer, pending map[*storage.Log]compareRetry) {
+	brokers := map[int32]*repairPeer{}
+	for log, retry := range pending {
+		began := time.Now()
+		if began.Before(retry.at) || ctx.Err() != nil {
+			continue
+		}
+		if m.compareLog(ctx, comparer, log, brokers) {
+			delete(pending, log)
+			continue
+		}
+		retry.backoff = min(max(2*retry.backoff, repairInterval), maxCompareBackoff)
+		retry.at = time.Now().Add(max(retry.backoff, compareShare*time.Since(began)))
+		pending[log] = retry
+	}
+	for _, peer := range brokers {
+		peer.conn.Close()
+	}
+}
+
+// compareLog reports whether the log needs no further attempt. It adds the peers that it lacks
+// to brokers.
+func (m *Manager) compareLog(ctx context.Context, comparer *storage.Comparer, log *storage.Log, brokers map[int32]*repairPeer) bool {
 	p := m.Partition(log.Partition())
 	if p == nil || p.log != log {
 		return log.Err() != nil
@@ -65,9 +76,12 @@ func (m *Manager) compareLog(ctx context.Context, comparer *storage.Comparer, lo
 	}
 	var peers []storage.Peer
 	for _, id := range without(v.Replicas, []int32{m.o.BrokerID}) {
-		peer := p.newRepairPeer(ctx, id)
-		defer peer.conn.Close()
-		peer.maxBytes, peer.wait = compareFetchBytes, 0
+		peer := brokers[id]
+		if peer == nil {
+			peer = p.newRepairPeer(ctx, id)
+			brokers[id] = peer
+		}
+		peer.p, peer.maxBytes, peer.wait = p, compareFetchBytes, 0
 		peers = append(peers, peer)
 	}
 	return comparer.Compare(log, peers, v.LeaderEpoch)

@@ -1,0 +1,51 @@
+package replica
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"barnabas/internal/protocol/peer"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// countingDialer counts the connections of a Dialer.
+type countingDialer struct {
+	peer.Dialer
+	dials atomic.Int32
+}
+
+func (d *countingDialer) Dial(ctx context.Context, address string) (net.Conn, error) {
+	d.dials.Add(1)
+	return d.Dialer.Dial(ctx, address)
+}
+
+// After a crash, the last batch of every log is in doubt.
+func TestComparisonsOfHeadersShareAConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, all := restartedLeader(t, 8, 2)
+		asked := map[int32]bool{}
+		s.change(func() {
+			s.look = func(r *kmsg.FetchRequest) {
+				p := &r.Topics[0].Partitions[0]
+				asked[p.Partition] = true
+				r.SessionEpoch, p.CurrentLeaderEpoch = 0, s.epoch // s serves only followers with sessions
+			}
+		})
+		dialer := &countingDialer{Dialer: s}
+		all[0].m.cluster.Dialer = dialer
+		for _, p := range all {
+			p.log.Doubt(0)
+		}
+		elapse(time.Minute)
+		s.change(func() {
+			if n := dialer.dials.Load(); n != 1 || len(asked) != len(all) || len(s.conns) > 0 {
+				t.Errorf("%d connections for %d of %d logs, and %d still open", n, len(asked), len(all), len(s.conns))
+			}
+		})
+	})
+}
