@@ -11,10 +11,10 @@ import (
 )
 
 // A batch in doubt is looked up on the peers by its CRC and size, at any offset between its
-// neighbors. One peer with the same header confirms it, unless the epoch checkpoint disagrees. It is overruled by two peers that agree
-// on another header, or by one that has local evidence on its side. A wrong epoch is then
-// rewritten in place. A wrong offset becomes Damage, because the log may lack the records that
-// belong there.
+// neighbors. One peer with the same header confirms it, unless the epoch checkpoint disagrees.
+// It is overruled by two peers that agree on another header, or by one that has local evidence
+// on its side. A wrong epoch is then rewritten in place. A wrong offset becomes Damage, because
+// the log may lack the records that belong there.
 
 const (
 	// compareBatches is how many batches are looked up at a time.
@@ -242,8 +242,13 @@ func (c *comparison) lookUp(p Peer, own []ownBatch) []peerBatch {
 	if unpinned != nil && next == own[last].room.end { // this log's next batch starts there
 		unpinned.pinned = true
 	}
-	for i := range found {
-		found[i].absent = !found[i].found && next >= own[i].room.end
+	for i, o := range own {
+		// A peer that stopped short of the batch may have shown an earlier duplicate. But a raised
+		// last batch may be beyond every peer's log.
+		if next <= o.first && o.end < c.log.tail.end.Load() {
+			found[i] = peerBatch{}
+		}
+		found[i].absent = !found[i].found && next >= o.room.end
 	}
 	return found
 }
@@ -270,8 +275,12 @@ func (c *comparison) settle(s *segment, b ownBatch, votes []peerBatch, changes u
 		if v.first != b.first || v.epoch < max(before, 0) || v.epoch > after {
 			continue
 		}
-		if seconded || b.epoch < before || b.epoch > min(after, c.leaderEpoch) ||
-			v.epoch == l.epochs.forOffset(b.end-1) || v.epoch == l.doubts.replaced.forOffset(b.end-1) {
+		ruledOut := b.epoch < before || b.epoch > min(after, c.leaderEpoch) ||
+			v.epoch == l.epochs.forOffset(b.end-1) || v.epoch == l.doubts.replaced.forOffset(b.end-1)
+		if !ruledOut && b.end > l.hw.Load() && v.epoch > l.epochs.latest() {
+			return false // a producer may have retried it on the next leader; this follower truncates it
+		}
+		if seconded || ruledOut {
 			return l.rewriteEpoch(s, b, v.epoch, changes) == nil
 		}
 	}

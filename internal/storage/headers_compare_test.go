@@ -266,3 +266,42 @@ func TestALastBatchFromAFutureEpochIsDroppedIfNoPeerHasIt(t *testing.T) {
 		t.Errorf("the log ends at offset %d in epoch %d", r.l.EndOffset(), r.l.LatestEpoch())
 	}
 }
+
+// A producer wrote the same batch at the offsets 2 and 6, and compaction here removed the first.
+func TestALaggingPeersDuplicateOverrulesNoBatch(t *testing.T) {
+	r, peer := replicaOf(t, nil), replicaOf(t, nil)
+	for i, value := range []string{"a", "twice", "b", "twice", "c"} {
+		b := batch(t, record.BatchOptions{BaseOffset: 2 * int64(i)}, 2, 1000, value)
+		record.Batch(b).SetLeaderEpoch(1)
+		_, err := peer.l.AppendFollower(b)
+		if must(t, err); i != 1 && i != 2 {
+			_, err = r.l.AppendFollower(b)
+			must(t, err)
+		}
+	}
+	r.restart(func() { r.removeFile(offsetSumsFile) })
+	peer.l.SetHighWatermark(6)
+	r.scrub()
+	r.compare(peer)
+	r.wantDamage("")
+	if peer.l.SetHighWatermark(10); !r.compare(peer) {
+		t.Error("the doubt stays after the peer has caught up")
+	}
+}
+
+// A leader crashed with an uncommitted batch, which the producer retried on the next leader.
+func TestARetriedLastBatchIsNotCorrupt(t *testing.T) {
+	r, peer := replicaOf(t, []int64{0, 2}, 2), replicaOf(t, []int64{0, 2, 4}, 2, 2, 3)
+	retried := peer.bytes()[len(r.bytes()):]
+	record.Batch(retried).SetLeaderEpoch(2)
+	_, err := r.l.AppendFollower(retried)
+	must(t, errors.Join(err, r.l.saveEpochsSoon()))
+	want := r.bytes()
+	r.crash(func() {})
+	if r.compare(peer, peer); !bytes.Equal(r.bytes(), want) || r.l.dir().damage.detected.Load() > 0 {
+		t.Fatalf("an intact batch was repaired: the batches have the epochs %v", r.epochsOf(0))
+	}
+	if must(t, r.l.TruncateTo(4)); !r.compare(peer, peer) {
+		t.Error("the doubt stays after the truncation")
+	}
+}
