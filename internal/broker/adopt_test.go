@@ -202,3 +202,32 @@ func TestFirstAppendWaitsForASilentFollower(t *testing.T) {
 		t.Error(code)
 	}
 }
+
+// The stale broker 3 wins the election with a corrupt epoch, which no checkpoint contradicts.
+func TestRaisedLastEpochCostsNoRecords(t *testing.T) {
+	c := startOrdered(t, "3600000")
+	c.produceBatches(3)
+	c.same("t", 1)
+	c.stop(2)
+	c.inSync("t", 1, 2)
+	c.produceBatches(7)
+	last := c.partitionState(0).LeaderEpoch
+	c.stopInTurn()
+	editFile(t, filepath.Join(c.dirs[2], "t-0", "00000000000000000000.log"), func(b []byte) []byte {
+		b[len(b)/3*2+15] = byte(last + 1)
+		return b
+	})
+	for i, dir := range c.dirs {
+		c.losePower(i)
+		if err := os.RemoveAll(filepath.Join(dir, ".barnabas_absent_replicas")); err != nil { // or broker 3 is not awaited
+			t.Fatal(err)
+		}
+		for _, checkpoint := range []string{"recovery-point-offset-checkpoint", "replication-offset-checkpoint"} {
+			editFile(t, filepath.Join(dir, checkpoint), func([]byte) []byte { return []byte("0\n0\n") })
+		}
+	}
+	for i := range c.brokers {
+		c.start(i)
+	}
+	c.wantEnd(10)
+}

@@ -47,6 +47,9 @@ func (p *Partition) Compare(follower, epoch int32, end int64) bool {
 	own := wire.LogEnd{Offset: p.log.EndOffset()}
 	if end > own.Offset {
 		own, _ = p.log.LogEnd() // the caller's own read reports a failure
+		if before, lone := p.log.BeforeLoneEpoch(); lone && epoch < own.Epoch {
+			own.Epoch = before.Epoch // see matchLastEpoch
+		}
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -196,6 +199,9 @@ func (p *Partition) adoptNext(ctx context.Context, from *repairPeer, at wire.Log
 	defer cancel()
 	from.p, from.ctx = p, ctx // the partitions share the connection, and its failure
 	set, err := from.fetchAfter(at, epoch)
+	if errors.Is(err, errNothingToAdopt) || err == nil && len(set) == 0 {
+		return p.matchLastEpoch(from, at, epoch)
+	}
 	if err != nil {
 		return err
 	}
@@ -217,6 +223,46 @@ func (p *Partition) adoptNext(ctx context.Context, from *repairPeer, at wire.Log
 	return p.appendAdopted(set, epoch, compaction)
 }
 
+// matchLastEpoch handles a follower that differs only in the epoch of this log's last batch,
+// which is the first of its epoch. Either that epoch is corrupt, and may have won an election,
+// or a producer sent the batch to two leaders. In both cases the follower has every record of
+// this log, so the batch takes its epoch there.
+func (p *Partition) matchLastEpoch(from *repairPeer, at wire.LogEnd, epoch int32) error {
+	before, lone := p.log.BeforeLoneEpoch()
+	if !lone {
+		return errNothingToAdopt
+	}
+	set, err := from.fetchAfter(before, epoch)
+	if err != nil {
+		return err
+	}
+	s := record.Split(set)
+	if !continues(set, before, epoch) || !s.Next() || s.Batch().LeaderEpoch() >= at.Epoch {
+		return errNothingToAdopt
+	}
+	p.role.Lock()
+	defer p.role.Unlock()
+	if err := p.mayAdopt(epoch); err != nil {
+		return err
+	}
+	same, err := p.log.TakeLastEpoch(s.Batch())
+	if err == nil && !same {
+		return errNothingToAdopt
+	}
+	return errors.Join(err, p.log.AssignEpoch(epoch))
+}
+
+// mayAdopt checks that the leader epoch continues without an append. The caller holds p.role.
+func (p *Partition) mayAdopt(epoch int32) error {
+	switch v := p.view.Load(); {
+	case !p.unconfirmed.Load():
+		return errNothingToAdopt
+	case v.Role != Leader || v.LeaderEpoch != epoch:
+		return wire.NotLeaderOrFollower
+	}
+	return nil
+}
+
 // continues reports whether a record set can follow a log's end before a leader epoch.
 func continues(set []byte, at wire.LogEnd, epoch int32) bool {
 	for s := record.Split(set); s.Next(); {
@@ -233,11 +279,8 @@ func continues(set []byte, at wire.LogEnd, epoch int32) bool {
 func (p *Partition) appendAdopted(set []byte, epoch int32, compaction *wire.Compaction) error {
 	p.role.Lock()
 	defer p.role.Unlock()
-	switch v := p.view.Load(); {
-	case !p.unconfirmed.Load():
-		return errNothingToAdopt
-	case v.Role != Leader || v.LeaderEpoch != epoch:
-		return wire.NotLeaderOrFollower
+	if err := p.mayAdopt(epoch); err != nil {
+		return err
 	}
 	if compaction != nil {
 		if err := p.log.InheritCompaction(*compaction); err != nil {

@@ -70,6 +70,8 @@ type Partition struct {
 
 	// unconfirmed is set while only its own disk says that the log is complete; see adopt.go.
 	unconfirmed atomic.Bool
+	// doubtsEpoch is set if a corrupt epoch could make it win an election from outside the ISR. Immutable.
+	doubtsEpoch bool
 
 	closingGap atomic.Bool // FetchedNothing's goroutine is running
 
@@ -301,7 +303,7 @@ func (p *Partition) become(v *View) error {
 	if v.LeaderEpoch != old.LeaderEpoch {
 		defer p.deposed.Store(nil) // epochs can repeat after ZooKeeper is restored
 	}
-	if v.Adoptions = old.Adoptions; !slices.Contains(v.ISR, p.m.o.BrokerID) {
+	if v.Adoptions = old.Adoptions; !slices.Contains(v.ISR, p.m.o.BrokerID) && (v.LeaderID >= 0 || !p.doubtsEpoch) {
 		p.unconfirmed.Store(false) // it has to catch up before it can lead
 	}
 	p.log.SetReplicated(len(v.Replicas) > 1)
