@@ -35,6 +35,7 @@ func (m *Manager) tick(now time.Time) {
 	for _, d := range m.dirs {
 		if d.online() {
 			d.checkSpace()
+			d.recheck.refill(now, b.Int64("log.scrub.bytes.per.second"))
 			if tight := d.tight.Load(); !tight {
 				d.released = false
 			} else if !d.released {

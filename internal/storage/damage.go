@@ -41,9 +41,11 @@ type segmentHealth struct {
 	// timeUnverified is set while the largest timestamp rests on the time index of an
 	// earlier process. Guarded by Log.maintenance.
 	timeUnverified bool
-	// cold is how many bytes an earlier process wrote. They are verified before they
-	// are served; verified is a range of them that has been, as from<<32 | to.
+	// cold is how many bytes were written by an earlier process, or before warmSince. They are
+	// verified before they are served; verified is a range of them that has been, as from<<32 | to.
 	cold, verified atomic.Int64
+	warmSince      atomic.Int64 // Unix milliseconds; see recheck.go
+	inspected      atomic.Bool  // a failed verification since then has proved a false alarm
 	// offsetSums are the digests of a segment that is being swapped in, for offsetSumsFile.
 	offsetSums offsetSums
 	// unchecked are the listed digests that no read has checked yet; nil before the first.
@@ -159,21 +161,16 @@ func (l *Log) verifyRange(view tailView, segs []*segment, i int, from, stop int6
 	return v.intact[0].limit, nil
 }
 
-// verifyCold checks the bytes [from, stop) of segs[i] if an earlier process wrote them:
-// sendfile checks nothing. With gap, the reader has skipped offsets to get there, so
-// the preceding batches are checked too.
+// verifyCold checks the bytes [from, stop) of segs[i] that are cold and not yet verified.
 func (l *Log) verifyCold(view tailView, segs []*segment, i int, from, stop int64, gap bool) error {
 	s := segs[i]
 	cold := s.cold.Load()
-	if cold == 0 || from > cold || s.damage.Load() != nil {
+	if cold == 0 || from > cold {
 		return nil
 	}
-	for n := 0; gap && n < 2 && from > 0; n++ {
-		var e [offsetEntry]byte // stays zero without an entry
-		if _, err := s.offsets.floor(positionOf, from-1, e[:]); err != nil {
-			return stale(err)
-		}
-		from = min(positionOf(e[:]), from)
+	from, err := s.lookBack(from, gap)
+	if err != nil {
+		return err
 	}
 	stop = min(stop, cold)
 	first, known := from, s.verified.Load()
@@ -188,6 +185,18 @@ func (l *Log) verifyCold(view tailView, segs []*segment, i int, from, stop int64
 		s.verified.Store(first<<32 | end)
 	}
 	return err
+}
+
+// lookBack returns where to begin the verification of a read: with gap, two index entries earlier.
+func (s *segment) lookBack(from int64, gap bool) (int64, error) {
+	for n := 0; gap && n < 2 && from > 0; n++ {
+		var e [offsetEntry]byte // stays zero without an entry
+		if _, err := s.offsets.floor(positionOf, from-1, e[:]); err != nil {
+			return 0, stale(err)
+		}
+		from = min(positionOf(e[:]), from)
+	}
+	return from, nil
 }
 
 // inspectAfter inspects the segment that a CorruptionError names, or in which the read of
@@ -309,6 +318,7 @@ func (l *Log) findDamage(s *segment, size, end int64) (*segmentDamage, error) {
 		return &segmentDamage{intact: v.intact, holes: holes, unreadable: file.unreadable}, nil
 	}
 	s.cold.Store(0)
+	s.inspected.Store(true)
 	return nil, nil
 }
 

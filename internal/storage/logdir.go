@@ -63,6 +63,7 @@ type logDir struct {
 
 	setAside setAsideList
 	damage   damageCounters
+	recheck  recheck
 	scrub    scrubCounters
 
 	becameLow chan<- struct{} // signaled when low is set

@@ -83,7 +83,7 @@ func (s Slice) Release() {
 // below upTo. As in Kafka the last may be partial, unless that would waste many bytes.
 // With minOne the first batch is whole even if it exceeds maxBytes. Reading at upTo or
 // the log end returns an empty slice; outside the log, ErrOffsetOutOfRange. It takes
-// no lock and reads at most a few KiB itself.
+// no lock, and reads more than a few KiB only to verify them (see recheck.go).
 func (l *Log) Read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, error) {
 	if err := l.ready(); err != nil {
 		return Slice{}, err
@@ -169,7 +169,7 @@ func (l *Log) read(offset int64, maxBytes int, upTo int64, minOne bool) (Slice, 
 			at.pos = seg.readable(view)
 		}
 		stop := at.pos + max(min(limit-at.pos, int64(maxBytes)), 1)
-		if err := l.verifyCold(view, segs, i, at.pos, stop, !ok || at.base > offset); err != nil || ok && at.base >= upTo {
+		if err := l.verifyRead(view, segs, i, at.pos, stop, !ok || at.base > offset); err != nil || ok && at.base >= upTo {
 			return out, err
 		}
 		if ok {

@@ -50,6 +50,7 @@ type segment struct {
 
 func newSegment(at *home, base, now int64) *segment {
 	s := &segment{created: now, firstTimestamp: -1, lastTimeEntry: -1}
+	s.warmSince.Store(now)
 	s.base = base
 	s.home.Store(at)
 	s.file.at, s.file.suffix = &s.location, logSuffix
