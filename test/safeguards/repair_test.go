@@ -179,6 +179,7 @@ func TestALossWithoutAnIntactCopyIsNamedAndCanBeAccepted(t *testing.T) {
 	c.untilWhy("orders", "broker 1: its copy is damaged")
 	load.UntilEach(t, c.admin, 0, "orders", 1, "both replicas in sync", func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) == 2 })
 	accept := regexp.MustCompile(`accept-loss .*`).FindString(barnabas(t, "why", "orders", "--bootstrap-server", c.addr))
+	rejected(t, "missing or corrupt records", "status", "--bootstrap-server", c.addr)
 	rejected(t, "nothing was changed", strings.Fields(strings.Replace(accept, "20-20", "21-30", 1))...)
 	rejected(t, "FIRST-LAST", strings.Fields(strings.Replace(accept, "20-20", "20", 1))...)
 	barnabas(t, strings.Fields(accept)...)

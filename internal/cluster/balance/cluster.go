@@ -32,6 +32,7 @@ type Dir struct {
 	Usable   int64  `json:"usable_bytes"`
 	Cordoned bool   `json:"cordoned"`
 	Offline  bool   `json:"offline"`
+	Damaged  int    `json:"damaged_replicas,omitempty"` // that await repair
 }
 
 // UsedPercent returns how full the file system is, or 0 if that is unknown.

@@ -116,7 +116,9 @@ func Snapshot(ctx context.Context, b Backend) (*balance.Cluster, error) {
 func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]kmsg.DescribeLogDirsResponseDir, error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
-	response, err := b.Request(ctx, broker.ID, kmsg.NewPtrDescribeLogDirsRequest())
+	request := kmsg.NewPtrDescribeLogDirsRequest()
+	request.UnknownTags.Set(wire.IntegrityTag, nil)
+	response, err := b.Request(ctx, broker.ID, request)
 	if err != nil {
 		return nil, err
 	}
@@ -135,6 +137,9 @@ func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]k
 	broker.Cordoned = len(r.Dirs) > 0
 	for _, d := range r.Dirs {
 		dir := balance.Dir{Path: d.Dir, Offline: d.ErrorCode != 0, Cordoned: all || d.IsCordoned || slices.Contains(cordoned, d.Dir)}
+		if integrity := wire.IntegrityIn(&d.UnknownTags); integrity != nil {
+			dir.Damaged = integrity.Damaged
+		}
 		if d.TotalBytes > 0 {
 			dir.Total, dir.Usable = d.TotalBytes, d.UsableBytes
 		}

@@ -36,7 +36,7 @@ func StatusCommand() *cli.Command {
 		Name: "status", Short: "Show brokers, disks, skew, unhealthy partitions and moves",
 		Purpose: "This tool shows the state of a cluster on one screen: brokers, the metadata quorum, disks, skew, unhealthy partitions and moves in progress.",
 		Long: "The exit status is 0 if the cluster is healthy, 1 if it could not be described, 2 if it is degraded, and 3 if a partition is offline or below min.insync.replicas. " +
-			"Degraded means that a broker, voter or log directory is down, a replica is out of sync, a disk is above the limit, or moves are stalled. Skew alone is healthy.",
+			"Degraded means that a broker, voter or log directory is down, a replica is out of sync or damaged, a disk is above the limit, or moves are stalled. Skew alone is healthy.",
 		Example: []string{"barnabas status --bootstrap-server localhost:9092", "barnabas status --output json"},
 		Options: []cli.Option{cli.Bootstrap, cli.CommandConfig},
 		Run:     runStatus,
@@ -164,6 +164,9 @@ func (s *ClusterStatus) addBrokers(c *balance.Cluster, diskLimit int) {
 				s.degrade("%s on broker %d is offline", d.Path, b.ID)
 			} else if d.UsedPercent() > diskLimit {
 				s.degrade("%s on broker %d is %d%% full", d.Path, b.ID, d.UsedPercent())
+			}
+			if d.Damaged > 0 {
+				s.degrade("%s on broker %d has %d replicas with missing or corrupt records; see barnabas why", d.Path, b.ID, d.Damaged)
 			}
 		}
 	}
