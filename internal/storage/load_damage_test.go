@@ -91,3 +91,22 @@ func TestAnEpochThatContinuesAfterAnEmptyOneKeepsItsStart(t *testing.T) {
 		t.Errorf("epochs are %v, want %v", got, want)
 	}
 }
+
+func TestARaisedFirstEpochOffsetIsNotTakenForRetention(t *testing.T) {
+	r := newTestReplica(t)
+	for i := range 4 {
+		if i == 1 {
+			roll(t, r.l)
+		}
+		appendPlain(t, r.l, 5, r.c.Now().UnixMilli(), "v")
+	}
+	r.l.SetHighWatermark(20)
+	r.restart(func() {
+		patch(t, r.fs, filepath.Join(part, epochFile), func(b []byte) []byte { b[len(b)-2] ^= 8; return b }) // offset 0 becomes 8
+		remove(t, r.fs, segmentFile(0))
+	})
+	if must(t, r.l.ready()); r.l.StartOffset() != 0 {
+		t.Errorf("the log starts at offset %d", r.l.StartOffset())
+	}
+	r.wantDamage("0-4")
+}

@@ -168,8 +168,9 @@ func (l *Log) applyManifest(segs []*segment, firstEpoch int64) ([]*segment, erro
 	}
 	l.manifest = m
 	// Retention, by any broker, moves the first leader epoch up to the log start offset.
-	// That explains no segment after one that still exists, and a corrupt checkpoint none.
-	if l.epochs.malformed() {
+	// That explains no segment after one that still exists, and a corrupt checkpoint none:
+	// neither one that is malformed, nor one whose first epoch starts beyond that offset.
+	if l.epochs.malformed() || firstEpoch > max(segs[0].base, l.found.start) {
 		retained = 0
 	}
 	var placed []*segment
