@@ -196,6 +196,9 @@ func (s *scrubber) scrubLog(l *Log) error {
 		}
 		s.report(l, err)
 	}
+	if len(files) > 0 {
+		s.report(l, s.scrubTxns(l, files))
+	}
 	return nil
 }
 

@@ -81,12 +81,16 @@ func (l *Log) loadTxnSums() (map[int64]txnSum, error) {
 	if i := bytes.Index(text, []byte("doubt:")); i >= 0 {
 		l.loadDoubts(bytes.NewReader(text[i:]))
 	}
+	return parseTxnSums(text), nil
+}
+
+func parseTxnSums(text []byte) map[int64]txnSum {
 	sums := map[int64]txnSum{}
 	for r := bytes.NewReader(text); ; {
 		var base int64
 		var sum txnSum
 		if _, err := fmt.Fscanf(r, txnSumsLine, &base, &sum.entries, &sum.crc); err != nil || sum.entries < 0 || sum.entries > txnindex.MaxSize {
-			return sums, nil
+			return sums
 		}
 		sums[base] = sum
 	}
