@@ -45,6 +45,7 @@ type view struct {
 	source  string
 	log     entries
 	visible entries // to read_committed
+	start   int64   // the leader's log start offset, in a replica's view
 }
 
 func (v view) String() string { return fmt.Sprintf("%v %s", v.partitionID, v.source) }
@@ -73,7 +74,9 @@ func (a audit) checkView(v view) {
 	}
 }
 
-// checkOrder checks that each message is there once, in its producer's order.
+// checkOrder checks that each message is there once, in its producer's order. As in Kafka, a
+// retry is a new record once retention has deleted the first: a replica that has copied the log
+// since then knows nothing of its producer.
 func (a audit) checkOrder(v view) {
 	last := map[*session]int{}
 	for _, e := range v.log {
@@ -83,6 +86,9 @@ func (a audit) checkOrder(v view) {
 		m := a.messages[e.id-1]
 		if m.to != v.TopicPartition || !m.only.IsZero() && m.only != v.topicID {
 			a.violate(ordering, "%v has %v of another or a deleted topic at offset %d", v, m, e.offset)
+		}
+		if e.offset < v.start && a.expiredLocked(m) {
+			continue
 		}
 		if m.id <= last[m.session] && (m.id == last[m.session] || !a.damaged(m.to)) {
 			a.violate(ordering, "%v has %v at offset %d after message %d", v, m, e.offset, last[m.session])

@@ -224,7 +224,7 @@ func (c *client) verifyPartition(id partitionID) error {
 	if probe := len(w.ledger.messages); user && !slices.ContainsFunc(served.log, func(e entry) bool { return e.id == probe }) {
 		return fmt.Errorf("%v does not serve the record that it has just acknowledged", id) // yet, after an election
 	}
-	replicas := w.storedViews(id)
+	replicas := w.storedViews(id, c.earliest(id.TopicPartition))
 	if len(replicas) < replicationFactor {
 		return fmt.Errorf("%v has only %d replicas in sync", id, len(replicas))
 	}
@@ -240,7 +240,7 @@ func (c *client) verifyPartition(id partitionID) error {
 }
 
 // storedViews reads the in-sync replicas of a partition from the disks.
-func (w *world) storedViews(id partitionID) (views []view) {
+func (w *world) storedViews(id partitionID, start int64) (views []view) {
 	state, _ := znode.DecodePartitionState(w.tree.data(znode.StatePath(id.Topic, id.Partition))) // no state: no ISR
 	topic, _ := znode.DecodeTopic(w.tree.data(znode.TopicPath(id.Topic)))                        // no topic: no replicas
 	// No broker changes its files while they are read.
@@ -257,7 +257,7 @@ func (w *world) storedViews(id partitionID) (views []view) {
 		}
 		if slices.Contains(state.ISR, int32(m.host)) {
 			log := disk.logLocked(id)
-			views = append(views, view{id, "on " + m.name, log, log.committed()})
+			views = append(views, view{id, "on " + m.name, log, log.committed(), start})
 		}
 	}
 	return views
