@@ -5,8 +5,11 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"barnabas/internal/protocol/record"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // A follower returns from a crash with a wrong header in its last batch, which no CRC covers.
@@ -45,4 +48,32 @@ func TestAWrongBatchHeaderIsRepairedFromTheOtherReplicas(t *testing.T) {
 		})
 		c.inSync("t", 1, 3)
 	}
+}
+
+// Recovery starts at the last index entry. A log that ends inside a batch of the leader could neither fetch nor be repaired.
+func TestALoweredLastBatchWithAnIndexEntryIsRestored(t *testing.T) {
+	c := startOrderedWith(t, map[string]string{"log.scrub.interval.ms": "100", "replica.fetch.backoff.ms": "50", "log.index.interval.bytes": "1"})
+	client := c.client(kgo.ManualFlushing(), kgo.DisableIdempotentWrite())
+	for range 3 {
+		for range 3 {
+			client.Produce(t.Context(), &kgo.Record{Topic: "t", Value: []byte("v"), Timestamp: time.Now()}, nil)
+		}
+		if err := client.Flush(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.untilCommitted(9)
+	c.same("t", 1)
+	c.stop(2)
+	c.inSync("t", 1, 2)
+	editFile(t, filepath.Join(c.dirs[2], "t-0", "00000000000000000000.log"), func(b []byte) []byte {
+		var last record.Batch
+		for s := record.Split(b); s.Next(); {
+			last = s.Batch()
+		}
+		last.SetBaseOffset(last.BaseOffset() - 2)
+		return b
+	})
+	c.start(2)
+	c.wantEnd(9)
 }

@@ -303,8 +303,8 @@ func (l *Log) walk(s *segment, sums offsetSums, start, until int64) (end, good i
 		if cause, err = l.checkBatch(&sc, end, checkFrom, *scratch); cause == errOrder && err == nil {
 			err = l.restore(s, ref, &sc, before, end, until, *scratch)
 		}
-		if sc.pos == start && start > 0 && sc.next == size && sc.header.LastOffset() > ix.after && cause == nil {
-			cause = errOrder // only a scan of the whole file shows a gap before it
+		if sc.pos == start && start > 0 && sc.next == size && sc.header.LastOffset() != ix.after && cause == nil {
+			cause = errOrder // only a scan of the whole file shows a gap or an overlap before it
 		}
 		if err == errRestored {
 			return 0, 0, nil, err
