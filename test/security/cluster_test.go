@@ -71,10 +71,11 @@ func replicated(t *testing.T, seeds ...string) {
 			t.Fatalf("record %d: %v", n, err)
 		}
 	}
-	cmd := kcat(t, strings.Join(seeds, ","), "PLAIN", "admin", "of admin", "-P", "-t", "t", "-p", "0", "-X", "acks=all")
+	// kcat does not re-authenticate. With -E it reconnects when its sessions have expired.
+	cmd := kcat(t, strings.Join(seeds, ","), "PLAIN", "admin", "of admin", "-P", "-E", "-t", "t", "-p", "0", "-X", "acks=all")
 	cmd.Stdin = strings.NewReader("of kcat\n")
 	real.Run(t, time.Minute, cmd)
-	if got := real.Run(t, time.Minute, kcat(t, strings.Join(seeds, ","), "PLAIN", "admin", "of admin", "-C", "-t", "t", "-e", "-q")); !strings.Contains(got, "of kcat\n") {
+	if got := real.Run(t, time.Minute, kcat(t, strings.Join(seeds, ","), "PLAIN", "admin", "of admin", "-C", "-E", "-t", "t", "-e", "-q")); !strings.Contains(got, "of kcat\n") {
 		t.Errorf("kcat read %d bytes, not its own record", len(got))
 	}
 	topics, err := admin.ListTopics(t.Context(), "t")
