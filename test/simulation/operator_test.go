@@ -1,11 +1,13 @@
 package simulation
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
 
@@ -147,14 +149,26 @@ func editConfigZnode(c *client) {
 		overrides[p[0]] = p[1]
 	}
 	c.w.history.add(c.name, "edit %s", entity.Path())
-	zk, ctx := c.w.zk.admin, c.w.ctx
-	c.w.must(zk.Retry(ctx, func() error {
-		_, err := zk.Set(ctx, entity.Path(), znode.EncodeConfig(overrides), -1)
-		if err == nil {
-			_, _, err = zk.Create(ctx, znode.ConfigChanges+"/"+znode.ConfigChangePrefix, znode.EncodeConfigChange(entity), zookeeper.PersistentSequential)
+	ctx := c.w.ctx
+	edit := func(zk *zookeeper.Client) error {
+		return zk.Retry(ctx, func() error {
+			_, err := zk.Set(ctx, entity.Path(), znode.EncodeConfig(overrides), -1)
+			if err == nil {
+				_, _, err = zk.Create(ctx, znode.ConfigChanges+"/"+znode.ConfigChangePrefix, znode.EncodeConfigChange(entity), zookeeper.PersistentSequential)
+			}
+			return err
+		})
+	}
+	err := edit(c.w.zk.admin)
+	for errors.Is(err, jute.ErrSessionExpired) { // during an outage of the real quorum
+		zk, invalid := zookeeper.New(c.w.zk.direct())
+		c.w.must(invalid)
+		if err = zk.Start(ctx); err == nil {
+			err = edit(zk)
 		}
-		return err
-	}))
+		zk.Detach()
+	}
+	c.w.must(err)
 }
 
 // reassign moves a partition, or cancels its reassignment.
