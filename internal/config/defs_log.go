@@ -45,7 +45,7 @@ var logDefinitions = []Definition{
 	def("log.flush.visible.topics", TypeString, "", anything, Low, ReadOnly,
 		"Comma-separated names or regular expressions of topics whose records are acknowledged and visible only after fsync.").ours(),
 	def("log.scrub.bytes.per.second", TypeLong, "8388608", atLeast(0), Low, ReadOnly,
-		"Rate at which each log directory is read to find corrupt and missing segments; 0 disables scrubbing.").ours(),
+		"Rate at which each log directory is read to find corrupt and missing segments, and up to which reads of recently verified bytes are verified again; 0 disables both.").ours(),
 	def("log.scrub.interval.ms", TypeLong, "604800000", atLeast(1), Low, ReadOnly,
 		"Time between the end of one scrub of a log directory and the start of the next.").ours(),
 	def("log.set.aside.retention.ms", TypeLong, "604800000", atLeast(-1), Low, ReadOnly,
