@@ -374,25 +374,32 @@ func (s *scripted) untilCopied(m *Manager, partition int32) {
 	defer cancel()
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	for p.Log().EndOffset() != end || p.HighWatermark() != hw {
+	for {
+		// A truncation can pass through the leader's end offset before the log is copied again.
+		got, err := firstSegment(p.Log(), end)
+		if err == nil && bytes.Equal(got, want) && p.Log().EndOffset() == end && p.HighWatermark() == hw {
+			return
+		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			s.t.Fatalf("end %d, want %d; high watermark %d, want %d", p.Log().EndOffset(), end, p.HighWatermark(), hw)
+			s.t.Fatalf("end %d, want %d; high watermark %d, want %d; %d bytes (%v), want those %d of the leader",
+				p.Log().EndOffset(), end, p.HighWatermark(), hw, len(got), err, len(want))
 		}
 	}
-	slice, err := p.Log().Read(p.Log().StartOffset(), 1<<20, end, true)
+}
+
+func firstSegment(log *storage.Log, end int64) ([]byte, error) {
+	slice, err := log.Read(log.StartOffset(), 1<<20, end, true)
 	if err != nil {
-		s.t.Fatal(err)
+		return nil, err
 	}
 	defer slice.Release()
-	got := make([]byte, slice.Len)
-	if _, err := slice.ReadAt(got, 0); err != nil && err != io.EOF {
-		s.t.Fatal(err)
+	data := make([]byte, slice.Len)
+	if _, err := slice.ReadAt(data, 0); err != nil && err != io.EOF {
+		return nil, err
 	}
-	if !bytes.Equal(got, want) {
-		s.t.Errorf("%d bytes, not those %d of the leader", len(got), len(want))
-	}
+	return data, nil
 }
 
 var ibps = []config.IBP{config.V2_4IV0, config.V2_7IV0, config.V2_7IV1, config.V2_8IV1, config.V3_1IV0, config.LatestIBP}
