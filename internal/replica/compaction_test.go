@@ -3,6 +3,7 @@ package replica
 import (
 	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"barnabas/internal/config"
@@ -102,5 +103,36 @@ func TestLeaderClosesAGapThatATruncationLeft(t *testing.T) {
 	}
 	if end := p.log.EndOffset(); end != 4 {
 		t.Errorf("log end offset %d, want an empty batch at offset 3", end)
+	}
+}
+
+// A tombstone that expired in the gap may have deleted a key that the leader still has.
+func TestAdoptionAcrossACompactionGap(t *testing.T) {
+	for name, x := range map[string]struct {
+		compact      bool
+		expired, end int64
+	}{
+		"no tombstone has expired":         {true, 0, 6},
+		"one has expired in the gap":       {true, 4, 2},
+		"the topic is no longer compacted": {false, 0, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s, all := restartedLeader(t, 1, 1, 2)
+				p := all[0]
+				settings := *p.log.Config()
+				settings.Compact = x.compact
+				p.log.SetConfig(&settings)
+				s.change(func() {
+					s.batches[2], s.compaction = batch(t, 5, 2, "v"), wire.Compaction{Expired: x.expired, Cleaned: 5}
+					s.versions = append(s.versions, kmsg.ApiVersionsResponseApiKey{ApiKey: kmsg.OffsetForLeaderEpoch.Int16(), MaxVersion: flexibleEpochVersion})
+				})
+				p.Compare(2, 2, 6)
+				elapse(time.Second)
+				if end := p.log.EndOffset(); end != x.end || p.Comparing() {
+					t.Errorf("the log ends at %d, want %d; comparing: %t", end, x.end, p.Comparing())
+				}
+			})
+		})
 	}
 }
