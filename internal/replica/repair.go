@@ -213,8 +213,8 @@ func (r *recordingPeer) Fetch(offset int64) ([]byte, error) {
 
 // skipDeletedRange moves a leader's log start offset past damage that no peer can supply
 // because retention or DeleteRecords has removed it there. Replicas apply retention
-// independently, and only followers adopt another's start offset. The result is that of
-// a handover to one of those peers.
+// independently, and only followers adopt another's start offset. Intact records before
+// the damage go too, but never on the evidence of one follower's disk alone.
 func (p *Partition) skipDeletedRange(peers []*recordingPeer) error {
 	if p.view.Load().Role != Leader || len(peers) == 0 {
 		return nil
@@ -226,8 +226,12 @@ func (p *Partition) skipDeletedRange(peers []*recordingPeer) error {
 			break // intact records would go too
 		}
 		for offset := range peers[0].unserved {
-			if d.First <= offset && offset < d.End {
-				start = max(start, min(p.deletedUpTo(offset, peers), d.End, p.hw.Load()))
+			if offset < d.First || offset >= d.End {
+				continue
+			}
+			end, followers := p.deletedUpTo(offset, peers)
+			if followers > 1 || followers == 1 && (d.First <= start || p.log.ExpiredBefore(d.First, p.m.o.Now())) {
+				start = max(start, min(end, d.End, p.hw.Load()))
 			}
 		}
 	}
@@ -241,28 +245,28 @@ func (p *Partition) skipDeletedRange(peers []*recordingPeer) error {
 }
 
 // deletedUpTo returns the lowest log start offset of the followers that have deleted an
-// offset, or 0 if none has or another may still supply it.
-func (p *Partition) deletedUpTo(offset int64, peers []*recordingPeer) (start int64) {
+// offset, and their number, which is 0 if another may still supply it.
+func (p *Partition) deletedUpTo(offset int64, peers []*recordingPeer) (start int64, followers int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, f := range p.mu.isr.followers {
 		i := slices.IndexFunc(peers, func(r *recordingPeer) bool { return r.id == f.id })
 		if i < 0 {
-			return 0
+			return 0, 0
 		}
 		switch err, asked := peers[i].unserved[offset]; {
 		case !asked:
-			return 0
+			return 0, 0
 		case errors.Is(err, wire.OffsetOutOfRange) && f.start > offset:
-			start = min(cmp.Or(start, f.start), f.start)
+			start, followers = min(cmp.Or(start, f.start), f.start), followers+1
 		case errors.Is(err, errPeerDamaged):
 		case (err == nil || errors.Is(err, wire.OffsetOutOfRange)) && f.end <= offset && !slices.Contains(p.mu.isr.committed, f.id):
 			// It cannot replicate past the damage.
 		default:
-			return 0
+			return 0, 0
 		}
 	}
-	return start
+	return start, followers
 }
 
 // skipRemovedPrefix treats the removal of the oldest segments of a partition's only

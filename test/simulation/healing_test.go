@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -237,6 +238,49 @@ func TestMissingRecordsThatExpiredOnTheOtherReplicas(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The leader and one follower lack the same segment. The other follower's log starts after it,
+// which the topic's settings do not explain.
+func TestStartOffsetOfOneFollowerDeletesNoIntactRecords(t *testing.T) {
+	onIdleCluster(t, 1, func(c *client) error {
+		w := c.w
+		p, replicas := w.replicasOf(expiringTopic)
+		retain := func(ms string) {
+			c.eventually(func() error { return c.setConfig(expiringTopic, "retention.ms", ms).Err() })
+		}
+		retain("-1")
+		c.write(p, 4, 4*time.Second)
+		leader, damaged, expired := replicas[0], replicas[1], replicas[2]
+		w.shutDown(expired, damaged, leader)
+		w.startUp(expired)
+		retain("1000")
+		wait(w.ctx, 6*time.Second)
+		retain("-1")
+		w.shutDown(expired)
+		var repairs []func()
+		for _, m := range []*machine{leader, damaged} {
+			name := m.partitionFiles(p, "*.log")[1]
+			data, err := vfs.ReadFile(m.disk, name, 1<<20)
+			w.must(errors.Join(err, m.disk.Remove(name)))
+			repairs = append(repairs, func() { w.must(vfs.WriteFile(m.disk, name, data, 0o644)) })
+		}
+		first := leader.partitionFiles(p, "*.log")[0]
+		w.startUp(leader)
+		wait(w.ctx, 10*time.Second) // it gives up handing over
+		w.startUp(damaged, expired)
+		wait(w.ctx, 20*time.Second)
+		if why := c.why(expiringTopic); !strings.Contains(why, " are missing on ") || leader.partitionFiles(p, "*.log")[0] != first {
+			return fmt.Errorf("the leader has deleted %s; why: %s", first, why)
+		}
+		w.shutDown(expired, damaged, leader)
+		for _, restore := range repairs {
+			restore()
+		}
+		w.startUp(replicas...)
+		c.verify()
+		return nil
+	})
 }
 
 // Retention leaves the peers no batch that could identify the log.
