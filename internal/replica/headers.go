@@ -50,7 +50,7 @@ func (m *Manager) compareDue(ctx context.Context, comparer *storage.Comparer, pe
 		if began.Before(retry.at) || ctx.Err() != nil {
 			continue
 		}
-		if m.compareLog(ctx, comparer, log, brokers) {
+		if m.compareLog(ctx, comparer.Compare, log, brokers) {
 			delete(pending, log)
 			continue
 		}
@@ -65,7 +65,7 @@ func (m *Manager) compareDue(ctx context.Context, comparer *storage.Comparer, pe
 
 // compareLog reports whether the log needs no further attempt. It adds the peers that it lacks
 // to brokers.
-func (m *Manager) compareLog(ctx context.Context, comparer *storage.Comparer, log *storage.Log, brokers map[int32]*repairPeer) bool {
+func (m *Manager) compareLog(ctx context.Context, compare func(*storage.Log, []storage.Peer, int32) bool, log *storage.Log, brokers map[int32]*repairPeer) bool {
 	p := m.Partition(log.Partition())
 	if p == nil || p.log != log {
 		return log.Err() != nil
@@ -84,7 +84,7 @@ func (m *Manager) compareLog(ctx context.Context, comparer *storage.Comparer, lo
 		peer.p, peer.maxBytes, peer.wait = p, compareFetchBytes, 0
 		peers = append(peers, peer)
 	}
-	return comparer.Compare(log, peers, v.LeaderEpoch)
+	return compare(log, peers, v.LeaderEpoch)
 }
 
 // prepareToFetch returns the log's error, or drops a last batch that the follower must fetch again.

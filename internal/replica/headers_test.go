@@ -49,3 +49,49 @@ func TestComparisonsOfHeadersShareAConnection(t *testing.T) {
 		})
 	})
 }
+
+func TestTheComparisonThatATruncationWaitsForComesFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, all := restartedLeader(t, 100, 2)
+		s.change(func() {
+			s.look = func(r *kmsg.FetchRequest) {
+				r.SessionEpoch, r.Topics[0].Partitions[0].CurrentLeaderEpoch = 0, s.epoch
+			}
+		})
+		all[0].m.cluster.Dialer = slowDialer{s}
+		for _, p := range all {
+			p.log.Doubt(0)
+		}
+		elapse(time.Second) // the others take ten
+		var waiting []*Partition
+		for _, p := range all {
+			if len(waiting) < 5 && p.log.DefersTruncation(0) {
+				waiting = append(waiting, p)
+			}
+		}
+		elapse(1500 * time.Millisecond)
+		for _, p := range waiting {
+			if p.log.DefersTruncation(0) {
+				t.Errorf("partition %d was not compared", p.Index)
+			}
+		}
+		if len(waiting) < 5 {
+			t.Errorf("only %d logs were still in doubt", len(waiting))
+		}
+	})
+}
+
+// slowDialer delays each write by 100 ms.
+type slowDialer struct{ peer.Dialer }
+
+func (d slowDialer) Dial(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := d.Dialer.Dial(ctx, address)
+	return slowConn{conn}, err
+}
+
+type slowConn struct{ net.Conn }
+
+func (c slowConn) Write(b []byte) (int, error) {
+	<-time.After(100 * time.Millisecond)
+	return c.Conn.Write(b)
+}

@@ -60,6 +60,8 @@ type AppendInfo struct {
 
 // summary holds the totals of a record set.
 type summary struct {
+	oldGaps bool // a message before v2 follows a gap, or is compressed
+
 	first, last int64 // offsets; from 0 in a leader's set
 	maxTs       int64
 	maxTsLast   int64 // last offset of the batch with the largest timestamp
@@ -243,6 +245,8 @@ func summarize(set []byte, leader bool) (summary, error) {
 				return sum, fmt.Errorf("%w: %w", ErrInvalidBatch, errOrder)
 			} else if b.Magic() >= 2 && b.BaseOffset() > sum.last+1 {
 				sum.gaps = true
+			} else if b.BaseOffset() > sum.last+1 {
+				sum.oldGaps = true
 			}
 			sum.last = b.LastOffset()
 			if sum.last < sum.first || sum.last >= maxOffset {
@@ -288,7 +292,7 @@ func (l *Log) writeLocked(set []byte, sum summary) error {
 	if !seg.dirty.Load() {
 		seg.dirty.Store(true)
 	}
-	if sum.gaps || !sum.old && sum.first > l.tail.end.Load() {
+	if sum.gaps || sum.oldGaps || sum.first > l.tail.end.Load() {
 		seg.gapped = true
 	}
 	at := pos

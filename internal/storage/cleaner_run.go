@@ -236,7 +236,7 @@ func (r *cleanerRun) each(s *segment, f func(record.Batch) error) error {
 			return s.corrupt(-1, sc.next, err)
 		}
 		if !ok {
-			if pos, moved := audit.moved(ref.file); moved {
+			if pos, moved := audit.moved(ref.file, sc.end, end); moved {
 				return s.corrupt(-1, pos, errOrder)
 			}
 			r.job.log.doubt(audit.finish(end)...)

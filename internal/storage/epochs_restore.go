@@ -83,7 +83,6 @@ func (l *Log) changedEpochs(trusted []epochStart, end int64) []int64 {
 
 // writeEpoch overwrites the leader epoch of the batch at a position. The caller holds maintenance.
 func (l *Log) writeEpoch(s *segment, pos int64, h headerEpoch, epoch int32, source string) error {
-	const leaderEpochAt = 12
 	ref, err := s.file.acquire()
 	if err != nil {
 		return err

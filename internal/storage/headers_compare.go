@@ -51,6 +51,7 @@ type ownBatch struct {
 	epoch int32
 	// room is the offsets between its neighbors, or the bounds of its segment.
 	room offsetRange
+	old  bool // a message before v2, which has no epoch
 }
 
 // peerBatch is what a peer has of an ownBatch.
@@ -114,6 +115,7 @@ func (c *comparison) step(r offsetRange) (next int64) {
 		responses = append(responses, found)
 	}
 	var open offsetRange
+	var tried int64
 	for i, b := range own {
 		if confirmed[i] {
 			continue
@@ -122,7 +124,7 @@ func (c *comparison) step(r offsetRange) (next int64) {
 		for j := range responses {
 			votes[j] = responses[j][i]
 		}
-		if !c.settle(s, b, votes, changes) {
+		if !c.settleInRun(s, b, votes, changes, &tried) {
 			open = open.hull(offsetRange{b.first, b.end})
 		}
 	}
@@ -140,7 +142,7 @@ func (c *comparison) step(r offsetRange) (next int64) {
 	return next
 }
 
-// batchesIn returns the first v2 batches that overlap a range, from one segment, and the offset
+// batchesIn returns the first batches that overlap a range, from one segment, and the offset
 // up to which they are all.
 func (l *Log) batchesIn(r offsetRange) (s *segment, own []ownBatch, next int64, err error) {
 	view, segs := l.published(-1, -1)
@@ -194,8 +196,8 @@ func (l *Log) batchesIn(r offsetRange) (s *segment, own []ownBatch, next int64, 
 		if h.BaseOffset() >= r.end || len(own) == compareBatches {
 			return s, own, min(next, h.BaseOffset()), nil
 		}
-		if sc.pos >= at.pos && h.Magic() >= 2 {
-			own = append(own, ownBatch{extent{sc.pos, sc.next, h.BaseOffset(), h.NextOffset()}, h.CRC(), h.LeaderEpoch(), offsetRange{floor, within.end}})
+		if sc.pos >= at.pos {
+			own = append(own, ownBatch{extent{sc.pos, sc.next, h.BaseOffset(), h.NextOffset()}, h.CRC(), h.LeaderEpoch(), offsetRange{floor, within.end}, h.Magic() < 2})
 		}
 	}
 }
@@ -223,7 +225,7 @@ func (c *comparison) lookUp(p Peer, own []ownBatch) []peerBatch {
 			break
 		}
 		for _, b := range batches {
-			first, adjacent := b.BaseOffset(), b.BaseOffset() == next
+			first, adjacent := b.BaseOffset(), beginsAt(b, next)
 			if unpinned != nil {
 				unpinned.pinned, unpinned = adjacent, nil
 			}
@@ -369,7 +371,7 @@ func (l *Log) correctEpoch(b ownBatch, epoch int32) {
 func (l *Log) rewriteEpoch(s *segment, b ownBatch, epoch int32, changes uint64) error {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	if l.readyLoaded() != nil || l.changes.Load() != changes || !slices.Contains(*l.segments.Load(), s) {
+	if b.old || l.readyLoaded() != nil || l.changes.Load() != changes || !slices.Contains(*l.segments.Load(), s) {
 		return errAborted
 	}
 	if err := l.writeEpoch(s, b.pos, b.header(), epoch, "other replicas"); err != nil {

@@ -22,9 +22,6 @@ import (
 // digest that was taken from the doubtful batches.
 const doubtLine = "doubt: %d %d %t\n" // first offset, end offset, whether it is headerDoubts.tail
 
-// maxTruncationDelay bounds DefersTruncation.
-const maxTruncationDelay = 2 * time.Second
-
 // offsetRange is the offsets [first, end).
 type offsetRange struct{ first, end int64 }
 
@@ -50,7 +47,7 @@ type headerDoubts struct {
 
 	// replaced are the trusted epochs that were replaced with those of the batches.
 	replaced   epochs
-	deferredAt atomic.Pointer[time.Time] // see Log.DefersTruncation; nil again once no doubt is left
+	deferredAt atomic.Pointer[time.Time] // see Log.DefersTruncation; nil again once that doubt is settled
 }
 
 func (d *headerDoubts) all() []offsetRange {
@@ -163,26 +160,27 @@ func (c *Log) inheritDoubts(l *Log) {
 }
 
 // doubtEpochs puts the batches on both sides of a change of epoch in doubt, unless the log
-// has it as the trusted entries do. The log ends at end.
+// has it as the trusted entries do, and all that a checkpoint with its checksum had seen in
+// another epoch. The log ends at end.
 func (l *Log) doubtEpochs(trusted []epochStart, end int64) {
-	for _, start := range l.changedEpochs(trusted, end) {
+	changed := l.changedEpochs(trusted, end)
+	if len(changed) == 0 {
+		return
+	}
+	l.doubts.replaced.replaceBelow(math.MaxInt64, trusted)
+	if len(trusted) == 0 { // the last epoch may have been lowered to the one before
+		l.doubt(offsetRange{end - 1, end})
+	}
+	for i, start := range changed {
 		l.doubt(offsetRange{max(start-1, l.start.Load()), start + 1})
-		l.doubts.replaced.replaceBelow(math.MaxInt64, trusted)
+		if was := l.doubts.replaced.forOffset(start); l.epochsMatch && was >= 0 && was != l.epochs.forOffset(start) {
+			next := end
+			if i+1 < len(changed) {
+				next = changed[i+1]
+			}
+			l.doubt(offsetRange{start, min(next, l.found.recovery)})
+		}
 	}
-}
-
-// DefersTruncation reports whether a leader should not yet tell a follower that their logs diverge
-// at an offset. If its own epoch is wrong there, the follower has the evidence and would drop it.
-func (l *Log) DefersTruncation(offset int64) bool {
-	if !slices.ContainsFunc(l.doubts.all(), func(r offsetRange) bool { return r.first <= offset && offset < r.end }) {
-		return false
-	}
-	now := l.dir().now()
-	if l.doubts.deferredAt.CompareAndSwap(nil, &now) {
-		l.Doubt(offset) // ends the backoff of the comparison
-	}
-	since := l.doubts.deferredAt.Load()
-	return since != nil && now.Sub(*since).Abs() < maxTruncationDelay
 }
 
 // doubtGap is called by recovery for the current batch, which follows a gap after the

@@ -45,7 +45,7 @@ func (l *Log) load() error {
 		err = l.checkManifest()
 	}
 	if err == nil && !(l.found.clean && l.found.known && l.tail.end.Load() == checkpointed) {
-		err = l.dropSavedEpochs()
+		err = errors.Join(l.dropSavedEpochs(), l.dropLostOffsetSums())
 	}
 	if err == nil && l.mark > l.tail.end.Load() {
 		err = l.dropMark()
@@ -174,6 +174,7 @@ func (l *Log) loadHeld() error {
 		return err
 	}
 	l.epochsConfirmed.Store(l.epochsMatch && epochsChecksum(l.epochs.all()) == l.epochsSum)
+	l.epochsVerified.Store(l.epochsConfirmed.Load() || !l.epochs.isOld(-1)) // wrong batches must not replace them later
 	if l.doubtEpochs(trusted, end); !intact && end > max(point, l.start.Load()) {
 		l.doubt(offsetRange{end - 1, end}) // it may have begun an epoch that was not saved yet
 	}

@@ -75,10 +75,11 @@ type logDir struct {
 	mu struct {
 		sync.Mutex
 		queue    []*Log
-		grown    []grownSegment    // see writeBack
-		soon     []*Log            // see stagger
-		touched  map[*Log]struct{} // logs with pending writes
-		doubted  map[*Log]struct{} // see Manager.TakeDoubted
+		grown    []grownSegment       // see writeBack
+		soon     []*Log               // see stagger
+		touched  map[*Log]struct{}    // logs with pending writes
+		doubted  map[*Log]struct{}    // see Manager.TakeDoubted
+		awaited  map[Awaited]struct{} // see Manager.TakeAwaited
 		removals []removal
 		notified bool // OnDirFailure was called
 	}

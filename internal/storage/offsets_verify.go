@@ -20,9 +20,9 @@ import (
 //	0 0 16384 1b2 5f0e3c9a7d41b268    base offset of the segment; see offsetSum
 //	crc32: 4e5f6a7b
 //
-// If changing a single offset makes the bytes match their digest, that offset is restored.
-// Gaps in bytes that match none are compared with the peers (headers_doubt.go). So a stale
-// file, as Kafka or a crash leaves it, costs only that comparison.
+// If changing a single offset makes the bytes match their digest, that offset is restored
+// (offsets_restore.go). Gaps in bytes that match none are compared with the peers
+// (headers_doubt.go). So a stale file, as Kafka or a crash leaves it, costs only that comparison.
 const (
 	offsetSumsFile = ".barnabas_offsets"
 	offsetSumsLine = "%d %d %d %x %x\n"
@@ -30,19 +30,21 @@ const (
 	offsetSumSpan = 16 << 20
 )
 
-// offsetSum is a digest of the v2 batches in the bytes [from, to) of a segment. The sum of
+// offsetSum is a digest of the batches in the bytes [from, to) of a segment. The sum of
 // their base offsets tells how far one has moved, and the sum of their hashes which. An empty
-// one has the offset of the next batch, and marks the end of a log that was truncated in a gap.
+// one has the offset of the next batch. It marks the end of an inactive segment, or of a log that
+// was truncated in a gap.
+//
+// The header of a message before v2 has its last offset. So a compressed one counts as following
+// a gap, unless it wraps a single message.
 type offsetSum struct {
 	from, to        int64
 	offsets, hashes uint64
 }
 
 func (s *offsetSum) add(h record.Batch, size int64) {
-	if h.Magic() >= 2 {
-		s.offsets += uint64(h.BaseOffset())
-		s.hashes += batchHash(h, s.to, h.BaseOffset())
-	}
+	s.offsets += uint64(h.BaseOffset())
+	s.hashes += batchHash(h, s.to, h.BaseOffset())
 	s.to += size
 }
 
@@ -76,7 +78,7 @@ func (s offsetSum) check(file io.ReaderAt) (matches bool, moved place) {
 	if by := int64(found.offsets - s.offsets); by != 0 && found.to == s.to {
 		s.each(file, func(sc *scanner) {
 			h := sc.header
-			if b := h.BaseOffset(); h.Magic() >= 2 && found.hashes-batchHash(h, sc.pos, b)+batchHash(h, sc.pos, b-by) == s.hashes {
+			if b := h.BaseOffset(); found.hashes-batchHash(h, sc.pos, b)+batchHash(h, sc.pos, b-by) == s.hashes {
 				moved = place{sc.pos, sc.size, b - by, h.LastOffset() - by}
 			}
 		})
@@ -160,8 +162,12 @@ func (l *Log) saveOffsetSums(change func(map[int64]offsetSums)) error {
 		return nil
 	}
 	all := l.readOffsetSums()
-	for base, sums := range appended {
-		all[base] = all[base].then(sums)
+	for i, s := range segs {
+		if sums := appended[s.base]; sums != nil {
+			if all[s.base] = all[s.base].then(sums); i+1 < len(segs) {
+				all[s.base] = all[s.base].endingAt(s.size.Load(), segs[i+1].base)
+			}
+		}
 	}
 	if change != nil {
 		change(all)
@@ -196,6 +202,9 @@ func (l *Log) replaceOffsetSums(s *segment, sums offsetSums) error {
 			return err
 		}
 	}
+	if s != l.active() {
+		sums = sums.endingAt(s.size.Load(), l.endOfSegment(s))
+	}
 	return l.saveOffsetSums(func(all map[int64]offsetSums) { all[s.base] = sums })
 }
 
@@ -211,6 +220,9 @@ func (l *Log) truncateOffsetSums(s *segment, end int64) error {
 	l.mu.Unlock()
 	if !inGap && !l.hasOffsetSums.Load() {
 		return nil
+	}
+	if err := l.dropLostOffsetSums(); err != nil {
+		return err
 	}
 	err := l.saveOffsetSums(func(all map[int64]offsetSums) {
 		all[s.base] = slices.DeleteFunc(all[s.base], func(sum offsetSum) bool { return sum.to > size || sum.from == size })
@@ -241,7 +253,7 @@ type offsetAudit struct {
 	listed, found offsetSums    // with the same bounds
 	gaps          []offsetRange // for each of found, the offsets of its batches next to a gap
 	bound         int           // the first of listed that may end after the last batch
-	last          offsetRange   // of the last batch, if it is of format v2
+	last          offsetRange   // of the last batch
 	next          int64         // the offset after it
 }
 
@@ -254,7 +266,7 @@ func (a *offsetAudit) add(h record.Batch, pos, size int64) {
 	for ; a.bound < len(a.listed) && a.listed[a.bound].to <= pos; a.bound++ {
 		split = true
 	}
-	gap := h.Magic() >= 2 && h.BaseOffset() > a.next
+	gap := h.BaseOffset() > a.next
 	if gap {
 		a.markLast()
 	}
@@ -262,9 +274,7 @@ func (a *offsetAudit) add(h record.Batch, pos, size int64) {
 	if len(a.gaps) < len(a.found) {
 		a.gaps = append(a.gaps, offsetRange{})
 	}
-	if a.last, a.next = (offsetRange{}), h.NextOffset(); h.Magic() >= 2 {
-		a.last = offsetRange{h.BaseOffset(), a.next}
-	}
+	a.last, a.next = offsetRange{h.BaseOffset(), h.NextOffset()}, h.NextOffset()
 	if gap {
 		a.markLast()
 	}
@@ -294,11 +304,12 @@ func (a *offsetAudit) hasGaps() bool {
 	return slices.ContainsFunc(a.gaps, func(r offsetRange) bool { return !r.empty() })
 }
 
-// moved returns the position of a batch that a digest can restore.
-func (a *offsetAudit) moved(file io.ReaderAt) (pos int64, ok bool) {
+// moved returns the position of a batch that a digest can restore. The segment has a size, and
+// ends at the offset end.
+func (a *offsetAudit) moved(file io.ReaderAt, size, end int64) (pos int64, ok bool) {
 	for _, s := range a.listed {
 		if slices.ContainsFunc(a.found, func(f offsetSum) bool { return f.from == s.from && f.to == s.to && f != s }) {
-			if _, moved := s.check(file); moved.size > 0 {
+			if moved, _, ok := a.listed.restorable(s, file, size, segmentEnd{end, true}); ok {
 				return moved.pos, true
 			}
 		}
@@ -333,71 +344,4 @@ func (l *Log) checkColdOffsets(s *segment, from, stop int64) error {
 		rest := slices.Concat((*sums)[:i], (*sums)[i+1:])
 		s.unchecked.CompareAndSwap(sums, &rest)
 	}
-}
-
-// restoreMoved restores the offsets of moved batches in the bytes of a segment from a position
-// on, and returns how many. The caller holds maintenance.
-func (l *Log) restoreMoved(s *segment, sums offsetSums, from int64) (n int, err error) {
-	if len(sums) == 0 {
-		return 0, nil
-	}
-	ref, err := s.file.acquire()
-	if err != nil {
-		return 0, nil // the caller's scan reports it
-	}
-	defer ref.release()
-	for _, sum := range sums.upTo(s.size.Load()) {
-		if sum.to <= from {
-			continue
-		}
-		_, moved := sum.check(ref.file)
-		if moved.size == 0 {
-			continue
-		}
-		err := l.keepingModTime(s, func() error {
-			if err := l.restoreAt(s, ref, moved.pos, moved.base, make([]byte, scanWindow)); err != errRestored {
-				return err
-			}
-			n++
-			l.doubt(offsetRange{moved.base, moved.last + 1}) // a stale digest can fit a batch that was written twice
-			return nil
-		})
-		if err != nil {
-			return n, err
-		}
-	}
-	l.dir().damage.detected.Add(int64(n))
-	l.dir().damage.repaired.Add(int64(n))
-	return n, nil
-}
-
-// keepingModTime makes a write in place durable. Retention may depend on the file's time.
-func (l *Log) keepingModTime(s *segment, write func() error) error {
-	d := l.dir()
-	info, err := d.fs.Stat(s.path())
-	if err != nil {
-		return nil // the file is gone, which a read or scrub reports
-	}
-	if err := write(); err != nil {
-		return err
-	}
-	return errors.Join(d.fs.SetModTime(s.path(), info.ModTime()), l.syncSegment(s))
-}
-
-// restoreOffsets is restoreMoved for all of a segment of a loaded log. It seals the segment
-// if it restores an offset, because the indexes may have been built from the wrong one.
-func (l *Log) restoreOffsets(s *segment) error {
-	defer s.unchecked.Store(new(offsetSums))
-	n, err := l.restoreMoved(s, l.offsetSumsOf(s), 0)
-	if n == 0 || err != nil {
-		return err
-	}
-	l.changes.Add(1) // a move, scrub or compaction in progress may have read the wrong offset
-	if err := l.seal(s); err != nil {
-		return err
-	}
-	if err := s.rebuildIndexes(); err != errStale {
-		return err
-	}
-	return nil
 }

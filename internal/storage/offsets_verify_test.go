@@ -3,6 +3,7 @@ package storage
 import (
 	"bytes"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -100,5 +101,57 @@ func TestAMovedOffsetInALargeSegmentIsNotServed(t *testing.T) {
 	r.restart(func() { r.moveBatch(17, -1) })
 	if got := readAll(t, r.l, 34, 36, 1000); len(got) != 1 || got[0].offset != 35 {
 		t.Errorf("the record is at offset %d", got[0].offset)
+	}
+}
+
+// A producer wrote the same batch at the offsets 12 and 20. Another broker has compacted the
+// first away, or this one crashed before it saved the new digests.
+func TestAStaleDigestMovesNoBatchToItsDuplicate(t *testing.T) {
+	for name, notice := range map[string]func(*testReplica){
+		"read":    func(r *testReplica) { readAll(t, r.l, 0, 22, 1000) },
+		"scrub":   func(r *testReplica) { r.scrub(); must(t, r.l.ready()); r.scrub() },
+		"cleaner": func(r *testReplica) { keyed(t, r.l, record.BatchOptions{}, 1, "other", "v"); r.compactAll() },
+	} {
+		for _, rolled := range []bool{false, true} {
+			r := newTestReplica(t, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0")
+			r.follow(12)
+			stale := readFile(t, r.fs, filepath.Join(part, offsetSumsFile))
+			must(t, r.l.TruncateTo(0))
+			if r.follow(20); rolled {
+				roll(t, r.l)
+			}
+			r.restart(func() { patch(t, r.fs, filepath.Join(part, offsetSumsFile), func([]byte) []byte { return stale }) })
+			notice(r)
+			if got := readAll(t, r.l, 0, 22, 1000); got[len(got)-1].offset != 21 || r.m.DamageStats().Detected != 0 || r.l.doubts.empty() {
+				t.Errorf("%s, rolled=%v: read %v; %+v; doubts: %v", name, rolled, got, r.m.DamageStats(), r.l.doubts.all())
+			}
+		}
+	}
+}
+
+// A power loss took a batch but not its digest, and the producer has sent it again.
+func TestTheDigestOfALostBatchDoesNotMoveItsRetry(t *testing.T) {
+	r := newTestReplica(t)
+	r.follow(0, 10)
+	r.crash(func() { patch(t, r.fs, segmentFile(0), func(b []byte) []byte { return b[:len(b)/2] }) })
+	r.follow(2)
+	want := r.bytes()
+	if r.crash(func() {}); !bytes.Equal(r.bytes(), want) {
+		t.Errorf("the log ends at offset %d", r.l.EndOffset())
+	}
+}
+
+func TestAnOffsetThatMovesIntoTheGapAtASegmentsEndIsRestored(t *testing.T) {
+	r := newTestReplica(t, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0", "segment.bytes", "1000")
+	for _, key := range []string{"a", "b", "c", "c", "c"} {
+		keyed(t, r.l, record.BatchOptions{}, 1, key, "v")
+	}
+	roll(t, r.l)
+	keyed(t, r.l, record.BatchOptions{}, 1, "c", strings.Repeat("v", 800))
+	r.compactAll()
+	want := r.bytes()
+	r.restart(func() { r.moveBatch(1, 2) })
+	if readAll(t, r.l, 0, 6, 1000); !bytes.Equal(r.bytes(), want) || len(*r.l.segments.Load()) != 3 {
+		t.Errorf("the offset is still wrong, in one of %d segments", len(*r.l.segments.Load()))
 	}
 }

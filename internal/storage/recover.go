@@ -230,7 +230,7 @@ func (l *Log) recoverSegment(s *segment, point, until int64) (end, good int64, c
 		start = 0
 	}
 	sums := l.readOffsetSums()[s.base].upTo(s.size.Load())
-	if _, err := l.restoreMoved(s, sums, start); err != nil {
+	if _, err := l.restoreMoved(s, sums, start, l.recoveredEnd(until)); err != nil {
 		return 0, 0, nil, err
 	}
 	walk := func(start int64) {
@@ -318,7 +318,7 @@ func (l *Log) walk(s *segment, sums offsetSums, start, until int64) (end, good i
 		if sc.pos == start && start > 0 {
 			before.before = before.base // the preceding batches were not scanned
 		}
-		doubted = before.base > before.before && sc.header.Magic() >= 2 && l.doubtGap(&sc, sums, end)
+		doubted = before.base > before.before && l.doubtGap(&sc, sums, end) && sc.header.Magic() >= 2 // a compressed message only seems to follow a gap
 		end = sc.header.LastOffset() + 1
 		batches.add(headerEpochOf(sc.header))
 		ix.add(s.base, sc.header, sc.pos, sc.size)

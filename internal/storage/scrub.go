@@ -292,6 +292,7 @@ func (s *scrubber) verify(l *Log, f scrubTarget) (intact bool, err error) {
 		v.epochs, v.confirmed = &l.epochs, l.confirmedEpochs()
 		audit = newOffsetAudit(f.base, l.offsetSumsOf(f.segment))
 	} else {
+		v.stored = l.storedEpochs()
 		audit = newOffsetAudit(f.base, l.readOffsetSums()[f.base])
 	}
 	v.each = func(h record.Batch, at extent) error {
@@ -299,13 +300,23 @@ func (s *scrubber) verify(l *Log, f scrubTarget) (intact bool, err error) {
 		return nil
 	}
 	if err = v.run(0, f.size); err == nil && v.covers(0, f.size) {
-		if _, moved := audit.moved(v.file); moved {
+		if _, moved := audit.moved(v.file, f.size, f.end); moved {
 			return false, nil
 		}
 		l.doubt(v.disputed...)
 		err = l.listGaps(f, audit, changes)
 	}
 	return v.covers(0, f.size) && (f.segment == nil || !f.segment.lacksIndexFile(s.d.fs)), err
+}
+
+// storedEpochs returns the checkpoint of a log that is not loaded. If that is lost it has no
+// entries, and the load will doubt every change of epoch.
+func (l *Log) storedEpochs() *epochs {
+	stored := new(epochs)
+	if data, err := l.readIfPresent(epochFile, maxSmallFile); err == nil {
+		_ = stored.parse(data)
+	}
+	return stored
 }
 
 // listGaps puts the gaps of a scrubbed segment in doubt that no digest confirms, and lists its digests.

@@ -37,3 +37,22 @@ func TestScrubbingKeepsFaultsInTransactionIndexesFromAddingUp(t *testing.T) {
 		}
 	}
 }
+
+func TestScrubbingLeavesAnIdleTransactionalLogUnloaded(t *testing.T) {
+	r := newTestReplica(t)
+	for id := range int64(2) { // in an inactive segment, and in the active one
+		r.produceTxn(id, 0, "aborted")
+		if mark(t, r.l, id, false); id == 0 {
+			roll(t, r.l)
+		}
+	}
+	r.l.SetHighWatermark(r.l.EndOffset())
+	r.restart(func() {})
+	if r.scrub(); r.l.state.Load() != unloaded || r.m.ScrubStats()[0].Bytes < int64(len(r.bytes())) {
+		t.Errorf("the log was loaded or not read: %+v", r.m.ScrubStats())
+	}
+	patch(t, r.fs, filepath.Join(part, offsetName(0, txnIndexSuffix)), func(b []byte) []byte { b[4] ^= 1; return b })
+	if r.scrub(); r.l.state.Load() != loaded {
+		t.Error("a corrupt transaction index did not load the log")
+	}
+}

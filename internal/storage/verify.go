@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"io"
 	"slices"
 
@@ -17,6 +18,7 @@ type verifier struct {
 	size      int64
 	base, end int64   // all offsets lie in [base, end)
 	epochs    *epochs // nil if the log is not loaded
+	stored    *epochs // in that case its checkpoint file, which only disputes batches
 	// confirmed are the offsets whose epochs overrule a single batch; see Log.confirmedEpochs.
 	confirmed extent
 	// rejected are the positions of batches that are known to be wrong.
@@ -26,6 +28,7 @@ type verifier struct {
 
 	intact    []extent
 	disputed  []offsetRange // intact batches that contradict the epoch checkpoint or their predecessor
+	streak    int           // how many batches in a row contradict the checkpoint
 	doubt     bool          // something is wrong that only a run over the whole file can place
 	floor     int64         // the offset after the last intact batch
 	lastEpoch int32         // of that batch
@@ -114,8 +117,10 @@ func (v *verifier) accept(c *candidate, nextEpoch int32) error {
 		v.lastEpoch = noNeighbor
 		return nil
 	}
-	if c.epoch >= 0 && v.epochs != nil && (c.epoch != v.lastEpoch || c.epoch != nextEpoch) {
-		if c.epoch < v.lastEpoch || c.epoch != v.epochs.forOffset(c.end-1) {
+	if v.disputes(c, nextEpoch) {
+		if n := len(v.disputed) - 1; n >= 0 && v.disputed[n].end == v.floor {
+			v.disputed[n].end = c.end
+		} else {
 			v.disputed = append(v.disputed, offsetRange{c.first, c.end})
 		}
 	}
@@ -130,6 +135,24 @@ func (v *verifier) accept(c *candidate, nextEpoch int32) error {
 	}
 	header := c.header // a copy, so that candidates stay off the heap
 	return v.each(header[:], c.extent)
+}
+
+// disputes reports whether the peers must decide on the leader epoch of an intact batch. Of a very
+// long run, which a restart of the epochs explains too, only the ends are disputed: the comparison
+// follows it from there if a peer differs.
+func (v *verifier) disputes(c *candidate, next int32) bool {
+	edge := c.epoch != v.lastEpoch || c.epoch != next
+	checkpoint := cmp.Or(v.epochs, v.stored)
+	if checkpoint == nil || record.Batch(c.header[:]).Magic() < 2 || !edge && v.streak == 0 && !v.doubt && v.stored == nil {
+		return false
+	}
+	want := checkpoint.forOffset(c.end - 1)
+	if want >= 0 && c.epoch != want || c.epoch < -1 {
+		v.streak++
+		return edge || v.streak <= compareBatches
+	}
+	v.streak = 0
+	return edge && c.epoch >= 0 && v.epochs != nil && (want < 0 || c.epoch < v.lastEpoch)
 }
 
 // wrongEpoch reports whether a batch's leader epoch is corrupt. Unless the epoch
