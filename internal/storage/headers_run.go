@@ -52,7 +52,7 @@ func (c *comparison) settleInRun(s *segment, b ownBatch, votes []peerBatch, chan
 			continue
 		}
 		run, end := c.runAround(c.peers[i], b)
-		if *tried = max(*tried, end); (len(run.batches) > 1 || run.damaged) && c.judge(&run, i) {
+		if *tried = max(*tried, end); (len(run.batches) > 1 || len(run.batches) == 1 && run.damaged) && c.judge(&run, i) {
 			return c.log.rewriteEpochs(run.first, run.batches, changes) == nil
 		}
 	}
