@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"time"
 )
 
@@ -160,7 +161,12 @@ func (m *Manager) retain(now time.Time, match func(*logDir) bool) {
 			continue
 		}
 		start := l.start.Load()
-		if err := l.retain(now.UnixMilli()); err != nil {
+		err := l.retain(now.UnixMilli())
+		if errors.Is(err, errStale) {
+			m.recheckRemoved(l)
+			err = l.retain(now.UnixMilli())
+		}
+		if err != nil {
 			m.o.Logger.Error("retention failed", "partition", l.tp.String(), "err", err)
 		}
 		if l.start.Load() > start && m.o.OnStartMoved != nil {

@@ -111,7 +111,7 @@ func (k *cleaner) once(run *cleanerRun, now time.Time) bool {
 	if !ok {
 		return false
 	}
-	l, err := job.log, errStale
+	l, err := job.log, errAborted
 	if (k.m.mayUseUnconfirmed(l.dir(), now) || k.m.confirmConfig()) && l.config.Load() == job.config && job.config.Compact {
 		err = run.clean(job, now.UnixMilli())
 		if changes := l.changes.Load(); l.inspectAfter(err, -1) && l.changes.Load() != changes {
@@ -131,6 +131,8 @@ func (k *cleaner) once(run *cleanerRun, now time.Time) bool {
 	}
 	k.mu.Unlock()
 	switch {
+	case errors.Is(err, errStale): // or it would stay the dirtiest log, and no other would be compacted
+		k.m.recheckRemoved(l)
 	case !bad:
 	case until.IsZero():
 		l.dir().log.Error("compaction failed; partition is uncleanable until it is repaired or the broker restarts", "partition", l.tp.String(), "err", err)
@@ -188,6 +190,9 @@ func (k *cleaner) dirtiest(now time.Time) (best cleaning, found bool) {
 		}
 		k.releaseTombstones(l, now)
 		job, ok := l.cleanable(now.UnixMilli())
+		if job.stale {
+			k.m.recheckRemoved(l)
+		}
 		maxDirty = max(maxDirty, job.ratio)
 		if ok && (!found || job.ratio > best.ratio) {
 			best, found = job, true
@@ -230,6 +235,7 @@ type cleaning struct {
 	firstDirty int64         // the log is already compacted below this offset
 	limit      int64         // segments from this base offset on are not cleanable yet
 	ratio      float64
+	stale      bool // limit is a segment whose files are gone
 }
 
 // cleanable reports whether the log should be compacted, and how far it may be: below
@@ -255,7 +261,7 @@ func (l *Log) cleanable(now int64) (cleaning, bool) {
 	if c.MinCompactionLagMs > 0 {
 		for _, s := range dirty {
 			if largest, err := s.largest(l.dir().fs); err != nil || largest > now-c.MinCompactionLagMs {
-				job.limit = min(job.limit, s.base)
+				job.limit, job.stale = min(job.limit, s.base), err == errStale
 				break
 			}
 		}

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -140,22 +139,27 @@ func (l *Log) Verify(offset int64, n int) {
 // where they end.
 func (l *Log) verifyRange(view tailView, segs []*segment, i int, from, stop int64) (int64, error) {
 	s := segs[i]
+	size := s.verifiable(view, from)
+	if stop = min(stop, size); from >= stop {
+		return from, nil
+	}
 	ref, err := s.file.acquire()
 	if err != nil {
 		return 0, stale(err)
 	}
 	defer ref.release()
-	v := verifier{file: ref.file, size: s.readable(view), base: s.base, end: view.end, epochs: &l.epochs, confirmed: l.confirmedEpochs()}
+	v := verifier{file: ref.file, size: size, base: s.base, end: view.end, epochs: &l.epochs, confirmed: l.confirmedEpochs()}
 	if s.base < view.base {
 		v.end = segs[i+1].base
 	}
-	if stop = min(stop, v.size); from >= stop {
-		return from, nil
+	inspected := s.damage.Load() != nil // as a whole, which has settled its doubts
+	if err = v.run(from, stop); err == nil && !inspected {
+		err = l.checkColdOffsets(s, from, stop)
 	}
-	if err := cmp.Or(v.run(from, stop), l.checkColdOffsets(s, from, stop)); err != nil {
+	if err != nil {
 		return 0, err
 	}
-	if v.doubt || !v.covers(from, stop) {
+	if v.doubt && !inspected || !v.covers(from, stop) {
 		return 0, s.corrupt(-1, from, errors.New("a batch failed verification"))
 	}
 	return v.intact[0].limit, nil
@@ -271,7 +275,9 @@ func (l *Log) inspectInactive(s *segment, end int64) error {
 		return nil
 	}
 	l.everDamaged.Store(true)
-	if old == nil || !slices.Equal(old.holes, d.holes) {
+	s.cold.Store(0)
+	known := old != nil && slices.Equal(old.holes, d.holes)
+	if s.inspected.Store(known); !known {
 		for _, h := range d.holes { // if a neighbor is wrong, no peer's batches fit into the hole
 			l.doubt(offsetRange{h.first - 1, h.first}, offsetRange{h.end, h.end + 1})
 		}

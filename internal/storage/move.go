@@ -253,6 +253,7 @@ func (m *Manager) stepMove(mv *move) (done bool, n int, err error) {
 	}
 	if err == errStale { // a segment was deleted during the copy
 		err = mv.log.waitForMaintenance()
+		m.recheckRemoved(mv.log)
 	} else if err != nil && err != errAborted && mv.verifyNext() { // the step may have begun in another segment
 		err = ErrDamaged
 	}

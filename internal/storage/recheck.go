@@ -43,13 +43,25 @@ func (r *recheck) take(n int64, newest bool) bool {
 	return true
 }
 
+// verifiable returns where the bytes from a position on end that are not known to be damaged.
+func (s *segment) verifiable(view tailView, from int64) int64 {
+	d := s.damage.Load()
+	if d == nil {
+		return s.readable(view)
+	}
+	for _, e := range d.intact {
+		if e.pos <= from && from < e.limit {
+			return e.limit
+		}
+	}
+	return from
+}
+
 // verifyRead checks the bytes [from, stop) of segs[i] if they are cold or the allowance permits.
 // With gap, the reader has skipped offsets to get there, so the preceding batches are checked too.
 func (l *Log) verifyRead(view tailView, segs []*segment, i int, from, stop int64, gap bool) error {
 	s, r := segs[i], &l.dir().recheck
-	if s.damage.Load() != nil {
-		return nil
-	}
+	gap = gap && s.damage.Load() == nil // they may be a hole
 	newest := view.pos >= 0 && s.base == view.base
 	if now, since := r.now.Load(), s.warmSince.Load(); now > 0 && max(now-since, since-now) > warmFor.Milliseconds() && s.warmSince.CompareAndSwap(since, now) {
 		s.verified.Store(0)

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math"
 	"os"
 	"slices"
 	"sort"
-	"syscall"
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
@@ -71,9 +71,8 @@ func (m *Manager) Repair(l *Log, peers []Peer) error {
 	var first error
 	for _, d := range l.Damage() {
 		err := l.repair(d, peers)
-		if first = cmp.Or(first, err); errors.Is(err, syscall.EIO) { // more sectors have failed
-			l.inspectAfter(err, d.First)
-		}
+		first = cmp.Or(first, err)
+		l.inspectAfter(err, d.First) // the segment may have more damage by now
 	}
 	if !l.Damaged() {
 		m.cleaner.forget(l) // it may have failed on the damage
@@ -218,13 +217,13 @@ func (r *rewrite) copy() (err error) {
 
 // report counts and logs a completed rewrite.
 func (r *rewrite) report() {
-	l, d := r.log, r.log.dir()
+	l, d, lost := r.log, r.log.dir(), r.lostOffsets()
 	d.damage.repaired.Add(1)
 	d.damage.repairedBytes.Add(r.copied)
-	d.damage.lostOffsets.Add(r.lost)
+	d.damage.lostOffsets.Add(lost)
 	attrs := []any{"partition", l.tp.String(), "file", r.group[0].path(), "first_offset", max(r.hole.first, l.start.Load()), "end_offset", r.hole.end, "copied_bytes", r.copied}
-	if r.lost > 0 {
-		d.log.Error("dropped missing or corrupt records after their loss was accepted", append(attrs, "lost_offsets", r.lost)...)
+	if lost > 0 {
+		d.log.Error("dropped missing or corrupt records after their loss was accepted", append(attrs, "lost_offsets", lost)...)
 	} else {
 		d.events.Info("repaired segment", attrs...)
 	}
@@ -254,13 +253,21 @@ func (r *rewrite) keep(from, to int64) error {
 		return nil
 	}
 	ref, err := s.file.acquire()
-	if err != nil {
+	if errors.Is(err, fs.ErrNotExist) {
+		return s.corrupt(-1, from, errors.New("segment file is missing"))
+	} else if err != nil {
 		return err
 	}
 	defer ref.release()
 	buf := scanBuffers.Get().(*[]byte)
 	defer scanBuffers.Put(buf)
-	_, err = io.CopyBuffer(r, io.NewSectionReader(s.knownSectors(ref.file), from, to-from), *buf)
+	n, err := io.CopyBuffer(r, io.NewSectionReader(s.knownSectors(ref.file), from, to-from), *buf)
+	if r.damage != nil {
+		to = min(to, r.damage.intact[len(r.damage.intact)-1].limit)
+	}
+	if err == nil && from+n < to {
+		return s.corrupt(-1, from+n, errTorn)
+	}
 	return err
 }
 

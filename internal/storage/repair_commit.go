@@ -132,7 +132,7 @@ func (r *rewrite) index(p *producerstate.State, aborted []txnindex.Entry) (*segm
 	}
 	if holes := v.holes(s.expected > r.size); len(holes) > 0 {
 		if r.damage == nil || len(holes) >= len(r.damage.holes) {
-			return nil, errors.New("the rewritten segment failed verification")
+			return nil, r.group[0].corrupt(-1, holes[0].pos, errors.New("the rewritten segment failed verification"))
 		}
 		s.damage.Store(&segmentDamage{intact: v.intact, holes: holes})
 	}

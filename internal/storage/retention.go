@@ -226,6 +226,9 @@ func (l *Log) expired(c *config.Topic, now int64, segs []*segment, logEnd int64)
 		old := false
 		if !below && !big && c.Delete && c.RetentionMs >= 0 {
 			largest, err := l.verifiedLargest(s)
+			if err == errStale {
+				largest, err = l.largestOfRemoved(segs, i)
+			}
 			if err != nil {
 				return nil, err
 			}

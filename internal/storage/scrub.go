@@ -381,6 +381,7 @@ func (m *Manager) recheck(l *Log, f scrubTarget, changes uint64) error {
 		return err
 	}
 	l.dir().damage.detected.Add(1)
+	l.dir().events.Warn("segment or index was removed or changed on disk; rewriting it from the cached file", "partition", l.tp.String(), "file", s.path())
 	r.hole = extent{first: s.base, end: s.base}
 	return r.run()
 }

@@ -3,6 +3,7 @@ package storage
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 
 	"barnabas/internal/protocol/record"
 )
@@ -14,7 +15,7 @@ var errFound = errors.New("found")
 // ts, as ListOffsets means it; found is false when there is none.
 func (l *Log) OffsetForTimestamp(ts int64) (at TimestampOffset, found bool, err error) {
 	return l.search(func(view tailView, segs []*segment) (TimestampOffset, bool, error) {
-		for _, seg := range segs {
+		for i, seg := range segs {
 			if seg.readable(view) == 0 {
 				continue
 			}
@@ -25,7 +26,7 @@ func (l *Log) OffsetForTimestamp(ts int64) (at TimestampOffset, found bool, err 
 			if largest < ts {
 				continue
 			}
-			at, ok, err := seg.searchTime(ts, l.start.Load(), seg.readable(view))
+			at, ok, err := l.searchVerified(view, segs, i, ts, l.start.Load())
 			if ok && err == nil {
 				err = l.checkNotAfterDamage(at.Offset)
 			}
@@ -63,7 +64,7 @@ func (l *Log) MaxTimestamp() (at TimestampOffset, found bool, err error) {
 				return TimestampOffset{}, false, nil
 			}
 			seg := segs[best]
-			at, found, err := seg.searchTime(most, start, seg.readable(view))
+			at, found, err := l.searchVerified(view, segs, best, most, start)
 			if found || err != nil {
 				return at, found, err
 			}
@@ -76,11 +77,32 @@ func (l *Log) MaxTimestamp() (at TimestampOffset, found bool, err error) {
 	})
 }
 
-// search retries a search if retention deleted a segment during it.
+// search runs a search. Like a read, it records the damage that it meets, and then fails
+// with ErrDamaged, which clients retry.
 func (l *Log) search(try func(tailView, []*segment) (TimestampOffset, bool, error)) (TimestampOffset, bool, error) {
 	if err := l.ready(); err != nil {
 		return TimestampOffset{}, false, err
 	}
+	at, found, err := l.searchCurrent(try)
+	var corrupt *CorruptionError
+	if !errors.As(err, &corrupt) {
+		return at, found, err
+	}
+	if corrupt.Segment >= 0 {
+		l.inspectAfter(err, -1)
+	} else {
+		for _, s := range l.removedSegments() {
+			l.inspectAfter(l.missing(s.base), s.base)
+		}
+	}
+	if at, found, err = l.searchCurrent(try); errors.As(err, &corrupt) && l.Damaged() {
+		err = fmt.Errorf("%w: %s", ErrDamaged, corrupt.Path)
+	}
+	return at, found, err
+}
+
+// searchCurrent retries a search if retention deleted a segment during it.
+func (l *Log) searchCurrent(try func(tailView, []*segment) (TimestampOffset, bool, error)) (TimestampOffset, bool, error) {
 	for seen := (*[]*segment)(nil); ; {
 		view, segs := l.published(-1, -1)
 		for len(segs) > 0 && segs[len(segs)-1].base > view.base {
@@ -96,9 +118,32 @@ func (l *Log) search(try func(tailView, []*segment) (TimestampOffset, bool, erro
 	}
 }
 
+// searchVerified is searchTime in segs[i]. It verifies the batch at which the search ends
+// and the one before, which a corrupt timestamp would make it skip.
+func (l *Log) searchVerified(view tailView, segs []*segment, i int, ts, start int64) (TimestampOffset, bool, error) {
+	s := segs[i]
+	var previous, last extent
+	at, found, err := s.searchTime(ts, start, s.readable(view), func(sc *scanner) {
+		if previous, last = last, (extent{pos: sc.pos, limit: sc.next}); previous.limit == 0 {
+			previous = last
+		}
+	})
+	if d := s.damage.Load(); d != nil {
+		for _, h := range d.holes {
+			if h.end > start && (err != nil || h.limit > previous.pos && (h.pos < last.limit || !found)) {
+				return at, false, fmt.Errorf("%w: offsets %d-%d in %s", ErrDamaged, h.first, h.end-1, s.path())
+			}
+		}
+	}
+	if err == nil {
+		err = l.verifyRead(view, segs, i, previous.pos, last.limit, false)
+	}
+	return at, found && err == nil, err
+}
+
 // searchTime finds the first record at or after start with a timestamp of at
-// least ts, among the first limit bytes.
-func (s *segment) searchTime(ts, start, limit int64) (TimestampOffset, bool, error) {
+// least ts, among the first limit bytes. It calls visit for each batch that it reads.
+func (s *segment) searchTime(ts, start, limit int64, visit func(*scanner)) (TimestampOffset, bool, error) {
 	if err := s.checkIndexes(); err != nil {
 		return TimestampOffset{}, false, err
 	}
@@ -113,7 +158,7 @@ func (s *segment) searchTime(ts, start, limit int64) (TimestampOffset, bool, err
 	}
 	at, found := TimestampOffset{}, false
 	err = s.scanFrom(from, limit, func(sc *scanner) error {
-		if sc.header.Magic() == 0 || sc.header.MaxTimestamp() < ts || sc.header.LastOffset() < start {
+		if visit(sc); sc.header.Magic() == 0 || sc.header.MaxTimestamp() < ts || sc.header.LastOffset() < start {
 			return nil
 		}
 		at, err = s.recordAt(sc, ts, start)

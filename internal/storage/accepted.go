@@ -1,0 +1,45 @@
+package storage
+
+import (
+	"io"
+	"slices"
+
+	"barnabas/internal/protocol/wire"
+)
+
+// lostOffsets counts the offsets of an accepted loss that an installed rewrite lacks. In a
+// compacted log, a peer that dropped them first has supplied them as a gap.
+func (r *rewrite) lostOffsets() (lost int64) {
+	if r.lost > 0 || !r.sparse {
+		return r.lost
+	}
+	l := r.log
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	for _, s := range r.group {
+		d := s.damage.Load()
+		if d == nil {
+			continue
+		}
+		for _, h := range d.holes {
+			first, end := max(h.first, r.hole.first, l.start.Load()), min(h.end, r.hole.end)
+			if i := slices.IndexFunc(l.acceptedLoss, func(a wire.Loss) bool { return a.First < end && a.End > first }); i >= 0 && first < end {
+				lost += l.absentOffsets(max(first, l.acceptedLoss[i].First), min(end, l.acceptedLoss[i].End))
+			}
+		}
+	}
+	return lost
+}
+
+// absentOffsets counts the offsets in [first, end) that no batch spans.
+func (l *Log) absentOffsets(first, end int64) int64 {
+	n := end - first
+	_ = l.eachBatch(*l.segments.Load(), first, func(_ *segment, sc *scanner) error { // readers report errors
+		if sc.header.BaseOffset() >= end {
+			return io.EOF
+		}
+		n -= max(min(sc.header.NextOffset(), end)-max(sc.header.BaseOffset(), first), 0)
+		return nil
+	})
+	return n
+}

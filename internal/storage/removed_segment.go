@@ -1,0 +1,47 @@
+package storage
+
+import (
+	"errors"
+	"io/fs"
+)
+
+// A segment whose files were removed by hand fails with errStale, like one that retention
+// has just deleted. Work that would retry forever tells the two apart here.
+
+// removedSegments returns the segments that lack a file and are not known to be damaged.
+// Unless the caller holds maintenance, they may be being deleted.
+func (l *Log) removedSegments() (removed []*segment) {
+	if l.readyLoaded() != nil {
+		return nil
+	}
+	for _, s := range *l.segments.Load() {
+		if s.size.Load() == 0 || s.damage.Load() != nil {
+			continue
+		}
+		if _, err := l.dir().fs.Stat(s.path()); errors.Is(err, fs.ErrNotExist) || s.lacksIndexFile(l.dir().fs) {
+			removed = append(removed, s)
+		}
+	}
+	return removed
+}
+
+// recheckRemoved rewrites removed segments from their open files, or records them as damage.
+// The caller does not exclude the cleaner. A failure is retried after the next errStale.
+func (m *Manager) recheckRemoved(l *Log) {
+	for _, s := range l.removedSegments() {
+		l.restoreDirectory()
+		changes := l.changes.Load()
+		_ = m.recheck(l, scrubTarget{manifestEntry{base: s.base, size: s.size.Load()}, s}, changes)
+	}
+}
+
+// largestOfRemoved is for retention, if segs[i] has lost its time index too. Like a
+// placeholder, it expires no later than the next segment.
+func (l *Log) largestOfRemoved(segs []*segment, i int) (int64, error) {
+	for ; i+1 < len(segs) && segs[i].damage.Load() != nil; i++ {
+		if largest, err := l.verifiedLargest(segs[i+1]); err != errStale {
+			return largest, err
+		}
+	}
+	return 0, errStale
+}

@@ -1,0 +1,158 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
+)
+
+// reload leaves the log loaded, and its inactive segments unread.
+func (r *testReplica) reload() {
+	r.restart(func() {})
+	must(r.t, r.l.ready())
+	r.l.SetHighWatermark(r.l.EndOffset())
+}
+
+// removeInUse removes files of a segment. Unless they stay open, they are evicted first.
+func (r *testReplica) removeInUse(base int64, open bool, suffixes ...string) {
+	segs := *r.l.segments.Load()
+	s := segs[floorSegment(segs, base)]
+	for _, h := range []*handle{&s.file, &s.offsets.file, &s.times.file} {
+		ref, err := h.acquire()
+		must(r.t, err)
+		if ref.release(); !open {
+			h.drop()
+		}
+	}
+	for _, suffix := range suffixes {
+		remove(r.t, r.fs, filepath.Join(part, offsetName(base, suffix)))
+	}
+}
+
+var removals = [][]string{{logSuffix}, {logSuffix, indexSuffix, timeIndexSuffix}}
+
+func TestRetentionGetsPastASegmentThatWasRemovedInUse(t *testing.T) {
+	for _, suffixes := range removals {
+		r := filledReplica(t)
+		r.reload()
+		r.removeInUse(20, false, suffixes...)
+		r.m.retain(r.c.Now(), (*logDir).online)
+		r.m.retain(r.c.advance(100*365*24*time.Hour), (*logDir).online)
+		r.m.retain(r.c.Now(), (*logDir).online)
+		if start := r.l.StartOffset(); start != 100 {
+			t.Errorf("without %v, retention stops at %d", suffixes, start)
+		}
+	}
+}
+
+func TestTheCleanerFindsASegmentThatWasRemovedInUse(t *testing.T) {
+	for _, suffixes := range removals {
+		for _, open := range []bool{false, true} {
+			for _, lag := range []string{"0", "1"} {
+				t.Run(fmt.Sprint(suffixes, open, lag), func(t *testing.T) {
+					r, peer := tableReplica(t, 3, false), tableReplica(t, 3, false)
+					r.reload()
+					r.l.SetConfig(topicConfig(t, "cleanup.policy", "compact", "min.compaction.lag.ms", lag))
+					r.removeInUse(3, open, suffixes...)
+					cleanAll(t, r.m)
+					must(t, r.repairFrom(peer))
+					if cleanAll(t, r.m); r.l.cleaned.Load() != 15 {
+						t.Fatalf("the log is compacted up to %d", r.l.cleaned.Load())
+					}
+					r.wantTable()
+				})
+			}
+		}
+	}
+}
+
+func TestAMoveFindsASegmentThatWasRemovedInUse(t *testing.T) {
+	fsys := vfs.NewMem()
+	m, l := movable(t, fsys, newClock())
+	defer m.Close()
+	fillMovable(t, l)
+	must(t, l.checkpoint())
+	s := (*l.segments.Load())[1]
+	s.file.drop()
+	remove(t, fsys, s.path())
+	must(t, m.Move(tp0, m.dirs[1].path))
+	for range 100 {
+		if _, _, err := m.stepMove(m.moveOf(tp0)); errors.Is(err, ErrDamaged) {
+			return
+		}
+	}
+	t.Error("the move does not wait for a repair")
+}
+
+func TestASegmentThatIsRewrittenFromItsOpenFileIsReported(t *testing.T) {
+	r := filledReplica(t)
+	want := r.bytes()
+	var out bytes.Buffer
+	must(t, r.m.Close())
+	o := options(t, r.fs, r.c)
+	o.Logger = slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	r.m = open(t, o)
+	r.l, _ = r.m.Log(tp0)
+	must(t, r.l.ready())
+	r.removeInUse(20, true, logSuffix)
+	if r.scrub(); !bytes.Equal(r.bytes(), want) || !strings.Contains(out.String(), segmentFile(20)) {
+		t.Errorf("%d of %d bytes are on disk, and the warnings are %q", len(r.bytes()), len(want), out.String())
+	}
+}
+
+// batchAt returns the position of the nth batch of a segment.
+func (r *testReplica) batchAt(base int64, n int) (pos int) {
+	for s := record.Split(readFile(r.t, r.fs, segmentFile(base))); n > 0 && s.Next(); n-- {
+		pos += len(s.Batch())
+	}
+	return pos
+}
+
+func TestASearchByTimestampFindsDamage(t *testing.T) {
+	fill := func() *testReplica {
+		r := newTestReplica(t)
+		for i := range int64(30) {
+			if i > 0 && i%10 == 0 {
+				roll(t, r.l)
+			}
+			_, err := r.l.Append(AppendRequest{Records: plain(t, 1, 1024+i, "v"), LogAppendTime: -1})
+			must(t, err)
+		}
+		r.reload()
+		return r
+	}
+	peer := fill()
+	for _, offset := range []int{13, 19} {
+		for name, fault := range map[string]func(*testReplica){
+			"removed":   func(r *testReplica) { r.removeInUse(10, false, logSuffix) },
+			"offset":    func(r *testReplica) { r.flip(10, 8*(r.batchAt(10, offset-10)+6)) },
+			"magic":     func(r *testReplica) { r.flip(10, 8*(r.batchAt(10, offset-10)+16)+5) },
+			"timestamp": func(r *testReplica) { r.flip(10, 8*(r.batchAt(10, offset-10)+41)+2) },
+		} {
+			t.Run(fmt.Sprint(name, offset), func(t *testing.T) {
+				r := fill()
+				fault(r)
+				for range 3 {
+					if at, _, err := r.l.OffsetForTimestamp(1024 + int64(offset)); !errors.Is(err, ErrDamaged) {
+						t.Fatalf("the search returned %d, %v", at.Offset, err)
+					}
+				}
+				if at, _, err := r.l.OffsetForTimestamp(1024 + 25); err != nil || at.Offset != 25 {
+					t.Errorf("a search after the damage returned %d, %v", at.Offset, err)
+				}
+				must(t, r.repairFrom(peer))
+				if at, _, err := r.l.OffsetForTimestamp(1024 + int64(offset)); err != nil || at.Offset != int64(offset) {
+					t.Errorf("after the repair the search returned %d, %v", at.Offset, err)
+				}
+			})
+		}
+	}
+}
