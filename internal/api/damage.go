@@ -36,6 +36,29 @@ func (b *Broker) whyDamage(p *replica.Partition) (reasons []string) {
 	return reasons
 }
 
+// whyTopicID names the logs that are not opened because they have another topic id.
+func (b *Broker) whyTopicID(topic string) (reasons []string) {
+	for _, u := range b.Replicas.Unidentified() {
+		if tp := u.Log.Partition(); tp.Topic == topic {
+			reasons = append(reasons, fmt.Sprintf("Partition %d: the replica on broker %d is offline: %s in %s has topic id %s, expected %s. Start any replica that is down. "+
+				"If that does not settle it, stop this broker and remove its partition.metadata to keep the records in the topic, or move the directory away.",
+				tp.Partition, b.ID, tp, u.Log.Dir(), u.Log.TopicID(), u.TopicID))
+		}
+	}
+	return reasons
+}
+
+// integrity describes a log directory. A log with another topic id counts as damaged.
+func (b *Broker) integrity(dir string) wire.Integrity {
+	i := b.Storage.Integrity(dir)
+	for _, u := range b.Replicas.Unidentified() {
+		if u.Log.Dir() == dir {
+			i.Damaged++
+		}
+	}
+	return i
+}
+
 // acceptLoss handles a partition of a DeleteRecords request if it has a wire.LossTag
 // field, and reports whether it has. Any replica accepts it, of internal topics too.
 func (b *Broker) acceptLoss(q *Request, topic string, in *kmsg.DeleteRecordsRequestTopicPartition, out *kmsg.DeleteRecordsResponseTopicPartition) (found bool) {

@@ -62,7 +62,7 @@ func handleDescribeLogDirs(b *Broker, q *Request) {
 			}
 		}
 		if wire.HasTag(&in.UnknownTags, wire.IntegrityTag) {
-			dir.UnknownTags.Set(wire.IntegrityTag, b.Storage.Integrity(info.Path).Encode())
+			dir.UnknownTags.Set(wire.IntegrityTag, b.integrity(info.Path).Encode())
 		}
 		r.Dirs = append(r.Dirs, dir)
 	}

@@ -60,6 +60,7 @@ func (b *Broker) explainTopic(ctx context.Context, topic string, r *kmsg.Describ
 			reasons = append(reasons, fmt.Sprintf("Broker %d: retention and compaction are suspended: %s.", b.ID, strings.TrimSuffix(suspended, ".")))
 		}
 	}
+	reasons = append(reasons, b.whyTopicID(topic)...)
 	reasons = append(reasons, b.whyDisks(topic)...)
 	reasons = append(reasons, b.whyDeadLetters(topic)...)
 	if len(reasons) > mostReasons {

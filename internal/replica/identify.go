@@ -2,6 +2,7 @@ package replica
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -21,24 +22,34 @@ import (
 // aside and replicated again. Otherwise it may be the only copy: an id that is evidently
 // corrupt is rewritten, as an unparsable one is, and any other leaves the log as it is.
 
+// peerPatience is how long an evidently corrupt id waits for replicas that do not respond.
+const peerPatience = 30 * time.Second
+
 // idDoubt is a log with another topic id than the controller's.
 type idDoubt struct {
 	log  *storage.Log
 	id   wire.UUID // the controller's
 	view *View     // the role that the controller has assigned
+	// since is when the log was first doubted.
+	since time.Time
 }
 
 type verdict int
 
 const (
 	undecided verdict = iota
+	unanswered
 	superseded
 	sameTopic
 )
 
 func (m *Manager) doubtLocked(tp wire.TopicPartition, id wire.UUID, v *View) {
 	if log, ok := m.o.Storage.Log(tp); ok {
-		m.mu.doubts[tp] = &idDoubt{log, id, v}
+		d := &idDoubt{log, id, v, m.o.Now()}
+		if old := m.mu.doubts[tp]; old != nil && old.log == log && old.id == id {
+			d.since = old.since
+		}
+		m.mu.doubts[tp] = d
 		select {
 		case m.idDoubted <- struct{}{}:
 		default:
@@ -55,6 +66,25 @@ func (m *Manager) currentDoubtsLocked() map[wire.TopicPartition]*idDoubt {
 func (m *Manager) unopenedLocked(d *idDoubt) bool {
 	log, _ := m.o.Storage.Log(d.log.Partition())
 	return log == d.log && m.Partition(log.Partition()) == nil
+}
+
+// Unidentified is a log that is not opened because it has another id than its topic.
+type Unidentified struct {
+	Log     *storage.Log
+	TopicID wire.UUID // the controller's
+}
+
+// Unidentified returns the logs whose topic id is in doubt, by partition.
+func (m *Manager) Unidentified() (all []Unidentified) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, d := range m.currentDoubtsLocked() {
+		all = append(all, Unidentified{d.log, d.id})
+	}
+	slices.SortFunc(all, func(a, b Unidentified) int {
+		return cmp.Compare(a.Log.Partition().Partition, b.Log.Partition().Partition)
+	})
+	return all
 }
 
 // identifyLogs resolves doubts, with backoff, until ctx ends.
@@ -90,6 +120,9 @@ func (m *Manager) resolve(d *idDoubt, v verdict) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	tp := d.log.Partition()
+	if v == unanswered && m.o.Now().Sub(d.since).Abs() >= peerPatience {
+		v = undecided
+	}
 	switch {
 	case m.mu.doubts[tp] != d || !m.unopenedLocked(d):
 		return false
@@ -127,7 +160,7 @@ func (d *idDoubt) compare(peer *repairPeer) (v verdict) {
 	for offset := last; ; offset = max(offset-max(last-offset, 1), start) {
 		set, err := peer.fetch(d.id, offset)
 		if err != nil && !errors.Is(err, wire.OffsetOutOfRange) && !errors.Is(err, errPeerDamaged) {
-			return undecided
+			return unanswered
 		}
 		for s := record.Split(set); s.Next(); {
 			if d.holds(s.Batch()) {

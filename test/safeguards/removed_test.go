@@ -138,3 +138,16 @@ func TestASegmentAfterARepairedOneIsMissedInACompactedLog(t *testing.T) {
 	b.Restart(t)
 	c.untilLogIs(want, "table", 2)
 }
+
+func TestAnOnlyReplicaWithAnotherTopicIDIsReported(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 2)
+	c.createTopic("orders", []int32{2})
+	c.produce(c.client(kgo.DefaultProduceTopic("orders")), kgo.StringRecord("record"))
+	b := c.brokers[2]
+	b.Stop()
+	must(t, os.WriteFile(filepath.Join(b.Dir, "orders-0", "partition.metadata"), []byte("version: 0\ntopic_id: KUuFY9t2Q-yQD4fbKfOYPw"), 0o644))
+	b.Restart(t)
+	c.untilWhy("orders", "remove its partition.metadata")
+	rejected(t, "see barnabas why", "status", "--bootstrap-server", c.addr)
+}

@@ -301,6 +301,31 @@ func TestCorruptTopicIDOfTheLastInSyncReplicaWithoutCommonRecords(t *testing.T) 
 	})
 }
 
+// The peers decide on an id that looks corrupt, even if they start a little later.
+func TestCorruptTopicIDWaitsForThePeers(t *testing.T) {
+	for name, absence := range map[string]time.Duration{"brief": 8 * time.Second, "long": time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			onIdleCluster(t, 1, func(c *client) error {
+				w := c.w
+				p, replicas := w.replicasOf(eventsTopic)
+				c.write(p, 3, time.Second)
+				victim, others := replicas[0], replicas[1:]
+				w.shutDown(others...)
+				w.shutDown(victim)
+				victim.editTopicID(p, func(text string) string { return text[:topicIDAt] + "abcdefghijklmnopqrstug" })
+				w.startUp(victim)
+				wait(w.ctx, absence)
+				if why := c.why(eventsTopic); strings.Contains(why, "abcdefghijklmnopqrstug") != (name == "brief") {
+					return fmt.Errorf("after %v alone, why says %s", absence, why)
+				}
+				w.startUp(others...)
+				c.verify()
+				return nil
+			})
+		})
+	}
+}
+
 // A follower ignores the offsets beside a diverging epoch, and drops a log start offset that
 // it has not applied by the end of the leader epoch. An idle leader must send them again.
 func TestSessionRepeatsTheOffsetsThatAFollowerIgnored(t *testing.T) {
