@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -76,4 +77,69 @@ func TestALoweredLastBatchWithAnIndexEntryIsRestored(t *testing.T) {
 	})
 	c.start(2)
 	c.wantEnd(9)
+}
+
+// Broker 1 leads alone with a wrong header in its last batch. Broker 3 lacks that batch and returns
+// first. Broker 2 has it, above its high watermark.
+func TestALeadersWrongLastBatchDoesNotSpread(t *testing.T) {
+	raiseEpoch := func(b record.Batch) { b.SetLeaderEpoch(b.LeaderEpoch() + 1) }
+	for _, test := range []struct {
+		name    string
+		before  int // batches
+		crash   bool
+		corrupt func(record.Batch)
+	}{
+		{"epoch of the only batch", 0, false, raiseEpoch},
+		{"epoch after a crash", 2, true, raiseEpoch},
+		{"offset after a crash", 2, true, func(b record.Batch) { b.SetBaseOffset(b.BaseOffset() + 3) }},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			c := startOrderedWith(t, map[string]string{"unclean.leader.election.enable": "true", "replica.fetch.backoff.ms": "50"})
+			segment := func(i int) string { return filepath.Join(c.dirs[i], "t-0", "00000000000000000000.log") }
+			c.produceBatches(test.before)
+			c.same("t", 1)
+			c.stop(2)
+			c.inSync("t", 1, 2)
+			c.produceBatches(1)
+			c.stop(1)
+			c.stop(0)
+			var want []byte
+			var last record.Batch
+			editFile(t, segment(0), func(b []byte) []byte {
+				want = bytes.Clone(b)
+				for s := record.Split(b); s.Next(); {
+					last = s.Batch()
+				}
+				test.corrupt(last)
+				return b
+			})
+			forget := func(i int, file string) {
+				editFile(t, filepath.Join(c.dirs[i], file), func([]byte) []byte { return []byte("0\n0\n") })
+			}
+			forget(0, "replication-offset-checkpoint")
+			forget(1, "replication-offset-checkpoint")
+			if test.crash {
+				c.losePower(0)
+				forget(0, "recovery-point-offset-checkpoint")
+				forget(0, "t-0/leader-epoch-checkpoint")
+			}
+			c.start(0)
+			c.untilLeadsAt(0, last.NextOffset())
+			c.start(2)
+			until(t, "broker 3 follows", func() bool {
+				p := c.brokers[2].replicas.Partition(wire.TopicPartition{Topic: "t"})
+				return p != nil && p.View().LeaderID == 1
+			})
+			c.start(1)
+			c.wantEnd(int64(test.before) + 1)
+			for i, dir := range c.dirs {
+				if got, err := os.ReadFile(segment(i)); err != nil || !bytes.Equal(got, want) {
+					t.Errorf("broker %d has other batches than were written: %v", i+1, err)
+				}
+				if aside, _ := filepath.Glob(filepath.Join(dir, "set-aside.*")); i > 0 && len(aside) > 0 {
+					t.Errorf("broker %d has set records aside: %v", i+1, aside)
+				}
+			}
+		})
+	}
 }

@@ -41,6 +41,9 @@ var (
 // Compare must be called with a follower's latest epoch and log end offset before the
 // follower is told where to truncate. It returns true if the follower must ask again.
 func (p *Partition) Compare(follower, epoch int32, end int64) bool {
+	if p.withholdsSuspect(follower) {
+		return true
+	}
 	if !p.unconfirmed.Load() {
 		return false
 	}
@@ -240,16 +243,16 @@ func (p *Partition) matchLastEpoch(from *repairPeer, at wire.LogEnd, epoch int32
 	if !continues(set, before, epoch) || !s.Next() || s.Batch().LeaderEpoch() >= at.Epoch {
 		return errNothingToAdopt
 	}
-	p.role.Lock()
-	defer p.role.Unlock()
-	if err := p.mayAdopt(epoch); err != nil {
+	return p.changeHistory(epoch, func() error {
+		if err := p.mayAdopt(epoch); err != nil {
+			return err
+		}
+		same, err := p.log.TakeLastEpoch(s.Batch())
+		if err == nil && !same {
+			return errNothingToAdopt
+		}
 		return err
-	}
-	same, err := p.log.TakeLastEpoch(s.Batch())
-	if err == nil && !same {
-		return errNothingToAdopt
-	}
-	return errors.Join(err, p.log.AssignEpoch(epoch))
+	})
 }
 
 // mayAdopt checks that the leader epoch continues without an append. The caller holds p.role.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
 
@@ -183,4 +184,35 @@ func TestProducersWaitOnlyForAShortComparison(t *testing.T) {
 			t.Error("the copy has ended")
 		}
 	})
+}
+
+// The epoch of the leader's only batch was raised from 1, and has won the election.
+func TestAnOnlyBatchTakesTheEpochOfALongerLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, all := restartedLeader(t, 1, 3)
+		s.change(func() { record.Batch(s.batches[0]).SetLeaderEpoch(1) })
+		all[0].Compare(2, 2, 2)
+		elapse(time.Second)
+		if log := all[0].log; log.EndOffset() != 2 || log.EpochForOffset(0) != 1 {
+			t.Errorf("the log ends at %d, and begins in epoch %d", log.EndOffset(), log.EpochForOffset(0))
+		}
+	})
+}
+
+func TestASuspectBatchHoldsEachFollowerOnce(t *testing.T) {
+	var c comparison
+	var s isrState
+	now := time.Unix(0, 0)
+	s.reset(1, []int32{1, 2, 3}, []int32{1, 2}, 1, now)
+	for id, wait := range map[int32]time.Duration{2: comparisonWait, 3: suspectWait} {
+		for _, step := range []time.Duration{0, wait - 1} {
+			now = now.Add(step)
+			if !c.withholds(&s, id, now) {
+				t.Errorf("broker %d does not wait after %v", id, step)
+			}
+		}
+		if c.withholds(&s, id, now.Add(1)) {
+			t.Errorf("broker %d still waits", id)
+		}
+	}
 }

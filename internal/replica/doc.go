@@ -92,4 +92,6 @@
 //     before it has tried to adopt them. One goroutine copies them; see adopt.go.
 //  18. A leader commits records that are older than an epoch which its log lacks only
 //     once its lineage is saved, or after lineageTimeout.
+//  19. A leader with a suspect batch neither sends a follower records nor tells it to truncate
+//     until it has compared that batch, or the follower's wait has ended; see suspect.go.
 package replica

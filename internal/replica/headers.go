@@ -84,6 +84,9 @@ func (m *Manager) compareLog(ctx context.Context, compare func(*storage.Log, []s
 		peer.p, peer.maxBytes, peer.wait = p, compareFetchBytes, 0
 		peers = append(peers, peer)
 	}
+	if v.Role == Leader && log.HasSuspect() {
+		p.compareSuspect(ctx, peers, v.LeaderEpoch)
+	}
 	return compare(log, peers, v.LeaderEpoch)
 }
 

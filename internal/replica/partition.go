@@ -80,7 +80,7 @@ type Partition struct {
 		isr    isrState   // valid while the role is Leader
 		change *isrChange // the pending ISR change, or nil
 
-		comparison comparison   // valid while an unconfirmed replica leads
+		comparison comparison   // valid while the role is Leader
 		inherited  *Inheritance // a leader's unsaved lineage, or nil
 		adopting   bool         // the log may have adopted records that inherited does not describe yet
 	}
@@ -309,6 +309,7 @@ func (p *Partition) become(v *View) error {
 	p.log.SetReplicated(len(v.Replicas) > 1)
 	end := p.log.EndOffset()
 	if v.Role == Leader {
+		p.log.KeepDoubtfulTail()
 		v.EpochStart = end
 		if old.Role == Leader && old.LeaderEpoch == v.LeaderEpoch {
 			v.EpochStart = old.EpochStart

@@ -38,6 +38,8 @@ type repairPeer struct {
 
 	maxBytes int32 // of a fetch
 	wait     time.Duration
+	// uncommitted asks for the batches above the high watermark too; see wire.UncommittedTag.
+	uncommitted bool
 }
 
 func (p *Partition) newRepairPeer(ctx context.Context, id int32) *repairPeer {
@@ -80,7 +82,15 @@ func (r *repairPeer) fetch(id wire.UUID, offset int64) ([]byte, error) {
 	if request.SetVersion(11); !id.IsZero() {
 		request.SetVersion(13)
 	}
-	response, err := r.request(func(*peer.Versions) (kmsg.Request, error) { return request, nil })
+	response, err := r.request(func(v *peer.Versions) (kmsg.Request, error) {
+		if r.uncommitted {
+			request.UnknownTags.Set(wire.UncommittedTag, nil)
+			if version, err := v.Best(request.Key(), divergenceVersion); err == nil { // the first with tags
+				request.SetVersion(max(request.Version, version))
+			}
+		}
+		return request, nil
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -9,14 +9,14 @@ import (
 // epoch. Only a replica that has the same batch can show the difference.
 
 // BeforeLoneEpoch returns the end of the log without its last batch, if that batch alone has
-// the latest epoch.
+// the latest epoch. Before a log's only batch, the epoch is -1.
 func (l *Log) BeforeLoneEpoch() (before wire.LogEnd, ok bool) {
 	if l.ready() != nil || l.EndOffset() <= l.StartOffset() {
 		return before, false
 	}
 	last := epochAt(*l.segments.Load(), l.EndOffset()-1)
 	if last.base <= l.StartOffset() {
-		return before, false
+		return wire.LogEnd{Epoch: -1, Offset: last.base}, last.epoch >= 0
 	}
 	before = wire.LogEnd{Epoch: l.epochs.forOffset(last.base - 1), Offset: last.base}
 	return before, 0 <= before.Epoch && before.Epoch < last.epoch

@@ -32,19 +32,23 @@ func (l *Log) DefersTruncation(offset int64) bool {
 	if !l.doubts.has(offset) {
 		return false
 	}
-	d := l.dir()
-	now := d.now()
+	now := l.dir().now()
 	l.doubts.deferredAt.CompareAndSwap(nil, &now)
 	if since := l.doubts.deferredAt.Load(); since == nil || now.Sub(*since).Abs() >= maxTruncationDelay {
 		return false
 	}
+	l.await(offset)
+	return true
+}
+
+func (l *Log) await(offset int64) {
+	d := l.dir()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.mu.awaited == nil {
 		d.mu.awaited = map[Awaited]struct{}{}
 	}
 	d.mu.awaited[Awaited{l, offset}] = struct{}{}
-	return true
 }
 
 // TakeAwaited returns the work for [Comparer.CompareAwaited] since the last call.
@@ -70,7 +74,7 @@ func (c *Comparer) CompareAwaited(a Awaited, peers []Peer, leaderEpoch int32) {
 	if l.ready() != nil || !l.doubts.has(a.Offset) {
 		return
 	}
-	run := comparison{c, l, peers, leaderEpoch}
+	run := comparison{Comparer: c, log: l, peers: peers, leaderEpoch: leaderEpoch}
 	for r := (offsetRange{max(a.Offset-1, l.start.Load()), a.Offset + 1}); !r.empty(); {
 		r.first = run.step(r)
 	}

@@ -8,6 +8,7 @@ import (
 	"sort"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 )
 
 // A batch in doubt is looked up on the peers by its CRC and size, at any offset between its
@@ -36,12 +37,14 @@ func (m *Manager) NewComparer(cancel <-chan struct{}) *Comparer {
 	return &Comparer{m, newPace(cmp.Or(m.o.Config.Int64("log.scrub.bytes.per.second"), compareRate)), cancel}
 }
 
-// comparison is one call of Compare.
+// comparison is one call of Compare or CompareSuspect.
 type comparison struct {
 	*Comparer
 	log         *Log
 	peers       []Peer
 	leaderEpoch int32
+	// change is set only for a leader's suspect batch; see CompareSuspect.
+	change func(func() error) error
 }
 
 // ownBatch is a batch of this log.
@@ -68,6 +71,8 @@ func (b peerBatch) confirms(own ownBatch) bool {
 	return b.found && b.first == own.first && b.epoch == own.epoch
 }
 
+func (b peerBatch) unknown() bool { return !b.found && !b.absent }
+
 // Compare settles as many of a log's doubts as it can, and reports whether none is left. peers
 // are all other replicas, running or not, and leaderEpoch is the partition's.
 func (c *Comparer) Compare(l *Log, peers []Peer, leaderEpoch int32) (done bool) {
@@ -79,13 +84,13 @@ func (c *Comparer) Compare(l *Log, peers []Peer, leaderEpoch int32) (done bool) 
 	if len(peers) == 0 {
 		l.doubts.set(offsetRange{0, math.MaxInt64}, false)
 	}
-	run := comparison{c, l, peers, leaderEpoch}
+	run := comparison{Comparer: c, log: l, peers: peers, leaderEpoch: leaderEpoch}
 	for _, r := range l.doubts.all() {
 		for !r.empty() {
 			r.first = run.step(r)
 		}
 	}
-	if l.doubts.empty() {
+	if l.clearSuspect(); l.doubts.empty() {
 		l.doubts.deferredAt.Store(nil)
 	}
 	l.maintenance.Lock()
@@ -131,11 +136,13 @@ func (c *comparison) step(r offsetRange) (next int64) {
 	if l.changes.Load() != changes {
 		return next
 	}
-	l.doubts.set(offsetRange{r.first, next}, false)
 	if open.empty() {
+		l.doubts.set(offsetRange{r.first, next}, false)
 		return next
 	}
-	l.doubts.set(open, true)
+	l.doubts.set(open, true) // without a moment in which another Comparer sees it settled
+	l.doubts.set(offsetRange{min(r.first, open.first), open.first}, false)
+	l.doubts.set(offsetRange{open.end, max(next, open.end)}, false)
 	if !slices.ContainsFunc(slices.Concat(responses...), func(b peerBatch) bool { return b.found || b.absent }) {
 		return r.end // the rest would fail too
 	}
@@ -202,16 +209,20 @@ func (l *Log) batchesIn(r offsetRange) (s *segment, own []ownBatch, next int64, 
 	}
 }
 
-// fetch returns a peer's whole, valid batches from an offset on.
-func (c *comparison) fetch(p Peer, offset int64) (batches []record.Batch) {
+// fetch returns a peer's whole, valid batches from an offset on. none is set if the peer has
+// responded that it has no more, and would serve them even if they were uncommitted.
+func (c *comparison) fetch(p Peer, offset int64) (batches []record.Batch, none bool) {
 	set, err := p.Fetch(offset)
-	if !c.pace.wait(len(set)+scrubFileCost, 0, c.m.o.Now, c.m.stop, c.cancel) || err != nil {
-		return nil
+	if !c.pace.wait(len(set)+scrubFileCost, 0, c.m.o.Now, c.m.stop, c.cancel) {
+		return nil, false
+	}
+	if err != nil || len(set) == 0 {
+		return nil, c.change != nil && (err == nil || errors.Is(err, wire.OffsetOutOfRange))
 	}
 	for s := record.Split(set); s.Next() && s.Batch().Check() == nil && s.Batch().LastOffset() >= offset; {
 		batches = append(batches, s.Batch())
 	}
-	return batches
+	return batches, false
 }
 
 // lookUp returns what a peer has of each batch.
@@ -220,7 +231,10 @@ func (c *comparison) lookUp(p Peer, own []ownBatch) []peerBatch {
 	next := max(own[0].room.first, c.log.start.Load())
 	var unpinned *peerBatch // the previous batch, if no gap is before it
 	for next < own[last].room.end && !(found[last].found && found[last].first == own[last].first) {
-		batches := c.fetch(p, next)
+		batches, none := c.fetch(p, next)
+		if none {
+			next = own[last].room.end
+		}
 		if len(batches) == 0 {
 			break
 		}
@@ -264,12 +278,19 @@ func (c *comparison) settle(s *segment, b ownBatch, votes []peerBatch, changes u
 			votes[i] = peerBatch{absent: true} // a retried batch, in another leader's log
 		}
 	}
+	confirmed := slices.ContainsFunc(votes, func(v peerBatch) bool { return v.confirms(b) })
 	for i, v := range votes {
 		if !v.found || v.confirms(b) {
 			continue
 		}
 		seconded := slices.ContainsFunc(votes[i+1:], func(o peerBatch) bool { return o.found && o.first == v.first && o.epoch == v.epoch })
+		if v.first != b.first && c.change != nil && v.epoch != b.epoch {
+			continue // a retried batch, in another leader's log
+		}
 		if v.first != b.first && (seconded || v.pinned) {
+			if c.change != nil && b.end == l.tail.end.Load() && v.first < b.first {
+				return c.change(func() error { return l.moveLast(b, v.first, changes) }) == nil
+			}
 			l.rejectBatch(s, b, changes)
 			return false // the repair is compared too
 		}
@@ -279,6 +300,12 @@ func (c *comparison) settle(s *segment, b ownBatch, votes []peerBatch, changes u
 		}
 		ruledOut := b.epoch < before || b.epoch > min(after, c.leaderEpoch) ||
 			v.epoch == l.epochs.forOffset(b.end-1) || v.epoch == l.doubts.replaced.forOffset(b.end-1)
+		if c.change != nil {
+			if seconded || (ruledOut || !confirmed) && l.prevails(v, b, votes) {
+				return c.change(func() error { return l.rewriteEpoch(s, b, v.epoch, changes) }) == nil
+			}
+			continue
+		}
 		if !ruledOut && b.end > l.hw.Load() && v.epoch > l.epochs.latest() {
 			return false // a producer may have retried it on the next leader; this follower truncates it
 		}
@@ -286,10 +313,10 @@ func (c *comparison) settle(s *segment, b ownBatch, votes []peerBatch, changes u
 			return l.rewriteEpoch(s, b, v.epoch, changes) == nil
 		}
 	}
-	if slices.ContainsFunc(votes, func(v peerBatch) bool { return !v.found && !v.absent }) {
+	if slices.ContainsFunc(votes, peerBatch.unknown) {
 		return false
 	}
-	if slices.ContainsFunc(votes, func(v peerBatch) bool { return v.confirms(b) }) {
+	if confirmed {
 		l.confirmEpoch(b, changes)
 		return true
 	}
@@ -313,9 +340,10 @@ func (c *comparison) sharesHistory(p Peer, b ownBatch) bool {
 		return true
 	}
 	return slices.ContainsFunc([]int64{max(b.room.first-1, l.start.Load()), b.end}, func(offset int64) bool {
-		batches := c.fetch(p, offset)
+		batches, none := c.fetch(p, offset)
 		if len(batches) == 0 || batches[0].BaseOffset() == b.first {
-			return false
+			// Only committed records are deleted or compacted, and a leader has those.
+			return c.change != nil && offset < b.first && (none || len(batches) > 0)
 		}
 		h := headerEpochOf(batches[0])
 		return h == epochAt(*l.segments.Load(), h.base) || h.last < l.tail.end.Load() && h.epoch == l.epochs.forOffset(h.last)

@@ -45,6 +45,8 @@ type headerDoubts struct {
 	tail    offsetRange   // see Log.doubtTail
 	certain bool          // the tail is wrong even if it is below the high watermark
 
+	suspect atomic.Pointer[offsetRange] // see suspect.go
+
 	// replaced are the trusted epochs that were replaced with those of the batches.
 	replaced   epochs
 	deferredAt atomic.Pointer[time.Time] // see Log.DefersTruncation; nil again once that doubt is settled
@@ -122,7 +124,7 @@ func (l *Log) appendDoubts(data []byte) []byte {
 	if r := l.doubtfulTail(); !r.empty() {
 		data = fmt.Appendf(data, doubtLine, r.first, r.end, true)
 	}
-	return data
+	return l.appendSuspect(data)
 }
 
 func (l *Log) loadDoubts(text io.Reader) {
@@ -157,6 +159,8 @@ func (c *Log) inheritDoubts(l *Log) {
 	for _, r := range l.doubts.all() {
 		c.doubts.set(r, true)
 	}
+	c.doubts.setTail(l.doubtfulTail(), false)
+	c.doubts.suspect.Store(l.doubts.suspect.Load())
 }
 
 // doubtEpochs puts the batches on both sides of a change of epoch in doubt, unless the log
@@ -201,7 +205,7 @@ func (l *Log) doubtGap(sc *scanner, sums offsetSums, end int64) bool {
 // unverified, reports the log end without the batch, and fetches it again if it comes to follow.
 // A replica that comes to lead keeps it: it may be the only copy.
 func (l *Log) doubtTail(b scannedBatch) {
-	if l.dir().cleanAt.IsZero() && b.last >= max(l.found.recovery, l.hw.Load(), l.cleaned.Load()) {
+	if b.last >= max(l.found.recovery, l.hw.Load(), l.cleaned.Load()) {
 		l.doubts.setTail(offsetRange{b.before, b.last + 1}, false)
 	}
 }

@@ -53,7 +53,7 @@ func (c *comparison) settleInRun(s *segment, b ownBatch, votes []peerBatch, chan
 		}
 		run, end := c.runAround(c.peers[i], b)
 		if *tried = max(*tried, end); (len(run.batches) > 1 || len(run.batches) == 1 && run.damaged) && c.judge(&run, i) {
-			return c.log.rewriteEpochs(run.first, run.batches, changes) == nil
+			return c.changing(func() error { return c.log.rewriteEpochs(run.first, run.batches, changes) }) == nil
 		}
 	}
 	// Damage next to the batch can keep the checkpoint from being corrected.

@@ -120,7 +120,8 @@ func (l *Log) loadHeld() error {
 	if listed, found := sums[epochsBase], l.epochs.checksum(); listed.entries > 0 && listed.entries == found.entries {
 		l.epochsSum, l.epochsMatch = listed, listed == found
 	}
-	trusted := l.epochs.all()
+	saved := l.epochs.all()
+	trusted := saved
 	if len(trusted) > 1 && !l.epochsMatch { // it may have been rebuilt from a wrong batch
 		trusted = nil
 	}
@@ -178,6 +179,7 @@ func (l *Log) loadHeld() error {
 	if l.doubtEpochs(trusted, end); !intact && end > max(point, l.start.Load()) {
 		l.doubt(offsetRange{end - 1, end}) // it may have begun an epoch that was not saved yet
 	}
+	l.suspectLast(segs, saved, end)
 	p, err := l.loadProducers(f.snapshots, segs, end, intact)
 	if err != nil {
 		return err

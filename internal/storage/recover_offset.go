@@ -78,6 +78,8 @@ func (l *Log) restoreLast(s *segment, ref *FileRef, p scannedBatch, until int64,
 		case l.found.clean && l.found.known && end == l.found.recovery:
 			sure = true
 		case p.last+1 == l.found.recovery:
+		case end != p.base && !l.hasOffsetSums.Load() && (end == l.found.recovery || l.found.clean && end == l.found.highWatermark):
+			sure = true // the log has ended there, and not because it was truncated in a gap
 		default:
 			sure = p.base-p.before >= implausibleGap
 		}

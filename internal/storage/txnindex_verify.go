@@ -19,6 +19,7 @@ import (
 //	-1 3 8c9d0e1f          leader-epoch-checkpoint, if it has several entries; see epochs.checksum
 //	100 2 0a1b2c3d         base offset, entries, their CRC-32C
 //	doubt: 99 101 false    see doubtLine
+//	suspect: 100 101       see suspectLine
 //	crc32: 4e5f6a7b
 //
 // An index that does not begin with the listed entries is rebuilt from the log. So a
@@ -80,6 +81,9 @@ func (l *Log) loadTxnSums() (map[int64]txnSum, error) {
 	text, _ := vfs.VerifyChecksum(data) // nothing, if it is corrupt
 	if i := bytes.Index(text, []byte("doubt:")); i >= 0 {
 		l.loadDoubts(bytes.NewReader(text[i:]))
+	}
+	if i := bytes.Index(text, []byte("suspect:")); i >= 0 {
+		l.loadSuspect(bytes.NewReader(text[i:]))
 	}
 	return parseTxnSums(text), nil
 }

@@ -44,10 +44,6 @@ func flipHeader(m *machine, rng *random, d time.Duration) {
 		at -= len(previous)
 		f := pick(rng, append(fields, field{previous, at + lengthAt - 1}, field{previous, at + magicAt - 1})...)
 		bit := rng.IntN(4)
-		// docs/durability.md lists this limit: it looks like a new epoch, and can spread if the replica leads.
-		if f.at == at+magicAt-1 && name == segments[len(segments)-1] && data[f.at]>>bit&1 == 0 && !m.imageLocked().cleanShutdown() {
-			return
-		}
 		log := m.imageLocked().logLocked(p.partitionID)
 		if m.spareCopyLocked(p, log[len(log.below(f.batch.BaseOffset())):]) {
 			m.flipLocked(name, data, f.at, bit)

@@ -1,0 +1,147 @@
+package storage
+
+import (
+	"fmt"
+	"io"
+	"slices"
+
+	"barnabas/internal/protocol/record"
+)
+
+// No later batch vouches for the header of a log's last one. If the log loads with a last batch
+// whose epoch the checkpoint lacks or is below its predecessor's, or which follows a gap without a
+// digest, that batch is suspect: a corrupt header looks just like a crash before those files were
+// saved. The suspicion is saved with the doubts, because the files are then rewritten from the
+// batch.
+//
+// A leader withholds a suspect batch while it compares it with the followers' whole logs. A
+// follower that has the same batch after the same records is right: it has a second copy of the
+// header, and nothing is lost if a producer's retry explains the difference.
+const suspectLine = "suspect: %d %d\n" // first offset, end offset
+
+// suspectLast makes the last batch suspect, if it is, while the log loads. saved are the entries
+// that the epoch checkpoint had.
+func (l *Log) suspectLast(segs []*segment, saved []epochStart, end int64) {
+	if l.doubts.empty() || end <= l.start.Load() {
+		return
+	}
+	var listed epochs
+	listed.mu.entries = saved
+	h := epochAt(segs, end-1)
+	l.doubts.mu.Lock()
+	afterGap := l.doubts.tail.end == end
+	l.doubts.mu.Unlock()
+	if h.epoch >= 0 && (afterGap || h.epoch != listed.forOffset(h.last) || h.epoch < epochAt(segs, h.base-1).epoch) {
+		r := offsetRange{h.base, h.last + 1}
+		l.doubt(r)
+		l.doubts.suspect.Store(&r)
+	}
+}
+
+func (l *Log) appendSuspect(data []byte) []byte {
+	if r := l.doubts.suspect.Load(); r != nil {
+		data = fmt.Appendf(data, suspectLine, r.first, r.end)
+	}
+	return data
+}
+
+func (l *Log) loadSuspect(text io.Reader) {
+	var r offsetRange
+	if _, err := fmt.Fscanf(text, suspectLine, &r.first, &r.end); err == nil {
+		l.doubts.suspect.Store(&r)
+	}
+}
+
+// HasSuspect reports whether a batch is suspect. It does not load the log.
+func (l *Log) HasSuspect() bool { return l.doubts.suspect.Load() != nil }
+
+// AwaitSuspect notes that a follower waits for the comparison of the suspect batch.
+func (l *Log) AwaitSuspect() {
+	if r := l.doubts.suspect.Load(); r != nil {
+		l.await(r.first)
+	}
+}
+
+// clearSuspect ends the suspicion if the batch is no longer in doubt.
+func (l *Log) clearSuspect() {
+	r := l.doubts.suspect.Load()
+	if r != nil && !slices.ContainsFunc(l.doubts.all(), func(d offsetRange) bool { return d.first < r.end && r.first < d.end }) {
+		l.doubts.suspect.Store(nil)
+	}
+}
+
+// KeepDoubtfulTail makes the last batch count toward LogEnd again. A leader calls it, because the
+// batch may be the only copy. It stays suspect.
+func (l *Log) KeepDoubtfulTail() { l.doubts.setTail(offsetRange{}, false) }
+
+// CompareSuspect compares a leader's suspect batch with all other replicas, which must serve their
+// uncommitted batches too. change runs a change to the log's epochs or end offset, with no append
+// meanwhile, or fails if the replica no longer leads.
+func (c *Comparer) CompareSuspect(l *Log, peers []Peer, leaderEpoch int32, change func(func() error) error) {
+	run := comparison{Comparer: c, log: l, peers: peers, leaderEpoch: leaderEpoch, change: change}
+	for range 2 { // a changed batch is compared again
+		r, changes := l.doubts.suspect.Load(), l.changes.Load()
+		if r == nil || len(peers) == 0 {
+			return
+		}
+		if kept := (offsetRange{max(r.first, l.start.Load()), r.end}); kept.empty() || kept.first >= l.EndOffset() {
+			l.doubts.set(*r, false)
+		} else {
+			run.step(kept)
+		}
+		if l.clearSuspect(); l.changes.Load() == changes {
+			return
+		}
+	}
+}
+
+// prevails reports whether one peer's epoch replaces that of a suspect batch. The peer's may be
+// corrupt too, so the lowest is taken: it cannot have won an election.
+func (l *Log) prevails(b peerBatch, own ownBatch, votes []peerBatch) bool {
+	before, _ := l.epochsAround(own)
+	previous := epochAt(*l.segments.Load(), own.first-1) // a lowered epoch can make it Damage
+	raises := b.epoch > max(own.epoch, previous.epoch)   // that takes all replicas' responses
+	return !slices.ContainsFunc(votes, func(v peerBatch) bool {
+		return v.unknown() && raises || v.found && !v.confirms(own) && max(before, 0) <= v.epoch && v.epoch < b.epoch
+	})
+}
+
+// changing runs a change to the log's epochs or end offset.
+func (c *comparison) changing(change func() error) error {
+	if c.change == nil {
+		return change()
+	}
+	return c.change(change)
+}
+
+// moveLast gives the last batch a lower base offset, by setting it aside and appending it again.
+// The caller appends nothing meanwhile.
+func (l *Log) moveLast(b ownBatch, base int64, changes uint64) error {
+	if l.changes.Load() != changes || l.EndOffset() != b.end {
+		return errAborted
+	}
+	slice, err := l.Read(b.first, 1, b.end, true)
+	if err != nil {
+		return err
+	}
+	moved := make(record.Batch, b.limit-b.pos)
+	_, err = slice.ReadAt(moved, 0)
+	if slice.Release(); err != nil {
+		return err
+	}
+	if err := moved.Check(); err != nil {
+		return err
+	}
+	moved.SetBaseOffset(base)
+	d := l.dir()
+	d.log.Warn("repairing corrupt offset of the last batch from other replicas", "partition", l.tp.String(), "corrupt_offset", b.first, "base_offset", base)
+	d.damage.detected.Add(1)
+	if err := l.TruncateTo(b.room.first); err != nil {
+		return err
+	}
+	if _, err := l.AppendFollower(moved); err != nil {
+		return err
+	}
+	d.damage.repaired.Add(1)
+	return l.Flush()
+}
