@@ -55,6 +55,7 @@ func (m *Manager) startReplication() {
 		m.work.Go(func() { m.watchFullDisks(m.ctx) })
 		m.work.Go(func() { m.checkRemovals(m.ctx) })
 		m.work.Go(func() { m.identifyLogs(m.ctx) })
+		m.work.Go(func() { m.resumeLogs(m.ctx) })
 	}
 }
 

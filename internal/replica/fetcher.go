@@ -451,6 +451,10 @@ func (f *fetcher) handlePartition(c *followed, code wire.Code, d *partitionData)
 		f.s.forget(c)
 		f.outOfRange = append(f.outOfRange, c)
 		return
+	case wire.KafkaStorageError:
+		if !c.epochless {
+			c.p.stuckAtLeader()
+		}
 	}
 	f.retry(c, code)
 }

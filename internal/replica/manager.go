@@ -76,6 +76,7 @@ type Manager struct {
 	removalHeld        chan struct{}  // wakes checkRemovals
 	idDoubted          chan struct{}  // wakes identifyLogs
 	offered            chan struct{}  // wakes adoptOffers
+	resumeWanted       chan struct{}  // wakes resumeLogs
 
 	mu struct {
 		sync.Mutex // serializes controller requests and table updates
@@ -87,6 +88,8 @@ type Manager struct {
 		removals map[*Partition]*removalCheck
 		// doubts has the logs that were not opened because of their topic id; see identify.go.
 		doubts map[wire.TopicPartition]*idDoubt
+		// resuming has the partitions that were last reported with a cut; see resume.go.
+		resuming map[*Partition]bool
 	}
 }
 
@@ -107,6 +110,7 @@ func NewManager(o Options) *Manager {
 	m.mu.removals, m.removalHeld = map[*Partition]*removalCheck{}, make(chan struct{}, 1)
 	m.mu.doubts, m.idDoubted = map[wire.TopicPartition]*idDoubt{}, make(chan struct{}, 1)
 	m.offered = make(chan struct{}, 1)
+	m.mu.resuming, m.resumeWanted = map[*Partition]bool{}, make(chan struct{}, 1)
 	m.startReplication()
 	return m
 }

@@ -66,11 +66,12 @@ type Partition struct {
 
 	traffic  atomic.Pointer[Traffic] // its topic's; nil until it is in the table
 	repair   repairState
+	resumed  resumeState
 	fetchLag atomic.Int64 // see FetchLag
 
 	// unconfirmed is set while only its own disk says that the log is complete; see adopt.go.
 	unconfirmed atomic.Bool
-	// doubtsEpoch is set if a corrupt epoch could make it win an election from outside the ISR. Immutable.
+	// doubtsEpoch is set if a corrupt epoch could make it win an election from outside the ISR. Guarded by role.
 	doubtsEpoch bool
 
 	closingGap atomic.Bool // FetchedNothing's goroutine is running

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
 )
@@ -205,10 +206,31 @@ type recordingPeer struct {
 
 func (r *recordingPeer) Fetch(offset int64) ([]byte, error) {
 	set, err := r.repairPeer.Fetch(offset)
+	if len(set) == 0 && err == nil {
+		set = r.fetchCommittedHere(offset)
+	}
 	if len(set) == 0 {
 		r.unserved[offset] = err
 	}
 	return set, err
+}
+
+// fetchCommittedHere returns batches above the peer's high watermark that are below this
+// replica's, in place of corrupt ones of the same leader epoch. A follower that cannot
+// fetch past its leader's damage never learns that they are committed.
+func (r *repairPeer) fetchCommittedHere(offset int64) []byte {
+	log, hw := r.p.log, r.p.hw.Load()
+	epoch := log.EpochForOffset(offset)
+	corrupt := func(d storage.Damage) bool { return !d.Missing && d.First <= offset && offset < d.End }
+	if offset >= hw || epoch < 0 || !slices.ContainsFunc(log.Damage(), corrupt) {
+		return nil
+	}
+	set, _ := r.fetchAfter(wire.LogEnd{Epoch: epoch, Offset: offset}, -1) // the caller reports the first response
+	n := 0
+	for s := record.Split(set); s.Next() && s.Batch().LeaderEpoch() == epoch && s.Batch().LastOffset() < hw; {
+		n += len(s.Batch())
+	}
+	return set[:n]
 }
 
 // skipDeletedRange moves a leader's log start offset past damage that no peer can supply

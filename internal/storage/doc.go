@@ -120,4 +120,6 @@
 //  28. A truncation is durable before the log grows again.
 //  29. A digest or checksum of unconfirmed batch headers is saved no earlier than the
 //     doubt about them, which lasts until the other replicas were asked.
+//  30. A batch returns from a .cut file only at the log end, at its original distance in
+//     bytes, and after a batch of its own history.
 package storage

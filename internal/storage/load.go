@@ -263,6 +263,7 @@ func (l *Log) readListing() (listing, error) {
 				f.cleaned = base
 			}
 		case strings.HasSuffix(name, cutSuffix):
+			l.hasCuts.Store(true)
 			if info, err := e.Info(); err == nil {
 				age := l.dir().now().Sub(info.ModTime())
 				l.dir().removeLater([]string{filepath.Join(l.path(), name)}, max(keepTruncated-age, 0).Milliseconds())

@@ -197,6 +197,7 @@ func (l *Log) recover(segs []*segment, point int64) ([]*segment, int64, error) {
 
 // truncatedName returns an unused name for the bytes of a segment from pos on.
 func (l *Log) truncatedName(s *segment, pos int64) (string, error) {
+	l.hasCuts.Store(true)
 	name := fmt.Sprintf("%s.%d%s", s.path(), pos, cutSuffix)
 	for n := 2; ; n++ {
 		if exists, err := vfs.Exists(l.dir().fs, name); err != nil || !exists {

@@ -109,6 +109,7 @@ type rewrite struct {
 	// hole is replaced by batches from peers; the other bytes of group[0] are kept.
 	hole     extent
 	damage   *segmentDamage // of group[0]
+	listed   int64          // the size that group[0] should have
 	accepted []wire.Loss
 	peers    []Peer
 	sparse   bool // compaction explains gaps between batches
@@ -122,8 +123,9 @@ type rewrite struct {
 
 	file         vfs.File
 	size         int64
-	copied, lost int64       // bytes and offsets
-	skipped      []wire.Loss // the lost offsets
+	copied, lost int64        // bytes and offsets
+	skipped      []wire.Loss  // the lost offsets
+	last         record.Batch // the last that a peer has supplied
 }
 
 // planRewrite plans to rewrite the inactive segments that overlap [from, to].
@@ -145,7 +147,7 @@ func (l *Log) planRewrite(from, to int64) (*rewrite, error) {
 	}
 	return &rewrite{
 		log: l, changes: l.changes.Load(), group: segs[i:j], end: segs[j].base, damage: segs[i].damage.Load(),
-		accepted: l.acceptedLoss, sparse: l.config.Load().Compact || l.cleaned.Load() >= 0 || l.compaction.Load() != nil,
+		listed: max(segs[i].size.Load(), segs[i].expected), accepted: l.acceptedLoss, sparse: l.config.Load().Compact || l.cleaned.Load() >= 0 || l.compaction.Load() != nil,
 	}, nil
 }
 
@@ -288,6 +290,9 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 		}
 		reasons += fmt.Sprintf("; %s: %v", p, err)
 	}
+	if r.endsInGap() {
+		return nil, r.hole.end, nil
+	}
 	for _, a := range r.accepted {
 		if a.First <= offset && offset < a.End {
 			next = min(a.End, r.hole.end)
@@ -299,6 +304,26 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 		}
 	}
 	return nil, offset, fmt.Errorf("%w of offset %d%s", ErrNoIntactCopy, offset, reasons)
+}
+
+// endsInGap reports whether the last batch from a peer was also the last in the corrupt bytes,
+// so that compaction has removed the remaining offsets. A peer whose next batch is corrupt
+// cannot tell.
+func (r *rewrite) endsInGap() bool {
+	pos := r.hole.limit - int64(len(r.last))
+	if !r.sparse || r.damage == nil || r.last == nil || r.last.Magic() < 2 || pos < r.hole.pos {
+		return false
+	}
+	if r.hole.limit < r.listed && !slices.ContainsFunc(r.damage.intact, func(e extent) bool { return e.pos == r.hole.limit }) {
+		return false // the end of the file is missing
+	}
+	ref, err := r.group[0].file.acquire()
+	if err != nil {
+		return false
+	}
+	defer ref.release()
+	h, _ := headerAt(r.group[0].knownSectors(ref.file), pos, r.hole.limit) // unreadable bytes prove nothing
+	return wasHeaderOf(h, r.last)
 }
 
 // fetchFrom returns a copy of a peer's batches, which outlives further requests.
@@ -360,7 +385,7 @@ func (r *rewrite) usable(p Peer, set []byte, offset int64) (prefix []byte, next 
 		case b.LeaderEpoch() != epoch && !r.adoptEpoch(p, b, next) && epoch >= 0:
 			return set[:n], next, fmt.Errorf("it has leader epoch %d, expected %d", b.LeaderEpoch(), epoch)
 		}
-		if n, next = n+len(b), b.NextOffset(); next == r.hole.end {
+		if n, next, r.last = n+len(b), b.NextOffset(), b; next == r.hole.end {
 			break
 		}
 	}

@@ -174,3 +174,30 @@ func TestASegmentIsMissedAfterAKillDuringCompaction(t *testing.T) {
 		}
 	}
 }
+
+// Neither replica can serve the offsets between the two batches, which compaction has removed.
+func TestCorruptBatchesOnBothSidesOfAGapAreRepaired(t *testing.T) {
+	var batches [][]byte
+	for _, base := range []int64{0, 10, 20} {
+		batches = append(batches, batch(t, record.BatchOptions{BaseOffset: base}, 2, 1, "value"))
+	}
+	var replicas [2]*testReplica
+	for i := range replicas {
+		r := newTestReplica(t, "cleanup.policy", "compact")
+		_, err := r.l.AppendFollower(slices.Concat(batches...))
+		must(t, err)
+		r.l.SetHighWatermark(22)
+		r.restart(func() { r.corruptBatch(batches[i], flipValue) })
+		r.scrub()
+		r.l.Verify(0, 1000)
+		replicas[i] = r
+	}
+	replicas[0].wantDamage("0-9")
+	replicas[1].wantDamage("2-19")
+	for i, r := range replicas {
+		must(t, r.repairFrom(replicas[1-i]))
+		if !slices.Equal(r.bytes(), slices.Concat(batches...)) {
+			t.Errorf("replica %d differs after the repair", i)
+		}
+	}
+}

@@ -513,3 +513,14 @@ func TestAWideAcceptedLossLeavesTheReplicasEqual(t *testing.T) {
 		}
 	}
 }
+
+func TestAnIntactBatchBeforeACorruptLengthIsNoDamage(t *testing.T) {
+	r := filledReplica(t)
+	size := len(readFile(t, r.fs, segmentFile(20))) / 10
+	r.restart(func() {
+		r.flip(20, 8*(3*size-2))
+		r.flip(20, 8*(4*size+9))
+	})
+	r.l.Verify(24, size)
+	r.wantDamage("24-25 28-29")
+}

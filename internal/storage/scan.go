@@ -1,6 +1,8 @@
 package storage
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"hash/crc32"
 	"io"
@@ -127,6 +129,41 @@ func (s *scanner) check(buf []byte) error {
 		return errChecksum
 	}
 	return nil
+}
+
+// checkSuccessor fails unless the current batch is followed by the end, by a valid header, or
+// by a corrupt one that has the next offset. It moves the scanner.
+func (s *scanner) checkSuccessor() error {
+	offset := s.header.NextOffset()
+	_, err := s.step()
+	if err == nil || isIOError(err) {
+		return err
+	}
+	h, readErr := headerAt(s.file, s.next, s.end)
+	if h != nil && h.BaseOffset() == offset {
+		return nil
+	}
+	return cmp.Or(readErr, err)
+}
+
+// headerAt returns the unverified batch header at a position, or nil if it is out of bounds.
+func headerAt(file io.ReaderAt, pos, size int64) (record.Batch, error) {
+	if pos < 0 || pos+record.BatchHeaderSize > size {
+		return nil, nil
+	}
+	h := make([]byte, record.BatchHeaderSize)
+	if n, err := file.ReadAt(h, pos); n < len(h) {
+		return nil, err
+	}
+	return h, nil
+}
+
+// wasHeaderOf reports whether a header, which may be corrupt or nil, was that of a batch: it has
+// the same leader epoch, and either the same offset and length or the same checksum.
+func wasHeaderOf(h, b record.Batch) bool {
+	const epochAt, magicAt, crcAt, crcEnd = 12, 16, 17, 21 // the magic byte itself may be corrupt
+	same := func(from, to int) bool { return bytes.Equal(h[from:to], b[from:to]) }
+	return h != nil && same(epochAt, magicAt) && (same(0, epochAt) || same(crcAt, crcEnd))
 }
 
 // whole reads the current batch with its records.

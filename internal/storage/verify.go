@@ -184,7 +184,8 @@ func (v *verifier) wrongEpoch(c *candidate, next int32) bool {
 }
 
 // resync returns the position of the next v2 batch in [from, stop), or the file size.
-// Another header must follow it, which rules out a batch inside a record's value.
+// Another header or at least the next offset must follow it, which rules out a batch inside a
+// record's value.
 func (v *verifier) resync(from, stop int64, buf []byte) (int64, error) {
 	window, scratch := make([]byte, lookupWindow), make([]byte, lookupWindow)
 	for from < stop {
@@ -202,7 +203,7 @@ func (v *verifier) resync(from, stop int64, buf []byte) (int64, error) {
 			sc := scan(v.file, from+int64(i), v.size, window)
 			if _, err = sc.step(); err == nil {
 				if err = sc.check(scratch); err == nil {
-					_, err = sc.step()
+					err = sc.checkSuccessor()
 				}
 			}
 			if err == nil || isIOError(err) {

@@ -21,7 +21,7 @@ import (
 const scrubInterval = 8 * time.Second
 
 func (w *world) corruptsRecords() bool {
-	return w.injects("flip-record") || w.injects("flip-header") || w.injects("remove-segment")
+	return w.injects("flip-record") || w.injects("flip-header") || w.injects("flip-tails") || w.injects("remove-segment")
 }
 
 // corruptBatch is a batch with a flipped bit, as it is stored.
@@ -271,6 +271,74 @@ func (m *machine) flipRecordLocked(rng *random, running bool) {
 	if m.spareCopyLocked(p, log[len(log.below(b.BaseOffset())):]) {
 		m.flipLocked(name, data, starts[i]+at, rng.IntN(8))
 		m.corrupt = append(m.corrupt, corruptBatch{p.partitionID, b})
+	}
+}
+
+// flipTails kills all brokers, and flips bits in different recent batches of each replica of a
+// partition. Recovery then truncates every one, unless it had fsynced those batches.
+func flipTails(m *machine, rng *random, d time.Duration) {
+	w, reboot := m.w, rng.chance(0.5)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.history.add("fault", "kill -9 all brokers (reboot: %t), down for up to %v", reboot, brief(d))
+	for _, m := range w.machines {
+		down := rng.between(d/4, d)
+		if reboot {
+			m.powerOffLocked(down)
+		}
+		m.process.exitLocked(down)
+		m.impair(repairBound, d+scrubInterval)
+		m.disk = m.imageLocked().disk
+		w.must(m.disk.SyncAll("/"))
+	}
+	for _, p := range w.tree.partitions() {
+		if rng.chance(0.5) {
+			w.flipTailsLocked(p, rng)
+		}
+	}
+}
+
+// storedBatch is a batch in the content of a segment file.
+type storedBatch struct {
+	record.Batch
+	file string
+	data []byte
+	pos  int
+}
+
+func (w *world) flipTailsLocked(p partition, rng *random) {
+	var damaged bool
+	w.ledger.update(p.partitionID, func(a *account) { damaged = a.damaged() })
+	logs, copies := make([][]storedBatch, len(p.Replicas)), map[string]int{}
+	for i, id := range p.Replicas {
+		m := w.machines[id-1]
+		if damaged || len(p.Adding)+len(p.Removing) > 0 || m.gone || len(m.torn) > 0 || len(m.beforeStart) > 0 {
+			return
+		}
+		for _, name := range m.partitionFilesLocked(p.partitionID, "*.log") {
+			data := m.readLocked(name)
+			if slices.ContainsFunc(m.corrupt, func(c corruptBatch) bool { return bytes.Contains(data, c.data) }) {
+				return
+			}
+			for s, pos := record.Split(data), 0; s.Next() && s.Batch().Check() == nil; pos += len(s.Batch()) {
+				logs[i] = append(logs[i], storedBatch{s.Batch(), name, data, pos})
+				copies[string(s.Batch())]++
+			}
+		}
+	}
+	for i, id := range p.Replicas {
+		m, recent := w.machines[id-1], logs[i][max(len(logs[i])-12, 0):]
+		for _, j := range rng.Perm(len(recent))[:min(len(recent), 1+rng.IntN(2))] {
+			b := recent[j]
+			if copies[string(b.Batch)] < 2 {
+				continue
+			}
+			copies[string(b.Batch)]--
+			at := pick(rng, lengthAt+rng.IntN(4), magicAt+rng.IntN(len(b.Batch)-magicAt), magicAt+rng.IntN(len(b.Batch)-magicAt))
+			m.flipLocked(b.file, b.data, b.pos+at, rng.IntN(8))
+			m.corrupt = append(m.corrupt, corruptBatch{p.partitionID, b.Batch})
+			m.tampered[p.partitionID], w.tampered = true, true
+		}
 	}
 }
 

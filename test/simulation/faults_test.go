@@ -50,6 +50,7 @@ var extraFaults = []fault{
 	{"clock-jump", jumpClock},
 	{"flip-topic-id", corruptTopicID},
 	{"flip-header", flipHeader},
+	{"flip-tails", flipTails},
 }
 
 const (

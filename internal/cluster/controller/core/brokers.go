@@ -236,7 +236,7 @@ func (m *Machine) handleLeaderAndISRResponse(b *broker, req *kmsg.LeaderAndISRRe
 			shrinking[p] = r
 		}
 		if requested[p] {
-			p.takeReport(b, r)
+			m.takeReport(p, b, r)
 		}
 		end, _ := logEndIn(r)
 		switch code := wire.Code(r.ErrorCode); {

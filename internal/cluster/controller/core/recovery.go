@@ -31,6 +31,7 @@ type report struct {
 	wire.LogEnd
 	covered     []wire.Cover
 	pledges     []wire.Pledge
+	cut         wire.Cut
 	status      reportStatus
 	brokerEpoch int64
 	leaderEpoch int32
@@ -130,7 +131,7 @@ func logEndIn(resp *kmsg.LeaderAndISRResponseTopicPartition) (end wire.LogEnd, o
 	return end, ok
 }
 
-func (p *partition) takeReport(b *broker, resp *kmsg.LeaderAndISRResponseTopicPartition) {
+func (m *Machine) takeReport(p *partition, b *broker, resp *kmsg.LeaderAndISRResponseTopicPartition) {
 	r := report{status: reportFailed, brokerEpoch: b.epoch, leaderEpoch: p.lead.LeaderEpoch}
 	if end, ok := logEndIn(resp); ok {
 		if end.Epoch > p.lead.LeaderEpoch { // no such epoch has begun, so it is corrupt
@@ -143,6 +144,10 @@ func (p *partition) takeReport(b *broker, resp *kmsg.LeaderAndISRResponseTopicPa
 				r.covered = wire.DecodeCovered(value)
 			case wire.PledgeTag:
 				r.pledges = wire.DecodePledges(value)
+			case wire.CutTag:
+				if len(value) > 0 {
+					r.cut = wire.Cut(value[0])
+				}
 			}
 		})
 	} else if code := wire.Code(resp.ErrorCode); code == wire.None || code == wire.StaleControllerEpoch {
@@ -151,6 +156,7 @@ func (p *partition) takeReport(b *broker, resp *kmsg.LeaderAndISRResponseTopicPa
 	if p.reports == nil {
 		p.reports = map[int32]report{}
 	}
+	m.noteProgress(p, b, r)
 	p.reports[b.id] = r
 }
 
@@ -299,7 +305,10 @@ func (m *Machine) readLineages(parts []*partition, then func()) {
 
 // whyRecovering explains the wait and how to end it.
 func (m *Machine) whyRecovering(p *partition) string {
-	why := fmt.Sprintf("Partition %d has no leader: %s. Replicas %v have not reported their logs", p.id, p.offlineReason, m.unreported(p))
+	why := fmt.Sprintf("Partition %d has no leader: %s", p.id, p.offlineReason)
+	if unreported := m.unreported(p); len(unreported) > 0 {
+		why += fmt.Sprintf(". Replicas %v have not reported their logs", unreported)
+	}
 	for _, id := range m.withStatus(p, reportReceived) {
 		why += fmt.Sprintf("; replica %d ends at offset %d", id, p.reports[id].Offset)
 		if epoch := p.reports[id].Epoch; epoch >= 0 {

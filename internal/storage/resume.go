@@ -1,0 +1,325 @@
+package storage
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
+)
+
+// Recovery cannot tell a flipped bit from a torn tail, and truncates at both. The intact
+// batches in its .cut files may be the last copy of committed records. So the log can resume:
+// it takes the corrupt batches from a peer, and the others from those files (invariant 30).
+//
+// Replicas have the same bytes, so the bytes that the log has gained since the truncation
+// give the position of its next batch in a file. Only a batch at that position is appended;
+// one that a search has found may be part of a record's value. Nothing else is stored, so a
+// restart changes nothing.
+//
+// Two logs that have a batch of the same leader epoch at one offset agree up to it. That keeps
+// the records of a diverged peer, or of a file from an earlier crash, apart from this log's.
+
+const (
+	resumeBytes = 1 << 20 // of one append
+	// maxFalseHeaders bounds the checksums that one search computes in vain.
+	maxFalseHeaders = 64
+)
+
+// cutFile is a .cut file that the log has not outgrown.
+type cutFile struct {
+	vfs.File
+	size int64
+	next int64 // the position that corresponds to the log end offset; -1 if the file begins later
+}
+
+// resumption compares the end of a log with its .cut files.
+type resumption struct {
+	files    []cutFile
+	end      int64
+	last     record.Batch // the header of the log's last batch; nil if there is none, or it is out of reach
+	lastSize int64
+	epoch    int32 // of that batch, or -1
+	maxEpoch int32
+
+	window, scratch []byte
+}
+
+// HasCuts reports whether the log may have .cut files. It does no I/O.
+func (l *Log) HasCuts() bool { return l.hasCuts.Load() }
+
+// Cut reports whether [Log.Resume] may find more batches. No batch can be of a later leader
+// epoch than the partition's current one.
+func (l *Log) Cut(leaderEpoch int32) (cut wire.Cut, err error) {
+	err = l.withResumption(leaderEpoch, func(r *resumption) error {
+		if set, err := r.ownBatches(1); err != nil || len(set) > 0 {
+			cut = wire.CutContinues
+			return err
+		}
+		for _, f := range r.files {
+			if epoch, err := r.laterEpoch(f); err != nil || epoch >= 0 {
+				cut = wire.CutBlocked
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return wire.CutNone, err
+	}
+	return cut, nil
+}
+
+// Resume appends some of the batches that recovery has truncated, and reports whether there
+// were any. They come from the .cut files or, failing that, from peer: the batches that follow
+// this log's end in a log with the same prefix. The caller changes the log in no other way meanwhile.
+func (l *Log) Resume(peer []byte, leaderEpoch int32) (grew bool, err error) {
+	err = l.withResumption(leaderEpoch, func(r *resumption) error {
+		set, err := r.ownBatches(resumeBytes)
+		if err == nil && len(set) == 0 && len(peer) > 0 {
+			set, err = r.confirmed(peer)
+		}
+		if err != nil || len(set) == 0 {
+			return err
+		}
+		_, err = l.AppendFollower(set) // a failed fsync leaves the records in the log
+		if grew = l.EndOffset() > r.end; grew {
+			for s, epoch := record.Split(set), r.epoch; s.Next(); epoch = s.Batch().LeaderEpoch() {
+				if b := s.Batch(); b.LeaderEpoch() != epoch && epoch >= 0 { // its checksum omits the epoch
+					l.doubt(offsetRange{b.BaseOffset(), b.NextOffset()})
+				}
+			}
+		}
+		return err
+	})
+	return grew, err
+}
+
+// withResumption calls f unless no .cut file reaches the log end.
+func (l *Log) withResumption(leaderEpoch int32, f func(*resumption) error) error {
+	if err := l.ready(); err != nil || !l.hasCuts.Load() {
+		return err
+	}
+	entries, err := l.dir().fs.ReadDir(l.path())
+	if err != nil {
+		return err
+	}
+	view, segs := l.published(-1, -1)
+	r := resumption{end: view.end, epoch: l.epochs.forOffset(view.end - 1), maxEpoch: leaderEpoch}
+	for _, e := range entries {
+		base, pos, ok := parseCutName(e.Name())
+		if !ok {
+			continue
+		}
+		next, ok := bytesSince(segs, base, pos, r.end)
+		info, err := e.Info()
+		if !ok || err != nil || next > info.Size() { // it has expired, or is of no more use
+			continue
+		}
+		file, err := l.dir().fs.OpenFile(filepath.Join(l.path(), e.Name()), os.O_RDONLY, 0)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		r.files = append(r.files, cutFile{file, info.Size(), next})
+	}
+	if len(r.files) == 0 {
+		return nil
+	}
+	if err := r.readLast(segs); err != nil {
+		return err
+	}
+	window, scratch := lookupBuffers.Get().(*[]byte), scanBuffers.Get().(*[]byte)
+	defer lookupBuffers.Put(window)
+	defer scanBuffers.Put(scratch)
+	r.window, r.scratch = *window, *scratch
+	return f(&r)
+}
+
+// parseCutName is the inverse of truncatedName.
+func parseCutName(name string) (base, pos int64, ok bool) {
+	name, isCut := strings.CutSuffix(name, cutSuffix)
+	segment, rest, _ := strings.Cut(name, logSuffix+".")
+	digits, _, _ := strings.Cut(rest, "-")
+	pos, err := strconv.ParseInt(digits, 10, 64)
+	base, ok = parseOffsetName(segment, "")
+	return base, pos, ok && isCut && err == nil
+}
+
+// bytesSince returns the size of the log from a position in the segment that began at base,
+// or -1 if the log ends before it. The log may have rolled elsewhere since.
+func bytesSince(segs []*segment, base, pos, end int64) (n int64, ok bool) {
+	i := floorSegment(segs, base)
+	switch {
+	case base > end || base == end && pos > 0:
+		return -1, true
+	case base == end || i < 0:
+		return 0, i >= 0
+	}
+	if segs[i].base != base {
+		at, ok, err := segs[i].locate(base, segs[i].size.Load())
+		if err != nil || !ok || at.base != base { // a read reports the error
+			return 0, false
+		}
+		pos += at.pos
+	}
+	for _, s := range segs[i:] {
+		n += s.size.Load()
+	}
+	return max(n-pos, -1), true
+}
+
+func (r *resumption) readLast(segs []*segment) error {
+	i := floorSegment(segs, r.end-1)
+	if i < 0 {
+		return nil
+	}
+	at, ok, err := segs[i].locate(r.end-1, segs[i].size.Load())
+	if err != nil || !ok {
+		return onlyIOError(err) // the segment may have damage of its own
+	}
+	ref, err := segs[i].file.acquire()
+	if err != nil {
+		return err
+	}
+	defer ref.release()
+	r.lastSize = at.size
+	r.last, err = headerAt(ref.file, at.pos, at.pos+at.size)
+	return err
+}
+
+// had reports whether the file has the header of b, or most of it, at a distance from the log end.
+func (f cutFile) had(b record.Batch, distance int64) (bool, error) {
+	if f.next < 0 {
+		return false, nil
+	}
+	h, err := headerAt(f, f.next+distance, f.size)
+	return wasHeaderOf(h, b), err
+}
+
+// follows reports whether a batch can come next in a log. A compacted one cannot: the log
+// might miss a tombstone.
+func (r *resumption) follows(h record.Batch, end int64, epoch int32) bool {
+	return h.Magic() == 2 && h.BaseOffset() == end && h.Count() == h.LastOffsetDelta()+1 && max(epoch, 0) <= h.LeaderEpoch() && h.LeaderEpoch() <= r.maxEpoch
+}
+
+// ownBatches returns about limit bytes of intact batches that continue the log.
+func (r *resumption) ownBatches(limit int) ([]byte, error) {
+	for _, f := range r.files {
+		set, err := r.batchesOf(f, limit)
+		if err != nil {
+			return nil, err
+		}
+		if len(set) == 0 {
+			continue
+		}
+		if record.Batch(set).LeaderEpoch() == r.epoch {
+			return set, nil
+		}
+		for _, before := range r.files {
+			if r.last != nil && (before == f || f.next == 0 && before.next == before.size) {
+				if had, err := before.had(r.last, -r.lastSize); had || err != nil {
+					return set, err
+				}
+			}
+		}
+	}
+	return nil, nil
+}
+
+func (r *resumption) batchesOf(f cutFile, limit int) (set []byte, err error) {
+	if f.next < 0 {
+		return nil, nil
+	}
+	sc := scan(f, f.next, f.size, r.window)
+	for end, epoch := r.end, r.epoch; len(set) < limit; {
+		if ok, err := sc.step(); !ok || !r.follows(sc.header, end, epoch) {
+			return set, onlyIOError(err)
+		}
+		if err := sc.check(r.scratch); err != nil {
+			return set, onlyIOError(err)
+		}
+		b, err := sc.whole()
+		if err != nil {
+			return nil, err
+		}
+		if b.LeaderEpoch() > epoch { // it may be corrupt
+			next, err := headerAt(f, sc.next, f.size)
+			if err != nil || next != nil && r.follows(next, b.NextOffset(), epoch) && next.LeaderEpoch() < b.LeaderEpoch() {
+				return set, err
+			}
+		}
+		set, end, epoch = append(set, b...), b.NextOffset(), b.LeaderEpoch()
+	}
+	return set, nil
+}
+
+func onlyIOError(err error) error {
+	if isIOError(err) {
+		return err
+	}
+	return nil
+}
+
+// laterEpoch returns the leader epoch of the file's first intact batch beyond the log end, or -1.
+func (r *resumption) laterEpoch(f cutFile) (int32, error) {
+	buf := scanBuffers.Get().(*[]byte)
+	defer scanBuffers.Put(buf)
+	for from, misses := f.next+1, 0; from+record.BatchHeaderSize <= f.size; {
+		chunk := (*buf)[:min(int64(len(*buf)), f.size-from)]
+		if n, err := f.ReadAt(chunk, from); n < len(chunk) {
+			return -1, err
+		}
+		for i := 0; i+record.BatchHeaderSize <= len(chunk); i++ {
+			h := record.Batch(chunk[i:])
+			if h.Magic() != 2 || h.BaseOffset() <= r.end || h.BaseOffset() >= maxOffset || !r.follows(h, h.BaseOffset(), r.epoch) {
+				continue
+			}
+			sc := scan(f, from+int64(i), f.size, r.window)
+			_, err := sc.step()
+			if err == nil {
+				if err = sc.check(r.scratch); errors.Is(err, errChecksum) {
+					misses++
+				}
+			}
+			if err == nil {
+				return h.LeaderEpoch(), nil
+			}
+			if isIOError(err) || misses > maxFalseHeaders {
+				return -1, onlyIOError(err)
+			}
+		}
+		from += int64(len(chunk) - record.BatchHeaderSize + 1)
+	}
+	return -1, nil
+}
+
+// confirmed returns a peer's batches up to the last that a file shows to be from the same
+// history as its own. Any others would keep the log from reaching the rest of the file.
+func (r *resumption) confirmed(set []byte) ([]byte, error) {
+	keep := 0
+	for _, f := range r.files {
+		later, err := r.laterEpoch(f)
+		if err != nil {
+			return nil, err
+		}
+		end, epoch, n := r.end, r.epoch, 0
+		for s := record.Split(set); s.Next() && r.follows(s.Batch(), end, epoch) && s.Batch().Check() == nil; {
+			b := s.Batch()
+			had := b.LeaderEpoch() == later
+			if !had {
+				if had, err = f.had(b, int64(n)); err != nil {
+					return nil, err
+				}
+			}
+			if end, epoch, n = b.NextOffset(), b.LeaderEpoch(), n+len(b); had {
+				keep = max(keep, n)
+			}
+		}
+	}
+	return set[:keep], nil
+}
