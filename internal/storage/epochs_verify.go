@@ -110,9 +110,9 @@ func (l *Log) contradicts(h headerEpoch) bool {
 }
 
 // verifyEpochs rebuilds a well-formed checkpoint if the batches contradict its n newest
-// entries. If only one batch does, either may be corrupt, and the checkpoint's checksum
-// decides. Without one the lower plausible epoch is kept: it cannot win an election. The
-// caller holds maintenance.
+// entries, unless the load finds it with its checksum: then those batches are in doubt. If
+// only one batch does, either may be corrupt, and the checksum decides. Without one the lower
+// plausible epoch is kept: it cannot win an election. The caller holds maintenance.
 func (l *Log) verifyEpochs(segs []*segment, end int64, n int) error {
 	start := l.start.Load()
 	if end <= start || !slices.ContainsFunc(append(l.epochs.newestBoundaries(start, n), end-1), func(offset int64) bool {
@@ -125,6 +125,8 @@ func (l *Log) verifyEpochs(segs []*segment, end int64, n int) error {
 		defer l.unblockAppends()
 		segs, end = *l.segments.Load(), l.tail.end.Load()
 	}
+	confirmed := l.state.Load() != loaded && l.epochsMatch && epochsChecksum(l.epochs.all()) == l.epochsSum && l.epochs.firstOffset(start) <= start
+	confirmed = confirmed || l.epochsConfirmed.Load() && l.Damaged() // the damaged batches may be those that differ
 	var rebuilt epochs
 	batches := rebuilt.rebuildFrom(start, l.epochs.all())
 	mismatches, previous, corrupt := 0, int32(-1), false
@@ -134,7 +136,7 @@ func (l *Log) verifyEpochs(segs []*segment, end int64, n int) error {
 		last = sc.header.LastOffset()
 		epoch, stored := sc.header.LeaderEpoch(), l.epochs.forOffset(sc.header.LastOffset())
 		if epoch >= 0 && epoch != stored {
-			if mismatches++; mismatches == 1 { // if more differ, the batches are right
+			if mismatches++; mismatches == 1 || confirmed && mismatches <= compareBatches { // otherwise the batches are right
 				l.doubt(offsetRange{sc.header.BaseOffset(), last + 1})
 			}
 			late := last+1 < end && epoch == l.epochs.forOffset(last+1) // an early start only makes followers truncate more
@@ -150,11 +152,11 @@ func (l *Log) verifyEpochs(segs []*segment, end int64, n int) error {
 	batches.flush()
 	if found := rebuilt.mu.entries; mismatches == 1 && l.epochsSum.entries > 0 {
 		// A checksum that fits neither is stale: Kafka or an older release has rewritten the file.
-		if confirmed := epochsChecksum(found[:min(len(found), l.epochsSum.entries)]) == l.epochsSum; confirmed || l.epochsMatch {
+		if fits := epochsChecksum(found[:min(len(found), l.epochsSum.entries)]) == l.epochsSum; fits || l.epochsMatch {
 			corrupt = !l.epochsMatch || l.epochs.firstOffset(start) > start
 		}
 	}
-	if err != nil || !corrupt || !ordered || !l.epochs.replaceBelow(end, rebuilt.mu.entries) {
+	if err != nil || !corrupt || confirmed || !ordered || !l.epochs.replaceBelow(end, rebuilt.mu.entries) {
 		return err
 	}
 	l.dir().log.Warn("corrupt leader-epoch-checkpoint; rebuilding it from the log", "partition", l.tp.String(),

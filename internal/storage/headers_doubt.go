@@ -231,6 +231,9 @@ func (l *Log) DropDoubtfulTail() (dropped bool, err error) {
 	if r.empty() {
 		return false, nil
 	}
+	if _, own, _, _ := l.batchesIn(r); len(own) > 0 { // the batch before may have moved into it since
+		r.first = min(r.first, max(own[0].room.first, l.start.Load()))
+	}
 	l.dir().events.Warn("the last batch may have a wrong offset or leader epoch; fetching it again", "partition", l.tp.String(), "first_offset", r.first, "log_end_offset", r.end)
 	return true, l.TruncateTo(r.first)
 }

@@ -56,8 +56,27 @@ func (c *comparison) settleInRun(s *segment, b ownBatch, votes []peerBatch, chan
 			return c.changing(func() error { return c.log.rewriteEpochs(run.first, run.batches, changes) }) == nil
 		}
 	}
+	if c.dropsFutureRun(b, votes) {
+		return false
+	}
 	// Damage next to the batch can keep the checkpoint from being corrected.
 	return c.settle(s, b, votes, changes) && !(c.log.Damaged() && c.log.contradicts(b.header()))
+}
+
+// dropsFutureRun has a follower fetch its last batches again if their epoch is beyond the
+// partition's, the checkpoint had an earlier one, and every peer lacks them. With that epoch, it
+// cannot fetch.
+func (c *comparison) dropsFutureRun(b ownBatch, votes []peerBatch) bool {
+	l := c.log
+	if b.epoch <= c.leaderEpoch || b.end != l.tail.end.Load() || c.change != nil || slices.ContainsFunc(votes, func(v peerBatch) bool { return !v.absent }) {
+		return false
+	}
+	first, was := l.epochs.endFor(c.leaderEpoch, b.end).EndOffset, l.doubts.replaced.forOffset(b.end-1)
+	if first < 0 || first >= b.first || was < 0 || was > c.leaderEpoch {
+		return false
+	}
+	l.doubts.setTail(offsetRange{first, b.end}, true)
+	return true
 }
 
 // agreedBefore returns an offset before a batch at which the logs agree, or below which the

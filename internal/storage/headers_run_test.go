@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -62,13 +63,10 @@ var manyEpochs = []int32{2, 2, 2, 2, 2, 4, 4, 4, 4, 4, 5, 6, 8, 8, 8, 9, 9}
 func TestARunOfWrongEpochsIsRepairedFromThePeers(t *testing.T) {
 	peer := replicaInEpochs(t, manyEpochs)
 	for name, stop := range map[string]func(*testReplica, func()){
-		"idle":  (*testReplica).restart,
-		"clean": func(r *testReplica, change func()) { r.restart(change); must(t, r.l.ready()) },
-		"crash": func(r *testReplica, change func()) { r.crash(change) },
-		"running": func(r *testReplica, change func()) {
-			r.l.SetReplicated(true)
-			change()
-		},
+		"idle":    (*testReplica).restart,
+		"clean":   func(r *testReplica, change func()) { r.restart(change); must(t, r.l.ready()) },
+		"crash":   func(r *testReplica, change func()) { r.crash(change) },
+		"running": func(_ *testReplica, change func()) { change() },
 		"no checksum": func(r *testReplica, change func()) {
 			r.restart(func() { r.removeFile(txnSumsFile); change() })
 		},
@@ -84,6 +82,7 @@ func TestARunOfWrongEpochsIsRepairedFromThePeers(t *testing.T) {
 					for _, epoch := range []int32{-8, 0, 2, 3, 4, 8, 9, 200} {
 						r := replicaInEpochs(t, manyEpochs)
 						stop(r, func() { r.setEpochs(first, slices.Repeat([]int32{epoch}, n)...) })
+						r.l.SetReplicated(true)
 						r.scrub()
 						r.l.SetHighWatermark(peer.l.EndOffset())
 						what := fmt.Sprintf("%d batches from %d in epoch %d", n, first, epoch)
@@ -151,5 +150,65 @@ func TestTheEpochsOfRetriedBatchesBeforeADivergenceStay(t *testing.T) {
 		if r.compare(peer, peer); !bytes.Equal(r.bytes(), want) {
 			t.Errorf("the batches have %v", r.batchEpochs())
 		}
+	}
+}
+
+// A leader with a checkpoint from the wrong batches would make its followers truncate.
+func TestARunOfWrongEpochsDoesNotReplaceACheckpointWithItsChecksum(t *testing.T) {
+	for _, epoch := range []int32{1, 6, 12} {
+		r, peer := replicaInEpochs(t, manyEpochs), replicaInEpochs(t, manyEpochs)
+		r.restart(func() { r.setEpochs(14, epoch, epoch, epoch) })
+		if must(t, r.l.ready()); !slices.Equal(r.l.epochs.all(), peer.l.epochs.all()) {
+			t.Errorf("epoch %d: the checkpoint has %v", epoch, r.l.epochs.all())
+		}
+		r.compare(peer, downPeer{})
+		r.wantSameAs(peer, fmt.Sprint("epoch ", epoch))
+	}
+}
+
+// A follower would copy them, and could not tell from its own checkpoint.
+func TestARunOfLoweredEpochsIsNotServed(t *testing.T) {
+	r, peer := replicaInEpochs(t, manyEpochs), replicaInEpochs(t, manyEpochs)
+	r.restart(func() { r.setEpochs(12, 6, 6) })
+	r.l.SetReplicated(true)
+	for _, offset := range []int64{24, 26} {
+		if _, err := r.Fetch(offset); !errors.Is(err, ErrDamaged) {
+			t.Errorf("the read of offset %d returned %v", offset, err)
+		}
+	}
+	r.compare(peer)
+	r.wantSameAs(peer, "after the repair")
+}
+
+func TestABatchThatMovedIntoADoubtfulTailIsFetchedAgain(t *testing.T) {
+	r := newTestReplica(t)
+	r.follow(0, 2, 4)
+	r.crash(func() { r.moveBatch(2, 8) })
+	r.restart(func() { r.moveBatch(1, 8) })
+	if r.dropDoubtfulTail(); r.l.EndOffset() != 2 {
+		t.Errorf("the follower continues at offset %d", r.l.EndOffset())
+	}
+}
+
+// No leader lets a follower fetch whose epoch is beyond its own.
+func TestALastRunFromAFutureEpochIsDroppedIfNoPeerHasIt(t *testing.T) {
+	epochs := []int32{2, 2, 2, 2, 2}
+	r, compacted := replicaInEpochs(t, epochs[:4]), replicaInEpochs(t, epochs, 2, 3)
+	r.crash(func() { r.setEpochs(2, 130, 130) })
+	r.compare(compacted, downPeer{})
+	if r.dropDoubtfulTail(); r.l.EndOffset() != 8 {
+		t.Fatal("the batches were dropped before all peers were asked")
+	}
+	r.compare(compacted, compacted)
+	if r.dropDoubtfulTail(); r.l.EndOffset() != 4 || r.l.LatestEpoch() != 2 {
+		t.Errorf("the log ends at offset %d in epoch %d", r.l.EndOffset(), r.l.LatestEpoch())
+	}
+
+	// If the checkpoint has that epoch too, ZooKeeper may have been restored.
+	r = replicaInEpochs(t, []int32{2, 2, 130, 130})
+	r.crash(func() {})
+	r.compare(compacted, compacted)
+	if r.dropDoubtfulTail(); r.l.EndOffset() != 8 {
+		t.Error("intact batches were dropped")
 	}
 }

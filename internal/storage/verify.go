@@ -19,7 +19,7 @@ type verifier struct {
 	base, end int64   // all offsets lie in [base, end)
 	epochs    *epochs // nil if the log is not loaded
 	stored    *epochs // in that case its checkpoint file, which only disputes batches
-	// confirmed are the offsets whose epochs overrule a single batch; see Log.confirmedEpochs.
+	// confirmed are the offsets whose epochs overrule a single batch, or lower ones; see Log.confirmedEpochs.
 	confirmed extent
 	// rejected are the positions of batches that are known to be wrong.
 	rejected []int64
@@ -173,7 +173,8 @@ func (v *verifier) wrongEpoch(c *candidate, next int32) bool {
 	agrees := func(epoch int32, offset int64) bool {
 		return epoch == noNeighbor || epoch == v.epochs.forOffset(offset)
 	}
-	if c.first >= v.confirmed.first && c.end < v.confirmed.end && agrees(v.lastEpoch, v.floor-1) && agrees(next, c.end) {
+	// A restart of the epochs leaves runs above the checkpoint's, but none below.
+	if c.first >= v.confirmed.first && c.end < v.confirmed.end && (c.epoch < want || agrees(v.lastEpoch, v.floor-1) && agrees(next, c.end)) {
 		return true
 	}
 	if v.lastEpoch != want && next != want || v.lastEpoch == c.epoch || next == c.epoch {
