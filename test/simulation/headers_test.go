@@ -13,10 +13,7 @@ import (
 func flipHeader(m *machine, rng *random, d time.Duration) {
 	m.tamper(rng, d, func() {
 		p, segments := m.anyPartitionLocked(rng, 1)
-		// Two wrong headers in a row would confirm each other.
-		if segments == nil || slices.ContainsFunc(segments, func(name string) bool {
-			return slices.ContainsFunc(m.corrupt, func(c corruptBatch) bool { return bytes.Contains(m.readLocked(name), c.data) })
-		}) {
+		if segments == nil {
 			return
 		}
 		name := pick(rng, pick(rng, segments...), segments[len(segments)-1])
@@ -45,7 +42,9 @@ func flipHeader(m *machine, rng *random, d time.Duration) {
 		f := pick(rng, append(fields, field{previous, at + lengthAt - 1}, field{previous, at + magicAt - 1})...)
 		bit := rng.IntN(4)
 		log := m.imageLocked().logLocked(p.partitionID)
-		if m.spareCopyLocked(p, log[len(log.below(f.batch.BaseOffset())):]) {
+		// A second flip in one batch could undo the first, and the intact batch would count as corrupt.
+		flipped := slices.ContainsFunc(m.corrupt, func(c corruptBatch) bool { return c.partitionID == p.partitionID && bytes.Equal(c.data, f.batch) })
+		if !flipped && m.spareCopyLocked(p, log[len(log.below(f.batch.BaseOffset())):]) {
 			m.flipLocked(name, data, f.at, bit)
 			m.corrupt = append(m.corrupt, corruptBatch{p.partitionID, f.batch})
 		}
