@@ -90,6 +90,7 @@ type scrubber struct {
 	// cancel is set for VerifyLog, which has no progress to save.
 	cancel <-chan struct{}
 	failed error // the last error that was reported
+	aborts abortAudit
 
 	next     wire.TopicPartition // no topic: between passes
 	nextBase int64
@@ -171,6 +172,7 @@ func (s *scrubber) charge(n int) error {
 
 // scrubLog returns only errScrubStopped; it logs other failures.
 func (s *scrubber) scrubLog(l *Log) error {
+	s.aborts = abortAudit{}
 	files, err := l.filesToScrub()
 	s.report(l, err)
 	for _, f := range files {
@@ -285,7 +287,7 @@ func (s *scrubber) verify(l *Log, f scrubTarget) (intact bool, err error) {
 		return false, err
 	}
 	defer file.Close()
-	v := verifier{file: pacedReader{file, s}, size: f.size, base: f.base, end: f.end}
+	v := verifier{file: s.aborts.begin(pacedReader{file, s}), size: f.size, base: f.base, end: f.end}
 	changes := l.changes.Load()
 	var audit *offsetAudit
 	if f.segment != nil {
@@ -297,14 +299,14 @@ func (s *scrubber) verify(l *Log, f scrubTarget) (intact bool, err error) {
 	}
 	v.each = func(h record.Batch, at extent) error {
 		audit.add(h, at.pos, at.limit-at.pos)
-		return nil
+		return s.aborts.add(h, at)
 	}
 	if err = v.run(0, f.size); err == nil && v.covers(0, f.size) {
 		if _, moved := audit.moved(v.file, f.size, f.end); moved {
 			return false, nil
 		}
 		l.doubt(v.disputed...)
-		err = l.listGaps(f, audit, changes)
+		err = cmp.Or(l.listGaps(f, audit, changes), l.checkAborts(f.base, &s.aborts))
 	}
 	return v.covers(0, f.size) && (f.segment == nil || !f.segment.lacksIndexFile(s.d.fs)), err
 }

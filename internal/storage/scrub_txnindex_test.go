@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"fmt"
 	"path/filepath"
 	"testing"
@@ -54,5 +55,45 @@ func TestScrubbingLeavesAnIdleTransactionalLogUnloaded(t *testing.T) {
 	patch(t, r.fs, filepath.Join(part, offsetName(0, txnIndexSuffix)), func(b []byte) []byte { b[4] ^= 1; return b })
 	if r.scrub(); r.l.state.Load() != loaded {
 		t.Error("a corrupt transaction index did not load the log")
+	}
+}
+
+// An index that Kafka wrote has no checksum, and gets one whatever it holds.
+func TestScrubbingRestoresAbortsThatNoChecksumCovers(t *testing.T) {
+	for name, corrupt := range map[string]func([]byte) []byte{
+		"emptied":      func([]byte) []byte { return nil },
+		"producer id":  func(b []byte) []byte { b[8] ^= 1; return b },
+		"first offset": func(b []byte) []byte { b[17]++; return b },
+	} {
+		for _, loaded := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, " ", loaded), func(t *testing.T) {
+				r := newTestReplica(t)
+				r.produceTxn(1, 0, "aborted")
+				roll(t, r.l)
+				r.produceTxn(1, 1, "aborted too")
+				mark(t, r.l, 1, false)
+				r.produceTxn(2, 0, "committed")
+				mark(t, r.l, 2, true)
+				mark(t, r.l, 2, false) // of an empty transaction, which has no entry
+				roll(t, r.l)
+				r.l.SetHighWatermark(r.l.EndOffset())
+				index := filepath.Join(part, offsetName(1, txnIndexSuffix))
+				var want []byte
+				r.restart(func() { want = readFile(t, r.fs, index) })
+				if r.scrub(); r.l.state.Load() != unloaded {
+					t.Error("an intact log was loaded")
+				}
+				r.restart(func() {
+					patch(t, r.fs, index, corrupt)
+					remove(t, r.fs, filepath.Join(part, txnSumsFile))
+				})
+				if loaded {
+					must(t, r.l.ready())
+				}
+				if r.scrub(); !bytes.Equal(readFile(t, r.fs, index), want) {
+					t.Errorf("the index is %x, want %x", readFile(t, r.fs, index), want)
+				}
+			})
+		}
 	}
 }
