@@ -74,17 +74,29 @@ type Unidentified struct {
 	TopicID wire.UUID // the controller's
 }
 
-// Unidentified returns the logs whose topic id is in doubt, by partition.
-func (m *Manager) Unidentified() (all []Unidentified) {
+// Unidentified returns the logs whose topic id was in doubt at the last attempt, by partition.
+// It does not wait for a role change, which a slow disk can hold up.
+func (m *Manager) Unidentified() []Unidentified {
+	if all := m.unidentified.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
+// publishDoubts returns the current doubts, and updates Unidentified.
+func (m *Manager) publishDoubts() map[wire.TopicPartition]*idDoubt {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, d := range m.currentDoubtsLocked() {
+	doubts := m.currentDoubtsLocked()
+	var all []Unidentified
+	for _, d := range doubts {
 		all = append(all, Unidentified{d.log, d.id})
 	}
 	slices.SortFunc(all, func(a, b Unidentified) int {
 		return cmp.Compare(a.Log.Partition().Partition, b.Log.Partition().Partition)
 	})
-	return all
+	m.unidentified.Store(&all)
+	return doubts
 }
 
 // identifyLogs resolves doubts, with backoff, until ctx ends.
@@ -99,14 +111,13 @@ func (m *Manager) identifyLogs(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		m.mu.Lock()
-		doubts := m.currentDoubtsLocked()
-		m.mu.Unlock()
+		doubts := m.publishDoubts()
 		resolved := false
 		for _, d := range doubts {
 			resolved = m.resolve(d, m.askPeers(ctx, d)) || resolved
 		}
 		if resolved {
+			m.publishDoubts()
 			m.cluster.NotifyLogDirEvent(ctx)
 		}
 		if retry = nil; len(doubts) > 0 {

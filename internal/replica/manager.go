@@ -78,6 +78,8 @@ type Manager struct {
 	offered            chan struct{}  // wakes adoptOffers
 	resumeWanted       chan struct{}  // wakes resumeLogs
 
+	unidentified atomic.Pointer[[]Unidentified]
+
 	mu struct {
 		sync.Mutex // serializes controller requests and table updates
 		// reportedLost has the epoch of the controller to which a lost log was reported.
