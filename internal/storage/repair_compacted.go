@@ -31,31 +31,43 @@ func (r *rewrite) runCompacted() error {
 		}
 	}
 	safe := func(_ Peer, now wire.Compaction) bool { return now.Expired <= r.hole.first }
-	if len(mixable) == 0 {
-		for _, p := range others {
-			err := l.copyPrefix(p, states[p].Expired, max(own.Expired, r.hole.end))
-			if err == nil {
-				return nil
-			}
-			failures = append(failures, err)
+	if len(mixable) > 0 && len(others) > 0 { // they may be damaged too
+		first := *r
+		first.accepted = nil
+		if err := first.runMixed(mixable, safe); !errors.Is(err, ErrNoIntactCopy) {
+			return err
 		}
+	}
+	for _, p := range others {
+		err := l.copyPrefix(p, states[p].Expired, max(own.Expired, r.hole.end))
+		if err == nil {
+			return nil
+		}
+		failures = append(failures, err)
+	}
+	if len(mixable) == 0 {
 		mixable = r.equallyCompacted(others, states)
 		safe = func(p Peer, now wire.Compaction) bool { return now == states[p] }
 	}
-	r.peers = mixable
+	err := r.runMixed(mixable, safe)
+	if errors.Is(err, ErrNoIntactCopy) && len(failures) > 0 {
+		return failures[0]
+	}
+	return err
+}
+
+// runMixed fills the hole from peers whose compaction must still be safe after the copy.
+func (r *rewrite) runMixed(peers []Peer, safe func(Peer, wire.Compaction) bool) error {
+	r.peers = peers
 	r.verify = func() error {
-		for _, p := range mixable {
+		for _, p := range peers {
 			if now, err := p.Compaction(); r.copied > 0 && (err != nil || !safe(p, now)) {
 				return cmp.Or(err, errAborted)
 			}
 		}
 		return nil
 	}
-	err := r.run()
-	if errors.Is(err, ErrNoIntactCopy) && len(failures) > 0 {
-		return failures[0]
-	}
-	return err
+	return r.run()
 }
 
 // equallyCompacted returns the peers whose records may fill the hole although tombstones

@@ -201,3 +201,32 @@ func TestCorruptBatchesOnBothSidesOfAGapAreRepaired(t *testing.T) {
 		}
 	}
 }
+
+// Both damaged replicas still have a tombstone, so neither may mix in the third one's records.
+func TestADamagedPeerDoesNotHideOneThatHasCompactedFurther(t *testing.T) {
+	build := func(compact bool) *testReplica {
+		r := newTestReplica(t, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0", "delete.retention.ms", "0")
+		for _, kv := range [][]string{{"kept", "1", "deleted", "1"}, {"deleted", "-"}, {"last", "1"}} {
+			keyed(t, r.l, record.BatchOptions{}, 1, kv...)
+			roll(t, r.l)
+			if r.l.SetHighWatermark(r.l.EndOffset()); compact {
+				cleanAll(t, r.m)
+				r.c.advance(time.Second)
+			}
+		}
+		return r
+	}
+	for _, accepted := range []bool{false, true} {
+		r, damaged, compacted := build(false), build(false), build(true)
+		if compacted.l.Compaction().Expired == 0 {
+			t.Fatal("no tombstone has expired")
+		}
+		r.removeSegments(0)
+		damaged.removeSegments(0)
+		if accepted {
+			r.acceptLoss(0, 2, wire.OutcomeUndecided)
+		}
+		must(t, r.repairFrom(damaged, compacted))
+		r.wantCommitted("map[kept:0 1 last:3 1]")
+	}
+}
