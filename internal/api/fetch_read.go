@@ -134,6 +134,8 @@ func (d *fetched) diverges(log *storage.Log) wire.Code {
 	switch {
 	case end.EndOffset < 0 || p.offset < log.StartOffset(): // no epoch is known that far back
 		return wire.OffsetOutOfRange
+	case log.GuessesEpochEnd(end, p.offset):
+		return wire.UnknownLeaderEpoch // the fetcher retries
 	case end.Epoch < p.fetchEpoch || end.EndOffset < p.offset:
 		if log.DefersTruncation(end.EndOffset) {
 			return wire.UnknownLeaderEpoch // the fetcher retries

@@ -2,6 +2,7 @@ package api
 
 import (
 	"encoding/binary"
+	"math"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
@@ -76,7 +77,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 				}
 			}
 			if code == wire.None {
-				if end = log.EndOffsetForEpoch(epoch); sender >= 0 && log.DefersTruncation(end.EndOffset) {
+				if end = log.EndOffsetForEpoch(epoch); sender >= 0 && (log.GuessesEpochEnd(end, math.MaxInt64) || log.DefersTruncation(end.EndOffset)) {
 					end, code = storage.EpochEnd{Epoch: -1, EndOffset: -1}, wire.UnknownLeaderEpoch // the follower retries
 				}
 			}

@@ -49,6 +49,9 @@ func (m *Manager) tick(now time.Time) {
 			if !d.exhausted.Load() {
 				m.flushTouched(d, now)
 				d.saveSynced()
+				if d.newNotes.Swap(0) > 0 {
+					_ = d.saveStarts(true) // a failure has taken the directory offline
+				}
 			}
 		}
 	}

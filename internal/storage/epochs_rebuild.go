@@ -59,9 +59,8 @@ func (e *epochs) rebuildFrom(start int64, old []epochStart) *epochFilter {
 const maxUnflipped = 4 << 10
 
 // unflipEpochs restores, while the log loads, the entries of a checkpoint that is one bit away
-// from its listed checksum, unless a batch contradicts them. The batches do not show where an
-// epoch began among missing records. With too late a start, a leader would accept a follower
-// that has diverged there, and copy its records.
+// from its listed checksum, unless a batch contradicts them. Unlike the manifest, the checksum
+// also covers the newest segments; see epochs_missing.go.
 func (l *Log) unflipEpochs(segs []*segment, listed txnSum, end int64) error {
 	current := l.epochs.all()
 	if listed.entries == 0 || l.epochsMatch || l.epochsSum != listed && !l.epochs.malformed() ||
@@ -87,7 +86,7 @@ func (l *Log) unflipEpochs(segs []*segment, listed txnSum, end int64) error {
 	changed := l.changedEpochs(restored.all(), end)
 	for _, start := range changed {
 		for _, offset := range []int64{max(start-1, l.start.Load()), start} {
-			if h := epochAt(segs, offset); h.epoch >= 0 && (h.epoch != restored.forOffset(h.last) || h.epoch != restored.forOffset(max(h.base, l.start.Load()))) {
+			if restored.contradict(epochAt(segs, offset), l.start.Load()) {
 				return nil // the checksum is stale
 			}
 		}
@@ -152,16 +151,10 @@ func (e *epochs) correct(epoch int32, first, end int64) bool {
 
 // adoptEpoch corrects the log's epochs for the offsets of a peer's batch from first on, and
 // reports whether it did. Epochs that were rebuilt while the records were missing are a
-// guess. The peer's are right if it has the first batch after the hole with the same
-// epoch, because logs that agree on an offset's epoch agree on everything before it.
+// guess. The peer's are right if it continues this log after the hole.
 func (r *rewrite) adoptEpoch(p Peer, b record.Batch, first int64) bool {
 	l := r.log
-	after := epochAt(*l.segments.Load(), r.hole.end)
-	if after.epoch < 0 || after.epoch < b.LeaderEpoch() || l.contradicts(after) {
-		return false
-	}
-	set, err := p.Fetch(after.base)
-	if s := record.Split(set); err != nil || !s.Next() || headerEpochOf(s.Batch()) != after {
+	if after := epochAt(*l.segments.Load(), r.hole.end); after.epoch >= 0 && after.epoch < b.LeaderEpoch() || !r.continues(p, r.hole.end) {
 		return false
 	}
 	l.maintenance.Lock()

@@ -65,7 +65,7 @@ func TestEpochsRebuiltWithoutASegmentNeitherHideItNorBlockItsRepair(t *testing.T
 					r.restart(func() {})
 				}
 				must(t, r.l.ready())
-				if got, want := r.l.epochs.all(), peer.l.epochs.all(); name != "malformed" && !slices.Equal(got, want) {
+				if got, want := r.l.epochs.all(), peer.l.epochs.all(); !slices.Equal(got, want) {
 					t.Errorf("epochs are %v, want %v", got, want)
 				}
 				r.wantRepairedFrom(peer)

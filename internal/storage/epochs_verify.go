@@ -105,8 +105,10 @@ func (l *Log) verifyAllEpochs() {
 }
 
 // contradicts reports whether the checkpoint has another epoch for any offset of a batch.
-func (l *Log) contradicts(h headerEpoch) bool {
-	return h.epoch >= 0 && (h.epoch != l.epochs.forOffset(h.last) || h.epoch != l.epochs.forOffset(max(h.base, l.start.Load())))
+func (l *Log) contradicts(h headerEpoch) bool { return l.epochs.contradict(h, l.start.Load()) }
+
+func (e *epochs) contradict(h headerEpoch, logStart int64) bool {
+	return h.epoch >= 0 && (h.epoch != e.forOffset(h.last) || h.epoch != e.forOffset(max(h.base, logStart)))
 }
 
 // verifyEpochs rebuilds a well-formed checkpoint if the batches contradict its n newest

@@ -121,7 +121,10 @@ func (l *Log) loadHeld() error {
 		l.epochsSum, l.epochsMatch = listed, listed == found
 	}
 	saved := l.epochs.all()
-	trusted := saved
+	trusted, stored := saved, saved
+	if l.epochsSum.entries > 0 && !l.epochsMatch {
+		stored = nil
+	}
 	if len(trusted) > 1 && !l.epochsMatch { // it may have been rebuilt from a wrong batch
 		trusted = nil
 	}
@@ -174,6 +177,7 @@ func (l *Log) loadHeld() error {
 	if err := l.unflipEpochs(segs, sums[epochsBase], end); err != nil {
 		return err
 	}
+	l.restoreMissingEpochs(segs, stored, sums[epochsBase], end)
 	l.epochsConfirmed.Store(l.epochsMatch && epochsChecksum(l.epochs.all()) == l.epochsSum)
 	l.epochsVerified.Store(l.epochsConfirmed.Load() || !l.epochs.isOld(-1)) // wrong batches must not replace them later
 	if l.doubtEpochs(trusted, end); !intact && end > max(point, l.start.Load()) {

@@ -126,6 +126,10 @@ type Log struct {
 	epochsMatch bool
 	// epochsConfirmed is set if loading found that checksum and changed no entry.
 	epochsConfirmed atomic.Bool
+	// guesses are the offsets whose epochs are lost; written under maintenance.
+	guesses atomic.Pointer[[]guess]
+	// hasManifest is set while the log has a manifest that no other broker has outdated.
+	hasManifest atomic.Bool
 	// manifest and txnSums are the content of manifestFile and txnSumsFile, and acceptedLoss
 	// the offsets that a repair may skip. Guarded by maintenance.
 	manifest       manifest
@@ -168,7 +172,9 @@ type foundOffsets struct {
 	recovery int64 // recovery point
 	start    int64 // log start offset; 0 if not checkpointed
 
-	startDoubt startDoubt
+	startDoubt  startDoubt
+	listed      bool  // no other broker has run since this release checked the manifest
+	listedStart int64 // with listed, the log start offset at the last checkpoint; see noteSuffix
 }
 
 // The states of a log.
@@ -204,6 +210,7 @@ func (l *Log) useCheckpoints(f foundOffsets, highWatermark int64) {
 	l.flushed.Store(f.recovery)
 	l.start.Store(f.start)
 	l.startRaised.Store(f.start > 0)
+	l.hasManifest.Store(f.listed)
 	if f.clean && f.known {
 		highWatermark = min(highWatermark, f.recovery)
 	}

@@ -48,6 +48,7 @@ type logDir struct {
 	scarce  atomic.Bool // the cleaner stops too
 
 	usedPercent atomic.Int32 // of the file system
+	newNotes    atomic.Int32 // since the last tick; see Log.noteStart
 
 	exhausted  atomic.Bool  // another process has filled the disk; checkpoints would fail
 	released   bool         // reserved space was released since tight was set; owned by the manager's tick
@@ -449,7 +450,7 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 	}
 	for _, offsets := range []map[wire.TopicPartition]int64{f.recovery, f.starts, f.hws, f.cleaned} {
 		for tp := range offsets {
-			if !here[tp] {
+			if !here[tp] && !strings.HasSuffix(tp.Topic, noteSuffix) {
 				d.left[tp] = true
 			}
 		}
@@ -473,6 +474,13 @@ func (d *logDir) isDir(e fs.DirEntry) bool {
 
 // save writes one checkpoint with the value of each log.
 func (d *logDir) save(c *checkpoint.OffsetFile, durable bool, value func(*Log) (int64, bool)) error {
+	return d.saveEntries(c, durable, func(l *Log) (checkpoint.Entry, bool) {
+		offset, ok := value(l)
+		return checkpoint.Entry{Partition: l.tp, Offset: offset}, ok
+	})
+}
+
+func (d *logDir) saveEntries(c *checkpoint.OffsetFile, durable bool, entry func(*Log) (checkpoint.Entry, bool)) error {
 	d.checkpoints.Lock()
 	defer d.checkpoints.Unlock()
 	if !d.online() {
@@ -484,7 +492,7 @@ func (d *logDir) save(c *checkpoint.OffsetFile, durable bool, value func(*Log) (
 			if l.dir() != d {
 				continue
 			}
-			if v, ok := value(l); ok && !yield(checkpoint.Entry{Partition: l.tp, Offset: v}) {
+			if e, ok := entry(l); ok && !yield(e) {
 				return
 			}
 		}
@@ -536,11 +544,9 @@ func (d *logDir) saveAll() error {
 }
 
 // saveStarts checkpoints the log start offsets that are above the first segment's
-// base.
+// base, and notes those of the other logs with a manifest.
 func (d *logDir) saveStarts(durable bool) error {
-	return d.save(&d.starts, durable, func(l *Log) (int64, bool) {
-		return l.start.Load(), l.startRaised.Load()
-	})
+	return d.saveEntries(&d.starts, durable, (*Log).startEntry)
 }
 
 // markClean writes the clean shutdown marker, as Kafka 3.9 does in ZooKeeper mode.

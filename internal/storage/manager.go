@@ -206,7 +206,14 @@ func (m *Manager) openDir(d *logDir) error {
 func (m *Manager) foundLog(f *found, tp wire.TopicPartition, at home) *Log {
 	l := newLog(tp, at, m.topic(tp.Topic))
 	point, ok := f.recovery[tp]
-	l.useCheckpoints(foundOffsets{clean: at.dir.unchangedSinceShutdown(at.path), known: ok && f.complete, recovery: point, start: f.starts[tp]}, f.hws[tp])
+	first, listed := f.starts[tp]
+	if !listed {
+		first, listed = f.starts[noteKey(tp)]
+	}
+	l.useCheckpoints(foundOffsets{
+		clean: at.dir.unchangedSinceShutdown(at.path), known: ok && f.complete, recovery: point, start: f.starts[tp],
+		listed: listed && at.dir.starts.Integrity() == checkpoint.Intact, listedStart: first,
+	}, f.hws[tp])
 	switch integrity := at.dir.starts.Integrity(); {
 	case integrity == checkpoint.Corrupt:
 		l.found.startDoubt = startCorrupt

@@ -21,10 +21,12 @@ import (
 //	version: 0
 //	cleaned: -1            the cleaner's checkpoint at the time
 //	0 100 16384            base offset, end offset, bytes
+//	epoch: 3 0             the leader epochs up to the last end offset; see epochs_missing.go
+//	guess: 20 40 false     first offset, end offset, guess.last
 //	crc: 0a1b2c3d          CRC-32C of everything above
 //
 // Kafka and older releases ignore the file and leave it stale. So an entry counts only
-// if nothing that they maintain explains its absence; see applyManifest.
+// if nothing that they maintain explains its absence; see applyManifest and noteSuffix.
 //
 // The gaps of a compacted log do not show what is missing, so it has a second copy. That
 // is not fsynced: it is read only if the first is lost, and may be stale like any manifest.
@@ -33,6 +35,8 @@ const (
 	manifestCopy    = ".barnabas_segments_copy"
 	manifestHeader  = "version: 0\ncleaned: %d\n"
 	manifestLine    = "%d %d %d\n"
+	manifestEpoch   = "epoch: %d %d\n"
+	manifestGuess   = "guess: %d %d %t\n"
 	manifestTrailer = "crc: %08x\n"
 )
 
@@ -42,6 +46,16 @@ const anySize = 1
 type manifest struct {
 	cleaned int64
 	entries []manifestEntry
+	epochs  []epochStart
+	guesses []guess
+}
+
+// end returns the end offset of the last entry, or -1.
+func (m manifest) end() int64 {
+	if len(m.entries) == 0 {
+		return -1
+	}
+	return m.entries[len(m.entries)-1].end
 }
 
 type manifestEntry struct{ base, end, size int64 }
@@ -51,6 +65,12 @@ func (m manifest) encode() []byte {
 	for _, e := range m.entries {
 		b = fmt.Appendf(b, manifestLine, e.base, e.end, e.size)
 	}
+	for _, e := range m.epochs {
+		b = fmt.Appendf(b, manifestEpoch, e.epoch, e.start)
+	}
+	for _, g := range m.guesses {
+		b = fmt.Appendf(b, manifestGuess, g.first, g.end, g.last)
+	}
 	return fmt.Appendf(b, manifestTrailer, crc32.Checksum(b, castagnoli))
 }
 
@@ -59,13 +79,25 @@ func decodeManifest(data []byte) (m manifest, ok bool) {
 	if _, err := fmt.Fscanf(r, manifestHeader, &m.cleaned); err != nil {
 		return manifest{}, false
 	}
-	for {
-		var e manifestEntry
-		if _, err := fmt.Fscanf(r, manifestLine, &e.base, &e.end, &e.size); err != nil {
-			return m, bytes.Equal(m.encode(), data)
+	for line := range bytes.Lines(data[len(data)-r.Len():]) {
+		scan := func(format string, fields ...any) bool {
+			r.Reset(line)
+			_, err := fmt.Fscanf(r, format, fields...)
+			return err == nil
 		}
-		m.entries = append(m.entries, e)
+		var segment manifestEntry
+		var e epochStart
+		var g guess
+		switch {
+		case scan(manifestLine, &segment.base, &segment.end, &segment.size):
+			m.entries = append(m.entries, segment)
+		case scan(manifestEpoch, &e.epoch, &e.start):
+			m.epochs = append(m.epochs, e)
+		case scan(manifestGuess, &g.first, &g.end, &g.last):
+			m.guesses = append(m.guesses, g)
+		}
 	}
+	return m, bytes.Equal(m.encode(), data)
 }
 
 // saveManifest lists the durable inactive segments, and the checksums of the transaction
@@ -99,14 +131,31 @@ func (l *Log) relist(from, to int64, replaced bool) error {
 			m.entries = append(m.entries, manifestEntry{s.base, end, s.expected})
 		}
 	}
-	if slices.Equal(m.entries, l.manifest.entries) && (len(m.entries) == 0 || m.cleaned <= l.manifest.cleaned) {
+	if !l.listEpochs(&m) && slices.Equal(m.entries, l.manifest.entries) && (len(m.entries) == 0 || m.cleaned <= l.manifest.cleaned) {
 		return nil
+	}
+	if l.state.Load() == loaded { // otherwise the saved one may be stale
+		if err := l.noteStart(len(m.entries) > 0, true); err != nil {
+			return err
+		}
 	}
 	if err := l.writeManifest(m); err != nil {
 		l.dir().fail(err)
 		return err
 	}
 	return nil
+}
+
+// listEpochs sets the epochs and guesses of a manifest, and reports whether they differ from the
+// saved ones above the log start offset.
+func (l *Log) listEpochs(m *manifest) (changed bool) {
+	if len(m.entries) == 0 {
+		return false
+	}
+	upTo := min(m.end()+1, l.tail.end.Load())
+	m.epochs = slices.DeleteFunc(l.epochs.all(), func(e epochStart) bool { return e.start >= upTo })
+	m.guesses = l.allGuesses()
+	return len(l.changedEpochs(l.manifest.epochs, upTo)) > 0 || !slices.Equal(m.guesses, l.manifest.guesses)
 }
 
 // writeManifest removes the file if there is no disk space for it: retention must
@@ -164,6 +213,9 @@ func (l *Log) applyManifest(segs []*segment, firstEpoch int64) ([]*segment, erro
 		l.dir().log.Warn("corrupt or missing segment manifest; rebuilding it", "file", filepath.Join(l.path(), manifestFile))
 	}
 	if path == "" {
+		if l.found.listed && (firstEpoch < 0 || !l.dir().cleanAt.IsZero()) { // after a crash, the epochs are newer
+			retained = min(retained, l.found.listedStart)
+		}
 		m = l.inferManifest(segs, retained)
 	}
 	l.manifest = m
@@ -171,6 +223,15 @@ func (l *Log) applyManifest(segs []*segment, firstEpoch int64) ([]*segment, erro
 	// That explains no segment after one that still exists, and a corrupt checkpoint none:
 	// neither one that is malformed, nor one whose first epoch starts beyond that offset.
 	if l.epochs.malformed() || firstEpoch > max(segs[0].base, l.found.start) {
+		retained = 0
+	}
+	// Nor does one without the epochs that the records have.
+	if firstEpoch < 0 && len(m.epochs) > 0 && epochAt(segs, segs[0].base).epoch >= 0 {
+		retained = 0
+	}
+	// This release unlists what it deletes. Another broker may have restarted the log beyond its
+	// end before its first checkpoint, but then no listed segment precedes the first one.
+	if l.found.listed && slices.ContainsFunc(m.entries, func(e manifestEntry) bool { return e.end == segs[0].base }) {
 		retained = 0
 	}
 	var placed []*segment
@@ -281,10 +342,12 @@ func (l *Log) checkManifest() error {
 			listed++
 		}
 	}
-	if listed == len(l.manifest.entries) {
-		return nil
+	if m := l.manifest; listed != len(m.entries) || l.listEpochs(&m) {
+		if err := l.saveManifest(); err != nil {
+			return err
+		}
 	}
-	return l.saveManifest()
+	return l.noteStart(len(l.manifest.entries) > 0, false)
 }
 
 // firstOffset returns where the oldest epoch starts, or otherwise if there is none.

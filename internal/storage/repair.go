@@ -79,6 +79,7 @@ func (m *Manager) Repair(l *Log, peers []Peer) error {
 		l.maintenance.Lock()
 		defer l.maintenance.Unlock()
 		l.acceptedLoss = nil
+		l.dropGuesses(0)
 	}
 	return first
 }
@@ -366,6 +367,11 @@ func nextServed(p Peer, offset, end int64) int64 {
 func (r *rewrite) usable(p Peer, set []byte, offset int64) (prefix []byte, next int64, err error) {
 	l, n := r.log, 0
 	next = offset
+	if len(set) > 0 {
+		if err := r.checkHistory(p, offset); err != nil {
+			return nil, next, err
+		}
+	}
 	for s := record.Split(set); s.Next(); {
 		b := s.Batch()
 		first, epoch := b.BaseOffset(), l.epochs.forOffset(b.LastOffset())

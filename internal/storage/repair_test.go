@@ -356,7 +356,10 @@ func TestAStaleManifestReportsNoDamage(t *testing.T) {
 			stale := readFile(t, r.fs, path)
 			change(r)
 			want := contents(t, r.l)
-			r.restart(func() { must(t, vfs.WriteFile(r.fs, path, stale, 0o644)) })
+			r.restart(func() {
+				must(t, vfs.WriteFile(r.fs, path, stale, 0o644))
+				must(t, vfs.WriteFile(r.fs, "/d/"+logStartFile, []byte("0\n0\n"), 0o644)) // as they rewrite it
+			})
 			if got := contents(t, r.l); got != want {
 				t.Errorf("the log has %s, want %s", got, want)
 			}

@@ -3,6 +3,9 @@ package storage
 import (
 	"encoding/binary"
 	"hash/crc32"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/checkpoint"
 )
 
 // A wrong log start offset deletes records, and followers adopt it from their leader.
@@ -46,4 +49,45 @@ func (l *Log) verifyStart(segs []*segment, firstEpoch, end int64, listed txnSum)
 // startSum returns the checksum of a log start offset.
 func startSum(offset int64) txnSum {
 	return txnSum{1, crc32.Checksum(binary.BigEndian.AppendUint64(nil, uint64(offset)), castagnoli)}
+}
+
+// noteSuffix follows the topic in an entry of the checkpoint that only notes a log's start offset,
+// and raises it for no broker. No topic can have such a name, so Kafka and older releases drop the
+// entry, like the checksum, when they first apply retention. While a log has either kind of entry
+// under the checksum, none of them has therefore outdated its manifest.
+const noteSuffix = "#"
+
+func noteKey(tp wire.TopicPartition) wire.TopicPartition {
+	tp.Topic += noteSuffix
+	return tp
+}
+
+// startEntry returns the log's entry in the checkpoint, if it has one.
+func (l *Log) startEntry() (checkpoint.Entry, bool) {
+	switch {
+	case l.startRaised.Load():
+		return checkpoint.Entry{Partition: l.tp, Offset: l.start.Load()}, true
+	case !l.hasManifest.Load():
+		return checkpoint.Entry{}, false
+	case len(*l.segments.Load()) == 0: // it was not loaded
+		return checkpoint.Entry{Partition: noteKey(l.tp), Offset: l.found.listedStart}, true
+	}
+	return checkpoint.Entry{Partition: noteKey(l.tp), Offset: l.start.Load()}, true
+}
+
+// notesPerTick bounds how often logs write the checkpoint for their notes. Each write costs as
+// much as the directory has logs.
+const notesPerTick = 8
+
+// noteStart records whether the log has a manifest. A new note is saved by the next tick or, with
+// now, at once: a crash then leaves no manifest without one.
+func (l *Log) noteStart(listed, now bool) error {
+	d := l.dir()
+	if l.copying || l.hasManifest.Swap(listed) || !listed {
+		return nil
+	}
+	if d.newNotes.Add(1) > notesPerTick || !now || d.bulk.Load() || d.tight.Load() {
+		return nil
+	}
+	return d.saveStarts(true)
 }

@@ -134,6 +134,7 @@ func (l *Log) truncateHeld(segs []*segment, offset int64) error {
 	}
 	active.active.Store(true)
 	l.epochs.truncateFromEnd(whole)
+	l.dropGuesses(whole)
 	if err := errors.Join(l.truncateOffsetSums(active, whole), l.dropSavedEpochs()); err != nil {
 		return err
 	}
@@ -322,6 +323,7 @@ func (l *Log) restartAt(offset int64) error {
 	l.changes.Add(1)
 	l.mu.Unlock()
 	l.epochs.clear()
+	l.dropGuesses(0)
 	l.sinceSnapshot = 0
 	l.dir().removeLater(names, l.config.Load().FileDeleteDelayMs)
 	if err := l.removeSnapshots(func(int64) bool { return true }); err != nil {

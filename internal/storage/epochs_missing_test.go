@@ -1,0 +1,175 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
+)
+
+// epochFaults change an epoch checkpoint beyond one bit. A nil result removes the file.
+var epochFaults = map[string]func([]byte) []byte{
+	"removed":    func([]byte) []byte { return nil },
+	"empty":      func([]byte) []byte { return []byte{} },
+	"no entries": func([]byte) []byte { return []byte("0\n0\n") },
+	"truncated":  func(b []byte) []byte { return b[:len(b)/2] },
+	"zeroed":     func(b []byte) []byte { return make([]byte, len(b)) },
+	"later starts": func(b []byte) []byte {
+		for _, start := range []int{14, 28, 42, 70, 84} {
+			b = bytes.Replace(b, fmt.Appendf(nil, " %d\n", start), fmt.Appendf(nil, " %d\n", start+4), 1)
+		}
+		return b
+	},
+	"like retention": func(b []byte) []byte {
+		return bytes.Replace(b, []byte("8\n1 0\n3 14\n"), []byte("7\n3 20\n"), 1)
+	},
+}
+
+func changeEpochFile(t *testing.T, mem *vfs.Mem, change func([]byte) []byte) {
+	name := filepath.Join(part, epochFile)
+	if data := change(readFile(t, mem, name)); data == nil {
+		remove(t, mem, name)
+	} else {
+		must(t, vfs.WriteFile(mem, name, data, 0o644))
+	}
+}
+
+// afterStop opens a copy of a replica's disk as a clean shutdown or a crash leaves it, with a change.
+func (r *testReplica) afterStop(clean bool, change func(*vfs.Mem)) *testReplica {
+	must(r.t, r.l.checkpoint())
+	if clean {
+		must(r.t, r.m.Close())
+	}
+	return r.afterCrash(change)
+}
+
+func TestTheEpochsOfAMissingSegmentSurviveTheirCheckpoint(t *testing.T) {
+	peer := epochReplica(t)
+	for name, fault := range epochFaults {
+		for _, base := range []int64{0, 20, 60, 80} {
+			for _, clean := range []bool{true, false} {
+				t.Run(fmt.Sprint(name, "/", base, "/", clean), func(t *testing.T) {
+					r := epochReplica(t)
+					if base == 80 { // no batch follows it
+						roll(t, r.l)
+					}
+					r = r.afterStop(clean, func(mem *vfs.Mem) {
+						changeEpochFile(t, mem, fault)
+						remove(t, mem, segmentFile(base), filepath.Join(part, txnSumsFile))
+					})
+					for range 2 {
+						r.wantDamage(fmt.Sprint(base, "-", base+19))
+						if got, want := r.l.epochs.all(), peer.l.epochs.all(); !slices.Equal(got, want) {
+							t.Fatalf("epochs are %v, want %v", got, want)
+						}
+						r.restart(func() {})
+						must(t, r.l.ready())
+					}
+					r.wantRepairedFrom(peer)
+				})
+			}
+		}
+	}
+}
+
+func TestAFirstEpochAtTheNextSegmentIsRetentionOnlyIfAnotherBrokerHasRun(t *testing.T) {
+	lose := func(mem *vfs.Mem) {
+		changeEpochFile(t, mem, func(b []byte) []byte { return bytes.Replace(b, []byte("\n0 0\n"), []byte("\n0 20\n"), 1) })
+		for _, suffix := range []string{logSuffix, indexSuffix, timeIndexSuffix} {
+			must(t, mem.RemoveAll(filepath.Join(part, offsetName(0, suffix))))
+		}
+	}
+	for _, clean := range []bool{true, false} {
+		r := filledReplica(t).afterStop(clean, lose)
+		r.wantDamage("0-19")
+		r.wantRepairedFrom(filledReplica(t))
+	}
+	for _, kafka := range []bool{false, true} {
+		r := filledReplica(t)
+		r.restart(func() {})
+		r.restart(func() {
+			if lose(r.fs); kafka {
+				must(t, vfs.WriteFile(r.fs, "/d/"+logStartFile, []byte("0\n0\n"), 0o644))
+			}
+		})
+		r.restart(func() {}) // a run that does not load the log
+		for range 2 {
+			if start := r.l.StartOffset(); start == 20 != kafka || r.l.Damaged() == kafka {
+				t.Errorf("kafka=%v: the log starts at %d, with damage %v", kafka, start, r.l.Damage())
+			}
+			r.restart(func() {})
+		}
+	}
+}
+
+// staleReplica is filledReplica as a former leader has it: epoch 0 goes on beyond offset 50.
+func staleReplica(t *testing.T) *testReplica {
+	r := filledReplica(t)
+	must(t, r.l.TruncateTo(50))
+	for range 10 {
+		appendPlain(t, r.l, 2, 0, "diverged")
+	}
+	r.l.SetHighWatermark(70) // as after an unclean election
+	return r
+}
+
+// withoutEpochs has lost a segment and every copy of the epochs.
+func withoutEpochs(r *testReplica, base int64) *testReplica {
+	return r.afterStop(true, func(mem *vfs.Mem) {
+		remove(r.t, mem, segmentFile(base), filepath.Join(part, epochFile), filepath.Join(part, txnSumsFile))
+		patch(r.t, mem, filepath.Join(part, manifestFile), func([]byte) []byte { return nil })
+	})
+}
+
+func TestRecordsOfUnknownEpochsComeOnlyFromAReplicaThatContinuesTheLog(t *testing.T) {
+	r := withoutEpochs(filledReplica(t), 40)
+	for range 2 {
+		for _, c := range []struct {
+			epoch int32
+			end   int64
+			want  bool
+		}{{0, 40, false}, {0, 42, true}, {0, 60, true}, {0, 70, true}, {1, 52, false}, {1, 100, false}} {
+			if got := r.l.GuessesEpochEnd(r.l.EndOffsetForEpoch(c.epoch), c.end); got != c.want {
+				t.Errorf("a follower with epoch %d up to offset %d waits: %v", c.epoch, c.end, got)
+			}
+		}
+		if err := r.repairFrom(staleReplica(t)); !errors.Is(err, ErrNoIntactCopy) {
+			t.Fatalf("repair from a diverged replica: %v", err)
+		}
+		r.restart(func() {})
+		must(t, r.l.ready())
+	}
+	shorter := filledReplica(t) // it has the epoch of the next batch
+	must(t, shorter.l.TruncateTo(60))
+	must(t, r.repairFrom(staleReplica(t), shorter))
+	r.wantRepairedFrom(filledReplica(t))
+
+	r = withoutEpochs(filledReplica(t), 40)
+	r.acceptLoss(40, 60, wire.OutcomeUndecided)
+	must(t, r.repairFrom(staleReplica(t)))
+	if r.wantDamage(""); r.l.GuessesEpochEnd(r.l.EndOffsetForEpoch(0), 70) {
+		t.Error("followers still wait after the loss was accepted")
+	}
+}
+
+func TestRecordsOfUnknownEpochsAtTheLogEndAreRepaired(t *testing.T) {
+	r := epochReplica(t)
+	roll(t, r.l)
+	withoutEpochs(r, 80).wantRepairedFrom(epochReplica(t))
+}
+
+func TestAMissingFirstSegmentShowsWithoutTheManifestAndTheEpochs(t *testing.T) {
+	r := filledReplica(t)
+	_, err := r.l.DeleteRecordsTo(20)
+	must(t, errors.Join(err, r.l.retain(r.c.Now().UnixMilli())))
+	r = withoutEpochs(r, 20)
+	r.wantDamage("20-39")
+	if must(t, r.repairFrom(filledReplica(t))); r.l.StartOffset() != 20 || r.l.EpochForOffset(20) != 0 {
+		t.Errorf("the log starts at %d, with the epochs %v", r.l.StartOffset(), r.l.epochs.all())
+	}
+}
