@@ -21,7 +21,7 @@ import (
 const scrubInterval = 8 * time.Second
 
 func (w *world) corruptsRecords() bool {
-	return w.injects("flip-record") || w.injects("flip-header") || w.injects("flip-tails") || w.injects("remove-segment")
+	return w.injects("flip-record") || w.injects("flip-header") || w.injects("flip-tails") || w.injects("remove-segment") || w.injects("lose-epochs")
 }
 
 // corruptBatch is a batch with a flipped bit, as it is stored.
@@ -345,37 +345,71 @@ func (w *world) flipTailsLocked(p partition, rng *random) {
 // removeSegments removes the first segments of a stopped replica, one in the middle
 // or the last, with or without their indexes.
 func removeSegments(m *machine, rng *random, d time.Duration) {
+	m.tamper(rng, d, func() { m.removeSegmentsLocked(rng) })
+}
+
+// loseEpochs is removeSegments, and also ruins the epoch checkpoint of that replica.
+func loseEpochs(m *machine, rng *random, d time.Duration) {
 	m.tamper(rng, d, func() {
-		p, segments := m.anyPartitionLocked(rng, pick(rng, 2, 3, 3))
-		if segments == nil {
+		dir := m.removeSegmentsLocked(rng)
+		name := path.Join(dir, "leader-epoch-checkpoint")
+		text := string(m.readLocked(name))
+		lines := strings.Split(text, "\n")
+		if dir == "" || len(lines) < 4 {
 			return
 		}
-		n := len(segments)
-		i := rng.IntN(n)
-		gone := pick(rng, segments[:min(i+1, n-1)], segments[i:i+1], segments[i:i+1])
-		// After a crash, a segment that was never fsynced can go unnoticed.
-		last, dir := gone[len(gone)-1], path.Dir(gone[0])
-		base, _ := strconv.Atoi(strings.TrimSuffix(path.Base(last), ".log"))
-		listed := bytes.Contains(m.readLocked(path.Join(dir, ".barnabas_segments")), fmt.Appendf(nil, "\n%d ", base))
-		if !listed && (last != segments[n-1] || !m.imageLocked().cleanShutdown() || m.process.degraded.Load()) {
-			return
-		}
-		var lost entries
-		for _, name := range gone {
-			lost = append(lost, readFiles(m.disk, dir, path.Base(name), m.corrupt...)...)
-		}
-		if !m.spareCopyLocked(p, lost) {
-			return
-		}
-		suffix := pick(rng, ".log", ".*")
-		for _, name := range gone {
-			m.w.history.add("fault", "remove %s on %s", strings.TrimSuffix(name, ".log")+suffix, m.name)
-			for _, file := range m.filesLocked(dir, strings.TrimSuffix(path.Base(name), ".log")+suffix) {
-				m.w.must(m.disk.Remove(file))
+		switch rng.IntN(4) {
+		case 0:
+			m.w.history.add("fault", "remove %s on %s", name, m.name)
+			m.w.must(m.disk.Remove(name))
+		case 1:
+			m.overwriteLocked(name, text[:rng.IntN(len(text))])
+		case 2:
+			for data, n := []byte(text), 0; n < 3; n++ {
+				m.flipLocked(name, data, rng.IntN(len(data)), rng.IntN(4))
 			}
+		default: // as retention would move it
+			first := path.Base(slices.Min(append(m.filesLocked(dir, "*.log"), "~")))
+			base, _ := strconv.Atoi(strings.TrimSuffix(first, ".log"))
+			epoch, _, _ := strings.Cut(lines[2], " ")
+			lines[2] = fmt.Sprint(epoch, " ", base)
+			m.overwriteLocked(name, strings.Join(lines, "\n"))
 		}
-		m.w.must(m.disk.SyncDir(dir))
 	})
+}
+
+// removeSegmentsLocked returns the partition directory, or nothing if it has removed no file.
+func (m *machine) removeSegmentsLocked(rng *random) string {
+	p, segments := m.anyPartitionLocked(rng, pick(rng, 2, 3, 3))
+	if segments == nil {
+		return ""
+	}
+	n := len(segments)
+	i := rng.IntN(n)
+	gone := pick(rng, segments[:min(i+1, n-1)], segments[i:i+1], segments[i:i+1])
+	// After a crash, a segment that was never fsynced can go unnoticed.
+	last, dir := gone[len(gone)-1], path.Dir(gone[0])
+	base, _ := strconv.Atoi(strings.TrimSuffix(path.Base(last), ".log"))
+	listed := bytes.Contains(m.readLocked(path.Join(dir, ".barnabas_segments")), fmt.Appendf(nil, "\n%d ", base))
+	if !listed && (last != segments[n-1] || !m.imageLocked().cleanShutdown() || m.process.degraded.Load()) {
+		return ""
+	}
+	var lost entries
+	for _, name := range gone {
+		lost = append(lost, readFiles(m.disk, dir, path.Base(name), m.corrupt...)...)
+	}
+	if !m.spareCopyLocked(p, lost) {
+		return ""
+	}
+	suffix := pick(rng, ".log", ".*")
+	for _, name := range gone {
+		m.w.history.add("fault", "remove %s on %s", strings.TrimSuffix(name, ".log")+suffix, m.name)
+		for _, file := range m.filesLocked(dir, strings.TrimSuffix(path.Base(name), ".log")+suffix) {
+			m.w.must(m.disk.Remove(file))
+		}
+	}
+	m.w.must(m.disk.SyncDir(dir))
+	return dir
 }
 
 // remount drops the pages that were not fsynced, without a reboot.

@@ -51,6 +51,7 @@ var extraFaults = []fault{
 	{"flip-topic-id", corruptTopicID},
 	{"flip-header", flipHeader},
 	{"flip-tails", flipTails},
+	{"lose-epochs", loseEpochs},
 }
 
 const (

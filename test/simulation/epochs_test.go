@@ -1,0 +1,89 @@
+package simulation
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"testing"
+	"time"
+)
+
+// The last in-sync replica loses the segment in which its epoch began, and the files that record
+// where. The first follower to return is the former leader, which has diverged in that segment.
+func TestALeaderWithoutItsEpochsAcceptsNoDivergedFollower(t *testing.T) {
+	for _, ruined := range [][]string{
+		{"leader-epoch-checkpoint"},
+		{"leader-epoch-checkpoint", ".barnabas_checksums", ".barnabas_segments"},
+	} {
+		t.Run(fmt.Sprint(len(ruined), " files"), func(t *testing.T) {
+			onIdleCluster(t, 1, func(c *client) error {
+				w := c.w
+				p, replicas := w.replicasOf(eventsTopic)
+				stale := replicas[0]
+				segmentTime := func(ms string) {
+					c.eventually(func() error { return c.setConfig(eventsTopic, "segment.ms", ms).Err() })
+					wait(w.ctx, 2*time.Second)
+				}
+				segmentTime("1000")
+				c.write(p, 2, 2*time.Second)
+				segmentTime("3600000")
+				w.mu.Lock()
+				diverged := int64(len(stale.imageLocked().logLocked(p.partitionID)))
+				w.mu.Unlock()
+				s := c.initProducer(nil)
+				for _, m := range replicas[1:] {
+					w.net.block(m.host, stale.host, 20*time.Second)
+					w.net.block(stale.host, m.host, 20*time.Second)
+				}
+				for range 10 { // these are never committed, and reach beyond the next leader's segment
+					attempt := c.newProduce(s, p.TopicPartition, nil)
+					attempt.request.TimeoutMillis = 1
+					c.send(int32(stale.host), attempt)
+				}
+				w.shutDown(stale)
+				wait(w.ctx, 20*time.Second)
+
+				_, replicas = w.replicasOf(eventsTopic)
+				leader := replicas[0]
+				intact := slices.DeleteFunc(replicas[1:], func(m *machine) bool { return m == stale })[0]
+				c.write(p, 1, 0)
+				segments := leader.partitionFiles(p, "*.log")
+				segmentTime("1000")
+				c.write(p, 2, 2*time.Second)
+				w.shutDown(intact, leader)
+				for _, name := range leader.partitionFiles(p, ruined...) {
+					w.mu.Lock()
+					leader.overwriteLocked(name, "")
+					w.mu.Unlock()
+				}
+				w.mu.Lock()
+				lost := segments[len(segments)-1]
+				w.history.add("fault", "remove %s on %s", path.Base(lost), leader.name)
+				w.must(leader.disk.Remove(lost))
+				leader.tampered[p.partitionID], w.tampered = true, true
+				w.mu.Unlock()
+
+				records := func() entries {
+					w.mu.Lock()
+					defer w.mu.Unlock()
+					return stale.imageLocked().logLocked(p.partitionID)
+				}
+				before := records()
+				w.startUp(leader, stale)
+				wait(w.ctx, 15*time.Second)
+				// With a copy of the epochs, the leader truncates the follower where it has diverged.
+				// Without one, it leaves the follower alone.
+				want := before
+				if len(ruined) == 1 {
+					want = before.below(diverged)
+				}
+				if got := records(); !slices.Equal(got, want) {
+					return fmt.Errorf("the follower has %d records, want %d", len(got), len(want))
+				}
+				w.startUp(intact)
+				c.verify()
+				return nil
+			})
+		})
+	}
+}
