@@ -89,6 +89,10 @@ func TestAFirstEpochAtTheNextSegmentIsRetentionOnlyIfAnotherBrokerHasRun(t *test
 		r.wantDamage("0-19")
 		r.wantRepairedFrom(filledReplica(t))
 	}
+	filledReplica(t).afterStop(true, func(mem *vfs.Mem) {
+		lose(mem)
+		patch(t, mem, "/d/"+logStartFile, func(b []byte) []byte { b[16] ^= 1; return b })
+	}).wantDamage("0-19")
 	for _, kafka := range []bool{false, true} {
 		r := filledReplica(t)
 		r.restart(func() {})

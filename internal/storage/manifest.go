@@ -231,7 +231,8 @@ func (l *Log) applyManifest(segs []*segment, firstEpoch int64) ([]*segment, erro
 	}
 	// This release unlists what it deletes. Another broker may have restarted the log beyond its
 	// end before its first checkpoint, but then no listed segment precedes the first one.
-	if l.found.listed && slices.ContainsFunc(m.entries, func(e manifestEntry) bool { return e.end == segs[0].base }) {
+	// No broker leaves that checkpoint corrupt, so a corrupt one is no sign of retention either.
+	if (l.found.listed || l.found.startDoubt == startCorrupt) && slices.ContainsFunc(m.entries, func(e manifestEntry) bool { return e.end == segs[0].base }) {
 		retained = 0
 	}
 	var placed []*segment
