@@ -303,8 +303,12 @@ func (mv *move) step() (n int, last bool, err error) {
 	c.SetConfig(l.config.Load())
 	// Retention has overtaken the copy, nothing is copied yet, or a power loss undid
 	// retention.
-	if first := (*l.segments.Load())[0].base; c.tail.end.Load() < first || (*c.segments.Load())[0].base > l.start.Load() {
-		if err := c.TruncateFullyAndStartAt(first); err != nil {
+	if start := l.StartOffset(); c.tail.end.Load() < start || (*c.segments.Load())[0].base > start {
+		first, err := l.batchStart(start)
+		if err == nil && first != c.tail.end.Load() {
+			err = c.TruncateFullyAndStartAt(first)
+		}
+		if err != nil {
 			return 0, false, err
 		}
 	}
@@ -312,6 +316,28 @@ func (mv *move) step() (n int, last bool, err error) {
 	n, err = mv.copyPiece()
 	c.SetHighWatermark(min(l.hw.Load(), c.tail.end.Load()))
 	return n, n == 0 || c.tail.end.Load() >= end, err
+}
+
+// batchStart returns the first offset of the batch that contains an offset, or that offset
+// if none does. A move copies no earlier batch: those below the log start offset are
+// neither verified nor repaired.
+func (l *Log) batchStart(offset int64) (int64, error) {
+	s, base, err := l.piece(offset, 0)
+	if err != nil {
+		return 0, err
+	}
+	defer s.Release()
+	if s.Len == 0 {
+		return offset, nil
+	}
+	var header [record.BatchHeaderSize]byte
+	if n, err := s.ReadAt(header[:min(s.Len, len(header))], 0); n < min(s.Len, len(header)) {
+		return 0, err
+	}
+	if b := record.Batch(header[:]); b.Magic() >= 2 { // a compressed older message has only its last offset
+		base = b.BaseOffset()
+	}
+	return min(base, offset), nil
 }
 
 // copyPiece copies batches of one segment.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"reflect"
 	"runtime"
 	"slices"
 	"strings"
@@ -584,4 +585,27 @@ func TestAMoveWaitsForTheRepairOfACorruptBatch(t *testing.T) {
 			t.Errorf("the log is still in %s", l.Dir())
 		}
 	})
+}
+
+// No repair restores such a batch, so the move must not depend on it.
+func TestAMoveIgnoresCorruptionBelowTheLogStartOffset(t *testing.T) {
+	for _, at := range []int{7, record.BatchHeaderSize} { // the offset, and a record
+		mem, c := vfs.NewMem(), newClock()
+		m, l := movable(t, mem, c)
+		fillMovable(t, l)
+		want := readAll(t, l, 5, l.EndOffset(), 1000)
+		must(t, l.RaiseStartOffset(5)) // within a batch
+		patch(t, mem, l.path()+"/"+offsetName(0, logSuffix), func(b []byte) []byte { b[at] ^= 1; return b })
+		must(t, m.Move(tp0, "/b"))
+		m.runMove(m.moveOf(tp0))
+		for range 2 {
+			if got := readAll(t, l, 5, l.EndOffset(), 1000); l.Dir() != "/b" || l.StartOffset() != 5 || l.Damaged() || !reflect.DeepEqual(got, want) {
+				t.Errorf("byte %d: the log is in %s, starts at %d and has %d batches, want %d", at, l.Dir(), l.StartOffset(), len(got), len(want))
+			}
+			must(t, m.Close())
+			m = open(t, m.o)
+			l, _ = m.Log(tp0)
+		}
+		must(t, m.Close())
+	}
 }
