@@ -301,7 +301,7 @@ func (c *comparison) settle(s *segment, b ownBatch, votes []peerBatch, changes u
 		ruledOut := b.epoch < before || b.epoch > min(after, c.leaderEpoch) ||
 			v.epoch == l.epochs.forOffset(b.end-1) || v.epoch == l.doubts.replaced.forOffset(b.end-1)
 		if c.change != nil {
-			if seconded || (ruledOut || !confirmed) && l.prevails(v, b, votes) {
+			if seconded || (ruledOut || !confirmed && l.likelier(v, b)) && v.lowest(b, votes, before) {
 				return c.change(func() error { return l.rewriteEpoch(s, b, v.epoch, changes) }) == nil
 			}
 			continue

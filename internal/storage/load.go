@@ -42,6 +42,9 @@ func (l *Log) load() error {
 	checkpointed, cleaned := l.found.recovery, l.cleaned.Load()
 	err := l.loadHeld()
 	if err == nil {
+		err = l.saveSuspect()
+	}
+	if err == nil {
 		err = l.checkManifest()
 	}
 	if err == nil && !(l.found.clean && l.found.known && l.tail.end.Load() == checkpointed) {

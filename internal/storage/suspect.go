@@ -1,18 +1,20 @@
 package storage
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"slices"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
 )
 
-// No later batch vouches for the header of a log's last one. If the log loads with a last batch
-// whose epoch the checkpoint lacks or is below its predecessor's, or which follows a gap without a
-// digest, that batch is suspect: a corrupt header looks just like a crash before those files were
-// saved. The suspicion is saved with the doubts, because the files are then rewritten from the
-// batch.
+// No later batch vouches for the header of a log's last one. That batch is suspect if, when the
+// log loads, it begins an epoch that the checkpoint lacks, has a lower epoch than the checkpoint
+// or its predecessor, or follows a gap without a digest. A corrupt header looks just like a crash
+// before those files were saved. They are then rewritten from the batch, so the suspicion is made
+// durable first.
 //
 // A leader withholds a suspect batch while it compares it with the followers' whole logs. A
 // follower that has the same batch after the same records is right: it has a second copy of the
@@ -31,11 +33,25 @@ func (l *Log) suspectLast(segs []*segment, saved []epochStart, end int64) {
 	l.doubts.mu.Lock()
 	afterGap := l.doubts.tail.end == end
 	l.doubts.mu.Unlock()
-	if h.epoch >= 0 && (afterGap || h.epoch != listed.forOffset(h.last) || h.epoch < epochAt(segs, h.base-1).epoch) {
+	previous, want := epochAt(segs, h.base-1), listed.forOffset(h.last)
+	begins := previous.base >= h.base || previous.epoch != h.epoch
+	if h.epoch >= 0 && (afterGap || h.epoch < max(want, previous.epoch) || h.epoch > want && begins) {
 		r := offsetRange{h.base, h.last + 1}
 		l.doubt(r)
 		l.doubts.suspect.Store(&r)
 	}
+}
+
+// saveSuspect makes a suspicion durable while the log loads. The checksums stay as they were
+// loaded: a corrupt epoch checkpoint has not been rewritten yet.
+func (l *Log) saveSuspect() error {
+	if !l.HasSuspect() || l.copying {
+		return nil
+	}
+	text, _ := vfs.VerifyChecksum(l.txnSums) // nothing, if it is corrupt
+	sums, _, _ := bytes.Cut(text, []byte("doubt:"))
+	sums, _, _ = bytes.Cut(sums, []byte("suspect:"))
+	return l.writeTxnSums(bytes.Clone(sums))
 }
 
 func (l *Log) appendSuspect(data []byte) []byte {
@@ -95,15 +111,17 @@ func (c *Comparer) CompareSuspect(l *Log, peers []Peer, leaderEpoch int32, chang
 	}
 }
 
-// prevails reports whether one peer's epoch replaces that of a suspect batch. The peer's may be
-// corrupt too, so the lowest is taken: it cannot have won an election.
-func (l *Log) prevails(b peerBatch, own ownBatch, votes []peerBatch) bool {
-	before, _ := l.epochsAround(own)
-	previous := epochAt(*l.segments.Load(), own.first-1) // a lowered epoch can make it Damage
-	raises := b.epoch > max(own.epoch, previous.epoch)   // that takes all replicas' responses
-	return !slices.ContainsFunc(votes, func(v peerBatch) bool {
-		return v.unknown() && raises || v.found && !v.confirms(own) && max(before, 0) <= v.epoch && v.epoch < b.epoch
-	})
+// likelier reports whether a peer's epoch is more likely right than that of a suspect batch. Most
+// bits of an epoch are zero, so corruption tends to raise it. The previous batch counts even if a
+// lowered epoch has made it Damage.
+func (l *Log) likelier(b peerBatch, own ownBatch) bool {
+	return b.epoch <= max(own.epoch, epochAt(*l.segments.Load(), own.first-1).epoch)
+}
+
+// lowest reports whether no other peer contradicts a batch with a lower epoch that can follow the
+// epoch before. A peer's batch may be corrupt too.
+func (b peerBatch) lowest(own ownBatch, votes []peerBatch, before int32) bool {
+	return !slices.ContainsFunc(votes, func(v peerBatch) bool { return v.differs(own) && max(before, 0) <= v.epoch && v.epoch < b.epoch })
 }
 
 // changing runs a change to the log's epochs or end offset.

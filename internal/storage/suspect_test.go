@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"errors"
 	"math"
 	"path/filepath"
 	"testing"
@@ -53,6 +54,31 @@ func TestASuspectEpochNeedsOnePeerAfterARestart(t *testing.T) {
 		if !r.compareAsLeader(peer, downPeer{}) || !bytes.Equal(r.bytes(), peer.bytes()) || r.l.LatestEpoch() != 2 {
 			t.Errorf("%v: the batches have %v, and the checkpoint %v", bases, r.epochsOf(0), r.l.epochs.all())
 		}
+	}
+}
+
+// The checkpoints then cover the wrong header.
+func TestASuspicionSurvivesAPowerLoss(t *testing.T) {
+	for end, corrupt := range map[int64]func(*testReplica){
+		4: func(r *testReplica) { r.setLastEpoch(6) },
+		2: func(r *testReplica) { r.moveBatch(1, 3) },
+	} {
+		r := replicaOf(t, []int64{0, 2}, 2)
+		r.crash(func() { corrupt(r) })
+		must(t, errors.Join(r.l.checkpoint(), r.l.dir().saveRecoveryPoints(true)))
+		disk := r.fs.CrashClone(vfs.LoseUnsynced, nil)
+		r.crash(func() { r.fs = disk })
+		if got, err := r.l.LogEnd(); err != nil || got.Offset != end || !r.l.HasSuspect() {
+			t.Errorf("the log reports the end offset %d, want %d; suspect: %t; %v", got.Offset, end, r.l.HasSuspect(), err)
+		}
+	}
+}
+
+func TestOnePeerDoesNotRaiseASuspectEpoch(t *testing.T) {
+	r := replicaOf(t, []int64{0}, 0)
+	want := r.bytes()
+	if r.crash(func() {}); !r.compareAsLeader(replicaOf(t, []int64{0}, 1)) || !bytes.Equal(r.bytes(), want) {
+		t.Errorf("the batch has the epoch %d", r.epochsOf(0)[0])
 	}
 }
 

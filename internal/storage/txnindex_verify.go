@@ -23,7 +23,8 @@ import (
 //	crc32: 4e5f6a7b
 //
 // An index that does not begin with the listed entries is rebuilt from the log. So a
-// stale file, as Kafka or a crash leaves it, costs only a rebuild, and it is not fsynced.
+// stale file, as Kafka or a crash leaves it, costs only a rebuild, and it is fsynced only
+// while it names a suspect batch.
 const (
 	txnSumsFile = ".barnabas_checksums"
 	startBase   = -2
@@ -115,13 +116,23 @@ func (l *Log) saveTxnSums() error {
 			data = fmt.Appendf(data, txnSumsLine, s.base, sum.entries, sum.crc)
 		}
 	}
+	return l.writeTxnSums(data)
+}
+
+// writeTxnSums writes the lines of checksums and the doubts, if they have changed.
+func (l *Log) writeTxnSums(data []byte) error {
 	if data = l.appendDoubts(data); len(data) > 0 {
 		data = vfs.AppendChecksum(data)
 	}
 	if bytes.Equal(data, l.txnSums) {
 		return nil
 	}
-	err := vfs.WriteFile(l.dir().fs, filepath.Join(l.path(), txnSumsFile), data, 0o644)
+	var err error
+	if name := filepath.Join(l.path(), txnSumsFile); l.HasSuspect() { // nothing else shows it after the next checkpoint
+		err = vfs.WriteFileAtomic(l.dir().fs, name, data, 0o644, true)
+	} else {
+		err = vfs.WriteFile(l.dir().fs, name, data, 0o644)
+	}
 	switch {
 	case err == nil:
 		l.txnSums = data
