@@ -67,7 +67,11 @@ func (m *Manager) reportEndLocked(p *Partition, resp *kmsg.LeaderAndISRResponseT
 			m.events.Warn("failed to read the records that recovery had truncated", "partition", p.TopicPartition.String(), "err", err)
 		}
 		if cut != wire.CutNone {
-			resp.UnknownTags.Set(wire.CutTag, []byte{byte(cut)})
+			end, err := p.log.CutEnd(v.LeaderEpoch)
+			if err != nil {
+				end.Epoch = -1 // the election waits
+			}
+			resp.UnknownTags.Set(wire.CutTag, cut.Encode(end))
 			m.mu.resuming[p] = true
 			m.wakeResumer()
 		}

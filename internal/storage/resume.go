@@ -25,7 +25,8 @@ import (
 // the records of a diverged peer, or of a file from an earlier crash, apart from this log's.
 
 const (
-	resumeBytes = 1 << 20 // of one append
+	resumeBytes = 1 << 20  // of one append
+	cutEndBytes = 64 << 10 // of a file's end, in CutEnd's first attempt
 	// maxFalseHeaders bounds the checksums that one search computes in vain.
 	maxFalseHeaders = 64
 )
@@ -72,6 +73,25 @@ func (l *Log) Cut(leaderEpoch int32) (cut wire.Cut, err error) {
 		return wire.CutNone, err
 	}
 	return cut, nil
+}
+
+// CutEnd returns a log end that [Log.Resume] cannot exceed with the batches of the .cut files. It
+// reads only as much of their ends as it needs.
+func (l *Log) CutEnd(leaderEpoch int32) (end wire.LogEnd, err error) {
+	end.Epoch = -1
+	err = l.withResumption(leaderEpoch, func(r *resumption) error {
+		for _, f := range r.files {
+			first := max(f.next, 0)
+			for n, from, sure := int64(cutEndBytes), f.size, false; from > first && !sure; n *= 4 {
+				from = max(f.size-n, first)
+				if sure, err = r.raiseEnd(&end, f, from); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+	return end, err
 }
 
 // Resume appends some of the batches that recovery has truncated, and reports whether there
@@ -267,16 +287,26 @@ func onlyIOError(err error) error {
 
 // laterEpoch returns the leader epoch of the file's first intact batch beyond the log end, or -1.
 func (r *resumption) laterEpoch(f cutFile) (int32, error) {
+	sc, err := r.find(f, f.next+1, r.end+1)
+	if sc == nil {
+		return -1, onlyIOError(err)
+	}
+	return sc.header.LeaderEpoch(), nil
+}
+
+// find returns a scanner at the first intact batch from a position and an offset on, or nil. It
+// fails with errChecksum if it gives up.
+func (r *resumption) find(f cutFile, from, offset int64) (*scanner, error) {
 	buf := scanBuffers.Get().(*[]byte)
 	defer scanBuffers.Put(buf)
-	for from, misses := f.next+1, 0; from+record.BatchHeaderSize <= f.size; {
+	for misses := 0; from+record.BatchHeaderSize <= f.size; {
 		chunk := (*buf)[:min(int64(len(*buf)), f.size-from)]
 		if n, err := f.ReadAt(chunk, from); n < len(chunk) {
-			return -1, err
+			return nil, err
 		}
 		for i := 0; i+record.BatchHeaderSize <= len(chunk); i++ {
 			h := record.Batch(chunk[i:])
-			if h.Magic() != 2 || h.BaseOffset() <= r.end || h.BaseOffset() >= maxOffset || !r.follows(h, h.BaseOffset(), r.epoch) {
+			if h.Magic() != 2 || h.BaseOffset() < offset || h.BaseOffset() >= maxOffset || !r.follows(h, h.BaseOffset(), r.epoch) {
 				continue
 			}
 			sc := scan(f, from+int64(i), f.size, r.window)
@@ -287,15 +317,34 @@ func (r *resumption) laterEpoch(f cutFile) (int32, error) {
 				}
 			}
 			if err == nil {
-				return h.LeaderEpoch(), nil
+				return &sc, nil
 			}
 			if isIOError(err) || misses > maxFalseHeaders {
-				return -1, onlyIOError(err)
+				return nil, err
 			}
 		}
 		from += int64(len(chunk) - record.BatchHeaderSize + 1)
 	}
-	return -1, nil
+	return nil, nil
+}
+
+// raiseEnd raises an end to that of the intact batches from a position on. It reports whether two
+// of them are consecutive: a single one may have a corrupt offset, or be part of a record's value.
+func (r *resumption) raiseEnd(end *wire.LogEnd, f cutFile, from int64) (sure bool, err error) {
+	for {
+		sc, err := r.find(f, from, r.end)
+		if sc == nil {
+			return sure, err
+		}
+		for {
+			epoch, next := sc.header.LeaderEpoch(), sc.header.NextOffset()
+			end.Epoch, end.Offset, from = max(end.Epoch, epoch), max(end.Offset, next), sc.next
+			if ok, _ := sc.step(); !ok || !r.follows(sc.header, next, epoch) || sc.check(r.scratch) != nil {
+				break // find reports an I/O error
+			}
+			sure = true
+		}
+	}
 }
 
 // confirmed returns a peer's batches up to the last that a file shows to be from the same

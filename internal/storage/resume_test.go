@@ -211,3 +211,35 @@ func TestResumeAfterASegmentThatIsDamagedToo(t *testing.T) {
 	r.resumeFrom(batches[5])
 	r.wantCut(16, wire.CutNone)
 }
+
+func TestCutEndIsThatOfTheLastIntactBatch(t *testing.T) {
+	large := history(t, "11111")
+	for i := range large { // the first attempt finds a single batch
+		large[i] = batch(t, record.BatchOptions{BaseOffset: int64(2 * i), LeaderEpoch: 1}, 2, 1, strings.Repeat(fmt.Sprint(i), cutEndBytes/3))
+	}
+	small, lower := history(t, "000112222223"), func(b []byte) { record.Batch(b).SetBaseOffset(1) }
+	for name, tc := range map[string]struct {
+		batches [][]byte
+		changes map[int]func([]byte)
+		epoch   int32
+		offset  int64
+	}{
+		"in a later segment":    {small, nil, 3, 24},
+		"after another hole":    {small[:5], map[int]func([]byte){3: func(b []byte) { clear(b) }}, 1, 10},
+		"before a corrupt one":  {small, map[int]func([]byte){11: flipValue}, 2, 22},
+		"of large batches":      {large, nil, 1, 10},
+		"before a lower offset": {large, map[int]func([]byte){4: lower}, 1, 8},
+		"the only one":          {small[:2], nil, 0, 4},
+	} {
+		r := unsyncedReplica(t, tc.batches)
+		r.kill(func() {
+			r.corruptBatch(tc.batches[0], flipValue)
+			for i, change := range tc.changes {
+				r.corruptBatch(tc.batches[i], change)
+			}
+		})
+		if end, err := r.l.CutEnd(currentEpoch); err != nil || end.Epoch != tc.epoch || end.Offset != tc.offset {
+			t.Errorf("%s: %+v, %v; want offset %d in epoch %d", name, end, err, tc.offset, tc.epoch)
+		}
+	}
+}

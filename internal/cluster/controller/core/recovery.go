@@ -32,6 +32,7 @@ type report struct {
 	covered     []wire.Cover
 	pledges     []wire.Pledge
 	cut         wire.Cut
+	cutEnd      wire.LogEnd // the most that it can regain
 	status      reportStatus
 	brokerEpoch int64
 	leaderEpoch int32
@@ -145,9 +146,7 @@ func (m *Machine) takeReport(p *partition, b *broker, resp *kmsg.LeaderAndISRRes
 			case wire.PledgeTag:
 				r.pledges = wire.DecodePledges(value)
 			case wire.CutTag:
-				if len(value) > 0 {
-					r.cut = wire.Cut(value[0])
-				}
+				r.cut, r.cutEnd = wire.DecodeCut(value)
 			}
 		})
 	} else if code := wire.Code(resp.ErrorCode); code == wire.None || code == wire.StaleControllerEpoch {

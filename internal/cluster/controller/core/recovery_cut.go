@@ -29,11 +29,15 @@ func (m *Machine) noteProgress(p *partition, b *broker, r report) {
 
 // awaitCuts returns the replicas whose logs are expected to grow, and schedules another
 // election if there are any. One that lacks a batch is not, unless a reported log reaches it.
+// Nor is one that can regain only what a reported log has, as is usual after a power loss.
 func (m *Machine) awaitCuts(p *partition) []int32 {
 	reported := m.withStatus(p, reportReceived)
 	awaited := filter(reported, func(id int32) bool {
 		r := p.reports[id]
 		if m.now.Sub(p.cutsSince) >= cutWait && m.now.Sub(m.brokers[id].resumedAt) >= cutWait {
+			return false
+		}
+		if slices.ContainsFunc(reported, func(other int32) bool { return p.reports[other].holds(r.cutEnd) }) {
 			return false
 		}
 		longer := func(other int32) bool { return p.reports[other].Offset > r.Offset }
@@ -47,6 +51,15 @@ func (m *Machine) awaitCuts(p *partition) []int32 {
 	}
 	m.awaitingCuts[p] = struct{}{}
 	return awaited
+}
+
+// holds reports whether the log has all the records of one with another end.
+func (r report) holds(other wire.LogEnd) bool {
+	epoch, end := r.Epoch, r.Offset
+	for i := len(r.Epochs) - 1; i > 0 && epoch > other.Epoch; i-- {
+		epoch, end = r.Epochs[i-1].Epoch, r.Epochs[i].Offset
+	}
+	return !r.Lost && other.Epoch >= 0 && epoch == other.Epoch && end >= other.Offset
 }
 
 // pollCuts repeats the elections that awaitCuts has delayed.

@@ -65,3 +65,29 @@ func TestElectionAwaitsLogsThatCanRegainTruncatedRecords(t *testing.T) {
 		})
 	}
 }
+
+func TestElectionAwaitsNoRecordsThatAnotherLogHas(t *testing.T) {
+	longest := wire.LogEnd{Epoch: 5, Offset: 30, Epochs: []wire.EpochStart{{Epoch: 3, Offset: 0}, {Epoch: 5, Offset: 20}}}
+	for _, tc := range []struct {
+		epoch  int32
+		offset int64
+		leader int32
+	}{{5, 30, 2}, {5, 25, 2}, {3, 20, 2}, {5, 31, -1}, {3, 21, -1}, {4, 15, -1}, {6, 15, -1}, {-1, 0, -1}} {
+		for _, cut := range []wire.Cut{wire.CutBlocked, wire.CutContinues} {
+			w := cluster(t, []string{"1,2,3"})
+			for _, line := range []string{"elect", "create t 1,2", "down 2", "down 1"} {
+				command(t, &w, line)
+			}
+			w.logs = map[int32]wire.LogEnd{1: {Epoch: 3, Offset: 10}, 2: longest}
+			w.evidence = map[int32]map[uint32][]byte{1: {wire.CutTag: cut.Encode(wire.LogEnd{Epoch: tc.epoch, Offset: tc.offset})}}
+			w.set(znode.StatePath("t", 0), `{"controller_epoch":1,"leader":-1,"leader_epoch":10,"isr":[1],"unverified_replicas":[1]}`)
+			for id := range int32(2) {
+				w.up(id + 1)
+				w.settle()
+			}
+			if got := w.state(t).Leader; got != tc.leader {
+				t.Errorf("cut %d up to offset %d in epoch %d: leader %d, want %d", cut, tc.offset, tc.epoch, got, tc.leader)
+			}
+		}
+	}
+}
