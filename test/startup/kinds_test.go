@@ -1,6 +1,7 @@
 package startup
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -204,4 +205,21 @@ func TestZooKeeperConnectionTimeoutEndsStartup(t *testing.T) {
 	s := newSite(t)
 	s.write("server.properties", "listeners=PLAINTEXT://{addr1}\nlog.dirs=data\nzookeeper.connect={addr2}\nzookeeper.connection.timeout.ms=200")
 	s.contains(s.fail("start server.properties"), "zookeeper.connection.timeout.ms")
+}
+
+func TestKRaftFileStartsWithAFlippedBitInMetaProperties(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.write("server.properties", kraftFile+"controller.quorum.voters=1@{addr2}\n")
+	s.start("server.properties").Stop()
+	for intact, flipped := range map[string]string{"version=0": "version=1", "broker.id=1": "broker.id=q"} {
+		text, err := os.ReadFile(s.dir + "/data/meta.properties")
+		if err != nil || !strings.Contains(string(text), intact) {
+			t.Fatalf("meta.properties lacks %s: %q, %v", intact, text, err)
+		}
+		s.write("data/meta.properties", strings.Replace(string(text), intact, flipped, 1))
+		broker := s.start("server.properties")
+		s.roundTrip("{addr1}")
+		broker.Stop()
+	}
 }
