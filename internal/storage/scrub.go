@@ -200,6 +200,10 @@ func (s *scrubber) scrubLog(l *Log) error {
 	}
 	if len(files) > 0 {
 		s.report(l, s.scrubTxns(l, files))
+		if err = s.scrubSnapshots(l); errors.Is(err, errScrubStopped) {
+			return err
+		}
+		s.report(l, err)
 	}
 	return nil
 }
@@ -289,6 +293,10 @@ func (s *scrubber) verify(l *Log, f scrubTarget) (intact bool, err error) {
 	defer file.Close()
 	v := verifier{file: s.aborts.begin(pacedReader{file, s}), size: f.size, base: f.base, end: f.end}
 	changes := l.changes.Load()
+	indexes, err := s.auditIndexes(l, f)
+	if err != nil {
+		return false, err
+	}
 	var audit *offsetAudit
 	if f.segment != nil {
 		v.epochs, v.confirmed = &l.epochs, l.confirmedEpochs()
@@ -299,6 +307,7 @@ func (s *scrubber) verify(l *Log, f scrubTarget) (intact bool, err error) {
 	}
 	v.each = func(h record.Batch, at extent) error {
 		audit.add(h, at.pos, at.limit-at.pos)
+		indexes.add(h, at.pos)
 		return s.aborts.add(h, at)
 	}
 	if err = v.run(0, f.size); err == nil && v.covers(0, f.size) {
@@ -306,7 +315,7 @@ func (s *scrubber) verify(l *Log, f scrubTarget) (intact bool, err error) {
 			return false, nil
 		}
 		l.doubt(v.disputed...)
-		err = cmp.Or(l.listGaps(f, audit, changes), l.checkAborts(f.base, &s.aborts))
+		err = cmp.Or(l.listGaps(f, audit, changes), l.checkAborts(f.base, &s.aborts), l.checkIndexAudit(f, indexes, changes))
 	}
 	return v.covers(0, f.size) && (f.segment == nil || !f.segment.lacksIndexFile(s.d.fs)), err
 }

@@ -1,0 +1,84 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
+)
+
+// indexedReplica has an inactive and an active segment with several index entries each, and
+// returns the second one's base offset.
+func indexedReplica(t *testing.T) (*testReplica, int64) {
+	r := newTestReplica(t)
+	for i := range 12 {
+		if appendPlain(t, r.l, 3, int64(1000+i), strings.Repeat("v", 1500)); i == 5 {
+			roll(t, r.l)
+		}
+	}
+	r.l.SetHighWatermark(r.l.EndOffset())
+	r.restart(func() {})
+	return r, 18
+}
+
+func TestScrubbingRebuildsCorruptIndexes(t *testing.T) {
+	for _, suffix := range []string{indexSuffix, timeIndexSuffix} {
+		for _, x := range []struct{ active, running bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
+			t.Run(fmt.Sprint(suffix, x), func(t *testing.T) {
+				for at := range 2 * offsetEntry {
+					r, base := indexedReplica(t)
+					if !x.active {
+						base = 0
+					}
+					name := filepath.Join(part, offsetName(base, suffix))
+					want, err := vfs.ReadFile(r.fs, name, 1<<20)
+					must(t, err)
+					if r.scrub(); r.l.state.Load() != unloaded {
+						t.Fatal("intact indexes loaded the log")
+					}
+					if x.running {
+						readAll(t, r.l, 0, r.l.EndOffset(), 1000)
+					}
+					patch(t, r.fs, name, func(b []byte) []byte { b[at] ^= 16; return b })
+					r.scrub()
+					if got, err := vfs.ReadFile(r.fs, name, 1<<20); err != nil || !bytes.Equal(got, want) {
+						t.Errorf("byte %d: %x (%v), want %x", at, got, err, want)
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestScrubbingRemovesCorruptSnapshots(t *testing.T) {
+	r := newTestReplica(t)
+	retry := func() []byte {
+		return batch(t, record.BatchOptions{LeaderEpoch: -1, Producer: &record.Producer{ID: 9}}, 1, 1000, "v")
+	}
+	_, err := r.l.Append(AppendRequest{Records: retry(), LogAppendTime: -1})
+	must(t, err)
+	roll(t, r.l)
+	appendPlain(t, r.l, 1, 1000, "v")
+	r.restart(func() {})
+	must(t, r.l.ready())
+	names := []string{filepath.Join(part, offsetName(1, snapshotSuffix)), filepath.Join(part, offsetName(2, snapshotSuffix))}
+	for _, name := range names {
+		patch(t, r.fs, name, func(b []byte) []byte { b[12] ^= 1; return b })
+	}
+	r.scrub()
+	for _, name := range names {
+		if _, err := r.fs.Stat(name); !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("%s remains: %v", name, err)
+		}
+	}
+	r.restart(func() {})
+	if _, err := r.l.Append(AppendRequest{Records: retry(), LogAppendTime: -1}); err != nil || r.l.EndOffset() != 2 {
+		t.Errorf("after a retry the log ends at %d: %v", r.l.EndOffset(), err)
+	}
+}
