@@ -47,6 +47,17 @@ func TestNoFlippedBitMovesTheLogStartOffset(t *testing.T) {
 	})
 }
 
+// The epochs that have restored the offset may change before the next checkpoint.
+func TestACorruptLogStartCheckpointIsRewrittenAtStartup(t *testing.T) {
+	r := filledReplica(t)
+	_, err := r.l.DeleteRecordsTo(13)
+	must(t, err)
+	r.restart(func() { patch(t, r.fs, "/d/"+logStartFile, func(b []byte) []byte { return b[:10] }) })
+	if data, err := vfs.ReadFile(r.fs, "/d/"+logStartFile, 1<<10); err != nil || !strings.Contains(string(data), "\nt 0 13\n") {
+		t.Errorf("the checkpoint is %q: %v", data, err)
+	}
+}
+
 func TestALogStartOffsetWithoutAChecksumNeedsTheEpochsToAgree(t *testing.T) {
 	for _, stored := range []int{13, 93, 913} {
 		r := filledReplica(t)

@@ -58,6 +58,7 @@ func (m *Manager) recoverAll() {
 	close(over)
 	reporter.Wait()
 	syncRecovered(todo)
+	saveRestoredStarts(todo)
 	m.o.Logger.Info("log recovery completed", "logs", len(todo), "duration", m.o.Now().Sub(began).Round(time.Millisecond))
 }
 

@@ -46,6 +46,18 @@ func (l *Log) verifyStart(segs []*segment, firstEpoch, end int64, listed txnSum)
 	}
 }
 
+// saveRestoredStarts replaces the corrupt checkpoints of recovered logs. Their epochs may no longer
+// show the offsets after another crash.
+func saveRestoredStarts(logs []*Log) {
+	saved := map[*logDir]bool{}
+	for _, l := range logs {
+		if d := l.dir(); l.found.startDoubt == startCorrupt && !saved[d] && !d.exhausted.Load() {
+			saved[d] = true
+			_ = d.saveStarts(false) // a failure takes the directory offline
+		}
+	}
+}
+
 // startSum returns the checksum of a log start offset.
 func startSum(offset int64) txnSum {
 	return txnSum{1, crc32.Checksum(binary.BigEndian.AppendUint64(nil, uint64(offset)), castagnoli)}
