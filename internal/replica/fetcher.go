@@ -107,8 +107,9 @@ type followed struct {
 	expired        int64          // the leader's Compaction.Expired at the last check
 	held           *partitionData // fetched, and waiting for checkCompaction
 
-	truncatedTo int64 // after the last divergence
-	truncations int   // to that offset, in a row
+	truncatedTo int64     // after the last divergence
+	overlapped  time.Time // see truncatesOverlap
+	truncations int       // to that offset, in a row
 }
 
 // postponedTruncation failed, for example for lack of disk space, and must precede
@@ -469,6 +470,9 @@ func (f *fetcher) handleData(c *followed, d *partitionData) {
 	}
 	at, err := c.p.appendFetched(c.epoch, d)
 	c.p.fetchLag.Store(max(0, d.hw-max(at.end, c.at.end)))
+	if f.truncatesOverlap(c, d, err) {
+		return
+	}
 	if err != nil {
 		f.handleLogError(c, err)
 		return

@@ -19,6 +19,28 @@ const (
 type compareRetry struct {
 	backoff time.Duration
 	at      time.Time
+	peers   peerState // before the last attempt
+}
+
+// peerState is what decides whether a partition's other replicas can respond.
+type peerState struct {
+	leaderEpoch int32
+	alive       int
+}
+
+func (m *Manager) peerStateOf(log *storage.Log) (s peerState) {
+	p := m.Partition(log.Partition())
+	if p == nil {
+		return s
+	}
+	v := p.view.Load()
+	s.leaderEpoch = v.LeaderEpoch
+	for _, id := range v.Replicas {
+		if m.isAlive(id) {
+			s.alive++
+		}
+	}
+	return s
 }
 
 // compareHeaders compares the batch headers that storage has in doubt with the other replicas,
@@ -41,12 +63,18 @@ func (m *Manager) compareHeaders(ctx context.Context) {
 	}
 }
 
-// compareDue makes an attempt at each pending log whose backoff has ended. After a crash that is
-// every log, so they share one connection to each broker, and one timeout if it is unresponsive.
+// compareDue makes an attempt at each pending log whose backoff has ended, as it does with a new
+// leader epoch or a replica's return. After a crash that is every log, so they share one connection
+// to each broker, and one timeout if it is unresponsive.
 func (m *Manager) compareDue(ctx context.Context, comparer *storage.Comparer, pending map[*storage.Log]compareRetry) {
 	brokers := map[int32]*repairPeer{}
 	for log, retry := range pending {
-		began := time.Now()
+		began, peers := time.Now(), m.peerStateOf(log)
+		if peers.leaderEpoch != retry.peers.leaderEpoch || peers.alive > retry.peers.alive {
+			retry = compareRetry{}
+		}
+		retry.peers = peers
+		pending[log] = retry
 		if began.Before(retry.at) || ctx.Err() != nil {
 			continue
 		}
@@ -84,10 +112,15 @@ func (m *Manager) compareLog(ctx context.Context, compare func(*storage.Log, []s
 		peer.p, peer.maxBytes, peer.wait = p, compareFetchBytes, 0
 		peers = append(peers, peer)
 	}
+	rejections := log.Rejections()
 	if v.Role == Leader && log.HasSuspect() {
 		p.compareSuspect(ctx, peers, v.LeaderEpoch)
 	}
-	return compare(log, peers, v.LeaderEpoch)
+	done := compare(log, peers, v.LeaderEpoch)
+	if log.Rejections() != rejections && p.view.Load().Role == Leader {
+		m.adopted(p) // a coordinator has loaded the batch in the wrong place, or without the records that belong there
+	}
+	return done
 }
 
 // prepareToFetch returns the log's error, or drops a last batch that the follower must fetch again.

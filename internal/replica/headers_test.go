@@ -95,3 +95,36 @@ func (c slowConn) Write(b []byte) (int, error) {
 	<-time.After(100 * time.Millisecond)
 	return c.Conn.Write(b)
 }
+
+func TestABackoffOfComparisonsEndsWhenAPeerMayRespond(t *testing.T) {
+	for _, event := range []string{"leader epoch", "return"} {
+		synctest.Test(t, func(t *testing.T) {
+			s, all := restartedLeader(t, 1, 2)
+			m, dialer := all[0].m, &refusingDialer{}
+			var alive atomic.Bool
+			alive.Store(event != "return")
+			m.cluster.Dialer, m.cluster.Alive = dialer, func(id int32) bool { return id == 1 || alive.Load() }
+			all[0].log.Doubt(0)
+			elapse(20 * time.Second)
+			before := dialer.dials.Load()
+			if elapse(time.Second); dialer.dials.Load() != before {
+				t.Fatal("the comparison does not back off")
+			}
+			if !alive.CompareAndSwap(false, true) {
+				leads := state(0, 1, 6, 1, 2)
+				leads.ISR = []int32{1}
+				apply(t, m, 7, 1, s.id, leads)
+			}
+			if elapse(time.Second); dialer.dials.Load() == before {
+				t.Errorf("no attempt after the %s", event)
+			}
+		})
+	}
+}
+
+type refusingDialer struct{ dials atomic.Int32 }
+
+func (d *refusingDialer) Dial(context.Context, string) (net.Conn, error) {
+	d.dials.Add(1)
+	return nil, net.ErrClosed
+}

@@ -116,6 +116,7 @@ func (m *Manager) verifySuspects() {
 	for _, p := range m.table.all() {
 		if offset := p.repair.suspect.Swap(0) - 1; offset >= 0 && !p.Throttled() {
 			p.log.Verify(offset, m.cluster.Config.Load().Int("replica.fetch.max.bytes"))
+			p.log.DoubtOverlap(offset)
 		}
 	}
 }

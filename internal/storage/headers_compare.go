@@ -288,10 +288,10 @@ func (c *comparison) settle(s *segment, b ownBatch, votes []peerBatch, changes u
 			continue // a retried batch, in another leader's log
 		}
 		if v.first != b.first && (seconded || v.pinned) {
-			if c.change != nil && b.end == l.tail.end.Load() && v.first < b.first {
+			if c.change != nil && l.endsWithSuspect(b) && v.first < b.first {
 				return c.change(func() error { return l.moveLast(b, v.first, changes) }) == nil
 			}
-			l.rejectBatch(s, b, changes)
+			l.rejectBatches(s, c.movedWith(c.peers[i], b, v.first), changes)
 			return false // the repair is compared too
 		}
 		before, after := l.epochsAround(b)
@@ -299,7 +299,7 @@ func (c *comparison) settle(s *segment, b ownBatch, votes []peerBatch, changes u
 			continue
 		}
 		ruledOut := b.epoch < before || b.epoch > min(after, c.leaderEpoch) ||
-			v.epoch == l.epochs.forOffset(b.end-1) || v.epoch == l.doubts.replaced.forOffset(b.end-1)
+			v.epoch == l.epochs.forOffset(b.end-1) || l.doubts.had(b.end-1, v.epoch)
 		if c.change != nil {
 			if seconded || (ruledOut || !confirmed && l.likelier(v, b)) && v.lowest(b, votes, before) {
 				return c.change(func() error { return l.rewriteEpoch(s, b, v.epoch, changes) }) == nil
@@ -363,16 +363,39 @@ func (l *Log) epochsAround(b ownBatch) (before, after int32) {
 	return before, after
 }
 
-// rejectBatch makes a batch Damage.
-func (l *Log) rejectBatch(s *segment, b ownBatch, changes uint64) {
+// movedWith returns a batch that a peer has at the offset first, and those after it in its segment
+// that the peer has at other offsets too. The repair of the first alone would duplicate them.
+func (c *comparison) movedWith(p Peer, b ownBatch, first int64) []ownBatch {
+	moved := []ownBatch{b}
+	_, own, _, _ := c.log.batchesIn(offsetRange{b.first, math.MaxInt64})
+	for len(moved) < min(len(own), maxRaisedRun) {
+		previous, next := moved[len(moved)-1], own[len(moved)]
+		theirs, _ := c.fetch(p, first+previous.end-previous.first)
+		if len(theirs) == 0 || theirs[0].CRC() != next.crc || theirs[0].BaseOffset() >= next.first {
+			break
+		}
+		moved, first = append(moved, next), theirs[0].BaseOffset()
+	}
+	return moved
+}
+
+// rejectBatches makes adjacent batches Damage.
+func (l *Log) rejectBatches(s *segment, batches []ownBatch, changes uint64) {
+	b := batches[0]
 	l.maintenance.Lock()
 	if l.changes.Load() == changes {
-		s.rejected = append(s.rejected, b.pos)
+		for _, o := range batches {
+			s.rejected = append(s.rejected, o.pos)
+		}
+		l.doubts.rejections.Add(1)
 		l.truncatedTo.Store(min(l.truncatedTo.Load(), b.room.first)) // a move copies it again
 	}
 	l.maintenance.Unlock()
 	_ = l.inspect(b.first) // the doubt stays, so a failure is retried
 }
+
+// Rejections counts the times that a batch which was served turned out to have a wrong offset.
+func (l *Log) Rejections() int64 { return l.doubts.rejections.Load() }
 
 // confirmEpoch corrects the epoch checkpoint from a batch that a peer has confirmed.
 func (l *Log) confirmEpoch(b ownBatch, changes uint64) {

@@ -45,10 +45,13 @@ type headerDoubts struct {
 	tail    offsetRange   // see Log.doubtTail
 	certain bool          // the tail is wrong even if it is below the high watermark
 
-	suspect atomic.Pointer[offsetRange] // see suspect.go
+	suspect    atomic.Pointer[offsetRange] // see suspect.go
+	rejections atomic.Int64
 
-	// replaced are the trusted epochs that were replaced with those of the batches.
-	replaced   epochs
+	// replaced are the trusted epochs that were replaced with those of the batches, and
+	// replacedEarlier those of an earlier load; see epochs_replaced.go.
+	replaced, replacedEarlier epochs
+
 	deferredAt atomic.Pointer[time.Time] // see Log.DefersTruncation; nil again once that doubt is settled
 }
 
@@ -107,6 +110,25 @@ func (l *Log) doubt(ranges ...offsetRange) {
 // distrust its leader epoch.
 func (l *Log) Doubt(offset int64) { l.doubt(offsetRange{offset, offset + 1}) }
 
+// DoubtOverlap puts a batch in doubt if a follower's log ends inside it, at an offset.
+func (l *Log) DoubtOverlap(offset int64) {
+	if l.ready() != nil || offset <= l.start.Load() {
+		return
+	}
+	if h := epochAt(*l.segments.Load(), offset); h.epoch >= 0 && h.base < offset {
+		l.doubt(offsetRange{h.base, h.last + 1})
+	}
+}
+
+// EndBefore returns the offset after the last batch that is wholly below an offset, as far as one
+// segment shows it. A truncation there leaves no gap that a raised offset may have made.
+func (l *Log) EndBefore(offset int64) int64 {
+	if _, own, _, _ := l.batchesIn(offsetRange{offset, math.MaxInt64}); len(own) > 0 {
+		return min(offset, max(own[0].room.first, l.start.Load()))
+	}
+	return offset
+}
+
 // TakeDoubted returns the logs with new work for [Comparer.Compare] since the last call.
 func (m *Manager) TakeDoubted() (logs []*Log) {
 	for _, d := range m.dirs {
@@ -124,7 +146,7 @@ func (l *Log) appendDoubts(data []byte) []byte {
 	if r := l.doubtfulTail(); !r.empty() {
 		data = fmt.Appendf(data, doubtLine, r.first, r.end, true)
 	}
-	return l.appendSuspect(data)
+	return l.doubts.appendReplaced(l.appendSuspect(data))
 }
 
 func (l *Log) loadDoubts(text io.Reader) {
@@ -161,6 +183,7 @@ func (c *Log) inheritDoubts(l *Log) {
 	}
 	c.doubts.setTail(l.doubtfulTail(), false)
 	c.doubts.suspect.Store(l.doubts.suspect.Load())
+	c.doubts.replacedEarlier.copyFrom(l.doubts.oldestReplaced())
 }
 
 // doubtEpochs puts the batches on both sides of a change of epoch in doubt, unless the log
@@ -168,10 +191,12 @@ func (c *Log) inheritDoubts(l *Log) {
 // another epoch. The log ends at end.
 func (l *Log) doubtEpochs(trusted []epochStart, end int64) {
 	changed := l.changedEpochs(trusted, end)
-	if len(changed) == 0 {
+	if len(changed) > 0 {
+		l.doubts.replaced.replaceBelow(math.MaxInt64, trusted)
+	}
+	if l.doubts.truncateReplaced(end); len(changed) == 0 {
 		return
 	}
-	l.doubts.replaced.replaceBelow(math.MaxInt64, trusted)
 	if len(trusted) == 0 { // the last epoch may have been lowered to the one before
 		l.doubt(offsetRange{end - 1, end})
 	}
@@ -200,13 +225,13 @@ func (l *Log) doubtGap(sc *scanner, sums offsetSums, end int64) bool {
 	return true
 }
 
-// doubtTail is called by recovery for a last batch after a gap that is in doubt. If its offset was
-// raised, a follower would skip records, and could win an election with them. So the replica is
-// unverified, reports the log end without the batch, and fetches it again if it comes to follow.
-// A replica that comes to lead keeps it: it may be the only copy.
-func (l *Log) doubtTail(b scannedBatch) {
-	if b.last >= max(l.found.recovery, l.hw.Load(), l.cleaned.Load()) {
-		l.doubts.setTail(offsetRange{b.before, b.last + 1}, false)
+// doubtTail is called by recovery for the last batches after a gap that is in doubt. If their
+// offsets were raised, a follower would skip records, and could win an election with them. So the
+// replica is unverified, reports the log end without them, and fetches them again if it comes to
+// follow. A replica that comes to lead keeps them: they may be the only copy.
+func (l *Log) doubtTail(r offsetRange) {
+	if r.end > max(l.found.recovery, l.hw.Load(), l.cleaned.Load()) {
+		l.doubts.setTail(r, false)
 	}
 }
 
@@ -231,9 +256,7 @@ func (l *Log) DropDoubtfulTail() (dropped bool, err error) {
 	if r.empty() {
 		return false, nil
 	}
-	if _, own, _, _ := l.batchesIn(r); len(own) > 0 { // the batch before may have moved into it since
-		r.first = min(r.first, max(own[0].room.first, l.start.Load()))
-	}
+	r.first = l.EndBefore(r.first) // the batch before may have moved into it since
 	l.dir().events.Warn("the last batch may have a wrong offset or leader epoch; fetching it again", "partition", l.tp.String(), "first_offset", r.first, "log_end_offset", r.end)
 	return true, l.TruncateTo(r.first)
 }

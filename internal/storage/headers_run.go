@@ -71,7 +71,7 @@ func (c *comparison) dropsFutureRun(b ownBatch, votes []peerBatch) bool {
 	if b.epoch <= c.leaderEpoch || b.end != l.tail.end.Load() || c.change != nil || slices.ContainsFunc(votes, func(v peerBatch) bool { return !v.absent }) {
 		return false
 	}
-	first, was := l.epochs.endFor(c.leaderEpoch, b.end).EndOffset, l.doubts.replaced.forOffset(b.end-1)
+	first, was := l.epochs.endFor(c.leaderEpoch, b.end).EndOffset, l.doubts.oldestReplaced().forOffset(b.end-1)
 	if first < 0 || first >= b.first || was < 0 || was > c.leaderEpoch {
 		return false
 	}
@@ -156,7 +156,7 @@ func (c *comparison) judge(run *epochRun, peer int) (wrong bool) {
 		}
 		theirs := b.peer.epoch
 		ruledOut := b.epoch < run.before || b.epoch > min(run.after, c.leaderEpoch) ||
-			theirs == l.epochs.forOffset(b.end-1) || theirs == l.doubts.replaced.forOffset(b.end-1)
+			theirs == l.epochs.forOffset(b.end-1) || l.doubts.had(b.end-1, theirs)
 		retried := !run.joinsAfter && b.end > l.hw.Load() && theirs > l.epochs.latest()
 		if theirs >= 0 && (ruledOut || seconded[i] && !retried) && (!confirmed[i] || l.contradicts(b.header())) {
 			b.right, wrong = theirs, true

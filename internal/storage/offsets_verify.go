@@ -212,6 +212,7 @@ func (l *Log) replaceOffsetSums(s *segment, sums offsetSums) error {
 // holds maintenance and has blocked appends.
 func (l *Log) truncateOffsetSums(s *segment, end int64) error {
 	l.doubts.setTail(offsetRange{}, false)
+	l.doubts.truncateReplaced(end)
 	size := s.size.Load()
 	_, contiguous, _ := s.locate(end-1, size)
 	inGap := end > s.base && !contiguous

@@ -287,7 +287,7 @@ func (l *Log) walk(s *segment, sums offsetSums, start, until int64) (end, good i
 	ix.maxTs, ix.maxOff, ix.lastTs = s.maxTimestamp.Load(), s.maxOffset.Load(), s.lastTimeEntry
 	end = s.base
 	sc := scan(ref.file, start, size, *window)
-	before, doubted := scannedBatch{pos: -1}, false
+	before, run := scannedBatch{pos: -1}, raisedRun{}
 	batches := epochFilter{previous: -1, emit: func(h headerEpoch) { l.epochs.recovered(h.epoch, h.base) }}
 	for {
 		ok, serr := sc.step()
@@ -320,17 +320,20 @@ func (l *Log) walk(s *segment, sums offsetSums, start, until int64) (end, good i
 		if sc.pos == start && start > 0 {
 			before.before = before.base // the preceding batches were not scanned
 		}
-		doubted = before.base > before.before && l.doubtGap(&sc, sums, end) && sc.header.Magic() >= 2 // a compressed message only seems to follow a gap
+		l.addToRun(&run, before, before.base > before.before && l.doubtGap(&sc, sums, end) && sc.header.Magic() >= 2) // a compressed message only seems to follow a gap
 		end = sc.header.LastOffset() + 1
 		batches.add(headerEpochOf(sc.header))
 		ix.add(s.base, sc.header, sc.pos, sc.size)
 	}
-	if err == nil && !isIOError(cause) && (cause == nil || until < 0 && doubted) {
-		if err = l.restoreLast(s, ref, before, until, *scratch); err != nil {
+	if doubted := until < 0 && run.batches > 0; err == nil && !isIOError(cause) && (cause == nil || doubted) {
+		if err = l.restoreLast(s, ref, before, until, *scratch); err == nil && doubted && run.batches > 1 && run.end != l.found.recovery {
+			err = l.restoreLast(s, ref, run.scannedBatch, until, *scratch)
+		}
+		if err != nil {
 			return 0, 0, nil, err
 		}
-		if until < 0 && doubted {
-			l.doubtTail(before)
+		if doubted {
+			l.doubtTail(offsetRange{run.before, run.end})
 		}
 	}
 	if isIOError(cause) {

@@ -24,6 +24,32 @@ type scannedBatch struct {
 	before          int64 // the log end offset before it
 }
 
+// maxRaisedRun is how many adjacent batches are suspected of raised offsets.
+const maxRaisedRun = 8
+
+// raisedRun is the last batches of a scan, if the first follows a gap that is in doubt, and one
+// flipped bit in each of the others explains its distance from where it would be without the gap.
+type raisedRun struct {
+	scannedBatch // as if they were one batch
+	batches      int
+	end          int64 // the offset after the last
+}
+
+// addToRun adds the next batch of a scan. afterGap is whether it follows a gap that is in doubt.
+func (l *Log) addToRun(r *raisedRun, b scannedBatch, afterGap bool) {
+	unraised, suspect := r.before+r.last-r.base+1, l.doubts.suspect.Load()
+	appended := suspect != nil && b.base >= suspect.end && r.end == suspect.end // by a leader, which has acknowledged it there
+	switch {
+	case r.batches > 0 && r.batches < maxRaisedRun && r.before >= l.cleaned.Load() && !appended &&
+		(afterGap || b.base == b.before) && bits.OnesCount64(uint64(b.base^unraised)) == 1:
+		r.last, r.batches, r.end = r.last+b.last-b.base+1, r.batches+1, b.last+1
+	case afterGap:
+		*r = raisedRun{b, 1, b.last + 1}
+	default:
+		r.batches = 0
+	}
+}
+
 // unflipped returns the base offset of a batch that reaches beyond its successor's base
 // offset next, if clearing one high bit puts it in order. Unlike the log end offset
 // before it, that holds after a compaction gap too.

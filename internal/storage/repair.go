@@ -111,6 +111,7 @@ type rewrite struct {
 	hole     extent
 	damage   *segmentDamage // of group[0]
 	listed   int64          // the size that group[0] should have
+	rejected []int64        // of group[0]
 	accepted []wire.Loss
 	peers    []Peer
 	sparse   bool // compaction explains gaps between batches
@@ -147,7 +148,7 @@ func (l *Log) planRewrite(from, to int64) (*rewrite, error) {
 		return nil, errAborted
 	}
 	return &rewrite{
-		log: l, changes: l.changes.Load(), group: segs[i:j], end: segs[j].base, damage: segs[i].damage.Load(),
+		log: l, changes: l.changes.Load(), group: segs[i:j], end: segs[j].base, damage: segs[i].damage.Load(), rejected: segs[i].rejected,
 		listed: max(segs[i].size.Load(), segs[i].expected), accepted: l.acceptedLoss, sparse: l.config.Load().Compact || l.cleaned.Load() >= 0 || l.compaction.Load() != nil,
 	}, nil
 }
@@ -308,11 +309,11 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 }
 
 // endsInGap reports whether the last batch from a peer was also the last in the corrupt bytes,
-// so that compaction has removed the remaining offsets. A peer whose next batch is corrupt
-// cannot tell.
+// so that compaction has removed the remaining offsets, or its raised offset has skipped them. A
+// peer whose next batch is corrupt cannot tell.
 func (r *rewrite) endsInGap() bool {
 	pos := r.hole.limit - int64(len(r.last))
-	if !r.sparse || r.damage == nil || r.last == nil || r.last.Magic() < 2 || pos < r.hole.pos {
+	if !r.sparse && !slices.Contains(r.rejected, pos) || r.damage == nil || r.last == nil || r.last.Magic() < 2 || pos < r.hole.pos {
 		return false
 	}
 	if r.hole.limit < r.listed && !slices.ContainsFunc(r.damage.intact, func(e extent) bool { return e.pos == r.hole.limit }) {

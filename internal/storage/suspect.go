@@ -31,12 +31,19 @@ func (l *Log) suspectLast(segs []*segment, saved []epochStart, end int64) {
 	listed.mu.entries = saved
 	h := epochAt(segs, end-1)
 	l.doubts.mu.Lock()
-	afterGap := l.doubts.tail.end == end
+	tail := l.doubts.tail
 	l.doubts.mu.Unlock()
+	afterGap := tail.end == end
 	previous, want := epochAt(segs, h.base-1), listed.forOffset(h.last)
 	begins := previous.base >= h.base || previous.epoch != h.epoch
 	if h.epoch >= 0 && (afterGap || h.epoch < max(want, previous.epoch) || h.epoch > want && begins) {
 		r := offsetRange{h.base, h.last + 1}
+		if afterGap { // with the gap, into which the batch before it may move too
+			r = r.hull(tail)
+		}
+		if earlier := l.doubts.suspect.Load(); earlier != nil && earlier.end == end {
+			r = r.hull(*earlier)
+		}
 		l.doubt(r)
 		l.doubts.suspect.Store(&r)
 	}
@@ -95,7 +102,7 @@ func (l *Log) KeepDoubtfulTail() { l.doubts.setTail(offsetRange{}, false) }
 // meanwhile, or fails if the replica no longer leads.
 func (c *Comparer) CompareSuspect(l *Log, peers []Peer, leaderEpoch int32, change func(func() error) error) {
 	run := comparison{Comparer: c, log: l, peers: peers, leaderEpoch: leaderEpoch, change: change}
-	for range 2 { // a changed batch is compared again
+	for range maxRaisedRun + 1 { // a changed batch is compared again
 		r, changes := l.doubts.suspect.Load(), l.changes.Load()
 		if r == nil || len(peers) == 0 {
 			return
@@ -132,25 +139,36 @@ func (c *comparison) changing(change func() error) error {
 	return c.change(change)
 }
 
-// moveLast gives the last batch a lower base offset, by setting it aside and appending it again.
-// The caller appends nothing meanwhile.
+// endsWithSuspect reports whether only suspect batches follow a batch.
+func (l *Log) endsWithSuspect(b ownBatch) bool {
+	r, end := l.doubts.suspect.Load(), l.tail.end.Load()
+	return b.end == end || r != nil && r.first < b.end && r.end == end
+}
+
+// moveLast gives one of the last batches a lower base offset, by setting them aside and appending
+// them again. The later ones keep their offsets until they are compared. The caller appends nothing
+// meanwhile.
 func (l *Log) moveLast(b ownBatch, base int64, changes uint64) error {
-	if l.changes.Load() != changes || l.EndOffset() != b.end {
+	end, suspect := l.EndOffset(), l.doubts.suspect.Load()
+	_, own, _, err := l.batchesIn(offsetRange{b.first, end})
+	if err != nil || l.changes.Load() != changes || !l.endsWithSuspect(b) || len(own) == 0 || own[len(own)-1].end != end {
 		return errAborted
 	}
-	slice, err := l.Read(b.first, 1, b.end, true)
+	moved := make([]byte, own[len(own)-1].limit-b.pos)
+	slice, err := l.Read(b.first, len(moved), end, true)
 	if err != nil {
 		return err
 	}
-	moved := make(record.Batch, b.limit-b.pos)
 	_, err = slice.ReadAt(moved, 0)
 	if slice.Release(); err != nil {
 		return err
 	}
-	if err := moved.Check(); err != nil {
-		return err
+	for _, o := range own {
+		if err := record.Batch(moved[o.pos-b.pos : o.limit-b.pos]).Check(); err != nil {
+			return err
+		}
 	}
-	moved.SetBaseOffset(base)
+	record.Batch(moved).SetBaseOffset(base)
 	d := l.dir()
 	d.log.Warn("repairing corrupt offset of the last batch from other replicas", "partition", l.tp.String(), "corrupt_offset", b.first, "base_offset", base)
 	d.damage.detected.Add(1)
@@ -159,6 +177,10 @@ func (l *Log) moveLast(b ownBatch, base int64, changes uint64) error {
 	}
 	if _, err := l.AppendFollower(moved); err != nil {
 		return err
+	}
+	if len(own) > 1 { // another Comparer may have seen the shorter log
+		l.doubt(offsetRange{b.first, end})
+		l.doubts.suspect.Store(suspect)
 	}
 	d.damage.repaired.Add(1)
 	return l.Flush()

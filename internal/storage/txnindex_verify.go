@@ -20,6 +20,7 @@ import (
 //	100 2 0a1b2c3d         base offset, entries, their CRC-32C
 //	doubt: 99 101 false    see doubtLine
 //	suspect: 100 101       see suspectLine
+//	replaced: 3 0          see replacedLine
 //	crc32: 4e5f6a7b
 //
 // An index that does not begin with the listed entries is rebuilt from the log. So a
@@ -85,6 +86,9 @@ func (l *Log) loadTxnSums() (map[int64]txnSum, error) {
 	}
 	if i := bytes.Index(text, []byte("suspect:")); i >= 0 {
 		l.loadSuspect(bytes.NewReader(text[i:]))
+	}
+	if i := bytes.Index(text, []byte("replaced:")); i >= 0 {
+		l.doubts.loadReplaced(bytes.NewReader(text[i:]))
 	}
 	return parseTxnSums(text), nil
 }

@@ -32,6 +32,8 @@ type verifier struct {
 	doubt     bool          // something is wrong that only a run over the whole file can place
 	floor     int64         // the offset after the last intact batch
 	lastEpoch int32         // of that batch
+	// overlap is the lower offset of the last two batches, if neither could be shown to be right.
+	overlap int64
 }
 
 // candidate is a batch with a valid CRC whose successor has not been read yet.
@@ -48,7 +50,7 @@ func (v *verifier) run(from, stop int64) error {
 	window, scratch := scanBuffers.Get().(*[]byte), scanBuffers.Get().(*[]byte)
 	defer scanBuffers.Put(window)
 	defer scanBuffers.Put(scratch)
-	v.intact, v.floor, v.lastEpoch = nil, v.base, noNeighbor
+	v.intact, v.floor, v.lastEpoch, v.overlap = nil, v.base, noNeighbor, 0
 	sc := scan(v.file, from, v.size, (*window)[:min(scanWindow, stop-from+lookupWindow)])
 	var previous, current candidate // a zero limit means none
 	for sc.next < v.size {
@@ -96,6 +98,10 @@ func (v *verifier) continues(sc *scanner, buf []byte) bool {
 // order decides on the previous batch and returns the one that is undecided now. If
 // the two overlap, the one that starts at the expected offset is right.
 func (v *verifier) order(previous, current *candidate) (candidate, error) {
+	overlapped := v.overlap
+	if v.overlap = 0; current.first < overlapped { // it is below both, so it is no likelier to be right
+		return candidate{}, nil
+	}
 	if current.first >= previous.end {
 		return *current, v.accept(previous, current.epoch)
 	}
@@ -106,6 +112,7 @@ func (v *verifier) order(previous, current *candidate) (candidate, error) {
 	case current.first == v.floor+previous.end-previous.first:
 		return *current, nil
 	}
+	v.overlap = min(previous.first, current.first)
 	return candidate{}, nil
 }
 

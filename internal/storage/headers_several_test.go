@@ -1,0 +1,132 @@
+package storage
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"barnabas/internal/protocol/record"
+)
+
+// A checkpoint with one entry has no checksum, so the batches replace it.
+func TestAReplacedCheckpointIsEvidenceAfterARestart(t *testing.T) {
+	for _, c := range []struct{ right, wrong []int32 }{
+		{[]int32{1}, []int32{0}},
+		{[]int32{0, 0, 0}, []int32{0, 4, 8}},
+		{[]int32{3, 3, 3}, []int32{2, 2, 2}},
+	} {
+		r, peer := replicaInEpochs(t, c.right), replicaInEpochs(t, c.right)
+		r.restart(func() { r.setEpochs(0, c.wrong...) })
+		for range 2 {
+			must(t, r.l.ready())
+			r.restart(func() {})
+		}
+		must(t, r.l.ready())
+		r.compareAsLeader(peer, downPeer{})
+		r.compare(peer, downPeer{})
+		r.wantSameAs(peer, fmt.Sprint(c.wrong))
+	}
+}
+
+func TestAReplacedCheckpointSaysNothingOfLaterRecords(t *testing.T) {
+	r := replicaInEpochs(t, []int32{3, 3})
+	r.restart(func() { r.setEpochs(0, 2, 2) })
+	must(t, r.l.ready())
+	must(t, r.l.TruncateTo(2))
+	if d := &r.l.doubts; !d.had(1, 3) || d.had(2, 3) || d.had(4, 3) {
+		t.Errorf("it has %v", d.replaced.all())
+	}
+}
+
+func TestLoweredEpochsAreRepairedAfterACompaction(t *testing.T) {
+	r, peer := replicaOf(t, nil), replicaOf(t, nil)
+	for i, epoch := range []int32{0, 0, 1, 1, 5, 5} {
+		b := record.NewBuilder(record.BatchOptions{BaseOffset: int64(i), LeaderEpoch: epoch})
+		b.Append(1000, []byte{byte(i)}, []byte("v"))
+		set, err := b.Build()
+		must(t, err)
+		for _, l := range []*Log{r.l, peer.l} {
+			_, err = l.AppendFollower(set)
+			must(t, err)
+			l.SetHighWatermark(l.EndOffset())
+		}
+	}
+	r.restart(func() { r.setEpochs(2, 0, 0) })
+	r.l.SetReplicated(true)
+	must(t, r.l.ready())
+	r.compactAll()
+	r.scrub()
+	r.compare(peer, downPeer{})
+	r.wantSameAs(peer, "after the comparison")
+}
+
+// raisedPairs are the amounts by which the batches at the offsets 2 and 4 are raised.
+var raisedPairs = [][2]int64{{8, 8}, {1, 1}, {8, 16}}
+
+var threeBatches = []int64{0, 2, 4}
+
+func TestRaisedLastOffsetsAreRestoredAfterACleanShutdown(t *testing.T) {
+	for _, by := range raisedPairs {
+		r := replicaOf(t, threeBatches, 2)
+		want := r.bytes()
+		r.restart(func() { r.moveBatch(1, by[0]); r.moveBatch(2, by[1]) })
+		if must(t, r.l.ready()); !bytes.Equal(r.bytes(), want) {
+			t.Errorf("%v: the log ends at offset %d", by, r.l.EndOffset())
+		}
+	}
+}
+
+func TestRaisedLastOffsetsAreFetchedAgain(t *testing.T) {
+	for _, by := range raisedPairs {
+		r := replicaOf(t, threeBatches, 2)
+		r.crash(func() { r.moveBatch(1, by[0]); r.moveBatch(2, by[1]) })
+		if r.dropDoubtfulTail(); r.l.EndOffset() != 2 {
+			t.Errorf("%v: the follower continues at offset %d", by, r.l.EndOffset())
+		}
+	}
+}
+
+func TestALeaderRepairsRaisedLastOffsetsFromOnePeer(t *testing.T) {
+	for name, corrupt := range map[string]func(*testReplica, [2]int64){
+		"at once": func(r *testReplica, by [2]int64) { r.crash(func() { r.moveBatch(1, by[0]); r.moveBatch(2, by[1]) }) },
+		"in turn": func(r *testReplica, by [2]int64) {
+			r.crash(func() { r.moveBatch(2, by[1]) })
+			r.l.KeepDoubtfulTail()
+			r.restart(func() { r.moveBatch(1, by[0]) })
+		},
+	} {
+		for _, by := range raisedPairs {
+			r, peer := replicaOf(t, threeBatches, 2), replicaOf(t, threeBatches, 2)
+			corrupt(r, by)
+			must(t, r.l.ready())
+			r.l.KeepDoubtfulTail()
+			if !r.compareAsLeader(codedPeer{peer}, downPeer{}) || !bytes.Equal(r.bytes(), peer.bytes()) {
+				t.Errorf("%s, %v: the log ends at offset %d; damage: %v", name, by, r.l.EndOffset(), r.l.Damage())
+			}
+		}
+	}
+}
+
+func TestRaisedOffsetsBeforeNewRecordsAreRepairedTogether(t *testing.T) {
+	r, peer, want := replicaOf(t, threeBatches, 2), replicaOf(t, threeBatches, 2), replicaOf(t, []int64{0, 2, 4, 14}, 2)
+	r.crash(func() { r.moveBatch(1, 8); r.moveBatch(2, 8) })
+	r.l.KeepDoubtfulTail()
+	_, err := r.l.AppendFollower(batch(t, record.BatchOptions{BaseOffset: 14, LeaderEpoch: 2}, 2, 1000, "014"))
+	must(t, err)
+	r.l.SetHighWatermark(16)
+	r.compareAsLeader(codedPeer{peer}, downPeer{})
+	if r.compare(peer); r.l.Rejections() != 1 || !bytes.Equal(r.bytes(), want.bytes()) {
+		t.Errorf("the log has %d batches; damage: %v", len(r.batchEpochs()), r.l.Damage())
+	}
+}
+
+// A repair below the one that seems in order would leave the log without the records between them.
+func TestSwappedOffsetsAreDamageTogether(t *testing.T) {
+	r, peer := replicaOf(t, []int64{0, 10, 12, 14, 16}, 2), replicaOf(t, []int64{0, 10, 12, 14, 16}, 2)
+	roll(t, r.l)
+	r.restart(func() { r.moveBatch(1, 4); r.moveBatch(3, -4) })
+	r.scrub()
+	if err := r.repairFrom(peer); err != nil || !bytes.Equal(r.bytes(), peer.bytes()) {
+		t.Errorf("the log has %d batches: %v", len(r.batchEpochs()), err)
+	}
+}
