@@ -100,7 +100,7 @@ func TestABackoffOfComparisonsEndsWhenAPeerMayRespond(t *testing.T) {
 	for _, event := range []string{"leader epoch", "return"} {
 		synctest.Test(t, func(t *testing.T) {
 			s, all := restartedLeader(t, 1, 2)
-			m, dialer := all[0].m, &refusingDialer{}
+			m, dialer := all[0].m, &failingDialer{}
 			var alive atomic.Bool
 			alive.Store(event != "return")
 			m.cluster.Dialer, m.cluster.Alive = dialer, func(id int32) bool { return id == 1 || alive.Load() }
@@ -122,9 +122,9 @@ func TestABackoffOfComparisonsEndsWhenAPeerMayRespond(t *testing.T) {
 	}
 }
 
-type refusingDialer struct{ dials atomic.Int32 }
+type failingDialer struct{ dials atomic.Int32 }
 
-func (d *refusingDialer) Dial(context.Context, string) (net.Conn, error) {
+func (d *failingDialer) Dial(context.Context, string) (net.Conn, error) {
 	d.dials.Add(1)
 	return nil, net.ErrClosed
 }

@@ -100,7 +100,8 @@ func TestALeaderRepairsRaisedLastOffsetsFromOnePeer(t *testing.T) {
 			corrupt(r, by)
 			must(t, r.l.ready())
 			r.l.KeepDoubtfulTail()
-			if !r.compareAsLeader(codedPeer{peer}, downPeer{}) || !bytes.Equal(r.bytes(), peer.bytes()) {
+			r.m.NewAwaitedComparer(nil).CompareSuspect(r.l, []Peer{codedPeer{peer}, downPeer{}}, 100, func(change func() error) error { return change() })
+			if r.l.HasSuspect() || !bytes.Equal(r.bytes(), peer.bytes()) {
 				t.Errorf("%s, %v: the log ends at offset %d; damage: %v", name, by, r.l.EndOffset(), r.l.Damage())
 			}
 		}
@@ -129,4 +130,14 @@ func TestSwappedOffsetsAreDamageTogether(t *testing.T) {
 	if err := r.repairFrom(peer); err != nil || !bytes.Equal(r.bytes(), peer.bytes()) {
 		t.Errorf("the log has %d batches: %v", len(r.batchEpochs()), err)
 	}
+}
+
+// Followers may not have committed them, so only the comparison of a suspect batch sees theirs.
+func TestTwoRaisedLastEpochsAreSuspect(t *testing.T) {
+	r, peer := replicaInEpochs(t, []int32{0, 0, 0}), replicaInEpochs(t, []int32{0, 0, 0})
+	if r.crash(func() { r.setEpochs(1, 4, 4) }); !r.l.HasSuspect() {
+		t.Error("the last batch is not suspect")
+	}
+	r.compareAsLeader(peer, downPeer{})
+	r.wantSameAs(peer, "after the comparison")
 }

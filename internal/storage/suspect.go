@@ -11,7 +11,7 @@ import (
 )
 
 // No later batch vouches for the header of a log's last one. That batch is suspect if, when the
-// log loads, it begins an epoch that the checkpoint lacks, has a lower epoch than the checkpoint
+// log loads, it is in an epoch that the checkpoint lacks, has a lower epoch than the checkpoint
 // or its predecessor, or follows a gap without a digest. A corrupt header looks just like a crash
 // before those files were saved. They are then rewritten from the batch, so the suspicion is made
 // durable first.
@@ -36,7 +36,7 @@ func (l *Log) suspectLast(segs []*segment, saved []epochStart, end int64) {
 	afterGap := tail.end == end
 	previous, want := epochAt(segs, h.base-1), listed.forOffset(h.last)
 	begins := previous.base >= h.base || previous.epoch != h.epoch
-	if h.epoch >= 0 && (afterGap || h.epoch < max(want, previous.epoch) || h.epoch > want && begins) {
+	if h.epoch >= 0 && (afterGap || h.epoch < max(want, previous.epoch) || h.epoch > want && (begins || want >= 0)) {
 		r := offsetRange{h.base, h.last + 1}
 		if afterGap { // with the gap, into which the batch before it may move too
 			r = r.hull(tail)
@@ -107,9 +107,10 @@ func (c *Comparer) CompareSuspect(l *Log, peers []Peer, leaderEpoch int32, chang
 		if r == nil || len(peers) == 0 {
 			return
 		}
-		if kept := (offsetRange{max(r.first, l.start.Load()), r.end}); kept.empty() || kept.first >= l.EndOffset() {
+		if kept := (offsetRange{max(r.first, l.start.Load()), min(r.end, l.EndOffset())}); kept.empty() {
 			l.doubts.set(*r, false)
 		} else {
+			l.doubts.set(offsetRange{kept.end, r.end}, false) // a repair has lowered the log end
 			run.step(kept)
 		}
 		if l.clearSuspect(); l.changes.Load() == changes {
