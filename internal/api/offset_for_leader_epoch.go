@@ -89,7 +89,11 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 			w.Int64(end.EndOffset)
 			var tags kmsg.Tags
 			if wantsCompaction && code == wire.None {
-				tags.Set(wire.ExtensionTag, log.Compaction().Encode())
+				var gaps []wire.Gap
+				if repair && fromBroker {
+					gaps = log.GapsBeforeDamage() // first, so that the state covers them
+				}
+				tags.Set(wire.ExtensionTag, wire.AppendGaps(log.Compaction().Encode(), gaps))
 			}
 			if flexible {
 				w.Uvarint(uint32(tags.Len()))

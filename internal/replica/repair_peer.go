@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -40,6 +41,7 @@ type repairPeer struct {
 	wait     time.Duration
 	// uncommitted asks for the batches above the high watermark too; see wire.UncommittedTag.
 	uncommitted bool
+	gaps        []wire.Gap
 }
 
 func (p *Partition) newRepairPeer(ctx context.Context, id int32) *repairPeer {
@@ -131,10 +133,15 @@ func (r *repairPeer) Compaction() (wire.Compaction, error) {
 		for _, p := range t.Partitions {
 			p.UnknownTags.Each(func(tag uint32, value []byte) {
 				if tag == wire.ExtensionTag {
-					compaction = wire.DecodeCompaction(value)
+					compaction, r.gaps = wire.DecodeCompaction(value), wire.DecodeGaps(value)
 				}
 			})
 		}
 	}
 	return compaction, nil
 }
+
+var _ storage.GapReporter = (*recordingPeer)(nil)
+
+// GapsBeforeDamage returns those of the last response to Compaction.
+func (r *repairPeer) GapsBeforeDamage() []wire.Gap { return r.gaps }

@@ -69,10 +69,15 @@ func (m *Manager) Repair(l *Log, peers []Peer) error {
 	l.retryUnreadable()
 	l.verifyAllEpochs() // the copied batches are compared with them
 	var first error
-	for _, d := range l.Damage() {
-		err := l.repair(d, peers)
-		first = cmp.Or(first, err)
-		l.inspectAfter(err, d.First) // the segment may have more damage by now
+	for again := true; again; { // a range may have waited for a later one
+		damage := l.Damage()
+		first = nil
+		for _, d := range damage {
+			err := l.repair(d, peers)
+			first = cmp.Or(first, err)
+			l.inspectAfter(err, d.First) // the segment may have more damage by now
+		}
+		again = first != nil && len(l.Damage()) < len(damage)
 	}
 	if !l.Damaged() {
 		m.cleaner.forget(l) // it may have failed on the damage
@@ -116,18 +121,15 @@ type rewrite struct {
 	peers    []Peer
 	sparse   bool // compaction explains gaps between batches
 	large    bool // it is part of a copy of many segments, which must not fill the disk
-	// compaction is what the peers and this log have in common, if they have expired
-	// tombstones after the hole. noTransactions then rejects their transactional batches.
-	compaction     wire.Compaction
-	noTransactions bool
-	// verify, if set, runs after the copy and before the swap.
-	verify func() error
+	// splice is set for a hole in a compacted log.
+	splice *splice
 
 	file         vfs.File
 	size         int64
 	copied, lost int64        // bytes and offsets
 	skipped      []wire.Loss  // the lost offsets
 	last         record.Batch // the last that a peer has supplied
+	markers      holeMarkers
 }
 
 // planRewrite plans to rewrite the inactive segments that overlap [from, to].
@@ -295,6 +297,9 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 	if r.endsInGap() {
 		return nil, r.hole.end, nil
 	}
+	if next = r.skipPeerGap(offset); next > offset {
+		return nil, next, nil
+	}
 	for _, a := range r.accepted {
 		if a.First <= offset && offset < a.End {
 			next = min(a.End, r.hole.end)
@@ -382,15 +387,19 @@ func (r *rewrite) usable(p Peer, set []byte, offset int64) (prefix []byte, next 
 		case first > next && !r.sparse && b.Magic() >= 2:
 			return set[:n], next, errors.New("its log lacks the offset too")
 		case first >= r.hole.end:
+			if err := r.splice.admit(p, next, r.hole.end, nil); err != nil {
+				return set[:n], next, err
+			}
 			return set[:n], r.hole.end, nil
 		case b.LastOffset() < next || b.LastOffset() >= r.hole.end || first < next && (next != l.start.Load() || first < r.hole.first):
 			return set[:n], next, errors.New("its batches have other offsets")
 		case b.LastOffset()-r.group[0].base > math.MaxInt32:
 			return set[:n], next, errors.New("the offsets do not fit in one segment")
-		case r.noTransactions && b.Transactional():
-			return set[:n], next, errors.New("it has transactions, and is compacted up to another offset")
 		case b.LeaderEpoch() != epoch && !r.adoptEpoch(p, b, next) && epoch >= 0:
 			return set[:n], next, fmt.Errorf("it has leader epoch %d, expected %d", b.LeaderEpoch(), epoch)
+		}
+		if err := r.splice.admit(p, next, b.NextOffset(), b); err != nil {
+			return set[:n], next, err
 		}
 		if n, next, r.last = n+len(b), b.NextOffset(), b; next == r.hole.end {
 			break

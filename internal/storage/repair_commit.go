@@ -9,75 +9,85 @@ import (
 	"slices"
 
 	"barnabas/internal/protocol/record"
-	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/producerstate"
 	"barnabas/internal/storage/txnindex"
 )
 
 // commit indexes the new segment, makes it durable and swaps it in.
 func (r *rewrite) commit() error {
+	p, err := r.producersBefore()
+	if err != nil {
+		return err
+	}
+	made, err := r.prepare(p)
+	if err != nil {
+		return err
+	}
+	if err := r.splice.verify(r); err != nil {
+		return err
+	}
+	if err := r.splice.record(r.log); err != nil {
+		return err
+	}
+	return r.install(made, func() error { return r.restoreTransactions(p, maxOffset) })
+}
+
+// prepare indexes the new segment and makes it durable. It advances p from the producer
+// state at its start to that at its end.
+func (r *rewrite) prepare(p *producerstate.State) (*segment, error) {
 	l, d := r.log, r.log.dir()
 	file, err := d.fs.OpenFile(r.tempName(logSuffix), os.O_RDWR, 0)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer file.Close()
 	r.file = file
-	p, aborted, err := r.transactionsBefore()
+	listed, err := r.listedAborts()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := r.replaceLostMarkers(p, aborted); err != nil {
-		return err
+	if err := r.replaceLostMarkers(p, listed); err != nil {
+		return nil, err
 	}
-	made, err := r.index(p, aborted)
+	made, err := r.index(p, listed)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if info, err := d.fs.Stat(r.group[len(r.group)-1].path()); err == nil { // retention may depend on it
 		if err := d.fs.SetModTime(r.tempName(logSuffix), info.ModTime()); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	if err := errors.Join(d.syncFile(r.file), d.fs.SyncDir(l.path())); err != nil {
-		return err
-	}
-	if r.verify != nil {
-		if err := r.verify(); err != nil {
-			return err
-		}
-	}
-	if r.sparse && r.copied > 0 { // the peer may have compacted less
-		cleaned := max(r.hole.first, r.compaction.Cleaned)
-		l.cleaned.Store(min(l.cleaned.Load(), cleaned))
-		err := l.updateCompaction(func(c *wire.Compaction) {
-			c.Expired, c.Cleaned = max(c.Expired, r.compaction.Expired), min(c.Cleaned, cleaned)
-		})
-		if err := errors.Join(err, d.saveCleaned(true)); err != nil {
-			return err
-		}
-	}
-	return r.install(made, p)
+	return made, errors.Join(d.syncFile(r.file), d.fs.SyncDir(l.path()))
 }
 
-// transactionsBefore returns the producer state at the start of the group, and the
-// aborted transactions that the old segment lists, whose markers may be in a hole.
-func (r *rewrite) transactionsBefore() (*producerstate.State, []txnindex.Entry, error) {
+// producersBefore returns the producer state at the start of the group.
+func (r *rewrite) producersBefore() (*producerstate.State, error) {
+	l := r.log
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	segs, _, err := r.current()
+	if err != nil {
+		return nil, err
+	}
+	p, _, err := l.producersAt(segs, r.group[0].base)
+	return p, err
+}
+
+// listedAborts returns the aborted transactions that the old segment lists, whose markers
+// may be in a hole.
+func (r *rewrite) listedAborts() ([]txnindex.Entry, error) {
 	l, s := r.log, r.group[0]
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	segs, _, err := r.current()
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	if err := l.loadTxnsHeld(segs, s); err != nil {
-		return nil, nil, err
+	if err := l.loadTxnsHeld(segs, s); err != nil || r.hole.limit == math.MaxInt64 { // nothing of it is kept
+		return nil, err
 	}
-	p, _, err := l.producersAt(segs, s.base)
-	if r.hole.limit == math.MaxInt64 { // nothing of it is kept
-		return p, nil, err
-	}
-	return p, s.txns.with(nil), err
+	return s.txns.with(nil), nil
 }
 
 // current returns the log's segments and the index of the group among them, or an error
@@ -96,16 +106,21 @@ func (r *rewrite) current() ([]*segment, int, error) {
 }
 
 // index verifies the new file, applies its batches to p and writes its indexes.
-func (r *rewrite) index(p *producerstate.State, aborted []txnindex.Entry) (*segment, error) {
+func (r *rewrite) index(p *producerstate.State, listed []txnindex.Entry) (*segment, error) {
 	l, base := r.log, r.group[0].base
 	ix := newIndexer(int(l.config.Load().IndexIntervalBytes))
 	audit := newOffsetAudit(base, l.offsetSumsOf(r.group[0]))
+	var found []txnindex.Entry
+	r.markers = holeMarkers{}
 	v := verifier{file: r.file, size: r.size, base: base, end: r.end, epochs: &l.epochs, each: func(h record.Batch, at extent) error {
 		ix.add(base, h, at.pos, at.limit-at.pos)
 		audit.add(h, at.pos, at.limit-at.pos)
 		done, err := r.apply(p, h, at)
 		if done.Aborted {
-			aborted = append(aborted, done.Txn)
+			found = append(found, done.Txn)
+		}
+		if h.Control() && h.Count() > 0 && at.first >= r.hole.first && at.first < r.hole.end {
+			r.markers[h.ProducerID()] = append(r.markers[h.ProducerID()], at.first)
 		}
 		return err
 	}}
@@ -122,7 +137,17 @@ func (r *rewrite) index(p *producerstate.State, aborted []txnindex.Entry) (*segm
 		s.offsetSums = audit.found
 	}
 	s.txns.reset()
-	aborted = s.txns.with(aborted)
+	s.txns.mu.all = slices.DeleteFunc(listed, func(t txnindex.Entry) bool { // the peer has removed its marker
+		_, marked := slices.BinarySearch(r.markers[t.ProducerID], t.Last)
+		return t.Last >= r.hole.first && t.Last < r.hole.end && !marked
+	})
+	if err := r.checkOutcomes(&s.txns, found); err != nil {
+		return nil, err
+	}
+	s.txns.separate(r.markers)
+	exact := r.exactness() // a strict splice may join records without a marker to the next transaction
+	s.txns.merge(found, func(t txnindex.Entry) bool { return r.splice != nil && r.splice.strict && exact(t) })
+	aborted := s.txns.with(nil)
 	s.txns.mu.all, s.txns.mu.saved = aborted, len(aborted)
 	s.expected = r.size
 	if r.damage != nil && r.hole.end < r.end {
@@ -171,8 +196,8 @@ func (x *txnIndex) with(more []txnindex.Entry) []txnindex.Entry {
 	return slices.CompactFunc(all, func(a, b txnindex.Entry) bool { return a.Last == b.Last })
 }
 
-// install swaps the new segment in. p is the producer state at its end.
-func (r *rewrite) install(made *segment, p *producerstate.State) error {
+// install swaps the new segment in, after restore has updated the later ones.
+func (r *rewrite) install(made *segment, restore func() error) error {
 	l := r.log
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
@@ -183,7 +208,7 @@ func (r *rewrite) install(made *segment, p *producerstate.State) error {
 	if err := l.allowGapsBelow(before[at+len(r.group)].base); err != nil {
 		return err
 	}
-	if err := r.restoreTransactions(at+len(r.group), p); err != nil {
+	if err := restore(); err != nil {
 		return err
 	}
 	if err := r.setCorruptBytesAside(); err != nil {
@@ -203,24 +228,19 @@ func (r *rewrite) install(made *segment, p *producerstate.State) error {
 	return errors.Join(l.saveManifest(), l.replaceOffsetSums(made, made.offsetSums))
 }
 
-// restoreTransactions follows the transactions that are open at the end of the new segment
-// through the segments from index next on. It indexes their aborts: the cleaner dropped the
+// restoreTransactions follows the transactions that are open in p, at the end of the new segment,
+// through the later segments below until. It indexes their aborts: the cleaner dropped the
 // entries along with their records, which the peer may still have had, or recovery rebuilt
 // the indexes without those records (dropStateOfGap). Those that are still open are added
-// to the log's producer state.
-func (r *rewrite) restoreTransactions(next int, p *producerstate.State) error {
-	l, damage := r.log, r.log.Damage()
-	// Across offsets that are still missing, replay may take two transactions for one.
-	exact := func(t txnindex.Entry) bool {
-		return !slices.ContainsFunc(damage, func(d Damage) bool {
-			repaired := r.lost == 0 && d.First >= r.hole.first && d.End <= r.hole.end
-			return !repaired && d.First < t.Last && d.End > t.First
-		})
+// to the log's producer state. The caller holds maintenance.
+func (r *rewrite) restoreTransactions(p *producerstate.State, until int64) error {
+	l, exact, blocked := r.log, r.exactness(), false
+	if err := r.separateLaterAborts(); err != nil {
+		return err
 	}
-	blocked := false
-	for ; ; next++ {
+	for next := floorSegment(*l.segments.Load(), r.end); ; next++ {
 		segs := *l.segments.Load()
-		if first, ok := p.FirstOpen(); !ok || first >= r.end {
+		if first, ok := p.FirstOpen(); !ok || first >= r.end || next < len(segs) && segs[next].base >= until {
 			return l.flushTxns(segs)
 		}
 		if next == len(segs)-1 && !blocked { // no marker may come between the replay and reopen
@@ -240,6 +260,11 @@ func (r *rewrite) restoreTransactions(next int, p *producerstate.State) error {
 		})
 		if err := cmp.Or(err, l.loadTxnsHeld(segs, s)); err != nil {
 			return err
+		}
+		if until == maxOffset { // otherwise s is replaced too
+			if err := r.checkOutcomes(&s.txns, found); err != nil {
+				return err
+			}
 		}
 		s.txns.merge(found, exact)
 	}

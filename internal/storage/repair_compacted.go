@@ -4,19 +4,19 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"slices"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/producerstate"
 )
 
 // runCompacted repairs a hole in a compacted log. Replicas compact independently: if
 // either has removed a tombstone or marker at or after the hole, a mix of their records
-// could revive a key or a transaction. Then everything up to there comes from one peer,
-// or, if no peer has all of it, the hole from those that have compacted as far.
+// could revive a key or a transaction. Then everything up to there comes from one peer.
+// If no peer has all of it, a strict splice replaces the hole, or the log up to its end.
 func (r *rewrite) runCompacted() error {
-	l, own := r.log, r.log.Compaction()
+	own := r.log.Compaction()
 	var failures []error
 	var mixable, others []Peer
 	states := map[Peer]wire.Compaction{}
@@ -30,121 +30,146 @@ func (r *rewrite) runCompacted() error {
 			others = append(others, p)
 		}
 	}
-	safe := func(_ Peer, now wire.Compaction) bool { return now.Expired <= r.hole.first }
-	if len(mixable) > 0 && len(others) > 0 { // they may be damaged too
-		first := *r
-		first.accepted = nil
-		if err := first.runMixed(mixable, safe); !errors.Is(err, ErrNoIntactCopy) {
+	fill := func(peers []Peer, strict bool, accepted []wire.Loss) error {
+		attempt := *r
+		attempt.peers, attempt.accepted, attempt.splice = peers, accepted, newSplice(states, own, strict)
+		return attempt.run()
+	}
+	if len(others) > 0 {
+		if len(mixable) > 0 { // they may be damaged too
+			if err := fill(mixable, false, nil); !errors.Is(err, ErrNoIntactCopy) {
+				return err
+			}
+		}
+		for _, p := range others {
+			end := max(own.Expired, r.hole.end, min(states[p].Expired, r.log.hw.Load()))
+			err := r.copyPrefix([]Peer{p}, newSplice(states, own, false), end)
+			if err == nil {
+				return nil
+			}
+			failures = append(failures, err)
+		}
+		all := slices.Concat(mixable, others) // the least compacted would rule out the most
+		slices.SortStableFunc(all, func(a, b Peer) int { return cmp.Compare(states[b].Cleaned, states[a].Cleaned) })
+		err := fill(all, true, nil)
+		if !errors.Is(err, ErrNoIntactCopy) {
 			return err
 		}
-	}
-	for _, p := range others {
-		err := l.copyPrefix(p, states[p].Expired, max(own.Expired, r.hole.end))
-		if err == nil {
+		if i := slices.IndexFunc(failures, func(err error) bool { return !errors.Is(err, ErrNoIntactCopy) }); i >= 0 {
+			failures = failures[i:] // such as a lack of space
+		} else {
+			failures = slices.Insert(failures, len(failures)-len(others), err)
+		}
+		if err := r.copyPrefix(all, newSplice(states, own, true), r.hole.end); err == nil {
 			return nil
 		}
-		failures = append(failures, err)
+		if len(r.accepted) > 0 {
+			if err := fill(all, true, r.accepted); !errors.Is(err, ErrNoIntactCopy) {
+				return err
+			}
+		}
 	}
-	if len(mixable) == 0 {
-		mixable = r.equallyCompacted(others, states)
-		safe = func(p Peer, now wire.Compaction) bool { return now == states[p] }
-	}
-	err := r.runMixed(mixable, safe)
+	err := fill(mixable, false, r.accepted)
 	if errors.Is(err, ErrNoIntactCopy) && len(failures) > 0 {
 		return failures[0]
 	}
 	return err
 }
 
-// runMixed fills the hole from peers whose compaction must still be safe after the copy.
-func (r *rewrite) runMixed(peers []Peer, safe func(Peer, wire.Compaction) bool) error {
-	r.peers = peers
-	r.verify = func() error {
-		for _, p := range peers {
-			if now, err := p.Compaction(); r.copied > 0 && (err != nil || !safe(p, now)) {
-				return cmp.Or(err, errAborted)
-			}
-		}
-		return nil
-	}
-	return r.run()
-}
-
-// equallyCompacted returns the peers whose records may fill the hole although tombstones
-// have expired: all logs involved are compacted beyond the last of those, so none has a
-// key that one of them deleted. A marker expires with the last record of its transaction,
-// so logs with transactions must be compacted to the same offset.
-func (r *rewrite) equallyCompacted(peers []Peer, states map[Peer]wire.Compaction) (equal []Peer) {
-	all := r.log.Compaction()
-	for _, p := range peers {
-		c := states[p]
-		with := wire.Compaction{Expired: max(all.Expired, c.Expired), Cleaned: min(all.Cleaned, c.Cleaned)}
-		if with.Cleaned < with.Expired || c.Cleaned != all.Cleaned && r.log.hasTransactions() {
-			continue
-		}
-		r.noTransactions = r.noTransactions || c.Cleaned != all.Cleaned
-		all, r.compaction, equal = with, with, append(equal, p)
-	}
-	return equal
-}
-
-// hasTransactions reports whether the log may have a transactional batch.
-func (l *Log) hasTransactions() bool {
-	return l.eachBatch(*l.segments.Load(), 0, func(_ *segment, sc *scanner) error {
-		if sc.header.Transactional() {
-			return io.EOF
-		}
-		return nil
-	}) != nil
-}
-
-// copyPrefix replaces the log with the peer's, up to at least end and to where the peer
-// has removed tombstones. It copies segment by segment, and all of them before it swaps in
-// the first. The damaged ones are swapped last, the oldest at the very end: until then
-// nobody reads past it, and an interrupted copy is repeated in full.
-func (l *Log) copyPrefix(p Peer, expired, end int64) error {
+// copyPrefix replaces the log with the peers' up to the end of the hole, in a strict splice, or
+// else up to that of the segment before end. It copies segment by segment, and all of them
+// before it swaps in the first. The damaged ones are swapped last, the oldest at the very end:
+// until then nobody reads past it, and an interrupted copy is repeated in full.
+func (r *rewrite) copyPrefix(peers []Peer, s *splice, end int64) error {
+	l := r.log
 	first := (*l.segments.Load())[0].base
-	whole, err := l.planRewrite(first, max(end, min(expired, l.hw.Load()))-1)
+	whole, err := l.planRewrite(first, end-1)
 	if err != nil {
 		return err
 	}
 	if err := whole.checkRoom(); err != nil {
 		return err
 	}
-	whole.peers, whole.accepted, whole.sparse, whole.large = []Peer{p}, nil, true, true
-	var intact, damaged []*rewrite
-	for i, s := range whole.group {
-		r := *whole
-		if r.group, r.damage = whole.group[i:i+1], nil; i+1 < len(whole.group) {
-			r.end = whole.group[i+1].base
+	whole.peers, whole.accepted, whole.sparse, whole.large, whole.splice = peers, nil, true, true, s
+	parts := whole.split()
+	last := parts[len(parts)-1]
+	if s.strict {
+		if last.group[0] != r.group[0] || whole.changes != r.changes {
+			return errAborted
 		}
-		r.hole = extent{0, math.MaxInt64, s.base, r.end}
-		if s.damage.Load() == nil {
-			intact = append(intact, &r)
-		} else {
-			damaged = slices.Insert(damaged, 0, &r)
-		}
+		last.damage, last.listed, last.hole.limit, last.hole.end = r.damage, r.listed, r.hole.limit, r.hole.end
 	}
-	for _, r := range slices.Concat(damaged, intact) { // the damaged ranges are the likeliest to be missing
-		if err = r.copy(); err != nil {
-			return errors.Join(err, l.dropCleaned())
-		}
-	}
-	if now, err := p.Compaction(); err != nil || now.Expired != expired {
-		return errors.Join(cmp.Or(err, errAborted), l.dropCleaned())
-	}
-	err = l.updateCompaction(func(c *wire.Compaction) { c.Expired = max(c.Expired, min(expired, whole.end)) })
-	for i, r := range slices.Concat(intact, damaged) {
-		if r.changes += uint64(i); err == nil { // each swap counts as a change
-			err = r.commit()
-			whole.copied += r.copied
-		}
-	}
-	if err != nil {
+	whole.hole = extent{first: first, end: last.hole.end}
+	s.result.Cleaned = max(s.result.Cleaned, whole.hole.end) // nothing below is kept
+	if err := whole.replace(parts); err != nil {
 		return errors.Join(err, l.dropCleaned())
 	}
-	whole.hole = extent{first: first, end: whole.end}
 	whole.report()
+	return l.updateCompaction(func(c *wire.Compaction) { c.Cleaned = max(c.Cleaned, s.result.Cleaned) })
+}
+
+// split returns a rewrite for each segment of the group, which keeps nothing of it.
+func (r *rewrite) split() (parts []*rewrite) {
+	for i, s := range r.group {
+		part := *r
+		if part.group, part.damage = r.group[i:i+1], nil; i+1 < len(r.group) {
+			part.end = r.group[i+1].base
+		}
+		part.hole = extent{0, math.MaxInt64, s.base, part.end}
+		parts = append(parts, &part)
+	}
+	return parts
+}
+
+// replace copies and swaps in the parts of the group.
+func (r *rewrite) replace(parts []*rewrite) error {
+	var intact, damaged []*rewrite
+	for _, part := range parts {
+		if part.group[0].damage.Load() == nil {
+			intact = append(intact, part)
+		} else {
+			damaged = slices.Insert(damaged, 0, part)
+		}
+	}
+	for _, part := range slices.Concat(damaged, intact) { // the damaged ranges are the likeliest to be missing
+		if err := part.copy(); err != nil {
+			return err
+		}
+		r.copied += part.copied
+	}
+	p, err := r.producersBefore()
+	if err != nil {
+		return err
+	}
+	made, after := map[*rewrite]*segment{}, map[*rewrite][]byte{}
+	for _, part := range parts {
+		if made[part], err = part.prepare(p); err != nil {
+			return err
+		}
+		after[part] = p.Encode()
+	}
+	if err := r.splice.verify(parts...); err != nil {
+		return err
+	}
+	if err := r.splice.record(r.log); err != nil {
+		return err
+	}
+	for i, part := range slices.Concat(intact, damaged) {
+		part.changes += uint64(i) // each swap counts as a change
+		err := part.install(made[part], func() error {
+			open, err := producerstate.Decode(after[part])
+			if err == nil && i == 0 {
+				err = r.restoreTransactions(p, maxOffset)
+			}
+			if err != nil {
+				return err
+			}
+			return part.restoreTransactions(open, r.end) // the old segments may lack markers
+		})
+		if err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

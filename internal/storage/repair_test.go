@@ -70,6 +70,13 @@ func (r *testReplica) Compaction() (wire.Compaction, error) {
 	return r.l.Compaction(), nil
 }
 
+func (r *testReplica) GapsBeforeDamage() []wire.Gap {
+	if r.unknown {
+		return nil
+	}
+	return wire.DecodeGaps(wire.AppendGaps(r.l.Compaction().Encode(), r.l.GapsBeforeDamage()))
+}
+
 // restart changes the files while the log is closed.
 func (r *testReplica) restart(change func()) {
 	c := r.l.Config()

@@ -6,9 +6,9 @@ import "encoding/binary"
 // copied from. A follower requests it with an empty ExtensionTag field on a partition of
 // OffsetForLeaderEpoch, and the same field of the response carries it:
 //
-//	expired (int64) | cleaned (int64)
+//	expired (int64) | cleaned (int64) [ | count (uint8) | count * (first (int64) | end (int64)) ]
 //
-// Kafka ignores the field. Later releases may append bytes.
+// The optional part lists gaps; see Gap. Kafka ignores the field. Later releases may append bytes.
 type Compaction struct {
 	// Expired is the offset below which tombstones and transaction markers may be missing.
 	Expired int64
@@ -27,4 +27,33 @@ func DecodeCompaction(b []byte) Compaction {
 		return Compaction{}
 	}
 	return Compaction{int64(binary.BigEndian.Uint64(b)), int64(binary.BigEndian.Uint64(b[8:]))}
+}
+
+// Gap is a range of offsets [First, End) that compaction has emptied, just before damage.
+// A fetch cannot show it: it skips the gap, and fails at the damage.
+type Gap struct{ First, End int64 }
+
+// MaxGaps is how many gaps the field can carry.
+const MaxGaps = 255
+
+// AppendGaps appends at most MaxGaps gaps to an encoded Compaction.
+func AppendGaps(b []byte, gaps []Gap) []byte {
+	if gaps = gaps[:min(len(gaps), MaxGaps)]; len(gaps) > 0 {
+		b = append(b, byte(len(gaps)))
+	}
+	for _, g := range gaps {
+		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, uint64(g.First)), uint64(g.End))
+	}
+	return b
+}
+
+// DecodeGaps returns the gaps that follow an encoded Compaction.
+func DecodeGaps(b []byte) (gaps []Gap) {
+	if len(b) <= 16 {
+		return nil
+	}
+	for n, rest := int(b[16]), b[17:]; len(gaps) < n && len(rest) >= 16; rest = rest[16:] {
+		gaps = append(gaps, Gap{int64(binary.BigEndian.Uint64(rest)), int64(binary.BigEndian.Uint64(rest[8:]))})
+	}
+	return gaps
 }
