@@ -97,6 +97,9 @@ func (f *fetcher) checkCompaction(ctx context.Context) {
 
 func (f *fetcher) applyCompaction(c *followed, leader wire.Compaction) {
 	err := c.p.following(c.epoch, func(log *storage.Log) error {
+		if log.EndOffset() != c.at.end {
+			return errEndMoved
+		}
 		if c.needs == compactionVerified && log.EndOffset() < leader.Expired {
 			if err := c.p.rewind(log, leader); err != nil {
 				return err

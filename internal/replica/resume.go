@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -167,8 +166,8 @@ func (p *Partition) resume(epoch int32, set []byte) bool {
 	if v.Role != Follower || v.LeaderEpoch != epoch || p.resumed.epoch == epoch && end < p.resumed.from {
 		return false
 	}
-	// A follower's records must be checked for divergence before they count as replicated.
-	if !v.leaderless() && (p.m.cluster.IBP < config.V2_7IV1 || slices.Contains(v.ISR, p.m.o.BrokerID)) {
+	// The fetcher checks the records for divergence when it finds that the log end has moved.
+	if !v.leaderless() && slices.Contains(v.ISR, p.m.o.BrokerID) {
 		return false
 	}
 	grew, err := p.log.Resume(set, epoch)

@@ -11,8 +11,8 @@ import (
 
 // startWithOrders writes one segment with a batch for each record to brokers 2, 3 and 4, and
 // returns its content.
-func startWithOrders(t *testing.T) (*cluster, []byte) {
-	c := startCluster(t, 4)
+func startWithOrders(t *testing.T, properties ...string) (*cluster, []byte) {
+	c := startCluster(t, 4, properties...)
 	c.createTopic("orders", []int32{2, 3, 4}, "min.insync.replicas=2")
 	client := c.client(kgo.DefaultProduceTopic("orders"))
 	for i := range filled {
@@ -64,7 +64,13 @@ func TestAFollowerThatIsStuckAtItsLeadersDamageSuppliesTheRepair(t *testing.T) {
 
 func TestALeadersDamageIsRepairedFromWhatItsFollowersTruncated(t *testing.T) {
 	t.Parallel()
-	c, want := startWithOrders(t)
+	t.Run("divergence in Fetch", func(t *testing.T) { repairFromTruncated(t) })
+	t.Run("OffsetForLeaderEpoch", func(t *testing.T) { repairFromTruncated(t, "inter.broker.protocol.version=2.4") })
+}
+
+func repairFromTruncated(t *testing.T, properties ...string) {
+	t.Parallel()
+	c, want := startWithOrders(t, properties...)
 	c.brokers[4].Kill()
 	c.brokers[3].Kill()
 	c.untilISR("orders", 2, 1)
