@@ -145,7 +145,7 @@ var mutations = []struct {
 	{
 		name:     "absent-replicas", // an election waits for a broker that was gone before the power loss
 		file:     "internal/replica/lost.go",
-		after:    "end, err := p.log.LogEnd()",
+		after:    "end, err := m.reportEndLocked(p, resp)",
 		insert:   "if REMOVED { m.o.Covered = nil }",
 		violates: availability,
 		faults:   "broker-loss",

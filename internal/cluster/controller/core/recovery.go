@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/jute"
@@ -33,6 +34,8 @@ type report struct {
 	pledges     []wire.Pledge
 	cut         wire.Cut
 	cutEnd      wire.LogEnd // the most that it can regain
+	at          time.Time   // of its arrival
+	askedAgain  bool        // see pollCuts
 	status      reportStatus
 	brokerEpoch int64
 	leaderEpoch int32
@@ -133,7 +136,7 @@ func logEndIn(resp *kmsg.LeaderAndISRResponseTopicPartition) (end wire.LogEnd, o
 }
 
 func (m *Machine) takeReport(p *partition, b *broker, resp *kmsg.LeaderAndISRResponseTopicPartition) {
-	r := report{status: reportFailed, brokerEpoch: b.epoch, leaderEpoch: p.lead.LeaderEpoch}
+	r := report{at: m.now, status: reportFailed, brokerEpoch: b.epoch, leaderEpoch: p.lead.LeaderEpoch}
 	if end, ok := logEndIn(resp); ok {
 		if end.Epoch > p.lead.LeaderEpoch { // no such epoch has begun, so it is corrupt
 			end.Epoch, end.Epochs = -1, nil

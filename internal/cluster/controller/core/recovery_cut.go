@@ -34,7 +34,8 @@ func (m *Machine) awaitCuts(p *partition) []int32 {
 	reported := m.withStatus(p, reportReceived)
 	awaited := filter(reported, func(id int32) bool {
 		r := p.reports[id]
-		if m.now.Sub(p.cutsSince) >= cutWait && m.now.Sub(m.brokers[id].resumedAt) >= cutWait {
+		// Only later reports show that it is stuck. It, or the replica that it copies from, may have stopped.
+		if end := m.cutDeadline(p, id); !slices.ContainsFunc(reported, func(other int32) bool { return p.reports[other].at.Before(end) }) {
 			return false
 		}
 		if slices.ContainsFunc(reported, func(other int32) bool { return p.reports[other].holds(r.cutEnd) }) {
@@ -53,6 +54,15 @@ func (m *Machine) awaitCuts(p *partition) []int32 {
 	return awaited
 }
 
+// cutDeadline returns when the wait for a live replica ends, unless there is progress.
+func (m *Machine) cutDeadline(p *partition, id int32) time.Time {
+	since := p.cutsSince
+	if resumed := m.brokers[id].resumedAt; resumed.After(since) {
+		since = resumed
+	}
+	return since.Add(cutWait)
+}
+
 // holds reports whether the log has all the records of one with another end.
 func (r report) holds(other wire.LogEnd) bool {
 	epoch, end := r.Epoch, r.Offset
@@ -62,9 +72,26 @@ func (r report) holds(other wire.LogEnd) bool {
 	return !r.Lost && other.Epoch >= 0 && epoch == other.Epoch && end >= other.Offset
 }
 
-// pollCuts repeats the elections that awaitCuts has delayed.
+// pollCuts repeats the elections that awaitCuts has delayed, and requests new reports where
+// the wait has ended.
 func (m *Machine) pollCuts() {
 	parts := filter(m.leaderlessPartitions(), func(p *partition) bool { _, ok := m.awaitingCuts[p]; return ok })
 	clear(m.awaitingCuts)
+	for _, p := range parts {
+		reported := m.withStatus(p, reportReceived)
+		for _, id := range reported {
+			r := p.reports[id]
+			outdated := func(awaited int32) bool {
+				end := m.cutDeadline(p, awaited)
+				return !m.now.Before(end) && r.at.Before(end)
+			}
+			if !r.askedAgain && slices.ContainsFunc(reported, outdated) {
+				r.askedAgain = true
+				p.reports[id] = r
+				m.addLeaderAndISR([]int32{id}, p, false)
+			}
+		}
+	}
+	m.flush()
 	m.electRecovering(parts)
 }

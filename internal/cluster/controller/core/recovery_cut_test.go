@@ -91,3 +91,30 @@ func TestElectionAwaitsNoRecordsThatAnotherLogHas(t *testing.T) {
 		}
 	}
 }
+
+// The replica may have restored its records, or lost its source, and stopped before it reported.
+func TestWaitForTruncatedRecordsEndsOnlyWithNewReports(t *testing.T) {
+	for _, silent := range []string{"1", "2"} {
+		w := cluster(t, []string{"1,2,3"})
+		for _, line := range []string{"elect", "create t 1,2", "down 2", "down 1"} {
+			command(t, &w, line)
+		}
+		w.logs = map[int32]wire.LogEnd{1: {Offset: 10}, 2: {Offset: 20}}
+		w.evidence = map[int32]map[uint32][]byte{1: {wire.CutTag: {byte(wire.CutBlocked)}}}
+		w.set(znode.StatePath("t", 0), `{"controller_epoch":1,"leader":-1,"leader_epoch":10,"isr":[1],"unverified_replicas":[1]}`)
+		for id := range int32(2) {
+			w.up(id + 1)
+			w.settle()
+		}
+		for _, line := range []string{"hold " + silent, "tick 5s", "timers", "tick 1s", "timers"} {
+			command(t, &w, line)
+		}
+		if got := w.state(t).Leader; got != znode.NoLeader {
+			t.Errorf("leader %d while broker %s is silent", got, silent)
+		}
+		command(t, &w, "release "+silent)
+		if got := w.state(t).Leader; got != 2 {
+			t.Errorf("leader %d after broker %s has reported again, want 2", got, silent)
+		}
+	}
+}
