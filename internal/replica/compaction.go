@@ -21,7 +21,7 @@ type compactionCheck int8
 const (
 	compactionUnchecked compactionCheck = iota
 	compactionInherited                 // it may append up to the first gap
-	compactionVerified                  // it has every tombstone that it needs below followed.expired
+	compactionVerified                  // it has every tombstone that it needs below followed.compaction.Expired
 )
 
 // neededCheck returns the check that must precede the append of d.
@@ -84,7 +84,7 @@ func (f *fetcher) checkCompaction(ctx context.Context) {
 			f.retry(c, err)
 		case ends[i].code != wire.None:
 			f.handleOffsetError(c, ends[i].code)
-		case c.held != nil && ends[i].compaction.Expired == c.expired:
+		case c.held != nil && !ends[i].compaction.MayHaveExpiredSince(c.compaction):
 			if f.ready(c); c.state == fetching {
 				f.handleData(c, c.held)
 			}
@@ -112,7 +112,7 @@ func (f *fetcher) applyCompaction(c *followed, leader wire.Compaction) {
 		f.handleLogError(c, err)
 		return
 	}
-	c.checked, c.expired = c.needs, leader.Expired
+	c.checked, c.compaction = c.needs, leader
 	f.ready(c)
 }
 

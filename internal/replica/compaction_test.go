@@ -28,6 +28,23 @@ func TestFollowerDetectsAnExpiryAfterItsFirstCheck(t *testing.T) {
 	s.untilCopied(m, 0)
 }
 
+// The leader records an expiry before its cleaner swaps the segment in, and may stop in between.
+func TestFollowerDetectsAnExpiryThatWasAnnouncedBeforeItsFirstCheck(t *testing.T) {
+	s := newScripted(t)
+	m := following(t, s, config.LatestIBP)
+	s.change(func() {
+		s.batches, s.hw = []record.Batch{batch(t, 0, 1, "deleted"), batch(t, 5, 1, "kept")}, 6
+		s.compaction = wire.Compaction{Expired: 8, Cleaned: 6}
+	})
+	s.lead(m, 0)
+	s.untilCopied(m, 0)
+	s.change(func() {
+		s.batches, s.hw = []record.Batch{s.batches[1], batch(t, 10, 1, "new")}, 11
+		s.compaction.Cleaned = 10
+	})
+	s.untilCopied(m, 0)
+}
+
 func TestTombstonesAwaitOnlyOnlineReplicas(t *testing.T) {
 	s := newScripted(t)
 	m, tp := following(t, s, config.LatestIBP), wire.TopicPartition{Topic: "t"}

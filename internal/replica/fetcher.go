@@ -104,8 +104,8 @@ type followed struct {
 	savedStart  int64 // the log start offset to report meanwhile
 
 	checked, needs compactionCheck
-	expired        int64          // the leader's Compaction.Expired at the last check
-	held           *partitionData // fetched, and waiting for checkCompaction
+	compaction     wire.Compaction // the leader's, at the last check
+	held           *partitionData  // fetched, and waiting for checkCompaction
 
 	truncatedTo int64     // after the last divergence
 	overlapped  time.Time // see truncatesOverlap

@@ -230,3 +230,28 @@ func TestADamagedPeerDoesNotHideOneThatHasCompactedFurther(t *testing.T) {
 		r.wantCommitted("map[kept:0 1 last:3 1]")
 	}
 }
+
+// compactingPeer removes its tombstones after the first fetch.
+type compactingPeer struct {
+	*testReplica
+	done bool
+}
+
+func (p *compactingPeer) Fetch(offset int64) ([]byte, error) {
+	set, err := p.testReplica.Fetch(offset)
+	if !p.done {
+		p.done = true
+		p.compact(2)
+	}
+	return set, err
+}
+
+func TestAnExpiryThatWasPendingOnThePeerRevivesNothing(t *testing.T) {
+	r, peer := tableReplica(t, 3, false), &compactingPeer{testReplica: tableReplica(t, 3, false)}
+	must(t, peer.l.updateCompaction(func(c *wire.Compaction) { c.Expired = 15 }))
+	r.removeSegments(3)
+	if err := r.repairFrom(peer); err != nil {
+		must(t, r.repairFrom(peer))
+	}
+	r.wantTable()
+}

@@ -65,7 +65,7 @@ func (s *splice) verify(parts ...*rewrite) error {
 		if err != nil {
 			return err
 		}
-		if then := s.peers[p]; now.Cleaned < then.Cleaned || now.Expired > max(then.Expired, parts[0].hole.first) {
+		if then := s.peers[p]; now.Cleaned < then.Cleaned || now.Expired > parts[0].hole.first && now.MayHaveExpiredSince(then) {
 			return errAborted
 		}
 	}

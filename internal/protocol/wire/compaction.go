@@ -16,6 +16,13 @@ type Compaction struct {
 	Cleaned int64
 }
 
+// MayHaveExpiredSince reports whether a log may have removed a tombstone or marker, with the
+// records that need it, since it was in an earlier state. An expiry is recorded before it takes
+// effect, so one may have been pending if the log was not yet compacted that far.
+func (c Compaction) MayHaveExpiredSince(earlier Compaction) bool {
+	return c.Expired != earlier.Expired || earlier.Cleaned < earlier.Expired && c.Cleaned != earlier.Cleaned
+}
+
 // Encode returns the value of the tagged field.
 func (c Compaction) Encode() []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(c.Expired)), uint64(c.Cleaned))
