@@ -154,17 +154,21 @@ func (r *rewrite) checkHistory(p Peer, offset int64) error {
 }
 
 // continues reports whether a peer has this log's records before an offset, because it has the
-// epoch of the next batch there. If none followed when they were lost, only the peer's high
+// epoch of the next or the last committed batch. If none followed when they were lost, only the peer's high
 // watermark vouches for them; this log has not raised it (GuessesEpochEnd).
 func (r *rewrite) continues(p Peer, offset int64) bool {
 	l := r.log
 	if slices.ContainsFunc(l.allGuesses(), func(g guess) bool { return g.last && g.first < offset && offset <= g.end }) {
 		return true
 	}
-	after := epochAt(*l.segments.Load(), offset)
-	return after.epoch >= 0 && !l.contradicts(after) && slices.ContainsFunc([]int64{after.base, offset - 1}, func(at int64) bool {
-		set, err := p.Fetch(at)
-		s := record.Split(set)
-		return err == nil && s.Next() && s.Batch().LeaderEpoch() == after.epoch
-	})
+	shares := func(h headerEpoch, offsets ...int64) bool {
+		return h.epoch >= 0 && !l.contradicts(h) && slices.ContainsFunc(offsets, func(at int64) bool {
+			set, err := p.Fetch(at)
+			s := record.Split(set)
+			return err == nil && s.Next() && s.Batch().LeaderEpoch() == h.epoch
+		})
+	}
+	segs := *l.segments.Load()
+	after, last := epochAt(segs, offset), epochAt(segs, l.hw.Load()-1) // the peer may have compacted the first away
+	return shares(after, after.base, offset-1) || last.base > after.base && shares(last, last.base)
 }

@@ -177,3 +177,29 @@ func TestAMissingFirstSegmentShowsWithoutTheManifestAndTheEpochs(t *testing.T) {
 		t.Errorf("the log starts at %d, with the epochs %v", r.l.StartOffset(), r.l.epochs.all())
 	}
 }
+
+// gappedPeer lacks the batches of a range, as after compaction.
+type gappedPeer struct {
+	*testReplica
+	gap offsetRange
+}
+
+func (p gappedPeer) Fetch(offset int64) ([]byte, error) {
+	if p.gap.first <= offset && offset < p.gap.end {
+		offset = p.gap.end
+	}
+	return p.testReplica.Fetch(offset)
+}
+
+func TestAPeerThatHasCompactedTheNextEpochAwayContinuesTheLog(t *testing.T) {
+	r := withoutEpochs(epochReplica(t), 40)
+	must(t, r.l.ready())
+	r.l.SetHighWatermark(r.l.EndOffset())
+	repair := &rewrite{log: r.l}
+	if !repair.continues(gappedPeer{epochReplica(t), offsetRange{42, 70}}, 60) {
+		t.Error("a peer with the same last batch does not continue the log")
+	}
+	if repair.continues(staleReplica(t), 60) {
+		t.Error("a diverged peer continues the log")
+	}
+}
