@@ -145,6 +145,7 @@ func (l *Log) appendLocked(req AppendRequest, sum summary, m producerstate.Marke
 	}
 	if req.LeaderEpoch >= 0 {
 		l.epochs.assign(req.LeaderEpoch, base)
+		l.noteEpochLocked(req.LeaderEpoch)
 	}
 	if sum.producer {
 		l.applyLocked(record.Batch(req.Records), m)
@@ -206,6 +207,7 @@ func (l *Log) appendFollowerLocked(set []byte, sum summary) (AppendInfo, error) 
 		b := s.Batch()
 		if b.LeaderEpoch() >= 0 {
 			l.epochs.assign(b.LeaderEpoch(), b.BaseOffset())
+			l.noteEpochLocked(b.LeaderEpoch())
 		} else if b.Magic() < 2 {
 			l.epochs.clear() // as in Kafka: the latest epoch must not claim these records
 		}

@@ -146,6 +146,8 @@ type Log struct {
 		producers *producerstate.State
 		snapshots []pendingSnapshot // taken at rolls, not written yet
 		jitter    int64             // of the active segment, ms
+
+		appendedEpoch int32 // see noteEpochLocked
 	}
 }
 

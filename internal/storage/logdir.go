@@ -71,6 +71,7 @@ type logDir struct {
 	wake      chan struct{}   // holds at most one token: there is work in mu
 	grew      chan struct{}   // the same for mu.grown
 	soon      chan struct{}   // the same for mu.soon
+	begun     chan struct{}   // the same for mu.begun
 
 	// mu guards pending work; a leaf.
 	mu struct {
@@ -79,6 +80,7 @@ type logDir struct {
 		grown    []grownSegment       // see writeBack
 		soon     []*Log               // see stagger
 		touched  map[*Log]struct{}    // logs with pending writes
+		begun    map[*Log]struct{}    // see saveBegunEpochs
 		doubted  map[*Log]struct{}    // see Manager.TakeDoubted
 		awaited  map[Awaited]struct{} // see Manager.TakeAwaited
 		removals []removal

@@ -126,7 +126,7 @@ func Open(o Options) (*Manager, error) {
 		m.dirs = append(m.dirs, &logDir{
 			path: path, fs: cache.fs, cache: cache, log: o.Logger, events: logburst.New(o.Logger, eventsPerSecond), clock: o.Now,
 			logs: m.everyLog, left: map[wire.TopicPartition]bool{}, wake: make(chan struct{}, 1), grew: make(chan struct{}, 1),
-			soon: make(chan struct{}, 1), becameLow: m.unconfirmed.wake,
+			soon: make(chan struct{}, 1), begun: make(chan struct{}, 1), becameLow: m.unconfirmed.wake,
 		})
 	}
 	if err := m.openDirs(); err != nil {
@@ -240,7 +240,7 @@ func (m *Manager) topic(name string) *config.Topic {
 }
 
 // start launches one goroutine for periodic tasks, two for retention and removals, and
-// two per directory, for writeback and to start its flushes. Close stops them.
+// four per directory, for writeback, new epochs and its flushes. Close stops them.
 func (m *Manager) start() {
 	m.cleaner.configure(m.config.Load())
 	m.startScrubbers()
@@ -270,6 +270,7 @@ func (m *Manager) start() {
 		}
 		m.wg.Go(func() { m.onSignal(d.wake, func() { d.dispatch(&m.o, inParallel) }) })
 		m.wg.Go(func() { m.onSignal(d.grew, d.writeBack) })
+		m.wg.Go(func() { m.onSignal(d.begun, d.saveBegunEpochs) })
 		m.wg.Go(func() { m.onSignal(d.soon, func() { d.stagger(m.pause) }) })
 	}
 }
