@@ -165,3 +165,20 @@ func (r *rewrite) adoptEpoch(p Peer, b record.Batch, first int64) bool {
 	l.touch()
 	return true
 }
+
+// eachIntactAfter calls f with the header of each intact batch that begins after a position, also
+// beyond corrupt lengths. The segment ends at the offset end. A read of the records reports an I/O error.
+func (s *segment) eachIntactAfter(pos, end int64, f func(record.Batch)) {
+	ref, err := s.file.acquire()
+	if err != nil {
+		return
+	}
+	defer ref.release()
+	v := verifier{file: ref.file, size: s.size.Load(), base: s.base, end: end, each: func(h record.Batch, at extent) error {
+		if at.pos > pos {
+			f(h)
+		}
+		return nil
+	}}
+	_ = v.run(0, v.size)
+}

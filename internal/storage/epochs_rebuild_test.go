@@ -105,3 +105,22 @@ func TestACorruptManifestHidesNoMissingSegment(t *testing.T) {
 		r.wantRepairedFrom(peer)
 	}
 }
+
+// Otherwise the log would report an old epoch, and lose an election to a shorter one.
+func TestEpochsAreRebuiltBeyondACorruptBatchLength(t *testing.T) {
+	for _, batch := range []int{0, 1} {
+		r := newTestReplica(t, "index.interval.bytes", "0")
+		for i := range 6 {
+			_, err := r.l.Append(AppendRequest{Records: plain(t, 2, 1, "value"), LeaderEpoch: int32(i / 3), LogAppendTime: -1})
+			must(t, err)
+		}
+		size := int(r.l.Size()) / 6
+		r = r.afterStop(true, func(mem *vfs.Mem) {
+			remove(t, mem, filepath.Join(part, epochFile))
+			patch(t, mem, segmentFile(0), func(b []byte) []byte { b[batch*size+10] ^= 32; return b })
+		})
+		if end, err := r.l.LogEnd(); err != nil || end.Offset != 12 || end.Epoch != 1 {
+			t.Errorf("batch %d: the log ends at %+v (%v), want offset 12 in epoch 1", batch, end, err)
+		}
+	}
+}

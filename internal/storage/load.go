@@ -171,7 +171,7 @@ func (l *Log) loadHeld() error {
 		return err
 	}
 	if lostEpochs && point > l.start.Load() { // otherwise there are no batches, or recovery scanned them all
-		if err := l.rebuildEpochs(segs); err != nil {
+		if err := l.rebuildEpochs(segs, end); err != nil {
 			return err
 		}
 	} else if err := l.verifyEpochs(segs, end, verifiedEpochs); err != nil {
@@ -603,7 +603,7 @@ func (l *Log) loadEpochs() (lost bool, err error) {
 // rebuildEpochs reads the epochs of all batches from the log start offset on. It skips
 // that if the newest batches have none, as in old formats: once a log has epochs, all
 // later batches have one.
-func (l *Log) rebuildEpochs(segs []*segment) error {
+func (l *Log) rebuildEpochs(segs []*segment, end int64) error {
 	some, err := l.newestHaveEpochs(segs)
 	if err != nil || !some {
 		return err
@@ -611,10 +611,29 @@ func (l *Log) rebuildEpochs(segs []*segment) error {
 	l.epochs.clear()
 	batches := l.epochs.rebuildFrom(l.start.Load(), nil)
 	defer batches.flush()
-	return l.eachBatch(segs, l.start.Load(), func(_ *segment, sc *scanner) error {
-		batches.add(headerEpochOf(sc.header))
-		return nil
-	})
+	for i := max(floorSegment(segs, l.start.Load()), 0); i < len(segs); i++ {
+		s, passed, upTo := segs[i], int64(-1), end
+		if i+1 < len(segs) {
+			upTo = segs[i+1].base
+		}
+		var reached int64
+		err := l.eachBatch(segs[i:i+1], l.start.Load(), func(_ *segment, sc *scanner) error {
+			batches.add(headerEpochOf(sc.header))
+			passed, reached = sc.pos, sc.next
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		if reached < s.size.Load() {
+			s.eachIntactAfter(passed, upTo, func(h record.Batch) {
+				if h.LastOffset() >= l.start.Load() {
+					batches.add(headerEpochOf(h))
+				}
+			})
+		}
+	}
+	return nil
 }
 
 // newestHaveEpochs checks the batches after the last index entry of the last non-empty
