@@ -103,6 +103,9 @@ func TestRunClusterServesAndStops(t *testing.T) {
 func TestStatusAndDecommissionKnowTheVoters(t *testing.T) {
 	t.Parallel()
 	nodes := real.NewQuorum(t, 3)
+	for _, n := range nodes {
+		n.Properties = append(n.Properties, "balance.disk.limit.percent=100") // however full this machine's disk is
+	}
 	real.StartNodes(t, nodes...)
 	server := " --bootstrap-server " + nodes[0].Addr
 	contains(t, run(t, "status"+server), "voters [1 2 3]")
