@@ -62,7 +62,7 @@ func (l *Log) Cut(leaderEpoch int32) (cut wire.Cut, err error) {
 			return err
 		}
 		for _, f := range r.files {
-			if epoch, err := r.laterEpoch(f); err != nil || epoch >= 0 {
+			if later, err := r.laterBatch(f); err != nil || later.epoch >= 0 {
 				cut = wire.CutBlocked
 				return err
 			}
@@ -285,13 +285,13 @@ func onlyIOError(err error) error {
 	return nil
 }
 
-// laterEpoch returns the leader epoch of the file's first intact batch beyond the log end, or -1.
-func (r *resumption) laterEpoch(f cutFile) (int32, error) {
+// laterBatch returns the file's first intact batch beyond the log end. The epoch is -1 if there is none.
+func (r *resumption) laterBatch(f cutFile) (headerEpoch, error) {
 	sc, err := r.find(f, f.next+1, r.end+1)
 	if sc == nil {
-		return -1, onlyIOError(err)
+		return headerEpoch{epoch: -1, base: maxOffset}, onlyIOError(err)
 	}
-	return sc.header.LeaderEpoch(), nil
+	return headerEpochOf(sc.header), nil
 }
 
 // find returns a scanner at the first intact batch from a position and an offset on, or nil. It
@@ -348,18 +348,20 @@ func (r *resumption) raiseEnd(end *wire.LogEnd, f cutFile, from int64) (sure boo
 }
 
 // confirmed returns a peer's batches up to the last that a file shows to be from the same
-// history as its own. Any others would keep the log from reaching the rest of the file.
+// history as its own. Any others would keep the log from reaching the rest of the file. So could
+// those from a file's next intact batch on: the peer may have diverged later in the same epoch.
 func (r *resumption) confirmed(set []byte) ([]byte, error) {
-	keep := 0
+	keep, lacking := 0, int64(maxOffset)
 	for _, f := range r.files {
-		later, err := r.laterEpoch(f)
+		later, err := r.laterBatch(f)
 		if err != nil {
 			return nil, err
 		}
+		lacking = min(lacking, later.base)
 		end, epoch, n := r.end, r.epoch, 0
 		for s := record.Split(set); s.Next() && r.follows(s.Batch(), end, epoch) && s.Batch().Check() == nil; {
 			b := s.Batch()
-			had := b.LeaderEpoch() == later
+			had := b.LeaderEpoch() == later.epoch
 			if !had {
 				if had, err = f.had(b, int64(n)); err != nil {
 					return nil, err
@@ -370,5 +372,9 @@ func (r *resumption) confirmed(set []byte) ([]byte, error) {
 			}
 		}
 	}
-	return set[:keep], nil
+	n := 0
+	for s := record.Split(set[:keep]); s.Next() && s.Batch().BaseOffset() < lacking; {
+		n += len(s.Batch())
+	}
+	return set[:n], nil
 }

@@ -243,3 +243,15 @@ func TestCutEndIsThatOfTheLastIntactBatch(t *testing.T) {
 		}
 	}
 }
+
+// The peer is the former leader, whose last batches were never committed.
+func TestResumeTakesFromADivergedPeerOnlyWhatItLacks(t *testing.T) {
+	for _, epochs := range []string{"00011", "0001111111"} {
+		batches := history(t, epochs)
+		r := unsyncedReplica(t, batches)
+		r.kill(func() { r.corruptBatch(batches[1], flipValue) })
+		if r.resumeFrom(bytes.Join(history(t, "000000"), nil)); !bytes.Equal(r.bytes(), bytes.Join(batches, nil)) {
+			t.Errorf("%s: the log has the epochs %v", epochs, r.batchEpochs())
+		}
+	}
+}
