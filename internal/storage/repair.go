@@ -126,10 +126,13 @@ type rewrite struct {
 
 	file         vfs.File
 	size         int64
-	copied, lost int64        // bytes and offsets
-	skipped      []wire.Loss  // the lost offsets
-	last         record.Batch // the last that a peer has supplied
+	copied, lost int64       // bytes and offsets
+	skipped      []wire.Loss // the lost offsets
 	markers      holeMarkers
+	// endsInGap is set once a peer has supplied the last batch of the corrupt bytes. Compaction has
+	// removed the remaining offsets, or its raised offset has skipped them. A peer that lags, or whose
+	// next batch is corrupt, cannot tell.
+	endsInGap bool
 }
 
 // planRewrite plans to rewrite the inactive segments that overlap [from, to].
@@ -294,7 +297,7 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 		}
 		reasons += fmt.Sprintf("; %s: %v", p, err)
 	}
-	if r.endsInGap() {
+	if r.endsInGap {
 		return nil, r.hole.end, nil
 	}
 	if next = r.skipPeerGap(offset); next > offset {
@@ -313,12 +316,10 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 	return nil, offset, fmt.Errorf("%w of offset %d%s", ErrNoIntactCopy, offset, reasons)
 }
 
-// endsInGap reports whether the last batch from a peer was also the last in the corrupt bytes,
-// so that compaction has removed the remaining offsets, or its raised offset has skipped them. A
-// peer whose next batch is corrupt cannot tell.
-func (r *rewrite) endsInGap() bool {
-	pos := r.hole.limit - int64(len(r.last))
-	if !r.sparse && !slices.Contains(r.rejected, pos) || r.damage == nil || r.last == nil || r.last.Magic() < 2 || pos < r.hole.pos {
+// wasBeforeGap reports whether a peer's batch was the last in the corrupt bytes, and a gap can follow it.
+func (r *rewrite) wasBeforeGap(b record.Batch) bool {
+	pos := r.hole.limit - int64(len(b))
+	if !r.sparse && !slices.Contains(r.rejected, pos) || r.damage == nil || b.Magic() < 2 || pos < r.hole.pos {
 		return false
 	}
 	if r.hole.limit < r.listed && !slices.ContainsFunc(r.damage.intact, func(e extent) bool { return e.pos == r.hole.limit }) {
@@ -330,7 +331,7 @@ func (r *rewrite) endsInGap() bool {
 	}
 	defer ref.release()
 	h, _ := headerAt(r.group[0].knownSectors(ref.file), pos, r.hole.limit) // unreadable bytes prove nothing
-	return wasHeaderOf(h, r.last)
+	return wasHeaderOf(h, b)
 }
 
 // fetchFrom returns a copy of a peer's batches, which outlives further requests.
@@ -401,9 +402,10 @@ func (r *rewrite) usable(p Peer, set []byte, offset int64) (prefix []byte, next 
 		if err := r.splice.admit(p, next, b.NextOffset(), b); err != nil {
 			return set[:n], next, err
 		}
-		if n, next, r.last = n+len(b), b.NextOffset(), b; next == r.hole.end {
+		if n, next = n+len(b), b.NextOffset(); next == r.hole.end {
 			break
 		}
+		r.endsInGap = r.endsInGap || r.wasBeforeGap(b)
 	}
 	return set[:n], next, errors.New("the offset is not below its high watermark")
 }

@@ -385,3 +385,22 @@ func TestIndependentlyCompactedReplicasHealToTheTruth(t *testing.T) {
 	}
 	t.Log(unhealed, "cases stayed damaged")
 }
+
+// Only the corrupt bytes show that the offsets which the peer lacks were compacted.
+func TestALaggingPeerSuppliesTheLastBatchBeforeAGap(t *testing.T) {
+	x := newTable(t, 2)
+	r, lagging := x.replicas[0], x.replicas[1]
+	x.put(0, "a", "1")
+	x.put(0, "b", "1")
+	lagging.l.SetHighWatermark(2)
+	x.replicas = x.replicas[:1]
+	x.put(0, "b", "2")
+	x.put(0, "b", "3")
+	x.roll()
+	r.compact(1)
+	r.restart(func() { r.flip(0, 8*(record.BatchHeaderSize+2)) })
+	r.scrub()
+	r.wantDamage("0-2")
+	must(t, r.repairFrom(lagging))
+	x.check(r)
+}
