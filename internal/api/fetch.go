@@ -56,6 +56,7 @@ type fetching struct {
 	maxBytes    int
 	isolation   int8
 	uncommitted bool   // see wire.UncommittedTag
+	doubtEnd    int64  // see wire.DoubtTag; 0 without it
 	rack        string // a consumer's, where there is a replica selector
 	sessionID   int32
 	epoch       int32
@@ -207,6 +208,10 @@ func (f *fetching) wellFormed(r wire.Reader) bool {
 			}
 			if tag == wire.UncommittedTag && f.replica == replica.RepairReplicaID {
 				f.uncommitted = f.b.allowsClusterQuietly(f.q, acl.ClusterAction)
+			}
+			if tag == wire.DoubtTag && len(value) == 8 && f.replica == replica.RepairReplicaID && f.b.allowsClusterQuietly(f.q, acl.ClusterAction) {
+				end := wire.NewReader(value)
+				f.doubtEnd = end.Int64()
 			}
 			if tag == wire.PipelineTag && len(value) == 1 {
 				f.mode = wire.FetchMode(value[0])

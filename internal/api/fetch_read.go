@@ -196,6 +196,9 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 
 func (f *fetching) readLog(d *fetched, log *storage.Log, left int, minOne bool) wire.Code {
 	p := d.of
+	if f.doubtEnd > 0 {
+		log.DoubtRange(p.offset, f.doubtEnd)
+	}
 	if d.preferred = f.nearest(p); d.preferred >= 0 {
 		d.hw, d.lso, d.start = p.part.HighWatermark(), p.part.LastStableOffset(), log.StartOffset()
 		d.withAborted = f.isolation == readCommitted

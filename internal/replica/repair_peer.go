@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -39,9 +40,8 @@ type repairPeer struct {
 
 	maxBytes int32 // of a fetch
 	wait     time.Duration
-	// uncommitted asks for the batches above the high watermark too; see wire.UncommittedTag.
-	uncommitted bool
-	gaps        []wire.Gap
+	tags     kmsg.Tags // of the fetch in progress
+	gaps     []wire.Gap
 }
 
 func (p *Partition) newRepairPeer(ctx context.Context, id int32) *repairPeer {
@@ -73,6 +73,26 @@ func (r *repairPeer) Fetch(offset int64) ([]byte, error) {
 	return r.fetch(r.p.log.TopicID(), offset)
 }
 
+// FetchUncommitted is Fetch for the batches above the high watermark too; see wire.UncommittedTag.
+func (r *repairPeer) FetchUncommitted(offset int64) ([]byte, error) {
+	return r.fetchTagged(offset, wire.UncommittedTag, nil)
+}
+
+// Doubt has the peer compare some offsets with the other replicas; see wire.DoubtTag.
+func (r *repairPeer) Doubt(first, end int64) error {
+	_, err := r.fetchTagged(first, wire.DoubtTag, binary.BigEndian.AppendUint64(nil, uint64(end)))
+	if errors.Is(err, wire.OffsetOutOfRange) {
+		return nil
+	}
+	return err
+}
+
+func (r *repairPeer) fetchTagged(offset int64, tag uint32, value []byte) ([]byte, error) {
+	r.tags.Set(tag, value)
+	defer func() { r.tags = kmsg.Tags{} }()
+	return r.Fetch(offset)
+}
+
 // fetch names the topic by an id, unless that is zero.
 func (r *repairPeer) fetch(id wire.UUID, offset int64) ([]byte, error) {
 	part := kmsg.NewFetchRequestTopicPartition()
@@ -85,8 +105,8 @@ func (r *repairPeer) fetch(id wire.UUID, offset int64) ([]byte, error) {
 		request.SetVersion(13)
 	}
 	response, err := r.request(func(v *peer.Versions) (kmsg.Request, error) {
-		if r.uncommitted {
-			request.UnknownTags.Set(wire.UncommittedTag, nil)
+		if r.tags.Len() > 0 {
+			request.UnknownTags = r.tags
 			if version, err := v.Best(request.Key(), divergenceVersion); err == nil { // the first with tags
 				request.SetVersion(max(request.Version, version))
 			}
@@ -141,7 +161,11 @@ func (r *repairPeer) Compaction() (wire.Compaction, error) {
 	return compaction, nil
 }
 
-var _ storage.GapReporter = (*recordingPeer)(nil)
+var (
+	_ storage.GapReporter  = (*recordingPeer)(nil)
+	_ storage.WholeLogPeer = (*recordingPeer)(nil)
+	_ storage.DoubtingPeer = (*repairPeer)(nil)
+)
 
 // GapsBeforeDamage returns those of the last response to Compaction.
 func (r *repairPeer) GapsBeforeDamage() []wire.Gap { return r.gaps }

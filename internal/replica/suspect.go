@@ -25,11 +25,7 @@ func (p *Partition) compareSuspect(ctx context.Context, peers []storage.Peer, ep
 // wholeLog is a peer that serves its uncommitted batches too.
 type wholeLog struct{ *repairPeer }
 
-func (w wholeLog) Fetch(offset int64) ([]byte, error) {
-	w.uncommitted = true
-	defer func() { w.uncommitted = false }()
-	return w.repairPeer.Fetch(offset)
-}
+func (w wholeLog) Fetch(offset int64) ([]byte, error) { return w.FetchUncommitted(offset) }
 
 // withholdsSuspect reports whether a follower must ask again, because the leader's log has a batch
 // with a suspect header. The follower might copy it, or truncate the right one (invariant 19).

@@ -154,8 +154,9 @@ func (r *rewrite) checkHistory(p Peer, offset int64) error {
 }
 
 // continues reports whether a peer has this log's records before an offset, because it has the
-// epoch of the next or the last committed batch. If none followed when they were lost, only the peer's high
-// watermark vouches for them; this log has not raised it (GuessesEpochEnd).
+// epoch of the next or the last committed batch, or the next batch itself while its epoch is in doubt. If none
+// followed when they were lost, only the peer's high watermark vouches for them; this log has not raised it
+// (GuessesEpochEnd).
 func (r *rewrite) continues(p Peer, offset int64) bool {
 	l := r.log
 	if slices.ContainsFunc(l.allGuesses(), func(g guess) bool { return g.last && g.first < offset && offset <= g.end }) {
@@ -163,12 +164,38 @@ func (r *rewrite) continues(p Peer, offset int64) bool {
 	}
 	shares := func(h headerEpoch, offsets ...int64) bool {
 		return h.epoch >= 0 && !l.contradicts(h) && slices.ContainsFunc(offsets, func(at int64) bool {
-			set, err := p.Fetch(at)
-			s := record.Split(set)
-			return err == nil && s.Next() && s.Batch().LeaderEpoch() == h.epoch
+			b := firstBatchOf(p, at)
+			return b != nil && b.LeaderEpoch() == h.epoch
 		})
 	}
 	segs := *l.segments.Load()
 	after, last := epochAt(segs, offset), epochAt(segs, l.hw.Load()-1) // the peer may have compacted the first away
-	return shares(after, after.base, offset-1) || last.base > after.base && shares(last, last.base)
+	if shares(after, after.base, offset-1) || last.base > after.base && shares(last, last.base) {
+		return true
+	}
+	_, own, _, _ := l.batchesIn(offsetRange{after.base, after.base + 1})
+	if len(own) == 0 || after.epoch < 0 || !l.doubts.has(after.base) {
+		return false
+	}
+	b := firstBatchOf(p, after.base)
+	return b != nil && b.BaseOffset() == after.base && b.CRC() == own[0].crc
+}
+
+// WholeLogPeer is a Peer that can serve its uncommitted batches too.
+type WholeLogPeer interface {
+	FetchUncommitted(offset int64) ([]byte, error)
+}
+
+// firstBatchOf returns a peer's first batch from an offset on, or nil. An uncommitted one shows its
+// history as well, and cannot be committed while its leader waits for a repair.
+func firstBatchOf(p Peer, offset int64) record.Batch {
+	fetch := p.Fetch
+	if whole, ok := p.(WholeLogPeer); ok {
+		fetch = whole.FetchUncommitted
+	}
+	set, err := fetch(offset)
+	if s := record.Split(set); err == nil && s.Next() {
+		return s.Batch()
+	}
+	return nil
 }

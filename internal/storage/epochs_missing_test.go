@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/vfs"
 )
@@ -201,5 +202,31 @@ func TestAPeerThatHasCompactedTheNextEpochAwayContinuesTheLog(t *testing.T) {
 	}
 	if repair.continues(staleReplica(t), 60) {
 		t.Error("a diverged peer continues the log")
+	}
+}
+
+// uncommittedPeer can serve its batches above the high watermark.
+type uncommittedPeer struct{ *testReplica }
+
+func (p uncommittedPeer) FetchUncommitted(offset int64) ([]byte, error) {
+	defer p.l.hw.Store(p.l.hw.Swap(p.l.EndOffset()))
+	return p.Fetch(offset)
+}
+
+// No follower can commit it while the leader's epochs are a guess.
+func TestAnUncommittedBatchShowsThatAPeerContinuesTheLog(t *testing.T) {
+	for _, epoch := range []int32{4, 5} { // right, or corrupt
+		r, peer := replicaOf(t, []int64{0, 2}, 0, 1), replicaOf(t, []int64{0, 2, 4}, 0, 1, 4)
+		roll(t, r.l)
+		last := record.Batch(peer.bytes()[len(r.bytes()):])
+		last.SetLeaderEpoch(epoch)
+		_, err := r.l.AppendFollower(last)
+		must(t, err)
+		peer.l.hw.Store(4)
+		r = withoutEpochs(r, 0)
+		r.wantDamage("0-3")
+		if err := r.repairFrom(uncommittedPeer{peer}); err != nil {
+			t.Errorf("epoch %d: %v", epoch, err)
+		}
 	}
 }

@@ -16,6 +16,14 @@ func (d *headerDoubts) had(offset int64, epoch int32) bool {
 	return epoch >= 0 && (epoch == d.replaced.forOffset(offset) || epoch == d.replacedEarlier.forOffset(offset))
 }
 
+// disputes reports whether a replaced checkpoint had seen a batch in another epoch, and did not
+// merely lag. A peer that confirms such a batch may have copied it from this log.
+func (d *headerDoubts) disputes(h headerEpoch) bool {
+	old := d.oldestReplaced()
+	was := old.forOffset(h.last)
+	return was >= 0 && h.epoch >= 0 && (was > h.epoch || was < h.epoch && slices.ContainsFunc(old.all(), func(e epochStart) bool { return e.epoch >= 0 && e.start > h.last }))
+}
+
 // oldestReplaced returns the epochs that were replaced first.
 func (d *headerDoubts) oldestReplaced() *epochs {
 	if len(d.replacedEarlier.all()) > 0 {

@@ -158,8 +158,12 @@ func (l *Log) verifyEpochs(segs []*segment, end int64, n int) error {
 			corrupt = !l.epochsMatch || l.epochs.firstOffset(start) > start
 		}
 	}
+	old := l.epochs.all()
 	if err != nil || !corrupt || confirmed || !ordered || !l.epochs.replaceBelow(end, rebuilt.mu.entries) {
 		return err
+	}
+	if mismatches == 1 && l.state.Load() != loaded && l.epochsSum.entries == 0 && len(l.doubts.replacedEarlier.all()) == 0 {
+		l.doubts.replacedEarlier.replaceBelow(math.MaxInt64, old) // the batch is as likely to be wrong
 	}
 	l.dir().log.Warn("corrupt leader-epoch-checkpoint; rebuilding it from the log", "partition", l.tp.String(),
 		"err", "the batches have other epochs", "batches", mismatches)

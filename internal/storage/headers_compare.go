@@ -90,12 +90,13 @@ func (c *Comparer) Compare(l *Log, peers []Peer, leaderEpoch int32) (done bool) 
 			r.first = run.step(r)
 		}
 	}
+	announced := run.announce()
 	if l.clearSuspect(); l.doubts.empty() {
 		l.doubts.deferredAt.Store(nil)
 	}
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	return l.readyLoaded() != nil || l.saveTxnSums() == nil && l.doubts.empty()
+	return l.readyLoaded() != nil || l.saveTxnSums() == nil && l.doubts.empty() && announced
 }
 
 // step compares the first batches of a range, and returns the offset to continue at.
@@ -115,7 +116,7 @@ func (c *comparison) step(r offsetRange) (next int64) {
 		}
 		found := c.lookUp(p, own)
 		for i, b := range found {
-			confirmed[i] = confirmed[i] || b.confirms(own[i]) && !l.contradicts(own[i].header())
+			confirmed[i] = confirmed[i] || b.confirms(own[i]) && !l.contradicts(own[i].header()) && !l.doubts.disputes(own[i].header())
 		}
 		responses = append(responses, found)
 	}
@@ -288,11 +289,7 @@ func (c *comparison) settle(s *segment, b ownBatch, votes []peerBatch, changes u
 			continue // a retried batch, in another leader's log
 		}
 		if v.first != b.first && (seconded || v.pinned) {
-			if c.change != nil && l.endsWithSuspect(b) && v.first < b.first {
-				return c.change(func() error { return l.moveLast(b, v.first, changes) }) == nil
-			}
-			l.rejectBatches(s, c.movedWith(c.peers[i], b, v.first), changes)
-			return false // the repair is compared too
+			return c.settleMoved(s, c.peers[i], b, v.first, changes)
 		}
 		before, after := l.epochsAround(b)
 		if v.first != b.first || v.epoch < max(before, 0) || v.epoch > after {
@@ -363,40 +360,6 @@ func (l *Log) epochsAround(b ownBatch) (before, after int32) {
 	return before, after
 }
 
-// movedWith returns a batch that a peer has at the offset first, and those after it in its segment
-// that the peer has at other offsets too. The repair of the first alone would duplicate them.
-func (c *comparison) movedWith(p Peer, b ownBatch, first int64) []ownBatch {
-	moved := []ownBatch{b}
-	_, own, _, _ := c.log.batchesIn(offsetRange{b.first, math.MaxInt64})
-	for len(moved) < min(len(own), maxRaisedRun) {
-		previous, next := moved[len(moved)-1], own[len(moved)]
-		theirs, _ := c.fetch(p, first+previous.end-previous.first)
-		if len(theirs) == 0 || theirs[0].CRC() != next.crc || theirs[0].BaseOffset() >= next.first {
-			break
-		}
-		moved, first = append(moved, next), theirs[0].BaseOffset()
-	}
-	return moved
-}
-
-// rejectBatches makes adjacent batches Damage.
-func (l *Log) rejectBatches(s *segment, batches []ownBatch, changes uint64) {
-	b := batches[0]
-	l.maintenance.Lock()
-	if l.changes.Load() == changes {
-		for _, o := range batches {
-			s.rejected = append(s.rejected, o.pos)
-		}
-		l.doubts.rejections.Add(1)
-		l.truncatedTo.Store(min(l.truncatedTo.Load(), b.room.first)) // a move copies it again
-	}
-	l.maintenance.Unlock()
-	_ = l.inspect(b.first) // the doubt stays, so a failure is retried
-}
-
-// Rejections counts the times that a batch which was served turned out to have a wrong offset.
-func (l *Log) Rejections() int64 { return l.doubts.rejections.Load() }
-
 // confirmEpoch corrects the epoch checkpoint from a batch that a peer has confirmed.
 func (l *Log) confirmEpoch(b ownBatch, changes uint64) {
 	_ = l.exclusive(func() error { // fails only if the log is closed
@@ -428,6 +391,7 @@ func (l *Log) rewriteEpoch(s *segment, b ownBatch, epoch int32, changes uint64) 
 	if err := l.writeEpoch(s, b.pos, b.header(), epoch, "other replicas"); err != nil {
 		return err
 	}
+	l.noteCorrected(offsetRange{b.first, b.end})
 	l.truncatedTo.Store(min(l.truncatedTo.Load(), b.first))
 	l.changes.Add(1) // a move, scrub or compaction in progress may have read the wrong epoch
 	l.blockAppends()

@@ -44,6 +44,8 @@ type headerDoubts struct {
 	ranges  []offsetRange // ascending and apart
 	tail    offsetRange   // see Log.doubtTail
 	certain bool          // the tail is wrong even if it is below the high watermark
+	// corrected are the offsets that not all peers have been told about; see headers_corrected.go.
+	corrected []offsetRange
 
 	suspect    atomic.Pointer[offsetRange] // see suspect.go
 	rejections atomic.Int64
@@ -96,19 +98,26 @@ func (l *Log) doubt(ranges ...offsetRange) {
 			continue
 		}
 		l.doubts.set(r, true)
-		d := l.dir()
-		d.mu.Lock()
-		if d.mu.doubted == nil {
-			d.mu.doubted = map[*Log]struct{}{}
-		}
-		d.mu.doubted[l] = struct{}{}
-		d.mu.Unlock()
+		l.queueComparison()
 	}
+}
+
+func (l *Log) queueComparison() {
+	d := l.dir()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.mu.doubted == nil {
+		d.mu.doubted = map[*Log]struct{}{}
+	}
+	d.mu.doubted[l] = struct{}{}
 }
 
 // Doubt has the batch at an offset compared with the peers. It is for a caller with a reason to
 // distrust its leader epoch.
 func (l *Log) Doubt(offset int64) { l.doubt(offsetRange{offset, offset + 1}) }
+
+// DoubtRange is Doubt for the offsets [first, end).
+func (l *Log) DoubtRange(first, end int64) { l.doubt(offsetRange{first, end}) }
 
 // DoubtOverlap puts a batch in doubt if a follower's log ends inside it, at an offset.
 func (l *Log) DoubtOverlap(offset int64) {
@@ -146,7 +155,7 @@ func (l *Log) appendDoubts(data []byte) []byte {
 	if r := l.doubtfulTail(); !r.empty() {
 		data = fmt.Appendf(data, doubtLine, r.first, r.end, true)
 	}
-	return l.doubts.appendReplaced(l.appendSuspect(data))
+	return l.appendCorrected(l.doubts.appendReplaced(l.appendSuspect(data)))
 }
 
 func (l *Log) loadDoubts(text io.Reader) {
@@ -180,6 +189,9 @@ func (c *Log) inheritDoubts(l *Log) {
 	}
 	for _, r := range l.doubts.all() {
 		c.doubts.set(r, true)
+	}
+	for _, r := range l.doubts.allCorrected() {
+		c.doubts.addCorrected(r)
 	}
 	c.doubts.setTail(l.doubtfulTail(), false)
 	c.doubts.suspect.Store(l.doubts.suspect.Load())

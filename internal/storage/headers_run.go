@@ -224,6 +224,7 @@ func (l *Log) rewriteEpochs(first int64, run []runBatch, changes uint64) error {
 		return err
 	}
 	l.dir().damage.repaired.Add(1)
+	l.noteCorrected(all)
 	l.blockAppends()
 	for _, b := range run { // a lower epoch fits after its predecessor's
 		if higher := l.epochs.endFor(b.right, b.first).EndOffset; higher >= 0 { // it may begin in damage

@@ -141,3 +141,58 @@ func TestTwoRaisedLastEpochsAreSuspect(t *testing.T) {
 	r.compareAsLeader(peer, downPeer{})
 	r.wantSameAs(peer, "after the comparison")
 }
+
+// The first batch then seems to show that the name of the second segment is wrong.
+func TestRaisedOffsetsAroundASegmentBoundaryRenameNoSegment(t *testing.T) {
+	for _, policy := range []string{"delete", "compact"} {
+		r, peer := newTestReplica(t, "cleanup.policy", policy), replicaOf(t, threeBatches, 2)
+		set, size := peer.bytes(), len(peer.bytes())/3
+		_, err := r.l.AppendFollower(set[:2*size])
+		must(t, err)
+		roll(t, r.l)
+		_, err = r.l.AppendFollower(set[2*size:])
+		must(t, err)
+		r.l.SetHighWatermark(6)
+		r.restart(func() { r.moveBatch(1, 4); r.flip(4, 8*7+3) })
+		if r.scrub(); !r.compare(peer) || r.l.EndOffset() != 6 || !bytes.Equal(r.bytes(), peer.bytes()) {
+			t.Errorf("%s: the log ends at offset %d; damage: %v", policy, r.l.EndOffset(), r.l.Damage())
+		}
+	}
+}
+
+func TestAnyNumberOfRaisedLastOffsetsIsRepaired(t *testing.T) {
+	for _, n := range []int{9, compareBatches + 9} {
+		var bases []int64
+		for i := range n + 1 {
+			bases = append(bases, int64(2*i))
+		}
+		peer := replicaOf(t, bases, 2)
+		raised := func(stop func(*testReplica, func())) *testReplica {
+			r := replicaOf(t, bases, 2)
+			stop(r, func() {
+				patch(t, r.fs, segmentFile(0), func(b []byte) []byte {
+					s := record.Split(b)
+					for s.Next(); s.Next(); {
+						s.Batch().SetBaseOffset(s.Batch().BaseOffset() + 1<<12)
+					}
+					return b
+				})
+			})
+			must(t, r.l.ready())
+			return r
+		}
+		for name, stop := range map[string]func(*testReplica, func()){
+			"crash":    func(r *testReplica, change func()) { r.crash(change) },
+			"shutdown": (*testReplica).restart,
+		} {
+			follower, leader := raised(stop), raised(stop)
+			if follower.dropDoubtfulTail(); follower.l.EndOffset() != 2 {
+				t.Errorf("%d batches, %s: the follower continues at offset %d", n, name, follower.l.EndOffset())
+			}
+			leader.l.KeepDoubtfulTail()
+			if !leader.compareAsLeader(codedPeer{peer}) || leader.l.EndOffset() != peer.l.EndOffset() || !bytes.Equal(leader.bytes(), peer.bytes()) {
+				t.Errorf("%d batches, %s: the leader ends at offset %d; damage: %v", n, name, leader.l.EndOffset(), leader.l.Damage())
+			}
+		}
+	}
+}

@@ -326,7 +326,7 @@ func (l *Log) walk(s *segment, sums offsetSums, start, until int64) (end, good i
 		ix.add(s.base, sc.header, sc.pos, sc.size)
 	}
 	if doubted := until < 0 && run.batches > 0; err == nil && !isIOError(cause) && (cause == nil || doubted) {
-		if err = l.restoreLast(s, ref, before, until, *scratch); err == nil && doubted && run.batches > 1 && run.end != l.found.recovery {
+		if err = l.restoreLast(s, ref, before, until, *scratch); err == nil && doubted && run.batches > 1 && run.batches <= maxRestoredRun && run.end != l.found.recovery {
 			err = l.restoreLast(s, ref, run.scannedBatch, until, *scratch)
 		}
 		if err != nil {

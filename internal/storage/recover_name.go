@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"io/fs"
+	"slices"
 )
 
 // A segment's file name is its base offset. If the file was renamed, its batches seem
@@ -46,8 +47,13 @@ func (l *Log) fixName(segs []*segment, i int, end int64) (*segment, error) {
 	if first > s.base && s.base >= end {
 		return s, nil // as compaction leaves it
 	}
+	if listed, err := l.listsBoundary(s.base); err != nil || listed {
+		return s, err // the batches on both sides have wrong offsets
+	}
 	if next < 0 && i+1 < len(segs) {
 		next = segs[i+1].base
+	} else if next < 0 && l.found.clean && l.found.known {
+		next = l.found.recovery
 	}
 	sure := first >= end && (end >= 0 || next == first+length)
 	if !sure || next == s.base+length || i > 0 && first <= segs[i-1].base || i+1 < len(segs) && first >= segs[i+1].base {
@@ -67,6 +73,12 @@ func (l *Log) fixName(segs []*segment, i int, end int64) (*segment, error) {
 		return nil, err
 	}
 	return right, fsys.SyncDir(l.path())
+}
+
+// listsBoundary reports whether the manifest has a segment boundary at an offset.
+func (l *Log) listsBoundary(offset int64) (bool, error) {
+	m, _, err := l.readManifest()
+	return slices.ContainsFunc(m.entries, func(e manifestEntry) bool { return e.end == offset }), err
 }
 
 // firstBatch returns the base offset of the segment's first batch (-1 if it is

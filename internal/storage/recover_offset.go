@@ -24,8 +24,9 @@ type scannedBatch struct {
 	before          int64 // the log end offset before it
 }
 
-// maxRaisedRun is how many adjacent batches are suspected of raised offsets.
-const maxRaisedRun = 8
+// maxRestoredRun is the longest raisedRun that recovery restores, with one scan for each batch. A
+// longer one is left to the other replicas.
+const maxRestoredRun = 8
 
 // raisedRun is the last batches of a scan, if the first follows a gap that is in doubt, and one
 // flipped bit in each of the others explains its distance from where it would be without the gap.
@@ -40,7 +41,7 @@ func (l *Log) addToRun(r *raisedRun, b scannedBatch, afterGap bool) {
 	unraised, suspect := r.before+r.last-r.base+1, l.doubts.suspect.Load()
 	appended := suspect != nil && b.base >= suspect.end && r.end == suspect.end // by a leader, which has acknowledged it there
 	switch {
-	case r.batches > 0 && r.batches < maxRaisedRun && r.before >= l.cleaned.Load() && !appended &&
+	case r.batches > 0 && r.before >= l.cleaned.Load() && !appended &&
 		(afterGap || b.base == b.before) && bits.OnesCount64(uint64(b.base^unraised)) == 1:
 		r.last, r.batches, r.end = r.last+b.last-b.base+1, r.batches+1, b.last+1
 	case afterGap:

@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 
-	"barnabas/internal/protocol/record"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -20,6 +19,9 @@ import (
 // follower that has the same batch after the same records is right: it has a second copy of the
 // header, and nothing is lost if a producer's retry explains the difference.
 const suspectLine = "suspect: %d %d\n" // first offset, end offset
+
+// maxSuspectRounds bounds how often one attempt compares the batches again after changing some.
+const maxSuspectRounds = 8
 
 // suspectLast makes the last batch suspect, if it is, while the log loads. saved are the entries
 // that the epoch checkpoint had.
@@ -58,6 +60,7 @@ func (l *Log) saveSuspect() error {
 	text, _ := vfs.VerifyChecksum(l.txnSums) // nothing, if it is corrupt
 	sums, _, _ := bytes.Cut(text, []byte("doubt:"))
 	sums, _, _ = bytes.Cut(sums, []byte("suspect:"))
+	sums, _, _ = bytes.Cut(sums, []byte("corrected:"))
 	return l.writeTxnSums(bytes.Clone(sums))
 }
 
@@ -102,7 +105,7 @@ func (l *Log) KeepDoubtfulTail() { l.doubts.setTail(offsetRange{}, false) }
 // meanwhile, or fails if the replica no longer leads.
 func (c *Comparer) CompareSuspect(l *Log, peers []Peer, leaderEpoch int32, change func(func() error) error) {
 	run := comparison{Comparer: c, log: l, peers: peers, leaderEpoch: leaderEpoch, change: change}
-	for range maxRaisedRun + 1 { // a changed batch is compared again
+	for range maxSuspectRounds {
 		r, changes := l.doubts.suspect.Load(), l.changes.Load()
 		if r == nil || len(peers) == 0 {
 			return
@@ -144,45 +147,4 @@ func (c *comparison) changing(change func() error) error {
 func (l *Log) endsWithSuspect(b ownBatch) bool {
 	r, end := l.doubts.suspect.Load(), l.tail.end.Load()
 	return b.end == end || r != nil && r.first < b.end && r.end == end
-}
-
-// moveLast gives one of the last batches a lower base offset, by setting them aside and appending
-// them again. The later ones keep their offsets until they are compared. The caller appends nothing
-// meanwhile.
-func (l *Log) moveLast(b ownBatch, base int64, changes uint64) error {
-	end, suspect := l.EndOffset(), l.doubts.suspect.Load()
-	_, own, _, err := l.batchesIn(offsetRange{b.first, end})
-	if err != nil || l.changes.Load() != changes || !l.endsWithSuspect(b) || len(own) == 0 || own[len(own)-1].end != end {
-		return errAborted
-	}
-	moved := make([]byte, own[len(own)-1].limit-b.pos)
-	slice, err := l.Read(b.first, len(moved), end, true)
-	if err != nil {
-		return err
-	}
-	_, err = slice.ReadAt(moved, 0)
-	if slice.Release(); err != nil {
-		return err
-	}
-	for _, o := range own {
-		if err := record.Batch(moved[o.pos-b.pos : o.limit-b.pos]).Check(); err != nil {
-			return err
-		}
-	}
-	record.Batch(moved).SetBaseOffset(base)
-	d := l.dir()
-	d.log.Warn("repairing corrupt offset of the last batch from other replicas", "partition", l.tp.String(), "corrupt_offset", b.first, "base_offset", base)
-	d.damage.detected.Add(1)
-	if err := l.TruncateTo(b.room.first); err != nil {
-		return err
-	}
-	if _, err := l.AppendFollower(moved); err != nil {
-		return err
-	}
-	if len(own) > 1 { // another Comparer may have seen the shorter log
-		l.doubt(offsetRange{b.first, end})
-		l.doubts.suspect.Store(suspect)
-	}
-	d.damage.repaired.Add(1)
-	return l.Flush()
 }

@@ -90,6 +90,9 @@ func (l *Log) loadTxnSums() (map[int64]txnSum, error) {
 	if i := bytes.Index(text, []byte("replaced:")); i >= 0 {
 		l.doubts.loadReplaced(bytes.NewReader(text[i:]))
 	}
+	if i := bytes.Index(text, []byte("corrected:")); i >= 0 {
+		l.loadCorrected(bytes.NewReader(text[i:]))
+	}
 	return parseTxnSums(text), nil
 }
 

@@ -31,5 +31,9 @@ const (
 // partition of OffsetForLeaderEpoch, it is the follower's log end offset (int64).
 const UncommittedTag = ExtensionTag + 2
 
+// DoubtTag, in a Fetch request with the replica id of a repair, is an end offset (int64). The sender
+// has corrected batch headers from the fetch offset up to it, and the receiver compares its own.
+const DoubtTag = ExtensionTag + 28
+
 // ProbeClientID is the client id of the ApiVersions requests by which brokers watch each other.
 const ProbeClientID = "barnabas-health"
