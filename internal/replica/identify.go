@@ -134,6 +134,10 @@ func (m *Manager) resolve(d *idDoubt, v verdict) bool {
 	if v == unanswered && m.o.Now().Sub(d.since).Abs() >= peerPatience {
 		v = undecided
 	}
+	// The batches that the peers have may be those that are corrupt here, and the other way round.
+	if v == superseded && d.log.TopicIDLooksCorrupt(d.id) && (d.log.HasCuts() || d.log.Damaged()) {
+		v = undecided
+	}
 	switch {
 	case m.mu.doubts[tp] != d || !m.unopenedLocked(d):
 		return false

@@ -27,7 +27,7 @@ func (m *Manager) SetAside(tp wire.TopicPartition, id wire.UUID, created time.Ti
 	default:
 		info, err := l.dir().fs.Stat(filepath.Join(l.path(), partitionFile))
 		// A delayed request may have created a younger log of the deleted topic.
-		empty := l.ready() == nil && l.EndOffset() == 0
+		empty := l.ready() == nil && l.EndOffset() == 0 && !l.HasCuts()
 		if err != nil || !info.ModTime().Before(created) && !empty {
 			return "", err
 		}

@@ -20,7 +20,8 @@ func flipHeader(m *machine, rng *random, d time.Duration) {
 		data := m.readLocked(name)
 		type field struct {
 			batch record.Batch
-			at    int // of its lowest byte, in the file
+			pos   int // of the batch
+			at    int // of the field's lowest byte, in the file
 		}
 		var fields []field
 		var previous record.Batch
@@ -28,10 +29,10 @@ func flipHeader(m *machine, rng *random, d time.Duration) {
 		for s := record.Split(data); s.Next() && s.Batch().Check() == nil; at += len(previous) {
 			b := s.Batch()
 			if previous != nil && b.BaseOffset() > previous.NextOffset() {
-				fields = append(fields, field{previous, at - len(previous) + lengthAt - 1}, field{b, at + lengthAt - 1})
+				fields = append(fields, field{previous, at - len(previous), at - len(previous) + lengthAt - 1}, field{b, at, at + lengthAt - 1})
 			}
 			if previous != nil && b.LeaderEpoch() != previous.LeaderEpoch() {
-				fields = append(fields, field{previous, at - len(previous) + magicAt - 1}, field{b, at + magicAt - 1})
+				fields = append(fields, field{previous, at - len(previous), at - len(previous) + magicAt - 1}, field{b, at, at + magicAt - 1})
 			}
 			previous = b
 		}
@@ -39,14 +40,24 @@ func flipHeader(m *machine, rng *random, d time.Duration) {
 			return
 		}
 		at -= len(previous)
-		f := pick(rng, append(fields, field{previous, at + lengthAt - 1}, field{previous, at + magicAt - 1})...)
+		f := pick(rng, append(fields, field{previous, at, at + lengthAt - 1}, field{previous, at, at + magicAt - 1})...)
 		bit := rng.IntN(4)
 		log := m.imageLocked().logLocked(p.partitionID)
 		// A second flip in one batch could undo the first, and the intact batch would count as corrupt.
 		flipped := slices.ContainsFunc(m.corrupt, func(c corruptBatch) bool { return c.partitionID == p.partitionID && bytes.Equal(c.data, f.batch) })
-		if !flipped && m.spareCopyLocked(p, log[len(log.below(f.batch.BaseOffset())):]) {
+		if !flipped && !m.w.sharesFlipLocked(p, f.batch, f.at-f.pos, bit) && m.spareCopyLocked(p, log[len(log.below(f.batch.BaseOffset())):]) {
 			m.flipLocked(name, data, f.at, bit)
 			m.corrupt = append(m.corrupt, corruptBatch{p.partitionID, f.batch})
 		}
+	})
+}
+
+// sharesFlipLocked reports whether another replica has had the same bit of a batch flipped. Two
+// such copies would outvote the intact one, and nothing could show that they are wrong.
+func (w *world) sharesFlipLocked(p partition, b record.Batch, at, bit int) bool {
+	flipped := bytes.Clone(b)
+	flipped[at] ^= 1 << bit
+	return slices.ContainsFunc(w.machines, func(m *machine) bool {
+		return slices.ContainsFunc(m.corrupt, func(c corruptBatch) bool { return c.partitionID == p.partitionID && bytes.Equal(c.data, flipped) })
 	})
 }

@@ -1,0 +1,101 @@
+package simulation
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"barnabas/internal/protocol/record"
+)
+
+// The tests of this file combine faults that random seeds seldom do.
+
+// flipBatch flips the second bit of a byte in the nth batch of a stopped replica's first segment.
+func (m *machine) flipBatch(p partition, n, at int) {
+	name := m.partitionFiles(p, "*.log")[0]
+	m.w.mu.Lock()
+	defer m.w.mu.Unlock()
+	data, pos := m.readLocked(name), 0
+	s := record.Split(data)
+	for s.Next(); n > 0; n-- {
+		pos += len(s.Batch())
+		s.Next()
+	}
+	m.flipLocked(name, data, pos+at, 1)
+	m.corrupt = append(m.corrupt, corruptBatch{p.partitionID, s.Batch()})
+	m.tampered[p.partitionID], m.w.tampered = true, true
+}
+
+// inOneSegment keeps the logs of eventsTopic from rolling.
+func (c *client) inOneSegment() {
+	c.eventually(func() error { return c.setConfig(eventsTopic, "segment.ms", "3600000").Err() })
+	wait(c.w.ctx, time.Second)
+}
+
+func TestAFollowerThatCopiedAWrongEpochLearnsOfItsRepair(t *testing.T) {
+	onIdleCluster(t, 1, func(c *client) error {
+		w := c.w
+		c.inOneSegment()
+		p, replicas := w.replicasOf(eventsTopic)
+		leader, intact, lagging := replicas[0], replicas[1], replicas[2]
+		w.shutDown(lagging)
+		c.write(p, 2, time.Second)
+		for _, m := range []*machine{leader, intact} { // epoch 3 follows epoch 1
+			w.shutDown(m)
+			w.startUp(m)
+			wait(w.ctx, 3*time.Second)
+		}
+		c.write(p, 2, time.Second)
+		records := func(m *machine) entries {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			return m.imageLocked().logLocked(p.partitionID)
+		}
+		right := records(intact)
+		w.shutDown(intact, leader)
+		name := leader.partitionFiles(p, ".barnabas_checksums")[0]
+		w.mu.Lock()
+		leader.overwriteLocked(name, "")
+		w.mu.Unlock()
+		leader.flipBatch(p, 1, magicAt-1)
+
+		w.startUp(leader, lagging)
+		wait(w.ctx, 15*time.Second)
+		if copied := records(lagging); len(copied) != len(right) || slices.Equal(copied, right) {
+			return fmt.Errorf("the follower has not copied a wrong epoch: %v", copied)
+		}
+		w.shutDown(lagging)
+		w.startUp(intact)
+		wait(w.ctx, 15*time.Second)
+		w.shutDown(leader)
+		w.startUp(leader, lagging)
+		wait(w.ctx, 15*time.Second)
+		c.verify()
+		return nil
+	})
+}
+
+// Only the .cut file of the replica with the corrupt id has the second batch.
+func TestCorruptTopicIDOfALogThatRecoveryHasEmptied(t *testing.T) {
+	onIdleCluster(t, 1, func(c *client) error {
+		w := c.w
+		c.inOneSegment()
+		p, replicas := w.replicasOf(eventsTopic)
+		c.write(p, 2, 0)
+		w.mu.Lock()
+		for _, m := range replicas {
+			m.gone = true
+			m.process.exitLocked(0)
+			m.disk = m.imageLocked().disk
+		}
+		w.mu.Unlock()
+		for i, m := range replicas {
+			m.flipBatch(p, min(i, 1), record.BatchHeaderSize)
+		}
+		replicas[0].editTopicID(p, func(text string) string { return text[:topicIDAt] + "abcdefghijklmnopqrstug" })
+		w.startUp(replicas...)
+		c.verify()
+		return nil
+	})
+}
