@@ -168,6 +168,10 @@ func (f *fetcher) checkLeaderKeepsEpochs(ctx context.Context, c *followed) error
 		return wire.OffsetOutOfRange
 	}
 	if c.at.epoch > c.epoch {
+		if !c.doubted {
+			c.doubted = true
+			c.p.log.Doubt(c.at.end - 1) // the checkpoint may be corrupt like the batch
+		}
 		return fmt.Errorf("the log has leader epoch %d, but the partition is at epoch %d: %s", c.at.epoch, c.epoch, olderZooKeeper)
 	}
 	ends, err := f.epochEnds(ctx, []*followed{c})

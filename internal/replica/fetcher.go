@@ -95,6 +95,7 @@ type followed struct {
 	dirty     bool      // is in fetchSession.dirty
 	moved     bool      // the leader must learn its position from a plain request
 	epochless bool      // the leader keeps no epochs, so none is sent
+	doubted   bool      // its last batch was put in doubt, because its epoch is beyond the leader's
 	inSync    bool      // had reached the high watermark in the last response; initially, is in the ISR
 
 	postponed *postponedTruncation

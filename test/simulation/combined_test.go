@@ -99,3 +99,22 @@ func TestCorruptTopicIDOfALogThatRecoveryHasEmptied(t *testing.T) {
 		return nil
 	})
 }
+
+func TestAFollowerWithAFutureEpochInItsCheckpointAndLastBatchRejoins(t *testing.T) {
+	onIdleCluster(t, 1, func(c *client) error {
+		w := c.w
+		c.inOneSegment()
+		p, replicas := w.replicasOf(eventsTopic)
+		c.write(p, 3, time.Second)
+		m := replicas[2]
+		w.shutDown(m)
+		m.flipBatch(p, 2, epochAt+2)
+		name := m.partitionFiles(p, "leader-epoch-checkpoint")[0]
+		w.mu.Lock()
+		m.overwriteLocked(name, "0\n1\n512 0\n")
+		w.mu.Unlock()
+		w.startUp(m)
+		c.verify()
+		return nil
+	})
+}
