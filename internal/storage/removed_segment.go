@@ -31,7 +31,7 @@ func (m *Manager) recheckRemoved(l *Log) {
 	for _, s := range l.removedSegments() {
 		l.restoreDirectory()
 		changes := l.changes.Load()
-		_ = m.recheck(l, scrubTarget{manifestEntry{base: s.base, size: s.size.Load()}, s}, changes)
+		_ = m.recheck(l, scrubTarget{manifestEntry: manifestEntry{base: s.base, size: s.size.Load()}, segment: s}, changes)
 	}
 }
 

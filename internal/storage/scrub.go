@@ -227,7 +227,8 @@ func (s *scrubber) report(l *Log, err error) {
 // scrubTarget is a segment file with the bytes and offsets that it should have.
 type scrubTarget struct {
 	manifestEntry
-	segment *segment // nil if the log is not loaded
+	segment  *segment // nil if the log is not loaded
+	inactive bool
 }
 
 func (l *Log) filesToScrub() (files []scrubTarget, err error) {
@@ -242,10 +243,10 @@ func (l *Log) filesToScrub() (files []scrubTarget, err error) {
 	view, segs := l.published(-1, -1)
 	for i, s := range segs {
 		if s.base == view.base {
-			return append(files, scrubTarget{manifestEntry{s.base, view.end, view.size}, s}), nil
+			return append(files, scrubTarget{manifestEntry{s.base, view.end, view.size}, s, false}), nil
 		}
 		if i+1 < len(segs) {
-			files = append(files, scrubTarget{manifestEntry{s.base, segs[i+1].base, s.size.Load()}, s})
+			files = append(files, scrubTarget{manifestEntry{s.base, segs[i+1].base, s.size.Load()}, s, true})
 		}
 	}
 	return files, nil
@@ -269,7 +270,7 @@ func (l *Log) idleFiles() (files []scrubTarget, ok bool) {
 				return nil, false
 			}
 			if n := len(files); n > 0 {
-				files[n-1].end = base
+				files[n-1].end, files[n-1].inactive = base, true
 			}
 			files = append(files, scrubTarget{manifestEntry: manifestEntry{base, max(l.found.recovery, base+1), info.Size()}})
 		}

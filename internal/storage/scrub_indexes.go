@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io/fs"
+	"math"
 	"path/filepath"
 	"slices"
 
@@ -23,11 +24,12 @@ type indexAudit struct {
 	offsets, times []byte // the entries that the scan has not reached
 	pending        int64  // the offset of an entry whose position it has passed, or -1
 	largest        int64  // timestamp so far
+	final          int64  // the timestamp with which an inactive segment's time index ends, or math.MaxInt64
 	wrong          bool
 }
 
 func (s *scrubber) auditIndexes(l *Log, f scrubTarget) (a *indexAudit, err error) {
-	a = &indexAudit{base: f.base, pending: -1, largest: -1}
+	a = &indexAudit{base: f.base, pending: -1, largest: -1, final: math.MaxInt64}
 	offsets, times := unknown, unknown
 	if f.segment != nil {
 		offsets, times = f.segment.offsets.state.Load(), f.segment.times.state.Load()
@@ -37,6 +39,9 @@ func (s *scrubber) auditIndexes(l *Log, f scrubTarget) (a *indexAudit, err error
 	}
 	if a.times, err = a.read(l, timeIndexSuffix, timeEntry, times); err != nil {
 		return nil, err
+	}
+	if f.inactive && len(a.times) > 0 && times.n.Load() == 0 {
+		a.final = timestampOf(a.times[len(a.times)-timeEntry:])
 	}
 	return a, s.charge(len(a.offsets) + len(a.times))
 }
@@ -69,6 +74,7 @@ func (a *indexAudit) add(h record.Batch, pos int64) {
 		a.pending = -1
 	}
 	a.largest = max(a.largest, h.MaxTimestamp())
+	a.wrong = a.wrong || a.largest > a.final
 	for len(a.times) > 0 && a.base+int64(binary.BigEndian.Uint32(a.times[8:])) <= h.LastOffset() {
 		a.wrong = a.wrong || timestampOf(a.times) != a.largest
 		a.times = a.times[timeEntry:]

@@ -82,3 +82,18 @@ func TestScrubbingRemovesCorruptSnapshots(t *testing.T) {
 		t.Errorf("after a retry the log ends at %d: %v", r.l.EndOffset(), err)
 	}
 }
+
+// A search by timestamp would skip the records after the last entry that is left.
+func TestScrubbingRebuildsAShortenedTimeIndex(t *testing.T) {
+	for _, running := range []bool{false, true} {
+		r, _ := indexedReplica(t)
+		name := filepath.Join(part, offsetName(0, timeIndexSuffix))
+		want := readFile(t, r.fs, name)
+		if patch(t, r.fs, name, func(b []byte) []byte { return b[:len(b)-timeEntry] }); running {
+			readAll(t, r.l, 0, r.l.EndOffset(), 1000)
+		}
+		if r.scrub(); !bytes.Equal(readFile(t, r.fs, name), want) {
+			t.Errorf("running=%t: the index was not rebuilt", running)
+		}
+	}
+}
