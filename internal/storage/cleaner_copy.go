@@ -60,7 +60,7 @@ func (r *cleanerRun) copyGroup(group []*segment) (*segment, error) {
 			return nil, err
 		}
 	}
-	if err := l.dir().fs.SetModTime(name(logSuffix), c.modified); err != nil {
+	if err := l.dir().keepModTime(name(logSuffix), c.modified); err != nil {
 		return nil, err
 	}
 	s := newSegment(l.home.Load(), base, l.dir().now().UnixMilli())

@@ -326,7 +326,7 @@ func (l *Log) placeholder(base int64, next *segment) (*segment, error) {
 	if err := vfs.WriteFile(d.fs, s.path(), nil, 0o644); err != nil {
 		return nil, err
 	}
-	return s, errors.Join(d.fs.SetModTime(s.path(), info.ModTime()), d.syncDir(l.path()))
+	return s, errors.Join(d.keepModTime(s.path(), info.ModTime()), d.syncDir(l.path()))
 }
 
 // checkManifest completes loading: it inspects the segments that are shorter than

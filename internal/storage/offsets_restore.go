@@ -144,7 +144,7 @@ func (l *Log) keepingModTime(s *segment, write func() error) error {
 	if err := write(); err != nil {
 		return err
 	}
-	return errors.Join(d.fs.SetModTime(s.path(), info.ModTime()), l.syncSegment(s))
+	return errors.Join(d.keepModTime(s.path(), info.ModTime()), l.syncSegment(s))
 }
 
 // restoreOffsets is restoreMoved for all of a segment of a loaded log. It seals the segment

@@ -169,18 +169,46 @@ func (l *Log) repair(d Damage, peers []Peer) error {
 		}
 		if i := slices.IndexFunc(r.damage.holes, func(h extent) bool { return h.end == d.End }); i >= 0 {
 			r.hole, r.peers = r.damage.holes[i], peers
-			if r.sparse && d.First < d.End {
-				return r.runCompacted()
+			if joined := r.joinedWithNext(i); joined != nil && joined.fill() == nil {
+				return nil
 			}
-			first := *r
-			if err := first.run(); !errors.Is(err, errPeerCompacted) {
-				return err
-			}
-			r.sparse = true
-			return r.runCompacted()
+			return r.fill()
 		}
 	}
 	return nil // repaired along with an earlier range
+}
+
+// maxIsland is the most bytes between two holes that a repair replaces along with them.
+const maxIsland = 1 << 20
+
+// joinedWithNext returns a rewrite of the hole with index i, the next ones if they are near, and what lies
+// between them; or nil. A misdirected write tears the batches at its ends, but may leave valid ones of
+// another log in between.
+func (r *rewrite) joinedWithNext(i int) *rewrite {
+	holes, joined, j := r.damage.holes, *r, i+1
+	for ; j < len(holes) && holes[j].pos < holes[j].limit && holes[j].pos-joined.hole.limit <= maxIsland; j++ {
+		joined.hole.limit, joined.hole.end = holes[j].limit, holes[j].end
+	}
+	if j == i+1 {
+		return nil
+	}
+	damage := *r.damage
+	damage.holes = slices.Concat(holes[:i], []extent{joined.hole}, holes[j:])
+	joined.damage, joined.accepted = &damage, nil
+	return &joined
+}
+
+// fill replaces the hole with the peers' batches.
+func (r *rewrite) fill() error {
+	if r.sparse && max(r.hole.first, r.log.start.Load()) < r.hole.end {
+		return r.runCompacted()
+	}
+	first := *r
+	if err := first.run(); !errors.Is(err, errPeerCompacted) {
+		return err
+	}
+	r.sparse = true
+	return r.runCompacted()
 }
 
 func (r *rewrite) run() error {

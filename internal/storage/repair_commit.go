@@ -54,7 +54,7 @@ func (r *rewrite) prepare(p *producerstate.State) (*segment, error) {
 		return nil, err
 	}
 	if info, err := d.fs.Stat(r.group[len(r.group)-1].path()); err == nil { // retention may depend on it
-		if err := d.fs.SetModTime(r.tempName(logSuffix), info.ModTime()); err != nil {
+		if err := d.keepModTime(r.tempName(logSuffix), info.ModTime()); err != nil {
 			return nil, err
 		}
 	}
@@ -292,6 +292,9 @@ func (r *rewrite) setCorruptBytesAside() error {
 	l := r.log
 	for _, s := range r.group {
 		d := s.damage.Load()
+		if s == r.group[0] && r.damage != nil { // it may have joined holes
+			d = r.damage
+		}
 		if d == nil {
 			continue
 		}

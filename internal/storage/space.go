@@ -83,7 +83,7 @@ func (l *Log) releaseReserved() error {
 	}
 	active := l.active()
 	active.reservedTo.Store(0)
-	return active.unreserve(l.dir().fs)
+	return active.unreserve(l.dir())
 }
 
 // DiskFull reports whether the log rejects appends for lack of disk space.

@@ -85,7 +85,11 @@ func (v *verifier) run(from, stop int64) error {
 			}
 		}
 	}
-	return v.accept(&previous, noNeighbor)
+	err := v.accept(&previous, noNeighbor)
+	if from == 0 && len(v.intact) > 0 && v.floor <= v.base { // not a wrong name, but another segment's content
+		v.intact, v.doubt = nil, true
+	}
+	return err
 }
 
 // continues reports whether the batch after the current one has the next offset.

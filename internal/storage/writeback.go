@@ -3,8 +3,6 @@ package storage
 import (
 	"math"
 	"math/rand/v2"
-
-	"barnabas/internal/sys/vfs"
 )
 
 // Left to the kernel, dirty pages accumulate until an fsync or its 30-second expiry
@@ -100,7 +98,7 @@ func (l *Log) reserveAhead(seg *segment, ref *FileRef, size int64) {
 
 // unreserve releases a segment's unused reserved space. It preserves the modification
 // time, which retention uses for records without timestamps.
-func (s *segment) unreserve(fsys vfs.FS) error {
+func (s *segment) unreserve(d *logDir) error {
 	if !s.reserved.Swap(false) {
 		return nil
 	}
@@ -109,12 +107,12 @@ func (s *segment) unreserve(fsys vfs.FS) error {
 		return err
 	}
 	defer ref.release()
-	info, err := fsys.Stat(s.path())
+	info, err := d.fs.Stat(s.path())
 	if err != nil {
 		return err
 	}
 	if err := ref.file.Truncate(s.size.Load()); err != nil {
 		return err
 	}
-	return fsys.SetModTime(s.path(), info.ModTime())
+	return d.keepModTime(s.path(), info.ModTime())
 }

@@ -1,0 +1,73 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"syscall"
+	"testing"
+	"time"
+
+	"barnabas/internal/sys/vfs"
+)
+
+func TestASegmentWithAnEarlierSegmentsBatchesIsRepaired(t *testing.T) {
+	for _, scrubbed := range []bool{false, true} {
+		r, peer := filledReplica(t), filledReplica(t)
+		r.restart(func() { must(t, vfs.WriteFile(r.fs, segmentFile(40), readFile(t, r.fs, segmentFile(20)), 0o644)) })
+		if scrubbed {
+			r.scrub()
+		} else if s, err := r.l.Read(40, 1000, 100, true); !errors.Is(err, ErrDamaged) {
+			s.Release()
+			t.Fatalf("the read skips the segment: %v", err)
+		}
+		r.wantDamage("40-59")
+		r.wantRepairedFrom(peer)
+	}
+}
+
+// The other partition's batches have valid checksums and fitting offsets. Only those at the ends are torn.
+func TestARepairReplacesAllOfAMisdirectedWrite(t *testing.T) {
+	r, peer := filledReplica(t), filledReplica(t)
+	other := newTestReplica(t)
+	for i := range 20 {
+		if i == 10 {
+			roll(t, other.l)
+		}
+		appendPlain(t, other.l, 2, r.c.Now().UnixMilli(), fmt.Sprint("OTHER ", i))
+	}
+	block := readFile(t, other.fs, segmentFile(20))
+	from, to := len(block)/4, 3*len(block)/4
+	r.restart(func() {
+		patch(t, r.fs, segmentFile(20), func(b []byte) []byte { copy(b[from:to], block[from:]); return b })
+	})
+	r.scrub()
+	r.wantDamage("24-25 34-35")
+	if must(t, r.repairFrom(peer)); !bytes.Equal(r.bytes(), peer.bytes()) {
+		t.Error("the other partition's batches are still in the log")
+	}
+}
+
+// foreignOwnerFS is a file system whose files are writable, but belong to another user.
+type foreignOwnerFS struct{ vfs.FS }
+
+func (foreignOwnerFS) SetModTime(name string, _ time.Time) error {
+	return &fs.PathError{Op: "chtimes", Path: name, Err: syscall.EPERM}
+}
+
+func TestAFileWhoseTimeCannotBeSetTakesNoDirectoryOffline(t *testing.T) {
+	peer, mem := filledReplica(t), filledReplica(t)
+	mem.removeSegments(20)
+	mem.restart(func() { remove(t, mem.fs, segmentFile(20)); mem.flip(40, 8*15) })
+	disk := mem.fs.CrashClone(vfs.KillProcess, nil)
+	r := mem.reopenedOn(disk, foreignOwnerFS{disk})
+	must(t, r.l.ready())
+	r.l.active().reserved.Store(true)
+	roll(t, r.l)
+	must(t, r.l.checkpoint())
+	r.scrub()
+	if !r.compare(peer, peer) || r.l.Err() != nil || !bytes.Equal(r.bytes(), peer.bytes()) {
+		t.Errorf("damage: %v; %v", r.l.Damage(), r.l.Err())
+	}
+}
