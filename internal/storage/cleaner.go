@@ -283,7 +283,7 @@ func (l *Log) cleanable(now int64) (cleaning, bool) {
 		return job, false
 	}
 	job.ratio = float64(cleanable) / float64(clean+cleanable)
-	return job, overdue || job.ratio > c.MinCleanableDirtyRatio
+	return job, (overdue || job.ratio > c.MinCleanableDirtyRatio) && !l.mayResume()
 }
 
 // overdue reports whether the segment's first batch is older than

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -73,6 +74,13 @@ func (l *Log) Cut(leaderEpoch int32) (cut wire.Cut, err error) {
 		return wire.CutNone, err
 	}
 	return cut, nil
+}
+
+// mayResume reports whether the segments must keep their sizes, which give the position in a .cut
+// file. That ends at the latest when the log has outgrown the file.
+func (l *Log) mayResume() bool {
+	cut, _ := l.Cut(math.MaxInt32) // an unreadable file restores nothing
+	return cut != wire.CutNone
 }
 
 // CutEnd returns a log end that [Log.Resume] cannot exceed with the batches of the .cut files. It

@@ -182,6 +182,24 @@ func TestResumeReplacesABatchWhoseEpochOrOffsetIsCorrupt(t *testing.T) {
 	}
 }
 
+func TestCompactionWaitsWhileALogCanResume(t *testing.T) {
+	x := newTable(t, 2)
+	for i := range 8 {
+		x.put(0, "key", fmt.Sprint(i))
+	}
+	r, peer := x.replicas[0], x.replicas[1].bytes()
+	size := len(peer) / 8
+	r.kill(func() { r.corruptBatch(peer[4*size:5*size], flipValue) })
+	r.l.SetHighWatermark(4)
+	roll(t, r.l) // as a repair does
+	r.compact(1)
+	r.resumeFrom(peer[:5*size])
+	r.wantCut(8, wire.CutNone)
+	if r.compact(1); len(r.bytes()) >= len(peer) {
+		t.Error("the log is not compacted after it has resumed")
+	}
+}
+
 func TestATornLastBatchIsNothingToResume(t *testing.T) {
 	r := unsyncedReplica(t, history(t, "000"))
 	r.kill(func() { patch(t, r.fs, segmentFile(0), func(b []byte) []byte { return b[:len(b)-5] }) })
