@@ -93,7 +93,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 				if repair && fromBroker {
 					gaps = log.GapsBeforeDamage() // first, so that the state covers them
 				}
-				tags.Set(wire.ExtensionTag, wire.AppendGaps(log.Compaction().Encode(), gaps))
+				tags.Set(wire.ExtensionTag, wire.AppendGaps(log.CompactionForPeer(!repair).Encode(), gaps))
 			}
 			if flexible {
 				w.Uvarint(uint32(tags.Len()))

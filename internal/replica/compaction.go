@@ -14,6 +14,11 @@ import (
 // whose tombstone or marker is gone, it would keep them forever. So a follower appends
 // across a gap only if its log agrees with the leader's wire.Compaction, and nothing
 // has expired between that check and another one after the fetch (invariant 11).
+//
+// The first check needs no earlier state of the leader, so it also covers a leader change and a
+// restart. The follower keeps its records only if its own Cleaned reaches the leader's Expired, and
+// none from its first open transaction on. It inherits Cleaned before it copies, and lowers it
+// whenever a leader reports less.
 
 // compactionCheck is how far a follower has compared its log with the leader's.
 type compactionCheck int8
@@ -84,7 +89,7 @@ func (f *fetcher) checkCompaction(ctx context.Context) {
 			f.retry(c, err)
 		case ends[i].code != wire.None:
 			f.handleOffsetError(c, ends[i].code)
-		case c.held != nil && !ends[i].compaction.MayHaveExpiredSince(c.compaction):
+		case c.held != nil && !ends[i].compaction.MayHaveExpiredSince(c.compaction) && ends[i].compaction.Cleaned >= c.compaction.Cleaned:
 			if f.ready(c); c.state == fetching {
 				f.handleData(c, c.held)
 			}

@@ -153,3 +153,30 @@ func TestAdoptionAcrossACompactionGap(t *testing.T) {
 		})
 	}
 }
+
+// The leader's repair has brought a deleted key back, from a replica that had compacted less.
+func TestFollowerNoticesThatItsLeaderIsCompactedLess(t *testing.T) {
+	for name, gap := range map[string]int64{"at a gap": 1, "after an error": 0} {
+		t.Run(name, func(t *testing.T) {
+			s := newScripted(t)
+			m := following(t, s, config.LatestIBP)
+			s.change(func() {
+				s.batches, s.hw, s.compaction = []record.Batch{batch(t, 1, 1, "kept")}, 2, wire.Compaction{Cleaned: 10}
+			})
+			s.lead(m, 0)
+			s.untilCopied(m, 0)
+			if gap == 0 {
+				s.change(func() { s.reject, s.requests = wire.KafkaStorageError, nil })
+				s.untilFetches(func(*kmsg.FetchRequest) bool { return true })
+			}
+			s.change(func() {
+				s.batches, s.hw = append(s.batches, batch(t, 2+gap, 1, "deleted")), 3+gap
+				s.reject, s.compaction.Cleaned = wire.None, 2
+			})
+			s.untilCopied(m, 0)
+			if got := m.Partition(wire.TopicPartition{Topic: "t"}).log.Compaction(); got.Cleaned != 2 {
+				t.Errorf("the follower reports %+v, so it would not copy the log again when the tombstone expires", got)
+			}
+		})
+	}
+}

@@ -454,6 +454,7 @@ func (f *fetcher) handlePartition(c *followed, code wire.Code, d *partitionData)
 		f.outOfRange = append(f.outOfRange, c)
 		return
 	case wire.KafkaStorageError:
+		c.checked = compactionUnchecked // the leader's repair may bring superseded records back
 		if !c.epochless {
 			c.p.stuckAtLeader()
 		}

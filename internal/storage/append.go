@@ -93,6 +93,9 @@ func (l *Log) Append(req AppendRequest) (AppendInfo, error) {
 			return AppendInfo{}, fmt.Errorf("%w: %w", ErrInvalidBatch, err)
 		}
 	}
+	if err := l.ownCompaction(); err != nil {
+		return AppendInfo{}, err
+	}
 	l.lockIdle()
 	info, err := l.appendLocked(req, sum, m)
 	l.mu.Unlock()

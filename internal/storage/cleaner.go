@@ -236,6 +236,7 @@ type cleaning struct {
 	limit      int64         // segments from this base offset on are not cleanable yet
 	ratio      float64
 	stale      bool // limit is a segment whose files are gone
+	expiry     bool // the pass is for Log.expiryDue, and needs no dirty records
 }
 
 // cleanable reports whether the log should be compacted, and how far it may be: below
@@ -278,6 +279,10 @@ func (l *Log) cleanable(now int64) (cleaning, bool) {
 			cleanable += s.size.Load()
 			overdue = overdue || s.overdue(c.MaxCompactionLagMs, now)
 		}
+	}
+	if job.expiry = l.expiryDue.Load() && clean+cleanable > 0 && job.firstDirty <= job.limit; job.expiry {
+		job.ratio = 1 // or busy logs would always come first
+		return job, true
 	}
 	if cleanable == 0 {
 		return job, false

@@ -172,7 +172,7 @@ func (r *cleanerRun) filter(b record.Batch, legacyTombstones bool) (record.Batch
 	horizon, has := b.DeleteHorizon()
 	drop := idle
 	if b.Control() {
-		drop = idle && has && horizon <= r.now && r.mayExpire(b.LastOffset())
+		drop = idle && has && horizon <= r.now && r.mayExpire(b.LastOffset(), true)
 	}
 	kept, all, tombstones, err := r.survivors(b, drop, legacyTombstones)
 	if err != nil {
@@ -223,10 +223,10 @@ func (r *cleanerRun) keep(b record.Batch, x *record.Record, legacyTombstones boo
 		return true
 	}
 	if b.Magic() < 2 {
-		return legacyTombstones || !r.mayExpire(x.Offset)
+		return legacyTombstones || !r.mayExpire(x.Offset, false)
 	}
 	horizon, has := b.DeleteHorizon()
-	return !has || r.now < horizon || !r.mayExpire(x.Offset)
+	return !has || r.now < horizon || !r.mayExpire(x.Offset, false)
 }
 
 // lastOfProducer reports whether b is the last batch of an active producer, whose

@@ -27,16 +27,19 @@ type cleanerRun struct {
 	build record.Builder
 
 	// State of the current pass.
-	job        cleaning
-	now        int64
-	txns       *compact.Transactions
-	decided    []*segment // all segments, for their transaction indexes: a marker may be in the active one
-	last       map[int64]producerstate.LastBatch
-	withTxns   []*segment // the dirty segments that have transactional batches
-	deleteMs   int64
-	tombstones tombstoneVerdict
-	expired    int64 // the offset after the last tombstone or marker removed from this group
-	legacyMs   int64 // v0 and v1 tombstones are retained in segments modified after this
+	job      cleaning
+	now      int64
+	txns     *compact.Transactions
+	decided  []*segment // all segments, for their transaction indexes: a marker may be in the active one
+	last     map[int64]producerstate.LastBatch
+	withTxns []*segment // the dirty segments that have transactional batches
+	deleteMs int64
+	legacyMs int64 // v0 and v1 tombstones are retained in segments modified after this
+
+	tombstones    tombstoneVerdict
+	expiredBefore int64 // the log's Expired when the pass began
+	expired       int64 // the Expired that the removals from this group require
+	deferred      bool  // the next pass may remove expired tombstones or markers that this one must keep
 }
 
 func newCleanerRun(k *cleaner) *cleanerRun {
@@ -64,6 +67,7 @@ func (r *cleanerRun) clean(job cleaning, now int64) error {
 	defer r.keys.Clear()
 	*r = cleanerRun{k: r.k, cfg: r.cfg, keys: r.keys, chunk: r.chunk, batch: r.batch[:0], out: r.out[:0], build: r.build, job: job, now: now}
 	r.deleteMs = l.config.Load().DeleteRetentionMs
+	r.expiredBefore = l.storedCompaction().Expired
 	r.decided = *l.segments.Load()
 	for _, s := range r.decided {
 		if err := l.loadTxns(s); err != nil {
@@ -73,8 +77,9 @@ func (r *cleanerRun) clean(job cleaning, now int64) error {
 	if err := r.readKeys(); err != nil {
 		return err
 	}
+	r.keys.Latest = max(r.keys.Latest, job.firstDirty-1)
 	end := r.keys.Latest + 1
-	if end <= job.firstDirty {
+	if end == job.firstDirty && !job.expiry {
 		return r.done(job.limit)
 	}
 	r.legacyMs = r.legacyHorizon()
@@ -138,6 +143,9 @@ func (r *cleanerRun) done(end int64) error {
 	l.cleaned.Store(end)
 	if l.move.Load() != nil || l.changes.Load() != r.job.changes { // the segments that replace these may be dirty
 		l.cleaned.Store(min(before, l.tail.end.Load()))
+	}
+	if r.job.expiry || r.deferred {
+		l.expiryDue.Store(r.deferred)
 	}
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()

@@ -24,6 +24,37 @@ func (l *Log) Compaction() wire.Compaction {
 	return c
 }
 
+// CompactionForPeer is Compaction for a replica that copies the log. It waits while a repair
+// swaps in a whole-log copy, which removes tombstones and the records that they delete at once.
+// What a leader has inherited beyond its end does not describe the records that it will append.
+func (l *Log) CompactionForPeer(leading bool) wire.Compaction {
+	l.replacing.RLock()
+	defer l.replacing.RUnlock()
+	for {
+		c := l.Compaction()
+		limited := c
+		if leading {
+			limitCompaction(&limited, l.tail.end.Load())
+		}
+		if limited == c || c == l.Compaction() { // otherwise an append may have moved the end
+			return limited
+		}
+	}
+}
+
+// ownCompaction precedes a leader's append. It drops what the log has inherited for offsets
+// that it never copied, as before an unclean election.
+func (l *Log) ownCompaction() error {
+	if c := l.compaction.Load(); c == nil || max(c.Expired, c.Cleaned) <= l.tail.end.Load() {
+		return nil
+	}
+	return l.updateCompaction(func(c *wire.Compaction) { limitCompaction(c, l.tail.end.Load()) })
+}
+
+func limitCompaction(c *wire.Compaction, end int64) {
+	c.Expired, c.Cleaned = min(c.Expired, end), min(c.Cleaned, end)
+}
+
 func (l *Log) storedCompaction() wire.Compaction {
 	if c := l.compaction.Load(); c != nil {
 		return *c

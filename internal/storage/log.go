@@ -72,7 +72,11 @@ type Log struct {
 	// tombstonesHeldAt is when the cleaner last found that it must retain expired
 	// tombstones, in ms; 0 if it retains none.
 	tombstonesHeldAt atomic.Int64
-	future           atomic.Pointer[FutureTimestamp] // written under maintenance
+	// expiryDue asks for a pass that removes the expired tombstones that the last one has kept.
+	expiryDue atomic.Bool
+	// replacing is held, before maintenance, while a repair swaps in a whole-log copy.
+	replacing sync.RWMutex
+	future    atomic.Pointer[FutureTimestamp] // written under maintenance
 
 	// Recovery progress, in bytes.
 	checked, toCheck atomic.Int64

@@ -105,7 +105,7 @@ func (r *rewrite) copyPrefix(peers []Peer, s *splice, end int64) error {
 		return errors.Join(err, l.dropCleaned())
 	}
 	whole.report()
-	return l.updateCompaction(func(c *wire.Compaction) { c.Cleaned = max(c.Cleaned, s.result.Cleaned) })
+	return nil
 }
 
 // split returns a rewrite for each segment of the group, which keeps nothing of it.
@@ -151,7 +151,13 @@ func (r *rewrite) replace(parts []*rewrite) error {
 	if err := r.splice.verify(parts...); err != nil {
 		return err
 	}
-	if err := r.splice.record(r.log); err != nil {
+	l, result := r.log, &r.splice.result
+	l.replacing.Lock()
+	defer l.replacing.Unlock()
+	if e := l.storedCompaction().Expired; e > 0 && e < result.Cleaned { // as the cleaner does for a marker below it
+		result.Expired = max(result.Expired, e+1)
+	}
+	if err := r.splice.record(l); err != nil {
 		return err
 	}
 	for i, part := range slices.Concat(intact, damaged) {
@@ -170,7 +176,7 @@ func (r *rewrite) replace(parts []*rewrite) error {
 			return err
 		}
 	}
-	return nil
+	return l.updateCompaction(func(c *wire.Compaction) { c.Cleaned = max(c.Cleaned, result.Cleaned) })
 }
 
 // checkRoom fails if a second copy of the group would leave too little disk space for

@@ -161,7 +161,7 @@ func TestASegmentIsMissedAfterAKillDuringCompaction(t *testing.T) {
 	r.l.SetConfig(topicConfig(t, unmerged...))
 	r.m.o.MayExpireTombstones = func(wire.TopicPartition) bool { return true }
 	r.l.tombstonesHeldAt.Store(1)
-	r.m.cleaner.releaseTombstones(r.l, r.c.Now()) // the pass starts from the beginning
+	r.m.cleaner.releaseTombstones(r.l, r.c.Now()) // the pass covers the whole log
 	cleanAll(t, r.m)
 	for i, mem := range crashes {
 		whole := mem.CrashClone(vfs.KillProcess, nil)

@@ -18,7 +18,8 @@ type Compaction struct {
 
 // MayHaveExpiredSince reports whether a log may have removed a tombstone or marker, with the
 // records that need it, since it was in an earlier state. An expiry is recorded before it takes
-// effect, so one may have been pending if the log was not yet compacted that far.
+// effect, so one may have been pending if the log was not yet compacted that far. Package storage
+// has the argument, in tombstones.go.
 func (c Compaction) MayHaveExpiredSince(earlier Compaction) bool {
 	return c.Expired != earlier.Expired || earlier.Cleaned < earlier.Expired && c.Cleaned != earlier.Cleaned
 }
