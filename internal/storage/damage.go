@@ -35,6 +35,8 @@ type segmentDamage struct {
 // segmentHealth is what a segment knows about the integrity of its file.
 type segmentHealth struct {
 	damage atomic.Pointer[segmentDamage] // written under Log.maintenance
+	// damagedAt is when an inspection first found it, in ms. Guarded by Log.maintenance.
+	damagedAt int64
 	// expected is the size in the manifest, or 0. Guarded by Log.maintenance.
 	expected int64
 	// timeUnverified is set while the largest timestamp rests on the time index of an
@@ -273,6 +275,9 @@ func (l *Log) inspectInactive(s *segment, end int64) error {
 	if d == nil {
 		s.expected = min(s.expected, s.size.Load())
 		return nil
+	}
+	if old == nil {
+		s.damagedAt = l.dir().now().UnixMilli()
 	}
 	l.everDamaged.Store(true)
 	s.cold.Store(0)

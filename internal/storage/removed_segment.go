@@ -34,14 +34,3 @@ func (m *Manager) recheckRemoved(l *Log) {
 		_ = m.recheck(l, scrubTarget{manifestEntry: manifestEntry{base: s.base, size: s.size.Load()}, segment: s}, changes)
 	}
 }
-
-// largestOfRemoved is for retention, if segs[i] has lost its time index too. Like a
-// placeholder, it expires no later than the next segment.
-func (l *Log) largestOfRemoved(segs []*segment, i int) (int64, error) {
-	for ; i+1 < len(segs) && segs[i].damage.Load() != nil; i++ {
-		if largest, err := l.verifiedLargest(segs[i+1]); err != errStale {
-			return largest, err
-		}
-	}
-	return 0, errStale
-}

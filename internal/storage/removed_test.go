@@ -46,7 +46,7 @@ func TestRetentionGetsPastASegmentThatWasRemovedInUse(t *testing.T) {
 		r.removeInUse(20, false, suffixes...)
 		r.m.retain(r.c.Now(), (*logDir).online)
 		r.m.retain(r.c.advance(100*365*24*time.Hour), (*logDir).online)
-		r.m.retain(r.c.Now(), (*logDir).online)
+		r.m.retain(r.c.advance(maxRepairWait+time.Second), (*logDir).online)
 		if start := r.l.StartOffset(); start != 100 {
 			t.Errorf("without %v, retention stops at %d", suffixes, start)
 		}
@@ -154,5 +154,72 @@ func TestASearchByTimestampFindsDamage(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// backfilledReplica has three segments of two batches. Only offset 1 is within retention.ms.
+func backfilledReplica(t *testing.T, ahead time.Duration) *testReplica {
+	r := newTestReplica(t, "retention.ms", "3600000", "segment.ms", "9000000000000")
+	for i := range 6 {
+		ts := int64(1)
+		if i == 1 {
+			ts = r.c.Now().Add(ahead).UnixMilli()
+		}
+		_, err := r.l.Append(AppendRequest{Records: plain(t, 1, ts, "v"), LogAppendTime: -1})
+		if must(t, err); i%2 == 1 {
+			roll(t, r.l)
+		}
+	}
+	for _, s := range *r.l.segments.Load() {
+		must(t, r.fs.SetModTime(s.path(), r.c.Now()))
+	}
+	r.l.SetHighWatermark(6)
+	return r
+}
+
+func (r *testReplica) wantRetained(after time.Duration, start int64) {
+	r.t.Helper()
+	if r.m.retain(r.c.advance(after), (*logDir).online); r.l.StartOffset() != start {
+		r.t.Fatalf("the log starts at %d, want %d", r.l.StartOffset(), start)
+	}
+}
+
+func TestRetentionAwaitsTheRepairOfRecordsWhoseTimestampsAreLost(t *testing.T) {
+	for name, lose := range map[string]func(*testReplica){
+		"removed in use": func(r *testReplica) { r.reload(); r.removeInUse(0, false, logSuffix, indexSuffix, timeIndexSuffix) },
+		"removed":        func(r *testReplica) { r.removeSegments(0) },
+		"shortened": func(r *testReplica) {
+			r.restart(func() {
+				patch(r.t, r.fs, segmentFile(0), func(b []byte) []byte { return b[:len(b)/2] })
+				remove(r.t, r.fs, filepath.Join(part, offsetName(0, timeIndexSuffix)))
+				must(r.t, r.fs.SetModTime(segmentFile(0), newClock().Now()))
+			})
+			must(r.t, r.l.ready())
+		},
+	} {
+		damaged := func(t *testing.T, ahead, after time.Duration) *testReplica {
+			r := backfilledReplica(t, ahead)
+			r.c.advance(after)
+			lose(r)
+			r.wantRetained(0, 0)
+			return r
+		}
+		t.Run(name+", then repaired", func(t *testing.T) {
+			r := damaged(t, 2*time.Hour, 90*time.Minute)
+			must(t, r.repairFrom(backfilledReplica(t, 2*time.Hour)))
+			r.wantRetained(89*time.Minute, 0)
+			r.wantRetained(2*time.Minute, 6)
+		})
+		t.Run(name+" for good", func(t *testing.T) {
+			r := damaged(t, 2*time.Hour, 90*time.Minute)
+			r.wantRetained(59*time.Minute, 0)
+			r.wantRetained(2*time.Minute, 6)
+		})
+		t.Run(name+" on a disk that fills", func(t *testing.T) {
+			r := damaged(t, 0, 30*time.Minute)
+			r.l.dir().low.Store(true)
+			r.wantRetained(29*time.Minute, 0)
+			r.wantRetained(2*time.Minute, 6)
+		})
 	}
 }

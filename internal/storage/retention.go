@@ -225,14 +225,9 @@ func (l *Log) expired(c *config.Topic, now int64, segs []*segment, logEnd int64)
 		big := spare >= 0 && spare >= s.size.Load()
 		old := false
 		if !below && !big && c.Delete && c.RetentionMs >= 0 {
-			largest, err := l.verifiedLargest(s)
-			if err == errStale {
-				largest, err = l.largestOfRemoved(segs, i)
-			}
-			if err != nil {
+			if old, err = l.exceedsRetention(segs[i:], c.RetentionMs, now); err != nil {
 				return nil, err
 			}
-			old = now-largest > c.RetentionMs
 		}
 		switch {
 		case below:

@@ -3,8 +3,47 @@ package storage
 import (
 	"errors"
 	"io"
+	"io/fs"
+	"slices"
 	"time"
 )
+
+// Nothing confirms the timestamps of missing or corrupt records: their time index may be lost, or
+// rebuilt without them, and they may be newer than their neighbors. So their segment waits for its
+// repair for retention.ms, within these limits, and for the shortest time if disk space is low.
+const (
+	minRepairWait = time.Minute
+	maxRepairWait = 24 * time.Hour
+)
+
+// exceedsRetention reports whether the first of the segments is older than retention.ms. A damaged
+// one must also have been written that long ago. The caller holds maintenance.
+func (l *Log) exceedsRetention(segs []*segment, retentionMs, now int64) (bool, error) {
+	s, start := segs[0], l.start.Load()
+	largest, err := l.verifiedLargest(s)
+	damage := s.damage.Load()
+	if damage == nil || err != nil && err != errStale {
+		return err == nil && now-largest > retentionMs, err
+	}
+	if err == nil && !slices.ContainsFunc(damage.holes, func(h extent) bool { return h.end > max(h.first, start) }) {
+		return now-largest > retentionMs, nil // it lacks no record
+	}
+	wait := max(min(retentionMs, maxRepairWait.Milliseconds()), minRepairWait.Milliseconds())
+	if l.dir().low.Load() {
+		wait = minRepairWait.Milliseconds()
+	}
+	if now-max(s.created, s.damagedAt) <= wait {
+		return false, nil
+	}
+	for _, s := range segs { // a removed file was written before the next one
+		if info, err := l.dir().fs.Stat(s.path()); err == nil {
+			return now-max(largest, info.ModTime().UnixMilli()) > retentionMs, nil
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return false, err
+		}
+	}
+	return false, errStale
+}
 
 // verifiedLargest is segment.largest, compared with the batches: the time index has no
 // checksum, and retention deletes by it. The caller holds maintenance.
