@@ -95,5 +95,6 @@
 //  19. A leader with a suspect batch neither sends a follower records nor tells it to truncate
 //     until it has compared that batch, or the follower's wait has ended; see suspect.go.
 //  20. A log regains records that recovery truncated only while it has no leader, or is out
-//     of the ISR and stuck at its leader's damage. One goroutine does that; see resume.go.
+//     of the ISR and stuck at its leader's damage. Once it has all of a leader's log, it
+//     retires them. One goroutine does both; see resume.go.
 package replica

@@ -494,7 +494,9 @@ func (f *fetcher) handleData(c *followed, d *partitionData) {
 	if at.end > c.at.end && at.epoch > c.at.epoch {
 		c.epochless = false // the leader has begun to write epochs
 	}
-	c.attempts, c.inSync = 0, d.hw <= at.end
+	if c.attempts, c.inSync = 0, d.hw <= at.end; c.inSync {
+		c.p.caughtUpWith(c.epoch)
+	}
 	if at != c.at {
 		c.at = at
 		f.s.report(c)

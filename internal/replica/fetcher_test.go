@@ -35,6 +35,7 @@ type scripted struct {
 	epoch      int32
 	start      int64
 	batches    []record.Batch
+	throttled  record.Batch // follows them, but is sent only to a repair
 	hw         int64
 	reject     wire.Code // of every partition
 	compaction wire.Compaction
@@ -171,6 +172,11 @@ func (s *scripted) fetchLocked(r *kmsg.FetchRequest, resp *kmsg.FetchResponse, c
 	}
 	s.cond.Broadcast()
 	switch {
+	case r.ReplicaID == RepairReplicaID: // without a session
+		if n := len(s.batches); s.throttled != nil {
+			s.batches = append(s.batches, s.throttled)
+			defer func() { s.batches = s.batches[:n] }()
+		}
 	case r.SessionEpoch == 0:
 		s.sessions++
 		s.members = map[int32]bool{}

@@ -3,6 +3,7 @@ package replica
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync/atomic"
@@ -20,6 +21,10 @@ import (
 //
 // A follower does the same when it cannot fetch past its leader's damage: it may have the last
 // copy. If those records have diverged, the next fetch shows that.
+//
+// Once a follower has all of its leader's log, the batches that it could still restore are
+// ones that it would have had to truncate. It retires them, or they could appear in an idle
+// partition at a later election.
 
 const (
 	minResumeBackoff = 50 * time.Millisecond
@@ -33,6 +38,9 @@ const (
 // resumeState is a follower's part in that.
 type resumeState struct {
 	stuck atomic.Bool // a fetch has failed on the leader's log
+	// One more than the leader epoch in which it has reached the high watermark since the last
+	// retireCuts, and than the one in which that has nothing left to do.
+	caughtUp, retired atomic.Int32
 	// In this leader epoch it resumes only from this offset on, so that it does not append
 	// diverged records again after truncating them. Guarded by Partition.role.
 	epoch int32
@@ -43,6 +51,13 @@ type resumeState struct {
 func (p *Partition) stuckAtLeader() {
 	if p.log.HasCuts() {
 		p.resumed.stuck.Store(true)
+		p.m.wakeResumer()
+	}
+}
+
+// caughtUpWith asks for retireCuts.
+func (p *Partition) caughtUpWith(epoch int32) {
+	if p.log.HasCuts() && p.resumed.retired.Load() != epoch+1 && p.resumed.caughtUp.Swap(epoch+1) != epoch+1 {
 		p.m.wakeResumer()
 	}
 }
@@ -80,7 +95,8 @@ func (m *Manager) reportEndLocked(p *Partition, resp *kmsg.LeaderAndISRResponseT
 
 func (v *View) leaderless() bool { return v.Role == Follower && v.LeaderID < 0 }
 
-// resumeLogs resumes the logs that were reported with a cut or are stuck, until ctx ends.
+// resumeLogs resumes the logs that were reported with a cut or are stuck, and retires the cuts of
+// those that have caught up, until ctx ends.
 func (m *Manager) resumeLogs(ctx context.Context) {
 	var retry <-chan time.Time
 	for backoff := minResumeBackoff; ; backoff = min(2*backoff, maxResumeBackoff) {
@@ -106,8 +122,54 @@ func (m *Manager) resumeLogs(ctx context.Context) {
 		if retry = nil; len(parts) > 0 {
 			m.resumeEach(ctx, parts)
 			retry = time.After(backoff)
+		} else if !m.retireEach(ctx) { // which must not delay an election
+			retry = time.After(backoff)
 		}
 	}
+}
+
+// retireEach calls retireCuts for the followers that have caught up, and reports whether all are done.
+func (m *Manager) retireEach(ctx context.Context) (done bool) {
+	peers := map[int32]*repairPeer{}
+	done = true
+	for _, p := range m.table.all() {
+		epoch, v := p.resumed.caughtUp.Swap(0)-1, p.view.Load()
+		if epoch < 0 || epoch != v.LeaderEpoch || v.Role != Follower || v.LeaderID < 0 {
+			continue
+		}
+		if !p.retireCuts(ctx, v, peers) {
+			p.resumed.caughtUp.CompareAndSwap(0, epoch+1)
+			done = false
+		}
+	}
+	for _, r := range peers {
+		r.conn.Close()
+	}
+	return done
+}
+
+// retireCuts calls storage.Log.RetireCuts if the leader has no further records: its high watermark
+// may be behind committed ones. It returns false if the leader did not respond.
+func (p *Partition) retireCuts(ctx context.Context, v *View, peers map[int32]*repairPeer) bool {
+	at, err := p.log.LogEnd()
+	if cut, _ := p.log.Cut(v.LeaderEpoch); err != nil || cut == wire.CutNone {
+		p.resumed.retired.Store(v.LeaderEpoch + 1)
+		return true
+	}
+	set, err := p.fetchToResume(ctx, peers, v.LeaderID, at, v.LeaderEpoch)
+	if down := peers[v.LeaderID].down; down != nil && !errors.Is(down, errNothingToAdopt) {
+		return false
+	}
+	if len(set) > 0 {
+		return true // the fetcher asks again once it has them
+	}
+	if p.resumed.retired.Store(v.LeaderEpoch + 1); err != nil {
+		return true
+	}
+	if err := p.log.RetireCuts(); err != nil {
+		p.m.events.Warn("failed to rename the records that recovery had truncated", "partition", p.TopicPartition.String(), "err", err)
+	}
+	return true
 }
 
 // resumeEach gives each log a turn, and has the controller ask for new reports.
@@ -144,18 +206,23 @@ func (p *Partition) resumeStep(ctx context.Context, v *View, peers map[int32]*re
 		return true
 	}
 	for _, id := range without(v.Replicas, []int32{p.m.o.BrokerID}) {
-		if peers[id] == nil {
-			peers[id] = p.newRepairPeer(ctx, id)
-		}
-		fetch, cancel := context.WithTimeout(ctx, resumeTimeout)
-		peers[id].p, peers[id].ctx = p, fetch // the partitions share the connection, and its failure
-		set, err := peers[id].fetchAfter(at, v.LeaderEpoch)
-		cancel()
+		set, err := p.fetchToResume(ctx, peers, id, at, v.LeaderEpoch)
 		if err == nil && len(set) > 0 && p.resume(v.LeaderEpoch, set) {
 			return true
 		}
 	}
 	return false
+}
+
+// fetchToResume returns the batches that follow a log end on another replica.
+func (p *Partition) fetchToResume(ctx context.Context, peers map[int32]*repairPeer, id int32, at wire.LogEnd, epoch int32) ([]byte, error) {
+	if peers[id] == nil {
+		peers[id] = p.newRepairPeer(ctx, id)
+	}
+	ctx, cancel := context.WithTimeout(ctx, resumeTimeout)
+	defer cancel()
+	peers[id].p, peers[id].ctx = p, ctx // the partitions share the connection, and its failure
+	return peers[id].fetchAfter(at, epoch)
 }
 
 // resume calls storage.Log.Resume unless the leader epoch has ended.

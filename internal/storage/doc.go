@@ -106,7 +106,8 @@
 //  20. A power loss leaves a prefix of a replicated log: a segment is synced before
 //     the next one is created, unless the log's mark lets recovery recognize the gap.
 //  21. Log.Compaction is durable before the log lacks a tombstone or marker that it
-//     covers, whether the cleaner removes it or a leader's has.
+//     covers, whether the cleaner removes it or a leader's has. It changes between the
+//     last read of a record and the removal of one that the record needs (tombstones.go).
 //  22. After recovery, transaction indexes list only aborts whose markers are in the log.
 //  23. Unsynced writes of the previous run are trusted only in the same boot and mount,
 //     and if that run saw no I/O error.
@@ -121,5 +122,5 @@
 //  29. A digest or checksum of unconfirmed batch headers is saved no earlier than the
 //     doubt about them, which lasts until the other replicas were asked.
 //  30. A batch returns from a .cut file only at the log end, at its original distance in
-//     bytes, and after a batch of its own history.
+//     bytes, after a batch of its own history, and not after RetireCuts.
 package storage

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"os"
 	"path/filepath"
@@ -35,6 +36,7 @@ const (
 // cutFile is a .cut file that the log has not outgrown.
 type cutFile struct {
 	vfs.File
+	path string
 	size int64
 	next int64 // the position that corresponds to the log end offset; -1 if the file begins later
 }
@@ -127,6 +129,40 @@ func (l *Log) Resume(peer []byte, leaderEpoch int32) (grew bool, err error) {
 	return grew, err
 }
 
+// RetireCuts renames the .cut files that reach beyond the log end, so that [Log.Resume] ignores
+// them. They are kept as long as before.
+func (l *Log) RetireCuts() error {
+	return l.withResumption(-1, func(r *resumption) error {
+		if err := l.Flush(); err != nil { // they may have the only durable copy of the log's last batches
+			return err
+		}
+		d := l.dir()
+		for _, f := range r.files {
+			if f.next == f.size {
+				continue
+			}
+			name := fmt.Sprintf("%s.diverged-%d%s", strings.TrimSuffix(f.path, cutSuffix), d.now().UnixMilli(), cutSuffix)
+			if err := d.fs.Rename(f.path, name); err != nil {
+				return err
+			}
+			d.redirectRemoval(f.path, name)
+			d.events.Info("the leader lacks records that recovery had truncated; they will not be restored", "partition", l.tp.String(), "saved_to", name)
+		}
+		return d.syncDir(l.path())
+	})
+}
+
+// redirectRemoval keeps the scheduled removal of a renamed file.
+func (d *logDir) redirectRemoval(from, to string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for i, r := range d.mu.removals {
+		if r.path == from {
+			d.mu.removals[i].path = to
+		}
+	}
+}
+
 // withResumption calls f unless no .cut file reaches the log end.
 func (l *Log) withResumption(leaderEpoch int32, f func(*resumption) error) error {
 	if err := l.ready(); err != nil || !l.hasCuts.Load() {
@@ -148,12 +184,13 @@ func (l *Log) withResumption(leaderEpoch int32, f func(*resumption) error) error
 		if !ok || err != nil || next > info.Size() { // it has expired, or is of no more use
 			continue
 		}
-		file, err := l.dir().fs.OpenFile(filepath.Join(l.path(), e.Name()), os.O_RDONLY, 0)
+		path := filepath.Join(l.path(), e.Name())
+		file, err := l.dir().fs.OpenFile(path, os.O_RDONLY, 0)
 		if err != nil {
 			return err
 		}
 		defer file.Close()
-		r.files = append(r.files, cutFile{file, info.Size(), next})
+		r.files = append(r.files, cutFile{file, path, info.Size(), next})
 	}
 	if len(r.files) == 0 {
 		return nil
