@@ -282,7 +282,7 @@ func (l *Log) cleanable(now int64) (cleaning, bool) {
 	}
 	if job.expiry = l.expiryDue.Load() && clean+cleanable > 0 && job.firstDirty <= job.limit; job.expiry {
 		job.ratio = 1 // or busy logs would always come first
-		return job, true
+		return job, !l.mayResume()
 	}
 	if cleanable == 0 {
 		return job, false

@@ -193,6 +193,8 @@ func TestCompactionWaitsWhileALogCanResume(t *testing.T) {
 	r.l.SetHighWatermark(4)
 	roll(t, r.l) // as a repair does
 	r.compact(1)
+	r.l.expiryDue.Store(true)
+	r.compact(1)
 	r.resumeFrom(peer[:5*size])
 	r.wantCut(8, wire.CutNone)
 	if r.compact(1); len(r.bytes()) >= len(peer) {
