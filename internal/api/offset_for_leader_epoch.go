@@ -77,7 +77,8 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 				}
 			}
 			if code == wire.None {
-				if end = log.EndOffsetForEpoch(epoch); sender >= 0 && (log.GuessesEpochEnd(end, math.MaxInt64) || log.DefersTruncation(end.EndOffset)) {
+				end = log.EndOffsetForEpoch(epoch)
+				if sender >= 0 && (log.GuessesEpochEnd(end, math.MaxInt64) || log.DefersTruncation(end.EndOffset) || end.EndOffset >= 0 && log.LacksAny(end.EndOffset, followerEnd)) {
 					end, code = storage.EpochEnd{Epoch: -1, EndOffset: -1}, wire.UnknownLeaderEpoch // the follower retries
 				}
 			}

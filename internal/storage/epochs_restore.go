@@ -38,7 +38,7 @@ func (l *Log) restoreEpochs(segs []*segment, trusted []epochStart, end int64) er
 		switch {
 		case !seen, hasBefore && before.epoch != saved.forOffset(before.last):
 			continue
-		case !hasBefore && after.epoch != want && !l.epochsMatch: // a single entry has no checksum
+		case !hasBefore && after.epoch != want && !l.epochsMatch: // a single entry may have no checksum
 			continue
 		case after.epoch >= 0 && after.epoch != saved.forOffset(after.last) && (after.epoch < want || after.base <= trusted[len(trusted)-1].start):
 			continue

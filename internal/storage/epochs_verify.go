@@ -62,6 +62,10 @@ func (e *epochs) checksum() txnSum {
 	return epochsChecksum(e.mu.saved)
 }
 
+// firstEpochOnly is the checksum of a log whose leader has never changed. It is not saved, which
+// spares most logs a file: any other epoch in that checkpoint is higher, and the lower one is kept.
+var firstEpochOnly = epochsChecksum([]epochStart{{}})
+
 func epochsChecksum(entries []epochStart) txnSum {
 	var b []byte
 	for i, entry := range entries {

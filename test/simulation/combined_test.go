@@ -118,3 +118,33 @@ func TestAFollowerWithAFutureEpochInItsCheckpointAndLastBatchRejoins(t *testing.
 		return nil
 	})
 }
+
+// The follower's checkpoint has lost the epoch of the only intact copy, so its log seems to diverge.
+func TestALeaderTruncatesNoFollowerWhereItsOwnLogIsCorrupt(t *testing.T) {
+	for _, checksums := range []bool{true, false} {
+		t.Run(fmt.Sprint("checksums=", checksums), func(t *testing.T) {
+			onIdleCluster(t, 1, func(c *client) error {
+				w := c.w
+				c.inOneSegment()
+				p, replicas := w.replicasOf(eventsTopic)
+				leader, intact, empty := replicas[0], replicas[1], replicas[2]
+				w.shutDown(empty)
+				c.write(p, 1, 2*time.Second)
+				w.shutDown(intact, leader)
+				names := intact.partitionFiles(p, "leader-epoch-checkpoint")
+				lost := intact.partitionFiles(p, ".barnabas_checksums")
+				w.mu.Lock()
+				if intact.overwriteLocked(names[0], "0\n1\n0 0\n"); !checksums && len(lost) > 0 {
+					intact.overwriteLocked(lost[0], "")
+				}
+				w.mu.Unlock()
+				leader.flipBatch(p, 0, record.BatchHeaderSize)
+				w.startUp(leader, intact)
+				wait(w.ctx, 10*time.Second)
+				w.startUp(empty)
+				c.verify()
+				return nil
+			})
+		})
+	}
+}
