@@ -35,6 +35,8 @@ func (c *followed) neededCheck(d *partitionData) compactionCheck {
 	case len(d.set) == 0 || d == c.held:
 	case hasGap(d):
 		return compactionVerified
+	case c.checked != compactionUnchecked && d.offset < log.Compaction().Cleaned: // a repair may have lowered the leader's
+		return compactionVerified
 	case c.checked == compactionVerified:
 	case c.at.start == c.at.end && d.offset < d.hw && log.Config().Compact:
 		return compactionVerified

@@ -156,7 +156,7 @@ func TestAdoptionAcrossACompactionGap(t *testing.T) {
 
 // The leader's repair has brought a deleted key back, from a replica that had compacted less.
 func TestFollowerNoticesThatItsLeaderIsCompactedLess(t *testing.T) {
-	for name, gap := range map[string]int64{"at a gap": 1, "after an error": 0} {
+	for name, gap := range map[string]int64{"at a gap": 1, "after an error": 0, "without a gap": 0} {
 		t.Run(name, func(t *testing.T) {
 			s := newScripted(t)
 			m := following(t, s, config.LatestIBP)
@@ -165,7 +165,7 @@ func TestFollowerNoticesThatItsLeaderIsCompactedLess(t *testing.T) {
 			})
 			s.lead(m, 0)
 			s.untilCopied(m, 0)
-			if gap == 0 {
+			if name == "after an error" {
 				s.change(func() { s.reject, s.requests = wire.KafkaStorageError, nil })
 				s.untilFetches(func(*kmsg.FetchRequest) bool { return true })
 			}
