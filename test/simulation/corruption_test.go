@@ -138,7 +138,7 @@ func flipIn(patterns ...string) func(*machine, *random, time.Duration) {
 				at, bit = bytes.LastIndexByte(data[:len(data)-1], '\n')+1, pick(rng, 2, 3, 3)
 			}
 			if path.Base(name) == "meta.properties" {
-				m.identity = &savedFile{name, slices.Clone(data)}
+				m.identity = append(m.identity, savedFile{name, slices.Clone(data)})
 			}
 			m.flipLocked(name, data, at, bit)
 		})
@@ -170,11 +170,11 @@ type savedFile struct {
 // restoreIdentityLocked plays the operator whom a broker has told that its
 // meta.properties is wrong. As in Kafka, nothing repairs that file.
 func (m *machine) restoreIdentityLocked() {
-	if f := m.identity; f != nil {
-		m.identity = nil
+	for _, f := range slices.Backward(m.identity) { // a later copy may be corrupt already
 		m.w.history.add("operator", "restore %s on %s", f.name, m.name)
 		_ = vfs.WriteFileAtomic(m.disk, f.name, f.data, 0o644, true) // the directory may be gone
 	}
+	m.identity = nil
 }
 
 // spareCopyLocked reports whether another replica holds all of lost. If so, that copy

@@ -41,7 +41,7 @@ type machine struct {
 	beforeStart []func()
 	tampered    map[partitionID]bool // records were corrupted or removed
 	corrupt     []corruptBatch
-	identity    *savedFile // meta.properties, while it is corrupt
+	identity    []savedFile // meta.properties, while it is corrupt
 	// torn is where power loss has left a hole in a log, until a broker has
 	// recovered it. Records behind the hole do not count as held.
 	torn map[wire.TopicPartition]int64
