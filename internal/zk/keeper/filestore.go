@@ -22,11 +22,12 @@ import (
 // The files of a store, in Options.Dir. The directory "version-2" is in Apache
 // ZooKeeper's format, so either server can start on the other's files.
 const (
-	dataSubdir  = "version-2"
-	lockFile    = "lock"
-	secretFile  = "secret"
-	spareFile   = "spare"        // preallocated next log
-	newSnapshot = "snapshot.new" // snapshot in progress
+	dataSubdir    = "version-2"
+	lockFile      = "lock"
+	secretFile    = "secret"
+	newSecretFile = "secret.new"   // until the commit that writes it is durable
+	spareFile     = "spare"        // preallocated next log
+	newSnapshot   = "snapshot.new" // snapshot in progress
 
 	secretSize = 32
 	spareSize  = 16 << 20
@@ -227,13 +228,19 @@ func (s *fileStore) commit(b *batch) error {
 	}
 	syncs := []func() error{s.log.Sync}
 	if secret != nil {
-		syncs = append(syncs, secret.Sync, func() error { return s.fs.SyncDir(s.dir) })
+		syncs = append(syncs, secret.Sync)
 	}
 	for _, dir := range s.unsynced {
 		syncs = append(syncs, func() error { return s.fs.SyncDir(dir) })
 	}
 	if err := syncConcurrently(syncs); err != nil {
 		return fmt.Errorf("keeper: %w", err)
+	}
+	if secret != nil {
+		err := s.fs.Rename(filepath.Join(s.dir, newSecretFile), filepath.Join(s.dir, secretFile))
+		if err = errors.Join(err, s.fs.SyncDir(s.dir)); err != nil {
+			return fmt.Errorf("keeper: %w", err)
+		}
 	}
 	s.unsynced, s.lastZxid = nil, last
 	s.end += int64(len(buf))
@@ -244,13 +251,13 @@ func (s *fileStore) commit(b *batch) error {
 	return nil
 }
 
-// writeSecret writes the secret, unless it is nil. The store counts as empty until the
-// caller has fsynced both the secret and the log.
+// writeSecret writes the secret, unless it is nil. The caller renames it once the log is
+// durable, so a secret without a log shows a loss; see CheckUnused.
 func (s *fileStore) writeSecret(secret []byte) (vfs.File, error) {
 	if secret == nil {
 		return nil, nil
 	}
-	f, err := s.fs.OpenFile(filepath.Join(s.dir, secretFile), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	f, err := s.fs.OpenFile(filepath.Join(s.dir, newSecretFile), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -404,12 +411,15 @@ func (s *fileStore) recover() (image, error) {
 	}
 	if img.tree == nil {
 		if len(logs) == 0 {
-			return img, nil
+			return img, CheckUnused(s.fs, s.dir)
 		}
 		if logs[0] > 1 {
 			return img, fmt.Errorf("%w: %s: there is no snapshot and the first log is %s", ErrCorrupt, s.dir, logName(logs[0]))
 		}
 		img.tree = firstTree()
+	}
+	if len(logs) == 0 && img.secret != nil {
+		s.logger.Warn("there is no transaction log; any changes since the snapshot are lost", "dir", s.dir, "snapshot", snapshotName(img.zxid))
 	}
 	// A log of a later epoch starts at an unrelated zxid, so only a gap within
 	// the snapshot's epoch shows that a log is missing.
@@ -430,6 +440,21 @@ func (s *fileStore) recover() (image, error) {
 	return img, nil
 }
 
+// CheckUnused is for a directory without transactions. It returns ErrCorrupt if a server has
+// committed some there.
+func CheckUnused(fsys vfs.FS, dir string) error {
+	name := filepath.Join(dir, secretFile)
+	info, err := fsys.Stat(name)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() < secretSize:
+		return nil
+	case err != nil:
+		return fmt.Errorf("keeper: %w", err)
+	}
+	return fmt.Errorf("%w: %s has been used, but its transaction log is missing or empty and there is no snapshot; "+
+		"restore a backup, or remove %s to start without any znodes", ErrCorrupt, filepath.Join(dir, dataSubdir), name)
+}
+
 // loadLog replays one log. The last log stays open for appends.
 func (s *fileStore) loadLog(img *image, zxid int64, last bool) error {
 	name := logName(zxid)
@@ -443,6 +468,11 @@ func (s *fileStore) loadLog(img *image, zxid int64, last bool) error {
 	}
 	tail, size, err := s.replayLog(f, img)
 	end, whole := tail.pos, tail.empty()
+	if err == nil && last && end == 0 && img.zxid == 0 && s.snapSize.Load() == 0 {
+		if err := CheckUnused(s.fs, s.dir); err != nil {
+			return errors.Join(err, f.Close())
+		}
+	}
 	switch {
 	case err != nil:
 		return errors.Join(fmt.Errorf("%s: %w", s.logPath(zxid), err), f.Close())

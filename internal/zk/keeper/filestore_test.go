@@ -96,8 +96,8 @@ func TestRecoveryFromCorruptFiles(t *testing.T) {
 		{"only the last entry's length is there", fill, "log.", func(b []byte) []byte { return append(b[:logOf(b):logOf(b)], 0, 0, 0, 0, 1, 2, 3, 4, 0, 0, 0, 90) }, []int{50}},
 		{"noise at the log's end", fill, "log.", func(b []byte) []byte { return append(b, bytes.Repeat([]byte("noise"), 100)...) }, []int{50}},
 		{"a bit of the last entry", fill, "log.", func(b []byte) []byte { b[logOf(b)-30] ^= 1; return b }, nil},
-		{"the log's header is zeros", fill, "log.", func(b []byte) []byte { return make([]byte, len(b)) }, []int{0}},
-		{"the log is empty", fill, "log.", func([]byte) []byte { return nil }, []int{0}},
+		{"the log's header is zeros", fill, "log.", func(b []byte) []byte { return make([]byte, len(b)) }, nil},
+		{"the log is empty", fill, "log.", func([]byte) []byte { return nil }, nil},
 		{"the log is noise", fill, "log.", func([]byte) []byte { return bytes.Repeat([]byte("noise"), 1000) }, nil},
 		{"a snapshot", withSnapshot, "snapshot.", func(b []byte) []byte { return b }, []int{51}},
 		{"the only snapshot is cut", withSnapshot, "snapshot.", func(b []byte) []byte { return b[:len(b)-40] }, nil},
@@ -330,7 +330,7 @@ type closeCounter struct {
 
 func (c *closeCounter) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, error) {
 	f, err := c.FS.OpenFile(name, flag, perm)
-	if err != nil || filepath.Base(name) != secretFile || flag&os.O_CREATE == 0 {
+	if err != nil || filepath.Base(name) != newSecretFile || flag&os.O_CREATE == 0 {
 		return f, err
 	}
 	c.opened.Add(1)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -203,6 +204,50 @@ func TestAMissingLogBetweenOthersStopsStartup(t *testing.T) {
 		n, err := count(t, onMemory(disk))
 		if missing == 0 && (err != nil || n != 4) || missing != 0 && (!errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "log is missing")) {
 			t.Errorf("without log %x: %d nodes, %v", missing, n, err)
+		}
+	}
+}
+
+func TestAStoreThatHasLostItsOnlyLogDoesNotStartEmpty(t *testing.T) {
+	for _, removed := range []string{firstLog, filepath.Dir(firstLog)} {
+		disk := vfs.NewMem()
+		fill(t, onMemory(disk), 5)
+		if err := disk.RemoveAll(removed); err != nil {
+			t.Fatal(err)
+		}
+		for range 2 {
+			if n, err := count(t, onMemory(disk)); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "remove /keeper/secret") {
+				t.Fatalf("without %s: %d nodes, %v", removed, n, err)
+			}
+		}
+		if _, _, err := ReadStore(disk, "/keeper", "", slog.New(slog.DiscardHandler)); !errors.Is(err, ErrCorrupt) {
+			t.Errorf("without %s, a quorum reads the store: %v", removed, err)
+		}
+		if err := disk.Remove("/keeper/secret"); err != nil {
+			t.Fatal(err)
+		}
+		if n, err := count(t, onMemory(disk)); n != 0 || err != nil {
+			t.Errorf("without the secret: %d nodes, %v", n, err)
+		}
+	}
+}
+
+func TestACrashDuringTheFirstCommitLeavesAStoreThatStarts(t *testing.T) {
+	disk, g := vfs.NewMem(), rand.New(rand.NewPCG(testSeed(t), 6))
+	var mu sync.Mutex
+	var crashes []*vfs.Mem
+	fill(t, onMemory(vfs.NewFaulty(disk, func(vfs.Op, string, int) error {
+		mu.Lock()
+		defer mu.Unlock()
+		for _, how := range []vfs.Crash{vfs.KillProcess, vfs.LoseUnsynced, vfs.LoseSome, vfs.LoseSome} {
+			crashes = append(crashes, disk.CrashClone(how, g))
+		}
+		return nil
+	})), 0)
+	for _, crashed := range crashes {
+		fill(t, onMemory(crashed), 1)
+		if n, err := count(t, onMemory(crashed)); n != 1 || err != nil {
+			t.Fatalf("%d nodes, %v", n, err)
 		}
 	}
 }

@@ -575,3 +575,50 @@ func TestStartupFailsWithNeitherADiskNorALeader(t *testing.T) {
 		}
 	})
 }
+
+func TestSoleVoterWithoutItsLogDoesNotStart(t *testing.T) {
+	simulate(t, 1, func(c *cluster) {
+		m := c.startAll()
+		c.put(m, "/a")
+		m.stop()
+		c.must(m.disk.Remove(dataDir + "/quorum/log"))
+		if err := m.open(); !errors.Is(err, keeper.ErrCorrupt) || !strings.Contains(err.Error(), "restore a backup") {
+			c.Fatal(err)
+		}
+	})
+}
+
+func TestSingleServerWithoutItsLogFoundsNoQuorum(t *testing.T) {
+	for _, removed := range []string{"/version-2/log.1", "/version-2"} {
+		simulate(t, 1, func(c *cluster) {
+			m := c.machines[1]
+			m.standalone("/a")
+			c.must(m.disk.RemoveAll(dataDir + removed))
+			if err := m.open(); !errors.Is(err, keeper.ErrCorrupt) {
+				c.Fatalf("without %s: %v", removed, err)
+			}
+		})
+	}
+}
+
+func TestFormerSingleServerWithoutItsFilesJoinsButFoundsNoQuorum(t *testing.T) {
+	simulate(t, 3, func(c *cluster) {
+		m := c.machines[1]
+		m.standalone("/a")
+		backup := m.disk.CrashClone(vfs.KillProcess, nil)
+		c.must(m.disk.RemoveAll(dataDir + "/version-2"))
+		for _, m := range c.all() {
+			m.start()
+		}
+		if elapse(20 * time.Second); leader(c.all()...) != nil {
+			c.Fatal("an empty quorum was created")
+		}
+		m.stop()
+		m.disk = backup
+		c.has(c.startAll(), "/a")
+		m.stop()
+		c.must(errors.Join(m.disk.RemoveAll(dataDir+"/version-2"), m.disk.RemoveAll(dataDir+"/quorum")))
+		c.startAll()
+		c.has(m, "/a")
+	})
+}

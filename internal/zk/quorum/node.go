@@ -133,14 +133,25 @@ func (n *Node) load() (h holdings, err error) {
 			self.Store.Secret = hashSecret(h.store.Header().Secret)
 		}
 	}
+	sole := slices.Equal(self.Voters, []int32{self.NodeID})
+	if h.store == nil && !self.Former {
+		if err := keeper.CheckUnused(d.fs, d.root); errors.Is(err, keeper.ErrCorrupt) && !sole {
+			n.log.Error("this node has lost its data; it can join a quorum, but will not create one", "err", err)
+			self.Former = true
+		} else if err != nil {
+			return h, err
+		}
+	}
 	member, err := vfs.Exists(d.fs, d.quorum())
 	if member {
 		h.quorum, err = readContents(d.fs, d.quorum())
 	}
 	switch c := h.quorum; {
-	case errors.Is(err, keeper.ErrCorrupt) && !slices.Equal(self.Voters, []int32{self.NodeID}):
+	case errors.Is(err, keeper.ErrCorrupt) && !sole:
 		n.log.Error("quorum directory is corrupt; this node will set it aside and rejoin as a new member", "err", err)
 		h.quorum = nil
+	case errors.Is(err, keeper.ErrCorrupt):
+		return h, fmt.Errorf("%w; no other voter is listed to copy it from: restore a backup, or move %s away to start without any znodes", err, d.root)
 	case err != nil:
 		return h, err
 	case c == nil:
