@@ -60,6 +60,9 @@ func handleDescribeLogDirs(b *Broker, q *Request) {
 			if usable, total, err := vfs.OS.Free(info.Path); err == nil {
 				dir.TotalBytes, dir.UsableBytes = total, usable
 			}
+			if wire.HasTag(&in.UnknownTags, wire.ReservedTag) {
+				wire.SetReserved(&dir.UnknownTags, vfs.Reserved(info.Path))
+			}
 		}
 		if wire.HasTag(&in.UnknownTags, wire.IntegrityTag) {
 			dir.UnknownTags.Set(wire.IntegrityTag, b.integrity(info.Path).Encode())

@@ -129,6 +129,7 @@ func (r *request) bounds(timestamp int64, topics ...topicMetadata) (starts, ends
 func (r *request) logDirs(broker int32, topics []kmsg.DescribeLogDirsRequestTopic) ([]kmsg.DescribeLogDirsResponseDir, error) {
 	describe := &kmsg.DescribeLogDirsRequest{Topics: topics}
 	describe.UnknownTags.Set(wire.IntegrityTag, nil)
+	describe.UnknownTags.Set(wire.ReservedTag, nil)
 	resp, err := r.kafka.Broker(int(broker)).RetriableRequest(r.ctx, describe)
 	if err != nil {
 		return nil, err

@@ -237,7 +237,7 @@ func getLogDirs(r *request) (any, error) {
 	}
 	rows := make([]row, len(dirs))
 	for i, dir := range dirs {
-		rows[i] = row{Path: dir.Dir, Online: dir.ErrorCode == 0, Free: dir.UsableBytes, Capacity: dir.TotalBytes, Integrity: wire.IntegrityIn(&dir.UnknownTags)}
+		rows[i] = row{Path: dir.Dir, Online: dir.ErrorCode == 0, Free: dir.UsableBytes, Capacity: dir.TotalBytes - wire.ReservedIn(&dir.UnknownTags), Integrity: wire.IntegrityIn(&dir.UnknownTags)}
 		for _, t := range dir.Topics {
 			for _, p := range t.Partitions {
 				rows[i].Replicas++

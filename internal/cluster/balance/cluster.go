@@ -2,6 +2,7 @@ package balance
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"barnabas/internal/protocol/wire"
@@ -28,19 +29,19 @@ type Broker struct {
 // Dir is a log directory.
 type Dir struct {
 	Path     string `json:"path"`
-	Total    int64  `json:"total_bytes"` // of its file system; 0 if unknown
+	Total    int64  `json:"total_bytes"` // of its file system, less reserved blocks unless Kafka reports it; 0 if unknown
 	Usable   int64  `json:"usable_bytes"`
 	Cordoned bool   `json:"cordoned"`
 	Offline  bool   `json:"offline"`
 	Damaged  int    `json:"damaged_replicas,omitempty"` // that await repair
 }
 
-// UsedPercent returns how full the file system is, or 0 if that is unknown.
+// UsedPercent returns how full the file system is, rounded up as by df, or 0 if that is unknown.
 func (d Dir) UsedPercent() int {
 	if d.Total <= 0 {
 		return 0
 	}
-	return int(100 * float64(d.Total-d.Usable) / float64(d.Total))
+	return int(math.Ceil(100 * float64(d.Total-d.Usable) / float64(d.Total)))
 }
 
 // Partition is a partition and its logs.

@@ -118,6 +118,7 @@ func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]k
 	defer cancel()
 	request := kmsg.NewPtrDescribeLogDirsRequest()
 	request.UnknownTags.Set(wire.IntegrityTag, nil)
+	request.UnknownTags.Set(wire.ReservedTag, nil)
 	response, err := b.Request(ctx, broker.ID, request)
 	if err != nil {
 		return nil, err
@@ -141,7 +142,7 @@ func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]k
 			dir.Damaged = integrity.Damaged
 		}
 		if d.TotalBytes > 0 {
-			dir.Total, dir.Usable = d.TotalBytes, d.UsableBytes
+			dir.Total, dir.Usable = max(d.TotalBytes-wire.ReservedIn(&d.UnknownTags), d.UsableBytes), d.UsableBytes
 		}
 		broker.Cordoned = broker.Cordoned && dir.Cordoned
 		broker.Dirs = append(broker.Dirs, dir)

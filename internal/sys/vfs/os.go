@@ -44,6 +44,19 @@ func spaceOf(st *unix.Statfs_t) (free, total int64, err error) {
 	return int64(st.Bavail) * blockSize(st), int64(st.Blocks) * blockSize(st), nil
 }
 
+// Reserved returns the free bytes of a file system that only root may use, or 0 if that is unknown.
+func Reserved(dir string) int64 {
+	var st unix.Statfs_t
+	if unix.Statfs(dir, &st) != nil {
+		return 0
+	}
+	return reservedOf(&st)
+}
+
+func reservedOf(st *unix.Statfs_t) int64 {
+	return max(int64(st.Bfree)-int64(st.Bavail), 0) * blockSize(st)
+}
+
 func (osFS) MountID(dir string) string { return mountID(dir) }
 
 func (osFS) SyncAll(dir string) error { return syncAll(dir) }

@@ -14,6 +14,12 @@ func TestFreeSpaceCountsFragments(t *testing.T) {
 	}
 }
 
+func TestReservedSpaceIsFreeButNotAvailable(t *testing.T) {
+	if got := reservedOf(&unix.Statfs_t{Frsize: 4096, Blocks: 100, Bfree: 15, Bavail: 10}); got != 5*4096 {
+		t.Error(got)
+	}
+}
+
 func TestFreeSpaceIsUnknownWithoutASize(t *testing.T) {
 	if free, total, err := OS.Free("/proc"); !errors.Is(err, errors.ErrUnsupported) {
 		t.Error(free, total, err)

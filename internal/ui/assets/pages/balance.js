@@ -122,7 +122,7 @@ const cancel = (view) =>
   });
 
 /** @type {(dir: BrokerLoad["dirs"][number]) => string} */
-const used = (dir) => (dir.total_bytes > 0 ? `${Math.floor(100 - (100 * dir.usable_bytes) / dir.total_bytes)}%` : "–");
+const used = (dir) => (dir.total_bytes > 0 ? `${Math.ceil(100 - (100 * dir.usable_bytes) / dir.total_bytes)}%` : "–");
 
 /** @type {(brokers: BrokerLoad[]) => Tag} */
 const brokerTable = (brokers) => {
