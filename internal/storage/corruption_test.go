@@ -364,8 +364,8 @@ func TestAMissingSegmentIsReported(t *testing.T) {
 	for name, i := range map[string]int{"below the recovery point": 2, "above it": 3} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t)
-			remove(t, s.fs, s.name(i, logSuffix))
-			must(t, s.fs.RemoveAll(filepath.Join(part, manifestFile))) // as in a directory of Kafka
+			removeMatching(t, s.fs, filepath.Base(s.name(i, ".*")))
+			asKafkaLeftIt(t, s.fs)
 			if i == 3 {
 				must(t, s.fs.Remove("/d/"+recoveryPointFile))
 			}

@@ -29,6 +29,7 @@
 //	<log dir>/topic-P/00000000000000000000.log.7.cut    bytes that recovery truncated at position 7
 //	<log dir>/topic-P/.barnabas_segments                the inactive segments that the log should hold; their epochs
 //	<log dir>/topic-P/.barnabas_segments_copy           the same, in a compacted log
+//	<log dir>/topic-P/.barnabas_segments_withdrawn      in its place, while there is nothing to list
 //	<log dir>/topic-P/.barnabas_unsynced.<offset>       rolls above this offset did not wait for an fsync
 //	<log dir>/topic-P/.barnabas_offsets                 digests of the offsets in segments with gaps
 //	<log dir>/topic-P/.barnabas_checksums               of the transaction indexes and epochs; doubts

@@ -121,6 +121,9 @@ func (c *comparison) step(r offsetRange) (next int64) {
 		responses = append(responses, found)
 	}
 	var open offsetRange
+	if !c.settleGap(s, next, changes) {
+		open = offsetRange{next - 1, next}
+	}
 	var tried int64
 	for i, b := range own {
 		if confirmed[i] {

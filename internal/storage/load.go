@@ -23,6 +23,8 @@ type listing struct {
 	cleaned   int64    // lowest base of a .cleaned file, -1
 	compacted bool     // it has a compactionFile
 	manifest  bool     // it has a manifestFile or manifestCopy
+	withdrawn bool     // it has a withdrawnFile
+	abandoned []int64  // see abandonedIndexes
 	mark      int64    // see markPrefix; -1
 	txnSums   bool     // it has a txnSumsFile
 }
@@ -151,12 +153,10 @@ func (l *Log) loadHeld() error {
 		}
 	}
 	l.verifyStart(segs, firstEpoch, end, sums[startBase])
-	if f.manifest {
-		if segs, err = l.applyManifest(segs, firstEpoch); err != nil {
-			return err
-		}
-		expectTxns(segs, sums)
+	if segs, err = l.applyManifest(segs, f, firstEpoch, sums); err != nil {
+		return err
 	}
+	expectTxns(segs, sums)
 	if segs, end, err = l.applyStart(segs, end); err != nil {
 		return err
 	}
@@ -189,6 +189,9 @@ func (l *Log) loadHeld() error {
 	l.suspectLast(segs, saved, end)
 	p, err := l.loadProducers(f.snapshots, segs, end, intact)
 	if err != nil {
+		return err
+	}
+	if err := l.verifyActiveTxns(segs, end); err != nil {
 		return err
 	}
 	for _, s := range segs {
@@ -256,6 +259,11 @@ func (l *Log) readListing() (listing, error) {
 			f.manifest = true
 		case name == manifestCopy:
 			f.manifest, l.manifestCopied = true, true
+		case name == withdrawnFile:
+			f.withdrawn, l.manifestWithdrawn = true, l.found.listed && !f.manifest // the entries are sorted
+			if !l.manifestWithdrawn {
+				f.leftovers = append(f.leftovers, name)
+			}
 		case name == txnSumsFile:
 			f.txnSums = true
 		case name == offsetSumsFile:
@@ -296,6 +304,7 @@ func (l *Log) readListing() (listing, error) {
 	f.bases = slices.Compact(f.bases)
 	slices.Sort(f.snapshots)
 	lone := orphanedIndexes(entries, f.bases)
+	f.abandoned = abandonedIndexes(entries, lone)
 	for _, name := range append(f.leftovers, lone...) {
 		if err := l.dir().fs.Remove(filepath.Join(l.path(), name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return f, err

@@ -113,17 +113,20 @@ func (l *Log) loadTxnsHeld(segs []*segment, s *segment) error {
 	} else {
 		l.dir().log.Warn("corrupt transaction index; rebuilding it from the log", "err", err)
 	}
-	p, _, err := l.producersAt(segs, s.base)
-	if err != nil {
-		return err
+	all, _, err := l.replayTxns(segs, slices.Index(segs, s))
+	if err == nil {
+		s.txns.replace(all)
 	}
-	var all []txnindex.Entry
-	i := slices.Index(segs, s)
-	if err := l.replay(p, segs[i:i+1], s.base, func(_ *segment, t txnindex.Entry) { all = append(all, t) }); err != nil {
-		return err
+	return err
+}
+
+// replayTxns computes the transaction index of segs[i] from the batches after the offset from.
+func (l *Log) replayTxns(segs []*segment, i int) (all []txnindex.Entry, from int64, err error) {
+	p, from, err := l.producersAt(segs, segs[i].base)
+	if err == nil {
+		err = l.replay(p, segs[i:i+1], segs[i].base, func(_ *segment, t txnindex.Entry) { all = append(all, t) })
 	}
-	s.txns.replace(all)
-	return nil
+	return all, from, err
 }
 
 // producersAt computes the producer state at a segment's base from the newest valid

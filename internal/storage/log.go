@@ -136,11 +136,12 @@ type Log struct {
 	hasManifest atomic.Bool
 	// manifest and txnSums are the content of manifestFile and txnSumsFile, and acceptedLoss
 	// the offsets that a repair may skip. Guarded by maintenance.
-	manifest       manifest
-	txnSums        []byte
-	txnSumsAt      time.Time // when the loaded txnSumsFile was written
-	acceptedLoss   []wire.Loss
-	manifestCopied bool // manifestCopy may exist
+	manifest          manifest
+	txnSums           []byte
+	txnSumsAt         time.Time // when the loaded txnSumsFile was written
+	acceptedLoss      []wire.Loss
+	manifestCopied    bool // manifestCopy may exist
+	manifestWithdrawn bool // so may withdrawnFile
 
 	// mu is the append lock; see the package comment.
 	mu struct {

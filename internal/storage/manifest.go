@@ -16,7 +16,8 @@ import (
 // The manifest lists the inactive segments that a log should hold, so that loading
 // can tell a missing or shortened file from retention, compaction and truncation. A
 // segment is listed once it is durable, and unlisted durably before it is removed or
-// rewritten. A log with a single segment has no manifest.
+// rewritten. A log with a single segment has no manifest; see manifest_lost.go for other
+// logs without one.
 //
 //	version: 0
 //	cleaned: -1            the cleaner's checkpoint at the time
@@ -33,6 +34,7 @@ import (
 const (
 	manifestFile    = ".barnabas_segments"
 	manifestCopy    = ".barnabas_segments_copy"
+	withdrawnFile   = ".barnabas_segments_withdrawn" // see writeManifest
 	manifestHeader  = "version: 0\ncleaned: %d\n"
 	manifestLine    = "%d %d %d\n"
 	manifestEpoch   = "epoch: %d %d\n"
@@ -158,10 +160,12 @@ func (l *Log) listEpochs(m *manifest) (changed bool) {
 	return len(l.changedEpochs(l.manifest.epochs, upTo)) > 0 || !slices.Equal(m.guesses, l.manifest.guesses)
 }
 
-// writeManifest removes the file if there is no disk space for it: retention must
-// work on a full disk.
+// writeManifest withdraws the file if it lists nothing or there is no disk space for it: retention
+// must work on a full disk. As withdrawnFile it shows that the log has not lost it,
+// whatever log-start-offset-checkpoint still notes.
 func (l *Log) writeManifest(m manifest) error {
 	d, path := l.dir(), filepath.Join(l.path(), manifestFile)
+	withdrawn := filepath.Join(l.path(), withdrawnFile)
 	if len(m.entries) > 0 && !d.exhausted.Load() {
 		err := vfs.WriteFile(d.fs, path+tmpSuffix, m.encode(), 0o644)
 		if err == nil && (l.manifestCopied || m.cleaned >= 0 || l.config.Load().Compact) {
@@ -173,6 +177,12 @@ func (l *Log) writeManifest(m manifest) error {
 				return err
 			}
 			err = d.fs.Rename(path+tmpSuffix, path)
+		}
+		if err == nil && l.manifestWithdrawn {
+			if err := errors.Join(d.syncDir(l.path()), d.fs.RemoveAll(withdrawn)); err != nil {
+				return err
+			}
+			l.manifestWithdrawn = false
 		}
 		if err == nil {
 			l.manifest = m
@@ -189,7 +199,11 @@ func (l *Log) writeManifest(m manifest) error {
 		}
 		l.manifestCopied = false
 	}
-	if err := d.fs.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	err := d.fs.Rename(path, withdrawn)
+	if l.manifestWithdrawn = l.manifestWithdrawn || err == nil; errors.Is(err, syscall.ENOSPC) {
+		err = d.fs.Remove(path)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return d.syncDir(l.path())
@@ -199,12 +213,21 @@ func (l *Log) writeManifest(m manifest) error {
 // It puts an empty segment in place of each missing one, so that the log start offset
 // does not move. The end of the log is not its concern: [Survey] checks that.
 // firstEpoch is where the first checkpointed leader epoch starts, or -1.
-func (l *Log) applyManifest(segs []*segment, firstEpoch int64) ([]*segment, error) {
+func (l *Log) applyManifest(segs []*segment, f listing, firstEpoch int64, sums map[int64]txnSum) ([]*segment, error) {
 	retained := l.epochs.firstOffset(segs[0].base)
 	if firstEpoch >= 0 { // recovery replaces a corrupt first epoch by one that starts later
 		retained = min(retained, firstEpoch)
 	}
-	m, path, err := l.readManifest()
+	var m manifest
+	var path string
+	var err error
+	if f.manifest {
+		m, path, err = l.readManifest()
+	} else if m = l.inferAbsentManifest(segs, f, firstEpoch, sums[startBase].entries > 0); len(m.entries) == 0 || l.copying {
+		return segs, nil
+	} else {
+		retained = 0
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -212,11 +235,11 @@ func (l *Log) applyManifest(segs []*segment, firstEpoch int64) ([]*segment, erro
 	if lost {
 		l.dir().log.Warn("corrupt or missing segment manifest; rebuilding it", "file", filepath.Join(l.path(), manifestFile))
 	}
-	if path == "" {
+	if f.manifest && path == "" {
 		if l.found.listed && (firstEpoch < 0 || !l.dir().cleanAt.IsZero()) { // after a crash, the epochs are newer
 			retained = min(retained, l.found.listedStart)
 		}
-		m = l.inferManifest(segs, retained)
+		m = l.inferManifest(segs, retained, nil, true)
 	}
 	l.manifest = m
 	// Retention, by any broker, moves the first leader epoch up to the log start offset.
@@ -244,7 +267,7 @@ func (l *Log) applyManifest(segs []*segment, firstEpoch int64) ([]*segment, erro
 			continue
 		}
 		if i >= 0 && (segs[i].base != e.base || segs[i].size.Load() < e.size) && !slices.Contains(placed, segs[i]) &&
-			segs[i].expected != anySize && l.cleanedSince(segs[i], path) {
+			segs[i].expected != anySize && path != "" && l.cleanedSince(segs[i], path) {
 			continue
 		}
 		if i < 0 || segs[i].base != e.base {
@@ -281,26 +304,6 @@ func (l *Log) readManifest() (manifest, string, error) {
 		}
 	}
 	return manifest{}, "", nil
-}
-
-// inferManifest stands in for a corrupt manifest. It lists the offsets that are evidently
-// missing, as segments that are a byte short: those between the first leader epoch and the
-// first segment and, unless compaction explains them, those between durable segments.
-func (l *Log) inferManifest(segs []*segment, first int64) manifest {
-	m := manifest{cleaned: l.cleaned.Load()}
-	if first < segs[0].base {
-		m.entries = append(m.entries, manifestEntry{first, segs[0].base, 1})
-	}
-	if l.config.Load().Compact || m.cleaned >= 0 {
-		return m
-	}
-	for i, s := range segs[:len(segs)-1] {
-		end := segs[i+1].base
-		if _, ok, err := s.locate(end-1, s.size.Load()); !ok && err == nil && end <= l.found.recovery {
-			m.entries = append(m.entries, manifestEntry{s.base, end, s.size.Load() + 1})
-		}
-	}
-	return m
 }
 
 // cleanedSince reports whether a cleaner has replaced a segment since the manifest was
@@ -343,7 +346,7 @@ func (l *Log) checkManifest() error {
 			listed++
 		}
 	}
-	if m := l.manifest; listed != len(m.entries) || l.listEpochs(&m) {
+	if m := l.manifest; listed != len(m.entries) || l.listEpochs(&m) || listed == 0 && len(segs) > 1 && l.found.listed {
 		if err := l.saveManifest(); err != nil {
 			return err
 		}

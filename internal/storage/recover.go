@@ -213,6 +213,7 @@ func (l *Log) truncatedName(s *segment, pos int64) (string, error) {
 func (l *Log) warnGap(s *segment, from int64) {
 	if !l.config.Load().Compact && !s.gap.Swap(true) {
 		l.dir().log.Warn("offset gap in log: a segment is missing or truncated, or the topic was once compacted", "partition", l.tp.String(), "first_offset", from, "end_offset", s.base, "path", l.path())
+		l.doubt(offsetRange{s.base - 1, s.base})
 	}
 }
 

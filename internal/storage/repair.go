@@ -69,7 +69,7 @@ func (m *Manager) Repair(l *Log, peers []Peer) error {
 	l.retryUnreadable()
 	l.verifyAllEpochs() // the copied batches are compared with them
 	var first error
-	for again := true; again; { // a range may have waited for a later one
+	for again := true; again; { // a range may have waited for a later one, or have been split
 		damage := l.Damage()
 		first = nil
 		for _, d := range damage {
@@ -77,7 +77,8 @@ func (m *Manager) Repair(l *Log, peers []Peer) error {
 			first = cmp.Or(first, err)
 			l.inspectAfter(err, d.First) // the segment may have more damage by now
 		}
-		again = first != nil && len(l.Damage()) < len(damage)
+		left := l.Damage()
+		again = first != nil && len(left) < len(damage) || first == nil && len(left) > 0 && !slices.Equal(left, damage)
 	}
 	if !l.Damaged() {
 		m.cleaner.forget(l) // it may have failed on the damage
@@ -167,6 +168,9 @@ func (l *Log) repair(d Damage, peers []Peer) error {
 		if err != nil || r.damage == nil {
 			return err
 		}
+		if d.End > r.end { // the last attempt failed after endAt
+			return l.inspect(s.base)
+		}
 		if i := slices.IndexFunc(r.damage.holes, func(h extent) bool { return h.end == d.End }); i >= 0 {
 			r.hole, r.peers = r.damage.holes[i], peers
 			if joined := r.joinedWithNext(i); joined != nil && joined.fill() == nil {
@@ -239,6 +243,10 @@ func (r *rewrite) copy() (err error) {
 	for err == nil {
 		r.copied += int64(len(set))
 		if _, err = r.Write(set); err != nil || next >= r.hole.end {
+			break
+		}
+		if r.full() {
+			err = r.endAt(next)
 			break
 		}
 		set, next, err = r.fetch(next)

@@ -251,7 +251,7 @@ func TestRepairRejectsOtherHistories(t *testing.T) {
 		appendPlain(t, diverged.l, 2, 0, "of epoch 0")
 	}
 	diverged.l.SetHighWatermark(100)
-	gapped.restart(func() { remove(t, gapped.fs, segmentFile(60), filepath.Join(part, manifestFile)) })
+	gapped.restart(func() { asKafkaLeftIt(t, gapped.fs); removeMatching(t, gapped.fs, offsetName(60, ".*")) })
 	for reason, peer := range map[string]Peer{"high watermark": lagging, "leader epoch 0, expected 1": diverged, "lacks the offset": gapped} {
 		if err := r.repairFrom(peer); !errors.Is(err, ErrNoIntactCopy) || !strings.Contains(err.Error(), reason) {
 			t.Errorf("error is %v, want %q", err, reason)

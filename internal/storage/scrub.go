@@ -277,6 +277,9 @@ func (l *Log) idleFiles() (files []scrubTarget, ok bool) {
 	}
 	data, _ := vfs.ReadFile(fsys, filepath.Join(l.path(), manifestFile), maxSmallFile)
 	m, _ := decodeManifest(data)
+	if len(m.entries) == 0 {
+		return files, !l.mayHaveLostManifest(files, entries)
+	}
 	return files, len(m.entries) <= len(files) && slices.EqualFunc(m.entries, files[:len(m.entries)], func(e manifestEntry, f scrubTarget) bool { return e == f.manifestEntry })
 }
 
@@ -316,7 +319,7 @@ func (s *scrubber) verify(l *Log, f scrubTarget) (intact bool, err error) {
 			return false, nil
 		}
 		l.doubt(v.disputed...)
-		err = cmp.Or(l.listGaps(f, audit, changes), l.checkAborts(f.base, &s.aborts), l.checkIndexAudit(f, indexes, changes))
+		err = cmp.Or(l.listGaps(f, audit, changes), l.checkAborts(f.manifestEntry, &s.aborts, changes), l.checkIndexAudit(f, indexes, changes))
 	}
 	return v.covers(0, f.size) && (f.segment == nil || !f.segment.lacksIndexFile(s.d.fs)), err
 }

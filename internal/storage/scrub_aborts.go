@@ -11,7 +11,8 @@ import (
 )
 
 // A transaction index that Kafka wrote, or whose checksum was lost, gets a checksum of whatever
-// it holds. So the scrubber also checks that it lists the aborts that it reads in the log.
+// it holds. So the scrubber also checks that it lists the aborts that it reads in the log, and
+// nothing else.
 
 // abortAudit collects aborted transactions from a log's batches. It reads the segment for
 // the verifier, and so finds most markers in the bytes that were read last.
@@ -20,14 +21,24 @@ type abortAudit struct {
 	last   []byte // the caller's buffer
 	lastAt int64
 
-	open   map[int64]int64 // first offsets, by producer id
-	next   int64           // the offset after the last batch
-	aborts []txnindex.Entry
+	open      map[int64]int64 // first offsets, by producer id
+	committed map[int64]int64 // the offset after the last commit marker, by producer id
+	next      int64           // the offset after the last batch
+
+	// Of the current segment:
+	spanned int64 // offsets in batches
+	aborts  []abortMarker
+}
+
+// abortMarker is what the batches show of an aborted transaction. It began within [floor, first].
+type abortMarker struct {
+	producerID, offset int64
+	floor, first       int64 // first is -1 if no record was seen
 }
 
 // begin starts on a segment. Transactions stay open if its offsets continue.
 func (a *abortAudit) begin(file io.ReaderAt) io.ReaderAt {
-	a.file, a.last, a.aborts = file, nil, nil
+	a.file, a.last, a.aborts, a.spanned = file, nil, nil, 0
 	return a
 }
 
@@ -41,6 +52,7 @@ func (a *abortAudit) add(h record.Batch, at extent) error {
 	if at.first != a.next || a.open == nil { // a marker may have been in the gap
 		a.open = map[int64]int64{}
 	}
+	a.spanned += at.end - at.first
 	if a.next = at.end; !h.Transactional() {
 		return nil
 	}
@@ -49,8 +61,11 @@ func (a *abortAudit) add(h record.Batch, at extent) error {
 	if !open && !h.Control() && h.Count() > 0 {
 		a.open[id] = at.first
 	}
-	if !open || !h.Control() {
+	if !h.Control() {
 		return nil
+	}
+	if !open {
+		first = -1
 	}
 	delete(a.open, id)
 	var b []byte
@@ -65,28 +80,56 @@ func (a *abortAudit) add(h record.Batch, at extent) error {
 	if record.Batch(b).Check() != nil { // the file has changed
 		return nil
 	}
-	if m, err := producerstate.ReadMarker(b); err == nil && m.Kind == producerstate.Abort {
-		a.aborts = append(a.aborts, txnindex.Entry{ProducerID: id, First: first, Last: at.first})
+	switch m, err := producerstate.ReadMarker(b); {
+	case err != nil: // emptied by compaction
+		a.spanned--
+	case m.Kind == producerstate.Abort:
+		a.aborts = append(a.aborts, abortMarker{id, at.first, a.committed[id], first})
+	case open:
+		if a.committed == nil {
+			a.committed = map[int64]int64{}
+		}
+		a.committed[id] = at.end
 	}
 	return nil
 }
 
-// listedIn reports whether an index hides all records of the segment's aborts.
-func (a *abortAudit) listedIn(index []txnindex.Entry) bool {
-	return !slices.ContainsFunc(a.aborts, func(t txnindex.Entry) bool {
-		i, ok := slices.BinarySearchFunc(index, t.Last, func(e txnindex.Entry, last int64) int { return cmp.Compare(e.Last, last) })
-		return !ok || index[i].ProducerID != t.ProducerID || index[i].First > t.First
-	})
+// confirms reports whether an index hides the records of a segment's aborts and no others, as far
+// as the batches show. Entries for later appends do not count.
+func (a *abortAudit) confirms(index []txnindex.Entry, f manifestEntry) bool {
+	oldestOpen, later := f.end, f.end // first offsets of transactions that end after an entry
+	for _, first := range a.open {
+		oldestOpen = min(oldestOpen, first)
+	}
+	aborts := a.aborts
+	for _, t := range slices.Backward(index) {
+		if t.Last >= f.end {
+			continue
+		}
+		n, found := slices.BinarySearchFunc(aborts, t.Last, func(m abortMarker, last int64) int { return cmp.Compare(m.offset, last) })
+		if found {
+			if m := aborts[n]; t.ProducerID != m.producerID || t.First < m.floor || m.first >= 0 && t.First > m.first {
+				return false
+			}
+		} else if a.spanned == f.end-f.base { // otherwise the marker may have been in a gap
+			return false
+		}
+		if slices.ContainsFunc(aborts[n:], func(m abortMarker) bool { return m.offset > t.Last && m.first >= 0 }) {
+			return false
+		}
+		if t.LastStable > later || oldestOpen < t.Last && t.LastStable > oldestOpen { // a search would stop too early
+			return false
+		}
+		aborts, later = aborts[:n], min(later, t.First)
+	}
+	return !slices.ContainsFunc(aborts, func(m abortMarker) bool { return m.first >= 0 })
 }
 
-// checkAborts rebuilds the transaction index of an inactive segment if it lacks an abort that
-// the audit found. It loads the log only then.
-func (l *Log) checkAborts(base int64, a *abortAudit) error {
-	if len(a.aborts) == 0 {
-		return nil
-	}
-	data, err := l.readIfPresent(offsetName(base, txnIndexSuffix), txnindex.MaxSize)
-	if index, _ := txnindex.Parse(data); err != nil || a.listedIn(index) { // a malformed one lists nothing
+// checkAborts rebuilds the transaction index of a segment if the audit contradicts it. It loads the
+// log only then. An active segment is rolled first, because appends add to its index.
+func (l *Log) checkAborts(f manifestEntry, a *abortAudit, changes uint64) error {
+	data, err := l.readIfPresent(offsetName(f.base, txnIndexSuffix), txnindex.MaxSize)
+	if index, _ := txnindex.Parse(data); err != nil || a.confirms(index, f) { // a malformed one lists nothing
 		return err
 	}
 	if err := l.ready(); err != nil {
@@ -95,24 +138,27 @@ func (l *Log) checkAborts(base int64, a *abortAudit) error {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	segs := *l.segments.Load()
-	i := floorSegment(segs, base)
-	if l.readyLoaded() != nil || i < 0 || i+1 == len(segs) || segs[i].base != base || l.Damaged() || l.dir().exhausted.Load() {
+	i := floorSegment(segs, f.base)
+	if l.readyLoaded() != nil || l.changes.Load() != changes || i < 0 || segs[i].base != f.base || l.Damaged() || l.dir().exhausted.Load() {
 		return nil
 	}
 	s := segs[i]
-	if err := l.loadTxnsHeld(segs, s); err != nil || a.listedIn(s.txns.with(nil)) {
+	if err := l.loadTxnsHeld(segs, s); err != nil {
 		return err
 	}
-	p, _, err := l.producersAt(segs, base)
-	if err != nil {
+	l.lockIdle() // an append publishes a marker before it adds the entry
+	index := s.txns.with(nil)
+	if l.mu.Unlock(); a.confirms(index, f) {
+		return nil
+	}
+	if err := l.seal(s); err != nil {
 		return err
 	}
-	var all []txnindex.Entry
-	err = l.replay(p, segs[i:i+1], base, func(_ *segment, t txnindex.Entry) { all = append(all, t) })
-	if err != nil || !a.listedIn(all) { // the segment was replaced since the audit
+	all, _, err := l.replayTxns(segs, i)
+	if err != nil || !a.confirms(all, f) { // the segment was replaced since the audit
 		return err
 	}
-	l.dir().log.Warn("transaction index lacks an aborted transaction; rebuilding it from the log", "file", s.txns.path())
+	l.dir().log.Warn("transaction index disagrees with the log; rebuilding it", "file", s.txns.path())
 	s.txns.replace(all)
 	if err := l.flushTxns(segs[i : i+1]); err != nil {
 		l.dir().fail(err)

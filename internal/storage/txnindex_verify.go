@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"barnabas/internal/storage/txnindex"
@@ -165,4 +166,42 @@ func expectTxns(segs []*segment, sums map[int64]txnSum) {
 func (l *Log) changedSinceTxnSums(s *segment) bool {
 	info, err := l.dir().fs.Stat(s.path())
 	return err == nil && vfs.Changed(info).After(l.txnSumsAt)
+}
+
+// unchecked reports whether the file had entries that no checksum covers.
+func (x *txnIndex) unchecked() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return !x.mu.lost && x.mu.saved > x.mu.listed.entries
+}
+
+// verifyActiveTxns compares the active segment's transaction index with its batches while the log
+// loads, unless a checksum covers it: the next checkpoint saves one of whatever it holds. Only
+// intact batches overrule it. The log ends at end.
+func (l *Log) verifyActiveTxns(segs []*segment, end int64) error {
+	last := len(segs) - 1
+	s := segs[last]
+	if !s.txns.unchecked() {
+		return nil
+	}
+	stored := s.txns.with(nil)
+	all, from, err := l.replayTxns(segs, last)
+	if err != nil || slices.Equal(all, stored) {
+		return err
+	}
+	for i := max(floorSegment(segs, from), 0); i <= last; i++ {
+		upTo := end
+		if i < last {
+			upTo = segs[i+1].base
+		}
+		if d, err := l.findDamage(segs[i], segs[i].size.Load(), upTo); d != nil || err != nil {
+			return nil // readers and the scrubber report it
+		}
+	}
+	// A Kafka follower takes the last stable offset after a whole append, so it may differ anyway.
+	if !slices.EqualFunc(all, stored, func(a, b txnindex.Entry) bool { a.LastStable = b.LastStable; return a == b }) {
+		l.dir().log.Warn("transaction index disagrees with the log; rebuilding it", "file", s.txns.path())
+	}
+	s.txns.replace(all)
+	return l.flushTxns(segs[last:])
 }

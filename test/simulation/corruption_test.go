@@ -21,7 +21,8 @@ import (
 const scrubInterval = 8 * time.Second
 
 func (w *world) corruptsRecords() bool {
-	return w.injects("flip-record") || w.injects("flip-header") || w.injects("flip-tails") || w.injects("remove-segment") || w.injects("lose-epochs")
+	return w.injects("flip-record") || w.injects("flip-header") || w.injects("flip-tails") || w.injects("remove-segment") || w.injects("lose-epochs") ||
+		w.injects("lose-manifest")
 }
 
 // corruptBatch is a batch with a flipped bit, as it is stored.
@@ -346,6 +347,17 @@ func (w *world) flipTailsLocked(p partition, rng *random) {
 // or the last, with or without their indexes.
 func removeSegments(m *machine, rng *random, d time.Duration) {
 	m.tamper(rng, d, func() { m.removeSegmentsLocked(rng) })
+}
+
+// loseManifest is removeSegments, and also removes the list of that replica's segments.
+func loseManifest(m *machine, rng *random, d time.Duration) {
+	m.tamper(rng, d, func() {
+		if dir := m.removeSegmentsLocked(rng); dir != "" {
+			m.w.history.add("fault", "remove %s/.barnabas_segments on %s", dir, m.name)
+			m.w.must(m.disk.RemoveAll(path.Join(dir, ".barnabas_segments")))
+			m.w.must(m.disk.SyncDir(dir))
+		}
+	})
 }
 
 // loseEpochs is removeSegments, and also ruins the epoch checkpoint of that replica.

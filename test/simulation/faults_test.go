@@ -52,6 +52,7 @@ var extraFaults = []fault{
 	{"flip-header", flipHeader},
 	{"flip-tails", flipTails},
 	{"lose-epochs", loseEpochs},
+	{"lose-manifest", loseManifest},
 }
 
 const (
