@@ -124,27 +124,39 @@ func TestLeaderAdoptsNothingFromADivergedFollower(t *testing.T) {
 	c.wantEnd(5)
 }
 
+// askCoordinator repeats a request with a new client until it succeeds.
+func (c *cluster) askCoordinator(do func(context.Context, *kadm.Client) error) {
+	until(c.t, "the coordinator responds", func() bool {
+		live := slices.IndexFunc(c.brokers, func(b *Broker) bool { return b != nil })
+		client := c.client(kgo.SeedBrokers(c.seeds()[live]), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }))
+		defer client.Close()
+		return do(c.t.Context(), kadm.NewClient(client)) == nil
+	})
+}
+
+func (c *cluster) commitOffset(group string, offset int64) {
+	c.askCoordinator(func(ctx context.Context, admin *kadm.Client) error {
+		return admin.CommitAllOffsets(ctx, group, kadm.Offsets{"t": {0: {Topic: "t", At: offset, LeaderEpoch: -1}}})
+	})
+}
+
+func (c *cluster) committedOffset(group string) (offset int64) {
+	c.askCoordinator(func(ctx context.Context, admin *kadm.Client) error {
+		fetched, err := admin.FetchOffsets(ctx, group)
+		offset = fetched["t"][0].At
+		return errors.Join(err, fetched.Error())
+	})
+	return offset
+}
+
 func TestCoordinatorLoadsAdoptedOffsets(t *testing.T) {
 	c := startOrderedWith(t, map[string]string{"offsets.topic.num.partitions": "1", "replica.high.watermark.checkpoint.interval.ms": "3600000"})
-	request := func(do func(context.Context, *kadm.Client) error) {
-		until(t, "the coordinator responds", func() bool {
-			live := slices.IndexFunc(c.brokers, func(b *Broker) bool { return b != nil })
-			client := c.client(kgo.SeedBrokers(c.seeds()[live]), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }))
-			defer client.Close()
-			return do(t.Context(), kadm.NewClient(client)) == nil
-		})
-	}
-	commit := func(offset int64) {
-		request(func(ctx context.Context, admin *kadm.Client) error {
-			return admin.CommitAllOffsets(ctx, "g", kadm.Offsets{"t": {0: {Topic: "t", At: offset, LeaderEpoch: -1}}})
-		})
-	}
-	commit(1)
+	c.commitOffset("g", 1)
 	c.inSync("__consumer_offsets", 1, 3)
 	offsets := wire.TopicPartition{Topic: "__consumer_offsets"}
 	leader := int(c.brokers[0].replicas.Partition(offsets).View().LeaderID) - 1
 	restore := c.backUpUnnoticed(leader)
-	commit(2)
+	c.commitOffset("g", 2)
 	order := []int{(leader + 1) % 3, (leader + 2) % 3, leader}
 	for _, i := range order {
 		c.stop(i)
@@ -158,13 +170,9 @@ func TestCoordinatorLoadsAdoptedOffsets(t *testing.T) {
 	c.start(order[0])
 	c.start(order[1])
 	c.inSync(offsets.Topic, 1, 3)
-	request(func(ctx context.Context, admin *kadm.Client) error {
-		fetched, err := admin.FetchOffsets(ctx, "g")
-		if err = errors.Join(err, fetched.Error()); err == nil && fetched["t"][0].At != 2 {
-			t.Errorf("the committed offset is %d, want 2", fetched["t"][0].At)
-		}
-		return err
-	})
+	if got := c.committedOffset("g"); got != 2 {
+		t.Errorf("the committed offset is %d, want 2", got)
+	}
 }
 
 // Broker 2 is registered but does not fetch, as after a power loss. Kafka accepts these

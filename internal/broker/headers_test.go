@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -141,5 +142,47 @@ func TestALeadersWrongLastBatchDoesNotSpread(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The leader has the first commit at the offset of the second, as a follower does that skipped a
+// record after its last batch was raised. min.insync.replicas keeps it from handing over.
+func TestCoordinatorLoadsAgainAfterAWrongOffsetIsRepaired(t *testing.T) {
+	c := startOrderedWith(t, map[string]string{
+		"offsets.topic.num.partitions": "1", "min.insync.replicas": "3", "log.scrub.interval.ms": "100", "log.initial.task.delay.ms": "0",
+	})
+	offsets := wire.TopicPartition{Topic: "__consumer_offsets"}
+	c.commitOffset("g", 1)
+	c.inSync(offsets.Topic, 1, 3)
+	leader := int(c.brokers[0].replicas.Partition(offsets).View().LeaderID) - 1
+	log := c.brokers[leader].replicas.Partition(offsets).Log()
+	c.commitOffset("g", 2)
+	second := log.EndOffset() - 1
+	c.commitOffset("other", 1)
+	c.same(offsets.Topic, 1)
+	order := []int{(leader + 1) % 3, (leader + 2) % 3, leader}
+	for _, i := range order {
+		c.stop(i)
+	}
+	editFile(t, filepath.Join(c.dirs[leader], offsets.String(), "00000000000000000000.log"), func(b []byte) []byte {
+		var batches [][]byte
+		for s := record.Split(b); s.Next(); {
+			if s.Batch().BaseOffset() == second {
+				record.Batch(batches[len(batches)-1]).SetBaseOffset(second)
+			} else {
+				batches = append(batches, s.Batch())
+			}
+		}
+		return slices.Concat(batches...)
+	})
+	c.start(leader)
+	if got := c.committedOffset("g"); got != 1 {
+		t.Fatalf("the committed offset is %d before the repair, want 1", got)
+	}
+	c.start(order[0])
+	c.start(order[1])
+	until(t, "the coordinator has the second commit", func() bool { return c.committedOffset("g") == 2 })
+	if b := c.brokers[leader]; b.replicas.Partition(offsets).Log().Rejections() == 0 || b.replicas.Partition(offsets).View().LeaderID != int32(leader+1) {
+		t.Error("the leader did not reject the batch, or has handed over")
 	}
 }

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
+	"math"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -94,6 +97,37 @@ func TestScrubbingRebuildsAShortenedTimeIndex(t *testing.T) {
 		}
 		if r.scrub(); !bytes.Equal(readFile(t, r.fs, name), want) {
 			t.Errorf("running=%t: the index was not rebuilt", running)
+		}
+	}
+}
+
+func TestScrubbingAcceptsTheIndexesOfApacheKafka(t *testing.T) {
+	for _, name := range slices.Concat(kafkaDirs, []string{"kafka-3.9.1-leader", "kafka-2.8.2-follower"}) {
+		for _, loaded := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, " ", loaded), func(t *testing.T) {
+				mem := vfs.NewMem()
+				copyTree(t, mem, filepath.Join("testdata", name), "/k")
+				id, err := ReadIdentity(mem, []string{"/k"})
+				must(t, err)
+				var warnings bytes.Buffer
+				o := options(t, mem, newClock())
+				o.Dirs, o.BrokerID, o.ClusterID = []string{"/k"}, id.BrokerID, id.ClusterID
+				o.Logger = slog.New(slog.NewTextHandler(&warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
+				m := open(t, o)
+				defer func() { must(t, m.Close()) }()
+				var size int64
+				for _, l := range m.Logs() {
+					if loaded {
+						size += l.Size()
+					}
+				}
+				s := m.newScrubber(m.dirs[0])
+				s.pace.set(math.MaxInt64)
+				s.pass()
+				if read := m.ScrubStats()[0].Bytes; warnings.Len() > 0 || m.DamageStats().Detected > 0 || read < max(size, 1) {
+					t.Errorf("the scrubber read %d bytes, and logged:\n%s", read, &warnings)
+				}
+			})
 		}
 	}
 }
