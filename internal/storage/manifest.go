@@ -241,7 +241,11 @@ func (l *Log) applyManifest(segs []*segment, f listing, firstEpoch int64, sums m
 		}
 		m = l.inferManifest(segs, retained, nil, true)
 	}
-	l.manifest = m
+	if l.manifest = m; path == "" { // the placeholders replace the evidence
+		if err := l.writeManifest(m); err != nil {
+			return nil, err
+		}
+	}
 	// Retention, by any broker, moves the first leader epoch up to the log start offset.
 	// That explains no segment after one that still exists, and a corrupt checkpoint none:
 	// neither one that is malformed, nor one whose first epoch starts beyond that offset.

@@ -48,14 +48,20 @@ func (l *Log) inferAbsentManifest(segs []*segment, f listing, firstEpoch int64, 
 	switch {
 	case lost && clean:
 		first = found.listedStart
-	case firstEpoch < 0 || f.withdrawn:
-	case lost && (noted || len(segs) > 1 && segs[1].base <= found.recovery): // either offset may lag
+	case lost && len(orphans) > 0 && orphans[0] < first:
+		first = max(min(firstEpoch, orphans[0]), found.listedStart)
+	case lost && (noted && firstEpoch >= 0 || len(segs) > 1 && segs[1].base <= found.recovery): // either offset may lag
 		first = max(firstEpoch, found.listedStart)
+	case firstEpoch < 0 || f.withdrawn:
 	case clean && (firstEpoch == found.start && firstEpoch > 0 || found.startDoubt == startCorrupt),
 		len(orphans) > 0 && orphans[0] < first && firstEpoch < first:
 		first = firstEpoch
 	}
-	return l.inferManifest(segs, first, orphans, lost)
+	listable := false // empty segments alone make no manifest
+	for i, s := range segs[:len(segs)-1] {
+		listable = listable || s.size.Load() > 0 && segs[i+1].base <= found.recovery
+	}
+	return l.inferManifest(segs, first, orphans, lost && listable)
 }
 
 // inferManifest stands in for a lost manifest. It lists the offsets that are evidently missing, as

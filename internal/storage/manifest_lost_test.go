@@ -298,3 +298,21 @@ func TestARepairThatFailsAfterASplitIsRepeated(t *testing.T) {
 		t.Errorf("the log has %s", contents(t, r.l))
 	}
 }
+
+func TestACrashWithoutManifestAndEpochsHidesNoFirstSegment(t *testing.T) {
+	r := filledReplica(t)
+	r.reload()
+	for _, suffix := range []string{logSuffix, ".*"} {
+		after := r.afterCrash(func(mem *vfs.Mem) { removeMatching(t, mem, manifestFile, epochFile, offsetName(0, suffix)) })
+		after.wantRepair("0-19", filledReplica(t))
+	}
+}
+
+func TestAnEmptySegmentBeforeAGapIsNoSignOfALostManifest(t *testing.T) {
+	r := newTestReplica(t)
+	must(t, r.l.rollTo(10))
+	appendPlain(t, r.l, 2, r.c.Now().UnixMilli(), "v")
+	must(t, r.l.RaiseStartOffset(5))
+	r.reload()
+	r.wantDamage("")
+}

@@ -159,6 +159,8 @@ func (c *Log) inheritState(l *Log) error {
 // adopt switches the log to its copy's segments.
 func (l *Log) adopt(c *Log) {
 	c.state.Store(closed)
+	l.manifestWithdrawn = c.manifestWithdrawn
+	l.hasManifest.Store(len(c.manifest.entries) > 0) // a note without one would show a loss
 	segs := *c.segments.Load()
 	active := segs[len(segs)-1]
 	l.mu.Lock()
