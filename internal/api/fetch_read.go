@@ -137,7 +137,7 @@ func (d *fetched) diverges(log *storage.Log) wire.Code {
 	case log.GuessesEpochEnd(end, p.offset):
 		return wire.UnknownLeaderEpoch // the fetcher retries
 	case end.Epoch < p.fetchEpoch || end.EndOffset < p.offset:
-		if log.DefersTruncation(end.EndOffset) || log.LacksAny(end.EndOffset, p.offset) {
+		if log.DefersTruncation(end, p.fetchEpoch, p.offset) {
 			return wire.UnknownLeaderEpoch // the fetcher retries
 		}
 		d.diverging = end

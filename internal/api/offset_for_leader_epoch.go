@@ -78,7 +78,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 			}
 			if code == wire.None {
 				end = log.EndOffsetForEpoch(epoch)
-				if sender >= 0 && (log.GuessesEpochEnd(end, math.MaxInt64) || log.DefersTruncation(end.EndOffset) || end.EndOffset >= 0 && log.LacksAny(end.EndOffset, followerEnd)) {
+				if sender >= 0 && (log.GuessesEpochEnd(end, math.MaxInt64) || log.DefersTruncation(end, epoch, followerEnd)) {
 					end, code = storage.EpochEnd{Epoch: -1, EndOffset: -1}, wire.UnknownLeaderEpoch // the follower retries
 				}
 			}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/peer"
+	"barnabas/internal/storage"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -65,13 +66,13 @@ func TestTheComparisonThatATruncationWaitsForComesFirst(t *testing.T) {
 		elapse(time.Second) // the others take ten
 		var waiting []*Partition
 		for _, p := range all {
-			if len(waiting) < 5 && p.log.DefersTruncation(0) {
+			if len(waiting) < 5 && p.log.DefersTruncation(storage.EpochEnd{}, 0, -1) {
 				waiting = append(waiting, p)
 			}
 		}
 		elapse(1500 * time.Millisecond)
 		for _, p := range waiting {
-			if p.log.DefersTruncation(0) {
+			if p.log.DefersTruncation(storage.EpochEnd{}, 0, -1) {
 				t.Errorf("partition %d was not compared", p.Index)
 			}
 		}

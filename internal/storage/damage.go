@@ -137,19 +137,6 @@ func (l *Log) Verify(offset int64, n int) {
 	}
 }
 
-// LacksAny reports whether one of the offsets [first, end) is damaged, after verifying the first
-// MiB of them. A leader then truncates no follower there. If a corrupt epoch is all that has
-// diverged, the follower may have the last intact copy; otherwise it could not fetch past the damage.
-func (l *Log) LacksAny(first, end int64) bool {
-	if first = max(first, l.start.Load()); first >= end {
-		return false
-	}
-	if s, err := l.Read(first, 1<<20, end, true); err == nil { // an error is recorded as damage
-		s.Release()
-	}
-	return slices.ContainsFunc(l.Damage(), func(d Damage) bool { return max(d.First, first) < min(d.End, end) })
-}
-
 // verifyRange checks the batches of segs[i] that start in [from, stop), and returns
 // where they end.
 func (l *Log) verifyRange(view tailView, segs []*segment, i int, from, stop int64) (int64, error) {

@@ -11,7 +11,7 @@ import (
 // at a batch in doubt waits for its comparison, which does not queue behind the others: those may
 // take hours.
 
-// maxTruncationDelay bounds DefersTruncation.
+// maxTruncationDelay bounds defersAt.
 const maxTruncationDelay = 2 * time.Second
 
 // Awaited is an offset in doubt that a truncation waits for.
@@ -26,9 +26,16 @@ func (d *headerDoubts) has(offset int64) bool {
 	return slices.ContainsFunc(d.ranges, func(r offsetRange) bool { return r.first <= offset && offset < r.end })
 }
 
-// DefersTruncation reports whether a leader should not yet tell a follower that their logs diverge
-// at an offset.
-func (l *Log) DefersTruncation(offset int64) bool {
+// DefersTruncation reports whether a leader should not yet give a follower the end of its last epoch,
+// from [Log.EndOffsetForEpoch]. The follower's log ends at followerEnd, or that is -1.
+func (l *Log) DefersTruncation(end EpochEnd, epoch int32, followerEnd int64) bool {
+	return l.defersAt(end.EndOffset) ||
+		end.Epoch < epoch && l.defersAt(end.EndOffset-1) || // the batch before it may be in the follower's epoch
+		end.EndOffset >= 0 && l.lacksAny(end.EndOffset, followerEnd)
+}
+
+// defersAt reports whether a truncation waits for the comparison of the batch at an offset.
+func (l *Log) defersAt(offset int64) bool {
 	if !l.doubts.has(offset) {
 		return false
 	}
@@ -39,6 +46,19 @@ func (l *Log) DefersTruncation(offset int64) bool {
 	}
 	l.await(offset)
 	return true
+}
+
+// lacksAny reports whether one of the offsets [first, end) is damaged, after verifying the first
+// MiB of them. A leader then truncates no follower there. If a corrupt epoch is all that has
+// diverged, the follower may have the last intact copy; otherwise it could not fetch past the damage.
+func (l *Log) lacksAny(first, end int64) bool {
+	if first = max(first, l.start.Load()); first >= end {
+		return false
+	}
+	if s, err := l.Read(first, 1<<20, end, true); err == nil { // an error is recorded as damage
+		s.Release()
+	}
+	return slices.ContainsFunc(l.Damage(), func(d Damage) bool { return max(d.First, first) < min(d.End, end) })
 }
 
 func (l *Log) await(offset int64) {
@@ -78,7 +98,7 @@ func (c *Comparer) CompareAwaited(a Awaited, peers []Peer, leaderEpoch int32) {
 	for r := (offsetRange{max(a.Offset-1, l.start.Load()), a.Offset + 1}); !r.empty(); {
 		r.first = run.step(r)
 	}
-	if !l.DefersTruncation(a.Offset) && !l.doubts.has(a.Offset) {
+	if !l.defersAt(a.Offset) && !l.doubts.has(a.Offset) {
 		l.doubts.deferredAt.Store(nil) // the log's other doubts get a wait of their own
 	}
 }

@@ -309,7 +309,7 @@ func (c *comparison) settle(s *segment, b ownBatch, votes []peerBatch, changes u
 		if !ruledOut && b.end > l.hw.Load() && v.epoch > l.epochs.latest() {
 			return false // a producer may have retried it on the next leader; this follower truncates it
 		}
-		if seconded || ruledOut {
+		if seconded || ruledOut || c.secondedUncommitted(b, v, votes) {
 			return l.rewriteEpoch(s, b, v.epoch, changes) == nil
 		}
 	}
@@ -329,6 +329,20 @@ func (c *comparison) settle(s *segment, b ownBatch, votes []peerBatch, changes u
 			"base_offset", b.first, "leader_epoch", b.epoch, "peer", c.peers[i].String(), "peer_base_offset", votes[i].first, "peer_leader_epoch", votes[i].epoch)
 	}
 	return true
+}
+
+// secondedUncommitted reports whether a peer that has not committed a batch has it with the header
+// that another one has committed.
+func (c *comparison) secondedUncommitted(b ownBatch, v peerBatch, votes []peerBatch) bool {
+	for i, p := range c.peers {
+		if !votes[i].unknown() {
+			continue
+		}
+		if theirs := firstBatchOf(p, b.first); theirs != nil && theirs.CRC() == b.crc && theirs.BaseOffset() == v.first && theirs.LeaderEpoch() == v.epoch {
+			return true
+		}
+	}
+	return false
 }
 
 // sharesHistory reports whether a peer has the same log before a batch: two logs that agree on an

@@ -214,10 +214,10 @@ func TestAStaleCheckpointRestoresNoEpoch(t *testing.T) {
 
 func TestATruncationToADoubtfulEpochWaitsBriefly(t *testing.T) {
 	r := replicaOf(t, []int64{0, 2, 4}, 2, 2, 3)
-	if r.crash(func() {}); r.l.DefersTruncation(6) || !r.l.DefersTruncation(4) {
+	if r.crash(func() {}); r.l.defersAt(6) || !r.l.defersAt(4) {
 		t.Error("only the truncation to offset 4 should wait")
 	}
-	if r.c.advance(maxTruncationDelay); r.l.DefersTruncation(4) {
+	if r.c.advance(maxTruncationDelay); r.l.defersAt(4) {
 		t.Error("it still waits")
 	}
 }

@@ -54,7 +54,7 @@ type headerDoubts struct {
 	// replacedEarlier those of an earlier load; see epochs_replaced.go.
 	replaced, replacedEarlier epochs
 
-	deferredAt atomic.Pointer[time.Time] // see Log.DefersTruncation; nil again once that doubt is settled
+	deferredAt atomic.Pointer[time.Time] // see Log.defersAt; nil again once that doubt is settled
 }
 
 func (d *headerDoubts) all() []offsetRange {

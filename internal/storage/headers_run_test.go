@@ -100,7 +100,7 @@ func TestARunOfWrongEpochsIsRepairedFromThePeers(t *testing.T) {
 func TestARunOfWrongEpochsNeedsTwoPeersOrTheCheckpoint(t *testing.T) {
 	r, peer := replicaInEpochs(t, manyEpochs), replicaInEpochs(t, manyEpochs)
 	r.restart(func() { r.setEpochs(12, 6, 6, 6) })
-	if must(t, r.l.ready()); !r.l.DefersTruncation(26) {
+	if must(t, r.l.ready()); !r.l.defersAt(26) {
 		t.Error("the middle of the run is not in doubt")
 	}
 	r.compare(peer, downPeer{})

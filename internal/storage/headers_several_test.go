@@ -3,12 +3,13 @@ package storage
 import (
 	"bytes"
 	"fmt"
+	"path/filepath"
 	"testing"
 
 	"barnabas/internal/protocol/record"
 )
 
-// A checkpoint with one entry has no checksum, so the batches replace it.
+// The batches replace a checkpoint that has no checksum.
 func TestAReplacedCheckpointIsEvidenceAfterARestart(t *testing.T) {
 	for _, c := range []struct{ right, wrong []int32 }{
 		{[]int32{1}, []int32{0}},
@@ -16,7 +17,7 @@ func TestAReplacedCheckpointIsEvidenceAfterARestart(t *testing.T) {
 		{[]int32{3, 3, 3}, []int32{2, 2, 2}},
 	} {
 		r, peer := replicaInEpochs(t, c.right), replicaInEpochs(t, c.right)
-		r.restart(func() { r.setEpochs(0, c.wrong...) })
+		r.restart(func() { r.setEpochs(0, c.wrong...); must(t, r.fs.RemoveAll(filepath.Join(part, txnSumsFile))) })
 		for range 2 {
 			must(t, r.l.ready())
 			r.restart(func() {})
@@ -30,7 +31,7 @@ func TestAReplacedCheckpointIsEvidenceAfterARestart(t *testing.T) {
 
 func TestAReplacedCheckpointSaysNothingOfLaterRecords(t *testing.T) {
 	r := replicaInEpochs(t, []int32{3, 3})
-	r.restart(func() { r.setEpochs(0, 2, 2) })
+	r.restart(func() { r.setEpochs(0, 2, 2); r.removeFile(txnSumsFile) })
 	must(t, r.l.ready())
 	must(t, r.l.TruncateTo(2))
 	if d := &r.l.doubts; !d.had(1, 3) || d.had(2, 3) || d.had(4, 3) {
@@ -195,4 +196,18 @@ func TestAnyNumberOfRaisedLastOffsetsIsRepaired(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The follower that waits to be truncated has the batch, but has not learned that it is committed.
+func TestAnUncommittedCopySecondsACommittedOne(t *testing.T) {
+	right := []int32{0, 3, 4}
+	r, committed, lagging := replicaInEpochs(t, right), replicaInEpochs(t, right), replicaInEpochs(t, right[:2])
+	lagging.l.hw.Store(2)
+	r.restart(func() { r.setEpochs(1, 1); r.removeFile(epochFile) })
+	r.compare(committed, downPeer{})
+	if end := r.l.EndOffsetForEpoch(3); end.Epoch != 1 || !r.l.DefersTruncation(end, 3, 4) {
+		t.Errorf("the follower is truncated at %+v before it is asked", end)
+	}
+	r.compare(committed, uncommittedPeer{lagging})
+	r.wantSameAs(committed, "after the comparison")
 }
