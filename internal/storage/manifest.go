@@ -275,7 +275,7 @@ func (l *Log) applyManifest(segs []*segment, f listing, firstEpoch int64, sums m
 			continue
 		}
 		if i < 0 || segs[i].base != e.base {
-			if i >= 0 {
+			if i >= 0 && segs[i].size.Load() != segs[i].expected { // otherwise it is unchanged, but for a corrupt offset
 				if _, merged, _ := segs[i].locate(e.base, segs[i].size.Load()); merged { // an error is found by readers
 					continue
 				}

@@ -71,3 +71,14 @@ func TestAFileWhoseTimeCannotBeSetTakesNoDirectoryOffline(t *testing.T) {
 		t.Errorf("damage: %v; %v", r.l.Damage(), r.l.Err())
 	}
 }
+
+// The previous segment then seems to hold the missing offsets, as if a cleaner had merged the two.
+func TestARaisedOffsetHidesNoMissingSegment(t *testing.T) {
+	r, peer := filledReplica(t), filledReplica(t)
+	r.restart(func() { r.moveBatch(9, 4); remove(t, r.fs, segmentFile(20)) })
+	must(t, r.l.ready())
+	r.wantDamage("20-39")
+	if r.scrub(); !r.compare(peer) || !bytes.Equal(r.bytes(), peer.bytes()) {
+		t.Errorf("damage: %v", r.l.Damage())
+	}
+}
