@@ -50,6 +50,8 @@ func (l *Log) inferAbsentManifest(segs []*segment, f listing, firstEpoch int64, 
 		first = found.listedStart
 	case lost && len(orphans) > 0 && orphans[0] < first:
 		first = max(min(firstEpoch, orphans[0]), found.listedStart)
+	case lost && noted && firstEpoch < 0 && l.dir().sameCache && len(segs) > 1 && epochAt(segs, first).epoch >= 0:
+		first = found.listedStart // the epochs were saved after the first batch, so that file was removed too
 	case lost && (noted && firstEpoch >= 0 || len(segs) > 1 && segs[1].base <= found.recovery): // either offset may lag
 		first = max(firstEpoch, found.listedStart)
 	case firstEpoch < 0 || f.withdrawn:

@@ -316,3 +316,14 @@ func TestAnEmptySegmentBeforeAGapIsNoSignOfALostManifest(t *testing.T) {
 	r.reload()
 	r.wantDamage("")
 }
+
+// Nothing had been fsynced, so the recovery point is no evidence.
+func TestAKillBeforeTheFirstFlushHidesNoFirstSegment(t *testing.T) {
+	r := filledReplica(t)
+	r.reload()
+	r = r.afterCrash(func(mem *vfs.Mem) {
+		removeMatching(t, mem, ".barnabas_*", epochFile, offsetName(0, ".*"))
+		must(t, vfs.WriteFile(mem, "/d/"+recoveryPointFile, []byte("0\n1\nt 0 0\n"), 0o644))
+	})
+	r.wantRepair("0-19", filledReplica(t))
+}
