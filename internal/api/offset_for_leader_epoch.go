@@ -54,12 +54,15 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 				current = r.Int32()
 			}
 			epoch := r.Int32()
-			wantsCompaction, followerEnd := false, int64(-1)
+			wantsCompaction, followerEnd, batch := false, int64(-1), int64(-1)
 			if flexible {
 				r.EachTag(func(tag uint32, value []byte) {
 					wantsCompaction = wantsCompaction || tag == wire.ExtensionTag
 					if tag == wire.UncommittedTag && len(value) == 8 && fromBroker {
 						followerEnd = int64(binary.BigEndian.Uint64(value))
+					}
+					if tag == wire.VouchTag && len(value) == 8 && fromBroker && repair {
+						batch = int64(binary.BigEndian.Uint64(value))
 					}
 				})
 			}
@@ -71,7 +74,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 			if code == wire.None && mayAdopt(t.Partition(index), sender, epoch, followerEnd) {
 				code = wire.NotLeaderOrFollower
 			}
-			if code == wire.NotLeaderOrFollower && repair && wantsCompaction && t != nil {
+			if code == wire.NotLeaderOrFollower && repair && (wantsCompaction || batch >= 0) && t != nil {
 				if p := t.Partition(index); p != nil {
 					log, code = p.Serving(current)
 				}
@@ -95,6 +98,9 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 					gaps = log.GapsBeforeDamage() // first, so that the state covers them
 				}
 				tags.Set(wire.ExtensionTag, wire.AppendGaps(log.CompactionForPeer(!repair).Encode(), gaps))
+			}
+			if batch >= 0 && code == wire.None && log.Vouches(batch) {
+				tags.Set(wire.VouchTag, nil)
 			}
 			if flexible {
 				w.Uvarint(uint32(tags.Len()))

@@ -134,9 +134,28 @@ func (r *repairPeer) fetch(id wire.UUID, offset int64) ([]byte, error) {
 // Compaction asks as a follower does before it appends across a gap. Kafka brokers, and
 // followers of older releases, do not report it.
 func (r *repairPeer) Compaction() (wire.Compaction, error) {
+	value, ok, err := r.ask(wire.ExtensionTag, nil)
+	if err != nil {
+		return wire.Compaction{}, err
+	}
+	if !ok {
+		return wire.Compaction{Expired: math.MaxInt64}, nil
+	}
+	r.gaps = wire.DecodeGaps(value)
+	return wire.DecodeCompaction(value), nil
+}
+
+// Vouches reports whether the peer is sure of a batch's leader epoch; see wire.VouchTag.
+func (r *repairPeer) Vouches(offset int64) bool {
+	_, ok, _ := r.ask(wire.VouchTag, binary.BigEndian.AppendUint64(nil, uint64(offset)))
+	return ok
+}
+
+// ask sends a tagged field in OffsetForLeaderEpoch, and returns the same field of the response if it has one.
+func (r *repairPeer) ask(tag uint32, value []byte) (result []byte, ok bool, err error) {
 	part := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 	part.Partition = r.p.Index
-	part.UnknownTags.Set(wire.ExtensionTag, nil)
+	part.UnknownTags.Set(tag, value)
 	request := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	request.ReplicaID = RepairReplicaID
 	request.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: r.p.Topic, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{part}}}
@@ -146,25 +165,25 @@ func (r *repairPeer) Compaction() (wire.Compaction, error) {
 		return request, err
 	})
 	if err != nil {
-		return wire.Compaction{}, err
+		return nil, false, err
 	}
-	compaction := wire.Compaction{Expired: math.MaxInt64}
 	for _, t := range response.(*kmsg.OffsetForLeaderEpochResponse).Topics {
 		for _, p := range t.Partitions {
-			p.UnknownTags.Each(func(tag uint32, value []byte) {
-				if tag == wire.ExtensionTag {
-					compaction, r.gaps = wire.DecodeCompaction(value), wire.DecodeGaps(value)
+			p.UnknownTags.Each(func(key uint32, value []byte) {
+				if key == tag {
+					result, ok = value, true
 				}
 			})
 		}
 	}
-	return compaction, nil
+	return result, ok, nil
 }
 
 var (
 	_ storage.GapReporter  = (*recordingPeer)(nil)
 	_ storage.WholeLogPeer = (*recordingPeer)(nil)
 	_ storage.DoubtingPeer = (*repairPeer)(nil)
+	_ storage.VouchingPeer = wholeLog{}
 )
 
 // GapsBeforeDamage returns those of the last response to Compaction.

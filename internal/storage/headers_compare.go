@@ -93,6 +93,7 @@ func (c *Comparer) Compare(l *Log, peers []Peer, leaderEpoch int32) (done bool) 
 	announced := run.announce()
 	if l.clearSuspect(); l.doubts.empty() {
 		l.doubts.deferredAt.Store(nil)
+		l.doubts.epochsLost.Store(false)
 	}
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
@@ -116,7 +117,8 @@ func (c *comparison) step(r offsetRange) (next int64) {
 		}
 		found := c.lookUp(p, own)
 		for i, b := range found {
-			confirmed[i] = confirmed[i] || b.confirms(own[i]) && !l.contradicts(own[i].header()) && !l.doubts.disputes(own[i].header())
+			h := own[i].header()
+			confirmed[i] = confirmed[i] || b.confirms(own[i]) && !l.contradicts(h) && !l.doubts.disputes(h) && !l.needsAllVotes(own[i])
 		}
 		responses = append(responses, found)
 	}
@@ -278,6 +280,10 @@ func (c *comparison) lookUp(p Peer, own []ownBatch) []peerBatch {
 func (c *comparison) settle(s *segment, b ownBatch, votes []peerBatch, changes uint64) bool {
 	l := c.log
 	for i, v := range votes {
+		if v.unknown() && l.needsAllVotes(b) && b.end <= l.hw.Load() { // the peer's high watermark lags
+			v = uncommittedVote(c.peers[i], b)
+			votes[i] = v
+		}
 		if v.found && v.first == b.first && v.epoch != b.epoch && !c.sharesHistory(c.peers[i], b) {
 			votes[i] = peerBatch{absent: true} // a retried batch, in another leader's log
 		}
@@ -301,7 +307,7 @@ func (c *comparison) settle(s *segment, b ownBatch, votes []peerBatch, changes u
 		ruledOut := b.epoch < before || b.epoch > min(after, c.leaderEpoch) ||
 			v.epoch == l.epochs.forOffset(b.end-1) || l.doubts.had(b.end-1, v.epoch)
 		if c.change != nil {
-			if seconded || (ruledOut || !confirmed && l.likelier(v, b)) && v.lowest(b, votes, before) {
+			if seconded || (ruledOut || !confirmed && l.likelier(v, b) || c.overrules(c.peers[i], v, b, confirmed)) && v.lowest(b, votes, before) {
 				return c.change(func() error { return l.rewriteEpoch(s, b, v.epoch, changes) }) == nil
 			}
 			continue
@@ -309,7 +315,7 @@ func (c *comparison) settle(s *segment, b ownBatch, votes []peerBatch, changes u
 		if !ruledOut && b.end > l.hw.Load() && v.epoch > l.epochs.latest() {
 			return false // a producer may have retried it on the next leader; this follower truncates it
 		}
-		if seconded || ruledOut || c.secondedUncommitted(b, v, votes) {
+		if seconded || ruledOut || c.secondedUncommitted(b, v, votes) || c.overrules(c.peers[i], v, b, confirmed) {
 			return l.rewriteEpoch(s, b, v.epoch, changes) == nil
 		}
 	}
@@ -329,20 +335,6 @@ func (c *comparison) settle(s *segment, b ownBatch, votes []peerBatch, changes u
 			"base_offset", b.first, "leader_epoch", b.epoch, "peer", c.peers[i].String(), "peer_base_offset", votes[i].first, "peer_leader_epoch", votes[i].epoch)
 	}
 	return true
-}
-
-// secondedUncommitted reports whether a peer that has not committed a batch has it with the header
-// that another one has committed.
-func (c *comparison) secondedUncommitted(b ownBatch, v peerBatch, votes []peerBatch) bool {
-	for i, p := range c.peers {
-		if !votes[i].unknown() {
-			continue
-		}
-		if theirs := firstBatchOf(p, b.first); theirs != nil && theirs.CRC() == b.crc && theirs.BaseOffset() == v.first && theirs.LeaderEpoch() == v.epoch {
-			return true
-		}
-	}
-	return false
 }
 
 // sharesHistory reports whether a peer has the same log before a batch: two logs that agree on an

@@ -49,6 +49,7 @@ type headerDoubts struct {
 
 	suspect    atomic.Pointer[offsetRange] // see suspect.go
 	rejections atomic.Int64
+	epochsLost atomic.Bool // the load has found no epoch checkpoint; false again once no doubt is left
 
 	// replaced are the trusted epochs that were replaced with those of the batches, and
 	// replacedEarlier those of an earlier load; see epochs_replaced.go.

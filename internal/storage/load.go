@@ -122,6 +122,7 @@ func (l *Log) loadHeld() error {
 	if err != nil {
 		return err
 	}
+	l.doubts.epochsLost.Store(lostEpochs && segs[0].size.Load() > 0)
 	if listed, found := sums[epochsBase], l.epochs.checksum(); listed.entries > 0 && listed.entries == found.entries {
 		l.epochsSum, l.epochsMatch = listed, listed == found
 	}

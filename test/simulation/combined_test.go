@@ -33,20 +33,26 @@ func (c *client) inOneSegment() {
 	wait(c.w.ctx, time.Second)
 }
 
+// writeEpochsOneAndThree writes two batches in leader epoch 1 and n in epoch 3, while one replica is down.
+func (c *client) writeEpochsOneAndThree(n int) (p partition, leader, intact, lagging *machine) {
+	w := c.w
+	c.inOneSegment()
+	p, replicas := w.replicasOf(eventsTopic)
+	w.shutDown(replicas[2])
+	c.write(p, 2, time.Second)
+	for _, m := range replicas[:2] {
+		w.shutDown(m)
+		w.startUp(m)
+		wait(w.ctx, 3*time.Second)
+	}
+	c.write(p, n, time.Second)
+	return p, replicas[0], replicas[1], replicas[2]
+}
+
 func TestAFollowerThatCopiedAWrongEpochLearnsOfItsRepair(t *testing.T) {
 	onIdleCluster(t, 1, func(c *client) error {
 		w := c.w
-		c.inOneSegment()
-		p, replicas := w.replicasOf(eventsTopic)
-		leader, intact, lagging := replicas[0], replicas[1], replicas[2]
-		w.shutDown(lagging)
-		c.write(p, 2, time.Second)
-		for _, m := range []*machine{leader, intact} { // epoch 3 follows epoch 1
-			w.shutDown(m)
-			w.startUp(m)
-			wait(w.ctx, 3*time.Second)
-		}
-		c.write(p, 2, time.Second)
+		p, leader, intact, lagging := c.writeEpochsOneAndThree(2)
 		records := func(m *machine) entries {
 			w.mu.Lock()
 			defer w.mu.Unlock()
@@ -142,6 +148,29 @@ func TestALeaderTruncatesNoFollowerWhereItsOwnLogIsCorrupt(t *testing.T) {
 				w.startUp(leader, intact)
 				wait(w.ctx, 10*time.Second)
 				w.startUp(empty)
+				c.verify()
+				return nil
+			})
+		})
+	}
+}
+
+// Without its checkpoint, the leader has no evidence of its own. The lagging follower's copy of the
+// wrong epoch is none either.
+func TestOneReplicaThatIsSureOfAnEpochCorrectsTheOthers(t *testing.T) {
+	for name, batch := range map[string]int{"raised": 1, "last lowered": 2} {
+		t.Run(name, func(t *testing.T) {
+			onIdleCluster(t, 1, func(c *client) error {
+				w := c.w
+				p, leader, intact, lagging := c.writeEpochsOneAndThree(1)
+				w.shutDown(intact, leader)
+				name := leader.partitionFiles(p, "leader-epoch-checkpoint")[0]
+				w.mu.Lock()
+				leader.overwriteLocked(name, "")
+				w.mu.Unlock()
+				leader.flipBatch(p, batch, magicAt-1)
+				w.startUp(leader, intact, lagging)
+				wait(w.ctx, 5*time.Second)
 				c.verify()
 				return nil
 			})

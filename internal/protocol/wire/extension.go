@@ -35,5 +35,9 @@ const UncommittedTag = ExtensionTag + 2
 // has corrected batch headers from the fetch offset up to it, and the receiver compares its own.
 const DoubtTag = ExtensionTag + 28
 
+// VouchTag, on a partition of OffsetForLeaderEpoch with the replica id of a repair, is the base offset
+// of a batch (int64). The response has it, empty, if the replica is sure of that batch's leader epoch.
+const VouchTag = ExtensionTag + 29
+
 // ProbeClientID is the client id of the ApiVersions requests by which brokers watch each other.
 const ProbeClientID = "barnabas-health"
