@@ -265,7 +265,7 @@ func (l *Log) applyManifest(segs []*segment, f listing, firstEpoch int64, sums m
 	var placed []*segment
 	for _, e := range m.entries {
 		i := floorSegment(segs, e.base)
-		compacted := l.cleaned.Load() > m.cleaned && e.base < l.cleaned.Load()
+		compacted := i >= 0 && l.cleaned.Load() > m.cleaned && e.base < l.cleaned.Load() // a cleaner keeps the first segment's name
 		deleted := e.end <= l.found.start || i < 0 && e.end <= retained
 		if l.copying || compacted || deleted || i+1 == len(segs) || segs[i+1].base < e.end {
 			continue

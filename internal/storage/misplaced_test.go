@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -80,5 +81,32 @@ func TestARaisedOffsetHidesNoMissingSegment(t *testing.T) {
 	r.wantDamage("20-39")
 	if r.scrub(); !r.compare(peer) || !bytes.Equal(r.bytes(), peer.bytes()) {
 		t.Errorf("damage: %v", r.l.Damage())
+	}
+}
+
+// A manifest from before the cleaner's checkpoint would explain any missing segment below that.
+func TestAMoveOfACompactedLogHidesNoMissingSegment(t *testing.T) {
+	for i := range 2 {
+		mem, c := vfs.NewMem(), newClock()
+		m, l := movable(t, mem, c, "cleanup.policy", "compact")
+		for n := range 40 {
+			keyed(t, l, record.BatchOptions{}, 1000, fmt.Sprint("key ", n), "value")
+		}
+		roll(t, l)
+		l.SetHighWatermark(l.EndOffset())
+		cleanAll(t, m)
+		must(t, m.Move(tp0, "/b"))
+		m.Tick(c.Now())
+		segs, disk := *l.segments.Load(), mem.CrashClone(vfs.KillProcess, nil)
+		if must(t, m.Close()); l.Dir() != "/b" || len(segs) < 3 || l.cleaned.Load() != 40 {
+			t.Fatalf("%d segments in %s, cleaned up to %d", len(segs), l.Dir(), l.cleaned.Load())
+		}
+		remove(t, disk, segs[i].path())
+		m, l = movable(t, disk, c)
+		l.SetReplicated(true)
+		if must(t, l.ready()); !l.Damaged() {
+			t.Errorf("segment %d counts as compacted", segs[i].base)
+		}
+		must(t, m.Close())
 	}
 }

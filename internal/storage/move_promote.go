@@ -150,6 +150,7 @@ func (c *Log) inheritState(l *Log) error {
 	c.mu.Unlock()
 	c.epochs.copyFrom(&l.epochs)
 	c.inheritDoubts(l)
+	c.cleaned.Store(l.cleaned.Load()) // for its manifest
 	if err := c.checkpointHeld(true); err != nil {
 		return err
 	}
