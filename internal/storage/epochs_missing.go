@@ -68,7 +68,7 @@ compare:
 		for _, offset := range []int64{max(at-1, start), at} {
 			h := epochAt(segs, offset)
 			if h.epoch < 0 && !current || listed.contradict(h, start) {
-				upTo = min(upTo, agreed)
+				upTo = min(upTo, agreed, offset) // a corrupt offset may have raised agreed
 				break compare
 			}
 			agreed = max(agreed, h.last+1)

@@ -230,3 +230,18 @@ func TestAnUncommittedBatchShowsThatAPeerContinuesTheLog(t *testing.T) {
 		}
 	}
 }
+
+// The manifest was written before the epoch began. A raised offset must not extend what it agrees on.
+func TestACorruptBatchMakesNoManifestOverruleALaterEpoch(t *testing.T) {
+	for at := range record.BatchHeaderSize {
+		r := replicaOf(t, []int64{0, 2, 4, 6}, 0)
+		roll(t, r.l)
+		must(t, r.l.checkpoint())
+		_, err := r.l.AppendFollower(batch(t, record.BatchOptions{BaseOffset: 8, LeaderEpoch: 12}, 2, 1000, "v"))
+		must(t, errors.Join(err, r.m.Checkpoint()))
+		r.crash(func() { r.flip(0, 8*(len(readFile(t, r.fs, segmentFile(0)))/2+at)+5) })
+		if got := r.l.epochs.all(); !slices.Equal(got, []epochStart{{0, 0}, {12, 8}}) {
+			t.Errorf("byte %d: the epochs are %v", at, got)
+		}
+	}
+}
