@@ -58,6 +58,7 @@ type Log struct {
 	idUnsynced      atomic.Bool  // so does partition.metadata
 	tailDropped     atomic.Bool  // recovery has removed batches, which may have been acknowledged
 	hasCuts         atomic.Bool  // there may be .cut files; see resume.go
+	doneResuming    atomic.Bool  // see mayResume
 	corrected       atomic.Bool  // loading found another end offset than EndOffset had reported
 	endAtShutdown   atomic.Int64 // if loading found another; -1 after ForgetShortened
 	startRaised     atomic.Bool  // DeleteRecords moved start above the first segment
@@ -439,6 +440,7 @@ func (l *Log) EpochForOffset(offset int64) int32 {
 // AssignEpoch records that a leader epoch starts at the log end offset. Repeating the
 // latest epoch has no effect. The checkpoint file is written within about a second.
 func (l *Log) AssignEpoch(epoch int32) error {
+	l.doneResuming.Store(true)
 	if l.assignUnloaded(epoch) {
 		return nil
 	}

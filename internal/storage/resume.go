@@ -79,10 +79,15 @@ func (l *Log) Cut(leaderEpoch int32) (cut wire.Cut, err error) {
 }
 
 // mayResume reports whether the segments must keep their sizes, which give the position in a .cut
-// file. That ends at the latest when the log has outgrown the file.
+// file. That ends when the log has outgrown the file or has become a leader's.
 func (l *Log) mayResume() bool {
-	cut, _ := l.Cut(math.MaxInt32) // an unreadable file restores nothing
-	return cut != wire.CutNone
+	if l.doneResuming.Load() {
+		return false
+	}
+	if cut, _ := l.Cut(math.MaxInt32); cut == wire.CutNone { // an unreadable file restores nothing
+		l.doneResuming.Store(true) // only recovery truncates to such a file, and the search may have read all of it
+	}
+	return !l.doneResuming.Load()
 }
 
 // CutEnd returns a log end that [Log.Resume] cannot exceed with the batches of the .cut files. It

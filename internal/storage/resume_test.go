@@ -202,6 +202,23 @@ func TestCompactionWaitsWhileALogCanResume(t *testing.T) {
 	}
 }
 
+func TestALeaderCompactsALogThatRecoveryHasTruncated(t *testing.T) {
+	x := newTable(t, 1)
+	for i := range 8 {
+		x.put(0, "key", fmt.Sprint(i))
+	}
+	r := x.replicas[0]
+	all := r.bytes()
+	size := len(all) / 8
+	r.kill(func() { r.corruptBatch(all[4*size:5*size], flipValue) })
+	must(t, r.l.AssignEpoch(0))
+	r.l.SetHighWatermark(4)
+	roll(t, r.l)
+	if r.compact(1); len(r.bytes()) != size {
+		t.Errorf("the log has %d bytes", len(r.bytes()))
+	}
+}
+
 func TestATornLastBatchIsNothingToResume(t *testing.T) {
 	r := unsyncedReplica(t, history(t, "000"))
 	r.kill(func() { patch(t, r.fs, segmentFile(0), func(b []byte) []byte { return b[:len(b)-5] }) })
