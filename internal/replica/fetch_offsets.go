@@ -167,6 +167,12 @@ func (f *fetcher) checkLeaderKeepsEpochs(ctx context.Context, c *followed) error
 	if !f.onFetch || c.lastFetchedEpoch() < 0 {
 		return wire.OffsetOutOfRange
 	}
+	if c.at.epoch > c.epoch && c.at.start == c.at.end { // no record has that epoch
+		f.truncateTo(c, c.at.end, "empty log has a leader epoch beyond the partition's")
+		if c.at.epoch <= c.epoch {
+			return nil
+		}
+	}
 	if c.at.epoch > c.epoch {
 		if !c.doubted {
 			c.doubted = true

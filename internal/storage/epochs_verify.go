@@ -62,6 +62,18 @@ func (e *epochs) checksum() txnSum {
 	return epochsChecksum(e.mu.saved)
 }
 
+// savedEpochsRefuted reports whether the checkpoint on disk is malformed, or has an entry that the
+// log's epochs contradict. A checksum would make it overrule the batches after a crash.
+func (l *Log) savedEpochsRefuted() bool {
+	l.epochs.mu.Lock()
+	saved := l.epochs.mu.saved
+	l.epochs.mu.Unlock()
+	if len(saved) == 0 || l.epochs.malformed() {
+		return len(saved) > 0
+	}
+	return len(l.changedEpochs(saved, min(saved[len(saved)-1].start+1, l.tail.end.Load()))) > 0
+}
+
 // firstEpochOnly is the checksum of a log whose leader has never changed. It is not saved, which
 // spares most logs a file: any other epoch in that checkpoint is higher, and the lower one is kept.
 var firstEpochOnly = epochsChecksum([]epochStart{{}})

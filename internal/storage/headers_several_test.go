@@ -211,3 +211,14 @@ func TestAnUncommittedCopySecondsACommittedOne(t *testing.T) {
 	r.compare(committed, uncommittedPeer{lagging})
 	r.wantSameAs(committed, "after the comparison")
 }
+
+func TestARefutedCheckpointGetsNoChecksum(t *testing.T) {
+	right := []int32{12, 12, 13}
+	r, peer := replicaInEpochs(t, right), replicaInEpochs(t, right)
+	r.restart(func() {
+		patch(t, r.fs, filepath.Join(part, epochFile), func(b []byte) []byte { return bytes.Replace(b, []byte("13 "), []byte("93 "), 1) })
+	})
+	r.compare(peer) // which saves the checksums, but not the checkpoint
+	r.crash(func() {})
+	r.wantSameAs(peer, "after a crash")
+}

@@ -116,7 +116,7 @@ func (l *Log) saveTxnSums() error {
 		sum := startSum(l.start.Load())
 		data = fmt.Appendf(data, txnSumsLine, startBase, sum.entries, sum.crc)
 	}
-	if sum := l.epochs.checksum(); sum.entries > 1 || sum.entries == 1 && sum != firstEpochOnly {
+	if sum := l.epochs.checksum(); sum.entries > 0 && sum != firstEpochOnly && !l.savedEpochsRefuted() {
 		data = fmt.Appendf(data, txnSumsLine, epochsBase, sum.entries, sum.crc)
 	}
 	for _, s := range *l.segments.Load() {
