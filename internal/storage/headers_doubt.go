@@ -156,7 +156,7 @@ func (l *Log) appendDoubts(data []byte) []byte {
 	if r := l.doubtfulTail(); !r.empty() {
 		data = fmt.Appendf(data, doubtLine, r.first, r.end, true)
 	}
-	return l.appendCorrected(l.doubts.appendReplaced(l.appendSuspect(data)))
+	return l.appendDamaged(l.appendCorrected(l.doubts.appendReplaced(l.appendSuspect(data))))
 }
 
 func (l *Log) loadDoubts(text io.Reader) {

@@ -137,7 +137,7 @@ func (l *Log) relist(from, to int64, replaced bool) error {
 		return nil
 	}
 	if l.state.Load() == loaded { // otherwise the saved one may be stale
-		if err := l.noteStart(len(m.entries) > 0, true); err != nil {
+		if err := l.noteStart(len(m.entries) > 0 && !l.dir().exhausted.Load(), true); err != nil {
 			return err
 		}
 	}
@@ -336,12 +336,12 @@ func (l *Log) placeholder(base int64, next *segment) (*segment, error) {
 	return s, errors.Join(d.keepModTime(s.path(), info.ModTime()), d.syncDir(l.path()))
 }
 
-// checkManifest completes loading: it inspects the segments that are shorter than
+// checkManifest completes loading: it inspects the segments that were damaged or are shorter than
 // listed, and unlists those that recovery has removed before their offsets are reused.
 func (l *Log) checkManifest() error {
 	segs, listed := *l.segments.Load(), 0
 	for i, s := range segs[:len(segs)-1] {
-		if s.size.Load() < s.expected {
+		if s.size.Load() < s.expected || l.wasDamaged(s) {
 			if err := errors.Join(l.restoreOffsets(s), l.inspectInactive(s, segs[i+1].base)); err != nil {
 				return err
 			}

@@ -110,3 +110,17 @@ func TestAMoveOfACompactedLogHidesNoMissingSegment(t *testing.T) {
 		must(t, m.Close())
 	}
 }
+
+func TestKnownCorruptionSurvivesARestart(t *testing.T) {
+	r := filledReplica(t)
+	r.restart(func() { r.flip(20, 8*70) })
+	r.scrub()
+	for range 2 {
+		r.reload()
+		r.wantDamage("20-21")
+	}
+	r.wantRepairedFrom(filledReplica(t))
+	if r.reload(); bytes.Contains(r.l.txnSums, []byte("damaged")) {
+		t.Errorf("%q", r.l.txnSums)
+	}
+}

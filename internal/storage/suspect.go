@@ -61,6 +61,7 @@ func (l *Log) saveSuspect() error {
 	sums, _, _ := bytes.Cut(text, []byte("doubt:"))
 	sums, _, _ = bytes.Cut(sums, []byte("suspect:"))
 	sums, _, _ = bytes.Cut(sums, []byte("corrected:"))
+	sums, _, _ = bytes.Cut(sums, []byte("damaged:"))
 	return l.writeTxnSums(bytes.Clone(sums))
 }
 
