@@ -54,6 +54,7 @@ func (b *Broker) integrity(dir string) wire.Integrity {
 	for _, u := range b.Replicas.Unidentified() {
 		if u.Log.Dir() == dir {
 			i.Damaged++
+			i.DamagedTopic = u.Log.Partition().Topic
 		}
 	}
 	return i

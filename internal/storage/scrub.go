@@ -75,6 +75,7 @@ func (m *Manager) Integrity(path string) wire.Integrity {
 	for _, l := range m.DamagedLogs() {
 		if l.Dir() == path {
 			i.Damaged++
+			i.DamagedTopic = l.tp.Topic
 		}
 	}
 	return i

@@ -62,6 +62,7 @@ type brokerRow struct {
 	Leaders     int     `json:"leaders"`
 	Replicas    int     `json:"replicas"`
 	OfflineDirs int     `json:"offlineDirs"`
+	Damaged     int     `json:"damaged"` // replicas that await repair
 }
 
 type stuckTopic struct {
@@ -169,6 +170,9 @@ func (r *request) probe(b *brokerRow) {
 	for _, dir := range dirs {
 		if dir.ErrorCode != 0 {
 			b.OfflineDirs++
+		}
+		if i := wire.IntegrityIn(&dir.UnknownTags); i != nil {
+			b.Damaged += i.Damaged
 		}
 	}
 }

@@ -3,6 +3,9 @@ package safeguards
 import (
 	"bytes"
 	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,6 +14,7 @@ import (
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/ui"
 	"barnabas/test/load"
 	"barnabas/test/real"
 
@@ -164,6 +168,21 @@ func TestACorruptOffsetCommitIsAnErrorUntilItIsRepaired(t *testing.T) {
 	}
 }
 
+// uiOverview returns the JSON behind the UI's first page.
+func (c *cluster) uiOverview() string {
+	server, err := ui.Start(ui.Options{Listen: "127.0.0.1:0", Bootstrap: c.addr}, slog.New(slog.DiscardHandler))
+	must(c.t, err)
+	defer server.Close()
+	request, err := http.NewRequestWithContext(deadline(c.t), http.MethodGet, server.URL()+"api/overview", nil)
+	must(c.t, err)
+	response, err := http.DefaultClient.Do(request)
+	must(c.t, err)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	must(c.t, err)
+	return string(body)
+}
+
 func TestALossWithoutAnIntactCopyIsNamedAndCanBeAccepted(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2, "log.scrub.interval.ms=100")
@@ -179,7 +198,10 @@ func TestALossWithoutAnIntactCopyIsNamedAndCanBeAccepted(t *testing.T) {
 	c.untilWhy("orders", "broker 1: its copy is damaged")
 	load.UntilEach(t, c.admin, 0, "orders", 1, "both replicas in sync", func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) == 2 })
 	accept := regexp.MustCompile(`accept-loss .*`).FindString(barnabas(t, "why", "orders", "--bootstrap-server", c.addr))
-	rejected(t, "missing or corrupt records", "status", "--bootstrap-server", c.addr)
+	rejected(t, "missing or corrupt records; see barnabas why orders", "status", "--bootstrap-server", c.addr)
+	if overview := c.uiOverview(); !strings.Contains(overview, `"damaged":1`) {
+		t.Errorf("the UI shows no damage: %s", overview)
+	}
 	rejected(t, "nothing was changed", strings.Fields(strings.Replace(accept, "20-20", "21-30", 1))...)
 	rejected(t, "FIRST-LAST", strings.Fields(strings.Replace(accept, "20-20", "20", 1))...)
 	barnabas(t, strings.Fields(accept)...)

@@ -16,9 +16,10 @@ const IntegrityTag = ExtensionTag + 18
 
 // Integrity describes the damage, repairs and scrubbing of a log directory.
 type Integrity struct {
-	Damaged     int   `json:"damaged"`      // replicas that await repair
-	Repairs     int64 `json:"repairs"`      // since startup
-	LostOffsets int64 `json:"lost_offsets"` // dropped by accept-loss since startup
+	Damaged      int    `json:"damaged"`                 // replicas that await repair
+	DamagedTopic string `json:"damaged_topic,omitempty"` // that of one of them
+	Repairs      int64  `json:"repairs"`                 // since startup
+	LostOffsets  int64  `json:"lost_offsets"`            // dropped by accept-loss since startup
 	// ScrubAgeMs is the time since the last complete scrub, or -1.
 	ScrubAgeMs int64 `json:"scrub_age_ms"`
 }

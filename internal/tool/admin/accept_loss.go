@@ -84,7 +84,8 @@ func runAcceptLoss(c *cli.Call) error {
 			return cli.Errorf("topic %s has no partition %d", topic, partition)
 		}
 		accepted, undecided, failure := acceptLossOnAll(c, k, p.Replicas, tp, loss)
-		for n, dropping := 0, accepted; n < lossPolls && len(dropping) > 0 && c.Context.Err() == nil; n++ {
+		dropping := accepted
+		for n := 0; n < lossPolls && len(dropping) > 0 && c.Context.Err() == nil; n++ {
 			time.Sleep(lossPollInterval)
 			dropping, undecided, _ = acceptLossOnAll(c, k, dropping, tp, loss)
 		}
@@ -99,6 +100,9 @@ func runAcceptLoss(c *cli.Call) error {
 			return errors.Join(failure, c.PrintJSON(map[string][]int32{"brokers": accepted}))
 		default:
 			c.Printf("Brokers %v are dropping the damaged records in offsets %s of %s.\n", accepted, text, tp)
+			if len(dropping) > 0 {
+				c.Printf("Brokers %v have not finished. They drop only whole batches; barnabas why %s names the offsets that are still damaged.\n", dropping, topic)
+			}
 		}
 		return failure
 	})

@@ -166,7 +166,7 @@ func (s *ClusterStatus) addBrokers(c *balance.Cluster, diskLimit int) {
 				s.degrade("%s on broker %d is %d%% full", d.Path, b.ID, d.UsedPercent())
 			}
 			if d.Damaged > 0 {
-				s.degrade("%s on broker %d has %d replicas with missing or corrupt records; see barnabas why", d.Path, b.ID, d.Damaged)
+				s.degrade("%s on broker %d has %d replicas with missing or corrupt records; see barnabas why %s", d.Path, b.ID, d.Damaged, d.DamagedTopic)
 			}
 		}
 	}

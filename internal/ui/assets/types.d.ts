@@ -31,6 +31,7 @@ interface Broker {
   leaders: number;
   replicas: number;
   offlineDirs: number;
+  damaged: number;
 }
 
 interface Topic extends Health {

@@ -29,6 +29,7 @@ const verdict = ({ brokers, controller, offline, underMinIsr, underReplicated, s
     ...(quorum?.members ?? []).map((m) => !m.up && `Quorum member ${m.id} is down.`),
     ...brokers.map((b) => b.state !== "Up" && `Broker ${b.id} is ${b.state.toLowerCase()}.`),
     ...brokers.map((b) => b.offlineDirs > 0 && `Broker ${b.id} has an offline log directory.`),
+    ...brokers.map((b) => b.damaged > 0 && `Broker ${b.id} has ${plural(b.damaged, "damaged replica")}.`),
     offline > 0 && `${plural(offline, "partition")} offline.`,
     underMinIsr > 0 && `${plural(underMinIsr, "partition")} below min.insync.replicas.`,
     underReplicated > 0 && `${plural(underReplicated, "partition")} under-replicated.`,
