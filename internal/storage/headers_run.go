@@ -147,6 +147,9 @@ scan:
 func (c *comparison) judge(run *epochRun, peer int) (wrong bool) {
 	l := c.log
 	seconded, confirmed := c.otherVotes(run.batches, peer)
+	n := len(run.batches) - 1
+	last := run.batches[n] // a follower that is sure of it overrules a leader's suspect run
+	overruled := c.change != nil && last.peer.differs(last.ownBatch) && c.overrules(c.peers[peer], last.peer, last.ownBatch, confirmed[n])
 	floor, lacking := run.before, 0 // how many batches since floor the peer lacks
 	for i := range run.batches {
 		b := &run.batches[i]
@@ -158,7 +161,7 @@ func (c *comparison) judge(run *epochRun, peer int) (wrong bool) {
 		ruledOut := b.epoch < run.before || b.epoch > min(run.after, c.leaderEpoch) ||
 			theirs == l.epochs.forOffset(b.end-1) || l.doubts.had(b.end-1, theirs)
 		retried := !run.joinsAfter && b.end > l.hw.Load() && theirs > l.epochs.latest()
-		if theirs >= 0 && (ruledOut || seconded[i] && !retried) && (!confirmed[i] || l.contradicts(b.header())) {
+		if theirs >= 0 && (ruledOut || overruled || seconded[i] && !retried) && (!confirmed[i] || l.contradicts(b.header())) {
 			b.right, wrong = theirs, true
 		}
 		if b.right < floor {

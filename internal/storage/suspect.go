@@ -51,6 +51,24 @@ func (l *Log) suspectLast(segs []*segment, saved []epochStart, end int64) {
 	}
 }
 
+// SuspectLastBatch is for a caller that finds the log's latest epoch implausible, although the
+// checkpoint agrees with it.
+func (l *Log) SuspectLastBatch() error {
+	return l.exclusive(func() error {
+		h := epochAt(*l.segments.Load(), l.tail.end.Load()-1)
+		if h.epoch < 0 {
+			return nil
+		}
+		r := offsetRange{h.base, h.last + 1}
+		if earlier := l.doubts.suspect.Load(); earlier != nil {
+			r = r.hull(*earlier)
+		}
+		l.doubt(r)
+		l.doubts.suspect.Store(&r)
+		return l.saveTxnSums()
+	})
+}
+
 // saveSuspect makes a suspicion durable while the log loads. The checksums stay as they were
 // loaded: a corrupt epoch checkpoint has not been rewritten yet.
 func (l *Log) saveSuspect() error {

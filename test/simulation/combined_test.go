@@ -177,3 +177,29 @@ func TestOneReplicaThatIsSureOfAnEpochCorrectsTheOthers(t *testing.T) {
 		})
 	}
 }
+
+// To the stale replica, that looks like a ZooKeeper that was restored from a backup.
+func TestAStaleReplicaWithAllItsEpochsRaisedCostsNoRecords(t *testing.T) {
+	onIdleCluster(t, 1, func(c *client) error {
+		w := c.w
+		c.inOneSegment()
+		p, replicas := w.replicasOf(eventsTopic)
+		c.write(p, 3, time.Second)
+		stale := replicas[2]
+		w.shutDown(stale)
+		c.write(p, 3, time.Second)
+		w.shutDown(replicas[:2]...)
+		for n := range 3 {
+			stale.flipBatch(p, n, epochAt+2)
+		}
+		name := stale.partitionFiles(p, "leader-epoch-checkpoint")[0]
+		w.mu.Lock()
+		stale.overwriteLocked(name, "0\n1\n512 0\n")
+		w.mu.Unlock()
+		w.startUp(stale)
+		wait(w.ctx, 8*time.Second)
+		w.startUp(replicas[:2]...)
+		c.verify()
+		return nil
+	})
+}
