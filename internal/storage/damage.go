@@ -333,6 +333,13 @@ func (l *Log) findDamage(s *segment, size, end int64) (*segmentDamage, error) {
 	return nil, nil
 }
 
+// misplaces reports whether the current batch is in a hole, and claims offsets outside it.
+func (d *segmentDamage) misplaces(sc *scanner) bool {
+	return d != nil && slices.ContainsFunc(d.holes, func(h extent) bool {
+		return h.pos <= sc.pos && sc.pos < h.limit && (sc.header.BaseOffset() < h.first || sc.header.LastOffset() >= h.end)
+	})
+}
+
 // locate finds the first intact batch that reaches an offset, and the position at which
 // the intact bytes or the offsets below upTo end. It is ErrDamaged if a hole comes first.
 func (d *segmentDamage) locate(s *segment, offset, upTo int64) (at place, limit int64, ok bool, err error) {

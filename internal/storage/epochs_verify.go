@@ -31,6 +31,9 @@ func epochAt(segs []*segment, offset int64) headerEpoch {
 	h := headerEpoch{epoch: -1}
 	for _, s := range segs[max(floorSegment(segs, offset), 0):] {
 		if s.eachBatch(offset, *buf, func(_ *segment, sc *scanner) error {
+			if sc.header.LastOffset() < offset || s.damage.Load().misplaces(sc) {
+				return nil
+			}
 			h = headerEpochOf(sc.header)
 			return errBatchFound
 		}) != nil {

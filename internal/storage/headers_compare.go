@@ -55,6 +55,28 @@ type ownBatch struct {
 	// room is the offsets between its neighbors, or the bounds of its segment.
 	room offsetRange
 	old  bool // a message before v2, which has no epoch
+	sent sentAs
+}
+
+// sentAs identifies an idempotent producer's batch, also after a cleaner has changed its CRC. It is
+// zero for other batches.
+type sentAs struct {
+	valid    bool
+	producer int64
+	epoch    int16
+	sequence int32
+}
+
+func sentAsOf(b record.Batch) sentAs {
+	if b.Magic() < 2 || !b.HasProducerID() || b.BaseSequence() < 0 {
+		return sentAs{}
+	}
+	return sentAs{true, b.ProducerID(), b.ProducerEpoch(), b.BaseSequence()}
+}
+
+// is reports whether a peer's batch is the same one.
+func (b ownBatch) is(theirs record.Batch) bool {
+	return b.crc == theirs.CRC() && b.limit-b.pos == int64(len(theirs)) || b.sent.valid && b.first == theirs.BaseOffset() && b.sent == sentAsOf(theirs)
 }
 
 // peerBatch is what a peer has of an ownBatch.
@@ -210,7 +232,7 @@ func (l *Log) batchesIn(r offsetRange) (s *segment, own []ownBatch, next int64, 
 			return s, own, min(next, h.BaseOffset()), nil
 		}
 		if sc.pos >= at.pos {
-			own = append(own, ownBatch{extent{sc.pos, sc.next, h.BaseOffset(), h.NextOffset()}, h.CRC(), h.LeaderEpoch(), offsetRange{floor, within.end}, h.Magic() < 2})
+			own = append(own, ownBatch{extent{sc.pos, sc.next, h.BaseOffset(), h.NextOffset()}, h.CRC(), h.LeaderEpoch(), offsetRange{floor, within.end}, h.Magic() < 2, sentAsOf(h)})
 		}
 	}
 }
@@ -253,7 +275,7 @@ func (c *comparison) lookUp(p Peer, own []ownBatch) []peerBatch {
 			i := sort.Search(len(own), func(i int) bool { return own[i].room.end >= b.NextOffset() })
 			for ; i <= last && own[i].room.first <= first; i++ { // two batches share a gap
 				// A producer may have written the same batch twice.
-				if o := own[i]; o.crc == b.CRC() && o.limit-o.pos == int64(len(b)) && (!found[i].found || first == o.first) {
+				if o := own[i]; o.is(b) && (!found[i].found || first == o.first) {
 					if found[i] = (peerBatch{found: true, first: first, epoch: b.LeaderEpoch()}); adjacent {
 						unpinned = &found[i]
 					}

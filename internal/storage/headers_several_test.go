@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"barnabas/internal/protocol/record"
@@ -221,4 +222,41 @@ func TestARefutedCheckpointGetsNoChecksum(t *testing.T) {
 	r.compare(peer) // which saves the checksums, but not the checkpoint
 	r.crash(func() {})
 	r.wantSameAs(peer, "after a crash")
+}
+
+// The batch was the only sign of its epoch.
+func TestACorruptOffsetIsRepairedWithoutTheEpochCheckpoint(t *testing.T) {
+	r, peer := replicaOf(t, []int64{0}, 0), replicaOf(t, []int64{0, 2, 4, 6}, 0, 4, 7)
+	roll(t, r.l)
+	_, err := r.l.AppendFollower(peer.bytes()[len(r.bytes()):])
+	must(t, err)
+	roll(t, r.l)
+	r.l.SetHighWatermark(8)
+	r.restart(func() {
+		r.flip(2, 8*3)
+		r.removeFile(epochFile)
+		r.removeFile(manifestFile)
+		r.removeFile(manifestCopy)
+	})
+	if r.scrub(); !r.compare(peer) || !bytes.Equal(r.bytes(), peer.bytes()) {
+		t.Errorf("damage: %v; epochs: %v", r.l.Damage(), r.l.epochs.all())
+	}
+}
+
+// Each cleaner has rewritten the batch, so its CRC differs.
+func TestACompactedBatchIsFoundByItsProducer(t *testing.T) {
+	build := func(value string, epoch int32) *testReplica {
+		r := replicaOf(t, []int64{0}, 0)
+		set := slices.Concat(batch(t, record.BatchOptions{BaseOffset: 2, LeaderEpoch: epoch, Producer: &record.Producer{ID: 7}}, 2, 1000, value),
+			batch(t, record.BatchOptions{BaseOffset: 4, LeaderEpoch: 4}, 2, 1000, "v"))
+		_, err := r.l.AppendFollower(set)
+		must(t, err)
+		r.l.SetHighWatermark(6)
+		return r
+	}
+	r, peer := build("ours", 4), build("theirs", 0)
+	r.l.Doubt(2)
+	if r.compare(peer, peer); r.l.EpochForOffset(2) != 0 {
+		t.Errorf("the batches have the epochs %v", r.batchEpochs())
+	}
 }
