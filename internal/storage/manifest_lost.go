@@ -63,7 +63,8 @@ func (l *Log) inferAbsentManifest(segs []*segment, f listing, firstEpoch int64, 
 	for i, s := range segs[:len(segs)-1] {
 		listable = listable || s.size.Load() > 0 && segs[i+1].base <= found.recovery
 	}
-	return l.inferManifest(segs, first, orphans, lost && listable)
+	// A raised start offset has an entry anyway, and a crash may have preceded the first manifest.
+	return l.inferManifest(segs, first, orphans, lost && listable && (noted || clean))
 }
 
 // inferManifest stands in for a lost manifest. It lists the offsets that are evidently missing, as
@@ -100,7 +101,7 @@ func (l *Log) inferManifest(segs []*segment, first int64, orphans []int64, gaps 
 		if len(bases) > 0 {
 			end = bases[0]
 		}
-		if gaps && end <= l.found.recovery && s.endsBefore(end) && !l.explainsGap(s, end, digests[s.base]) {
+		if gaps && end <= l.found.recovery && s.endsBefore(end) && !l.explainsGap(segs[i:], end, digests[s.base]) {
 			m.entries = append(m.entries, manifestEntry{s.base, end, s.size.Load() + 1})
 		}
 		add(bases, segs[i+1].base)
@@ -115,14 +116,22 @@ func (s *segment) endsBefore(end int64) bool {
 }
 
 // explainsGap reports whether compaction or an accepted loss has left the gap between the last
-// batch of a segment and end. sums are its digests.
-func (l *Log) explainsGap(s *segment, end int64, sums offsetSums) bool {
-	size := s.size.Load()
+// batch of segs[0] and end. sums are that segment's digests.
+func (l *Log) explainsGap(segs []*segment, end int64, sums offsetSums) bool {
+	s, size := segs[0], segs[0].size.Load()
 	if n := len(sums) - 1; n >= 0 && sums[n].from == size && sums[n].to == size {
 		return int64(sums[n].offsets) >= end
 	}
-	// An empty segment has no digest, and other brokers' cleaners write none.
-	return size == 0 || l.mayBeCompacted() && end <= l.cleaned.Load() && !l.hasOffsetSums.Load() || s.skipsOffsets()
+	if l.wasDamaged(s) {
+		return false
+	}
+	if l.mayBeCompacted() && (size == 0 || end <= l.cleaned.Load() && !l.hasOffsetSums.Load()) {
+		return true // an empty segment has no digest, and other brokers' cleaners write none
+	}
+	if size == 0 {
+		s = segs[1]
+	}
+	return s.skipsOffsets()
 }
 
 // mayBeCompacted reports whether the log's settings or files show that it is or was compacted.

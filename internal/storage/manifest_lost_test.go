@@ -327,3 +327,12 @@ func TestAKillBeforeTheFirstFlushHidesNoFirstSegment(t *testing.T) {
 	})
 	r.wantRepair("0-19", filledReplica(t))
 }
+
+func TestAnUnrepairedSegmentStaysMissingWithoutTheManifest(t *testing.T) {
+	for _, files := range []string{manifestFile, ".barnabas_*"} {
+		r := filledReplica(t)
+		r.removeSegments(20)
+		r.restart(func() { removeMatching(t, r.fs, files) })
+		r.wantRepair("20-39", filledReplica(t))
+	}
+}
