@@ -323,6 +323,9 @@ func (c *comparison) settle(s *segment, b ownBatch, votes []peerBatch, changes u
 			return c.settleMoved(s, c.peers[i], b, v.first, changes)
 		}
 		before, after := l.epochsAround(b)
+		if before > max(b.epoch, v.epoch) { // the previous batch is wrong, whichever of the two is right
+			before = -1
+		}
 		if v.first != b.first || v.epoch < max(before, 0) || v.epoch > after {
 			continue
 		}

@@ -164,3 +164,21 @@ func TestARaisedLastOffsetIsDoubtfulAfterACleanShutdown(t *testing.T) {
 		t.Errorf("the log reports the end offset %d: %v", end.Offset, err)
 	}
 }
+
+// The corrupt first segment keeps the two batches from being judged together.
+func TestACorruptEpochBeforeASuspectBatchDoesNotProtectIt(t *testing.T) {
+	r, peer := replicaOf(t, []int64{0}, 0), replicaOf(t, []int64{0, 2, 4}, 0)
+	roll(t, r.l)
+	_, err := r.l.AppendFollower(peer.bytes()[len(r.bytes()):])
+	must(t, errors.Join(err, r.l.checkpoint(), r.m.Checkpoint()))
+	r.crash(func() {
+		r.flip(0, 8*10+6)
+		r.removeFile(epochFile)
+		r.flip(2, 8*15+3)
+		r.flip(2, 8*(len(peer.bytes())/3+15))
+	})
+	r.compareAsLeader(peer, downPeer{})
+	if got := epochAt(*r.l.segments.Load(), 4).epoch; got != 0 {
+		t.Errorf("the last batch has epoch %d", got)
+	}
+}
