@@ -90,6 +90,16 @@ func TestCheckpointSortsEntriesAndListsEachPartitionOnce(t *testing.T) {
 	}
 }
 
+func TestAChecksumWithACorruptNameIsNotAbsent(t *testing.T) {
+	c := NewChecksummedFile(vfs.OS, t.TempDir()+"/checkpoint")
+	for _, name := range []string{"#crc22 0", "#crc32 1"} {
+		must(t, vfs.WriteFile(c.fs, c.path, []byte("0\n2\n"+name+" 7\nt 0 5\n"), 0o644))
+		if _, err := c.Read(); err != nil || c.Integrity() != Corrupt {
+			t.Errorf("%q: %v, integrity %d", name, err, c.Integrity())
+		}
+	}
+}
+
 func TestAChecksumThatKafkaHasMovedIsStale(t *testing.T) {
 	c := NewChecksummedFile(vfs.OS, t.TempDir()+"/checkpoint")
 	for text, want := range map[string]Integrity{"0\n2\nt 0 5\n#crc32 0 7\n": Unchecked, "0\n2\n#crc32 0 7\nt 0 5\n": Corrupt} {

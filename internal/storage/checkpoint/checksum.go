@@ -53,8 +53,11 @@ func (c *OffsetFile) format(entries []Entry) []byte {
 // A checksum that another program has moved down is stale.
 func verify(data []byte, offsets map[wire.TopicPartition]int64) Integrity {
 	stored, ok := offsets[checksumEntry]
-	maps.DeleteFunc(offsets, func(tp wire.TopicPartition, _ int64) bool { return tp.Topic == checksumEntry.Topic })
+	n := len(offsets)
+	maps.DeleteFunc(offsets, func(tp wire.TopicPartition, _ int64) bool { return strings.HasPrefix(tp.Topic, "#") })
 	switch {
+	case !ok && len(offsets) < n: // no topic has such a name
+		return Corrupt
 	case ok && stored != checksum(SortedEntries(offsets)):
 		if lines, _ := Lines(data); !strings.HasPrefix(lines[0], checksumEntry.Topic) {
 			return Unchecked
