@@ -71,17 +71,18 @@ func TestALeaderWithoutItsEpochsAcceptsNoDivergedFollower(t *testing.T) {
 				before := records()
 				w.startUp(leader, stale)
 				wait(w.ctx, 15*time.Second)
-				// With a copy of the epochs, the leader truncates the follower where it has diverged.
-				// Without one, it leaves the follower alone.
-				want := before
-				if len(ruined) == 1 {
-					want = before.below(diverged)
+				// While it lacks those offsets, the leader neither truncates the follower nor admits it.
+				if got := records(); !slices.Equal(got, before) {
+					return fmt.Errorf("the follower has %d records, want %d", len(got), len(before))
 				}
-				if got := records(); !slices.Equal(got, want) {
-					return fmt.Errorf("the follower has %d records, want %d", len(got), len(want))
+				if now, _ := w.replicasOf(eventsTopic); slices.Contains(now.ISR, int32(stale.host)) {
+					return fmt.Errorf("the diverged follower is in the ISR %v", now.ISR)
 				}
 				w.startUp(intact)
 				c.verify()
+				if got := records(); !slices.Equal(got.below(diverged), before.below(diverged)) || slices.Contains(got, before[diverged]) {
+					return fmt.Errorf("the follower was not truncated at offset %d: %v", diverged, got)
+				}
 				return nil
 			})
 		})
