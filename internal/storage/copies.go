@@ -54,7 +54,7 @@ func resolveRecreated(a, b *Log) (stays *Log, err error) {
 		return nil, fmt.Errorf("%w: %s is in two log directories, %s and %s: move one of the copies away. Their checkpointed high watermarks are %d and %d",
 			ErrExists, a.tp, a.dir().path, b.dir().path, a.hw.Load(), b.hw.Load())
 	}
-	old.retire()
+	old.retire("partition is also in another log directory, with a newer log")
 	return stays, nil
 }
 
@@ -83,15 +83,15 @@ func (l *Log) blank() bool {
 
 // retire removes an unloaded log that is blank, and renames any other to a stray
 // directory. A failure takes its log directory offline.
-func (l *Log) retire() {
+func (l *Log) retire(reason string) {
 	d := l.dir()
 	var err error
 	if l.blank() {
-		d.log.Warn("partition is in two log directories; removing the empty copy", "partition", l.tp.String(), "path", l.path())
+		d.log.Warn("removing an empty log", "partition", l.tp.String(), "reason", reason, "path", l.path())
 		err = d.fs.RemoveAll(l.path())
 	} else {
 		path := filepath.Join(d.path, strayDirName(l.tp))
-		d.log.Warn("partition was created again while this log directory was offline; setting the old log aside", "partition", l.tp.String(), "path", path)
+		d.log.Warn("setting a log aside", "partition", l.tp.String(), "reason", reason, "path", path)
 		err = d.fs.Rename(l.path(), path)
 	}
 	if err == nil {
@@ -105,7 +105,7 @@ func (l *Log) retire() {
 // markSuccessor writes successorFile into a new log if a log directory is offline. It
 // needs no fsync: without the file, startup leaves the choice to the operator.
 func (m *Manager) markSuccessor(l *Log) error {
-	if !slices.ContainsFunc(m.dirs, func(d *logDir) bool { return !d.online() }) {
+	if !m.anyOffline() {
 		return nil
 	}
 	return vfs.WriteFile(l.dir().fs, filepath.Join(l.path(), successorFile), nil, 0o644)

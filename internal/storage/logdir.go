@@ -384,6 +384,7 @@ func (d *logDir) unchangedSinceShutdown(path string) bool {
 type found struct {
 	partitions []wire.TopicPartition
 	futures    []string // directories of future logs
+	canceled   []string // paths; see canceledPrefix
 	recovery   map[wire.TopicPartition]int64
 	starts     map[wire.TopicPartition]int64
 	hws        map[wire.TopicPartition]int64
@@ -435,6 +436,8 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 		name := e.Name()
 		future, isFuture := parseFutureDir(name)
 		switch tp, ok := parsePartitionDir(name); {
+		case strings.HasPrefix(name, canceledPrefix) && !e.IsDir():
+			f.canceled = append(f.canceled, filepath.Join(d.path, name))
 		case !d.isDir(e):
 		case isDeleteDir(name):
 			d.removeLater([]string{filepath.Join(d.path, name)}, deleteDelay)

@@ -38,6 +38,7 @@ type Manager struct {
 		logs      map[wire.TopicPartition]*Log
 		sorted    sortedLogs // invalidated on every change to logs
 		moves     map[wire.TopicPartition]*move
+		stranded  map[wire.TopicPartition]*Log    // future logs in offline directories
 		preferred map[wire.TopicPartition]*logDir // where to create a log
 	}
 
@@ -47,10 +48,11 @@ type Manager struct {
 	changing sync.Mutex
 	placed   map[*logDir]int
 
-	found  []*Log        // future logs of the previous run; used during Open
-	hidden []*Log        // see hideCopies
-	movers chan struct{} // holds a token for each move that copies
-	pace   *pace         // of all moves together
+	found    []*Log        // future logs of the previous run; used during Open
+	canceled []string      // paths of the files with canceledPrefix; used during Open
+	hidden   []*Log        // see hideCopies
+	movers   chan struct{} // holds a token for each move that copies
+	pace     *pace         // of all moves together
 
 	cleaner *cleaner
 	visible *regexp.Regexp // topics whose records are visible only after an fsync, or nil
@@ -109,6 +111,7 @@ func Open(o Options) (*Manager, error) {
 	m := &Manager{o: o, defaults: defaults, stop: make(chan struct{})}
 	m.config.Store(o.Config)
 	m.mu.logs, m.mu.moves, m.mu.preferred = map[wire.TopicPartition]*Log{}, map[wire.TopicPartition]*move{}, map[wire.TopicPartition]*logDir{}
+	m.mu.stranded = map[wire.TopicPartition]*Log{}
 	movers := len(o.Dirs)
 	if key := "num.replica.alter.log.dirs.threads"; o.Config.Has(key) {
 		movers = max(o.Config.Int(key), 1)
@@ -195,6 +198,7 @@ func (m *Manager) openDir(d *logDir) error {
 		m.mu.logs[tp] = l
 		m.mu.sorted.invalidate(tp)
 	}
+	m.canceled = append(m.canceled, f.canceled...)
 	for _, name := range f.futures {
 		tp, _ := parseFutureDir(name)
 		m.found = append(m.found, m.foundLog(&f, tp, home{d, filepath.Join(d.path, name)}))

@@ -88,7 +88,7 @@ func (m *Manager) Move(tp wire.TopicPartition, dir string) error {
 		}
 		m.cancelMove(mv)
 	}
-	if l.dir() == d {
+	if m.cancelStranded(l); l.dir() == d {
 		return nil
 	}
 	c, err := newEmptyLog(tp, home{d, filepath.Join(d.path, futureDirName(tp))}, l.TopicID(), l.config.Load())
@@ -114,33 +114,6 @@ func (m *Manager) beginMove(l, c *Log) {
 	if !m.o.Manual {
 		m.wg.Go(func() { m.runMove(mv) })
 	}
-}
-
-// resumeMoves resumes the moves of the previous run.
-func (m *Manager) resumeMoves() {
-	m.changing.Lock() // the first may finish before the last has started
-	defer m.changing.Unlock()
-	for _, c := range m.found {
-		l, ok := m.mu.logs[c.tp]
-		if !ok {
-			c.dir().left[c.tp] = true
-			m.o.Logger.Warn("ignoring future replica: its log is in no online log directory", "path", c.path())
-			continue
-		}
-		if m.mu.moves[c.tp] != nil || l.dir() == c.dir() {
-			c.dir().left[c.tp] = true
-			m.o.Logger.Warn("ignoring future replica: another move is in progress or the log is already here", "path", c.path())
-			continue
-		}
-		if id := c.TopicID(); !id.IsZero() && id != l.TopicID() {
-			m.o.Logger.Warn("removing future replica of a deleted topic", "path", c.path())
-			c.discardCopy()
-			continue
-		}
-		m.o.Logger.Info("resuming partition move to another log directory", "partition", c.tp.String(), "from", l.dir().path, "to", c.dir().path)
-		m.beginMove(l, c)
-	}
-	m.found = nil
 }
 
 func (m *Manager) moveOf(tp wire.TopicPartition) *move {
@@ -175,13 +148,18 @@ func (m *Manager) Futures() []Future {
 // cancelMove stops a move and removes the copy, with changing held. Its goroutine may
 // still be running and finds the copy closed. The removal is durable, because the log
 // may be truncated or compacted before a crash. A failure takes the copy's directory
-// offline and does not affect the log.
+// offline and does not affect the log; the caller then calls cancelStranded.
 func (m *Manager) cancelMove(mv *move) {
 	m.forgetMove(mv)
 	close(mv.stop)
 	_ = mv.copy.close(false) // cannot fail without a flush
 	mv.copy.discardCopy()
 	m.placed = nil
+	if !mv.copy.dir().online() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.mu.stranded[mv.log.tp] = mv.copy
+	}
 }
 
 // discardCopy removes the directory of an unused copy, with changing held.
@@ -204,6 +182,9 @@ func (m *Manager) forgetMove(mv *move) {
 	defer m.mu.Unlock()
 	if m.mu.moves[mv.log.tp] == mv {
 		delete(m.mu.moves, mv.log.tp)
+		if mv.stuck.Load() && !mv.copy.dir().online() {
+			m.mu.stranded[mv.log.tp] = mv.copy
+		}
 	}
 	mv.log.move.CompareAndSwap(mv, nil)
 }

@@ -95,6 +95,7 @@ func (m *Manager) detach(l *Log, path string) error {
 	if mv := m.moveOf(l.tp); mv != nil {
 		m.cancelMove(mv)
 	}
+	m.cancelStranded(l)
 	if err := l.close(false); err != nil {
 		return err
 	}
