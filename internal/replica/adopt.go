@@ -185,6 +185,8 @@ func (p *Partition) adopt(ctx context.Context, from *repairPeer, epoch int32, en
 	for fetches := 0; ; fetches++ {
 		at, err := p.log.LogEnd()
 		switch {
+		case err == nil && at.Offset == end && fetches == 0: // another follower has supplied them since the offer
+			return p.matchLastEpoch(from, at, epoch)
 		case err != nil || at.Offset >= end:
 			return err
 		case fetches == adoptFetches:

@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"net"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -215,4 +216,22 @@ func TestASuspectBatchHoldsEachFollowerOnce(t *testing.T) {
 			t.Errorf("broker %d still waits", id)
 		}
 	}
+}
+
+// Another follower has supplied the last batch, with a raised epoch.
+func TestAnAdoptedLastBatchTakesTheEpochOfAnEquallyLongLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, all := restartedLeader(t, 1, 2)
+		p := all[0]
+		p.Compare(2, 2, 2)
+		raised := record.Batch(slices.Clone(s.batches[1]))
+		raised.SetLeaderEpoch(3)
+		if err := p.appendAdopted(raised, 5, nil); err != nil {
+			t.Fatal(err)
+		}
+		elapse(time.Second)
+		if p.log.EndOffset() != 2 || p.log.EpochForOffset(1) != 2 {
+			t.Errorf("the log ends at %d, in epoch %d", p.log.EndOffset(), p.log.EpochForOffset(1))
+		}
+	})
 }
