@@ -26,8 +26,10 @@ const (
 	quietAttempts = 6
 	// retryLogInterval is how often a lasting failure is logged again.
 	retryLogInterval = time.Minute
-	// maxRepeatedTruncations bounds the truncations to one offset in one leader epoch.
+	// maxRepeatedTruncations is how many truncations to one offset in one leader epoch happen at
+	// once. The next waits for repeatedTruncationWait, and each later one twice as long.
 	maxRepeatedTruncations = 2
+	repeatedTruncationWait = 2 * time.Second
 
 	olderZooKeeper = "ZooKeeper was restored or the topic re-created; see docs/operations/restore-zookeeper.md"
 )
@@ -108,7 +110,8 @@ type followed struct {
 	compaction     wire.Compaction // the leader's, at the last check
 	held           *partitionData  // fetched, and waiting for checkCompaction
 
-	truncatedTo int64     // after the last divergence
+	truncatedTo int64 // after the last divergence
+	truncatedAt time.Time
 	overlapped  time.Time // see truncatesOverlap
 	truncations int       // to that offset, in a row
 }
@@ -503,6 +506,13 @@ func (f *fetcher) handleData(c *followed, d *partitionData) {
 	}
 }
 
+// repeatsTruncation reports whether a truncation must wait, because the same records would be
+// fetched and set aside again and again.
+func (c *followed) repeatsTruncation(target int64) bool {
+	repeats := c.truncations - maxRepeatedTruncations
+	return repeats >= 0 && target == c.truncatedTo && time.Since(c.truncatedAt) < repeatedTruncationWait<<repeats
+}
+
 // diverged truncates to the end of the last epoch that both logs share. It returns
 // false if the leader must be asked about an earlier epoch.
 func (f *fetcher) diverged(c *followed, leader storage.EpochEnd) (done bool) {
@@ -518,7 +528,7 @@ func (f *fetcher) diverged(c *followed, leader storage.EpochEnd) (done bool) {
 		f.handleLogError(c, err)
 		return true
 	}
-	if target < c.at.end && c.truncations >= maxRepeatedTruncations && target == c.truncatedTo { // the same records would be fetched and set aside again and again
+	if target < c.at.end && c.repeatsTruncation(target) {
 		c.p.log.Doubt(target) // the leader may have sent a wrong epoch, and repaired it since
 		f.retry(c, fmt.Errorf("leader reports divergence from its own records at offset %d: %s", target, olderZooKeeper))
 		return true
@@ -535,7 +545,7 @@ func (f *fetcher) diverged(c *followed, leader storage.EpochEnd) (done bool) {
 		if target != c.truncatedTo {
 			c.truncatedTo, c.truncations = target, 0
 		}
-		c.truncations++
+		c.truncations, c.truncatedAt = c.truncations+1, time.Now()
 	}
 	if at == c.at && (f.onFetch || !done) { // the same request would get the same response
 		f.retry(c, fmt.Errorf("leader reports divergence at epoch %d, offset %d, but there is nothing to truncate", leader.Epoch, leader.EndOffset))
