@@ -335,7 +335,8 @@ func (r *cleanerRun) groups(end int64) [][]*segment {
 			s := segs[i]
 			last := r.endOf(s) - 1
 			if i > from && (size+s.size.Load() > int64(c.SegmentBytes) || last-segs[from].base > math.MaxInt32 ||
-				(offsets+s.offsets.count())*offsetEntry > int(c.SegmentIndexBytes) || (times+s.times.count())*timeEntry > int(c.SegmentIndexBytes)) {
+				(offsets+s.offsets.count())*offsetEntry > int(c.SegmentIndexBytes) || (times+s.times.count())*timeEntry > int(c.SegmentIndexBytes) ||
+				r.keepsGap(segs[i-1], s.base)) {
 				break
 			}
 			size += s.size.Load()

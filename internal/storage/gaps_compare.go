@@ -3,7 +3,6 @@ package storage
 import (
 	"math"
 	"slices"
-	"sort"
 
 	"barnabas/internal/protocol/wire"
 )
@@ -11,21 +10,28 @@ import (
 // A segment that was removed before any manifest listed it leaves a gap like that of a topic that
 // was once compacted. The scrubber and reads put such a gap in doubt. It becomes Damage if a peer has
 // all its records and nothing shows that either log was ever compacted, so that the copy revives nothing.
+// Otherwise the keys decide; see gaps_compacted.go.
 
 // settleGap decides on the gap at the end of a segment, if a doubt that ends at an offset touches it,
 // and reports whether that ends the doubt.
 func (c *comparison) settleGap(s *segment, offset int64, changes uint64) bool {
 	l, segs := c.log, *c.log.segments.Load()
 	i := slices.Index(segs, s)
-	if i < 0 || i+1 == len(segs) || l.mayBeCompacted() || s.damage.Load() != nil {
+	if i < 0 || i+1 == len(segs) || s.damage.Load() != nil {
 		return true
 	}
 	from, end := max(s.base, l.start.Load()), segs[i+1].base
 	if offset = min(offset, end-1); offset < from || !s.endsBefore(offset+1) {
 		return true
 	}
-	gap := offsetRange{from + int64(sort.Search(int(offset-from), func(n int) bool { return s.endsBefore(from + int64(n) + 1) })), end}
-	settled := true
+	if l.mayBeCompacted() {
+		l.doubtGapBefore(end)
+		return true
+	}
+	gap, settled := l.gapAfter(s, end), true
+	if gap.empty() {
+		return false // the segment was replaced
+	}
 	for _, p := range c.peers {
 		has, known := c.hasAll(p, gap)
 		if settled = settled && known; !has {
@@ -36,10 +42,14 @@ func (c *comparison) settleGap(s *segment, offset int64, changes uint64) bool {
 				return false
 			}
 			if s.skipsOffsets() {
+				l.doubtGapBefore(end)
 				return true
 			}
 		}
 		return l.markShort(s, changes) == nil
+	}
+	if settled {
+		l.doubtGapBefore(end)
 	}
 	return settled
 }
@@ -80,10 +90,15 @@ func (l *Log) markShort(s *segment, changes uint64) error {
 	if l.readyLoaded() != nil || l.changes.Load() != changes || i < 0 {
 		return errAborted
 	}
-	s.expected = s.size.Load() + 1
-	l.truncatedTo.Store(min(l.truncatedTo.Load(), s.base)) // a move copies it again
-	if err := l.inspectInactive(s, segs[i+1].base); err != nil {
+	if err := l.markShortHeld(s, segs[i+1].base); err != nil {
 		return err
 	}
 	return l.saveManifest()
+}
+
+// markShortHeld is markShort for a caller that holds maintenance and saves the manifest.
+func (l *Log) markShortHeld(s *segment, end int64) error {
+	s.expected = s.size.Load() + 1
+	l.truncatedTo.Store(min(l.truncatedTo.Load(), s.base)) // a move copies it again
+	return l.inspectInactive(s, end)
 }

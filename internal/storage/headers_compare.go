@@ -112,14 +112,14 @@ func (c *Comparer) Compare(l *Log, peers []Peer, leaderEpoch int32) (done bool) 
 			r.first = run.step(r)
 		}
 	}
-	announced := run.announce()
+	announced, compared := run.announce(), run.compareGaps()
 	if l.clearSuspect(); l.doubts.empty() {
 		l.doubts.deferredAt.Store(nil)
 		l.doubts.epochsLost.Store(false)
 	}
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	return l.readyLoaded() != nil || l.saveTxnSums() == nil && l.doubts.empty() && announced
+	return l.readyLoaded() != nil || l.saveTxnSums() == nil && l.doubts.empty() && announced && compared
 }
 
 // step compares the first batches of a range, and returns the offset to continue at.

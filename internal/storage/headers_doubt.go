@@ -55,6 +55,8 @@ type headerDoubts struct {
 	// replacedEarlier those of an earlier load; see epochs_replaced.go.
 	replaced, replacedEarlier epochs
 
+	gaps gapDoubts // see gaps_compacted.go
+
 	deferredAt atomic.Pointer[time.Time] // see Log.defersAt; nil again once that doubt is settled
 }
 
@@ -156,7 +158,7 @@ func (l *Log) appendDoubts(data []byte) []byte {
 	if r := l.doubtfulTail(); !r.empty() {
 		data = fmt.Appendf(data, doubtLine, r.first, r.end, true)
 	}
-	return l.appendDamaged(l.appendCorrected(l.doubts.appendReplaced(l.appendSuspect(data))))
+	return l.doubts.gaps.appendTo(l.appendDamaged(l.appendCorrected(l.doubts.appendReplaced(l.appendSuspect(data)))))
 }
 
 func (l *Log) loadDoubts(text io.Reader) {
@@ -190,6 +192,9 @@ func (c *Log) inheritDoubts(l *Log) {
 	}
 	for _, r := range l.doubts.all() {
 		c.doubts.set(r, true)
+	}
+	for _, end := range l.doubts.gaps.all() {
+		c.doubts.gaps.add(end)
 	}
 	for _, r := range l.doubts.allCorrected() {
 		c.doubts.addCorrected(r)

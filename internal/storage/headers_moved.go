@@ -66,7 +66,8 @@ func (l *Log) rejectBatches(s *segment, batches []ownBatch, changes uint64) {
 	_ = l.inspect(b.first) // the doubt stays, so a failure is retried
 }
 
-// Rejections counts the times that a batch which was served turned out to have a wrong offset.
+// Rejections counts the times that a batch which was served turned out to have a wrong offset, or a
+// gap to be a loss.
 func (l *Log) Rejections() int64 { return l.doubts.rejections.Load() }
 
 // moveLast gives the first of the log's last batches lower base offsets, by setting them all aside and

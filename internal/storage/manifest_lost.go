@@ -14,7 +14,8 @@ import (
 //
 //   - the log's entry in log-start-offset-checkpoint, which shows that it had a manifest,
 //   - the indexes of a segment that no broker was deleting,
-//   - a peer that has the records (gaps_compare.go).
+//   - a peer that has the records (gaps_compare.go),
+//   - a first leader epoch before the first segment, where no retention applies.
 
 // maxBatchRecords is taken to exceed the offsets of any batch.
 const maxBatchRecords = 1 << 20
@@ -41,7 +42,7 @@ func (l *Log) inferAbsentManifest(segs []*segment, f listing, firstEpoch int64, 
 	found, clean := &l.found, !l.dir().cleanAt.IsZero()
 	noted := found.listed && found.start == 0
 	lost := found.listed && !f.withdrawn && (noted || clean || raised)
-	first, orphans := segs[0].base, f.abandoned
+	first, orphans, policy := segs[0].base, f.abandoned, l.config.Load()
 	if !clean && !l.dir().sameCache { // a power loss may have kept any part of a deletion
 		orphans = nil
 	}
@@ -56,7 +57,8 @@ func (l *Log) inferAbsentManifest(segs []*segment, f listing, firstEpoch int64, 
 		first = max(firstEpoch, found.listedStart)
 	case firstEpoch < 0 || f.withdrawn:
 	case clean && (firstEpoch == found.start && firstEpoch > 0 || found.startDoubt == startCorrupt),
-		len(orphans) > 0 && orphans[0] < first && firstEpoch < first:
+		len(orphans) > 0 && orphans[0] < first && firstEpoch < first,
+		policy.Compact && !policy.Delete && firstEpoch < first: // a cleaner keeps the first segment's name
 		first = firstEpoch
 	}
 	listable := false // empty segments alone make no manifest
@@ -64,13 +66,24 @@ func (l *Log) inferAbsentManifest(segs []*segment, f listing, firstEpoch int64, 
 		listable = listable || s.size.Load() > 0 && segs[i+1].base <= found.recovery
 	}
 	// A raised start offset has an entry anyway, and a crash may have preceded the first manifest.
-	return l.inferManifest(segs, first, orphans, lost && listable && (noted || clean))
+	m := l.inferManifest(segs, first, orphans, lost && listable && (noted || clean))
+	if len(m.entries) > 0 && !f.compacted && m.cleaned > 0 && !l.copying {
+		// Nothing shows which tombstones have expired, and the repair must not revive their keys.
+		c := wire.Compaction{Expired: min(m.cleaned, segs[len(segs)-1].base)}
+		if l.writeCompaction(c) != nil { // the disk is full, or has gone offline
+			l.compaction.Store(&c)
+		}
+	}
+	return m
 }
 
 // inferManifest stands in for a lost manifest. It lists the offsets that are evidently missing, as
 // segments that are a byte short: those from first to the first segment, those from the base offset
 // of an orphaned index on and, with gaps, those between durable segments that nothing explains.
 func (l *Log) inferManifest(segs []*segment, first int64, orphans []int64, gaps bool) manifest {
+	if l.mayBeCompacted() && !l.copying {
+		l.doubtUnlistedGaps(segs)
+	}
 	m := manifest{cleaned: l.cleaned.Load()}
 	add := func(bases []int64, end int64) {
 		for i, base := range bases {

@@ -197,7 +197,7 @@ func (l *Log) saveOffsetSums(change func(map[int64]offsetSums)) error {
 // replaceOffsetSums lists new digests for a segment. They may cover wrong offsets, so the
 // doubts are saved first. The caller holds maintenance.
 func (l *Log) replaceOffsetSums(s *segment, sums offsetSums) error {
-	if !l.doubts.empty() {
+	if !l.doubts.empty() || len(l.doubts.gaps.all()) > 0 {
 		if err := l.saveTxnSums(); err != nil {
 			return err
 		}

@@ -172,7 +172,9 @@ func (l *Log) repair(d Damage, peers []Peer) error {
 			return l.inspect(s.base)
 		}
 		if i := slices.IndexFunc(r.damage.holes, func(h extent) bool { return h.end == d.End }); i >= 0 {
-			r.hole, r.peers = r.damage.holes[i], peers
+			if r.hole, r.peers = r.damage.holes[i], peers; len(r.accepted) == 0 {
+				r.peers = l.doubts.gaps.sources(r.hole, peers)
+			}
 			if joined := r.joinedWithNext(i); joined != nil && joined.fill() == nil {
 				return nil
 			}

@@ -94,6 +94,7 @@ func (l *Log) loadTxnSums() (map[int64]txnSum, error) {
 	if i := bytes.Index(text, []byte("corrected:")); i >= 0 {
 		l.loadCorrected(bytes.NewReader(text[i:]))
 	}
+	l.loadGapDoubts(text)
 	return parseTxnSums(text), nil
 }
 
