@@ -349,14 +349,28 @@ func removeSegments(m *machine, rng *random, d time.Duration) {
 	m.tamper(rng, d, func() { m.removeSegmentsLocked(rng) })
 }
 
-// loseManifest is removeSegments, and also removes the list of that replica's segments.
+// loseManifest is removeSegments, and also removes the list of that replica's segments, or all
+// files that Kafka would not have written.
 func loseManifest(m *machine, rng *random, d time.Duration) {
 	m.tamper(rng, d, func() {
-		if dir := m.removeSegmentsLocked(rng); dir != "" {
-			m.w.history.add("fault", "remove %s/.barnabas_segments on %s", dir, m.name)
-			m.w.must(m.disk.RemoveAll(path.Join(dir, ".barnabas_segments")))
-			m.w.must(m.disk.SyncDir(dir))
+		dir := m.removeSegmentsLocked(rng)
+		if dir == "" {
+			return
 		}
+		pattern := pick(rng, ".barnabas_segments", ".barnabas_*")
+		// Without any of them, a compacted log serves the gap until a peer responds, so a coordinator
+		// or a consumer may miss records meanwhile.
+		if name := path.Base(dir); strings.HasPrefix(name, compactedTopic+"-") || strings.HasPrefix(name, "__") {
+			pattern = ".barnabas_segments"
+		}
+		m.w.history.add("fault", "remove %s/%s on %s", dir, pattern, m.name)
+		list, _ := m.disk.ReadDir(dir)
+		for _, f := range list {
+			if matches(f.Name(), pattern) {
+				m.w.must(m.disk.RemoveAll(path.Join(dir, f.Name())))
+			}
+		}
+		m.w.must(m.disk.SyncDir(dir))
 	})
 }
 
