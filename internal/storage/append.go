@@ -304,6 +304,7 @@ func (l *Log) writeLocked(set []byte, sum summary) error {
 	for s := record.Split(set); s.Next(); {
 		l.indexLocked(seg, at, s.Batch())
 		seg.appended.add(s.Batch(), at, int64(len(s.Batch())), false)
+		seg.noteBatch(s.Batch(), at)
 		at += int64(len(s.Batch()))
 	}
 	seg.size.Store(pos + int64(len(set)))

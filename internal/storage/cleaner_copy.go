@@ -65,6 +65,7 @@ func (r *cleanerRun) copyGroup(group []*segment) (*segment, error) {
 	}
 	s := newSegment(l.home.Load(), base, l.dir().now().UnixMilli())
 	s.size.Store(c.size)
+	s.setFingerprint(readFingerprint(file, c.size, fingerprintUnread))
 	s.offsetSums = c.sums
 	s.maxTimestamp.Store(c.index.maxTs)
 	s.maxOffset.Store(c.index.maxOff)
@@ -313,6 +314,7 @@ func (r *cleanerRun) install(group []*segment, made *segment) error {
 	if at < 0 || at+len(group) >= len(segs) || !slices.Equal(segs[at:at+len(group)], group) {
 		return errAborted // retention deleted them first
 	}
+	group[0].allowFingerprint(made)
 	if err := l.relist(made.base, segs[at+len(group)].base, made.size.Load() > 0 && group[0].expected > 0); err != nil {
 		return err
 	}

@@ -238,6 +238,7 @@ func (r *cleanerRun) each(s *segment, f func(record.Batch) error) error {
 	defer scanBuffers.Put(window)
 	sc := scan(ref.file, 0, s.size.Load(), *window)
 	audit := newOffsetAudit(s.base, r.job.log.offsetSumsOf(s))
+	first := fingerprintAwaited
 	for floor, end := s.base, r.endOf(s); ; {
 		ok, err := sc.step()
 		if err != nil {
@@ -260,6 +261,11 @@ func (r *cleanerRun) each(s *segment, f func(record.Batch) error) error {
 		}
 		if b.BaseOffset() < floor || b.BaseOffset() >= end || b.LastOffset() >= end {
 			return s.corrupt(b.BaseOffset(), sc.pos, errOrder)
+		}
+		if first == fingerprintAwaited {
+			if first = fingerprintOf(b, sc.pos); s.fingerprints().exclude(first) {
+				return s.corrupt(-1, 0, errForeign)
+			}
 		}
 		floor = b.NextOffset()
 		if err := f(b); err != nil {

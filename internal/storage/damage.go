@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -27,6 +28,7 @@ type Damage struct {
 // inactive segments have one.
 type segmentDamage struct {
 	intact, holes, unreadable []extent
+	foreign                   int64 // how many bytes at the start are another segment's batches
 	// stable caches stableBefore while Log.changes is stableAt-1. Guarded by Log.maintenance.
 	stable   int64
 	stableAt uint64
@@ -39,6 +41,9 @@ type segmentHealth struct {
 	damagedAt int64
 	// expected is the size in the manifest, or 0. Guarded by Log.maintenance.
 	expected int64
+	// fingerprint identifies the file; see fingerprint.go. Nil until it is known or read.
+	fingerprint atomic.Pointer[fingerprints]
+	genuine     atomic.Bool // the last call of foreign has returned false
 	// timeUnverified is set while the largest timestamp rests on the time index of an
 	// earlier process. Guarded by Log.maintenance.
 	timeUnverified bool
@@ -156,7 +161,7 @@ func (l *Log) verifyRange(view tailView, segs []*segment, i int, from, stop int6
 	}
 	inspected := s.damage.Load() != nil // as a whole, which has settled its doubts
 	if err = v.run(from, stop); err == nil && !inspected {
-		err = l.checkColdOffsets(s, from, stop)
+		err = cmp.Or(s.checkFingerprint(ref.file), l.checkColdOffsets(s, from, stop))
 	}
 	if err != nil {
 		return 0, err
@@ -308,7 +313,7 @@ func (s *segment) lacksIndexFile(fsys vfs.FS) bool {
 // findDamage verifies the first size bytes of a segment, and returns nil if they are
 // intact. The caller holds maintenance.
 func (l *Log) findDamage(s *segment, size, end int64) (*segmentDamage, error) {
-	file := sectorReader{discover: true}
+	file, foreign := sectorReader{discover: true}, int64(0)
 	v := verifier{file: &file, base: s.base, end: end, epochs: &l.epochs, confirmed: l.confirmedEpochs(), rejected: s.rejected}
 	switch ref, err := s.file.acquire(); {
 	case errors.Is(err, fs.ErrNotExist):
@@ -320,13 +325,16 @@ func (l *Log) findDamage(s *segment, size, end int64) (*segmentDamage, error) {
 			return nil, err
 		}
 		file.file, v.size = ref.file, min(v.size, size)
-		if err := v.run(0, v.size); err != nil {
+		if foreign, err = s.fingerprints().foreignBytes(&file, v.size); err != nil {
+			return nil, err
+		}
+		if err := v.run(foreign, v.size); err != nil {
 			return nil, err
 		}
 		l.doubt(v.disputed...)
 	}
 	if holes := v.holes(v.size < max(size, s.expected)); len(holes) > 0 {
-		return &segmentDamage{intact: v.intact, holes: holes, unreadable: file.unreadable}, nil
+		return &segmentDamage{intact: v.intact, holes: holes, unreadable: file.unreadable, foreign: foreign}, nil
 	}
 	s.cold.Store(0)
 	s.inspected.Store(true)
@@ -401,6 +409,7 @@ func (s *segment) truncationPoint(offset, start int64) (place, bool, error) {
 // truncated resets the health of a segment that is truncated at its truncationPoint.
 func (h *segmentHealth) truncated(size int64) {
 	h.damage.Store(nil)
+	h.fingerprint.Store(nil)
 	h.rejected = nil
 	h.unchecked.Store(nil)
 	h.cold.Store(min(h.cold.Load(), size))

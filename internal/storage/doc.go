@@ -114,7 +114,7 @@
 //     and if that run saw no I/O error.
 //  24. While topic configs cannot be confirmed, nothing is deleted until disk space is low.
 //  25. A segment is in the manifest only while it is durable, and leaves it durably
-//     before it is removed. A listed segment that is missing or short is Damage.
+//     before it is removed. A listed segment that is missing, short or foreign is Damage.
 //  26. A read never skips Damage, and a damaged log is neither compacted nor moved.
 //     Damage ends only by a repair, an accepted loss, truncation or deletion.
 //  27. No value without a checksum deletes records, or decides a truncation or a

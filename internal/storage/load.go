@@ -27,6 +27,8 @@ type listing struct {
 	abandoned []int64  // see abandonedIndexes
 	mark      int64    // see markPrefix; -1
 	txnSums   bool     // it has a txnSumsFile
+	listed    manifest
+	listedIn  string // the file that has it, if one is intact
 }
 
 // load finds the segments and the end of the log, once.
@@ -122,6 +124,15 @@ func (l *Log) loadHeld() error {
 	if err != nil {
 		return err
 	}
+	if f.manifest {
+		if f.listed, f.listedIn, err = l.readManifest(); err != nil {
+			return err
+		}
+		l.expectFingerprints(segs, f.listed, f.listedIn)
+		if err := l.setAsideForeignTail(segs[len(segs)-1]); err != nil {
+			return err
+		}
+	}
 	l.doubts.epochsLost.Store(lostEpochs && segs[0].size.Load() > 0)
 	if listed, found := sums[epochsBase], l.epochs.checksum(); listed.entries > 0 && listed.entries == found.entries {
 		l.epochsSum, l.epochsMatch = listed, listed == found
@@ -141,9 +152,7 @@ func (l *Log) loadHeld() error {
 	}
 	point := end // the recovery point
 	if !intact {
-		if point, err = l.durableEnd(segs); err != nil {
-			return err
-		}
+		point = l.durableEnd(segs, f.listed)
 		if segs, end, err = l.recover(segs, point); err != nil {
 			return err
 		}
@@ -152,6 +161,9 @@ func (l *Log) loadHeld() error {
 				return err
 			}
 		}
+	}
+	if last := segs[len(segs)-1]; !intact || last.size.Load() == 0 {
+		confirmLastFingerprint(last)
 	}
 	l.verifyStart(segs, firstEpoch, end, sums[startBase])
 	if segs, err = l.applyManifest(segs, f, firstEpoch, sums); err != nil {
@@ -686,6 +698,9 @@ func (l *Log) eachBatch(segs []*segment, from int64, f func(*segment, *scanner) 
 }
 
 func (s *segment) eachBatch(from int64, buf []byte, f func(*segment, *scanner) error) error {
+	if !s.genuine.Load() && s.foreign() { // it is reported when it is read
+		return nil
+	}
 	first, ok, err := s.locate(from, s.size.Load())
 	if err != nil || !ok {
 		return err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"syscall"
@@ -24,6 +25,8 @@ import (
 //	0 100 16384            base offset, end offset, bytes
 //	epoch: 3 0             the leader epochs up to the last end offset; see epochs_missing.go
 //	guess: 20 40 false     first offset, end offset, guess.last
+//	first: 0 15f0e3c9a 15f0e3c9a
+//	                       base offset, fingerprints; also of later segments
 //	crc: 0a1b2c3d          CRC-32C of everything above
 //
 // Kafka and older releases ignore the file and leave it stale. So an entry counts only
@@ -39,6 +42,7 @@ const (
 	manifestLine    = "%d %d %d\n"
 	manifestEpoch   = "epoch: %d %d\n"
 	manifestGuess   = "guess: %d %d %t\n"
+	manifestFirst   = "first: %d %x %x\n"
 	manifestTrailer = "crc: %08x\n"
 )
 
@@ -50,6 +54,8 @@ type manifest struct {
 	entries []manifestEntry
 	epochs  []epochStart
 	guesses []guess
+
+	fingerprints map[int64]fingerprints // by base offset
 }
 
 // end returns the end offset of the last entry, or -1.
@@ -73,6 +79,9 @@ func (m manifest) encode() []byte {
 	for _, g := range m.guesses {
 		b = fmt.Appendf(b, manifestGuess, g.first, g.end, g.last)
 	}
+	for _, base := range slices.Sorted(maps.Keys(m.fingerprints)) {
+		b = fmt.Appendf(b, manifestFirst, base, m.fingerprints[base].current, m.fingerprints[base].next)
+	}
 	return fmt.Appendf(b, manifestTrailer, crc32.Checksum(b, castagnoli))
 }
 
@@ -81,6 +90,7 @@ func decodeManifest(data []byte) (m manifest, ok bool) {
 	if _, err := fmt.Fscanf(r, manifestHeader, &m.cleaned); err != nil {
 		return manifest{}, false
 	}
+	m.fingerprints = map[int64]fingerprints{}
 	for line := range bytes.Lines(data[len(data)-r.Len():]) {
 		scan := func(format string, fields ...any) bool {
 			r.Reset(line)
@@ -90,7 +100,10 @@ func decodeManifest(data []byte) (m manifest, ok bool) {
 		var segment manifestEntry
 		var e epochStart
 		var g guess
+		var f fingerprints
 		switch {
+		case line[0] == manifestFirst[0] && scan(manifestFirst, &segment.base, &f.current, &f.next):
+			m.fingerprints[segment.base] = f
 		case scan(manifestLine, &segment.base, &segment.end, &segment.size):
 			m.entries = append(m.entries, segment)
 		case scan(manifestEpoch, &e.epoch, &e.start):
@@ -127,13 +140,16 @@ func (l *Log) relist(from, to int64, replaced bool) error {
 			if s.expected == 0 {
 				_ = s.txns.load(l.dir().fs) // so that it gets a checksum; readers report an error
 			}
-			s.expected = max(s.expected, s.size.Load())
+			if s.expected <= anySize || !s.fingerprints().known() { // otherwise a larger file is not the segment's
+				s.expected = max(s.expected, s.size.Load())
+			}
 		}
 		if s.expected > 0 {
 			m.entries = append(m.entries, manifestEntry{s.base, end, s.expected})
 		}
 	}
-	if !l.listEpochs(&m) && slices.Equal(m.entries, l.manifest.entries) && (len(m.entries) == 0 || m.cleaned <= l.manifest.cleaned) {
+	newFingerprints := l.listFingerprints(&m, from, to, replaced)
+	if !l.listEpochs(&m) && !newFingerprints && slices.Equal(m.entries, l.manifest.entries) && (len(m.entries) == 0 || m.cleaned <= l.manifest.cleaned) {
 		return nil
 	}
 	if l.state.Load() == loaded { // otherwise the saved one may be stale
@@ -218,21 +234,16 @@ func (l *Log) applyManifest(segs []*segment, f listing, firstEpoch int64, sums m
 	if firstEpoch >= 0 { // recovery replaces a corrupt first epoch by one that starts later
 		retained = min(retained, firstEpoch)
 	}
-	var m manifest
-	var path string
-	var err error
-	if f.manifest {
-		m, path, err = l.readManifest()
-	} else if m = l.inferAbsentManifest(segs, f, firstEpoch, sums[startBase].entries > 0); len(m.entries) == 0 || l.copying {
-		return segs, nil
-	} else {
+	m, path := f.listed, f.listedIn
+	if !f.manifest {
+		if m = l.inferAbsentManifest(segs, f, firstEpoch, sums[startBase].entries > 0); len(m.entries) == 0 || l.copying {
+			return segs, nil
+		}
 		retained = 0
-	}
-	if err != nil {
-		return nil, err
 	}
 	lost := filepath.Base(path) != manifestFile
 	if lost {
+		m.fingerprints = nil
 		l.dir().log.Warn("corrupt or missing segment manifest; rebuilding it", "file", filepath.Join(l.path(), manifestFile))
 	}
 	if f.manifest && path == "" {
@@ -350,7 +361,7 @@ func (l *Log) checkManifest() error {
 			listed++
 		}
 	}
-	if m := l.manifest; listed != len(m.entries) || l.listEpochs(&m) || listed == 0 && len(segs) > 1 && l.found.listed {
+	if m := l.manifest; listed != len(m.entries) || l.listEpochs(&m) || l.listFingerprints(&m, 0, 0, false) || listed == 0 && len(segs) > 1 && l.found.listed {
 		if err := l.saveManifest(); err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
 )
 
 // gappedReplica has a compacted segment with the offsets 7, 15, 23 and 27.
@@ -52,6 +53,7 @@ func TestASegmentThatAnotherBrokerRewroteKeepsItsOffsets(t *testing.T) {
 	r := gappedReplica(t)
 	r.restart(func() { // the same size, with another record in the first batch
 		patch(t, r.fs, segmentFile(0), func(b []byte) []byte { copy(b, b[len(b)/4:len(b)/2]); b[7] = 6; return b })
+		must(t, vfs.WriteFile(r.fs, "/d/"+logStartFile, []byte("0\n0\n"), 0o644)) // as that broker leaves it
 	})
 	want := r.bytes()
 	readAll(t, r.l, 0, 28, 1000)

@@ -109,19 +109,19 @@ func (m *Manager) logProgress(todo []*Log, done *atomic.Int64, over <-chan struc
 // durableEnd returns the offset that recovery starts at. The checkpoint may be lost or too low,
 // and truncating at a corrupt batch would then remove durable records, perhaps their last intact
 // copy. The manifest lists a segment only once the recovery point has passed it.
-func (l *Log) durableEnd(segs []*segment) (int64, error) {
+func (l *Log) durableEnd(segs []*segment, m manifest) int64 {
 	point := l.found.recovery
 	if l.copying || point >= segs[len(segs)-1].base {
-		return point, nil
+		return point
 	}
-	m, _, err := l.readManifest()
 	for _, e := range m.entries {
 		// Another broker may have left the entry stale.
-		if i := floorSegment(segs, e.base); i >= 0 && i+1 < len(segs) && e == (manifestEntry{segs[i].base, segs[i+1].base, segs[i].size.Load()}) {
-			point = max(point, e.end)
+		i := floorSegment(segs, e.base)
+		if e.end > point && i >= 0 && i+1 < len(segs) && e.base == segs[i].base && e.end == segs[i+1].base && (e.size == segs[i].size.Load() || segs[i].foreign()) {
+			point = e.end
 		}
 	}
-	return point, err
+	return point
 }
 
 // recover validates the log and rebuilds its indexes from the recovery point on, and
@@ -367,12 +367,17 @@ func (l *Log) checkBatch(sc *scanner, end, checkFrom int64, scratch []byte) (cau
 // truncateCorrupt truncates a segment to good bytes. It saves the rest in
 // <base>.log.<position>.cut, unless that is all zeros or there is no disk space.
 func (l *Log) truncateCorrupt(s *segment, good, end int64, cause error) error {
-	l.tailDropped.Store(true)
-	size := s.size.Load()
 	aside, err := l.truncatedName(s, good)
 	if err != nil {
 		return err
 	}
+	return l.truncateInto(aside, s, good, end, cause)
+}
+
+// truncateInto is truncateCorrupt with the name of the file.
+func (l *Log) truncateInto(aside string, s *segment, good, end int64, cause error) error {
+	l.tailDropped.Store(true)
+	size := s.size.Load()
 	kept, err := copyTail(l.dir(), s, good, size, aside)
 	if err != nil {
 		return err

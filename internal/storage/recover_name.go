@@ -15,7 +15,7 @@ import (
 // scan sees only segments above the recovery point.
 func (l *Log) dropOverlappingEmpty(segs []*segment) ([]*segment, error) {
 	for i := 1; i < len(segs); i++ {
-		if segs[i].size.Load() > 0 {
+		if segs[i].size.Load() > 0 || segs[i-1].foreign() {
 			continue
 		}
 		base := segs[i].base

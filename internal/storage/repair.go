@@ -357,7 +357,7 @@ func (r *rewrite) fetch(offset int64) (set []byte, next int64, err error) {
 // wasBeforeGap reports whether a peer's batch was the last in the corrupt bytes, and a gap can follow it.
 func (r *rewrite) wasBeforeGap(b record.Batch) bool {
 	pos := r.hole.limit - int64(len(b))
-	if !r.sparse && !slices.Contains(r.rejected, pos) || r.damage == nil || b.Magic() < 2 || pos < r.hole.pos {
+	if !r.sparse && !slices.Contains(r.rejected, pos) || r.damage == nil || b.Magic() < 2 || pos < max(r.hole.pos, r.damage.foreign) {
 		return false
 	}
 	if r.hole.limit < r.listed && !slices.ContainsFunc(r.damage.intact, func(e extent) bool { return e.pos == r.hole.limit }) {

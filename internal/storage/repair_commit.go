@@ -112,6 +112,11 @@ func (r *rewrite) index(p *producerstate.State, listed []txnindex.Entry) (*segme
 	audit := newOffsetAudit(base, l.offsetSumsOf(r.group[0]))
 	var found []txnindex.Entry
 	r.markers = holeMarkers{}
+	s, foreign := newSegment(l.home.Load(), base, l.dir().now().UnixMilli()), int64(0)
+	if r.damage != nil && r.damage.foreign > 0 && r.hole.pos > 0 { // those bytes were kept
+		foreign = r.damage.foreign
+		s.setFingerprint(r.group[0].fingerprints().current)
+	}
 	v := verifier{file: r.file, size: r.size, base: base, end: r.end, epochs: &l.epochs, each: func(h record.Batch, at extent) error {
 		ix.add(base, h, at.pos, at.limit-at.pos)
 		audit.add(h, at.pos, at.limit-at.pos)
@@ -124,11 +129,13 @@ func (r *rewrite) index(p *producerstate.State, listed []txnindex.Entry) (*segme
 		}
 		return err
 	}}
-	if err := v.run(0, r.size); err != nil {
+	if err := v.run(foreign, r.size); err != nil {
 		return nil, err
 	}
 	ix.finish(base)
-	s := newSegment(l.home.Load(), base, l.dir().now().UnixMilli())
+	if foreign == 0 {
+		s.setFingerprint(readFingerprint(r.file, r.size, fingerprintUnread))
+	}
 	s.size.Store(r.size)
 	if doubts := audit.finish(r.end); r.hole.limit != math.MaxInt64 { // the bytes that were kept
 		l.doubt(doubts...)
@@ -159,7 +166,7 @@ func (r *rewrite) index(p *producerstate.State, listed []txnindex.Entry) (*segme
 		if r.damage == nil || len(holes) >= len(r.damage.holes) {
 			return nil, r.group[0].corrupt(-1, holes[0].pos, errors.New("the rewritten segment failed verification"))
 		}
-		s.damage.Store(&segmentDamage{intact: v.intact, holes: holes})
+		s.damage.Store(&segmentDamage{intact: v.intact, holes: holes, foreign: foreign})
 	}
 	err := errors.Join(l.dir().writeSynced(r.tempName(indexSuffix), ix.offsets), l.dir().writeSynced(r.tempName(timeIndexSuffix), ix.times))
 	if err == nil && len(aborted) > 0 {
@@ -214,6 +221,11 @@ func (r *rewrite) install(made *segment, restore func() error) error {
 	if err := r.setCorruptBytesAside(); err != nil {
 		return err
 	}
+	if r.group[0].allowFingerprint(made) {
+		if err := l.saveManifest(); err != nil {
+			return err
+		}
+	}
 	if err := l.swapIn(r.group, made); err != nil {
 		l.dir().fail(err)
 		return err
@@ -224,7 +236,7 @@ func (r *rewrite) install(made *segment, restore func() error) error {
 	l.mu.Unlock()
 	l.changes.Add(1) // a move or scrub in progress has read the old files
 	// Even if it is unchanged: an older manifest would take the segment for a cleaner's (cleanedSince).
-	l.manifest = manifest{}
+	l.manifest = manifest{entries: []manifestEntry{{}}} // unlike any other, also one without entries
 	return errors.Join(l.saveManifest(), l.replaceOffsetSums(made, made.offsetSums))
 }
 
@@ -305,6 +317,9 @@ func (r *rewrite) setCorruptBytesAside() error {
 			name, err := l.truncatedName(s, h.pos)
 			if err != nil {
 				return err
+			}
+			if h.pos < d.foreign {
+				name = l.foreignName(s)
 			}
 			if kept, err := copyTail(l.dir(), s, h.pos, h.limit, name); kept {
 				l.dir().removeLater([]string{name}, keepTruncated.Milliseconds())

@@ -21,6 +21,9 @@ const (
 func (l *Log) exceedsRetention(segs []*segment, retentionMs, now int64) (bool, error) {
 	s, start := segs[0], l.start.Load()
 	largest, err := l.verifiedLargest(s)
+	if err == nil && now-largest > retentionMs && len(segs) > 1 && s.damage.Load() == nil && s.foreign() { // and so is the timestamp
+		err = l.inspectInactive(s, segs[1].base)
+	}
 	damage := s.damage.Load()
 	if damage == nil || err != nil && err != errStale {
 		return err == nil && now-largest > retentionMs, err

@@ -21,6 +21,7 @@ var (
 	errTorn     = errors.New("incomplete last batch")
 	errChecksum = errors.New("checksum mismatch")
 	errOrder    = errors.New("offsets out of order")
+	errForeign  = errors.New("the file has the batches of another segment")
 
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 

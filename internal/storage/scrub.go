@@ -230,6 +230,7 @@ type scrubTarget struct {
 	manifestEntry
 	segment  *segment // nil if the log is not loaded
 	inactive bool
+	first    fingerprints
 }
 
 func (l *Log) filesToScrub() (files []scrubTarget, err error) {
@@ -244,10 +245,10 @@ func (l *Log) filesToScrub() (files []scrubTarget, err error) {
 	view, segs := l.published(-1, -1)
 	for i, s := range segs {
 		if s.base == view.base {
-			return append(files, scrubTarget{manifestEntry{s.base, view.end, view.size}, s, false}), nil
+			return append(files, scrubTarget{manifestEntry{s.base, view.end, view.size}, s, false, s.fingerprints()}), nil
 		}
 		if i+1 < len(segs) {
-			files = append(files, scrubTarget{manifestEntry{s.base, segs[i+1].base, s.size.Load()}, s, true})
+			files = append(files, scrubTarget{manifestEntry{s.base, segs[i+1].base, s.size.Load()}, s, true, s.fingerprints()})
 		}
 	}
 	return files, nil
@@ -281,6 +282,9 @@ func (l *Log) idleFiles() (files []scrubTarget, ok bool) {
 	if len(m.entries) == 0 {
 		return files, !l.mayHaveLostManifest(files, entries)
 	}
+	for i := 0; l.found.listed && i < len(files); i++ { // the load decides whether one is stale
+		files[i].first = m.fingerprints[files[i].base]
+	}
 	return files, len(m.entries) <= len(files) && slices.EqualFunc(m.entries, files[:len(m.entries)], func(e manifestEntry, f scrubTarget) bool { return e == f.manifestEntry })
 }
 
@@ -296,6 +300,9 @@ func (s *scrubber) verify(l *Log, f scrubTarget) (intact bool, err error) {
 		return false, err
 	}
 	defer file.Close()
+	if f.first.refute(file, f.size) {
+		return false, nil
+	}
 	v := verifier{file: s.aborts.begin(pacedReader{file, s}), size: f.size, base: f.base, end: f.end}
 	changes := l.changes.Load()
 	indexes, err := s.auditIndexes(l, f)
@@ -320,6 +327,7 @@ func (s *scrubber) verify(l *Log, f scrubTarget) (intact bool, err error) {
 			return false, nil
 		}
 		l.doubt(v.disputed...)
+		l.fingerprintScrubbed(f.segment)
 		err = cmp.Or(l.listGaps(f, audit, changes), l.checkAborts(f.manifestEntry, &s.aborts, changes), l.checkIndexAudit(f, indexes, changes))
 	}
 	return v.covers(0, f.size) && (f.segment == nil || !f.segment.lacksIndexFile(s.d.fs)), err
