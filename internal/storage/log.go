@@ -560,8 +560,11 @@ func readPartitionFile(fsys vfs.FS, path string) (wire.UUID, error) {
 }
 
 func writePartitionFile(fsys vfs.FS, path string, id wire.UUID) error {
-	text := "version: " + partitionFileVersion + "\ntopic_id: " + id.String()
-	return vfs.WriteFile(fsys, filepath.Join(path, partitionFile), []byte(text), 0o644)
+	return vfs.WriteFile(fsys, filepath.Join(path, partitionFile), encodePartitionFile(id), 0o644)
+}
+
+func encodePartitionFile(id wire.UUID) []byte {
+	return []byte("version: " + partitionFileVersion + "\ntopic_id: " + id.String())
 }
 
 // lockIdle acquires mu once busy is clear.

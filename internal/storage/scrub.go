@@ -200,6 +200,7 @@ func (s *scrubber) scrubLog(l *Log) error {
 		s.report(l, err)
 	}
 	if len(files) > 0 {
+		s.report(l, l.scrubTopicID())
 		s.report(l, s.scrubTxns(l, files))
 		if err = s.scrubSnapshots(l); errors.Is(err, errScrubStopped) {
 			return err

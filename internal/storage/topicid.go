@@ -67,6 +67,22 @@ func (l *Log) TopicIDUnparsable() bool {
 	return err == nil && exists
 }
 
+// scrubTopicID rewrites a partition.metadata that has changed since its id was read or written.
+func (l *Log) scrubTopicID() error {
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	id, d := l.topicID.Load(), l.dir()
+	if id == nil || id.IsZero() || l.readyLoaded() != nil || l.directoryRemoved() || d.exhausted.Load() {
+		return nil
+	}
+	found, _ := readPartitionFile(d.fs, l.path())
+	if found == *id {
+		return nil
+	}
+	d.log.Warn("corrupt partition.metadata; rewriting it", "partition", l.tp.String(), "found", found.String(), "topic_id", id.String())
+	return vfs.WriteFileAtomic(d.fs, filepath.Join(l.path(), partitionFile), encodePartitionFile(*id), 0o644, true)
+}
+
 // readyToAppend loads the log and, as Kafka does, fsyncs a new topic id before the
 // first record. Records that survived power loss without their id would be
 // adopted by a later topic of the same name.

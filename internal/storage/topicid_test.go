@@ -25,3 +25,15 @@ func TestTheTopicIDIsDurableBeforeTheFirstRecord(t *testing.T) {
 		t.Errorf("after power loss the topic id is %v (%v), want %v", got, err, id)
 	}
 }
+
+func TestScrubbingRestoresTheTopicID(t *testing.T) {
+	r, id := filledReplica(t), wire.NewUUID()
+	must(t, r.l.writeTopicID(id))
+	for _, text := range []string{"", "version: 0\ntopic_id: " + wire.NewUUID().String()} {
+		patch(t, r.fs, part+"/"+partitionFile, func([]byte) []byte { return []byte(text) })
+		r.scrub()
+		if found, err := readPartitionFile(r.fs, part); found != id {
+			t.Errorf("%q has become %v: %v", text, found, err)
+		}
+	}
+}
