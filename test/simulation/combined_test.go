@@ -23,7 +23,7 @@ func (m *machine) flipBatch(p partition, n, at int) {
 		s.Next()
 	}
 	m.flipLocked(name, data, pos+at, 1)
-	m.corrupt = append(m.corrupt, corruptBatch{p.partitionID, s.Batch()})
+	m.corrupt = append(m.corrupt, corruptBatch{partitionID: p.partitionID, data: s.Batch()})
 	m.tampered[p.partitionID], m.w.tampered = true, true
 }
 

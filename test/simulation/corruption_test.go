@@ -22,14 +22,17 @@ const scrubInterval = 8 * time.Second
 
 func (w *world) corruptsRecords() bool {
 	return w.injects("flip-record") || w.injects("flip-header") || w.injects("flip-tails") || w.injects("remove-segment") || w.injects("lose-epochs") ||
-		w.injects("lose-manifest")
+		w.injects("lose-manifest") || w.injects("swap-segment")
 }
 
-// corruptBatch is a batch with a flipped bit, as it is stored.
+// corruptBatch is a batch with a flipped bit, as it is stored, or the content of a misplaced segment.
 type corruptBatch struct {
 	partitionID
 	data []byte
+	file string // the only name under which it is wrong, if there is one
 }
+
+func (b corruptBatch) wrongIn(name string) bool { return b.file == "" || b.file == path.Base(name) }
 
 // tamper stops a broker and runs f under world.mu before it starts again. Often the
 // whole cluster stops and this broker returns first, so that only its files speak
@@ -271,7 +274,7 @@ func (m *machine) flipRecordLocked(rng *random, running bool) {
 	log := m.imageLocked().logLocked(p.partitionID)
 	if m.spareCopyLocked(p, log[len(log.below(b.BaseOffset())):]) {
 		m.flipLocked(name, data, starts[i]+at, rng.IntN(8))
-		m.corrupt = append(m.corrupt, corruptBatch{p.partitionID, b})
+		m.corrupt = append(m.corrupt, corruptBatch{partitionID: p.partitionID, data: b})
 	}
 }
 
@@ -337,7 +340,7 @@ func (w *world) flipTailsLocked(p partition, rng *random) {
 			copies[string(b.Batch)]--
 			at := pick(rng, lengthAt+rng.IntN(4), magicAt+rng.IntN(len(b.Batch)-magicAt), magicAt+rng.IntN(len(b.Batch)-magicAt))
 			m.flipLocked(b.file, b.data, b.pos+at, rng.IntN(8))
-			m.corrupt = append(m.corrupt, corruptBatch{p.partitionID, b.Batch})
+			m.corrupt = append(m.corrupt, corruptBatch{partitionID: p.partitionID, data: b.Batch})
 			m.tampered[p.partitionID], w.tampered = true, true
 		}
 	}
@@ -438,6 +441,65 @@ func (m *machine) removeSegmentsLocked(rng *random) string {
 	return dir
 }
 
+// swapSegments swaps two listed segments of a stopped replica, or copies one of another
+// partition over one.
+func swapSegments(m *machine, rng *random, d time.Duration) {
+	m.tamper(rng, d, func() {
+		p, segments := m.anyPartitionLocked(rng, 2)
+		if segments == nil {
+			return
+		}
+		dir := path.Dir(segments[0])
+		list := m.readLocked(path.Join(dir, ".barnabas_segments"))
+		unlisted := func(name string) bool {
+			base, _ := strconv.Atoi(strings.TrimSuffix(path.Base(name), ".log"))
+			return path.Dir(name) != dir || !bytes.Contains(list, fmt.Appendf(nil, "\n%d ", base)) || !bytes.Contains(list, fmt.Appendf(nil, "\nfirst: %d ", base))
+		}
+		if segments = slices.DeleteFunc(segments, unlisted); len(segments) == 0 {
+			return
+		}
+		q, sources := m.anyPartitionLocked(rng, 1)
+		if len(segments) > 1 && rng.chance(0.5) || q.partitionID == p.partitionID {
+			q, sources = p, segments
+		}
+		to, from := pick(rng, segments...), pick(rng, sources...)
+		moves := [][2]string{{from, to}}
+		if q.partitionID == p.partitionID {
+			moves = append(moves, [2]string{to, from})
+		}
+		var lost entries
+		content := map[string][]byte{}
+		for _, move := range moves {
+			data := m.readLocked(move[0])
+			if slices.ContainsFunc(m.corrupt, func(c corruptBatch) bool { return c.wrongIn(move[0]) && bytes.Contains(data, c.data) }) {
+				return // it might return to its place, where it would count as corrupt
+			}
+			content[move[1]] = data
+			lost = append(lost, readFiles(m.disk, dir, path.Base(move[1]), m.corrupt...)...)
+		}
+		if from == to || !hasRecords(content[to]) || !m.spareCopyLocked(p, lost) {
+			return
+		}
+		for _, move := range moves {
+			m.w.history.add("fault", "put the content of %s into %s on %s", move[0], move[1], m.name)
+			m.w.must(vfs.WriteFileAtomic(m.disk, move[1], content[move[1]], 0o644, true))
+			if len(moves) == 1 || move[0] < move[1] || p.Topic == eventsTopic { // a cleaner may move batches to an earlier segment
+				m.corrupt = append(m.corrupt, corruptBatch{p.partitionID, content[move[1]], path.Base(move[1])})
+			}
+		}
+	})
+}
+
+// hasRecords reports whether a segment has more than markers, which partitions have in common.
+func hasRecords(data []byte) bool {
+	for s := record.Split(data); s.Next() && s.Batch().Check() == nil; {
+		if !s.Batch().Control() && s.Batch().Count() > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // remount drops the pages that were not fsynced, without a reboot.
 func remount(m *machine, rng *random, d time.Duration) {
 	// The kernel has written the older pages back, and the newest records are in no checkpoint.
@@ -501,7 +563,7 @@ func (w *world) corruptFile(p partition) string {
 		m := w.machines[id-1]
 		for _, b := range m.corrupt {
 			for _, name := range m.partitionFilesLocked(p.partitionID, "*.log") {
-				if b.partitionID == p.partitionID && bytes.Contains(m.readLocked(name), b.data) {
+				if b.partitionID == p.partitionID && b.wrongIn(name) && bytes.Contains(m.readLocked(name), b.data) {
 					return name + " on " + m.name
 				}
 			}

@@ -102,7 +102,9 @@ func readFiles(disk *vfs.Mem, dir, pattern string, corrupt ...corruptBatch) (log
 		if ok, _ := path.Match(pattern, f.Name()); ok {
 			data, _ := vfs.ReadFile(disk, path.Join(dir, f.Name()), math.MaxInt32)
 			for _, b := range corrupt {
-				data = bytes.Replace(data, b.data, nil, 1)
+				if b.wrongIn(f.Name()) {
+					data = bytes.Replace(data, b.data, nil, 1)
+				}
 			}
 			part, _ := decode(data)
 			log = append(log, part...)

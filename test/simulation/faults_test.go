@@ -53,6 +53,7 @@ var extraFaults = []fault{
 	{"flip-tails", flipTails},
 	{"lose-epochs", loseEpochs},
 	{"lose-manifest", loseManifest},
+	{"swap-segment", swapSegments},
 }
 
 const (

@@ -47,7 +47,7 @@ func flipHeader(m *machine, rng *random, d time.Duration) {
 		flipped := slices.ContainsFunc(m.corrupt, func(c corruptBatch) bool { return c.partitionID == p.partitionID && bytes.Equal(c.data, f.batch) })
 		if !flipped && !m.w.sharesFlipLocked(p, f.batch, f.at-f.pos, bit) && m.spareCopyLocked(p, log[len(log.below(f.batch.BaseOffset())):]) {
 			m.flipLocked(name, data, f.at, bit)
-			m.corrupt = append(m.corrupt, corruptBatch{p.partitionID, f.batch})
+			m.corrupt = append(m.corrupt, corruptBatch{partitionID: p.partitionID, data: f.batch})
 		}
 	})
 }
