@@ -50,7 +50,7 @@ func (e *epochs) newestBoundaries(logStart int64, n int) (offsets []int64) {
 	for _, entry := range e.mu.entries[max(0, len(e.mu.entries)-n):] {
 		if entry.start > logStart {
 			offsets = append(offsets, entry.start-1, entry.start)
-		} else if len(e.mu.entries) > 1 {
+		} else if len(e.mu.entries) > 1 || entry.epoch > 0 {
 			offsets = append(offsets, logStart)
 		}
 	}

@@ -8,13 +8,15 @@ type VouchingPeer interface {
 	Vouches(offset int64) bool
 }
 
-// Vouches reports whether the batch at an offset is not in doubt, and has the checkpoint's epoch.
+// Vouches reports whether the batch at an offset is not in doubt, and the checkpoint has its epoch
+// and that of the batch before.
 func (l *Log) Vouches(offset int64) bool {
 	if l.ready() != nil || offset < l.start.Load() || l.doubts.has(offset) {
 		return false
 	}
-	h := epochAt(*l.segments.Load(), offset)
-	return h.epoch >= 0 && h.base == offset && !l.contradicts(h)
+	segs := *l.segments.Load()
+	h := epochAt(segs, offset)
+	return h.epoch >= 0 && h.base == offset && !l.contradicts(h) && !l.contradicts(epochAt(segs, max(offset-1, l.start.Load())))
 }
 
 // overrules reports whether a peer's epoch for a batch decides alone. A confirmation by another
