@@ -166,7 +166,7 @@ func (c *comparison) compareGaps() bool {
 		}
 	}
 	l.maintenance.Unlock()
-	lost, lastSkip := map[int64]bool{}, int64(0)
+	lost, lastSkip := map[int64]int{}, int64(0) // lost counts the peers that show a loss
 	for _, p := range c.peers {
 		rest := slices.DeleteFunc(slices.Clone(gaps), func(gap offsetRange) bool { return doubts.clearedBy(gap.end, p) })
 		for len(rest) > 0 {
@@ -183,7 +183,7 @@ func (c *comparison) compareGaps() bool {
 			}
 			for _, gap := range s.gaps { // records that cannot be decoded prove nothing, now or later
 				if err == nil && s.lost[gap.end] {
-					lost[gap.end] = true
+					lost[gap.end]++
 				} else if err != nil || !s.undecided {
 					doubts.clear(gap.end, p)
 				}
@@ -191,9 +191,17 @@ func (c *comparison) compareGaps() bool {
 		}
 	}
 	for _, gap := range gaps {
-		if !lost[gap.end] && !slices.ContainsFunc(c.peers, func(p Peer) bool { return !doubts.clearedBy(gap.end, p) }) {
-			doubts.settle(gap.end)
+		against := len(slices.DeleteFunc(slices.Clone(c.peers), func(p Peer) bool { return !doubts.clearedBy(gap.end, p) }))
+		if lost[gap.end] > against { // otherwise those peers may have missed a tombstone, as Kafka's followers can
+			continue
 		}
+		if lost[gap.end]+against == len(c.peers) {
+			if doubts.settle(gap.end); lost[gap.end] > 0 {
+				l.dir().events.Warn("a minority of the replicas has records in a gap that compaction does not explain; not copying them",
+					"partition", l.tp.String(), "first_offset", gap.first, "end_offset", gap.end)
+			}
+		}
+		delete(lost, gap.end)
 	}
 	return l.recordGaps(slices.Sorted(maps.Keys(lost)), lastSkip, changes) == nil && len(doubts.all()) == 0
 }

@@ -154,7 +154,7 @@ func TestNeitherScrubberNorCleanerHidesAGapThatWasNotCompared(t *testing.T) {
 
 func TestAPeerWithTheSameGapDoesNotRepairIt(t *testing.T) {
 	r, whole := scripted(t, lostValue).fromKafka(2), scripted(t, lostValue)
-	peers := []Peer{&namedPeer{testReplica: scripted(t, lostValue).fromKafka(2), name: "gapped"}, whole}
+	peers := []Peer{&namedPeer{testReplica: scripted(t, lostValue).fromKafka(2), name: "gapped"}, whole, whole}
 	r.compareOnce(peers...)
 	r.reload() // which forgets who has the records
 	for range 2 {
@@ -162,6 +162,17 @@ func TestAPeerWithTheSameGapDoesNotRepairIt(t *testing.T) {
 		must(t, r.repairFrom(peers...))
 	}
 	r.wantValuesOf(whole)
+}
+
+// One replica has missed the tombstone of c, as a Kafka follower can.
+func TestOneReplicaRevivesNoKeyThatTwoHaveDeleted(t *testing.T) {
+	const script = "a=1 b=1 | c=1 | c=- d=1 | e=1"
+	r, healthy := scripted(t, script).compactBelow(3, 100).fromKafka(), scripted(t, script).compactBelow(3, 100)
+	stale := &namedPeer{testReplica: scripted(t, "a=1 b=1 | c=1 | d=0 d=1 | e=1"), name: "stale"}
+	if !r.compareOnce(stale, healthy) {
+		t.Error("a doubt remains")
+	}
+	r.wantValuesOf(healthy)
 }
 
 func TestAGapIsComparedWithEachPeerOnce(t *testing.T) {
