@@ -39,6 +39,7 @@ type scripted struct {
 	hw         int64
 	reject     wire.Code // of every partition
 	compaction wire.Compaction
+	oneBatch   bool // in each response
 	lose       bool // forget the session once
 	look       func(*kmsg.FetchRequest)
 	versions   []kmsg.ApiVersionsResponseApiKey
@@ -253,7 +254,7 @@ func (s *scripted) partitionLocked(index int32, p *kmsg.FetchRequestTopicPartiti
 		return d
 	}
 	for _, b := range s.batches {
-		if b.NextOffset() > p.FetchOffset {
+		if b.NextOffset() > p.FetchOffset && !(s.oneBatch && len(d.RecordBatches) > 0) {
 			d.RecordBatches = append(d.RecordBatches, b...)
 		}
 	}

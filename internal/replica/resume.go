@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -33,6 +34,8 @@ const (
 	resumeTimeout = 2 * time.Second
 	// resumeSteps is how many appends one log gets before the others have their turn.
 	resumeSteps = 16
+	// resumeFetches bounds the responses of one peer that one append may need; see resumeFrom.
+	resumeFetches = 4
 )
 
 // resumeState is a follower's part in that.
@@ -205,10 +208,25 @@ func (p *Partition) resumeStep(ctx context.Context, v *View, peers map[int32]*re
 	if p.resume(v.LeaderEpoch, nil) {
 		return true
 	}
-	for _, id := range without(v.Replicas, []int32{p.m.o.BrokerID}) {
-		set, err := p.fetchToResume(ctx, peers, id, at, v.LeaderEpoch)
-		if err == nil && len(set) > 0 && p.resume(v.LeaderEpoch, set) {
+	return slices.ContainsFunc(without(v.Replicas, []int32{p.m.o.BrokerID}), func(id int32) bool {
+		return p.resumeFrom(ctx, peers, id, at, v.LeaderEpoch)
+	})
+}
+
+// resumeFrom reports whether it has appended a peer's batches. A response ends with a segment, and
+// only a later one may show that the peer has the history of the .cut files.
+func (p *Partition) resumeFrom(ctx context.Context, peers map[int32]*repairPeer, id int32, at wire.LogEnd, epoch int32) bool {
+	var all []byte
+	for range resumeFetches {
+		set, err := p.fetchToResume(ctx, peers, id, at, epoch)
+		if err != nil || len(set) == 0 {
+			break
+		}
+		if all = append(all, set...); p.resume(epoch, all) {
 			return true
+		}
+		for s := record.Split(set); s.Next(); {
+			at = wire.LogEnd{Epoch: s.Batch().LeaderEpoch(), Offset: s.Batch().NextOffset()}
 		}
 	}
 	return false

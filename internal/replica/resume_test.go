@@ -2,6 +2,7 @@ package replica
 
 import (
 	"bytes"
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -59,4 +60,31 @@ func TestAFollowerThatHasCaughtUpRestoresNoUncommittedRecords(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The log is empty, and its .cut file has offsets 1, which is corrupt, and 2. Only the peer's second
+// response shows that they share a history.
+func TestAResumeReadsAheadToTheEpochOfItsOwnBatches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, tp, mem := newScripted(t), wire.TopicPartition{Topic: "t"}, vfs.NewMem()
+		s.epoch, s.versions = 3, []kmsg.ApiVersionsResponseApiKey{{ApiKey: kmsg.Fetch.Int16(), MaxVersion: divergenceVersion}}
+		s.oneBatch = true
+		s.append(1, "first")
+		s.append(2, "corrupt")
+		if _, err := followingOn(t, mem, "/d", newScripted(t), config.LatestIBP).o.Storage.Create(tp, s.id, nil); err != nil {
+			t.Fatal(err)
+		}
+		mem = mem.CrashClone(vfs.KillProcess, nil)
+		cut := append(bytes.Replace(s.batches[1], []byte("corrupt"), []byte("CORRUPT"), 1), batch(t, 2, 2, "third")...)
+		if err := vfs.WriteFile(mem, "/d/t-0/00000000000000000001.log.0.cut", cut, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		m := followingOn(t, mem, "/d", s, config.LatestIBP)
+		m.cluster.NotifyLogDirEvent = func(context.Context) {}
+		apply(t, m, 7, 1, s.id, state(0, -1, 3, 1, 2))
+		p := m.Partition(tp)
+		if m.resumeEach(m.ctx, []*Partition{p}); p.log.EndOffset() != 3 {
+			t.Errorf("the log ends at %d", p.log.EndOffset())
+		}
+	})
 }
