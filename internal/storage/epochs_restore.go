@@ -47,7 +47,7 @@ func (l *Log) restoreEpochs(segs []*segment, trusted []epochStart, end int64) er
 		}
 		s := segs[max(floorSegment(segs, h.base), 0)]
 		at, ok, err := s.locate(h.last, s.size.Load())
-		if err != nil || !ok || at.base != h.base {
+		if err != nil || !ok || at.base != h.base || !s.validAt(at.pos) {
 			continue // a read reports it
 		}
 		if err := l.writeEpoch(s, at.pos, h, want, "the epoch checkpoint"); err != nil {

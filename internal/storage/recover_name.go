@@ -20,7 +20,7 @@ func (l *Log) dropOverlappingEmpty(segs []*segment) ([]*segment, error) {
 		}
 		base := segs[i].base
 		at, ok, err := segs[i-1].locate(base, segs[i-1].size.Load())
-		if err != nil || !ok || at.base > base { // corruption is reported when it is read
+		if err != nil || !ok || at.base > base || !segs[i-1].validAt(at.pos) { // corruption is reported when it is read
 			continue
 		}
 		if segs, err = l.setAsideOverlapping(segs, i, at.last+1); err != nil {
@@ -104,4 +104,19 @@ func (s *segment) firstBatch() (first, length, next int64, err error) {
 		next = sc.header.BaseOffset()
 	}
 	return first, length, next, nil
+}
+
+// validAt reports whether the batch at a position has a valid checksum, which covers its last offset.
+func (s *segment) validAt(pos int64) bool {
+	ref, err := s.file.acquire()
+	if err != nil {
+		return false
+	}
+	defer ref.release()
+	window, scratch := lookupBuffers.Get().(*[]byte), scanBuffers.Get().(*[]byte)
+	defer lookupBuffers.Put(window)
+	defer scanBuffers.Put(scratch)
+	sc := scan(ref.file, pos, s.size.Load(), *window)
+	ok, _ := sc.step()
+	return ok && sc.check(*scratch) == nil
 }
