@@ -46,20 +46,24 @@ func TestAMissingSegmentStaysDamageIfRecoveryEmptiesTheNext(t *testing.T) {
 	r.wantCut(14, wire.CutNone)
 }
 
-// The batch at offset 8 moves to 12, so the log still ends where it did at the clean shutdown.
+// The batch at offset 8 moves up, so the log still ends where it did at the clean shutdown.
 func TestARaisedOffsetHidesNoRemovedActiveSegment(t *testing.T) {
-	batches := history(t, "0000000")
-	r := unsyncedReplica(t, batches)
-	var survey Survey
-	r.restart(func() {
-		removeMatching(t, r.fs, offsetName(10, ".*"))
-		r.corruptBatch(batches[4], func(b []byte) { b[7] ^= 4 })
-		var err error
-		survey, err = TakeSurvey(r.fs, []string{"/d"}, "boot")
+	for _, lost := range []int{1, 4} {
+		batches := history(t, "00000")
+		r := unsyncedReplica(t, batches)
+		roll(t, r.l)
+		_, err := r.l.AppendFollower(batch(t, record.BatchOptions{BaseOffset: 10}, lost, 1, "lost"))
 		must(t, err)
-	})
-	if must(t, r.l.ready()); r.l.EndOffset() != 10 || !survey.Shrunk(r.m, tp0) {
-		t.Errorf("the log ends at %d", r.l.EndOffset())
+		var survey Survey
+		r.restart(func() {
+			removeMatching(t, r.fs, offsetName(10, ".*"))
+			r.corruptBatch(batches[4], func(b []byte) { b[7] ^= byte(lost) })
+			survey, err = TakeSurvey(r.fs, []string{"/d"}, "boot")
+			must(t, err)
+		})
+		if must(t, r.l.ready()); r.l.EndOffset() != 10 || !survey.Shrunk(r.m, tp0) {
+			t.Errorf("%d records are lost, and the log ends at %d", lost, r.l.EndOffset())
+		}
 	}
 }
 

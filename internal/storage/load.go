@@ -150,6 +150,13 @@ func (l *Log) loadHeld() error {
 	if err != nil {
 		return err
 	}
+	if last := segs[len(segs)-1]; intact && l.hidesLostTail(last, f, end) {
+		next, err := l.createSegment(f.listed.end(), l.dir().now().UnixMilli())
+		if err != nil {
+			return err
+		}
+		segs, intact = append(segs, next), false
+	}
 	point := end // the recovery point
 	if !intact {
 		point = l.durableEnd(segs, f.listed)

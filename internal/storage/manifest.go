@@ -306,6 +306,14 @@ func (l *Log) applyManifest(segs []*segment, f listing, firstEpoch int64, sums m
 	return segs, nil
 }
 
+// hidesLostTail reports whether the last segment is listed, with a lower end than its batches have.
+// Then its successor was removed, and a raised offset makes the log look complete.
+func (l *Log) hidesLostTail(last *segment, f listing, end int64) bool {
+	m := f.listed
+	return l.found.listed && filepath.Base(f.listedIn) == manifestFile && m.end() < end &&
+		slices.Contains(m.entries, manifestEntry{last.base, m.end(), last.size.Load()})
+}
+
 // readManifest returns the first intact copy of the manifest and its path, or no path.
 func (l *Log) readManifest() (manifest, string, error) {
 	for _, name := range []string{manifestFile, manifestCopy} {

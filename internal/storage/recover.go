@@ -117,7 +117,12 @@ func (l *Log) durableEnd(segs []*segment, m manifest) int64 {
 	for _, e := range m.entries {
 		// Another broker may have left the entry stale.
 		i := floorSegment(segs, e.base)
-		if e.end > point && i >= 0 && i+1 < len(segs) && e.base == segs[i].base && e.end == segs[i+1].base && (e.size == segs[i].size.Load() || segs[i].foreign()) {
+		if e.end <= point || i < 0 || i+1 == len(segs) || e.base != segs[i].base || e.end != segs[i+1].base {
+			continue
+		}
+		size := segs[i].size.Load()
+		damaged := size < e.size && e.base <= point && l.found.listed // its entry may be inferred, so it covers no earlier segment
+		if size == e.size || damaged || segs[i].foreign() {
 			point = e.end
 		}
 	}

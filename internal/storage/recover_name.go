@@ -23,6 +23,9 @@ func (l *Log) dropOverlappingEmpty(segs []*segment) ([]*segment, error) {
 		if err != nil || !ok || at.base > base || !segs[i-1].validAt(at.pos) { // corruption is reported when it is read
 			continue
 		}
+		if listed, _ := l.listsBoundary(base); listed && l.found.listed { // the batch's offset is wrong
+			continue
+		}
 		if segs, err = l.setAsideOverlapping(segs, i, at.last+1); err != nil {
 			return nil, err
 		}
