@@ -221,7 +221,7 @@ func (s *segment) allowFingerprint(made *segment) bool {
 // noteSuffix) at their first retention check. Before that, their truncations show in the leader
 // epochs, and their cleaners in the checkpoint or the files' times.
 func (l *Log) expectFingerprints(segs []*segment, m manifest, path string) {
-	if !l.found.listed || l.copying || filepath.Base(path) != manifestFile { // the copy may be stale
+	if !l.found.listed && l.found.startDoubt != startCorrupt || l.copying || filepath.Base(path) != manifestFile { // the copy may be stale
 		return
 	}
 	var listed epochs

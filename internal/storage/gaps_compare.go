@@ -59,8 +59,13 @@ func (c *comparison) settleGap(s *segment, offset int64, changes uint64) bool {
 const headerScanShare = 32
 
 // hasAll reports whether a peer has every record of a range, in the expected leader epochs and in a
-// log that is not known to be compacted. It is not known while the peer is down, damaged or behind.
+// log that is not known to be compacted. If those epochs are a guess, it must continue this log instead.
+// It is not known while the peer is down, damaged or behind.
 func (c *comparison) hasAll(p Peer, r offsetRange) (has, known bool) {
+	guessed := slices.ContainsFunc(c.log.allGuesses(), func(g guess) bool { return g.first < r.end && r.first < g.end })
+	if guessed && (&rewrite{log: c.log, hole: extent{first: r.first, end: r.end}}).checkHistory(p, r.first) != nil {
+		return false, false
+	}
 	for next := r.first; next < r.end; {
 		batches, _ := c.fetch(p, next)
 		if len(batches) == 0 {
@@ -71,7 +76,7 @@ func (c *comparison) hasAll(p Peer, r offsetRange) (has, known bool) {
 				break
 			}
 			if b.Magic() < 2 || b.BaseOffset() > next || b.NextOffset() > r.end || int64(b.Count()) < b.NextOffset()-b.BaseOffset() ||
-				b.LeaderEpoch() != c.log.epochs.forOffset(b.LastOffset()) {
+				!guessed && b.LeaderEpoch() != c.log.epochs.forOffset(b.LastOffset()) {
 				return false, true
 			}
 			next = b.NextOffset()

@@ -251,6 +251,8 @@ func (l *Log) applyManifest(segs []*segment, f listing, firstEpoch int64, sums m
 			retained = min(retained, l.found.listedStart)
 		}
 		m = l.inferManifest(segs, retained, nil, true)
+	} else if !lost {
+		m.entries = append(m.entries, l.inferUnlisted(segs, m.end())...)
 	}
 	if l.manifest = m; path == "" { // the placeholders replace the evidence
 		if err := l.writeManifest(m); err != nil {

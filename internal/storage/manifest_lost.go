@@ -77,6 +77,17 @@ func (l *Log) inferAbsentManifest(segs []*segment, f listing, firstEpoch int64, 
 	return m
 }
 
+// inferUnlisted completes a manifest that ends at an offset, if it is older than the log, as when a
+// backup was copied over the directory. A clean shutdown lists all inactive segments that are not empty.
+func (l *Log) inferUnlisted(segs []*segment, end int64) []manifestEntry {
+	i := floorSegment(segs, end-1) + 1
+	if !l.found.listed || l.dir().cleanAt.IsZero() || l.copying || end < 0 || i >= len(segs) ||
+		!slices.ContainsFunc(segs[i:len(segs)-1], func(s *segment) bool { return s.size.Load() > 0 }) {
+		return nil
+	}
+	return l.inferManifest(segs[i:], segs[i].base, nil, true).entries
+}
+
 // inferManifest stands in for a lost manifest. It lists the offsets that are evidently missing, as
 // segments that are a byte short: those from first to the first segment, those from the base offset
 // of an orphaned index on and, with gaps, those between durable segments that nothing explains.

@@ -1,0 +1,62 @@
+package storage
+
+import (
+	"path/filepath"
+	"testing"
+
+	"barnabas/internal/sys/vfs"
+)
+
+// partlyRestored has 20 batches in four segments. A backup from after the seventh, where a leader epoch
+// began, was then copied over its directory: the second segment is short and unlisted.
+func partlyRestored(t *testing.T, also func(*vfs.Mem)) (r, peer *testReplica) {
+	batches := history(t, "00000001111111111111")
+	r, peer = unsyncedReplica(t, batches[:7]), unsyncedReplica(t, batches)
+	peer.l.SetHighWatermark(40)
+	backup := map[string][]byte{}
+	r.restart(func() {
+		for name := range list(t, r.fs, part) {
+			backup[name] = readFile(t, r.fs, filepath.Join(part, name))
+		}
+	})
+	for i := 7; i < len(batches); i++ {
+		if i%5 == 0 {
+			roll(t, r.l)
+		}
+		_, err := r.l.AppendFollower(batches[i])
+		must(t, err)
+	}
+	r.l.SetHighWatermark(40)
+	r.restart(func() {
+		for name, data := range backup {
+			must(t, vfs.WriteFile(r.fs, filepath.Join(part, name), data, 0o644))
+		}
+		also(r.fs)
+	})
+	return r, peer
+}
+
+func TestABackupThatWasCopiedOverALogLeavesDamageAndNoGap(t *testing.T) {
+	r, peer := partlyRestored(t, func(*vfs.Mem) {})
+	r.wantRepair("14-19", peer)
+}
+
+func TestPeersShowTheLossOfAGapInWhichAnEpochBegan(t *testing.T) {
+	r, peer := partlyRestored(t, func(mem *vfs.Mem) { asKafkaLeftIt(t, mem) })
+	r.scrub()
+	r.compareOnce(peer)
+	r.wantRepair("14-19", peer)
+	if got := r.l.EpochForOffset(14); got != 1 {
+		t.Error("the repaired records are in epoch", got)
+	}
+}
+
+func TestACorruptStartCheckpointHidesNoForeignSegment(t *testing.T) {
+	r := filledReplica(t)
+	r.restart(func() {
+		r.overwrite(20, otherSegment(t, 20, 10, "other"))
+		patch(t, r.fs, "/d/"+logStartFile, func(b []byte) []byte { b[len(b)-2] ^= 1; return b })
+	})
+	r.scrub()
+	r.wantRepair("20-39", filledReplica(t))
+}
