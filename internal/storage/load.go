@@ -129,9 +129,12 @@ func (l *Log) loadHeld() error {
 			return err
 		}
 		l.expectFingerprints(segs, f.listed, f.listedIn)
-		if err := l.setAsideForeignTail(segs[len(segs)-1]); err != nil {
-			return err
-		}
+	}
+	if segs, err = l.setAsideIntruders(segs, f.listed); err != nil {
+		return err
+	}
+	if err := l.setAsideForeignTail(segs[len(segs)-1]); err != nil {
+		return err
 	}
 	l.doubts.epochsLost.Store(lostEpochs && segs[0].size.Load() > 0)
 	if listed, found := sums[epochsBase], l.epochs.checksum(); listed.entries > 0 && listed.entries == found.entries {

@@ -487,23 +487,29 @@ func (l *Log) setAsideSegments(segs []*segment, i int, end int64, cause error) (
 		if err != nil {
 			return nil, 0, err
 		}
-		if err := l.dir().fs.SetModTime(s.path(), l.dir().now()); err != nil { // keepTruncated counts from now
-			l.dir().log.Warn("failed to set modification time; the file may expire early", "file", aside, "err", err)
-		}
 		l.dir().log.Warn("recovery removed a segment from the log", "partition", l.tp.String(), "segment", s.base, "bytes", s.size.Load(), "log_end_offset", end, "saved_to", aside, "cause", cause)
-		if err := l.dir().fs.Rename(s.path(), aside); err != nil {
+		if err := l.moveSegment(s, aside); err != nil {
 			return nil, 0, err
 		}
-		l.dir().removeLater([]string{aside}, keepTruncated.Milliseconds())
-		if err := l.removeFiles(s.base, indexSuffix, timeIndexSuffix, txnIndexSuffix); err != nil {
-			return nil, 0, err
-		}
-		s.close()
 	}
 	if err := l.dir().fs.SyncDir(l.path()); err != nil {
 		return nil, 0, err
 	}
 	return segs[:i:i], end, nil
+}
+
+// moveSegment renames a segment's file to one that is kept for keepTruncated, and removes its indexes.
+func (l *Log) moveSegment(s *segment, aside string) error {
+	d := l.dir()
+	if err := d.fs.SetModTime(s.path(), d.now()); err != nil { // keepTruncated counts from now
+		d.log.Warn("failed to set modification time; the file may expire early", "file", aside, "err", err)
+	}
+	if err := d.fs.Rename(s.path(), aside); err != nil {
+		return err
+	}
+	d.removeLater([]string{aside}, keepTruncated.Milliseconds())
+	defer s.close()
+	return l.removeFiles(s.base, indexSuffix, timeIndexSuffix, txnIndexSuffix)
 }
 
 // dropStateOfGap discards state derived from the records missing after end, the end

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"path/filepath"
 	"testing"
 
@@ -59,4 +60,27 @@ func TestACorruptStartCheckpointHidesNoForeignSegment(t *testing.T) {
 	})
 	r.scrub()
 	r.wantRepair("20-39", filledReplica(t))
+}
+
+// Another partition's segment is added under its own name, within an inactive or the active segment.
+func TestASegmentThatOverlapsAKnownOneIsSetAside(t *testing.T) {
+	for _, base := range []int64{21, 22, 38, 82, 90} {
+		for _, killed := range []bool{false, true} {
+			if killed && base > 80 {
+				continue // nothing shows where the active segment ended
+			}
+			r, other := filledReplica(t), otherSegment(t, base, 10, "other")
+			want, add := contents(t, r.l), func() { r.overwrite(base, other) }
+			if r.reload(); killed {
+				r.kill(add)
+			} else {
+				r.restart(add)
+			}
+			r.scrub()
+			r.reload()
+			if r.wantDamage(""); contents(t, r.l) != want || !bytes.Equal(r.cutFiles(), other) {
+				t.Errorf("segment %d, killed %v: the log has %s", base, killed, contents(t, r.l))
+			}
+		}
+	}
 }
