@@ -87,3 +87,21 @@ func TestACorruptOffsetDeltaChangesNoEpochAndRemovesNoSegment(t *testing.T) {
 	r.resumeFrom(batches[5])
 	r.wantCut(14, wire.CutNone)
 }
+
+// The batch before the truncation seems to end beyond the truncated ones.
+func TestARaisedLastOffsetHidesNoTruncatedRecords(t *testing.T) {
+	batches := history(t, "0000")
+	r := unsyncedReplica(t, batches)
+	r.kill(func() { r.corruptBatch(batches[2], flipValue) })
+	r.kill(func() { r.corruptBatch(batches[1], func(b []byte) { b[7] ^= 8 }) })
+	r.wantCut(12, wire.CutBlocked)
+	diverged := batch(t, record.BatchOptions{BaseOffset: 2}, 2, 1, "other")
+	if grew, err := r.l.Resume(diverged, currentEpoch); grew || err != nil || r.l.EndOffset() != 12 {
+		t.Fatalf("a peer without the last batch replaced it: %v", err)
+	}
+	peer := bytes.Join(batches[1:3], nil)
+	_, err := r.l.Resume(peer, currentEpoch)
+	must(t, err)
+	r.resumeFrom(peer)
+	r.wantCut(8, wire.CutNone)
+}

@@ -113,6 +113,11 @@ func (l *Log) CutEnd(leaderEpoch int32) (end wire.LogEnd, err error) {
 // were any. They come from the .cut files or, failing that, from peer: the batches that follow
 // this log's end in a log with the same prefix. The caller changes the log in no other way meanwhile.
 func (l *Log) Resume(peer []byte, leaderEpoch int32) (grew bool, err error) {
+	if !l.doubtfulTail().empty() {
+		if err := l.dropTailFor(peer, leaderEpoch); err != nil || !l.doubtfulTail().empty() {
+			return false, err
+		}
+	}
 	err = l.withResumption(leaderEpoch, func(r *resumption) error {
 		set, err := r.ownBatches(resumeBytes)
 		if err == nil && len(set) == 0 && len(peer) > 0 {
@@ -132,6 +137,23 @@ func (l *Log) Resume(peer []byte, leaderEpoch int32) (grew bool, err error) {
 		return err
 	})
 	return grew, err
+}
+
+// dropTailFor sets aside the last batches, whose offsets may be raised, if a peer has the last one
+// and its batches can take their place.
+func (l *Log) dropTailFor(peer []byte, leaderEpoch int32) error {
+	var has bool
+	err := l.withResumption(leaderEpoch, func(r *resumption) error {
+		set, err := r.confirmed(peer)
+		for s := record.Split(set); r.last != nil && s.Next(); {
+			has = has || s.Batch().CRC() == r.last.CRC()
+		}
+		return err
+	})
+	if has {
+		_, err = l.DropDoubtfulTail()
+	}
+	return err
 }
 
 // RetireCuts renames the .cut files that reach beyond the log end, so that [Log.Resume] ignores
@@ -202,6 +224,12 @@ func (l *Log) withResumption(leaderEpoch int32, f func(*resumption) error) error
 	}
 	if err := r.readLast(segs); err != nil {
 		return err
+	}
+	if tail := l.doubtfulTail(); !tail.empty() { // as in LogEnd
+		r.end, r.epoch = tail.first, l.epochs.forOffset(tail.first-1)
+		for i := range r.files {
+			r.files[i].next = -1
+		}
 	}
 	window, scratch := lookupBuffers.Get().(*[]byte), scanBuffers.Get().(*[]byte)
 	defer lookupBuffers.Put(window)
