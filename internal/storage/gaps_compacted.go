@@ -46,6 +46,13 @@ func (d *gapDoubts) all() []int64 {
 	return slices.Sorted(maps.Keys(d.open))
 }
 
+func (d *gapDoubts) has(end int64) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	_, ok := d.open[end]
+	return ok
+}
+
 // clearedBy reports whether a peer has shown no loss in a gap that is in doubt.
 func (d *gapDoubts) clearedBy(end int64, p Peer) bool {
 	name := p.String()
@@ -124,7 +131,7 @@ func (r *cleanerRun) keepsGap(s *segment, end int64) bool {
 			l.doubtGapBefore(end)
 		}
 	}
-	return slices.Contains(l.doubts.gaps.all(), end)
+	return l.doubts.gaps.has(end)
 }
 
 // gapAfter returns the offsets between the last batch of a segment, or the log start offset, and end.
@@ -167,6 +174,7 @@ func (c *comparison) compareGaps() bool {
 	}
 	l.maintenance.Unlock()
 	lost, lastSkip := map[int64]int{}, int64(0) // lost counts the peers that show a loss
+	certain := map[int64]bool{}
 	for _, p := range c.peers {
 		rest := slices.DeleteFunc(slices.Clone(gaps), func(gap offsetRange) bool { return doubts.clearedBy(gap.end, p) })
 		for len(rest) > 0 {
@@ -181,6 +189,9 @@ func (c *comparison) compareGaps() bool {
 				}
 				break
 			}
+			if err == nil {
+				s.addCertain(certain)
+			}
 			for _, gap := range s.gaps { // records that cannot be decoded prove nothing, now or later
 				if err == nil && s.lost[gap.end] {
 					lost[gap.end]++
@@ -192,7 +203,8 @@ func (c *comparison) compareGaps() bool {
 	}
 	for _, gap := range gaps {
 		against := len(slices.DeleteFunc(slices.Clone(c.peers), func(p Peer) bool { return !doubts.clearedBy(gap.end, p) }))
-		if lost[gap.end] > against { // otherwise those peers may have missed a tombstone, as Kafka's followers can
+		// Otherwise those peers may have missed a tombstone, as Kafka's followers can.
+		if 2*lost[gap.end] > len(c.peers) || lost[gap.end] > against && certain[gap.end] {
 			continue
 		}
 		if lost[gap.end]+against == len(c.peers) {

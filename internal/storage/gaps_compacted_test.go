@@ -270,3 +270,23 @@ func TestRecordsThatWereDeletedFromACompactedLogAreNoLoss(t *testing.T) {
 	must(t, r.l.RaiseStartOffset(4))
 	r.fromKafka(0, 2).wantDamage("")
 }
+
+// The replica that would contradict it is down or behind, as during a rolling migration.
+func TestAMinorityFillsAGapOnlyIfItCannotHaveMissedATombstone(t *testing.T) {
+	const script = "a=1 b=1 | c=1 | c=- | d=1 | e=1"
+	r, lagging := scripted(t, script).compactBelow(3, 100).fromKafka(), scripted(t, "a=1")
+	stale := &namedPeer{testReplica: scripted(t, script).fromKafka(3), name: "stale"}
+	stale.l.SetHighWatermark(stale.l.EndOffset())
+	if r.compareOnce(stale, lagging) {
+		t.Error("the comparison ended without the third replica")
+	}
+	r.wantDamage("")
+	if !r.compareOnce(stale, scripted(t, script).compactBelow(3, 100)) {
+		t.Error("a doubt remains")
+	}
+	r.wantDamage("")
+
+	r = scripted(t, lostValue).fromKafka(2)
+	r.compareOnce(&namedPeer{testReplica: scripted(t, lostValue), name: "whole"}, lagging)
+	r.wantDamage("2-3")
+}

@@ -101,6 +101,7 @@ type gapSearch struct {
 
 	end      int64 // of the scan of this log
 	lastSkip int64 // this log has all records from here to end
+	peerSkip int64 // the peer has all records from here to the end of its scan
 }
 
 // searchGaps compares the first of some gaps with a peer, and at least one. The result has the gaps that it covers.
@@ -243,11 +244,7 @@ func (s *gapSearch) scanOwn() error {
 			return false
 		}
 		passGaps(b.BaseOffset())
-		if b.Magic() < 2 || int64(b.Count()) < b.NextOffset()-b.BaseOffset() {
-			s.lastSkip = b.NextOffset()
-		} else if b.BaseOffset() > next {
-			s.lastSkip = b.BaseOffset()
-		}
+		s.lastSkip = max(s.lastSkip, skipEnd(b, next))
 		next, failure = b.NextOffset(), reader.add(b)
 		return failure == nil
 	})
@@ -262,6 +259,27 @@ func (s *gapSearch) scanOwn() error {
 	reader.eachUndecided(supersede)
 	maps.DeleteFunc(s.candidates, func(_ keyHash, c gapCandidate) bool { return c.tombstone && !c.earlier })
 	return nil
+}
+
+// skipEnd returns an offset above all that may be absent between expected and the end of a batch, or 0.
+func skipEnd(b record.Batch, expected int64) int64 {
+	switch {
+	case b.Magic() < 2 || int64(b.Count()) < b.NextOffset()-b.BaseOffset():
+		return b.NextOffset()
+	case b.BaseOffset() > expected:
+		return b.BaseOffset()
+	}
+	return 0
+}
+
+// addCertain adds the ends of the lost gaps that no tombstone which the peer has missed can explain,
+// because it has every record after one that they lack.
+func (s *gapSearch) addCertain(ends map[int64]bool) {
+	for _, c := range s.candidates {
+		if s.lost[c.gapEnd] && c.offset >= s.peerSkip {
+			ends[c.gapEnd] = true
+		}
+	}
 }
 
 // scanPeer drops the candidates that a later record of the peer explains: this log may have removed it
@@ -288,7 +306,14 @@ func (s *gapSearch) scanPeer() error {
 		}
 	}
 	reader := newCommitReader(s.isCandidate, supersede)
-	next, err := s.eachOfPeer(from, func(next int64) bool { return next < end && len(s.candidates) > 0 }, reader.add)
+	expected := from
+	next, err := s.eachOfPeer(from, func(next int64) bool { return next < end && len(s.candidates) > 0 }, func(b record.Batch) error {
+		s.peerSkip, expected = max(s.peerSkip, skipEnd(b, expected)), b.NextOffset()
+		return reader.add(b)
+	})
+	if next < needed {
+		s.peerSkip = needed
+	}
 	if reader.eachUndecided(supersede); err == nil && len(s.candidates) > 0 && !s.reached(next, needed) {
 		return errUndecided
 	}
