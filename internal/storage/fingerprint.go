@@ -237,14 +237,21 @@ func (l *Log) expectFingerprints(segs []*segment, m manifest, path string) {
 	}
 }
 
-// swappedSince is cleanedSince, if the segment's index is new too.
+// swappedSince is cleanedSince, if the segment's index is new too. In a copy without the files'
+// times, any segment may be a cleaner's.
 func (l *Log) swappedSince(s *segment, manifestPath string) bool {
+	if !l.mayHaveCleaner() {
+		return false
+	}
+	listed, err := l.dir().fs.Stat(manifestPath)
+	if err != nil || !stamped(listed) {
+		return true
+	}
 	if !l.cleanedSince(s, manifestPath) {
 		return false
 	}
-	index, err1 := l.dir().fs.Stat(s.name(indexSuffix))
-	listed, err2 := l.dir().fs.Stat(manifestPath)
-	return err1 != nil || err2 != nil || vfs.Changed(index).After(vfs.Changed(listed))
+	index, err := l.dir().fs.Stat(s.name(indexSuffix))
+	return err != nil || vfs.Changed(index).After(l.listedAt(listed))
 }
 
 // foreignName returns a name for the foreign bytes of a segment, from which [Log.Resume] restores nothing.

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
+	"time"
 
 	"barnabas/internal/sys/vfs"
 )
@@ -184,6 +185,9 @@ func (l *Log) writeManifest(m manifest) error {
 	withdrawn := filepath.Join(l.path(), withdrawnFile)
 	if len(m.entries) > 0 && !d.exhausted.Load() {
 		err := vfs.WriteFile(d.fs, path+tmpSuffix, m.encode(), 0o644)
+		if err == nil {
+			d.stampManifest(path + tmpSuffix)
+		}
 		if err == nil && (l.manifestCopied || m.cleaned >= 0 || l.config.Load().Compact) {
 			l.manifestCopied = true
 			err = vfs.WriteFile(d.fs, filepath.Join(l.path(), manifestCopy), m.encode(), 0o644)
@@ -335,13 +339,36 @@ func (l *Log) readManifest() (manifest, string, error) {
 // written. Kafka and older releases checkpoint only at the end of a pass, so one that
 // was interrupted shows only in the file: it is new, with an old modification time.
 func (l *Log) cleanedSince(s *segment, manifestPath string) bool {
-	if !l.config.Load().Compact && l.cleaned.Load() < 0 {
+	if !l.mayHaveCleaner() {
 		return false
 	}
 	file, err1 := l.dir().fs.Stat(s.path())
 	listed, err2 := l.dir().fs.Stat(manifestPath)
-	return err1 == nil && err2 == nil && vfs.Changed(file).After(vfs.Changed(listed)) && vfs.Changed(file).After(file.ModTime())
+	return err1 == nil && err2 == nil && vfs.Changed(file).After(l.listedAt(listed)) && vfs.Changed(file).After(file.ModTime())
 }
+
+func (l *Log) mayHaveCleaner() bool { return l.config.Load().Compact || l.cleaned.Load() >= 0 }
+
+// listedAt returns when a manifest was written. chown and copies renew its change time, so that
+// counts only if no other broker can have run since.
+func (l *Log) listedAt(manifest fs.FileInfo) time.Time {
+	if l.found.listed && !l.dir().cleanAt.IsZero() {
+		return vfs.Changed(manifest)
+	}
+	return manifest.ModTime()
+}
+
+// manifestStamp divides a manifest's modification time, unless it was copied without its times.
+const manifestStamp = 10 * time.Microsecond
+
+// stampManifest rounds a file's modification time up to manifestStamp. After a failure it looks copied.
+func (d *logDir) stampManifest(path string) {
+	if info, err := d.fs.Stat(path); err == nil && !stamped(info) {
+		_ = d.fs.SetModTime(path, info.ModTime().Truncate(manifestStamp).Add(manifestStamp))
+	}
+}
+
+func stamped(info fs.FileInfo) bool { return info.ModTime().Nanosecond()%int(manifestStamp) == 0 }
 
 // placeholder creates an empty segment that retention deletes no later than next.
 func (l *Log) placeholder(base int64, next *segment) (*segment, error) {

@@ -2,10 +2,12 @@ package storage
 
 import (
 	"io/fs"
+	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
 
+	"barnabas/internal/config"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -41,5 +43,48 @@ func TestAnInterruptedCompactionByKafkaIsNoDamage(t *testing.T) {
 		r.l.SetConfig(topicConfig(t, "cleanup.policy", policy))
 		must(t, r.l.ready())
 		r.wantDamage(want)
+	}
+}
+
+// chownedFS gives all files the same change time, as chown -R or a copy with times can.
+type chownedFS struct{ vfs.FS }
+
+type chownedInfo struct{ fs.FileInfo }
+
+func (chownedInfo) Sys() any { return &syscall.Stat_t{Ctim: syscall.NsecToTimespec(1 << 62)} }
+
+func (f chownedFS) Stat(name string) (fs.FileInfo, error) {
+	info, err := f.FS.Stat(name)
+	if err == nil {
+		info = chownedInfo{info}
+	}
+	return info, err
+}
+
+// Kafka has merged two segments, and was killed before any checkpoint.
+func TestNewFileTimesDoNotHideAnInterruptedCompaction(t *testing.T) {
+	for command, apply := range map[string]func(*vfs.Mem) vfs.FS{
+		"chown -R": func(mem *vfs.Mem) vfs.FS { return chownedFS{mem} },
+		"cp -r": func(mem *vfs.Mem) vfs.FS {
+			for name := range list(t, mem, part) {
+				must(t, mem.SetModTime(filepath.Join(part, name), time.Unix(1<<31, 123456789)))
+			}
+			return mem
+		},
+	} {
+		t.Run(command, func(t *testing.T) {
+			r := filledReplica(t)
+			must(t, r.m.Close())
+			second := readFile(t, r.fs, segmentFile(40))
+			r.overwrite(20, second[len(second)/2:])
+			removeMatching(t, r.fs, offsetName(40, ".*"), offsetName(20, ".*index"))
+			remove(t, r.fs, filepath.Join("/d", cleanFile))
+			o := options(t, apply(r.fs), r.c)
+			o.Topic = func(string) *config.Topic { return topicConfig(t, "cleanup.policy", "compact") }
+			r.m = open(t, o)
+			r.l, _ = r.m.Log(tp0)
+			r.scrub()
+			r.wantDamage("")
+		})
 	}
 }
