@@ -25,7 +25,7 @@ const (
 	fingerprintReads = 32
 )
 
-// fingerprint is a CRC with the bit hasCRC, or one of these states.
+// fingerprint is a CRC with hasCRC and the bits after it, or one of these states.
 type fingerprint int64
 
 const (
@@ -33,6 +33,8 @@ const (
 	fingerprintAwaited             // this process wrote all batches, and none has records
 	fingerprintAbsent              // the file has no such batch, or a corrupt one
 	hasCRC             fingerprint = 1 << 32
+	withoutEpoch       fingerprint = 1 << 33 // the batch is a message before v2
+	notAtStart         fingerprint = 1 << 34 // markers or empty batches precede it
 )
 
 // fingerprints are those that a segment may have. They differ while a repair or the cleaner replaces it.
@@ -45,8 +47,12 @@ func fingerprintOf(h record.Batch, pos int64) fingerprint {
 	switch {
 	case pos >= fingerprintWithin:
 		return fingerprintAbsent
-	case h.Magic() >= 2 && (h.Control() || h.Count() == 0):
+	case h.Magic() < 2:
+		return hasCRC | withoutEpoch | fingerprint(h.CRC())
+	case h.Control() || h.Count() == 0:
 		return fingerprintAwaited
+	case pos > 0:
+		return hasCRC | notAtStart | fingerprint(h.CRC())
 	}
 	return hasCRC | fingerprint(h.CRC())
 }
@@ -97,7 +103,7 @@ func (f fingerprints) refute(file io.ReaderAt, size int64) bool {
 }
 
 func (f fingerprints) exclude(found fingerprint) bool {
-	return f.known() && found >= hasCRC && found != f.current && found != f.next
+	return f.known() && found >= hasCRC && uint32(found) != uint32(f.current) && uint32(found) != uint32(f.next)
 }
 
 // foreignBytes returns where the batches of another segment end, or 0. After a misdirected write,
@@ -219,19 +225,27 @@ func (s *segment) allowFingerprint(made *segment) bool {
 // expectFingerprints gives the segments their listed fingerprints while the log loads, unless
 // another broker may have rewritten them. Kafka and older releases drop the log's note (see
 // noteSuffix) at their first retention check. Before that, their truncations show in the leader
-// epochs, and their cleaners in the checkpoint or the files' times.
+// epochs, if the records have any, and their cleaners in the checkpoint or the files' times.
 func (l *Log) expectFingerprints(segs []*segment, m manifest, path string) {
 	if !l.found.listed && l.found.startDoubt != startCorrupt || l.copying || filepath.Base(path) != manifestFile { // the copy may be stale
 		return
 	}
 	var listed epochs
 	listed.mu.entries = m.epochs
-	for _, s := range segs {
+	changedAt := func(offset int64) bool {
+		was, is := listed.forOffset(offset), l.epochs.forOffset(offset)
+		return was >= 0 && is >= 0 && was != is
+	}
+	crashed := l.dir().cleanAt.IsZero()
+	for i, s := range segs {
 		f, ok := m.fingerprints[s.base]
-		was, is := listed.forOffset(s.base), l.epochs.forOffset(s.base)
-		truncated := was >= 0 && is >= 0 && was != is
+		last := int64(maxOffset)
+		if i+1 < len(segs) {
+			last = segs[i+1].base - 1
+		}
+		truncated := changedAt(s.base) || crashed && (f.current&withoutEpoch != 0 || f.current&notAtStart != 0 && changedAt(last))
 		compacted := l.cleaned.Load() > m.cleaned && s.base < l.cleaned.Load()
-		if ok && !truncated && !compacted && !(l.dir().cleanAt.IsZero() && l.swappedSince(s, path)) {
+		if ok && !truncated && !compacted && !(crashed && l.swappedSince(s, path)) {
 			s.fingerprint.Store(&f)
 		}
 	}

@@ -318,3 +318,38 @@ func TestAnInterruptedCompactionKeepsTheFingerprint(t *testing.T) {
 		}
 	}
 }
+
+// Kafka has truncated the active segment and fetched other records, and was killed before its checkpoints.
+func TestATruncationThatKeepsASegmentsFirstEpochLeavesItGenuine(t *testing.T) {
+	for name, content := range map[string]func(epoch int32, value string) []byte{
+		"old format": func(_ int32, value string) []byte {
+			b := batch(t, record.BatchOptions{BaseOffset: 1}, 2, 1, value)
+			old, err := record.ConvertDown(b, record.ConvertOptions{Magic: 1, FirstOffset: 1})
+			must(t, err)
+			return old
+		},
+		"after a marker": func(epoch int32, value string) []byte {
+			marker := record.Batch(control(t, 1, 0, true, 1))
+			marker.SetBaseOffset(1)
+			marker.SetLeaderEpoch(0)
+			return append(marker, batch(t, record.BatchOptions{BaseOffset: 2, LeaderEpoch: epoch}, 1, 1, value)...)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newTestReplica(t)
+			_, err := r.l.AppendFollower(batch(t, record.BatchOptions{}, 1, 1, "first"))
+			must(t, err)
+			roll(t, r.l)
+			_, err = r.l.AppendFollower(content(0, "diverged"))
+			must(t, err)
+			downtimes["killed"](r, func() {
+				if r.overwrite(1, content(1, "fetched")); name == "after a marker" {
+					must(t, vfs.WriteFile(r.fs, filepath.Join(part, epochFile), []byte("0\n2\n0 0\n1 2\n"), 0o644))
+				}
+			})
+			if r.scrub(); r.l.EndOffset() != 3 || r.l.Damaged() {
+				t.Errorf("the log ends at %d; damage: %v", r.l.EndOffset(), r.l.Damage())
+			}
+		})
+	}
+}
