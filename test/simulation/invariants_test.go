@@ -148,6 +148,10 @@ func (a audit) checkVisibility(v view) {
 func (a audit) checkTombstones(v view) {
 	latest := map[string]entry{}
 	for _, e := range v.visible {
+		if e.id == 0 {
+			a.violate(ordering, "%v: offset %d holds a record that no producer sent", v, e.offset)
+			return
+		}
 		latest[a.messages[e.id-1].key] = e
 	}
 	for _, at := range a.owedLocked(v.partitionID) {
