@@ -87,6 +87,7 @@ func (m *Manager) reportLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRReque
 		return
 	}
 	p.addLineage(&end)
+	resp.UnknownTags.Set(wire.CommittedTag, p.committed().Encode())
 	if end.Lost = m.Lost(tp); end.Lost || p.log.Shortened() {
 		m.mu.reportedLost[tp] = m.ControllerEpoch()
 	}
@@ -100,4 +101,14 @@ func (m *Manager) reportLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISRReque
 		}
 	}
 	resp.UnknownTags.Set(wire.ExtensionTag, end.Encode())
+}
+
+func (p *Partition) committed() wire.Committed {
+	p.role.RLock()
+	defer p.role.RUnlock()
+	c := wire.Committed{HighWatermark: p.log.HighWatermark()}
+	if p.doubtsEpoch && p.unconfirmed.Load() {
+		_, c.DoubtsEpoch = p.log.BeforeLoneEpoch()
+	}
+	return c
 }

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -199,6 +200,33 @@ func TestAStaleReplicaWithAllItsEpochsRaisedCostsNoRecords(t *testing.T) {
 		w.startUp(stale)
 		wait(w.ctx, 8*time.Second)
 		w.startUp(replicas[:2]...)
+		c.verify()
+		return nil
+	})
+}
+
+// The others have compacted that batch away, so no comparison can correct it after the election.
+func TestAStaleReplicaWhoseOnlyBatchHasARaisedEpochIsNotElected(t *testing.T) {
+	onIdleCluster(t, 1, func(c *client) error {
+		w := c.w
+		p, replicas := w.replicasOf(compactedTopic)
+		leader, other, stale := replicas[0], replicas[1], replicas[2]
+		c.write(p, 1, time.Second)
+		w.shutDown(stale)
+		c.write(p, 40, 300*time.Millisecond)
+		wait(w.ctx, 10*time.Second)
+		w.shutDown(other)
+		w.shutDown(leader)
+		stale.flipBatch(p, 0, magicAt-1)
+		w.mu.Lock()
+		for _, m := range []*machine{leader, stale} {
+			for _, dir := range m.dirs {
+				w.must(errors.Join(m.disk.RemoveAll(dir+"/.kafka_cleanshutdown"), m.disk.RemoveAll(dir+"/.barnabas_boot_id"),
+					m.disk.RemoveAll(dir+"/recovery-point-offset-checkpoint")))
+			}
+		}
+		w.mu.Unlock()
+		w.startUp(replicas...)
 		c.verify()
 		return nil
 	})

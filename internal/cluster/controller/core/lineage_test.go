@@ -25,6 +25,10 @@ func TestElectionSkipsSupersededEpochs(t *testing.T) {
 		1: {wire.PledgeTag: wire.EncodePledges([]wire.Pledge{{Broker: 3, LeaderEpoch: 2}})},
 		2: {wire.PledgeTag: wire.EncodePledges([]wire.Pledge{{Broker: 3, LeaderEpoch: 2, Covered: true}})},
 	}
+	// commits has replica 3 report a high watermark, and replica 2 whether it doubts its last epoch.
+	commits := func(hw int64, doubts bool) evidence {
+		return evidence{2: {wire.CommittedTag: wire.Committed{DoubtsEpoch: doubts}.Encode()}, 3: {wire.CommittedTag: wire.Committed{HighWatermark: hw}.Encode()}}
+	}
 	lost, brief, committed := wire.LogEnd{Epoch: -1, Lost: true}, log(1, 10, 2, 30), log(1, 20)
 	saved := string(znode.EncodeLineage(wire.UUID{}, committed.Lineage(4)))
 	for name, tc := range map[string]struct {
@@ -45,6 +49,11 @@ func TestElectionSkipsSupersededEpochs(t *testing.T) {
 		"a malformed lineage is ignored":           {"{", logs{1: lost, 2: brief, 3: committed}, nil, 2},
 		"so is one of an epoch that has not begun": {string(znode.EncodeLineage(wire.UUID{}, committed.Lineage(64))), logs{1: lost, 2: brief, 3: committed}, nil, 2},
 		"so is one of another topic":               {string(znode.EncodeLineage(wire.NewUUID(), committed.Lineage(4))), logs{1: lost, 2: brief, 3: committed}, nil, 2},
+
+		"committed records refute a doubted epoch": {"", logs{1: lost, 2: log(1, 10, 2, 11), 3: committed}, commits(11, true), 3},
+		"also that of a log's only batch":          {"", logs{1: lost, 2: log(2, 3), 3: committed}, commits(20, true), 3},
+		"uncommitted records do not":               {"", logs{1: lost, 2: log(1, 10, 2, 11), 3: committed}, commits(10, true), 2},
+		"an undoubted epoch stands":                {"", logs{1: lost, 2: log(1, 10, 2, 11), 3: committed}, commits(20, false), 2},
 
 		"a superseded leader bounds no absent replica": {saved, logs{1: log(1, 5), 2: log(1, 10)}, covers(2), -1},
 		"nor does its pledge":                          {saved, logs{1: log(1, 5), 2: log(1, 10)}, pledges, -1},

@@ -32,6 +32,7 @@ type report struct {
 	wire.LogEnd
 	covered     []wire.Cover
 	pledges     []wire.Pledge
+	committed   wire.Committed
 	cut         wire.Cut
 	cutEnd      wire.LogEnd // the most that it can regain
 	at          time.Time   // of its arrival
@@ -148,6 +149,8 @@ func (m *Machine) takeReport(p *partition, b *broker, resp *kmsg.LeaderAndISRRes
 				r.covered = wire.DecodeCovered(value)
 			case wire.PledgeTag:
 				r.pledges = wire.DecodePledges(value)
+			case wire.CommittedTag:
+				r.committed = wire.DecodeCommitted(value)
 			case wire.CutTag:
 				r.cut, r.cutEnd = wire.DecodeCut(value)
 			}
@@ -264,11 +267,29 @@ func (m *Machine) mostComplete(p *partition) int32 {
 	}
 	best := reported[0]
 	for _, id := range reported[1:] {
-		if p.lineage.Behind(p.reports[best].LogEnd, p.reports[id].LogEnd) {
+		if p.lineage.Behind(p.credibleEnd(best, reported), p.credibleEnd(id, reported)) {
 			best = id
 		}
 	}
 	return best
+}
+
+// credibleEnd returns a reported log end. It omits a last batch whose epoch is doubted, if another
+// replica has committed records of an earlier epoch in its place: that epoch is then corrupt.
+func (p *partition) credibleEnd(id int32, reported []int32) wire.LogEnd {
+	r := p.reports[id]
+	n := len(r.Epochs) - 1
+	if !r.committed.DoubtsEpoch || n < 0 || !slices.ContainsFunc(reported, func(other int32) bool {
+		o := p.reports[other]
+		return o.Epoch >= 0 && o.Epoch < r.Epoch && min(o.committed.HighWatermark, o.Offset) > r.Epochs[n].Offset
+	}) {
+		return r.LogEnd
+	}
+	end := wire.LogEnd{Epoch: -1, Offset: r.Epochs[n].Offset, Lost: r.Lost, Epochs: r.Epochs[:n]}
+	if n > 0 {
+		end.Epoch = r.Epochs[n-1].Epoch
+	}
+	return end
 }
 
 // readLineages reads the lineages that can affect an election. A partition with reports has no
