@@ -262,7 +262,7 @@ var damages = []struct {
 		s.forgetRecoveryPoint(t)
 		must(t, vfs.WriteFile(s.fs, filepath.Join(part, offsetName(90, logSuffix)), readFile(t, s.fs, s.name(1, logSuffix)), 0o644))
 	}},
-	{name: "a copy of a segment amid it, below the recovery point", end: 300, do: func(t *testing.T, s *scene) {
+	{name: "a copy of a segment amid it, below the recovery point", end: 300, kept: true, do: func(t *testing.T, s *scene) {
 		must(t, vfs.WriteFile(s.fs, filepath.Join(part, offsetName(90, logSuffix)), readFile(t, s.fs, s.name(1, logSuffix)), 0o644))
 	}},
 	{name: "an emptied segment below the recovery point", end: 300, do: func(t *testing.T, s *scene) {

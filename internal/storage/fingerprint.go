@@ -200,7 +200,8 @@ func (l *Log) listFingerprints(m *manifest, from, to int64, replaced bool) (chan
 		if stays && l.state.Load() == loaded && reads < fingerprintReads && s.takeFingerprint() {
 			reads++
 		}
-		if f := s.fingerprints(); f.known() && (stays || replaced && s.base == from) {
+		durable := s.base < l.recovery.Load() || s.expected > 0
+		if f := s.fingerprints(); f.known() && durable && (stays || replaced && s.base == from) {
 			m.fingerprints[s.base] = f
 		}
 		end = s.base
@@ -227,7 +228,8 @@ func (s *segment) allowFingerprint(made *segment) bool {
 // noteSuffix) at their first retention check. Before that, their truncations show in the leader
 // epochs, if the records have any, and their cleaners in the checkpoint or the files' times.
 func (l *Log) expectFingerprints(segs []*segment, m manifest, path string) {
-	if !l.found.listed && l.found.startDoubt != startCorrupt || l.copying || filepath.Base(path) != manifestFile { // the copy may be stale
+	current := filepath.Base(path) == manifestFile || l.dir().sameCache || !l.dir().cleanAt.IsZero() // a power loss can leave the copy stale
+	if !l.found.listed && l.found.startDoubt != startCorrupt || l.copying || !current {
 		return
 	}
 	var listed epochs

@@ -191,6 +191,7 @@ func (l *Log) writeManifest(m manifest) error {
 		if err == nil && (l.manifestCopied || m.cleaned >= 0 || l.config.Load().Compact) {
 			l.manifestCopied = true
 			err = vfs.WriteFile(d.fs, filepath.Join(l.path(), manifestCopy), m.encode(), 0o644)
+			d.stampManifest(filepath.Join(l.path(), manifestCopy))
 		}
 		if err == nil {
 			if err := l.syncNamed(manifestFile + tmpSuffix); err != nil {

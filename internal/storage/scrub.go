@@ -279,7 +279,10 @@ func (l *Log) idleFiles() (files []scrubTarget, ok bool) {
 		}
 	}
 	data, _ := vfs.ReadFile(fsys, filepath.Join(l.path(), manifestFile), maxSmallFile)
-	m, _ := decodeManifest(data)
+	m, intact := decodeManifest(data)
+	if len(data) > 0 && !intact {
+		return files, false
+	}
 	if len(m.entries) == 0 {
 		return files, !l.mayHaveLostManifest(files, entries)
 	}
