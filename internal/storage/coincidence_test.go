@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"testing"
 
@@ -104,4 +105,20 @@ func TestARaisedLastOffsetHidesNoTruncatedRecords(t *testing.T) {
 	must(t, err)
 	r.resumeFrom(peer)
 	r.wantCut(8, wire.CutNone)
+}
+
+// Without a later snapshot, recovery replays the log across the missing marker.
+func TestARepairEndsATransactionWhoseMarkerWasMissing(t *testing.T) {
+	for script, want := range map[string]int64{"1:a=1 | 1:abort b=1 | c=1": 4, "1:a=1 | 1:commit b=1 | 1:c=1": 3} {
+		r, peer := scripted(t, script), scripted(t, script)
+		must(t, errors.Join(r.l.checkpoint(), r.m.Checkpoint()))
+		r.kill(func() { removeMatching(t, r.fs, offsetName(1, ".*"), "*"+snapshotSuffix) })
+		must(t, r.repairFrom(peer))
+		for range 2 {
+			if r.l.SetHighWatermark(4); r.l.LastStableOffset() != want {
+				t.Errorf("%s: the last stable offset is %d, want %d", script, r.l.LastStableOffset(), want)
+			}
+			r.reload()
+		}
+	}
 }

@@ -130,6 +130,7 @@ type rewrite struct {
 	copied, lost int64       // bytes and offsets
 	skipped      []wire.Loss // the lost offsets
 	markers      holeMarkers
+	parts        []*rewrite // of a copy of many segments
 	// endsInGap is set once a peer has supplied the last batch of the corrupt bytes. Compaction has
 	// removed the remaining offsets, or its raised offset has skipped them. A peer that lags, or whose
 	// next batch is corrupt, cannot tell.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"io/fs"
+	"maps"
 	"math"
 	"os"
 	"slices"
@@ -244,15 +245,16 @@ func (r *rewrite) install(made *segment, restore func() error) error {
 // through the later segments below until. It indexes their aborts: the cleaner dropped the
 // entries along with their records, which the peer may still have had, or recovery rebuilt
 // the indexes without those records (dropStateOfGap). Those that are still open are added
-// to the log's producer state. The caller holds maintenance.
+// to the log's producer state, and those that the repair has ended leave it. The caller holds maintenance.
 func (r *rewrite) restoreTransactions(p *producerstate.State, until int64) error {
 	l, exact, blocked := r.log, r.exactness(), false
 	if err := r.separateLaterAborts(); err != nil {
 		return err
 	}
+	ended := r.endedTransactions()
 	for next := floorSegment(*l.segments.Load(), r.end); ; next++ {
 		segs := *l.segments.Load()
-		if first, ok := p.FirstOpen(); !ok || first >= r.end || next < len(segs) && segs[next].base >= until {
+		if first, ok := p.FirstOpen(); (!ok || first >= r.end) && len(ended) == 0 || next < len(segs) && segs[next].base >= until {
 			return l.flushTxns(segs)
 		}
 		if next == len(segs)-1 && !blocked { // no marker may come between the replay and reopen
@@ -261,7 +263,7 @@ func (r *rewrite) restoreTransactions(p *producerstate.State, until int64) error
 			blocked, segs = true, *l.segments.Load()
 		}
 		if next == len(segs) {
-			return errors.Join(l.flushTxns(segs), r.reopen(p, func(first int64) bool { return exact(txnindex.Entry{First: first, Last: maxOffset}) }))
+			return errors.Join(l.flushTxns(segs), r.reopen(p, ended, func(first int64) bool { return exact(txnindex.Entry{First: first, Last: maxOffset}) }))
 		}
 		s := segs[next]
 		var found []txnindex.Entry
@@ -282,12 +284,27 @@ func (r *rewrite) restoreTransactions(p *producerstate.State, until int64) error
 	}
 }
 
+// endedTransactions returns the transactions that are open in the log's producer state only because
+// it was replayed across markers that the repair has restored.
+func (r *rewrite) endedTransactions() map[int64]int64 {
+	r.log.mu.Lock()
+	open := r.log.mu.producers.OpenTransactions()
+	r.log.mu.Unlock()
+	maps.DeleteFunc(open, func(id, first int64) bool {
+		return !slices.ContainsFunc(append([]*rewrite{r}, r.parts...), func(part *rewrite) bool {
+			return slices.ContainsFunc(part.markers[id], func(marker int64) bool { return marker > first })
+		})
+	})
+	return open
+}
+
 // reopen adds the open transactions of the new segment that the log's producer state has
-// missed. p is the state at the log end; appends are blocked.
-func (r *rewrite) reopen(p *producerstate.State, exact func(first int64) bool) error {
+// missed, and closes the ended ones. p is the state at the log end; appends are blocked.
+func (r *rewrite) reopen(p *producerstate.State, ended map[int64]int64, exact func(first int64) bool) error {
 	l, expired := r.log, r.log.storedCompaction().Expired
 	l.mu.Lock()
-	changed := l.mu.producers.Reopen(p, func(first int64) bool { return first < r.end && first >= expired && exact(first) })
+	changed := l.mu.producers.End(p, ended)
+	changed = l.mu.producers.Reopen(p, func(first int64) bool { return first < r.end && first >= expired && exact(first) }) || changed
 	if changed {
 		l.mu.snapshots = nil
 		l.unstable.Store(l.mu.producers.FirstUnstable(l.hw.Load()))

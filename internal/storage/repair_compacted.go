@@ -92,6 +92,7 @@ func (r *rewrite) copyPrefix(peers []Peer, s *splice, end int64) error {
 	}
 	whole.peers, whole.accepted, whole.sparse, whole.large, whole.splice = peers, nil, true, true, s
 	parts := whole.split()
+	whole.parts = parts
 	last := parts[len(parts)-1]
 	if s.strict {
 		if last.group[0] != r.group[0] || whole.changes != r.changes {

@@ -33,3 +33,20 @@ func (p *State) Reopen(replayed *State, match func(first int64) bool) (changed b
 	}
 	return changed
 }
+
+// End closes transactions whose markers p has not seen, given their first offsets by producer. If
+// replayed, a state at the same offset, has a later one of the producer, that is open instead.
+func (p *State) End(replayed *State, ended map[int64]int64) (changed bool) {
+	for id, first := range ended {
+		e := p.byID[id]
+		if e == nil || e.txnFirst != first {
+			continue
+		}
+		p.ongoing = slices.DeleteFunc(p.ongoing, func(o openTxn) bool { return o.producer == id })
+		if e.txnFirst, changed = -1, true; replayed.byID[id] != nil && replayed.byID[id].txnFirst > first {
+			e.txnFirst = replayed.byID[id].txnFirst
+			p.open(id, e.txnFirst)
+		}
+	}
+	return changed
+}
