@@ -27,9 +27,11 @@ const (
 	// retryLogInterval is how often a lasting failure is logged again.
 	retryLogInterval = time.Minute
 	// maxRepeatedTruncations is how many truncations to one offset in one leader epoch happen at
-	// once. The next waits for repeatedTruncationWait, and each later one twice as long.
-	maxRepeatedTruncations = 2
-	repeatedTruncationWait = 2 * time.Second
+	// once. The next waits for repeatedTruncationWait, and each later one twice as long, up to
+	// maxRepeatedTruncationWait. Each sets the records aside again, so that is long.
+	maxRepeatedTruncations    = 2
+	repeatedTruncationWait    = 2 * time.Second
+	maxRepeatedTruncationWait = 10 * time.Minute
 
 	olderZooKeeper = "ZooKeeper was restored or the topic re-created; see docs/operations/restore-zookeeper.md"
 )
@@ -510,7 +512,8 @@ func (f *fetcher) handleData(c *followed, d *partitionData) {
 // fetched and set aside again and again.
 func (c *followed) repeatsTruncation(target int64) bool {
 	repeats := c.truncations - maxRepeatedTruncations
-	return repeats >= 0 && target == c.truncatedTo && time.Since(c.truncatedAt) < repeatedTruncationWait<<repeats
+	return repeats >= 0 && target == c.truncatedTo &&
+		time.Since(c.truncatedAt) < min(repeatedTruncationWait<<min(repeats, 16), maxRepeatedTruncationWait)
 }
 
 // diverged truncates to the end of the last epoch that both logs share. It returns

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"testing"
+	"time"
 
 	"barnabas/internal/storage"
 )
@@ -40,6 +41,18 @@ func TestTruncationFollowsTheLeadersEpochEnd(t *testing.T) {
 	} {
 		if target, done := truncation(c.leader, own, 30, 7); target != c.target || done != c.done {
 			t.Errorf("%s: to %d, done %v; want %d, %v", c.what, target, done, c.target, c.done)
+		}
+	}
+}
+
+func TestTheWaitBeforeARepeatedTruncationIsBounded(t *testing.T) {
+	for _, n := range []int{12, 20, 40, 100} {
+		c := followed{truncatedTo: 5, truncations: n, truncatedAt: time.Now()}
+		if !c.repeatsTruncation(5) {
+			t.Errorf("truncation %d does not wait", n)
+		}
+		if c.truncatedAt = c.truncatedAt.Add(-10 * time.Minute); c.repeatsTruncation(5) {
+			t.Errorf("truncation %d waits for more than 10 minutes", n)
 		}
 	}
 }
