@@ -53,8 +53,7 @@ func (b *Broker) integrity(dir string) wire.Integrity {
 	i := b.Storage.Integrity(dir)
 	for _, u := range b.Replicas.Unidentified() {
 		if u.Log.Dir() == dir {
-			i.Damaged++
-			i.DamagedTopic = u.Log.Partition().Topic
+			i.AddDamaged(u.Log.Partition().Topic)
 		}
 	}
 	return i

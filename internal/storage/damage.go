@@ -65,7 +65,7 @@ type segmentHealth struct {
 type DamageStats struct {
 	Partitions    int64 // that are damaged now
 	Detected      int64 // segments
-	Repaired      int64 // ranges
+	Repaired      int64 // ranges, without those of which a loss was accepted
 	RepairedBytes int64 // copied from other replicas
 	LostOffsets   int64 // whose loss was accepted
 }

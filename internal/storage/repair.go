@@ -266,13 +266,13 @@ func (r *rewrite) copy() (err error) {
 // report counts and logs a completed rewrite.
 func (r *rewrite) report() {
 	l, d, lost := r.log, r.log.dir(), r.lostOffsets()
-	d.damage.repaired.Add(1)
 	d.damage.repairedBytes.Add(r.copied)
 	d.damage.lostOffsets.Add(lost)
 	attrs := []any{"partition", l.tp.String(), "file", r.group[0].path(), "first_offset", max(r.hole.first, l.start.Load()), "end_offset", r.hole.end, "copied_bytes", r.copied}
 	if lost > 0 {
 		d.log.Error("dropped missing or corrupt records after their loss was accepted", append(attrs, "lost_offsets", lost)...)
 	} else {
+		d.damage.repaired.Add(1)
 		d.events.Info("repaired segment", attrs...)
 	}
 }

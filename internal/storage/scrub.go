@@ -74,8 +74,7 @@ func (m *Manager) Integrity(path string) wire.Integrity {
 	}
 	for _, l := range m.DamagedLogs() {
 		if l.Dir() == path {
-			i.Damaged++
-			i.DamagedTopic = l.tp.Topic
+			i.AddDamaged(l.tp.Topic)
 		}
 	}
 	return i

@@ -198,7 +198,7 @@ func TestALossWithoutAnIntactCopyIsNamedAndCanBeAccepted(t *testing.T) {
 	c.untilWhy("orders", "broker 1: its copy is damaged")
 	load.UntilEach(t, c.admin, 0, "orders", 1, "both replicas in sync", func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) == 2 })
 	accept := regexp.MustCompile(`accept-loss .*`).FindString(barnabas(t, "why", "orders", "--bootstrap-server", c.addr))
-	rejected(t, "missing or corrupt records; see barnabas why orders", "status", "--bootstrap-server", c.addr)
+	rejected(t, "missing or corrupt records; see barnabas why TOPIC for orders", "status", "--bootstrap-server", c.addr)
 	if overview := c.uiOverview(); !strings.Contains(overview, `"damaged":1`) {
 		t.Errorf("the UI shows no damage: %s", overview)
 	}

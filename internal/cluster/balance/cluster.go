@@ -34,8 +34,8 @@ type Dir struct {
 	Cordoned bool   `json:"cordoned"`
 	Offline  bool   `json:"offline"`
 	Damaged  int    `json:"damaged_replicas,omitempty"` // that await repair
-	// DamagedTopic is the topic of one of those.
-	DamagedTopic string `json:"damaged_topic,omitempty"`
+	// DamagedTopics are the topics of those.
+	DamagedTopics []string `json:"damaged_topics,omitempty"`
 }
 
 // UsedPercent returns how full the file system is, rounded up as by df, or 0 if that is unknown.

@@ -139,7 +139,7 @@ func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]k
 	for _, d := range r.Dirs {
 		dir := balance.Dir{Path: d.Dir, Offline: d.ErrorCode != 0, Cordoned: all || d.IsCordoned || slices.Contains(cordoned, d.Dir)}
 		if integrity := wire.IntegrityIn(&d.UnknownTags); integrity != nil {
-			dir.Damaged, dir.DamagedTopic = integrity.Damaged, integrity.DamagedTopic
+			dir.Damaged, dir.DamagedTopics = integrity.Damaged, integrity.DamagedTopics
 		}
 		if d.TotalBytes > 0 {
 			dir.Total, dir.Usable = max(d.TotalBytes-wire.ReservedIn(&d.UnknownTags), d.UsableBytes), d.UsableBytes

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"encoding/json"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -16,12 +17,20 @@ const IntegrityTag = ExtensionTag + 18
 
 // Integrity describes the damage, repairs and scrubbing of a log directory.
 type Integrity struct {
-	Damaged      int    `json:"damaged"`                 // replicas that await repair
-	DamagedTopic string `json:"damaged_topic,omitempty"` // that of one of them
-	Repairs      int64  `json:"repairs"`                 // since startup
-	LostOffsets  int64  `json:"lost_offsets"`            // dropped by accept-loss since startup
+	Damaged       int      `json:"damaged"`                  // replicas that await repair
+	DamagedTopics []string `json:"damaged_topics,omitempty"` // theirs, sorted
+	Repairs       int64    `json:"repairs"`                  // since startup, without accepted losses
+	LostOffsets   int64    `json:"lost_offsets"`             // dropped by accept-loss since startup
 	// ScrubAgeMs is the time since the last complete scrub, or -1.
 	ScrubAgeMs int64 `json:"scrub_age_ms"`
+}
+
+// AddDamaged counts a damaged replica of a topic.
+func (i *Integrity) AddDamaged(topic string) {
+	i.Damaged++
+	if at, listed := slices.BinarySearch(i.DamagedTopics, topic); !listed {
+		i.DamagedTopics = slices.Insert(i.DamagedTopics, at, topic)
+	}
 }
 
 // HasTag reports whether a tagged field is present.
@@ -32,7 +41,7 @@ func HasTag(tags *kmsg.Tags, want uint32) (found bool) {
 
 // Encode returns the value of an IntegrityTag field.
 func (i Integrity) Encode() []byte {
-	value, _ := json.Marshal(i) // of integers
+	value, _ := json.Marshal(i) // of integers and strings
 	return value
 }
 

@@ -166,7 +166,7 @@ func (s *ClusterStatus) addBrokers(c *balance.Cluster, diskLimit int) {
 				s.degrade("%s on broker %d is %d%% full", d.Path, b.ID, d.UsedPercent())
 			}
 			if d.Damaged > 0 {
-				s.degrade("%s on broker %d has %d replicas with missing or corrupt records; see barnabas why %s", d.Path, b.ID, d.Damaged, d.DamagedTopic)
+				s.degrade("%s on broker %d has %d replicas with missing or corrupt records; see barnabas why TOPIC for %s", d.Path, b.ID, d.Damaged, someTopics(d.DamagedTopics))
 			}
 		}
 	}
@@ -304,6 +304,14 @@ func (s *ClusterStatus) print(c *cli.Call) error {
 		}
 	}
 	return nil
+}
+
+// someTopics names the first topics of a list.
+func someTopics(topics []string) string {
+	if more := len(topics) - mostListed; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(topics[:mostListed], ", "), more)
+	}
+	return strings.Join(topics, ", ")
 }
 
 func diskText(d balance.Dir) string {

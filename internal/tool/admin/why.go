@@ -24,7 +24,7 @@ func WhyCommand() *cli.Command {
 	return &cli.Command{
 		Name: "why", Short: "Explain why a topic is unavailable or stuck",
 		Purpose: "This tool explains what is wrong with a topic: an offline partition and the replicas it needs, an out-of-sync replica, an ISR below min.insync.replicas, a blocked deletion or reassignment, suspended retention or compaction, and a failed or full log directory.",
-		Long:    "It queries every Barnabas broker: the controller for pending operations, leaders for follower lag, and all brokers for their log directories. For Apache Kafka brokers it can use only the metadata that clients see. The reasons are also in the brokers' logs. It ends with the repairs and the last scrub of the log directories of the topic's brokers, once there has been either.",
+		Long:    "It queries every Barnabas broker: the controller for pending operations, leaders for follower lag, and all brokers for their log directories. For Apache Kafka brokers it can use only the metadata that clients see. The reasons are also in the brokers' logs. It ends with the repairs and the last scrub of the log directories of the topic's brokers, once there has been either. The exit status is 0 whatever it finds; in scripts, use that of barnabas status.",
 		Example: []string{"barnabas why --bootstrap-server localhost:9092 --topic orders", "barnabas why orders"},
 		Options: []cli.Option{
 			{Name: "bootstrap-server", Arg: "String: server to connect to", Default: "localhost:9092", Text: "The Kafka server to connect to."},

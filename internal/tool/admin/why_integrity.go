@@ -26,7 +26,11 @@ func (d diskIntegrity) String() string {
 	if d.ScrubAgeMs >= 0 {
 		scrubbed = fmt.Sprintf("last scrubbed %v ago", (time.Duration(d.ScrubAgeMs) * time.Millisecond).Round(time.Second))
 	}
-	return fmt.Sprintf("Broker %d, %s: %s; damaged replicas: %d; since startup, repairs: %d, lost offsets: %d.", d.Broker, d.Dir, scrubbed, d.Damaged, d.Repairs, d.LostOffsets)
+	damaged := fmt.Sprint(d.Damaged)
+	if len(d.DamagedTopics) > 0 {
+		damaged += " (" + someTopics(d.DamagedTopics) + ")"
+	}
+	return fmt.Sprintf("Broker %d, %s: %s; damaged replicas: %s; since startup, repairs: %d, lost offsets: %d.", d.Broker, d.Dir, scrubbed, damaged, d.Repairs, d.LostOffsets)
 }
 
 // integrityOf returns the log directories of a topic's brokers that have been scrubbed,
@@ -49,7 +53,7 @@ func integrityOf(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic s
 				return
 			}
 			for _, dir := range response.(*kmsg.DescribeLogDirsResponse).Dirs {
-				if state := wire.IntegrityIn(&dir.UnknownTags); state != nil && *state != (wire.Integrity{ScrubAgeMs: -1}) {
+				if state := wire.IntegrityIn(&dir.UnknownTags); state != nil && (state.ScrubAgeMs >= 0 || state.Damaged > 0 || state.Repairs > 0 || state.LostOffsets > 0) {
 					found[i] = append(found[i], diskIntegrity{id, dir.Dir, *state})
 				}
 			}
