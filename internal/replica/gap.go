@@ -5,12 +5,12 @@ import (
 	"barnabas/internal/storage"
 )
 
-// FetchedNothing notes that a follower below the log end offset got no records. A compacted
-// log can end in a gap after a truncation, or a crash during a roll. Only a later batch takes
-// a follower across it, and acks=all may be rejected until then, so the leader appends an
-// empty one.
+// FetchedNothing notes that a follower or consumer below the log end offset got no records. A log
+// can end in a gap after an accepted loss and, if it is compacted, after a truncation or a crash
+// during a roll. Only a later batch takes a reader across it. Until then acks=all may be rejected,
+// and consumers never reach the end of the partition. So the leader appends an empty one.
 func (p *Partition) FetchedNothing(offset int64) {
-	if p.m.ctx.Err() != nil || !p.closingGap.CompareAndSwap(false, true) {
+	if p.m.ctx.Err() != nil || p.view.Load().Role != Leader || !p.closingGap.CompareAndSwap(false, true) {
 		return
 	}
 	p.m.work.Go(func() {
@@ -22,7 +22,7 @@ func (p *Partition) FetchedNothing(offset int64) {
 			return
 		}
 		empty, _ := record.NewBuilder(record.BatchOptions{}).Build() // fails only to compress
-		// After a failure, the follower's next fetch tries again.
+		// After a failure, the next fetch tries again.
 		if _, err := p.Append(storage.AppendRequest{Records: empty, LogAppendTime: -1}, false); err == nil {
 			p.m.events.Info("appended an empty batch, because the log ended in a gap", "partition", p.TopicPartition.String(), "offset", end)
 		}

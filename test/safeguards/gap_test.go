@@ -2,8 +2,13 @@ package safeguards
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
+
+	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -26,5 +31,24 @@ func TestAReplicaCatchesUpWithALogThatEndsInAGap(t *testing.T) {
 	c.produce(client, kgo.KeyStringRecord("later", "2"))
 	if records := c.readCommitted("table"); len(records) != 2 || records[1].Offset != 6 {
 		t.Errorf("records: %v", records)
+	}
+}
+
+func TestAConsumerReachesTheEndAfterTheLossOfTheLastBatch(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, "log.scrub.interval.ms=100")
+	for _, topic := range []string{"orders", "payments"} {
+		c.fill(topic, []int32{1})
+		c.flipBit(1, topic, "value-059")
+		c.untilWhy(topic, "offsets 59-59 are corrupt")
+	}
+	rejected(t, "see barnabas why TOPIC for orders, payments", "status", "--bootstrap-server", c.addr)
+	barnabas(t, "accept-loss", "--bootstrap-server", c.addr, "--topic", "orders", "--partition", "0", "--offsets", "59-59")
+	c.untilWhy("orders", "damaged replicas: 1 (payments); since startup, repairs: 0, lost offsets: 1")
+	for _, isolation := range []string{"read_committed", "read_uncommitted"} {
+		out := real.Run(t, 30*time.Second, exec.Command("kcat", "-b", c.addr, "-C", "-t", "orders", "-e", "-q", "-X", "isolation.level="+isolation))
+		if n := strings.Count(out, "value-"); n != filled-1 {
+			t.Errorf("%s: read %d records", isolation, n)
+		}
 	}
 }
