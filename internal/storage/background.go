@@ -163,6 +163,9 @@ func (m *Manager) retain(now time.Time, match func(*logDir) bool) {
 		if !match(l.dir()) || m.o.Orphaned(l) {
 			continue
 		}
+		if err := l.releaseHeld(); err != nil { // before retention deletes the evidence
+			m.o.Logger.Warn("failed to release a held segment file", "partition", l.tp.String(), "err", err)
+		}
 		start := l.start.Load()
 		err := l.retain(now.UnixMilli())
 		if errors.Is(err, errStale) {

@@ -284,7 +284,7 @@ func (l *Log) setAsideForeignTail(s *segment) error {
 	if err := l.removeFiles(s.base, indexSuffix, timeIndexSuffix); err != nil {
 		return err
 	}
-	return l.truncateInto(l.foreignName(s), s, 0, s.base, errForeign)
+	return l.holdTail(s)
 }
 
 // confirmLastFingerprint drops the fingerprint of the last segment if its batch is gone, because

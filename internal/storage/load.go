@@ -300,6 +300,9 @@ func (l *Log) readListing() (listing, error) {
 			if base, ok := parseOffsetName(strings.TrimSuffix(name, cleanedSuffix), logSuffix); ok && (f.cleaned < 0 || base < f.cleaned) {
 				f.cleaned = base
 			}
+		case isHeld(name):
+			l.hasCuts.Store(true)
+			l.hasHeld.Store(true)
 		case strings.HasSuffix(name, cutSuffix):
 			l.hasCuts.Store(true)
 			if info, err := e.Info(); err == nil {

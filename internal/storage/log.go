@@ -58,6 +58,7 @@ type Log struct {
 	idUnsynced      atomic.Bool  // so does partition.metadata
 	tailDropped     atomic.Bool  // recovery has removed batches, which may have been acknowledged
 	hasCuts         atomic.Bool  // there may be .cut files; see resume.go
+	hasHeld         atomic.Bool  // some may be held; see held.go
 	doneResuming    atomic.Bool  // see mayResume
 	corrected       atomic.Bool  // loading found another end offset than EndOffset had reported
 	endAtShutdown   atomic.Int64 // if loading found another; -1 after ForgetShortened

@@ -291,7 +291,11 @@ func (d *logDir) removeMatching(match func(removal) bool) {
 	d.mu.removals = kept
 	d.mu.Unlock()
 	for _, path := range due {
-		if err := d.fs.RemoveAll(path); err != nil {
+		err := d.rescueHeld(path)
+		if err == nil {
+			err = d.fs.RemoveAll(path)
+		}
+		if err != nil {
 			d.log.Warn("failed to remove deleted file", "path", path, "err", err)
 		}
 	}

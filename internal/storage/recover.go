@@ -376,11 +376,6 @@ func (l *Log) truncateCorrupt(s *segment, good, end int64, cause error) error {
 	if err != nil {
 		return err
 	}
-	return l.truncateInto(aside, s, good, end, cause)
-}
-
-// truncateInto is truncateCorrupt with the name of the file.
-func (l *Log) truncateInto(aside string, s *segment, good, end int64, cause error) error {
 	l.tailDropped.Store(true)
 	size := s.size.Load()
 	kept, err := copyTail(l.dir(), s, good, size, aside)
