@@ -27,6 +27,7 @@ type listing struct {
 	abandoned []int64  // see abandonedIndexes
 	mark      int64    // see markPrefix; -1
 	txnSums   bool     // it has a txnSumsFile
+	replacing bool     // it has files that a cleaner leaves during and shortly after a swap
 	listed    manifest
 	listedIn  string // the file that has it, if one is intact
 }
@@ -276,6 +277,7 @@ func (l *Log) readListing() (listing, error) {
 	for _, e := range entries {
 		name := e.Name()
 		wasCopy = wasCopy || name == CopyFile
+		f.replacing = f.replacing || slices.Contains([]string{cleanedSuffix, swapSuffix, deletedSuffix}, filepath.Ext(name))
 		switch {
 		case e.IsDir():
 		case name == manifestFile:

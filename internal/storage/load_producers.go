@@ -108,12 +108,13 @@ func (l *Log) loadTxnsHeld(segs []*segment, s *segment) error {
 	if !errors.Is(err, txnindex.ErrMalformed) {
 		return err
 	}
-	if errors.Is(err, errTxnSum) && l.changedSinceTxnSums(s) {
+	fault := err
+	all, _, err := l.replayTxns(segs, slices.Index(segs, s))
+	if errors.Is(fault, errTxnSum) && (l.changedSinceTxnSums(s) || err == nil && l.compactedTxns(s, all)) {
 		l.dir().log.Info("segment is newer than the checksum of its transaction index; rebuilding the index", "file", s.txns.path())
 	} else {
-		l.dir().log.Warn("corrupt transaction index; rebuilding it from the log", "err", err)
+		l.dir().log.Warn("corrupt transaction index; rebuilding it from the log", "err", fault)
 	}
-	all, _, err := l.replayTxns(segs, slices.Index(segs, s))
 	if err == nil {
 		s.txns.replace(all)
 	}

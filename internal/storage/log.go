@@ -124,6 +124,7 @@ type Log struct {
 	// guarded by maintenance, is set if the next fsync must include it.
 	hasOffsetSums atomic.Bool
 	gapUnsynced   bool
+	savedSums     atomic.Pointer[savedOffsetSums]
 	// epochsVerified is set once all leader epochs have been compared with the batches.
 	epochsVerified atomic.Bool
 	// epochsSum is the listed checksum of the epoch checkpoint, if it has as many entries as

@@ -281,6 +281,7 @@ func (l *Log) applyManifest(segs []*segment, f listing, firstEpoch int64, sums m
 		retained = 0
 	}
 	var placed []*segment
+	timeless := l.copiedWhileCleaned(f)
 	for _, e := range m.entries {
 		i := floorSegment(segs, e.base)
 		compacted := i >= 0 && l.cleaned.Load() > m.cleaned && e.base < l.cleaned.Load() // a cleaner keeps the first segment's name
@@ -289,7 +290,10 @@ func (l *Log) applyManifest(segs []*segment, f listing, firstEpoch int64, sums m
 			continue
 		}
 		if i >= 0 && (segs[i].base != e.base || segs[i].size.Load() < e.size) && !slices.Contains(placed, segs[i]) &&
-			segs[i].expected != anySize && path != "" && l.cleanedSince(segs[i], path) {
+			segs[i].expected != anySize && path != "" && (timeless || l.cleanedSince(segs[i], path)) {
+			if timeless && segs[i].endsBefore(segs[i+1].base) { // only the peers can tell it from a loss
+				l.doubtGapBefore(segs[i+1].base)
+			}
 			continue
 		}
 		if i < 0 || segs[i].base != e.base {
@@ -346,6 +350,18 @@ func (l *Log) cleanedSince(s *segment, manifestPath string) bool {
 	file, err1 := l.dir().fs.Stat(s.path())
 	listed, err2 := l.dir().fs.Stat(manifestPath)
 	return err1 == nil && err2 == nil && vfs.Changed(file).After(l.listedAt(listed)) && vfs.Changed(file).After(file.ModTime())
+}
+
+// copiedWhileCleaned reports whether another broker's cleaner may have been interrupted in a log
+// that was then copied without its times, so that cleanedSince cannot tell. A broker that stopped
+// before it dropped the log's note has not removed the replaced files either.
+func (l *Log) copiedWhileCleaned(f listing) bool {
+	ranSince := !l.found.listed && l.found.startDoubt != startCorrupt || f.replacing && l.dir().cleanAt.IsZero()
+	if !ranSince || f.listedIn == "" || !l.mayHaveCleaner() {
+		return false
+	}
+	listed, err := l.dir().fs.Stat(f.listedIn)
+	return err == nil && !stamped(listed)
 }
 
 func (l *Log) mayHaveCleaner() bool { return l.config.Load().Compact || l.cleaned.Load() >= 0 }

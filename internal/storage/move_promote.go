@@ -180,6 +180,7 @@ func (l *Log) adopt(c *Log) {
 	l.manifest, l.manifestCopied, l.mark = c.manifest, c.manifestCopied, c.mark
 	l.txnSums = c.txnSums
 	l.hasOffsetSums.Store(c.hasOffsetSums.Load())
+	l.forgetOffsetSums()
 	l.marked.Store(false)
 	l.markRequested.Store(false)
 	l.mu.snapshots = nil

@@ -115,12 +115,36 @@ func (all offsetSums) then(later offsetSums) offsetSums {
 	return all
 }
 
-// readOffsetSums reads offsetSumsFile. A missing, unreadable or corrupt one lists nothing.
-func (l *Log) readOffsetSums() map[int64]offsetSums {
-	all := map[int64]offsetSums{}
-	if !l.hasOffsetSums.Load() {
-		return all
+// savedOffsetSums is the content of offsetSumsFile, which the cleaner and the scrubber need for each
+// segment. It is immutable, and has no map until the file is read.
+type savedOffsetSums struct{ byBase map[int64]offsetSums }
+
+// forgetOffsetSums has the file read again. The new pointer keeps a read in progress from being kept.
+func (l *Log) forgetOffsetSums() {
+	if l.hasOffsetSums.Load() {
+		l.savedSums.Store(new(savedOffsetSums))
 	}
+}
+
+// readOffsetSums returns the content of offsetSumsFile, which the caller must not change.
+func (l *Log) readOffsetSums() map[int64]offsetSums {
+	if !l.hasOffsetSums.Load() {
+		return nil
+	}
+	saved := l.savedSums.Load()
+	if saved != nil && saved.byBase != nil {
+		return saved.byBase
+	}
+	all := l.parseOffsetSums()
+	if len(all) > 0 { // a read error may pass
+		l.savedSums.CompareAndSwap(saved, &savedOffsetSums{all})
+	}
+	return all
+}
+
+// parseOffsetSums reads offsetSumsFile. A missing, unreadable or corrupt one lists nothing.
+func (l *Log) parseOffsetSums() map[int64]offsetSums {
+	all := map[int64]offsetSums{}
 	data, _ := vfs.ReadFile(l.dir().fs, filepath.Join(l.path(), offsetSumsFile), maxSmallFile)
 	text, _ := vfs.VerifyChecksum(data)
 	for r := bytes.NewReader(text); ; {
@@ -140,7 +164,7 @@ func (l *Log) offsetSumsOf(s *segment) offsetSums {
 		appended = slices.Clone(s.appended)
 	}
 	l.mu.Unlock()
-	return l.readOffsetSums()[s.base].then(appended)
+	return slices.Clone(l.readOffsetSums()[s.base]).then(appended)
 }
 
 // saveOffsetSums saves the digests of appends to segments with gaps, and lets change, if it
@@ -161,8 +185,11 @@ func (l *Log) saveOffsetSums(change func(map[int64]offsetSums)) error {
 	if change == nil && appended == nil {
 		return nil
 	}
-	all := l.readOffsetSums()
+	saved, all := l.readOffsetSums(), make(map[int64]offsetSums, len(segs))
 	for i, s := range segs {
+		if sums := saved[s.base]; sums != nil {
+			all[s.base] = slices.Clone(sums)
+		}
 		if sums := appended[s.base]; sums != nil {
 			if all[s.base] = all[s.base].then(sums); i+1 < len(segs) {
 				all[s.base] = all[s.base].endingAt(s.size.Load(), segs[i+1].base)
@@ -185,6 +212,7 @@ func (l *Log) saveOffsetSums(change func(map[int64]offsetSums)) error {
 	err := vfs.ReplaceFile(l.dir().fs, filepath.Join(l.path(), offsetSumsFile), vfs.AppendChecksum(data), 0o644, false)
 	switch {
 	case err == nil:
+		l.savedSums.Store(&savedOffsetSums{all})
 		l.hasOffsetSums.Store(true)
 	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
 		return nil

@@ -173,6 +173,8 @@ func (s *scrubber) charge(n int) error {
 // scrubLog returns only errScrubStopped; it logs other failures.
 func (s *scrubber) scrubLog(l *Log) error {
 	s.aborts = abortAudit{}
+	l.forgetOffsetSums()       // so that a corrupt file is rewritten
+	defer l.forgetOffsetSums() // an idle log needs no memory for it
 	files, err := l.filesToScrub()
 	s.report(l, err)
 	for _, f := range files {

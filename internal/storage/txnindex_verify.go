@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -167,6 +168,21 @@ func expectTxns(segs []*segment, sums map[int64]txnSum) {
 func (l *Log) changedSinceTxnSums(s *segment) bool {
 	info, err := l.dir().fs.Stat(s.path())
 	return err == nil && vfs.Changed(info).After(l.txnSumsAt)
+}
+
+// compactedTxns reports whether a segment's index file is as another broker's cleaner may have left
+// it: it has all entries that the batches give. The files' times do not show that once the stale
+// checksum was saved again, or the log was copied.
+func (l *Log) compactedTxns(s *segment, replayed []txnindex.Entry) bool {
+	if !l.mayHaveCleaner() || s.damage.Load() != nil {
+		return false
+	}
+	data, err := l.readIfPresent(offsetName(s.base, txnIndexSuffix), txnindex.MaxSize)
+	stored, malformed := txnindex.Parse(data)
+	return err == nil && malformed == nil && !slices.ContainsFunc(replayed, func(t txnindex.Entry) bool {
+		i, ok := slices.BinarySearchFunc(stored, t.Last, func(e txnindex.Entry, last int64) int { return cmp.Compare(e.Last, last) })
+		return !ok || stored[i].ProducerID != t.ProducerID || stored[i].First > t.First // its first records may be gone
+	})
 }
 
 // unchecked reports whether the file had entries that no checksum covers.
