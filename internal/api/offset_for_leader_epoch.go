@@ -54,7 +54,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 				current = r.Int32()
 			}
 			epoch := r.Int32()
-			wantsCompaction, followerEnd, batch := false, int64(-1), int64(-1)
+			wantsCompaction, followerEnd, batch, segment := false, int64(-1), int64(-1), int64(-1)
 			if flexible {
 				r.EachTag(func(tag uint32, value []byte) {
 					wantsCompaction = wantsCompaction || tag == wire.ExtensionTag
@@ -63,6 +63,9 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 					}
 					if tag == wire.VouchTag && len(value) == 8 && fromBroker && repair {
 						batch = int64(binary.BigEndian.Uint64(value))
+					}
+					if tag == wire.SegmentTag && len(value) == 8 && fromBroker && repair {
+						segment = int64(binary.BigEndian.Uint64(value))
 					}
 				})
 			}
@@ -74,7 +77,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 			if code == wire.None && mayAdopt(t.Partition(index), sender, epoch, followerEnd) {
 				code = wire.NotLeaderOrFollower
 			}
-			if code == wire.NotLeaderOrFollower && repair && (wantsCompaction || batch >= 0) && t != nil {
+			if code == wire.NotLeaderOrFollower && repair && (wantsCompaction || batch >= 0 || segment >= 0) && t != nil {
 				if p := t.Partition(index); p != nil {
 					log, code = p.Serving(current)
 				}
@@ -101,6 +104,9 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 			}
 			if batch >= 0 && code == wire.None && log.Vouches(batch) {
 				tags.Set(wire.VouchTag, nil)
+			}
+			if segment >= 0 && code == wire.None && log.KnowsSegment(segment) {
+				tags.Set(wire.SegmentTag, nil)
 			}
 			if flexible {
 				w.Uvarint(uint32(tags.Len()))

@@ -50,6 +50,7 @@ func (m *Manager) startReplication() {
 	m.work.Go(func() { m.repairLogs(m.ctx) })
 	m.work.Go(func() { m.adoptOffers(m.ctx) })
 	m.work.Go(func() { m.compareHeaders(m.ctx) })
+	m.work.Go(func() { m.compareSegments(m.ctx) })
 	m.work.Go(func() { m.compareAwaited(m.ctx) })
 	if m.cluster.NotifyLogDirEvent != nil {
 		m.work.Go(func() { m.watchFullDisks(m.ctx) })

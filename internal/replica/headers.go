@@ -9,6 +9,8 @@ import (
 
 const (
 	maxCompareBackoff = 30 * time.Second
+	// maxSegmentBackoff is long because every loaded log may be waiting for a peer that denies its fetches.
+	maxSegmentBackoff = 10 * time.Minute
 	// compareShare bounds the time spent on a doubt that stays, as it does while a replica is
 	// down: the backoff is at least this many times the last attempt.
 	compareShare = 10
@@ -43,12 +45,25 @@ func (m *Manager) peerStateOf(log *storage.Log) (s peerState) {
 	return s
 }
 
+// compareFunc makes one attempt at a log, and reports whether it needs no further one.
+type compareFunc func(log *storage.Log, peers []storage.Peer, leaderEpoch int32) bool
+
 // compareHeaders compares the batch headers that storage has in doubt with the other replicas,
-// one log at a time, until ctx ends. Nothing waits for it.
+// until ctx ends. Nothing waits for it.
 func (m *Manager) compareHeaders(ctx context.Context) {
+	m.compareQueued(ctx, m.o.Storage.TakeDoubted, m.o.Storage.NewComparer(ctx.Done()).Compare, maxCompareBackoff)
+}
+
+// compareSegments is compareHeaders for the segments without a confirmed fingerprint. After a restart
+// most logs have one, so they have their own queue.
+func (m *Manager) compareSegments(ctx context.Context) {
+	m.compareQueued(ctx, m.o.Storage.TakeUnconfirmed, m.o.Storage.NewComparer(ctx.Done()).CompareSegments, maxSegmentBackoff)
+}
+
+// compareQueued compares the logs that take returns, one at a time.
+func (m *Manager) compareQueued(ctx context.Context, take func() []*storage.Log, compare compareFunc, maxBackoff time.Duration) {
 	tick := time.NewTicker(repairInterval)
 	defer tick.Stop()
-	comparer := m.o.Storage.NewComparer(ctx.Done())
 	pending := map[*storage.Log]compareRetry{}
 	for {
 		select {
@@ -56,17 +71,17 @@ func (m *Manager) compareHeaders(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		for _, log := range m.o.Storage.TakeDoubted() {
+		for _, log := range take() {
 			pending[log] = compareRetry{}
 		}
-		m.compareDue(ctx, comparer, pending)
+		m.compareDue(ctx, compare, maxBackoff, pending)
 	}
 }
 
 // compareDue makes an attempt at each pending log whose backoff has ended, as it does with a new
 // leader epoch or a replica's return. After a crash that is every log, so they share one connection
 // to each broker, and one timeout if it is unresponsive.
-func (m *Manager) compareDue(ctx context.Context, comparer *storage.Comparer, pending map[*storage.Log]compareRetry) {
+func (m *Manager) compareDue(ctx context.Context, compare compareFunc, maxBackoff time.Duration, pending map[*storage.Log]compareRetry) {
 	brokers := map[int32]*repairPeer{}
 	for log, retry := range pending {
 		began, peers := time.Now(), m.peerStateOf(log)
@@ -78,11 +93,11 @@ func (m *Manager) compareDue(ctx context.Context, comparer *storage.Comparer, pe
 		if began.Before(retry.at) || ctx.Err() != nil {
 			continue
 		}
-		if m.compareLog(ctx, comparer.Compare, log, brokers) {
+		if m.compareLog(ctx, compare, log, brokers) {
 			delete(pending, log)
 			continue
 		}
-		retry.backoff = min(max(2*retry.backoff, repairInterval), maxCompareBackoff)
+		retry.backoff = min(max(2*retry.backoff, repairInterval), maxBackoff)
 		retry.at = time.Now().Add(max(retry.backoff, compareShare*time.Since(began)))
 		pending[log] = retry
 	}
@@ -93,7 +108,7 @@ func (m *Manager) compareDue(ctx context.Context, comparer *storage.Comparer, pe
 
 // compareLog reports whether the log needs no further attempt. It adds the peers that it lacks
 // to brokers.
-func (m *Manager) compareLog(ctx context.Context, compare func(*storage.Log, []storage.Peer, int32) bool, log *storage.Log, brokers map[int32]*repairPeer) bool {
+func (m *Manager) compareLog(ctx context.Context, compare compareFunc, log *storage.Log, brokers map[int32]*repairPeer) bool {
 	p := m.Partition(log.Partition())
 	if p == nil || p.log != log {
 		return log.Err() != nil

@@ -151,6 +151,12 @@ func (r *repairPeer) Vouches(offset int64) bool {
 	return ok
 }
 
+// KnowsSegment reports whether the peer is sure of the segment with an offset; see wire.SegmentTag.
+func (r *repairPeer) KnowsSegment(offset int64) bool {
+	_, ok, _ := r.ask(wire.SegmentTag, binary.BigEndian.AppendUint64(nil, uint64(offset)))
+	return ok
+}
+
 // ask sends a tagged field in OffsetForLeaderEpoch, and returns the same field of the response if it has one.
 func (r *repairPeer) ask(tag uint32, value []byte) (result []byte, ok bool, err error) {
 	part := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
@@ -180,10 +186,11 @@ func (r *repairPeer) ask(tag uint32, value []byte) (result []byte, ok bool, err 
 }
 
 var (
-	_ storage.GapReporter  = (*recordingPeer)(nil)
-	_ storage.WholeLogPeer = (*recordingPeer)(nil)
-	_ storage.DoubtingPeer = (*repairPeer)(nil)
-	_ storage.VouchingPeer = wholeLog{}
+	_ storage.GapReporter     = (*recordingPeer)(nil)
+	_ storage.WholeLogPeer    = (*recordingPeer)(nil)
+	_ storage.DoubtingPeer    = (*repairPeer)(nil)
+	_ storage.IdentifyingPeer = (*repairPeer)(nil)
+	_ storage.VouchingPeer    = wholeLog{}
 )
 
 // GapsBeforeDamage returns those of the last response to Compaction.

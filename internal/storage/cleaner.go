@@ -243,7 +243,7 @@ type cleaning struct {
 // the last stable offset, the active segment, and records younger than
 // min.compaction.lag.ms.
 func (l *Log) cleanable(now int64) (cleaning, bool) {
-	if l.ready() != nil || l.Damaged() {
+	if l.ready() != nil || l.Damaged() || l.awaitsConfirmation(now) {
 		return cleaning{}, false
 	}
 	c := l.config.Load()

@@ -44,6 +44,7 @@ type segmentHealth struct {
 	// fingerprint identifies the file; see fingerprint.go. Nil until it is known or read.
 	fingerprint atomic.Pointer[fingerprints]
 	genuine     atomic.Bool // the last call of foreign has returned false
+	inherited   int64       // the size when the log was loaded. Guarded by Log.maintenance.
 	// timeUnverified is set while the largest timestamp rests on the time index of an
 	// earlier process. Guarded by Log.maintenance.
 	timeUnverified bool
@@ -410,7 +411,7 @@ func (s *segment) truncationPoint(offset, start int64) (place, bool, error) {
 func (h *segmentHealth) truncated(size int64) {
 	h.damage.Store(nil)
 	h.fingerprint.Store(nil)
-	h.rejected = nil
+	h.rejected, h.inherited = nil, min(h.inherited, size)
 	h.unchecked.Store(nil)
 	h.cold.Store(min(h.cold.Load(), size))
 	h.verified.Store(0)

@@ -38,7 +38,12 @@ const (
 )
 
 // fingerprints are those that a segment may have. They differ while a repair or the cleaner replaces it.
-type fingerprints struct{ current, next fingerprint }
+type fingerprints struct {
+	current, next fingerprint
+	unconfirmed   bool // see fingerprint_compare.go
+	// foreignBelow, unless it is 0, is where this process began to append to a foreign file. It is not saved.
+	foreignBelow int64
+}
 
 func (f fingerprints) known() bool { return f.current >= hasCRC }
 
@@ -64,7 +69,9 @@ func (s *segment) fingerprints() fingerprints {
 	return fingerprints{}
 }
 
-func (s *segment) setFingerprint(f fingerprint) { s.fingerprint.Store(&fingerprints{f, f}) }
+func (s *segment) setFingerprint(f fingerprint) {
+	s.fingerprint.Store(&fingerprints{current: f, next: f})
+}
 
 // noteBatch is called for each batch that is written to a segment.
 func (s *segment) noteBatch(h record.Batch, pos int64) {
@@ -111,6 +118,9 @@ func (f fingerprints) exclude(found fingerprint) bool {
 func (f fingerprints) foreignBytes(file io.ReaderAt, size int64) (int64, error) {
 	if !f.refute(file, size) {
 		return 0, nil
+	}
+	if f.foreignBelow > 0 {
+		size = min(size, f.foreignBelow)
 	}
 	window, scratch := scanBuffers.Get().(*[]byte), scanBuffers.Get().(*[]byte)
 	defer scanBuffers.Put(window)
@@ -170,7 +180,7 @@ func (s *segment) takeFingerprint() bool {
 		return false
 	}
 	f := s.fileFingerprint()
-	s.fingerprint.CompareAndSwap(nil, &fingerprints{f, f})
+	s.fingerprint.CompareAndSwap(nil, &fingerprints{current: f, next: f, unconfirmed: true})
 	return true
 }
 
@@ -202,6 +212,7 @@ func (l *Log) listFingerprints(m *manifest, from, to int64, replaced bool) (chan
 		}
 		durable := s.base < l.recovery.Load() || s.expected > 0
 		if f := s.fingerprints(); f.known() && durable && (stays || replaced && s.base == from) {
+			f.foreignBelow = 0
 			m.fingerprints[s.base] = f
 		}
 		end = s.base
@@ -219,7 +230,8 @@ func (s *segment) allowFingerprint(made *segment) bool {
 	if f.next != f.current && s.fileFingerprint() == f.next { // a crash followed an earlier swap
 		f.current = f.next
 	}
-	s.fingerprint.Store(&fingerprints{f.current, next})
+	f.next = next
+	s.fingerprint.Store(&f)
 	return true
 }
 

@@ -351,6 +351,9 @@ func (c *comparison) settle(s *segment, b ownBatch, votes []peerBatch, changes u
 		l.confirmEpoch(b, changes)
 		return true
 	}
+	if c.provesForeign(s, b) {
+		return false
+	}
 	if before, _ := l.epochsAround(b); b.end == l.tail.end.Load() && before <= c.leaderEpoch && c.leaderEpoch < b.epoch {
 		l.doubts.setTail(offsetRange{b.room.first, b.end}, true) // with that epoch, a follower cannot fetch
 		return false

@@ -63,6 +63,7 @@ func (l *Log) load() error {
 	}
 	if err == nil {
 		l.epochs.assign(l.assigned, l.tail.end.Load())
+		l.queueUnconfirmed()
 		l.state.Store(loaded)
 		if l.found.clean && l.found.known && l.tail.end.Load() != checkpointed {
 			l.corrected.Store(true)
@@ -220,8 +221,9 @@ func (l *Log) loadHeld() error {
 	}
 	for _, s := range segs {
 		s.cold.Store(s.size.Load())
-		s.timeUnverified = true
+		s.timeUnverified, s.inherited = true, s.size.Load()
 	}
+	l.loadedEnd = end
 	active := segs[len(segs)-1]
 	active.active.Store(true)
 	if size := active.size.Load(); size > reserveStep || size > 0 && l.config.Load().Preallocate {

@@ -116,6 +116,9 @@ type Log struct {
 	// wait for their fsync, or 0; see syncedFile.
 	syncedFrom atomic.Int64
 
+	loadedEnd int64 // the end offset when the log was loaded. Guarded by maintenance.
+	// unconfirmedAt is when the log was queued for CompareSegments, in ms; 0 after the first attempt.
+	unconfirmedAt atomic.Int64
 	// everDamaged spares healthy logs the search for damaged segments.
 	everDamaged atomic.Bool
 	// doubts are the offsets whose batch headers await a comparison with the peers.

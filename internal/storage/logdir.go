@@ -50,6 +50,7 @@ type logDir struct {
 	usedPercent atomic.Int32 // of the file system
 	newNotes    atomic.Int32 // since the last tick; see Log.noteStart
 
+	confirming atomic.Bool  // Manager.TakeUnconfirmed has a caller
 	exhausted  atomic.Bool  // another process has filled the disk; checkpoints would fail
 	released   bool         // reserved space was released since tight was set; owned by the manager's tick
 	sinceCheck atomic.Int64 // bytes appended since checkSpace
@@ -76,15 +77,16 @@ type logDir struct {
 	// mu guards pending work; a leaf.
 	mu struct {
 		sync.Mutex
-		queue    []*Log
-		grown    []grownSegment       // see writeBack
-		soon     []*Log               // see stagger
-		touched  map[*Log]struct{}    // logs with pending writes
-		begun    map[*Log]struct{}    // see saveBegunEpochs
-		doubted  map[*Log]struct{}    // see Manager.TakeDoubted
-		awaited  map[Awaited]struct{} // see Manager.TakeAwaited
-		removals []removal
-		notified bool // OnDirFailure was called
+		queue       []*Log
+		grown       []grownSegment       // see writeBack
+		soon        []*Log               // see stagger
+		touched     map[*Log]struct{}    // logs with pending writes
+		begun       map[*Log]struct{}    // see saveBegunEpochs
+		doubted     map[*Log]struct{}    // see Manager.TakeDoubted
+		unconfirmed map[*Log]struct{}    // see Manager.TakeUnconfirmed
+		awaited     map[Awaited]struct{} // see Manager.TakeAwaited
+		removals    []removal
+		notified    bool // OnDirFailure was called
 	}
 
 	// checkpoints guards the files below. It is held while one is written, so

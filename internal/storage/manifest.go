@@ -28,6 +28,7 @@ import (
 //	guess: 20 40 false     first offset, end offset, guess.last
 //	first: 0 15f0e3c9a 15f0e3c9a
 //	                       base offset, fingerprints; also of later segments
+//	unconfirmed: 0         base offset of a fingerprint that no replica has confirmed
 //	crc: 0a1b2c3d          CRC-32C of everything above
 //
 // Kafka and older releases ignore the file and leave it stale. So an entry counts only
@@ -44,6 +45,7 @@ const (
 	manifestEpoch   = "epoch: %d %d\n"
 	manifestGuess   = "guess: %d %d %t\n"
 	manifestFirst   = "first: %d %x %x\n"
+	manifestUnsure  = "unconfirmed: %d\n"
 	manifestTrailer = "crc: %08x\n"
 )
 
@@ -82,6 +84,9 @@ func (m manifest) encode() []byte {
 	}
 	for _, base := range slices.Sorted(maps.Keys(m.fingerprints)) {
 		b = fmt.Appendf(b, manifestFirst, base, m.fingerprints[base].current, m.fingerprints[base].next)
+		if m.fingerprints[base].unconfirmed {
+			b = fmt.Appendf(b, manifestUnsure, base)
+		}
 	}
 	return fmt.Appendf(b, manifestTrailer, crc32.Checksum(b, castagnoli))
 }
@@ -104,6 +109,10 @@ func decodeManifest(data []byte) (m manifest, ok bool) {
 		var f fingerprints
 		switch {
 		case line[0] == manifestFirst[0] && scan(manifestFirst, &segment.base, &f.current, &f.next):
+			m.fingerprints[segment.base] = f
+		case line[0] == manifestUnsure[0] && scan(manifestUnsure, &segment.base):
+			f = m.fingerprints[segment.base]
+			f.unconfirmed = true
 			m.fingerprints[segment.base] = f
 		case scan(manifestLine, &segment.base, &segment.end, &segment.size):
 			m.entries = append(m.entries, segment)

@@ -39,5 +39,9 @@ const DoubtTag = ExtensionTag + 28
 // of a batch (int64). The response has it, empty, if the replica is sure of that batch's leader epoch.
 const VouchTag = ExtensionTag + 29
 
+// SegmentTag, on a partition of OffsetForLeaderEpoch with the replica id of a repair, is an offset (int64).
+// The response has it, empty, if the replica is sure that the segment file with that offset is its own.
+const SegmentTag = ExtensionTag + 56
+
 // ProbeClientID is the client id of the ApiVersions requests by which brokers watch each other.
 const ProbeClientID = "barnabas-health"
