@@ -55,11 +55,15 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 			}
 			epoch := r.Int32()
 			wantsCompaction, followerEnd, batch, segment := false, int64(-1), int64(-1), int64(-1)
+			var gapsAfter, gapsUpTo int64
 			if flexible {
 				r.EachTag(func(tag uint32, value []byte) {
 					wantsCompaction = wantsCompaction || tag == wire.ExtensionTag
 					if tag == wire.UncommittedTag && len(value) == 8 && fromBroker {
 						followerEnd = int64(binary.BigEndian.Uint64(value))
+					}
+					if tag == wire.GapDoubtTag && fromBroker {
+						gapsAfter, gapsUpTo = wire.DecodeGapQuery(value)
 					}
 					if tag == wire.VouchTag && len(value) == 8 && fromBroker && repair {
 						batch = int64(binary.BigEndian.Uint64(value))
@@ -77,7 +81,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 			if code == wire.None && mayAdopt(t.Partition(index), sender, epoch, followerEnd) {
 				code = wire.NotLeaderOrFollower
 			}
-			if code == wire.NotLeaderOrFollower && repair && (wantsCompaction || batch >= 0 || segment >= 0) && t != nil {
+			if code == wire.NotLeaderOrFollower && repair && (wantsCompaction || batch >= 0 || segment >= 0 || gapsAfter < gapsUpTo) && t != nil {
 				if p := t.Partition(index); p != nil {
 					log, code = p.Serving(current)
 				}
@@ -95,6 +99,9 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 			}
 			w.Int64(end.EndOffset)
 			var tags kmsg.Tags
+			if gapsAfter < gapsUpTo && code == wire.None { // before the compaction state
+				tags.Set(wire.GapDoubtTag, wire.EncodeDoubtedGaps(log.DoubtedGaps(gapsAfter, gapsUpTo)))
+			}
 			if wantsCompaction && code == wire.None {
 				var gaps []wire.Gap
 				if repair && fromBroker {

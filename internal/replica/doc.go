@@ -85,7 +85,8 @@
 //     replica.fetch.response.max.bytes together. Only offsets that a follower has
 //     reported count toward the high watermark, never those that were sent to it.
 //  15. A reassignment that only removes replicas waits until the first remaining one has
-//     verified and repaired its log. One goroutine verifies; see removal.go.
+//     verified and repaired its log, and compared its gaps in doubt. One goroutine verifies;
+//     see removal.go.
 //  16. A follower that diverges below its compacted offset copies the whole log again.
 //  17. A leader that has restarted in the ISR, and has neither caught up with another nor
 //     appended since, tells no follower to truncate records that continue its own log

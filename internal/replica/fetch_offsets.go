@@ -50,7 +50,8 @@ func (f *fetcher) takeToTruncate() []*followed {
 type epochEnd struct {
 	code       wire.Code
 	end        storage.EpochEnd
-	compaction wire.Compaction // zero from Kafka
+	compaction wire.Compaction   // zero from Kafka
+	doubted    []wire.DoubtedGap // among the held records
 }
 
 // flexibleEpochVersion is the first version of OffsetForLeaderEpoch with tagged fields.
@@ -73,6 +74,9 @@ func (f *fetcher) epochEnds(ctx context.Context, list []*followed) ([]epochEnd, 
 		p.Partition, p.CurrentLeaderEpoch, p.LeaderEpoch = c.p.Index, c.epoch, c.at.epoch
 		p.UnknownTags.Set(wire.ExtensionTag, nil)
 		p.UnknownTags.Set(wire.UncommittedTag, binary.BigEndian.AppendUint64(nil, uint64(c.at.end)))
+		if c.held != nil {
+			p.UnknownTags.Set(wire.GapDoubtTag, wire.EncodeGapQuery(c.held.offset, lastBaseOffset(c.held)))
+		}
 		request.Topics[i].Partitions = append(request.Topics[i].Partitions, p)
 	}
 	resp, err := f.conn.RequestFor(ctx, func(leader *peer.Versions) (kmsg.Request, error) {
@@ -90,8 +94,11 @@ func (f *fetcher) epochEnds(ctx context.Context, list []*followed) ([]epochEnd, 
 		for _, p := range t.Partitions {
 			e := epochEnd{code: wire.Code(p.ErrorCode), end: storage.EpochEnd{Epoch: p.LeaderEpoch, EndOffset: p.EndOffset}}
 			p.UnknownTags.Each(func(tag uint32, value []byte) {
-				if tag == wire.ExtensionTag {
+				switch tag {
+				case wire.ExtensionTag:
 					e.compaction = wire.DecodeCompaction(value)
+				case wire.GapDoubtTag:
+					e.doubted = wire.DecodeDoubtedGaps(value)
 				}
 			})
 			found[wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = e

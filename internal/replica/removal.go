@@ -3,10 +3,12 @@ package replica
 import (
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -14,15 +16,17 @@ import (
 // A reassignment that adds a replica ends with an intact copy, because the new replica
 // checks every batch. One that only removes replicas could delete the last one. So the
 // first remaining replica verifies its log, and repairs it from the departing ones, while
-// wire.VerifyingTag makes the controller wait (invariant 15).
+// wire.VerifyingTag makes the controller wait (invariant 15). It also compares its gaps in doubt
+// with the replicas that respond.
 
 // removalCheck is guarded by Manager.mu.
 type removalCheck struct {
 	verified bool // the log's damage is known
+	compared bool // so is what the other replicas have in its gaps
 	held     bool // the last LeaderAndIsr response made the controller wait
 }
 
-func (c *removalCheck) passed(p *Partition) bool { return c.verified && !p.log.Damaged() }
+func (c *removalCheck) passed(p *Partition) bool { return c.verified && c.compared && !p.log.Damaged() }
 
 // holdRemovalLocked amends the response to a LeaderAndIsr request. The controller announces
 // such a removal in the current leader epoch, so the partition's view does not show it.
@@ -37,7 +41,8 @@ func (m *Manager) holdRemovalLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISR
 	}
 	c := m.mu.removals[p]
 	if c == nil {
-		c = &removalCheck{verified: p.log.EndOffset() == 0}
+		empty := p.log.EndOffset() == 0
+		c = &removalCheck{verified: empty, compared: empty}
 		m.mu.removals[p] = c
 	}
 	if c.held = !c.passed(p); c.held {
@@ -62,12 +67,16 @@ func (m *Manager) checkRemovals(ctx context.Context) {
 		}
 		retry = nil
 		passed, notifyAt := false, time.Now().Add(fullDiskInterval)
+		brokers := map[int32]*repairPeer{}
 		for p, c := range m.heldRemovals() {
 			retry = time.After(fullDiskInterval)
-			if passed = m.checkRemoval(ctx, p, c) || passed; passed && time.Now().After(notifyAt) {
+			if passed = m.checkRemoval(ctx, p, c, brokers) || passed; passed && time.Now().After(notifyAt) {
 				m.cluster.NotifyLogDirEvent(ctx)
 				passed, notifyAt = false, time.Now().Add(fullDiskInterval)
 			}
+		}
+		for _, peer := range brokers {
+			peer.conn.Close()
 		}
 		if passed {
 			m.cluster.NotifyLogDirEvent(ctx)
@@ -85,13 +94,18 @@ func (m *Manager) heldRemovals() map[*Partition]*removalCheck {
 }
 
 // checkRemoval reports whether the replica has passed.
-func (m *Manager) checkRemoval(ctx context.Context, p *Partition, c *removalCheck) bool {
+func (m *Manager) checkRemoval(ctx context.Context, p *Partition, c *removalCheck, brokers map[int32]*repairPeer) bool {
 	m.mu.Lock()
-	verified := c.verified
+	verified, compared := c.verified, c.compared
 	m.mu.Unlock()
 	verified = verified || m.o.Storage.VerifyLog(p.log, ctx.Done()) == nil // storage logs a failure
+	if verified && !compared && !p.log.Damaged() {
+		compared = len(p.log.DoubtedGaps(0, math.MaxInt64)) == 0 || m.compareLog(ctx, func(log *storage.Log, peers []storage.Peer, _ int32) bool {
+			return m.o.Storage.CompareGaps(log, peers, ctx.Done()) == nil && !log.Damaged() // the repair may leave a gap
+		}, p.log, brokers)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	c.verified = verified
+	c.verified, c.compared = verified, compared
 	return c.passed(p)
 }

@@ -145,6 +145,12 @@ func (r *repairPeer) Compaction() (wire.Compaction, error) {
 	return wire.DecodeCompaction(value), nil
 }
 
+// DoubtedGaps returns none for Kafka and older releases; see wire.GapDoubtTag.
+func (r *repairPeer) DoubtedGaps() ([]wire.DoubtedGap, error) {
+	value, _, err := r.ask(wire.GapDoubtTag, wire.EncodeGapQuery(0, math.MaxInt64))
+	return wire.DecodeDoubtedGaps(value), err
+}
+
 // Vouches reports whether the peer is sure of a batch's leader epoch; see wire.VouchTag.
 func (r *repairPeer) Vouches(offset int64) bool {
 	_, ok, _ := r.ask(wire.VouchTag, binary.BigEndian.AppendUint64(nil, uint64(offset)))
@@ -191,6 +197,7 @@ var (
 	_ storage.DoubtingPeer    = (*repairPeer)(nil)
 	_ storage.IdentifyingPeer = (*repairPeer)(nil)
 	_ storage.VouchingPeer    = wholeLog{}
+	_ storage.GapDoubter      = (*repairPeer)(nil)
 )
 
 // GapsBeforeDamage returns those of the last response to Compaction.

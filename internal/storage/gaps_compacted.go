@@ -2,28 +2,37 @@ package storage
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"sort"
 	"sync"
 )
 
 // A gap between segments that compaction may have left stays in doubt until the keys that each peer
-// has in it were followed through the logs (gaps_keys.go). It is served meanwhile. The cleaner does not
-// merge the segments around it, because only the end of a segment can become Damage. The doubt
-// outlasts the repair, which may have copied from a peer with the same gap.
+// has in it were followed through the logs (gaps_keys.go, gaps_votes.go). It is served meanwhile, and
+// a copy inherits the doubt (gaps_copied.go). The cleaner does not merge the segments around it, so
+// that a loss makes no intact batch Damage. The doubt outlasts the repair, which may have copied from a
+// peer with the same gap.
 //
 // These doubts are saved in txnSumsFile, before any digest that covers the gap.
-const gapLine = "gap: %d\n" // base offset of the segment after it
+const (
+	gapLine          = "gap: %d\n" // its end: the base offset of the segment after it, on the replica that first had it
+	inheritedGapLine = "inherited: %d\n"
+)
 
 // gapDoubts are a log's gaps, by the offset at which they end. Its mutex is a leaf.
 type gapDoubts struct {
-	mu sync.Mutex
-	// open has, for each gap in doubt, the names of the peers that show no loss.
-	open    map[int64][]string
+	mu      sync.Mutex
+	open    map[int64]gapDoubt
 	settled map[int64]bool // since the log was loaded
+}
+
+type gapDoubt struct {
+	inherited bool
+	// cleared has the names of the peers that show no loss: true, unless they have inherited the gap.
+	cleared map[string]bool
 }
 
 // add puts a gap in doubt unless it is settled, and reports whether the doubt is new.
@@ -33,11 +42,32 @@ func (d *gapDoubts) add(end int64) bool {
 	if _, known := d.open[end]; known || d.settled[end] {
 		return false
 	}
-	if d.open == nil {
-		d.open, d.settled = map[int64][]string{}, map[int64]bool{}
-	}
-	d.open[end] = nil
+	d.setLocked(end, false)
 	return true
+}
+
+// inherit puts a gap in doubt that is copied from a peer, even if an earlier one with its end is settled.
+func (d *gapDoubts) inherit(end int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.setLocked(end, true)
+}
+
+func (d *gapDoubts) setLocked(end int64, inherited bool) {
+	if d.open == nil {
+		d.open, d.settled = map[int64]gapDoubt{}, map[int64]bool{}
+	}
+	d.open[end] = gapDoubt{inherited, map[string]bool{}}
+}
+
+func (d *gapDoubts) copyFrom(other *gapDoubts) {
+	for _, end := range other.all() {
+		if other.isInherited(end) {
+			d.inherit(end)
+		} else {
+			d.add(end)
+		}
+	}
 }
 
 func (d *gapDoubts) all() []int64 {
@@ -53,19 +83,38 @@ func (d *gapDoubts) has(end int64) bool {
 	return ok
 }
 
-// clearedBy reports whether a peer has shown no loss in a gap that is in doubt.
-func (d *gapDoubts) clearedBy(end int64, p Peer) bool {
-	name := p.String()
+func (d *gapDoubts) isInherited(end int64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.Contains(d.open[end], name)
+	return d.open[end].inherited
 }
 
-func (d *gapDoubts) clear(end int64, p Peer) {
+// votes returns how many of the peers have shown no loss in a gap, and have not inherited it.
+func (d *gapDoubts) votes(end int64, peers []Peer) (n int) {
+	for _, p := range peers {
+		name := p.String()
+		if d.mu.Lock(); d.open[end].cleared[name] {
+			n++
+		}
+		d.mu.Unlock()
+	}
+	return n
+}
+
+func (d *gapDoubts) clear(end int64, p Peer, vote bool) {
 	name := p.String()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.open[end] = append(d.open[end], name)
+	if doubt, ok := d.open[end]; ok { // another Comparer may have settled it
+		doubt.cleared[name] = vote
+	}
+}
+
+func (d *gapDoubts) unclear(end int64, p Peer) {
+	name := p.String()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.open[end].cleared, name)
 }
 
 func (d *gapDoubts) settle(end int64) {
@@ -75,9 +124,22 @@ func (d *gapDoubts) settle(end int64) {
 	d.settled[end] = true
 }
 
+// sharedBy reports whether a peer has shown no loss in a gap in doubt that ends within a hole.
+func (d *gapDoubts) sharedBy(hole extent, p Peer) bool {
+	name := p.String()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for end, doubt := range d.open {
+		if _, ok := doubt.cleared[name]; ok && hole.first < end && end <= hole.end {
+			return true
+		}
+	}
+	return false
+}
+
 // sources returns the peers that may repair a hole: not those whose own gap made it look like compaction.
 func (d *gapDoubts) sources(hole extent, peers []Peer) []Peer {
-	if rest := slices.DeleteFunc(slices.Clone(peers), func(p Peer) bool { return d.clearedBy(hole.end, p) }); len(rest) > 0 {
+	if rest := slices.DeleteFunc(slices.Clone(peers), func(p Peer) bool { return d.sharedBy(hole, p) }); len(rest) > 0 {
 		return rest
 	}
 	return peers
@@ -85,7 +147,11 @@ func (d *gapDoubts) sources(hole extent, peers []Peer) []Peer {
 
 func (d *gapDoubts) appendTo(data []byte) []byte {
 	for _, end := range d.all() {
-		data = fmt.Appendf(data, gapLine, end)
+		if d.isInherited(end) {
+			data = fmt.Appendf(data, inheritedGapLine, end)
+		} else {
+			data = fmt.Appendf(data, gapLine, end)
+		}
 	}
 	return data
 }
@@ -95,6 +161,9 @@ func (l *Log) loadGapDoubts(text []byte) {
 		var end int64
 		if _, err := fmt.Sscanf(string(line), gapLine, &end); err == nil {
 			l.doubtGapBefore(end)
+		} else if _, err := fmt.Sscanf(string(line), inheritedGapLine, &end); err == nil {
+			l.doubts.gaps.inherit(end)
+			l.queueComparison()
 		}
 	}
 }
@@ -143,84 +212,22 @@ func (l *Log) gapAfter(s *segment, end int64) offsetRange {
 	return offsetRange{from + int64(sort.Search(int(end-1-from), func(n int) bool { return s.endsBefore(from + int64(n) + 1) })), end}
 }
 
-// segmentBefore returns the segment whose successor begins at an offset, or nil.
-func (l *Log) segmentBefore(end int64) *segment {
+// gapBefore returns the offsets below end that the segment s lacks, back to its previous batch, and its next batch if
+// it has one. The caller holds maintenance.
+func (l *Log) gapBefore(end int64) (gap offsetRange, s *segment, next *ownBatch, err error) {
 	segs := *l.segments.Load()
-	if i := floorSegment(segs, end); i > 0 && segs[i].base == end {
-		return segs[i-1]
+	i := floorSegment(segs, end-1)
+	if i < 0 || end <= l.start.Load() || end > l.tail.end.Load() {
+		return gap, nil, nil, nil
 	}
-	return nil
-}
-
-// compareGaps settles as many of the gaps in doubt as it can, and reports whether none is left.
-func (c *comparison) compareGaps() bool {
-	l, doubts := c.log, &c.log.doubts.gaps
-	ends, changes := doubts.all(), l.changes.Load()
-	if len(ends) == 0 || l.Damaged() { // what the damage hides would look lost too
-		return len(ends) == 0
+	if s = segs[i]; s.endsBefore(end) {
+		return l.gapAfter(s, end), s, nil, nil
 	}
-	var gaps []offsetRange
-	l.maintenance.Lock() // so that no segment is being replaced
-	for _, end := range ends {
-		var gap offsetRange
-		if s := l.segmentBefore(end); s != nil {
-			gap = l.gapAfter(s, end)
-		}
-		if gap.empty() {
-			doubts.settle(end)
-		} else {
-			gaps = append(gaps, gap)
-		}
+	_, own, _, err := l.batchesIn(offsetRange{end - 1, math.MaxInt64})
+	if err != nil || len(own) == 0 || own[0].first < end {
+		return gap, s, nil, err
 	}
-	l.maintenance.Unlock()
-	lost, lastSkip := map[int64]int{}, int64(0) // lost counts the peers that show a loss
-	certain := map[int64]bool{}
-	for _, p := range c.peers {
-		rest := slices.DeleteFunc(slices.Clone(gaps), func(gap offsetRange) bool { return doubts.clearedBy(gap.end, p) })
-		for len(rest) > 0 {
-			s, err := c.searchGaps(p, rest)
-			if l.changes.Load() != changes {
-				return false
-			}
-			rest, lastSkip = rest[len(s.gaps):], max(lastSkip, s.lastSkip)
-			if errors.Is(err, errUndecided) {
-				if len(s.gaps) == 1 && s.end == 0 && len(rest) > 0 && c.responds(p) {
-					continue // it may have deleted or lost only these offsets
-				}
-				break
-			}
-			if err == nil {
-				s.addCertain(certain)
-			}
-			for _, gap := range s.gaps { // records that cannot be decoded prove nothing, now or later
-				if err == nil && s.lost[gap.end] {
-					lost[gap.end]++
-				} else if err != nil || !s.undecided {
-					doubts.clear(gap.end, p)
-				}
-			}
-		}
-	}
-	for _, gap := range gaps {
-		against := len(slices.DeleteFunc(slices.Clone(c.peers), func(p Peer) bool { return !doubts.clearedBy(gap.end, p) }))
-		// Otherwise those peers may have missed a tombstone, as Kafka's followers can.
-		if 2*lost[gap.end] > len(c.peers) || lost[gap.end] > against && certain[gap.end] {
-			continue
-		}
-		if lost[gap.end]+against == len(c.peers) {
-			if doubts.settle(gap.end); lost[gap.end] > 0 {
-				l.dir().events.Warn("a minority of the replicas has records in a gap that compaction does not explain; not copying them",
-					"partition", l.tp.String(), "first_offset", gap.first, "end_offset", gap.end)
-			}
-		}
-		delete(lost, gap.end)
-	}
-	return l.recordGaps(slices.Sorted(maps.Keys(lost)), lastSkip, changes) == nil && len(doubts.all()) == 0
-}
-
-func (c *comparison) responds(p Peer) bool {
-	_, err := p.Compaction()
-	return err == nil
+	return offsetRange{max(own[0].room.first, l.start.Load()), end}, s, &own[0], nil
 }
 
 // recordGaps makes the gaps that end at the lost offsets Damage, and lists the segments, so that the next
@@ -234,18 +241,39 @@ func (l *Log) recordGaps(lost []int64, lastSkip int64, changes uint64) error {
 	if len(lost) > 0 {
 		l.changes.Add(1) // a compaction in progress would replace the segments
 		l.doubts.rejections.Add(1)
-		// Whoever left these gaps has not noted which tombstones and markers expired.
+		// Whoever left these gaps has not noted which tombstones and markers expired. Any change also makes
+		// a follower fetch again that has yet to ask whether the gap that it holds is in doubt.
 		c := l.storedCompaction()
-		c.Expired = max(c.Expired, lastSkip)
+		c.Expired = max(c.Expired+1, lastSkip)
 		if err := l.saveCompaction(c); err != nil {
 			return err
 		}
 	}
+	damaged := map[*segment]bool{}
 	for _, end := range lost {
-		if s := l.segmentBefore(end); s != nil {
-			if err := l.markShortHeld(s, end); err != nil {
-				return err
-			}
+		gap, s, next, err := l.gapBefore(end)
+		switch {
+		case err != nil:
+			return err
+		case gap.empty():
+			continue
+		case next == nil:
+			s.expected = s.size.Load() + 1
+		default: // a hole within a segment needs bytes
+			s.rejected = append(s.rejected, next.pos)
+		}
+		damaged[s] = true
+	}
+	for _, s := range *l.segments.Load() {
+		if !damaged[s] {
+			continue
+		}
+		l.truncatedTo.Store(min(l.truncatedTo.Load(), s.base)) // a move copies it again
+		if err := l.seal(s); err != nil {
+			return err
+		}
+		if err := l.inspectInactive(s, l.endOfSegment(s)); err != nil {
+			return err
 		}
 	}
 	return l.saveManifest()

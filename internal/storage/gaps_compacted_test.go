@@ -166,9 +166,10 @@ func TestAPeerWithTheSameGapDoesNotRepairIt(t *testing.T) {
 
 // One replica has missed the tombstone of c, as a Kafka follower can.
 func TestOneReplicaRevivesNoKeyThatTwoHaveDeleted(t *testing.T) {
-	const script = "a=1 b=1 | c=1 | c=- d=1 | e=1"
+	const script = "a=1 b=1 | c=1 | c=- | d=1 | e=1"
 	r, healthy := scripted(t, script).compactBelow(3, 100).fromKafka(), scripted(t, script).compactBelow(3, 100)
-	stale := &namedPeer{testReplica: scripted(t, "a=1 b=1 | c=1 | d=0 d=1 | e=1"), name: "stale"}
+	stale := &namedPeer{testReplica: scripted(t, script).fromKafka(3), name: "stale"}
+	stale.l.SetHighWatermark(stale.l.EndOffset())
 	if !r.compareOnce(stale, healthy) {
 		t.Error("a doubt remains")
 	}

@@ -95,15 +95,10 @@ func (l *Log) markShort(s *segment, changes uint64) error {
 	if l.readyLoaded() != nil || l.changes.Load() != changes || i < 0 {
 		return errAborted
 	}
-	if err := l.markShortHeld(s, segs[i+1].base); err != nil {
+	s.expected = s.size.Load() + 1
+	l.truncatedTo.Store(min(l.truncatedTo.Load(), s.base)) // a move copies it again
+	if err := l.inspectInactive(s, segs[i+1].base); err != nil {
 		return err
 	}
 	return l.saveManifest()
-}
-
-// markShortHeld is markShort for a caller that holds maintenance and saves the manifest.
-func (l *Log) markShortHeld(s *segment, end int64) error {
-	s.expected = s.size.Load() + 1
-	l.truncatedTo.Store(min(l.truncatedTo.Load(), s.base)) // a move copies it again
-	return l.inspectInactive(s, end)
 }

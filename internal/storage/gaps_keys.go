@@ -97,16 +97,17 @@ type gapSearch struct {
 	candidates map[keyHash]gapCandidate
 	markers    map[int64]map[int64]bool // the producers that have one in a gap, by its end
 	lost       map[int64]bool           // by the gap's end
+	ended      map[int64]bool           // those that lack a marker
 	undecided  bool                     // the gaps without a loss must be compared again
 
 	end      int64 // of the scan of this log
 	lastSkip int64 // this log has all records from here to end
-	peerSkip int64 // the peer has all records from here to the end of its scan
+	peerSkip int64 // one of the two logs has each record from here to the end of the scans
 }
 
 // searchGaps compares the first of some gaps with a peer, and at least one. The result has the gaps that it covers.
 func (c *comparison) searchGaps(p Peer, gaps []offsetRange) (*gapSearch, error) {
-	s := &gapSearch{comparison: c, peer: p, candidates: map[keyHash]gapCandidate{}, markers: map[int64]map[int64]bool{}, lost: map[int64]bool{}}
+	s := &gapSearch{comparison: c, peer: p, candidates: map[keyHash]gapCandidate{}, markers: map[int64]map[int64]bool{}, lost: map[int64]bool{}, ended: map[int64]bool{}}
 	markers := 0
 	for _, gap := range gaps {
 		if len(s.candidates)+markers >= roundKeys {
@@ -231,7 +232,7 @@ func (s *gapSearch) scanOwn() error {
 		for ; len(ahead) > 0 && ahead[0].end <= offset; ahead = ahead[1:] {
 			for producer := range reader.open {
 				if s.markers[ahead[0].end][producer] {
-					s.lost[ahead[0].end] = true
+					s.lost[ahead[0].end], s.ended[ahead[0].end] = true, true
 				}
 			}
 		}
@@ -272,14 +273,26 @@ func skipEnd(b record.Batch, expected int64) int64 {
 	return 0
 }
 
-// addCertain adds the ends of the lost gaps that no tombstone which the peer has missed can explain,
-// because it has every record after one that they lack.
-func (s *gapSearch) addCertain(ends map[int64]bool) {
+// certainLosses returns the ends of the lost gaps that no tombstone which the peer has missed can explain: it
+// would have removed this log's earlier record of the key, and both logs would lack its offset.
+func (s *gapSearch) certainLosses() map[int64]bool {
+	ends := maps.Clone(s.ended)
 	for _, c := range s.candidates {
-		if s.lost[c.gapEnd] && c.offset >= s.peerSkip {
+		if s.lost[c.gapEnd] && (c.earlier || c.offset >= s.peerSkip) {
 			ends[c.gapEnd] = true
 		}
 	}
+	return ends
+}
+
+// revives reports whether the peer has the last value of a key that this log lacks altogether.
+func (s *gapSearch) revives() bool {
+	for _, c := range s.candidates {
+		if s.lost[c.gapEnd] && !c.earlier {
+			return true
+		}
+	}
+	return false
 }
 
 // scanPeer drops the candidates that a later record of the peer explains: this log may have removed it
@@ -308,7 +321,10 @@ func (s *gapSearch) scanPeer() error {
 	reader := newCommitReader(s.isCandidate, supersede)
 	expected := from
 	next, err := s.eachOfPeer(from, func(next int64) bool { return next < end && len(s.candidates) > 0 }, func(b record.Batch) error {
-		s.peerSkip, expected = max(s.peerSkip, skipEnd(b, expected)), b.NextOffset()
+		if skip := skipEnd(b, expected); expected < s.lastSkip || skip > s.end {
+			s.peerSkip = max(s.peerSkip, skip)
+		}
+		expected = b.NextOffset()
 		return reader.add(b)
 	})
 	if next < needed {

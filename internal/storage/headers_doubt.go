@@ -193,9 +193,7 @@ func (c *Log) inheritDoubts(l *Log) {
 	for _, r := range l.doubts.all() {
 		c.doubts.set(r, true)
 	}
-	for _, end := range l.doubts.gaps.all() {
-		c.doubts.gaps.add(end)
-	}
+	c.doubts.gaps.copyFrom(&l.doubts.gaps)
 	for _, r := range l.doubts.allCorrected() {
 		c.doubts.addCorrected(r)
 	}

@@ -430,6 +430,7 @@ func (r *rewrite) usable(p Peer, set []byte, offset int64) (prefix []byte, next 
 			if err := r.splice.admit(p, next, r.hole.end, nil); err != nil {
 				return set[:n], next, err
 			}
+			r.splice.noteGap(p, next, first, r.hole.end)
 			return set[:n], r.hole.end, nil
 		case b.LastOffset() < next || b.LastOffset() >= r.hole.end || first < next && (next != l.start.Load() || first < r.hole.first):
 			return set[:n], next, errors.New("its batches have other offsets")
@@ -441,6 +442,7 @@ func (r *rewrite) usable(p Peer, set []byte, offset int64) (prefix []byte, next 
 		if err := r.splice.admit(p, next, b.NextOffset(), b); err != nil {
 			return set[:n], next, err
 		}
+		r.splice.noteGap(p, next, first, r.hole.end)
 		if n, next = n+len(b), b.NextOffset(); next == r.hole.end {
 			break
 		}

@@ -15,13 +15,14 @@ import (
 // either has removed a tombstone or marker at or after the hole, a mix of their records
 // could revive a key or a transaction. Then everything up to there comes from one peer.
 // If no peer has all of it, a strict splice replaces the hole, or the log up to its end.
+// Peers with a gap in doubt come last: the copy may lack records that this log or another has.
 func (r *rewrite) runCompacted() error {
 	own := r.log.Compaction()
 	var failures []error
 	var mixable, others []Peer
-	states := map[Peer]wire.Compaction{}
+	states := map[Peer]sourceState{}
 	for _, p := range r.peers {
-		c, err := p.Compaction()
+		c, err := sourceStateOf(p)
 		if states[p] = c; err != nil {
 			failures = append(failures, fmt.Errorf("%w: %s: %w", ErrNoIntactCopy, p, err))
 		} else if max(c.Expired, own.Expired) <= r.hole.first {
@@ -29,6 +30,24 @@ func (r *rewrite) runCompacted() error {
 		} else {
 			others = append(others, p)
 		}
+	}
+	byDoubt := func(a, b Peer) int {
+		return cmp.Compare(min(len(states[a].doubted), 1), min(len(states[b].doubted), 1))
+	}
+	slices.SortStableFunc(mixable, byDoubt)
+	copyFromOne := func(doubting bool) bool {
+		for _, p := range others {
+			if doubting != (len(states[p].doubted) > 0) {
+				continue
+			}
+			end := max(own.Expired, r.hole.end, min(states[p].Expired, r.log.hw.Load()))
+			err := r.copyPrefix([]Peer{p}, newSplice(states, own, false), end)
+			if err == nil {
+				return true
+			}
+			failures = append(failures, err)
+		}
+		return false
 	}
 	fill := func(peers []Peer, strict bool, accepted []wire.Loss) error {
 		attempt := *r
@@ -41,17 +60,15 @@ func (r *rewrite) runCompacted() error {
 				return err
 			}
 		}
-		for _, p := range others {
-			end := max(own.Expired, r.hole.end, min(states[p].Expired, r.log.hw.Load()))
-			err := r.copyPrefix([]Peer{p}, newSplice(states, own, false), end)
-			if err == nil {
-				return nil
-			}
-			failures = append(failures, err)
+		if copyFromOne(false) {
+			return nil
 		}
 		all := slices.Concat(mixable, others) // the least compacted would rule out the most
 		slices.SortStableFunc(all, func(a, b Peer) int { return cmp.Compare(states[b].Cleaned, states[a].Cleaned) })
 		err := fill(all, true, nil)
+		if err != nil && copyFromOne(true) {
+			return nil
+		}
 		if !errors.Is(err, ErrNoIntactCopy) {
 			return err
 		}

@@ -50,6 +50,7 @@ func (r *rewrite) skipPeerGap(offset int64) int64 {
 		for _, g := range reporter.GapsBeforeDamage() {
 			end := min(g.End, r.hole.end)
 			if g.First <= offset && offset < end && r.checkHistory(p, offset) == nil && r.splice.admit(p, offset, end, nil) == nil {
+				r.splice.noteGap(p, offset, g.End, end)
 				return end
 			}
 		}

@@ -20,16 +20,32 @@ import (
 //     marker would have kept both. So it may share the outcome of its producer's next
 //     transaction. There must be one, which checkMarkers verifies.
 type splice struct {
-	peers map[Peer]wire.Compaction // before the copy
+	peers map[Peer]sourceState
 	used  map[Peer]bool
 	// result describes the log with the batches that have been admitted.
 	result wire.Compaction
 	// strict enforces the rule. A splice needs none if nothing has expired at or after the
 	// first offset at which its source changes.
 	strict bool
+
+	inherited []wire.DoubtedGap // see noteGap
+	replaced  []offsetRange     // by those gaps
 }
 
-func newSplice(peers map[Peer]wire.Compaction, kept wire.Compaction, strict bool) *splice {
+// sourceState describes a peer before the copy.
+type sourceState struct {
+	wire.Compaction
+	doubted []wire.DoubtedGap
+}
+
+func sourceStateOf(p Peer) (s sourceState, err error) {
+	if s.doubted, err = doubtedGapsOf(p); err == nil {
+		s.Compaction, err = p.Compaction()
+	}
+	return s, err
+}
+
+func newSplice(peers map[Peer]sourceState, kept wire.Compaction, strict bool) *splice {
 	return &splice{peers: peers, used: map[Peer]bool{}, result: kept, strict: strict}
 }
 
@@ -65,7 +81,7 @@ func (s *splice) verify(parts ...*rewrite) error {
 		if err != nil {
 			return err
 		}
-		if then := s.peers[p]; now.Cleaned < then.Cleaned || now.Expired > parts[0].hole.first && now.MayHaveExpiredSince(then) {
+		if then := s.peers[p].Compaction; now.Cleaned < then.Cleaned || now.Expired > parts[0].hole.first && now.MayHaveExpiredSince(then) {
 			return errAborted
 		}
 	}
@@ -79,6 +95,9 @@ func (s *splice) verify(parts ...*rewrite) error {
 func (s *splice) record(l *Log) error {
 	if s == nil || len(s.used) == 0 {
 		return nil
+	}
+	if err := s.inheritGaps(l); err != nil {
+		return err
 	}
 	l.cleaned.Store(min(l.cleaned.Load(), s.result.Cleaned))
 	err := l.updateCompaction(func(c *wire.Compaction) {

@@ -361,11 +361,6 @@ func loseManifest(m *machine, rng *random, d time.Duration) {
 			return
 		}
 		pattern := pick(rng, ".barnabas_segments", ".barnabas_*")
-		// Without any of them, a compacted log serves the gap until a peer responds, so a coordinator
-		// or a consumer may miss records meanwhile.
-		if name := path.Base(dir); strings.HasPrefix(name, compactedTopic+"-") || strings.HasPrefix(name, "__") {
-			pattern = ".barnabas_segments"
-		}
 		m.w.history.add("fault", "remove %s/%s on %s", dir, pattern, m.name)
 		list, _ := m.disk.ReadDir(dir)
 		for _, f := range list {
