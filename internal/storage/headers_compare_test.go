@@ -305,3 +305,19 @@ func TestARetriedLastBatchIsNotCorrupt(t *testing.T) {
 		t.Error("the doubt stays after the truncation")
 	}
 }
+
+func TestACorruptCheckpointDoesNotConfirmTheLastEpoch(t *testing.T) {
+	r := replicaOf(t, []int64{0, 2, 4, 6}, 0)
+	r.restart(func() {
+		patch(t, r.fs, filepath.Join(part, epochFile), func(b []byte) []byte { return bytes.Replace(b, []byte("\n0 0"), []byte("\n4 0"), 1) })
+		patch(t, r.fs, segmentFile(0), func(b []byte) []byte { record.Batch(b[len(b)/4*3:]).SetLeaderEpoch(4); return b })
+	})
+	must(t, r.l.ready())
+	if !r.l.HasSuspect() || !r.l.DoubtsLastEpoch() {
+		t.Fatal("the last batch could win an election")
+	}
+	peer := replicaOf(t, []int64{0, 2, 4, 6}, 0)
+	if !r.compare(peer, peer) || !bytes.Equal(r.bytes(), peer.bytes()) {
+		t.Errorf("the batches have the epochs %v", r.batchEpochs())
+	}
+}

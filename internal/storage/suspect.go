@@ -10,10 +10,10 @@ import (
 )
 
 // No later batch vouches for the header of a log's last one. That batch is suspect if, when the
-// log loads, it is in an epoch that the checkpoint lacks, has a lower epoch than the checkpoint
-// or its predecessor, or follows a gap without a digest. A corrupt header looks just like a crash
-// before those files were saved. They are then rewritten from the batch, so the suspicion is made
-// durable first.
+// log loads, it begins an epoch that the checkpoint lacks or starts earlier, has a lower epoch than
+// the checkpoint or its predecessor, or follows a gap without a digest. A corrupt header looks just
+// like a crash before those files were saved. They are then rewritten from the batch, so the
+// suspicion is made durable first.
 //
 // A leader withholds a suspect batch while it compares it with the followers' whole logs. A
 // follower that has the same batch after the same records is right: it has a second copy of the
@@ -38,7 +38,9 @@ func (l *Log) suspectLast(segs []*segment, saved []epochStart, end int64) {
 	afterGap := tail.end == end
 	previous, want := epochAt(segs, h.base-1), listed.forOffset(h.last)
 	begins := previous.base >= h.base || previous.epoch != h.epoch
-	if h.epoch >= 0 && (afterGap || h.epoch < max(want, previous.epoch) || h.epoch > want && (begins || want >= 0)) {
+	// A checkpoint that has the epoch, but for earlier batches too, is corrupt and confirms nothing.
+	early := begins && previous.base < h.base && previous.epoch >= 0 && listed.forOffset(previous.last) == h.epoch
+	if h.epoch >= 0 && (afterGap || early || h.epoch < max(want, previous.epoch) || h.epoch > want && (begins || want >= 0)) {
 		r := offsetRange{h.base, h.last + 1}
 		if afterGap { // with the gap, into which the batch before it may move too
 			r = r.hull(tail)
