@@ -76,7 +76,7 @@ UNIT := ./internal/... ./cmd/... ./client/... ./barnabastest/...
 # "make check" runs vet.
 TEST := go test -json -count=1 -vet=off -timeout 40m
 # The race detector needs cgo; the programs that tests build do not.
-RACE := CGO_ENABLED=1 $(TEST) -race -exec 'env CGO_ENABLED=0'
+RACE := CGO_ENABLED=1 $(TEST) -race -exec 'env CGO_ENABLED=0 GORACE=atexit_sleep_ms=0'
 
 test-quick:
 	$(TEST) -short -p 4 $(UNIT) ./test/simulation | CI= go run ./test/count
@@ -86,6 +86,10 @@ test-quick:
 unraced = $(TEST) -run '$(1)' $$(grep -rlE --include='*_test.go' '^func Test.*($(1))' ./internal | xargs -n1 dirname | sort -u)
 # These decompress gigabytes, or measure their own cost, in one goroutine.
 LARGE := InMemory|WithinMemory|BoundedCost
+# These try a fault at each step or place of a sequential run. "make soak" runs them with the race detector.
+EXHAUSTIVE := AtEachStep|AtAnyStep|EachOperationFails|PowerLossAnywhere|NoFlippedBit|AFlippedBitIsNever|NoFaultInA|RunOfWrongEpochs
+EXHAUSTIVE := $(EXHAUSTIVE)|HealToTheTruth|GapsOfIndependently|ComplementEachOther|SnapshotOfManyProducers
+EXHAUSTIVE := $(EXHAUSTIVE)|AsAStrictDecoder|StreamedRecompression|InflateAgrees|AgreesWithSlowParser
 
 # These run the product's goroutines in the test process, as does one test of
 # test/metrics. The other packages in test/ mostly drive the binary, where the race
@@ -109,10 +113,10 @@ test: build
 	./test/setup
 	@binary=$$(mktemp -d) && trap 'rm -r "$$binary"' EXIT && cp bin/barnabas "$$binary" && export BARNABAS_BINARY="$$binary/barnabas" && { \
 		CGO_ENABLED=1 nice -n 19 go list -race -test -deps -export $(RACED) >/dev/null 2>&1 | $(TEST) -p 3 $(REAL); \
-		$(RACE) -p 3 -skip '$(LARGE)' $(RACED); \
+		$(RACE) -p 3 -skip '$(LARGE)|$(EXHAUSTIVE)' $(RACED); \
 		$(RACE) -run ScrapesRunAlongside ./test/metrics; \
 		BARNABAS_SIMULATION_TIME=3m $(TEST) -run '^TestSimulation$$' ./test/simulation >"$$binary/simulation.json" | \
-			$(call unraced,Alloc|$(LARGE)|RandomOperations|CrashAnywhere|CrashLosesNo); \
+			$(call unraced,Alloc|$(LARGE)|$(EXHAUSTIVE)|RandomOperations|CrashAnywhere|CrashLosesNo); \
 		cat "$$binary/simulation.json"; \
 	} | go run ./test/count
 

@@ -49,7 +49,7 @@ func keysInManyScripts(t *testing.T, n int) []string {
 }
 
 func java(t *testing.T, version, file string, args ...string) *exec.Cmd {
-	return exec.Command("java", append([]string{"-Dfile.encoding=UTF-8", "-cp", real.Jars(t, version) + "/*", filepath.Join("testdata", file)}, args...)...)
+	return real.QuickJava("512m", append([]string{"-Dfile.encoding=UTF-8", "-cp", real.Jars(t, version) + "/*", filepath.Join("testdata", file)}, args...)...)
 }
 
 // places returns the partition of each key of a topic.

@@ -31,7 +31,7 @@ func TestCuratorsRecipesWork(t *testing.T) {
 	classes := t.TempDir()
 	real.Run(t, 2*time.Minute, exec.Command("javac", "-cp", jars, "-d", classes, filepath.Join("testdata", "curator", "Recipes.java")))
 	equalOutput(t, func(t *testing.T, addr string) string {
-		return real.Run(t, 3*time.Minute, exec.Command("java", "-Xmx192m", "-XX:TieredStopAtLevel=1", "-cp", classes+":"+jars, "Recipes", addr))
+		return real.Run(t, 3*time.Minute, real.QuickJava("192m", "-cp", classes+":"+jars, "Recipes", addr))
 	})
 }
 
@@ -42,7 +42,7 @@ func TestCMAKsWaysWork(t *testing.T) {
 	classes := t.TempDir()
 	real.Run(t, 2*time.Minute, exec.Command("javac", "-cp", jars, "-d", classes, filepath.Join("testdata", "cmak", "Cmak.java")))
 	cmak := func(t *testing.T, addr string) string {
-		return real.Run(t, 3*time.Minute, exec.Command("java", "-Xmx192m", "-XX:TieredStopAtLevel=1", real.Log4j(t), "-cp", classes+":"+jars, "Cmak", addr, "1"))
+		return real.Run(t, 3*time.Minute, real.QuickJava("192m", real.Log4j(t), "-cp", classes+":"+jars, "Cmak", addr, "1"))
 	}
 	var want string
 	equalOutput(t, func(t *testing.T, addr string) string {

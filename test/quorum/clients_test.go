@@ -63,7 +63,7 @@ func TestZooKeeperClientsWorkThroughAFollowerWhileLeadersAreKilled(t *testing.T)
 	run(t, "zookeeper-shell "+follower.Keeper+" create /observed")
 	var kafka []*node
 	if soak {
-		commands = append(commands, exec.Command("java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-cp", real.Curator(t), "testdata/Writer.java", follower.Keeper))
+		commands = append(commands, real.QuickJava("128m", "-cp", real.Curator(t), "testdata/Writer.java", follower.Keeper))
 		k := real.Kafka(t, "3.9.1", 1, follower.Keeper+"/kafka")
 		kafka = []*node{{Addr: k.Addr, Process: k.Process}}
 	}

@@ -35,9 +35,20 @@ func Java(t testing.TB, version, class string, args ...string) *exec.Cmd {
 	return java(t, small, version, class, args...)
 }
 
-// quickJVM returns the flags of a JVM that starts with little CPU time.
+// QuickJava returns a command that runs a JVM that starts with little CPU time.
+func QuickJava(heap string, args ...string) *exec.Cmd {
+	return exec.Command("java", append(quickFlags(heap), args...)...)
+}
+
+// quickFlags make a short-lived JVM compile less, and skip the verification of its classes.
+func quickFlags(heap string) []string {
+	return []string{"-Xmx" + heap, "-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=4", "-XX:+UseSerialGC", "-XX:-UsePerfData",
+		"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"}
+}
+
+// quickJVM is quickFlags, with the class archive of a Kafka release.
 func quickJVM(version, heap string) []string {
-	flags := []string{"-Xmx" + heap, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"}
+	flags := quickFlags(heap)
 	archive := filepath.Join(Cache(), "kafka", version, "classes.jsa")
 	if _, err := os.Stat(archive); err == nil {
 		// A JVM ignores an archive that does not match it, with a warning on standard output.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -39,7 +38,7 @@ func startWorker(t *testing.T, classPath, bootstrap string) *worker {
 	if err := os.WriteFile(file, []byte(strings.Join(properties, "\n")+"\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	w.Process = real.Start(t, "connect-"+port, exec.Command("java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", real.Log4j(t),
+	w.Process = real.Start(t, "connect-"+port, real.QuickJava("256m", real.Log4j(t),
 		"-cp", classPath, "org.apache.kafka.connect.cli.ConnectDistributed", file))
 	return w
 }

@@ -136,7 +136,7 @@ func TestStreamsCountWordsExactly(t *testing.T) {
 	}
 	instances := make([]*real.Process, 2)
 	launch := func(i int) {
-		instances[i] = real.Start(t, fmt.Sprint("streams-", i), exec.Command("java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", real.Log4j(t),
+		instances[i] = real.Start(t, fmt.Sprint("streams-", i), real.QuickJava("256m", real.Log4j(t),
 			"-cp", classPath, "testdata/WordCount.java", c.bootstrap, "lines", "counts", filepath.Join(t.TempDir(), "state"), "3"))
 	}
 	for i := range instances {
