@@ -17,10 +17,12 @@ import (
 // checks every batch. One that only removes replicas could delete the last one. So the
 // first remaining replica verifies its log, and repairs it from the departing ones, while
 // wire.VerifyingTag makes the controller wait (invariant 15). It also compares its gaps in doubt
-// with the replicas that respond.
+// with the replicas that respond. A new replica copies such gaps, so in a compacted log that
+// comparison precedes every removal, once the remaining replicas are in sync.
 
 // removalCheck is guarded by Manager.mu.
 type removalCheck struct {
+	adds     bool // the reassignment adds replicas too
 	verified bool // the log's damage is known
 	compared bool // so is what the other replicas have in its gaps
 	held     bool // the last LeaderAndIsr response made the controller wait
@@ -35,14 +37,20 @@ func (m *Manager) holdRemovalLocked(tp wire.TopicPartition, s *kmsg.LeaderAndISR
 	if p == nil || p.log == nil || m.cluster == nil || m.cluster.NotifyLogDirEvent == nil {
 		return
 	}
-	if len(s.AddingReplicas) > 0 || len(s.RemovingReplicas) == 0 || slices.Index(without(s.Replicas, s.RemovingReplicas), m.o.BrokerID) != 0 {
+	target, adds := without(s.Replicas, s.RemovingReplicas), len(s.AddingReplicas) > 0
+	checked := len(s.RemovingReplicas) > 0 && (!adds || p.log.Config().Compact)
+	early := adds && len(without(target, s.ISR)) > 0
+	if checked && early { // the controller asks again when they are in sync
+		resp.UnknownTags.Set(wire.VerifyingTag, nil)
+	}
+	if !checked || early || slices.Index(target, m.o.BrokerID) != 0 {
 		delete(m.mu.removals, p)
 		return
 	}
 	c := m.mu.removals[p]
-	if c == nil {
+	if c == nil || c.adds != adds {
 		empty := p.log.EndOffset() == 0
-		c = &removalCheck{verified: empty, compared: empty}
+		c = &removalCheck{adds: adds, verified: empty || adds, compared: empty || adds && p.log.GapsSettled()}
 		m.mu.removals[p] = c
 	}
 	if c.held = !c.passed(p); c.held {

@@ -36,6 +36,9 @@ func (l *Log) DoubtedGaps(after, upTo int64) (gaps []wire.DoubtedGap) {
 	return gaps
 }
 
+// GapsSettled reports whether the log is loaded and has no gap in doubt.
+func (l *Log) GapsSettled() bool { return l.readyLoaded() == nil && len(l.doubts.gaps.all()) == 0 }
+
 // InheritGaps records that the log is about to copy gaps that their source doubts.
 func (l *Log) InheritGaps(gaps []wire.DoubtedGap) error {
 	if len(gaps) == 0 {

@@ -82,3 +82,36 @@ func TestRemovingAReplicaDoesNotDeleteTheOnlyRecordsOfAGapInDoubt(t *testing.T) 
 		t.Error("the intact copy was deleted before the comparison")
 	}
 }
+
+func TestReplacingAReplicaDoesNotDeleteTheOnlyRecordsOfAGapInDoubt(t *testing.T) {
+	t.Parallel()
+	for _, version := range []string{"3.9", "2.6"} { // before 2.7, leaders write the ISR themselves
+		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			// No comparison ends in the background.
+			replaceTheIntactReplica(t, startCluster(t, 3, "log.scrub.bytes.per.second=1", "inter.broker.protocol.version="+version))
+		})
+	}
+}
+
+func replaceTheIntactReplica(t *testing.T, c *cluster) {
+	targets := map[string][]int32{"stays": {2, 3}, "goes": {3}}
+	for topic := range targets {
+		c.fillCompacted(topic, []int32{2, 1})
+	}
+	c.brokers[2].Stop()
+	for topic := range targets {
+		c.loseSegmentWithoutASign(2, topic)
+	}
+	c.brokers[2].Restart(t)
+	for topic, target := range targets {
+		c.untilISR(topic, 1, 2)
+		barnabas(t, "leader-election", "--bootstrap-server", c.brokers[1].Addr, "--election-type", "preferred", "--topic", topic, "--partition", "0")
+		c.untilISR(topic, 2, 2)
+		c.reassign(topic, target...)
+		real.Until(t, time.Minute, "the reassignment ends", func() bool { return len(c.segments(1, topic)) == 0 })
+		if !c.hasValue(int(target[0]), topic, "value-016") {
+			t.Errorf("%s: the intact copy was deleted before the comparison", topic)
+		}
+	}
+}

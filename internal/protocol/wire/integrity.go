@@ -8,7 +8,7 @@ import (
 )
 
 // VerifyingTag is an empty tagged field on a partition of a LeaderAndIsr response. The
-// replicas that a reassignment removes must stay until this one has verified its log.
+// replicas that a reassignment removes must stay until the first remaining one has verified its log.
 const VerifyingTag = ExtensionTag + 17
 
 // IntegrityTag is a tagged field of DescribeLogDirs. It is empty in a request, and holds an

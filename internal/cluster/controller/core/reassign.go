@@ -242,11 +242,11 @@ func (m *Machine) resumeReassignments(pick func(*partition) bool, then func()) {
 	})), then)
 }
 
-// checkReassigned finishes the reassignments whose new replicas are in sync.
+// checkReassigned finishes the reassignments whose new replicas are in sync, or has them verified.
 func (m *Machine) checkReassigned(parts []*partition, then func()) {
 	m.reassign(currentMoves(filter(parts, func(p *partition) bool {
 		_, moving := m.reassigning[p]
-		return moving && p.mayFinish()
+		return moving && (p.mayFinish() || len(p.adding) > 0 && p.targetInSync() && !p.removal.asked)
 	})), then)
 }
 

@@ -129,6 +129,7 @@ func (m *Machine) setState(p *partition, s znode.PartitionState, version int32) 
 	}
 	if _, moving := m.reassigning[p]; moving {
 		m.isrMoved[p] = struct{}{}
+		p.removal.asked = p.removal.asked && p.targetInSync()
 	}
 }
 
