@@ -196,7 +196,7 @@ func (c *comparison) compareSegment(s *segment, patient bool) (settled, responde
 			continue
 		}
 		crc := hasCRC | fingerprint(v.batch.CRC())
-		if v.peer = p; c.sharesHistoryAt(p, v.offset, own.with(v.offset).LeaderEpoch(), v.batch.LeaderEpoch()) {
+		if v.peer = p; c.sharesHistoryAt(p, v.offset, headerEpochOf(own.with(v.offset)), v.batch.LeaderEpoch()) {
 			against, right = append(against, v), crc
 		}
 	}
@@ -229,9 +229,9 @@ func overrule(against []segmentVote) bool {
 // sharesHistoryAt reports whether a peer must have this log's record at an offset. It need not if the
 // logs have diverged, as after an unclean election; but then the offset has another leader epoch
 // there, and so have all later ones.
-func (c *comparison) sharesHistoryAt(p Peer, offset int64, own, theirs int32) bool {
+func (c *comparison) sharesHistoryAt(p Peer, offset int64, own headerEpoch, theirs int32) bool {
 	l := c.log
-	if own == theirs || l.epochs.forOffset(offset) == theirs || l.doubts.had(offset, theirs) {
+	if own.epoch == theirs || l.epochs.forOffset(offset) == theirs || l.doubts.had(offset, theirs) && !l.mayHaveOutrunEpochs(own) {
 		return theirs >= 0
 	}
 	last := epochAt(*l.segments.Load(), l.hw.Load()-1)
@@ -240,6 +240,14 @@ func (c *comparison) sharesHistoryAt(p Peer, offset int64, own, theirs int32) bo
 	}
 	batches, _ := c.fetch(p, last.base)
 	return len(batches) > 0 && headerEpochOf(batches[0]) == last
+}
+
+// mayHaveOutrunEpochs reports whether a replaced checkpoint may just have been saved before a batch
+// began its epoch. It then shows the previous one, in which diverged peers have their records.
+func (l *Log) mayHaveOutrunEpochs(h headerEpoch) bool {
+	// After another load, the recovery point no longer shows what that checkpoint had seen.
+	seen := h.last < l.found.recovery && l.doubts.replacedEarlier.forOffset(h.last) < 0
+	return !seen && !l.doubts.disputes(h)
 }
 
 // sampleOf returns the sample of an intact segment that has an unconfirmed fingerprint.

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"path/filepath"
 	"slices"
 	"testing"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/sys/vfs"
 )
 
 // knowingPeer is a replica that runs this release.
@@ -189,5 +191,31 @@ func TestTheOnlySegmentInAnotherEpochIsRepaired(t *testing.T) {
 			t.Errorf("epoch %d: doubts or damage remain: %v", epoch, r.l.Damage())
 		}
 		r.wantRepairedFrom(a)
+	}
+}
+
+// A checkpoint that lags still has the epoch in which the diverged peers have those offsets.
+func TestDivergedPeersOverruleNoSegmentOfAnUnsavedEpoch(t *testing.T) {
+	for name, restarts := range map[string]int{"after the crash": 0, "after another restart": 1} {
+		t.Run(name, func(t *testing.T) {
+			a, b, r := filledReplica(t), filledReplica(t), filledReplica(t)
+			must(t, r.l.TruncateTo(60))
+			r.reload()
+			saved := readFile(t, r.fs, filepath.Join(part, epochFile))
+			_, err := r.l.Append(AppendRequest{Records: plain(t, 2, r.c.Now().UnixMilli(), "of the unclean leader"), LeaderEpoch: 2, LogAppendTime: -1})
+			must(t, err)
+			want := r.bytes()
+			r.kill(func() { must(t, vfs.WriteFile(r.fs, filepath.Join(part, epochFile), saved, 0o644)) })
+			must(t, r.l.ready())
+			for range restarts {
+				r.reload()
+			}
+			r.l.SetHighWatermark(r.l.EndOffset())
+			r.compareSegments(knowingPeer{a}, knowingPeer{b})
+			r.wantDamage("")
+			if !bytes.Equal(r.bytes(), want) {
+				t.Error("the log has changed")
+			}
+		})
 	}
 }
