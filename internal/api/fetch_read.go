@@ -227,7 +227,7 @@ func (f *fetching) readLog(d *fetched, log *storage.Log, left int, minOne bool) 
 		return storage.Code(err)
 	}
 	if slice.Len == 0 && !slice.FirstIncomplete && (minOne || min(left, p.maxBytes) > 0) && f.replica == -1 && p.offset < upTo && upTo == log.EndOffset() {
-		p.part.FetchedNothing(p.offset)
+		p.part.ConsumerFetchedNothing(p.offset)
 	}
 	if slice.FirstIncomplete && f.q.Version >= 3 {
 		// From version 3 on, clients do not need a partial batch.

@@ -1,7 +1,9 @@
 package replica
 
 import (
+	"errors"
 	"runtime"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -120,6 +122,49 @@ func TestLeaderClosesAGapThatATruncationLeft(t *testing.T) {
 	}
 	if end := p.log.EndOffset(); end != 4 {
 		t.Errorf("log end offset %d, want an empty batch at offset 3", end)
+	}
+}
+
+// The leader has lost the batch after a gap without a sign, and its follower returns late.
+func TestAConsumerInAGapAtTheLogEndPreventsNoAdoption(t *testing.T) {
+	for name, x := range map[string]struct {
+		followerEnd int64
+		epoch       int32 // of the batch after the gap
+	}{
+		"the follower has more": {6, 2},
+		"it has nothing more":   {5, 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s, _ := restartedLeader(t, 0, 1, 2)
+				s.change(func() { s.batches[2] = batch(t, 5, 2, "v") })
+				m, tp := following(t, s, config.LatestIBP), wire.TopicPartition{Topic: "t"}
+				log, err := m.o.Storage.Create(tp, s.id, nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				_, err = log.AppendFollower(slices.Concat(s.batches...))
+				if err = errors.Join(err, log.TruncateTo(5)); err != nil {
+					t.Fatal(err)
+				}
+				leads := state(0, 1, 5, 1, 2)
+				leads.ISR = []int32{1}
+				apply(t, m, 7, 1, s.id, leads)
+				p, settings := m.Partition(tp), *log.Config()
+				settings.Compact = true
+				log.SetConfig(&settings)
+				elapse(comparisonWait)
+				p.ConsumerFetchedNothing(2)
+				elapse(time.Second)
+				p.Compare(2, 2, x.followerEnd)
+				elapse(time.Second)
+				p.ConsumerFetchedNothing(2)
+				elapse(time.Second)
+				if end, _ := p.log.LogEnd(); end.Offset != 6 || end.Epoch != x.epoch {
+					t.Errorf("the log ends at %+v, want offset 6 in epoch %d", end, x.epoch)
+				}
+			})
+		})
 	}
 }
 

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"slices"
+
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage"
 )
@@ -27,4 +29,23 @@ func (p *Partition) FetchedNothing(offset int64) {
 			p.m.events.Info("appended an empty batch, because the log ended in a gap", "partition", p.TopicPartition.String(), "offset", end)
 		}
 	})
+}
+
+// ConsumerFetchedNothing is FetchedNothing for a consumer. An append ends adoption (invariant 17),
+// so a read must not cause one while a follower may hold records beyond the gap. A log that is not
+// compacted has its gap from an accepted loss, which the operator has chosen over waiting.
+func (p *Partition) ConsumerFetchedNothing(offset int64) {
+	if !p.log.Config().Compact || !p.mayAdoptLater() {
+		p.FetchedNothing(offset)
+	}
+}
+
+// mayAdoptLater reports whether a restarted leader has yet to see the log of a follower, running or not.
+func (p *Partition) mayAdoptLater() bool {
+	if !p.unconfirmed.Load() {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.ContainsFunc(p.mu.isr.followers, func(f follower) bool { return !slices.Contains(p.mu.comparison.done, f.id) })
 }
