@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"time"
 )
 
 // A gap between segments that compaction may have left stays in doubt until the keys that each peer
@@ -181,8 +182,19 @@ func (l *Log) doubtUnlistedGaps(segs []*segment) {
 	for i, s := range segs[:len(segs)-1] {
 		if end := segs[i+1].base; !digests[s.base].endAt(s.size.Load(), end) && s.endsBefore(end) {
 			l.doubtGapBefore(end)
+			l.gapsDoubtedAt.Store(l.dir().now().UnixMilli())
 		}
 	}
+}
+
+// maxGapWait is how long after a load [Log.AwaitsGapComparison] can hold.
+const maxGapWait = 5 * time.Second
+
+// AwaitsGapComparison reports whether the log has just loaded with gaps that may be lost segments, and
+// the other replicas have not settled them yet. A coordinator would take their state for absent.
+func (l *Log) AwaitsGapComparison() bool {
+	return l.ready() == nil && l.replicated.Load() && !l.GapsSettled() &&
+		l.dir().now().Sub(time.UnixMilli(l.gapsDoubtedAt.Load())).Abs() < maxGapWait
 }
 
 // endAt reports whether the digests are those of a segment with a size, whose successor begins at end.

@@ -291,3 +291,20 @@ func TestAMinorityFillsAGapOnlyIfItCannotHaveMissedATombstone(t *testing.T) {
 	r.compareOnce(&namedPeer{testReplica: scripted(t, lostValue), name: "whole"}, lagging)
 	r.wantDamage("2-3")
 }
+
+func TestACoordinatorWaitsBrieflyForTheComparisonOfGaps(t *testing.T) {
+	const script = "a=1 b=1 | c=1 d=1 | d=2 | e=1"
+	for name, end := range map[string]func(*testReplica){
+		"compared":     func(r *testReplica) { r.compare(&namedPeer{testReplica: scripted(t, script), name: "peer"}) },
+		"no response":  func(r *testReplica) { r.c.advance(maxGapWait) },
+		"only replica": func(r *testReplica) { r.l.SetReplicated(false) },
+	} {
+		r := scripted(t, script).fromKafka(2)
+		if r.l.SetReplicated(true); !r.l.AwaitsGapComparison() {
+			t.Fatal("the gap is not awaited")
+		}
+		if end(r); r.l.AwaitsGapComparison() {
+			t.Errorf("%s: the wait does not end", name)
+		}
+	}
+}

@@ -116,7 +116,8 @@ type Log struct {
 	// wait for their fsync, or 0; see syncedFile.
 	syncedFrom atomic.Int64
 
-	loadedEnd int64 // the end offset when the log was loaded. Guarded by maintenance.
+	loadedEnd     int64        // the end offset when the log was loaded. Guarded by maintenance.
+	gapsDoubtedAt atomic.Int64 // when the load found gaps that nothing lists, in ms
 	// unconfirmedAt is when the log was queued for CompareSegments, in ms; 0 after the first attempt.
 	unconfirmedAt atomic.Int64
 	// everDamaged spares healthy logs the search for damaged segments.
