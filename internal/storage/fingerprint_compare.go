@@ -15,7 +15,8 @@ import (
 // unconfirmed until another replica has the same record near the start of the segment. Records are
 // compared, because compaction changes a batch's CRC. Logs that share their history at an offset
 // have the same record there, so a different one means that one of the two files is foreign: this
-// one, if two peers agree, or if one has a confirmed fingerprint and none sides with this log.
+// one, if two peers agree, or if one has a confirmed fingerprint, the topic has an id, and none
+// sides with this log.
 
 // unconfirmedCleanerWait bounds how long the cleaner waits for the first attempt at the comparison.
 // It would delete records because of a foreign segment's keys, and merge that segment away.
@@ -203,7 +204,7 @@ func (c *comparison) compareSegment(s *segment, patient bool) (settled, responde
 	if len(against) > 0 && patient && l.mayHaveCleaner() && l.doubts.has(against[0].offset) {
 		return false, true // the batch may just have a wrong offset within a gap
 	}
-	if overrule(against) {
+	if l.overruledBy(against) {
 		return l.settleSegment(s, changes, right), true
 	}
 	if len(against) > 0 && unknown == 0 {
@@ -213,14 +214,15 @@ func (c *comparison) compareSegment(s *segment, patient bool) (settled, responde
 	return unknown == 0, unknown < len(c.peers)
 }
 
-// overrule reports whether votes against a segment prove it foreign. Two that contradict each other do not.
-func overrule(against []segmentVote) bool {
+// overruledBy reports whether votes against a segment prove it foreign. Two that contradict each other do not.
+func (l *Log) overruledBy(against []segmentVote) bool {
 	for i, v := range against {
 		if slices.ContainsFunc(against[:i], func(o segmentVote) bool { return o.offset != v.offset || o.theirs == v.theirs }) {
 			return true
 		}
 	}
-	return slices.ContainsFunc(against, func(v segmentVote) bool {
+	// Without a topic id, the files that a peer is sure of may be those of a deleted topic with this name.
+	return len(against) > 0 && !l.TopicID().IsZero() && slices.ContainsFunc(against, func(v segmentVote) bool {
 		p, ok := v.peer.(IdentifyingPeer)
 		return ok && p.KnowsSegment(v.offset)
 	})

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -52,6 +53,7 @@ func TestASegmentWithoutAFingerprintIsComparedWithPeers(t *testing.T) {
 		for _, base := range []int64{0, 20, 60, 80} {
 			t.Run(fmt.Sprint(name, "/", base), func(t *testing.T) {
 				r, data := filledReplica(t), otherSegment(t, base, 10, "other")
+				must(t, r.l.SetTopicID(wire.UUID{1}))
 				r.overwriteUnlisted(base, data)
 				if !slices.Contains(r.m.TakeUnconfirmed(), r.l) || !r.compareSegments(peers...) || r.l.Rejections() != 1 {
 					t.Fatalf("the comparison is not queued or not settled; %d rejections", r.l.Rejections())
@@ -95,6 +97,7 @@ func TestTheOnlySegmentIsComparedAfterARestart(t *testing.T) {
 
 func TestOneUnsurePeerOverrulesNoSegment(t *testing.T) {
 	r, foreign, third := filledReplica(t), filledReplica(t), filledReplica(t)
+	must(t, r.l.SetTopicID(wire.UUID{1}))
 	foreign.overwriteUnlisted(20, otherSegment(t, 20, 10, "other"))
 	third.overwriteUnlisted(20, otherSegment(t, 20, 10, "third"))
 	r.overwriteUnlisted(20, readFile(t, r.fs, segmentFile(20)))
@@ -104,6 +107,16 @@ func TestOneUnsurePeerOverrulesNoSegment(t *testing.T) {
 	if !r.compareSegments(knowingPeer{foreign}, knowingPeer{third}) {
 		t.Error("the comparison does not end")
 	}
+	r.wantDamage("")
+}
+
+// The peer was down while the topic was deleted by hand and created again, and is sure of its old files.
+func TestOnePeerOverrulesNoSegmentWithoutATopicID(t *testing.T) {
+	r, stale := newTestReplica(t), filledReplica(t)
+	_, err := r.l.AppendFollower(otherSegment(t, 0, 3, "recreated"))
+	must(t, err)
+	r.reload()
+	r.compareSegments(knowingPeer{stale})
 	r.wantDamage("")
 }
 
