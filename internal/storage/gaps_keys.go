@@ -158,13 +158,23 @@ func (s *gapSearch) eachOfPeer(next int64, more func(next int64) bool, f func(re
 	return next, nil
 }
 
-// reached reports whether the peer, whose batches end at next, has its log up to an offset.
-func (s *gapSearch) reached(next, offset int64) bool {
+// reached reports whether a peer, whose committed batches end at next, has its log up to an offset: it may
+// end in a gap. Cleaned alone does not show that, since a follower inherits it before it copies anything, and
+// keeps it when a restart lowers its high watermark.
+func reached(p Peer, next, offset int64) bool {
 	if next >= offset {
 		return true
 	}
-	state, err := s.peer.Compaction() // its log may end in a gap
-	return err == nil && state.Cleaned >= offset
+	whole, ok := p.(WholeLogPeer)
+	if state, err := p.Compaction(); !ok || err != nil || state.Cleaned < offset {
+		return false
+	}
+	if _, err := p.Fetch(offset); err != nil { // beyond its log end; first, because it may be catching up
+		return false
+	}
+	set, err := whole.FetchUncommitted(next)
+	rest := record.Split(set)
+	return err == nil && (len(set) == 0 || rest.Next() && rest.Batch().BaseOffset() >= offset)
 }
 
 // readGap collects what the peer has in a gap, and reads on until its transactions have ended.
@@ -199,7 +209,7 @@ func (s *gapSearch) readGap(gap offsetRange) error {
 	if err != nil {
 		return err
 	}
-	if !s.reached(next, gap.end) {
+	if !reached(s.peer, next, gap.end) {
 		return errUndecided
 	}
 	maps.Copy(s.candidates, found)
@@ -330,7 +340,7 @@ func (s *gapSearch) scanPeer() error {
 	if next < needed {
 		s.peerSkip = needed
 	}
-	if reader.eachUndecided(supersede); err == nil && len(s.candidates) > 0 && !s.reached(next, needed) {
+	if reader.eachUndecided(supersede); err == nil && len(s.candidates) > 0 && !reached(s.peer, next, needed) {
 		return errUndecided
 	}
 	return err

@@ -112,6 +112,8 @@ func (c *comparison) poll(p Peer, gaps []*gapVotes, changes uint64) (lastSkip in
 	if len(rest) == 0 {
 		return 0
 	}
+	// A peer that is still copying could inherit a gap and fill it between the two requests for its doubts.
+	caughtUp := c.hasCommitted(p, rest[len(rest)-1].end)
 	before, err := doubtedGapsOf(p)
 	if err != nil {
 		return 0
@@ -141,7 +143,7 @@ func (c *comparison) poll(p Peer, gaps []*gapVotes, changes uint64) (lastSkip in
 		}
 	}
 	after, err := doubtedGapsOf(p) // it may have copied or filled a gap meanwhile
-	if err != nil {
+	if err != nil || !caughtUp {
 		return lastSkip
 	}
 	for _, g := range cleared {
@@ -151,6 +153,12 @@ func (c *comparison) poll(p Peer, gaps []*gapVotes, changes uint64) (lastSkip in
 		}
 	}
 	return lastSkip
+}
+
+// hasCommitted reports whether a peer serves its log up to an offset.
+func (c *comparison) hasCommitted(p Peer, end int64) bool {
+	batches, _ := c.fetch(p, end-1)
+	return len(batches) > 0 || reached(p, end-1, end)
 }
 
 func inheritsWithin(gaps []wire.DoubtedGap, r offsetRange) bool {
