@@ -41,7 +41,7 @@ var (
 // Compare must be called with a follower's latest epoch and log end offset before the
 // follower is told where to truncate. It returns true if the follower must ask again.
 func (p *Partition) Compare(follower, epoch int32, end int64) bool {
-	if p.withholdsSuspect(follower) {
+	if p.withholdsSuspect(follower) || p.withholdsUnconfirmed(follower, end) {
 		return true
 	}
 	if !p.unconfirmed.Load() {
@@ -212,6 +212,9 @@ func (p *Partition) adoptNext(ctx context.Context, from *repairPeer, at wire.Log
 	}
 	if !continues(set, at, epoch) {
 		return errNothingToAdopt
+	}
+	if err := p.log.CheckContinues(from); err != nil { // retried, since the foreign one may be this log's
+		return err
 	}
 	var compaction *wire.Compaction
 	if hasGap(&partitionData{offset: at.Offset, set: set}) {

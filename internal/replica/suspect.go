@@ -44,6 +44,18 @@ func (p *Partition) withholdsSuspect(follower int32) bool {
 	return waits
 }
 
+// withholdsUnconfirmed is withholdsSuspect for a follower that might copy a foreign segment. It
+// waits for comparisonWait at most, even outside the ISR.
+func (p *Partition) withholdsUnconfirmed(follower int32, end int64) bool {
+	if !p.log.WithholdsUnconfirmed(end) {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	v, c, now := p.view.Load(), &p.mu.comparison, p.m.o.Now()
+	return v.Role == Leader && slices.Contains(v.Replicas, follower) && c.withholds(&p.mu.isr, follower, now) && now.Sub(c.withheld[follower]).Abs() < comparisonWait
+}
+
 // changeHistory runs a change to the offset or epoch of a batch that a leader has taken over. To
 // the lineage and the coordinators, that is an adoption.
 func (p *Partition) changeHistory(epoch int32, change func() error) error {

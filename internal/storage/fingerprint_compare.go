@@ -57,6 +57,7 @@ func (l *Log) queueUnconfirmed() {
 	}
 	d.mu.unconfirmed[l] = struct{}{}
 	l.unconfirmedAt.Store(d.now().UnixMilli())
+	l.uncompared.Store(true)
 }
 
 // TakeUnconfirmed returns the logs with work for [Comparer.CompareSegments] since the last call.
@@ -79,7 +80,10 @@ func (l *Log) awaitsConfirmation(now int64) bool {
 // CompareSegments compares a log's unconfirmed segments with all other replicas, running or not,
 // and reports whether another attempt would add nothing.
 func (c *Comparer) CompareSegments(l *Log, peers []Peer, leaderEpoch int32) (done bool) {
-	defer l.unconfirmedAt.Store(0)
+	defer func() {
+		l.unconfirmedAt.Store(0)
+		l.uncompared.Store(!done)
+	}()
 	if len(peers) == 0 || l.ready() != nil {
 		return true
 	}
@@ -262,7 +266,11 @@ func (l *Log) sampleOf(s *segment) (sample, error) {
 	if i+1 < len(segs) {
 		end = segs[i+1].base
 	}
-	from := max(s.base, l.start.Load())
+	return l.sampleAt(max(s.base, l.start.Load()), end)
+}
+
+// sampleAt returns the sample of the offsets [from, end).
+func (l *Log) sampleAt(from, end int64) (sample, error) {
 	if from >= end {
 		return nil, nil
 	}
@@ -296,6 +304,7 @@ func (l *Log) settleSegment(s *segment, changes uint64, right fingerprint) bool 
 	s.genuine.Store(false)
 	_ = l.inspect(s.base) // after a failure, the next read or scrub finds it
 	l.distrustEpochsOf(s)
+	l.dropForeignTail(s)
 	return true
 }
 

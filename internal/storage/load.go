@@ -223,7 +223,9 @@ func (l *Log) loadHeld() error {
 		s.cold.Store(s.size.Load())
 		s.timeUnverified, s.inherited = true, s.size.Load()
 	}
-	l.loadedEnd = end
+	if l.loadedEnd = end; !intact {
+		l.endAfterRecovery.Store(end)
+	}
 	active := segs[len(segs)-1]
 	active.active.Store(true)
 	if size := active.size.Load(); size > reserveStep || size > 0 && l.config.Load().Preallocate {

@@ -116,10 +116,12 @@ type Log struct {
 	// wait for their fsync, or 0; see syncedFile.
 	syncedFrom atomic.Int64
 
-	loadedEnd     int64        // the end offset when the log was loaded. Guarded by maintenance.
-	gapsDoubtedAt atomic.Int64 // when the load found gaps that nothing lists, in ms
+	loadedEnd        int64        // the lowest end offset since the log was loaded. Guarded by maintenance.
+	gapsDoubtedAt    atomic.Int64 // when the load found gaps that nothing lists, in ms
+	endAfterRecovery atomic.Int64 // the end offset that recovery found, or 0
 	// unconfirmedAt is when the log was queued for CompareSegments, in ms; 0 after the first attempt.
 	unconfirmedAt atomic.Int64
+	uncompared    atomic.Bool // until an attempt is the last
 	// everDamaged spares healthy logs the search for damaged segments.
 	everDamaged atomic.Bool
 	// doubts are the offsets whose batch headers await a comparison with the peers.

@@ -30,7 +30,10 @@ func (r *rewrite) commit() error {
 	if err := r.splice.record(r.log); err != nil {
 		return err
 	}
-	return r.install(made, func() error { return r.restoreTransactions(p, maxOffset) })
+	if err := r.install(made, func() error { return r.restoreTransactions(p, maxOffset) }); err != nil {
+		return err
+	}
+	return r.reloadForeignProducers()
 }
 
 // prepare indexes the new segment and makes it durable. It advances p from the producer

@@ -135,6 +135,7 @@ func (l *Log) truncateHeld(segs []*segment, offset int64) error {
 	active.active.Store(true)
 	l.epochs.truncateFromEnd(whole)
 	l.dropGuesses(whole)
+	l.loadedEnd = min(l.loadedEnd, whole)
 	if err := errors.Join(l.truncateOffsetSums(active, whole), l.dropSavedEpochs()); err != nil {
 		return err
 	}
