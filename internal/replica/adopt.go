@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -203,6 +204,7 @@ func (p *Partition) adoptNext(ctx context.Context, from *repairPeer, at wire.Log
 	ctx, cancel := context.WithTimeout(ctx, adoptTimeout)
 	defer cancel()
 	from.p, from.ctx = p, ctx // the partitions share the connection, and its failure
+	differs := p.log.CheckContinues(from)
 	set, err := from.fetchAfter(at, epoch)
 	if errors.Is(err, errNothingToAdopt) || err == nil && len(set) == 0 {
 		return p.matchLastEpoch(from, at, epoch)
@@ -213,8 +215,10 @@ func (p *Partition) adoptNext(ctx context.Context, from *repairPeer, at wire.Log
 	if !continues(set, at, epoch) {
 		return errNothingToAdopt
 	}
-	if err := p.log.CheckContinues(from); err != nil { // retried, since the foreign one may be this log's
-		return err
+	// The follower may find its damage, or begin to serve, between these fetches. A difference is
+	// retried, since the foreign segment may be this log's.
+	if differs = cmp.Or(differs, p.log.CheckContinues(from)); differs != nil {
+		return differs
 	}
 	var compaction *wire.Compaction
 	if hasGap(&partitionData{offset: at.Offset, set: set}) {
