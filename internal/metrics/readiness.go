@@ -50,12 +50,12 @@ func (s *Service) ready(inSync bool) error {
 	}
 	const listed = 10
 	if lagging := outOfSync(src.API); len(lagging) > 0 {
-		return fmt.Errorf("out of the ISR of %d partitions, including %s", len(lagging), strings.Join(lagging[:min(len(lagging), listed)], ", "))
+		return fmt.Errorf("out of the ISR of, or repairing, %d partitions, including %s", len(lagging), strings.Join(lagging[:min(len(lagging), listed)], ", "))
 	}
 	return nil
 }
 
-// outOfSync names the broker's replicas that are not serving or not in the ISR,
+// outOfSync names the broker's replicas that are not serving, not in the ISR or being repaired,
 // except for those that a reassignment is still adding.
 func outOfSync(b *api.Broker) (names []string) {
 	b.Metadata.Changed() // waits for an update in progress, which publishes brokers before topics
@@ -68,7 +68,7 @@ func outOfSync(b *api.Broker) (names []string) {
 			if local := b.Replicas.Partition(tp); local != nil {
 				v := local.View()
 				serving := v.Role == replica.Leader || v.Role == replica.Follower && p.Leader >= 0
-				if serving && slices.Contains(p.ISR, b.ID) || slices.Contains(v.Adding, b.ID) {
+				if serving && slices.Contains(p.ISR, b.ID) && !local.Repairing() || slices.Contains(v.Adding, b.ID) {
 					continue
 				}
 			}

@@ -68,9 +68,12 @@ func (p *Partition) AcceptLoss(loss wire.Loss) (damaged, changed bool) {
 	return damaged, changed
 }
 
+// Repairing reports whether the log is damaged, and its repair is not known to fail.
+func (p *Partition) Repairing() bool { return p.log != nil && p.log.Damaged() && !p.repairStalled() }
+
 // awaitsRepair reports whether a follower must not fetch, lest it join the ISR.
 func (p *Partition) awaitsRepair() bool {
-	return p.log.Damaged() && !p.repairStalled() && !slices.Contains(p.view.Load().ISR, p.m.o.BrokerID)
+	return p.Repairing() && !slices.Contains(p.view.Load().ISR, p.m.o.BrokerID)
 }
 
 // yieldsForDamage reports whether a leader's damage is a reason for another to lead.
