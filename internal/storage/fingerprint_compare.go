@@ -15,8 +15,8 @@ import (
 // unconfirmed until another replica has the same record near the start of the segment. Records are
 // compared, because compaction changes a batch's CRC. Logs that share their history at an offset
 // have the same record there, so a different one means that one of the two files is foreign: this
-// one, if two peers agree, or if one has a confirmed fingerprint, the topic has an id, and none
-// sides with this log.
+// one, if none sides with it and two peers agree. In a topic with an id one suffices, if it has a
+// confirmed fingerprint or this file has changed since a clean shutdown.
 
 // unconfirmedCleanerWait bounds how long the cleaner waits for the first attempt at the comparison.
 // It would delete records because of a foreign segment's keys, and merge that segment away.
@@ -208,7 +208,7 @@ func (c *comparison) compareSegment(s *segment, patient bool) (settled, responde
 	if len(against) > 0 && patient && l.mayHaveCleaner() && l.doubts.has(against[0].offset) {
 		return false, true // the batch may just have a wrong offset within a gap
 	}
-	if l.overruledBy(against) {
+	if l.overruledBy(s, against) {
 		return l.settleSegment(s, changes, right), true
 	}
 	if len(against) > 0 && unknown == 0 {
@@ -219,7 +219,7 @@ func (c *comparison) compareSegment(s *segment, patient bool) (settled, responde
 }
 
 // overruledBy reports whether votes against a segment prove it foreign. Two that contradict each other do not.
-func (l *Log) overruledBy(against []segmentVote) bool {
+func (l *Log) overruledBy(s *segment, against []segmentVote) bool {
 	for i, v := range against {
 		if slices.ContainsFunc(against[:i], func(o segmentVote) bool { return o.offset != v.offset || o.theirs == v.theirs }) {
 			return true
@@ -228,8 +228,15 @@ func (l *Log) overruledBy(against []segmentVote) bool {
 	// Without a topic id, the files that a peer is sure of may be those of a deleted topic with this name.
 	return len(against) > 0 && !l.TopicID().IsZero() && slices.ContainsFunc(against, func(v segmentVote) bool {
 		p, ok := v.peer.(IdentifyingPeer)
-		return ok && p.KnowsSegment(v.offset)
+		return l.changedWhileStopped(s) || ok && p.KnowsSegment(v.offset)
 	})
+}
+
+// changedWhileStopped reports whether the log ended in a segment, but not where its clean shutdown had left it.
+func (l *Log) changedWhileStopped(s *segment) bool {
+	end := l.endAfterRecovery.Load()
+	segs := *l.segments.Load()
+	return l.found.clean && l.found.known && end > 0 && end != l.found.recovery && segs[max(floorSegment(segs, end-1), 0)] == s
 }
 
 // sharesHistoryAt reports whether a peer must have this log's record at an offset. It need not if the

@@ -232,3 +232,22 @@ func TestDivergedPeersOverruleNoSegmentOfAnUnsavedEpoch(t *testing.T) {
 		})
 	}
 }
+
+func TestOnePeerOverrulesASegmentThatGrewWhileTheBrokerWasStopped(t *testing.T) {
+	fill := func() *testReplica {
+		r := newTestReplica(t)
+		must(t, r.l.SetTopicID(wire.UUID{1}))
+		_, err := r.l.AppendFollower(otherSegment(t, 0, 3, "value"))
+		must(t, err)
+		r.l.SetHighWatermark(6)
+		return r
+	}
+	peer, r := fill(), fill()
+	r.restart(func() { r.overwrite(0, otherSegment(t, 0, 5, "other")) })
+	r.compareSegments(peer)
+	r.wantDamage("0-9")
+	must(t, r.repairFrom(peer))
+	if stats := r.m.DamageStats(); !bytes.Equal(r.bytes(), peer.bytes()) || stats.LostOffsets != 0 || stats.Repaired != 1 {
+		t.Errorf("the records differ, or the repair counts as a loss: %+v", stats)
+	}
+}

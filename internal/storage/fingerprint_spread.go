@@ -44,6 +44,14 @@ func (l *Log) dropForeignTail(s *segment) {
 	}
 }
 
+// foreignTail counts the offsets of a rewrite that dropForeignTail has given up. They are no loss.
+func (r *rewrite) foreignTail() int64 {
+	if l := r.log; r.group[0].fingerprints().foreignBelow > 0 && l.found.clean && l.found.known && r.hole.end == l.endAfterRecovery.Load() {
+		return max(r.hole.end-max(l.found.recovery, r.hole.first), 0)
+	}
+	return 0
+}
+
 // reloadForeignProducers rebuilds the producer state after the repair of a segment that the peers have
 // overruled, if recovery may have replayed its batches. Their sequence numbers would make new ones duplicates.
 func (r *rewrite) reloadForeignProducers() error {

@@ -265,7 +265,7 @@ func (r *rewrite) copy() (err error) {
 
 // report counts and logs a completed rewrite.
 func (r *rewrite) report() {
-	l, d, lost := r.log, r.log.dir(), r.lostOffsets()
+	l, d, lost := r.log, r.log.dir(), max(r.lostOffsets()-r.foreignTail(), 0)
 	d.damage.repairedBytes.Add(r.copied)
 	d.damage.lostOffsets.Add(lost)
 	attrs := []any{"partition", l.tp.String(), "file", r.group[0].path(), "first_offset", max(r.hole.first, l.start.Load()), "end_offset", r.hole.end, "copied_bytes", r.copied}
