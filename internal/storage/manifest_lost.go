@@ -58,6 +58,8 @@ func (l *Log) inferAbsentManifest(segs []*segment, f listing, firstEpoch int64, 
 	case firstEpoch < 0 || f.withdrawn:
 	case clean && (firstEpoch == found.start && firstEpoch > 0 || found.startDoubt == startCorrupt),
 		len(orphans) > 0 && orphans[0] < first && firstEpoch < first,
+		// Nothing else is left that could show a deletion, so these count even after a power loss.
+		found.startDoubt == startCorrupt && len(f.abandoned) > 0 && f.abandoned[0] < first && firstEpoch < first,
 		policy.Compact && !policy.Delete && firstEpoch < first: // a cleaner keeps the first segment's name
 		first = firstEpoch
 	}

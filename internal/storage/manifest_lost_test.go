@@ -336,3 +336,16 @@ func TestAnUnrepairedSegmentStaysMissingWithoutTheManifest(t *testing.T) {
 		r.wantRepair("20-39", filledReplica(t))
 	}
 }
+
+func TestIndexesShowALostFirstSegmentAfterAPowerLossIfTheStartIsLostToo(t *testing.T) {
+	r := filledReplica(t)
+	r.reload()
+	r.kill(func() {
+		removeMatching(t, r.fs, ".barnabas_*")
+		remove(t, r.fs, segmentFile(0))
+		remove(t, r.fs, "/d/.barnabas_boot_id")
+		patch(t, r.fs, "/d/log-start-offset-checkpoint", func(b []byte) []byte { return b[1:] })
+	})
+	must(t, r.l.ready())
+	r.wantDamage("0-19")
+}
