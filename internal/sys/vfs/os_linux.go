@@ -169,7 +169,7 @@ func lockFile(name string) (io.Closer, error) {
 	lk := unix.Flock_t{Type: unix.F_WRLCK, Whence: io.SeekStart}
 	err = retry(func() error { return unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &lk) })
 	if err == nil {
-		return f, nil
+		return fileLock{f}, nil
 	}
 	_ = f.Close()
 	if err == unix.EINVAL { // a kernel or sandbox without such locks
@@ -179,6 +179,16 @@ func lockFile(name string) (io.Closer, error) {
 		err = ErrLocked
 	}
 	return nil, &fs.PathError{Op: "lock", Path: name, Err: err}
+}
+
+// fileLock is the lock of an open file description. A child process shares that between fork
+// and exec, so closing the file alone may not release it.
+type fileLock struct{ file *os.File }
+
+func (l fileLock) Close() error {
+	lk := unix.Flock_t{Type: unix.F_UNLCK, Whence: io.SeekStart}
+	_ = unix.FcntlFlock(l.file.Fd(), unix.F_OFD_SETLK, &lk) // the last close releases it anyway
+	return l.file.Close()
 }
 
 // blockSize returns the unit of the block counts. Bsize is only the preferred I/O
