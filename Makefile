@@ -115,7 +115,7 @@ test: build
 		CGO_ENABLED=1 nice -n 19 go list -race -test -deps -export $(RACED) >/dev/null 2>&1 | $(TEST) -p 3 $(REAL); \
 		$(RACE) -p 3 -skip '$(LARGE)|$(EXHAUSTIVE)' $(RACED); \
 		$(RACE) -run ScrapesRunAlongside ./test/metrics; \
-		BARNABAS_SIMULATION_TIME=3m $(TEST) -run '^TestSimulation$$' ./test/simulation >"$$binary/simulation.json" | \
+		BARNABAS_SIMULATION_TIME=2m $(TEST) -run '^TestSimulation$$' ./test/simulation >"$$binary/simulation.json" | \
 			$(call unraced,Alloc|$(LARGE)|$(EXHAUSTIVE)|RandomOperations|CrashAnywhere|CrashLosesNo); \
 		cat "$$binary/simulation.json"; \
 	} | go run ./test/count

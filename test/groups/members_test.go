@@ -32,7 +32,7 @@ func process(name string, cmd func(t *testing.T, addr, group, topic string) *exe
 }
 
 var kcat = process("kcat", func(t *testing.T, addr, group, topic string) *exec.Cmd {
-	return real.Kcat(t, "-u", "-q", "-b", addr, "-G", group, "-X", "auto.offset.reset=earliest", "-X", "session.timeout.ms=6000",
+	return real.Kcat(t, "-u", "-q", "-E", "-b", addr, "-G", group, "-X", "auto.offset.reset=earliest", "-X", "session.timeout.ms=6000",
 		"-X", "heartbeat.interval.ms=500", "-X", "auto.commit.interval.ms=200", topic)
 })
 

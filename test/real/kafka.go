@@ -40,9 +40,9 @@ func QuickJava(heap string, args ...string) *exec.Cmd {
 	return exec.Command("java", append(quickFlags(heap), args...)...)
 }
 
-// quickFlags make a short-lived JVM compile less, and skip the verification of its classes.
+// quickFlags make a short-lived JVM compile quickly, and skip the verification of its classes.
 func quickFlags(heap string) []string {
-	return []string{"-Xmx" + heap, "-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=4", "-XX:+UseSerialGC", "-XX:-UsePerfData",
+	return []string{"-Xmx" + heap, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData",
 		"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"}
 }
 
