@@ -109,7 +109,7 @@ REAL = $(LONGEST:%=./test/%) $$(go list ./test/... | grep -vE '$(IN_PROCESS)')
 #  3. The simulation, beside the other tests that only compute.
 # A pipe starts two jobs together because one started with & would ignore Ctrl-C.
 test: build
-	@echo "make test takes about 30 minutes on two cores; make test-quick takes about two."
+	@echo "make test takes 30 to 40 minutes on two cores; make test-quick takes about two."
 	./test/setup
 	@binary=$$(mktemp -d) && trap 'rm -r "$$binary"' EXIT && cp bin/barnabas "$$binary" && export BARNABAS_BINARY="$$binary/barnabas" && { \
 		CGO_ENABLED=1 nice -n 19 go list -race -test -deps -export $(RACED) >/dev/null 2>&1 | $(TEST) -p 3 $(REAL); \
