@@ -48,6 +48,8 @@ type Options struct {
 	// Cluster connects to other brokers. Optional: without it there is no replication and
 	// no ISR changes.
 	Cluster *Cluster
+	// Tier returns nil for a partition that is not tiered. It does not block. Optional.
+	Tier func(*Partition) TieredLog
 }
 
 // eventsPerSecond is how many similar events are logged before the rest is summarized.
