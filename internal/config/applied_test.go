@@ -113,6 +113,11 @@ func TestEveryAppliedPropertyIsRead(t *testing.T) {
 	for key, violation := range constraints {
 		read[key] = strings.Contains(check(key+"="+violation).Errors.Error(), key)
 	}
+	for _, prefix := range []string{"rsm.config.", "backup."} {
+		for _, d := range storeDefinitions("") {
+			read[prefix+d.Name] = used[`"`+prefix+`"`] && used[`"`+d.Name+`"`]
+		}
+	}
 	for _, d := range BrokerDefinitions() {
 		if d.Status() == Applied && !used[`"`+d.Name+`"`] && !read[d.Name] && !changesTopicField(d, used) {
 			t.Errorf("%s is documented as applied, but nothing reads it; implement it or mark it unused()", d.Name)

@@ -27,6 +27,7 @@ var layers = []string{
 	"internal/protocol",
 	"internal/zk",
 	"internal/config",
+	"internal/bucket",
 	"internal/schema",
 	"internal/storage",
 	"internal/security",

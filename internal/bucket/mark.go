@@ -1,0 +1,81 @@
+package bucket
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// markKey is the object that holds the id of the cluster that owns a store, as one line.
+const markKey = "cluster"
+
+var (
+	// ErrUnmarked means that a store is new, or is not the one that the cluster claimed.
+	ErrUnmarked = errors.New("the store is not marked with a cluster id")
+	// ErrForeign means that another cluster has claimed a store.
+	ErrForeign = errors.New("the store belongs to another cluster")
+)
+
+// Owner returns the id of the cluster that claimed a store, or [ErrUnmarked].
+func Owner(ctx context.Context, s Store) (clusterID string, err error) {
+	data, _, err := Read(ctx, s, markKey)
+	if errors.Is(err, ErrNotFound) {
+		return "", ErrUnmarked
+	}
+	return strings.TrimSpace(string(data)), err
+}
+
+// Verify returns nil if the cluster has claimed the store. It writes nothing.
+func Verify(ctx context.Context, s Store, clusterID string) error {
+	owner, err := Owner(ctx, s)
+	if err == nil && owner != clusterID {
+		return fmt.Errorf("%w: it is marked %.40q, and this cluster is %q", ErrForeign, owner, clusterID)
+	}
+	return err
+}
+
+// Claim marks an unmarked store as the cluster's, and writes nothing to a marked one.
+// An empty mount point looks like a new store, so a cluster records that it has
+// claimed its store, and from then on only calls [Verify].
+func Claim(ctx context.Context, s Store, clusterID string) error {
+	if err := Verify(ctx, s, clusterID); !errors.Is(err, ErrUnmarked) {
+		return err
+	}
+	if err := checkConditions(ctx, s); err != nil {
+		return err
+	}
+	_, err := Write(ctx, s, markKey, []byte(clusterID+"\n"), Condition{Absent: true})
+	if errors.Is(err, ErrConflict) {
+		return Verify(ctx, s, clusterID)
+	}
+	return err
+}
+
+// checkConditions rejects a server that ignores conditions, on which no writer could be fenced.
+func checkConditions(ctx context.Context, s Store) (err error) {
+	key := "probe-" + rand.Text()
+	defer func() {
+		if deleteErr := s.Delete(ctx, key); err == nil {
+			err = deleteErr
+		}
+	}()
+	first, err := Write(ctx, s, key, []byte("1"), Condition{Absent: true})
+	if err != nil {
+		return err
+	}
+	if _, err := Write(ctx, s, key, []byte("2"), IfVersion(first)); err != nil {
+		return err
+	}
+	for _, stale := range []Condition{{Absent: true}, {Version: first}} {
+		_, err := Write(ctx, s, key, []byte("3"), stale)
+		if err == nil {
+			return errors.New("the store ignores conditional writes (If-Match, If-None-Match)")
+		}
+		if !errors.Is(err, ErrConflict) {
+			return err
+		}
+	}
+	return nil
+}
