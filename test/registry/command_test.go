@@ -9,6 +9,8 @@ import (
 
 	"barnabas/barnabastest"
 	"barnabas/test/real"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func writeFile(t *testing.T, name, text string) string {
@@ -66,4 +68,26 @@ func TestCommand(t *testing.T) {
 	schemas(t, "list --registry-url "+a.url, true, "order\n")
 	schemas(t, "delete --subject order", false, "bootstrap-server")
 	schemas(t, "list --bootstrap-server "+barnabastest.Start(t).Addrs()[0], false, "schema.registry.listen")
+}
+
+func TestConsoleWarnsOnceOfRecordsWithoutASchemaID(t *testing.T) {
+	t.Parallel()
+	c, a := start(t, barnabastest.WithTopic("t", 1))
+	a.run(`POST /subjects/t-value/versions {"schema":<a>} => {"id":1}`)
+	client := kafka(t, c.Addrs(), kgo.DefaultProduceTopic("t"))
+	for _, value := range []string{"\x00\x00\x00\x00\x01\x02", "x", "y"} {
+		must(t, client.ProduceSync(t.Context(), kgo.KeyStringRecord("k", value)).FirstErr())
+	}
+	for side, warnings := range map[string]int{"value": 1, "key": 2} {
+		args := "console-consumer --topic t --partition 0 --offset earliest --max-messages 3 " +
+			"--property print.key=true --property " + side + ".format=schema --bootstrap-server " + c.Addrs()[0]
+		out, problems, err := real.Try(t, patience, exec.Command(real.Binary(t), strings.Fields(args)...))
+		must(t, err)
+		if out != "k\t{\"a\":1}\nk\tx\nk\ty\n" {
+			t.Errorf("%s.format: printed %q", side, out)
+		}
+		if strings.Count(problems, "no schema id") != warnings || !strings.Contains(problems, "value at offset 1 of t-0") {
+			t.Errorf("%s.format: want %d warnings in\n%s", side, warnings, problems)
+		}
+	}
 }

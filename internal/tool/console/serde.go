@@ -120,6 +120,7 @@ type decodingFormat struct {
 	key, value schema.Decoder
 	hint       bool            // whether to suggest a registry at the next value with a schema id
 	warned     map[string]bool // the sides of which a field was omitted
+	expectsID  map[string]bool // the sides of which the next record without a schema id is reported
 }
 
 // withDecoding adds the decoding that the properties ask for, if any.
@@ -129,6 +130,8 @@ func withDecoding(c *cli.Call, props, client map[string]string, f formatter) (fo
 		return nil, err
 	}
 	d := &decodingFormat{formatter: f, c: c, hint: c.Scrolls, warned: map[string]bool{}}
+	// Plain keys are usual beside values with a schema.
+	d.expectsID = map[string]bool{"value": true, "key": strings.TrimSpace(props["key.format"]) == schemaFormat}
 	if d.key, err = newDecoder(props, "key", registry); err != nil {
 		return nil, err
 	}
@@ -156,6 +159,11 @@ func (f *decodingFormat) write(w *bufio.Writer, r *kgo.Record) error {
 		decoded := d.Decode(f.c.Context, data, schema.IDHeader(r, side))
 		if decoded.Err != nil {
 			fmt.Fprintf(f.c.Err, "The %s at offset %d of %s-%d is printed as bytes: %v\n", side, r.Offset, r.Topic, r.Partition, decoded.Err)
+		} else if decoded.Format == "" && f.expectsID[side] {
+			f.expectsID[side] = false
+			fmt.Fprintf(f.c.Err, "Warning: the %[1]s at offset %[2]d of %[3]s-%[4]d has no schema id and is printed "+
+				"as bytes, as later ones may be; %[1]s.schema.file decodes such records\n",
+				side, r.Offset, r.Topic, r.Partition)
 		}
 		if decoded.Omitted != "" && !f.warned[side] {
 			f.warned[side] = true
