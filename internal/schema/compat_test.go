@@ -87,12 +87,32 @@ func TestProtobufRules(t *testing.T) {
 		{"made required", `proto2 optional string a = 1;`, `proto2 required string a = 1;`, "REQUIRED_FIELD_ADDED", ""},
 		{"oneof added", ``, `oneof o { int32 a = 1; int32 b = 2; }`, "", ""},
 		{"oneof renamed", `oneof o { int32 a = 1; int32 b = 2; }`, `oneof p { int32 a = 1; int32 b = 2; }`, "", ""},
-		{"oneof extended", `oneof o { int32 a = 1; }`, `oneof o { int32 a = 1; int32 b = 2; }`, "", "field M.b (number 2): the reader's oneof o lacks it"},
+		{"oneof extended", `oneof o { int32 a = 1; }`, `oneof o { int32 a = 1; int32 b = 2; }`, "", "field M.b (number 2): the reader drops it from the oneof o"},
 		{"type in a oneof", `oneof o { int32 a = 1; }`, `oneof o { string a = 1; }`, scalar, scalar},
-		{"one field into a new oneof", `int32 a = 1;`, `oneof o { int32 a = 1; int32 b = 2; }`, "", ""},
+		{"one field into a new oneof", `int32 a = 1;`, `oneof o { int32 a = 1; int32 b = 2; }`, "", "ONEOF_FIELD_REMOVED"},
+		{"oneof renamed and extended", `oneof o { A x = 4; }`, `oneof p { A x = 4; B y = 5; }`, "", "ONEOF_FIELD_REMOVED"},
+		{"oneof split", `oneof o { A x = 4; B y = 5; }`, `oneof o { A x = 4; } oneof p { B y = 5; }`, "", "fields x, y"},
 		{"two fields into a new oneof", `int32 a = 1; int32 b = 2;`, `oneof o { int32 a = 1; int32 b = 2; }`, "oneof M.o: it holds the fields a, b", ""},
-		{"field into an existing oneof", `oneof o { int32 a = 1; } int32 b = 2;`, `oneof o { int32 a = 1; int32 b = 2; }`, "FIELD_MOVED_TO_EXISTING_ONEOF", "ONEOF_FIELD_REMOVED"},
+		{"field into an existing oneof", `oneof o { int32 a = 1; } int32 b = 2;`, `oneof o { int32 a = 1; int32 b = 2; }`, "FIELD_MOVED_TO_EXISTING_ONEOF", ""},
 	})
+}
+
+func TestImportedMessageMayChangeItsPackage(t *testing.T) {
+	order := func(pkg, cents string) *Parsed {
+		const syntax = `syntax = "proto3"; `
+		money := Source{Format: Protobuf, Text: syntax + "package " + pkg + "; message Money { " + cents + " cents = 1; }"}
+		parsed, err := Parse(Source{Format: Protobuf, References: []Reference{{Name: "money.proto", Source: money}},
+			Text: syntax + `import "money.proto"; message Order { ` + pkg + ".Money price = 1; }"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return parsed
+	}
+	for cents, want := range map[string]int{"int64": 0, "string": 1} {
+		if got := Incompatibilities(order("v2", cents), order("v1", "int32")); len(got) != want {
+			t.Errorf("%s: got %q, want %d problems", cents, got, want)
+		}
+	}
 }
 
 func TestJSONSchemaRules(t *testing.T) {
@@ -156,6 +176,12 @@ func TestJSONSchemaRules(t *testing.T) {
 		{"item added under unevaluatedItems", `"unevaluatedItems":false`, `"unevaluatedItems":false,"prefixItems":[` + text + `]`, "", "#/items/0"},
 		{"uniqueItems added", `"uniqueItems":false`, `"uniqueItems":true`, "UNIQUE_ITEMS_ADDED", ""},
 		{"contains added", ``, `"contains":` + text, "CONTAINS_ADDED", ""},
+		{"minContains raised", `"contains":true`, `"contains":true,"minContains":3`, "MIN_CONTAINS_INCREASED", ""},
+		{"minContains of zero", `"contains":true`, `"contains":true,"minContains":0`, "", "MIN_CONTAINS_INCREASED"},
+		{"maxContains added", `"contains":true`, `"contains":true,"maxContains":3`, "MAX_CONTAINS_ADDED", ""},
+		{"additionalItems alone", `"additionalItems":{}`, `"additionalItems":` + text, "#/additionalItems", ""},
+		{"dependent schema of no object", `"dependencies":{"a":` + text + `}`, `"dependencies":{"a":false}`, "#/dependencies/a", ""},
+		{"undeclared property required", ``, `"required":["a"]`, "REQUIRED_ATTRIBUTE_ADDED", ""},
 		{"oneOf extended", `"oneOf":[` + text + `]`, `"oneOf":[` + integer + `,` + text + `]`, "", "no branch of the reader's oneOf accepts the writer's integer"},
 		{"wrapped in anyOf", `"type":"string"`, `"anyOf":[{"type":"null"},` + text + `]`, "", "TYPE_CHANGED"},
 		{"oneOf to anyOf", `"oneOf":[` + integer + `,` + text + `]`, `"anyOf":[` + text + `,` + integer + `]`, "", ""},

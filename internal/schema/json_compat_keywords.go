@@ -124,7 +124,13 @@ func (c *jsonComparison) arrays(r *object, w written, path string) (found findin
 		found.add(path, "UNIQUE_ITEMS_ADDED", "the reader has uniqueItems, and the writer does not")
 	}
 	if r.has("contains") {
-		found.merge(c.unchanged(r, w, path, "CONTAINS"+w.change("contains"), "contains", "minContains", "maxContains"))
+		found.merge(c.contains(r, w, path))
+	}
+	for _, part := range w.parts {
+		// Without "items" the keyword has no effect, but Confluent's registry compares it.
+		if own := part.get("additionalItems"); own != nil && !part.has("items") && !r.has("items") {
+			found.merge(c.compare(r.get("additionalItems"), c.written(own), path+"/additionalItems"))
+		}
 	}
 	tuple, rest := itemSchemas(r)
 	length := 0 // of the writer's tuple
@@ -163,6 +169,23 @@ func (c *jsonComparison) arrays(r *object, w written, path string) (found findin
 			found.merge(reasons)
 		}
 	}
+	return found
+}
+
+// contains requires that the writer counts the same items, within the reader's limits.
+func (c *jsonComparison) contains(r *object, w written, path string) (found findings) {
+	same := func(part *object) bool { return c.text(part.get("contains")) == c.text(r.get("contains")) }
+	i := slices.IndexFunc(w.parts, same)
+	if i < 0 {
+		found.add(path, "CONTAINS"+w.change("contains"), `the reader adds or changes "contains"`)
+		return found
+	}
+	least := func(s *object) *big.Rat { return cmp.Or(rational(s.get("minContains")), big.NewRat(1, 1)) }
+	if reader, writer := least(r), least(w.parts[i]); reader.Cmp(writer) > 0 {
+		found.add(path, "MIN_CONTAINS_INCREASED", "the reader's minContains %s is tighter than the writer's %s",
+			reader.RatString(), writer.RatString())
+	}
+	found.merge(c.limit(r, written{parts: w.parts[i : i+1]}, path, "maxContains", "MAX_CONTAINS"))
 	return found
 }
 
@@ -349,11 +372,13 @@ func (c *jsonComparison) required(r *object, w written, path string) (found find
 						"the reader requires %s beside it, and the writer does not", brief(needed))
 				}
 			}
-			beside := w
-			beside.types = typeObject
+			var own []any
 			for _, part := range w.parts {
-				beside = c.narrowed(beside, part.child("dependencies").get(name),
-					part.child("dependentSchemas").get(name))
+				own = append(own, part.child("dependencies").get(name), part.child("dependentSchemas").get(name))
+			}
+			beside := c.narrowed(w, own...)
+			if beside.types &= typeObject; beside.types == 0 {
+				beside = c.written(own...) // no object satisfies them, but Confluent's registry compares them
 			}
 			found.merge(c.compare(r.child(keyword).get(name), beside, where))
 		}

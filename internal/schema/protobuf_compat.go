@@ -9,14 +9,14 @@ import (
 )
 
 // protobufComparison matches messages by name and their fields by number. It visits each
-// message once, so it takes linear time.
+// pair of messages once.
 type protobufComparison struct {
 	findings
-	seen map[protoreflect.FullName]bool
+	seen map[[2]protoreflect.FullName]bool
 }
 
 func compareProtobuf(reader, writer protoreflect.FileDescriptor) findings {
-	c := protobufComparison{seen: map[protoreflect.FullName]bool{}}
+	c := protobufComparison{seen: map[[2]protoreflect.FullName]bool{}}
 	if reader.Package() != writer.Package() {
 		c.add("the package", "PACKAGE_CHANGED",
 			"it is %q in the reader and %q in the writer", reader.Package(), writer.Package())
@@ -53,10 +53,11 @@ func oneofOf(f protoreflect.FieldDescriptor) protoreflect.OneofDescriptor {
 }
 
 func (c *protobufComparison) message(reader, writer protoreflect.MessageDescriptor) {
-	if c.seen[writer.FullName()] {
+	pair := [2]protoreflect.FullName{reader.FullName(), writer.FullName()}
+	if c.seen[pair] {
 		return
 	}
-	c.seen[writer.FullName()] = true
+	c.seen[pair] = true
 	for i := range writer.Fields().Len() {
 		w := writer.Fields().Get(i)
 		r := reader.Fields().ByNumber(w.Number())
@@ -65,10 +66,10 @@ func (c *protobufComparison) message(reader, writer protoreflect.MessageDescript
 		} else if w.Cardinality() == protoreflect.Required {
 			c.add(fieldName(w), "REQUIRED_FIELD_REMOVED", "the writer requires it and the reader lacks it")
 		}
-		if o := oneofOf(w); o != nil {
-			if kept := reader.Oneofs().ByName(o.Name()); kept != nil && (r == nil || r.ContainingOneof() != kept) {
-				c.add(fieldName(w), "ONEOF_FIELD_REMOVED", "the reader's oneof %s lacks it", o.Name())
-			}
+	}
+	for i := range writer.Oneofs().Len() {
+		if o := writer.Oneofs().Get(i); !o.IsSynthetic() {
+			c.oneofRemovals(reader, o)
 		}
 	}
 	for i := range reader.Fields().Len() {
@@ -85,30 +86,45 @@ func (c *protobufComparison) message(reader, writer protoreflect.MessageDescript
 	}
 }
 
+// oneofRemovals rejects dropping a part of the writer's oneof: the reader would take such a
+// value for none. Its fields may move, and it may be dropped as a whole.
+func (c *protobufComparison) oneofRemovals(reader protoreflect.MessageDescriptor, o protoreflect.OneofDescriptor) {
+	var dropped []protoreflect.FieldDescriptor
+	for i := range o.Fields().Len() {
+		if w := o.Fields().Get(i); reader.Fields().ByNumber(w.Number()) == nil {
+			dropped = append(dropped, w)
+		}
+	}
+	if len(dropped) == o.Fields().Len() && reader.Oneofs().ByName(o.Name()) == nil {
+		return
+	}
+	for _, w := range dropped {
+		c.add(fieldName(w), "ONEOF_FIELD_REMOVED", "the reader drops it from the oneof %s", o.Name())
+	}
+}
+
 // oneof rejects a oneof of fields that the writer may set together.
 func (c *protobufComparison) oneof(o protoreflect.OneofDescriptor, writer protoreflect.MessageDescriptor) {
-	existing := writer.Oneofs().ByName(o.Name())
 	origins := map[protoreflect.Descriptor]bool{}
-	var moved []string
+	var names []string
 	for i := range o.Fields().Len() {
 		w := writer.Fields().ByNumber(o.Fields().Get(i).Number())
-		if w == nil || (existing != nil && w.ContainingOneof() == existing) {
-			continue
-		}
-		if existing != nil {
-			c.add(fieldName(w), "FIELD_MOVED_TO_EXISTING_ONEOF",
-				"the reader moves it into the existing oneof %s", o.Name())
+		if w == nil {
 			continue
 		}
 		var origin protoreflect.Descriptor = w
 		if from := oneofOf(w); from != nil {
 			origin = from
 		}
-		origins[origin], moved = true, append(moved, string(w.Name()))
+		origins[origin], names = true, append(names, string(w.Name()))
+	}
+	kind := "MULTIPLE_FIELDS_MOVED_TO_ONEOF"
+	if writer.Oneofs().ByName(o.Name()) != nil {
+		kind = "FIELD_MOVED_TO_EXISTING_ONEOF"
 	}
 	if len(origins) > 1 {
-		c.add("oneof "+string(o.FullName()), "MULTIPLE_FIELDS_MOVED_TO_ONEOF",
-			"it holds the fields %s, which the writer may set together", strings.Join(moved, ", "))
+		c.add("oneof "+string(o.FullName()), kind,
+			"it holds the fields %s, which the writer may set together", strings.Join(names, ", "))
 	}
 }
 
@@ -141,6 +157,11 @@ func describeType(f protoreflect.FieldDescriptor) string {
 	return f.Kind().String()
 }
 
+// nameInPackage identifies a field's type, so that an imported message may move to another package.
+func nameInPackage(m protoreflect.MessageDescriptor) string {
+	return strings.TrimPrefix(string(m.FullName()), string(m.ParentFile().Package())+".")
+}
+
 // typeChange returns the kind of an incompatible change of a field's type, or nothing.
 func (c *protobufComparison) typeChange(r, w protoreflect.FieldDescriptor) string {
 	switch {
@@ -155,7 +176,7 @@ func (c *protobufComparison) typeChange(r, w protoreflect.FieldDescriptor) strin
 		}
 		return "FIELD_KIND_CHANGED"
 	case r.Message() == nil:
-	case r.Message().FullName() != w.Message().FullName():
+	case nameInPackage(r.Message()) != nameInPackage(w.Message()):
 		return "FIELD_NAMED_TYPE_CHANGED"
 	default:
 		c.message(r.Message(), w.Message()) // it may come from another version of a reference
