@@ -5,7 +5,9 @@ import (
 	"net/http"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"barnabas/barnabastest"
 
@@ -39,16 +41,36 @@ func liveHeap() float64 {
 	return float64(m.HeapAlloc)
 }
 
+// cpuMeter adds up the CPU time of this process, which has both the broker and the client.
+type cpuMeter struct{ total time.Duration }
+
+func (m *cpuMeter) measure(b *testing.B, f func()) {
+	used := func() time.Duration {
+		var u syscall.Rusage
+		must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
+		return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	}
+	before := used()
+	f()
+	m.total += used() - before
+}
+
+func (m *cpuMeter) report(b *testing.B) {
+	b.ReportMetric(m.total.Seconds()*1000/float64(b.N), "cpu-ms/op")
+}
+
 // BenchmarkLoad times the first request after a restart.
 func BenchmarkLoad(b *testing.B) {
 	c, a := startFilled(b)
+	var cpu cpuMeter
+	defer cpu.report(b)
 	for b.Loop() {
 		b.StopTimer()
 		c.Restart(0)
 		a.client.CloseIdleConnections()
 		before := liveHeap()
 		b.StartTimer()
-		a.run(fmt.Sprintf(`GET /schemas/ids/%d => {}`, benchVersions))
+		cpu.measure(b, func() { a.eventually(fmt.Sprintf(`GET /schemas/ids/%d => {}`, benchVersions)) })
 		b.StopTimer()
 		b.ReportMetric((liveHeap()-before)/1e6, "MB")
 		b.StartTimer()
@@ -57,23 +79,30 @@ func BenchmarkLoad(b *testing.B) {
 
 func BenchmarkLookupByID(b *testing.B) {
 	_, a := startFilled(b)
-	a.run(`GET /schemas/ids/1 => {}`)
-	for i := 0; b.Loop(); i++ {
-		if status, response, err := a.try(b.Context(), "GET", fmt.Sprint("/schemas/ids/", i*7919%benchVersions+1), ""); status != http.StatusOK {
-			b.Fatal(status, response, err)
+	a.eventually(`GET /schemas/ids/1 => {}`)
+	var cpu cpuMeter
+	defer cpu.report(b)
+	cpu.measure(b, func() {
+		for i := 0; b.Loop(); i++ {
+			path := fmt.Sprint("/schemas/ids/", i*7919%benchVersions+1)
+			if status, response, err := a.try(b.Context(), "GET", path, ""); status != http.StatusOK {
+				b.Fatal(status, response, err)
+			}
 		}
-	}
+	})
 }
 
 func BenchmarkBrokerStart(b *testing.B) {
 	for name, options := range map[string][]barnabastest.Option{"without": nil, "with": {barnabastest.WithSchemaRegistry()}} {
 		b.Run(name, func(b *testing.B) {
 			c := barnabastest.Start(b, options...)
+			var cpu cpuMeter
+			defer cpu.report(b)
 			for b.Loop() {
 				b.StopTimer()
 				c.Stop(0)
 				b.StartTimer()
-				c.Restart(0)
+				cpu.measure(b, func() { c.Restart(0) })
 			}
 		})
 	}
