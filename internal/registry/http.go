@@ -191,7 +191,7 @@ func negotiate(accept string) (mediaType string, acceptable bool) {
 		if _, text, ok := strings.Cut(parameters, "q="); ok {
 			quality, _ = strconv.ParseFloat(strings.TrimSpace(text), 64)
 		}
-		if slices.Contains([]string{"", "*", "*/*", "application/*"}, name) {
+		if slices.Contains([]string{"", "*", "application/*"}, name) || strings.HasPrefix(name, "*/") {
 			name, quality = mediaTypes[0], quality*0.999 // a named type is preferred
 		}
 		if quality > best && slices.Contains(mediaTypes, name) {

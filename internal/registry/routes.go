@@ -184,6 +184,9 @@ func referencedBy(q *catalog.Request, c *call) (any, error) {
 
 func checkCompatibility(q *catalog.Request, c *call) (any, error) {
 	problems, err := q.Check(c.subject, c.version, c.schema())
+	if c.flag("verbose") && hasCode(err, catalog.InvalidSchema) {
+		problems, err = []string{err.Error()}, nil
+	}
 	response := object{"is_compatible": len(problems) == 0}
 	if c.flag("verbose") {
 		response["messages"] = append([]string{}, problems...)

@@ -102,6 +102,7 @@ var scripts = map[string]string{
 		POST /compatibility/subjects/s/versions/1 {"schema":<a b>} => {"is_compatible":false,"messages":null}
 		POST /compatibility/subjects/s/versions?verbose=true {"schema":<>} => {"is_compatible":true,"messages":[]}
 		POST /compatibility/subjects/s/versions {"schema":"{"} => !42201
+		POST /compatibility/subjects/s/versions?verbose=true {"schema":" "} => {"is_compatible":false,"messages":["Empty schema"]}
 		POST /subjects/s/versions {"schema":<a b?>} => {"id":2}
 		POST /compatibility/subjects/s/versions {"schema":<a b>} => {"is_compatible":true}
 		PUT /config {"compatibility":"backward_transitive"} => {"compatibility":"BACKWARD_TRANSITIVE"}
@@ -188,7 +189,7 @@ var scripts = map[string]string{
 		GET /subjects/none/versions/1/referencedby => !40401
 		GET /subjects/top/versions/latest/referencedby => []
 		DELETE /subjects/r => !42206
-		DELETE /subjects/r/versions/1 => !42206
+		DELETE /subjects/r/versions/1 => !42206 subject=r,version=1}
 		PUT /config/r {"compatibility":"NONE"} => {}
 		POST /subjects/r/versions {"schema":<a b>} => {"id":3}
 		POST /subjects/top/versions {"schema":«["R"]»,"references":[{"name":"R","subject":"r","version":2}]} => !409
@@ -306,6 +307,7 @@ func TestMediaTypesAndSizes(t *testing.T) {
 	t.Parallel()
 	_, a := start(t)
 	a.with("Accept", "text/html").run(`GET /subjects => !406`)
+	a.with("Accept", "*/json").run(`GET / => {}`)
 	a.with("Accept", "text/html, application/json; q=0.5").run(`GET /subjects => []`)
 	a.with("Content-Type", "text/plain").run(`POST /subjects/s/versions {"schema":<a>} => !415`)
 	a.with("Content-Type", "application/json; charset=utf-8").run(`POST /subjects/s/versions {"schema":<a>} => {"id":1}`)

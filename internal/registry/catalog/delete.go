@@ -57,7 +57,7 @@ func (q *Request) DeleteSubject(subject string, permanent bool) ([]int, error) {
 	versions := Live.of(q.subjects[subject])
 	switch {
 	case len(versions) == 0 && !permanent:
-		return nil, Errorf(SubjectSoftDeleted, "Subject '%s' was soft deleted. Set permanent=true to delete permanently", subject)
+		return nil, subjectSoftDeleted(subject)
 	case len(versions) > 0 && permanent:
 		return nil, Errorf(SubjectNotSoftDeleted, "Subject '%s' was not deleted first before being permanently deleted", subject)
 	case permanent:
@@ -97,8 +97,7 @@ func (q *Request) checkUnreferenced(versions []*version, permanent bool) error {
 	for _, v := range versions {
 		for _, referrer := range q.referrers[v.SubjectVersion] {
 			if (permanent || !referrer.deleted) && !slices.Contains(versions, referrer) {
-				return Errorf(ReferenceExists, "One or more references exist to version %d of subject '%s', such as schema %d",
-					v.Version, v.Subject, referrer.id)
+				return referenceExists(v.SubjectVersion)
 			}
 		}
 	}

@@ -65,6 +65,20 @@ func versionNotFound(version int) error {
 
 func schemaNotFound(id any) error { return Errorf(SchemaNotFound, "Schema %v not found", id) }
 
+func subjectSoftDeleted(subject string) error {
+	return Errorf(SubjectSoftDeleted, "Subject '%s' was soft deleted.Set permanent=true to delete permanently", subject)
+}
+
+func referenceExists(to SubjectVersion) error {
+	return Errorf(ReferenceExists,
+		"One or more references exist to the schema {magic=1,keytype=SCHEMA,subject=%s,version=%d}.", to.Subject, to.Version)
+}
+
+func invalidLevel() error {
+	return Errorf(InvalidCompatibility, "Invalid compatibility level. Valid values are none, backward, forward, full, "+
+		"backward_transitive, forward_transitive, and full_transitive")
+}
+
 func invalidSubject(subject string) error {
 	return Errorf(InvalidSubject, "The specified subject '%s' is not valid.", subject)
 }

@@ -175,7 +175,7 @@ func checkChange(sent Config) (Config, error) {
 	if text, ok := change[levelField]; len(change) == 0 || (ok && string(text) != "null") {
 		level := strings.ToUpper(setting[string](change, levelField))
 		if !slices.Contains(levels, level) {
-			return nil, Errorf(InvalidCompatibility, "Invalid compatibility level. Valid values are %s", strings.Join(levels, ", "))
+			return nil, invalidLevel()
 		}
 		change[levelField] = marshal(level)
 	}
