@@ -124,6 +124,7 @@ func (v *version) encode() []byte {
 
 // decodeSchemaValue returns the fields that it could read, even with an error.
 func decodeSchemaValue(text []byte) (value schemaValue, unknown map[string]json.RawMessage, err error) {
+	value.Text, text = cutSchemaText(text)
 	strict := json.NewDecoder(bytes.NewReader(text))
 	strict.DisallowUnknownFields()
 	if strict.Decode(&value) == nil {
@@ -149,12 +150,15 @@ type markValue struct {
 // Apply applies the topic's next record, and keeps no reference to it. Records of
 // unknown types are ignored. An error means that the record is malformed and was skipped.
 func (c *Catalog) Apply(r Record) error {
-	var k key
-	if err := json.Unmarshal(r.Key, &k); err != nil {
-		return fmt.Errorf("key: %w", err)
-	}
 	if string(r.Value) == "null" {
 		r.Value = nil
+	}
+	k, usual := scanSchemaKey(r.Key)
+	if usual {
+		return c.applySchema(k, r)
+	}
+	if err := json.Unmarshal(r.Key, &k); err != nil {
+		return fmt.Errorf("key: %w", err)
 	}
 	if slices.Contains([]string{schemaKey, configKey, modeKey, contextKey}, k.Type) {
 		c.noteSpelling(k, r)
