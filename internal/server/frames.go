@@ -17,6 +17,8 @@ const (
 	firstGrowth = 64 << 10
 	// A frame that takes longer than slowFrame to arrive leaves part of the budget to others.
 	slowFrame = 500 * time.Millisecond
+	// One that will be complete within soon, at its rate so far, leaves only half of that part.
+	soon = 3 * time.Second
 	// Once a frame has begun, each minProgress bytes must arrive within Options.Stall, or
 	// within Stall/stallChecks while others wait for memory.
 	minProgress = 4 << 10
@@ -29,6 +31,26 @@ var (
 	errStalled              = errors.New("timeout reading an incomplete request")
 	errStalledHoldingMemory = errors.New("timeout reading an incomplete request while others wait for memory (queued.max.request.bytes)")
 )
+
+// pace is how quickly a frame arrives.
+type pace int
+
+const (
+	fastPace pace = iota
+	moderatePace
+	slowPace
+)
+
+// paceOf judges a frame by the time spent reading it, and by its age, which includes waits for memory.
+func paceOf(have, size int, reading, age time.Duration) pace {
+	switch {
+	case reading <= slowFrame:
+		return fastPace
+	case age.Seconds()*float64(size-have) <= soon.Seconds()*float64(have):
+		return moderatePace
+	}
+	return slowPace
+}
 
 // frameReader splits a connection's byte stream into frames.
 type frameReader struct {
@@ -196,18 +218,18 @@ func (in *frameReader) classify(err error, begun bool) error {
 // body reads a frame into a buffer that grows as the bytes arrive.
 func (in *frameReader) body(f *frame) error {
 	defer in.partial.Release()
-	if !in.grow(f, in.firstSize(f), false) {
+	if !in.grow(f, in.firstSize(f), fastPace) {
 		return errShutdown
 	}
 	have := copy(f.buf.b[:min(f.size, len(f.buf.b))], in.buf[in.r+4:in.w])
 	in.r += 4 + have
 	due := 0 // the offset to reach within Options.Stall of begun
-	var begun time.Time
+	var begun, firstRead time.Time
 	var took time.Duration // to receive the frame so far
 	step := in.c.s.o.Stall / stallChecks
 	for have < f.size {
 		if have == len(f.buf.b) {
-			if !in.grow(f, min(f.size, 2*have), took > slowFrame) {
+			if !in.grow(f, min(f.size, 2*have), paceOf(have, f.size, took, time.Since(firstRead))) {
 				return errShutdown
 			}
 			due = have // waiting for memory is not the client's stall
@@ -219,6 +241,9 @@ func (in *frameReader) body(f *frame) error {
 			in.stalled = true
 		}
 		asked := time.Now()
+		if firstRead.IsZero() {
+			firstRead = asked
+		}
 		m, err := in.c.nc.Read(f.buf.b[have:to])
 		have, took = have+m, took+time.Since(asked)
 		if isTimeout(err) {
@@ -246,7 +271,7 @@ func (in *frameReader) firstSize(f *frame) int {
 	if n > firstGrowth && (n > in.filled || f.budget != b.requests) {
 		n = firstGrowth
 	}
-	if f.budget == b.requests && b.receiving.Used() > b.receiving.Limit()/2 {
+	if f.budget == b.requests && b.receiving.Used() > b.receiving.Limit()/4 {
 		return min(n, smallFrame)
 	}
 	return n
@@ -254,7 +279,7 @@ func (in *frameReader) firstSize(f *frame) int {
 
 // grow replaces the frame's buffer with one of at least n bytes, charged to the budget
 // first (invariant 8). It returns false if the connection is closing.
-func (in *frameReader) grow(f *frame, n int, slow bool) bool {
+func (in *frameReader) grow(f *frame, n int, p pace) bool {
 	had := 0
 	if f.buf != nil {
 		had = len(f.buf.b)
@@ -262,8 +287,9 @@ func (in *frameReader) grow(f *frame, n int, slow bool) bool {
 	more, b := int64(bufferSize(n)-had), &in.c.s.memory
 	switch {
 	case f.budget != b.requests:
-	case !slow:
+	case p == fastPace, f.claim.Overdraws(): // the frames that fill b.receiving may be waiting for this one
 		b.receiving.Charge(&in.partial, more)
+	case p == moderatePace && b.receiving.TryLeaving(&in.partial, more, (b.receiving.Limit()-b.requests.Limit())/2):
 	case !b.receiving.Take(&in.partial, more, in.c.interrupted):
 		return false
 	}

@@ -58,6 +58,30 @@ func TestSlowProducersLeaveMemoryToTheOthers(t *testing.T) {
 	producers.Wait()
 }
 
+// The requests begin fast enough to exhaust request_memory, and then wait for receive_memory.
+func TestProducersThatSlowDownMidRequestAreAllServed(t *testing.T) {
+	t.Parallel()
+	b := real.Barnabas(t, 1, "queued.max.request.bytes=4000000", "socket.request.max.bytes=2000000")
+	r := produceRequest(t, raw.NewTopic(t, b.Addr, 1), 0, record.None, 900, 1000)
+	const slowFrom, slowTo = 70_000, 120_000
+	request := frame(r)
+	var producers sync.WaitGroup
+	for range 40 {
+		nc := dial(t, b.Addr)
+		producers.Go(func() {
+			_, _ = nc.Write(request[:slowFrom]) // a failure shows in the response
+			pace := time.Tick(150 * time.Millisecond)
+			for chunk := range slices.Chunk(request[slowFrom:slowTo], 5000) {
+				<-pace
+				_, _ = nc.Write(chunk)
+			}
+			_, _ = nc.Write(request[slowTo:])
+			checkProduced(t, nc, r)
+		})
+	}
+	producers.Wait()
+}
+
 // Busy connections that pose as a broker's fill the only listener of a leader.
 func TestAFollowerRejoinsPastClientsThatPoseAsBrokers(t *testing.T) {
 	t.Parallel()

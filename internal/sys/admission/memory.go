@@ -153,6 +153,10 @@ func (c *Claim) Release() {
 	m.grantLocked()
 }
 
+// Overdraws reports whether c has the right to overdraw. All waiters then depend on its
+// release, so its holder must not wait for anything that they hold.
+func (c *Claim) Overdraws() bool { return c.overdraft }
+
 // EndOverdraft passes the right to overdraw to the next waiter, although c keeps its
 // bytes. It is for a claim that another limit now bounds. c may be nil.
 func (c *Claim) EndOverdraft() {
