@@ -399,12 +399,20 @@ func (p *Partition) write(ctx context.Context, change Stored) wire.Code {
 }
 
 // forward writes dead letters until none is left (invariant 4). It sweeps the window,
-// so that a record that the topic rejects does not hold up the others.
+// so that a record that the topic rejects does not hold up the others. A sweep stops
+// where the window ended when it began, or new letters could put off the retries forever.
 func (p *Partition) forward(ctx context.Context) {
 	var failed error
+	var end int64
 	for from, attempt := int64(0), 0; ctx.Err() == nil; {
 		p.mu.Lock()
-		letters := p.mu.w.letters(from, lettersAtOnce)
+		if from == 0 {
+			end = p.mu.w.end
+		}
+		var letters []Letter
+		if from < end {
+			letters = p.mu.w.letters(from, lettersAtOnce)
+		}
 		more := p.mu.w.archiving > 0
 		if p.mu.forwarding = more; len(letters) == 0 {
 			p.mu.letterErr = failed
