@@ -3,6 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/cluster/mover"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/security/acl"
@@ -31,6 +32,7 @@ func handleAlterReplicaLogDirs(b *Broker, q *Request) {
 		return
 	}
 	r := kmsg.NewPtrAlterReplicaLogDirsResponse()
+	rebuild := wire.HasTag(&in.UnknownTags, mover.RebuildTag)
 	at := map[string]int{}
 	for _, d := range in.Dirs {
 		for _, t := range d.Topics {
@@ -41,7 +43,7 @@ func handleAlterReplicaLogDirs(b *Broker, q *Request) {
 				r.Topics = append(r.Topics, kmsg.AlterReplicaLogDirsResponseTopic{Topic: t.Topic})
 			}
 			for _, p := range t.Partitions {
-				code := b.moveReplica(wire.TopicPartition{Topic: t.Topic, Partition: p}, d.Dir)
+				code := b.moveReplica(wire.TopicPartition{Topic: t.Topic, Partition: p}, d.Dir, rebuild)
 				r.Topics[i].Partitions = append(r.Topics[i].Partitions, kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: p, ErrorCode: int16(code)})
 			}
 		}
@@ -51,14 +53,17 @@ func handleAlterReplicaLogDirs(b *Broker, q *Request) {
 
 // moveReplica moves one replica. For a replica that this broker does not have yet, it
 // records the preferred directory, which kafka-reassign-partitions sends ahead of the
-// reassignment.
-func (b *Broker) moveReplica(tp wire.TopicPartition, dir string) wire.Code {
+// reassignment. With rebuild, an offline replica starts again in dir.
+func (b *Broker) moveReplica(tp wire.TopicPartition, dir string, rebuild bool) wire.Code {
 	if len(tp.String()) > layout.MaxMovable {
 		return wire.InvalidTopicException
 	}
 	p := b.Replicas.Partition(tp)
 	if b.Storage.Cordoned(dir) && (p == nil || p.Log() == nil || p.Log().Dir() != dir) {
 		return wire.InvalidReplicaAssignment
+	}
+	if rebuild && p != nil && p.View().Role == replica.Offline {
+		return b.Replicas.Rebuild(p, dir)
 	}
 	if p == nil || p.Log() == nil {
 		if err := b.Storage.Prefer(tp, dir); err != nil {

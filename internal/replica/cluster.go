@@ -54,6 +54,7 @@ func (m *Manager) startReplication() {
 		m.work.Go(func() { m.watchFullDisks(m.ctx) })
 		m.work.Go(func() { m.checkRemovals(m.ctx) })
 		m.work.Go(func() { m.identifyLogs(m.ctx) })
+		m.work.Go(func() { m.announceRebuilds(m.ctx) })
 	}
 }
 

@@ -68,7 +68,7 @@ func (m *Manager) applyLocked(topic string, id wire.UUID, s *kmsg.LeaderAndISRRe
 	if p != nil {
 		v := p.view.Load()
 		if v.Role == Offline {
-			return wire.KafkaStorageError
+			return m.applyOfflineLocked(p, id, s)
 		}
 		if has := p.log.TopicID(); !id.IsZero() && !has.IsZero() && has != id {
 			m.o.Logger.Error("topic id in LeaderAndIsr request does not match the log",

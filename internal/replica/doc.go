@@ -16,6 +16,7 @@
 //     fetch session, and at times a goroutine that raises log start offsets;
 //   - one that checks for lagging followers twice per replica.lag.time.max.ms;
 //   - one that checks for leaders with a full disk;
+//   - one that tells the controller of offline replicas to rebuild;
 //   - one that submits ISR changes, one request at a time, with AlterPartition.
 //     Below inter-broker protocol version 2.7-IV2 it writes the state znode
 //     instead, and another creates znodes under /isr_change_notification.

@@ -78,6 +78,7 @@ type Manager struct {
 	removalHeld        chan struct{}  // wakes checkRemovals
 	idDoubted          chan struct{}  // wakes identifyLogs
 	offered            chan struct{}  // wakes adoptOffers
+	rebuildRequested   chan struct{}  // wakes announceRebuilds
 
 	unidentified atomic.Pointer[[]Unidentified]
 
@@ -111,6 +112,7 @@ func NewManager(o Options) *Manager {
 	m.mu.removals, m.removalHeld = map[*Partition]*removalCheck{}, make(chan struct{}, 1)
 	m.mu.doubts, m.idDoubted = map[wire.TopicPartition]*idDoubt{}, make(chan struct{}, 1)
 	m.offered = make(chan struct{}, 1)
+	m.rebuildRequested = make(chan struct{}, 1)
 	m.startReplication()
 	return m
 }

@@ -71,6 +71,8 @@ type Partition struct {
 
 	// unconfirmed is set while only its own disk says that the log is complete; see adopt.go.
 	unconfirmed atomic.Bool
+	// rebuild is set on an offline replica by Manager.Rebuild.
+	rebuild atomic.Bool
 	// doubtsEpoch is set if a corrupt epoch could make it win an election from outside the ISR. Guarded by role.
 	doubtsEpoch bool
 

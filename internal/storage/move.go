@@ -93,6 +93,9 @@ func (m *Manager) Move(tp wire.TopicPartition, dir string) error {
 		return nil
 	}
 	c, err := newEmptyLog(tp, d.home(layout.FutureDirName(tp)), l.TopicID(), l.config.Load())
+	if err == nil {
+		err = m.inheritSuccessor(l, c)
+	}
 	if err != nil {
 		d.fail(err)
 		return err

@@ -9,10 +9,7 @@ import (
 	"testing"
 
 	"barnabas/internal/tool/admin"
-	"barnabas/test/load"
 	"barnabas/test/real"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestRacksStayEvenWithMoreReplicasThanRacks(t *testing.T) {
@@ -65,35 +62,6 @@ func TestMovesDoNotFillADisk(t *testing.T) {
 	if used := broker(s, 1).Dirs[0].UsedPercent(); used > 80 {
 		t.Errorf("the disk is %d%% full", used)
 	}
-}
-
-func TestTheReplicasOfAFailedDiskAreRebuilt(t *testing.T) {
-	t.Parallel()
-	bad, good := filepath.Join(t.TempDir(), "bad"), filepath.Join(t.TempDir(), "good")
-	c := newCluster(t, 2, "balance.auto.grace.ms=1000")
-	c.start(3, "log.dirs="+bad+","+good)
-	c.topic("t", 4, []int32{3, 1}, 10_000, map[string]*string{"segment.bytes": load.Text("30000")})
-	if err := os.Rename(bad, bad+".gone"); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(bad, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	k, err := kgo.NewClient(kgo.SeedBrokers(c.seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer k.Close()
-	for p := range int32(4) { // a new segment finds out
-		k.Produce(t.Context(), &kgo.Record{Topic: "t", Partition: p, Value: make([]byte, 25_000)}, nil)
-	}
-	c.until("two offline replicas", func(s *admin.ClusterStatus) bool { return len(s.Unhealthy) == 2 && broker(s, 3).Dirs[0].Offline })
-	real.Until(t, patience, "rebalance plans to rebuild them", func() bool {
-		out, _, _ := c.try("rebalance")
-		return strings.Count(out, "(failed directory)") == 2
-	})
-	c.expect(0, "", "configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config", "balance.auto.enable=true")
-	c.until("all replicas in sync", func(s *admin.ClusterStatus) bool { return settled(s) && broker(s, 3).Replicas == 2 })
 }
 
 func TestADeletionDoesNotWaitForAMove(t *testing.T) {

@@ -17,13 +17,14 @@ type Cluster struct {
 
 // Broker is a broker and its log directories.
 type Broker struct {
-	ID       int32
-	Rack     string
-	Address  string
-	Alive    bool  // registered and responding
-	Cordoned bool  // no log directory accepts new replicas
-	Dirs     []Dir // empty if unknown
-	Unlisted int   // logs of partitions that the snapshot lacks
+	ID         int32
+	Rack       string
+	Address    string
+	Alive      bool  // registered and responding
+	Cordoned   bool  // no log directory accepts new replicas
+	Dirs       []Dir // empty if unknown
+	CanRebuild bool  // it can rebuild an offline replica in another of its directories
+	Unlisted   int   // logs of partitions that the snapshot lacks
 }
 
 // Dir is a log directory.

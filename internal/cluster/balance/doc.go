@@ -14,10 +14,11 @@
 //  2. A partition keeps its replication factor unless the goal changes it.
 //  3. A partition that is offline or being reassigned does not change. Nor does one
 //     that would keep an offline replica, because its reassignment could not finish.
+//     But a replica of a failed directory may be rebuilt on its own broker.
 //  4. A reassignment in progress counts as finished, but its old replicas still take
 //     disk space. So do the replicas that the plan removes.
 //  5. A dead, cordoned or leaving broker gains no replica. One with a failed directory
-//     gains only a required replica that no other can take.
+//     gains only a required replica that no other can take, or only in a worse rack.
 //  6. A required move that is impossible is listed with its partition and reason.
 //  7. Only a move that an operator requires fills a disk beyond the limit. Directories on
 //     one file system share its space.

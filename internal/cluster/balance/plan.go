@@ -20,7 +20,7 @@ type Goal struct {
 	EmptyCordoned bool `json:"empty_cordoned,omitempty"`
 	// Remove lists the brokers, alive or dead, that must end with no replica.
 	Remove []int32 `json:"remove,omitempty"`
-	// Rebuild lists the brokers whose replicas in failed directories are rebuilt on others.
+	// Rebuild lists the brokers whose replicas in failed directories are rebuilt.
 	Rebuild []int32 `json:"rebuild,omitempty"`
 	// Factors are new replication factors, by topic.
 	Factors map[string]int `json:"factors,omitempty"`
@@ -87,7 +87,8 @@ func (m Move) TopicPartition() wire.TopicPartition {
 	return wire.TopicPartition{Topic: m.Topic, Partition: m.Partition}
 }
 
-// LogMove moves a log to another directory of its broker.
+// LogMove moves a log to another directory of its broker. With ForFailure, the new log
+// copies the leader.
 type LogMove struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`

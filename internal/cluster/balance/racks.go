@@ -32,8 +32,8 @@ func (s *state) spreadRacks(parts []part) {
 			if most < 2 || !slices.ContainsFunc(s.open, better) {
 				break
 			}
-			to := s.destination(p)
-			if p.frozen != "" || to < 0 || !better(to) {
+			to := s.bestOf(p, func(n int) bool { return better(n) && !s.offline(p, n) })
+			if p.frozen != "" || to < 0 {
 				s.block(p, ForRacks, cmp.Or(p.frozen, "its replicas share a rack, and no broker in another rack has disk space"))
 				break
 			}

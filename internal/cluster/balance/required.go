@@ -27,6 +27,9 @@ func (s *state) moveRequired(parts []part) {
 		if p.Reassigning() && p.Leader >= 0 {
 			continue // planned once its reassignment has finished
 		}
+		if why == ForFailure && s.rebuildInPlace(p) {
+			continue
+		}
 		reason := cmp.Or(p.frozen, s.whyTooFew(p, want))
 		if reason == "" && !s.resize(p, want, why) {
 			reason = s.whyNoSpace(p)
@@ -34,10 +37,44 @@ func (s *state) moveRequired(parts []part) {
 		if reason != "" {
 			s.block(p, why, reason)
 			s.freeze(p, reason)
+			s.rebuildInPlace(p) // which a removal that is impossible must not prevent
 		} else if slices.ContainsFunc(p.origin, func(r slot) bool { return s.nodes[r.node].open && s.offline(p, r.node) }) {
 			s.freeze(p, "it is dropping an offline replica") // which must not be chosen again
 		}
 	}
+}
+
+// rebuildInPlace moves the replicas of p from failed directories to others of the same brokers,
+// unless another broker serves as well. It reports whether it moved any.
+func (s *state) rebuildInPlace(p *part) (moved bool) {
+	leads := func(r slot) bool { return s.nodes[r.node].ID == p.Leader && !s.offline(p, r.node) }
+	if !slices.ContainsFunc(p.slots, leads) {
+		return false
+	}
+	for _, r := range p.origin {
+		n := &s.nodes[r.node]
+		failed := s.leaves(p, r.node) && n.disks[r.disk].Offline
+		if !failed || !n.open || !n.CanRebuild {
+			continue
+		}
+		if n.diskFor(p.Size, s.ceiling(p)) < 0 || s.movesAsWell(p, r.node) {
+			continue
+		}
+		s.freeze(p, "a replica is being rebuilt")
+		s.move(p, r.node, s.slotOn(p, r.node), ForFailure)
+		moved = true
+	}
+	return moved
+}
+
+// movesAsWell reports whether a broker without a failed directory can replace p's failed
+// replica on a node, and keep the racks as even.
+func (s *state) movesAsWell(p *part, node int) bool {
+	if p.frozen != "" || len(p.Offline) > 1 { // several would compete for the same broker
+		return false
+	}
+	to := s.destination(p)
+	return to >= 0 && !s.nodes[to].degraded && s.inRack(p, to) <= s.inRack(p, node)
 }
 
 // freeze keeps a partition of the current topic from changing.
@@ -60,6 +97,9 @@ func (s *state) whyTooFew(p *part, want int) string {
 			brokers++
 		} else if !n.leaving {
 			advice = fmt.Sprintf("; restart broker %d with an empty disk, or without its failed log directory", n.ID)
+			if n.CanRebuild && n.diskFor(p.Size, s.ceiling(p)) < 0 {
+				advice = fmt.Sprintf("; replace the failed disk of broker %d, whose others lack the space", n.ID)
+			}
 		}
 	}
 	for _, n := range s.open {
@@ -146,18 +186,23 @@ func (s *state) dispensable(p *part, node int) int {
 }
 
 // destination returns the best broker for another replica of p, or -1 if none has space.
-// It prefers, in this order, a broker whose directories all work, the rack with the fewest
-// replicas of p, and a disk that stays below the limit.
+// It prefers, in this order, the rack with the fewest replicas of p, a broker whose directories
+// all work, and a disk that stays below the limit.
 func (s *state) destination(p *part) int {
+	return s.bestOf(p, func(n int) bool { return !p.has(n) && !s.offline(p, n) })
+}
+
+// bestOf is destination among the nodes that are allowed.
+func (s *state) bestOf(p *part, allowed func(node int) bool) int {
 	best, bestRank := -1, 0
 	for _, n := range s.open {
 		outranked := best >= 0 && bestRank == 0 && s.byLoad(n, best) > 0
-		if outranked || p.has(n) || s.offline(p, n) {
+		if outranked || !allowed(n) {
 			continue
 		}
-		rank := 2 * s.inRack(p, n)
+		rank := 4 * s.inRack(p, n)
 		if s.nodes[n].degraded {
-			rank += unbounded
+			rank += 2
 		}
 		if s.nodes[n].diskFor(p.Size, s.optional()) < 0 {
 			if rank++; s.nodes[n].diskFor(p.Size, s.ceiling(p)) < 0 {

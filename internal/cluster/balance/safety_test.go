@@ -179,3 +179,50 @@ func TestAutopilotRebuildsAFailedDirectoryAfterTheGracePeriod(t *testing.T) {
 		t.Errorf("plan: %+v", plan)
 	}
 }
+
+func TestARebuildKeepsEachPartitionsToleranceOfALostRack(t *testing.T) {
+	eachSeed(t, func(t *testing.T, r *rand.Rand) {
+		c := wideCluster(r)
+		c.add("wide", 1, c.ids(), c.ids())
+		id := int32(r.IntN(len(c.Brokers)))
+		c.fail(r, id)
+		c.Brokers[id].CanRebuild = true
+		plan := NewPlan(c, Goal{Rebuild: []int32{id}, Balance: r.IntN(2) == 0})
+		for _, m := range plan.Moves {
+			if c.mostInARack(m.To) > c.mostInARack(m.From) {
+				t.Errorf("%+v", m)
+			}
+			c.Partition(m.TopicPartition()).Replicas = m.To
+		}
+		for _, p := range c.Partitions {
+			inPlace := slices.Contains(plan.LogMoves, LogMove{p.Topic, p.Partition, id, "1", "0", p.Size, ForFailure})
+			if stays := slices.ContainsFunc(p.Offline, p.On); stays != inPlace {
+				t.Errorf("%+v: rebuilt on its broker: %t", p, inPlace)
+			}
+		}
+	})
+}
+
+func TestRebuildsOnTheSameBrokerStopAtTheDiskLimit(t *testing.T) {
+	c := newCluster(3, 0)
+	c.add("t", 30*gib, c.ids(), c.ids(), c.ids())
+	c.Brokers[1].Dirs = []Dir{{Path: "0", Total: 100 * gib, Usable: 100 * gib}, {Path: "1", Offline: true}}
+	c.Brokers[1].CanRebuild = true
+	for i := range c.Partitions {
+		c.Partitions[i].Offline, c.Partitions[i].ISR = []int32{1}, []int32{0, 2}
+	}
+	c.Partitions[0].Logs = []Log{{Broker: 1, Dir: "0"}} // its rebuild has just begun
+	plan := NewPlan(c, Goal{Rebuild: []int32{1}, Requested: &Goal{}})
+	if len(plan.LogMoves) != 1 || len(plan.Blocked) != 1 || !strings.Contains(plan.Blocked[0].Reason, "lack the space") {
+		t.Errorf("plan: %+v", plan)
+	}
+}
+
+func TestARemovalKeepsARackWhoseOtherBrokerHasAFailedDirectory(t *testing.T) {
+	c := newCluster(6, 3)
+	c.add("t", 1, []int32{0, 1, 2})
+	c.Brokers[5].Dirs = []Dir{{Path: "0"}, {Path: "1", Offline: true}}
+	if plan := NewPlan(c, Goal{Remove: []int32{2}}); len(plan.Moves) != 1 || c.racksOf(plan.Moves[0].To) != 3 {
+		t.Errorf("plan: %+v", plan)
+	}
+}

@@ -104,7 +104,8 @@ func (s *state) load(p *part, index map[int32]int) {
 			p.frozen = "a log is moving between directories"
 		}
 		d := &n.disks[r.disk]
-		if future != nil || slices.Contains(p.Adding, id) {
+		catchingUp := current != nil && !slices.Contains(p.ISR, id)
+		if future != nil || catchingUp || slices.Contains(p.Adding, id) {
 			rest := p.Size
 			if l := cmp.Or(future, current); l != nil {
 				rest = max(0, rest-l.Size)
@@ -138,7 +139,9 @@ func (s *state) offline(p *part, node int) bool {
 // leaves reports whether the goal requires p's replica on a node to move.
 func (s *state) leaves(p *part, node int) bool {
 	n := &s.nodes[node]
-	return n.leaving || n.rebuilds && slices.Contains(p.Offline, n.ID)
+	// Metadata can still list a replica as offline that has just got a new log.
+	failed := n.rebuilds && slices.Contains(p.Offline, n.ID) && p.Log(n.ID, false) == nil
+	return n.leaving || failed
 }
 
 // shedsOffline reports whether p reaches its new replication factor with replicas that are

@@ -24,6 +24,10 @@ const (
 	metadataLag = 5 * time.Second
 )
 
+// RebuildTag is an empty tagged field of an AlterReplicaLogDirs request. It lets the broker
+// replace an offline replica with a new copy of the leader's log.
+const RebuildTag = wire.ExtensionTag + 44
+
 // Mover takes a cluster to a goal, one Step at a time.
 type Mover struct {
 	backend   Backend
@@ -49,7 +53,7 @@ type flightKey struct {
 // flight is a move that has started.
 type flight struct {
 	balance.Move
-	log      *balance.LogMove // set instead of Move
+	log      *balance.LogMove // set instead of Move, except in a rebuild
 	seen     time.Time        // when it was last known to be in progress
 	lag      int64            // bytes left
 	leastLag int64
@@ -141,6 +145,10 @@ func (m *Mover) adopt(ctx context.Context, now time.Time, c *balance.Cluster) er
 	return nil
 }
 
+// rebuilds reports whether the flight replaces an offline replica on its own broker. Its Move
+// then adds that broker, so that it is paced and throttled like any copy from a leader.
+func (f *flight) rebuilds() bool { return f.log != nil && f.log.Reason == balance.ForFailure }
+
 func (f *flight) key() flightKey {
 	if f.log != nil {
 		return flightKey{f.log.TopicPartition(), f.log.Broker}
@@ -174,7 +182,10 @@ func (f *flight) observe(now time.Time, p *balance.Partition) (active, finished 
 		}
 		return p.Size
 	}
-	if f.log != nil {
+	if f.rebuilds() {
+		begun, synced := p.Log(f.log.Broker, false) != nil, slices.Contains(p.ISR, f.log.Broker)
+		active, finished, f.lag = begun && !synced, begun && synced, remaining(f.log.Broker, false)
+	} else if f.log != nil {
 		current, future := p.Log(f.log.Broker, false), p.Log(f.log.Broker, true)
 		active, finished = future != nil, future == nil && current != nil && current.Dir == f.log.To
 		f.lag = remaining(f.log.Broker, true)
@@ -237,6 +248,10 @@ func (m *Mover) cancel(ctx context.Context, c *balance.Cluster, all bool) error 
 			return failed && m.goal.Rebuilds(id) && slices.Contains(p.Offline, id)
 		}
 		switch {
+		case f.rebuilds():
+			if all { // there is no log to return to, so it goes on as an ordinary follower
+				delete(m.flights, f.key())
+			}
 		case f.log != nil:
 			if all && c.Alive(f.log.Broker) {
 				if err := m.moveLog(ctx, f.log.Broker, p.TopicPartition, f.log.From); err != nil {
@@ -324,15 +339,26 @@ func (m *Mover) admitLogs(now time.Time, c *balance.Cluster) (moves []balance.Lo
 	}
 	m.plan.LogMoves = slices.DeleteFunc(m.plan.LogMoves, func(move balance.LogMove) bool {
 		p := c.Partition(move.TopicPartition())
-		if p == nil || p.Log(move.Broker, false) == nil || p.Log(move.Broker, false).Dir != move.From {
+		f, most := flight{log: &move}, logMovesPerBroker
+		switch {
+		case p == nil:
+			return true
+		case f.rebuilds():
+			if !slices.Contains(p.Offline, move.Broker) || m.flights[f.key()] != nil {
+				return true
+			}
+			others := balance.Without(p.Replicas, []int32{move.Broker})
+			f.Move = balance.Move{Topic: p.Topic, Partition: p.Partition, From: others, To: p.Replicas}
+			most = movesPerBroker
+		case p.Log(move.Broker, false) == nil || p.Log(move.Broker, false).Dir != move.From:
 			return true
 		}
-		if busy[move.Broker] >= logMovesPerBroker {
+		if busy[move.Broker] >= most {
 			return false
 		}
 		busy[move.Broker]++
 		moves = append(moves, move)
-		m.launch(now, flight{log: &move})
+		m.launch(now, f)
 		return true
 	})
 	return moves
@@ -363,7 +389,8 @@ func (m *Mover) start(ctx context.Context, now time.Time, c *balance.Cluster, ra
 	}
 	for _, move := range moves {
 		for _, broker := range slices.Sorted(maps.Keys(move.Dirs)) {
-			// The broker rejects this but remembers the directory. If not, it chooses one.
+			// The broker rejects this but remembers the directory. If not, it chooses one. It also
+			// gives up an earlier replica of the partition in a failed directory.
 			_ = m.moveLog(ctx, broker, move.TopicPartition(), move.Dirs[broker])
 		}
 	}
@@ -381,6 +408,7 @@ func (m *Mover) start(ctx context.Context, now time.Time, c *balance.Cluster, ra
 
 func (m *Mover) moveLog(ctx context.Context, broker int32, tp wire.TopicPartition, dir string) error {
 	request := kmsg.NewPtrAlterReplicaLogDirsRequest()
+	request.UnknownTags.Set(RebuildTag, nil)
 	request.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: dir,
 		Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: tp.Topic, Partitions: []int32{tp.Partition}}}}}
 	response, err := m.backend.Request(ctx, broker, request)

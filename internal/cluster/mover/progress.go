@@ -93,14 +93,18 @@ func (m *Mover) measure(now time.Time, p *Progress) {
 func (m *Mover) explain(now time.Time, c *balance.Cluster, progress *Progress) {
 	for _, f := range m.ordered() {
 		p := c.Partition(f.key().TopicPartition)
-		if why := whyNotYet(c, p, balance.Move{To: balance.Without(f.To, p.Adding)}); why != "" {
+		needed := f.To
+		if f.rebuilds() {
+			needed = nil // only a leader
+		}
+		if why := whyNotYet(c, p, balance.Move{To: balance.Without(needed, p.Adding)}); why != "" {
 			progress.wait("the move of %s is stalled: %s", p.TopicPartition, why)
 			f.improved = now
 		} else if i := slices.IndexFunc(p.Adding, func(id int32) bool { return !c.Alive(id) }); i >= 0 {
 			progress.wait("the move of %s is stalled: broker %d is down", p.TopicPartition, p.Adding[i])
 			f.improved = now
-		} else if i := slices.IndexFunc(f.To, func(id int32) bool { return slices.Contains(p.Offline, id) }); i >= 0 {
-			progress.wait("the move of %s is stalled: its log directory on broker %d is offline", p.TopicPartition, f.To[i])
+		} else if i := slices.IndexFunc(needed, func(id int32) bool { return slices.Contains(p.Offline, id) }); i >= 0 {
+			progress.wait("the move of %s is stalled: its log directory on broker %d is offline", p.TopicPartition, needed[i])
 			f.improved = now
 		} else if slow := now.Sub(f.improved) >= stallTime; slow && f.log == nil && len(p.Adding) == 0 {
 			progress.wait("the removal of replicas of %s has not finished; barnabas why --topic %s gives the reason", p.TopicPartition, p.Topic)

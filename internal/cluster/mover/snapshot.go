@@ -146,6 +146,9 @@ func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]k
 			dir.Total, dir.Usable = max(d.TotalBytes-wire.ReservedIn(&d.UnknownTags), d.UsableBytes), d.UsableBytes
 			dir.FileSystem = wire.FileSystemIn(&d.UnknownTags)
 		}
+		if wire.HasTag(&d.UnknownTags, wire.FileSystemTag) { // which came with RebuildTag
+			broker.CanRebuild = true
+		}
 		broker.Cordoned = broker.Cordoned && dir.Cordoned
 		broker.Dirs = append(broker.Dirs, dir)
 	}

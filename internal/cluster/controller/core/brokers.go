@@ -232,7 +232,7 @@ func (m *Machine) handleLeaderAndISRResponse(b *broker, req *kmsg.LeaderAndISRRe
 	}
 	requested := m.requestedReports(req)
 	var gone []replica
-	var declined []*partition
+	var declined, rebuilt []*partition
 	yielded := map[*partition]string{}
 	shrinking := map[*partition]*kmsg.LeaderAndISRResponseTopicPartition{}
 	see := func(p *partition, r *kmsg.LeaderAndISRResponseTopicPartition) {
@@ -246,6 +246,9 @@ func (m *Machine) handleLeaderAndISRResponse(b *broker, req *kmsg.LeaderAndISRRe
 		switch code := wire.Code(r.ErrorCode); {
 		case p == nil:
 		case code == wire.None:
+			if b.offline[p] {
+				rebuilt = append(rebuilt, p)
+			}
 			delete(b.offline, p)
 		case code == wire.KafkaStorageError && end.Lost:
 			declined = append(declined, p)
@@ -269,13 +272,17 @@ func (m *Machine) handleLeaderAndISRResponse(b *broker, req *kmsg.LeaderAndISRRe
 			}
 		}
 	}
+	if len(rebuilt) > 0 {
+		m.broadcastMetadata(rebuilt...)
+		m.flush()
+	}
 	elect := func() {
 		if len(gone) == 0 {
 			m.electRecovering(inOrder(requested))
 			return
 		}
 		m.warn("replicas are offline after a log directory failure", "broker", b.id, "replicas", len(gone), "example", gone[0].String())
-		m.replicasFailed(gone, func() {}) // tries to elect for every leaderless partition
+		m.logsFailed(gone) // tries to elect for every leaderless partition
 	}
 	rest := func() { m.leadershipYielded(b.id, yielded, func() { m.leadershipDeclined(b.id, declined, elect) }) }
 	if verified := m.verifiedRemovals(b.id, req, shrinking); len(verified) > 0 {

@@ -70,6 +70,9 @@ func (m *Machine) withEligible(p *partition, next znode.PartitionState, minISR i
 	if minISR == p.lead.MinISR {
 		complete = slices.Concat(complete, eligible)
 	}
+	if next.Leader != znode.NoLeader { // see logsFailed
+		complete = filter(complete, func(id int32) bool { return m.brokers[id] == nil || !m.brokers[id].offline[p] })
+	}
 	if next.Eligible = m.qualified(p, without(without(complete, next.ISR), next.Unverified)); len(next.Eligible) > 0 {
 		next.MinISR = minISR
 	}

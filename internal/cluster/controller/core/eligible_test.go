@@ -72,6 +72,8 @@ func TestEligibleLeaderReplicas(t *testing.T) {
 		"an ISR that suffices has none":          {"down 1", 2, nil},
 		"the replica that leaves it short":       {short, 3, []int32{2}},
 		"a lagging one too":                      {"alter 1,2 2; alter 1 2", 1, []int32{2}},
+		"a failed log directory begins none":     {"down 3; fail 2 t-0", 1, nil},
+		"and ends it":                            {"alter 1 2; fail 2 t-0", 1, []int32{3}},
 		"all that leave together":                {"alter 1 2", 1, []int32{2, 3}},
 		"it leads after a full stop":             {stopped + "start 1 2; start 2 2", 2, []int32{3}},
 		"one that left earlier does not":         {stopped + "start 1 2", -1, []int32{2}},

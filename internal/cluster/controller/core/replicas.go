@@ -147,3 +147,27 @@ func (m *Machine) removeReplicas(replicas []replica, then func()) {
 		then()
 	})
 }
+
+// logsFailed takes the replicas of a failed log directory offline. Their broker may replace
+// them with empty ones without a restart. So the state changes even for one outside the ISR,
+// which ends its eligibility and fences an expansion that the leader has already proposed.
+func (m *Machine) logsFailed(gone []replica) {
+	var outside []*partition
+	for _, r := range gone {
+		serving := r.led && r.lead.Leader != znode.NoLeader && !m.doomed(r.topic)
+		if serving && !slices.Contains(r.lead.ISR, r.broker) {
+			outside = append(outside, r.partition)
+		}
+	}
+	m.replicasFailed(gone, func() {
+		if len(outside) == 0 {
+			return
+		}
+		m.raiseEpochs(outside, func(raised []*partition) {
+			for _, p := range raised {
+				m.addLeaderAndISR(m.onlineReplicas(p), p, false)
+			}
+			m.flush()
+		})
+	})
+}

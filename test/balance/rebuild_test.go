@@ -1,0 +1,86 @@
+package balance
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"barnabas/internal/tool/admin"
+	"barnabas/test/load"
+	"barnabas/test/real"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// withFailedDisk returns three brokers and a topic t of four partitions, with ten small records
+// in each. One of the two directories of broker 3 has failed; its files are in bad+".gone".
+func withFailedDisk(t *testing.T, replicas []int32, minISR string) (c *cluster, bad string) {
+	bad, good := filepath.Join(t.TempDir(), "bad"), filepath.Join(t.TempDir(), "good")
+	common := []string{"balance.auto.grace.ms=1000", "zookeeper.session.timeout.ms=30000", real.PatientPeers}
+	c = newCluster(t, 2, common...)
+	c.start(3, append(common, "log.dirs="+bad+","+good)...)
+	c.topic("t", 4, replicas, 10_000, map[string]*string{"segment.bytes": load.Text("30000"), "min.insync.replicas": &minISR})
+	if err := errors.Join(os.Rename(bad, bad+".gone"), os.WriteFile(bad, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	k, err := kgo.NewClient(kgo.SeedBrokers(c.seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer k.Close()
+	for p := range int32(4) { // a new segment finds out
+		k.Produce(t.Context(), &kgo.Record{Topic: "t", Partition: p, Value: make([]byte, 25_000)}, nil)
+	}
+	c.until("two offline replicas", func(s *admin.ClusterStatus) bool {
+		dirs := broker(s, 3).Dirs
+		return len(s.Unhealthy) == 2 && len(dirs) > 0 && dirs[0].Offline
+	})
+	real.Until(t, patience, "rebalance plans to rebuild them", func() bool {
+		out, _, _ := c.try("rebalance")
+		return strings.Count(out, "(failed directory)") == 2
+	})
+	return c, bad
+}
+
+func (c *cluster) setAutomatic(value string) {
+	c.expect(0, "", "configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config", "balance.auto.enable="+value)
+}
+
+func (c *cluster) untilInSyncWith(id int32, replicas int) {
+	c.t.Helper()
+	c.until("all replicas in sync", func(s *admin.ClusterStatus) bool { return settled(s) && broker(s, id).Replicas == replicas })
+}
+
+func TestTheReplicasOfAFailedDiskAreRebuilt(t *testing.T) {
+	t.Parallel()
+	c, _ := withFailedDisk(t, []int32{3, 1}, "1")
+	c.setAutomatic("true")
+	c.untilInSyncWith(3, 2)
+
+	c.setAutomatic("false") // the broker can take the same partitions again
+	c.expect(0, "", "decommission", "--broker", "2", "--execute")
+	c.untilInSyncWith(3, 4)
+}
+
+// With min.insync.replicas=3, a replica that leaves the ISR would normally stay eligible to lead.
+func TestWithoutASpareBrokerReplicasAreRebuiltOnTheOtherDisk(t *testing.T) {
+	t.Parallel()
+	c, bad := withFailedDisk(t, []int32{3, 1, 2}, "3")
+	c.setAutomatic("true")
+	c.untilInSyncWith(3, 4)
+	c.untilThrottles("", "t")
+	c.setAutomatic("false")
+
+	c.brokers[3].Stop() // the disk returns with its old logs
+	if err := errors.Join(os.Remove(bad), os.Rename(bad+".gone", bad)); err != nil {
+		t.Fatal(err)
+	}
+	c.brokers[3].Restart(t)
+	c.untilInSyncWith(3, 4)
+	if kept, _ := filepath.Glob(filepath.Join(bad, "t.*.stray-*")); len(kept) != 2 {
+		t.Errorf("logs that were set aside: %v", kept)
+	}
+}
