@@ -20,7 +20,8 @@ func (m *Manager) OverdueLeaders(interval time.Duration) map[int32]bool {
 	defer m.fetchers.mu.Unlock()
 	for key, f := range m.fetchers.mu.all {
 		calls := f.waited.Load()
-		if calls > 0 && f.waited.CompareAndSwap(calls, calls+1) && time.Duration(calls)*interval > allowed {
+		late := calls > 1 && time.Duration(calls)*interval > allowed // at the first call, it may have just begun
+		if calls > 0 && f.waited.CompareAndSwap(calls, calls+1) && late {
 			overdue[key.leader] = true
 		}
 	}
