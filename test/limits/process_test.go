@@ -108,8 +108,11 @@ func produceAtOnce(t *testing.T, addr string, n int, r *kmsg.ProduceRequest) {
 	request := frame(r)
 	var halfway, done sync.WaitGroup
 	halfway.Add(n)
-	for range n {
-		nc := dial(t, addr)
+	conns := make([]net.Conn, n)
+	for i := range conns { // first, since a long pause within a request closes its connection
+		conns[i] = dial(t, addr)
+	}
+	for _, nc := range conns {
 		done.Go(func() {
 			first := min(len(request)/2, 32<<10) // fits the socket's buffers
 			_, _ = nc.Write(request[:first])     // a failure shows in the response
