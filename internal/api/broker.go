@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
 	"barnabas/internal/coordinator/producers"
+	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/security/quota"
@@ -93,6 +94,10 @@ type Broker struct {
 	Services ControllerServices
 	// Balancer moves replicas while this broker is the active controller.
 	Balancer Balancer
+	// Commands are the requests that Kafka's protocol lacks, by name.
+	Commands map[string]command.Handler
+	// ReadOnly, optional, reports whether a topic is being mirrored or restored.
+	ReadOnly func(topic string) bool
 	// Controlled applies the active controller's requests.
 	Controlled Controlled
 	// Quorum serves the requests about the voters. It is nil without process.roles.

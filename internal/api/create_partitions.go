@@ -105,6 +105,9 @@ func (b *Broker) growTopic(ctx context.Context, q *Request, t kmsg.CreatePartiti
 	if badTopicName(t.Topic) != "" {
 		return unknown
 	}
+	if b.ReadOnly != nil && b.ReadOnly(t.Topic) && !q.Conn.local {
+		return reject(wire.PolicyViolation, readOnlyTopic.Message)
+	}
 	if _, deleting, err := b.ZooKeeper.Exists(ctx, znode.DeleteTopicPath(t.Topic)); err != nil {
 		return err
 	} else if deleting {

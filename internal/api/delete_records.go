@@ -91,6 +91,9 @@ func (b *Broker) deleteBelow(q *Request, topic string, index int32, offset int64
 	if code != wire.None {
 		return nil, -1, code
 	}
+	if p.WriteMode() != replica.Writable {
+		return nil, -1, wire.PolicyViolation
+	}
 	if offset == -1 {
 		offset = p.HighWatermark()
 	}

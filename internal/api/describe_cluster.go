@@ -11,21 +11,23 @@ import (
 )
 
 var _ = register(API{
-	Key: 60, Name: "DescribeCluster", Min: 0, Max: 2, MaxFrame: 64 << 10, Expansion: 8,
+	Key: 60, Name: "DescribeCluster", Min: 0, Max: 2, MaxFrame: 16 << 20, Expansion: 8,
 	Versions: []string{
 		"brokers, controller, cluster id, authorized operations (KIP-700)",
 		"endpoint type: brokers or controllers (KIP-919)",
 		"fenced brokers: those that are down and have replicas (KIP-1073)",
 	},
-	Access: needs(acl.Describe, acl.Cluster).note("only for authorized operations and `barnabas why`").
-		and(acl.Describe, acl.Topic).note("only for `barnabas why`"),
+	Access: needs(acl.Describe, acl.Cluster).note("only for authorized operations and Barnabas's commands").
+		and(acl.Describe, acl.Topic).note("only for `barnabas why`").
+		and(acl.Alter, acl.Cluster).note("mirror, restore").and(acl.AlterConfigs, acl.Cluster).note("mirror").
+		and(acl.ClusterAction, acl.Cluster).note("between brokers"),
 	Handle: handleDescribeCluster,
 })
 
 func handleDescribeCluster(b *Broker, q *Request) {
 	var in kmsg.DescribeClusterRequest
 	in.Default()
-	if !q.Decode(&in) {
+	if !q.Decode(&in) || b.servesCommand(q, &in.UnknownTags) {
 		return
 	}
 	r := kmsg.NewPtrDescribeClusterResponse()

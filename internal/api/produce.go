@@ -284,6 +284,10 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 		d.code = code
 		return
 	}
+	if d.part.WriteMode() != replica.Writable {
+		d.code, d.invalid = wire.PolicyViolation, readOnlyTopic
+		return
+	}
 	var end *int64
 	if p.conditional {
 		if end, d.code = checkCondition(d.part, records); d.code != wire.None {

@@ -24,6 +24,7 @@ import (
 	"barnabas/internal/coordinator/producers"
 	"barnabas/internal/interbroker"
 	"barnabas/internal/metrics"
+	"barnabas/internal/mirror"
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/registry"
 	"barnabas/internal/replica"
@@ -140,6 +141,7 @@ type Broker struct {
 	metrics    *metrics.Service
 	registry   *registry.Registry     // nil without schema.registry.listen
 	authorizer *authorizer.Authorizer // nil if none is configured
+	mirrors    *mirror.Service
 	quotas     *quota.Manager
 	configs    *dynconfig.Watcher
 
@@ -178,7 +180,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	b.secure()
 	steps := []func(context.Context) error{
 		b.loadMetricsRules, b.shareResources, b.openKeeper, b.awaitQuorum, b.connect, b.identify, b.readDynamicConfig, b.bind, b.loadACLs, b.loadQuotas,
-		b.bindRegistry,
+		b.bindRegistry, b.loadMirrors,
 		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.loadFeatures, b.register, b.startController, b.createUsers, b.confirmAccess,
 		b.serve, b.startRetention, b.createTopics, b.serveRegistry, b.attachMetrics,
 	}

@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/cluster/membership"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/server"
@@ -117,6 +118,7 @@ func (b *Broker) build(context.Context) error {
 		Adopted:     b.recordsAdopted,
 		Covered:     b.member.Covered,
 		Withholds:   b.member.Withholds,
+		WriteMode:   b.mirrors.WriteMode,
 		Lineages:    b.member,
 		Logger:      b.log.With("part", "replica"),
 		Cluster:     b.cluster(c),
@@ -198,6 +200,7 @@ func (b *Broker) serve(ctx context.Context) error {
 		Controller:        b.controller,
 		Services:          b.controller,
 		Balancer:          b.startBalancer(),
+		Commands:          map[string]command.Handler{},
 		Quorum:            b.quorum(),
 		Controlled:        local{b},
 		Replicas:          b.replicas,
@@ -228,6 +231,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	if b.registry != nil {
 		b.api.RegistryURL = b.registry.URL
 	}
+	b.startMirrors() // after all other commands are registered
 	b.handlers.Store(b.api)
 	b.onClose("handlers", func() error { b.api.Close(); return nil })
 	b.warnIfFewDescriptors(c)

@@ -19,7 +19,7 @@ func (l local) LeaderAndISR(ctx context.Context, r *kmsg.LeaderAndISRRequest) (*
 	if err := l.b.member.CheckAddressee(ctx, r.BrokerEpoch); err != nil {
 		return nil, err
 	}
-	if err := l.b.member.PrepareReplicas(ctx, r, l.b.replicas, l.b.configs); err != nil {
+	if err := l.b.member.PrepareReplicas(ctx, r, l.b.replicas, topicSettings{l.b.configs, l.b.mirrors}); err != nil {
 		return nil, err
 	}
 	return l.b.replicas.ApplyLeaderAndISR(r), nil

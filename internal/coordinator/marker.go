@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"encoding/binary"
+	"errors"
 	"time"
 
 	"barnabas/internal/protocol/record"
@@ -13,15 +14,20 @@ import (
 // AppendMarker writes a transaction marker to a data partition and returns the offset
 // after it.
 func AppendMarker(p *replica.Partition, m Marker, now time.Time) (end int64, code wire.Code) {
+	info, err := p.Append(storage.AppendRequest{Records: m.Batch(now), LogAppendTime: -1, Origin: storage.Coordinator, Verified: m.verified()}, true)
+	if errors.Is(err, replica.ErrReadOnly) { // the source ends the transactions of a mirrored partition
+		return 0, wire.None
+	}
+	return info.LastOffset + 1, storage.Code(err)
+}
+
+// Batch returns the marker as a control batch.
+func (m Marker) Batch(now time.Time) record.Batch {
 	b := record.NewBuilder(markerOptions(m))
 	key, value := markerBytes(m)
 	b.Append(now.UnixMilli(), key, value)
-	set, err := b.Build()
-	if err != nil {
-		return 0, wire.UnknownServerError
-	}
-	info, err := p.Append(storage.AppendRequest{Records: set, LogAppendTime: -1, Origin: storage.Coordinator, Verified: m.verified()}, true)
-	return info.LastOffset + 1, storage.Code(err)
+	batch, _ := b.Build() // fails only to compress
+	return batch
 }
 
 // verified returns the marker's storage.AppendRequest.Verified.

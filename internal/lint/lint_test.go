@@ -37,6 +37,7 @@ var layers = []string{
 	"internal/api",
 	"internal/server",
 	"internal/interbroker",
+	"internal/mirror",
 	"internal/registry",
 	"internal/metrics",
 	"internal/broker",

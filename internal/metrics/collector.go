@@ -59,6 +59,7 @@ func (s *scrape) collect() {
 	s.quotas()
 	s.coordinators()
 	s.shares()
+	s.mirrors()
 	s.registry()
 	s.security()
 	s.rates, s.previous = s.usedRates, s.now

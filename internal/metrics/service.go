@@ -22,6 +22,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/interbroker"
 	"barnabas/internal/metrics/exposition"
+	"barnabas/internal/mirror"
 	"barnabas/internal/registry"
 	"barnabas/internal/security"
 	"barnabas/internal/server"
@@ -52,6 +53,7 @@ type Sources struct {
 	Peers      *interbroker.Client
 	Admission  *admission.Controller
 	Health     *health.Monitor
+	Mirrors    *mirror.Service
 	Registry   *registry.Registry // nil if there is none
 	Registered func() bool
 }

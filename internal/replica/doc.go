@@ -58,7 +58,8 @@
 //
 //  1. A leader's high watermark never decreases, and never exceeds the log end
 //     offset of a member of the maximal ISR. It is computed and advanced in one
-//     critical section, so that no follower joins the ISR in between.
+//     critical section, so that no follower joins the ISR in between. Only
+//     [Mirror.Truncate] lowers it.
 //  2. A partition's leader epoch never decreases. A controller request with an
 //     older epoch changes nothing.
 //  3. A leader appends nothing after its epoch has ended.

@@ -28,6 +28,8 @@ type Client struct {
 	JVM        config.JVMOptions
 
 	dial func(ctx context.Context, network, address string) (net.Conn, error) // to identity providers
+	// direct ignores the proxy variables of the environment.
+	direct bool
 }
 
 // FromMap adapts a map to [Client.Properties].

@@ -116,6 +116,9 @@ func (n *numbers) endpoint(e jaas.Entry, urlKey, backoffKey, maxBackoffKey strin
 	if err != nil {
 		return oauth.Endpoint{}, err
 	}
+	if n.direct {
+		proxy = nil
+	}
 	return oauth.Endpoint{
 		URL: u, Proxy: proxy, TLS: keystore.ForHost(t, u.Hostname()), Dial: n.dial, Timeout: providerTimeout,
 		Backoff:    n.duration(backoffKey, time.Millisecond, 100*time.Millisecond),

@@ -81,7 +81,7 @@ func (l *Log) Append(req AppendRequest) (AppendInfo, error) {
 			return AppendInfo{}, fmt.Errorf("%w: %w", ErrInvalidBatch, err)
 		}
 	}
-	if err := l.ownCompaction(); err != nil {
+	if err := l.OwnCompaction(); err != nil {
 		return AppendInfo{}, err
 	}
 	l.lockIdle()

@@ -45,9 +45,9 @@ func (l *Log) CompactionForPeer(leading bool) wire.Compaction {
 	}
 }
 
-// ownCompaction precedes a leader's append. It drops what the log has inherited for offsets
+// OwnCompaction precedes a leader's append. It drops what the log has inherited for offsets
 // that it never copied, as before an unclean election.
-func (l *Log) ownCompaction() error {
+func (l *Log) OwnCompaction() error {
 	if c := l.compaction.Load(); c == nil || max(c.Expired, c.Cleaned) <= l.tail.End.Load() {
 		return nil
 	}

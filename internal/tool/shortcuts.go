@@ -41,6 +41,7 @@ var omitsServer = map[string]func(*cli.Args) bool{
 	"groups":                 always,
 	"log-dirs":               always,
 	"metadata-quorum":        withAction("describe"),
+	"mirror":                 func(a *cli.Args) bool { return withAction("status", "create")(a) && !a.Has("reverse") },
 	"reassign-partitions":    withOption("list", "generate"),
 	"rebalance":              previews,
 	"schemas":                func(a *cli.Args) bool { return !a.Has("delete") },

@@ -141,6 +141,7 @@ func (s *Server) routes() http.Handler {
 		"GET /api/reset-plan":     getResetPlan,
 		"GET /api/znode":          getZnode,
 		"GET /api/acls":           getACLs,
+		"GET /api/mirrors":        getMirrors,
 		"GET /api/quotas":         getQuotas,
 		"GET /api/users":          getUsers,
 		"GET /api/subjects":       getSubjects,

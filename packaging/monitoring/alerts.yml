@@ -82,6 +82,17 @@ groups:
           summary: "{{ $labels.instance }} cannot repair {{ $value }} partitions"
           runbook: docs/operate/monitoring.md#barnabaslogdamaged
 
+      - alert: BarnabasMirrorBehind
+        expr: >-
+          max by (job, link) (barnabas_mirror_lag_seconds{job="barnabas"} > 60
+          or barnabas_mirror_stopped_partitions{job="barnabas"} > 0 or barnabas_mirror_problems{job="barnabas"} > 0)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Link {{ $labels.link }} does not keep up with its source"
+          runbook: docs/operate/monitoring.md#barnabasmirrorbehind
+
       - alert: BarnabasScrubFailing
         expr: increase(barnabas_scrub_errors_total{job="barnabas"}[1d]) > 0
         labels:

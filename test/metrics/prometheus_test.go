@@ -123,8 +123,26 @@ func TestDashboardAndAlertsWithPrometheus(t *testing.T) {
 		p.await(t, `sum(barnabas_consumer_group_lag) == 0`)
 		p.awaitQuiet(t)
 	})
+	t.Run("mirror without its source", func(t *testing.T) {
+		source := real.Barnabas(t, 1)
+		createTopic(t, []string{source.Addr}, "mirrored", []int32{1})
+		run := func(args ...string) {
+			real.Run(t, 2*time.Minute, exec.Command(real.Binary(t), append(args, "--bootstrap-server", first.Addr)...))
+		}
+		run("mirror", "create", "--name", "east", "--source", source.Addr, "--topics", "mirrored")
+		for _, query := range regexp.MustCompile(`barnabas_mirror_\w+`).FindAllString(readFile(t, alertsFile), -1) {
+			p.await(t, query)
+		}
+		source.Kill()
+		p.awaitFiring(t, "BarnabasMirrorBehind", `link="east"`)
+		run("mirror", "delete", "--name", "east")
+		run("topics", "--delete", "--topic", "mirrored")
+		p.awaitQuiet(t)
+	})
 	t.Run("every query has data", func(t *testing.T) {
 		selectors := regexp.MustCompile(`\w+\{job=[^}]+\}`).FindAllString(readFile(t, alertsFile), -1)
+		// The link was deleted; its series were checked above.
+		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.HasPrefix(s, "barnabas_mirror_") })
 		// These brokers have no quorum; test/quorum looks for its series.
 		selectors = slices.DeleteFunc(selectors, func(s string) bool { return strings.HasPrefix(s, "barnabas_quorum_") })
 		for _, query := range append(dashboardQueries(t), selectors...) {

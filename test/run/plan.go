@@ -13,7 +13,7 @@ import (
 var interop = []string{
 	"test/acl", "test/api", "test/changeover", "test/client", "test/compat", "test/dynconfig", "test/install",
 	"test/interop", "test/keeper", "test/metrics", "test/record", "test/security", "test/storage", "test/streams",
-	"test/tools", "test/ui", "test/zkcompat",
+	"test/mirror", "test/tools", "test/ui", "test/zkcompat",
 }
 
 // inNoTier are run by "make bench" and "make check".

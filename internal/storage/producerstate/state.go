@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"sort"
 
 	"barnabas/internal/protocol/record"
@@ -84,6 +85,10 @@ const (
 	Abort  = 0
 	Commit = 1
 )
+
+// ResetID is the producer id of a marker that expires all producers. It ends the part of a log that
+// was copied from another cluster, whose producer ids mean nothing here.
+const ResetID = math.MaxInt64
 
 var errMarker = errors.New("malformed control record")
 
@@ -200,6 +205,9 @@ type Ended struct {
 // ended, if any.
 func (p *State) Apply(b record.Batch, m Marker) (done Ended, ok bool) {
 	id := b.ProducerID()
+	if id == ResetID && b.Control() {
+		p.Expire(math.MaxInt64)
+	}
 	e := p.byID[id]
 	if e == nil {
 		e = &producer{epoch: record.NoProducerEpoch, coordinatorEpoch: -1, txnFirst: -1}

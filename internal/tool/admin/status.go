@@ -36,7 +36,7 @@ func StatusCommand() *cli.Command {
 		Name: "status", Short: "Show brokers, disks, skew, unhealthy partitions and moves",
 		Purpose: "This tool shows the state of a cluster on one screen: brokers, the metadata quorum, disks, skew, unhealthy partitions and moves in progress.",
 		Long: "The exit status is 0 if the cluster is healthy, 1 if it could not be described, 2 if it is degraded, and 3 if a partition is offline or below min.insync.replicas. " +
-			"Degraded means that a broker, voter or log directory is down, a broker is suspect or cannot reach another, a replica is out of sync or damaged, a disk is above the limit, moves are stalled, " +
+			"Degraded means that a broker, voter or log directory is down, a broker is suspect or cannot reach another, a replica is out of sync or damaged, a disk is above the limit, moves are stalled, a mirror link has a problem, " +
 			"or the loss of one rack would stop a partition that can be placed better. Skew alone is healthy.",
 		Example: []string{"barnabas status --bootstrap-server localhost:9092", "barnabas status --output json"},
 		Options: []cli.Option{cli.Bootstrap, cli.CommandConfig},
@@ -129,6 +129,7 @@ func DescribeStatus(ctx context.Context, k *kgo.Client) (*ClusterStatus, error) 
 			s.degrade("%s", reason)
 		}
 		s.Balancer.Problems = nil
+		s.addLinks(ctx, k)
 	}
 	if s.Quorum, err = client.Quorum(ctx, c); err != nil {
 		s.degrade("the quorum could not be described: %v", err)

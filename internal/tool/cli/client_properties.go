@@ -21,9 +21,9 @@ func isSecurityProperty(name string) bool {
 	return strings.HasPrefix(name, "sasl.") || strings.HasPrefix(name, "ssl.") || strings.HasPrefix(name, "security.")
 }
 
-// warnMisspelled warns of names that resemble a connection property. It accepts
+// WarnMisspelled warns of names that resemble a connection property. It accepts
 // all others, since one file usually serves producers, consumers and commands.
-func (c *Call) warnMisspelled(props map[string]string) {
+func (c *Call) WarnMisspelled(props map[string]string) {
 	for _, name := range slices.Sorted(maps.Keys(props)) {
 		if near := Nearest(strings.ToLower(name), connectionProperties); near != "" && near != name {
 			fmt.Fprintf(c.Err, "Warning: unknown property %q has no effect; did you mean %s?\n", name, near)

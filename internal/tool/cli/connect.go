@@ -90,7 +90,7 @@ func (c *Call) kafka() (*kgo.Client, error) {
 
 // Connect returns a client for a list of brokers and Java's client properties.
 func (c *Call) Connect(servers string, props map[string]string, more ...kgo.Opt) (*kgo.Client, error) {
-	c.warnMisspelled(props)
+	c.WarnMisspelled(props)
 	servers = c.Servers(servers, props)
 	opts, err := ClientOptions(servers, props, config.JVMOptionsFromEnv())
 	if err != nil {

@@ -52,7 +52,7 @@ func security(props map[string]string, jvm config.JVMOptions) (opts []kgo.Opt, e
 // TakeSecurity is security for a producer, whose properties it takes out of
 // props: the producer does not know them.
 func (c *Call) TakeSecurity(props map[string]string) ([]kgo.Opt, error) {
-	c.warnMisspelled(props)
+	c.WarnMisspelled(props)
 	secure, err := security(props, config.JVMOptionsFromEnv())
 	maps.DeleteFunc(props, func(name, _ string) bool { return isSecurityProperty(name) })
 	return secure, err

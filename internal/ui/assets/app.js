@@ -6,6 +6,7 @@ import { balancePage } from "./pages/balance.js";
 import { brokerPage } from "./pages/broker.js";
 import { groupPage } from "./pages/group.js";
 import { groupsPage } from "./pages/groups.js";
+import { mirrorsPage } from "./pages/mirrors.js";
 import { overviewPage } from "./pages/overview.js";
 import { quotasPage } from "./pages/quotas.js";
 import { subjectPage, subjectsPage } from "./pages/schemas.js";
@@ -26,6 +27,7 @@ const SECTIONS = [
   { name: "groups", title: "Groups", pages: { groups: groupsPage, group: groupPage, "share-group": shareGroupPage } },
   { name: "schemas", title: "Schemas", pages: { schemas: subjectsPage, subject: subjectPage } },
   { name: "balance", title: "Balance", pages: { balance: balancePage } },
+  { name: "mirrors", title: "Mirrors", pages: { mirrors: mirrorsPage } },
   { name: "zookeeper", title: "ZooKeeper", pages: { zookeeper: zookeeperPage } },
   { name: "users", title: "Users", pages: { users: usersPage } },
   { name: "acls", title: "ACLs", pages: { acls: aclsPage } },

@@ -241,6 +241,10 @@ interface Endpoints {
     acl: [string, string][];
   };
   acls: Listing<Record<"principal" | "type" | "resource" | "pattern" | "operation" | "permission" | "host", string>>;
+  mirrors: {
+    links: { name: string; source: string; state: string; problems: string[] }[];
+    topics: Listing<{ topic: string; link: string; state: string; lag: number; lagMs: number; problem: string }>;
+  };
   quotas: Listing<Quota>;
   users: Listing<User>;
   subjects: Listing<{ name: string; format: string; version: number; id: number }>;

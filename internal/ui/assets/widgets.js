@@ -12,6 +12,7 @@ const ICONS = {
   balance: "M12 4v16M8 20h8M5 7h14M2 14l3-7 3 7zM16 14l3-7 3 7z",
   zookeeper: "M3 3h7v5H3zM14 10h7v4h-7zM14 17h7v4h-7zM6 8v11h8M6 12h8",
   acls: "M12 3l8 3v6c0 4-3 7-8 9-5-2-8-5-8-9V6zM9 12l2 2 4-4",
+  mirrors: "M9 9h11v11H9zM5 15H4V4h11v1",
   quotas: "M5 19a9 9 0 1114 0zM12 14l4-5",
   good: "M12 3a9 9 0 100 18 9 9 0 000-18M8 12l3 3 5-6",
   info: "M12 3a9 9 0 100 18 9 9 0 000-18M12 11v5M12 8v.1",

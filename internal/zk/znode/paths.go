@@ -31,7 +31,7 @@ func BootPaths() []string {
 // zookeeper.set.acl is on. Other nodes are world-readable
 // (kafka.zk.ZkData.sensitivePath).
 func Sensitive(path string) bool {
-	for _, root := range [...]string{ConfigPath(UserEntity), ConfigPath(BrokerEntity), DelegationTokens} {
+	for _, root := range [...]string{ConfigPath(UserEntity), ConfigPath(BrokerEntity), DelegationTokens, MirrorLinks} {
 		if strings.HasPrefix(path, root) {
 			return true
 		}

@@ -49,6 +49,7 @@ await step("an empty cluster says what to do", async () => {
     zookeeper: "controller_epoch",
     groups: "Start a consumer",
     acls: "authorizer.class.name",
+    mirrors: "barnabas mirror create",
     quotas: "barnabas configs",
     "topic?name=absent": "The Topics page lists",
     absent: "Go to the overview",

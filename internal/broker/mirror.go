@@ -1,0 +1,54 @@
+package broker
+
+import (
+	"context"
+
+	"barnabas/internal/cluster/membership"
+	"barnabas/internal/mirror"
+	"barnabas/internal/mirror/kafkasource"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func (b *Broker) loadMirrors(ctx context.Context) (err error) {
+	b.mirrors, err = mirror.Open(ctx, b.zk, b.log.With("part", "mirror"))
+	return err
+}
+
+// startMirrors registers the commands of links, and runs the links until shutdown.
+func (b *Broker) startMirrors() {
+	b.api.ReadOnly = func(topic string) bool {
+		filling, _ := b.mirrors.Copied(topic)
+		return filling
+	}
+	pool := b.peers.NewPool("mirror")
+	b.mirrors.Attach(b.ctx, mirror.Options{
+		Broker: b.api, Controller: b.controller,
+		Send: func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
+			if broker == b.info.ID {
+				return b.api.Local(ctx, r)
+			}
+			return pool.Request(ctx, broker, r)
+		},
+		Sources: map[string]mirror.Opener{
+			mirror.KafkaKind: kafkasource.Opener(b.dial),
+		},
+	})
+	b.running.Go(func() {
+		defer pool.Close()
+		b.mirrors.Run()
+	})
+}
+
+// topicSettings also reads whether the topics of new replicas are mirrored.
+type topicSettings struct {
+	membership.TopicConfigs
+	mirrors *mirror.Service
+}
+
+func (t topicSettings) LoadTopics(ctx context.Context, names []string) error {
+	if err := t.TopicConfigs.LoadTopics(ctx, names); err != nil || len(names) == 0 {
+		return err
+	}
+	return t.mirrors.Load(ctx) // after the barrier of LoadTopics
+}

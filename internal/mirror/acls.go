@@ -1,0 +1,136 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"barnabas/internal/protocol/command"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+type binding = kmsg.CreateACLsRequestCreation
+
+// listACLs returns all ACLs of a cluster by their hash, which is what a link stores.
+func listACLs(ctx context.Context, send command.Sender) (map[uint64]binding, error) {
+	response, err := send(ctx, &kmsg.DescribeACLsRequest{Version: 2, ResourceType: kmsg.ACLResourceTypeAny,
+		ResourcePatternType: kmsg.ACLResourcePatternTypeAny, Operation: kmsg.ACLOperationAny,
+		PermissionType: kmsg.ACLPermissionTypeAny})
+	if err != nil {
+		return nil, err
+	}
+	described, all := response.(*kmsg.DescribeACLsResponse), map[uint64]binding{}
+	for _, r := range described.Resources {
+		for _, a := range r.ACLs {
+			sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %d %q %q %d %d", r.ResourceType, r.ResourceName,
+				r.ResourcePatternType, a.Principal, a.Host, a.Operation, a.PermissionType))
+			all[binary.BigEndian.Uint64(sum[:])] = binding{ResourceType: r.ResourceType, ResourceName: r.ResourceName,
+				ResourcePatternType: r.ResourcePatternType, Principal: a.Principal, Host: a.Host,
+				Operation: a.Operation, PermissionType: a.PermissionType}
+		}
+	}
+	return all, ResponseError(described.ErrorCode, described.ErrorMessage)
+}
+
+// covers reports whether an ACL applies to one of the sorted topics.
+func covers(b binding, topics []string) bool {
+	i, found := slices.BinarySearch(topics, b.ResourceName)
+	switch {
+	case b.ResourceType != kmsg.ACLResourceTypeTopic:
+		return false
+	case b.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed:
+		return i < len(topics) && strings.HasPrefix(topics[i], b.ResourceName)
+	}
+	return found || (b.ResourceName == "*" && len(topics) > 0)
+}
+
+// syncACLs copies the ACLs of the link's topics, and of all groups and transactional ids. It
+// removes only those that it has created.
+func (r *runner) syncACLs(ctx context.Context, source Source) error {
+	current := r.s.state()
+	link, err := r.current(current)
+	cluster, ok := source.(Cluster)
+	if err != nil || !ok || !link.ACLs {
+		return nil
+	}
+	there, err := listACLs(ctx, cluster.Request)
+	if err != nil {
+		return fmt.Errorf("at the source: %w", err)
+	}
+	here, err := listACLs(ctx, r.s.o.Broker.Local)
+	if err != nil {
+		return err
+	}
+	mirrored, promoted := current.topicsOf(link.ID, Mirroring), current.topicsOf(link.ID, Finishing, Finished)
+	var added, removed []binding
+	copied := map[uint64]bool{}
+	for _, hash := range link.CopiedACLs {
+		b, exists := here[hash]
+		if !exists || (covers(b, promoted) && !covers(b, mirrored)) {
+			continue
+		}
+		copied[hash] = true
+		if _, kept := there[hash]; !kept {
+			removed = append(removed, b)
+		}
+	}
+	for hash, b := range there {
+		ofClients := b.ResourceType == kmsg.ACLResourceTypeGroup || b.ResourceType == kmsg.ACLResourceTypeTransactionalId
+		if _, exists := here[hash]; !exists && (ofClients || covers(b, mirrored)) {
+			copied[hash], added = true, append(added, b)
+		}
+	}
+	err = r.s.store.update(ctx, func(next *state) error { // first, or a crash would leave an ACL forever
+		link, err := r.current(next)
+		link.CopiedACLs = slices.Sorted(maps.Keys(copied))
+		next.links[r.link.Name] = link
+		return err
+	})
+	// In this order, no intermediate state allows what neither the old nor the new one does.
+	if err == nil {
+		err = r.s.changeACLs(ctx, only(added, kmsg.ACLPermissionTypeDeny), only(removed, kmsg.ACLPermissionTypeAllow))
+	}
+	if err == nil {
+		err = r.s.changeACLs(ctx, only(added, kmsg.ACLPermissionTypeAllow), only(removed, kmsg.ACLPermissionTypeDeny))
+	}
+	return err
+}
+
+func only(list []binding, permission kmsg.ACLPermissionType) []binding {
+	return slices.DeleteFunc(slices.Clone(list), func(b binding) bool { return b.PermissionType != permission })
+}
+
+func (s *Service) changeACLs(ctx context.Context, added, removed []binding) (failure error) {
+	if len(added) > 0 {
+		created, err := local[*kmsg.CreateACLsResponse](ctx, s, &kmsg.CreateACLsRequest{Version: 2, Creations: added})
+		if err != nil {
+			return err
+		}
+		for _, r := range created.Results {
+			failure = cmp.Or(failure, ResponseError(r.ErrorCode, r.ErrorMessage))
+		}
+	}
+	if len(removed) == 0 {
+		return failure
+	}
+	request := &kmsg.DeleteACLsRequest{Version: 2}
+	for _, b := range removed {
+		request.Filters = append(request.Filters, kmsg.DeleteACLsRequestFilter{ResourceType: b.ResourceType,
+			ResourceName: &b.ResourceName, ResourcePatternType: b.ResourcePatternType, Principal: &b.Principal,
+			Host: &b.Host, Operation: b.Operation, PermissionType: b.PermissionType})
+	}
+	deleted, err := local[*kmsg.DeleteACLsResponse](ctx, s, request)
+	if err != nil {
+		return err
+	}
+	for _, r := range deleted.Results {
+		failure = cmp.Or(failure, ResponseError(r.ErrorCode, r.ErrorMessage))
+	}
+	return failure
+}

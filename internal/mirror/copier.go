@@ -1,0 +1,245 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+)
+
+const (
+	maxReadBytes = 8 << 20
+	maxReadWait  = 500 * time.Millisecond
+	// shortWait replaces maxReadWait while a partition waits for its followers.
+	shortWait = 10 * time.Millisecond
+	// locateInterval is how often the source's leaders are looked up without a reason.
+	locateInterval = 10 * time.Second
+)
+
+var (
+	errNoSourceLeader = errors.New("the partition has no leader at the source")
+	errNoSourceTopic  = errors.New("the topic or partition no longer exists at the source; " +
+		"keep the copy with `mirror failover --topics`, or delete the topic here")
+)
+
+// assignment is the partitions of a worker, with their epochs at the source.
+type assignment map[*partitionCopy]int32
+
+// worker copies from one node of the source. It is replaced when its assignment changes.
+type worker struct {
+	assigned assignment
+	cancel   context.CancelFunc
+	done     chan struct{}
+}
+
+// copyPartitions keeps workers for the link's partitions that this broker leads.
+func (r *runner) copyPartitions(ctx context.Context) {
+	workers := map[int32]worker{}
+	defer r.assign(ctx, workers, nil)
+	for {
+		changed := r.s.o.Broker.Metadata.Changed()
+		next, complete, err := r.locate(ctx)
+		if err == nil { // otherwise the workers may still reach their nodes
+			r.assign(ctx, workers, next)
+		}
+		interval := locateInterval
+		if !complete {
+			interval = syncInterval
+		}
+		if !sleep(ctx, retryBackoff/2, nil) {
+			return
+		}
+		select {
+		case <-r.reassign:
+		case <-changed:
+		case <-time.After(interval):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (r *runner) assign(ctx context.Context, workers map[int32]worker, next map[int32]assignment) {
+	for node, w := range workers {
+		if !maps.Equal(w.assigned, next[node]) {
+			w.cancel()
+			<-w.done
+			delete(workers, node)
+		}
+	}
+	for node, assigned := range next {
+		if _, running := workers[node]; running {
+			continue
+		}
+		ctx, cancel := context.WithCancel(ctx)
+		w := worker{assigned, cancel, make(chan struct{})}
+		workers[node] = w
+		source, _ := r.source() // locate has opened it
+		go func() {
+			defer close(w.done)
+			reader := source.NewReader(node)
+			defer reader.Close()
+			r.work(ctx, reader, assigned)
+		}()
+	}
+}
+
+// updateCopies publishes a partitionCopy for each partition led here, and returns their topics.
+func (r *runner) updateCopies(ctx context.Context) (topics []string, err error) {
+	current, old, added := r.s.state(), *r.copies.Load(), false
+	copies := map[wire.TopicPartition]*partitionCopy{}
+	for _, name := range current.topicsOf(r.link.ID, Mirroring, Paused) {
+		t := current.topics[name]
+		for _, p := range r.s.led(name, t) {
+			c := old[p.TopicPartition]
+			if c == nil || !c.serves(p, t) {
+				c, added = newCopy(r, p, t, c), true
+			}
+			copies[p.TopicPartition], topics = c, append(topics, name)
+		}
+	}
+	if added {
+		if err := r.s.Refresh(ctx); err != nil { // invariant 2
+			return nil, err
+		}
+		if r.s.state().zxid != current.zxid {
+			return r.updateCopies(ctx)
+		}
+	}
+	r.copies.Store(&copies)
+	return slices.Compact(topics), nil
+}
+
+// locate returns the partitions to copy from each node, and whether those are all.
+func (r *runner) locate(ctx context.Context) (next map[int32]assignment, complete bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
+	defer cancel()
+	names, err := r.updateCopies(ctx)
+	if len(names) == 0 {
+		return nil, err == nil, err
+	}
+	copies := *r.copies.Load()
+	source, topics, err := r.describe(ctx, names)
+	if _, paused := r.current(r.s.state()); paused != nil {
+		if err == nil {
+			observeEnds(ctx, source, copies)
+		}
+		return nil, false, nil
+	}
+	next, complete = map[int32]assignment{}, true
+	for tp, c := range copies {
+		switch t, exists := topics[tp.Topic]; {
+		case err != nil:
+			c.setProblem(err)
+		case t.Err != nil:
+			c.setProblem(t.Err)
+		case exists && c.sourceID.replacedBy(t.ID):
+			c.stop("the topic was deleted and created again at the source")
+		case int(tp.Partition) >= len(t.Partitions):
+			c.setProblem(errNoSourceTopic)
+		case t.Partitions[tp.Partition].Node < 0:
+			c.setProblem(errNoSourceLeader)
+		default:
+			at := t.Partitions[tp.Partition]
+			if next[at.Node] == nil {
+				next[at.Node] = assignment{}
+			}
+			next[at.Node][c] = at.Epoch
+			continue
+		}
+		complete = false
+	}
+	return next, complete, err
+}
+
+// replacedBy allows for a source that gets topic ids by an upgrade.
+func (id topicID) replacedBy(now wire.UUID) bool {
+	return id != topicID{} && !now.IsZero() && id != topicID(now)
+}
+
+// observeEnds keeps the lag of a paused link current.
+func observeEnds(ctx context.Context, source Source, copies map[wire.TopicPartition]*partitionCopy) {
+	ends, _ := source.Ends(ctx, slices.Collect(maps.Keys(copies))) // after a failure the lag in seconds grows
+	for tp, c := range copies {
+		if end, known := ends[tp]; known {
+			c.observe(end, time.Now(), false)
+		}
+	}
+}
+
+// work copies partitions until ctx ends.
+func (r *runner) work(ctx context.Context, reader Reader, assigned assignment) {
+	all := slices.Collect(maps.Keys(assigned))
+	for _, c := range all {
+		c.verified, c.sourceEpoch = false, assigned[c]
+	}
+	var reading []*partitionCopy
+	var from []Position
+	for round := 0; ctx.Err() == nil; round++ {
+		maxBytes := r.awaitRate(ctx)
+		wait, began := maxReadWait, time.Now()
+		reading, from = reading[:0], from[:0]
+		_, paused := r.current(r.s.state())
+		for i := range all {
+			switch c := all[(i+round)%len(all)]; { // the first may use all of maxBytes
+			case paused != nil || began.Before(c.retryAt):
+				wait = min(wait, retryBackoff)
+			case c.control.Truncate != "":
+				c.backOff(c.truncate(ctx, reader))
+				wait = min(wait, retryBackoff)
+			case c.awaitsFollowers():
+				wait = shortWait
+			default:
+				reading, from = append(reading, c), append(from, c.position(c.nextOffset()))
+			}
+		}
+		if len(reading) == 0 {
+			sleep(ctx, wait, nil)
+			continue
+		}
+		bytes := 0
+		err := reader.Read(ctx, from, maxBytes, wait, func(i int, chunk Chunk) {
+			bytes += len(chunk.Batches)
+			if err := reading[i].receive(from[i].Offset, chunk); err != nil {
+				reading[i].backOff(err)
+			}
+		})
+		if err != nil && ctx.Err() == nil {
+			for _, c := range all {
+				c.backOff(err)
+			}
+		}
+		if r.charge(bytes); bytes == 0 { // a source that does not wait must not cause a busy loop
+			sleep(ctx, shortWait-time.Since(began), nil)
+		}
+	}
+}
+
+// awaitRate waits until the rate limit allows a read, and returns its size.
+func (r *runner) awaitRate(ctx context.Context) int {
+	const readsPerSecond = 4
+	for {
+		limit := r.s.state().links[r.link.Name].RateLimit
+		r.mu.Lock()
+		if r.mu.rate.Rate = float64(max(limit, 0)); limit <= 0 {
+			r.mu.rate.Used, limit = 0, readsPerSecond*maxReadBytes
+		}
+		r.mu.rate.Burst = time.Second / readsPerSecond
+		r.mu.rate.Refill(time.Now())
+		delay := r.mu.rate.Delay(maxReadWait)
+		r.mu.Unlock()
+		if delay == 0 || !sleep(ctx, delay, nil) {
+			return int(min(limit/readsPerSecond+1, maxReadBytes))
+		}
+	}
+}
+
+func (r *runner) charge(bytes int) {
+	r.bytes.Add(int64(bytes))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.mu.rate.Used += float64(bytes)
+}

@@ -1,0 +1,134 @@
+package mirror
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/replica"
+)
+
+// localBatch returns the header of the first batch that ends at or after an offset, or nil.
+func (c *partitionCopy) localBatch(offset int64) (record.Batch, error) {
+	log := c.Log()
+	if offset < log.StartOffset() {
+		return nil, nil
+	}
+	slice, err := log.Read(offset, 1, log.EndOffset(), true)
+	defer slice.Release()
+	if err != nil || slice.Len < record.BatchHeaderSize {
+		return nil, err
+	}
+	header := make([]byte, record.BatchHeaderSize)
+	if n, err := slice.ReadAt(header, 0); n < len(header) {
+		return nil, err
+	}
+	return header, nil
+}
+
+// verify sets c.verified if the source's batches at an offset continue the log (invariants 3 and 4).
+func (c *partitionCopy) verify(offset, sourceStart int64, set []byte) error {
+	last, err := c.localBatch(offset)
+	if err != nil {
+		return err
+	}
+	if last != nil && len(set) == 0 && offset >= sourceStart {
+		return nil // other partitions have filled the response
+	}
+	result := compare(last, set)
+	if result == different {
+		c.stop(fmt.Sprintf("the source was truncated, and has other records at offset %d", offset))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if result == identical {
+		c.mu.StopReason = ""
+	}
+	if c.verified = c.mu.StopReason == ""; !c.verified {
+		c.retryAt = time.Now().Add(stoppedInterval)
+	}
+	return nil
+}
+
+// truncate takes the next step of control.Truncate.
+func (c *partitionCopy) truncate(ctx context.Context, reader Reader) (err error) {
+	if c.control.Truncate == truncateAll {
+		c.common = 0
+	} else if c.common < 0 {
+		if c.common, err = c.findCommon(ctx, reader); err != nil {
+			return err
+		}
+	}
+	end := c.Log().EndOffset()
+	err = c.Truncate(c.common)
+	if now := c.Log().EndOffset(); now < end {
+		c.r.events.Warn("set records aside to follow the source", "partition", c.String(),
+			"old_log_end_offset", end, "log_end_offset", now)
+	}
+	done := err == nil && c.Replicated()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.mu.NewEpoch = errors.Is(err, replica.ErrEpochInUse); done {
+		c.mu.Truncated = new(c.common)
+	}
+	return err
+}
+
+// findCommon returns the offset after the last batch that both logs are seen to have, or 0.
+func (c *partitionCopy) findCommon(ctx context.Context, reader Reader) (int64, error) {
+	read := func(offset int64) (found Chunk, err error) {
+		found.Err = errors.New("the source did not respond for the partition")
+		err = reader.Read(ctx, []Position{c.position(offset)}, 1, 0, func(_ int, chunk Chunk) {
+			found = chunk
+			found.Batches = bytes.Clone(chunk.Batches)
+		})
+		if err != nil {
+			return found, err
+		}
+		found.Batches, err = wholeBatches(found.Batches)
+		if len(found.Batches) == 0 && offset >= found.Start && offset < found.End {
+			err = fmt.Errorf("the source sent no batch at offset %d", offset)
+		}
+		return found, errors.Join(err, found.Err)
+	}
+	bounds, err := read(c.Log().EndOffset())
+	if err != nil {
+		return -1, err
+	}
+	low, high := max(c.Log().StartOffset(), bounds.Start), min(c.Log().EndOffset(), bounds.End)
+	return lastCommon(low, high, func(offset int64) (int64, error) {
+		local, err := c.localBatch(offset)
+		if err != nil {
+			return 0, err
+		}
+		chunk, err := read(offset)
+		if err != nil || compare(local, chunk.Batches) != identical {
+			return 0, err
+		}
+		return local.NextOffset(), nil
+	})
+}
+
+// lastCommon searches [low, high). probe returns the end of the batch at an offset if both logs have
+// it, else 0. The search begins at the end, where compaction is least likely to hide a match. A
+// hidden match only makes more records be copied again.
+func lastCommon(low, high int64, probe func(offset int64) (int64, error)) (common int64, err error) {
+	for step := int64(1); low < high; {
+		offset := low + (high-low)/2
+		if common == 0 {
+			offset, step = max(high-step, low), 2*step
+		}
+		switch next, err := probe(offset); {
+		case err != nil:
+			return -1, err
+		case next > 0:
+			common, low = next, next
+		default:
+			high = offset
+		}
+	}
+	return common, nil
+}

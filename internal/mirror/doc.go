@@ -1,0 +1,38 @@
+// Package mirror fills topics from a [Source], with the source's offsets: another cluster
+// (package kafkasource) or a backup.
+//
+// # State
+//
+// A [Link] and each of its topics have a znode. Every change also sets znode.Mirror, conditionally, so
+// changes are serialized and brokers watch one node. Only the active controller writes.
+//
+// A topic is mirroring, then finishing, then writable. It is finishing as soon as its link is
+// finished or gone, so one write ends a whole link, and any controller can complete the rest.
+//
+// # Goroutines
+//
+// Service.Run follows ZooKeeper. On the controller, a second goroutine acts on the leaders'
+// reports (finish.go). Each unfinished link has a runner on every broker. One of its goroutines
+// assigns the partitions led here to workers, one per node of the source (copier.go). The other
+// works only on the controller, and copies topics, configs, offsets and ACLs (sync.go).
+//
+// # Locks
+//
+// runner.syncing and then store.turn are held across requests. The mutexes are leaves.
+//
+// # Invariants
+//
+//  1. A topic's znode, with its id, is written before the topic is created, and a broker reads it
+//     before it opens a replica. No client ever writes to a new copy.
+//  2. A leader reads the state after a barrier before it copies or finishes in a leader epoch.
+//     No copied batch follows the final markers, and no final marker follows a client's batch.
+//  3. Batches get this cluster's leader epochs. Whenever the source's log may have changed (a new
+//     connection, leader or error), the last local batch is compared with the source's before
+//     anything is appended or deleted. If cleanup has removed either, only the offsets are.
+//  4. A partition that differs from its source stops. It continues if its last batch reappears
+//     there, or when an operator has its tail set aside.
+//  5. A copied offset is at most the local high watermark, and replaces neither that of a group
+//     with members nor a higher one that a consumer has committed here.
+//  6. A topic becomes writable only when no transaction is open in it, and no producer of this
+//     cluster can be taken for one of the source (producers.go).
+package mirror

@@ -1,0 +1,66 @@
+package mirror
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// exportedLink is a link in a backup.
+type exportedLink struct {
+	Link       Link               `json:"link"`
+	Cluster    string             `json:"source_cluster_id"`
+	Secrets    map[string]string  `json:"secrets"`
+	CopiedACLs []uint64           `json:"copied_acls"`
+	Topics     map[string]topicID `json:"source_topic_ids"`
+}
+
+// Export returns the unfinished links to other clusters, with their secrets in the clear.
+func (s *Service) Export() ([]byte, error) {
+	current := s.state()
+	var list []exportedLink
+	for _, name := range slices.Sorted(maps.Keys(current.links)) {
+		link := current.links[name]
+		if link.Finished || link.Kind != KafkaKind {
+			continue
+		}
+		secrets, err := link.secrets(s.o.Broker.Config.Load())
+		if err != nil {
+			return nil, fmt.Errorf("link %s: %w", name, err)
+		}
+		e := exportedLink{link.Link, link.Cluster, secrets, link.CopiedACLs, map[string]topicID{}}
+		for _, topic := range current.topicsOf(link.ID, Mirroring, Paused) {
+			e.Topics[topic] = current.topics[topic].SourceID
+		}
+		list = append(list, e)
+	}
+	return json.Marshal(list)
+}
+
+// Import adds exported links once their topics are restored. They are paused, and contact nobody
+// until they are resumed. Active controller only.
+func (s *Service) Import(ctx context.Context, data []byte) (names []string, err error) {
+	var list []exportedLink
+	if err := json.Unmarshal(data, &list); err != nil {
+		return nil, err
+	}
+	if err := s.ready(ctx); err != nil {
+		return nil, err
+	}
+	for _, e := range list {
+		link := linkNode{Link: e.Link, Cluster: e.Cluster, CopiedACLs: e.CopiedACLs, Paused: true, Restored: true}
+		if err := link.setSecrets(s.o.Broker.Config.Load(), e.Secrets); err != nil {
+			return names, err
+		}
+		maps.DeleteFunc(e.Topics, func(name string, _ topicID) bool { // the restore has skipped it
+			return s.partitionCount(name, s.state().topics[name]) == 0
+		})
+		if err := s.add(ctx, link, e.Topics); err != nil {
+			return names, err
+		}
+		names = append(names, link.Name)
+	}
+	return names, nil
+}

@@ -1,0 +1,218 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+	"barnabas/internal/storage"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+)
+
+// supervise does the controller's work that needs no source.
+func (s *Service) supervise() {
+	failing := false
+	for interval := time.Duration(0); sleep(s.ctx, interval, s.pending); {
+		current := s.state()
+		interval = time.Hour
+		for _, t := range current.topics {
+			if current.stateOf(t) == Finishing {
+				interval = retryBackoff / 2
+			} else if t.State != Finished {
+				interval = min(interval, syncInterval)
+			}
+		}
+		if len(current.topics) == 0 || !s.o.Controller.IsActive() {
+			continue
+		}
+		err := current.malformed
+		if err == nil {
+			ctx, cancel := context.WithTimeout(s.ctx, sourceTimeout)
+			pending := s.reports(ctx, reportRequest{Pending: true})
+			err = errors.Join(s.finishTopics(ctx, pending), s.serveLeaders(ctx, pending), s.forgetDeleted(ctx))
+			cancel()
+		}
+		if err != nil && !failing && s.ctx.Err() == nil {
+			s.log.Warn("failed to update mirrored topics; retrying", "err", err)
+		}
+		failing = err != nil
+	}
+}
+
+// storedPartitions is partitionCount from ZooKeeper, since the metadata cache may lag.
+func (s *Service) storedPartitions(ctx context.Context, name string, t topicNode) (int, error) {
+	data, _, err := s.o.Broker.ZooKeeper.Get(ctx, znode.TopicPath(name))
+	if errors.Is(err, jute.ErrNoNode) {
+		return 0, nil
+	} else if err != nil {
+		return 0, err
+	}
+	stored, err := znode.DecodeTopic(data)
+	if err != nil || topicID(stored.ID) != t.ID {
+		return 0, err
+	}
+	return len(stored.Partitions), nil
+}
+
+// forgetDeleted removes the znodes of deleted topics once their link has ended. Until then they
+// keep it from copying a promoted topic again.
+func (s *Service) forgetDeleted(ctx context.Context) error {
+	current, deleted := s.state(), map[topicID]bool{}
+	for name, t := range current.topics {
+		link := current.links[t.Link]
+		ended := link.ID != t.LinkID || link.Finished || t.State == Finishing
+		if ended && s.partitionCount(name, t) == 0 {
+			count, err := s.storedPartitions(ctx, name, t)
+			deleted[t.ID] = count == 0 && err == nil
+		}
+	}
+	if len(deleted) == 0 {
+		return nil
+	}
+	return s.store.update(ctx, func(next *state) error {
+		maps.DeleteFunc(next.topics, func(_ string, t topicNode) bool { return deleted[t.ID] })
+		return nil
+	})
+}
+
+// serveLeaders does what leaders have requested.
+func (s *Service) serveLeaders(ctx context.Context, pending reports) error {
+	if len(pending) == 0 {
+		return nil
+	}
+	var renew []wire.TopicPartition
+	var limits []Offset
+	for tp, r := range pending {
+		if r.NewEpoch {
+			renew = append(renew, tp)
+		}
+		if r.Truncated != nil && s.state().topics[tp.Topic].Partitions[tp.Partition].Truncate == truncateDiverged {
+			limits = append(limits, Offset{TopicPartition: tp, Offset: *r.Truncated})
+		}
+	}
+	var unclamped error
+	if len(limits) > 0 {
+		_, unclamped = askAll[struct{}](ctx, s, clampCommand, func(int32) any { return limits })
+	}
+	now := time.Now().UnixMilli()
+	return errors.Join(unclamped, s.renewEpochs(ctx, renew), s.store.update(ctx, func(next *state) error {
+		for tp, r := range pending {
+			t := next.topics[tp.Topic]
+			switch c := t.Partitions[tp.Partition]; {
+			case t.ID != r.TopicID || t.State != Mirroring || c.Changed != r.Changed:
+			case r.Truncated != nil && unclamped == nil:
+				next.setControl(tp, c.with("", now))
+			case r.StopReason != c.Stopped:
+				c.Stopped = r.StopReason
+				next.setControl(tp, c)
+			case r.Recopy && c.Stopped == "":
+				next.setControl(tp, c.with(truncateAll, now))
+			}
+		}
+		return nil
+	}))
+}
+
+// renewEpochs begins new leader epochs, by reassigning partitions to the replicas that they have.
+func (s *Service) renewEpochs(ctx context.Context, partitions []wire.TopicPartition) error {
+	if len(partitions) == 0 {
+		return nil
+	}
+	ongoing, err := s.o.Controller.ListReassignments(ctx, nil)
+	if err != nil {
+		return err
+	}
+	moving := map[wire.TopicPartition]bool{} // these get a new epoch when they finish
+	for _, o := range ongoing {
+		moving[o.TopicPartition] = true
+	}
+	var same []controller.Reassignment
+	for _, tp := range partitions {
+		if p := s.o.Broker.Metadata.Partition(tp.Topic, tp.Partition); p != nil && !moving[tp] {
+			same = append(same, controller.Reassignment{TopicPartition: tp, Replicas: p.Replicas, NeedsLeader: true})
+		}
+	}
+	results, err := s.o.Controller.Reassign(ctx, same)
+	for _, r := range results {
+		if r.Err != nil {
+			return r.Err
+		}
+	}
+	return err
+}
+
+type finishRequest struct {
+	Topics []string
+	Reset  bool // see producers.go
+}
+
+// finishTopics makes the finishing topics writable whose final markers are committed (invariant 6).
+func (s *Service) finishTopics(ctx context.Context, pending reports) (err error) {
+	current, request, maxProducer := s.state(), finishRequest{}, int64(0)
+	for tp, r := range pending {
+		if current.stateOf(current.topics[tp.Topic]) == Finishing {
+			request.Topics, maxProducer = append(request.Topics, tp.Topic), max(maxProducer, r.MaxProducer)
+		}
+	}
+	if request.Topics = slices.Compact(slices.Sorted(slices.Values(request.Topics))); len(request.Topics) == 0 {
+		return nil
+	}
+	if request.Reset, err = s.avoidProducerIDs(ctx, maxProducer); err != nil {
+		return err
+	}
+	list, failure := askAll[report](ctx, s, finishCommand, func(int32) any { return request })
+	done, finished := s.fromLeaders(list), map[string]topicNode{}
+	for _, name := range request.Topics {
+		t := current.topics[name]
+		count, err := s.storedPartitions(ctx, name, t)
+		failure = errors.Join(failure, err)
+		t.State, t.Configs, t.Partitions = Finished, nil, nil
+		for index := range int32(count) {
+			if r := done[wire.TopicPartition{Topic: name, Partition: index}]; r.Replicated {
+				t.Starts, t.Ends = append(t.Starts, r.Start), append(t.Ends, r.End)
+			}
+		}
+		if count > 0 && len(t.Ends) == count {
+			finished[name] = t
+		}
+	}
+	return errors.Join(failure, s.store.update(ctx, func(next *state) error {
+		for name, t := range finished {
+			if old := next.topics[name]; old.ID == t.ID && next.stateOf(old) == Finishing {
+				next.topics[name] = t
+			}
+		}
+		return nil
+	}))
+}
+
+// serveFinish appends the final markers, and reports the partitions that have them.
+func (s *Service) serveFinish(ctx context.Context, request finishRequest) (list []report, err error) {
+	var led []replica.Mirror
+	for _, name := range request.Topics {
+		led = append(led, s.led(name, s.state().topics[name])...)
+	}
+	if err := s.Refresh(ctx); err != nil { // invariant 2
+		return nil, err
+	}
+	current := s.state()
+	for _, p := range led {
+		t := current.topics[p.Topic]
+		markers := func(producers []storage.ProducerInfo) []record.Batch {
+			return finalMarkers(producers, request.Reset && p.Log().EndOffset() > 0, time.Now())
+		}
+		if current.stateOf(t) == Finishing && p.Finish(markers) == nil { // storage logs its errors
+			r := s.reportOn(p, t)
+			r.Start = p.Log().StartOffset()
+			list = append(list, r)
+		}
+	}
+	return list, nil
+}

@@ -1,0 +1,127 @@
+package kafkasource
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+
+	"barnabas/internal/api"
+	"barnabas/internal/mirror"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// concurrentGroups is how many groups are read at once.
+const concurrentGroups = 64
+
+// listGroups may return some groups with an error.
+func (s *source) listGroups(ctx context.Context) (groups []kmsg.ListGroupsResponseGroup, err error) {
+	seen := map[string]bool{} // a group that moves has two coordinators
+	for _, shard := range s.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {
+		if err = cmp.Or(err, shard.Err); shard.Err != nil {
+			continue
+		}
+		response := shard.Resp.(*kmsg.ListGroupsResponse)
+		err = cmp.Or(err, sourceError(response.ErrorCode))
+		for _, g := range response.Groups {
+			if !seen[g.Group] {
+				seen[g.Group], groups = true, append(groups, g)
+			}
+		}
+	}
+	return groups, err
+}
+
+func (s *source) Groups(ctx context.Context) ([]mirror.Group, error) {
+	listed, err := s.listGroups(ctx)
+	groups, errs := make([]mirror.Group, len(listed)), make([]error, len(listed))
+	slots := make(chan struct{}, concurrentGroups)
+	var reads sync.WaitGroup
+	for i, entry := range listed {
+		slots <- struct{}{}
+		reads.Go(func() {
+			defer func() { <-slots }()
+			g := &groups[i]
+			g.Name, g.Share = entry.Group, entry.ProtocolType == "share"
+			offsets, err := mirror.FetchOffsets(ctx, s.Request, g.Name, g.Share)
+			if err != nil {
+				errs[i] = fmt.Errorf("group %s: %w", g.Name, err)
+			}
+			for _, o := range offsets {
+				g.Offsets = append(g.Offsets, o.Offset)
+			}
+		})
+	}
+	reads.Wait()
+	return groups, cmp.Or(err, cmp.Or(errs...))
+}
+
+func (s *source) Consumers(ctx context.Context) (map[string]string, error) {
+	listed, err := s.listGroups(ctx)
+	if err != nil {
+		return nil, err
+	}
+	consumers := map[string]string{}
+	for _, g := range listed {
+		if g.GroupState == "Empty" || g.GroupState == "Dead" {
+			continue
+		}
+		topics, err := s.consumedBy(ctx, g)
+		if err != nil {
+			return nil, fmt.Errorf("describing group %s at the source: %w", g.Group, err)
+		}
+		for _, topic := range topics {
+			consumers[topic] = g.Group
+		}
+	}
+	return consumers, s.checkCoordinators(ctx)
+}
+
+// checkCoordinators fails if some groups are missing from the list because they have no coordinator.
+// That shows only if the link may describe the offsets topic.
+func (s *source) checkCoordinators(ctx context.Context) error {
+	_, topics, err := s.Topics(ctx, []string{api.OffsetsTopic})
+	for index, at := range topics[api.OffsetsTopic].Partitions {
+		if at.Node < 0 {
+			return fmt.Errorf("%s-%d has no leader at the source", api.OffsetsTopic, index)
+		}
+	}
+	return err
+}
+
+// consumedBy returns the topics that a stable group's members consume. For any other group, it
+// returns those with offsets.
+func (s *source) consumedBy(ctx context.Context, g kmsg.ListGroupsResponseGroup) (topics []string, err error) {
+	kind, stable := strings.ToLower(cmp.Or(g.GroupType, "classic")), g.GroupState == "Stable"
+	switch {
+	case stable && kind == "classic" && g.ProtocolType == "consumer":
+		response, err := (&kmsg.DescribeGroupsRequest{Groups: []string{g.Group}}).RequestWith(ctx, s)
+		if err != nil || len(response.Groups) == 0 {
+			return nil, err
+		}
+		for _, m := range response.Groups[0].Members {
+			var subscription kmsg.ConsumerMemberMetadata
+			_ = subscription.ReadFrom(m.ProtocolMetadata) // the topics come first
+			topics = append(topics, subscription.Topics...)
+		}
+		return topics, sourceError(response.Groups[0].ErrorCode)
+	case stable && kind == "consumer":
+		response, err := (&kmsg.ConsumerGroupDescribeRequest{Groups: []string{g.Group}}).RequestWith(ctx, s)
+		if err != nil || len(response.Groups) == 0 {
+			return nil, err
+		}
+		for _, m := range response.Groups[0].Members {
+			for _, t := range m.Assignment.TopicPartitions {
+				topics = append(topics, t.Topic)
+			}
+		}
+		return topics, sourceError(response.Groups[0].ErrorCode)
+	}
+	offsets, err := mirror.FetchOffsets(ctx, s.Request, g.Group, kind == "share")
+	for tp := range offsets {
+		topics = append(topics, tp.Topic)
+	}
+	return topics, err
+}

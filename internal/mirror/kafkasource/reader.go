@@ -1,0 +1,203 @@
+package kafkasource
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"slices"
+	"time"
+
+	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// The versions of Fetch. With ids, no record of a recreated topic can be mistaken.
+	fetchByName = 12
+	fetchByID   = 13
+
+	maxPartitionBytes = 4 << 20
+	maxResponse       = 256 << 20
+)
+
+// errReconnected makes the link compare its logs again, since the source may have restarted.
+var errReconnected = errors.New("the connection was replaced")
+
+// reader fetches from one broker as a consumer with read_uncommitted, in a fetch session.
+type reader struct {
+	dialer  peer.Dialer
+	node    int32
+	conn    *peer.Conn
+	session session
+}
+
+// session lasts as long as one connection works.
+type session struct {
+	id, epoch  int32
+	round      int
+	version    int16
+	redialed   bool
+	partitions map[wire.TopicPartition]*cached
+	names      map[wire.UUID]string
+}
+
+// cached is a partition as the source's fetch session has it.
+type cached struct {
+	mirror.Position
+	index           int // in the current call of Read
+	asked, received int // the last such rounds
+	start, end      int64
+	known           bool // start and end are
+}
+
+func (s *source) NewReader(node int32) mirror.Reader {
+	r := &reader{dialer: s.dialer, node: node}
+	r.conn = peer.New(peer.Options{
+		Address: func() (string, bool) {
+			stored, _ := s.addresses.Load(node)
+			address, known := stored.(string)
+			return address, known
+		},
+		Cluster: peer.Cluster{ID: *s.cluster.Load()}, Broker: node, ClientID: s.clientID, Negotiate: true,
+		MaxResponse: maxResponse, Dialer: r,
+	})
+	return r
+}
+
+// Dial notes a new connection, which peer.Conn opens without an error.
+func (r *reader) Dial(ctx context.Context, address string) (net.Conn, error) {
+	r.session.redialed = r.session.round > 0
+	return r.dialer.Dial(ctx, address)
+}
+
+func (r *reader) Close() { r.conn.Close() }
+
+func (r *reader) Read(ctx context.Context, from []mirror.Position, maxBytes int, wait time.Duration,
+	deliver func(int, mirror.Chunk)) error {
+	if err := r.fetch(ctx, from, maxBytes, wait, deliver); err != nil {
+		r.session = session{id: r.session.id} // the next fetch closes it
+		return fmt.Errorf("fetching from broker %d of the source: %w", r.node, err)
+	}
+	return nil
+}
+
+func (r *reader) fetch(ctx context.Context, from []mirror.Position, maxBytes int, wait time.Duration,
+	deliver func(int, mirror.Chunk)) error {
+	versions, err := r.conn.Versions(ctx)
+	if err != nil {
+		return err
+	}
+	version := int16(fetchByID)
+	if slices.ContainsFunc(from, func(p mirror.Position) bool { return p.TopicID.IsZero() }) {
+		version = fetchByName
+	}
+	if version, err = versions.Best(int16(kmsg.Fetch), version); err != nil {
+		return err
+	}
+	request := r.session.next(version, from)
+	request.MinBytes, request.MaxBytes, request.MaxWaitMillis = 1, int32(maxBytes), int32(wait.Milliseconds())
+	var outside []mirror.Position
+	var rejected error
+	err = r.conn.RoundTrip(ctx, request.Key(), version, request.AppendTo, func(body []byte) error {
+		response := kmsg.FetchResponse{Version: version}
+		if err := response.ReadFrom(body); err != nil {
+			return err
+		}
+		outside, rejected = r.session.receive(&response, deliver)
+		return nil
+	})
+	if err = cmp.Or(err, rejected); err != nil || len(outside) == 0 {
+		return err
+	}
+	starts, noStart := listOffsets(ctx, r.conn, outside, earliest)
+	ends, noEnd := listOffsets(ctx, r.conn, outside, latest)
+	if r.session.redialed {
+		return errReconnected
+	}
+	for _, p := range outside {
+		deliver(r.session.partitions[p.TopicPartition].index,
+			mirror.Chunk{Start: starts[p.TopicPartition], End: ends[p.TopicPartition], Err: cmp.Or(noStart, noEnd)})
+	}
+	return nil
+}
+
+// next returns a request with what has changed since the last.
+func (s *session) next(version int16, from []mirror.Position) *kmsg.FetchRequest {
+	if s.round++; s.epoch == 0 || s.version != version {
+		s.epoch, s.version = 0, version
+		s.partitions, s.names = map[wire.TopicPartition]*cached{}, map[wire.UUID]string{}
+	}
+	request, topics := kmsg.NewPtrFetchRequest(), map[string]int{}
+	request.Version, request.SessionID, request.SessionEpoch = version, s.id, s.epoch
+	for i, p := range from {
+		c := s.partitions[p.TopicPartition]
+		if c == nil {
+			c = &cached{}
+			s.partitions[p.TopicPartition], s.names[p.TopicID] = c, p.Topic
+		}
+		if c.index, c.asked = i, s.round; c.Position == p {
+			continue
+		}
+		c.Position = p
+		if _, listed := topics[p.Topic]; !listed {
+			topics[p.Topic] = len(request.Topics)
+			request.Topics = append(request.Topics, kmsg.FetchRequestTopic{Topic: p.Topic, TopicID: p.TopicID})
+		}
+		t, entry := &request.Topics[topics[p.Topic]], kmsg.NewFetchRequestTopicPartition()
+		entry.Partition, entry.CurrentLeaderEpoch = p.Partition, p.Epoch
+		entry.FetchOffset, entry.PartitionMaxBytes = p.Offset, maxPartitionBytes
+		t.Partitions = append(t.Partitions, entry)
+	}
+	for tp, c := range s.partitions {
+		if c.asked != s.round {
+			delete(s.partitions, tp)
+			request.ForgottenTopics = append(request.ForgottenTopics,
+				kmsg.FetchRequestForgottenTopic{Topic: tp.Topic, TopicID: c.TopicID, Partitions: []int32{tp.Partition}})
+		}
+	}
+	return request
+}
+
+// receive delivers a response, except for the positions that are out of range.
+func (s *session) receive(response *kmsg.FetchResponse,
+	deliver func(int, mirror.Chunk)) (outside []mirror.Position, err error) {
+	switch {
+	case s.redialed:
+		return nil, errReconnected
+	case response.ErrorCode != 0:
+		return nil, sourceError(response.ErrorCode)
+	case response.SessionID != 0:
+		s.id, s.epoch = response.SessionID, s.epoch%math.MaxInt32+1
+	case s.epoch == 0: // the source has no room for a session
+		s.id = 0
+	default:
+		s.epoch = 0
+	}
+	for _, t := range response.Topics {
+		name := cmp.Or(t.Topic, s.names[t.TopicID])
+		for _, p := range t.Partitions {
+			c := s.partitions[wire.TopicPartition{Topic: name, Partition: p.Partition}]
+			if c == nil || c.received == s.round {
+				continue
+			}
+			c.received, c.start, c.end, c.known = s.round, p.LogStartOffset, p.HighWatermark, p.ErrorCode == 0
+			if wire.Code(p.ErrorCode) == wire.OffsetOutOfRange {
+				outside = append(outside, c.Position)
+				continue
+			}
+			deliver(c.index, mirror.Chunk{Batches: p.RecordBatches, Start: c.start, End: c.end, Err: sourceError(p.ErrorCode)})
+		}
+	}
+	for _, c := range s.partitions {
+		if c.received != s.round && c.known && response.ThrottleMillis == 0 { // it is unchanged
+			deliver(c.index, mirror.Chunk{Start: c.start, End: c.end})
+		}
+	}
+	return outside, nil
+}

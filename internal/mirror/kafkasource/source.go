@@ -1,0 +1,201 @@
+// Package kafkasource is the mirror.Source for Apache Kafka 2.8 or later, and for Barnabas. It is an
+// ordinary client that changes nothing at the source.
+//
+// Metadata, configs and groups are read with franz-go. Records are fetched on connections of
+// package peer, which reuse their buffers. A reader belongs to one goroutine.
+package kafkasource
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/peer"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	dialTimeout  = 5 * time.Second
+	retryTimeout = 3 * time.Second // the link retries too, and reports the error meanwhile
+)
+
+type source struct {
+	*kgo.Client
+	clientID  string
+	dialer    peer.Dialer
+	cluster   atomic.Pointer[string] // the id in the last metadata
+	addresses sync.Map               // by broker id
+}
+
+// Opener returns the mirror.Opener. A link's secrets are the result of security.Client.Inline.
+func Opener(dial func(ctx context.Context, network, address string) (net.Conn, error)) mirror.Opener {
+	return func(link mirror.Link, secrets map[string]string) (mirror.Source, error) {
+		transport, mechanism, err := security.FromInline(secrets, dial)
+		if err != nil {
+			return nil, fmt.Errorf("--source-config: %w", err)
+		}
+		s := &source{clientID: cmp.Or(secrets["client.id"], "barnabas-mirror-"+link.Name), dialer: transport}
+		options := []kgo.Opt{
+			kgo.SeedBrokers(strings.Split(link.Source, ",")...), kgo.ClientID(s.clientID), kgo.DisableClientMetrics(),
+			kgo.RetryTimeout(retryTimeout), kgo.RequestRetries(3), kgo.MetadataMinAge(100 * time.Millisecond),
+			kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
+			kgo.Dialer(func(ctx context.Context, _, address string) (net.Conn, error) {
+				ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+				defer cancel()
+				return transport.Dial(ctx, address)
+			}),
+		}
+		if mechanism != nil {
+			options = append(options, kgo.SASL(mechanism))
+			s.dialer = peer.SASL{Dialer: transport, Mechanism: mechanism, ClientID: s.clientID}
+		}
+		if s.Client, err = kgo.NewClient(options...); err != nil {
+			return nil, fmt.Errorf("--source: %w", err)
+		}
+		return s, nil
+	}
+}
+
+func (s *source) Topics(ctx context.Context, names []string) (string, map[string]mirror.SourceTopic, error) {
+	const kafka28 = 10 // the first version of Metadata with topic ids
+	request := kmsg.MetadataRequest{}
+	for _, name := range names {
+		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	response, err := request.RequestWith(ctx, s)
+	switch {
+	case err != nil:
+		return "", nil, err
+	case response.Version < kafka28 || response.ClusterID == nil:
+		return "", nil, errors.New("it is older than Kafka 2.8")
+	case len(response.Brokers) == 0:
+		return "", nil, errors.New("it has no metadata yet")
+	}
+	s.cluster.Store(response.ClusterID)
+	for _, b := range response.Brokers {
+		s.addresses.Store(b.NodeID, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
+	}
+	topics := map[string]mirror.SourceTopic{}
+	for _, t := range response.Topics {
+		if t.Topic == nil || wire.Code(t.ErrorCode) == wire.UnknownTopicOrPartition {
+			continue
+		}
+		topic := mirror.SourceTopic{ID: t.TopicID, Err: sourceError(t.ErrorCode),
+			Partitions: slices.Repeat([]mirror.Location{{Node: -1}}, len(t.Partitions))}
+		for _, p := range t.Partitions {
+			if p.Partition >= 0 && int(p.Partition) < len(t.Partitions) {
+				topic.Partitions[p.Partition] = mirror.Location{Node: p.Leader, Epoch: p.LeaderEpoch}
+			}
+			topic.Replicas = min(cmp.Or(topic.Replicas, len(p.Replicas)), len(p.Replicas)) // others may be moving
+		}
+		topics[*t.Topic] = topic
+	}
+	return *response.ClusterID, topics, nil
+}
+
+func sourceError(code int16) error {
+	if code == 0 {
+		return nil
+	}
+	return fmt.Errorf("the source responded with %w", wire.Code(code))
+}
+
+// The topic configs that are copied. The others concern placement, throttles, tiering or a vendor.
+var (
+	// effectiveKeys are copied even if they are the source's defaults, which may differ from ours.
+	effectiveKeys = []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms",
+		"min.compaction.lag.ms", "max.compaction.lag.ms", "max.message.bytes", "message.timestamp.type"}
+	overrideKeys = []string{"compression.type", "compression.gzip.level", "compression.lz4.level",
+		"compression.zstd.level", "file.delete.delay.ms", "flush.messages", "flush.ms", "index.interval.bytes",
+		"message.timestamp.after.max.ms", "message.timestamp.before.max.ms", "message.timestamp.difference.max.ms",
+		"min.cleanable.dirty.ratio", "min.insync.replicas", "segment.bytes", "segment.index.bytes",
+		"segment.jitter.ms", "segment.ms"}
+)
+
+func (s *source) Configs(ctx context.Context, topics []string) (map[string]map[string]string, error) {
+	request := kmsg.DescribeConfigsRequest{}
+	for _, name := range topics {
+		request.Resources = append(request.Resources,
+			kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name})
+	}
+	response, err := request.RequestWith(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]map[string]string{}
+	for _, r := range response.Resources {
+		if r.ErrorCode != 0 {
+			err = fmt.Errorf("DescribeConfigs of topic %s: %w", r.ResourceName, sourceError(r.ErrorCode))
+			continue
+		}
+		configs := map[string]string{}
+		for _, c := range r.Configs {
+			override := c.Source == kmsg.ConfigSourceDynamicTopicConfig && slices.Contains(overrideKeys, c.Name)
+			if c.Value != nil && (override || slices.Contains(effectiveKeys, c.Name)) {
+				configs[c.Name] = *c.Value
+			}
+		}
+		all[r.ResourceName] = configs
+	}
+	return all, err
+}
+
+// The timestamps of ListOffsets.
+const (
+	latest   = -1
+	earliest = -2
+)
+
+func (s *source) Ends(ctx context.Context, partitions []wire.TopicPartition) (map[wire.TopicPartition]int64, error) {
+	from := make([]mirror.Position, len(partitions))
+	for i, tp := range partitions {
+		from[i] = mirror.Position{TopicPartition: tp, Epoch: -1}
+	}
+	return listOffsets(ctx, s, from, latest)
+}
+
+// listOffsets returns an error unless it has found all offsets.
+func listOffsets(ctx context.Context, to kmsg.Requestor, from []mirror.Position,
+	timestamp int64) (map[wire.TopicPartition]int64, error) {
+	offsets := map[wire.TopicPartition]int64{}
+	if len(from) == 0 {
+		return offsets, nil
+	}
+	request, topics := kmsg.NewPtrListOffsetsRequest(), map[string][]kmsg.ListOffsetsRequestTopicPartition{}
+	request.Version = 5
+	for _, p := range from {
+		topics[p.Topic] = append(topics[p.Topic],
+			kmsg.ListOffsetsRequestTopicPartition{Partition: p.Partition, CurrentLeaderEpoch: p.Epoch, Timestamp: timestamp})
+	}
+	for name, partitions := range topics {
+		request.Topics = append(request.Topics, kmsg.ListOffsetsRequestTopic{Topic: name, Partitions: partitions})
+	}
+	response, err := request.RequestWith(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range response.Topics {
+		for _, p := range t.Partitions {
+			if err = cmp.Or(err, sourceError(p.ErrorCode)); p.ErrorCode == 0 && p.Offset >= 0 {
+				offsets[wire.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Offset
+			}
+		}
+	}
+	if err == nil && len(offsets) < len(from) {
+		err = errors.New("the source did not list all offsets")
+	}
+	return offsets, err
+}

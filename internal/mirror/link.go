@@ -1,0 +1,128 @@
+package mirror
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"barnabas/internal/api"
+	"barnabas/internal/java/javaregex"
+)
+
+// The commands of operators. Each takes a Request, goes to the active controller, and returns
+// a list of LinkStatus.
+const (
+	CreateCommand   = "mirror.create"
+	UpdateCommand   = "mirror.update"
+	StatusCommand   = "mirror.status"
+	PauseCommand    = "mirror.pause"
+	ResumeCommand   = "mirror.resume"
+	PromoteCommand  = "mirror.promote"
+	FailoverCommand = "mirror.failover"
+	DeleteCommand   = "mirror.delete"
+)
+
+// KafkaKind is the Kind of a link to a cluster.
+const KafkaKind = "kafka"
+
+// Link is what an operator has asked for.
+type Link struct {
+	Name string `json:"name"`
+	// ID distinguishes links of the same name. A sender sets it to make Create idempotent.
+	ID     string `json:"id"`
+	Kind   string `json:"kind"`   // selects the Opener
+	Source string `json:"source"` // shown to operators
+	Topics string `json:"topics"` // a Java regular expression for whole names
+	ACLs   bool   `json:"acls,omitempty"`
+	// RateLimit is in bytes per second and broker. There is none unless it is positive.
+	RateLimit         int64 `json:"rate_limit,omitempty"`
+	ReplicationFactor int   `json:"replication_factor,omitempty"`
+	// Once is for a source that does not change. The link promotes itself.
+	Once bool `json:"once,omitempty"`
+}
+
+// excludes reports whether a topic belongs to the source itself, or to its vendor.
+func (l Link) excludes(topic string) bool {
+	if l.Kind == KafkaKind {
+		return strings.HasPrefix(topic, "__")
+	}
+	return topic == api.OffsetsTopic || topic == api.TransactionsTopic || topic == api.ShareStateTopic
+}
+
+// Request is the argument of every command. Most need only Link.Name. Update changes the fields
+// that are set. For resume, promote and failover, Link.Topics selects some of the link's topics.
+type Request struct {
+	Link    Link
+	Secrets map[string]string
+	// Reverse makes Create take over the topics that the source has mirrored from this cluster.
+	Reverse bool
+	// Truncate makes Resume set aside what differs from the source.
+	Truncate bool
+	// Quiet is how long the source must not have changed before Promote proceeds.
+	Quiet time.Duration
+}
+
+// State is the state of a link or topic.
+type State string
+
+// The states.
+const (
+	Mirroring State = "mirroring"
+	Paused    State = "paused"
+	Stopped   State = "stopped"   // a topic with a partition that differs from its source
+	Finishing State = "finishing" // no longer copied, and not yet writable
+	Finished  State = "finished"  // writable
+)
+
+// LinkStatus describes a link.
+type LinkStatus struct {
+	Link
+	State         State             `json:"state"`
+	SourceCluster string            `json:"source_cluster_id"`
+	Topics        []TopicStatus     `json:"mirrored_topics"`
+	Skipped       map[string]string `json:"skipped,omitempty"` // topics, with the reason
+	// ActiveGroups have members here, so their offsets are not copied.
+	ActiveGroups []string `json:"active_groups,omitempty"`
+	Problems     []string `json:"problems,omitempty"`
+	// Waiting says why Promote has changed nothing. The sender repeats the request.
+	Waiting string `json:"waiting,omitempty"`
+}
+
+// TopicStatus describes a topic of a link. Its lag is the sum of the known lags in records, and
+// the maximum in seconds.
+type TopicStatus struct {
+	Name       string            `json:"name"`
+	State      State             `json:"state"`
+	Promoted   bool              `json:"promoted,omitempty"` // it ended with nothing missing
+	Lag        int64             `json:"lag"`
+	LagSeconds float64           `json:"lag_seconds"`
+	Partitions []PartitionStatus `json:"partitions"`
+}
+
+// PartitionStatus describes a partition, or what it was when mirroring ended. -1 is unknown.
+type PartitionStatus struct {
+	Partition int32 `json:"partition"`
+	Start     int64 `json:"start_offset"`
+	End       int64 `json:"end_offset"` // the high watermark
+	SourceEnd int64 `json:"source_end_offset"`
+	Lag       int64 `json:"lag"`
+	// LagSeconds is the time since the copy last had all of the source's records.
+	LagSeconds float64 `json:"lag_seconds"`
+	// Expired counts the offsets that the source deleted before the current leader copied them.
+	Expired         int64  `json:"expired,omitempty"`
+	OpenTransaction bool   `json:"open_transaction,omitempty"`
+	Stopped         bool   `json:"stopped,omitempty"`
+	Problem         string `json:"problem,omitempty"`
+}
+
+// matcher compiles Link.Topics. An empty pattern matches all topics.
+func matcher(pattern string) (func(topic string) bool, error) {
+	compiled, err := javaregex.CompileWhole(pattern)
+	if err != nil {
+		return nil, fmt.Errorf("--topics is not a valid regular expression: %w", err)
+	}
+	return func(topic string) bool {
+		matches, _ := compiled.Match(topic) // a pattern that times out does not match
+		return matches || pattern == ""
+	}, nil
+}

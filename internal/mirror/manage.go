@@ -1,0 +1,280 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
+)
+
+// ready precedes every change.
+func (s *Service) ready(ctx context.Context) error {
+	if !s.o.Controller.IsActive() || s.o.Broker.Metadata.Cluster().ControllerID != s.o.Broker.ID {
+		return wire.NotController
+	}
+	return s.Refresh(ctx)
+}
+
+// begin is ready for a change to an existing link.
+func (s *Service) begin(ctx context.Context, request Request) (linkNode, error) {
+	if err := s.ready(ctx); err != nil {
+		return linkNode{}, err
+	}
+	return s.state().link(request.Link.Name)
+}
+
+// createForOperator allows no other kind of source, which might use the broker's files or credentials.
+func (s *Service) createForOperator(ctx context.Context, request Request) ([]LinkStatus, error) {
+	request.Link.Kind, request.Link.Once = KafkaKind, false
+	return s.Create(ctx, request)
+}
+
+// Create verifies and stores a link, and creates its topics. Active controller only.
+func (s *Service) Create(ctx context.Context, request Request) ([]LinkStatus, error) {
+	if err := s.ready(ctx); err != nil {
+		return nil, err
+	}
+	link := linkNode{Link: request.Link}
+	link.ID, link.RateLimit = cmp.Or(link.ID, wire.NewUUID().String()), max(link.RateLimit, 0)
+	if err := link.setSecrets(s.o.Broker.Config.Load(), request.Secrets); err != nil {
+		return nil, err
+	}
+	var reversed map[string]topicID
+	err := s.verify(ctx, &link, func(source Source, topics map[string]SourceTopic) (err error) {
+		if request.Reverse {
+			reversed, err = s.findReversed(ctx, link, source, topics)
+		}
+		return err
+	})
+	if err == nil {
+		err = s.add(ctx, link, reversed)
+	}
+	if err != nil {
+		return nil, err
+	}
+	s.log.Info("created link", "link", link.Name, "source", link.Source, "topics", link.Topics, "reverse", request.Reverse)
+	s.updateRunners()
+	if r := s.runner(link.ID); r != nil {
+		r.sync(ctx)
+	}
+	return s.Status(ctx, request)
+}
+
+// add stores a link that takes over some existing topics, given with their ids at the source.
+func (s *Service) add(ctx context.Context, link linkNode, existing map[string]topicID) error {
+	if err := s.chooseProducerIDs(ctx); err != nil {
+		return err
+	}
+	now := time.Now().UnixMilli()
+	return s.store.update(ctx, func(next *state) error {
+		if old, exists := next.links[link.Name]; old.ID == link.ID {
+			return nil
+		} else if exists {
+			return fmt.Errorf("link %s already exists; choose another name, or delete it", link.Name)
+		}
+		next.links[link.Name] = link
+		for name, sourceID := range existing {
+			local := s.o.Broker.Metadata.Topic(name)
+			if old, known := next.topics[name]; known && old.State != Finished && old.LinkID != link.ID {
+				return fmt.Errorf("topic %s is being filled by link %s", name, old.Link)
+			} else if local == nil {
+				continue
+			}
+			t := topicNode{ID: topicID(local.ID), Link: link.Name, LinkID: link.ID, State: Mirroring,
+				Origin: Origin{link.Cluster, sourceID}, Partitions: map[int32]control{}}
+			for _, p := range local.Partitions {
+				t.Partitions[p.Index] = control{}.with(truncateDiverged, now)
+			}
+			next.topics[name] = t
+		}
+		return nil
+	})
+}
+
+func (s *Service) validate(link Link) error {
+	switch valid, _ := regexp.MatchString(`^[A-Za-z0-9][A-Za-z0-9._-]{0,299}$`, link.Name); {
+	case !valid:
+		return errors.New("a link's name has up to 300 letters, digits, '.', '_' and '-', and begins with a letter or digit")
+	case link.Topics == "":
+		return errors.New("--topics is empty; '.*' selects all topics")
+	case link.ReplicationFactor < 0 || link.ReplicationFactor > math.MaxInt16:
+		return errors.New("the replication factor is out of range")
+	case link.ACLs && s.o.Broker.Authorizer == nil:
+		return errors.New("--acls needs an authorizer in this cluster; set authorizer.class.name")
+	case s.o.Broker.Config.Load().IBP() < config.V2_8IV0:
+		return errors.New("mirroring needs topic ids; set inter.broker.protocol.version to 2.8 or later")
+	}
+	_, err := matcher(link.Topics)
+	return err
+}
+
+// verify checks that all brokers can use a link and that its source responds, and sets its Cluster.
+func (s *Service) verify(ctx context.Context, link *linkNode, then func(Source, map[string]SourceTopic) error) error {
+	if err := s.validate(link.Link); err != nil {
+		return err
+	}
+	source, err := s.openSource(*link)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
+	defer cancel()
+	var probe linkNode
+	if link.Encrypted {
+		probe.Secrets, probe.Encrypted = link.Secrets, true
+	}
+	if _, err := askAll[struct{}](ctx, s, checkCommand, func(int32) any { return probe }); err != nil {
+		return err
+	}
+	id, topics, err := source.Topics(ctx, nil)
+	if err != nil {
+		return fmt.Errorf("broker %d cannot read from %s: %w", s.o.Broker.ID, link.Source, err)
+	}
+	if cluster, live := source.(Cluster); live && id == s.o.Broker.ClusterID {
+		return fmt.Errorf("%s is this cluster, or has the same cluster id; --bootstrap-server names the destination",
+			link.Source)
+	} else if live && link.ACLs {
+		if _, err := listACLs(ctx, cluster.Request); err != nil {
+			return fmt.Errorf("cannot read the source's ACLs: %w", err)
+		}
+	}
+	link.Cluster = cmp.Or(link.Cluster, id)
+	if err := link.checkCluster(id); err != nil || then == nil {
+		return err
+	}
+	return then(source, topics)
+}
+
+// serveCheck shows that this broker supports links, and can decrypt their secrets.
+func (s *Service) serveCheck(_ context.Context, link linkNode) ([]struct{}, error) {
+	_, err := link.secrets(s.o.Broker.Config.Load())
+	return nil, err
+}
+
+// change modifies an unfinished link.
+func (s *Service) change(ctx context.Context, old linkNode, f func(*state, *linkNode)) ([]LinkStatus, error) {
+	err := s.store.update(ctx, func(next *state) error {
+		link, err := next.unfinishedLink(old.Name)
+		if err == nil && link.ID != old.ID {
+			err = errLinkChanged
+		}
+		if err == nil {
+			f(next, &link)
+			next.links[link.Name] = link
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.log.Info("changed link", "link", old.Name, "paused", s.state().links[old.Name].Paused)
+	return s.Status(ctx, Request{Link: old.Link})
+}
+
+func (s *Service) update(ctx context.Context, request Request) ([]LinkStatus, error) {
+	link, err := s.begin(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	to := request.Link
+	reconnect := to.Source != "" || request.Secrets != nil
+	switch {
+	case link.Kind != KafkaKind && (reconnect || to.Topics != ""):
+		return nil, fmt.Errorf("link %s does not copy from a cluster", link.Name)
+	case request.Secrets != nil:
+		err = link.setSecrets(s.o.Broker.Config.Load(), request.Secrets)
+	case reconnect && link.Secrets != "":
+		return nil, errors.New("--source needs --source-config: stored credentials are not sent to another address")
+	}
+	link.Source, link.Topics = cmp.Or(to.Source, link.Source), cmp.Or(to.Topics, link.Topics)
+	link.RateLimit = max(cmp.Or(to.RateLimit, link.RateLimit), 0)
+	link.ReplicationFactor = cmp.Or(to.ReplicationFactor, link.ReplicationFactor)
+	if err = cmp.Or(err, s.validate(link.Link)); err == nil && reconnect {
+		err = s.verify(ctx, &link, nil)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.change(ctx, link, func(_ *state, next *linkNode) {
+		next.Link, next.Secrets, next.Encrypted = link.Link, link.Secrets, link.Encrypted
+	})
+}
+
+func (s *Service) pause(ctx context.Context, request Request) ([]LinkStatus, error) {
+	link, err := s.begin(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	return s.change(ctx, link, func(_ *state, next *linkNode) { next.Paused = true })
+}
+
+func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, error) {
+	link, err := s.begin(ctx, request)
+	var stopped map[wire.TopicPartition]topicID
+	if err == nil && request.Truncate && !link.Finished {
+		stopped, err = s.findStopped(ctx, link, request.Link.Topics)
+	}
+	if err != nil {
+		return nil, err
+	}
+	now := time.Now().UnixMilli()
+	return s.change(ctx, link, func(next *state, link *linkNode) {
+		link.Paused, link.Restored = false, false
+		for tp, sourceID := range stopped {
+			if t := next.topics[tp.Topic]; t.LinkID == link.ID && t.State == Mirroring {
+				t.SourceID = sourceID
+				next.topics[tp.Topic] = t
+				next.setControl(tp, t.Partitions[tp.Partition].with(truncateDiverged, now))
+			}
+		}
+	})
+}
+
+// findStopped returns the partitions that differ from the source, with their topics' ids there.
+func (s *Service) findStopped(ctx context.Context, link linkNode,
+	pattern string) (map[wire.TopicPartition]topicID, error) {
+	current, stopped := s.state(), map[wire.TopicPartition]topicID{}
+	names, err := current.selectTopics(link, pattern)
+	if err != nil {
+		return nil, err
+	}
+	reports := s.reports(ctx, reportRequest{LinkID: link.ID})
+	return stopped, s.verify(ctx, &link, func(_ Source, topics map[string]SourceTopic) error {
+		for _, name := range names {
+			t, from := current.topics[name], topics[name]
+			count, replaced := s.partitionCount(name, t), t.SourceID.replacedBy(from.ID)
+			if replaced && len(from.Partitions) < int(count) {
+				return fmt.Errorf("topic %s now has fewer partitions at the source; delete it here to copy it again", name)
+			}
+			for index := range min(count, int32(len(from.Partitions))) {
+				tp := wire.TopicPartition{Topic: name, Partition: index}
+				if replaced || reports[tp].Stopped || t.Partitions[index].Stopped != "" {
+					stopped[tp] = topicID(from.ID)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// Delete fails over what a link still mirrors, and removes the link. Active controller only.
+func (s *Service) Delete(ctx context.Context, request Request) ([]LinkStatus, error) {
+	list, err := s.Failover(ctx, Request{Link: Link{Name: request.Link.Name}})
+	if err != nil {
+		return nil, err
+	}
+	s.log.Info("deleting link", "link", request.Link.Name)
+	return list, s.store.update(ctx, func(next *state) error {
+		if link := next.links[request.Link.Name]; link.Finished {
+			delete(next.links, link.Name)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,227 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+type groupPartition struct {
+	group string
+	wire.TopicPartition
+}
+
+// groupCopy is a group's offsets as they should be here.
+type groupCopy struct {
+	Group
+	Previous []int64 // for each offset, what this controller last copied, or -1
+}
+
+type commitRequest struct {
+	Zxid   int64
+	Groups []groupCopy
+}
+
+type commitResult struct {
+	Group  string
+	Active bool   `json:",omitempty"`
+	Error  string `json:",omitempty"`
+}
+
+// syncOffsets sends the source's offsets to their coordinators here (invariant 5).
+func (r *runner) syncOffsets(ctx context.Context, source Source, f *findings) (err error) {
+	if len(f.topics) > 0 {
+		f.groups, err = source.Groups(ctx)
+		f.note("reading group offsets", err)
+	}
+	f.reports = r.s.reports(ctx, reportRequest{LinkID: r.link.ID})
+	copies, copied := map[string]groupCopy{}, map[groupPartition]int64{}
+	find := &kmsg.FindCoordinatorRequest{Version: 4}
+	for _, g := range f.groups {
+		c := groupCopy{Group: Group{Name: g.Name, Share: g.Share}}
+		for _, o := range g.Offsets {
+			key := groupPartition{g.Name, o.TopicPartition}
+			previous, known := r.copied[key]
+			if known {
+				copied[key] = previous
+			} else {
+				previous = -1
+			}
+			_, mirrored := f.topics[o.Topic]
+			if report := f.reports[o.TopicPartition]; mirrored && report.Copying && o.Offset >= 0 {
+				o.Offset = min(o.Offset, report.End)
+				c.Offsets, c.Previous = append(c.Offsets, o), append(c.Previous, previous)
+			}
+		}
+		if len(c.Offsets) > 0 {
+			copies[g.Name], find.CoordinatorKeys = c, append(find.CoordinatorKeys, g.Name)
+		}
+	}
+	if len(copies) == 0 {
+		return nil
+	}
+	found, err := local[*kmsg.FindCoordinatorResponse](ctx, r.s, find) // creates __consumer_offsets
+	if err != nil {
+		return err
+	}
+	byBroker := map[int32][]groupCopy{}
+	for _, c := range found.Coordinators {
+		byBroker[c.NodeID] = append(byBroker[c.NodeID], copies[c.Key])
+	}
+	results, err := askAll[commitResult](ctx, r.s, commitCommand, func(broker int32) any {
+		return commitRequest{r.s.state().zxid, byBroker[broker]}
+	})
+	for _, result := range results {
+		switch {
+		case result.Active:
+			f.activeGroups = append(f.activeGroups, result.Group)
+		case result.Error != "":
+			f.note("copying the offsets of group "+result.Group, errors.New(result.Error))
+		default:
+			for _, o := range copies[result.Group].Offsets {
+				copied[groupPartition{result.Group, o.TopicPartition}] = o.Offset
+			}
+		}
+	}
+	slices.Sort(f.activeGroups)
+	if r.copied = copied; len(results) < len(copies) {
+		return cmp.Or(err, errors.New("a group coordinator is not available here yet"))
+	}
+	return nil
+}
+
+// Committed is an offset as a coordinator has it.
+type Committed struct {
+	Offset
+	LeaderEpoch int32
+}
+
+// replaces reports whether a copied offset replaces the local one. A lower one is a reset at the
+// source, unless consumers have moved here. Copies are recognized by the previous value or, after
+// a change of controller, by having no leader epoch.
+func replaces(copied Offset, previous int64, here Committed) bool {
+	switch {
+	case copied.Offset > here.Offset.Offset:
+		return true
+	case copied == here.Offset:
+		return false
+	case previous >= 0:
+		return here.Offset.Offset == previous
+	}
+	return here.LeaderEpoch < 0
+}
+
+func (s *Service) serveCommit(ctx context.Context, request commitRequest) (results []commitResult, err error) {
+	if err := s.catchUp(ctx, request.Zxid); err != nil {
+		return nil, err
+	}
+	for _, g := range request.Groups {
+		if len(g.Previous) != len(g.Offsets) {
+			return nil, wire.InvalidRequest
+		}
+		err := s.changeOffsets(ctx, g.Group, func(committed map[wire.TopicPartition]Committed) (changes []Offset) {
+			for i, o := range g.Offsets {
+				if here, exists := committed[o.TopicPartition]; !exists || replaces(o, g.Previous[i], here) {
+					changes = append(changes, o)
+				}
+			}
+			return changes
+		})
+		result := commitResult{Group: g.Name, Active: hasMembers(err)}
+		if err != nil {
+			result.Error = err.Error()
+		}
+		results = append(results, result)
+	}
+	return results, nil
+}
+
+func hasMembers(err error) bool {
+	return errors.Is(err, wire.UnknownMemberID) || errors.Is(err, wire.NonEmptyGroup)
+}
+
+// serveClamp lowers the offsets that point into records which were set aside. Their groups would
+// skip the records that replace them.
+func (s *Service) serveClamp(ctx context.Context, limits []Offset) ([]struct{}, error) {
+	listed, err := local[*kmsg.ListGroupsResponse](ctx, s, &kmsg.ListGroupsRequest{Version: 4})
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range listed.Groups {
+		group := Group{Name: g.Group, Share: g.ProtocolType == "share"}
+		err := s.changeOffsets(ctx, group, func(committed map[wire.TopicPartition]Committed) (changes []Offset) {
+			for _, limit := range limits {
+				if committed[limit.TopicPartition].Offset.Offset > limit.Offset {
+					changes = append(changes, limit)
+				}
+			}
+			return changes
+		})
+		if err != nil && !hasMembers(err) { // members detect the truncation themselves
+			return nil, fmt.Errorf("group %s: %w", g.Group, err)
+		}
+	}
+	return nil, ResponseError(listed.ErrorCode, nil)
+}
+
+// changeOffsets commits the result of decide for a group that this broker coordinates.
+func (s *Service) changeOffsets(ctx context.Context, g Group,
+	decide func(map[wire.TopicPartition]Committed) []Offset) error {
+	committed, err := FetchOffsets(ctx, s.o.Broker.Local, g.Name, g.Share)
+	if err != nil {
+		return err
+	}
+	current := s.state()
+	changes := slices.DeleteFunc(decide(committed), func(o Offset) bool {
+		state := current.stateOf(current.topics[o.Topic])
+		return state != Mirroring && state != Paused
+	})
+	switch {
+	case len(changes) == 0:
+		return nil
+	case g.Share:
+		return s.commitShare(ctx, g.Name, changes)
+	}
+	request := &kmsg.OffsetCommitRequest{Version: 8, Group: g.Name, Generation: -1}
+	for _, o := range changes {
+		// With the source's leader epoch, consumers would ignore this cluster's metadata.
+		partitions := []kmsg.OffsetCommitRequestTopicPartition{
+			{Partition: o.Partition, Offset: o.Offset, LeaderEpoch: -1, Metadata: &o.Metadata}}
+		request.Topics = append(request.Topics, kmsg.OffsetCommitRequestTopic{Topic: o.Topic, Partitions: partitions})
+	}
+	response, err := local[*kmsg.OffsetCommitResponse](ctx, s, request)
+	if err != nil {
+		return err
+	}
+	for _, t := range response.Topics {
+		for _, p := range t.Partitions {
+			err = cmp.Or(err, ResponseError(p.ErrorCode, nil))
+		}
+	}
+	return err
+}
+
+func (s *Service) commitShare(ctx context.Context, group string, changes []Offset) error {
+	request := &kmsg.AlterShareGroupOffsetsRequest{GroupID: group}
+	for _, o := range changes {
+		request.Topics = append(request.Topics, kmsg.AlterShareGroupOffsetsRequestTopic{Topic: o.Topic,
+			Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{Partition: o.Partition, StartOffset: o.Offset}}})
+	}
+	response, err := local[*kmsg.AlterShareGroupOffsetsResponse](ctx, s, request)
+	if err != nil {
+		return err
+	}
+	err = ResponseError(response.ErrorCode, response.ErrorMessage)
+	for _, t := range response.Topics {
+		for _, p := range t.Partitions {
+			err = cmp.Or(err, ResponseError(p.ErrorCode, nil))
+		}
+	}
+	return err
+}

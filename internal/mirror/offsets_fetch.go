@@ -1,0 +1,55 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// FetchOffsets asks a group's coordinator for all of its offsets. A missing group has none.
+func FetchOffsets(ctx context.Context, send command.Sender, group string,
+	share bool) (map[wire.TopicPartition]Committed, error) {
+	var request kmsg.Request = &kmsg.OffsetFetchRequest{Version: 7, Group: group}
+	if share {
+		request = &kmsg.DescribeShareGroupOffsetsRequest{
+			Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}}
+	}
+	response, err := send(ctx, request)
+	offsets := map[wire.TopicPartition]Committed{}
+	add := func(topic string, partition int32, offset int64, metadata *string, epoch int32, code int16) {
+		tp := wire.TopicPartition{Topic: topic, Partition: partition}
+		if err = cmp.Or(err, ResponseError(code, nil)); code == 0 && offset >= 0 {
+			offsets[tp] = Committed{Offset{tp, offset, *cmp.Or(metadata, new(""))}, epoch}
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	switch r := response.(type) {
+	case *kmsg.OffsetFetchResponse:
+		err = ResponseError(r.ErrorCode, nil)
+		for _, t := range r.Topics {
+			for _, p := range t.Partitions {
+				add(t.Topic, p.Partition, p.Offset, p.Metadata, p.LeaderEpoch, p.ErrorCode)
+			}
+		}
+	case *kmsg.DescribeShareGroupOffsetsResponse:
+		for _, g := range r.Groups {
+			err = ResponseError(g.ErrorCode, g.ErrorMessage)
+			for _, t := range g.Topics {
+				for _, p := range t.Partitions {
+					add(t.Topic, p.Partition, p.StartOffset, nil, -1, p.ErrorCode)
+				}
+			}
+		}
+	}
+	if errors.Is(err, wire.GroupIDNotFound) {
+		return nil, nil
+	}
+	return offsets, err
+}

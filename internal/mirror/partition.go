@@ -1,0 +1,294 @@
+package mirror
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+)
+
+const (
+	// maxUnreplicated bounds how far a leader copies ahead of its ISR: at most twice as many bytes.
+	maxUnreplicated = 16 << 20
+	// shorterGrace is how long a source may be shorter than its copy before the partition stops.
+	// A new leader's high watermark can be behind for a moment.
+	shorterGrace = 5 * time.Second
+	// stoppedInterval is how often a stopped partition is compared with its source.
+	stoppedInterval = 2 * time.Second
+	// freshFor is how long an observation of the source's end offset counts as current.
+	freshFor = 2 * time.Second
+)
+
+var (
+	errOverlap    = errors.New("a batch of the source overlaps the end of the log")
+	errTombstones = errors.New("copying the partition again, because mirroring was behind for longer " +
+		"than delete.retention.ms and may have missed tombstones")
+)
+
+// partitionCopy is the copying of a partition during one leader epoch and under one control.
+type partitionCopy struct {
+	replica.Mirror
+	r        *runner
+	sourceID topicID
+	control  control
+
+	// These belong to the worker.
+	sourceEpoch  int32
+	verified     bool // invariant 3
+	retryAt      time.Time
+	shorterSince time.Time
+	checkpoint   int64 // a recent log end offset
+	appended     int   // bytes since checkpoint
+	common       int64 // the result of findCommon, or -1
+
+	mu struct {
+		sync.Mutex
+		progress
+		requests
+		problem   string
+		following bool // the last observation came from a verified read
+	}
+}
+
+// progress is what is known about a copy's lag.
+type progress struct {
+	sourceEnd int64 // -1: unknown
+	observed  time.Time
+	complete  time.Time // the copy has all that the source had then
+	goal      int64     // the source's end at goalAt; a busy partition never reaches the current one
+	goalAt    time.Time
+	newest    time.Time // the timestamp of the last batch
+	began     time.Time // when the log was last empty, or earlier
+	since     time.Time // when this leader took over
+	initial   bool      // this leader began with an empty log, and has not caught up yet
+	expired   int64
+}
+
+// requests is what a leader needs the controller to do or to record.
+type requests struct {
+	StopReason string `json:",omitempty"`
+	Recopy     bool   `json:",omitempty"`
+	NewEpoch   bool   `json:",omitempty"`
+	Truncated  *int64 `json:",omitempty"` // the offset at which the logs diverged
+}
+
+// newCopy takes over what the previous copy on this broker knew, if there is one.
+func newCopy(r *runner, p replica.Mirror, t topicNode, previous *partitionCopy) *partitionCopy {
+	c := &partitionCopy{Mirror: p, r: r, sourceID: t.SourceID, control: t.Partitions[p.Index], common: -1}
+	c.mu.StopReason = c.control.Stopped
+	if previous != nil && previous.serves(replica.Mirror{Partition: p.Partition, Epoch: p.Epoch - 1}, t) {
+		previous.mu.Lock()
+		defer previous.mu.Unlock()
+		c.mu.progress = previous.mu.progress
+		return c
+	}
+	c.mu.progress = progress{sourceEnd: -1, since: time.Now(),
+		began: time.UnixMilli(cmp.Or(c.control.Emptied, t.Created)), initial: c.empty()}
+	if last, _ := c.localBatch(p.Log().EndOffset() - 1); last != nil { // verify reports errors
+		c.mu.noteTimestamp(last, time.Now())
+	}
+	return c
+}
+
+func (c *partitionCopy) serves(p replica.Mirror, t topicNode) bool {
+	return c.Mirror == p && c.sourceID == t.SourceID && c.control.Changed == t.Partitions[p.Index].Changed
+}
+
+func (c *partitionCopy) empty() bool { return c.Log().StartOffset() >= c.Log().EndOffset() }
+
+func (c *partitionCopy) position(offset int64) Position {
+	return Position{c.TopicPartition, wire.UUID(c.sourceID), c.sourceEpoch, offset}
+}
+
+func (c *partitionCopy) nextOffset() int64 {
+	if c.verified || c.empty() {
+		return c.Log().EndOffset()
+	}
+	return c.Log().EndOffset() - 1
+}
+
+func (c *partitionCopy) awaitsFollowers() bool {
+	if c.appended >= maxUnreplicated && c.HighWatermark() >= c.checkpoint {
+		c.checkpoint, c.appended = c.Log().EndOffset(), 0
+	}
+	return c.appended >= maxUnreplicated
+}
+
+// receive applies what the source has at an offset.
+func (c *partitionCopy) receive(offset int64, chunk Chunk) error {
+	if chunk.Err != nil {
+		return chunk.Err
+	}
+	set, err := wholeBatches(chunk.Batches)
+	if err != nil || offset != c.nextOffset() { // the leader may have adopted records
+		return err
+	}
+	end, now := c.Log().EndOffset(), time.Now()
+	if chunk.End < end {
+		return c.sourceIsShorter(chunk.End, now)
+	}
+	if c.shorterSince = (time.Time{}); !c.verified {
+		if err := c.verify(offset, chunk.Start, set); err != nil || !c.verified {
+			return err
+		}
+		for len(set) > 0 && record.Batch(set).LastOffset() < end {
+			set = set[record.Batch(set).Size():]
+		}
+	}
+	if len(set) > 0 {
+		if err := c.append(set, end, now); err != nil {
+			return err
+		}
+	}
+	if err := c.RaiseStart(chunk.Start); err != nil {
+		return err
+	}
+	if missed := chunk.Start - end; missed > 0 && end > 0 && len(set) == 0 {
+		c.r.events.Warn("the source deleted records before they were copied", "partition", c.String(),
+			"first_offset", end, "end_offset", chunk.Start)
+		c.r.expired.Add(missed)
+		c.mu.Lock()
+		c.mu.expired += missed
+		c.mu.Unlock()
+	}
+	c.observe(chunk.End, now, true)
+	return nil
+}
+
+func (c *partitionCopy) append(set []byte, end int64, now time.Time) error {
+	if record.Batch(set).BaseOffset() < end && !c.empty() {
+		return errOverlap
+	}
+	var last record.Batch
+	records := int64(0)
+	for s := record.Split(set); s.Next(); {
+		last = s.Batch()
+		records += int64(last.Count())
+	}
+	if compacted := records < last.NextOffset()-end; compacted && c.mayMissTombstones(now) {
+		return errTombstones
+	}
+	if err := c.AppendBatches(set); err != nil {
+		return err
+	}
+	c.appended += len(set)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.noteTimestamp(last, now)
+	return nil
+}
+
+// mayMissTombstones reports whether the source may have removed a tombstone or marker that a local
+// record needs, and then asks for a new copy. An uninterrupted first pass is exempt, or it might
+// never end.
+func (c *partitionCopy) mayMissTombstones(now time.Time) bool {
+	config := c.Log().Config()
+	if !config.Compact || c.r.link.Once || c.empty() {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	behind := now.Sub(latest(c.mu.complete, latest(c.mu.began, c.mu.newest)))
+	tooLong := behind.Milliseconds() > config.DeleteRetentionMs
+	c.mu.Recopy = c.mu.Recopy || (tooLong && !c.mu.initial)
+	return c.mu.Recopy
+}
+
+func latest(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+func (p *progress) noteTimestamp(last record.Batch, now time.Time) {
+	if at := time.UnixMilli(last.MaxTimestamp()); last.MaxTimestamp() > 0 && !at.After(now) {
+		p.newest = at
+	}
+}
+
+// observe records the source's end offset.
+func (c *partitionCopy) observe(sourceEnd int64, now time.Time, following bool) {
+	committed, end := c.HighWatermark(), c.Log().EndOffset()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := &c.mu.progress
+	p.sourceEnd, c.mu.problem, c.mu.following = sourceEnd, "", following
+	p.initial = p.initial && following && end < sourceEnd
+	if c.mu.StopReason != "" {
+		return
+	}
+	if committed >= sourceEnd {
+		p.goal, p.goalAt = sourceEnd, now
+	}
+	if committed >= p.goal {
+		p.complete, p.goal, p.goalAt = p.goalAt, sourceEnd, now
+	}
+	p.observed = now
+}
+
+// lag returns how far a log with this high watermark is behind.
+func (p *progress) lag(committed int64, now time.Time) (records int64, age time.Duration) {
+	complete := latest(p.complete, p.newest)
+	if complete.IsZero() {
+		complete = p.since
+	}
+	switch {
+	case p.sourceEnd < 0:
+		return -1, now.Sub(complete)
+	case committed == p.sourceEnd && now.Sub(p.observed) < freshFor:
+		return 0, 0
+	}
+	return max(p.sourceEnd-committed, 0), now.Sub(complete)
+}
+
+func (c *partitionCopy) sourceIsShorter(sourceEnd int64, now time.Time) error {
+	err := fmt.Errorf("the source ends at offset %d, before the copy", sourceEnd)
+	if c.shorterSince.IsZero() {
+		c.shorterSince = now
+	}
+	if now.Sub(c.shorterSince) < shorterGrace {
+		return err
+	}
+	c.stop(fmt.Sprintf("the source was truncated to offset %d", sourceEnd))
+	c.verified, c.retryAt = false, now.Add(stoppedInterval)
+	return nil
+}
+
+// backOff delays the next attempt. err may be nil.
+func (c *partitionCopy) backOff(err error) {
+	c.verified, c.retryAt = false, time.Now().Add(retryBackoff)
+	if err != nil {
+		c.setProblem(err)
+		signal(c.r.reassign)
+	}
+}
+
+func (c *partitionCopy) setProblem(err error) {
+	c.mu.Lock()
+	first := c.mu.problem == ""
+	c.mu.problem = err.Error()
+	if !c.mu.observed.IsZero() && time.Since(c.mu.observed) > sourceTimeout {
+		c.mu.initial = false
+	}
+	c.mu.Unlock()
+	if first {
+		c.r.events.Info("mirroring interrupted; retrying", "partition", c.String(), "err", err)
+	}
+}
+
+// stop applies invariant 4.
+func (c *partitionCopy) stop(reason string) {
+	c.mu.Lock()
+	first := c.mu.StopReason == ""
+	c.mu.StopReason, c.mu.sourceEnd = reason, -1
+	c.mu.Unlock()
+	if first {
+		c.r.events.Warn("mirroring stopped; see barnabas mirror status", "partition", c.String(), "reason", reason)
+	}
+}

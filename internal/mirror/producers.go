@@ -1,0 +1,107 @@
+package mirror
+
+import (
+	"context"
+	"math"
+	"math/rand/v2"
+	"time"
+
+	"barnabas/internal/coordinator"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/storage"
+	"barnabas/internal/storage/producerstate"
+	"barnabas/internal/zk/znode"
+)
+
+// Copied batches keep their producer ids, and every cluster counts those from 0. A local producer
+// with the id of a copied one would be fenced, or have its batches dropped as duplicates. So a copy
+// ends with a marker that clears the producer state of every replica, and of every mirror of it.
+//
+// The marker takes an offset. A cluster that has issued no id before its first link needs none: it
+// moves its ids to a random range, which no other cluster uses.
+
+const (
+	idRange  = 1 << 36
+	idRanges = 1 << 16 // all ids stay exact as JSON numbers
+)
+
+// moveProducerIDs makes new blocks begin after the result of to, which gets the last id issued, or -1.
+func (s *Service) moveProducerIDs(ctx context.Context, to func(last int64) int64) error {
+	for {
+		data, stat, err := s.o.Broker.ZooKeeper.Get(ctx, znode.ProducerIDBlock)
+		block := znode.ProducerIDs{End: -1}
+		if err == nil && len(data) > 0 {
+			block, err = znode.DecodeProducerIDs(data)
+		}
+		if err != nil {
+			return err
+		}
+		last := to(block.End)
+		if last <= block.End {
+			return nil
+		}
+		block = znode.ProducerIDs{Broker: s.o.Broker.ID, Start: last - znode.ProducerIDBlockSize + 1, End: last}
+		if _, err := s.o.Broker.ZooKeeper.Set(ctx, znode.ProducerIDBlock, block.Encode(), stat.Version); !isConflict(err) {
+			return err
+		}
+	}
+}
+
+// chooseProducerIDs gives the cluster a range of its own if it has issued no id.
+func (s *Service) chooseProducerIDs(ctx context.Context) error {
+	first, unused := (1+rand.Int64N(idRanges))*2*idRange, false
+	err := s.moveProducerIDs(ctx, func(last int64) int64 {
+		if unused = last < 0; unused {
+			return first
+		}
+		return last
+	})
+	if err != nil || !unused {
+		return err
+	}
+	return s.store.update(ctx, func(next *state) error {
+		next.root.FirstProducerID = first
+		return nil
+	})
+}
+
+// avoidProducerIDs keeps future blocks clear of the copied ids, whose producers may move here
+// without a restart. It reports whether ids that were issued already can collide with them.
+func (s *Service) avoidProducerIDs(ctx context.Context, maxCopied int64) (collide bool, err error) {
+	first := s.state().root.FirstProducerID
+	err = s.moveProducerIDs(ctx, func(last int64) int64 {
+		collide = first == 0 || last < first || last >= first+idRange
+		if collide && maxCopied > last && maxCopied < math.MaxInt64/2 {
+			return maxCopied + idRange // beyond the source's range, if it has one
+		}
+		return last
+	})
+	return collide, err
+}
+
+func maxProducerID(log *storage.Log) (id int64) {
+	producers, _ := log.Producers() // Mirror.Finish reports the error
+	for _, p := range producers {
+		if p.ID != producerstate.ResetID {
+			id = max(id, p.ID)
+		}
+	}
+	return id
+}
+
+// finalMarkers returns the markers that abort the open transactions and, with reset, clear the
+// producer state. Once they are appended, it returns none.
+func finalMarkers(producers []storage.ProducerInfo, reset bool, now time.Time) (markers []record.Batch) {
+	for _, p := range producers {
+		if p.TxnStart >= 0 {
+			producer := coordinator.Producer{ID: p.ID, Epoch: p.Epoch}
+			abort := coordinator.Marker{Producer: producer, CoordinatorEpoch: max(p.CoordinatorEpoch, 0)}
+			markers = append(markers, abort.Batch(now))
+		}
+	}
+	// No producers is not enough: a follower may not have expired them yet.
+	if cleared := len(producers) == 1 && producers[0].ID == producerstate.ResetID; reset && !cleared {
+		markers = append(markers, coordinator.Marker{Producer: coordinator.Producer{ID: producerstate.ResetID}}.Batch(now))
+	}
+	return markers
+}

@@ -1,0 +1,208 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+)
+
+// sample is what must not change at the source before a promotion.
+type sample struct {
+	topics  string // the pattern of the request
+	ends    map[wire.TopicPartition]int64
+	offsets map[groupPartition]int64
+	since   time.Time // when these values were first seen
+	change  string    // what distinguished them from the previous ones
+}
+
+// after returns the sample that results from seeing next.
+func (s sample) after(next sample) sample {
+	if s.ends == nil || s.topics != next.topics {
+		return next
+	}
+	for tp, end := range next.ends {
+		if old, known := s.ends[tp]; !known || old != end {
+			next.change = "topic " + tp.Topic + " still gets writes at the source"
+			return next
+		}
+	}
+	for key, offset := range next.offsets {
+		if old, known := s.offsets[key]; !known || old != offset {
+			next.change = "group " + key.group + " still commits offsets at the source"
+			return next
+		}
+	}
+	return s
+}
+
+// promote ends the mirroring if nothing would be lost or repeated. Otherwise it sets LinkStatus.Waiting.
+func (s *Service) promote(ctx context.Context, request Request) ([]LinkStatus, error) {
+	link, err := s.begin(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	if link.Finished {
+		return s.Status(ctx, request)
+	}
+	s.updateRunners()
+	r, waiting := s.runner(link.ID), ""
+	if link.Paused || r == nil {
+		return nil, fmt.Errorf("link %s is paused; resume it first, or use `mirror failover`", link.Name)
+	}
+	err = r.syncing.do(ctx, func() (err error) {
+		waiting, err = r.promoteLocked(ctx, request)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	list, err := s.Status(ctx, request)
+	if err == nil {
+		list[0].Waiting, list[0].Skipped = waiting, r.findings.Load().skipped
+	}
+	return list, err
+}
+
+func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting string, err error) {
+	began, pattern := time.Now(), request.Link.Topics
+	f := r.syncLocked(ctx)
+	if len(f.problems) > 0 {
+		return f.problems[0], nil
+	}
+	topics, err := r.s.state().selectTopics(r.link, pattern)
+	if err != nil {
+		return "", err
+	}
+	if err := r.checkComplete(ctx, f, topics, pattern); err != nil {
+		return err.Error(), nil
+	}
+	if request.Quiet > 0 && began.Sub(r.sample.since) < request.Quiet {
+		if r.sample.change != "" {
+			return r.sample.change, nil
+		}
+		return fmt.Sprintf("the source must be seen without writes and commits for %v", request.Quiet), nil
+	}
+	err = r.s.store.update(ctx, func(next *state) error {
+		link, err := r.current(next)
+		if next.end(link, topics, pattern == ""); link.Finished {
+			return nil
+		}
+		return err
+	})
+	if err == nil {
+		r.log.Info("promoted mirrored topics", "topics", len(topics))
+	}
+	return "", err
+}
+
+// checkComplete takes a sample, and returns the reason why the topics are not complete.
+func (r *runner) checkComplete(ctx context.Context, f *findings, topics []string, pattern string) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
+	defer cancel()
+	var partitions []wire.TopicPartition
+	for _, name := range topics {
+		from, exists := f.topics[name]
+		if !exists && r.s.partitionCount(name, r.s.state().topics[name]) > 0 {
+			return fmt.Errorf("topic %s was deleted at the source; keep its copy with `mirror failover --topics`", name)
+		}
+		for index := range int32(len(from.Partitions)) {
+			partitions = append(partitions, wire.TopicPartition{Topic: name, Partition: index})
+		}
+	}
+	source, _ := r.source() // syncLocked has opened it
+	next := sample{topics: pattern, offsets: map[groupPartition]int64{}}
+	if next.ends, err = source.Ends(ctx, partitions); err != nil {
+		return fmt.Errorf("reading the source's end offsets: %w", err)
+	}
+	for _, g := range f.groups {
+		for _, o := range g.Offsets {
+			if _, selected := next.ends[o.TopicPartition]; selected {
+				next.offsets[groupPartition{g.Name, o.TopicPartition}] = o.Offset
+			}
+		}
+	}
+	next.since = time.Now()
+	if r.sample = r.sample.after(next); r.sample.change != "" && r.sample.since.Equal(next.since) {
+		return errors.New(r.sample.change)
+	}
+	for _, tp := range partitions {
+		switch report := f.reports[tp]; {
+		case report.Problem != "":
+			return fmt.Errorf("%s: %s", tp, report.Problem)
+		case !report.Copying:
+			return fmt.Errorf("%s is not being copied yet", tp)
+		case report.End != next.ends[tp] || !report.Replicated:
+			return fmt.Errorf("%s is replicated up to offset %d of %d", tp, report.End, next.ends[tp])
+		case report.OpenTransaction && !r.link.Once:
+			return fmt.Errorf("%s has an open transaction at the source", tp)
+		}
+	}
+	cluster, live := source.(Cluster)
+	if !live {
+		return nil
+	}
+	consumers, err := cluster.Consumers(ctx) // they may commit rarely
+	for _, topic := range slices.Sorted(maps.Keys(consumers)) {
+		if slices.Contains(topics, topic) {
+			return fmt.Errorf("group %s still consumes %s at the source", consumers[topic], topic)
+		}
+	}
+	return err
+}
+
+// selectTopics returns the link's topics that match a pattern and are still mirrored.
+func (s *state) selectTopics(link linkNode, pattern string) ([]string, error) {
+	matches, err := matcher(pattern)
+	if err != nil {
+		return nil, err
+	}
+	if pattern != "" && !slices.ContainsFunc(s.topicsOf(link.ID, Mirroring, Paused, Finishing, Finished), matches) {
+		return nil, fmt.Errorf("no topic of link %s matches %q", link.Name, pattern)
+	}
+	return slices.DeleteFunc(s.topicsOf(link.ID, Mirroring, Paused), func(name string) bool { return !matches(name) }), nil
+}
+
+// Failover ends the mirroring with what has arrived. Active controller only.
+func (s *Service) Failover(ctx context.Context, request Request) ([]LinkStatus, error) {
+	link, err := s.begin(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	if r := s.runner(link.ID); r != nil && !link.Paused && len(r.findings.Load().problems) == 0 {
+		last, cancel := context.WithTimeout(ctx, 2*syncInterval) // the source may still have newer offsets
+		r.sync(last)
+		cancel()
+	}
+	reports := s.reports(ctx, reportRequest{LinkID: link.ID})
+	err = s.store.update(ctx, func(next *state) error {
+		link, err := next.link(link.Name)
+		if err != nil {
+			return err
+		}
+		topics, err := next.selectTopics(link, request.Link.Topics)
+		for _, name := range topics {
+			t := next.topics[name]
+			var missing []shortfall
+			for index := range s.partitionCount(name, t) {
+				p := describePartition(t, wire.TopicPartition{Topic: name, Partition: index}, reports)
+				missing = append(missing, shortfall{p.SourceEnd, p.Lag, p.LagSeconds, p.OpenTransaction})
+			}
+			t.State, t.Failover = Finishing, missing
+			next.topics[name] = t
+		}
+		next.end(link, nil, request.Link.Topics == "")
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if !link.Finished {
+		s.log.Info("failed over mirrored topics", "link", link.Name, "pattern", request.Link.Topics)
+	}
+	return s.Status(ctx, request)
+}

@@ -1,0 +1,151 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// The commands that the controller sends to brokers.
+const (
+	checkCommand  = "mirror.check"
+	reportCommand = "mirror.report"
+	finishCommand = "mirror.finish"
+	commitCommand = "mirror.commit"
+	clampCommand  = "mirror.clamp"
+)
+
+// askAll sends a command to all live brokers, and returns the responses that came.
+func askAll[Out any](ctx context.Context, s *Service, name string, in func(broker int32) any) ([]Out, error) {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	brokers := s.o.Broker.Metadata.Cluster().Brokers
+	outs, errs := make([][]Out, len(brokers)), make([]error, len(brokers))
+	var calls sync.WaitGroup
+	for i, b := range brokers {
+		calls.Go(func() {
+			send := func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) { return s.o.Send(ctx, b.ID, r) }
+			if err := command.Call(ctx, send, name, in(b.ID), &outs[i]); err != nil {
+				errs[i] = fmt.Errorf("broker %d: %w", b.ID, err)
+			}
+		})
+	}
+	calls.Wait()
+	var all []Out
+	for _, out := range outs {
+		all = append(all, out...)
+	}
+	return all, errors.Join(errs...)
+}
+
+// catchUp makes the state at least as new as the controller's.
+func (s *Service) catchUp(ctx context.Context, zxid int64) error {
+	if s.state().zxid >= zxid {
+		return nil
+	}
+	return s.Refresh(ctx)
+}
+
+type reportRequest struct {
+	Zxid    int64
+	LinkID  string // empty for all links
+	Pending bool   // only partitions that need the controller
+}
+
+// report is a leader's view of a partition that is not writable.
+type report struct {
+	Topic   string
+	TopicID topicID
+	PartitionStatus
+	requests
+	Epoch       int32
+	Changed     int64 `json:",omitempty"` // of the control that requests refers to
+	Copying     bool  `json:",omitempty"` // it was compared with the source, and has no problem
+	Replicated  bool  `json:",omitempty"`
+	MaxProducer int64 `json:",omitempty"` // only while it is finishing
+}
+
+type reports map[wire.TopicPartition]report
+
+// reports asks all leaders. Those that do not respond are missing from the result.
+func (s *Service) reports(ctx context.Context, request reportRequest) reports {
+	request.Zxid = s.state().zxid
+	list, _ := askAll[report](ctx, s, reportCommand, func(int32) any { return request })
+	return s.fromLeaders(list)
+}
+
+// fromLeaders drops the reports of deposed leaders and deleted topics.
+func (s *Service) fromLeaders(list []report) reports {
+	all := reports{}
+	for _, r := range list {
+		p := s.o.Broker.Metadata.Partition(r.Topic, r.Partition)
+		if p != nil && r.Epoch >= p.LeaderEpoch && r.TopicID == s.state().topics[r.Topic].ID {
+			all[wire.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = r
+		}
+	}
+	return all
+}
+
+func (s *Service) serveReport(ctx context.Context, request reportRequest) (list []report, err error) {
+	if err := s.catchUp(ctx, request.Zxid); err != nil {
+		return nil, err
+	}
+	current := s.state()
+	for name, t := range current.topics {
+		if t.State == Finished || (request.LinkID != "" && request.LinkID != t.LinkID) {
+			continue
+		}
+		finishing := current.stateOf(t) == Finishing
+		for _, p := range s.led(name, t) {
+			r := s.reportOn(p, t)
+			if r.Start = p.Log().StartOffset(); p.Log().Err() != nil {
+				continue
+			}
+			if _, r.OpenTransaction = p.Log().FirstOpenTransaction(); finishing {
+				r.MaxProducer = maxProducerID(p.Log())
+			}
+			recorded := requests{StopReason: t.Partitions[p.Index].Stopped}
+			if !request.Pending || finishing || r.requests != recorded {
+				list = append(list, r)
+			}
+		}
+	}
+	return list, nil
+}
+
+// reportOn does no I/O.
+func (s *Service) reportOn(p replica.Mirror, t topicNode) report {
+	control := t.Partitions[p.Index]
+	r := report{Topic: p.Topic, TopicID: t.ID, Epoch: p.Epoch, Changed: control.Changed, Replicated: p.Replicated()}
+	r.PartitionStatus = unknownPartition(p.Index)
+	r.End, r.StopReason = p.HighWatermark(), control.Stopped
+	if runner := s.runner(t.LinkID); runner != nil {
+		if c := (*runner.copies.Load())[p.TopicPartition]; c != nil && c.serves(p, t) {
+			c.mu.Lock()
+			lag, age := c.mu.lag(r.End, time.Now())
+			r.SourceEnd, r.Lag, r.LagSeconds = c.mu.sourceEnd, lag, float64(max(age.Milliseconds(), 0))/1000
+			r.Expired, r.Problem, r.requests = c.mu.expired, c.mu.problem, c.mu.requests
+			r.Copying = c.mu.following
+			c.mu.Unlock()
+		}
+	}
+	if r.Stopped = r.StopReason != ""; r.Stopped {
+		r.Problem = r.StopReason
+	} else if control.Truncate != "" && r.Problem == "" {
+		r.Problem = "comparing with the source, and setting aside what differs"
+	}
+	r.Copying = r.Copying && r.Problem == ""
+	return r
+}
+
+func unknownPartition(index int32) PartitionStatus {
+	return PartitionStatus{Partition: index, Start: -1, End: -1, SourceEnd: -1, Lag: -1, LagSeconds: -1}
+}

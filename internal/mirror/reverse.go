@@ -1,0 +1,56 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"barnabas/internal/protocol/command"
+)
+
+// originsCommand asks any broker which of its cluster's topics were mirrored, and from where.
+const originsCommand = "mirror.origins"
+
+type topicOrigin struct {
+	Origin
+	ID       topicID
+	Finished bool
+}
+
+func (s *Service) origins(_ context.Context, _ struct{}) (map[string]topicOrigin, error) {
+	origins := map[string]topicOrigin{}
+	for name, t := range s.state().topics {
+		origins[name] = topicOrigin{t.Origin, t.ID, t.State == Finished}
+	}
+	return origins, nil
+}
+
+// findReversed returns the topics that the source has mirrored from this cluster, with their ids there.
+func (s *Service) findReversed(ctx context.Context, link linkNode, source Source,
+	topics map[string]SourceTopic) (map[string]topicID, error) {
+	var origins map[string]topicOrigin
+	if cluster, live := source.(Cluster); live {
+		if err := command.Call(ctx, cluster.Request, originsCommand, struct{}{}, &origins); err != nil {
+			return nil, fmt.Errorf("--reverse: asking the source what it has mirrored: %w", err)
+		}
+	}
+	matches, _ := matcher(link.Topics) // it was validated
+	reversed := map[string]topicID{}
+	for name, o := range origins {
+		switch local := s.o.Broker.Metadata.Topic(name); {
+		case local == nil || !matches(name) || o.ID != topicID(topics[name].ID):
+		case o.Origin != Origin{s.o.Broker.ClusterID, topicID(local.ID)}:
+		case !o.Finished:
+			return nil, fmt.Errorf("the source still mirrors %s from this cluster; promote or fail it over there first", name)
+		case len(topics[name].Partitions) < len(local.Partitions):
+			return nil, fmt.Errorf("topic %s has %d partitions here; add the missing ones at the source first",
+				name, len(local.Partitions))
+		default:
+			reversed[name] = o.ID
+		}
+	}
+	if len(reversed) == 0 {
+		return nil, errors.New("--reverse: the source has mirrored none of these topics from this cluster")
+	}
+	return reversed, nil
+}

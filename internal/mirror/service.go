@@ -1,0 +1,227 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"barnabas/internal/api"
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/replica"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	retryBackoff  = 250 * time.Millisecond
+	syncInterval  = time.Second      // between copies of topics, configs, offsets and ACLs
+	sourceTimeout = 20 * time.Second // of one such copy
+	peerTimeout   = 5 * time.Second
+)
+
+// Options are the arguments of [Service.Attach].
+type Options struct {
+	Broker     *api.Broker
+	Controller *controller.Controller
+	// Send reaches any broker of this cluster, this one included.
+	Send    func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error)
+	Sources map[string]Opener // by Link.Kind
+}
+
+// Service is a broker's part in all links. It is safe for concurrent use.
+type Service struct {
+	o     Options
+	log   *slog.Logger
+	store store
+
+	ctx     context.Context // of the runners
+	running sync.WaitGroup
+	changed chan struct{} // wakes Run
+	pending chan struct{} // wakes supervise
+
+	mu struct {
+		sync.Mutex
+		runners map[string]*runner // by Link.ID; nil once Run has ended
+	}
+}
+
+// Open reads the state. It precedes the first replica (invariant 1).
+func Open(ctx context.Context, zk *zookeeper.Client, log *slog.Logger) (*Service, error) {
+	s := &Service{log: log, changed: make(chan struct{}, 1), pending: make(chan struct{}, 1)}
+	s.mu.runners = map[string]*runner{}
+	s.store.zk, s.store.turn = zk, make(lock, 1)
+	s.store.changed = func() { signal(s.changed); signal(s.pending) }
+	s.store.current.Store(newState())
+	if err := s.Load(ctx); err != nil {
+		return nil, fmt.Errorf("reading %s from ZooKeeper: %w", znode.Mirror, err)
+	}
+	return s, nil
+}
+
+// Load reads the state as of the session's last barrier, or later.
+func (s *Service) Load(ctx context.Context) error { return s.store.load(ctx) }
+
+// Refresh applies every change that preceded the call.
+func (s *Service) Refresh(ctx context.Context) error {
+	if err := s.store.zk.Barrier(ctx); err != nil {
+		return err
+	}
+	return s.Load(ctx)
+}
+
+func (s *Service) state() *state { return s.store.current.Load() }
+
+// Attach registers the commands. Run must follow, and ends with ctx.
+func (s *Service) Attach(ctx context.Context, o Options) {
+	s.ctx, s.o = ctx, o
+	commands := o.Broker.Commands
+	for name, serve := range map[string]func(context.Context, Request) ([]LinkStatus, error){
+		CreateCommand: s.createForOperator, UpdateCommand: s.update, PauseCommand: s.pause, ResumeCommand: s.resume,
+		PromoteCommand: s.promote, FailoverCommand: s.Failover, DeleteCommand: s.Delete,
+	} {
+		commands[name] = command.Handle(command.AlterAndAlterConfigs, serve)
+	}
+	commands[StatusCommand] = command.Handle(command.Describe, s.Status)
+	commands[originsCommand] = command.Handle(command.Describe, s.origins)
+	commands[checkCommand] = command.Handle(command.ClusterAction, s.serveCheck)
+	commands[reportCommand] = command.Handle(command.ClusterAction, s.serveReport)
+	commands[finishCommand] = command.Handle(command.ClusterAction, s.serveFinish)
+	commands[commitCommand] = command.Handle(command.ClusterAction, s.serveCommit)
+	commands[clampCommand] = command.Handle(command.ClusterAction, s.serveClamp)
+}
+
+// Run keeps a runner for each unfinished link. It returns when all goroutines have ended.
+func (s *Service) Run() {
+	watch, unsubscribe := s.store.zk.Subscribe(znode.Mirror)
+	defer unsubscribe()
+	s.running.Go(s.supervise)
+	for s.ctx.Err() == nil {
+		var retry <-chan time.Time
+		if s.Load(s.ctx) != nil || s.state().malformed != nil {
+			retry = time.After(syncInterval)
+		}
+		s.updateRunners()
+		select {
+		case <-watch:
+		case <-s.changed:
+		case <-retry:
+		case <-s.ctx.Done():
+		}
+	}
+	s.mu.Lock()
+	s.mu.runners = nil
+	s.mu.Unlock()
+	s.running.Wait()
+}
+
+func (s *Service) updateRunners() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	links := s.state().links
+	for id, r := range s.mu.runners {
+		link := links[r.link.Name]
+		sameSource := link.Source == r.link.Source && link.Secrets == r.link.Secrets
+		if link.ID != id || link.Finished || !sameSource {
+			r.cancel()
+			delete(s.mu.runners, id)
+		}
+		signal(r.reassign)
+	}
+	for _, link := range links {
+		wanted := link.ID != "" && !link.Finished && !link.Restored
+		if wanted && s.mu.runners != nil && s.mu.runners[link.ID] == nil {
+			s.mu.runners[link.ID] = s.startRunner(link)
+		}
+	}
+}
+
+// runner returns the runner of a link, or nil.
+func (s *Service) runner(linkID string) *runner {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.runners[linkID]
+}
+
+// RoleChanged is for replica.Options.RoleChanged.
+func (s *Service) RoleChanged(p *replica.Partition) {
+	if t, mirrored := s.state().topics[p.Topic]; mirrored {
+		if r := s.runner(t.LinkID); r != nil {
+			signal(r.reassign)
+		}
+	}
+}
+
+// WriteMode is replica.Options.WriteMode.
+func (s *Service) WriteMode(p *replica.Partition) replica.WriteMode {
+	current := s.state()
+	if len(current.topics) == 0 {
+		return replica.Writable
+	}
+	switch t, mirrored := current.topics[p.Topic]; {
+	case !mirrored || t.State == Finished:
+		return replica.Writable
+	case t.State == "": // malformed
+		return replica.Frozen
+	case t.ID != topicID(p.Log().TopicID()):
+		return replica.Writable
+	case current.stateOf(t) == Mirroring:
+		return replica.Mirrored
+	}
+	return replica.Frozen
+}
+
+// Copied reports whether a topic is being filled. If it once was, finishedAt has the end offsets
+// of its partitions when it became writable.
+func (s *Service) Copied(topic string) (filling bool, finishedAt []int64) {
+	t, mirrored := s.state().topics[topic]
+	if local := s.o.Broker.Metadata.Topic(topic); !mirrored || (local != nil && topicID(local.ID) != t.ID) {
+		return false, nil
+	}
+	return t.State != Finished, t.Ends
+}
+
+// partitionCount returns 0 unless the topic of a znode exists.
+func (s *Service) partitionCount(name string, t topicNode) int32 {
+	if local := s.o.Broker.Metadata.Topic(name); local != nil && topicID(local.ID) == t.ID {
+		return int32(len(local.Partitions))
+	}
+	return 0
+}
+
+// led returns the partitions of a topic that this broker leads.
+func (s *Service) led(name string, t topicNode) (led []replica.Mirror) {
+	hosted := s.o.Broker.Replicas.Topic([]byte(name))
+	if hosted == nil {
+		return nil
+	}
+	for index := range s.partitionCount(name, t) {
+		if p := hosted.Partition(index); p != nil {
+			if v := p.View(); v.Role == replica.Leader && topicID(p.Log().TopicID()) == t.ID {
+				led = append(led, replica.Mirror{Partition: p, Epoch: v.LeaderEpoch})
+			}
+		}
+	}
+	return led
+}
+
+func signal(ch chan<- struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
+}
+
+// sleep waits for d or a signal, and returns false if ctx has ended.
+func sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
+	select {
+	case <-time.After(d):
+	case <-wake:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}

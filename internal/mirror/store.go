@@ -1,0 +1,187 @@
+package mirror
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"sync/atomic"
+
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
+)
+
+// maxTransaction bounds the bytes of a write, well below jute.maxbuffer.
+const maxTransaction = 768 << 10
+
+// lock is a mutex whose wait can be canceled. Its capacity is 1.
+type lock chan struct{}
+
+func (l lock) do(ctx context.Context, f func() error) error {
+	select {
+	case l <- struct{}{}:
+		defer func() { <-l }()
+		return f()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// store keeps the state in ZooKeeper, and a copy of it.
+type store struct {
+	zk      *zookeeper.Client
+	changed func()
+	turn    lock // serializes loads and updates
+	current atomic.Pointer[state]
+}
+
+// load reads the state if it has changed, and renews the watch.
+func (s *store) load(ctx context.Context) error {
+	return s.turn.do(ctx, func() error { return s.loadLocked(ctx) })
+}
+
+func (s *store) loadLocked(ctx context.Context) error {
+	return s.zk.Retry(ctx, func() error {
+		for next := s.current.Load(); ; { // until nothing has changed during the read
+			stat, _, err := s.zk.ExistsW(ctx, znode.Mirror)
+			if err != nil {
+				return err
+			}
+			retry := next.malformed != nil && next == s.current.Load() // a repair does not set znode.Mirror
+			if stat.Mzxid == next.zxid && !retry {
+				if s.current.Swap(next) != next && next.malformed == nil {
+					s.changed()
+				}
+				return nil
+			}
+			if next, err = s.read(ctx, stat); err != nil {
+				return err
+			}
+		}
+	})
+}
+
+func (s *store) read(ctx context.Context, root jute.Stat) (*state, error) {
+	next := newState()
+	next.zxid, next.version = root.Mzxid, root.Version
+	data, _, err := s.zk.Get(ctx, znode.Mirror)
+	if err != nil && !zookeeper.IsNodeError(err) {
+		return nil, err
+	}
+	_ = json.Unmarshal(data, &next.root) // the zero value is safe
+	if err := readChildren(ctx, s.zk, znode.MirrorLinks, next.links, &next.malformed); err != nil {
+		return nil, err
+	}
+	return next, readChildren(ctx, s.zk, znode.MirrorTopics, next.topics, &next.malformed)
+}
+
+// readChildren decodes the children of a znode. A malformed one gets the zero value.
+func readChildren[T any](ctx context.Context, zk *zookeeper.Client, dir string, into map[string]T, bad *error) error {
+	names, _, err := zk.Children(ctx, dir)
+	if err != nil && !errors.Is(err, jute.ErrNoNode) {
+		return err
+	}
+	paths := make([]string, len(names))
+	for i, name := range names {
+		paths[i] = dir + "/" + name
+	}
+	reads, err := zk.GetMany(ctx, paths, false)
+	if err != nil {
+		return err
+	}
+	for i, read := range reads {
+		var node, zero T
+		if read.Err != nil || json.Unmarshal(read.Data, &node) != nil {
+			node, *bad = zero, fmt.Errorf("znode %s is unreadable or malformed; repair or delete it", paths[i])
+		}
+		into[names[i]] = node
+	}
+	return nil
+}
+
+// update stores what change does to the root and the two maps of a copy of the state. change is
+// called again after a conflict or a lost response, so it must be idempotent. A large update
+// takes several transactions, with the links in the last.
+func (s *store) update(ctx context.Context, change func(*state) error) error {
+	return s.turn.do(ctx, func() error {
+		for {
+			old := s.current.Load()
+			if old.malformed != nil {
+				return old.malformed
+			}
+			next := *old
+			next.links, next.topics = maps.Clone(old.links), maps.Clone(old.topics)
+			if err := change(&next); err != nil {
+				return err
+			}
+			writes := slices.Concat(diff(znode.MirrorTopics, old.topics, next.topics),
+				diff(znode.MirrorLinks, old.links, next.links))
+			if len(writes) == 0 && next.root == old.root {
+				return nil
+			}
+			err := s.write(ctx, &next, writes)
+			if err := s.loadLocked(ctx); err != nil {
+				return err
+			}
+			if !isConflict(err) {
+				return err
+			}
+		}
+	})
+}
+
+func isConflict(err error) bool {
+	return errors.Is(err, jute.ErrBadVersion) || errors.Is(err, jute.ErrConnectionLoss)
+}
+
+type write struct {
+	op   zookeeper.Op
+	size int
+}
+
+func diff[T any](dir string, old, next map[string]T) (writes []write) {
+	const overhead = 512 // the path and ACL
+	for name, node := range next {
+		before, existed := old[name]
+		if existed && reflect.DeepEqual(before, node) {
+			continue
+		}
+		data, _ := json.Marshal(node) // cannot fail for these types
+		op := zookeeper.CreateOp(dir+"/"+name, data, zookeeper.Persistent)
+		if existed {
+			op = zookeeper.SetOp(dir+"/"+name, data, zookeeper.AnyVersion)
+		}
+		writes = append(writes, write{op, overhead + len(data)})
+	}
+	for name := range old {
+		if _, kept := next[name]; !kept {
+			writes = append(writes, write{zookeeper.DeleteOp(dir+"/"+name, zookeeper.AnyVersion), overhead})
+		}
+	}
+	return writes
+}
+
+func (s *store) write(ctx context.Context, next *state, writes []write) error {
+	if slices.ContainsFunc(writes, func(w write) bool { return w.size > maxTransaction }) {
+		return fmt.Errorf("the state of a link or topic would exceed %d bytes", maxTransaction)
+	}
+	if next.version == 0 {
+		if err := s.zk.EnsurePaths(ctx, znode.MirrorTopics, znode.MirrorLinks); err != nil {
+			return err
+		}
+	}
+	root, _ := json.Marshal(next.root) // cannot fail for this type
+	for version := next.version; ; version++ {
+		ops := []zookeeper.Op{zookeeper.SetOp(znode.Mirror, root, version)}
+		for size := 0; len(writes) > 0 && size+writes[0].size <= maxTransaction; writes = writes[1:] {
+			ops, size = append(ops, writes[0].op), size+writes[0].size
+		}
+		if _, err := s.zk.Multi(ctx, ops...); err != nil || len(writes) == 0 {
+			return err
+		}
+	}
+}

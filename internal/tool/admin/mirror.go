@@ -1,0 +1,274 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/client"
+	"barnabas/internal/config"
+	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/security"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// mirrorAction is an action of the mirror command, with the options that apply to it.
+type mirrorAction struct {
+	word, command      string
+	required, optional string
+}
+
+var mirrorActions = []mirrorAction{
+	{"create", mirror.CreateCommand, "name source topics", "source-config rate-limit replication-factor acls reverse yes"},
+	{"status", mirror.StatusCommand, "", "name partitions"},
+	{"update", mirror.UpdateCommand, "name", "source source-config topics rate-limit replication-factor"},
+	{"pause", mirror.PauseCommand, "name", ""},
+	{"resume", mirror.ResumeCommand, "name", "truncate topics yes"},
+	{"promote", mirror.PromoteCommand, "name", "topics timeout quiet-period yes"},
+	{"failover", mirror.FailoverCommand, "name", "topics timeout yes"},
+	{"delete", mirror.DeleteCommand, "name", "timeout yes"},
+}
+
+var mirrorOptions = []cli.Option{
+	{Name: "name", Arg: "String: name", Text: "The link."},
+	{Name: "source", Arg: "String: servers", Text: "HOST:PORT of the source, as this cluster's brokers reach it."},
+	{Name: "source-config", Arg: "String: file", Text: "Client properties for the source: TLS and SASL."},
+	{Name: "topics", Arg: "String: regex", Text: "The topics to mirror, or those of the link to act on."},
+	{Name: "acls", Text: "Also copy the ACLs of mirrored topics, groups and transactional ids."},
+	{Name: "rate-limit", Arg: "Long: bytes per second", Text: "What each broker may fetch for the link; 0 is no limit."},
+	{Name: "replication-factor", Arg: "Integer: replicas",
+		Text: "For new topics. The default is this cluster's, or the source's if that is higher and fits."},
+	{Name: "reverse", Text: "Take over the topics that the source has mirrored from this cluster."},
+	{Name: "truncate", Text: "Set aside the records of stopped partitions that the source does not have."},
+	{Name: "partitions", Text: "Show each partition."},
+	{Name: "timeout", Arg: "String: duration", Default: "60s", Text: "How long to wait."},
+	{Name: "quiet-period", Arg: "String: duration", Default: "6s",
+		Text: "How long the source must have no writes and commits before promote proceeds."},
+	{Name: "yes", Text: "Do not ask for confirmation."},
+}
+
+const (
+	mirrorPoll = 300 * time.Millisecond
+	// mirrorResponseTimeout exceeds what the controller may spend on a source that does not respond.
+	mirrorResponseTimeout = 70 * time.Second
+)
+
+// MirrorCommand manages links to other clusters. Kafka has no counterpart.
+func MirrorCommand() *cli.Command {
+	const at = " --bootstrap-server new:9092 --name old"
+	return &cli.Command{
+		Name: "mirror", Short: "Mirror topics from another cluster, with the same offsets",
+		Purpose: "This tool manages links, by which the brokers of --bootstrap-server copy topics from another cluster. " +
+			"The actions are " + strings.Join(mirrorWords(), ", ") + ".",
+		Long: "Mirrored topics are read-only. promote makes them writable once the source is quiet and nothing is missing. " +
+			"failover does so at once, without the source. delete is failover, and then removes the link. " +
+			"The exit status of status is 2 if a link has a problem.",
+		Example: []string{"barnabas mirror create" + at + " --source old:9092 --topics '.*'",
+			"barnabas mirror status" + at, "barnabas mirror promote" + at},
+		Options: append([]cli.Option{cli.Bootstrap, cli.CommandConfig}, mirrorOptions...),
+		Words:   func(context.Context, *cli.Command, []string) []string { return mirrorWords() },
+		Run:     runMirror,
+	}
+}
+
+func mirrorWords() (words []string) {
+	for _, a := range mirrorActions {
+		words = append(words, a.word)
+	}
+	return words
+}
+
+func parseMirrorAction(a *cli.Args) (action mirrorAction, err error) {
+	if len(a.Rest) == 0 || !slices.Contains(mirrorWords(), a.Rest[0]) {
+		return action, cli.Usage("Expected one of the actions %s.", strings.Join(mirrorWords(), ", "))
+	} else if len(a.Rest) > 1 {
+		return action, cli.Usage("Unexpected argument %q. Quote the pattern of --topics.", a.Rest[1])
+	}
+	action = mirrorActions[slices.Index(mirrorWords(), a.Rest[0])]
+	required, optional := strings.Fields(action.required), strings.Fields(action.optional)
+	for _, o := range mirrorOptions {
+		switch value, err := a.One(o.Name); {
+		case !a.Has(o.Name):
+		case !slices.Contains(required, o.Name) && !slices.Contains(optional, o.Name):
+			return action, cli.Usage("--%s does not apply to %s.", o.Name, action.word)
+		case err != nil:
+			return action, err
+		case o.Arg != "" && value == "":
+			return action, cli.Usage("--%s is empty.", o.Name)
+		}
+	}
+	switch {
+	case action.word == "update" && a.Count(optional...) == 0:
+		return action, cli.Usage("update needs one of --%s.", strings.Join(optional, ", --"))
+	case action.word == "resume" && a.Has("topics") && !a.Has("truncate"):
+		return action, cli.Usage("resume applies to the whole link; --topics only limits --truncate.")
+	}
+	return action, a.Require(append(required, "bootstrap-server")...)
+}
+
+func durationOption(a *cli.Args, name string) (time.Duration, error) {
+	text := a.Text(name)
+	if _, err := strconv.Atoi(text); err == nil {
+		text += "s"
+	}
+	d, err := time.ParseDuration(text)
+	if err != nil || d <= 0 {
+		return 0, cli.Usage("--%s takes a positive duration, such as 30s or 5m.", name)
+	}
+	return d, nil
+}
+
+func parseMirrorRequest(c *cli.Call) (r mirror.Request, err error) {
+	a := c.Args
+	r.Link = mirror.Link{Name: a.Text("name"), ID: wire.NewUUID().String(), Topics: a.Text("topics"), ACLs: a.Has("acls"),
+		Source: strings.Join(client.BootstrapAddresses(a.Text("source")), ",")}
+	r.Reverse, r.Truncate = a.Has("reverse"), a.Has("truncate")
+	if a.Has("source") && !cli.ValidServers(a.Text("source")) {
+		return r, cli.Usage("--source takes HOST:PORT, or several separated by commas.")
+	}
+	switch limit, given, err := a.Integer("rate-limit", 63); {
+	case err != nil:
+		return r, err
+	case limit < 0:
+		return r, cli.Usage("--rate-limit must not be negative.")
+	case given && limit == 0:
+		r.Link.RateLimit = -1 // 0 would leave it unchanged
+	default:
+		r.Link.RateLimit = limit
+	}
+	factor, given, err := a.Integer("replication-factor", 16)
+	if r.Link.ReplicationFactor = int(factor); err != nil || (given && factor < 1) {
+		return r, cli.Usage("--replication-factor takes a number of brokers.")
+	}
+	if r.Quiet, err = durationOption(a, "quiet-period"); err != nil || !a.Has("source-config") {
+		return r, err
+	}
+	props, err := cli.ReadProperties(a.Text("source-config"))
+	if err == nil {
+		c.WarnMisspelled(props)
+		r.Secrets, err = security.Client{Properties: security.FromMap(props), JVM: config.JVMOptionsFromEnv()}.Inline()
+	}
+	if err != nil {
+		return r, fmt.Errorf("--source-config: %w", err)
+	}
+	return r, nil
+}
+
+// mirrorCall is one run of the mirror command.
+type mirrorCall struct {
+	*cli.Call
+	kafka   *kgo.Client
+	request mirror.Request
+	timeout time.Duration
+	links   []mirror.LinkStatus // the last response
+}
+
+func runMirror(c *cli.Call) error {
+	action, err := parseMirrorAction(c.Args)
+	if err != nil {
+		return err
+	}
+	m := &mirrorCall{Call: c}
+	if m.request, err = parseMirrorRequest(c); err != nil {
+		return err
+	}
+	if m.timeout, err = durationOption(c.Args, "timeout"); err != nil {
+		return err
+	}
+	props, err := cli.ReadProperties(c.Args.Text("command-config"))
+	if err != nil {
+		return err
+	}
+	var patience []kgo.Opt // otherwise a frozen broker is given up sooner
+	if action.word == "promote" || c.Args.Count("source", "source-config", "truncate") > 0 {
+		patience = append(patience, kgo.RequestTimeoutOverhead(mirrorResponseTimeout))
+	}
+	if m.kafka, err = c.Connect(c.Args.Text("bootstrap-server"), props, patience...); err != nil {
+		return err
+	}
+	defer m.kafka.Close()
+	if m.request.Reverse || m.request.Truncate {
+		if err := c.Confirm("Records in this cluster that the source does not have will be set aside."); err != nil {
+			return err
+		}
+	}
+	switch action.word {
+	case "promote":
+		err = m.promote()
+	case "failover", "delete":
+		err = m.failOver(action.word == "delete")
+	default:
+		err = m.send(action.command)
+	}
+	if err != nil {
+		return err
+	}
+	return m.print(action.word)
+}
+
+func (m *mirrorCall) send(name string) error {
+	m.links = nil
+	return command.CallController(m.Context, m.kafka, name, m.request, &m.links)
+}
+
+// promote never abandons a request, so it knows at the timeout that nothing has changed.
+func (m *mirrorCall) promote() error {
+	var shown time.Time
+	for deadline := time.Now().Add(m.timeout); ; cli.Pause(m.Context, mirrorPoll) {
+		if err := m.send(mirror.PromoteCommand); err != nil {
+			return err
+		}
+		switch waiting := m.links[0].Waiting; {
+		case waiting == "":
+			return m.awaitWritable()
+		case time.Now().After(deadline):
+			return fmt.Errorf("promote timed out after %v and changed nothing: %s", m.timeout, waiting)
+		case time.Since(shown) > 5*time.Second:
+			fmt.Fprintf(m.Err, "Waiting: %s.\n", waiting)
+			shown = time.Now()
+		}
+	}
+}
+
+func (m *mirrorCall) failOver(remove bool) error {
+	err := m.send(mirror.StatusCommand)
+	if err == nil && m.links[0].State != mirror.Finished {
+		err = m.Confirm("Mirroring will end for good, and the topics become writable with the records that have arrived.")
+	}
+	if err == nil {
+		err = m.send(mirror.FailoverCommand)
+	}
+	if err == nil {
+		err = m.awaitWritable()
+	}
+	if err == nil && remove {
+		err = m.send(mirror.DeleteCommand)
+	}
+	return err
+}
+
+func (m *mirrorCall) awaitWritable() error {
+	skipped := m.links[0].Skipped // a finished link no longer knows them
+	for deadline := time.Now().Add(m.timeout); ; cli.Pause(m.Context, mirrorPoll/3) {
+		if err := m.send(mirror.StatusCommand); err != nil {
+			return err
+		}
+		topics := m.links[0].Topics
+		i := slices.IndexFunc(topics, func(t mirror.TopicStatus) bool { return t.State == mirror.Finishing })
+		if i < 0 {
+			m.links[0].Skipped = skipped
+			return nil
+		}
+		if time.Now().After(deadline) {
+			return fmt.Errorf("mirroring has ended, but %s is not writable yet; it will be once all its partitions have "+
+				"a leader and min.insync.replicas (see `barnabas why %[1]s`)", topics[i].Name)
+		}
+	}
+}

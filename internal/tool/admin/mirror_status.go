@@ -1,0 +1,168 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"text/tabwriter"
+
+	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// DescribeLinks returns all links of a cluster. Kafka has none.
+func DescribeLinks(ctx context.Context, k *kgo.Client) ([]mirror.LinkStatus, error) {
+	links := []mirror.LinkStatus{}
+	err := command.CallController(ctx, k, mirror.StatusCommand, mirror.Request{}, &links)
+	if errors.Is(err, command.ErrUnsupported) {
+		err = nil
+	}
+	return links, err
+}
+
+// addLinks reports the links with a problem. A controller that does not respond is reported already.
+func (s *ClusterStatus) addLinks(ctx context.Context, k *kgo.Client) {
+	var links []mirror.LinkStatus
+	_ = command.Call(ctx, k.Broker(int(s.Controller)).Request, mirror.StatusCommand, mirror.Request{}, &links)
+	for _, l := range links {
+		if problems := linkProblems(l); len(problems) > 0 {
+			s.degrade("link %s: %s; see barnabas mirror status", l.Name, problems[0])
+		}
+	}
+}
+
+func linkProblems(l mirror.LinkStatus) []string {
+	problems := slices.Clone(l.Problems)
+	for _, t := range l.Topics {
+		for _, p := range t.Partitions {
+			if p.Problem != "" && !slices.Contains(l.Problems, p.Problem) {
+				problems = append(problems, fmt.Sprintf("%s-%d: %s", t.Name, p.Partition, p.Problem))
+			}
+		}
+	}
+	return problems
+}
+
+func (m *mirrorCall) print(action string) (err error) {
+	healthy := true
+	if len(m.links) == 0 {
+		m.Printf("There are no links.\n")
+	}
+	for i, l := range m.links {
+		healthy = healthy && len(linkProblems(l)) == 0
+		if i > 0 {
+			m.Printf("\n")
+		}
+		m.Printf("Link %s from %s is %s: %s (pattern %s).\n",
+			l.Name, l.Source, l.State, cli.Counted(len(l.Topics), "topic"), l.Link.Topics)
+		if l.RateLimit > 0 && l.State != mirror.Finished {
+			m.Printf("The rate limit is %d bytes per second and broker.\n", l.RateLimit)
+		}
+		if action == "create" || action == "update" || action == "pause" || action == "resume" {
+			l.Topics = nil // their leaders have yet to react
+		}
+		if !m.JSON && len(l.Topics) > 0 {
+			err = errors.Join(err, m.printTopics(l))
+		}
+		m.printNotes(l)
+	}
+	if action == "delete" {
+		m.Printf("\nDeleted the link. Its topics and their records remain.\n")
+	}
+	if m.JSON {
+		err = m.PrintJSON(map[string]any{"links": m.links})
+	}
+	if err == nil && action == "status" && !healthy {
+		return &cli.ExitError{Code: exitDegraded}
+	}
+	return err
+}
+
+// knownNumber formats a number that is -1 if unknown.
+func knownNumber(n int64) string {
+	if n < 0 {
+		return "-"
+	}
+	return strconv.FormatInt(n, 10)
+}
+
+func (m *mirrorCall) printTopics(l mirror.LinkStatus) error {
+	w := tabwriter.NewWriter(m.Out, 0, 0, 2, ' ', 0)
+	if m.Args.Has("partitions") {
+		fmt.Fprintln(w, "\nTOPIC\tSTATE\tPARTITION\tSTART\tEND\tSOURCE-END\tLAG\tLAG-SECONDS")
+	} else {
+		fmt.Fprintln(w, "\nTOPIC\tSTATE\tPARTITIONS\tLAG\tLAG-SECONDS")
+	}
+	for _, t := range l.Topics {
+		state, lag := string(t.State), knownNumber(t.Lag)
+		if t.State == mirror.Finished {
+			state = "writable"
+		}
+		for _, p := range t.Partitions {
+			if p.Lag < 0 {
+				lag = "-"
+			}
+			if m.Args.Has("partitions") {
+				fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s\t%.1f\n", t.Name, state, p.Partition, knownNumber(p.Start),
+					knownNumber(p.End), knownNumber(p.SourceEnd), knownNumber(p.Lag), max(p.LagSeconds, 0))
+			}
+		}
+		if !m.Args.Has("partitions") {
+			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%.1f\n", t.Name, state, len(t.Partitions), lag, t.LagSeconds)
+		}
+	}
+	return w.Flush()
+}
+
+func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
+	var missing, expired []string
+	stopped := false
+	for _, t := range l.Topics {
+		for _, p := range t.Partitions {
+			if stopped = stopped || p.Stopped; p.Expired > 0 {
+				expired = append(expired, fmt.Sprintf("%s-%d: %d", t.Name, p.Partition, p.Expired))
+			}
+			if t.State == mirror.Finished && !t.Promoted {
+				missing = append(missing, fmt.Sprintf("%s-%d: %s", t.Name, p.Partition, describeShortfall(p)))
+			}
+		}
+	}
+	list := func(title string, lines []string, most int) {
+		printSome(m.Call, title, lines, most, func(line string) string { return line })
+	}
+	printSome(m.Call, "Skipped topics", slices.Sorted(maps.Keys(l.Skipped)), len(l.Skipped), func(name string) string {
+		return name + ": " + l.Skipped[name]
+	})
+	list("Groups whose offsets are not copied, because they have members here", l.ActiveGroups, mostListed)
+	list("Offsets that the source deleted before they were copied", expired, mostListed)
+	list("What may be missing after the failover", missing, len(missing))
+	list("Problems", linkProblems(l), mostListed)
+	if stopped {
+		m.Printf("\nA stopped partition keeps its records. The choices are:\n"+
+			"  keep them and allow writes:        barnabas mirror failover --name %s --topics TOPIC\n"+
+			"  set aside what differs, and go on: barnabas mirror resume --name %[1]s --topics TOPIC --truncate\n", l.Name)
+	}
+}
+
+func describeShortfall(p mirror.PartitionStatus) string {
+	text := "an unknown number of records"
+	if p.Lag >= 0 {
+		text = fmt.Sprintf("%s up to offset %d, and any later ones", cli.Counted(int(p.Lag), "record"), p.SourceEnd)
+	}
+	if p.Lag == 0 {
+		text = fmt.Sprintf("any records from offset %d on, where the source was last seen to end", p.SourceEnd)
+	}
+	if p.LagSeconds >= 1 {
+		text += fmt.Sprintf("; the copy was last known to be complete %.0f s earlier", p.LagSeconds)
+	}
+	if p.OpenTransaction {
+		text += "; open transactions were aborted"
+	}
+	return text
+}

@@ -1,0 +1,33 @@
+// The links to other clusters, and the lag of their topics.
+import { count, duration, words } from "../format.js";
+import { listParams, pagedTable } from "../table.js";
+import { badge, bullets, card, code, heading, inline, link, loaded, notice, pairs, searchBox, toolbar } from "../widgets.js";
+
+const TEXT = { noun: "mirrored topic", hint: 'Create a link with "barnabas mirror create".' };
+
+/** @type {Record<string, Tone>} */
+const TONES = { mirroring: "good", finished: "plain", stopped: "bad" };
+
+/** @type {(state: string) => Tag} */
+const stateBadge = (state) => badge(TONES[state] ?? "warn", words(state.toUpperCase()));
+
+/** @type {Page} */
+export const mirrorsPage = (view) => () => [
+  heading("Mirrors", "Cluster"),
+  loaded(view.use("mirrors", listParams(view)), ({ links, topics }) => [
+    links.map((l) => l.problems.length > 0 && notice("warn", `Link ${l.name} is not in sync`, bullets(l.problems))),
+    links.length > 0 && card("Links", pairs(links.map((l) => [l.name, inline(stateBadge(l.state), code(l.source))]))),
+    card(
+      "",
+      toolbar(searchBox(view, "Search topics")),
+      pagedTable(view, topics, TEXT, [
+        { title: "Topic", sort: "name", style: "name", cell: (t) => link(t.topic, "topic", { name: t.topic }) },
+        { title: "Link", style: "name extra", cell: (t) => t.link },
+        { title: "State", cell: (t) => stateBadge(t.state) },
+        { title: "Lag", sort: "lag", style: "number", cell: (t) => count(t.lag) },
+        { title: "Behind", sort: "time", style: "number", cell: (t) => (t.lagMs < 0 ? "–" : duration(t.lagMs)) },
+        { title: "Problem", style: "name extra", cell: (t) => t.problem },
+      ]),
+    ),
+  ]),
+];
