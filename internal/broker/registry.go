@@ -35,6 +35,7 @@ func (b *Broker) serveRegistry(context.Context) error {
 	pool := b.peers.NewPool("schema-registry")
 	b.registry.Serve(registry.Cluster{
 		BrokerID: b.info.ID, Metadata: b.metadata, TopicExists: b.schemasTopicExists, CreateTopic: b.api.EnsureSchemasTopic,
+		Copied: b.mirrors.Copied, RefreshCopied: b.mirrors.Refresh,
 		Send: func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
 			if broker == b.info.ID {
 				return b.api.Local(ctx, r)

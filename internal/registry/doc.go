@@ -28,4 +28,6 @@
 //  4. Nothing is appended unless the group of other registries was empty after the last
 //     record was read. Theirs begin to lead by appending a record and reading up to it.
 //  5. No body is read, and the topic is not touched, before the sender is authenticated.
+//  6. Nothing is appended while a mirror or a restore fills the topic. Afterwards it is loaded
+//     again, since a mirror may truncate it, and the first new id is committed with a gap.
 package registry

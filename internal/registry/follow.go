@@ -14,6 +14,8 @@ import (
 const (
 	// fetchWait is below the default of request.timeout.ms.
 	fetchWait = 5 * time.Second
+	// fillingWait replaces it while the topic is filled, so that the end of that is noticed soon.
+	fillingWait = 250 * time.Millisecond
 	// retryPause follows a failed request, unless the metadata changes first.
 	retryPause = 100 * time.Millisecond
 	// quietFailures are not logged, because every change of leader causes a few.
@@ -28,9 +30,10 @@ const (
 // replica is a catalog and how far it has followed the topic.
 type replica struct {
 	catalog   *catalog.Catalog
-	leader    leader // the last that has confirmed its log to contain these records
-	offset    int64  // of the next record
-	lastEpoch int32  // of the last batch; -1 if there is none
+	leader    leader    // the last that has confirmed its log to contain these records
+	offset    int64     // of the next record
+	lastEpoch int32     // of the last batch; -1 if there is none
+	copy      copyState // when its load began
 }
 
 // follower is the state of the goroutine that reads the topic.
@@ -81,17 +84,21 @@ func (f *follower) step(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if f.replica == nil || f.replica.leader.topic != l.topic || time.Since(f.fetched) > maxOutage {
+	copied := f.cluster.copyState()
+	sameLog := f.replica != nil && f.replica.leader.topic == l.topic && f.replica.copy == copied
+	if !sameLog || time.Since(f.fetched) > maxOutage {
 		start, err := f.cluster.offset(ctx, l, earliestOffset)
 		if err != nil {
 			return err
 		}
-		f.replica = &replica{catalog: catalog.New(), leader: l, offset: start, lastEpoch: -1}
+		f.replica = &replica{catalog: catalog.New(), leader: l, offset: start, lastEpoch: -1, copy: copied}
 		f.published, f.began, f.fetched = false, time.Now(), time.Now()
 	}
 	r, wait := f.replica, fetchWait
 	if !f.published || r.leader != l || f.stats().Failing {
 		wait = 0 // requests wait for the result
+	} else if copied.filling {
+		wait = fillingWait
 	}
 	set, highWatermark, err := f.cluster.fetch(ctx, l, r.offset, r.lastEpoch, wait)
 	if err != nil {
@@ -159,7 +166,8 @@ func (f *follower) applyRecord(r *record.Record) error {
 	}
 	headers := r.Headers
 	header, _, _ := headers.Next()
-	if err := f.replica.catalog.Apply(catalog.Record{Key: r.Key, Value: r.Value, Own: string(header) == ownHeader}); err != nil {
+	read := catalog.Record{Key: r.Key, Value: r.Value, Offset: r.Offset, Own: string(header) == ownHeader}
+	if err := f.replica.catalog.Apply(read); err != nil {
 		f.skipped.Add(1)
 		f.warn("the schema registry skipped a malformed record", "offset", r.Offset, "err", err)
 	}

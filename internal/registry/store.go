@@ -37,9 +37,10 @@ type store struct {
 	parsers *admission.Gate
 	start   func() // starts the follower, once
 
-	turn     chan struct{} // semaphore
-	deciding sync.RWMutex
-	mu       struct {
+	turn      chan struct{} // semaphore
+	refreshed leader        // guarded by turn; see writableCopy
+	deciding  sync.RWMutex
+	mu        struct {
 		sync.RWMutex                  // with deciding, guards what follows and the replica
 		replica      *replica         // nil until it is loaded, and without a topic
 		last         *catalog.Catalog // the last that was published
@@ -104,6 +105,7 @@ type decision struct {
 	loaded bool // otherwise it was made on an empty catalog
 	leader leader
 	offset int64
+	copy   copyState
 }
 
 func (s *store) decide(ctx context.Context, op operation) decision {
@@ -120,6 +122,7 @@ func (s *store) decide(ctx context.Context, op operation) decision {
 	q, d := catalog.Request{Access: op.access, Interrupted: ctx.Err}, decision{}
 	if r := s.mu.replica; r != nil {
 		q.Catalog, d.loaded, d.leader, d.offset = r.catalog, true, r.leader, r.offset
+		d.copy, q.SkipIDs = r.copy, r.copy.finished && !r.catalog.SkippedSince(r.copy.end)
 	} else {
 		q.Catalog = catalog.New()
 	}
@@ -156,7 +159,7 @@ func (s *store) catchUp(ctx context.Context) (exists bool, err error) {
 		case <-changed:
 		case <-ctx.Done():
 			if err = failure; err == nil {
-				err = errors.New("this broker is still reading it")
+				err = errLoading
 			}
 		}
 	}
@@ -253,10 +256,16 @@ func (s *store) write(ctx context.Context, op operation, d decision) (any, error
 		if err != nil {
 			return err
 		}
+		l, offset := s.position()
+		copied, err := s.writableCopy(ctx, l)
+		if err != nil {
+			return err
+		}
 		if !exists {
 			return s.createTopic(ctx)
 		}
-		if l, offset := s.position(); !d.loaded || l != d.leader || offset != d.offset {
+		moved := l != d.leader || offset != d.offset
+		if !d.loaded || moved || copied != d.copy {
 			if sent && offset > d.offset {
 				if found, err := s.contains(ctx, l, d); found || err != nil {
 					return err
@@ -266,6 +275,9 @@ func (s *store) write(ctx context.Context, op operation, d decision) (any, error
 			if d = s.decide(ctx, op); !d.loaded {
 				return errNoTopic
 			}
+		}
+		if copied != d.copy {
+			return errLoading
 		}
 		if len(d.records) == 0 {
 			return nil
@@ -285,6 +297,22 @@ func (s *store) write(ctx context.Context, op operation, d decision) (any, error
 		_, _ = s.catchUp(ctx) // so that a lookup by id here sees a deletion
 	}
 	return d.response, d.err
+}
+
+// writableCopy fails while the topic is being filled. A stale state could hide a whole restore,
+// so it asks ZooKeeper, but only once for each leader: changes go on while that is down.
+func (s *store) writableCopy(ctx context.Context, l leader) (copyState, error) {
+	if l != s.refreshed {
+		if err := s.cluster.RefreshCopied(ctx); err != nil {
+			return copyState{}, err
+		}
+		s.refreshed = l
+	}
+	copied := s.cluster.copyState()
+	if copied.filling {
+		return copied, errFilling
+	}
+	return copied, nil
 }
 
 func (s *store) position() (l leader, offset int64) {

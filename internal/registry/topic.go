@@ -24,6 +24,25 @@ type Cluster struct {
 	// TopicExists asks ZooKeeper, because the metadata may lag.
 	TopicExists func(context.Context) (bool, error)
 	CreateTopic func(context.Context) error
+	// Copied reports whether a mirror or a restore is filling a topic, and the end offsets of
+	// its partitions when the last one finished, or nil.
+	Copied func(topic string) (filling bool, finishedAt []int64)
+	// RefreshCopied makes Copied reflect every earlier change in ZooKeeper.
+	RefreshCopied func(context.Context) error
+}
+
+// copyState is what Cluster.Copied says of the topic.
+type copyState struct {
+	filling, finished bool
+	end               int64
+}
+
+func (c *Cluster) copyState() copyState {
+	filling, ends := c.Copied(wire.SchemasTopic)
+	if filling || len(ends) == 0 {
+		return copyState{filling: filling}
+	}
+	return copyState{finished: true, end: ends[0]}
 }
 
 const (
@@ -40,6 +59,9 @@ var (
 	errNoTopic  = errors.New("this broker has no metadata of the topic")
 	errNoLeader = errors.New("the topic has no leader")
 	errResponse = errors.New("a response lacks what was requested")
+	errLoading  = errors.New("this broker is still reading it")
+	errFilling  = catalog.Errorf(catalog.NotPermitted, "The registry is in read-only mode while the topic %s is "+
+		"mirrored or being restored; see barnabas mirror status", wire.SchemasTopic)
 )
 
 // leader is one period of leadership of the topic's partition.
@@ -85,6 +107,8 @@ func errorOf(code int16) error {
 	case wire.InvalidRequiredAcks:
 		return catalog.Errorf(catalog.NotPermitted, "The registry is read-only while the leader of %s is Apache Kafka "+
 			"or a release without a schema registry", wire.SchemasTopic)
+	case wire.PolicyViolation:
+		return errFilling
 	case wire.InvalidConfig:
 		return catalog.Errorf(catalog.StoreError, "The registry is read-only until the topic %s has cleanup.policy=compact; "+
 			"retention would delete schemas", wire.SchemasTopic)

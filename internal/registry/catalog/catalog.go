@@ -15,6 +15,9 @@ type Catalog struct {
 	referrers map[SubjectVersion][]*version // by the version that they import
 	versions  int
 
+	idFloor       int   // see idFloorSubject
+	idFloorOffset int64 // of its record
+
 	highest  map[string]int // id, by context
 	contexts map[string]bool
 	configs  map[string]Config // by subject or context

@@ -140,3 +140,36 @@ func FuzzRecords(f *testing.F) {
 		}
 	})
 }
+
+func TestEachCopySkipsIDsOnceInEveryContext(t *testing.T) {
+	var log []Record
+	copyEnd := int64(-1)
+	register := func(subject string, size, want int) {
+		t.Helper()
+		c := apply(t, New(), compact(log))
+		q := Request{Catalog: c, SkipIDs: copyEnd >= 0 && !c.SkippedSince(copyEnd)}
+		s := Submission{Text: fmt.Sprintf(`{"type":"fixed","name":"F","size":%d}`, size)}
+		got, err := q.Register(subject, s, Rendering{})
+		if err != nil || *got.ID != want {
+			t.Fatalf("%s: got %s, %v; want id %d", subject, marshal(got), err, want)
+		}
+		for _, r := range q.Records {
+			r.Offset = int64(len(log))
+			log = append(log, r)
+		}
+	}
+	register("a", 1, 1)
+	register("b", 2, 2)
+	register(":.x:a", 1, 1)
+
+	copyEnd = int64(len(log))
+	register("same-schema", 1, 1)
+	register("c", 3, idGap+3)
+	register("d", 4, idGap+4)
+	register(":.x:b", 2, idGap+2)
+	register(":.lost:a", 1, idGap+1)
+
+	copyEnd = int64(len(log))
+	register(":.lost-later:a", 1, 2*idGap+1)
+	register("e", 5, 2*idGap+5)
+}

@@ -23,11 +23,12 @@ import (
 //	CONFIG          subject or null, magic 0    Config
 //	MODE            subject or null, magic 0    mode
 //	CONTEXT         tenant, context, magic 0    tenant, context
-//	NOOP            subject, magic 0            null, except for highestIDSubject
+//	NOOP            subject, magic 0            null, except for highestIDSubject and idFloorSubject
 //
 // A nil Value is a tombstone. So is the text null, which a backup by the console consumer has in its place.
 type Record struct {
 	Key, Value []byte
+	Offset     int64 // of a record that was read
 	// Own is set if this package wrote the record. Other registries have other canonical
 	// forms, so their schemas are compared by meaning.
 	Own bool
@@ -45,7 +46,9 @@ const (
 	// highestIDSubject, in each context, is the subject of the NOOP record whose value has
 	// the highest id. Other registries skip it.
 	highestIDSubject = "__barnabas_highest_id"
-	tenant           = "default"
+	// idFloorSubject is that of the NOOP record with the id up to which every context has skipped.
+	idFloorSubject = "__barnabas_id_floor"
+	tenant         = "default"
 )
 
 type key struct {
@@ -169,7 +172,7 @@ func (c *Catalog) Apply(r Record) error {
 	case configKey:
 		return c.applyConfig(k.Subject, r.Value)
 	case modeKey, contextKey, deleteSubjectKey, clearSubjectKey, noopKey:
-		return c.applyMark(k, r.Value)
+		return c.applyMark(k, r.Value, r.Offset)
 	}
 	return nil
 }
@@ -227,7 +230,7 @@ func (c *Catalog) applyConfig(scope string, text []byte) error {
 	return nil
 }
 
-func (c *Catalog) applyMark(k key, text []byte) error {
+func (c *Catalog) applyMark(k key, text []byte, offset int64) error {
 	if text == nil {
 		switch k.Type {
 		case modeKey:
@@ -238,7 +241,7 @@ func (c *Catalog) applyMark(k key, text []byte) error {
 		return nil
 	}
 	context, name := split(k.Subject)
-	if k.Type == noopKey && name != highestIDSubject {
+	if k.Type == noopKey && name != highestIDSubject && k.Subject != idFloorSubject {
 		return nil
 	}
 	var value markValue
@@ -247,7 +250,11 @@ func (c *Catalog) applyMark(k key, text []byte) error {
 	}
 	switch k.Type {
 	case noopKey:
-		c.noteID(ContextID{context, value.ID})
+		if k.Subject == idFloorSubject {
+			c.idFloor, c.idFloorOffset = value.ID, offset
+		} else {
+			c.noteID(ContextID{context, value.ID})
+		}
 	case modeKey:
 		c.modes[k.Subject] = value.Mode
 	case contextKey:
@@ -283,10 +290,4 @@ func (q *Request) tombstone(k key) {
 		q.Records = append(q.Records, Record{Key: []byte(spelling), Own: true})
 	}
 	q.write(k, nil)
-}
-
-// keepHighestID must accompany the removal of a subject's versions (invariant 1).
-func (q *Request) keepHighestID(subject string) {
-	context := contextOf(subject)
-	q.write(key{Type: noopKey, Subject: join(context, highestIDSubject)}, marshal(markValue{ID: q.highest[context]}))
 }

@@ -160,13 +160,13 @@ func (q *Request) admit(v *version, s Submission, c *candidate) error {
 	}
 	v.guid = v.digest()
 	context := contextOf(v.Subject)
-	v.id = q.highest[context] + 1
 	for _, other := range q.guids[v.guid] {
 		if id := other.contextID(); id.Context == context && q.ids[id][0].equal(v.definition) {
 			v.id = other.id
-			break
+			return nil
 		}
 	}
+	v.id = q.newID(context)
 	return nil
 }
 

@@ -22,6 +22,8 @@ type Request struct {
 	Access Access // nil allows everything
 	// Interrupted, if set, is called before each schema is parsed. Its error ends the request.
 	Interrupted func() error
+	// SkipIDs is set if the topic is a copy, and no ids were skipped since it became writable.
+	SkipIDs bool
 
 	// Records must be committed, directly after the catalog's last, before the response is sent.
 	Records []Record
