@@ -99,6 +99,30 @@ func TestForeignPluginsAreRejectedWithAnyPrefix(t *testing.T) {
 	}
 }
 
+func TestForeignJWTValidatorStopsOnlyAListenerThatWouldUseIt(t *testing.T) {
+	const key = "sasl.oauthbearer.jwt.validator.class"
+	check := func(mechanism, property string) error {
+		_, err := Check(broker(t, "sasl.enabled.mechanisms="+mechanism, property,
+			"oauthbearer.sasl.jaas.config="+oauthModule+" required;",
+			"oauthbearer.sasl.server.callback.handler.class="+config.OAuthValidatorClass,
+			"sasl.oauthbearer.jwks.endpoint.url=http://localhost:1/keys"))
+		return err
+	}
+	for _, prefix := range []string{"", "listener.name.s.", "listener.name.s.oauthbearer."} {
+		foreign := prefix + key + "=com.example.Validator"
+		if err := check("OAUTHBEARER", foreign); err == nil || !strings.Contains(err.Error(), key) {
+			t.Errorf("%s: %v", foreign, err)
+		}
+		if err := check("SCRAM-SHA-256", foreign); err != nil {
+			t.Errorf("%s without OAUTHBEARER: %v", foreign, err)
+		}
+		builtin := prefix + key + "=org.apache.kafka.common.security.oauthbearer.BrokerJwtValidator"
+		if err := check("OAUTHBEARER", builtin); err != nil {
+			t.Errorf("%s: %v", builtin, err)
+		}
+	}
+}
+
 func TestRestrictionsOfTheJVMAreEnforcedOrRejected(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{"keys": "jdk.certpath.disabledAlgorithms=RSA keySize < 3072", "dns": "networkaddress.cache.ttl=30"} {

@@ -126,6 +126,19 @@ func (n *numbers) endpoint(e jaas.Entry, urlKey, backoffKey, maxBackoffKey strin
 	}, nil
 }
 
+// checkJWTValidator rejects a plugin of Kafka 4 whose checks may be stricter than ours. Earlier
+// releases ignored the property, so it stops only a listener that would have used the class.
+func checkJWTValidator(c Client) error {
+	const key, kafka = "sasl.oauthbearer.jwt.validator.class", "org.apache.kafka.common.security.oauthbearer."
+	switch class := c.text(key); class {
+	case "", kafka + "DefaultJwtValidator", kafka + "BrokerJwtValidator", kafka + "ClientJwtValidator":
+		return nil
+	default:
+		return fmt.Errorf("%s: the Java class %s takes part in authentication and cannot be loaded; "+
+			"remove the property to accept tokens without its checks", key, class)
+	}
+}
+
 func (b *builder) oauthValidator(l login) (*oauth.Validator, error) {
 	const handlerKey, urlKey = "sasl.server.callback.handler.class", "sasl.oauthbearer.jwks.endpoint.url"
 	e, err := l.entry(oauthName)
@@ -133,6 +146,9 @@ func (b *builder) oauthValidator(l login) (*oauth.Validator, error) {
 		return nil, err
 	}
 	c := numbers{Client: b.client(oauthName)}
+	if err := checkJWTValidator(c.Client); err != nil {
+		return nil, err
+	}
 	if handler := c.text(handlerKey); !strings.HasSuffix(handler, ".OAuthBearerValidatorCallbackHandler") {
 		restricted := cmp.Or(handler, c.text(urlKey), c.text("sasl.oauthbearer.expected.audience"), c.text("sasl.oauthbearer.expected.issuer")) != ""
 		if restricted && !strings.HasSuffix(handler, ".OAuthBearerUnsecuredValidatorCallbackHandler") {
