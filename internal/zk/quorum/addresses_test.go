@@ -98,6 +98,22 @@ func TestMemberOutlastsAStaleNameThatResolvesToItself(t *testing.T) {
 	})
 }
 
+func TestEmptyVoterOutlastsAStaleNameThatResolvesToItself(t *testing.T) {
+	simulate(t, 3, func(c *cluster) {
+		c.put(c.startAll(), "/a")
+		m, fresh := c.machines[1], time.Now().Add(10*time.Second)
+		m.wipe()
+		m.resolve = func(addr string) string {
+			if time.Now().Before(fresh) && addr == peerAddr(2) {
+				return peerAddr(1)
+			}
+			return addr
+		}
+		c.startAll()
+		c.has(m, "/a")
+	})
+}
+
 // moveBehindStaleName gives a machine that is down another IP address, while the others keep
 // resolving its name to stale.
 func (m *machine) moveBehindStaleName(stale string) {

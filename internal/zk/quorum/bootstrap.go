@@ -139,7 +139,7 @@ func decide(self peer, probes []probe, voters int) verdict {
 		stranger := self.Quorum != "" && p.from.Quorum != self.Quorum
 		ownAddress := p.ID == self.NodeID || p.ID == anyID && self.Quorum == ""
 		switch {
-		case misplaced && self.Quorum == "": // a member's id is certain, so for it the name is stale
+		case misplaced && !mayBeStale(p.Addr, self, probes):
 			return fatal(ErrVoterList, "this node has id %d, but its address %s is listed with id %d", self.NodeID, p.Addr, p.ID)
 		case itself && !misplaced, p.err != nil && p.ID == self.NodeID: // a node need not reach its own address
 		case p.err != nil && p.ID == anyID:
@@ -164,6 +164,14 @@ func decide(self peer, probes []probe, voters int) verdict {
 		return waitFor("a new quorum needs every voter; waiting for %s", strings.Join(problems, "; "))
 	}
 	return chooseSeed(self, others)
+}
+
+// mayBeStale reports whether another voter's address, which leads to this node, can be put down
+// to DNS. A member's id is certain. An empty node must be listed under a name of its own, at
+// which the leader has to find it.
+func mayBeStale(addr string, self peer, probes []probe) bool {
+	listed := slices.ContainsFunc(probes, func(p probe) bool { return p.Voter == Voter{self.NodeID, self.Addr} })
+	return self.Quorum != "" || (listed && hasName(addr) && addr != self.Addr)
 }
 
 // chooseQuorum returns the quorum that a node belongs to or should join, or "", and the
