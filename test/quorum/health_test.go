@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -121,4 +122,25 @@ func TestControllerOnlyVoterIsAWitness(t *testing.T) {
 			l.verify()
 		})
 	}
+}
+
+func TestBrokerLeavesAFrozenVoterLongBeforeItsSessionEnds(t *testing.T) {
+	t.Parallel()
+	nodes := real.NewQuorum(t, 4, detectorOnly...)
+	voters, broker := nodes[:3], nodes[3]
+	real.ListEachOther(voters...)
+	for _, n := range voters {
+		n.Roles = "controller"
+	}
+	broker.Roles, broker.Voters = "broker", voters[0].Voters
+	real.StartNodes(t, nodes...)
+	established := regexp.MustCompile(`session established.* server=(\S+)`)
+	servers := func() [][]string { return established.FindAllStringSubmatch(broker.Output(), -1) }
+	real.Until(t, timeout, "a session", func() bool { return len(servers()) > 0 })
+	before := servers()
+	used := voters[slices.IndexFunc(voters, func(n *node) bool { return n.Controller == before[len(before)-1][1] })]
+	used.Signal(syscall.SIGSTOP)
+	defer used.Kill()
+	real.Until(t, timeout, "another voter", func() bool { return len(servers()) > len(before) })
+	createTopic(t, []*node{broker}, "after", 1, 1)
 }

@@ -23,7 +23,8 @@
 // # Goroutines and locks
 //
 // Each socket and each connection has a goroutine, and one publishes a voter's defaults
-// for new topics at startup. Close waits for them.
+// for new topics at startup. Close waits for them. A broker-only node's ZooKeeper
+// connection has one until it is closed.
 // listener.mu and strangers.mu are leaves. credentials.mu is held while key
 // stores are read.
 //
@@ -38,4 +39,6 @@
 //     size, and the oldest gives way, so idle strangers cannot lock out a peer.
 //  4. A directory of a quorum never starts standalone.
 //  5. A broker-only node uses no voter that names another cluster than its own.
+//  6. A broker-only node leaves an unreachable voter within seconds of a request, whatever
+//     the session timeout, but not one that is merely slow to commit.
 package voters

@@ -302,7 +302,10 @@ func (s *Service) DialAsOwner(ctx context.Context, address, owner string) (net.C
 	nc, err := s.dialStream(ctx, address, zooKeeperStream, owner)
 	if err == nil {
 		s.lastFailure.Store(nil)
-		return nc, nil
+		if len(s.o.Config.Quorum().Addresses()) == 1 { // there is no other to turn to
+			return nc, nil
+		}
+		return watch(nc, func(ctx context.Context) bool { return s.reachable(ctx, address, nc.RemoteAddr()) }), nil
 	}
 	s.lastFailure.Store(&err)
 	if _, ok := s.failures.Allow(address, time.Now()); ok && !errors.Is(err, context.Canceled) {
