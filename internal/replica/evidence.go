@@ -1,6 +1,9 @@
 package replica
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // This file is what the failure detector learns from replication, and what it may ask of it.
 
@@ -48,4 +51,23 @@ func (m *Manager) DropLagging(follower int32, lag time.Duration) {
 		}
 		m.submit(change)
 	}
+}
+
+// SetFailing names the brokers for which a high watermark waits only where they are in the
+// ISR. One that is kept out but still fetches would otherwise set the pace of acks=all.
+func (m *Manager) SetFailing(brokers []int32) {
+	added := slices.ContainsFunc(brokers, func(id int32) bool { return !m.isFailing(id) })
+	if m.failing.Store(&brokers); !added {
+		return
+	}
+	for _, p := range m.table.all() {
+		if v := p.view.Load(); v.Role == Leader && !v.solo {
+			p.advance(p.log.CommitEnd(), 0)
+		}
+	}
+}
+
+func (m *Manager) isFailing(broker int32) bool {
+	brokers := m.failing.Load()
+	return brokers != nil && slices.Contains(*brokers, broker)
 }

@@ -50,12 +50,13 @@ type isrState struct {
 	pending   []int32          // the proposed ISR, or nil
 	min       int32            // min.insync.replicas
 	alive     func(int32) bool // reports whether a broker is registered; nil means all are
+	failing   func(int32) bool // see Manager.SetFailing; nil means none is
 }
 
 // reset begins a leader epoch. ISR members count as caught up now, which gives them
 // replica.lag.time.max.ms to fetch.
 func (s *isrState) reset(local int32, replicas, isr []int32, minISR int32, now time.Time) {
-	*s = isrState{local: local, committed: slices.Clone(isr), min: minISR, alive: s.alive}
+	*s = isrState{local: local, committed: slices.Clone(isr), min: minISR, alive: s.alive, failing: s.failing}
 	for _, id := range replicas {
 		if id == local {
 			continue
@@ -154,11 +155,18 @@ func (s *isrState) highWatermark(leo, current int64, now time.Time, lag time.Dur
 	hw := leo
 	for i := range s.followers {
 		f := &s.followers[i]
-		if s.inMaximal(f.id) || f.end >= 0 && !f.rejected && now.Sub(f.caughtUp) <= lag && s.isAlive(f.id) {
+		if s.inMaximal(f.id) || s.aboutToJoin(f, now, lag) {
 			hw = min(hw, f.end)
 		}
 	}
 	return max(hw, current)
+}
+
+// aboutToJoin reports whether a follower outside the ISR is worth waiting for.
+func (s *isrState) aboutToJoin(f *follower, now time.Time, lag time.Duration) bool {
+	caughtUp := f.end >= 0 && !f.rejected && now.Sub(f.caughtUp) <= lag
+	failing := s.failing != nil && s.failing(f.id)
+	return caughtUp && !failing && s.isAlive(f.id)
 }
 
 // fetched records a follower's fetch at offset, when the leader's log end offset was

@@ -67,6 +67,8 @@ type Manager struct {
 	suspects atomic.Bool // some partition has a repairState.suspect
 	leaving  atomic.Bool // see Leave
 
+	failing atomic.Pointer[[]int32] // see SetFailing
+
 	counters Counters
 
 	cluster  *Cluster // nil without replication

@@ -24,6 +24,7 @@ type crawl struct {
 type slowRun struct {
 	writes              int
 	began, warned, last int64 // ticks
+	checked             int64 // the tick at which the last slow check ended
 }
 
 // wrote records a write between two ticks.
@@ -39,7 +40,7 @@ func (c *crawl) wrote(began, ended int64) {
 	switch {
 	case !slow:
 		*r = slowRun{}
-	case r.writes == 0 || began-r.last >= errorHoldTicks:
+	case r.writes == 0 || r.lapsed(began):
 		*r = slowRun{writes: 1, began: began, last: ended}
 	case began >= r.last:
 		if r.writes, r.last = r.writes+1, ended; r.writes == 2 {
@@ -48,11 +49,26 @@ func (c *crawl) wrote(began, ended int64) {
 	}
 }
 
+// checked records a check of the directory between two ticks. A slow one prolongs a fault, which
+// would otherwise lapse while the demoted broker has no records to write.
+func (c *crawl) checked(began, ended int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if _, fault := c.run.state(began); fault && ended-began >= slowWriteTicks {
+		c.run.checked = ended
+	}
+}
+
 // state reports whether the run is worth a warning, and whether it is a fault.
 func (c *crawl) state(now int64) (slow, fault bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	r := c.run
-	slow = r.writes >= 2 && now-r.last < errorHoldTicks
+	return c.run.state(now)
+}
+
+func (r slowRun) lapsed(now int64) bool { return now-max(r.last, r.checked) >= errorHoldTicks }
+
+func (r slowRun) state(now int64) (slow, fault bool) {
+	slow = r.writes >= 2 && !r.lapsed(now)
 	return slow, slow && r.last-r.began >= stalledTicks && r.last-r.warned >= warningTicks
 }

@@ -128,7 +128,7 @@ const checkFile = ".disk-check"
 func (d *Disk) check(dirs []string) {
 	defer d.checks.begin().Add(-1)
 	for _, dir := range dirs {
-		name := filepath.Join(dir, checkFile)
+		name, began := filepath.Join(dir, checkFile), d.ticks.Load()
 		f, err := d.FS.OpenFile(name, os.O_CREATE|os.O_RDWR, 0o644)
 		if err != nil {
 			continue
@@ -137,7 +137,20 @@ func (d *Disk) check(dirs []string) {
 		_ = f.Sync()
 		_ = f.Close()
 		_ = d.FS.Remove(name)
+		d.crawlOf(filepath.Dir(name)).checked(began, d.ticks.Load())
 	}
+}
+
+// crawling reports whether slow writes amount to a fault in any log directory.
+func (d *Disk) crawling() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, c := range d.mu.crawls {
+		if _, fault := c.state(d.ticks.Load()); fault {
+			return true
+		}
+	}
+	return false
 }
 
 // observe records an error that is the disk's fault. ENOSPC is left to package

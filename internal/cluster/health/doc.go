@@ -9,8 +9,8 @@
 //
 // detector.go, verdict.go and links.go decide without I/O, clock, lock or goroutine.
 // [Monitor.Run] owns one goroutine that ticks, one that talks to ZooKeeper, one
-// that handles this broker's own demotion, one that drops a follower behind a broken
-// link, one that checks its disks, one per peer that probes it and, on a quorum,
+// that handles this broker's own demotion, one that ends the wait for failing
+// followers, one that checks its disks, one per peer that probes it and, on a quorum,
 // one that asks it to be the witness and one that yields its leadership.
 // Monitor.mu and crawl.mu are leaves, Disk.mu precedes crawl.mu, and none is held over I/O.
 //
@@ -28,6 +28,7 @@
 //  6. Nothing moves to a broker whose disk is slow or full, or for a hang while most
 //     brokers report a slow disk. While one does, the others test theirs with a write
 //     to .disk-check in each online log directory, which counts while it is overdue.
+//     A broker whose writes crawl does so too, and stays suspect while that is slow.
 //  7. A broken link moves no partition's leader. The controller moves to a broker
 //     with fewer of them, and each end drops the other from an ISR where it lags.
 package health

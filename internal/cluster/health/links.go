@@ -52,6 +52,18 @@ func (v Verdict) CutOff(leader int32) (follower int32, ok bool) {
 	return 0, false
 }
 
+// failingFollowers returns the brokers that can keep up with none of a leader's partitions.
+func (v Verdict) failingFollowers(leader int32) (ids []int32) {
+	cutOff, isCut := v.CutOff(leader)
+	for id, h := range v.View {
+		unreachable := (isCut && id == cutOff) || (v.Unreachable[id] != "" && v.Accuses(leader, id))
+		if id != leader && (unreachable || h.DiskFault != "") {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
 // betterConnected returns a broken link of the controller if the candidate reaches every
 // broker and has fewer of them, or "". A controller needs its links for ISR changes,
 // metadata and producer ids, but not the fetches between two brokers.

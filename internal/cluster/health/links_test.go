@@ -2,10 +2,12 @@ package health
 
 import (
 	"fmt"
+	"io/fs"
 	"slices"
 	"testing"
 	"time"
 
+	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/znode"
 )
 
@@ -144,6 +146,63 @@ func TestOnlyAnUnbrokenRunOfSlowWritesIsAFault(t *testing.T) {
 		}
 		if slow, fault := dir.state(c.now); slow != c.slow || fault != c.fault {
 			t.Errorf("%s: slow %t, fault %t", name, slow, fault)
+		}
+	}
+}
+
+// slowSyncs is a file system on which an fsync calls wait.
+type slowSyncs struct {
+	vfs.FS
+	wait func()
+}
+
+func (s slowSyncs) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, error) {
+	f, err := s.FS.OpenFile(name, flag, perm)
+	return slowSyncFile{f, s.wait}, err
+}
+
+type slowSyncFile struct {
+	vfs.File
+	wait func()
+}
+
+func (f slowSyncFile) Sync() error { f.wait(); return nil }
+
+func TestSlowChecksProlongAFaultButCauseNone(t *testing.T) {
+	var d *Disk
+	dir, delay := t.TempDir(), int64(0)
+	d = WatchDisk(slowSyncs{vfs.OS, func() { d.ticks.Add(delay) }})
+	faultAfterChecks := func(ticksEach int64) bool {
+		delay = ticksEach
+		for range 2 * errorHoldTicks {
+			d.check([]string{dir})
+		}
+		return d.crawling()
+	}
+	if faultAfterChecks(5) {
+		t.Error("checks alone caused a fault")
+	}
+	for range 3 {
+		d.crawlOf(dir).wrote(d.ticks.Load(), d.ticks.Add(5))
+	}
+	if !faultAfterChecks(5) {
+		t.Error("the fault ended while the disk was slow")
+	}
+	if faultAfterChecks(1) {
+		t.Error("the fault outlasted the disk's recovery")
+	}
+}
+
+func TestFollowerIsFailingOnlyIfAllItsPartitionsAreAffected(t *testing.T) {
+	verdict := View{
+		1: {Unreachable: []znode.Unreachable{{Broker: 2, Reason: "no response", Persistent: true}}},
+		2: {},
+		3: {DiskFault: "every write takes over 1s"},
+		4: {Failed: map[string]string{"t-0": "write failed"}},
+	}.Judge(4)
+	for leader, want := range map[int32][]int32{1: {2, 3}, 2: {1, 3}, 3: nil, 4: {3}} {
+		if got := slices.Sorted(slices.Values(verdict.failingFollowers(leader))); !slices.Equal(got, want) {
+			t.Errorf("leader %d: %v, want %v", leader, got, want)
 		}
 	}
 }

@@ -58,7 +58,7 @@ type Monitor struct {
 	o          Options
 	interval   time.Duration
 	wake       chan struct{} // capacity 1: there is something to publish or read
-	peerSlow   chan struct{} // capacity 1: another broker reports a slow disk
+	checkDue   chan struct{} // capacity 1: another broker reports a slow disk, or this one's crawls
 	witnessDue chan struct{} // capacity 1: the only peer is silent
 	stopping   atomic.Bool   // see Leave
 	stopped    chan struct{} // capacity 1: the report says so
@@ -78,7 +78,7 @@ type Monitor struct {
 
 // New returns a Monitor that does nothing until Run.
 func New(o Options) *Monitor {
-	m := &Monitor{o: o, interval: max(o.Timeout/ticksPerTimeout, minInterval), wake: make(chan struct{}, 1), peerSlow: make(chan struct{}, 1)}
+	m := &Monitor{o: o, interval: max(o.Timeout/ticksPerTimeout, minInterval), wake: make(chan struct{}, 1), checkDue: make(chan struct{}, 1)}
 	m.witnessDue, m.stopped = make(chan struct{}, 1), make(chan struct{}, 1)
 	m.mu.detector = detector{timeout: o.Timeout, peers: map[peerID]*peerState{}}
 	m.mu.probes = map[peerID]*probe{}
@@ -127,7 +127,7 @@ func (m *Monitor) Leave() (wait func()) {
 // Run monitors until ctx ends. The broker must be accepting connections.
 func (m *Monitor) Run(ctx context.Context) {
 	defer m.work.Wait()
-	demoted, cutOff, failing := make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
+	demoted, ticked, failing := make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
 	m.Refresh()
 	m.work.Go(func() { m.syncLoop(ctx) })
 	m.work.Go(func() {
@@ -138,14 +138,16 @@ func (m *Monitor) Run(ctx context.Context) {
 		}
 	})
 	m.work.Go(func() {
-		for await(ctx, cutOff) {
-			if follower, ok := m.Verdict().CutOff(m.o.BrokerID); ok {
+		for await(ctx, ticked) {
+			verdict := m.Verdict()
+			m.o.Replicas.SetFailing(verdict.failingFollowers(m.o.BrokerID))
+			if follower, ok := verdict.CutOff(m.o.BrokerID); ok && !m.diskFailed() {
 				m.o.Replicas.DropLagging(follower, m.o.Timeout/3)
 			}
 		}
 	})
 	m.work.Go(func() {
-		for await(ctx, m.peerSlow) {
+		for await(ctx, m.checkDue) {
 			m.o.Disk.check(m.o.OnlineDirs())
 			await(ctx, time.After(ticksPerTimeout/2*m.interval))
 		}
@@ -166,9 +168,8 @@ func (m *Monitor) Run(ctx context.Context) {
 		}
 		if suspect {
 			signal(demoted)
-		} else if _, ok := verdict.CutOff(m.o.BrokerID); ok {
-			signal(cutOff)
 		}
+		signal(ticked)
 		timer.Reset(m.interval)
 	}
 }
@@ -198,6 +199,9 @@ func (m *Monitor) tick() (isolated bool) {
 	}
 	disk.DiskSlow = m.slowFor > 0
 	m.checkDiskIfPeerIsSlow()
+	if m.o.Disk.crawling() {
+		signal(m.checkDue)
+	}
 	allBarnabas := m.o.AllBarnabas()
 	overdue := m.o.Replicas.OverdueLeaders(m.interval)
 	for id, h := range *m.view.Load() {
@@ -225,7 +229,7 @@ func (m *Monitor) tick() (isolated bool) {
 func (m *Monitor) checkDiskIfPeerIsSlow() {
 	for id, h := range *m.view.Load() {
 		if h.DiskSlow && id != m.o.BrokerID {
-			signal(m.peerSlow)
+			signal(m.checkDue)
 		}
 	}
 }
