@@ -109,7 +109,7 @@ bench: build
 
 # Each longer set runs the tests of these files in bench/.
 bench-scale: FILES = scale partitions
-bench-failover: FILES = failover rebalance
+bench-failover: FILES = failover links rebalance
 bench-groups: FILES = groups
 bench-zookeeper: FILES = keeper quorum
 bench-storage: FILES = storage latency repair
