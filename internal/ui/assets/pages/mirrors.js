@@ -1,7 +1,20 @@
 // The links to other clusters, and the lag of their topics.
 import { count, duration, words } from "../format.js";
 import { listParams, pagedTable } from "../table.js";
-import { badge, bullets, card, code, heading, inline, link, loaded, notice, pairs, searchBox, toolbar } from "../widgets.js";
+import {
+  badge,
+  bullets,
+  card,
+  code,
+  heading,
+  inline,
+  link,
+  loaded,
+  notice,
+  pairs,
+  searchBox,
+  toolbar,
+} from "../widgets.js";
 
 const TEXT = { noun: "mirrored topic", hint: 'Create a link with "barnabas mirror create".' };
 
