@@ -29,11 +29,11 @@ import (
 const publishedResults = "docs/reference/performance/results.json"
 
 type options struct {
-	binary, results    string
-	workloads, systems *regexp.Regexp
-	rounds             int
-	round, limit       time.Duration
-	smoke              bool
+	binary, previous, results string
+	workloads, systems        *regexp.Regexp
+	rounds                    int
+	round, limit              time.Duration
+	smoke                     bool
 }
 
 func main() {
@@ -49,6 +49,7 @@ func main() {
 func run() error {
 	o := options{workloads: regexp.MustCompile(""), systems: regexp.MustCompile("")}
 	flag.StringVar(&o.binary, "binary", "bin/barnabas", "the broker to measure")
+	flag.StringVar(&o.previous, "previous", "", "the `binary` of an earlier release, to measure beside it in the cluster and queue workloads")
 	flag.StringVar(&o.results, "results", "bin/results.json", "where the samples are saved")
 	flag.TextVar(o.workloads, "run", o.workloads, "run only the workloads that match this `regexp`")
 	flag.TextVar(o.systems, "systems", o.systems, "start only the systems that match this `regexp`, such as 'Barnabas|floor'")
@@ -71,6 +72,11 @@ func run() error {
 	if o.binary, err = filepath.Abs(o.binary); err != nil {
 		return err
 	}
+	if o.previous != "" {
+		if o.previous, err = filepath.Abs(o.previous); err != nil {
+			return err
+		}
+	}
 	if o.smoke {
 		o.rounds, o.round = 1, 100*time.Millisecond
 	}
@@ -85,7 +91,7 @@ func run() error {
 	r := &runner{options: o}
 	suites := []suite{startupSuite, overheadSuite, cpuSuite, peerSuite, clusterSuite, steadySuite, distanceSuite(distances[0]), distanceSuite(distances[1])}
 	if o.workloads.String() != "" {
-		suites = append(suites, queueSuite, halfRateSuite, roundTripSuite)
+		suites = append(suites, queueSuite, halfRateSuite, roundTripSuite, quietSuite)
 	}
 	if err := r.run(ctx, suites...); err != nil {
 		return err

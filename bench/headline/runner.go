@@ -194,7 +194,7 @@ func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
 // bounded runs a step with a timeout. Not every client honors its context; such a
 // step is abandoned, and ends when the suite kills its systems.
 func (r *runner) bounded(ctx context.Context, d time.Duration, step func(context.Context) (sample, error)) (sample, error) {
-	timeout := 90*time.Second + 10*r.round + d
+	timeout := 90*time.Second + 10*r.round + 2*d
 	if r.smoke { // may share the machine
 		timeout = 5 * time.Minute
 	}

@@ -24,7 +24,8 @@ var queueSuite = suite{
 	systems: func(r *runner) []*system {
 		o := brokerOptions{properties: []string{"log.flush.interval.messages=1", "offsets.topic.replication.factor=1", "share.coordinator.state.topic.num.partitions=1",
 			"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1"}}
-		return []*system{r.kafkaSystem(barnabas, o), r.kafkaSystem(kafka4, o), r.rabbitMQ(rabbitLog), r.activeMQ(false, true)}
+		all := []*system{r.kafkaSystem(barnabas, o), r.kafkaSystem(kafka4, o), r.rabbitMQ(rabbitLog), r.activeMQ(false, true)}
+		return append(all, r.previousRelease(o)...)
 	},
 	workloads: []workload{{name: "work-queue", budget: 150 * time.Second, length: 4, round: workQueue}},
 }

@@ -26,7 +26,7 @@ func clusters(roundTrip time.Duration) func(*runner) []*system {
 		for _, name := range clusterSystems {
 			all = append(all, r.kafkaSystem(name, o))
 		}
-		return all
+		return append(all, r.previousRelease(o)...)
 	}
 }
 

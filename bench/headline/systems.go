@@ -18,6 +18,7 @@ import (
 
 const (
 	barnabas      = "Barnabas"
+	previous      = "previous release"
 	kafka3        = "Kafka 3.9.1"
 	kafka4        = "Kafka 4.4.0"
 	floor         = "floor"
@@ -173,6 +174,19 @@ func (r *runner) kraftController() *process {
 		"auto.leader.rebalance.enable=false", "min.insync.replicas=2")
 	p.files = map[string]string{"server.properties": strings.Join(lines, "\n")}
 	return p
+}
+
+// previousRelease returns the system of -previous, if that is set.
+func (r *runner) previousRelease(o brokerOptions) []*system {
+	if r.previous == "" {
+		return nil
+	}
+	s := r.kafkaSystem(barnabas, o)
+	s.name = previous
+	for _, p := range s.brokers {
+		p.args[0] = r.previous
+	}
+	return []*system{s}
 }
 
 // kafkaSystem configures barnabas, kafka3 or kafka4.
