@@ -196,6 +196,6 @@ func (s scratchFS) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, 
 	return scratchFile{f}, nil
 }
 
-func (scratchFS) SyncDir(string) error { return nil }
-func (scratchFS) SyncAll(string) error { return nil }
-func (scratchFile) Sync() error        { return nil }
+func (scratchFS) SyncDir(string) error                  { return nil }
+func (scratchFS) OpenVolume(string) (vfs.Volume, error) { return vfs.NoVolume, nil }
+func (scratchFile) Sync() error                         { return nil }

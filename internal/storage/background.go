@@ -93,6 +93,7 @@ func (m *Manager) flushTouched(d *logDir, now time.Time) {
 	touched := d.mu.touched
 	d.mu.touched = nil
 	d.mu.Unlock()
+	var quiet, quietDue []*Log
 	for l := range touched {
 		state := l.state.Load()
 		if l.dir() != d || state == unloaded { // it has moved, or is still loading
@@ -111,14 +112,31 @@ func (m *Manager) flushTouched(d *logDir, now time.Time) {
 			continue
 		}
 		wait := min(syncAfter.Milliseconds(), l.config.Load().FlushMs)
-		switch waited := now.UnixMilli() - since; {
-		case max(waited, -waited) < wait: // the clock may have been set back
+		waited := now.UnixMilli() - since
+		switch isDue := max(waited, -waited) >= wait; { // the clock may have been set back
+		case l.quiet() && isDue:
+			quietDue = append(quietDue, l)
+		case l.quiet():
+			quiet = append(quiet, l)
+		case !isDue:
 			l.touch()
 		case wait == l.config.Load().FlushMs:
 			d.enqueue(l)
 		default:
 			d.enqueueSoon(l)
 		}
+	}
+	if len(quietDue) > 0 && len(quietDue)+len(quiet) > fewLogs { // the sync covers the others too
+		quietDue, quiet = append(quietDue, quiet...), nil
+	}
+	for _, l := range quiet {
+		l.touch()
+	}
+	if len(quietDue) > 0 {
+		d.mu.Lock()
+		d.mu.quiet = append(d.mu.quiet, quietDue...)
+		d.mu.Unlock()
+		signal(d.soon)
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 	"barnabas/internal/sys/vfs"
 )
 
-// The background flush keeps the recovery point at most this far behind, which bounds
-// recovery after a crash.
+// The background flush leaves at most this much of a log unsynced. That also bounds recovery
+// after a crash; but see quietBytes.
 const (
 	syncBytes = 16 << 20
 	syncAfter = 60 * time.Second

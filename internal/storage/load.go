@@ -211,6 +211,7 @@ func (l *Log) publishLoaded(segs []*segment.Segment, p *producerstate.State, poi
 	l.hw.Store(min(max(l.hw.Load(), l.start.Load()), end))
 	if end > l.recovery.Load() {
 		l.unsyncedAt.Store(l.dir().now().UnixMilli())
+		l.unsynced.Store(quietBytes) // or each crash would add to the next recovery
 		l.touch()
 		l.entriesUnsynced.Store(true) // they may not have been synced
 		l.dirUnsynced.Store(true)

@@ -49,8 +49,8 @@ type Log struct {
 	epochs   leaderepoch.Cache
 
 	// Unsynced state.
-	unsynced        atomic.Int64 // bytes appended since the last sync
-	unsyncedAt      atomic.Int64 // ms of the first of them, 0: none
+	unsynced        atomic.Int64 // bytes appended since the last checkpoint
+	unsyncedAt      atomic.Int64 // ms of the first append since the last background flush, 0: none
 	unflushed       atomic.Int64 // records appended since the last sync
 	queued          atomic.Bool  // waits for the directory's flusher
 	staggered       atomic.Bool  // waits to be queued; see stagger

@@ -38,15 +38,16 @@ type logDir struct {
 	clock     func() time.Time
 	policy    RetentionPolicy
 	lock      io.Closer
-	cleanAt   time.Time // time of the last clean shutdown; zero if it was unclean
-	sameCache bool      // the previous run's unsynced writes survived, see samePageCache
-	links     bool      // a partition directory may be on another file system
+	whole     vfs.Volume // open while lock is held, so that it reports every failed write
+	cleanAt   time.Time  // time of the last clean shutdown; zero if it was unclean
+	sameCache bool       // the previous run's unsynced writes survived, see samePageCache
+	links     bool       // a partition directory may be on another file system
 	logs      func() []*Log
 
 	flushTime stats.Histogram
 
 	failure atomic.Pointer[error]
-	bulk    atomic.Bool // one SyncAll replaces individual fsyncs
+	bulk    atomic.Bool // one sync of whole replaces individual fsyncs
 	full    atomic.Bool // see checkSpace
 	low     atomic.Bool // unconfirmed topic configs apply, see mayUseUnconfirmed
 	tight   atomic.Bool // too little space to reserve ahead
@@ -74,7 +75,7 @@ type logDir struct {
 	becameLow chan<- struct{} // signaled when low is set
 	wake      chan struct{}   // holds at most one token: there is work in mu
 	grew      chan struct{}   // the same for mu.grown
-	soon      chan struct{}   // the same for mu.soon
+	soon      chan struct{}   // the same for mu.soon and mu.quiet
 	begun     chan struct{}   // the same for mu.begun
 
 	// mu guards pending work; a leaf.
@@ -83,6 +84,7 @@ type logDir struct {
 		queue    []*Log
 		grown    []grownSegment    // see writeBack
 		soon     []*Log            // see stagger
+		quiet    []*Log            // see flushQuiet
 		touched  map[*Log]struct{} // logs with pending writes
 		begun    map[*Log]struct{} // see saveBegunEpochs
 		unhashed []*Log            // see hashQueued
@@ -176,13 +178,16 @@ func (d *logDir) syncDir(name string) error {
 	return d.synced(d.fs.SyncDir(name))
 }
 
+// fewLogs are fsynced one by one, which spares the other files on their file system.
+const fewLogs = 64
+
 // syncWhole syncs the whole file system and reports success. It does nothing if n logs
 // are too few to benefit, some are on another file system, or the call is unsupported.
 func (d *logDir) syncWhole(n int) bool {
-	if n <= 64 || d.links {
+	if n <= fewLogs || d.links {
 		return false
 	}
-	err := d.fs.SyncAll(d.path)
+	err := d.whole.Sync()
 	return !errors.Is(err, errors.ErrUnsupported) && d.synced(err) == nil
 }
 
@@ -194,9 +199,12 @@ func (d *logDir) synced(err error) error {
 	return err
 }
 
-func (d *logDir) wakeFlusher() {
+func (d *logDir) wakeFlusher() { signal(d.wake) }
+
+// signal leaves a token for onSignal.
+func signal(c chan<- struct{}) {
 	select {
-	case d.wake <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }
@@ -320,6 +328,9 @@ func (d *logDir) open(o *Options) error {
 	lock, err := layout.LockDir(d.fs, d.path)
 	if err != nil {
 		return err
+	}
+	if d.whole, err = d.fs.OpenVolume(d.path); err != nil {
+		return errors.Join(err, lock.Close())
 	}
 	d.lock = lock
 	meta, corrupt, err := metafile.ReadCorrected(d.fs, d.path, o.BrokerID)

@@ -491,7 +491,7 @@ func (m *Manager) syncAtOnce(logs []*Log) {
 
 func (m *Manager) closeDir(d *logDir) error {
 	if d.bulk.Swap(false) && d.online() {
-		if err := d.fs.SyncAll(d.path); err != nil {
+		if err := d.whole.Sync(); err != nil {
 			d.fail(err)
 		}
 	}
@@ -519,7 +519,7 @@ func (m *Manager) closeDir(d *logDir) error {
 func (m *Manager) unlock() {
 	for _, d := range m.dirs {
 		if d.lock != nil {
-			_ = d.lock.Close()
+			_, _ = d.whole.Close(), d.lock.Close()
 			d.lock = nil
 		}
 	}

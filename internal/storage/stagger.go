@@ -19,15 +19,13 @@ func (d *logDir) enqueueSoon(l *Log) {
 	d.mu.Lock()
 	d.mu.soon = append(d.mu.soon, l)
 	d.mu.Unlock()
-	select {
-	case d.soon <- struct{}{}:
-	default:
-	}
+	signal(d.soon)
 }
 
 // stagger enqueues the logs from enqueueSoon, and calls pause after each. It stops early
 // if pause returns false.
 func (d *logDir) stagger(pause func(until time.Time) bool) {
+	d.flushQuiet()
 	d.mu.Lock()
 	logs := d.mu.soon
 	d.mu.soon = nil

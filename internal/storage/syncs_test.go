@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"errors"
 	"strings"
 	"testing"
 
@@ -14,7 +13,7 @@ import (
 // single is a file system without a call that syncs all of it.
 type single struct{ vfs.FS }
 
-func (single) SyncAll(string) error { return errors.ErrUnsupported }
+func (single) OpenVolume(string) (vfs.Volume, error) { return vfs.NoVolume, nil }
 
 // Of many logs that wait for a sync, at a stop and after a kill, all get it at once,
 // or each its own where there is no such call.

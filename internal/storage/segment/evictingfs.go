@@ -50,10 +50,6 @@ func (t *evictingFS) SyncDir(name string) error {
 	return t.retry(func() error { return t.FS.SyncDir(name) })
 }
 
-func (t *evictingFS) SyncAll(dir string) error {
-	return t.retry(func() error { return t.FS.SyncAll(dir) })
-}
-
 // Shed evicts up to n files and reports whether there were any.
 func (c *fileCache) Shed(n int) bool {
 	var victims []*Handle

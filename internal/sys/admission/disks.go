@@ -19,7 +19,7 @@ const (
 
 // Disks is a file system that bounds the concurrent calls in each log directory.
 // A blocked system call occupies a thread, and the runtime exits when it cannot
-// create another. Close, Lock, Free and SyncAll are not limited: clients cannot
+// create another. Close, Lock, Free and OpenVolume are not limited: clients cannot
 // multiply them, and releasing a descriptor must not wait for a slot.
 type Disks struct {
 	vfs.FS

@@ -123,11 +123,25 @@ func (f *faulty) SyncDir(name string) error {
 	return f.FS.SyncDir(name)
 }
 
-func (f *faulty) SyncAll(dir string) error {
-	if err := f.check(OpSync, dir); err != nil {
+func (f *faulty) OpenVolume(dir string) (Volume, error) {
+	v, err := f.FS.OpenVolume(dir)
+	if err != nil {
+		return nil, err
+	}
+	return faultyVolume{v, f, dir}, nil
+}
+
+type faultyVolume struct {
+	Volume
+	fs  *faulty
+	dir string
+}
+
+func (v faultyVolume) Sync() error {
+	if err := v.fs.check(OpSync, v.dir); err != nil {
 		return err
 	}
-	return f.FS.SyncAll(dir)
+	return v.Volume.Sync()
 }
 
 func (f *faulty) Lock(name string) (io.Closer, error) {

@@ -276,7 +276,12 @@ func (m *Mem) SyncDir(name string) error {
 	return nil
 }
 
-// SyncAll implements FS.
+// OpenVolume implements FS.
+func (m *Mem) OpenVolume(dir string) (Volume, error) {
+	return VolumeFunc(func() error { return m.SyncAll(dir) }), nil
+}
+
+// SyncAll makes every file and directory durable.
 func (m *Mem) SyncAll(string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

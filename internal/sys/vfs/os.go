@@ -59,7 +59,7 @@ func reservedOf(st *unix.Statfs_t) int64 {
 
 func (osFS) MountID(dir string) string { return mountID(dir) }
 
-func (osFS) SyncAll(dir string) error { return syncAll(dir) }
+func (osFS) OpenVolume(dir string) (Volume, error) { return openVolume(dir) }
 
 func (osFS) SyncDir(name string) error {
 	d, err := os.Open(name)

@@ -2,7 +2,6 @@ package vfs
 
 import (
 	"cmp"
-	"errors"
 	"io"
 	"io/fs"
 	"os"
@@ -152,36 +151,6 @@ func Unavailable(err error) bool {
 		return true
 	}
 	return false
-}
-
-// honorsSyncfs reports whether syncfs is known to be as durable as an fsync of each file.
-// FUSE and several network file systems report success without passing it on.
-func honorsSyncfs(st *unix.Statfs_t) bool {
-	switch uint32(st.Type) {
-	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC,
-		unix.TMPFS_MAGIC, unix.OVERLAYFS_SUPER_MAGIC:
-		return true
-	}
-	return false
-}
-
-// syncAll reports failed writes of the whole file system since Linux 5.8.
-func syncAll(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	var st unix.Statfs_t
-	if unix.Fstatfs(int(f.Fd()), &st) != nil || !honorsSyncfs(&st) {
-		return errors.ErrUnsupported
-	}
-	if err := retry(func() error { return unix.Syncfs(int(f.Fd())) }); Unavailable(err) {
-		return errors.ErrUnsupported
-	} else if err != nil {
-		return &fs.PathError{Op: "syncfs", Path: dir, Err: err}
-	}
-	return nil
 }
 
 // lockFile takes an "open file description" lock: unlike a plain POSIX record

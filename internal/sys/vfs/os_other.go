@@ -3,7 +3,6 @@
 package vfs
 
 import (
-	"errors"
 	"io"
 	"io/fs"
 	"os"
@@ -40,9 +39,7 @@ func (f osFile) Reserve(_, _ int64) error { return nil }
 
 func (f osFile) Fd() (uintptr, bool) { return f.File.Fd(), true }
 
-func syncAll(dir string) error {
-	return &fs.PathError{Op: "syncfs", Path: dir, Err: errors.ErrUnsupported}
-}
+func openVolume(string) (Volume, error) { return NoVolume, nil }
 
 func lockFile(name string) (io.Closer, error) { return lockRecord(name) }
 

@@ -36,10 +36,8 @@ type FS interface {
 	ReadDir(name string) ([]fs.DirEntry, error)
 	// SyncDir makes the names in a directory durable.
 	SyncDir(name string) error
-	// SyncAll makes everything durable that was written to the file system which
-	// holds the directory: cheaper than many single syncs. It is
-	// errors.ErrUnsupported where there is no such call, or it is not known to work.
-	SyncAll(dir string) error
+	// OpenVolume opens the file system that holds a directory.
+	OpenVolume(dir string) (Volume, error)
 	// Free returns the bytes that may still be written to the file system which
 	// holds the directory, and how many it has in all; errors.ErrUnsupported where
 	// that can't be known.

@@ -1,0 +1,46 @@
+package storage
+
+import "time"
+
+// A checkpoint costs several file writes and fsyncs, however little the log has grown. So where a
+// directory has many quiet logs, one sync of the file system makes their records durable. Their
+// recovery points stay behind, by less than quietBytes, because their indexes are not written.
+const quietBytes = 128 << 10
+
+// quiet reports whether the background flush may leave out the log's checkpoint.
+func (l *Log) quiet() bool {
+	return l.unsynced.Load() < quietBytes && !l.manifestDue.Load() && l.config.Load().FlushMs > syncAfter.Milliseconds()
+}
+
+// flushQuiet makes the records of the logs in mu.quiet durable, or schedules their checkpoints.
+func (d *logDir) flushQuiet() {
+	d.mu.Lock()
+	logs := d.mu.quiet
+	d.mu.quiet = nil
+	d.mu.Unlock()
+	if len(logs) == 0 || !d.online() {
+		return
+	}
+	ends, changes := make([]int64, len(logs)), make([]uint64, len(logs))
+	for i, l := range logs {
+		l.maintenance.Lock()
+		l.unsyncedAt.Store(0) // first, so that an append after the next line schedules another flush
+		ends[i], changes[i] = l.tail.End.Load(), l.changes.Load()
+		l.maintenance.Unlock()
+	}
+	began := time.Now()
+	synced := d.syncWhole(len(logs))
+	if synced {
+		d.observeFlush(began)
+	}
+	for i, l := range logs {
+		l.maintenance.Lock()
+		movedOrTruncated := l.dir() != d || l.changes.Load() != changes[i]
+		if !synced || movedOrTruncated {
+			d.enqueueSoon(l)
+		} else if d.online() {
+			l.flushed.Store(max(l.flushed.Load(), ends[i]))
+		}
+		l.maintenance.Unlock()
+	}
+}

@@ -1,0 +1,109 @@
+package storage
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage/layout"
+	"barnabas/internal/sys/vfs"
+)
+
+// hookedVolume calls a function after each sync of the file system.
+type hookedVolume struct {
+	*vfs.Mem
+	synced func() error
+}
+
+func (h *hookedVolume) OpenVolume(dir string) (vfs.Volume, error) {
+	return vfs.VolumeFunc(func() error {
+		if err := h.SyncAll(dir); err != nil || h.synced == nil {
+			return err
+		}
+		return h.synced()
+	}), nil
+}
+
+// quietLogs creates more than fewLogs logs of one record.
+func quietLogs(t *testing.T, m *Manager, c *clock) []*Log {
+	for i := range int32(fewLogs + 10) {
+		l, err := m.Create(wire.TopicPartition{Topic: "t", Partition: i}, wire.UUID{1}, nil)
+		must(t, err)
+		appendPlain(t, l, 1, c.Now().UnixMilli(), "v")
+	}
+	return m.Logs()
+}
+
+func TestQuietLogsAreDurableWithinTheBound(t *testing.T) {
+	for _, whole := range []bool{true, false} {
+		mem, c := vfs.NewMem(), newClock()
+		fsys, syncs := countOf(mem, vfs.OpSync, func(name string) bool { return strings.HasSuffix(name, layout.LogSuffix) })
+		if !whole {
+			fsys = single{fsys}
+		}
+		m := open(t, options(t, fsys, c))
+		logs := quietLogs(t, m, c)
+		m.Tick(c.advance(syncAfter))
+		for _, l := range logs {
+			appendPlain(t, l, 1, c.Now().UnixMilli(), "v")
+		}
+		m.Tick(c.advance(syncAfter))
+		if (*syncs == 0) != whole || (logs[0].RecoveryPoint() == 0) != whole {
+			t.Errorf("syncfs %v: %d fsyncs, recovery point %d", whole, *syncs, logs[0].RecoveryPoint())
+		}
+		after := open(t, options(t, mem.CrashClone(vfs.LoseUnsynced, nil), c))
+		after.Tick(c.advance(syncAfter))
+		for _, before := range logs {
+			l, ok := after.Log(before.tp)
+			if !ok || len(readAll(t, l, 0, 2, 1<<20)) != 2 || l.TopicID() != (wire.UUID{1}) || l.RecoveryPoint() != 2 {
+				t.Fatalf("syncfs %v: %s is not whole and checkpointed after a power loss", whole, before.tp)
+			}
+		}
+		must(t, after.Close())
+		must(t, m.Close())
+	}
+}
+
+func TestAQuietLogIsCheckpointedOnceItHasGrown(t *testing.T) {
+	c := newClock()
+	m := open(t, options(t, vfs.NewMem(), c))
+	defer m.Close()
+	logs := quietLogs(t, m, c)
+	for _, want := range []int64{0, 3} {
+		appendPlain(t, logs[0], 1, c.Now().UnixMilli(), strings.Repeat("v", quietBytes/2))
+		for _, l := range logs[1:] {
+			appendPlain(t, l, 1, c.Now().UnixMilli(), "v")
+		}
+		if m.Tick(c.advance(syncAfter)); logs[0].RecoveryPoint() != want {
+			t.Fatalf("recovery point %d, want %d", logs[0].RecoveryPoint(), want)
+		}
+	}
+}
+
+func TestAppendsDuringTheSyncOfQuietLogsAreFlushedLater(t *testing.T) {
+	fsys, c := &hookedVolume{Mem: vfs.NewMem()}, newClock()
+	m := open(t, options(t, fsys, c))
+	defer m.Close()
+	l := quietLogs(t, m, c)[0]
+	fsys.synced = func() error {
+		fsys.synced = nil
+		appendPlain(t, l, 1, c.Now().UnixMilli(), "v")
+		return nil
+	}
+	for _, want := range []int64{1, 2} {
+		if m.Tick(c.advance(syncAfter)); l.FlushedOffset() != want {
+			t.Fatalf("flushed offset %d, want %d", l.FlushedOffset(), want)
+		}
+	}
+}
+
+func TestAFailedSyncOfQuietLogsTakesTheDirectoryOffline(t *testing.T) {
+	fsys, c := &hookedVolume{Mem: vfs.NewMem(), synced: func() error { return syscall.EIO }}, newClock()
+	m := open(t, options(t, fsys, c))
+	defer m.Close()
+	l := quietLogs(t, m, c)[0]
+	if m.Tick(c.advance(syncAfter)); l.Err() == nil || l.FlushedOffset() != 0 {
+		t.Fatalf("error %v, flushed offset %d", l.Err(), l.FlushedOffset())
+	}
+}
