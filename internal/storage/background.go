@@ -166,7 +166,7 @@ func (m *Manager) cleanup(now time.Time) {
 	}
 	for _, d := range m.dirs {
 		if d.online() && (d.low.Load() || d.policy.TrustsClock(now)) {
-			d.expireSetAside(now, m.config.Load().Int64("log.set.aside.retention.ms"))
+			d.setAside.Expire(d.fs, d.events, now, m.config.Load().Int64("log.set.aside.retention.ms"))
 		}
 	}
 	m.retain(now, (*logDir).online)

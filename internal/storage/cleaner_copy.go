@@ -3,13 +3,13 @@ package storage
 import (
 	"errors"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/storage/compact"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/manifest"
 	"barnabas/internal/storage/segment"
@@ -112,8 +112,12 @@ func (r *cleanerRun) copySegment(c *copying, s *segment.Segment) error {
 	if r.nothingRetained(s) {
 		return r.aborted()
 	}
+	filter := compact.Filter{
+		Keys: r.keys, Transactions: r.txns, LastBatches: r.last, Now: r.now, DeleteRetentionMs: r.deleteMs,
+		MayExpire: r.mayExpire, Builder: &r.build,
+	}
 	return r.each(s, func(b record.Batch) error {
-		kept, err := r.filter(b, legacy)
+		kept, err := filter.Apply(b, legacy)
 		if err != nil || len(kept) == 0 {
 			return err
 		}
@@ -165,145 +169,6 @@ func (r *cleanerRun) write(c *copying) error {
 	c.size = at
 	r.out = r.out[:0]
 	return r.throttle(n)
-}
-
-// filter returns the retained part of a batch, or nil (Kafka's Cleaner.cleanInto and
-// MemoryRecords.filterTo). The result may alias b or reused buffers.
-func (r *cleanerRun) filter(b record.Batch, legacyTombstones bool) (record.Batch, error) {
-	idle := false // aborted data, or a marker whose transaction has no records left
-	if b.Control() {
-		idle = r.txns.Control(b)
-	} else {
-		idle = r.txns.Data(b)
-	}
-	horizon, has := b.DeleteHorizon()
-	drop := idle
-	if b.Control() {
-		drop = idle && has && horizon <= r.now && r.mayExpire(b.LastOffset(), true)
-	}
-	kept, all, tombstones, err := r.survivors(b, drop, legacyTombstones)
-	if err != nil {
-		return nil, err
-	}
-	setHorizon := b.Magic() >= 2 && !has && (tombstones || idle && b.Control())
-	switch {
-	case kept == 0 && b.HasProducerID() && r.lastOfProducer(b):
-		return r.empty(b)
-	case kept == 0:
-		return nil, nil
-	case all && !setHorizon:
-		return b, nil
-	}
-	if setHorizon {
-		horizon = r.now + min(r.deleteMs, math.MaxInt64-r.now)
-	}
-	return r.rebuild(b, horizon, legacyTombstones)
-}
-
-// survivors counts the retained records.
-func (r *cleanerRun) survivors(b record.Batch, drop, legacyTombstones bool) (kept int, all, tombstones bool, err error) {
-	if drop {
-		return 0, false, false, nil
-	}
-	all = true
-	err = b.Each(0, func(x *record.Record) error {
-		if r.keep(b, x, legacyTombstones) {
-			kept++
-			tombstones = tombstones || x.Value == nil
-		} else {
-			all = false
-		}
-		return nil
-	})
-	return kept, all, tombstones, err
-}
-
-// keep reports whether a record is retained.
-func (r *cleanerRun) keep(b record.Batch, x *record.Record, legacyTombstones bool) bool {
-	if b.Control() || x.Offset > r.keys.Latest {
-		return true
-	}
-	if x.Key == nil || r.keys.Superseded(x.Key, x.Offset) {
-		return false
-	}
-	if x.Value != nil {
-		return true
-	}
-	if b.Magic() < 2 {
-		return legacyTombstones || !r.mayExpire(x.Offset, false)
-	}
-	horizon, has := b.DeleteHorizon()
-	return !has || r.now < horizon || !r.mayExpire(x.Offset, false)
-}
-
-// lastOfProducer reports whether b is the last batch of an active producer, whose
-// header must be retained.
-func (r *cleanerRun) lastOfProducer(b record.Batch) bool {
-	at, ok := r.last[b.ProducerID()]
-	if !ok {
-		return false
-	}
-	if at.Offset >= 0 {
-		return b.LastOffset() == at.Offset
-	}
-	return b.Control() && b.ProducerEpoch() == at.Epoch
-}
-
-func headerOf(b record.Batch) record.BatchOptions {
-	o := record.BatchOptions{BaseOffset: b.BaseOffset(), LeaderEpoch: b.LeaderEpoch(), Transactional: b.Transactional(), Control: b.Control()}
-	if b.HasProducerID() {
-		o.Producer = &record.Producer{ID: b.ProducerID(), Epoch: b.ProducerEpoch(), Sequence: b.BaseSequence()}
-	}
-	return o
-}
-
-// empty builds a batch without records that preserves b's offsets and sequence.
-func (r *cleanerRun) empty(b record.Batch) (record.Batch, error) {
-	r.build.Reset(headerOf(b))
-	r.build.KeepLastOffset(b.LastOffset())
-	out, err := r.build.Build()
-	if err == nil {
-		out.SetMaxTimestamp(b.TimestampType(), b.MaxTimestamp())
-	}
-	return out, err
-}
-
-// rebuild re-encodes the batch with its retained records. A v0 or v1 batch is a
-// compressed message, whose offset becomes that of its last retained record.
-func (r *cleanerRun) rebuild(b record.Batch, horizon int64, legacyTombstones bool) (record.Batch, error) {
-	o := headerOf(b)
-	o.Codec = b.Codec()
-	o.DeleteHorizon = horizon
-	if b.TimestampType() == record.LogAppendTime {
-		o.AppendTime = b.MaxTimestamp()
-	}
-	first := true
-	err := b.Each(0, func(x *record.Record) error {
-		if !r.keep(b, x, legacyTombstones) {
-			return nil
-		}
-		if first && b.Magic() < 2 {
-			o.BaseOffset = x.Offset
-		}
-		if first {
-			r.build.Reset(o)
-			first = false
-		}
-		r.build.AppendRecord(x)
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	if b.Magic() >= 2 {
-		r.build.KeepLastOffset(b.LastOffset())
-		return r.build.Build()
-	}
-	modern, err := r.build.Build()
-	if err != nil {
-		return nil, err
-	}
-	return record.ConvertDown(modern, record.ConvertOptions{Magic: b.Magic()})
 }
 
 // install replaces a group with its cleaned segment. It holds maintenance; readers

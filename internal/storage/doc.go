@@ -18,6 +18,7 @@
 //	producerstate  producers and their snapshots
 //	txnindex       the codec of transaction indexes
 //	compact        the cleaner's offset map and filter
+//	setaside       the files of truncated records
 //	throttle       rate limits of background I/O
 //
 // The package does not validate or convert records (package record does), knows

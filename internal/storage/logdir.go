@@ -20,6 +20,7 @@ import (
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/metafile"
 	"barnabas/internal/storage/segment"
+	"barnabas/internal/storage/setaside"
 	"barnabas/internal/storage/throttle"
 	"barnabas/internal/sys/logburst"
 	"barnabas/internal/sys/stats"
@@ -67,7 +68,7 @@ type logDir struct {
 	synchronous checkpoint.OffsetFile
 	hasSynced   bool
 
-	setAside setAsideList
+	setAside setaside.List
 	damage   damageCounters
 	recheck  throttle.Allowance
 	scrub    scrubCounters
@@ -428,7 +429,7 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 	if err != nil {
 		return f, err
 	}
-	d.findSetAside(entries)
+	d.removeLater(d.setAside.Load(d.path, entries), 0)
 	d.synchronous = checkpoint.NewChecksummedFile(d.fs, filepath.Join(d.path, syncedFile))
 	d.hasSynced = slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == syncedFile })
 	here := map[wire.TopicPartition]bool{}

@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/segment"
+	"barnabas/internal/storage/setaside"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -115,7 +116,7 @@ func (d *logDir) rescueHeld(path string) error {
 		if is, expires := layout.IsQuarantined(e.Name()); !is || expires {
 			continue
 		}
-		to := filepath.Join(d.path, name[:min(len(name), maxSetAsideTopic)]+"."+e.Name())
+		to := filepath.Join(d.path, name[:min(len(name), setaside.MaxTopic)]+"."+e.Name())
 		if err := d.fs.Rename(filepath.Join(path, e.Name()), to); err != nil {
 			return err
 		}

@@ -4,116 +4,22 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
-	"sync"
 	"syscall"
-	"time"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/segment"
-	"barnabas/internal/sys/vfs"
+	"barnabas/internal/storage/setaside"
 )
-
-// Truncated records are kept in the log directory, one file per segment, in the
-// format of a segment (invariant 17):
-//
-//	set-aside.<topic>-<partition>.<unix ms>.<first offset>-<last offset>.records
-//
-// They are plain files because Kafka exits on a directory that is not a partition.
-// They are outside the partition's directory so that they survive a reassignment
-// and are found at startup without loading any log.
-const (
-	setAsidePrefix   = "set-aside."
-	maxSetAsideTopic = 160 // keeps the name within maxNameLen
-)
-
-// setAsideList is the set-aside files of a log directory. Its mutex is a leaf.
-type setAsideList struct {
-	sync.Mutex
-	files            []layout.SetAsideFile
-	total, committed int64 // records since startup
-}
-
-func (a *setAsideList) snapshot() []layout.SetAsideFile {
-	a.Lock()
-	defer a.Unlock()
-	return slices.Clone(a.files)
-}
-
-// SetAsideStats counts truncated records by their offsets, so transaction markers
-// and compacted offsets count too.
-type SetAsideStats struct {
-	Files, Bytes, Records int64 // on disk now
-	TotalRecords          int64 // since startup
-	TotalCommitted        int64 // the part of TotalRecords that was below the high watermark
-}
 
 // SetAsideStats sums up all log directories. It does no I/O.
-func (m *Manager) SetAsideStats() (s SetAsideStats) {
+func (m *Manager) SetAsideStats() (s setaside.Stats) {
 	for _, d := range m.dirs {
-		d.setAside.Lock()
-		for _, f := range d.setAside.files {
-			s.Files++
-			s.Bytes += f.Size
-			s.Records += f.Records()
-		}
-		s.TotalRecords += d.setAside.total
-		s.TotalCommitted += d.setAside.committed
-		d.setAside.Unlock()
+		d.setAside.Count(&s)
 	}
 	return s
-}
-
-// findSetAside registers the files that earlier runs left, and removes unfinished
-// copies, whose records are still in their logs.
-func (d *logDir) findSetAside(entries []fs.DirEntry) {
-	for _, e := range entries {
-		if e.IsDir() || !strings.HasPrefix(e.Name(), setAsidePrefix) {
-			continue
-		}
-		path, unfinished := strings.CutSuffix(filepath.Join(d.path, e.Name()), layout.TmpSuffix)
-		f, ok := layout.ParseSetAsideName(path)
-		if !ok {
-			continue
-		}
-		if unfinished {
-			d.removeLater([]string{path + layout.TmpSuffix}, 0)
-			continue
-		}
-		if info, err := e.Info(); err == nil {
-			f.Size = info.Size()
-		}
-		d.setAside.files = append(d.setAside.files, f) // the directory is not shared yet
-	}
-}
-
-// expireSetAside deletes files older than retentionMs, unless that is negative, and
-// forgets those that an operator has removed.
-func (d *logDir) expireSetAside(now time.Time, retentionMs int64) {
-	gone := map[string]bool{}
-	for _, f := range d.setAside.snapshot() {
-		if exists, err := vfs.Exists(d.fs, f.Path); err == nil && !exists {
-			gone[f.Path] = true
-			continue
-		}
-		if retentionMs < 0 || now.Sub(f.Time).Milliseconds() < retentionMs {
-			continue
-		}
-		if err := d.fs.Remove(f.Path); err != nil {
-			d.log.Warn("failed to delete expired set-aside records", "file", f.Path, "err", err)
-			continue
-		}
-		gone[f.Path] = true
-		d.events.Info("deleted set-aside records", "file", f.Path, "reason", "log.set.aside.retention.ms exceeded", "records", f.Records())
-	}
-	d.setAside.Lock()
-	defer d.setAside.Unlock()
-	d.setAside.files = slices.DeleteFunc(d.setAside.files, func(f layout.SetAsideFile) bool { return gone[f.Path] })
 }
 
 // errSetAside wraps a failure to copy the records; the log is unchanged.
@@ -144,7 +50,7 @@ func (l *Log) prepareSetAside(segs []*segment.Segment, offset, pos int64) (setAs
 	}
 	d := l.dir()
 	now := d.now()
-	tp := wire.TopicPartition{Topic: layout.ShortenTopic(l.tp.Topic, maxSetAsideTopic), Partition: l.tp.Partition}
+	tp := wire.TopicPartition{Topic: layout.ShortenTopic(l.tp.Topic, setaside.MaxTopic), Partition: l.tp.Partition}
 	var toCopy int64
 	for i, s := range segs {
 		p := setAsidePart{segment: s, rename: !d.links} // a rename cannot cross file systems
@@ -158,7 +64,7 @@ func (l *Log) prepareSetAside(segs []*segment.Segment, offset, pos int64) (setAs
 		if p.Size == 0 || p.First > p.Last {
 			continue
 		}
-		if err := d.nameSetAside(&p.SetAsideFile); err != nil {
+		if err := setaside.Name(d.fs, d.path, &p.SetAsideFile); err != nil {
 			return plan, fmt.Errorf("%w: %w", errSetAside, err)
 		}
 		if !p.rename {
@@ -181,16 +87,6 @@ func (l *Log) prepareSetAside(segs []*segment.Segment, offset, pos int64) (setAs
 		return plan, d.syncDir(d.path)
 	}
 	return plan, nil
-}
-
-// nameSetAside chooses a path that is not in use.
-func (d *logDir) nameSetAside(f *layout.SetAsideFile) error {
-	for ms := f.Time.UnixMilli(); ; ms++ {
-		f.Path = filepath.Join(d.path, fmt.Sprintf("%s%s.%d.%020d-%d.records", setAsidePrefix, f.Partition, ms, f.First, f.Last))
-		if exists, err := vfs.Exists(d.fs, f.Path); err != nil || !exists {
-			return err
-		}
-	}
 }
 
 // persistSetAside makes a part's bytes durable: in place if it will be renamed,
@@ -265,16 +161,11 @@ func (l *Log) commitSetAside(plan setAsidePlan) error {
 		}
 	}
 	var records, committed, size int64
-	d.setAside.Lock()
 	for _, p := range plan.parts {
-		d.setAside.files = append(d.setAside.files, p.SetAsideFile)
+		committed += d.setAside.Add(p.SetAsideFile, plan.highWatermark)
 		records += p.Records()
-		committed += max(min(plan.highWatermark, p.Last+1)-p.First, 0)
 		size += p.Size
 	}
-	d.setAside.total += records
-	d.setAside.committed += committed
-	d.setAside.Unlock()
 	attrs := []any{"partition", l.tp.String(), "first_offset", plan.parts[0].First, "records", records, "committed_records", committed,
 		"bytes", size, "files", len(plan.parts), "first_file", plan.parts[0].Path}
 	if committed > 0 {

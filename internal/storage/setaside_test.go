@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/layout"
+	"barnabas/internal/storage/setaside"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -116,7 +117,7 @@ func TestSetAsideFilesOutliveTheirPartitionAndExpire(t *testing.T) {
 		t.Errorf("after six days: %+v", s)
 	}
 	m.Tick(c.advance(25 * time.Hour))
-	if s := m.SetAsideStats(); s != (SetAsideStats{}) || len(setAsideOffsets(t, mem)) > 0 {
+	if s := m.SetAsideStats(); s != (setaside.Stats{}) || len(setAsideOffsets(t, mem)) > 0 {
 		t.Errorf("after a week: %+v", s)
 	}
 }
