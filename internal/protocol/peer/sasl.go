@@ -33,6 +33,9 @@ func (s SASL) Dial(ctx context.Context, address string) (net.Conn, error) {
 		return nil, err
 	}
 	lifetime, err := s.authenticate(ctx, nc, address)
+	if err == nil {
+		err = nc.SetDeadline(time.Time{}) // the quorum's streams would inherit that of the last request
+	}
 	if err != nil {
 		nc.Close()
 		return nil, fmt.Errorf("%w: authenticating to %s with %s: %w", ErrUnsafe, address, s.Mechanism.Name(), err)
