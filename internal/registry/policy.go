@@ -126,9 +126,9 @@ func loadCertificate(c *config.Broker) (*tls.Config, error) {
 	case chain == "":
 		return nil, errors.New("schema.registry.tls.key.file is set without schema.registry.tls.cert.file")
 	}
-	pair, err := keystore.LoadPEM(chain, cmp.Or(key, chain))
+	settings, err := keystore.ServePEM(chain, cmp.Or(key, chain))
 	if err != nil {
 		return nil, fmt.Errorf("schema.registry.tls.cert.file: %w", err)
 	}
-	return &tls.Config{Certificates: []tls.Certificate{pair}}, nil
+	return settings, nil
 }

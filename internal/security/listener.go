@@ -41,13 +41,7 @@ func newListener(endpoint config.Listener) *Listener {
 func (l *Listener) load(b *builder) bool {
 	start := len(b.errs)
 	if usesTLS(l.protocol) {
-		t := b.tls()
-		if old := l.tls.Load(); old != nil && t != nil {
-			b.checkRenewal(old, t) // or an unrelated change would load a file that was rejected
-		}
-		if len(b.errs) == start {
-			l.tls.Store(t)
-		}
+		l.loadTLS(b)
 	}
 	if before := len(b.errs); usesSASL(l.protocol) {
 		if s := b.sasl(l.sasl.Load()); len(b.errs) == before {
@@ -56,6 +50,17 @@ func (l *Listener) load(b *builder) bool {
 	}
 	b.ok(b.all.CheckListenerClasses(b.listener.Name))
 	return len(b.errs) == start
+}
+
+func (l *Listener) loadTLS(b *builder) {
+	start := len(b.errs)
+	t := b.tls()
+	if old := l.tls.Load(); old != nil && t != nil {
+		b.checkRenewal(old, t) // or an unrelated change would load a file that was rejected
+	}
+	if len(b.errs) == start {
+		l.tls.Store(t)
+	}
 }
 
 // Protocol returns the listener's security protocol.

@@ -146,11 +146,11 @@ func (o *Options) tlsConfig() (*tls.Config, error) {
 	case key == "":
 		key = o.TLSCertFile
 	}
-	pair, err := keystore.LoadPEM(o.TLSCertFile, key)
+	settings, err := keystore.ServePEM(o.TLSCertFile, key)
 	if err != nil {
 		return nil, fmt.Errorf("TLS certificate %s: %w", o.TLSCertFile, err)
 	}
-	return &tls.Config{Certificates: []tls.Certificate{pair}}, nil
+	return settings, nil
 }
 
 func (o *Options) kafkaOptions() ([]kgo.Opt, error) {
