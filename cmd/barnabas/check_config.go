@@ -18,7 +18,7 @@ const clusterCheckTimeout = 2 * time.Minute
 
 func checkConfigCommand() *cobra.Command {
 	var in preflight.Input
-	var cluster bool
+	var cluster, rejectUnknown bool
 	var output string
 	cmd := &cobra.Command{
 		Use:   "check-config [server.properties]",
@@ -48,11 +48,15 @@ should not be replaced now.`,
 				report.CheckCluster(ctx)
 			}
 			report.CheckResources()
+			if rejectUnknown {
+				report.RejectUnknown()
+			}
 			return printVerdict(cmd.OutOrStdout(), report, output == "json")
 		},
 	}
 	addInputFlags(cmd, &in)
 	cmd.Flags().BoolVar(&cluster, "cluster", false, "also read the live cluster and report whether this broker can be replaced now")
+	cmd.Flags().BoolVar(&rejectUnknown, "reject-unknown", false, "treat an unknown property as an error")
 	cmd.Flags().StringVar(&output, "output", "text", "text or json")
 	return cmd
 }

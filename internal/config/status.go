@@ -135,7 +135,7 @@ func (b *Broker) misplaced(key string) string {
 		}
 		return key + " is a topic property and has no effect here"
 	case d == nil:
-		return fmt.Sprintf("unknown property %.200s has no effect%s", key, suggestion(key))
+		return fmt.Sprintf(UnknownProperty+" %.200s has no effect%s", key, suggestion(key))
 	case listener != "" && !perListener(d.Name):
 		return key + " has no effect: " + d.Name + " cannot be set per listener"
 	}
@@ -231,3 +231,6 @@ func editDistance(a, b string) int {
 	}
 	return row[len(b)]
 }
+
+// UnknownProperty begins the warning about a key that is no property.
+const UnknownProperty = "unknown property"
