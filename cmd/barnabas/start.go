@@ -123,6 +123,7 @@ func start(in preflight.Input, logger *slog.Logger, level *slog.LevelVar, out io
 	select {
 	case <-ctx.Done():
 		logger.Info("shutting down")
+		failure = b.AwaitSafeStop()
 	case failure = <-b.Failed():
 		logger.Error("shutting down after a fatal error", "err", failure)
 	}

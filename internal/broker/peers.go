@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"context"
+	"net"
 	"strconv"
 
 	"barnabas/internal/cluster/controller"
@@ -28,6 +30,11 @@ func (b *Broker) clientID() string { return strconv.Itoa(int(b.info.ID)) }
 // this broker's listener of that name.
 func (b *Broker) dialerTo(listener string) peer.Dialer {
 	d := peer.Plaintext{Connect: b.dial, ReceiveBuffer: b.config.Load().Int("replica.socket.receive.buffer.bytes")}
+	if b.config.Load().String("inter.broker.ip.address") != "" {
+		d.Connect = func(ctx context.Context, network, address string) (net.Conn, error) {
+			return b.dial(ctx, network, b.member.Resolve(ctx, address))
+		}
+	}
 	return b.security.Dialer(listener, d, b.clientID())
 }
 

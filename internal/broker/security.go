@@ -18,4 +18,7 @@ func (b *Broker) followSecurity() {
 			b.log.Error("security settings reload failed; keeping the previous settings", "err", err)
 		}
 	})
+	if interval := b.config.Load().Duration("certificate.reload.interval.ms"); interval > 0 {
+		b.running.Go(func() { b.security.ReloadCertificates(b.ctx, b.config, interval) })
+	}
 }

@@ -4,7 +4,54 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"barnabas/internal/cluster/shutdown"
+	"barnabas/internal/protocol/wire"
 )
+
+// AwaitSafeStop precedes a [Broker.Stop] that an operator asked for. The broker keeps serving while the
+// cluster needs it, for up to controlled.shutdown.wait.ms. A fatal error ends the wait, and is returned.
+func (b *Broker) AwaitSafeStop() (failure error) {
+	limit := b.config.Load().Duration("controlled.shutdown.wait.ms")
+	if limit == 0 || b.server == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(b.ctx, limit)
+	var waiting sync.WaitGroup
+	waiting.Go(func() {
+		defer cancel()
+		o := shutdown.Options{BrokerID: b.info.ID, ZooKeeper: b.zk, Voters: b.voters, Partitions: b.hosted, Logger: b.log}
+		if err := shutdown.Wait(ctx, o); err != nil {
+			b.log.Warn("shutting down although the cluster may need this broker", "reason", err)
+		}
+	})
+	select {
+	case <-ctx.Done():
+	case failure = <-b.failed:
+	}
+	cancel()
+	waiting.Wait()
+	return failure
+}
+
+// hosted returns the partitions that have a log here. Their ISRs come from the metadata, because
+// a follower is not told of each change.
+func (b *Broker) hosted() (partitions []shutdown.Partition) {
+	for _, t := range b.metadata.Topics() {
+		for _, p := range t.Partitions {
+			name := wire.TopicPartition{Topic: t.Name, Partition: p.Index}
+			local := b.replicas.Partition(name)
+			if local == nil {
+				continue
+			}
+			if log := local.Log(); log != nil {
+				minISR := int(log.Config().MinInsyncReplicas)
+				partitions = append(partitions, shutdown.Partition{Name: name, Replicas: p.Replicas, ISR: p.ISR, MinISR: minISR})
+			}
+		}
+	}
+	return partitions
+}
 
 // controlledShutdown asks the active controller to move leadership away from this
 // broker, until it leads nothing or controlled.shutdown.max.retries is reached

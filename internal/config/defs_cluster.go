@@ -18,6 +18,14 @@ var clusterDefinitions = []Definition{
 		"Maximum attempts at a controlled shutdown."),
 	def("controlled.shutdown.retry.backoff.ms", TypeLong, "5000", anything, Medium, ReadOnly,
 		"Backoff between attempts at a controlled shutdown."),
+	def("controlled.shutdown.wait.ms", TypeLong, "0", atLeast(0), Medium, ReadOnly,
+		"How long a broker keeps serving after SIGTERM while the quorum or a partition's min.insync.replicas "+
+			"depends on it. The wait ends if all brokers are waiting.").ours(),
+	def("certificate.reload.interval.ms", TypeLong, "0", atLeast(0), Low, ReadOnly,
+		"How often a broker rereads its listeners' key and trust stores; with 0, only at a config change.").ours(),
+	def("inter.broker.ip.address", TypeString, "", ipAddress, Low, ReadOnly,
+		"This broker's IP address. Brokers that set it connect to each other without DNS; "+
+			"TLS still verifies the advertised name.").ours(),
 	def("controller.quota.window.num", TypeInt, "11", atLeast(1), Low, ReadOnly,
 		"Number of sample windows for controller mutation quotas."),
 	def("controller.quota.window.size.seconds", TypeInt, "1", atLeast(1), Low, ReadOnly,

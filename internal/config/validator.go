@@ -1,6 +1,7 @@
 package config
 
 import (
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -98,6 +99,13 @@ func oneOfFold(names ...string) Validator {
 var nonEmpty = Validator{text: "non-empty string", fn: func(x value) string {
 	if x.(string) == "" {
 		return "String must be non-empty"
+	}
+	return ""
+}}
+
+var ipAddress = Validator{text: "an IP address", fn: func(x value) string {
+	if ip, err := netip.ParseAddr(x.(string)); x != "" && (err != nil || ip.IsUnspecified()) {
+		return "Value must be the IP address of one host"
 	}
 	return ""
 }}

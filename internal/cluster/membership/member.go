@@ -48,6 +48,8 @@ type Options struct {
 
 // Member is this broker's membership in the cluster. Close must be called.
 type Member struct {
+	resolved resolved
+
 	o     Options
 	log   *slog.Logger
 	zk    *zookeeper.Client

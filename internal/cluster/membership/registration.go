@@ -75,6 +75,7 @@ func (m *Member) registration() []byte {
 	}
 	b := znode.NewBroker(version, endpoints, rack, time.Now().UnixMilli())
 	b.Unverified, b.MinISR = m.unverified.Load(), m.minISR.Load()
+	b.IPAddress = c.String("inter.broker.ip.address")
 	return b.Encode()
 }
 

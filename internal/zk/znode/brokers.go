@@ -70,6 +70,8 @@ type Broker struct {
 	// MinISR is our own key: the broker's default min.insync.replicas. It is 0 unless the broker
 	// takes part in eligible leader replicas.
 	MinISR int32
+	// IPAddress is our own key: inter.broker.ip.address, or "".
+	IPAddress string
 }
 
 // NewBroker fills Host and Port from endpoints. Version is the one to write:
@@ -124,6 +126,9 @@ func (b Broker) Encode() []byte {
 	dst = appendDecimal(append(dst, `,"timestamp":`...), b.Timestamp)
 	if b.MinISR > 0 {
 		dst = appendInt(append(dst, `,"min_isr":`...), int64(b.MinISR))
+	}
+	if b.IPAddress != "" {
+		dst = appendString(append(dst, `,"ip_address":`...), b.IPAddress)
 	}
 	if b.Unverified {
 		dst = append(dst, `,"unverified":true`...)
@@ -192,6 +197,8 @@ func DecodeBroker(data []byte) (Broker, error) {
 			}
 		case "listener_security_protocol_map":
 			protocols = p.stringMap()
+		case "ip_address":
+			b.IPAddress = p.string()
 		case "min_isr":
 			b.MinISR = max(p.int32(), 0)
 		case "unverified":
