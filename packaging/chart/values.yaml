@@ -20,6 +20,17 @@ resources:
 nodeSelector: {}
 tolerations: []
 
+# The pod label that becomes broker.rack. From 1.35 on, Kubernetes gives each pod the
+# topology.kubernetes.io/zone of its machine.
+rackLabel: ""
+
+# Advertise a Service for each pod, POD.NAMESPACE.svc. Its address survives a restart, so clients do not wait
+# for their DNS cache. A certificate must cover those names, and "kubectl scale" creates no such Service.
+podServices: false
+
+# How long a terminating pod keeps serving while the quorum or min.insync.replicas depends on it.
+shutdownWaitSeconds: 3600
+
 # Broker properties, such as log.retention.hours: 72.
 config: {}
 
@@ -41,6 +52,18 @@ ui:
 registry:
   enabled: false
   allowUnauthenticated: false
+
+# Continuous backup to S3. Further backup.* properties go in config.
+backup:
+  bucket: ""
+  prefix: ""
+  region: ""
+  endpoint: "" # the URL of a store other than AWS
+  pathStyle: false
+  # Has access-key-id, secret-access-key and encryption-secret. Keep a copy of the last
+  # outside the cluster: nothing can be restored without it.
+  secret: ""
+  instanceProfile: false # use the machine's role instead of the two access keys
 
 # A PodMonitor and a PrometheusRule, for the Prometheus Operator.
 monitoring:

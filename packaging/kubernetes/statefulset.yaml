@@ -50,6 +50,36 @@ spec:
     - {name: kafka, port: 9092}
     - {name: metrics, port: 9404}
 ---
+# Unlike a pod's address, this one survives a restart, so no DNS cache delays the quorum.
+apiVersion: v1
+kind: Service
+metadata:
+  name: kafka-voter-0
+spec:
+  publishNotReadyAddresses: true
+  selector: {statefulset.kubernetes.io/pod-name: kafka-0}
+  ports: [{name: controller, port: 9093}]
+---
+# Unlike a pod's address, this one survives a restart, so no DNS cache delays the quorum.
+apiVersion: v1
+kind: Service
+metadata:
+  name: kafka-voter-1
+spec:
+  publishNotReadyAddresses: true
+  selector: {statefulset.kubernetes.io/pod-name: kafka-1}
+  ports: [{name: controller, port: 9093}]
+---
+# Unlike a pod's address, this one survives a restart, so no DNS cache delays the quorum.
+apiVersion: v1
+kind: Service
+metadata:
+  name: kafka-voter-2
+spec:
+  publishNotReadyAddresses: true
+  selector: {statefulset.kubernetes.io/pod-name: kafka-2}
+  ports: [{name: controller, port: 9093}]
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -65,7 +95,7 @@ spec:
     metadata:
       labels: {app: "kafka"}
     spec:
-      terminationGracePeriodSeconds: 120
+      terminationGracePeriodSeconds: 3720 # a node stops only when the others can do without it
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
@@ -76,7 +106,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       volumes:
         - {name: tmp, emptyDir: {}}
-        - {name: client, configMap: {name: kafka-client}}
+        - {name: client, configMap: {name: kafka-client, optional: true}} # the first hook runs before it exists
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -114,7 +144,7 @@ spec:
             - name: NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - {name: KAFKA_PROCESS_ROLES, value: "broker,controller"}
-            - {name: KAFKA_CONTROLLER_QUORUM_VOTERS, value: "0@kafka-0.kafka-nodes:9093,1@kafka-1.kafka-nodes:9093,2@kafka-2.kafka-nodes:9093"}
+            - {name: KAFKA_CONTROLLER_QUORUM_VOTERS, value: "0@kafka-voter-0:9093,1@kafka-voter-1:9093,2@kafka-voter-2:9093"}
             - {name: KAFKA_CONTROLLER_LISTENER_NAMES, value: CONTROLLER}
             - {name: KAFKA_LISTENERS, value: "PLAINTEXT://:9092,CONTROLLER://:9093"}
             - {name: KAFKA_ADVERTISED_LISTENERS, value: "PLAINTEXT://kafka-$(KAFKA_NODE_ID).kafka-nodes.$(NAMESPACE).svc:9092"}
@@ -125,12 +155,18 @@ spec:
             - {name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3"}
             - {name: KAFKA_MIN_INSYNC_REPLICAS, value: "2"}
             - {name: KAFKA_BALANCE_AUTO_ENABLE, value: "true"}
+            - {name: KAFKA_CONTROLLED_SHUTDOWN_WAIT_MS, value: "3600000"}
+            - name: KAFKA_INTER_BROKER_IP_ADDRESS
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
           livenessProbe:
             httpGet: {path: /healthz, port: metrics}
             failureThreshold: 6
+            timeoutSeconds: 5
+            terminationGracePeriodSeconds: 120
           readinessProbe: # updates and evictions wait until the replicas have caught up
             httpGet: {path: "/readyz?in-sync", port: metrics}
-            periodSeconds: 2
+            periodSeconds: 1
+            timeoutSeconds: 5
           resources:
             limits:
               memory: 2Gi

@@ -26,6 +26,7 @@ const (
 	timeout = 3 * time.Minute
 
 	secure     = "tls.secret=tls,sasl.secret=sasl"
+	backup     = "backup.bucket=copies,backup.region=local,backup.endpoint=http://127.0.0.1:1,backup.secret=backup"
 	everything = secure + ",external.domain=example.test,ui.secret=ui,registry.enabled=true,monitoring.enabled=true"
 )
 
@@ -39,6 +40,8 @@ var variants = map[string]string{
 	"tls":      "tls.secret=tls",
 	"sasl":     secure,
 	"outside":  "external.domain=example.test,external.allowUnauthenticated=true",
+	"rack":     "rackLabel=zone",
+	"services": "podServices=true",
 	"ui":       "ui.secret=ui",
 	"registry": "registry.enabled=true,registry.allowUnauthenticated=true",
 	"all":      everything + ",replicas=5",
@@ -210,11 +213,25 @@ func TestPropertiesKeepTheirText(t *testing.T) {
 		`["barnabas","start","--from-env","--override=a=604800000","--override=b=false","--override=c=$$(X): \"y\""]`)
 }
 
+func TestBackupTakesItsKeysFromTheSecret(t *testing.T) {
+	t.Parallel()
+	r := render(t, "--set", backup)
+	set := r["StatefulSet/kafka"]
+	env := newMachine(t, r).command(set, set.containers()[0], 0).Env
+	for _, want := range []string{"STORAGE_S3_BUCKET_NAME=copies", "STORAGE_AWS_ACCESS_KEY_ID=id",
+		"STORAGE_AWS_SECRET_ACCESS_KEY=key", "ENCRYPTION_SECRET=0123456789abcdef"} {
+		contains(t, strings.Join(env, "\n"), "KAFKA_BACKUP_"+want)
+	}
+}
+
 func TestWrongValuesAreNamed(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string]string{
 		"replicas=0":                            "/replicas",
 		"replicas=2":                            "replicas: two nodes",
+		`rackLabel=zone,config.broker\.rack=a`:  "rackLabel:",
+		"backup.bucket=b":                       "backup.secret:",
+		"backup.secret=s":                       "backup.bucket:",
 		"replica=3":                             "'replica'",
 		"storage.size=20":                       "/storage/size",
 		"resources.limits.memory=512m":          "/resources/limits/memory",

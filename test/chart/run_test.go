@@ -33,9 +33,10 @@ func newMachine(t *testing.T, r release) *machine {
 	}
 	pem := real.PEM(t)
 	return &machine{t: t, dir: t.TempDir(), release: r, ports: map[string]string{}, secrets: map[string]map[string]string{
-		"tls":  {"tls-combined.pem": read(pem.Server), "ca.crt": read(pem.Authority)},
-		"sasl": {"password": "admin-secret"},
-		"ui":   {"token": "0123456789abcdef", "client.properties": r["ConfigMap/kafka-client"].text("data/admin.properties")},
+		"tls":    {"tls-combined.pem": read(pem.Server), "ca.crt": read(pem.Authority)},
+		"backup": {"access-key-id": "id", "secret-access-key": "key", "encryption-secret": "0123456789abcdef"},
+		"sasl":   {"password": "admin-secret"},
+		"ui":     {"token": "0123456789abcdef", "client.properties": r["ConfigMap/kafka-client"].text("data/admin.properties")},
 	}}
 }
 
@@ -49,8 +50,9 @@ func (m *machine) address(id, port string) string {
 
 var (
 	// podAddress matches a pod's name and port, or a port alone, which is the process's own.
-	podAddress = regexp.MustCompile(`(?:kafka-(\d+)\.(?:kafka-nodes(?:\.ns\.svc)?|example\.test))?:(909\d|9404|808\d)\b`)
-	mountPath  = regexp.MustCompile(`/etc/barnabas/|/var/lib/kafka/`)
+	podAddress = regexp.MustCompile(
+		`(?:kafka-(?:voter-)?(\d+)(?:\.kafka-nodes)?(?:\.ns\.svc|\.example\.test)?)?:(909\d|9404|808\d)\b`)
+	mountPath = regexp.MustCompile(`/etc/barnabas/|/var/lib/kafka/`)
 )
 
 // command returns the process of a container in the pod with this index, or -1 for a Job's.
@@ -115,6 +117,10 @@ func (m *machine) value(variable object, id string) string {
 		return m.release["ConfigMap/"+ref.text("name")].text("data/" + ref.text("key"))
 	}
 	switch variable.at("valueFrom/fieldRef/fieldPath") {
+	case "status.podIP":
+		return "127.0.0.1"
+	case "metadata.labels['zone']":
+		return "zone-a"
 	case "metadata.namespace":
 		return "ns"
 	case "metadata.labels['apps.kubernetes.io/pod-index']":
@@ -132,7 +138,8 @@ func (m *machine) apply(r release) {
 		m.pods[len(m.pods)-1].Stop()
 	}
 	for id := len(m.pods); id < replicas; id++ {
-		m.pods = append(m.pods, real.Start(m.t, fmt.Sprint("kafka-", id), m.command(set, container, id)))
+		m.pods = append(m.pods, nil)
+		m.start(id)
 	}
 	client := http.Client{Timeout: timeout}
 	for id, pod := range m.pods {
@@ -142,6 +149,11 @@ func (m *machine) apply(r release) {
 			return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
 		})
 	}
+}
+
+func (m *machine) start(id int) {
+	set := m.release["StatefulSet/kafka"]
+	m.pods[id] = real.Start(m.t, fmt.Sprint("kafka-", id), m.command(set, set.containers()[0], id))
 }
 
 // hook runs the containers of a Job until one fails, and returns its name and output.
@@ -165,7 +177,9 @@ func (m *machine) upgrade(r release) {
 			return failure == ""
 		})
 	}
-	await("Job/kafka-preflight")
+	await("Job/kafka-check-config")
+	await("Job/kafka-drain")
+	await("Job/kafka-status")
 	m.apply(r)
 	await("Job/kafka-uncordon")
 }
@@ -264,22 +278,25 @@ func TestHooksDrainAndUncordon(t *testing.T) {
 	m.upgrade(five)
 	m.await("topics --create --if-not-exists --topic=wide --replication-factor=5" + asAdmin)
 	m.produce("--topic=wide --producer.config=" + adminConfig + server)
-	contains(t, m.hook(three["Job/kafka-preflight"]), "drain failed")
+	contains(t, m.hook(three["Job/kafka-drain"]), "drain failed")
 }
 
 func TestHookRejectsAnUnsafeUpdate(t *testing.T) {
 	t.Parallel()
 	r := render(t)
-	job := r["Job/kafka-preflight"]
-	job.expect(t, "metadata/annotations", `{"helm.sh/hook":"pre-upgrade,pre-rollback",`+
-		`"helm.sh/hook-delete-policy":"before-hook-creation,hook-succeeded"}`)
+	job := r["Job/kafka-status"]
+	job.expect(t, "metadata/annotations", `{"helm.sh/hook":"pre-upgrade",`+
+		`"helm.sh/hook-delete-policy":"before-hook-creation,hook-succeeded",`+
+		`"helm.sh/hook-output-log-policy":"hook-failed","helm.sh/hook-weight":"3"}`)
 	m := newMachine(t, r)
 	m.apply(r)
 	m.upgrade(r)
 
-	failure := m.hook(render(t, "--set", `config.num\.partitions=many`)["Job/kafka-preflight"])
+	failure := m.hook(render(t, "--set", `config.num\.partitions=many`)["Job/kafka-check-config"])
 	contains(t, failure, "check-config failed")
 	contains(t, failure, "num.partitions")
+	failure = m.hook(render(t, "--set", `config.num\.partition=3`)["Job/kafka-check-config"])
+	contains(t, failure, "unknown property num.partition ")
 
 	m.pods[0].Stop()
 	real.Until(t, timeout, "the hook to fail", func() bool { return strings.HasPrefix(m.hook(job), "status failed") })

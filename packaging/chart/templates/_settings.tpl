@@ -25,10 +25,12 @@ so that scaling restarts no pod.
 {{- $listener := ternary "PLAINTEXT" "INTERNAL" (eq $protocol "PLAINTEXT") }}
 {{- $voters := list }}
 {{- range until (int (include "barnabas.voters" .)) }}
-{{- $voters = append $voters (printf "%d@%s-%d.%s-nodes:9093" . $name . $name) }}
+{{- $voters = append $voters (printf "%d@%s-voter-%d:9093" . $name .) }}
 {{- end }}
 {{- $listeners := printf "%s://:9092,CONTROLLER://:9093" $listener }}
-{{- $advertised := printf "%s://%s-$(KAFKA_NODE_ID).%s-nodes.$(NAMESPACE).svc:9092" $listener $name $name }}
+{{- $subdomain := ternary "" (printf ".%s-nodes" $name) .Values.podServices }}
+{{- $address := printf "%s-$(KAFKA_NODE_ID)%s.$(NAMESPACE).svc:9092" $name $subdomain }}
+{{- $advertised := print $listener "://" $address }}
 {{- $protocols := printf "%s:%s,CONTROLLER:%s" $listener $protocol $protocol }}
 {{- with .Values.external.domain }}
 {{- $listeners = print $listeners ",EXTERNAL://:9094" }}
@@ -50,8 +52,16 @@ so that scaling restarts no pod.
 - {name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3"}
 - {name: KAFKA_MIN_INSYNC_REPLICAS, value: "2"}
 - {name: KAFKA_BALANCE_AUTO_ENABLE, value: "true"}
+- {name: KAFKA_CONTROLLED_SHUTDOWN_WAIT_MS, value: "{{ mul .Values.shutdownWaitSeconds 1000 }}"}
+- name: KAFKA_INTER_BROKER_IP_ADDRESS
+  valueFrom: {fieldRef: {fieldPath: status.podIP}}
+{{- end }}
+{{- with .Values.rackLabel }}
+- name: KAFKA_BROKER_RACK
+  valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ . }}']"}}
 {{- end }}
 {{- if .Values.tls.secret }}
+- {name: KAFKA_CERTIFICATE_RELOAD_INTERVAL_MS, value: "10000"}
 - {name: KAFKA_SSL_KEYSTORE_TYPE, value: PEM}
 - {name: KAFKA_SSL_KEYSTORE_LOCATION, value: /etc/barnabas/tls/tls-combined.pem}
 - {name: KAFKA_SSL_TRUSTSTORE_TYPE, value: PEM}
@@ -73,12 +83,37 @@ so that scaling restarts no pod.
 {{- end }}
 {{- if .Values.ui.secret }}
 - {name: KAFKA_UI_LISTEN, value: ":8080"}
+{{- if .Values.external.domain }}
+- {name: KAFKA_UI_BOOTSTRAP_SERVERS, value: {{ quote $address }}} # it would choose the outside listener
+{{- end }}
 - {name: KAFKA_UI_TOKEN_FILE, value: /etc/barnabas/ui/token}
 - {name: KAFKA_UI_ALLOWED_HOSTS, value: "{{ $name }}-nodes,{{ $name }}-nodes.$(NAMESPACE).svc"}
 {{- if .Values.tls.secret }}
 - {name: KAFKA_UI_COMMAND_CONFIG, value: /etc/barnabas/ui/client.properties}
 - {name: KAFKA_UI_TLS_CERT_FILE, value: /etc/barnabas/tls/tls-combined.pem}
 - {name: KAFKA_UI_TLS_KEY_FILE, value: /etc/barnabas/tls/tls-combined.pem}
+{{- end }}
+{{- end }}
+{{- if .Values.backup.bucket }}
+{{- with .Values.backup }}
+{{- $settings := dict "STORAGE_S3_BUCKET_NAME" .bucket "STORAGE_S3_REGION" .region "STORAGE_S3_ENDPOINT_URL" .endpoint
+  "STORAGE_S3_PATH_STYLE_ACCESS_ENABLED" .pathStyle "KEY_PREFIX" .prefix }}
+{{- $secrets := dict "ENCRYPTION_SECRET" "encryption-secret" }}
+{{- if .instanceProfile }}
+{{- $_ := set $settings "STORAGE_AWS_CREDENTIALS_PROVIDER_CLASS" "InstanceProfileCredentialsProvider" }}
+{{- else }}
+{{- $_ := set $secrets "STORAGE_AWS_ACCESS_KEY_ID" "access-key-id" }}
+{{- $_ := set $secrets "STORAGE_AWS_SECRET_ACCESS_KEY" "secret-access-key" }}
+{{- end }}
+{{- range $variable, $value := $settings }}
+{{- if $value }}
+- {name: KAFKA_BACKUP_{{ $variable }}, value: {{ quote $value }}}
+{{- end }}
+{{- end }}
+{{- range $variable, $key := $secrets }}
+- name: KAFKA_BACKUP_{{ $variable }}
+  valueFrom: {secretKeyRef: {name: {{ quote $.Values.backup.secret }}, key: {{ $key }}}}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- if .Values.registry.enabled }}

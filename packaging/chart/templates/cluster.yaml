@@ -13,6 +13,18 @@ spec:
     {{- range $port, $number := $ports }}
     - {name: {{ $port }}, port: {{ $number }}}
     {{- end }}
+{{- range until (int (include "barnabas.voters" .)) }}
+---
+# Unlike a pod's address, this one survives a restart, so no DNS cache delays the quorum.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-voter-{{ . }}
+spec:
+  publishNotReadyAddresses: true
+  selector: {statefulset.kubernetes.io/pod-name: {{ $name }}-{{ . }}}
+  ports: [{name: controller, port: 9093}]
+{{- end }}
 ---
 # The controller listener gives full access to the metadata, so only the nodes may reach it.
 apiVersion: networking.k8s.io/v1
@@ -80,7 +92,7 @@ spec:
     metadata:
       labels: {app: {{ quote $name }}}
     spec:
-      terminationGracePeriodSeconds: 120
+      terminationGracePeriodSeconds: {{ add .Values.shutdownWaitSeconds 120 }} # a node stops only when the others can do without it
       {{- include "barnabas.pod" . | nindent 6 }}
       topologySpreadConstraints:
         - maxSkew: 1
@@ -112,9 +124,12 @@ spec:
           livenessProbe:
             httpGet: {path: /healthz, port: metrics}
             failureThreshold: 6
+            timeoutSeconds: 5
+            terminationGracePeriodSeconds: 120
           readinessProbe: # updates and evictions wait until the replicas have caught up
             httpGet: {path: "/readyz?in-sync", port: metrics}
-            periodSeconds: 2
+            periodSeconds: 1
+            timeoutSeconds: 5
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
   volumeClaimTemplates:

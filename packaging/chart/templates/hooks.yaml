@@ -1,5 +1,16 @@
 {{- $name := .Release.Name }}
 {{- $replicas := int .Values.replicas -}}
+{{ include "barnabas.check" (list . "check-config" "pre-install,pre-upgrade,pre-rollback" 1) }}
+          command:
+            - barnabas
+            - check-config
+            - --from-env
+            - --reject-unknown
+            {{- with include "barnabas.overrides" . }}{{ trim . | nindent 12 }}{{ end }}
+          env:
+            - {name: KAFKA_NODE_ID, value: "0"}
+            {{- include "barnabas.env" . | nindent 12 }}
+---
 # Describes the installed revision to the next one. A rollback renders nothing, so its hook
 # learns from the keys resize-to-N which brokers it would remove.
 apiVersion: v1
@@ -20,50 +31,18 @@ data:
 {{- $servers = append $servers (printf "%s-%d.%s-nodes.%s.svc:9092" $name . $name $.Release.Namespace) }}
 {{- end }}
 {{- $connect := printf "\"--bootstrap-server=%s\", --command-config=/etc/barnabas/client/admin.properties" (join "," $servers) }}
-{{- $resources := "{requests: {cpu: 100m, memory: 128Mi}, limits: {memory: 512Mi}}" }}
 ---
-# A StatefulSet restarts its last pod even while another is down, and ignores the disruption budget.
-# Helm changes nothing unless this Job succeeds.
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: {{ $name }}-preflight
-  annotations:
-    helm.sh/hook: pre-upgrade,pre-rollback
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-spec:
-  backoffLimit: 0
-  template:
-    metadata:
-      labels: {app: {{ $name }}-preflight}
-    spec:
-      restartPolicy: Never
-      {{- include "barnabas.pod" . | nindent 6 }}
-        - {name: data, emptyDir: {}}
-      initContainers:
-        - name: check-config
-          {{- include "barnabas.container" . | nindent 10 }}
-          resources: {{ $resources }}
-          command:
-            - barnabas
-            - check-config
-            - --from-env
-            {{- with include "barnabas.overrides" . }}{{ trim . | nindent 12 }}{{ end }}
-          env:
-            - {name: KAFKA_NODE_ID, value: "0"}
-            {{- include "barnabas.env" . | nindent 12 }}
-        - name: drain
-          {{- include "barnabas.container" . | nindent 10 }}
-          resources: {{ $resources }}
+{{ include "barnabas.check" (list . "drain" "pre-upgrade,pre-rollback" 2) }}
           command: [barnabas, decommission, "$(BROKERS)", --execute, {{ $connect }}]
           env:
             - name: BROKERS
               valueFrom: {configMapKeyRef: {name: {{ $name }}-state, key: resize-to-{{ $replicas }}}}
             {{- if .Values.sasl.secret }}{{ include "barnabas.password" . | nindent 12 }}{{ end }}
-      containers:
-        - name: status
-          {{- include "barnabas.container" . | nindent 10 }}
-          resources: {{ $resources }}
+---
+# A StatefulSet restarts its last pod even while another is down, and ignores the disruption budget.
+# A rollback relies on shutdownWaitSeconds instead: it is how a broken pod gets repaired, and
+# after a failed hook Helm would leave the release pending, which blocks every upgrade.
+{{ include "barnabas.check" (list . "status" "pre-upgrade" 3) }}
           command: [barnabas, status, {{ $connect }}]
           {{- if .Values.sasl.secret }}
           env:

@@ -15,11 +15,20 @@
 {{- if and $v.registry.enabled (not $v.sasl.secret) (not $v.registry.allowUnauthenticated) }}
 {{- fail "registry.enabled: any pod could change schemas; set sasl.secret, or registry.allowUnauthenticated=true" }}
 {{- end }}
+{{- if and $v.backup.bucket (not $v.backup.secret) }}
+{{- fail "backup.secret: a backup is encrypted, so name a Secret with the key encryption-secret" }}
+{{- end }}
+{{- if and (not $v.backup.bucket) (compact (values $v.backup)) }}
+{{- fail "backup.bucket: it is empty, so the other backup values would have no effect" }}
+{{- end }}
+{{- if and $v.rackLabel (hasKey $v.config "broker.rack") }}
+{{- fail "rackLabel: config.broker.rack would override it; set only one" }}
+{{- end }}
 
 {{- $owned := list "(node|broker)\\.id" "process\\.roles" "(advertised\\.)?listeners" "zookeeper\\.connect"
   "controller\\.(quorum\\.(voters|bootstrap\\.servers)|listener\\.names)" "listener\\.security\\.protocol\\.map"
   "inter\\.broker\\.listener\\.name" "security\\.inter\\.broker\\.protocol" "log\\.dirs?" "(keeper|metadata\\.log)\\.dir"
-  "(http|ui|keeper|schema\\.registry)\\.listen" }}
+  "(http|ui|keeper|schema\\.registry)\\.listen" "inter\\.broker\\.ip\\.address" "controlled\\.shutdown\\.wait\\.ms" }}
 {{- range $key, $value := $v.config }}
 {{- if regexMatch (printf "^(%s)$" (join "|" $owned)) $key }}
 {{- fail (printf "config.%s: the chart manages this property" $key) }}
@@ -33,6 +42,24 @@
 {{- $minISR := int (get $v.config "min.insync.replicas" | default (ternary 1 2 $single)) }}
 {{- if gt $minISR (ternary 1 (int (sub $factor 1)) $single) }}
 {{- fail (printf "config.min.insync.replicas (%d) is too high for config.default.replication.factor (%d): writes would stop while a pod restarts" $minISR $factor) }}
+{{- end }}
+
+{{- /* A pod would wait for its Secret until Helm times out. Every namespace has this ConfigMap. */}}
+{{- if lookup "v1" "ConfigMap" .Release.Namespace "kube-root-ca.crt" }}
+{{- $credentials := ternary (list) (list "access-key-id" "secret-access-key") $v.backup.instanceProfile }}
+{{- $keys := dict "tls" (list "tls-combined.pem" "ca.crt") "sasl" (list "password")
+  "backup" (append $credentials "encryption-secret")
+  "ui" (compact (list "token" (and $v.tls.secret "client.properties"))) }}
+{{- range $kind, $required := $keys }}
+{{- with $secret := (index $v $kind).secret }}
+{{- $data := (lookup "v1" "Secret" $.Release.Namespace $secret).data | default dict }}
+{{- range $required }}
+{{- if not (hasKey $data .) }}
+{{- fail (printf "%s.secret: namespace %s has no Secret %s with the key %s" $kind $.Release.Namespace $secret .) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{- /* Changes that a rolling update cannot make. lookup finds nothing in "helm template". */}}
