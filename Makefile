@@ -8,11 +8,12 @@
 #   make test        the main tests; installs Kafka, ZooKeeper and the clients that they run
 #                    PKG=./test/groups, RUN=TestName and COUNT=10 select and repeat tests of either tier
 #   make test-interop the matrix of versions, tools and security set-ups
+#   make test-containers the Compose files on Docker and the chart on Kubernetes; see test/containers/README.md
 #   make check       format, vet, staticcheck, lint, and types on every platform; needs npm for the web UI
 #   make bench       compare with Kafka and other brokers, and rewrite docs/reference/performance.md
 #   make soak        long random runs, every combination, cross-compilation, and the recordings checked against Kafka
 #   make fuzz        each fuzz target for a minute; FUZZ=10s changes that
-.PHONY: build run run-cluster install uninstall dist check lint cross test test-interop test-quick bench soak fuzz
+.PHONY: build run run-cluster install uninstall dist check lint cross test test-interop test-containers test-quick bench soak fuzz
 SHELL := /bin/bash -o pipefail
 # With equal flags, all targets and all checkouts share the build cache.
 export CGO_ENABLED := 0
@@ -65,11 +66,12 @@ check cross: export GOGC := 300
 check: lint
 	@unformatted=$$(gofmt -l barnabastest bench client cmd internal packaging test); [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
 	go test -count=1 -vet=off ./test/platforms
-	go vet -tags record,soak,bench ./...
-	go tool staticcheck -tags record,soak,bench ./...
+	go vet -tags record,soak,bench,containers ./...
+	go tool staticcheck -tags record,soak,bench,containers ./...
 	staticcheck=$$(go tool -n staticcheck) && cd packaging/build && go vet . && "$$staticcheck" .
 	staticcheck=$$(go tool -n staticcheck) && cd bench/headline && export GOOS=linux && go vet . && "$$staticcheck" .
 	bash -n bench/setup
+	for script in test/containers/{setup,cluster,boot,bin/*}; do bash -n $$script || exit 1; done
 	bash -n packaging/run-cluster
 
 lint:
@@ -101,6 +103,14 @@ test test-interop: build
 	./test/setup
 	@binary=$$(mktemp -d) && trap 'rm -r "$$binary"' EXIT && cp bin/barnabas "$$binary" && BARNABAS_BINARY="$$binary/barnabas" \
 		go run ./test/run -run '$(value RUN)' -count $(COUNT) $(JOBS:%=-p %) $(@:test-%=%) $(PKG)
+
+IMAGE :=
+test-containers: ARCH = $(shell go env GOARCH)
+test-containers:
+	$(if $(IMAGE),,$(MAKE) dist PLATFORMS=linux/$(ARCH) DIST=bin/dist)
+	go test -c -vet=off -tags containers -o bin/containers.test ./test/containers
+	test/containers/cluster run '$(or $(IMAGE),bin/dist/barnabas-$(VERSION)-linux-$(ARCH).image.tar)' \
+		bin/containers.test -test.v -test.timeout 2h -test.run '$(value RUN)' -test.count $(COUNT)
 
 bench: build
 	./bench/setup
