@@ -94,6 +94,8 @@ type Broker struct {
 	Services ControllerServices
 	// Balancer moves replicas while this broker is the active controller.
 	Balancer Balancer
+	// BeforeDeletion, if not nil, is called before topics or their records are deleted. It may block.
+	BeforeDeletion func(ctx context.Context, topics []string)
 	// Commands are the requests that Kafka's protocol lacks, by name.
 	Commands map[string]command.Handler
 	// ReadOnly, optional, reports whether a topic is being mirrored or restored.

@@ -43,6 +43,7 @@ type deletion struct {
 }
 
 func (b *Broker) deleteRecords(waiting context.Context, q *Request, in *kmsg.DeleteRecordsRequest) *kmsg.DeleteRecordsResponse {
+	b.backUpBeforeDeleteRecords(waiting, q, in)
 	r := kmsg.NewPtrDeleteRecordsResponse()
 	r.Topics = make([]kmsg.DeleteRecordsResponseTopic, len(in.Topics))
 	var waits []deletion

@@ -103,6 +103,7 @@ func (b *Broker) deleteTopics(ctx, waiting context.Context, q *Request, topics [
 		}
 	}
 	if len(names) > 0 {
+		b.backUpFirst(waiting, timeout, names)
 		for i, err := range b.Controller.DeleteTopics(ctx, names) {
 			if e := b.toError("deleting topic "+names[i], err); e != nil && e.Code != wire.None {
 				codes[names[i]] = e.Code

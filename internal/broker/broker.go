@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/api"
+	"barnabas/internal/backup"
 	"barnabas/internal/cluster/authorizer"
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cluster/dynconfig"
@@ -59,6 +60,9 @@ type Options struct {
 	Now func() time.Time
 
 	Bootstrap Bootstrap // optional
+
+	// Backup, if not nil, replaces the store and secret of the backup properties.
+	Backup *backup.Settings
 }
 
 func (o *Options) fill() {
@@ -148,6 +152,9 @@ type Broker struct {
 	groupConfigs *dynconfig.Groups
 	shareStates  *api.ShareStates
 
+	backupSettings *backup.Settings               // nil without a backup
+	backup         atomic.Pointer[backup.Service] // likewise, and until api is built
+
 	built   chan struct{}   // closed when build has created the components
 	ctx     context.Context // canceled at shutdown
 	cancel  context.CancelFunc
@@ -175,14 +182,15 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	o.fill()
 	b := &Broker{log: o.Logger, level: o.Level, config: config.NewDynamic(o.Config), started: time.Now(),
 		fs: o.FS, listen: o.Listen, dial: o.Dial, bootID: o.BootID, now: o.Now, bootstrap: o.Bootstrap,
-		built: make(chan struct{}), failed: make(chan error, 1)}
+		built: make(chan struct{}), failed: make(chan error, 1), backupSettings: o.Backup}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	b.secure()
 	steps := []func(context.Context) error{
+		b.loadBackupSettings,
 		b.loadMetricsRules, b.shareResources, b.openKeeper, b.awaitQuorum, b.connect, b.identify, b.readDynamicConfig, b.bind, b.loadACLs, b.loadQuotas,
 		b.bindRegistry, b.loadMirrors,
 		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.loadFeatures, b.register, b.startController, b.createUsers, b.confirmAccess,
-		b.serve, b.startRetention, b.createTopics, b.serveRegistry, b.attachMetrics,
+		b.serve, b.startRetention, b.createTopics, b.serveRegistry, b.startBackup, b.attachMetrics,
 	}
 	if o.Config.ControllerOnly() {
 		steps = b.voterSteps()

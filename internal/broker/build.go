@@ -231,6 +231,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	if b.registry != nil {
 		b.api.RegistryURL = b.registry.URL
 	}
+	b.attachBackup()
 	b.startMirrors() // after all other commands are registered
 	b.handlers.Store(b.api)
 	b.onClose("handlers", func() error { b.api.Close(); return nil })

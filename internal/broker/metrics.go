@@ -35,7 +35,7 @@ func (b *Broker) attachMetrics(context.Context) error {
 	b.metrics.Attach(&metrics.Sources{
 		API: b.api, Server: b.server, Controller: b.controller, ZooKeeper: b.zk,
 		Configs: b.configs, Security: b.security, Peers: b.peers, Health: b.health, Registered: b.member.Registered, Admission: b.admission,
-		Registry: b.registry, Mirrors: b.mirrors,
+		Registry: b.registry, Backup: b.backup.Load(), Mirrors: b.mirrors,
 	})
 	b.onClose("metrics", func() error { b.metrics.Detach(); return nil })
 	return nil

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"barnabas/internal/backup"
 	"barnabas/internal/cluster/membership"
 	"barnabas/internal/mirror"
 	"barnabas/internal/mirror/kafkasource"
@@ -31,6 +32,7 @@ func (b *Broker) startMirrors() {
 			return pool.Request(ctx, broker, r)
 		},
 		Sources: map[string]mirror.Opener{
+			backup.LinkKind:  b.restoreDestination().Open,
 			mirror.KafkaKind: kafkasource.Opener(b.dial),
 		},
 	})

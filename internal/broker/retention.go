@@ -44,5 +44,8 @@ func (b *Broker) startRetention(context.Context) error {
 // mayExpireTombstones is storage.Options.MayExpireTombstones, once the broker is built.
 func (b *Broker) mayExpireTombstones(tp wire.TopicPartition) bool {
 	log, ok := b.storage.Log(tp)
+	if s := b.backup.Load(); s != nil && s.Copying(tp) {
+		return false
+	}
 	return ok && (log.LowOnSpace() || b.clock.Trusted(b.now())) && b.replicas.MayExpireTombstones(tp)
 }

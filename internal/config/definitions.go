@@ -6,7 +6,7 @@ import (
 )
 
 var (
-	brokerTable = makeTable(serverDefinitions, metricsDefinitions, uiDefinitions, registryDefinitions,
+	brokerTable = makeTable(serverDefinitions, metricsDefinitions, uiDefinitions, registryDefinitions, backupDefinitions,
 		clusterDefinitions, balanceDefinitions, logDefinitions,
 		coordinatorDefinitions, shareDefinitions, securityDefinitions, unusedDefinitions, kraftDefinitions, legacyDefinitions)
 	topicTable = makeTable(topicDefinitions, shareTopicDefinitions)

@@ -38,6 +38,7 @@ var layers = []string{
 	"internal/server",
 	"internal/interbroker",
 	"internal/mirror",
+	"internal/backup",
 	"internal/registry",
 	"internal/metrics",
 	"internal/broker",

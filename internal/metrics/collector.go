@@ -60,6 +60,7 @@ func (s *scrape) collect() {
 	s.coordinators()
 	s.shares()
 	s.mirrors()
+	s.backup()
 	s.registry()
 	s.security()
 	s.rates, s.previous = s.usedRates, s.now

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"barnabas/internal/api"
+	"barnabas/internal/backup"
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/cluster/health"
@@ -54,6 +55,7 @@ type Sources struct {
 	Admission  *admission.Controller
 	Health     *health.Monitor
 	Mirrors    *mirror.Service
+	Backup     *backup.Service    // nil if there is none
 	Registry   *registry.Registry // nil if there is none
 	Registered func() bool
 }

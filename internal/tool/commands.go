@@ -51,6 +51,8 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		admin.DecommissionCommand(),
 		admin.MirrorCommand(),
 		admin.SchemasCommand(),
+		admin.BackupCommand(),
+		admin.RestoreCommand(),
 		admin.WhyCommand(),
 		admin.AcceptLossCommand(),
 	}, service.Commands()...)

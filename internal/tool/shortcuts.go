@@ -9,6 +9,7 @@ import (
 // actions has, by command, the options that may also be written as a word.
 var actions = map[string][]string{
 	"acls":                {"add", "list", "remove"},
+	"backup":              {"list", "now", "status"},
 	"configs":             {"alter", "describe"},
 	"consumer-groups":     {"delete", "delete-offsets", "describe", "list", "reset-offsets"},
 	"decommission":        {"cancel", "execute"},
@@ -17,6 +18,7 @@ var actions = map[string][]string{
 	"log-dirs":            {"describe"},
 	"reassign-partitions": {"cancel", "execute", "generate", "list", "verify"},
 	"rebalance":           {"cancel", "execute"},
+	"restore":             {"resume-retention"},
 	"schemas":             {"check", "delete", "describe", "list", "register"},
 	"share-groups":        {"delete", "delete-offsets", "describe", "list", "reset-offsets"},
 	"topics":              {"alter", "create", "delete", "describe", "empty", "list"},
@@ -26,6 +28,7 @@ var actions = map[string][]string{
 // Any other must name its cluster.
 var omitsServer = map[string]func(*cli.Args) bool{
 	"acls":                   withOption("list"),
+	"backup":                 always,
 	"broker-api-versions":    always,
 	"cluster":                withAction("cluster-id", "list-endpoints", "api-versions"),
 	"configs":                withOption("describe"),

@@ -206,6 +206,15 @@ groups:
           summary: "{{ $labels.instance }} denies {{ $value | humanize }} operations per second"
           runbook: docs/operate/monitoring.md#barnabasauthorizationdenials
 
+      - alert: BarnabasBackupLate
+        expr: max(barnabas_backup_max_lag_seconds{job="barnabas"}) unless max(barnabas_backup_age_seconds{job="barnabas"} <= barnabas_backup_max_lag_seconds{job="barnabas"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backup is older than {{ $value | humanizeDuration }}, or the controller takes none"
+          runbook: docs/operate/monitoring.md#barnabasbackuplate
+
       - alert: BarnabasCertificateExpiring
         expr: barnabas_certificate_expiry_timestamp_seconds{job="barnabas"} - time() < 14 * 86400
         labels:

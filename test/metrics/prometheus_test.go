@@ -97,9 +97,13 @@ func TestDashboardAndAlertsWithPrometheus(t *testing.T) {
 		t.Skip("cannot mount a tmpfs: ", errOut)
 	}
 	t.Cleanup(func() { _ = exec.Command("umount", disk).Run() })
-	first := startBroker(t, 1, "listeners=PLAINTEXT://{addr},SSL://127.0.0.1:0", "ssl.keystore.type=PEM", "ssl.keystore.location="+real.PEM(t).Server)
-	second := startBroker(t, 2, "zookeeper.connect="+first.Keeper, "log.dirs="+filepath.Join(disk, "small"))
-	third := startBroker(t, 3, "zookeeper.connect="+first.Keeper, "zookeeper.session.timeout.ms=6000")
+	backup := backupProperties(t)
+	first := startBroker(t, 1, backup[0], backup[1],
+		"listeners=PLAINTEXT://{addr},SSL://127.0.0.1:0", "ssl.keystore.type=PEM", "ssl.keystore.location="+real.PEM(t).Server)
+	second := startBroker(t, 2, backup[0], backup[1],
+		"zookeeper.connect="+first.Keeper, "log.dirs="+filepath.Join(disk, "small"))
+	third := startBroker(t, 3, backup[0], backup[1],
+		"zookeeper.connect="+first.Keeper, "zookeeper.session.timeout.ms=6000")
 	addrs := []string{first.Addr, second.Addr, third.Addr}
 	createTopic(t, addrs, "__consumer_offsets", []int32{1})
 	createTopic(t, addrs, "orders", []int32{2}, "flush.messages=1") // its lag is known only by asking broker 2

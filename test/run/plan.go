@@ -11,7 +11,8 @@ import (
 
 // interop is the tier of "make test-interop". Every other package is in "make test".
 var interop = []string{
-	"test/acl", "test/api", "test/changeover", "test/client", "test/compat", "test/dynconfig", "test/install",
+	"test/acl", "test/api", "test/backup", "test/bucket",
+	"test/changeover", "test/client", "test/compat", "test/dynconfig", "test/install",
 	"test/interop", "test/keeper", "test/metrics", "test/record", "test/security", "test/storage", "test/streams",
 	"test/mirror", "test/tools", "test/ui", "test/zkcompat",
 }

@@ -10,6 +10,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"barnabas/internal/backup"
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/cluster/voters"
@@ -36,7 +37,7 @@ func StatusCommand() *cli.Command {
 		Name: "status", Short: "Show brokers, disks, skew, unhealthy partitions and moves",
 		Purpose: "This tool shows the state of a cluster on one screen: brokers, the metadata quorum, disks, skew, unhealthy partitions and moves in progress.",
 		Long: "The exit status is 0 if the cluster is healthy, 1 if it could not be described, 2 if it is degraded, and 3 if a partition is offline or below min.insync.replicas. " +
-			"Degraded means that a broker, voter or log directory is down, a broker is suspect or cannot reach another, a replica is out of sync or damaged, a disk is above the limit, moves are stalled, a mirror link has a problem, " +
+			"Degraded means that a broker, voter or log directory is down, a broker is suspect or cannot reach another, a replica is out of sync or damaged, a disk is above the limit, moves are stalled, the backup is late, a mirror link has a problem, " +
 			"or the loss of one rack would stop a partition that can be placed better. Skew alone is healthy.",
 		Example: []string{"barnabas status --bootstrap-server localhost:9092", "barnabas status --output json"},
 		Options: []cli.Option{cli.Bootstrap, cli.CommandConfig},
@@ -55,6 +56,7 @@ type ClusterStatus struct {
 	Skew       Skew                 `json:"skew"`
 	Unhealthy  []UnhealthyPartition `json:"unhealthy"`
 	Exposed    []ExposedPartition   `json:"exposed_to_rack_loss,omitempty"`
+	Backup     *backup.Status       `json:"backup,omitempty"`
 	Moves      []MoveStatus         `json:"moves"`
 	Balancer   *mover.Status        `json:"balancer"` // nil under a Kafka controller
 }
@@ -136,6 +138,7 @@ func DescribeStatus(ctx context.Context, k *kgo.Client) (*ClusterStatus, error) 
 	} else if s.Quorum != nil && len(s.Quorum.Lagging) > 0 {
 		s.degrade("voters %v are out of contact with the quorum's leader", s.Quorum.Lagging)
 	}
+	s.addBackup(ctx, k)
 	s.addBrokers(c, limit)
 	s.addMoves(c)
 	if err := s.addExposed(ctx, client, c); err != nil {
@@ -309,6 +312,7 @@ func (s *ClusterStatus) print(c *cli.Call) error {
 	if s.Quorum != nil {
 		c.Printf("Quorum: leader %d, voters %v.\n", s.Quorum.Leader, s.Quorum.Voters)
 	}
+	printBackup(c, s.Backup)
 	w := tabwriter.NewWriter(c.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "\nBROKER\tADDRESS\tRACK\tSTATE\tREPLICAS\tLEADERS\tSIZE\tDISKS")
 	for _, b := range s.Brokers {

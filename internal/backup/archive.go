@@ -1,0 +1,154 @@
+package backup
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/pbkdf2"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/internal/bucket"
+)
+
+const (
+	snapshotsPrefix = "snapshots/"
+	formatVersion   = 1
+	keyIterations   = 100_000
+	keyBytes        = 32
+)
+
+var (
+	errCorrupt     = errors.New("the object is corrupt")
+	errWrongSecret = errors.New(secretProperty + " is not the secret that the backup was written with")
+	errNoSnapshot  = errors.New("the backup has no snapshot")
+)
+
+// archive reads and writes the snapshots of one cluster's backup.
+type archive struct {
+	name  string
+	store bucket.Store
+	aead  cipher.AEAD
+}
+
+func (s *Settings) storeOf(name string) bucket.Store { return bucket.Sub(s.Store, name+"/") }
+
+// open derives the key, with the backup's unique name as the salt.
+func (s *Settings) open(name string) (*archive, error) {
+	key, err := pbkdf2.Key(sha256.New, s.Secret, []byte(name), keyIterations, keyBytes)
+	if err != nil {
+		return nil, err
+	}
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return nil, err
+	}
+	aead, err := cipher.NewGCMWithRandomNonce(block)
+	return &archive{name, s.storeOf(name), aead}, err
+}
+
+func snapshotKey(seq int64) string { return fmt.Sprintf("%s%020d", snapshotsPrefix, seq) }
+
+func (a *archive) write(ctx context.Context, s *snapshot) error {
+	var plain bytes.Buffer
+	w := gzip.NewWriter(&plain)
+	if err := errors.Join(json.NewEncoder(w).Encode(s), w.Close()); err != nil {
+		return err
+	}
+	key := snapshotKey(s.Seq)
+	data := a.aead.Seal([]byte{formatVersion}, nil, plain.Bytes(), []byte(key))
+	// The checksum tells corruption from a wrong secret.
+	data = binary.BigEndian.AppendUint32(data, checksum(data))
+	_, err := bucket.Write(ctx, a.store, key, data, bucket.Condition{Absent: true})
+	return err
+}
+
+func (a *archive) read(ctx context.Context, seq int64) (*snapshot, error) {
+	key := snapshotKey(seq)
+	data, _, err := bucket.Read(ctx, a.store, key)
+	if err != nil {
+		return nil, err
+	}
+	end := len(data) - crc32.Size
+	if end < 1 || checksum(data[:end]) != binary.BigEndian.Uint32(data[end:]) {
+		return nil, fmt.Errorf("%s: %w", key, errCorrupt)
+	}
+	if data[0] != formatVersion {
+		return nil, fmt.Errorf("%s has format version %d, which needs a later release", key, data[0])
+	}
+	plain, err := a.aead.Open(nil, nil, data[1:end], []byte(key))
+	if err != nil {
+		return nil, errWrongSecret
+	}
+	r, err := gzip.NewReader(bytes.NewReader(plain))
+	if err != nil {
+		return nil, err
+	}
+	s := new(snapshot)
+	return s, json.NewDecoder(r).Decode(s)
+}
+
+// listed is a snapshot as a listing shows it.
+type listed struct {
+	seq      int64
+	modified time.Time
+}
+
+// list returns the snapshots, oldest first.
+func (a *archive) list(ctx context.Context) (all []listed, err error) {
+	for object, err := range a.store.List(ctx, snapshotsPrefix) {
+		if err != nil {
+			return nil, err
+		}
+		if seq, err := strconv.ParseInt(strings.TrimPrefix(object.Key, snapshotsPrefix), 10, 64); err == nil {
+			all = append(all, listed{seq, object.Modified})
+		}
+	}
+	slices.SortFunc(all, func(a, b listed) int { return cmp.Compare(a.seq, b.seq) })
+	return all, nil
+}
+
+// newest returns the last of these snapshots that is intact, or errNoSnapshot.
+func (a *archive) newest(ctx context.Context, all []listed) (*snapshot, error) {
+	for _, l := range slices.Backward(all) {
+		if s, err := a.read(ctx, l.seq); !errors.Is(err, errCorrupt) && !errors.Is(err, bucket.ErrNotFound) {
+			return s, err
+		}
+	}
+	return nil, errNoSnapshot
+}
+
+// at is newest among the snapshots that began no later than a time, unless that is zero.
+func (a *archive) at(ctx context.Context, all []listed, limit time.Time) (found *snapshot, err error) {
+	if limit.IsZero() {
+		return a.newest(ctx, all)
+	}
+	for len(all) > 0 {
+		middle := len(all) / 2
+		switch s, err := a.newest(ctx, all[:middle+1]); {
+		case errors.Is(err, errNoSnapshot):
+			all = all[middle+1:]
+		case err != nil:
+			return nil, err
+		case s.Time.Truncate(time.Millisecond).After(limit): // as commands print it
+			all = all[:middle]
+		default:
+			found, all = s, all[middle+1:]
+		}
+	}
+	if found == nil {
+		return nil, fmt.Errorf("%w from %s or earlier", errNoSnapshot, limit.Format(time.RFC3339))
+	}
+	return found, nil
+}

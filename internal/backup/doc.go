@@ -1,0 +1,35 @@
+// Package backup copies a running cluster to an object store, and restores from that copy.
+//
+// The active controller takes a snapshot in rounds. It reads the group offsets and the metadata,
+// has the leaders upload their new batches, those of the schema registry last, and then writes
+// the snapshot. So a group's offsets are no newer than the records, and no record is newer than
+// the schemas. Leaders keep no progress: each request carries the partition's state and returns
+// the next. A restore is a link of package mirror whose source is one snapshot.
+//
+// # Objects
+//
+// Below barnabas-backup/NAME/, where NAME is the cluster id and the time of the first round:
+//
+//	cluster                                     the mark of package bucket
+//	snapshots/SEQ                               version (1) | AES-256-GCM(gzip(JSON)) | CRC-32C
+//	topics/ID/PARTITION/RUN/FIRST-END-SEQ-CRC   a chunk: whole batches, as in a segment file
+//
+// A run is a range of offsets that one leader uploaded in one epoch. Snapshots list runs, and
+// chunks are found by listing, so a snapshot does not grow with the records.
+//
+// # Invariants
+//
+//  1. Objects never change. A snapshot is written only if its number is free, which fences
+//     former controllers. What former leaders upload is in no snapshot's runs.
+//  2. Snapshot N needs only chunks that snapshot N-1 needed, or that carry the number N.
+//     So the oldest retained snapshot alone decides what may be deleted.
+//  3. A copy that may have missed a tombstone, a marker or a truncation is never extended.
+//     It stays restorable until its replacement is complete.
+//  4. What cannot be read keeps its previous state and time, so it shows in the backup's age.
+//  5. A cluster writes only below the name in its own znode, and a restore writes nothing to its source.
+//
+// # Goroutines and locks
+//
+// [Service.Run] owns the rounds, their workers and the sweep. Service.mu guards what commands
+// read. restorer.mu serializes the restore commands, and is held across their I/O.
+package backup

@@ -1,0 +1,162 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/znode"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func codeError(code int16) error { return mirror.ResponseError(code, nil) }
+
+func listedGroup(g kmsg.ListGroupsResponseGroup) group {
+	if g.ProtocolType == "share" {
+		return group{g.Group, shareGroup}
+	}
+	return group{g.Group, consumerGroup}
+}
+
+// readGroups returns the offsets of all groups by topic name. A group that cannot be read keeps
+// those of the last snapshot (invariant 4).
+func (r *round) readGroups(ctx context.Context) map[string][]groupOffset {
+	offsets := map[string][]groupOffset{}
+	zooKeeperErr := r.readZooKeeperGroups(ctx, offsets)
+	groups, failedBrokers := r.listGroups(ctx)
+	failure := zooKeeperErr
+	for _, err := range failedBrokers {
+		failure = err
+	}
+	// No broker lists a group while its coordinator moves.
+	for _, t := range r.last.Topics {
+		for _, o := range t.Offsets {
+			if !t.deleted() && o.Kind != zooKeeperGroup {
+				groups[o.group] = true
+			}
+		}
+	}
+	failed := map[group]bool{}
+	for g := range groups {
+		found, err := r.readGroup(ctx, g, failedBrokers)
+		if err != nil && err != wire.GroupIDNotFound {
+			failed[g], failure = true, fmt.Errorf("group %s: %w", g.Name, err)
+			continue
+		}
+		for name, list := range found {
+			offsets[name] = append(offsets[name], list...)
+		}
+	}
+	if failure == nil {
+		r.next.MetadataAt = r.next.Time
+		return offsets
+	}
+	r.problemf("cannot read all group offsets: %v", failure)
+	r.next.MetadataAt = r.last.MetadataAt
+	for id, t := range r.last.Topics {
+		if current := r.o.Metadata.Topic(t.Name); t.deleted() || (current != nil && current.ID.String() != id) {
+			continue
+		}
+		for _, o := range t.Offsets {
+			if failed[o.group] || (o.Kind == zooKeeperGroup && zooKeeperErr != nil) {
+				offsets[t.Name] = append(offsets[t.Name], o)
+			}
+		}
+	}
+	return offsets
+}
+
+func (r *round) listGroups(ctx context.Context) (groups map[group]bool, failed map[int32]error) {
+	groups, failed = map[group]bool{}, map[int32]error{}
+	coordinators := map[int32]bool{}
+	if t := r.o.Metadata.Topic(offsetsTopic); t != nil {
+		for _, p := range t.Partitions {
+			coordinators[p.Leader] = true
+		}
+	}
+	for broker := range coordinators {
+		if broker < 0 {
+			failed[broker] = wire.CoordinatorNotAvailable
+			continue
+		}
+		response, err := r.o.Send(ctx, broker, &kmsg.ListGroupsRequest{Version: 4})
+		if err == nil {
+			err = codeError(response.(*kmsg.ListGroupsResponse).ErrorCode)
+		}
+		if err != nil {
+			failed[broker] = fmt.Errorf("broker %d: %w", broker, err)
+			continue
+		}
+		for _, g := range response.(*kmsg.ListGroupsResponse).Groups {
+			groups[listedGroup(g)] = true
+		}
+	}
+	return groups, failed
+}
+
+// readGroup asks the group's coordinator, unless that is among the brokers that have failed, to which it adds.
+func (r *round) readGroup(ctx context.Context, g group, failed map[int32]error) (map[string][]groupOffset, error) {
+	response, err := r.o.Send(ctx, r.o.BrokerID, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: g.Name})
+	if err != nil {
+		return nil, err
+	}
+	coordinator := response.(*kmsg.FindCoordinatorResponse)
+	if err := cmp.Or(codeError(coordinator.ErrorCode), failed[coordinator.NodeID]); err != nil {
+		return nil, err
+	}
+	var request kmsg.Request = &kmsg.OffsetFetchRequest{Version: 7, Group: g.Name}
+	if g.Kind == shareGroup {
+		request = &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: g.Name}}}
+	}
+	if response, err = r.o.Send(ctx, coordinator.NodeID, request); err != nil {
+		failed[coordinator.NodeID] = err
+		return nil, err
+	}
+	offsets := map[string][]groupOffset{}
+	add := func(topic string, code int16, o groupOffset) {
+		if err = cmp.Or(err, codeError(code)); o.Offset >= 0 {
+			offsets[topic] = append(offsets[topic], o)
+		}
+	}
+	switch response := response.(type) {
+	case *kmsg.OffsetFetchResponse:
+		err = codeError(response.ErrorCode)
+		for _, t := range response.Topics {
+			for _, p := range t.Partitions {
+				add(t.Topic, p.ErrorCode, groupOffset{g, p.Partition, p.Offset, *cmp.Or(p.Metadata, new(""))})
+			}
+		}
+	case *kmsg.DescribeShareGroupOffsetsResponse:
+		for _, described := range response.Groups {
+			err = codeError(described.ErrorCode)
+			for _, t := range described.Topics {
+				for _, p := range t.Partitions {
+					add(t.Topic, p.ErrorCode, groupOffset{g, p.Partition, p.StartOffset, ""})
+				}
+			}
+		}
+	}
+	return offsets, err
+}
+
+// readZooKeeperGroups adds the offsets of Kafka 0.8's consumers. It skips what is not an
+// offset, since any client can write there.
+func (r *round) readZooKeeperGroups(ctx context.Context, offsets map[string][]groupOffset) error {
+	znodes, err := glob(ctx, r.o.ZooKeeper, znode.ConsumerOffsetsPath("*", "*")+"/*")
+	if err != nil {
+		return err
+	}
+	for at, data := range znodes {
+		parts := strings.Split(at, "/") // "", consumers, GROUP, offsets, TOPIC, PARTITION
+		g, topic := group{parts[2], zooKeeperGroup}, parts[4]
+		index, indexErr := znode.ParsePartition(parts[5])
+		if offset, err := znode.DecodeConsumerOffset(data); err == nil && indexErr == nil {
+			offsets[topic] = append(offsets[topic], groupOffset{g, index, offset, ""})
+		}
+	}
+	return nil
+}

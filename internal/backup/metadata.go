@@ -1,0 +1,150 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/config"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
+)
+
+const offsetsTopic = "__consumer_offsets"
+
+// isInternal reports whether a topic is a coordinator's. Groups are saved by their offsets instead.
+func isInternal(name string) bool {
+	return name == offsetsTopic || name == "__transaction_state" || name == "__share_group_state"
+}
+
+// inheritedConfigs decide what a topic keeps, so it must not get other defaults for them from a new cluster.
+var inheritedConfigs = []string{
+	"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms",
+	"max.message.bytes", "message.timestamp.type",
+}
+
+func topicDefaults(c *config.Broker) map[string]string {
+	defaults := map[string]string{}
+	for _, entry := range c.DescribeTopic(nil, inheritedConfigs) {
+		if entry.Value != nil {
+			defaults[entry.Name] = *entry.Value
+		}
+	}
+	return defaults
+}
+
+// glob returns the data of the znodes that match the patterns, in which the element * is any child.
+func glob(ctx context.Context, zk *zookeeper.Client, patterns ...string) (map[string][]byte, error) {
+	var all []string
+	for _, pattern := range patterns {
+		parts := strings.Split(pattern, "/*")
+		paths := parts[:1]
+		for _, suffix := range parts[1:] {
+			reads, err := zk.ChildrenMany(ctx, paths, false)
+			if err != nil {
+				return nil, err
+			}
+			var below []string
+			for i, read := range reads {
+				if read.Err != nil && !errors.Is(read.Err, jute.ErrNoNode) {
+					return nil, fmt.Errorf("%s: %w", paths[i], read.Err)
+				}
+				for _, child := range read.Children {
+					below = append(below, paths[i]+"/"+child+suffix)
+				}
+			}
+			paths = below
+		}
+		all = append(all, paths...)
+	}
+	reads, err := zk.GetMany(ctx, all, false)
+	found := map[string][]byte{}
+	for i, read := range reads {
+		if read.Err == nil {
+			found[all[i]] = read.Data
+		} else if !errors.Is(read.Err, jute.ErrNoNode) {
+			return nil, fmt.Errorf("%s: %w", all[i], read.Err)
+		}
+	}
+	return found, err
+}
+
+// readMetadata fills in all of the next snapshot but the new records. offsets are by topic name.
+func (r *round) readMetadata(ctx context.Context, offsets map[string][]groupOffset) (err error) {
+	zk := r.o.ZooKeeper
+	if err := zk.Barrier(ctx); err != nil {
+		return err
+	}
+	r.next.Defaults, r.next.Entities = topicDefaults(r.o.Config.Load()), map[string]map[string]string{}
+	kinds := []znode.EntityType{znode.UserEntity, znode.ClientEntity, znode.IPEntity, znode.GroupEntity, znode.BrokerEntity}
+	for _, kind := range kinds {
+		entries, err := dynconfig.NewStore(zk).Configs(ctx, kind)
+		if err != nil {
+			return err
+		}
+		for _, e := range entries {
+			if ofOneBroker := kind == znode.BrokerEntity && !e.Entity.Default; !ofOneBroker && len(e.Props) > 0 {
+				r.next.Entities[e.Entity.EntityPath()] = e.Props
+			}
+		}
+	}
+	literal, prefixed := znode.ACLTypePath("*", znode.Literal), znode.ACLTypePath("*", znode.Prefixed)
+	if r.next.ACLs, err = glob(ctx, zk, literal+"/*", prefixed+"/*"); err != nil {
+		return err
+	}
+	if r.next.Links, err = r.o.Mirrors.Export(); err != nil {
+		r.problemf("cannot read the mirror links: %v", err)
+		r.next.Links, r.next.MetadataAt = r.last.Links, r.last.MetadataAt
+	}
+	return r.readTopics(ctx, offsets)
+}
+
+func (r *round) readTopics(ctx context.Context, offsets map[string][]groupOffset) error {
+	znodes, err := glob(ctx, r.o.ZooKeeper, znode.ConfigPath(znode.TopicEntity)+"/*", znode.DeleteTopics+"/*", znode.Topics+"/*")
+	if err != nil {
+		return err
+	}
+	unreadable := map[string]bool{}
+	for at, data := range znodes {
+		name := path.Base(at)
+		_, deleting := znodes[znode.DeleteTopicPath(name)]
+		if at != znode.TopicPath(name) || deleting || isInternal(name) {
+			continue
+		}
+		stored, err := znode.DecodeTopic(data)
+		if err == nil && stored.ID.IsZero() {
+			err = errors.New("it has no topic id, which needs inter.broker.protocol.version 2.8 or later")
+		}
+		configs, configErr := znode.DecodeConfig(znodes[znode.TopicConfig(name).Path()])
+		if err := errors.Join(err, configErr); err != nil {
+			r.problemf("topic %s: %v", name, err)
+			unreadable[name], r.next.MetadataAt = true, r.last.MetadataAt
+			continue
+		}
+		first := stored.Partitions[0]
+		t := &topic{Name: name, Replicas: len(first.Replicas) - len(first.Removing), Configs: configs, Offsets: offsets[name]}
+		if previous := r.last.Topics[stored.ID.String()]; previous != nil {
+			t.Partitions = slices.Clone(previous.Partitions)
+		}
+		for len(t.Partitions) < len(stored.Partitions) {
+			t.Partitions = append(t.Partitions, partition{CompleteAt: r.last.MetadataAt}) // it did not exist then
+		}
+		r.next.Topics[stored.ID.String()] = t
+	}
+	for id, previous := range r.last.Topics {
+		if r.next.Topics[id] == nil {
+			t := *previous
+			t.Partitions = slices.Clone(t.Partitions)
+			if !t.deleted() && !unreadable[t.Name] {
+				t.DeletedAt = r.next.Time
+			}
+			r.next.Topics[id] = &t
+		}
+	}
+	return nil
+}

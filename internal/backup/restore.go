@@ -1,0 +1,297 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
+)
+
+const maxLinkName = 100
+
+// RestoreRequest starts a restore, or follows the one that the same options have started.
+type RestoreRequest struct {
+	Selection
+	Properties map[string]string // of the store; none for the brokers' own
+	Topic      string            // empty for the whole cluster
+	TopicID    string            // chooses among topics of that name
+	As         string
+	Removed    bool   // include the records below the log start offsets
+	GiveUp     bool   // finish with what has arrived
+	Options    string // as typed, since an age selects another Time in each run
+	Run        string // unique to one run of the command
+}
+
+func (q *RestoreRequest) link() mirror.Request {
+	name := "restore"
+	if q.Topic != "" {
+		name += "-" + cmp.Or(q.As, q.Topic)
+	}
+	if len(name) > maxLinkName {
+		name = fmt.Sprintf("restore-%x", sha256.Sum256([]byte(name)))
+	}
+	return linkNamed(name)
+}
+
+func linkNamed(name string) mirror.Request { return mirror.Request{Link: mirror.Link{Name: name}} }
+
+// Report is the state of a restore.
+type Report struct {
+	Backup     string              `json:"backup"`
+	Time       time.Time           `json:"time"` // of the snapshot
+	Finished   bool                `json:"finished"`
+	Partitions []RestoredPartition `json:"partitions"`
+	Problems   []string            `json:"problems,omitempty"` // once it has finished, what is missing
+	Warnings   []string            `json:"warnings,omitempty"`
+	Links      []string            `json:"paused_links,omitempty"`
+}
+
+// RestoredPartition says how far a partition's data reaches.
+type RestoredPartition struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Start     int64  `json:"start_offset"`
+	End       int64  `json:"end_offset"`
+	BackupEnd int64  `json:"backup_end_offset"`
+	// CompleteAt is a time at which the original had nothing beyond BackupEnd; zero if none is known.
+	CompleteAt time.Time `json:"complete_at,omitzero"`
+}
+
+// restorer serves the restore commands on the controller. Each step can be repeated, and
+// the progress is in znodes.
+type restorer struct {
+	o  *Options
+	mu struct {
+		sync.Mutex
+		sources map[string]*source // of unfinished restores by link name; spares each poll the snapshot
+	}
+}
+
+func restorePath(link mirror.Request) string { return znode.Restores + "/" + link.Link.Name }
+
+func (r *restorer) serveRestore(ctx context.Context, q RestoreRequest) (*Report, error) {
+	if !r.o.IsController() {
+		return nil, wire.NotController
+	}
+	if name := cmp.Or(q.As, q.Topic); name != "" {
+		if err := r.checkName(name); err != nil {
+			return nil, err
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	link := q.link()
+	plan, status, err := r.current(ctx, link)
+	if err != nil {
+		return nil, err
+	}
+	active := status != nil && (plan.FinishedBy == "" || plan.FinishedBy == q.Run)
+	switch {
+	case !active && q.GiveUp:
+		return nil, errors.New("no such restore is in progress")
+	case !active:
+		delete(r.mu.sources, link.Link.Name)
+		if plan, err = r.start(ctx, &q, status != nil); err != nil {
+			return nil, err
+		}
+		status = &mirror.LinkStatus{} // the next request gets the real one
+	case plan.Selection != q.Options:
+		return nil, fmt.Errorf("another restore is in progress; follow it with barnabas restore%s", plan.Selection)
+	case q.GiveUp && status.State != mirror.Finished:
+		if _, err := r.o.Mirrors.Failover(ctx, link); err != nil {
+			return nil, err
+		}
+	}
+	c, err := r.contentsLocked(ctx, &q, plan)
+	if err != nil {
+		return nil, err
+	}
+	if status.State == mirror.Finished {
+		if err := r.finish(ctx, &q, &plan, c); err != nil {
+			return nil, err
+		}
+		delete(r.mu.sources, link.Link.Name)
+	}
+	return report(plan, c, status), nil
+}
+
+// current returns the restore that has a link, or a nil status.
+func (r *restorer) current(ctx context.Context, link mirror.Request) (znode.Restore, *mirror.LinkStatus, error) {
+	data, _, err := dynconfig.NewStore(r.o.ZooKeeper).Get(ctx, restorePath(link))
+	if errors.Is(err, jute.ErrNoNode) {
+		return znode.Restore{}, nil, nil
+	} else if err != nil {
+		return znode.Restore{}, nil, err
+	}
+	plan, err := znode.DecodeRestore(data)
+	if err != nil {
+		return plan, nil, err
+	}
+	if err := r.o.Mirrors.Refresh(ctx); err != nil {
+		return plan, nil, err
+	}
+	links, err := r.o.Mirrors.Status(ctx, mirror.Request{})
+	for _, status := range links {
+		if status.Name == link.Link.Name && status.Kind == LinkKind {
+			return plan, &status, err
+		}
+	}
+	return plan, nil, err
+}
+
+func (r *restorer) contentsLocked(ctx context.Context, q *RestoreRequest, plan znode.Restore) (*contents, error) {
+	name := q.link().Link.Name
+	if s := r.mu.sources[name]; s != nil && slices.Equal(s.plan.Encode(), plan.Encode()) {
+		return s.load(ctx)
+	}
+	s, err := r.o.open(plan, q.Properties)
+	if err != nil {
+		return nil, err
+	}
+	c, err := s.load(ctx)
+	if err == nil {
+		r.mu.sources[name] = s
+	}
+	return c, err
+}
+
+// start checks a request before it changes anything. The link comes last, so that no record is
+// readable before its ACLs are in place. replace deletes the link of an earlier restore.
+func (r *restorer) start(ctx context.Context, q *RestoreRequest, replace bool) (plan znode.Restore, err error) {
+	if err := r.checkVacant(ctx, q); err != nil {
+		return plan, err
+	}
+	settings, err := r.o.settingsFor(q.Properties)
+	if err != nil {
+		return plan, err
+	}
+	plan, s, err := r.choose(ctx, settings, q)
+	if err != nil {
+		return plan, err
+	}
+	c, link := selectContents(s, plan), q.link()
+	plan.Warnings = append(plan.Warnings, r.warnings(c, q.Topic == "")...)
+	if replace {
+		if _, err := r.o.Mirrors.Delete(ctx, link); err != nil {
+			return plan, err
+		}
+	}
+	if q.Topic == "" {
+		if err := r.restoreAccess(ctx, s); err != nil {
+			return plan, err
+		}
+	}
+	if err := r.savePaused(ctx, c); err != nil {
+		return plan, err
+	}
+	if err := r.put(ctx, restorePath(link), plan.Encode()); err != nil {
+		return plan, err
+	}
+	link.Link.Kind, link.Link.Topics, link.Link.Once = LinkKind, ".*", true
+	link.Link.Source = fmt.Sprintf("backup %s in %s", plan.Backup, settings.Location)
+	link.Secrets = map[string]string{}
+	maps.Copy(link.Secrets, q.Properties)
+	link.Secrets[planSecret] = string(plan.Encode())
+	if _, err := r.o.Mirrors.Create(ctx, link); err != nil {
+		return plan, err
+	}
+	r.o.Logger.Info("restore started", "backup", plan.Backup, "snapshot_time", s.Time, "topics", len(c.ids))
+	return plan, nil
+}
+
+// put creates or replaces a znode.
+func (r *restorer) put(ctx context.Context, path string, data []byte) error {
+	store := dynconfig.NewStore(r.o.ZooKeeper)
+	err := store.CreateRecursive(ctx, path, data)
+	if errors.Is(err, jute.ErrNodeExists) {
+		_, err = store.Set(ctx, path, data, zookeeper.AnyVersion)
+	}
+	return err
+}
+
+func (r *restorer) finish(ctx context.Context, q *RestoreRequest, plan *znode.Restore, c *contents) (err error) {
+	if plan.FinishedBy != "" {
+		return nil
+	}
+	if err := r.restoreZooKeeperGroups(ctx, c); err != nil {
+		return err
+	}
+	if groups := r.activeGroups(ctx, c); len(groups) > 0 {
+		plan.Warnings = append(plan.Warnings, "these groups have members here, and got no offsets unless they "+
+			"joined after the records had arrived: "+strings.Join(groups, ", "))
+	}
+	if q.Topic == "" && len(c.Links) > 0 {
+		if plan.Links, err = r.o.Mirrors.Import(ctx, c.Links); err != nil {
+			return err
+		}
+	}
+	plan.FinishedBy = q.Run
+	return r.put(ctx, restorePath(q.link()), plan.Encode())
+}
+
+// arrived returns where the records end in a partition that was given up. Its end offset
+// does not say, because markers follow them. Without its leader's word it is incomplete.
+func arrived(p mirror.PartitionStatus, backupEnd int64) int64 {
+	if p.SourceEnd >= 0 && p.Lag >= 0 {
+		return p.SourceEnd - p.Lag
+	}
+	return min(p.End, backupEnd) - 1
+}
+
+func report(plan znode.Restore, c *contents, status *mirror.LinkStatus) *Report {
+	r := &Report{
+		Backup: plan.Backup, Time: c.Time, Finished: plan.FinishedBy != "", Warnings: plan.Warnings, Links: plan.Links,
+		Partitions: []RestoredPartition{},
+	}
+	if status.State == mirror.Paused {
+		r.Problems = []string{"it is paused until barnabas mirror resume --name " + status.Name}
+	} else if !r.Finished {
+		r.Problems = slices.Clone(status.Problems)
+	}
+	copied := map[wire.TopicPartition]mirror.PartitionStatus{}
+	for _, t := range status.Topics {
+		for _, p := range t.Partitions {
+			if t.State == mirror.Finished && !t.Promoted {
+				p.End = arrived(p, c.partition(wire.TopicPartition{Topic: t.Name, Partition: p.Partition}).Copy.End)
+			}
+			copied[wire.TopicPartition{Topic: t.Name, Partition: p.Partition}] = p
+		}
+	}
+	var absent []string
+	for _, name := range slices.Sorted(maps.Keys(c.ids)) {
+		if _, ok := copied[wire.TopicPartition{Topic: name}]; !ok && r.Finished {
+			absent = append(absent, name)
+			continue
+		}
+		for i, saved := range c.topic(name).Partitions {
+			tp := wire.TopicPartition{Topic: name, Partition: int32(i)}
+			p := copied[tp]
+			end := min(max(p.End, 0), saved.Copy.End) // without the final markers
+			r.Partitions = append(r.Partitions,
+				RestoredPartition{name, tp.Partition, min(max(p.Start, 0), end), end, saved.Copy.End, saved.CompleteAt})
+			if r.Finished && end < saved.Copy.End {
+				r.Problems = append(r.Problems, fmt.Sprintf("%s lacks offsets %d to %d", tp, end, saved.Copy.End-1))
+			} else if !r.Finished && p.Problem != "" {
+				r.Problems = append(r.Problems, fmt.Sprintf("%s: %s", tp, p.Problem))
+			}
+		}
+	}
+	if len(absent) > 0 {
+		r.Problems = append(r.Problems, "these topics were not restored, or were created or deleted here meanwhile: "+
+			strings.Join(absent, ", "))
+	}
+	return r
+}

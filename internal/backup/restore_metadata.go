@@ -1,0 +1,132 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// restoreAccess adds the ACLs, users, quotas and cluster-wide configs. What the new cluster
+// has set stays, such as the password of the operator who restores.
+func (r *restorer) restoreAccess(ctx context.Context, s *snapshot) error {
+	for at, data := range s.ACLs {
+		if err := r.addACLs(ctx, at, data); err != nil {
+			return fmt.Errorf("cannot restore %s: %w", at, err)
+		}
+	}
+	for at, saved := range s.Entities {
+		if err := r.addEntity(ctx, at, saved); err != nil {
+			return fmt.Errorf("cannot restore the configs of %s: %w", at, err)
+		}
+	}
+	return r.o.CatchUp(ctx)
+}
+
+func (r *restorer) addEntity(ctx context.Context, at string, saved map[string]string) error {
+	entity, err := znode.ParseEntityPath(at)
+	if err != nil {
+		return err
+	}
+	merge := func(current dynconfig.Config) (map[string]string, error) {
+		merged := maps.Clone(saved)
+		if entity.Type == znode.BrokerEntity {
+			limitMinISR(merged, r.o.brokers())
+			maps.DeleteFunc(merged, func(key, _ string) bool { return r.o.Config.Load().ControlsAccess(key) })
+		}
+		// A user who has a password here must not get the old one back under another mechanism.
+		isPassword := func(key string) bool { return strings.HasPrefix(key, "SCRAM-") }
+		if slices.ContainsFunc(slices.Collect(maps.Keys(current.Props)), isPassword) {
+			maps.DeleteFunc(merged, func(key, _ string) bool { return isPassword(key) })
+		}
+		maps.Copy(merged, current.Props)
+		return merged, current.Malformed
+	}
+	// Skipping what is there lets a request that timed out get further when it is repeated.
+	store := dynconfig.NewStore(r.o.ZooKeeper)
+	current, err := store.Config(ctx, entity)
+	if err != nil {
+		return err
+	}
+	if merged, err := merge(current); err != nil || maps.Equal(merged, current.Props) {
+		return err
+	}
+	return store.UpdateConfig(ctx, entity, merge)
+}
+
+// addACLs writes the znode itself, so that the ACLs are kept even without an authorizer.
+func (r *restorer) addACLs(ctx context.Context, at string, saved []byte) error {
+	resource, err := znode.ParseACLPath(at)
+	if err != nil {
+		return err
+	}
+	zk, changes := r.o.ZooKeeper, znode.ACLChangesPath(resource.Pattern)
+	write := zookeeper.CreateOp(at, saved, zookeeper.Persistent)
+	switch current, stat, err := zk.Get(ctx, at); {
+	case errors.Is(err, jute.ErrNoNode):
+		if err := zk.EnsurePaths(ctx, path.Dir(at), changes); err != nil {
+			return err
+		}
+	case err != nil || slices.Equal(current, saved):
+		return err
+	default:
+		entries, currentErr := znode.DecodeACLs(current)
+		added, savedErr := znode.DecodeACLs(saved)
+		if err := errors.Join(currentErr, savedErr); err != nil {
+			return err
+		}
+		added = slices.DeleteFunc(added, func(e znode.ACLEntry) bool { return slices.Contains(entries, e) })
+		write = zookeeper.SetOp(at, znode.EncodeACLs(append(entries, added...)), stat.Version)
+	}
+	_, err = zk.Multi(ctx, write,
+		zookeeper.CreateOp(changes+"/"+znode.ACLChangePrefix, znode.EncodeACLChange(resource), zookeeper.PersistentSequential))
+	return err
+}
+
+// activeGroups returns the restored groups that have members, as far as the brokers respond.
+func (r *restorer) activeGroups(ctx context.Context, c *contents) (names []string) {
+	ctx, cancel := context.WithTimeout(ctx, commandWait)
+	defer cancel()
+	restored := c.offsets()
+	for _, broker := range r.o.Metadata.Cluster().Brokers {
+		response, err := r.o.Send(ctx, broker.ID, &kmsg.ListGroupsRequest{Version: 4})
+		if err != nil {
+			continue
+		}
+		for _, g := range response.(*kmsg.ListGroupsResponse).Groups {
+			if restored[listedGroup(g)] != nil && g.GroupState != "Empty" {
+				names = append(names, g.Group)
+			}
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (r *restorer) restoreZooKeeperGroups(ctx context.Context, c *contents) error {
+	store := dynconfig.NewStore(r.o.ZooKeeper)
+	for g, offsets := range c.offsets() {
+		for _, o := range offsets {
+			_, ends := r.o.Mirrors.Copied(o.Topic)
+			if g.Kind != zooKeeperGroup || int(o.Partition) >= len(ends) {
+				continue
+			}
+			data := znode.EncodeConsumerOffset(min(o.Offset, ends[o.Partition]))
+			err := store.CreateRecursive(ctx, znode.ConsumerOffsetPath(g.Name, o.Topic, o.Partition), data)
+			if err != nil && !errors.Is(err, jute.ErrNodeExists) {
+				return err
+			}
+		}
+	}
+	return nil
+}

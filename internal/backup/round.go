@@ -1,0 +1,162 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+)
+
+const (
+	// A broker holds at most uploadsPerBroker chunks in memory.
+	uploadsPerBroker = 4
+	chunkBytes       = 8 << 20
+	// retryBytes is the first chunk after a failure, so that a slow store still makes progress.
+	retryBytes = 256 << 10
+	// maxUploadTime bounds the work that a failed round loses.
+	maxUploadTime = 30 * time.Second
+)
+
+// round builds and writes one snapshot.
+type round struct {
+	*term
+	began      time.Time
+	next       *snapshot
+	problems   []string
+	unfinished atomic.Bool // some partition ran out of time
+}
+
+func (r *round) problemf(format string, args ...any) {
+	r.problems = append(r.problems, fmt.Sprintf(format, args...))
+}
+
+func (r *round) run(ctx context.Context) error {
+	r.next = &snapshot{Seq: r.nextSeq, ClusterID: r.o.ClusterID, Time: r.began.UTC(), Topics: map[string]*topic{}}
+	if err := r.readMetadata(ctx, r.readGroups(ctx)); err != nil {
+		return fmt.Errorf("cannot read the metadata: %w", err)
+	}
+	r.swept.apply(r.next, r.o.Logger)
+	if r.swept.err != nil {
+		r.problemf("cannot check and expire objects: %v", r.swept.err)
+	}
+	r.uploadTopics(ctx, func(name string) bool { return name != wire.SchemasTopic })
+	r.uploadTopics(ctx, func(name string) bool { return name == wire.SchemasTopic })
+	r.reportPartitions()
+	if !r.o.IsController() {
+		return wire.NotController
+	}
+	if err := r.verify(ctx, r.archive.store); err != nil {
+		return err
+	}
+	return r.archive.write(ctx, r.next)
+}
+
+// reportPartitions adds each distinct problem of the partitions once.
+func (r *round) reportPartitions() {
+	affected := map[string][]string{}
+	for _, t := range r.next.Topics {
+		for i, p := range t.Partitions {
+			if p.Problem != "" && !t.deleted() {
+				affected[p.Problem] = append(affected[p.Problem], fmt.Sprint(t.Name, "-", i))
+			}
+		}
+	}
+	for problem, names := range affected {
+		if len(names) == 1 {
+			r.problemf("%s: %s", names[0], problem)
+		} else {
+			r.problemf("%s and %d more: %s", slices.Min(names), len(names)-1, problem)
+		}
+	}
+}
+
+// task is a partition in a round. The worker that took it from the queue owns it.
+type task struct {
+	request uploadRequest
+	state   *partition
+}
+
+func (r *round) uploadTopics(ctx context.Context, selects func(name string) bool) {
+	byLeader := map[int32][]*task{}
+	for _, id := range slices.Sorted(maps.Keys(r.next.Topics)) {
+		t := r.next.Topics[id]
+		if t.deleted() || !selects(t.Name) {
+			continue
+		}
+		for i := range t.Partitions {
+			state := &t.Partitions[i]
+			p := r.o.Metadata.Partition(t.Name, int32(i))
+			if p == nil || p.Leader < 0 {
+				state.Problem = "the partition has no leader"
+				continue
+			}
+			request := uploadRequest{
+				TopicPartition: wire.TopicPartition{Topic: t.Name, Partition: int32(i)}, TopicID: id,
+				Backup: r.archive.name, Seq: r.next.Seq, Time: r.next.Time, Target: -1, MaxBytes: chunkBytes,
+			}
+			if state.Problem != "" {
+				request.MaxBytes = retryBytes
+			}
+			byLeader[p.Leader] = append(byLeader[p.Leader], &task{request, state})
+		}
+	}
+	var workers sync.WaitGroup
+	for leader, tasks := range byLeader {
+		q := &queue{leader: leader, tasks: make(chan *task, len(tasks))}
+		q.deadline = time.Now().Add(min(r.interval(), maxUploadTime))
+		slices.SortStableFunc(tasks, func(a, b *task) int { return a.state.CompleteAt.Compare(b.state.CompleteAt) })
+		for _, t := range tasks {
+			q.tasks <- t
+		}
+		for range uploadsPerBroker {
+			workers.Go(func() { r.work(ctx, q) })
+		}
+	}
+	workers.Wait()
+}
+
+// queue gives the partitions of one leader a chunk each in turn, so that a backlog delays no other partition.
+type queue struct {
+	leader   int32
+	tasks    chan *task
+	deadline time.Time              // after it, no partition is queued again
+	failure  atomic.Pointer[string] // set after the deadline, it spares the rest a timeout each
+}
+
+func (r *round) work(ctx context.Context, q *queue) {
+	for {
+		var t *task
+		select {
+		case t = <-q.tasks:
+		default:
+			return
+		}
+		if failure := q.failure.Load(); failure != nil {
+			t.state.Problem = *failure
+			continue
+		}
+		t.request.State = *t.state
+		var response uploadResponse
+		err := r.o.call(ctx, q.leader, uploadCommand, t.request, &response)
+		late := time.Now().After(q.deadline)
+		if err != nil {
+			failure := fmt.Sprintf("broker %d: %v", q.leader, err)
+			if t.state.Problem = failure; late {
+				q.failure.Store(&failure)
+			}
+			continue
+		}
+		*t.state, t.request.Target = response.State, response.Target
+		t.request.MaxBytes = min(2*t.request.MaxBytes, chunkBytes)
+		if response.More && late {
+			r.unfinished.Store(true)
+		} else if response.More {
+			q.tasks <- t
+		}
+	}
+}

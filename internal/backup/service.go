@@ -1,0 +1,268 @@
+package backup
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"barnabas/internal/bucket"
+	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// The names of the commands. All but uploadCommand go to the controller.
+const (
+	StatusCommand   = "backup.status"
+	NowCommand      = "backup.now"
+	ListCommand     = "backup.list"
+	RestoreCommand  = "restore.run"
+	ResumeCommand   = "restore.resume"
+	uploadCommand   = "backup.upload"
+	deletionCommand = "backup.deletion"
+)
+
+const (
+	// roundsPerLag leaves time within backup.max.lag.ms for one round to fail.
+	roundsPerLag   = 3
+	roundsPerSweep = 36
+	controllerPoll = 250 * time.Millisecond
+	retryBackoff   = 5 * time.Second
+)
+
+// ErrDisabled means that the properties name no store.
+var ErrDisabled = errors.New("no backup is configured: set backup.storage.root or backup.storage.s3.bucket.name")
+
+// Options are the arguments of [New]. All but Settings are required.
+type Options struct {
+	Destination
+	ClusterID    string
+	ZooKeeper    *zookeeper.Client
+	Replicas     *replica.Manager
+	Mirrors      *mirror.Service
+	IsController func() bool
+	TrustsClock  func(now time.Time) bool
+	BadTopicName func(name string) (reason string)
+	// CatchUp waits until Config reflects ZooKeeper.
+	CatchUp func(context.Context) error
+	// Send sends a request to a broker, which may be this one.
+	Send     func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error)
+	BrokerID int32
+	Logger   *slog.Logger
+}
+
+func (o *Options) call(ctx context.Context, broker int32, name string, in, out any) error {
+	return command.Call(ctx, func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
+		return o.Send(ctx, broker, r)
+	}, name, in, out)
+}
+
+// Service is a broker's part in its cluster's backup.
+type Service struct {
+	o                 Options
+	maxLag, retention time.Duration
+	process           string        // tells this process from earlier ones of the broker
+	wake              chan struct{} // asks for a round
+	mu                struct {
+		sync.Mutex
+		copying   map[wire.TopicPartition]time.Time // see Copying
+		status    Status
+		loaded    bool          // status describes this term as the controller
+		changed   chan struct{} // closed and replaced with each status
+		deletions int           // the rounds that deletions have asked for since deletionsSince
+
+		deletionsSince time.Time
+	}
+}
+
+// New returns a Service that is idle until [Service.Run].
+func New(o Options) *Service {
+	c := o.Config.Load()
+	s := &Service{
+		o: o, maxLag: c.Duration("backup.max.lag.ms"), retention: c.Duration("backup.retention.ms"),
+		process: rand.Text()[:runIDLength], wake: make(chan struct{}, 1),
+	}
+	s.mu.copying, s.mu.changed = map[wire.TopicPartition]time.Time{}, make(chan struct{})
+	return s
+}
+
+// Commands returns the handlers of the backup and restore commands.
+func (s *Service) Commands() map[string]command.Handler {
+	r := &restorer{o: &s.o}
+	r.mu.sources = map[string]*source{}
+	return map[string]command.Handler{
+		StatusCommand:   command.Handle(command.Describe, s.serveStatus),
+		NowCommand:      command.Handle(command.Alter, s.serveNow),
+		ListCommand:     command.Handle(command.Alter, s.serveList),
+		RestoreCommand:  command.Handle(command.Alter, r.serveRestore),
+		ResumeCommand:   command.Handle(command.Alter, r.serveResume),
+		uploadCommand:   command.Handle(command.ClusterAction, s.serveUpload),
+		deletionCommand: command.Handle(command.ClusterAction, s.serveDeletion),
+	}
+}
+
+func (s *Service) interval() time.Duration { return s.maxLag / roundsPerLag }
+
+// Run takes snapshots whenever this broker is the controller, until ctx ends. It needs Options.Settings.
+func (s *Service) Run(ctx context.Context) {
+	for {
+		if s.o.IsController() {
+			s.lead(ctx)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(controllerPoll):
+		}
+	}
+}
+
+// term is the state of one period as the controller. Service.lead owns it.
+type term struct {
+	*Service
+	archive *archive
+	last    *snapshot // nil: it must be read from the store
+	nextSeq int64
+	swept   sweepResult // of the latest sweep
+}
+
+func (s *Service) lead(ctx context.Context) {
+	var sweeper sync.WaitGroup
+	defer sweeper.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer s.forgetStatus()
+	t := &term{Service: s}
+	sweeps := make(chan sweepResult, 1)
+	sweeping, sweptAt := false, time.Time{}
+	epoch := s.o.Metadata.Cluster().ControllerEpoch
+	for due := time.Now(); s.o.IsController() && s.o.Metadata.Cluster().ControllerEpoch == epoch; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(controllerPoll):
+			continue
+		case t.swept = <-sweeps:
+			sweeping, sweptAt = false, time.Now()
+			continue
+		case <-s.wake:
+		case <-time.After(time.Until(due)):
+		}
+		due = t.takeSnapshot(ctx)
+		sweepDue := time.Since(sweptAt) > min(s.retention/4, roundsPerSweep*s.interval()) || t.swept.err != nil
+		if a, last := t.archive, t.last; sweepDue && !sweeping && last != nil {
+			sweeping = true
+			sweeper.Go(func() { sweeps <- a.sweep(ctx, last, s.retention, s.o.TrustsClock(time.Now())) })
+		}
+	}
+}
+
+// takeSnapshot runs a round, and returns when the next is due.
+func (t *term) takeSnapshot(ctx context.Context) time.Time {
+	r := &round{term: t, began: time.Now()}
+	err := t.load(ctx)
+	if err == nil {
+		err = r.run(ctx)
+	}
+	if ctx.Err() != nil {
+		return r.began
+	}
+	if err != nil {
+		t.last = nil // the write may have been applied
+		t.publishRound(r.began, nil, []string{err.Error()})
+		return time.Now().Add(min(t.interval(), retryBackoff))
+	}
+	t.last, t.nextSeq = r.next, r.next.Seq+1
+	t.publishRound(r.began, r.next, r.problems)
+	if r.unfinished.Load() {
+		return r.began
+	}
+	return r.began.Add(t.interval())
+}
+
+// load checks the store's mark, and reads the latest snapshot unless it is known.
+func (t *term) load(ctx context.Context) error {
+	if t.archive == nil {
+		name, err := t.claim(ctx)
+		if err != nil {
+			return err
+		}
+		if t.archive, err = t.o.Settings.open(name); err != nil {
+			return err
+		}
+	}
+	if err := t.verify(ctx, t.archive.store); err != nil || t.last != nil {
+		return err
+	}
+	all, err := t.archive.list(ctx)
+	if err != nil {
+		return err
+	}
+	last, err := t.archive.newest(ctx, all)
+	switch {
+	case errors.Is(err, errNoSnapshot):
+		last = &snapshot{}
+	case errors.Is(err, errWrongSecret):
+		return fmt.Errorf("%w; %s", err, startOver)
+	case err != nil:
+		return err
+	}
+	t.last, t.nextSeq = last, 1
+	if len(all) > 0 {
+		t.nextSeq = all[len(all)-1].seq + 1
+	}
+	t.publish(func(s *Status) { s.describe(last) })
+	return nil
+}
+
+const startOver = "to begin a new backup, change backup.key.prefix"
+
+func (s *Service) verify(ctx context.Context, store bucket.Store) error {
+	err := bucket.Verify(ctx, store, s.o.ClusterID)
+	if errors.Is(err, bucket.ErrUnmarked) {
+		return fmt.Errorf("the backup is missing from %s, which is unmounted, not shared by all brokers, or emptied; %s",
+			s.o.Settings.Location, startOver)
+	}
+	return err
+}
+
+// claim returns the name of the cluster's backup, and marks a store that it has not used before.
+// The name is not just the cluster id, because an empty cluster that is given the id of a lost one
+// would take all of that one's topics for deleted.
+func (s *Service) claim(ctx context.Context) (name string, err error) {
+	zk := s.o.ZooKeeper
+	own := znode.Backup{Name: znode.EncodeName(s.o.ClusterID) + time.Now().UTC().Format(".20060102T150405Z")}
+	_, _, err = zk.Create(ctx, znode.BackupPath, own.Encode(), zookeeper.Persistent)
+	if err != nil && !errors.Is(err, jute.ErrNodeExists) {
+		return "", err
+	}
+	data, stat, err := zk.Get(ctx, znode.BackupPath)
+	if err != nil {
+		return "", err
+	}
+	if own, err = znode.DecodeBackup(data); err != nil {
+		return "", err
+	}
+	s.mu.Lock()
+	s.mu.status.Name, s.mu.status.since = own.Name, time.UnixMilli(stat.Mtime)
+	s.mu.Unlock()
+	if own.Location == s.o.Settings.Location {
+		return own.Name, nil
+	}
+	if err := bucket.Claim(ctx, s.o.Settings.storeOf(own.Name), s.o.ClusterID); err != nil {
+		return "", err
+	}
+	own.Location = s.o.Settings.Location
+	_, err = zk.Set(ctx, znode.BackupPath, own.Encode(), stat.Version)
+	return own.Name, err
+}

@@ -1,0 +1,132 @@
+package backup
+
+import (
+	"slices"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+)
+
+// snapshot is a state of the cluster that can be restored. It is immutable once it is written.
+type snapshot struct {
+	Seq        int64                        `json:"seq"`
+	ClusterID  string                       `json:"cluster_id"`
+	Time       time.Time                    `json:"time"`        // when its round began
+	MetadataAt time.Time                    `json:"metadata_at"` // when all groups and topics could last be read
+	Topics     map[string]*topic            `json:"topics"`      // by id
+	Defaults   map[string]string            `json:"defaults"`    // of inheritedConfigs
+	Entities   map[string]map[string]string `json:"entities"`    // users, quotas and configs, by path below /config
+	ACLs       map[string][]byte            `json:"acls"`        // znodes by path
+	Links      []byte                       `json:"links,omitempty"`
+}
+
+type topic struct {
+	Name       string            `json:"name"`
+	Replicas   int               `json:"replicas"`
+	Configs    map[string]string `json:"configs"`
+	Partitions []partition       `json:"partitions"`
+	Offsets    []groupOffset     `json:"offsets,omitempty"`
+	DeletedAt  time.Time         `json:"deleted_at,omitzero"`
+}
+
+func (t *topic) deleted() bool { return !t.DeletedAt.IsZero() }
+
+type groupKind string
+
+const (
+	consumerGroup  groupKind = "consumer"
+	shareGroup     groupKind = "share"
+	zooKeeperGroup groupKind = "zookeeper"
+)
+
+type group struct {
+	Name string    `json:"group"`
+	Kind groupKind `json:"kind"`
+}
+
+type groupOffset struct {
+	group
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset"`
+	Metadata  string `json:"metadata,omitempty"`
+}
+
+type partition struct {
+	Copy logCopy `json:"copy"`
+	// Next replaces Copy once it has caught up.
+	Next logCopy `json:"next,omitzero"`
+	// CompleteAt is a time at which Copy had all committed records; zero before the first.
+	CompleteAt time.Time `json:"complete_at,omitzero"`
+	// Missed counts the offsets that were removed from the log before they were copied.
+	Missed  int64  `json:"missed,omitempty"`
+	Problem string `json:"problem,omitempty"` // of the last round
+}
+
+// logCopy describes the uploaded batches of a log. Runs below Start hold removed records.
+type logCopy struct {
+	Began time.Time `json:"began,omitzero"`
+	Start int64     `json:"start"` // the log start offset
+	End   int64     `json:"end"`
+	Runs  []run     `json:"runs,omitempty"`
+	Bytes int64     `json:"bytes,omitempty"` // uploaded since Began
+	Stale bool      `json:"stale,omitempty"` // see invariant 3
+
+	// These show whether the log still continues the copy.
+	Writer     string          `json:"writer,omitempty"` // the process and leader epoch of the last run
+	LastEpoch  int32           `json:"last_epoch"`
+	LastCRC    uint32          `json:"last_crc,omitempty"` // of the last batch; 0 if unknown
+	Compaction wire.Compaction `json:"compaction,omitzero"`
+	// CleanedAtBegin is how far the log was compacted at Began.
+	CleanedAtBegin int64 `json:"cleaned_at_begin,omitempty"`
+}
+
+type run struct {
+	ID    string `json:"id"`
+	First int64  `json:"first"`
+	End   int64  `json:"end"`
+}
+
+func (c *logCopy) begun() bool { return !c.Began.IsZero() }
+
+// clip limits the runs to a range. It leaves the old slice to the snapshots that share it.
+func (c *logCopy) clip(first, end int64) {
+	var kept []run
+	for _, r := range c.Runs {
+		if r.First, r.End = max(r.First, first), min(r.End, end); r.First < r.End {
+			kept = append(kept, r)
+		}
+	}
+	c.Runs = kept
+}
+
+// first returns the lowest offset that can be restored. Records before a gap cannot,
+// because the gap may have held the markers that aborted them.
+func (c *logCopy) first() int64 {
+	first := c.End
+	for _, r := range slices.Backward(c.Runs) {
+		if r.End == first {
+			first = r.First
+		}
+	}
+	return first
+}
+
+// needs reports whether a chunk has records of the copy that the log still had.
+func (c *logCopy) needs(k chunk) bool {
+	return slices.ContainsFunc(c.Runs, func(r run) bool {
+		return r.ID == k.run && max(k.first, r.First, c.Start) < min(k.end, r.End)
+	})
+}
+
+// completeAt returns the time before which everything is in the snapshot, or zero.
+func (s *snapshot) completeAt() time.Time {
+	at := s.MetadataAt
+	for _, t := range s.Topics {
+		for _, p := range t.Partitions {
+			if !t.deleted() && p.CompleteAt.Before(at) {
+				at = p.CompleteAt
+			}
+		}
+	}
+	return at
+}

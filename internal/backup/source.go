@@ -1,0 +1,288 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"sort"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/bucket"
+	"barnabas/internal/cluster/metadata"
+	"barnabas/internal/config"
+	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/znode"
+)
+
+const (
+	// LinkKind is the kind of the mirror links that restore.
+	LinkKind = "backup"
+	// planSecret is the link's secret that holds a znode.Restore. The others are backup properties.
+	planSecret       = "plan"
+	readersPerBroker = 4
+)
+
+// Destination is what a restore needs to know of the broker that it runs on.
+type Destination struct {
+	Settings *Settings // its own; nil if it takes no backups
+	Config   *config.Dynamic
+	Metadata *metadata.Cache
+}
+
+// settingsFor returns the store that a request's properties name, or else the broker's.
+func (d Destination) settingsFor(properties map[string]string) (*Settings, error) {
+	const provider = PropertyPrefix + "storage.aws.credentials.provider.class"
+	if properties[provider] != "" {
+		// A request could have the broker send its token to any endpoint.
+		return nil, fmt.Errorf("%s is accepted only in the brokers' own configuration; "+
+			"give them the backup properties and omit --from, or use an access key", provider)
+	}
+	settings, err := ParseSettings(func(name string) string { return properties[name] })
+	if settings != nil || err != nil {
+		return settings, err
+	}
+	if d.Settings == nil {
+		return nil, errors.New("this cluster has no backup properties; name a file that has them with --from")
+	}
+	return d.Settings, nil
+}
+
+// Open is the mirror.Opener for LinkKind.
+func (d Destination) Open(_ mirror.Link, secrets map[string]string) (mirror.Source, error) {
+	plan, err := znode.DecodeRestore([]byte(secrets[planSecret]))
+	if err != nil {
+		return nil, err
+	}
+	return d.open(plan, secrets)
+}
+
+func (d Destination) open(plan znode.Restore, properties map[string]string) (*source, error) {
+	settings, err := d.settingsFor(properties)
+	if err != nil {
+		return nil, err
+	}
+	a, err := settings.open(plan.Backup)
+	return &source{destination: d, plan: plan, archive: a}, err
+}
+
+// source presents one snapshot as a mirror.Source.
+type source struct {
+	destination Destination
+	plan        znode.Restore
+	archive     *archive
+	loaded      atomic.Pointer[contents]
+}
+
+// contents is the part of a snapshot that is restored.
+type contents struct {
+	*snapshot
+	ids     map[string]string // of the topics, by their names here
+	brokers int
+}
+
+func selectContents(s *snapshot, plan znode.Restore) *contents {
+	c := &contents{s, map[string]string{}, plan.Brokers}
+	for id, t := range s.Topics {
+		if id == plan.TopicID {
+			c.ids[plan.As] = id
+		} else if plan.TopicID == "" && !t.deleted() {
+			c.ids[t.Name] = id
+		}
+	}
+	return c
+}
+
+func (c *contents) topic(name string) *topic { return c.Topics[c.ids[name]] }
+
+// partition returns an empty one for a partition that the snapshot lacks.
+func (c *contents) partition(tp wire.TopicPartition) *partition {
+	if t := c.topic(tp.Topic); t != nil && int(tp.Partition) < len(t.Partitions) {
+		return &t.Partitions[tp.Partition]
+	}
+	return &partition{}
+}
+
+func (s *source) load(ctx context.Context) (*contents, error) {
+	if s.loaded.Load() == nil {
+		read, err := s.archive.read(ctx, s.plan.Snapshot)
+		if err != nil {
+			return nil, err
+		}
+		s.loaded.Store(selectContents(read, s.plan))
+	}
+	return s.loaded.Load(), nil
+}
+
+func (s *source) Topics(ctx context.Context, names []string) (string, map[string]mirror.SourceTopic, error) {
+	c, err := s.load(ctx)
+	if err != nil {
+		return "", nil, err
+	}
+	topics := map[string]mirror.SourceTopic{}
+	for name, id := range c.ids {
+		if names != nil && !slices.Contains(names, name) {
+			continue
+		}
+		described := mirror.SourceTopic{Replicas: c.Topics[id].Replicas}
+		described.ID, described.Err = wire.ParseUUID(id)
+		for i := range c.Topics[id].Partitions {
+			node := (crc32.ChecksumIEEE([]byte(id)) + uint32(i)) % readersPerBroker
+			described.Partitions = append(described.Partitions, mirror.Location{Node: int32(node)})
+		}
+		topics[name] = described
+	}
+	return s.plan.Backup, topics, nil // not the cluster id, which may be the destination's
+}
+
+func (s *source) Configs(ctx context.Context, names []string) (map[string]map[string]string, error) {
+	c, err := s.load(ctx)
+	if err != nil {
+		return nil, err
+	}
+	configs := map[string]map[string]string{}
+	for _, name := range names {
+		if t := c.topic(name); t != nil {
+			configs[name], _ = s.destination.topicConfigs(c, t)
+		}
+	}
+	return configs, nil
+}
+
+func (s *source) Ends(ctx context.Context, partitions []wire.TopicPartition) (map[wire.TopicPartition]int64, error) {
+	c, err := s.load(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ends := map[wire.TopicPartition]int64{}
+	for _, tp := range partitions {
+		ends[tp] = c.partition(tp).Copy.End
+	}
+	return ends, nil
+}
+
+// offsets returns the groups' offsets. A topic under a new name is one that no group has read.
+func (c *contents) offsets() map[group][]mirror.Offset {
+	offsets := map[group][]mirror.Offset{}
+	for name, id := range c.ids {
+		if t := c.Topics[id]; t.Name == name {
+			for _, o := range t.Offsets {
+				tp := wire.TopicPartition{Topic: name, Partition: o.Partition}
+				offset := min(o.Offset, c.partition(tp).Copy.End)
+				offsets[o.group] = append(offsets[o.group], mirror.Offset{TopicPartition: tp, Offset: offset, Metadata: o.Metadata})
+			}
+		}
+	}
+	return offsets
+}
+
+func (s *source) Groups(ctx context.Context) (groups []mirror.Group, err error) {
+	c, err := s.load(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for g, offsets := range c.offsets() {
+		if g.Kind != zooKeeperGroup {
+			groups = append(groups, mirror.Group{Name: g.Name, Share: g.Kind == shareGroup, Offsets: offsets})
+		}
+	}
+	return groups, nil
+}
+
+func (s *source) NewReader(int32) mirror.Reader {
+	return &reader{s, map[wire.TopicPartition]*layout{}}
+}
+
+func (s *source) Close() {}
+
+type reader struct {
+	*source
+	layouts map[wire.TopicPartition]*layout
+}
+
+// layout is what a listing showed of a partition.
+type layout struct {
+	start    int64
+	extents  []extent
+	err      error // of a read at failedAt, which is not repeated at once
+	failedAt time.Time
+}
+
+func (r *reader) Read(
+	ctx context.Context, from []mirror.Position, maxBytes int, wait time.Duration, deliver func(int, mirror.Chunk),
+) error {
+	c, err := r.load(ctx)
+	if err != nil {
+		return err
+	}
+	total := 0
+	for i, at := range from {
+		found := r.read(ctx, c, at)
+		total += len(found.Batches)
+		if deliver(i, found); total >= maxBytes {
+			break
+		}
+	}
+	if total == 0 {
+		select {
+		case <-ctx.Done():
+		case <-time.After(wait):
+		}
+	}
+	return nil
+}
+
+func (r *reader) read(ctx context.Context, c *contents, at mirror.Position) mirror.Chunk {
+	saved := &c.partition(at.TopicPartition).Copy
+	prefix := partitionPrefix(c.ids[at.Topic], at.Partition)
+	l := r.layouts[at.TopicPartition]
+	if l != nil && time.Since(l.failedAt) < retryBackoff {
+		return mirror.Chunk{Err: l.err}
+	}
+	if l == nil || l.err != nil { // an object may have expired, or been put back
+		chunks, err := listChunks(ctx, r.archive.store, prefix)
+		if err == nil { // an unmounted directory must not pass for expired records
+			err = bucket.Verify(ctx, r.archive.store, c.ClusterID)
+		}
+		if err != nil {
+			return mirror.Chunk{Err: err}
+		}
+		l = &layout{start: saved.Start, extents: saved.extents(chunks[at.Partition])}
+		if r.plan.Removed {
+			l.start = coveredFrom(l.extents, saved.Start)
+		}
+		r.layouts[at.TopicPartition] = l
+	}
+	found := mirror.Chunk{Start: l.start, End: saved.End}
+	i := sort.Search(len(l.extents), func(i int) bool { return l.extents[i].end > at.Offset })
+	switch {
+	case at.Offset < found.Start || at.Offset >= found.End:
+	case i == len(l.extents) || l.extents[i].first > at.Offset:
+		found.Err = fmt.Errorf("the object with offset %d is missing from %s/%s", at.Offset, r.archive.name, prefix)
+	default:
+		found.Batches, found.Err = l.extents[i].read(ctx, r.archive.store, at.Offset)
+	}
+	if found.Err != nil {
+		l.err, l.failedAt = found.Err, time.Now()
+	}
+	return found
+}
+
+// read returns the extent's batches from the one that holds offset.
+func (e extent) read(ctx context.Context, store bucket.Store, offset int64) ([]byte, error) {
+	data, err := e.chunk.read(ctx, store)
+	from, to := 0, 0
+	for batches := record.Split(data); batches.Next() && batches.Batch().NextOffset() <= e.end; {
+		if to = batches.Whole(); batches.Batch().NextOffset() <= offset {
+			from = to
+		}
+	}
+	if err == nil && from == to {
+		err = fmt.Errorf("%s has no batch between offsets %d and %d", e.chunk.key(), offset, e.end)
+	}
+	return data[from:to], err
+}

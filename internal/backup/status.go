@@ -1,0 +1,207 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+)
+
+const (
+	// commandWait bounds how long a command, or a deletion, waits for a round.
+	commandWait = 5 * time.Second
+	// deletionRounds bounds the extra rounds per interval, for applications that delete all the time.
+	deletionRounds = 10
+	maxProblems    = 10
+)
+
+// Status describes a cluster's backup.
+type Status struct {
+	Enabled  bool   `json:"enabled"`
+	Location string `json:"location,omitempty"`
+	Name     string `json:"name,omitempty"`
+	// CompleteAt is the time before which everything is restorable; zero if none is known.
+	CompleteAt time.Time `json:"complete_at,omitzero"`
+	// AgeMs is the time since CompleteAt, or else since the backup was enabled.
+	AgeMs       int64    `json:"age_ms"`
+	MaxLagMs    int64    `json:"max_lag_ms"`
+	RetentionMs int64    `json:"retention_ms"`
+	Topics      int      `json:"topics"`
+	Deleted     int      `json:"deleted_topics"`
+	Missed      int64    `json:"missed_records"`     // removed before they were copied
+	Problems    []string `json:"problems,omitempty"` // of the latest round
+	// Paused counts the restored topics whose retention is paused. It does not need Enabled.
+	Paused int `json:"retention_paused_topics,omitempty"`
+
+	since     time.Time // when the backup was enabled
+	attempted time.Time // when the latest finished round began
+	failed    bool      // that round wrote no snapshot
+}
+
+// Late reports whether the backup is older than backup.max.lag.ms.
+func (s *Status) Late() bool { return s.AgeMs > s.MaxLagMs }
+
+func (s *Status) describe(last *snapshot) {
+	s.CompleteAt, s.Topics, s.Deleted, s.Missed = last.completeAt(), 0, 0, 0
+	for _, t := range last.Topics {
+		if t.deleted() {
+			s.Deleted++
+			continue
+		}
+		s.Topics++
+		for _, p := range t.Partitions {
+			s.Missed += p.Missed
+		}
+	}
+}
+
+// Status returns the backup's state. Only the controller knows more than the settings.
+func (s *Service) Status() (status Status, known bool) {
+	if s.o.Settings == nil {
+		return Status{}, false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	status = s.mu.status
+	status.Enabled, status.Location = true, s.o.Settings.Location
+	status.MaxLagMs, status.RetentionMs = s.maxLag.Milliseconds(), s.retention.Milliseconds()
+	if !status.CompleteAt.IsZero() {
+		status.AgeMs = max(time.Since(status.CompleteAt).Milliseconds(), 0)
+	} else if !status.since.IsZero() {
+		status.AgeMs = max(time.Since(status.since).Milliseconds(), 0)
+	}
+	return status, s.mu.loaded
+}
+
+func (s *Service) publish(change func(*Status)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change(&s.mu.status)
+	close(s.mu.changed)
+	s.mu.loaded, s.mu.changed = true, make(chan struct{})
+}
+
+func (s *Service) forgetStatus() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.status, s.mu.loaded = Status{}, false
+}
+
+// publishRound reports a round. written is nil if it failed.
+func (s *Service) publishRound(began time.Time, written *snapshot, problems []string) {
+	slices.Sort(problems)
+	if more := len(problems) - maxProblems; more > 0 {
+		problems = append(problems[:maxProblems], fmt.Sprintf("and %d more problems", more))
+	}
+	before, _ := s.Status()
+	s.publish(func(status *Status) {
+		status.attempted, status.failed, status.Problems = began, written == nil, problems
+		if written != nil {
+			status.describe(written)
+		}
+	})
+	if len(problems) > 0 && len(before.Problems) == 0 {
+		s.o.Logger.Warn("the backup is incomplete", "problems", strings.Join(problems, "; "))
+	} else if len(problems) == 0 && len(before.Problems) > 0 {
+		s.o.Logger.Info("the backup has recovered")
+	}
+	if after, _ := s.Status(); after.Missed > before.Missed {
+		s.o.Logger.Warn("records were removed before the backup copied them", "records", after.Missed-before.Missed)
+	}
+}
+
+// await returns the status once it satisfies ok, or after commandWait.
+func (s *Service) await(ctx context.Context, ok func(Status) bool) Status {
+	ctx, cancel := context.WithTimeout(ctx, commandWait)
+	defer cancel()
+	for {
+		s.mu.Lock()
+		changed := s.mu.changed
+		s.mu.Unlock()
+		status, known := s.Status()
+		if !status.Enabled || (known && ok(status)) {
+			return status
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			if !known {
+				status.Problems = []string{"the store has not responded to the controller yet"}
+			}
+			return status
+		}
+	}
+}
+
+func (s *Service) serveStatus(ctx context.Context, _ struct{}) (Status, error) {
+	if !s.o.IsController() {
+		return Status{}, wire.NotController
+	}
+	status := s.await(ctx, func(Status) bool { return true })
+	status.Paused = s.o.countPaused(ctx)
+	return status, nil
+}
+
+// NowResponse is the response to NowCommand, whose request is the zero time at first, and then Since.
+type NowResponse struct {
+	Since  time.Time
+	Status Status
+}
+
+// Done reports whether the backup has everything from before the first request.
+func (r *NowResponse) Done() bool { return !r.Status.CompleteAt.Before(r.Since) }
+
+func (s *Service) serveNow(ctx context.Context, since time.Time) (NowResponse, error) {
+	if !s.o.IsController() {
+		return NowResponse{}, wire.NotController
+	}
+	if s.o.Settings == nil {
+		return NowResponse{}, ErrDisabled
+	}
+	asked := time.Now()
+	if since.IsZero() {
+		since = asked
+	}
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+	return NowResponse{since, s.await(ctx, func(status Status) bool {
+		failedAgain := !status.attempted.Before(asked) && len(status.Problems) > 0
+		return failedAgain || !status.CompleteAt.Before(since)
+	})}, nil
+}
+
+// BeforeDeletion gives the backup a moment to copy the newest records of topics that are about
+// to lose records. A backup that is failing or slow does not prevent the deletion.
+func (s *Service) BeforeDeletion(ctx context.Context, topics []string) {
+	// Kafka Streams purges these after every commit.
+	worthKeeping := func(topic string) bool { return !strings.HasSuffix(topic, "-repartition") }
+	if !slices.ContainsFunc(topics, worthKeeping) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, commandWait)
+	defer cancel()
+	var done bool
+	if err := s.o.call(ctx, s.o.Metadata.Cluster().ControllerID, deletionCommand, struct{}{}, &done); !done {
+		s.o.Logger.Debug("deleting without a fresh backup", "err", err)
+	}
+}
+
+func (s *Service) serveDeletion(ctx context.Context, _ struct{}) (done bool, err error) {
+	s.mu.Lock()
+	if time.Since(s.mu.deletionsSince) > s.interval() {
+		s.mu.deletions, s.mu.deletionsSince = 0, time.Now()
+	}
+	s.mu.deletions++
+	skip := s.mu.deletions > deletionRounds || s.mu.status.failed
+	s.mu.Unlock()
+	if skip {
+		return false, nil
+	}
+	response, err := s.serveNow(ctx, time.Time{})
+	return response.Done(), err
+}

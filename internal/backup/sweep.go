@@ -1,0 +1,128 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+)
+
+// sweepResult is what later snapshots must learn from a sweep.
+type sweepResult struct {
+	// oldest is the snapshot that was current backup.retention.ms ago, or nil. What had been
+	// deleted by then has expired.
+	oldest *snapshot
+	// incomplete has, by partitionPrefix, the Began of the copies that lack a chunk.
+	incomplete map[string]time.Time
+	err        error
+}
+
+// sweep deletes expired objects if expire is set, and looks for missing ones. Rounds go on meanwhile.
+func (a *archive) sweep(ctx context.Context, last *snapshot, retention time.Duration, expire bool) (r sweepResult) {
+	r.incomplete = map[string]time.Time{}
+	if expire {
+		r.oldest, r.err = a.expireSnapshots(ctx, last, retention)
+	}
+	ids, err := a.store.Children(ctx, topicsPrefix)
+	ids = slices.AppendSeq(ids, maps.Keys(last.Topics))
+	slices.Sort(ids)
+	for _, id := range slices.Compact(ids) {
+		if err == nil {
+			err = a.sweepTopic(ctx, id, last.Topics[id], &r)
+		}
+	}
+	if r.err == nil {
+		r.err = err
+	}
+	return r
+}
+
+// expireSnapshots deletes the snapshots before the one that it returns. That one is old
+// enough by the store's clock and by the controllers', so one wrong clock deletes nothing.
+func (a *archive) expireSnapshots(ctx context.Context, last *snapshot, retention time.Duration) (*snapshot, error) {
+	all, err := a.list(ctx)
+	if err != nil || len(all) == 0 {
+		return nil, err
+	}
+	now := all[len(all)-1].modified
+	old := slices.DeleteFunc(slices.Clone(all), func(l listed) bool { return now.Sub(l.modified) < retention })
+	oldest, err := a.at(ctx, old, last.Time.Add(-retention))
+	if errors.Is(err, errNoSnapshot) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	for _, l := range all {
+		if l.seq < oldest.Seq {
+			if err := a.store.Delete(ctx, snapshotKey(l.seq)); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return oldest, nil
+}
+
+func (a *archive) sweepTopic(ctx context.Context, id string, current *topic, r *sweepResult) error {
+	found, err := listChunks(ctx, a.store, topicsPrefix+id+"/")
+	if err != nil {
+		return err
+	}
+	if current != nil && !current.deleted() {
+		for i, p := range current.Partitions {
+			if coveredFrom(p.Copy.extents(found[int32(i)]), p.Copy.End) > p.Copy.Start {
+				r.incomplete[partitionPrefix(id, int32(i))] = p.Copy.Began
+			}
+		}
+	}
+	if r.oldest == nil {
+		return nil
+	}
+	for _, chunks := range found {
+		for _, k := range chunks {
+			// By invariant 2, current adds only a topic that came back, as with a restored ZooKeeper.
+			if k.seq > r.oldest.Seq || r.oldest.Topics[id].needs(k) || current.needs(k) {
+				continue
+			}
+			if err := a.store.Delete(ctx, k.key()); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// needs reports whether a chunk has records that were not deleted. t may be nil.
+func (t *topic) needs(k chunk) bool {
+	if t == nil || t.deleted() || int(k.partition) >= len(t.Partitions) {
+		return false
+	}
+	p := &t.Partitions[k.partition]
+	return p.Copy.needs(k) || p.Next.needs(k)
+}
+
+// apply drops what has expired from a snapshot that is being built, and has incomplete copies replaced.
+func (r *sweepResult) apply(next *snapshot, log *slog.Logger) {
+	for id, t := range next.Topics {
+		then := &topic{}
+		if r.oldest != nil && r.oldest.Topics[id] != nil {
+			then = r.oldest.Topics[id]
+		}
+		if t.deleted() && then.deleted() {
+			delete(next.Topics, id)
+			continue
+		}
+		for i := range t.Partitions {
+			p := &t.Partitions[i]
+			if i < len(then.Partitions) {
+				p.Copy.clip(min(then.Partitions[i].Copy.Start, p.Copy.Start), p.Copy.End)
+			}
+			if began, ok := r.incomplete[partitionPrefix(id, int32(i))]; ok && began.Equal(p.Copy.Began) {
+				log.Warn("an object of the backup is missing; copying the partition again", "topic", t.Name, "partition", i)
+				p.Copy.Stale, p.CompleteAt = true, time.Time{}
+			}
+		}
+	}
+	r.incomplete = nil
+}

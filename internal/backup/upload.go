@@ -1,0 +1,284 @@
+package backup
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"barnabas/internal/bucket"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+	"barnabas/internal/storage"
+)
+
+const (
+	// tombstoneHold is how long the cleaner keeps tombstones after a chunk that was not the
+	// last. Otherwise each of its passes would restart the copy of a large log.
+	tombstoneHold = time.Minute
+	// recopySlack keeps small compacted logs from being copied again after every pass of the cleaner.
+	recopySlack  = 1 << 20
+	downloadPoll = 10 * time.Millisecond
+	runIDLength  = 12
+)
+
+// errDiverged means that the log does not continue a copy (invariant 3).
+var errDiverged = errors.New("the log does not continue the copy")
+
+// storeError is a failure that a broker's other partitions would have too.
+type storeError struct{ error }
+
+// uploadRequest asks a leader for at most one chunk.
+type uploadRequest struct {
+	wire.TopicPartition
+	TopicID  string
+	Backup   string
+	Seq      int64
+	Time     time.Time
+	Target   int64 // the offset to reach in this round; -1 for the high watermark
+	MaxBytes int
+	State    partition
+}
+
+type uploadResponse struct {
+	State  partition
+	Target int64
+	More   bool // another request would make progress
+}
+
+// upload is a leader's work on one request.
+type upload struct {
+	uploadRequest
+	log     *storage.Log
+	records replica.Records // log, with its remote part
+	writer  string
+	start   int64
+	end     int64         // the high watermark
+	maxAge  time.Duration // of a copy that holds records which compaction has removed
+	put     func(key string, data []byte) error
+}
+
+// serveUpload reports a partition's own problem in its state, and the store's as an error.
+func (s *Service) serveUpload(ctx context.Context, r uploadRequest) (uploadResponse, error) {
+	if s.o.Settings == nil {
+		return uploadResponse{}, ErrDisabled
+	}
+	response, err := s.upload(ctx, r)
+	if errors.As(err, new(storeError)) {
+		return response, err
+	}
+	if err != nil {
+		response = uploadResponse{State: r.State}
+		response.State.Problem = err.Error()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.mu.copying, r.TopicPartition)
+	if response.More {
+		s.mu.copying[r.TopicPartition] = time.Now()
+	}
+	return response, nil
+}
+
+// Copying reports whether the cleaner should keep a log's tombstones and markers for now.
+func (s *Service) Copying(tp wire.TopicPartition) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.mu.copying[tp]) < tombstoneHold
+}
+
+func (s *Service) upload(ctx context.Context, r uploadRequest) (uploadResponse, error) {
+	p := s.o.Replicas.Partition(r.TopicPartition)
+	if p == nil {
+		return uploadResponse{}, wire.NotLeaderOrFollower
+	}
+	view := p.View()
+	log, code := p.Leading(view.LeaderEpoch)
+	if code != wire.None {
+		return uploadResponse{}, code
+	}
+	if log.TopicID().String() != r.TopicID {
+		return uploadResponse{}, wire.InconsistentTopicID
+	}
+	start, err := p.Earliest(ctx)
+	if err != nil {
+		return uploadResponse{}, err
+	}
+	store := s.o.Settings.storeOf(r.Backup)
+	u := &upload{
+		uploadRequest: r, log: log, records: p.Records(), start: start, end: p.HighWatermark(), maxAge: s.retention,
+		writer: fmt.Sprint(s.process, ".", view.LeaderEpoch),
+		put: func(key string, data []byte) error {
+			if _, code := p.Leading(view.LeaderEpoch); code != wire.None { // it may have truncated during the read
+				return code
+			}
+			err := s.verify(ctx, store)
+			if err == nil {
+				_, err = bucket.Write(ctx, store, key, data, bucket.Condition{})
+			}
+			if err != nil {
+				return storeError{err}
+			}
+			return nil
+		},
+	}
+	if u.end < min(view.EpochStart, log.EndOffset()) {
+		return uploadResponse{}, errors.New("the new leader does not know the high watermark yet")
+	}
+	return u.step(ctx)
+}
+
+// step extends the current copy, or else its replacement.
+func (u *upload) step(ctx context.Context) (uploadResponse, error) {
+	if u.Target < 0 {
+		u.Target = u.end
+	}
+	p := u.State
+	p.Problem = ""
+	if !p.Copy.Stale && !p.CompleteAt.Equal(u.Time) {
+		if p.Copy.begun() {
+			p.Missed += max(u.start-p.Copy.End, 0)
+		}
+		done, err := u.extend(ctx, &p.Copy)
+		if errors.Is(err, errDiverged) {
+			p.Copy, err = u.State.Copy, nil
+			p.Copy.Stale = true
+		}
+		if done {
+			p.CompleteAt = u.Time
+		}
+		return uploadResponse{p, u.Target, !done || p.Next.begun() || u.outgrown(&p.Copy)}, err
+	}
+	done, err := u.extend(ctx, &p.Next)
+	if errors.Is(err, errDiverged) {
+		p.Next, err = logCopy{}, nil
+	}
+	if done {
+		p.Copy, p.Next, p.CompleteAt = p.Next, logCopy{}, u.Time
+	}
+	return uploadResponse{p, u.Target, !done}, err
+}
+
+// outgrown reports whether a copy has kept too much of what compaction removed, or for too long.
+func (u *upload) outgrown(c *logCopy) bool {
+	compacted := u.log.Config().Compact && u.log.Compaction().Cleaned > c.CleanedAtBegin
+	return compacted && (c.Bytes > 2*u.log.Size()+recopySlack || u.Time.Sub(c.Began) > u.maxAge)
+}
+
+// extend uploads the next chunk of a copy, and reports whether that has reached the target.
+func (u *upload) extend(ctx context.Context, c *logCopy) (done bool, err error) {
+	before := u.log.CompactionForPeer(true)
+	if !c.begun() {
+		c.Began, c.CleanedAtBegin = u.Time, before.Cleaned
+	}
+	if err := u.reconcile(ctx, c); err != nil {
+		return false, err
+	}
+	c.Start, c.End = max(c.Start, u.start), max(c.End, u.start)
+	data, last, err := u.read(ctx, c.End, u.MaxBytes)
+	if err != nil {
+		return false, err
+	}
+	after := u.log.CompactionForPeer(true)
+	if after.Expired > c.End {
+		// The states of two leaders cannot be compared.
+		sinceLastChunk := c.Writer != u.writer || after.MayHaveExpiredSince(c.Compaction)
+		if after.MayHaveExpiredSince(before) || (len(c.Runs) > 0 && sinceLastChunk) {
+			return false, errDiverged
+		}
+	}
+	if last == nil {
+		return true, nil
+	}
+	c.Runs = slices.Clone(c.Runs)
+	if n := len(c.Runs); n == 0 || c.Writer != u.writer || c.Runs[n-1].End != c.End {
+		c.Runs = append(c.Runs, run{ID: rand.Text()[:runIDLength], First: c.End})
+	}
+	current := &c.Runs[len(c.Runs)-1]
+	k := chunk{u.TopicID, u.Partition, current.ID, c.End, last.NextOffset(), u.Seq, checksum(data)}
+	if err := u.put(k.key(), data); err != nil {
+		return false, err
+	}
+	current.End, c.End = k.end, k.end
+	c.Bytes += int64(len(data))
+	c.Writer, c.LastEpoch, c.LastCRC, c.Compaction = u.writer, last.LeaderEpoch(), last.CRC(), after
+	// Below Cleaned, the copy may lack keys whose newer values it has not reached.
+	return c.End >= max(u.Target, after.Cleaned), nil
+}
+
+// reconcile cuts from a copy what the log has lost, as in an unclean election or the
+// power loss of a sole replica. Earlier snapshots keep those records.
+func (u *upload) reconcile(ctx context.Context, c *logCopy) error {
+	hasRecords := c.End > max(c.Start, u.start)
+	if hasRecords && c.LastEpoch >= 0 {
+		if e := u.records.EndOffsetForEpoch(c.LastEpoch); e.EndOffset >= 0 && e.EndOffset < c.End {
+			if e.Epoch != c.LastEpoch || e.EndOffset <= max(c.Start, u.start) {
+				return errDiverged
+			}
+			c.clip(0, e.EndOffset)
+			c.End, c.Writer, c.LastCRC = e.EndOffset, "", 0
+		}
+	}
+	if c.End > u.log.EndOffset() {
+		return errDiverged
+	}
+	// Epochs do not show the truncation of a mirrored topic, which its leader does itself.
+	rewritable := u.log.Config().Compact || u.log.Compaction().Cleaned >= c.End
+	if comparable := hasRecords && c.LastCRC != 0 && !rewritable; comparable && c.End < u.end {
+		_, last, err := u.read(ctx, c.End-1, 1)
+		if err != nil {
+			return err
+		}
+		if last == nil || last.NextOffset() != c.End || last.CRC() != c.LastCRC {
+			return errDiverged
+		}
+	}
+	return nil
+}
+
+// read returns about maxBytes of whole, verified, committed batches, and the last of them.
+func (u *upload) read(ctx context.Context, offset int64, maxBytes int) (data []byte, last record.Batch, err error) {
+	for offset < u.end && len(data) < maxBytes {
+		slice, err := u.records.Read(offset, maxBytes-len(data), u.end, true)
+		if errors.Is(err, replica.ErrPending) {
+			select {
+			case <-time.After(downloadPoll):
+				continue
+			case <-ctx.Done():
+			}
+		}
+		if err != nil && last == nil {
+			return nil, nil, err
+		}
+		if err != nil || slice.Len == 0 { // the next request meets the error again
+			break
+		}
+		at := len(data)
+		data = slices.Grow(data, slice.Len)[:at+slice.Len]
+		_, err = io.ReadFull(io.NewSectionReader(slice, 0, int64(slice.Len)), data[at:])
+		slice.Release()
+		if err != nil {
+			return nil, nil, err
+		}
+		batches := record.Split(data[at:])
+		intact := true
+		for intact && batches.Next() {
+			last = batches.Batch()
+			if intact = last.Check() == nil && offset < last.NextOffset() && last.NextOffset() <= u.end; intact {
+				offset = last.NextOffset()
+			}
+		}
+		if !intact || batches.Whole() == 0 {
+			u.log.Verify(offset, slice.Len) // which starts a repair
+			return nil, nil, fmt.Errorf("the batch at offset %d is corrupt", offset)
+		}
+		if data = data[:at+batches.Whole()]; batches.Whole() < slice.Len {
+			break
+		}
+	}
+	return data, last, nil
+}

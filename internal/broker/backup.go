@@ -1,0 +1,53 @@
+package broker
+
+import (
+	"context"
+	"maps"
+
+	"barnabas/internal/api"
+	"barnabas/internal/backup"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// loadBackupSettings runs early, so that a mistake stops startup before anything has changed.
+func (b *Broker) loadBackupSettings(context.Context) (err error) {
+	if b.backupSettings == nil {
+		b.backupSettings, err = backup.ParseSettings(b.config.Load().String)
+	}
+	return err
+}
+
+func (b *Broker) restoreDestination() backup.Destination {
+	return backup.Destination{Settings: b.backupSettings, Config: b.config, Metadata: b.metadata}
+}
+
+// attachBackup registers the commands, since every broker can restore.
+func (b *Broker) attachBackup() {
+	pool := b.peers.NewPool("backup")
+	b.onClose("backup connections", func() error { pool.Close(); return nil })
+	s := backup.New(backup.Options{
+		Destination: b.restoreDestination(), BrokerID: b.info.ID, ClusterID: b.info.ClusterID,
+		ZooKeeper: b.zk, Replicas: b.replicas, Mirrors: b.mirrors, Logger: b.log.With("part", "backup"),
+		IsController: b.controller.IsActive, TrustsClock: b.clock.Trusted,
+		BadTopicName: api.BadTopicName, CatchUp: b.configs.CatchUp,
+		Send: func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
+			if broker == b.info.ID {
+				return b.api.Local(ctx, r)
+			}
+			return pool.Request(ctx, broker, r)
+		},
+	})
+	maps.Copy(b.api.Commands, s.Commands())
+	if b.backupSettings != nil {
+		b.api.BeforeDeletion = s.BeforeDeletion
+		b.backup.Store(s)
+	}
+}
+
+func (b *Broker) startBackup(context.Context) error {
+	if s := b.backup.Load(); s != nil {
+		b.running.Go(func() { s.Run(b.ctx) })
+	}
+	return nil
+}

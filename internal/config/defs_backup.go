@@ -1,0 +1,11 @@
+package config
+
+// The properties of the continuous backup.
+var backupDefinitions = append(storeDefinitions("backup."),
+	def("backup.encryption.secret", TypePassword, null, anything, Medium, ReadOnly,
+		"Encrypts the backup's metadata. Keep a copy elsewhere: a restore needs it.").ours(),
+	def("backup.max.lag.ms", TypeLong, "300000", atLeast(1000), Medium, ReadOnly,
+		"How old the newest restorable record may be. Three snapshots are taken in this time.").ours(),
+	def("backup.retention.ms", TypeLong, "604800000", atLeast(1000), Medium, ReadOnly,
+		"How long snapshots, deleted topics and removed records stay restorable.").ours(),
+)

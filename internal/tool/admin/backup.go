@@ -1,0 +1,255 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"barnabas/internal/backup"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	backupPoll = 250 * time.Millisecond
+	// backupPatience is how long a command waits through problems, which a change of leaders also causes.
+	backupPatience = 30 * time.Second
+)
+
+// snapshotOptions choose a snapshot.
+var snapshotOptions = []cli.Option{
+	{Name: "from", Arg: "String: file", Text: "A file with the backup.* properties, if the brokers do not have them."},
+	{Name: "backup", Arg: "String: name", Text: "The name or cluster id of a backup, if the store holds several."},
+	{Name: "time", Arg: "String: time", Text: "Use the last snapshot up to a time (2026-01-31T12:00:00Z) or age (90m)."},
+}
+
+// BackupCommand shows and drives the continuous backup. Kafka has no counterpart.
+func BackupCommand() *cli.Command {
+	return &cli.Command{
+		Name: "backup", Short: "Show the backup's age and contents, or bring it up to date",
+		Purpose: "This tool reports on the backup that brokers with backup.* properties take continuously.",
+		Long:    "status exits with 2 if the backup is older than backup.max.lag.ms. list --from needs no cluster.",
+		Example: []string{"barnabas backup status", "barnabas backup now", "barnabas backup list --from backup.properties"},
+		Options: append([]cli.Option{
+			cli.Bootstrap, cli.CommandConfig,
+			{Name: "status", Text: "Show the backup's age and problems. This is the default."},
+			{Name: "now", Text: "Wait until everything written so far is restorable."},
+			{Name: "list", Text: "List the backups in the store, and their topics."},
+		}, snapshotOptions...),
+		Run: runBackup,
+	}
+}
+
+func runBackup(c *cli.Call) error {
+	switch {
+	case len(c.Args.Rest) > 0 || c.Args.Count("status", "now", "list") > 1:
+		return cli.Usage("Give one action: status, now or list.")
+	case c.Args.Has("list"):
+		return listBackups(c)
+	case c.Args.Count("from", "backup", "time") > 0:
+		return cli.Usage("--from, --backup and --time are options of list.")
+	}
+	return withPatientClient(c, func(k *kgo.Client) (err error) {
+		var s backup.Status
+		if c.Args.Has("now") {
+			s, err = backUpNow(c.Context, k)
+		} else {
+			err = command.CallController(c.Context, k, backup.StatusCommand, struct{}{}, &s)
+		}
+		switch {
+		case err != nil:
+		case !s.Enabled:
+			err = backup.ErrDisabled
+		case c.JSON:
+			err = c.PrintJSON(s)
+		default:
+			printBackup(c, &s)
+			c.Printf("%s in %s holds %s, and %d deleted within %v.\n",
+				s.Name, s.Location, cli.Counted(s.Topics, "topic"), s.Deleted, roundedMillis(s.RetentionMs))
+		}
+		if err == nil && s.Late() && !c.Args.Has("now") {
+			return &cli.ExitError{Code: exitDegraded}
+		}
+		return err
+	})
+}
+
+// withPatientClient is for commands that a broker serves with many requests to the store.
+func withPatientClient(c *cli.Call, f func(*kgo.Client) error) error {
+	properties, err := cli.ReadProperties(c.Args.Text("command-config"))
+	if err != nil {
+		return err
+	}
+	k, err := c.Connect(c.Args.Text("bootstrap-server"), properties, kgo.RequestTimeoutOverhead(mirrorResponseTimeout))
+	if err != nil {
+		return err
+	}
+	defer k.Close()
+	return f(k)
+}
+
+func backUpNow(ctx context.Context, k *kgo.Client) (backup.Status, error) {
+	for since, healthy := (time.Time{}), time.Now(); ; {
+		var r backup.NowResponse
+		if err := command.CallController(ctx, k, backup.NowCommand, since, &r); err != nil || r.Done() {
+			return r.Status, err
+		}
+		if since = r.Since; len(r.Status.Problems) == 0 {
+			healthy = time.Now()
+		} else if time.Since(healthy) > backupPatience {
+			return r.Status, cli.Errorf("the backup is incomplete:\n  %s", strings.Join(r.Status.Problems, "\n  "))
+		}
+		if !cli.Pause(ctx, max(backupPoll, time.Since(healthy)/4)) {
+			return r.Status, ctx.Err()
+		}
+	}
+}
+
+func roundedMillis(ms int64) time.Duration {
+	return (time.Duration(ms) * time.Millisecond).Round(100 * time.Millisecond)
+}
+
+// snapshotTime prints a time as --time accepts it.
+func snapshotTime(t time.Time) string {
+	if t.IsZero() {
+		return "-"
+	}
+	return t.UTC().Format("2006-01-02T15:04:05.000Z")
+}
+
+func printBackup(c *cli.Call, s *backup.Status) {
+	if s == nil {
+		return
+	}
+	if !s.CompleteAt.IsZero() {
+		c.Printf("Backup: complete up to %s, %v ago (limit %v).\n",
+			snapshotTime(s.CompleteAt), roundedMillis(s.AgeMs), roundedMillis(s.MaxLagMs))
+	} else if s.Enabled {
+		c.Printf("Backup: not known to be complete.\n")
+	}
+	for _, problem := range s.Problems {
+		c.Printf("  %s\n", problem)
+	}
+	if s.Missed > 0 {
+		c.Printf("  %d records were removed before they were copied\n", s.Missed)
+	}
+	if s.Paused > 0 {
+		c.Printf("Retention is paused on %s until barnabas restore resume-retention.\n", cli.Counted(s.Paused, "restored topic"))
+	}
+}
+
+// addBackup leaves out a controller that does not respond, which DescribeStatus has reported already.
+func (s *ClusterStatus) addBackup(ctx context.Context, k *kgo.Client) {
+	if s.Balancer == nil {
+		return
+	}
+	var b backup.Status
+	switch err := command.Call(ctx, k.Broker(int(s.Controller)).Request, backup.StatusCommand, struct{}{}, &b); {
+	case errors.Is(err, command.ErrUnsupported):
+	case err != nil:
+		s.degrade("the controller did not report on the backup: %v", err)
+	case b.Enabled || b.Paused > 0:
+		if s.Backup = &b; b.Late() {
+			s.degrade("the backup is older than backup.max.lag.ms")
+		}
+	}
+}
+
+func parseSelection(c *cli.Call) (s backup.Selection, err error) {
+	for _, o := range c.Command.Options {
+		if o.Arg == "" || !c.Args.Has(o.Name) {
+			continue
+		}
+		if value, err := c.Args.One(o.Name); err != nil {
+			return s, err
+		} else if value == "" {
+			return s, cli.Usage("--%s is empty.", o.Name)
+		}
+	}
+	if s.Backup = c.Args.Text("backup"); c.Args.Has("time") {
+		text := c.Args.Text("time")
+		if age, err := time.ParseDuration(text); err == nil && age >= 0 {
+			s.Time = time.Now().Add(-age)
+		} else if s.Time, err = time.Parse(time.RFC3339, text); err != nil {
+			return s, cli.Usage("--time %q is neither a time such as 2026-01-31T12:00:00Z nor an age such as 90m.", text)
+		}
+	}
+	return s, nil
+}
+
+// readStore returns the backup properties in the file of --from, which may be a whole server.properties.
+func readStore(c *cli.Call) (map[string]string, *backup.Settings, error) {
+	if !c.Args.Has("from") {
+		return nil, nil, nil
+	}
+	file := c.Args.Text("from")
+	properties, err := cli.ReadProperties(file)
+	if err != nil {
+		return nil, nil, err
+	}
+	maps.DeleteFunc(properties, func(key, _ string) bool { return !strings.HasPrefix(key, backup.PropertyPrefix) })
+	for key, value := range properties {
+		properties[key] = strings.TrimSpace(value) // as a broker does
+	}
+	if root := backup.PropertyPrefix + "storage.root"; properties[root] != "" {
+		if properties[root], err = filepath.Abs(properties[root]); err != nil {
+			return nil, nil, err
+		}
+	}
+	settings, err := backup.ParseSettings(func(name string) string { return properties[name] })
+	if err == nil && settings == nil {
+		err = backup.ErrDisabled
+	}
+	if err != nil {
+		return nil, nil, cli.Errorf("%s: %v", file, err)
+	}
+	return properties, settings, nil
+}
+
+func listBackups(c *cli.Call) error {
+	selection, err := parseSelection(c)
+	if err != nil {
+		return err
+	}
+	var listings []backup.Listing
+	_, settings, err := readStore(c)
+	if settings != nil {
+		listings, err = settings.List(c.Context, selection)
+	} else if err == nil {
+		err = withPatientClient(c, func(k *kgo.Client) error {
+			return command.CallController(c.Context, k, backup.ListCommand, selection, &listings)
+		})
+	}
+	if err != nil {
+		return err
+	}
+	unreadable := cli.ErrReported // unless one backup is readable
+	for _, l := range listings {
+		if l.Error == "" {
+			unreadable = nil
+		}
+	}
+	if c.JSON {
+		return errors.Join(c.PrintJSON(listings), unreadable)
+	}
+	w := tabwriter.NewWriter(c.Out, 0, 0, 2, ' ', 0)
+	for _, l := range listings {
+		if l.Error != "" {
+			fmt.Fprintf(c.Err, "Backup %s: %s\n", l.Name, l.Error)
+			continue
+		}
+		fmt.Fprintf(w, "Backup %s at %s; its snapshots go back to %s.\n", l.Name, snapshotTime(l.Time), snapshotTime(l.Oldest))
+		fmt.Fprintln(w, "TOPIC\tID\tPARTITIONS\tOFFSETS\tREMOVED-OFFSETS\tDELETED")
+		for _, t := range l.Topics {
+			fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%s\n", t.Name, t.ID, t.Partitions, t.Offsets, t.Removed, snapshotTime(t.DeletedAt))
+		}
+	}
+	return errors.Join(w.Flush(), unreadable)
+}

@@ -1,0 +1,59 @@
+package znode
+
+import "encoding/json"
+
+// Our own znodes for backups and restores.
+const (
+	// BackupPath holds a Backup.
+	BackupPath = "/barnabas_backup"
+	// Restores has a Restore for each link that restores.
+	Restores = "/barnabas_restore/links"
+	// PausedTopics has, for each restored topic, the configs that wait for the operator, as
+	// EncodeConfig writes them. An empty value stands for the default.
+	PausedTopics = "/barnabas_restore/paused"
+)
+
+// Backup names the cluster's backup, and the store in which it has been marked.
+type Backup struct {
+	Name     string `json:"name"`
+	Location string `json:"location,omitempty"`
+}
+
+// Encode returns the data of BackupPath.
+func (b Backup) Encode() []byte {
+	data, _ := json.Marshal(b) // cannot fail for this type
+	return data
+}
+
+// DecodeBackup reads the data of BackupPath.
+func DecodeBackup(data []byte) (b Backup, err error) {
+	err = json.Unmarshal(data, &b)
+	return b, err
+}
+
+// Restore says what a restore reads.
+type Restore struct {
+	Backup   string `json:"backup"`
+	Snapshot int64  `json:"snapshot"`
+	TopicID  string `json:"topic_id,omitempty"` // empty for a whole cluster
+	As       string `json:"as,omitempty"`       // the topic's name here
+	Removed  bool   `json:"removed,omitempty"`  // records below the log start offset are included
+
+	Selection  string   `json:"selection"` // the options that chose the above
+	Brokers    int      `json:"brokers"`   // those alive at the start
+	Warnings   []string `json:"warnings,omitempty"`
+	Links      []string `json:"links,omitempty"`       // the mirror links that it brought back
+	FinishedBy string   `json:"finished_by,omitempty"` // the run of the command that got the final report
+}
+
+// Encode returns the data of a child of Restores.
+func (r Restore) Encode() []byte {
+	data, _ := json.Marshal(r) // cannot fail for this type
+	return data
+}
+
+// DecodeRestore reads the data of a child of Restores.
+func DecodeRestore(data []byte) (r Restore, err error) {
+	err = json.Unmarshal(data, &r)
+	return r, err
+}

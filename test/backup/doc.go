@@ -1,0 +1,2 @@
+// Package backup destroys clusters and topics, and restores them with the commands of the manual.
+package backup

@@ -1,0 +1,66 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"barnabas/internal/backup"
+	"barnabas/internal/broker"
+	"barnabas/internal/bucket/memory"
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/command"
+	"barnabas/test/real"
+	"barnabas/test/testseed"
+)
+
+func TestStoreThatFailsDelaysAndRepeats(t *testing.T) {
+	t.Parallel()
+	store, c := memory.New(), cluster{t, "127.0.0.1:" + real.FreePort(t)}
+	var mu sync.Mutex
+	rng, failure := rand.New(rand.NewPCG(testseed.New(t), 0)), errors.New("injected")
+	faults := [20]memory.Fault{
+		{Err: failure}, {Err: failure, Applied: true}, {Err: failure, Late: 20 * time.Millisecond},
+		{Repeat: true}, {Delay: 20 * time.Millisecond}, {Late: 50 * time.Millisecond},
+	}
+	store.SetFaults(func(memory.Op, string) memory.Fault {
+		mu.Lock()
+		defer mu.Unlock()
+		return faults[rng.IntN(len(faults))]
+	})
+	properties, err := config.NewBroker(map[string]string{
+		"listeners": "PLAINTEXT://" + c.addr, "log.dirs": t.TempDir(), "keeper.dir": t.TempDir(),
+		"keeper.listen": "127.0.0.1:" + real.FreePort(t),
+	})
+	check(t, err)
+	b, err := broker.Start(t.Context(), broker.Options{
+		Config: properties, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
+		Backup: &backup.Settings{Store: store, Location: "memory", Secret: secret},
+	})
+	check(t, err)
+	defer func() { check(t, b.Stop()) }()
+	c.run("topics create --topic t --config segment.bytes=1000000")
+	k := c.client()
+	for i := range 100 {
+		c.send(k, "t", 0, fmt.Sprint(i, "=", strings.Repeat("x", i*2000)))
+		check(t, command.CallController(c.context(), k, backup.NowCommand, time.Time{}, new(backup.NowResponse)))
+	}
+	store.SetFaults(nil)
+	c.snapshot()
+
+	// The deletion takes a snapshot of its own.
+	c.send(k, "t", 0, "last=1")
+	want := c.read("t", 0)
+	c.run("topics delete --topic t")
+	c.snapshot()
+	snapshots := slices.DeleteFunc(store.Keys(), func(key string) bool { return !strings.Contains(key, "/snapshots/") })
+	store.Corrupt(slices.Max(snapshots))
+	contains(t, c.run("restore --topic t"), "newest snapshot is corrupt")
+	equal(t, c.read("t", 0), want)
+}
