@@ -84,6 +84,8 @@ type LinkStatus struct {
 	// ActiveGroups have members here, so their offsets are not copied.
 	ActiveGroups []string `json:"active_groups,omitempty"`
 	Problems     []string `json:"problems,omitempty"`
+	// RejectedConfigs are invalid here. If one concerns cleanup, its topic keeps all records.
+	RejectedConfigs []string `json:"rejected_configs,omitempty"`
 	// Waiting says why Promote has changed nothing. The sender repeats the request.
 	Waiting string `json:"waiting,omitempty"`
 }

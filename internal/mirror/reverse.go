@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/zk/znode"
 )
 
 // originsCommand asks any broker which of its cluster's topics were mirrored, and from where.
@@ -46,6 +48,9 @@ func (s *Service) findReversed(ctx context.Context, link linkNode, source Source
 			return nil, fmt.Errorf("topic %s has %d partitions here; add the missing ones at the source first",
 				name, len(local.Partitions))
 		default:
+			if err := s.checkNotTiered(ctx, name); err != nil {
+				return nil, err
+			}
 			reversed[name] = o.ID
 		}
 	}
@@ -53,4 +58,13 @@ func (s *Service) findReversed(ctx context.Context, link linkNode, source Source
 		return nil, errors.New("--reverse: the source has mirrored none of these topics from this cluster")
 	}
 	return reversed, nil
+}
+
+// checkNotTiered rejects a topic with remote segments, which cannot be truncated.
+func (s *Service) checkNotTiered(ctx context.Context, topic string) error {
+	c, err := s.o.Broker.ZooKeeper.Config(ctx, znode.TopicConfig(topic))
+	if strings.EqualFold(strings.TrimSpace(c.Props["remote.storage.enable"]), "true") {
+		return fmt.Errorf("topic %s is tiered here, and cannot become a mirror; leave it out of --topics", topic)
+	}
+	return err
 }

@@ -8,9 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/controller"
-	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/protocol/wire"
-	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -22,6 +20,7 @@ type findings struct {
 	reports      reports
 	skipped      map[string]string
 	activeGroups []string
+	rejected     []string // configs
 	problems     []string
 }
 
@@ -116,6 +115,10 @@ func (r *runner) syncTopics(ctx context.Context, source Source, topics map[strin
 		if !known && err != nil { // this cluster's default retention might delete the copy
 			continue
 		}
+		wanted, rejected := usableConfigs(b.Config.Load(), wanted)
+		if rejected != nil {
+			f.rejected = append(f.rejected, fmt.Sprintf("%s: %v", name, rejected))
+		}
 		if r.s.partitionCount(name, t) > 0 {
 			f.note("adding partitions to "+name, r.addPartitions(ctx, name, t, len(from.Partitions)))
 			f.note("configuring "+name, r.configure(ctx, name, t, wanted))
@@ -173,40 +176,6 @@ func (r *runner) addPartitions(ctx context.Context, name string, t topicNode, co
 		return err
 	}
 	return ResponseError(response.Topics[0].ErrorCode, response.Topics[0].ErrorMessage)
-}
-
-// configure applies what has changed at the source, so an override made here lasts until then.
-func (r *runner) configure(ctx context.Context, name string, t topicNode, wanted map[string]string) error {
-	if maps.Equal(t.Configs, wanted) {
-		return nil
-	}
-	b := r.s.o.Broker
-	err := b.ZooKeeper.UpdateConfig(ctx, znode.TopicConfig(name), func(c dynconfig.Config) (map[string]string, error) {
-		for key := range t.Configs {
-			if _, kept := wanted[key]; !kept {
-				delete(c.Props, key)
-			}
-		}
-		for key, value := range wanted {
-			if old, copied := t.Configs[key]; !copied || old != value {
-				c.Props[key] = value
-			}
-		}
-		if c.Malformed != nil {
-			return nil, c.Malformed
-		}
-		return c.Props, b.Config.Load().ValidateTopic(c.Props)
-	})
-	if err != nil {
-		return err
-	}
-	return r.s.store.update(ctx, func(next *state) error {
-		if now := next.topics[name]; now.ID == t.ID {
-			now.Configs = wanted
-			next.topics[name] = now
-		}
-		return nil
-	})
 }
 
 // local sends a request to this broker.

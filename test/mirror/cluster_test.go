@@ -2,8 +2,8 @@ package mirror
 
 import (
 	"bytes"
-	"context"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os/exec"

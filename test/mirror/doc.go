@@ -1,3 +1,3 @@
 // Package mirror tests links between real clusters through the mirror command, with Apache Kafka
-// and Barnabas as sources. Its benchmark runs beside MirrorMaker 2.
+// and Barnabas as sources.
 package mirror

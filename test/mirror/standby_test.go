@@ -133,3 +133,22 @@ func TestProducerIDsDoNotCollideInAChain(t *testing.T) {
 	}
 	clusters[2].has("t", "a b c")
 }
+
+// A copy must not lose what its source still has (redpanda#30785).
+func TestRetentionWaitsForPromotion(t *testing.T) {
+	t.Parallel()
+	from, _ := single(t, "log.retention.check.interval.ms=3600000", "log.initial.task.delay.ms=3600000")
+	to, _ := single(t, "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0")
+	from.create("t", 1, "retention.ms=1")
+	from.produce("t", "a b")
+	to.link("t", from)
+	to.has("t", "a b")
+	to.create("own", 1, "retention.ms=1")
+	for range 2 { // a whole retention check passes
+		to.produce("own", "a")
+		to.has("own", "")
+	}
+	to.has("t", "a b")
+	to.promote("t")
+	to.has("t", "")
+}

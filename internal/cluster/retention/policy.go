@@ -89,7 +89,10 @@ func (p *Policy) Follows(l *storage.Log) bool {
 	tp := l.Partition()
 	if hosted := p.o.Partition(tp); hosted != nil {
 		v := hosted.View()
-		return v.Role != replica.Leader && len(v.Replicas) > 1
+		if v.Role == replica.Leader { // that of a mirrored topic follows the source
+			return hosted.WriteMode() != replica.Writable
+		}
+		return len(v.Replicas) > 1
 	}
 	t := p.o.Metadata.Topic(tp.Topic)
 	if t == nil || t.Partition(tp.Partition) == nil {

@@ -186,11 +186,12 @@ func runMirror(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	var patience []kgo.Opt // otherwise a frozen broker is given up sooner
+	patience := mirrorResponseTimeout / 3 // a frozen controller is given up sooner
 	if action.word == "promote" || c.Args.Count("source", "source-config", "truncate") > 0 {
-		patience = append(patience, kgo.RequestTimeoutOverhead(mirrorResponseTimeout))
+		patience = mirrorResponseTimeout
 	}
-	if m.kafka, err = c.Connect(c.Args.Text("bootstrap-server"), props, patience...); err != nil {
+	m.kafka, err = c.Connect(c.Args.Text("bootstrap-server"), props, kgo.RequestTimeoutOverhead(patience))
+	if err != nil {
 		return err
 	}
 	defer m.kafka.Close()

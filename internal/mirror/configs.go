@@ -1,0 +1,65 @@
+package mirror
+
+import (
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+
+	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/config"
+	"barnabas/internal/zk/znode"
+)
+
+// usableConfigs returns a source's configs without the values that this cluster rejects, and the
+// reason if there are any. If one of those concerns cleanup, the result deletes nothing.
+func usableConfigs(c *config.Broker, source map[string]string) (map[string]string, error) {
+	err := c.ValidateTopic(source)
+	rejected, _ := err.(config.Errors)
+	usable, doubt := maps.Clone(source), false
+	for _, e := range rejected {
+		delete(usable, e.Key)
+		doubt = doubt || slices.Contains(config.CleanupKeys(), e.Key)
+	}
+	if doubt {
+		never := strconv.FormatInt(math.MaxInt64, 10)
+		usable["retention.ms"], usable["retention.bytes"] = "-1", "-1"
+		usable["min.compaction.lag.ms"], usable["max.compaction.lag.ms"] = never, never
+		if _, valid := usable["cleanup.policy"]; !valid {
+			usable["cleanup.policy"] = "delete" // unlike compact, it accepts records without a key
+		}
+	}
+	return usable, err
+}
+
+// configure applies what has changed at the source, so an override made here lasts until then.
+func (r *runner) configure(ctx context.Context, name string, t topicNode, wanted map[string]string) error {
+	if maps.Equal(t.Configs, wanted) {
+		return nil
+	}
+	b := r.s.o.Broker
+	err := b.ZooKeeper.UpdateConfig(ctx, znode.TopicConfig(name), func(c dynconfig.Config) (map[string]string, error) {
+		for key := range t.Configs {
+			if _, kept := wanted[key]; !kept {
+				delete(c.Props, key)
+			}
+		}
+		for key, value := range wanted {
+			if old, copied := t.Configs[key]; !copied || old != value {
+				c.Props[key] = value
+			}
+		}
+		return c.Props, c.Malformed
+	})
+	if err != nil {
+		return err
+	}
+	return r.s.store.update(ctx, func(next *state) error {
+		if now := next.topics[name]; now.ID == t.ID {
+			now.Configs = wanted
+			next.topics[name] = now
+		}
+		return nil
+	})
+}
