@@ -129,9 +129,14 @@ bench-scale bench-failover bench-groups bench-zookeeper bench-storage bench-clie
 	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' go test -tags bench -count=1 -timeout 2h -v ./bench \
 		-run "^($$(grep -ho '^func Test[A-Za-z0-9]*' $(FILES:%=bench/%_test.go) | cut -c6- | paste -sd'|'))$$"
 
+.PHONY: bench-mirror
+bench-mirror: build
+	BARNABAS_BENCH=1 ./test/setup
+	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' go test -tags bench -count=1 -timeout 1h -v ./bench -run TestMirrorBesideMirrorMaker
+
 soak: cross fuzz
 	./test/setup
-	BARNABAS_SIMULATION_SEEDS=10000 BARNABAS_SIMULATION_TIME=1h BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -tags soak -timeout 5h ./test/simulation | $(TALLY)
+	BARNABAS_SIMULATION_MIRROR_SEEDS=500 BARNABAS_SIMULATION_SEEDS=10000 BARNABAS_SIMULATION_TIME=1h BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -tags soak -timeout 5h ./test/simulation | $(TALLY)
 	BARNABAS_SIMULATION_FAULTS='flip-*,*-segment,lose-epochs,files-*,kill,power-loss' BARNABAS_SIMULATION_TIME=20m BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -run '^TestSimulation$$' -timeout 1h ./test/simulation | $(TALLY)
 	BARNABAS_SIMULATION_FAULTS='rollback,manifest-loss,kill,power-loss' BARNABAS_SIMULATION_TIME=5m BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -run '^TestSimulation$$' -timeout 1h ./test/simulation | $(TALLY)
 	BARNABAS_SIMULATION_FAULTS='cut-link,swap-addresses,kill,restart' BARNABAS_SIMULATION_TIME=5m BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -run '^TestSimulation$$' -timeout 1h ./test/simulation | $(TALLY)
