@@ -2,8 +2,12 @@ package segment
 
 import "sync/atomic"
 
-// tailRing is the number of recent batches whose positions are cached.
-const tailRing = 32
+// The positions of smallRing recent batches are cached, which is enough for a quiet log, and those
+// of tailRing once a reader has asked for an older one.
+const (
+	smallRing = 4
+	tailRing  = 32
+)
 
 // Tail is the published end of a log, a seqlock: written under Log.mu, read
 // without a lock. All of it belongs to the active segment.
@@ -13,8 +17,9 @@ type Tail struct {
 	Base atomic.Int64  // of the active segment
 	Size atomic.Int64  // bytes of the active segment
 	// the newest batches; nil before the first: most logs are idle
-	ring  atomic.Pointer[[tailRing]tailBatch]
-	count atomic.Uint64 // batches put in since the last reset
+	ring   atomic.Pointer[[]tailBatch]
+	count  atomic.Uint64 // batches put in since the last reset
+	missed atomic.Bool   // a reader needs tailRing
 }
 
 type tailBatch struct{ first, last, pos atomic.Int64 }
@@ -26,11 +31,15 @@ func (t *Tail) Done() { t.Seq.Add(1) }
 // Put caches a batch's position; call it between begin and done.
 func (t *Tail) Put(first, last, pos int64) {
 	n, ring := t.count.Load(), t.ring.Load()
-	if ring == nil {
-		ring = new([tailRing]tailBatch)
+	size := smallRing
+	if t.missed.Load() {
+		size = tailRing
+	}
+	if ring == nil || len(*ring) < size {
+		n, ring = 0, new(make([]tailBatch, size))
 		t.ring.Store(ring)
 	}
-	slot := &ring[n%tailRing]
+	slot := &(*ring)[n%uint64(size)]
 	slot.first.Store(first)
 	slot.last.Store(last)
 	slot.pos.Store(pos)
@@ -68,9 +77,13 @@ func (t *Tail) Find(v *TailView, offset, bound int64) {
 		offset = -1 // nothing to look for
 	}
 	n, ring := t.count.Load(), t.ring.Load()
+	if ring == nil {
+		return
+	}
+	size := uint64(len(*ring))
 	pos, next := int64(-1), v.Size // of the batch after the one looked at
-	for i := uint64(1); i <= min(n, tailRing); i++ {
-		slot := &ring[(n-i)%tailRing]
+	for i := uint64(1); i <= min(n, size); i++ {
+		slot := &(*ring)[(n-i)&(size-1)] // size is a power of two
 		first, last, at := slot.first.Load(), slot.last.Load(), slot.pos.Load()
 		if v.BoundPos < 0 && first <= bound {
 			v.BoundPos = at
@@ -87,5 +100,8 @@ func (t *Tail) Find(v *TailView, offset, bound int64) {
 			v.Pos, v.next = pos, next
 			return
 		}
+	}
+	if offset >= 0 && size < tailRing && n > size {
+		t.missed.Store(true)
 	}
 }
