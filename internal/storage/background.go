@@ -181,6 +181,7 @@ func (m *Manager) retain(now time.Time, match func(*logDir) bool) {
 		if !match(l.dir()) || m.o.Orphaned(l) {
 			continue
 		}
+		l.AskForSkipped() // a follower does not learn otherwise that another replica has them again
 		start := l.start.Load()
 		err := l.retain(now.UnixMilli())
 		if errors.Is(err, segment.ErrStale) {

@@ -71,6 +71,19 @@ func TestOldestSegmentsThatReturnAreServedAgain(t *testing.T) {
 	}
 }
 
+func TestOldestSegmentsThatReturnToAnotherReplicaAreCopied(t *testing.T) {
+	r := filledReplica(t)
+	r.takeAway(0)
+	r.l.SetConfig(topicConfig(t, "retention.ms", "-1"))
+	must(t, r.repairFrom())
+	r.wantServed(20)
+	if r.m.Tick(r.c.advance(time.Hour)); len(r.m.LogsToRepair()) != 1 {
+		t.Fatal("it never asks the other replicas again")
+	}
+	must(t, r.repairFrom(filledReplica(t)))
+	r.wantServed(0)
+}
+
 func TestReplicasServeFromTheOldestSegmentThatAnyHas(t *testing.T) {
 	r, peer := filledReplica(t), filledReplica(t)
 	must(t, peer.l.RaiseStartOffset(26))
