@@ -60,7 +60,8 @@ func printStored(c *cli.Call, s quorum.Stored, recovered bool) error {
 	}
 	if recovered {
 		c.Printf("Node %d is now the sole voter, and serves once a majority of the listed voters has joined it. "+
-			"Remove keeper.dir of every other voter, then start the nodes as docs/operate/quorum.md describes.\n", s.NodeID)
+			"Unless this is a drill, remove keeper.dir of every other voter. "+
+			"Then start the nodes as docs/operate/restore-zookeeper.md describes.\n", s.NodeID)
 	}
 	return nil
 }

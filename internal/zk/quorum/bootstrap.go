@@ -222,7 +222,8 @@ func describeStranger(self, p peer) string {
 	sibling := slices.ContainsFunc(p.Supersedes, func(q string) bool { return slices.Contains(self.Supersedes, q) })
 	switch {
 	case slices.Contains(self.Supersedes, p.Quorum):
-		return fmt.Sprintf("node %d, whose keeper.dir predates the recovery and must be removed", p.NodeID)
+		return fmt.Sprintf("node %d, whose keeper.dir predates the recovery "+
+			"(remove it only if that cluster is lost; in a drill, list only this node as a voter)", p.NodeID)
 	case sibling:
 		return fmt.Sprintf("node %d, which was recovered too (keep the keeper.dir of only one)", p.NodeID)
 	case len(p.Supersedes) > 0:
