@@ -117,6 +117,10 @@ bench: build
 	CGO_ENABLED=0 go -C bench/headline build -o ../../bin/headline .
 	./bin/headline $(ARGS)
 
+bench-tier: build
+	./test/setup
+	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' go test -run '^$$' -bench . -benchtime 3x -timeout 1h ./test/tier
+
 # Each longer set runs the tests of these files in bench/.
 bench-scale: FILES = scale partitions
 bench-failover: FILES = failover links rebalance
@@ -141,6 +145,7 @@ soak: cross fuzz
 	BARNABAS_SIMULATION_FAULTS='rollback,manifest-loss,kill,power-loss' BARNABAS_SIMULATION_TIME=5m BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -run '^TestSimulation$$' -timeout 1h ./test/simulation | $(TALLY)
 	BARNABAS_SIMULATION_FAULTS='cut-link,swap-addresses,kill,restart' BARNABAS_SIMULATION_TIME=5m BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -run '^TestSimulation$$' -timeout 1h ./test/simulation | $(TALLY)
 	BARNABAS_SIMULATION_FAULTS='clean-stops,kill,power-loss,empty-disk,stale-disk,partition' BARNABAS_SIMULATION_TIME=5m BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -run '^TestSimulation$$' -timeout 1h ./test/simulation | $(TALLY)
+	BARNABAS_SIMULATION_TIME=30m BARNABAS_SIMULATION_FIRST_SEED=3$$(date +%j)000000 $(TEST) -run '^TestSimulation$$' -timeout 1h ./test/simulation | $(TALLY)
 	export BARNABAS_SOAK=1; $(RACE) -tags soak -p 1 -timeout 10h ./internal/... ./cmd/... $$(go list ./test/... | grep -v /simulation) | $(TALLY)
 
 FUZZ ?= 1m

@@ -81,7 +81,11 @@ func (b *Broker) alterConfig(ctx context.Context, key resourceKey, validateOnly 
 		if err != nil {
 			return nil, err
 		}
-		return props, b.validateTopicConfig(key.name, props, stored.Props)
+		if err := b.validateTopicConfig(key.name, props, stored.Props); err != nil {
+			return nil, err
+		}
+		change := tierChange{topic: key.name, stored: stored.Props, next: props, validateOnly: validateOnly}
+		return props, b.prepareTiering(ctx, change)
 	})
 }
 

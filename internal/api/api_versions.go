@@ -94,6 +94,9 @@ func handleAPIVersions(b *Broker, q *Request) {
 	}
 	if q.Conn.SoftwareName == wire.SoftwareName {
 		r.UnknownTags.Set(wire.ExtensionTag, []byte{wire.ExtensionLevel})
+		if b.Tier.Enabled() {
+			r.UnknownTags.Set(wire.TierTag, nil)
+		}
 	}
 	q.Reply(r)
 }

@@ -21,6 +21,7 @@ import (
 	"barnabas/internal/security/quota"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/logburst"
+	"barnabas/internal/tier"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 )
@@ -65,6 +66,9 @@ type Broker struct {
 	Replicas *replica.Manager
 	// Storage manages the log directories.
 	Storage *storage.Manager
+	// Tier, optional, holds the tiered logs. BrokersWithoutTier is required if it is enabled.
+	Tier               *tier.Manager
+	BrokersWithoutTier func() (without, unknown []int32)
 	// Groups coordinates the consumer groups of the partitions of
 	// __consumer_offsets that this broker leads.
 	Groups *Groups

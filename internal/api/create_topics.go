@@ -74,6 +74,9 @@ func (b *Broker) createRequested(ctx, waiting context.Context, q *Request, in *k
 		if err == nil && !in.ValidateOnly && !q.admitMutation(len(t.Assignment), 6) {
 			err = errThrottled
 		}
+		if err == nil {
+			err = b.prepareTiering(ctx, tierChange{topic: t.Name, id: t.ID, next: t.Config, validateOnly: in.ValidateOnly})
+		}
 		if err != nil {
 			b.failTopic(result, err)
 			continue

@@ -51,6 +51,7 @@ func (b *Broker) whyTopicID(topic string) (reasons []string) {
 // integrity describes a log directory. A log with another topic id counts as damaged.
 func (b *Broker) integrity(dir string) wire.Integrity {
 	i := b.Storage.Integrity(dir)
+	i.TierProblem = b.tierProblem()
 	for _, u := range b.Replicas.Unidentified() {
 		if u.Log.Dir() == dir {
 			i.AddDamaged(u.Log.Partition().Topic)

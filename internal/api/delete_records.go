@@ -47,6 +47,8 @@ func (b *Broker) deleteRecords(waiting context.Context, q *Request, in *kmsg.Del
 	r := kmsg.NewPtrDeleteRecordsResponse()
 	r.Topics = make([]kmsg.DeleteRecordsResponseTopic, len(in.Topics))
 	var waits []deletion
+	remote, cancel := context.WithTimeout(waiting, max(timeoutOf(in.TimeoutMillis), defaultRequestTimeout))
+	defer cancel()
 	for i, t := range in.Topics {
 		at := &r.Topics[i]
 		at.Topic = t.Topic
@@ -62,7 +64,7 @@ func (b *Broker) deleteRecords(waiting context.Context, q *Request, in *kmsg.Del
 			if b.acceptLoss(q, t.Topic, &p, result) {
 				continue
 			}
-			part, target, code := b.deleteBelow(q, t.Topic, p.Partition, p.Offset)
+			part, target, code := b.deleteBelow(remote, q, t.Topic, p.Partition, p.Offset)
 			if code != wire.None {
 				result.ErrorCode = int16(code)
 				continue
@@ -76,7 +78,8 @@ func (b *Broker) deleteRecords(waiting context.Context, q *Request, in *kmsg.Del
 
 // deleteBelow raises the leader's log start offset and returns the offset that the
 // followers must reach.
-func (b *Broker) deleteBelow(q *Request, topic string, index int32, offset int64) (*replica.Partition, int64, wire.Code) {
+func (b *Broker) deleteBelow(ctx context.Context, q *Request, topic string, index int32,
+	offset int64) (*replica.Partition, int64, wire.Code) {
 	if b.Metadata.Partition(topic, index) == nil {
 		return nil, -1, wire.UnknownTopicOrPartition
 	}
@@ -101,8 +104,14 @@ func (b *Broker) deleteBelow(q *Request, topic string, index int32, offset int64
 	if offset < 0 {
 		return nil, -1, wire.OffsetOutOfRange
 	}
-	previous := log.StartOffset()
-	if _, err := log.DeleteRecordsTo(offset); err != nil {
+	previous := p.Records().StartOffset()
+	var err error
+	if t := b.Tier.Log(p); t != nil {
+		err = t.DeleteRecordsTo(ctx, offset)
+	} else {
+		_, err = log.DeleteRecordsTo(offset)
+	}
+	if err != nil {
 		return nil, -1, storage.Code(err)
 	}
 	if offset > previous {
@@ -128,7 +137,7 @@ func (b *Broker) waitForLowWatermarks(ctx context.Context, timeout time.Duration
 			case code != wire.None:
 				w.result.ErrorCode = int16(code)
 			case known && low >= w.target:
-				w.result.LowWatermark = low
+				w.result.LowWatermark = min(low, w.part.Records().StartOffset())
 			default:
 				w.result.ErrorCode = int16(wire.RequestTimedOut)
 				left = append(left, w)

@@ -69,8 +69,10 @@ type fetching struct {
 	own     fetchSet      // for a request without a session
 	results []fetched
 	bytes   int       // of records found
-	failed  bool      // a partition has an error or a preferred read replica: respond at once
+	urgent  bool      // some result is: respond at once
 	code    wire.Code // the top-level error
+
+	downloading bool // some partition waits for remote records
 
 	body wire.Reader // of a session's request, while it is queued
 	wait fetchWait
@@ -116,6 +118,7 @@ type fetched struct {
 	disk           *admission.Gate // bounds the reads of slice
 	aborted        []storage.AbortedTxn
 	withAborted    bool
+	remote         bool // the offset is below the local start of a tiered log
 	diverging      storage.EpochEnd
 	preferred      int32 // the replica that the consumer is sent to; -1: none
 }
@@ -327,7 +330,8 @@ func (f *fetching) tryComplete() {
 
 // enough reports whether the response can be sent now.
 func (f *fetching) enough() bool {
-	return f.bytes >= f.minBytes || f.maxWait <= 0 || f.failed || f.code != wire.None || f.set.empty()
+	satisfied := (f.bytes >= f.minBytes || f.maxWait <= 0) && (f.bytes > 0 || !f.downloading)
+	return satisfied || f.urgent || f.code != wire.None || f.set.empty()
 }
 
 // respond writes the response and ends the request.

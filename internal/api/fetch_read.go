@@ -31,7 +31,7 @@ func (f *fetching) read() {
 			f.bytes += n
 			minOne = false
 		}
-		f.failed = f.failed || d.code != wire.None || d.diverging.Epoch >= 0 || d.preferred >= 0
+		f.urgent = f.urgent || d.urgent()
 		f.results = append(f.results, d)
 	}
 	if f.set.standing {
@@ -49,7 +49,7 @@ func (f *fetching) dropResults() {
 		f.results[i].release()
 	}
 	clear(f.results)
-	f.results, f.bytes, f.failed = f.results[:0], 0, false
+	f.results, f.bytes, f.urgent, f.downloading = f.results[:0], 0, false, false
 }
 
 // mustRespond reports whether an incremental response must include the partition
@@ -118,8 +118,9 @@ func (f *fetching) readPartitionOf(d *fetched, left int, minOne bool) {
 	}
 	if d.code = code; code != wire.None {
 		d.release()
+		remote := d.remote
 		*d = newFetched(p)
-		d.code = code
+		d.code, d.remote = code, remote
 	}
 }
 
@@ -194,18 +195,21 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 
 func (f *fetching) readLog(d *fetched, log *storage.Log, left int, minOne bool) wire.Code {
 	p := d.of
+	records := f.records(p, log)
+	_, tiered := records.(replica.TieredLog)
 	if d.preferred = f.nearest(p); d.preferred >= 0 {
-		d.hw, d.lso, d.start = p.part.HighWatermark(), p.part.LastStableOffset(), log.StartOffset()
+		d.hw, d.lso, d.start = p.part.HighWatermark(), p.part.LastStableOffset(), records.StartOffset()
 		d.withAborted = f.isolation == readCommitted
 		return wire.None
 	}
 	if p.part.Comparing() && p.offset > log.EndOffset() {
 		return wire.NotLeaderOrFollower
 	}
-	if code := d.diverges(log); code != wire.None {
+	code := d.diverges(log)
+	if d.remote = tiered && p.offset < log.StartOffset(); code != wire.None && !d.remote {
 		return code
 	}
-	d.hw, d.lso, d.start = p.part.HighWatermark(), p.part.LastStableOffset(), log.StartOffset()
+	d.hw, d.lso, d.start = p.part.HighWatermark(), p.part.LastStableOffset(), records.StartOffset()
 	upTo := d.hw
 	if f.uncommitted {
 		upTo = log.EndOffset()
@@ -217,9 +221,9 @@ func (f *fetching) readLog(d *fetched, log *storage.Log, left int, minOne bool) 
 	if d.diverging.Epoch >= 0 || p.offset == upTo {
 		return wire.None
 	}
-	slice, err := log.Read(p.offset, min(max(p.maxBytes, 0), max(left, 0)), upTo, minOne)
+	slice, err := records.Read(p.offset, min(max(p.maxBytes, 0), max(left, 0)), upTo, minOne)
 	if err != nil {
-		return storage.Code(err)
+		return f.readFailed(d, err)
 	}
 	if slice.Len == 0 && !slice.FirstIncomplete && (minOne || min(left, p.maxBytes) > 0) && f.replica == -1 && p.offset < upTo && upTo == log.EndOffset() {
 		p.part.ConsumerFetchedNothing(p.offset)
@@ -231,12 +235,15 @@ func (f *fetching) readLog(d *fetched, log *storage.Log, left int, minOne bool) 
 	}
 	d.slice = slice
 	if d.withAborted && slice.Len > 0 {
-		d.aborted, err = log.AbortedTransactions(p.offset, upTo)
+		if tiered {
+			upTo = slice.Limit
+		}
+		d.aborted, err = records.AbortedTransactions(p.offset, upTo)
 		if errors.Is(err, storage.ErrDamaged) { // the damage may lie beyond these records
-			d.aborted, err = log.AbortedTransactions(p.offset, slice.Limit)
+			d.aborted, err = records.AbortedTransactions(p.offset, slice.Limit)
 		}
 		if err != nil {
-			return storage.Code(err)
+			return f.readFailed(d, err)
 		}
 	}
 	return wire.None

@@ -29,7 +29,7 @@ func (f *fetching) park() {
 			f.q.Cancel = f.cancel
 			f.q.ReleaseFrame()
 		}
-		f.wait.timer = time.AfterFunc(f.maxWait, f.expire)
+		f.wait.timer = time.AfterFunc(f.waitLimit(), f.expire)
 		if !f.set.standing {
 			f.set.subscribe()
 			f.read() // changes from before the subscription are not signaled

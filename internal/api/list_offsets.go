@@ -1,6 +1,11 @@
 package api
 
 import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/security/acl"
@@ -47,6 +52,8 @@ type listing struct {
 	isolation int8
 	denied    bool // the sender may not describe the current topic
 	seen      map[wire.TopicPartition]bool
+
+	wantsProducers bool // the current partition has wire.ProducersTag
 }
 
 // handleListOffsets finds offsets by time (KafkaApis.handleListOffsetRequest).
@@ -121,7 +128,9 @@ func (l *listing) read(r *wire.Reader) (index, epoch int32, timestamp int64, mos
 	if l.q.Version == 0 {
 		most = r.Int32()
 	}
-	r.Tags(l.q.Flexible)
+	if l.wantsProducers = false; l.q.Flexible {
+		r.EachTag(func(tag uint32, _ []byte) { l.wantsProducers = l.wantsProducers || tag == wire.ProducersTag })
+	}
 	return index, epoch, timestamp, most
 }
 
@@ -146,6 +155,10 @@ func (l *listing) partition(r *wire.Reader, name []byte, t *replica.Topic, twice
 	} else if len(twice) == 0 || !twice[wire.TopicPartition{Topic: string(name), Partition: index}] {
 		found, code = l.find(p, name, index, epoch, timestamp)
 	}
+	var tags kmsg.Tags
+	if code == wire.None && l.replica >= 0 && timestamp == earliestOffset {
+		code = l.describeStart(p.Log(), found.Offset, &tags)
+	}
 	if code != wire.None {
 		found = storage.TimestampOffset{Timestamp: -1, Offset: -1, LeaderEpoch: -1}
 	}
@@ -155,16 +168,25 @@ func (l *listing) partition(r *wire.Reader, name []byte, t *replica.Topic, twice
 	if v >= 4 {
 		w.Int32(found.LeaderEpoch)
 	}
-	if code == wire.None && l.q.Flexible && l.replica >= 0 && timestamp == earliestOffset {
-		if shared := p.Log().SharedStart(); shared < found.Offset {
-			w.Uvarint(1)
-			w.Uvarint(wire.SharedStartTag)
-			w.Uvarint(8)
-			w.Int64(shared)
-			return
-		}
+	if l.q.Flexible {
+		w.Uvarint(uint32(tags.Len()))
+		w.B = tags.AppendEach(w.B)
 	}
-	w.Tags(l.q.Flexible)
+}
+
+// describeStart adds what a follower needs to start its log at the leader's earliest offset.
+func (l *listing) describeStart(log *storage.Log, start int64, tags *kmsg.Tags) wire.Code {
+	if l.wantsProducers && l.b.allowsClusterQuietly(l.q, acl.ClusterAction) {
+		snapshot, err := log.ProducersAt(start)
+		if err != nil {
+			return storage.Code(err)
+		}
+		tags.Set(wire.ProducersTag, snapshot)
+	}
+	if shared := log.SharedStart(); shared < start {
+		tags.Set(wire.SharedStartTag, binary.BigEndian.AppendUint64(nil, uint64(shared)))
+	}
+	return wire.None
 }
 
 // supported reports whether a negative timestamp means something in this version.
@@ -211,34 +233,36 @@ func (l *listing) find(p *replica.Partition, name []byte, index, epoch int32, ti
 			lagging = wire.OffsetNotAvailable
 		}
 	}
-	switch timestamp {
-	case latestOffset:
+	var at storage.TimestampOffset
+	var found bool
+	var err error
+	tiered, byTime := l.b.Tier.Log(p), timestamp >= 0 || timestamp == maxTimestampOffset
+	follows := l.replica != l.b.ID && slices.Contains(view.Replicas, l.replica) // a follower copies only the local log
+	switch {
+	case timestamp == latestOffset:
 		return storage.TimestampOffset{Timestamp: -1, Offset: last, LeaderEpoch: view.LeaderEpoch}, lagging
-	case earliestOffset, earliestLocal:
+	case tiered != nil && !follows && timestamp != earliestLocal:
+		at, found, err = l.findTiered(tiered, timestamp)
+	case timestamp == earliestOffset, timestamp == earliestLocal:
 		start := log.StartOffset()
 		if l.replica == consumerReplica && log.StartMayRise() { // a consumer that fetched from it would be reset
 			return none, wire.LeaderNotAvailable
 		}
 		return storage.TimestampOffset{Timestamp: -1, Offset: start, LeaderEpoch: log.EpochForOffset(start)}, wire.None
-	case latestTiered, pendingUpload: // nothing is tiered
-		return none, wire.None
+	case timestamp == maxTimestampOffset:
+		at, found, err = log.MaxTimestamp()
+	case byTime:
+		at, found, err = log.OffsetForTimestamp(timestamp)
 	}
-	return byTime(log, timestamp, last, lagging)
-}
-
-func byTime(log *storage.Log, timestamp, last int64, lagging wire.Code) (storage.TimestampOffset, wire.Code) {
-	search := func() (storage.TimestampOffset, bool, error) { return log.OffsetForTimestamp(timestamp) }
-	if timestamp == maxTimestampOffset {
-		search = log.MaxTimestamp
-	}
-	at, found, err := search()
 	switch {
 	case err != nil:
-		return at, storage.Code(err)
-	case found && at.Offset < last:
+		return none, storage.Code(err)
+	case found && (!byTime || at.Offset < last):
 		return at, wire.None
+	case byTime:
+		return none, lagging
 	}
-	return storage.TimestampOffset{Timestamp: -1, Offset: -1, LeaderEpoch: -1}, lagging
+	return none, wire.None
 }
 
 // old handles version 0: the base offsets of the segments last written by the given
@@ -271,6 +295,15 @@ func (l *listing) findOld(p *replica.Partition, name []byte, index int32, timest
 	segments, err := log.SegmentTimes()
 	if err != nil {
 		return nil, storage.Code(err)
+	}
+	if tiered := l.b.Tier.Log(p); tiered != nil && timestamp != latestOffset { // the remote records count as one segment
+		start, _, err := l.findTiered(tiered, earliestOffset)
+		if err != nil {
+			return nil, wire.LeaderNotAvailable
+		}
+		if start.Offset < log.StartOffset() {
+			segments = slices.Insert(segments, 0, storage.SegmentTime{Start: start.Offset})
+		}
 	}
 	offsets := offsetsBefore(segments, end, timestamp, l.q.Received.UnixMilli(), most)
 	if l.replica == consumerReplica {

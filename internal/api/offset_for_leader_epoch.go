@@ -77,6 +77,9 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 			}
 			if code == wire.None {
 				end = log.EndOffsetForEpoch(epoch)
+				if p := t.Partition(index); p != nil && p.Log() == log && sender < 0 {
+					end = p.Records().EndOffsetForEpoch(epoch)
+				}
 				if sender >= 0 && end.EndOffset >= 0 && log.DamagedBetween(end.EndOffset, followerEnd) {
 					end, code = storage.EpochEnd{Epoch: -1, EndOffset: -1}, wire.UnknownLeaderEpoch // the follower retries
 				}

@@ -280,6 +280,9 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 	}
 	p.awaitComparison(d.part)
 	log, code := d.part.Leading(-1)
+	if code == wire.None && p.b.mayResume(d.part) {
+		code = wire.NotLeaderOrFollower
+	}
 	if code != wire.None {
 		d.code = code
 		return
@@ -377,7 +380,7 @@ func (p *producing) respond(d *produced, name []byte, index int32) (at int) {
 		w.Int64(d.info.LogAppendTime)
 	}
 	if v >= 5 {
-		w.Int64(d.info.LogStartOffset)
+		w.Int64(p.logStart(d))
 	}
 	if v >= 8 {
 		p.rejected(d)

@@ -156,7 +156,7 @@ func (p *producing) awaitComparison(part *replica.Partition) {
 	if p.acks != 0 { // a producer that has timed out sends the records again
 		limit = min(limit, time.Duration(p.timeout)*time.Millisecond)
 	}
-	for part.DelaysAppend(p.acks == -1) && time.Since(p.q.Received) < limit {
+	for (part.DelaysAppend(p.acks == -1) || p.b.resumesSoon(part)) && time.Since(p.q.Received) < limit {
 		p.q.Conn.quota.exempt = true // waiting is not processing time
 		time.Sleep(comparisonPoll)
 	}

@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
 	"barnabas/internal/replica/delivery"
 	"barnabas/internal/storage"
 
@@ -196,7 +197,7 @@ func (d *deadLetters) add(r *record.Record, omitted string) error {
 func (d *deadLetters) collect() {
 	d.b.Limits.decompressions.Enter()
 	defer d.b.Limits.decompressions.Leave()
-	log := d.from.Replica.Log()
+	log := d.from.Replica.Records()
 	for full := error(nil); full == nil && len(d.pending) > 0; {
 		offset := d.pending[0].First
 		if offset < log.StartOffset() {
@@ -206,7 +207,7 @@ func (d *deadLetters) collect() {
 		switch source, err := d.readBatch(log, offset); {
 		case err == nil:
 			full = d.collectBatch(source, offset)
-		case !d.copies:
+		case !d.copies && !errors.Is(err, replica.ErrPending):
 			full = d.add(nil, "")
 		default: // a repair may restore it
 			d.skipped = fmt.Errorf("reading offset %d to copy it: %w", offset, err)
@@ -215,7 +216,7 @@ func (d *deadLetters) collect() {
 	}
 }
 
-func (d *deadLetters) readBatch(log *storage.Log, offset int64) (record.Batch, error) {
+func (d *deadLetters) readBatch(log replica.Records, offset int64) (record.Batch, error) {
 	s, err := log.Read(offset, 1, d.from.Replica.HighWatermark(), true)
 	if err != nil {
 		return nil, err

@@ -51,6 +51,7 @@ func (b *Broker) explainTopic(ctx context.Context, topic string, r *kmsg.Describ
 				reasons = append(reasons, b.whyReplicas(p)...)
 				reasons = append(reasons, b.whyDamage(p)...)
 				reasons = append(reasons, b.whyCleanup(p)...)
+				reasons = append(reasons, b.whyTier(p)...)
 				if log := p.Log(); log != nil {
 					suspended = log.Config().CleanupSuspended
 				}

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/api"
 	"barnabas/internal/backup"
+	"barnabas/internal/bucket"
 	"barnabas/internal/cluster/authorizer"
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cluster/dynconfig"
@@ -36,6 +37,7 @@ import (
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/sys/vfs"
+	"barnabas/internal/tier"
 	"barnabas/internal/zk/zookeeper"
 )
 
@@ -58,6 +60,8 @@ type Options struct {
 	BootID string
 	// Now is the wall clock of retention, compaction and segment rolls; nil means time.Now.
 	Now func() time.Time
+	// TierStore, optional, replaces the store that rsm.config.* names.
+	TierStore bucket.Store
 
 	Bootstrap Bootstrap // optional
 
@@ -140,6 +144,8 @@ type Broker struct {
 	disk       *health.Disk
 	clock      *retention.Clock
 	retention  *retention.Policy
+	tier       *tier.Manager
+	tierStore  bucket.Store // Options.TierStore
 	api        *api.Broker
 	server     *server.Server
 	metrics    *metrics.Service
@@ -182,7 +188,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 	o.fill()
 	b := &Broker{log: o.Logger, level: o.Level, config: config.NewDynamic(o.Config), started: time.Now(),
 		fs: o.FS, listen: o.Listen, dial: o.Dial, bootID: o.BootID, now: o.Now, bootstrap: o.Bootstrap,
-		built: make(chan struct{}), failed: make(chan error, 1), backupSettings: o.Backup}
+		built: make(chan struct{}), failed: make(chan error, 1), backupSettings: o.Backup, tierStore: o.TierStore}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	b.secure()
 	steps := []func(context.Context) error{

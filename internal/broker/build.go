@@ -20,8 +20,8 @@ import (
 	"barnabas/internal/sys/admission"
 )
 
-func (b *Broker) openStorage(context.Context) error {
-	if err := b.rejectTieredLogs(); err != nil {
+func (b *Broker) openStorage(ctx context.Context) error {
+	if err := b.openTier(ctx); err != nil {
 		return err
 	}
 	if err := b.member.Survey(); err != nil {
@@ -120,10 +120,12 @@ func (b *Broker) build(context.Context) error {
 		Withholds:   b.member.Withholds,
 		WriteMode:   b.mirrors.WriteMode,
 		Lineages:    b.member,
+		Tier:        b.tieredLog,
 		Logger:      b.log.With("part", "replica"),
 		Cluster:     b.cluster(c),
 	})
 	b.onClose("replicas", func() error { b.replicas.Close(); return nil })
+	b.onClose("tiered storage", func() error { b.tier.Close(); return nil })
 	b.onClose("groups", func() error { b.groups.Close(); return nil })
 	b.onClose("share states", func() error { b.shareStates.Close(); return nil })
 	b.onClose("transactions", b.closeTransactions)
@@ -221,6 +223,7 @@ func (b *Broker) serve(ctx context.Context) error {
 		WallClock:         b.now,
 	}
 	b.api.Features, b.api.AllServeTransactionsV2 = b.features, b.peers.AllServeTransactionsV2
+	b.api.Tier, b.api.BrokersWithoutTier = b.tier, b.peers.BrokersWithoutTier
 	b.api.Problems = func() []string { return b.health.Verdict().Problems() }
 	b.api.RackAware = c.String("replica.selector.class") == "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 	b.api.ProducerIDs = b.newProducerIDs(c)

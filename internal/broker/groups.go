@@ -79,6 +79,7 @@ func (b *Broker) maxGroupRecord(partition int32) int {
 func (b *Broker) roleChanged(p *replica.Partition) {
 	b.updateCoordinator(p, false)
 	b.mirrors.RoleChanged(p)
+	b.tier.RoleChanged(p)
 	if usesMinISR(p) {
 		b.member.MinISRChanged()
 	}

@@ -38,6 +38,7 @@ func (b *Broker) newRetention() {
 func (b *Broker) startRetention(context.Context) error {
 	b.running.Go(func() { b.clock.Run(b.ctx) })
 	b.running.Go(func() { b.retention.Run(b.ctx, b.storage) })
+	b.tier.Start()
 	return nil
 }
 

@@ -31,6 +31,7 @@ var readThrough = map[string]string{
 	"Quorum":               "controller.quorum.bootstrap.servers controller.quorum.voters controller.listener.allow.unauthenticated metadata.log.dir sasl.mechanism.controller.protocol broker.session.timeout.ms",
 	"ReencodePasswords":    "password.encoder.old.secret",
 	"SuperUsers":           "super.users",
+	"TierEnable":           "remote.log.storage.system.enable",
 	"TokenSecret":          "delegation.token.master.key delegation.token.secret.key",
 	"CheckDeadLetterTopic": "errors.deadletterqueue.topic.name.prefix",
 	"Group": "group.share.delivery.count.limit group.share.min.delivery.count.limit group.share.max.delivery.count.limit " +

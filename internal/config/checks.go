@@ -152,8 +152,7 @@ func (b *Broker) checkIdentity(p *problems) {
 func (b *Broker) checkUnsupported(p *problems) {
 	p.conflict(!b.Bool("zookeeper.metadata.migration.enable"), "zookeeper.metadata.migration.enable",
 		"zookeeper.metadata.migration.enable: migration to KRaft is not supported")
-	p.conflict(!b.Bool("remote.log.storage.system.enable"), "remote.log.storage.system.enable",
-		"remote.log.storage.system.enable: tiered storage is not supported")
+	b.checkTier(p)
 	for _, key := range policyClasses {
 		if class := b.String(key); class != "" && !slices.Contains(builtinClasses[key], class) {
 			p.add(Conflict, key, fmt.Sprintf("%s: the Java class %s restricts clients and cannot be loaded; remove it only if the restriction is not needed", key, class))

@@ -2,9 +2,9 @@ package config
 
 // Reasons that many properties share.
 const (
-	kraftOnly       = "KRaft only."
-	noJavaClasses   = "Java classes cannot be loaded."
-	noTieredStorage = "Tiered storage is not supported."
+	kraftOnly     = "KRaft only."
+	noJavaClasses = "Java classes cannot be loaded."
+	builtInTier   = "Tiered storage is built in, and works differently."
 )
 
 // The properties of what ZooKeeper mode, or a broker that is not written in Java, has no use for.
@@ -40,8 +40,6 @@ var unusedDefinitions = []Definition{
 		"Polling interval of Java metrics reporters, which cannot be loaded.").unused(),
 	def("kafka.metrics.reporters", TypeList, "", anything, Low, ReadOnly, noJavaClasses).unused(),
 	def("log.dir.failure.timeout.ms", TypeLong, "30000", atLeast(1), Low, ReadOnly, kraftOnly).unused(),
-	def("log.local.retention.bytes", TypeLong, "-2", atLeast(-2), Medium, ClusterWide, noTieredStorage).unused(),
-	def("log.local.retention.ms", TypeLong, "-2", atLeast(-2), Medium, ClusterWide, noTieredStorage).unused(),
 	def("metadata.log.max.record.bytes.between.snapshots", TypeLong, "20971520", atLeast(1), High, ReadOnly, kraftOnly).unused(),
 	def("metadata.log.max.snapshot.interval.ms", TypeLong, "3600000", atLeast(0), High, ReadOnly, kraftOnly).unused(),
 	def("metadata.log.segment.bytes", TypeInt, "1073741824", atLeast(12), High, ReadOnly, kraftOnly).unused(),
@@ -53,32 +51,24 @@ var unusedDefinitions = []Definition{
 	def("metric.reporters", TypeList, "", anything, Low, ClusterWide, noJavaClasses).unused(),
 	def("metrics.recording.level", TypeString, "INFO", anything, Low, ReadOnly,
 		"Detail level of Kafka's Java metrics.").unused(),
-	def("remote.fetch.max.wait.ms", TypeInt, "500", atLeast(1), Medium, ClusterWide, noTieredStorage).unused(),
-	def("remote.log.index.file.cache.total.size.bytes", TypeLong, "1073741824", atLeast(1), Low, ClusterWide, noTieredStorage).unused(),
-	def("remote.log.manager.copier.thread.pool.size", TypeInt, "-1", positiveOrUnset, Medium, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.manager.copy.max.bytes.per.second", TypeLong, "9223372036854775807", atLeast(1), Medium, ClusterWide, noTieredStorage).unused(),
-	def("remote.log.manager.copy.quota.window.num", TypeInt, "11", atLeast(1), Medium, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.manager.copy.quota.window.size.seconds", TypeInt, "1", atLeast(1), Medium, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.manager.expiration.thread.pool.size", TypeInt, "-1", positiveOrUnset, Medium, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.manager.fetch.max.bytes.per.second", TypeLong, "9223372036854775807", atLeast(1), Medium, ClusterWide, noTieredStorage).unused(),
-	def("remote.log.manager.fetch.quota.window.num", TypeInt, "11", atLeast(1), Medium, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.manager.fetch.quota.window.size.seconds", TypeInt, "1", atLeast(1), Medium, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.manager.task.interval.ms", TypeLong, "30000", atLeast(1), Low, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.manager.task.retry.backoff.max.ms", TypeLong, "30000", atLeast(1), Low, ReadOnly, noTieredStorage).hidden().unused(),
-	def("remote.log.manager.task.retry.backoff.ms", TypeLong, "500", atLeast(1), Low, ReadOnly, noTieredStorage).hidden().unused(),
-	def("remote.log.manager.task.retry.jitter", TypeDouble, "0.2", between(0, 0.5), Low, ReadOnly, noTieredStorage).hidden().unused(),
-	def("remote.log.manager.thread.pool.size", TypeInt, "10", atLeast(1), Medium, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.metadata.custom.metadata.max.bytes", TypeInt, "128", atLeast(0), Low, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.metadata.manager.class.name", TypeString, "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager", nonEmpty, Medium, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.metadata.manager.class.path", TypeString, null, anything, Medium, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.metadata.manager.impl.prefix", TypeString, "rlmm.config.", nonEmpty, Medium, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.metadata.manager.listener.name", TypeString, null, nonEmpty, Medium, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.reader.max.pending.tasks", TypeInt, "100", atLeast(1), Medium, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.reader.threads", TypeInt, "10", atLeast(1), Medium, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.storage.manager.class.name", TypeString, null, nonEmpty, Medium, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.storage.manager.class.path", TypeString, null, anything, Medium, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.storage.manager.impl.prefix", TypeString, "rsm.config.", nonEmpty, Medium, ReadOnly, noTieredStorage).unused(),
-	def("remote.log.storage.system.enable", TypeBoolean, "false", anything, Medium, ReadOnly, noTieredStorage).unused(),
+	def("remote.log.index.file.cache.total.size.bytes", TypeLong, "1073741824", atLeast(1), Low, ClusterWide, builtInTier).unused(),
+	def("remote.log.manager.copier.thread.pool.size", TypeInt, "-1", positiveOrUnset, Medium, ReadOnly, builtInTier).unused(),
+	def("remote.log.manager.copy.quota.window.num", TypeInt, "11", atLeast(1), Medium, ReadOnly, builtInTier).unused(),
+	def("remote.log.manager.copy.quota.window.size.seconds", TypeInt, "1", atLeast(1), Medium, ReadOnly, builtInTier).unused(),
+	def("remote.log.manager.expiration.thread.pool.size", TypeInt, "-1", positiveOrUnset, Medium, ReadOnly, builtInTier).unused(),
+	def("remote.log.manager.fetch.quota.window.num", TypeInt, "11", atLeast(1), Medium, ReadOnly, builtInTier).unused(),
+	def("remote.log.manager.fetch.quota.window.size.seconds", TypeInt, "1", atLeast(1), Medium, ReadOnly, builtInTier).unused(),
+	def("remote.log.manager.task.retry.backoff.max.ms", TypeLong, "30000", atLeast(1), Low, ReadOnly, builtInTier).hidden().unused(),
+	def("remote.log.manager.task.retry.backoff.ms", TypeLong, "500", atLeast(1), Low, ReadOnly, builtInTier).hidden().unused(),
+	def("remote.log.manager.task.retry.jitter", TypeDouble, "0.2", between(0, 0.5), Low, ReadOnly, builtInTier).hidden().unused(),
+	def("remote.log.metadata.custom.metadata.max.bytes", TypeInt, "128", atLeast(0), Low, ReadOnly, builtInTier).unused(),
+	def("remote.log.metadata.manager.class.name", TypeString, "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager", nonEmpty, Medium, ReadOnly, builtInTier).unused(),
+	def("remote.log.metadata.manager.class.path", TypeString, null, anything, Medium, ReadOnly, builtInTier).unused(),
+	def("remote.log.metadata.manager.impl.prefix", TypeString, "rlmm.config.", nonEmpty, Medium, ReadOnly, builtInTier).unused(),
+	def("remote.log.metadata.manager.listener.name", TypeString, null, nonEmpty, Medium, ReadOnly, builtInTier).unused(),
+	def("remote.log.storage.manager.class.name", TypeString, null, nonEmpty, Medium, ReadOnly, builtInTier).unused(),
+	def("remote.log.storage.manager.class.path", TypeString, null, anything, Medium, ReadOnly, builtInTier).unused(),
+	def("remote.log.storage.manager.impl.prefix", TypeString, "rsm.config.", nonEmpty, Medium, ReadOnly, builtInTier).unused(),
 	def("server.max.startup.time.ms", TypeLong, "9223372036854775807", atLeast(0), Medium, ReadOnly, kraftOnly).hidden().unused(),
 	def("telemetry.max.bytes", TypeInt, "1048576", atLeast(1), Low, ReadOnly,
 		"Limits client telemetry (KIP-714), which ZooKeeper mode does not support.").unused(),

@@ -25,8 +25,7 @@ const (
 // where data is stored.
 var rejectedKeys = []string{
 	"alter.config.policy.class.name", "create.topic.policy.class.name", "ssl.engine.factory.class",
-	"remote.log.storage.system.enable", "zookeeper.metadata.migration.enable",
-	"remote.log.copy.disable", "remote.log.delete.on.disable", "remote.storage.enable",
+	"zookeeper.metadata.migration.enable",
 }
 
 // Status returns what the broker does with the property.
@@ -60,7 +59,8 @@ var foreignKeys = []struct {
 	{"Voters are added with barnabas metadata-quorum add-controller.", []string{"controller.quorum.auto.join.enable"}},
 	{"The memory limit bounds what a batch may decompress to.", []string{"max.decompressed.message.bytes"}},
 	{"Two-phase commit is not supported.", []string{"transaction.two.phase.commit.enable"}},
-	{noTieredStorage, []string{"follower.fetch.last.tiered.", "log.remote.", "remote.list.offsets.", "remote.log.manager.follower."}},
+	{builtInTier, []string{"follower.fetch.last.tiered.", "log.remote.", "remote.list.offsets.", "remote.log.manager.follower.",
+		"rlmm.config.", "rsm.config."}},
 	{noJavaClasses, []string{"sasl.oauthbearer.jwt."}},
 	{"OAuth is configured as in Kafka 3.9.", []string{
 		"sasl.oauthbearer.allow.unverified.", "sasl.oauthbearer.assertion.", "sasl.oauthbearer.client.credentials.", "sasl.oauthbearer.scope",
@@ -81,6 +81,8 @@ func (b *Broker) noEffect(key string) string {
 		return d.Doc
 	case strings.HasPrefix(key, "keeper.") && !b.EmbeddedKeeper():
 		return "The embedded ZooKeeper does not run when zookeeper.connect is set."
+	case strings.HasPrefix(key, "rsm.config.") && !b.Bool(TierEnable):
+		return TierEnable + " is not set."
 	case key == "log.dir" && b.Has("log.dirs"):
 		return "log.dirs takes precedence."
 	default:

@@ -21,6 +21,11 @@ type Topic struct {
 	RetentionMs    int64 // -1: none
 	RetentionBytes int64 // -1: none
 
+	RemoteStorage       bool // the topic is tiered
+	RemoteCopyDisable   bool
+	LocalRetentionMs    int64 // -1: none
+	LocalRetentionBytes int64 // -1: none
+
 	MaxMessageBytes int32
 
 	Compression      Compression
@@ -167,6 +172,7 @@ func (b *Broker) Topic(overrides map[string]string) (*Topic, error) {
 	var p problems
 	values := b.topicOverrides(overrides, &p)
 	checkTopic(&p, values, nil)
+	b.checkTieredTopic(&p, values)
 	return resolveTopic(values), p.err()
 }
 
@@ -195,9 +201,8 @@ func (b *Broker) topicOverrides(overrides map[string]string, p *problems) map[st
 	return values
 }
 
-// checkTopic applies the cross-property checks (LogConfig.validateValues and the rules
-// on tiered storage in ZooKeeper mode). names maps topic keys to the configured keys,
-// where they differ.
+// checkTopic applies the cross-property checks (LogConfig.validateValues).
+// names maps topic keys to the configured keys, where they differ.
 func checkTopic(p *problems, v map[string]value, names map[string]string) {
 	name := func(key string) string {
 		if n, ok := names[key]; ok {
@@ -208,12 +213,6 @@ func checkTopic(p *problems, v map[string]value, names map[string]string) {
 	low, high := v["min.compaction.lag.ms"].(int64), v["max.compaction.lag.ms"].(int64)
 	p.conflict(low <= high, name("min.compaction.lag.ms"), fmt.Sprintf("conflict topic config setting %s (%d) > %s (%d)",
 		name("min.compaction.lag.ms"), low, name("max.compaction.lag.ms"), high))
-	p.conflict(v["remote.storage.enable"] == false, "remote.storage.enable",
-		"Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")
-	for _, key := range []string{"remote.log.copy.disable", "remote.log.delete.on.disable"} {
-		p.conflict(v[key] == false, key,
-			"It is invalid to set `remote.log.delete.on.disable` or `remote.log.copy.disable` under Zookeeper's mode.")
-	}
 }
 
 // resolveTopic turns values into fields.
@@ -230,6 +229,10 @@ func resolveTopic(v map[string]value) *Topic {
 		IndexIntervalBytes:          i32("index.interval.bytes"),
 		RetentionMs:                 i64("retention.ms"),
 		RetentionBytes:              i64("retention.bytes"),
+		RemoteStorage:               yes("remote.storage.enable"),
+		RemoteCopyDisable:           yes("remote.log.copy.disable"),
+		LocalRetentionMs:            localRetention(v, "retention.ms"),
+		LocalRetentionBytes:         localRetention(v, "retention.bytes"),
 		MaxMessageBytes:             i32("max.message.bytes"),
 		Compression:                 compressions[v["compression.type"].(string)],
 		Delete:                      slices.Contains(policy, "delete"),

@@ -20,7 +20,7 @@ func mustBroker(t *testing.T, static map[string]string) *Broker {
 func TestDefaultTopic(t *testing.T) {
 	want := &Topic{
 		SegmentBytes: 1 << 30, SegmentMs: 604800000, SegmentIndexBytes: 10485760, IndexIntervalBytes: 4096,
-		RetentionMs: 604800000, RetentionBytes: -1, MaxMessageBytes: 1048588, Compression: Producer, Delete: true,
+		RetentionMs: 604800000, RetentionBytes: -1, LocalRetentionMs: 604800000, LocalRetentionBytes: -1, MaxMessageBytes: 1048588, Compression: Producer, Delete: true,
 		MinInsyncReplicas: 1, TimestampBeforeMaxMs: math.MaxInt64, TimestampAfterMaxMs: math.MaxInt64,
 		FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64, FileDeleteDelayMs: 60000, MinCleanableDirtyRatio: 0.5,
 		MaxCompactionLagMs: math.MaxInt64, DeleteRetentionMs: 86400000, MessageDownconversionEnable: true,

@@ -105,7 +105,7 @@ var purgatories = []struct {
 	{"Fetch", []kmsg.Key{kmsg.Fetch}},
 	{"Produce", []kmsg.Key{kmsg.Produce}},
 	{"Rebalance", []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup}},
-	{"RemoteFetch", nil}, // there is no tiered storage
+	{"RemoteFetch", nil}, // remote fetches wait with the others
 	{"topic", []kmsg.Key{kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.DeleteTopics}},
 }
 

@@ -114,6 +114,9 @@ func (s *scrape) partition(p *replica.Partition, total *replicaTotals) {
 	gauge("kafka.cluster:type=Partition,name=AtMinIsr", int64(atMin))
 	gauge("kafka.cluster:type=Partition,name=LastStableOffsetLag", log.UnstableRecords())
 	if l, ok := log.Stats(); ok {
+		if log.Config().RemoteStorage {
+			l.StartOffset = p.Records().StartOffset()
+		}
 		gauge("kafka.log:type=Log,name=Size", l.Size)
 		gauge("kafka.log:type=Log,name=LogStartOffset", l.StartOffset)
 		gauge("kafka.log:type=Log,name=LogEndOffset", l.EndOffset)
@@ -150,6 +153,7 @@ func (s *scrape) logDirs() {
 	}
 
 	s.damage()
+	s.tier()
 
 	aside := s.API.Storage.SetAsideStats()
 	s.out.Gauge("barnabas_set_aside_records", "Truncated records that are kept on disk.").Sample(float64(aside.Records))

@@ -155,7 +155,10 @@ func (f *fetcher) resetOffset(ctx context.Context, c *followed) error {
 		f.truncateTo(c, kept, "leader has lost its oldest segments")
 		return nil
 	}
-	at, err := c.p.restartAt(c.epoch, start.Offset, sharedStart(start))
+	if c.p.log.StartOffset() < c.at.end && c.p.deletable(c.at.end) < c.at.end {
+		return errNotUploaded
+	}
+	at, err := c.p.restartAt(c.epoch, start.Offset, sharedStart(start), producersIn(start))
 	if err != nil {
 		return err
 	}
@@ -235,6 +238,9 @@ func (f *fetcher) listOffsets(ctx context.Context, list []*followed, timestamp i
 	for _, c := range list {
 		p := kmsg.NewListOffsetsRequestTopicPartition()
 		p.Partition, p.CurrentLeaderEpoch, p.Timestamp = c.p.Index, c.epoch, timestamp
+		if timestamp == earliestOffset && c.p.tiered() != nil && !c.p.log.DiskFull() {
+			p.UnknownTags.Set(wire.ProducersTag, nil)
+		}
 		topics[c.p.Topic] = append(topics[c.p.Topic], p)
 	}
 	for name, partitions := range topics {

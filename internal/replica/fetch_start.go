@@ -30,6 +30,26 @@ func (c *followed) reportedStart() int64 {
 	return c.at.start
 }
 
+// takeAllowed returns the raises that may begin. That of a tiered partition waits for the remote store.
+func (r *startRaises) takeAllowed() (allowed map[*followed]int64) {
+	for c, wanted := range r.waiting {
+		start := wanted
+		if v := c.p.View(); v.Role == Follower && v.LeaderEpoch == c.epoch { // otherwise the raise does nothing
+			start = c.p.deletable(wanted)
+		}
+		if start == wanted {
+			delete(r.waiting, c)
+		} else if start <= c.at.start {
+			continue
+		}
+		if allowed == nil {
+			allowed = map[*followed]int64{}
+		}
+		allowed[c] = start
+	}
+	return allowed
+}
+
 // raiseStarts reports the raises that are complete, and begins the waiting ones.
 func (f *fetcher) raiseStarts() {
 	r := &f.starts
@@ -47,7 +67,7 @@ func (f *fetcher) raiseStarts() {
 			f.s.report(c)
 		}
 	}
-	if r.running, r.waiting = r.waiting, nil; r.running == nil {
+	if r.running = r.takeAllowed(); r.running == nil {
 		return
 	}
 	running, done := r.running, make(chan struct{})

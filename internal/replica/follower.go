@@ -149,13 +149,18 @@ func (p *Partition) truncateTo(epoch int32, target int64, reason string) (at pos
 }
 
 // restartAt empties the log, because the leader's log starts beyond its end. The records from
-// shared on were not deleted on purpose.
-func (p *Partition) restartAt(epoch int32, start, shared int64) (at position, err error) {
+// shared on were not deleted on purpose. producers is the leader's snapshot at start, or nil.
+func (p *Partition) restartAt(epoch int32, start, shared int64, producers []byte) (at position, err error) {
 	err = p.following(epoch, func(log *storage.Log) error {
 		p.m.events.Warn("deleting all segments", "partition", p.TopicPartition.String(), "reason", "below the leader's log start offset",
 			"log_end_offset", log.EndOffset(), "leader_log_start_offset", start)
 		if err := log.TruncateFullyAndStartAt(start); err != nil {
 			return err
+		}
+		if producers != nil {
+			if err := log.RestoreProducers(producers); err != nil {
+				return err
+			}
 		}
 		if err := log.SkipFrom(shared); err != nil {
 			return err

@@ -109,7 +109,7 @@ func (f *fetcher) followStartOffsets(ctx context.Context) {
 			continue
 		}
 		_ = c.p.following(c.epoch, func(log *storage.Log) error {
-			start := min(sharedStart(leader), c.p.hw.Load()) // later records may diverge
+			start := c.p.deletable(min(sharedStart(leader), c.p.hw.Load())) // later records may diverge
 			c.startRaised = c.startRaised || start > log.StartOffset()
 			return log.RaiseStartOffset(start)
 		})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
 )
 
@@ -54,4 +55,55 @@ func (p *Partition) Earliest(ctx context.Context) (int64, error) {
 		return t.Earliest(ctx)
 	}
 	return p.log.StartOffset(), nil
+}
+
+// deletable returns how far a follower may follow its leader's local start offset.
+func (p *Partition) deletable(offset int64) int64 {
+	if t := p.tiered(); t != nil && offset > p.log.SharedStart() {
+		return t.Deletable(offset)
+	}
+	return offset
+}
+
+// RaiseLocalStart deletes the local records below an offset, if this broker still leads as in v.
+func (p *Partition) RaiseLocalStart(v *View, offset int64) error {
+	if offset <= p.log.SharedStart() {
+		return nil
+	}
+	defer p.StartMoved()
+	p.role.RLock()
+	defer p.role.RUnlock()
+	if _, code := p.Leading(v.LeaderEpoch); code != wire.None {
+		return wire.NotLeaderOrFollower
+	}
+	return p.log.RaiseStartOffset(offset)
+}
+
+// ResumeAt empties the log and starts it at a later offset, below which the remote store has every
+// record. It fails unless this broker still leads as in v, and the log still ends at end.
+func (p *Partition) ResumeAt(v *View, end, offset int64) error {
+	defer p.StartMoved()
+	p.role.Lock()
+	defer p.role.Unlock()
+	if _, code := p.Leading(v.LeaderEpoch); code != wire.None || p.Comparing() || p.log.EndOffset() != end {
+		return wire.NotLeaderOrFollower
+	}
+	p.unconfirmed.Store(false) // as after an append
+	if err := p.log.TruncateFullyAndStartAt(offset); err != nil {
+		return err
+	}
+	return p.log.AssignEpoch(v.LeaderEpoch)
+}
+
+// errNotUploaded delays a follower that would have to drop its whole log.
+var errNotUploaded = errors.New("the remote store has not confirmed the records below the leader's local start offset")
+
+// producersIn returns the producer snapshot beside a leader's earliest offset, or nil.
+func producersIn(earliest listedOffset) (snapshot []byte) {
+	earliest.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == wire.ProducersTag {
+			snapshot = value
+		}
+	})
+	return snapshot
 }

@@ -183,9 +183,14 @@ func (c *Log) inheritProducers(l *Log) error {
 // replay applies the batches from an offset on to the producer state, and calls
 // aborted for each aborted transaction with the segment of its marker.
 func (l *Log) replay(p *producerstate.State, segs []*segment.Segment, from int64, aborted func(*segment.Segment, txnindex.Entry)) error {
+	return l.replayBelow(segment.MaxOffset, p, segs, from, aborted)
+}
+
+func (l *Log) replayBelow(end int64, p *producerstate.State, segs []*segment.Segment, from int64,
+	aborted func(*segment.Segment, txnindex.Entry)) error {
 	return l.eachBatch(segs, from, func(s *segment.Segment, sc *segment.Scanner) error {
 		h := sc.Header
-		if !h.HasProducerID() || h.BaseOffset() < from {
+		if !h.HasProducerID() || h.BaseOffset() < from || h.LastOffset() >= end {
 			return nil
 		}
 		var m producerstate.Marker

@@ -45,6 +45,9 @@ type expiry struct {
 func (l *Log) expiry(now time.Time) expiry {
 	c, policy := l.config.Load(), l.dir().policy
 	e := expiry{ms: -1, bytes: -1, follows: policy.Follows(l)}
+	if c.RemoteStorage { // package tier raises the start offset
+		return expiry{ms: -1, bytes: -1, follows: true}
+	}
 	trusted := policy.TrustsClock(now)
 	e.local = l.LowOnSpace() && (e.follows || !trusted)
 	if c.Delete && (!e.follows || e.local) {

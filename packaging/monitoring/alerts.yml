@@ -93,6 +93,15 @@ groups:
           summary: "Link {{ $labels.link }} does not keep up with its source"
           runbook: docs/operate/monitoring.md#barnabasmirrorbehind
 
+      - alert: BarnabasTieredStorageFailing
+        expr: barnabas_tier_problems{job="barnabas"} > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Tiered storage fails or lags on {{ $labels.instance }}"
+          runbook: docs/operate/monitoring.md#barnabastieredstoragefailing
+
       - alert: BarnabasScrubFailing
         expr: increase(barnabas_scrub_errors_total{job="barnabas"}[1d]) > 0
         labels:

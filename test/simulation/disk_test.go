@@ -180,6 +180,7 @@ func (m *machine) damageLocked(damaged *vfs.Mem) {
 				lost = slices.DeleteFunc(lost, images[id].logLocked(p.partitionID).covers)
 			}
 		}
+		lost = slices.DeleteFunc(lost, w.remote.complete(p.partitionID, nil).covers)
 		if len(lost) > 0 {
 			w.history.add("disk", "the last copy of offsets %d-%d of %v is destroyed", lost[0].offset, lost[len(lost)-1].offset, p)
 			w.ledger.destroy(p.partitionID, lost)

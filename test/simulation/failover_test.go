@@ -113,7 +113,7 @@ func onNewCluster(t *testing.T, seed uint64, f func(*client, *random) error) {
 		h.start = time.Now()
 		w := &world{ctx: ctx, history: h, totals: &totals{}, ledger: newLedger(), net: newNetwork(rng.fork(), time.Millisecond),
 			changes: make(chan struct{}), tree: &tree{nodes: map[string]*jute.GetDataResponse{}}}
-		w.shares = newShares(seed)
+		w.shares, w.remote = newShares(seed), newRemote(seed)
 		defer w.running.Wait()
 		defer cancel()
 		w.wakeClients()

@@ -3,7 +3,6 @@ package simulation
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"time"
 
 	"barnabas/internal/protocol/wire"
@@ -82,7 +81,7 @@ func (c *client) createTopic(name string) wire.Code {
 	for p := int32(0); p == 0 || name == eventsTopic && p < eventsPartitions; p++ {
 		topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: c.anyReplicas()})
 	}
-	for key, value := range topicConfigs[name] {
+	for key, value := range c.w.remote.overrides(name) {
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
 	}
 	request := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 2000, Topics: []kmsg.CreateTopicsRequestTopic{topic}}
@@ -143,7 +142,7 @@ func changeDefault(c *client) {
 // brokers and old tools do: a bad property, or the original configuration.
 func editConfigZnode(c *client) {
 	topic := pick(c.rng, eventsTopic, compactedTopic, expiringTopic)
-	entity, overrides := znode.TopicConfig(topic), maps.Clone(topicConfigs[topic])
+	entity, overrides := znode.TopicConfig(topic), c.w.remote.overrides(topic)
 	if c.rng.chance(0.7) {
 		p := pick(c.rng, invalidConfigs...)
 		overrides[p[0]] = p[1]

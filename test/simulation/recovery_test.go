@@ -245,6 +245,7 @@ func (w *world) storedViews(id partitionID, start int64) (views []view) {
 	topic, _ := znode.DecodeTopic(w.tree.data(znode.TopicPath(id.Topic)))                        // no topic: no replicas
 	// No broker changes its files while they are read.
 	synctest.Wait()
+	w.ledger.noteSetAside(id, w.remote.setAside(id))
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, m := range w.machines {
@@ -256,7 +257,7 @@ func (w *world) storedViews(id partitionID, start int64) (views []view) {
 			w.ledger.noteSetAside(id, disk.logLocked(id))
 		}
 		if slices.Contains(state.ISR, int32(m.host)) {
-			log := disk.logLocked(id)
+			log := w.remote.complete(id, disk.logLocked(id))
 			views = append(views, view{id, "on " + m.name, log, log.committed(), start})
 		}
 	}

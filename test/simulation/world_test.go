@@ -58,6 +58,7 @@ type world struct {
 	totals   *totals
 	ledger   *ledger
 	shares   *shares
+	remote   *remote
 	net      *network
 	tree     *tree
 	zk       *ensemble
@@ -79,7 +80,7 @@ func simulate(seed uint64, allowed []fault, h *history, totals *totals) {
 	ctx, cancel := context.WithCancel(context.Background())
 	rng := newRandom(seed)
 	h.start = time.Now()
-	w := &world{ctx: ctx, history: h, totals: totals, ledger: newLedger(), shares: newShares(seed),
+	w := &world{ctx: ctx, history: h, totals: totals, ledger: newLedger(), shares: newShares(seed), remote: newRemote(seed),
 		changes: make(chan struct{}), tree: &tree{nodes: map[string]*jute.GetDataResponse{}}}
 	defer w.running.Wait()
 	defer cancel()
@@ -137,6 +138,7 @@ func (w *world) startBrokers(rng *random) {
 	properties := maps.Clone(brokerProperties)
 	maps.Copy(properties, chosen)
 	w.shares.configure(properties)
+	w.remote.configure(properties)
 	for h := range brokers {
 		w.machines = append(w.machines, newMachine(w, h+1, dirs, properties))
 	}
@@ -167,6 +169,7 @@ func (w *world) runWorkload(rng *random) {
 	var actors sync.WaitGroup
 	defer actors.Wait()
 	w.shares.start(ctx, w, rng, &actors)
+	w.remote.start(ctx, w, rng, &actors)
 	for _, actor := range []struct {
 		name   string
 		chance float64

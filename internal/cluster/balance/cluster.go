@@ -25,6 +25,8 @@ type Broker struct {
 	Dirs       []Dir // empty if unknown
 	CanRebuild bool  // it can rebuild an offline replica in another of its directories
 	Unlisted   int   // logs of partitions that the snapshot lacks
+
+	TierProblem string // why its tiered storage fails or lags
 }
 
 // Dir is a log directory.

@@ -1,6 +1,6 @@
 package dynconfig
 
-import "strings"
+import "barnabas/internal/config"
 
 // TieredTopics returns the set of known topics that have remote.storage.enable.
 func (w *Watcher) TieredTopics() map[string]bool {
@@ -8,7 +8,7 @@ func (w *Watcher) TieredTopics() map[string]bool {
 	defer w.mu.Unlock()
 	tiered := map[string]bool{}
 	for name, t := range w.mu.topics {
-		if strings.EqualFold(strings.TrimSpace(t.props["remote.storage.enable"]), "true") {
+		if config.Tiered(t.props) {
 			tiered[name] = true
 		}
 	}

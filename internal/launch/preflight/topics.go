@@ -2,12 +2,14 @@ package preflight
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"barnabas/internal/config"
+	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 )
 
@@ -28,6 +30,8 @@ func (t tally) report(to *Findings) {
 	}
 }
 
+const foreignTier = "topics that use tiered storage in Kafka's format, which is not supported"
+
 type partition struct {
 	znode.Assignment
 	name   string
@@ -43,6 +47,10 @@ func (in *inspection) checkTopics(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	tiered, err := in.readChildren(ctx, znode.TieredTopics)
+	if err != nil && !errors.Is(err, jute.ErrNoNode) {
+		return err
+	}
 	blockers, warnings := tally{}, tally{}
 	var partitions []partition
 	var paths []string
@@ -52,7 +60,13 @@ func (in *inspection) checkTopics(ctx context.Context) error {
 			blockers.add("topics with a malformed assignment", name)
 			continue
 		}
-		minISR := int(in.topicConfig(name, configs[name], blockers, warnings).MinInsyncReplicas)
+		c := in.topicConfig(name, configs[name], blockers, warnings)
+		if _, ours := tiered[topic.ID.String()]; c.RemoteStorage && !ours {
+			blockers.add(foreignTier, name)
+		} else if c.RemoteStorage && !in.Config.Bool(config.TierEnable) {
+			blockers.add("tiered topics, which need "+config.TierEnable, name)
+		}
+		minISR := int(c.MinInsyncReplicas)
 		for index, assignment := range topic.Partitions {
 			partitions = append(partitions, partition{assignment, fmt.Sprintf("%s-%d", name, index), minISR})
 			paths = append(paths, znode.StatePath(name, index))
@@ -82,10 +96,10 @@ func (in *inspection) topicConfig(name string, data []byte, blockers, warnings t
 	}
 	problems, _ := in.Config.ValidateTopic(overrides).(config.Errors)
 	for _, e := range problems {
-		tiered := e.Key == "remote.storage.enable" || e.Key == "confluent.tier.enable"
 		switch {
-		case tiered && strings.EqualFold(overrides[e.Key], "true"):
-			blockers.add("topics that use tiered storage, which is not supported", name)
+		case e.Key == "remote.storage.enable" && topic.RemoteStorage: // checkTopics reports it
+		case e.Key == "confluent.tier.enable" && strings.EqualFold(overrides[e.Key], "true"):
+			blockers.add(foreignTier, name)
 		case e.Kind == config.UnknownKey:
 			warnings.add("topics whose "+e.Key+" would have no effect", name)
 		default:

@@ -13,7 +13,11 @@ import (
 type Versions struct {
 	ranges         map[int16][2]int16
 	extensionLevel byte
+	tiers          bool
 }
+
+// Tiers reports whether the broker is Barnabas with tiered storage enabled.
+func (v *Versions) Tiers() bool { return v.tiers }
 
 // ExtensionLevel returns the broker's wire.ExtensionLevel, or 0 if it is not Barnabas.
 func (v *Versions) ExtensionLevel() byte { return v.extensionLevel }
@@ -67,6 +71,7 @@ func (c *Conn) negotiate(ctx context.Context, attempts []int16) (*Versions, int1
 					v.extensionLevel = value[0]
 				}
 			})
+			v.tiers = wire.HasTag(&response.UnknownTags, wire.TierTag)
 			return v, version, nil
 		case wire.RebootstrapRequired:
 			return nil, 0, ErrWrongBroker

@@ -23,6 +23,8 @@ type Integrity struct {
 	LostOffsets   int64    `json:"lost_offsets"`             // dropped by accept-loss since startup
 	// ScrubAgeMs is the time since the last complete scrub, or -1.
 	ScrubAgeMs int64 `json:"scrub_age_ms"`
+	// TierProblem is the broker's problem with tiered storage, the same on each directory.
+	TierProblem string `json:"tier_problem,omitempty"`
 }
 
 // AddDamaged counts a damaged replica of a topic.

@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
 	"barnabas/internal/storage"
 )
 
@@ -37,10 +38,10 @@ const skipRounds = 8
 // Acquire locks records for a member. The result is empty while there are none, the
 // partition is loading, or its lease must be renewed.
 func (p *Partition) Acquire(f Fetch) (Fetched, wire.Code) {
-	log, code := p.Replica.Leading(-1)
-	if code != wire.None {
+	if _, code := p.Replica.Leading(-1); code != wire.None {
 		return Fetched{}, code
 	}
+	log := p.Replica.Records()
 	p.reading.Lock()
 	defer p.reading.Unlock()
 	a := &acquisition{
@@ -59,18 +60,20 @@ func (p *Partition) Acquire(f Fetch) (Fetched, wire.Code) {
 		if errors.Is(err, storage.ErrOffsetOutOfRange) {
 			continue // the log start offset has just moved
 		}
-		if err != nil {
+		if err != nil && !errors.Is(err, replica.ErrPending) {
 			return Fetched{}, storage.Code(err)
 		}
 		if s.Len == 0 || s.FirstIncomplete {
 			s.Release()
 			return Fetched{}, wire.None
 		}
-		err = p.takeFrom(&s, a, log, from, limit)
+		err = p.takeFrom(&s, a, log, from, s.Limit)
 		if len(a.ranges) > 0 { // an error after them recurs in the next fetch
 			return Fetched{Slice: s, Ranges: a.ranges, Last: a.last}, wire.None
 		}
-		if s.Release(); err != nil && !errors.Is(err, storage.ErrOffsetOutOfRange) {
+		if s.Release(); errors.Is(err, replica.ErrPending) {
+			return Fetched{}, wire.None
+		} else if err != nil && !errors.Is(err, storage.ErrOffsetOutOfRange) {
 			p.warn("failed to read records for a share group", err)
 			return Fetched{}, storage.Code(err)
 		}
@@ -81,7 +84,7 @@ func (p *Partition) Acquire(f Fetch) (Fetched, wire.Code) {
 
 // Available estimates the bytes that Acquire would return, up to most.
 func (p *Partition) Available(most int) int {
-	a, log := &acquisition{c: p.config(), now: time.Now(), grow: true}, p.Replica.Log()
+	a, log := &acquisition{c: p.config(), now: time.Now(), grow: true}, p.Replica.Records()
 	from, ok := p.next(a, log.StartOffset())
 	if !ok {
 		return 0
@@ -119,7 +122,7 @@ func (p *Partition) next(a *acquisition, logStart int64) (int64, bool) {
 
 // takeFrom locks records of the batches in s, which begin with the first that reaches
 // from, and narrows s to those that have some.
-func (p *Partition) takeFrom(s *storage.Slice, a *acquisition, log *storage.Log, from, limit int64) (err error) {
+func (p *Partition) takeFrom(s *storage.Slice, a *acquisition, log replica.Records, from, limit int64) (err error) {
 	defer func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -176,7 +179,7 @@ func (p *Partition) takeBatch(a *acquisition, gap, first, last int64, hidden boo
 
 // abortIndex finds the batches that are not delivered.
 type abortIndex struct {
-	log         *storage.Log
+	log         replica.Records
 	from, limit int64
 	read        bool
 	all         []storage.AbortedTxn

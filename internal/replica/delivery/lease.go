@@ -34,7 +34,7 @@ func (p *Partition) RenewLease(at Arrival) *Commit {
 		return nil
 	}
 	a := &acquisition{c: p.config(), now: time.Now(), grow: p.m.mayGrow()}
-	if from, ok := p.next(a, p.Replica.Log().StartOffset()); !ok || from >= min(at.LogEnd, p.limit(a.c)) {
+	if from, ok := p.next(a, p.Replica.Records().StartOffset()); !ok || from >= min(at.LogEnd, p.limit(a.c)) {
 		return nil
 	}
 	p.mu.Lock()

@@ -258,7 +258,7 @@ func (p *Partition) readState(ctx context.Context) (Stored, error) {
 	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
 	defer cancel()
 	c := p.config()
-	start, err := p.resetOffset(c) // first, so that records produced meanwhile are after it
+	start, err := p.resetOffset(ctx, c) // first, so that records produced meanwhile are after it
 	epochs := p.logEpochs()
 	if !p.leads() { // so those may be another leader's
 		return Stored{}, wire.FencedLeaderEpoch
@@ -271,7 +271,7 @@ func (p *Partition) readState(ctx context.Context) (Stored, error) {
 		return s, err
 	}
 	if current := p.config(); current.Reset != c.Reset || current.ReadCommitted != c.ReadCommitted {
-		start, err = p.resetOffset(current)
+		start, err = p.resetOffset(ctx, current)
 	}
 	if err != nil {
 		return s, err
@@ -280,12 +280,12 @@ func (p *Partition) readState(ctx context.Context) (Stored, error) {
 	return s, p.m.o.Write(ctx, p.Key, s).Err()
 }
 
-func (p *Partition) resetOffset(c *config.Group) (int64, error) {
-	log := p.Replica.Log()
+func (p *Partition) resetOffset(ctx context.Context, c *config.Group) (int64, error) {
+	log := p.Replica.Records()
 	end := p.limit(c)
 	switch {
 	case c.Reset.Earliest:
-		return log.StartOffset(), nil
+		return p.Replica.Earliest(ctx)
 	case c.Reset.ByDuration:
 		if at, found, err := log.OffsetForTimestamp(max(0, time.Now().Add(-c.Reset.Duration).UnixMilli())); found || err != nil {
 			return min(at.Offset, end), err

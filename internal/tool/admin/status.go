@@ -180,6 +180,9 @@ func (s *ClusterStatus) addBrokers(c *balance.Cluster, diskLimit int) {
 		} else if b.Cordoned {
 			s.Brokers[i].State = "cordoned"
 		}
+		if b.TierProblem != "" {
+			s.degrade("tiered storage on broker %d: %s", b.ID, b.TierProblem)
+		}
 		for _, d := range b.Dirs {
 			if d.Offline {
 				s.degrade("%s on broker %d is offline", d.Path, b.ID)

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"maps"
 	"strings"
 
 	"barnabas/internal/config"
@@ -263,6 +264,8 @@ func topicConfigs(list []string) (configs []kmsg.CreateTopicsRequestTopicConfig,
 	if err != nil {
 		return nil, err
 	}
+	// Only a broker knows whether it has tiered storage.
+	maps.DeleteFunc(values, func(name, _ string) bool { return strings.HasPrefix(name, "remote.") })
 	return configs, broker.ValidateTopic(values)
 }
 

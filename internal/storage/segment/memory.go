@@ -1,0 +1,26 @@
+package segment
+
+import (
+	"bytes"
+
+	"barnabas/internal/sys/vfs"
+)
+
+// InMemory returns a reference for a [Slice] of data. Its release calls released.
+func InMemory(data []byte, released func()) *FileRef {
+	r := &FileRef{File: memoryFile{data: bytes.NewReader(data), released: released}, Handle: &Handle{}}
+	r.refs.Store(1)
+	return r
+}
+
+// memoryFile has the methods that a Slice uses.
+type memoryFile struct {
+	vfs.File
+	data     *bytes.Reader
+	released func()
+}
+
+func (f memoryFile) ReadAt(p []byte, off int64) (int, error) { return f.data.ReadAt(p, off) }
+func (f memoryFile) Close() error                            { f.released(); return nil }
+func (memoryFile) Fd() (uintptr, bool)                       { return 0, false }
+func (memoryFile) Name() string                              { return "memory" }

@@ -1,0 +1,62 @@
+package storage
+
+import (
+	"errors"
+
+	"barnabas/internal/storage/segment"
+	"barnabas/internal/storage/txnindex"
+)
+
+// SegmentSizes yields the base offset and size of each segment of a loaded log.
+func (l *Log) SegmentSizes(yield func(base, size int64) bool) {
+	for _, s := range *l.segments.Load() {
+		if !yield(s.Base, s.Size.Load()) {
+			return
+		}
+	}
+}
+
+// ExpiredBelow returns where a loaded log would start under these limits of retention.
+func (l *Log) ExpiredBelow(ms, bytes int64) (int64, error) {
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	end, segs := l.tail.End.Load(), *l.segments.Load()
+	reasons, err := l.expired(expiry{ms: ms, bytes: bytes}, l.dir().now().UnixMilli(), segs, end)
+	if errors.Is(err, segment.ErrStale) { // see removed_segment.go
+		for _, s := range l.removedSegments() {
+			err = l.inspectHeld(s.Base)
+		}
+	}
+	if len(reasons) < len(segs) {
+		end = segs[len(reasons)].Base
+	}
+	return end, err
+}
+
+// ProducersAt returns a producer snapshot for an offset of a loaded log.
+func (l *Log) ProducersAt(offset int64) ([]byte, error) {
+	l.maintenance.Lock()
+	defer l.maintenance.Unlock()
+	segs := *l.segments.Load()
+	i := segment.Floor(segs, offset)
+	if i < 0 {
+		return nil, ErrOffsetOutOfRange
+	}
+	p, _, err := l.producersAt(segs, segs[i].Base)
+	if err == nil && offset > segs[i].Base {
+		err = l.replayBelow(offset, p, segs[i:i+1], segs[i].Base, func(*segment.Segment, txnindex.Entry) {})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return p.Encode(), nil
+}
+
+// RestoreProducers gives a log that was just emptied the result of its leader's ProducersAt.
+func (l *Log) RestoreProducers(snapshot []byte) error {
+	return l.exclusive(func() error {
+		end := l.tail.End.Load()
+		return errors.Join(l.writeSnapshot(pendingSnapshot{end, snapshot}), l.syncSnapshot(end),
+			l.dir().syncDir(l.path()), l.reloadProducers(*l.segments.Load(), end))
+	})
+}

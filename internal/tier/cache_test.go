@@ -1,0 +1,73 @@
+package tier
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"barnabas/internal/replica"
+)
+
+// KAFKA-19763: parallel reads must neither exceed the bound nor keep memory.
+func TestMoreReadersThanFitAllProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const readers, size, capacity = 100, 1 << 20, 5 << 20
+		var work sync.WaitGroup
+		var downloads atomic.Int32
+		c := newCache(capacity, 10, work.Go)
+		read := func(position, size int64) {
+			ready := make(signal, 1)
+			q := lookup{key: cacheKey{position: position}, size: size, waiter: ready, download: func() (any, error) {
+				downloads.Add(1)
+				<-time.After(3 * reserveFor)
+				return position, nil
+			}}
+			e, err := c.get(q)
+			if position%10 == 1 {
+				return // its client has left
+			}
+			for ; err != nil; e, err = c.get(q) {
+				<-ready
+				<-time.After(100 * time.Millisecond) // until the next fetch
+			}
+			<-time.After(2 * reserveFor) // a slow connection
+			if e.value != position || c.size() > max(capacity, size+entrySize) {
+				t.Errorf("reader %d got %v from a cache of %d bytes", position, e.value, c.size())
+			}
+			c.unpin(e, true)
+		}
+		for i := range int64(readers) {
+			work.Go(func() { read(i, size) })
+		}
+		if work.Wait(); downloads.Load() > readers {
+			t.Errorf("%d downloads for %d readers", downloads.Load(), readers)
+		}
+		read(readers, 2*capacity) // needs all others evicted
+		work.Wait()
+	})
+}
+
+func TestAFailedDownloadIsReportedAndRetried(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, failure := newCache(1<<20, 1, func(f func()) { go f() }), errors.New("down")
+		result := failure
+		q := lookup{waiter: make(signal, 1), download: func() (any, error) { return "value", result }}
+		expect := func(want error) {
+			t.Helper()
+			if _, err := c.get(q); err != want {
+				t.Fatalf("got %v, want %v", err, want)
+			}
+			synctest.Wait()
+		}
+		expect(replica.ErrPending)
+		result = nil
+		expect(failure)
+		expect(failure)
+		<-time.After(retryAfter)
+		expect(failure) // starts the retry
+		expect(nil)
+	})
+}

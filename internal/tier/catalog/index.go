@@ -1,0 +1,88 @@
+package catalog
+
+import (
+	"fmt"
+	"math"
+
+	"barnabas/internal/protocol/record"
+)
+
+// ChunkSize bounds a chunk that has more than one batch.
+const ChunkSize = 2 << 20
+
+// Index divides a segment into chunks, and lists every aborted transaction that has records in it.
+type Index struct {
+	Chunks []Chunk `json:"chunks"`
+	Aborts []Abort `json:"aborts,omitempty"`
+}
+
+// Chunk is a run of whole batches: the unit of download, verification and caching.
+type Chunk struct {
+	End          int64  `json:"end"` // the offset after its last record
+	Position     int64  `json:"position"`
+	Size         int64  `json:"size"`
+	MaxTimestamp int64  `json:"max_timestamp"`
+	CRC          uint32 `json:"crc"`
+}
+
+// Abort is an aborted transaction.
+type Abort struct {
+	ProducerID int64 `json:"producer_id"`
+	First      int64 `json:"first"`
+	Last       int64 `json:"last"` // of its marker; the largest offset if that is in a later segment
+}
+
+// Builder computes an index. Every replica gets the same bytes from the same batches.
+type Builder struct {
+	index   Index
+	segment Entry
+	next    int64           // the offset after the last batch
+	open    map[int64][]int // by producer, the aborts whose markers are still to come
+}
+
+// NewBuilder begins the index of the offsets [base, end).
+func NewBuilder(base, end int64) *Builder {
+	return &Builder{segment: Entry{Base: base, End: end, MaxTimestamp: -1}, next: base, open: map[int64][]int{}}
+}
+
+// AddAbort adds an aborted transaction. They come in the order of their markers, before any batch.
+func (b *Builder) AddAbort(producerID, first int64) {
+	b.open[producerID] = append(b.open[producerID], len(b.index.Aborts))
+	b.index.Aborts = append(b.index.Aborts, Abort{producerID, first, math.MaxInt64})
+}
+
+// Next returns the offset after the last batch.
+func (b *Builder) Next() int64 { return b.next }
+
+// Add verifies and adds the next batch.
+func (b *Builder) Add(batch record.Batch) error {
+	if err := batch.Check(); err != nil {
+		return err
+	}
+	last, size := batch.LastOffset(), int64(len(batch))
+	if last < b.next || last >= b.segment.End {
+		return fmt.Errorf("a batch ends at offset %d, outside [%d, %d)", last, b.next, b.segment.End)
+	}
+	if n := len(b.index.Chunks); n == 0 || b.index.Chunks[n-1].Size+size > ChunkSize {
+		b.index.Chunks = append(b.index.Chunks, Chunk{Position: b.segment.Size, MaxTimestamp: -1})
+	}
+	c := &b.index.Chunks[len(b.index.Chunks)-1]
+	c.End, c.Size, c.CRC = last+1, c.Size+size, extendChecksum(c.CRC, batch)
+	c.MaxTimestamp = max(c.MaxTimestamp, batch.MaxTimestamp())
+	b.next, b.segment.Size = c.End, b.segment.Size+size
+	b.segment.MaxTimestamp = max(b.segment.MaxTimestamp, c.MaxTimestamp)
+	if batch.Control() {
+		id := batch.ProducerID()
+		if open := b.open[id]; len(open) > 0 && b.index.Aborts[open[0]].First <= last {
+			b.index.Aborts[open[0]].Last, b.open[id] = last, open[1:]
+		}
+	}
+	return nil
+}
+
+// Finish returns the segment's entry, without a name, and its index object.
+func (b *Builder) Finish() (Entry, []byte) {
+	data := marshal(b.index)
+	b.segment.IndexSize, b.segment.IndexCRC = int64(len(data)), Checksum(data)
+	return b.segment, data
+}

@@ -1,0 +1,177 @@
+package tier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"barnabas/internal/bucket"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+	"barnabas/internal/tier/catalog"
+)
+
+// exclusive runs f with writing held.
+func (l *Log) exclusive(ctx context.Context, f func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, catalogTimeout)
+	defer cancel()
+	return l.writing.do(ctx, func() error { return f(ctx) })
+}
+
+// refresh reads the catalog, and makes a leader its owner. Everything that changes either tier
+// begins with it.
+func (l *Log) refresh(ctx context.Context, v *replica.View) (*state, error) {
+	err := l.exclusive(ctx, func(ctx context.Context) error { return l.refreshHeld(ctx, v, false) })
+	return l.state.Load(), err
+}
+
+// refreshHeld starts a new catalog in place of a missing or corrupt one if discard is set.
+func (l *Log) refreshHeld(ctx context.Context, v *replica.View, discard bool) error {
+	r, err := l.confirm(ctx, v.LeaderEpoch)
+	if err != nil {
+		return err
+	}
+	start := l.local.SharedStart()
+	s := state{view: v, prefix: fmt.Sprintf("%s/%d/%d/", l.local.TopicID(), r.Generation, l.p.Index),
+		Catalog: catalog.Catalog{Topic: l.p.Topic, LeaderEpoch: v.LeaderEpoch, Start: start, End: start}}
+	registered := slices.Contains(r.Catalogs, l.p.Index)
+	if !registered && !s.continues(l.state.Load()) {
+		l.publish(s) // nothing is remote, which readers may know even if the store is down
+	}
+	return l.m.refreshes.do(ctx, func() error {
+		if err := l.readCatalog(ctx, s, discard || !registered); err != nil || v.Role != replica.Leader {
+			return err
+		}
+		if err := l.takeOver(ctx, *l.state.Load()); err != nil {
+			return err
+		}
+		if l.local.EndOffset() > 0 { // see MayResume
+			if err := l.registerCatalog(ctx, r); err != nil {
+				return err
+			}
+		}
+		return l.p.RaiseLocalStart(v, l.state.Load().Start)
+	})
+}
+
+// continues reports whether an earlier state is of the same leadership and generation.
+func (s *state) continues(known *state) bool {
+	return known.ledSince(s.view) && known.prefix == s.prefix
+}
+
+// readCatalog publishes the stored catalog in s, which has an empty one.
+func (l *Log) readCatalog(ctx context.Context, s state, optional bool) error {
+	if err := l.m.checkMark(ctx); err != nil {
+		return err
+	}
+	key, epoch := s.prefix+catalog.Key, s.view.LeaderEpoch
+	data, version, err := bucket.Read(ctx, l.m.o.Store, key)
+	var stored catalog.Catalog
+	if s.version = version; err == nil {
+		stored, err = catalog.Decode(data)
+	}
+	known := l.state.Load()
+	ours := s.continues(known) && known.owned && stored.LeaderEpoch <= epoch
+	allLocal := l.local.StartOffset() == 0 && l.local.EndOffset() > 0
+	switch lost := isDamage(err); {
+	case ours && (lost || (err == nil && stored.Sequence < known.Sequence)):
+		l.m.events.Warn("the catalog is missing, corrupt or outdated; writing it again", "key", key)
+		return l.commit(ctx, s, known.Catalog)
+	case err == nil:
+		s.Catalog, s.owned = stored, ours && known.view.LeaderEpoch == epoch
+	case lost && optional:
+	case lost && allLocal && s.view.Role == replica.Leader:
+		l.m.events.Warn("the catalog is missing or corrupt; uploading the log again", "key", key)
+		s.SetAside = []catalog.SetAside{{Epoch: epoch - 1, At: l.m.o.Now().UnixMilli()}} // the log may be an old copy
+	default:
+		return fmt.Errorf("%s: %w", key, err)
+	}
+	l.publish(s)
+	return nil
+}
+
+func (l *Log) publish(s state) {
+	if old := l.state.Swap(&s); !old.ledSince(s.view) || old.Start != s.Start {
+		l.wake()
+	}
+}
+
+// commit replaces the catalog of s. After an error the write may or may not take effect. The caller
+// holds writing.
+func (l *Log) commit(ctx context.Context, s state, next catalog.Catalog) (err error) {
+	if _, code := l.p.Leading(s.view.LeaderEpoch); code != wire.None {
+		return errChanging // what was read from the local log may be another leader's
+	}
+	next.Sequence, next.LeaderEpoch = next.Sequence+1, s.view.LeaderEpoch
+	s.version, err = bucket.Write(ctx, l.m.o.Store, s.prefix+catalog.Key, next.Encode(), bucket.IfVersion(s.version))
+	if err != nil {
+		return fmt.Errorf("%s: %w", s.prefix+catalog.Key, err)
+	}
+	s.Catalog, s.owned = next, true
+	l.publish(s)
+	return nil
+}
+
+// update commits a change to the latest catalog, if its owner is still that of s.
+func (l *Log) update(ctx context.Context, s *state, change func(catalog.Catalog) catalog.Catalog) error {
+	return l.exclusive(ctx, func(ctx context.Context) error {
+		latest := l.state.Load()
+		if !latest.owned || latest.prefix != s.prefix || latest.view.LeaderEpoch != s.view.LeaderEpoch {
+			return errChanging
+		}
+		return l.commit(ctx, *latest, change(latest.Catalog))
+	})
+}
+
+// takeOver fences earlier leaders. After an unclean election or the loss of every replica, the local
+// log may lack records of the catalog. It resumes after them, unless it has others at their offsets.
+func (l *Log) takeOver(ctx context.Context, s state) error {
+	switch {
+	case s.owned:
+		return nil
+	case s.LeaderEpoch > s.view.LeaderEpoch:
+		return fmt.Errorf("%s has leader epoch %d, but the partition is at %d",
+			s.prefix+catalog.Key, s.LeaderEpoch, s.view.LeaderEpoch)
+	}
+	start, end := l.local.StartOffset(), l.local.EndOffset()
+	offset, diverges := s.Divergence(l.localEpochs(), start, end)
+	if err := l.local.Err(); err != nil {
+		return err
+	}
+	if diverges {
+		return l.truncate(ctx, s, offset)
+	}
+	if end < s.End {
+		if checked, err := l.checkObjects(ctx, &s, end, l.checkSizes); checked < end {
+			return errors.Join(err, errors.New("the log ends before its remote records"))
+		}
+		if err := l.p.ResumeAt(s.view, end, s.End); err != nil {
+			return err
+		}
+		l.m.events.Warn("the log ended before its remote records; resuming after them",
+			"partition", l.p.TopicPartition.String(), "old_log_end_offset", end, "log_end_offset", s.End)
+	}
+	return l.commit(ctx, s, s.Catalog)
+}
+
+func (l *Log) truncate(ctx context.Context, s state, offset int64) (err error) {
+	var page []catalog.Entry
+	if pages := catalog.From(s.Pages, offset); len(pages) > 0 {
+		if page, err = l.waitingReader(ctx, &s).page(pages[0]); err != nil {
+			return err
+		}
+	}
+	l.m.events.Warn("the log has diverged from its remote records; setting them aside",
+		"partition", l.p.TopicPartition.String(), "first_offset", offset, "end_offset", s.End, "prefix", s.prefix)
+	return l.commit(ctx, s, s.Truncate(offset, page, l.m.o.Now().UnixMilli()))
+}
+
+// MayResume reports whether a leader's log ends at offset 0, and may have to resume after its remote
+// records. An append would take their offsets and set them all aside. For a partition that never had
+// a record, ZooKeeper settles that without the store.
+func (l *Log) MayResume() bool {
+	v, s := l.p.View(), l.state.Load()
+	nothingRemote := s.ledSince(v) && s.End == 0
+	return v.Role == replica.Leader && l.local.EndOffset() == 0 && !nothingRemote
+}

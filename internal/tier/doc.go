@@ -1,0 +1,31 @@
+// Package tier keeps the older records of a partition in an object store (KIP-405).
+//
+// Storage, replication and repair know only the local part of a log, and its start offset is the
+// local start. The partition's catalog in the store has the true start. A [Log] joins the two for
+// consumers. Storage expires nothing of a tiered log by itself: the leader's task raises the local
+// start, and followers follow it as they follow retention.
+//
+// The store is laid out as TOPIC_ID/GENERATION/PARTITION/, beside the cluster's mark. ZooKeeper
+// has only what shows that something is missing or may be deleted; see topics.go.
+//
+// # Goroutines and locks
+//
+// The [Manager] owns all goroutines: one that checks the store and finds tiered partitions, one that
+// deletes the objects of deleted topics while this broker is the controller, one task per tiered
+// replica (task.go), and one per pending download (cache.go).
+//
+// Log.writing is a semaphore that is held while the catalog is read or replaced. No mutex is held
+// over I/O. Only Manager.mu is taken under another, that of a cache.
+//
+// # Invariants
+//
+//  1. The catalog is replaced only on the condition that it is unchanged. A leader writes its epoch
+//     there before it uploads or deletes, and never over a later epoch.
+//  2. It lists only complete uploads of fsynced, verified records below the last stable offset.
+//  3. A replica deletes local records only after it has seen the cluster's mark, the catalog that
+//     covers them, and their objects. The leader reads those back in full.
+//  4. An object is deleted only after a catalog without it was written. Names are never reused.
+//  5. Where a leader's log contradicts the catalog, the log wins and the objects are set aside.
+//  6. What is missing from the store is an error. Only DeleteRecords and retention pass over it.
+//  7. Fetches never wait for the store, and no request's end cancels a download.
+package tier

@@ -1,0 +1,69 @@
+package tier
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/sys/tokenbucket"
+)
+
+// semaphore admits as many holders as its capacity.
+type semaphore chan struct{}
+
+func (s semaphore) do(ctx context.Context, f func() error) error {
+	select {
+	case s <- struct{}{}:
+		defer func() { <-s }()
+		return f()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// signal has a capacity of one.
+type signal chan struct{}
+
+func (s signal) wake() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
+
+// quota limits a broker's transfers in one direction to the rate in a dynamic property.
+type quota struct {
+	config   *config.Dynamic
+	property string
+	mu       struct {
+		sync.Mutex
+		bucket tokenbucket.Bucket
+	}
+}
+
+// take waits until earlier transfers are paid for, and charges this one.
+func (q *quota) take(ctx context.Context, bytes int64) error {
+	for {
+		q.mu.Lock()
+		b := &q.mu.bucket
+		b.Rate, b.Burst = float64(q.config.Load().Int64(q.property)), time.Second
+		b.Refill(time.Now())
+		delay := b.Delay(time.Second)
+		if delay == 0 {
+			b.Used += float64(bytes)
+		}
+		q.mu.Unlock()
+		if delay == 0 || sleep(ctx, delay) != nil {
+			return ctx.Err()
+		}
+	}
+}

@@ -1,0 +1,216 @@
+package tier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+	"barnabas/internal/storage"
+	"barnabas/internal/storage/segment"
+	"barnabas/internal/tier/catalog"
+)
+
+// Log is a replica of a tiered partition. Only the leader serves remote records.
+type Log struct {
+	m     *Manager
+	p     *replica.Partition
+	local *storage.Log
+
+	state   atomic.Pointer[state] // nil until the catalog was read; stored under writing
+	writing semaphore
+	due     signal // starts the task's next round
+	taskErr atomic.Pointer[error]
+
+	mu struct {
+		sync.Mutex
+		endRound    context.CancelFunc
+		behindSince time.Time // of the oldest round that has left a segment to upload
+		failedRead  failedRead
+		// A follower wants to delete up to its leader's local start, and has checked up to deletable.
+		wanted, deletable int64
+	}
+
+	// These belong to the task.
+	config *config.Topic // at the last refresh; tiering may have been off in between
+	purged *state        // the objects that it no longer lists are deleted
+	swept  time.Time     // zero if a sweep is due
+}
+
+// state is an immutable version of the catalog.
+type state struct {
+	catalog.Catalog
+	prefix  string        // of the partition's objects
+	version string        // "" if the store has no catalog
+	view    *replica.View // in which it was read
+	owned   bool          // it agrees with the local log, and has the epoch of view
+}
+
+func newLog(m *Manager, p *replica.Partition) *Log {
+	l := &Log{m: m, p: p, local: p.Log(), writing: make(semaphore, 1), due: make(signal, 1)}
+	l.mu.endRound = func() {}
+	return l
+}
+
+func (l *Log) leads() bool { return l.p.View().Role == replica.Leader }
+
+// wake has waiting fetches read again.
+func (l *Log) wake() { l.p.StartMoved() }
+
+// ledSince reports whether this broker has been the leader ever since it read s.
+func (s *state) ledSince(v *replica.View) bool {
+	leads := s != nil && v.Role == replica.Leader
+	return leads && s.view.Role == replica.Leader && s.view.LeaderSince == v.LeaderSince
+}
+
+// current returns a catalog to which no other leader has added.
+func (l *Log) current() (*state, error) {
+	if s := l.state.Load(); s.ledSince(l.p.View()) {
+		return s, nil
+	}
+	if !l.leads() {
+		return nil, wire.NotLeaderOrFollower
+	}
+	if err := l.taskErr.Load(); err != nil {
+		return nil, fmt.Errorf("the catalog is unavailable: %v", *err) // its cause must not choose the error code
+	}
+	return nil, replica.ErrPending
+}
+
+// StartOffset returns the log start offset, or a lower one while that is unknown.
+func (l *Log) StartOffset() int64 {
+	if s := l.state.Load(); s != nil {
+		return min(s.Start, l.local.StartOffset())
+	}
+	return 0
+}
+
+// remote returns a reader for an offset below the local start. The caller has read that first, so
+// the catalog covers it.
+func (l *Log) remote(offset int64) (reader, error) {
+	s, err := l.current()
+	if offset < 0 || (err == nil && offset < s.Start) {
+		err = storage.ErrOffsetOutOfRange
+	}
+	return reader{state: s, l: l, waiter: l}, err
+}
+
+// Read is storage.Log.Read across both tiers. It returns replica.ErrPending instead of waiting.
+func (l *Log) Read(offset int64, maxBytes int, upTo int64, minOne bool) (storage.Slice, error) {
+	slice, err := l.local.Read(offset, maxBytes, upTo, minOne)
+	if !errors.Is(err, storage.ErrOffsetOutOfRange) {
+		return slice, err
+	}
+	localStart := l.local.StartOffset()
+	if offset >= localStart {
+		if l.MayResume() {
+			err = replica.ErrPending
+		}
+		return storage.Slice{}, err
+	}
+	r, err := l.remote(offset)
+	if err != nil || offset >= upTo || (maxBytes <= 0 && !minOne) {
+		return storage.Slice{}, err
+	}
+	for c, err := range r.chunks(offset, localStart, anyTime) {
+		if err != nil {
+			return storage.Slice{}, err
+		}
+		e, err := r.batches(c)
+		if r.readAhead(min(c.End, c.segment.End), localStart); err != nil {
+			return storage.Slice{}, err
+		}
+		slice := cut(e.value.([]byte), offset, min(localStart, c.segment.End), maxBytes, minOne)
+		if slice.Len > 0 && slice.Limit <= upTo {
+			finished := slice.Limit == c.End
+			slice.File = segment.InMemory(e.value.([]byte), func() { l.m.chunks.unpin(e, finished) })
+			return slice, nil
+		}
+		if l.m.chunks.unpin(e, false); slice.Len > 0 {
+			return storage.Slice{}, nil // a new leader's high watermark is about to rise
+		}
+	}
+	if err := l.checkGap(r.state, localStart); err != nil {
+		return storage.Slice{}, err
+	}
+	return l.Read(localStart, maxBytes, upTo, minOne) // compaction has left nothing in between
+}
+
+// cut finds the batches of a chunk that have offsets in [from, to) and fit maxBytes.
+func cut(data []byte, from, to int64, maxBytes int, minOne bool) (s storage.Slice) {
+	for batches := record.Split(data); batches.Next(); {
+		b := batches.Batch()
+		switch fits := s.Len+len(b) <= maxBytes; {
+		case b.LastOffset() < from:
+			s.Pos += int64(len(b))
+		case b.LastOffset() >= to, !fits && s.Len > 0:
+			return s
+		case !fits && !minOne:
+			s.Len, s.FirstIncomplete = maxBytes, true
+			return s
+		default:
+			s.Len, s.Limit = s.Len+len(b), b.LastOffset()+1
+		}
+	}
+	return s
+}
+
+// checkGap fails if records lie between the catalog's end and the local start, unless storage has
+// given them up: their files were removed from every replica before they were uploaded.
+func (l *Log) checkGap(s *state, localStart int64) error {
+	if s.End >= localStart || (l.local.SharedStart() <= s.End && !l.local.NeedsRepair()) {
+		return nil
+	}
+	return fmt.Errorf("offsets %d-%d are neither local nor in %s; restore them, or run delete-records up to offset %d",
+		s.End, localStart-1, s.prefix+catalog.Key, localStart)
+}
+
+// AbortedTransactions is that of storage.Log across both tiers. It reads the index of every
+// remote segment in the range, so upTo should be the Limit of a slice.
+func (l *Log) AbortedTransactions(from, upTo int64) ([]storage.AbortedTxn, error) {
+	localStart := l.local.StartOffset()
+	var local, all []storage.AbortedTxn
+	if upTo > localStart || from >= localStart {
+		var err error
+		local, err = l.local.AbortedTransactions(max(from, localStart), upTo)
+		if err != nil && l.local.StartOffset() > localStart {
+			return l.AbortedTransactions(from, upTo)
+		} else if err != nil || from >= localStart {
+			return local, err
+		}
+	}
+	r, err := l.remote(from)
+	if err != nil {
+		return nil, err
+	}
+	listed := map[storage.AbortedTxn]bool{}
+	add := func(t storage.AbortedTxn) {
+		if !listed[t] {
+			listed[t], all = true, append(all, t)
+		}
+	}
+	for s, err := range r.segments(from, min(upTo, localStart), anyTime) {
+		if err != nil {
+			return nil, err
+		}
+		index, err := r.index(s)
+		if err != nil {
+			return nil, err
+		}
+		for _, a := range index.Aborts {
+			if a.Last >= from && a.First < min(upTo, s.End) {
+				add(storage.AbortedTxn{ProducerID: a.ProducerID, FirstOffset: a.First})
+			}
+		}
+	}
+	for _, t := range local {
+		add(t)
+	}
+	return all, nil
+}

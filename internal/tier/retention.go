@@ -1,0 +1,160 @@
+package tier
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+	"barnabas/internal/storage"
+	"barnabas/internal/tier/catalog"
+)
+
+// trusted returns a limit in ms, or -1 while nothing may expire by this broker's clock.
+func (m *Manager) trusted(ms int64) int64 {
+	if ms < 0 || !m.o.TrustsClock(m.o.Now()) {
+		return -1
+	}
+	return ms
+}
+
+// expiredLocally returns the offset below which local retention keeps nothing.
+func (l *Log) expiredLocally() (int64, error) {
+	c := l.local.Config()
+	if c.RemoteCopyDisable {
+		return 0, nil
+	}
+	return l.local.ExpiredBelow(l.m.trusted(c.LocalRetentionMs), c.LocalRetentionBytes)
+}
+
+// deleteLocal applies local retention. It raises the local start only to the end of a remote segment,
+// so that a segment is either verified or can be uploaded again.
+func (l *Log) deleteLocal(ctx context.Context, v *replica.View) error {
+	expired, err := l.expiredLocally()
+	if err != nil {
+		return err
+	}
+	s := l.state.Load()
+	target := min(expired, s.End)
+	for segment, err := range l.waitingReader(ctx, s).segments(target, target+1, anyTime) {
+		if err != nil {
+			return err
+		}
+		target = segment.Base
+	}
+	if target <= l.local.StartOffset() {
+		return nil
+	}
+	return l.m.copiers.do(ctx, func() error {
+		s, err := l.refresh(ctx, v)
+		if err != nil {
+			return err
+		}
+		checked, err := l.checkObjects(ctx, s, target, l.checkContent)
+		return cmp.Or(l.p.RaiseLocalStart(v, checked), err)
+	})
+}
+
+// expire applies retention.ms and retention.bytes to both tiers.
+func (l *Log) expire(ctx context.Context, v *replica.View) error {
+	s := l.state.Load()
+	if offset, err := l.expired(ctx, s); err != nil || offset <= s.Start || !l.m.o.ConfirmConfig(ctx) {
+		return err
+	}
+	s, err := l.refresh(ctx, v)
+	if err != nil {
+		return err
+	}
+	offset, err := l.expired(ctx, s) // under the confirmed config
+	if err != nil || offset <= s.Start {
+		return err
+	}
+	if err := l.raiseStart(ctx, s, offset); err != nil {
+		return err
+	}
+	l.m.events.Info("retention raised the log start offset", "partition", l.p.TopicPartition.String(),
+		"from", s.Start, "to", offset)
+	return nil
+}
+
+// expired returns the offset below which retention keeps nothing.
+func (l *Log) expired(ctx context.Context, s *state) (int64, error) {
+	c, now := l.local.Config(), l.m.o.Now().UnixMilli()
+	ms, bytes := l.m.trusted(c.RetentionMs), c.RetentionBytes
+	if !c.Delete || (ms < 0 && bytes < 0) {
+		return s.Start, nil
+	}
+	total := s.Bytes + l.bytesFrom(s.End) // what is in both tiers counts once
+	for segment, err := range l.waitingReader(ctx, s).segments(s.Start, s.End, anyTime) {
+		written := segment.MaxTimestamp
+		if written < 0 {
+			written = segment.Uploaded
+		}
+		old := ms >= 0 && now-written > ms
+		big := bytes >= 0 && total-segment.Position-segment.Size >= bytes
+		if err != nil || !(old || big) {
+			return segment.Base, err
+		}
+	}
+	localStart := l.local.StartOffset()
+	offset, err := l.local.ExpiredBelow(ms, bytes)
+	if offset <= localStart { // which says nothing about the records before it
+		return s.End, err
+	}
+	return max(offset, s.End), err
+}
+
+// bytesFrom returns the size of the local records from an offset on, or less if some cannot be read.
+func (l *Log) bytesFrom(offset int64) (bytes int64) {
+	var around int64 // the size of the segment that has the offset
+	end := l.local.EndOffset()
+	for base, size := range l.local.SegmentSizes {
+		if base < offset {
+			around = size
+		} else {
+			bytes, end = bytes+size, min(end, base)
+		}
+	}
+	if first, err := l.local.Read(offset, 1, end, true); err == nil && first.Len > 0 {
+		bytes += max(around-first.Pos, 0)
+		first.Release()
+	}
+	return bytes
+}
+
+// raiseStart raises the log start offset: in the catalog first, where followers look for it.
+func (l *Log) raiseStart(ctx context.Context, s *state, offset int64) error {
+	if err := l.update(ctx, s, func(c catalog.Catalog) catalog.Catalog { return c.RaiseStart(offset) }); err != nil {
+		return err
+	}
+	return l.p.RaiseLocalStart(s.view, offset)
+}
+
+// DeleteRecordsTo raises a leader's log start offset. An offset that leaves no record that is only
+// remote also replaces a missing or corrupt catalog.
+func (l *Log) DeleteRecordsTo(ctx context.Context, offset int64) error {
+	v := l.p.View()
+	if hw := l.p.HighWatermark(); offset > hw {
+		return fmt.Errorf("%w: high watermark is %d", storage.ErrOffsetOutOfRange, hw)
+	}
+	if !l.local.Config().Delete {
+		return storage.ErrPolicy
+	}
+	defer l.due.wake()
+	err := l.exclusive(ctx, func(ctx context.Context) error {
+		return l.refreshHeld(ctx, v, offset >= l.local.StartOffset())
+	})
+	if s := l.state.Load(); err == nil && s.view.LeaderEpoch != v.LeaderEpoch {
+		err = errChanging
+	} else if err == nil && offset > s.Start {
+		err = l.raiseStart(ctx, s, offset)
+	}
+	if errors.Is(err, errChanging) {
+		return wire.NotLeaderOrFollower
+	} else if err != nil {
+		l.m.report(&l.taskErr, "deleting tiered records failed", err, "partition", l.p.TopicPartition.String())
+	}
+	return err
+}

@@ -1,0 +1,146 @@
+package tier
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"barnabas/internal/bucket"
+	"barnabas/internal/replica"
+	"barnabas/internal/tier/catalog"
+)
+
+// purge deletes the objects that the log start offset has passed since the last round. What it
+// misses is left to a sweep.
+func (l *Log) purge(ctx context.Context) (err error) {
+	old, s := l.purged, l.state.Load()
+	if l.purged = s; old.prefix != s.prefix || old.Start >= s.Start {
+		return nil
+	}
+	defer func() {
+		if err != nil || (s.Start > old.End && s.Bytes > old.Bytes) {
+			l.swept = time.Time{}
+		}
+	}()
+	var keys []string
+	for segment, err := range l.waitingReader(ctx, old).segments(old.Start, s.Start, anyTime) {
+		if err != nil {
+			return err
+		}
+		if segment.End <= s.Start && !s.IsSetAside(segment.Name) {
+			keys = slices.AppendSeq(keys, maps.Keys(objectSizes(segment)))
+		}
+	}
+	for _, page := range old.Pages {
+		if page.End <= s.Start {
+			keys = append(keys, page.Name+catalog.PageSuffix)
+		}
+	}
+	return l.deleteObjects(ctx, s, keys)
+}
+
+func (l *Log) deleteObjects(ctx context.Context, s *state, keys []string) error {
+	for _, key := range keys {
+		if err := l.m.o.Store.Delete(ctx, s.prefix+key); err != nil {
+			return fmt.Errorf("deleting %s: %w", s.prefix+key, err)
+		}
+	}
+	return nil
+}
+
+// listObjects returns the sizes of a partition's segments, indexes and pages.
+func (l *Log) listObjects(ctx context.Context, s *state) (map[string]int64, error) {
+	sizes := map[string]int64{}
+	for object, err := range l.m.o.Store.List(ctx, s.prefix) {
+		if err != nil {
+			return nil, err
+		}
+		key := strings.TrimPrefix(object.Key, s.prefix)
+		if _, ok := catalog.NameOf(key); ok {
+			sizes[key] = object.Size
+		}
+	}
+	return sizes, nil
+}
+
+// sweep compares a listing with the catalog. It repairs or reports what is missing, and deletes what
+// was abandoned.
+func (l *Log) sweep(ctx context.Context, v *replica.View) error {
+	if !l.swept.IsZero() && time.Since(l.swept) < l.m.grace {
+		return nil
+	}
+	return l.m.copiers.do(ctx, func() error {
+		localStart := l.local.StartOffset()
+		s, err := l.refresh(ctx, v)
+		if err != nil {
+			return err
+		}
+		if err := l.checkGap(s, localStart); err != nil { // the catalog may be an old copy
+			return err
+		}
+		unlisted, err := l.listObjects(ctx, s)
+		if err != nil {
+			return err
+		}
+		var damage error
+		for segment, err := range l.waitingReader(ctx, s).segments(s.Start, s.End, anyTime) {
+			if err != nil {
+				return err
+			}
+			if err := tickOff(s, unlisted, objectSizes(segment)); err != nil && !l.repair(ctx, s, segment, err) {
+				damage = cmp.Or(damage, fmt.Errorf("offsets %d-%d: %w", segment.Base, segment.End-1, err))
+			}
+		}
+		for _, page := range s.Pages {
+			expected := map[string]int64{page.Name + catalog.PageSuffix: page.IndexSize}
+			damage = cmp.Or(damage, tickOff(s, unlisted, expected))
+		}
+		if err = cmp.Or(damage, l.deleteAbandoned(ctx, s, slices.Collect(maps.Keys(unlisted)))); err == nil {
+			l.swept = time.Now()
+		}
+		return err
+	})
+}
+
+// tickOff removes the expected objects from a listing, and fails unless it has them with their sizes.
+func tickOff(s *state, listing, expected map[string]int64) (err error) {
+	for key, want := range expected {
+		if size, ok := listing[key]; !ok {
+			err = fmt.Errorf("%s: %w", s.prefix+key, bucket.ErrNotFound)
+		} else if size != want {
+			err = fmt.Errorf("%s: %w", s.prefix+key, catalog.ErrCorrupt)
+		}
+		delete(listing, key)
+	}
+	return err
+}
+
+// deleteAbandoned deletes objects that s does not list. It first replaces exactly that version of the
+// catalog. That shows that they are no later leader's, and defeats a delayed write that would list them.
+func (l *Log) deleteAbandoned(ctx context.Context, s *state, keys []string) error {
+	next, keep := s.Catalog, l.m.trusted(l.m.o.Config.Load().Int64("log.set.aside.retention.ms"))
+	next.SetAside = slices.DeleteFunc(slices.Clone(s.SetAside), func(a catalog.SetAside) bool {
+		return keep >= 0 && l.m.o.Now().UnixMilli()-a.At > keep
+	})
+	keys = slices.DeleteFunc(keys, func(key string) bool {
+		name, _ := catalog.NameOf(key)
+		return next.IsSetAside(name)
+	})
+	if len(keys) == 0 {
+		return nil
+	}
+	err := l.exclusive(ctx, func(ctx context.Context) error {
+		if !s.owned || l.state.Load().version != s.version {
+			return errChanging
+		}
+		return l.commit(ctx, *s, next)
+	})
+	if err != nil {
+		return err
+	}
+	return l.deleteObjects(ctx, s, keys)
+}

@@ -1,0 +1,120 @@
+package tier
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+)
+
+const (
+	firstRetry = 100 * time.Millisecond
+	lastRetry  = 10 * time.Second
+	// stepTime ends a long run of uploads or verifications, so that the other steps get their turn.
+	stepTime = time.Minute
+)
+
+// errChanging ends a round without being a problem.
+var errChanging = errors.New("the partition's leader or config is changing")
+
+// run is the replica's task. It ends when the replica is gone or no longer tiered.
+func (l *Log) run() {
+	defer l.m.logs.Delete(l.p)
+	for retry := firstRetry; l.m.ctx.Err() == nil; {
+		ctx, cancel := context.WithCancel(l.m.ctx)
+		l.mu.Lock()
+		l.mu.endRound = cancel
+		l.mu.Unlock()
+		var err error
+		switch v := l.p.View(); {
+		case v.Role == replica.Gone, v.Role == replica.Offline, !l.local.Config().RemoteStorage:
+			cancel()
+			return
+		case v.Role == replica.Leader:
+			err = l.lead(ctx, v)
+		case v.Role == replica.Follower:
+			err = l.follow(ctx, v)
+		}
+		if ctx.Err() == nil && !errors.Is(err, errChanging) && !errors.Is(err, wire.NotLeaderOrFollower) {
+			l.m.report(&l.taskErr, "tiering failed; retrying", err, "partition", l.p.TopicPartition.String())
+		}
+		wait, due := l.m.interval, l.due
+		if err != nil && ctx.Err() == nil {
+			wait, due, retry = min(wait, retry), nil, min(2*retry, lastRetry)
+		} else {
+			retry = firstRetry
+		}
+		select {
+		case <-time.After(wait):
+		case <-due:
+		case <-ctx.Done():
+		}
+		cancel()
+	}
+}
+
+// interrupt starts a new round after a change of role or leader epoch.
+func (l *Log) interrupt() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.endRound()
+	l.mu.behindSince = time.Time{}
+	l.mu.wanted, l.mu.deletable = 0, 0
+}
+
+// lead is one round of a leader. With nothing to do, it sends no request.
+func (l *Log) lead(ctx context.Context, v *replica.View) error {
+	s := l.state.Load()
+	elected := s == nil || !s.owned || s.view.LeaderEpoch != v.LeaderEpoch
+	if elected {
+		l.swept = time.Time{} // the previous leader may have abandoned an upload
+	}
+	if c := l.local.Config(); elected || c != l.config || l.Problem() != nil {
+		if _, err := l.refresh(ctx, v); err != nil {
+			return err
+		}
+		l.config = c
+	}
+	if elected || l.purged == nil {
+		l.purged = l.state.Load()
+	}
+	// A store that rejects uploads because it is full still needs its deletions.
+	return cmp.Or(l.expire(ctx, v), l.purge(ctx), l.upload(ctx, v), l.deleteLocal(ctx, v), l.sweep(ctx, v))
+}
+
+// Deletable implements replica.TieredLog.
+func (l *Log) Deletable(offset int64) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if offset > l.mu.wanted {
+		l.mu.wanted = offset
+		l.due.wake()
+	}
+	return min(offset, l.mu.deletable)
+}
+
+// follow is one round of a follower: it checks that the store has what the leader has deleted.
+func (l *Log) follow(ctx context.Context, v *replica.View) error {
+	l.mu.Lock()
+	wanted, checked := l.mu.wanted, l.mu.deletable
+	l.mu.Unlock()
+	if wanted <= checked {
+		return nil
+	}
+	s, err := l.refresh(ctx, v)
+	if err != nil {
+		return err
+	}
+	if checked, err = l.checkObjects(ctx, s, wanted, l.checkSizes); err == nil && s.End < wanted {
+		err = errors.New("the leader has deleted local records that the catalog lacks")
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if ctx.Err() == nil { // otherwise interrupt has reset it
+		l.mu.deletable = checked
+	}
+	return err
+}

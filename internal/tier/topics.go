@@ -1,0 +1,181 @@
+package tier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"barnabas/internal/bucket"
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
+)
+
+// A topic gets its znode.TieredTopic before its config enables tiering. When tiering is turned off,
+// the generation there rises, so that a late deletion cannot hit what is uploaded after it is turned
+// on again.
+
+var errUnregistered = errors.New("remote.storage.enable was not set through a Barnabas broker")
+
+// Claim marks the store as this cluster's, unless that was done before. A store that has lost its
+// mark is not marked again: it may be an empty mount point.
+func (m *Manager) Claim(ctx context.Context) error {
+	if claimed, err := m.claimed(ctx); claimed || err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, catalogTimeout)
+	defer cancel()
+	if err := bucket.Claim(ctx, m.o.Store, m.o.ClusterID); err != nil {
+		return fmt.Errorf("%s: %w", m.o.Location, err)
+	}
+	return m.create(ctx, znode.TieredTopics, nil)
+}
+
+func (m *Manager) claimed(ctx context.Context) (bool, error) {
+	if err := m.o.ZooKeeper.Barrier(ctx); err != nil {
+		return false, err
+	}
+	_, exists, err := m.o.ZooKeeper.Exists(ctx, znode.TieredTopics)
+	return exists, err
+}
+
+func (m *Manager) create(ctx context.Context, path string, data []byte) error {
+	_, _, err := m.o.ZooKeeper.Create(ctx, path, data, zookeeper.Persistent)
+	if errors.Is(err, jute.ErrNodeExists) {
+		return nil
+	}
+	return err
+}
+
+// Register follows Claim, and precedes the config that makes a topic tiered. id is zero if the topic exists.
+func (m *Manager) Register(ctx context.Context, topic string, id wire.UUID) (err error) {
+	if id.IsZero() {
+		if id, err = topicID(ctx, m.o.ZooKeeper, topic); err != nil {
+			return err
+		}
+	}
+	return m.create(ctx, znode.TieredTopicPath(id.String()), znode.TieredTopic{Name: topic}.Encode())
+}
+
+func topicID(ctx context.Context, zk *zookeeper.Client, topic string) (wire.UUID, error) {
+	data, _, err := zk.Get(ctx, znode.TopicPath(topic))
+	if err != nil {
+		return wire.UUID{}, err
+	}
+	t, err := znode.DecodeTopic(data)
+	return t.ID, err
+}
+
+// TieredByKafka reports whether a topic with remote.storage.enable exists and is not registered.
+func TieredByKafka(ctx context.Context, zk *zookeeper.Client, topic string) (bool, error) {
+	id, err := topicID(ctx, zk, topic)
+	if errors.Is(err, jute.ErrNoNode) {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	_, registered, err := zk.Exists(ctx, znode.TieredTopicPath(id.String()))
+	return !registered, err
+}
+
+// registration is what ZooKeeper has on a tiered topic.
+type registration struct {
+	znode.TieredTopic
+	path    string
+	version int32
+}
+
+func (m *Manager) registration(ctx context.Context, id string) (registration, error) {
+	r := registration{path: znode.TieredTopicPath(id)}
+	data, stat, err := m.o.ZooKeeper.Get(ctx, r.path)
+	if errors.Is(err, jute.ErrNoNode) {
+		return r, errUnregistered
+	} else if err != nil {
+		return r, err
+	}
+	r.version = stat.Version
+	r.TieredTopic, err = znode.DecodeTieredTopic(data)
+	return r, err
+}
+
+func (m *Manager) overrides(ctx context.Context, topic string) (_ map[string]string, version int32, _ error) {
+	data, stat, err := m.o.ZooKeeper.Get(ctx, znode.TopicConfig(topic).Path())
+	if err != nil {
+		return nil, 0, err
+	}
+	overrides, err := znode.DecodeConfig(data)
+	return overrides, stat.Version, err
+}
+
+// EndGeneration gives up a topic's objects if its stored config says so. It precedes any change of
+// such a config.
+func (m *Manager) EndGeneration(ctx context.Context, topic string) error {
+	for {
+		id, err := topicID(ctx, m.o.ZooKeeper, topic)
+		if err != nil {
+			return err
+		}
+		r, err := m.registration(ctx, id.String())
+		if errors.Is(err, errUnregistered) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		overrides, version, err := m.overrides(ctx, topic)
+		if err != nil || !config.DeletesRemote(overrides) || r.Generation > version {
+			return err
+		}
+		next := znode.TieredTopic{Name: topic, Generation: version + 1}
+		_, err = m.o.ZooKeeper.Multi(ctx, zookeeper.CheckOp(znode.TopicConfig(topic).Path(), version),
+			zookeeper.SetOp(r.path, next.Encode(), r.version))
+		if !errors.Is(err, jute.ErrBadVersion) {
+			return err
+		}
+	}
+}
+
+// confirm returns the topic's registration if ZooKeeper agrees that it is tiered, and on the leader epoch.
+func (l *Log) confirm(ctx context.Context, leaderEpoch int32) (registration, error) {
+	zk := l.m.o.ZooKeeper
+	if err := zk.Barrier(ctx); err != nil {
+		return registration{}, err
+	}
+	r, err := l.m.registration(ctx, l.local.TopicID().String())
+	if err != nil {
+		return r, err
+	}
+	overrides, _, err := l.m.overrides(ctx, l.p.Topic) // second: the generation rises after tiering has ended
+	if err != nil {
+		return r, err
+	}
+	data, _, err := zk.Get(ctx, znode.StatePath(l.p.Topic, l.p.Index))
+	if err != nil {
+		return r, err
+	}
+	state, err := znode.DecodePartitionState(data)
+	if err == nil && (state.LeaderEpoch != leaderEpoch || !config.Tiered(overrides)) {
+		err = errChanging
+	}
+	return r, err
+}
+
+// registerCatalog records that the partition has a catalog, so that its absence is an error.
+func (l *Log) registerCatalog(ctx context.Context, r registration) error {
+	for generation := r.Generation; r.Generation == generation; {
+		if slices.Contains(r.Catalogs, l.p.Index) {
+			return nil
+		}
+		r.Catalogs = append(r.Catalogs, l.p.Index)
+		_, err := l.m.o.ZooKeeper.Set(ctx, r.path, r.Encode(), r.version)
+		if !errors.Is(err, jute.ErrBadVersion) {
+			return err
+		}
+		if r, err = l.m.registration(ctx, l.local.TopicID().String()); err != nil {
+			return err
+		}
+	}
+	return errChanging
+}

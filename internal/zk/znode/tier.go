@@ -1,0 +1,36 @@
+package znode
+
+import (
+	"encoding/json"
+	"fmt"
+)
+
+// TieredTopics exists once the cluster has marked its remote store. Its children are the ids of
+// the topics that may have objects there.
+const TieredTopics = "/barnabas_tier"
+
+// TieredTopicPath returns the znode of a [TieredTopic].
+func TieredTopicPath(id string) string { return TieredTopics + "/" + id }
+
+// TieredTopic records that Barnabas, not Kafka, has tiered a topic.
+type TieredTopic struct {
+	Name string `json:"name"`
+	// Generation rises when remote.log.delete.on.disable gives up the topic's objects.
+	Generation int32 `json:"generation"`
+	// Catalogs are the partitions that have one in this generation.
+	Catalogs []int32 `json:"catalogs,omitempty"`
+}
+
+// Encode returns the znode's data.
+func (t TieredTopic) Encode() []byte {
+	data, _ := json.Marshal(t) // of integers and strings
+	return data
+}
+
+// DecodeTieredTopic reverses [TieredTopic.Encode].
+func DecodeTieredTopic(data []byte) (t TieredTopic, err error) {
+	if err := json.Unmarshal(data, &t); err != nil || t.Name == "" {
+		return t, fmt.Errorf("malformed znode below %s: %.100q", TieredTopics, data)
+	}
+	return t, nil
+}
