@@ -25,7 +25,7 @@ const (
 // Divergence returns the first offset at which a later log may differ from that of e.
 // Neither may be empty.
 func (e Epochs) Divergence(later Epochs) int64 {
-	common := int32(-1)
+	common := e[0].Epoch - 1 // a later leader may still have the epochs that this one had deleted or tiered
 	for _, mine := range e {
 		if slices.ContainsFunc(later, func(other Epoch) bool { return other.Epoch == mine.Epoch }) {
 			common = mine.Epoch
