@@ -14,6 +14,14 @@ func (b *Broker) newRetention() {
 	log := b.log.With("part", "storage")
 	b.clock = retention.NewClock(retention.ClockOptions{
 		BrokerID: b.info.ID, Metadata: b.metadata, Now: b.now, Logger: log,
+		Replicated: func() bool {
+			select {
+			case <-b.built:
+				return b.replicas.Replicated()
+			default:
+				return false
+			}
+		},
 		Connect: func(id int32) *peer.Conn {
 			return peer.New(peer.Options{
 				Cluster: b.peers.Cluster(), Broker: id, Negotiate: true,

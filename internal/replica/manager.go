@@ -67,6 +67,8 @@ type Manager struct {
 	suspects atomic.Bool // some partition has a repairState.suspect
 	leaving  atomic.Bool // see Leave
 
+	replicated atomic.Bool // see Replicated
+
 	failing atomic.Pointer[[]int32] // see SetFailing
 
 	counters Counters
@@ -266,3 +268,6 @@ func (m *Manager) Close() {
 		p.end(Offline)
 	}
 }
+
+// Replicated reports whether a partition of this broker has had another replica since startup.
+func (m *Manager) Replicated() bool { return m.replicated.Load() }

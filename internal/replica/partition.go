@@ -314,6 +314,9 @@ func (p *Partition) become(v *View) error {
 		p.unconfirmed.Store(false) // it has to catch up before it can lead
 	}
 	p.log.SetReplicated(len(v.Replicas) > 1)
+	if len(v.Replicas) > 1 {
+		p.m.replicated.Store(true)
+	}
 	end := p.log.EndOffset()
 	if v.Role == Leader {
 		v.EpochStart = end

@@ -25,12 +25,16 @@ const (
 	// readingLifetime is how long a peer counts after its last response.
 	readingLifetime = time.Hour
 	warningInterval = 10 * time.Minute
+	// absentPeerWait is how long after startup a broker waits for peers that are all down.
+	absentPeerWait = time.Hour
 )
 
 // ClockOptions are the arguments of [NewClock]. All are required.
 type ClockOptions struct {
 	BrokerID int32
 	Metadata *metadata.Cache
+	// Replicated reports whether this broker shares a partition with another, live or not.
+	Replicated func() bool
 	// Connect returns a new connection to a broker, with peer.Options.Negotiate.
 	Connect func(broker int32) *peer.Conn
 	Now     func() time.Time // the wall clock to be checked
@@ -39,8 +43,9 @@ type ClockOptions struct {
 
 // Clock compares this broker's wall clock with those of the other brokers.
 type Clock struct {
-	o  ClockOptions
-	mu struct {
+	o       ClockOptions
+	started time.Time
+	mu      struct {
 		sync.Mutex
 		readings map[int32]reading
 	}
@@ -55,7 +60,7 @@ type reading struct {
 
 // NewClock returns a Clock that knows no peer's time until Run.
 func NewClock(o ClockOptions) *Clock {
-	c := &Clock{o: o}
+	c := &Clock{o: o, started: time.Now()}
 	c.mu.readings = map[int32]reading{}
 	return c
 }
@@ -63,8 +68,11 @@ func NewClock(o ClockOptions) *Clock {
 // Trusted reports whether this broker may delete by a time that it has read from its clock
 // (invariant 2). It does not block.
 func (c *Clock) Trusted(now time.Time) bool {
-	skew, known := c.skew(now)
-	return skew < maxSkew && (known || len(c.peers()) == 0)
+	if skew, known := c.skew(now); known {
+		return skew < maxSkew
+	}
+	awaitsAbsent := c.o.Replicated() && time.Since(c.started) < absentPeerWait
+	return !awaitsAbsent && len(c.peers()) == 0
 }
 
 // skew returns how far a time is ahead of a majority of the peers that report theirs,

@@ -27,7 +27,7 @@ func TestAClockIsTrustedUnlessItIsAnHourAheadOfMostPeers(t *testing.T) {
 		"one peer has responded":   {[]time.Duration{silent, 0}, true},
 		"an old one has responded": {[]time.Duration{silent, tooOld}, true},
 	} {
-		clock, now := NewClock(ClockOptions{Metadata: metadata.New()}), time.Now()
+		clock, now := NewClock(ClockOptions{Metadata: metadata.New(), Replicated: func() bool { return false }}), time.Now()
 		update := &kmsg.UpdateMetadataRequest{Version: 7, LiveBrokers: []kmsg.UpdateMetadataRequestLiveBroker{{ID: 0}}}
 		for i, offset := range c.peers {
 			id := int32(i + 1)
@@ -42,5 +42,16 @@ func TestAClockIsTrustedUnlessItIsAnHourAheadOfMostPeers(t *testing.T) {
 		if got := clock.Trusted(time.Now()); got != c.trusted {
 			t.Errorf("%s: trusted is %v", name, got)
 		}
+	}
+}
+
+func TestTheFirstBrokerToStartWaitsForAnotherClock(t *testing.T) {
+	clock := NewClock(ClockOptions{Metadata: metadata.New(), Replicated: func() bool { return true }})
+	if clock.Trusted(time.Now()) {
+		t.Error("trusted while the other replicas are down")
+	}
+	clock.started = clock.started.Add(-absentPeerWait)
+	if !clock.Trusted(time.Now()) {
+		t.Error("the wait does not end")
 	}
 }

@@ -11,6 +11,7 @@
 //  1. A follower deletes only records below its leader's log start offset.
 //  2. A broker whose clock is an hour ahead of most of the peers that report theirs
 //     deletes nothing by time. Neither does one that has peers and has heard from none.
+//     Peers that are down count for the first hour, if it shares a partition with one.
 //  3. Invariants 1 and 2 yield in a log directory that is low on space. What expires then
 //     stays above the shared start offset until a leader has expired it too.
 package retention
