@@ -15,7 +15,8 @@ import (
 func (l *Log) assess(entries []fs.DirEntry, firstEpoch int64) (segment.Assessment, error) {
 	d := l.dir()
 	return segment.AssessFiles(d.fs, l.path(), entries, manifest.Directory{
-		PowerLoss: d.cleanAt.IsZero() && !d.sameCache, Start: l.found.start, Cleaned: l.cleaned.Load(), FirstEpoch: firstEpoch,
+		PowerLoss: d.cleanAt.IsZero() && !d.sameCache, RecoveryPoint: l.found.recovery,
+		Start: l.found.start, Cleaned: l.cleaned.Load(), FirstEpoch: firstEpoch,
 	})
 }
 

@@ -133,6 +133,9 @@ func (l *Log) recover(segs []*segment.Segment, stored *leaderepoch.Cache, point 
 				if err := l.dropStateOfGap(segs[:i], segs[i:], end); err != nil {
 					return nil, 0, err
 				}
+				if l.listing.owner != "" { // a backup may have been copied over the log
+					segs[i-1].ExpectOptional(end, s.Base)
+				}
 			}
 		}
 		if s.Suspect && i+1 < len(segs) && s.Size.Load() <= s.Spans.Size() { // it is inspected instead

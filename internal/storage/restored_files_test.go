@@ -43,6 +43,19 @@ func TestABackupThatWasCopiedOverALogLeavesDamageAndNoGap(t *testing.T) {
 	r.wantRepair("14-19", peer)
 }
 
+func TestABackupThatWasCopiedOverALogLeavesNoGapAfterAPowerLoss(t *testing.T) {
+	for _, recoveryPoint := range []string{"14", "40"} { // the backup's, or the broker's own
+		t.Run(recoveryPoint, func(t *testing.T) {
+			r, peer := partlyRestored(t, func(mem *vfs.Mem) {
+				remove(t, mem, "/d/"+layout.CleanFile)
+				remove(t, mem, "/d/"+layout.BootFile)
+				must(t, vfs.WriteFile(mem, "/d/"+layout.RecoveryPointFile, []byte("0\n1\nt 0 "+recoveryPoint+"\n"), 0o644))
+			})
+			r.wantRepair("14-19", peer)
+		})
+	}
+}
+
 func TestACorruptStartCheckpointHidesNoForeignSegment(t *testing.T) {
 	r := filledReplica(t)
 	r.restart(func() {

@@ -12,8 +12,9 @@ type Directory struct {
 	// Owned is set if the manifest's ownership marker exists.
 	Owned bool
 	// PowerLoss is set if unsynced writes may be gone. Recovery then judges the gaps before
-	// segments that are not listed.
-	PowerLoss bool
+	// unlisted segments above RecoveryPoint.
+	PowerLoss     bool
+	RecoveryPoint int64
 	// Start is the checkpointed log start offset, or 0. Cleaned is the cleaner's checkpoint, and
 	// FirstEpoch the offset of the first entry of leader-epoch-checkpoint; -1 without one.
 	Start, Cleaned, FirstEpoch int64
@@ -227,12 +228,13 @@ func (p *planner) join(previous, next *Step) {
 	if previous.Action == Accept || previous.Size > previous.Spans.Size() {
 		end = p.Content.End(File{previous.Base, previous.Size})
 	}
+	leftToRecovery := p.PowerLoss && next.Action == Accept && next.Base > p.RecoveryPoint
 	switch {
 	case end > next.Base && next.Action == Accept && next.Size == 0:
 		next.Action, next.Reason = Remove, "it is empty and not listed"
 	case end > next.Base && next.Action == Accept && previous.Size <= previous.Spans.Size():
 		next.Action, next.Reason = Quarantine, "it is not listed, and overlaps a listed segment"
-	case end >= 0 && end < next.Base && !p.PowerLoss && previous.Size >= previous.Spans.Size():
+	case end >= 0 && end < next.Base && !leftToRecovery && previous.Size >= previous.Spans.Size():
 		previous.Spans = previous.Spans.Resize(previous.Size, end).Expect(next.Base)
 		previous.End, previous.Action, previous.Reason = next.Base, Inspect, "a gap follows it"
 		if previous.State != Damaged {

@@ -218,6 +218,16 @@ func (s *Segment) Expect(entry manifest.Segment) {
 	s.State, s.imported, s.Txns.mu.listed = entry.State, len(entry.Spans) == 0, entry.Aborts
 }
 
+// ExpectOptional has the peers asked for the offsets between the end of the segment's batches and the
+// next segment, while the log loads.
+func (s *Segment) ExpectOptional(end, next int64) {
+	s.Spans.Set(s.Spans.All().Resize(s.Size.Load(), end).Expect(next))
+	s.Suspect = true
+	if s.State != manifest.Damaged {
+		s.State = manifest.Optional
+	}
+}
+
 // ScrubTarget is a segment file with the bytes and offsets that it should have.
 type ScrubTarget struct {
 	Base, End, Size int64
