@@ -97,7 +97,7 @@ func (l *Log) keepDurable(point int64) error {
 	case point >= l.tail.End.Load():
 		return nil
 	case point < segs[0].Base:
-		return l.restartAt(point)
+		return l.restartAt(point, point)
 	default:
 		return l.truncateHeld(segs, point)
 	}

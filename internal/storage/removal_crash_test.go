@@ -63,6 +63,20 @@ func TestPowerLossDuringTruncationLeavesAPrefix(t *testing.T) {
 	})
 }
 
+func TestPowerLossWhileSkippingAdvertisesNoDeletion(t *testing.T) {
+	for _, shared := range []int64{0, 2, 20} {
+		skip := func(l *Log) error {
+			must(t, l.TruncateTo(min(shared, 2))) // a follower sets aside what was not deleted
+			return l.SkipTo(40, shared)
+		}
+		powerLossesDuring(t, true, skip, func(l *Log) {
+			if l.SharedStart() > shared || l.Damaged() {
+				t.Fatalf("the log tells other replicas %d, want %d; damaged: %v", l.SharedStart(), shared, l.Damaged())
+			}
+		})
+	}
+}
+
 // The cleaner's checkpoint for the earlier records must not explain a gap in the new ones.
 func TestTornTailAfterTruncatingACompactedLog(t *testing.T) {
 	for name, empty := range map[string]func(*Log, int64) error{"truncate": (*Log).TruncateTo, "restart": (*Log).TruncateFullyAndStartAt} {

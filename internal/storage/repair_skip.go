@@ -151,20 +151,17 @@ func (l *Log) skipPrefix(segs []*segment.Segment, offset int64, all bool) (bool,
 	return true, nil
 }
 
-// SkipFrom lists the offsets from one on as skipped, in a log that was just emptied to start where its
-// leader's does. As a leader it then has nobody delete them.
-func (l *Log) SkipFrom(offset int64) error {
-	l.maintenance.Lock()
-	defer l.maintenance.Unlock()
-	start := l.start.Load()
-	if err := l.readyLoaded(); err != nil || offset >= start {
+// listSkipped lists a range as skipped, in a log without segment files. It precedes the creation of
+// the segment at end, which alone would pass for a deletion. The caller holds maintenance.
+func (l *Log) listSkipped(from, end int64) error {
+	if l.deleted.Store(min(from, end)); from >= end {
+		return nil
+	}
+	if err := l.dir().syncDir(l.path()); err != nil { // the old segments must not reappear
 		return err
 	}
-	if err := l.checkpointThrough(start); err != nil {
-		return err
-	}
-	l.listing.skipped = []manifest.Segment{{Base: offset, End: start, State: manifest.Skipped, Spans: manifest.Spans{}.Expect(start)}}
-	l.deleted.Store(offset)
+	spans := manifest.Spans{}.Expect(end)
+	l.listing.skipped = []manifest.Segment{{Base: from, End: end, State: manifest.Skipped, Spans: spans}}
 	l.noteSkipped()
 	return l.updateManifest()
 }

@@ -77,7 +77,7 @@ func (l *Log) truncate(offset int64) error {
 			l.dir().fail(err)
 			return err
 		}
-		return l.restartHeld(offset)
+		return l.restartHeld(offset, offset)
 	}
 	err := l.truncateHeld(segs, offset)
 	var damage *CorruptionError
@@ -266,7 +266,11 @@ func (l *Log) reloadProducers(segs []*segment.Segment, end int64) error {
 
 // TruncateFullyAndStartAt deletes everything; start and end become offset. It sets
 // nothing aside: it is for records below the leader's log start offset.
-func (l *Log) TruncateFullyAndStartAt(offset int64) error {
+func (l *Log) TruncateFullyAndStartAt(offset int64) error { return l.SkipTo(offset, offset) }
+
+// SkipTo is TruncateFullyAndStartAt for a leader that has deleted only the records below shared, and
+// lacks the rest. If this replica leads later, it has nobody delete those.
+func (l *Log) SkipTo(offset, shared int64) error {
 	if err := l.ready(); err != nil {
 		return err
 	}
@@ -275,7 +279,7 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	}
 	l.truncateCopy(0)
 	cleaned := l.cleaned.Load()
-	if err := l.exclusive(func() error { return l.restartHeld(offset) }); err != nil {
+	if err := l.exclusive(func() error { return l.restartHeld(offset, shared) }); err != nil {
 		return err
 	}
 	if cleaned > offset { // as in TruncateTo
@@ -292,15 +296,15 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 
 // restartHeld replaces all segments with an empty one, with maintenance held and
 // appends blocked.
-func (l *Log) restartHeld(offset int64) error {
-	err := l.restartAt(offset)
+func (l *Log) restartHeld(offset, shared int64) error {
+	err := l.restartAt(offset, shared)
 	if err != nil { // the log is in an inconsistent state
 		l.dir().fail(err)
 	}
 	return err
 }
 
-func (l *Log) restartAt(offset int64) error {
+func (l *Log) restartAt(offset, shared int64) error {
 	if err := errors.Join(l.dropMark(), l.unlistFrom(-1, -1), l.lowerStart(offset)); err != nil {
 		return err
 	}
@@ -311,6 +315,10 @@ func (l *Log) restartAt(offset int64) error {
 	}
 	names, err := markAll(l.dir().fs, backward(old))
 	if err != nil {
+		return err
+	}
+	l.epochs.Clear()
+	if err := l.listSkipped(shared, offset); err != nil {
 		return err
 	}
 	seg, err := l.createSegment(offset, l.dir().now().UnixMilli())
@@ -324,7 +332,6 @@ func (l *Log) restartAt(offset int64) error {
 	l.mu.snapshots = nil
 	l.unstable.Store(-1)
 	l.start.Store(offset)
-	l.deleted.Store(offset)
 	l.unconfirmed.Store(nil)
 	l.hw.Store(offset)
 	l.recovery.Store(offset)
@@ -334,7 +341,6 @@ func (l *Log) restartAt(offset int64) error {
 	l.truncatedTo.Store(0)
 	l.changes.Add(1)
 	l.mu.Unlock()
-	l.epochs.Clear()
 	l.sinceSnapshot = 0
 	l.dir().removeLater(names, l.config.Load().FileDeleteDelayMs)
 	if err := l.removeSnapshots(func(int64) bool { return true }); err != nil {
