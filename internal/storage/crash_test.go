@@ -176,7 +176,7 @@ func (r *crashing) restart() bool {
 		return false
 	}
 	l.SetConfig(config)
-	must(r.t, l.ready())
+	acceptGaps(r.t, l)
 	if how == 2 && l.StartOffset() == l.EndOffset() {
 		return false
 	}
@@ -242,7 +242,7 @@ func (r *crashing) check() {
 	if !ok {
 		return // lost before its directory was durable
 	}
-	must(r.t, l.ready())
+	acceptGaps(r.t, l)
 	start, end := l.StartOffset(), l.EndOffset()
 	if r.how != vfs.KillProcess && start == end {
 		return // records that were deleted before they were durable

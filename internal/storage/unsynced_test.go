@@ -48,6 +48,17 @@ func reopenAfter(t *testing.T, fsys *vfs.Mem, c *config.Topic) *Log {
 	return l
 }
 
+// acceptGaps loads a log, and ends its wait at the gaps before unlisted segments as a repair without
+// peers does. Any other damage fails the test.
+func acceptGaps(t *testing.T, l *Log) {
+	t.Helper()
+	must(t, l.ready())
+	start := l.StartOffset()
+	if _, err := l.skipUnavailable(nil); err != nil || l.Damaged() || l.StartOffset() != start {
+		t.Fatalf("the log starts at %d, want %d, and has the damage %v: %v", l.StartOffset(), start, l.Damage(), err)
+	}
+}
+
 func TestTornTailEndsTheLog(t *testing.T) {
 	for _, policy := range []string{"delete", "compact"} {
 		mem := vfs.NewMem()
@@ -157,6 +168,7 @@ func prefixAfterPowerLoss(t *testing.T, n uint64) {
 	}
 	files := slices.Sorted(maps.Keys(list(t, crashed, part)))
 	after := reopenAfter(t, crashed, l.Config())
+	acceptGaps(t, after)
 	start, end := l.StartOffset(), after.EndOffset() // deleted segments may be back
 	var got []int64
 	for _, r := range readAll(t, after, start, end, 1<<20) {
