@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -173,4 +175,41 @@ func TestAGroupContinuesWhereTheLogsDiverge(t *testing.T) {
 	produce(t, first.Addr, "jobs", 0, 101, 102)
 	finish(b, 101, 102)
 	expect(t, fmt.Sprint(strings.Count(first.Output(), "continues from where the logs diverge")), "2")
+}
+
+func TestAGroupContinuesWhereAnOnlyReplicaLostItsTail(t *testing.T) {
+	t.Parallel()
+	b := real.Barnabas(t, 1, quickLocks...)
+	raw.CreateTopic(t, b.Addr, "jobs", 1)
+	raw.Coordinated(t, b.Addr, "jobs")
+	q := queue{t, b.Addr, "jobs", ""}
+	q.configure(longLock)
+	finish := func(from, to int64) {
+		t.Helper()
+		m := q.member("a")
+		expect(t, m.fetch(500), fmt.Sprintf("%d-%d×1", from, to-1))
+		expect(t, m.acknowledge(acks(from, to-1, accept)), "ok")
+	}
+	restart := func() {
+		b.Restart(t)
+		raw.Coordinated(t, b.Addr, "jobs")
+	}
+	q.produce(0, 10)
+	segment := filepath.Join(b.Dir, "jobs-0", "00000000000000000000.log")
+	kept := must(os.Stat(segment))(t).Size()
+	q.produce(10, 100)
+	finish(0, 100)
+	for _, end := range []int{60, 200} { // fewer new records than were lost, and more
+		b.Kill()
+		if err := os.Truncate(segment, kept); err != nil {
+			t.Fatal(err)
+		}
+		restart()
+		q.produce(10, end)
+		finish(10, int64(end))
+	}
+	b.Kill() // a crash without loss repeats nothing
+	restart()
+	q.produce(200, 201)
+	finish(200, 201)
 }

@@ -39,8 +39,10 @@
 //  9. A replica is reported as covered only if its broker has not registered since
 //     this broker, as the leader, recorded a log end offset that it still has.
 //  10. A bound or pledge leaves the disk before its broker is sent a record.
-//  11. A generation is fsynced in a log directory before ZooKeeper has it for that
+//  11. A generation is fsynced in an online log directory before ZooKeeper has it for that
 //     directory, and none begins before invariant 2 holds.
 //  12. A lineage is written only while the state znode has its leader epoch. So it never
 //     replaces a later one, and none changes while a partition has no leader.
+//  13. Once share groups are in use, an only replica that may have lost its tail leads in a
+//     new epoch, which shows them the offsets that are used again.
 package membership

@@ -80,6 +80,7 @@ type Member struct {
 	// Startup owns these.
 	previousID int64 // the session that sessionFile named, or 0
 	survey     storage.Survey
+	crashed    bool   // a log directory was not shut down cleanly
 	distrust   string // why no log can be assumed complete; empty if there is no such reason
 
 	generations generations

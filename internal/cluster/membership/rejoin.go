@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
+	"barnabas/internal/storage/layout"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
@@ -27,6 +28,8 @@ const rejoiningFile = ".barnabas_rejoining"
 // a restored snapshot. Registered brokers that leave the role vacant have crashed.
 const intactTimeout = 3 * time.Second
 
+const shareStateTopic = "__share_group_state"
+
 // assignment is an assigned replica.
 type assignment struct {
 	wire.TopicPartition
@@ -42,6 +45,9 @@ func (m *Member) Survey() (err error) {
 		return err
 	}
 	for _, dir := range dirs {
+		if clean, _ := vfs.Exists(m.o.FS, filepath.Join(dir, layout.CleanFile)); !clean {
+			m.crashed = true
+		}
 		path := filepath.Join(dir, rejoiningFile)
 		if found, _ := vfs.Exists(m.o.FS, path); found { // an unreadable directory goes offline
 			m.survey.Distrust(dir, "the previous startup did not complete")
@@ -100,6 +106,7 @@ func (m *Member) Join(ctx context.Context, logs *storage.Manager) error {
 type rejoin struct {
 	*Member
 	lostBefore savedLostLogs // according to the previous run
+	hasQueues  bool          // a share group has been used; set by assignedReplicas
 
 	controllerSeen time.Duration // how far into the wait /controller last existed
 }
@@ -114,6 +121,9 @@ func (r *rejoin) leaveISRs(ctx context.Context) error {
 	}
 	if err == nil {
 		err = r.restoreStates(ctx, pending)
+	}
+	if err == nil && r.hasQueues {
+		err = r.raiseSoleEpochs(ctx, pending)
 	}
 	pending = slices.DeleteFunc(pending, func(rep assignment) bool { return !rep.replicated })
 	if slices.ContainsFunc(pending, func(rep assignment) bool { return r.loss(rep).Reason != "" }) {
@@ -150,7 +160,8 @@ func (r *rejoin) assignedReplicas(ctx context.Context) ([]assignment, error) {
 		return nil, err
 	}
 	var replicas []assignment
-	all := r.distrust != "" || r.survey.Distrusted()
+	r.hasQueues = slices.Contains(names, shareStateTopic)
+	all := r.distrust != "" || r.survey.Distrusted() || (r.crashed && r.hasQueues)
 	for i, node := range nodes {
 		topic, err := znode.DecodeTopic(node.Data)
 		if node.Err != nil || err != nil {
@@ -189,6 +200,29 @@ func (r *rejoin) reportSoleLosses(ctx context.Context, replicas []assignment) er
 		r.log.Warn("the only replica of a partition has lost records", "partitions", len(led), "example", led[0].String(), "reason", r.loss(led[0]).Reason)
 	}
 	return err
+}
+
+// raiseSoleEpochs establishes invariant 13. A broker that registers before any controller has
+// seen it gone, as a single node always does, would otherwise lead in the same epoch.
+func (r *rejoin) raiseSoleEpochs(ctx context.Context, replicas []assignment) error {
+	sole := slices.DeleteFunc(slices.Clone(replicas), func(rep assignment) bool { return rep.replicated })
+	for len(sole) > 0 {
+		states, err := r.readStates(ctx, len(sole), func(i int) wire.TopicPartition { return sole[i].TopicPartition })
+		if err != nil {
+			return err
+		}
+		var fences []fence
+		for i, s := range states {
+			if s != nil && s.Leader == r.id {
+				s.LeaderEpoch++
+				fences = append(fences, fence{assignment: sole[i], state: s.PartitionState, version: s.version})
+			}
+		}
+		if sole, err = r.write(ctx, fences); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // children returns the sorted names of a znode's children.
