@@ -125,7 +125,9 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 	}
 	known := p != nil
 	if !known {
-		if err := m.offlineLocked(tp); err != nil && !s.IsNew {
+		if err := m.offlineLocked(tp); err != nil && s.IsNew {
+			m.replacedOffline.Store(true)
+		} else if err != nil {
 			m.o.Logger.Error("partition is offline", "partition", tp.String(), "err", err)
 			p = newPartition(m, tp, nil)
 			v.Role = Offline

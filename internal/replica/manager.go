@@ -88,6 +88,8 @@ type Manager struct {
 
 	unidentified atomic.Pointer[[]Unidentified]
 
+	replacedOffline atomic.Bool // see MayHaveReplacedOfflineLogs
+
 	mu struct {
 		sync.Mutex // serializes controller requests and table updates
 		// reportedLost has the epoch of the controller to which a lost log was reported.

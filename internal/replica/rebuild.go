@@ -28,6 +28,10 @@ func (m *Manager) Rebuild(p *Partition, dir string) wire.Code {
 	return wire.None
 }
 
+// MayHaveReplacedOfflineLogs reports whether a log was created while a directory was offline,
+// which may hold an earlier log of the same partition.
+func (m *Manager) MayHaveReplacedOfflineLogs() bool { return m.replacedOffline.Load() }
+
 // announceRebuilds makes the controller send those requests, until ctx ends.
 func (m *Manager) announceRebuilds(ctx context.Context) {
 	for {
@@ -46,7 +50,8 @@ func (m *Manager) applyOfflineLocked(p *Partition, id wire.UUID, s *kmsg.LeaderA
 	self, tp := m.o.BrokerID, p.TopicPartition
 	follows := s.Leader >= 0 && s.Leader != self && slices.Contains(s.Replicas, self)
 	electable := slices.Contains(s.ISR, self) || slices.Contains(wire.Int32sIn(&s.UnknownTags, wire.EligibleTag), self)
-	if !p.rebuild.Swap(false) || !follows || electable {
+	stale := s.LeaderEpoch < p.View().LeaderEpoch
+	if stale || !p.rebuild.Swap(false) || !follows || electable {
 		return wire.KafkaStorageError
 	}
 	if err := m.o.Storage.Abandon(tp); err != nil {

@@ -29,6 +29,12 @@ func TestOnlyADispensableOfflineReplicaIsRebuilt(t *testing.T) {
 	m := NewManager(Options{BrokerID: 1, Storage: logs})
 	t.Cleanup(func() { m.Close(); _ = logs.Close() })
 	apply(t, m, 4, 1, wire.UUID{}, state(0, 2, 1, 1, 2))
+	stale := state(0, 2, 0, 1, 2)
+	stale.Replicas, stale.ISR = []int32{1, 2}, []int32{2}
+	m.Partition(wire.TopicPartition{Topic: "t"}).rebuild.Store(true)
+	if got := apply(t, m, 4, 1, wire.UUID{}, stale); got != "0 56" {
+		t.Fatalf("an earlier leader epoch: %s", got)
+	}
 	for _, step := range []struct {
 		name          string
 		requested     bool

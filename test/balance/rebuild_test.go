@@ -14,6 +14,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+func takeAway(t *testing.T, dir string) {
+	if err := errors.Join(os.Rename(dir, dir+".gone"), os.WriteFile(dir, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func bringBack(t *testing.T, dir string) {
+	if err := errors.Join(os.Remove(dir), os.Rename(dir+".gone", dir)); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // withFailedDisk returns three brokers and a topic t of four partitions, with ten small records
 // in each. One of the two directories of broker 3 has failed; its files are in bad+".gone".
 func withFailedDisk(t *testing.T, replicas []int32, minISR string) (c *cluster, bad string) {
@@ -22,9 +34,7 @@ func withFailedDisk(t *testing.T, replicas []int32, minISR string) (c *cluster, 
 	c = newCluster(t, 2, common...)
 	c.start(3, append(common, "log.dirs="+bad+","+good)...)
 	c.topic("t", 4, replicas, 10_000, map[string]*string{"segment.bytes": load.Text("30000"), "min.insync.replicas": &minISR})
-	if err := errors.Join(os.Rename(bad, bad+".gone"), os.WriteFile(bad, nil, 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	takeAway(t, bad)
 	k, err := kgo.NewClient(kgo.SeedBrokers(c.seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
@@ -75,12 +85,42 @@ func TestWithoutASpareBrokerReplicasAreRebuiltOnTheOtherDisk(t *testing.T) {
 	c.setAutomatic("false")
 
 	c.brokers[3].Stop() // the disk returns with its old logs
-	if err := errors.Join(os.Remove(bad), os.Rename(bad+".gone", bad)); err != nil {
-		t.Fatal(err)
-	}
+	bringBack(t, bad)
 	c.brokers[3].Restart(t)
 	c.untilInSyncWith(3, 4)
 	if kept, _ := filepath.Glob(filepath.Join(bad, "t.*.stray-*")); len(kept) != 2 {
 		t.Errorf("logs that were set aside: %v", kept)
 	}
+}
+
+// The old log was shut down cleanly, and its broker is the last member of the ISR.
+func TestAnOldLogThatReturnsWithoutTheRebuiltOneDoesNotLead(t *testing.T) {
+	t.Parallel()
+	old, rebuilt := filepath.Join(t.TempDir(), "old"), filepath.Join(t.TempDir(), "rebuilt")
+	common := []string{"zookeeper.session.timeout.ms=30000", real.PatientPeers}
+	c := newCluster(t, 2, common...)
+	c.start(3, append(common, "log.dirs="+old+","+rebuilt)...)
+	c.topic("t", 1, []int32{3, 2}, 10_000, nil)
+	c.expect(0, "", "configs", "--alter", "--broker", "1", "--add-config", "cordoned.log.dirs=*")
+	c.brokers[3].Stop()
+	takeAway(t, old)
+	c.brokers[3].Restart(t)
+	real.Until(t, patience, "rebalance plans to rebuild it in place", func() bool {
+		out, _, _ := c.try("rebalance")
+		return strings.Contains(out, "-> "+rebuilt)
+	})
+	c.expect(0, "", "rebalance", "--execute")
+	c.untilInSyncWith(3, 1)
+
+	c.brokers[2].Stop()
+	c.brokers[3].Stop()
+	bringBack(t, old)
+	takeAway(t, rebuilt)
+	c.brokers[3].Restart(t)
+	c.expect(0, "Leader: none", "topics", "--describe", "--topic", "t")
+	if !strings.Contains(c.brokers[3].Output(), "marked it unverified") {
+		t.Error("the old log was taken for complete")
+	}
+	c.brokers[2].Restart(t)
+	c.untilInSyncWith(3, 1)
 }

@@ -36,7 +36,7 @@ const generationsPerRecovery = 1 << 32
 // generations is owned by Join, then by TrackGenerations, then by FinishGenerations.
 type generations struct {
 	latest  int64            // the highest in any file or in ZooKeeper
-	dirs    map[string]int64 // what each log directory has certainly reached
+	dirs    map[string]int64 // what each log directory must have reached
 	ends    int64            // sumEnds before the last generation that ZooKeeper confirmed
 	behind  bool             // a directory was distrusted for its generation
 	created bool             // the znode exists
@@ -132,6 +132,7 @@ func (m *Member) TrackGenerations(ctx context.Context, replicas *replica.Manager
 		if ends == g.ends || !m.zk.Connected() {
 			continue
 		}
+		m.outdateOfflineDirs(replicas)
 		_, err := m.nextGeneration().Wait(ctx)
 		if g.created = err == nil; g.created {
 			g.ends = ends
@@ -146,7 +147,22 @@ func (m *Member) TrackGenerations(ctx context.Context, replicas *replica.Manager
 // Close completes the write, if that is possible.
 func (m *Member) FinishGenerations(replicas *replica.Manager) {
 	if sumEnds(replicas) != m.generations.ends && m.zk.Connected() {
+		m.outdateOfflineDirs(replicas)
 		m.nextGeneration()
+	}
+}
+
+// outdateOfflineDirs expects the next generation of offline directories too, once their logs
+// may have been replaced. One that returns without the newer logs is then distrusted.
+func (m *Member) outdateOfflineDirs(replicas *replica.Manager) {
+	if !replicas.MayHaveReplacedOfflineLogs() {
+		return
+	}
+	g, online := &m.generations, m.logs.OnlineDirs()
+	for dir, reached := range g.dirs {
+		if !slices.Contains(online, dir) {
+			g.dirs[dir] = max(reached, g.latest+1)
+		}
 	}
 }
 
