@@ -62,4 +62,6 @@
 //     for it.
 //  8. Frames that arrive slowly stop growing, all but one, at three quarters of
 //     the request budget, so they delay only each other.
+//  9. Frames that begin quickly and then slow down can fill the request budget.
+//     Producers whose earlier frames arrived quickly have memory outside it.
 package server

@@ -57,7 +57,7 @@ type frameReader struct {
 	c       *conn
 	buf     []byte // readAhead bytes; nil until something is read
 	r, w    int
-	filled  int       // size of the largest complete frame; that much may be allocated ahead
+	filled  int       // size of the largest frame since the last slow one; that much may be allocated ahead
 	armed   time.Time // when the idle deadline was set
 	stalled bool      // the current deadline is that of an incomplete frame
 	frame   frame     // the frame being read
@@ -94,7 +94,6 @@ func (in *frameReader) next() (err error) {
 		*f = frame{}
 		return err
 	}
-	in.filled = max(in.filled, size)
 	return nil
 }
 
@@ -218,9 +217,11 @@ func (in *frameReader) classify(err error, begun bool) error {
 // body reads a frame into a buffer that grows as the bytes arrive.
 func (in *frameReader) body(f *frame) error {
 	defer in.partial.Release()
-	if !in.grow(f, in.firstSize(f), fastPace) {
+	bypassed := in.bypass(f)
+	if !bypassed && !in.grow(f, in.firstSize(f), fastPace) {
 		return errShutdown
 	}
+	ahead := bypassed || (f.budget == in.c.s.memory.requests && len(f.buf.b) > firstGrowth)
 	have := copy(f.buf.b[:min(f.size, len(f.buf.b))], in.buf[in.r+4:in.w])
 	in.r += 4 + have
 	due := 0 // the offset to reach within Options.Stall of begun
@@ -228,6 +229,9 @@ func (in *frameReader) body(f *frame) error {
 	var took time.Duration // to receive the frame so far
 	step := in.c.s.o.Stall / stallChecks
 	for have < f.size {
+		if ahead && took > slowFrame {
+			ahead = !in.shrink(f, have)
+		}
 		if have == len(f.buf.b) {
 			if !in.grow(f, min(f.size, 2*have), paceOf(have, f.size, took, time.Since(firstRead))) {
 				return errShutdown
@@ -262,7 +266,44 @@ func (in *frameReader) body(f *frame) error {
 			return err
 		}
 	}
+	if in.filled = max(in.filled, f.size); took > slowFrame {
+		in.filled = 0
+	}
 	return nil
+}
+
+// bypass allocates a whole frame from half of the overflow budget, if incomplete frames make
+// memory scarce and the connection has sent one of that size quickly (invariant 9).
+func (in *frameReader) bypass(f *frame) bool {
+	b := &in.c.s.memory
+	if f.budget != b.requests || !b.scarce() || !in.c.isBulk(f) {
+		return false
+	}
+	n := bufferSize(f.size)
+	if n > bufferSize(in.filled) || !b.overflow.TryLeaving(&f.claim, int64(n), b.overflow.Limit()/2) {
+		return false
+	}
+	f.budget, f.buf = b.overflow, getBuffer(f.size)
+	return true
+}
+
+// shrink gives up what was allocated ahead for a frame that has turned out to be slow, and
+// charges the rest like any other's. So that bypass has room again, that may exceed the
+// request budget by an eighth. It returns false if even that is in use.
+func (in *frameReader) shrink(f *frame, have int) bool {
+	b, n := &in.c.s.memory, bufferSize(max(have, smallFrame))
+	var claim admission.Claim
+	if !b.requests.TryLeaving(&claim, int64(n), -b.requests.Limit()/8) {
+		return false
+	}
+	smaller := getBuffer(n)
+	copy(smaller.b, f.buf.b[:have])
+	putBuffer(f.buf)
+	f.claim.Release()
+	f.budget, f.claim, f.buf = b.requests, claim, smaller
+	in.partial.Release()
+	b.receiving.Charge(&in.partial, int64(n))
+	return true
 }
 
 // firstSize returns how much of a frame is allocated before its bytes arrive.
@@ -271,7 +312,7 @@ func (in *frameReader) firstSize(f *frame) int {
 	if n > firstGrowth && (n > in.filled || f.budget != b.requests) {
 		n = firstGrowth
 	}
-	if f.budget == b.requests && b.receiving.Used() > b.receiving.Limit()/4 {
+	if f.budget == b.requests && b.scarce() {
 		return min(n, smallFrame)
 	}
 	return n

@@ -27,7 +27,7 @@ type budgets struct {
 	requests  *admission.Memory // frames and decoded requests
 	receiving *admission.Memory // the part of requests that holds incomplete frames
 	reserve   *admission.Memory // small requests and brokers, once requests is exhausted
-	overflow  *admission.Memory // large requests other than Produce, once requests is exhausted
+	overflow  *admission.Memory // large requests other than Produce, once requests is exhausted; see also bypass
 	login     *admission.Memory // large frames before authentication
 	responses *admission.Memory
 }
@@ -49,6 +49,9 @@ func newBudgets(o *Options) budgets {
 		responses: o.Admission.Memory("response_memory", max(share/2, minBudget)),
 	}
 }
+
+// scarce reports whether incomplete frames hold so much that none may allocate ahead from requests.
+func (b *budgets) scarce() bool { return b.receiving.Used() > b.receiving.Limit()/4 }
 
 // budgetForLarge returns the budget for a frame above smallFrame.
 func (c *conn) budgetForLarge(f *frame) *admission.Memory {
