@@ -78,6 +78,7 @@ func DecommissionCommand() *cli.Command {
 // movesResult is the JSON output of the commands that move replicas.
 type movesResult struct {
 	Plan     *balance.Plan `json:"plan,omitempty"`
+	Warnings []string      `json:"warnings,omitempty"`
 	Executed bool          `json:"executed"`
 	Canceled bool          `json:"canceled,omitempty"`
 	Brokers  []removal     `json:"brokers,omitempty"`
@@ -133,6 +134,10 @@ func PlanMoves(ctx context.Context, k *kgo.Client, goal balance.Goal) (*balance.
 	if err != nil {
 		return nil, err
 	}
+	return planFor(ctx, client, cluster, goal)
+}
+
+func planFor(ctx context.Context, client mover.Client, c *balance.Cluster, goal balance.Goal) (*balance.Plan, error) {
 	status, err := client.Status(ctx)
 	if err != nil {
 		return nil, err
@@ -144,12 +149,12 @@ func PlanMoves(ctx context.Context, k *kgo.Client, goal balance.Goal) (*balance.
 			leaving = status.Intent.Goal.Remove
 		}
 	}
-	if err := checkBrokersExist(cluster, balance.Without(goal.Remove, leaving)); err != nil {
+	if err := checkBrokersExist(c, balance.Without(goal.Remove, leaving)); err != nil {
 		return nil, err
 	}
 	goal = balance.Goal{Remove: leaving}.Merge(goal)
-	plan := balance.NewPlan(cluster, goal)
-	if err := balance.Check(cluster, goal, &plan); err != nil {
+	plan := balance.NewPlan(c, goal)
+	if err := balance.Check(c, goal, &plan); err != nil {
 		return &plan, cli.Errorf("%v; nothing was changed", err)
 	}
 	return &plan, checkMinISR(ctx, client, &plan)
@@ -186,7 +191,12 @@ func checkBrokersExist(cluster *balance.Cluster, ids []int32) error {
 }
 
 func planAndMove(c *cli.Call, k *kgo.Client, intent mover.Intent, execute bool) error {
-	plan, err := PlanMoves(c.Context, k, intent.Goal)
+	client := mover.Client{Kafka: k}
+	cluster, err := snapshotAfterElections(c.Context, client)
+	if err != nil {
+		return err
+	}
+	plan, err := planFor(c.Context, client, cluster, intent.Goal)
 	if err != nil {
 		if plan != nil && len(plan.Blocked) > 1 {
 			printSome(c, "Impossible moves", plan.Blocked, mostPlanned, balance.Blocked.String)
@@ -194,7 +204,8 @@ func planAndMove(c *cli.Call, k *kgo.Client, intent mover.Intent, execute bool) 
 		return err
 	}
 	printPlan(c, plan)
-	result, client := movesResult{Plan: plan, Executed: execute}, mover.Client{Kafka: k}
+	result := movesResult{Plan: plan, Executed: execute, Warnings: planWarnings(cluster, plan)}
+	printWarnings(c, result.Warnings)
 	if execute {
 		if err := runIntent(c, client, intent); err != nil {
 			return err

@@ -49,7 +49,8 @@ type progressPrinter struct {
 
 func (w *progressPrinter) show(p mover.Progress) {
 	waiting := strings.Join(p.Waiting, "\n  ")
-	if waiting == w.waiting && time.Since(w.last) < progressEvery || p.Moves == 0 && waiting == "" {
+	idle := p.Finished == p.Moves && waiting == "" // possibly the controller's last report of an earlier run
+	if idle || (waiting == w.waiting && time.Since(w.last) < progressEvery) {
 		return
 	}
 	fmt.Fprintf(w.c.Err, "%v.\n", p)

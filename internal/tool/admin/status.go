@@ -49,6 +49,7 @@ func StatusCommand() *cli.Command {
 type ClusterStatus struct {
 	State      string               `json:"state"` // healthy, degraded or unavailable
 	Problems   []string             `json:"problems"`
+	Warnings   []string             `json:"warnings,omitempty"` // risks that do not affect State
 	Controller int32                `json:"controller"`
 	Quorum     *mover.Quorum        `json:"quorum"`
 	Brokers    []BrokerStatus       `json:"brokers"`
@@ -139,6 +140,9 @@ func DescribeStatus(ctx context.Context, k *kgo.Client) (*ClusterStatus, error) 
 		s.degrade("voters %v are out of contact with the quorum's leader", s.Quorum.Lagging)
 	}
 	s.addBackup(ctx, k)
+	if s.Quorum != nil {
+		s.Warnings = voterWarnings(c, s.Quorum.Voters)
+	}
 	s.addBrokers(c, limit)
 	s.addMoves(c)
 	if err := s.addExposed(ctx, client, c); err != nil {
@@ -316,6 +320,7 @@ func (s *ClusterStatus) print(c *cli.Call) error {
 		c.Printf("Quorum: leader %d, voters %v.\n", s.Quorum.Leader, s.Quorum.Voters)
 	}
 	printBackup(c, s.Backup)
+	printWarnings(c, s.Warnings)
 	w := tabwriter.NewWriter(c.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "\nBROKER\tADDRESS\tRACK\tSTATE\tREPLICAS\tLEADERS\tSIZE\tDISKS")
 	for _, b := range s.Brokers {
