@@ -234,7 +234,7 @@ func readMember(r *wire.Reader, m *consumerMember) {
 	m.rebalanceTimeout = r.Int32()
 	m.assignor = optional(r.NullableString(true))
 	r.EachTag(func(tag uint32, value []byte) {
-		if tag != 0 || len(value) == 0 || int8(value[0]) < 0 {
+		if tag != 0 || len(value) == 0 || int8(value[0]) <= 0 { // Kafka writes null as 0 in a tagged field
 			return
 		}
 		t := wire.NewReader(value[1:])

@@ -132,6 +132,7 @@ func (m *Machine) Replay(e coordinator.Entry) error {
 		return err
 	}
 	switch {
+	case isUnusedKey(k.version):
 	case isShareKey(k.version) && !e.Transactional:
 		return m.replayShare(k, e)
 	case isConsumerKey(k.version):

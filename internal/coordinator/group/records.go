@@ -139,6 +139,12 @@ type key struct {
 	partition
 }
 
+// isUnusedKey reports whether Kafka 4 writes a key that has no meaning here: of a share
+// group's target assignment, or of a streams group.
+func isUnusedKey(version int16) bool {
+	return version == 12 || version == 13 || (version >= 17 && version <= 23)
+}
+
 func decodeKey(b []byte) (k key, err error) {
 	r := wire.NewReader(b)
 	v := r.Int16()
@@ -156,6 +162,7 @@ func decodeKey(b []byte) (k key, err error) {
 		if ofMember(v) || ofShareMember(v) {
 			k.member = string(r.String(false))
 		}
+	case isUnusedKey(v):
 	default:
 		return k, fmt.Errorf("%w: key version %d", errForeign, v)
 	}

@@ -160,8 +160,9 @@ func (s *stored) readTags(r *wire.Reader) {
 	r.EachTag(func(tag uint32, data []byte) {
 		value := wire.NewReader(data)
 		switch {
+		case s.state == Ongoing: // Kafka 4 keeps the tags of the previous transaction
 		case tag == nextProducerTag && s.decided(), tag == previousProducerTag && !s.decided():
-			if id := value.Int64(); id >= 0 && value.Err() == nil {
+			if id := value.Int64(); id >= 0 && id != s.producer && value.Err() == nil {
 				s.rotated, s.other = true, id
 			}
 		case tag == clientVersionTag:
