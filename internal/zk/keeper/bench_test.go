@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"testing"
 
+	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/jute"
 )
 
@@ -89,7 +90,7 @@ func BenchmarkOpenWithAMillionNodes(b *testing.B) {
 			tr.put(&record{path: fmt.Sprintf("/p%03d/n%06d", i, j), data: make([]byte, 100)})
 		}
 	}
-	if _, err := writeStore(o.Dir, &image{tree: tr, zxid: 1, sessions: map[int64]int32{}}); err != nil {
+	if _, err := writeStore(vfs.OS, o.Dir, &image{tree: tr, zxid: 1, sessions: map[int64]int32{}}); err != nil {
 		b.Fatal(err)
 	}
 	tr = nil

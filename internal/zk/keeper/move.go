@@ -40,7 +40,7 @@ func Export(dir, to string) (Moved, error) {
 	if img.tree == nil {
 		img.tree = firstTree()
 	}
-	return writeStore(to, &img)
+	return writeStore(vfs.OS, to, &img)
 }
 
 // Import creates a store in the empty directory dir from the files of a stopped Apache
@@ -63,12 +63,12 @@ func Import(from, logs, dir string) (Moved, error) {
 	if img.tree == nil {
 		return Moved{}, fmt.Errorf("keeper: %s: no snapshot and no log (%w)", from, os.ErrNotExist)
 	}
-	return writeStore(dir, &img)
+	return writeStore(vfs.OS, dir, &img)
 }
 
 // writeStore writes an image as the one snapshot of a new store.
-func writeStore(dir string, img *image) (Moved, error) {
-	s, err := openFiles(vfs.OS, dir, slog.Default())
+func writeStore(fsys vfs.FS, dir string, img *image) (Moved, error) {
+	s, err := openFiles(fsys, dir, slog.Default())
 	if err != nil {
 		return Moved{}, err
 	}

@@ -121,7 +121,7 @@ func (s *State) Fence() {
 
 // Export writes the state as Export does.
 func (s *State) Export(to string) (Moved, error) {
-	return writeStore(to, &image{zxid: s.core.lastZxid, tree: s.core.tree, sessions: s.core.committedSessions()})
+	return s.Save(vfs.OS, to)
 }
 
 // Snapshot starts a snapshot.

@@ -111,7 +111,7 @@ func (m *member) checkJoin(p peer) error {
 	case p.Store != nil && (p.Store.Zxid > m.roster.Origin || conflict(p.Store.Secret, m.secret)):
 		return fmt.Errorf("%w: it has a ZooKeeper store that this quorum did not start from; move its directory away to join", ErrOtherCluster)
 	}
-	return nil
+	return m.checkImport(p)
 }
 
 // admit gives a directory a seat as a learner.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"barnabas/internal/zk/znode"
 )
 
 // peer is what a node says about itself in every request and response.
@@ -36,6 +38,8 @@ func (p peer) empty() bool { return p.Quorum == "" && p.Store == nil && p.Cluste
 type store struct {
 	Zxid   int64
 	Secret string // a hash; "" for Apache ZooKeeper's files
+
+	KRaft *znode.KRaftImport `json:",omitempty"`
 }
 
 // anyID is the id of an address in Options.Bootstrap.
@@ -107,8 +111,13 @@ func (known occupants) record(probes []probe) (voters []int32, problem string) {
 type verdict struct {
 	fatal error
 	join  *invitation
-	seed  bool   // create the quorum
-	wait  string // the reason
+	seed  *founding // create the quorum
+	wait  string    // the reason
+}
+
+// founding describes a quorum to be created.
+type founding struct {
+	excluded []int32 // the voters that it does not wait for
 }
 
 // invitation names the leader that a node is to ask for a seat.
@@ -161,6 +170,9 @@ func decide(self peer, probes []probe, voters int) verdict {
 		return v
 	}
 	if len(problems) > 0 {
+		if self.imported() != nil {
+			problems = append(problems, excludeRemedy)
+		}
 		return waitFor("a new quorum needs every voter; waiting for %s", strings.Join(problems, "; "))
 	}
 	return chooseSeed(self, others)
@@ -328,10 +340,12 @@ func chooseSeed(self peer, others []probe) verdict {
 		return fatal(ErrNoMetadata, lost, self.NodeID, self.ClusterID)
 	case seed.Store == nil && named > 0:
 		return waitFor(lost, all[named].NodeID, all[named].ClusterID)
+	case seed.imported() != nil:
+		return chooseImportedSeed(all, excludedVoters(self, others))
 	case seed.NodeID != self.NodeID:
 		return waitFor("waiting for node %d to create the quorum", seed.NodeID)
 	}
-	return verdict{seed: true}
+	return verdict{seed: &founding{}}
 }
 
 // compareClusters rejects voters with data of different clusters. It stops this node,

@@ -33,6 +33,8 @@
 //     cluster's id or has found a majority of the voters.
 //  12. A recovered quorum serves only after a majority of the listed voters has joined it,
 //     so that recovering several nodes cannot give several clusters.
+//  13. After an import from KRaft, the seed is the voter with the newest metadata log. Voters
+//     that the operator has excluded are exempt from invariant 9, if a majority remains.
 //
 // # Goroutines
 //

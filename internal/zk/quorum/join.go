@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -81,11 +82,12 @@ func (n *Node) survey(ctx context.Context) verdict {
 		})
 	}
 	wg.Wait()
+	configured, absent := withoutExcluded(n.self(), probes[:listed])
 	var problem string
 	if len(n.o.Bootstrap) > 0 {
-		problem = n.resolve(probes[:listed])
+		problem = n.resolve(configured, absent)
 	}
-	v := decide(n.self(), probes, max(listed, voters))
+	v := decide(n.self(), append(configured, probes[listed:]...), max(listed, voters))
 	if v.wait != "" && problem != "" {
 		v.wait += "; " + problem
 	}
@@ -93,10 +95,14 @@ func (n *Node) survey(ctx context.Context) verdict {
 }
 
 // resolve learns the node ids of the bootstrap addresses, and returns what is wrong with them.
-func (n *Node) resolve(probes []probe) (problem string) {
+// absent are the voters at the addresses that probes omits.
+func (n *Node) resolve(probes []probe, absent []int32) (problem string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	voters, problem := n.mu.occupants.record(probes)
+	if voters != nil {
+		voters = slices.Sorted(slices.Values(append(voters, absent...)))
+	}
 	if voters != nil || problem != "" {
 		n.mu.self.Voters = voters
 	}
@@ -122,10 +128,10 @@ func (n *Node) enter(st *keeper.State) error {
 			return fmt.Errorf("%w (it is %s)", v.fatal, n.o.Dir)
 		case v.fatal != nil:
 			return v.fatal
-		case v.seed && len(n.self().Voters) == 1 && time.Since(start) < soleSeedDelay:
+		case v.seed != nil && len(n.self().Voters) == 1 && time.Since(start) < soleSeedDelay:
 			v.wait = "this is the only listed voter; waiting briefly for members of an existing quorum"
-		case v.seed:
-			return n.seed(st)
+		case v.seed != nil:
+			return n.seed(st, v.seed.excluded)
 		case v.join != nil:
 			err := n.join(v.join)
 			if err == nil || isFatal(err) {
@@ -145,7 +151,7 @@ func (n *Node) enter(st *keeper.State) error {
 }
 
 // seed creates the quorum. It serves no client until all voters have joined.
-func (n *Node) seed(st *keeper.State) error {
+func (n *Node) seed(st *keeper.State, excluded []int32) error {
 	if st == nil {
 		st = keeper.NewState()
 	}
@@ -153,7 +159,7 @@ func (n *Node) seed(st *keeper.State) error {
 	n.log.Info("creating the quorum", "voters", idList(self.Voters), "znodes", st.Znodes(), "zxid", fmt.Sprintf("%#x", st.Header().Zxid))
 	sole := len(self.Voters) == 1
 	return n.dir.found(seat{NodeID: self.NodeID, Dir: self.Dir, Addr: self.Addr},
-		roster{Origin: st.Header().Zxid, Wanted: self.Voters, Formed: sole, Sole: sole}, st)
+		roster{Origin: st.Header().Zxid, Wanted: self.Voters, Formed: sole, Sole: sole, Excluded: excluded}, st)
 }
 
 // join changes the disk only after the leader has committed this node's seat.

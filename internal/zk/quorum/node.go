@@ -135,6 +135,8 @@ func (n *Node) load() (h holdings, err error) {
 		}
 		if own {
 			self.Store.Secret = hashSecret(h.store.Header().Secret)
+		} else if h.store != nil && self.Store.Zxid == keeper.FirstZxid {
+			self.Store.KRaft = znode.DecodeKRaftImport(h.store.Data(znode.KRaftImportPath))
 		}
 	}
 	sole := slices.Equal(self.Voters, []int32{self.NodeID})

@@ -89,6 +89,12 @@ func Inspect(fsys vfs.FS, dir string) (Stored, error) {
 	return withOffline(fsys, dir, func(*offline) error { return nil })
 }
 
+// ReadState returns the znodes of a stopped member.
+func ReadState(fsys vfs.FS, dir string) (st *keeper.State, err error) {
+	_, err = withOffline(fsys, dir, func(o *offline) error { st = o.state; return nil })
+	return st, err
+}
+
 // Recover makes a stopped member the only voter of a new quorum, after a majority has been
 // lost for good. Committed writes may be missing, and all sessions expire. The other
 // voters rejoin once their directories are empty, and it serves once a majority has
@@ -98,6 +104,7 @@ func Recover(fsys vfs.FS, dir string) (Stored, error) {
 		own, _ := o.roster.find(func(s seat) bool { return s.NodeID == o.NodeID })
 		r := o.roster.wanting(o.NodeID)
 		r.Formed, r.Supersedes = false, append(slices.Clone(r.Supersedes), r.Quorum)
+		r.Excluded = nil
 		o.state.Fence()
 		return directory{fsys, dir}.found(seat{NodeID: o.NodeID, Dir: randomID(), Addr: own.Addr}, r, o.state)
 	})

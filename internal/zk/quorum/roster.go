@@ -17,6 +17,7 @@ type roster struct {
 	Wanted     []int32 // node ids that should have a voter, sorted
 	Formed     bool    // enough nodes have been voters for clients to be served; see mayServe
 	Sole       bool    `json:",omitempty"` // created from a list of one; a longer list extends Wanted
+	Excluded   []int32 `json:",omitempty"` // lost before an import; the quorum formed without them
 }
 
 // seat is a directory's membership.
@@ -42,11 +43,11 @@ func (r roster) find(match func(seat) bool) (seat, bool) {
 	return seat{}, false
 }
 
-// missing returns the wanted nodes that have no voter.
+// missing returns the wanted nodes that have no voter and are not excluded.
 func (r roster) missing() []int32 {
 	return slices.DeleteFunc(slices.Clone(r.Wanted), func(id int32) bool {
 		_, ok := r.seatOf(id, true)
-		return ok
+		return ok || slices.Contains(r.Excluded, id)
 	})
 }
 
