@@ -72,6 +72,7 @@ func root() *cobra.Command {
 		return err
 	})
 	cmd.AddCommand(startCommand(), healthCommand(), checkConfigCommand(), zookeeperCommand(), versionCommand())
+	cmd.AddCommand(importKRaftCommand())
 	addTools(cmd, os.Args)
 	groupByTask(cmd)
 	return cmd

@@ -46,7 +46,7 @@ const (
 const KeeperSubdirectory = "barnabas.keeper"
 
 // KRaftMigration tells the operator of a KRaft cluster how to proceed.
-const KRaftMigration = "To migrate, start a new cluster on empty log.dirs and copy topics and offsets with MirrorMaker 2 (see docs/operate/migration.md)"
+const KRaftMigration = "To take it over, stop Kafka and run barnabas import-kraft on each node (see docs/operate/move.md)"
 
 const rebalanceProtocols = "group.coordinator.rebalance.protocols"
 

@@ -72,7 +72,7 @@ The "update mode" column says whether ~barnabas configs --alter~ can change a pr
 A file with ~process.roles~ runs on the embedded ZooKeeper, which the nodes with the role ~controller~ replicate: see
 [a cluster of three machines](../start/cluster.md) and [the quorum](../operate/quorum.md). ~keeper.listen~ defaults to none, and ~keeper.dir~
 to ~` + KeeperSubdirectory + `~ in ~metadata.log.dir~ or the first log directory. No formatting step is needed. Directories that hold
-KRaft data are rejected. Unless one node is both the broker and the sole voter, internal topics default to three replicas (two with
+KRaft data need an [import](../operate/move.md). Unless one node is both the broker and the sole voter, internal topics default to three replicas (two with
 two voters) and ~listeners~ has Kafka's default.
 
 ## Defaults that differ from Kafka's

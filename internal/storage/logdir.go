@@ -450,7 +450,7 @@ func (d *logDir) list(deleteDelay int64) (found, error) {
 			f.futures = append(f.futures, name)
 		case strings.HasSuffix(name, layout.FutureDirSuffix), strings.HasSuffix(name, layout.StrayDirSuffix):
 			d.log.Warn("ignoring directory of a stray or future replica", "dir", d.path, "path", name)
-		case name != "lost+found" && name != config.KeeperSubdirectory:
+		case name != "lost+found" && name != config.KeeperSubdirectory && name != layout.KRaftDir:
 			d.log.Warn("ignoring directory: name is not TOPIC-PARTITION", "dir", d.path, "path", name)
 		}
 	}

@@ -14,7 +14,7 @@ var interop = []string{
 	"test/acl", "test/api", "test/backup", "test/bucket",
 	"test/changeover", "test/client", "test/compat", "test/dynconfig", "test/install",
 	"test/interop", "test/keeper", "test/metrics", "test/record", "test/security", "test/storage", "test/streams",
-	"test/mirror", "test/tier", "test/tools", "test/ui", "test/zkcompat",
+	"test/kraft", "test/mirror", "test/tier", "test/tools", "test/ui", "test/zkcompat",
 }
 
 // inNoTier are run by "make bench" and "make check".

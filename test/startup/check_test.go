@@ -43,8 +43,8 @@ func TestStartAndCheckConfigReportAllProblemsAtOnce(t *testing.T) {
 func TestDirectoriesOfAnotherClusterAreRejectedUntouched(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ file, content, want string }{
-		{"data/meta.properties", "version=1\nnode.id=1\ncluster.id=c\n", "MirrorMaker"},
-		{"data/__cluster_metadata-0/quorum-state", "{}", "MirrorMaker"},
+		{"data/meta.properties", "version=1\nnode.id=1\ncluster.id=c\n", "barnabas import-kraft"},
+		{"data/__cluster_metadata-0/quorum-state", "{}", "barnabas import-kraft"},
 		{"data/meta.properties", "version=0\nbroker.id=1\ncluster.id=c\n", "zookeeper.connect"},
 	} {
 		s := newSite(t)

@@ -24,6 +24,7 @@ import (
 	"barnabas/internal/cluster/voters"
 	"barnabas/internal/config"
 	"barnabas/internal/launch/environment"
+	"barnabas/internal/launch/kraft"
 	"barnabas/internal/metrics"
 	"barnabas/internal/registry"
 	"barnabas/internal/security"
@@ -38,6 +39,7 @@ type Input struct {
 	File      string // optional
 	FromEnv   bool
 	Overrides []string
+	AnyData   bool // the content of the log directories is not checked
 }
 
 // Finding is one problem or remark.
@@ -129,7 +131,9 @@ func Load(in Input) *Report {
 			r.Errors.addError("", err)
 		}
 	}
-	r.checkIdentity()
+	if !in.AnyData {
+		r.checkIdentity()
+	}
 	return r
 }
 
@@ -148,25 +152,15 @@ func (r *Report) Err() error {
 	return errors.New(text)
 }
 
-func exists(path ...string) bool {
-	_, err := os.Stat(filepath.Join(path...))
-	return err == nil
-}
-
 // checkIdentity rejects directories of another broker or of KRaft before the
 // embedded ZooKeeper creates its own directory inside one of them.
 func (r *Report) checkIdentity() {
 	c := r.Config
 	var err error
 	r.identity, err = metafile.ResolveIdentity(vfs.OS, c.LogDirs(), c.ID())
-	// A migration to KRaft that was rolled back leaves a metadata log in a valid directory.
-	if r.identity.ClusterID == "" {
-		for _, dir := range append(c.LogDirs(), c.String("metadata.log.dir")) {
-			if dir != "" && (exists(dir, "__cluster_metadata-0") || exists(dir, "bootstrap.checkpoint")) {
-				r.Errors.addf(dir, "the directory holds KRaft data and was left untouched. %s. If it was only formatted, empty it and skip kafka-storage", config.KRaftMigration)
-				return
-			}
-		}
+	if err := kraft.CheckStart(vfs.OS, c, r.identity.ClusterID != ""); err != nil {
+		r.Errors.addError("", err)
+		return
 	}
 	r.Errors.addError("", err)
 	if id := r.identity.BrokerID; id >= 0 && c.ID() >= 0 && id != c.ID() {

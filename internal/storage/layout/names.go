@@ -43,6 +43,9 @@ const (
 	MaxSnapshot       = 1 << 30  // of some 23 million producers
 )
 
+// KRaftDir is the name that an import gives to KRaft's metadata log.
+const KRaftDir = "barnabas.kraft"
+
 // OffsetName is the name of a file for a base offset: 20 digits and a suffix.
 func OffsetName(offset int64, suffix string) string {
 	return fmt.Sprintf("%020d%s", offset, suffix)

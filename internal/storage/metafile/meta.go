@@ -61,7 +61,7 @@ func Read(fsys vfs.FS, dir string) (metaProperties, error) {
 	case !ok:
 		return nil, fmt.Errorf("%w: %s has no version: the file is corrupt. %s", ErrInvalid, path, restoreMeta)
 	case v == "1":
-		return nil, fmt.Errorf("%w: %s has version 1: the directory belongs to a cluster in KRaft mode. Use other log.dirs, and copy its topics with MirrorMaker", ErrInvalid, path)
+		return nil, fmt.Errorf("%w: %s has version 1: the directory belongs to a cluster in KRaft mode. Run barnabas import-kraft, or use other log.dirs", ErrInvalid, path)
 	case v != "0":
 		return nil, fmt.Errorf("%w: %s has the unknown version %.20q. %s", ErrInvalid, path, v, restoreMeta)
 	}

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"barnabas/internal/config"
+	"barnabas/internal/launch/kraft"
+	"barnabas/internal/launch/preflight"
+	"barnabas/internal/storage/layout"
+	"barnabas/internal/sys/vfs"
+
+	"github.com/spf13/cobra"
+)
+
+func importKRaftCommand() *cobra.Command {
+	in, o := preflight.Input{AnyData: true}, kraft.Options{FS: vfs.OS}
+	var undo bool
+	cmd := &cobra.Command{
+		Use:   "import-kraft [server.properties]",
+		Short: "Take over the directories of a stopped KRaft node",
+		Long: `Take over the directories of a stopped KRaft node of Kafka 3.3 to 4.4. Run it on
+every broker and controller, in any order, then start them from the same files.
+It deletes nothing. If it is interrupted, run it again. See docs/operate/move.md.`,
+		Example: `  barnabas import-kraft server.properties --dry-run
+  barnabas import-kraft server.properties
+  barnabas import-kraft server.properties --undo`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case o.BrokersUndone && !undo:
+				return errors.New("--brokers-undone needs --undo")
+			case len(o.Excluded) > 0 && undo:
+				return errors.New("--exclude-voter cannot be used with --undo")
+			case len(args) == 1:
+				in.File = args[0]
+			case !in.FromEnv && len(in.Overrides) == 0:
+				return errors.New("name the node's server.properties file, or pass --from-env")
+			}
+			o.Excluded = slices.Compact(slices.Sorted(slices.Values(o.Excluded)))
+			return importKRaft(cmd.OutOrStdout(), in, o, undo)
+		},
+	}
+	addInputFlags(cmd, &in)
+	flags := cmd.Flags()
+	flags.BoolVar(&o.DryRun, "dry-run", false, "only check and report; Kafka may be running")
+	flags.Int32SliceVar(&o.Excluded, "exclude-voter", nil, "id of a lost voter, which the first start does not wait for")
+	flags.BoolVar(&undo, "undo", false, "give the directories back to Kafka, unless Barnabas has changed a log")
+	flags.BoolVar(&o.BrokersUndone, "brokers-undone", false, "with --undo on a controller: it has succeeded on every broker")
+	return cmd
+}
+
+func importKRaft(out io.Writer, in preflight.Input, o kraft.Options, undo bool) error {
+	checked := loadReport(in)
+	// A configuration that does not start must not prevent the way back.
+	if o.Config = checked.Config; o.Config == nil || (len(checked.Errors) > 0 && !undo) {
+		return checked.Err()
+	}
+	run, state, next := kraft.Undo, "Kafka's", "Start Kafka once this has succeeded on every node"
+	if !undo {
+		run, state, next = kraft.Import, "imported", "Run barnabas start once every node is"
+		checked.CheckResources()
+	}
+	if err := becomeOwner(o.Config); err != nil {
+		return err
+	}
+	r, err := run(o)
+	for _, line := range r.Facts {
+		fmt.Fprintln(out, line)
+	}
+	for _, f := range checked.Errors { // not obstacles: stored configs or the node's environment may supply what is missing
+		fmt.Fprintln(out, "warning: Barnabas may not start:", f)
+	}
+	for _, line := range r.Warnings {
+		fmt.Fprintln(out, "warning:", line)
+	}
+	for _, line := range r.Obstacles {
+		fmt.Fprintln(out, "error:", line)
+	}
+	switch {
+	case err != nil:
+		return err
+	case len(r.Obstacles) > 0:
+		return errors.New("nothing was changed, because of the errors above")
+	case r.Done:
+		fmt.Fprintf(out, "This node is already %s. Nothing was changed.\n", state)
+	case o.DryRun:
+		fmt.Fprintln(out, "The dry run found no error. Nothing was changed.")
+	default:
+		fmt.Fprintf(out, "This node is now %s. %s.\n", state, next)
+	}
+	return nil
+}
+
+// becomeOwner makes root act as the owner of the node's files, who must be able to use the new ones.
+func becomeOwner(c *config.Broker) error {
+	var owner syscall.Stat_t
+	dir := c.String("keeper.dir")
+	entries, _ := os.ReadDir(dir) // missing before the import
+	for _, e := range entries {
+		if e.Name() != "lost+found" && syscall.Stat(filepath.Join(dir, e.Name()), &owner) == nil && owner.Uid == 0 {
+			return nil // the node has run as root, and only root can read its store
+		}
+	}
+	path := filepath.Join(kraft.MetadataDir(c), layout.MetaFile)
+	if os.Geteuid() != 0 || syscall.Stat(path, &owner) != nil || owner.Uid == 0 {
+		return nil
+	}
+	if err := errors.Join(syscall.Setegid(int(owner.Gid)), syscall.Seteuid(int(owner.Uid))); err != nil {
+		return fmt.Errorf("run this command as the owner of %s: %w", path, err)
+	}
+	return nil
+}
