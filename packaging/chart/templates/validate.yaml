@@ -74,3 +74,9 @@
 {{- fail (printf "storage: Kubernetes cannot change it from %s; resize the PersistentVolumeClaims instead" .storage) }}
 {{- end }}
 {{- end }}
+
+{{- /* Volumes outlive "helm uninstall". One of three voters would wait for the others forever. */}}
+{{- $second := printf "data-%s-1" .Release.Name }}
+{{- if and .Release.IsInstall $single (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $second) }}
+{{- fail (printf "replicas: the PersistentVolumeClaim %s remains from a cluster of three voters; use its replicas, or another release name" $second) }}
+{{- end }}
