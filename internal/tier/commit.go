@@ -32,8 +32,8 @@ func (l *Log) refreshHeld(ctx context.Context, v *replica.View, discard bool) er
 	if err != nil {
 		return err
 	}
-	start := l.local.SharedStart()
-	s := state{view: v, prefix: fmt.Sprintf("%s/%d/%d/", l.local.TopicID(), r.Generation, l.p.Index),
+	localStart, start := l.local.StartOffset(), l.local.SharedStart()
+	s := state{view: v, topic: r, prefix: fmt.Sprintf("%s/%d/%d/", l.local.TopicID(), r.Generation, l.p.Index),
 		Catalog: catalog.Catalog{Topic: l.p.Topic, LeaderEpoch: v.LeaderEpoch, Start: start, End: start}}
 	registered := slices.Contains(r.Catalogs, l.p.Index)
 	if !registered && !s.continues(l.state.Load()) {
@@ -43,10 +43,14 @@ func (l *Log) refreshHeld(ctx context.Context, v *replica.View, discard bool) er
 		if err := l.readCatalog(ctx, s, discard || !registered); err != nil || v.Role != replica.Leader {
 			return err
 		}
+		// An old copy of the catalog stays unchanged, so that the newest can still be told from it.
+		if err := l.checkGap(l.state.Load(), localStart); err != nil && !discard {
+			return err
+		}
 		if err := l.takeOver(ctx, *l.state.Load()); err != nil {
 			return err
 		}
-		if l.local.EndOffset() > 0 { // see MayResume
+		if l.state.Load().Bytes > 0 { // ZooKeeper may have been restored from before the first upload
 			if err := l.registerCatalog(ctx, r); err != nil {
 				return err
 			}
@@ -79,7 +83,11 @@ func (l *Log) readCatalog(ctx context.Context, s state, optional bool) error {
 		l.m.events.Warn("the catalog is missing, corrupt or outdated; writing it again", "key", key)
 		return l.commit(ctx, s, known.Catalog)
 	case err == nil:
-		s.Catalog, s.owned = stored, ours && known.view.LeaderEpoch == epoch
+		s.Catalog, s.owned = stored, ours && known.view.LeaderEpoch == epoch && known.version == version
+		unused := stored.Bytes == 0 && !slices.Contains(s.topic.Catalogs, l.p.Index)
+		if start := l.local.SharedStart(); unused && start > stored.End { // retention was still deleting when it was created
+			s.Catalog, s.owned = stored.RaiseStart(start), false
+		}
 	case lost && optional:
 	case lost && allLocal && s.view.Role == replica.Leader:
 		l.m.events.Warn("the catalog is missing or corrupt; uploading the log again", "key", key)
@@ -108,7 +116,7 @@ func (l *Log) commit(ctx context.Context, s state, next catalog.Catalog) (err er
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.prefix+catalog.Key, err)
 	}
-	s.Catalog, s.owned = next, true
+	s.Catalog, s.owned, l.committedEpoch = next, true, next.LeaderEpoch
 	l.publish(s)
 	return nil
 }
@@ -119,6 +127,9 @@ func (l *Log) update(ctx context.Context, s *state, change func(catalog.Catalog)
 		latest := l.state.Load()
 		if !latest.owned || latest.prefix != s.prefix || latest.view.LeaderEpoch != s.view.LeaderEpoch {
 			return errChanging
+		}
+		if err := l.registerCatalog(ctx, latest.topic); err != nil {
+			return err
 		}
 		return l.commit(ctx, *latest, change(latest.Catalog))
 	})
@@ -135,8 +146,8 @@ func (l *Log) takeOver(ctx context.Context, s state) error {
 			s.prefix+catalog.Key, s.LeaderEpoch, s.view.LeaderEpoch)
 	}
 	start, end := l.local.StartOffset(), l.local.EndOffset()
-	offset, diverges := s.Divergence(l.localEpochs(), start, end)
-	if err := l.local.Err(); err != nil {
+	offset, diverges, err := l.divergence(ctx, &s, start, end)
+	if err := errors.Join(err, l.local.Err()); err != nil {
 		return err
 	}
 	if diverges {
@@ -168,8 +179,8 @@ func (l *Log) truncate(ctx context.Context, s state, offset int64) (err error) {
 }
 
 // MayResume reports whether a leader's log ends at offset 0, and may have to resume after its remote
-// records. An append would take their offsets and set them all aside. For a partition that never had
-// a record, ZooKeeper settles that without the store.
+// records. An append would take their offsets and set them all aside. For a partition that never
+// uploaded, ZooKeeper settles that without the store.
 func (l *Log) MayResume() bool {
 	v, s := l.p.View(), l.state.Load()
 	nothingRemote := s.ledSince(v) && s.End == 0

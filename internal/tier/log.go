@@ -28,6 +28,8 @@ type Log struct {
 	due     signal // starts the task's next round
 	taskErr atomic.Pointer[error]
 
+	committedEpoch int32 // the leader epoch of the last commit, or -1; guarded by writing
+
 	mu struct {
 		sync.Mutex
 		endRound    context.CancelFunc
@@ -46,6 +48,7 @@ type Log struct {
 // state is an immutable version of the catalog.
 type state struct {
 	catalog.Catalog
+	topic   registration
 	prefix  string        // of the partition's objects
 	version string        // "" if the store has no catalog
 	view    *replica.View // in which it was read
@@ -53,7 +56,7 @@ type state struct {
 }
 
 func newLog(m *Manager, p *replica.Partition) *Log {
-	l := &Log{m: m, p: p, local: p.Log(), writing: make(semaphore, 1), due: make(signal, 1)}
+	l := &Log{m: m, p: p, local: p.Log(), writing: make(semaphore, 1), due: make(signal, 1), committedEpoch: -1}
 	l.mu.endRound = func() {}
 	return l
 }
@@ -167,7 +170,8 @@ func (l *Log) checkGap(s *state, localStart int64) error {
 	if s.End >= localStart || (l.local.SharedStart() <= s.End && !l.local.NeedsRepair()) {
 		return nil
 	}
-	return fmt.Errorf("offsets %d-%d are neither local nor in %s; restore them, or run delete-records up to offset %d",
+	return fmt.Errorf("offsets %d-%d are neither local nor in %s; restore the newest catalog and its objects, "+
+		"or give up all earlier records with delete-records up to offset %d",
 		s.End, localStart-1, s.prefix+catalog.Key, localStart)
 }
 

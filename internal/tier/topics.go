@@ -162,13 +162,14 @@ func (l *Log) confirm(ctx context.Context, leaderEpoch int32) (registration, err
 	return r, err
 }
 
-// registerCatalog records that the partition has a catalog, so that its absence is an error.
+// registerCatalog precedes the first change of a partition's catalog. From then on a missing or
+// outdated one is an error.
 func (l *Log) registerCatalog(ctx context.Context, r registration) error {
 	for generation := r.Generation; r.Generation == generation; {
 		if slices.Contains(r.Catalogs, l.p.Index) {
 			return nil
 		}
-		r.Catalogs = append(r.Catalogs, l.p.Index)
+		r.Catalogs = append(slices.Clip(r.Catalogs), l.p.Index)
 		_, err := l.m.o.ZooKeeper.Set(ctx, r.path, r.Encode(), r.version)
 		if !errors.Is(err, jute.ErrBadVersion) {
 			return err

@@ -34,7 +34,8 @@ func (l *Log) uploadEnds() (ends []int64, err error) {
 
 // upload copies the segments that are due, oldest first.
 func (l *Log) upload(ctx context.Context, v *replica.View) error {
-	if err := l.closeGap(ctx, v); err != nil {
+	localStart := l.local.StartOffset()
+	if err := l.checkGap(l.state.Load(), localStart); err != nil {
 		return err
 	}
 	began := time.Now()
@@ -68,24 +69,6 @@ func (l *Log) setBehind(behind bool) {
 	} else if l.mu.behindSince.IsZero() {
 		l.mu.behindSince = time.Now()
 	}
-}
-
-// closeGap handles a catalog that ends below the local start. That is harmless before the first upload:
-// retention was still deleting when the catalog was created.
-func (l *Log) closeGap(ctx context.Context, v *replica.View) error {
-	localStart := l.local.StartOffset()
-	gap := l.checkGap(l.state.Load(), localStart)
-	if gap == nil {
-		return nil
-	}
-	s, err := l.refresh(ctx, v)
-	if err != nil {
-		return err
-	}
-	if objects, err := l.listObjects(ctx, s); err != nil || len(objects) > 0 || s.Bytes > 0 || l.local.NeedsRepair() {
-		return gap
-	}
-	return l.raiseStart(ctx, s, l.local.SharedStart())
 }
 
 // uploadSegment copies the records between the catalog's end and an offset.

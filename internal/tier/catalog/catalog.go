@@ -39,9 +39,11 @@ type Entry struct {
 	IndexCRC     uint32 `json:"index_crc"`
 
 	// Only segments have these.
-	Position int64 `json:"position,omitempty"` // the bytes of all earlier segments, deleted ones too
-	Size     int64 `json:"size,omitempty"`
-	Uploaded int64 `json:"uploaded,omitempty"` // ms; the age of records that have no timestamp
+	Position int64  `json:"position,omitempty"` // the bytes of all earlier segments, deleted ones too
+	Size     int64  `json:"size,omitempty"`
+	Uploaded int64  `json:"uploaded,omitempty"` // ms; the age of records that have no timestamp
+	Last     int64  `json:"last,omitempty"`     // the last offset of the last batch, or -1
+	LastCRC  uint32 `json:"last_crc,omitempty"` // of that batch
 }
 
 // Epoch is a leader epoch and its first offset.

@@ -42,7 +42,8 @@ type Builder struct {
 
 // NewBuilder begins the index of the offsets [base, end).
 func NewBuilder(base, end int64) *Builder {
-	return &Builder{segment: Entry{Base: base, End: end, MaxTimestamp: -1}, next: base, open: map[int64][]int{}}
+	segment := Entry{Base: base, End: end, MaxTimestamp: -1, Last: -1}
+	return &Builder{segment: segment, next: base, open: map[int64][]int{}}
 }
 
 // AddAbort adds an aborted transaction. They come in the order of their markers, before any batch.
@@ -71,6 +72,7 @@ func (b *Builder) Add(batch record.Batch) error {
 	c.MaxTimestamp = max(c.MaxTimestamp, batch.MaxTimestamp())
 	b.next, b.segment.Size = c.End, b.segment.Size+size
 	b.segment.MaxTimestamp = max(b.segment.MaxTimestamp, c.MaxTimestamp)
+	b.segment.Last, b.segment.LastCRC = last, batch.CRC()
 	if batch.Control() {
 		id := batch.ProducerID()
 		if open := b.open[id]; len(open) > 0 && b.index.Aborts[open[0]].First <= last {

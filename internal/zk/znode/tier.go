@@ -17,7 +17,7 @@ type TieredTopic struct {
 	Name string `json:"name"`
 	// Generation rises when remote.log.delete.on.disable gives up the topic's objects.
 	Generation int32 `json:"generation"`
-	// Catalogs are the partitions that have one in this generation.
+	// Catalogs are the partitions that have used one in this generation.
 	Catalogs []int32 `json:"catalogs,omitempty"`
 }
 
