@@ -280,9 +280,6 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 	}
 	p.awaitComparison(d.part)
 	log, code := d.part.Leading(-1)
-	if code == wire.None && p.b.mayResume(d.part) {
-		code = wire.NotLeaderOrFollower
-	}
 	if code != wire.None {
 		d.code = code
 		return

@@ -96,13 +96,7 @@ func (b *Broker) whyTier(p *replica.Partition) []string {
 	return nil
 }
 
-// mayResume is tier.Log.MayResume for any partition.
-func (b *Broker) mayResume(p *replica.Partition) bool {
-	t := b.Tier.Log(p)
-	return t != nil && t.MayResume()
-}
-
-// resumesSoon reports whether mayResume is worth waiting out.
+// resumesSoon reports whether tier.Log.MayResume is worth waiting out.
 func (b *Broker) resumesSoon(p *replica.Partition) bool {
 	t := b.Tier.Log(p)
 	return t != nil && t.MayResume() && t.Problem() == nil

@@ -203,6 +203,9 @@ func (p *Partition) append(req storage.AppendRequest, all bool, since *View) (st
 	if v.Role != Leader || since != nil && (v.LeaderSince != since.LeaderSince || v.Adoptions != since.Adoptions) {
 		return storage.AppendInfo{FirstOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, v.notLeaderCode()
 	}
+	if t := p.tiered(); t != nil && t.MayResume() {
+		return storage.AppendInfo{FirstOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, wire.NotLeaderOrFollower
+	}
 	if p.WriteMode() != Writable {
 		return storage.AppendInfo{FirstOffset: -1, LogAppendTime: -1, LogStartOffset: -1}, ErrReadOnly
 	}

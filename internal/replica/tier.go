@@ -31,6 +31,8 @@ type TieredLog interface {
 	// Deletable returns how far, up to offset, a follower may delete local records. It does
 	// not block, and has the rest checked for a later call.
 	Deletable(offset int64) int64
+	// MayResume reports whether an append to an emptied log could take the offsets of remote records.
+	MayResume() bool
 }
 
 // tiered returns nil unless the topic is tiered.

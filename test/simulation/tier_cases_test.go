@@ -12,6 +12,8 @@ import (
 	"barnabas/internal/bucket/memory"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tier/catalog"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // KAFKA-20732
@@ -290,6 +292,11 @@ func TestTierRejectsWritesToAnEmptiedLogUntilItSeesTheCatalog(t *testing.T) {
 		x.fail("", "", memory.Fault{Err: errStore})
 		x.restart(true, 1)
 		x.expect(x.produce(x.initProducer(nil), x.p.TopicPartition, nil) != wire.None, "a write took a remote offset")
+		topics := []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: x.p.Topic, Partitions: []int32{0}}}
+		markers := &kmsg.WriteTxnMarkersRequest{Version: 1, Markers: []kmsg.WriteTxnMarkersRequestMarker{{Topics: topics}}}
+		r := call[*kmsg.WriteTxnMarkersResponse](x.client, 1, markers)
+		code := wire.Code(r.Markers[0].Topics[0].Partitions[0].ErrorCode)
+		x.expect(code == wire.NotLeaderOrFollower, "a marker got %v", code)
 		x.store.SetFaults(nil)
 		x.until("the log has resumed", func() bool { return x.offset(latest) == remote })
 		x.expectOffsets(0, x.write(1))
