@@ -30,7 +30,8 @@ func partitionPrefix(topicID string, partition int32) string {
 }
 
 func (k chunk) key() string {
-	return fmt.Sprintf("%s%s/%020d-%d-%d-%08x", partitionPrefix(k.topicID, k.partition), k.run, k.first, k.end, k.seq, k.crc)
+	return fmt.Sprintf("%s%s/%020d-%d-%d-%08x",
+		partitionPrefix(k.topicID, k.partition), k.run, k.first, k.end, k.seq, k.crc)
 }
 
 // listChunks returns the chunks below a prefix by partition, ordered by first offset. It ignores other objects.
@@ -48,7 +49,9 @@ func listChunks(ctx context.Context, store bucket.Store, prefix string) (map[int
 		}
 	}
 	for _, chunks := range found {
-		slices.SortFunc(chunks, func(a, b chunk) int { return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(b.seq, a.seq)) })
+		slices.SortFunc(chunks, func(a, b chunk) int {
+			return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(b.seq, a.seq))
+		})
 	}
 	return found, nil
 }

@@ -110,7 +110,9 @@ func (r *round) readGroup(ctx context.Context, g group, failed map[int32]error) 
 	}
 	var request kmsg.Request = &kmsg.OffsetFetchRequest{Version: 7, Group: g.Name}
 	if g.Kind == shareGroup {
-		request = &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: g.Name}}}
+		request = &kmsg.DescribeShareGroupOffsetsRequest{
+			Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: g.Name}},
+		}
 	}
 	if response, err = r.o.Send(ctx, coordinator.NodeID, request); err != nil {
 		failed[coordinator.NodeID] = err

@@ -67,7 +67,8 @@ func (s *Settings) find(ctx context.Context, selection Selection) (found []candi
 		found = append(found, c)
 	}
 	if len(found) == 0 {
-		return nil, fmt.Errorf("there is no backup %s in %s, only %s", selection.Backup, s.Location, strings.Join(names, ", "))
+		return nil, fmt.Errorf("there is no backup %s in %s, only %s",
+			selection.Backup, s.Location, strings.Join(names, ", "))
 	}
 	return found, nil
 }

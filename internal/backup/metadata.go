@@ -81,7 +81,9 @@ func (r *round) readMetadata(ctx context.Context, offsets map[string][]groupOffs
 		return err
 	}
 	r.next.Defaults, r.next.Entities = topicDefaults(r.o.Config.Load()), map[string]map[string]string{}
-	kinds := []znode.EntityType{znode.UserEntity, znode.ClientEntity, znode.IPEntity, znode.GroupEntity, znode.BrokerEntity}
+	kinds := []znode.EntityType{
+		znode.UserEntity, znode.ClientEntity, znode.IPEntity, znode.GroupEntity, znode.BrokerEntity,
+	}
 	for _, kind := range kinds {
 		entries, err := dynconfig.NewStore(zk).Configs(ctx, kind)
 		if err != nil {
@@ -105,7 +107,8 @@ func (r *round) readMetadata(ctx context.Context, offsets map[string][]groupOffs
 }
 
 func (r *round) readTopics(ctx context.Context, offsets map[string][]groupOffset) error {
-	znodes, err := glob(ctx, r.o.ZooKeeper, znode.ConfigPath(znode.TopicEntity)+"/*", znode.DeleteTopics+"/*", znode.Topics+"/*")
+	znodes, err := glob(ctx, r.o.ZooKeeper,
+		znode.ConfigPath(znode.TopicEntity)+"/*", znode.DeleteTopics+"/*", znode.Topics+"/*")
 	if err != nil {
 		return err
 	}
@@ -127,7 +130,8 @@ func (r *round) readTopics(ctx context.Context, offsets map[string][]groupOffset
 			continue
 		}
 		first := stored.Partitions[0]
-		t := &topic{Name: name, Replicas: len(first.Replicas) - len(first.Removing), Configs: configs, Offsets: offsets[name]}
+		t := &topic{Name: name, Configs: configs, Offsets: offsets[name]}
+		t.Replicas = len(first.Replicas) - len(first.Removing)
 		if previous := r.last.Topics[stored.ID.String()]; previous != nil {
 			t.Partitions = slices.Clone(previous.Partitions)
 		}

@@ -142,7 +142,8 @@ func (r *restorer) checkFinished(ctx context.Context, topic string) error {
 		if err != nil {
 			return err
 		}
-		if concerned := topic == "" || plan.As == "" || plan.As == topic; concerned && status != nil && plan.FinishedBy == "" {
+		concerned := topic == "" || plan.As == "" || plan.As == topic
+		if concerned && status != nil && plan.FinishedBy == "" {
 			return fmt.Errorf("a restore has not finished; first repeat barnabas restore%s", plan.Selection)
 		}
 	}
@@ -179,7 +180,9 @@ func (r *restorer) alter(ctx context.Context, name string, configs map[string]st
 	if len(configs) == 0 {
 		return nil
 	}
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name}
+	resource := kmsg.IncrementalAlterConfigsRequestResource{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name,
+	}
 	for key, value := range configs {
 		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: &value}
 		if value == "" {

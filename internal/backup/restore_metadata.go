@@ -88,8 +88,8 @@ func (r *restorer) addACLs(ctx context.Context, at string, saved []byte) error {
 		added = slices.DeleteFunc(added, func(e znode.ACLEntry) bool { return slices.Contains(entries, e) })
 		write = zookeeper.SetOp(at, znode.EncodeACLs(append(entries, added...)), stat.Version)
 	}
-	_, err = zk.Multi(ctx, write,
-		zookeeper.CreateOp(changes+"/"+znode.ACLChangePrefix, znode.EncodeACLChange(resource), zookeeper.PersistentSequential))
+	_, err = zk.Multi(ctx, write, zookeeper.CreateOp(changes+"/"+znode.ACLChangePrefix,
+		znode.EncodeACLChange(resource), zookeeper.PersistentSequential))
 	return err
 }
 

@@ -42,9 +42,9 @@ func (r *restorer) checkVacant(ctx context.Context, q *RestoreRequest) error {
 
 // choose finds the one backup that a request can mean. A topic comes from the cluster's own
 // backup if that has it; a whole cluster never does.
-func (r *restorer) choose(ctx context.Context, settings *Settings, q *RestoreRequest) (znode.Restore, *snapshot, error) {
+func (r *restorer) choose(ctx context.Context, from *Settings, q *RestoreRequest) (znode.Restore, *snapshot, error) {
 	plan := znode.Restore{As: cmp.Or(q.As, q.Topic), Removed: q.Removed, Selection: q.Options, Brokers: r.o.brokers()}
-	found, err := settings.find(ctx, q.Selection)
+	found, err := from.find(ctx, q.Selection)
 	if err != nil {
 		return plan, nil, err
 	}
@@ -53,6 +53,9 @@ func (r *restorer) choose(ctx context.Context, settings *Settings, q *RestoreReq
 	for _, c := range found {
 		if c.err != nil && !errors.Is(c.err, errNoSnapshot) && !errors.Is(c.err, errWrongSecret) {
 			return plan, nil, c.err // it may be the one that is meant
+		}
+		if errors.Is(c.err, errWrongSecret) {
+			plan.Warnings = append(plan.Warnings, "the store also holds backup "+c.name+", which has another secret")
 		}
 		if c.err == nil {
 			c.err = r.suits(c.snapshot, q)
@@ -72,9 +75,10 @@ func (r *restorer) choose(ctx context.Context, settings *Settings, q *RestoreReq
 	if len(usable) > 1 {
 		choices := ""
 		for _, c := range usable {
-			choices += fmt.Sprintf("\n  --backup=%s  (%d topics at %s)", c.name, len(c.snapshot.Topics), formatTime(c.snapshot.Time))
+			choices += fmt.Sprintf("\n  --backup=%s  (%d topics at %s)",
+				c.name, len(c.snapshot.Topics), formatTime(c.snapshot.Time))
 		}
-		return plan, nil, fmt.Errorf("%s holds several backups; choose one:%s", settings.Location, choices)
+		return plan, nil, fmt.Errorf("%s holds several backups; choose one:%s", from.Location, choices)
 	}
 	c := usable[0]
 	plan.Backup, plan.Snapshot = c.name, c.snapshot.Seq
@@ -131,6 +135,9 @@ func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 func (r *restorer) warnings(c *contents, wholeCluster bool) (warnings []string) {
 	if wholeCluster && len(c.ACLs) > 0 && !r.o.Config.Load().HasAuthorizer() {
 		warnings = append(warnings, "the ACLs are restored, but not enforced until you set authorizer.class.name")
+	}
+	if wholeCluster && len(c.Topics) > len(c.ids) {
+		warnings = append(warnings, "deleted topics are left out; see barnabas backup list, and restore them with --topic")
 	}
 	for _, id := range c.ids {
 		if c.Topics[id].Replicas > c.brokers {

@@ -173,7 +173,8 @@ func (c *contents) offsets() map[group][]mirror.Offset {
 			for _, o := range t.Offsets {
 				tp := wire.TopicPartition{Topic: name, Partition: o.Partition}
 				offset := min(o.Offset, c.partition(tp).Copy.End)
-				offsets[o.group] = append(offsets[o.group], mirror.Offset{TopicPartition: tp, Offset: offset, Metadata: o.Metadata})
+				offsets[o.group] = append(offsets[o.group],
+					mirror.Offset{TopicPartition: tp, Offset: offset, Metadata: o.Metadata})
 			}
 		}
 	}

@@ -129,6 +129,9 @@ func (s *Service) upload(ctx context.Context, r uploadRequest) (uploadResponse, 
 	if u.end < min(view.EpochStart, log.EndOffset()) {
 		return uploadResponse{}, errors.New("the new leader does not know the high watermark yet")
 	}
+	if filling, ends := s.o.Mirrors.Copied(r.Topic); (filling || ends != nil) && r.State.Copy.End == 0 {
+		u.State.Copy = logCopy{} // a copied log skips to its source's start offset, which misses nothing
+	}
 	return u.step(ctx)
 }
 
@@ -228,7 +231,7 @@ func (u *upload) reconcile(ctx context.Context, c *logCopy) error {
 	}
 	// Epochs do not show the truncation of a mirrored topic, which its leader does itself.
 	rewritable := u.log.Config().Compact || u.log.Compaction().Cleaned >= c.End
-	if comparable := hasRecords && c.LastCRC != 0 && !rewritable; comparable && c.End < u.end {
+	if unchanged := hasRecords && c.LastCRC != 0 && !rewritable; unchanged && c.End < u.end {
 		_, last, err := u.read(ctx, c.End-1, 1)
 		if err != nil {
 			return err

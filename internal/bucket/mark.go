@@ -6,10 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 )
 
 // markKey is the object that holds the id of the cluster that owns a store, as one line.
 const markKey = "cluster"
+
+// probeCleanup bounds the deletion of a probe, which outlasts a canceled claim.
+const probeCleanup = 5 * time.Second
 
 var (
 	// ErrUnmarked means that a store is new, or is not the one that the cluster claimed.
@@ -54,12 +58,12 @@ func Claim(ctx context.Context, s Store, clusterID string) error {
 }
 
 // checkConditions rejects a server that ignores conditions, on which no writer could be fenced.
-func checkConditions(ctx context.Context, s Store) (err error) {
+func checkConditions(ctx context.Context, s Store) error {
 	key := "probe-" + rand.Text()
 	defer func() {
-		if deleteErr := s.Delete(ctx, key); err == nil {
-			err = deleteErr
-		}
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeCleanup)
+		defer cancel()
+		_ = s.Delete(ctx, key) // failing the claim would only leave another probe
 	}()
 	first, err := Write(ctx, s, key, []byte("1"), Condition{Absent: true})
 	if err != nil {

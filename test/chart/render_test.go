@@ -36,6 +36,7 @@ var update = flag.Bool("update", false, "write the plain manifest")
 var variants = map[string]string{
 	"default":  "replicas=3",
 	"single":   "replicas=1",
+	"backup":   backup,
 	"five":     "replicas=5",
 	"tls":      "tls.secret=tls",
 	"sasl":     secure,

@@ -141,7 +141,8 @@ func printBackup(c *cli.Call, s *backup.Status) {
 		c.Printf("  %d records were removed before they were copied\n", s.Missed)
 	}
 	if s.Paused > 0 {
-		c.Printf("Retention is paused on %s until barnabas restore resume-retention.\n", cli.Counted(s.Paused, "restored topic"))
+		c.Printf("Retention is paused on %s until barnabas restore resume-retention.\n",
+			cli.Counted(s.Paused, "restored topic"))
 	}
 }
 
@@ -245,10 +246,12 @@ func listBackups(c *cli.Call) error {
 			fmt.Fprintf(c.Err, "Backup %s: %s\n", l.Name, l.Error)
 			continue
 		}
-		fmt.Fprintf(w, "Backup %s at %s; its snapshots go back to %s.\n", l.Name, snapshotTime(l.Time), snapshotTime(l.Oldest))
+		fmt.Fprintf(w, "Backup %s at %s; its snapshots go back to %s.\n",
+			l.Name, snapshotTime(l.Time), snapshotTime(l.Oldest))
 		fmt.Fprintln(w, "TOPIC\tID\tPARTITIONS\tOFFSETS\tREMOVED-OFFSETS\tDELETED")
 		for _, t := range l.Topics {
-			fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%s\n", t.Name, t.ID, t.Partitions, t.Offsets, t.Removed, snapshotTime(t.DeletedAt))
+			fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%s\n",
+				t.Name, t.ID, t.Partitions, t.Offsets, t.Removed, snapshotTime(t.DeletedAt))
 		}
 	}
 	return errors.Join(w.Flush(), unreadable)

@@ -22,8 +22,9 @@ const restoreProgressInterval = 2 * time.Second
 func RestoreCommand() *cli.Command {
 	return &cli.Command{
 		Name: "restore", Short: "Fill an empty cluster, or bring back a topic, from a backup",
-		Purpose: "This tool restores a cluster or a topic with its offsets. It only reads the backup, and overwrites no topic.",
-		Long:    "The brokers do the work. After an interruption, repeat the command. It needs Alter on the cluster.",
+		Purpose: "This tool restores a cluster or a topic with its offsets. " +
+			"It only reads the backup, and overwrites no topic.",
+		Long: "The brokers do the work. After an interruption, repeat the command. It needs Alter on the cluster.",
 		Example: []string{
 			"barnabas restore --bootstrap-server localhost:9092 --from backup.properties",
 			"barnabas restore --bootstrap-server localhost:9092 --topic orders --as orders-before --time 2h",
@@ -58,7 +59,8 @@ func parseRestore(c *cli.Call) (q backup.RestoreRequest, err error) {
 		return q, cli.Usage("--removed-records must be include or exclude, not %q.", removed)
 	}
 	q.Removed = removed == "include" || (removed == "" && q.Topic != "")
-	if err := a.Exclude("resume-retention", "from", "backup", "time", "topic-id", "as", "removed-records", "give-up"); err != nil {
+	err = a.Exclude("resume-retention", "from", "backup", "time", "topic-id", "as", "removed-records", "give-up")
+	if err != nil {
 		return q, err
 	}
 	if q.Selection, err = parseSelection(c); err != nil {
@@ -136,7 +138,8 @@ func followRestore(c *cli.Call, k *kgo.Client, q backup.RestoreRequest) (*backup
 		}
 		if time.Since(shown) >= restoreProgressInterval {
 			shown = time.Now()
-			fmt.Fprintf(c.Err, "Restoring %s: %d of %d offsets.%s\n", cli.Counted(len(r.Partitions), "partition"), done, total, problems)
+			fmt.Fprintf(c.Err, "Restoring %s: %d of %d offsets.%s\n",
+				cli.Counted(len(r.Partitions), "partition"), done, total, problems)
 		}
 		cli.Pause(c.Context, backupPoll) // the next call reports an interruption
 	}
