@@ -107,7 +107,7 @@ func (r *round) readMetadata(ctx context.Context, offsets map[string][]groupOffs
 }
 
 func (r *round) readTopics(ctx context.Context, offsets map[string][]groupOffset) error {
-	znodes, err := glob(ctx, r.o.ZooKeeper,
+	znodes, err := glob(ctx, r.o.ZooKeeper, znode.PausedTopics+"/*",
 		znode.ConfigPath(znode.TopicEntity)+"/*", znode.DeleteTopics+"/*", znode.Topics+"/*")
 	if err != nil {
 		return err
@@ -124,6 +124,10 @@ func (r *round) readTopics(ctx context.Context, offsets map[string][]groupOffset
 			err = errors.New("it has no topic id, which needs inter.broker.protocol.version 2.8 or later")
 		}
 		configs, configErr := znode.DecodeConfig(znodes[znode.TopicConfig(name).Path()])
+		filling, ends := r.o.Mirrors.Copied(name)
+		if paused := znodes[znode.PausedTopics+"/"+name]; paused != nil && len(configs) > 0 && (filling || ends != nil) {
+			configErr = errors.Join(configErr, unpause(configs, paused))
+		}
 		if err := errors.Join(err, configErr); err != nil {
 			r.problemf("topic %s: %v", name, err)
 			unreadable[name], r.next.MetadataAt = true, r.last.MetadataAt

@@ -184,6 +184,10 @@ func (r *restorer) start(ctx context.Context, q *RestoreRequest, replace bool) (
 	}
 	c, link := selectContents(s, plan), q.link()
 	plan.Warnings = append(plan.Warnings, r.warnings(c, q.Topic == "")...)
+	if len(q.Properties) > 0 && !r.o.Config.Load().Has("password.encoder.secret") {
+		plan.Warnings = append(plan.Warnings,
+			"without password.encoder.secret, the secrets of --from stay readable in this cluster's ZooKeeper files")
+	}
 	if replace {
 		if _, err := r.o.Mirrors.Delete(ctx, link); err != nil {
 			return plan, err

@@ -97,7 +97,7 @@ func (o *Options) restored(topic string) bool {
 // Resumed is the response to ResumeCommand, whose request is a topic, or "" for all.
 type Resumed struct {
 	Topics   []string `json:"topics"`
-	Warnings []string `json:"warnings,omitempty"`
+	Problems []string `json:"problems,omitempty"` // of topics that stay paused
 }
 
 func (r *restorer) serveResume(ctx context.Context, only string) (*Resumed, error) {
@@ -120,9 +120,11 @@ func (r *restorer) serveResume(ctx context.Context, only string) (*Resumed, erro
 			continue
 		}
 		if r.o.restored(name) {
-			if err := r.resume(ctx, name, saved[at], resumed); err != nil {
-				return nil, fmt.Errorf("topic %s: %w", name, err)
+			if err := r.resume(ctx, name, saved[at]); err != nil {
+				resumed.Problems = append(resumed.Problems, fmt.Sprintf("topic %s: %v", name, err))
+				continue
 			}
+			resumed.Topics = append(resumed.Topics, name)
 		}
 		if err := dynconfig.NewStore(r.o.ZooKeeper).Delete(ctx, at, zookeeper.AnyVersion); err != nil {
 			return nil, err
@@ -151,28 +153,47 @@ func (r *restorer) checkFinished(ctx context.Context, topic string) error {
 }
 
 // resume applies a topic's paused configs, except those that the operator has set meanwhile.
-func (r *restorer) resume(ctx context.Context, name string, data []byte, resumed *Resumed) error {
+func (r *restorer) resume(ctx context.Context, name string, data []byte) error {
 	paused, err := znode.DecodeConfig(data)
 	current, currentErr := dynconfig.NewStore(r.o.ZooKeeper).Config(ctx, znode.TopicConfig(name))
 	if err := errors.Join(err, currentErr); err != nil {
 		return err
 	}
-	retention, tiering := map[string]string{}, map[string]string{}
-	for key, value := range paused {
-		if !configuresTiering(key) && current.Props[key] == unlimited {
-			retention[key] = value
-		} else if configuresTiering(key) && current.Props[key] == "" {
-			tiering[key] = value
-		}
-	}
+	retention, tiering := stillPaused(paused, current.Props)
 	if err := r.alter(ctx, name, retention); err != nil {
 		return err
 	}
 	if err := r.alter(ctx, name, tiering); err != nil {
-		resumed.Warnings = append(resumed.Warnings, fmt.Sprintf("topic %s is not tiered again (%v): %v", name, tiering, err))
+		return fmt.Errorf("retention is resumed, but not tiering: %w; "+
+			"fix that or set remote.storage.enable=false, and repeat the command", err)
 	}
-	resumed.Topics = append(resumed.Topics, name)
 	return nil
+}
+
+func stillPaused(paused, current map[string]string) (retention, tiering map[string]string) {
+	retention, tiering = map[string]string{}, map[string]string{}
+	for key, value := range paused {
+		switch {
+		case !configuresTiering(key) && current[key] == unlimited:
+			retention[key] = value
+		case configuresTiering(key) && current[key] == "" && current["remote.storage.enable"] != "false":
+			tiering[key] = value
+		}
+	}
+	return retention, tiering
+}
+
+// unpause turns a restored topic's configs into those that it will have once it is resumed.
+func unpause(configs map[string]string, data []byte) error {
+	paused, err := znode.DecodeConfig(data)
+	retention, tiering := stillPaused(paused, configs)
+	maps.Copy(configs, tiering)
+	for key, value := range retention {
+		if configs[key] = value; value == "" {
+			delete(configs, key)
+		}
+	}
+	return err
 }
 
 // alter goes through the API, which validates the configs and prepares tiering.

@@ -50,12 +50,13 @@ func (r *restorer) choose(ctx context.Context, from *Settings, q *RestoreRequest
 	}
 	var usable, own []candidate
 	var reasons []error
+	locked := ""
 	for _, c := range found {
 		if c.err != nil && !errors.Is(c.err, errNoSnapshot) && !errors.Is(c.err, errWrongSecret) {
 			return plan, nil, c.err // it may be the one that is meant
 		}
-		if errors.Is(c.err, errWrongSecret) {
-			plan.Warnings = append(plan.Warnings, "the store also holds backup "+c.name+", which has another secret")
+		if errors.Is(c.err, errWrongSecret) && !strings.HasPrefix(c.name, r.o.ClusterID+".") {
+			locked += fmt.Sprintf("\n  --backup=%s  (written with another secret)", c.name)
 		}
 		if c.err == nil {
 			c.err = r.suits(c.snapshot, q)
@@ -67,13 +68,13 @@ func (r *restorer) choose(ctx context.Context, from *Settings, q *RestoreRequest
 		}
 	}
 	if len(own) > 0 {
-		usable = own
+		usable, locked = own, ""
 	}
 	if len(usable) == 0 {
 		return plan, nil, errors.Join(reasons...)
 	}
-	if len(usable) > 1 {
-		choices := ""
+	if len(usable) > 1 || locked != "" {
+		choices := locked
 		for _, c := range usable {
 			choices += fmt.Sprintf("\n  --backup=%s  (%d topics at %s)",
 				c.name, len(c.snapshot.Topics), formatTime(c.snapshot.Time))
@@ -131,8 +132,15 @@ func chooseTopic(s *snapshot, q *RestoreRequest) (id string, err error) {
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// warnings names the protection that the topics had, and lack here.
+// warnings names what the original had, and this restore does not bring back.
 func (r *restorer) warnings(c *contents, wholeCluster bool) (warnings []string) {
+	for _, id := range c.ids {
+		warnings = append(warnings, c.Topics[id].losses()...)
+	}
+	slices.Sort(warnings)
+	if more := len(warnings) - maxProblems; more > 0 {
+		warnings = append(warnings[:maxProblems], fmt.Sprintf("there are %d more such losses", more))
+	}
 	if wholeCluster && len(c.ACLs) > 0 && !r.o.Config.Load().HasAuthorizer() {
 		warnings = append(warnings, "the ACLs are restored, but not enforced until you set authorizer.class.name")
 	}

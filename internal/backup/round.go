@@ -53,6 +53,10 @@ func (r *round) run(ctx context.Context) error {
 	if err := r.verify(ctx, r.archive.store); err != nil {
 		return err
 	}
+	r.next.Writer = r.process
+	if err := r.announce(ctx, r.next); err != nil {
+		return err
+	}
 	return r.archive.write(ctx, r.next)
 }
 
@@ -98,6 +102,7 @@ func (r *round) uploadTopics(ctx context.Context, selects func(name string) bool
 			request := uploadRequest{
 				TopicPartition: wire.TopicPartition{Topic: t.Name, Partition: int32(i)}, TopicID: id,
 				Backup: r.archive.name, Seq: r.next.Seq, Time: r.next.Time, Target: -1, MaxBytes: chunkBytes,
+				Previous: r.last.Time,
 			}
 			if state.Problem != "" {
 				request.MaxBytes = retryBytes

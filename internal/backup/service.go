@@ -217,6 +217,9 @@ func (t *term) load(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
+	if err := t.checkAnnounced(ctx, last); err != nil {
+		return err
+	}
 	t.last, t.nextSeq = last, 1
 	if len(all) > 0 {
 		t.nextSeq = all[len(all)-1].seq + 1
@@ -254,7 +257,7 @@ func (s *Service) claim(ctx context.Context) (name string, err error) {
 		return "", err
 	}
 	s.mu.Lock()
-	s.mu.status.Name, s.mu.status.since = own.Name, time.UnixMilli(stat.Mtime)
+	s.mu.status.Name, s.mu.status.since = own.Name, time.UnixMilli(stat.Ctime)
 	s.mu.Unlock()
 	if own.Location == s.o.Settings.Location {
 		return own.Name, nil

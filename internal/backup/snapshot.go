@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 // snapshot is a state of the cluster that can be restored. It is immutable once it is written.
 type snapshot struct {
 	Seq        int64                        `json:"seq"`
+	Writer     string                       `json:"writer"` // the controller's process
 	ClusterID  string                       `json:"cluster_id"`
 	Time       time.Time                    `json:"time"`        // when its round began
 	MetadataAt time.Time                    `json:"metadata_at"` // when all groups and topics could last be read
@@ -60,6 +62,22 @@ type partition struct {
 	// Missed counts the offsets that were removed from the log before they were copied.
 	Missed  int64  `json:"missed,omitempty"`
 	Problem string `json:"problem,omitempty"` // of the last round
+	// Losses has the times of the last snapshots with records that the log then lost.
+	Losses []time.Time `json:"losses,omitempty"`
+}
+
+// TimeFormat is precise enough to select a snapshot. It is for times in UTC.
+const TimeFormat = "2006-01-02T15:04:05.000Z"
+
+// losses tells the operator how to reach the records that the topic has lost.
+func (t *topic) losses() (notes []string) {
+	for i, p := range t.Partitions {
+		for _, at := range p.Losses {
+			notes = append(notes, fmt.Sprintf("%s-%d lost records after they were backed up; restore them with --time %s",
+				t.Name, i, at.Format(TimeFormat)))
+		}
+	}
+	return notes
 }
 
 // logCopy describes the uploaded batches of a log. Runs below Start hold removed records.

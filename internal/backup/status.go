@@ -33,6 +33,7 @@ type Status struct {
 	Deleted     int      `json:"deleted_topics"`
 	Missed      int64    `json:"missed_records"`     // removed before they were copied
 	Problems    []string `json:"problems,omitempty"` // of the latest round
+	Losses      []string `json:"losses,omitempty"`   // records that only earlier snapshots have
 	// Paused counts the restored topics whose retention is paused. It does not need Enabled.
 	Paused int `json:"retention_paused_topics,omitempty"`
 
@@ -46,16 +47,19 @@ func (s *Status) Late() bool { return s.AgeMs > s.MaxLagMs }
 
 func (s *Status) describe(last *snapshot) {
 	s.CompleteAt, s.Topics, s.Deleted, s.Missed = last.completeAt(), 0, 0, 0
+	s.Losses = nil
 	for _, t := range last.Topics {
 		if t.deleted() {
 			s.Deleted++
 			continue
 		}
 		s.Topics++
+		s.Losses = append(s.Losses, t.losses()...)
 		for _, p := range t.Partitions {
 			s.Missed += p.Missed
 		}
 	}
+	slices.Sort(s.Losses)
 }
 
 // Status returns the backup's state. Only the controller knows more than the settings.
@@ -108,7 +112,11 @@ func (s *Service) publishRound(began time.Time, written *snapshot, problems []st
 	} else if len(problems) == 0 && len(before.Problems) > 0 {
 		s.o.Logger.Info("the backup has recovered")
 	}
-	if after, _ := s.Status(); after.Missed > before.Missed {
+	after, _ := s.Status()
+	if len(after.Losses) > len(before.Losses) {
+		s.o.Logger.Warn("a log lost records that earlier snapshots have; see barnabas backup status")
+	}
+	if after.Missed > before.Missed {
 		s.o.Logger.Warn("records were removed before the backup copied them", "records", after.Missed-before.Missed)
 	}
 }
@@ -187,7 +195,7 @@ func (s *Service) BeforeDeletion(ctx context.Context, topics []string) {
 	defer cancel()
 	var done bool
 	if err := s.o.call(ctx, s.o.Metadata.Cluster().ControllerID, deletionCommand, struct{}{}, &done); !done {
-		s.o.Logger.Debug("deleting without a fresh backup", "err", err)
+		s.o.Logger.Info("deleting without a fresh backup", "topics", topics, "err", err)
 	}
 }
 

@@ -118,6 +118,9 @@ func (r *sweepResult) apply(next *snapshot, log *slog.Logger) {
 			if i < len(then.Partitions) {
 				p.Copy.clip(min(then.Partitions[i].Copy.Start, p.Copy.Start), p.Copy.End)
 			}
+			for r.oldest != nil && len(p.Losses) > 0 && p.Losses[0].Before(r.oldest.Time) {
+				p.Losses = p.Losses[1:]
+			}
 			if began, ok := r.incomplete[partitionPrefix(id, int32(i))]; ok && began.Equal(p.Copy.Began) {
 				log.Warn("an object of the backup is missing; copying the partition again", "topic", t.Name, "partition", i)
 				p.Copy.Stale, p.CompleteAt = true, time.Time{}

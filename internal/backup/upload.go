@@ -39,7 +39,8 @@ type uploadRequest struct {
 	Backup   string
 	Seq      int64
 	Time     time.Time
-	Target   int64 // the offset to reach in this round; -1 for the high watermark
+	Previous time.Time // of the last snapshot
+	Target   int64     // the offset to reach in this round; -1 for the high watermark
 	MaxBytes int
 	State    partition
 }
@@ -59,6 +60,7 @@ type upload struct {
 	start   int64
 	end     int64         // the high watermark
 	maxAge  time.Duration // of a copy that holds records which compaction has removed
+	lost    bool          // reconcile found that the log lacks records of a copy
 	put     func(key string, data []byte) error
 }
 
@@ -147,6 +149,9 @@ func (u *upload) step(ctx context.Context) (uploadResponse, error) {
 			p.Missed += max(u.start-p.Copy.End, 0)
 		}
 		done, err := u.extend(ctx, &p.Copy)
+		if u.lost && !u.Previous.IsZero() {
+			p.Losses = append(p.Losses, u.Previous)
+		}
 		if errors.Is(err, errDiverged) {
 			p.Copy, err = u.State.Copy, nil
 			p.Copy.Stale = true
@@ -178,7 +183,10 @@ func (u *upload) extend(ctx context.Context, c *logCopy) (done bool, err error) 
 	if !c.begun() {
 		c.Began, c.CleanedAtBegin = u.Time, before.Cleaned
 	}
-	if err := u.reconcile(ctx, c); err != nil {
+	copied := c.End
+	err = u.reconcile(ctx, c)
+	u.lost = c.End < copied || errors.Is(err, errDiverged)
+	if err != nil {
 		return false, err
 	}
 	c.Start, c.End = max(c.Start, u.start), max(c.End, u.start)

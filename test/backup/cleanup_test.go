@@ -54,8 +54,11 @@ func TestTieredTopicIsRestoredWithoutItsRemoteStore(t *testing.T) {
 	b.Kill()
 	check(t, os.RemoveAll(remote))
 
-	c := cluster{t, real.Barnabas(t, 1, tiering(t.TempDir())...).Addr}
+	unmounted := filepath.Join(t.TempDir(), "later")
+	c := cluster{t, real.Barnabas(t, 1, tiering(unmounted)...).Addr}
 	c.run("restore --from " + propertiesFile(t, secret, "backup.storage.root="+root))
+	c.fails("restore resume-retention", "not tiering")
+	check(t, os.Mkdir(unmounted, 0o700))
 	c.run("restore resume-retention")
 	c.produce("t", "b=2")
 	c.await("get-offsets --topic t --time earliest-local", "t:0:3")

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -131,6 +132,37 @@ func TestOneNodeRestoresThreeThatWereDestroyed(t *testing.T) {
 	c.fails("restore", "not empty")
 	c.snapshot()
 	equal(t, objects(t, store, names[0]+"/"), before)
+}
+
+func TestOlderCopyOfTheDisksBeginsItsOwnBackup(t *testing.T) {
+	c, b, root := single(t)
+	c.snapshot()
+	b.Stop()
+	disks, saved := filepath.Dir(b.Dir), t.TempDir()
+	check(t, os.CopyFS(saved, os.DirFS(disks)))
+	b.Restart(t)
+	c.run("topics create --topic new")
+	c.snapshot()
+	b.Stop()
+	names, err := filepath.Glob(root + "/barnabas-backup/*Z")
+	check(t, err)
+	if len(names) != 1 {
+		t.Fatalf("a restart began a new backup: %v", names)
+	}
+	list := "backup list --backup=" + filepath.Base(names[0]) +
+		" --from " + propertiesFile(t, secret, "backup.storage.root="+root)
+	before := c.run(list)
+	check(t, os.RemoveAll(disks))
+	check(t, os.CopyFS(disks, os.DirFS(saved)))
+	b.Restart(t)
+	c.snapshot()
+	equal(t, []string{c.run(list)}, []string{before})
+
+	// A mistyped secret must not select the only backup that it opens.
+	mistyped := []string{secret + "x", "backup.storage.root=" + root}
+	cluster{t, real.Barnabas(t, 1, mistyped...).Addr}.snapshot()
+	c = cluster{t, real.Barnabas(t, 1).Addr}
+	c.fails("restore --from "+propertiesFile(t, mistyped...), "written with another secret")
 }
 
 func TestRestoredLinksStayPaused(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 func TestDeletedTopicsAndRecordsComeBack(t *testing.T) {
 	c, _, _ := single(t)
-	c.run("topics create --topic t")
+	c.run("topics create --topic t --config retention.ms=86400000")
 	c.produce("t", "a=1", "b=2")
 	earlier := c.snapshot()
 	c.produce("t", "c=3", "d=4")
@@ -41,6 +41,11 @@ func TestDeletedTopicsAndRecordsComeBack(t *testing.T) {
 	choices := c.fails("restore --topic t --as again", "several topics")
 	c.run("restore --topic t --as again " + regexp.MustCompile(`(\S+) +\(deleted`).FindStringSubmatch(choices)[1])
 	equal(t, c.read("again", 0), all)
+
+	// The backup of a paused topic has its real retention.
+	c.run("restore --topic kept --as twice")
+	c.run("restore resume-retention --topic twice")
+	contains(t, c.run("topics describe --topic twice"), "retention.ms=86400000")
 }
 
 func TestObjectsExpireAndMissingOnesAreReplaced(t *testing.T) {
@@ -109,16 +114,17 @@ func TestBackupFollowsALogThatLostItsTail(t *testing.T) {
 	check(t, os.CopyFS(saved, os.DirFS(b.Dir)))
 	b.Restart(t)
 	c.produce("t", "b=lost")
-	earlier := c.snapshot()
+	c.snapshot()
 	b.Stop()
 	check(t, os.RemoveAll(b.Dir))
 	check(t, os.CopyFS(b.Dir, os.DirFS(saved)))
 	b.Restart(t)
 	c.produce("t", "b=new", "c=new")
 	c.snapshot()
-	c.run("restore --topic t --as now")
+	hint := regexp.MustCompile(`--time \S+Z`).FindString(c.run("backup status"))
+	contains(t, c.run("restore --topic t --as now"), "t-0 lost records", hint)
 	equal(t, c.read("now", 0), []string{"0:a=1", "1:b=new", "2:c=new"})
-	c.run("restore --topic t --as then --time " + earlier)
+	c.run("restore --topic t --as then " + hint)
 	equal(t, c.read("then", 0), []string{"0:a=1", "1:b=lost"})
 }
 

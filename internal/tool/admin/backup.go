@@ -59,7 +59,7 @@ func runBackup(c *cli.Call) error {
 	return withPatientClient(c, func(k *kgo.Client) (err error) {
 		var s backup.Status
 		if c.Args.Has("now") {
-			s, err = backUpNow(c.Context, k)
+			s, err = backUpNow(c, k)
 		} else {
 			err = command.CallController(c.Context, k, backup.StatusCommand, struct{}{}, &s)
 		}
@@ -95,7 +95,8 @@ func withPatientClient(c *cli.Call, f func(*kgo.Client) error) error {
 	return f(k)
 }
 
-func backUpNow(ctx context.Context, k *kgo.Client) (backup.Status, error) {
+func backUpNow(c *cli.Call, k *kgo.Client) (backup.Status, error) {
+	ctx, shown := c.Context, ""
 	for since, healthy := (time.Time{}), time.Now(); ; {
 		var r backup.NowResponse
 		if err := command.CallController(ctx, k, backup.NowCommand, since, &r); err != nil || r.Done() {
@@ -105,6 +106,9 @@ func backUpNow(ctx context.Context, k *kgo.Client) (backup.Status, error) {
 			healthy = time.Now()
 		} else if time.Since(healthy) > backupPatience {
 			return r.Status, cli.Errorf("the backup is incomplete:\n  %s", strings.Join(r.Status.Problems, "\n  "))
+		} else if shown != r.Status.Problems[0] {
+			shown = r.Status.Problems[0]
+			fmt.Fprintln(c.Err, "Retrying:", shown)
 		}
 		if !cli.Pause(ctx, max(backupPoll, time.Since(healthy)/4)) {
 			return r.Status, ctx.Err()
@@ -121,7 +125,7 @@ func snapshotTime(t time.Time) string {
 	if t.IsZero() {
 		return "-"
 	}
-	return t.UTC().Format("2006-01-02T15:04:05.000Z")
+	return t.UTC().Format(backup.TimeFormat)
 }
 
 func printBackup(c *cli.Call, s *backup.Status) {
@@ -140,6 +144,7 @@ func printBackup(c *cli.Call, s *backup.Status) {
 	if s.Missed > 0 {
 		c.Printf("  %d records were removed before they were copied\n", s.Missed)
 	}
+	printSome(c, "Only in earlier snapshots", s.Losses, mostListed, func(loss string) string { return loss })
 	if s.Paused > 0 {
 		c.Printf("Retention is paused on %s until barnabas restore resume-retention.\n",
 			cli.Counted(s.Paused, "restored topic"))

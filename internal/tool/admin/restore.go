@@ -180,16 +180,18 @@ func resumeRetention(c *cli.Call, k *kgo.Client, topic string) error {
 	if err := command.CallController(c.Context, k, backup.ResumeCommand, topic, &r); err != nil {
 		return err
 	}
+	var failure error
+	for _, problem := range r.Problems {
+		fmt.Fprintln(c.Err, problem)
+		failure = cli.ErrReported
+	}
 	if c.JSON {
-		return c.PrintJSON(r)
+		return errors.Join(c.PrintJSON(r), failure)
 	}
-	for _, warning := range r.Warnings {
-		fmt.Fprintf(c.Err, "Warning: %s\n", warning)
-	}
-	if len(r.Topics) == 0 {
+	if len(r.Topics) == 0 && failure == nil {
 		c.Printf("No restore has paused the retention of %s.\n", cmp.Or(topic, "any topic"))
-	} else {
+	} else if len(r.Topics) > 0 {
 		c.Printf("Resumed the retention of %s.\n", someTopics(r.Topics))
 	}
-	return nil
+	return failure
 }

@@ -17,6 +17,9 @@ const (
 type Backup struct {
 	Name     string `json:"name"`
 	Location string `json:"location,omitempty"`
+	// Seq is the latest snapshot that was begun, by the processes in Writers.
+	Seq     int64    `json:"seq,omitempty"`
+	Writers []string `json:"writers,omitempty"`
 }
 
 // Encode returns the data of BackupPath.
