@@ -1,6 +1,9 @@
 package storage
 
-import "time"
+import (
+	"syscall"
+	"time"
+)
 
 // A checkpoint costs several file writes and fsyncs, however little the log has grown. So where a
 // directory has many quiet logs, one sync of the file system makes their records durable. Their
@@ -33,14 +36,29 @@ func (d *logDir) flushQuiet() {
 	if synced {
 		d.observeFlush(began)
 	}
+	device := d.deviceOf(d.path)
 	for i, l := range logs {
+		// The partition's directory can be a mount point, and the segment a link.
+		covered := synced && device >= 0 && d.deviceOf(l.active().Path()) == device
 		l.maintenance.Lock()
 		movedOrTruncated := l.dir() != d || l.changes.Load() != changes[i]
-		if !synced || movedOrTruncated {
+		if !covered || movedOrTruncated {
 			d.enqueueSoon(l)
 		} else if d.online() {
 			l.flushed.Store(max(l.flushed.Load(), ends[i]))
 		}
 		l.maintenance.Unlock()
 	}
+}
+
+// deviceOf identifies the file system of a file, or returns -1.
+func (d *logDir) deviceOf(name string) int64 {
+	info, err := d.fs.Stat(name)
+	if err != nil {
+		return -1
+	}
+	if st, ok := info.Sys().(*syscall.Stat_t); ok {
+		return int64(st.Dev)
+	}
+	return 0
 }

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"io/fs"
 	"strings"
 	"syscall"
 	"testing"
@@ -105,5 +106,30 @@ func TestAFailedSyncOfQuietLogsTakesTheDirectoryOffline(t *testing.T) {
 	l := quietLogs(t, m, c)[0]
 	if m.Tick(c.advance(syncAfter)); l.Err() == nil || l.FlushedOffset() != 0 {
 		t.Fatalf("error %v, flushed offset %d", l.Err(), l.FlushedOffset())
+	}
+}
+
+// mounted has the files of partition t-0 on another device.
+type mounted struct{ vfs.FS }
+
+type onOtherDevice struct{ fs.FileInfo }
+
+func (onOtherDevice) Sys() any { return &syscall.Stat_t{Dev: 7} }
+
+func (m mounted) Stat(name string) (fs.FileInfo, error) {
+	info, err := m.FS.Stat(name)
+	if err == nil && strings.Contains(name, "/t-0/") {
+		return onOtherDevice{info}, nil
+	}
+	return info, err
+}
+
+func TestAQuietLogOnAnotherFileSystemIsFsynced(t *testing.T) {
+	c := newClock()
+	m := open(t, options(t, mounted{vfs.NewMem()}, c))
+	defer m.Close()
+	logs := quietLogs(t, m, c)
+	if m.Tick(c.advance(syncAfter)); logs[0].RecoveryPoint() != 1 || logs[1].RecoveryPoint() != 0 {
+		t.Fatalf("recovery points %d and %d, want 1 and 0", logs[0].RecoveryPoint(), logs[1].RecoveryPoint())
 	}
 }
