@@ -216,7 +216,7 @@ func TestEveryOwnMetricIsInTheManual(t *testing.T) {
 		}
 		return strings.Contains(body, "# TYPE barnabas_quorum_member_up ")
 	})
-	body += backupMetrics(t)
+	body += backupMetrics(t) + mirrorMetrics(t)
 	for _, m := range regexp.MustCompile(`# TYPE (barnabas_\w+)`).FindAllStringSubmatch(body, -1) {
 		if !strings.Contains(manual, "`"+m[1]+"`") {
 			t.Errorf("%s is not in %s", m[1], manualFile)
