@@ -58,3 +58,19 @@ func TestManyLogsAreSyncedAtOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestALogDirectoryWithNewParentsSurvivesAPowerLoss(t *testing.T) {
+	mem := vfs.NewMem()
+	o := options(t, mem, newClock())
+	o.Dirs = []string{"/new/parents/logs"}
+	m := open(t, o)
+	defer m.Close()
+	l := create(t, m, topicConfig(t, "flush.messages", "1"))
+	appendPlain(t, l, 1, 1000, "v")
+	o.FS = mem.CrashClone(vfs.LoseUnsynced, nil)
+	after := open(t, o)
+	defer after.Close()
+	if found, ok := after.Log(l.tp); !ok || found.EndOffset() != 1 {
+		t.Fatal("the fsynced record is gone")
+	}
+}
