@@ -167,6 +167,9 @@ func (s *Service) finishTopics(ctx context.Context, pending reports) (err error)
 	if request.Reset, err = s.avoidProducerIDs(ctx, maxProducer); err != nil {
 		return err
 	}
+	if err := s.recordCopied(ctx, pending); err != nil {
+		return err
+	}
 	list, failure := askAll[report](ctx, s, finishCommand, func(int32) any { return request })
 	done, finished := s.fromLeaders(list), map[string]topicNode{}
 	for _, name := range request.Topics {
@@ -186,11 +189,39 @@ func (s *Service) finishTopics(ctx context.Context, pending reports) (err error)
 	return errors.Join(failure, s.store.update(ctx, func(next *state) error {
 		for name, t := range finished {
 			if old := next.topics[name]; old.ID == t.ID && next.stateOf(old) == Finishing {
+				t.Copied = old.Copied
 				next.topics[name] = t
 			}
 		}
 		return nil
 	}))
+}
+
+// recordCopied sets topicNode.Copied from each partition's first report, which precedes its final markers.
+func (s *Service) recordCopied(ctx context.Context, pending reports) error {
+	return s.store.update(ctx, func(next *state) error {
+		copied := map[string]map[int32]int64{}
+		for tp, r := range pending {
+			t := next.topics[tp.Topic]
+			if t.ID != r.TopicID || next.stateOf(t) != Finishing || next.links[t.Link].Once {
+				continue
+			}
+			if copied[tp.Topic] == nil {
+				copied[tp.Topic] = map[int32]int64{}
+			}
+			if r.Stopped { // the source may have other records at any offset
+				r.End = 0
+			}
+			copied[tp.Topic][tp.Partition] = r.End
+		}
+		for name, offsets := range copied {
+			t := next.topics[name]
+			maps.Copy(offsets, t.Copied)
+			t.Copied = offsets
+			next.topics[name] = t
+		}
+		return nil
+	})
 }
 
 // serveFinish appends the final markers, and reports the partitions that have them.

@@ -56,7 +56,7 @@ type Request struct {
 	Secrets map[string]string
 	// Reverse makes Create take over the topics that the source has mirrored from this cluster.
 	Reverse bool
-	// Truncate makes Resume set aside what differs from the source.
+	// Truncate lets Resume, or Create with Reverse, set aside what differs from the source.
 	Truncate bool
 	// Quiet is how long the source must not have changed before Promote proceeds.
 	Quiet time.Duration

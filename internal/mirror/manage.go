@@ -48,7 +48,7 @@ func (s *Service) Create(ctx context.Context, request Request) ([]LinkStatus, er
 	var reversed map[string]topicID
 	err := s.verify(ctx, &link, func(source Source, topics map[string]SourceTopic) (err error) {
 		if request.Reverse {
-			reversed, err = s.findReversed(ctx, link, source, topics)
+			reversed, err = s.findReversed(ctx, link, source, topics, request.Truncate)
 		}
 		return err
 	})

@@ -21,6 +21,7 @@ const (
 	finishCommand = "mirror.finish"
 	commitCommand = "mirror.commit"
 	clampCommand  = "mirror.clamp"
+	boundsCommand = "mirror.bounds"
 )
 
 // askAll sends a command to all live brokers, and returns the responses that came.

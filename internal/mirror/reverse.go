@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
 )
 
@@ -17,19 +20,20 @@ type topicOrigin struct {
 	Origin
 	ID       topicID
 	Finished bool
+	Copied   map[int32]int64
 }
 
 func (s *Service) origins(_ context.Context, _ struct{}) (map[string]topicOrigin, error) {
 	origins := map[string]topicOrigin{}
 	for name, t := range s.state().topics {
-		origins[name] = topicOrigin{t.Origin, t.ID, t.State == Finished}
+		origins[name] = topicOrigin{t.Origin, t.ID, t.State == Finished, t.Copied}
 	}
 	return origins, nil
 }
 
 // findReversed returns the topics that the source has mirrored from this cluster, with their ids there.
 func (s *Service) findReversed(ctx context.Context, link linkNode, source Source,
-	topics map[string]SourceTopic) (map[string]topicID, error) {
+	topics map[string]SourceTopic, truncate bool) (map[string]topicID, error) {
 	var origins map[string]topicOrigin
 	if cluster, live := source.(Cluster); live {
 		if err := command.Call(ctx, cluster.Request, originsCommand, struct{}{}, &origins); err != nil {
@@ -57,7 +61,68 @@ func (s *Service) findReversed(ctx context.Context, link linkNode, source Source
 	if len(reversed) == 0 {
 		return nil, errors.New("--reverse: the source has mirrored none of these topics from this cluster")
 	}
-	return reversed, nil
+	if _, repeated := s.state().links[link.Name]; repeated || truncate { // add changes no existing link
+		return reversed, nil
+	}
+	return reversed, s.checkAllCopied(ctx, slices.Sorted(maps.Keys(reversed)), origins)
+}
+
+// checkAllCopied returns an error if a log here goes beyond what the source has copied from it (invariant 4).
+func (s *Service) checkAllCopied(ctx context.Context, topics []string, origins map[string]topicOrigin) error {
+	ids := map[string]topicID{}
+	for _, name := range topics {
+		ids[name] = origins[name].SourceID
+	}
+	list, _ := askAll[report](ctx, s, boundsCommand, func(int32) any { return ids }) // a missing leader is named below
+	leaders := reports{}
+	for _, r := range list {
+		if p := s.o.Broker.Metadata.Partition(r.Topic, r.Partition); p != nil && r.Epoch >= p.LeaderEpoch {
+			leaders[wire.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = r
+		}
+	}
+	var excess []string
+	for _, name := range topics {
+		count := int64(0)
+		for index := range s.partitionCount(name, topicNode{ID: ids[name]}) {
+			tp := wire.TopicPartition{Topic: name, Partition: index}
+			r, reported := leaders[tp]
+			if !reported {
+				return fmt.Errorf("--reverse: %s has no leader here, or it does not respond; try again", tp)
+			}
+			count += max(r.End-max(r.Start, origins[name].Copied[index]), 0)
+		}
+		if count > 0 {
+			excess = append(excess, fmt.Sprintf("%s: up to %d", name, count))
+		}
+	}
+	if len(excess) == 0 {
+		return nil
+	}
+	return fmt.Errorf("--reverse changed nothing: this cluster has records that the source did not copy (%s). "+
+		"If clients have moved to the source, add --truncate to set those records aside. If they still use this cluster, "+
+		"as after a drill, delete the standby's link and topics, and create the link there again", joinSome(excess))
+}
+
+// joinSome shortens a list for an error message.
+func joinSome(list []string) string {
+	const most = 10
+	if len(list) > most {
+		return fmt.Sprintf("%s; and %d more", strings.Join(list[:most], "; "), len(list)-most)
+	}
+	return strings.Join(list, "; ")
+}
+
+// serveBounds reports the log start and end offsets of the topics' partitions that this broker leads.
+func (s *Service) serveBounds(_ context.Context, topics map[string]topicID) (list []report, err error) {
+	for name, id := range topics {
+		for _, p := range s.led(name, topicNode{ID: id}) {
+			bounds := PartitionStatus{Partition: p.Index, Start: p.Log().StartOffset(), End: p.Log().EndOffset()}
+			if p.Log().Err() == nil {
+				list = append(list, report{Topic: name, TopicID: id, Epoch: p.Epoch, PartitionStatus: bounds})
+			}
+		}
+	}
+	return list, nil
 }
 
 // checkNotTiered rejects a topic with remote segments, which cannot be truncated.

@@ -93,6 +93,7 @@ func (s *Service) Attach(ctx context.Context, o Options) {
 	commands[finishCommand] = command.Handle(command.ClusterAction, s.serveFinish)
 	commands[commitCommand] = command.Handle(command.ClusterAction, s.serveCommit)
 	commands[clampCommand] = command.Handle(command.ClusterAction, s.serveClamp)
+	commands[boundsCommand] = command.Handle(command.ClusterAction, s.serveBounds)
 }
 
 // Run keeps a runner for each unfinished link. It returns when all goroutines have ended.

@@ -49,6 +49,8 @@ type topicNode struct {
 	// Starts and Ends are the partitions' offsets when the topic became writable.
 	Starts []int64 `json:"start_offsets,omitempty"`
 	Ends   []int64 `json:"end_offsets,omitempty"`
+	// Copied is, by partition, how far the source's log was copied. Unlike Ends, it excludes the final markers.
+	Copied map[int32]int64 `json:"copied_offsets,omitempty"`
 }
 
 // Origin identifies the topic that another was copied from.

@@ -102,6 +102,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		{create + " --name n --topics (", "regular expression"},
 		{create + " --name n --topics t --acls", "needs an authorizer"},
 		{create + " --name n --topics t --reverse", "has mirrored none"},
+		{create + " --name n --topics t --truncate", "only with --reverse"},
 		{create + " --name n --topics t --source-config " + kerberos, "GSSAPI"},
 		{elsewhere + to.addrs[0], "is this cluster"},
 		{elsewhere + "127.0.0.1:" + real.FreePort(t), "cannot read from"},

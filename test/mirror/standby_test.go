@@ -42,7 +42,8 @@ func TestFailoverAndReversal(t *testing.T) {
 	standby.run("mirror delete --name t")
 
 	real.StartNodes(t, nodes...)
-	primary.run(reverse)
+	primary.shows(reverse, "changed nothing", "(t: up to 2)")
+	primary.run(reverse + " --truncate")
 	primary.equals(standby, "t", 1)
 	primary.hasOffset("g", "t", 4) // where the logs diverged
 	primary.isReadOnly("t")
@@ -55,6 +56,29 @@ func TestFailoverAndReversal(t *testing.T) {
 	standby.link("t", primary, "--reverse")
 	standby.equals(primary, "t", 1)
 	standby.must(expect("records", standby.consume("g", kgo.ConsumeTopics("t")), "[a b c d e f g]"))
+}
+
+func TestADrillDoesNotTruncateThePrimary(t *testing.T) {
+	t.Parallel()
+	primary, _ := single(t)
+	standby, _ := single(t)
+	standby.create("own", 1)
+	standby.produce("own", "a") // so the failover appends a marker, and both logs end at offset 2
+	primary.create("t", 1)
+	primary.produce("t", "a")
+	standby.link("t", primary)
+	standby.has("t", "a")
+	standby.run("mirror failover --name t")
+	primary.produce("t", "b")
+	primary.fails("mirror create --reverse --name t --topics t --source "+standby.addrs[0],
+		"(t: up to 1)", "--truncate", "drill")
+	primary.run("mirror status", "no links")
+	primary.produce("t", "c")
+
+	standby.run("mirror delete --name t")
+	standby.run("topics --delete --topic t")
+	standby.link("t", primary)
+	standby.has("t", "a b c")
 }
 
 func page(addr, path string) string {

@@ -186,6 +186,7 @@ func simulateLink(seed uint64, histories [2]*history) {
 		primary.w.heal()
 	})
 	planned := seed%2 == 0
+	backward.Truncate = true // after a promotion too: a new leader may report an old high watermark
 	ok := standby.amidFaults(30*time.Second, func() bool {
 		failover := standby.afterAFault(15*time.Second, mirror.FailoverCommand, mirror.Request{}, mirror.Finished)
 		return planned || (wait(ctx, 10*time.Second) && failover())

@@ -26,7 +26,8 @@ type mirrorAction struct {
 }
 
 var mirrorActions = []mirrorAction{
-	{"create", mirror.CreateCommand, "name source topics", "source-config rate-limit replication-factor acls reverse yes"},
+	{"create", mirror.CreateCommand, "name source topics",
+		"source-config rate-limit replication-factor acls reverse truncate yes"},
 	{"status", mirror.StatusCommand, "", "name partitions"},
 	{"update", mirror.UpdateCommand, "name", "source source-config topics rate-limit replication-factor"},
 	{"pause", mirror.PauseCommand, "name", ""},
@@ -46,7 +47,7 @@ var mirrorOptions = []cli.Option{
 	{Name: "replication-factor", Arg: "Integer: replicas",
 		Text: "For new topics. The default is this cluster's, or the source's if that is higher and fits."},
 	{Name: "reverse", Text: "Take over the topics that the source has mirrored from this cluster."},
-	{Name: "truncate", Text: "Set aside the records of stopped partitions that the source does not have."},
+	{Name: "truncate", Text: "Set aside what differs from the source: in stopped partitions, or with --reverse."},
 	{Name: "partitions", Text: "Show each partition."},
 	{Name: "timeout", Arg: "String: duration", Default: "60s", Text: "How long to wait."},
 	{Name: "quiet-period", Arg: "String: duration", Default: "6s",
@@ -107,6 +108,8 @@ func parseMirrorAction(a *cli.Args) (action mirrorAction, err error) {
 	switch {
 	case action.word == "update" && a.Count(optional...) == 0:
 		return action, cli.Usage("update needs one of --%s.", strings.Join(optional, ", --"))
+	case action.word == "create" && a.Has("truncate") && !a.Has("reverse"):
+		return action, cli.Usage("create takes --truncate only with --reverse.")
 	case action.word == "resume" && a.Has("topics") && !a.Has("truncate"):
 		return action, cli.Usage("resume applies to the whole link; --topics only limits --truncate.")
 	}
