@@ -32,7 +32,8 @@
 //  4. A partition that differs from its source stops. It continues if its last batch reappears
 //     there, or when an operator has its tail set aside. A reversal needs that consent too.
 //  5. A copied offset is at most the local high watermark, and replaces neither that of a group
-//     with members nor a higher one that a consumer has committed here.
+//     with members nor a higher one that a consumer has committed here. A promotion waits while
+//     offsets differ, unless the operator keeps the higher ones.
 //  6. A topic becomes writable only when no transaction is open in it, and no producer of this
 //     cluster can be taken for one of the source (producers.go).
 package mirror

@@ -58,6 +58,8 @@ type Request struct {
 	Reverse bool
 	// Truncate lets Resume, or Create with Reverse, set aside what differs from the source.
 	Truncate bool
+	// KeepOffsets lets Promote proceed although groups are further here than at the source.
+	KeepOffsets bool
 	// Quiet is how long the source must not have changed before Promote proceeds.
 	Quiet time.Duration
 }
@@ -84,10 +86,29 @@ type LinkStatus struct {
 	// ActiveGroups have members here, so their offsets are not copied.
 	ActiveGroups []string `json:"active_groups,omitempty"`
 	Problems     []string `json:"problems,omitempty"`
+	// DifferingOffsets were not replaced by the source's.
+	DifferingOffsets []OffsetDifference `json:"differing_offsets,omitempty"`
 	// RejectedConfigs are invalid here. If one concerns cleanup, its topic keeps all records.
 	RejectedConfigs []string `json:"rejected_configs,omitempty"`
 	// Waiting says why Promote has changed nothing. The sender repeats the request.
 	Waiting string `json:"waiting,omitempty"`
+}
+
+// OffsetDifference is a group's offset in both clusters.
+type OffsetDifference struct {
+	Group     string `json:"group"`
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Here      int64  `json:"offset"`        // -1 if there is none
+	Source    int64  `json:"source_offset"` // at most the copied end
+}
+
+func (d OffsetDifference) String() string {
+	here := "no offset"
+	if d.Here >= 0 {
+		here = fmt.Sprint("offset ", d.Here)
+	}
+	return fmt.Sprintf("group %s has %s in %s-%d here, and %d at the source", d.Group, here, d.Topic, d.Partition, d.Source)
 }
 
 // TopicStatus describes a topic of a link. Its lag is the sum of the known lags in records, and

@@ -29,9 +29,10 @@ type commitRequest struct {
 }
 
 type commitResult struct {
-	Group  string
-	Active bool   `json:",omitempty"`
-	Error  string `json:",omitempty"`
+	Group     string
+	Active    bool               `json:",omitempty"`
+	Error     string             `json:",omitempty"`
+	Differing []OffsetDifference `json:",omitempty"`
 }
 
 // syncOffsets sends the source's offsets to their coordinators here (invariant 5).
@@ -78,6 +79,7 @@ func (r *runner) syncOffsets(ctx context.Context, source Source, f *findings) (e
 		return commitRequest{r.s.state().zxid, byBroker[broker]}
 	})
 	for _, result := range results {
+		f.differing = append(f.differing, result.Differing...)
 		switch {
 		case result.Active:
 			f.activeGroups = append(f.activeGroups, result.Group)
@@ -90,6 +92,9 @@ func (r *runner) syncOffsets(ctx context.Context, source Source, f *findings) (e
 		}
 	}
 	slices.Sort(f.activeGroups)
+	slices.SortFunc(f.differing, func(a, b OffsetDifference) int {
+		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
 	if r.copied = copied; len(results) < len(copies) {
 		return cmp.Or(err, errors.New("a group coordinator is not available here yet"))
 	}
@@ -125,17 +130,30 @@ func (s *Service) serveCommit(ctx context.Context, request commitRequest) (resul
 		if len(g.Previous) != len(g.Offsets) {
 			return nil, wire.InvalidRequest
 		}
+		var kept, replaced []OffsetDifference
 		err := s.changeOffsets(ctx, g.Group, func(committed map[wire.TopicPartition]Committed) (changes []Offset) {
 			for i, o := range g.Offsets {
-				if here, exists := committed[o.TopicPartition]; !exists || replaces(o, g.Previous[i], here) {
+				here, exists := committed[o.TopicPartition]
+				if !exists {
+					here.Offset.Offset = -1
+				}
+				replace := replaces(o, g.Previous[i], here)
+				if replace {
 					changes = append(changes, o)
+				}
+				switch d := (OffsetDifference{g.Name, o.Topic, o.Partition, here.Offset.Offset, o.Offset}); {
+				case d.Here == d.Source:
+				case replace:
+					replaced = append(replaced, d)
+				default:
+					kept = append(kept, d)
 				}
 			}
 			return changes
 		})
-		result := commitResult{Group: g.Name, Active: hasMembers(err)}
+		result := commitResult{Group: g.Name, Active: hasMembers(err), Differing: kept}
 		if err != nil {
-			result.Error = err.Error()
+			result.Error, result.Differing = err.Error(), append(kept, replaced...)
 		}
 		results = append(results, result)
 	}

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,7 +64,8 @@ func (s *Service) promote(ctx context.Context, request Request) ([]LinkStatus, e
 	}
 	list, err := s.Status(ctx, request)
 	if err == nil {
-		list[0].Waiting, list[0].Skipped = waiting, r.findings.Load().skipped
+		f := r.findings.Load()
+		list[0].Waiting, list[0].Skipped, list[0].DifferingOffsets = waiting, f.skipped, f.differing
 	}
 	return list, err
 }
@@ -78,7 +80,11 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 	if err != nil {
 		return "", err
 	}
-	if err := r.checkComplete(ctx, f, topics, pattern); err != nil {
+	err = r.checkComplete(ctx, f, topics, pattern)
+	if !r.link.Once { // a restore leaves existing topics and groups as they are
+		err = cmp.Or(f.checkSkipped(pattern), err, f.checkOffsets(topics, request.KeepOffsets))
+	}
+	if err != nil {
 		return err.Error(), nil
 	}
 	if request.Quiet > 0 && began.Sub(r.sample.since) < request.Quiet {
@@ -98,6 +104,38 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 		r.log.Info("promoted mirrored topics", "topics", len(topics))
 	}
 	return "", err
+}
+
+// checkSkipped returns an error if a topic that matches a pattern was never copied.
+func (f *findings) checkSkipped(pattern string) error {
+	matches, _ := matcher(pattern) // selectTopics has validated it
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(f.skipped)), func(name string) bool {
+		return f.skipped[name] != existsHere || !matches(name)
+	})
+	if len(names) == 0 {
+		return nil
+	}
+	return fmt.Errorf("topics that already exist here were not copied (%s); delete them here, "+
+		"or leave them out with `mirror update --topics`", joinSome(names))
+}
+
+// checkOffsets returns an error if a group would repeat or skip records of the sorted topics.
+func (f *findings) checkOffsets(topics []string, keepHigher bool) error {
+	var higher []string
+	for _, d := range f.differing {
+		switch _, selected := slices.BinarySearch(topics, d.Topic); {
+		case !selected:
+		case d.Here < d.Source:
+			return fmt.Errorf("%v; stop its members here, so that the offset can be copied", d)
+		case !keepHigher:
+			higher = append(higher, d.String())
+		}
+	}
+	if len(higher) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s; take the source's offsets by deleting these here (`consumer-groups --delete-offsets`), "+
+		"or add --keep-offsets if the consumers have moved here", joinSome(higher))
 }
 
 // checkComplete takes a sample, and returns the reason why the topics are not complete.

@@ -13,6 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// existsHere is a reason to skip a topic.
+const existsHere = "it already exists in this cluster"
+
 // findings is the outcome of one sync. It is immutable once published.
 type findings struct {
 	topics       map[string]SourceTopic // those that the link mirrors or should
@@ -20,6 +23,7 @@ type findings struct {
 	reports      reports
 	skipped      map[string]string
 	activeGroups []string
+	differing    []OffsetDifference
 	rejected     []string // configs
 	problems     []string
 }
@@ -96,7 +100,7 @@ func (r *runner) syncTopics(ctx context.Context, source Source, topics map[strin
 		case known && !ours && t.State != Finished:
 			f.skipped[name] = "link " + t.Link + " mirrors it"
 		case !(ours && exists) && b.Metadata.Topic(name) != nil:
-			f.skipped[name] = "it already exists in this cluster"
+			f.skipped[name] = existsHere
 		case from.Err != nil:
 			f.note("topic "+name, from.Err)
 		default:

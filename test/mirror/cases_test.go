@@ -118,7 +118,7 @@ func groupOffsetsFollow(name string, from, to *cluster) {
 	to.hasOffset(name, name, 1)
 	to.must(member.CommitUncommittedOffsets(to.ctx()))
 	member.Close()
-	to.promote(name)
+	to.must(contains(to.promote(name, "--keep-offsets"), "has offset 5 in "+name+"-0 here, and 2 at the source"))
 	to.hasOffset(name, name, 5) // a group that has moved is not set back
 }
 

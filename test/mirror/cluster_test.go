@@ -156,9 +156,9 @@ func (c *cluster) link(name string, source *cluster, more ...string) string {
 		name, strings.Join(source.addrs, ","), strings.Join(more, " ")))
 }
 
-func (c *cluster) promote(name string) {
+func (c *cluster) promote(name string, more ...string) string {
 	c.t.Helper()
-	c.run("mirror promote --quiet-period 100ms --timeout 2m --name "+name, "writable")
+	return c.run("mirror promote --quiet-period 100ms --timeout 2m --name "+name+" "+strings.Join(more, " "), "writable")
 }
 
 func (c *cluster) create(topic string, partitions int32, configs ...string) {

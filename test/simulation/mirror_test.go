@@ -199,6 +199,7 @@ func simulateLink(seed uint64, histories [2]*history) {
 	ok = ok && standby.eventually(func() error { return standby.compare(primary, planned) })
 	ok = ok && standby.eventually(standby.storesNewRecords)
 	ok = ok && primary.amidFaults(10*time.Second, primary.afterAFault(5*time.Second, mirror.CreateCommand, backward, mirror.Mirroring))
+	promotion.KeepOffsets = !planned // the primary's groups went on after the failover
 	ok = ok && primary.command(mirror.PromoteCommand, promotion, mirror.Finished)
 	if ok && primary.eventually(func() error { return primary.compare(standby, true) }) {
 		primary.eventually(primary.storesNewRecords)

@@ -32,7 +32,7 @@ var mirrorActions = []mirrorAction{
 	{"update", mirror.UpdateCommand, "name", "source source-config topics rate-limit replication-factor"},
 	{"pause", mirror.PauseCommand, "name", ""},
 	{"resume", mirror.ResumeCommand, "name", "truncate topics yes"},
-	{"promote", mirror.PromoteCommand, "name", "topics timeout quiet-period yes"},
+	{"promote", mirror.PromoteCommand, "name", "topics timeout quiet-period keep-offsets yes"},
 	{"failover", mirror.FailoverCommand, "name", "topics timeout yes"},
 	{"delete", mirror.DeleteCommand, "name", "timeout yes"},
 }
@@ -48,6 +48,7 @@ var mirrorOptions = []cli.Option{
 		Text: "For new topics. The default is this cluster's, or the source's if that is higher and fits."},
 	{Name: "reverse", Text: "Take over the topics that the source has mirrored from this cluster."},
 	{Name: "truncate", Text: "Set aside what differs from the source: in stopped partitions, or with --reverse."},
+	{Name: "keep-offsets", Text: "Promote although groups have higher offsets here than at the source."},
 	{Name: "partitions", Text: "Show each partition."},
 	{Name: "timeout", Arg: "String: duration", Default: "60s", Text: "How long to wait."},
 	{Name: "quiet-period", Arg: "String: duration", Default: "6s",
@@ -132,7 +133,7 @@ func parseMirrorRequest(c *cli.Call) (r mirror.Request, err error) {
 	a := c.Args
 	r.Link = mirror.Link{Name: a.Text("name"), ID: wire.NewUUID().String(), Topics: a.Text("topics"), ACLs: a.Has("acls"),
 		Source: strings.Join(client.BootstrapAddresses(a.Text("source")), ",")}
-	r.Reverse, r.Truncate = a.Has("reverse"), a.Has("truncate")
+	r.Reverse, r.Truncate, r.KeepOffsets = a.Has("reverse"), a.Has("truncate"), a.Has("keep-offsets")
 	if a.Has("source") && !cli.ValidServers(a.Text("source")) {
 		return r, cli.Usage("--source takes HOST:PORT, or several separated by commas.")
 	}
@@ -259,7 +260,7 @@ func (m *mirrorCall) failOver(remove bool) error {
 }
 
 func (m *mirrorCall) awaitWritable() error {
-	skipped := m.links[0].Skipped // a finished link no longer knows them
+	last := m.links[0] // a finished link no longer knows what it left out
 	for deadline := time.Now().Add(m.timeout); ; cli.Pause(m.Context, mirrorPoll/3) {
 		if err := m.send(mirror.StatusCommand); err != nil {
 			return err
@@ -267,7 +268,7 @@ func (m *mirrorCall) awaitWritable() error {
 		topics := m.links[0].Topics
 		i := slices.IndexFunc(topics, func(t mirror.TopicStatus) bool { return t.State == mirror.Finishing })
 		if i < 0 {
-			m.links[0].Skipped = skipped
+			m.links[0].Skipped, m.links[0].DifferingOffsets = last.Skipped, last.DifferingOffsets
 			return nil
 		}
 		if time.Now().After(deadline) {
