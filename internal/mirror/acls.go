@@ -50,9 +50,34 @@ func covers(b binding, topics []string) bool {
 	return found || (b.ResourceName == "*" && len(topics) > 0)
 }
 
+// inScope reports whether a link with these sorted topics copies an ACL.
+func inScope(b binding, topics []string) bool {
+	ofClients := b.ResourceType == kmsg.ACLResourceTypeGroup || b.ResourceType == kmsg.ACLResourceTypeTransactionalId
+	return ofClients || covers(b, topics)
+}
+
+// prefixOf returns what all names that an ACL matches begin with, and whether it matches more than one.
+func prefixOf(b binding) (prefix string, many bool) {
+	prefixed := b.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed
+	if !prefixed && b.ResourceName == "*" {
+		return "", true
+	}
+	return b.ResourceName, prefixed
+}
+
+// restricts reports whether a Deny may apply to a request that a wildcard or prefixed Allow matches.
+func restricts(deny, allow binding) bool {
+	const anyone = "User:*"
+	allowed, _ := prefixOf(allow)
+	denied, many := prefixOf(deny)
+	sameName := strings.HasPrefix(denied, allowed) || (many && strings.HasPrefix(allowed, denied))
+	sameUser := deny.Principal == allow.Principal || deny.Principal == anyone || allow.Principal == anyone
+	return deny.ResourceType == allow.ResourceType && sameName && sameUser
+}
+
 // syncACLs copies the ACLs of the link's topics, and of all groups and transactional ids. It
-// removes only those that it has created.
-func (r *runner) syncACLs(ctx context.Context, source Source) error {
+// removes only those that it has created or, on a reversed link, has seen in both clusters.
+func (r *runner) syncACLs(ctx context.Context, source Source, f *findings) error {
 	current := r.s.state()
 	link, err := r.current(current)
 	cluster, ok := source.(Cluster)
@@ -80,12 +105,36 @@ func (r *runner) syncACLs(ctx context.Context, source Source) error {
 			removed = append(removed, b)
 		}
 	}
+	var broad []binding // copied Allows, which also reach topics that are not mirrored
 	for hash, b := range there {
-		ofClients := b.ResourceType == kmsg.ACLResourceTypeGroup || b.ResourceType == kmsg.ACLResourceTypeTransactionalId
-		if _, exists := here[hash]; !exists && (ofClients || covers(b, mirrored)) {
+		_, many := prefixOf(b)
+		allows := b.PermissionType == kmsg.ACLPermissionTypeAllow
+		switch _, exists := here[hash]; {
+		case !inScope(b, mirrored):
+		case !exists:
+			copied[hash], added = true, append(added, b)
+		case link.Reversed && (allows || !many): // a broad Deny may protect what only this cluster has
+			copied[hash] = true
+		}
+		if copied[hash] && allows && many {
+			broad = append(broad, b)
+		}
+	}
+	for hash, b := range there {
+		if _, exists := here[hash]; exists || copied[hash] || b.PermissionType != kmsg.ACLPermissionTypeDeny {
+			continue
+		}
+		if slices.ContainsFunc(broad, func(allow binding) bool { return restricts(b, allow) }) {
 			copied[hash], added = true, append(added, b)
 		}
 	}
+	for hash, b := range here {
+		if _, shared := there[hash]; !shared && !copied[hash] && inScope(b, mirrored) {
+			f.localACLs = append(f.localACLs, fmt.Sprintf("%v %s from %s to %v %v:%v:%s", b.PermissionType, b.Principal,
+				b.Host, b.Operation, b.ResourceType, b.ResourcePatternType, b.ResourceName))
+		}
+	}
+	slices.Sort(f.localACLs)
 	err = r.s.store.update(ctx, func(next *state) error { // first, or a crash would leave an ACL forever
 		link, err := r.current(next)
 		link.CopiedACLs = slices.Sorted(maps.Keys(copied))

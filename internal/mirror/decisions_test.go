@@ -9,6 +9,8 @@ import (
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/producerstate"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestTheSearchFindsEveryPointOfDivergence(t *testing.T) {
@@ -105,6 +107,26 @@ func TestARejectedCleanupConfigKeepsAllRecords(t *testing.T) {
 		usable, rejected := usableConfigs(broker, map[string]string{"retention.ms": "5", key: "invalid"})
 		if topic, err := broker.Topic(usable); rejected == nil || err != nil || topic.RetentionMs != retention {
 			t.Errorf("%s: %v, %v, %v", key, usable, rejected, err)
+		}
+	}
+}
+
+func TestADenyRestrictsTheAllowsThatItOverlaps(t *testing.T) {
+	parse := func(text string) binding {
+		user, name, _ := strings.Cut(text, " ")
+		b := binding{Principal: "User:" + user, ResourceName: name, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral}
+		if prefix, prefixed := strings.CutSuffix(name, "..."); prefixed {
+			b.ResourceName, b.ResourcePatternType = prefix, kmsg.ACLResourcePatternTypePrefixed
+		}
+		return b
+	}
+	for pair, want := range map[[2]string]bool{
+		{"eve a", "eve *"}: true, {"* a", "eve *"}: true, {"eve a", "* *"}: true, {"bob a", "eve *"}: false,
+		{"eve ab", "eve a..."}: true, {"eve ab...", "eve a..."}: true, {"eve a...", "eve ab..."}: true,
+		{"eve *", "eve a..."}: true, {"eve a", "eve ab..."}: false, {"eve b...", "eve a..."}: false,
+	} {
+		if got := restricts(parse(pair[0]), parse(pair[1])); got != want {
+			t.Errorf("Deny %s, Allow %s: got %t", pair[0], pair[1], got)
 		}
 	}
 }

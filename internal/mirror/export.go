@@ -15,6 +15,7 @@ type exportedLink struct {
 	Secrets    map[string]string  `json:"secrets"`
 	CopiedACLs []uint64           `json:"copied_acls"`
 	Topics     map[string]topicID `json:"source_topic_ids"`
+	Reversed   bool               `json:"reversed,omitempty"`
 }
 
 // Export returns the unfinished links to other clusters, with their secrets in the clear.
@@ -30,7 +31,7 @@ func (s *Service) Export() ([]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("link %s: %w", name, err)
 		}
-		e := exportedLink{link.Link, link.Cluster, secrets, link.CopiedACLs, map[string]topicID{}}
+		e := exportedLink{link.Link, link.Cluster, secrets, link.CopiedACLs, map[string]topicID{}, link.Reversed}
 		for _, topic := range current.topicsOf(link.ID, Mirroring, Paused) {
 			e.Topics[topic] = current.topics[topic].SourceID
 		}
@@ -50,7 +51,8 @@ func (s *Service) Import(ctx context.Context, data []byte) (names []string, err 
 		return nil, err
 	}
 	for _, e := range list {
-		link := linkNode{Link: e.Link, Cluster: e.Cluster, CopiedACLs: e.CopiedACLs, Paused: true, Restored: true}
+		link := linkNode{Link: e.Link, Cluster: e.Cluster, CopiedACLs: e.CopiedACLs, Reversed: e.Reversed,
+			Paused: true, Restored: true}
 		if err := link.setSecrets(s.o.Broker.Config.Load(), e.Secrets); err != nil {
 			return names, err
 		}

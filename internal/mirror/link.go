@@ -88,6 +88,8 @@ type LinkStatus struct {
 	Problems     []string `json:"problems,omitempty"`
 	// DifferingOffsets were not replaced by the source's.
 	DifferingOffsets []OffsetDifference `json:"differing_offsets,omitempty"`
+	// LocalACLs concern what the link copies, but the source lacks them. The link leaves them alone.
+	LocalACLs []string `json:"local_acls,omitempty"`
 	// RejectedConfigs are invalid here. If one concerns cleanup, its topic keeps all records.
 	RejectedConfigs []string `json:"rejected_configs,omitempty"`
 	// Waiting says why Promote has changed nothing. The sender repeats the request.

@@ -40,7 +40,7 @@ func (s *Service) Create(ctx context.Context, request Request) ([]LinkStatus, er
 	if err := s.ready(ctx); err != nil {
 		return nil, err
 	}
-	link := linkNode{Link: request.Link}
+	link := linkNode{Link: request.Link, Reversed: request.Reverse}
 	link.ID, link.RateLimit = cmp.Or(link.ID, wire.NewUUID().String()), max(link.RateLimit, 0)
 	if err := link.setSecrets(s.o.Broker.Config.Load(), request.Secrets); err != nil {
 		return nil, err

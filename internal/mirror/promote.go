@@ -66,6 +66,7 @@ func (s *Service) promote(ctx context.Context, request Request) ([]LinkStatus, e
 	if err == nil {
 		f := r.findings.Load()
 		list[0].Waiting, list[0].Skipped, list[0].DifferingOffsets = waiting, f.skipped, f.differing
+		list[0].LocalACLs = f.localACLs
 	}
 	return list, err
 }

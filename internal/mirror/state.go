@@ -31,6 +31,7 @@ type linkNode struct {
 	Paused     bool     `json:"paused,omitempty"`
 	Restored   bool     `json:"restored,omitempty"` // paused, and the source must not be contacted
 	Finished   bool     `json:"finished,omitempty"`
+	Reversed   bool     `json:"reversed,omitempty"`
 	CopiedACLs []uint64 `json:"copied_acls,omitempty"` // hashes
 }
 

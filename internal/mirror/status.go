@@ -44,7 +44,7 @@ func (s *Service) describeLink(ctx context.Context, link linkNode) LinkStatus {
 	if r := s.runner(link.ID); r != nil {
 		f := r.findings.Load()
 		status.Skipped, status.ActiveGroups, status.Problems = f.skipped, f.activeGroups, f.problems
-		status.RejectedConfigs, status.DifferingOffsets = f.rejected, f.differing
+		status.RejectedConfigs, status.DifferingOffsets, status.LocalACLs = f.rejected, f.differing, f.localACLs
 	}
 	for _, name := range current.topicsOf(link.ID, Mirroring, Paused, Finishing, Finished) {
 		t := current.topics[name]

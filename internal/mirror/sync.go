@@ -24,6 +24,7 @@ type findings struct {
 	skipped      map[string]string
 	activeGroups []string
 	differing    []OffsetDifference
+	localACLs    []string
 	rejected     []string // configs
 	problems     []string
 }
@@ -69,7 +70,7 @@ func (r *runner) syncLocked(ctx context.Context) *findings {
 	} else {
 		f.note("copying topics", r.syncTopics(bounded, source, topics, f))
 		f.note("copying group offsets", r.syncOffsets(bounded, source, f))
-		f.note("copying ACLs", r.syncACLs(bounded, source))
+		f.note("copying ACLs", r.syncACLs(bounded, source, f))
 	}
 	if ctx.Err() != nil {
 		return f

@@ -87,6 +87,41 @@ func TestSecuredClusters(t *testing.T) {
 	}
 }
 
+var authorizer = []string{"authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS"}
+
+func TestRevocationsFollowAReversedLink(t *testing.T) {
+	t.Parallel()
+	primary, _ := single(t, authorizer...)
+	standby, _ := single(t, authorizer...)
+	const read = " --operation Read --topic t --allow-principal User:"
+	primary.create("t", 1)
+	primary.run("acls --add" + read + "early --allow-principal User:late")
+	standby.link("t", primary, "--acls")
+	standby.promote("t")
+	standby.run("acls --remove --force" + read + "early")
+	primary.link("t", standby, "--acls --reverse")
+	primary.shows("mirror status", "exist only here", "(1): ALLOW User:early")
+	standby.run("acls --remove --force" + read + "late")
+	primary.eventually(func() error {
+		out := primary.run("acls --list", "User:early")
+		return expect(out, strings.Contains(out, "User:late"), false)
+	})
+	primary.must(contains(primary.promote("t"), "ALLOW User:early"))
+}
+
+func TestAWildcardAllowComesWithItsDeny(t *testing.T) {
+	t.Parallel()
+	from, _ := single(t, authorizer...)
+	to, _ := single(t, authorizer...)
+	from.create("t", 1)
+	from.run("acls --add --operation Read --topic * --allow-principal User:eve")
+	from.run("acls --add --operation Read --topic private --deny-principal User:eve --deny-principal User:bob")
+	to.link("t", from, "--acls")
+	to.shows("acls --list", "ALLOW")
+	out := to.run("acls --list --topic private", "User:eve", "DENY")
+	to.must(expect(out, strings.Contains(out, "User:bob"), false))
+}
+
 func TestBadRequestsChangeNothing(t *testing.T) {
 	t.Parallel()
 	from, _ := single(t)

@@ -269,6 +269,7 @@ func (m *mirrorCall) awaitWritable() error {
 		i := slices.IndexFunc(topics, func(t mirror.TopicStatus) bool { return t.State == mirror.Finishing })
 		if i < 0 {
 			m.links[0].Skipped, m.links[0].DifferingOffsets = last.Skipped, last.DifferingOffsets
+			m.links[0].LocalACLs = last.LocalACLs
 			return nil
 		}
 		if time.Now().After(deadline) {

@@ -141,6 +141,7 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 	})
 	list("Groups whose offsets are not copied, because they have members here", l.ActiveGroups, mostListed)
 	printSome(m.Call, "Offsets that differ", l.DifferingOffsets, mostListed, mirror.OffsetDifference.String)
+	list("ACLs that exist only here; remove those that were revoked at the source", l.LocalACLs, mostListed)
 	list("Configs that are invalid here; one that concerns cleanup turns it off", l.RejectedConfigs, mostListed)
 	list("Offsets that the source deleted before they were copied", expired, mostListed)
 	list("What may be missing after the failover", missing, len(missing))
