@@ -60,6 +60,13 @@ func (im *image) check(c *config.Broker, r *Report) {
 	for _, b := range im.acls {
 		im.checkACL(c, b, r)
 	}
+	switch { // KRaft's controllers authorize administrative requests; here the brokers do
+	case len(im.acls) > 0 && !c.ControllerOnly() && !c.HasAuthorizer():
+		r.reject("the cluster has ACLs, which this broker would not enforce: " +
+			"set authorizer.class.name and super.users on every broker, or delete the ACLs in Kafka")
+	case len(im.acls) == 0 && c.ControllerOnly() && c.HasAuthorizer():
+		r.warn("only brokers authorize clients' requests: make sure that they set authorizer.class.name too")
+	}
 	for _, key := range controllerKeys {
 		if c.ControllerOnly() && c.IsSet(key) {
 			r.warn("%s has no effect on a node that is only a controller: set it on the brokers", key)

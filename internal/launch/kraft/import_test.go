@@ -198,3 +198,19 @@ func TestAControllerIsUndoneAfterItsBrokers(t *testing.T) {
 		t.Error("the znodes were not kept")
 	}
 }
+
+func TestBrokersNeedTheControllersAuthorizer(t *testing.T) {
+	s := newSite(t, "4.4")
+	s.properties["process.roles"], s.properties["listeners"] = "controller", "CONTROLLER://127.0.0.1:0"
+	var withoutACLs Report
+	new(image).check(s.options().Config, &withoutACLs)
+	if !strings.Contains(fmt.Sprint(withoutACLs.Warnings), "authorizer.class.name") {
+		t.Errorf("got %+v", withoutACLs)
+	}
+	delete(s.properties, "authorizer.class.name")
+	s.succeeds(Import, s.options())
+
+	s = newSite(t, "4.4")
+	delete(s.properties, "authorizer.class.name")
+	s.rejects(Import, s.options(), "set authorizer.class.name")
+}
