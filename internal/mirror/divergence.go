@@ -44,7 +44,7 @@ func (c *partitionCopy) verify(offset, sourceStart int64, set []byte) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if result == identical {
+	if result == identical && c.mu.StopReason != missedTombstones {
 		c.mu.StopReason = ""
 	}
 	if c.verified = c.mu.StopReason == ""; !c.verified {

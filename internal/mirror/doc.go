@@ -30,7 +30,8 @@
 //     connection, leader or error), the last local batch is compared with the source's before
 //     anything is appended or deleted. If cleanup has removed either, only the offsets are.
 //  4. A partition that differs from its source stops. It continues if its last batch reappears
-//     there, or when an operator has its tail set aside. A reversal needs that consent too.
+//     there, or when an operator has its tail set aside. A reversal needs that consent too, and so
+//     does the new copy of a partition that may have missed tombstones.
 //  5. A copied offset is at most the local high watermark, and replaces neither that of a group
 //     with members nor a higher one that a consumer has committed here. A promotion waits while
 //     offsets differ, unless the operator keeps the higher ones.

@@ -112,8 +112,6 @@ func (s *Service) serveLeaders(ctx context.Context, pending reports) error {
 			case r.StopReason != c.Stopped:
 				c.Stopped = r.StopReason
 				next.setControl(tp, c)
-			case r.Recopy && c.Stopped == "":
-				next.setControl(tp, c.with(truncateAll, now))
 			}
 		}
 		return nil
@@ -209,7 +207,7 @@ func (s *Service) recordCopied(ctx context.Context, pending reports) error {
 			if copied[tp.Topic] == nil {
 				copied[tp.Topic] = map[int32]int64{}
 			}
-			if r.Stopped { // the source may have other records at any offset
+			if r.Stopped && r.StopReason != missedTombstones { // the source may have other records at any offset
 				r.End = 0
 			}
 			copied[tp.Topic][tp.Partition] = r.End

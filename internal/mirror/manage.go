@@ -217,7 +217,7 @@ func (s *Service) pause(ctx context.Context, request Request) ([]LinkStatus, err
 
 func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, error) {
 	link, err := s.begin(ctx, request)
-	var stopped map[wire.TopicPartition]topicID
+	var stopped map[wire.TopicPartition]restart
 	if err == nil && request.Truncate && !link.Finished {
 		stopped, err = s.findStopped(ctx, link, request.Link.Topics)
 	}
@@ -227,20 +227,26 @@ func (s *Service) resume(ctx context.Context, request Request) ([]LinkStatus, er
 	now := time.Now().UnixMilli()
 	return s.change(ctx, link, func(next *state, link *linkNode) {
 		link.Paused, link.Restored = false, false
-		for tp, sourceID := range stopped {
+		for tp, how := range stopped {
 			if t := next.topics[tp.Topic]; t.LinkID == link.ID && t.State == Mirroring {
-				t.SourceID = sourceID
+				t.SourceID = how.sourceID
 				next.topics[tp.Topic] = t
-				next.setControl(tp, t.Partitions[tp.Partition].with(truncateDiverged, now))
+				next.setControl(tp, t.Partitions[tp.Partition].with(how.truncate, now))
 			}
 		}
 	})
 }
 
-// findStopped returns the partitions that differ from the source, with their topics' ids there.
+// restart says how a stopped partition follows its source again.
+type restart struct {
+	sourceID topicID
+	truncate truncation
+}
+
+// findStopped returns the partitions that differ from the source.
 func (s *Service) findStopped(ctx context.Context, link linkNode,
-	pattern string) (map[wire.TopicPartition]topicID, error) {
-	current, stopped := s.state(), map[wire.TopicPartition]topicID{}
+	pattern string) (map[wire.TopicPartition]restart, error) {
+	current, stopped := s.state(), map[wire.TopicPartition]restart{}
 	names, err := current.selectTopics(link, pattern)
 	if err != nil {
 		return nil, err
@@ -255,8 +261,11 @@ func (s *Service) findStopped(ctx context.Context, link linkNode,
 			}
 			for index := range min(count, int32(len(from.Partitions))) {
 				tp := wire.TopicPartition{Topic: name, Partition: index}
-				if replaced || reports[tp].Stopped || t.Partitions[index].Stopped != "" {
-					stopped[tp] = topicID(from.ID)
+				switch reason := cmp.Or(reports[tp].StopReason, t.Partitions[index].Stopped); {
+				case reason == missedTombstones && !replaced:
+					stopped[tp] = restart{topicID(from.ID), truncateAll}
+				case reason != "" || replaced:
+					stopped[tp] = restart{topicID(from.ID), truncateDiverged}
 				}
 			}
 		}

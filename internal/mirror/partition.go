@@ -24,11 +24,11 @@ const (
 	freshFor = 2 * time.Second
 )
 
-var (
-	errOverlap    = errors.New("a batch of the source overlaps the end of the log")
-	errTombstones = errors.New("copying the partition again, because mirroring was behind for longer " +
-		"than delete.retention.ms and may have missed tombstones")
-)
+// missedTombstones is the reason for a stop that only a new copy ends. It is stored in control.Stopped.
+const missedTombstones = "mirroring was behind for longer than delete.retention.ms and may have missed tombstones; " +
+	"`mirror resume --truncate` sets the whole partition aside and copies it again"
+
+var errOverlap = errors.New("a batch of the source overlaps the end of the log")
 
 // partitionCopy is the copying of a partition during one leader epoch and under one control.
 type partitionCopy struct {
@@ -72,7 +72,6 @@ type progress struct {
 // requests is what a leader needs the controller to do or to record.
 type requests struct {
 	StopReason string `json:",omitempty"`
-	Recopy     bool   `json:",omitempty"`
 	NewEpoch   bool   `json:",omitempty"`
 	Truncated  *int64 `json:",omitempty"` // the offset at which the logs diverged
 }
@@ -171,7 +170,8 @@ func (c *partitionCopy) append(set []byte, end int64, now time.Time) error {
 		records += int64(last.Count())
 	}
 	if compacted := records < last.NextOffset()-end; compacted && c.mayMissTombstones(now) {
-		return errTombstones
+		c.stop(missedTombstones)
+		return errors.New(missedTombstones)
 	}
 	if err := c.AppendBatches(set); err != nil {
 		return err
@@ -184,8 +184,7 @@ func (c *partitionCopy) append(set []byte, end int64, now time.Time) error {
 }
 
 // mayMissTombstones reports whether the source may have removed a tombstone or marker that a local
-// record needs, and then asks for a new copy. An uninterrupted first pass is exempt, or it might
-// never end.
+// record needs. An uninterrupted first pass is exempt, or it might never end.
 func (c *partitionCopy) mayMissTombstones(now time.Time) bool {
 	config := c.Log().Config()
 	if !config.Compact || c.r.link.Once || c.empty() {
@@ -195,8 +194,7 @@ func (c *partitionCopy) mayMissTombstones(now time.Time) bool {
 	defer c.mu.Unlock()
 	behind := now.Sub(latest(c.mu.complete, latest(c.mu.began, c.mu.newest)))
 	tooLong := behind.Milliseconds() > config.DeleteRetentionMs
-	c.mu.Recopy = c.mu.Recopy || (tooLong && !c.mu.initial)
-	return c.mu.Recopy
+	return tooLong && !c.mu.initial
 }
 
 func latest(a, b time.Time) time.Time {

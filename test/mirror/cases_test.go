@@ -16,7 +16,7 @@ var cases = map[string]func(name string, from, to *cluster){
 	"offsets":   groupOffsetsFollow,
 	"promotes":  promoteWaitsForAQuietSource,
 	"recreates": aRecreatedTopicStops,
-	"compacts":  missedTombstonesCauseANewCopy,
+	"compacts":  missedTombstonesStopThePartition,
 	"shares":    shareGroupsFollow,
 }
 
@@ -176,7 +176,7 @@ func aRecreatedTopicStops(name string, from, to *cluster) {
 	to.has(name, "x y z")
 }
 
-func missedTombstonesCauseANewCopy(name string, from, to *cluster) {
+func missedTombstonesStopThePartition(name string, from, to *cluster) {
 	from.create(name, 1, "cleanup.policy=compact", "delete.retention.ms=1", "segment.ms=1", "min.cleanable.dirty.ratio=0")
 	from.produce(name, "gone=1 kept=1")
 	to.link(name, from)
@@ -189,5 +189,10 @@ func missedTombstonesCauseANewCopy(name string, from, to *cluster) {
 		return isClean(from)
 	})
 	to.run("mirror resume --name " + name)
-	to.eventually(func() error { return isClean(to) })
+	to.shows("mirror status --name "+name, name+" stopped", "missed tombstones", "--truncate")
+	to.has(name, "gone=1 kept=1")
+	to.eventually(func() error { // with this delete.retention.ms, any interruption stops it again
+		to.run("mirror resume --truncate --name " + name)
+		return isClean(to)
+	})
 }

@@ -28,7 +28,7 @@ import (
 
 var (
 	mirroredTopics = []string{eventsTopic, compactedTopic, expiringTopic}
-	// linkFaults lose no committed record, so no partition may stop.
+	// linkFaults lose no committed record, so a partition may stop only if it is compacted and falls behind.
 	linkFaults = []string{"kill", "restart", "io-error", "full-disk", "partition", "connection-reset", "pause",
 		"session-expiry", "lost-response", "stale-reads"}
 )
@@ -131,6 +131,11 @@ func (s site) command(name string, request mirror.Request, want mirror.State) bo
 		err := command.Call(s.ctx, send, name, request, &links)
 		if s.w.history.add("operator", "%s: %v", name, err); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
+		}
+		if strings.Contains(links[0].Waiting, "missed tombstones") {
+			resume := mirror.Request{Link: mirror.Link{Name: request.Link.Name, Topics: compactedTopic}, Truncate: true}
+			err := command.Call(s.ctx, send, mirror.ResumeCommand, resume, new([]mirror.LinkStatus))
+			s.w.history.add("operator", "%s: %v", mirror.ResumeCommand, err)
 		}
 		if links[0].State != want || len(links[0].Topics) != len(mirroredTopics) {
 			return fmt.Errorf("%s: %+v", name, links[0])
