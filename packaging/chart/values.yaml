@@ -1,4 +1,4 @@
-# docs/operate/kubernetes.md explains these values.
+# docs/operate/kubernetes.md has the procedures that use these values.
 
 # 1 is a single node for development. With 3 or more, the first three pods are the voters.
 replicas: 3

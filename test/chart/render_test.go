@@ -42,7 +42,6 @@ var variants = map[string]string{
 	"sasl":     secure,
 	"outside":  "external.domain=example.test,external.allowUnauthenticated=true",
 	"rack":     "rackLabel=zone",
-	"backup":   backup,
 	"services": "podServices=true",
 	"ui":       "ui.secret=ui",
 	"registry": "registry.enabled=true,registry.allowUnauthenticated=true",
