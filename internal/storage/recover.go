@@ -133,7 +133,7 @@ func (l *Log) recover(segs []*segment.Segment, stored *leaderepoch.Cache, point 
 				if err := l.dropStateOfGap(segs[:i], segs[i:], end); err != nil {
 					return nil, 0, err
 				}
-				if l.listing.owner != "" { // a backup may have been copied over the log
+				if l.listing.owner != "" && s.Base > l.deleted.Load() { // a backup may have been copied over the log
 					segs[i-1].ExpectOptional(end, s.Base)
 				}
 			}
