@@ -13,6 +13,7 @@ import (
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage/producerstate"
+	"barnabas/internal/storage/segment"
 	"barnabas/internal/sys/vfs"
 )
 
@@ -72,6 +73,7 @@ type crashing struct {
 	after   *vfs.Mem // what the crash left
 	at      string   // the operation in whose place it came
 	start   int64    // of the log then
+	flushed int64    // its flushed offset at the last crash
 	beside  bool     // syncs are slow enough for others to append
 	boots   int      // of the machine
 }
@@ -90,6 +92,7 @@ func (r *crashing) hook(op vfs.Op, name string, _ int) error {
 
 func (r *crashing) crash(at string) {
 	r.after, r.at, r.start = r.mem.CrashClone(r.how, r.rng), at, r.l.start.Load()
+	r.flushed = r.l.flushed.Load()
 }
 
 func (r *crashing) append() {
@@ -162,6 +165,7 @@ func (r *crashing) restart() bool {
 	if how > 0 {
 		left = r.mem.CrashClone([]vfs.Crash{vfs.KillProcess, vfs.LoseUnsynced}[how-1], nil)
 	}
+	r.flushed = r.l.flushed.Load()
 	r.l = nil // no crash meanwhile
 	must(r.t, r.m.Close())
 	r.mem = left
@@ -189,8 +193,14 @@ func (r *crashing) restart() bool {
 // was deleted some may be there again, and some may be lost.
 func (r *crashing) kept(l *Log, start int64) (all []sent) {
 	deleted := min(max(start, l.StartOffset()), l.EndOffset())
+	stored := map[int64]bool{}
+	must(r.t, l.eachBatch(*l.segments.Load(), l.first().Base, func(_ *segment.Segment, sc *segment.Scanner) error {
+		stored[sc.Header.BaseOffset()] = true
+		return nil
+	}))
 	for _, b := range r.history {
-		if b.last < deleted {
+		lostUnsynced := b.first >= max(r.flushed, l.first().Base) && !stored[b.first]
+		if b.last < deleted && !lostUnsynced {
 			all = append(all, b)
 		}
 	}
@@ -285,6 +295,7 @@ func TestProducersAndTransactionsAfterACrashAnywhere(t *testing.T) {
 	}
 	crashOnce(t, 7314927169179477951)  // left an abort in the index whose marker was lost
 	crashOnce(t, 14853877973809333640) // left an index that relied on a lost commit marker
+	crashOnce(t, 4554360585907171717)  // loses an unsynced batch below the start offset
 	rng := seed(t)
 	for range runs {
 		crashOnce(t, rng.Uint64())
