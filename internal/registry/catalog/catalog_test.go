@@ -108,7 +108,7 @@ func TestErrorsNameTheChoices(t *testing.T) {
 	q := Request{Catalog: New()}
 	_, noType := q.Register("s", Submission{Text: `syntax = "proto3"; message M {}`}, Rendering{})
 	_, badLevel := q.SetConfig("", Config{"compatibility": marshal("SIDEWAYS")})
-	for want, err := range map[string]error{"schemaType PROTOBUF": noType, "FULL_TRANSITIVE": badLevel} {
+	for want, err := range map[string]error{"schemaType PROTOBUF": noType, "full_transitive": badLevel} {
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
