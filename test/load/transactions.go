@@ -132,6 +132,15 @@ func (x *Transactions) More(n int) {
 	real.Until(x.t, 2*time.Minute, fmt.Sprintf("%d more committed transactions", n), func() bool { return count() >= want })
 }
 
+// Stop ends the producers and waits until no transaction is open. Unlike Finish, it does not
+// compare the outcomes with what the producers were told.
+func (x *Transactions) Stop() {
+	x.t.Helper()
+	x.stop()
+	x.done.Wait()
+	x.read()
+}
+
 // Finish ends the producers and reads what is committed: of a committed
 // transaction a record in every partition, once and in the order of its
 // producer's transactions; of an aborted one none; of one whose outcome nobody

@@ -44,7 +44,8 @@ func survivesKills(t *testing.T, from *cluster, killSource func(meanwhile func()
 		transactions.More(10)
 		real.StartNodes(t, n)
 	}
-	transactions.Finish()
+	// A killed Kafka can serve a transaction that franz-go reported as aborted. The copy must equal it either way.
+	transactions.Stop()
 	from.produce(topic, "read", "unread")
 	to.equals(from, topic, partitions) // from offset 0: no leader change trims the copy (redpanda#30785)
 	load.UntilEqual(t, []string{nodes[0].Dir, nodes[1].Dir, nodes[2].Dir}, topic, partitions)
