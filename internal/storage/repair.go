@@ -449,7 +449,8 @@ func (r *rewrite) usable(p Peer, set []byte, offset int64) (prefix []byte, next 
 // lies between the epochs on both sides of the hole.
 func (r *rewrite) learnEpoch(b record.Batch, before int32) bool {
 	l, epoch := r.log, b.LeaderEpoch()
-	if !r.optional || epoch < before || epoch > l.epochs.ForOffset(r.hole.End) {
+	listed := slices.ContainsFunc(r.spans, func(s manifest.Span) bool { return s.Hashed && s.End > b.BaseOffset() })
+	if (listed && !r.optional) || epoch < before || epoch > l.epochs.ForOffset(r.hole.End) {
 		return false
 	}
 	l.epochs.StartEarlier(epoch, b.BaseOffset())

@@ -43,6 +43,12 @@ func TestABackupThatWasCopiedOverALogLeavesDamageAndNoGap(t *testing.T) {
 	r.wantRepair("14-19", peer)
 }
 
+func TestAnOldManifestDoesNotKnowTheEpochsOfAllOfAMissingSegment(t *testing.T) {
+	r, peer := partlyRestored(t, func(mem *vfs.Mem) { remove(t, mem, segmentFile(10)) })
+	r.reload()
+	r.wantRepair("10-19", peer)
+}
+
 func TestABackupThatWasCopiedOverALogLeavesNoGapAfterAPowerLoss(t *testing.T) {
 	for _, recoveryPoint := range []string{"14", "40"} { // the backup's, or the broker's own
 		t.Run(recoveryPoint, func(t *testing.T) {
