@@ -2,6 +2,7 @@ package broker
 
 import (
 	"bytes"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -35,7 +36,7 @@ func TestMissedTopicDeletionIsNoticed(t *testing.T) {
 }
 
 func TestTopicDeletedWhileABrokerIsDown(t *testing.T) {
-	for _, then := range []string{"nothing", "re-created", "rebuilt with its id", "record lost"} {
+	for _, then := range []string{"nothing", "re-created", "log without id", "rebuilt with its id", "record lost"} {
 		t.Run(then, func(t *testing.T) {
 			c := startRestartable(t, 2)
 			ctx, zk, tp := t.Context(), c.admin(), wire.TopicPartition{Topic: "t"}
@@ -62,6 +63,11 @@ func TestTopicDeletedWhileABrokerIsDown(t *testing.T) {
 			if then == "record lost" { // as with a controller of an earlier release
 				check(zk.Delete(ctx, record, zookeeper.AnyVersion))
 			}
+			withoutID := then == "log without id"
+			if withoutID {
+				check(os.Remove(filepath.Join(c.dirs[1], "t-0", "partition.metadata")))
+				check(os.RemoveAll(filepath.Join(c.dirs[1], "t-0", "barnabas.manifest")))
+			}
 			if then != "nothing" {
 				if then != "rebuilt with its id" {
 					assignment = bytes.Replace(assignment, []byte(id.String()), []byte(wire.NewUUID().String()), 1)
@@ -82,7 +88,7 @@ func TestTopicDeletedWhileABrokerIsDown(t *testing.T) {
 				}
 			default:
 				c.inSync("t", 1, 2)
-				if strays, _ := filepath.Glob(filepath.Join(c.dirs[1], "t.*.stray-0")); (len(strays) == 1) != (then == "record lost") {
+				if strays, _ := filepath.Glob(filepath.Join(c.dirs[1], "t.*.stray-0")); (len(strays) == 1) != (then == "record lost" || withoutID) {
 					t.Errorf("set aside: %v", strays)
 				}
 			}

@@ -6,13 +6,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/sys/vfs"
 )
 
 // successorFile marks a log that was created while another log directory was offline, and
-// so may have a predecessor there.
+// so may have a predecessor there. It holds the time of that, so that a copy does not look newer.
 const successorFile = ".barnabas_successor"
 
 // resolveCopies chooses between two directories of a partition. After a crash or disk
@@ -62,7 +63,12 @@ func resolveRecreated(a, b *Log) (stays *Log, err error) {
 // supersedes reports whether l was created while the other log was offline, and the other
 // has not been written since.
 func (l *Log) supersedes(other *Log) bool {
-	marker, err := l.dir().fs.Stat(filepath.Join(l.path(), successorFile))
+	name := filepath.Join(l.path(), successorFile)
+	text, _ := vfs.ReadFile(l.dir().fs, name, 64) // empty before 0.4.0
+	if created, err := time.Parse(time.RFC3339Nano, string(text)); err == nil {
+		return other.WrittenBefore(created)
+	}
+	marker, err := l.dir().fs.Stat(name)
 	return err == nil && other.WrittenBefore(marker.ModTime())
 }
 
@@ -109,5 +115,6 @@ func (m *Manager) markSuccessor(l *Log) error {
 	if !m.anyOffline() {
 		return nil
 	}
-	return vfs.WriteFile(l.dir().fs, filepath.Join(l.path(), successorFile), nil, 0o644)
+	now := time.Now().UTC().Format(time.RFC3339Nano) // the clock of file times
+	return vfs.WriteFile(l.dir().fs, filepath.Join(l.path(), successorFile), []byte(now), 0o644)
 }

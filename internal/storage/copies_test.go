@@ -88,6 +88,12 @@ func TestLogCreatedBesideAnOfflineOneReplacesIt(t *testing.T) {
 					if _, err := Open(o); !errors.Is(err, ErrExists) {
 						t.Fatal(err)
 					}
+					for name := range list(t, mem, "/b/t-0") {
+						must(t, mem.SetModTime("/b/t-0/"+name, time.Now().Add(time.Hour)))
+					}
+					if _, err := Open(o); !errors.Is(err, ErrExists) {
+						t.Fatalf("after the outdated log was copied with new file times: %v", err)
+					}
 					return
 				}
 				m := open(t, o)
