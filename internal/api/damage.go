@@ -30,6 +30,9 @@ func (b *Broker) whyDamage(p *replica.Partition) (reasons []string) {
 			remedy = fmt.Sprintf("Nothing has been dropped: %v. Abort them, or use commit in place of abort: %s --transactions abort", failure, command)
 		} else if failure != nil {
 			remedy = fmt.Sprintf("The repair is being retried after: %v. If a replica is down, start it; otherwise restore the file from a backup, or accept the loss: %s", failure, command)
+			if !d.Missing {
+				remedy = "If you replaced that file on purpose, stop the broker and remove barnabas.manifest beside it. " + remedy
+			}
 		}
 		reasons = append(reasons, fmt.Sprintf("Partition %d: offsets %d-%d are %s on broker %d (%s). %s", p.Index, d.First, d.End-1, state, b.ID, d.File, remedy))
 	}
