@@ -13,7 +13,7 @@
 // skipped: a test with real programs that does not run proves nothing. Tests
 // and subtests count alike; a package that does not build counts as one failure.
 //
-// Each lane of a phase has a goroutine that reads its commands' output, and main waits
+// Each lane has a goroutine that reads its commands' output, and main waits
 // for them. They share the tally, which has its own lock.
 package main
 
@@ -38,13 +38,13 @@ func main() {
 	dryRun := flag.Bool("n", false, "print the commands and do not run them")
 	flag.Parse()
 
-	var phases []phase
+	var lanes []lane
 	switch mode := flag.Arg(0); mode {
 	case "count":
 	case "test", "interop":
 		packages, err := selectPackages(mode == "interop", flag.Args()[1:])
 		if err == nil {
-			phases, err = plan(packages, o)
+			lanes, err = plan(packages, o)
 		}
 		if err != nil {
 			log.Fatal(err)
@@ -53,7 +53,7 @@ func main() {
 		log.Fatalf("unknown mode %q: use test, interop or count", mode)
 	}
 	if *dryRun {
-		printPlan(phases)
+		printPlan(lanes)
 		return
 	}
 
@@ -70,35 +70,31 @@ func main() {
 	if flag.Arg(0) == "count" {
 		t.read(os.Stdin)
 	}
-	for _, p := range phases {
-		runPhase(p, t)
-	}
+	runLanes(lanes, t)
 	_ = os.Remove(t.logs) // stays unless it is empty
 	if !t.finish() {
 		os.Exit(1)
 	}
 }
 
-func printPlan(phases []phase) {
-	for i, p := range phases {
-		for j, l := range p {
-			for _, c := range l {
-				fmt.Printf("phase %d, lane %d: %s\n", i+1, j+1, c)
-			}
+func printPlan(lanes []lane) {
+	for i, l := range lanes {
+		for _, c := range l {
+			fmt.Printf("lane %d: %s\n", i+1, c)
 		}
 	}
 }
 
-func runPhase(p phase, t *tally) {
-	var lanes sync.WaitGroup
-	for _, l := range p {
-		lanes.Go(func() {
+func runLanes(lanes []lane, t *tally) {
+	var running sync.WaitGroup
+	for _, l := range lanes {
+		running.Go(func() {
 			for _, c := range l {
 				execute(c, t)
 			}
 		})
 	}
-	lanes.Wait()
+	running.Wait()
 }
 
 func execute(c command, t *tally) {

@@ -20,17 +20,18 @@ var interop = []string{
 // inNoTier are run by "make bench" and "make check".
 var inNoTier = []string{"bench", "internal/lint", "test/platforms"}
 
-// inProcess run the product's goroutines in the test process. The other packages in
-// test/ drive the binary, where the race detector would only slow their clients.
+// inProcess run the product's goroutines in the test process, as the simulation does. The other
+// packages in test/ drive the binary, where the race detector would only slow their clients.
 var inProcess = []string{
-	"test/client", "test/controller", "test/keeper", "test/simulation", "test/zkcompat", "test/zookeeper",
+	"test/client", "test/controller", "test/keeper", "test/zkcompat", "test/zookeeper",
 }
 
 // longest start first, so that none is alone at the end.
 var longest = []string{
 	"test/groups", "test/replication", "test/cluster", "test/safeguards", "test/quorum", "test/limits",
 	"test/storage", "test/tools", "test/security", "test/compat", "test/interop", "test/changeover",
-	"internal/storage", "test/keeper", "test/simulation", "internal/zk/keeper", "internal/server", "internal/broker",
+	"test/install", "test/ui", "test/mirror", "test/tier",
+	"internal/storage", "test/keeper", "internal/zk/keeper", "internal/server", "internal/broker",
 }
 
 const (
@@ -59,7 +60,6 @@ type options struct {
 }
 
 type (
-	phase   []lane    // run together
 	lane    []command // run in order
 	command struct {
 		args        []string // of env(1)
@@ -69,12 +69,11 @@ type (
 
 func (c command) String() string { return strings.Join(c.args, " ") }
 
-// plan returns phases that each keep two cores busy:
-//  1. Tests with real programs. They often wait, and the race detector's packages compile
-//     meanwhile, at low priority.
-//  2. Tests under the race detector. If those too drive real programs, they join phase 1.
-//  3. The simulation, beside the other tests that only compute.
-func plan(packages []testPackage, o options) ([]phase, error) {
+// plan returns lanes that run together. The first runs the tests with real programs, then those
+// under the race detector, then the rest. Real programs often wait, and the other lanes use that
+// time: for the simulation, which load does not disturb, and to compile with the race detector.
+// If the raced tests too drive real programs, they get a lane of their own.
+func plan(packages []testPackage, o options) ([]lane, error) {
 	topLevel, _, _ := strings.Cut(o.run, "/")
 	wanted, err := regexp.Compile(topLevel)
 	if err != nil {
@@ -89,15 +88,14 @@ func plan(packages []testPackage, o options) ([]phase, error) {
 		isUnit := !strings.HasPrefix(p.path, "test/")
 		hasUnitTests = hasUnitTests || isUnit
 		switch {
+		case p.path == "test/simulation":
+			simulation = append(simulation, p)
 		case !isUnit && !slices.Contains(inProcess, p.path):
 			real = append(real, p)
 		case p.concurrent:
 			raced = append(raced, p)
 		default:
 			sequential = append(sequential, p)
-		}
-		if p.path == "test/simulation" {
-			simulation = append(simulation, p)
 		}
 	}
 	b := builder{o, wanted}
@@ -106,19 +104,19 @@ func plan(packages []testPackage, o options) ([]phase, error) {
 		return slices.Concat(b.all(append(raceTest(), "-skip", neverRaced), jobs, raced), b.some(raceTest(), alsoRaced, real))
 	}
 	seeds := "BARNABAS_SIMULATION_SEEDS=" + cmp.Or(os.Getenv("BARNABAS_SIMULATION_SEEDS"), fmt.Sprint(simulationSeeds))
-	computing := phase{
-		b.some(plainTest(), neverRaced+"|"+alsoUnraced, raced),
-		slices.Concat(b.some(plainTest(seeds), "^TestSimulation$", simulation), b.all(plainTest(), 2, sequential)),
-	}
+	// A simulated cluster is mostly sequential: a second thread costs half as much CPU time again.
+	simulating := slices.Concat(b.all(append(raceTest(), "-cpu=1"), 1, simulation),
+		b.some(plainTest(seeds), "^TestSimulation$", simulation))
+	rest := slices.Concat(b.some(plainTest(), neverRaced+"|"+alsoUnraced, raced), b.all(plainTest(), 2, sequential))
 	if len(real) > 0 && !hasUnitTests {
-		return []phase{{withPrograms, withDetector(1)}, computing}, nil
+		return []lane{withPrograms, slices.Concat(withDetector(1), rest), simulating}, nil
 	}
-	first := phase{withPrograms}
+	lanes := []lane{slices.Concat(withPrograms, withDetector(max(1, o.jobs-1)), rest), simulating}
 	if len(real) > 0 && len(raced) > 0 {
 		args := []string{toolchainGC, "CGO_ENABLED=1", "nice", "-n", "19", "go", "list", "-race", "-test", "-deps", "-export"}
-		first = append(first, lane{{args: append(args, paths(raced)...), compileOnly: true}})
+		lanes = append(lanes, lane{{args: append(args, paths(raced)...), compileOnly: true}})
 	}
-	return []phase{first, {withDetector(max(1, o.jobs-1))}, computing}, nil
+	return lanes, nil
 }
 
 // toolchainGC saves the compiler and the linker a sixth of their CPU time. The tests do not inherit it.

@@ -10,8 +10,8 @@ import (
 var compiled = map[string]*regexp.Regexp{}
 
 // runs returns how often a plan runs a test with the race detector and without.
-func runs(phases []phase, path, test string) (raced, plain int) {
-	for _, c := range slices.Concat(slices.Concat(phases...)...) {
+func runs(lanes []lane, path, test string) (raced, plain int) {
+	for _, c := range slices.Concat(lanes...) {
 		matches := func(flag string, otherwise bool) bool {
 			if i := slices.Index(c.args, flag); i >= 0 {
 				if compiled[c.args[i+1]] == nil {
@@ -34,7 +34,7 @@ func runs(phases []phase, path, test string) (raced, plain int) {
 
 func TestEveryTestOfTheModuleRunsInOneTier(t *testing.T) {
 	t.Chdir("../..")
-	var phases []phase
+	var lanes []lane
 	for _, interopTier := range []bool{false, true} {
 		packages, err := selectPackages(interopTier, nil)
 		if err != nil {
@@ -44,7 +44,7 @@ func TestEveryTestOfTheModuleRunsInOneTier(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		phases = append(phases, tier...)
+		lanes = append(lanes, tier...)
 	}
 	all, err := selectPackages(false, []string{"./..."})
 	if err != nil || len(all) < 100 {
@@ -52,7 +52,7 @@ func TestEveryTestOfTheModuleRunsInOneTier(t *testing.T) {
 	}
 	for _, p := range all {
 		for _, test := range p.tests {
-			raced, plain := runs(phases, p.path, test)
+			raced, plain := runs(lanes, p.path, test)
 			if missing := raced+plain == 0 && !slices.Contains(inNoTier, p.path); missing || raced > 1 || plain > 1 {
 				t.Errorf("%s %s runs %d times with the race detector and %d without", p.path, test, raced, plain)
 			}
@@ -85,8 +85,8 @@ func TestTheRaceDetectorRunsWhereOurGoroutinesDo(t *testing.T) {
 		{"Fault", "internal/new", "TestFaultAtEachStep", 0, 1},
 		{"Fault", "internal/new", "TestAllocations", 0, 0},
 	} {
-		phases, err := plan(packages, options{run: c.run, count: 1, jobs: 4})
-		if raced, plain := runs(phases, c.path, c.test); err != nil || raced != c.raced || plain != c.plain {
+		lanes, err := plan(packages, options{run: c.run, count: 1, jobs: 4})
+		if raced, plain := runs(lanes, c.path, c.test); err != nil || raced != c.raced || plain != c.plain {
 			t.Errorf("%+v: raced %d, plain %d, %v", c, raced, plain, err)
 		}
 	}

@@ -122,7 +122,8 @@ func TestSeedsThatFailed(t *testing.T) {
 
 // hangTimeout is the real time after which a seed counts as hung: a goroutine
 // spins, waits for a mutex whose holder waits for time to pass, or never ends.
-const hangTimeout = 2 * time.Minute
+// Under the race detector and beside other tests, a sound seed can take minutes.
+const hangTimeout = 10 * time.Minute
 
 func runSeed(t *testing.T, s settings, seed int, total *totals) {
 	h := &history{}
