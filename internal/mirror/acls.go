@@ -5,11 +5,13 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"barnabas/internal/cluster/controller"
 	"barnabas/internal/protocol/command"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -75,24 +77,61 @@ func restricts(deny, allow binding) bool {
 	return deny.ResourceType == allow.ResourceType && sameName && sameUser
 }
 
-// syncACLs copies the ACLs of the link's topics, and of all groups and transactional ids. It
-// removes only those that it has created or, on a reversed link, has seen in both clusters.
-func (r *runner) syncACLs(ctx context.Context, source Source, f *findings) error {
+// protect copies the ACLs of topics that are about to be created, and returns the topics that
+// then have all of theirs (invariant 7).
+func (r *runner) protect(ctx context.Context, source Source, planned []controller.NewTopic,
+	f *findings) []controller.NewTopic {
+	cluster, live := source.(Cluster)
+	if !live || !r.link.ACLs || len(planned) == 0 {
+		return planned
+	}
+	var names []string
+	for _, plan := range planned {
+		names = append(names, plan.Name)
+	}
+	failure := r.syncACLs(ctx, source, names, &findings{}) // it may concern only some topics
+	missing, here, err := r.listBothACLs(ctx, cluster)
+	if f.note("new topics wait for their ACLs", err); err != nil {
+		return nil
+	}
+	for hash := range here {
+		delete(missing, hash)
+	}
+	return slices.DeleteFunc(planned, func(plan controller.NewTopic) bool {
+		for _, b := range missing {
+			if covers(b, []string{plan.Name}) {
+				f.note("topic "+plan.Name+" waits for its ACLs", cmp.Or(failure, errors.New("they have just changed")))
+				return true
+			}
+		}
+		return false
+	})
+}
+
+func (r *runner) listBothACLs(ctx context.Context, source Cluster) (there, here map[uint64]binding, err error) {
+	if there, err = listACLs(ctx, source.Request); err != nil {
+		return nil, nil, fmt.Errorf("at the source: %w", err)
+	}
+	here, err = listACLs(ctx, r.s.o.Broker.Local)
+	return there, here, err
+}
+
+// syncACLs copies the ACLs of the link's present and planned topics, and of all groups and transactional
+// ids. It removes only those that it has created or, on a reversed link, has seen in both clusters.
+func (r *runner) syncACLs(ctx context.Context, source Source, planned []string, f *findings) error {
 	current := r.s.state()
 	link, err := r.current(current)
 	cluster, ok := source.(Cluster)
 	if err != nil || !ok || !link.ACLs {
 		return nil
 	}
-	there, err := listACLs(ctx, cluster.Request)
-	if err != nil {
-		return fmt.Errorf("at the source: %w", err)
-	}
-	here, err := listACLs(ctx, r.s.o.Broker.Local)
+	there, here, err := r.listBothACLs(ctx, cluster)
 	if err != nil {
 		return err
 	}
 	mirrored, promoted := current.topicsOf(link.ID, Mirroring), current.topicsOf(link.ID, Finishing, Finished)
+	mirrored = append(mirrored, planned...)
+	slices.Sort(mirrored)
 	var added, removed []binding
 	copied := map[uint64]bool{}
 	for _, hash := range link.CopiedACLs {

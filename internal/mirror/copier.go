@@ -105,6 +105,11 @@ func (r *runner) updateCopies(ctx context.Context) (topics []string, err error) 
 		if err := r.s.Refresh(ctx); err != nil { // invariant 2
 			return nil, err
 		}
+		if acls := r.s.o.Broker.Authorizer; acls != nil && r.link.ACLs {
+			if err := acls.CatchUp(ctx); err != nil { // invariant 7
+				return nil, err
+			}
+		}
 		if r.s.state().zxid != current.zxid {
 			return r.updateCopies(ctx)
 		}

@@ -37,4 +37,6 @@
 //     offsets differ, unless the operator keeps the higher ones.
 //  6. A topic becomes writable only when no transaction is open in it, and no producer of this
 //     cluster can be taken for one of the source (producers.go).
+//  7. A link that copies ACLs creates a topic only when all that cover it are stored here, and a
+//     leader loads them before it copies. An Allow restricts too, with allow.everyone.if.no.acl.found.
 package mirror

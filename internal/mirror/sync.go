@@ -70,7 +70,7 @@ func (r *runner) syncLocked(ctx context.Context) *findings {
 	} else {
 		f.note("copying topics", r.syncTopics(bounded, source, topics, f))
 		f.note("copying group offsets", r.syncOffsets(bounded, source, f))
-		f.note("copying ACLs", r.syncACLs(bounded, source, f))
+		f.note("copying ACLs", r.syncACLs(bounded, source, nil, f))
 	}
 	if ctx.Err() != nil {
 		return f
@@ -134,7 +134,7 @@ func (r *runner) syncTopics(ctx context.Context, source Source, topics map[strin
 			planned = append(planned, plan)
 		}
 	}
-	return r.createTopics(ctx, current, planned, f)
+	return r.createTopics(ctx, current, r.protect(ctx, source, planned, f), f)
 }
 
 // createTopics creates topics that did not exist when the state was before (invariant 1).

@@ -78,6 +78,15 @@ func TestSecuredClusters(t *testing.T) {
 		return expect(out, strings.Contains(out, "User:copied") || strings.Contains(out, "unrelated"), false)
 	})
 
+	from.run("acls --remove --force --allow-principal User:link --operation Describe --cluster")
+	from.run(allow + "link --deny-principal User:eve --operation Read --operation DescribeConfigs --topic later")
+	from.create("later", 1)
+	to.shows("mirror status", "new topics wait for their ACLs", "CLUSTER_AUTHORIZATION_FAILED")
+	to.must(expect("a topic without its ACLs", strings.Contains(to.run("topics --list"), "later"), false))
+	from.run(allow + "link --operation Describe --cluster")
+	to.shows("topics --list", "later")
+	to.run("acls --list --topic later", "User:eve", "DENY")
+
 	shown += to.run("mirror status --output json")
 	shown += real.Run(t, patience,
 		exec.Command(real.Binary(t), "zookeeper-shell", broker.Keeper, "get", "/barnabas_mirror/links/t"))
