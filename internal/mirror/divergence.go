@@ -55,6 +55,14 @@ func (c *partitionCopy) verify(offset, sourceStart int64, set []byte) error {
 
 // truncate takes the next step of control.Truncate.
 func (c *partitionCopy) truncate(ctx context.Context, reader Reader) (err error) {
+	if c.control.Truncate == truncateCopied && c.common < c.Log().EndOffset() {
+		if copied, err := c.checkCopied(ctx, reader); !copied {
+			if err == nil {
+				c.retryAt = time.Now().Add(stoppedInterval)
+			}
+			return err
+		}
+	}
 	if c.control.Truncate == truncateAll {
 		c.common = 0
 	} else if c.common < 0 {
@@ -77,24 +85,49 @@ func (c *partitionCopy) truncate(ctx context.Context, reader Reader) (err error)
 	return err
 }
 
+// checkCopied stops the partition if the source lacks its last batch, and reports whether it may go on.
+func (c *partitionCopy) checkCopied(ctx context.Context, reader Reader) (bool, error) {
+	offset := c.Log().EndOffset() - 1
+	last, err := c.localBatch(offset)
+	if err != nil || last == nil {
+		return err == nil, err
+	}
+	chunk, err := c.readOne(ctx, reader, offset)
+	if err != nil {
+		return false, err
+	}
+	result := compare(last, chunk.Batches)
+	if result == different || chunk.End <= offset {
+		c.stop(fmt.Sprintf("this cluster has records up to offset %d that the source did not copy", offset))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if result == identical { // a new leader's high watermark was behind
+		c.mu.StopReason = ""
+	}
+	return c.mu.StopReason == "", nil
+}
+
+// readOne returns the source's bounds, and its batch at an offset within them.
+func (c *partitionCopy) readOne(ctx context.Context, reader Reader, offset int64) (found Chunk, err error) {
+	found.Err = errors.New("the source did not respond for the partition")
+	err = reader.Read(ctx, []Position{c.position(offset)}, 1, 0, func(_ int, chunk Chunk) {
+		found = chunk
+		found.Batches = bytes.Clone(chunk.Batches)
+	})
+	if err != nil {
+		return found, err
+	}
+	found.Batches, err = wholeBatches(found.Batches)
+	if len(found.Batches) == 0 && offset >= found.Start && offset < found.End {
+		err = fmt.Errorf("the source sent no batch at offset %d", offset)
+	}
+	return found, errors.Join(err, found.Err)
+}
+
 // findCommon returns the offset after the last batch that both logs are seen to have, or 0.
 func (c *partitionCopy) findCommon(ctx context.Context, reader Reader) (int64, error) {
-	read := func(offset int64) (found Chunk, err error) {
-		found.Err = errors.New("the source did not respond for the partition")
-		err = reader.Read(ctx, []Position{c.position(offset)}, 1, 0, func(_ int, chunk Chunk) {
-			found = chunk
-			found.Batches = bytes.Clone(chunk.Batches)
-		})
-		if err != nil {
-			return found, err
-		}
-		found.Batches, err = wholeBatches(found.Batches)
-		if len(found.Batches) == 0 && offset >= found.Start && offset < found.End {
-			err = fmt.Errorf("the source sent no batch at offset %d", offset)
-		}
-		return found, errors.Join(err, found.Err)
-	}
-	bounds, err := read(c.Log().EndOffset())
+	bounds, err := c.readOne(ctx, reader, c.Log().EndOffset())
 	if err != nil {
 		return -1, err
 	}
@@ -104,7 +137,7 @@ func (c *partitionCopy) findCommon(ctx context.Context, reader Reader) (int64, e
 		if err != nil {
 			return 0, err
 		}
-		chunk, err := read(offset)
+		chunk, err := c.readOne(ctx, reader, offset)
 		if err != nil || compare(local, chunk.Batches) != identical {
 			return 0, err
 		}

@@ -59,7 +59,7 @@ func (s *Service) Import(ctx context.Context, data []byte) (names []string, err 
 		maps.DeleteFunc(e.Topics, func(name string, _ topicID) bool { // the restore has skipped it
 			return s.partitionCount(name, s.state().topics[name]) == 0
 		})
-		if err := s.add(ctx, link, e.Topics); err != nil {
+		if err := s.add(ctx, link, e.Topics, true); err != nil { // the restore may have appended markers
 			return names, err
 		}
 		names = append(names, link.Name)

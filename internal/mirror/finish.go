@@ -93,7 +93,8 @@ func (s *Service) serveLeaders(ctx context.Context, pending reports) error {
 		if r.NewEpoch {
 			renew = append(renew, tp)
 		}
-		if r.Truncated != nil && s.state().topics[tp.Topic].Partitions[tp.Partition].Truncate == truncateDiverged {
+		how := s.state().topics[tp.Topic].Partitions[tp.Partition].Truncate
+		if r.Truncated != nil && (how == truncateDiverged || how == truncateCopied) {
 			limits = append(limits, Offset{TopicPartition: tp, Offset: *r.Truncated})
 		}
 	}

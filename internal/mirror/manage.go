@@ -53,7 +53,7 @@ func (s *Service) Create(ctx context.Context, request Request) ([]LinkStatus, er
 		return err
 	})
 	if err == nil {
-		err = s.add(ctx, link, reversed)
+		err = s.add(ctx, link, reversed, request.Truncate)
 	}
 	if err != nil {
 		return nil, err
@@ -67,11 +67,14 @@ func (s *Service) Create(ctx context.Context, request Request) ([]LinkStatus, er
 }
 
 // add stores a link that takes over some existing topics, given with their ids at the source.
-func (s *Service) add(ctx context.Context, link linkNode, existing map[string]topicID) error {
+func (s *Service) add(ctx context.Context, link linkNode, existing map[string]topicID, truncate bool) error {
 	if err := s.chooseProducerIDs(ctx); err != nil {
 		return err
 	}
-	now := time.Now().UnixMilli()
+	now, how := time.Now().UnixMilli(), truncateCopied
+	if truncate {
+		how = truncateDiverged
+	}
 	return s.store.update(ctx, func(next *state) error {
 		if old, exists := next.links[link.Name]; old.ID == link.ID {
 			return nil
@@ -89,7 +92,7 @@ func (s *Service) add(ctx context.Context, link linkNode, existing map[string]to
 			t := topicNode{ID: topicID(local.ID), Link: link.Name, LinkID: link.ID, State: Mirroring,
 				Origin: Origin{link.Cluster, sourceID}, Partitions: map[int32]control{}}
 			for _, p := range local.Partitions {
-				t.Partitions[p.Index] = control{}.with(truncateDiverged, now)
+				t.Partitions[p.Index] = control{}.with(how, now)
 			}
 			next.topics[name] = t
 		}

@@ -260,7 +260,7 @@ func (c *partitionCopy) sourceIsShorter(sourceEnd int64, now time.Time) error {
 
 // backOff delays the next attempt. err may be nil.
 func (c *partitionCopy) backOff(err error) {
-	c.verified, c.retryAt = false, time.Now().Add(retryBackoff)
+	c.verified, c.retryAt = false, latest(c.retryAt, time.Now().Add(retryBackoff))
 	if err != nil {
 		c.setProblem(err)
 		signal(c.r.reassign)

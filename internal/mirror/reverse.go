@@ -68,6 +68,7 @@ func (s *Service) findReversed(ctx context.Context, link linkNode, source Source
 }
 
 // checkAllCopied returns an error if a log here goes beyond what the source has copied from it (invariant 4).
+// Offsets cannot show records that were replaced or arrive after this check; see partitionCopy.checkCopied.
 func (s *Service) checkAllCopied(ctx context.Context, topics []string, origins map[string]topicOrigin) error {
 	ids := map[string]topicID{}
 	for _, name := range topics {

@@ -83,6 +83,8 @@ type truncation string
 const (
 	truncateDiverged truncation = "diverged"
 	truncateAll      truncation = "all"
+	// truncateCopied is truncateDiverged for a log that should have nothing of its own. If it has, it stops.
+	truncateCopied truncation = "copied"
 )
 
 func (c control) with(t truncation, now int64) control {

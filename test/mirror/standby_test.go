@@ -81,6 +81,41 @@ func TestADrillDoesNotTruncateThePrimary(t *testing.T) {
 	standby.has("t", "a b c")
 }
 
+func TestAReversalKeepsOtherRecordsAtCopiedOffsets(t *testing.T) {
+	t.Parallel()
+	primary, broker := single(t)
+	standby, _ := single(t)
+	primary.create("t", 1)
+	primary.produce("t", "a")
+	rollBack := primary.snapshot(broker)
+	primary.produce("t", "b", "c")
+	standby.link("t", primary)
+	standby.has("t", "a b c")
+	standby.run("mirror failover --name t")
+	rollBack()
+	primary.produce("t", "x")
+
+	primary.link("t", standby, "--reverse")
+	primary.shows("mirror status", "t stopped", "up to offset 1 that the source did not copy", "--truncate")
+	primary.has("t", "a x")
+	primary.run("mirror resume --name t --truncate")
+	primary.has("t", "a b c")
+}
+
+// snapshot copies a broker's disk. After rollBack its leader epochs repeat too.
+func (c *cluster) snapshot(b *real.BarnabasBroker) (rollBack func()) {
+	b.Stop()
+	dir, saved := filepath.Dir(b.Dir), c.t.TempDir()
+	c.must(os.CopyFS(saved, os.DirFS(dir)))
+	b.Restart(c.t)
+	return func() {
+		b.Stop()
+		c.must(os.RemoveAll(dir))
+		c.must(os.CopyFS(dir, os.DirFS(saved)))
+		b.Restart(c.t)
+	}
+}
+
 func page(addr, path string) string {
 	response, err := http.Get("http://" + addr + path)
 	if err != nil {
@@ -101,10 +136,7 @@ func TestATruncatedSourceStopsThePartition(t *testing.T) {
 		from.create(topic, 1)
 		from.produce(topic, "a", "b")
 	}
-	source.Stop()
-	dir, snapshot := filepath.Dir(source.Dir), t.TempDir()
-	from.must(os.CopyFS(snapshot, os.DirFS(dir)))
-	source.Restart(t)
+	rollBack := from.snapshot(source)
 	to.link("t", from)
 	for _, topic := range topics {
 		from.produce(topic, "c", "d")
@@ -112,10 +144,7 @@ func TestATruncatedSourceStopsThePartition(t *testing.T) {
 	}
 
 	destination.Stop()
-	source.Stop()
-	from.must(os.RemoveAll(dir))
-	from.must(os.CopyFS(dir, os.DirFS(snapshot))) // so its leader epochs repeat too
-	source.Restart(t)
+	rollBack()
 	from.produce("t-rewritten", "x", "y", "z")
 	destination.Restart(t)
 	to.shows("mirror status", "t-rewritten stopped", "t-shorter stopped", "truncated to offset 2")
