@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 
@@ -11,7 +12,8 @@ import (
 )
 
 var _ = register(API{
-	Key: 60, Name: "DescribeCluster", Min: 0, Max: 2, MaxFrame: 16 << 20, Expansion: 8,
+	Key: 60, Name: "DescribeCluster", Min: 0, Max: 2,
+	MaxFrame: command.MaxRequest + 64<<10, Expansion: 32, // a command's JSON is decoded too
 	Versions: []string{
 		"brokers, controller, cluster id, authorized operations (KIP-700)",
 		"endpoint type: brokers or controllers (KIP-919)",

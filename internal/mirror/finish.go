@@ -98,10 +98,7 @@ func (s *Service) serveLeaders(ctx context.Context, pending reports) error {
 			limits = append(limits, Offset{TopicPartition: tp, Offset: *r.Truncated})
 		}
 	}
-	var unclamped error
-	if len(limits) > 0 {
-		_, unclamped = askAll[struct{}](ctx, s, clampCommand, func(int32) any { return limits })
-	}
+	_, unclamped := askAll[struct{}](ctx, s, clampCommand, split(limits)...)
 	now := time.Now().UnixMilli()
 	return errors.Join(unclamped, s.renewEpochs(ctx, renew), s.store.update(ctx, func(next *state) error {
 		for tp, r := range pending {
@@ -169,7 +166,11 @@ func (s *Service) finishTopics(ctx context.Context, pending reports) (err error)
 	if err := s.recordCopied(ctx, pending); err != nil {
 		return err
 	}
-	list, failure := askAll[report](ctx, s, finishCommand, func(int32) any { return request })
+	var parts []finishRequest
+	for _, topics := range split(request.Topics) {
+		parts = append(parts, finishRequest{topics, request.Reset})
+	}
+	list, failure := askAll[report](ctx, s, finishCommand, parts...)
 	done, finished := s.fromLeaders(list), map[string]topicNode{}
 	for _, name := range request.Topics {
 		t := current.topics[name]

@@ -133,7 +133,7 @@ func (s *Service) verify(ctx context.Context, link *linkNode, then func(Source, 
 	if link.Encrypted {
 		probe.Secrets, probe.Encrypted = link.Secrets, true
 	}
-	if _, err := askAll[struct{}](ctx, s, checkCommand, func(int32) any { return probe }); err != nil {
+	if _, err := askAll[struct{}](ctx, s, checkCommand, probe); err != nil {
 		return err
 	}
 	id, topics, err := source.Topics(ctx, nil)

@@ -21,6 +21,18 @@ type groupPartition struct {
 type groupCopy struct {
 	Group
 	Previous []int64 // for each offset, what this controller last copied, or -1
+	First    int     // the index of Offsets[0] among all of the group's
+}
+
+// parts divides a group whose offsets may not fit into a request.
+func (g groupCopy) parts() (parts []groupCopy) {
+	first := 0
+	for _, offsets := range split(g.Offsets) {
+		end := first + len(offsets)
+		parts = append(parts, groupCopy{Group{g.Name, g.Share, offsets}, g.Previous[first:end], first})
+		first = end
+	}
+	return parts
 }
 
 type commitRequest struct {
@@ -29,10 +41,11 @@ type commitRequest struct {
 }
 
 type commitResult struct {
-	Group     string
-	Active    bool               `json:",omitempty"`
-	Error     string             `json:",omitempty"`
-	Differing []OffsetDifference `json:",omitempty"`
+	Group      string
+	First, End int                // the range of the group's offsets
+	Active     bool               `json:",omitempty"`
+	Error      string             `json:",omitempty"`
+	Differing  []OffsetDifference `json:",omitempty"`
 }
 
 // syncOffsets sends the source's offsets to their coordinators here (invariant 5).
@@ -71,31 +84,37 @@ func (r *runner) syncOffsets(ctx context.Context, source Source, f *findings) (e
 	if err != nil {
 		return err
 	}
-	byBroker := map[int32][]groupCopy{}
+	byBroker, expected := map[int32][]groupCopy{}, 0
 	for _, c := range found.Coordinators {
-		byBroker[c.NodeID] = append(byBroker[c.NodeID], copies[c.Key])
+		parts := copies[c.Key].parts()
+		byBroker[c.NodeID], expected = append(byBroker[c.NodeID], parts...), expected+len(parts)
 	}
-	results, err := askAll[commitResult](ctx, r.s, commitCommand, func(broker int32) any {
-		return commitRequest{r.s.state().zxid, byBroker[broker]}
+	results, err := askEach[commitResult](ctx, r.s, commitCommand, func(broker int32) (requests []commitRequest) {
+		for _, groups := range split(byBroker[broker]) {
+			requests = append(requests, commitRequest{r.s.state().zxid, groups})
+		}
+		return requests
 	})
 	for _, result := range results {
 		f.differing = append(f.differing, result.Differing...)
-		switch {
+		switch offsets := copies[result.Group].Offsets; {
+		case result.First < 0 || result.First > result.End || result.End > len(offsets):
+			return fmt.Errorf("a malformed response for group %s", result.Group)
 		case result.Active:
 			f.activeGroups = append(f.activeGroups, result.Group)
 		case result.Error != "":
 			f.note("copying the offsets of group "+result.Group, errors.New(result.Error))
 		default:
-			for _, o := range copies[result.Group].Offsets {
+			for _, o := range offsets[result.First:result.End] {
 				copied[groupPartition{result.Group, o.TopicPartition}] = o.Offset
 			}
 		}
 	}
-	slices.Sort(f.activeGroups)
+	f.activeGroups = slices.Compact(slices.Sorted(slices.Values(f.activeGroups)))
 	slices.SortFunc(f.differing, func(a, b OffsetDifference) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
-	if r.copied = copied; len(results) < len(copies) {
+	if r.copied = copied; len(results) < expected {
 		return cmp.Or(err, errors.New("a group coordinator is not available here yet"))
 	}
 	return nil
@@ -151,7 +170,8 @@ func (s *Service) serveCommit(ctx context.Context, request commitRequest) (resul
 			}
 			return changes
 		})
-		result := commitResult{Group: g.Name, Active: hasMembers(err), Differing: kept}
+		result := commitResult{Group: g.Name, First: g.First, End: g.First + len(g.Offsets),
+			Active: hasMembers(err), Differing: kept}
 		if err != nil {
 			result.Error, result.Differing = err.Error(), append(kept, replaced...)
 		}

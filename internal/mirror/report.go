@@ -2,16 +2,10 @@ package mirror
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"sync"
 	"time"
 
-	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // The commands that the controller sends to brokers.
@@ -23,29 +17,6 @@ const (
 	clampCommand  = "mirror.clamp"
 	boundsCommand = "mirror.bounds"
 )
-
-// askAll sends a command to all live brokers, and returns the responses that came.
-func askAll[Out any](ctx context.Context, s *Service, name string, in func(broker int32) any) ([]Out, error) {
-	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
-	defer cancel()
-	brokers := s.o.Broker.Metadata.Cluster().Brokers
-	outs, errs := make([][]Out, len(brokers)), make([]error, len(brokers))
-	var calls sync.WaitGroup
-	for i, b := range brokers {
-		calls.Go(func() {
-			send := func(ctx context.Context, r kmsg.Request) (kmsg.Response, error) { return s.o.Send(ctx, b.ID, r) }
-			if err := command.Call(ctx, send, name, in(b.ID), &outs[i]); err != nil {
-				errs[i] = fmt.Errorf("broker %d: %w", b.ID, err)
-			}
-		})
-	}
-	calls.Wait()
-	var all []Out
-	for _, out := range outs {
-		all = append(all, out...)
-	}
-	return all, errors.Join(errs...)
-}
 
 // catchUp makes the state at least as new as the controller's.
 func (s *Service) catchUp(ctx context.Context, zxid int64) error {
@@ -79,7 +50,7 @@ type reports map[wire.TopicPartition]report
 // reports asks all leaders. Those that do not respond are missing from the result.
 func (s *Service) reports(ctx context.Context, request reportRequest) reports {
 	request.Zxid = s.state().zxid
-	list, _ := askAll[report](ctx, s, reportCommand, func(int32) any { return request })
+	list, _ := askAll[report](ctx, s, reportCommand, request)
 	return s.fromLeaders(list)
 }
 

@@ -70,11 +70,11 @@ func (s *Service) findReversed(ctx context.Context, link linkNode, source Source
 // checkAllCopied returns an error if a log here goes beyond what the source has copied from it (invariant 4).
 // Offsets cannot show records that were replaced or arrive after this check; see partitionCopy.checkCopied.
 func (s *Service) checkAllCopied(ctx context.Context, topics []string, origins map[string]topicOrigin) error {
-	ids := map[string]topicID{}
+	var ids []namedTopic
 	for _, name := range topics {
-		ids[name] = origins[name].SourceID
+		ids = append(ids, namedTopic{name, origins[name].SourceID})
 	}
-	list, _ := askAll[report](ctx, s, boundsCommand, func(int32) any { return ids }) // a missing leader is named below
+	list, _ := askAll[report](ctx, s, boundsCommand, split(ids)...) // a missing leader is named below
 	leaders := reports{}
 	for _, r := range list {
 		if p := s.o.Broker.Metadata.Partition(r.Topic, r.Partition); p != nil && r.Epoch >= p.LeaderEpoch {
@@ -84,7 +84,7 @@ func (s *Service) checkAllCopied(ctx context.Context, topics []string, origins m
 	var excess []string
 	for _, name := range topics {
 		count := int64(0)
-		for index := range s.partitionCount(name, topicNode{ID: ids[name]}) {
+		for index := range s.partitionCount(name, topicNode{ID: origins[name].SourceID}) {
 			tp := wire.TopicPartition{Topic: name, Partition: index}
 			r, reported := leaders[tp]
 			if !reported {
@@ -113,13 +113,18 @@ func joinSome(list []string) string {
 	return strings.Join(list, "; ")
 }
 
+type namedTopic struct {
+	Name string
+	ID   topicID
+}
+
 // serveBounds reports the log start and end offsets of the topics' partitions that this broker leads.
-func (s *Service) serveBounds(_ context.Context, topics map[string]topicID) (list []report, err error) {
-	for name, id := range topics {
-		for _, p := range s.led(name, topicNode{ID: id}) {
+func (s *Service) serveBounds(_ context.Context, topics []namedTopic) (list []report, err error) {
+	for _, t := range topics {
+		for _, p := range s.led(t.Name, topicNode{ID: t.ID}) {
 			bounds := PartitionStatus{Partition: p.Index, Start: p.Log().StartOffset(), End: p.Log().EndOffset()}
 			if p.Log().Err() == nil {
-				list = append(list, report{Topic: name, TopicID: id, Epoch: p.Epoch, PartitionStatus: bounds})
+				list = append(list, report{Topic: t.Name, TopicID: t.ID, Epoch: p.Epoch, PartitionStatus: bounds})
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -195,4 +196,25 @@ func missedTombstonesStopThePartition(name string, from, to *cluster) {
 		to.run("mirror resume --truncate --name " + name)
 		return isClean(to)
 	})
+}
+
+func TestOffsetsThatExceedOneCommandFollow(t *testing.T) {
+	t.Parallel()
+	const partitions, limit = 8, "offset.metadata.max.bytes=30000"
+	from, _ := single(t, limit)
+	to, _ := single(t, limit)
+	from.create("t", partitions)
+	metadata := strings.Repeat("<", 25_000) // six times as much in JSON
+	var offsets kadm.Offsets
+	for p := range int32(partitions) {
+		offsets.Add(kadm.Offset{Topic: "t", Partition: p, Metadata: metadata})
+	}
+	from.eventually(func() error { return from.admin.CommitAllOffsets(from.ctx(), "g", offsets) })
+	to.link("t", from)
+	to.promote("t")
+	copied, err := to.admin.FetchOffsets(to.ctx(), "g")
+	to.must(err)
+	for p := range int32(partitions) {
+		to.must(expect("bytes of metadata", len(copied["t"][p].Metadata), len(metadata)))
+	}
 }

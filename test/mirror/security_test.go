@@ -137,6 +137,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 	to, _ := single(t)
 	create := "mirror create --source " + from.addrs[0]
 	elsewhere := "mirror create --name n --topics t --source "
+	oversized := writeFile(t, "client.id="+strings.Repeat("x", 1<<20))
 	kerberos := writeFile(t, "security.protocol=SASL_PLAINTEXT")
 	for _, c := range [][2]string{
 		{"mirror", "Expected one of the actions"},
@@ -148,6 +149,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		{create + " --name n --topics t --reverse", "has mirrored none"},
 		{create + " --name n --topics t --truncate", "only with --reverse"},
 		{create + " --name n --topics t --source-config " + kerberos, "GSSAPI"},
+		{create + " --name n --topics t --source-config " + oversized, "the limit is"},
 		{elsewhere + to.addrs[0], "is this cluster"},
 		{elsewhere + "127.0.0.1:" + real.FreePort(t), "cannot read from"},
 	} {

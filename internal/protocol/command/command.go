@@ -22,6 +22,10 @@ import (
 // Tag holds the name, a space and the JSON in a request, and the JSON in a response.
 const Tag = wire.ExtensionTag + 110
 
+// MaxRequest bounds the JSON of a request, which a broker receives before it authorizes the sender.
+// The largest that cannot be split has a link's key stores, which must also fit into a znode.
+const MaxRequest = 960 << 10
+
 // ErrUnsupported means that the broker does not know the command.
 var ErrUnsupported = errors.New("the broker does not support this command: it is Apache Kafka or an earlier release")
 
@@ -90,6 +94,9 @@ func Call(ctx context.Context, send Sender, name string, in, out any) error {
 	body, err := json.Marshal(in)
 	if err != nil {
 		return err
+	}
+	if len(body) > MaxRequest { // the broker would close the connection
+		return fmt.Errorf("the request for %s has %d bytes; the limit is %d", name, len(body), MaxRequest)
 	}
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.UnknownTags.Set(Tag, append([]byte(name+" "), body...))
