@@ -64,7 +64,14 @@ func importKRaft(out io.Writer, in preflight.Input, o kraft.Options, undo bool) 
 	run, state, next := kraft.Undo, "Kafka's", "Start Kafka once this has succeeded on every node"
 	if !undo {
 		run, state, next = kraft.Import, "imported", "Run barnabas start once every node is"
-		checked.CheckResources()
+		var complete bool
+		checked.Config, complete = kraft.StartConfig(o)
+		if checked.CheckResources(); complete { // otherwise a dynamic config may supply what is missing
+			for _, f := range checked.Errors {
+				o.Obstacles = append(o.Obstacles, fmt.Sprint("Barnabas would not start: ", f))
+			}
+			checked.Errors = nil
+		}
 	}
 	if err := becomeOwner(o.Config); err != nil {
 		return err
@@ -73,7 +80,7 @@ func importKRaft(out io.Writer, in preflight.Input, o kraft.Options, undo bool) 
 	for _, line := range r.Facts {
 		fmt.Fprintln(out, line)
 	}
-	for _, f := range checked.Errors { // not obstacles: stored configs or the node's environment may supply what is missing
+	for _, f := range checked.Errors {
 		fmt.Fprintln(out, "warning: Barnabas may not start:", f)
 	}
 	for _, line := range r.Warnings {

@@ -2,6 +2,7 @@ package startup
 
 import (
 	"encoding/json"
+	"os"
 	"strings"
 	"testing"
 
@@ -56,6 +57,23 @@ func TestDirectoriesOfAnotherClusterAreRejectedUntouched(t *testing.T) {
 		if after := s.files(); after != before {
 			t.Errorf("files were written:\n%s", after)
 		}
+	}
+}
+
+func TestImportNeedsTheKeyStore(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	recorded := os.DirFS("../../internal/launch/kraft/testdata/4.4")
+	must(t, os.CopyFS(s.expand("{dir}/data/__cluster_metadata-0"), recorded))
+	s.write("data/meta.properties", "version=1\nnode.id=1\ncluster.id=c\n")
+	s.write("server.properties", kraftFile+`controller.quorum.voters=1@{addr2}
+		authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+		super.users=User:ANONYMOUS`)
+	s.contains(s.run("import-kraft server.properties --dry-run"), "found no error")
+	const withTLS = "import-kraft server.properties --override ssl.keystore.location=absent.jks " +
+		"--override ssl.keystore.password=p --override listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:SSL"
+	for _, command := range []string{withTLS + " --dry-run", withTLS} {
+		s.contains(s.fail(command), "would not start", "absent.jks", "nothing was changed")
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/config"
 	"barnabas/internal/java/properties"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/zk/keeper"
@@ -41,6 +42,7 @@ func Import(o Options) (r Report, err error) {
 	if err := n.checkKafkas(); err != nil {
 		return r, err
 	}
+	r.Obstacles = slices.Clone(n.Obstacles)
 	st, err := n.convert(clusterID, &r)
 	if !n.Config.ControllerOnly() && originals[0].CleanShutdown == nil {
 		r.warn("this broker has not shut down cleanly: a partition whose in-sync replicas all crashed " +
@@ -87,12 +89,37 @@ func (n *node) checkKafkas() error {
 	return nil
 }
 
+// metadataLogDir returns where Kafka's metadata log is, before or after an import.
+func (o Options) metadataLogDir() string {
+	home := MetadataDir(o.Config)
+	if exists(o.FS, home, layout.KRaftDir) {
+		return filepath.Join(home, layout.KRaftDir)
+	}
+	return filepath.Join(home, metadataLog)
+}
+
+// StartConfig returns the configuration that the node will start with, dynamic configs included.
+// If those cannot be read, it returns the static one and false; Import reports why.
+func StartConfig(o Options) (c *config.Broker, complete bool) {
+	if c = o.Config; c.ControllerOnly() {
+		return c, true
+	}
+	log, err := readLog(o.FS, o.metadataLogDir())
+	if err != nil {
+		return c, false
+	}
+	own, ownErr := c.EncodePasswords(log.configs[znode.BrokerConfig(c.ID())])
+	defaults, defaultsErr := c.EncodePasswords(log.configs[znode.BrokerDefaultConfig()])
+	if ownErr != nil || defaultsErr != nil {
+		return c, false
+	}
+	c, _ = c.WithStored(own, defaults) // Import reports the warnings
+	return c, true
+}
+
 // convert reads and checks the metadata log. It returns a store if the node needs one.
 func (n *node) convert(clusterID string, r *Report) (*keeper.State, error) {
-	c, dir := n.Config, filepath.Join(n.home, metadataLog)
-	if exists(n.FS, n.home, layout.KRaftDir) {
-		dir = filepath.Join(n.home, layout.KRaftDir)
-	}
+	c, dir := n.Config, n.metadataLogDir()
 	selfExcluded := slices.Contains(n.Excluded, c.ID())
 	if selfExcluded && len(c.Quorum().Addresses()) == 1 {
 		return nil, fmt.Errorf("--exclude-voter %d: no other voter is listed", c.ID())

@@ -214,3 +214,13 @@ func TestBrokersNeedTheControllersAuthorizer(t *testing.T) {
 	delete(s.properties, "authorizer.class.name")
 	s.rejects(Import, s.options(), "set authorizer.class.name")
 }
+
+func TestTheStartConfigHasDynamicKeyStores(t *testing.T) {
+	const key = "listener.name.plaintext.ssl.keystore.location"
+	s := newSite(t, "4.4")
+	s.properties[key] = "/removed.jks"
+	s.append(encode(configRecord, 4, "1", key, "/renewed.jks"))
+	if c, complete := StartConfig(s.options()); !complete || c.ForListener("PLAINTEXT").String("ssl.keystore.location") != "/renewed.jks" {
+		t.Errorf("got %+v, %v", c.Describe([]string{key}), complete)
+	}
+}

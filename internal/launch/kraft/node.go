@@ -33,6 +33,8 @@ type Options struct {
 	DryRun bool
 	// Excluded are the voters that the first start does not wait for.
 	Excluded []int32
+	// Obstacles are the caller's reasons against an import. They are reported with the others.
+	Obstacles []string
 	// BrokersUndone tells Undo on a controller that it has succeeded on every broker.
 	BrokersUndone bool
 }
