@@ -50,21 +50,40 @@ func handleDeleteTopics(b *Broker, q *Request) {
 		}
 		q.Reply(r)
 	}
+	disabled := wire.TopicDeletionDisabled
+	if q.Version < 3 {
+		disabled = wire.InvalidRequest
+	}
 	switch {
 	case !b.Controller.IsActive():
 		failAll(wire.NotController)
-	case !b.Config.Load().Bool("delete.topic.enable") && q.Version < 3:
-		failAll(wire.InvalidRequest)
 	case !b.Config.Load().Bool("delete.topic.enable"):
-		failAll(wire.TopicDeletionDisabled)
+		failAll(disabled)
 	case both: // a name and an id, or neither
 		failAll(wire.InvalidRequest)
 	default:
 		b.backgroundWait(q, func(ctx, waiting context.Context) {
-			b.deleteTopics(b.awaitZooKeeper(ctx, in.TimeoutMillis), waiting, q, r.Topics, time.Duration(in.TimeoutMillis)*time.Millisecond)
-			q.Reply(r)
+			ctx = b.awaitZooKeeper(ctx, in.TimeoutMillis)
+			switch forbidden, err := b.voterForbidsDeletion(ctx); {
+			case err != nil:
+				failAll(b.toError("reading the voters' delete.topic.enable", err).Code)
+			case forbidden:
+				failAll(disabled)
+			default:
+				b.deleteTopics(ctx, waiting, q, r.Topics, time.Duration(in.TimeoutMillis)*time.Millisecond)
+				q.Reply(r)
+			}
 		})
 	}
+}
+
+// voterForbidsDeletion applies a voter's delete.topic.enable, as a KRaft controller does.
+func (b *Broker) voterForbidsDeletion(ctx context.Context) (bool, error) {
+	if b.Quorum == nil || b.Config.Load().OwnsKeeper() {
+		return false, nil
+	}
+	defaults, err := b.voterDefaults(ctx)
+	return defaults != nil && defaults.NoDeletion, err
 }
 
 // deleteTopics queues the topics for deletion, fills in the codes, and waits until

@@ -68,6 +68,21 @@ func (b *Broker) planTopic(ctx context.Context, w topicRequest, names func() ([]
 	return t, nil
 }
 
+// voterDefaults returns nil if no voter has published any.
+func (b *Broker) voterDefaults(ctx context.Context) (*znode.TopicDefaults, error) {
+	data, _, err := b.ZooKeeper.Get(ctx, znode.TopicDefaultsPath)
+	if errors.Is(err, jute.ErrNoNode) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	defaults, err := znode.DecodeTopicDefaults(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", znode.TopicDefaultsPath, err)
+	}
+	return &defaults, nil
+}
+
 // applyVoterDefaults fills in what neither the request nor this broker's configuration sets.
 func (b *Broker) applyVoterDefaults(ctx context.Context, c *config.Broker, w *topicRequest) error {
 	partitions := w.partitions == -1 && !c.IsSet("num.partitions")
@@ -75,15 +90,9 @@ func (b *Broker) applyVoterDefaults(ctx context.Context, c *config.Broker, w *to
 	if b.Quorum == nil || w.assignment != nil || !partitions && !factor {
 		return nil
 	}
-	data, _, err := b.ZooKeeper.Get(ctx, znode.TopicDefaultsPath)
-	if errors.Is(err, jute.ErrNoNode) {
-		return nil
-	} else if err != nil {
+	defaults, err := b.voterDefaults(ctx)
+	if defaults == nil {
 		return err
-	}
-	defaults, err := znode.DecodeTopicDefaults(data)
-	if err != nil {
-		return fmt.Errorf("%s: %w", znode.TopicDefaultsPath, err)
 	}
 	if partitions {
 		w.partitions = defaults.Partitions

@@ -13,7 +13,7 @@ import (
 
 func TestEveryBrokerCreatesTopicsWithTheDefaultsOfTheVoter(t *testing.T) {
 	t.Parallel()
-	voter := real.NewQuorum(t, 1, "num.partitions=5", "default.replication.factor=2")[0]
+	voter := real.NewQuorum(t, 1, "num.partitions=5", "default.replication.factor=2", "delete.topic.enable=false")[0]
 	voter.Roles = "controller"
 	plain, own := real.NewQuorumNode(t, 2, "127.0.0.1"), real.NewQuorumNode(t, 3, "127.0.0.1", "num.partitions=4")
 	for _, n := range []*node{plain, own} {
@@ -53,12 +53,15 @@ func TestEveryBrokerCreatesTopicsWithTheDefaultsOfTheVoter(t *testing.T) {
 		_, _ = req.RequestWith(t.Context(), k.Broker(n.ID)) // may time out on a busy machine
 		contains(t, run(t, "topics --describe --bootstrap-server "+n.Addr+" --topic "+req.Topics[0].Topic), "ReplicationFactor: 2")
 	}
+	deletion := "topics --delete --topic via-.* --bootstrap-server " + plain.Addr
+	contains(t, fail(t, deletion), "disabled")
 	voter.Stop()
 	voter.Properties = nil
 	real.StartNodes(t, voter)
 	published(false)
 	plain.AwaitInSync(t)
 	create(plain, "without-defaults", 1, 1)
+	run(t, deletion+" --if-exists")
 }
 
 // The pods of a StatefulSet share their roles and their voter list.

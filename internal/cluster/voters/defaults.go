@@ -15,6 +15,8 @@ const (
 	// leaderPoll is short, so that the defaults are published before a broker has started.
 	leaderPoll   = 10 * time.Millisecond
 	publishRetry = time.Second
+
+	deleteTopicEnable = "delete.topic.enable"
 )
 
 // publishDefaults makes this voter's defaults for new topics those of the cluster, or withdraws
@@ -22,6 +24,7 @@ const (
 func (s *Service) publishDefaults(ctx context.Context) {
 	c := s.o.Config
 	own := znode.TopicDefaults{Node: c.ID(), Partitions: c.Int32("num.partitions"), Factor: c.Int32("default.replication.factor")}
+	own.NoDeletion = !c.Bool(deleteTopicEnable)
 	for {
 		delay := leaderPoll
 		if s.Waiting() == "" {
@@ -44,7 +47,9 @@ func (s *Service) publishDefaults(ctx context.Context) {
 
 func (s *Service) writeDefaults(ctx context.Context, own znode.TopicDefaults) error {
 	stored, err := znode.DecodeTopicDefaults(s.local.Data(znode.TopicDefaultsPath))
-	unset, published := own.Partitions == 1 && own.Factor == 1, err == nil && stored.Node == own.Node
+	unset := own.Partitions == 1 && own.Factor == 1 && !own.NoDeletion
+	overrules := stored.NoDeletion && s.o.Config.IsSet(deleteTopicEnable) // the voter that forbade it may be gone
+	published := err == nil && (stored.Node == own.Node || overrules)
 	if unset && !published || published && stored == own {
 		return nil
 	}

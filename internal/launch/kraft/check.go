@@ -42,7 +42,7 @@ var featureLevels = map[string]int16{
 }
 
 // controllerKeys take effect on a KRaft controller, but on a broker here.
-var controllerKeys = []string{"unclean.leader.election.enable", "delete.topic.enable", "auto.leader.rebalance.enable"}
+var controllerKeys = []string{"unclean.leader.election.enable", "auto.leader.rebalance.enable"}
 
 // check reports what a node with this configuration cannot serve, or serves differently.
 func (im *image) check(c *config.Broker, r *Report) {

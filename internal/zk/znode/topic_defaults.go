@@ -10,12 +10,14 @@ const TopicDefaultsPath = "/barnabas_topic_defaults"
 type TopicDefaults struct {
 	Node               int32
 	Partitions, Factor int32
+	// NoDeletion is delete.topic.enable=false. It applies whatever the brokers set.
+	NoDeletion bool
 }
 
 // Encode writes version 1.
 func (d TopicDefaults) Encode() []byte {
-	const format = `{"version":1,"node":%d,"num_partitions":%d,"replication_factor":%d}`
-	return fmt.Appendf(nil, format, d.Node, d.Partitions, d.Factor)
+	const format = `{"version":1,"node":%d,"num_partitions":%d,"replication_factor":%d,"no_deletion":%t}`
+	return fmt.Appendf(nil, format, d.Node, d.Partitions, d.Factor, d.NoDeletion)
 }
 
 // DecodeTopicDefaults reads the data of TopicDefaultsPath.
@@ -29,6 +31,9 @@ func DecodeTopicDefaults(data []byte) (TopicDefaults, error) {
 			d.Partitions = p.int32()
 		case "replication_factor":
 			d.Factor = p.int32()
+		case "no_deletion":
+			d.NoDeletion = p.peek() == 't'
+			p.skip()
 		default:
 			p.skip()
 		}
