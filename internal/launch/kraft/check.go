@@ -154,6 +154,7 @@ func (log *replay) checkVoters(c *config.Broker, excluded []int32, r *Report) {
 		// A static list that was shortened may have been the only record of a voter.
 		if _, ok := log.voters[id]; !ok && !listed(id) && len(log.voters) > 0 {
 			r.reject("--exclude-voter %d: the voters are %v", id, log.voterIDs(c))
+			return
 		}
 	}
 	var remaining []string
@@ -203,7 +204,7 @@ func (log *replay) summarize(r *Report) {
 		}
 	}
 	r.fact("metadata: epoch %d, end offset %d, %s %d", log.epoch, log.end, metadataVersion, log.features[metadataVersion])
-	r.fact("topics: %d, partitions: %d, ACLs: %d, SCRAM users: %d, delegation tokens: %d",
+	r.fact("topics (internal ones too): %d, partitions: %d, ACLs: %d, SCRAM users: %d, delegation tokens: %d",
 		len(log.topics), partitions, len(log.acls), users, len(log.tokens))
 	if log.torn != nil {
 		r.warn("the metadata log's last batch is left out, as after a crash: %v", log.torn)

@@ -44,7 +44,11 @@ func Import(o Options) (r Report, err error) {
 	}
 	r.Obstacles = slices.Clone(n.Obstacles)
 	st, err := n.convert(clusterID, &r)
-	if !n.Config.ControllerOnly() && originals[0].CleanShutdown == nil {
+	switch {
+	case n.Config.ControllerOnly() || originals[0].CleanShutdown != nil:
+	case n.DryRun: // it takes no lock, so it cannot tell
+		r.fact("this broker is still running, or did not shut down cleanly")
+	default:
 		r.warn("this broker has not shut down cleanly: a partition whose in-sync replicas all crashed " +
 			"gets a leader only when all its replicas run again")
 	}

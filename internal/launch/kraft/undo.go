@@ -108,8 +108,8 @@ func (n *node) checkUnchanged(dir string, was, is *original, r *Report) error {
 		changed = append(changed, name)
 	}
 	if len(changed) > 0 {
-		r.reject("Barnabas has changed logs in %s, so Kafka's metadata no longer describes them: %s",
-			dir, strings.Join(changed, ", "))
+		r.reject("Barnabas has changed logs in %s, so Kafka's metadata no longer describes them: %s. "+
+			"To return, copy the topics to a new Kafka cluster with MirrorMaker", dir, strings.Join(changed, ", "))
 	}
 	return err
 }
