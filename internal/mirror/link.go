@@ -144,7 +144,7 @@ type PartitionStatus struct {
 func matcher(pattern string) (func(topic string) bool, error) {
 	compiled, err := javaregex.CompileWhole(pattern)
 	if err != nil {
-		return nil, fmt.Errorf("--topics is not a valid regular expression: %w", err)
+		return nil, fmt.Errorf("--topics is not a valid regular expression ('.*' selects all topics): %w", err)
 	}
 	return func(topic string) bool {
 		matches, _ := compiled.Match(topic) // a pattern that times out does not match

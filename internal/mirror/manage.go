@@ -49,6 +49,8 @@ func (s *Service) Create(ctx context.Context, request Request) ([]LinkStatus, er
 	err := s.verify(ctx, &link, func(source Source, topics map[string]SourceTopic) (err error) {
 		if request.Reverse {
 			reversed, err = s.findReversed(ctx, link, source, topics, request.Truncate)
+		} else if cluster, live := source.(Cluster); live {
+			err = s.checkNotReversal(ctx, link, cluster, topics)
 		}
 		return err
 	})
@@ -78,8 +80,10 @@ func (s *Service) add(ctx context.Context, link linkNode, existing map[string]to
 	return s.store.update(ctx, func(next *state) error {
 		if old, exists := next.links[link.Name]; old.ID == link.ID {
 			return nil
+		} else if exists && old.Finished {
+			return fmt.Errorf("link %s already exists and has finished; `mirror delete` frees its name", link.Name)
 		} else if exists {
-			return fmt.Errorf("link %s already exists; choose another name, or delete it", link.Name)
+			return fmt.Errorf("link %s already exists; choose another name, or change it with `mirror update`", link.Name)
 		}
 		next.links[link.Name] = link
 		for name, sourceID := range existing {

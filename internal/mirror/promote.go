@@ -1,9 +1,7 @@
 package mirror
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -75,18 +73,21 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 	began, pattern := time.Now(), request.Link.Topics
 	f := r.syncLocked(ctx)
 	if len(f.problems) > 0 {
-		return f.problems[0], nil
+		return joinSome(f.problems) + "; if the source is lost, use `mirror failover`", nil
 	}
 	topics, err := r.s.state().selectTopics(r.link, pattern)
 	if err != nil {
 		return "", err
 	}
-	err = r.checkComplete(ctx, f, topics, pattern)
+	obstacles := r.findIncomplete(ctx, f, topics, pattern)
 	if !r.link.Once { // a restore leaves existing topics and groups as they are
-		err = cmp.Or(f.checkSkipped(pattern), err, f.checkOffsets(topics, request.KeepOffsets))
+		obstacles = slices.Concat(f.findSkipped(pattern), obstacles, f.findDiffering(topics, request.KeepOffsets))
+		if len(r.s.state().topicsOf(r.link.ID, Mirroring, Paused, Finishing, Finished)) == 0 {
+			obstacles = append(obstacles, "the link mirrors no topic; check its pattern, and its ACLs at the source")
+		}
 	}
-	if err != nil {
-		return err.Error(), nil
+	if len(obstacles) > 0 {
+		return joinSome(obstacles), nil
 	}
 	if request.Quiet > 0 && began.Sub(r.sample.since) < request.Quiet {
 		if r.sample.change != "" {
@@ -107,8 +108,8 @@ func (r *runner) promoteLocked(ctx context.Context, request Request) (waiting st
 	return "", err
 }
 
-// checkSkipped returns an error if a topic that matches a pattern was never copied.
-func (f *findings) checkSkipped(pattern string) error {
+// findSkipped returns an obstacle if a topic that matches a pattern was never copied.
+func (f *findings) findSkipped(pattern string) []string {
 	matches, _ := matcher(pattern) // selectTopics has validated it
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(f.skipped)), func(name string) bool {
 		return f.skipped[name] != existsHere || !matches(name)
@@ -116,48 +117,50 @@ func (f *findings) checkSkipped(pattern string) error {
 	if len(names) == 0 {
 		return nil
 	}
-	return fmt.Errorf("topics that already exist here were not copied (%s); delete them here, "+
-		"or leave them out with `mirror update --topics`", joinSome(names))
+	return []string{fmt.Sprintf("topics that already exist here were not copied (%s); delete them here, "+
+		"or leave them out with `mirror update --topics`", joinSome(names))}
 }
 
-// checkOffsets returns an error if a group would repeat or skip records of the sorted topics.
-func (f *findings) checkOffsets(topics []string, keepHigher bool) error {
+// findDiffering returns obstacles if groups would repeat or skip records of the sorted topics.
+func (f *findings) findDiffering(topics []string, keepHigher bool) (obstacles []string) {
 	var higher []string
 	for _, d := range f.differing {
 		switch _, selected := slices.BinarySearch(topics, d.Topic); {
 		case !selected:
 		case d.Here < d.Source:
-			return fmt.Errorf("%v; stop its members here, so that the offset can be copied", d)
+			obstacles = append(obstacles, d.String()+"; stop its members here, so that the offset can be copied")
 		case !keepHigher:
 			higher = append(higher, d.String())
 		}
 	}
 	if len(higher) == 0 {
-		return nil
+		return obstacles
 	}
-	return fmt.Errorf("%s; take the source's offsets by deleting these here (`consumer-groups --delete-offsets`), "+
-		"or add --keep-offsets if the consumers have moved here", joinSome(higher))
+	return append(obstacles, joinSome(higher)+"; take the source's offsets by deleting these here "+
+		"(`consumer-groups --delete-offsets`), or add --keep-offsets if the consumers have moved here")
 }
 
-// checkComplete takes a sample, and returns the reason why the topics are not complete.
-func (r *runner) checkComplete(ctx context.Context, f *findings, topics []string, pattern string) (err error) {
+// findIncomplete takes a sample, and returns the reasons why the topics are not complete.
+func (r *runner) findIncomplete(ctx context.Context, f *findings, topics []string, pattern string) (reasons []string) {
+	add := func(format string, args ...any) { reasons = append(reasons, fmt.Sprintf(format, args...)) }
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
 	var partitions []wire.TopicPartition
 	for _, name := range topics {
 		from, exists := f.topics[name]
 		if !exists && r.s.partitionCount(name, r.s.state().topics[name]) > 0 {
-			return fmt.Errorf("topic %s was deleted at the source; keep its copy with `mirror failover --topics`", name)
+			add("topic %s was deleted at the source; keep its copy with `mirror failover --topics`", name)
 		}
 		for index := range int32(len(from.Partitions)) {
 			partitions = append(partitions, wire.TopicPartition{Topic: name, Partition: index})
 		}
 	}
 	source, _ := r.source() // syncLocked has opened it
-	next := sample{topics: pattern, offsets: map[groupPartition]int64{}}
-	if next.ends, err = source.Ends(ctx, partitions); err != nil {
-		return fmt.Errorf("reading the source's end offsets: %w", err)
+	ends, err := source.Ends(ctx, partitions)
+	if err != nil {
+		return append(reasons, "reading the source's end offsets: "+err.Error())
 	}
+	next := sample{topics: pattern, ends: ends, offsets: map[groupPartition]int64{}}
 	for _, g := range f.groups {
 		for _, o := range g.Offsets {
 			if _, selected := next.ends[o.TopicPartition]; selected {
@@ -166,32 +169,38 @@ func (r *runner) checkComplete(ctx context.Context, f *findings, topics []string
 		}
 	}
 	next.since = time.Now()
-	if r.sample = r.sample.after(next); r.sample.change != "" && r.sample.since.Equal(next.since) {
-		return errors.New(r.sample.change)
+	r.sample = r.sample.after(next)
+	busy := r.sample.change != "" && r.sample.since.Equal(next.since)
+	if busy {
+		add("%s", r.sample.change)
 	}
 	for _, tp := range partitions {
 		switch report := f.reports[tp]; {
 		case report.Problem != "":
-			return fmt.Errorf("%s: %s", tp, report.Problem)
+			add("%s: %s", tp, report.Problem)
+		case busy: // lag is then expected
 		case !report.Copying:
-			return fmt.Errorf("%s is not being copied yet", tp)
+			add("%s is not being copied yet", tp)
 		case report.End != next.ends[tp] || !report.Replicated:
-			return fmt.Errorf("%s is replicated up to offset %d of %d", tp, report.End, next.ends[tp])
+			add("%s is replicated up to offset %d of %d", tp, report.End, next.ends[tp])
 		case report.OpenTransaction && !r.link.Once:
-			return fmt.Errorf("%s has an open transaction at the source", tp)
+			add("%s has an open transaction at the source", tp)
 		}
 	}
 	cluster, live := source.(Cluster)
 	if !live {
-		return nil
+		return reasons
 	}
 	consumers, err := cluster.Consumers(ctx) // they may commit rarely
 	for _, topic := range slices.Sorted(maps.Keys(consumers)) {
 		if slices.Contains(topics, topic) {
-			return fmt.Errorf("group %s still consumes %s at the source", consumers[topic], topic)
+			add("group %s still consumes %s at the source", consumers[topic], topic)
 		}
 	}
-	return err
+	if err != nil {
+		add("reading the source's groups: %v", err)
+	}
+	return reasons
 }
 
 // selectTopics returns the link's topics that match a pattern and are still mirrored.

@@ -31,6 +31,34 @@ func (s *Service) origins(_ context.Context, _ struct{}) (map[string]topicOrigin
 	return origins, nil
 }
 
+// isOriginOf reports whether a topic of the source is a copy of the one with its name here.
+func (s *Service) isOriginOf(name string, from SourceTopic, o topicOrigin) bool {
+	local := s.o.Broker.Metadata.Topic(name)
+	return local != nil && o.ID == topicID(from.ID) && o.Origin == Origin{s.o.Broker.ClusterID, topicID(local.ID)}
+}
+
+// checkNotReversal catches a forgotten --reverse. The link would skip the topics, and the usual
+// remedy, deleting them here, would lose the records that were never copied.
+func (s *Service) checkNotReversal(ctx context.Context, link linkNode, source Cluster,
+	topics map[string]SourceTopic) error {
+	matches, _ := matcher(link.Topics) // it was validated
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(topics)), func(name string) bool {
+		return link.excludes(name) || s.o.Broker.Metadata.Topic(name) == nil || !matches(name)
+	})
+	var origins map[string]topicOrigin
+	if len(names) > 0 { // the call fails with Kafka, or without Describe on the cluster
+		_ = command.Call(ctx, source.Request, originsCommand, struct{}{}, &origins)
+	}
+	names = slices.DeleteFunc(names, func(name string) bool {
+		return !origins[name].Finished || !s.isOriginOf(name, topics[name], origins[name])
+	})
+	if len(names) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the source has mirrored topics from this cluster (%s); add --reverse to follow it, "+
+		"or leave them out of --topics", joinSome(names))
+}
+
 // findReversed returns the topics that the source has mirrored from this cluster, with their ids there.
 func (s *Service) findReversed(ctx context.Context, link linkNode, source Source,
 	topics map[string]SourceTopic, truncate bool) (map[string]topicID, error) {
@@ -44,8 +72,7 @@ func (s *Service) findReversed(ctx context.Context, link linkNode, source Source
 	reversed := map[string]topicID{}
 	for name, o := range origins {
 		switch local := s.o.Broker.Metadata.Topic(name); {
-		case local == nil || !matches(name) || o.ID != topicID(topics[name].ID):
-		case o.Origin != Origin{s.o.Broker.ClusterID, topicID(local.ID)}:
+		case local == nil || !matches(name) || !s.isOriginOf(name, topics[name], o):
 		case !o.Finished:
 			return nil, fmt.Errorf("the source still mirrors %s from this cluster; promote or fail it over there first", name)
 		case len(topics[name].Partitions) < len(local.Partitions):

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -171,9 +172,11 @@ func aRecreatedTopicStops(name string, from, to *cluster) {
 	from.create(name, 1)
 	from.produce(name, "w x", "y z")
 	from.must(from.trim(name, 1))
-	to.shows("mirror status --name "+name, name+" stopped", "created again", "failover", "--truncate")
+	to.shows("mirror status --name "+name, name+" stopped", "created again", "failover", "--truncate",
+		"--topics '"+name+"'", to.addrs[0])
+	to.shows("why "+name, "read-only", "link "+name, "created again")
 	to.has(name, "a b")
-	to.run("mirror resume --truncate --name " + name)
+	to.run("mirror resume --truncate --name "+name, "set-aside.")
 	to.has(name, "x y z")
 }
 
@@ -184,9 +187,11 @@ func missedTombstonesStopThePartition(name string, from, to *cluster) {
 	to.has(name, "gone=1 kept=1")
 	to.run("mirror pause --name " + name)
 	from.produce(name, "gone=")
-	isClean := func(c *cluster) error { return contains("^"+c.values(name), "^kept=1 filler=") }
+	isClean := func(c *cluster) error { return contains("^"+c.values(name), "^kept=1 filler") }
+	fillers := 0
 	from.eventually(func() error {
-		from.produce(name, "filler=1")
+		fillers++
+		from.produce(name, fmt.Sprintf("filler%d=1", fillers))
 		return isClean(from)
 	})
 	to.run("mirror resume --name " + name)

@@ -35,7 +35,8 @@ func TestFromThreeKafkaNodes(t *testing.T) {
 }
 
 func TestFromTheOldestKafka(t *testing.T) {
-	kafka := real.Kafka(t, "2.8.2", 1, real.ZooKeeper(t), small...)
+	// Before 3.1 a tombstone stays for as long as the cleaner merges new records into its segment.
+	kafka := real.Kafka(t, "2.8.2", 1, real.ZooKeeper(t), with("log.segment.bytes=1024")...)
 	from := connect(t, []string{kafka.Addr})
 	to, _ := single(t)
 	for name, run := range cases {

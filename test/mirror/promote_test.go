@@ -27,6 +27,7 @@ func TestPromoteWaitsForEqualOffsets(t *testing.T) {
 	to.promote("t", "--topics t-first") // only the selected topics count
 
 	to.shows(promoteBriefly+" --keep-offsets", "changed nothing", "live has no offset in t-0", "stop its members")
+	to.shows(promoteBriefly, "stop its members", "group tried has offset 4") // all obstacles at once
 	member.Close()
 	const higher = "group tried has offset 4 in t-0 here, and 2 at the source"
 	to.shows(promoteBriefly, "changed nothing", higher, "--delete-offsets", "--keep-offsets")

@@ -145,6 +145,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		{"mirror pause --name n --topics t", "does not apply"},
 		{create + " --name a/b --topics t", "a link's name"},
 		{create + " --name n --topics (", "regular expression"},
+		{create + " --name n --topics *", "'.*'"},
 		{create + " --name n --topics t --acls", "needs an authorizer"},
 		{create + " --name n --topics t --reverse", "has mirrored none"},
 		{create + " --name n --topics t --truncate", "only with --reverse"},
@@ -159,9 +160,11 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 
 	from.create("__internal", 1)
 	from.create("t", 1)
+	to.run(create+" --name typo --topics tt", "mirrors no topic")
+	to.shows("mirror promote --name typo --timeout 300ms --quiet-period 1ms", "changed nothing", "mirrors no topic")
 	to.run(create+" --name n --topics .*", "1 topic ")
 	to.fails(create+" --name n --topics t", "already exists")
-	to.run(create+" --name second --topics t", "link n mirrors it")
+	to.run(create+" --name second --topics other,t{1,2}", "link n mirrors it")
 }
 
 func TestRateLimit(t *testing.T) {

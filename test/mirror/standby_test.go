@@ -72,6 +72,7 @@ func TestADrillDoesNotTruncateThePrimary(t *testing.T) {
 	primary.produce("t", "b")
 	primary.fails("mirror create --reverse --name t --topics t --source "+standby.addrs[0],
 		"(t: up to 1)", "--truncate", "drill")
+	primary.fails("mirror create --name t --topics t --source "+standby.addrs[0], "add --reverse")
 	primary.run("mirror status", "no links")
 	primary.produce("t", "c")
 

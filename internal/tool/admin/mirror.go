@@ -2,7 +2,9 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,7 +43,7 @@ var mirrorOptions = []cli.Option{
 	{Name: "name", Arg: "String: name", Text: "The link."},
 	{Name: "source", Arg: "String: servers", Text: "HOST:PORT of the source, as this cluster's brokers reach it."},
 	{Name: "source-config", Arg: "String: file", Text: "Client properties for the source: TLS and SASL."},
-	{Name: "topics", Arg: "String: regex", Text: "The topics to mirror, or those of the link to act on."},
+	{Name: "topics", Arg: "String: regex", Text: "The topics to mirror or act on. Commas separate patterns."},
 	{Name: "acls", Text: "Also copy the ACLs of mirrored topics, groups and transactional ids."},
 	{Name: "rate-limit", Arg: "Long: bytes per second", Text: "What each broker may fetch for the link; 0 is no limit."},
 	{Name: "replication-factor", Arg: "Integer: replicas",
@@ -53,7 +55,7 @@ var mirrorOptions = []cli.Option{
 	{Name: "timeout", Arg: "String: duration", Default: "60s", Text: "How long to wait."},
 	{Name: "quiet-period", Arg: "String: duration", Default: "6s",
 		Text: "How long the source must have no writes and commits before promote proceeds."},
-	{Name: "yes", Text: "Do not ask for confirmation."},
+	{Name: "yes", Text: "Do not ask for confirmation on a terminal."},
 }
 
 const (
@@ -129,10 +131,21 @@ func durationOption(a *cli.Args, name string) (time.Duration, error) {
 	return d, nil
 }
 
+// joinPatterns turns a list, as MirrorMaker takes it, into one pattern. No topic has a comma in its name.
+func joinPatterns(list string) string {
+	bracketsOrComma := regexp.MustCompile(`\{[^}]*\}|\[[^\]]*\]|\s*,\s*`)
+	return bracketsOrComma.ReplaceAllStringFunc(list, func(match string) string {
+		if strings.TrimSpace(match) == "," {
+			return "|"
+		}
+		return match
+	})
+}
+
 func parseMirrorRequest(c *cli.Call) (r mirror.Request, err error) {
 	a := c.Args
-	r.Link = mirror.Link{Name: a.Text("name"), ID: wire.NewUUID().String(), Topics: a.Text("topics"), ACLs: a.Has("acls"),
-		Source: strings.Join(client.BootstrapAddresses(a.Text("source")), ",")}
+	r.Link = mirror.Link{Name: a.Text("name"), ID: wire.NewUUID().String(), ACLs: a.Has("acls"),
+		Topics: joinPatterns(a.Text("topics")), Source: strings.Join(client.BootstrapAddresses(a.Text("source")), ",")}
 	r.Reverse, r.Truncate, r.KeepOffsets = a.Has("reverse"), a.Has("truncate"), a.Has("keep-offsets")
 	if a.Has("source") && !cli.ValidServers(a.Text("source")) {
 		return r, cli.Usage("--source takes HOST:PORT, or several separated by commas.")
@@ -199,10 +212,13 @@ func runMirror(c *cli.Call) error {
 		return err
 	}
 	defer m.kafka.Close()
-	if m.request.Reverse || m.request.Truncate {
-		if err := c.Confirm("Records in this cluster that the source does not have will be set aside."); err != nil {
-			return err
-		}
+	if m.request.Truncate {
+		err = c.Confirm("Records in this cluster that the source does not have will be set aside.")
+	} else if m.request.Reverse {
+		err = c.Confirm("The topics become read-only in this cluster.")
+	}
+	if err != nil {
+		return err
 	}
 	switch action.word {
 	case "promote":
@@ -212,7 +228,9 @@ func runMirror(c *cli.Call) error {
 	default:
 		err = m.send(action.command)
 	}
-	if err != nil {
+	if errors.Is(err, command.ErrUnsupported) {
+		return fmt.Errorf("%w; --bootstrap-server names the destination", err)
+	} else if err != nil {
 		return err
 	}
 	return m.print(action.word)

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"text/tabwriter"
 
 	"barnabas/internal/mirror"
@@ -37,6 +39,29 @@ func (s *ClusterStatus) addLinks(ctx context.Context, k *kgo.Client) {
 	}
 }
 
+// whyMirrored explains a topic that a link fills. A controller that does not respond is reported already.
+func whyMirrored(ctx context.Context, controller *kgo.Broker, topic string) (reasons []string) {
+	ctx, cancel := context.WithTimeout(ctx, whyTimeout)
+	defer cancel()
+	var links []mirror.LinkStatus
+	_ = command.Call(ctx, controller.Request, mirror.StatusCommand, mirror.Request{}, &links)
+	for _, l := range links {
+		for _, t := range l.Topics {
+			if t.Name != topic || t.State == mirror.Finished {
+				continue
+			}
+			reasons = append(reasons, fmt.Sprintf("Topic %s is read-only: link %s copies it from %s (state: %s). "+
+				"See barnabas mirror status.", topic, l.Name, l.Source, t.State))
+			for _, p := range t.Partitions {
+				if p.Problem != "" {
+					reasons = append(reasons, fmt.Sprintf("Partition %d is not being copied: %s.", p.Partition, p.Problem))
+				}
+			}
+		}
+	}
+	return reasons
+}
+
 func linkProblems(l mirror.LinkStatus) []string {
 	problems := slices.Clone(l.Problems)
 	for _, t := range l.Topics {
@@ -61,6 +86,9 @@ func (m *mirrorCall) print(action string) (err error) {
 		}
 		m.Printf("Link %s from %s is %s: %s (pattern %s).\n",
 			l.Name, l.Source, l.State, cli.Counted(len(l.Topics), "topic"), l.Link.Topics)
+		if len(l.Topics)+len(l.Skipped)+len(l.Problems) == 0 && action != "update" && l.State == mirror.Mirroring {
+			m.Printf("Warning: it mirrors no topic yet. The pattern must match whole names that the link may describe.\n")
+		}
 		if l.RateLimit > 0 && l.State != mirror.Finished {
 			m.Printf("The rate limit is %d bytes per second and broker.\n", l.RateLimit)
 		}
@@ -71,6 +99,10 @@ func (m *mirrorCall) print(action string) (err error) {
 			err = errors.Join(err, m.printTopics(l))
 		}
 		m.printNotes(l)
+	}
+	if m.request.Truncate {
+		m.Printf("\nRecords that differ go to set-aside.TOPIC-PARTITION.* in the log directories. The file names have " +
+			"their offsets.\nThese files expire; see docs/operate/set-aside.md.\n")
 	}
 	if action == "delete" {
 		m.Printf("\nDeleted the link. Its topics and their records remain.\n")
@@ -121,15 +153,22 @@ func (m *mirrorCall) printTopics(l mirror.LinkStatus) error {
 }
 
 func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
-	var missing, expired []string
-	stopped := false
+	var missing, caughtUp, expired, stopped []string
 	for _, t := range l.Topics {
 		for _, p := range t.Partitions {
-			if stopped = stopped || p.Stopped; p.Expired > 0 {
+			if p.Stopped {
+				stopped = append(stopped, regexp.QuoteMeta(t.Name))
+			}
+			if p.Expired > 0 {
 				expired = append(expired, fmt.Sprintf("%s-%d: %d", t.Name, p.Partition, p.Expired))
 			}
 			if t.State == mirror.Finished && !t.Promoted {
-				missing = append(missing, fmt.Sprintf("%s-%d: %s", t.Name, p.Partition, describeShortfall(p)))
+				line := fmt.Sprintf("%s-%d: %s", t.Name, p.Partition, describeShortfall(p))
+				if p.Lag == 0 && !p.OpenTransaction {
+					caughtUp = append(caughtUp, line)
+				} else {
+					missing = append(missing, line)
+				}
 			}
 		}
 	}
@@ -144,12 +183,15 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 	list("ACLs that exist only here; remove those that were revoked at the source", l.LocalACLs, mostListed)
 	list("Configs that are invalid here; one that concerns cleanup turns it off", l.RejectedConfigs, mostListed)
 	list("Offsets that the source deleted before they were copied", expired, mostListed)
-	list("What may be missing after the failover", missing, len(missing))
+	missing = append(missing, caughtUp...)
+	list("What may be missing after the failover, besides topics that the link had not seen", missing, len(missing))
 	list("Problems", linkProblems(l), mostListed)
-	if stopped {
-		m.Printf("\nA stopped partition keeps its records. The choices are:\n"+
-			"  keep them and allow writes:        barnabas mirror failover --name %s --topics TOPIC\n"+
-			"  set aside what differs, and go on: barnabas mirror resume --name %[1]s --topics TOPIC --truncate\n", l.Name)
+	if len(stopped) > 0 {
+		options := fmt.Sprintf("%s --name %s --topics '%s'", typedOptions(m.Call, "bootstrap-server", "command-config"),
+			l.Name, strings.Join(slices.Compact(stopped), "|"))
+		m.Printf("\nA stopped partition keeps its records. To keep them and allow writes:\n"+
+			"  barnabas mirror failover %s\nTo set aside what differs, and go on:\n"+
+			"  barnabas mirror resume %[1]s --truncate\n", strings.TrimSpace(options))
 	}
 }
 

@@ -123,6 +123,8 @@ func Why(ctx context.Context, admin *kadm.Client, k *kgo.Client, topic string) (
 			return nil, err
 		}
 		reasons = append(reasons, seen...)
+	} else if !slices.Contains(silent, meta.Controller) {
+		reasons = append(reasons, whyMirrored(ctx, k.Broker(int(meta.Controller)), topic)...)
 	}
 	for _, p := range meta.Topics[topic].Partitions.Sorted() {
 		if out := outOf(p.Replicas, p.ISR); strangers[p.Leader] && len(out) > 0 {
