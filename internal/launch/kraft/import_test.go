@@ -220,7 +220,8 @@ func TestTheStartConfigHasDynamicKeyStores(t *testing.T) {
 	s := newSite(t, "4.4")
 	s.properties[key] = "/removed.jks"
 	s.append(encode(configRecord, 4, "1", key, "/renewed.jks"))
-	if c, complete := StartConfig(s.options()); !complete || c.ForListener("PLAINTEXT").String("ssl.keystore.location") != "/renewed.jks" {
+	c, complete := StartConfig(s.options())
+	if !complete || c.ForListener("PLAINTEXT").String("ssl.keystore.location") != "/renewed.jks" {
 		t.Errorf("got %+v, %v", c.Describe([]string{key}), complete)
 	}
 }
