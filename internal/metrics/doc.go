@@ -16,4 +16,10 @@
 //  2. Every value is measured. A Kafka metric without an equivalent is absent.
 //  3. Each label value that a client can choose has a limit on its cardinality.
 //  4. A port whose rule file restricts access enforces that, or stays closed.
+//
+// # Consumer lag
+//
+// A group's coordinator reports its lag. At each scrape it sends one ListOffsets request to
+// each leader and waits up to 2 s; without a response it uses its own replica, if it has
+// one.
 package metrics

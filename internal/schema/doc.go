@@ -26,4 +26,15 @@
 //
 // The package starts no goroutine. A Registry's lock guards its cache and is not held
 // across requests.
+//
+// # Compared with Java Avro
+//
+// Verdicts and stored text equal those of Java Avro 1.12.2 on 4,000 generated pairs. Unlike
+// Java, this package requires a name to be defined before its use, and gives a verdict
+// where a field's name and aliases match the writer's more than once.
+//
+// # Tests
+//
+// Java Avro is the oracle: go test -tags soak ./internal/schema checks the recorded
+// verdicts and 50,000 new pairs, and -update records again.
 package schema

@@ -22,4 +22,17 @@
 //  6. A required move that is impossible is listed with its partition and reason.
 //  7. Only a move that an operator requires fills a disk beyond the limit. Directories on
 //     one file system share its space.
+//
+// # Tolerances and placement
+//
+// A partition's replicas per rack differ by at most one, where the racks have enough
+// brokers. So do the brokers' replica counts, per topic and in total, where racks and disks
+// allow. Swapping large replicas for small ones brings brokers within 10% (or 256 MiB) of
+// the mean size. Leaders are evened out by reordering replicas. Directories get bytes in
+// proportion to the size of their disks.
+//
+// A new topic avoids cordoned brokers and those that have filled their disks, and gives its
+// remainders to the brokers with the fewest replicas. Added partitions continue Kafka's
+// pattern on the same brokers. A broker puts a new log in the directory with the fewest
+// logs among those that are not cordoned or above the limit.
 package balance

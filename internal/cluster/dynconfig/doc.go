@@ -18,4 +18,13 @@
 // Locks, in order: Follower.serial, Watcher.serial, Watcher.mu. The first two are
 // channels, held across ZooKeeper calls and callbacks. Watcher.mu is held across
 // neither. Goroutines live only within a call of Run.
+//
+// # Stale reads and concurrent changes
+//
+// A server may lag its ensemble, and sync does not reveal a deposed leader. So a broker
+// confirms a possibly stale read with a barrier through the quorum, which takes a zxid, but
+// changes no znode and needs no permission.
+//
+// A change made through a broker is conditional on the version it read, and is committed
+// together with its notification.
 package dynconfig

@@ -45,4 +45,17 @@
 //     replaces a later one, and none changes while a partition has no leader.
 //  13. Once share groups are in use, an only replica that may have lost its tail leads in a
 //     new epoch, which shows them the offsets that are used again.
+//
+// # Restarts
+//
+// After a controlled shutdown, a broker registers at once. After kill -9 it waits until the
+// controller has removed it from the ISRs that have another live member, or there has been
+// no controller for 3 seconds; a single broker does not wait. After a power loss, or with a
+// new disk, it first waits for its old session to expire. Started on a copy of a live
+// broker's directory, it exits with "broker.id is taken" after the session timeout, and the
+// live broker is unaffected.
+//
+// The generation is a counter in each log directory, with a copy in ZooKeeper. A broker
+// whose replicated logs have grown raises both every
+// replica.high.watermark.checkpoint.interval.ms (5 seconds, at least 1) and at shutdown.
 package membership

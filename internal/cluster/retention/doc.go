@@ -14,4 +14,10 @@
 //     Peers that are down count for the first hour, if it shares a partition with one.
 //  3. Invariants 1 and 2 yield in a log directory that is low on space. What expires then
 //     stays above the shared start offset until a leader has expired it too.
+//
+// # Expiry for lack of space
+//
+// The other replicas are not told of the log start offset that results, even if this one
+// leads later. They keep those records until a leader deletes later ones, retention.bytes
+// is reached, or retention.ms has passed again.
 package retention

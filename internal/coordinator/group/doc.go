@@ -32,4 +32,10 @@
 //     the assignment is stored before it is sent.
 //  7. A share group is assigned only partitions whose offsets are initialized, and
 //     has at most one change of its offsets in flight.
+//
+// # When records are written
+//
+// A classic group is written when the leader's assignment arrives, when the last member
+// leaves, and when a static member gets a new id. Offsets committed in a transaction take
+// effect at its commit marker.
 package group

@@ -41,4 +41,15 @@
 //     recompressed as a stream. Where that is impossible (unframed snappy, format
 //     conversion, per-record errors), at most two are validated at a time. Many small
 //     requests that each expand to the limit therefore cannot exhaust memory.
+//
+// # Format conversion
+//
+// Messages in Produce v0 to v2 are converted to one v2 batch, with the topic's codec or,
+// for "producer", their own. A v0 message has no timestamp, so its record gets -1 or the
+// append time.
+//
+// Fetch v0 and v1 receive format v0; Fetch v2 and v3 receive format v1. Newer batches are
+// down-converted for the response: headers and control batches are dropped, a compressed
+// batch becomes one wrapper, and an uncompressed batch is sent from the fetch offset on. A
+// zstd batch ends the response with UNSUPPORTED_COMPRESSION_TYPE (76).
 package record

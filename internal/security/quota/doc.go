@@ -17,4 +17,10 @@
 //     Further clients share one meter per configured entity.
 //  3. A meter is evicted only when its bucket is full, so eviction forgives
 //     nothing.
+//
+// # Precedence
+//
+// As in Kafka, the first match applies: the named user, then the default user, each with
+// the named client id, the default one, or none; then the named client id, then the default
+// one. Usage is counted per combination that the match specifies.
 package quota

@@ -74,4 +74,10 @@
 // or the lack of a valid snapshot is ErrCorrupt, and no file is changed. If
 // the newest snapshot is corrupt, recovery uses the previous one, whose logs are
 // retained. filestore_test.go and recovery_test.go list the cases.
+//
+// # Snapshots
+//
+// A snapshot is taken in the background once the logs since the last one reach both 16 MiB
+// and a quarter of its size. The last two snapshots are kept, with the logs since the older
+// one.
 package keeper

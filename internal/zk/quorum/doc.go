@@ -54,4 +54,20 @@
 // # On disk
 //
 // docs/internals/formats/quorum.md describes the files; log.go shows the layout of the log.
+//
+// # Snapshots and recovery
+//
+// The log is rewritten at each start and after each snapshot. A snapshot is taken after 4
+// MiB of log or half the size of the last one, whichever is more, and whenever another
+// member asks for one. Until the new log has durably replaced the old one, each frame goes
+// to both.
+//
+// An invalid last frame is dropped only if a crash explains it: it ends early, or one of
+// its 512-byte sectors is zeros. After any other corruption, the node changes nothing until
+// a leader has admitted it under a new directory id, renames quorum to quorum.old and
+// copies the leader's snapshot. A sole voter fails to start instead.
+//
+// A log that ends before an index that the leader has seen acknowledged was rolled back,
+// and is set aside at once. Other rollbacks show only if they make two members apply
+// different entries; the one in the minority is then set aside too.
 package quorum

@@ -45,4 +45,9 @@
 // for the life of the client, one per connection writes and pings, and one forwards
 // events while the reader of Events lags. All have exited when Close returns. No call
 // starts a goroutine.
+//
+// # Connecting
+//
+// Names are resolved again for each attempt, and every address of a name is tried. An
+// attempt gets the session timeout divided by the number of addresses, at most 10 s.
 package zookeeper

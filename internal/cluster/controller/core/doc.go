@@ -34,4 +34,20 @@
 //     that leader cannot reach it either (see suspects.go).
 //  11. An eligible replica holds every committed record. It is elected only if no
 //     member of the ISR can be (see eligible.go).
+//
+// # Electing the most complete log
+//
+// The latest epoch is not always the committed one: a leader of epoch 6 may commit a record
+// of epoch 4 at an offset where a short-lived leader of epoch 5 had appended its own. So a
+// new leader whose log lacks an epoch after an uncommitted record first saves its lineage
+// in ZooKeeper: the last 100 epochs of its log. The epochs that are missing between those,
+// or before the leader's own, are superseded. The election counts each log without them,
+// and awaits an absent replica that may hold the records they displaced.
+//
+// A broker that was already down is not awaited, if .barnabas_absent_replicas proves that
+// it holds no more. For an unregistered follower, its leader records its own log end
+// offset. That counts if the former leader's log still reaches the offset, and the follower
+// has not registered since. An unreachable but registered broker could fetch from any
+// leader, so all other replicas must have an entry. One that fails together with them,
+// before it has left the ISR, is awaited.
 package core
