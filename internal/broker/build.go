@@ -246,7 +246,7 @@ func (b *Broker) serve(ctx context.Context) error {
 		Admission: b.admission, MemoryLimit: memoryLimit, QueuedBytes: requestMemory(c, memoryLimit),
 		SendBuffer: c.Int("socket.send.buffer.bytes"), ReceiveBuffer: c.Int("socket.receive.buffer.bytes"),
 		Metrics: b.metrics.Enabled(), SlowRequest: c.Duration("slow.request.threshold.ms"),
-		WatchRead: b.disk.WatchRead, Logger: b.log.With("part", "server"),
+		WatchRead: b.disk.WatchRead, OpenSpool: b.openSpool, Logger: b.log.With("part", "server"),
 	})
 	if err != nil {
 		return err

@@ -40,13 +40,19 @@
 // requests fall back on a reserve, and unauthenticated clients have a budget of
 // their own. When descriptors run out, idle connections are evicted (evict.go).
 //
+// No rule can predict which senders will finish their frames, and the bytes of those that do
+// not can fill any budget. So when requests wait for memory, frames that stay incomplete
+// move to a temporary file, the spool, and return once they are complete (body.go). Frames
+// that wait behind them move too, or each in turn would hold the memory for as long.
+//
 // # Locks
 //
 // conn.mu guards a connection's in-flight queue and the ownership of its socket; it is
 // never held during I/O. The right to write is a token (conn.mu.turn), held during
 // writes and while the socket changes owner. Server.mu guards the set of connections,
 // parking.mu the parked ones, connLimit.mu the counts. parking.mu and the poller's
-// lock may be taken under conn.mu; no others of these are held together.
+// lock may be taken under conn.mu; no others of these are held together. spool.mu is
+// held while the spool's file is created, when no frame has a block.
 //
 // # Invariants
 //
@@ -60,8 +66,8 @@
 //  6. Time spent waiting for memory never counts as the client's stall.
 //  7. An unauthenticated client holds only login memory while the server waits
 //     for it.
-//  8. Frames that arrive slowly stop growing, all but one, at three quarters of
-//     the request budget, so they delay only each other.
-//  9. Frames that begin quickly and then slow down can fill the request budget.
-//     Producers whose earlier frames arrived quickly have memory outside it.
+//  8. While the spool has room, an incomplete frame holds memory that others wait for
+//     only during its first spoolAfter of reading, however its bytes arrive.
+//  9. A frame in the spool holds no budget, and waits for none until it is complete
+//     or the spool rejects it. No byte is lost when a write to the spool fails.
 package server

@@ -7,62 +7,25 @@ import (
 	"time"
 
 	"barnabas/internal/api"
-	"barnabas/internal/sys/admission"
 )
 
-const (
-	readAhead = 4 << 10
-	// firstGrowth is what is allocated ahead of a frame's bytes, unless the connection has
-	// already sent a larger frame or memory is scarce.
-	firstGrowth = 64 << 10
-	// A frame that takes longer than slowFrame to arrive leaves part of the budget to others.
-	slowFrame = 500 * time.Millisecond
-	// One that will be complete within soon, at its rate so far, leaves only half of that part.
-	soon = 3 * time.Second
-	// Once a frame has begun, each minProgress bytes must arrive within Options.Stall, or
-	// within Stall/stallChecks while others wait for memory.
-	minProgress = 4 << 10
-	stallChecks = 15
-)
+const readAhead = 4 << 10
 
 var (
-	errIdle                 = errors.New("idle timeout (connections.max.idle.ms)")
-	errFrameSize            = errors.New("invalid frame size")
-	errStalled              = errors.New("timeout reading an incomplete request")
-	errStalledHoldingMemory = errors.New("timeout reading an incomplete request while others wait for memory (queued.max.request.bytes)")
+	errIdle      = errors.New("idle timeout (connections.max.idle.ms)")
+	errFrameSize = errors.New("invalid frame size")
+	errStalled   = errors.New("timeout reading an incomplete request")
 )
-
-// pace is how quickly a frame arrives.
-type pace int
-
-const (
-	fastPace pace = iota
-	moderatePace
-	slowPace
-)
-
-// paceOf judges a frame by the time spent reading it, and by its age, which includes waits for memory.
-func paceOf(have, size int, reading, age time.Duration) pace {
-	switch {
-	case reading <= slowFrame:
-		return fastPace
-	case age.Seconds()*float64(size-have) <= soon.Seconds()*float64(have):
-		return moderatePace
-	}
-	return slowPace
-}
 
 // frameReader splits a connection's byte stream into frames.
 type frameReader struct {
 	c       *conn
 	buf     []byte // readAhead bytes; nil until something is read
 	r, w    int
-	filled  int       // size of the largest frame since the last slow one; that much may be allocated ahead
+	filled  int       // size of the largest frame so far; that much may be allocated ahead
 	armed   time.Time // when the idle deadline was set
 	stalled bool      // the current deadline is that of an incomplete frame
 	frame   frame     // the frame being read
-	// partial is the frame's share of budgets.receiving, until it is complete.
-	partial admission.Claim
 }
 
 // next reads a frame into in.frame. A large one is charged as it arrives.
@@ -212,136 +175,4 @@ func (in *frameReader) classify(err error, begun bool) error {
 		return nil
 	}
 	return errIdle
-}
-
-// body reads a frame into a buffer that grows as the bytes arrive.
-func (in *frameReader) body(f *frame) error {
-	defer in.partial.Release()
-	bypassed := in.bypass(f)
-	if !bypassed && !in.grow(f, in.firstSize(f), fastPace) {
-		return errShutdown
-	}
-	ahead := bypassed || (f.budget == in.c.s.memory.requests && len(f.buf.b) > firstGrowth)
-	have := copy(f.buf.b[:min(f.size, len(f.buf.b))], in.buf[in.r+4:in.w])
-	in.r += 4 + have
-	due := 0 // the offset to reach within Options.Stall of begun
-	var begun, firstRead time.Time
-	var took time.Duration // to receive the frame so far
-	step := in.c.s.o.Stall / stallChecks
-	for have < f.size {
-		if ahead && took > slowFrame {
-			ahead = !in.shrink(f, have)
-		}
-		if have == len(f.buf.b) {
-			if !in.grow(f, min(f.size, 2*have), paceOf(have, f.size, took, time.Since(firstRead))) {
-				return errShutdown
-			}
-			due = have // waiting for memory is not the client's stall
-		}
-		to := min(f.size, len(f.buf.b))
-		if have >= due {
-			begun, due = time.Now(), min(f.size, have+minProgress)
-			in.c.nc.SetReadDeadline(begun.Add(step))
-			in.stalled = true
-		}
-		asked := time.Now()
-		if firstRead.IsZero() {
-			firstRead = asked
-		}
-		m, err := in.c.nc.Read(f.buf.b[have:to])
-		have, took = have+m, took+time.Since(asked)
-		if isTimeout(err) {
-			switch {
-			case in.c.s.stopping():
-				return errStalled
-			case time.Since(begun) >= in.c.s.o.Stall:
-				return errStalled
-			case f.budget != nil && f.budget.Waiting()+in.c.s.memory.receiving.Waiting() > 0:
-				return errStalledHoldingMemory
-			}
-			in.c.nc.SetReadDeadline(time.Now().Add(step))
-			continue
-		}
-		if err != nil {
-			return err
-		}
-	}
-	if in.filled = max(in.filled, f.size); took > slowFrame {
-		in.filled = 0
-	}
-	return nil
-}
-
-// bypass allocates a whole frame from half of the overflow budget, if incomplete frames make
-// memory scarce and the connection has sent one of that size quickly (invariant 9).
-func (in *frameReader) bypass(f *frame) bool {
-	b := &in.c.s.memory
-	if f.budget != b.requests || !b.scarce() || !in.c.isBulk(f) {
-		return false
-	}
-	n := bufferSize(f.size)
-	if n > bufferSize(in.filled) || !b.overflow.TryLeaving(&f.claim, int64(n), b.overflow.Limit()/2) {
-		return false
-	}
-	f.budget, f.buf = b.overflow, getBuffer(f.size)
-	return true
-}
-
-// shrink gives up what was allocated ahead for a frame that has turned out to be slow, and
-// charges the rest like any other's. So that bypass has room again, that may exceed the
-// request budget by an eighth. It returns false if even that is in use.
-func (in *frameReader) shrink(f *frame, have int) bool {
-	b, n := &in.c.s.memory, bufferSize(max(have, smallFrame))
-	var claim admission.Claim
-	if !b.requests.TryLeaving(&claim, int64(n), -b.requests.Limit()/8) {
-		return false
-	}
-	smaller := getBuffer(n)
-	copy(smaller.b, f.buf.b[:have])
-	putBuffer(f.buf)
-	f.claim.Release()
-	f.budget, f.claim, f.buf = b.requests, claim, smaller
-	in.partial.Release()
-	b.receiving.Charge(&in.partial, int64(n))
-	return true
-}
-
-// firstSize returns how much of a frame is allocated before its bytes arrive.
-func (in *frameReader) firstSize(f *frame) int {
-	n, b := f.size, &in.c.s.memory
-	if n > firstGrowth && (n > in.filled || f.budget != b.requests) {
-		n = firstGrowth
-	}
-	if f.budget == b.requests && b.scarce() {
-		return min(n, smallFrame)
-	}
-	return n
-}
-
-// grow replaces the frame's buffer with one of at least n bytes, charged to the budget
-// first (invariant 8). It returns false if the connection is closing.
-func (in *frameReader) grow(f *frame, n int, p pace) bool {
-	had := 0
-	if f.buf != nil {
-		had = len(f.buf.b)
-	}
-	more, b := int64(bufferSize(n)-had), &in.c.s.memory
-	switch {
-	case f.budget != b.requests:
-	case p == fastPace, f.claim.Overdraws(): // the frames that fill b.receiving may be waiting for this one
-		b.receiving.Charge(&in.partial, more)
-	case p == moderatePace && b.receiving.TryLeaving(&in.partial, more, (b.receiving.Limit()-b.requests.Limit())/2):
-	case !b.receiving.Take(&in.partial, more, in.c.interrupted):
-		return false
-	}
-	if f.budget != nil && !f.budget.Take(&f.claim, more, in.c.interrupted) {
-		return false
-	}
-	bigger := getBuffer(n)
-	if f.buf != nil {
-		copy(bigger.b, f.buf.b)
-		putBuffer(f.buf)
-	}
-	f.buf = bigger
-	return true
 }

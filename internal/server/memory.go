@@ -25,9 +25,8 @@ const (
 // delays only its own kind of traffic.
 type budgets struct {
 	requests  *admission.Memory // frames and decoded requests
-	receiving *admission.Memory // the part of requests that holds incomplete frames
 	reserve   *admission.Memory // small requests and brokers, once requests is exhausted
-	overflow  *admission.Memory // large requests other than Produce, once requests is exhausted; see also bypass
+	overflow  *admission.Memory // large requests other than Produce, once requests is exhausted
 	login     *admission.Memory // large frames before authentication
 	responses *admission.Memory
 }
@@ -42,16 +41,12 @@ func newBudgets(o *Options) budgets {
 	share := DefaultBudget(o.MemoryLimit)
 	return budgets{
 		requests:  o.Admission.Memory("request_memory", o.QueuedBytes),
-		receiving: o.Admission.Memory("receive_memory", o.QueuedBytes/4*3),
 		reserve:   o.Admission.Memory("reserve_memory", max(share/4, minBudget)),
 		overflow:  o.Admission.Memory("overflow_memory", max(share/4, minBudget)),
 		login:     o.Admission.Memory("login_memory", max(share/16, minBudget)),
 		responses: o.Admission.Memory("response_memory", max(share/2, minBudget)),
 	}
 }
-
-// scarce reports whether incomplete frames hold so much that none may allocate ahead from requests.
-func (b *budgets) scarce() bool { return b.receiving.Used() > b.receiving.Limit()/4 }
 
 // budgetForLarge returns the budget for a frame above smallFrame.
 func (c *conn) budgetForLarge(f *frame) *admission.Memory {

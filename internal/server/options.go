@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/security"
 	"barnabas/internal/security/quota"
 	"barnabas/internal/sys/admission"
+	"barnabas/internal/sys/vfs"
 )
 
 // ErrProtocol is returned by New for a listener whose security settings do not match
@@ -58,6 +59,9 @@ type Options struct {
 	// QueuedBytes is queued.max.request.bytes, the memory for frames and decoded
 	// requests; optional: an eighth of MemoryLimit, at most 256 MiB.
 	QueuedBytes int64
+	// OpenSpool creates a file for incomplete frames that vanishes when it is closed, and says
+	// how large it may grow; optional: they stay in memory.
+	OpenSpool func() (file vfs.File, limit int64, err error)
 	// SendBuffer and ReceiveBuffer are socket.send.buffer.bytes and
 	// socket.receive.buffer.bytes; 0 or less leaves them to the system.
 	SendBuffer, ReceiveBuffer int
@@ -84,6 +88,9 @@ func (o *Options) fill() error {
 	}
 	if o.WatchRead == nil {
 		o.WatchRead = func(_ string, read func() error) { _ = read() }
+	}
+	if o.OpenSpool == nil {
+		o.OpenSpool = func() (vfs.File, int64, error) { return nil, 0, errors.ErrUnsupported }
 	}
 	if o.MemoryLimit <= 0 {
 		o.MemoryLimit = admission.Unlimited

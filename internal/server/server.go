@@ -22,6 +22,8 @@ type Server struct {
 	connLimit   *connLimit
 	throttle    acceptThrottle
 	memory      budgets
+	spool       *spool
+	incomplete  atomic.Int64 // the memory of large frames that are still arriving, after authentication
 	descriptors *admission.Meter
 	warnings    logburst.Limiter[string]
 	counters    counters
@@ -58,7 +60,7 @@ func New(o Options) (*Server, error) {
 	o.Limits.fill()
 	s.connLimit = newConnLimit(o.Limits)
 	s.connLimit.evictIdle = s.evictIdle
-	s.memory = newBudgets(&o)
+	s.memory, s.spool = newBudgets(&o), newSpool(&o)
 	s.descriptors = o.Admission.Meter("connections", "", int64(o.Limits.Descriptors), s.connLimit.usage)
 	s.mu.conns = make(map[*conn]struct{})
 	s.mu.listeners = make(map[string]*Listener)

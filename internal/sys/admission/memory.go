@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Memory is a budget of bytes. One claim at a time may overdraw it, so that
@@ -80,6 +81,12 @@ func (m *Memory) Charge(c *Claim, n int64) {
 // Take adds n bytes to c, waiting for them if necessary. It returns false if
 // cancel is closed first. The caller releases c in either case.
 func (m *Memory) Take(c *Claim, n int64, cancel <-chan struct{}) bool {
+	return m.TakeUnless(c, n, cancel, nil, 0)
+}
+
+// TakeUnless is Take that calls giveUp at a positive interval while it waits. If that returns
+// true, it stops waiting, and reports whether the bytes were added nonetheless.
+func (m *Memory) TakeUnless(c *Claim, n int64, cancel <-chan struct{}, giveUp func() bool, every time.Duration) bool {
 	if n <= 0 || m.Try(c, n) {
 		return true
 	}
@@ -93,19 +100,31 @@ func (m *Memory) Take(c *Claim, n int64, cancel <-chan struct{}) bool {
 		return true
 	}
 	m.Reached("requests wait for memory")
-	select {
-	case <-w.granted:
-		return true
-	case <-cancel:
+	for tick := time.Tick(every); ; { // nil if every is 0
+		select {
+		case <-w.granted:
+			return true
+		case <-cancel:
+			m.withdraw(entry)
+			return false
+		case <-tick:
+			if giveUp() {
+				m.withdraw(entry)
+				return w.isGranted()
+			}
+		}
 	}
+}
+
+// withdraw removes a waiter from the queue, unless it has been served.
+func (m *Memory) withdraw(entry *list.Element) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !w.isGranted() {
+	if !entry.Value.(*waiter).isGranted() {
 		m.mu.queue.Remove(entry)
 		m.waiting.Add(-1)
 		m.grantLocked()
 	}
-	return false
 }
 
 func (w *waiter) isGranted() bool {
@@ -152,10 +171,6 @@ func (c *Claim) Release() {
 	}
 	m.grantLocked()
 }
-
-// Overdraws reports whether c has the right to overdraw. All waiters then depend on its
-// release, so its holder must not wait for anything that they hold.
-func (c *Claim) Overdraws() bool { return c.overdraft }
 
 // EndOverdraft passes the right to overdraw to the next waiter, although c keeps its
 // bytes. It is for a claim that another limit now bounds. c may be nil.
