@@ -85,6 +85,15 @@ func eachAtOnce(n int, f func(i int)) {
 
 // applyShareOp runs op if this broker is its coordinator.
 func (b *Broker) applyShareOp(ctx context.Context, op *share.Op) share.Result {
+	result := b.runShareOp(ctx, op)
+	// Without the epochs of the leader's log, the state could not be checked against it.
+	if op.Kind == share.Read && result.Code == wire.FencedLeaderEpoch && len(op.Epochs) > 0 {
+		return b.readAfterRestore(ctx, *op)
+	}
+	return result
+}
+
+func (b *Broker) runShareOp(ctx context.Context, op *share.Op) share.Result {
 	topic := b.Metadata.Topic(ShareStateTopic)
 	if topic == nil || len(topic.Partitions) == 0 {
 		return share.Result{Code: wire.NotCoordinator}

@@ -19,4 +19,5 @@
 //  5. A delayed deletion by a group coordinator does not remove a later initialization.
 //  6. The read by which a new leader fences the former ones also drops what the state says
 //     about records that are not in its log, so their offsets are delivered again.
+//  7. The leader epoch of a state goes back only if ZooKeeper's has, as after a restore.
 package share

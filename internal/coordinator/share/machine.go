@@ -29,6 +29,8 @@ type Op struct {
 	Kind Kind
 	Key  delivery.Key
 	delivery.Stored
+	// Replaces is a stored leader epoch that does not fence this Read (invariant 7).
+	Replaces int32
 }
 
 // Result is the response to an Op. Its ranges must not be modified.
@@ -161,7 +163,7 @@ func (m *Machine) apply(op *Op, now time.Time, out *coordinator.Effects) Result 
 		return Result{Code: wire.InvalidRequest, Message: "The share partition is not initialized."}
 	case op.LeaderEpoch < 0:
 		return Result{Code: wire.InvalidRequest, Message: "The leader epoch cannot be a negative number."}
-	case op.LeaderEpoch < s.LeaderEpoch:
+	case op.LeaderEpoch < s.LeaderEpoch && op.Replaces != s.LeaderEpoch:
 		return Result{Code: wire.FencedLeaderEpoch}
 	case op.Kind == Write:
 		return write(op, s, now, out)
@@ -177,8 +179,8 @@ func read(op *Op, s *stored, now time.Time, out *coordinator.Effects) Result {
 	if n := len(s.Ranges); n > 0 {
 		end = s.Ranges[n-1].Last + 1
 	}
-	at := s.divergence(op)
-	if at >= end {
+	at := min(s.divergence(op), end)
+	if at == end && op.LeaderEpoch > s.LeaderEpoch { // only a snapshot can lower the epoch
 		change := delivery.Stored{LeaderEpoch: op.LeaderEpoch, Start: s.Start, Complete: s.Complete, Epochs: op.Epochs}
 		update(op.Key, s, change, now, out)
 		return Result{Stored: s.Stored}

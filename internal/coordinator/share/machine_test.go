@@ -35,7 +35,11 @@ func (w *world) step(f func(*coordinator.Effects)) any {
 }
 
 func (w *world) do(kind Kind, s delivery.Stored) Result {
-	return w.step(func(out *coordinator.Effects) { w.m.Apply(&Op{kind, key, s}, nil, time.Time{}, out) }).(Result)
+	return w.apply(&Op{Kind: kind, Key: key, Stored: s})
+}
+
+func (w *world) apply(op *Op) Result {
+	return w.step(func(out *coordinator.Effects) { w.m.Apply(op, nil, time.Time{}, out) }).(Result)
 }
 
 func loaded(t *testing.T) *world {
@@ -149,5 +153,22 @@ func TestANewLeaderRewindsTheStateToWhereTheLogsDiverge(t *testing.T) {
 				t.Errorf("%s, %s read: got %+v, want %d to %d", name, attempt, r, c.start, c.end)
 			}
 		}
+	}
+}
+
+func TestAReadLowersOnlyTheLeaderEpochThatItReplaces(t *testing.T) {
+	w := loaded(t)
+	for _, s := range writes {
+		w.do(Write, s)
+	}
+	w.do(Read, delivery.Stored{LeaderEpoch: 5})
+	op := &Op{Kind: Read, Key: key, Replaces: 4}
+	if code := w.apply(op).Code; code != wire.FencedLeaderEpoch {
+		t.Errorf("replacing another epoch: %v", code)
+	}
+	op.Replaces = 5
+	w.apply(op)
+	if got := w.do(Read, delivery.Stored{}); !reflect.DeepEqual(got.Stored, afterWrites) {
+		t.Errorf("got %+v", got)
 	}
 }
