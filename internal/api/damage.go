@@ -55,6 +55,9 @@ func (b *Broker) whyTopicID(topic string) (reasons []string) {
 func (b *Broker) integrity(dir string) wire.Integrity {
 	i := b.Storage.Integrity(dir)
 	i.TierProblem = b.tierProblem()
+	if b.Shares.Delivery != nil {
+		i.StuckLetters = b.Shares.Delivery.StuckTopics()
+	}
 	for _, u := range b.Replicas.Unidentified() {
 		if u.Log.Dir() == dir {
 			i.AddDamaged(u.Log.Partition().Topic)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -89,8 +90,14 @@ func waitingLettersTakeNoLocks(q queue) {
 		expect(q.t, m.acknowledge(acks(first, first+99, reject)), "ok")
 	}
 	q.awaitLag(500)
+	reported := func() bool {
+		out, _, err := real.Try(q.t, patience, exec.Command(real.Binary(q.t), "status", "--bootstrap-server", q.addr))
+		return err != nil && strings.Contains(out, "cannot write dead letters; see barnabas why TOPIC for "+q.name)
+	}
+	real.Until(q.t, patience, "status reports the letters", reported)
 	q.letters(q.deadLetterTopic(), 500)
 	q.awaitLag(0)
+	real.Until(q.t, patience, "status no longer reports them", func() bool { return !reported() })
 }
 
 // The only worker holds offset 0 throughout, and then a last attempt too.

@@ -26,7 +26,8 @@ type Broker struct {
 	CanRebuild bool  // it can rebuild an offline replica in another of its directories
 	Unlisted   int   // logs of partitions that the snapshot lacks
 
-	TierProblem string // why its tiered storage fails or lags
+	TierProblem  string   // why its tiered storage fails or lags
+	StuckLetters []string // topics whose dead letters it cannot write
 }
 
 // Dir is a log directory.

@@ -141,7 +141,7 @@ func describeBroker(ctx context.Context, b Backend, broker *balance.Broker) ([]k
 		dir := balance.Dir{Path: d.Dir, Offline: d.ErrorCode != 0, Cordoned: all || d.IsCordoned || slices.Contains(cordoned, d.Dir)}
 		if integrity := wire.IntegrityIn(&d.UnknownTags); integrity != nil {
 			dir.Damaged, dir.DamagedTopics = integrity.Damaged, integrity.DamagedTopics
-			broker.TierProblem = integrity.TierProblem
+			broker.TierProblem, broker.StuckLetters = integrity.TierProblem, integrity.StuckLetters
 		}
 		if d.TotalBytes > 0 {
 			dir.Total, dir.Usable = max(d.TotalBytes-wire.ReservedIn(&d.UnknownTags), d.UsableBytes), d.UsableBytes

@@ -25,6 +25,8 @@ type Integrity struct {
 	ScrubAgeMs int64 `json:"scrub_age_ms"`
 	// TierProblem is the broker's problem with tiered storage, the same on each directory.
 	TierProblem string `json:"tier_problem,omitempty"`
+	// StuckLetters is the broker's topics whose dead letters cannot be written, the same on each directory.
+	StuckLetters []string `json:"stuck_dead_letters,omitempty"`
 }
 
 // AddDamaged counts a damaged replica of a topic.

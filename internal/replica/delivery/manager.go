@@ -211,6 +211,23 @@ func (m *Manager) Stuck(topic string) (all []StuckLetters) {
 	return all
 }
 
+// StuckTopics returns the sorted topics that have any.
+func (m *Manager) StuckTopics() (topics []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, group := range m.mu.groups {
+		for _, p := range group {
+			p.mu.Lock()
+			if p.mu.letterErr != nil {
+				topics = append(topics, p.Replica.Topic)
+			}
+			p.mu.Unlock()
+		}
+	}
+	slices.Sort(topics)
+	return slices.Compact(topics)
+}
+
 // Stats describes a Manager for metrics.
 type Stats struct {
 	Counts

@@ -38,7 +38,7 @@ func StatusCommand() *cli.Command {
 		Purpose: "This tool shows the state of a cluster on one screen: brokers, the metadata quorum, disks, skew, unhealthy partitions and moves in progress.",
 		Long: "The exit status is 0 if the cluster is healthy, 1 if it could not be described, 2 if it is degraded, and 3 if a partition is offline or below min.insync.replicas. " +
 			"Degraded means that a broker, voter or log directory is down, a broker is suspect or cannot reach another, a replica is out of sync or damaged, a disk is above the limit, moves are stalled, the backup is late, a mirror link has a problem, " +
-			"or the loss of one rack would stop a partition that can be placed better. Skew alone is healthy.",
+			"dead letters cannot be written, or the loss of one rack would stop a partition that can be placed better. Skew alone is healthy.",
 		Example: []string{"barnabas status --bootstrap-server localhost:9092", "barnabas status --output json"},
 		Options: []cli.Option{cli.Bootstrap, cli.CommandConfig},
 		Run:     runStatus,
@@ -186,6 +186,9 @@ func (s *ClusterStatus) addBrokers(c *balance.Cluster, diskLimit int) {
 		}
 		if b.TierProblem != "" {
 			s.degrade("tiered storage on broker %d: %s", b.ID, b.TierProblem)
+		}
+		if len(b.StuckLetters) > 0 {
+			s.degrade("broker %d cannot write dead letters; see barnabas why TOPIC for %s", b.ID, someTopics(b.StuckLetters))
 		}
 		for _, d := range b.Dirs {
 			if d.Offline {
