@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"syscall"
 )
 
 // Version is the Kafka release whose scripts these commands match; --version prints it
@@ -136,7 +137,7 @@ func (c *Command) Execute(call *Call, args []string) error {
 	if err == nil {
 		err = c.Run(call)
 	}
-	if errors.Is(err, context.Canceled) && call.Context.Err() != nil {
+	if (errors.Is(err, context.Canceled) || errors.Is(err, syscall.EPIPE)) && call.Context.Err() != nil {
 		return ErrReported // interrupted by a signal or a closed pipe
 	}
 	var bad *UsageError
