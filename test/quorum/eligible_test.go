@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"strings"
 	"testing"
 
 	"barnabas/test/real"
@@ -25,4 +26,22 @@ func TestTwoNodesServeAfterACleanStopOfAllThree(t *testing.T) {
 		}
 	}
 	l.verify()
+}
+
+func TestTopicsCommandShowsEligibleReplicas(t *testing.T) {
+	t.Parallel()
+	// Each page of DescribeTopicPartitions has one partition.
+	nodes := real.NewQuorum(t, 2, append([]string{"max.request.partition.size.limit=1"}, quick...)...)
+	real.ListEachOther(nodes[0])
+	nodes[1].Roles, nodes[1].Voters = "broker", nodes[0].Voters
+	real.StartNodes(t, nodes...)
+	startLoad(t, nodes, 2).stop()
+	describe := "topics --describe --topic load --bootstrap-server " + nodes[0].Addr
+	awaitAll := func(text string) {
+		real.Until(t, timeout, text, func() bool { return strings.Count(run(t, describe), text) == 3 })
+	}
+	awaitAll("\tElr: N/A\tLastKnownElr: N/A\n")
+	nodes[1].Stop()
+	awaitAll("\tIsr: 1\tElr: 2\tLastKnownElr: \n")
+	contains(t, run(t, describe+" --output json"), `"elr"`)
 }

@@ -162,7 +162,7 @@ func runTopics(c *cli.Call) error {
 		case c.Args.Has("list"):
 			return listTopics(c, admin)
 		case c.Args.Has("describe"):
-			return describeTopics(c, admin)
+			return describeTopics(c, admin, k)
 		case c.Args.Has("alter") && c.Args.Has("replication-factor"):
 			return changeReplicationFactor(c, admin, k)
 		case c.Args.Has("alter"):

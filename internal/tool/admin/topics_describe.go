@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // uuid writes an id as Kafka's Uuid does.
@@ -48,9 +49,12 @@ type partitionReport struct {
 	Offline   []int32 `json:"offline,omitempty"`
 	Adding    []int32 `json:"addingReplicas,omitempty"`
 	Removing  []int32 `json:"removingReplicas,omitempty"`
+
+	ELR          []int32 `json:"elr,omitempty"`
+	LastKnownELR []int32 `json:"lastKnownElr,omitempty"`
 }
 
-func describeTopics(c *cli.Call, admin *kadm.Client) error {
+func describeTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	a := c.Args
 	var names []string
 	var all kadm.TopicDetails
@@ -84,6 +88,7 @@ func describeTopics(c *cli.Call, admin *kadm.Client) error {
 			}
 		}
 	}
+	addEligible(c.Context, k, reports)
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"topics": append([]topicReport{}, reports...)})
 	}
@@ -199,7 +204,10 @@ func (r topicReport) print(c *cli.Call) {
 			slices.Sort(p.Adding)
 			fmt.Fprintf(c.Out, "\tAdding Replicas: %s\tRemoving Replicas: %s", cli.JoinInts(p.Adding, ","), cli.JoinInts(p.Removing, ","))
 		}
-		if !c.Args.Has("zookeeper") { // Kafka 2.8 did not print them
+		// Without any, scripts expect N/A, which Kafka prints for a ZooKeeper cluster.
+		if len(p.ELR)+len(p.LastKnownELR) > 0 {
+			fmt.Fprintf(c.Out, "\tElr: %s\tLastKnownElr: %s", cli.JoinInts(p.ELR, ","), cli.JoinInts(p.LastKnownELR, ","))
+		} else if !c.Args.Has("zookeeper") { // Kafka 2.8 did not print them
 			fmt.Fprint(c.Out, "\tElr: N/A\tLastKnownElr: N/A")
 		}
 		fmt.Fprintln(c.Out)
