@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/cluster/authorizer"
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/cluster/health"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
 	"barnabas/internal/coordinator/producers"
@@ -118,6 +119,8 @@ type Broker struct {
 	AllOurs func() bool
 	// Problems, optional, returns the findings of the failure detector.
 	Problems func() []string
+	// Standing, optional, returns whether the broker is cut off from its cluster.
+	Standing func() health.Standing
 	// Features holds the feature levels that are stored in ZooKeeper. If it is nil,
 	// ApiVersions lists no features.
 	Features Features

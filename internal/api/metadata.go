@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"barnabas/internal/cluster/health"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
@@ -142,6 +143,8 @@ func serveMetadata(b *Broker, q *Request) {
 			code = wire.TopicAuthorizationFailed
 		case badTopicName(name) != "":
 			code = wire.InvalidTopicException
+		case q.standing == health.Excluded: // it may have been created since
+			code = wire.LeaderNotAvailable
 		case create:
 			wanted = append(wanted, name)
 			continue
@@ -236,7 +239,7 @@ func (b *Broker) replyMetadata(q *Request, in *metadataRequest, results []metada
 	}
 	w := metadataWriter{
 		Writer: &q.W, throttle: q.throttleMillis(), stats: &q.Stats, version: q.Version, flexible: q.Version >= 9,
-		cluster: b.Metadata.Cluster(), listener: q.Conn.Listener,
+		cluster: b.clusterFor(q), listener: q.Conn.Listener,
 	}
 	if in.topicOps {
 		w.operations = func(topic string) int32 { return b.operations(q, acl.Topic, topic) }

@@ -34,6 +34,7 @@ func register(a API) struct{} {
 		panic("api: two files serve key " + a.Name)
 	}
 	a.Handle = a.Access.guard(a.Handle)
+	a.Handle = unlessExcluded(a)
 	a.Handle = metered(a)
 	registry[a.Key] = &a
 	return struct{}{}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"barnabas/internal/cluster/health"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security"
 	"barnabas/internal/security/quota"
@@ -51,6 +52,9 @@ type Conn struct {
 	// background is closed when the last background request has ended; owned by the
 	// connection's reading goroutine.
 	background chan struct{}
+
+	// referred is when an excluded broker first responded to Metadata; owned by the reading goroutine.
+	referred time.Time
 
 	quota connQuota
 	local bool // of Broker.Local
@@ -100,6 +104,8 @@ type Request struct {
 	Throttle time.Duration // how long the sender is muted for exceeding a quota
 	quotas   *quota.Client // nil if no quota applies
 
+	standing health.Standing // of the broker, when the request arrived
+
 	// Cancel may be set by a handler that returns with the request pending. It is called
 	// once if the connection closes or the server shuts down while the request still
 	// waits, and must end the request soon.
@@ -111,7 +117,13 @@ type Request struct {
 }
 
 // Done sends what W and Inserts hold.
-func (q *Request) Done() { q.end(Respond) }
+func (q *Request) Done() {
+	if reason := q.reasonToClose(); reason != nil {
+		q.last(reason)
+		return
+	}
+	q.end(Respond)
+}
 
 // Skip ends a request that has no response (acks=0).
 func (q *Request) Skip() { q.end(NoResponse) }

@@ -64,7 +64,7 @@ var decisions = []string{
 	"internal/zk/keeper/prepare.go", "internal/zk/keeper/quota.go", "internal/zk/keeper/session.go", "internal/zk/keeper/snapshot.go", "internal/zk/keeper/tree.go", "internal/zk/keeper/watch.go",
 	"internal/zk/keeper/replicated.go", "internal/zk/quorum/bootstrap.go", "internal/zk/quorum/roster.go",
 	"internal/security/quota/bucket.go", "internal/security/quota/limits.go",
-	"internal/cluster/health/detector.go", "internal/cluster/health/verdict.go",
+	"internal/cluster/health/detector.go", "internal/cluster/health/verdict.go", "internal/cluster/health/standing.go",
 	"internal/replica/isr.go",
 	"internal/storage/manifest/plan.go",
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"barnabas/internal/api"
+	"barnabas/internal/cluster/health"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 )
@@ -39,6 +40,8 @@ func (s *Service) ready(inSync bool) error {
 		return errors.New("recovering logs or waiting to register")
 	case state != Running || src == nil:
 		return errors.New("shutting down")
+	case src.Health.Standing() == health.Excluded:
+		return api.ErrExcluded
 	case !src.Registered():
 		return errors.New("not registered in ZooKeeper")
 	case src.API.Metadata.Cluster().Broker(src.API.ID) == nil:

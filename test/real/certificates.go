@@ -25,6 +25,12 @@ type PEMStores struct {
 // PEM makes the files; the server is 127.0.0.1 and localhost.
 func PEM(t testing.TB) PEMStores {
 	t.Helper()
+	return PEMExpiring(t, time.Now().Add(-time.Minute))
+}
+
+// PEMExpiring is PEM with the time at which Expired expires.
+func PEMExpiring(t testing.TB, expiry time.Time) PEMStores {
+	t.Helper()
 	dir := t.TempDir()
 	authority, authorityKey := certificate(t, "authority", nil, nil)
 	other, otherKey := certificate(t, "another authority", nil, nil)
@@ -47,7 +53,7 @@ func PEM(t testing.TB) PEMStores {
 	server, serverKey := certificate(t, "server", authority, authorityKey)
 	client, clientKey := certificate(t, "client", authority, authorityKey)
 	alone, aloneKey := certificate(t, "alone", other, otherKey)
-	expired, expiredKey := certificate(t, "expired", authority, authorityKey)
+	expired, expiredKey := certificateUntil(t, expiry, "expired", authority, authorityKey)
 	return PEMStores{write("authority", authority, nil), write("server", server, serverKey), write("client", client, clientKey), write("alone", alone, aloneKey),
 		write("expired", expired, expiredKey)}
 }
@@ -55,16 +61,20 @@ func PEM(t testing.TB) PEMStores {
 // certificate makes one, of an authority if by is nil.
 func certificate(t testing.TB, name string, by *x509.Certificate, byKey *ecdsa.PrivateKey) (*x509.Certificate, *ecdsa.PrivateKey) {
 	t.Helper()
+	return certificateUntil(t, time.Now().Add(24*time.Hour), name, by, byKey)
+}
+
+func certificateUntil(
+	t testing.TB, expiry time.Time, name string, by *x509.Certificate, byKey *ecdsa.PrivateKey,
+) (*x509.Certificate, *ecdsa.PrivateKey) {
+	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := &x509.Certificate{
 		SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: name},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
-	}
-	if name == "expired" {
-		c.NotAfter = time.Now().Add(-time.Minute)
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: expiry,
 	}
 	if by == nil {
 		c.IsCA, c.BasicConstraintsValid, c.KeyUsage = true, true, x509.KeyUsageCertSign

@@ -63,6 +63,8 @@ type Monitor struct {
 	stopping   atomic.Bool   // see Leave
 	stopped    chan struct{} // capacity 1: the report says so
 	slowFor    int           // ticks for which DiskSlow stays set; owned by Run
+	standing   atomic.Int32  // a Standing; written by standingLoop
+	unanswered atomic.Int64  // ticks since a probe last succeeded
 	view       atomic.Pointer[View]
 	work       sync.WaitGroup
 
@@ -152,6 +154,8 @@ func (m *Monitor) Run(ctx context.Context) {
 			await(ctx, time.After(ticksPerTimeout/2*m.interval))
 		}
 	})
+	standingDue := make(chan struct{}, 1)
+	m.work.Go(func() { m.standingLoop(ctx, standingDue) })
 	if m.o.Witnessed {
 		m.work.Go(func() { m.witnessLoop(ctx) })
 		m.work.Go(func() { m.yieldLoop(ctx, failing) })
@@ -170,6 +174,7 @@ func (m *Monitor) Run(ctx context.Context) {
 			signal(demoted)
 		}
 		signal(ticked)
+		signal(standingDue)
 		timer.Reset(m.interval)
 	}
 }
@@ -186,6 +191,7 @@ func await[T any](ctx context.Context, ch <-chan T) bool {
 
 // tick reports whether no peer has responded for a timeout.
 func (m *Monitor) tick() (isolated bool) {
+	m.unanswered.Add(1)
 	var disk znode.Health
 	if full := len(m.o.FullDirs()); full >= len(m.o.LogDirs) {
 		disk.DiskFull = true

@@ -105,6 +105,9 @@ func (m *Monitor) probeLoop(ctx context.Context, id peerID, p *probe) {
 
 // record passes the outcome of a probe to the detector.
 func (m *Monitor) record(id peerID, err error) {
+	if err == nil {
+		m.unanswered.Store(0)
+	}
 	rejected := rejectedCredentials(err)
 	ownFault := rejected && m.o.CertificateExpired()
 	m.mu.Lock()
@@ -130,7 +133,7 @@ func (m *Monitor) record(id peerID, err error) {
 // rejectedCredentials reports whether a TLS or SASL handshake failed although the
 // peer took part in it, which shows that this broker is not merely cut off.
 func rejectedCredentials(err error) bool {
-	if alert := (*net.OpError)(nil); errors.As(err, &alert) && alert.Op == "remote error" {
+	if isTLSAlert(err) {
 		return true // TLS 1.3 rejects a client's certificate after the handshake
 	}
 	var timeout interface{ Timeout() bool }
@@ -140,6 +143,12 @@ func rejectedCredentials(err error) bool {
 		}
 	}
 	return errors.Is(err, peer.ErrUnsafe) && !(errors.As(err, &timeout) && timeout.Timeout())
+}
+
+// isTLSAlert reports whether it was the peer that ended a TLS connection with an error.
+func isTLSAlert(err error) bool {
+	var alert *net.OpError
+	return errors.As(err, &alert) && alert.Op == "remote error"
 }
 
 // witnessLoop asks the quorum to commit whenever the only peer is silent. A majority of

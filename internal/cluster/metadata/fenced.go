@@ -32,3 +32,11 @@ func (c *Cache) Fenced(view *Cluster) []*Broker {
 	}
 	return slices.SortedFunc(maps.Values(fenced), func(a, b *Broker) int { return int(a.ID) - int(b.ID) })
 }
+
+// Others returns a cluster of all brokers that have been seen alive, except for one.
+func (c *Cluster) Others(self int32) *Cluster {
+	brokers := slices.AppendSeq(slices.Clone(c.Brokers), maps.Values(c.gone))
+	brokers = slices.DeleteFunc(brokers, func(b *Broker) bool { return b.ID == self })
+	slices.SortFunc(brokers, func(a, b *Broker) int { return int(a.ID) - int(b.ID) })
+	return &Cluster{ControllerID: -1, Brokers: brokers}
+}
