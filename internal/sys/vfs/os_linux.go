@@ -29,10 +29,16 @@ type osFile struct {
 	closed atomic.Bool
 }
 
+// openFile leaves access times alone: even with relatime, the first read after each append would
+// write the inode.
 func openFile(name string, flag int, perm fs.FileMode) (File, error) {
-	for {
+	for flag |= unix.O_NOATIME; ; {
 		fd, err := unix.Open(name, flag|unix.O_CLOEXEC, uint32(perm.Perm()))
 		if err == unix.EINTR {
+			continue
+		}
+		if err == unix.EPERM && flag&unix.O_NOATIME != 0 { // another user owns the file
+			flag &^= unix.O_NOATIME
 			continue
 		}
 		if err != nil {
