@@ -67,7 +67,8 @@ type Manager struct {
 	suspects atomic.Bool // some partition has a repairState.suspect
 	leaving  atomic.Bool // see Leave
 
-	replicated atomic.Bool // see Replicated
+	replicated  atomic.Bool   // see Replicated
+	viewChanges atomic.Uint64 // see Changes
 
 	failing atomic.Pointer[[]int32] // see SetFailing
 
@@ -136,6 +137,9 @@ func (m *Manager) FetchersChanged() {
 		m.updateFetcher(p)
 	}
 }
+
+// Changes returns a number that grows after a partition's role, replicas or log end offset has changed.
+func (m *Manager) Changes() uint64 { return m.viewChanges.Load() + m.o.Storage.Changes() }
 
 func (m *Manager) roleChanged(p *Partition) {
 	m.updateFetcher(p)

@@ -377,6 +377,7 @@ func (p *Partition) correctEnd() {
 
 // changed wakes all waiters after a role change. The caller does not hold p.role.
 func (p *Partition) changed() {
+	p.m.viewChanges.Add(1)
 	if v := p.view.Load(); v.Role == Leader {
 		// If only fsynced records count as replicated, those that an earlier process left in
 		// the page cache must be fsynced now: there may be no further append.

@@ -25,7 +25,7 @@ func (m *Manager) Abandon(tp wire.TopicPartition) error {
 	}
 	m.mu.Lock()
 	delete(m.mu.logs, tp)
-	m.mu.sorted.invalidate(tp)
+	m.tableChangedLocked(tp)
 	m.mu.Unlock()
 	m.placed = nil
 	if mv := m.moveOf(tp); mv != nil {

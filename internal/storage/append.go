@@ -362,10 +362,10 @@ func (l *Log) afterAppend(info AppendInfo, bytes int) error {
 	c := l.config.Load()
 	if l.unsyncedAt.Load() == 0 {
 		if now := l.dir().now().UnixMilli(); l.unsyncedAt.CompareAndSwap(0, now) {
-			l.touch()
 			l.syncWithin(c.FlushMs, now)
 		}
 	}
+	l.touch()
 	if n >= c.FlushMessages || l.visible {
 		return l.flushTo(info.LastOffset + 1)
 	}

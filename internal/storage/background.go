@@ -49,7 +49,7 @@ func (m *Manager) tick(now time.Time) {
 				}
 			}
 			if !d.exhausted.Load() {
-				m.flushTouched(d, now)
+				d.flushTouched(now.UnixMilli())
 				d.saveSynced()
 			}
 		}
@@ -62,7 +62,7 @@ func (m *Manager) tick(now time.Time) {
 		}
 	}
 	if due(&m.due.highWatermarks, now, b.Duration("replica.high.watermark.checkpoint.interval.ms")) {
-		each((*logDir).saveHighWatermarks)
+		each((*logDir).saveChangedHighWatermarks)
 	}
 	if due(&m.due.recoveryPoints, now, b.Duration("log.flush.offset.checkpoint.interval.ms")) {
 		each((*logDir).saveRecoveryPoints)
@@ -75,26 +75,50 @@ func (m *Manager) tick(now time.Time) {
 	}
 }
 
+// saveChangedHighWatermarks visits no log of an idle directory.
+func (d *logDir) saveChangedHighWatermarks(durable bool) error {
+	changes := d.changes.Load()
+	if changes == d.savedChanges {
+		return nil
+	}
+	d.savedChanges = changes
+	return d.saveHighWatermarks(durable)
+}
+
+// Changes returns a number that grows after a log was added or removed, or its end offset or high
+// watermark has changed. Periodic work can skip the logs while it stays the same.
+func (m *Manager) Changes() (n uint64) {
+	for _, d := range m.dirs {
+		n += d.changes.Load()
+	}
+	return n
+}
+
+// logsChanged is called after the directory has gained or lost a log, or one has a new config.
+func (d *logDir) logsChanged() {
+	d.changes.Add(1)
+	d.syncedDue.Store(true)
+}
+
 // touch schedules the log for the next tick.
 func (l *Log) touch() {
 	d := l.dir()
+	if d.changes.Add(1); l.touchedIn.Swap(d) == d {
+		return
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.mu.touched == nil {
-		d.mu.touched = map[*Log]struct{}{}
-	}
-	d.mu.touched[l] = struct{}{}
+	d.mu.touched = append(d.mu.touched, l)
 }
 
-// flushTouched saves the leader epochs of touched logs, and queues an fsync for those
-// whose records have waited long enough.
-func (m *Manager) flushTouched(d *logDir, now time.Time) {
+// flushTouched saves the leader epochs of touched logs, and notes when their records are due for an fsync.
+func (d *logDir) flushTouched(now int64) {
 	d.mu.Lock()
 	touched := d.mu.touched
-	d.mu.touched = nil
+	d.mu.touched = make([]*Log, 0, len(touched))
 	d.mu.Unlock()
-	var quiet, quietDue []*Log
-	for l := range touched {
+	for _, l := range touched {
+		l.touchedIn.CompareAndSwap(d, nil)
 		state := l.state.Load()
 		if l.dir() != d || state == unloaded { // it has moved, or is still loading
 			l.touch()
@@ -107,13 +131,29 @@ func (m *Manager) flushTouched(d *logDir, now time.Time) {
 			d.fail(err)
 			return
 		}
-		since := l.unsyncedAt.Load()
-		if since == 0 {
-			continue
+		if since := l.unsyncedAt.Load(); since != 0 {
+			d.unsynced[l], d.flushAt = struct{}{}, min(d.flushAt, since+l.flushWait())
 		}
-		wait := min(syncAfter.Milliseconds(), l.config.Load().FlushMs)
-		waited := now.UnixMilli() - since
-		switch isDue := max(waited, -waited) >= wait; { // the clock may have been set back
+	}
+	if now >= d.flushAt || d.flushAt-now > syncAfter.Milliseconds() { // the clock may have been set back
+		d.flushDue(now)
+	}
+}
+
+// flushWait returns how long records may stay unsynced, in ms.
+func (l *Log) flushWait() int64 { return min(syncAfter.Milliseconds(), l.config.Load().FlushMs) }
+
+// flushDue queues an fsync for the logs whose records have waited long enough.
+func (d *logDir) flushDue(now int64) {
+	logs := d.unsynced
+	d.unsynced, d.flushAt = map[*Log]struct{}{}, now+syncAfter.Milliseconds()
+	var quiet, quietDue []*Log
+	for l := range logs {
+		since, wait := l.unsyncedAt.Load(), l.flushWait()
+		switch isDue := max(now-since, since-now) >= wait; {
+		case since == 0 || l.state.Load() != loaded:
+		case l.dir() != d:
+			l.touch()
 		case l.quiet() && isDue:
 			quietDue = append(quietDue, l)
 		case l.quiet():

@@ -38,8 +38,7 @@ func (d *logDir) flushQuiet() {
 	}
 	device := d.deviceOf(d.path)
 	for i, l := range logs {
-		// The partition's directory can be a mount point, and the segment a link.
-		covered := synced && device >= 0 && d.deviceOf(l.active().Path()) == device
+		covered := synced && l.isOn(device)
 		l.maintenance.Lock()
 		movedOrTruncated := l.dir() != d || l.changes.Load() != changes[i]
 		if !covered || movedOrTruncated {
@@ -49,6 +48,16 @@ func (d *logDir) flushQuiet() {
 		}
 		l.maintenance.Unlock()
 	}
+}
+
+// isOn reports whether the log is written to a file system. Its directory can be a mount point, and
+// its segment a link.
+func (l *Log) isOn(device int64) bool {
+	name := l.path()
+	if l.state.Load() == loaded && l.active().Size.Load() > 0 {
+		name = l.active().Path()
+	}
+	return device >= 0 && l.dir().deviceOf(name) == device
 }
 
 // deviceOf identifies the file system of a file, or returns -1.

@@ -133,3 +133,50 @@ func TestAQuietLogOnAnotherFileSystemIsFsynced(t *testing.T) {
 		t.Fatalf("recovery points %d and %d, want 1 and 0", logs[0].RecoveryPoint(), logs[1].RecoveryPoint())
 	}
 }
+
+func TestShutdownFsyncsALogOnAnotherFileSystem(t *testing.T) {
+	c := newClock()
+	fsys, syncs := countOf(vfs.NewMem(), vfs.OpSync, func(name string) bool {
+		return strings.Contains(name, "/t-0/") && strings.HasSuffix(name, layout.LogSuffix)
+	})
+	m := open(t, options(t, mounted{fsys}, c))
+	quietLogs(t, m, c)
+	must(t, m.Close())
+	if *syncs == 0 {
+		t.Fatal("the segment was left to the sync of another file system")
+	}
+}
+
+func TestAnIdleDirectoryNoticesEachChange(t *testing.T) {
+	c := newClock()
+	m := open(t, options(t, vfs.NewMem(), c))
+	defer m.Close()
+	l := quietLogs(t, m, c)[0]
+	d := l.dir()
+	for _, step := range []struct {
+		name   string
+		change func()
+		saved  int64 // -1 for no high watermark
+	}{
+		{"append", func() { appendPlain(t, l, 1, c.Now().UnixMilli(), "v") }, 0},
+		{"commit", func() { l.RaiseHighWatermark(2) }, 2},
+		{"truncation", func() { must(t, l.TruncateTo(1)) }, 1},
+		{"full truncation", func() { must(t, l.TruncateFullyAndStartAt(7)) }, 7},
+		{"deletion", func() { must(t, m.Delete(l.tp)) }, -1},
+	} {
+		m.Tick(c.advance(syncAfter))
+		idle := m.Changes()
+		if m.Tick(c.advance(syncAfter)); m.Changes() != idle || d.syncedDue.Load() {
+			t.Fatalf("not idle before the %s", step.name)
+		}
+		if step.change(); m.Changes() == idle {
+			t.Fatalf("the %s was not counted", step.name)
+		}
+		m.Tick(c.advance(syncAfter))
+		saved, err := d.highWatermarks.Read()
+		must(t, err)
+		if got, ok := saved[l.tp]; ok != (step.saved >= 0) || got != max(step.saved, 0) {
+			t.Fatalf("after the %s, the checkpoint has %d (%v), want %d", step.name, got, ok, step.saved)
+		}
+	}
+}

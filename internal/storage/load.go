@@ -209,6 +209,7 @@ func (l *Log) publishLoaded(segs []*segment.Segment, p *producerstate.State, poi
 	l.flushed.Store(l.recovery.Load())
 	l.cleaned.Store(min(l.cleaned.Load(), end))
 	l.hw.Store(min(max(l.hw.Load(), l.start.Load()), end))
+	defer l.dir().changes.Add(1)
 	if end > l.recovery.Load() {
 		l.unsyncedAt.Store(l.dir().now().UnixMilli())
 		l.unsynced.Store(quietBytes) // or each crash would add to the next recovery

@@ -48,6 +48,8 @@ type Log struct {
 	unstable atomic.Int64 // first unstable offset, or -1
 	epochs   leaderepoch.Cache
 
+	touchedIn atomic.Pointer[logDir] // whose next tick visits it
+
 	// Unsynced state.
 	unsynced        atomic.Int64 // bytes appended since the last checkpoint
 	unsyncedAt      atomic.Int64 // ms of the first append since the last background flush, 0: none
@@ -225,7 +227,13 @@ func (l *Log) Config() *config.Topic { return l.config.Load() }
 
 // SetConfig replaces the topic's configuration; it takes effect at the next
 // append, roll or round of retention.
-func (l *Log) SetConfig(c *config.Topic) { l.config.Store(c) }
+func (l *Log) SetConfig(c *config.Topic) {
+	l.config.Store(c)
+	l.dir().logsChanged()
+	if l.unsyncedAt.Load() != 0 { // flush.ms may have changed
+		l.touch()
+	}
+}
 
 // Err returns nil while the log is usable, and otherwise ErrOffline, ErrClosed or the
 // load error.
@@ -314,6 +322,7 @@ func (l *Log) RaiseHighWatermark(offset int64) {
 
 // highWatermarkMoved recomputes the first unstable offset.
 func (l *Log) highWatermarkMoved() {
+	l.dir().changes.Add(1)
 	if l.unstable.Load() < 0 {
 		return
 	}

@@ -67,6 +67,15 @@ type logDir struct {
 	// synchronous is syncedFile, and hasSynced whether it exists. Owned by the manager's tick.
 	synchronous checkpoint.OffsetFile
 	hasSynced   bool
+	syncedDue   atomic.Bool // a log may belong in it
+
+	changes      atomic.Uint64 // see Manager.Changes
+	savedChanges uint64        // at the last periodic checkpoint of high watermarks; owned by the manager's tick
+
+	// unsynced holds the logs that wait for a background flush, none of which is due before flushAt
+	// (ms). Owned by the manager's tick.
+	unsynced map[*Log]struct{}
+	flushAt  int64
 
 	setAside setaside.List
 	damage   damageCounters
@@ -86,7 +95,7 @@ type logDir struct {
 		grown    []grownSegment    // see writeBack
 		soon     []*Log            // see stagger
 		quiet    []*Log            // see flushQuiet
-		touched  map[*Log]struct{} // logs with pending writes
+		touched  []*Log            // logs with pending writes
 		begun    map[*Log]struct{} // see saveBegunEpochs
 		unhashed []*Log            // see hashQueued
 		removals []removal

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -137,8 +138,10 @@ func Open(o Options) (*Manager, error) {
 			path: path, fs: cache.Fs, log: o.Logger, events: logburst.New(o.Logger, eventsPerSecond), clock: o.Now,
 			logs: m.everyLog, left: map[wire.TopicPartition]bool{}, wake: make(chan struct{}, 1), grew: make(chan struct{}, 1),
 			soon: make(chan struct{}, 1), begun: make(chan struct{}, 1), becameLow: m.unconfirmed.wake, policy: o.Retention,
+			unsynced: map[*Log]struct{}{},
 		}
 		d.volume = segment.Volume{Cache: cache, Fail: d.fail}
+		d.logsChanged()
 		m.dirs = append(m.dirs, d)
 	}
 	if err := m.openDirs(); err != nil {
@@ -205,7 +208,7 @@ func (m *Manager) openDir(d *logDir) error {
 			}
 		}
 		m.mu.logs[tp] = l
-		m.mu.sorted.invalidate(tp)
+		m.tableChangedLocked(tp)
 	}
 	m.canceled = append(m.canceled, f.canceled...)
 	for _, name := range f.futures {
@@ -368,7 +371,7 @@ func (m *Manager) Create(tp wire.TopicPartition, id wire.UUID, c *config.Topic) 
 	l.visible = m.flushedFirst(tp)
 	m.mu.Lock()
 	m.mu.logs[tp] = l
-	m.mu.sorted.invalidate(tp)
+	m.tableChangedLocked(tp)
 	delete(m.mu.preferred, tp)
 	m.mu.Unlock()
 	if m.placed != nil {
@@ -485,7 +488,9 @@ func (m *Manager) syncAtOnce(logs []*Log) {
 		}
 	}
 	for d, n := range dirty {
-		d.bulk.Store(d.syncWhole(n))
+		device := d.deviceOf(d.path)
+		elsewhere := func(l *Log) bool { return l.dir() == d && l.lacksSync() && !l.isOn(device) }
+		d.bulk.Store(n > fewLogs && !slices.ContainsFunc(logs, elsewhere) && d.syncWhole(n))
 	}
 }
 

@@ -169,7 +169,8 @@ func (l *Log) adopt(c *Log) {
 	l.mu.Lock()
 	old := *l.segments.Load()
 	l.tail.Replace(active.Base, active.Size.Load(), c.tail.End.Load(), func() { l.publish(segs) })
-	l.home.Store(c.home.Load())
+	l.home.Swap(c.home.Load()).dir.logsChanged()
+	l.dir().logsChanged()
 	l.recovery.Store(c.recovery.Load())
 	l.flushed.Store(c.flushed.Load())
 	l.unflushed.Store(0)
@@ -213,7 +214,7 @@ func (m *Manager) hideCopies() {
 		m.o.Logger.Error("partition is offline: a disk failed during its move, and its log may be in the offline log directory. "+
 			"If that directory is permanently lost, remove it from log.dirs", "partition", tp.String(), "dir", l.dir().path)
 		delete(m.mu.logs, tp)
-		m.mu.sorted.invalidate(tp)
+		m.tableChangedLocked(tp)
 		m.hidden = append(m.hidden, l)
 	}
 }

@@ -36,3 +36,11 @@ func (s *sortedLogs) of(table map[wire.TopicPartition]*Log) []*Log {
 	s.logs, s.stale = slices.Clip(append(merged, rest...)), nil
 	return s.logs
 }
+
+// tableChangedLocked is called after a partition's entry in the table of logs has changed.
+func (m *Manager) tableChangedLocked(tp wire.TopicPartition) {
+	m.mu.sorted.invalidate(tp)
+	for _, d := range m.dirs {
+		d.logsChanged()
+	}
+}

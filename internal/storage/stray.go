@@ -94,7 +94,7 @@ func (m *Manager) SyncDeletions() (err error) {
 func (m *Manager) detach(l *Log, path string) error {
 	m.mu.Lock()
 	delete(m.mu.logs, l.tp)
-	m.mu.sorted.invalidate(l.tp)
+	m.tableChangedLocked(l.tp)
 	m.mu.Unlock()
 	l.dir().left[l.tp] = true
 	m.placed = nil

@@ -21,9 +21,18 @@ const syncedFile = ".barnabas_synced_logs"
 
 // saveSynced updates syncedFile. Only the manager's tick calls it.
 func (d *logDir) saveSynced() {
+	if !d.syncedDue.Swap(false) {
+		return
+	}
 	var entries []checkpoint.Entry
 	for _, l := range d.logs() {
-		if l.dir() == d && l.syncsBeforeAck() {
+		if l.dir() != d {
+			continue
+		}
+		if l.flushFirst(l.config.Load()) {
+			d.syncedDue.Store(true) // its entry also depends on its flushes and moves
+		}
+		if l.syncsBeforeAck() {
 			entries = append(entries, checkpoint.Entry{Partition: l.tp})
 		}
 	}

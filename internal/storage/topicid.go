@@ -44,11 +44,11 @@ func (l *Log) scrubTopicID() error {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	id, d := l.topicID.Load(), l.dir()
-	if id == nil || id.IsZero() || l.readyLoaded() != nil || l.directoryRemoved() || d.exhausted.Load() {
+	if id == nil || id.IsZero() || l.readyLoaded() != nil || d.exhausted.Load() {
 		return nil
 	}
 	found, _ := metafile.ReadTopicID(d.fs, l.path())
-	if found == *id {
+	if found == *id || l.directoryRemoved() {
 		return nil
 	}
 	d.log.Warn("corrupt partition.metadata; rewriting it", "partition", l.tp.String(), "found", found.String(), "topic_id", id.String())

@@ -124,11 +124,15 @@ func (m *Member) catchUpGenerations() {
 func (m *Member) TrackGenerations(ctx context.Context, replicas *replica.Manager) {
 	g := &m.generations
 	interval := max(minGenerationInterval, m.o.Config.Duration("replica.high.watermark.checkpoint.interval.ms"))
+	var changes uint64
+	ends := g.ends
 	for failing := false; ; {
 		if sleep(ctx, interval); ctx.Err() != nil {
 			return
 		}
-		ends := sumEnds(replicas)
+		if now := replicas.Changes(); now != changes {
+			changes, ends = now, sumEnds(replicas)
+		}
 		if ends == g.ends || !m.zk.Connected() {
 			continue
 		}

@@ -25,6 +25,9 @@ type IndexAudit struct {
 
 // Read returns the entries of a file that are in use, without the zeros that a crash leaves.
 func (a *IndexAudit) Read(fsys vfs.FS, dir, suffix string, width int, st *indexState) ([]byte, error) {
+	if st.known && st.inFile == 0 {
+		return nil, nil
+	}
 	data, err := layout.ReadIfPresent(fsys, filepath.Join(dir, layout.OffsetName(a.Base, suffix)), maxScrubbedIndex)
 	if st.known {
 		data = data[:min(len(data), st.inFile*width)]

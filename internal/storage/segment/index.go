@@ -55,8 +55,11 @@ func (x *index) init(at *location, suffix string, width int) {
 	x.State.Store(Unknown)
 }
 
+// empty is shared by all new indexes. It has no buffer, so the first entry replaces it.
+var empty = &indexState{known: true, trim: true}
+
 // Fresh resets the index for a new, empty segment.
-func (x *index) Fresh() { x.State.Store(&indexState{known: true, trim: true}) }
+func (x *index) Fresh() { x.State.Store(empty) }
 
 // Replace makes entries the whole index.
 func (x *index) Replace(entries []byte) {
