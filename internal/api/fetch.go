@@ -360,14 +360,23 @@ func (f *fetching) reject(code wire.Code) {
 	q.Done()
 }
 
+// keptResults bounds the results that a request leaves for reuse.
+const keptResults = 256
+
 // recycle returns f to the pool; q owns its slices by now. A request that has waited
-// is left to the garbage collector, since a late timer may still hold it.
+// is left to the garbage collector, since a late timer may still hold it; only the
+// memory of its results is reused.
 func (f *fetching) recycle() {
+	clear(f.results)
+	results := f.results[:0]
+	if f.results = nil; cap(results) > keptResults {
+		results = nil
+	}
 	if f.wait.parked || f.wait.queued {
+		fetchings.Put(&fetching{results: results})
 		return
 	}
-	clear(f.results)
-	own, results := f.own.memory(), f.results[:0]
+	own := f.own.memory()
 	*f = fetching{results: results}
 	f.own.list, f.own.free = own.list, own.free
 	fetchings.Put(f)

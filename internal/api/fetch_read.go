@@ -2,6 +2,7 @@ package api
 
 import (
 	"errors"
+	"slices"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
@@ -13,6 +14,9 @@ func (f *fetching) read() {
 	f.dropResults()
 	f.reauthorize()
 	left, minOne := f.maxBytes, f.q.Version >= 3
+	if !f.incremental { // each partition has a result
+		f.results = slices.Grow(f.results, len(f.set.list))
+	}
 	for _, p := range f.set.take(f.incremental) {
 		if f.incremental && left <= 0 && !minOne {
 			f.set.mark(p) // next time
