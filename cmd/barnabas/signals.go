@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/sys/admission"
+	"barnabas/internal/sys/heap"
 	"barnabas/internal/sys/timerslack"
 )
 
@@ -18,6 +19,7 @@ func prepareServer() {
 	timerslack.Raise()
 	signal.Ignore(syscall.SIGPIPE) // Go would exit when the reader of stdout or stderr does
 	admission.LimitHeap()
+	go heap.Trim(context.Background()) // ends with the process
 }
 
 // together is the window in which two signals count as one: timeout(1), and shells

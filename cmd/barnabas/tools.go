@@ -26,6 +26,9 @@ import (
 // is that script's.
 func addTools(root *cobra.Command, called []string) {
 	name := filepath.Base(called[0])
+	if name == root.Name() && len(called) > 1 && called[1] == "start" { // a broker needs none of them
+		return
+	}
 	script := tool.Find(name)
 	if name == root.Name() {
 		script = nil
