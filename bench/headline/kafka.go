@@ -261,13 +261,5 @@ func (q kafkaQueue) send(ctx context.Context, n int) error {
 }
 
 func (q kafkaQueue) receive(ctx context.Context, n int) error {
-	c := q.client(false, kgo.ConsumeTopics(q.name))
-	for n > 0 {
-		fetches := c.PollFetches(ctx)
-		if err := fetches.Err(); err != nil {
-			return err
-		}
-		n -= fetches.NumRecords()
-	}
-	return nil
+	return consume(ctx, q.client(false, kgo.ConsumeTopics(q.name)), n, func(*kgo.Record) {})
 }

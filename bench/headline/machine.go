@@ -33,7 +33,6 @@ func environment(o options, dir string) [][]string {
 	return [][]string{
 		{"Hardware", fmt.Sprintf("%s, %d cores of %s, %.0f GiB", machine, runtime.NumCPU(), field("/proc/cpuinfo", "model name"), numericField("/proc/meminfo", "MemTotal")/(1<<20))},
 		{"System", fmt.Sprintf("Linux %s, %s, loopback with %s", kernel, output("findmnt", "-no", "FSTYPE", "-T", dir), field("/proc/sys/net/ipv4/tcp_congestion_control", ""))},
-		{"Barnabas", build(o.binary)},
 		{"Peers", fmt.Sprintf("%s, %s, RabbitMQ %s, ActiveMQ %s, NATS %s", kafka3, kafka4, version("rabbitmq"), version("activemq"), version("nats"))},
 		{"Java", output("java", "--version")},
 		{"Rounds", fmt.Sprintf("%d of %v, unless a section says otherwise", o.rounds, o.round)},

@@ -30,7 +30,7 @@ const publishedResults = "docs/reference/performance/results.json"
 
 type options struct {
 	binary, previous, results string
-	workloads, systems        *regexp.Regexp
+	workloads, systems, skip  *regexp.Regexp
 	rounds                    int
 	round, limit              time.Duration
 	smoke                     bool
@@ -47,20 +47,25 @@ func main() {
 }
 
 func run() error {
-	o := options{workloads: regexp.MustCompile(""), systems: regexp.MustCompile("")}
+	o := options{workloads: regexp.MustCompile(""), systems: regexp.MustCompile(""), skip: regexp.MustCompile("^$")}
 	flag.StringVar(&o.binary, "binary", "bin/barnabas", "the broker to measure")
 	flag.StringVar(&o.previous, "previous", "", "the `binary` of an earlier release, to measure beside it in the cluster and queue workloads")
 	flag.StringVar(&o.results, "results", "bin/results.json", "where the samples are saved")
 	flag.TextVar(o.workloads, "run", o.workloads, "run only the workloads that match this `regexp`")
 	flag.TextVar(o.systems, "systems", o.systems, "start only the systems that match this `regexp`, such as 'Barnabas|floor'")
+	flag.TextVar(o.skip, "skip", o.skip, "leave out each WORKLOAD/SYSTEM that matches this `regexp`")
 	flag.IntVar(&o.rounds, "rounds", 5, "measured rounds per workload and system")
 	flag.DurationVar(&o.round, "round", 500*time.Millisecond, "duration of a round")
 	flag.DurationVar(&o.limit, "limit", 45*time.Minute, "workloads that have not run by then fail")
 	flag.BoolVar(&o.smoke, "smoke", false, "test the harness: one short round, little data, no warm-up")
+	partial := flag.Bool("update", false, "replace the published figures that this run measures, and keep the others")
 	renderOnly := flag.String("render", "", "measure nothing, and write the documentation from this results `file`")
 	flag.Parse()
 	if flag.NArg() > 0 || o.rounds < 1 || o.round <= 0 {
 		return fmt.Errorf("expected only flags, with positive -rounds and -round; see -help")
+	}
+	if *partial && o.smoke {
+		return fmt.Errorf("-update cannot publish the figures of -smoke")
 	}
 	if *renderOnly != "" {
 		return render(*renderOnly)
@@ -81,7 +86,7 @@ func run() error {
 		o.rounds, o.round = 1, 100*time.Millisecond
 	}
 	debug.SetGCPercent(400) // leaves more of the machine to the brokers
-	// Only the standard run replaces the published figures.
+	// Only the standard run replaces all published figures.
 	publish := flag.NFlag() == 0
 	if publish {
 		o.results = publishedResults
@@ -89,15 +94,20 @@ func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	r := &runner{options: o}
-	suites := []suite{startupSuite, overheadSuite, cpuSuite, peerSuite, clusterSuite, steadySuite, distanceSuite(distances[0]), distanceSuite(distances[1])}
+	suites := []suite{startupSuite, overheadSuite, cpuSuite, peerSuite, clusterSuite, quietSuite, distanceSuite}
 	if o.workloads.String() != "" {
-		suites = append(suites, queueSuite, halfRateSuite, roundTripSuite, quietSuite)
+		suites = append(suites, queueSuite, halfRateSuite, roundTripSuite)
 	}
 	if err := r.run(ctx, suites...); err != nil {
 		return err
 	}
-	if publish {
-		if err := render(o.results); err != nil {
+	if *partial {
+		if err := update(&r.saved); err != nil {
+			return err
+		}
+	}
+	if publish || *partial {
+		if err := render(publishedResults); err != nil {
 			return err
 		}
 	}

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -18,13 +17,9 @@ var peers = []string{barnabas, kafka3, kafka4, jetStream, rabbitClassic, rabbitL
 
 // render writes the charts, and the sections between <!-- bench:NAME --> and <!-- /bench -->.
 func render(path string) error {
-	data, err := os.ReadFile(path)
+	r, err := readResults(path)
 	if err != nil {
 		return err
-	}
-	var r results
-	if err := json.Unmarshal(data, &r); err != nil {
-		return fmt.Errorf("%s: %w", path, err)
 	}
 	r.deriveReplicatedFloor()
 	for name, c := range r.charts() {
@@ -52,6 +47,10 @@ func replaceSections(path string, sections map[string]string) error {
 
 // deriveReplicatedFloor adds up three writes and two transfers to followers.
 func (r *results) deriveReplicatedFloor() {
+	build := r.cell("rf3", barnabas).Build
+	if r.cell("plain", floor).Build != build || r.cell("consume", floor).Build != build {
+		return
+	}
 	cost := 3*r.cell("plain", floor).median(cpuPerRecord) + 2*r.cell("consume", floor).median(cpuPerRecord)
 	r.Cells = append(r.Cells, &cell{Workload: "rf3", System: floor, Rounds: []sample{{cpuPerRecord: cost}}})
 }
@@ -80,25 +79,32 @@ var latencyFigures = []figure{{"p50, ms", "latency", p50}, {"p99, ms", "latency"
 
 func (r *results) sections() map[string]string {
 	cpu := [][]string{{"Workload", barnabas, kafka3, kafka4, "Floor", "Barnabas / 3.9.1"}}
+	var cpuFigures []figure
 	for _, w := range titled(cpuSuite, clusterSuite) {
-		cpu = append(cpu, append(r.row(figure{w.title, w.name, cpuPerRecord}, barnabas, kafka3, kafka4, floor),
-			ratio(r.relative(w.name, kafka3, cpuPerRecord))))
-	}
-	var distance []figure
-	for _, d := range distances {
-		name := fmt.Sprint("distance-", d)
-		distance = append(distance, figure{fmt.Sprint(d, ": p50, ms"), name, p50}, figure{"p99, ms", name, p99}, figure{"Records/s", name + "-rate", rate})
+		f := figure{w.title, w.name, cpuPerRecord}
+		cpuFigures = append(cpuFigures, f)
+		cpu = append(cpu, append(r.row(f, barnabas, kafka3, kafka4, floor), ratio(r.relative(w.name, kafka3, cpuPerRecord))))
 	}
 	return map[string]string{
+		"end-to-end": r.bySystem(clusterSystems,
+			figure{"One group: p50, ms", "one-group", p50}, figure{"p99, ms", "one-group", p99},
+			figure{"Machine idle, %", "one-group", idleShare},
+			figure{"Ten groups: p50, ms", "ten-groups", p50}, figure{"p99, ms", "ten-groups", p99},
+			figure{"Machine idle, %", "ten-groups", idleShare}),
+		"fsync": r.bySystem(clusterSystems,
+			figure{"Records/s", "rf3-fsync", rate}, figure{"Broker CPU, µs", "rf3-fsync", cpuPerRecord}),
+		"quiet": r.bySystem([]string{barnabas, lastRelease, kafka3, kafka4},
+			figure{"Broker CPU, µs", "quiet", cpuPerRecord}, figure{"Largest broker, MB", "quiet", resident}),
 		"sustained": r.bySystem(clusterSystems, figure{"p50, ms", "sustained", p50}, figure{"p99, ms", "sustained", p99}, figure{"p99.9, ms", "sustained", p999},
 			figure{"Maximum, ms", "sustained", longest}, figure{"Broker CPU, µs", "sustained", cpuPerRecord},
 			figure{"Machine CPU, µs", "sustained", machinePerRecord}, figure{"Machine idle, %", "sustained", idleShare}) +
 			"\n![Longest acknowledgement in each second](performance/sustained.svg)\n",
-		"distance": r.bySystem(clusterSystems, distance...),
+		"distance": r.bySystem(clusterSystems, figure{"p50, ms", "distance-10ms", p50},
+			figure{"p99, ms", "distance-10ms", p99}, figure{"Records/s", "distance-10ms-rate", rate}),
 		"recovery": r.bySystem(clusterSystems, figure{"p99 alone, ms", "trickle", p99}, figure{"p99 beside the catch-up, ms", "catch-up", p99},
 			figure{"Maximum, ms", "catch-up", longest}, figure{"Catch-up, ms", "catch-up", elapsed}, figure{"Failover, ms", "failover", elapsed}),
 		"environment": table(slices.Concat([][]string{{"Run", fmt.Sprintf("`make bench`, %d min %d s", r.Seconds/60, r.Seconds%60)}}, r.Environment)),
-		"cpu":         table(cpu),
+		"cpu":         table(cpu) + r.builds(barnabas, cpuFigures),
 		"throughput":  r.bySystem(peers, throughputFigures()...),
 		"latency":     r.bySystem(append(slices.Clone(peers), floor), latencyFigures...),
 		"replay": r.bySystem(peers[:2], figure{"p99 alone, ms", "replay", p99Alone}, figure{"p99 beside the replay, ms", "replay", p99},
@@ -121,6 +127,7 @@ func (r *results) relative(workload, system string, m metric) float64 {
 // headline omits a figure that is not established because a JVM was still warming up.
 func (r *results) headline() string {
 	rows := [][]string{{"", barnabas, kafka3, kafka4}}
+	var shown []figure
 	for _, f := range []figure{
 		{"CPU to produce a 1 KiB record in 16 KiB batches, µs", "plain", cpuPerRecord}, {"The same with gzip, µs", "gzip", cpuPerRecord},
 		{"Acknowledgement p99 at 1,000 records/s, ms", "latency", p99},
@@ -133,10 +140,10 @@ func (r *results) headline() string {
 			row, established = append(row, number(c.median(f.metric))), established && !c.StillWarming
 		}
 		if established {
-			rows = append(rows, row)
+			rows, shown = append(rows, row), append(shown, f)
 		}
 	}
-	return table(rows)
+	return table(rows) + r.builds(barnabas, shown)
 }
 
 func (r *results) row(f figure, systems ...string) []string {
@@ -157,7 +164,7 @@ func (r *results) bySystem(systems []string, figures ...figure) string {
 			rows[i] = append(rows[i], text)
 		}
 	}
-	return table(rows)
+	return table(rows) + r.builds(systems[0], figures)
 }
 
 // warmingMark is explained at the top of the page.

@@ -45,9 +45,17 @@ func inSecond(n int) metric { return metric(fmt.Sprint(secondPrefix, n)) }
 // sample is the result of one round.
 type sample map[metric]float64
 
+// setLatencies sorts times in ms, and records their percentiles.
+func (s sample) setLatencies(all []float64) {
+	slices.Sort(all)
+	n := len(all)
+	s[p50], s[p99], s[p999], s[longest] = all[n/2], all[n*99/100], all[n*999/1000], all[n-1]
+}
+
 // cell holds the rounds of one workload on one system.
 type cell struct {
 	Workload, System string
+	Build            string   // of Barnabas in that run
 	WarmUp           []sample `json:",omitempty"`
 	Rounds           []sample
 	StillWarming     bool   `json:",omitempty"`
@@ -77,6 +85,18 @@ func (r *results) failures() (err error) {
 		}
 	}
 	return err
+}
+
+func readResults(path string) (*results, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	var r results
+	if err := json.Unmarshal(data, &r); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return &r, nil
 }
 
 func (r *results) save(path string) error {

@@ -12,6 +12,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -34,9 +35,10 @@ type workload struct {
 	length      int                // of a round, in multiples of -round; default 1
 	rounds      int                // if set, that many rounds and no adaptive warm-up
 	jvmWarmUp   int                // with rounds: the unmeasured rounds of a JVM
+	together    bool               // the load is so light that the systems run at the same time
 }
 
-// runner is used by the main goroutine only.
+// runner is modified by the main goroutine only.
 type runner struct {
 	options
 	dir        string
@@ -88,7 +90,8 @@ func (r *runner) runSuite(ctx context.Context, suite suite) error {
 	}
 	r.due = r.due.Add(suite.startup)
 	for _, s := range suite.systems(r) {
-		if !r.systems.MatchString(s.name) || slices.ContainsFunc(r.running, func(o *system) bool { return o.name == s.name }) {
+		needed := slices.ContainsFunc(workloads, func(w workload) bool { return r.selects(w, s) })
+		if !needed || slices.ContainsFunc(r.running, func(o *system) bool { return o.name == s.name }) {
 			continue
 		}
 		r.running = append(r.running, s)
@@ -98,7 +101,7 @@ func (r *runner) runSuite(ctx context.Context, suite suite) error {
 	}
 	for _, w := range workloads {
 		r.due = r.due.Add(w.budget)
-		r.compare(ctx, w, slices.DeleteFunc(slices.Clone(r.running), func(s *system) bool { return w.only != nil && !w.only(s) }))
+		r.compare(ctx, w, slices.DeleteFunc(slices.Clone(r.running), func(s *system) bool { return !r.selects(w, s) }))
 		r.saved.Seconds = int(time.Since(r.began).Seconds())
 		if err := r.saved.save(r.results); err != nil {
 			return err
@@ -107,13 +110,19 @@ func (r *runner) runSuite(ctx context.Context, suite suite) error {
 	return nil
 }
 
+// selects reports whether a workload runs on a system.
+func (r *runner) selects(w workload, s *system) bool {
+	skipped := r.skip.MatchString(w.name + "/" + s.name)
+	return r.systems.MatchString(s.name) && !skipped && (w.only == nil || w.only(s))
+}
+
 // compare warms the systems, and then measures them in interleaved rounds. A system
 // that fails takes no further part in this workload.
 func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
 	d := r.round * time.Duration(max(w.length, 1))
 	cells := make([]*cell, len(systems))
 	for i, s := range systems {
-		cells[i] = &cell{Workload: w.name, System: s.name}
+		cells[i] = &cell{Workload: w.name, System: s.name, Build: build(r.binary)}
 		if s.failed != nil {
 			cells[i].Error = s.failed.Error()
 		}
@@ -171,9 +180,19 @@ func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
 	}
 	const minRounds, grace = 3, 5 * time.Second // for a run that is behind its schedule
 	for n := 0; n < rounds && (n < minRounds || time.Since(r.due) < grace); n++ {
+		var running sync.WaitGroup
 		for turn := range cells {
 			i := (n + turn) % len(cells)
-			step(i, d, &cells[i].Rounds)
+			running.Go(func() { step(i, d, &cells[i].Rounds) })
+			if !w.together {
+				running.Wait()
+			}
+		}
+		running.Wait()
+	}
+	for _, c := range cells {
+		if w.rounds > 0 && c.median(jitCores) >= 0.1 {
+			c.StillWarming = true
 		}
 	}
 	r.saved.Cells = append(r.saved.Cells, cells...)

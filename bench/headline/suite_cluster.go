@@ -19,19 +19,35 @@ import (
 
 const clusterSize = 3
 
-// clusterSuite compares three brokers on Apache ZooKeeper, with three replicas.
+// clusterSuite compares clusters of three brokers, with three replicas. Each workload warms the JVMs
+// for the next, so those that restart a broker come last.
 var clusterSuite = suite{
-	startup: 20 * time.Second,
-	systems: func(r *runner) []*system {
-		o := brokerOptions{count: clusterSize, properties: []string{"min.insync.replicas=2"}}
-		return []*system{r.kafkaSystem(barnabas, o), r.kafkaSystem(kafka3, o)}
-	},
+	startup: 30 * time.Second,
+	systems: clusters(0),
 	workloads: []workload{
-		{name: "rf3", title: "produce, RF 3, all three brokers", budget: 110 * time.Second, length: 2, round: producer{partitions: 4 * clusterSize}.round},
-		{name: "replay", budget: 50 * time.Second, length: 2, rounds: 5, round: coldReplay},
-		{name: "restart", budget: 40 * time.Second, rounds: clusterSize, round: replaceNext(syscall.SIGTERM)},
+		{name: "trickle", budget: 60 * time.Second, length: 4, rounds: 3, jvmWarmUp: 8, round: trickle},
+		{name: "sustained", budget: 320 * time.Second, length: 120, rounds: 1, jvmWarmUp: 1,
+			round: sustainedEvery(time.Millisecond)},
+		{name: "rf3-fsync", budget: 65 * time.Second, length: 6, rounds: 3, jvmWarmUp: 1,
+			round: manyProducers{producers: 50, partitions: 100, configs: []string{"flush.messages=1"}}.round},
+		{name: "ten-groups", budget: 65 * time.Second, length: 8, rounds: 3, jvmWarmUp: 2,
+			round: endToEnd{groups: 10, interval: 10 * time.Millisecond}.round},
+		{name: "one-group", budget: 50 * time.Second, length: 8, rounds: 3, jvmWarmUp: 1,
+			round: endToEnd{groups: 1, interval: 4 * time.Millisecond}.round},
+		{name: "rf3", title: "produce, RF 3, all three brokers", budget: 40 * time.Second, length: 2, only: onZooKeeper,
+			round: producer{partitions: 4 * clusterSize}.round},
+		{name: "replay", budget: 30 * time.Second, length: 2, rounds: 3, only: onZooKeeper, round: coldReplay},
+		// Kafka has no background fsyncs to wait for, so its round is shorter than that of quietSuite.
+		{name: "quiet", budget: 170 * time.Second, length: 90, rounds: 1, only: isJVM, round: quietPartitions},
+		{name: "catch-up", budget: 80 * time.Second, length: 10, rounds: 1, round: catchUp},
+		{name: "failover", budget: 90 * time.Second, rounds: 1, round: replaceNext(syscall.SIGKILL)},
+		{name: "restart", budget: 40 * time.Second, rounds: clusterSize, only: onZooKeeper,
+			round: replaceNext(syscall.SIGTERM)},
 	},
 }
+
+func isJVM(s *system) bool       { return s.jvm }
+func onZooKeeper(s *system) bool { return s.name != kafka4 }
 
 // coldReplay measures the latency of a live topic alone, and while a consumer
 // reads 100 MB/s from the disk of the same leader. For the floor, the harness reads

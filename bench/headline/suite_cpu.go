@@ -27,10 +27,8 @@ var cpuSuite = suite{
 	workloads: []workload{
 		// Small requests come first because they warm the JVMs fastest.
 		{name: "small", title: "produce 100 B, 512 B batches", budget: 90 * time.Second, round: producer{size: 100, batch: 512, partitions: 1}.round},
-		{name: "one-partition", title: "produce, one partition", budget: 25 * time.Second, round: producer{partitions: 1}.round},
 		{name: "plain", title: "produce, uncompressed", budget: 30 * time.Second, round: producer{}.round},
 		{name: "lz4", title: "produce, lz4", budget: 35 * time.Second, round: producer{codec: kgo.Lz4Compression()}.round},
-		{name: "snappy", title: "produce, snappy", budget: 30 * time.Second, round: producer{codec: kgo.SnappyCompression()}.round},
 		{name: "zstd", title: "produce, zstd", budget: 30 * time.Second, round: producer{codec: kgo.ZstdCompression()}.round},
 		{name: "gzip", title: "produce, gzip", budget: 30 * time.Second, round: producer{codec: kgo.GzipCompression()}.round},
 		{name: "tls-produce", title: "produce, TLS", budget: 40 * time.Second, round: producer{tls: true}.round},
@@ -39,7 +37,8 @@ var cpuSuite = suite{
 		{name: "tls-consume", title: "consume, TLS", budget: 30 * time.Second, round: consumer{tls: true}.round},
 		{name: "memory-mixed", rounds: 1, round: memory},
 		{name: "compaction", title: "compaction", budget: 25 * time.Second, round: compaction},
-		{name: "connections", title: "1,000 producers, single records", budget: 45 * time.Second, round: manyProducers},
+		{name: "connections", title: "1,000 producers, single records", budget: 45 * time.Second,
+			round: manyProducers{producers: 1000, partitions: 8}.round},
 		{name: "memory-final", rounds: 1, round: memory},
 	},
 }
@@ -147,10 +146,15 @@ func compaction(ctx context.Context, s *system, d time.Duration) (_ sample, err 
 	return got, err
 }
 
-// manyProducers has 1,000 clients that each send one record at a time.
-func manyProducers(ctx context.Context, s *system, d time.Duration) (_ sample, err error) {
-	const producers, partitions = 1000, 8
-	t, err := createTopic(ctx, s, partitions)
+// manyProducers has clients that each send one record at a time, to the partitions that fall to them.
+type manyProducers struct {
+	producers, partitions int
+	configs               []string // of the topic
+}
+
+func (m manyProducers) round(ctx context.Context, s *system, d time.Duration) (_ sample, err error) {
+	producers, partitions := m.producers, m.partitions
+	t, err := createTopic(ctx, s, partitions, m.configs...)
 	if err != nil {
 		return nil, err
 	}
@@ -164,8 +168,10 @@ func manyProducers(ctx context.Context, s *system, d time.Duration) (_ sample, e
 		errs, end := make([]error, producers), time.Now().Add(d)
 		for i, c := range t.clients {
 			running.Go(func() {
+				partition := i
 				n, err := repeat(time.Until(end), func() (int, error) {
-					return 1, c.ProduceSync(ctx, &kgo.Record{Value: event(i), Partition: int32(i % partitions)}).FirstErr()
+					partition = (partition + producers) % partitions
+					return 1, c.ProduceSync(ctx, &kgo.Record{Value: event(i), Partition: int32(partition)}).FirstErr()
 				})
 				total.Add(int64(n))
 				errs[i] = err

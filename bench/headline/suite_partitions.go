@@ -9,11 +9,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// quietSuite measures the cost of partitions that get few records. It runs only on request.
+// quietSuite compares the cost of partitions that get few records with the last release's. The brokers
+// are new, so that their memory is this workload's. Kafka runs it in clusterSuite, where it is warm.
 var quietSuite = suite{
-	startup:   30 * time.Second,
-	systems:   clusters(0),
-	workloads: []workload{{name: "quiet", budget: 900 * time.Second, length: 440, rounds: 1, round: quietPartitions}},
+	startup: 5 * time.Second,
+	systems: func(r *runner) []*system {
+		o := brokerOptions{count: clusterSize, properties: clusterProperties}
+		last := r.release(lastRelease, installed("barnabas-"+lastVersion, "barnabas"), o)
+		return append([]*system{r.kafkaSystem(barnabas, o), last}, r.previousRelease(o)...)
+	},
+	workloads: []workload{
+		{name: "quiet", budget: 240 * time.Second, length: 440, rounds: 1, together: true, round: quietPartitions},
+	},
 }
 
 // quietPartitions sends each of 3,000 partitions a record every 3 s. The last third of the round is
@@ -43,5 +50,7 @@ func quietPartitions(ctx context.Context, s *system, d time.Duration) (_ sample,
 		time.Sleep(d / 3)
 		return n, err
 	})
-	return sample{cpuPerRecord: got[cpuPerRecord], resident: largest}, err
+	delete(got, rate)
+	got[resident] = largest
+	return got, err
 }

@@ -6,9 +6,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -19,27 +17,20 @@ import (
 
 var clusterSystems = []string{barnabas, kafka3, kafka4}
 
+var clusterProperties = []string{
+	"min.insync.replicas=2", "log.retention.check.interval.ms=5000",
+	"offsets.topic.num.partitions=3", "group.initial.rebalance.delay.ms=0",
+}
+
 // clusters returns three brokers of each system.
 func clusters(roundTrip time.Duration) func(*runner) []*system {
 	return func(r *runner) (all []*system) {
-		o := brokerOptions{count: clusterSize, roundTrip: roundTrip, properties: []string{"min.insync.replicas=2", "log.retention.check.interval.ms=5000"}}
+		o := brokerOptions{count: clusterSize, roundTrip: roundTrip, properties: clusterProperties}
 		for _, name := range clusterSystems {
 			all = append(all, r.kafkaSystem(name, o))
 		}
 		return append(all, r.previousRelease(o)...)
 	}
-}
-
-// steadySuite measures the tail of the latency over rounds long enough to meet the disk.
-var steadySuite = suite{
-	startup: 30 * time.Second,
-	systems: clusters(0),
-	workloads: []workload{
-		{name: "sustained", budget: 460 * time.Second, length: 120, rounds: 1, jvmWarmUp: 2, round: sustainedEvery(time.Millisecond)},
-		{name: "trickle", budget: 80 * time.Second, length: 10, rounds: 3, jvmWarmUp: 2, round: trickle},
-		{name: "catch-up", budget: 100 * time.Second, length: 10, rounds: 1, round: catchUp},
-		{name: "failover", budget: 120 * time.Second, rounds: 1, round: replaceNext(syscall.SIGKILL)},
-	},
 }
 
 // halfRateSuite is for a machine that Kafka saturates at the full rate. It runs only on request.
@@ -52,7 +43,7 @@ var halfRateSuite = suite{
 // roundTripSuite measures one round trip through the relays. It runs only on request.
 var roundTripSuite = suite{
 	startup:   30 * time.Second,
-	systems:   clusters(distances[1]),
+	systems:   clusters(distance),
 	workloads: []workload{{name: "round-trip", budget: 50 * time.Second, length: 10, rounds: 3, round: oneAtATime}},
 }
 
@@ -62,18 +53,17 @@ func sustainedEvery(interval time.Duration) round {
 	}
 }
 
-var distances = []time.Duration{2 * time.Millisecond, 10 * time.Millisecond}
+// distance is the round-trip time of the relays between distant brokers.
+const distance = 10 * time.Millisecond
 
-// distanceSuite connects the brokers through relays with that round-trip time.
-func distanceSuite(roundTrip time.Duration) suite {
-	return suite{
-		startup: 30 * time.Second,
-		systems: clusters(roundTrip),
-		workloads: []workload{
-			{name: fmt.Sprint("distance-", roundTrip), budget: 110 * time.Second, length: 10, rounds: 3, jvmWarmUp: 6, round: trickle},
-			{name: fmt.Sprint("distance-", roundTrip, "-rate"), budget: 50 * time.Second, length: 4, rounds: 3, jvmWarmUp: 4, round: producer{partitions: 1, batch: 1 << 19}.round},
-		},
-	}
+var distanceSuite = suite{
+	startup: 30 * time.Second,
+	systems: clusters(distance),
+	workloads: []workload{
+		{name: "distance-10ms", budget: 80 * time.Second, length: 10, rounds: 3, jvmWarmUp: 3, round: trickle},
+		{name: "distance-10ms-rate", budget: 50 * time.Second, length: 4, rounds: 3, jvmWarmUp: 4,
+			round: producer{partitions: 1, batch: 1 << 19}.round},
+	},
 }
 
 // sustained sends records of 20 kB to 48 partitions of small segments. Three quarters
@@ -191,9 +181,7 @@ func steadyLoad(ctx context.Context, s *system, c *kgo.Client, interval time.Dur
 		second := inSecond(i / int(time.Second/interval))
 		got[second] = max(got[second], *ms)
 	}
-	slices.Sort(all)
-	n := len(all)
-	got[p50], got[p99], got[p999], got[longest] = all[n/2], all[n*99/100], all[n*999/1000], all[n-1]
+	got.setLatencies(all)
 	return got, nil
 }
 

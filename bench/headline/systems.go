@@ -19,6 +19,8 @@ import (
 const (
 	barnabas      = "Barnabas"
 	previous      = "previous release"
+	lastVersion   = "0.3.0" // bench/setup builds it
+	lastRelease   = "release " + lastVersion
 	kafka3        = "Kafka 3.9.1"
 	kafka4        = "Kafka 4.4.0"
 	floor         = "floor"
@@ -181,12 +183,17 @@ func (r *runner) previousRelease(o brokerOptions) []*system {
 	if r.previous == "" {
 		return nil
 	}
+	return []*system{r.release(previous, r.previous, o)}
+}
+
+// release configures another binary of Barnabas.
+func (r *runner) release(name, binary string, o brokerOptions) *system {
 	s := r.kafkaSystem(barnabas, o)
-	s.name = previous
+	s.name = name
 	for _, p := range s.brokers {
-		p.args[0] = r.previous
+		p.args[0] = binary
 	}
-	return []*system{s}
+	return s
 }
 
 // kafkaSystem configures barnabas, kafka3 or kafka4.

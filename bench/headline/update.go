@@ -1,0 +1,56 @@
+//go:build linux
+
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// update replaces the published cells that a run has measured without an error. The systems of a
+// workload must be comparable, so it drops those measured beside another build or on other hardware.
+func update(run *results) error {
+	published, err := readResults(publishedResults)
+	if err != nil {
+		return err
+	}
+	for _, c := range run.Cells {
+		if c.Error != "" || c.System == previous {
+			continue
+		}
+		if hardware := run.hardware(); hardware != published.hardware() {
+			c.Build += " (" + strings.TrimPrefix(hardware, "virtual machine, ") + ")"
+		}
+		outdated := func(old *cell) bool {
+			return old.Workload == c.Workload && (old.System == c.System || old.Build != c.Build)
+		}
+		published.Cells = append(slices.DeleteFunc(published.Cells, outdated), c)
+	}
+	return published.save(publishedResults)
+}
+
+func (r *results) hardware() string { return r.Environment[0][1] }
+
+// builds returns a table's caption, which names the build of Barnabas behind each figure: first that
+// of most figures, and then the exceptions.
+func (r *results) builds(system string, figures []figure) string {
+	var builds []string
+	titles := map[string][]string{}
+	for _, f := range figures {
+		build := r.cell(f.workload, system).Build
+		if build != "" && titles[build] == nil {
+			builds = append(builds, build)
+		}
+		titles[build] = append(titles[build], "*"+f.title+"*")
+	}
+	if len(builds) == 0 {
+		return ""
+	}
+	slices.SortStableFunc(builds, func(a, b string) int { return len(titles[b]) - len(titles[a]) })
+	caption := "\nBuild: " + builds[0]
+	for _, build := range builds[1:] {
+		caption += fmt.Sprintf("; %s for %s", build, strings.Join(titles[build], " and "))
+	}
+	return caption + ".\n"
+}
