@@ -94,6 +94,7 @@ func (f *fetcher) checkCompaction(ctx context.Context) {
 		case c.held != nil && !ends[i].compaction.MayHaveExpiredSince(c.compaction) && ends[i].compaction.Cleaned >= c.compaction.Cleaned:
 			if f.ready(c); c.state == fetching {
 				f.handleData(c, c.held)
+				f.appendSynced()
 			}
 		default:
 			f.applyCompaction(c, ends[i].compaction)

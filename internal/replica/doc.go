@@ -13,7 +13,7 @@
 // [Manager.Close]:
 //
 //   - num.replica.fetchers fetchers per leader, each with one connection and one
-//     fetch session, and at times a goroutine that raises log start offsets;
+//     fetch session, and at times goroutines that raise log start offsets or wait for fsyncs;
 //   - one that checks for lagging followers twice per replica.lag.time.max.ms;
 //   - one that checks for leaders with a full disk;
 //   - one that tells the controller of offline replicas to rebuild;

@@ -288,6 +288,7 @@ func (f *fetcher) readFetch(body []byte, v int16, full bool, sent time.Time) err
 		}
 		r.Tags(flexible)
 	}
+	f.appendSynced()
 	held := time.Duration(-1)
 	if flexible {
 		r.EachTag(func(tag uint32, value []byte) {
@@ -331,6 +332,7 @@ func (f *fetcher) readPartition(r *wire.Reader, t *followedTopic, v int16) {
 	f.response.records = f.response.records || len(d.set) > 0
 	switch c := t.parts[index]; {
 	case c == nil || !c.member || !c.inSession || c.moved:
+	case c.appending: // the response lists it twice
 	case f.pipe.conn != nil && code == wire.None && d.divergingEpoch < 0 && d.offset != c.at.end:
 		f.s.include(c) // invariant 6
 	default:

@@ -61,6 +61,7 @@ type fetcher struct {
 	pipe         pipeline
 	starts       startRaises
 	in           partitionData
+	synced       []syncedAppend
 	response     responseSummary
 	joined       time.Time // when partitions were last added
 
@@ -99,6 +100,7 @@ type followed struct {
 	inSession bool      // is in the leader's session
 	dirty     bool      // is in fetchSession.dirty
 	moved     bool      // the leader must learn its position from a plain request
+	appending bool      // is in fetcher.synced
 	epochless bool      // the leader keeps no epochs, so none is sent
 	inSync    bool      // had reached the high watermark in the last response; initially, is in the ISR
 
@@ -465,6 +467,7 @@ func (f *fetcher) handlePartition(c *followed, code wire.Code, d *partitionData)
 	f.retry(c, code)
 }
 
+// handleData handles a partition without an error. appendSynced must follow while d.set is valid.
 func (f *fetcher) handleData(c *followed, d *partitionData) {
 	if d.divergingEpoch >= 0 || d.divergingEndOffset >= 0 {
 		f.diverged(c, storage.EpochEnd{Epoch: d.divergingEpoch, EndOffset: d.divergingEndOffset})
@@ -473,7 +476,16 @@ func (f *fetcher) handleData(c *followed, d *partitionData) {
 	if f.holdForCheck(c, d) {
 		return
 	}
+	if len(d.set) > 0 && c.p.log.SyncsEachAppend() {
+		c.appending, f.synced = true, append(f.synced, syncedAppend{c: c, data: *d})
+		return
+	}
 	at, err := c.p.appendFetched(c.epoch, d)
+	f.appended(c, d, at, err)
+}
+
+// appended handles the result of appendFetched.
+func (f *fetcher) appended(c *followed, d *partitionData, at position, err error) {
 	c.p.fetchLag.Store(max(0, d.hw-max(at.end, c.at.end)))
 	if f.truncatesOverlap(c, d, err) {
 		return

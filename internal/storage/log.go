@@ -293,7 +293,10 @@ func (l *Log) CommitEnd() int64 {
 	return l.EndOffset()
 }
 
-// flushFirst reports whether each append waits for its fsync.
+// SyncsEachAppend reports whether each append waits for its fsync.
+func (l *Log) SyncsEachAppend() bool { return l.flushFirst(l.config.Load()) }
+
+// flushFirst is SyncsEachAppend under a given config.
 func (l *Log) flushFirst(c *config.Topic) bool { return c.FlushMessages <= 1 || l.visible }
 
 // HighWatermark returns the value last set, initially the checkpointed one (or 0),
