@@ -222,6 +222,7 @@ func partitionCosts(t *testing.T, partitions int) (costs []phaseCost) {
 	phase("clean restart of a broker", func() { restart(c.controller()%3+1, syscall.SIGTERM) })
 	phase("kill -9 and restart of controller", func() { restart(c.controller(), syscall.SIGKILL) })
 	c.appendOne(written, 1)
+	phase("idle for 15 s more", func() { pause(15 * time.Second) })
 	return costs
 }
 

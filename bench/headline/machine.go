@@ -40,14 +40,19 @@ func environment(o options, dir string) [][]string {
 	}
 }
 
-// build returns the commit of a broker binary, which is the last line of its version.
+// build returns the commit of a broker binary, which is the last line of its version, or else
+// its release.
 func build(binary string) string {
 	out, err := exec.Command(binary, "--version").Output()
 	if err != nil {
 		return "unknown"
 	}
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
-	return lines[len(lines)-1]
+	commit := lines[len(lines)-1]
+	if words := strings.Fields(lines[0]); commit == "commit unknown" && len(words) > 2 {
+		return words[2]
+	}
+	return commit
 }
 
 // supplyPages touches memory and frees it at 1 GB/s over d, or until stop is called.

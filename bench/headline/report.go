@@ -103,7 +103,7 @@ func (r *results) sections() map[string]string {
 			figure{"p99, ms", "distance-10ms", p99}, figure{"Records/s", "distance-10ms-rate", rate}),
 		"recovery": r.bySystem(clusterSystems, figure{"p99 alone, ms", "trickle", p99}, figure{"p99 beside the catch-up, ms", "catch-up", p99},
 			figure{"Maximum, ms", "catch-up", longest}, figure{"Catch-up, ms", "catch-up", elapsed}, figure{"Failover, ms", "failover", elapsed}),
-		"environment": table(slices.Concat([][]string{{"Run", fmt.Sprintf("`make bench`, %d min %d s", r.Seconds/60, r.Seconds%60)}}, r.Environment)),
+		"environment": table(slices.Concat([][]string{{"Last full run", fmt.Sprintf("`make bench`, %d min %d s", r.Seconds/60, r.Seconds%60)}}, r.Environment)),
 		"cpu":         table(cpu) + r.builds(barnabas, cpuFigures),
 		"throughput":  r.bySystem(peers, throughputFigures()...),
 		"latency":     r.bySystem(append(slices.Clone(peers), floor), latencyFigures...),
