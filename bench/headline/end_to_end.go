@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -69,7 +70,8 @@ func (e endToEnd) round(ctx context.Context, s *system, d time.Duration) (_ samp
 func consume(ctx context.Context, c *kgo.Client, n int, each func(*kgo.Record)) error {
 	for n > 0 {
 		fetches := c.PollFetches(ctx)
-		if err := fetches.Err(); err != nil {
+		var rejoining *kgo.ErrGroupSession // as while Kafka creates its offsets topic; the client retries
+		if err := fetches.Err(); err != nil && !errors.As(err, &rejoining) {
 			return err
 		}
 		fetches.EachRecord(each)
