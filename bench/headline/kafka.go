@@ -85,7 +85,7 @@ func createTopic(ctx context.Context, s *system, partitions int, configs ...stri
 	if err == nil {
 		err = kerr.ErrorForCode(response.Topics[0].ErrorCode)
 	}
-	if err == nil {
+	if err == nil || errors.Is(err, kerr.RequestTimedOut) { // the creation continues, and the records wait for it
 		err = t.admin.ProduceSync(ctx, first...).FirstErr()
 	}
 	if err != nil {

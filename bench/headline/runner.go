@@ -35,6 +35,7 @@ type workload struct {
 	length      int                // of a round, in multiples of -round; default 1
 	rounds      int                // if set, that many rounds and no adaptive warm-up
 	jvmWarmUp   int                // with rounds: the unmeasured rounds of a JVM
+	setup       time.Duration      // extends the timeout of a round
 	together    bool               // the load is so light that the systems run at the same time
 }
 
@@ -133,7 +134,7 @@ func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
 			return
 		}
 		s, began := systems[i], time.Now()
-		got, err := r.bounded(ctx, d, func(ctx context.Context) (sample, error) { return w.round(ctx, s, d) })
+		got, err := r.bounded(ctx, d+w.setup, func(ctx context.Context) (sample, error) { return w.round(ctx, s, d) })
 		if errors.Is(err, context.DeadlineExceeded) {
 			if s.timeouts++; s.timeouts == 2 { // a hung system must not use up the run
 				s.failed = errors.New("two earlier workloads timed out")

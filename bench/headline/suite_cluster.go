@@ -38,7 +38,8 @@ var clusterSuite = suite{
 			round: producer{partitions: 4 * clusterSize}.round},
 		{name: "replay", budget: 30 * time.Second, length: 2, rounds: 3, only: onZooKeeper, round: coldReplay},
 		// Kafka has no background fsyncs to wait for, so its round is shorter than that of quietSuite.
-		{name: "quiet", budget: 170 * time.Second, length: 90, rounds: 1, only: isJVM, round: quietPartitions},
+		{name: "quiet", budget: 170 * time.Second, length: 90, rounds: 1, only: isJVM,
+			setup: time.Minute, round: quietPartitions},
 		{name: "catch-up", budget: 80 * time.Second, length: 10, rounds: 1, round: catchUp},
 		{name: "failover", budget: 90 * time.Second, rounds: 1, round: replaceNext(syscall.SIGKILL)},
 		{name: "restart", budget: 40 * time.Second, rounds: clusterSize, only: onZooKeeper,
