@@ -154,13 +154,8 @@ func (p *Partition) restartAt(epoch int32, start, shared int64, producers []byte
 	err = p.following(epoch, func(log *storage.Log) error {
 		p.m.events.Warn("deleting all segments", "partition", p.TopicPartition.String(), "reason", "below the leader's log start offset",
 			"log_end_offset", log.EndOffset(), "leader_log_start_offset", start)
-		if err := log.SkipTo(start, shared); err != nil {
+		if err := log.SkipTo(start, shared, producers); err != nil {
 			return err
-		}
-		if producers != nil {
-			if err := log.RestoreProducers(producers); err != nil {
-				return err
-			}
 		}
 		at = positionOf(log)
 		p.setFollowerHW(log, start)

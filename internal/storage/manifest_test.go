@@ -378,7 +378,7 @@ func TestSkippedSegmentsCanBeDeleted(t *testing.T) {
 
 func TestAReplicaThatStartsAfterItsLeadersSkippedSegmentsCopiesThemLater(t *testing.T) {
 	r, peer := newTestReplica(t), filledReplica(t)
-	must(t, r.l.SkipTo(40, 0))
+	must(t, r.l.SkipTo(40, 0, nil))
 	_, err := r.l.AppendFollower(slices.Concat(readFile(t, peer.fs, segmentFile(40)), readFile(t, peer.fs, segmentFile(60)), readFile(t, peer.fs, segmentFile(80))))
 	must(t, err)
 	r.l.SetHighWatermark(100)

@@ -67,7 +67,7 @@ func TestPowerLossWhileSkippingAdvertisesNoDeletion(t *testing.T) {
 	for _, shared := range []int64{0, 2, 20} {
 		skip := func(l *Log) error {
 			must(t, l.TruncateTo(min(shared, 2))) // a follower sets aside what was not deleted
-			return l.SkipTo(40, shared)
+			return l.SkipTo(40, shared, nil)
 		}
 		powerLossesDuring(t, true, skip, func(l *Log) {
 			if l.SharedStart() > shared || l.Damaged() {
@@ -75,6 +75,26 @@ func TestPowerLossWhileSkippingAdvertisesNoDeletion(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestPowerLossWhileSkippingKeepsTheLeadersProducers(t *testing.T) {
+	m := open(t, options(t, vfs.NewMem(), newClock()))
+	defer m.Close()
+	leader := create(t, m, topicConfig(t))
+	idempotent := record.BatchOptions{Producer: &record.Producer{ID: 7}}
+	_, err := leader.AppendFollower(batch(t, idempotent, 40, 1000, "v"))
+	must(t, err)
+	producers, err := leader.ProducersAt(40)
+	must(t, err)
+	skip := func(l *Log) error {
+		must(t, l.TruncateTo(2))
+		return l.SkipTo(40, 40, producers)
+	}
+	powerLossesDuring(t, true, skip, func(l *Log) {
+		if skipped, known := l.EndOffset() == 40, l.mu.producers.Len() == 1; skipped != known {
+			t.Fatalf("the log ends at %d and has %d producers", l.EndOffset(), l.mu.producers.Len())
+		}
+	})
 }
 
 // The cleaner's checkpoint for the earlier records must not explain a gap in the new ones.

@@ -52,11 +52,20 @@ func (l *Log) ProducersAt(offset int64) ([]byte, error) {
 	return p.Encode(), nil
 }
 
-// RestoreProducers gives a log that was just emptied the result of its leader's ProducersAt.
-func (l *Log) RestoreProducers(snapshot []byte) error {
-	return l.exclusive(func() error {
-		end := l.tail.End.Load()
-		return errors.Join(l.writeSnapshot(pendingSnapshot{end, snapshot}), l.syncSnapshot(end),
-			l.dir().syncDir(l.path()), l.reloadProducers(*l.segments.Load(), end))
-	})
+// skipHeld makes the producer snapshot durable first. After a crash, loading removes it unless the
+// log has restarted there.
+func (l *Log) skipHeld(offset, shared int64, producers []byte) error {
+	if producers == nil || offset <= l.tail.End.Load() {
+		return l.restartHeld(offset, shared)
+	}
+	if err := l.writeSnapshot(pendingSnapshot{offset, producers}); err != nil {
+		return err
+	}
+	if err := errors.Join(l.syncSnapshot(offset), l.dir().syncDir(l.path())); err != nil {
+		return err
+	}
+	if err := l.restartHeld(offset, shared); err != nil {
+		return err
+	}
+	return l.reloadProducers(*l.segments.Load(), offset)
 }

@@ -267,11 +267,12 @@ func (l *Log) reloadProducers(segs []*segment.Segment, end int64) error {
 
 // TruncateFullyAndStartAt deletes everything; start and end become offset. It sets
 // nothing aside: it is for records below the leader's log start offset.
-func (l *Log) TruncateFullyAndStartAt(offset int64) error { return l.SkipTo(offset, offset) }
+func (l *Log) TruncateFullyAndStartAt(offset int64) error { return l.SkipTo(offset, offset, nil) }
 
 // SkipTo is TruncateFullyAndStartAt for a leader that has deleted only the records below shared, and
-// lacks the rest. If this replica leads later, it has nobody delete those.
-func (l *Log) SkipTo(offset, shared int64) error {
+// lacks the rest. If this replica leads later, it has nobody delete those. producers is the leader's
+// ProducersAt(offset), or nil.
+func (l *Log) SkipTo(offset, shared int64, producers []byte) error {
 	if err := l.ready(); err != nil {
 		return err
 	}
@@ -280,7 +281,7 @@ func (l *Log) SkipTo(offset, shared int64) error {
 	}
 	l.truncateCopy(0)
 	cleaned := l.cleaned.Load()
-	if err := l.exclusive(func() error { return l.restartHeld(offset, shared) }); err != nil {
+	if err := l.exclusive(func() error { return l.skipHeld(offset, shared, producers) }); err != nil {
 		return err
 	}
 	if cleaned > offset { // as in TruncateTo
@@ -310,7 +311,7 @@ func (l *Log) restartAt(offset, shared int64) error {
 		return err
 	}
 	l.noteSkipped()
-	old := *l.segments.Load()
+	old, oldEnd := *l.segments.Load(), l.tail.End.Load()
 	for _, s := range old {
 		s.Close()
 	}
@@ -345,7 +346,7 @@ func (l *Log) restartAt(offset, shared int64) error {
 	l.mu.Unlock()
 	l.sinceSnapshot = 0
 	l.dir().removeLater(names, l.config.Load().FileDeleteDelayMs)
-	if err := l.removeSnapshots(func(int64) bool { return true }); err != nil {
+	if err := l.removeSnapshots(func(at int64) bool { return at != offset || at <= oldEnd }); err != nil { // see skipHeld
 		return err
 	}
 	return l.dir().fs.SyncDir(l.path())
