@@ -99,6 +99,9 @@ func (r *restorer) serveRestore(ctx context.Context, q RestoreRequest) (*Report,
 		return nil, err
 	}
 	active := status != nil && (plan.FinishedBy == "" || plan.FinishedBy == q.Run)
+	if active && plan.Selection == q.Options {
+		r.handOut(ctx, &q, q.Properties)
+	}
 	switch {
 	case !active && q.GiveUp:
 		return nil, errors.New("no such restore is in progress")
@@ -124,6 +127,7 @@ func (r *restorer) serveRestore(ctx context.Context, q RestoreRequest) (*Report,
 			return nil, err
 		}
 		delete(r.mu.sources, link.Link.Name)
+		r.handOut(ctx, &q, nil)
 	}
 	return report(plan, c, status), nil
 }
@@ -157,10 +161,7 @@ func (r *restorer) contentsLocked(ctx context.Context, q *RestoreRequest, plan z
 	if s := r.mu.sources[name]; s != nil && slices.Equal(s.plan.Encode(), plan.Encode()) {
 		return s.load(ctx)
 	}
-	s, err := r.o.open(plan, q.Properties)
-	if err != nil {
-		return nil, err
-	}
+	s := &source{destination: r.o.Destination, plan: plan, link: name}
 	c, err := s.load(ctx)
 	if err == nil {
 		r.mu.sources[name] = s
@@ -184,10 +185,7 @@ func (r *restorer) start(ctx context.Context, q *RestoreRequest, replace bool) (
 	}
 	c, link := selectContents(s, plan), q.link()
 	plan.Warnings = append(plan.Warnings, r.warnings(c, q.Topic == "")...)
-	if len(q.Properties) > 0 && !r.o.Config.Load().Has("password.encoder.secret") {
-		plan.Warnings = append(plan.Warnings,
-			"without password.encoder.secret, the secrets of --from stay readable in this cluster's ZooKeeper files")
-	}
+	plan.From = len(q.Properties) > 0
 	if replace {
 		if _, err := r.o.Mirrors.Delete(ctx, link); err != nil {
 			return plan, err
@@ -206,9 +204,8 @@ func (r *restorer) start(ctx context.Context, q *RestoreRequest, replace bool) (
 	}
 	link.Link.Kind, link.Link.Topics, link.Link.Once = LinkKind, ".*", true
 	link.Link.Source = fmt.Sprintf("backup %s in %s", plan.Backup, settings.Location)
-	link.Secrets = map[string]string{}
-	maps.Copy(link.Secrets, q.Properties)
-	link.Secrets[planSecret] = string(plan.Encode())
+	link.Secrets = map[string]string{planSecret: string(plan.Encode())}
+	r.handOut(ctx, q, q.Properties)
 	if _, err := r.o.Mirrors.Create(ctx, link); err != nil {
 		return plan, err
 	}

@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The names of the commands. All but uploadCommand go to the controller.
+// The names of the commands. All but uploadCommand and credentialsCommand go to the controller.
 const (
 	StatusCommand   = "backup.status"
 	NowCommand      = "backup.now"
@@ -30,6 +30,8 @@ const (
 	ResumeCommand   = "restore.resume"
 	uploadCommand   = "backup.upload"
 	deletionCommand = "backup.deletion"
+
+	credentialsCommand = "restore.credentials"
 )
 
 const (
@@ -108,6 +110,8 @@ func (s *Service) Commands() map[string]command.Handler {
 		ResumeCommand:   command.Handle(command.Alter, r.serveResume),
 		uploadCommand:   command.Handle(command.ClusterAction, s.serveUpload),
 		deletionCommand: command.Handle(command.ClusterAction, s.serveDeletion),
+
+		credentialsCommand: command.Handle(command.ClusterAction, s.o.Credentials.serve),
 	}
 }
 

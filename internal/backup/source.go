@@ -22,16 +22,17 @@ import (
 const (
 	// LinkKind is the kind of the mirror links that restore.
 	LinkKind = "backup"
-	// planSecret is the link's secret that holds a znode.Restore. The others are backup properties.
+	// planSecret is the link's secret that holds a znode.Restore.
 	planSecret       = "plan"
 	readersPerBroker = 4
 )
 
 // Destination is what a restore needs to know of the broker that it runs on.
 type Destination struct {
-	Settings *Settings // its own; nil if it takes no backups
-	Config   *config.Dynamic
-	Metadata *metadata.Cache
+	Settings    *Settings // its own; nil if it takes no backups
+	Config      *config.Dynamic
+	Metadata    *metadata.Cache
+	Credentials *Credentials
 }
 
 // settingsFor returns the store that a request's properties name, or else the broker's.
@@ -53,28 +54,30 @@ func (d Destination) settingsFor(properties map[string]string) (*Settings, error
 }
 
 // Open is the mirror.Opener for LinkKind.
-func (d Destination) Open(_ mirror.Link, secrets map[string]string) (mirror.Source, error) {
+func (d Destination) Open(link mirror.Link, secrets map[string]string) (mirror.Source, error) {
 	plan, err := znode.DecodeRestore([]byte(secrets[planSecret]))
-	if err != nil {
-		return nil, err
-	}
-	return d.open(plan, secrets)
+	return &source{destination: d, plan: plan, link: link.Name}, err
 }
 
-func (d Destination) open(plan znode.Restore, properties map[string]string) (*source, error) {
-	settings, err := d.settingsFor(properties)
+func (s *source) open() (*archive, error) {
+	var properties map[string]string
+	if s.plan.From {
+		if properties = s.destination.Credentials.of(s.link); properties == nil {
+			return nil, errNoCredentials
+		}
+	}
+	settings, err := s.destination.settingsFor(properties)
 	if err != nil {
 		return nil, err
 	}
-	a, err := settings.open(plan.Backup)
-	return &source{destination: d, plan: plan, archive: a}, err
+	return settings.open(s.plan.Backup)
 }
 
 // source presents one snapshot as a mirror.Source.
 type source struct {
 	destination Destination
 	plan        znode.Restore
-	archive     *archive
+	link        string
 	loaded      atomic.Pointer[contents]
 }
 
@@ -83,10 +86,11 @@ type contents struct {
 	*snapshot
 	ids     map[string]string // of the topics, by their names here
 	brokers int
+	archive *archive // set by source.load
 }
 
 func selectContents(s *snapshot, plan znode.Restore) *contents {
-	c := &contents{s, map[string]string{}, plan.Brokers}
+	c := &contents{snapshot: s, ids: map[string]string{}, brokers: plan.Brokers}
 	for id, t := range s.Topics {
 		if id == plan.TopicID {
 			c.ids[plan.As] = id
@@ -109,11 +113,17 @@ func (c *contents) partition(tp wire.TopicPartition) *partition {
 
 func (s *source) load(ctx context.Context) (*contents, error) {
 	if s.loaded.Load() == nil {
-		read, err := s.archive.read(ctx, s.plan.Snapshot)
+		a, err := s.open()
 		if err != nil {
 			return nil, err
 		}
-		s.loaded.Store(selectContents(read, s.plan))
+		read, err := a.read(ctx, s.plan.Snapshot)
+		if err != nil {
+			return nil, err
+		}
+		c := selectContents(read, s.plan)
+		c.archive = a
+		s.loaded.Store(c)
 	}
 	return s.loaded.Load(), nil
 }
@@ -245,9 +255,9 @@ func (r *reader) read(ctx context.Context, c *contents, at mirror.Position) mirr
 		return mirror.Chunk{Err: l.err}
 	}
 	if l == nil || l.err != nil { // an object may have expired, or been put back
-		chunks, err := listChunks(ctx, r.archive.store, prefix)
+		chunks, err := listChunks(ctx, c.archive.store, prefix)
 		if err == nil { // an unmounted directory must not pass for expired records
-			err = bucket.Verify(ctx, r.archive.store, c.ClusterID)
+			err = bucket.Verify(ctx, c.archive.store, c.ClusterID)
 		}
 		if err != nil {
 			return mirror.Chunk{Err: err}
@@ -263,9 +273,9 @@ func (r *reader) read(ctx context.Context, c *contents, at mirror.Position) mirr
 	switch {
 	case at.Offset < found.Start || at.Offset >= found.End:
 	case i == len(l.extents) || l.extents[i].first > at.Offset:
-		found.Err = fmt.Errorf("the object with offset %d is missing from %s/%s", at.Offset, r.archive.name, prefix)
+		found.Err = fmt.Errorf("the object with offset %d is missing from %s/%s", at.Offset, c.archive.name, prefix)
 	default:
-		found.Batches, found.Err = l.extents[i].read(ctx, r.archive.store, at.Offset)
+		found.Batches, found.Err = l.extents[i].read(ctx, c.archive.store, at.Offset)
 	}
 	if found.Err != nil {
 		l.err, l.failedAt = found.Err, time.Now()

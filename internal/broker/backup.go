@@ -19,7 +19,9 @@ func (b *Broker) loadBackupSettings(context.Context) (err error) {
 }
 
 func (b *Broker) restoreDestination() backup.Destination {
-	return backup.Destination{Settings: b.backupSettings, Config: b.config, Metadata: b.metadata}
+	return backup.Destination{
+		Settings: b.backupSettings, Config: b.config, Metadata: b.metadata, Credentials: &b.restoreKeys,
+	}
 }
 
 // attachBackup registers the commands, since every broker can restore.

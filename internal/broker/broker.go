@@ -158,7 +158,8 @@ type Broker struct {
 	groupConfigs *dynconfig.Groups
 	shareStates  *api.ShareStates
 
-	backupSettings *backup.Settings               // nil without a backup
+	backupSettings *backup.Settings // nil without a backup
+	restoreKeys    backup.Credentials
 	backup         atomic.Pointer[backup.Service] // likewise, and until api is built
 
 	built   chan struct{}   // closed when build has created the components

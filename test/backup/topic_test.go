@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -139,7 +140,8 @@ func TestRestoreStopsAtACorruptObjectAndSurvivesACrash(t *testing.T) {
 	intact, err := os.ReadFile(file)
 	check(t, err)
 	check(t, os.WriteFile(file, slices.Concat([]byte{1}, intact[1:]), 0o600))
-	for _, name := range []string{"partial", "whole"} {
+	from := " --from " + propertiesFile(t, secret, "backup.storage.root="+root)
+	for _, name := range []string{"partial", "whole", "foreign" + from} {
 		p := real.Start(t, "restore", c.command("restore --topic t --as "+name))
 		p.UntilRunning(time.Minute, "the problem", func() bool { return strings.Contains(p.Output(), "is corrupt") })
 		p.Kill()
@@ -152,4 +154,19 @@ func TestRestoreStopsAtACorruptObjectAndSurvivesACrash(t *testing.T) {
 	b.Restart(t)
 	c.run("restore --topic t --as whole")
 	equal(t, c.read("whole", 0), c.read("t", 0))
+
+	c.fails("restore --topic t --as foreign", "kept only in memory")
+	c.run("restore --topic t --as foreign" + from)
+	equal(t, c.read("foreign", 0), c.read("t", 0))
+	logs, _ := filepath.Glob(filepath.Join(b.Dir, "../keeper/version-2/log.*"))
+	var stored []byte
+	for _, name := range logs {
+		data, err := os.ReadFile(name)
+		check(t, err)
+		stored = append(stored, data...)
+	}
+	_, value, _ := strings.Cut(secret, "=")
+	if !bytes.Contains(stored, []byte("restore-foreign")) || bytes.Contains(stored, []byte(value)) {
+		t.Errorf("%v must have the restore, and not its secret", logs)
+	}
 }

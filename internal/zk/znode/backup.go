@@ -41,6 +41,7 @@ type Restore struct {
 	TopicID  string `json:"topic_id,omitempty"` // empty for a whole cluster
 	As       string `json:"as,omitempty"`       // the topic's name here
 	Removed  bool   `json:"removed,omitempty"`  // records below the log start offset are included
+	From     bool   `json:"from,omitempty"`     // the command names the store, and not the brokers' properties
 
 	Selection  string   `json:"selection"` // the options that chose the above
 	Brokers    int      `json:"brokers"`   // those alive at the start
