@@ -12,6 +12,9 @@ import (
 // markKey is the object that holds the id of the cluster that owns a store, as one line.
 const markKey = "cluster"
 
+// probes holds the objects with which claims test the store.
+const probes = "probes/"
+
 // probeCleanup bounds the deletion of a probe, which outlasts a canceled claim.
 const probeCleanup = 5 * time.Second
 
@@ -48,18 +51,24 @@ func Claim(ctx context.Context, s Store, clusterID string) error {
 		return err
 	}
 	if err := checkConditions(ctx, s); err != nil {
+		if Verify(ctx, s, clusterID) == nil { // a concurrent claim was first, and has deleted the probe
+			return nil
+		}
 		return err
 	}
 	_, err := Write(ctx, s, markKey, []byte(clusterID+"\n"), Condition{Absent: true})
 	if errors.Is(err, ErrConflict) {
-		return Verify(ctx, s, clusterID)
+		err = Verify(ctx, s, clusterID)
+	}
+	if err == nil {
+		_ = DeleteAll(ctx, s, probes) // of claims that crashed or lost the store; the mark stands either way
 	}
 	return err
 }
 
 // checkConditions rejects a server that ignores conditions, on which no writer could be fenced.
 func checkConditions(ctx context.Context, s Store) error {
-	key := "probe-" + rand.Text()
+	key := probes + rand.Text()
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeCleanup)
 		defer cancel()
