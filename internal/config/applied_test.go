@@ -32,6 +32,7 @@ var readThrough = map[string]string{
 	"ReencodePasswords":    "password.encoder.old.secret",
 	"SuperUsers":           "super.users",
 	"TierEnable":           "remote.log.storage.system.enable",
+	"TierTakeover":         "remote.log.storage.takeover",
 	"TokenSecret":          "delegation.token.master.key delegation.token.secret.key",
 	"CheckDeadLetterTopic": "errors.deadletterqueue.topic.name.prefix",
 	"Group": "group.share.delivery.count.limit group.share.min.delivery.count.limit group.share.max.delivery.count.limit " +

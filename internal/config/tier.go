@@ -27,12 +27,17 @@ var tierDefinitions = append(storeDefinitions("rsm.config."),
 	def("remote.log.reader.max.pending.tasks", TypeInt, "100", atLeast(1), Medium, ReadOnly,
 		"How many downloads may be queued."),
 	def("remote.log.reader.threads", TypeInt, "10", atLeast(1), Medium, ReadOnly, "How many downloads run at once."),
+	def(TierTakeover, TypeString, "", anything, Low, ClusterWide,
+		"The id, from barnabas status, with which a restored cluster takes over its remote store.").ours(),
 	def(TierEnable, TypeBoolean, "false", anything, Medium, ReadOnly,
 		"Lets topics keep records in the store that rsm.config.* names."),
 )
 
 // TierEnable is the broker property that enables tiered storage.
 const TierEnable = "remote.log.storage.system.enable"
+
+// TierTakeover is the broker property that names the last heartbeat of another copy of the cluster.
+const TierTakeover = "remote.log.storage.takeover"
 
 const (
 	localBytesDoc = "How much of a tiered partition stays on disk; -2 means retention.bytes."

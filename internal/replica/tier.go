@@ -31,7 +31,7 @@ type TieredLog interface {
 	// Deletable returns how far, up to offset, a follower may delete local records. It does
 	// not block, and has the rest checked for a later call.
 	Deletable(offset int64) int64
-	// MayResume reports whether an append to an emptied log could take the offsets of remote records.
+	// MayResume reports whether an append to an emptied or restored log could take the offsets of remote records.
 	MayResume() bool
 }
 

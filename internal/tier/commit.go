@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,8 +40,17 @@ func (l *Log) refreshHeld(ctx context.Context, v *replica.View, discard bool) er
 	if !registered && !s.continues(l.state.Load()) {
 		l.publish(s) // nothing is remote, which readers may know even if the store is down
 	}
+	read := func() error { return l.readCatalog(ctx, s, discard || !registered) }
+	if !l.m.isSettled() { // which clients need not wait for
+		if err := l.m.refreshes.do(ctx, read); err != nil {
+			return err
+		}
+		if err := l.m.awaitSettled(ctx); err != nil {
+			return err
+		}
+	}
 	return l.m.refreshes.do(ctx, func() error {
-		if err := l.readCatalog(ctx, s, discard || !registered); err != nil || v.Role != replica.Leader {
+		if err := cmp.Or(read(), l.m.fenced()); err != nil || v.Role != replica.Leader {
 			return err
 		}
 		// An old copy of the catalog stays unchanged, so that the newest can still be told from it.
@@ -66,13 +76,13 @@ func (s *state) continues(known *state) bool {
 
 // readCatalog publishes the stored catalog in s, which has an empty one.
 func (l *Log) readCatalog(ctx context.Context, s state, optional bool) error {
-	if err := l.m.checkMark(ctx); err != nil {
+	if err := l.m.checkStore(ctx); err != nil {
 		return err
 	}
 	key, epoch := s.prefix+catalog.Key, s.view.LeaderEpoch
 	data, version, err := bucket.Read(ctx, l.m.o.Store, key)
 	var stored catalog.Catalog
-	if s.version = version; err == nil {
+	if s.version, s.read = version, true; err == nil {
 		stored, err = catalog.Decode(data)
 	}
 	known := l.state.Load()
@@ -142,8 +152,7 @@ func (l *Log) takeOver(ctx context.Context, s state) error {
 	case s.owned:
 		return nil
 	case s.LeaderEpoch > s.view.LeaderEpoch:
-		return fmt.Errorf("%s has leader epoch %d, but the partition is at %d",
-			s.prefix+catalog.Key, s.LeaderEpoch, s.view.LeaderEpoch)
+		return cmp.Or(l.raiseLeaderEpoch(ctx, s.view.LeaderEpoch, s.LeaderEpoch), errChanging)
 	}
 	start, end := l.local.StartOffset(), l.local.EndOffset()
 	offset, diverges, err := l.divergence(ctx, &s, start, end)
@@ -178,11 +187,25 @@ func (l *Log) truncate(ctx context.Context, s state, offset int64) (err error) {
 	return l.commit(ctx, s, s.Truncate(offset, page, l.m.o.Now().UnixMilli()))
 }
 
-// MayResume reports whether a leader's log ends at offset 0, and may have to resume after its remote
-// records. An append would take their offsets and set them all aside. For a partition that never
-// uploaded, ZooKeeper settles that without the store.
+// MayResume reports whether a leader's log may have to resume after its remote records. An append
+// would take their offsets and set them aside. A store that fails delays appends only to a log that is
+// empty, or is known to be an old copy.
 func (l *Log) MayResume() bool {
 	v, s := l.p.View(), l.state.Load()
-	nothingRemote := s.ledSince(v) && s.End == 0
-	return v.Role == replica.Leader && l.local.EndOffset() == 0 && !nothingRemote
+	if v.Role != replica.Leader {
+		return false
+	}
+	end, current := l.local.EndOffset(), s.ledSince(v)
+	behind, restored := s != nil && end < s.End, l.m.wasFenced.Load()
+	switch {
+	case end == 0 && (behind || !current):
+		return true
+	case current && s.read && !behind:
+		return false
+	case l.m.fenced() != nil, behind && restored:
+		return true
+	}
+	err := l.taskErr.Load()
+	failing := err != nil && !errors.Is(*err, errFenced)
+	return !failing && (behind || restored || !l.m.started.Load())
 }

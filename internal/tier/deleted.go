@@ -34,7 +34,7 @@ func (m *Manager) reviewTopics(ctx context.Context, missing map[string]time.Time
 	if claimed, err := m.claimed(ctx); err != nil || !claimed {
 		return err
 	}
-	if m.checkMark(ctx) != nil {
+	if !m.isSettled() || m.checkStore(ctx) != nil || m.fenced() != nil {
 		return nil // watch reports it
 	}
 	ids, _, err := m.o.ZooKeeper.Children(ctx, znode.TieredTopics)

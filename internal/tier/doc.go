@@ -11,8 +11,8 @@
 // # Goroutines and locks
 //
 // The [Manager] owns all goroutines: one that checks the store and finds tiered partitions, one that
-// deletes the objects of deleted topics while this broker is the controller, one task per tiered
-// replica (task.go), and one per pending download (cache.go).
+// deletes the objects of deleted topics while this broker is the controller, one for heartbeats
+// (heartbeat.go), one task per tiered replica (task.go), and one per pending download (cache.go).
 //
 // Log.writing is a semaphore that is held while the catalog is read or replaced. No mutex is held
 // over I/O. Only Manager.mu is taken under another, that of a cache.
@@ -28,4 +28,5 @@
 //  5. Where a leader's log contradicts the catalog, the log wins and the objects are set aside.
 //  6. What is missing from the store is an error. Only DeleteRecords and retention pass over it.
 //  7. Fetches never wait for the store, and no request's end cancels a download.
+//  8. Of the copies of a cluster, only the one that recorded the store's heartbeat changes either tier.
 package tier

@@ -52,6 +52,7 @@ type state struct {
 	prefix  string        // of the partition's objects
 	version string        // "" if the store has no catalog
 	view    *replica.View // in which it was read
+	read    bool          // from the store; otherwise only ZooKeeper says that it is empty
 	owned   bool          // it agrees with the local log, and has the epoch of view
 }
 

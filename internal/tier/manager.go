@@ -65,6 +65,13 @@ type Manager struct {
 	refreshes, copiers, downloads semaphore
 	copyQuota, fetchQuota         quota
 
+	// See heartbeat.go. o.Store is a fencedStore around store.
+	store     bucket.Store
+	settled   chan struct{} // closed after the first attempt at a heartbeat; nothing is changed before
+	started   atomic.Bool   // startupWait has passed
+	wasFenced atomic.Bool
+
+	fenceErr, heartbeatErr         atomic.Pointer[error]
 	storeErr, deletionErr          atomic.Pointer[error]
 	uploaded, downloaded, repaired atomic.Int64
 }
@@ -81,6 +88,9 @@ func NewManager(ctx context.Context, o Options) *Manager {
 		copyQuota:  quota{config: o.Config, property: "remote.log.manager.copy.max.bytes.per.second"},
 		fetchQuota: quota{config: o.Config, property: "remote.log.manager.fetch.max.bytes.per.second"},
 	}
+	if m.store, m.settled = o.Store, make(chan struct{}); m.Enabled() {
+		m.o.Store = fencedStore{o.Store, m}
+	}
 	m.ctx, m.cancel = context.WithCancel(ctx)
 	size := min(c.Int64("remote.log.reader.cache.bytes"), o.MemoryLimit/8)
 	pending := c.Int("remote.log.reader.max.pending.tasks")
@@ -96,6 +106,8 @@ func (m *Manager) Start() {
 	if m.Enabled() {
 		m.spawn(m.watch)
 		m.spawn(m.deleteTopics)
+		m.spawn(m.sendHeartbeats)
+		m.spawn(func() { m.started.Store(sleep(m.ctx, startupWait) == nil) })
 	}
 }
 
@@ -143,7 +155,7 @@ func (m *Manager) watch() {
 		for _, p := range m.o.Partitions() {
 			m.Log(p)
 		}
-		err := m.checkMark(m.ctx)
+		err := m.checkStore(m.ctx)
 		if errors.Is(err, bucket.ErrUnmarked) {
 			if claimed, unknown := m.claimed(m.ctx); claimed {
 				err = m.checkMark(m.ctx) // it may have been claimed just now

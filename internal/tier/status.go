@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -43,7 +44,8 @@ func (m *Manager) Problems() (count int, first error) {
 			first = err
 		}
 	}
-	for _, err := range []*error{m.storeErr.Load(), m.deletionErr.Load()} {
+	store := cmp.Or(m.storeErr.Load(), m.fenceErr.Load(), m.heartbeatErr.Load())
+	for _, err := range []*error{store, m.deletionErr.Load()} {
 		if err != nil {
 			add(*err)
 		}

@@ -119,10 +119,19 @@ func tickOff(s *state, listing, expected map[string]int64) (err error) {
 	return err
 }
 
+// setAsideRetention is at least the topic's retention, because all remote records were acknowledged.
+func (l *Log) setAsideRetention() (ms int64) {
+	c, least := l.local.Config(), l.m.o.Config.Load().Int64("log.set.aside.retention.ms")
+	if !c.Delete || c.RetentionMs < 0 || least < 0 {
+		return -1
+	}
+	return l.m.trusted(max(c.RetentionMs, least))
+}
+
 // deleteAbandoned deletes objects that s does not list. It first replaces exactly that version of the
 // catalog. That shows that they are no later leader's, and defeats a delayed write that would list them.
 func (l *Log) deleteAbandoned(ctx context.Context, s *state, keys []string) error {
-	next, keep := s.Catalog, l.m.trusted(l.m.o.Config.Load().Int64("log.set.aside.retention.ms"))
+	next, keep := s.Catalog, l.setAsideRetention()
 	next.SetAside = slices.DeleteFunc(slices.Clone(s.SetAside), func(a catalog.SetAside) bool {
 		return keep >= 0 && l.m.o.Now().UnixMilli()-a.At > keep
 	})

@@ -180,3 +180,26 @@ func (l *Log) registerCatalog(ctx context.Context, r registration) error {
 	}
 	return errChanging
 }
+
+// raiseLeaderEpoch lifts a restored partition state above the leader epoch of the catalog. Clients and
+// replicas rely on epochs that never fall within a log. The controller passes it on to the replicas.
+func (l *Log) raiseLeaderEpoch(ctx context.Context, from, above int32) error {
+	zk, path := l.m.o.ZooKeeper, znode.StatePath(l.p.Topic, l.p.Index)
+	data, stat, err := zk.Get(ctx, path)
+	if err != nil {
+		return err
+	}
+	state, err := znode.DecodePartitionState(data)
+	if err != nil || state.LeaderEpoch != from { // a later leader has written the catalog
+		return err
+	}
+	state.LeaderEpoch = above + 1
+	notification := znode.EncodeISRChange([]wire.TopicPartition{l.p.TopicPartition})
+	_, err = zk.Multi(ctx, zookeeper.SetOp(path, state.Encode(), stat.Version),
+		zookeeper.CreateOp(znode.ISRChanges+"/"+znode.ISRChangePrefix, notification, zookeeper.PersistentSequential))
+	if err == nil {
+		l.m.events.Warn("partition state in ZooKeeper is older than the catalog; raised its leader epoch",
+			"partition", l.p.TopicPartition.String(), "leader_epoch", state.LeaderEpoch)
+	}
+	return err
+}

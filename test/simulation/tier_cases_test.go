@@ -11,7 +11,9 @@ import (
 	"barnabas/internal/bucket"
 	"barnabas/internal/bucket/memory"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/tier"
 	"barnabas/internal/tier/catalog"
+	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -324,5 +326,32 @@ func TestTierSetsAsideWhatAnOlderLogContradicts(t *testing.T) {
 		x.untilRemote()
 		x.expect(slices.Equal(x.read().log, want), "the records have changed")
 		x.expect(int64(len(x.store.setAside(x.p))) == remote, "set aside: %v", x.store.setAside(x.p))
+	})
+}
+
+// The store is as another copy of the cluster would leave it, after many elections.
+func TestTierTakesOverOnlyFromACopyThatHasStopped(t *testing.T) {
+	onTieredCluster(t, func(x *tiered) {
+		x.write(3)
+		x.untilRemote()
+		put := func(key string, data []byte) {
+			_, err := bucket.Write(x.ctx, x.store, key, data, bucket.Condition{})
+			x.w.must(err)
+		}
+		c, _ := x.store.catalog(x.p)
+		c.LeaderEpoch += 20
+		put(remotePrefix(x.p)+catalog.Key, c.Encode())
+		for sequence := int64(1000); sequence < 1010; sequence++ {
+			id := strconv.FormatInt(sequence, 10)
+			put(tier.HeartbeatKey, znode.TierHeartbeat{Sequence: sequence, ID: id}.Encode())
+			x.takeOver(id)
+			x.write(1)
+			wait(x.ctx, time.Second)
+			x.expect(znode.DecodeTierHeartbeat(x.store.Peek(tier.HeartbeatKey)).ID == id, "it took over from a running copy")
+		}
+		x.expect(slices.Equal(x.store.Peek(remotePrefix(x.p)+catalog.Key), c.Encode()), "the catalog has changed")
+		x.untilRemote()
+		x.expect(x.state().LeaderEpoch > c.LeaderEpoch, "the leader epoch is %d", x.state().LeaderEpoch)
+		x.expectOffsets(0, x.write(1))
 	})
 }

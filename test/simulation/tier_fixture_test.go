@@ -199,3 +199,12 @@ func (x *tiered) assign(partition int32, replicas ...int32) {
 		return x.healthy() == nil && x.leader(wire.TopicPartition{Topic: x.p.Topic, Partition: partition}) == replicas[0]
 	})
 }
+
+func (x *tiered) takeOver(heartbeat string) {
+	configs := []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "remote.log.storage.takeover", Value: &heartbeat}}
+	r := call[*kmsg.IncrementalAlterConfigsResponse](x.client, 1, &kmsg.IncrementalAlterConfigsRequest{
+		Resources: []kmsg.IncrementalAlterConfigsRequestResource{
+			{ResourceType: kmsg.ConfigResourceTypeBroker, Configs: configs},
+		}})
+	x.expect(r != nil && r.Resources[0].ErrorCode == 0, "setting the property: %+v", r)
+}

@@ -16,6 +16,7 @@ import (
 
 	"barnabas/internal/bucket"
 	"barnabas/internal/bucket/memory"
+	"barnabas/internal/tier"
 	"barnabas/internal/tier/catalog"
 )
 
@@ -172,7 +173,7 @@ func (r *remote) waste(w *world) (all []string) {
 	if r == nil {
 		return nil
 	}
-	explained := map[string]bool{"cluster": true}
+	explained := map[string]bool{"cluster": true, tier.HeartbeatKey: true}
 	for _, p := range w.tree.partitions() {
 		c, segments := r.catalog(p.partitionID)
 		listed := slices.Concat(c.Pages, segments)

@@ -67,9 +67,9 @@ func TestNothingIsLostWhenLeadersAndTheStoreFail(t *testing.T) {
 	_, err := admin.DeleteTopic(t.Context(), "events")
 	must(t, err)
 	store := s3.Store(tier.Prefix)
-	real.Until(t, 2*time.Minute, "no topic has an object", func() bool {
+	real.Until(t, 2*time.Minute, "only the mark and the heartbeat are left", func() bool {
 		for object, err := range store.List(t.Context(), "") {
-			if err != nil || strings.Contains(object.Key, "/") {
+			if err != nil || (object.Key != "cluster" && object.Key != tier.HeartbeatKey) {
 				return false
 			}
 		}
@@ -77,9 +77,13 @@ func TestNothingIsLostWhenLeadersAndTheStoreFail(t *testing.T) {
 	})
 }
 
+// files describes the objects in a directory, except for the heartbeat.
 func files(t *testing.T, dir string) (all string) {
 	must(t, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err == nil && !d.IsDir() {
+		if err == nil && d.Name() == ".work" {
+			return fs.SkipDir
+		}
+		if err == nil && !d.IsDir() && d.Name() != tier.HeartbeatKey {
 			data, _ := os.ReadFile(path)
 			all += fmt.Sprintf("%s %q\n", path, data)
 		}

@@ -5,19 +5,30 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 	"time"
 
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/tier"
 	"barnabas/test/raw"
 	"barnabas/test/real"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func produceValues(t *testing.T, b broker, value string, n int) {
-	c, builder := raw.Dial(t, b.Addr), record.NewBuilder(record.BatchOptions{LeaderEpoch: -1})
+func batchOf(t *testing.T, value string) []byte {
+	builder := record.NewBuilder(record.BatchOptions{LeaderEpoch: -1})
 	builder.Append(1000, nil, []byte(value))
 	batch, err := builder.Build()
 	must(t, err)
+	return batch
+}
+
+func produceValues(t *testing.T, b broker, value string, n int) {
+	c, batch := raw.Dial(t, b.Addr), batchOf(t, value)
 	for range n {
 		real.Until(t, time.Minute, "it is acknowledged", func() bool { return produce(c, "cold", batch).ErrorCode == 0 })
 	}
@@ -44,11 +55,115 @@ func snapshot(t *testing.T, dir string) (restore func()) {
 	}
 }
 
+// takeOver runs the command that status prints for a fenced cluster.
+func takeOver(t *testing.T, b broker) {
+	var match []string
+	real.Until(t, time.Minute, "status names the way out", func() bool {
+		out, _ := b.run(t, "status")
+		match = regexp.MustCompile(`run: barnabas (configs .*takeover=\w+)`).FindStringSubmatch(out)
+		return match != nil
+	})
+	if out, err := b.run(t, match[1]); err != nil {
+		t.Fatal(err, out)
+	}
+}
+
+// raiseEpoch reassigns the partition to the broker that has it.
+func raiseEpoch(t *testing.T, b broker) {
+	c := raw.Dial(t, b.Addr)
+	epoch := func() int32 { return listOffset(c, "cold", -1).LeaderEpoch }
+	real.Until(t, time.Minute, "it leads", func() bool { return epoch() >= 0 })
+	before := epoch()
+	raw.Do[*kmsg.AlterPartitionAssignmentsResponse](c, &kmsg.AlterPartitionAssignmentsRequest{TimeoutMillis: 20000,
+		Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: "cold",
+			Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{1}}}}}})
+	real.Until(t, time.Minute, "the leader epoch rises", func() bool { return epoch() > before })
+}
+
+func TestARestoredDiskResumesAfterTheRemoteRecordsOfLaterEpochs(t *testing.T) {
+	b := start(t, 1, "rsm.config.storage.root="+t.TempDir())
+	create(raw.Dial(t, b.Addr), "cold", "retention.ms=-1 local.retention.ms=1")
+	produceValues(t, b, "shared", 1)
+	b.Stop()
+	restoreDisk := snapshot(t, filepath.Dir(b.Dir))
+	b.Restart(t)
+	for range 3 {
+		raiseEpoch(t, b)
+		produceValues(t, b, "former", 1)
+	}
+	untilRemote(t, b, 4)
+	formerEpoch := listOffset(raw.Dial(t, b.Addr), "cold", -1).LeaderEpoch
+	b.Stop()
+
+	restoreDisk()
+	b.Restart(t)
+	b.untilStatus(t, "another copy has used the store")
+	c := raw.Dial(t, b.Addr)
+	if code := wire.Code(produce(c, "cold", batchOf(t, "early")).ErrorCode); code != wire.NotLeaderOrFollower {
+		t.Fatalf("a write at a remote offset got %v", code)
+	}
+	takeOver(t, b)
+	produceValues(t, b, "latter", 1)
+	untilRemote(t, b, 5)
+	for offset, value := range []string{"shared", "former", "former", "former", "latter"} {
+		expectValue(t, b, int64(offset), value)
+	}
+	if epoch := listOffset(c, "cold", -1).LeaderEpoch; epoch <= formerEpoch {
+		t.Errorf("the leader epoch went from %d to %d", formerEpoch, epoch)
+	}
+}
+
+func TestADrillOnCopiedDisksOnlyReadsTheStore(t *testing.T) {
+	root := t.TempDir()
+	properties := []string{"rsm.config.storage.root=" + root, "remote.log.delete.grace.ms=0"}
+	original, drill := start(t, 1, properties...), start(t, 1, properties...)
+	drill.Stop()
+	create(raw.Dial(t, original.Addr), "cold", "retention.ms=-1 local.retention.ms=1")
+	produceValues(t, original, "shared", 1)
+	untilRemote(t, original, 1)
+	original.Stop()
+	for _, dir := range []string{".", "../keeper"} {
+		must(t, os.RemoveAll(filepath.Join(drill.Dir, dir)))
+		must(t, os.CopyFS(filepath.Join(drill.Dir, dir), os.DirFS(filepath.Join(original.Dir, dir))))
+	}
+	original.Restart(t)
+	produceValues(t, original, "original", 1)
+	untilRemote(t, original, 2)
+	awaitRounds := func() { // both have the same interval
+		seen := map[string]bool{}
+		real.Until(t, time.Minute, "the original sends heartbeats", func() bool {
+			data, _ := os.ReadFile(filepath.Join(root, tier.Prefix, tier.HeartbeatKey))
+			seen[string(data)] = true
+			return len(seen) > 4
+		})
+	}
+
+	before := files(t, root)
+	drill.Restart(t)
+	expectValue(t, drill, 0, "shared")
+	drill.untilStatus(t, "another copy has used the store")
+	for _, command := range []string{
+		"configs --alter --topic cold --add-config retention.ms=1",
+		"topics --create --topic new --config remote.storage.enable=true",
+		"topics --delete --topic cold",
+	} {
+		if out, err := drill.run(t, command); err != nil {
+			t.Fatal(err, out)
+		}
+		if awaitRounds(); files(t, root) != before {
+			t.Fatalf("%s has changed the store", command)
+		}
+	}
+	produceValues(t, original, "original", 1)
+	untilRemote(t, original, 3)
+	expectValue(t, original, 0, "shared")
+}
+
 // The embedded ZooKeeper is restored with the disk, so both histories have the same leader epochs.
 func TestARestoredDiskKeepsWhatItAcknowledgedWithoutTheStore(t *testing.T) {
 	for _, c := range []struct{ written, restarts int }{{2, 0}, {2, 1}, {6, 1}} {
 		root := t.TempDir()
-		b := start(t, 1, "rsm.config.storage.root="+root)
+		b := start(t, 1, "rsm.config.storage.root="+root, "log.set.aside.retention.ms=0", "remote.log.delete.grace.ms=0")
 		create(raw.Dial(t, b.Addr), "cold", "retention.ms=-1 local.retention.ms=1")
 		produceValues(t, b, "shared", 1)
 		untilRemote(t, b, 1)
@@ -68,10 +183,13 @@ func TestARestoredDiskKeepsWhatItAcknowledgedWithoutTheStore(t *testing.T) {
 			b.Restart(t)
 		}
 		must(t, os.Rename(root+".away", root))
+		takeOver(t, b)
 		untilRemote(t, b, int64(1+c.written))
 		expectValue(t, b, 0, "shared")
 		expectValue(t, b, 1, "latter")
-		b.Stop()
+		if b.Stop(); !strings.Contains(files(t, root), "former") {
+			t.Error("records that were set aside have expired before the topic's retention")
+		}
 	}
 }
 

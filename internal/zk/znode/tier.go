@@ -34,3 +34,23 @@ func DecodeTieredTopic(data []byte) (t TieredTopic, err error) {
 	}
 	return t, nil
 }
+
+// TierHeartbeat is the data of [TieredTopics]: the last heartbeat that the cluster meant to write to its store.
+type TierHeartbeat struct {
+	Sequence int64  `json:"sequence"`
+	ID       string `json:"id"`
+}
+
+// Encode returns the data of the znode, and of the object.
+func (h TierHeartbeat) Encode() []byte {
+	data, _ := json.Marshal(h) // of integers and strings
+	return data
+}
+
+// DecodeTierHeartbeat returns the zero value for empty or malformed data.
+func DecodeTierHeartbeat(data []byte) (h TierHeartbeat) {
+	if json.Unmarshal(data, &h) != nil || h.ID == "" {
+		return TierHeartbeat{}
+	}
+	return h
+}

@@ -31,7 +31,16 @@ func (m *Machine) isrNotified() {
 			}
 		}
 		list := inOrder(parts)
+		epochs := make([]int32, len(list))
+		for i, p := range list {
+			epochs[i] = p.lead.LeaderEpoch
+		}
 		m.readStates(list, func([]bool) {
+			for i, p := range list {
+				if p.lead.LeaderEpoch > epochs[i] && !m.lowISR() && !p.topic.deletion { // raised to pass a tiered catalog's
+					m.addLeaderAndISR(m.onlineReplicas(p), p, false)
+				}
+			}
 			m.broadcastMetadata(list...)
 			m.flush()
 			m.write(drop, func([]UnitResult) {})

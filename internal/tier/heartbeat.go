@@ -1,0 +1,207 @@
+package tier
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"barnabas/internal/bucket"
+	"barnabas/internal/config"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+)
+
+// A cluster that starts from copied disks has the original's id, so the mark does not tell them
+// apart. The controller therefore keeps replacing a heartbeat in the store, and records each one in
+// ZooKeeper first. A cluster that finds one which it did not record is fenced: it only reads the store,
+// until an operator names that heartbeat in config.TierTakeover (invariant 8).
+
+// HeartbeatKey is the object that holds a znode.TierHeartbeat.
+const HeartbeatKey = "heartbeat"
+
+const (
+	maxHeartbeatInterval = 5 * time.Second
+	// startupWait is how long after startup appends wait for a catalog, in case the disks are old copies.
+	startupWait = 3 * time.Second
+)
+
+var errFenced = errors.New("this cluster's metadata is a copy or was restored, and another copy has used the store since")
+
+// heartbeats are those in the store and in ZooKeeper.
+type heartbeats struct {
+	stored, own   znode.TierHeartbeat
+	storedVersion string
+	ownVersion    int32
+}
+
+// foreign is false for an older heartbeat: a write is pending, or the store itself is a copy.
+func (h heartbeats) foreign() bool { return h.stored.Sequence >= h.own.Sequence && h.stored != h.own }
+
+func (m *Manager) heartbeatInterval() time.Duration { return min(m.interval, maxHeartbeatInterval) }
+
+// heartbeatTimeout is the time within which a running cluster replaces its heartbeat.
+func (m *Manager) heartbeatTimeout() time.Duration { return 2 * m.heartbeatInterval() }
+
+// readHeartbeats also fences this broker, or ends that. The caller has checked the mark.
+func (m *Manager) readHeartbeats(ctx context.Context) (h heartbeats, err error) {
+	data, version, err := bucket.Read(ctx, m.store, HeartbeatKey)
+	if err != nil && !errors.Is(err, bucket.ErrNotFound) {
+		return h, err
+	}
+	h.stored, h.storedVersion = znode.DecodeTierHeartbeat(data), version
+	if err = m.readOwnHeartbeat(ctx, &h); err == nil && h.foreign() { // the read may have been stale
+		err = errors.Join(m.o.ZooKeeper.Barrier(ctx), m.readOwnHeartbeat(ctx, &h))
+	}
+	if err != nil {
+		return h, err
+	}
+	var fenced error
+	if h.foreign() {
+		m.wasFenced.Store(true)
+		fenced = fmt.Errorf("%s is read-only: %w. Partitions that end before their remote records reject writes. "+
+			"If this is no drill and the other copy is stopped for good, run: barnabas configs --alter "+
+			"--entity-type brokers --entity-default --add-config %s=%s",
+			m.o.Location, errFenced, config.TierTakeover, h.stored.ID)
+	}
+	m.report(&m.fenceErr, "fenced from the remote store; keeping all local segments", fenced)
+	return h, nil
+}
+
+func (m *Manager) readOwnHeartbeat(ctx context.Context, h *heartbeats) error {
+	data, stat, err := m.o.ZooKeeper.Get(ctx, znode.TieredTopics)
+	if h.own, h.ownVersion = znode.DecodeTierHeartbeat(data), stat.Version; errors.Is(err, jute.ErrNoNode) {
+		return nil
+	}
+	return err
+}
+
+// checkStore fails unless this broker may read the store, and finds out whether it is fenced.
+func (m *Manager) checkStore(ctx context.Context) error {
+	if err := m.checkMark(ctx); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	_, err := m.readHeartbeats(ctx)
+	return err
+}
+
+// fenced returns the result of the last check.
+func (m *Manager) fenced() error {
+	if err := m.fenceErr.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// sendHeartbeats begins with a wait, in which an original that is running fences even the newest copy of
+// its disks. Every broker then sends one, so that its changes fence the copies from before its start.
+func (m *Manager) sendHeartbeats() {
+	if claimed, err := m.claimed(m.ctx); claimed || err != nil {
+		_ = sleep(m.ctx, m.heartbeatTimeout())
+	}
+	var foreign sighting
+	err := m.sendHeartbeat(&foreign)
+	close(m.settled)
+	for {
+		m.report(&m.heartbeatErr, "writing the heartbeat to the remote store failed", err)
+		if err = sleep(m.ctx, m.heartbeatInterval()); err != nil {
+			return
+		}
+		if m.o.IsController() {
+			err = m.sendHeartbeat(&foreign)
+		}
+	}
+}
+
+// sighting says since when the store has had a heartbeat.
+type sighting struct {
+	id    string
+	since time.Time
+}
+
+func (m *Manager) sendHeartbeat(foreign *sighting) error {
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(m.ctx, catalogTimeout)
+	defer cancel()
+	if m.checkMark(ctx) != nil {
+		return nil // watch reports it
+	}
+	h, err := m.readHeartbeats(ctx)
+	switch {
+	case err != nil:
+	case h.foreign():
+		if foreign.id != h.stored.ID {
+			*foreign = sighting{h.stored.ID, time.Now()}
+		}
+		stopped := began.Sub(foreign.since) >= m.heartbeatTimeout()
+		if stopped && m.o.Config.Load().String(config.TierTakeover) == foreign.id {
+			m.o.Logger.Warn("taking over the remote store from another copy of this cluster", "heartbeat", foreign.id)
+			err = errors.Join(m.create(ctx, znode.TieredTopics, nil), m.advance(ctx, h))
+		}
+	default:
+		// Skipping a heartbeat would let another copy's pass for an older one.
+		if h.stored != h.own {
+			h.stored = h.own
+			h.storedVersion, err = bucket.Write(ctx, m.store, HeartbeatKey, h.own.Encode(), bucket.IfVersion(h.storedVersion))
+		}
+		if err == nil {
+			err = m.advance(ctx, h)
+		}
+	}
+	if errors.Is(err, bucket.ErrConflict) || errors.Is(err, jute.ErrBadVersion) || errors.Is(err, jute.ErrNoNode) {
+		return nil // another broker was first, or Claim has not finished
+	}
+	return err
+}
+
+// advance records and writes the successor of the stored heartbeat.
+func (m *Manager) advance(ctx context.Context, h heartbeats) error {
+	next := znode.TierHeartbeat{Sequence: h.stored.Sequence + 1, ID: rand.Text()}.Encode()
+	if _, err := m.o.ZooKeeper.Set(ctx, znode.TieredTopics, next, h.ownVersion); err != nil {
+		return err
+	}
+	_, err := bucket.Write(ctx, m.store, HeartbeatKey, next, bucket.IfVersion(h.storedVersion))
+	return err
+}
+
+func (m *Manager) isSettled() bool {
+	select {
+	case <-m.settled:
+		return true
+	default:
+		return false
+	}
+}
+
+func (m *Manager) awaitSettled(ctx context.Context) error {
+	select {
+	case <-m.settled:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// fencedStore rejects the changes of a fenced broker, whatever step it is in.
+type fencedStore struct {
+	bucket.Store
+	m *Manager
+}
+
+func (s fencedStore) Put(ctx context.Context, key string, r io.ReaderAt, n int64, c bucket.Condition) (string, error) {
+	if err := s.m.fenced(); err != nil {
+		return "", err
+	}
+	return s.Store.Put(ctx, key, r, n, c)
+}
+
+func (s fencedStore) Delete(ctx context.Context, key string) error {
+	if err := s.m.fenced(); err != nil {
+		return err
+	}
+	return s.Store.Delete(ctx, key)
+}

@@ -1,0 +1,12 @@
+package metrics
+
+import (
+	"path/filepath"
+	"testing"
+)
+
+func TestUnusableRemoteStoreRaisesAnAlert(t *testing.T) {
+	b := startBroker(t, 1, "remote.log.storage.system.enable=true", "inter.broker.protocol.version=3.9",
+		"rsm.config.storage.root="+filepath.Join(t.TempDir(), "unmounted"))
+	startPrometheus(t, []string{b.http}).awaitFiring(t, "BarnabasTieredStorageFailing", "")
+}
