@@ -45,6 +45,11 @@ type Status struct {
 // Late reports whether the backup is older than backup.max.lag.ms.
 func (s *Status) Late() bool { return s.AgeMs > s.MaxLagMs }
 
+// Unproven reports whether the backup has problems, and nothing is known to be restorable.
+func (s *Status) Unproven() bool {
+	return s.CompleteAt.IsZero() && s.Topics == 0 && len(s.Problems) > 0
+}
+
 func (s *Status) describe(last *snapshot) {
 	s.CompleteAt, s.Topics, s.Deleted, s.Missed = last.completeAt(), 0, 0, 0
 	s.Losses = nil

@@ -76,6 +76,8 @@ func (b *Broker) noEffect(key string) string {
 		return reason
 	}
 	switch d := brokerDefinition(key); {
+	case d == nil && strings.HasPrefix(key, "rsm.config.") && suggestion(key) != "":
+		return "" // a typo, and not another property of a plugin
 	case d == nil:
 	case d.Status() == NoEffect:
 		return d.Doc

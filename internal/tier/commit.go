@@ -24,6 +24,9 @@ func (l *Log) exclusive(ctx context.Context, f func(context.Context) error) erro
 // begins with it.
 func (l *Log) refresh(ctx context.Context, v *replica.View) (*state, error) {
 	err := l.exclusive(ctx, func(ctx context.Context) error { return l.refreshHeld(ctx, v, false) })
+	if errors.Is(err, errUnsettled) && l.m.awaitSettled(ctx) == nil { // clients are served meanwhile
+		return l.refresh(ctx, v)
+	}
 	return l.state.Load(), err
 }
 
@@ -40,17 +43,9 @@ func (l *Log) refreshHeld(ctx context.Context, v *replica.View, discard bool) er
 	if !registered && !s.continues(l.state.Load()) {
 		l.publish(s) // nothing is remote, which readers may know even if the store is down
 	}
-	read := func() error { return l.readCatalog(ctx, s, discard || !registered) }
-	if !l.m.isSettled() { // which clients need not wait for
-		if err := l.m.refreshes.do(ctx, read); err != nil {
-			return err
-		}
-		if err := l.m.awaitSettled(ctx); err != nil {
-			return err
-		}
-	}
 	return l.m.refreshes.do(ctx, func() error {
-		if err := cmp.Or(read(), l.m.fenced()); err != nil || v.Role != replica.Leader {
+		err := l.readCatalog(ctx, s, discard || !registered)
+		if err := cmp.Or(err, l.m.fenced()); err != nil || v.Role != replica.Leader {
 			return err
 		}
 		// An old copy of the catalog stays unchanged, so that the newest can still be told from it.
@@ -120,6 +115,9 @@ func (l *Log) publish(s state) {
 func (l *Log) commit(ctx context.Context, s state, next catalog.Catalog) (err error) {
 	if _, code := l.p.Leading(s.view.LeaderEpoch); code != wire.None {
 		return errChanging // what was read from the local log may be another leader's
+	}
+	if !l.m.isSettled() {
+		return errUnsettled
 	}
 	next.Sequence, next.LeaderEpoch = next.Sequence+1, s.view.LeaderEpoch
 	s.version, err = bucket.Write(ctx, l.m.o.Store, s.prefix+catalog.Key, next.Encode(), bucket.IfVersion(s.version))

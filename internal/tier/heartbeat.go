@@ -28,6 +28,8 @@ const (
 	startupWait = 3 * time.Second
 )
 
+var errUnsettled = fmt.Errorf("%w: the broker has just started", errChanging)
+
 var errFenced = errors.New("this cluster's metadata is a copy or was restored, and another copy has used the store since")
 
 // heartbeats are those in the store and in ZooKeeper.

@@ -67,7 +67,7 @@ type Manager struct {
 
 	// See heartbeat.go. o.Store is a fencedStore around store.
 	store     bucket.Store
-	settled   chan struct{} // closed after the first attempt at a heartbeat; nothing is changed before
+	settled   chan struct{} // closed after the first attempt at a heartbeat; no catalog is written before
 	started   atomic.Bool   // startupWait has passed
 	wasFenced atomic.Bool
 
@@ -157,7 +157,7 @@ func (m *Manager) watch() {
 		}
 		err := m.checkStore(m.ctx)
 		if errors.Is(err, bucket.ErrUnmarked) {
-			if claimed, unknown := m.claimed(m.ctx); claimed {
+			if used, unknown := m.inUse(m.ctx); used {
 				err = m.checkMark(m.ctx) // it may have been claimed just now
 			} else if unknown == nil {
 				err = nil
@@ -173,10 +173,20 @@ func (m *Manager) checkMark(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	if err := bucket.Verify(ctx, m.o.Store, m.o.ClusterID); err != nil {
-		return fmt.Errorf("%s: %w", m.o.Location, err)
+	return m.explainMark(bucket.Verify(ctx, m.o.Store, m.o.ClusterID))
+}
+
+// explainMark adds the store's location and the remedy to an error about its mark.
+func (m *Manager) explainMark(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, bucket.ErrUnmarked):
+		return fmt.Errorf("%s: %w; mount it, or copy %s/ there from the previous store", m.o.Location, err, Prefix)
+	case errors.Is(err, bucket.ErrForeign):
+		return fmt.Errorf("%s: %w; give this cluster its own rsm.config.key.prefix", m.o.Location, err)
 	}
-	return nil
+	return fmt.Errorf("%s: %w", m.o.Location, err)
 }
 
 // report keeps the outcome of recurring work for [Manager.Problems], and logs when it begins to fail.

@@ -142,6 +142,9 @@ func (l *Log) DeleteRecordsTo(ctx context.Context, offset int64) error {
 	if !l.local.Config().Delete {
 		return storage.ErrPolicy
 	}
+	if l.m.Enabled() && l.m.awaitSettled(ctx) != nil {
+		return wire.NotLeaderOrFollower
+	}
 	defer l.due.wake()
 	err := l.exclusive(ctx, func(ctx context.Context) error {
 		return l.refreshHeld(ctx, v, offset >= l.local.StartOffset())

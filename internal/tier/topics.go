@@ -3,7 +3,6 @@ package tier
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"barnabas/internal/bucket"
@@ -20,18 +19,38 @@ import (
 
 var errUnregistered = errors.New("remote.storage.enable was not set through a Barnabas broker")
 
-// Claim marks the store as this cluster's, unless that was done before. A store that has lost its
-// mark is not marked again: it may be an empty mount point.
+// Claim marks the store as this cluster's, unless a topic is tiered already. Then a store without
+// the mark may be an empty mount point.
 func (m *Manager) Claim(ctx context.Context) error {
-	if claimed, err := m.claimed(ctx); claimed || err != nil {
+	if used, err := m.inUse(ctx); used || err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, catalogTimeout)
 	defer cancel()
 	if err := bucket.Claim(ctx, m.o.Store, m.o.ClusterID); err != nil {
-		return fmt.Errorf("%s: %w", m.o.Location, err)
+		return m.explainMark(err)
 	}
 	return m.create(ctx, znode.TieredTopics, nil)
+}
+
+// inUse reports whether any topic is tiered.
+func (m *Manager) inUse(ctx context.Context) (bool, error) {
+	if claimed, err := m.claimed(ctx); err != nil || !claimed {
+		return false, err
+	}
+	ids, _, err := m.o.ZooKeeper.Children(ctx, znode.TieredTopics)
+	for _, id := range ids {
+		r, err := m.registration(ctx, id)
+		var overrides map[string]string
+		if err == nil {
+			overrides, _, err = m.overrides(ctx, r.Name)
+		}
+		deleted := errors.Is(err, jute.ErrNoNode) || errors.Is(err, errUnregistered)
+		if !deleted && (err != nil || config.Tiered(overrides)) {
+			return err == nil, err
+		}
+	}
+	return false, err
 }
 
 func (m *Manager) claimed(ctx context.Context) (bool, error) {

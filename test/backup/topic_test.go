@@ -88,6 +88,12 @@ func TestUnmountedStoreIsReportedAndLeftAlone(t *testing.T) {
 	equal(t, c.read("u", 0), []string{"0:a=1"})
 }
 
+func TestBackupThatNeverWorkedIsNotHealthy(t *testing.T) {
+	c := cluster{t, real.Barnabas(t, 1, secret, "backup.storage.root="+filepath.Join(t.TempDir(), "typo")).Addr}
+	c.await("status", "has no known snapshot")
+	c.fails("backup status", "typo")
+}
+
 func TestKeyStaysDeletedIfItsTombstoneWasNeverCopied(t *testing.T) {
 	c, _, _ := single(t)
 	c.run("topics create --topic t --config cleanup.policy=compact --config delete.retention.ms=0 " +

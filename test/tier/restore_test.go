@@ -193,6 +193,22 @@ func TestARestoredDiskKeepsWhatItAcknowledgedWithoutTheStore(t *testing.T) {
 	}
 }
 
+func TestANewStoreIsMarkedOnceNoTopicIsTiered(t *testing.T) {
+	root := t.TempDir()
+	b := start(t, 1, "rsm.config.storage.root="+root)
+	c := raw.Dial(t, b.Addr)
+	create(c, "trial", "remote.log.delete.on.disable=true")
+	b.Stop()
+	must(t, os.RemoveAll(filepath.Join(root, tier.Prefix)))
+	b.Restart(t)
+	b.untilStatus(t, "from the previous store")
+	c = raw.Dial(t, b.Addr)
+	alter(c, "trial", "remote.storage.enable", "false")
+	create(c, "cold", "retention.ms=-1 local.retention.ms=1")
+	produceValues(t, b, "remote", 1)
+	untilRemote(t, b, 1)
+}
+
 func TestAnOldCopyOfTheStoreIsReportedAndLeftUnchanged(t *testing.T) {
 	root := t.TempDir()
 	b := start(t, 1, "rsm.config.storage.root="+root)

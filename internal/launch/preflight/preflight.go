@@ -21,6 +21,7 @@ import (
 	"barnabas/internal/api"
 	"barnabas/internal/backup"
 	"barnabas/internal/broker"
+	"barnabas/internal/bucket"
 	"barnabas/internal/cluster/voters"
 	"barnabas/internal/config"
 	"barnabas/internal/launch/environment"
@@ -129,6 +130,9 @@ func Load(in Input) *Report {
 	if r.Config != nil {
 		if _, err := backup.ParseSettings(r.Config.String); err != nil {
 			r.Errors.addError("", err)
+		}
+		if _, err := bucket.ParseSettings("rsm.config.", r.Config.String); err != nil && r.Config.Bool(config.TierEnable) {
+			r.Errors.addError(config.TierEnable, err)
 		}
 	}
 	if !in.AnyData {

@@ -69,12 +69,14 @@ func runBackup(c *cli.Call) error {
 			err = backup.ErrDisabled
 		case c.JSON:
 			err = c.PrintJSON(s)
+		case s.Unproven():
+			printBackup(c, &s)
 		default:
 			printBackup(c, &s)
 			c.Printf("%s in %s holds %s, and %d deleted within %v.\n",
 				s.Name, s.Location, cli.Counted(s.Topics, "topic"), s.Deleted, roundedMillis(s.RetentionMs))
 		}
-		if err == nil && s.Late() && !c.Args.Has("now") {
+		if err == nil && (s.Late() || s.Unproven()) && !c.Args.Has("now") {
 			return &cli.ExitError{Code: exitDegraded}
 		}
 		return err
@@ -164,6 +166,8 @@ func (s *ClusterStatus) addBackup(ctx context.Context, k *kgo.Client) {
 	case b.Enabled || b.Paused > 0:
 		if s.Backup = &b; b.Late() {
 			s.degrade("the backup is older than backup.max.lag.ms")
+		} else if b.Unproven() {
+			s.degrade("the backup fails, and has no known snapshot")
 		}
 	}
 }
@@ -227,7 +231,9 @@ func listBackups(c *cli.Call) error {
 	var listings []backup.Listing
 	_, settings, err := readStore(c)
 	if settings != nil {
-		listings, err = settings.List(c.Context, selection)
+		if listings, err = settings.List(c.Context, selection); err != nil { // no hint about brokers applies
+			return cli.Errorf("reading the store that %s names: %v", c.Args.Text("from"), err)
+		}
 	} else if err == nil {
 		err = withPatientClient(c, func(k *kgo.Client) error {
 			return command.CallController(c.Context, k, backup.ListCommand, selection, &listings)
