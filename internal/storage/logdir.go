@@ -322,26 +322,10 @@ func (d *logDir) removeMatching(match func(removal) bool) {
 	}
 }
 
-// create makes a directory and its missing parents durably. A power loss could otherwise drop a
-// parent, with all the fsynced records below it.
-func (d *logDir) create(path string) error {
-	parent := filepath.Dir(path)
-	if ok, err := vfs.Exists(d.fs, path); ok || err != nil || parent == path {
-		return err
-	}
-	if err := d.create(parent); err != nil {
-		return err
-	}
-	if err := d.fs.MkdirAll(path, 0o755); err != nil {
-		return err
-	}
-	return d.fs.SyncDir(parent)
-}
-
 // open locks the directory and checks meta.properties. Errors that must abort startup
 // wrap vfs.ErrLocked or ErrMeta.
 func (d *logDir) open(o *Options) error {
-	if err := d.create(d.path); err != nil {
+	if err := vfs.MkdirAllSynced(d.fs, d.path, 0o755); err != nil {
 		return err
 	}
 	lock, err := layout.LockDir(d.fs, d.path)

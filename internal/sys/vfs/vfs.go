@@ -151,3 +151,19 @@ func Exists(fsys FS, name string) (bool, error) {
 	}
 	return err == nil, err
 }
+
+// MkdirAllSynced makes a directory and its missing parents durably. A power loss could otherwise drop
+// a parent, with all the fsynced files below it.
+func MkdirAllSynced(fsys FS, path string, perm fs.FileMode) error {
+	parent := filepath.Dir(path)
+	if ok, err := Exists(fsys, path); ok || err != nil || parent == path {
+		return err
+	}
+	if err := MkdirAllSynced(fsys, parent, perm); err != nil {
+		return err
+	}
+	if err := fsys.MkdirAll(path, perm); err != nil {
+		return err
+	}
+	return fsys.SyncDir(parent)
+}

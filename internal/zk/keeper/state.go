@@ -2,7 +2,6 @@ package keeper
 
 import (
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -80,14 +79,7 @@ func ReadStore(fsys vfs.FS, dir, logDir string, logger *slog.Logger) (st *State,
 
 // Lock creates dir and takes the lock that a server holds on it.
 func Lock(fsys vfs.FS, dir string) (io.Closer, error) {
-	parents, err := missingParents(fsys, dir)
-	if err == nil {
-		err = fsys.MkdirAll(dir, 0o700)
-	}
-	for _, parent := range parents {
-		err = errors.Join(err, fsys.SyncDir(parent))
-	}
-	if err != nil {
+	if err := vfs.MkdirAllSynced(fsys, dir, 0o700); err != nil {
 		return nil, fmt.Errorf("keeper: %w", err)
 	}
 	return lockDir(fsys, dir)
