@@ -122,7 +122,10 @@ func configEntries(c *cli.Call, client *kgo.Client, e entity, all bool) ([]confi
 		configs, err = admin.DescribeTopicConfigs(c.Context, e.name)
 	case e.kind == "groups":
 		dynamic = 8
-		configs, err = describeGroupConfigs(c, client, e.name)
+		configs, err = describeResource(c, client, kmsg.ConfigResourceTypeGroupConfig, e.name)
+	case e.kind == "broker-loggers":
+		all = true
+		configs, err = describeResource(c, client, kmsg.ConfigResourceTypeBrokerLogger, e.name)
 	case e.kind == "brokers" && e.all:
 		dynamic = 3
 		configs, err = admin.DescribeBrokerConfigs(c.Context)
@@ -191,7 +194,9 @@ func alterConfigs(c *cli.Call, client *kgo.Client, list []entity) error {
 	case "topics":
 		done, err = admin.AlterTopicConfigs(c.Context, changes, e.name)
 	case "groups":
-		err = alterGroupConfigs(c, client, changes, e.name)
+		err = alterResource(c, client, changes, kmsg.ConfigResourceTypeGroupConfig, e.name)
+	case "broker-loggers":
+		err = alterResource(c, client, changes, kmsg.ConfigResourceTypeBrokerLogger, e.name)
 	default:
 		var ids []int32
 		if !e.all {

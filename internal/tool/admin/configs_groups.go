@@ -31,10 +31,10 @@ func configurableGroups(c *cli.Call, client *kgo.Client) ([]string, error) {
 	return slices.Compact(ids), nil
 }
 
-func describeGroupConfigs(c *cli.Call, client *kgo.Client, id string) (kadm.ResourceConfigs, error) {
+func describeResource(c *cli.Call, client *kgo.Client, kind kmsg.ConfigResourceType, id string) (kadm.ResourceConfigs, error) {
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	request.IncludeSynonyms = true
-	request.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: id}}
+	request.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: id}}
 	response, err := request.RequestWith(c.Context, client)
 	if err != nil {
 		return nil, err
@@ -57,8 +57,8 @@ func describeGroupConfigs(c *cli.Call, client *kgo.Client, id string) (kadm.Reso
 	return all, nil
 }
 
-func alterGroupConfigs(c *cli.Call, client *kgo.Client, changes []kadm.AlterConfig, id string) error {
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: id}
+func alterResource(c *cli.Call, client *kgo.Client, changes []kadm.AlterConfig, kind kmsg.ConfigResourceType, id string) error {
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: id}
 	for _, change := range changes {
 		op := kmsg.IncrementalAlterConfigOpSet
 		if change.Op == kadm.DeleteConfig {
