@@ -31,12 +31,13 @@ import (
 //   - "ctrl-c NAME", with or without a block after it,
 //   - "until it shows "EXPRESSION"": again and again.
 //
-// Ports 909N, 2181 and those of run-cluster are replaced by free ones. An export of
+// Ports 909N, 2181, 8081 and those of run-cluster are replaced by free ones. An export of
 // the bootstrap server lasts for the rest of the page.
 type guide struct {
 	t         *testing.T
 	page      string
 	repo, dir string
+	registry  string            // the address that stands for localhost:8081
 	ports     *strings.Replacer // of the page's
 	back      *strings.Replacer
 	env       []string
@@ -53,7 +54,9 @@ func newGuide(t *testing.T, page string) *guide {
 	g := &guide{t: t, page: filepath.Join(repo, page), repo: repo, dir: t.TempDir(), running: map[string]*real.Process{},
 		back: strings.NewReplacer("localhost:"+base, "localhost:909", "localhost:"+zk, "localhost:2181")}
 	cluster, data := freeClusterPort(t), filepath.Join(g.dir, "cluster")
+	g.registry = "127.0.0.1:" + real.FreePort(t)
 	g.ports = strings.NewReplacer("localhost:909", "localhost:"+base, "localhost:2181", "localhost:"+zk,
+		"localhost:8081", g.registry,
 		"localhost:19092", fmt.Sprint("localhost:", cluster+10000), "localhost:19192", fmt.Sprint("localhost:", cluster+10100),
 		"localhost:19292", fmt.Sprint("localhost:", cluster+10200), "barnabas-data/cluster", data,
 		"make run-cluster", fmt.Sprintf("make run-cluster ARGS= REGISTRY_PORT=0 PORT=%d DATA=%s", cluster, data))
@@ -260,6 +263,29 @@ func (g *guide) compare(want, got string) {
 }
 
 func TestTheTutorial(t *testing.T) { newGuide(t, "docs/start/tutorial.md").follow() }
+
+// These pages assume the broker of "make run", and the schema that one of them shows.
+func TestTheDevelopPages(t *testing.T) {
+	text, err := os.ReadFile("../../docs/develop/schemas.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	schema := regexp.MustCompile("(?s)`order.avsc`:\n\n```json\n(.*?)```").FindSubmatch(text)
+	if schema == nil {
+		t.Fatal("schemas.md does not show order.avsc")
+	}
+	for _, page := range []string{"queues.md", "registry.md", "schemas.md"} {
+		t.Run(page, func(t *testing.T) {
+			g := newGuide(t, "docs/develop/"+page)
+			g.env = append(g.env, "no_proxy=127.0.0.1") // for curl
+			if err := os.WriteFile(filepath.Join(g.dir, "order.avsc"), schema[1], 0o644); err != nil {
+				t.Fatal(err)
+			}
+			g.start("broker", g.dir, "barnabas start $ARGS --override schema.registry.listen="+g.registry, "is ready")
+			g.follow()
+		})
+	}
+}
 
 func TestThePageOnDamage(t *testing.T) {
 	g := newGuide(t, "docs/operate/damage.md")
