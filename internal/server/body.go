@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -42,7 +44,7 @@ type bodyReader struct {
 func (in *frameReader) body(f *frame) (err error) {
 	in.r += 4
 	b := bodyReader{frame: f, c: in.c}
-	if b.maySpool = f.budget != nil && !in.authenticating(); b.maySpool {
+	if b.maySpool = f.budget != nil && !in.authenticating() && !f.mayHoldSecrets(); b.maySpool {
 		b.began = time.Now()
 	}
 	defer b.count(0)
@@ -60,6 +62,19 @@ func (in *frameReader) body(f *frame) (err error) {
 	}
 	in.filled = max(in.filled, b.have)
 	return err
+}
+
+// mayHoldSecrets reports whether the request can carry passwords or keys, which must not reach the spool.
+func (f *frame) mayHoldSecrets() bool {
+	if f.api == nil { // a bare SASL token
+		return true
+	}
+	switch kmsg.Key(f.api.Key) {
+	case kmsg.SASLAuthenticate, kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs, kmsg.AlterUserSCRAMCredentials,
+		kmsg.Envelope, kmsg.DescribeCluster: // the last carries the mirror and restore commands
+		return true
+	}
+	return false
 }
 
 // firstSize returns how much is allocated before the bytes arrive (invariant 3).
@@ -172,7 +187,7 @@ func (b *bodyReader) read(p []byte) error {
 		b.c.nc.SetReadDeadline(b.progress.Add(interval))
 		in.stalled = true
 	}
-	n, err := b.c.nc.Read(p)
+	n, err := in.receive(p)
 	if b.have += n; !isTimeout(err) {
 		return err
 	}

@@ -110,13 +110,23 @@ func (in *frameReader) fill(n int) error {
 		if err := in.arm(begun); err != nil {
 			return err
 		}
-		m, err := in.c.nc.Read(in.buf[in.w:])
+		m, err := in.receive(in.buf[in.w:])
 		in.w += m
 		if err = in.classify(err, begun); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// receive returns either bytes or an error. TLS 1.2 reports the end of the stream with its last bytes,
+// which may complete a request; the next read repeats the error.
+func (in *frameReader) receive(p []byte) (int, error) {
+	n, err := in.c.nc.Read(p)
+	if n > 0 {
+		return n, nil
+	}
+	return 0, err
 }
 
 // arm sets the read deadline. The idle deadline is renewed only when it has moved by a

@@ -11,6 +11,8 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/java/keystore"
+	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/wire"
 	"barnabas/test/real"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -108,4 +110,38 @@ func TestShutdownEndsHandshakes(t *testing.T) {
 			t.Error("still open")
 		}
 	}
+}
+
+// corked collects what is written once held is set.
+type corked struct {
+	net.Conn
+	held *bytes.Buffer
+}
+
+func (c *corked) Write(p []byte) (int, error) {
+	if c.held != nil {
+		return c.held.Write(p)
+	}
+	return c.Conn.Write(p)
+}
+
+func TestARequestThatArrivesWithTheEndOfATLSStreamIsServed(t *testing.T) {
+	h, config := startTLS(t)
+	config.MaxVersion = tls.VersionTLS12
+	h.topic("t", 1)
+	sizes := []int{10, 5000, 30_000, 100_000}
+	for _, size := range sizes {
+		raw := h.dial()
+		socket := &corked{Conn: raw.nc}
+		secure := tls.Client(socket, config)
+		equal(t, "handshake", secure.Handshake(), nil)
+		socket.held = new(bytes.Buffer)
+		_, err := secure.Write(encode(produceRequest("t", 0, 0, set(record.None, strings.Repeat("v", size))), 8, 1))
+		equal(t, "write", err, nil)
+		equal(t, "close_notify", secure.CloseWrite(), nil)
+		raw.nc.SetWriteDeadline(time.Time{})
+		raw.write(socket.held.Bytes())
+	}
+	log := h.broker.Replicas.Partition(wire.TopicPartition{Topic: "t"}).Log()
+	eventually(t, "all are appended", func() bool { return log.EndOffset() == int64(len(sizes)) })
 }
