@@ -192,6 +192,20 @@ func TestABadKeyStoreDoesNotKeepAnOldPassword(t *testing.T) {
 	}
 }
 
+func TestARenewalMustStillAuthenticateTheBrokerAsAClient(t *testing.T) {
+	pem := real.PEM(t)
+	for auth, rejected := range map[string]bool{"required": true, "none": false} {
+		with := func(store string) *config.Broker {
+			return broker(t, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,S:SSL", "inter.broker.listener.name=S",
+				"zookeeper.connect=localhost:1", "ssl.client.auth="+auth, "ssl.keystore.location="+store, "ssl.truststore.location="+pem.Authority)
+		}
+		err := loaded(t, with(pem.Server)).Update(with(pem.ServerOnly))
+		if (err != nil) != rejected || rejected && !strings.Contains(err.Error(), "clientAuth") {
+			t.Errorf("ssl.client.auth=%s: %v", auth, err)
+		}
+	}
+}
+
 func TestRenewalsThatLockOthersOutAreRejected(t *testing.T) {
 	pem, other := real.PEM(t), real.PEM(t)
 	with := func(more ...string) *config.Broker {

@@ -2,6 +2,7 @@ package security
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"slices"
 	"strings"
@@ -114,6 +115,11 @@ func (b *builder) checkRenewal(old, next *tlsSettings) {
 	if len(dropped) > 0 && !b.own.Bool("ssl.allow.san.changes") {
 		report(strict || sanSet, fmt.Sprintf("the new certificate lacks the alternative names %q", dropped), "that needs ssl.allow.san.changes=true")
 	}
+	mutual := b.interBroker() && next.server != nil && next.server.ClientAuth != tls.NoClientCert
+	if mutual && old.usableAsClient() && !next.usableAsClient() {
+		report(!b.all.OwnsKeeper(), "the new certificate lacks the extended key usage clientAuth",
+			"brokers need it to connect to each other under ssl.client.auth")
+	}
 	if now := time.Now(); b.interBroker() && old.trusts(old, now) == nil {
 		if b.all.OwnsKeeper() && next.trusts(next, now) == nil {
 			strict = false // such a broker is usually alone, and may replace both stores at once
@@ -126,6 +132,13 @@ func (b *builder) checkRenewal(old, next *tlsSettings) {
 			report(strict, "the new trust store rejects the current certificate: "+err.Error(), "replace it on all brokers first")
 		}
 	}
+}
+
+func (t *tlsSettings) usableAsClient() bool {
+	return slices.ContainsFunc(t.client.Certificates, func(pair tls.Certificate) bool {
+		usages := pair.Leaf.ExtKeyUsage
+		return len(usages) == 0 || slices.Contains(usages, x509.ExtKeyUsageClientAuth) || slices.Contains(usages, x509.ExtKeyUsageAny)
+	})
 }
 
 func (t *tlsSettings) names() (subjects, hosts []string) {

@@ -20,6 +20,8 @@ import (
 // authority vouches for. Alone has one that it does not, and Expired is a Server that has expired.
 type PEMStores struct {
 	Authority, Server, Client, Alone, Expired string
+	// ServerOnly is a Server without the extended key usage clientAuth.
+	ServerOnly string
 }
 
 // PEM makes the files; the server is 127.0.0.1 and localhost.
@@ -54,8 +56,14 @@ func PEMExpiring(t testing.TB, expiry time.Time) PEMStores {
 	client, clientKey := certificate(t, "client", authority, authorityKey)
 	alone, aloneKey := certificate(t, "alone", other, otherKey)
 	expired, expiredKey := certificateUntil(t, expiry, "expired", authority, authorityKey)
+	serverOnly := *server
+	serverOnly.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	var err error
+	if serverOnly.Raw, err = x509.CreateCertificate(rand.Reader, &serverOnly, authority, server.PublicKey, authorityKey); err != nil {
+		t.Fatal(err)
+	}
 	return PEMStores{write("authority", authority, nil), write("server", server, serverKey), write("client", client, clientKey), write("alone", alone, aloneKey),
-		write("expired", expired, expiredKey)}
+		write("expired", expired, expiredKey), write("server-only", &serverOnly, serverKey)}
 }
 
 // certificate makes one, of an authority if by is nil.
