@@ -124,16 +124,26 @@ func flipIn(patterns ...string) func(*machine, *random, time.Duration) {
 	return func(m *machine, rng *random, d time.Duration) {
 		m.tamper(rng, d, func() {
 			var names []string
+			owners := map[string]partition{}
 			for _, dir := range m.dirs {
 				names = append(names, m.filesLocked(dir, patterns...)...)
 			}
 			for _, p := range m.w.tree.partitions() {
-				names = append(names, m.partitionFilesLocked(p.partitionID, patterns...)...)
+				for _, name := range m.partitionFilesLocked(p.partitionID, patterns...) {
+					names, owners[name] = append(names, name), p
+				}
 			}
 			if len(names) == 0 {
 				return
 			}
 			name := pick(rng, names...)
+			if p := owners[name]; path.Base(name) == "partition.metadata" {
+				// Without a manifest, only another copy of its records identifies the log.
+				unlisted := len(m.partitionFilesLocked(p.partitionID, "barnabas.manifest")) == 0
+				if log := m.imageLocked().logLocked(p.partitionID); unlisted && len(log) > 0 && !m.spareCopyLocked(p, log) {
+					return
+				}
+			}
 			data := m.readLocked(name)
 			at, bit := rng.IntN(len(data)), rng.IntN(8)
 			for try := 0; try < 4 && (data[at] < '0' || data[at] > '9'); try++ {
