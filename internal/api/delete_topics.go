@@ -83,7 +83,7 @@ func (b *Broker) voterForbidsDeletion(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	defaults, err := b.voterDefaults(ctx)
-	return defaults != nil && defaults.NoDeletion, err
+	return defaults != nil && len(defaults.NoDeletion) > 0, err
 }
 
 // deleteTopics queues the topics for deletion, fills in the codes, and waits until

@@ -1,9 +1,11 @@
 package voters
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"time"
 
 	"barnabas/internal/zk/jute"
@@ -24,7 +26,9 @@ const (
 func (s *Service) publishDefaults(ctx context.Context) {
 	c := s.o.Config
 	own := znode.TopicDefaults{Node: c.ID(), Partitions: c.Int32("num.partitions"), Factor: c.Int32("default.replication.factor")}
-	own.NoDeletion = !c.Bool(deleteTopicEnable)
+	if !c.Bool(deleteTopicEnable) {
+		own.NoDeletion = []int32{c.ID()}
+	}
 	for {
 		delay := leaderPoll
 		if s.Waiting() == "" {
@@ -45,12 +49,26 @@ func (s *Service) publishDefaults(ctx context.Context) {
 	}
 }
 
+// mergeDefaults returns the znode's data with a voter's part replaced, or nil if nothing remains. A voter
+// that explicitly allows deletion overrules the others, because one that forbade it may be gone.
+func mergeDefaults(data []byte, own znode.TopicDefaults, allowsDeletion bool) []byte {
+	unset := func(d znode.TopicDefaults) bool { return d.Partitions == 1 && d.Factor == 1 }
+	d, err := znode.DecodeTopicDefaults(data)
+	if err != nil || d.Node == own.Node || !unset(own) {
+		d.Node, d.Partitions, d.Factor = own.Node, own.Partitions, own.Factor
+	}
+	d.NoDeletion = slices.DeleteFunc(d.NoDeletion, func(id int32) bool { return id == own.Node || allowsDeletion })
+	d.NoDeletion = append(d.NoDeletion, own.NoDeletion...)
+	if unset(d) && len(d.NoDeletion) == 0 {
+		return nil
+	}
+	slices.Sort(d.NoDeletion)
+	return d.Encode()
+}
+
 func (s *Service) writeDefaults(ctx context.Context, own znode.TopicDefaults) error {
-	stored, err := znode.DecodeTopicDefaults(s.local.Data(znode.TopicDefaultsPath))
-	unset := own.Partitions == 1 && own.Factor == 1 && !own.NoDeletion
-	overrules := stored.NoDeletion && s.o.Config.IsSet(deleteTopicEnable) // the voter that forbade it may be gone
-	published := err == nil && (stored.Node == own.Node || overrules)
-	if unset && !published || published && stored == own {
+	allowsDeletion := s.o.Config.IsSet(deleteTopicEnable) && s.o.Config.Bool(deleteTopicEnable)
+	if stored := s.local.Data(znode.TopicDefaultsPath); bytes.Equal(mergeDefaults(stored, own, allowsDeletion), stored) {
 		return nil
 	}
 	zk, err := s.localClient()
@@ -61,21 +79,27 @@ func (s *Service) writeDefaults(ctx context.Context, own znode.TopicDefaults) er
 	if err := zk.Start(ctx); err != nil {
 		return err
 	}
-	if unset {
-		if err = zk.Delete(ctx, znode.TopicDefaultsPath, zookeeper.AnyVersion); errors.Is(err, jute.ErrNoNode) {
-			return nil
+	for { // until no other voter has written in between
+		stored, stat, err := zk.Get(ctx, znode.TopicDefaultsPath)
+		exists := err == nil
+		if !exists && !errors.Is(err, jute.ErrNoNode) {
+			return err
 		}
-		return err
+		switch data := mergeDefaults(stored, own, allowsDeletion); {
+		case bytes.Equal(data, stored):
+			return nil
+		case data == nil:
+			err = zk.Delete(ctx, znode.TopicDefaultsPath, stat.Version)
+		case exists:
+			_, err = zk.Set(ctx, znode.TopicDefaultsPath, data, stat.Version)
+		default: // nodes bypass ACLs, so this one restricts only ZooKeeper's other clients
+			readOnly := jute.ACL{Perms: jute.PermRead, ID: jute.ID{Scheme: "world", ID: "anyone"}}
+			_, err = zk.Do(ctx, zookeeper.CreateOp(znode.TopicDefaultsPath, data, jute.Persistent, readOnly))
+		}
+		if !errors.Is(err, jute.ErrBadVersion) && !errors.Is(err, jute.ErrNodeExists) && !errors.Is(err, jute.ErrNoNode) {
+			return err
+		}
 	}
-	if _, err = zk.Set(ctx, znode.TopicDefaultsPath, own.Encode(), zookeeper.AnyVersion); errors.Is(err, jute.ErrNoNode) {
-		// Nodes bypass ACLs, so this one restricts only ZooKeeper's other clients.
-		readOnly := jute.ACL{Perms: jute.PermRead, ID: jute.ID{Scheme: "world", ID: "anyone"}}
-		_, err = zk.Do(ctx, zookeeper.CreateOp(znode.TopicDefaultsPath, own.Encode(), jute.Persistent, readOnly))
-	}
-	if errors.Is(err, jute.ErrNodeExists) { // another voter has started at the same time
-		return nil
-	}
-	return err
 }
 
 // localClient returns a client of the server in this process. It is not started.

@@ -10,14 +10,14 @@ const TopicDefaultsPath = "/barnabas_topic_defaults"
 type TopicDefaults struct {
 	Node               int32
 	Partitions, Factor int32
-	// NoDeletion is delete.topic.enable=false. It applies whatever the brokers set.
-	NoDeletion bool
+	// NoDeletion are the voters with delete.topic.enable=false. It applies whatever the brokers set.
+	NoDeletion []int32
 }
 
 // Encode writes version 1.
 func (d TopicDefaults) Encode() []byte {
-	const format = `{"version":1,"node":%d,"num_partitions":%d,"replication_factor":%d,"no_deletion":%t}`
-	return fmt.Appendf(nil, format, d.Node, d.Partitions, d.Factor, d.NoDeletion)
+	const format = `{"version":1,"node":%d,"num_partitions":%d,"replication_factor":%d,"no_deletion":%s}`
+	return fmt.Appendf(nil, format, d.Node, d.Partitions, d.Factor, appendInt32s(nil, d.NoDeletion))
 }
 
 // DecodeTopicDefaults reads the data of TopicDefaultsPath.
@@ -32,8 +32,7 @@ func DecodeTopicDefaults(data []byte) (TopicDefaults, error) {
 		case "replication_factor":
 			d.Factor = p.int32()
 		case "no_deletion":
-			d.NoDeletion = p.peek() == 't'
-			p.skip()
+			d.NoDeletion = p.int32s()
 		default:
 			p.skip()
 		}
