@@ -22,6 +22,7 @@ func stopInTurn(absent *machine, rng *random, d time.Duration) {
 	restart := time.Now().Add(time.Duration(len(order))*gap + lastStop)
 	bound := silenceBound + roundTrips*w.net.latency
 	absence := bound + max(d, probeTime+roundTrips*w.net.latency+time.Second)
+	clean := true // a power loss that was armed earlier can interrupt a shutdown
 	for _, m := range order {
 		until := restart
 		if m == absent {
@@ -33,10 +34,12 @@ func stopInTurn(absent *machine, rng *random, d time.Duration) {
 		m.downUntil, w.healed = later(m.downUntil, until), later(w.healed, until)
 		m.process.terminate()
 		w.mu.Unlock()
+		turn := w.history.faults()
 		wait(w.ctx, gap)
+		clean = clean && w.history.faults() == turn
 	}
 	hasEligibleLeaders := absent.config.IBP() >= config.V2_7IV2
-	if len(impaired) > 0 || !hasEligibleLeaders || rng.chance(0.4) {
+	if len(impaired) > 0 || !hasEligibleLeaders || rng.chance(0.4) || !clean {
 		return // other faults strike while they are down, or as they return
 	}
 	quiet := w.history.faults()
