@@ -136,6 +136,9 @@ func (d *fetched) diverges(log *storage.Log) wire.Code {
 		return wire.None
 	}
 	end := log.EndOffsetForEpoch(p.fetchEpoch)
+	if end.EndOffset <= log.StartOffset() && p.part.Log() == log { // the epoch may end among remote records
+		end = p.part.Records().EndOffsetForEpoch(p.fetchEpoch)
+	}
 	switch {
 	case end.EndOffset < 0 || p.offset < log.StartOffset(): // no epoch is known that far back
 		return wire.OffsetOutOfRange

@@ -77,7 +77,7 @@ func handleOffsetForLeaderEpoch(b *Broker, q *Request) {
 			}
 			if code == wire.None {
 				end = log.EndOffsetForEpoch(epoch)
-				if p := t.Partition(index); p != nil && p.Log() == log && sender < 0 {
+				if p := t.Partition(index); p != nil && p.Log() == log {
 					end = p.Records().EndOffsetForEpoch(epoch)
 				}
 				if sender >= 0 && end.EndOffset >= 0 && log.DamagedBetween(end.EndOffset, followerEnd) {

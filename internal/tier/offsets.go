@@ -61,12 +61,13 @@ func (l *Log) EpochForOffset(offset int64) int32 {
 	return epoch
 }
 
-// EndOffsetForEpoch is that of storage.Log across both tiers. Without the catalog, remote epochs
-// seem to end at the local start, which makes no consumer truncate.
+// EndOffsetForEpoch is that of storage.Log across both tiers. Without a catalog that reaches the
+// local start, remote epochs seem to end there, so that nobody truncates below it.
 func (l *Log) EndOffsetForEpoch(epoch int32) storage.EpochEnd {
 	end := l.local.EndOffsetForEpoch(epoch)
+	localStart := l.local.StartOffset()
 	s, err := l.current()
-	if err != nil || end.EndOffset < 0 || end.EndOffset > l.local.StartOffset() {
+	if err != nil || end.EndOffset < 0 || end.EndOffset > localStart || s.End < localStart {
 		return end
 	}
 	for _, e := range s.Epochs {
