@@ -193,9 +193,18 @@ func (w *world) checkDelivery(broker int32, sent time.Time, locked []kmsg.ShareF
 	}
 }
 
+// groupsDestroyed reports whether a fault has destroyed the last copy of a group coordinator's records.
+func (a audit) groupsDestroyed() bool {
+	return len(a.accountLocked(a.tree.id(offsetsPartition)).destroyed) > 0
+}
+
 // verify drains the partition, and checks that every record has been delivered.
 func (s *shares) verify(c *client) {
 	if s == nil || !c.w.sharesIntact() {
+		return
+	}
+	var forgotten bool // the group was created again, at the log end
+	if c.w.audit(func(a audit) { forgotten = a.groupsDestroyed() }); forgotten {
 		return
 	}
 	m := &shareMember{client: c}
