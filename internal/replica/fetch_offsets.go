@@ -29,7 +29,10 @@ func (f *fetcher) truncate(ctx context.Context) {
 		for i, c := range f.takeToTruncate() {
 			switch e := ends[i]; e.code {
 			case wire.None:
-				if !f.diverged(c, e.end) {
+				if c.awaitsLeader {
+					c.leaderResponded, c.attempts = true, 0
+					f.backOff(c) // briefly, to prepare it again
+				} else if !f.diverged(c, e.end) {
 					f.toTruncate = append(f.toTruncate, c)
 				}
 			case wire.FencedLeaderEpoch:

@@ -104,6 +104,8 @@ type followed struct {
 	epochless bool      // the leader keeps no epochs, so none is sent
 	inSync    bool      // had reached the high watermark in the last response; initially, is in the ISR
 
+	awaitsLeader, leaderResponded bool // see prepareToFetch
+
 	postponed *postponedTruncation
 
 	startRaised bool  // on a full disk; only a fetch reports that to the leader
@@ -291,7 +293,7 @@ func (f *fetcher) add(p *Partition, v *View) {
 	f.count++
 	var hw int64
 	err := p.following(c.epoch, func(log *storage.Log) error {
-		err := p.prepareToFetch(log)
+		err := c.prepareToFetch(log)
 		c.at, hw = positionOf(log), p.hw.Load()
 		return err
 	})
@@ -302,7 +304,7 @@ func (f *fetcher) add(p *Partition, v *View) {
 		// Without epochs, only records below the high watermark are known to match the
 		// leader's.
 		f.truncateTo(c, hw, "log has no leader epochs; truncated to the high watermark")
-	case f.onFetch:
+	case f.onFetch && !c.awaitsLeader:
 		f.ready(c)
 	default:
 		c.state = truncating
@@ -428,7 +430,7 @@ func (f *fetcher) resumeDelayed(now time.Time) {
 		}
 		c.state = fetching // so that backOff queues it again
 		err := c.p.following(c.epoch, func(log *storage.Log) error {
-			err := c.p.prepareToFetch(log)
+			err := c.prepareToFetch(log)
 			c.at = positionOf(log)
 			return err
 		})
@@ -437,7 +439,7 @@ func (f *fetcher) resumeDelayed(now time.Time) {
 			f.handleLogError(c, err)
 		case c.postponed != nil:
 			f.truncateTo(c, c.postponed.target, c.postponed.reason)
-		case f.onFetch || c.at.epoch < 0:
+		case f.onFetch && !c.awaitsLeader, c.at.epoch < 0:
 			f.ready(c)
 		default:
 			c.state = truncating

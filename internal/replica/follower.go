@@ -28,9 +28,14 @@ func (p *Partition) following(epoch int32, f func(*storage.Log) error) error {
 }
 
 // prepareToFetch returns the log's error. Outside the ISR it first drops an unconfirmed last batch.
-func (p *Partition) prepareToFetch(log *storage.Log) error {
-	if slices.Contains(p.view.Load().ISR, p.m.o.BrokerID) {
-		log.StartOffset() // loads it
+// A crash alone can leave the first batch of an epoch unconfirmed, and the leader may have died
+// since and lost it. So that batch stays until the leader has responded.
+func (c *followed) prepareToFetch(log *storage.Log) error {
+	p := c.p
+	log.StartOffset() // loads it
+	inISR := slices.Contains(p.view.Load().ISR, p.m.o.BrokerID)
+	c.awaitsLeader = !inISR && !c.leaderResponded && log.DoubtsLastEpoch()
+	if inISR || c.awaitsLeader {
 		return log.Err()
 	}
 	dropped, err := log.DropUnconfirmed()

@@ -72,6 +72,9 @@ func (f *fetcher) steady() bool {
 	if depth := f.depth(); depth == 1 || len(p.sent) > 2*depth { // each response needs a request, so only a drain shrinks the window
 		return false
 	}
+	if len(f.toTruncate) > 0 { // they need the connection
+		return false
+	}
 	return p.offered && p.flowing && s.epoch != 0 && s.members > 0 && !s.moved && len(s.gone) == 0 && len(f.full) == 0
 }
 

@@ -81,3 +81,36 @@ func TestALeaderWithoutItsEpochsAcceptsNoDivergedFollower(t *testing.T) {
 		return nil
 	})
 }
+
+// The leader may have died and lost that batch, so that the follower has the last copy.
+func TestAFollowerKeepsAnUnconfirmedBatchUntilItsLeaderResponds(t *testing.T) {
+	onIdleCluster(t, 1, func(c *client) error {
+		w := c.w
+		c.inOneSegment()
+		p, replicas := w.replicasOf(eventsTopic)
+		leader, follower, other := replicas[0], replicas[1], replicas[2]
+		c.write(p, 2, time.Second)
+		w.shutDown(other)
+		c.write(p, 1, time.Second)
+		w.startUp(other)
+		wait(w.ctx, 5*time.Second)
+		w.shutDown(follower)
+		dir := path.Dir(follower.partitionFiles(p, "*.log")[0])
+		w.mu.Lock()
+		follower.overwriteLocked(dir+"/leader-epoch-checkpoint", "0\n1\n0 0\n") // as after a crash
+		w.must(follower.disk.Remove(dir + "/barnabas.manifest"))
+		w.net.block(leader.host, follower.host, 12*time.Second)
+		w.mu.Unlock()
+		w.startUp(follower)
+		wait(w.ctx, 10*time.Second)
+		if cut := follower.partitionFiles(p, "*.cut"); len(cut) > 0 {
+			return fmt.Errorf("without its leader, the follower has quarantined %v", cut)
+		}
+		wait(w.ctx, 20*time.Second)
+		if len(follower.partitionFiles(p, "*.cut")) == 0 {
+			return fmt.Errorf("%s has not fetched the batch again", follower.name)
+		}
+		c.verify()
+		return nil
+	})
+}
