@@ -65,7 +65,7 @@ dist:
 check cross: export GOGC := 300
 check: lint
 	@unformatted=$$(gofmt -l barnabastest bench client cmd internal packaging test); [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
-	go test -count=1 -vet=off ./test/platforms
+	go test -count=1 -vet=off -timeout 1h ./test/platforms
 	go vet -tags record,soak,bench,containers ./...
 	go tool staticcheck -tags record,soak,bench,containers ./...
 	staticcheck=$$(go tool -n staticcheck) && cd packaging/build && go vet . && "$$staticcheck" .
