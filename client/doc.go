@@ -31,4 +31,14 @@
 //     (kafka.consumer.PartitionAssignor of 0.8.2).
 //
 // Each type documents its own locks. None is held during I/O.
+//
+// # Differences from Kafka 0.8
+//
+//   - request.required.acks defaults to all, not 0.
+//   - compressed.topics is rejected, because a producer has one codec.
+//   - A rebalance keeps the partitions that stay with the same thread, so that their
+//     records are not consumed twice. Kafka releases every partition.
+//   - After rebalance.max.retries the consumer logs the failure and keeps retrying.
+//     Kafka's fails.
+//   - Topic filters have RE2 syntax, not Java's, which bounds the time of a match.
 package client

@@ -80,6 +80,10 @@ func TestInstallFromAClone(t *testing.T) {
 		t.Errorf("%s does not name commit %s", version, commit)
 	}
 	serve(t, filepath.Join(prefix, "lib/barnabas/bin"), os.DevNull)
+	run(t, "make", "-C", "../..", "uninstall", "DESTDIR="+filepath.Dir(prefix), "PREFIX=/"+filepath.Base(prefix))
+	if left := run(t, "find", prefix, "!", "-type", "d"); left != "" {
+		t.Errorf("make uninstall left:\n%s", left)
+	}
 }
 
 func needRoot(t *testing.T, programs ...string) {

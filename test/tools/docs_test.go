@@ -111,10 +111,16 @@ func (g *guide) follow() {
 	if err != nil {
 		g.t.Fatal(err)
 	}
+	g.followText(string(data))
+}
+
+// followText follows a part of the page.
+func (g *guide) followText(part string) {
+	g.t.Helper()
 	var told, fence, out string
 	var block []string
 	blocks := 0
-	for line := range strings.SplitSeq(string(data), "\n") {
+	for line := range strings.SplitSeq(part, "\n") {
 		switch {
 		case fence == "" && directive.MatchString(line):
 			told = directive.FindStringSubmatch(line)[1]

@@ -36,6 +36,27 @@
 //  13. After an import from KRaft, the seed is the voter with the newest metadata log. Voters
 //     that the operator has excluded are exempt from invariant 9, if a majority remains.
 //
+// # Reasons for the membership rules
+//
+// Members that differ do not talk. Raft's own majority rule then denies the minority votes,
+// and deposes such a leader. Nobody stops on a difference alone, since a faulty leader
+// would then stop all followers together.
+//
+// A voter is a directory. A node that comes back empty has forgotten its votes and the
+// entries that it acknowledged. Under its old id it could elect a leader that lacks a
+// committed write. So a new directory joins as a learner and replaces the old one. The same
+// path repairs corruption, which is why a member keeps only one snapshot and one log.
+//
+// Bootstrap needs every voter. With a majority, two wiped nodes would start an empty
+// cluster beside the third.
+//
+// A lagging member pulls a snapshot and restarts from its files. Joining, catching up and
+// starting then share one code path, and no state in memory can outlive an installation.
+// The leader writes a new snapshot for each request, so a corrupt old one is never copied.
+//
+// Addresses come from configuration. The stored ones are a fallback for nodes that nobody
+// lists, so hosts can be renamed.
+//
 // # Goroutines
 //
 // Node.run reads the directory, joins or bootstraps, and then is the member's event loop,
