@@ -38,6 +38,7 @@ func (e endToEnd) round(ctx context.Context, s *system, d time.Duration) (_ samp
 			return nil, err
 		}
 	}
+	awaitIdleMachine(10 * time.Second) // a JVM goes on compiling what earlier rounds have run
 	receiving, stop := context.WithCancel(ctx)
 	defer stop()
 	var running sync.WaitGroup

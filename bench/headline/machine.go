@@ -55,6 +55,17 @@ func build(binary string) string {
 	return commit
 }
 
+// awaitIdleMachine returns once two thirds of the machine are idle, or after the timeout.
+func awaitIdleMachine(timeout time.Duration) {
+	for began := time.Now(); time.Since(began) < timeout; {
+		busy, total := machineCPU()
+		time.Sleep(250 * time.Millisecond)
+		if busyAfter, totalAfter := machineCPU(); busyAfter-busy < (totalAfter-total)/3 {
+			return
+		}
+	}
+}
+
 // supplyPages touches memory and frees it at 1 GB/s over d, or until stop is called.
 // A virtual machine returns idle memory to its host, and the fault that brings a page
 // back costs its next writer more than a broker's own work. Pages that were freed a

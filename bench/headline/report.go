@@ -137,7 +137,11 @@ func (r *results) headline() string {
 		row, established := []string{f.title}, true
 		for _, system := range rows[0][1:] {
 			c := r.cell(f.workload, system)
-			row, established = append(row, number(c.median(f.metric))), established && !c.StillWarming
+			text := number(c.median(f.metric))
+			if f.metric == elapsed { // "19.6k" milliseconds is hard to compare with "7998"
+				text = fmt.Sprintf("%.0f", c.median(f.metric))
+			}
+			row, established = append(row, text), established && !c.StillWarming
 		}
 		if established {
 			rows, shown = append(rows, row), append(shown, f)

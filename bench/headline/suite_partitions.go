@@ -19,7 +19,7 @@ var quietSuite = suite{
 		return append([]*system{r.kafkaSystem(barnabas, o), last}, r.previousRelease(o)...)
 	},
 	workloads: []workload{
-		{name: "quiet", budget: 240 * time.Second, length: 440, rounds: 1, together: true, round: quietPartitions},
+		{name: "quiet", budget: 225 * time.Second, length: 420, rounds: 1, together: true, round: quietPartitions},
 	},
 }
 

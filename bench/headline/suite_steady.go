@@ -60,8 +60,8 @@ var distanceSuite = suite{
 	startup: 30 * time.Second,
 	systems: clusters(distance),
 	workloads: []workload{
-		{name: "distance-10ms", budget: 80 * time.Second, length: 10, rounds: 3, jvmWarmUp: 3, round: trickle},
-		{name: "distance-10ms-rate", budget: 50 * time.Second, length: 4, rounds: 3, jvmWarmUp: 4,
+		{name: "distance-10ms", budget: 40 * time.Second, length: 4, rounds: 3, jvmWarmUp: 3, round: trickle},
+		{name: "distance-10ms-rate", budget: 40 * time.Second, length: 4, rounds: 3, jvmWarmUp: 2,
 			round: producer{partitions: 1, batch: 1 << 19}.round},
 	},
 }
