@@ -127,10 +127,14 @@ func plainTest(env ...string) []string {
 	return append(env, toolchainGC, "go", "test", "-json", "-vet=off", "-timeout=30m", "-exec", "env -u GOGC")
 }
 
+// raceOptions make the detector clear the shadow memory of a large allocation in place. By default
+// it maps that memory again, and the page faults take up to a third of a test's CPU time.
+const raceOptions = "atexit_sleep_ms=0 clear_shadow_mmap_threshold=16777216"
+
 // raceTest has cgo, which the race detector needs and the programs that tests build do not.
 func raceTest() []string {
 	return []string{toolchainGC, "CGO_ENABLED=1", "go", "test", "-json", "-vet=off", "-timeout=30m", "-race",
-		"-exec", "env -u GOGC CGO_ENABLED=0 GORACE=atexit_sleep_ms=0"}
+		"-exec", "env -u GOGC CGO_ENABLED=0 'GORACE=" + raceOptions + "'"}
 }
 
 // builder makes the commands, and leaves out those that would run no test.

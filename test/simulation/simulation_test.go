@@ -76,10 +76,14 @@ func readSettings(t *testing.T) settings {
 	return s
 }
 
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(300) // no higher: pools keep ended brokers alive for two cycles
+	m.Run()
+}
+
 func TestSimulation(t *testing.T) {
 	s, began := readSettings(t), time.Now()
 	t.Setenv("GODEBUG", os.Getenv("GODEBUG")+",tracebacklabels=1") // a panic names its seed
-	defer debug.SetGCPercent(debug.SetGCPercent(300))              // no higher: pools keep ended brokers alive for two cycles
 	var total totals
 	var next atomic.Int64
 	var workers sync.WaitGroup
