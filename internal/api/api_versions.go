@@ -73,16 +73,18 @@ func handleAPIVersions(b *Broker, q *Request) {
 	if q.Conn.SASL != nil {
 		q.Conn.SASL.VersionsAsked()
 	}
-	for _, a := range All() {
-		if b.Quorum == nil && aboutQuorum(a.Key) || IsShareAPI(a.Key) && !b.Config.Load().Shares() {
+	r.ApiKeys = make([]kmsg.ApiVersionsResponseApiKey, 0, len(registry))
+	hasTopicIDs := b.Config.Load().IBP() >= config.V2_8IV0
+	for _, a := range registry {
+		if a == nil || b.Quorum == nil && aboutQuorum(a.Key) || IsShareAPI(a.Key) && !b.Config.Load().Shares() {
 			continue
 		}
 		newest := a.Max
 		if a.Key == int16(kmsg.ConsumerGroupHeartbeat) && !b.Config.Load().Consumers() {
 			newest = 0 // as listed by Kafka 3.9.1, which also rejects the requests
 		}
-		if version, ok := firstByTopicID[kmsg.Key(a.Key)]; ok && b.Config.Load().IBP() < config.V2_8IV0 {
-			newest = version - 1
+		if key := kmsg.Key(a.Key); !hasTopicIDs && firstByTopicID[key] > 0 {
+			newest = firstByTopicID[key] - 1
 		}
 		r.ApiKeys = append(r.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: a.Key, MinVersion: a.Min, MaxVersion: newest})
 	}
