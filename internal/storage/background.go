@@ -67,6 +67,9 @@ func (m *Manager) tick(now time.Time) {
 	if due(&m.due.recoveryPoints, now, b.Duration("log.flush.offset.checkpoint.interval.ms")) {
 		each((*logDir).saveRecoveryPoints)
 	}
+	if due(&m.due.lagging, now, quietTime) {
+		m.checkpointLagging()
+	}
 	if due(&m.due.starts, now, b.Duration("log.flush.start.offset.checkpoint.interval.ms")) {
 		each((*logDir).saveStarts)
 	}
@@ -176,7 +179,7 @@ func (d *logDir) flushDue(now int64) {
 		d.mu.Lock()
 		d.mu.quiet = append(d.mu.quiet, quietDue...)
 		d.mu.Unlock()
-		signal(d.soon)
+		signal(d.quiet)
 	}
 }
 

@@ -1,14 +1,16 @@
 package storage
 
 import (
-	"syscall"
 	"time"
+
+	"barnabas/internal/sys/vfs"
 )
 
 // A checkpoint costs several file writes and fsyncs, however little the log has grown. So where a
 // directory has many quiet logs, one sync of the file system makes their records durable. Their
-// recovery points stay behind, by less than quietBytes, because their indexes are not written.
-const quietBytes = 128 << 10
+// recovery points stay behind, because their indexes are not written. That is bounded in bytes and
+// in time, since recovery takes damage after the recovery point for a torn write.
+const quietBytes, quietTime = 128 << 10, time.Hour
 
 // quiet reports whether the background flush may leave out the log's checkpoint.
 func (l *Log) quiet() bool {
@@ -36,7 +38,7 @@ func (d *logDir) flushQuiet() {
 	if synced {
 		d.observeFlush(began)
 	}
-	device := d.deviceOf(d.path)
+	device := vfs.Device(d.fs, d.path)
 	for i, l := range logs {
 		covered := synced && l.isOn(device)
 		l.maintenance.Lock()
@@ -57,17 +59,14 @@ func (l *Log) isOn(device int64) bool {
 	if l.state.Load() == loaded && l.active().Size.Load() > 0 {
 		name = l.active().Path()
 	}
-	return device >= 0 && l.dir().deviceOf(name) == device
+	return device >= 0 && vfs.Device(l.dir().fs, name) == device
 }
 
-// deviceOf identifies the file system of a file, or returns -1.
-func (d *logDir) deviceOf(name string) int64 {
-	info, err := d.fs.Stat(name)
-	if err != nil {
-		return -1
+// checkpointLagging schedules the checkpoints that flushQuiet has left out.
+func (m *Manager) checkpointLagging() {
+	for _, l := range m.Logs() {
+		if l.state.Load() == loaded && l.RecoveryPoint() < l.flushed.Load() && !l.dir().exhausted.Load() {
+			l.dir().enqueueSoon(l)
+		}
 	}
-	if st, ok := info.Sys().(*syscall.Stat_t); ok {
-		return int64(st.Dev)
-	}
-	return 0
 }

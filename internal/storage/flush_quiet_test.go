@@ -5,6 +5,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/layout"
@@ -82,6 +84,42 @@ func TestAQuietLogIsCheckpointedOnceItHasGrown(t *testing.T) {
 	}
 }
 
+func TestAQuietLogIsCheckpointedInTime(t *testing.T) {
+	c := newClock()
+	m := open(t, options(t, vfs.NewMem(), c))
+	defer m.Close()
+	l := quietLogs(t, m, c)[0]
+	for want, wait := range []time.Duration{syncAfter, quietTime} {
+		if m.Tick(c.advance(wait)); l.RecoveryPoint() != int64(want) {
+			t.Fatalf("recovery point %d after %v, want %d", l.RecoveryPoint(), wait, want)
+		}
+	}
+}
+
+func TestASlowSyncOfQuietLogsDelaysNoOtherFlush(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		entered, release := make(chan struct{}, 1), make(chan struct{})
+		slow := func() error {
+			signal(entered)
+			<-release
+			return nil
+		}
+		c := newClock()
+		o := options(t, &hookedVolume{Mem: vfs.NewMem(), synced: slow}, c)
+		o.Manual, o.Now = false, time.Now
+		m := open(t, o)
+		defer m.Close()
+		defer close(release)
+		l := quietLogs(t, m, c)[0]
+		<-entered
+		appendPlain(t, l, 1, c.Now().UnixMilli(), strings.Repeat("v", quietBytes))
+		<-time.After(2 * syncAfter)
+		if l.FlushedOffset() != 2 {
+			t.Fatalf("flushed offset %d, want 2", l.FlushedOffset())
+		}
+	})
+}
+
 func TestAppendsDuringTheSyncOfQuietLogsAreFlushedLater(t *testing.T) {
 	fsys, c := &hookedVolume{Mem: vfs.NewMem()}, newClock()
 	m := open(t, options(t, fsys, c))
@@ -131,6 +169,19 @@ func TestAQuietLogOnAnotherFileSystemIsFsynced(t *testing.T) {
 	logs := quietLogs(t, m, c)
 	if m.Tick(c.advance(syncAfter)); logs[0].RecoveryPoint() != 1 || logs[1].RecoveryPoint() != 0 {
 		t.Fatalf("recovery points %d and %d, want 1 and 0", logs[0].RecoveryPoint(), logs[1].RecoveryPoint())
+	}
+}
+
+func TestRecoveryCountsNoLogOnAnotherFileSystemAsFlushed(t *testing.T) {
+	c := newClock()
+	m := open(t, options(t, mounted{vfs.NewMem()}, c))
+	defer m.Close()
+	logs, synchronous := quietLogs(t, m, c), topicConfig(t, "flush.messages", "1")
+	for _, l := range logs {
+		l.config.Store(synchronous)
+	}
+	if syncRecovered(logs); logs[0].FlushedOffset() != 0 || logs[1].FlushedOffset() != 1 {
+		t.Fatalf("flushed offsets %d and %d, want 0 and 1", logs[0].FlushedOffset(), logs[1].FlushedOffset())
 	}
 }
 

@@ -85,7 +85,8 @@ type logDir struct {
 	becameLow chan<- struct{} // signaled when low is set
 	wake      chan struct{}   // holds at most one token: there is work in mu
 	grew      chan struct{}   // the same for mu.grown
-	soon      chan struct{}   // the same for mu.soon and mu.quiet
+	soon      chan struct{}   // the same for mu.soon
+	quiet     chan struct{}   // the same for mu.quiet
 	begun     chan struct{}   // the same for mu.begun
 
 	// mu guards pending work; a leaf.
@@ -236,6 +237,7 @@ const maxFlushers = 8
 
 // work does all scheduled flushes in the calling goroutine.
 func (d *logDir) work(o *Options) {
+	d.flushQuiet()
 	d.stagger(func(time.Time) bool { return true })
 	d.dispatch(o, func(flush func()) { flush() })
 }

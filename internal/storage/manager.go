@@ -73,7 +73,7 @@ type Manager struct {
 // schedule holds when each background task is next due. Each field is owned by the
 // goroutine that runs the task.
 type schedule struct {
-	highWatermarks, recoveryPoints, starts, retention, producers time.Time
+	highWatermarks, recoveryPoints, starts, lagging, retention, producers time.Time
 }
 
 func (o *Options) fill() {
@@ -137,7 +137,8 @@ func Open(o Options) (*Manager, error) {
 		d := &logDir{
 			path: path, fs: cache.Fs, log: o.Logger, events: logburst.New(o.Logger, eventsPerSecond), clock: o.Now,
 			logs: m.everyLog, left: map[wire.TopicPartition]bool{}, wake: make(chan struct{}, 1), grew: make(chan struct{}, 1),
-			soon: make(chan struct{}, 1), begun: make(chan struct{}, 1), becameLow: m.unconfirmed.wake, policy: o.Retention,
+			soon: make(chan struct{}, 1), begun: make(chan struct{}, 1), quiet: make(chan struct{}, 1),
+			becameLow: m.unconfirmed.wake, policy: o.Retention,
 			unsynced: map[*Log]struct{}{},
 		}
 		d.volume = segment.Volume{Cache: cache, Fail: d.fail}
@@ -155,7 +156,7 @@ func Open(o Options) (*Manager, error) {
 	}
 	m.resumeMoves()
 	now := o.Now()
-	m.due = schedule{now, now, now, now.Add(o.Config.Duration("log.initial.task.delay.ms")),
+	m.due = schedule{now, now, now, now.Add(quietTime), now.Add(o.Config.Duration("log.initial.task.delay.ms")),
 		now.Add(o.Config.Duration("producer.id.expiration.check.interval.ms"))}
 	if !o.Manual {
 		m.start()
@@ -251,7 +252,7 @@ func (m *Manager) topic(name string) *config.Topic {
 }
 
 // start launches one goroutine for periodic tasks, two for retention and removals, and
-// four per directory, for writeback, new epochs and its flushes. Close stops them.
+// five per directory, for writeback, new epochs and its flushes. Close stops them.
 func (m *Manager) start() {
 	m.cleaner.configure(m.config.Load())
 	m.startScrubbers()
@@ -282,6 +283,7 @@ func (m *Manager) start() {
 		m.wg.Go(func() { m.onSignal(d.wake, func() { d.dispatch(&m.o, inParallel) }) })
 		m.wg.Go(func() { m.onSignal(d.grew, d.writeBack) })
 		m.wg.Go(func() { m.onSignal(d.begun, d.saveBegunEpochs) })
+		m.wg.Go(func() { m.onSignal(d.quiet, d.flushQuiet) }) // it waits for other programs' writes too
 		m.wg.Go(func() { m.onSignal(d.soon, func() { d.stagger(m.pause) }) })
 	}
 }
@@ -488,7 +490,7 @@ func (m *Manager) syncAtOnce(logs []*Log) {
 		}
 	}
 	for d, n := range dirty {
-		device := d.deviceOf(d.path)
+		device := vfs.Device(d.fs, d.path)
 		elsewhere := func(l *Log) bool { return l.dir() == d && l.lacksSync() && !l.isOn(device) }
 		d.bulk.Store(n > fewLogs && !slices.ContainsFunc(logs, elsewhere) && d.syncWhole(n))
 	}

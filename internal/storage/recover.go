@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/leaderepoch"
 	"barnabas/internal/storage/segment"
+	"barnabas/internal/sys/vfs"
 )
 
 // sameCacheCheck is how many bytes at the end of a log are checksummed after a process
@@ -59,16 +60,16 @@ func (m *Manager) recoverAll() {
 func syncRecovered(logs []*Log) {
 	loose := map[*logDir][]*Log{}
 	for _, l := range logs {
-		if l.flushFirst(l.config.Load()) && l.flushed.Load() < l.tail.End.Load() {
-			loose[l.dir()] = append(loose[l.dir()], l)
+		d := l.dir()
+		if l.flushFirst(l.config.Load()) && l.flushed.Load() < l.tail.End.Load() && l.isOn(vfs.Device(d.fs, d.path)) {
+			loose[d] = append(loose[d], l)
 		}
 	}
 	for d, logs := range loose {
-		if !d.syncWhole(len(logs)) {
-			continue
-		}
-		for _, l := range logs {
-			l.flushed.Store(l.tail.End.Load())
+		if d.syncWhole(len(logs)) {
+			for _, l := range logs {
+				l.flushed.Store(l.tail.End.Load())
+			}
 		}
 	}
 }

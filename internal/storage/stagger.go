@@ -25,7 +25,6 @@ func (d *logDir) enqueueSoon(l *Log) {
 // stagger enqueues the logs from enqueueSoon, and calls pause after each. It stops early
 // if pause returns false.
 func (d *logDir) stagger(pause func(until time.Time) bool) {
-	d.flushQuiet()
 	d.mu.Lock()
 	logs := d.mu.soon
 	d.mu.soon = nil

@@ -53,6 +53,7 @@ func (v osVolume) Sync() error {
 	if err := retry(func() error { return unix.Syncfs(int(v.dir.Fd())) }); Unavailable(err) {
 		return errors.ErrUnsupported
 	} else if err != nil {
+		err = fmt.Errorf("%w (a write to this file system has failed, possibly an earlier one of another program)", err)
 		return &fs.PathError{Op: "syncfs", Path: v.dir.Name(), Err: err}
 	}
 	return v.dir.Sync() // before Linux 5.17, syncfs does not report a failed journal
