@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"testing"
 	"time"
 
@@ -22,6 +23,8 @@ type Conn struct {
 	t    testing.TB
 	c    net.Conn
 	next int32
+	// Buffer, if set, receives each response that fits, which is then valid only until the next.
+	Buffer []byte
 }
 
 // Dial connects to a broker; the connection ends with the test.
@@ -63,7 +66,7 @@ func (c *Conn) Frame(wait time.Duration) ([]byte, error) {
 	if n > 64<<20 {
 		return nil, fmt.Errorf("a response of %d bytes", n)
 	}
-	b := make([]byte, n)
+	b := slices.Grow(c.Buffer[:0], int(n))[:n]
 	if _, err := io.ReadFull(c.c, b); err != nil {
 		return nil, fmt.Errorf("half a response: %w", err)
 	}

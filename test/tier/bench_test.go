@@ -54,6 +54,9 @@ func BenchmarkColdRead(b *testing.B) {
 	create(c, "cold", "segment.bytes=67108864 local.retention.bytes=1")
 	write(b, c, "cold", batches+1, batchSize, nil)
 	untilLocalStart(b, c, "cold", batches)
+	// Both clients read into one large buffer. Otherwise the consumer would pay for this process's
+	// garbage collection, and the download for the 8 KiB reads of io.Discard.
+	c.Buffer = make([]byte, 2<<20)
 	var plain, consumed time.Duration
 	cpu := server.metric(b, "process_cpu_seconds_total")
 	for b.Loop() {
@@ -62,7 +65,7 @@ func BenchmarkColdRead(b *testing.B) {
 			if must(b, err); strings.HasSuffix(object.Key, ".log") {
 				body, _, err := store.Get(b.Context(), object.Key, 0, bucket.ToEnd)
 				must(b, err)
-				_, err = io.Copy(io.Discard, body)
+				_, err = io.CopyBuffer(struct{ io.Writer }{io.Discard}, body, c.Buffer)
 				must(b, err)
 				body.Close()
 			}
