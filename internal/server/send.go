@@ -186,6 +186,12 @@ func (g *gather) add(b []byte) error {
 
 func (g *gather) addInsert(ins *api.Insert) error {
 	f, size, off := ins.Slice, ins.Len(), 0
+	if data := f.Bytes(); len(data) >= gatherMax && ins.Converted == nil {
+		if err := g.flush(); err != nil {
+			return err
+		}
+		return g.s.write(data)
+	}
 	if g.s.isLarge(ins) {
 		err := g.flush()
 		if err == nil {
