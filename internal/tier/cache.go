@@ -135,7 +135,7 @@ func (c *cache) fill(e *entry, download func() (any, error)) {
 	waiting.wake()
 }
 
-// unpin ends a use of an entry. finished says that the reader will not return to it.
+// unpin ends a use of an entry, and of a chunk's bytes. finished says that the reader will not return to it.
 func (c *cache) unpin(e *entry, finished bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -159,6 +159,7 @@ func (c *cache) makeRoomLocked(size int64, readAhead bool, now time.Time) bool {
 			c.mu.order.Remove(e.element)
 			delete(c.mu.entries, e.key)
 			c.mu.used -= e.size
+			recycle(e.value)
 		}
 	}
 	return c.mu.used+needed <= c.capacity

@@ -57,7 +57,7 @@ func (m *Manager) download(ctx context.Context, key cacheKey, size int64, crc ui
 	body, _, err := m.o.Store.Get(ctx, key.object, key.position, size)
 	if err == nil {
 		defer body.Close()
-		data = make([]byte, size)
+		data = newBuffer(size)
 		err = readChecked(body, data, crc)
 	}
 	if err != nil {
@@ -68,7 +68,7 @@ func (m *Manager) download(ctx context.Context, key cacheKey, size int64, crc ui
 
 func (r reader) get(c *cache, key cacheKey, size int64, crc uint32, parse func([]byte) (any, error)) (*entry, error) {
 	m := r.l.m
-	q := lookup{key: key, size: size, waiter: r.waiter, download: func() (value any, err error) {
+	q := lookup{key: key, size: bufferSize(size), waiter: r.waiter, download: func() (value any, err error) {
 		if c == m.chunks {
 			if err := m.fetchQuota.take(m.ctx, size); err != nil {
 				return nil, err

@@ -8,7 +8,7 @@ import (
 )
 
 // ChunkSize bounds a chunk that has more than one batch.
-const ChunkSize = 2 << 20
+const ChunkSize = 4 << 20
 
 // Index divides a segment into chunks, and lists every aborted transaction that has records in it.
 type Index struct {
