@@ -19,6 +19,7 @@ type source struct {
 	slices  []storage.Slice
 	segment catalog.Entry
 	index   []byte
+	yielder yielder
 }
 
 // readSource verifies and indexes the batches with offsets in [from, to).
@@ -47,7 +48,7 @@ func readSource(ctx context.Context, log *storage.Log, from, to int64) (*source,
 }
 
 func scan(ctx context.Context, slice storage.Slice, b *catalog.Builder) error {
-	batches := bufio.NewScanner(io.NewSectionReader(slice, 0, int64(slice.Len)))
+	batches := bufio.NewScanner(&yieldingReader{from: io.NewSectionReader(slice, 0, int64(slice.Len))})
 	batches.Buffer(make([]byte, min(slice.Len, scanBuffer)), slice.Len+1)
 	left := slice.Len
 	batches.Split(func(data []byte, _ bool) (int, []byte, error) {
@@ -74,6 +75,7 @@ func scan(ctx context.Context, slice storage.Slice, b *catalog.Builder) error {
 
 // ReadAt implements io.ReaderAt.
 func (s *source) ReadAt(p []byte, off int64) (n int, err error) {
+	s.yielder.advance(len(p))
 	for _, slice := range s.slices {
 		if want := int(min(int64(len(p)-n), int64(slice.Len)-off)); want > 0 {
 			got, err := slice.ReadAt(p[n:n+want], off)

@@ -71,9 +71,10 @@ func (l *Log) checkContent(ctx context.Context, s *state, segment catalog.Entry)
 		return fmt.Errorf("%s: %w", name+catalog.LogSuffix, err)
 	}
 	defer body.Close()
+	content := &yieldingReader{from: body}
 	for _, c := range index.Chunks {
 		data = slices.Grow(data[:0], int(c.Size))[:c.Size]
-		if err := readChecked(body, data, c.CRC); err != nil {
+		if err := readChecked(content, data, c.CRC); err != nil {
 			return fmt.Errorf("%s: %w", name+catalog.LogSuffix, err)
 		}
 	}

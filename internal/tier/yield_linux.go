@@ -1,0 +1,5 @@
+package tier
+
+import "syscall"
+
+func yieldThread() { _, _, _ = syscall.Syscall(syscall.SYS_SCHED_YIELD, 0, 0, 0) }
