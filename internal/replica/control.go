@@ -45,6 +45,7 @@ func (m *Manager) ApplyLeaderAndISR(r *kmsg.LeaderAndISRRequest) *kmsg.LeaderAnd
 	for i := range r.TopicStates {
 		t := &r.TopicStates[i]
 		of := kmsg.LeaderAndISRResponseTopic{TopicID: t.TopicID}
+		of.Partitions = slices.Grow(of.Partitions, len(t.PartitionStates))
 		for j := range t.PartitionStates {
 			of.Partitions = append(of.Partitions, apply(t.Topic, t.TopicID, &t.PartitionStates[j]))
 		}

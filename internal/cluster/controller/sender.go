@@ -138,10 +138,14 @@ func (s *sender) run() {
 		queue := s.mu.queue
 		s.mu.queue, s.mu.busy = nil, true
 		s.mu.Unlock()
-		for _, r := range queue {
+		for i, r := range queue {
+			queue[i] = nil // it may list every partition, and the rest may take long
 			resp := s.deliver(r)
 			if resp == nil {
 				return
+			}
+			if r.Key() == kmsg.UpdateMetadata.Int16() {
+				continue // the core needs no response, and its queue would keep the request
 			}
 			s.t.c.push(fromTerm{s.t, core.BrokerResponse{Broker: s.broker, Epoch: s.epoch, Request: r, Response: resp}})
 		}

@@ -102,7 +102,8 @@ func (w *writer) split(units []core.Unit, which []int, maxOps int) []*batch {
 func (w *writer) send(ctx context.Context, units []core.Unit, todo []*batch, results []core.UnitResult) (left []int, lost, moved bool, err error) {
 	ops := make([]zookeeper.Op, len(todo))
 	for i, b := range todo {
-		multi := []zookeeper.Op{zookeeper.CheckOp(znode.ControllerEpochPath, w.epochVersion)}
+		multi := make([]zookeeper.Op, 0, 1+len(b.units)) // most units have one operation
+		multi = append(multi, zookeeper.CheckOp(znode.ControllerEpochPath, w.epochVersion))
 		for _, u := range b.units {
 			for _, op := range units[u] {
 				multi = append(multi, writeOp(op))

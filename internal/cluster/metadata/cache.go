@@ -259,7 +259,7 @@ func (c *Cache) updateTopicLocked(name string, id wire.UUID, states []*kmsg.Upda
 	if old == nil {
 		old = &Topic{Name: name}
 	}
-	now := &Topic{Name: old.Name, ID: id, Partitions: make([]*Partition, len(old.Partitions), len(old.Partitions)+len(states))}
+	now := &Topic{Name: old.Name, ID: id, Partitions: make([]*Partition, len(old.Partitions), max(len(old.Partitions), len(states)))}
 	copy(now.Partitions, old.Partitions)
 	if old.ID != id && !old.ID.IsZero() && !id.IsZero() { // recreated, perhaps with fewer partitions
 		now.Partitions = now.Partitions[:0]

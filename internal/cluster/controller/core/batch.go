@@ -49,8 +49,12 @@ func (m *Machine) addLeaderAndISR(brokers []int32, p *partition, isNew bool) {
 
 // broadcastMetadata adds partitions to the UpdateMetadata of every broker.
 func (m *Machine) broadcastMetadata(parts ...*partition) {
-	if len(parts) > 0 {
-		m.addMetadata(m.brokerIDs(), parts...)
+	if len(parts) == 0 {
+		return
+	}
+	m.addMetadata(nil, parts...)
+	for id := range m.brokers {
+		m.batch.metadataTo[id] = struct{}{}
 	}
 }
 
@@ -104,11 +108,13 @@ func (m *Machine) sendLeaderAndISR(b *broker, parts map[*partition]bool) {
 	r.ControllerID, r.ControllerEpoch, r.BrokerEpoch = m.cfg.BrokerID, m.epoch, b.epoch
 	leaders := map[int32]bool{}
 	var last *topic
-	for _, p := range inOrder(parts) {
+	list := inOrder(parts)
+	for i, p := range list {
 		if p.topic != last {
 			last = p.topic
 			t := kmsg.NewLeaderAndISRRequestTopicState()
 			t.Topic, t.TopicID = last.name, last.id
+			t.PartitionStates = slices.Grow(t.PartitionStates, countFirstTopic(list[i:]))
 			r.TopicStates = append(r.TopicStates, t)
 		}
 		s := kmsg.NewLeaderAndISRRequestTopicPartition()
@@ -134,6 +140,15 @@ func (m *Machine) sendLeaderAndISR(b *broker, parts map[*partition]bool) {
 		}
 	}
 	m.emit(Send{b.id, r})
+}
+
+// countFirstTopic returns how many partitions of a sorted list belong to its first topic.
+// Requests are sized with it, because a failover queues several that list every partition.
+func countFirstTopic(list []*partition) int {
+	if n := slices.IndexFunc(list, func(p *partition) bool { return p.topic != list[0].topic }); n >= 0 {
+		return n
+	}
+	return len(list)
 }
 
 // interBroker is a broker's endpoint for other brokers, its first one if it has
@@ -168,7 +183,8 @@ func (m *Machine) sendMetadata(b batch) {
 func (m *Machine) metadataTopics(parts map[*partition]struct{}) []kmsg.UpdateMetadataRequestTopicState {
 	var topics []kmsg.UpdateMetadataRequestTopicState
 	var last *topic
-	for _, p := range inOrder(parts) {
+	list := inOrder(parts)
+	for i, p := range list {
 		if !p.led {
 			continue // omit a partition that never had a leader
 		}
@@ -176,6 +192,7 @@ func (m *Machine) metadataTopics(parts map[*partition]struct{}) []kmsg.UpdateMet
 			last = p.topic
 			t := kmsg.NewUpdateMetadataRequestTopicState()
 			t.Topic, t.TopicID = last.name, last.id
+			t.PartitionStates = slices.Grow(t.PartitionStates, countFirstTopic(list[i:]))
 			topics = append(topics, t)
 		}
 		s := kmsg.NewUpdateMetadataRequestTopicPartition()

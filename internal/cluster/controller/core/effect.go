@@ -84,7 +84,7 @@ type Connect struct {
 type Disconnect struct{ Broker int32 }
 
 // Send queues a LeaderAndISRRequest, UpdateMetadataRequest or StopReplicaRequest for a
-// broker. It completes with one BrokerResponse, if the broker responds.
+// broker. Except for UpdateMetadata, it completes with one BrokerResponse if the broker responds.
 type Send struct {
 	Broker  int32
 	Request kmsg.Request

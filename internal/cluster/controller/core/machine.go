@@ -136,6 +136,7 @@ func (m *Machine) Step(now time.Time, ev Event, out []Effect) []Effect {
 			continue
 		}
 		next := m.queue[0]
+		m.queue[0] = nil // or the array would keep it, with its request and response
 		m.queue = m.queue[1:]
 		m.handle(next)
 	}

@@ -35,7 +35,7 @@ func (m *Machine) updateCurrentStates(parts []*partition, c change, then func(up
 
 func (m *Machine) updateRound(parts []*partition, c change, updated []*partition, round int, then func([]*partition)) {
 	var changed []*partition
-	var wanted []znode.PartitionState
+	wanted := make([]znode.PartitionState, 0, len(parts))
 	var units []Unit
 	var causes []string
 	for _, p := range parts {
