@@ -2,7 +2,6 @@ package replica
 
 import (
 	"context"
-	"time"
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/peer"
@@ -55,23 +54,6 @@ func (m *Manager) startReplication() {
 		m.work.Go(func() { m.checkRemovals(m.ctx) })
 		m.work.Go(func() { m.identifyLogs(m.ctx) })
 		m.work.Go(func() { m.announceRebuilds(m.ctx) })
-	}
-}
-
-// watchISRs checks for lagging followers twice per replica.lag.time.max.ms.
-func (m *Manager) watchISRs(ctx context.Context) {
-	for {
-		timer := time.NewTimer(max(m.o.LagTime()/2, time.Millisecond))
-		select {
-		case <-timer.C:
-			for _, p := range m.table.all() {
-				p.reconsiderFollowers() // the set that holds back the high watermark also depends on time
-				p.checkISR()
-			}
-		case <-ctx.Done():
-			timer.Stop()
-			return
-		}
 	}
 }
 

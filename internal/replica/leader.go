@@ -61,6 +61,9 @@ func (p *Partition) Fetched(f *FollowerFetch, leo int64) {
 	moved := p.commitLocked(end, now)
 	change := p.expandLocked(v, p.hw.Load())
 	p.mu.Unlock()
+	if !p.m.fetched.Load() { // spares the shared cache line
+		p.m.fetched.Store(true)
+	}
 	if moved {
 		p.raised()
 		p.notifyCommitted()

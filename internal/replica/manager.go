@@ -69,6 +69,7 @@ type Manager struct {
 
 	replicated  atomic.Bool   // see Replicated
 	viewChanges atomic.Uint64 // see Changes
+	fetched     atomic.Bool   // a follower has reported a position since the last ISR check
 
 	failing atomic.Pointer[[]int32] // see SetFailing
 
