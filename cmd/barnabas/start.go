@@ -176,7 +176,7 @@ func greet(out io.Writer, info broker.Info, uiURL string) {
 // programName returns a name for this program that takes subcommands, which the
 // name of a script such as kafka-server-start does not.
 func programName(called string) string {
-	if tool.Find(filepath.Base(called)) == nil {
+	if name := filepath.Base(called); name == "barnabas" || tool.Find(name) == nil { // Find builds every command
 		return called
 	}
 	if self, err := os.Executable(); err == nil && tool.Find(filepath.Base(self)) == nil {

@@ -61,7 +61,7 @@ func (l *Loader) lostConnect(key string) string {
 // for server.properties, or "".
 func otherKindOfFile(key string) string {
 	switch {
-	case variableName().MatchString(key):
+	case strings.HasPrefix(key, "KAFKA_") && variableName().MatchString(key): // the pattern is slow to compile
 		return key + " is an environment variable and has no effect as a property; export it and use --from-env"
 	case slices.Contains([]string{"clientPort", "dataDir", "dataLogDir", "initLimit", "maxClientCnxns", "syncLimit", "tickTime"}, key):
 		return key + " is a ZooKeeper setting and has no effect here; zookeeper-server-start reads zookeeper.properties"

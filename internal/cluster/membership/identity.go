@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"path/filepath"
 	"strings"
 
@@ -58,7 +59,11 @@ func (m *Member) clusterID(ctx context.Context, stored string) (string, error) {
 	case err != nil && !absent:
 		return "", fmt.Errorf("ZooKeeper: reading %s: %w", znode.ClusterIDPath, err)
 	}
-	if err := m.zk.EnsurePaths(ctx, znode.BootPaths()...); err != nil {
+	paths := znode.BootPaths()
+	if absent {
+		paths = append(paths, path.Dir(znode.ClusterIDPath)) // with the others, which saves an fsync
+	}
+	if err := m.zk.EnsurePaths(ctx, paths...); err != nil {
 		return "", fmt.Errorf("ZooKeeper: creating Kafka's paths: %w", err)
 	}
 	if absent {
