@@ -27,6 +27,7 @@
 //     It stays restorable until its replacement is complete.
 //  4. What cannot be read keeps its previous state and time, so it shows in the backup's age.
 //  5. A cluster writes only below the name in its own znode, and a restore writes nothing to its source.
+//  6. A controller that package origin has not confirmed neither takes snapshots nor expires them.
 //
 // # Goroutines and locks
 //

@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/bucket"
 	"barnabas/internal/mirror"
+	"barnabas/internal/origin"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
@@ -50,6 +51,7 @@ type Options struct {
 	Destination
 	ClusterID    string
 	ZooKeeper    *zookeeper.Client
+	Origin       *origin.Guard
 	Replicas     *replica.Manager
 	Mirrors      *mirror.Service
 	IsController func() bool
@@ -204,6 +206,9 @@ func (t *term) load(ctx context.Context) error {
 		if t.archive, err = t.o.Settings.open(name); err != nil {
 			return err
 		}
+	}
+	if err := t.o.Origin.Await(ctx); err != nil {
+		return fmt.Errorf("the backup is paused: %w", err)
 	}
 	if err := t.verify(ctx, t.archive.store); err != nil || t.last != nil {
 		return err

@@ -27,6 +27,7 @@ import (
 	"barnabas/internal/interbroker"
 	"barnabas/internal/metrics"
 	"barnabas/internal/mirror"
+	"barnabas/internal/origin"
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/registry"
 	"barnabas/internal/replica"
@@ -144,6 +145,7 @@ type Broker struct {
 	disk       *health.Disk
 	clock      *retention.Clock
 	retention  *retention.Policy
+	origin     *origin.Guard
 	tier       *tier.Manager
 	tierStore  bucket.Store // Options.TierStore
 	api        *api.Broker
@@ -197,7 +199,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 		b.loadMetricsRules, b.shareResources, b.openKeeper, b.awaitQuorum, b.connect, b.identify, b.readDynamicConfig, b.bind, b.loadACLs, b.loadQuotas,
 		b.bindRegistry, b.loadMirrors,
 		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.loadFeatures, b.register, b.startController, b.createUsers, b.confirmAccess,
-		b.serve, b.startRetention, b.createTopics, b.serveRegistry, b.startBackup, b.attachMetrics,
+		b.confirmOrigin, b.serve, b.startRetention, b.createTopics, b.serveRegistry, b.startBackup, b.attachMetrics,
 	}
 	if o.Config.ControllerOnly() {
 		steps = b.voterSteps()

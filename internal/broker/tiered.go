@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/bucket"
 	"barnabas/internal/config"
+	"barnabas/internal/origin"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/sys/admission"
@@ -18,10 +19,11 @@ import (
 
 // openTier creates the manager of tiered logs. It does not contact the store, which may be down.
 func (b *Broker) openTier(ctx context.Context) error {
+	b.origin = origin.NewGuard(origin.Options{BrokerID: b.info.ID, Config: b.config, ZooKeeper: b.zk, Logger: b.log})
 	o := tier.Options{
 		Store: b.tierStore, Location: "the remote store", ClusterID: b.info.ClusterID, Config: b.config,
 		MemoryLimit: admission.MemoryLimit(), ZooKeeper: b.zk, ConfirmConfig: b.configs.Confirm,
-		Now: b.now, Logger: b.log.With("part", "tier"),
+		Origin: b.origin, Now: b.now, Logger: b.log.With("part", "tier"),
 		Partitions:   func() []*replica.Partition { return b.replicas.Partitions() },
 		IsController: func() bool { return b.controller.IsActive() },
 		TrustsClock:  func(now time.Time) bool { return b.clock.Trusted(now) },

@@ -28,7 +28,7 @@ var tierDefinitions = append(storeDefinitions("rsm.config."),
 		"How many downloads may be queued."),
 	def("remote.log.reader.threads", TypeInt, "10", atLeast(1), Medium, ReadOnly, "How many downloads run at once."),
 	def(TierTakeover, TypeString, "", anything, Low, ClusterWide,
-		"The id, from barnabas status, with which a restored cluster takes over its remote store.").ours(),
+		"The id, from barnabas status, with which a moved or restored cluster takes over its remote store and backup.").ours(),
 	def(TierEnable, TypeBoolean, "false", anything, Medium, ReadOnly,
 		"Lets topics keep records in the store that rsm.config.* names."),
 )
@@ -36,7 +36,8 @@ var tierDefinitions = append(storeDefinitions("rsm.config."),
 // TierEnable is the broker property that enables tiered storage.
 const TierEnable = "remote.log.storage.system.enable"
 
-// TierTakeover is the broker property that names the last heartbeat of another copy of the cluster.
+// TierTakeover is the broker property that names the last heartbeat of another copy of the cluster, or
+// the token of a broker on unconfirmed disks.
 const TierTakeover = "remote.log.storage.takeover"
 
 const (

@@ -32,6 +32,7 @@ var layers = []string{
 	"internal/storage",
 	"internal/security",
 	"internal/replica",
+	"internal/origin",
 	"internal/tier",
 	"internal/cluster",
 	"internal/coordinator",

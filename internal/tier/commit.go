@@ -194,13 +194,13 @@ func (l *Log) MayResume() bool {
 		return false
 	}
 	end, current := l.local.EndOffset(), s.ledSince(v)
-	behind, restored := s != nil && end < s.End, l.m.wasFenced.Load()
+	behind, restored := s != nil && end < s.End, l.m.wasFenced.Load() || l.m.o.Origin.Check() != nil
 	switch {
 	case end == 0 && (behind || !current):
 		return true
 	case current && s.read && !behind:
 		return false
-	case l.m.fenced() != nil, behind && restored:
+	case l.m.fenceErr.Load() != nil, behind && restored:
 		return true
 	}
 	err := l.taskErr.Load()

@@ -28,5 +28,6 @@
 //  5. Where a leader's log contradicts the catalog, the log wins and the objects are set aside.
 //  6. What is missing from the store is an error. Only DeleteRecords and retention pass over it.
 //  7. Fetches never wait for the store, and no request's end cancels a download.
-//  8. Of the copies of a cluster, only the one that recorded the store's heartbeat changes either tier.
+//  8. Of the copies of a cluster, only one changes either tier: it is confirmed (package origin), and
+//     has recorded the store's heartbeat.
 package tier

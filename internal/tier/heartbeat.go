@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/bucket"
 	"barnabas/internal/config"
+	"barnabas/internal/origin"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 )
@@ -17,7 +18,8 @@ import (
 // A cluster that starts from copied disks has the original's id, so the mark does not tell them
 // apart. The controller therefore keeps replacing a heartbeat in the store, and records each one in
 // ZooKeeper first. A cluster that finds one which it did not record is fenced: it only reads the store,
-// until an operator names that heartbeat in config.TierTakeover (invariant 8).
+// until an operator names that heartbeat in config.TierTakeover (invariant 8). A copy that starts
+// first finds none; package origin fences it, so that it sends none either.
 
 // HeartbeatKey is the object that holds a znode.TierHeartbeat.
 const HeartbeatKey = "heartbeat"
@@ -63,10 +65,8 @@ func (m *Manager) readHeartbeats(ctx context.Context) (h heartbeats, err error) 
 	var fenced error
 	if h.foreign() {
 		m.wasFenced.Store(true)
-		fenced = fmt.Errorf("%s is read-only: %w. Partitions that end before their remote records reject writes. "+
-			"If this is no drill and the other copy is stopped for good, run: barnabas configs --alter "+
-			"--entity-type brokers --entity-default --add-config %s=%s",
-			m.o.Location, errFenced, config.TierTakeover, h.stored.ID)
+		fenced = fmt.Errorf("%s is read-only: %w. Partitions that end before their remote records reject writes. %s",
+			m.o.Location, errFenced, origin.Remedy(h.stored.ID))
 	}
 	m.report(&m.fenceErr, "fenced from the remote store; keeping all local segments", fenced)
 	return h, nil
@@ -91,10 +91,16 @@ func (m *Manager) checkStore(ctx context.Context) error {
 	return err
 }
 
-// fenced returns the result of the last check.
+// fenced returns why this broker may change neither tier, as of the last check.
 func (m *Manager) fenced() error {
 	if err := m.fenceErr.Load(); err != nil {
 		return *err
+	}
+	switch err := m.o.Origin.Check(); {
+	case errors.Is(err, origin.ErrPending):
+		return errChanging
+	case err != nil:
+		return fmt.Errorf("%s is read-only: %w", m.o.Location, err)
 	}
 	return nil
 }
@@ -106,16 +112,16 @@ func (m *Manager) sendHeartbeats() {
 		_ = sleep(m.ctx, m.heartbeatTimeout())
 	}
 	var foreign sighting
-	err := m.sendHeartbeat(&foreign)
-	close(m.settled)
-	for {
+	for ok := true; ok; ok = sleep(m.ctx, m.heartbeatInterval()) == nil {
+		var err error
+		confirmed := m.o.Origin.Await(m.ctx) == nil
+		if !m.isSettled() || m.o.IsController() {
+			err = m.sendHeartbeat(&foreign, confirmed)
+		}
+		if confirmed && !m.isSettled() {
+			close(m.settled)
+		}
 		m.report(&m.heartbeatErr, "writing the heartbeat to the remote store failed", err)
-		if err = sleep(m.ctx, m.heartbeatInterval()); err != nil {
-			return
-		}
-		if m.o.IsController() {
-			err = m.sendHeartbeat(&foreign)
-		}
 	}
 }
 
@@ -125,7 +131,7 @@ type sighting struct {
 	since time.Time
 }
 
-func (m *Manager) sendHeartbeat(foreign *sighting) error {
+func (m *Manager) sendHeartbeat(foreign *sighting, confirmed bool) error {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(m.ctx, catalogTimeout)
 	defer cancel()
@@ -142,9 +148,10 @@ func (m *Manager) sendHeartbeat(foreign *sighting) error {
 		stopped := began.Sub(foreign.since) >= m.heartbeatTimeout()
 		if stopped && m.o.Config.Load().String(config.TierTakeover) == foreign.id {
 			m.o.Logger.Warn("taking over the remote store from another copy of this cluster", "heartbeat", foreign.id)
+			m.o.Origin.Approve()
 			err = errors.Join(m.create(ctx, znode.TieredTopics, nil), m.advance(ctx, h))
 		}
-	default:
+	case confirmed:
 		// Skipping a heartbeat would let another copy's pass for an older one.
 		if h.stored != h.own {
 			h.stored = h.own

@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/bucket"
 	"barnabas/internal/config"
+	"barnabas/internal/origin"
 	"barnabas/internal/replica"
 	"barnabas/internal/sys/logburst"
 	"barnabas/internal/zk/zookeeper"
@@ -37,6 +38,7 @@ type Options struct {
 	Config      *config.Dynamic
 	MemoryLimit int64
 	ZooKeeper   *zookeeper.Client
+	Origin      *origin.Guard
 
 	Partitions   func() []*replica.Partition
 	IsController func() bool
@@ -67,7 +69,7 @@ type Manager struct {
 
 	// See heartbeat.go. o.Store is a fencedStore around store.
 	store     bucket.Store
-	settled   chan struct{} // closed after the first attempt at a heartbeat; no catalog is written before
+	settled   chan struct{} // closed after a confirmed broker's first attempt at a heartbeat
 	started   atomic.Bool   // startupWait has passed
 	wasFenced atomic.Bool
 

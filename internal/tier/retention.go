@@ -142,7 +142,7 @@ func (l *Log) DeleteRecordsTo(ctx context.Context, offset int64) error {
 	if !l.local.Config().Delete {
 		return storage.ErrPolicy
 	}
-	if l.m.Enabled() && l.m.awaitSettled(ctx) != nil {
+	if l.m.Enabled() && l.m.o.Origin.Await(ctx) == nil && l.m.awaitSettled(ctx) != nil {
 		return wire.NotLeaderOrFollower
 	}
 	defer l.due.wake()

@@ -2,6 +2,7 @@ package tier
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"time"
 )
@@ -44,7 +45,11 @@ func (m *Manager) Problems() (count int, first error) {
 			first = err
 		}
 	}
-	store := cmp.Or(m.storeErr.Load(), m.fenceErr.Load(), m.heartbeatErr.Load())
+	var fenced *error
+	if err := m.fenced(); err != nil && !errors.Is(err, errChanging) {
+		fenced = &err
+	}
+	store := cmp.Or(m.storeErr.Load(), fenced, m.heartbeatErr.Load())
 	for _, err := range []*error{store, m.deletionErr.Load()} {
 		if err != nil {
 			add(*err)

@@ -27,7 +27,7 @@ func (m *Manager) Claim(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, catalogTimeout)
 	defer cancel()
-	if err := bucket.Claim(ctx, m.o.Store, m.o.ClusterID); err != nil {
+	if err := bucket.Claim(ctx, m.store, m.o.ClusterID); err != nil { // a copy writes the same mark
 		return m.explainMark(err)
 	}
 	return m.create(ctx, znode.TieredTopics, nil)

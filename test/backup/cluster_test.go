@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -155,6 +156,8 @@ func TestOlderCopyOfTheDisksBeginsItsOwnBackup(t *testing.T) {
 	check(t, os.RemoveAll(disks))
 	check(t, os.CopyFS(disks, os.DirFS(saved)))
 	b.Restart(t)
+	c.await("backup status", "the backup is paused: this cluster runs on copied")
+	c.run(regexp.MustCompile(`configs .*takeover=\w+`).FindString(c.fails("backup status")))
 	c.snapshot()
 	equal(t, []string{c.run(list)}, []string{before})
 

@@ -122,10 +122,7 @@ func TestADrillOnCopiedDisksOnlyReadsTheStore(t *testing.T) {
 	produceValues(t, original, "shared", 1)
 	untilRemote(t, original, 1)
 	original.Stop()
-	for _, dir := range []string{".", "../keeper"} {
-		must(t, os.RemoveAll(filepath.Join(drill.Dir, dir)))
-		must(t, os.CopyFS(filepath.Join(drill.Dir, dir), os.DirFS(filepath.Join(original.Dir, dir))))
-	}
+	copyDisks(t, original, drill)
 	original.Restart(t)
 	produceValues(t, original, "original", 1)
 	untilRemote(t, original, 2)
@@ -183,6 +180,7 @@ func TestARestoredDiskKeepsWhatItAcknowledgedWithoutTheStore(t *testing.T) {
 			b.Restart(t)
 		}
 		must(t, os.Rename(root+".away", root))
+		b.untilStatus(t, "another copy has used the store")
 		takeOver(t, b)
 		untilRemote(t, b, int64(1+c.written))
 		expectValue(t, b, 0, "shared")
