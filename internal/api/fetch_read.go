@@ -167,6 +167,8 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 	}
 	if d.from = p.offset; f.mode.Pipelined() && p.next > p.offset {
 		d.from, d.next = p.next, p.next // what lies between was sent in this leader epoch
+	} else if f.awaitsCatalog(p, log) {
+		return wire.UnknownLeaderEpoch // the follower retries
 	} else if code := d.diverges(log); code != wire.None {
 		return code
 	}

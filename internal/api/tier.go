@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"barnabas/internal/config"
@@ -100,6 +101,19 @@ func (b *Broker) whyTier(p *replica.Partition) []string {
 func (b *Broker) resumesSoon(p *replica.Partition) bool {
 	t := b.Tier.Log(p)
 	return t != nil && t.MayResume() && t.Problem() == nil
+}
+
+// awaitsCatalog reports whether only the catalog, which the leader lacks, can show that a follower's
+// records below the local start have not diverged. A member of the ISR has the committed ones, so it
+// keeps replicating while the store is down.
+func (f *fetching) awaitsCatalog(p *fetchPartition, log *storage.Log) bool {
+	localStart := log.StartOffset()
+	hasOlder := max(p.logStart, 0) < localStart && p.offset >= localStart
+	if !hasOlder || p.fetchEpoch < 0 || slices.Contains(p.part.View().ISR, f.replica) {
+		return false
+	}
+	t := f.b.Tier.Log(p.part)
+	return t != nil && !t.KnowsEndOf(p.fetchEpoch)
 }
 
 // records returns what a fetch that is no follower's may read. A repair stays within the local log.

@@ -80,6 +80,16 @@ func (l *Log) EndOffsetForEpoch(epoch int32) storage.EpochEnd {
 	return end
 }
 
+// KnowsEndOf reports whether [Log.EndOffsetForEpoch] is exact for an epoch.
+func (l *Log) KnowsEndOf(epoch int32) bool {
+	localStart := l.local.StartOffset()
+	if s, err := l.current(); err == nil && l.checkGap(s, localStart) == nil {
+		return true
+	}
+	local := l.localEpochs()
+	return len(local) > 0 && local[0].Epoch <= epoch
+}
+
 // OffsetForTimestamp is [Log.Search] with a wait of MaxWait.
 func (l *Log) OffsetForTimestamp(ts int64) (storage.TimestampOffset, bool, error) {
 	ctx, cancel := context.WithTimeout(l.m.ctx, MaxWait)

@@ -1,7 +1,12 @@
 package simulation
 
 import (
+	"slices"
 	"testing"
+	"time"
+
+	"barnabas/internal/bucket/memory"
+	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -31,5 +36,35 @@ func TestTierReportsDivergenceBelowTheLocalStart(t *testing.T) {
 			x.expect(r != nil && r.Topics[0].Partitions[0].DivergingEpoch.EndOffset == shared,
 				"from offset %d: want divergence at %d, got %+v", followerEnd, shared, r)
 		}
+	})
+}
+
+func TestTierAdmitsNoFollowerThatOnlyTheCatalogCanCheck(t *testing.T) {
+	onTieredCluster(t, func(x *tiered) {
+		x.assign(0, 1, 2, 3)
+		shared := x.write(2)
+		epoch := x.read().log[shared-1].leaderEpoch
+		x.assign(0, 2, 3, 1)
+		localStart := x.write(2)
+		x.untilRemote()
+		x.fail("", "", memory.Fault{Err: errStore})
+		x.assign(0, 3, 2, 1)
+		x.w.machines[0].process.exit(time.Minute)
+		x.until("broker 1 has left the ISR", func() bool { return !slices.Contains(x.state().ISR, 1) })
+		x.write(1)
+
+		fetch := func() kmsg.FetchResponseTopicPartition { // as broker 1 would, had it written on in its own epoch
+			request, part := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+			part.FetchOffset, part.LastFetchedEpoch, part.CurrentLeaderEpoch = localStart, epoch, x.state().LeaderEpoch
+			request.Version, request.ReplicaID, part.LogStartOffset = 12, 1, 0
+			request.Topics = []kmsg.FetchRequestTopic{{Topic: x.p.Topic, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
+			r := call[*kmsg.FetchResponse](x.client, 3, request)
+			x.expect(r != nil, "no response to a fetch")
+			return r.Topics[0].Partitions[0]
+		}
+		code := wire.Code(fetch().ErrorCode)
+		x.expect(code == wire.UnknownLeaderEpoch, "without the catalog, a diverged follower got %v", code)
+		x.store.SetFaults(nil)
+		x.until("the divergence is reported", func() bool { return fetch().DivergingEpoch.EndOffset == shared })
 	})
 }
