@@ -23,7 +23,7 @@ func (b *Broker) openTier(ctx context.Context) error {
 	o := tier.Options{
 		Store: b.tierStore, Location: "the remote store", ClusterID: b.info.ClusterID, Config: b.config,
 		MemoryLimit: admission.MemoryLimit(), ZooKeeper: b.zk, ConfirmConfig: b.configs.Confirm,
-		Origin: b.origin, Now: b.now, Logger: b.log.With("part", "tier"),
+		Origin: b.origin, Restored: b.member.Restored, Now: b.now, Logger: b.log.With("part", "tier"),
 		Partitions:   func() []*replica.Partition { return b.replicas.Partitions() },
 		IsController: func() bool { return b.controller.IsActive() },
 		TrustsClock:  func(now time.Time) bool { return b.clock.Trusted(now) },

@@ -125,6 +125,7 @@ func (l *Log) commit(ctx context.Context, s state, next catalog.Catalog) (err er
 		return fmt.Errorf("%s: %w", s.prefix+catalog.Key, err)
 	}
 	s.Catalog, s.owned, l.committedEpoch = next, true, next.LeaderEpoch
+	l.compared.Store(true)
 	l.publish(s)
 	return nil
 }
@@ -195,8 +196,9 @@ func (l *Log) MayResume() bool {
 	}
 	end, current := l.local.EndOffset(), s.ledSince(v)
 	behind, restored := s != nil && end < s.End, l.m.wasFenced.Load() || l.m.o.Origin.Check() != nil
+	outdated := l.m.o.Restored() && !l.compared.Load()
 	switch {
-	case end == 0 && (behind || !current):
+	case (end == 0 || outdated) && (behind || !current):
 		return true
 	case current && s.read && !behind:
 		return false

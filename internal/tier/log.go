@@ -27,6 +27,8 @@ type Log struct {
 	writing semaphore
 	due     signal // starts the task's next round
 	taskErr atomic.Pointer[error]
+	// compared is set once the log has had another leader, or was found to agree with the catalog.
+	compared atomic.Bool
 
 	committedEpoch int32 // the leader epoch of the last commit, or -1; guarded by writing
 

@@ -42,6 +42,8 @@ type Options struct {
 
 	Partitions   func() []*replica.Partition
 	IsController func() bool
+	// Restored reports whether this broker has started on an old copy of a log directory.
+	Restored func() bool
 	// ConfirmConfig reports whether the logs' configs are current.
 	ConfirmConfig func(context.Context) bool
 	// Now is the clock of retention, and TrustsClock reports whether anything may expire by it.

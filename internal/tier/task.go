@@ -36,6 +36,9 @@ func (l *Log) run() {
 		case v.Role == replica.Leader:
 			err = l.lead(ctx, v)
 		case v.Role == replica.Follower:
+			if v.LeaderID >= 0 {
+				l.compared.Store(true)
+			}
 			err = l.follow(ctx, v)
 		}
 		if ctx.Err() == nil && !errors.Is(err, errChanging) && !errors.Is(err, wire.NotLeaderOrFollower) {

@@ -305,6 +305,28 @@ func TestTierRejectsWritesToAnEmptiedLogUntilItSeesTheCatalog(t *testing.T) {
 	})
 }
 
+func TestTierRejectsWritesToARestoredLogUntilItSeesTheCatalog(t *testing.T) {
+	onTieredCluster(t, func(x *tiered) {
+		x.set("flush.messages=1")
+		x.assign(0, 1, 2, 3)
+		x.write(2)
+		m := x.w.machines[0]
+		x.w.mu.Lock()
+		old := m.imageLocked()
+		m.beforeStart = append(m.beforeStart, func() { m.disk = old.disk })
+		x.w.mu.Unlock()
+		remote := x.write(10)
+		x.untilRemote()
+		x.until("ZooKeeper has a later generation", old.outdated)
+		x.fail("", "", memory.Fault{Err: errStore})
+		x.restart(true, 1, 2, 3)
+		x.expect(x.produce(x.initProducer(nil), x.p.TopicPartition, nil) != wire.None, "a write took a remote offset")
+		x.store.SetFaults(nil)
+		x.until("the log has resumed", func() bool { return x.offset(latest) == remote })
+		x.expectOffsets(0, remote)
+	})
+}
+
 func TestTierSetsAsideWhatAnOlderLogContradicts(t *testing.T) {
 	onTieredCluster(t, func(x *tiered) {
 		x.set("min.insync.replicas=1", "flush.messages=1")

@@ -84,6 +84,7 @@ type Member struct {
 	distrust   string // why no log can be assumed complete; empty if there is no such reason
 
 	generations generations
+	restored    atomic.Bool
 
 	retry <-chan time.Time // owned by Run: when to retry a rejected registration
 }
