@@ -45,17 +45,18 @@ func (t *term) announce(ctx context.Context, s *snapshot) error {
 }
 
 // checkAnnounced gives up the backup's name unless this cluster announced the newest snapshot.
-func (t *term) checkAnnounced(ctx context.Context, newest *snapshot) error {
+// It returns the highest number announced.
+func (t *term) checkAnnounced(ctx context.Context, newest *snapshot) (int64, error) {
 	if err := t.o.ZooKeeper.Barrier(ctx); err != nil {
-		return err
+		return 0, err
 	}
 	own, version, err := t.readZnode(ctx)
 	announced := newest.Seq < own.Seq || (newest.Seq == own.Seq && slices.Contains(own.Writers, newest.Writer))
 	if err != nil || announced || newest.Seq == 0 {
-		return err
+		return own.Seq, err
 	}
 	t.archive, t.swept = nil, sweepResult{}
 	t.o.Logger.Warn("another copy of this cluster has continued the backup; beginning a new one", "previous", own.Name)
 	t.publish(func(s *Status) { s.describe(&snapshot{}) })
-	return errors.Join(errForked, t.o.ZooKeeper.Delete(ctx, znode.BackupPath, version))
+	return 0, errors.Join(errForked, t.o.ZooKeeper.Delete(ctx, znode.BackupPath, version))
 }

@@ -226,12 +226,13 @@ func (t *term) load(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
-	if err := t.checkAnnounced(ctx, last); err != nil {
+	announced, err := t.checkAnnounced(ctx, last)
+	if err != nil {
 		return err
 	}
-	t.last, t.nextSeq = last, 1
+	t.last, t.nextSeq = last, max(announced, 1) // numbers never fall, even in a new or restored store
 	if len(all) > 0 {
-		t.nextSeq = all[len(all)-1].seq + 1
+		t.nextSeq = max(t.nextSeq, all[len(all)-1].seq+1)
 	}
 	t.publish(func(s *Status) { s.describe(last) })
 	return nil

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -63,4 +65,32 @@ func TestStoreThatFailsDelaysAndRepeats(t *testing.T) {
 	store.Corrupt(slices.Max(snapshots))
 	contains(t, c.run("restore --topic t"), "newest snapshot is corrupt")
 	equal(t, c.read("t", 0), want)
+}
+
+func TestStoreThatGoesBackInTime(t *testing.T) {
+	c, _, root := single(t)
+	c.run("topics create --topic t")
+	c.produce("t", "a=1")
+	c.snapshot()
+	saved := t.TempDir()
+	check(t, os.CopyFS(saved, os.DirFS(root)))
+	c.produce("t", "b=2")
+	newest := func() string {
+		c.snapshot()
+		all, err := filepath.Glob(root + "/barnabas-backup/*/snapshots/*")
+		check(t, err)
+		return slices.Max(all)
+	}
+	for range 4 {
+		c.snapshot()
+	}
+	before := newest()
+	check(t, os.Rename(root, filepath.Join(t.TempDir(), "lost")))
+	check(t, os.Rename(saved, root))
+	c.produce("t", "c=3")
+	if after := newest(); after < before {
+		t.Errorf("the newest snapshot went from %s to %s", before, after)
+	}
+	c.run("restore --topic t --as restored")
+	equal(t, c.read("restored", 0), []string{"0:a=1", "1:b=2", "2:c=3"})
 }
