@@ -34,11 +34,16 @@ var errUnsettled = fmt.Errorf("%w: the broker has just started", errChanging)
 
 var errFenced = errors.New("this cluster's metadata is a copy or was restored, and another copy has used the store since")
 
+var errOutdated = errors.New("it lacks this cluster's latest heartbeat. If that lasts, the controller uses " +
+	"another copy of the store, or another copy of the cluster uses this one")
+
 // heartbeats are those in the store and in ZooKeeper.
 type heartbeats struct {
 	stored, own   znode.TierHeartbeat
 	storedVersion string
 	ownVersion    int32
+	// outdated means that this is not the store to which the cluster has been writing, but a copy of it.
+	outdated bool
 }
 
 // foreign is false for an older heartbeat: a write is pending, or the store itself is a copy.
@@ -51,22 +56,27 @@ func (m *Manager) heartbeatTimeout() time.Duration { return 2 * m.heartbeatInter
 
 // readHeartbeats also fences this broker, or ends that. The caller has checked the mark.
 func (m *Manager) readHeartbeats(ctx context.Context) (h heartbeats, err error) {
+	if err := m.readOwnHeartbeat(ctx, &h); err != nil {
+		return h, err
+	}
 	data, version, err := bucket.Read(ctx, m.store, HeartbeatKey)
 	if err != nil && !errors.Is(err, bucket.ErrNotFound) {
 		return h, err
 	}
 	h.stored, h.storedVersion = znode.DecodeTierHeartbeat(data), version
-	if err = m.readOwnHeartbeat(ctx, &h); err == nil && h.foreign() { // the read may have been stale
-		err = errors.Join(m.o.ZooKeeper.Barrier(ctx), m.readOwnHeartbeat(ctx, &h))
-	}
-	if err != nil {
-		return h, err
+	h.outdated = h.stored.Sequence < h.own.Sequence && h.stored.ID != h.own.Previous
+	if h.foreign() { // it may have been recorded since, or the read was stale
+		if err := errors.Join(m.o.ZooKeeper.Barrier(ctx), m.readOwnHeartbeat(ctx, &h)); err != nil {
+			return h, err
+		}
 	}
 	var fenced error
 	if h.foreign() {
 		m.wasFenced.Store(true)
 		fenced = fmt.Errorf("%s is read-only: %w. Partitions that end before their remote records reject writes. %s",
 			m.o.Location, errFenced, origin.Remedy(h.stored.ID))
+	} else if h.outdated {
+		fenced = fmt.Errorf("%s is read-only: %w", m.o.Location, errOutdated)
 	}
 	m.report(&m.fenceErr, "fenced from the remote store; keeping all local segments", fenced)
 	return h, nil
@@ -111,12 +121,12 @@ func (m *Manager) sendHeartbeats() {
 	if claimed, err := m.claimed(m.ctx); claimed || err != nil {
 		_ = sleep(m.ctx, m.heartbeatTimeout())
 	}
-	var foreign sighting
+	var seen sighting
 	for ok := true; ok; ok = sleep(m.ctx, m.heartbeatInterval()) == nil {
 		var err error
 		confirmed := m.o.Origin.Await(m.ctx) == nil
 		if !m.isSettled() || m.o.IsController() {
-			err = m.sendHeartbeat(&foreign, confirmed)
+			err = m.sendHeartbeat(&seen, confirmed)
 		}
 		if confirmed && !m.isSettled() {
 			close(m.settled)
@@ -131,7 +141,7 @@ type sighting struct {
 	since time.Time
 }
 
-func (m *Manager) sendHeartbeat(foreign *sighting, confirmed bool) error {
+func (m *Manager) sendHeartbeat(seen *sighting, confirmed bool) error {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(m.ctx, catalogTimeout)
 	defer cancel()
@@ -139,15 +149,17 @@ func (m *Manager) sendHeartbeat(foreign *sighting, confirmed bool) error {
 		return nil // watch reports it
 	}
 	h, err := m.readHeartbeats(ctx)
-	switch {
-	case err != nil:
+	if err != nil {
+		return err
+	}
+	if seen.id != h.stored.ID {
+		*seen = sighting{h.stored.ID, time.Now()}
+	}
+	switch stopped := began.Sub(seen.since) >= m.heartbeatTimeout(); {
+	case h.outdated && !stopped: // another copy of the cluster may be using it
 	case h.foreign():
-		if foreign.id != h.stored.ID {
-			*foreign = sighting{h.stored.ID, time.Now()}
-		}
-		stopped := began.Sub(foreign.since) >= m.heartbeatTimeout()
-		if stopped && m.o.Config.Load().String(config.TierTakeover) == foreign.id {
-			m.o.Logger.Warn("taking over the remote store from another copy of this cluster", "heartbeat", foreign.id)
+		if stopped && m.o.Config.Load().String(config.TierTakeover) == seen.id {
+			m.o.Logger.Warn("taking over the remote store from another copy of this cluster", "heartbeat", seen.id)
 			m.o.Origin.Approve()
 			err = errors.Join(m.create(ctx, znode.TieredTopics, nil), m.advance(ctx, h))
 		}
@@ -169,7 +181,7 @@ func (m *Manager) sendHeartbeat(foreign *sighting, confirmed bool) error {
 
 // advance records and writes the successor of the stored heartbeat.
 func (m *Manager) advance(ctx context.Context, h heartbeats) error {
-	next := znode.TierHeartbeat{Sequence: h.stored.Sequence + 1, ID: rand.Text()}.Encode()
+	next := znode.TierHeartbeat{Sequence: h.stored.Sequence + 1, ID: rand.Text(), Previous: h.stored.ID}.Encode()
 	if _, err := m.o.ZooKeeper.Set(ctx, znode.TieredTopics, next, h.ownVersion); err != nil {
 		return err
 	}

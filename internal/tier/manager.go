@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -69,6 +70,10 @@ type Manager struct {
 	refreshes, copiers, downloads semaphore
 	copyQuota, fetchQuota         quota
 
+	// Names count up from a random number, so that a sweep knows the uploads of this process.
+	firstName uint64
+	names     atomic.Uint64
+
 	// See heartbeat.go. o.Store is a fencedStore around store.
 	store     bucket.Store
 	settled   chan struct{} // closed after a confirmed broker's first attempt at a heartbeat
@@ -84,7 +89,7 @@ type Manager struct {
 func NewManager(ctx context.Context, o Options) *Manager {
 	c := o.Config.Load()
 	m := &Manager{
-		o: o, events: logburst.New(o.Logger, 10),
+		o: o, events: logburst.New(o.Logger, 10), firstName: rand.Uint64(),
 		interval: c.Duration("remote.log.manager.task.interval.ms"), grace: c.Duration("remote.log.delete.grace.ms"),
 		refreshes:  make(semaphore, maxRefreshes),
 		copiers:    make(semaphore, c.Int("remote.log.manager.thread.pool.size")),

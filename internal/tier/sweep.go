@@ -3,6 +3,7 @@ package tier
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -135,14 +136,19 @@ func (l *Log) deleteAbandoned(ctx context.Context, s *state, keys []string) erro
 	next.SetAside = slices.DeleteFunc(slices.Clone(s.SetAside), func(a catalog.SetAside) bool {
 		return keep >= 0 && l.m.o.Now().UnixMilli()-a.At > keep
 	})
+	newer, err := l.findNewer(ctx, s, keys)
+	if err != nil {
+		return err
+	}
+	next.SetAside = append(next.SetAside, newer...)
 	keys = slices.DeleteFunc(keys, func(key string) bool {
 		name, _ := catalog.NameOf(key)
 		return next.IsSetAside(name)
 	})
-	if len(keys) == 0 {
+	if len(keys) == 0 && len(newer) == 0 {
 		return nil
 	}
-	err := l.exclusive(ctx, func(ctx context.Context) error {
+	err = l.exclusive(ctx, func(ctx context.Context) error {
 		if !s.owned || l.state.Load().version != s.version {
 			return errChanging
 		}
@@ -151,5 +157,37 @@ func (l *Log) deleteAbandoned(ctx context.Context, s *state, keys []string) erro
 	if err != nil {
 		return err
 	}
+	if len(newer) > 0 {
+		l.m.events.Warn("the store has records that are newer than the log and its catalog; setting them aside",
+			"partition", l.p.TopicPartition.String(), "first_offset", newer[0].From, "prefix", s.prefix)
+	}
 	return l.deleteObjects(ctx, s, keys)
+}
+
+// findNewer looks among unlisted objects for records beyond the end that the log had at this leader's
+// election. An upload that another process abandoned has none, unless the log has gone back in time.
+// Then it may be their only copy.
+func (l *Log) findNewer(ctx context.Context, s *state, keys []string) ([]catalog.SetAside, error) {
+	var found catalog.Catalog
+	for _, key := range slices.Sorted(slices.Values(keys)) {
+		name, isIndex := strings.CutSuffix(key, catalog.IndexSuffix)
+		base, epoch, number, _ := catalog.ParseName(name)
+		own := number-l.m.firstName <= l.m.names.Load()
+		kept := s.IsSetAside(name) || found.IsSetAside(name)
+		if !isIndex || own || kept {
+			continue
+		}
+		data, _, err := bucket.Read(ctx, l.m.o.Store, s.prefix+key)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", s.prefix+key, err)
+		}
+		end := base + 1
+		if index := new(catalog.Index); json.Unmarshal(data, index) == nil && len(index.Chunks) > 0 {
+			end = index.Chunks[len(index.Chunks)-1].End
+		}
+		if end > max(s.view.EpochStart, s.Start) {
+			found.SetAside = append(found.SetAside, catalog.SetAside{From: base, Epoch: epoch, At: l.m.o.Now().UnixMilli()})
+		}
+	}
+	return found.SetAside, nil
 }

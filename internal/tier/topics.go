@@ -3,6 +3,7 @@ package tier
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"barnabas/internal/bucket"
@@ -19,18 +20,32 @@ import (
 
 var errUnregistered = errors.New("remote.storage.enable was not set through a Barnabas broker")
 
-// Claim marks the store as this cluster's, unless a topic is tiered already. Then a store without
-// the mark may be an empty mount point.
+// Claim marks the store as this cluster's, unless a topic is tiered already or this location was marked
+// before. Then a store without the mark may be an empty mount point.
 func (m *Manager) Claim(ctx context.Context) error {
 	if used, err := m.inUse(ctx); used || err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, catalogTimeout)
 	defer cancel()
+	marked, _, err := m.o.ZooKeeper.Get(ctx, znode.TierLocation)
+	if err != nil && !errors.Is(err, jute.ErrNoNode) {
+		return err
+	}
+	if string(marked) == m.o.Location {
+		if err = m.checkMark(ctx); errors.Is(err, bucket.ErrUnmarked) {
+			err = fmt.Errorf("%w. To begin anew, change rsm.config.key.prefix", err)
+		}
+		return err
+	}
 	if err := bucket.Claim(ctx, m.store, m.o.ClusterID); err != nil { // a copy writes the same mark
 		return m.explainMark(err)
 	}
-	return m.create(ctx, znode.TieredTopics, nil)
+	if err := errors.Join(m.create(ctx, znode.TieredTopics, nil), m.create(ctx, znode.TierLocation, nil)); err != nil {
+		return err
+	}
+	_, err = m.o.ZooKeeper.Set(ctx, znode.TierLocation, []byte(m.o.Location), zookeeper.AnyVersion)
+	return err
 }
 
 // inUse reports whether any topic is tiered.

@@ -3,7 +3,6 @@ package tier
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"time"
 
 	"barnabas/internal/bucket"
@@ -88,7 +87,7 @@ func (l *Log) uploadSegment(ctx context.Context, s *state, end int64) error {
 	}
 	defer source.release()
 	segment := source.segment
-	segment.Name, segment.Uploaded = newName(s, segment.Base), l.m.o.Now().UnixMilli()
+	segment.Name, segment.Uploaded = l.m.newName(s, segment.Base), l.m.o.Now().UnixMilli()
 	if err := l.put(ctx, s.prefix+segment.Name, source); err != nil {
 		return err
 	}
@@ -105,8 +104,8 @@ func (l *Log) uploadSegment(ctx context.Context, s *state, end int64) error {
 	return l.writePage(ctx)
 }
 
-func newName(s *state, base int64) string {
-	return catalog.Name(base, s.view.LeaderEpoch, rand.Uint64())
+func (m *Manager) newName(s *state, base int64) string {
+	return catalog.Name(base, s.view.LeaderEpoch, m.firstName+m.names.Add(1))
 }
 
 func (l *Log) put(ctx context.Context, name string, from *source) error {
@@ -131,7 +130,7 @@ func (l *Log) writePage(ctx context.Context) error {
 		if !s.owned || !s.NeedsPage() {
 			return nil
 		}
-		name := newName(s, s.Segments[0].Base)
+		name := l.m.newName(s, s.Segments[0].Base)
 		next, page := s.MoveToPage(name)
 		key := s.prefix + name + catalog.PageSuffix
 		if _, err := bucket.Write(ctx, l.m.o.Store, key, page, bucket.Condition{}); err != nil {

@@ -101,6 +101,9 @@ func BarnabasFrom(t testing.TB, binary string, id int, properties ...string) *Ba
 	return b
 }
 
+// Override sets a property, given as name=value, for later starts.
+func (b *BarnabasBroker) Override(property string) { b.args = append(b.args, "--override", property) }
+
 // Launch starts the broker again with the same properties and waits for
 // nothing.
 func (b *BarnabasBroker) Launch(t testing.TB) {

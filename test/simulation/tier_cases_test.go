@@ -377,3 +377,20 @@ func TestTierTakesOverOnlyFromACopyThatHasStopped(t *testing.T) {
 		x.expectOffsets(0, x.write(1))
 	})
 }
+
+// The cluster has run on a copy of the store, and is then given the one that the original uses.
+func TestTierLeavesAStoreAloneWhileOlderHeartbeatsArrive(t *testing.T) {
+	onTieredCluster(t, func(x *tiered) {
+		wait(x.ctx, 15*time.Second)
+		for sequence := range int64(8) {
+			beat := znode.TierHeartbeat{Sequence: sequence, ID: strconv.FormatInt(sequence, 10)}.Encode()
+			_, err := bucket.Write(x.ctx, x.store, tier.HeartbeatKey, beat, bucket.Condition{})
+			x.w.must(err)
+			x.write(1)
+			wait(x.ctx, time.Second)
+			x.expect(slices.Equal(x.store.Peek(tier.HeartbeatKey), beat), "it has replaced a running copy's heartbeat")
+		}
+		x.expect(len(x.store.keys(x.p, catalog.LogSuffix)) == 0, "it has uploaded")
+		x.untilRemote()
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -202,7 +203,13 @@ func TestANewStoreIsMarkedOnceNoTopicIsTiered(t *testing.T) {
 	b.untilStatus(t, "from the previous store")
 	c = raw.Dial(t, b.Addr)
 	alter(c, "trial", "remote.storage.enable", "false")
-	create(c, "cold", "retention.ms=-1 local.retention.ms=1")
+	if r := create(c, "cold", ""); r.ErrorCode == 0 || files(t, root) != "" {
+		t.Fatalf("what may be an empty mount point was marked: %+v", r)
+	}
+	b.Stop()
+	b.Override("rsm.config.key.prefix=new/")
+	b.Restart(t)
+	create(raw.Dial(t, b.Addr), "cold", "retention.ms=-1 local.retention.ms=1")
 	produceValues(t, b, "remote", 1)
 	untilRemote(t, b, 1)
 }
@@ -233,4 +240,32 @@ func TestAnOldCopyOfTheStoreIsReportedAndLeftUnchanged(t *testing.T) {
 	restoreNew()
 	b.Restart(t)
 	expectValue(t, b, 0, "remote")
+}
+
+func TestObjectsThatAreNewerThanRestoredDisksAndCatalogsAreKept(t *testing.T) {
+	t.Parallel()
+	root, old := t.TempDir(), t.TempDir()
+	b := start(t, 1, "rsm.config.storage.root="+root)
+	create(raw.Dial(t, b.Addr), "cold", "retention.ms=-1 local.retention.ms=1")
+	produceValues(t, b, "shared", 1)
+	untilRemote(t, b, 1)
+	b.Stop()
+	restoreDisk := snapshot(t, filepath.Dir(b.Dir))
+	must(t, os.CopyFS(old, os.DirFS(root)))
+	b.Restart(t)
+	produceValues(t, b, "former", 1)
+	untilRemote(t, b, 2)
+	b.Stop()
+
+	restoreDisk()
+	real.Run(t, time.Minute, exec.Command("cp", "-R", old+"/.", root))
+	b.Restart(t)
+	takeOver(t, b)
+	for end := int64(2); end <= 3; end++ { // a sweep ends the first round
+		produceValues(t, b, "latter", 1)
+		untilRemote(t, b, end)
+	}
+	if b.Stop(); !strings.Contains(files(t, root), "former") {
+		t.Error("the only copy of a record was deleted as an abandoned upload")
+	}
 }

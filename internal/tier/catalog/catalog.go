@@ -161,6 +161,6 @@ func (c Catalog) Truncate(offset int64, page []Entry, now int64) Catalog {
 
 // IsSetAside reports whether a truncation keeps the objects of a name.
 func (c Catalog) IsSetAside(name string) bool {
-	base, epoch, _ := parseName(name)
+	base, epoch, _, _ := ParseName(name)
 	return slices.ContainsFunc(c.SetAside, func(a SetAside) bool { return base >= a.From && epoch <= a.Epoch })
 }

@@ -68,15 +68,15 @@ func Name(base int64, leaderEpoch int32, random uint64) string {
 	return fmt.Sprintf("%020d.%d-%016x", base, leaderEpoch, random)
 }
 
-func parseName(name string) (base int64, epoch int32, ok bool) {
-	var random uint64
+// ParseName reverses [Name].
+func ParseName(name string) (base int64, epoch int32, random uint64, ok bool) {
 	_, err := fmt.Sscanf(name, "%d.%d-%x", &base, &epoch, &random)
-	return base, epoch, err == nil && name == Name(base, epoch, random)
+	return base, epoch, random, err == nil && name == Name(base, epoch, random)
 }
 
 // NameOf returns the name in the key of a segment, index or page.
 func NameOf(key string) (name string, ok bool) {
 	name = strings.TrimSuffix(key, path.Ext(key))
-	_, _, ok = parseName(name)
+	_, _, _, ok = ParseName(name)
 	return name, ok
 }

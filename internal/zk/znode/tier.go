@@ -9,6 +9,9 @@ import (
 // the topics that may have objects there.
 const TieredTopics = "/barnabas_tier"
 
+// TierLocation holds the location of the store that the cluster marked last, as text.
+const TierLocation = "/barnabas_tier_location"
+
 // TieredTopicPath returns the znode of a [TieredTopic].
 func TieredTopicPath(id string) string { return TieredTopics + "/" + id }
 
@@ -39,6 +42,7 @@ func DecodeTieredTopic(data []byte) (t TieredTopic, err error) {
 type TierHeartbeat struct {
 	Sequence int64  `json:"sequence"`
 	ID       string `json:"id"`
+	Previous string `json:"previous,omitempty"` // the ID of the one that it replaces
 }
 
 // Encode returns the data of the znode, and of the object.
