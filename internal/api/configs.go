@@ -129,6 +129,9 @@ func (b *Broker) encodeBrokerConfig(ctx context.Context, e znode.ConfigEntity, p
 	if err != nil {
 		return nil, reject(wire.InvalidRequest, config.First(err).Text)
 	}
+	if err := b.checkTierDefaults(ctx, next); err != nil {
+		return nil, err
+	}
 	if b.CheckConfig != nil && !e.Default {
 		if err := b.CheckConfig(next); err != nil {
 			if config.HasJAASReference(props) {

@@ -30,7 +30,7 @@ func (b *Broker) prepareTiering(ctx context.Context, c tierChange) error {
 		return reject(wire.InvalidConfig, "Turning off remote.storage.enable deletes the remote records: confirm it with "+
 			"remote.log.delete.on.disable=true. To keep them and stop uploading, set remote.log.copy.disable=true instead.")
 	}
-	if config.DeletesRemote(c.stored) && b.Tier.Enabled() && !c.validateOnly {
+	if config.DeletesRemote(c.stored) && b.Tier != nil && !c.validateOnly {
 		if err := b.Tier.EndGeneration(ctx, c.topic); err != nil {
 			return err
 		}
@@ -51,6 +51,32 @@ func (b *Broker) prepareTiering(ctx context.Context, c tierChange) error {
 		return reject(wire.InvalidConfig, "The remote store cannot be used: "+err.Error())
 	}
 	return b.Tier.Register(ctx, c.topic, c.id)
+}
+
+// dropTierLeftovers removes the keys with which tiering was turned off, once the broker's properties are
+// gone too. They are invalid then, and would block every other change.
+func (b *Broker) dropTierLeftovers(overrides map[string]string, a alteration) {
+	if b.Tier.Enabled() || !config.DeletesRemote(overrides) {
+		return
+	}
+	for _, key := range []string{"remote.log.copy.disable", "remote.log.delete.on.disable"} {
+		if !a.touches(key) {
+			delete(overrides, key)
+		}
+	}
+}
+
+// checkTierDefaults rejects compaction as a new default while a tiered topic would inherit it.
+func (b *Broker) checkTierDefaults(ctx context.Context, next *config.Broker) error {
+	compacts := func(c *config.Broker) bool { return slices.Contains(c.List("log.cleanup.policy"), "compact") }
+	if !b.Tier.Enabled() || !compacts(next) || compacts(b.Config.Load()) {
+		return nil
+	}
+	topic, err := b.Tier.FindTopic(ctx, func(overrides map[string]string) bool { return overrides["cleanup.policy"] == "" })
+	if topic == "" {
+		return err
+	}
+	return reject(wire.InvalidRequest, "The tiered topic "+topic+" cannot be compacted: first give it cleanup.policy=delete.")
 }
 
 // checkAllTier fails unless every live broker has tiered storage enabled. It waits for those that

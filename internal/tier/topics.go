@@ -50,8 +50,14 @@ func (m *Manager) Claim(ctx context.Context) error {
 
 // inUse reports whether any topic is tiered.
 func (m *Manager) inUse(ctx context.Context) (bool, error) {
+	topic, err := m.FindTopic(ctx, func(map[string]string) bool { return true })
+	return topic != "", err
+}
+
+// FindTopic returns the name of a tiered topic whose overrides match, or "".
+func (m *Manager) FindTopic(ctx context.Context, match func(overrides map[string]string) bool) (string, error) {
 	if claimed, err := m.claimed(ctx); err != nil || !claimed {
-		return false, err
+		return "", err
 	}
 	ids, _, err := m.o.ZooKeeper.Children(ctx, znode.TieredTopics)
 	for _, id := range ids {
@@ -60,12 +66,15 @@ func (m *Manager) inUse(ctx context.Context) (bool, error) {
 		if err == nil {
 			overrides, _, err = m.overrides(ctx, r.Name)
 		}
-		deleted := errors.Is(err, jute.ErrNoNode) || errors.Is(err, errUnregistered)
-		if !deleted && (err != nil || config.Tiered(overrides)) {
-			return err == nil, err
+		switch {
+		case errors.Is(err, jute.ErrNoNode), errors.Is(err, errUnregistered): // it was deleted
+		case err != nil:
+			return "", err
+		case config.Tiered(overrides) && match(overrides):
+			return r.Name, nil
 		}
 	}
-	return false, err
+	return "", err
 }
 
 func (m *Manager) claimed(ctx context.Context) (bool, error) {

@@ -135,3 +135,22 @@ func TestADirectoryServesOnlyTheBrokersThatSeeTheirMark(t *testing.T) {
 	must(t, os.Symlink(shared, unshared))
 	real.Until(t, time.Minute, "the follower deletes too", func() bool { return second.firstSegment("events-0") == 100 })
 }
+
+func TestNoChangeLeavesATopicWithAnInvalidConfig(t *testing.T) {
+	t.Parallel()
+	b := start(t, 1, "rsm.config.storage.root="+t.TempDir())
+	b.mustRun(t, "topics --create --topic cold --config remote.storage.enable=true")
+	const compact = "configs --alter --entity-type brokers --entity-default --add-config log.cleanup.policy=compact"
+	if out, err := b.run(t, compact); err == nil || !strings.Contains(out, "cold cannot be compacted") {
+		t.Fatalf("a tiered topic has inherited compaction: %v: %s", err, out)
+	}
+	const change = "configs --alter --topic cold --add-config "
+	b.mustRun(t, change+"cleanup.policy=delete")
+	b.mustRun(t, compact)
+
+	b.mustRun(t, change+"remote.storage.enable=false,remote.log.delete.on.disable=true")
+	b.Stop()
+	b.Override("remote.log.storage.system.enable=false")
+	b.Restart(t)
+	b.mustRun(t, change+"retention.ms=1000")
+}
