@@ -10,7 +10,9 @@ import (
 
 	"barnabas/internal/bucket"
 	"barnabas/internal/config"
+	"barnabas/internal/coordinator"
 	"barnabas/internal/origin"
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/sys/admission"
@@ -27,6 +29,10 @@ func (b *Broker) openTier(ctx context.Context) error {
 		Partitions:   func() []*replica.Partition { return b.replicas.Partitions() },
 		IsController: func() bool { return b.controller.IsActive() },
 		TrustsClock:  func(now time.Time) bool { return b.clock.Trusted(now) },
+		Marker: func(id int64, commit bool) []byte {
+			producer := coordinator.Producer{ID: id, Epoch: record.NoProducerEpoch}
+			return coordinator.Marker{Producer: producer, Commit: commit}.Batch(b.now())
+		},
 	}
 	if c := b.config.Load(); c.Bool(config.TierEnable) && o.Store == nil {
 		settings, err := bucket.ParseSettings("rsm.config.", c.String)

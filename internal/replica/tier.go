@@ -82,9 +82,16 @@ func (p *Partition) RaiseLocalStart(v *View, offset int64) error {
 }
 
 // ResumeAt empties the log and starts it at a later offset, below which the remote store has every
-// record. It fails unless this broker still leads as in v, and the log still ends at end.
-func (p *Partition) ResumeAt(v *View, end, offset int64) error {
+// record, with these markers. It fails unless this broker still leads as in v, and the log still ends at end.
+func (p *Partition) ResumeAt(v *View, end, offset int64, markers [][]byte) error {
 	defer p.StartMoved()
+	var last storage.AppendInfo
+	var bytes int
+	defer func() {
+		if bytes > 0 {
+			p.advance(last.LastOffset+1, bytes)
+		}
+	}()
 	p.role.Lock()
 	defer p.role.Unlock()
 	if _, code := p.Leading(v.LeaderEpoch); code != wire.None || p.Comparing() || p.log.EndOffset() != end {
@@ -94,7 +101,19 @@ func (p *Partition) ResumeAt(v *View, end, offset int64) error {
 	if err := p.log.TruncateFullyAndStartAt(offset); err != nil {
 		return err
 	}
-	return p.log.AssignEpoch(v.LeaderEpoch)
+	if err := p.log.AssignEpoch(v.LeaderEpoch); err != nil || len(markers) == 0 {
+		return err
+	}
+	for _, marker := range markers {
+		info, err := p.log.Append(storage.AppendRequest{
+			Records: marker, LeaderEpoch: v.LeaderEpoch, LogAppendTime: -1, Origin: storage.Coordinator,
+		})
+		if err != nil {
+			return err
+		}
+		last, bytes = info, bytes+len(marker)
+	}
+	return p.log.Flush()
 }
 
 // errNotUploaded delays a follower that would have to drop its whole log.

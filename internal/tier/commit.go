@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"barnabas/internal/bucket"
@@ -165,13 +166,22 @@ func (l *Log) takeOver(ctx context.Context, s state) error {
 		if checked, err := l.checkObjects(ctx, &s, end, l.checkSizes); checked < end {
 			return errors.Join(err, errors.New("the log ends before its remote records"))
 		}
-		if err := l.p.ResumeAt(s.view, end, s.End); err != nil {
+		if err := l.p.ResumeAt(s.view, end, s.End, l.lostMarkers(s)); err != nil {
 			return err
 		}
 		l.m.events.Warn("the log ended before its remote records; resuming after them",
 			"partition", l.p.TopicPartition.String(), "old_log_end_offset", end, "log_end_offset", s.End)
 	}
 	return l.commit(ctx, s, s.Catalog)
+}
+
+// lostMarkers returns the markers that followed the remote records. Without them, a backup or a mirror
+// would give those transactions the outcome of their producers' next ones.
+func (l *Log) lostMarkers(s state) (batches [][]byte) {
+	for _, producer := range slices.Sorted(maps.Keys(s.Unmarked)) {
+		batches = append(batches, l.m.o.Marker(producer, s.Unmarked[producer] == catalog.Committed))
+	}
+	return batches
 }
 
 func (l *Log) truncate(ctx context.Context, s state, offset int64) (err error) {

@@ -43,6 +43,8 @@ type Options struct {
 
 	Partitions   func() []*replica.Partition
 	IsController func() bool
+	// Marker returns a transaction marker that fences no producer or coordinator.
+	Marker func(producerID int64, commit bool) []byte
 	// Restored reports whether this broker has started on an old copy of a log directory.
 	Restored func() bool
 	// ConfirmConfig reports whether the logs' configs are current.

@@ -20,11 +20,13 @@ type source struct {
 	segment catalog.Entry
 	index   []byte
 	yielder yielder
+	builder *catalog.Builder
 }
 
 // readSource verifies and indexes the batches with offsets in [from, to).
 func readSource(ctx context.Context, log *storage.Log, from, to int64) (*source, error) {
-	s, b := &source{}, catalog.NewBuilder(from, to)
+	b := catalog.NewBuilder(from, to)
+	s := &source{builder: b}
 	aborted, err := log.AbortedTransactions(from, to)
 	for _, t := range aborted {
 		b.AddAbort(t.ProducerID, t.FirstOffset)

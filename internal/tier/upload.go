@@ -96,6 +96,7 @@ func (l *Log) uploadSegment(ctx context.Context, s *state, end int64) error {
 			l.swept = time.Time{}
 			return c
 		}
+		c.Unmarked = source.builder.Unmarked(c.Unmarked)
 		return c.Append(segment, l.localEpochs())
 	})
 	if err != nil {

@@ -27,7 +27,19 @@ type Catalog struct {
 	Pages    []Entry    `json:"pages,omitempty"` // the first may list segments below Start
 	Segments []Entry    `json:"segments,omitempty"`
 	SetAside []SetAside `json:"set_aside,omitempty"`
+
+	// Unmarked has, by producer id, the transactions with records below End whose markers are not.
+	Unmarked map[int64]Outcome `json:"unmarked,omitempty"`
 }
+
+// Outcome is how a transaction has ended.
+type Outcome string
+
+// The outcomes.
+const (
+	Committed Outcome = "committed"
+	Aborted   Outcome = "aborted"
+)
 
 // Entry describes a segment, or a page of them.
 type Entry struct {
@@ -109,6 +121,9 @@ func (c Catalog) MoveToPage(name string) (Catalog, []byte) {
 // RaiseStart drops what lies below an offset, which may be beyond End.
 func (c Catalog) RaiseStart(offset int64) Catalog {
 	c.Start, c.End = max(c.Start, offset), max(c.End, offset)
+	if c.Start == c.End {
+		c.Unmarked = nil
+	}
 	c.Pages, c.Segments = From(c.Pages, c.Start), From(c.Segments, c.Start)
 	c.Epochs = c.Epochs[max(len(below(c.Epochs, c.Start+1))-1, 0):]
 	return c
@@ -153,7 +168,7 @@ func (c Catalog) Truncate(offset int64, page []Entry, now int64) Catalog {
 		}
 		kept, c.Bytes = append(kept, s), s.Position+s.Size
 	}
-	c.Segments, c.Epochs = kept, below(c.Epochs, offset)
+	c.Segments, c.Epochs, c.Unmarked = kept, below(c.Epochs, offset), nil
 	c.Start, c.End = min(c.Start, offset), offset
 	c.SetAside = append(slices.Clip(c.SetAside), aside)
 	return c.RaiseStart(c.Start)

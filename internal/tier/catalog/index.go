@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"fmt"
+	"maps"
 	"math"
 
 	"barnabas/internal/protocol/record"
@@ -36,14 +37,15 @@ type Abort struct {
 type Builder struct {
 	index   Index
 	segment Entry
-	next    int64           // the offset after the last batch
-	open    map[int64][]int // by producer, the aborts whose markers are still to come
+	next    int64             // the offset after the last batch
+	open    map[int64][]int   // by producer, the aborts whose markers are still to come
+	last    map[int64]Outcome // by producer, that of its last transaction; "" after the marker
 }
 
 // NewBuilder begins the index of the offsets [base, end).
 func NewBuilder(base, end int64) *Builder {
 	segment := Entry{Base: base, End: end, MaxTimestamp: -1, Last: -1}
-	return &Builder{segment: segment, next: base, open: map[int64][]int{}}
+	return &Builder{segment: segment, next: base, open: map[int64][]int{}, last: map[int64]Outcome{}}
 }
 
 // AddAbort adds an aborted transaction. They come in the order of their markers, before any batch.
@@ -73,13 +75,31 @@ func (b *Builder) Add(batch record.Batch) error {
 	b.next, b.segment.Size = c.End, b.segment.Size+size
 	b.segment.MaxTimestamp = max(b.segment.MaxTimestamp, c.MaxTimestamp)
 	b.segment.Last, b.segment.LastCRC = last, batch.CRC()
-	if batch.Control() {
-		id := batch.ProducerID()
-		if open := b.open[id]; len(open) > 0 && b.index.Aborts[open[0]].First <= last {
+	if !batch.Control() && !batch.Transactional() {
+		return nil
+	}
+	id := batch.ProducerID()
+	open := b.open[id]
+	switch aborted := len(open) > 0 && b.index.Aborts[open[0]].First <= last; {
+	case batch.Control():
+		if b.last[id] = ""; aborted {
 			b.index.Aborts[open[0]].Last, b.open[id] = last, open[1:]
 		}
+	case aborted:
+		b.last[id] = Aborted
+	default: // it is below the last stable offset
+		b.last[id] = Committed
 	}
 	return nil
+}
+
+// Unmarked returns [Catalog.Unmarked] after this segment, given that before it.
+func (b *Builder) Unmarked(before map[int64]Outcome) map[int64]Outcome {
+	after := map[int64]Outcome{}
+	maps.Copy(after, before)
+	maps.Copy(after, b.last)
+	maps.DeleteFunc(after, func(_ int64, o Outcome) bool { return o == "" })
+	return after
 }
 
 // Finish returns the segment's entry, without a name, and its index object.

@@ -1,0 +1,41 @@
+package backup
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// The records of two transactions are uploaded, and their markers are lost with the only replica.
+func TestTransactionsKeepTheirOutcomeWhenALogResumesAfterItsRemoteRecords(t *testing.T) {
+	c, b, _ := single(t, "remote.log.storage.system.enable=true", "rsm.config.storage.root="+t.TempDir(),
+		"remote.log.manager.task.interval.ms=100")
+	transact := func(topic, value string) {
+		k := c.client(kgo.TransactionalID(topic))
+		check(t, k.BeginTransaction())
+		c.send(k, topic, 0, "a="+value)
+		check(t, k.EndTransaction(c.context(), value == "committed"))
+	}
+	opposite := map[string]string{"aborted": "committed", "committed": "aborted"}
+	for topic := range opposite {
+		c.run("topics create --config remote.storage.enable=true --config segment.bytes=100 --topic " + topic)
+		transact(topic, topic)
+		c.await("get-offsets --time latest-tiered --topic "+topic, topic+":0:0")
+	}
+	b.Stop()
+	for topic := range opposite {
+		check(t, os.RemoveAll(filepath.Join(b.Dir, topic+"-0")))
+	}
+	b.Restart(t)
+	for topic, next := range opposite {
+		transact(topic, next)
+		want := c.read(topic, 0)
+		c.snapshot()
+		c.run("restore --topic " + topic + " --as restored-" + topic)
+		if equal(t, c.read("restored-"+topic, 0), want); len(want) != 1 {
+			t.Errorf("%s has the committed records %v", topic, want)
+		}
+	}
+}
