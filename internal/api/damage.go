@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -68,7 +69,8 @@ func (b *Broker) integrity(dir string) wire.Integrity {
 
 // acceptLoss handles a partition of a DeleteRecords request if it has a wire.LossTag
 // field, and reports whether it has. Any replica accepts it, of internal topics too.
-func (b *Broker) acceptLoss(q *Request, topic string, in *kmsg.DeleteRecordsRequestTopicPartition, out *kmsg.DeleteRecordsResponseTopicPartition) (found bool) {
+func (b *Broker) acceptLoss(ctx context.Context, q *Request, topic string, in *kmsg.DeleteRecordsRequestTopicPartition,
+	out *kmsg.DeleteRecordsResponseTopicPartition) (found bool) {
 	var loss wire.Loss
 	var valid bool
 	in.UnknownTags.Each(func(tag uint32, value []byte) {
@@ -82,7 +84,7 @@ func (b *Broker) acceptLoss(q *Request, topic string, in *kmsg.DeleteRecordsRequ
 	case !valid:
 		out.ErrorCode = int16(wire.InvalidRequest)
 	case p != nil:
-		out.UnknownTags.Set(wire.LossTag, b.acceptLossOf(q, p, loss))
+		out.UnknownTags.Set(wire.LossTag, b.acceptLossOf(ctx, q, p, loss))
 	default:
 		out.UnknownTags.Set(wire.LossTag, []byte{0})
 	}
@@ -90,8 +92,11 @@ func (b *Broker) acceptLoss(q *Request, topic string, in *kmsg.DeleteRecordsRequ
 }
 
 // acceptLossOf returns the value of the response's wire.LossTag field.
-func (b *Broker) acceptLossOf(q *Request, p *replica.Partition, loss wire.Loss) []byte {
+func (b *Broker) acceptLossOf(ctx context.Context, q *Request, p *replica.Partition, loss wire.Loss) []byte {
 	damaged, changed := p.AcceptLoss(loss)
+	if t := b.Tier.Log(p); t != nil && t.AcceptLoss(ctx, loss) {
+		damaged, changed = true, true
+	}
 	if !damaged {
 		return []byte{0}
 	}

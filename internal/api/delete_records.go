@@ -61,7 +61,7 @@ func (b *Broker) deleteRecords(waiting context.Context, q *Request, in *kmsg.Del
 				result.ErrorCode = int16(wire.TopicAuthorizationFailed)
 				continue
 			}
-			if b.acceptLoss(q, t.Topic, &p, result) {
+			if b.acceptLoss(remote, q, t.Topic, &p, result) {
 				continue
 			}
 			part, target, code := b.deleteBelow(remote, q, t.Topic, p.Partition, p.Offset)

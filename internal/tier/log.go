@@ -173,10 +173,12 @@ func (l *Log) checkGap(s *state, localStart int64) error {
 	if s.End >= localStart || (l.local.SharedStart() <= s.End && !l.local.NeedsRepair()) {
 		return nil
 	}
-	return fmt.Errorf("offsets %d-%d are neither local nor in %s; restore the newest catalog and its objects, "+
-		"or give up all earlier records with delete-records up to offset %d",
-		s.End, localStart-1, s.prefix+catalog.Key, localStart)
+	return fmt.Errorf("offsets %d-%d are %w %s; restore the newest catalog and its objects, "+
+		"or give them up: barnabas accept-loss --topic %s --partition %d --offsets %[1]d-%[2]d",
+		s.End, localStart-1, errGap, s.prefix+catalog.Key, l.p.Topic, l.p.Index)
 }
+
+var errGap = errors.New("neither local nor in")
 
 // AbortedTransactions is that of storage.Log across both tiers. It reads the index of every
 // remote segment in the range, so upTo should be the Limit of a slice.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
@@ -160,4 +161,36 @@ func (l *Log) DeleteRecordsTo(ctx context.Context, offset int64) error {
 		l.m.report(&l.taskErr, "deleting tiered records failed", err, "partition", l.p.TopicPartition.String())
 	}
 	return err
+}
+
+// AcceptLoss lets a leader's catalog pass over the gap of checkGap, if the loss covers that, and reports
+// whether it has. Objects that turn up later are kept as set aside.
+func (l *Log) AcceptLoss(ctx context.Context, loss wire.Loss) (accepted bool) {
+	v := l.p.View()
+	covered := func(s *state) bool {
+		localStart := l.local.StartOffset()
+		missing := s.ledSince(v) && s.End < l.local.SharedStart() // storage deals with lost local segments
+		return missing && loss.First <= s.End && loss.End >= localStart
+	}
+	if !covered(l.state.Load()) || l.m.fenced() != nil || l.m.awaitSettled(ctx) != nil {
+		return false
+	}
+	err := l.exclusive(ctx, func(ctx context.Context) error {
+		if err := l.refreshHeld(ctx, v, false); !errors.Is(err, errGap) || !covered(l.state.Load()) {
+			return cmp.Or(err, errChanging)
+		}
+		if err := l.takeOver(ctx, *l.state.Load()); err != nil {
+			return err
+		}
+		s := *l.state.Load()
+		next := s.Catalog
+		aside := catalog.SetAside{From: s.End, To: l.local.StartOffset(), Epoch: v.LeaderEpoch, At: l.m.o.Now().UnixMilli()}
+		next.End, next.SetAside = aside.To, append(slices.Clip(s.SetAside), aside)
+		return l.commit(ctx, s, next)
+	})
+	if err != nil {
+		l.m.events.Warn("accepting the loss of remote records failed", "partition", l.p.TopicPartition.String(), "err", err)
+	}
+	l.interrupt()
+	return err == nil
 }

@@ -269,3 +269,34 @@ func TestObjectsThatAreNewerThanRestoredDisksAndCatalogsAreKept(t *testing.T) {
 		t.Error("the only copy of a record was deleted as an abandoned upload")
 	}
 }
+
+func TestAcceptingTheGapOfARestoredStoreKeepsOlderRecords(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	b := start(t, 1, "rsm.config.storage.root="+root)
+	create(raw.Dial(t, b.Addr), "cold", "retention.ms=-1 local.retention.ms=1")
+	produceValues(t, b, "older", 1)
+	untilRemote(t, b, 1)
+	b.Stop()
+	restoreStore := snapshot(t, root)
+	b.Restart(t)
+	produceValues(t, b, "lost", 2)
+	untilRemote(t, b, 3)
+	b.Stop()
+
+	restoreStore()
+	b.Restart(t)
+	produceValues(t, b, "newer", 1)
+	const accept = "accept-loss --topic cold --partition 0 --offsets "
+	b.untilStatus(t, accept+"1-2")
+	if out, err := b.run(t, accept+"1-1"); err == nil {
+		t.Fatal("a part of the gap was accepted:", out)
+	}
+	b.mustRun(t, accept+"1-2")
+	untilRemote(t, b, 4)
+	expectValue(t, b, 0, "older")
+	expectValue(t, b, 1, "newer")
+	b.mustRun(t, "configs --alter --topic cold --add-config retention.ms=1")
+	c := raw.Dial(t, b.Addr)
+	real.Until(t, time.Minute, "retention passes the gap", func() bool { return listOffset(c, "cold", -2).Offset == 4 })
+}

@@ -67,6 +67,7 @@ type Epoch struct {
 // SetAside keeps the objects from an offset on that leaders up to an epoch wrote.
 type SetAside struct {
 	From  int64 `json:"from"`
+	To    int64 `json:"to,omitempty"` // if set, only those that begin below it
 	Epoch int32 `json:"epoch"`
 	At    int64 `json:"at"` // ms
 }
@@ -177,5 +178,8 @@ func (c Catalog) Truncate(offset int64, page []Entry, now int64) Catalog {
 // IsSetAside reports whether a truncation keeps the objects of a name.
 func (c Catalog) IsSetAside(name string) bool {
 	base, epoch, _, _ := ParseName(name)
-	return slices.ContainsFunc(c.SetAside, func(a SetAside) bool { return base >= a.From && epoch <= a.Epoch })
+	return slices.ContainsFunc(c.SetAside, func(a SetAside) bool {
+		within := base >= a.From && (a.To == 0 || base < a.To)
+		return within && epoch <= a.Epoch
+	})
 }
