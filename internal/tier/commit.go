@@ -205,8 +205,8 @@ func (l *Log) MayResume() bool {
 		return false
 	}
 	end, current := l.local.EndOffset(), s.ledSince(v)
-	behind, restored := s != nil && end < s.End, l.m.wasFenced.Load() || l.m.o.Origin.Check() != nil
-	outdated := l.m.o.Restored() && !l.compared.Load()
+	behind, restored := s != nil && end < s.End, l.m.wasFenced.Load()
+	outdated := (l.m.o.Restored() || l.m.o.Origin.Check() != nil) && !l.compared.Load()
 	switch {
 	case (end == 0 || outdated) && (behind || !current):
 		return true

@@ -110,6 +110,7 @@ func (m *Manager) fenced() error {
 	case errors.Is(err, origin.ErrPending):
 		return errChanging
 	case err != nil:
+		m.wasFenced.Store(true)
 		return fmt.Errorf("%s is read-only: %w", m.o.Location, err)
 	}
 	return nil

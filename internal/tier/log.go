@@ -45,6 +45,7 @@ type Log struct {
 	config *config.Topic // at the last refresh; tiering may have been off in between
 	purged *state        // the objects that it no longer lists are deleted
 	swept  time.Time     // zero if a sweep is due
+	sweeps int           // that have finished
 }
 
 // state is an immutable version of the catalog.

@@ -45,7 +45,7 @@ type Options struct {
 	IsController func() bool
 	// Marker returns a transaction marker that fences no producer or coordinator.
 	Marker func(producerID int64, commit bool) []byte
-	// Restored reports whether this broker has started on an old copy of a log directory.
+	// Restored reports whether this broker has started on an emptied or restored log directory.
 	Restored func() bool
 	// ConfirmConfig reports whether the logs' configs are current.
 	ConfirmConfig func(context.Context) bool
@@ -162,11 +162,15 @@ func (m *Manager) RoleChanged(p *replica.Partition) {
 
 // watch checks the store, and starts the tasks of idle partitions whose topics became tiered.
 func (m *Manager) watch() {
+	recorded := false
 	for ok := true; ok; ok = sleep(m.ctx, m.interval) == nil {
 		for _, p := range m.o.Partitions() {
 			m.Log(p)
 		}
 		err := m.checkStore(m.ctx)
+		if err == nil && !recorded { // the store may have moved
+			recorded = m.recordLocation(m.ctx) == nil
+		}
 		if errors.Is(err, bucket.ErrUnmarked) {
 			if used, unknown := m.inUse(m.ctx); used {
 				err = m.checkMark(m.ctx) // it may have been claimed just now

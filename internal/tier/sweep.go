@@ -101,7 +101,7 @@ func (l *Log) sweep(ctx context.Context, v *replica.View) error {
 			damage = cmp.Or(damage, tickOff(s, unlisted, expected))
 		}
 		if err = cmp.Or(damage, l.deleteAbandoned(ctx, s, slices.Collect(maps.Keys(unlisted)))); err == nil {
-			l.swept = time.Now()
+			l.swept, l.sweeps = time.Now(), l.sweeps+1
 		}
 		return err
 	})
@@ -158,7 +158,7 @@ func (l *Log) deleteAbandoned(ctx context.Context, s *state, keys []string) erro
 		return err
 	}
 	if len(newer) > 0 {
-		l.m.events.Warn("the store has records that are newer than the log and its catalog; setting them aside",
+		l.m.events.Warn("the store has records that the log and its catalog may lack; setting them aside",
 			"partition", l.p.TopicPartition.String(), "first_offset", newer[0].From, "prefix", s.prefix)
 	}
 	return l.deleteObjects(ctx, s, keys)
@@ -168,6 +168,10 @@ func (l *Log) deleteAbandoned(ctx context.Context, s *state, keys []string) erro
 // election. An upload that another process abandoned has none, unless the log has gone back in time.
 // Then it may be their only copy.
 func (l *Log) findNewer(ctx context.Context, s *state, keys []string) ([]catalog.SetAside, error) {
+	known := max(s.view.EpochStart, s.Start)
+	if l.m.wasFenced.Load() && l.sweeps == 0 { // the log may have grown, through any elections, before the takeover
+		known = s.Start
+	}
 	var found catalog.Catalog
 	for _, key := range slices.Sorted(slices.Values(keys)) {
 		name, isIndex := strings.CutSuffix(key, catalog.IndexSuffix)
@@ -185,7 +189,7 @@ func (l *Log) findNewer(ctx context.Context, s *state, keys []string) ([]catalog
 		if index := new(catalog.Index); json.Unmarshal(data, index) == nil && len(index.Chunks) > 0 {
 			end = index.Chunks[len(index.Chunks)-1].End
 		}
-		if end > max(s.view.EpochStart, s.Start) {
+		if end > known {
 			found.SetAside = append(found.SetAside, catalog.SetAside{From: base, Epoch: epoch, At: l.m.o.Now().UnixMilli()})
 		}
 	}

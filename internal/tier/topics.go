@@ -33,18 +33,23 @@ func (m *Manager) Claim(ctx context.Context) error {
 		return err
 	}
 	if string(marked) == m.o.Location {
-		if err = m.checkMark(ctx); errors.Is(err, bucket.ErrUnmarked) {
-			err = fmt.Errorf("%w. To begin anew, change rsm.config.key.prefix", err)
+		if err := m.checkMark(ctx); errors.Is(err, bucket.ErrUnmarked) {
+			return fmt.Errorf("%w. To begin anew, change rsm.config.key.prefix", err)
+		} else if err != nil {
+			return err
 		}
-		return err
-	}
-	if err := bucket.Claim(ctx, m.store, m.o.ClusterID); err != nil { // a copy writes the same mark
+	} else if err := bucket.Claim(ctx, m.store, m.o.ClusterID); err != nil { // a copy writes the same mark
 		return m.explainMark(err)
 	}
-	if err := errors.Join(m.create(ctx, znode.TieredTopics, nil), m.create(ctx, znode.TierLocation, nil)); err != nil {
+	return errors.Join(m.create(ctx, znode.TieredTopics, nil), m.recordLocation(ctx))
+}
+
+// recordLocation notes that the store at this broker's location has the mark.
+func (m *Manager) recordLocation(ctx context.Context) error {
+	if err := m.create(ctx, znode.TierLocation, nil); err != nil {
 		return err
 	}
-	_, err = m.o.ZooKeeper.Set(ctx, znode.TierLocation, []byte(m.o.Location), zookeeper.AnyVersion)
+	_, err := m.o.ZooKeeper.Set(ctx, znode.TierLocation, []byte(m.o.Location), zookeeper.AnyVersion)
 	return err
 }
 

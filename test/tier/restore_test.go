@@ -82,7 +82,8 @@ func raiseEpoch(t *testing.T, b broker) {
 }
 
 func TestARestoredDiskResumesAfterTheRemoteRecordsOfLaterEpochs(t *testing.T) {
-	b := start(t, 1, "rsm.config.storage.root="+t.TempDir())
+	root := t.TempDir()
+	b := start(t, 1, "rsm.config.storage.root="+root)
 	create(raw.Dial(t, b.Addr), "cold", "retention.ms=-1 local.retention.ms=1")
 	produceValues(t, b, "shared", 1)
 	b.Stop()
@@ -97,9 +98,15 @@ func TestARestoredDiskResumesAfterTheRemoteRecordsOfLaterEpochs(t *testing.T) {
 	b.Stop()
 
 	restoreDisk()
+	must(t, os.Rename(root, root+".away"))
 	b.Restart(t)
-	b.untilStatus(t, "another copy has used the store")
+	b.untilStatus(t, "tiered storage on broker")
 	c := raw.Dial(t, b.Addr)
+	if produce(c, "cold", batchOf(t, "early")).ErrorCode == 0 {
+		t.Fatal("a copy has accepted a write without seeing the store")
+	}
+	must(t, os.Rename(root+".away", root))
+	b.untilStatus(t, "another copy has used the store")
 	if code := wire.Code(produce(c, "cold", batchOf(t, "early")).ErrorCode); code != wire.NotLeaderOrFollower {
 		t.Fatalf("a write at a remote offset got %v", code)
 	}
@@ -172,7 +179,11 @@ func TestARestoredDiskKeepsWhatItAcknowledgedWithoutTheStore(t *testing.T) {
 		untilRemote(t, b, 5)
 		b.Stop()
 
+		// As when a volume is rolled back, the broker does not see that its files are a copy.
+		meta, kept := filepath.Join(b.Dir, "meta.properties"), filepath.Join(t.TempDir(), "kept")
+		must(t, os.Rename(meta, kept))
 		restoreDisk()
+		must(t, os.Rename(kept, meta))
 		must(t, os.Rename(root, root+".away"))
 		b.Restart(t)
 		produceValues(t, b, "latter", c.written)

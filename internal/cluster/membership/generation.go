@@ -86,9 +86,8 @@ func (m *Member) checkGenerations(ctx context.Context) error {
 			reason = "the quorum was recovered since this broker last ran"
 		} else if err != nil {
 			reason = generationFile + " is missing or unreadable"
-		} else {
-			m.restored.Store(true)
 		}
+		m.restored.Store(!recovered)
 		if !errors.Is(err, fs.ErrNotExist) { // which is normal for a new disk
 			m.log.Warn("distrusting a log directory", "dir", d.Path, "reason", reason, "generation", found, "expected", want)
 		}
@@ -102,7 +101,7 @@ func (m *Member) checkGenerations(ctx context.Context) error {
 	return nil
 }
 
-// Restored reports whether a log directory was older at startup than ZooKeeper remembered.
+// Restored reports whether a log directory lacked at startup the generation that ZooKeeper remembered.
 func (m *Member) Restored() bool { return m.restored.Load() }
 
 func (m *Member) readGeneration(dir string) (int64, error) {

@@ -9,7 +9,7 @@ import (
 // the topics that may have objects there.
 const TieredTopics = "/barnabas_tier"
 
-// TierLocation holds the location of the store that the cluster marked last, as text.
+// TierLocation holds the location at which a broker has last written or found the cluster's mark, as text.
 const TierLocation = "/barnabas_tier_location"
 
 // TieredTopicPath returns the znode of a [TieredTopic].
