@@ -148,7 +148,8 @@ func (a *archive) at(ctx context.Context, all []listed, limit time.Time) (found 
 		}
 	}
 	if found == nil {
-		return nil, fmt.Errorf("%w from %s or earlier", errNoSnapshot, limit.Format(time.RFC3339))
+		return nil, fmt.Errorf("%w from %s or earlier; barnabas backup list shows the oldest",
+			errNoSnapshot, limit.Format(time.RFC3339))
 	}
 	return found, nil
 }

@@ -76,8 +76,9 @@ func (r *restorer) choose(ctx context.Context, from *Settings, q *RestoreRequest
 	if len(usable) > 1 || locked != "" {
 		choices := locked
 		for _, c := range usable {
-			choices += fmt.Sprintf("\n  --backup=%s  (%d topics at %s)",
-				c.name, len(c.snapshot.Topics), formatTime(c.snapshot.Time))
+			var s Status
+			s.describe(c.snapshot)
+			choices += fmt.Sprintf("\n  --backup=%s  (%d topics at %s)", c.name, s.Topics, formatTime(c.snapshot.Time))
 		}
 		return plan, nil, fmt.Errorf("%s holds several backups; choose one:%s", from.Location, choices)
 	}
@@ -123,7 +124,7 @@ func chooseTopic(s *snapshot, q *RestoreRequest) (id string, err error) {
 	for _, id := range ids {
 		state := "current"
 		if t := s.Topics[id]; t.deleted() {
-			state = "deleted at " + formatTime(t.DeletedAt)
+			state = "deleted before " + formatTime(t.DeletedAt)
 		}
 		choices += fmt.Sprintf("\n  --topic-id=%s  (%s)", id, state)
 	}

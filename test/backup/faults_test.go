@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -91,6 +92,16 @@ func TestStoreThatGoesBackInTime(t *testing.T) {
 	if after := newest(); after < before {
 		t.Errorf("the newest snapshot went from %s to %s", before, after)
 	}
+	c.fails("restore --topic t --as restored --time 1d", "no snapshot from")
 	c.run("restore --topic t --as restored")
 	equal(t, c.read("restored", 0), []string{"0:a=1", "1:b=2", "2:c=3"})
+}
+
+func TestCheckConfigWarnsOfAnUnsuitableDirectory(t *testing.T) {
+	dir := t.TempDir()
+	file := propertiesFile(t, secret, "log.dirs="+dir, "backup.storage.root="+dir+"/backup", "keeper.dir="+t.TempDir(),
+		"keeper.listen=", "listeners=PLAINTEXT://127.0.0.1:"+real.FreePort(t))
+	out, errOut, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), "check-config", file))
+	check(t, err)
+	contains(t, out+errOut, "create or mount", "within log.dirs")
 }

@@ -183,6 +183,7 @@ func (r *Report) CheckResources() {
 	if c == nil {
 		return
 	}
+	r.checkStoreDirectories()
 	warnings, err := security.Check(c)
 	r.Warnings.addWarnings(warnings)
 	r.Errors.addError("", err)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -74,7 +75,7 @@ func runBackup(c *cli.Call) error {
 		default:
 			printBackup(c, &s)
 			c.Printf("%s in %s holds %s, and %d deleted within %v.\n",
-				s.Name, s.Location, cli.Counted(s.Topics, "topic"), s.Deleted, roundedMillis(s.RetentionMs))
+				s.Name, s.Location, cli.Counted(s.Topics, "topic"), s.Deleted, formatAge(roundedMillis(s.RetentionMs)))
 		}
 		if err == nil && (s.Late() || s.Unproven()) && !c.Args.Has("now") {
 			return &cli.ExitError{Code: exitDegraded}
@@ -172,6 +173,24 @@ func (s *ClusterStatus) addBackup(ctx context.Context, k *kgo.Client) {
 	}
 }
 
+const day = 24 * time.Hour
+
+// parseAge is time.ParseDuration, but also accepts whole days such as 7d.
+func parseAge(text string) (time.Duration, error) {
+	if number, ok := strings.CutSuffix(text, "d"); ok {
+		days, err := strconv.ParseUint(number, 10, 16)
+		return time.Duration(days) * day, err
+	}
+	return time.ParseDuration(text)
+}
+
+func formatAge(d time.Duration) string {
+	if d >= day && d%day == 0 {
+		return fmt.Sprintf("%dd", d/day)
+	}
+	return d.String()
+}
+
 func parseSelection(c *cli.Call) (s backup.Selection, err error) {
 	for _, o := range c.Command.Options {
 		if o.Arg == "" || !c.Args.Has(o.Name) {
@@ -185,7 +204,7 @@ func parseSelection(c *cli.Call) (s backup.Selection, err error) {
 	}
 	if s.Backup = c.Args.Text("backup"); c.Args.Has("time") {
 		text := c.Args.Text("time")
-		if age, err := time.ParseDuration(text); err == nil && age >= 0 {
+		if age, err := parseAge(text); err == nil && age >= 0 {
 			s.Time = time.Now().Add(-age)
 		} else if s.Time, err = time.Parse(time.RFC3339, text); err != nil {
 			return s, cli.Usage("--time %q is neither a time such as 2026-01-31T12:00:00Z nor an age such as 90m.", text)
