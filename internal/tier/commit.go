@@ -206,13 +206,13 @@ func (l *Log) MayResume() bool {
 	}
 	end, current := l.local.EndOffset(), s.ledSince(v)
 	behind, restored := s != nil && end < s.End, l.m.wasFenced.Load()
-	outdated := (l.m.o.Restored() || l.m.o.Origin.Check() != nil) && !l.compared.Load()
+	outdated := l.m.o.Restored() && !l.compared.Load()
 	switch {
 	case (end == 0 || outdated) && (behind || !current):
 		return true
 	case current && s.read && !behind:
 		return false
-	case l.m.fenceErr.Load() != nil, behind && restored:
+	case l.m.fenced() != nil, behind && restored:
 		return true
 	}
 	err := l.taskErr.Load()

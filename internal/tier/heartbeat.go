@@ -103,6 +103,9 @@ func (m *Manager) checkStore(ctx context.Context) error {
 
 // fenced returns why this broker may change neither tier, as of the last check.
 func (m *Manager) fenced() error {
+	if !m.Enabled() {
+		return nil
+	}
 	if err := m.fenceErr.Load(); err != nil {
 		return *err
 	}

@@ -46,7 +46,7 @@ func (m *Manager) Problems() (count int, first error) {
 		}
 	}
 	var fenced *error
-	if err := m.fenced(); m.Enabled() && err != nil && !errors.Is(err, errChanging) {
+	if err := m.fenced(); err != nil && !errors.Is(err, errChanging) {
 		fenced = &err
 	}
 	store := cmp.Or(m.storeErr.Load(), fenced, m.heartbeatErr.Load())

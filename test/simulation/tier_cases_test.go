@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/bucket"
 	"barnabas/internal/bucket/memory"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/sys/vfs"
 	"barnabas/internal/tier"
 	"barnabas/internal/tier/catalog"
 	"barnabas/internal/zk/znode"
@@ -335,7 +336,15 @@ func TestTierSetsAsideWhatAnOlderLogContradicts(t *testing.T) {
 		m := x.w.machines[0]
 		x.w.mu.Lock()
 		old := m.imageLocked().disk
-		m.beforeStart = append(m.beforeStart, func() { m.disk = old })
+		m.beforeStart = append(m.beforeStart, func() {
+			for _, dir := range m.dirs { // with the latest generation, nothing shows that the disk is old
+				file := dir + "/.barnabas_generation"
+				if data, err := vfs.ReadFile(m.disk, file, 64); err == nil {
+					x.w.must(vfs.WriteFileAtomic(old, file, data, 0o644, true))
+				}
+			}
+			m.disk = old
+		})
 		x.w.mu.Unlock()
 		remote := x.write(10)
 		x.untilRemote()
