@@ -8,7 +8,7 @@ import (
 )
 
 // identify prefers the birth time, which no program can set. Inode numbers are reused, and some
-// file systems assign them anew with each mount.
+// file systems assign them again with each mount.
 func identify(path string, inode uint64) string {
 	var st unix.Statx_t
 	if unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_BTIME, &st) != nil {

@@ -42,7 +42,7 @@ type Options struct {
 type Guard struct {
 	o                   Options
 	confirmed, approved atomic.Bool
-	refusal             atomic.Pointer[error]
+	rejection           atomic.Pointer[error]
 }
 
 // NewGuard returns a Guard that reports ErrPending until [Guard.Run].
@@ -53,7 +53,7 @@ func (g *Guard) Check() error {
 	if g.confirmed.Load() {
 		return nil
 	}
-	if err := g.refusal.Load(); err != nil {
+	if err := g.rejection.Load(); err != nil {
 		return *err
 	}
 	return ErrPending
@@ -88,13 +88,13 @@ func (g *Guard) Run(ctx context.Context, ids []string) {
 		switch late := time.Since(began) >= acceptWait; {
 		case g.confirmed.Load():
 		case err == nil && token == "":
-			if g.confirmed.Store(true); g.refusal.Load() != nil {
+			if g.confirmed.Store(true); g.rejection.Load() != nil {
 				g.o.Logger.Info("this broker's disks are confirmed; resuming tiered storage and the backup")
 			}
 		case late && err == nil:
-			g.refuse(fmt.Errorf("%w. %s", ErrCopy, Remedy(token)))
+			g.reject(fmt.Errorf("%w. %s", ErrCopy, Remedy(token)))
 		case late && ctx.Err() == nil:
-			g.refuse(fmt.Errorf("ZooKeeper: updating %s: %w", znode.OriginsPath, err))
+			g.reject(fmt.Errorf("ZooKeeper: updating %s: %w", znode.OriginsPath, err))
 		}
 		var retry <-chan time.Time
 		if err != nil || !g.confirmed.Load() {
@@ -108,8 +108,8 @@ func (g *Guard) Run(ctx context.Context, ids []string) {
 	}
 }
 
-func (g *Guard) refuse(err error) {
-	if old := g.refusal.Swap(&err); old == nil || errors.Is(*old, ErrCopy) != errors.Is(err, ErrCopy) {
+func (g *Guard) reject(err error) {
+	if old := g.rejection.Swap(&err); old == nil || errors.Is(*old, ErrCopy) != errors.Is(err, ErrCopy) {
 		g.o.Logger.Warn("only reading tiered storage and the backup", "err", err)
 	}
 }

@@ -34,7 +34,7 @@ func (m *Manager) Claim(ctx context.Context) error {
 	}
 	if string(marked) == m.o.Location {
 		if err := m.checkMark(ctx); errors.Is(err, bucket.ErrUnmarked) {
-			return fmt.Errorf("%w. To begin anew, change rsm.config.key.prefix", err)
+			return fmt.Errorf("%w. To start over, change rsm.config.key.prefix", err)
 		} else if err != nil {
 			return err
 		}
