@@ -78,6 +78,9 @@ func run() error {
 		return err
 	}
 	if o.previous != "" {
+		if !o.systems.MatchString(previous) {
+			return fmt.Errorf("-previous has no effect, because -systems does not match %q", previous)
+		}
 		if o.previous, err = filepath.Abs(o.previous); err != nil {
 			return err
 		}

@@ -92,9 +92,9 @@ func (r *results) sections() map[string]string {
 			figure{"Ten groups: p50, ms", "ten-groups", p50}, figure{"p99, ms", "ten-groups", p99},
 			figure{"Machine idle, %", "ten-groups", idleShare}),
 		"fsync": r.bySystem(clusterSystems,
-			figure{"Records/s", "rf3-fsync", rate}, figure{"Broker CPU, µs", "rf3-fsync", cpuPerRecord}),
+			figure{"Records/s", "rf3-fsync", rate}, figure{"CPU per record, µs", "rf3-fsync", cpuPerRecord}),
 		"quiet": r.bySystem([]string{barnabas, lastRelease, kafka3, kafka4},
-			figure{"Broker CPU, µs", "quiet", cpuPerRecord}, figure{"Largest broker, MB", "quiet", resident}),
+			figure{"CPU per record, µs", "quiet", cpuPerRecord}, figure{"Largest broker, MB", "quiet", resident}),
 		"sustained": r.bySystem(clusterSystems, figure{"p50, ms", "sustained", p50}, figure{"p99, ms", "sustained", p99}, figure{"p99.9, ms", "sustained", p999},
 			figure{"Maximum, ms", "sustained", longest}, figure{"Broker CPU, µs", "sustained", cpuPerRecord},
 			figure{"Machine CPU, µs", "sustained", machinePerRecord}, figure{"Machine idle, %", "sustained", idleShare}) +

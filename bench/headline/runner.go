@@ -69,7 +69,8 @@ func (r *runner) run(ctx context.Context, suites ...suite) (err error) {
 		}
 	}
 	if len(r.saved.Cells) == 0 {
-		return fmt.Errorf("nothing matches -run and -systems; the workloads are %v, and the systems %q", names, append(slices.Clone(peers), floor))
+		return fmt.Errorf("nothing matches -run and -systems; the workloads are %v, and the systems %q",
+			slices.Compact(slices.Sorted(slices.Values(names))), append(slices.Clone(peers), floor, lastRelease, previous))
 	}
 	return nil
 }
