@@ -67,8 +67,8 @@ func (m *Manager) tick(now time.Time) {
 	if due(&m.due.recoveryPoints, now, b.Duration("log.flush.offset.checkpoint.interval.ms")) {
 		each((*logDir).saveRecoveryPoints)
 	}
-	if due(&m.due.lagging, now, quietTime) {
-		m.checkpointLagging()
+	if due(&m.due.lagging, now, time.Minute/2) { // so that no minute is skipped
+		m.checkpointLagging(now.Minute())
 	}
 	if due(&m.due.starts, now, b.Duration("log.flush.start.offset.checkpoint.interval.ms")) {
 		each((*logDir).saveStarts)

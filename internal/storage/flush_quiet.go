@@ -10,7 +10,7 @@ import (
 // directory has many quiet logs, one sync of the file system makes their records durable. Their
 // recovery points stay behind, because their indexes are not written. That is bounded in bytes and
 // in time, since recovery takes damage after the recovery point for a torn write.
-const quietBytes, quietTime = 128 << 10, time.Hour
+const quietBytes = 128 << 10
 
 // quiet reports whether the background flush may leave out the log's checkpoint.
 func (l *Log) quiet() bool {
@@ -62,10 +62,10 @@ func (l *Log) isOn(device int64) bool {
 	return device >= 0 && vfs.Device(l.dir().fs, name) == device
 }
 
-// checkpointLagging schedules the checkpoints that flushQuiet has left out.
-func (m *Manager) checkpointLagging() {
-	for _, l := range m.Logs() {
-		if l.state.Load() == loaded && l.RecoveryPoint() < l.flushed.Load() && !l.dir().exhausted.Load() {
+// checkpointLagging schedules the checkpoints that flushQuiet has left out. Each log has its minute of the hour.
+func (m *Manager) checkpointLagging(minute int) {
+	for logs, i := m.Logs(), minute; i < len(logs); i += 60 {
+		if l := logs[i]; l.state.Load() == loaded && l.RecoveryPoint() < l.flushed.Load() && !l.dir().exhausted.Load() {
 			l.dir().enqueueSoon(l)
 		}
 	}

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"io/fs"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -88,11 +89,17 @@ func TestAQuietLogIsCheckpointedInTime(t *testing.T) {
 	c := newClock()
 	m := open(t, options(t, vfs.NewMem(), c))
 	defer m.Close()
-	l := quietLogs(t, m, c)[0]
-	for want, wait := range []time.Duration{syncAfter, quietTime} {
-		if m.Tick(c.advance(wait)); l.RecoveryPoint() != int64(want) {
-			t.Fatalf("recovery point %d after %v, want %d", l.RecoveryPoint(), wait, want)
+	lagging := slices.Clone(quietLogs(t, m, c))
+	for range 70 {
+		m.Tick(c.advance(time.Minute))
+		before := len(lagging)
+		lagging = slices.DeleteFunc(lagging, func(l *Log) bool { return l.RecoveryPoint() == 1 })
+		if n := before - len(lagging); n > 2 {
+			t.Fatalf("%d checkpoints in one minute", n)
 		}
+	}
+	if len(lagging) > 0 {
+		t.Fatalf("%d logs have no checkpoint", len(lagging))
 	}
 }
 

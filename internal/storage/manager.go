@@ -156,7 +156,7 @@ func Open(o Options) (*Manager, error) {
 	}
 	m.resumeMoves()
 	now := o.Now()
-	m.due = schedule{now, now, now, now.Add(quietTime), now.Add(o.Config.Duration("log.initial.task.delay.ms")),
+	m.due = schedule{now, now, now, now.Add(10 * time.Minute), now.Add(o.Config.Duration("log.initial.task.delay.ms")),
 		now.Add(o.Config.Duration("producer.id.expiration.check.interval.ms"))}
 	if !o.Manual {
 		m.start()
