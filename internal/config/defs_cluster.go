@@ -91,7 +91,7 @@ var clusterDefinitions = []Definition{
 	def("replication.quota.window.num", TypeInt, "11", atLeast(1), Low, ReadOnly,
 		"Number of windows after which the replication throttle forgets excess bytes."),
 	def("replication.quota.window.size.seconds", TypeInt, "1", atLeast(1), Low, ReadOnly,
-		"Replication throttle burst, in seconds at its rate. At 1, followers use less."),
+		"Burst allowance of the replication throttle, in seconds at the throttled rate."),
 	def("zookeeper.connect", TypeString, null, anything, High, ReadOnly,
 		"ZooKeeper connection string, host:port,host:port/chroot; if unset, the embedded ZooKeeper runs."),
 	def("zookeeper.connection.timeout.ms", TypeInt, null, anything, High, ReadOnly,

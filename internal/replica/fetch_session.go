@@ -206,11 +206,7 @@ func (f *fetcher) appendFetch(b []byte, request fetchRequest) []byte {
 				w.Int32(c.lastFetchedEpoch())
 			}
 			w.Int64(c.reportedStart())
-			if c.throttled() {
-				w.Int32(f.m.following.fetchSize(maxBytes))
-			} else {
-				w.Int32(maxBytes)
-			}
+			w.Int32(maxBytes)
 			w.Tags(flexible)
 		}
 		w.Tags(flexible)
@@ -293,9 +289,6 @@ func (f *fetcher) readFetch(body []byte, v int16, full bool, sent time.Time) err
 		r.Tags(flexible)
 	}
 	f.appendSynced()
-	if f.response.throttled {
-		f.m.following.fitBurst(time.Since(sent))
-	}
 	held := time.Duration(-1)
 	if flexible {
 		r.EachTag(func(tag uint32, value []byte) {

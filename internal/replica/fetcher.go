@@ -511,9 +511,8 @@ func (f *fetcher) appended(c *followed, d *partitionData, at position, err error
 	if at.end > c.at.end && at.epoch > c.at.epoch {
 		c.epochless = false // the leader has begun to write epochs
 	}
-	wasThrottled := c.throttled() // then the leader's session has a reduced fetch size
 	c.attempts, c.inSync = 0, d.hw <= at.end
-	if at != c.at || (wasThrottled && c.inSync) {
+	if at != c.at {
 		c.at = at
 		f.s.report(c)
 	}

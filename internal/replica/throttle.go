@@ -16,8 +16,7 @@ import (
 type throttle struct {
 	key     string // the property with the rate in bytes per second
 	config  *config.Dynamic
-	window  time.Duration // the longest burst
-	windows float64       // the largest debt, in windows
+	windows float64 // the largest debt, in multiples of the bucket's capacity
 
 	mu struct {
 		sync.Mutex
@@ -25,42 +24,13 @@ type throttle struct {
 	}
 }
 
-const (
-	// maxThrottleDelay bounds one delay, so that a new rate takes effect promptly.
-	maxThrottleDelay = time.Second
-	// shortestBurst is what a follower of a near leader may save up, as time at the rate.
-	shortestBurst = 100 * time.Millisecond
-	// minThrottledFetch keeps the cost of a request small beside that of its bytes.
-	minThrottledFetch = 128 << 10
-)
+// maxThrottleDelay bounds one delay, so that a new rate takes effect promptly.
+const maxThrottleDelay = time.Second
 
 func newThrottle(key string, c *config.Dynamic) *throttle {
 	t := &throttle{key: key, config: c, windows: float64(c.Load().Int("replication.quota.window.num"))}
-	t.window = c.Load().Duration("replication.quota.window.size.seconds")
-	t.mu.Burst = t.window
+	t.mu.Burst = c.Load().Duration("replication.quota.window.size.seconds")
 	return t
-}
-
-// newFollowerThrottle allows only short bursts, because a copy at full speed delays producers. A
-// leader needs the whole window: a fetch that it withholds records from waits for its max wait.
-func newFollowerThrottle(c *config.Dynamic) *throttle {
-	t := newThrottle("follower.replication.throttled.rate", c)
-	t.fitBurst(0)
-	return t
-}
-
-// fitBurst sizes the bucket for fetches that take so long. It must hold the tokens for one fetch
-// and those earned meanwhile, or a slow link would not reach the rate.
-func (t *throttle) fitBurst(fetch time.Duration) {
-	if t.window > time.Second { // above the default: the operator wants long bursts
-		return
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	b := &t.mu.Bucket
-	tokens := b.Capacity() - b.Used
-	b.Burst = min(max(2*fetch, shortestBurst), t.window)
-	b.Used = max(0, b.Capacity()-tokens)
 }
 
 // record counts bytes and returns the delay before the next throttled transfer.
@@ -75,7 +45,7 @@ func (t *throttle) record(bytes int, now time.Time) time.Duration {
 	b.Rate = float64(rate)
 	b.Refill(now)
 	b.Used += float64(bytes)
-	b.LimitDebt(max(1, t.windows*t.window.Seconds()*b.Rate)) // a rate of zero stays in debt
+	b.LimitDebt(max(1, t.windows*b.Capacity())) // a rate of zero stays in debt
 	if b.Debt() == 0 {
 		return 0
 	}
@@ -84,18 +54,6 @@ func (t *throttle) record(bytes int, now time.Time) time.Duration {
 
 // wait returns the delay before the next throttled transfer.
 func (t *throttle) wait(now time.Time) time.Duration { return t.record(0, now) }
-
-// fetchSize returns how many bytes to request for a throttled partition, at most limit. In-sync
-// partitions wait for the same response, so it is no more than the bucket holds. The bucket fills
-// if such fetches are too small for the rate, as from a distant leader.
-func (t *throttle) fetchSize(limit int32) int32 {
-	if t.config.Load().Int64(t.key) == math.MaxInt64 {
-		return limit
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return int32(min(float64(limit), max(t.mu.Capacity()-t.mu.Used, minThrottledFetch)))
-}
 
 // Throttled reports whether the bytes sent to followers count against
 // leader.replication.throttled.rate.
@@ -125,9 +83,6 @@ func (p *Partition) followerThrottled() bool {
 	return p.log.Config().FollowerThrottledReplicas.Has(p.Index, p.m.o.BrokerID)
 }
 
-// throttled reports whether the throttle may slow c down (invariant 12).
-func (c *followed) throttled() bool { return !c.inSync && c.p.followerThrottled() }
-
 // applyThrottle delays throttled, out-of-sync partitions while the throttle is
 // exceeded (AbstractFetcherThread.buildFetch, shouldFollowerThrottle).
 func (f *fetcher) applyThrottle(now time.Time) {
@@ -137,7 +92,7 @@ func (f *fetcher) applyThrottle(now time.Time) {
 	}
 	for _, t := range f.topics {
 		for _, c := range t.parts {
-			if c.member && c.throttled() {
+			if c.member && !c.inSync && c.p.followerThrottled() {
 				f.s.forget(c)
 				c.state, c.until = delayed, now.Add(wait)
 				f.delayedParts = append(f.delayedParts, c)

@@ -1,14 +1,11 @@
 package replica
 
 import (
-	"slices"
 	"testing"
 	"time"
 
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func throttleAt(t *testing.T, rate string) *throttle {
@@ -115,75 +112,4 @@ func TestInSyncFollowerIsNotThrottledAfterALeaderChange(t *testing.T) {
 	s.lead(m, 0)
 	s.append(2, "d")
 	s.untilCopied(m, 0)
-}
-
-func followerThrottleAt(t *testing.T, rate string) *throttle {
-	c := throttleAt(t, "").config
-	c.UpdateStored(nil, map[string]string{"follower.replication.throttled.rate": rate})
-	return newFollowerThrottle(c)
-}
-
-func TestFollowerThrottleHasShortBurstsAndKeepsItsDebt(t *testing.T) {
-	o, now := followerThrottleAt(t, "1000"), time.Unix(1000, 0)
-	if wait := o.record(600, now); wait != 500*time.Millisecond {
-		t.Errorf("600 bytes are followed by a wait of %v, want a burst of 100 bytes and 500ms", wait)
-	}
-	o.record(1<<20, now)
-	if o.wait(now.Add(10*time.Second)) == 0 || o.wait(now.Add(11*time.Second)) != 0 {
-		t.Error("the excess was not forgotten after exactly 11 windows")
-	}
-}
-
-func TestThrottledFetchesGrowOnlyAsTheRateRequires(t *testing.T) {
-	const rate, seconds, limit = 10_000_000, 60, 1 << 20
-	if size := newFollowerThrottle(throttleAt(t, "").config).fetchSize(limit); size != limit {
-		t.Errorf("without a rate the fetch size is %d, want %d", size, limit)
-	}
-	for _, roundTrip := range []time.Duration{time.Millisecond, 20 * time.Millisecond, 80 * time.Millisecond} {
-		o, now := followerThrottleAt(t, "10000000"), time.Unix(1000, 0)
-		var copied, size int
-		for end := now.Add(seconds * time.Second); now.Before(end); {
-			if wait := o.wait(now); wait > 0 {
-				now = now.Add(wait)
-				continue
-			}
-			size = int(o.fetchSize(limit))
-			now = now.Add(roundTrip)
-			o.record(size, now)
-			o.fitBurst(roundTrip)
-			copied += size
-		}
-		if got := copied / seconds; got < rate*95/100 || got > rate*101/100 {
-			t.Errorf("round trip of %v: %d bytes per second, want %d", roundTrip, got, rate)
-		}
-		if roundTrip == time.Millisecond && size != minThrottledFetch {
-			t.Errorf("a near leader is asked for %d bytes, want %d", size, minThrottledFetch)
-		}
-	}
-}
-
-func TestOnlyAReplicaThatCatchesUpHasSmallFetches(t *testing.T) {
-	s := newScripted(t)
-	m := following(t, s, config.LatestIBP)
-	m.cluster.Config.UpdateStored(nil, map[string]string{"follower.replication.throttled.rate": "100000"})
-	throttled, err := m.cluster.Config.Load().Topic(map[string]string{"follower.replication.throttled.replicas": "*"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.reject, s.oneBatch = wire.NotLeaderOrFollower, true // until the config is set
-	s.append(1, "a")
-	s.append(1, "b")
-	s.lead(m, 0)
-	m.SetTopicConfig("t", throttled)
-	s.change(func() { s.reject = wire.None })
-	var sizes []int32
-	for offset := range int64(3) {
-		r := s.untilFetches(func(r *kmsg.FetchRequest) bool {
-			return len(r.Topics) > 0 && r.Topics[0].Partitions[0].FetchOffset == offset
-		})
-		sizes = append(sizes, r.Topics[0].Partitions[0].PartitionMaxBytes)
-	}
-	if want := []int32{1 << 20, minThrottledFetch, 1 << 20}; !slices.Equal(sizes, want) {
-		t.Errorf("fetch sizes in sync, behind and caught up are %v, want %v", sizes, want)
-	}
 }
