@@ -205,12 +205,15 @@ func TestAnAdoptedLastBatchTakesTheEpochOfAnEquallyLongLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, all := restartedLeader(t, 1, 2)
 		p := all[0]
-		p.Compare(2, 2, 2)
+		p.mu.Lock()
+		p.mu.comparison.offers = []offer{{2, 2, 2}} // without waking adoptOffers yet
+		p.mu.Unlock()
 		raised := record.Batch(slices.Clone(s.batches[1]))
 		raised.SetLeaderEpoch(3)
 		if err := p.appendAdopted(raised, 5, nil); err != nil {
 			t.Fatal(err)
 		}
+		p.m.offered <- struct{}{}
 		elapse(time.Second)
 		if p.log.EndOffset() != 2 || p.log.EpochForOffset(1) != 2 {
 			t.Errorf("the log ends at %d, in epoch %d", p.log.EndOffset(), p.log.EpochForOffset(1))
