@@ -103,6 +103,53 @@ func TestAQuietLogIsCheckpointedInTime(t *testing.T) {
 	}
 }
 
+// The recovery point of a quiet log lags, so recovery truncates at damage in its fsynced records.
+func TestRecoveryHoldsTheCommittedRecordsOfAQuietLog(t *testing.T) {
+	flipValue := func(b []byte) []byte { b[len(b)/2-2] ^= 1; return b }
+	flipLength := func(b []byte) []byte { b[9] ^= 1; return b }
+	tear := func(b []byte) []byte { return b[:len(b)-1] }
+	for name, test := range map[string]struct {
+		damage                  func([]byte) []byte
+		reboot, committed, held bool
+	}{
+		"corrupt value after a power loss": {damage: flipValue, reboot: true, committed: true, held: true},
+		"corrupt length after a crash":     {damage: flipLength, committed: true, held: true},
+		"uncommitted after a power loss":   {damage: flipValue, reboot: true},
+		"torn by a power loss":             {damage: tear, reboot: true, committed: true},
+		"torn by a crash":                  {damage: tear},
+	} {
+		t.Run(name, func(t *testing.T) {
+			mem, c := vfs.NewMem(), newClock()
+			o := options(t, mem, c)
+			o.BootID = "first"
+			m := open(t, o)
+			defer m.Close()
+			l := quietLogs(t, m, c)[0]
+			if appendPlain(t, l, 1, c.Now().UnixMilli(), "v"); test.committed {
+				l.SetHighWatermark(2)
+			}
+			m.Tick(c.advance(syncAfter))
+			if o.FS = mem.CrashClone(vfs.KillProcess, nil); test.reboot {
+				o.FS, o.BootID = mem.CrashClone(vfs.LoseUnsynced, nil), "second"
+			}
+			patch(t, o.FS, l.active().Path(), test.damage)
+			after := open(t, o)
+			defer after.Close()
+			quarantined := func() bool {
+				entries, err := o.FS.ReadDir(l.path())
+				must(t, err)
+				return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), layout.CutSuffix) })
+			}
+			if !quarantined() {
+				t.Fatal("recovery quarantined nothing")
+			}
+			if after.Tick(c.advance(2 * layout.KeepQuarantine)); quarantined() != test.held {
+				t.Errorf("held: %v, want %v", !test.held, test.held)
+			}
+		})
+	}
+}
+
 func TestASlowSyncOfQuietLogsDelaysNoOtherFlush(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		entered, release := make(chan struct{}, 1), make(chan struct{})

@@ -80,13 +80,11 @@ const progressInterval = 5 * time.Second
 // logProgress periodically logs how many logs are recovered, and the progress of the
 // one with most bytes left.
 func (m *Manager) logProgress(todo []*Log, done *atomic.Int64, over <-chan struct{}) {
-	t := time.NewTicker(progressInterval)
-	defer t.Stop()
-	for {
+	for tick := time.Tick(progressInterval); ; {
 		select {
 		case <-over:
 			return
-		case <-t.C:
+		case <-tick:
 		}
 		longest, most := todo[0], int64(-1)
 		for _, l := range todo {
@@ -303,10 +301,12 @@ func (w *walk) passMisplaced(sc *segment.Scanner, scratch []byte) bool {
 	return true
 }
 
-// truncateCorrupt truncates a segment to good bytes, and quarantines the rest.
+// truncateCorrupt truncates a segment to good bytes, and quarantines the rest. That is held unless a
+// crash explains the fault. Committed records may have been fsynced beyond the recovery point (quietBytes).
 func (l *Log) truncateCorrupt(s *segment.Segment, good, end int64, cause error) error {
 	l.tailDropped.Store(true)
-	size, held := s.Size.Load(), end < l.found.recovery || (l.keptWrites() && cause != segment.ErrTorn)
+	size, committed, whole := s.Size.Load(), end < l.hw.Load(), cause != segment.ErrTorn
+	held := end < l.found.recovery || (committed && whole) || (l.keptWrites() && (committed || whole))
 	aside, err := l.quarantineBytes(s, good, size, held)
 	if err != nil {
 		return err
