@@ -32,7 +32,7 @@ type options struct {
 	binary, previous, results string
 	workloads, systems, skip  *regexp.Regexp
 	rounds                    int
-	round, limit              time.Duration
+	round, limit, warmUp      time.Duration
 	smoke                     bool
 }
 
@@ -57,12 +57,16 @@ func run() error {
 	flag.IntVar(&o.rounds, "rounds", 5, "measured rounds per workload and system")
 	flag.DurationVar(&o.round, "round", 500*time.Millisecond, "duration of a round")
 	flag.DurationVar(&o.limit, "limit", 45*time.Minute, "workloads that have not run by then fail")
+	flag.DurationVar(&o.warmUp, "warm-up", 0, "how much longer each workload may warm the JVMs; see also -limit")
 	flag.BoolVar(&o.smoke, "smoke", false, "test the harness: one short round, little data, no warm-up")
 	partial := flag.Bool("update", false, "replace the published figures that this run measures, and keep the others")
 	renderOnly := flag.String("render", "", "measure nothing, and write the documentation from this results `file`")
 	flag.Parse()
 	if flag.NArg() > 0 || o.rounds < 1 || o.round <= 0 {
 		return fmt.Errorf("expected only flags, with positive -rounds and -round; see -help")
+	}
+	if o.warmUp < 0 || o.warmUp > 0 && o.smoke {
+		return fmt.Errorf("-warm-up must not be negative, and has no effect with -smoke")
 	}
 	if *partial && o.smoke {
 		return fmt.Errorf("-update cannot publish the figures of -smoke")

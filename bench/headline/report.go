@@ -99,7 +99,7 @@ func (r *results) sections() map[string]string {
 			figure{"Maximum, ms", "sustained", longest}, figure{"Broker CPU, µs", "sustained", cpuPerRecord},
 			figure{"Machine CPU, µs", "sustained", machinePerRecord}, figure{"Machine idle, %", "sustained", idleShare}) +
 			"\n![Longest acknowledgement in each second](performance/sustained.svg)\n",
-		"distance": r.bySystem(clusterSystems, figure{"p50, ms", "distance-10ms", p50},
+		"distance": r.bySystem([]string{barnabas, kafka3}, figure{"p50, ms", "distance-10ms", p50},
 			figure{"p99, ms", "distance-10ms", p99}, figure{"Records/s", "distance-10ms-rate", rate}),
 		"recovery": r.bySystem(clusterSystems, figure{"p99 alone, ms", "trickle", p99}, figure{"p99 beside the catch-up, ms", "catch-up", p99},
 			figure{"Maximum, ms", "catch-up", longest}, figure{"Catch-up, ms", "catch-up", elapsed}, figure{"Failover, ms", "failover", elapsed}),

@@ -102,7 +102,7 @@ func (r *runner) runSuite(ctx context.Context, suite suite) error {
 		}
 	}
 	for _, w := range workloads {
-		r.due = r.due.Add(w.budget)
+		r.due = r.due.Add(w.budget + r.warmUp)
 		r.compare(ctx, w, slices.DeleteFunc(slices.Clone(r.running), func(s *system) bool { return !r.selects(w, s) }))
 		r.saved.Seconds = int(time.Since(r.began).Seconds())
 		if err := r.saved.save(r.results); err != nil {
@@ -148,13 +148,24 @@ func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
 		setup[i] = time.Since(began) - d
 		*into = append(*into, got)
 	}
+	warming := func(c *cell) bool { return c.StillWarming && c.Error == "" }
 	rounds := r.rounds
 	if w.rounds > 0 {
 		rounds = min(rounds, w.rounds)
+		warmUp := func(i int, c *cell) {
+			step(i, d, &c.WarmUp)
+			c.StillWarming = c.Error == "" && c.WarmUp[len(c.WarmUp)-1][jitCores] >= 0.1
+		}
 		for i, c := range cells {
 			for n := 0; n < w.jvmWarmUp && systems[i].jvm && !r.smoke; n++ {
-				step(i, d, &c.WarmUp)
-				c.StillWarming = c.Error == "" && c.WarmUp[n][jitCores] >= 0.1
+				warmUp(i, c)
+			}
+		}
+		for began := time.Now(); slices.ContainsFunc(cells, warming) && time.Since(began) < r.warmUp; {
+			for i, c := range cells {
+				if warming(c) {
+					warmUp(i, c)
+				}
 			}
 		}
 	} else if !r.smoke {
@@ -169,7 +180,6 @@ func (r *runner) compare(ctx context.Context, w workload, systems []*system) {
 			}
 			return left
 		}
-		warming := func(c *cell) bool { return c.StillWarming && c.Error == "" }
 		// Two warm-up rounds matter more than the last two measured ones.
 		for n := 0; slices.ContainsFunc(cells, warming) && (spare() > 0 || n < 2 && time.Now().Before(r.due)); n++ {
 			for i, c := range cells {

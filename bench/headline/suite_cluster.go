@@ -33,7 +33,7 @@ var clusterSuite = suite{
 		{name: "rf3", title: "produce, RF 3, all three brokers", budget: 40 * time.Second, length: 2, only: onZooKeeper,
 			round: producer{partitions: 4 * clusterSize}.round},
 		// The measured rates leave Kafka a quarter of the machine, and are too low to warm it.
-		{name: "warm-groups", budget: 100 * time.Second, length: 80, rounds: 1, only: isJVM,
+		{name: "warm-groups", budget: 100 * time.Second, length: 40, rounds: 1, jvmWarmUp: 1, only: isJVM,
 			round: endToEnd{groups: 10, interval: 5 * time.Millisecond}.round},
 		{name: "ten-groups", budget: 65 * time.Second, length: 8, rounds: 3,
 			round: endToEnd{groups: 10, interval: 25 * time.Millisecond}.round},

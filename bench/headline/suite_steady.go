@@ -56,12 +56,14 @@ func sustainedEvery(interval time.Duration) round {
 // distance is the round-trip time of the relays between distant brokers.
 const distance = 10 * time.Millisecond
 
+// distanceSuite has one Kafka, because the round trips bound both alike.
 var distanceSuite = suite{
 	startup: 30 * time.Second,
 	systems: clusters(distance),
 	workloads: []workload{
-		{name: "distance-10ms", budget: 40 * time.Second, length: 4, rounds: 3, jvmWarmUp: 3, round: trickle},
-		{name: "distance-10ms-rate", budget: 40 * time.Second, length: 4, rounds: 3, jvmWarmUp: 2,
+		{name: "distance-10ms", budget: 40 * time.Second, length: 4, rounds: 3, jvmWarmUp: 3, only: onZooKeeper,
+			round: trickle},
+		{name: "distance-10ms-rate", budget: 40 * time.Second, length: 4, rounds: 3, jvmWarmUp: 1, only: onZooKeeper,
 			round: producer{partitions: 1, batch: 1 << 19}.round},
 	},
 }
@@ -85,6 +87,7 @@ func sustained(ctx context.Context, s *system, d, interval time.Duration) (_ sam
 	for i := 0; len(value) < size; i++ {
 		value = append(value, event(i)...)
 	}
+	awaitIdleMachine(10 * time.Second) // another system may still be compiling, or deleting its topics
 	return steadyLoad(ctx, s, first.client(false), interval, after(d), func(i int) *kgo.Record {
 		r := &kgo.Record{Partition: int32(i % (expiring + compacted)), Value: value[:size]}
 		r.Key = binary.BigEndian.AppendUint64(nil, uint64(i/(expiring+compacted)%keys))
