@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/zk/znode"
 )
 
 var _ = register(API{
@@ -110,7 +111,9 @@ func handleMetadata(b *Broker, q *Request) {
 		b.background(q, func(ctx context.Context) {
 			ctx, cancel := context.WithTimeout(ctx, firstMetadata)
 			defer cancel()
-			b.Metadata.WaitFor(known, ctx.Done())
+			if b.Metadata.WaitFor(known, ctx.Done()) {
+				b.awaitFirstTopics(ctx)
+			}
 			serveMetadata(b, q)
 		})
 		return
@@ -122,6 +125,18 @@ func handleMetadata(b *Broker, q *Request) {
 // startup. Until then the broker list is empty, which clients treat as an error. Kafka
 // responds with the empty list.
 const firstMetadata = 10 * time.Second
+
+// awaitFirstTopics waits for the topics, if ZooKeeper has any. A new controller sends the
+// broker list before them, and a response at that moment would call every topic unknown.
+func (b *Broker) awaitFirstTopics(ctx context.Context) {
+	arrived := func() bool { return b.Metadata.TopicsAdded() > 0 }
+	if arrived() {
+		return
+	}
+	if topics, _, err := b.ZooKeeper.Exists(ctx, znode.Topics); err == nil && topics.NumChildren > 0 {
+		b.Metadata.WaitFor(arrived, ctx.Done())
+	}
+}
 
 func serveMetadata(b *Broker, q *Request) {
 	in, err := readMetadataRequest(q.Body, q.Version)

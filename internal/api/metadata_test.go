@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"context"
 	"encoding/hex"
 	"log/slog"
 	"slices"
@@ -13,6 +14,7 @@ import (
 
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/zk/jute"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -125,6 +127,34 @@ func TestMetadataWaitsForTheFirstUpdateMetadata(t *testing.T) {
 		}
 		b.Close()
 	})
+}
+
+// storedTopics is a ZooKeeper with a number of topics.
+type storedTopics struct {
+	ZooKeeper
+	n int32
+}
+
+func (s storedTopics) Exists(context.Context, string) (jute.Stat, bool, error) {
+	return jute.Stat{NumChildren: s.n}, true, nil
+}
+
+func TestAWaitingMetadataRequestGetsTheTopicsThatFollowTheBrokers(t *testing.T) {
+	for stored, wait := range map[int32]time.Duration{0: time.Second, 1: 2 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			b := handlersBroker(t, nil)
+			defer b.Close()
+			b.ZooKeeper = storedTopics{n: stored}
+			brokers := &kmsg.UpdateMetadataRequest{LiveBrokers: []kmsg.UpdateMetadataRequestLiveBroker{{ID: 1}}}
+			time.AfterFunc(time.Second, func() { b.Metadata.Update(brokers) })
+			time.AfterFunc(2*time.Second, func() { cluster(b.Metadata, wire.UUID{}) })
+			began := time.Now()
+			r := call[*kmsg.MetadataResponse](t, b, 5, kmsg.NewPtrMetadataRequest())
+			if (len(r.Topics) > 0) != (stored > 0) || time.Since(began) != wait {
+				t.Errorf("%d stored topics: got %d after %v", stored, len(r.Topics), time.Since(began))
+			}
+		})
+	}
 }
 
 func TestTheAddressOfAListenerIsLoggedOnce(t *testing.T) {
