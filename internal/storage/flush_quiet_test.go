@@ -112,11 +112,11 @@ func TestRecoveryHoldsTheCommittedRecordsOfAQuietLog(t *testing.T) {
 		damage                  func([]byte) []byte
 		reboot, committed, held bool
 	}{
-		"corrupt value after a power loss": {damage: flipValue, reboot: true, committed: true, held: true},
-		"corrupt length after a crash":     {damage: flipLength, committed: true, held: true},
-		"uncommitted after a power loss":   {damage: flipValue, reboot: true},
-		"torn by a power loss":             {damage: tear, reboot: true, committed: true},
-		"torn by a crash":                  {damage: tear},
+		"corrupt value after a power loss":  {damage: flipValue, reboot: true, committed: true, held: true},
+		"corrupt length after a crash":      {damage: flipLength, committed: true, held: true},
+		"uncommitted after a power loss":    {damage: flipValue, reboot: true},
+		"corrupt length after a power loss": {damage: flipLength, reboot: true, committed: true, held: true},
+		"torn by a crash":                   {damage: tear},
 	} {
 		t.Run(name, func(t *testing.T) {
 			mem, c := vfs.NewMem(), newClock()

@@ -301,12 +301,11 @@ func (w *walk) passMisplaced(sc *segment.Scanner, scratch []byte) bool {
 	return true
 }
 
-// truncateCorrupt truncates a segment to good bytes, and quarantines the rest. That is held unless a
-// crash explains the fault. Committed records may have been fsynced beyond the recovery point (quietBytes).
+// truncateCorrupt truncates a segment to good bytes, and quarantines the rest. Committed records are
+// held: they may have been fsynced beyond the recovery point (quietBytes), and a corrupt length looks torn.
 func (l *Log) truncateCorrupt(s *segment.Segment, good, end int64, cause error) error {
 	l.tailDropped.Store(true)
-	size, committed, whole := s.Size.Load(), end < l.hw.Load(), cause != segment.ErrTorn
-	held := end < l.found.recovery || (committed && whole) || (l.keptWrites() && (committed || whole))
+	size, held := s.Size.Load(), end < max(l.found.recovery, l.hw.Load()) || (l.keptWrites() && cause != segment.ErrTorn)
 	aside, err := l.quarantineBytes(s, good, size, held)
 	if err != nil {
 		return err
