@@ -127,9 +127,10 @@ func KafkaFullSize(t testing.TB, version string, id int, zookeeper string, prope
 		"-XX:+ExplicitGCInvokesConcurrent"}, version, id, zookeeper, properties...)
 }
 
-// PatientConnection is for a Kafka broker with a short session. By default it exits unless
-// it connects to ZooKeeper within one session timeout, which a slow JVM can miss.
-const PatientConnection = "zookeeper.connection.timeout.ms=120000"
+// ShortSession are the properties that a Kafka broker with a short session needs on a busy machine. By
+// default it exits unless it connects to ZooKeeper within one session timeout, and zeroing the cleaner's
+// buffer of 128 MiB can pause its JVM until the session has expired.
+var ShortSession = []string{"zookeeper.connection.timeout.ms=120000", "log.cleaner.dedupe.buffer.size=4194304"}
 
 func kafka(t testing.TB, jvm []string, version string, id int, zookeeper string, properties ...string) *KafkaBroker {
 	t.Helper()
@@ -139,7 +140,7 @@ func kafka(t testing.TB, jvm []string, version string, id int, zookeeper string,
 		name: fmt.Sprintf("kafka-%s-%d", version, id), file: filepath.Join(dir, "server.properties")}
 	properties, b.ready = withAddr(b.Addr, properties)
 	if slices.ContainsFunc(properties, func(p string) bool { return strings.HasPrefix(p, "zookeeper.session.timeout.ms=") }) {
-		properties = append([]string{PatientConnection}, properties...)
+		properties = slices.Concat(ShortSession, properties)
 	}
 	writeFile(t, b.file, serverProperties(id, b.Addr, b.Dir, zookeeper, properties))
 	b.Restart(t)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -59,7 +60,8 @@ func startApache(t *testing.T, version string, id int, zk string, properties ...
 	t.Helper()
 	dir := t.TempDir()
 	k := &apache{t: t, version: version, id: id, addr: "127.0.0.1:" + real.FreePort(t), dir: filepath.Join(dir, "data"), file: filepath.Join(dir, "server.properties")}
-	lines := append([]string{fmt.Sprintf("broker.id=%d", id), "listeners=PLAINTEXT://" + k.addr, "log.dirs=" + k.dir, "zookeeper.connect=" + zk, real.PatientConnection}, properties...)
+	lines := slices.Concat([]string{fmt.Sprintf("broker.id=%d", id), "listeners=PLAINTEXT://" + k.addr, "log.dirs=" + k.dir, "zookeeper.connect=" + zk},
+		real.ShortSession, properties)
 	if err := os.WriteFile(k.file, []byte(strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
