@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxOutputLines = 2000 // kept of one test
+	maxOutputLines = 2000 // kept of one test: its first and its last
 	reasonLines    = 12   // repeated at the end
 	slowest        = 10   // tests and packages that are listed
 )
@@ -160,8 +160,8 @@ func (t *tally) add(e event) {
 		if m := seedLine.FindStringSubmatch(e.Output); m != nil {
 			t.seeds[topLevel(name)] = "BARNABAS_SEED=" + m[1] + " "
 		}
-		if len(output) < maxOutputLines && !strings.HasPrefix(e.Output, "=== ") {
-			t.output[name] = append(output, e.Output)
+		if !strings.HasPrefix(e.Output, "=== ") {
+			t.output[name] = append(makeRoom(output), e.Output)
 		}
 		return
 	case e.Action == "pass" && e.Test == "":
@@ -182,6 +182,14 @@ func (t *tally) add(e event) {
 		return
 	}
 	delete(t.output, name)
+}
+
+// makeRoom drops lines from the middle of a full output. The reason of a failure is near one end.
+func makeRoom(output []string) []string {
+	if len(output) < maxOutputLines {
+		return output
+	}
+	return slices.Replace(output, maxOutputLines/2, maxOutputLines*3/4, "    ... (lines omitted)\n")
 }
 
 // failPackage also reports the tests that a panic or a timeout left unfinished.
@@ -216,12 +224,13 @@ func topLevel(name string) string {
 // because a subtest can depend on those before it.
 func (t *tally) repeat(name string) string {
 	pkg, test, _ := strings.Cut(topLevel(name), " ")
-	command := t.seeds[topLevel(name)] + "make test PKG=./" + strings.TrimPrefix(pkg, module)
-	if test != "" {
-		command += " RUN=" + test
+	command, selecting := "make test PKG=./", " RUN="
+	if os.Getenv("BARNABAS_SOAK") != "" { // which runs every test with the race detector
+		command, selecting = "BARNABAS_SOAK=1 go test -race -tags soak -count=1 -timeout 10h ./", " -run "
 	}
-	if os.Getenv("BARNABAS_SOAK") != "" {
-		command = "BARNABAS_SOAK=1 GOFLAGS=-tags=soak " + command
+	command = t.seeds[topLevel(name)] + command + strings.TrimPrefix(pkg, module)
+	if test != "" {
+		command += selecting + test
 	}
 	return command
 }

@@ -36,6 +36,26 @@ func TestAFailureNamesItsCommandWithTheSeedAndKeepsItsOutput(t *testing.T) {
 	}
 }
 
+func TestLongOutputKeepsBothEnds(t *testing.T) {
+	const line = `{"Action":"output","Package":"a","Test":"TestA","Output":"%s\n"}` + "\n"
+	events := fmt.Sprintf(line, "first") + strings.Repeat(fmt.Sprintf(line, "noise"), 3*maxOutputLines) + fmt.Sprintf(line, "the reason")
+	var out strings.Builder
+	count(strings.NewReader(events+`{"Action":"fail","Package":"a","Test":"TestA"}`), &out, true)
+	for _, want := range []string{"first", "omitted", "the reason"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%q is missing", want)
+		}
+	}
+}
+
+func TestASoakFailureIsRepeatedWithTheRaceDetector(t *testing.T) {
+	t.Setenv("BARNABAS_SOAK", "1")
+	got := newTally(io.Discard, true).repeat("barnabas/test/a TestA/sub")
+	if !strings.Contains(got, " -race -tags soak ") || !strings.HasSuffix(got, " ./test/a -run TestA") {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestACommandThatFailsWithoutAnEventIsAFailure(t *testing.T) {
 	tally := newTally(io.Discard, true)
 	execute(command{args: []string{"false"}}, tally)

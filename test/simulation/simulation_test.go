@@ -153,7 +153,35 @@ func runSeed(t *testing.T, s settings, seed int, total *totals) {
 	}
 	if failed {
 		total.failures.Add(1)
-		t.Errorf("seed %d violates %s\n%s\nrepeat: BARNABAS_SIMULATION_FIRST_SEED=%[1]d BARNABAS_SIMULATION_SEEDS=1 go test ./test/simulation -run TestSimulation -count=20 -failfast",
-			seed, strings.Join(h.violations, "\nand "), story)
+		t.Errorf("seed %d violates %s\n%s\nrepeat: %s", seed, strings.Join(h.violations, "\nand "), story, repeatCommand(t, seed))
+	}
+}
+
+// repeatCommand runs a seed with the same faults, several times because scheduling varies.
+func repeatCommand(t *testing.T, seed int) string {
+	command := "go test ./test/simulation -count=20 -failfast"
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, flag := range info.Settings {
+			if flag.Key == "-tags" {
+				command += " -tags " + flag.Value
+			}
+		}
+	}
+	settings := fmt.Sprintf("BARNABAS_SIMULATION_FIRST_SEED=%d BARNABAS_SIMULATION_SEEDS=1", seed)
+	for _, name := range []string{"FAULTS", "TIER_SEEDS", "SHARE_SEEDS"} {
+		if value := os.Getenv("BARNABAS_SIMULATION_" + name); value != "" {
+			settings += fmt.Sprintf(" BARNABAS_SIMULATION_%s='%s'", name, value)
+		}
+	}
+	return fmt.Sprintf("%s %s -run '^%s$'", settings, command, t.Name())
+}
+
+func TestAFailedSeedIsRepeatedWithItsTestAndFaults(t *testing.T) {
+	t.Setenv("BARNABAS_SIMULATION_FAULTS", "flip-*,kill")
+	got := repeatCommand(t, 7)
+	for _, want := range []string{"FIRST_SEED=7 ", "FAULTS='flip-*,kill' ", t.Name()} {
+		if !strings.Contains(got, want) {
+			t.Errorf("%q is missing from %q", want, got)
+		}
 	}
 }

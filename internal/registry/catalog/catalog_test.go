@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"barnabas/test/testseed"
 )
 
 // compact keeps the last record of each key, and no tombstones.
@@ -48,9 +50,7 @@ func describe(c *Catalog) string {
 }
 
 func TestCompactionChangesNothingAndNoIDNamesTwoSchemas(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
-	random := rand.New(rand.NewPCG(seed, 0))
+	random := rand.New(rand.NewPCG(testseed.New(t), 0))
 	subjects := []string{"a", "b", ":.x:a"}
 	for range 8 {
 		c, named := New(), map[ContextID]string{}
