@@ -36,7 +36,8 @@ var longest = []string{
 
 const (
 	// large tests decompress gigabytes, or measure their own cost, in one goroutine.
-	large = "InMemory|WithinMemory|BoundedCost"
+	large = "TestAStreamedWalkAgreesWithTheWalkInMemory|TestALargeSetIsNotHeldInMemory|" +
+		"TestConversionOfHighlyCompressedBatchesStaysWithinMemory|TestEveryOperationHasABoundedCost"
 	// exhaustive tests try a fault at each step or place of a sequential run. "make soak"
 	// runs them with the race detector.
 	exhaustive = "AtEachStep|AtAnyStep|EachOperationFails|PowerLossAnywhere|NoFlippedBit|AFlippedBitIsNever|NoFaultInA|" +

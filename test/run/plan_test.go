@@ -67,7 +67,7 @@ func TestEveryTestOfTheModuleRunsInOneTier(t *testing.T) {
 
 func TestTheRaceDetectorRunsWhereOurGoroutinesDo(t *testing.T) {
 	packages := []testPackage{
-		{"internal/new", []string{"TestA", "TestFaultAtEachStep", "TestAllocations"}, true},
+		{"internal/new", []string{"TestA", "TestKeptInMemory", "TestFaultAtEachStep", "TestAllocations"}, true},
 		{"internal/codec", []string{"TestB"}, false},
 		{"test/new", []string{"TestC"}, true},
 		{"test/simulation", []string{"TestSimulation"}, true},
@@ -77,6 +77,7 @@ func TestTheRaceDetectorRunsWhereOurGoroutinesDo(t *testing.T) {
 		raced, plain    int
 	}{
 		{"", "internal/new", "TestA", 1, 0},
+		{"", "internal/new", "TestKeptInMemory", 1, 0},
 		{"", "internal/new", "TestFaultAtEachStep", 0, 1},
 		{"", "internal/new", "TestAllocations", 1, 1},
 		{"", "internal/codec", "TestB", 0, 1},
