@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/test/real"
 )
@@ -119,10 +120,12 @@ func TestKafkasToolPrintsWhatOursDoes(t *testing.T) {
 	for _, bootstrap := range []string{"--bootstrap-server " + nodes[0].Addr, "--bootstrap-controller " + nodes[1].Controller} {
 		for _, action := range []string{" describe --status", " describe --replication"} {
 			var theirs, ours string
-			for attempt := 0; attempt < 3 && (ours == "" || ours != theirs); attempt++ { // the leader may change
+			real.Until(t, 3*time.Minute, "the quorum to stay the same while Kafka's tool runs", func() bool {
+				ours = mask(run(t, "metadata-quorum "+bootstrap+action))
 				theirs, _ = tools.Run(t, class, strings.Fields(bootstrap+action)...)
-				theirs, ours = mask(theirs), mask(run(t, "metadata-quorum "+bootstrap+action))
-			}
+				theirs = mask(theirs)
+				return ours == mask(run(t, "metadata-quorum "+bootstrap+action))
+			})
 			if ours != theirs {
 				t.Errorf("%s: Kafka's tool printed\n%s\nand ours\n%s", bootstrap+action, theirs, ours)
 			}
