@@ -57,7 +57,7 @@ func run() error {
 	flag.IntVar(&o.rounds, "rounds", 5, "measured rounds per workload and system")
 	flag.DurationVar(&o.round, "round", 500*time.Millisecond, "duration of a round")
 	flag.DurationVar(&o.limit, "limit", 45*time.Minute, "workloads that have not run by then fail")
-	flag.DurationVar(&o.warmUp, "warm-up", 0, "how much longer each workload may warm the JVMs; see also -limit")
+	flag.DurationVar(&o.warmUp, "warm-up", 0, "how much longer each workload that has a warm-up may warm the JVMs; raise -limit to match")
 	flag.BoolVar(&o.smoke, "smoke", false, "test the harness: one short round, little data, no warm-up")
 	partial := flag.Bool("update", false, "replace the published figures that this run measures, and keep the others")
 	renderOnly := flag.String("render", "", "measure nothing, and write the documentation from this results `file`")
