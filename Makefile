@@ -91,6 +91,7 @@ RACE := CGO_ENABLED=1 $(TEST) -race -exec 'env CGO_ENABLED=0 GORACE=atexit_sleep
 TALLY := go run ./test/run count
 
 test-quick:
+	$(if $(PKG)$(value RUN),$(error PKG and RUN apply to "make test", not to "make test-quick"))
 	$(TEST) -short -p 4 ./internal/... ./cmd/... ./client/... ./barnabastest/... ./test/simulation | CI= $(TALLY)
 
 # test/run/plan.go assigns the packages to the tiers. JOBS is how many of them run at once.

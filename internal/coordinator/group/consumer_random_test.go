@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/group"
 	"barnabas/internal/protocol/wire"
+	"barnabas/test/testseed"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -146,7 +147,7 @@ func TestNoPartitionHasTwoConsumersWhenTheCoordinatorDies(t *testing.T) {
 	if testing.Short() {
 		seeds = 5
 	}
-	base := rand.Uint64N(1 << 32)
+	base := testseed.New(t) % (1 << 32)
 	deaths := 0
 	for seed := base; (seed < base+seeds || deaths < int(5*seeds)) && !t.Failed(); seed++ {
 		synctest.Test(t, func(t *testing.T) { deaths += dyingConsumers(t, seed) })

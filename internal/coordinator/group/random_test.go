@@ -18,6 +18,7 @@ import (
 	"barnabas/internal/coordinator/group"
 	"barnabas/internal/coordinator/memlog"
 	"barnabas/internal/protocol/wire"
+	"barnabas/test/testseed"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -290,7 +291,7 @@ func TestAcknowledgedCommitsSurviveCoordinatorFailure(t *testing.T) {
 	if testing.Short() {
 		seeds = 5
 	}
-	base := rand.Uint64N(1 << 32)
+	base := testseed.New(t) % (1 << 32)
 	deaths := 0
 	for seed := base; (seed < base+seeds || deaths < int(5*seeds)) && !t.Failed(); seed++ {
 		synctest.Test(t, func(t *testing.T) { deaths += dying(t, seed) })

@@ -19,6 +19,7 @@ import (
 	"barnabas/internal/coordinator/memlog"
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/protocol/wire"
+	"barnabas/test/testseed"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -227,7 +228,7 @@ func TestTransactionsAreAtomicWhenTheCoordinatorDies(t *testing.T) {
 	if testing.Short() {
 		seeds, times = 5, 0
 	}
-	base := rand.Uint64N(1 << 32)
+	base := testseed.New(t) % (1 << 32)
 	var died deaths
 	committed := 0
 	for seed := base; (seed < base+seeds || died.uncommitted < times || died.prepared < times) && !t.Failed(); seed++ {
