@@ -180,7 +180,7 @@ func (r *crashing) restart() bool {
 		return false
 	}
 	l.SetConfig(config)
-	acceptGaps(r.t, l)
+	acceptGaps(r.t, l, r.flushed)
 	if how == 2 && l.StartOffset() == l.EndOffset() {
 		return false
 	}
@@ -198,8 +198,12 @@ func (r *crashing) kept(l *Log, start int64) (all []sent) {
 		stored[sc.Header.BaseOffset()] = true
 		return nil
 	}))
+	first := l.first().Base
+	if skipped := l.listing.skipped; len(skipped) > 0 { // lost, not deleted
+		first = skipped[0].Base
+	}
 	for _, b := range r.history {
-		lostUnsynced := b.first >= max(r.flushed, l.first().Base) && !stored[b.first]
+		lostUnsynced := b.first >= max(r.flushed, first) && !stored[b.first]
 		if b.last < deleted && !lostUnsynced {
 			all = append(all, b)
 		}
@@ -252,7 +256,7 @@ func (r *crashing) check() {
 	if !ok {
 		return // lost before its directory was durable
 	}
-	acceptGaps(r.t, l)
+	acceptGaps(r.t, l, r.flushed)
 	start, end := l.StartOffset(), l.EndOffset()
 	if r.how != vfs.KillProcess && start == end {
 		return // records that were deleted before they were durable
@@ -296,6 +300,8 @@ func TestProducersAndTransactionsAfterACrashAnywhere(t *testing.T) {
 	crashOnce(t, 7314927169179477951)  // left an abort in the index whose marker was lost
 	crashOnce(t, 14853877973809333640) // left an index that relied on a lost commit marker
 	crashOnce(t, 4554360585907171717)  // loses an unsynced batch below the start offset
+	crashOnce(t, 18156193415580439319) // loses all of an unsynced first segment, and keeps the next
+	crashOnce(t, 3673534962441727276)  // the same, with the last batch of a producer
 	rng := seed(t)
 	for range runs {
 		crashOnce(t, rng.Uint64())

@@ -49,12 +49,17 @@ func reopenAfter(t *testing.T, fsys *vfs.Mem, c *config.Topic) *Log {
 }
 
 // acceptGaps loads a log, and ends its wait at the gaps before unlisted segments as a repair without
-// peers does. Any other damage fails the test.
-func acceptGaps(t *testing.T, l *Log) {
+// peers does. Any other damage fails the test. A gap at the beginning raises the log start offset,
+// which may pass only empty segments that were not flushed.
+func acceptGaps(t *testing.T, l *Log, flushed int64) {
 	t.Helper()
 	must(t, l.ready())
-	start := l.StartOffset()
-	if _, err := l.skipUnavailable(nil); err != nil || l.Damaged() || l.StartOffset() != start {
+	start, size := l.StartOffset(), l.Size()
+	_, err := l.skipUnavailable(nil)
+	if start >= flushed && l.Size() == size {
+		start = max(start, l.first().Base)
+	}
+	if err != nil || l.Damaged() || l.StartOffset() != start {
 		t.Fatalf("the log starts at %d, want %d, and has the damage %v: %v", l.StartOffset(), start, l.Damage(), err)
 	}
 }
@@ -168,7 +173,7 @@ func prefixAfterPowerLoss(t *testing.T, n uint64) {
 	}
 	files := slices.Sorted(maps.Keys(list(t, crashed, part)))
 	after := reopenAfter(t, crashed, l.Config())
-	acceptGaps(t, after)
+	acceptGaps(t, after, after.EndOffset())
 	start, end := l.StartOffset(), after.EndOffset() // deleted segments may be back
 	var got []int64
 	for _, r := range readAll(t, after, start, end, 1<<20) {

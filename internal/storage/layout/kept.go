@@ -15,7 +15,7 @@ import (
 // Only retention, compaction and DeleteRecords delete records. Whatever else leaves a log is
 // quarantined beside it, under the name of its segment and its position there:
 //
-//	B.log.1234.cut       bytes that a repair has replaced, or that a power loss has torn; they expire
+//	B.log.1234.cut       bytes that a repair has replaced, or torn, uncommitted ones; they expire
 //	B.log.1234.held.cut  bytes that may be a last copy; only an operator deletes them
 //
 // A follower's truncated records keep their own place and expiry; see setaside.go.
