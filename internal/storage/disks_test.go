@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -30,6 +31,8 @@ type disks struct {
 	acked []rec
 	maybe map[string]bool // values that may be there
 	trace []string
+
+	hooking sync.Mutex // Open and Close work on several logs at once
 }
 
 var threeDirs = []string{"/a", "/b", "/c"}
@@ -56,6 +59,8 @@ func (d *disks) fatal(what ...any) {
 }
 
 func (d *disks) hook(op vfs.Op, name string, size int) error {
+	d.hooking.Lock()
+	defer d.hooking.Unlock()
 	dir := name[:min(len(name), len("/a"))]
 	if dir != d.away {
 		if dir != d.flaky || d.rng.IntN(25) > 0 {
