@@ -123,9 +123,12 @@ func plan(packages []testPackage, o options) ([]lane, error) {
 // toolchainGC saves the compiler and the linker a sixth of their CPU time. The tests do not inherit it.
 const toolchainGC = "GOGC=400"
 
+// packageTimeout ends a package that hangs. On a busy machine, the raced simulation alone takes over 20 minutes.
+const packageTimeout = "-timeout=1h"
+
 // plainTest is go test without vet, which "make check" runs.
 func plainTest(env ...string) []string {
-	return append(env, toolchainGC, "go", "test", "-json", "-vet=off", "-timeout=30m", "-exec", "env -u GOGC")
+	return append(env, toolchainGC, "go", "test", "-json", "-vet=off", packageTimeout, "-exec", "env -u GOGC")
 }
 
 // raceOptions make the detector clear the shadow memory of a large allocation in place. By default
@@ -134,7 +137,7 @@ const raceOptions = "atexit_sleep_ms=0 clear_shadow_mmap_threshold=16777216"
 
 // raceTest has cgo, which the race detector needs and the programs that tests build do not.
 func raceTest() []string {
-	return []string{toolchainGC, "CGO_ENABLED=1", "go", "test", "-json", "-vet=off", "-timeout=30m", "-race",
+	return []string{toolchainGC, "CGO_ENABLED=1", "go", "test", "-json", "-vet=off", packageTimeout, "-race",
 		"-exec", "env -u GOGC CGO_ENABLED=0 'GORACE=" + raceOptions + "'"}
 }
 
