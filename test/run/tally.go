@@ -37,6 +37,7 @@ type tally struct {
 
 	lock            sync.Mutex // guards the rest, and orders the writes to out
 	passed, skipped int
+	unmatched       int // packages in which -run selected nothing, although the parent of a subtest may have passed
 	failures        []string
 	failedPackages  map[string]bool
 	output          map[string][]string  // of the tests and builds in progress
@@ -104,13 +105,14 @@ func (t *tally) finish() bool {
 	defer t.lock.Unlock()
 	t.printSlowest("tests", t.tests)
 	t.printSlowest("packages", t.packages)
+	ran := t.passed > 0 && t.unmatched < len(t.packages)
 	if len(t.failures) > 0 {
 		fmt.Fprintf(t.out, "\nFailures:\n%s", strings.Join(t.failures, ""))
-	} else if t.passed == 0 {
+	} else if !ran {
 		fmt.Fprintln(t.out, "No test ran.")
 	}
 	fmt.Fprintf(t.out, "%d passed, %d failed, %d skipped\n", t.passed, len(t.failures), t.skipped)
-	return len(t.failures) == 0 && t.passed > 0
+	return len(t.failures) == 0 && ran
 }
 
 func (t *tally) progress(format string, args ...any) {
@@ -155,6 +157,9 @@ func (t *tally) add(e event) {
 	switch {
 	case strings.HasPrefix(e.Output, "simulation: "): // its number of seeds
 		t.progress("%s", strings.TrimSpace(e.Output))
+		return
+	case e.Test == "" && strings.HasSuffix(e.Output, " [no tests to run]\n"):
+		t.unmatched++
 		return
 	case e.Action == "output" || e.Action == "build-output":
 		if m := seedLine.FindStringSubmatch(e.Output); m != nil {

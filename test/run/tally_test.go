@@ -56,6 +56,20 @@ func TestASoakFailureIsRepeatedWithTheRaceDetector(t *testing.T) {
 	}
 }
 
+func TestASubtestThatNoPackageHasFailsTheRun(t *testing.T) {
+	const events = `{"Action":"pass","Package":"%s","Test":"TestA"}
+{"Action":"output","Package":"%[1]s","Output":"ok  \t%[1]s\t0.002s%s\n"}
+{"Action":"pass","Package":"%[1]s"}
+`
+	without, with := fmt.Sprintf(events, "a", " [no tests to run]"), fmt.Sprintf(events, "b", "")
+	if count(strings.NewReader(without), io.Discard, true) {
+		t.Error("the run passed, although only the subtest's parent ran")
+	}
+	if !count(strings.NewReader(without+with), io.Discard, true) {
+		t.Error("the run failed, although one package has the subtest")
+	}
+}
+
 func TestACommandThatFailsWithoutAnEventIsAFailure(t *testing.T) {
 	tally := newTally(io.Discard, true)
 	execute(command{args: []string{"false"}}, tally)
