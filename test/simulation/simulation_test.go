@@ -159,6 +159,9 @@ func runSeed(t *testing.T, s settings, seed int, total *totals) {
 
 // repeatCommand runs a seed with the same faults, several times because scheduling varies.
 func repeatCommand(t *testing.T, seed int) string {
+	if durableLocks && os.Getenv("BARNABAS_MUTATION") == "" { // TestSlowDisks makes that build, and sets the faults
+		return fmt.Sprintf("BARNABAS_SIMULATION_SLOW_SEED=%d go test ./test/simulation -tags soak -count=1 -timeout=1h -run '^TestSlowDisks$'", seed)
+	}
 	command := "go test ./test/simulation -count=20 -failfast"
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, flag := range info.Settings {
