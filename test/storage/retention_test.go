@@ -29,7 +29,8 @@ func TestRetentionByKafkaIsNoDamage(t *testing.T) {
 	w.start("3.9.1", "log.retention.bytes=2500", "log.initial.task.delay.ms=0")
 	real.Until(t, time.Minute, "Kafka deletes five segments", func() bool {
 		epochs, _ := os.ReadFile(filepath.Join(w.dir, "t-0", "leader-epoch-checkpoint"))
-		return strings.Contains(string(epochs), "\n0 5\n")
+		segments, _ := filepath.Glob(filepath.Join(w.dir, "t-0", "*.log")) // renamed after the log start has moved
+		return strings.Contains(string(epochs), "\n0 5\n") && len(segments) == 3
 	})
 	w.process.Kill()
 
