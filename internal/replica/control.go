@@ -238,10 +238,14 @@ func (m *Manager) StopReplica(r *kmsg.StopReplicaRequest) *kmsg.StopReplicaRespo
 		resp.ErrorCode = int16(rejected)
 		return resp
 	}
-	deletes := false
+	deletedFrom := map[string][]int{} // for each log directory, indexes of resp.Partitions
 	stop := func(topic string, partition, epoch int32, del bool) {
-		deletes = deletes || del
-		code := m.stopLocked(wire.TopicPartition{Topic: topic, Partition: partition}, epoch, del)
+		tp := wire.TopicPartition{Topic: topic, Partition: partition}
+		log, known := m.o.Storage.Log(tp)
+		code := m.stopLocked(tp, epoch, del)
+		if del && known && code == wire.None {
+			deletedFrom[log.Dir()] = append(deletedFrom[log.Dir()], len(resp.Partitions))
+		}
 		resp.Partitions = append(resp.Partitions, kmsg.StopReplicaResponsePartition{
 			Topic: topic, Partition: partition, ErrorCode: int16(code)})
 	}
@@ -260,10 +264,23 @@ func (m *Manager) StopReplica(r *kmsg.StopReplicaRequest) *kmsg.StopReplicaRespo
 			}
 		}
 	}
-	if deletes {
-		_ = m.o.Storage.SyncDeletions() // a failure takes the directory offline
+	if len(deletedFrom) > 0 {
+		m.syncDeletions(deletedFrom, resp)
 	}
 	return resp
+}
+
+// syncDeletions makes the deletions durable, and fails those that a power loss could still undo.
+func (m *Manager) syncDeletions(deletedFrom map[string][]int, resp *kmsg.StopReplicaResponse) {
+	_ = m.o.Storage.SyncDeletions() // a failure takes the directory offline
+	for _, d := range m.o.Storage.Dirs() {
+		if d.Err == nil {
+			continue
+		}
+		for _, i := range deletedFrom[d.Path] {
+			resp.Partitions[i].ErrorCode = int16(wire.KafkaStorageError)
+		}
+	}
 }
 
 func (m *Manager) stopLocked(tp wire.TopicPartition, epoch int32, del bool) wire.Code {
@@ -287,6 +304,10 @@ func (m *Manager) stopLocked(tp wire.TopicPartition, epoch int32, del bool) wire
 		return wire.None
 	}
 	m.forgetLostLocked(tp)
+	if err := m.offlineLocked(tp); err != nil {
+		m.events.Warn("cannot delete a partition while a log directory is offline", "partition", tp.String(), "err", err)
+		return wire.KafkaStorageError
+	}
 	// Even without a partition, a log may be left from before a restart.
 	if err := m.o.Storage.Delete(tp); err != nil && storage.Code(err) != wire.NotLeaderOrFollower {
 		m.o.Logger.Error("failed to delete partition log", "partition", tp.String(), "err", err)

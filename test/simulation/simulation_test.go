@@ -124,6 +124,7 @@ func TestSeedsThatFailed(t *testing.T) {
 		{"the most complete log ends in a gap", 429482145},
 		{"a possible loss aborts a commit of protocol 2 that has no marker yet", 37187966},
 		{"a possible loss aborts a commit of protocol 1 that has no marker yet", 37188000},
+		{"the fsync of a deletion fails before a power loss", 98982594},
 	} {
 		t.Run(c.name, func(t *testing.T) { runSeed(t, settings{faults: faults}, c.seed, &totals{}) })
 	}
