@@ -214,7 +214,20 @@ func (p *process) beforeIO(op vfs.Op, name string, n int) error {
 	if op == vfs.OpRemove && path.Base(name) == layout.BootFile && p.degraded.Load() {
 		p.m.volumeFailed.Store(true)
 	}
+	if op == vfs.OpWrite && path.Ext(name) == ".log" && p.degraded.Load() {
+		p.closeHole(path.Base(path.Dir(name)))
+	}
 	return nil
+}
+
+// closeHole notes that the process appends to a log, and so has recovered it. After a
+// disk error, serving does not prove that of every log.
+func (p *process) closeHole(partitionDir string) {
+	p.m.w.mu.Lock()
+	defer p.m.w.mu.Unlock()
+	if tp, ok := layout.ParsePartitionDir(partitionDir); ok && !p.net.dead.Load() {
+		delete(p.m.torn, tp)
+	}
 }
 
 const diskSize = 10 << 30
