@@ -149,9 +149,10 @@ bench-mirror: build
 	BARNABAS_BINARY='$(CURDIR)/bin/barnabas' go test -tags bench -count=1 -timeout 1h -v ./bench -run TestMirrorBeside
 
 # Each part of "make soak" is a target of its own, so that a failure repeats only that part.
-SOAK_FAULTS := $(addprefix soak-faults-,files rollback links stops all)
+SOAK_FAULTS := $(addprefix soak-faults-,files rollback links stops default all)
 SOAK_PROCESSES := $(addprefix soak-test-,$(filter-out simulation,$(patsubst test/%/,%,$(dir $(wildcard test/*/.)))))
-SOAK_PARTS := soak-seeds soak-simulation soak-bank soak-backup $(SOAK_FAULTS) soak-unit $(SOAK_PROCESSES)
+SOAK_PARTS := soak-seeds soak-simulation soak-mutations soak-bank soak-backup soak-slow-disks \
+	$(SOAK_FAULTS) soak-unit $(SOAK_PROCESSES)
 .PHONY: $(SOAK_PARTS)
 soak: cross fuzz $(SOAK_PARTS)
 
@@ -161,17 +162,26 @@ soak-seeds:
 
 soak-simulation:
 	BARNABAS_SIMULATION_SEEDS=300 $(TEST) -run '^TestSimulation$$' ./test/simulation | $(TALLY)
-	BARNABAS_SIMULATION_MIRROR_SEEDS=500 BARNABAS_SIMULATION_SEEDS=10000 BARNABAS_SIMULATION_TIME=1h BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -tags soak -skip '^Test(Bank|Backup)$$' -timeout 5h ./test/simulation | $(TALLY)
+	BARNABAS_SIMULATION_MIRROR_SEEDS=500 BARNABAS_SIMULATION_TIME=1h BARNABAS_SIMULATION_FIRST_SEED=random $(TEST) -tags soak -timeout 3h \
+		-skip '^Test(Simulation|Bank|Backup|RemovedSafeguardsAreFound|SlowDisks)$$' ./test/simulation | $(TALLY)
+soak-mutations:
+	$(TEST) -tags soak -timeout 5h -run '^TestRemovedSafeguardsAreFound$$' ./test/simulation | $(TALLY)
 
 # simulate runs a test of the simulation for some time, from the seed FIRST on, with the faults FAULTS or else all.
 FIRST := random
 FAULTS :=
+TAGS :=
 simulate = BARNABAS_SIMULATION_FAULTS='$(FAULTS)' BARNABAS_SIMULATION_TIME=$(2) BARNABAS_SIMULATION_FIRST_SEED=$(FIRST) \
-	$(TEST) -run '^$(1)$$' -timeout 1h ./test/simulation | $(TALLY)
+	$(TEST) -tags '$(TAGS)' -run '^$(1)$$' -timeout 2h ./test/simulation | $(TALLY)
 soak-bank:
 	$(call simulate,TestBank,30m)
 soak-backup:
 	$(call simulate,TestBackup,30m)
+soak-slow-disks soak-faults-default: TAGS = soak
+soak-slow-disks:
+	$(call simulate,TestSlowDisks,1h)
+soak-faults-default:
+	$(call simulate,TestSimulation,1h)
 soak-faults-files: FAULTS = flip-*,*-segment,lose-epochs,files-*,kill,power-loss
 soak-faults-files:
 	$(call simulate,TestSimulation,20m)
