@@ -180,7 +180,14 @@ func (m *machine) damageLocked(damaged *vfs.Mem) {
 				lost = slices.DeleteFunc(lost, images[id].logLocked(p.partitionID).covers)
 			}
 		}
-		lost = slices.DeleteFunc(lost, w.remote.complete(p.partitionID, nil).covers)
+		remote := w.remote.complete(p.partitionID, nil)
+		holdsRecords := func(id int32) bool { return len(images[id].logLocked(p.partitionID)) > 0 }
+		if slices.ContainsFunc(lost, remote.covers) && slices.ContainsFunc(p.Replicas, holdsRecords) {
+			// While the store is down, only an empty log shows that it ends before its remote records.
+			w.history.add("disk", "the replicas of %v have lost records that only the store still has", p)
+			w.ledger.rollBack(p.partitionID)
+		}
+		lost = slices.DeleteFunc(lost, remote.covers)
 		if len(lost) > 0 {
 			w.history.add("disk", "the last copy of offsets %d-%d of %v is destroyed", lost[0].offset, lost[len(lost)-1].offset, p)
 			w.ledger.destroy(p.partitionID, lost)
