@@ -54,6 +54,9 @@ const (
 	// alsoRaced is the test of test/operations/metrics that runs a broker in its process.
 	alsoRaced = "ScrapesRunAlongside"
 
+	// furtherSeeds repeat the simulation with other seeds and faults, which the race detector makes ten times
+	// as slow. "make soak" runs them with it.
+	furtherSeeds = "TestExtraFaults|TestSeedsThatFailed|TestCoincidencesDeleteNothing"
 	// The simulation's fixed seeds begin at 1. Those of interop follow those of goOnly.
 	goOnlySeeds, interopSeeds = 20, 100
 )
@@ -100,8 +103,11 @@ func plan(packages []testPackage, o options) ([]lane, error) {
 		return []lane{b.all(b.plainTest(), o.jobs, others), b.seeds(1, goOnlySeeds, simulation)}, nil
 	}
 	// A simulated cluster is mostly sequential: a second thread costs half as much CPU time again.
-	simulating := slices.Concat(b.all(append(b.raceTest(), "-cpu=1"), 1, simulation),
-		b.seeds(goOnlySeeds+1, interopSeeds, simulation))
+	simulating := slices.Concat(
+		b.all(append(b.raceTest(), "-cpu=1", "-skip", furtherSeeds), 1, simulation),
+		b.some(b.plainTest(), furtherSeeds, simulation),
+		b.seeds(goOnlySeeds+1, interopSeeds, simulation),
+	)
 	return append(b.interopLanes(others), simulating), nil
 }
 

@@ -76,7 +76,7 @@ func TestTheRaceDetectorRunsWhereOurGoroutinesDo(t *testing.T) {
 		untagged := []testPackage{
 			{path: "internal/new", tests: []string{"TestA", "TestFaultAtEachStep"}, concurrent: true},
 			{path: "internal/codec", tests: []string{"TestB"}},
-			{path: "test/simulation", tests: []string{"TestSimulation", "TestOneFault"}, concurrent: true},
+			{path: "test/simulation", tests: []string{"TestSimulation", "TestOneFault", "TestExtraFaults"}, concurrent: true},
 		}
 		if tier == goOnly {
 			return untagged
@@ -99,6 +99,7 @@ func TestTheRaceDetectorRunsWhereOurGoroutinesDo(t *testing.T) {
 		{"", inProcess[0], "TestKillAtEachStep", 0, 1},
 		{"", "test/simulation", "TestSimulation", 1, 2},
 		{"", "test/simulation", "TestOneFault", 1, 0},
+		{"", "test/simulation", "TestExtraFaults", 0, 1},
 		{"Kill", inProcess[0], "TestKillAtEachStep", 0, 1},
 		{"Kill", inProcess[0], "TestAllocations", 0, 0},
 	} {
