@@ -74,3 +74,54 @@ func TestEachReplicaOfACompactedLogCountsAnAcceptedLoss(t *testing.T) {
 		}
 	}
 }
+
+// The last but one batch takes the offsets of the last, whose own are out of range. Dropping
+// that batch would leave a log that looks whole.
+func TestTwoFlippedOffsetsThatLeaveNoGapAreRepaired(t *testing.T) {
+	peer := filledReplica(t)
+	r := filledReplica(t)
+	r.restart(func() {
+		patch(t, r.fs, segmentFile(0), func(data []byte) []byte {
+			const lowByte = 7 // of the base offset
+			size := len(data) / 10
+			data[8*size+lowByte] ^= 2
+			data[9*size+lowByte] ^= 64
+			return data
+		})
+	})
+	r.scrub()
+	r.wantDamage("0-19")
+	if err := r.repairFrom(); !errors.Is(err, ErrNoIntactCopy) {
+		t.Errorf("a repair without peers: %v", err)
+	}
+	must(t, r.repairFrom(peer))
+	if !bytes.Equal(r.bytes(), peer.bytes()) {
+		t.Error("the logs differ")
+	}
+}
+
+// The CRC covers neither the offset nor the leader epoch, so two faults could hide each other.
+func TestAnyTwoFlippedBitsInASegmentAreRepaired(t *testing.T) {
+	const offsetAt, epochAt, bodyAt = 7, 15, 65 // the first two are the fields' low bytes
+	peer := filledReplica(t)
+	rng := seed(t)
+	for range 100 {
+		r := filledReplica(t)
+		base := 20 + 20*rng.Int64N(4)
+		size := len(readFile(t, r.fs, segmentFile(base))) / 10
+		var bits []int
+		for _, batch := range rng.Perm(10)[:2] {
+			at := []int{offsetAt, offsetAt, epochAt, bodyAt}[rng.IntN(4)]
+			bits = append(bits, 8*(batch*size+at)+rng.IntN(7))
+		}
+		r.restart(func() {
+			r.flip(base, bits[0])
+			r.flip(base, bits[1])
+		})
+		r.scrub()
+		_ = r.repairFrom() // without peers, it must drop nothing
+		if err := r.repairFrom(peer); err != nil || !bytes.Equal(r.bytes(), peer.bytes()) {
+			t.Errorf("bits %v of segment %d, in batches of %d bytes: the logs differ: %v", bits, base, size, err)
+		}
+	}
+}

@@ -183,6 +183,7 @@ func (v *Verifier) Whole(spans manifest.Spans) ([]Extent, error) {
 	n := len(v.Intact)
 	// A short file that has the last offset lacks bytes elsewhere than at its end.
 	thinned := size < spans.Size() && n > 0 && v.Intact[n-1].Limit == size && v.Intact[n-1].End >= spans[len(spans)-1].End
+	holes := v.holes(size, spans.Size())
 	at := Extent{End: v.Base}
 	for i, span := range spans {
 		if at = (Extent{at.Limit, at.Limit + span.Size, at.End, span.End}); !span.Hashed || found[i] == span {
@@ -194,7 +195,10 @@ func (v *Verifier) Whole(spans manifest.Spans) ([]Extent, error) {
 			return nil, err
 		}
 		covered := slices.ContainsFunc(v.Intact, func(e Extent) bool { return e.Pos <= at.Pos && e.Limit >= at.Limit })
-		if foreign || covered || thinned || slices.ContainsFunc(v.unordered, func(e Extent) bool { return e.Pos >= at.Pos && e.Pos < at.Limit }) {
+		unordered := slices.ContainsFunc(v.unordered, func(e Extent) bool { return e.Pos >= at.Pos && e.Pos < at.Limit })
+		// Every hashed batch had offsets. If a hole has none left, a neighbor has taken them.
+		displaced := slices.ContainsFunc(holes, func(h Extent) bool { return h.First >= h.End && h.Pos < at.Limit && h.Limit > at.Pos })
+		if foreign || covered || thinned || unordered || displaced {
 			v.reject(at)
 		}
 	}
