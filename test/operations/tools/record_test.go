@@ -90,6 +90,19 @@ func theirs(t *testing.T, release string, args []string) *exec.Cmd {
 		"-Dlog4j.configuration=file:" + file, "-cp", real.Jars(t, release) + "/*", class}, args[1:]...)...)
 }
 
+// endLines adds the newline that Kafka's reassign-partitions --cancel omits, and ours prints.
+func endLines(lines []string) (ended []string) {
+	const unended = "None of the specified partition moves are active."
+	for _, line := range lines {
+		if rest, ok := strings.CutPrefix(line, unended); ok && rest != "" {
+			ended = append(ended, unended, rest)
+		} else {
+			ended = append(ended, line)
+		}
+	}
+	return ended
+}
+
 // TestRecord checks that Kafka's scripts still print what the sessions hold. With
 // BARNABAS_RECORD it rewrites those whose names contain its value instead.
 func TestRecord(t *testing.T) {
@@ -106,6 +119,7 @@ func TestRecord(t *testing.T) {
 				makeFiles(t, p.dir, s.comments)
 				p.act(t, s.comments)
 				steps[i] = p.run(t, s, theirs(t, releaseOf(file), s.args(p.broker, p.zookeeper, p.dir)))
+				steps[i].out = endLines(steps[i].out)
 				if only == "" {
 					compare(t, s, steps[i])
 				}
