@@ -196,8 +196,11 @@ func (v *Verifier) Whole(spans manifest.Spans) ([]Extent, error) {
 		}
 		covered := slices.ContainsFunc(v.Intact, func(e Extent) bool { return e.Pos <= at.Pos && e.Limit >= at.Limit })
 		unordered := slices.ContainsFunc(v.unordered, func(e Extent) bool { return e.Pos >= at.Pos && e.Pos < at.Limit })
-		// Every hashed batch had offsets. If a hole has none left, a neighbor has taken them.
-		displaced := slices.ContainsFunc(holes, func(h Extent) bool { return h.First >= h.End && h.Pos < at.Limit && h.Limit > at.Pos })
+		// Every hashed batch had offsets. If a hole has none left, a neighbor has taken them,
+		// unless the span reaches into the next segment, which has its own copy.
+		displaced := at.End <= v.End && slices.ContainsFunc(holes, func(h Extent) bool {
+			return h.First >= h.End && h.Pos < at.Limit && h.Limit > at.Pos
+		})
 		if foreign || covered || thinned || unordered || displaced {
 			v.reject(at)
 		}
