@@ -239,6 +239,24 @@ func TestAForeignActiveSegmentIsQuarantined(t *testing.T) {
 	}
 }
 
+// Retention removes the files of a segment some time after the log start offset has passed it.
+func TestAForeignSegmentBelowTheLogStartDoesNotBecomeTheLogEnd(t *testing.T) {
+	for _, batches := range []int64{4, 10, 14} {
+		r := filledReplica(t)
+		r.l.SetHighWatermark(100)
+		_, err := r.l.DeleteRecordsTo(80)
+		must(t, err)
+		r.restart(func() {
+			r.overwrite(60, otherSegment(t, 85, batches, "other"))
+			r.overwrite(80, otherSegment(t, 80, batches, "another"))
+		})
+		must(t, r.l.ready())
+		if r.l.EndOffset() != 80 || !r.l.tailDropped.Load() {
+			t.Errorf("%d batches: the log ends at %d, want 80 and a dropped tail", batches, r.l.EndOffset())
+		}
+	}
+}
+
 func TestTruncationAndCompactionHideNoWrongHeader(t *testing.T) {
 	r := filledReplica(t)
 	r.restart(func() { r.setEpochs(40, 0, 0) })

@@ -170,6 +170,8 @@ func (p *planner) listed(s Segment, last bool) {
 		p.add(s, 0, Restore, "it is missing")
 	case deleted && f.Size == size:
 		p.add(s, f.Size, Serve, "")
+	case deleted && (p.Content.Foreign(f, s.Spans) || p.Content.End(f) > s.End): // the log could end with it
+		p.add(s, f.Size, Quarantine, "it has the batches of another segment")
 	case deleted:
 		p.add(Segment{Base: s.Base}, f.Size, Accept, "")
 	case f.Size < size:

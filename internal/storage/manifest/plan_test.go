@@ -64,6 +64,9 @@ func TestPlan(t *testing.T) {
 			m.Replacement, d.Content = &Segment{Base: 10, End: 30, Spans: Spans{{End: 14, Size: 4}}}, content{swapped: swapped}
 		}
 	}
+	deleting := func(c content) func(*Manifest, *Directory) {
+		return func(m *Manifest, d *Directory) { m.Deleted, d.Content = 20, c }
+	}
 	for _, c := range []struct {
 		name, files string
 		change      func(*Manifest, *Directory)
@@ -90,6 +93,9 @@ func TestPlan(t *testing.T) {
 		{"renamed", "10 30 90", func(_ *Manifest, d *Directory) { d.Content = content{ends: map[int64]int64{90: 30}} }, "10 serve, 20 restore, 30 serve, 90 quarantine"},
 		{"added within", "10 20 25 30 35:0", nil, "10 serve, 20 serve, 25 quarantine, 30 serve, 35 remove"},
 		{"interrupted retention", "20 30", func(m *Manifest, _ *Directory) { m.Deleted = 30 }, "20 serve, 30 serve"},
+		{"deleted and shorter", "10:5 20 30", deleting(content{}), "10 accept, 20 serve, 30 serve"},
+		{"deleted and foreign", "10:5 20 30", deleting(content{foreign: 10}), "10 quarantine, 20 serve, 30 serve"},
+		{"deleted, with later offsets", "10:25", deleting(content{}), "10 quarantine, 20 lose, 30 lose"},
 		{"deleted by the checkpoint", "20 30", func(_ *Manifest, d *Directory) { d.Start = 20 }, "20 serve, 30 serve"},
 		{"skipped", "30", skipping, "10 skip, 20 skip, 30 serve"},
 		{"skipped ones put back", "10 20 30", skipping, "10 inspect?, 20 inspect?, 30 serve"},
@@ -170,6 +176,8 @@ func check(m *Manifest, d Directory, p Plan) string {
 			return "bytes are removed"
 		case !d.Owned && !s.InLog():
 			return "an import rejects a file"
+		case d.Owned && s.InLog() && f.Base == 10 && p.Deleted >= 20 && d.Content.End(f) > 20:
+			return "a deleted segment adds offsets"
 		case s.InLog():
 			last = f.Base
 		}
