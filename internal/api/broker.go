@@ -158,9 +158,12 @@ type Broker struct {
 	work struct {
 		sync.Mutex // guards what follows
 		closed     bool
-		ctx        context.Context
-		cancel     context.CancelFunc
 		running    sync.WaitGroup
+	}
+	lifetime struct {
+		once   sync.Once // sets what follows
+		ctx    context.Context
+		cancel context.CancelFunc
 	}
 	advertised sync.Map // listener names whose address has been logged
 	creating   sync.Map // topics that are being created automatically
@@ -189,23 +192,26 @@ func (b *Broker) Go(f func(ctx context.Context)) bool {
 	if b.work.closed {
 		return false
 	}
-	if b.work.ctx == nil {
-		b.work.ctx, b.work.cancel = context.WithCancel(context.Background())
-	}
-	ctx := b.work.ctx
+	ctx := b.untilClose()
 	b.work.running.Go(func() { f(ctx) })
 	return true
 }
 
-// Close cancels the handlers' goroutines and waits for them. Later requests close
-// their connections.
+// untilClose returns the context that Close cancels. A handler that waits on its
+// connection's goroutine must watch it, because shutdown waits for that goroutine.
+func (b *Broker) untilClose() context.Context {
+	b.lifetime.once.Do(func() { b.lifetime.ctx, b.lifetime.cancel = context.WithCancel(context.Background()) })
+	return b.lifetime.ctx
+}
+
+// Close ends the handlers' waits, cancels their goroutines and waits for those. Later
+// requests close their connections.
 func (b *Broker) Close() {
 	b.work.Lock()
 	b.work.closed = true
-	if b.work.cancel != nil {
-		b.work.cancel()
-	}
 	b.work.Unlock()
+	b.untilClose()
+	b.lifetime.cancel()
 	b.work.running.Wait()
 }
 

@@ -105,7 +105,13 @@ func (b *Broker) addToTransaction(v Verification) []wire.Code {
 		b.Transactions.Do(partition, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {
 			m.Add(v.TransactionalID, v.Producer, v.Partitions, clientAddWait, c, now, out)
 		})
-		return slices.Repeat([]wire.Code{timeoutAs(<-added, wire.CoordinatorNotAvailable)}, len(v.Partitions))
+		code := wire.CoordinatorNotAvailable
+		select {
+		case result := <-added:
+			code = timeoutAs(result, code)
+		case <-b.untilClose().Done():
+		}
+		return slices.Repeat([]wire.Code{code}, len(v.Partitions))
 	}
 	for waited := time.Duration(0); ; waited += brokerAddWait {
 		if codes := b.askVerification(v); codes[0] != wire.ConcurrentTransactions || waited >= clientAddWait {
@@ -139,7 +145,7 @@ func (b *Broker) askVerification(v Verification) []wire.Code {
 	if at == nil || at.Leader < 0 || at.Leader == b.ID { // or this broker does not know yet that it is
 		return fail(wire.CoordinatorNotAvailable)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), b.Config.Load().Duration("request.timeout.ms"))
+	ctx, cancel := context.WithTimeout(b.untilClose(), b.Config.Load().Duration("request.timeout.ms"))
 	defer cancel()
 	codes, err := b.VerifyTransaction(ctx, at.Leader, v)
 	switch {

@@ -280,6 +280,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	b.onClose("server", func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 		defer cancel()
+		defer context.AfterFunc(ctx, b.api.Close)() // the server waits for running handlers
 		if err := s.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			return err
 		}
