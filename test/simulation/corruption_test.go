@@ -197,7 +197,7 @@ func (m *machine) restoreIdentityLocked() {
 func (m *machine) spareCopyLocked(p partition, lost entries) bool {
 	w := m.w
 	var damaged bool
-	w.ledger.update(p.partitionID, func(a *account) { damaged = a.damaged() })
+	w.ledger.update(p.partitionID, func(a *account) { damaged = a.damaged() || a.onlyRemote })
 	if damaged || len(lost) == 0 || len(p.Adding)+len(p.Removing) > 0 || !slices.Contains(p.Replicas, int32(m.host)) {
 		return false
 	}

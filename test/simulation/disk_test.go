@@ -185,7 +185,7 @@ func (m *machine) damageLocked(damaged *vfs.Mem) {
 		if slices.ContainsFunc(lost, remote.covers) && slices.ContainsFunc(p.Replicas, holdsRecords) {
 			// While the store is down, only an empty log shows that it ends before its remote records.
 			w.history.add("disk", "the replicas of %v have lost records that only the store still has", p)
-			w.ledger.rollBack(p.partitionID)
+			w.ledger.update(p.partitionID, func(a *account) { a.onlyRemote = true })
 		}
 		lost = slices.DeleteFunc(lost, remote.covers)
 		if len(lost) > 0 {

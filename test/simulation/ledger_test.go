@@ -64,14 +64,21 @@ type account struct {
 	// After a rollback that cannot be detected, setAside is as good as readable.
 	rolledBack bool
 	setAside   map[placement]bool
+	// onlyRemote is set once faults have left records only in the remote store. A leader with a
+	// shorter log may set those aside.
+	onlyRemote bool
 	// inDoubt belongs to a transaction that was open when a possible loss was reported.
 	inDoubt map[placement]bool
 }
 
 // damaged reports whether faults may have removed committed entries.
-func (a *account) damaged() bool { return len(a.destroyed) > 0 || a.rolledBack }
+func (a *account) damaged() bool {
+	return len(a.destroyed) > 0 || a.rolledBack || a.onlyRemote && len(a.setAside) > 0
+}
 
-func (a *account) excused(p placement) bool { return a.destroyed[p] || a.rolledBack && a.setAside[p] }
+func (a *account) excused(p placement) bool {
+	return a.destroyed[p] || (a.rolledBack || a.onlyRemote) && a.setAside[p]
+}
 
 // policy is a topic's stored retention during some time.
 type policy struct {
