@@ -45,11 +45,7 @@ func TestCoordinatorTopicsCannotGrow(t *testing.T) {
 	real.Until(t, time.Minute, "the assignment is "+stored, func() bool { // the write follows the log line
 		return strings.Contains(barnabas(t, "zookeeper-shell", connect, "get", path), stored)
 	})
-	admin := kadm.NewClient(c.client())
 	for i := range 20 {
-		found, err := admin.FetchOffsets(deadline(t), fmt.Sprint("group-", i))
-		if o, _ := found.Lookup("t", 0); err != nil || o.At != 7 {
-			t.Errorf("group-%d: offset %d, %v", i, o.At, err)
-		}
+		c.wantCommitted(fmt.Sprint("group-", i), "t", 7)
 	}
 }

@@ -4,6 +4,7 @@ package safeguards
 
 import (
 	"context"
+	"errors"
 	"os/exec"
 	"slices"
 	"strings"
@@ -13,6 +14,8 @@ import (
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -86,6 +89,22 @@ func (c *cluster) createTopic(topic string, replicas []int32, configs ...string)
 func (c *cluster) untilISR(topic string, leader int32, size int) {
 	c.t.Helper()
 	load.UntilEach(c.t, c.admin, 0, topic, 1, "the expected leader and ISR", func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader == leader && len(p.ISR) == size })
+}
+
+// wantCommitted checks a group's offset of partition 0. The client does not retry a FindCoordinator
+// that fails because a broker that has just started has no metadata yet.
+func (c *cluster) wantCommitted(group, topic string, want int64) {
+	c.t.Helper()
+	admin := kadm.NewClient(c.client())
+	var fetched kadm.OffsetResponses
+	var err error
+	real.Until(c.t, time.Minute, "the coordinator of "+group+" is available", func() bool {
+		fetched, err = admin.FetchOffsets(deadline(c.t), group)
+		return !errors.Is(err, kerr.CoordinatorNotAvailable)
+	})
+	if o, _ := fetched.Lookup(topic, 0); err != nil || o.At != want {
+		c.t.Errorf("%s: fetched %+v, %v; want offset %d", group, o, err, want)
+	}
 }
 
 func (c *cluster) produce(client *kgo.Client, records ...*kgo.Record) {

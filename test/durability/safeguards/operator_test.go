@@ -158,10 +158,7 @@ func TestOffsetsAreServedFromALogWhoseOldSegmentsWereRemovedUnderKafka(t *testin
 
 	real.Barnabas(t, 2, "zookeeper.connect="+c.zookeeper, "log.dirs="+kafka.Dir, "inter.broker.protocol.version=3.9")
 	c.untilISR("__consumer_offsets", 2, 1)
-	fetched, err := kadm.NewClient(c.client()).FetchOffsets(deadline(t), "group2") // the broker has a new address
-	if o, _ := fetched.Lookup("orders", 0); err != nil || o.At != 59 {
-		t.Errorf("fetched %+v, %v; want offset 59", o, err)
-	}
+	c.wantCommitted("group2", "orders", 59)
 }
 
 func TestSegmentsThatExpiredDuringARollbackAreNoDamage(t *testing.T) {
