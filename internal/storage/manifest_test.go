@@ -120,6 +120,26 @@ func TestAMissingPrefixWaitsAMinuteForAnAbsentReplicaAndIsCopiedWhenItReturns(t 
 	}
 }
 
+// Skipping the segment would make the other replica give up the only copy of its first records.
+func TestAMissingPrefixOfWhichOnlyALaggingReplicaHasAPartWaitsForTheOperator(t *testing.T) {
+	for _, policy := range []string{"delete", "compact"} {
+		r, lagging := filledReplica(t), filledReplica(t)
+		must(t, lagging.l.TruncateTo(10))
+		r.l.SetConfig(topicConfig(t, "cleanup.policy", policy, "retention.ms", "-1"))
+		r.takeAway(0)
+		r.c.advance(time.Hour)
+		if err := r.repairFrom(lagging); !errors.Is(err, ErrNoIntactCopy) {
+			t.Fatalf("%s: the repair returns %v", policy, err)
+		}
+		r.wantDamage("0-19")
+		r.l.AcceptLoss(wire.Loss{First: 0, End: 20})
+		must(t, r.repairFrom(lagging))
+		if r.wantDamage(""); len(readAll(t, r.l, 0, 100, 1000)) != 90 {
+			t.Errorf("%s: want all records but those at 10-19", policy)
+		}
+	}
+}
+
 func TestRestoredSegmentsThatWereDeletedAreQuarantinedForGood(t *testing.T) {
 	r := filledReplica(t)
 	old := readFile(t, r.fs, segmentFile(0))

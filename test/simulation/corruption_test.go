@@ -201,6 +201,11 @@ func (m *machine) spareCopyLocked(p partition, lost entries) bool {
 	if damaged || len(lost) == 0 || len(p.Adding)+len(p.Removing) > 0 || !slices.Contains(p.Replicas, int32(m.host)) {
 		return false
 	}
+	// Only a log that goes on can show that the cleaner has emptied the offsets after lost.
+	own, last := m.imageLocked().logLocked(p.partitionID), lost[len(lost)-1].offset
+	if i, _ := own.search(last + 1); i < len(own) && own[i].offset > last+1 {
+		last = own[i].offset
+	}
 	for _, id := range p.Replicas {
 		other := w.machines[id-1]
 		// A compacted log may have to be copied whole, from one replica.
@@ -214,7 +219,7 @@ func (m *machine) spareCopyLocked(p partition, lost entries) bool {
 			}
 			return log.covers(e)
 		}
-		if !slices.ContainsFunc(lost, func(e entry) bool { return !holds(e) }) {
+		if i, _ := log.search(last); i < len(log) && !slices.ContainsFunc(lost, func(e entry) bool { return !holds(e) }) {
 			w.must(other.disk.SyncAll("/"))
 			m.tampered[p.partitionID], w.tampered = true, true
 			return true
