@@ -143,20 +143,25 @@ func (m *Manager) resolve(d *idDoubt, v verdict) bool {
 func (m *Manager) askPeers(ctx context.Context, d *idDoubt) (v verdict) {
 	p := newPartition(m, d.log.Partition(), nil)
 	for _, id := range without(d.view.Replicas, []int32{m.o.BrokerID}) {
-		if v < sameTopic {
-			v = max(v, d.compare(p.newRepairPeer(ctx, id)))
+		peer := p.newRepairPeer(ctx, id)
+		// Without a leader no high watermark rises, and the election may be waiting for this log.
+		if v = max(v, d.compare(peer, false)); v != sameTopic && d.compare(peer, true) == sameTopic {
+			v = sameTopic
+		}
+		if peer.conn.Close(); v == sameTopic {
+			break
 		}
 	}
 	return v
 }
 
-// compare looks for a common batch from the log's end backwards, in doubling steps.
-func (d *idDoubt) compare(peer *repairPeer) (v verdict) {
-	defer peer.conn.Close()
+// compare looks for a common batch from the log's end backwards, in doubling steps. With
+// uncommitted, the only verdict that holds is sameTopic.
+func (d *idDoubt) compare(peer *repairPeer, uncommitted bool) (v verdict) {
 	start := d.log.StartOffset()
 	last := max(d.log.EndOffset()-1, start)
 	for offset := last; ; offset = max(offset-max(last-offset, 1), start) {
-		set, err := peer.fetch(d.id, offset)
+		set, err := peer.fetch(d.id, offset, uncommitted)
 		if err != nil && !errors.Is(err, wire.OffsetOutOfRange) && !errors.Is(err, storage.ErrPeerDamaged) {
 			return undecided
 		}

@@ -66,13 +66,14 @@ func (r *repairPeer) identify(request *kmsg.FetchRequest) {
 // Fetch names the topic by its id if the inter-broker protocol allows that.
 func (r *repairPeer) Fetch(offset int64) ([]byte, error) {
 	if r.p.m.cluster.IBP.Fetch() < 13 {
-		return r.fetch(wire.UUID{}, offset)
+		return r.fetch(wire.UUID{}, offset, false)
 	}
-	return r.fetch(r.p.log.TopicID(), offset)
+	return r.fetch(r.p.log.TopicID(), offset, false)
 }
 
-// fetch names the topic by an id, unless that is zero.
-func (r *repairPeer) fetch(id wire.UUID, offset int64) ([]byte, error) {
+// fetch names the topic by an id, unless that is zero. With uncommitted, it reads beyond the peer's
+// high watermark.
+func (r *repairPeer) fetch(id wire.UUID, offset int64, uncommitted bool) ([]byte, error) {
 	part := kmsg.NewFetchRequestTopicPartition()
 	part.Partition, part.FetchOffset, part.PartitionMaxBytes = r.p.Index, offset, repairFetchBytes
 	request := kmsg.NewPtrFetchRequest()
@@ -81,6 +82,9 @@ func (r *repairPeer) fetch(id wire.UUID, offset int64) ([]byte, error) {
 	request.Topics = []kmsg.FetchRequestTopic{{Topic: r.p.Topic, TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
 	if request.SetVersion(11); !id.IsZero() {
 		request.SetVersion(13)
+	}
+	if uncommitted {
+		request.UnknownTags.Set(wire.UncommittedTag, nil)
 	}
 	response, err := r.request(func(v *peer.Versions) (kmsg.Request, error) {
 		r.identify(request)

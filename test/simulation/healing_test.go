@@ -3,6 +3,7 @@ package simulation
 import (
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -292,6 +293,35 @@ func TestCorruptTopicIDOfTheLastInSyncReplicaWithoutCommonRecords(t *testing.T) 
 		wait(w.ctx, 20*time.Second)
 		w.startUp(victim)
 		c.verify()
+		return nil
+	})
+}
+
+// The election waits for the log to be identified, and no high watermark rises without a leader.
+func TestCorruptTopicIDOfAnUnlistedLogHealsWithoutALeader(t *testing.T) {
+	onIdleCluster(t, 1, func(c *client) error {
+		w := c.w
+		p, replicas := w.replicasOf(eventsTopic)
+		c.write(p, 1, 0)
+		victim, others := replicas[0], replicas[1:]
+		w.shutDown(others...)
+		w.shutDown(victim)
+		victim.editTopicID(p, unrelatedID)
+		logDir := path.Dir(victim.partitionFiles(p, "partition.metadata")[0])
+		w.mu.Lock()
+		victim.removeMatchingLocked(logDir, "barnabas*") // a new log has no manifest after a crash
+		for _, m := range others {
+			for _, dir := range m.dirs {
+				for _, name := range m.filesLocked(dir, "replication-offset-checkpoint", "recovery-point-offset-checkpoint") {
+					m.overwriteLocked(name, "corrupt")
+				}
+			}
+		}
+		w.mu.Unlock()
+		w.startUp(replicas...)
+		if c.verify(); w.strays() > 0 {
+			return fmt.Errorf("the log of %v was set aside", p)
+		}
 		return nil
 	})
 }
