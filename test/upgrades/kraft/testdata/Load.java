@@ -2,6 +2,7 @@ import java.time.Duration;
 import java.util.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.*;
 
 /** Writes transactions until standard input ends. Two groups must get each record once, in order. */
@@ -37,12 +38,20 @@ public class Load {
             "group.protocol", protocol, "isolation.level", "read_committed", "auto.offset.reset", "earliest",
             "enable.auto.commit", false, "default.api.timeout.ms", PATIENCE_MS, "max.poll.interval.ms", PATIENCE_MS);
         try (var consumer = new KafkaConsumer<>(config, new LongDeserializer(), new LongDeserializer())) {
-            consumer.subscribe(List.of("java"));
+            // The client may rejoin after an outage, in which its last asynchronous commit has failed.
+            consumer.subscribe(List.of("java"), new ConsumerRebalanceListener() {
+                public void onPartitionsAssigned(Collection<TopicPartition> partitions) {}
+
+                public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
+                    consumer.commitSync();
+                }
+            });
             long[] next = new long[PARTITIONS];
             for (int ended = 0; ended < PARTITIONS; ) {
                 var records = consumer.poll(Duration.ofSeconds(1));
                 for (var r : records) {
-                    if (r.value() != next[r.partition()]++) throw new AssertionError(protocol + " did not expect " + r);
+                    long expected = next[r.partition()]++;
+                    if (r.value() != expected) throw new AssertionError(protocol + " expected " + expected + " in " + r);
                     if (r.partition() == 0 && r.value() == 3) System.out.println(protocol + " is consuming");
                     if (r.key() == END) ended++;
                 }
