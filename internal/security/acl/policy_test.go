@@ -79,6 +79,7 @@ func FuzzPermitted(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte, allowIfNoACL bool) {
 		names := []string{"*", "a", "ab", "abc", "b"}
 		p, lists := NewPolicy(nil, allowIfNoACL), map[Pattern]List{}
+		data = data[:min(len(data), 300)] // each step compiles a longer list, and the fuzzer has a timeout
 		for ; len(data) >= 3; data = data[3:] {
 			pattern := Pattern{Topic, Literal + PatternType(data[0]%2), names[data[0]/2%5]}
 			e := Entry{[]string{alice.Principal, AnyUser, "User:bob"}[data[1]%3], []string{"*", alice.Host, "::1"}[data[1]/3%3],
