@@ -18,7 +18,7 @@ const (
 	// maxUnreplicated bounds how far a leader copies ahead of its ISR: at most twice as many bytes.
 	maxUnreplicated = 16 << 20
 	// shorterGrace is how long a source may be shorter than its copy before the partition stops.
-	// A new leader's high watermark can be behind for a moment.
+	// A new leader may still adopt the records of a follower.
 	shorterGrace = 5 * time.Second
 	// stoppedInterval is how often a stopped partition is compared with its source.
 	stoppedInterval = 2 * time.Second
@@ -135,7 +135,7 @@ func (c *partitionCopy) nextOffset() int64 {
 	if c.verified {
 		return max(c.Log().EndOffset(), c.resumeAt)
 	}
-	if c.empty() {
+	if c.empty() || !c.shorterSince.IsZero() { // the latter shows whether the source's log reaches as far
 		return c.Log().EndOffset()
 	}
 	return c.Log().EndOffset() - 1
@@ -172,9 +172,13 @@ func (c *partitionCopy) receive(offset int64, chunk Chunk) error {
 	}
 	end, now := c.Log().EndOffset(), time.Now()
 	if chunk.End < end {
-		return c.sourceIsShorter(chunk.End, now)
+		return c.sourceIsShorter(chunk, now)
 	}
-	if c.shorterSince = (time.Time{}); !c.verified {
+	if !c.shorterSince.IsZero() { // the next read is for verify
+		c.shorterSince, c.verified = time.Time{}, false
+		return nil
+	}
+	if !c.verified {
 		if err := c.verify(offset, chunk.Start, set); err != nil || !c.verified {
 			return err
 		}
@@ -313,15 +317,16 @@ func (p *progress) lag(committed int64, now time.Time) (records int64, age time.
 	return max(p.sourceEnd-committed, 0), now.Sub(complete)
 }
 
-func (c *partitionCopy) sourceIsShorter(sourceEnd int64, now time.Time) error {
-	err := fmt.Errorf("the source ends at offset %d, before the copy", sourceEnd)
-	if c.shorterSince.IsZero() {
+// sourceIsShorter stops the partition, unless only the source's high watermark is behind. That of
+// a new leader stays so while its ISR is below min.insync.replicas.
+func (c *partitionCopy) sourceIsShorter(chunk Chunk, now time.Time) error {
+	if c.shorterSince.IsZero() || chunk.Uncommitted {
 		c.shorterSince = now
 	}
 	if now.Sub(c.shorterSince) < shorterGrace {
-		return err
+		return fmt.Errorf("the source's high watermark is %d, before the end of the copy", chunk.End)
 	}
-	c.stop(fmt.Sprintf("the source was truncated to offset %d", sourceEnd))
+	c.stop(fmt.Sprintf("the source was truncated to offset %d", chunk.End))
 	c.verified, c.retryAt = false, now.Add(stoppedInterval)
 	return nil
 }

@@ -68,7 +68,9 @@ type Chunk struct {
 	// if the offset is outside of [Start, End). The receiver modifies it and does not keep it.
 	Batches    []byte
 	Start, End int64
-	Err        error
+	// Uncommitted is set if the offset is beyond End, and the source's log reaches it nevertheless.
+	Uncommitted bool
+	Err         error
 }
 
 // Group has the committed offsets of a consumer group, or the start offsets of a share group.

@@ -191,12 +191,13 @@ func (s *session) receive(response *kmsg.FetchResponse,
 				outside = append(outside, c.Position)
 				continue
 			}
-			deliver(c.index, mirror.Chunk{Batches: p.RecordBatches, Start: c.start, End: c.end, Err: sourceError(p.ErrorCode)})
+			deliver(c.index, mirror.Chunk{Batches: p.RecordBatches, Start: c.start, End: c.end,
+				Uncommitted: c.known && c.Offset > c.end, Err: sourceError(p.ErrorCode)})
 		}
 	}
 	for _, c := range s.partitions {
 		if c.received != s.round && c.known && response.ThrottleMillis == 0 { // it is unchanged
-			deliver(c.index, mirror.Chunk{Start: c.start, End: c.end})
+			deliver(c.index, mirror.Chunk{Start: c.start, End: c.end, Uncommitted: c.Offset > c.end})
 		}
 	}
 	return outside, nil
