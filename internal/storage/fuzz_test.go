@@ -289,7 +289,9 @@ func checkLog(t *testing.T, b []byte, sameCache bool) {
 	_, _, _ = l.MaxTimestamp()
 	_, err := l.AbortedTransactions(0, end)
 	must(t, err)
-	info := appendPlain(t, l, 1, 9000, "more")
+	// As a leader does, it appends in no earlier epoch than the log has.
+	info, err := l.Append(AppendRequest{Records: plain(t, 1, 9000, "more"), LeaderEpoch: max(l.LatestEpoch(), 0), LogAppendTime: -1})
+	must(t, err)
 	if info.FirstOffset != end || checkedEnd(t, l) != end+1 {
 		t.Fatal(info, end)
 	}
