@@ -20,9 +20,12 @@ func (m *Manager) Capacity() (cordoned, full bool) {
 	}
 	var size int64
 	for _, l := range m.Logs() {
-		size += l.Size()
+		stats, _ := l.Stats() // unlike Size, it loads no idle log; an unusable one counts as empty
+		if size += stats.Size; size >= significantLogs {
+			return false, true
+		}
 	}
-	return false, size >= significantLogs
+	return false, false
 }
 
 func (m *Manager) aboveLimit(d *logDir) bool {

@@ -128,7 +128,8 @@ func TestIDsStayTextAndADisconnectIsLoggedAsSuch(t *testing.T) {
 }
 
 func TestAScrapeOpensNoIdleLog(t *testing.T) {
-	b := startWithTopic(t, "log.segment.bytes=2000")
+	// Above the disk limit, the broker also adds up the sizes of its logs.
+	b := startWithTopic(t, "log.segment.bytes=2000", "balance.disk.limit.percent=10")
 	produce(t, b.Addr, "orders", 10)
 	commit(t, b.Addr, "billing", "orders", 12)
 	raw.Ask[kmsg.Response](t, b.Addr, &kmsg.DeleteRecordsRequest{TimeoutMillis: 30000, Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: "orders",
