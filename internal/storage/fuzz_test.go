@@ -256,12 +256,16 @@ func FuzzLog(f *testing.F) {
 		if len(b) > 64<<10 {
 			return
 		}
-		if sum { // what lies behind a checksum that is right
-			b = bytes.Clone(b)
-			for s := record.Split(b); s.Next(); {
-				if e := s.Batch(); e.Magic() == 2 {
-					binary.BigEndian.PutUint32(e[17:], crc32.Checksum(e[21:], segment.Castagnoli))
-				}
+		b = bytes.Clone(b)
+		for s, epoch := record.Split(b), int32(-1); s.Next(); {
+			e := s.Batch()
+			if e.Magic() != 2 {
+				continue
+			}
+			epoch = max(epoch, e.LeaderEpoch()) // descending epochs are damage, which is reported and not cut
+			e.SetLeaderEpoch(epoch)
+			if sum { // what lies behind a checksum that is right
+				binary.BigEndian.PutUint32(e[17:], crc32.Checksum(e[21:], segment.Castagnoli))
 			}
 		}
 		checkLog(t, b, sameCache)

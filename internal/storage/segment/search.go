@@ -52,7 +52,7 @@ func (s *Segment) LargestFrom(start, limit int64) (largest int64, err error) {
 		}
 		return b.Each(0, func(r *record.Record) error {
 			if r.Offset >= start { // a batch that compaction emptied keeps its timestamp
-				largest = max(largest, r.Timestamp)
+				largest = max(largest, min(r.Timestamp, b.MaxTimestamp())) // SearchTime goes by the header
 			}
 			return nil
 		})
