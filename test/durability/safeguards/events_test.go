@@ -28,9 +28,7 @@ func TestLogTellsWhyAReplicaLeftTheISR(t *testing.T) {
 	c.produce(producer, kgo.StringRecord("v"))
 
 	follower.Signal(syscall.SIGSTOP)
-	for range 3 { // the signal takes a moment
-		c.produce(producer, kgo.StringRecord("v"))
-	}
+	c.produce(producer, kgo.StringRecord("v"))
 	untilLogged(t, leader, "follower is lagging", "partition=t-0", "replica=2", "since_last_fetch=")
 	untilLogged(t, leader, "ISR shrink", "partition=t-0", "removed=[2]", "replica.lag.time.max.ms")
 	follower.Signal(syscall.SIGCONT)

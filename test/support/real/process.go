@@ -202,10 +202,14 @@ func (p *Process) Output() string { return p.log.String() }
 // Done is closed when the program has ended.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
-// Signal sends a signal to the program.
+// Signal sends a signal to the program. For SIGSTOP it waits until the program has
+// stopped: on a busy machine, its threads can serve several more requests.
 func (p *Process) Signal(s os.Signal) {
 	if err := p.cmd.Process.Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		p.t.Errorf("%s: signal %v: %v", p.name, s, err)
+	}
+	if s == syscall.SIGSTOP {
+		Until(p.t, time.Minute, p.name+" stops", func() bool { return stopped(p.PID()) })
 	}
 }
 
