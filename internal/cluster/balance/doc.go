@@ -28,8 +28,9 @@
 // A partition's replicas per rack differ by at most one, where the racks have enough
 // brokers. So do the brokers' replica counts, per topic and in total, where racks and disks
 // allow. Swapping large replicas for small ones brings brokers within 10% (or 256 MiB) of
-// the mean size. Leaders are evened out by reordering replicas. Directories get bytes in
-// proportion to the size of their disks.
+// the mean size. Leaders are evened out by reordering replicas, so partitions with one
+// replica can leave the totals uneven. Directories get bytes in proportion to the size of
+// their disks.
 //
 // A new topic avoids cordoned brokers and those that have filled their disks, and gives its
 // remainders to the brokers with the fewest replicas. Added partitions continue Kafka's

@@ -95,6 +95,22 @@ func (c *Cluster) counts() (replicas, leaders map[string][]int) {
 	return replicas, leaders
 }
 
+// fewestLeaders returns how many partitions a broker must lead while each topic's leaders are
+// even: its share of each topic, or more where it has the only replicas.
+func (c *Cluster) fewestLeaders(broker int) (sum int) {
+	partitions, alone := map[string]int{}, map[string]int{}
+	for _, p := range c.Partitions {
+		partitions[p.Topic]++
+		if slices.Equal(p.Replicas, []int32{int32(broker)}) {
+			alone[p.Topic]++
+		}
+	}
+	for topic, n := range partitions {
+		sum += max(n/len(c.Brokers), alone[topic])
+	}
+	return sum
+}
+
 func spread(counts []int) int { return slices.Max(counts) - slices.Min(counts) }
 
 func (c *Cluster) racksOf(ids []int32) int {
@@ -175,7 +191,11 @@ func TestRebalanceEvensOutWithFewMoves(t *testing.T) {
 		c.apply(plan)
 		replicas, leaders := c.counts()
 		for topic := range replicas {
-			if spread(replicas[topic]) > 1 || spread(leaders[topic]) > 2 {
+			uneven := spread(leaders[topic]) > 2
+			if most := slices.Max(leaders[""]); uneven && topic == "" {
+				uneven = most > c.fewestLeaders(slices.Index(leaders[""], most))+1
+			}
+			if spread(replicas[topic]) > 1 || uneven {
 				t.Errorf("topic %q: replicas %v, leaders %v", topic, replicas[topic], leaders[topic])
 			}
 		}
