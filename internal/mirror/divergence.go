@@ -83,6 +83,9 @@ func (c *partitionCopy) checkCopied(ctx context.Context, reader Reader, end int6
 		return err == nil, err
 	}
 	chunk, err := c.readOne(ctx, reader, offset)
+	if err == nil && chunk.End < end {
+		_, err = c.sourceBounds(ctx, reader)
+	}
 	if err != nil {
 		return false, err
 	}
@@ -93,10 +96,24 @@ func (c *partitionCopy) checkCopied(ctx context.Context, reader Reader, end int6
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if result == identical { // a new leader's high watermark was behind
+	if result == identical { // a new leader has adopted the records of a follower
 		c.mu.StopReason = ""
 	}
 	return c.mu.StopReason == "", nil
+}
+
+// sourceBounds returns the source's bounds, or an error while only its high watermark is before the
+// end of this log: both may have the records in between, which cannot be read yet.
+func (c *partitionCopy) sourceBounds(ctx context.Context, reader Reader) (Chunk, error) {
+	chunk, err := c.readOne(ctx, reader, c.Log().EndOffset())
+	if err == nil && chunk.Uncommitted {
+		err = highWatermarkBehind(chunk.End)
+	}
+	return chunk, err
+}
+
+func highWatermarkBehind(offset int64) error {
+	return fmt.Errorf("the source's high watermark is %d, before the end of the copy", offset)
 }
 
 // readOne returns the source's bounds, and its batch at an offset within them.
@@ -118,7 +135,7 @@ func (c *partitionCopy) readOne(ctx context.Context, reader Reader, offset int64
 
 // findCommon returns the offset after the last batch that both logs are known to have, or 0.
 func (c *partitionCopy) findCommon(ctx context.Context, reader Reader) (int64, error) {
-	bounds, err := c.readOne(ctx, reader, c.Log().EndOffset())
+	bounds, err := c.sourceBounds(ctx, reader)
 	if err != nil {
 		return -1, err
 	}

@@ -324,7 +324,7 @@ func (c *partitionCopy) sourceIsShorter(chunk Chunk, now time.Time) error {
 		c.shorterSince = now
 	}
 	if now.Sub(c.shorterSince) < shorterGrace {
-		return fmt.Errorf("the source's high watermark is %d, before the end of the copy", chunk.End)
+		return highWatermarkBehind(chunk.End)
 	}
 	c.stop(fmt.Sprintf("the source was truncated to offset %d", chunk.End))
 	c.verified, c.retryAt = false, now.Add(stoppedInterval)
