@@ -68,6 +68,9 @@ func (l *Log) MaxTimestamp() (at TimestampOffset, found bool, err error) {
 			if err != nil {
 				return TimestampOffset{}, false, err
 			}
+			if left >= max(most, 0) { // the search has skipped it
+				return TimestampOffset{}, false, fmt.Errorf("%w: the time index of %s", ErrDamaged, seg.Path())
+			}
 			largest[best] = min(left, most-1)
 		}
 	})

@@ -14,17 +14,9 @@ var errFound = errors.New("found")
 // SearchTime finds the first record at or after start with a timestamp of at
 // least ts, among the first limit bytes. It calls visit for each batch that it reads.
 func (s *Segment) SearchTime(ts, start, limit int64, visit func(*Scanner)) (TimestampOffset, bool, error) {
-	if err := s.CheckIndexes(); err != nil {
-		return TimestampOffset{}, false, err
-	}
-	from := start
-	var e [TimeEntry]byte
-	ok, err := s.Times.floor(TimestampOf, ts-1, e[:])
+	from, err := s.skipOlder(ts, start, limit)
 	if err != nil {
-		return TimestampOffset{}, false, Stale(err)
-	}
-	if ok { // up to this offset all are older than ts
-		from = max(from, s.Base+int64(binary.BigEndian.Uint32(e[8:])))
+		return TimestampOffset{}, false, err
 	}
 	at, found := TimestampOffset{}, false
 	err = s.scanFrom(from, limit, func(sc *Scanner) error {
@@ -36,6 +28,29 @@ func (s *Segment) SearchTime(ts, start, limit int64, visit func(*Scanner)) (Time
 		return err
 	})
 	return at, found, err
+}
+
+// skipOlder returns an offset, at least start, below which all records from start on are
+// older than ts. The time index has no checksum, so an entry counts only if its batch has
+// its timestamp.
+func (s *Segment) skipOlder(ts, start, limit int64) (int64, error) {
+	if err := s.CheckIndexes(); err != nil {
+		return 0, err
+	}
+	var e [TimeEntry]byte
+	ok, err := s.Times.floor(TimestampOf, ts-1, e[:])
+	offset := s.Base + int64(binary.BigEndian.Uint32(e[8:]))
+	if err != nil || !ok || offset <= start {
+		return start, Stale(err)
+	}
+	from := start
+	err = s.scanFrom(offset, limit, func(sc *Scanner) error {
+		if sc.Header.MaxTimestamp() == TimestampOf(e[:]) {
+			from = offset
+		}
+		return errFound
+	})
+	return from, err
 }
 
 // LargestFrom returns the largest timestamp at or after an offset, among the
