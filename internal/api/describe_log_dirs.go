@@ -40,8 +40,12 @@ func handleDescribeLogDirs(b *Broker, q *Request) {
 	byDir := map[string][]described{}
 	for _, l := range b.Storage.Logs() {
 		if in.Topics == nil || wanted[l.Partition()] {
+			stats, usable := l.Stats() // unlike Size, it loads no idle log
+			if !usable {
+				stats.Size = l.Size()
+			}
 			// The lag is how far it is behind the high watermark.
-			byDir[l.Dir()] = append(byDir[l.Dir()], described{l.Partition(), l.Size(), max(0, l.HighWatermark()-l.EndOffset()), false})
+			byDir[l.Dir()] = append(byDir[l.Dir()], described{l.Partition(), stats.Size, max(0, l.HighWatermark()-l.EndOffset()), false})
 		}
 	}
 	for _, f := range b.Storage.Futures() {

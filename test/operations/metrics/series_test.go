@@ -148,6 +148,14 @@ func TestAScrapeOpensNoIdleLog(t *testing.T) {
 	if open := openFiles(b, "/orders-0/"); len(open) > 0 {
 		t.Errorf("open after a scrape: %v", open)
 	}
+	dirs := raw.Ask[*kmsg.DescribeLogDirsResponse](t, b.Addr, &kmsg.DescribeLogDirsRequest{
+		Topics: []kmsg.DescribeLogDirsRequestTopic{{Topic: "orders", Partitions: []int32{0}}}})
+	if p := dirs.Dirs[0].Topics[0].Partitions[0]; float64(p.Size) != want["kafka_log_log_size"+partition] || p.OffsetLag != 0 {
+		t.Errorf("DescribeLogDirs: %+v", p)
+	}
+	if open := openFiles(b, "/orders-0/"); len(open) > 0 {
+		t.Errorf("open after DescribeLogDirs: %v", open)
+	}
 }
 
 func openFiles(b broker, containing string) (paths []string) {
