@@ -47,12 +47,15 @@ func (ld *loader) useListedEpochs(m *manifest.Manifest) {
 	}
 }
 
-// epochsContradicted reports whether a batch beside one of the newest entries, in the offsets
-// [from, end), has another epoch.
+// epochsContradicted reports whether a batch beside one of the newest entries or before the first,
+// in the offsets [from, end), has another epoch.
 func (ld *loader) epochsContradicted(segs []*segment.Segment, from, end int64) bool {
 	epochs := &ld.log.epochs
 	entries := epochs.All()
 	offsets := []int64{end - 1}
+	if epochs.ForOffset(from) < 0 { // a manifest has no epoch if all its records were deleted
+		offsets = append(offsets, from)
+	}
 	for _, e := range entries[max(len(entries)-verifiedEpochs, 0):] {
 		offsets = append(offsets, max(e.Start-1, from), max(e.Start, from))
 	}

@@ -461,11 +461,14 @@ func TestRandomOperationsEqualANaiveLog(t *testing.T) {
 		runs = n
 	}
 	first := testseed.New(t)
+	seeds := []uint64{6267530935952248729} // lost the first epoch after DeleteRecords up to the manifest's end
 	if testseed.Given() {
-		runs = 1
+		seeds, runs = nil, 1
 	}
 	for i := range uint64(runs) {
-		seed := first + i
+		seeds = append(seeds, first+i)
+	}
+	for _, seed := range seeds {
 		ok := t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 2))
 			pick := func(values ...string) string { return values[rng.IntN(len(values))] }
