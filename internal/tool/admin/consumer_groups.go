@@ -130,6 +130,11 @@ func runConsumerGroups(c *cli.Call) error {
 	if err := checkGroups(c); err != nil {
 		return err
 	}
+	if !c.Script { // Kafka's script ignores the option, and deletes
+		if err := c.Args.Exclude("dry-run", "delete", "delete-offsets"); err != nil {
+			return err
+		}
+	}
 	states, types, err := listFilters(c)
 	if err != nil {
 		return err

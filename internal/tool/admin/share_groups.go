@@ -80,6 +80,11 @@ func runShareGroups(c *cli.Call) error {
 	if err := checkShareGroups(c.Args); err != nil {
 		return err
 	}
+	if !c.Script { // Kafka's script ignores the option, and deletes
+		if err := c.Args.Exclude("dry-run", "delete", "delete-offsets"); err != nil {
+			return err
+		}
+	}
 	if _, _, err := c.Args.Integer("timeout", 32); err != nil {
 		return err
 	}
