@@ -45,6 +45,7 @@ var layers = []string{
 	"internal/registry",
 	"internal/diagnosis",
 	"internal/metrics",
+	"internal/operation",
 	"internal/declare",
 	"internal/broker",
 	"internal/launch",

@@ -1,0 +1,56 @@
+package operation
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// BrokerError is an error code and message from a broker's response.
+type BrokerError struct {
+	Code    *kerr.Error
+	Message string
+}
+
+// Error returns the broker's message, or else the code's description.
+func (e *BrokerError) Error() string {
+	if e.Message != "" {
+		return e.Message
+	}
+	return e.Code.Description
+}
+
+// Unwrap returns the code.
+func (e *BrokerError) Unwrap() error { return e.Code }
+
+// ResponseError turns a code and message of a response into an error, nil for none.
+func ResponseError(code int16, message *string) error {
+	if code == 0 {
+		return nil
+	}
+	e := &BrokerError{Code: kerr.TypedErrorForCode(code)}
+	if message != nil {
+		e.Message = *message
+	}
+	return e
+}
+
+// WithMessage attaches a broker's message to an error of kadm's results.
+func WithMessage(err error, message string) error {
+	var code *kerr.Error
+	if errors.As(err, &code) {
+		return &BrokerError{Code: code, Message: message}
+	}
+	return err
+}
+
+// LacksAPI reports whether a broker does not have the API that was called. kgo exports no error for it.
+func LacksAPI(err error) bool {
+	if err == nil {
+		return false
+	}
+	text := err.Error()
+	return errors.Is(err, kerr.UnsupportedVersion) || strings.Contains(text, "broker is too old") ||
+		strings.Contains(text, "request key is unknown")
+}
