@@ -90,7 +90,7 @@ func runTool(c *cli.Command, args []string, script bool) error {
 		}
 		cancel()
 	}()
-	call := &cli.Call{Context: ctx, Script: script, In: &interruptible{ctx, os.Stdin}, Out: &pipe{os.Stdout, cancel}, Err: os.Stderr,
+	call := &cli.Call{Context: ctx, Script: script, Release: version, In: &interruptible{ctx, os.Stdin}, Out: &pipe{os.Stdout, cancel}, Err: os.Stderr,
 		Screen: term.IsTerminal(int(os.Stderr.Fd())), Scrolls: term.IsTerminal(int(os.Stdout.Fd()))}
 	out, _ := os.Stdout.Stat() // SameFile is false for nil
 	errOut, _ := os.Stderr.Stat()
@@ -117,7 +117,7 @@ func runTool(c *cli.Command, args []string, script bool) error {
 // runServer runs a start script. The server that it becomes handles the signals.
 func runServer(c *cli.Command, args []string, script bool) error {
 	timerslack.Raise() // before the PID file is locked: exec would release the lock
-	call := &cli.Call{Context: context.Background(), Script: script, Out: os.Stdout, Err: os.Stderr, Main: func(args []string) error {
+	call := &cli.Call{Context: context.Background(), Script: script, Release: version, Out: os.Stdout, Err: os.Stderr, Main: func(args []string) error {
 		cmd := root()
 		cmd.SetArgs(args)
 		return cmd.Execute()

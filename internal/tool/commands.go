@@ -1,6 +1,7 @@
 package tool
 
 import (
+	"slices"
 	"strings"
 	"sync"
 
@@ -70,6 +71,7 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 	for _, c := range all {
 		c.OmitsServer, c.Actions = omitsServer[c.Name], actions[c.Name]
 		c.Operand = operands[c.Name]
+		c.IgnoresArguments = slices.Contains(ignoresArguments, c.Name)
 		c.AddConnectionOptions()
 	}
 	return append(all, admin.ProfileCommand()) // it takes connection options, but is no client

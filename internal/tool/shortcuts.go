@@ -26,12 +26,28 @@ var actions = map[string][]string{
 	"topics":              {"alter", "create", "delete", "describe", "empty", "list"},
 }
 
-// operands has, by command, the option whose value may follow an action word.
+// operands has, by command, the option whose value may be a positional argument.
 var operands = map[string]string{
-	"consumer-groups": "group",
-	"share-groups":    "group",
-	"streams-groups":  "group",
-	"topics":          "topic",
+	"console-consumer":        "topic",
+	"console-producer":        "topic",
+	"console-share-consumer":  "topic",
+	"consumer-groups":         "group",
+	"consumer-offset-checker": "group",
+	"consumer-perf-test":      "topic",
+	"decommission":            "broker",
+	"get-offsets":             "topic",
+	"share-groups":            "group",
+	"streams-groups":          "group",
+	"topics":                  "topic",
+}
+
+// ignoresArguments lists the commands that accept positional arguments without reading them, as
+// most of Kafka's scripts do.
+var ignoresArguments = []string{
+	"accept-loss", "acknowledge-loss", "broker-api-versions", "configs", "console-consumer", "console-producer",
+	"console-share-consumer", "consumer-groups", "consumer-offset-checker", "consumer-perf-test", "debug-bundle",
+	"delegation-tokens", "delete-records", "get-offsets", "groups", "leader-election", "log-dirs",
+	"preferred-replica-election", "reassign-partitions", "replica-verification", "share-groups", "streams-groups", "topics",
 }
 
 // omitsServer has, by command, whether a command line only reads, creates or produces.

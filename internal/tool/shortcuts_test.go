@@ -2,6 +2,7 @@ package tool
 
 import (
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
@@ -83,6 +84,9 @@ func TestActionsMayBeWords(t *testing.T) {
 
 func TestOneNameMayFollowAnAction(t *testing.T) {
 	for command, option := range operands {
+		if !slices.Contains(actions[command], "delete") {
+			continue
+		}
 		_, defined := Find(command).Option(option)
 		a := parsed(t, command+" delete orders").Args
 		if !defined || a.Text(option) != "orders" || !a.Has("delete") || a.Has("bootstrap-server") {

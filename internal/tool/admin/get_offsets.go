@@ -1,18 +1,18 @@
 package admin
 
 import (
-	"context"
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // GetOffsetsCommand is kafka-get-offsets (org.apache.kafka.tools.GetOffsetShell).
@@ -62,7 +62,7 @@ func runGetOffsets(c *cli.Call) error {
 		if err != nil {
 			return err
 		}
-		var list []kadm.PartitionDetail
+		var set kadm.TopicsSet
 		for _, t := range all {
 			if a.Has("exclude-internal-topics") && cli.IsInternal(t.Topic) {
 				continue
@@ -71,29 +71,29 @@ func runGetOffsets(c *cli.Call) error {
 				if ok, err := filter(t.Topic, p.Partition); err != nil {
 					return err
 				} else if ok {
-					list = append(list, p)
+					set.Add(t.Topic, p.Partition)
 				}
 			}
 		}
-		if len(list) == 0 {
+		if len(set) == 0 {
 			return cli.Terse("Could not match any topic-partitions with the specified filters")
 		}
-		return printOffsets(c, k, list, at)
+		return printOffsets(c, k, set, at)
 	})
 }
 
 func offsetTime(s string) (int64, error) {
 	switch s {
 	case "earliest":
-		return -2, nil
+		return topics.Earliest, nil
 	case "latest":
-		return -1, nil
+		return topics.Latest, nil
 	case "max-timestamp":
-		return -3, nil
+		return topics.MaxTimestamp, nil
 	case "earliest-local":
-		return -4, nil
+		return topics.EarliestLocal, nil
 	case "latest-tiered":
-		return -5, nil
+		return topics.LatestTiered, nil
 	}
 	n, err := strconv.ParseInt(s, 10, 64)
 	if err != nil {
@@ -112,7 +112,7 @@ func offsetFilter(a *cli.Args) (partitionFilter, error) {
 	allows := func(string, bool) (bool, error) { return true, nil }
 	if a.Has("topic") {
 		var err error
-		if allows, err = cli.TopicFilter(a.Text("topic")); err != nil {
+		if allows, err = cli.TopicFilter(a.TopicPattern()); err != nil {
 			return nil, err
 		}
 	}
@@ -145,11 +145,7 @@ func patternFilter(patterns string) (partitionFilter, error) {
 		if m == nil {
 			return nil, cli.Terse("Invalid rule specification: %s", rule)
 		}
-		topics := m[1]
-		if topics == "" {
-			topics = ".*"
-		}
-		allows, err := cli.TopicFilter(topics)
+		allows, err := cli.TopicFilter(cmp.Or(m[1], ".*"))
 		if err != nil {
 			return nil, err
 		}
@@ -191,26 +187,15 @@ type listedOffset struct {
 }
 
 // printOffsets prints its lines in the order of "topic-partition" as text, as Kafka's do.
-func printOffsets(c *cli.Call, k *kgo.Client, list []kadm.PartitionDetail, at int64) error {
-	var found, pending []listedOffset
-	err := retryLookups(c.Context, func() (int, error) {
-		listed, err := listOffsets(c.Context, k, list, at)
-		list = nil
-		pending = nil
-		for _, o := range listed {
-			if worthRetrying(o.err) {
-				pending = append(pending, o)
-				list = append(list, kadm.PartitionDetail{Topic: o.Topic, Partition: o.Partition})
-			} else {
-				found = append(found, o)
-			}
-		}
-		return len(pending), err
-	})
+func printOffsets(c *cli.Call, k *kgo.Client, set kadm.TopicsSet, at int64) error {
+	listed, err := topics.Offsets(c.Context, k, set, at)
 	if err != nil {
 		return err
 	}
-	found = append(found, pending...)
+	var found []listedOffset
+	listed.Each(func(o kadm.ListedOffset) {
+		found = append(found, listedOffset{o.Topic, o.Partition, o.Offset, fmt.Sprintf("%s-%d", o.Topic, o.Partition), o.Err})
+	})
 	slices.SortFunc(found, func(a, b listedOffset) int { return strings.Compare(a.name, b.name) })
 	shown := []listedOffset{}
 	skipped := map[string]string{}
@@ -239,33 +224,4 @@ func printOffsets(c *cli.Call, k *kgo.Client, list []kadm.PartitionDetail, at in
 		return c.PrintJSON(map[string]any{"offsets": shown, "total": total})
 	}
 	return nil
-}
-
-func listOffsets(ctx context.Context, k *kgo.Client, list []kadm.PartitionDetail, at int64) (found []listedOffset, err error) {
-	req := kmsg.NewPtrListOffsetsRequest()
-	topics := map[string]int{}
-	for _, p := range list {
-		i, ok := topics[p.Topic]
-		if !ok {
-			i = len(req.Topics)
-			topics[p.Topic] = i
-			t := kmsg.NewListOffsetsRequestTopic()
-			t.Topic = p.Topic
-			req.Topics = append(req.Topics, t)
-		}
-		one := kmsg.NewListOffsetsRequestTopicPartition()
-		one.Partition, one.Timestamp, one.CurrentLeaderEpoch = p.Partition, at, -1
-		req.Topics[i].Partitions = append(req.Topics[i].Partitions, one)
-	}
-	for _, shard := range k.RequestSharded(ctx, req) {
-		if shard.Err != nil {
-			return nil, shard.Err
-		}
-		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
-			for _, p := range t.Partitions {
-				found = append(found, listedOffset{t.Topic, p.Partition, p.Offset, fmt.Sprintf("%s-%d", t.Topic, p.Partition), cli.ResponseError(p.ErrorCode, nil)})
-			}
-		}
-	}
-	return found, nil
 }

@@ -302,7 +302,7 @@ func topicsNamed(c *cli.Call, admin *kadm.Client) ([]string, kadm.TopicDetails, 
 	if err != nil {
 		return nil, nil, err
 	}
-	names, err := cli.MatchingTopics(all, c.Args.Text("topic"), c.Args.Has("exclude-internal"))
+	names, err := cli.MatchingTopics(all, c.Args.TopicPattern(), c.Args.Has("exclude-internal"))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -321,7 +321,7 @@ func listTopics(c *cli.Call, admin *kadm.Client) error {
 	if err != nil {
 		return err
 	}
-	names, err := cli.MatchingTopics(all, c.Args.Text("topic"), c.Args.Has("exclude-internal"))
+	names, err := cli.MatchingTopics(all, c.Args.TopicPattern(), c.Args.Has("exclude-internal"))
 	if err != nil {
 		return err
 	}
@@ -348,6 +348,7 @@ func deleteTopics(c *cli.Call, admin *kadm.Client) error {
 		if r := done[name]; r.Err != nil {
 			return withMessage(r.Err, r.ErrMessage)
 		}
+		c.Notef("Deleted topic %s.", name)
 	}
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"deleted": names})

@@ -71,7 +71,7 @@ func topicsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
 	if err != nil {
 		return err
 	}
-	names, err := cli.MatchingTopics(all, c.Args.Text("topic"), c.Args.Has("exclude-internal"))
+	names, err := cli.MatchingTopics(all, c.Args.TopicPattern(), c.Args.Has("exclude-internal"))
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -35,8 +36,10 @@ type Command struct {
 	Words func(ctx context.Context, c *Command, before []string) []string
 	// Actions are the options that may also be written as a word, as in "topics list".
 	Actions []string
-	// Operand, if set, is the option whose value may follow such a word, as in "topics create orders".
+	// Operand, if set, is the option whose value may be a positional argument, as in "topics create orders".
 	Operand string
+	// IgnoresArguments is set if Run does not look at positional arguments, which then get a warning.
+	IgnoresArguments bool
 	// OmitsServer, if set, reports whether a command line may omit the server.
 	OmitsServer func(*Args) bool
 	Run         func(*Call) error
@@ -59,6 +62,8 @@ type Call struct {
 	// Merged is whether Out and Err are the same terminal, pipe or file.
 	Merged bool
 	JSON   bool
+	// Release is the version of Barnabas.
+	Release string
 	// Main runs another command line of the program in this process.
 	Main func(args []string) error
 
@@ -68,6 +73,7 @@ type Call struct {
 	Profile *Profile
 
 	serverOmitted bool
+	printedJSON   bool
 	reach         reach
 }
 
@@ -98,9 +104,21 @@ var CommonOptions = []Option{
 	{Name: "version", Text: "Display Kafka version."},
 }
 
+// asScript returns the command with only the options that it has under the name of Kafka's script.
+func (c *Command) asScript() *Command {
+	script := *c
+	script.Options = slices.DeleteFunc(slices.Clone(c.Options), func(o Option) bool { return o.outsideScript })
+	return &script
+}
+
 // Execute runs a command line without the command's name. The error is nil,
 // ErrReported for the exit status 1, or an *ExitError.
 func (c *Command) Execute(call *Call, args []string) error {
+	if call.Script {
+		c = c.asScript()
+	} else {
+		call.guardTerminals()
+	}
 	call.Command, call.RawArgs = c, args
 	parsed, err := c.Parse(args)
 	if c.OwnArgs {
@@ -124,11 +142,12 @@ func (c *Command) Execute(call *Call, args []string) error {
 	}
 	if err == nil && parsed.Has("version") {
 		fmt.Fprintln(call.Out, Version)
+		call.Notef("barnabas version %s", call.Release)
 		return nil
 	}
 	if err == nil {
 		call.Args = parsed
-		err = call.applyActionWord()
+		err = call.applyWords()
 	}
 	if err == nil && !c.OwnArgs {
 		err = call.supplyConnection()

@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"barnabas/internal/config"
+	"barnabas/internal/operation"
 	"barnabas/internal/zk/jute"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,33 +19,10 @@ import (
 )
 
 // BrokerError is an error code and message from a broker's response.
-type BrokerError struct {
-	Code    *kerr.Error
-	Message string
-}
-
-// Error returns the broker's message, or else the code's description.
-func (e *BrokerError) Error() string {
-	if e.Message != "" {
-		return e.Message
-	}
-	return e.Code.Description
-}
-
-// Unwrap returns the code.
-func (e *BrokerError) Unwrap() error { return e.Code }
+type BrokerError = operation.BrokerError
 
 // ResponseError turns a code and message of a response into an error, nil for none.
-func ResponseError(code int16, message *string) error {
-	if code == 0 {
-		return nil
-	}
-	e := &BrokerError{Code: kerr.TypedErrorForCode(code)}
-	if message != nil {
-		e.Message = *message
-	}
-	return e
-}
+func ResponseError(code int16, message *string) error { return operation.ResponseError(code, message) }
 
 // javaName returns the Java client's exception class for a code.
 func javaName(e *kerr.Error) string {
@@ -76,6 +54,29 @@ func WithClass(err error) string {
 		return javaName(code) + ": " + ErrorText(err)
 	}
 	return ErrorText(err)
+}
+
+// Cause returns the text of an error, with Java's exception class under the name of Kafka's script.
+func (c *Call) Cause(err error) string {
+	if c.Script {
+		return WithClass(err)
+	}
+	return ErrorText(err)
+}
+
+// Fail is the result of a command whose work failed where Kafka's script exits with 0. Under the
+// script's name it returns nil. Otherwise it prints the cause, and the exit status is 1.
+func (c *Call) Fail(err error) error {
+	switch {
+	case err == nil || c.Script:
+		return nil
+	case !c.printedJSON || errors.Is(err, ErrReported):
+		return err
+	}
+	// Execute would add a second JSON document.
+	fmt.Fprintln(c.Err, ErrorText(err))
+	c.Hint(err)
+	return ErrReported
 }
 
 // ErrorText returns the user-facing text of an error.

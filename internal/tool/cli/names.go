@@ -9,6 +9,7 @@ import (
 	"unicode/utf16"
 
 	"barnabas/internal/java/javaregex"
+	"barnabas/internal/operation/topics"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )
@@ -31,6 +32,14 @@ func TopicFilter(expression string) (func(topic string, hideInternal bool) (bool
 		}
 		return p.Match(topic)
 	}, nil
+}
+
+// TopicPattern returns the expression of --topic. In a positional argument, legal topic names are literal.
+func (a *Args) TopicPattern() string {
+	if a.positional == "topic" {
+		return topics.QuoteNames(a.Text("topic"))
+	}
+	return a.Text("topic")
 }
 
 // MatchingTopics returns the topics that match a filter, by name; "" matches all.

@@ -20,6 +20,15 @@ type Option struct {
 	Group    bool     // the value is the name of a group, for completion
 	Property bool     // the value begins with the name of a property of topics or brokers, for completion
 	Ours     bool     // Kafka's script does not have it
+
+	outsideScript bool
+}
+
+// OutsideScript returns the option as one that is not recognized under the name of Kafka's script.
+func (o Option) OutsideScript() Option {
+	o.Ours = true
+	o.outsideScript = true
+	return o
 }
 
 // Args is a parsed command line.
@@ -27,6 +36,8 @@ type Args struct {
 	Options []Option
 	values  map[string][]string // has a key for each option given, even without a value
 	Rest    []string            // the positional arguments
+
+	positional string // the option whose value was given as a positional argument, or ""
 }
 
 func (c *Command) Option(name string) (Option, bool) {
@@ -234,4 +245,25 @@ func (a *Args) Count(names ...string) (n int) {
 		}
 	}
 	return n
+}
+
+// OnlyWith returns a usage error if one of options was given, and action is none of actions.
+func (a *Args) OnlyWith(action string, actions []string, options ...string) error {
+	for _, option := range options {
+		if a.Has(option) && !slices.Contains(actions, action) {
+			return Usage("--%s is only for %s.", option, strings.Join(actions, " and "))
+		}
+	}
+	return nil
+}
+
+// Trimmed returns the distinct values of an option, without surrounding spaces.
+func (a *Args) Trimmed(option string) (values []string) {
+	for _, v := range a.All(option) {
+		v = strings.TrimSpace(v)
+		if !slices.Contains(values, v) {
+			values = append(values, v)
+		}
+	}
+	return values
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bufio"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -10,6 +9,7 @@ import (
 
 // PrintJSON writes one JSON document.
 func (c *Call) PrintJSON(v any) error {
+	c.printedJSON = true
 	e := json.NewEncoder(c.Out)
 	e.SetEscapeHTML(false)
 	return e.Encode(v)
@@ -22,18 +22,16 @@ func (c *Call) Printf(format string, args ...any) {
 	}
 }
 
-// Confirm prompts before a destructive action, if standard input is a terminal.
-func (c *Call) Confirm(what string) error {
-	if c.Keyboard == nil || c.Args.Has("yes") {
-		return nil
+// Notef writes a line to standard error, except under the name of Kafka's script.
+func (c *Call) Notef(format string, args ...any) {
+	if !c.Script {
+		fmt.Fprintln(c.Err, fmt.Sprintf(format, args...))
 	}
-	fmt.Fprintf(c.Err, "%s Are you sure? Type yes: ", what)
-	line, err := bufio.NewReader(c.In).ReadString('\n')
-	if reply := strings.ToLower(strings.TrimSpace(line)); err == nil && (reply == "yes" || reply == "y") {
-		return nil
-	}
-	fmt.Fprintln(c.Err, "Nothing was done.")
-	return ErrReported
+}
+
+// Warnf is Notef for a warning.
+func (c *Call) Warnf(format string, args ...any) {
+	c.Notef("Warning: %s", fmt.Sprintf(format, args...))
 }
 
 // Progress is a progress bar. It appears only on a terminal, and not for short
@@ -64,19 +62,16 @@ func (p *Progress) Show(done int64) {
 	p.next, p.drawn = now.Add(barEvery), true
 	const width = 40
 	full := int(width * done / p.Total)
-	fmt.Fprintf(p.c.Err, "\r[%s%s] %d of %d %s", strings.Repeat("#", full), strings.Repeat(".", width-full), done, p.Total, p.what)
+	fmt.Fprintf(p.c.RawErr(), "\r[%s%s] %d of %d %s", strings.Repeat("#", full), strings.Repeat(".", width-full), done, p.Total, p.what)
 }
 
 // End erases the bar.
 func (p *Progress) End() {
 	if p.drawn {
-		fmt.Fprint(p.c.Err, "\r\x1b[K")
+		fmt.Fprint(p.c.RawErr(), "\r\x1b[K")
 		p.drawn = false
 	}
 }
-
-// Yes is the option that skips Confirm.
-var Yes = Option{Name: "yes", Ours: true, Text: "Do not ask to confirm a destructive action."}
 
 // Bootstrap and CommandConfig are options of most commands.
 var (
@@ -90,4 +85,16 @@ func Counted(n int, noun string) string {
 		noun += "s"
 	}
 	return fmt.Sprintf("%d %s", n, noun)
+}
+
+// Named returns a noun with the first few names, as in "topics a, b".
+func Named(noun string, names []string) string {
+	const most = 5
+	switch {
+	case len(names) == 1:
+		return noun + " " + names[0]
+	case len(names) > most:
+		return fmt.Sprintf("%d %ss (%s, ...)", len(names), noun, strings.Join(names[:most], ", "))
+	}
+	return noun + "s " + strings.Join(names, ", ")
 }

@@ -19,28 +19,62 @@ func FallbackServer() string {
 	return cmp.Or(strings.TrimSpace(os.Getenv(ServerVariable)), DefaultServer)
 }
 
-// applyActionWord turns an action word into its option, and a name after it into the operand.
-// Kafka's scripts have no such words.
-func (c *Call) applyActionWord() error {
+// applyWords turns an action word into its option, and a name into the operand. Kafka's scripts have
+// no such words.
+func (c *Call) applyWords() error {
 	if c.Script {
 		return nil
 	}
 	a, command := c.Args, c.Command
-	if len(a.Rest) > 0 && slices.Contains(command.Actions, a.Rest[0]) && a.Count(command.Actions...) == 0 {
-		action := a.Rest[0]
-		extra := a.Rest[1:]
-		takesName := command.Operand != "" && action != "list" && !a.Has(command.Operand)
-		if takesName && len(extra) > 0 {
-			a.Set(command.Operand, extra[0])
-			extra = extra[1:]
+	hasActionWord := command.takeActionWord(a)
+	if len(a.Rest) > 0 && command.wantsOperand(a, hasActionWord) {
+		// An empty pattern matches every topic, and an unset shell variable produces one.
+		if a.Rest[0] == "" && command.Operand == "topic" && a.Count("alter", "delete", "empty") > 0 {
+			return Usage("The name of the topic is empty.")
 		}
-		if len(extra) > 0 {
-			return Usage("Unexpected argument %q: a value follows its option, as in the examples.", extra[0])
+		a.Set(command.Operand, a.Rest[0])
+		a.positional = command.Operand
+		a.Rest = a.Rest[1:]
+	}
+	if hasActionWord && len(a.Rest) > 0 {
+		return Usage("Unexpected argument %q: a value follows its option, as in the examples.", a.Rest[0])
+	}
+	if command.IgnoresArguments {
+		for _, word := range a.Rest {
+			// What follows = may be a password whose option was forgotten.
+			if name, _, ok := strings.Cut(word, "="); ok {
+				word = name + "=..."
+			}
+			c.Warnf("the argument %q is ignored.%s", word, DidYouMean(word, command.Actions))
 		}
-		a.Set(action)
-		a.Rest = nil
 	}
 	return nil
+}
+
+// takeActionWord turns the first positional argument into an option if it is the only action.
+func (c *Command) takeActionWord(a *Args) bool {
+	if len(a.Rest) == 0 || !slices.Contains(c.Actions, a.Rest[0]) || a.Count(c.Actions...) > 0 {
+		return false
+	}
+	a.Set(a.Rest[0])
+	a.Rest = a.Rest[1:]
+	return true
+}
+
+// selectors are the options that select what a command works on, in place of its operand.
+var selectors = []string{"all-groups", "include", "whitelist", "blacklist", "topic-id", "topic-partitions"}
+
+// wantsOperand reports whether the next positional argument is the value of the operand.
+func (c *Command) wantsOperand(a *Args, hasActionWord bool) bool {
+	switch {
+	case c.Operand == "" || a.Has(c.Operand) || a.Has("list"):
+		return false
+	case hasActionWord:
+		return true
+	}
+	// Without an action, the word is more likely a misspelled one. Those with --execute preview by default.
+	lacksAction := len(c.Actions) > 0 && a.Count(c.Actions...) == 0 && !slices.Contains(c.Actions, "execute")
+	return !lacksAction && a.Count(selectors...) == 0
 }
 
 // supplyConnection applies a profile, and supplies an omitted server except to Kafka's scripts.

@@ -36,7 +36,7 @@ type keyboard struct {
 // paths. The terminal is raw only while a line is read.
 func (s *shell) editedLines() lines {
 	fd := int(s.call.Keyboard.Fd())
-	t := term.NewTerminal(keyboard{s.call.In, s.call.Out}, "")
+	t := term.NewTerminal(keyboard{s.call.In, s.call.RawOut()}, "")
 	s.screen = t
 	t.AutoCompleteCallback = func(line string, pos int, key rune) (string, int, bool) {
 		if key != '\t' {

@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"bufio"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Yes is the option that skips Confirm.
+var Yes = Option{Name: "yes", Ours: true, Text: "Do not ask to confirm a destructive action."}
+
+// DryRun is the option of every command that deletes or moves data.
+var DryRun = Option{Name: "dry-run", Text: "Show what would be done, and change nothing."}.OutsideScript()
+
+// DryRun reports whether the command must change nothing. It is false under the name of Kafka's
+// script, where only the actions for which Kafka has --dry-run read that option.
+func (c *Call) DryRun() bool { return !c.Script && c.Args.Has(DryRun.Name) }
+
+// Would prints one step of a dry run, unless the output is JSON.
+func (c *Call) Would(format string, args ...any) {
+	c.Printf("Dry run: would %s.\n", fmt.Sprintf(format, args...))
+}
+
+// Confirm prompts before a destructive action, if standard input is a terminal and this is no dry run.
+func (c *Call) Confirm(what string) error {
+	if c.Keyboard == nil || c.Args.Has("yes") || c.DryRun() {
+		return nil
+	}
+	fmt.Fprintf(c.Err, "%s Are you sure? Type yes: ", what)
+	line, err := bufio.NewReader(c.In).ReadString('\n')
+	if reply := strings.ToLower(strings.TrimSpace(line)); err == nil && (reply == "yes" || reply == "y") {
+		return nil
+	}
+	fmt.Fprintln(c.Err, "Nothing was done.")
+	return ErrReported
+}
+
+// Caution warns of a probable mistake, and then prompts as Confirm does. Kafka's scripts do neither.
+func (c *Call) Caution(format string, args ...any) error {
+	if c.Script {
+		return nil
+	}
+	c.Warnf(format, args...)
+	return c.Confirm("This may be a mistake.")
+}
+
+// CautionUnknown is Caution for a name that is not among the known ones. consequence is a sentence.
+func (c *Call) CautionUnknown(noun, name string, known []string, consequence string) error {
+	if slices.Contains(known, name) {
+		return nil
+	}
+	return c.Caution("%s %q does not exist. %s%s", noun, name, consequence, DidYouMean(name, known))
+}
+
+// DidYouMean returns a space and a question that names the nearest known name, or "" if none is near.
+func DidYouMean(name string, known []string) string {
+	near := Nearest(name, known)
+	if near == "" || near == name {
+		return ""
+	}
+	return " Did you mean " + near + "?"
+}
