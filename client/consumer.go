@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -223,11 +224,7 @@ func (c *Consumer) connectKafka() (*kgo.Client, error) {
 		kgo.FetchMaxWait(max(c.config.fetchWait, 10*time.Millisecond)), kgo.MetadataMinAge(c.config.leaderPause),
 		kgo.WithPools(new(slabs)), byTopicName(),
 	}
-	kafka, err := kgo.NewClient(append(opts, c.config.native...)...)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrOption, err)
-	}
-	return kafka, nil
+	return c.config.secure.newClient(slices.Concat(opts, c.config.native, c.config.secure.options))
 }
 
 // Commit commits the offsets of the records that the streams have returned.

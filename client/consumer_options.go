@@ -58,6 +58,7 @@ type consumerConfig struct {
 	clientID  string
 	logger    *slog.Logger
 	native    []kgo.Opt
+	secure    brokerSecurity
 	zookeeper string
 	group     string
 	id        string
@@ -184,7 +185,8 @@ func NextTimeout(d time.Duration) ConsumerOption {
 }
 
 // ConsumerProperties applies the properties of a Kafka 0.8 consumer.properties; see
-// [ReadProperties]. They override all other options. Unknown names are logged.
+// [ReadProperties]. They override all options but Native. Unknown names are logged.
+// security.protocol, ssl.* and sasl.* apply to brokers, on their first listener of that protocol.
 func ConsumerProperties(props map[string]string) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.props = props })
 }
@@ -216,6 +218,7 @@ func (c *consumerConfig) applyProperties() {
 	r.ms(&c.timeout, -1, "consumer.timeout.ms")
 	r.text("socket.timeout.ms", "socket.receive.buffer.bytes", "num.consumer.fetchers", "offsets.channel.backoff.ms", "offsets.channel.socket.timeout.ms") // left to franz-go
 	c.readChoices(r)
+	c.secure = r.security(c.native)
 	for _, name := range r.unknown() {
 		c.logger.Warn("ignoring unknown consumer property", "name", name)
 	}

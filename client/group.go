@@ -332,14 +332,29 @@ func (c *Consumer) readBrokers(ctx context.Context, v *view) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", paths[i], err)
 		}
-		if b.Host != "" && b.Port > 0 {
-			v.brokers = append(v.brokers, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
-		} else if len(b.Endpoints) > 0 {
-			e := b.Endpoints[0]
-			v.brokers = append(v.brokers, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
+		if address := brokerAddress(b, c.config.secure.protocol); address != "" {
+			v.brokers = append(v.brokers, address)
 		}
 	}
 	return nil
+}
+
+// brokerAddress prefers a listener of the security protocol, and then the one for 0.8 clients.
+// The choice never lowers the protection: a listener of another protocol fails the handshake.
+func brokerAddress(b znode.Broker, protocol string) string {
+	join := func(host string, port int32) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }
+	for _, e := range b.Endpoints {
+		if protocol != "" && e.Protocol == protocol {
+			return join(e.Host, e.Port)
+		}
+	}
+	switch {
+	case b.Host != "" && b.Port > 0:
+		return join(b.Host, b.Port)
+	case len(b.Endpoints) > 0:
+		return join(b.Endpoints[0].Host, b.Endpoints[0].Port)
+	}
+	return ""
 }
 
 // all returns the owned partitions.

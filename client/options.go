@@ -94,6 +94,7 @@ type producerConfig struct {
 	failed  func(*SendError)
 	logger  *slog.Logger
 	native  []kgo.Opt
+	secure  brokerSecurity
 
 	props   map[string]string
 	classes map[string]any
@@ -234,8 +235,8 @@ func OnFailed(f func(*SendError)) ProducerOption {
 }
 
 // ProducerProperties applies the properties of a Kafka producer.properties, under
-// their 0.8 or current names; see [ReadProperties]. They override all other options.
-// Unknown names are logged.
+// their 0.8 or current names; see [ReadProperties]. They override all options but Native.
+// security.protocol, ssl.* and sasl.* apply as in Java. Unknown names are logged.
 func ProducerProperties(props map[string]string) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.props = props })
 }
@@ -249,6 +250,10 @@ func Classes(byName map[string]any) ProducerOption {
 // Native passes options, such as TLS, SASL or a dialer, to the underlying franz-go
 // client. Do not give a Consumer a pool: it has its own, and another would be handed
 // memory that a Message still references.
+//
+// These options take precedence over ssl.* and sasl.*. If security.protocol asks for TLS
+// and a dialer returns a bare *net.TCPConn, the TLS of ssl.* is added to it. A dialer
+// that returns any other connection is responsible for encrypting it.
 func Native(opts ...kgo.Opt) Option {
 	return option{func(c *producerConfig) { c.native = append(c.native, opts...) }, func(c *consumerConfig) { c.native = append(c.native, opts...) }}
 }

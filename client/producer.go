@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"math"
 	"sync"
@@ -74,9 +73,10 @@ func NewProducer(opts ...ProducerOption) (*Producer, error) {
 		options = append(options, kgo.ProducerBatchMaxBytesFn(limits.of))
 	}
 	options = append(options, c.native...)
-	kafka, err := kgo.NewClient(options...)
+	options = append(options, c.secure.options...)
+	kafka, err := c.secure.newClient(options)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrOption, err)
+		return nil, err
 	}
 	p := &Producer{config: c, kafka: kafka, limiter: &queueLimiter{maxRecords: c.queueRecords, maxBytes: c.queueBytes}, topics: newTopicGate(kafka, limits)}
 	p.finished = p.finish

@@ -19,6 +19,7 @@ func (c *producerConfig) applyProperties() {
 	r.string(&c.clientID, "client.id")
 	c.readModes(r)
 	c.readClasses(r)
+	c.secure = r.security(c.native)
 	r.int(&c.retries, 0, "retries", "message.send.max.retries")
 	r.ms(&c.backoff, 0, "retry.backoff.ms")
 	r.ms(&c.timeout, 1, "request.timeout.ms", "timeout.ms")

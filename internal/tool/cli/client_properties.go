@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	auth "barnabas/internal/security"
 )
 
 // connectionProperties are the names that a misspelled one is compared with in
@@ -15,10 +17,6 @@ var connectionProperties = []string{
 	"ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.type", "ssl.keystore.key", "ssl.keystore.certificate.chain",
 	"ssl.key.password", "ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.type", "ssl.truststore.certificates",
 	"ssl.endpoint.identification.algorithm", "ssl.enabled.protocols", "ssl.cipher.suites",
-}
-
-func isSecurityProperty(name string) bool {
-	return strings.HasPrefix(name, "sasl.") || strings.HasPrefix(name, "ssl.") || strings.HasPrefix(name, "security.")
 }
 
 func isRegistryProperty(name string) bool {
@@ -46,7 +44,7 @@ func (c *Call) WarnIgnored(ignored, applied []string) {
 		switch near := Nearest(lower, applied); {
 		case isRegistryProperty(name): // they apply when records have a schema
 		case name == "group.id": // the file of "users create" serves producers too
-		case near == name, isSecurityProperty(name), strings.HasPrefix(name, "config.providers"), Nearest(lower, connectionProperties) != "":
+		case near == name, auth.IsClientProperty(name), strings.HasPrefix(name, "config.providers"), Nearest(lower, connectionProperties) != "":
 		case near != "":
 			fmt.Fprintf(c.Err, "Warning: unknown property %q has no effect; did you mean %s?\n", name, near)
 		case printable.MatchString(name):

@@ -1,21 +1,13 @@
 package cli
 
 import (
-	"context"
-	"fmt"
 	"maps"
-	"net"
-	"strings"
-	"time"
 
 	"barnabas/internal/config"
-	"barnabas/internal/protocol/peer"
 	auth "barnabas/internal/security"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
-
-const tlsDialTimeout = 10 * time.Second
 
 func securityClient(props map[string]string) auth.Client {
 	return auth.Client{Properties: auth.FromMap(props), JVM: config.JVMOptionsFromEnv()}
@@ -24,22 +16,18 @@ func securityClient(props map[string]string) auth.Client {
 // security turns security.protocol, sasl.* and ssl.* of Java's clients into options.
 func security(props map[string]string, jvm config.JVMOptions) (opts []kgo.Opt, err error) {
 	client := auth.Client{Properties: auth.FromMap(props), JVM: jvm}
-	protocol := strings.ToUpper(strings.TrimSpace(props["security.protocol"]))
-	if _, known := config.ParseProtocol(protocol); !known && protocol != "" {
-		return nil, fmt.Errorf("security.protocol=%s: expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", protocol)
+	asked, err := client.Protection()
+	if err != nil {
+		return nil, err
 	}
-	if strings.HasSuffix(protocol, "SSL") {
-		current, err := client.FollowTLS()
+	if asked.TLS {
+		dial, err := client.TLSDialer(nil)
 		if err != nil {
 			return nil, err
 		}
-		opts = append(opts, kgo.Dialer(func(ctx context.Context, _, address string) (net.Conn, error) {
-			ctx, cancel := context.WithTimeout(ctx, tlsDialTimeout)
-			defer cancel()
-			return peer.TLS{Dialer: peer.Plaintext{}, Config: current()}.Dial(ctx, address)
-		}))
+		opts = append(opts, kgo.Dialer(dial))
 	}
-	if strings.HasPrefix(protocol, "SASL") {
+	if asked.SASL {
 		m, err := client.SASL()
 		if err != nil {
 			return nil, err
@@ -50,10 +38,10 @@ func security(props map[string]string, jvm config.JVMOptions) (opts []kgo.Opt, e
 }
 
 // TakeSecurity is security for a producer, whose properties it takes out of
-// props: the producer does not know them.
+// props: they are resolved already, and must not be read twice.
 func (c *Call) TakeSecurity(props map[string]string) ([]kgo.Opt, error) {
 	c.WarnMisspelled(props)
 	secure, err := security(props, config.JVMOptionsFromEnv())
-	maps.DeleteFunc(props, func(name, _ string) bool { return isSecurityProperty(name) })
+	maps.DeleteFunc(props, func(name, _ string) bool { return auth.IsClientProperty(name) })
 	return secure, err
 }

@@ -55,9 +55,6 @@ func consumeOld(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	if protocol := props["security.protocol"]; protocol != "" && !strings.EqualFold(protocol, "PLAINTEXT") {
-		fmt.Fprintln(c.Err, "Warning: security.protocol has no effect with --zookeeper, which reads from the PLAINTEXT listener; use --bootstrap-server")
-	}
 	zk, err := cli.ZooKeeperOptionsFrom(props["zookeeper.connect"], props)
 	if err != nil {
 		return err
