@@ -94,6 +94,8 @@ type Broker struct {
 	Authorizer *authorizer.Authorizer
 	// Tokens stores delegation tokens. It is nil if they are disabled.
 	Tokens *dynconfig.Tokens
+	// ApplyRevocations returns once all stored revocations show in the sessions. Tokens need it.
+	ApplyRevocations func(context.Context) error
 	// Quotas holds the client quotas. If it is nil, nobody is throttled.
 	Quotas *quota.Manager
 	// Fetches holds the fetch sessions.

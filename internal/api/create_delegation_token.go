@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -58,10 +59,26 @@ func handleCreateDelegationToken(b *Broker, q *Request) {
 		b.withTokens(q, func(ctx context.Context, tokens *dynconfig.Tokens) error {
 			t, err := tokens.Create(ctx, owner, requester, renewers, in.MaxLifetimeMillis)
 			if err == nil {
+				err = b.deleteIfRevoked(ctx, q.Conn, t.ID)
+			}
+			if err == nil {
 				r.TokenID, r.HMAC = t.ID, t.HMAC
 				r.IssueTimestamp, r.ExpiryTimestamp, r.MaxTimestamp = t.IssueTimestamp, t.ExpiryTimestamp, t.MaxTimestamp
 			}
 			return err
 		}, reply)
 	}
+}
+
+// deleteIfRevoked keeps a revoked password from getting a token before its connection is closed.
+// The revocation itself deletes only the tokens that are older.
+func (b *Broker) deleteIfRevoked(ctx context.Context, requester *Conn, tokenID string) error {
+	err := b.ApplyRevocations(ctx)
+	if err == nil && requester.SASL.Revoked() {
+		err = wire.DelegationTokenRequestNotAllowed
+	}
+	if err != nil {
+		return errors.Join(err, b.Tokens.Delete(ctx, tokenID))
+	}
+	return nil
 }

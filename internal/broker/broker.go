@@ -20,6 +20,7 @@ import (
 	"barnabas/internal/cluster/membership"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/cluster/retention"
+	"barnabas/internal/cluster/revocation"
 	"barnabas/internal/cluster/voters"
 	"barnabas/internal/config"
 	"barnabas/internal/coordinator/markers"
@@ -148,6 +149,7 @@ type Broker struct {
 	markers      *markers.Writer
 	reconciler   *reconcile.Reconciler
 	security     *security.Manager
+	revocations  *revocation.Service
 	features     *dynconfig.Features
 	tokens       *dynconfig.Tokens          // nil if delegation tokens are disabled
 	handlers     atomic.Pointer[api.Broker] // api, once it is built
@@ -218,7 +220,8 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 		b.loadMetricsRules, b.shareResources, b.openKeeper, b.awaitQuorum, b.connect, b.identify, b.applyCredentials,
 		b.readDynamicConfig, b.bind, b.loadACLs, b.loadQuotas,
 		b.bindRegistry, b.loadMirrors,
-		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.loadFeatures, b.register, b.startController, b.createUsers, b.confirmAccess,
+		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.loadRevocations, b.loadFeatures,
+		b.register, b.startController, b.createUsers, b.confirmAccess,
 		b.confirmOrigin, b.serve, b.startRetention, b.createTopics, b.serveRegistry, b.createDeclared, b.startBackup, b.attachMetrics,
 	}
 	if o.Config.ControllerOnly() {

@@ -218,6 +218,7 @@ func (b *Broker) serve(ctx context.Context) error {
 		Replicas:          b.replicas,
 		Groups:            b.groups,
 		Tokens:            b.tokens,
+		ApplyRevocations:  b.revocations.CatchUp,
 		Transactions:      b.transactions,
 		OpenTransactions:  b.open,
 		VerifyTransaction: b.peers.VerifyTransaction,
@@ -239,6 +240,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	b.api.AllTierCopies = b.peers.AllTierCopies
 	b.api.Audit = b.audit
 	b.api.HandleCommands()
+	b.revocations.Handle(b.api.Commands)
 	b.serveBundle()
 	b.api.Standing = b.health.Standing
 	b.api.Problems = func() []string { return b.health.Verdict().Problems() }
@@ -276,6 +278,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	b.server = s
 	s.Start()
 	b.startMonitor()
+	b.running.Go(func() { b.revocations.Run(b.ctx) })
 	b.running.Go(func() { b.listeners.Run(b.ctx, s, b.member.Readvertise) })
 	b.onClose("server", func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)

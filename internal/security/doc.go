@@ -29,4 +29,5 @@
 //  5. An authentication takes a bounded number of messages, and keeps a bounded
 //     amount of them.
 //  6. Only a certificate gives [NodePrincipal].
+//  7. No login completes with a password or token that was revoked after it began.
 package security

@@ -32,8 +32,9 @@ type mechanism struct {
 // identity is the result of an authentication.
 type identity struct {
 	principal string
-	expires   time.Time // of the credential; zero if it does not
-	delegated bool      // by a delegation token
+	expires   time.Time   // of the credential; zero if it does not
+	delegated bool        // by a delegation token
+	revoked   func() bool // nil unless the mechanism is SCRAM
 }
 
 func userIdentity(name string) *identity { return &identity{principal: userPrefix + name} }

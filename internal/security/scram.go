@@ -63,6 +63,9 @@ type Credentials struct {
 	mu struct {
 		sync.RWMutex
 		users map[string][]*credential // by user, in the order of SCRAMs; nil: none
+
+		revoked     map[string]revocation // by principal
+		revocations uint64                // how many have been applied
 	}
 }
 
@@ -78,6 +81,7 @@ type credential struct {
 func NewCredentials() *Credentials {
 	c := &Credentials{}
 	c.mu.users = map[string][]*credential{}
+	c.mu.revoked = map[string]revocation{}
 	return c
 }
 
@@ -197,7 +201,7 @@ func (x *scramExchange) next(token []byte, now time.Time) (response []byte, id *
 }
 
 // findToken looks up the credential of a delegation token.
-func (x *scramExchange) findToken(id string, now time.Time) (err error) {
+func (x *scramExchange) findToken(id string, began uint64, now time.Time) (err error) {
 	t := x.tokens.find(id)
 	if t == nil {
 		return fmt.Errorf("%w: unknown delegation token", errInvalidCredentials)
@@ -206,6 +210,7 @@ func (x *scramExchange) findToken(id string, now time.Time) (err error) {
 		return fmt.Errorf("delegation token %s has expired", id)
 	}
 	x.id = &identity{principal: t.Owner, expires: t.Expiry(), delegated: true}
+	x.id.revoked = x.credentials.tokenRevoked(x.tokens, t, began)
 	x.found, err = t.credentials[x.m]()
 	return err
 }
@@ -216,9 +221,11 @@ func (x *scramExchange) first(message string, now time.Time) ([]byte, error) {
 		return nil, errors.New("invalid SCRAM client first message")
 	}
 	zid, bare, user, nonce := m[1], m[2], unescape.Replace(m[3]), m[4]
+	began := x.credentials.revocationCount() // before the lookup, so that no revocation falls between them
 	if !strings.Contains(strings.ToLower(m[5])+",", ",tokenauth=true,") {
 		x.id, x.found = userIdentity(user), x.credentials.find(x.m, user)
-	} else if err := x.findToken(user, now); err != nil {
+		x.id.revoked = x.credentials.passwordRevoked(x.id.principal, x.found, began)
+	} else if err := x.findToken(user, began, now); err != nil {
 		return nil, err
 	}
 	switch {

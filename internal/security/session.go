@@ -220,8 +220,14 @@ func (s *Session) Authenticate(token []byte, now time.Time) (Response, error) {
 	if left := id.expires.Sub(now); !id.expires.IsZero() && (lifetime == 0 || left < lifetime) {
 		lifetime = min(max(left, time.Millisecond), maxLifetime)
 	}
-	s.outcomes().successful.Add(1)
-	s.identity.Store(id)
+	outcomes := s.outcomes()
+	// In this order, a concurrent revocation either finds the identity or is seen here.
+	previous := s.identity.Swap(id)
+	if s.Revoked() {
+		s.identity.Store(previous)
+		return s.reject(errRevoked), nil
+	}
+	outcomes.successful.Add(1)
 	s.exchange, s.state, s.ends = nil, complete, time.Time{}
 	if lifetime > 0 {
 		s.ends = now.Add(lifetime)

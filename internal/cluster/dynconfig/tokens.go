@@ -225,6 +225,41 @@ func (t *Tokens) update(ctx context.Context, id string, change func(*security.To
 	}
 }
 
+// Delete deletes a token, unless it is gone already.
+func (t *Tokens) Delete(ctx context.Context, id string) error {
+	err := t.commit(ctx, id, zookeeper.DeleteOp(znode.DelegationTokenPath(id), zookeeper.AnyVersion))
+	if errors.Is(err, jute.ErrNoNode) {
+		return nil
+	}
+	return err
+}
+
+// DeleteOlder deletes the tokens that a principal owns or has requested, and that were created
+// before a ZooKeeper transaction. Several brokers may do so at once.
+func (t *Tokens) DeleteOlder(ctx context.Context, principal string, zxid int64) error {
+	tokens, err := t.All(ctx)
+	if err != nil {
+		return err
+	}
+	for _, token := range tokens {
+		if token.Owner != principal && token.Requester != principal {
+			continue
+		}
+		stat, exists, err := NewStore(t.zk).Exists(ctx, znode.DelegationTokenPath(token.ID))
+		if err != nil {
+			return err
+		}
+		if !exists || stat.Czxid > zxid {
+			continue
+		}
+		if err := t.Delete(ctx, token.ID); err != nil {
+			return err
+		}
+		t.log.Info("deleted revoked delegation token", "token_id", token.ID, "owner", token.Owner)
+	}
+	return t.CatchUp(ctx) // for those that another broker has deleted
+}
+
 var errRenewed = errors.New("the token has been renewed")
 
 // Purge deletes expired tokens while this broker is the controller, until ctx ends.
