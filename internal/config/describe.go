@@ -42,6 +42,11 @@ func (b *Broker) Describe(keys []string) []Entry {
 			names[key] = true
 		}
 	}
+	// Kafka lists this property of its authorizer too. The safe order of barnabas apply depends on it.
+	const allowEveryone = "allow.everyone.if.no.acl.found"
+	if b.Bool(allowEveryone) {
+		names[allowEveryone] = true
+	}
 	var entries []Entry
 	for _, name := range wanted(names, keys) {
 		entries = append(entries, b.brokerEntry(name, b.brokerValue(name)))

@@ -199,7 +199,7 @@ func suggestion(key string) string {
 		if max(len(key)-len(d.Name), len(d.Name)-len(key)) >= distance {
 			continue
 		}
-		if n := editDistance(key, d.Name); n < distance {
+		if n := EditDistance(key, d.Name); n < distance {
 			best, distance = d.Name, n
 		}
 	}
@@ -213,12 +213,12 @@ func suggestion(key string) string {
 // zookeeper.connect. A prefix such as "//" disables a line on purpose.
 func resemblesConnect(key string) bool {
 	key = strings.ToLower(key)
-	return strings.HasPrefix(key, "z") && len(key) <= len("zookeeper.connection") && editDistance(key, "zookeeper.connect") <= 3
+	return strings.HasPrefix(key, "z") && len(key) <= len("zookeeper.connection") && EditDistance(key, "zookeeper.connect") <= 3
 }
 
-// editDistance counts the insertions, deletions and replacements of bytes
+// EditDistance counts the insertions, deletions and replacements of bytes
 // between two keys.
-func editDistance(a, b string) int {
+func EditDistance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j
