@@ -43,7 +43,22 @@ func (c Cluster) readAccess(ctx context.Context, s *spec.Spec, policy Policy, cu
 	if err != nil || policy.CreateOnly || c.TryLogin == nil {
 		return err
 	}
+	if len(current.credentials) > 0 && len(current.acls)+len(s.ACLs) > 0 {
+		current.mayAllowEveryone = c.mayAllowEveryone(ctx, current.anyBroker)
+	}
 	return c.tryLogins(ctx, s.Users, current)
+}
+
+// mayAllowEveryone is true in doubt, which only makes the order of the steps more careful.
+// Kafka lists the property only if it is set, and then hides its value.
+func (c Cluster) mayAllowEveryone(ctx context.Context, broker string) bool {
+	described, err := c.describe(ctx, kmsg.ConfigResourceTypeBroker, []string{broker})
+	for _, entry := range described[broker] {
+		if entry.Name == "allow.everyone.if.no.acl.found" {
+			return entry.Value == nil || *entry.Value != "false"
+		}
+	}
+	return err != nil
 }
 
 // ErrNoAuthorizer is the fault of an ACL on a cluster that cannot enforce it.

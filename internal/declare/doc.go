@@ -14,6 +14,8 @@
 //     was interrupted is therefore completed by the next.
 //  5. ACLs are removed only after all missing ones were added.
 //  6. No step removes the credential of the [Caller], or its last ACL that allows Alter on the cluster.
+//  7. After every step, a record that both the old and the new state keep is kept, and access that both
+//     deny is denied. A plan whose steps have no such order is rejected.
 //
 // The package has no lock and starts no goroutine.
 package declare

@@ -50,19 +50,13 @@ const (
 	RemoveLogin    Action = "remove credential of user"
 )
 
-// order is that in which steps run. Replicas are added before min.insync.replicas rises, and removed
-// after it falls. Access comes last, since it may lock this client out, and a user can log in only
-// once the ACLs that restrict it are there.
-var order = []Action{
-	SetDefaults, CreateTopic, AddReplicas, ConfigureTopic, AddPartitions, RemoveReplicas, ConfigureGroup, SetQuota,
-	SetLevel, RegisterSchema, AddACL, RemoveACL, CreateLogin, ChangePassword, RemoveLogin,
-}
-
 // Step is one change.
 type Step struct {
 	Action Action `json:"action"`
 	Name   string `json:"name,omitempty"`
 	Detail string `json:"detail,omitempty"`
+
+	phase phase
 
 	// The fields below are the step's arguments. Each action uses some of them.
 	at        spec.Position
@@ -125,9 +119,7 @@ func newPlan(s *spec.Spec, current *state, policy Policy) (*Plan, spec.Errors) {
 		p.planUser(user)
 	}
 	p.protectCaller()
-	slices.SortStableFunc(p.Steps, func(a, b Step) int {
-		return slices.Index(order, a.Action) - slices.Index(order, b.Action)
-	})
+	p.orderSteps()
 	return &p.Plan, p.faults
 }
 

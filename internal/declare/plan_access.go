@@ -18,7 +18,7 @@ func (p *planner) planACLs(s *spec.Spec) {
 		named["User:"+user.Name] = user.At
 	}
 	declared := map[spec.Binding]bool{}
-	var ofAdmins, ofOthers []Step
+	var denials, ofAdmins, ofOthers []Step
 	for _, acl := range s.ACLs {
 		declared[acl.Binding] = true
 		named[acl.Principal] = acl.At
@@ -26,15 +26,19 @@ func (p *planner) planACLs(s *spec.Spec) {
 			continue
 		}
 		step := Step{Action: AddACL, Detail: acl.String(), at: acl.At, binding: acl.Binding}
-		if allowsManagingAccess(acl.Binding) {
+		switch {
+		case acl.Permission == kmsg.ACLPermissionTypeDeny:
+			denials = append(denials, step)
+		case allowsManagingAccess(acl.Binding):
 			ofAdmins = append(ofAdmins, step)
-		} else {
+		default:
 			ofOthers = append(ofOthers, step)
 		}
 	}
 	// With allow.everyone.if.no.acl.found, the cluster's first ACL locks out all others. If this
-	// client's own came in a later request, neither this run nor the next could add it.
-	p.Steps = slices.Concat(p.Steps, ofAdmins, ofOthers)
+	// client's own came in a later request, neither this run nor the next could add it. The cluster's
+	// denials therefore share that request; brokers store the ACLs of one resource in one write.
+	p.Steps = slices.Concat(p.Steps, denials, ofAdmins, ofOthers)
 	if p.policy.CreateOnly {
 		return
 	}

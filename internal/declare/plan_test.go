@@ -54,6 +54,8 @@ func TestPlans(t *testing.T) {
 	prune := Policy{Prune: true}
 	asOps := Policy{Prune: true, Caller: Caller{User: "ops", Mechanism: spec.SHA512}}
 	const alterCluster = "{resource: {type: cluster}, operations: alter}"
+	const movesOps = "users: [{name: ops, password: p, mechanisms: [SCRAM-SHA-512], acls: [" + alterCluster +
+		", {resource: {type: topic, name: new}, operations: read}]}]"
 	for _, c := range []struct {
 		file   string
 		policy Policy
@@ -84,6 +86,16 @@ func TestPlans(t *testing.T) {
 		{"topics: [{name: restored, config: {retention.ms: 5, remote.storage.enable: true}}]", Policy{Prune: true, AllowRecordLoss: true},
 			[]string{"# a restore has paused"}},
 		{"cluster: {config: {log.retention.ms: 5}}", Policy{}, []string{"configure cluster", "! log.retention.ms=5"}},
+		{"{cluster: {config: {log.retention.ms: 5}}, topics: [{name: plain, replicationFactor: 4, config: {retention.ms: -1}}]}", loss,
+			[]string{"configure topic", "configure cluster", "add replicas"}},
+		{"{cluster: {config: {min.insync.replicas: 4}}, topics: [{name: plain, replicationFactor: 4}]}", loss,
+			[]string{"add replicas", "configure cluster"}},
+		{"{cluster: {config: {log.retention.ms: -1, log.retention.bytes: 5}}, topics: [{name: forever, config: {retention.bytes: -1}}]}",
+			Policy{Prune: true, AllowRecordLoss: true}, []string{"configure cluster", "configure topic", "! no safe order"}},
+		{"users: [{name: changed, password: p, acls: [" + alterCluster + "]}]", prune,
+			[]string{"change password", "change password", "add ACL"}},
+		{movesOps, prune, []string{"remove credential", "add ACL", "add ACL", "remove ACL", "create credential"}},
+		{movesOps, asOps, []string{"change password", "add ACL", "add ACL", "remove ACL", "! no safe order", "# new password"}},
 		{"cluster: {config: {log.retention.msx: 5}}", loss, []string{"configure cluster", "! unknown broker property"}},
 		{"cluster: {config: {of.a.later.kafka: 5, listener.name.a.max.connections: 5}}", Policy{}, []string{"configure cluster"}},
 		{"users: [{name: known, password: p}]", Policy{ResetPasswords: true}, []string{"# allow User:known read"}},

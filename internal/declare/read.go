@@ -39,6 +39,9 @@ func (c Cluster) readTopics(ctx context.Context, s *spec.Spec, policy Policy, cu
 		return err
 	}
 	current.brokers = len(metadata.Brokers)
+	if current.brokers > 0 {
+		current.anyBroker = strconv.Itoa(int(metadata.Brokers[0].NodeID))
+	}
 	current.topics = topicsOf(metadata, nil)
 	if policy.CreateOnly {
 		return nil
@@ -202,14 +205,13 @@ func (c Cluster) readDefaults(ctx context.Context, s *spec.Spec, policy Policy, 
 	}
 	current.hasTopics = slices.ContainsFunc(metadata.Topics, func(t kmsg.MetadataResponseTopic) bool { return !t.IsInternal })
 	current.defaults, err = c.defaults(ctx)
-	if err != nil || policy.CreateOnly || len(UnknownDefaults(s.Defaults)) == 0 || len(metadata.Brokers) == 0 {
+	if err != nil || policy.CreateOnly || len(UnknownDefaults(s.Defaults)) == 0 || current.brokers == 0 {
 		return err
 	}
 	// A broker describes every property that it knows, and any other as a secret.
-	id := strconv.Itoa(int(metadata.Brokers[0].NodeID))
-	described, err := c.describe(ctx, kmsg.ConfigResourceTypeBroker, []string{id})
+	described, err := c.describe(ctx, kmsg.ConfigResourceTypeBroker, []string{current.anyBroker})
 	current.foreign = map[string]bool{}
-	for _, entry := range described[id] {
+	for _, entry := range described[current.anyBroker] {
 		current.foreign[entry.Name] = !entry.IsSensitive
 	}
 	return err

@@ -5,6 +5,7 @@ import "barnabas/internal/declare/spec"
 // state is what a cluster has of the things that a Spec declares.
 type state struct {
 	brokers   int
+	anyBroker string // an id, if there are brokers
 	hasTopics bool
 	// restorePaused is whether a restore has paused the retention of any topic.
 	restorePaused bool
@@ -16,6 +17,8 @@ type state struct {
 	groups  map[string]map[string]string
 	quotas  map[spec.Entity]map[string]string
 	acls    map[spec.Binding]bool
+	// mayAllowEveryone is false if a resource without ACLs is known to be closed.
+	mayAllowEveryone bool
 	// credentials has, by user and mechanism, the result of a login with the declared password.
 	credentials map[string]map[string]Login
 

@@ -26,7 +26,7 @@ func batches(steps []Step) iter.Seq[[]Step] {
 		for len(steps) > 0 {
 			n := 1
 			partitions := steps[0].topic.Partitions
-			for n < min(len(steps), batchSize) && steps[n].Action == steps[0].Action {
+			for n < min(len(steps), batchSize) && maySendTogether(steps[0], steps[n]) {
 				partitions += steps[n].topic.Partitions
 				if partitions > mostPartitions {
 					break
@@ -40,6 +40,8 @@ func batches(steps []Step) iter.Seq[[]Step] {
 		}
 	}
 }
+
+func maySendTogether(a, b Step) bool { return a.Action == b.Action && a.phase == b.phase }
 
 // validate has the brokers check the steps, since only they know which configs they take.
 func (c Cluster) validate(ctx context.Context, steps []Step, current *state) error {
