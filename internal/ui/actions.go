@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/wire"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -66,8 +66,13 @@ type topicCreation struct {
 }
 
 func createTopic(r *request, in topicCreation) (string, error) {
-	resp, err := r.admin.CreateTopic(r.ctx, *cmp.Or(in.Partitions, new(int32(-1))), *cmp.Or(in.Replicas, new(int16(-1))), in.Configs, in.Name)
-	return "Created topic " + in.Name + ".", withMessage(err, resp.ErrMessage)
+	spec := topics.Spec{
+		Name:       in.Name,
+		Partitions: *cmp.Or(in.Partitions, new(int32(topics.Default))),
+		Replicas:   *cmp.Or(in.Replicas, new(int16(topics.Default))),
+		Configs:    in.Configs,
+	}
+	return "Created topic " + in.Name + ".", topics.Create(r.ctx, r.kafka, spec, false)
 }
 
 type topicGrowth struct {
@@ -80,8 +85,8 @@ func growTopic(r *request, in topicGrowth) (string, error) {
 	if err := cmp.Or(in.confirmed(), err); err != nil {
 		return "", err
 	}
-	resp, err := r.admin.UpdatePartitions(r.ctx, int(in.Partitions), in.Name)
-	return fmt.Sprintf("%s now has %d partitions.", in.Name, in.Partitions), withMessage(cmp.Or(err, resp[in.Name].Err), resp[in.Name].ErrMessage)
+	err = topics.Grow(r.ctx, r.kafka, []topics.Growth{{Name: in.Name, Partitions: in.Partitions}}, false)
+	return fmt.Sprintf("%s now has %d partitions.", in.Name, in.Partitions), err
 }
 
 func emptyTopic(r *request, in target) (string, error) {
@@ -89,15 +94,13 @@ func emptyTopic(r *request, in target) (string, error) {
 	if err := cmp.Or(in.confirmed(), err); err != nil {
 		return "", err
 	}
-	var offsets kadm.Offsets
 	for _, p := range t.Partitions {
 		if p.Leader < 0 {
 			return "", invalid("Partition %d is offline. Nothing was deleted.", p.Partition)
 		}
-		offsets.AddOffset(in.Name, p.Partition, latest, -1)
 	}
-	resp, err := r.admin.DeleteRecords(r.ctx, offsets)
-	if err = cmp.Or(err, resp.Error()); err == kerr.PolicyViolation {
+	_, err = topics.Empty(r.ctx, r.kafka, in.Name)
+	if errors.Is(err, kerr.PolicyViolation) {
 		err = invalid("Records can be deleted only if the topic's cleanup.policy includes delete.")
 	}
 	return "Deleted all records of " + in.Name + ". The size drops when the brokers delete its segments.", err
@@ -108,8 +111,8 @@ func deleteTopic(r *request, in target) (string, error) {
 	if err := cmp.Or(in.confirmed(), err); err != nil {
 		return "", err
 	}
-	resp, err := r.admin.DeleteTopic(r.ctx, in.Name)
-	return "Deleted topic " + in.Name + ".", withMessage(err, resp.ErrMessage)
+	_, err = topics.Delete(r.ctx, r.kafka, in.Name)
+	return "Deleted topic " + in.Name + ".", err
 }
 
 type newRecord struct {

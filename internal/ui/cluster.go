@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"sync"
 
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -79,39 +80,13 @@ func (r *request) topic(name string) (topicMetadata, error) {
 	return t, kerr.ErrorForCode(t.ErrorCode)
 }
 
-// offsets lists offsets by timestamp, and omits the partitions that fail. Unlike
-// kadm it neither reloads the metadata nor waits for offline partitions.
-func (r *request) offsets(timestamp int64, topics ...topicMetadata) map[partitionID]int64 {
+// offsets lists offsets by timestamp, and omits the partitions that fail.
+func (r *request) offsets(timestamp int64, metadata ...topicMetadata) map[partitionID]int64 {
 	r, cancel := r.detail()
 	defer cancel()
-	byLeader := map[int32][]kmsg.ListOffsetsRequestTopic{}
-	for _, t := range topics {
-		for _, p := range t.Partitions {
-			list := byLeader[p.Leader]
-			if len(list) == 0 || list[len(list)-1].Topic != *t.Topic {
-				list = append(list, kmsg.ListOffsetsRequestTopic{Topic: *t.Topic})
-			}
-			last := &list[len(list)-1]
-			last.Partitions = append(last.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: p.Partition, CurrentLeaderEpoch: -1, Timestamp: timestamp})
-			byLeader[p.Leader] = list
-		}
-	}
-	delete(byLeader, -1)
-	responses := make([][]kmsg.ListOffsetsResponseTopic, len(byLeader))
-	inParallel(slices.Collect(maps.Keys(byLeader)), func(i int, leader int32) {
-		req := kmsg.NewPtrListOffsetsRequest()
-		req.Topics = byLeader[leader]
-		if resp, err := r.kafka.Broker(int(leader)).RetriableRequest(r.ctx, req); err == nil {
-			responses[i] = resp.(*kmsg.ListOffsetsResponse).Topics
-		}
-	})
 	found := map[partitionID]int64{}
-	for _, t := range slices.Concat(responses...) {
-		for _, p := range t.Partitions {
-			if p.ErrorCode == 0 {
-				found[partitionID{t.Topic, p.Partition}] = p.Offset
-			}
-		}
+	for _, o := range topics.KnownOffsets(r.ctx, r.kafka, metadata, timestamp) {
+		found[partitionID{o.Topic, o.Partition}] = o.At
 	}
 	return found
 }

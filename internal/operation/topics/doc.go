@@ -3,6 +3,6 @@
 // Invariants:
 //
 //  1. An operation takes exact names, never a pattern.
-//  2. A result has an entry for everything that was asked for. What a broker did not report
-//     is an error, never a success or a zero.
+//  2. What a broker did not report is an error or absent, never a success or a zero.
+//  3. An operation's goroutines end before it returns.
 package topics

@@ -77,22 +77,13 @@ func worthRetrying(err error) bool {
 
 // lookUp asks each leader once, and stores the results in found.
 func lookUp(ctx context.Context, k *kgo.Client, set kadm.TopicsSet, millis int64, found kadm.ListedOffsets) error {
-	request := kmsg.NewPtrListOffsetsRequest()
-	for _, t := range set.Sorted() {
-		if found[t.Topic] == nil {
-			found[t.Topic] = map[int32]kadm.ListedOffset{}
+	set.Each(func(topic string, p int32) {
+		if found[topic] == nil {
+			found[topic] = map[int32]kadm.ListedOffset{}
 		}
-		topic := kmsg.ListOffsetsRequestTopic{Topic: t.Topic}
-		for _, p := range t.Partitions {
-			partition := kmsg.NewListOffsetsRequestTopicPartition()
-			partition.Partition = p
-			partition.Timestamp = millis
-			topic.Partitions = append(topic.Partitions, partition)
-			found[t.Topic][p] = kadm.ListedOffset{Topic: t.Topic, Partition: p, Offset: -1, Err: errOmitted}
-		}
-		request.Topics = append(request.Topics, topic)
-	}
-	for _, shard := range k.RequestSharded(ctx, request) {
+		found[topic][p] = kadm.ListedOffset{Topic: topic, Partition: p, Offset: -1, Err: errOmitted}
+	})
+	for _, shard := range k.RequestSharded(ctx, listRequest(set, millis)) {
 		if shard.Err != nil {
 			return shard.Err
 		}
@@ -113,4 +104,19 @@ func lookUp(ctx context.Context, k *kgo.Client, set kadm.TopicsSet, millis int64
 		}
 	}
 	return nil
+}
+
+func listRequest(set kadm.TopicsSet, millis int64) *kmsg.ListOffsetsRequest {
+	request := kmsg.NewPtrListOffsetsRequest()
+	for _, t := range set.Sorted() {
+		topic := kmsg.ListOffsetsRequestTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			partition := kmsg.NewListOffsetsRequestTopicPartition()
+			partition.Partition = p
+			partition.Timestamp = millis
+			topic.Partitions = append(topic.Partitions, partition)
+		}
+		request.Topics = append(request.Topics, topic)
+	}
+	return request
 }

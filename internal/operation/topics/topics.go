@@ -1,0 +1,105 @@
+package topics
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"barnabas/internal/operation"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// controllerTimeoutMillis is how long the controller may take for a change.
+const controllerTimeoutMillis = 15_000
+
+// Default leaves the number of partitions or replicas to the brokers, or to an assignment.
+const Default = -1
+
+// Spec describes a new topic.
+type Spec struct {
+	Name       string
+	Partitions int32
+	Replicas   int16
+	Assignment [][]int32 // the brokers of each partition, or nil
+	Configs    map[string]*string
+}
+
+// Create creates a topic. With validateOnly the controller only checks the request.
+func Create(ctx context.Context, k kmsg.Requestor, spec Spec, validateOnly bool) error {
+	topic := kmsg.CreateTopicsRequestTopic{Topic: spec.Name, NumPartitions: spec.Partitions, ReplicationFactor: spec.Replicas}
+	for i, brokers := range spec.Assignment {
+		assignment := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: brokers}
+		topic.ReplicaAssignment = append(topic.ReplicaAssignment, assignment)
+	}
+	for _, name := range slices.Sorted(maps.Keys(spec.Configs)) {
+		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: spec.Configs[name]})
+	}
+	request := kmsg.CreateTopicsRequest{
+		Topics:        []kmsg.CreateTopicsRequestTopic{topic},
+		TimeoutMillis: controllerTimeoutMillis,
+		ValidateOnly:  validateOnly,
+	}
+	response, err := request.RequestWith(ctx, k)
+	if err != nil {
+		return err
+	}
+	if len(response.Topics) == 0 {
+		return errOmitted
+	}
+	return operation.ResponseError(response.Topics[0].ErrorCode, response.Topics[0].ErrorMessage)
+}
+
+// Growth gives a topic more partitions.
+type Growth struct {
+	Name       string
+	Partitions int32     // the new total
+	Assignment [][]int32 // the brokers of each new partition, or nil
+}
+
+// Grow adds partitions, and returns the first failure. With validateOnly the controller only checks the request.
+func Grow(ctx context.Context, k kmsg.Requestor, list []Growth, validateOnly bool) error {
+	request := kmsg.CreatePartitionsRequest{TimeoutMillis: controllerTimeoutMillis, ValidateOnly: validateOnly}
+	for _, growth := range list {
+		topic := kmsg.CreatePartitionsRequestTopic{Topic: growth.Name, Count: growth.Partitions}
+		for _, brokers := range growth.Assignment {
+			topic.Assignment = append(topic.Assignment, kmsg.CreatePartitionsRequestTopicAssignment{Replicas: brokers})
+		}
+		request.Topics = append(request.Topics, topic)
+	}
+	response, err := request.RequestWith(ctx, k)
+	if err != nil {
+		return err
+	}
+	for _, result := range response.Topics {
+		if err := operation.ResponseError(result.ErrorCode, result.ErrorMessage); err != nil {
+			return err
+		}
+	}
+	if len(response.Topics) < len(list) {
+		return errOmitted
+	}
+	return nil
+}
+
+// Delete deletes topics. It returns those that are deleted, also together with the first failure.
+func Delete(ctx context.Context, k *kgo.Client, names ...string) (deleted []string, err error) {
+	results, err := kadm.NewClient(k).DeleteTopics(ctx, names...)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		switch result, ok := results[name]; {
+		case !ok:
+			err = cmp.Or(err, errOmitted)
+		case result.Err != nil:
+			err = cmp.Or(err, operation.WithMessage(result.Err, result.ErrMessage))
+		default:
+			deleted = append(deleted, name)
+		}
+	}
+	return deleted, err
+}
