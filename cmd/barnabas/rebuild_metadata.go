@@ -22,6 +22,7 @@ import (
 const rebuildConnectTimeout = 15 * time.Second
 
 type rebuildFlags struct {
+	dryRun           bool
 	inventory        bool
 	with             []string
 	execute          bool
@@ -49,6 +50,7 @@ result unless --execute is given, and replaces nothing. See docs/recover/lost-me
 			} else if !in.FromEnv && len(in.Overrides) == 0 {
 				return errors.New("name this node's server.properties file, or pass --from-env")
 			}
+			f.execute = f.execute && !f.dryRun
 			return rebuildMetadata(cmd.Context(), cmd.OutOrStdout(), in, f)
 		},
 	}
@@ -57,6 +59,7 @@ result unless --execute is given, and replaces nothing. See docs/recover/lost-me
 	flags.BoolVar(&f.inventory, "inventory", false, "print the list of this node's logs, for --with on another node")
 	flags.StringArrayVar(&f.with, "with", nil, "another node's inventory, or one of its log directories; may be repeated")
 	flags.BoolVar(&f.execute, "execute", false, "write the metadata")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "only preview, even with --execute")
 	flags.BoolVar(&f.allowMissing, "allow-missing", false, "go on without nodes or a remote store that are gone; partitions that only they had start empty")
 	flags.BoolVar(&f.addMissingTopics, "add-missing-topics", false, "keep restored metadata, and add the topics that it lacks")
 	flags.StringVar(&f.zookeeper, "zookeeper", "", "HOST:PORT of a running \"barnabas zookeeper\" to write to, instead of keeper.dir")

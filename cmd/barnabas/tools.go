@@ -49,6 +49,9 @@ func addTools(root *cobra.Command, called []string) {
 }
 
 func toolCommand(c *cli.Command, script bool) *cobra.Command {
+	if script {
+		c = c.AsScript()
+	}
 	cmd := &cobra.Command{
 		Use:                c.Name,
 		Short:              c.Short,

@@ -72,6 +72,7 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		c.OmitsServer, c.Actions = omitsServer[c.Name], actions[c.Name]
 		c.Operand = operands[c.Name]
 		c.IgnoresArguments = slices.Contains(ignoresArguments, c.Name)
+		addUnits(c)
 		c.AddConnectionOptions()
 	}
 	return append(all, admin.ProfileCommand()) // it takes connection options, but is no client

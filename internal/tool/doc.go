@@ -9,7 +9,7 @@
 //
 // Invariants:
 //
-//  1. For the same command line and cluster, standard output and exit status are
+//  1. Under the name of a script, standard output and exit status are
 //     those of Kafka 3.9.1's script, except for times, ids and hash table order.
 //     Standard error begins with the same sentence, omits Java's stack traces, and
 //     ends with a hint if there is one.
@@ -20,6 +20,10 @@
 //  4. A command prompts only if standard input is a terminal; --yes skips that.
 //  5. A profile's credentials go only to its own addresses. The default profile applies
 //     only to a command line that reads, creates or produces, and never to Kafka's scripts.
+//  6. Under the name barnabas, a command that failed to do its work exits with a nonzero status,
+//     and says why on standard error.
+//  7. A dry run sends only requests that read, or that validate in Kafka's own protocol. It never
+//     relies on a field that an earlier release would ignore.
 //
 // A command has no lock. Its goroutines exit before it returns.
 package tool

@@ -93,9 +93,18 @@ func TestOneNameMayFollowAnAction(t *testing.T) {
 			t.Errorf("%s delete orders is not --delete --%s orders, without a default server", command, option)
 		}
 	}
-	for _, line := range []string{"topics delete a b", "topics delete a --topic b", "consumer-groups list a", "configs describe a"} {
+	for _, line := range []string{"topics delete a b", "topics delete a --topic b", "consumer-groups list a", "configs describe a --user u"} {
 		if parsed(t, line) != nil {
 			t.Errorf("%s: an argument was ignored", line)
+		}
+	}
+}
+
+func TestUnitsBelongToOptionsThatExist(t *testing.T) {
+	for key, unit := range units {
+		command, name, _ := strings.Cut(key, " --")
+		if o, _ := Find(command).Option(name); o.Unit != unit {
+			t.Errorf("%s has the unit %v", key, o.Unit)
 		}
 	}
 }

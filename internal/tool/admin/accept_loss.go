@@ -41,6 +41,7 @@ func AcceptLossCommand() *cli.Command {
 			{Name: "partition", Arg: "Integer: partition", Required: true, Text: "The partition."},
 			{Name: "offsets", Arg: "String: FIRST-LAST", Required: true, Text: "The first and last offset that may be dropped."},
 			{Name: "transactions", Arg: "String: abort or commit", Values: []string{"abort", "commit"}, Text: "How to end the transactions whose outcome is lost with these offsets. Without it, a replica that has any drops nothing, and names them."},
+			cli.DryRun,
 		},
 		Run: runAcceptLoss,
 	}
@@ -84,6 +85,10 @@ func runAcceptLoss(c *cli.Call) error {
 		p, ok := meta.Topics[topic].Partitions[tp.Partition]
 		if !ok {
 			return cli.Errorf("topic %s has no partition %d", topic, partition)
+		}
+		if c.DryRun() {
+			c.Would("let brokers %v drop whichever records in offsets %s of %s are damaged", p.Replicas, text, tp)
+			return c.EndDryRun(nil)
 		}
 		accepted, undecided, failure := acceptLossOnAll(c, k, p.Replicas, tp, loss)
 		dropping := accepted

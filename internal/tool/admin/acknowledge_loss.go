@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"errors"
 
 	"barnabas/internal/cluster/loss"
@@ -25,6 +26,7 @@ func AcknowledgeLossCommand() *cli.Command {
 			cli.CommandConfig,
 			{Name: "topic", Arg: "String: topic", Topic: true, Text: "The topic."},
 			{Name: "all-topics", Text: "Acknowledge the losses of all topics, including the internal ones."},
+			cli.DryRun,
 		},
 		Run: runAcknowledgeLoss,
 	}
@@ -49,6 +51,10 @@ func runAcknowledgeLoss(c *cli.Call) error {
 		cluster, err := admin.BrokerMetadata(c.Context)
 		if err != nil {
 			return err
+		}
+		if c.DryRun() {
+			c.Would("end any reports of a possible loss in %s, and let the records that are set aside expire", cmp.Or(request.Topic, "all topics"))
+			return c.EndDryRun(nil)
 		}
 		total, err := acknowledgeOnAll(c, k, cluster.Brokers.NodeIDs(), request)
 		switch {

@@ -51,6 +51,7 @@ func ACLsCommand() *cli.Command {
 			{Name: "transactional-id", Arg: "String: transactional-id", Text: "Select a transactional id, or all with *."},
 			{Name: "user-principal", Arg: "String: user-principal", Text: "Select a user as the resource of CreateTokens and DescribeTokens."},
 			{Name: "zk-tls-config-file", Arg: "String: Authorizer ZooKeeper TLS configuration", Text: "Properties file with zookeeper.ssl.* settings for --authorizer-properties."},
+			cli.DryRun, cli.Yes.OutsideScript(),
 		},
 		Run: runACLs,
 	}
@@ -72,6 +73,9 @@ func runACLs(c *cli.Call) error {
 	}
 	err = withACLStore(c, func(store aclStore) error {
 		affected, err := action(c, store, selection)
+		if err == nil && c.DryRun() && !c.Args.Has("list") {
+			return previewACLs(c, affected)
+		}
 		if err != nil || !c.JSON {
 			return err
 		}
@@ -80,7 +84,7 @@ func runACLs(c *cli.Call) error {
 	if _, usage := errors.AsType[*cli.UsageError](err); err == nil || usage {
 		return err
 	}
-	return cli.Wrapf(err, "Error while executing ACL command: %s", cli.WithClass(err))
+	return cli.Wrapf(err, "Error while executing ACL command: %s", c.Cause(err))
 }
 
 // aclSet holds entries by pattern. In a selection, patterns may be filters.
@@ -94,7 +98,30 @@ func (s aclSet) add(bindings ...acl.Binding) {
 	}
 }
 
+// previewACLs prints the ACLs that a dry run would add or remove.
+func previewACLs(c *cli.Call, affected aclSet) error {
+	verb := "add"
+	if c.Args.Has("remove") {
+		verb = "remove"
+	}
+	for _, p := range affected.patterns() {
+		for _, e := range acl.Unique(affected[p]) {
+			c.Would("%s the ACL %s %s on %s for %s from host %s", verb, e.Permission, e.Operation, p, e.Principal, e.Host)
+		}
+	}
+	return c.EndDryRun(nil)
+}
+
 func addACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
+	if c.DryRun() {
+		// The request fails without a broker or an authorizer, as the real one would.
+		for p := range selection {
+			if _, err := store.find(c.Context, aclFilter(p)); err != nil {
+				return nil, err
+			}
+		}
+		return selection, nil
+	}
 	for _, p := range selection.patterns() {
 		if !c.JSON {
 			fmt.Fprintf(c.Out, "Adding ACLs for resource `%s`: %s\n", formatPattern(p), formatEntries(selection[p]))
@@ -125,7 +152,17 @@ func removeACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
 			f.Principal, f.Host, f.Operation, f.Permission = &e.Principal, &e.Host, e.Operation, e.Permission
 			filters = append(filters, f)
 		}
-		if !c.Args.Has("force") {
+		if c.DryRun() {
+			for _, f := range filters {
+				matching, err := store.find(c.Context, f)
+				if err != nil {
+					return nil, err
+				}
+				removed.add(matching...)
+			}
+			continue
+		}
+		if c.Args.Count("force", "yes") == 0 {
 			fmt.Fprintf(prompt, "Are you sure you want to %s resource filter `%s`? (y/n)\n", what, formatPattern(p))
 			if !input.Scan() {
 				return nil, errors.New("no confirmation on standard input; use --force in scripts")

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
 
 	"barnabas/internal/backup"
 	"barnabas/internal/bucket"
+	"barnabas/internal/operation/timespec"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/tool/cli"
 
@@ -165,15 +165,6 @@ func printBackup(c *cli.Call, s *backup.Status) {
 
 const day = 24 * time.Hour
 
-// parseAge is time.ParseDuration, but also accepts whole days such as 7d.
-func parseAge(text string) (time.Duration, error) {
-	if number, ok := strings.CutSuffix(text, "d"); ok {
-		days, err := strconv.ParseUint(number, 10, 16)
-		return time.Duration(days) * day, err
-	}
-	return time.ParseDuration(text)
-}
-
 func formatAge(d time.Duration) string {
 	if d >= day && d%day == 0 {
 		return fmt.Sprintf("%dd", d/day)
@@ -194,10 +185,12 @@ func parseSelection(c *cli.Call) (s backup.Selection, err error) {
 	}
 	if s.Backup = c.Args.Text("backup"); c.Args.Has("time") {
 		text := c.Args.Text("time")
-		if age, err := parseAge(text); err == nil && age >= 0 {
-			s.Time = time.Now().Add(-age)
-		} else if s.Time, err = time.Parse(time.RFC3339, text); err != nil {
-			return s, cli.Usage("--time %q is neither a time such as 2026-01-31T12:00:00Z nor an age such as 90m.", text)
+		if text == "0" { // this option has always taken it as an age
+			text = "now"
+		}
+		s.Time, err = timespec.Time(text, time.Now(), time.UTC)
+		if err != nil {
+			return s, cli.Usage("--time %v.", err)
 		}
 	}
 	return s, nil
@@ -235,22 +228,31 @@ func readStore(c *cli.Call) (map[string]string, *backup.Settings, error) {
 	return properties, settings, nil
 }
 
+// readListings describes the backups in the store of --from, or else in the brokers' own.
+func readListings(c *cli.Call, selection backup.Selection) (listings []backup.Listing, err error) {
+	_, settings, err := readStore(c)
+	if err != nil {
+		return nil, err
+	}
+	if settings == nil {
+		err = withPatientClient(c, func(k *kgo.Client) error {
+			return command.CallController(c.Context, k, backup.ListCommand, selection, &listings)
+		})
+		return listings, err
+	}
+	listings, err = settings.List(c.Context, selection)
+	if err != nil { // no hint about brokers applies
+		return nil, cli.Errorf("reading the store that %s names: %v", c.Args.Text("from"), err)
+	}
+	return listings, nil
+}
+
 func listBackups(c *cli.Call) error {
 	selection, err := parseSelection(c)
 	if err != nil {
 		return err
 	}
-	var listings []backup.Listing
-	_, settings, err := readStore(c)
-	if settings != nil {
-		if listings, err = settings.List(c.Context, selection); err != nil { // no hint about brokers applies
-			return cli.Errorf("reading the store that %s names: %v", c.Args.Text("from"), err)
-		}
-	} else if err == nil {
-		err = withPatientClient(c, func(k *kgo.Client) error {
-			return command.CallController(c.Context, k, backup.ListCommand, selection, &listings)
-		})
-	}
+	listings, err := readListings(c, selection)
 	if err != nil {
 		return err
 	}
@@ -258,6 +260,8 @@ func listBackups(c *cli.Call) error {
 	for _, l := range listings {
 		if l.Error == "" {
 			unreadable = nil
+		} else {
+			fmt.Fprintf(c.Err, "Backup %s: %s\n", l.Name, l.Error)
 		}
 	}
 	if c.JSON {
@@ -266,7 +270,6 @@ func listBackups(c *cli.Call) error {
 	w := tabwriter.NewWriter(c.Out, 0, 0, 2, ' ', 0)
 	for _, l := range listings {
 		if l.Error != "" {
-			fmt.Fprintf(c.Err, "Backup %s: %s\n", l.Name, l.Error)
 			continue
 		}
 		fmt.Fprintf(w, "Backup %s at %s; its snapshots go back to %s.\n",

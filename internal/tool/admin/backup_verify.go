@@ -26,6 +26,9 @@ func verifyBackups(c *cli.Call) error {
 	}
 	var failure error
 	for _, v := range results {
+		if v.Error != "" {
+			fmt.Fprintf(c.Err, "Backup %s could not be verified: %s\n", v.Name, v.Error)
+		}
 		if v.Error != "" || len(v.Bad) > 0 {
 			failure = cli.ErrReported
 		}
@@ -36,7 +39,6 @@ func verifyBackups(c *cli.Call) error {
 	for _, v := range results {
 		switch {
 		case v.Error != "":
-			fmt.Fprintf(c.Err, "Backup %s could not be verified: %s\n", v.Name, v.Error)
 		case len(v.Bad) > 0:
 			c.Printf("Backup %s at %s has %s, and %d that are intact.\n",
 				v.Name, snapshotTime(v.Time), cli.Counted(len(v.Bad), "bad object"), v.Objects)

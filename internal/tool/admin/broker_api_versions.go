@@ -47,6 +47,7 @@ func listAPIVersions(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	if len(brokers) == 0 {
 		return cli.Errorf("The cluster reports no live broker.")
 	}
+	responded := false
 	var report []map[string]any
 	for _, b := range brokers {
 		one := map[string]any{"id": b.NodeID, "host": b.Host, "port": b.Port, "rack": b.Rack}
@@ -55,16 +56,22 @@ func listAPIVersions(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 		ranges, err := apiRanges(c, k.Broker(int(b.NodeID)))
 		if err != nil {
 			one["error"] = cli.ErrorText(err)
-			c.Printf("ERROR: %s\n", cli.WithClass(err))
+			c.Printf("ERROR: %s\n", c.Cause(err))
+			c.Warnf("broker %d did not respond: %s", b.NodeID, cli.ErrorText(err))
 			continue
 		}
+		responded = true
 		one["apis"] = ranges
 		c.Printf("(\n\t%s\n)\n", strings.Join(apiLines(ranges), ",\n\t"))
 	}
 	if c.JSON {
-		return c.PrintJSON(map[string]any{"brokers": report})
+		err = c.PrintJSON(map[string]any{"brokers": report})
 	}
-	return nil
+	// As a health check, the command must not fail because another broker is down.
+	if err != nil || responded {
+		return err
+	}
+	return c.Fail(cli.Errorf("No broker responded at its advertised address."))
 }
 
 func apiRanges(c *cli.Call, broker *kgo.Broker) (ranges []apiRange, err error) {

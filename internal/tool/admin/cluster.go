@@ -62,7 +62,7 @@ func runCluster(c *cli.Call) error {
 		case err != nil:
 			return err
 		case hasID:
-			return unregisterBroker(c, k, cluster.Controller, int32(id))
+			return unregisterBroker(c, k, cluster, int32(id))
 		case action == "list-endpoints":
 			return listEndpoints(c, k, cluster.Brokers)
 		case action == "api-versions":
@@ -131,9 +131,9 @@ func listEndpoints(c *cli.Call, k *kgo.Client, brokers kadm.BrokerDetails) error
 	return nil
 }
 
-func unregisterBroker(c *cli.Call, k *kgo.Client, controller, id int32) error {
+func unregisterBroker(c *cli.Call, k *kgo.Client, cluster kadm.Metadata, id int32) error {
 	request := &kmsg.UnregisterBrokerRequest{BrokerID: id}
-	ranges, err := apiRanges(c, k.Broker(int(controller)))
+	ranges, err := apiRanges(c, k.Broker(int(cluster.Controller)))
 	if err != nil {
 		return err
 	}
@@ -151,7 +151,10 @@ func unregisterBroker(c *cli.Call, k *kgo.Client, controller, id int32) error {
 		c.Printf("The target cluster does not support the broker unregistration API.\n")
 	}
 	if c.JSON {
-		return c.PrintJSON(map[string]any{"broker": id, "unregistered": supported})
+		err = c.PrintJSON(map[string]any{"broker": id, "unregistered": supported})
 	}
-	return nil
+	if err == nil && !supported && slices.Contains(cluster.Brokers.NodeIDs(), id) {
+		return c.Fail(cli.Errorf("Broker %d is still registered. Its registration ends when it stops.", id))
+	}
+	return err
 }

@@ -29,6 +29,7 @@ func ConfigsCommand() *cli.Command {
 		Example: []string{
 			"barnabas configs --bootstrap-server localhost:9092 --alter --topic orders --add-config retention.ms=3600000",
 			"barnabas configs --bootstrap-server localhost:9092 --describe --topic orders",
+			"barnabas configs alter orders --add-config retention.ms=86400000 --dry-run --profile prod",
 		},
 		Options: []cli.Option{
 			value("add-config", "Key Value pairs of configs to add. Square brackets can be used to group values which contain commas: 'k1=v1,k2=[v1,v2,v2],k3=v3'. The following is a list of valid configurations: For entity-type 'topics':\n"+topicKeys()),
@@ -50,7 +51,7 @@ func ConfigsCommand() *cli.Command {
 			value("entity-name", "Name of entity (topic name/client id/user principal name/broker id/ip/client metrics/group id)"),
 			{Name: "entity-type", Arg: "String", Text: "Type of entity (topics/clients/users/brokers/broker-loggers/ips/client-metrics/groups)", Values: entityTypes},
 			flag("force", "Suppress console prompts"),
-			value("group", "The group's ID."),
+			{Name: "group", Arg: "String", Group: true, Text: "The group's ID."},
 			value("ip", "The IP address."),
 			flag("ip-defaults", "The config defaults for all IPs."),
 			{Name: "topic", Arg: "String", Topic: true, Text: "The topic's name."},
@@ -58,9 +59,28 @@ func ConfigsCommand() *cli.Command {
 			flag("user-defaults", "The config defaults for all users."),
 			{Name: "zk-tls-config-file", Arg: "String: ZooKeeper TLS configuration", Text: "Identifies the file where ZooKeeper client TLS connectivity properties are defined."},
 			{Name: "zookeeper", Arg: "String: urls", Text: "DEPRECATED. The connection string for the zookeeper connection in the form host:port. Required when configuring SCRAM credentials for users or dynamic broker configs when the relevant broker(s) are down. (Otherwise in Kafka's script up to 2.8.)"},
+			cli.DryRun, cli.Yes.OutsideScript(),
 		},
-		Run: runConfigs,
+		OperandFor:    configsOperand,
+		DefaultAction: "describe",
+		Run:           runConfigs,
 	}
+}
+
+// configsOperand makes a name that of a topic, or of an entity of the one --entity-type.
+func configsOperand(a *cli.Args) string {
+	for _, f := range slices.Concat(entityFlags, entityDefaults) {
+		if a.Has(f[0]) {
+			return ""
+		}
+	}
+	switch {
+	case a.Count("entity-name", "entity-default") > 0 || len(a.All("entity-type")) > 1:
+		return ""
+	case a.Has("entity-type"):
+		return "entity-name"
+	}
+	return "topic"
 }
 
 var entityTypes = []string{"topics", "clients", "users", "brokers", "ips", "broker-loggers", "client-metrics", "groups"}
@@ -97,6 +117,9 @@ func entitiesOf(c *cli.Call) (list []entity) {
 		case arg == "--entity-default":
 			names = append(names, entity{given: true, all: true})
 		}
+	}
+	if a.Positional("entity-name") {
+		names = append(names, entity{name: a.Text("entity-name"), given: true})
 	}
 	for i, kind := range kinds {
 		e := entity{kind: kind}
@@ -252,6 +275,13 @@ func checkAction(a *cli.Args, list []entity, kinds []string) error {
 }
 
 func runConfigs(c *cli.Call) error {
+	// Kafka's check would blame the entity type.
+	if !c.Script && c.Args.Has("alter") && c.Args.Count("bootstrap-server", "bootstrap-controller", "zookeeper") == 0 {
+		return cli.Terse("--bootstrap-server must be specified")
+	}
+	if c.Args.Has("force") {
+		c.Args.Set("yes")
+	}
 	list := entitiesOf(c)
 	if err := checkConfigs(c.Args, list); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"barnabas/internal/config"
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -31,7 +32,6 @@ type configEntry struct {
 	Sensitive bool     `json:"sensitive"`
 	Source    string   `json:"source"`
 	Synonyms  []string `json:"synonyms"`
-	source    int8
 }
 
 // describeConfigs prints each resource as it is fetched, as Kafka's script does, so
@@ -109,77 +109,115 @@ func orNull(s *string) string {
 	return *s
 }
 
-// configEntries returns the overrides of a topic or broker, or its whole
-// configuration.
-func configEntries(c *cli.Call, client *kgo.Client, e entity, all bool) ([]configEntry, error) {
+// fetchConfigs returns the whole configuration of a topic, group or broker.
+func fetchConfigs(c *cli.Call, client *kgo.Client, e entity) (all []kadm.Config, err error) {
 	admin := kadm.NewClient(client)
-	var configs kadm.ResourceConfigs
-	var err error
-	var dynamic int8
+	var resources kadm.ResourceConfigs
 	switch {
 	case e.kind == "topics":
-		dynamic = 1
-		configs, err = admin.DescribeTopicConfigs(c.Context, e.name)
-	case e.kind == "groups":
-		dynamic = 8
-		configs, err = describeResource(c, client, kmsg.ConfigResourceTypeGroupConfig, e.name)
-	case e.kind == "broker-loggers":
-		all = true
-		configs, err = describeResource(c, client, kmsg.ConfigResourceTypeBrokerLogger, e.name)
+		resources, err = admin.DescribeTopicConfigs(c.Context, e.name)
+	case e.kind == "groups" || e.kind == "broker-loggers":
+		resources, err = describeResource(c, client, resourceTypes[e.kind], e.name)
 	case e.kind == "brokers" && e.all:
-		dynamic = 3
-		configs, err = admin.DescribeBrokerConfigs(c.Context)
+		resources, err = admin.DescribeBrokerConfigs(c.Context)
 	case e.kind == "brokers":
-		dynamic = 2
-		id, e := cli.Atoi(e.name)
-		if e != nil {
-			return nil, e
-		}
-		configs, err = admin.DescribeBrokerConfigs(c.Context, id)
+		id, _ := cli.Atoi(e.name) // checkEntity has parsed it
+		resources, err = admin.DescribeBrokerConfigs(c.Context, id)
 	default:
 		return nil, cli.Terse("barnabas cannot show %s", e.kind)
 	}
 	if err != nil {
 		return nil, err
 	}
-	entries := []configEntry{}
-	for _, r := range configs {
+	for _, r := range resources {
+		if errors.Is(r.Err, kerr.UnknownTopicOrPartition) && !c.Script {
+			existing, _ := admin.ListTopicsWithInternal(c.Context) // only for the suggestion
+			return nil, cli.Wrapf(r.Err, "Topic '%s' does not exist.%s", e.name, cli.DidYouMean(e.name, existing.Names()))
+		}
 		if r.Err != nil {
 			return nil, withMessage(r.Err, r.ErrMessage)
 		}
-		for _, k := range r.Configs {
-			if !all && int8(k.Source) != dynamic {
-				continue
-			}
-			entry := configEntry{Name: k.Key, Value: k.Value, Sensitive: k.Sensitive, Source: sourceNames[int8(k.Source)], Synonyms: []string{}, source: int8(k.Source)}
-			for _, s := range k.Synonyms {
-				entry.Synonyms = append(entry.Synonyms, sourceNames[int8(s.Source)]+":"+s.Key+"="+orNull(s.Value))
-			}
-			entries = append(entries, entry)
+		all = append(all, r.Configs...)
+	}
+	return all, nil
+}
+
+var resourceTypes = map[string]kmsg.ConfigResourceType{
+	"topics":         kmsg.ConfigResourceTypeTopic,
+	"groups":         kmsg.ConfigResourceTypeGroupConfig,
+	"brokers":        kmsg.ConfigResourceTypeBroker,
+	"broker-loggers": kmsg.ConfigResourceTypeBrokerLogger,
+}
+
+// overrides reports whether a config is set for the entity itself.
+func (e entity) overrides(k kadm.Config) bool {
+	switch source := sourceNames[int8(k.Source)]; {
+	case e.kind == "topics":
+		return source == "DYNAMIC_TOPIC_CONFIG"
+	case e.kind == "groups":
+		return source == "DYNAMIC_GROUP_CONFIG"
+	case e.kind == "brokers" && e.all:
+		return source == "DYNAMIC_DEFAULT_BROKER_CONFIG"
+	case e.kind == "brokers":
+		return source == "DYNAMIC_BROKER_CONFIG"
+	}
+	return true
+}
+
+// configEntries returns the overrides of a topic, group or broker, or its whole configuration.
+func configEntries(c *cli.Call, client *kgo.Client, e entity, all bool) ([]configEntry, error) {
+	configs, err := fetchConfigs(c, client, e)
+	if err != nil {
+		return nil, err
+	}
+	entries := []configEntry{}
+	for _, k := range configs {
+		if !all && !e.overrides(k) {
+			continue
 		}
+		entry := configEntry{Name: k.Key, Value: k.Value, Sensitive: k.Sensitive, Source: sourceNames[int8(k.Source)], Synonyms: []string{}}
+		for _, s := range k.Synonyms {
+			entry.Synonyms = append(entry.Synonyms, sourceNames[int8(s.Source)]+":"+s.Key+"="+orNull(s.Value))
+		}
+		entries = append(entries, entry)
 	}
 	slices.SortFunc(entries, func(a, b configEntry) int { return strings.Compare(a.Name, b.Name) })
 	return entries, nil
 }
 
 func alterConfigs(c *cli.Call, client *kgo.Client, list []entity) error {
-	admin := kadm.NewClient(client)
 	add, remove, err := changes(c)
 	if err != nil {
 		return err
 	}
 	switch list[0].kind {
 	case "users", "clients", "ips":
-		return alterQuotas(c, admin, list, add, remove)
+		err = alterQuotas(c, kadm.NewClient(client), list, add, remove)
+	default:
+		err = alterOverrides(c, client, list[0], add, remove)
 	}
-	e := list[0]
-	old, err := configEntries(c, client, e, false)
 	if err != nil {
 		return err
 	}
-	if err := missing(remove, func(key string) bool {
-		return slices.ContainsFunc(old, func(o configEntry) bool { return o.Name == key })
-	}); err != nil {
+	if c.DryRun() {
+		previewChanges(c, oldName(oldEntity(list)), add, remove)
+		return c.EndDryRun(nil)
+	}
+	return updated(c, list[0])
+}
+
+func alterOverrides(c *cli.Call, client *kgo.Client, e entity, add map[string]string, remove []string) error {
+	current, err := fetchConfigs(c, client, e)
+	if err != nil {
+		return err
+	}
+	isSet := func(key string) bool {
+		return slices.ContainsFunc(current, func(k kadm.Config) bool { return k.Key == key && e.overrides(k) })
+	}
+	if err := missing(remove, isSet); err != nil {
+		return err
+	}
+	if err := cautionOfChanges(c, client, e, topics.ConfigChange{Current: current, Set: add, Remove: remove}); err != nil {
 		return err
 	}
 	var changes []kadm.AlterConfig
@@ -189,34 +227,11 @@ func alterConfigs(c *cli.Call, client *kgo.Client, list []entity) error {
 	for _, k := range remove {
 		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: k})
 	}
-	var done kadm.AlterConfigsResponses
-	switch e.kind {
-	case "topics":
-		done, err = admin.AlterTopicConfigs(c.Context, changes, e.name)
-	case "groups":
-		err = alterResource(c, client, changes, kmsg.ConfigResourceTypeGroupConfig, e.name)
-	case "broker-loggers":
-		err = alterResource(c, client, changes, kmsg.ConfigResourceTypeBrokerLogger, e.name)
-	default:
-		var ids []int32
-		if !e.all {
-			id, err := cli.Atoi(e.name)
-			if err != nil {
-				return err
-			}
-			ids = append(ids, id)
-		}
-		done, err = admin.AlterBrokerConfigs(c.Context, changes, ids...)
+	name := e.name
+	if id, err := cli.Atoi(name); err == nil && e.kind == "brokers" {
+		name = cli.Itoa(id) // 01 is broker 1
 	}
-	if err != nil {
-		return err
-	}
-	for _, r := range done {
-		if r.Err != nil {
-			return withMessage(r.Err, r.ErrMessage)
-		}
-	}
-	return updated(c, e)
+	return alterResource(c, client, changes, resourceTypes[e.kind], name)
 }
 
 // missing is the error for keys to be deleted that are not set.
@@ -363,7 +378,7 @@ func alterQuotas(c *cli.Call, admin *kadm.Client, list []entity, add map[string]
 		}
 	}
 	if len(quotas)+len(dropQuotas) == 0 {
-		return updated(c, list[0])
+		return nil
 	}
 	var e []kadm.ClientQuotaEntityComponent
 	kind := config.Clients
@@ -420,7 +435,11 @@ func alterQuotasOf(c *cli.Call, admin *kadm.Client, list []entity, entry kadm.Al
 	for _, k := range remove {
 		entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: k, Remove: true})
 	}
-	done, err := admin.AlterClientQuotas(c.Context, []kadm.AlterClientQuotaEntry{entry})
+	alter := admin.AlterClientQuotas
+	if c.DryRun() {
+		alter = admin.ValidateAlterClientQuotas
+	}
+	done, err := alter(c.Context, []kadm.AlterClientQuotaEntry{entry})
 	if err != nil {
 		return err
 	}
@@ -429,7 +448,7 @@ func alterQuotasOf(c *cli.Call, admin *kadm.Client, list []entity, entry kadm.Al
 			return withMessage(r.Err, r.ErrMessage)
 		}
 	}
-	return updated(c, list[0])
+	return nil
 }
 
 func alterCredentials(c *cli.Call, admin *kadm.Client, user string, set map[string]string, remove []string) error {
@@ -450,6 +469,9 @@ func alterCredentials(c *cli.Call, admin *kadm.Client, user string, set map[stri
 	}
 	for _, name := range remove {
 		drop = append(drop, kadm.DeleteSCRAM{User: user, Mechanism: mechanisms[name]})
+	}
+	if c.DryRun() { // this request has no form that only validates
+		return nil
 	}
 	done, err := admin.AlterUserSCRAMs(c.Context, drop, upsert)
 	if err != nil {

@@ -67,6 +67,7 @@ func alterResource(c *cli.Call, client *kgo.Client, changes []kadm.AlterConfig, 
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: change.Name, Op: op, Value: change.Value})
 	}
 	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	request.ValidateOnly = c.DryRun()
 	request.Resources = append(request.Resources, resource)
 	response, err := request.RequestWith(c.Context, client)
 	if err != nil {

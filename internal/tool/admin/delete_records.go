@@ -1,9 +1,10 @@
 package admin
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
 
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -23,7 +24,7 @@ func DeleteRecordsCommand() *cli.Command {
 			{Name: "bootstrap-server", Arg: "String: server(s) to use for bootstrapping", Required: true, Text: "The server to connect to."},
 			cli.CommandConfig,
 			{Name: "offset-json-file", Arg: "String: Offset json file path", Required: true, Text: "The JSON file with offset per partition. The format to use is:\n{\"partitions\": [{\"topic\": \"foo\", \"partition\": 1, \"offset\": 1}], \"version\":1}"},
-			cli.Yes,
+			cli.Yes, cli.DryRun,
 		},
 		Run: runDeleteRecords,
 	}
@@ -40,55 +41,81 @@ func runDeleteRecords(c *cli.Call) error {
 	if err := c.Confirm("This deletes records."); err != nil {
 		return err
 	}
-	return c.WithAdmin(func(admin *kadm.Client, _ *kgo.Client) error {
-		if !c.JSON {
-			fmt.Fprintln(c.Out, "Executing records delete operation")
+	return c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error {
+		if c.DryRun() {
+			return previewDeletion(c, k, offsets)
 		}
-		done, err := admin.DeleteRecords(c.Context, offsets)
-		if err != nil && !cli.PartialFailure(err) {
+		c.Printf("Executing records delete operation\n")
+		results, err := topics.DeleteRecords(c.Context, k, offsets)
+		if err != nil {
 			return err
-		}
-		results := done.Sorted()
-		known := map[string]bool{}
-		for _, r := range results {
-			known[fmt.Sprint(r.Topic, "-", r.Partition)] = true
-		}
-		missing := cmp.Or[error](err, kerr.UnknownTopicOrPartition)
-		for _, o := range offsets.Sorted() {
-			if !known[fmt.Sprint(o.Topic, "-", o.Partition)] {
-				results = append(results, kadm.DeleteRecordsResponse{Topic: o.Topic, Partition: o.Partition, Err: missing})
-			}
 		}
 		for _, r := range results {
 			if hint := schemasGuardHint(r); hint != "" {
 				fmt.Fprintln(c.Err, hint)
 			}
 		}
-		if c.JSON {
-			return printDeleted(c, results)
+		if err := printDeleted(c, results); err != nil || c.Script {
+			return err
 		}
-		fmt.Fprintln(c.Out, "Records delete operation completed:")
-		for _, r := range results {
-			if r.Err == nil {
-				fmt.Fprintf(c.Out, "partition: %s-%d\tlow_watermark: %d\n", r.Topic, r.Partition, r.LowWatermark)
-			} else {
-				fmt.Fprintf(c.Out, "partition: %s-%d\terror: %s\n", r.Topic, r.Partition, cli.WithClass(r.Err))
-			}
-		}
-		return nil
+		return c.Fail(deletionFailure(c, admin, results))
 	})
 }
 
+// deletionFailure names the partitions that still have their records. One that does not exist has
+// none, and gets only a warning.
+func deletionFailure(c *cli.Call, admin *kadm.Client, results []kadm.DeleteRecordsResponse) error {
+	var failures []error
+	for _, r := range results {
+		switch {
+		case r.Err == nil:
+		case errors.Is(r.Err, kerr.UnknownTopicOrPartition) && isAbsent(c, admin, r.Topic, r.Partition):
+			c.Warnf("partition %s-%d does not exist.", r.Topic, r.Partition)
+		default:
+			failures = append(failures, cli.Wrapf(r.Err, "Deleting records of %s-%d failed: %s", r.Topic, r.Partition, cli.ErrorText(r.Err)))
+		}
+	}
+	return errors.Join(failures...)
+}
+
+// isAbsent tells a partition that does not exist from one that has just left a broker.
+func isAbsent(c *cli.Call, admin *kadm.Client, topic string, partition int32) bool {
+	details, err := admin.ListTopicsWithInternal(c.Context, topic)
+	_, exists := details[topic].Partitions[partition]
+	return err == nil && !exists
+}
+
+func previewDeletion(c *cli.Call, k *kgo.Client, below kadm.Offsets) error {
+	ranges, err := topics.PlanDeletion(c.Context, k, below)
+	if err != nil {
+		return err
+	}
+	for _, r := range ranges {
+		if r.Start < r.End {
+			c.Would("delete offsets %d to %d of %s-%d", r.Start, r.End-1, r.Topic, r.Partition)
+		} else {
+			c.Would("delete nothing from %s-%d", r.Topic, r.Partition)
+		}
+	}
+	return c.EndDryRun(map[string]any{"wouldDelete": ranges})
+}
+
 func printDeleted(c *cli.Call, results []kadm.DeleteRecordsResponse) error {
+	c.Printf("Records delete operation completed:\n")
 	list := []map[string]any{}
 	for _, r := range results {
 		one := map[string]any{"topic": r.Topic, "partition": r.Partition}
 		if r.Err == nil {
 			one["lowWatermark"] = r.LowWatermark
+			c.Printf("partition: %s-%d\tlow_watermark: %d\n", r.Topic, r.Partition, r.LowWatermark)
 		} else {
 			one["error"] = cli.ErrorText(r.Err)
+			c.Printf("partition: %s-%d\terror: %s\n", r.Topic, r.Partition, c.Cause(r.Err))
 		}
 		list = append(list, one)
+	}
+	if !c.JSON {
+		return nil
 	}
 	return c.PrintJSON(map[string]any{"partitions": list})
 }

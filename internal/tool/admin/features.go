@@ -158,6 +158,9 @@ func updateFeatures(c *cli.Call, k *kgo.Client, action string, updates []kmsg.Up
 				o.Error = *message
 			}
 			failed++
+			if c.JSON || !c.Merged {
+				c.Notef("%s: %s", u.Feature, o.Error)
+			}
 			helper := "Could not"
 			if request.ValidateOnly {
 				helper = "Can not"

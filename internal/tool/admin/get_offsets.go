@@ -28,7 +28,7 @@ func GetOffsetsCommand() *cli.Command {
 			cli.CommandConfig,
 			{Name: "exclude-internal-topics", Text: "By default, internal topics are included. If specified, internal topics are excluded."},
 			{Name: "partitions", Arg: "String: partition ids", Text: "Comma separated list of partition ids to get the offsets for. If not present, all partitions of the authorized topics are queried. Cannot be used if --topic-partitions is present."},
-			{Name: "time", Arg: "String: <timestamp> / -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered", Default: "latest", Text: "timestamp of the offsets before that. [Note: No offset is returned, if the timestamp greater than recently committed record timestamp is given.]", Values: []string{"latest", "earliest", "max-timestamp", "earliest-local", "latest-tiered"}},
+			{Name: "time", Timestamp: true, Arg: "String: <timestamp> / -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered", Default: "latest", Text: "timestamp of the offsets before that. [Note: No offset is returned, if the timestamp greater than recently committed record timestamp is given.]", Values: []string{"latest", "earliest", "max-timestamp", "earliest-local", "latest-tiered"}},
 			{Name: "topic", Arg: "String: topic", Topic: true, Text: "The topic to get the offsets for. It also accepts a regular expression. If not present, all authorized topics are queried. Cannot be used if --topic-partitions is present."},
 			{Name: "topic-partitions", Arg: "String: topic1:1,topic2:0-3,topic3,topic4:5-,topic5:-3", Text: "Comma separated list of topic-partition patterns to get the offsets for, with the format of '([^:,]*)(?::(?:([0-9]*)|(?:([0-9]*)-([0-9]*))))?'. The first group is an optional regex for the topic name, if omitted, it matches any topic name. The section after ':' describes a 'partition' pattern, which can be: a number, a range in the format of 'NUMBER-NUMBER' (lower inclusive, upper exclusive), an inclusive lower bound in the format of 'NUMBER-', an exclusive upper bound in the format of '-NUMBER' or may be omitted to accept all partitions."},
 		},
@@ -75,6 +75,7 @@ func runGetOffsets(c *cli.Call) error {
 				}
 			}
 		}
+		c.WarnOfMissingTopics(all)
 		if len(set) == 0 {
 			return cli.Terse("Could not match any topic-partitions with the specified filters")
 		}
@@ -204,7 +205,7 @@ func printOffsets(c *cli.Call, k *kgo.Client, set kadm.TopicsSet, at int64) erro
 		switch {
 		case o.err != nil:
 			to := c.Out
-			if c.JSON {
+			if c.JSON || !c.Script {
 				to = c.Err
 			}
 			skipped[o.name] = cli.ErrorText(o.err)
@@ -219,9 +220,12 @@ func printOffsets(c *cli.Call, k *kgo.Client, set kadm.TopicsSet, at int64) erro
 	}
 	switch {
 	case c.JSON && len(skipped) > 0:
-		return c.PrintJSON(map[string]any{"offsets": shown, "total": -1, "skipped": skipped})
+		err = c.PrintJSON(map[string]any{"offsets": shown, "total": -1, "skipped": skipped})
 	case c.JSON:
-		return c.PrintJSON(map[string]any{"offsets": shown, "total": total})
+		err = c.PrintJSON(map[string]any{"offsets": shown, "total": total})
 	}
-	return nil
+	if err != nil || len(skipped) == 0 {
+		return err
+	}
+	return c.Fail(cli.Errorf("The offsets of %s are unknown.", cli.Counted(len(skipped), "partition")))
 }

@@ -28,7 +28,7 @@ func LeaderElectionCommand() *cli.Command {
 			{Name: "partition", Arg: "Integer: partition id", Text: "Partition id for which to perform an election. REQUIRED if --topic is specified."},
 			{Name: "path-to-json-file", Arg: "String: Path to JSON file", Text: "The JSON file with the list of partition for which leader elections should be performed. This is an example format.\n{\"partitions\": [{\"topic\": \"foo\", \"partition\": 1}, {\"topic\": \"foobar\", \"partition\": 2}]}\nNot allowed if --all-topic-partitions or --topic flags are specified."},
 			{Name: "topic", Arg: "String: topic name", Topic: true, Text: "Name of topic for which to perform an election. Not allowed if --path-to-json-file or --all-topic-partitions is specified."},
-			cli.Yes,
+			cli.Yes, cli.DryRun,
 		},
 		Run: runLeaderElection,
 	}
@@ -84,12 +84,39 @@ func runLeaderElection(c *cli.Call) error {
 	}
 	a.Set("command-config", a.All("admin.config")...)
 	return c.WithAdmin(func(admin *kadm.Client, _ *kgo.Client) error {
+		if c.DryRun() {
+			return previewElection(c, admin, how, set)
+		}
 		result, err := elect(c, admin, how, set)
 		if err != nil {
 			return err
 		}
 		return printElection(c, result, strings.ToUpper(a.Text("election-type")), set != nil)
 	})
+}
+
+// previewElection names the partitions that need an election. The controller decides who wins it.
+func previewElection(c *cli.Call, admin *kadm.Client, how kadm.ElectLeadersHow, set kadm.TopicsSet) error {
+	all, err := admin.ListTopicsWithInternal(c.Context)
+	if err != nil {
+		return err
+	}
+	if set == nil {
+		set = all.TopicsSet()
+	}
+	for _, t := range set.Sorted() {
+		for _, index := range t.Partitions {
+			switch p := all[t.Topic].Partitions[index]; {
+			case len(p.Replicas) == 0:
+				return cli.Wrapf(kerr.UnknownTopicOrPartition, "Partition %s-%d does not exist.", t.Topic, index)
+			case how == kadm.ElectLiveReplica && p.Leader < 0:
+				c.Would("request an unclean election for %s-%d", t.Topic, index)
+			case how == kadm.ElectPreferredReplica && p.Leader != p.Replicas[0]:
+				c.Would("request that broker %d lead %s-%d", p.Replicas[0], t.Topic, index)
+			}
+		}
+	}
+	return c.EndDryRun(nil)
 }
 
 // election is the outcome of ElectLeaders, by partition name.
@@ -120,6 +147,11 @@ func elect(c *cli.Call, admin *kadm.Client, how kadm.ElectLeadersHow, set kadm.T
 			}
 		}
 	}
+	if c.JSON || !c.Merged { // otherwise the caller's lines show the causes in the same place
+		for _, tp := range cli.SortedKeys(messages) {
+			c.Notef("%s: %s", tp, messages[tp])
+		}
+	}
 	slices.Sort(e.elected)
 	slices.Sort(e.notNeeded)
 	if c.JSON {
@@ -136,7 +168,7 @@ func printElection(c *cli.Call, e election, kind string, named bool) error {
 		c.Printf("Valid replica already elected for partitions %s\n", strings.Join(e.notNeeded, ", "))
 	}
 	for _, tp := range cli.SortedKeys(e.failed) {
-		c.Printf("Error completing leader election (%s) for partition: %s: %s\n", kind, tp, cli.WithClass(e.failed[tp]))
+		c.Printf("Error completing leader election (%s) for partition: %s: %s\n", kind, tp, c.Cause(e.failed[tp]))
 	}
 	if len(e.failed) > 0 {
 		return cli.Terse("%d replica(s) could not be elected", len(e.failed))

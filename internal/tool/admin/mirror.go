@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/mirror"
 	"barnabas/internal/mirror/kafkasource"
+	"barnabas/internal/operation/timespec"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
@@ -85,7 +86,7 @@ func MirrorCommand() *cli.Command {
 			"The exit status of status is 2 if a link has a problem.",
 		Example: []string{"barnabas mirror create" + at + " --source old:9092 --topics '.*'",
 			"barnabas mirror status" + at, "barnabas mirror promote" + at},
-		Options: append([]cli.Option{cli.Bootstrap, cli.CommandConfig}, mirrorOptions...),
+		Options: append([]cli.Option{cli.Bootstrap, cli.CommandConfig, cli.DryRun}, mirrorOptions...),
 		Words:   func(context.Context, *cli.Command, []string) []string { return mirrorWords() },
 		Run:     runMirror,
 	}
@@ -135,7 +136,7 @@ func durationOption(a *cli.Args, name string) (time.Duration, error) {
 	if _, err := strconv.Atoi(text); err == nil {
 		text += "s"
 	}
-	d, err := time.ParseDuration(text)
+	d, err := timespec.Duration(text)
 	if err != nil || d <= 0 {
 		return 0, cli.Usage("--%s takes a positive duration, such as 30s or 5m.", name)
 	}
@@ -225,6 +226,9 @@ func runMirror(c *cli.Call) error {
 		return err
 	}
 	defer m.kafka.Close()
+	if c.DryRun() && action.word != "status" {
+		return m.preview(action.word)
+	}
 	if m.request.Truncate {
 		err = c.Confirm("Records in this cluster that the source does not have will be set aside.")
 	} else if m.request.Reverse || action.word == "follow" {

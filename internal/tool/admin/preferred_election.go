@@ -68,7 +68,7 @@ func runPreferredElection(c *cli.Call) (err error) {
 			c.Printf("Preferred replica already elected for partitions %s\n", elected) // Kafka prints this list here too
 		}
 		for _, tp := range cli.SortedKeys(e.failed) {
-			c.Printf("Error completing preferred leader election for partition: %s: %s\n", tp, cli.WithClass(e.failed[tp]))
+			c.Printf("Error completing preferred leader election for partition: %s: %s\n", tp, c.Cause(e.failed[tp]))
 		}
 		if len(e.failed) > 0 {
 			fmt.Fprintf(c.Err, "%d preferred replica(s) could not be elected\n", len(e.failed))
@@ -102,8 +102,14 @@ func electByZnode(ctx context.Context, c *cli.Call, zk *zookeeper.Client, set ka
 	} else if err != nil {
 		return err
 	}
+	var failure error
+	if len(skipped) > 0 {
+		failure = cli.Errorf("There is no %s.", cli.Named("partition", skipped))
+	}
 	if c.JSON {
-		return c.PrintJSON(map[string]any{"started": started, "skipped": skipped})
+		if err := c.PrintJSON(map[string]any{"started": started, "skipped": skipped}); err != nil {
+			return err
+		}
 	}
 	class := "Set"
 	if len(started)+len(skipped) > 4 { // Scala has special classes for smaller sets
@@ -114,5 +120,5 @@ func electByZnode(ctx context.Context, c *cli.Call, zk *zookeeper.Client, set ka
 	for _, tp := range skipped {
 		c.Printf("Skipping preferred replica leader election for partition %s since it doesn't exist.\n", tp)
 	}
-	return nil
+	return c.Fail(failure)
 }

@@ -38,6 +38,7 @@ func ProfileCommand() *cli.Command {
 			{Name: "command-config", Arg: "file", Text: "With save: the client properties to copy."},
 			{Name: "none", Text: "With use: have no default profile."},
 			{Name: "replace", Text: "With save: replace a profile of the same name."},
+			{Name: "dry-run", Text: "With delete: check that the profile exists, and keep it."},
 		},
 		Words: func(_ context.Context, _ *cli.Command, before []string) []string {
 			if len(before) == 0 {
@@ -59,6 +60,7 @@ func runProfile(c *cli.Call) error {
 	err := cmp.Or(
 		onlyWith(a, action, []string{"save"}, "bootstrap-server", "command-config", "replace"),
 		onlyWith(a, action, []string{"use"}, "none"),
+		a.OnlyWith(action, []string{"delete"}, "dry-run"),
 	)
 	if err != nil {
 		return err
@@ -77,6 +79,9 @@ func runProfile(c *cli.Call) error {
 		err = useNoProfile(c)
 	case action == "use":
 		err = useProfile(c, names[0])
+	}
+	if err == nil && c.DryRun() {
+		return c.EndDryRun(nil)
 	}
 	if err == nil && (action == "list" || c.JSON) {
 		return listProfiles(c)
@@ -176,6 +181,10 @@ func deleteProfile(c *cli.Call, name string) error {
 	}
 	if _, err := os.Stat(p.File); errors.Is(err, fs.ErrNotExist) {
 		return cli.Errorf("There is no profile %s.", name)
+	}
+	if c.DryRun() {
+		c.Would("delete profile %s", name)
+		return nil
 	}
 	current, err := cli.DefaultProfile()
 	if err == nil && current == name {

@@ -32,7 +32,7 @@ func ProtectCommand() *cli.Command {
 			"barnabas protect --bootstrap-server localhost:9092 --execute",
 		},
 		Options: []cli.Option{
-			cli.Bootstrap, cli.CommandConfig, throttleOption, diskLimitOption,
+			cli.Bootstrap, cli.CommandConfig, throttleOption, diskLimitOption, cli.DryRun,
 			{Name: "execute", Text: "Run the plan to the end."},
 		},
 		Run: runProtect,
@@ -109,9 +109,11 @@ func (p *protector) run(intent mover.Intent) error {
 	}
 	p.printPlan()
 
-	p.result.Executed = p.Args.Has("execute")
+	p.result.Executed = p.Args.Has("execute") && !p.DryRun()
 	if p.result.Executed {
 		err = p.execute(intent)
+	} else if p.DryRun() {
+		p.Printf("Dry run: nothing was changed.\n")
 	} else if len(p.result.Factors)+len(p.result.MinISR) > 0 || p.result.DefaultMinISR {
 		p.Printf("Nothing was changed. Add --execute to run this plan.\n")
 	}

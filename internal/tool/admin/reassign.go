@@ -9,10 +9,12 @@ import (
 	"strings"
 
 	"barnabas/internal/cluster/controller"
+	"barnabas/internal/operation"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/input"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -45,6 +47,7 @@ func ReassignPartitionsCommand() *cli.Command {
 			{Name: "topics-to-move-json-file", Arg: "String: topics to reassign json file path", Text: "Generate a reassignment configuration to move the partitions of the specified topics to the list of brokers specified by the --broker-list option. The format to use is -\n{\"topics\": [{\"topic\": \"foo\"},{\"topic\": \"foo1\"}], \"version\":1}"},
 			{Name: "verify", Text: "Verify if the reassignment completed as specified by the --reassignment-json-file option. If there is a throttle engaged for the replicas specified, and the rebalance has completed, the throttle will be removed"},
 			{Name: "wait", Ours: true, Text: "After --execute, show progress until the reassignment completes."},
+			cli.DryRun,
 		},
 		Run: runReassign,
 	}
@@ -79,7 +82,7 @@ func checkReassign(a *cli.Args) (string, error) {
 	if err := a.Require(rules.needs...); err != nil {
 		return "", err
 	}
-	always := []string{action, "bootstrap-server", "command-config", "output"}
+	always := []string{action, "bootstrap-server", "command-config", "output", "dry-run"}
 	for _, o := range a.Options {
 		if a.Has(o.Name) && !slices.Contains(always, o.Name) && !slices.Contains(rules.needs, o.Name) && !slices.Contains(rules.may, o.Name) {
 			return "", cli.Usage("Option \"[%s]\" can't be used with action \"[%s]\"", o.Name, action)
@@ -106,7 +109,10 @@ func runReassign(c *cli.Call) error {
 		}
 		return listMoves(c, k)
 	})
-	if err == nil || errors.Is(err, cli.ErrReported) || c.JSON {
+	if !c.Script || c.JSON {
+		return err
+	}
+	if err == nil || errors.Is(err, cli.ErrReported) {
 		return err
 	}
 	var code *cli.BrokerError
@@ -130,6 +136,10 @@ type bareError struct{ cli.ScriptError }
 
 func bare(format string, args ...any) error {
 	return &bareError{cli.ScriptError{Message: fmt.Sprintf(format, args...)}}
+}
+
+func topicNotFound(c *cli.Call, name string) error {
+	return cli.Errorf("%s", c.Cause(operation.WithMessage(kerr.UnknownTopicOrPartition, "Topic "+name+" not found.")))
 }
 
 // move is one partition of a reassignment.
@@ -222,7 +232,7 @@ func proposeMoves(c *cli.Call, meta kadm.Metadata, topics []string, brokers []in
 	for _, name := range topics {
 		t := meta.Topics[name]
 		if t.Err != nil || len(t.Partitions) == 0 {
-			return nil, nil, cli.Errorf("org.apache.kafka.common.errors.UnknownTopicOrPartitionException: Topic %s not found.", name)
+			return nil, nil, topicNotFound(c, name)
 		}
 		parts := t.Partitions.Sorted()
 		lists, err := controller.AssignReplicas(live, controller.Placement{

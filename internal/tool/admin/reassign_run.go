@@ -136,8 +136,11 @@ func executeMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	}
 	for _, m := range moves {
 		if !found[m.Topic] {
-			return cli.Errorf("org.apache.kafka.common.errors.UnknownTopicOrPartitionException: Topic %s not found.", m.Topic)
+			return topicNotFound(c, m.Topic)
 		}
+	}
+	if c.DryRun() {
+		return previewMoves(c, moves, current)
 	}
 	sortMoves(current)
 	if !c.JSON {
@@ -296,6 +299,10 @@ func altered(done kadm.AlterConfigsResponses, err error) error {
 // clearThrottles removes what throttle set, on all brokers and the topics of
 // moves.
 func clearThrottles(c *cli.Call, admin *kadm.Client, moves []move, brokers []int32) error {
+	if c.DryRun() {
+		c.Would(clearThrottlesStep)
+		return nil
+	}
 	if !c.JSON {
 		fmt.Fprintf(c.Out, "Clearing broker-level throttles on broker%s %s\n", map[bool]string{true: "s"}[len(brokers) > 1], cli.JoinInts(brokers, ","))
 	}
@@ -416,6 +423,9 @@ func cancelMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	if err != nil {
 		return err
 	}
+	if c.DryRun() {
+		return previewCancellation(c, admin, moves, going)
+	}
 	var names []string
 	if len(going) > 0 {
 		var req kadm.AlterPartitionAssignmentsReq
@@ -482,6 +492,7 @@ func awaitMoves(c *cli.Call, admin *kadm.Client, k *kgo.Client, moves []move) er
 	switch {
 	case err != nil || elsewhere == 0:
 	case c.JSON:
+		c.Notef("%d of %d partitions do not match the plan.", elsewhere, len(moves))
 		err = cli.ErrReported // the document says where they are
 	default:
 		err = cli.Errorf("%d of %d partitions do not match the plan: another command cancelled or changed their moves.", elsewhere, len(moves))

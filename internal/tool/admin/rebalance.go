@@ -33,7 +33,7 @@ var moveOptions = []cli.Option{
 	cli.Bootstrap, cli.CommandConfig, throttleOption,
 	{Name: "execute", Text: "Run the plan to the end and elect the preferred leaders."},
 	{Name: "cancel", Text: "Stop all moves of rebalance, decommission and topics --replication-factor. Finished moves stay."},
-	diskLimitOption,
+	diskLimitOption, cli.DryRun,
 }
 
 // RebalanceCommand evens out a cluster. Kafka has no counterpart.
@@ -59,7 +59,7 @@ func DecommissionCommand() *cli.Command {
 		Name: "decommission", Short: "Move all replicas off a live or dead broker",
 		Purpose: "This tool cordons a broker, moves its replicas to the others, and says when it is safe to turn off. The broker may be dead. Without --execute it changes nothing.",
 		Long:    "The broker stays cordoned until --cancel. The exit status is 2 if it is drained but not yet safe to turn off. " + movesHelp,
-		Example: []string{"barnabas decommission --bootstrap-server localhost:9092 --broker 3", "barnabas decommission --bootstrap-server localhost:9092 --broker 3 --execute"},
+		Example: []string{"barnabas decommission --bootstrap-server localhost:9092 --broker 3", "barnabas decommission --bootstrap-server localhost:9092 3 --execute"},
 		Options: append([]cli.Option{{Name: "broker", Arg: "String: broker ids", Required: true, Text: "The broker, or several separated by commas."}}, moveOptions...),
 		Run: func(c *cli.Call) error {
 			if err := c.Args.Require("broker"); err != nil {
@@ -132,7 +132,7 @@ func runMoves(c *cli.Call, intent mover.Intent) (err error) {
 		if intent.Cancel {
 			return cancelIntent(c, mover.Client{Kafka: k}, intent)
 		}
-		return planAndMove(c, k, intent, c.Args.Has("execute"))
+		return planAndMove(c, k, intent, c.Args.Has("execute") && !c.DryRun())
 	})
 }
 
@@ -226,6 +226,8 @@ func planAndMove(c *cli.Call, k *kgo.Client, intent mover.Intent, execute bool) 
 			fmt.Fprintf(c.Err, "%d of %[1]d moves finished.\n", moves) // the last progress line may be seconds old
 		}
 		c.Printf("Finished.\n")
+	} else if c.DryRun() {
+		c.Printf("Dry run: nothing was changed.\n")
 	} else if !plan.Empty() || len(intent.Goal.Remove) > 0 {
 		c.Printf("Nothing was changed. Add --execute to run this plan.\n")
 	}
@@ -277,7 +279,7 @@ func changeReplicationFactor(c *cli.Call, admin *kadm.Client, k *kgo.Client) err
 	for _, name := range names {
 		intent.Goal.Factors[name] = int(factor)
 	}
-	return planAndMove(c, k, intent, true)
+	return planAndMove(c, k, intent, !c.DryRun())
 }
 
 // checkMinISR rejects a plan that shrinks a partition below min.insync.replicas.

@@ -125,6 +125,13 @@ func cancelIntent(c *cli.Call, client mover.Client, intent mover.Intent) error {
 	if err != nil {
 		return err
 	}
+	if c.DryRun() {
+		c.Would("stop any moves in progress, and remove their throttles")
+		for _, id := range intent.Goal.Remove {
+			c.Would("uncordon broker %d", id)
+		}
+		return c.EndDryRun(nil)
+	}
 	if err := runIntent(c, client, mover.Intent{Goal: balance.Goal{Remove: intent.Goal.Remove}, Cancel: true}); err != nil {
 		return err
 	}

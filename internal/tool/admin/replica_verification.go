@@ -35,7 +35,7 @@ func ReplicaVerificationCommand() *cli.Command {
 			{Name: "fetch-size", Arg: "Integer: bytes", Default: "1048576", Text: "The fetch size for each partition."},
 			{Name: "max-wait-ms", Arg: "Integer: ms", Default: "1000", Text: "The longest wait of a fetch request."},
 			{Name: "report-interval-ms", Arg: "Long: ms", Default: "30000", Text: "The interval between reports of the lag."},
-			{Name: "time", Arg: "Long: timestamp", Default: "-1", Text: "Where to start: a timestamp, -1 (latest) or -2 (earliest)."},
+			{Name: "time", Timestamp: true, Arg: "Long: timestamp", Default: "-1", Text: "Where to start: a timestamp, -1 (latest) or -2 (earliest)."},
 			{Name: "topic-white-list", Arg: "String: Java regex", Text: "Deprecated name of --topics-include."},
 			{Name: "topics-include", Arg: "String: Java regex", Default: ".*", Topic: true, Text: "The topics to verify."},
 		},

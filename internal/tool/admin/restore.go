@@ -26,14 +26,15 @@ func RestoreCommand() *cli.Command {
 		Purpose: "This tool restores a cluster or a topic with its offsets. " +
 			"It only reads the backup, and overwrites no topic.",
 		Long: "A cluster is restored to its last consistent cut, or to the last before --time. " +
-			"The brokers do the work. After an interruption, repeat the command. It needs Alter on the cluster.",
+			"The brokers do the work. After an interruption, repeat the command. It needs Alter on the cluster. " +
+			"--dry-run reads the store of --from on this machine.",
 		Example: []string{
 			"barnabas restore --bootstrap-server localhost:9092 --from backup.properties",
 			"barnabas restore --bootstrap-server localhost:9092 --topic orders --as orders-before --time 2h",
 			"barnabas restore resume-retention --bootstrap-server localhost:9092",
 		},
 		Options: append([]cli.Option{
-			cli.Bootstrap, cli.CommandConfig,
+			cli.Bootstrap, cli.CommandConfig, cli.DryRun,
 			{Name: "topic", Arg: "String: topic", Topic: true, Text: "Only this topic, which may have been deleted."},
 			{Name: "topic-id", Arg: "String: id", Text: "The id of the topic, if several have had its name."},
 			{Name: "as", Arg: "String: topic", Text: "A new name for the topic."},
@@ -102,6 +103,9 @@ func runRestore(c *cli.Call) error {
 		return err
 	}
 	return withPatientClient(c, func(k *kgo.Client) error {
+		if c.DryRun() {
+			return previewRestore(c, k, q)
+		}
 		if c.Args.Has("resume-retention") {
 			return resumeRetention(c, k, q.Topic)
 		}

@@ -8,14 +8,13 @@ import (
 	"strings"
 
 	"barnabas/internal/config"
-	"barnabas/internal/protocol/wire"
+	"barnabas/internal/operation/topics"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // TopicsCommand is kafka-topics (org.apache.kafka.tools.TopicCommand).
@@ -23,7 +22,8 @@ func TopicsCommand() *cli.Command {
 	return &cli.Command{
 		Name: "topics", Script: "kafka-topics", Short: "Create, list, describe, grow, empty and delete topics",
 		Purpose: "This tool helps to create, delete, describe, or change a topic.",
-		Long:    "--empty deletes the records of a topic and keeps the topic, its configuration and its offsets: new records continue at the log end offset. --alter --replication-factor adds or removes replicas, of internal topics too, and waits until that is done; barnabas rebalance --cancel stops it.",
+		Long: "In \"barnabas topics delete orders.v1\", a legal topic name after the action means exactly that topic, also in a comma-separated list. Anything else is a regular expression, as is the value of --topic.\n\n" +
+			"--empty deletes the records of a topic and keeps the topic, its configuration and its offsets: new records continue at the log end offset. --alter --replication-factor adds or removes replicas, of internal topics too, and waits until that is done; barnabas rebalance --cancel stops it.",
 		Example: []string{
 			"barnabas topics --bootstrap-server localhost:9092 --create --topic orders --partitions 3",
 			"barnabas topics --bootstrap-server localhost:9092 --describe --topic orders",
@@ -55,7 +55,7 @@ func TopicsCommand() *cli.Command {
 			{Name: "zookeeper", Arg: "String: hosts", Text: "DEPRECATED, The connection string for the zookeeper connection in the form host:port. Multiple hosts can be given to allow fail-over. (In Kafka's script up to 2.8.)"},
 			{Name: "under-min-isr-partitions", Text: "if set when describing topics, only show partitions whose isr count is less than the configured minimum."},
 			{Name: "under-replicated-partitions", Text: "if set when describing topics, only show under replicated partitions"},
-			throttleOption, cli.Yes,
+			throttleOption, cli.Yes, cli.DryRun,
 		},
 		Run: runTopics,
 	}
@@ -154,6 +154,10 @@ func runTopics(c *cli.Call) error {
 	if err := checkTopics(c.Args); err != nil {
 		return err
 	}
+	// An empty pattern matches every topic, and an unset shell variable produces one.
+	if !c.Script && c.Args.Count("alter", "delete", "empty") > 0 && c.Args.Text("topic") == "" {
+		return cli.Usage("The name of the topic is empty.")
+	}
 	if c.Args.Has("zookeeper") {
 		return topicsDone(c, withZooKeeper(c, func(ctx context.Context, zk *zookeeper.Client) error { return topicsOld(ctx, c, zk) }))
 	}
@@ -170,9 +174,9 @@ func runTopics(c *cli.Call) error {
 		case c.Args.Has("alter"):
 			return growTopics(c, admin, k)
 		case c.Args.Has("empty"):
-			return emptyTopics(c, admin)
+			return emptyTopics(c, admin, k)
 		}
-		return deleteTopics(c, admin)
+		return deleteTopics(c, admin, k)
 	}))
 }
 
@@ -199,10 +203,13 @@ func createTopic(c *cli.Call, k *kgo.Client) error {
 	if err != nil {
 		return err
 	}
-	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic, t.NumPartitions, t.ReplicationFactor = name, -1, -1
-	if t.Configs, err = topicConfigs(c.Args.All("config")); err != nil {
+	configs, err := topicConfigs(c)
+	if err != nil {
 		return err
+	}
+	spec := topics.Spec{Name: name, Partitions: topics.Default, Replicas: topics.Default, Configs: map[string]*string{}}
+	for key, value := range configs {
+		spec.Configs[key] = &value
 	}
 	if cli.Collides(name) && !c.JSON {
 		fmt.Fprintln(c.Out, "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To avoid issues it is best to use either, but not both.")
@@ -214,34 +221,26 @@ func createTopic(c *cli.Call, k *kgo.Client) error {
 		return cli.Errorf("The partitions must be greater than 0")
 	}
 	if hasPartitions {
-		t.NumPartitions = int32(partitions)
+		spec.Partitions = int32(partitions)
 	}
 	if hasReplicas {
-		t.ReplicationFactor = int16(replicas)
+		spec.Replicas = int16(replicas)
 	}
 	if c.Args.Has("replica-assignment") {
-		lists, err := parseAssignment(c.Args.Text("replica-assignment"))
+		spec.Assignment, err = parseAssignment(c.Args.Text("replica-assignment"))
 		if err != nil {
 			return err
 		}
-		for i, list := range lists {
-			t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: list})
-		}
 	}
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.TimeoutMillis = int32(cli.RequestTimeout.Milliseconds())
-	req.Topics = append(req.Topics, t)
-	resp, err := req.RequestWith(c.Context, k)
-	if err != nil {
+	err = topics.Create(c.Context, k, spec, c.DryRun())
+	switch {
+	case errors.Is(err, kerr.TopicAlreadyExists) && c.Args.Has("if-not-exists"):
+		return nothingToDo(c)
+	case err != nil:
 		return err
-	}
-	for _, r := range resp.Topics {
-		if err := cli.ResponseError(r.ErrorCode, r.ErrorMessage); err != nil {
-			if r.ErrorCode == kerr.TopicAlreadyExists.Code && c.Args.Has("if-not-exists") {
-				return nil
-			}
-			return err
-		}
+	case c.DryRun():
+		c.Would("create topic %s", name)
+		return c.EndDryRun(nil)
 	}
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"created": name})
@@ -250,25 +249,37 @@ func createTopic(c *cli.Call, k *kgo.Client) error {
 	return nil
 }
 
-// topicConfigs reads and checks name=value as the tool does before it asks.
-func topicConfigs(list []string) (configs []kmsg.CreateTopicsRequestTopicConfig, err error) {
+// nothingToDo ends a command that --if-exists or --if-not-exists has left without work.
+func nothingToDo(c *cli.Call) error {
+	if c.DryRun() {
+		return c.EndDryRun(nil)
+	}
+	return nil
+}
+
+// topicConfigs reads and checks --config as the tool does before it asks.
+func topicConfigs(c *cli.Call) (map[string]string, error) {
 	values := map[string]string{}
-	for _, kv := range list {
+	for _, kv := range c.Args.All("config") {
 		name, value, ok := strings.Cut(kv, "=")
 		if !ok {
 			return nil, cli.Terse("requirement failed: Invalid topic config: all configs to be added must be in the format \"key=val\".")
 		}
 		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
 		values[name] = value
-		configs = append(configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
 	broker, err := config.NewBroker(nil)
 	if err != nil {
 		return nil, err
 	}
 	// Only a broker knows whether it has tiered storage.
-	maps.DeleteFunc(values, func(name, _ string) bool { return strings.HasPrefix(name, "remote.") })
-	return configs, broker.ValidateTopic(values)
+	checked := maps.Clone(values)
+	maps.DeleteFunc(checked, func(name, _ string) bool { return strings.HasPrefix(name, "remote.") })
+	if err := broker.ValidateTopic(checked); err != nil {
+		suggestTopicKeys(c, values)
+		return nil, err
+	}
+	return values, caution(c, topics.SuspectUnits(values))
 }
 
 // parseAssignment reads "1:2,2:1": the brokers of each partition.
@@ -309,9 +320,12 @@ func topicsNamed(c *cli.Call, admin *kadm.Client) ([]string, kadm.TopicDetails, 
 	if len(names) == 0 && c.Args.Has("topic") && !c.Args.Has("if-exists") {
 		name := c.Args.Text("topic")
 		if c.Script {
-			name = "Optional[" + name + "]" // as Kafka prints it
+			return nil, nil, cli.Wrapf(kerr.UnknownTopicOrPartition, "Topic 'Optional[%s]' does not exist as expected", name)
 		}
-		return nil, nil, cli.Wrapf(kerr.UnknownTopicOrPartition, "Topic '%s' does not exist as expected", name)
+		return nil, nil, cli.Wrapf(kerr.UnknownTopicOrPartition, "Topic '%s' does not exist as expected.%s", name, cli.DidYouMean(name, all.Names()))
+	}
+	if !c.Args.Has("if-exists") {
+		c.WarnOfMissingTopics(all)
 	}
 	return names, all, nil
 }
@@ -332,23 +346,29 @@ func listTopics(c *cli.Call, admin *kadm.Client) error {
 	return nil
 }
 
-func deleteTopics(c *cli.Call, admin *kadm.Client) error {
+func deleteTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	names, _, err := topicsNamed(c, admin)
-	if err != nil || len(names) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(names) == 0 {
+		return nothingToDo(c)
 	}
 	if err := c.Confirm(fmt.Sprintf("This deletes %s and all records.", quoteAll("topic", names))); err != nil {
 		return err
 	}
-	done, err := admin.DeleteTopics(c.Context, names...)
+	if c.DryRun() {
+		for _, name := range names {
+			c.Would("delete topic %s", name)
+		}
+		return c.EndDryRun(map[string]any{"wouldDelete": names})
+	}
+	deleted, err := topics.Delete(c.Context, k, names...)
+	for _, name := range deleted {
+		c.Notef("Deleted topic %s.", name)
+	}
 	if err != nil {
 		return err
-	}
-	for _, name := range names {
-		if r := done[name]; r.Err != nil {
-			return withMessage(r.Err, r.ErrMessage)
-		}
-		c.Notef("Deleted topic %s.", name)
 	}
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"deleted": names})
@@ -368,8 +388,11 @@ func quoteAll(what string, names []string) string {
 
 func growTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	names, all, err := topicsNamed(c, admin)
-	if err != nil || len(names) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(names) == 0 {
+		return nothingToDo(c)
 	}
 	count, _, err := c.Args.Integer("partitions", 32)
 	if err != nil {
@@ -384,26 +407,19 @@ func growTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	if count < 1 {
 		return cli.Errorf("The partitions must be greater than 0")
 	}
-	req := kmsg.NewPtrCreatePartitionsRequest()
-	req.TimeoutMillis = int32(cli.RequestTimeout.Milliseconds())
+	var growths []topics.Growth
 	for _, name := range names {
-		t := kmsg.NewCreatePartitionsRequestTopic()
-		t.Topic, t.Count = name, int32(count)
-		if at := len(all[name].Partitions); lists != nil && at <= len(lists) {
-			for _, list := range lists[at:] {
-				t.Assignment = append(t.Assignment, kmsg.CreatePartitionsRequestTopicAssignment{Replicas: list})
-			}
-		}
-		req.Topics = append(req.Topics, t)
+		existing := min(len(all[name].Partitions), len(lists))
+		growths = append(growths, topics.Growth{Name: name, Partitions: int32(count), Assignment: lists[existing:]})
 	}
-	resp, err := req.RequestWith(c.Context, k)
-	if err != nil {
+	if err := topics.Grow(c.Context, k, growths, c.DryRun()); err != nil {
 		return err
 	}
-	for _, r := range resp.Topics {
-		if err := cli.ResponseError(r.ErrorCode, r.ErrorMessage); err != nil {
-			return err
+	if c.DryRun() {
+		for _, name := range names {
+			c.Would("grow topic %s from %d to %d partitions", name, len(all[name].Partitions), count)
 		}
+		return c.EndDryRun(nil)
 	}
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"altered": names, "partitions": count})
@@ -412,27 +428,34 @@ func growTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 }
 
 // emptyTopics deletes all records up to the end of each partition.
-func emptyTopics(c *cli.Call, admin *kadm.Client) error {
+func emptyTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
 	names, _, err := topicsNamed(c, admin)
-	if err != nil || len(names) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(names) == 0 {
+		return nothingToDo(c)
 	}
 	if err := c.Confirm(fmt.Sprintf("This deletes all records of %s.", quoteAll("topic", names))); err != nil {
 		return err
 	}
-	ends, err := admin.ListEndOffsets(c.Context, names...)
-	if err == nil {
-		err = ends.Error()
+	if c.DryRun() {
+		ends, err := topics.Ends(c.Context, k, names...)
+		if err != nil {
+			return err
+		}
+		return previewDeletion(c, k, ends)
 	}
-	if err != nil {
-		return err
+	results, err := topics.Empty(c.Context, k, names...)
+	for _, r := range results {
+		if err != nil && r.Err == nil { // the failure of another partition must not hide this
+			c.Notef("Emptied partition %s-%d.", r.Topic, r.Partition)
+		}
 	}
-	done, err := admin.DeleteRecords(c.Context, ends.Offsets())
-	if err == nil {
-		err = done.Error()
-	}
-	if hint := schemasGuardHint(done[wire.SchemasTopic][0]); hint != "" {
-		return cli.Errorf("%s", hint)
+	for _, r := range results {
+		if hint := schemasGuardHint(r); hint != "" {
+			return cli.Errorf("%s", hint)
+		}
 	}
 	if errors.Is(err, kerr.RequestTimedOut) {
 		return cli.Wrapf(err, "The request timed out, but the leaders may have deleted the records: a follower that is slow, "+

@@ -141,6 +141,9 @@ func reportTopic(c *cli.Call, t kadm.TopicDetail, configs kadm.ResourceConfigs, 
 		if rc.Name != t.Topic {
 			continue
 		}
+		if rc.Err != nil {
+			c.Warnf("the configs of topic %s are not shown: %s", t.Topic, cli.ErrorText(rc.Err))
+		}
 		entries = len(rc.Configs)
 		for _, e := range rc.Configs {
 			if e.Key == "min.insync.replicas" {

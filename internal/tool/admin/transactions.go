@@ -48,7 +48,7 @@ func TransactionsCommand() *cli.Command {
 			{Name: "producer-epoch", Arg: "PRODUCER_EPOCH", Text: "abort, for brokers on versions older than 3.0: producer epoch"},
 			{Name: "coordinator-epoch", Arg: "COORDINATOR_EPOCH", Text: "abort, for brokers on versions older than 3.0: coordinator epoch"},
 			{Name: "max-transaction-timeout", Arg: "MAX_TRANSACTION_TIMEOUT", Default: "15", Text: "find-hanging: maximum transaction timeout in minutes to limit the scope of the search"},
-			cli.Yes,
+			cli.Yes, cli.DryRun,
 		},
 		Words: func(_ context.Context, _ *cli.Command, before []string) []string {
 			verbs := cli.SortedKeys(transactionVerbs)

@@ -113,6 +113,10 @@ func (r *transactionsRun) abort() error {
 	default:
 		return cli.Errorf("The transaction to abort must be identified either with --start-offset (for brokers on 3.0 or above) or with --producer-id, --producer-epoch, and --coordinator-epoch (for older brokers)")
 	}
+	if r.DryRun() {
+		r.Would("abort the transaction of producer %d in %s-%d", marker.ProducerID, topic, index)
+		return r.EndDryRun(nil)
+	}
 	if err := r.Confirm(fmt.Sprintf("This aborts the transaction of producer %d in %s-%d: read_committed consumers will never see its records there.", marker.ProducerID, topic, index)); err != nil {
 		return err
 	}

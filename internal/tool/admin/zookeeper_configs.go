@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"barnabas/internal/config"
+	"barnabas/internal/operation/topics"
 	scram "barnabas/internal/security"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/jute"
@@ -60,16 +61,23 @@ func configsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, list []e
 	if err := missing(remove, func(key string) bool { _, ok := props[key]; return ok }); err != nil {
 		return err
 	}
+	if err := caution(c, topics.SuspectUnits(add)); err != nil {
+		return err
+	}
 	maps.Copy(props, add)
 	for _, key := range remove {
 		delete(props, key)
 	}
-	if err := writeConfig(ctx, zk, e, props); err != nil {
+	if err := writeConfig(ctx, zk, e, props, c.DryRun()); err != nil {
 		var bad config.Errors
 		if errors.As(err, &bad) {
 			return cli.Terse("%s", cli.ErrorText(err))
 		}
 		return err
+	}
+	if c.DryRun() {
+		previewChanges(c, oldName(e), add, remove)
+		return c.EndDryRun(nil)
 	}
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"updated": e.EntityPath()})

@@ -91,6 +91,9 @@ func topicsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
 			return err
 		}
 	}
+	if c.DryRun() {
+		return c.EndDryRun(nil)
+	}
 	return nil
 }
 
@@ -196,13 +199,13 @@ func createOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
 	case name == "" || name == "." || name == ".." || len(name) > 249:
 		return cli.Errorf("Topic name is illegal, it can't be empty, \".\" or \"..\", or longer than 249 characters")
 	}
-	configs, err := topicConfigs(c.Args.All("config"))
+	values, err := topicConfigs(c)
 	if err != nil {
 		return err
 	}
-	values := map[string]string{}
-	for _, kv := range configs {
-		values[kv.Name] = *kv.Value
+	if c.DryRun() {
+		c.Would("create topic %s", name)
+		return c.EndDryRun(nil)
 	}
 	t := znode.Topic{Version: 2, Partitions: map[int32]znode.Assignment{}} // the controller gives it an id
 	for i, list := range lists {
@@ -349,6 +352,10 @@ func alterOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, name strin
 		}
 		lists = lists[min(have, len(lists)):]
 	}
+	if c.DryRun() {
+		c.Would("grow topic %s from %d to %d partitions", name, have, count)
+		return nil
+	}
 	data, stat, err := zk.Get(ctx, znode.TopicPath(name))
 	if err != nil {
 		return err
@@ -375,7 +382,7 @@ func alterConfigOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, name
 		fmt.Fprint(c.Out, "WARNING: Altering topic configuration from this script has been deprecated and may be removed in future releases.\n"+
 			"         Going forward, please use kafka-configs.sh for this functionality\n")
 	}
-	add, err := topicConfigs(c.Args.All("config"))
+	add, err := topicConfigs(c)
 	if err != nil {
 		return err
 	}
@@ -384,16 +391,16 @@ func alterConfigOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, name
 	if err != nil {
 		return err
 	}
-	for _, kv := range add {
-		props[kv.Name] = *kv.Value
-	}
+	maps.Copy(props, add)
 	for _, key := range c.Args.All("delete-config") {
 		delete(props, strings.TrimSpace(key))
 	}
-	if err := writeConfig(ctx, zk, e, props); err != nil {
+	if err := writeConfig(ctx, zk, e, props, c.DryRun()); err != nil {
 		return err
 	}
-	if !c.JSON {
+	if c.DryRun() {
+		previewChanges(c, "topic "+name, add, c.Args.All("delete-config"))
+	} else if !c.JSON {
 		fmt.Fprintf(c.Out, "Updated config for topic %s.\n", name)
 	}
 	return nil
@@ -410,6 +417,10 @@ func deleteOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, names []s
 		if err := checkSchemasNotOwned(ctx, zk, name); err != nil {
 			return err
 		}
+		if c.DryRun() {
+			c.Would("delete topic %s", name)
+			continue
+		}
 		_, _, err := zk.CreateRecursive(ctx, znode.DeleteTopicPath(name), nil, zookeeper.Persistent)
 		switch {
 		case errors.Is(err, jute.ErrNodeExists):
@@ -423,6 +434,9 @@ func deleteOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, names []s
 		if err != nil {
 			return err
 		}
+	}
+	if c.DryRun() {
+		return c.EndDryRun(map[string]any{"wouldDelete": append([]string{}, names...)})
 	}
 	if c.JSON {
 		return c.PrintJSON(map[string]any{"deleted": append([]string{}, names...)})
@@ -443,7 +457,7 @@ func readConfig(ctx context.Context, zk *zookeeper.Client, e znode.ConfigEntity)
 }
 
 // writeConfig writes an entity's configuration and tells every broker.
-func writeConfig(ctx context.Context, zk *zookeeper.Client, e znode.ConfigEntity, props map[string]string) error {
+func writeConfig(ctx context.Context, zk *zookeeper.Client, e znode.ConfigEntity, props map[string]string, validateOnly bool) error {
 	if err := validateConfig(e, props); err != nil {
 		return err
 	}
@@ -451,6 +465,9 @@ func writeConfig(ctx context.Context, zk *zookeeper.Client, e znode.ConfigEntity
 		if err := checkSchemasNotOwned(ctx, zk, e.Name); err != nil {
 			return err
 		}
+	}
+	if validateOnly {
+		return nil
 	}
 	if err := writeNode(ctx, zk, e.Path(), znode.EncodeConfig(props)); err != nil {
 		return err

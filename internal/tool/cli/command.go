@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 )
 
 // Version is the Kafka release whose scripts these commands match; --version prints it
@@ -38,12 +39,17 @@ type Command struct {
 	Actions []string
 	// Operand, if set, is the option whose value may be a positional argument, as in "topics create orders".
 	Operand string
+	// OperandFor, if set, chooses the operand by the other options. It returns "" if there is none.
+	OperandFor func(*Args) string
+	// DefaultAction, if set, applies to a name without an action, as in "configs orders".
+	DefaultAction string
 	// IgnoresArguments is set if Run does not look at positional arguments, which then get a warning.
 	IgnoresArguments bool
 	// OmitsServer, if set, reports whether a command line may omit the server.
 	OmitsServer func(*Args) bool
 	Run         func(*Call) error
 
+	isScript    bool   // see AsScript
 	configAlias string // the script's own name for --command-config, if it has another
 }
 
@@ -73,6 +79,7 @@ type Call struct {
 	Profile *Profile
 
 	serverOmitted bool
+	steps         []string // of a dry run
 	printedJSON   bool
 	reach         reach
 }
@@ -104,10 +111,15 @@ var CommonOptions = []Option{
 	{Name: "version", Text: "Display Kafka version."},
 }
 
-// asScript returns the command with only the options that it has under the name of Kafka's script.
-func (c *Command) asScript() *Command {
+// AsScript returns the command with only the options that it has under the name of Kafka's script.
+func (c *Command) AsScript() *Command {
 	script := *c
 	script.Options = slices.DeleteFunc(slices.Clone(c.Options), func(o Option) bool { return o.outsideScript })
+	script.isScript = true
+	for i := range script.Options {
+		script.Options[i].Unit = 0
+		script.Options[i].Timestamp = false
+	}
 	return &script
 }
 
@@ -115,7 +127,7 @@ func (c *Command) asScript() *Command {
 // ErrReported for the exit status 1, or an *ExitError.
 func (c *Command) Execute(call *Call, args []string) error {
 	if call.Script {
-		c = c.asScript()
+		c = c.AsScript()
 	} else {
 		call.guardTerminals()
 	}
@@ -148,6 +160,9 @@ func (c *Command) Execute(call *Call, args []string) error {
 	if err == nil {
 		call.Args = parsed
 		err = call.applyWords()
+	}
+	if err == nil {
+		err = parsed.convertTimes(time.Now())
 	}
 	if err == nil && !c.OwnArgs {
 		err = call.supplyConnection()
@@ -182,6 +197,9 @@ func (c *Command) Execute(call *Call, args []string) error {
 		return exit
 	case errors.As(err, &bad):
 		fmt.Fprintln(call.Err, c.Before+bad.Message)
+		if strings.Contains(bad.Message, "bootstrap-server") && call.lacksCluster() {
+			call.Notef("This action has no default cluster: name one with --profile or --bootstrap-server.")
+		}
 		if bad.Examples && len(c.Example) > 0 {
 			fmt.Fprintf(call.Err, "For example:\n  %s\n", strings.Join(c.Example, "\n  "))
 		}

@@ -26,13 +26,9 @@ func (c *Command) Complete(ctx context.Context, before []string, last string) (w
 			return c.values(ctx, o, before, last)
 		}
 	}
-	if len(before) == 0 && last != "" {
-		if words = beginningWith(last, c.Actions); len(words) > 0 {
-			return words, false
-		}
-	}
-	if c.Words != nil && !strings.HasPrefix(last, "-") {
-		if words = beginningWith(last, c.Words(ctx, c, before)); len(words) > 0 {
+	if !strings.HasPrefix(last, "-") {
+		words = c.positionalWords(ctx, before, last)
+		if len(words) > 0 {
 			return words, false
 		}
 	}
@@ -42,6 +38,33 @@ func (c *Command) Complete(ctx context.Context, before []string, last string) (w
 		}
 	}
 	return words, false
+}
+
+// positionalWords completes an action, or the name of a topic or group after it.
+func (c *Command) positionalWords(ctx context.Context, before []string, last string) []string {
+	if c.Words != nil {
+		return beginningWith(last, c.Words(ctx, c, before))
+	}
+	a, err := c.Parse(before)
+	if err != nil || c.isScript {
+		return nil
+	}
+	hasActionWord := c.takeActionWord(a)
+	if len(a.Rest) > 0 {
+		return nil
+	}
+	if len(c.Actions) > 0 && a.Count(c.Actions...) == 0 {
+		actions := beginningWith(last, c.Actions)
+		if len(actions) > 0 || c.DefaultAction == "" {
+			return actions
+		}
+		a.Set(c.DefaultAction)
+	}
+	o, _ := c.Option(c.operand(a, hasActionWord))
+	if (o.Topic || o.Group) && !a.Has("create") {
+		return beginningWith(last, c.ClusterNames(ctx, o, before))
+	}
+	return nil
 }
 
 func (c *Command) values(ctx context.Context, o Option, before []string, last string) (words []string, files bool) {
@@ -92,6 +115,7 @@ func (c *Command) ClusterNames(ctx context.Context, o Option, before []string) [
 		return nil
 	}
 	if !args.Has("bootstrap-server") {
+		call.serverOmitted = true
 		args.values["bootstrap-server"] = []string{FallbackServer()}
 	}
 	k, err := call.kafka()
@@ -102,7 +126,8 @@ func (c *Command) ClusterNames(ctx context.Context, o Option, before []string) [
 	admin := kadm.NewClient(k)
 	if o.Group {
 		groups, _ := admin.ListGroups(ctx) // a partial list is enough
-		return groups.Groups()
+		// A shell reads one completion from each line, and prints it as it is.
+		return slices.DeleteFunc(groups.Groups(), func(name string) bool { return escapeControls(name, "") != name })
 	}
 	topics, err := admin.ListTopicsWithInternal(ctx)
 	if err != nil {

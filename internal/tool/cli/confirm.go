@@ -3,6 +3,7 @@ package cli
 import (
 	"bufio"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -19,7 +20,23 @@ func (c *Call) DryRun() bool { return !c.Script && c.Args.Has(DryRun.Name) }
 
 // Would prints one step of a dry run, unless the output is JSON.
 func (c *Call) Would(format string, args ...any) {
-	c.Printf("Dry run: would %s.\n", fmt.Sprintf(format, args...))
+	step := fmt.Sprintf(format, args...)
+	c.steps = append(c.steps, step)
+	c.Printf("Dry run: would %s.\n", step)
+}
+
+// EndDryRun completes the output of a dry run. In JSON that is its steps, and details if there are any.
+func (c *Call) EndDryRun(details map[string]any) error {
+	if !c.JSON {
+		if len(c.steps) == 0 {
+			c.Would("change nothing")
+		}
+		return nil
+	}
+	document := map[string]any{"dryRun": true, "steps": append([]string{}, c.steps...)}
+	maps.Copy(document, details)
+	c.steps = nil // zookeeper-shell prints a document for each command
+	return c.PrintJSON(document)
 }
 
 // Confirm prompts before a destructive action, if standard input is a terminal and this is no dry run.

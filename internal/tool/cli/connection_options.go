@@ -196,3 +196,11 @@ func (c *Call) hasClientConfig() bool {
 func (c *Call) bypassesBrokers() bool {
 	return c.Args.Has("authorizer-properties") || c.Args.Has("zookeeper") && c.Command.Script != ""
 }
+
+// lacksCluster reports whether a client's command line neither names a cluster nor has a default one.
+func (c *Call) lacksCluster() bool {
+	if c.Args == nil || !c.Command.hasOption(profileOption.Name) {
+		return false
+	}
+	return len(c.namedServers()) == 0 && !c.bypassesBrokers()
+}

@@ -42,6 +42,12 @@ func (c *Command) describe(o Option) string {
 	} else if o.Required {
 		text = "REQUIRED: " + text
 	}
+	if o.Unit > 0 {
+		text += " (Or a duration with its unit, as in 2m.)"
+	}
+	if o.Timestamp {
+		text += " (Or a time or an age, as in 2026-01-31T12:00:00Z or 90m.)"
+	}
 	if o.Default != "" {
 		text += " (default: " + o.Default + ")"
 	}

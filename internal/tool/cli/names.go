@@ -36,7 +36,7 @@ func TopicFilter(expression string) (func(topic string, hideInternal bool) (bool
 
 // TopicPattern returns the expression of --topic. In a positional argument, legal topic names are literal.
 func (a *Args) TopicPattern() string {
-	if a.positional == "topic" {
+	if a.Positional("topic") {
 		return topics.QuoteNames(a.Text("topic"))
 	}
 	return a.Text("topic")
@@ -98,4 +98,18 @@ func Itoa(n int32) string { return strconv.Itoa(int(n)) }
 func Atoi(s string) (int32, error) {
 	n, err := strconv.ParseInt(s, 10, 32)
 	return int32(n), err
+}
+
+// WarnOfMissingTopics names the entries of --topic that are legal names and select no topic.
+func (c *Call) WarnOfMissingTopics(all kadm.TopicDetails) {
+	for entry := range strings.SplitSeq(c.Args.Text("topic"), ",") {
+		name := strings.TrimSpace(entry)
+		if _, exists := all[name]; exists || !topics.LegalName(name) {
+			continue
+		}
+		matches, _ := MatchingTopics(all, name, false) // a legal name is a valid pattern
+		if len(matches) == 0 || c.Args.Positional("topic") {
+			c.Warnf("topic %q does not exist.%s", name, DidYouMean(name, all.Names()))
+		}
+	}
 }

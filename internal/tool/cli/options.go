@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Option is one of a command's options.
@@ -20,6 +21,11 @@ type Option struct {
 	Group    bool     // the value is the name of a group, for completion
 	Property bool     // the value begins with the name of a property of topics or brokers, for completion
 	Ours     bool     // Kafka's script does not have it
+
+	// Unit is set if the value is a number of these, for which a duration such as 90s may be given.
+	Unit time.Duration
+	// Timestamp is set if the value is in milliseconds since the epoch, for which a time or an age may be given.
+	Timestamp bool
 
 	outsideScript bool
 }
@@ -150,6 +156,9 @@ func (a *Args) Has(name string) bool {
 	_, ok := a.values[name]
 	return ok
 }
+
+// Positional reports whether the value of an option was given as a positional argument.
+func (a *Args) Positional(name string) bool { return a.positional == name }
 
 // All returns the values of an option that may be given several times.
 func (a *Args) All(name string) []string { return a.values[name] }

@@ -27,13 +27,13 @@ func (c *Call) applyWords() error {
 	}
 	a, command := c.Args, c.Command
 	hasActionWord := command.takeActionWord(a)
-	if len(a.Rest) > 0 && command.wantsOperand(a, hasActionWord) {
-		// An empty pattern matches every topic, and an unset shell variable produces one.
-		if a.Rest[0] == "" && command.Operand == "topic" && a.Count("alter", "delete", "empty") > 0 {
-			return Usage("The name of the topic is empty.")
-		}
-		a.Set(command.Operand, a.Rest[0])
-		a.positional = command.Operand
+	onlyName := len(a.Rest) == 1 && a.Count(command.Actions...) == 0
+	if onlyName && command.DefaultAction != "" && command.operand(a, true) != "" {
+		a.Set(command.DefaultAction)
+	}
+	if operand := command.operand(a, hasActionWord); operand != "" && len(a.Rest) > 0 {
+		a.Set(operand, a.Rest[0])
+		a.positional = operand
 		a.Rest = a.Rest[1:]
 	}
 	if hasActionWord && len(a.Rest) > 0 {
@@ -64,17 +64,21 @@ func (c *Command) takeActionWord(a *Args) bool {
 // selectors are the options that select what a command works on, in place of its operand.
 var selectors = []string{"all-groups", "include", "whitelist", "blacklist", "topic-id", "topic-partitions"}
 
-// wantsOperand reports whether the next positional argument is the value of the operand.
-func (c *Command) wantsOperand(a *Args, hasActionWord bool) bool {
-	switch {
-	case c.Operand == "" || a.Has(c.Operand) || a.Has("list"):
-		return false
-	case hasActionWord:
-		return true
+// operand returns the option whose value the next positional argument is, or "".
+func (c *Command) operand(a *Args, hasActionWord bool) string {
+	name := c.Operand
+	if c.OperandFor != nil {
+		name = c.OperandFor(a)
 	}
-	// Without an action, the word is more likely a misspelled one. Those with --execute preview by default.
+	// Without an action, the word is more likely a misspelled one. Commands with --execute preview by default.
 	lacksAction := len(c.Actions) > 0 && a.Count(c.Actions...) == 0 && !slices.Contains(c.Actions, "execute")
-	return !lacksAction && a.Count(selectors...) == 0
+	switch {
+	case a.Has(name) || a.Has("list"):
+		return ""
+	case !hasActionWord && (lacksAction || a.Count(selectors...) > 0):
+		return ""
+	}
+	return name
 }
 
 // supplyConnection applies a profile, and supplies an omitted server except to Kafka's scripts.

@@ -114,10 +114,10 @@ func (s *shell) setQuota(flags map[string]string, args []string) error {
 	return nil
 }
 
-// warn prints an error without failing the command, as ZooKeeper's shell does.
+// warn prints an error after which ZooKeeper's own shell exits with 0.
 func (s *shell) warn(what string) error {
 	fmt.Fprintln(s.call.Err, what)
-	return nil
+	return s.call.Fail(cli.ErrReported)
 }
 
 // newQuota creates a node's quota, unless an ancestor or descendant has one.

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/operation/timespec"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/zookeeper"
@@ -29,6 +30,7 @@ func Command() *cli.Command {
 			{Name: "server", Arg: "host:port", Text: "The server, if it is not the first argument."},
 			{Name: "timeout", Arg: "milliseconds", Default: "30000", Text: "The session's timeout."},
 			{Name: "zk-tls-config-file", Arg: "file", Text: "ZooKeeper client TLS properties."},
+			cli.DryRun, cli.Yes.OutsideScript(),
 		},
 		OwnArgs: true,
 		Words: func(_ context.Context, _ *cli.Command, before []string) []string {
@@ -59,12 +61,13 @@ type shell struct {
 
 // shellCommand is one of the shell's commands.
 type shellCommand struct {
-	usage string
-	flags string // the accepted flags; a trailing ':' means that it takes a value
-	least int    // number of arguments
-	one   bool   // no two flags at once
-	alone bool   // needs no server
-	run   func(*shell, map[string]string, []string) error
+	usage  string
+	flags  string // the accepted flags; a trailing ':' means that it takes a value
+	least  int    // number of arguments
+	one    bool   // no two flags at once
+	alone  bool   // needs no server
+	writes bool   // a dry run skips it
+	run    func(*shell, map[string]string, []string) error
 }
 
 // errQuit ends the shell.
@@ -79,10 +82,10 @@ func init() {
 		"close":                {usage: "close ", run: (*shell).close},
 		"config":               {usage: "config [-c] [-w] [-s]", flags: "c w s", run: (*shell).config},
 		"connect":              {usage: "connect host:port", alone: true, run: (*shell).connect},
-		"create":               {usage: "create [-s] [-e] [-c] [-t ttl] path [data] [acl]", flags: "s e c t:", least: 1, run: (*shell).create},
-		"delete":               {usage: "delete [-v version] path", flags: "v:", least: 1, run: (*shell).delete},
-		"deleteall":            {usage: "deleteall path [-b batch size]", flags: "b:", least: 1, run: (*shell).deleteAll},
-		"delquota":             {usage: "delquota [-n|-b|-N|-B] path", flags: "n b N B", least: 1, one: true, run: (*shell).delQuota},
+		"create":               {usage: "create [-s] [-e] [-c] [-t ttl] path [data] [acl]", flags: "s e c t:", least: 1, writes: true, run: (*shell).create},
+		"delete":               {usage: "delete [-v version] path", flags: "v:", least: 1, writes: true, run: (*shell).delete},
+		"deleteall":            {usage: "deleteall path [-b batch size]", flags: "b:", least: 1, writes: true, run: (*shell).deleteAll},
+		"delquota":             {usage: "delquota [-n|-b|-N|-B] path", flags: "n b N B", least: 1, one: true, writes: true, run: (*shell).delQuota},
 		"get":                  {usage: "get [-s] [-w] path", flags: "s w", least: 1, run: (*shell).get},
 		"getAcl":               {usage: "getAcl [-s] path", flags: "s", least: 1, run: (*shell).getACL},
 		"getAllChildrenNumber": {usage: "getAllChildrenNumber path", least: 1, run: (*shell).countAll},
@@ -93,12 +96,12 @@ func init() {
 		"printwatches":         {usage: "printwatches on|off", alone: true, run: (*shell).printWatches},
 		"quit":                 {usage: "quit ", alone: true, run: func(*shell, map[string]string, []string) error { return errQuit }},
 		"reconfig": {usage: "reconfig [-s] [-v version] [[-file path] | [-members serverID=host:port1:port2;port3[,...]*]] | [-add serverId=host:port1:port2;port3[,...]]* [-remove serverId[,...]*]",
-			flags: "s v: file: members: add: remove:", run: (*shell).reconfig},
+			flags: "s v: file: members: add: remove:", writes: true, run: (*shell).reconfig},
 		"redo":          {usage: "redo cmdno", alone: true, run: (*shell).redo},
 		"removewatches": {usage: "removewatches path [-c|-d|-a] [-l]", flags: "c d a l", least: 1, run: (*shell).removeWatches},
-		"set":           {usage: "set [-s] [-v version] path data", flags: "s v:", least: 2, run: (*shell).set},
-		"setAcl":        {usage: "setAcl [-s] [-v version] [-R] path acl", flags: "s v: R", least: 2, run: (*shell).setACL},
-		"setquota":      {usage: "setquota -n|-b|-N|-B val path", flags: "n: b: N: B:", least: 1, one: true, run: (*shell).setQuota},
+		"set":           {usage: "set [-s] [-v version] path data", flags: "s v:", least: 2, writes: true, run: (*shell).set},
+		"setAcl":        {usage: "setAcl [-s] [-v version] [-R] path acl", flags: "s v: R", least: 2, writes: true, run: (*shell).setACL},
+		"setquota":      {usage: "setquota -n|-b|-N|-B val path", flags: "n: b: N: B:", least: 1, one: true, writes: true, run: (*shell).setQuota},
 		"stat":          {usage: "stat [-w] path", flags: "w", least: 1, run: (*shell).stat},
 		"sync":          {usage: "sync path", least: 1, run: (*shell).sync},
 		"version":       {usage: "version ", run: (*shell).version},
@@ -133,8 +136,23 @@ func shellArgs(raw []string) (options map[string]string, command []string) {
 	return options, nil
 }
 
+// takeSwitches applies --dry-run and --yes wherever they precede --, and returns the other arguments.
+func takeSwitches(c *cli.Call) (rest []string) {
+	for i, arg := range c.RawArgs {
+		switch {
+		case c.Script || arg == "--":
+			return append(rest, c.RawArgs[i:]...)
+		case arg == "--dry-run" || arg == "--yes":
+			c.Args.Set(strings.TrimPrefix(arg, "--"))
+		default:
+			rest = append(rest, arg)
+		}
+	}
+	return rest
+}
+
 func runZooKeeperShell(c *cli.Call) error {
-	options, command := shellArgs(c.RawArgs)
+	options, command := shellArgs(takeSwitches(c))
 	server := options["server"]
 	switch {
 	case server == "":
@@ -173,7 +191,13 @@ func runZooKeeperShell(c *cli.Call) error {
 // open begins a session at a server, host:port[,...][/chroot].
 func (s *shell) open(server string) error {
 	timeout, err := strconv.Atoi(s.options["timeout"])
-	if err != nil || timeout < 1 {
+	if err != nil {
+		timeout = 0
+	}
+	if d, err := timespec.Duration(s.options["timeout"]); err == nil && !s.call.Script {
+		timeout = int(d.Milliseconds())
+	}
+	if timeout < 1 {
 		timeout = 30000
 	}
 	to, err := cli.ZooKeeperOptions(server, s.options["zk-tls-config-file"])

@@ -45,7 +45,7 @@ func (s *shell) do(words []string) error {
 	s.flushEvents()
 	if s.closed && !c.alone {
 		s.print("Not connected")
-		return nil
+		return s.call.Fail(cli.Errorf("The session is closed; connect opens another."))
 	}
 	var flags map[string]string
 	rest, err := words[1:], error(nil)
@@ -57,11 +57,15 @@ func (s *shell) do(words []string) error {
 	if len(rest) < c.least {
 		return cli.Errorf("%s", c.usage)
 	}
+	if c.writes && s.call.DryRun() {
+		s.call.Would("run %s", strings.Join(append([]string{words[0]}, rest[:min(1, len(rest))]...), " "))
+		return s.call.EndDryRun(nil)
+	}
 	err = c.run(s, flags, rest)
 	if errors.Is(err, jute.ErrAuthFailed) { // an identity was rejected, which ends the session
 		_ = s.end()
 		s.print("Not connected")
-		return nil
+		return s.call.Fail(cli.Errorf("Authentication failed."))
 	}
 	return named(err, strings.Join(rest[:min(1, len(rest))], ""))
 }

@@ -1,0 +1,85 @@
+//go:build interop
+
+package tools
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
+)
+
+func TestConventionsOfDailyCommands(t *testing.T) {
+	cluster := fixture.Start(t, 1)
+	c := commands{t: t, broker: cluster.Bootstrap, dir: t.TempDir()}
+	for _, topic := range []string{"orders.v1", "orders-v1", "tmp1"} {
+		cluster.Produce(topic, "k=v")
+	}
+	cluster.Commit("billing", "orders-v1", 0, 1)
+	cluster.Commit("red\x1b[31m", "orders-v1", 0, 1)
+	c.file("beyond.json", `{"partitions":[{"topic":"orders-v1","partition":0,"offset":9}]}`)
+	c.file("absent.json", `{"partitions":[{"topic":"orders-v1","partition":0,"offset":0},{"topic":"gone","partition":0,"offset":0}]}`)
+	c.file("plan.json", `{"partitions":[{"topic":"gone","partition":0,"replicas":[1]}]}`)
+	const at = " --bootstrap-server @B"
+
+	for line, want := range map[string]string{
+		"topics" + at + " delete orders":        "orders-v1\norders.v1\n:",
+		"get-offsets" + at + " t":               "tmp1\n:",
+		"configs" + at + " t":                   "tmp1\n:",
+		"consumer-groups" + at + " describe ''": "billing\n:",
+		"topics" + at + " de":                   "delete\ndescribe\n:",
+	} {
+		if got := c.run("__complete "+line, ""); !strings.HasPrefix(got, want) {
+			t.Errorf("%s completes to %q", line, got)
+		}
+	}
+
+	p := sit(t, c.args("groups list"+at)...)
+	p.sees(`red\x1b[31m`)
+	p.ends(0)
+	p = sit(t, c.args("configs alter orders-v1 --add-config retention.ms=7"+at)...)
+	p.sees("in milliseconds")
+	p.sees("Are you sure?")
+	p.types("no\r")
+	p.ends(1)
+
+	// The streams are regular expressions, and "" means empty.
+	for _, step := range []struct {
+		line           string
+		status         int
+		stdout, stderr string
+	}{
+		{"configs orders-v1", 0, "^Dynamic configs for topic orders-v1 are:\n$", ""},
+		{"configs describe --entity-type brokers 1", 0, "^Dynamic configs for broker 1 are:\n$", ""},
+		{"configs --describe --broker 1 tmp1", 0, "broker 1", `"tmp1" is ignored`},
+		{"configs tmp2", 1, ".", `Did you mean tmp1\?`},
+		{"configs alter tmp1 --add-config retention.ms=86400000,retention.bytes=9999999", 0, "^Completed", ""},
+		{"configs alter tmp1 --add-config retention.ms=0", 0, "^Completed", "may delete records that topic tmp1 has now"},
+		{"configs alter tmp1 --add-config retention.m=9 --dry-run", 1, "", `Did you mean retention.ms\?`},
+		{"get-offsets orders.v1", 0, "^orders.v1:0:1\n$", ""},
+		{"get-offsets orders.v1 --time 90m", 0, "^orders.v1:0:0\n$", ""},
+		{"console-consumer orders.v1 --from-beginning --max-messages 1 --timeout-ms 1m", 0, "^v\n$", "."},
+		{"decommission 7", 1, "", "broker 7 is not running"},
+		{"status --version", 0, "^3.9.1\n$", `^barnabas version \d`},
+		{"delete-records --offset-json-file @D/beyond.json", 1, "error: The", "orders-v1-0 failed"},
+		{"delete-records --offset-json-file @D/beyond.json --dry-run", 1, "", "beyond the end"},
+		{"delete-records --offset-json-file @D/absent.json", 0, "low_watermark: 0", "gone-0 does not exist"},
+		{"reassign-partitions execute --reassignment-json-file @D/plan.json", 1, "", "^Topic gone not found"},
+		{"topics delete ''", 1, "", "is empty"},
+		{"topics delete --topic orders.v1 --dry-run --output json", 0, `"wouldDelete":\["orders-v1","orders.v1"\]`, ""},
+		{"topics empty orders.v1", 0, "^Emptied topic orders.v1.\n$", ""},
+		{"topics delete orders.v1,tmp.*,gone", 0, "", "\"gone\" does not exist.\nDeleted topic orders.v1.\nDeleted topic tmp1.\n$"},
+		{"get-offsets orders-v1 --time earliest", 0, "^orders-v1:0:0\n$", ""},
+	} {
+		cmd := c.command(step.line + at)
+		stdout, stderr, _ := real.Try(t, time.Minute, cmd)
+		matches := func(pattern, text string) bool { return regexp.MustCompile(cmp.Or(pattern, "^$")).MatchString(text) }
+		if status := cmd.ProcessState.ExitCode(); status != step.status || !matches(step.stdout, stdout) || !matches(step.stderr, stderr) {
+			t.Errorf("%s: status %d\nstdout: %s\nstderr: %s", step.line, status, stdout, stderr)
+		}
+	}
+}
