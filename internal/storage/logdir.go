@@ -61,6 +61,7 @@ type logDir struct {
 
 	denied     atomic.Bool // a write has found no space, see failUnlessFull
 	unwritable atomic.Bool // and so has probeSpace
+	unfinished atomic.Bool // and so has the shutdown, see closeFailed
 
 	manifestsPostponed atomic.Bool // see postponeManifest
 
@@ -600,10 +601,4 @@ func (d *logDir) saveAll() error {
 
 func (d *logDir) saveStarts(durable bool) error {
 	return d.save(&d.starts, durable, raisedStartOf)
-}
-
-// markClean writes the clean shutdown marker, as Kafka 3.9 does in ZooKeeper mode.
-func (d *logDir) markClean() error {
-	name := filepath.Join(d.path, layout.CleanFile)
-	return vfs.WriteFileAtomic(d.fs, name, []byte(`{"version":0,"brokerEpoch":-1}`), 0o644, true)
 }

@@ -457,7 +457,8 @@ func (m *Manager) Dirs() []DirInfo {
 
 // Close flushes all logs, writes the checkpoints and the clean shutdown marker, and
 // releases the locks. No log may be used afterwards. A directory with any failure gets
-// no marker.
+// no marker. Nor does one that is too full for its indexes or checkpoints, but that is no
+// error: its records are fsynced, and the next startup rebuilds the rest.
 func (m *Manager) Close() error {
 	m.changing.Lock()
 	again := m.closed.Swap(true)
@@ -478,7 +479,7 @@ func (m *Manager) Close() error {
 		wg.Go(func() {
 			for i := int(next.Add(1)) - 1; i < len(logs); i = int(next.Add(1)) - 1 {
 				if err := logs[i].close(true); err != nil {
-					logs[i].dir().fail(fmt.Errorf("close %s: %w", logs[i].tp, err))
+					logs[i].dir().closeFailed(fmt.Errorf("close %s: %w", logs[i].tp, err))
 				}
 			}
 		})
@@ -522,7 +523,7 @@ func (m *Manager) closeDir(d *logDir) error {
 	if !d.online() {
 		return fmt.Errorf("%s: %w", d.path, d.err())
 	}
-	if err := errors.Join(d.saveHighWatermarks(true), d.saveRecoveryPoints(true), d.saveStarts(true)); err != nil {
+	if err := d.saveLastCheckpoints(); err != nil {
 		return err
 	}
 	for _, l := range d.logs() {

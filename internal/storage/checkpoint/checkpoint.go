@@ -15,6 +15,8 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -182,12 +184,25 @@ func (c *OffsetFile) Write(entries iter.Seq[Entry], durable bool) error {
 	if c.holds(slices.Values(offsets), durable) {
 		return nil
 	}
-	if err := vfs.WriteFileAtomic(c.fs, c.path, c.format(offsets), 0o644, durable); err != nil {
+	err := vfs.WriteFileAtomic(c.fs, c.path, c.format(offsets), 0o644, durable)
+	if vfs.NoSpace(err) && c.holds(slices.Values(offsets), false) {
+		err = c.syncInPlace()
+	}
+	if err != nil {
 		c.last = nil
 		return err
 	}
 	c.last, c.synced, c.outdated = offsets, durable, false
 	return nil
+}
+
+// syncInPlace makes the present file durable, which needs no disk space.
+func (c *OffsetFile) syncInPlace() error {
+	f, err := c.fs.OpenFile(c.path, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close(), c.fs.SyncDir(filepath.Dir(c.path)))
 }
 
 // ComparePartitions orders partitions as a checkpoint lists them.
