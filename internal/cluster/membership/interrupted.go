@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -25,6 +26,7 @@ const rejoiningFile = ".barnabas_rejoining"
 
 const (
 	noEvidence         = "*\n"
+	noEvidenceSparse   = "\x00\x00" // the same on a full disk
 	keptUnverified     = "unverified:"
 	keptIntact         = "intact:"
 	startupInterrupted = "the previous startup did not complete"
@@ -44,9 +46,10 @@ func (s startupMarker) vouchesFor(partition string) bool {
 }
 
 // parseStartupMarker takes an empty file for one that a power loss has emptied only after a
-// reboot. Otherwise it is that of an earlier release or of a full disk, and vouches for nothing.
+// reboot. Otherwise it is an earlier release's, or evidence that did not fit, and vouches for nothing.
 func parseStartupMarker(text string, rebooted bool) startupMarker {
-	if text == noEvidence || rebooted && strings.HasPrefix(noEvidence, text) {
+	emptied := rebooted && strings.HasPrefix(noEvidence, text)
+	if text == noEvidence || text == noEvidenceSparse || emptied {
 		return startupMarker{}
 	}
 	header, list, _ := strings.Cut(text, "\n")
@@ -83,9 +86,26 @@ func (m *Member) markStartup(dirs []string) {
 		case marker.kept != nil:
 			m.writeEvidence(dir, keptUnverified, slices.Collect(maps.Keys(marker.kept)))
 		case !found:
-			m.warnOfMarker(vfs.WriteFile(m.o.FS, path, []byte(noEvidence), 0o644))
+			m.warnOfMarker(writeNoEvidence(m.o.FS, path))
 		}
 	}
+}
+
+// writeNoEvidence never leaves an empty file, which the next startup would take for evidence.
+func writeNoEvidence(fsys vfs.FS, path string) error {
+	unfinished := path + ".tmp"
+	f, err := fsys.OpenFile(unfinished, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt([]byte(noEvidence), 0)
+	if vfs.NoSpace(err) { // a length needs no block
+		err = f.Truncate(int64(len(noEvidenceSparse)))
+	}
+	if err := errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	return fsys.Rename(unfinished, path)
 }
 
 // updateStartupMarkers records what opening the logs has shown, before the waits of Join.

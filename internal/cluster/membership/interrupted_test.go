@@ -10,7 +10,8 @@ func TestAStartupMarkerVouchesOnlyForWhatItKnows(t *testing.T) {
 	}{
 		{name: "no evidence", text: "*\n", vouches: true},
 		{name: "emptied by a power loss", rebooted: true, vouches: true},
-		{name: "of an earlier release or a full disk"},
+		{name: "no evidence on a full disk", text: "\x00\x00", vouches: true},
+		{name: "of an earlier release, or evidence on a full disk"},
 		{name: "before the logs were opened", text: "unverified:\norders-0\n", rebooted: true, vouches: true},
 		{name: "after they were", text: "intact:\norders-0\n", vouches: true, intact: true},
 		{name: "another partition was kept", text: "intact:\norders-01\n", rebooted: true, intact: true},
