@@ -227,7 +227,11 @@ func (l *Log) adoptUpTo(s *segment.Segment, offset int64) (start int64, ok bool,
 	} else if has {
 		s.LastTimeEntry = int64(binary.BigEndian.Uint64(e[:]))
 		s.MaxTimestamp.Store(s.LastTimeEntry)
-		s.MaxOffset.Store(s.Base + int64(binary.BigEndian.Uint32(e[8:])))
+		at := s.Base + int64(binary.BigEndian.Uint32(e[8:]))
+		s.MaxOffset.Store(at)
+		if at < s.Base+last { // the entry has no checksum, and the caller's scan begins after its batch
+			s.MaxTimestamp.Store(s.LargestNear(at, s.LastTimeEntry))
+		}
 	}
 	s.KnownMax.Store(true)
 	return start, true, nil

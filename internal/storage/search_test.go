@@ -1,9 +1,12 @@
 package storage
 
 import (
+	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/storage/segment"
@@ -42,5 +45,46 @@ func TestSearchesByTimeSurviveACorruptTimeIndexEntry(t *testing.T) {
 				t.Errorf("%s in entry -%d: the newest is %v (%v), want %v", damage.name, entry, at, err, newest)
 			}
 		}
+	}
+}
+
+func TestSearchesByTimeSurviveACorruptLastTimeIndexEntry(t *testing.T) {
+	ascending := []int64{1, 2, 3, 4, 5, 6, 7, 8}
+	peaked := []int64{1, 2, 3, 8, 4, 5, 6, 7}
+	for _, rolled := range []bool{true, false} {
+		for bit := range 8 * segment.TimeEntry {
+			flip := func(index []byte) []byte {
+				index[len(index)-segment.TimeEntry+bit/8] ^= 1 << (bit % 8)
+				return index
+			}
+			searchAfterDamage(t, fmt.Sprint("bit ", bit), ascending, rolled, flip)
+			searchAfterDamage(t, fmt.Sprint("bit ", bit), peaked, rolled, flip)
+		}
+		searchAfterDamage(t, "lost entries", ascending, rolled, func(index []byte) []byte { return index[:segment.TimeEntry] })
+	}
+}
+
+// searchAfterDamage stores a record at each of these seconds, damages the time index, and looks each time up.
+func searchAfterDamage(t *testing.T, name string, seconds []int64, rolled bool, damage func(index []byte) []byte) {
+	t.Helper()
+	r := newTestReplica(t)
+	first := r.c.Now().Add(-time.Minute).UnixMilli()
+	for _, second := range seconds {
+		appendPlain(t, r.l, 1, first+1000*second, strings.Repeat("x", 3000))
+	}
+	if rolled {
+		roll(t, r.l)
+	}
+	r.l.SetHighWatermark(r.l.EndOffset())
+	r.restart(func() { patch(t, r.fs, filepath.Join(part, layout.OffsetName(0, layout.TimeIndexSuffix)), damage) })
+	name = fmt.Sprintf("%s of %v, rolled %t", name, seconds, rolled)
+	for _, second := range seconds {
+		want := slices.IndexFunc(seconds, func(s int64) bool { return s >= second })
+		if at, found, err := r.l.OffsetForTimestamp(first + 1000*second); !found || at.Offset != int64(want) {
+			t.Errorf("%s: found %t at %d (%v), want offset %d", name, found, at.Offset, err, want)
+		}
+	}
+	if at, _, err := r.l.MaxTimestamp(); at.Timestamp != first+1000*slices.Max(seconds) {
+		t.Errorf("%s: the newest is %v (%v)", name, at, err)
 	}
 }

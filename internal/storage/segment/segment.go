@@ -283,7 +283,7 @@ func (ix *Indexer) addTime(base int64) {
 func (ix *Indexer) Finish(base int64) { ix.addTime(base) }
 
 // Largest returns the segment's largest timestamp for retention and searches: that of
-// the time index, or else the file's modification time.
+// the time index as CorrectLargest leaves it, or else the file's modification time.
 func (s *Segment) Largest(fsys vfs.FS) (int64, error) {
 	if ts := s.MaxTimestamp.Load(); s.KnownMax.Load() && ts >= 0 {
 		return ts, nil
@@ -298,8 +298,9 @@ func (s *Segment) Largest(fsys vfs.FS) (int64, error) {
 			return 0, Stale(err)
 		}
 		if ok {
-			s.MaxOffset.Store(s.Base + int64(binary.BigEndian.Uint32(e[8:])))
-			s.MaxTimestamp.Store(int64(binary.BigEndian.Uint64(e[:])))
+			offset := s.Base + int64(binary.BigEndian.Uint32(e[8:]))
+			s.MaxOffset.Store(offset)
+			s.MaxTimestamp.Store(s.CorrectLargest(TimestampOf(e[:]), offset))
 		}
 		s.KnownMax.Store(true)
 		if ok {
