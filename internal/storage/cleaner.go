@@ -176,7 +176,7 @@ func (k *cleaner) choose(now time.Time) (job cleaning, ok bool) {
 }
 
 // dirtiest returns the log with the largest dirty ratio among those above
-// min.cleanable.dirty.ratio or overdue by max.compaction.lag.ms.
+// min.cleanable.dirty.ratio, overdue by max.compaction.lag.ms, or left unfinished by a pass.
 func (k *cleaner) dirtiest(now time.Time) (best cleaning, found bool) {
 	var maxDirty float64
 	for _, l := range k.m.Logs() {
@@ -277,11 +277,17 @@ func (l *Log) cleanable(now int64) (cleaning, bool) {
 			clean += s.Size.Load()
 		}
 	}
-	overdue := false
+	var overdue, unfinished bool
 	for _, s := range dirty {
-		if s.Base < job.limit && job.firstDirty < job.limit {
-			cleanable += s.Size.Load()
-			overdue = overdue || s.Overdue(c.MaxCompactionLagMs, now)
+		if max(s.Base, job.firstDirty) >= job.limit {
+			break
+		}
+		cleanable += s.Size.Load()
+		overdue = overdue || s.Overdue(c.MaxCompactionLagMs, now)
+		if s.Base < job.firstDirty {
+			clean -= s.Size.Load() // a segment that is partly dirty counts as dirty
+			// A pass ends within a segment if its offset map is full. The log had qualified for more.
+			unfinished = job.firstDirty == l.cleaned.Load()
 		}
 	}
 	if job.expiry = l.expiryDue.Load() && clean+cleanable > 0 && job.firstDirty <= job.limit; job.expiry {
@@ -292,7 +298,7 @@ func (l *Log) cleanable(now int64) (cleaning, bool) {
 		return job, false
 	}
 	job.ratio = float64(cleanable) / float64(clean+cleanable)
-	return job, overdue || job.ratio > c.MinCleanableDirtyRatio
+	return job, overdue || unfinished || job.ratio > c.MinCleanableDirtyRatio
 }
 
 // saveCleaned writes cleaner-offset-checkpoint.
