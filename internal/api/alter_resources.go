@@ -81,6 +81,7 @@ func (b *Broker) alterConfig(ctx context.Context, key resourceKey, validateOnly 
 		if err != nil {
 			return nil, err
 		}
+		props = b.Config.Load().StorableTopic(props)
 		b.dropTierLeftovers(props, a)
 		if err := b.validateTopicConfig(key.name, props, stored.Props); err != nil {
 			return nil, err

@@ -61,7 +61,7 @@ func (b *Broker) planTopic(ctx context.Context, w topicRequest, names func() ([]
 	if err := c.ValidateTopic(w.configs); err != nil {
 		return none, reject(wire.InvalidConfig, config.First(err).Text)
 	}
-	t := controller.NewTopic{Name: w.name, Config: w.configs, Assignment: assignment}
+	t := controller.NewTopic{Name: w.name, Config: c.StorableTopic(w.configs), Assignment: assignment}
 	if c.IBP() >= config.V2_8IV0 {
 		t.ID = wire.NewUUID()
 	}

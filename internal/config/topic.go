@@ -186,9 +186,12 @@ func (b *Broker) ValidateTopic(overrides map[string]string) error {
 func (b *Broker) topicOverrides(overrides map[string]string, p *problems) map[string]value {
 	values := maps.Clone(b.topicValues)
 	for key, text := range overrides {
+		if b.isImplied(key, text) {
+			continue
+		}
 		d := topicTable.get(key)
 		if d == nil || d.Ours && !b.Shares() {
-			p.add(UnknownKey, key, "Unknown topic config name: "+key)
+			p.add(UnknownKey, key, whyUnknown(key))
 			continue
 		}
 		v, reason := d.parse(text)

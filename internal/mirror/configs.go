@@ -15,7 +15,7 @@ import (
 func usableConfigs(c *config.Broker, source map[string]string) (map[string]string, error) {
 	err := c.ValidateTopic(source)
 	rejected, _ := err.(config.Errors)
-	usable := maps.Clone(source)
+	usable := c.StorableTopic(source)
 	for _, e := range rejected {
 		delete(usable, e.Key)
 	}

@@ -103,6 +103,10 @@ func (o *object) config() Config {
 		if !isText(key) {
 			value = plainNumber(value)
 		}
+		if config.IsFixedTopicDefault(key, value) { // it would never be read back, and so always differ
+			o.l.notef(properties.position(key), "%s is left out, because %s is its default", key, value)
+			continue
+		}
 		settings[key] = Setting{value, properties.position(key)}
 	}
 	return settings

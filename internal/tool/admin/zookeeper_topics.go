@@ -211,6 +211,7 @@ func createOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
 	for i, list := range lists {
 		t.Partitions[int32(i)] = znode.Assignment{Replicas: list}
 	}
+	maps.DeleteFunc(values, config.IsFixedTopicDefault)
 	if err := writeNode(ctx, zk, znode.TopicConfig(name).Path(), znode.EncodeConfig(values)); err != nil {
 		return err
 	}
@@ -468,6 +469,9 @@ func writeConfig(ctx context.Context, zk *zookeeper.Client, e znode.ConfigEntity
 	}
 	if validateOnly {
 		return nil
+	}
+	if e.Type == znode.TopicEntity {
+		maps.DeleteFunc(props, config.IsFixedTopicDefault)
 	}
 	if err := writeNode(ctx, zk, e.Path(), znode.EncodeConfig(props)); err != nil {
 		return err
