@@ -5,13 +5,10 @@ import (
 )
 
 // PartitionOf returns which of n partitions of the internal topic a group or a
-// transactional id belongs to: Java's String.hashCode, over UTF-16 units, made
+// transactional id belongs to: its HashCode, made
 // positive as Kafka's Utils.abs does (the smallest number becomes 0), modulo n.
 func PartitionOf(id string, n int) int32 {
-	var h int32
-	for _, u := range utf16.Encode([]rune(id)) {
-		h = 31*h + int32(u)
-	}
+	h := HashCode(id)
 	switch {
 	case h == -1<<31:
 		h = 0
@@ -19,4 +16,13 @@ func PartitionOf(id string, n int) int32 {
 		h = -h
 	}
 	return h % int32(n)
+}
+
+// HashCode is Java's String.hashCode, which runs over UTF-16 units.
+func HashCode(s string) int32 {
+	var h int32
+	for _, u := range utf16.Encode([]rune(s)) {
+		h = 31*h + int32(u)
+	}
+	return h
 }

@@ -21,7 +21,8 @@
 //     again by each later coordinator until the Complete* record exists.
 //  3. No transaction begins for an id before the Complete* of the previous one.
 //  4. lastEpoch, which lets an InitProducerId be retried after a lost response,
-//     lives in memory only, as in Kafka.
+//     survives a change of coordinator if transaction.version is 2. Records of version 0
+//     have no field for it.
 //  5. Under transactions v2 (end.go), ending a transaction bumps the epoch, so a
 //     delayed request cannot affect the next transaction.
 //  6. No commit is decided during a lease (lease.go), which lasts at most [MaxLease].

@@ -160,6 +160,7 @@ func (m *Machine) Loaded(now time.Time, out *coordinator.Effects) {
 	lostBelow := m.lostBelow()
 	for _, id := range slices.Sorted(maps.Keys(m.ids)) {
 		t := m.ids[id]
+		t.lastEpoch = t.retryEpoch()
 		if m.applyLoss(t, lostBelow, now, out) {
 			continue
 		}
@@ -212,13 +213,16 @@ func (m *Machine) fence(t *transaction, reason string, now time.Time, out *coord
 	t.lastEpoch = noEpoch
 	s := t.stored
 	if s.epoch < math.MaxInt16 {
-		if s.bumped = m.c.V2 != nil && m.c.V2(); s.bumped {
+		s.bumped = m.usesV2()
+		if s.bumped {
 			t.lastEpoch = s.epoch
 		}
 		s.epoch++
 	}
 	m.decide(t, s, PrepareAbort, now, out)
 }
+
+func (m *Machine) usesV2() bool { return m.c.V2 != nil && m.c.V2() }
 
 // decide ends a transaction.
 func (m *Machine) decide(t *transaction, s stored, to State, now time.Time, out *coordinator.Effects) {

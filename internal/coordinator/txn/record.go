@@ -20,6 +20,9 @@ const (
 	previousProducerTag = 0 // int64
 	nextProducerTag     = 1 // int64
 	clientVersionTag    = 2 // int16
+
+	// lastEpochTag, an int16, is our own: Kafka 4.4 has no such field (KAFKA-20357), and skips unknown tags.
+	lastEpochTag = 0x626e
 )
 
 // State is the state of a transactional id, numbered as in the log.
@@ -65,6 +68,22 @@ type stored struct {
 	// while the markers are written, and the previous one afterwards.
 	rotated bool
 	other   int64
+	// renewed means, in state Empty, that the InitProducerId named the epoch that it replaced.
+	renewed     bool
+	renewedFrom int16
+}
+
+// retryEpoch returns the earlier epoch that an InitProducerId may still name, or noEpoch.
+func (s *stored) retryEpoch() int16 {
+	switch {
+	case s.state == Empty && s.renewed:
+		return s.renewedFrom
+	case s.state == Empty || !s.bumped:
+		return noEpoch
+	case s.rotated && s.epoch == 0:
+		return lastUsableEpoch
+	}
+	return s.epoch - 1
 }
 
 // decided reports whether the transaction's markers are being written.
@@ -89,7 +108,7 @@ func decodeKey(b []byte) (string, error) {
 
 func valueOf(s *stored) []byte {
 	var w wire.Writer
-	flexible := s.rotated || s.bumped
+	flexible := s.tagCount() > 0
 	if flexible {
 		w.Int16(1)
 	} else {
@@ -134,12 +153,17 @@ func appendPartitions(w *wire.Writer, flexible bool, partitions []wire.TopicPart
 	}
 }
 
-func appendTags(w *wire.Writer, s *stored) {
-	if s.rotated && s.bumped {
-		w.Uvarint(2)
-	} else {
-		w.Uvarint(1)
+func (s *stored) tagCount() (n uint32) {
+	for _, present := range [...]bool{s.rotated, s.bumped, s.state == Empty && s.renewed} {
+		if present {
+			n++
+		}
 	}
+	return n
+}
+
+func appendTags(w *wire.Writer, s *stored) {
+	w.Uvarint(s.tagCount())
 	if s.rotated {
 		if s.decided() {
 			w.Uvarint(nextProducerTag)
@@ -154,6 +178,11 @@ func appendTags(w *wire.Writer, s *stored) {
 		w.Uvarint(2)
 		w.Int16(2)
 	}
+	if s.state == Empty && s.renewed {
+		w.Uvarint(lastEpochTag)
+		w.Uvarint(2)
+		w.Int16(s.renewedFrom)
+	}
 }
 
 func (s *stored) readTags(r *wire.Reader) {
@@ -167,6 +196,9 @@ func (s *stored) readTags(r *wire.Reader) {
 			}
 		case tag == clientVersionTag:
 			s.bumped = value.Int16() >= 2
+		case tag == lastEpochTag && len(data) == 2:
+			s.renewedFrom = value.Int16()
+			s.renewed = s.renewedFrom >= 0
 		}
 	})
 }

@@ -75,6 +75,12 @@ func (m *Machine) Init(r Init, from coordinator.Caller, now time.Time, out *coor
 		return
 	}
 	t.lastEpoch, t.lastProducer = lastEpoch, lastProducer
+	if lastEpoch != noEpoch && m.usesV2() { // only then may the record have tags
+		s.renewed = true
+		s.renewedFrom = lastEpoch
+		s.rotated = lastEpoch > s.epoch
+		s.other = lastProducer
+	}
 	m.ids[t.id] = t
 	m.write(t, s, out)
 	out.Reply(from, Initialized{Producer: coordinator.Producer{ID: s.producer, Epoch: s.epoch}})
