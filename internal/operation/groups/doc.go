@@ -1,0 +1,13 @@
+// Package groups describes consumer, share and streams groups, explains their lag, and resets and
+// deletes their offsets, for the commands and the web UI.
+//
+// Lag is Kafka's measure, which only a partition with a commit has. The backlog adds all records
+// of the partitions without one.
+//
+// # Invariants
+//
+//  1. An offset that could not be looked up is an error or [Unknown], and so is every sum of it.
+//  2. Only [Commit], [CommitShare] and [Delete] change the cluster.
+//
+// The package has no state and starts no goroutine.
+package groups

@@ -1,0 +1,165 @@
+package groups
+
+import (
+	"slices"
+)
+
+// Cause is a kind of reason for lag.
+type Cause string
+
+const (
+	NoMembers       Cause = "no-members"
+	Rebalancing     Cause = "rebalancing"
+	NotReady        Cause = "not-ready"
+	Unavailable     Cause = "unavailable"
+	RetentionPassed Cause = "retention-passed"
+	BeyondEnd       Cause = "beyond-end"
+	OpenTransaction Cause = "open-transaction"
+	Unassigned      Cause = "unassigned"
+	Stuck           Cause = "stuck"
+	Slow            Cause = "slow"
+	CatchingUp      Cause = "catching-up"
+)
+
+// Explanation says why a group lags. A group that keeps up has no reasons.
+type Explanation struct {
+	Group   string   `json:"group"`
+	Backlog int64    `json:"totalBacklog"`
+	Summary string   `json:"summary"`
+	Reasons []Reason `json:"reasons"`
+}
+
+// Reason is one cause, for the whole group or for some partitions of a topic.
+type Reason struct {
+	Cause      Cause   `json:"cause"`
+	Topic      string  `json:"topic,omitempty"`
+	Partitions []int32 `json:"partitions,omitempty"`
+	Owner      string  `json:"consumerId,omitempty"`
+	Text       string  `json:"text"`
+}
+
+// movement is a partition in both samples.
+type movement struct{ before, after position }
+
+func (m movement) consumed() int64 { return max(0, m.after.next()-m.before.next()) }
+
+// committed reports whether the group has changed its offset. Without a commit, next also moves with retention.
+func (m movement) committed() bool {
+	return m.after.Current != nil && m.after.next() != m.before.next()
+}
+
+// isBehind reports whether the group has yet to commit what it could read at the first sample.
+// The size of the lag does not show that: it rises between any two commits.
+func (m movement) isBehind() bool {
+	readable := min(m.before.stable, *m.before.End)
+	if m.after.next() > m.after.stable { // it reads uncommitted records
+		readable = *m.before.End
+	}
+	return m.after.next() < readable && !m.after.onlyMarkers
+}
+
+// causes returns what holds a partition back. isSettled is whether the group has members and no rebalance.
+func (m movement) causes(isSettled bool) (causes []Cause) {
+	now := m.after
+	if !now.available || !m.before.available {
+		return []Cause{Unavailable}
+	}
+	if now.next() > *now.End {
+		return []Cause{BeyondEnd}
+	}
+	if now.next() < now.start {
+		causes = append(causes, RetentionPassed)
+	}
+	stayedOpen := now.stable < *m.before.End
+	if stayedOpen && now.next() <= now.stable {
+		causes = append(causes, OpenTransaction)
+	}
+	switch {
+	case !m.isBehind(), now.start == *now.End:
+	case m.committed() && m.consumed() > *now.End-*m.before.End:
+		causes = append(causes, CatchingUp)
+	case m.committed():
+		causes = append(causes, Slow)
+	case isSettled && now.Consumer == "":
+		causes = append(causes, Unassigned)
+	case isSettled:
+		causes = append(causes, Stuck)
+	}
+	return causes
+}
+
+// compare explains two samples of a group.
+func compare(before, after sample) Explanation {
+	e := Explanation{Group: after.report.Group, Backlog: *after.report.TotalBacklog, Reasons: []Reason{}}
+	earlier := before.byPartition()
+	var movements []movement
+	for _, p := range after.partitions {
+		if first, ok := earlier[p.id()]; ok {
+			movements = append(movements, movement{first, p})
+		}
+	}
+	// Consumers that assign partitions to themselves, as Flink's do, commit without being members.
+	isStandalone := len(after.report.Members) == 0 && slices.ContainsFunc(movements, movement.committed)
+	isDeparted := len(before.report.Members) > 0
+	e.Reasons = append(e.Reasons, groupReasons(before.report, after.report, isStandalone && !isDeparted)...)
+	isSettled := len(e.Reasons) == 0
+
+	type key struct {
+		cause        Cause
+		topic, owner string
+	}
+	var order []key
+	alike := map[key][]movement{}
+	for _, m := range movements {
+		for _, cause := range m.causes(isSettled) {
+			k := key{cause: cause, topic: m.after.Topic}
+			if cause == Stuck {
+				k.owner = m.after.Consumer
+			}
+			if alike[k] == nil {
+				order = append(order, k)
+			}
+			alike[k] = append(alike[k], m)
+		}
+	}
+	for _, k := range order {
+		reason := Reason{Cause: k.cause, Topic: k.topic, Owner: k.owner}
+		for _, m := range alike[k] {
+			reason.Partitions = append(reason.Partitions, m.after.Partition)
+		}
+		reason.Text = reason.subject() + ": " + describeCause(k.cause, alike[k], after.at.Sub(before.at))
+		e.Reasons = append(e.Reasons, reason)
+	}
+	e.Summary = summarize(after.report, len(e.Reasons) > 0)
+	return e
+}
+
+func groupReasons(before, after Report, isStandalone bool) []Reason {
+	switch {
+	case isStandalone:
+		return nil
+	case len(after.Members) == 0 && !isRebalancing(after.State):
+		return []Reason{{Cause: NoMembers, Text: "The group has no members. Start its consumers, or read their logs."}}
+	case after.State == "NotReady":
+		return []Reason{{Cause: NotReady, Text: `The group waits for its topics. "barnabas streams-groups describe" lists them.`}}
+	case isRebalancing(after.State):
+		text := "The group is rebalancing (" + after.State + "). A member that does not poll delays that by up to max.poll.interval.ms."
+		return []Reason{{Cause: Rebalancing, Text: text}}
+	case isRebalancing(before.State) || !slices.Equal(memberIDs(before), memberIDs(after)):
+		text := "The group was rebalancing between the samples. If that recurs, look for members that restart or exceed max.poll.interval.ms."
+		return []Reason{{Cause: Rebalancing, Text: text}}
+	}
+	return nil
+}
+
+func isRebalancing(state string) bool {
+	return slices.Contains([]string{"PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"}, state)
+}
+
+func memberIDs(r Report) (ids []string) {
+	for _, m := range r.Members {
+		ids = append(ids, m.ID)
+	}
+	slices.Sort(ids)
+	return ids
+}

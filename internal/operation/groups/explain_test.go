@@ -1,0 +1,79 @@
+package groups
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+const noCommit = -1
+
+// reading is a group with one partition at one time. Without a member the group is Empty.
+type reading struct {
+	commit, start, end int64
+	open               int64 // offsets of an open transaction
+	member, state      string
+
+	unassigned, offline, onlyMarkers bool
+}
+
+func (r reading) sample(seconds int64) sample {
+	report := Report{Group: "g", State: "Empty", TotalBacklog: new(r.end - r.commit), UncommittedBacklog: new(int64)}
+	row := Row{Topic: "t"}
+	if r.member != "" {
+		report.State = cmp.Or(r.state, "Stable")
+		report.Members = []Member{{ID: r.member}}
+	}
+	if !r.unassigned {
+		row.Consumer = r.member
+	}
+	if r.commit != noCommit {
+		row.Current = &r.commit
+	}
+	if !r.offline {
+		row.End = &r.end
+	}
+	report.Rows = []Row{row}
+	p := position{Row: row, available: !r.offline, start: r.start, stable: r.end - r.open, onlyMarkers: r.onlyMarkers}
+	return sample{at: time.Unix(seconds, 0), report: report, partitions: []position{p}}
+}
+
+func TestTwoSamplesNameTheCauseOfLag(t *testing.T) {
+	behind := reading{commit: 10, end: 100, member: "m"}
+	for name, c := range map[string]struct {
+		before, after reading // an omitted after is the same
+		causes        []Cause
+		text          string
+	}{
+		"no members":      {before: reading{commit: 10, end: 100}, causes: []Cause{NoMembers}},
+		"stuck":           {before: behind, causes: []Cause{Stuck}, text: "at offset 10, with a lag of 90 and no progress in 10s. The owner is m"},
+		"never committed": {before: reading{commit: noCommit, end: 9, member: "m"}, causes: []Cause{Stuck}, text: "started at the end"},
+		"unassigned":      {before: reading{end: 9, member: "m", unassigned: true}, causes: []Cause{Unassigned}},
+		"rebalancing":     {before: reading{end: 9, member: "m", state: "PreparingRebalance"}, causes: []Cause{Rebalancing}},
+		"retention":       {before: reading{commit: 10, start: 40, end: 100}, causes: []Cause{NoMembers, RetentionPassed}, text: "by 30"},
+		"transaction":     {before: reading{commit: 95, end: 100, open: 5, member: "m"}, causes: []Cause{OpenTransaction}, text: "lag of 5"},
+		"beyond the end":  {before: reading{commit: 10, end: 5, member: "m"}, causes: []Cause{BeyondEnd}},
+		"only a marker":   {before: reading{commit: 99, end: 100, member: "m", onlyMarkers: true}, text: "keeps up"},
+
+		"restarted member":       {behind, reading{commit: 10, end: 100, member: "n"}, []Cause{Rebalancing}, "between the samples"},
+		"offline":                {behind, reading{commit: 10, member: "m", offline: true}, []Cause{Unavailable}, "barnabas why t"},
+		"slow":                   {behind, reading{commit: 20, end: 150, member: "m"}, []Cause{Slow}, "1.0 records/s while 5.0"},
+		"catching up":            {behind, reading{commit: 50, end: 110, member: "m"}, []Cause{CatchingUp}, "about 20s"},
+		"lag between commits":    {behind, reading{commit: 100, end: 900, member: "m"}, nil, "keeps up"},
+		"a recent transaction":   {behind, reading{commit: 100, end: 105, open: 5, member: "m"}, nil, "keeps up"},
+		"reads uncommitted":      {behind, reading{commit: 100, end: 105, open: 50, member: "m"}, nil, "keeps up"},
+		"commits without member": {reading{commit: 10, end: 100}, reading{commit: 100, end: 105}, nil, "keeps up"},
+	} {
+		e := compare(c.before.sample(0), cmp.Or(c.after, c.before).sample(10))
+		var causes []Cause
+		for _, reason := range e.Reasons {
+			causes = append(causes, reason.Cause)
+		}
+		if !slices.Equal(causes, c.causes) || !strings.Contains(fmt.Sprint(e), c.text) {
+			t.Errorf("%s: %+v; want %v and %q", name, e, c.causes, c.text)
+		}
+	}
+}

@@ -1,0 +1,90 @@
+package groups
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+)
+
+func summarize(r Report, hasReasons bool) string {
+	switch {
+	case len(r.Rows) == 0:
+		return fmt.Sprintf("Group %s has no assigned partition and no committed offset.", r.Group)
+	case *r.TotalBacklog == Unknown:
+		return fmt.Sprintf("The backlog of group %s is unknown.", r.Group)
+	case *r.TotalBacklog == 0:
+		return fmt.Sprintf("Group %s has no lag.", r.Group)
+	case !hasReasons:
+		return fmt.Sprintf("Group %s keeps up. Its backlog of %d is recent records, or what transactions leave in the log.", r.Group, *r.TotalBacklog)
+	case *r.UncommittedBacklog > 0:
+		const format = "Group %s has a backlog of %d, with %d in partitions without a commit."
+		return fmt.Sprintf(format, r.Group, *r.TotalBacklog, *r.UncommittedBacklog)
+	}
+	return fmt.Sprintf("Group %s has a backlog of %d.", r.Group, *r.TotalBacklog)
+}
+
+// subject names the first few partitions of a reason.
+func (r Reason) subject() string {
+	const most = 5
+	var names []string
+	for _, p := range r.Partitions[:min(most, len(r.Partitions))] {
+		names = append(names, fmt.Sprintf("%s-%d", r.Topic, p))
+	}
+	if len(r.Partitions) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(r.Partitions)-most)
+	}
+	return strings.Join(names, ", ")
+}
+
+// describeCause puts into words what some partitions have in common.
+func describeCause(cause Cause, movements []movement, elapsed time.Duration) string {
+	if cause == Unavailable {
+		return fmt.Sprintf(`the offsets are unavailable. "barnabas why %s" has the reason.`, movements[0].after.Topic)
+	}
+	var lag, deleted, held, consumed, produced int64
+	for _, m := range movements {
+		lag += *m.after.End - m.after.next()
+		deleted += m.after.start - m.after.next()
+		held += *m.after.End - m.after.stable
+		consumed += m.consumed()
+		produced += *m.after.End - *m.before.End
+	}
+	rates := fmt.Sprintf("It commits %.1f records/s while %.1f arrive", float64(consumed)/elapsed.Seconds(), float64(produced)/elapsed.Seconds())
+	switch cause {
+	case BeyondEnd:
+		return "the committed offset is beyond the end of the log, so the group may skip new records. Reset its offsets."
+	case RetentionPassed:
+		return fmt.Sprintf("retention or a deletion has passed the committed offset by %d. Those records are gone, "+
+			"and auto.offset.reset decides where a consumer resumes.", deleted)
+	case OpenTransaction:
+		return fmt.Sprintf("an open transaction holds back read_committed consumers, and accounts for a lag of %d.", held)
+	case Unassigned:
+		return fmt.Sprintf("assigned to no member, and no commit, with a lag of %d. "+
+			"If the group has stopped reading the topic, delete these offsets.", lag)
+	case Slow:
+		return fmt.Sprintf("the group is slower than its producers. %s, with a lag of %d.", rates, lag)
+	case CatchingUp:
+		seconds := elapsed.Seconds() * float64(lag) / float64(consumed-produced)
+		remaining := time.Duration(min(math.Ceil(seconds), math.MaxInt32)) * time.Second
+		return fmt.Sprintf("the group is catching up. %s, so the lag of %d takes about %v.", rates, lag, remaining)
+	}
+	return describeStuck(movements, lag, elapsed)
+}
+
+func describeStuck(movements []movement, lag int64, elapsed time.Duration) string {
+	first := movements[0].after
+	text := "stuck"
+	if len(movements) == 1 {
+		text += fmt.Sprintf(" at offset %d", first.next())
+	}
+	text += fmt.Sprintf(", with a lag of %d and no progress in %v. The owner is %s", lag, elapsed.Round(100*time.Millisecond), first.Consumer)
+	if first.Host != "" {
+		text += fmt.Sprintf(" (client %s on %s)", first.Client, strings.TrimPrefix(first.Host, "/"))
+	}
+	if slices.ContainsFunc(movements, func(m movement) bool { return m.after.Current == nil }) {
+		return text + ". Where it has never committed, it may instead have started at the end."
+	}
+	return text + ". It hangs, fails on a record, or commits less often than that."
+}

@@ -1,0 +1,214 @@
+package groups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"barnabas/internal/operation/topics"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// Target says where a reset puts the offsets.
+type Target struct {
+	Kind TargetKind
+	// Value is the offset, the shift, or the time in milliseconds.
+	Value int64
+}
+
+// TargetKind is a way to choose new offsets.
+type TargetKind int
+
+const (
+	// ToCurrent keeps the committed offset, or takes the latest if there is none.
+	ToCurrent TargetKind = iota
+	ToEarliest
+	ToLatest
+	ToOffset
+	ShiftBy
+	ToTime
+)
+
+// Change is the new offset of one partition.
+type Change struct {
+	Topic     string
+	Partition int32
+	Offset    int64
+	// Wanted differs from Offset if it lies outside the log.
+	Wanted int64
+	// PastLastRecord is set if the partition has no record at or after the target's time.
+	PastLastRecord bool
+}
+
+// Scope is a topic with some of its partitions, or with all if Partitions is nil.
+type Scope struct {
+	Topic      string
+	Partitions []int32
+}
+
+// ParseScope reads "topic" or "topic:0,1,2".
+func ParseScope(text string) (s Scope, ok bool) {
+	at := strings.LastIndexByte(text, ':')
+	if at < 0 {
+		return Scope{Topic: text}, true
+	}
+	s.Topic = text[:at]
+	for number := range strings.SplitSeq(text[at+1:], ",") {
+		p, err := strconv.ParseInt(number, 10, 32)
+		if err != nil {
+			return Scope{}, false
+		}
+		s.Partitions = append(s.Partitions, int32(p))
+	}
+	return s, true
+}
+
+// Resolve returns the scope's partitions.
+func (s Scope) Resolve(ctx context.Context, k *kgo.Client) (set kadm.TopicsSet, err error) {
+	if s.Partitions != nil {
+		set.Add(s.Topic, s.Partitions...)
+		return set, nil
+	}
+	details, err := kadm.NewClient(k).ListTopicsWithInternal(ctx, s.Topic)
+	if err != nil {
+		return nil, err
+	}
+	if d := details[s.Topic]; d.Err != nil || len(d.Partitions) == 0 {
+		return nil, kerr.UnknownTopicOrPartition
+	}
+	return details.TopicsSet(), nil
+}
+
+// CommittedPartitions returns the partitions that have an offset.
+func CommittedPartitions(committed kadm.OffsetResponses) kadm.TopicsSet {
+	set := kadm.TopicsSet{}
+	committed.Each(func(o kadm.OffsetResponse) {
+		if o.At >= 0 {
+			set.Add(o.Topic, o.Partition)
+		}
+	})
+	return set
+}
+
+// Bounds are the start and end offsets of some logs.
+type Bounds struct{ starts, ends kadm.ListedOffsets }
+
+// FetchBounds looks up the bounds of a set that is not empty.
+func FetchBounds(ctx context.Context, k *kgo.Client, set kadm.TopicsSet) (b Bounds, err error) {
+	admin := kadm.NewClient(k)
+	if b.starts, err = admin.ListStartOffsets(ctx, set.Topics()...); err != nil {
+		return b, err
+	}
+	b.ends, err = admin.ListEndOffsets(ctx, set.Topics()...)
+	return b, err
+}
+
+// Clamp returns the change to the offset within the log that is nearest to the wanted one.
+func (b Bounds) Clamp(topic string, partition int32, wanted int64) (Change, error) {
+	if err := boundsError(topic, partition, b.starts, b.ends); err != nil {
+		return Change{}, err
+	}
+	offset := max(b.starts[topic][partition].Offset, min(wanted, b.ends[topic][partition].Offset))
+	return Change{Topic: topic, Partition: partition, Offset: offset, Wanted: wanted}, nil
+}
+
+// PlanReset returns the new offsets of a set, in order, for a group that has committed these.
+// It fails unless it finds all of them.
+func PlanReset(ctx context.Context, k *kgo.Client, set kadm.TopicsSet, committed kadm.OffsetResponses, to Target) ([]Change, error) {
+	if len(set) == 0 {
+		return nil, nil
+	}
+	bounds, err := FetchBounds(ctx, k, set)
+	if err != nil {
+		return nil, err
+	}
+	var atTime kadm.ListedOffsets
+	if to.Kind == ToTime {
+		if atTime, err = listAtTime(ctx, k, to.Value, set, bounds); err != nil {
+			return nil, err
+		}
+	}
+	var changes []Change
+	for _, t := range set.Sorted() {
+		for _, p := range slices.Sorted(slices.Values(t.Partitions)) {
+			change, err := to.apply(t.Topic, p, bounds, committed, atTime)
+			if err != nil {
+				return nil, err
+			}
+			changes = append(changes, change)
+		}
+	}
+	return changes, nil
+}
+
+func (to Target) apply(topic string, p int32, b Bounds, committed kadm.OffsetResponses, atTime kadm.ListedOffsets) (Change, error) {
+	latest, err := b.Clamp(topic, p, b.ends[topic][p].Offset)
+	if err != nil {
+		return Change{}, err
+	}
+	current, listed := committed.Lookup(topic, p)
+	hasCommit := listed && current.At >= 0
+	switch to.Kind {
+	case ToEarliest:
+		return b.Clamp(topic, p, b.starts[topic][p].Offset)
+	case ToOffset:
+		return b.Clamp(topic, p, to.Value)
+	case ToCurrent:
+		if hasCommit {
+			return b.Clamp(topic, p, current.At)
+		}
+	case ShiftBy:
+		if !hasCommit {
+			return Change{}, errorf(ErrNoCommit, "Cannot shift offset for partition %s-%d since there is no current committed offset", topic, p)
+		}
+		return b.Clamp(topic, p, current.At+min(to.Value, math.MaxInt64-current.At))
+	case ToTime:
+		if found := atTime[topic][p]; found.Offset >= 0 && found.Timestamp >= 0 {
+			return b.Clamp(topic, p, found.Offset)
+		}
+		latest.PastLastRecord = true
+	}
+	return latest, nil
+}
+
+// listAtTime returns the first offset at or after a time for each partition of a set, or an error
+// if one is unknown.
+func listAtTime(ctx context.Context, k *kgo.Client, millis int64, set kadm.TopicsSet, b Bounds) (kadm.ListedOffsets, error) {
+	check := func(list kadm.ListedOffsets) error {
+		for _, t := range set.Sorted() {
+			for _, p := range t.Partitions {
+				if err := boundsError(t.Topic, p, list); err != nil {
+					return errorf(errors.Join(err, ErrUnavailable), "No offset was reset, because a lookup failed: %v", err)
+				}
+			}
+		}
+		return nil
+	}
+	// A partition that does not exist would fail the whole request, without its name.
+	if err := check(b.ends); err != nil {
+		return nil, err
+	}
+	found, err := topics.Offsets(ctx, k, set, max(0, millis)) // negative times have special meanings
+	if err != nil {
+		return nil, err
+	}
+	return found, check(found)
+}
+
+// Commit sets the offsets of a consumer or streams group. The coordinator rejects it if the group has members.
+func Commit(ctx context.Context, k *kgo.Client, group string, offsets kadm.Offsets) error {
+	return kadm.NewClient(k).CommitAllOffsets(ctx, group, offsets)
+}
+
+// CommitShare is Commit for a share group.
+func CommitShare(ctx context.Context, k *kgo.Client, group string, offsets kadm.Offsets) error {
+	results, err := kadm.NewClient(k).AlterShareGroupOffsets(ctx, group, offsets)
+	return cmp.Or(err, results.Error())
+}

@@ -1,0 +1,173 @@
+package groups
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"barnabas/internal/operation/records"
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// SampleInterval spans two of the commits that clients make by default.
+const SampleInterval = 10 * time.Second
+
+// sample is a group and its partitions at one time.
+type sample struct {
+	at         time.Time
+	report     Report
+	partitions []position
+}
+
+// position is a group's place in a partition.
+type position struct {
+	Row
+	available     bool
+	start, stable int64 // the log start offset and the last stable offset
+	// onlyMarkers is set if all that follows the commit, up to the stable offset, is transaction
+	// markers and aborted records. Many clients never commit past those.
+	onlyMarkers bool
+}
+
+// next returns the offset that the group has reached.
+func (p position) next() int64 {
+	if p.Current == nil {
+		return p.start
+	}
+	return *p.Current
+}
+
+// Explain says why a group lags, from two calls of describe that are an interval apart. A group
+// without a backlog needs only one. fetch reads what follows a commit that has not moved.
+func Explain(
+	ctx context.Context, k *kgo.Client, fetch records.Fetcher, describe func() (Report, error), interval time.Duration,
+) (Explanation, error) {
+	before, err := takeSample(ctx, k, describe)
+	if err != nil {
+		return Explanation{}, err
+	}
+	if *before.report.TotalBacklog == 0 {
+		return compare(before, before), nil
+	}
+	select {
+	case <-time.After(interval):
+	case <-ctx.Done():
+		return Explanation{}, ctx.Err()
+	}
+	after, err := takeSample(ctx, k, describe)
+	if err != nil {
+		return Explanation{}, err
+	}
+	after.findMarkers(ctx, k, fetch, before)
+	e := compare(before, after)
+	for i, reason := range e.Reasons {
+		if reason.Cause == OpenTransaction {
+			e.Reasons[i].Text += nameTransactions(ctx, k, reason)
+		}
+	}
+	return e, nil
+}
+
+func takeSample(ctx context.Context, k *kgo.Client, describe func() (Report, error)) (s sample, err error) {
+	s.at = time.Now()
+	if s.report, err = describe(); err != nil {
+		return s, err
+	}
+	if !s.report.Exists() {
+		return s, errorf(kerr.GroupIDNotFound, "Consumer group '%s' does not exist.", s.report.Group)
+	}
+	s.report.AddBacklog(ctx, k)
+	rows := s.report.Partitions()
+	if len(rows) == 0 { // kadm would list all topics
+		return s, nil
+	}
+	// A partition whose lookup fails is missing from these lists, and is reported as unavailable.
+	admin := kadm.NewClient(k)
+	names := partitionsOf(rows).Topics()
+	starts, _ := admin.ListStartOffsets(ctx, names...)
+	stable, _ := admin.ListCommittedOffsets(ctx, names...)
+	for _, row := range rows {
+		s.partitions = append(s.partitions, position{
+			Row:       row,
+			available: row.End != nil && boundsError(row.Topic, row.Partition, starts, stable) == nil,
+			start:     starts[row.Topic][row.Partition].Offset,
+			stable:    stable[row.Topic][row.Partition].Offset,
+		})
+	}
+	return s, ctx.Err()
+}
+
+// findMarkers looks at no more than markerOffsets of a partition, and for markerTimeout in all.
+const (
+	markerOffsets = 1000
+	markerTimeout = 5 * time.Second
+)
+
+// findMarkers sets onlyMarkers for the partitions that have not moved, if the client may read them.
+func (s *sample) findMarkers(ctx context.Context, k *kgo.Client, fetch records.Fetcher, before sample) {
+	ctx, cancel := context.WithTimeout(ctx, markerTimeout)
+	defer cancel()
+	earlier := before.byPartition()
+	for i, p := range s.partitions {
+		pending := p.stable - p.next()
+		isStill := p.available && earlier[p.id()].next() == p.next()
+		if !isStill || pending <= 0 || pending > markerOffsets {
+			continue
+		}
+		meta, err := kadm.NewClient(k).Metadata(ctx, p.Topic)
+		if err != nil {
+			return
+		}
+		leader := meta.Topics[p.Topic].Partitions[p.Partition].Leader
+		span := records.Span{Topic: p.Topic, Partition: p.Partition, Leader: leader, From: p.next(), To: p.stable}
+		search := records.Search{Selection: records.Selection{CommittedOnly: true}, Fetch: fetch}
+		hasRecord := false
+		err = search.Forward(ctx, &span, func(records.Record) bool {
+			hasRecord = true
+			return false
+		})
+		s.partitions[i].onlyMarkers = err == nil && !hasRecord
+	}
+}
+
+func (s *sample) byPartition() map[wire.TopicPartition]position {
+	indexed := map[wire.TopicPartition]position{}
+	for _, p := range s.partitions {
+		indexed[p.id()] = p
+	}
+	return indexed
+}
+
+// nameTransactions returns a sentence on the oldest open transaction of each of a reason's
+// partitions, or "" if the client may not see them.
+func nameTransactions(ctx context.Context, k *kgo.Client, reason Reason) string {
+	admin := kadm.NewClient(k)
+	var set kadm.TopicsSet
+	set.Add(reason.Topic, reason.Partitions...)
+	described, _ := admin.DescribeProducers(ctx, set)
+	var ids []int64
+	described.EachPartition(func(p kadm.DescribedProducersPartition) {
+		open := slices.DeleteFunc(p.ActiveProducers.Sorted(), func(d kadm.DescribedProducer) bool { return d.CurrentTxnStartOffset < 0 })
+		if len(open) > 0 {
+			oldest := slices.MinFunc(open, func(a, b kadm.DescribedProducer) int {
+				return cmp.Compare(a.CurrentTxnStartOffset, b.CurrentTxnStartOffset)
+			})
+			ids = append(ids, oldest.ProducerID)
+		}
+	})
+	if len(ids) == 0 {
+		return ""
+	}
+	listed, _ := admin.ListTransactions(ctx, ids, nil)
+	if len(listed) == 0 {
+		return fmt.Sprintf(` It belongs to producer %d; "barnabas transactions find-hanging" shows whether it hangs.`, ids[0])
+	}
+	return " Its transactional id is " + strings.Join(listed.TransactionalIDs(), ", ") + "."
+}

@@ -1,0 +1,84 @@
+package groups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// IsShare reports whether a listed group is a share group.
+func IsShare(g kadm.ListedGroup) bool { return strings.EqualFold(g.GroupType, "share") }
+
+// ShareReport is the state of a share group.
+type ShareReport struct {
+	Group       string     `json:"group"`
+	State       string     `json:"state"`
+	Coordinator string     `json:"coordinator"`
+	Offsets     []ShareRow `json:"offsets"`
+	Members     []Member   `json:"members"`
+	TotalLag    int64      `json:"totalLag"` // -1 while a partition's is unavailable
+	// Unavailable is set if a start offset is -1 because of an error, and not because there is none.
+	Unavailable error `json:"-"`
+
+	Described kadm.DescribedShareGroup `json:"-"`
+}
+
+// ShareRow is one partition of a share group. Unknown numbers are -1.
+type ShareRow struct {
+	Topic       string `json:"topic"`
+	Partition   int32  `json:"partition"`
+	LeaderEpoch int32  `json:"leaderEpoch"`
+	Start       int64  `json:"startOffset"`
+	Lag         int64  `json:"lag"`
+}
+
+// DescribeShare returns a group's report, or an error that wraps kerr.GroupIDNotFound.
+func DescribeShare(ctx context.Context, k *kgo.Client, name string) (ShareReport, error) {
+	described, err := kadm.NewClient(k).DescribeShareGroups(ctx, name)
+	g := described[name]
+	if err = cmp.Or(err, g.Err); errors.Is(err, kerr.GroupIDNotFound) {
+		return ShareReport{}, errorf(err, "Share group '%s' does not exist.", name)
+	} else if err != nil {
+		return ShareReport{}, err
+	}
+	r := ShareReport{Group: name, State: g.GroupState, Coordinator: fmt.Sprintf("%s:%d", g.Coordinator.Host, g.Coordinator.Port),
+		Offsets: []ShareRow{}, Members: []Member{}, Described: g}
+	for _, m := range g.Members {
+		member := Member{ID: m.MemberID, Host: m.ClientHost, Client: m.ClientID, Assigned: map[string][]int32{}}
+		for _, t := range m.Assignment.Sorted() {
+			member.assign(t.Topic, t.Partitions)
+		}
+		r.Members = append(r.Members, member)
+	}
+	offsets, err := kadm.NewClient(k).DescribeShareGroupOffsets(ctx, name)
+	if err = cmp.Or(err, offsets[name].Err); err != nil {
+		return r, err
+	}
+	for _, o := range offsets[name].Offsets.Sorted() {
+		r.Offsets = append(r.Offsets, ShareRow{o.Topic, o.Partition, o.LeaderEpoch, o.StartOffset, o.Lag})
+		if o.Err != nil && o.StartOffset < 0 && !errors.Is(o.Err, kerr.UnknownTopicOrPartition) {
+			r.Unavailable = unknownOffset(name, o.Topic, o.Partition, o.Err)
+		}
+		if o.Err != nil || o.StartOffset >= 0 && o.Lag < 0 {
+			r.TotalLag = -1
+		} else if r.TotalLag >= 0 {
+			r.TotalLag += max(0, o.Lag)
+		}
+	}
+	return r, nil
+}
+
+// StartOffsets returns the start offsets in the form of a consumer group's commits.
+func (r *ShareReport) StartOffsets() kadm.OffsetResponses {
+	starts := kadm.OffsetResponses{}
+	for _, o := range r.Offsets {
+		starts.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: o.Topic, Partition: o.Partition, At: o.Start}})
+	}
+	return starts
+}

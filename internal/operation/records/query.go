@@ -1,0 +1,201 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// pollInterval is the pause before a retry, and between two looks at a followed topic.
+const pollInterval = 200 * time.Millisecond
+
+// Query selects records of a topic, up to the last stable offsets at the time that it begins.
+type Query struct {
+	Topic      string
+	Partitions []int32 // nil is all
+	Selection
+	// Last, if set, keeps only that many of the newest records, and orders them by time.
+	// Otherwise one partition follows another.
+	Last *int
+	// Follow goes on with new records until the context ends or Until has passed.
+	Follow bool
+	// Patience is how long a partition may be unavailable. Once it follows, the query waits without limit.
+	Patience time.Duration
+}
+
+// Sink receives the results of a query.
+type Sink interface {
+	// Record must copy what it keeps. An error ends the query.
+	Record(Record) error
+	// Progress follows each fetch, with the offsets read so far. total is 0 while the query follows.
+	Progress(read, total int64)
+	// Warning names records that the result lacks, or a wait.
+	Warning(message string)
+}
+
+// run is the state of one query.
+type run struct {
+	Query
+	client *kgo.Client
+	search Search
+	sink   Sink
+
+	topicID     kadm.TopicID
+	leaders     map[int32]int32
+	next        map[int32]int64 // where following resumes
+	read, total int64
+	warned      map[string]bool
+}
+
+// Run sends the selected records to sink. The client needs [ClientOptions]. If some partitions
+// are unavailable, it sends the records of the others before it fails.
+func (q Query) Run(ctx context.Context, client *kgo.Client, sink Sink) error {
+	r := &run{
+		Query: q, client: client, sink: sink,
+		leaders: map[int32]int32{}, next: map[int32]int64{}, warned: map[string]bool{},
+	}
+	r.search = Search{Selection: q.Selection, Fetch: r.fetch}
+	logs, err := r.awaitLogs(ctx)
+	if err != nil {
+		return err
+	}
+	spans := r.spans(logs)
+	if q.Last != nil {
+		err = r.sendLast(ctx, spans)
+	} else {
+		err = r.sendAll(ctx, spans)
+	}
+	r.warnOfFilter()
+	err = cmp.Or(err, unavailable(logs))
+	if err != nil || !q.Follow {
+		return err
+	}
+	return r.follow(ctx)
+}
+
+// spans returns what there is to read at the start of the query.
+func (r *run) spans(logs []partitionLog) (spans []Span) {
+	var hidden int64
+	for _, l := range logs {
+		if l.err != nil {
+			continue
+		}
+		spans = append(spans, l.Span)
+		r.next[l.Partition] = l.To
+		r.total += l.To - l.From
+		hidden += max(0, l.highWatermark-l.To)
+	}
+	if hidden > 0 {
+		r.warnOnce("An open transaction holds back the last %d offsets of %s.", hidden, r.Topic)
+	}
+	return spans
+}
+
+func (r *run) sendAll(ctx context.Context, spans []Span) error {
+	for _, span := range spans {
+		var sinkErr error
+		err := r.search.Forward(ctx, &span, func(record Record) bool {
+			sinkErr = r.sink.Record(record)
+			return sinkErr == nil
+		})
+		r.next[span.Partition] = span.From
+		if sinkErr != nil || err != nil {
+			return cmp.Or(sinkErr, err)
+		}
+	}
+	return nil
+}
+
+func (r *run) sendLast(ctx context.Context, spans []Span) error {
+	var newest []Record
+	for _, span := range spans {
+		found, err := Backward(ctx, &r.search, &span, *r.Last, Record.Clone)
+		if err != nil {
+			return err
+		}
+		r.read += span.To - span.From // the rest is not needed
+		newest = Merge(newest, found, func(x, y Record) bool { return x.Timestamp.After(y.Timestamp) })
+		newest = newest[:min(len(newest), *r.Last)]
+	}
+	for _, record := range slices.Backward(newest) {
+		if err := r.sink.Record(record); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// follow polls the ends of the partitions, and so finds new partitions and leaders too.
+func (r *run) follow(ctx context.Context) error {
+	r.total = 0
+	r.Patience = 0 // the next round is the retry
+	r.sink.Progress(r.read, r.total)
+	for pause(ctx) {
+		isLastRound := !r.Until.IsZero() && time.Now().After(r.Until)
+		err := r.sendNew(ctx)
+		r.warnOfFilter()
+		switch {
+		case ctx.Err() != nil:
+		case isTransient(err):
+			r.warnOnce("Waiting for topic %s: %v", r.Topic, err)
+		case err != nil, isLastRound:
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+func (r *run) sendNew(ctx context.Context) error {
+	logs, err := r.logs(ctx)
+	if err != nil {
+		return err
+	}
+	pending := unavailable(logs)
+	for _, l := range logs {
+		if l.err != nil {
+			continue
+		}
+		l.From = r.next[l.Partition]
+		if l.From > l.To {
+			return fmt.Errorf("%s-%d was truncated from offset %d to %d while it was being read", l.Topic, l.Partition, l.From, l.To)
+		}
+		err := r.sendAll(ctx, []Span{l.Span})
+		if err != nil && !isTransient(err) {
+			return err
+		}
+		pending = cmp.Or(pending, err)
+	}
+	return pending
+}
+
+func (r *run) warnOfFilter() {
+	if r.Filter != nil && r.Filter.Note() != "" {
+		r.warnOnce("%s", r.Filter.Note())
+	}
+	if err := r.search.DecodeErr; err != nil {
+		r.warnOnce("Matches may be missing, because some values could not be decoded: %v.", err)
+	}
+}
+
+func (r *run) warnOnce(format string, args ...any) {
+	message := fmt.Sprintf(format, args...)
+	if !r.warned[message] {
+		r.warned[message] = true
+		r.sink.Warning(message)
+	}
+}
+
+// pause waits for pollInterval, and returns false if the context ends first.
+func pause(ctx context.Context) bool {
+	select {
+	case <-time.After(pollInterval):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,212 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// ErrNoTopic is the error of a query for a topic that does not exist.
+var ErrNoTopic = errors.New("the topic does not exist")
+
+// partitionLog is the readable part of a partition, which ends at its last stable offset.
+type partitionLog struct {
+	Span
+	highWatermark int64
+	err           error // why the offsets are unknown
+}
+
+// describe returns the query's partitions, and notes their leaders.
+func (r *run) describe(ctx context.Context) ([]int32, error) {
+	meta, err := kadm.NewClient(r.client).Metadata(ctx, r.Topic)
+	if err != nil {
+		return nil, err
+	}
+	topic := meta.Topics[r.Topic]
+	isFirst := r.topicID == kadm.TopicID{}
+	switch {
+	case errors.Is(topic.Err, kerr.UnknownTopicOrPartition) && len(r.leaders) == 0:
+		// Later, this may be the response of a broker that is starting.
+		return nil, ErrNoTopic
+	case topic.Err != nil:
+		return nil, topic.Err
+	case !isFirst && topic.ID != r.topicID:
+		return nil, fmt.Errorf("topic %s was deleted and created again while it was being read", r.Topic)
+	}
+	r.topicID = topic.ID
+	for _, p := range r.Partitions {
+		if _, exists := topic.Partitions[p]; !exists {
+			return nil, fmt.Errorf("topic %s has partitions 0 to %d, and no partition %d", r.Topic, len(topic.Partitions)-1, p)
+		}
+	}
+	var selected []int32
+	for _, p := range topic.Partitions.Sorted() {
+		if r.Partitions == nil || slices.Contains(r.Partitions, p.Partition) {
+			selected = append(selected, p.Partition)
+			r.leaders[p.Partition] = p.Leader
+		}
+	}
+	return selected, nil
+}
+
+// logs returns the query's partitions with their ends.
+func (r *run) logs(ctx context.Context) ([]partitionLog, error) {
+	partitions, err := r.describe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	logs := make([]partitionLog, len(partitions))
+	for i, p := range partitions {
+		logs[i].Span = Span{Topic: r.Topic, Partition: p}
+	}
+	r.list(ctx, logs, latest, readCommitted, func(l *partitionLog, offset int64) { l.To = offset })
+	return logs, nil
+}
+
+// awaitLogs is logs with the starts and high watermarks. It waits for unavailable partitions.
+func (r *run) awaitLogs(ctx context.Context) ([]partitionLog, error) {
+	first := int64(earliest)
+	if r.Since.UnixMilli() > 0 {
+		first = r.Since.UnixMilli()
+	}
+	for start := time.Now(); ; {
+		logs, err := r.logs(ctx)
+		if err != nil {
+			return nil, err
+		}
+		r.list(ctx, logs, latest, readUncommitted, func(l *partitionLog, offset int64) { l.highWatermark = offset })
+		// Once more, or records that arrived between the two lookups would seem to be held back.
+		r.list(ctx, logs, latest, readCommitted, func(l *partitionLog, offset int64) { l.To = offset })
+		r.list(ctx, logs, first, readUncommitted, func(l *partitionLog, offset int64) {
+			l.From = min(offset, l.To)
+			if offset < 0 { // no record is that recent
+				l.From = l.To
+			}
+		})
+		if !isTransient(unavailable(logs)) || time.Since(start) >= r.Patience || !pause(ctx) {
+			return logs, ctx.Err()
+		}
+	}
+}
+
+// The special timestamps of ListOffsets.
+const (
+	latest   = -1
+	earliest = -2
+)
+
+// list calls found for each log whose offset it learns, and sets the error of the others.
+// Unlike kadm, it asks only for these partitions, and does not wait for offline ones.
+func (r *run) list(ctx context.Context, logs []partitionLog, timestamp int64, isolation int8, found func(*partitionLog, int64)) {
+	asked := map[int32]*partitionLog{}
+	byLeader := map[int32][]kmsg.ListOffsetsRequestTopicPartition{}
+	for i, l := range logs {
+		if l.err != nil {
+			continue
+		}
+		logs[i].err = kerr.LeaderNotAvailable // until one responds
+		if leader := r.leaders[l.Partition]; leader >= 0 {
+			asked[l.Partition] = &logs[i]
+			lookup := kmsg.ListOffsetsRequestTopicPartition{Partition: l.Partition, CurrentLeaderEpoch: -1, Timestamp: timestamp}
+			byLeader[leader] = append(byLeader[leader], lookup)
+		}
+	}
+	for leader, lookups := range byLeader {
+		request := kmsg.NewPtrListOffsetsRequest()
+		request.IsolationLevel = isolation
+		request.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: r.Topic, Partitions: lookups}}
+		response, err := request.RequestWith(ctx, r.client.Broker(int(leader)))
+		if err != nil {
+			for _, p := range lookups {
+				asked[p.Partition].err = connectionError{err}
+			}
+			continue
+		}
+		for _, t := range response.Topics {
+			for _, p := range t.Partitions {
+				l := asked[p.Partition]
+				if l == nil {
+					continue
+				}
+				l.err = kerr.ErrorForCode(p.ErrorCode)
+				if l.err == nil {
+					found(l, p.Offset)
+				}
+			}
+		}
+	}
+}
+
+// unavailable returns an error that names the partitions whose offsets are unknown, or nil.
+func unavailable(logs []partitionLog) error {
+	var names []string
+	var cause error
+	for _, l := range logs {
+		if l.err != nil {
+			names = append(names, fmt.Sprintf("%s-%d", l.Topic, l.Partition))
+			cause = cmp.Or(cause, l.err)
+		}
+	}
+	if cause == nil {
+		return nil
+	}
+	return fmt.Errorf("cannot read %s: %w", strings.Join(names, ", "), cause)
+}
+
+// fetch is a Fetcher that follows a partition to its new leader, and past what retention deletes.
+func (r *run) fetch(ctx context.Context, s Span, visit func(Record) bool) (next int64, err error) {
+	for start := time.Now(); ; {
+		s.Leader = r.leaders[s.Partition]
+		next, err = Reader{Client: r.client}.Fetch(ctx, s, visit)
+		if errors.Is(err, kerr.OffsetOutOfRange) {
+			next, err = r.skipDeleted(ctx, s)
+		}
+		r.read += next - s.From
+		r.sink.Progress(r.read, r.total)
+		if err == nil {
+			return next, nil
+		}
+		s.From = next
+		if !isTransient(err) || time.Since(start) >= r.Patience || !pause(ctx) {
+			return next, fmt.Errorf("cannot read %s-%d at offset %d: %w", s.Topic, s.Partition, next, err)
+		}
+		_, err = r.describe(ctx)
+		if err != nil && !isTransient(err) {
+			return next, err
+		}
+	}
+}
+
+// skipDeleted returns where a span goes on after its start has been deleted.
+func (r *run) skipDeleted(ctx context.Context, s Span) (next int64, err error) {
+	logs := []partitionLog{{Span: s}}
+	r.list(ctx, logs, earliest, readUncommitted, func(_ *partitionLog, offset int64) { next = offset })
+	if next <= s.From {
+		return s.From, cmp.Or[error](logs[0].err, kerr.OffsetOutOfRange)
+	}
+	r.warnOnce("The records of %s-%d below offset %d were deleted before they could be read.", s.Topic, s.Partition, next)
+	return min(next, s.To), nil
+}
+
+// isTransient reports whether a change of leader, a restart or a download explains an error.
+func isTransient(err error) bool {
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
+		return code.Retriable && code != kerr.CorruptMessage
+	}
+	_, noResponse := errors.AsType[connectionError](err)
+	_, unreachable := errors.AsType[*net.OpError](err)
+	_, closed := errors.AsType[*kgo.ErrFirstReadEOF](err)
+	isDisconnected := unreachable || closed || errors.Is(err, io.EOF)
+	return noResponse || isDisconnected || errors.Is(err, errNoRecords)
+}
