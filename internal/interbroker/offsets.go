@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OffsetReader asks leaders for their high watermarks. One goroutine at a time
+// OffsetReader asks leaders for the bounds of their logs. One goroutine at a time
 // may use it.
 type OffsetReader struct {
 	c     *Client
@@ -25,6 +25,17 @@ func (c *Client) NewOffsetReader() *OffsetReader {
 // HighWatermarks sends one ListOffsets request to each leader, in parallel. The
 // result lacks the partitions that failed or were outstanding when ctx ended.
 func (r *OffsetReader) HighWatermarks(ctx context.Context, byLeader map[int32][]wire.TopicPartition) map[wire.TopicPartition]int64 {
+	const latest = -1
+	return r.list(ctx, byLeader, latest)
+}
+
+// StartOffsets is HighWatermarks for the log start offsets.
+func (r *OffsetReader) StartOffsets(ctx context.Context, byLeader map[int32][]wire.TopicPartition) map[wire.TopicPartition]int64 {
+	const earliest = -2
+	return r.list(ctx, byLeader, earliest)
+}
+
+func (r *OffsetReader) list(ctx context.Context, byLeader map[int32][]wire.TopicPartition, timestamp int64) map[wire.TopicPartition]int64 {
 	results := make(chan map[wire.TopicPartition]int64)
 	for leader, partitions := range byLeader {
 		conn := r.conns[leader]
@@ -38,7 +49,7 @@ func (r *OffsetReader) HighWatermarks(ctx context.Context, byLeader map[int32][]
 			r.conns[leader] = conn
 		}
 		conn.Eager() // the caller's pace is the backoff
-		go func() { results <- listLatest(ctx, conn, partitions) }()
+		go func() { results <- listOffsets(ctx, conn, partitions, timestamp) }()
 	}
 	all := map[wire.TopicPartition]int64{}
 	for range byLeader {
@@ -47,11 +58,11 @@ func (r *OffsetReader) HighWatermarks(ctx context.Context, byLeader map[int32][]
 	return all
 }
 
-func listLatest(ctx context.Context, conn *peer.Conn, partitions []wire.TopicPartition) map[wire.TopicPartition]int64 {
-	const consumer, latest = -1, -1
+func listOffsets(ctx context.Context, conn *peer.Conn, partitions []wire.TopicPartition, timestamp int64) map[wire.TopicPartition]int64 {
+	const consumer = -1
 	byTopic := map[string][]kmsg.ListOffsetsRequestTopicPartition{}
 	for _, tp := range partitions {
-		byTopic[tp.Topic] = append(byTopic[tp.Topic], kmsg.ListOffsetsRequestTopicPartition{Partition: tp.Partition, Timestamp: latest})
+		byTopic[tp.Topic] = append(byTopic[tp.Topic], kmsg.ListOffsetsRequestTopicPartition{Partition: tp.Partition, Timestamp: timestamp})
 	}
 	request := &kmsg.ListOffsetsRequest{Version: 2, ReplicaID: consumer}
 	for topic, list := range byTopic {

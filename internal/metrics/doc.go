@@ -22,5 +22,5 @@
 //
 // A group's coordinator reports its lag. At each scrape it sends one ListOffsets request to
 // each leader and waits up to 2 s; without a response it uses its own replica, if it has
-// one.
+// one. Partitions without a commit take two more requests, of up to 0.5 s each.
 package metrics

@@ -119,6 +119,7 @@ func (s *scrape) consumerLag(groups []group.Stats) {
 	for _, e := range entries {
 		s.out.Sample(float64(e.offset), "group", e.group, "topic", e.topic)
 	}
+	s.uncommittedBacklog(entries)
 	entries = slices.DeleteFunc(entries, func(e lagEntry) bool { return !e.known })
 	s.out.Gauge("barnabas_consumer_group_lag", "Records between a group's committed offsets and the high watermarks of a topic.")
 	for _, e := range entries {

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/raw"
 	"barnabas/test/support/real"
 
@@ -238,4 +239,17 @@ func TestEveryOwnMetricIsInTheManual(t *testing.T) {
 			t.Errorf("%s is not served", name)
 		}
 	}
+}
+
+func TestPartitionsWithoutACommitHaveABacklog(t *testing.T) {
+	b := startWithTopic(t)
+	u := fixture.UserOf(t, b.Addr)
+	u.Run("topics alter orders --partitions 2")
+	u.Await("get-offsets --topic orders", "orders:1:0")
+	u.Commit("billing", "orders", 1, 0)
+	u.DeleteRecords("orders", 0, 3)
+	awaitValues(t, b.http, page{
+		`barnabas_consumer_group_lag{group="billing",topic="orders"}`:                 0,
+		`barnabas_consumer_group_uncommitted_backlog{group="billing",topic="orders"}`: 7,
+	})
 }
