@@ -58,6 +58,7 @@ func ConsoleConsumerCommand() *cli.Command {
 			{Name: "zookeeper", Arg: "String: urls", Text: "The connection string of ZooKeeper in the form host:port: consume as 0.8 did. (In Kafka's script up to 1.1.)"},
 			{Name: "blacklist", Arg: "String: blacklist", Text: "Topics to exclude from consumption; with --zookeeper only. (In Kafka's script up to 1.1.)"},
 			{Name: "delete-consumer-offsets", Text: "If specified, the consumer path in zookeeper is deleted when starting up. (In Kafka's script up to 1.1.)"},
+			cli.DryRun,
 			cli.Yes,
 		},
 		Run: runConsoleConsumer,
@@ -82,6 +83,9 @@ type consoleConsumer struct {
 func (o *consoleConsumer) inGroup() bool { return o.props["group.id"] != "" && !o.hasPartition }
 
 func runConsoleConsumer(c *cli.Call) error {
+	if c.DryRun() && c.Args.Count("zookeeper", "delete-consumer-offsets") < 2 {
+		return cli.Usage("--dry-run previews --zookeeper with --delete-consumer-offsets. \"barnabas consume\" reads without any change.")
+	}
 	if c.Args.Has("zookeeper") {
 		return consumeOld(c)
 	}
@@ -91,6 +95,9 @@ func runConsoleConsumer(c *cli.Call) error {
 	}
 	opts, err := o.options(c)
 	if err != nil {
+		return err
+	}
+	if err := checkConsumedTopic(c, o.props, "Consuming may create it."); err != nil {
 		return err
 	}
 	k, err := c.Connect(c.Args.Text("bootstrap-server"), o.props, opts...)
@@ -262,7 +269,7 @@ const noCoordinator = "Waiting for the group's coordinator. If __consumer_offset
 // consume writes records until there were enough, none came for the timeout, or
 // the command is interrupted.
 func consume(c *cli.Call, k *kgo.Client, o *consoleConsumer) error {
-	out := bufio.NewWriterSize(c.Out, 1<<16)
+	out := bufio.NewWriterSize(c.RawOut(), 1<<16)
 	count := int64(0)
 	var bad error
 	topics := newSubscription(k, o)
@@ -331,11 +338,13 @@ func consume(c *cli.Call, k *kgo.Client, o *consoleConsumer) error {
 			last = time.Now()
 		}
 	}
+	var uncommitted error
 	if o.inGroup() && o.props["enable.auto.commit"] != "false" {
 		commit, cancel := context.WithTimeout(context.WithoutCancel(c.Context), 5*time.Second)
 		defer cancel()
 		if err := k.CommitMarkedOffsets(commit); err != nil {
 			fmt.Fprintln(c.Err, "Offsets were not committed: "+cli.ErrorText(err))
+			uncommitted = c.Fail(cli.ErrReported)
 		}
 	}
 	if errors.Is(bad, context.DeadlineExceeded) {
@@ -345,10 +354,10 @@ func consume(c *cli.Call, k *kgo.Client, o *consoleConsumer) error {
 	if bad != nil && bad != cli.ErrReported {
 		fmt.Fprintln(c.Err, "Error processing message, terminating consumer process: "+cli.ErrorText(bad))
 		c.Hint(bad)
-		bad = nil // as Kafka's script: the exit status is 0
+		bad = c.Fail(cli.ErrReported)
 	}
 	fmt.Fprintf(c.Err, "Processed a total of %d messages\n", count)
-	return bad
+	return cmp.Or(bad, uncommitted)
 }
 
 // commitStarts commits the start offsets of newly assigned partitions that have no

@@ -39,6 +39,7 @@ func ConsumerPerfCommand() *cli.Command {
 			{Name: "threads", Arg: "Integer: count", Default: "10", Text: "DEPRECATED AND IGNORED: Number of processing threads."},
 			{Name: "timeout", Arg: "Long: milliseconds", Optional: true, Default: "10000", Text: "The maximum allowed time in milliseconds between returned records."},
 			{Name: "topic", Arg: "String: topic", Required: true, Topic: true, Text: "The topic to consume from."},
+			cli.Yes.OutsideScript(),
 		},
 		Run: runConsumerPerf,
 	}
@@ -117,6 +118,9 @@ func runConsumerPerf(c *cli.Call) error {
 	}
 	fetching, err := consumerOptions(c, props)
 	if err != nil {
+		return err
+	}
+	if err := checkConsumedTopic(c, props, "The consumer waits for it."); err != nil {
 		return err
 	}
 	group := a.Text("group")

@@ -37,6 +37,9 @@ func newFormatter(c *cli.Call, client map[string]string) (formatter, error) {
 			return nil, err
 		}
 		cli.ApplyPairs(props, a.All("property"))
+		if err := checkProperties(c, props, formatterProperties); err != nil {
+			return nil, err
+		}
 		var f formatter = jsonFormat{}
 		if !strings.HasSuffix(class, "json") {
 			if f, err = newDefaultFormat(a, props); err != nil {
@@ -68,6 +71,8 @@ func (noFormat) write(*bufio.Writer, *kgo.Record) error { return nil }
 // UTF-8 are in base64, under another name.
 type jsonFormat struct {
 	key, value bool // whether it was decoded to JSON, which is nested and not quoted
+	// exactHeaders writes headers like keys and values. console-consumer has always written them as text.
+	exactHeaders bool
 }
 
 func (f jsonFormat) write(w *bufio.Writer, r *kgo.Record) error {
@@ -75,7 +80,7 @@ func (f jsonFormat) write(w *bufio.Writer, r *kgo.Record) error {
 	if r.Attrs.TimestampType() >= 0 {
 		doc["timestamp"] = r.Timestamp.UnixMilli()
 	}
-	put := func(name string, b []byte, nested bool) {
+	put := func(doc map[string]any, name string, b []byte, nested bool) {
 		switch {
 		case b == nil:
 			doc[name] = nil
@@ -87,12 +92,20 @@ func (f jsonFormat) write(w *bufio.Writer, r *kgo.Record) error {
 			doc[name+"Base64"] = b
 		}
 	}
-	put("key", r.Key, f.key)
-	put("value", r.Value, f.value)
+	put(doc, "key", r.Key, f.key)
+	put(doc, "value", r.Value, f.value)
 	if len(r.Headers) > 0 {
-		var list []map[string]string
+		var list []map[string]any
 		for _, h := range r.Headers {
-			list = append(list, map[string]string{"key": h.Key, "value": string(h.Value)})
+			header := map[string]any{}
+			if f.exactHeaders {
+				put(header, "key", []byte(h.Key), false)
+				put(header, "value", h.Value, false)
+			} else {
+				header["key"] = h.Key
+				header["value"] = string(h.Value)
+			}
+			list = append(list, header)
 		}
 		doc["headers"] = list
 	}

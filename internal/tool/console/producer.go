@@ -52,6 +52,7 @@ func ConsoleProducerCommand() *cli.Command {
 			{Name: "sync", Text: "If set message send requests to the brokers are synchronously, one at a time as they arrive."},
 			{Name: "timeout", Arg: "Long: timeout_ms", Default: "1000", Text: "If set and the producer is running in asynchronous mode, this gives the maximum amount of time a message will queue awaiting sufficient batch size. The value is given in ms. This is the option to control `linger.ms` in producer configs."},
 			{Name: "topic", Arg: "String: topic", Required: true, Topic: true, Text: "The topic id to produce messages to."},
+			cli.Yes.OutsideScript(),
 		},
 		Run: runConsoleProducer,
 	}
@@ -76,20 +77,34 @@ func runConsoleProducer(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+	// To create a topic by producing to it is usual here, so only a likely misspelling is reported.
+	missing, known := isTopicMissing(c, props["bootstrap.servers"], props)
+	if missing && cli.Nearest(a.Text("topic"), known) != "" {
+		if err := c.CautionUnknown("topic", a.Text("topic"), known, producingCreates); err != nil {
+			return err
+		}
+	}
+	_, err = sendInput(c, props)
+	return err
+}
+
+// sendInput produces standard input, and returns how many records were acknowledged.
+func sendInput(c *cli.Call, props map[string]string, more ...kgo.Opt) (sent int, err error) {
 	reader, err := newLineReader(c, props)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	secure, err := c.TakeSecurity(props)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	if size, err := strconv.Atoi(props["batch.size"]); err != nil || size < 0 {
-		return cli.Terse("Invalid value %s for configuration batch.size: expected a number of bytes", props["batch.size"])
+		return 0, cli.Terse("Invalid value %s for configuration batch.size: expected a number of bytes", props["batch.size"])
 	}
-	p, err := newProducer(c, client.ClientID("console-producer"), client.ProducerProperties(props), client.Native(append(secure, kgo.DialTimeout(5*time.Second))...))
+	native := slices.Concat(secure, more, []kgo.Opt{kgo.DialTimeout(5 * time.Second)})
+	p, err := newProducer(c, client.ClientID("console-producer"), client.ProducerProperties(props), client.Native(native...))
 	if err != nil {
-		return err
+		return 0, err
 	}
 	return produceLines(c, p, reader)
 }
@@ -140,7 +155,7 @@ func producerProperties(c *cli.Call, servers string) (map[string]string, error) 
 
 // produceLines sends until the input ends. A line that cannot be read ends it
 // with an error; what came before is sent.
-func produceLines(c *cli.Call, p *client.Producer, reader *lineReader) error {
+func produceLines(c *cli.Call, p *client.Producer, reader *lineReader) (sent int, err error) {
 	var mu sync.Mutex
 	var failed error
 	failures := 0
@@ -164,7 +179,7 @@ func produceLines(c *cli.Call, p *client.Producer, reader *lineReader) error {
 	}
 	lines := scanLines(in)
 	for n := 1; bad == nil && c.Context.Err() == nil; n++ {
-		if c.Keyboard != nil {
+		if c.Keyboard != nil && (c.Script || !c.JSON) {
 			fmt.Fprint(c.Out, ">")
 		}
 		if !lines.Scan() {
@@ -206,13 +221,17 @@ func produceLines(c *cli.Call, p *client.Producer, reader *lineReader) error {
 	}
 	mu.Lock()
 	defer mu.Unlock()
-	if bad != nil {
-		return bad
-	}
-	if failed != nil {
+	sent = int(p.Stats().Sent)
+	switch {
+	case bad != nil:
+		c.Notef("Stopped after producing %s.", cli.Counted(sent, "record"))
+		return sent, bad
+	case failed != nil && !c.Script:
+		return sent, cli.Wrapf(failed, "%d of %s failed: %s", failures, cli.Counted(sent+failures, "record"), cli.ErrorText(failed))
+	case failed != nil:
 		c.Hint(failed)
 	}
-	return nil // as Kafka's script: failed sends are reported, and the status is 0
+	return sent, nil // as Kafka's script: failed sends are reported, and the status is 0
 }
 
 // lineReader is kafka.tools.ConsoleProducer.LineMessageReader.
@@ -223,7 +242,8 @@ type lineReader struct {
 	nullMarker                            string
 	hasNull                               bool
 	key, value                            encoder
-	isJSON                                bool // whether the values have a schema
+	isJSON                                bool        // whether the lines are JSON: values with a schema, or whole records
+	whole                                 *jsonReader // set for --input json
 }
 
 func newLineReader(c *cli.Call, client map[string]string) (*lineReader, error) {
@@ -234,6 +254,9 @@ func newLineReader(c *cli.Call, client map[string]string) (*lineReader, error) {
 	}
 	if bad := cli.ApplyPairs(props, a.All("property")); bad != "" {
 		return nil, cli.Terse("Invalid command line properties: %s", bad)
+	}
+	if err := checkProperties(c, props, readerProperties); err != nil {
+		return nil, err
 	}
 	get := func(name, otherwise string) string {
 		if v, ok := props[name]; ok {
@@ -265,11 +288,16 @@ func newLineReader(c *cli.Call, client map[string]string) (*lineReader, error) {
 	if l.key, err = newEncoder(c.Context, props, "key", a.Text("topic"), registry); err != nil {
 		return nil, err
 	}
-	if l.key != nil && !l.parseKey {
+	readsRecords := a.Text("input") == "json"
+	if l.key != nil && !l.parseKey && !readsRecords {
 		return nil, cli.Terse("A key's format or schema needs parse.key=true")
 	}
 	l.value, err = newEncoder(c.Context, props, "value", a.Text("topic"), registry)
 	l.isJSON = l.value != nil && !slices.Contains(schema.Formats, strings.TrimSpace(props["value.format"]))
+	if readsRecords && err == nil {
+		l.isJSON = true
+		l.whole, err = newJSONReader(c, props, l.key, l.value)
+	}
 	return l, err
 }
 
@@ -296,6 +324,9 @@ func (l *lineReader) cut(wanted bool, line, separator, what string, n int) (befo
 }
 
 func (l *lineReader) record(topic, line string, n int) (*client.Record, error) {
+	if l.whole != nil {
+		return l.whole.record(topic, line, n)
+	}
 	r := &client.Record{Topic: topic, Timestamp: time.Now()}
 	headers, rest, found, err := l.cut(l.parseHeaders, line, l.headersDelimiter, "headers delimiter", n)
 	if err != nil {

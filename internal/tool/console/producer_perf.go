@@ -260,8 +260,9 @@ func (l *latencies) report(c *cli.Call) error {
 	at := func(q float64) int32 { return l.mu.all[min(int(q*float64(n)), n-1)] }
 	rate, mb := float64(n)/passed, float64(l.mu.bytes)/passed/(1<<20)
 	if c.JSON {
-		return c.PrintJSON(map[string]any{"records": n, "failed": l.mu.failed, "recordsPerSec": rate, "mbPerSec": mb, "avgLatencyMs": float64(sum) / float64(n),
+		err := c.PrintJSON(map[string]any{"records": n, "failed": l.mu.failed, "recordsPerSec": rate, "mbPerSec": mb, "avgLatencyMs": float64(sum) / float64(n),
 			"maxLatencyMs": l.mu.all[n-1], "p50": at(0.5), "p95": at(0.95), "p99": at(0.99), "p999": at(0.999)})
+		return cmp.Or(err, c.Fail(l.mu.failure))
 	}
 	fmt.Fprintf(c.Out, "%d records sent, %f records/sec (%.2f MB/sec), %.2f ms avg latency, %.2f ms max latency, %d ms 50th, %d ms 95th, %d ms 99th, %d ms 99.9th.\n",
 		n, rate, mb, float64(sum)/float64(n), float64(l.mu.all[n-1]), at(0.5), at(0.95), at(0.99), at(0.999))

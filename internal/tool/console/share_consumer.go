@@ -43,6 +43,7 @@ func ConsoleShareConsumerCommand() *cli.Command {
 			{Name: "timeout-ms", Arg: "Integer: timeout_ms", Text: "Exit if no record arrives for this long."},
 			{Name: "topic", Arg: "String: topic", Topic: true, Text: "The topic to consume from."},
 			{Name: "value-deserializer", Arg: "String: deserializer for values", Text: "The class of the deserializer of values."},
+			cli.Yes.OutsideScript(),
 		},
 		Run: runShareConsumer,
 	}
@@ -117,6 +118,9 @@ func runShareConsumer(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+	if err := checkConsumedTopic(c, o.props, "The consumer waits for it."); err != nil {
+		return err
+	}
 	unconfirmed := make(chan error, 1)
 	opts = append([]kgo.Opt{
 		kgo.ClientID(cmp.Or(o.props["client.id"], "console-share-consumer")), kgo.FetchMaxWait(500 * time.Millisecond),
@@ -147,6 +151,7 @@ func runShareConsumer(c *cli.Call) error {
 	}
 	if k.Close(); failed != nil {
 		fmt.Fprintln(c.Err, "Some acknowledgements were not confirmed, so their records may be delivered again: "+cli.ErrorText(failed))
+		err = cmp.Or(err, c.Fail(cli.ErrReported))
 	}
 	if fmt.Fprintf(c.Err, "Processed a total of %d messages\n", o.count); c.Args.Has("enable-systest-events") {
 		fmt.Fprintln(c.Out, "shutdown_complete")
@@ -155,7 +160,7 @@ func runShareConsumer(c *cli.Call) error {
 }
 
 func (o *shareConsumer) consume(c *cli.Call, k *kgo.Client) error {
-	out := bufio.NewWriterSize(c.Out, 1<<16)
+	out := bufio.NewWriterSize(c.RawOut(), 1<<16)
 	for last := time.Now(); o.count != o.most && c.Context.Err() == nil; {
 		poll, cancel := c.Context, context.CancelFunc(func() {})
 		if o.timeout >= 0 {

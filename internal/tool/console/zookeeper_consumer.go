@@ -59,6 +59,13 @@ func consumeOld(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
+	if c.DryRun() {
+		c.Would("delete group %s and its offsets from ZooKeeper, and then consume", c.Escape(props["group.id"]))
+		if c.JSON {
+			return c.PrintJSON(map[string]any{"dryRun": true, "wouldDelete": []string{props["group.id"]}})
+		}
+		return nil
+	}
 	if err := oldOffsets(c, zk, props); err != nil {
 		return err
 	}
@@ -148,9 +155,9 @@ func oldStream(c *cli.Call, consumer *client.Consumer) (*client.Stream, error) {
 }
 
 func writeOld(c *cli.Call, stream *client.Stream, format formatter, most int64) error {
-	out := bufio.NewWriter(c.Out)
+	out := bufio.NewWriter(c.RawOut())
 	count := int64(0)
-	var bad error
+	var bad, unwritten error
 	for most < 0 || count < most {
 		m, err := stream.Next(c.Context)
 		if err != nil {
@@ -167,6 +174,7 @@ func writeOld(c *cli.Call, stream *client.Stream, format formatter, most int64) 
 			break
 		}
 		if err := out.Flush(); err != nil { // the reader is gone
+			unwritten = err
 			stream.Abandon()
 			break
 		}
@@ -176,5 +184,5 @@ func writeOld(c *cli.Call, stream *client.Stream, format formatter, most int64) 
 	if bad != nil && !errors.Is(bad, client.ErrTimeout) && c.Context.Err() == nil {
 		return bad
 	}
-	return nil
+	return c.Fail(unwritten)
 }

@@ -1,0 +1,96 @@
+package console
+
+import (
+	"bufio"
+	"fmt"
+	"maps"
+	"slices"
+
+	"barnabas/internal/operation/records"
+	"barnabas/internal/schema"
+	"barnabas/internal/tool/cli"
+)
+
+// printer is the records.Sink of consume.
+type printer struct {
+	c      *cli.Call
+	out    *bufio.Writer
+	text   formatter
+	bar    *cli.Progress
+	warned map[string]bool // the sides of which a field did not decode
+	count  int64
+}
+
+func newPrinter(c *cli.Call, props map[string]string) (p *printer, err error) {
+	shown := map[string]string{}
+	if c.Args.Has("verbose") {
+		for _, field := range []string{"partition", "offset", "headers", "key"} {
+			shown["print."+field] = "true"
+		}
+	}
+	maps.Copy(shown, props)
+	// Unlike that of other commands, this bar appears with JSON output too.
+	screen := &cli.Call{Err: c.Err, Screen: c.Screen}
+	p = &printer{c: c, out: bufio.NewWriterSize(c.Out, 1<<16), bar: screen.Progress("records searched", 0), warned: map[string]bool{}}
+	p.text, err = newDefaultFormat(c.Args, shown)
+	return p, err
+}
+
+// Record implements records.Sink.
+func (p *printer) Record(r records.Record) error {
+	if p.c.Scrolls {
+		p.bar.End()
+	}
+	p.count++
+	format := jsonFormat{exactHeaders: true}
+	if !p.c.Args.Has("raw") {
+		r.Key, format.key = p.decoded(r, "key", r.DecodedKey, r.Key)
+		r.Value, format.value = p.decoded(r, "value", r.DecodedValue, r.Value)
+	}
+	if p.c.JSON {
+		return format.write(p.out, r.Record)
+	}
+	if p.c.Args.Has("verbose") {
+		p.out.WriteString(r.Timestamp.UTC().Format("2006-01-02T15:04:05.000Z07:00\t"))
+	}
+	return p.text.write(p.out, r.Record)
+}
+
+// decoded returns what to print for a key or a value.
+func (p *printer) decoded(r records.Record, side string, d schema.Decoded, stored []byte) (text []byte, isJSON bool) {
+	warn := func(how string, cause any) {
+		if !p.warned[side+how] {
+			p.warned[side+how] = true
+			const format = "The %s at offset %d of %s-%d is %s, as later ones may be: %v"
+			p.Warning(fmt.Sprintf(format, side, r.Offset, r.Topic, r.Partition, how, cause))
+		}
+	}
+	if d.Err != nil {
+		warn("left undecoded", d.Err)
+	}
+	if d.Omitted != "" {
+		warn("printed in part", d.Omitted)
+	}
+	return records.Readable(d, stored), d.Text != nil && !slices.Contains(schema.Formats, d.Format)
+}
+
+// Progress implements records.Sink. It also flushes, so that a long search shows what it has found.
+func (p *printer) Progress(read, total int64) {
+	if total == 0 {
+		p.bar.End()
+	}
+	_ = p.out.Flush() // the next write repeats the error
+	p.bar.Total = total
+	p.bar.Show(min(read, total))
+}
+
+// Warning implements records.Sink.
+func (p *printer) Warning(message string) {
+	p.bar.End()
+	p.c.Warnf("%s", message)
+}
+
+func (p *printer) close() error {
+	p.bar.End()
+	return p.out.Flush()
+}

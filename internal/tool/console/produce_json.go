@@ -1,0 +1,159 @@
+package console
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"barnabas/client"
+	"barnabas/internal/schema"
+	"barnabas/internal/tool/cli"
+)
+
+// jsonPair is a key and a value as jsonFormat writes them. An absent field is nil, unlike a null one.
+type jsonPair struct {
+	Key, Value             json.RawMessage
+	KeyBase64, ValueBase64 []byte
+}
+
+// jsonRecord is a line of --input json.
+type jsonRecord struct {
+	jsonPair
+	Headers   []jsonPair
+	Partition *int32
+	Timestamp *int64
+	// These say where the record came from.
+	Topic  string
+	Offset *int64
+}
+
+// jsonReader reads the lines of --input json.
+type jsonReader struct {
+	c          *cli.Call
+	key, value jsonField
+}
+
+// jsonField turns the key, or the value, of a line into bytes.
+type jsonField struct {
+	name      string
+	encode    encoder // nil sends the text
+	hasSchema bool    // encode takes JSON, so a string keeps its quotes
+}
+
+func newJSONReader(c *cli.Call, props map[string]string, key, value encoder) (*jsonReader, error) {
+	for _, name := range readerProperties {
+		if _, given := props[name]; given {
+			return nil, cli.Usage("%s does not apply to --input json.", name)
+		}
+	}
+	field := func(name string, encode encoder) jsonField {
+		isPlain := slices.Contains(schema.Formats, strings.TrimSpace(props[name+".format"]))
+		return jsonField{name, encode, encode != nil && !isPlain}
+	}
+	return &jsonReader{c, field("key", key), field("value", value)}, nil
+}
+
+func (j *jsonReader) record(topic, line string, n int) (*client.Record, error) {
+	r := &client.Record{Topic: topic, Timestamp: time.Now()}
+	parsed, err := parseJSONRecord(line)
+	if err == nil {
+		err = cmp.Or(j.setContent(r, parsed), j.setPlace(r, parsed))
+	}
+	if err != nil {
+		return nil, cli.Errorf("Line %d of the input: %v", n, err)
+	}
+	return r, nil
+}
+
+func parseJSONRecord(line string) (parsed jsonRecord, err error) {
+	if !utf8.ValidString(line) { // the decoder would replace those bytes
+		return parsed, errors.New("it is not UTF-8; give other bytes as keyBase64 or valueBase64")
+	}
+	decoder := json.NewDecoder(strings.NewReader(line))
+	decoder.DisallowUnknownFields()
+	err = decoder.Decode(&parsed)
+	switch {
+	case err != nil:
+		return parsed, fmt.Errorf(`expected a record such as {"key":"k","value":"v"}: %w`, err)
+	case strings.TrimSpace(line[decoder.InputOffset():]) != "":
+		return parsed, errors.New("text follows the record")
+	case parsed.Value == nil && parsed.ValueBase64 == nil: // a tombstone deletes, so it must be asked for
+		return parsed, errors.New(`it has no "value"; a tombstone has "value":null`)
+	}
+	return parsed, nil
+}
+
+func (j *jsonReader) setContent(r *client.Record, parsed jsonRecord) error {
+	wasDecoded := j.key.lacksSchema(parsed.Key) || j.value.lacksSchema(parsed.Value)
+	if wasDecoded && parsed.Offset != nil {
+		return errors.New("the record was decoded, and would be stored without its schema; " +
+			"use consume --raw, or --property value.format=schema and likewise for a key")
+	}
+	key, keyErr := j.key.bytes(parsed.Key, parsed.KeyBase64)
+	value, valueErr := j.value.bytes(parsed.Value, parsed.ValueBase64)
+	// A nil slice within an interface would not be null.
+	if key != nil {
+		r.Key = key
+	}
+	if value != nil {
+		r.Value = value
+	}
+	for _, h := range parsed.Headers {
+		name, nameErr := jsonField{name: "header's key"}.bytes(h.Key, h.KeyBase64)
+		data, dataErr := jsonField{name: "header's value"}.bytes(h.Value, h.ValueBase64)
+		if name == nil || dataErr != nil {
+			return cmp.Or(nameErr, dataErr, errors.New("a header has no key"))
+		}
+		r.Headers = append(r.Headers, client.Header{Key: string(name), Value: data})
+	}
+	return cmp.Or(keyErr, valueErr)
+}
+
+func (j *jsonReader) setPlace(r *client.Record, parsed jsonRecord) error {
+	if j.c.Args.Has("keep-partitions") {
+		if parsed.Partition == nil || *parsed.Partition < 0 {
+			return errors.New(`it has no "partition" to keep`)
+		}
+		r.Partition = parsed.Partition
+	}
+	if j.c.Args.Has("keep-timestamps") {
+		if parsed.Timestamp == nil {
+			return errors.New(`it has no "timestamp" to keep`)
+		}
+		r.Timestamp = time.UnixMilli(*parsed.Timestamp)
+	}
+	return nil
+}
+
+// lacksSchema reports whether a field is nested JSON that would be sent as text.
+func (f jsonField) lacksSchema(text json.RawMessage) bool {
+	isNested := text != nil && text[0] != '"' && string(text) != "null"
+	return isNested && f.encode == nil
+}
+
+// bytes returns nil for a field that is null or absent.
+func (f jsonField) bytes(text json.RawMessage, stored []byte) ([]byte, error) {
+	switch {
+	case text == nil || string(text) == "null":
+		return stored, nil
+	case stored != nil:
+		return nil, fmt.Errorf("the %s is given both as text and in base64", f.name)
+	case text[0] == '"' && !f.hasSchema:
+		var s string
+		_ = json.Unmarshal(text, &s) // the line has been parsed
+		text = []byte(s)
+	}
+	if f.encode == nil {
+		return text, nil
+	}
+	data, err := f.encode(text)
+	if err != nil {
+		return nil, fmt.Errorf("the %s %w", f.name, err)
+	}
+	return append([]byte{}, data...), nil // an empty encoding is no null
+}
