@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/tool/console"
 	"barnabas/internal/tool/format"
+	"barnabas/internal/tool/group"
 	"barnabas/internal/tool/logfile"
 	"barnabas/internal/tool/provision"
 	"barnabas/internal/tool/service"
@@ -22,16 +23,18 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 	all := append([]*cli.Command{
 		admin.TopicsCommand(),
 		admin.GetOffsetsCommand(),
+		console.ConsumeCommand(),
+		console.ProduceCommand(),
 		console.ConsoleProducerCommand(),
 		console.ConsoleConsumerCommand(),
 		admin.ConfigsCommand(),
 		admin.ACLsCommand(),
 		admin.UsersCommand(),
-		admin.ConsumerGroupsCommand(),
-		admin.ShareGroupsCommand(),
-		admin.StreamsGroupsCommand(),
+		group.ConsumerGroupsCommand(),
+		group.ShareGroupsCommand(),
+		group.StreamsGroupsCommand(),
 		console.ConsoleShareConsumerCommand(),
-		admin.GroupsCommand(),
+		group.GroupsCommand(),
 		admin.TransactionsCommand(),
 		admin.DelegationTokensCommand(),
 		admin.DeleteRecordsCommand(),
@@ -50,7 +53,7 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		logfile.DumpLogCommand(),
 		logfile.CheckLogCommand(),
 		logfile.RestoreRecordsCommand(),
-		admin.OffsetCheckerCommand(),
+		group.OffsetCheckerCommand(),
 		admin.StatusCommand(),
 		admin.RebalanceCommand(),
 		admin.DecommissionCommand(),
@@ -61,7 +64,7 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		admin.ExportCommand(),
 		admin.BackupCommand(),
 		admin.RestoreCommand(),
-		admin.WhyCommand(),
+		group.ExtendWhy(admin.WhyCommand()),
 		admin.DebugBundleCommand(),
 		admin.AcceptLossCommand(),
 		admin.AcknowledgeLossCommand(),

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"barnabas/barnabastest"
-	"barnabas/internal/tool/admin"
+	"barnabas/internal/operation/groups"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -63,8 +63,8 @@ func TestRejectedRequestsNameTheCauseAndChangeNothing(t *testing.T) {
 			t.Errorf("%s %s: got %s %s, want %q", c[0], c[1], resp.Status, body, c[2])
 		}
 	}
-	topics, group := get[listing[topicRow]](t, s, "topics?sort=-records&page=9"), get[admin.GroupReport](t, s, "group?kind=kafka&name=g")
-	if topics.Total != 3 || topics.Rows[0].Records != 1 || topics.Rows[0].Partitions != 1 || group.TotalLag != 1 {
+	topics, group := get[listing[topicRow]](t, s, "topics?sort=-records&page=9"), get[groups.Report](t, s, "group?kind=kafka&name=g")
+	if topics.Total != 3 || topics.Rows[0].Records != 1 || topics.Rows[0].Partitions != 1 || *group.TotalLag != 1 {
 		t.Errorf("the cluster has changed: %+v, %+v", topics, group)
 	}
 }

@@ -8,22 +8,15 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/operation/records"
 	"barnabas/internal/schema"
-
-	"github.com/twmb/franz-go/pkg/kgo"
+	"barnabas/internal/tool/coordinatorlog"
 )
 
-// decoders are a request's decoders for the keys and values of its topic.
-type decoders struct {
-	key, value schema.Decoder
-	searched   bool  // whether the cluster's own registry was looked for
-	searchErr  error // why it is not used
-}
-
-// decoders reads the query's formats, and the topic's files in the schema directory.
-func (r *request) decoders(topic string) (d *decoders, err error) {
-	d = new(decoders)
-	for side, to := range map[string]*schema.Decoder{"key": &d.key, "value": &d.value} {
+// decoder reads the query's formats, and the topic's files in the schema directory.
+func (r *request) decoder(topic string) (d *records.Decoder, err error) {
+	d = &records.Decoder{FindRegistry: r.registry, Rewrite: coordinatorlog.Rewrite}
+	for side, to := range map[string]*schema.Decoder{"key": &d.Key, "value": &d.Value} {
 		*to = schema.Decoder{Format: r.query.Get(side + "s"), Registry: r.identity.registry}
 		if to.Format == "" {
 			if to.Local, err = r.localSchema(topic, side); err != nil {
@@ -66,46 +59,8 @@ func (r *request) localSchema(topic, side string) (s *schema.Schema, err error) 
 	return s, err
 }
 
-// decodedRecord is a record with what its key and value decode to.
-type decodedRecord struct {
-	*kgo.Record
-	key, value  schema.Decoded
-	transaction string
-}
-
-// decode must be called while the record is being visited.
-func (r *request) decode(d *decoders, topic string, record *kgo.Record) decodedRecord {
-	out := decodedRecord{Record: decodeInternal(topic, record), transaction: r.transactions.of(record)}
-	decode := func(with *schema.Decoder, side string, data []byte) schema.Decoded {
-		if data == nil {
-			return schema.Decoded{}
-		}
-		header := schema.IDHeader(record, side)
-		// Only now, so that plain records never wait for a registry.
-		if with.Format == "" && with.Registry == nil && !d.searched && schema.IsFramed(data, header) {
-			d.key.Registry, d.searchErr = r.registry()
-			d.value.Registry, d.searched = d.key.Registry, true
-		}
-		decoded := with.Decode(r.ctx, data, header)
-		if errors.Is(decoded.Err, schema.ErrNoRegistry) && d.searchErr != nil {
-			decoded.Err = d.searchErr
-		}
-		return decoded
-	}
-	out.key, out.value = decode(&d.key, "key", record.Key), decode(&d.value, "value", record.Value)
-	return out
-}
-
-// readable returns the decoded text, or else the stored bytes.
-func readable(d schema.Decoded, stored []byte) []byte {
-	if d.Text != nil {
-		return d.Text
-	}
-	return stored
-}
-
 func viewDecoded(d schema.Decoded, stored []byte, limit int) *blob {
-	b := viewBytes(readable(d, stored), limit)
+	b := viewBytes(records.Readable(d, stored), limit)
 	if b == nil {
 		return nil
 	}

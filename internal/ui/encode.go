@@ -4,9 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"barnabas/internal/operation/records"
 	"barnabas/internal/schema"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // producingSchema is the schema with which Produce encodes a key or a value.
@@ -73,13 +72,14 @@ func (r *request) recentSchema(registry *schema.Registry, t topicMetadata, side 
 		if ends[id] <= starts[id] {
 			continue
 		}
-		_, _ = r.fetch(replicaID{id, p.Leader}, max(starts[id], ends[id]-window), ends[id],
-			func(record *kgo.Record) bool {
+		last := records.Span{Topic: id.topic, Partition: id.partition, Leader: p.Leader, From: max(starts[id], ends[id]-window), To: ends[id]}
+		_, _ = r.fetch(r.ctx, last,
+			func(record records.Record) bool {
 				data, d := record.Value, schema.Decoder{Registry: registry}
 				if side == "key" {
 					data = record.Key
 				}
-				if decoded := d.Decode(r.ctx, data, schema.IDHeader(record, side)); decoded.Err == nil && decoded.SchemaID > 0 {
+				if decoded := d.Decode(r.ctx, data, schema.IDHeader(record.Record, side)); decoded.Err == nil && decoded.SchemaID > 0 {
 					found = decoded.Schema
 				}
 				return true

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"slices"
 
-	"barnabas/internal/tool/admin"
+	"barnabas/internal/operation/groups"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/znode"
 
@@ -47,13 +47,13 @@ func getGroups(r *request) (any, error) {
 	add := func(kind string, names []string) {
 		for _, name := range names {
 			if r.matches(name) {
-				streams := kind == kafkaGroup && admin.IsStreamsGroup(listed[name])
+				streams := kind == kafkaGroup && groups.IsStreams(listed[name])
 				rows = append(rows, &groupRow{name, kind, "Unknown", unknown, []string{}, unknown, streams})
 			}
 		}
 	}
 	for _, g := range listed.Sorted() {
-		if admin.IsShareGroup(g) {
+		if groups.IsShare(g) {
 			add(shareGroup, []string{g.Group})
 		} else {
 			add(kafkaGroup, []string{g.Group})
@@ -90,100 +90,46 @@ func (r *request) summarize(rows []*groupRow, topic string) error {
 			errs[i] = r.summarizeShare(row, topic)
 			return
 		}
-		var g admin.GroupReport
+		var g groups.Report
 		if g, errs[i] = r.describeGroup(row.Kind, row.Name); errs[i] != nil {
 			return
 		}
-		g.Rows = r.withUncommitted(g.Rows)
-		g.Rows = slices.DeleteFunc(g.Rows, func(p admin.GroupRow) bool { return topic != "" && p.Topic != topic })
+		r.addBacklog(&g)
+		g.Rows = slices.DeleteFunc(g.Rows, func(p groups.Row) bool { return topic != "" && p.Topic != topic })
 		topics := map[string]bool{}
 		for _, p := range g.Rows {
 			topics[p.Topic] = true
 		}
-		row.State, row.Members, row.Topics, row.Lag = g.State, len(g.Members), array(slices.Sorted(maps.Keys(topics))), totalLag(g.Rows)
+		row.State, row.Members, row.Topics, row.Lag = g.State, len(g.Members), array(slices.Sorted(maps.Keys(topics))), groups.Backlog(g.Rows)
+		if topic == "" && g.Exists() {
+			row.Lag = *g.TotalBacklog
+		}
 	})
 	return cmp.Or(errs...)
 }
 
-// withUncommitted gives each partition without a committed offset, of the topics in rows,
-// all its records as lag. The group has processed none of them, as far as anyone can tell.
-func (r *request) withUncommitted(rows []admin.GroupRow) []admin.GroupRow {
-	known, topics := map[partitionID]int{}, map[string]bool{}
-	for i, row := range rows {
-		known[partitionID{row.Topic, row.Partition}], topics[row.Topic] = i, true
-	}
-	if len(topics) == 0 {
-		return rows
-	}
-	meta, err := r.metadata(slices.Collect(maps.Keys(topics))...)
-	if err != nil {
-		return rows
-	}
-	for i, t := range meta.Topics {
-		meta.Topics[i].Partitions = slices.DeleteFunc(t.Partitions, func(p partitionMetadata) bool {
-			row, ok := known[partitionID{*t.Topic, p.Partition}]
-			return ok && rows[row].Current != nil
-		})
-	}
-	starts, ends := r.bounds(earliest, meta.Topics...)
-	for _, t := range meta.Topics {
-		for _, p := range t.Partitions {
-			id := partitionID{*t.Topic, p.Partition}
-			i, ok := known[id]
-			if !ok {
-				i, rows = len(rows), append(rows, admin.GroupRow{Topic: id.topic, Partition: id.partition})
-			}
-			start, hasStart := starts[id]
-			if end, hasEnd := ends[id]; hasStart && hasEnd {
-				rows[i].End, rows[i].Lag = &end, new(end-start)
-			}
-		}
-	}
-	slices.SortFunc(rows, func(a, b admin.GroupRow) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
-	return rows
+// addBacklog makes the backlog the lag of a report, since the UI shows no other.
+func (r *request) addBacklog(g *groups.Report) {
+	r, cancel := r.detail()
+	defer cancel()
+	g.AddBacklog(r.ctx, r.kafka)
+	g.Rows = g.Partitions()
+	g.TotalLag = g.TotalBacklog
 }
 
-// totalLag is unknown while a partition of the group's topics is unavailable. A partial sum
-// would look like recovery.
-func totalLag(rows []admin.GroupRow) (lag int64) {
-	for _, p := range rows {
-		if p.Lag == nil {
-			return unknown
-		}
-		lag += max(0, *p.Lag)
-	}
-	return lag
-}
-
-func (r *request) describeGroup(kind, name string) (g admin.GroupReport, err error) {
+func (r *request) describeGroup(kind, name string) (g groups.Report, err error) {
 	switch kind {
 	case zookeeperGroup:
 		return r.describeZooKeeperGroup(name)
 	case kafkaGroup:
-		reports, err := admin.DescribeGroups(r.ctx, r.admin, name)
-		if err != nil {
-			return g, err
-		}
-		if reports[0].State != "Dead" {
-			return reports[0], nil
-		}
-		streams, err := admin.FindStreamsGroup(r.ctx, r.kafka, name)
-		if errors.Is(err, kerr.GroupIDNotFound) {
-			return reports[0], nil
-		}
-		if err != nil {
-			return g, err
-		}
-		return streams.Report(r.ctx, r.admin)
+		return groups.DescribeAny(r.ctx, r.kafka, name)
 	}
 	return g, invalid("kind=%s: expected kafka or zookeeper.", kind)
 }
 
-func (r *request) existingGroup(kind, name string) (admin.GroupReport, error) {
+func (r *request) existingGroup(kind, name string) (groups.Report, error) {
 	g, err := r.describeGroup(kind, name)
-	if err == nil && g.State == "Dead" {
+	if err == nil && !g.Exists() {
 		err = &problem{http.StatusNotFound, "The group does not exist.", "The Groups page lists those that do."}
 	}
 	return g, err
@@ -191,17 +137,31 @@ func (r *request) existingGroup(kind, name string) (admin.GroupReport, error) {
 
 func getGroup(r *request) (any, error) {
 	g, err := r.existingGroup(r.query.Get("kind"), r.query.Get("name"))
-	g.Rows = r.withUncommitted(g.Rows)
-	g.TotalLag = totalLag(g.Rows)
-	return g, err
+	if err != nil {
+		return nil, err
+	}
+	r.addBacklog(&g)
+	return g, nil
+}
+
+// getGroupLag is "barnabas why --group". It waits between its samples, so only a few run at once.
+func getGroupLag(r *request) (any, error) {
+	select {
+	case r.server.samplers <- struct{}{}:
+		defer func() { <-r.server.samplers }()
+	default: // to wait would occupy one of maxRequests
+		return nil, &problem{http.StatusServiceUnavailable, "Too many groups are being sampled.", "The page tries again."}
+	}
+	describe := func() (groups.Report, error) { return r.existingGroup(r.query.Get("kind"), r.query.Get("name")) }
+	return groups.Explain(r.ctx, r.kafka, r.fetch, describe, groups.SampleInterval)
 }
 
 func deleteGroup(r *request, in target) (string, error) {
 	if err := in.confirmed(); err != nil {
 		return "", err
 	}
-	resp, err := r.admin.DeleteGroup(r.ctx, in.Name)
-	if err = cmp.Or(err, resp.Err); errors.Is(err, kerr.NonEmptyGroup) {
+	failed, err := groups.Delete(r.ctx, r.kafka, in.Name)
+	if err = cmp.Or(err, failed[in.Name]); errors.Is(err, kerr.NonEmptyGroup) {
 		err = invalid("%s has active members. Stop them first.", in.Name)
 	}
 	return "Deleted group " + in.Name + " and its offsets.", err

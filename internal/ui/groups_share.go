@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"barnabas/internal/tool/admin"
+	"barnabas/internal/operation/groups"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -15,8 +15,8 @@ const shareGroup = "share"
 
 func getShareGroup(r *request) (any, error) { return r.existingShareGroup(r.query.Get("name")) }
 
-func (r *request) existingShareGroup(name string) (admin.ShareReport, error) {
-	g, err := admin.DescribeShareGroup(r.ctx, r.admin, name)
+func (r *request) existingShareGroup(name string) (groups.ShareReport, error) {
+	g, err := groups.DescribeShare(r.ctx, r.kafka, name)
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		err = &problem{http.StatusNotFound, "The share group does not exist.", "The Groups page lists those that do."}
 	}
@@ -46,7 +46,7 @@ func (r *request) resettableShare(name string) (map[partitionID]int64, error) {
 
 // summarizeShare fills in the row of a share group, for one topic if given.
 func (r *request) summarizeShare(row *groupRow, topic string) error {
-	g, err := admin.DescribeShareGroup(r.ctx, r.admin, row.Name)
+	g, err := groups.DescribeShare(r.ctx, r.kafka, row.Name)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/tool/admin"
+	"barnabas/internal/operation/groups"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
@@ -23,8 +23,8 @@ func validZooKeeperGroup(name string) bool {
 }
 
 // describeZooKeeperGroup reports a group of Kafka 0.8's high-level consumers.
-func (r *request) describeZooKeeperGroup(name string) (admin.GroupReport, error) {
-	g := admin.GroupReport{Group: name, State: "Dead", Coordinator: "ZooKeeper", Members: []admin.MemberReport{}}
+func (r *request) describeZooKeeperGroup(name string) (groups.Report, error) {
+	g := groups.Report{Group: name, State: "Dead", Coordinator: "ZooKeeper", Members: []groups.Member{}}
 	if !validZooKeeperGroup(name) {
 		return g, nil
 	}
@@ -53,7 +53,7 @@ func (r *request) describeZooKeeperGroup(name string) (admin.GroupReport, error)
 	}
 	g.State = "Empty"
 	for _, id := range members {
-		m := admin.MemberReport{ID: id, Assigned: map[string][]int32{}}
+		m := groups.Member{ID: id, Assigned: map[string][]int32{}}
 		for _, p := range g.Rows { // an owner is CONSUMER-THREAD
 			if thread, ok := strings.CutPrefix(p.Consumer, id+"-"); ok && !strings.Contains(thread, "-") {
 				m.Assigned[p.Topic] = append(m.Assigned[p.Topic], p.Partition)
@@ -67,8 +67,8 @@ func (r *request) describeZooKeeperGroup(name string) (admin.GroupReport, error)
 
 // zooKeeperLag prefers offsets that are stored in Kafka (offsets.storage=kafka),
 // as consumer-offset-checker does.
-func (r *request) zooKeeperLag(group string, owners, offsets map[partitionID][]byte) (rows []admin.GroupRow, err error) {
-	inKafka, err := r.offsetsInKafka(group)
+func (r *request) zooKeeperLag(group string, owners, offsets map[partitionID][]byte) (rows []groups.Row, err error) {
+	inKafka, err := groups.OffsetsInKafka(r.ctx, r.kafka, group)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +92,7 @@ func (r *request) zooKeeperLag(group string, owners, offsets map[partitionID][]b
 	ends := r.offsets(latest, meta.Topics...)
 	consumed.Each(func(topic string, partition int32) {
 		id := partitionID{topic, partition}
-		row := admin.GroupRow{Topic: topic, Partition: partition, Consumer: string(owners[id])}
+		row := groups.Row{Topic: topic, Partition: partition, Consumer: string(owners[id])}
 		if o, ok := inKafka.Lookup(topic, partition); ok && o.At >= 0 {
 			row.Current = &o.At
 		} else if at, err := znode.DecodeConsumerOffset(offsets[id]); err == nil && at >= 0 {
@@ -105,18 +105,10 @@ func (r *request) zooKeeperLag(group string, owners, offsets map[partitionID][]b
 		}
 		rows = append(rows, row)
 	})
-	slices.SortFunc(rows, func(a, b admin.GroupRow) int {
+	slices.SortFunc(rows, func(a, b groups.Row) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	return rows, nil
-}
-
-// offsetsInKafka avoids FindCoordinator where that would create the offsets topic.
-func (r *request) offsetsInKafka(group string) (kadm.OffsetResponses, error) {
-	if _, err := r.topic("__consumer_offsets"); errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return nil, nil
-	}
-	return admin.FetchCommitted(r.ctx, r.admin, group)
 }
 
 // partitionNodes reads every root/TOPIC/PARTITION.
@@ -151,9 +143,9 @@ func (zk *ensemble) partitionNodes(ctx context.Context, root string) (map[partit
 // commitToZooKeeper also updates Kafka if the group has offsets there, since a
 // consumer with dual.commit.enabled resumes at the higher of the two.
 func (r *request) commitToZooKeeper(group string, offsets kadm.Offsets) error {
-	inKafka, err := r.offsetsInKafka(group)
+	inKafka, err := groups.OffsetsInKafka(r.ctx, r.kafka, group)
 	if err == nil && len(inKafka) > 0 {
-		err = r.admin.CommitAllOffsets(r.ctx, group, offsets)
+		err = groups.Commit(r.ctx, r.kafka, group, offsets)
 	}
 	if err != nil {
 		return err

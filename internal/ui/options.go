@@ -13,6 +13,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/java/keystore"
+	"barnabas/internal/operation/records"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/schema"
 	"barnabas/internal/sys/admission"
@@ -20,8 +21,6 @@ import (
 	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 )
 
 const minTokenLength = 16
@@ -174,12 +173,9 @@ func (o *Options) kafkaOptions() ([]kgo.Opt, error) {
 	if o.Properties["client.id"] == "" {
 		opts = append(opts, kgo.ClientID("barnabas-ui"))
 	}
-	// Later fetch versions need topic ids, which an older inter-broker protocol lacks.
-	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(kmsg.Fetch.Int16(), 12)
-	return append(opts, kgo.MaxVersions(versions),
+	opts = append(opts, records.ClientOptions()...)
+	return append(opts,
 		kgo.SoftwareNameAndVersion(wire.SoftwareName, "ui"),              // Barnabas brokers identify themselves to this name
 		kgo.RequestRetries(3), kgo.RequestTimeoutOverhead(5*time.Second), // pages poll, so fail early
-		kgo.BrokerMaxReadBytes(maxBatchBytes), kgo.MaxDecompressBatchBytes(maxBatchBytes),
 	), err
 }

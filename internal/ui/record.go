@@ -3,15 +3,14 @@ package ui
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/hex"
 	"net/http"
 	"unicode/utf8"
 
-	"barnabas/internal/protocol/record"
-	"barnabas/internal/tool/coordinatorlog"
+	"barnabas/internal/operation/records"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // How much of a key, of a value and of all headers is sent in a list, and for one record.
@@ -64,14 +63,14 @@ type recordView struct {
 	Headers       [][2]*blob `json:"headers"`
 	HeaderCount   int        `json:"headerCount"`
 	Transactional bool       `json:"transactional"`
-	Transaction   string     `json:"transaction"` // see transactionStates.of
+	Transaction   string     `json:"transaction"` // a records.Transaction
 }
 
-func viewRecord(partition int32, r decodedRecord, limit int) recordView {
+func viewRecord(r records.Record, limit int) recordView {
 	v := recordView{
-		Partition: partition, Offset: r.Offset, Time: r.Timestamp.UnixMilli(),
-		Key: viewDecoded(r.key, r.Key, limit), Value: viewDecoded(r.value, r.Value, limit), Headers: [][2]*blob{}, HeaderCount: len(r.Headers),
-		Transactional: r.Attrs.IsTransactional(), Transaction: r.transaction,
+		Partition: r.Partition, Offset: r.Offset, Time: r.Timestamp.UnixMilli(),
+		Key: viewDecoded(r.DecodedKey, r.Key, limit), Value: viewDecoded(r.DecodedValue, r.Value, limit), Headers: [][2]*blob{}, HeaderCount: len(r.Headers),
+		Transactional: r.Attrs.IsTransactional(), Transaction: string(r.Transaction),
 	}
 	for _, h := range r.Headers {
 		v.Headers = append(v.Headers, [2]*blob{viewBytes([]byte(h.Key), limit), viewBytes(h.Value, limit)})
@@ -82,20 +81,14 @@ func viewRecord(partition int32, r decodedRecord, limit int) recordView {
 	return v
 }
 
-// decodeInternal rewrites a record of a coordinator's topic as dump-log prints it.
-func decodeInternal(topic string, r *kgo.Record) *kgo.Record {
-	decode := coordinatorlog.DumpOffsets
-	if topic == "__transaction_state" {
-		decode = coordinatorlog.DumpTransactions
-	} else if topic != "__consumer_offsets" {
-		return r
-	}
-	if key, value, err := decode(&record.Record{Offset: r.Offset, Key: r.Key, Value: r.Value}); err == nil && key != nil && value != nil {
-		if r.Key = []byte(*key); r.Value != nil {
-			r.Value = []byte(*value)
-		}
-	}
-	return r
+// fetch is a records.Fetcher that waits for its turn (invariant 4).
+func (r *request) fetch(ctx context.Context, s records.Span, visit func(records.Record) bool) (next int64, err error) {
+	next = s.From
+	err = r.server.fetches.do(ctx, func() error {
+		next, err = records.Reader{Client: r.kafka, PastStable: true}.Fetch(ctx, s, visit)
+		return err
+	})
+	return next, err
 }
 
 // selectedPartitions describes the query's topic, narrowed to its partition if it names one.
@@ -113,7 +106,7 @@ func (r *request) selectedPartitions() (topicMetadata, error) {
 }
 
 // visitRecord visits the record at the query's partition and offset.
-func (r *request) visitRecord(visit func(partitionID, *kgo.Record)) error {
+func (r *request) visitRecord(visit func(records.Record)) error {
 	offset, errOffset := r.integer("offset")
 	t, err := r.selectedPartitions()
 	if err = cmp.Or(errOffset, err); err != nil {
@@ -122,30 +115,31 @@ func (r *request) visitRecord(visit func(partitionID, *kgo.Record)) error {
 	if offset < 0 || len(t.Partitions) != 1 {
 		return invalid("Name a partition and an offset.")
 	}
-	leader, found := replicaID{partitionID{*t.Topic, t.Partitions[0].Partition}, t.Partitions[0].Leader}, false
-	if leader.broker < 0 {
-		return kerr.LeaderNotAvailable
-	}
+	p := t.Partitions[0]
+	span := records.Span{Topic: *t.Topic, Partition: p.Partition, Leader: p.Leader, From: offset, To: offset + 1}
+	found := false
 	for next := offset; next == offset && err == nil; {
-		next, err = r.fetch(leader, offset, offset+1, func(record *kgo.Record) bool {
-			visit(leader.partitionID, record)
+		next, err = r.fetch(r.ctx, span, func(record records.Record) bool {
+			visit(record)
 			found = true
 			return false
 		})
 	}
-	if !found && (err == nil || err == kerr.OffsetOutOfRange) {
+	isOutside := err == kerr.OffsetOutOfRange || err == kerr.OffsetNotAvailable
+	if !found && (err == nil || isOutside) {
 		return &problem{http.StatusNotFound, "There is no record at this offset.", "Retention or compaction may have removed it."}
 	}
 	return err
 }
 
 func getRecord(r *request) (view any, err error) {
-	d, err := r.decoders(r.query.Get("name"))
+	d, err := r.decoder(r.query.Get("name"))
 	if err != nil {
 		return nil, err
 	}
-	err = r.visitRecord(func(id partitionID, record *kgo.Record) {
-		view = viewRecord(id.partition, r.decode(d, id.topic, record), detailBytes)
+	err = r.visitRecord(func(record records.Record) {
+		d.Decode(r.ctx, &record)
+		view = viewRecord(record, detailBytes)
 	})
 	return view, err
 }
@@ -155,7 +149,7 @@ func getRecord(r *request) (view any, err error) {
 func getValue(r *request) (any, error) {
 	return nil, r.server.downloads.do(r.ctx, func() error {
 		var value []byte
-		if err := r.visitRecord(func(_ partitionID, record *kgo.Record) { value = record.Value }); err != nil {
+		if err := r.visitRecord(func(record records.Record) { value = record.Value }); err != nil {
 			return err
 		}
 		r.out.Header().Set("Content-Type", "application/octet-stream")

@@ -1,11 +1,14 @@
 package ui
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
+	"time"
 
-	"barnabas/internal/tool/admin"
+	"barnabas/internal/operation/groups"
+	"barnabas/internal/operation/timespec"
 	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -54,18 +57,55 @@ func (r *request) resettable(kind, name string) (map[partitionID]int64, error) {
 	return committed, nil
 }
 
+// resetTarget reads where the query wants the offsets.
+func (r *request) resetTarget() (to groups.Target, err error) {
+	kinds := map[string]groups.TargetKind{
+		"to-earliest": groups.ToEarliest,
+		"to-latest":   groups.ToLatest,
+		"to-offset":   groups.ToOffset,
+		"to-datetime": groups.ToTime,
+		"shift-by":    groups.ShiftBy,
+	}
+	name := r.query.Get("to")
+	value := r.query.Get("value")
+	kind, known := kinds[name]
+	if !known {
+		return to, invalid("Unknown reset target %q.", name)
+	}
+	to.Kind = kind
+	switch kind {
+	case groups.ToOffset, groups.ShiftBy:
+		if to.Value, err = strconv.ParseInt(value, 10, 64); err != nil {
+			return to, invalid("%s: %q is not an integer.", name, value)
+		}
+	case groups.ToTime:
+		at, err := timespec.Time(value, time.Now(), time.UTC)
+		if err != nil {
+			return to, invalid("%s: %v.", name, err)
+		}
+		to.Value = at.UnixMilli()
+	}
+	return to, nil
+}
+
+// resetScope returns the partitions that the query names, or else those with a commit.
+func (r *request) resetScope(committed kadm.OffsetResponses) (kadm.TopicsSet, error) {
+	text := r.query.Get("topic")
+	if text == "" {
+		return groups.CommittedPartitions(committed), nil
+	}
+	scope, ok := groups.ParseScope(text)
+	if !ok {
+		return nil, invalid("topic=%s: expected a name, or one with partitions such as orders:0,2.", text)
+	}
+	return scope.Resolve(r.ctx, r.kafka)
+}
+
 // getResetPlan is the dry run of consumer-groups --reset-offsets.
 func getResetPlan(r *request) (any, error) {
-	scope, scenario := "--all-topics", "--"+r.query.Get("to")
-	if topic := r.query.Get("topic"); topic != "" {
-		scope = "--topic=" + topic
-	}
-	switch scenario {
-	case "--to-earliest", "--to-latest":
-	case "--to-offset", "--to-datetime", "--shift-by":
-		scenario += "=" + r.query.Get("value")
-	default:
-		return nil, invalid("Unknown reset target %q.", r.query.Get("to"))
+	to, err := r.resetTarget()
+	if err != nil {
+		return nil, err
 	}
 	current, err := r.resettable(r.query.Get("kind"), r.query.Get("name"))
 	if err != nil {
@@ -75,10 +115,17 @@ func getResetPlan(r *request) (any, error) {
 	for id, at := range current {
 		committed.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: id.topic, Partition: id.partition, At: at}})
 	}
-	planned, err := admin.PlanReset(r.ctx, r.admin, committed, scope, scenario)
+	set, err := r.resetScope(committed)
+	if err != nil {
+		return nil, err
+	}
+	planned, err := groups.PlanReset(r.ctx, r.kafka, set, committed, to)
+	if errors.Is(err, groups.ErrNoCommit) {
+		return nil, invalid("%v", err)
+	}
 	changes := []offsetChange{}
-	for _, o := range planned.Sorted() {
-		changes = append(changes, offsetChange{o.Topic, o.Partition, lookup(current, partitionID{o.Topic, o.Partition}), o.At})
+	for _, o := range planned {
+		changes = append(changes, offsetChange{o.Topic, o.Partition, lookup(current, partitionID{o.Topic, o.Partition}), o.Offset})
 	}
 	return changes, err
 }
@@ -122,10 +169,9 @@ func resetOffsets(r *request, in offsetReset) (string, error) {
 	case zookeeperGroup:
 		err = r.commitToZooKeeper(in.Name, offsets)
 	case shareGroup:
-		results, failed := r.admin.AlterShareGroupOffsets(r.ctx, in.Name, offsets)
-		err = cmp.Or(failed, results.Error())
+		err = groups.CommitShare(r.ctx, r.kafka, in.Name, offsets)
 	default:
-		err = r.admin.CommitAllOffsets(r.ctx, in.Name, offsets)
+		err = groups.Commit(r.ctx, r.kafka, in.Name, offsets)
 	}
 	return fmt.Sprintf("Reset the offsets of %s.", in.Name), err
 }

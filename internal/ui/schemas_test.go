@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"barnabas/barnabastest"
-	"barnabas/internal/tool/admin"
+	"barnabas/internal/operation/groups"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -74,9 +74,9 @@ func TestCountsAgreeBetweenPages(t *testing.T) {
 	must(t, k.Flush(t.Context()), kadm.NewClient(k).CommitAllOffsets(t.Context(), "g", committed))
 	_, err := kadm.NewClient(k).DeleteRecords(t.Context(), deleted)
 	must(t, err)
-	group, groups := get[admin.GroupReport](t, s, "group?kind=kafka&name=g"), get[listing[groupRow]](t, s, "groups")
-	if group.TotalLag != 10+6+7 || len(group.Rows) != 3 || groups.Rows[0].Lag != group.TotalLag {
-		t.Errorf("%+v, %+v", group, groups)
+	group, listed := get[groups.Report](t, s, "group?kind=kafka&name=g"), get[listing[groupRow]](t, s, "groups")
+	if *group.TotalLag != 10+6+7 || len(group.Rows) != 3 || listed.Rows[0].Lag != *group.TotalLag {
+		t.Errorf("%+v, %+v", group, listed)
 	}
 	if o := get[overview](t, s, "overview"); o.Topics != get[listing[topicRow]](t, s, "topics").Total || o.Internal == 0 {
 		t.Errorf("%+v", o)

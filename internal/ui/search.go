@@ -7,33 +7,21 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/operation/records"
 	"barnabas/internal/schema"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-const (
-	// searchTime is shared by the partitions of one filtered request. The cursor continues it.
-	searchTime = 2 * time.Second
-	// A backward scan widens its window until one holds windowBytes.
-	firstWindow = 8
-	windowBytes = 2 << 20
-)
-
-// span is the part [from, to) of a partition that remains to be read.
-type span struct {
-	replicaID
-	from, to int64
-}
+// searchTime is shared by the partitions of one filtered request. The cursor continues it.
+const searchTime = 2 * time.Second
 
 // search finds one page of records across partitions.
 type search struct {
 	*request
-	backward bool           // newest first
-	filter   *schema.Filter // nil selects all
-	decoders *decoders
+	backward bool // newest first
+	scanner  records.Search
 	next     positions
 
 	Records    []recordView `json:"records"`
@@ -55,54 +43,55 @@ func getRecords(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.decoders, err = r.decoders(r.query.Get("name")); err != nil {
+	s.scanner.Fetch = r.fetch
+	if s.scanner.Decoder, err = r.decoder(r.query.Get("name")); err != nil {
 		return nil, err
 	}
 	budget := requestTimeout / 2
 	if text := r.query.Get("filter"); text != "" {
-		budget, s.filter = searchTime, schema.NewFilter(text, r.query.Get("case") != "")
-		s.Conditions = s.filter.HasConditions()
+		budget = searchTime
+		s.scanner.Filter = schema.NewFilter(text, r.query.Get("case") != "")
+		s.Conditions = s.scanner.Filter.HasConditions()
 	}
 	end := time.Now().Add(budget)
-	byPartition := map[int32]*span{}
+	byPartition := map[int32]*records.Span{}
 	for i, p := range spans {
-		byPartition[p.partition] = p
-		scan := s.scanForward
-		if s.backward {
-			scan = s.scanBackward
-		}
-		found, err := scan(p, time.Now().Add(time.Until(end)/time.Duration(len(spans)-i)))
+		byPartition[p.Partition] = p
+		s.scanner.Deadline = time.Now().Add(time.Until(end) / time.Duration(len(spans)-i))
+		found, err := s.scan(p)
 		if errors.Is(err, kerr.TopicAuthorizationFailed) {
 			return nil, withMessage(err, "The UI's principal lacks Read on this topic.")
 		} else if err != nil {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("Partition %d: %s", p.partition, cli.ErrorText(err)))
+			s.Warnings = append(s.Warnings, fmt.Sprintf("Partition %d: %s", p.Partition, cli.ErrorText(err)))
 		}
-		merged := s.merge(s.Records, found)
+		merged := records.Merge(s.Records, found, s.precedes)
 		s.Records = merged[:min(len(merged), pageSize)]
 		for _, surplus := range merged[len(s.Records):] { // left for the next page
 			if p := byPartition[surplus.Partition]; s.backward {
-				p.to = max(p.to, surplus.Offset+1)
+				p.To = max(p.To, surplus.Offset+1)
 			} else {
-				p.from = min(p.from, surplus.Offset)
+				p.From = min(p.From, surplus.Offset)
 			}
 		}
 	}
 	for _, p := range spans {
-		if p.from < p.to {
-			s.Remaining += p.to - p.from
-			if s.next[p.partition] = p.from; s.backward {
-				s.next[p.partition] = p.to
+		if p.From < p.To {
+			s.Remaining += p.To - p.From
+			if s.next[p.Partition] = p.From; s.backward {
+				s.next[p.Partition] = p.To
 			}
 		}
 	}
-	if s.Cursor = s.next.String(); s.filter != nil {
-		s.FilterNote = s.filter.Note()
+	s.Scanned = s.scanner.Scanned
+	s.Cursor = s.next.String()
+	if s.scanner.Filter != nil {
+		s.FilterNote = s.scanner.Filter.Note()
 	}
 	return s, nil
 }
 
 // spans turns the query into offset ranges, and sets Ends.
-func (s *search) spans(from string) ([]*span, error) {
+func (s *search) spans(from string) ([]*records.Span, error) {
 	at, errAt := s.integer("at")
 	cursor, errCursor := parsePositions(s.query.Get("cursor"))
 	after, errAfter := parsePositions(s.query.Get("after"))
@@ -121,31 +110,34 @@ func (s *search) spans(from string) ([]*span, error) {
 		first = at
 	}
 	starts, ends := s.bounds(first, t)
-	var spans []*span
+	var spans []*records.Span
 	for _, partition := range t.Partitions {
 		id := partitionID{*t.Topic, partition.Partition}
 		start, ok := starts[id]
-		p := &span{replicaID{id, partition.Leader}, max(start, after[id.partition]), lookup(ends, id)}
+		p := &records.Span{
+			Topic: id.topic, Partition: id.partition, Leader: partition.Leader,
+			From: max(start, after[id.partition]), To: lookup(ends, id),
+		}
 		position, resumed := cursor[id.partition]
-		if !ok || p.to == unknown {
+		if !ok || p.To == unknown {
 			if resumed { // a later page continues it
 				s.next[id.partition] = position
 			}
 			s.Warnings = append(s.Warnings, fmt.Sprintf("Partition %d was not searched: its leader or remote store did not respond.", id.partition))
 			continue
 		}
-		after[id.partition] = p.to
+		after[id.partition] = p.To
 		switch {
 		case start < 0, len(cursor) > 0 && !resumed: // nothing since that time, or finished
 			continue
 		case resumed && s.backward:
-			p.to = min(p.to, position)
+			p.To = min(p.To, position)
 		case resumed:
-			p.from = max(p.from, position)
+			p.From = max(p.From, position)
 		case from == "offset":
-			p.from = max(p.from, at)
+			p.From = max(p.From, at)
 		}
-		if p.from < p.to {
+		if p.From < p.To {
 			spans = append(spans, p)
 		}
 	}
@@ -153,76 +145,20 @@ func (s *search) spans(from string) ([]*span, error) {
 	return spans, nil
 }
 
-// accept returns the view of a record that the filter selects.
-func (s *search) accept(p *span, r *kgo.Record) (recordView, bool) {
-	s.Scanned++
-	d := s.decode(s.decoders, p.topic, r)
-	if s.filter != nil && !s.filter.Matches(readable(d.key, r.Key), readable(d.value, r.Value)) &&
-		!slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool { return s.filter.Contains([]byte(h.Key)) || s.filter.Contains(h.Value) }) {
-		return recordView{}, false
+// scan takes up to a page of matches from one end of p.
+func (s *search) scan(p *records.Span) (found []recordView, err error) {
+	preview := func(r records.Record) recordView { return viewRecord(r, previewBytes) }
+	if s.backward {
+		return records.Backward(s.ctx, &s.scanner, p, pageSize, preview)
 	}
-	return viewRecord(p.partition, d, previewBytes), true
+	err = s.scanner.Forward(s.ctx, p, func(r records.Record) bool {
+		found = append(found, preview(r))
+		return len(found) < pageSize
+	})
+	return found, err
 }
 
-// scanForward takes up to a page of matches from the start of p.
-func (s *search) scanForward(p *span, deadline time.Time) (found []recordView, err error) {
-	for {
-		p.from, err = s.fetch(p.replicaID, p.from, p.to, func(r *kgo.Record) bool {
-			if view, ok := s.accept(p, r); ok {
-				found = append(found, view)
-			}
-			return len(found) < pageSize && time.Now().Before(deadline)
-		})
-		if err != nil || p.from >= p.to || len(found) == pageSize || time.Now().After(deadline) {
-			return found, err
-		}
-	}
-}
-
-// scanBackward takes up to a page of matches from the end of p. A log can only be
-// read forward, so it reads one window after another.
-func (s *search) scanBackward(p *span, deadline time.Time) (found []recordView, err error) {
-	for width := int64(firstWindow); ; {
-		var window []recordView
-		start, size := max(p.from, p.to-width), 0
-		for next := start; next < p.to; {
-			next, err = s.fetch(p.replicaID, next, p.to, func(r *kgo.Record) bool {
-				size += len(r.Key) + len(r.Value) + 16 // so that empty records count
-				if view, ok := s.accept(p, r); ok {
-					if window = append(window, view); len(found)+len(window) > pageSize {
-						start, window = window[0].Offset+1, window[1:]
-					}
-				}
-				return s.ctx.Err() == nil // the next fetch reports it
-			})
-			if err != nil {
-				return found, err
-			}
-		}
-		slices.Reverse(window)
-		found, p.to = append(found, window...), start
-		if p.from >= p.to || len(found) == pageSize || time.Now().After(deadline) {
-			return found, nil
-		}
-		if size < windowBytes {
-			width = min(width, 1<<40) * 6
-		}
-	}
-}
-
-// merge interleaves by timestamp, and keeps each partition in offset order even
-// where its timestamps are not.
-func (s *search) merge(a, b []recordView) []recordView {
-	merged := make([]recordView, 0, len(a)+len(b))
-	for len(a) > 0 && len(b) > 0 {
-		if (a[0].Time > b[0].Time) == s.backward {
-			merged, a = append(merged, a[0]), a[1:]
-		} else {
-			merged, b = append(merged, b[0]), b[1:]
-		}
-	}
-	return append(append(merged, a...), b...)
-}
+func (s *search) precedes(a, b recordView) bool { return (a.Time > b.Time) == s.backward }
 
 // positions are offsets by partition. In a URL they read "0.17_1.42".
 type positions map[int32]int64

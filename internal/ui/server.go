@@ -39,7 +39,7 @@ type Server struct {
 
 	zookeeper onDemand[*ensemble]
 
-	requests, fetches, downloads semaphore
+	requests, fetches, downloads, samplers semaphore
 
 	log        *slog.Logger
 	rejections *logburst.Logger
@@ -51,7 +51,8 @@ type Server struct {
 // newServer validates the options and reads the files that they name.
 func newServer(o Options) (s *Server, err error) {
 	s = &Server{options: o, done: make(chan struct{}),
-		requests: make(semaphore, maxRequests), fetches: make(semaphore, 1), downloads: make(semaphore, 1)}
+		requests: make(semaphore, maxRequests), fetches: make(semaphore, 1), downloads: make(semaphore, 1),
+		samplers: make(semaphore, maxRequests/2)}
 	for i := range s.logins {
 		s.logins[i] = make(semaphore, 1)
 	}
@@ -151,6 +152,7 @@ func (s *Server) routes() http.Handler {
 		"GET /api/value":          getValue,
 		"GET /api/groups":         getGroups,
 		"GET /api/group":          getGroup,
+		"GET /api/group-lag":      getGroupLag,
 		"GET /api/share-group":    getShareGroup,
 		"GET /api/reset-plan":     getResetPlan,
 		"GET /api/znode":          getZnode,
@@ -196,8 +198,6 @@ type request struct {
 	query    url.Values
 	kafka    *kgo.Client
 	admin    *kadm.Client
-
-	transactions transactionStates // of the response that fetch is visiting
 }
 
 // A handler returns the value to send as JSON, or nil if it has responded itself.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/api"
+	"barnabas/internal/operation"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
@@ -135,7 +136,7 @@ func acceptLossOnAll(c *cli.Call, k *kgo.Client, brokers []int32, tp wire.TopicP
 func acceptLossOn(c *cli.Call, broker *kgo.Broker, tp wire.TopicPartition, loss wire.Loss) (api.LossResponse, error) {
 	var response api.LossResponse
 	err := command.Call(c.Context, broker.Request, api.AcceptLossCommand, api.NewLossRequest(tp, loss), &response)
-	if !errors.Is(err, command.ErrUnsupported) && !lacksAPI(err) {
+	if !errors.Is(err, command.ErrUnsupported) && !operation.LacksAPI(err) {
 		return response, err
 	}
 	status, err := acceptLossByTag(c, broker, tp, loss)

@@ -130,37 +130,3 @@ func readTopicsToMove(c *cli.Call, file string) (topics []string, err error) {
 	})
 	return topics, err
 }
-
-// resetRow is a row of --from-file. Its Group is "" if the row applies to any group.
-type resetRow struct {
-	reset
-	row input.Row
-}
-
-// readResets reads rows of topic,partition,offset or group,topic,partition,offset.
-func readResets(file string) (rows []resetRow, err error) {
-	err = input.ReadCSV(file, func(row input.Row) error {
-		n := len(row.Fields)
-		if n != 3 && n != 4 || slices.Contains(row.Fields, "") {
-			return row.Errorf("expected topic,partition,offset or group,topic,partition,offset, found %.80q", strings.Join(row.Fields, ","))
-		}
-		if rows == nil && strings.EqualFold(row.Fields[n-3], "topic") && strings.EqualFold(row.Fields[n-2], "partition") {
-			return nil // a header
-		}
-		partition, err := row.Int(n-2, "partition", 0, math.MaxInt32)
-		if err != nil {
-			return err
-		}
-		r := resetRow{reset{Topic: row.Fields[n-3], Partition: int32(partition)}, row}
-		if n == 4 {
-			r.Group = row.Fields[0]
-		}
-		r.Offset, err = row.Int(n-1, "offset", math.MinInt64, math.MaxInt64)
-		rows = append(rows, r)
-		return err
-	})
-	if err == nil && rows == nil {
-		err = &input.Error{File: file, Cause: "the file has no rows"}
-	}
-	return rows, err
-}

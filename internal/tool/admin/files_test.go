@@ -37,15 +37,8 @@ func readInput(format, file string) (any, error) {
 		return readOffsets(c, file)
 	case "topics":
 		return readTopicsToMove(c, file)
-	case "client":
-		return cli.ReadProperties(file)
 	}
-	rows, err := readResets(file)
-	var resets []reset
-	for _, r := range rows {
-		resets = append(resets, r.reset)
-	}
-	return resets, err
+	return cli.ReadProperties(file)
 }
 
 func toUTF16(order binary.AppendByteOrder, text string) string {
@@ -63,7 +56,6 @@ func TestSavedFilesReadLikeCleanOnes(t *testing.T) {
 		"offsets":  {"{\"partitions\":\n[{\"topic\":\"a\",\"partition\":2,\"offset\":5}]}\n", `{"partitions":[{"topic":"a","partition":2,"offset":"5"}]}`},
 		"topics":   {"{\"topics\":\n[{\"topic\":\"a\"}]}\n"},
 		"client":   {"security.protocol=SSL\nclient.id=a\n"},
-		"resets":   {"a,0,5\nb,1,6\n", "a,0,5,\n,,,\nb, 1, 6", "a;0;5\nb;1;6\n", "a\t0\t5\nb\t1\t6\n", "Topic,Partition,Offset\n\"a\" ,\"0\",\"5\"\nb,1,6\n"},
 	} {
 		want, err := readInput(format, writeInput(t, texts[0]))
 		if err != nil {
@@ -101,11 +93,6 @@ func TestAmbiguousFilesAreRejectedWithPositionAndCause(t *testing.T) {
 		{"topics", `{"topics":["a"]}`, `1:12: "topics[]" must be an object`},
 		{"topics", `{"version":1}`, `1:1: Missing topics field`},
 		{"topics", strings.Repeat("[", 100000), `1:33: nested deeper than the limit of 32 levels`},
-		{"resets", "a,0,5\n\na,1\n", `3: expected topic,partition,offset`},
-		{"resets", "a,,5\n", `1: expected topic,partition,offset`},
-		{"resets", "a,0,1.2E+11\n", `1: "offset" must be an integer`},
-		{"resets", "topic,offset,partition\na,5,0\n", `1: "partition" must be an integer`},
-		{"resets", "\n", ` the file has no rows`},
 	} {
 		file := writeInput(t, c.text)
 		if _, err := readInput(c.format, file); err == nil || !strings.HasPrefix(err.Error(), file+":"+c.want) {
@@ -119,7 +106,7 @@ func TestHugeFilesAreRejected(t *testing.T) {
 	if err := os.Truncate(file, 1<<30); err != nil {
 		t.Fatal(err)
 	}
-	for _, format := range []string{"plan", "election", "offsets", "topics", "resets", "client"} {
+	for _, format := range []string{"plan", "election", "offsets", "topics", "client"} {
 		if _, err := readInput(format, file); !errors.Is(err, textfile.ErrTooLarge) {
 			t.Errorf("%s: %v", format, err)
 		}

@@ -110,8 +110,12 @@ func (v *verification) findPartitions(pattern string) error {
 	}
 	for _, name := range names {
 		for _, p := range all[name].Partitions.Sorted() {
-			if err := boundsError(name, p.Partition, starts); err != nil {
-				return err
+			start, listed := starts.Lookup(name, p.Partition)
+			if !listed {
+				start.Err = kerr.UnknownTopicOrPartition
+			}
+			if start.Err != nil {
+				return cli.Wrapf(start.Err, "topic %q, partition %d: %s", name, p.Partition, cli.ErrorText(start.Err))
 			}
 			v.partitions = append(v.partitions, &verifiedPartition{TopicPartition: wire.TopicPartition{Topic: name, Partition: p.Partition},
 				replicas: slices.Sorted(slices.Values(p.Replicas)), offset: starts[name][p.Partition].Offset})

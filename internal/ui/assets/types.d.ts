@@ -239,6 +239,7 @@ interface Endpoints {
     members: Member[];
     totalLag: number;
   };
+  "group-lag": { summary: string; reasons: { cause: string; text: string }[] };
   "share-group": {
     state: string;
     coordinator: string;

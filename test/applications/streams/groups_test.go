@@ -90,6 +90,18 @@ func TestTheToolsShowAndChangeAStreamsGroup(t *testing.T) {
 	fixture.Contains(t, c.Run(reset+"--execute"), "app in 0 3")
 	fixture.Contains(t, c.Run("streams-groups --describe --group app"), "app in 0 0")
 	fixture.Contains(t, c.Run("topics list"), "app-store-changelog")
+	state := func() string {
+		return c.Run("topics --list") + c.Run("streams-groups --describe --group app --verbose")
+	}
+	before := state()
+	for _, action := range []string{
+		"--delete --delete-all-internal-topics",
+		"--delete-offsets --all-input-topics",
+		"--reset-offsets --all-input-topics --to-earliest --delete-all-internal-topics",
+	} {
+		fixture.Contains(t, c.Output("streams-groups --group app --dry-run "+action), "Dry run: would delete")
+	}
+	fixture.Equal(t, []string{state()}, before)
 	c.Run("streams-groups --delete --all-groups --delete-all-internal-topics")
 	fixture.Contains(t, c.AwaitGone("topics list", "app-store-changelog"), "in other")
 	fixture.Equal(t, strings.Fields(c.Run("groups --list"))[3:], "plain", "Classic")

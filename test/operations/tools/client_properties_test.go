@@ -23,7 +23,7 @@ func TestClientPropertiesAreAppliedOrReported(t *testing.T) {
 		{consume + "auto.offset.reset=earlist", "Invalid value earlist for configuration auto.offset.reset", true},
 		{consume + "enable.auto.commit=flase", "Invalid value flase", true},
 		{consume + "max.partition.fetch.bytes=1MB", "Invalid value 1MB", true},
-		{consume + "auto.offset.reset=none", "Processed a total of 0", false},
+		{consume + "auto.offset.reset=none", "Processed a total of 0", true},
 		{consume + "auto.offset.reset=EARLIEST --consumer-property enable.auto.commit=FALSE", "first", false},
 		{consume + "auto.offset.reset=smallest", "first", false}, // nothing above has committed
 		{consume + "auto.offset.reset=none --consumer-property max.poll.records=1", "second\nWarning: these properties have no effect in console-consumer: max.poll.records", false},

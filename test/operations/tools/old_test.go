@@ -53,7 +53,7 @@ func TestCommandsWithZooKeeperMatchThoseOf08(t *testing.T) {
 
 	for _, group := range []string{"ours", "theirs", "nope"} {
 		check := []string{"--zookeeper", b.Keeper, "--group", group}
-		mine := real.Run(t, time.Minute, ours(append([]string{"consumer-offset-checker"}, check...)...))
+		mine := real.Run(t, time.Minute, asScript(t, append([]string{"consumer-offset-checker"}, check...)))
 		their := real.Run(t, time.Minute, real.Java(t, "0.8.2.2", "kafka.tools.ConsumerOffsetChecker", check...))
 		if mine != their {
 			t.Errorf("group %s: ours writes\n%sthat of 0.8.2.2\n%s", group, mine, their)

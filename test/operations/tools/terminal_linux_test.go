@@ -173,7 +173,7 @@ func TestTheShellEditsRemembersAndCompletesLines(t *testing.T) {
 func TestCtrlCEndsACommandThatWaits(t *testing.T) {
 	b := real.Barnabas(t, 1)
 	for _, args := range [][]string{
-		{"console-consumer", "--topic", "c", "--group", "g"}, {"console-producer", "--topic", "c"}, {"topics", "--delete", "--topic", "c"},
+		{"console-consumer", "--topic", "c", "--group", "g", "--yes"}, {"console-producer", "--topic", "c"}, {"topics", "--delete", "--topic", "c"},
 	} {
 		p := sit(t, append(args, "--bootstrap-server", b.Addr)...)
 		switch args[0] {
@@ -220,6 +220,9 @@ func TestNothingIsDestroyedUnasked(t *testing.T) {
 		"topics --bootstrap-server @B --delete --topic a", "topics --zookeeper @Z --delete --topic a",
 		"consumer-groups --bootstrap-server @B --delete-offsets --group g --topic a",
 		"consumer-groups --bootstrap-server @B --delete --group g",
+		"consumer-groups --bootstrap-server @B --reset-offsets --group gg --topic a --to-latest --execute",
+		"console-consumer --bootstrap-server @B --topic aa",
+		"console-producer --bootstrap-server @B --topic a --property parse.keys=true",
 		"leader-election --bootstrap-server @B --election-type unclean --topic a --partition 0",
 		"zookeeper-shell @Z deleteall /consumers/old",
 		"transactions --bootstrap-server @B abort --topic a --partition 0 --producer-id 1 --producer-epoch 0 --coordinator-epoch 0",

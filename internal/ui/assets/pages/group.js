@@ -5,7 +5,7 @@ import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { count } from "../format.js";
 import { pagedTable, paginate, table } from "../table.js";
-import { bar, button, card, code, empty, heading, input, link, loaded, muted, select, stats } from "../widgets.js";
+import { bar, button, card, code, empty, heading, input, link, loaded, muted, notice, select, stats } from "../widgets.js";
 import { stateBadge } from "./groups.js";
 
 const TARGETS = {
@@ -124,6 +124,18 @@ const memberTable = (members) =>
     ],
   );
 
+/**
+ * What "barnabas why --group" says. A response takes ten seconds, so the page does not wait for it.
+ * @type {(view: View, id: GroupID) => Tag}
+ */
+const lagReasons = (view, id) => {
+  const { data, error } = view.use("group-lag", id);
+  if (error) return muted(`The lag cannot be explained now. ${error.message}`);
+  if (!data) return muted("Watching the group for ten seconds to explain its lag.");
+  const isRecovering = data.reasons.every((reason) => reason.cause === "catching-up");
+  return notice(isRecovering ? "good" : "warn", data.summary, ...data.reasons.map((reason) => h("p", {}, reason.text)));
+};
+
 /** @type {Page} */
 export const groupPage = (view) => {
   const id = { kind: view.param("kind") || "kafka", name: view.param("name") };
@@ -148,6 +160,7 @@ export const groupPage = (view) => {
           Assignor: code(assignmentStrategy || "–"),
           Coordinator: code(coordinator),
         }),
+        lagReasons(view, id),
         lag.draw(),
         offsets.some((p) => p.currentOffset === null && p.lag) &&
           muted(

@@ -98,6 +98,7 @@ await step("empty and delete a topic", async () => {
 await step("reset offsets in Kafka and in ZooKeeper", async () => {
   const describe = "consumer-groups --describe --group billing --output json";
   await open("group?name=billing");
+  await see(".notice", "has a backlog of", "no members");
   await press("Reset offsets");
   await field("Reset to").selectOption("A time");
   await field("Local time").fill("2024-01-31T03:00");

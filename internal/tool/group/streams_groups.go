@@ -1,4 +1,4 @@
-package admin
+package group
 
 import (
 	"cmp"
@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/operation/groups"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // StreamsGroupsCommand is kafka-streams-groups (org.apache.kafka.tools.streams.StreamsGroupCommand).
@@ -27,7 +27,7 @@ func StreamsGroupsCommand() *cli.Command {
 			flag("all-groups", "Apply to all streams groups."),
 			flag("all-input-topics", "With --reset-offsets or --delete-offsets, apply to all source topics of the group's topology."),
 			cli.Bootstrap,
-			{Name: "by-duration", Arg: "String: duration", Text: "Reset to the offset at this time before now. Format: 'PnDTnHnMnS'"},
+			{Name: "by-duration", Arg: "String: duration", Text: "Reset to the offset at this time before now. Format: 'PnDTnHnMnS'. Under the name barnabas, also 90m or 7d."},
 			cli.CommandConfig,
 			flag("delete", "Delete streams groups that have no members, with their offsets and topologies."),
 			flag("delete-all-internal-topics",
@@ -36,7 +36,7 @@ func StreamsGroupsCommand() *cli.Command {
 				Text: "With --reset-offsets --execute, also delete this changelog or repartition topic of the group."},
 			flag("delete-offsets", "Delete the offsets that one streams group has of its input topics."),
 			flag("describe", "Show the lag, members or state of streams groups."),
-			flag("dry-run", "With --reset-offsets, show the new offsets without setting them."),
+			flag("dry-run", "With --reset-offsets, show the new offsets without setting them. Under the name barnabas, it also previews --delete and --delete-offsets."),
 			flag("execute", "With --reset-offsets, set the new offsets."),
 			flag("export", "With --reset-offsets, print the new offsets as CSV."),
 			{Name: "from-file", Arg: "String: path to CSV file", Text: "Reset to the offsets in a CSV file."},
@@ -53,7 +53,7 @@ func StreamsGroupsCommand() *cli.Command {
 					strings.Join(streamsStates, ", ") + "."},
 			{Name: "timeout", Arg: "Long: timeout (ms)", Default: "30000", Text: "How long to wait for a group's description."},
 			flag("to-current", "Reset to the current offset."),
-			{Name: "to-datetime", Arg: "String: datetime", Text: "Reset to the offset at a time. Format: 'YYYY-MM-DDThh:mm:ss.sss'"},
+			{Name: "to-datetime", Arg: "String: datetime", Text: "Reset to the offset at a time. Format: 'YYYY-MM-DDThh:mm:ss.sss', in UTC. Under the name barnabas, also 2026-01-02T12:00:00Z, a date, or an age such as 90m."},
 			flag("to-earliest", "Reset to the earliest offset."),
 			flag("to-latest", "Reset to the latest offset."),
 			{Name: "to-offset", Arg: "Long: offset", Text: "Reset to this offset."},
@@ -68,12 +68,13 @@ func StreamsGroupsCommand() *cli.Command {
 
 var streamsStates = []string{"Empty", "NotReady", "Stable", "Assigning", "Reconciling", "Dead"}
 
-func checkStreamsGroups(a *cli.Args) error {
+func checkStreamsGroups(c *cli.Call) error {
+	a := c.Args
 	if a.Count(groupActions...) != 1 {
 		return cli.Usage("Command must include exactly one action: --list, --describe, --delete, --reset-offsets, or --delete-offsets.")
 	}
 	resets := a.Has("reset-offsets")
-	executesReset := resets && a.Has("execute")
+	executesReset := resets && (a.Has("execute") || c.DryRun())
 	hasScope := a.Count("input-topic", "all-input-topics") == 1
 	switch {
 	case !a.Has("list") && a.Count("group", "all-groups") != 1:
@@ -96,23 +97,25 @@ func checkStreamsGroups(a *cli.Args) error {
 		return cli.Usage("Option [delete-internal-topic] takes [reset-offsets] with [execute].")
 	}
 	_, _, err := a.Integer("timeout", 32)
-	return cmp.Or(err, a.Require("bootstrap-server"), a.Exclude("group", "list"), a.Exclude("input-topic", "list", "describe"),
-		a.Exclude("dry-run", "delete", "delete-offsets"))
+	err = cmp.Or(err, a.Require("bootstrap-server"), a.Exclude("group", "list"), a.Exclude("input-topic", "list", "describe"))
+	if err == nil && c.Script {
+		return a.Exclude("dry-run", "delete", "delete-offsets")
+	}
+	return err
 }
 
 // streamsTool is one run of streams-groups.
 type streamsTool struct {
 	*cli.Call
-	admin  *kadm.Client
-	client *kgo.Client
+	admin cluster
 }
 
 func runStreamsGroups(c *cli.Call) error {
-	if err := checkStreamsGroups(c.Args); err != nil {
+	if err := checkStreamsGroups(c); err != nil {
 		return err
 	}
-	return c.WithAdmin(func(admin *kadm.Client, client *kgo.Client) error {
-		t := streamsTool{c, admin, client}
+	return withCluster(c, func(admin cluster) error {
+		t := streamsTool{c, admin}
 		if c.Args.Has("list") {
 			return t.list()
 		}
@@ -136,13 +139,10 @@ func runStreamsGroups(c *cli.Call) error {
 	})
 }
 
-// IsStreamsGroup reports whether a listed group is a streams group.
-func IsStreamsGroup(g kadm.ListedGroup) bool { return strings.EqualFold(g.GroupType, "streams") }
-
 func (t streamsTool) listed(states ...string) (kadm.ListedGroups, error) {
 	listed, err := t.admin.ListGroups(t.Context, states...)
 	for name, g := range listed {
-		if !IsStreamsGroup(g) {
+		if !groups.IsStreams(g) {
 			delete(listed, name)
 		}
 	}
@@ -150,11 +150,12 @@ func (t streamsTool) listed(states ...string) (kadm.ListedGroups, error) {
 }
 
 // find describes a group within --timeout.
-func (t streamsTool) find(name string) (g *StreamsGroup, err error) {
+func (t streamsTool) find(name string) (g *groups.StreamsGroup, err error) {
 	millis, _ := cli.Atoi(t.Args.Text("timeout")) // checkStreamsGroups has checked it
 	ctx, cancel := context.WithTimeout(t.Context, time.Duration(millis)*time.Millisecond)
 	defer cancel()
-	return FindStreamsGroup(ctx, t.client, name)
+	g, err = groups.FindStreams(ctx, t.admin.kafka, name)
+	return g, withNearestGroup(t.Call, t.admin, name, err)
 }
 
 func (t streamsTool) list() error {
@@ -178,10 +179,10 @@ func (t streamsTool) list() error {
 	case t.JSON:
 		return t.PrintJSON(map[string]any{"groups": groups})
 	case t.Args.Has("state"):
-		printColumns(t.Call, 15, rows)
+		t.PrintColumns(15, rows)
 	default:
 		for _, name := range listed.Groups() {
-			fmt.Fprintln(t.Out, name)
+			fmt.Fprintln(t.Out, t.Escape(name))
 		}
 	}
 	return nil

@@ -1,4 +1,4 @@
-package admin
+package group
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/operation/groups"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/jute"
 	"barnabas/internal/zk/znode"
@@ -62,20 +63,31 @@ func runOffsetChecker(c *cli.Call) error {
 	if err := zk.Start(ctx); err != nil {
 		return err
 	}
-	lines, brokers, err := checkOffsets(ctx, c, zk)
-	if err != nil && c.JSON {
+	report, brokers, err := checkOffsets(ctx, c, zk)
+	isAbsent := errors.Is(err, jute.ErrNoNode)
+	switch {
+	case err == nil:
+	case c.JSON, !c.Script && !isAbsent:
 		return err
-	}
-	if err != nil {
+	case c.Script:
 		fmt.Fprintf(c.Out, "Exiting due to: %s.\n", err)
 		return nil // as 0.8 does
+	default:
+		c.Notef("%v", err)
+		return nil
 	}
-	totals := newLagTotals()
-	for _, l := range lines {
-		totals.add(l.Topic, l.Offset, l.Lag)
+	lines := []checkedOffset{}
+	for _, r := range report.Rows {
+		lines = append(lines, checkedOffset{report.Group, r.Topic, r.Partition, r.Current, r.End, r.Lag, r.Consumer})
 	}
+	totals := report.Totals()
 	if c.JSON {
-		return c.PrintJSON(map[string]any{"offsets": lines, "lagByTopic": totals.byTopic, "totalLag": totals.total})
+		document := map[string]any{"offsets": lines, "lagByTopic": totals.ByTopic, "totalLag": totals.All}
+		if report.TotalBacklog != nil {
+			document["uncommittedBacklog"] = report.UncommittedBacklog
+			document["totalBacklog"] = report.TotalBacklog
+		}
+		return c.PrintJSON(document)
 	}
 	fmt.Fprintf(c.Out, "%-15s %-30s %-3s %-15s %-15s %-15s %s\n", "Group", "Topic", "Pid", "Offset", "logSize", "Lag", "Owner")
 	number := func(n *int64) string {
@@ -100,6 +112,7 @@ func runOffsetChecker(c *cli.Call) error {
 	if c.Args.Has("totals") {
 		printTotals(c, c.Args.Text("group"), totals)
 	}
+	noteBacklog(c, *report)
 	return nil
 }
 
@@ -110,6 +123,10 @@ func topicsOf(ctx context.Context, c *cli.Call, zk *zookeeper.Client, group stri
 	}
 	path := znode.ConsumerGroupPath(group) + "/owners"
 	topics, _, err := zk.Children(ctx, path)
+	if errors.Is(err, jute.ErrNoNode) && !c.Script {
+		known, _, _ := zk.Children(ctx, znode.Consumers) // a suggestion is optional
+		return nil, cli.Wrapf(err, "Group '%s' does not exist in ZooKeeper, or has never owned a partition.%s", group, cli.DidYouMean(group, known))
+	}
 	if errors.Is(err, jute.ErrNoNode) {
 		return nil, cli.Errorf("org.apache.zookeeper.KeeperException$NoNodeException: KeeperErrorCode = NoNode for %s", path)
 	}
@@ -117,7 +134,7 @@ func topicsOf(ctx context.Context, c *cli.Call, zk *zookeeper.Client, group stri
 	return topics, err
 }
 
-func checkOffsets(ctx context.Context, c *cli.Call, zk *zookeeper.Client) (lines []checkedOffset, brokers []string, err error) {
+func checkOffsets(ctx context.Context, c *cli.Call, zk *zookeeper.Client) (report *groups.Report, brokers []string, err error) {
 	group := c.Args.Text("group")
 	topics, err := topicsOf(ctx, c, zk, group)
 	if err != nil {
@@ -127,7 +144,8 @@ func checkOffsets(ctx context.Context, c *cli.Call, zk *zookeeper.Client) (lines
 	if err != nil {
 		return nil, nil, err
 	}
-	lines = []checkedOffset{}
+	report = &groups.Report{Group: group}
+	var admin cluster
 	var ends kadm.ListedOffsets
 	var committed kadm.OffsetResponses
 	if len(servers) > 0 && len(topics) > 0 {
@@ -136,17 +154,18 @@ func checkOffsets(ctx context.Context, c *cli.Call, zk *zookeeper.Client) (lines
 			return nil, nil, err
 		}
 		defer k.Close()
-		admin := kadm.NewClient(k)
+		admin = cluster{kadm.NewClient(k), k}
 		if ends, err = admin.ListEndOffsets(ctx, topics...); err != nil && !cli.PartialFailure(err) {
 			return nil, nil, err
 		}
-		if committed, err = offsetsInKafka(ctx, admin, group); err != nil {
+		if committed, err = groups.OffsetsInKafka(ctx, admin.kafka, group); err != nil {
 			return nil, nil, err
 		}
 	}
 	for _, topic := range topics {
 		data, _, err := zk.Get(ctx, znode.TopicPath(topic))
 		if errors.Is(err, jute.ErrNoNode) {
+			c.Warnf("topic %q does not exist.", topic)
 			continue
 		}
 		if err != nil {
@@ -162,35 +181,38 @@ func checkOffsets(ctx context.Context, c *cli.Call, zk *zookeeper.Client) (lines
 		}
 		slices.Sort(parts)
 		for _, p := range parts {
-			l := checkedOffset{Group: group, Topic: topic, Partition: p}
+			l := groups.Row{Topic: topic, Partition: p}
 			owner, _, err := zk.Get(ctx, znode.ConsumerOwnerPath(group, topic, p))
 			if err != nil && !errors.Is(err, jute.ErrNoNode) {
 				return nil, nil, err
 			}
-			l.Owner = string(owner)
+			l.Consumer = string(owner)
 			if o, ok := committed.Lookup(topic, p); ok && o.At >= 0 {
-				l.Offset = &o.At
+				l.Current = &o.At
 			}
 			stored, _, err := zk.Get(ctx, znode.ConsumerOffsetPath(group, topic, p))
 			if err != nil && !errors.Is(err, jute.ErrNoNode) {
 				return nil, nil, err
 			}
-			if err == nil && l.Offset == nil {
+			if err == nil && l.Current == nil {
 				if n, err := znode.DecodeConsumerOffset(stored); err == nil {
-					l.Offset = &n
+					l.Current = &n
 				}
 			}
 			if o, ok := ends.Lookup(topic, p); ok && o.Err == nil {
-				l.LogSize = &o.Offset
+				l.End = &o.Offset
 			}
-			if l.Offset != nil && l.LogSize != nil {
-				lag := *l.LogSize - *l.Offset
+			if l.Current != nil && l.End != nil {
+				lag := *l.End - *l.Current
 				l.Lag = &lag
 			}
-			lines = append(lines, l)
+			report.Rows = append(report.Rows, l)
 		}
 	}
-	return lines, brokers, nil
+	if admin.kafka != nil {
+		addBacklog(c, admin, report)
+	}
+	return report, brokers, nil
 }
 
 func registeredBrokers(ctx context.Context, zk *zookeeper.Client) (servers, info []string, err error) {

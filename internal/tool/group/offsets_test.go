@@ -1,4 +1,4 @@
-package admin
+package group
 
 import (
 	"bytes"
@@ -172,12 +172,10 @@ func TestAnErrorIsNeverTakenForAnEmptyPartitionOrGroup(t *testing.T) {
 		{ConsumerGroupsCommand(), reset + "--topic t --by-duration PT1H", faults{failedSearches: 99}, true, "partition 1", 10},
 		{ConsumerGroupsCommand(), reset + "--topic t --to-current", faults{committedOffset: wire.UnknownServerError}, true, "t-1", 10},
 		{ConsumerGroupsCommand(), reset + "--all-topics --to-latest", faults{committedOffset: wire.UnknownServerError}, true, "t-1", 10},
-		{ConsumerGroupsCommand(), reset + "--topic t --to-latest", faults{describeGroup: wire.UnknownServerError}, false, "command failed", 10},
+		{ConsumerGroupsCommand(), reset + "--topic t --to-latest", faults{describeGroup: wire.UnknownServerError}, true, "unexpected error", 10},
 		{ConsumerGroupsCommand(), "--group g --describe", faults{committedOffset: wire.UnknownServerError}, true, "t-1", 10},
 		{ConsumerGroupsCommand(), "--group g --describe --totals", faults{}, false, "g (all) 180", 10},
 		{ConsumerGroupsCommand(), "--group g --describe --totals", faults{endOffset: wire.KafkaStorageError}, false, "g t - g (all) -", 10},
-		{GetOffsetsCommand(), "--topic t --time 5", faults{failedSearches: 2}, false, "t:0:40 t:1:40", 10},
-		{GetOffsetsCommand(), "--topic t --time 5", faults{failedSearches: 99}, true, "t:0:40 Skip getting offsets", 10},
 	} {
 		t.Run(c.args, func(t *testing.T) {
 			t.Parallel()

@@ -1,17 +1,13 @@
-package admin
+package group
 
 import (
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
+	"barnabas/internal/operation/groups"
 	"barnabas/internal/tool/cli"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // ConsumerGroupsCommand is kafka-consumer-groups
@@ -21,21 +17,23 @@ func ConsumerGroupsCommand() *cli.Command {
 	return &cli.Command{
 		Name: "consumer-groups", Script: "kafka-consumer-groups", Short: "List, describe, reset and delete consumer groups",
 		Purpose: "This tool helps to list all consumer groups, describe a consumer group, delete consumer group info, or reset consumer group offsets.",
-		Long:    "--totals adds the lag of each topic and of the whole group.",
+		Long: "--totals adds the lag of each topic and of the whole group. Lag leaves out the partitions without a commit; " +
+			"--describe notes their backlog on standard error, and as uncommittedBacklog and totalBacklog in JSON.",
 		Example: []string{
 			"barnabas consumer-groups --bootstrap-server localhost:9092 --describe --group g --totals",
 			"barnabas consumer-groups --bootstrap-server localhost:9092 --reset-offsets --group g --topic orders --to-earliest --execute",
+			"barnabas consumer-groups reset-offsets billing --all-topics --by-duration 90m --execute --profile prod",
 		},
 		Options: []cli.Option{
 			flag("all-groups", "Apply to all consumer groups."),
 			flag("all-topics", "Consider all topics assigned to a group in the `reset-offsets` process."),
 			cli.Bootstrap,
-			{Name: "by-duration", Arg: "String: duration", Text: "Reset offsets to offset by duration from current timestamp. Format: 'PnDTnHnMnS'"},
+			{Name: "by-duration", Arg: "String: duration", Text: "Reset offsets to offset by duration from current timestamp. Format: 'PnDTnHnMnS'. Under the name barnabas, also 90m or 7d."},
 			cli.CommandConfig,
 			flag("delete", "Pass in groups to delete topic partition offsets and ownership information over the entire consumer group. For instance --group g1 --group g2"),
 			flag("delete-offsets", "Delete offsets of consumer group. Supports one consumer group at the time, and multiple topics."),
 			flag("describe", "Describe consumer group and list offset lag (number of messages not yet processed) related to given group."),
-			flag("dry-run", "Only show results without executing changes on Consumer Groups. Supported operations: reset-offsets."),
+			flag("dry-run", "Only show results without executing changes on Consumer Groups. Supported operations: reset-offsets and, under the name barnabas, delete and delete-offsets."),
 			flag("execute", "Execute operation. Supported operations: reset-offsets."),
 			flag("export", "Export operation execution to a CSV file. Supported operations: reset-offsets."),
 			{Name: "from-file", Arg: "String: path to CSV file", Text: "Reset offsets to values defined in CSV file."},
@@ -48,7 +46,7 @@ func ConsumerGroupsCommand() *cli.Command {
 			{Name: "state", Arg: "String", Optional: true, Text: "When specified with '--describe', includes the state of the group. When specified with '--list', it displays the state of all groups. It can also be used to list groups with specific states."},
 			{Name: "timeout", Arg: "Long: timeout (ms)", Default: "5000", Text: "The timeout that can be set for some use cases."},
 			flag("to-current", "Reset offsets to current offset."),
-			{Name: "to-datetime", Arg: "String: datetime", Text: "Reset offsets to offset from datetime. Format: 'YYYY-MM-DDTHH:mm:SS.sss'"},
+			{Name: "to-datetime", Arg: "String: datetime", Text: "Reset offsets to offset from datetime. Format: 'YYYY-MM-DDTHH:mm:SS.sss', in UTC. Under the name barnabas, also 2026-01-02T12:00:00Z, a date, or an age such as 90m."},
 			flag("to-earliest", "Reset offsets to earliest offset."),
 			flag("to-latest", "Reset offsets to latest offset."),
 			{Name: "to-offset", Arg: "Long: offset", Text: "Reset offsets to a specific offset."},
@@ -66,6 +64,8 @@ var (
 	groupActions = []string{"list", "describe", "delete", "reset-offsets", "delete-offsets"}
 	resetWays    = []string{"to-offset", "shift-by", "to-datetime", "by-duration", "to-earliest", "to-latest", "to-current", "from-file"}
 )
+
+const executionException = "java.util.concurrent.ExecutionException: "
 
 const notExecuted = "WARN: No action will be performed as the --execute option is missing.In a future major release, the default behavior of this command will be to prompt the user before executing the reset rather than doing a dry run. You should add the --dry-run option explicitly if you are scripting this command and want to keep the current default behavior without prompting."
 
@@ -106,7 +106,11 @@ func checkGroups(c *cli.Call) error {
 			return cli.Usage("Option [reset-offsets] only accepts one of [execute] and [dry-run]")
 		}
 		if a.Count("dry-run", "execute") == 0 {
-			fmt.Fprintln(c.Err, notExecuted)
+			warning := "Nothing is changed without --execute."
+			if c.Script {
+				warning = notExecuted
+			}
+			fmt.Fprintln(c.Err, warning)
 		}
 		if groups == 0 {
 			return cli.Usage("Option [reset-offsets] takes one of these options: [all-groups], [group]")
@@ -130,16 +134,11 @@ func runConsumerGroups(c *cli.Call) error {
 	if err := checkGroups(c); err != nil {
 		return err
 	}
-	if !c.Script { // Kafka's script ignores the option, and deletes
-		if err := c.Args.Exclude("dry-run", "delete", "delete-offsets"); err != nil {
-			return err
-		}
-	}
 	states, types, err := listFilters(c)
 	if err != nil {
 		return err
 	}
-	err = c.WithAdmin(func(admin *kadm.Client, _ *kgo.Client) error {
+	err = withCluster(c, func(admin cluster) error {
 		switch {
 		case c.Args.Has("list"):
 			return listGroups(c, admin, states, types)
@@ -158,28 +157,18 @@ func runConsumerGroups(c *cli.Call) error {
 		}
 		return onCoordinator(c, func() error { return resetOffsets(c, admin, rows) })
 	})
-	if errors.Is(err, errUnavailable) {
+	// Without an offset the script's name exits with 1 too, so that nothing goes on as if a reset were done.
+	if !c.Script || errors.Is(err, groups.ErrUnavailable) {
 		return err
 	}
 	var bad *cli.UsageError
 	if err == nil || errors.Is(err, cli.ErrReported) || errors.As(err, &bad) || c.JSON || c.Args.Has("from-file") {
 		return err
 	}
-	fmt.Fprintf(c.Out, "\nError: Executing consumer group command failed due to %s\n", "java.util.concurrent.ExecutionException: "+cli.WithClass(err))
+	fmt.Fprintf(c.Out, "\nError: Executing consumer group command failed due to %s\n", executionException+cli.WithClass(err))
 	fmt.Fprintln(c.Err, cli.ErrorText(err))
 	c.Hint(err)
 	return nil // as Kafka's script: the exit status is 0
-}
-
-// onCoordinator retries f while __consumer_offsets is being created, which the first
-// command on a new cluster triggers. f has printed nothing when it fails that way.
-func onCoordinator(c *cli.Call, f func() error) error {
-	for start := time.Now(); ; {
-		err := f()
-		if !errors.Is(err, kerr.CoordinatorNotAvailable) || time.Since(start) > cli.RequestTimeout || !cli.Pause(c.Context, 100*time.Millisecond) {
-			return err
-		}
-	}
 }
 
 var groupStates = []string{"PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty", "Assigning", "Reconciling"}
@@ -212,7 +201,7 @@ func listFilters(c *cli.Call) (states, types []string, err error) {
 	return states, types, nil
 }
 
-func listGroups(c *cli.Call, admin *kadm.Client, states, types []string) error {
+func listGroups(c *cli.Call, admin cluster, states, types []string) error {
 	listed, incomplete := admin.ListGroups(c.Context, states...)
 	if incomplete != nil && (c.JSON || !cli.PartialFailure(incomplete)) {
 		return incomplete
@@ -258,13 +247,13 @@ func listGroups(c *cli.Call, admin *kadm.Client, states, types []string) error {
 		row("GROUP", "TYPE", "STATE")
 	}
 	for _, g := range groups {
-		row(g.Group, g.Type, g.State)
+		row(c.Escape(g.Group), g.Type, g.State)
 	}
 	return incomplete
 }
 
 // groupNames are those of --group, or all.
-func groupNames(c *cli.Call, admin *kadm.Client) ([]string, error) {
+func groupNames(c *cli.Call, admin cluster) ([]string, error) {
 	if !c.Args.Has("all-groups") {
 		return c.Args.All("group"), nil
 	}
@@ -272,135 +261,5 @@ func groupNames(c *cli.Call, admin *kadm.Client) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(listed.Groups(), func(name string) bool { return IsShareGroup(listed[name]) || IsStreamsGroup(listed[name]) }), nil
-}
-
-func deleteGroups(c *cli.Call, admin *kadm.Client) error {
-	names, err := groupNames(c, admin)
-	if err != nil {
-		return err
-	}
-	if err := c.Confirm("This deletes " + quoteAll("group", names) + " and all offsets."); err != nil {
-		return err
-	}
-	results, err := admin.DeleteGroups(c.Context, names...)
-	if err != nil && !cli.PartialFailure(err) {
-		return err
-	}
-	var done []string
-	failed := map[string]string{}
-	for _, n := range names {
-		r, responded := results[n]
-		if !responded {
-			r.Err = err
-		}
-		if r.Err != nil {
-			failed[n] = cli.WithClass(r.Err)
-		} else {
-			done = append(done, "'"+n+"'")
-		}
-	}
-	if c.JSON {
-		return c.PrintJSON(map[string]any{"deleted": done, "failed": failed})
-	}
-	if len(failed) == 0 {
-		fmt.Fprintf(c.Out, "Deletion of requested consumer groups (%s) was successful.\n", strings.Join(done, ", "))
-		return nil
-	}
-	fmt.Fprintln(c.Out, "\nError: Deletion of some consumer groups failed:")
-	for _, n := range cli.SortedKeys(failed) {
-		fmt.Fprintf(c.Out, "* Group '%s' could not be deleted due to: java.util.concurrent.ExecutionException: %s\n", n, failed[n])
-	}
-	if done != nil {
-		fmt.Fprintf(c.Out, "\nThese consumer groups were deleted successfully: %s\n", strings.Join(done, ", "))
-	}
-	return nil
-}
-
-func deleteOffsets(c *cli.Call, admin *kadm.Client) error {
-	group := c.Args.Text("group")
-	set := kadm.TopicsSet{}
-	type result struct {
-		Topic     string `json:"topic"`
-		Partition string `json:"partition"`
-		Status    string `json:"status"`
-	}
-	results := []result{}
-	for _, spec := range c.Args.All("topic") {
-		topic, parts, err := parseTopicPartitions(spec)
-		if err != nil {
-			return err
-		}
-		if parts == nil {
-			details, err := admin.ListTopicsWithInternal(c.Context, topic)
-			if err != nil {
-				return err
-			}
-			if d := details[topic]; d.Err != nil || len(d.Partitions) == 0 {
-				results = append(results, result{topic, "Not Provided", "Error: :" + cli.WithClass(kerr.UnknownTopicOrPartition)})
-				continue
-			}
-			parts = details[topic].Partitions.Numbers()
-		}
-		for _, p := range parts {
-			set.Add(topic, p)
-		}
-	}
-	if err := c.Confirm("This deletes offsets of group " + group + "."); err != nil {
-		return err
-	}
-	var top error
-	if len(set) > 0 {
-		done, err := admin.DeleteOffsets(c.Context, group, set)
-		if err != nil {
-			top = err
-		}
-		for _, t := range set.Sorted() {
-			for _, p := range t.Partitions {
-				status := "Successful"
-				if err := done[t.Topic][p]; err != nil {
-					status = "Error: :" + cli.WithClass(err)
-				}
-				results = append(results, result{t.Topic, cli.Itoa(p), status})
-			}
-		}
-	}
-	if c.JSON {
-		return c.PrintJSON(map[string]any{"group": group, "offsets": results})
-	}
-	partial := slices.ContainsFunc(results, func(r result) bool { return r.Status != "Successful" })
-	switch {
-	case top != nil && errors.Is(top, kerr.NonEmptyGroup):
-		return cli.Errorf("%s", cli.WithClass(top))
-	case top != nil:
-		return top
-	case len(set) == 0:
-		fmt.Fprintf(c.Out, "\nError: '%s' does not exist.\n", group)
-	case partial:
-		fmt.Fprint(c.Out, "\nError: Encounter some partition level error, see the follow-up details:\n")
-	default:
-		fmt.Fprintf(c.Out, "Request succeed for deleting offsets with topic %s group %s\n", strings.Join(c.Args.All("topic"), ", "), group)
-	}
-	fmt.Fprintf(c.Out, "\n%-30s %-15s %-15s", "TOPIC", "PARTITION", "STATUS")
-	for _, r := range results {
-		fmt.Fprintf(c.Out, "\n%-30s %-15s %-15s", r.Topic, r.Partition, r.Status)
-	}
-	fmt.Fprintln(c.Out)
-	return nil
-}
-
-// parseTopicPartitions reads "topic" or "topic:0,1,2".
-func parseTopicPartitions(spec string) (topic string, parts []int32, err error) {
-	at := strings.LastIndexByte(spec, ':')
-	if at < 0 {
-		return spec, nil, nil
-	}
-	for s := range strings.SplitSeq(spec[at+1:], ",") {
-		p, err := cli.Atoi(s)
-		if err != nil {
-			return "", nil, cli.Usage("Invalid topic arg '%s', expected topic name and partitions", spec)
-		}
-		parts = append(parts, p)
-	}
-	return spec[:at], parts, nil
+	return slices.DeleteFunc(listed.Groups(), func(name string) bool { return groups.IsShare(listed[name]) || groups.IsStreams(listed[name]) }), nil
 }

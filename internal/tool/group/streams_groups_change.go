@@ -1,4 +1,4 @@
-package admin
+package group
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/operation/groups"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -18,19 +19,12 @@ import (
 const internalSuffix = `(-changelog|-repartition|-subscription-(registration|response)-topic|` +
 	`-KTABLE-FK-JOIN-SUBSCRIPTION-(REGISTRATION|RESPONSE)-\d+-topic)$`
 
-func (g *StreamsGroup) sourceTopics() (names []string) {
-	for _, sub := range g.subtopologies() {
-		names = append(names, sub.Sources...)
-	}
-	return names
-}
-
 // internalTopics returns the topics that may be deleted with a group. A topology can name any topic as
 // a changelog, and does name the source of a table, so only those count that are named as the group's own.
-func (t streamsTool) internalTopics(g *StreamsGroup) (names []string) {
+func (t streamsTool) internalTopics(g *groups.StreamsGroup) (names []string) {
 	hasSuffix := regexp.MustCompile(internalSuffix).MatchString
-	sources := g.sourceTopics()
-	for _, sub := range g.subtopologies() {
+	sources := g.SourceTopics()
+	for _, sub := range g.Subtopologies() {
 		for _, name := range slices.Concat(sub.RepartitionSources, sub.Changelogs) {
 			switch {
 			case slices.Contains(sources, name), slices.Contains(names, name):
@@ -46,7 +40,7 @@ func (t streamsTool) internalTopics(g *StreamsGroup) (names []string) {
 }
 
 // topicsToDelete returns the internal topics that the options select.
-func (t streamsTool) topicsToDelete(g *StreamsGroup) ([]string, error) {
+func (t streamsTool) topicsToDelete(g *groups.StreamsGroup) ([]string, error) {
 	if t.Args.Count("delete-all-internal-topics", "delete-internal-topic") == 0 {
 		return nil, nil
 	}
@@ -65,6 +59,10 @@ func (t streamsTool) topicsToDelete(g *StreamsGroup) ([]string, error) {
 
 func (t streamsTool) deleteTopics(names []string) error {
 	if len(names) == 0 {
+		return nil
+	}
+	if t.DryRun() {
+		t.Notef("Dry run: would delete the internal topics %s.", strings.Join(names, ", "))
 		return nil
 	}
 	deleted, err := t.admin.DeleteTopics(t.Context, names...)
@@ -89,8 +87,8 @@ func (t streamsTool) deleteOne(name string) (topics []string, err error) {
 	if topics, err = t.topicsToDelete(g); err != nil {
 		return nil, err
 	}
-	result, err := t.admin.DeleteGroup(t.Context, name)
-	err = cmp.Or(err, result.Err)
+	failed, err := deleteOrPreview(t.Context, t.Call, t.admin, name)
+	err = cmp.Or(err, failed[name])
 	if errors.Is(err, kerr.NonEmptyGroup) {
 		err = cli.Errorf("Streams group '%s' is not EMPTY.", name)
 	}
@@ -102,7 +100,7 @@ func (t streamsTool) delete(names []string) error {
 	if t.Args.Has("delete-all-internal-topics") {
 		what = " with all offsets and internal topics."
 	}
-	if err := t.Confirm("This deletes " + quoteAll("streams group", names) + what); err != nil {
+	if err := t.Confirm("This deletes " + cli.Named("streams group", names) + what); err != nil {
 		return err
 	}
 	done := []string{}
@@ -122,9 +120,13 @@ func (t streamsTool) delete(names []string) error {
 			withTopics = append(withTopics, name)
 		}
 	}
-	if t.JSON {
+	printFailures(t.Call, "streams group", "", failed)
+	switch {
+	case t.DryRun():
+		topicErrors = append(topicErrors, printPreview(t.Call, "streams group", done, failed))
+	case t.JSON:
 		topicErrors = append(topicErrors, t.PrintJSON(map[string]any{"deleted": done, "failed": failed}))
-	} else {
+	default:
 		t.printDeleted(done, withTopics, failed)
 	}
 	if err := errors.Join(topicErrors...); err != nil || len(failed) == 0 {
@@ -136,14 +138,8 @@ func (t streamsTool) delete(names []string) error {
 func (t streamsTool) printDeleted(done, withTopics []string, failed map[string]string) {
 	if len(failed) == 0 {
 		fmt.Fprintf(t.Out, "Deletion of requested streams groups ('%s') was successful.\n", strings.Join(done, "', '"))
-	} else {
-		fmt.Fprintln(t.Out, "\nError: Deletion of some streams groups failed:")
-		for _, name := range cli.SortedKeys(failed) {
-			fmt.Fprintf(t.Out, "* Group '%s' could not be deleted due to: %s\n", name, failed[name])
-		}
-		if len(done) > 0 {
-			fmt.Fprintf(t.Out, "\nThese streams groups were deleted successfully: '%s'.\n", strings.Join(done, "', '"))
-		}
+	} else if len(done) > 0 {
+		fmt.Fprintf(t.Out, "\nThese streams groups were deleted successfully: '%s'.\n", strings.Join(done, "', '"))
 	}
 	if len(withTopics) > 0 {
 		fmt.Fprintf(t.Out, "Deletion of associated internal topics of the streams groups ('%s') was successful.\n",
@@ -152,8 +148,8 @@ func (t streamsTool) printDeleted(done, withTopics []string, failed map[string]s
 }
 
 // scope returns the partitions that --input-topic or --all-input-topics names.
-func (t streamsTool) scope(g *StreamsGroup, committed kadm.OffsetResponses) (kadm.TopicsSet, error) {
-	sources := g.sourceTopics()
+func (t streamsTool) scope(g *groups.StreamsGroup, committed kadm.OffsetResponses) (kadm.TopicsSet, error) {
+	sources := g.SourceTopics()
 	if t.Args.Has("all-input-topics") {
 		set := kadm.TopicsSet{}
 		committed.Each(func(o kadm.OffsetResponse) {
@@ -177,13 +173,16 @@ func (t streamsTool) deleteOffsets(name string) error {
 	if err != nil {
 		return err
 	}
-	committed, err := FetchCommitted(t.Context, t.admin, name)
+	committed, err := groups.FetchCommitted(t.Context, t.admin.kafka, name)
 	if err != nil {
 		return err
 	}
 	set, err := t.scope(g, committed)
 	if err != nil {
 		return err
+	}
+	if t.DryRun() {
+		return printOffsetsPreview(t.Call, name, set, committed)
 	}
 	if err := t.Confirm("This deletes offsets of streams group " + name + "."); err != nil {
 		return err
@@ -201,6 +200,7 @@ func (t streamsTool) deleteOffsets(name string) error {
 			if err := deleted[topic.Topic][p]; err != nil {
 				status = "Error: " + cli.ErrorText(err)
 				outcome = cli.ErrReported
+				t.Notef("The offset of %s-%d was not deleted: %s", topic.Topic, p, cli.ErrorText(err))
 			}
 			results = append(results, map[string]any{"topic": topic.Topic, "partition": p, "status": status})
 			rows = append(rows, []string{topic.Topic, cli.Itoa(p), status})
@@ -214,7 +214,7 @@ func (t streamsTool) deleteOffsets(name string) error {
 	default:
 		fmt.Fprintf(t.Out, "Request succeeded for deleting offsets from group %s.\n\n", name)
 	}
-	printColumns(t.Call, 0, rows)
+	t.PrintColumns(0, rows)
 	return outcome
 }
 
@@ -240,7 +240,7 @@ func (t streamsTool) resetOffsets(names []string) (err error) {
 		topics = append(topics, internal...)
 	}
 	if len(topics) > 0 {
-		if err := t.Confirm("This deletes " + quoteAll("topic", topics) + "."); err != nil {
+		if err := t.Confirm("This deletes " + cli.Named("topic", topics) + "."); err != nil {
 			return err
 		}
 	}
@@ -255,15 +255,14 @@ func (t streamsTool) resetOffsets(names []string) (err error) {
 	return t.deleteTopics(topics)
 }
 
-func activeGroupError(name, state string) error {
-	return cli.Errorf("Assignments can only be reset if the group '%s' is inactive, but the current state is %s.", name, state)
-}
-
 // checkInactive fails if a group of another type has members.
 func (t streamsTool) checkInactive(name string) error {
-	reports, err := DescribeGroups(t.Context, t.admin, name)
+	reports, err := groups.Describe(t.Context, t.admin.kafka, name)
 	if err == nil && len(reports[0].Members) > 0 {
 		return activeGroupError(name, reports[0].State)
+	}
+	if err == nil && !reports[0].Exists() {
+		return checkNewGroup(t.Call, t.admin, name)
 	}
 	return err
 }
@@ -292,7 +291,7 @@ func (t streamsTool) planReset(name string, rows []resetRow) (resets []reset, to
 		resets, err = resetsFromFile(t.Call, t.admin, name, rows)
 		return resets, topics, err
 	}
-	committed, err := FetchCommitted(t.Context, t.admin, name)
+	committed, err := groups.FetchCommitted(t.Context, t.admin.kafka, name)
 	if err != nil {
 		return nil, nil, err
 	}

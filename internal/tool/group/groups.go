@@ -1,15 +1,11 @@
-package admin
+package group
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
 	"barnabas/internal/tool/cli"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 var groupTypes = []string{"classic", "consumer", "share", "streams"}
@@ -49,7 +45,7 @@ func runGroups(c *cli.Call) error {
 	if a.Has("group-type") && !slices.Contains(groupTypes, strings.ToLower(a.Text("group-type"))) {
 		return cli.Usage("--group-type must be a valid group type.")
 	}
-	return c.WithAdmin(func(admin *kadm.Client, _ *kgo.Client) error {
+	return withCluster(c, func(admin cluster) error {
 		listed, err := admin.ListGroups(c.Context)
 		if err != nil {
 			return err
@@ -68,24 +64,7 @@ func runGroups(c *cli.Call) error {
 		if c.JSON {
 			return c.PrintJSON(map[string]any{"groups": groups})
 		}
-		printColumns(c, 24, rows)
+		c.PrintColumns(24, rows)
 		return nil
 	})
-}
-
-// printColumns aligns rows in columns of at least this width.
-func printColumns(c *cli.Call, least int, rows [][]string) {
-	widths := slices.Repeat([]int{least}, len(rows[0]))
-	for _, row := range rows {
-		for i, cell := range row {
-			widths[i] = max(widths[i], len(cell))
-		}
-	}
-	for _, row := range rows {
-		last := len(row) - 1
-		for i, cell := range row[:last] {
-			fmt.Fprintf(c.Out, "%-*s ", widths[i], cell)
-		}
-		fmt.Fprintln(c.Out, row[last])
-	}
 }

@@ -1,13 +1,16 @@
-package admin
+package group
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
+	"barnabas/internal/operation/groups"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -21,42 +24,40 @@ func shareTimeout(c *cli.Call) (context.Context, context.CancelFunc) {
 }
 
 // deleteShareGroups checks the type of each group first: DeleteGroups takes any.
-func deleteShareGroups(c *cli.Call, admin *kadm.Client, names []string) error {
+func deleteShareGroups(c *cli.Call, admin cluster, names []string) error {
 	shares, err := shareGroupsIn(c, admin, nil)
 	if err != nil {
 		return err
 	}
-	if err := c.Confirm("This deletes " + quoteAll("share group", names) + " and all offsets."); err != nil {
+	if err := c.Confirm("This deletes " + cli.Named("share group", names) + " and all offsets."); err != nil {
 		return err
 	}
 	done, failed := []string{}, map[string]string{}
 	for _, name := range names {
 		if _, ok := shares[name]; !ok {
-			failed[name] = "Group '" + name + "' is not a share group."
+			failed[name] = "Group '" + name + "' is not a share group." + nearestGroup(c, admin, name)
 			continue
 		}
 		ctx, cancel := shareTimeout(c)
-		result, err := admin.DeleteGroup(ctx, name)
-		if cancel(); cmp.Or(err, result.Err) != nil {
-			failed[name] = cli.ErrorText(cmp.Or(err, result.Err))
+		errs, err := deleteOrPreview(ctx, c, admin, name)
+		cancel()
+		if err = cmp.Or(err, errs[name]); err != nil {
+			failed[name] = cli.ErrorText(err)
 		} else {
 			done = append(done, name)
 		}
 	}
 	quoted := "'" + strings.Join(done, "', '") + "'"
+	printFailures(c, "share group", "", failed)
 	switch {
+	case c.DryRun():
+		err = printPreview(c, "share group", done, failed)
 	case c.JSON:
 		err = c.PrintJSON(map[string]any{"deleted": done, "failed": failed})
 	case len(failed) == 0:
 		fmt.Fprintf(c.Out, "Deletion of requested share groups (%s) was successful.\n", quoted)
-	default:
-		fmt.Fprintln(c.Out, "\nError: Deletion of some share groups failed:")
-		for _, name := range cli.SortedKeys(failed) {
-			fmt.Fprintf(c.Out, "* Group '%s' could not be deleted due to: %s\n", name, failed[name])
-		}
-		if len(done) > 0 {
-			fmt.Fprintf(c.Out, "\nThese share groups were deleted successfully: %s\n", quoted)
-		}
+	case len(done) > 0:
+		fmt.Fprintf(c.Out, "\nThese share groups were deleted successfully: %s\n", quoted)
 	}
 	if len(failed) > 0 {
 		return cli.ErrReported
@@ -64,9 +65,22 @@ func deleteShareGroups(c *cli.Call, admin *kadm.Client, names []string) error {
 	return err
 }
 
-func deleteShareOffsets(c *cli.Call, admin *kadm.Client, group string) error {
+func previewShareOffsets(c *cli.Call, admin cluster, group string, topics []string) error {
+	g, err := describeShareGroup(c, admin, group)
+	if err = cmp.Or(err, g.Unavailable); err != nil {
+		return withNearestGroup(c, admin, group, err)
+	}
+	set := g.StartOffsets().Partitions()
+	maps.DeleteFunc(set, func(topic string, _ map[int32]struct{}) bool { return !slices.Contains(topics, topic) })
+	return printOffsetsPreview(c, group, set, g.StartOffsets())
+}
+
+func deleteShareOffsets(c *cli.Call, admin cluster, group string) error {
 	topics := c.Args.All("topic")
-	if err := c.Confirm("This deletes the offsets that share group " + group + " has of " + quoteAll("topic", topics) + "."); err != nil {
+	if c.DryRun() {
+		return previewShareOffsets(c, admin, group, topics)
+	}
+	if err := c.Confirm("This deletes the offsets that share group " + group + " has of " + cli.Named("topic", topics) + "."); err != nil {
 		return err
 	}
 	ctx, cancel := shareTimeout(c)
@@ -80,6 +94,7 @@ func deleteShareOffsets(c *cli.Call, admin *kadm.Client, group string) error {
 		statuses[topic] = "Successful"
 		if failure, _ := results.Lookup(topic); failure != nil {
 			statuses[topic], err = "Error: "+cli.ErrorText(failure), cli.ErrReported
+			c.Notef("The offsets of topic %s were not deleted: %s", topic, cli.ErrorText(failure))
 		}
 		rows = append(rows, []string{topic, statuses[topic]})
 	}
@@ -87,12 +102,12 @@ func deleteShareOffsets(c *cli.Call, admin *kadm.Client, group string) error {
 		return cmp.Or(c.PrintJSON(map[string]any{"topics": statuses}), err)
 	}
 	fmt.Fprintln(c.Out)
-	printColumns(c, 15, rows)
+	c.PrintColumns(15, rows)
 	return err
 }
 
 // resetShareOffsets plans all groups before it changes any.
-func resetShareOffsets(c *cli.Call, admin *kadm.Client, names []string) (err error) {
+func resetShareOffsets(c *cli.Call, admin cluster, names []string) (err error) {
 	var rows []resetRow
 	if c.Args.Has("from-file") {
 		if rows, err = readResets(c.Args.Text("from-file")); err != nil {
@@ -103,36 +118,35 @@ func resetShareOffsets(c *cli.Call, admin *kadm.Client, names []string) (err err
 		}
 	}
 	var resets []reset
-	planned := map[string]kadm.Offsets{}
 	for _, name := range names {
 		list, err := planShareReset(c, admin, name, rows)
 		if err != nil {
 			return err
 		}
-		for _, r := range list {
-			offsets := planned[name]
-			offsets.AddOffset(r.Topic, r.Partition, r.Offset, -1)
-			planned[name], resets = offsets, append(resets, r)
-		}
+		resets = append(resets, list...)
 	}
 	if !c.Args.Has("execute") {
 		fmt.Fprintln(c.Err, "Nothing is changed without --execute.")
 		return printResets(c, resets, len(names) > 1)
 	}
-	for _, name := range cli.SortedKeys(planned) {
+	err = commitEach(c, resets, func(group string, offsets kadm.Offsets) error {
 		ctx, cancel := shareTimeout(c)
-		results, err := admin.AlterShareGroupOffsets(ctx, name, planned[name])
-		if cancel(); cmp.Or(err, results.Error()) != nil {
-			return cmp.Or(err, results.Error())
-		}
+		defer cancel()
+		return groups.CommitShare(ctx, admin.kafka, group, offsets)
+	})
+	if err != nil {
+		return err
 	}
 	return printResets(c, resets, len(names) > 1)
 }
 
-func planShareReset(c *cli.Call, admin *kadm.Client, name string, rows []resetRow) ([]reset, error) {
+func planShareReset(c *cli.Call, admin cluster, name string, rows []resetRow) ([]reset, error) {
 	g, err := describeShareGroup(c, admin, name)
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		err = checkNewGroup(c, admin, name)
+	}
 	switch {
-	case err != nil && !errors.Is(err, kerr.GroupIDNotFound): // a reset creates the group
+	case err != nil:
 		return nil, err
 	case len(g.Members) > 0:
 		return nil, cli.Wrapf(kerr.NonEmptyGroup, "Share group '%s' is not empty.", name)
@@ -141,9 +155,5 @@ func planShareReset(c *cli.Call, admin *kadm.Client, name string, rows []resetRo
 	case g.Unavailable != nil && c.Args.Count("all-topics", "to-current", "shift-by") > 0:
 		return nil, g.Unavailable
 	}
-	current := kadm.OffsetResponses{}
-	for _, o := range g.Offsets {
-		current.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: o.Topic, Partition: o.Partition, At: o.Start}})
-	}
-	return planScenario(c, admin, name, current)
+	return planScenario(c, admin, name, g.StartOffsets())
 }

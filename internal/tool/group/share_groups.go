@@ -1,18 +1,15 @@
-package admin
+package group
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"barnabas/internal/operation/groups"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // ShareGroupsCommand is kafka-share-groups
@@ -30,10 +27,11 @@ func ShareGroupsCommand() *cli.Command {
 			flag("all-groups", "Apply to all share groups."),
 			flag("all-topics", "With --reset-offsets, apply to all topics of the group."),
 			cli.Bootstrap, cli.CommandConfig,
+			cli.Option{Name: "by-duration", Arg: "String: duration", Text: "Reset to the offset at this time before now, such as 90m."}.OutsideScript(),
 			flag("delete", "Delete share groups that have no members, with their offsets."),
 			flag("delete-offsets", "Delete the offsets that one share group has of the given topics."),
 			flag("describe", "Show the offsets, members or state of share groups."),
-			flag("dry-run", "With --reset-offsets, show the new offsets without setting them. This is the default."),
+			flag("dry-run", "With --reset-offsets, show the new offsets without setting them. This is the default. Under the name barnabas, it also previews --delete and --delete-offsets."),
 			flag("execute", "With --reset-offsets, set the new offsets."),
 			flag("export", "With --reset-offsets, print the new offsets as CSV."),
 			{Name: "from-file", Arg: "String: path to CSV file", Text: "Reset to the offsets in a CSV file."},
@@ -45,7 +43,7 @@ func ShareGroupsCommand() *cli.Command {
 			{Name: "state", Arg: "String", Optional: true, Text: "With --describe, show the group's state. With --list, show the states, or only the groups in the given ones: Empty, Stable, Dead."},
 			{Name: "timeout", Arg: "Long: timeout (ms)", Default: "30000", Text: "How long to wait for the brokers."},
 			flag("to-current", "Reset to the current start offset."),
-			{Name: "to-datetime", Arg: "String: datetime", Text: "Reset to the offset at a time. Format: 'YYYY-MM-DDThh:mm:ss.sss'"},
+			{Name: "to-datetime", Arg: "String: datetime", Text: "Reset to the offset at a time. Format: 'YYYY-MM-DDThh:mm:ss.sss', in UTC. Under the name barnabas, also 2026-01-02T12:00:00Z, a date, or an age such as 90m."},
 			flag("to-earliest", "Reset to the earliest offset."),
 			flag("to-latest", "Reset to the latest offset."),
 			{Name: "to-offset", Arg: "Long: offset", Text: "Reset to this offset."},
@@ -70,7 +68,7 @@ func checkShareGroups(a *cli.Args) error {
 		return cli.Usage("Option [describe] takes at most one of these options, without a value: [members], [offsets], [state]")
 	case a.Has("delete-offsets") && (len(a.All("group")) != 1 || !a.Has("topic")):
 		return cli.Usage("Option [delete-offsets] takes one [group] and at least one [topic]")
-	case a.Has("reset-offsets") && a.Count(shareResetWays...) != 1:
+	case a.Has("reset-offsets") && a.Count(resetWays...) != 1:
 		return cli.Usage("Option [reset-offsets] requires one of the following scenarios: --%s", strings.Join(shareResetWays, ", --"))
 	}
 	return cmp.Or(a.Require("bootstrap-server"), a.Exclude("dry-run", "execute"), a.Exclude("group", "list"), a.Exclude("topic", "list", "describe", "delete", "all-topics"))
@@ -80,15 +78,10 @@ func runShareGroups(c *cli.Call) error {
 	if err := checkShareGroups(c.Args); err != nil {
 		return err
 	}
-	if !c.Script { // Kafka's script ignores the option, and deletes
-		if err := c.Args.Exclude("dry-run", "delete", "delete-offsets"); err != nil {
-			return err
-		}
-	}
 	if _, _, err := c.Args.Integer("timeout", 32); err != nil {
 		return err
 	}
-	return c.WithAdmin(func(admin *kadm.Client, _ *kgo.Client) error {
+	return withCluster(c, func(admin cluster) error {
 		if c.Args.Has("list") {
 			return listShareGroups(c, admin)
 		}
@@ -114,22 +107,19 @@ func runShareGroups(c *cli.Call) error {
 	})
 }
 
-func shareGroupsIn(c *cli.Call, admin *kadm.Client, states []string) (kadm.ListedGroups, error) {
+func shareGroupsIn(c *cli.Call, admin cluster, states []string) (kadm.ListedGroups, error) {
 	ctx, cancel := shareTimeout(c)
 	defer cancel()
 	listed, err := admin.ListGroups(ctx, states...)
 	for name, g := range listed {
-		if !IsShareGroup(g) {
+		if !groups.IsShare(g) {
 			delete(listed, name)
 		}
 	}
 	return listed, err
 }
 
-// IsShareGroup reports whether a listed group is a share group.
-func IsShareGroup(g kadm.ListedGroup) bool { return strings.EqualFold(g.GroupType, "share") }
-
-func listShareGroups(c *cli.Call, admin *kadm.Client) error {
+func listShareGroups(c *cli.Call, admin cluster) error {
 	states := strings.FieldsFunc(strings.ToLower(c.Args.Text("state")), func(r rune) bool { return r == ',' || r == ' ' })
 	if slices.ContainsFunc(states, func(s string) bool { return s != "empty" && s != "stable" && s != "dead" }) {
 		return cli.Usage("Invalid state list '%s'. Valid states are: Empty, Stable, Dead", c.Args.Text("state"))
@@ -146,86 +136,27 @@ func listShareGroups(c *cli.Call, admin *kadm.Client) error {
 	case c.JSON:
 		return c.PrintJSON(map[string]any{"groups": groups})
 	case c.Args.Has("state"):
-		printColumns(c, 15, rows)
+		c.PrintColumns(15, rows)
 	default:
 		for _, row := range rows[1:] {
-			fmt.Fprintln(c.Out, row[0])
+			fmt.Fprintln(c.Out, c.Escape(row[0]))
 		}
 	}
 	return nil
 }
 
-// ShareReport is the --describe output for a share group.
-type ShareReport struct {
-	Group       string         `json:"group"`
-	State       string         `json:"state"`
-	Coordinator string         `json:"coordinator"`
-	Offsets     []ShareRow     `json:"offsets"`
-	Members     []MemberReport `json:"members"`
-	TotalLag    int64          `json:"totalLag"` // -1 while a partition's is unavailable
-	// Unavailable is set if a start offset is -1 because of an error, and not because there is none.
-	Unavailable error `json:"-"`
-
-	described kadm.DescribedShareGroup
-}
-
-// ShareRow is one partition of a share group. Unknown numbers are -1.
-type ShareRow struct {
-	Topic       string `json:"topic"`
-	Partition   int32  `json:"partition"`
-	LeaderEpoch int32  `json:"leaderEpoch"`
-	Start       int64  `json:"startOffset"`
-	Lag         int64  `json:"lag"`
-}
-
-// DescribeShareGroup returns a group's report, or an error that wraps kerr.GroupIDNotFound.
-func DescribeShareGroup(ctx context.Context, admin *kadm.Client, name string) (ShareReport, error) {
-	described, err := admin.DescribeShareGroups(ctx, name)
-	g := described[name]
-	if err = cmp.Or(err, g.Err); errors.Is(err, kerr.GroupIDNotFound) {
-		return ShareReport{}, cli.Wrapf(err, "Share group '%s' does not exist.", name)
-	} else if err != nil {
-		return ShareReport{}, err
-	}
-	r := ShareReport{Group: name, State: g.GroupState, Coordinator: fmt.Sprintf("%s:%d", g.Coordinator.Host, g.Coordinator.Port),
-		Offsets: []ShareRow{}, Members: []MemberReport{}, described: g}
-	for _, m := range g.Members {
-		member := MemberReport{ID: m.MemberID, Host: m.ClientHost, Client: m.ClientID, Assigned: map[string][]int32{}}
-		for _, t := range m.Assignment.Sorted() {
-			member.assign(t.Topic, t.Partitions)
-		}
-		r.Members = append(r.Members, member)
-	}
-	offsets, err := admin.DescribeShareGroupOffsets(ctx, name)
-	if err = cmp.Or(err, offsets[name].Err); err != nil {
-		return r, err
-	}
-	for _, o := range offsets[name].Offsets.Sorted() {
-		r.Offsets = append(r.Offsets, ShareRow{o.Topic, o.Partition, o.LeaderEpoch, o.StartOffset, o.Lag})
-		if o.Err != nil && o.StartOffset < 0 && !errors.Is(o.Err, kerr.UnknownTopicOrPartition) {
-			r.Unavailable = unknownOffset(name, o.Topic, o.Partition, o.Err)
-		}
-		if o.Err != nil || o.StartOffset >= 0 && o.Lag < 0 {
-			r.TotalLag = -1
-		} else if r.TotalLag >= 0 {
-			r.TotalLag += max(0, o.Lag)
-		}
-	}
-	return r, nil
-}
-
-func describeShareGroup(c *cli.Call, admin *kadm.Client, name string) (ShareReport, error) {
+func describeShareGroup(c *cli.Call, admin cluster, name string) (groups.ShareReport, error) {
 	ctx, cancel := shareTimeout(c)
 	defer cancel()
-	return DescribeShareGroup(ctx, admin, name)
+	return groups.DescribeShare(ctx, admin.kafka, name)
 }
 
-func describeShareGroups(c *cli.Call, admin *kadm.Client, names []string) error {
-	reports := []ShareReport{}
+func describeShareGroups(c *cli.Call, admin cluster, names []string) error {
+	reports := []groups.ShareReport{}
 	for _, name := range names {
 		r, err := describeShareGroup(c, admin, name)
 		if err != nil {
-			return err
+			return withNearestGroup(c, admin, name, err)
 		}
 		if r.Unavailable != nil {
 			fmt.Fprintln(c.Err, "Warning:", r.Unavailable)
@@ -236,10 +167,10 @@ func describeShareGroups(c *cli.Call, admin *kadm.Client, names []string) error 
 		return c.PrintJSON(map[string]any{"groups": reports})
 	}
 	for _, r := range reports {
-		switch rows := r.table(c.Args); {
+		switch rows := shareTable(r, c.Args); {
 		case len(rows) > 1:
 			fmt.Fprintln(c.Out)
-			printColumns(c, 10, rows)
+			c.PrintColumns(10, rows)
 		case c.Args.Has("members"):
 			fmt.Fprintf(c.Out, "\nShare group '%s' has no active members.\n", r.Group)
 		default:
@@ -249,15 +180,15 @@ func describeShareGroups(c *cli.Call, admin *kadm.Client, names []string) error 
 	return nil
 }
 
-// table returns the rows of --describe, with a header. Only --verbose shows epochs.
-func (r *ShareReport) table(a *cli.Args) (rows [][]string) {
+// shareTable returns the rows of --describe, with a header. Only --verbose shows epochs.
+func shareTable(r groups.ShareReport, a *cli.Args) (rows [][]string) {
 	number := func(n int64) string {
 		if n < 0 {
 			return "-"
 		}
 		return fmt.Sprint(n)
 	}
-	switch g := &r.described; {
+	switch g := &r.Described; {
 	case a.Has("state"):
 		rows = [][]string{{"GROUP", "COORDINATOR (ID)", "STATE", "GROUP-EPOCH", "ASSIGNMENT-EPOCH", "#MEMBERS"},
 			{r.Group, fmt.Sprintf("%s  (%d)", r.Coordinator, g.Coordinator.NodeID), r.State, cli.Itoa(g.GroupEpoch), cli.Itoa(g.AssignmentEpoch), fmt.Sprint(len(r.Members))}}

@@ -1,0 +1,59 @@
+package group
+
+import (
+	"errors"
+	"time"
+
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// cluster is a command's connection.
+type cluster struct {
+	*kadm.Client
+	kafka *kgo.Client
+}
+
+func withCluster(c *cli.Call, f func(cluster) error) error {
+	return c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error { return f(cluster{admin, k}) })
+}
+
+// nearestGroup returns cli.DidYouMean for a group.
+func nearestGroup(c *cli.Call, admin cluster, name string) string {
+	if c.Script {
+		return ""
+	}
+	listed, _ := admin.ListGroups(c.Context) // a suggestion is optional
+	return cli.DidYouMean(name, listed.Groups())
+}
+
+// withNearestGroup adds a suggestion to the error for a group that does not exist.
+func withNearestGroup(c *cli.Call, admin cluster, name string, err error) error {
+	if !errors.Is(err, kerr.GroupIDNotFound) {
+		return err
+	}
+	return cli.Wrapf(err, "%s%s", cli.ErrorText(err), nearestGroup(c, admin, name))
+}
+
+// missingTopic returns the error for a topic that does not exist. That of Kafka's script does not name it.
+func missingTopic(c *cli.Call, admin cluster, name string) error {
+	if c.Script {
+		return kerr.UnknownTopicOrPartition
+	}
+	listed, _ := admin.ListTopics(c.Context) // a suggestion is optional
+	return cli.Wrapf(kerr.UnknownTopicOrPartition, "Topic '%s' does not exist.%s", name, cli.DidYouMean(name, listed.Names()))
+}
+
+// onCoordinator retries f while __consumer_offsets is being created, which the first
+// command on a new cluster triggers. f has printed nothing when it fails that way.
+func onCoordinator(c *cli.Call, f func() error) error {
+	for start := time.Now(); ; {
+		err := f()
+		if !errors.Is(err, kerr.CoordinatorNotAvailable) || time.Since(start) > cli.RequestTimeout || !cli.Pause(c.Context, 100*time.Millisecond) {
+			return err
+		}
+	}
+}

@@ -1,0 +1,6 @@
+// Package group implements the commands for consumer, share and streams groups, and the part of
+// "why" that explains lag. They parse and print; the rules are in internal/operation/groups.
+//
+// Under the name of Kafka's script a command reports errors as that script does, often on standard
+// output and with status 0. Under "barnabas" they go to standard error, and the status is 1.
+package group

@@ -1,0 +1,198 @@
+package group
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"barnabas/internal/operation/groups"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// reset is a new offset for a group.
+type reset struct {
+	Group     string `json:"group"`
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"newOffset"`
+}
+
+func printResets(c *cli.Call, resets []reset, severalGroups bool) error {
+	switch {
+	case c.JSON:
+		return c.PrintJSON(map[string]any{"executed": c.Args.Has("execute"), "offsets": append([]reset{}, resets...)})
+	case c.Args.Has("export"):
+		for _, r := range resets {
+			if severalGroups {
+				if strings.ContainsAny(r.Group, ",\"\n") {
+					r.Group = `"` + strings.ReplaceAll(r.Group, `"`, `""`) + `"`
+				}
+				fmt.Fprintf(c.Out, "%s,", r.Group)
+			}
+			fmt.Fprintf(c.Out, "%s,%d,%d\n", r.Topic, r.Partition, r.Offset)
+		}
+		fmt.Fprintln(c.Out)
+	default:
+		fmt.Fprintf(c.Out, "\n%-30s %-30s %-10s %-15s", "GROUP", "TOPIC", "PARTITION", "NEW-OFFSET")
+		for _, r := range resets {
+			fmt.Fprintf(c.Out, "\n%-30s %-30s %-10d %-15d", c.Escape(r.Group), r.Topic, r.Partition, r.Offset)
+		}
+		fmt.Fprintln(c.Out)
+	}
+	return nil
+}
+
+// planScenario plans every kind of reset except --from-file.
+func planScenario(c *cli.Call, admin cluster, group string, committed kadm.OffsetResponses) ([]reset, error) {
+	set, err := resetScope(c, admin, committed)
+	if err != nil {
+		return nil, err
+	}
+	if c.Args.Count(resetWays...) == 0 {
+		return nil, cli.Usage("Option '[reset-offsets]' requires one of the following scenarios: [[to-offset], [to-current], [to-datetime], [from-file], [by-duration], [to-earliest], [to-latest], [shift-by]]")
+	}
+	return planPartitions(c, admin, group, set, committed)
+}
+
+func activeGroupError(name, state string) error {
+	return cli.Errorf("Assignments can only be reset if the group '%s' is inactive, but the current state is %s.", name, state)
+}
+
+// checkNewGroup guards the reset of a group that does not exist, which is often a mistyped one.
+func checkNewGroup(c *cli.Call, admin cluster, name string) error {
+	if c.Script || c.Args.Has("all-groups") {
+		return nil
+	}
+	listed, _ := admin.ListGroups(c.Context) // a suggestion is optional
+	if g, exists := listed[name]; exists && g.GroupType != "" && groups.IsShare(g) != (c.Command.Name == "share-groups") {
+		return cli.Errorf("Group '%s' is a %s group, which %s cannot reset.", name, strings.ToLower(g.GroupType), c.Command.Name)
+	}
+	suggestion := cli.DidYouMean(name, listed.Groups())
+	switch {
+	case c.Args.Has("all-topics") && !c.Args.Has("from-file"):
+		return cli.Wrapf(kerr.GroupIDNotFound, "Group '%s' does not exist, so it has no offsets to reset.%s", name, suggestion)
+	case c.Args.Has("execute"):
+		return c.Caution("group %q does not exist. The reset creates it.%s", name, suggestion)
+	}
+	c.Warnf("group %q does not exist. The reset would create it.%s", name, suggestion)
+	return nil
+}
+
+// resetScope returns the partitions that --topic or --all-topics names.
+func resetScope(c *cli.Call, admin cluster, committed kadm.OffsetResponses) (kadm.TopicsSet, error) {
+	switch {
+	case c.Args.Has("all-topics"):
+		if c.Args.Has("topic") {
+			c.Warnf("--topic has no effect beside --all-topics.")
+		}
+		return groups.CommittedPartitions(committed), nil
+	case !c.Args.Has("topic"):
+		return nil, cli.Usage("One of the reset scopes should be defined: --all-topics, --topic.")
+	}
+	return namedPartitions(c, admin, c.Args.All("topic"))
+}
+
+// namedPartitions resolves arguments of the form "topic" or "topic:0,1,2".
+func namedPartitions(c *cli.Call, admin cluster, specs []string) (kadm.TopicsSet, error) {
+	set := kadm.TopicsSet{}
+	for _, spec := range specs {
+		scope, ok := groups.ParseScope(spec)
+		if !ok {
+			return nil, cli.Usage("Invalid topic arg '%s', expected topic name and partitions", spec)
+		}
+		named, err := scope.Resolve(c.Context, admin.kafka)
+		if errors.Is(err, kerr.UnknownTopicOrPartition) {
+			return nil, missingTopic(c, admin, scope.Topic)
+		}
+		if err != nil {
+			return nil, err
+		}
+		set.Merge(named)
+	}
+	return set, nil
+}
+
+// planPartitions applies the scenario to some partitions.
+func planPartitions(c *cli.Call, admin cluster, group string, set kadm.TopicsSet, committed kadm.OffsetResponses) ([]reset, error) {
+	if len(set) == 0 && c.Script { // which then does not read the scenario
+		return nil, nil
+	}
+	to, err := resetTarget(c, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	changes, err := groups.PlanReset(c.Context, admin.kafka, set, committed, to)
+	if err != nil {
+		return nil, err
+	}
+	var resets []reset
+	var skipped int64
+	for _, change := range changes {
+		resets = append(resets, asReset(c, group, change))
+		if current, ok := committed.Lookup(change.Topic, change.Partition); ok && current.At >= 0 {
+			skipped += max(0, change.Offset-current.At)
+		}
+	}
+	if len(resets) == 0 {
+		c.Warnf("group %q has no offsets to reset.", group)
+	}
+	if skipped > 0 && c.Args.Has("by-duration") {
+		c.Warnf("group %q is further behind than that, so the reset moves it forward and skips %s.", group, cli.Counted(int(skipped), "record"))
+	}
+	return resets, nil
+}
+
+// asReset returns the row of a change, and warns if that is not what was asked for.
+func asReset(c *cli.Call, group string, change groups.Change) reset {
+	const clamped = "New offset (%d) is %s offset for topic partition %s-%d. Value will be set to %d\n"
+	switch {
+	case change.Wanted < change.Offset:
+		fmt.Fprintf(c.Err, clamped, change.Wanted, "lower than earliest", change.Topic, change.Partition, change.Offset)
+	case change.Wanted > change.Offset:
+		fmt.Fprintf(c.Err, clamped, change.Wanted, "higher than latest", change.Topic, change.Partition, change.Offset)
+	case change.PastLastRecord:
+		const empty = "\nWarn: Partition %d from topic %s is empty. Falling back to latest known offset.\n"
+		fmt.Fprintf(remarks(c), empty, change.Partition, change.Topic)
+	}
+	return reset{group, change.Topic, change.Partition, change.Offset}
+}
+
+// remarks returns where to write what Kafka's script mixes into the result of a reset.
+func remarks(c *cli.Call) io.Writer {
+	if c.JSON || c.Args.Has("export") && !c.Script {
+		return c.Err
+	}
+	return c.Out
+}
+
+func executeReset(c *cli.Call, admin cluster, resets []reset) error {
+	return commitEach(c, resets, func(group string, offsets kadm.Offsets) error {
+		return groups.Commit(c.Context, admin.kafka, group, offsets)
+	})
+}
+
+// commitEach commits one group after another, and stops at the first error.
+func commitEach(c *cli.Call, resets []reset, commit func(group string, offsets kadm.Offsets) error) error {
+	byGroup := map[string]kadm.Offsets{}
+	for _, r := range resets {
+		offsets := byGroup[r.Group]
+		offsets.AddOffset(r.Topic, r.Partition, r.Offset, -1)
+		byGroup[r.Group] = offsets
+	}
+	names := cli.SortedKeys(byGroup)
+	for i, group := range names {
+		err := commit(group, byGroup[group])
+		if err != nil && i > 0 {
+			c.Notef("The reset failed at group %s, after it had changed %s.", group, cli.Named("group", names[:i]))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
