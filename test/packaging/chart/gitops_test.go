@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -120,6 +121,25 @@ func TestHooksNeedNeitherAnInstallationNorLookup(t *testing.T) {
 	failure := m.preSync(render(t, "--set", "replicas=1,tls.secret=absent,storage.size=30Gi"))
 	for _, want := range []string{"check-change failed", "voters from 3 to 1", "protocol from PLAINTEXT to SSL", "changes storage"} {
 		contains(t, failure, want)
+	}
+}
+
+func TestRevertedValuesApplyWithoutPruning(t *testing.T) {
+	t.Parallel()
+	live := release{}
+	for i, topic := range []string{"a", "b", "a"} {
+		r := render(t, "--set", "apply.resources.topics[0].name="+topic)
+		outOfSync := false
+		for key, o := range r {
+			outOfSync = outOfSync || !reflect.DeepEqual(o, live[key])
+		}
+		job := r.jobs()[0]
+		_, hasFinished := live["Job/"+job.text("metadata/name")]
+		isReplaced := strings.Contains(job.text("metadata/annotations"), `"argocd.argoproj.io/sync-options":"Force=true,Replace=true"`)
+		if !outOfSync || (hasFinished && !isReplaced) {
+			t.Errorf("Argo CD would run no Job for revision %d", i+1)
+		}
+		maps.Copy(live, r)
 	}
 }
 
