@@ -1,7 +1,6 @@
 package kafkasource
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,30 +11,17 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/security"
-	"barnabas/internal/security/jaas"
+	"barnabas/internal/security/mskiam"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/aws"
 )
 
-// Amazon MSK's login with IAM. Only links have it, so package security supplies just the transport.
-
 const (
-	iamName  = "AWS_MSK_IAM"
-	iamClass = "IAMLoginModule"
-	roleKey  = "mirror.aws.role.enable"
-
+	roleKey     = "mirror.aws.role.enable"
 	roleTimeout = 10 * time.Second // of each request for a role's credentials
-
-	// The options of the JAAS entry, and the keys of a link's secrets.
-	accessKeyOption = "awsAccessKeyId"
-	secretKeyOption = "awsSecretAccessKey"
-	tokenOption     = "awsSessionToken"
 )
-
-var errNoKeys = errors.New(iamName + " needs the options " + accessKeyOption + " and " + secretKeyOption +
-	" in sasl.jaas.config. To use the brokers' own AWS credentials instead, set " + roleKey + "=true on all of them")
 
 // Secrets returns what an [Opener] needs of the client properties for a source, with the content of their files.
 func Secrets(properties map[string]string, jvm config.JVMOptions) (map[string]string, error) {
@@ -47,28 +33,12 @@ func Secrets(properties map[string]string, jvm config.JVMOptions) (map[string]st
 		return nil, err
 	}
 	secrets["security.protocol"] = protocolOf(properties)
-	secrets["sasl.mechanism"] = iamName
-	text := strings.TrimSuffix(strings.TrimSpace(properties["sasl.jaas.config"]), ";")
-	if text == "" {
-		return secrets, nil
-	}
-	entry, err := jaas.ParseEntry(text + ";")
+	secrets["sasl.mechanism"] = mskiam.Name
+	keys, err := mskiam.Keys(properties)
 	if err != nil {
-		return nil, fmt.Errorf("sasl.jaas.config: %w", err)
+		return nil, err
 	}
-	if !strings.HasSuffix(entry.Module, iamClass) {
-		return nil, fmt.Errorf("sasl.jaas.config: %s needs an entry of software.amazon.msk.auth.iam.%s", iamName, iamClass)
-	}
-	for option, value := range entry.Options {
-		switch option {
-		case accessKeyOption, secretKeyOption, tokenOption:
-			secrets[option] = value
-		case "awsDebugCreds", "awsMaxRetries", "awsMaxBackOffTimeMs", "awsStsRegion": // these choose no identity
-		default:
-			return nil, fmt.Errorf("sasl.jaas.config: a link cannot use the option %s; give it keys with %s and %s",
-				option, accessKeyOption, secretKeyOption)
-		}
-	}
+	maps.Copy(secrets, keys)
 	return secrets, nil
 }
 
@@ -77,8 +47,7 @@ func protocolOf(properties map[string]string) string {
 }
 
 func usesIAM(properties map[string]string) bool {
-	mechanism := strings.TrimSpace(properties["sasl.mechanism"])
-	return strings.HasPrefix(protocolOf(properties), "SASL_") && strings.EqualFold(mechanism, iamName)
+	return strings.HasPrefix(protocolOf(properties), "SASL_") && mskiam.Selected(properties)
 }
 
 func withoutSASL(properties map[string]string) map[string]string {
@@ -89,14 +58,12 @@ func withoutSASL(properties map[string]string) map[string]string {
 
 // iamMechanism signs with a link's keys, or else with the broker's credentials if its operator allows that.
 func iamMechanism(secrets map[string]string, broker *config.Broker) (sasl.Mechanism, error) {
-	keys := aws.Auth{AccessKey: secrets[accessKeyOption], SecretKey: secrets[secretKeyOption], SessionToken: secrets[tokenOption]}
-	switch {
-	case keys.AccessKey != "" && keys.SecretKey != "":
-		return keys.AsManagedStreamingIAMMechanism(), nil
-	case cmp.Or(keys.AccessKey, keys.SecretKey, keys.SessionToken) != "":
-		return nil, fmt.Errorf("sasl.jaas.config needs both %s and %s", accessKeyOption, secretKeyOption)
-	case !broker.Bool(roleKey):
-		return nil, errNoKeys
+	mechanism, err := mskiam.WithKeys(secrets)
+	if !errors.Is(err, mskiam.ErrNoKeys) {
+		return mechanism, err
+	}
+	if !broker.Bool(roleKey) {
+		return nil, fmt.Errorf("%w. To use the brokers' own AWS credentials instead, set %s=true on all of them", err, roleKey)
 	}
 	// A role's credentials are renewed well before they expire, since MSK rejects too short a session.
 	role := &credentials.IAM{Client: &http.Client{Timeout: roleTimeout}}

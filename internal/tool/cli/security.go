@@ -5,8 +5,10 @@ import (
 
 	"barnabas/internal/config"
 	auth "barnabas/internal/security"
+	"barnabas/internal/security/mskiam"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
 )
 
 func securityClient(props map[string]string) auth.Client {
@@ -28,13 +30,20 @@ func security(props map[string]string, jvm config.JVMOptions) (opts []kgo.Opt, e
 		opts = append(opts, kgo.Dialer(dial))
 	}
 	if asked.SASL {
-		m, err := client.SASL()
+		m, err := saslMechanism(client, props)
 		if err != nil {
 			return nil, err
 		}
 		opts = append(opts, kgo.SASL(m))
 	}
 	return opts, nil
+}
+
+func saslMechanism(client auth.Client, props map[string]string) (sasl.Mechanism, error) {
+	if mskiam.Selected(props) {
+		return mskiam.ForCommand(props)
+	}
+	return client.SASL()
 }
 
 // TakeSecurity is security for a producer, whose properties it takes out of

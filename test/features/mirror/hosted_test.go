@@ -8,8 +8,10 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -141,6 +143,16 @@ func TestFromMSKWithIAM(t *testing.T) {
 	to.fails(create("role", `awsRoleArn="other"`), "cannot use the option awsRoleArn")
 	to.fails(create("keys", keys("wrong")), "Access denied")
 	to.must(expect("logins", msk.logins.Load(), 0))
+
+	for _, options := range []string{keys(secretKey), ""} {
+		export := fixture.UserOf(t, msk.address.String()).As([]string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=AWS_MSK_IAM",
+			"sasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required " + options + ";"}).Command("export --only topics")
+		export.Env = append(export.Environ(), "AWS_REGION="+region)
+		if options == "" {
+			export.Env = append(export.Env, "AWS_ACCESS_KEY_ID="+accessKey, "AWS_SECRET_ACCESS_KEY="+secretKey, "AWS_SESSION_TOKEN=")
+		}
+		fixture.Contains(t, real.Run(t, time.Minute, export), "name: keys")
+	}
 
 	to.run(create("keys", keys(secretKey)), "remote.log.msk.disable.policy is not copied")
 	to.has("keys", "a")
