@@ -128,6 +128,7 @@ func (s *schemasCall) parse() (err error) {
 		{"deleted", []string{"list", "describe"}}, {"file", []string{"register", "check"}}, {"type", []string{"register", "check"}},
 		{"reference", []string{"register", "check"}}, {"normalize", []string{"register", "check"}},
 		{"import-path", []string{"register", "check"}},
+		{"dry-run", []string{"delete", "copy", "accept-loss"}},
 	} {
 		if a.Has(o.name) && a.Count(o.with...) == 0 {
 			return cli.Usage("--%s needs --%s.", o.name, strings.Join(o.with, " or --"))
@@ -336,6 +337,9 @@ func (s *schemasCall) check() error {
 }
 
 func (s *schemasCall) delete() (err error) {
+	if s.DryRun() {
+		return s.previewDelete()
+	}
 	how, verb, versions := sr.DeleteHow(s.Args.Has("permanent")), "Soft-deleted", []int{s.version}
 	if how == sr.HardDelete {
 		verb = "Permanently deleted"

@@ -31,7 +31,7 @@ var schemaCopyOptions = []cli.Option{
 	{Name: "from", Arg: "String: URL", Text: "The registry to copy from. It is only read."},
 	{Name: "from-config", Arg: "String: path",
 		Text: "Client properties for --from, such as basic.auth.user.info, bearer.auth.token and schema.registry.ssl.*."},
-	{Name: "dry-run", Text: "With --copy, report the changes and conflicts, and change nothing."},
+	{Name: "dry-run", Text: "With --delete, --copy or --accept-loss, show what would be done, and change nothing."},
 	{Name: "cutover", Text: "With --copy, copy for the last time and take new schemas again. Omit --from if that registry is gone."},
 	{Name: "accept-loss", Text: "End the report that the topic _schemas has lost schemas. Their ids stay used."},
 }
@@ -48,7 +48,7 @@ type copyReport struct {
 
 // checkCopyOptions rejects options that would be ignored.
 func checkCopyOptions(a *cli.Args) error {
-	for _, name := range []string{"from", "from-config", "dry-run", "cutover"} {
+	for _, name := range []string{"from", "from-config", "cutover"} {
 		if a.Has(name) && !a.Has("copy") {
 			return cli.Usage("--%s needs --copy.", name)
 		}
@@ -116,6 +116,10 @@ func (s *schemasCall) readSource() (*schemaSource, error) {
 	if err := source.read(s.Context); err != nil {
 		return nil, fmt.Errorf("nothing was copied: %w", err)
 	}
+	if err := s.leaveOutFreeze(source); err != nil {
+		return nil, fmt.Errorf("nothing was copied: %w", err)
+	}
+	source.warnOfKeys()
 	ctx, cancel := context.WithTimeout(s.Context, registryTimeout)
 	defer cancel()
 	here, err := s.registry.Subjects(ctx)

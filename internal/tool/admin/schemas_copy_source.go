@@ -5,12 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"barnabas/internal/registry/catalog"
@@ -70,13 +73,18 @@ func (s *schemaSource) get(ctx context.Context, path string, query url.Values, i
 		bounded, cancel := context.WithTimeout(sr.WithParams(ctx, sr.RawParams(query)), registryTimeout)
 		err := s.client.Do(bounded, http.MethodGet, path, nil, into)
 		cancel()
-		transient := hasStatus(err, http.StatusTooManyRequests, http.StatusBadGateway,
-			http.StatusServiceUnavailable, http.StatusGatewayTimeout)
-		if !transient || attempt == sourceAttempts {
+		if !mayPass(err) || attempt == sourceAttempts {
 			return s.explain(path, err)
 		}
 		cli.Pause(ctx, sourceBackoff<<(attempt-1)) // the next request reports an interruption
 	}
+}
+
+// mayPass includes the status 500, which Confluent's registry gives for a timeout of its store.
+func mayPass(err error) bool {
+	cutOff := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
+	return cutOff || hasStatus(err, http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusInternalServerError,
+		http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout)
 }
 
 func (s *schemaSource) explain(path string, err error) error {
@@ -107,7 +115,7 @@ func (s *schemaSource) getOptional(ctx context.Context, path string, query url.V
 var withDeleted = url.Values{"deleted": {"true"}}
 
 func (s *schemaSource) read(ctx context.Context) error {
-	if err := s.listSubjects(ctx, url.Values{"deleted": {"true"}}, s.get); err != nil {
+	if err := s.listSubjects(ctx, withDeleted, s.get); err != nil {
 		return err
 	}
 	// Some registries list other contexts only on request. Those without contexts take the prefix literally.
@@ -127,28 +135,40 @@ func (s *schemaSource) read(ctx context.Context) error {
 	return s.readContexts(ctx)
 }
 
-// listSubjects adds to s.subjects. A registry may cap a list without saying so, so it asks for
+// sourceGetter is get or getOptional.
+type sourceGetter func(ctx context.Context, path string, query url.Values, into any) error
+
+// listAll returns a whole list, sorted. A registry may cap a list without saying so, so it asks for
 // further pages. One that ignores the offset repeats the first.
-func (s *schemaSource) listSubjects(ctx context.Context, query url.Values,
-	get func(context.Context, string, url.Values, any) error) error {
-	var listed []string
-	for {
-		var page []string
-		if err := get(ctx, "/subjects", query, &page); err != nil {
-			return err
+func listAll[T cmp.Ordered](ctx context.Context, s *schemaSource, path string, query url.Values, get sourceGetter) ([]T, error) {
+	paged := url.Values{}
+	maps.Copy(paged, query)
+	listed := map[T]bool{}
+	for offset := 0; ; {
+		var page []T
+		if err := get(ctx, path, paged, &page); err != nil {
+			return nil, err
 		}
-		if len(page) == 0 || slices.Contains(listed, page[0]) {
-			s.subjects = append(s.subjects, page...)
-			break
+		known := len(listed)
+		for _, entry := range page {
+			listed[entry] = true
 		}
-		listed = append(listed, page...)
-		query.Set("offset", strconv.Itoa(len(listed)))
+		if len(listed) == known {
+			return slices.Sorted(maps.Keys(listed)), nil
+		}
+		offset += len(page)
+		paged.Set("offset", strconv.Itoa(offset))
 		get = s.getOptional // it may reject the parameter
 	}
+}
+
+// listSubjects adds to s.subjects.
+func (s *schemaSource) listSubjects(ctx context.Context, query url.Values, get sourceGetter) error {
+	listed, err := listAll[string](ctx, s, "/subjects", query, get)
 	s.subjects = append(s.subjects, listed...)
 	slices.Sort(s.subjects)
 	s.subjects = slices.Compact(s.subjects)
-	return nil
+	return err
 }
 
 // readSubjects owns its goroutines. Each writes only the elements of the subjects that it reads.
@@ -181,14 +201,22 @@ func (s *schemaSource) readSubjects(ctx context.Context) error {
 // readVersions tells soft-deleted versions by the two lists, since few registries mark them.
 func (s *schemaSource) readVersions(ctx context.Context, subject string) ([]catalog.CopiedVersion, error) {
 	path := "/subjects/" + url.PathEscape(subject) + "/versions"
-	var all, live []int
-	if err := s.get(ctx, path, withDeleted, &all); err != nil {
+	// It is read before the lists, so a version that is registered meanwhile does not seem to be missing.
+	var latest struct{ Version int }
+	if err := s.getOptional(ctx, path+"/latest", nil, &latest); err != nil {
 		return nil, err
 	}
-	if err := s.get(ctx, path, nil, &live); err != nil && !hasStatus(err, http.StatusNotFound) {
+	all, err := listAll[int](ctx, s, path, withDeleted, s.get)
+	if err != nil {
 		return nil, err
 	}
-	slices.Sort(all)
+	live, err := listAll[int](ctx, s, path, nil, s.get)
+	if err != nil && !hasStatus(err, http.StatusNotFound) {
+		return nil, err
+	}
+	if latest.Version > 0 && !slices.Contains(all, latest.Version) {
+		return nil, fmt.Errorf("%s%s is incomplete: it lacks the latest version, %d", s.name, path, latest.Version)
+	}
 	versions := make([]catalog.CopiedVersion, len(all))
 	for i, number := range all {
 		v, err := s.readVersion(ctx, subject, number)

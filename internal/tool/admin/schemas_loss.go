@@ -21,6 +21,10 @@ func acceptSchemaLoss(c *cli.Call) error {
 	if err := c.Args.Require("bootstrap-server"); err != nil {
 		return err
 	}
+	if c.DryRun() { // brokers know no dry run of this request, so none is sent
+		c.Would("end the problem schemas-lost, if barnabas status reports it")
+		return c.EndDryRun(nil)
+	}
 	if err := c.Confirm("Records with the ids of lost schemas stay unreadable."); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@
 package registry
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -132,4 +133,53 @@ func TestCopyBringsImportsThatItsLoginMayNotList(t *testing.T) {
 	target.run(`GET /subjects/money/versions/1 => {"id":1}`)
 
 	fixture.Lacks(t, user.Fails("schemas copy --from http://127.0.0.1:"+real.FreePort(t), "--from"), "--bootstrap-server")
+}
+
+// frozen responds as Confluent's registry does under READONLY_OVERRIDE. It lists one version at a time,
+// has a rule that encrypts, and fails once.
+func frozen(t *testing.T, registry string, ignoresOffset bool) string {
+	target, err := url.Parse(registry)
+	must(t, err)
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	var requests atomic.Int64
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case requests.Add(1) == 3:
+			w.WriteHeader(http.StatusInternalServerError)
+		case strings.HasPrefix(r.URL.Path, "/mode"):
+			fmt.Fprint(w, `{"mode":"READONLY_OVERRIDE"}`)
+		case r.URL.Path == "/subjects/cards/versions/1":
+			fmt.Fprint(w, `{"version":1,"id":3,"schema":"\"string\"","ruleSet":{"domainRules":[{"name":"pii","type":"ENCRYPT"}]}}`)
+		case strings.HasSuffix(r.URL.Path, "/versions"):
+			if ignoresOffset {
+				r.URL.RawQuery = ""
+			}
+			r.URL.RawQuery += "&limit=1"
+			proxy.ServeHTTP(w, r)
+		default:
+			proxy.ServeHTTP(w, r)
+		}
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func TestCopyOfAFrozenRegistryIsWholeAndWritable(t *testing.T) {
+	t.Parallel()
+	_, source := start(t)
+	c, target := start(t)
+	user := fixture.UserOf(t, c.Addrs()[0])
+	source.run(`
+		PUT /config {"compatibility":"NONE"} => {}
+		POST /subjects/orders/versions {"schema":<a>} => {"id":1}
+		POST /subjects/orders/versions {"schema":<b>} => {"id":2}
+		POST /subjects/cards/versions {"schema":<c>} => {"id":3}`)
+	target.run(`PUT /mode/cards {"mode":"READONLY"} => {}`)
+	const cutOver = "schemas copy --cutover --from "
+	user.Fails(cutOver+frozen(t, source.url, true), "nothing was copied", "lacks the latest version, 2")
+	fixture.Contains(t, user.Run(cutOver+frozen(t, source.url, false)), "ENCRYPT rules of cards are not copied", "modes are not copied")
+	target.run(`
+		GET /subjects/orders/versions => [1,2]
+		GET /mode/cards => {"mode":"READONLY"}
+		POST /subjects/orders/versions {"schema":<d>} => {"id":4}`)
 }
