@@ -1,6 +1,7 @@
 package declare
 
 import (
+	"cmp"
 	"context"
 	"crypto/pbkdf2"
 	"crypto/rand"
@@ -21,9 +22,11 @@ import (
 var mechanisms = map[string]int8{spec.SHA256: 1, spec.SHA512: 2}
 
 func (c Cluster) readAccess(ctx context.Context, s *spec.Spec, policy Policy, current *state) (err error) {
-	if len(s.Quotas) > 0 {
+	if len(s.Quotas)+len(s.Users) > 0 {
 		current.quotas, err = c.quotas(ctx)
-		if err != nil {
+		// Whoever manages only users needs no right to see quotas.
+		current.quotasHidden = len(s.Quotas) == 0 && isDenied(err)
+		if err != nil && !current.quotasHidden {
 			return err
 		}
 	}
@@ -130,6 +133,9 @@ func (c Cluster) acls(ctx context.Context) (map[spec.Binding]bool, error) {
 	return bindings, nil
 }
 
+// emptyName keeps the quota of a user's clients without an id apart from the user's own.
+const emptyName = "\x00"
+
 // entityParts has the fields of an entity under Kafka's names.
 func entityParts(e *spec.Entity) map[string]*string {
 	return map[string]*string{"user": &e.User, "client-id": &e.ClientID, "ip": &e.IP}
@@ -153,7 +159,7 @@ func (c Cluster) quotas(ctx context.Context) (map[spec.Entity]map[string]string,
 			}
 			*field = spec.Default
 			if part.Name != nil {
-				*field = *part.Name
+				*field = cmp.Or(*part.Name, emptyName)
 			}
 		}
 		for _, limit := range entry.Values {

@@ -7,20 +7,20 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"barnabas/internal/config"
 	"barnabas/internal/declare/spec"
-	"barnabas/internal/schema"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/sr"
 )
 
 // Sections are the parts of an export, under their keys in the file.
 var Sections = []string{"cluster", "topics", "groups", "users", "acls", "quotas", "schemas"}
 
-// Export describes sections of a cluster without its secrets. Applying the result changes nothing.
+// Export describes sections of a cluster without its secrets. Applying the result changes nothing,
+// and gives an empty cluster the same export.
 // If a section cannot be read it fails, so that a part is never taken for the whole.
 func Export(ctx context.Context, c Cluster, sections []string) (*spec.Spec, error) {
 	exporters := map[string]func(context.Context, *spec.Spec) error{
@@ -51,11 +51,14 @@ func configOf(values map[string]string) spec.Config {
 
 func (c Cluster) exportDefaults(ctx context.Context, s *spec.Spec) error {
 	values, err := c.defaults(ctx)
+	for key, value := range values { // brokers describe these as they were typed
+		values[key] = spec.Normalize(key, value)
+	}
 	s.Defaults = configOf(values)
 	for _, key := range slices.Sorted(maps.Keys(s.Defaults)) {
 		if !config.IsSafeToShow(key, values[key]) {
 			delete(s.Defaults, key)
-			s.Notes = append(s.Notes, fmt.Sprintf("the cluster's %s is left out, because it may hold a secret", key))
+			s.Notef("the cluster's %s is left out, because it may hold a secret", key)
 		}
 	}
 	return err
@@ -92,11 +95,11 @@ func (c Cluster) exportTopics(ctx context.Context, s *spec.Spec) error {
 		topic := spec.Topic{Name: name, Partitions: t.partitions, Config: configOf(t.own)}
 		switch {
 		case onlyTopics && t.underReplicated:
-			s.Notes = append(s.Notes, fmt.Sprintf("topic %s has no replicationFactor, because it may be moving", name))
+			s.Notef("topic %s has no replicationFactor, because it may be moving", name)
 		case t.hasFactor(t.most):
 			topic.Factor = t.most
 		default:
-			s.Notes = append(s.Notes, fmt.Sprintf("topic %s has no replicationFactor, because its partitions differ", name))
+			s.Notef("topic %s has no replicationFactor, because its partitions differ", name)
 		}
 		s.Topics = append(s.Topics, topic)
 	}
@@ -148,7 +151,11 @@ func (c Cluster) exportACLs(ctx context.Context, s *spec.Spec) error {
 		return nil
 	}
 	for _, binding := range sortedBindings(bindings) {
-		s.ACLs = append(s.ACLs, spec.ACL{Binding: binding})
+		if binding.Declarable() {
+			s.ACLs = append(s.ACLs, spec.ACL{Binding: binding})
+		} else {
+			s.Notef("the ACL %q is left out, because a part of it is empty or invalid", binding)
+		}
 	}
 	return err
 }
@@ -157,64 +164,11 @@ func (c Cluster) exportQuotas(ctx context.Context, s *spec.Spec) error {
 	quotas, err := c.quotas(ctx)
 	byName := func(a, b spec.Entity) int { return cmp.Compare(a.String(), b.String()) }
 	for _, entity := range slices.SortedFunc(maps.Keys(quotas), byName) {
+		if strings.Contains(entity.String(), emptyName) {
+			s.Notef("a quota for an empty user name or client id is left out")
+			continue
+		}
 		s.Quotas = append(s.Quotas, spec.Quota{Entity: entity, Limits: configOf(quotas[entity])})
 	}
 	return err
-}
-
-func (c Cluster) exportSchemas(ctx context.Context, s *spec.Spec) error {
-	client, err := c.Registry(ctx)
-	if errors.Is(err, ErrNoRegistry) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	subjects, err := client.Subjects(sr.WithParams(ctx, allContexts))
-	if err != nil {
-		return err
-	}
-	slices.Sort(subjects)
-	for _, subject := range append([]string{""}, subjects...) {
-		level, err := levelOf(ctx, client, subject)
-		if err != nil {
-			return err
-		}
-		isDefault := subject == "" && level == sr.CompatBackward.String()
-		if level != "" && !isDefault {
-			s.Levels = append(s.Levels, spec.Level{Subject: subject, Level: level})
-		}
-	}
-	hasGaps := map[string]bool{}
-	for _, subject := range subjects {
-		versions, err := client.Schemas(ctx, subject)
-		if err != nil {
-			return fmt.Errorf("subject %s: %w", subject, err)
-		}
-		for _, version := range versions {
-			hasGaps[subject] = hasGaps[subject] || version.Version > len(versions)
-			exported := &spec.Schema{Subject: subject, Format: schema.Format(version.Type.String()), Text: version.Schema.Schema}
-			for _, r := range version.References {
-				exported.References = append(exported.References, spec.Reference{Name: r.Name, Subject: r.Subject, Version: r.Version})
-			}
-			s.Schemas = append(s.Schemas, exported)
-		}
-	}
-	noteRenumbering(s, hasGaps)
-	return nil
-}
-
-// noteRenumbering warns of references that would name another schema in a new registry, which
-// numbers the versions of a subject without gaps.
-func noteRenumbering(s *spec.Spec, hasGaps map[string]bool) {
-	for _, exported := range s.Schemas {
-		for _, r := range exported.References {
-			subject := exported.SubjectOf(r)
-			if hasGaps[subject] {
-				hasGaps[subject] = false
-				s.Notes = append(s.Notes, fmt.Sprintf("subject %s has deleted versions, so in another registry the references "+
-					"to it would name other versions; barnabas schemas copy keeps the numbers", subject))
-			}
-		}
-	}
 }

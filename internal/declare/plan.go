@@ -1,7 +1,6 @@
 package declare
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -109,13 +108,11 @@ func newPlan(s *spec.Spec, current *state, policy Policy) (*Plan, spec.Errors) {
 		step := Step{Action: ConfigureGroup, Name: group.Name, at: group.At}
 		p.planProperties(step, "group "+group.Name, group.Config, current.groups[group.Name])
 	}
-	for _, quota := range s.Quotas {
-		step := Step{Action: SetQuota, Name: quota.Entity.String(), at: quota.At, entity: quota.Entity}
-		p.planProperties(step, "the quota of "+step.Name, quota.Limits, current.quotas[quota.Entity])
-	}
+	users := slices.Concat(s.Users, s.FormerUsers)
+	p.planQuotas(s.Quotas, users)
 	p.planSchemas(s)
-	p.planACLs(s)
-	for _, user := range s.Users {
+	p.planACLs(s.ACLs, users)
+	for _, user := range users {
 		p.planUser(user)
 	}
 	p.protectCaller()
@@ -176,47 +173,5 @@ func (p *planner) addChange(step Step, current map[string]string) {
 	if len(changes) > 0 {
 		step.Detail = strings.Join(changes, ", ")
 		p.Steps = append(p.Steps, step)
-	}
-}
-
-func (p *planner) planSchemas(s *spec.Spec) {
-	for _, level := range s.Levels {
-		current := p.state.levels[level.Subject]
-		exists := current != "" || p.state.subjects[level.Subject]
-		if level.Subject == "" {
-			exists = len(p.state.subjects) > 0 // the registry always has a level
-		}
-		if current == level.Level || (p.policy.CreateOnly && exists) {
-			continue
-		}
-		name := cmp.Or(level.Subject, "the registry")
-		p.Steps = append(p.Steps, Step{Action: SetLevel, Name: name, Detail: level.Level, at: level.At, level: level})
-	}
-	// A version that was added to an existing subject would become its latest, and so undo a change.
-	for _, schema := range s.Schemas {
-		isChange := p.policy.CreateOnly && p.state.subjects[schema.Subject]
-		if p.state.versions[schema] == 0 && !isChange {
-			step := Step{Action: RegisterSchema, Name: schema.Subject, Detail: schema.Format.Title(), at: schema.At}
-			step.schema = schema
-			p.Steps = append(p.Steps, step)
-		}
-	}
-	if !p.policy.CreateOnly {
-		p.noteLaterVersions(s.Schemas)
-	}
-}
-
-// noteLaterVersions is for a file that went back to an earlier schema, which a registry cannot do.
-func (p *planner) noteLaterVersions(schemas []*spec.Schema) {
-	last := map[string]int{}
-	for _, schema := range schemas {
-		last[schema.Subject] = p.state.versions[schema]
-	}
-	for _, subject := range slices.Sorted(maps.Keys(last)) {
-		version := last[subject]
-		if version > 0 && version < p.state.latest[subject] {
-			p.notef("the files end with version %d of subject %s, whose latest stays version %d",
-				version, subject, p.state.latest[subject])
-		}
 	}
 }

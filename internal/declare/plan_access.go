@@ -11,15 +11,38 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func (p *planner) planACLs(s *spec.Spec) {
+// planQuotas takes a user for whom no file has a quota to be declared without limits.
+func (p *planner) planQuotas(quotas []spec.Quota, users []spec.User) {
+	declared := map[spec.Entity]bool{}
+	for _, quota := range quotas {
+		declared[quota.Entity] = true
+		p.planQuota(quota)
+	}
+	for _, user := range users {
+		entity := spec.Entity{User: user.Name}
+		if !declared[entity] && user.Name != spec.Default {
+			p.planQuota(spec.Quota{Entity: entity, At: user.At})
+		}
+	}
+	if p.state.quotasHidden && p.policy.Prune {
+		p.notef("the users' quotas were not pruned, which takes DescribeConfigs and AlterConfigs on the cluster")
+	}
+}
+
+func (p *planner) planQuota(quota spec.Quota) {
+	step := Step{Action: SetQuota, Name: quota.Entity.String(), at: quota.At, entity: quota.Entity}
+	p.planProperties(step, "the quota of "+step.Name, quota.Limits, p.state.quotas[quota.Entity])
+}
+
+func (p *planner) planACLs(acls []spec.ACL, users []spec.User) {
 	// named has the principals whose ACLs the files are taken to list in full.
 	named := map[string]spec.Position{}
-	for _, user := range s.Users {
+	for _, user := range users {
 		named["User:"+user.Name] = user.At
 	}
 	declared := map[spec.Binding]bool{}
 	var denials, ofAdmins, ofOthers []Step
-	for _, acl := range s.ACLs {
+	for _, acl := range acls {
 		declared[acl.Binding] = true
 		named[acl.Principal] = acl.At
 		if p.state.acls[acl.Binding] {

@@ -48,6 +48,11 @@ func sampleState() *state {
 	}
 }
 
+func kafkaUser(authentication string) string {
+	return "{apiVersion: kafka.strimzi.io/v1, kind: KafkaUser, metadata: {name: known}, spec: {authentication: {type: " +
+		authentication + "}}}\n---\n"
+}
+
 func TestPlans(t *testing.T) {
 	const uncheckedUser = "users: [{name: unchecked, password: p, mechanisms: [SCRAM-SHA-512]}]"
 	loss := Policy{AllowRecordLoss: true}
@@ -98,9 +103,14 @@ func TestPlans(t *testing.T) {
 		{movesOps, asOps, []string{"change password", "add ACL", "add ACL", "remove ACL", "! no safe order", "# new password"}},
 		{"cluster: {config: {log.retention.msx: 5}}", loss, []string{"configure cluster", "! unknown broker property"}},
 		{"cluster: {config: {of.a.later.kafka: 5, listener.name.a.max.connections: 5}}", Policy{}, []string{"configure cluster"}},
-		{"users: [{name: known, password: p}]", Policy{ResetPasswords: true}, []string{"# allow User:known read"}},
+		{"users: [{name: known, password: p}]", Policy{ResetPasswords: true}, []string{"# producer_byte_rate", "# allow User:known read"}},
+		{kafkaUser("tls"), prune, []string{"remove producer_byte_rate", "remove ACL", "remove credential", "remove credential"}},
+		{kafkaUser("tls"), Policy{}, []string{"# producer_byte_rate", "# the ACL", "# SCRAM-SHA-256", "# SCRAM-SHA-512"}},
+		{kafkaUser("tls") + "users: [{name: known, quotas: {producerByteRate: 5}}]", prune, []string{"remove ACL"}},
+		{kafkaUser("scram-sha-512"), prune, []string{"remove producer_byte_rate", "remove ACL", "known: SCRAM-SHA-256"}},
+		{"schemas: [{subject: a, schema: x, unchecked: true}]", Policy{}, []string{"a: NONE", "register", "a: inherited"}},
 		{"users: [{name: known, acls: [{resource: {type: topic, name: new}, operations: read}]}]", prune,
-			[]string{"add ACL: allow User:known read on topic new", "remove ACL: allow User:known read on topic old"}},
+			[]string{"set quota", "add ACL: allow User:known read on topic new", "remove ACL: allow User:known read on topic old"}},
 		{"users: [{name: changed, password: p}]", Policy{}, []string{"changed: SCRAM-SHA-512", "changed: SCRAM-SHA-256"}},
 		{uncheckedUser, Policy{}, []string{"# was not checked"}},
 		{uncheckedUser, Policy{ResetPasswords: true}, []string{"change password"}},

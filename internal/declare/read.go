@@ -203,7 +203,9 @@ func (c Cluster) readDefaults(ctx context.Context, s *spec.Spec, policy Policy, 
 	if err != nil {
 		return err
 	}
-	current.hasTopics = slices.ContainsFunc(metadata.Topics, func(t kmsg.MetadataResponseTopic) bool { return !t.IsInternal })
+	current.hasTopics = slices.ContainsFunc(metadata.Topics, func(t kmsg.MetadataResponseTopic) bool {
+		return !t.IsInternal && !spec.IsInternal(*t.Topic)
+	})
 	current.defaults, err = c.defaults(ctx)
 	if err != nil || policy.CreateOnly || len(UnknownDefaults(s.Defaults)) == 0 || current.brokers == 0 {
 		return err

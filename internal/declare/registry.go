@@ -48,7 +48,7 @@ func (c Cluster) readRegistry(ctx context.Context, s *spec.Spec, _ Policy, curre
 		current.subjects[subject] = true
 	}
 	current.levels = map[string]string{}
-	for _, level := range s.Levels {
+	for _, level := range declaredLevels(s) {
 		current.levels[level.Subject], err = levelOf(ctx, client, level.Subject)
 		if err != nil {
 			return err
@@ -92,6 +92,10 @@ func levelOf(ctx context.Context, client *sr.Client, subject string) (string, er
 
 // lookUp records the version of a schema, if it is registered. existing are the versions of its subject.
 func (r registry) lookUp(ctx context.Context, declared *spec.Schema, existing []sr.SubjectSchema) error {
+	if i := slices.IndexFunc(existing, func(v sr.SubjectSchema) bool { return r.isExportOf(declared, v) }); i >= 0 {
+		r.versions[declared] = existing[i].Version
+		return nil
+	}
 	request, complete, err := r.resolve(ctx, declared)
 	if err != nil || !complete {
 		return err
@@ -111,6 +115,16 @@ func (r registry) lookUp(ctx context.Context, declared *spec.Schema, existing []
 	}
 	r.versions[declared] = found.Version
 	return err
+}
+
+// isExportOf reports whether a declared schema is a stored one as Export writes it, with references
+// that count the versions in the file.
+func (r registry) isExportOf(declared *spec.Schema, stored sr.SubjectSchema) bool {
+	same := func(a spec.Reference, b sr.SchemaReference) bool {
+		return b == sr.SchemaReference{Name: a.Name, Subject: a.Subject, Version: r.versions[a.Listed]}
+	}
+	sameText := stored.Schema.Schema == declared.Text && stored.Type.String() == string(declared.Format)
+	return sameText && slices.EqualFunc(declared.References, stored.References, same)
 }
 
 // resolve returns a schema as requests state it. It is not complete while one that it refers to is missing.
@@ -218,6 +232,9 @@ func (c Cluster) changeRegistry(ctx context.Context, steps []Step, current *stat
 }
 
 func (r registry) setLevel(ctx context.Context, level spec.Level) error {
+	if level.Level == "" {
+		return r.client.ResetCompatibility(ctx, level.Subject)[0].Err
+	}
 	var request sr.SetCompatibility
 	if err := request.Level.UnmarshalText([]byte(level.Level)); err != nil {
 		return err

@@ -17,6 +17,8 @@ type state struct {
 	groups  map[string]map[string]string
 	quotas  map[spec.Entity]map[string]string
 	acls    map[spec.Binding]bool
+	// quotasHidden is set if this client may not list the quotas.
+	quotasHidden bool
 	// mayAllowEveryone is false if a resource without ACLs is known to be closed.
 	mayAllowEveryone bool
 	// credentials has, by user and mechanism, the result of a login with the declared password.

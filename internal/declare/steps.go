@@ -6,7 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
+	"slices"
+	"strings"
 
+	"barnabas/internal/config"
 	"barnabas/internal/declare/spec"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -46,7 +50,7 @@ func maySendTogether(a, b Step) bool { return a.Action == b.Action && a.phase ==
 // validate has the brokers check the steps, since only they know which configs they take.
 func (c Cluster) validate(ctx context.Context, steps []Step, current *state) error {
 	var faults spec.Errors
-	for batch := range batches(steps) {
+	for batch := range batches(withNewDefaults(steps)) {
 		errs, err := c.alter(ctx, batch, true)
 		if err != nil {
 			return err
@@ -54,6 +58,29 @@ func (c Cluster) validate(ctx context.Context, steps []Step, current *state) err
 		faults = append(faults, faultsOf(batch, errs)...)
 	}
 	return append(faults, c.checkSchemas(ctx, steps, current)...).Err()
+}
+
+// withNewDefaults returns steps in which new topics have the cleanup settings that they will inherit
+// from the plan. Brokers would otherwise check a topic's own, such as a local retention, against the old ones.
+func withNewDefaults(steps []Step) []Step {
+	steps = slices.Clone(steps)
+	inherited := spec.Config{}
+	for i, step := range steps {
+		switch step.Action {
+		case SetDefaults:
+			for _, property := range config.TopicDefinitions() {
+				setting, isSet := step.set[property.BrokerKey]
+				isOfCleanup := property.Name == cleanupPolicy || strings.Contains(property.Name, "retention.") || onlyForCompaction(property.Name)
+				if isSet && isOfCleanup {
+					inherited[property.Name] = setting
+				}
+			}
+		case CreateTopic:
+			steps[i].set = maps.Clone(inherited)
+			maps.Copy(steps[i].set, step.set)
+		}
+	}
+	return steps
 }
 
 // run stops after the first batch in which a step fails, so that nothing is removed unless all that

@@ -75,7 +75,7 @@ var decisions = []string{
 	"internal/cut/cut.go", "internal/cut/assemble.go",
 	"internal/storage/manifest/plan.go",
 	"internal/declare/plan.go", "internal/declare/plan_topics.go", "internal/declare/plan_access.go",
-	"internal/declare/order.go", "internal/declare/order_topics.go", "internal/declare/order_logins.go",
+	"internal/declare/plan_schemas.go", "internal/declare/order.go", "internal/declare/order_topics.go", "internal/declare/order_logins.go",
 }
 
 // notInDecisions are the imports that decision code must not have. log/slog is

@@ -85,15 +85,16 @@ func readResource(rule *object) (b Binding) {
 	if kind := o.required("type"); kind != "" {
 		b.Resource = constant(o, "type", kind, resourceTypes)
 	}
+	b.Pattern = kmsg.ACLResourcePatternTypeLiteral
 	if b.Resource == kmsg.ACLResourceTypeCluster {
-		b.Name = cmp.Or(o.text("name"), clusterName)
-		if b.Name != clusterName {
-			o.failf("name", "the cluster's name in an ACL is always %s", clusterName)
+		b.Name = clusterName
+		if name := o.peek("name"); name != "" && name != clusterName { // Strimzi ignores it too
+			o.l.notef(o.position("name"), "the name %q is ignored: an ACL always calls its own cluster %s", name, clusterName)
+			return b
 		}
 	} else {
 		b.Name = o.required("name")
 	}
-	b.Pattern = kmsg.ACLResourcePatternTypeLiteral
 	if strings.HasPrefix(o.choice("patternType", "literal", "prefixed", "prefix"), "prefix") {
 		b.Pattern = kmsg.ACLResourcePatternTypePrefixed
 	}
@@ -104,4 +105,11 @@ func readResource(rule *object) (b Binding) {
 			"for a prefix, leave it out and set patternType: prefixed", b.Name)
 	}
 	return b
+}
+
+// Declarable reports whether a file can have the binding. Brokers store some that Load takes for mistakes.
+func (b Binding) Declarable() bool {
+	kind, name, _ := strings.Cut(b.Principal, ":")
+	misnamesCluster := b.Resource == kmsg.ACLResourceTypeCluster && b.Name != clusterName
+	return !slices.Contains([]string{kind, name, b.Host, b.Name}, "") && !misnamesCluster
 }

@@ -21,6 +21,9 @@ import (
 // SecretsVariable names the directory of Secrets if [Sources] does not.
 const SecretsVariable = "BARNABAS_SECRETS_DIR"
 
+// ClusterVariable selects a Strimzi cluster if [Sources] does not.
+const ClusterVariable = "BARNABAS_STRIMZI_CLUSTER"
+
 const (
 	maxFileSize   = 64 << 20
 	standardInput = "standard input"
@@ -33,6 +36,8 @@ type Sources struct {
 	Stdin io.Reader // optional
 	// Secrets is a directory that has the key K of the Kubernetes Secret S in the file S/K.
 	Secrets string
+	// Cluster, as NAME or NAMESPACE/NAME, leaves out the resources of other Strimzi clusters.
+	Cluster string
 }
 
 // loader is the state of one Load.
@@ -43,11 +48,18 @@ type loader struct {
 	file string // being read
 	// visits counts the nodes read, which aliases can multiply.
 	visits int
+	// nodes is the estimated size of the files so far.
+	nodes int
 	// declared has the position of everything that may be declared only once.
 	declared map[string]Position
 	bindings map[Binding]bool
-	secrets  map[secretKey]string // from documents of the kind Secret
+	secrets  map[string][]secretDocument // by name
 	wanted   []wantedSecret
+
+	owners []ownedKind
+	// kafkaUsers and unmanagedUsers are by the name in the principal.
+	kafkaUsers     map[string]owner
+	unmanagedUsers map[string]bool
 }
 
 // Load reads files. The error is of the type [Errors].
@@ -55,19 +67,29 @@ func Load(from Sources) (*Spec, error) {
 	if from.Secrets == "" {
 		from.Secrets = os.Getenv(SecretsVariable)
 	}
+	if from.Cluster == "" {
+		from.Cluster = os.Getenv(ClusterVariable)
+	}
 	l := &loader{
 		Sources:  from,
 		spec:     Spec{Defaults: Config{}},
 		declared: map[string]Position{},
 		bindings: map[Binding]bool{},
-		secrets:  map[secretKey]string{},
+		secrets:  map[string][]secretDocument{},
+
+		kafkaUsers:     map[string]owner{},
+		unmanagedUsers: map[string]bool{},
 	}
 	for _, path := range from.Paths {
 		for _, file := range l.expand(path) {
 			l.readFile(file)
 		}
 	}
+	if faults := l.checkOneCluster(); len(faults) > 0 { // it comes first, since it may explain the others
+		return nil, append(faults, l.errs...)
+	}
 	l.resolveSecrets()
+	l.addFormerUsers()
 	if len(l.errs) == 0 {
 		l.orderSchemas()
 	}
@@ -139,6 +161,15 @@ func (l *loader) readFile(path string) {
 	}
 	if err != nil {
 		l.errs.Addf(Position{File: l.file}, "%w", withoutPath(err))
+		return
+	}
+	if isKustomization(path) {
+		l.notef(Position{File: path}, "the kustomization is skipped; to use its patches, apply the output of kubectl kustomize")
+		return
+	}
+	l.nodes += estimateNodes(data)
+	if l.nodes > maxNodes {
+		l.errs.Addf(Position{File: l.file}, "the files have more than %d keys and values; split them among several runs", maxNodes)
 		return
 	}
 	documents, err := parse(data)

@@ -110,7 +110,7 @@ func TestAFaultNamesItsLineAndNoPassword(t *testing.T) {
 		"quotas:\n- user: a\n  producerByteRate: 1MB\n":              ":3: producerByteRate must be a number",
 		"quotas:\n- producerByteRate: 1\n":                           ":2: a quota needs a user",
 		"schemas:\n- subject: a\n  file: absent.avsc\n":              ":3: absent.avsc: no such file",
-		strimzi + "kind: Kafka\n":                                    `:3: unsupported kind "Kafka"`,
+		strimzi + "kind: KafkaTopc\n":                                `:3: unsupported kind "KafkaTopc"`,
 		strimzi + "kind: KafkaTopic\nspec:\n  replicationFactor: 3":  `:5: unknown key "replicationFactor"`,
 
 		"topics:\n  - name: a\n  - name: b\n   partitions: 1\n  - name: c\n":       ":4: invalid YAML",

@@ -10,7 +10,7 @@ import (
 
 const (
 	// maxVisits stops a file whose aliases expand without limit.
-	maxVisits = 10_000_000
+	maxVisits = 2 * maxNodes
 	// maxMergeDepth stops a mapping that is merged into itself.
 	maxMergeDepth = 16
 )
@@ -156,6 +156,10 @@ func (o *object) objects(key, what string) (list []*object) {
 		o.failf(key, "%s must be a list, with a - before each entry", key)
 		return nil
 	}
+	if len(o.fields[key].value.Content) > maxEntries {
+		o.failf(key, "%s has more than %d entries; split them among several runs", key, maxEntries)
+		return nil
+	}
 	for _, node := range o.fields[key].value.Content {
 		list = append(list, o.l.mapping(node, what))
 	}
@@ -171,6 +175,15 @@ func (o *object) text(key string) string {
 	if ok && text == "" {
 		o.failf(key, "%s is empty", key)
 	}
+	return text
+}
+
+// peek is text for a key that may be empty.
+func (o *object) peek(key string) string {
+	if !o.has(key) || isNull(o.fields[key].value) {
+		return ""
+	}
+	text, _ := o.scalar(key, o.fields[key].value)
 	return text
 }
 

@@ -24,7 +24,7 @@ func (l *loader) readLevel(o *object, subject string) {
 }
 
 func (l *loader) readSchema(o *object) {
-	o.allow("subject", "file", "schema", "type", "references", "compatibility")
+	o.allow("subject", "file", "schema", "type", "references", "compatibility", "unchecked")
 	s := &Schema{Subject: o.required("subject"), At: o.at}
 	if s.Subject == "" {
 		return
@@ -39,6 +39,7 @@ func (l *loader) readSchema(o *object) {
 		})
 	}
 	s.Format = schema.Format(o.choice("type", "AVRO", "PROTOBUF", "JSON"))
+	s.Unchecked = o.choice("unchecked", "true", "false") == "true"
 	onlyLevel := o.has("compatibility") && !o.has("type") && !o.has("references")
 	switch {
 	case o.has("file") && o.has("schema"):
@@ -161,6 +162,9 @@ func (o *schemaOrder) place(s *Schema) {
 		}
 		if r.Version > 0 {
 			o.place(versions[min(r.Version, len(versions))-1])
+			if r.Version <= len(versions) {
+				r.Listed = versions[r.Version-1]
+			}
 			continue
 		}
 		r.Declared = cmp.Or(r.Declared, versions[len(versions)-1])
@@ -181,6 +185,7 @@ func (s *Schema) source(known map[*Schema]schema.Source) (schema.Source, bool) {
 		return source, true
 	}
 	source := schema.Source{Format: s.Format, Text: s.Text}
+	known[s] = source // ends a cycle, which an exported registry may have
 	for _, r := range s.References {
 		if r.Declared == nil {
 			return source, false

@@ -19,10 +19,18 @@ type Spec struct {
 	ACLs     []ACL
 	Quotas   []Quota
 	Levels   []Level
+	// FormerUsers are the principals that KafkaUsers had under another authentication, if they ever did.
+	// They are to have no credential, ACL or quota.
+	FormerUsers []User
 	// Schemas are in the order of registration: each comes after those that it refers to.
 	Schemas []*Schema
 	// Notes name what the files contain and Load has left out.
 	Notes []string
+}
+
+// Notef adds a note.
+func (s *Spec) Notef(format string, args ...any) {
+	s.Notes = append(s.Notes, fmt.Sprintf(format, args...))
 }
 
 // Position is where something is declared.
@@ -182,7 +190,9 @@ type Schema struct {
 	Format     schema.Format
 	Text       string
 	References []Reference
-	At         Position
+	// Unchecked is set for a version that need not be compatible with those before it.
+	Unchecked bool
+	At        Position
 }
 
 // Reference is a version of another subject, under the name by which a schema refers to it.
@@ -192,6 +202,8 @@ type Reference struct {
 	// Version is 0 for that of Declared, or without Declared for the latest.
 	Version  int
 	Declared *Schema
+	// Listed is the declared schema that would get Version in a new registry, if there is one.
+	Listed *Schema
 }
 
 // Error is a fault in what a file declares.

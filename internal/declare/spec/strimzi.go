@@ -2,57 +2,43 @@ package spec
 
 import (
 	"cmp"
-	"encoding/base64"
+	"maps"
 	"strings"
 )
-
-// readKubernetes reads a document as kubectl takes or prints it.
-func (l *loader) readKubernetes(o *object) {
-	kind := o.required("kind")
-	switch kind {
-	case "":
-	case "List", "KafkaTopicList", "KafkaUserList":
-		for _, item := range o.objects("items", "an item") {
-			if strings.HasSuffix(item.text("kind"), "List") {
-				item.failf("kind", "a list cannot contain a list")
-			} else {
-				l.readKubernetes(item)
-			}
-		}
-	case "Secret":
-		l.readSecret(o)
-	case "KafkaTopic", "KafkaUser":
-		l.readStrimzi(o, kind)
-	default:
-		o.failf("kind", "unsupported kind %.40q; expected KafkaTopic, KafkaUser, Secret or List", kind)
-	}
-}
 
 func (l *loader) readStrimzi(o *object, kind string) {
 	o.what = "a " + kind
 	o.allow("apiVersion", "kind", "metadata", "spec", "status")
-	if version := o.required("apiVersion"); version != "" && !strings.HasPrefix(version, "kafka.strimzi.io/") {
+	if version := o.required("apiVersion"); version != "" && !strings.HasPrefix(version, strimziGroup) {
 		o.failf("apiVersion", "unsupported apiVersion %.60q; expected kafka.strimzi.io/v1 or v1beta2", version)
 	}
 	o.need("metadata")
 	metadata := o.child("metadata")
 	name := metadata.required("name")
+	of := ownerOf(metadata)
+	if !l.selects(ownedKind{of, kind, o.at}) {
+		return
+	}
 	annotations := metadata.child("annotations")
 	unmanaged := annotations.text("strimzi.io/managed") == "false"
 	if unmanaged || annotations.text("strimzi.io/pause-reconciliation") == "true" {
 		l.notef(o.at, "%s %s is left out, as its annotation asks", kind, name)
+		if kind == "KafkaUser" {
+			l.unmanagedUsers[name] = true
+			l.unmanagedUsers["CN="+name] = true
+		}
 		return
 	}
 	spec := o.child("spec")
 	if kind == "KafkaUser" {
-		l.readKafkaUser(spec, name)
+		l.readKafkaUser(spec, name, of)
 		return
 	}
 	spec.allow("topicName", "partitions", "replicas", "config")
 	l.readTopic(spec, cmp.Or(spec.text("topicName"), name), "replicas")
 }
 
-func (l *loader) readKafkaUser(spec *object, name string) {
+func (l *loader) readKafkaUser(spec *object, name string, of owner) {
 	// template describes the Secret that Strimzi would generate.
 	spec.allow("authentication", "authorization", "quotas", "template")
 	user := User{Name: name, At: spec.at}
@@ -72,6 +58,7 @@ func (l *loader) readKafkaUser(spec *object, name string) {
 	case "tls-external":
 		user.Name = "CN=" + name
 	}
+	l.kafkaUsers[user.Name] = of
 	l.addUser(user, secret)
 
 	authorization := spec.child("authorization")
@@ -89,23 +76,26 @@ func secretKeyRef(password *object) *object {
 	return source.child("secretKeyRef")
 }
 
-// readSecret keeps the values of a Secret, in case a user's password is among them.
-func (l *loader) readSecret(o *object) {
-	o.need("metadata")
-	name := o.child("metadata").required("name")
-	if name == "" || !l.once("Secret "+name, o.at) {
-		return
+// addFormerUsers adds the other principal of each KafkaUser. Strimzi manages both NAME and CN=NAME, so
+// that a change of the authentication leaves nothing of the old one.
+func (l *loader) addFormerUsers() {
+	named := maps.Clone(l.unmanagedUsers)
+	for _, user := range l.spec.Users {
+		named[user.Name] = true
 	}
-	encoded := o.child("data")
-	for _, key := range encoded.keys {
-		value, err := base64.StdEncoding.DecodeString(strings.Join(encoded.texts(key), ""))
-		if err != nil {
-			encoded.failf(key, "the value of %s is not base64", key)
+	for _, acl := range l.spec.ACLs {
+		named[strings.TrimPrefix(acl.Principal, "User:")] = true
+	}
+	for _, quota := range l.spec.Quotas {
+		named[quota.Entity.User] = true
+	}
+	for _, user := range l.spec.Users {
+		other, hasCertificate := strings.CutPrefix(user.Name, "CN=")
+		if !hasCertificate {
+			other = "CN=" + user.Name
 		}
-		l.secrets[secretKey{name, key}] = string(value)
-	}
-	plain := o.child("stringData")
-	for _, key := range plain.keys {
-		l.secrets[secretKey{name, key}] = strings.Join(plain.texts(key), "")
+		if _, isKafkaUser := l.kafkaUsers[user.Name]; isKafkaUser && !named[other] {
+			l.spec.FormerUsers = append(l.spec.FormerUsers, User{Name: other, At: user.At})
+		}
 	}
 }

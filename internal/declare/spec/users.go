@@ -3,9 +3,7 @@ package spec
 import (
 	"cmp"
 	"errors"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -13,17 +11,6 @@ import (
 )
 
 const maxPasswordSize = 64 << 10
-
-// secretKey names a value in a Kubernetes Secret.
-type secretKey struct{ secret, key string }
-
-// wantedSecret is a password that is looked up after all files are read, since any may have the Secret.
-type wantedSecret struct {
-	secretKey
-	user int // index in Spec.Users
-	// optional is set for the Secret named after the user, which the file did not ask for.
-	optional bool
-}
 
 func (l *loader) readUser(o *object) {
 	sources := []string{"password", "passwordEnv", "passwordFile", "passwordSecret"}
@@ -101,15 +88,14 @@ func (l *loader) addUser(user User, secret *object) {
 	if user.Name == "" || !l.once("user "+user.Name, user.At) {
 		return
 	}
-	const defaultKey = "password" // as in the Secrets that Strimzi generates
 	index := len(l.spec.Users)
 	l.spec.Users = append(l.spec.Users, user)
 	if secret != nil {
 		secret.allow("name", "key", "optional")
-		key := secretKey{secret.required("name"), cmp.Or(secret.text("key"), defaultKey)}
+		key := secretKey{secret.required("name"), cmp.Or(secret.text("key"), generatedKey)}
 		l.wanted = append(l.wanted, wantedSecret{secretKey: key, user: index})
 	} else if user.Password == "" && len(user.Mechanisms) > 0 {
-		l.wanted = append(l.wanted, wantedSecret{secretKey{user.Name, defaultKey}, index, true})
+		l.wanted = append(l.wanted, wantedSecret{secretKey{user.Name, generatedKey}, index, true})
 	}
 }
 
@@ -121,31 +107,4 @@ func (l *loader) readAccess(withACLs, withQuotas *object, user string) {
 	if withQuotas.has("quotas") {
 		l.addQuota(withQuotas.child("quotas"), Entity{User: user})
 	}
-}
-
-func (l *loader) resolveSecrets() {
-	for _, wanted := range l.wanted {
-		user := &l.spec.Users[wanted.user]
-		password, err := l.lookUp(wanted.secretKey)
-		user.Password = password
-		switch missing := errors.Is(err, fs.ErrNotExist); {
-		case err == nil || wanted.secret == "" || (missing && wanted.optional):
-		case missing:
-			l.errs.Addf(user.At, "user %s: neither the files nor the directory of Secrets have the key %s of Secret %s",
-				user.Name, wanted.key, wanted.secret)
-		default:
-			l.errs.Addf(user.At, "user %s: key %s of Secret %s: %w", user.Name, wanted.key, wanted.secret, err)
-		}
-	}
-}
-
-func (l *loader) lookUp(key secretKey) (string, error) {
-	if password := strings.TrimRight(l.secrets[key], "\r\n"); password != "" {
-		return password, nil
-	}
-	path := filepath.Join(key.secret, key.key)
-	if l.Secrets == "" || !filepath.IsLocal(path) {
-		return "", fs.ErrNotExist
-	}
-	return readPasswordFile(filepath.Join(l.Secrets, path))
 }

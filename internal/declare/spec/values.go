@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"maps"
 	"math"
 	"math/big"
 	"regexp"
@@ -23,7 +24,7 @@ var definitions = sync.OnceValue(func() map[string]*config.Definition {
 })
 
 var decimal = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^[-+]?\d[\d_]{0,40}(\.\d{0,40})?([eE][-+]?\d{1,3})?$`)
+	return regexp.MustCompile(`^[-+]?(\d[\d_]{0,40}(\.\d{0,40})?|\.\d{1,40})([eE][-+]?\d{1,3})?$`)
 })
 
 func parseNumber(text string) (*big.Rat, bool) {
@@ -40,15 +41,35 @@ func plainNumber(text string) string {
 	if !ok || !n.IsInt() {
 		return text
 	}
+	if n.Num().IsInt64() {
+		return n.Num().String()
+	}
 	if rounded, _ := n.Float64(); rounded == math.MaxInt64 { // no float is exactly the largest long
 		return strconv.FormatInt(math.MaxInt64, 10)
 	}
-	return n.Num().String()
+	return strings.ReplaceAll(text, "_", "")
 }
 
 func isText(key string) bool {
 	d := definitions()[key]
 	return d != nil && d.Type == config.TypeString
+}
+
+// isDouble reports whether brokers round the value of a property or a quota's limit to a double.
+func isDouble(key string) bool {
+	if d := definitions()[key]; d != nil {
+		return d.Type == config.TypeDouble
+	}
+	return slices.Contains(slices.Collect(maps.Values(quotaNames)), key)
+}
+
+// Normalize returns the value of a property as Load reads it.
+func Normalize(key, value string) string {
+	value = strings.TrimSpace(value)
+	if isText(key) {
+		return value
+	}
+	return plainNumber(value)
 }
 
 // SameValue reports whether two texts are the same value of a property. A broker describes the
@@ -61,6 +82,12 @@ func SameValue(key, a, b string) bool {
 }
 
 func canonical(key, value string) string {
+	if isDouble(key) {
+		digits := strings.TrimRight(strings.TrimSpace(value), "dDfF") // Java allows these suffixes
+		if n, err := strconv.ParseFloat(digits, 64); err == nil {
+			return strconv.FormatFloat(n, 'g', -1, 64)
+		}
+	}
 	items := strings.Split(value, ",")
 	for i, item := range items {
 		item = strings.TrimSpace(item)
@@ -99,10 +126,7 @@ func (o *object) config() Config {
 			properties.failf(key, "%s is a secret, which cannot be read back and compared; set it with barnabas configs", key)
 			continue
 		}
-		value := strings.TrimSpace(strings.Join(properties.texts(key), ","))
-		if !isText(key) {
-			value = plainNumber(value)
-		}
+		value := Normalize(key, strings.Join(properties.texts(key), ","))
 		if config.IsFixedTopicDefault(key, value) { // it would never be read back, and so always differ
 			o.l.notef(properties.position(key), "%s is left out, because %s is its default", key, value)
 			continue

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
+	"unicode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.yaml.in/yaml/v3"
@@ -27,14 +29,14 @@ type clusterEntry struct {
 }
 
 type topicEntry struct {
-	Name       string         `yaml:"name" json:"name"`
+	Name       freeText       `yaml:"name" json:"name"`
 	Partitions int            `yaml:"partitions,omitempty" json:"partitions,omitempty"`
 	Factor     int            `yaml:"replicationFactor,omitempty" json:"replicationFactor,omitempty"`
 	Config     map[string]any `yaml:"config,omitempty" json:"config,omitempty"`
 }
 
 type userEntry struct {
-	Name       string   `yaml:"name" json:"name"`
+	Name       freeText `yaml:"name" json:"name"`
 	Mechanisms []string `yaml:"mechanisms,flow" json:"mechanisms"`
 }
 
@@ -47,23 +49,36 @@ type aclEntry struct {
 }
 
 type resourceEntry struct {
-	Type    string `yaml:"type" json:"type"`
-	Name    string `yaml:"name" json:"name"`
-	Pattern string `yaml:"patternType,omitempty" json:"patternType,omitempty"`
+	Type    string   `yaml:"type" json:"type"`
+	Name    freeText `yaml:"name" json:"name"`
+	Pattern string   `yaml:"patternType,omitempty" json:"patternType,omitempty"`
 }
 
 type schemaEntry struct {
-	Subject       string           `yaml:"subject" json:"subject"`
+	Subject       freeText         `yaml:"subject" json:"subject"`
 	Compatibility string           `yaml:"compatibility,omitempty" json:"compatibility,omitempty"`
 	Type          string           `yaml:"type,omitempty" json:"type,omitempty"`
+	Unchecked     bool             `yaml:"unchecked,omitempty" json:"unchecked,omitempty"`
 	References    []referenceEntry `yaml:"references,omitempty" json:"references,omitempty"`
-	Schema        string           `yaml:"schema,omitempty" json:"schema,omitempty"`
+	Schema        freeText         `yaml:"schema,omitempty" json:"schema,omitempty"`
 }
 
 type referenceEntry struct {
 	Name    string `yaml:"name" json:"name"`
 	Subject string `yaml:"subject" json:"subject"`
 	Version int    `yaml:"version,omitempty" json:"version,omitempty"`
+}
+
+// freeText is a string that may have any character.
+type freeText string
+
+// MarshalYAML quotes a text that begins with white space, for which the encoder may write a block
+// that cannot be read back.
+func (t freeText) MarshalYAML() (any, error) {
+	if strings.IndexFunc(string(t), unicode.IsSpace) == 0 {
+		return &yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: string(t)}, nil
+	}
+	return string(t), nil
 }
 
 // Write prints a Spec as a YAML file, without passwords.
@@ -89,13 +104,13 @@ func Document(s *Spec) any {
 		d.Cluster = &cluster
 	}
 	for _, t := range s.Topics {
-		d.Topics = append(d.Topics, topicEntry{t.Name, t.Partitions, t.Factor, configEntries(t.Config)})
+		d.Topics = append(d.Topics, topicEntry{freeText(t.Name), t.Partitions, t.Factor, configEntries(t.Config)})
 	}
 	for _, g := range s.Groups {
-		d.Groups = append(d.Groups, topicEntry{Name: g.Name, Config: configEntries(g.Config)})
+		d.Groups = append(d.Groups, topicEntry{Name: freeText(g.Name), Config: configEntries(g.Config)})
 	}
 	for _, u := range s.Users {
-		d.Users = append(d.Users, userEntry{u.Name, append([]string{}, u.Mechanisms...)})
+		d.Users = append(d.Users, userEntry{freeText(u.Name), append([]string{}, u.Mechanisms...)})
 	}
 	for _, q := range s.Quotas {
 		d.Quotas = append(d.Quotas, quotaEntry(q))
@@ -152,7 +167,7 @@ func aclEntries(acls []ACL) (entries []aclEntry) {
 }
 
 func ruleEntry(b Binding) aclEntry {
-	entry := aclEntry{Principal: b.Principal, Resource: resourceEntry{Type: word(b.Resource), Name: b.Name}}
+	entry := aclEntry{Principal: b.Principal, Resource: resourceEntry{Type: word(b.Resource), Name: freeText(b.Name)}}
 	if b.Pattern != kmsg.ACLResourcePatternTypeLiteral {
 		entry.Resource.Pattern = word(b.Pattern)
 	}
@@ -175,10 +190,11 @@ func schemaEntries(s *Spec) (entries []schemaEntry) {
 	}
 	for _, version := range s.Schemas {
 		entry := schemaEntry{
-			Subject:       version.Subject,
+			Subject:       freeText(version.Subject),
 			Compatibility: levels[version.Subject],
 			Type:          string(version.Format),
-			Schema:        version.Text,
+			Unchecked:     version.Unchecked,
+			Schema:        freeText(version.Text),
 		}
 		delete(levels, version.Subject)
 		for _, r := range version.References {
@@ -187,7 +203,7 @@ func schemaEntries(s *Spec) (entries []schemaEntry) {
 		entries = append(entries, entry)
 	}
 	for _, subject := range slices.Sorted(maps.Keys(levels)) {
-		entries = append(entries, schemaEntry{Subject: subject, Compatibility: levels[subject]})
+		entries = append(entries, schemaEntry{Subject: freeText(subject), Compatibility: levels[subject]})
 	}
 	return entries
 }

@@ -37,6 +37,8 @@ func ApplyCommand() *cli.Command {
 			{Name: "reset-passwords", Text: "Set the passwords of existing users even if no login can check them."},
 			{Name: "secrets-dir", Arg: "String: directory", Text: "A directory with a subdirectory for each Secret, and a file " +
 				"in it for each key. The default is the variable " + spec.SecretsVariable + "."},
+			{Name: "strimzi-cluster", Arg: "String: name", Text: "Skip the resources of other Strimzi clusters than this one, " +
+				"given as NAME or NAMESPACE/NAME. The default is the variable " + spec.ClusterVariable + "."},
 			{Name: "wait", Arg: "Integer: seconds", Default: "0",
 				Text: "How long to wait for a cluster that is unreachable or has too few brokers."},
 		},
@@ -82,7 +84,12 @@ func runApply(c *cli.Call) error {
 		return err
 	}
 	result := applied{DryRun: options.DryRun, Steps: []declare.Step{}}
-	declared, err := spec.Load(spec.Sources{Paths: c.Args.Rest, Stdin: c.In, Secrets: c.Args.Text("secrets-dir")})
+	declared, err := spec.Load(spec.Sources{
+		Paths:   c.Args.Rest,
+		Stdin:   c.In,
+		Secrets: c.Args.Text("secrets-dir"),
+		Cluster: c.Args.Text("strimzi-cluster"),
+	})
 	if err != nil {
 		return result.print(c, err)
 	}

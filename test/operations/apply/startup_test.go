@@ -57,6 +57,10 @@ users:
 	fixture.Contains(t, admin.Run(edited), noChanges)
 	fixture.Contains(t, admin.Run("topics list"), "added")
 
+	admin.Run("apply --prune " + file(t,
+		"{apiVersion: kafka.strimzi.io/v1, kind: KafkaUser, metadata: {name: billing}, spec: {authentication: {type: tls}}}"))
+	fixture.Lacks(t, admin.Run("export"), "billing")
+
 	fixture.Check(t, os.WriteFile(path, []byte("topics:\n  - name: a\n    config:\n      retention.ms: long\n"), 0o600))
 	check := exec.Command(real.Binary(t), "check-config", c.Node(1).File(t), "--apply", path)
 	stdout, stderr, err := real.Try(t, time.Minute, check)

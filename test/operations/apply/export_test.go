@@ -1,0 +1,52 @@
+//go:build interop
+
+package apply
+
+import (
+	"testing"
+
+	"barnabas/test/support/fixture"
+)
+
+// evolved has subjects whose versions break the level that they have in the end.
+const evolved = `
+cluster: {compatibility: NONE}
+schemas:
+- {subject: money, schema: '{"type": "fixed", "name": "M", "size": 1}'}
+- {subject: money, schema: '{"type": "fixed", "name": "M", "size": 2}'}
+- {subject: money, schema: '{"type": "fixed", "name": "M", "size": 3}'}
+- {subject: cart, schema: '["null", "M"]', references: [{name: M, subject: money, version: 2}]}
+- {subject: cart, schema: '["null", "M"]', references: [{name: M, subject: money, version: 3}]}
+- {subject: cart, type: PROTOBUF, schema: 'syntax = "proto3"; message Cart {}'}
+- {subject: ":.team:a", schema: '"int"'}
+- {subject: ":.team:a", schema: '"string"', unchecked: true}
+topics:
+- {name: ratio, config: {min.cleanable.dirty.ratio: .01}}
+`
+
+func TestAnEmptyClusterGetsTheSameExport(t *testing.T) {
+	t.Parallel()
+	start := func() *fixture.Cluster {
+		return fixture.Start(t, 1, fixture.WithRegistry(), fixture.With(withACLs...), fixture.With(shareGroups))
+	}
+	source := start()
+	source.Run("apply " + file(t, everything+"---"+evolved))
+	source.Run("schemas delete --subject money --schema-version 1")
+	source.Run("apply " + file(t, "{cluster: {compatibility: FULL}, schemas: [{subject: cart, compatibility: FORWARD_TRANSITIVE}]}"))
+	source.Run("acls --add --allow-principal User: --topic orders --operation read")
+	source.Run("configs --alter --broker-defaults --add-config log.retention.ms=+86400000,log.cleaner.min.cleanable.ratio=1.0")
+	source.Await("export", "log.retention.ms")
+	exported := source.Run("export")
+	fixture.Contains(t, exported, "unchecked: true", "subject: money version: 1")
+	fixture.Lacks(t, exported, "hunter2")
+	fixture.Contains(t, source.Run("apply --prune "+file(t, exported)), noChanges)
+
+	target := start()
+	const password = "{apiVersion: v1, kind: Secret, metadata: {name: billing}, stringData: {password: hunter2}}"
+	target.Run("apply " + file(t, exported) + " " + file(t, password))
+	fixture.Equal(t, []string{target.Run("export")}, exported)
+
+	// A run that is interrupted at an unchecked version leaves this behind.
+	target.Run("schemas --set-compatibility NONE --subject money")
+	fixture.Contains(t, target.Run("apply "+file(t, exported)), "money: inherited", "1 change made")
+}
