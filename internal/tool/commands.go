@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/tool/logfile"
 	"barnabas/internal/tool/provision"
 	"barnabas/internal/tool/service"
+	"barnabas/internal/tool/users"
 	"barnabas/internal/tool/zkshell"
 )
 
@@ -29,7 +30,7 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		console.ConsoleConsumerCommand(),
 		admin.ConfigsCommand(),
 		admin.ACLsCommand(),
-		admin.UsersCommand(),
+		users.Command(),
 		group.ConsumerGroupsCommand(),
 		group.ShareGroupsCommand(),
 		group.StreamsGroupsCommand(),

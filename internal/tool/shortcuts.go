@@ -87,8 +87,10 @@ var omitsServer = map[string]func(*cli.Args) bool{
 	"status":                 always,
 	"topics":                 withOption("list", "describe", "create"),
 	"transactions":           withAction("list", "describe", "describe-producers", "find-hanging"),
-	"users":                  func(a *cli.Args) bool { return len(a.Rest) > 0 && (a.Rest[0] == "list" || a.Rest[0] == "create") },
-	"why":                    always,
+	"users": func(a *cli.Args) bool {
+		return len(a.Rest) > 0 && (a.Rest[0] == "list" || a.Rest[0] == "describe" || a.Rest[0] == "create")
+	},
+	"why": always,
 }
 
 func always(*cli.Args) bool { return true }

@@ -17,7 +17,8 @@
 //     schema and encoding a record take the same turn.
 //  5. Secrets in znodes are removed here, never in the browser.
 //  6. A session's requests use only its own identity, and ZooKeeper only if its user
-//     has Alter on the cluster. A broker accepted its password within the last minute.
+//     has Alter on the cluster. A broker accepted its password within the last five
+//     seconds, and does again before each change.
 //
 // # State
 //

@@ -19,9 +19,11 @@ import (
 )
 
 const (
-	// reverifyAfter bounds how long a session outlives its password, as an open connection would.
-	reverifyAfter = time.Minute
-	verifyTimeout = 15 * time.Second
+	// reverifyAfter bounds how long a session outlives its password. A change is never made with an old one.
+	reverifyAfter = 5 * time.Second
+	// reauthorizeAfter is longer, because any broker may get that request, and a hung one holds up the page.
+	reauthorizeAfter = time.Minute
+	verifyTimeout    = 15 * time.Second
 	// failedLoginDelay slows down guessing. Brokers cannot, since they see only the UI's address.
 	failedLoginDelay = time.Second
 	loginQueues      = 16
@@ -83,16 +85,16 @@ func (s *Server) openSession(ctx context.Context, user, password string) (token 
 		return "", err
 	}
 	opened := &session{identity: id, user: user, verifying: make(semaphore, 1)}
-	if err := opened.verify(ctx); err != nil {
+	if err := opened.verify(ctx, 0); err != nil {
 		return "", err
 	}
 	return s.sessions.add(opened), nil
 }
 
-// verify logs in on a new connection, unless that was done within reverifyAfter.
-func (s *session) verify(ctx context.Context) error {
+// verify logs in on a new connection, unless that was done within maxAge.
+func (s *session) verify(ctx context.Context, maxAge time.Duration) error {
 	return s.verifying.do(ctx, func() error {
-		if time.Since(s.verified) < reverifyAfter {
+		if time.Since(s.verified) < maxAge {
 			return nil
 		}
 		ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
@@ -110,8 +112,11 @@ func (s *session) verify(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		s.altersCluster.Store(mayAlterCluster(ctx, k))
 		s.verified = time.Now()
+		if time.Since(s.authorized) >= reauthorizeAfter {
+			s.altersCluster.Store(mayAlterCluster(ctx, k))
+			s.authorized = time.Now()
+		}
 		return nil
 	})
 }

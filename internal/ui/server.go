@@ -212,7 +212,11 @@ func (s *Server) api(handle handler) func(http.ResponseWriter, *http.Request, *s
 			id := s.own
 			if session != nil {
 				id = session.identity
-				if err := session.verify(ctx); err != nil {
+				maxAge := reverifyAfter
+				if r.Method == http.MethodPost {
+					maxAge = 0
+				}
+				if err := session.verify(ctx, maxAge); err != nil {
 					return err
 				}
 			}

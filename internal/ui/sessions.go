@@ -23,11 +23,11 @@ type session struct {
 	key     [sha256.Size]byte // the hash of the Authorization header
 	started time.Time
 
-	// altersCluster is whether the user had Alter on the cluster at the last verification.
+	// altersCluster is whether the user had Alter on the cluster when that was last checked.
 	altersCluster atomic.Bool
-	// verifying guards verified, the time at which a broker last accepted the password.
-	verifying semaphore
-	verified  time.Time
+	verifying     semaphore // guards the two times
+	verified      time.Time // when a broker last accepted the password
+	authorized    time.Time // when altersCluster was set
 
 	expiry *time.Timer // guarded by the lock of sessions
 }

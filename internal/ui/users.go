@@ -1,16 +1,16 @@
 package ui
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"barnabas/internal/operation/users"
+	"barnabas/internal/tool/cli"
+
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
-
-// scramIterations is the default of Kafka's tools.
-const scramIterations = 4096
 
 // userRow is one SCRAM credential of a user.
 type userRow struct {
@@ -20,15 +20,15 @@ type userRow struct {
 }
 
 func getUsers(r *request) (any, error) {
-	users, err := r.admin.DescribeUserSCRAMs(r.ctx)
+	all, err := users.List(r.ctx, r.kafka)
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return nil, withMessage(err, "The UI's principal lacks Describe on the cluster.")
 	}
 	var rows []userRow
-	for _, u := range users {
-		for _, c := range u.CredInfos {
-			if r.matches(u.User) {
-				rows = append(rows, userRow{u.User, c.Mechanism.String(), c.Iterations})
+	for _, u := range all {
+		for mechanism, iterations := range u.Iterations {
+			if r.matches(u.Name) {
+				rows = append(rows, userRow{u.Name, mechanism, iterations})
 			}
 		}
 	}
@@ -36,36 +36,115 @@ func getUsers(r *request) (any, error) {
 	return paginate(r, rows), err
 }
 
-type credentialChange struct {
+type userChange struct {
 	target
+	// Password is nil for a deletion.
+	Password *string
+	// Mechanism is optional. It limits a deletion to that password.
 	Mechanism  string
 	Iterations int32
-	Password   *string // nil deletes the credential
+	Create     bool // the user must not exist
+	Revoke     bool // with a new password
 }
 
-func alterUser(r *request, in credentialChange) (string, error) {
-	mechanism, ok := map[string]kadm.ScramMechanism{"SCRAM-SHA-256": kadm.ScramSha256,
-		"SCRAM-SHA-512": kadm.ScramSha512}[in.Mechanism]
-	var deletions []kadm.DeleteSCRAM
-	var upserts []kadm.UpsertSCRAM
-	outcome := "Set the %s password of %s."
-	switch iterations := cmp.Or(in.Iterations, scramIterations); {
-	case !ok:
-		return "", invalid("The mechanism is SCRAM-SHA-256 or SCRAM-SHA-512.")
+func alterUser(r *request, in userChange) (string, error) {
+	change := setPassword
+	switch {
 	case in.Password == nil:
-		if err := in.confirmed(); err != nil {
+		change = deleteUser
+	case in.Create:
+		change = createUser
+	}
+	outcome, err := change(r, in)
+	if rejected, ok := errors.AsType[*users.RejectedError](err); ok {
+		return "", invalid("%s", rejected.Message)
+	}
+	return outcome, err
+}
+
+func (r *request) caller() users.Caller {
+	return users.Caller{User: cli.UserOf(r.identity.properties), Mechanism: cli.Mechanism(r.identity.properties)}
+}
+
+func createUser(r *request, in userChange) (string, error) {
+	creation, err := users.PlanCreation(r.ctx, r.kafka, r.caller(), users.NewUser{Name: in.Name, Mechanism: in.Mechanism, Iterations: in.Iterations})
+	if err != nil {
+		return "", err
+	}
+	granted, err := creation.Apply(r.ctx, r.kafka, *in.Password)
+	outcome := fmt.Sprintf("Created user %s with %s.", in.Name, creation.User.Mechanisms()[0])
+	if len(granted.Others) > 0 {
+		outcome += " It already has ACLs: " + strings.Join(users.Summarize(granted.Others), "; ") + "."
+	}
+	return outcome, err
+}
+
+func setPassword(r *request, in userChange) (string, error) {
+	existing, err := users.List(r.ctx, r.kafka, in.Name)
+	if err != nil {
+		return "", err
+	}
+	if len(existing) == 0 {
+		return createUser(r, in)
+	}
+	user := existing[0]
+	if in.Mechanism != "" {
+		if err := user.AddMechanism(in.Mechanism, in.Iterations); err != nil {
 			return "", err
 		}
-		deletions, outcome = []kadm.DeleteSCRAM{{User: in.Name, Mechanism: mechanism}}, "Deleted the %s password of %s."
-	case *in.Password == "":
-		return "", invalid("The password is missing.")
-	case iterations < scramIterations || iterations > 4*scramIterations: // the hash is computed here
-		return "", invalid("The iterations are between %d and %d.", scramIterations, 4*scramIterations)
-	default:
-		upserts = []kadm.UpsertSCRAM{{User: in.Name, Mechanism: mechanism, Iterations: iterations,
-			Password: *in.Password}}
 	}
-	results, err := r.admin.AlterUserSCRAMs(r.ctx, deletions, upserts)
-	result := results[in.Name]
-	return fmt.Sprintf(outcome, in.Mechanism, in.Name), withMessage(cmp.Or(err, result.Err), result.ErrMessage)
+	if in.Revoke {
+		return setPasswordAndRevoke(r, user, *in.Password)
+	}
+	return "Changed the password of " + in.Name + ". " + users.ConnectionsRemain, users.SetPassword(r.ctx, r.kafka, user, *in.Password)
+}
+
+func setPasswordAndRevoke(r *request, user users.User, password string) (string, error) {
+	revocation, err := users.PlanRevocation(r.ctx, r.kafka, user.Name)
+	if err != nil {
+		return "", err
+	}
+	client := r.kafka
+	if r.caller().Is(user.Name) { // the revocation closes this request's connections too
+		id, err := newIdentity(r.server.options.asUser(user.Name, password))
+		if err != nil {
+			return "", invalid("Cannot log in with that password: %v.", err)
+		}
+		client, err = kgo.NewClient(id.kafkaOptions...)
+		if err != nil {
+			return "", err
+		}
+		defer client.Close()
+	}
+	if err := users.SetPassword(r.ctx, r.kafka, user, password); err != nil {
+		return "", err
+	}
+	revoked, err := revocation.Apply(r.ctx, client)
+	if err != nil {
+		return "", fmt.Errorf("the password has changed, but %w", err)
+	}
+	return withWarnings("Changed the password of "+user.Name+", and revoked the earlier ones.", revoked.Warnings(user.Name)), nil
+}
+
+func deleteUser(r *request, in userChange) (string, error) {
+	if err := in.confirmed(); err != nil {
+		return "", err
+	}
+	deletion, err := users.PlanDeletion(r.ctx, r.kafka, r.caller(), in.Name)
+	if err != nil {
+		return "", err
+	}
+	outcome := fmt.Sprintf("Deleted user %s and %s.", in.Name, cli.Counted(len(deletion.ACLs), "ACL"))
+	if in.Mechanism != "" {
+		if err := deletion.OnlyPassword(in.Mechanism); err != nil {
+			return "", err
+		}
+		outcome = fmt.Sprintf("Deleted the %s password of %s.", in.Mechanism, in.Name)
+	}
+	revoked, err := deletion.Apply(r.ctx, r.kafka)
+	return withWarnings(outcome, revoked.Warnings(in.Name)), err
+}
+
+func withWarnings(outcome string, warnings []string) string {
+	return strings.Join(append([]string{outcome}, warnings...), " Warning: ")
 }

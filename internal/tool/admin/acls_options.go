@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/operation/acls"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/tool/cli"
 )
@@ -125,18 +126,11 @@ func selectPatterns(c *cli.Call) (patterns []acl.Pattern, err error) {
 	return patterns, nil
 }
 
-// roleOperations are the operations that the convenience options stand for.
-var roleOperations = map[string]map[acl.ResourceType][]acl.Operation{
-	"producer":   {acl.Topic: {acl.Write, acl.Describe, acl.Create}, acl.TransactionalID: {acl.Write, acl.Describe}},
-	"idempotent": {acl.Cluster: {acl.IdempotentWrite}},
-	"consumer":   {acl.Topic: {acl.Read, acl.Describe}, acl.Group: {acl.Read}},
-}
-
 func selectOperations(a *cli.Args, t acl.ResourceType) (ops []acl.Operation, err error) {
 	if a.Has("list") || a.Count("operation", "producer", "consumer") == 0 {
 		return []acl.Operation{acl.All}, nil
 	}
-	for role, byResource := range roleOperations {
+	for role, byResource := range acls.Roles {
 		if a.Has(role) {
 			ops = append(ops, byResource[t]...)
 		}

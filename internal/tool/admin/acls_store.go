@@ -8,13 +8,13 @@ import (
 
 	"barnabas/internal/cluster/authorizer"
 	"barnabas/internal/config"
+	"barnabas/internal/operation/acls"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/tool/cli"
 	"barnabas/internal/zk/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // aclStore reaches the ACLs of a cluster through a broker or through ZooKeeper.
@@ -92,66 +92,14 @@ func (z zooKeeperACLs) delete(ctx context.Context, filters []acl.Filter) (delete
 
 type brokerACLs struct{ client *kgo.Client }
 
-func (b brokerACLs) find(ctx context.Context, f acl.Filter) (found []acl.Binding, err error) {
-	request := kmsg.DescribeACLsRequest{
-		ResourceType: kmsg.ACLResourceType(f.Resource), ResourceName: f.Name, ResourcePatternType: kmsg.ACLResourcePatternType(f.Type),
-		Principal: f.Principal, Host: f.Host, Operation: kmsg.ACLOperation(f.Operation), PermissionType: kmsg.ACLPermissionType(f.Permission),
-	}
-	response, err := request.RequestWith(ctx, b.client)
-	if err != nil {
-		return nil, err
-	}
-	for _, r := range response.Resources {
-		for _, e := range r.ACLs {
-			found = append(found, acl.Binding{
-				Pattern: acl.Pattern{Resource: acl.ResourceType(r.ResourceType), Type: acl.PatternType(r.ResourcePatternType), Name: r.ResourceName},
-				Entry:   acl.Entry{Principal: e.Principal, Host: e.Host, Operation: acl.Operation(e.Operation), Permission: acl.Permission(e.PermissionType)},
-			})
-		}
-	}
-	return found, cli.ResponseError(response.ErrorCode, response.ErrorMessage)
+func (b brokerACLs) find(ctx context.Context, f acl.Filter) ([]acl.Binding, error) {
+	return acls.Find(ctx, b.client, f)
 }
 
 func (b brokerACLs) create(ctx context.Context, bindings []acl.Binding) error {
-	var request kmsg.CreateACLsRequest
-	for _, binding := range bindings {
-		p, e := binding.Pattern, binding.Entry
-		request.Creations = append(request.Creations, kmsg.CreateACLsRequestCreation{
-			ResourceType: kmsg.ACLResourceType(p.Resource), ResourceName: p.Name, ResourcePatternType: kmsg.ACLResourcePatternType(p.Type),
-			Principal: e.Principal, Host: e.Host, Operation: kmsg.ACLOperation(e.Operation), PermissionType: kmsg.ACLPermissionType(e.Permission),
-		})
-	}
-	response, err := request.RequestWith(ctx, b.client)
-	if err != nil {
-		return err
-	}
-	for _, r := range response.Results {
-		err = cmp.Or(err, cli.ResponseError(r.ErrorCode, r.ErrorMessage))
-	}
-	return err
+	return acls.Create(ctx, b.client, bindings)
 }
 
-func (b brokerACLs) delete(ctx context.Context, filters []acl.Filter) (deleted []acl.Binding, err error) {
-	var request kmsg.DeleteACLsRequest
-	for _, f := range filters {
-		request.Filters = append(request.Filters, kmsg.DeleteACLsRequestFilter{
-			ResourceType: kmsg.ACLResourceType(f.Resource), ResourceName: f.Name, ResourcePatternType: kmsg.ACLResourcePatternType(f.Type),
-			Principal: f.Principal, Host: f.Host, Operation: kmsg.ACLOperation(f.Operation), PermissionType: kmsg.ACLPermissionType(f.Permission),
-		})
-	}
-	response, err := request.RequestWith(ctx, b.client)
-	if err != nil {
-		return nil, err
-	}
-	for _, r := range response.Results {
-		err = cmp.Or(err, cli.ResponseError(r.ErrorCode, r.ErrorMessage))
-		for _, m := range r.MatchingACLs {
-			err = cmp.Or(err, cli.ResponseError(m.ErrorCode, m.ErrorMessage))
-			deleted = append(deleted, acl.Binding{
-				Pattern: acl.Pattern{Resource: acl.ResourceType(m.ResourceType), Type: acl.PatternType(m.ResourcePatternType), Name: m.ResourceName},
-				Entry:   acl.Entry{Principal: m.Principal, Host: m.Host, Operation: acl.Operation(m.Operation), Permission: acl.Permission(m.PermissionType)},
-			})
-		}
-	}
-	return deleted, err
+func (b brokerACLs) delete(ctx context.Context, filters []acl.Filter) ([]acl.Binding, error) {
+	return acls.Delete(ctx, b.client, filters)
 }

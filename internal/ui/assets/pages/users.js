@@ -7,6 +7,7 @@ import { listParams, pagedTable } from "../table.js";
 import {
   button,
   card,
+  checkbox,
   code,
   heading,
   inline,
@@ -23,45 +24,58 @@ const TEXT = {
   noun: "SCRAM password",
   hint: "Users of PLAIN, Kerberos, OAuth and certificates are defined outside the cluster, and are not listed.",
 };
-const MECHANISMS = ["SCRAM-SHA-256", "SCRAM-SHA-512"];
+const MECHANISMS = ["", "SCRAM-SHA-256", "SCRAM-SHA-512"];
 
-/** @type {(user?: User) => import("../dialog.js").Form} */
-const passwordForm = (user) => ({
-  title: user ? `Change the ${user.mechanism} password of ${user.name}` : "Add a user",
-  action: user ? "Change password" : "Add user",
+const passwordInput = () =>
+  input("Password", { name: "password", type: "password", required: true, autocomplete: "new-password" });
+
+/** @type {() => import("../dialog.js").Form} */
+const addForm = () => ({
+  title: "Add a user",
+  action: "Add user",
   body: () => [
-    !user && [
-      input("Name", { name: "name", required: true }),
-      select(
-        "Mechanism",
-        { name: "mechanism" },
-        MECHANISMS.map((name) => [name, name]),
-      ),
-    ],
-    input("Password", { name: "password", type: "password", required: true, autocomplete: "new-password" }),
-    muted("It replaces the user's password of this mechanism, if there is one."),
+    input("Name", { name: "name", required: true }),
+    select(
+      "Mechanism",
+      { name: "mechanism" },
+      MECHANISMS.map((name) => [name, name || "Default"]),
+    ),
+    passwordInput(),
+    muted("The default is the SCRAM mechanism that you are connected with, or else SCRAM-SHA-512."),
   ],
   submit: (field) =>
     post("alter-user", {
       name: field("name").trim(),
       mechanism: field("mechanism"),
-      ...user,
       password: field("password"),
+      create: true,
     }),
 });
 
 /** @type {(user: User) => import("../dialog.js").Form} */
-const deleteForm = ({ name, mechanism }) => ({
-  title: `Delete the ${mechanism} password of ${name}`,
-  action: "Delete password",
+const passwordForm = ({ name }) => ({
+  title: `Change the password of ${name}`,
+  action: "Change password",
+  body: () => [
+    passwordInput(),
+    checkbox("Close open connections and delete delegation tokens", { name: "revoke" }),
+    muted("Choose that after a leak. The change applies to all of the user's mechanisms."),
+  ],
+  submit: (field) => post("alter-user", { name, password: field("password"), revoke: Boolean(field("revoke")) }),
+});
+
+/** @type {(user: User) => import("../dialog.js").Form} */
+const deleteForm = ({ name }) => ({
+  title: `Delete the user ${name}`,
+  action: "Delete user",
   confirm: name,
-  body: () => h("p", {}, "The user can no longer log in with it. Open connections, ACLs and quotas remain."),
-  submit: (field) => post("alter-user", { name, mechanism, confirm: field("confirm") }),
+  body: () => h("p", {}, "It loses its passwords, connections and delegation tokens, and the ACLs that allow it."),
+  submit: (field) => post("alter-user", { name, confirm: field("confirm") }),
 });
 
 /** @type {Page} */
 export const usersPage = (view) => () => [
-  heading("Users", "Cluster", view.writes && button("Add user", () => openDialog(view, passwordForm()))),
+  heading("Users", "Cluster", view.writes && button("Add user", () => openDialog(view, addForm()))),
   card(
     "",
     toolbar(searchBox(view, "Search users")),

@@ -57,12 +57,12 @@ await step("users", async () => {
   await field("Name").fill("alice");
   await field("Password").fill("secret");
   await press("Add user");
-  await see("tr", "alice", "SCRAM-SHA-256");
-  assert.match(command("configs --describe --user alice"), /SCRAM-SHA-256=iterations=4096/);
+  await see("tr", "alice", "SCRAM-SHA-512");
+  assert.match(command("configs --describe --user alice"), /SCRAM-SHA-512=iterations=4096/);
   await checkLayout("users");
   await press("Delete");
   await field("Type alice to confirm").fill("alice");
-  await press("Delete password");
+  await press("Delete user");
   await see(".empty", "No SCRAM passwords");
 });
 

@@ -1,4 +1,4 @@
-package admin
+package users
 
 import (
 	"cmp"
@@ -17,6 +17,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/java/keystore"
+	"barnabas/internal/operation/users"
 	"barnabas/internal/schema"
 	"barnabas/internal/security"
 	"barnabas/internal/security/acl"
@@ -51,6 +52,8 @@ type clientSettings struct {
 	Certificates map[string]string `json:"certificates,omitempty"`
 	// Files are the paths that were written for --out.
 	Files []string `json:"files,omitempty"`
+	// Revoked is the outcome of --revoke.
+	Revoked *users.Revoked `json:"revoked,omitempty"`
 
 	dir   string // of --out, absolute
 	brief bool   // the text has only the password
@@ -81,7 +84,7 @@ func (u *usersCall) prepareSettings(mechanism string) (*clientSettings, error) {
 	if err := s.addBrokers(u.Servers(u.Args.Text("bootstrap-server"), u.props), u.props); err != nil {
 		return nil, err
 	}
-	s.addGroup(trimmedValues(u.Args, "group"))
+	s.addGroup(u.Args.Trimmed("group"))
 	if err := s.addRegistry(u.findRegistry()); err != nil {
 		return nil, err
 	}
@@ -296,7 +299,7 @@ func (s *clientSettings) print(c *cli.Call, outcome string) error {
 		s.hidePassword()
 	}
 	if c.JSON && s.dir != "" {
-		return c.PrintJSON(clientSettings{User: s.User, Mechanism: s.Mechanism, Access: s.Access, Files: s.Files})
+		return c.PrintJSON(clientSettings{User: s.User, Mechanism: s.Mechanism, Access: s.Access, Files: s.Files, Revoked: s.Revoked})
 	}
 	if c.JSON {
 		return c.PrintJSON(s)

@@ -1,4 +1,4 @@
-package admin
+package users
 
 import (
 	"strings"
@@ -26,7 +26,7 @@ func TestOnlyAGeneratedPasswordIsPrinted(t *testing.T) {
 		if err := s.addRegistry(map[string]string{schema.URLProperty: "http://localhost:8081"}); err != nil {
 			t.Fatal(err)
 		}
-		args, err := UsersCommand().Parse(strings.Fields(c.line))
+		args, err := Command().Parse(strings.Fields(c.line))
 		if err != nil {
 			t.Fatal(err)
 		}

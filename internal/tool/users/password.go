@@ -1,0 +1,120 @@
+package users
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"barnabas/internal/operation/users"
+	"barnabas/internal/tool/cli"
+)
+
+func (u *usersCall) setPassword() error {
+	user, err := users.Find(u.Context, u.kafka, u.name)
+	if err != nil {
+		return err
+	}
+	var revocation *users.Revocation
+	consequence := "Clients of " + u.name + " cannot connect again until they have the new password."
+	if u.Args.Has("revoke") {
+		consequence += " Their connections are closed, and their delegation tokens deleted."
+		revocation, err = users.PlanRevocation(u.Context, u.kafka, u.name)
+		if err != nil {
+			return err
+		}
+	}
+	if u.DryRun() {
+		return u.previewPassword()
+	}
+	if err := u.Confirm(consequence); err != nil {
+		return err
+	}
+	settings, err := u.prepareSettings(u.caller.Prefer(user.Mechanisms()))
+	if err != nil {
+		return err
+	}
+	err = users.SetPassword(u.Context, u.kafka, user, settings.Password)
+	if errors.Is(err, users.ErrMayHaveChanged) {
+		return errors.Join(err, settings.print(u.Call, "The password of "+u.name+" may have changed. Run the command again."))
+	}
+	if err != nil {
+		settings.removeFiles()
+		return err
+	}
+	if u.caller.Is(u.name) {
+		u.followOwnPassword(settings.Password)
+		settings.brief = true // whoever runs the command has working settings
+	}
+	var incomplete error
+	if revocation == nil {
+		u.Notef("%s If the old password has leaked, run this with --revoke.", users.ConnectionsRemain)
+	} else {
+		incomplete = u.revoke(revocation, settings)
+	}
+	u.awaitLogin(settings)
+	return errors.Join(incomplete, settings.print(u.Call, "Changed the password of "+u.name+"."))
+}
+
+func (u *usersCall) previewPassword() error {
+	revoke := u.Args.Has("revoke")
+	if u.JSON {
+		return u.PrintJSON(map[string]any{"dryRun": true, "wouldChange": u.name, "wouldRevoke": revoke})
+	}
+	u.Would("change the password of %s", u.name)
+	if revoke {
+		u.Would("close its connections and delete its delegation tokens")
+	}
+	return nil
+}
+
+// revoke fails unless every broker has ended the access, or will when it returns.
+func (u *usersCall) revoke(revocation *users.Revocation, settings *clientSettings) (err error) {
+	client := u.kafka
+	if u.caller.Is(u.name) { // the revocation closes this command's connections too
+		client, err = u.Connect(u.Args.Text("bootstrap-server"), cli.WithLogin(u.props, u.caller.Mechanism, u.name, settings.Password))
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+	}
+	revoked, err := revocation.Apply(u.Context, client)
+	if err != nil {
+		return cli.Errorf("The password has changed, but %v. Run the command again.", err)
+	}
+	settings.Revoked = &revoked
+	u.reportRevoked(revoked)
+	if len(revoked.Unsupported) > 0 {
+		return cli.Errorf("The password has changed, but not every broker can revoke access. Restart those that cannot, one at a time.")
+	}
+	return nil
+}
+
+func (u *usersCall) reportRevoked(revoked users.Revoked) {
+	if n := len(revoked.Confirmed); n > 0 {
+		u.Notef("Ended the earlier connections and delegation tokens of %s on %s.", u.name, cli.Counted(n, "broker"))
+	}
+	for _, warning := range revoked.Warnings(u.name) {
+		u.Warnf("%s", warning)
+	}
+}
+
+// followOwnPassword keeps a profile working after its own user's password has changed. It leaves
+// alone what it does not own: other files, and secrets that a profile only refers to.
+func (u *usersCall) followOwnPassword(password string) {
+	p := u.Profile
+	if p == nil || strings.TrimSpace(p.Properties["sasl.jaas.config"]) != u.props["sasl.jaas.config"] || u.props["sasl.jaas.config"] == "" {
+		fmt.Fprintln(u.Err, "Warning: this command logged in with the old password. Put the new one into its client properties.")
+		return
+	}
+	p.Properties = cli.WithLogin(p.Properties, cli.Mechanism(u.props), u.name, password)
+	for _, name := range []string{"basic.auth.user.info", "schema.registry.basic.auth.user.info"} {
+		if strings.HasPrefix(p.Properties[name], u.name+":") {
+			p.Properties[name] = u.name + ":" + password
+		}
+	}
+	if err := p.Save(); err != nil {
+		fmt.Fprintf(u.Err, "Warning: profile %s still has the old password: %v\n", p.Name, err)
+		return
+	}
+	fmt.Fprintf(u.Err, "Profile %s now has the new password. The file that it was saved from still has the old one.\n", p.Name)
+}
