@@ -95,6 +95,7 @@ func runTool(c *cli.Command, args []string, script bool) error {
 	}()
 	call := &cli.Call{Context: ctx, Script: script, Release: version, In: &interruptible{ctx, os.Stdin}, Out: &pipe{os.Stdout, cancel}, Err: os.Stderr,
 		Screen: term.IsTerminal(int(os.Stderr.Fd())), Scrolls: term.IsTerminal(int(os.Stdout.Fd()))}
+	call.CheckUI = ui.CheckSettings
 	out, _ := os.Stdout.Stat() // SameFile is false for nil
 	errOut, _ := os.Stderr.Stat()
 	call.Merged = os.SameFile(out, errOut)

@@ -46,14 +46,9 @@ func CheckBroker(c *config.Broker) (warning string, err error) {
 	if c.String("ui.listen") == "" {
 		return unusedProperties(c), nil
 	}
-	o, err := FromBroker(c, c.AdvertisedListeners(), "")
+	o, err := checkedOptions(c)
 	if err != nil {
 		return "", err
-	}
-	if _, err := newServer(*o); errors.Is(err, errNoToken) {
-		return "", fmt.Errorf("ui.token.file is not set: %w", err)
-	} else if err != nil {
-		return "", fmt.Errorf("ui.listen: %w", err)
 	}
 	// UDP, because the TCP port may still belong to the running broker.
 	probe, err := net.ListenPacket("udp", net.JoinHostPort(o.host(), "0"))
@@ -64,6 +59,25 @@ func CheckBroker(c *config.Broker) (warning string, err error) {
 		warning = "ui.listen is not a loopback address and ui.tls.cert.file is not set: the access token and records are sent unencrypted"
 	}
 	return warning, probe.Close()
+}
+
+// CheckSettings is CheckBroker for a broker on another machine.
+func CheckSettings(c *config.Broker) error {
+	_, err := checkedOptions(c)
+	return err
+}
+
+func checkedOptions(c *config.Broker) (*Options, error) {
+	o, err := FromBroker(c, c.AdvertisedListeners(), "")
+	if o == nil {
+		return nil, err
+	}
+	if _, err := newServer(*o); errors.Is(err, errNoToken) {
+		return nil, fmt.Errorf("ui.token.file is not set: %w", err)
+	} else if err != nil {
+		return nil, fmt.Errorf("ui.listen: %w", err)
+	}
+	return o, nil
 }
 
 // unusedProperties returns a warning about the ui.* properties that are set, or "".

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"barnabas/internal/config"
 )
 
 // Version is the Kafka release whose scripts these commands match; --version prints it
@@ -72,6 +74,8 @@ type Call struct {
 	Release string
 	// Main runs another command line of the program in this process.
 	Main func(args []string) error
+	// CheckUI, if set, reports why a broker's web UI would not start. That package imports this one.
+	CheckUI func(*config.Broker) error
 
 	Command *Command
 	RawArgs []string

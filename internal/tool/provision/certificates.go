@@ -109,6 +109,26 @@ func verify(chain [][]byte, trusted []*x509.Certificate, host string, now time.T
 	return keystore.VerifyHost(leaf, host)
 }
 
+// checkRoots rejects trusted CAs whose chain ends at an intermediate. Go and Java accept that, but OpenSSL does not.
+func checkRoots(trusted []*x509.Certificate) error {
+	subjects := map[string]bool{}
+	roots := map[string]bool{}
+	for _, c := range trusted {
+		subjects[c.Subject.String()] = true
+		if c.Subject.String() == c.Issuer.String() {
+			roots[c.Subject.String()] = true
+		}
+	}
+	for _, c := range trusted {
+		// A root may also be there as signed by an older one.
+		if !subjects[c.Issuer.String()] && !roots[c.Subject.String()] {
+			return fmt.Errorf("--client-ca has %q, but lacks %q, which issued it, so librdkafka and Node.js could not connect: "+
+				"give the root CA, and put intermediate CAs into the file of --client-cert", c.Subject, c.Issuer)
+		}
+	}
+	return nil
+}
+
 func pool(certificates []*x509.Certificate) *x509.CertPool {
 	p := x509.NewCertPool()
 	for _, c := range certificates {

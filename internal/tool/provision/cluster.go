@@ -19,6 +19,8 @@ type cluster struct {
 	ClientCA authority `json:"client_ca"`
 	// EncoderSecret is password.encoder.secret, which a node that is added needs too.
 	EncoderSecret string `json:"password_encoder_secret"`
+	// Fsync is whether a node that is added fsyncs every record.
+	Fsync bool `json:"fsync,omitempty"`
 }
 
 const (

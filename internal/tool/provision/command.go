@@ -26,6 +26,7 @@ func Command() *cli.Command {
 			{Name: "nodes", Arg: "hosts",
 				Text: "All nodes, separated by commas, as clients and other nodes reach them. New ones are added. " +
 					"HOST:PORT moves the client port from 9092, and the node's other ports by the same amount."},
+			{Name: "fsync", Text: "Fsync every record before it is acknowledged, also on nodes that are added later. It lowers throughput."},
 			{Name: "replace", Arg: "old=new", Text: "Give a node another address. It keeps its id."},
 			{Name: "remove", Arg: "host", Text: "Forget a node that is no voter, after barnabas decommission."},
 			{Name: "renew", Text: "Give every node new keys and certificates of the same CAs."},
@@ -37,7 +38,7 @@ func Command() *cli.Command {
 			{Name: "client-cert", Arg: "file",
 				Text: "Your own PEM certificate chain, which clients see on the nodes that it names. May be repeated."},
 			{Name: "client-key", Arg: "file", Text: "Its PEM private key, if that is a separate file."},
-			{Name: "client-ca", Arg: "file", Text: "The PEM certificate of the CA that issued --client-cert."},
+			{Name: "client-ca", Arg: "file", Text: "The PEM certificate of the root CA of --client-cert. Intermediate CAs belong in that chain."},
 		},
 		Run: run,
 	}
@@ -71,8 +72,15 @@ func run(c *cli.Call) error {
 				"Copy each node's .pem files to its machine, start any node that is down, and try again", err)
 		}
 	}
+	if err := p.checkStartup(c.CheckUI); err != nil {
+		return err
+	}
 	if err := p.dir.write(); err != nil {
 		return err
+	}
+	for _, host := range p.hostsThatJavaRejects() {
+		c.Warnf("Java clients cannot connect to %s, because their TLS rejects a host name with an underscore. "+
+			"Use another name or an IP address.", host)
 	}
 	if c.JSON {
 		return c.PrintJSON(p.summary())

@@ -29,6 +29,7 @@ type plan struct {
 	after  cluster
 
 	stepTaken bool     // a CA change has advanced
+	rewritten int      // how many existing nodes had no server.properties
 	byHand    []string // changes to lines that the operator has edited
 }
 
@@ -60,6 +61,7 @@ func (p *plan) createCluster() (err error) {
 		return errors.New("--client-cert needs --client-ca, the CA that clients and the web UI are to trust")
 	}
 	p.after, err = newCluster(p.nodes)
+	p.after.Fsync = p.fsync
 	p.after.ClientCA.Current.External = len(p.ownCA) > 0
 	return err
 }
@@ -67,6 +69,7 @@ func (p *plan) createCluster() (err error) {
 func (p *plan) changeCluster() (err error) {
 	p.after = *p.before
 	p.after.Nodes = slices.Clone(p.before.Nodes)
+	p.after.Fsync = p.before.Fsync || p.fsync
 	for _, r := range p.replacements {
 		if err := p.after.replace(r.old, r.next); err != nil {
 			return err
@@ -95,6 +98,9 @@ func (p *plan) putAuthorities() error {
 			switch {
 			case p.before != nil && slices.Contains(p.before.roles()[i].authority.trusted(), g):
 			case g.External:
+				if err := checkRoots(p.ownCA); err != nil {
+					return err
+				}
 				p.dir.put(caFile(r.name, g, "crt"), encodeCertificates(raw(p.ownCA)))
 			default:
 				if err := p.dir.createCA(r.name, g, p.now); err != nil {
@@ -186,11 +192,20 @@ func (p *plan) putNodes() error {
 		if existed {
 			oldCluster = p.before
 		}
+		isNewFile := p.dir.lacks(in(serverFile))
+		if existed && isNewFile {
+			p.rewritten++
+		}
 		err := errors.Join(
 			p.putProperties(in(serverFile), oldCluster.serverProperties(oldNode), p.after.serverProperties(n)),
 			p.putProperties(in(nodeClientFile), nodeClientProperties(oldNode), nodeClientProperties(n)),
 			p.putProperties(in(uiFile), uiProperties(), uiProperties()),
 		)
+		// Only the option itself brings back a line that the operator has removed.
+		needsFsync := p.fsync || (p.after.Fsync && isNewFile)
+		if err == nil && needsFsync {
+			err = p.putFsync(in(serverFile))
+		}
 		if err != nil {
 			return err
 		}
@@ -223,9 +238,13 @@ func (p *plan) putProperties(name, before, after string) error {
 	updated, unplaced := carryOver(string(existing), before, after)
 	p.dir.put(name, []byte(updated))
 	if len(unplaced) > 0 {
-		p.byHand = append(p.byHand, p.dir.join(name)+" has been edited, so set this there yourself:\n  "+strings.Join(unplaced, "\n  "))
+		p.leaveToOperator(name, unplaced...)
 	}
 	return nil
+}
+
+func (p *plan) leaveToOperator(name string, lines ...string) {
+	p.byHand = append(p.byHand, p.dir.join(name)+" has been edited, so set this there yourself:\n  "+strings.Join(lines, "\n  "))
 }
 
 // putStores gives a node the trust store and the key store of a role.

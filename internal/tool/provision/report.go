@@ -10,6 +10,8 @@ import (
 	"time"
 )
 
+const lostDirectoryPage = "docs/operate/tls.md#if-the-directory-of-init-is-lost"
+
 // summary is the output with --output json.
 type summary struct {
 	BootstrapServers string   `json:"bootstrap_servers"`
@@ -46,11 +48,45 @@ func (p *plan) report(w io.Writer) {
 	} else {
 		fmt.Fprintf(w, "Updated %s.\n", p.out)
 	}
-	p.reportNodeChanges(w)
+	if p.onlyRewritesNodes() {
+		p.reportLostDirectory(w)
+	} else {
+		p.reportNodeChanges(w)
+	}
 	for _, text := range p.byHand {
 		fmt.Fprintf(w, "\n%s\n", text)
 	}
 	p.reportAuthorities(w)
+}
+
+// hostsThatJavaRejects returns those that this run has introduced.
+func (p *plan) hostsThatJavaRejects() (hosts []string) {
+	for _, n := range p.after.Nodes {
+		old, existed := p.previous(n)
+		isNew := !existed || old.Host != n.Host
+		if isNew && strings.Contains(n.Host, "_") {
+			hosts = append(hosts, n.Host)
+		}
+	}
+	return hosts
+}
+
+// onlyRewritesNodes recognizes the second run of lostDirectoryPage.
+func (p *plan) onlyRewritesNodes() bool {
+	return p.rewritten == len(p.after.Nodes) && !p.changesExisting()
+}
+
+func (p *plan) reportLostDirectory(w io.Writer) {
+	fmt.Fprintf(w, `
+Every node's directory was written again. If the nodes run with the CAs of a lost directory, copying all
+files at once would cut them off from each other. Keep their server.properties, restart none, and go on
+with %s:
+  2. On each node, append the new node-ca.pem and ca.pem to the files of those names.
+     Add the new ca.pem to what applications trust.
+  3. Once every node has had those for 10 seconds, copy the new node.pem and server.pem to each.
+  4. After another 10 seconds, replace node-ca.pem and ca.pem with the new files. Then this succeeds:
+     barnabas init --out %s --check
+`, lostDirectoryPage, quote(p.out))
 }
 
 // connection returns the options with which a command acts as the admin. It names every voter, because
@@ -63,6 +99,7 @@ func (p *plan) reportCreation(w io.Writer) {
 	first := p.after.Nodes[0]
 	fmt.Fprintf(w, "Wrote a new cluster to %s. Keep that directory private, and back it up: it has the CA keys\n", p.out)
 	fmt.Fprintf(w, "and the admin's password. Applications need only %s.\n", p.dir.join(clientTrustFile))
+	fmt.Fprintf(w, "If these nodes already run and their directory was lost, skip the steps below, and follow\n%s.\n", lostDirectoryPage)
 	p.reportStart(w, p.after.Nodes)
 	fmt.Fprintf(w, "\nOnce every node runs, check the cluster and create a user for an application:\n")
 	fmt.Fprintf(w, "  barnabas status %s\n", p.connection())
@@ -71,6 +108,13 @@ func (p *plan) reportCreation(w io.Writer) {
 	fmt.Fprintf(w, "  barnabas profile save NAME --command-config %s\n", quote(p.dir.join(adminFile)))
 	fmt.Fprintf(w, "\nThe schema registry is at https://%s and the web UI at https://%s.\n", first.at(registryPort), first.at(uiPort))
 	fmt.Fprintf(w, "Log in there as %s, with the password in %s.\n", adminUser, p.dir.join(adminFile))
+	if p.after.Fsync {
+		fmt.Fprintf(w, "\nEvery record is fsynced, so a power loss loses none that was acknowledged with acks=all.\n")
+		if len(p.after.Nodes) == 1 {
+			fmt.Fprintf(w, "One node has one copy of each record, so a lost disk loses records.\n")
+		}
+		return
+	}
 	if len(p.after.Nodes) == 1 {
 		fmt.Fprintf(w, "\nOne node has one copy of each record, so a lost disk or a power loss loses records.\n")
 		return
@@ -146,7 +190,11 @@ func (p *plan) reportNodeChanges(w io.Writer) {
 	if p.reportCopies(w, staying, "*.pem", "The nodes load new certificates within seconds, without a restart.", installData("*.pem")) {
 		fmt.Fprintf(w, "To check that they have loaded them:\n  barnabas init --out %s --check\n", quote(p.out))
 	}
-	p.reportCopies(w, staying, serverFile, "The other nodes have a new list of voters. Restart them with it, one at a time.", installProperties)
+	change := "The other nodes have a new list of voters."
+	if slices.Equal(p.before.voters(), p.after.voters()) {
+		change = "Nodes have a new server.properties."
+	}
+	p.reportCopies(w, staying, serverFile, change+" Restart them with it, one at a time.", installProperties)
 	if len(p.before.Nodes) == 1 && len(p.after.Nodes) > 1 {
 		fmt.Fprintf(w, "\nThe new nodes wait for that restart. Existing topics still have one replica, so then run:\n")
 		fmt.Fprintf(w, "  barnabas protect --execute %s\n", p.connection())

@@ -19,6 +19,7 @@ type request struct {
 	replacements []replacement
 	removals     []address
 	renew        bool
+	fsync        bool
 	step, onlyCA string
 
 	ownCertificates []ownCertificate
@@ -41,7 +42,7 @@ func parseRequest(a *cli.Args) (r request, err error) {
 	if err := checkOptions(a); err != nil {
 		return r, err
 	}
-	r = request{out: a.Text("out"), renew: a.Has("renew"), step: a.Text("rotate-ca"), onlyCA: a.Text("ca")}
+	r = request{out: a.Text("out"), renew: a.Has("renew"), fsync: a.Has("fsync"), step: a.Text("rotate-ca"), onlyCA: a.Text("ca")}
 	r.nodes, err = parseAddresses(a.All("nodes"))
 	if err != nil {
 		return r, cli.Terse("--nodes: %v", err)
@@ -89,7 +90,7 @@ func checkOptions(a *cli.Args) error {
 	if err := a.Exclude("rotate-ca", "replace", "remove"); err != nil {
 		return err
 	}
-	return a.Exclude("check", "nodes", "replace", "remove", "renew", "rotate-ca", "client-cert", "client-ca")
+	return a.Exclude("check", "nodes", "replace", "remove", "renew", "fsync", "rotate-ca", "client-cert", "client-ca")
 }
 
 func parseAddresses(lists []string) (addresses []address, err error) {

@@ -1,0 +1,43 @@
+package provision
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+
+	"barnabas/internal/java/properties"
+)
+
+const (
+	fsyncKey  = "log.flush.visible.topics"
+	allTopics = ".*"
+)
+
+// fsyncProperties is a paragraph for the end of a server.properties. It is no part of
+// serverProperties, whose lines [carryOver] compares by position.
+func fsyncProperties() string {
+	var t text
+	t.section("Every record is fsynced before it is acknowledged, so that a power loss on all nodes loses none.")
+	t.set(fsyncKey, allTopics)
+	return "\n" + t.String()
+}
+
+// putFsync adds the setting to a node's properties, unless the operator has a value there.
+func (p *plan) putFsync(name string) error {
+	data, err := p.dir.read(name)
+	if err != nil {
+		return err
+	}
+	existing, err := properties.Read(bytes.NewReader(data))
+	if err != nil {
+		return fmt.Errorf("%s: %w", p.dir.join(name), err)
+	}
+	switch value, set := existing[fsyncKey]; {
+	case !set:
+		p.dir.put(name, slices.Concat(data, []byte(fsyncProperties())))
+	case strings.TrimSpace(value) != allTopics:
+		p.leaveToOperator(name, fsyncKey+"="+allTopics)
+	}
+	return nil
+}
