@@ -50,6 +50,7 @@ func startUI(c *config.Broker, b *broker.Broker, logger *slog.Logger) (url strin
 		return "", func() {}, err
 	}
 	options.Admission = b.Admission()
+	options.AddLocalRoutes(info.Advertised, info.Listeners, info.Registry)
 	s, err := ui.Start(*options, logger)
 	if err != nil {
 		return "", nil, fmt.Errorf("ui.listen: %w", err)

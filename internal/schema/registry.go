@@ -77,6 +77,11 @@ func (l lookup) memory() int {
 // NewRegistry returns the client that the properties describe, or nil if they have no
 // URLProperty. It opens no connection.
 func NewRegistry(props map[string]string) (*Registry, error) {
+	return NewRegistryVia(props, new(net.Dialer).DialContext)
+}
+
+// NewRegistryVia is NewRegistry with a function that opens the TCP connections.
+func NewRegistryVia(props map[string]string, connect dialFunc) (*Registry, error) {
 	get := func(name string) string {
 		return strings.TrimSpace(cmp.Or(props["schema.registry."+name], props[name]))
 	}
@@ -110,10 +115,9 @@ func NewRegistry(props map[string]string) (*Registry, error) {
 	if err != nil {
 		return nil, fmt.Errorf("schema.registry.ssl: %w", err)
 	}
-	dialer := &tlsDialer{current}
+	dialer := registryDialer{connect, current}
 	options := []sr.ClientOpt{sr.URLs(addresses...), sr.UserAgent("barnabas"), sr.HTTPClient(&http.Client{
-		Transport: limitedTransport{&http.Transport{DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext,
-			DialTLSContext: dialer.dial, DisableKeepAlives: true}},
+		Transport: limitedTransport{&http.Transport{DialContext: dialer.dial, DialTLSContext: dialer.dialTLS, DisableKeepAlives: true}},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return errors.New("redirects are not followed") },
 	})}
 	if user, password, ok := strings.Cut(userInfo, ":"); ok {
@@ -132,13 +136,34 @@ func NewRegistry(props map[string]string) (*Registry, error) {
 // Client returns the client of the registry's API, which has no cache.
 func (r *Registry) Client() *sr.Client { return r.client }
 
-// tlsDialer verifies each server as the Kafka clients do.
-type tlsDialer struct{ config func() *tls.Config }
+type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
 
-func (d *tlsDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
+// registryDialer bounds each attempt, and verifies each server as the Kafka clients do.
+type registryDialer struct {
+	connect dialFunc
+	config  func() *tls.Config
+}
+
+func (d registryDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	return d.connect(ctx, network, address)
+}
+
+func (d registryDialer) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	conn, err := d.connect(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
 	host, _, _ := net.SplitHostPort(address)
-	return (&tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: keystore.ForHost(d.config(),
-		host)}).DialContext(ctx, network, address)
+	secure := tls.Client(conn, keystore.ForHost(d.config(), host))
+	if err := secure.HandshakeContext(ctx); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return secure, nil
 }
 
 // limitedTransport bounds the size of responses.

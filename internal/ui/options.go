@@ -54,6 +54,7 @@ type Options struct {
 	SchemaDir      string // holds files such as TOPIC-value.avsc
 
 	Admission *admission.Controller // the broker's; nil in a standalone UI
+	routes    localRoutes           // likewise
 }
 
 func (o *Options) host() string {
@@ -104,7 +105,7 @@ func (o *Options) openSchemas() (*schema.Registry, error) {
 	if maps.Copy(props, o.Properties); o.SchemaRegistry != "" {
 		props[schema.URLProperty] = o.SchemaRegistry
 	}
-	return schema.NewRegistry(props)
+	return schema.NewRegistryVia(props, o.routes.dial)
 }
 
 // Unencrypted reports whether the token and the data cross the network in clear text.
@@ -116,7 +117,8 @@ func (o *Options) checkAddresses() error {
 		return fmt.Errorf("listen address %q: expected HOST:PORT", o.Listen)
 	}
 	for _, host := range o.AllowedHosts {
-		if host == "" || strings.ContainsAny(host, ":/* ") {
+		isName := host != "" && !strings.ContainsAny(host, ":/* ")
+		if !isName && net.ParseIP(host) == nil {
 			return fmt.Errorf("allowed host %q: expected a host name without scheme, port or wildcard", host)
 		}
 	}
@@ -170,12 +172,19 @@ func (o *Options) tlsConfig() (*tls.Config, error) {
 
 func (o *Options) kafkaOptions() ([]kgo.Opt, error) {
 	opts, err := cli.ClientOptions(o.Bootstrap, o.Properties, o.JVM)
+	if err != nil {
+		return nil, err
+	}
+	dialer, err := o.routedDialer()
+	if err != nil {
+		return nil, err
+	}
 	if o.Properties["client.id"] == "" {
 		opts = append(opts, kgo.ClientID("barnabas-ui"))
 	}
 	opts = append(opts, records.ClientOptions()...)
-	return append(opts,
+	return append(opts, dialer,
 		kgo.SoftwareNameAndVersion(wire.SoftwareName, "ui"),              // Barnabas brokers identify themselves to this name
 		kgo.RequestRetries(3), kgo.RequestTimeoutOverhead(5*time.Second), // pages poll, so fail early
-	), err
+	), nil
 }

@@ -34,9 +34,10 @@ func (r *request) registry() (registry *schema.Registry, err error) {
 	err = id.found.busy.do(r.ctx, func() error {
 		if time.Now().After(id.found.expires) {
 			var found *schema.Registry
-			props, err := cli.FindRegistry(r.ctx, r.kafka, id.properties)
+			dial := r.server.options.routes.dial
+			props, err := cli.FindRegistryVia(r.ctx, r.kafka, id.properties, dial)
 			if err == nil {
-				found, err = schema.NewRegistry(props)
+				found, err = schema.NewRegistryVia(props, dial)
 			}
 			if r.ctx.Err() != nil {
 				return r.ctx.Err()

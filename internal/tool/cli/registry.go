@@ -34,6 +34,11 @@ const (
 // registry, and with the client's TLS settings and password for it. It returns props itself
 // if they name a registry or no broker serves one.
 func FindRegistry(ctx context.Context, cl *kgo.Client, props map[string]string) (map[string]string, error) {
+	return FindRegistryVia(ctx, cl, props, new(net.Dialer).DialContext)
+}
+
+// FindRegistryVia is FindRegistry with a function that opens the TCP connections to registries.
+func FindRegistryVia(ctx context.Context, cl *kgo.Client, props map[string]string, dial secure.DialFunc) (map[string]string, error) {
 	if props[registryPrefix+"url"] != "" {
 		return props, nil
 	}
@@ -47,7 +52,7 @@ func FindRegistry(ctx context.Context, cl *kgo.Client, props map[string]string) 
 	urls, errs := make([]string, len(cluster.Brokers)), make([]error, len(cluster.Brokers))
 	var probes sync.WaitGroup
 	for i, broker := range cluster.Brokers {
-		probes.Go(func() { urls[i], errs[i] = registryOf(ctx, cl, broker, *cluster.ClusterID, found) })
+		probes.Go(func() { urls[i], errs[i] = registryOf(ctx, cl, broker, *cluster.ClusterID, found, dial) })
 	}
 	probes.Wait()
 	if urls = slices.DeleteFunc(urls, func(u string) bool { return u == "" }); len(urls) == 0 {
@@ -100,7 +105,7 @@ func isLoopback(host string) bool {
 }
 
 // registryOf returns the URL by which this client reaches a broker's registry, or "" if it has none.
-func registryOf(ctx context.Context, cl *kgo.Client, broker kmsg.MetadataResponseBroker, cluster string, props map[string]string) (string, error) {
+func registryOf(ctx context.Context, cl *kgo.Client, broker kmsg.MetadataResponseBroker, cluster string, props map[string]string, dial secure.DialFunc) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	request := kmsg.NewPtrDescribeClusterRequest()
@@ -128,7 +133,7 @@ func registryOf(ctx context.Context, cl *kgo.Client, broker kmsg.MetadataRespons
 	}
 	for _, host := range hosts {
 		address := bound.Scheme + "://" + net.JoinHostPort(host, bound.Port())
-		if err = probeRegistry(ctx, address, host, cluster, props); err == nil {
+		if err = probeRegistry(ctx, address, host, cluster, props, dial); err == nil {
 			return address, nil
 		}
 	}
@@ -137,7 +142,7 @@ func registryOf(ctx context.Context, cl *kgo.Client, broker kmsg.MetadataRespons
 
 // probeRegistry verifies that an address leads to the registry of this cluster. Behind a
 // port mapping it may lead to another, whose ids name other schemas.
-func probeRegistry(ctx context.Context, address, host, cluster string, props map[string]string) error {
+func probeRegistry(ctx context.Context, address, host, cluster string, props map[string]string, dial secure.DialFunc) error {
 	var settings *tls.Config
 	if strings.HasPrefix(address, "https:") {
 		loaded, err := keystore.FromProperties(func(name string) (string, bool) {
@@ -153,7 +158,7 @@ func probeRegistry(ctx context.Context, address, host, cluster string, props map
 	if err != nil {
 		return err
 	}
-	response, err := (&http.Transport{TLSClientConfig: settings, DisableKeepAlives: true}).RoundTrip(request)
+	response, err := (&http.Transport{DialContext: dial, TLSClientConfig: settings, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
 		return err
 	}
