@@ -112,6 +112,8 @@ func TestASessionEndsWithItsPassword(t *testing.T) {
 		}
 	}
 
+	writer, err := s.openSession(t.Context(), "alice", "secret")
+	must(t, err)
 	_, err = admin.AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: "alice", Mechanism: kadm.ScramSha256}}, nil)
 	must(t, err)
 	session := s.sessions.find("Bearer " + opened.Token)
@@ -125,6 +127,12 @@ func TestASessionEndsWithItsPassword(t *testing.T) {
 	})
 	if s.sessions.find("Bearer "+opened.Token) != nil {
 		t.Error("the session remains")
+	}
+
+	// A POST relies on no earlier check. This one is malformed, so only the check can give 401.
+	s.sessions.find("Bearer " + writer).verified = time.Now()
+	if response, body := call(t, s, "api/check-schema", "[", "Authorization: Bearer "+writer); response.StatusCode != http.StatusUnauthorized {
+		t.Errorf("a POST with the old password: %s %s", response.Status, body)
 	}
 }
 

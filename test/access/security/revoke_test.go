@@ -1,0 +1,202 @@
+//go:build interop
+
+package security
+
+import (
+	"context"
+	"encoding/base64"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	goclient "barnabas/client"
+	"barnabas/internal/cluster/revocation"
+	"barnabas/internal/protocol/command"
+	"barnabas/test/support/fixture"
+	"barnabas/test/support/real"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+)
+
+// heldLogin is a client with one connection to each of three brokers.
+type heldLogin struct {
+	t *testing.T
+	*kgo.Client
+}
+
+func holdLogin(t *testing.T, user fixture.User) heldLogin {
+	t.Helper()
+	h := heldLogin{t, user.Client(kgo.ConnIdleTimeout(10 * time.Minute))}
+	real.Until(t, time.Minute, "the login works everywhere", func() bool { return h.served(1, 2, 3) == 3 })
+	return h
+}
+
+// served counts the brokers that respond. It does not retry, so a closed connection shows.
+func (h heldLogin) served(brokers ...int) (n int) {
+	ctx, cancel := context.WithTimeout(h.t.Context(), time.Minute)
+	defer cancel()
+	for _, id := range brokers {
+		if _, err := h.Broker(id).Request(ctx, kmsg.NewPtrDescribeClusterRequest()); err == nil {
+			n++
+		}
+	}
+	return n
+}
+
+func (h heldLogin) expect(what string, want int) {
+	h.t.Helper()
+	for range 2 { // the second time with a new login, where the connection was closed
+		if got := h.served(1, 2, 3); got != want {
+			h.t.Errorf("%s: %d brokers serve it, not %d", what, got, want)
+		}
+	}
+}
+
+// holdToken requests a delegation token, and logs in with it.
+func (h heldLogin) holdToken(c *fixture.Secured, owner string) heldLogin {
+	create := &kmsg.CreateDelegationTokenRequest{OwnerPrincipalType: new("User"), OwnerPrincipalName: &owner}
+	token := must(create.RequestWith(c.Context(), h.Broker(1)))
+	fixture.Check(h.t, kerr.ErrorForCode(token.ErrorCode))
+	login := scram.Auth{User: token.TokenID, Pass: base64.StdEncoding.EncodeToString(token.HMAC), IsToken: true}
+	return holdLogin(h.t, c.As(nil, kgo.Dialer(c.DialTLS), kgo.SASL(login.AsSha512Mechanism())))
+}
+
+func passwordOption(t *testing.T, password string) string {
+	return " --password-file " + fixture.PropertiesFile(t, password)
+}
+
+func TestRevokedAccessEnds(t *testing.T) {
+	t.Parallel()
+	c := fixture.Init(t, 3, fixture.With("delegation.token.secret.key=secret", real.PatientPeers))
+	c.Run("users create other" + passwordOption(t, "other"))
+	other := holdLogin(t, c.Login("other", "other"))
+	othersToken := other.holdToken(c, "other")
+	err := command.Call(c.Context(), other.Request, revocation.RevokeCommand, revocation.Request{User: "admin"}, &struct{}{})
+	if err == nil || !strings.Contains(err.Error(), "needs Alter on the cluster") {
+		t.Errorf("a user without rights revokes: %v", err)
+	}
+
+	revokeRealClients(t, c)
+	revokeAndDelete(t, c)
+
+	// A super user revokes itself, with a token that it has requested for someone else.
+	admin := holdLogin(t, c.User)
+	requested := admin.holdToken(c, "job")
+	fixture.Contains(t, c.Run("users set-password admin --revoke --output json"), `"revoked":{"confirmed":[1,2,3]}`)
+	admin.expect("a super user", 0)
+	requested.expect("a token that it requested", 0)
+
+	other.expect("another user", 3)
+	othersToken.expect("another user's token", 3)
+}
+
+func revokeRealClients(t *testing.T, c *fixture.Secured) {
+	dir := t.TempDir()
+	c.Run("topics create orders --partitions 1")
+	c.Run("users create app --produce orders --consume orders --out " + dir)
+	javaFile := filepath.Join(dir, "java.properties")
+	settings := must(goclient.ReadProperties(strings.NewReader(string(must(os.ReadFile(javaFile))))))
+	producer := must(goclient.NewProducer(goclient.ProducerProperties(settings), goclient.Retries(100, 100*time.Millisecond)))
+	fixture.Check(t, producer.Send(c.Context(), &goclient.Record{Topic: "orders", Value: "go"}))
+	fixture.Check(t, producer.Close(c.Context()))
+
+	waiting, revoked, err := os.Pipe()
+	fixture.Check(t, err)
+	defer waiting.Close()
+	var programs []*real.Process
+	for name, cmd := range map[string]*exec.Cmd{
+		"java":       real.Java(t, "3.9.1", "testdata/UntilRevoked.java", javaFile, "orders"),
+		"librdkafka": real.Python(t, "testdata/until_revoked.py", filepath.Join(dir, "librdkafka.properties"), "orders"),
+	} {
+		cmd.Stdin = waiting
+		p := real.Start(t, name, cmd)
+		p.UntilRunning(3*time.Minute, "reads its record", func() bool { return strings.Contains(p.Output(), "read "+name) })
+		programs = append(programs, p)
+	}
+	c.Run("users set-password app --revoke")
+	c.Produce("orders", "key=secret")
+	fixture.Check(t, revoked.Close())
+	for _, p := range programs {
+		real.Until(t, time.Minute, "the client gives up", func() bool { return strings.Contains(p.Output(), "cannot write") })
+		p.Kill()
+		fixture.Contains(t, p.Output(), "read go", "cannot read")
+		fixture.Lacks(t, p.Output(), "read secret")
+	}
+	fixture.Lacks(t, strings.Join(c.Read("orders", 0), " "), "stolen")
+}
+
+func revokeAndDelete(t *testing.T, c *fixture.Secured) {
+	c.Run("users create alice" + passwordOption(t, "first"))
+	fixture.Contains(t, c.Output("users grant alice --consume orders --group a,b"), `"a,b" is one name`)
+	c.Await("users describe alice", "Topic orders: Describe, Read Group a,b: Read")
+	first := holdLogin(t, c.Login("alice", "first"))
+	token := first.holdToken(c, "alice")
+	fixture.Contains(t, c.Output("users set-password alice"+passwordOption(t, "second")), "Open connections", "--revoke")
+	c.Await("users delete alice --dry-run", "would delete user alice and 3 ACLs")
+	c.Run("users set-password alice --revoke --dry-run")
+	first.expect("after a planned change", 3)
+	second := holdLogin(t, c.Login("alice", "second"))
+
+	c.Run("users set-password alice --revoke" + passwordOption(t, "third"))
+	first.expect("the first password", 0)
+	second.expect("the second password", 0)
+	token.expect("her token", 0)
+
+	third := holdLogin(t, c.Login("alice", "third"))
+	newToken := third.holdToken(c, "alice")
+	c.Run("users set-password alice")
+	c.Run("users delete app")
+	third.expect("a planned change between revocations", 3)
+	newToken.expect("a token from after the revocation", 3)
+
+	fixture.Contains(t, c.Run("users delete alice"), "3 ACLs")
+	c.Run("users create alice --consume orders")
+	third.expect("a deleted user whose name is used again", 0)
+	newToken.expect("a deleted user's token", 0)
+}
+
+func TestAnUnreachableNodeRevokesWhenItReturns(t *testing.T) {
+	t.Parallel()
+	c := fixture.Init(t, 3, fixture.With("delegation.token.secret.key=secret", "zookeeper.session.timeout.ms=6000"))
+	c.Run("users create app" + passwordOption(t, "old"))
+	old := holdLogin(t, c.Login("app", "old"))
+	token := old.holdToken(c, "app")
+
+	c.Node(3).Freeze()
+	for id := 1; id <= 2; id++ {
+		seed := c.At(c.Node(id).Addr).Client().SeedBrokers()[0]
+		real.Until(t, time.Minute, "node 3 has left the metadata", func() bool {
+			cluster, err := kmsg.NewPtrMetadataRequest().RequestWith(c.Context(), seed)
+			return err == nil && len(cluster.Brokers) == 2 && (cluster.ControllerID == 1 || cluster.ControllerID == 2)
+		})
+	}
+	output, status := c.At(c.Node(1).Addr).Try("users delete app")
+	if status != 0 || !strings.Contains(output, "broker 3 is unreachable") {
+		t.Errorf("exit status %d:\n%s", status, output)
+	}
+	c.Node(3).Thaw()
+	c.Node(3).UntilRunning(time.Minute, "closes both connections", func() bool {
+		return strings.Contains(c.Node(3).Output(), "revoked earlier passwords")
+	})
+	old.expect("the password", 0)
+	token.expect("the token", 0)
+}
+
+func TestAnEarlierReleaseDeletesAUserWithAWarning(t *testing.T) {
+	t.Parallel()
+	c := fixture.Start(t, 1, fixture.OfRelease(real.FifthRelease))
+	c.Run("users create app")
+	c.Fails("users set-password app --revoke", "Nothing was changed")
+	c.Run("users delete app --dry-run")
+	output, status := c.Try("users delete app")
+	if status != 0 {
+		t.Errorf("exit status %d", status)
+	}
+	fixture.Contains(t, output, "Deleted user app", "Warning: broker 1 is Kafka or a release before 0.6.0")
+}
