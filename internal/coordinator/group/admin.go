@@ -83,17 +83,15 @@ func (m *Machine) Delete(id string, from coordinator.Caller, out *coordinator.Ef
 		out.ReplyNow(from, wire.NonEmptyGroup)
 		return
 	}
-	for _, t := range g.topicsWithOffsets() {
-		for _, index := range t.Partitions {
-			out.Append(offsetKey(id, t.Topic, index), nil)
-		}
+	for _, p := range g.offsetPartitions() {
+		out.Append(offsetKey(id, p.topic, p.index), nil)
 	}
 	m.deleteGroup(g, out)
 	out.Reply(from, wire.None)
 }
 
 // deleteGroup removes an empty group and, if it was ever stored, writes its tombstone.
-// Offsets of open transactions stay until their markers arrive.
+// The caller has written those of its offsets.
 func (m *Machine) deleteGroup(g *group, out *coordinator.Effects) {
 	for member := range g.pending {
 		out.Stop(pendingOf(g, member))
@@ -103,11 +101,6 @@ func (m *Machine) deleteGroup(g *group, out *coordinator.Effects) {
 		g.consumer = nil
 	}
 	delete(m.groups, g.id)
-	if len(g.txnOffsets) > 0 {
-		left := newGroup(g.id, -1)
-		left.txnOffsets = g.txnOffsets
-		m.groups[g.id] = left
-	}
 	if g.generation > 0 {
 		out.Append(groupKey(g.id), nil)
 	}

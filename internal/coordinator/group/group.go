@@ -311,3 +311,19 @@ func (g *group) hasTxnOffset(topic string, index int32) bool {
 	}
 	return false
 }
+
+// needsTombstone reports whether a partition has an offset, or gets one if an open transaction commits.
+func (g *group) needsTombstone(topic string, index int32) bool {
+	_, committed := g.offset(topic, index)
+	return committed || g.hasTxnOffset(topic, index)
+}
+
+// removeTxnOffsets removes a partition from the offsets of all open transactions.
+func (g *group) removeTxnOffsets(p partition) {
+	for producer, offsets := range g.txnOffsets {
+		delete(offsets, p)
+		if len(offsets) == 0 {
+			delete(g.txnOffsets, producer)
+		}
+	}
+}

@@ -204,6 +204,7 @@ func (m *Machine) replayOffset(k key, e coordinator.Entry, o *offset) {
 		g.setOffset(k.topic, k.index, *o)
 	default:
 		g.removeOffset(k.topic, k.index)
+		g.removeTxnOffsets(k.partition) // compaction drops them too, even if they are committed later
 	}
 }
 

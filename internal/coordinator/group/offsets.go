@@ -267,7 +267,7 @@ func (m *Machine) DeleteOffsets(r *kmsg.OffsetDeleteRequest, skip func(topic str
 			code := wire.None
 			if g.hasMembers() && g.isSubscribed(t.Topic) {
 				code = wire.GroupSubscribedToTopic
-			} else if _, ok := g.offset(t.Topic, p.Partition); ok && !deleted[partition{t.Topic, p.Partition}] {
+			} else if g.needsTombstone(t.Topic, p.Partition) && !deleted[partition{t.Topic, p.Partition}] {
 				deleted[partition{t.Topic, p.Partition}] = true
 				out.Append(offsetKey(g.id, t.Topic, p.Partition), nil)
 			}
@@ -278,6 +278,21 @@ func (m *Machine) DeleteOffsets(r *kmsg.OffsetDeleteRequest, skip func(topic str
 	}
 	m.removeIfUnused(g, len(out.Records), out)
 	out.Reply(from, response)
+}
+
+// offsetPartitions returns the partitions that have an offset, also of an open transaction, in order.
+func (g *group) offsetPartitions() []partition {
+	var all []partition
+	for topic, parts := range g.offsets {
+		for index := range parts {
+			all = append(all, partition{topic, index})
+		}
+	}
+	for _, offsets := range g.txnOffsets {
+		all = slices.AppendSeq(all, maps.Keys(offsets))
+	}
+	slices.SortFunc(all, comparePartitions)
+	return slices.Compact(all)
 }
 
 // offsetCount counts the offsets, including those of open transactions.
@@ -308,7 +323,7 @@ func (m *Machine) PartitionsDeleted(gone []wire.TopicPartition, from coordinator
 		g := m.groups[id]
 		before := len(out.Records)
 		for _, p := range gone {
-			if _, ok := g.offset(p.Topic, p.Partition); ok {
+			if g.needsTombstone(p.Topic, p.Partition) {
 				out.Append(offsetKey(g.id, p.Topic, p.Partition), nil)
 			}
 		}
@@ -376,8 +391,10 @@ func (g *group) expired(now, retention int64) []partition {
 			}
 		}
 	}
-	slices.SortFunc(gone, func(a, b partition) int {
-		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.index, b.index))
-	})
+	slices.SortFunc(gone, comparePartitions)
 	return gone
+}
+
+func comparePartitions(a, b partition) int {
+	return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.index, b.index))
 }
