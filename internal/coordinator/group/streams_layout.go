@@ -1,7 +1,6 @@
 package group
 
 import (
-	"cmp"
 	"encoding/binary"
 	"fmt"
 	"hash/fnv"
@@ -88,13 +87,8 @@ func (l *layout) fill(t *topology, existing map[string]int32) *streamsStatus {
 	if len(absent) > 0 {
 		return newStatus(missingSourceTopics, "Source topics %s are missing.", summarize(absent))
 	}
-	t.sizeRepartitionTopics(l.partitions)
-	for i := range t.Subtopologies {
-		for _, group := range t.Subtopologies[i].CopartitionGroups {
-			if status := l.copartition(&t.Subtopologies[i], group); status != nil {
-				return status
-			}
-		}
+	if status := l.addRepartitionTopics(t, existing); status != nil {
+		return status
 	}
 	l.tasks = map[string]int32{}
 	total := 0
@@ -128,80 +122,6 @@ func largestInput(sub *subtopology, counts map[string]int32) (largest int32) {
 		largest = max(largest, counts[name])
 	}
 	return largest
-}
-
-// sizeRepartitionTopics adds the repartition topics to the partition counts of the source topics.
-// One without a size gets the largest count upstream of it. The counts spread downstream, the
-// largest first, so that each subtopology is visited once even if the graph has loops.
-func (t *topology) sizeRepartitionTopics(counts map[string]int32) {
-	for _, sub := range t.Subtopologies {
-		for _, info := range sub.RepartitionSourceTopics {
-			if info.NumPartitions > 0 {
-				counts[info.Topic] = info.NumPartitions
-			}
-		}
-	}
-	own := map[*subtopology]int32{}
-	for _, sub := range t.byID {
-		own[sub] = largestInput(sub, counts)
-	}
-	visited := map[*subtopology]bool{}
-	for _, start := range slices.SortedFunc(maps.Keys(own), func(a, b *subtopology) int { return cmp.Compare(own[b], own[a]) }) {
-		if own[start] == 0 {
-			return
-		}
-		for queue := []*subtopology{start}; len(queue) > 0; queue = queue[1:] {
-			sub := queue[0]
-			if visited[sub] {
-				continue
-			}
-			visited[sub] = true
-			for _, name := range sub.RepartitionSinkTopics {
-				if counts[name] == 0 {
-					counts[name] = own[start]
-					queue = append(queue, t.readers[name]...)
-				}
-			}
-		}
-	}
-}
-
-// copartition gives the repartition topics of a group the count of its source topics, or else of
-// those that have a size, or else the largest (CopartitionedTopicsEnforcer).
-func (l *layout) copartition(sub *subtopology, group copartitionGroup) *streamsStatus {
-	fixed := map[string]int32{}
-	for _, i := range group.SourceTopics {
-		fixed[sub.SourceTopics[i]] = l.partitions[sub.SourceTopics[i]]
-	}
-	var count int32
-	for _, i := range group.RepartitionSourceTopics {
-		info := &sub.RepartitionSourceTopics[i]
-		count = max(count, l.partitions[info.Topic])
-		if info.NumPartitions > 0 && len(group.SourceTopics) == 0 {
-			fixed[info.Topic] = info.NumPartitions
-		}
-	}
-	switch counts := sortedIndexes(slices.Collect(maps.Values(fixed))); {
-	case len(counts) == 1:
-		count = counts[0]
-	case len(counts) > 1:
-		var each []string
-		for _, name := range slices.Sorted(maps.Keys(fixed)) {
-			each = append(each, fmt.Sprintf("%s=%d", name, fixed[name]))
-		}
-		return newStatus(incorrectlyPartitioned, "Following topics do not have the same number of partitions: [{%s}]",
-			strings.Join(each, ", "))
-	}
-	for _, i := range group.RepartitionSourceTopics {
-		info := &sub.RepartitionSourceTopics[i]
-		if info.NumPartitions > 0 && info.NumPartitions != count {
-			return newStatus(incorrectlyPartitioned,
-				"Number of partitions [%d] of repartition topic [%s] doesn't match number of partitions [%d] of the source topic.",
-				info.NumPartitions, info.Topic, count)
-		}
-		l.partitions[info.Topic] = count
-	}
-	return nil
 }
 
 // findMissing compares the internal topics with those that exist.

@@ -230,7 +230,7 @@ func TestATopologyThatIsRejectedLeavesNothingBehind(t *testing.T) {
 	}
 }
 
-func TestRepartitionTopicsInALoopGetTheLargestCountUpstream(t *testing.T) {
+func TestRepartitionTopicsInALoopGetTheLargestCountThatIsKnownSoFar(t *testing.T) {
 	b := newBench(t, map[string]int32{"in": 2, "more": 5})
 	r := (&worker{id: "a"}).request()
 	subs := r.Topology.Subtopologies
@@ -241,7 +241,7 @@ func TestRepartitionTopicsInALoopGetTheLargestCountUpstream(t *testing.T) {
 	for _, info := range b.heartbeat(r).Missing {
 		got = append(got, fmt.Sprint(info.Topic, "=", info.NumPartitions))
 	}
-	b.expect("missing topics", got, "[back=5 by-key=5 counts=5]")
+	b.expect("missing topics", got, "[back=5 by-key=2 counts=5]")
 }
 
 // checkExclusive checks invariant 8 on what the workers believe they hold.

@@ -134,6 +134,8 @@ func TestAGroupOutlivesChangesOfItsTopicsBrokersAndTopology(t *testing.T) {
 	app = newApplication(t, c.User, 20, "old")
 	app.awaitStable(20)
 	c.Run("topics alter --topic in --partitions 12")
+	app.awaitStable(22) // the repartition topic keeps its count
+	c.Run("topics alter --topic app-key-repartition --partitions 12")
 	app.await(0, "different number of partitions")
 	c.Await("topics describe --topic in", "PartitionCount: 12")
 	fixture.Contains(t, c.Output("streams-groups --describe --group app --state"), "app-old-changelog (10), in (12)")
@@ -142,7 +144,6 @@ func TestAGroupOutlivesChangesOfItsTopicsBrokersAndTopology(t *testing.T) {
 		logs += n.Output()
 	}
 	fixture.Contains(t, logs, "streams group is not ready", "expected 12, found 10")
-	c.Run("topics alter --topic app-key-repartition --partitions 12")
 	c.Run("topics delete --topic app-old-changelog")
 	app.awaitStable(24)
 
