@@ -2,6 +2,7 @@ package group
 
 import (
 	"cmp"
+	"math"
 	"slices"
 )
 
@@ -12,17 +13,45 @@ const stickyAssignor = "sticky"
 type thread struct {
 	id, processID string
 	had           assignment // in the previous target
-	hasState      []owned    // further tasks for which it reported an offset
+	reported      []reportedState
 
 	load    // counts its tasks
 	process *assignedProcess
 	tasks   assignmentBuilder
 }
 
+// reportedState is a task whose state a member has on its disk.
+type reportedState struct {
+	task   owned // in the active role
+	offset int64
+}
+
+// stateCopy is a copy of a task's state.
+type stateCopy struct {
+	thread *thread
+	offset int64 // the sum of its changelog offsets, or upToDate
+}
+
+// upToDate is the offset of a copy that was in the previous target. What a member merely has on
+// its disk may be old.
+const upToDate = math.MaxInt64
+
+// isBetter prefers the copy with less to restore, and then the smaller load.
+func (c stateCopy) isBetter(other stateCopy) bool {
+	switch {
+	case c.offset != other.offset:
+		return c.offset > other.offset
+	case c.thread.process != other.thread.process:
+		return c.thread.process.isBelow(&other.thread.process.load)
+	}
+	return c.thread.isBelow(&other.thread.load)
+}
+
 // assignedProcess is the threads that have one process id.
 type assignedProcess struct {
-	load    // counts the tasks of its threads
-	threads loadHeap[*thread]
+	load     // counts the tasks of its threads
+	threads  loadHeap[*thread]
+	stateful int // how many of its active tasks have state
 }
 
 // assignedTask is a task while its owners are chosen.
@@ -31,12 +60,13 @@ type assignedTask struct {
 	stateful bool
 
 	wasActive *thread
-	hasState  []*thread          // the threads that had or reported a copy of its state
+	copies    []stateCopy
 	holders   []*assignedProcess // so far, the active one first
 }
 
 // taskAssignor computes one target (StickyTaskAssignor). The numbers of the members' active tasks
-// differ by at most one. Within that, a task stays where it is, or else goes where its state is.
+// differ by at most one, and no process has more than its threads' share, rounded up. Within that,
+// a task stays where it is, or else goes where its state is, or else to the process with the least load.
 type taskAssignor struct {
 	threads   []*thread
 	processes loadHeap[*assignedProcess]
@@ -62,8 +92,7 @@ func newTaskAssignor(threads []*thread) *taskAssignor {
 			byID[t.processID] = p
 			a.processes.insert(p)
 		}
-		// The first threads of all processes rank before the second ones, which spreads a few tasks.
-		t.load = load{capacity: 1, rank: len(p.threads)*len(threads) + i}
+		t.load = load{capacity: 1, rank: i}
 		t.process = p
 		p.threads.insert(t)
 		p.capacity = len(p.threads) // all counts are 0, so the order stays
@@ -82,17 +111,14 @@ func findPreviousOwners(threads []*thread, tasks []*assignedTask) {
 			if task == nil {
 				return
 			}
-			task.hasState = append(task.hasState, t)
+			task.copies = append(task.copies, stateCopy{t, upToDate})
 			if roleOf(id.topic) == activeRole {
 				task.wasActive = t
 			}
 		})
-	}
-	// What a member merely has on its disk may be old, so it comes after the standbys.
-	for _, t := range threads {
-		for _, id := range t.hasState {
-			if task := byID[id]; task != nil {
-				task.hasState = append(task.hasState, t)
+		for _, state := range t.reported {
+			if task := byID[state.task]; task != nil {
+				task.copies = append(task.copies, stateCopy{t, state.offset})
 			}
 		}
 	}
@@ -103,33 +129,63 @@ func (a *taskAssignor) give(task *assignedTask, to *thread, r role) {
 	to.process.threads.add(to, 1)
 	a.processes.add(to.process, 1)
 	task.holders = append(task.holders, to.process)
+	if task.stateful && r == activeRole {
+		to.process.stateful++
+	}
 }
 
 // quota divides tasks evenly: each thread may have base, and spare of them one more.
-type quota struct{ base, spare int }
-
-func (a *taskAssignor) quota(tasks int) *quota {
-	return &quota{base: tasks / len(a.threads), spare: tasks % len(a.threads)}
+type quota struct {
+	base, spare int
+	// shares has what is left of each process's part of the spare tasks, rounded up.
+	shares map[*assignedProcess]int
 }
 
-// take reports whether a thread may have another task, and counts it if so.
-func (q *quota) take(t *thread) bool {
-	if t.count == q.base && q.spare > 0 {
-		q.spare--
-		return true
+func (a *taskAssignor) quota(tasks int) *quota {
+	n := len(a.threads)
+	q := &quota{base: tasks / n, spare: tasks % n, shares: make(map[*assignedProcess]int, len(a.processes))}
+	for _, p := range a.processes {
+		q.shares[p] = (q.spare*len(p.threads) + n - 1) / n
+	}
+	return q
+}
+
+// hasRoom reports whether a thread may have another task.
+func (q *quota) hasRoom(t *thread) bool {
+	if t.count == q.base {
+		return q.spare > 0 && q.shares[t.process] > 0
 	}
 	return t.count < q.base
 }
 
-// giveWhereStateIs gives a task to a thread that has its state, if the quota lets one take it.
+// take counts a task that a thread is about to get.
+func (q *quota) take(t *thread) {
+	if t.count == q.base {
+		q.spare--
+		q.shares[t.process]--
+	}
+}
+
+// giveWhereStateIs gives a task to the process with the best copy of its state, among those that have room.
 func (a *taskAssignor) giveWhereStateIs(task *assignedTask, r role, q *quota) bool {
-	for _, t := range task.hasState {
-		if !slices.Contains(task.holders, t.process) && q.take(t) {
-			a.give(task, t, r)
-			return true
+	var best stateCopy
+	for _, c := range task.copies {
+		if !q.hasRoom(c.thread) {
+			c.thread = c.thread.process.threads[0] // they share a state directory
+		}
+		if !q.hasRoom(c.thread) || slices.Contains(task.holders, c.thread.process) {
+			continue
+		}
+		if best.thread == nil || c.isBetter(best) {
+			best = c
 		}
 	}
-	return false
+	if best.thread == nil {
+		return false
+	}
+	q.take(best.thread)
+	a.give(task, best.thread, r)
+	return true
 }
 
 // assignActive takes the tasks in the order of their subtopologies.
@@ -139,29 +195,48 @@ func (a *taskAssignor) assignActive(tasks []*assignedTask) {
 	byPartition := slices.Clone(tasks)
 	slices.SortStableFunc(byPartition, func(x, y *assignedTask) int { return cmp.Compare(x.index, y.index) })
 	for _, task := range byPartition {
-		if task.wasActive != nil && q.take(task.wasActive) {
+		if task.wasActive != nil && q.hasRoom(task.wasActive) {
+			q.take(task.wasActive)
 			a.give(task, task.wasActive, activeRole)
 		}
 	}
 	for _, task := range byPartition {
-		if len(task.holders) == 0 {
+		if task.stateful && len(task.holders) == 0 {
 			a.giveWhereStateIs(task, activeRole, q)
 		}
 	}
-	// A thread's own load has its position in the heap of its process, so this heap has copies.
+	// The tasks with state are the heavy ones, so they are spread by their own count.
+	a.spread(tasks, true, q)
+	a.spread(tasks, false, q)
+}
+
+// spread gives the remaining active tasks of one kind to the processes with the least load.
+func (a *taskAssignor) spread(tasks []*assignedTask, stateful bool, q *quota) {
+	// A process's own load has its position in a.processes, so this heap has copies.
 	type candidate struct {
 		load
-		thread *thread
+		process *assignedProcess
 	}
 	var candidates loadHeap[*candidate]
-	for _, t := range a.threads {
-		candidates.insert(&candidate{t.load, t})
+	for _, p := range a.processes {
+		c := &candidate{p.load, p}
+		if stateful {
+			c.count = p.stateful
+		}
+		candidates.insert(c)
 	}
 	for _, task := range tasks {
-		if len(task.holders) == 0 {
-			a.give(task, candidates[0].thread, activeRole)
-			candidates.add(candidates[0], 1)
+		if task.stateful != stateful || len(task.holders) > 0 {
+			continue
 		}
+		// One remains, because the shares add up to at least the spare tasks.
+		for !q.hasRoom(candidates[0].process.threads[0]) {
+			candidates.removeLeast()
+		}
+		to := candidates[0].process.threads[0]
+		q.take(to)
+		a.give(task, to, activeRole)
+		candidates.add(candidates[0], 1)
 	}
 }
 

@@ -417,7 +417,8 @@ func (b *streamsBeat) retarget(sender *consumerMember, epoch int32) (own assignm
 			}
 		}
 		for _, o := range offsets {
-			t.hasState = append(t.hasState, owned{s.names.key(activeRole, o.SubtopologyID), o.Partition})
+			task := owned{s.names.key(activeRole, o.SubtopologyID), o.Partition}
+			t.reported = append(t.reported, reportedState{task, o.Offset})
 		}
 		threads = append(threads, t)
 	}
