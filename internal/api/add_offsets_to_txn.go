@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"time"
 
 	"barnabas/internal/coordinator"
@@ -45,7 +46,11 @@ func handleAddOffsetsToTxn(b *Broker, q *Request) {
 	}
 	partition, ok := b.groupPartition(in.Group)
 	if !ok {
-		reply(wire.CoordinatorNotAvailable)
+		// A producer looks up the group's coordinator only after this request, so nothing else may create the topic.
+		b.background(q, func(ctx context.Context) {
+			b.createAutomatically(ctx, []string{OffsetsTopic})
+			reply(wire.CoordinatorNotAvailable)
+		})
 		return
 	}
 	c := laterCall(q, func(result any) { reply(result.(wire.Code)) }, reply)
