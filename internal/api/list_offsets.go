@@ -29,7 +29,8 @@ var _ = register(API{
 		"a timeout for tiered storage, of which at most 20 s are used (KIP-1075)",
 		"the earliest offset that awaits tiering, -6 (KIP-1023)",
 	},
-	Access: needs(acl.Describe, acl.Topic),
+	Access: needs(acl.Describe, acl.Topic).
+		and(acl.ClusterAction, acl.Cluster).note("only for the followers of a tiered topic"),
 	Handle: handleListOffsets,
 })
 
