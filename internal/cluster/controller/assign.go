@@ -8,7 +8,7 @@ import (
 	"barnabas/internal/protocol/wire"
 )
 
-// BrokerRack is a live broker as replica assignment sees it. An empty Rack is
+// BrokerRack is a broker as replica assignment sees it. An empty Rack is
 // none.
 type BrokerRack struct {
 	ID   int32
@@ -109,4 +109,27 @@ func StartForGrowth(brokers []BrokerRack, firstReplica int32) int {
 	slices.Sort(ids)
 	i, _ := slices.BinarySearch(ids, firstReplica)
 	return i % max(1, len(ids))
+}
+
+// AddAbsent fills each replica list up to factor with brokers that are down, of which there
+// must be enough. They come last, so that none is a preferred leader. They take turns, but a
+// rack that the partition lacks goes first. Every list must hold all of live.
+func AddAbsent(assignment [][]int32, live, absent []BrokerRack, factor int) {
+	if len(absent) == 0 {
+		return
+	}
+	for i := range assignment {
+		turn := i % len(absent)
+		candidates := slices.Concat(absent[turn:], absent[:turn])
+		chosen := slices.Clone(live)
+		addsRack := func(b BrokerRack) bool {
+			return b.Rack == "" || !slices.ContainsFunc(chosen, func(other BrokerRack) bool { return other.Rack == b.Rack })
+		}
+		for len(assignment[i]) < factor {
+			next := max(0, slices.IndexFunc(candidates, addsRack))
+			assignment[i] = append(assignment[i], candidates[next].ID)
+			chosen = append(chosen, candidates[next])
+			candidates = slices.Delete(candidates, next, next+1)
+		}
+	}
 }

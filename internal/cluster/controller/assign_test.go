@@ -3,6 +3,7 @@ package controller
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"barnabas/internal/protocol/wire"
@@ -100,5 +101,13 @@ func TestImpossiblePlacementsAreRejected(t *testing.T) {
 		if _, err := AssignReplicas(one, c.p); !errors.Is(err, c.want) {
 			t.Errorf("%+v: %v, want %v", c.p, err, c.want)
 		}
+	}
+}
+
+func TestAbsentBrokersComeLastAndTakeTurnsInTheMissingRacks(t *testing.T) {
+	got := [][]int32{{1, 2}, {2, 1}, {1, 2}}
+	AddAbsent(got, []BrokerRack{{1, "a"}, {2, "b"}}, []BrokerRack{{3, "c"}, {4, "c"}, {5, "a"}}, 3)
+	if want := [][]int32{{1, 2, 3}, {2, 1, 4}, {1, 2, 3}}; !slices.EqualFunc(got, want, slices.Equal) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -86,6 +86,7 @@ func New(o Options) *Controller {
 		ImbalancePercentage: o.ImbalancePercentage,
 		ImbalanceInterval:   o.ImbalanceCheckInterval,
 		MajorityWait:        o.MajorityWait,
+		Quorum:              o.Quorum,
 		NewTopicID:          o.NewTopicID,
 	})
 	return c

@@ -59,6 +59,7 @@ type Options struct {
 	ImbalancePercentage    int              // leader.imbalance.per.broker.percentage
 	ImbalanceCheckInterval time.Duration    // leader.imbalance.check.interval.seconds
 	MajorityWait           *time.Duration   // majority.leader.election.wait.ms; optional
+	Quorum                 bool             // process.roles is set
 	Now                    func() time.Time // optional
 	NewTopicID             func() wire.UUID // optional: wire.NewUUID
 	Logger                 *slog.Logger     // optional

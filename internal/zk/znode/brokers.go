@@ -72,6 +72,8 @@ type Broker struct {
 	MinISR int32
 	// IPAddress is our own key: inter.broker.ip.address, or "".
 	IPAddress string
+	// AllowsAbsent is our own key, written on a quorum: the broker supports PartitionState.Absent.
+	AllowsAbsent bool
 }
 
 // NewBroker fills Host and Port from endpoints. Version is the one to write:
@@ -129,6 +131,9 @@ func (b Broker) Encode() []byte {
 	}
 	if b.IPAddress != "" {
 		dst = appendString(append(dst, `,"ip_address":`...), b.IPAddress)
+	}
+	if b.AllowsAbsent {
+		dst = append(dst, `,"allows_absent_replicas":true`...)
 	}
 	if b.Unverified {
 		dst = append(dst, `,"unverified":true`...)
@@ -201,6 +206,9 @@ func DecodeBroker(data []byte) (Broker, error) {
 			b.IPAddress = p.string()
 		case "min_isr":
 			b.MinISR = max(p.int32(), 0)
+		case "allows_absent_replicas":
+			b.AllowsAbsent = true
+			p.skip()
 		case "unverified":
 			b.Unverified = true
 			p.skip()

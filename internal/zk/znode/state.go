@@ -33,6 +33,9 @@ type PartitionState struct {
 	// Lossless are the unverified replicas that were complete, and whose signs of loss concern no
 	// acknowledged record. It lets them remember that across restarts, and lasts like Unverified.
 	Lossless []int32
+	// Absent are the replicas whose brokers were down when the partition was created, and that no
+	// controller has told of a leader since. They hold no records. The key is our own.
+	Absent []int32
 }
 
 // Encode writes version 1.
@@ -62,6 +65,9 @@ func (s PartitionState) AppendTo(dst []byte) []byte {
 	if len(s.Lossless) > 0 {
 		dst = appendInt32s(append(dst, `,"lossless_replicas":`...), s.Lossless)
 	}
+	if len(s.Absent) > 0 {
+		dst = appendInt32s(append(dst, `,"absent_replicas":`...), s.Absent)
+	}
 	return append(dst, '}')
 }
 
@@ -89,6 +95,8 @@ func DecodePartitionState(data []byte) (PartitionState, error) {
 			s.FormerISR = p.int32s()
 		case "lossless_replicas":
 			s.Lossless = p.int32s()
+		case "absent_replicas":
+			s.Absent = p.int32s()
 		case "min_isr":
 			s.MinISR = p.int32()
 		case "leader_recovery_state":

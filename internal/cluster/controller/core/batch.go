@@ -36,7 +36,7 @@ func (m *Machine) addLeaderAndISR(brokers []int32, p *partition, isNew bool) {
 		m.batch.lead = map[int32]map[*partition]bool{}
 	}
 	for _, id := range brokers {
-		if m.brokers[id] == nil {
+		if m.brokers[id] == nil || !p.mayAnnounce(id) {
 			continue
 		}
 		if m.batch.lead[id] == nil {

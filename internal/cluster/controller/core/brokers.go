@@ -149,15 +149,22 @@ func (m *Machine) startBrokers(ids []int32, found map[int32]*broker, then func()
 		then()
 		return
 	}
-	others := m.brokerIDs()
 	for _, id := range ids {
 		m.brokers[id] = found[id]
 		m.connect(found[id])
 	}
-	m.addMetadata(others)
+	m.endAbsence(ids, func(changed []*partition) { m.announceBrokers(ids, changed, then) })
+}
+
+// announceBrokers continues startBrokers. changed are the partitions whose states it has written.
+func (m *Machine) announceBrokers(ids []int32, changed []*partition, then func()) {
+	m.addMetadata(without(m.brokerIDs(), ids))
 	m.flush()
 	m.addMetadata(ids, filter(m.allPartitions(), func(p *partition) bool { return p.led })...)
 	m.flush()
+	for _, p := range changed {
+		m.addLeaderAndISR(filter(p.replicas, func(id int32) bool { return m.reachable(id, p) }), p, false)
+	}
 	on := m.replicasOn(ids)
 	m.markOnline(filter(on, func(r replica) bool { return r.state != partitionAbsent }))
 	for _, id := range ids {

@@ -69,7 +69,7 @@ func (m *Machine) newTopic(index int, t NewTopic) *newTopic {
 		n.node.Partitions[int32(i)] = znode.Assignment{Replicas: replicas}
 		live := m.suspectsLast(filter(replicas, func(id int32) bool { return m.online(id, nil) }), nil)
 		if len(live) > 0 {
-			n.states[int32(i)] = znode.PartitionState{Leader: live[0], ControllerEpoch: m.epoch, ISR: live}
+			n.states[int32(i)] = m.firstState(replicas, live)
 		}
 	}
 	n.whole = 2*len(n.states)+3 <= maxOpsAtOnce
@@ -198,7 +198,7 @@ func (m *Machine) createPartitions(call uint64, r CreatePartitions) {
 		node.Partitions[id] = znode.Assignment{Replicas: replicas}
 		live := m.suspectsLast(filter(replicas, func(id int32) bool { return m.online(id, nil) }), nil)
 		if len(live) > 0 {
-			states[id] = znode.PartitionState{Leader: live[0], ControllerEpoch: m.epoch, ISR: live}
+			states[id] = m.firstState(replicas, live)
 		}
 	}
 	unit := Unit{{Kind: OpSet, Path: znode.TopicPath(t.name), Data: node.Encode(), Version: t.version}}

@@ -36,6 +36,8 @@
 //     member of the ISR can be (see eligible.go).
 //  12. With Config.MajorityWait, the election stops waiting for absent replicas once most
 //     replicas are back that were in sync and have only rebooted (see majority.go).
+//  13. A replica that is marked absent has never been told of a leader. So it holds no
+//     records, and no election awaits it (see absent.go).
 //
 // # Electing the most complete log
 //

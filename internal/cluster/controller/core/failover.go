@@ -51,7 +51,9 @@ func (m *Machine) failover(epoch int32) {
 				m.write(units, func(results []UnitResult) {
 					m.checkFeature(results)
 					// Before a leader that has restarted as Kafka or an older release is told to lead.
-					m.reviewEligible(m.eligibleOn(m.brokerIDs()...), func([]*partition) { m.begin(r[3].Children) })
+					m.reviewEligible(m.eligibleOn(m.brokerIDs()...), func([]*partition) {
+						m.renewAbsent(func() { m.begin(r[3].Children) })
+					})
 				})
 			})
 		})

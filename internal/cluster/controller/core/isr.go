@@ -198,6 +198,7 @@ func (m *Machine) checkAlteration(a *alteration, t *topic, version int16, r *kms
 		a.want.RecoveryState = r.LeaderRecoveryState
 	}
 	a.want = m.withEligible(p, a.want, leaderMinISR(&r.UnknownTags))
+	a.want = m.withAbsent(p, a.want)
 	a.code = m.validateAlteration(p, a, version, r)
 }
 

@@ -21,6 +21,7 @@ type Config struct {
 	ImbalancePercentage int
 	ImbalanceInterval   time.Duration
 	MajorityWait        *time.Duration   // majority.leader.election.wait.ms, or nil
+	Quorum              bool             // the cluster runs on the embedded quorum
 	NewTopicID          func() wire.UUID // deterministic in tests
 }
 

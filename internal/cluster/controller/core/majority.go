@@ -60,7 +60,7 @@ func (m *Machine) setMajorityTimer() {
 // their logs. Every other live replica must have reported too, since it may hold more.
 func (m *Machine) majorityIsBack(p *partition) bool {
 	reported := m.withStatus(p, reportReceived)
-	unknown := without(m.onlineReplicas(p), slices.Concat(reported, m.withStatus(p, reportFailed)))
+	unknown := without(m.onlineReplicas(p), slices.Concat(reported, m.withStatus(p, reportFailed), m.absent(p)))
 	back := filter(reported, func(id int32) bool { return slices.Contains(p.lead.FormerISR, id) })
 	return len(unknown) == 0 && 2*len(back) > len(p.replicas)
 }

@@ -84,7 +84,7 @@ func (m *Machine) initialize(parts []*partition, then func(initialized, found []
 			m.info("new partition has no live replica", "partition", p.String(), "replicas", p.replicas)
 			continue
 		}
-		wanted[p] = znode.PartitionState{Leader: live[0], ControllerEpoch: m.epoch, ISR: live}
+		wanted[p] = m.firstState(p.replicas, live)
 	}
 	m.createStates(inOrder(wanted), wanted, func(created, found []*partition) {
 		for _, p := range created {

@@ -56,7 +56,7 @@ func currentMoves(parts []*partition) []*move {
 // reassign starts, supersedes or resumes the reassignments of distinct partitions as
 // one batch (KafkaController.onPartitionReassignment does one at a time).
 func (m *Machine) reassign(moves []*move, then func()) {
-	m.writeAssignments(moves, func() {
+	written := func() {
 		var taken []*partition
 		for _, v := range moves {
 			if v.ok {
@@ -71,7 +71,8 @@ func (m *Machine) reassign(moves []*move, then func()) {
 			m.requestVerification(filter(taken, func(p *partition) bool { return !through(p) && p.targetInSync() }))
 			m.finishReassignments(ready, func() { m.addReplicas(waiting, then) })
 		})
-	})
+	}
+	m.updateRemovals(moves, func() { m.writeAssignments(moves, written) })
 }
 
 // writeAssignments writes the new assignments, once per topic znode, and removes the
@@ -191,7 +192,7 @@ func (m *Machine) finishReassignments(parts []*partition, then func()) {
 		}
 		m.setAssignment(p, p.target(), nil, nil)
 	}
-	m.ensureLeadersInTarget(parts, func() {
+	remove := func() {
 		m.removeReplicas(gone, func() {
 			m.writeTopics(topicsOf(parts, func(p *partition) *topic { return p.topic }), func(map[*topic]bool) {
 				for _, p := range parts {
@@ -204,7 +205,8 @@ func (m *Machine) finishReassignments(parts []*partition, then func()) {
 				})
 			})
 		})
-	})
+	}
+	m.recordRemovals(gone, func() { m.ensureLeadersInTarget(parts, remove) })
 }
 
 // ensureLeadersInTarget elects leaders among the target replicas, or announces the

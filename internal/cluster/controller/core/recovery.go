@@ -64,10 +64,11 @@ func (m *Machine) withStatus(p *partition, status reportStatus) []int32 {
 }
 
 // unreported returns the replicas whose reports an election waits for. It omits those
-// on dead brokers that provably hold no more acknowledged records than a reported log.
+// on dead brokers that provably hold no more acknowledged records than a reported log,
+// and those that have never fetched.
 func (m *Machine) unreported(p *partition) []int32 {
 	reported := m.withStatus(p, reportReceived)
-	return filter(without(p.replicas, reported), func(id int32) bool {
+	return filter(without(without(p.replicas, reported), m.absent(p)), func(id int32) bool {
 		covers := func(by int32) bool {
 			return slices.ContainsFunc(p.reports[by].covered, func(c wire.Cover) bool { return c.Broker == id && m.boundHolds(p, by, c.LeaderEpoch) })
 		}
@@ -90,7 +91,7 @@ func (m *Machine) boundHolds(p *partition, by, epoch int32) bool {
 // replica was last sent any record: all other replicas pledge that they have sent it none since.
 func (m *Machine) coveredByPledges(p *partition, id int32) bool {
 	since, covered := int32(-1), int32(-1)
-	for _, other := range without(p.replicas, []int32{id}) {
+	for _, other := range without(without(p.replicas, []int32{id}), m.absent(p)) {
 		pledges := m.reportOf(p, other).pledges
 		i := slices.IndexFunc(pledges, func(x wire.Pledge) bool { return x.Broker == id })
 		if i < 0 {
@@ -252,7 +253,7 @@ func (m *Machine) chooseRecovered(p *partition) (leader int32, why string) {
 // beats only logs that are lost or empty.
 func (m *Machine) mostComplete(p *partition) int32 {
 	reported := m.withStatus(p, reportReceived)
-	unknown := without(m.onlineReplicas(p), slices.Concat(reported, m.withStatus(p, reportFailed)))
+	unknown := without(m.onlineReplicas(p), slices.Concat(reported, m.withStatus(p, reportFailed), m.absent(p)))
 	if len(unknown) > 0 {
 		reported = filter(reported, func(id int32) bool { return !p.reports[id].Lost && p.reports[id].Offset > 0 })
 	}

@@ -21,7 +21,7 @@ var rewrite = flag.Bool("rewrite", false, "write the traces into testdata instea
 // TestScripts runs each testdata/*.txt: a command, a line of dashes, and what
 // the machine did, up to an empty line. Lines that begin with # are kept.
 //
-//	cluster 1,2,3 [ibp=2.8] [unclean] [nodelete] [rebalance] [ours]   brokers, no term yet
+//	cluster 1,2,3 [ibp=2.8] [unclean] [nodelete] [rebalance] [ours] [quorum]   brokers, no term yet
 //	elect | failover | moved | tick 5s | timers
 //	ours 2 | up 2 | down 2 | bounce 2 | hold 2 | release 2 | fail 2 t-0 | reopen 2 t-0
 //	set PATH DATA | remove PATH | touch PATH | hide PATH | show PATH
@@ -133,6 +133,8 @@ func cluster(t *testing.T, args []string) *world {
 			cfg.DeleteTopicEnable = false
 		case "rebalance":
 			cfg.AutoRebalance = true
+		case "quorum":
+			cfg.Quorum = true
 		case "ours":
 			ours = true
 		default:

@@ -49,6 +49,7 @@ func (m *Machine) updateRound(parts []*partition, c change, updated []*partition
 			s.Lossless = nil
 		}
 		s = m.withFormerISR(p, s)
+		s = m.withAbsent(p, s)
 		causes = append(causes, cause)
 		s.ControllerEpoch = m.epoch
 		changed, wanted = append(changed, p), append(wanted, s)
@@ -142,7 +143,7 @@ func (m *Machine) setState(p *partition, s znode.PartitionState, version int32) 
 func sameState(a, b znode.PartitionState) bool {
 	return a.Leader == b.Leader && a.LeaderEpoch == b.LeaderEpoch && a.ControllerEpoch == b.ControllerEpoch &&
 		a.RecoveryState == b.RecoveryState && sameSet(a.ISR, b.ISR) && sameSet(a.Unverified, b.Unverified) &&
-		sameSet(a.Eligible, b.Eligible)
+		sameSet(a.Eligible, b.Eligible) && sameSet(a.Absent, b.Absent)
 }
 
 // readStates reads state znodes into memory. ok reports for each partition whether its
