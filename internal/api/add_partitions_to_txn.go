@@ -110,6 +110,10 @@ func (b *Broker) addPartitions(g *gather, a *txnAddition, version int16) {
 		c.Respond(wire.TransactionalIDAuthorizationFailed)
 		return
 	}
+	if b.awaitsTopics() {
+		c.Respond(wire.CoordinatorLoadInProgress)
+		return
+	}
 	codes, valid := make([]wire.Code, len(a.partitions)), 0
 	for i, p := range a.partitions {
 		switch {

@@ -119,6 +119,8 @@ type Broker struct {
 	Controlled Controlled
 	// Quorum serves the requests about the voters. It is nil without process.roles.
 	Quorum Quorum
+	// StartedWithTopics is whether ZooKeeper had any topic when this broker started.
+	StartedWithTopics bool
 	// ProducerIDs assigns producer ids.
 	ProducerIDs *producers.IDs
 	// RackAware reports whether consumers are sent to a replica in their rack

@@ -136,7 +136,7 @@ func (b *Broker) growTopic(ctx context.Context, q *Request, t kmsg.CreatePartiti
 			return reject(wire.ReassignmentInProgress, "A partition reassignment is in progress for the topic '"+t.Topic+"'.")
 		}
 	}
-	added, err := b.planGrowth(t, topic, b.readCordons(ctx))
+	added, err := b.planGrowth(ctx, t, topic, b.readCordons(ctx))
 	if err != nil || validateOnly {
 		return err
 	}
@@ -150,7 +150,8 @@ func (b *Broker) growTopic(ctx context.Context, q *Request, t kmsg.CreatePartiti
 	return nil
 }
 
-func (b *Broker) planGrowth(t kmsg.CreatePartitionsRequestTopic, topic znode.Topic, cordons cordons) ([][]int32, error) {
+func (b *Broker) planGrowth(ctx context.Context, t kmsg.CreatePartitionsRequestTopic, topic znode.Topic,
+	cordons cordons) ([][]int32, error) {
 	old := len(topic.Partitions)
 	grow := int(t.Count) - old
 	switch {
@@ -167,19 +168,32 @@ func (b *Broker) planGrowth(t kmsg.CreatePartitionsRequestTopic, topic znode.Top
 	if !ok || len(first.Replicas) == 0 {
 		return nil, reject(wire.UnknownServerError, "Unexpected existing replica assignment for topic '"+t.Topic+"', partition id 0 is missing.")
 	}
+	factor := len(first.Replicas)
 	if t.Assignment == nil {
-		brokers, err := cordons.eligible(b.liveBrokers(), len(first.Replicas))
+		live, absent, err := b.candidates(ctx, cordons, factor)
 		if err != nil {
 			return nil, err
 		}
-		start := controller.StartForGrowth(brokers, first.Replicas[0])
-		return controller.AssignReplicas(brokers, controller.Placement{
-			Partitions: grow, ReplicationFactor: len(first.Replicas), FirstPartition: old, Start: start, Shift: start,
+		start := controller.StartForGrowth(live, first.Replicas[0])
+		added, err := controller.AssignReplicas(live, controller.Placement{
+			Partitions: grow, ReplicationFactor: min(factor, len(live)), FirstPartition: old, Start: start, Shift: start,
 		})
+		controller.AddAbsent(added, live, absent, factor)
+		return added, err
 	}
-	added, err := checkGrowth(t.Assignment, b.liveBrokers(), old, grow, len(first.Replicas))
+	cluster := b.Metadata.Cluster()
+	down, err := b.readAbsentBrokers(ctx, cluster)
 	if err != nil {
 		return nil, err
+	}
+	added, err := checkGrowth(t.Assignment, slices.Concat(brokerRacks(cluster.Brokers), down.usable()), old, grow, factor)
+	if err != nil {
+		return nil, err
+	}
+	for i, replicas := range added {
+		if !slices.ContainsFunc(replicas, func(id int32) bool { return cluster.Broker(id) != nil }) {
+			return nil, reject(wire.InvalidReplicaAssignment, fmt.Sprintf("All brokers of partition %d are down: %s.", old+i, joinIDs(replicas)))
+		}
 	}
 	return added, cordons.check(added...)
 }

@@ -82,7 +82,7 @@ func (b *Broker) deleteRecords(waiting context.Context, q *Request, in *kmsg.Del
 func (b *Broker) deleteBelow(ctx context.Context, q *Request, topic string, index int32,
 	offset int64) (*replica.Partition, int64, wire.Code) {
 	if b.Metadata.Partition(topic, index) == nil {
-		return nil, -1, wire.UnknownTopicOrPartition
+		return nil, -1, b.missing([]byte(topic), index)
 	}
 	if internalTopic(topic) {
 		return nil, -1, wire.InvalidTopicException

@@ -78,7 +78,7 @@ func (f *fetching) find(p *fetchPartition) wire.Code {
 	p.part, p.next, p.reported = nil, noCursor, false
 	t, topic := f.findTopic([]byte(p.topic), p.id)
 	if f.q.Version >= 13 && topic == "" {
-		return wire.UnknownTopicID
+		return f.b.missingID(p.id)
 	}
 	if p.topic = topic; t != nil {
 		p.part = t.Partition(p.index)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
 )
 
@@ -16,6 +17,18 @@ const firstMetadata = 10 * time.Second
 // that takes a while, because a new controller sends the broker list before the topics. Clients
 // take an unknown topic for a deleted one, and librdkafka then fails its queued records for good.
 func (b *Broker) topicsLoaded() bool { return b.Metadata.HasPartitions() || b.noStoredTopics.Load() }
+
+// awaitsTopics reports whether the cluster has topics that the controller has yet to send.
+func (b *Broker) awaitsTopics() bool { return b.StartedWithTopics && !b.topicsLoaded() }
+
+// missingID is the error of a leader's API for a topic id that the caller did not find.
+func (b *Broker) missingID(id wire.UUID) wire.Code {
+	// In this order, because the topics may have arrived since the caller's lookup.
+	if b.awaitsTopics() || b.Metadata.TopicByID(id) != nil {
+		return wire.NotLeaderOrFollower
+	}
+	return wire.UnknownTopicID
+}
 
 // afterFirstTopics calls serve once the topics are loaded, or when the wait for them has timed out.
 func (b *Broker) afterFirstTopics(q *Request, serve func(*Broker, *Request)) {

@@ -17,15 +17,19 @@ var readOnlyTopic = &record.Error{
 func (b *Broker) PlanCopy(ctx context.Context, name string, partitions, replicas, factor int,
 	configs map[string]string) (controller.NewTopic, error) {
 	w := topicRequest{name: name, partitions: int32(partitions), factor: -1, configs: maps.Clone(configs)}
-	c, cluster := b.Config.Load(), b.Metadata.Cluster()
+	c := b.Config.Load()
 	if err := b.applyVoterDefaults(ctx, c, &w); err != nil {
 		return controller.NewTopic{}, err
 	}
 	if w.factor < 0 {
 		w.factor = c.Int32("default.replication.factor")
 	}
-	if factor == 0 { // a broker that is down must not lower it for good
-		factor = max(int(w.factor), min(replicas, len(cluster.Brokers)+len(b.Metadata.Fenced(cluster))))
+	if factor == 0 {
+		brokers, err := b.CountBrokers(ctx)
+		if err != nil {
+			return controller.NewTopic{}, err
+		}
+		factor = max(int(w.factor), min(replicas, brokers))
 	}
 	w.factor = int32(factor)
 	t, err := b.planTopic(ctx, w, b.topicNames(ctx))

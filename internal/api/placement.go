@@ -54,7 +54,7 @@ func (c cordons) check(assignment ...[]int32) error {
 
 // eligible returns the brokers for new partitions. It leaves out full brokers unless that
 // costs a replica or a rack.
-func (c cordons) eligible(live []controller.BrokerRack, factor int) ([]controller.BrokerRack, error) {
+func (c cordons) eligible(live []controller.BrokerRack, factor int) []controller.BrokerRack {
 	except := func(brokers []controller.BrokerRack, ids []int32) []controller.BrokerRack {
 		return slices.DeleteFunc(slices.Clone(brokers), func(b controller.BrokerRack) bool { return slices.Contains(ids, b.ID) })
 	}
@@ -67,14 +67,42 @@ func (c cordons) eligible(live []controller.BrokerRack, factor int) ([]controlle
 		return min(n, factor)
 	}
 	open := except(live, c.cordoned)
-	if len(open) < factor && len(live) >= factor {
-		return nil, reject(wire.InvalidReplicationFactor,
-			fmt.Sprintf("Replication factor: %d larger than available brokers: %d. Brokers %s are cordoned.", factor, len(open), joinIDs(c.cordoned)))
-	}
 	if spacious := except(open, c.full); len(c.full) > 0 && len(spacious) >= factor && racks(spacious) == racks(open) {
-		return spacious, nil
+		return spacious
 	}
-	return open, nil
+	return open
+}
+
+// candidates returns enough brokers for a replication factor. Absent ones are included only
+// if the live ones are too few.
+func (b *Broker) candidates(ctx context.Context, c cordons, factor int) (live, absent []controller.BrokerRack, err error) {
+	cluster := b.Metadata.Cluster()
+	live = c.eligible(brokerRacks(cluster.Brokers), factor)
+	if len(live) >= factor {
+		return live, nil, nil
+	}
+	down, err := b.readAbsentBrokers(ctx, cluster)
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(live) > 0 { // a new partition needs a leader
+		absent = down.usable()
+	}
+	available := len(live) + len(absent)
+	if available >= factor {
+		return live, absent, nil
+	}
+	message := fmt.Sprintf("Replication factor: %d larger than available brokers: %d.", factor, available)
+	if len(c.cordoned) > 0 {
+		message += fmt.Sprintf(" Brokers %s are cordoned.", joinIDs(c.cordoned))
+	}
+	return nil, nil, reject(wire.InvalidReplicationFactor, message+down.obstacles())
+}
+
+// CanPlace reports whether there are enough brokers for a new topic with this replication factor.
+func (b *Broker) CanPlace(ctx context.Context, factor int) bool {
+	_, _, err := b.candidates(ctx, b.readCordons(ctx), factor)
+	return err == nil
 }
 
 // loadsMaxAge is how long brokerLoads are used before the metadata is counted again.
@@ -96,13 +124,20 @@ func (l *brokerLoads) addLocked(replicas []int32) {
 	}
 }
 
-// placeTopic assigns the replicas of a new topic: by Kafka's pattern, and then so that
-// the brokers with the fewest replicas and leaders get the remainders.
-func (b *Broker) placeTopic(c cordons, partitions, factor int) ([][]int32, error) {
-	brokers, err := c.eligible(b.liveBrokers(), factor)
-	if err != nil {
+// placeTopic assigns the replicas of a new topic.
+func (b *Broker) placeTopic(ctx context.Context, c cordons, partitions, factor int) ([][]int32, error) {
+	live, absent, err := b.candidates(ctx, c, factor)
+	if err != nil && partitions > 0 { // Kafka reports an invalid partition count first
 		return nil, err
 	}
+	assignment, err := b.placeOnLive(live, partitions, min(factor, len(live)))
+	controller.AddAbsent(assignment, live, absent, factor)
+	return assignment, err
+}
+
+// placeOnLive assigns replicas to live brokers: by Kafka's pattern, and then so that
+// the brokers with the fewest replicas and leaders get the remainders.
+func (b *Broker) placeOnLive(brokers []controller.BrokerRack, partitions, factor int) ([][]int32, error) {
 	assignment, err := controller.AssignReplicas(brokers, controller.Placement{
 		Partitions: partitions, ReplicationFactor: factor,
 		Start: rand.IntN(max(1, len(brokers))), Shift: rand.IntN(max(1, len(brokers))),

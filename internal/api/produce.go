@@ -181,7 +181,7 @@ func (p *producing) topic(r *wire.Reader) {
 	name, t := p.b.producedTopic(p.q, topic)
 	switch {
 	case p.q.Version >= 13 && name == nil:
-		p.topicError = wire.UnknownTopicID
+		p.topicError = p.b.missingID(wire.UUID(topic))
 	case p.rejection.code == wire.None && !p.b.allowsTopic(p.q, acl.Write, name):
 		p.topicError = wire.TopicAuthorizationFailed
 	default:
@@ -422,7 +422,7 @@ func putCode(b []byte, code wire.Code) { b[0], b[1] = byte(uint16(code)>>8), byt
 
 // missing is the error for a partition that has no replica on this broker.
 func (b *Broker) missing(topic []byte, index int32) wire.Code {
-	if b.Metadata.Partition(string(topic), index) != nil {
+	if b.awaitsTopics() || b.Metadata.Partition(string(topic), index) != nil {
 		return wire.NotLeaderOrFollower
 	}
 	return wire.UnknownTopicOrPartition

@@ -77,6 +77,7 @@ func (s *sharing) result(id wire.UUID, index int32) *shareResult {
 	s.byKey[k], s.results = r, append(s.results, r)
 	topic := s.b.Metadata.TopicByID(id)
 	if topic == nil {
+		r.code = s.b.missingID(id)
 		return r
 	}
 	r.topic = topic.Name

@@ -40,7 +40,7 @@ func (b *Broker) planTopic(ctx context.Context, w topicRequest, names func() ([]
 		return none, err
 	}
 	cordons := b.readCordons(ctx)
-	assignment, err := b.chooseReplicas(c, cordons, w)
+	assignment, err := b.chooseReplicas(ctx, c, cordons, w)
 	if err != nil {
 		return none, err
 	}
@@ -107,7 +107,7 @@ func topicExists(name string) *Error {
 	return reject(wire.TopicAlreadyExists, "Topic '"+name+"' already exists.")
 }
 
-func (b *Broker) chooseReplicas(c *config.Broker, cordons cordons, w topicRequest) ([][]int32, error) {
+func (b *Broker) chooseReplicas(ctx context.Context, c *config.Broker, cordons cordons, w topicRequest) ([][]int32, error) {
 	if w.assignment != nil {
 		return nil, nil
 	}
@@ -121,23 +121,23 @@ func (b *Broker) chooseReplicas(c *config.Broker, cordons cordons, w topicReques
 	if partitions > maxPartitions {
 		return nil, reject(wire.InvalidPartitions, fmt.Sprintf("Number of partitions must not be larger than %d.", maxPartitions))
 	}
-	return b.placeTopic(cordons, int(partitions), int(factor))
+	return b.placeTopic(ctx, cordons, int(partitions), int(factor))
 }
 
 // maxPartitions bounds a topic: its znode must stay under jute.maxbuffer, and a client
 // must not be able to force a huge allocation.
 const maxPartitions = 100_000
 
-func (b *Broker) liveBrokers() []controller.BrokerRack {
-	var live []controller.BrokerRack
-	for _, broker := range b.Metadata.Cluster().Brokers {
+func brokerRacks(brokers []*metadata.Broker) []controller.BrokerRack {
+	var racks []controller.BrokerRack
+	for _, broker := range brokers {
 		r := controller.BrokerRack{ID: broker.ID}
 		if broker.Rack != nil {
 			r.Rack = *broker.Rack
 		}
-		live = append(live, r)
+		racks = append(racks, r)
 	}
-	return live
+	return racks
 }
 
 // checkUnused checks for the name, and for names that differ only in '.' and '_'. It

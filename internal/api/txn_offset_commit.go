@@ -40,6 +40,8 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 		denied = wire.TransactionalIDAuthorizationFailed
 	} else if !b.allows(q, acl.Read, acl.Group, in.Group) {
 		denied = wire.GroupAuthorizationFailed
+	} else if b.awaitsTopics() {
+		denied = wire.CoordinatorLoadInProgress
 	}
 	valid := false
 	for _, t := range in.Topics {

@@ -25,8 +25,6 @@ const (
 	unlimited = "-1"
 )
 
-func (d Destination) brokers() int { return max(len(d.Metadata.Cluster().Brokers), 1) }
-
 func limitMinISR(configs map[string]string, brokers int) {
 	if n, _ := strconv.Atoi(configs[minISR]); n > brokers {
 		configs[minISR] = strconv.Itoa(brokers)

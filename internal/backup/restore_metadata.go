@@ -41,7 +41,11 @@ func (r *restorer) addEntity(ctx context.Context, at string, saved map[string]st
 	merge := func(current dynconfig.Config) (map[string]string, error) {
 		merged := maps.Clone(saved)
 		if entity.Type == znode.BrokerEntity {
-			limitMinISR(merged, r.o.brokers())
+			brokers, err := r.o.CountBrokers(ctx)
+			if err != nil {
+				return nil, err
+			}
+			limitMinISR(merged, brokers)
 			maps.DeleteFunc(merged, func(key, _ string) bool { return r.o.Config.Load().ControlsAccess(key) })
 		}
 		// A user who has a password here must not get the old one back under another mechanism.

@@ -43,7 +43,11 @@ func (r *restorer) checkVacant(ctx context.Context, q *RestoreRequest) error {
 
 // choose finds the one backup and snapshot that a request can mean.
 func (r *restorer) choose(ctx context.Context, from *Settings, q *RestoreRequest) (znode.Restore, *snapshot, error) {
-	plan := znode.Restore{As: cmp.Or(q.As, q.Topic), Removed: q.Removed, Selection: q.Options, Brokers: r.o.brokers()}
+	brokers, err := r.o.CountBrokers(ctx)
+	if err != nil {
+		return znode.Restore{}, nil, err
+	}
+	plan := znode.Restore{As: cmp.Or(q.As, q.Topic), Removed: q.Removed, Selection: q.Options, Brokers: brokers}
 	c, err := chooseBackup(ctx, from, q, r.o.ClusterID)
 	if err != nil {
 		return plan, nil, err

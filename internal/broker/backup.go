@@ -48,7 +48,7 @@ func (b *Broker) attachBackup() {
 		Mirrors: b.mirrors, Logger: b.log.With("part", "backup"),
 		IsController: b.controller.IsActive, TrustsClock: b.clock.Trusted, Origin: b.origin,
 		BadTopicName: api.BadTopicName, CatchUp: b.configs.CatchUp, RestoreSchemas: b.schemas.Restore,
-		Cuts: cuts, Send: send, CheckTiering: b.api.CheckTieredCopies,
+		Cuts: cuts, Send: send, CheckTiering: b.api.CheckTieredCopies, CountBrokers: b.api.CountBrokers,
 	})
 	maps.Copy(b.api.Commands, s.Commands())
 	b.ReportProblems("the backup's objects and restores", s.Problems)

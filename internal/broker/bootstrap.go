@@ -78,8 +78,8 @@ func (b *Broker) createUsers(ctx context.Context) error {
 	return nil
 }
 
-// createTopics creates each topic now if enough brokers are live, and otherwise
-// in the background once they are.
+// createTopics creates each topic now if there are enough brokers, and otherwise
+// in the background once there are.
 func (b *Broker) createTopics(ctx context.Context) error {
 	for _, topic := range b.bootstrap.Topics {
 		create := func(ctx context.Context) {
@@ -91,16 +91,19 @@ func (b *Broker) createTopics(ctx context.Context) error {
 		if replicas < 0 {
 			replicas = b.config.Load().Int("default.replication.factor")
 		}
-		ready := func() bool {
-			return len(b.metadata.Cluster().Brokers) >= replicas || b.metadata.Topic(topic.Name) != nil
+		ready := func(ctx context.Context) bool {
+			if len(b.metadata.Cluster().Brokers) >= replicas || b.metadata.Topic(topic.Name) != nil {
+				return true
+			}
+			return b.api.CanPlace(ctx, replicas)
 		}
-		if ready() {
+		if ready(ctx) {
 			create(ctx)
 			continue
 		}
 		b.log.Warn("topic creation is waiting for more brokers", "topic", topic.Name, "replication_factor", replicas)
 		b.running.Go(func() {
-			if b.metadata.WaitFor(ready, b.ctx.Done()) {
+			if b.metadata.WaitFor(func() bool { return ready(b.ctx) }, b.ctx.Done()) {
 				create(b.ctx)
 			}
 		})

@@ -222,7 +222,8 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 		b.bindRegistry, b.loadMirrors,
 		b.serveHTTP, b.openStorage, b.build, b.loadTokens, b.loadRevocations, b.loadFeatures,
 		b.register, b.startController, b.createUsers, b.confirmAccess,
-		b.confirmOrigin, b.serve, b.startRetention, b.createTopics, b.serveRegistry, b.createDeclared, b.startBackup, b.attachMetrics,
+		b.confirmOrigin, b.serve, b.recordBrokerVoter, b.startRetention, b.createTopics,
+		b.serveRegistry, b.createDeclared, b.startBackup, b.attachMetrics,
 	}
 	if o.Config.ControllerOnly() {
 		steps = b.voterSteps()

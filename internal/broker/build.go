@@ -152,6 +152,7 @@ func (b *Broker) build(context.Context) error {
 		AutoRebalanceEnable:    c.Bool("auto.leader.rebalance.enable"),
 		ImbalancePercentage:    c.Int("leader.imbalance.per.broker.percentage"),
 		ImbalanceCheckInterval: c.Duration("leader.imbalance.check.interval.seconds"),
+		Quorum:                 c.KRaft(),
 		MajorityWait:           majorityWait(c),
 		Logger:                 b.log.With("part", "controller"),
 	})
@@ -239,6 +240,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	b.api.Tier, b.api.BrokersWithoutTier = b.tier, b.peers.BrokersWithoutTier
 	b.api.AllTierCopies = b.peers.AllTierCopies
 	b.api.Audit = b.audit
+	b.api.StartedWithTopics = b.member.FoundTopics()
 	b.api.HandleCommands()
 	b.revocations.Handle(b.api.Commands)
 	b.serveBundle()

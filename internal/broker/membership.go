@@ -2,9 +2,15 @@ package broker
 
 import (
 	"context"
+	"errors"
+	"time"
 
+	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/cluster/membership"
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
 	"barnabas/internal/zk/zookeeper"
 )
 
@@ -21,6 +27,7 @@ func (b *Broker) connect(ctx context.Context) error {
 		Registering:  b.announceMonitor,
 		MinISR:       b.minISR,
 		UsesMinISR:   b.anyUsesMinISR,
+		Metadata:     func() *metadata.Cache { return b.metadata },
 		NewClusterID: b.bootstrap.ClusterID,
 	})
 	if err != nil {
@@ -43,6 +50,31 @@ func (b *Broker) register(ctx context.Context) error {
 	}
 	b.onClose("generation", func() error { b.member.FinishGenerations(b.replicas); return nil })
 	return nil
+}
+
+// recordVoterTimeout bounds the delay of a startup by recordBrokerVoter.
+const recordVoterTimeout = 5 * time.Second
+
+// recordBrokerVoter lets placement know this voter as a broker while it is down, even if it has no
+// replica. It follows the registration, so that a new cluster's first topics wait for their leaders.
+func (b *Broker) recordBrokerVoter(ctx context.Context) error {
+	c := b.config.Load()
+	if !c.KRaft() || c.BrokerOnly() || c.OwnsKeeper() {
+		return nil
+	}
+	limited, cancel := context.WithTimeout(ctx, recordVoterTimeout)
+	defer cancel()
+	store := dynconfig.NewStore(b.zk)
+	path := znode.BrokerVoterPath(b.info.ID)
+	_, exists, err := store.Exists(limited, path)
+	if err == nil && !exists {
+		err = store.CreateRecursive(limited, path, []byte(znode.BrokerVoterData))
+	}
+	// No reason to stop: the broker's first replica makes it known as well.
+	if err != nil && !errors.Is(err, jute.ErrNodeExists) && ctx.Err() == nil {
+		b.log.Warn("znode write failed", "path", path, "err", err)
+	}
+	return ctx.Err()
 }
 
 // watch keeps the broker registered until shutdown.

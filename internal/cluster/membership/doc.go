@@ -35,7 +35,8 @@
 //  7. A replica outside the ISR replaces it only on the evidence of two batches:
 //     no checksum covers a leader epoch.
 //  8. A log is deleted only if a controller has named its topic id, never because
-//     its topic is missing from ZooKeeper.
+//     its topic is missing from ZooKeeper. That of a removed replica is deleted only if,
+//     after a barrier, the assignment also excludes this broker.
 //  9. A replica is reported as covered only if its broker has not registered since
 //     this broker, as the leader, recorded a log end offset that it still has.
 //  10. A bound or pledge leaves the disk before its broker is sent a record.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/loss"
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage"
@@ -43,6 +44,8 @@ type Options struct {
 	// value of any replicated partition is above 1.
 	MinISR     func() int32
 	UsesMinISR func() bool
+	// Metadata returns the broker's cache. It is called only after Join.
+	Metadata func() *metadata.Cache
 	// NewClusterID, optional, is the id of a cluster that has none yet.
 	NewClusterID string
 	Logger       *slog.Logger
@@ -92,6 +95,8 @@ type Member struct {
 	inherited       bool                     // Kafka or an early release ran last, so nothing shows whether its crash lost the page cache
 	distrust        string                   // why no log can be assumed complete; empty if there is no such reason
 
+	foundTopics bool // set by Join
+
 	generations generations
 	restored    atomic.Bool
 
@@ -140,6 +145,9 @@ func (m *Member) Epoch() int64 { return m.epoch.Load() }
 
 // Registered reports whether the broker is registered, as far as it knows.
 func (m *Member) Registered() bool { return m.registered.Load() }
+
+// FoundTopics reports whether ZooKeeper had any topic when the broker joined.
+func (m *Member) FoundTopics() bool { return m.foundTopics }
 
 // LostLogs returns the partitions that this broker must not lead.
 func (m *Member) LostLogs() *LostLogs { return m.lost }

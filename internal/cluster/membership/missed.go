@@ -17,29 +17,31 @@ import (
 // missedDeletionRetention is how long a deletion is kept for a broker that stays away.
 const missedDeletionRetention = 30 * 24 * time.Hour
 
-// ApplyMissedDeletions deletes the logs of topics whose deletion completed without
-// this broker (invariant 8), until ctx ends. It keeps watching, because a deletion that
-// skipped the broker may complete after it has registered.
+// ApplyMissedDeletions deletes the logs of topics whose deletion completed without this broker,
+// and of replicas that were removed from it (invariant 8), until ctx ends. It keeps watching, because
+// a deletion that skipped the broker may complete after it has registered.
 func (m *Member) ApplyMissedDeletions(ctx context.Context, replicas *replica.Manager) {
 	dir := znode.DeletedReplicasPath(m.id)
 	wake, cancel := m.zk.Subscribe(dir)
 	defer cancel()
 	for first, failing := true, false; ; first = false {
 		_, exists, err := m.zk.ExistsW(ctx, dir)
+		waiting := false
 		if exists {
 			if _, _, err = m.zk.ChildrenW(ctx, dir); err == nil {
-				err = m.applyMissedDeletions(ctx, replicas)
+				waiting, err = m.applyDeletionRecords(ctx, replicas)
 			}
 		}
 		if first {
 			m.expireMissedDeletions(ctx)
 		}
 		var retry <-chan time.Time
-		if err != nil {
+		if err != nil || waiting {
 			retry = time.After(retryBackoff)
-			if !failing && ctx.Err() == nil && m.zk.Connected() {
-				m.log.Warn("applying missed topic deletions failed; retrying", "err", err)
-			}
+		}
+		newFailure := err != nil && !failing
+		if newFailure && ctx.Err() == nil && m.zk.Connected() {
+			m.log.Warn("applying missed deletions failed; retrying", "err", err)
 		}
 		failing = err != nil
 		select {
@@ -52,10 +54,16 @@ func (m *Member) ApplyMissedDeletions(ctx context.Context, replicas *replica.Man
 }
 
 func (m *Member) applyMissedDeletions(ctx context.Context, replicas *replica.Manager) error {
+	_, err := m.applyDeletionRecords(ctx, replicas)
+	return err
+}
+
+// applyDeletionRecords reports whether any record has to be examined again.
+func (m *Member) applyDeletionRecords(ctx context.Context, replicas *replica.Manager) (waiting bool, err error) {
 	dir := znode.DeletedReplicasPath(m.id)
 	names, err := m.children(ctx, dir)
 	if err != nil && !errors.Is(err, jute.ErrNoNode) {
-		return err
+		return false, err
 	}
 	for _, name := range names {
 		id, err := wire.ParseUUID(name)
@@ -63,10 +71,10 @@ func (m *Member) applyMissedDeletions(ctx context.Context, replicas *replica.Man
 			continue
 		}
 		if err := m.applyMissedDeletion(ctx, dir+"/"+name, id, replicas); err != nil && !errors.Is(err, jute.ErrNoNode) {
-			return err
+			return false, err
 		}
 	}
-	return nil
+	return m.applyRemovals(ctx, names, replicas)
 }
 
 func (m *Member) applyMissedDeletion(ctx context.Context, path string, id wire.UUID, replicas *replica.Manager) error {

@@ -76,6 +76,7 @@ func (m *Member) registration() []byte {
 	b := znode.NewBroker(version, endpoints, rack, time.Now().UnixMilli())
 	b.Unverified, b.MinISR = m.unverified.Load(), m.minISR.Load()
 	b.IPAddress = c.String("inter.broker.ip.address")
+	b.AllowsAbsent = c.KRaft()
 	return b.Encode()
 }
 

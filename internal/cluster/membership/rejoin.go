@@ -129,6 +129,7 @@ func (r *rejoin) assignedReplicas(ctx context.Context) ([]assignment, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.foundTopics = len(names) > 0
 	paths := make([]string, len(names))
 	for i, name := range names {
 		paths[i] = znode.TopicPath(name)
@@ -198,6 +199,9 @@ func (r *rejoin) round(ctx context.Context, replicas []assignment, waited time.D
 	for i, s := range states {
 		if s == nil {
 			continue
+		}
+		if slices.Contains(s.Absent, r.id) {
+			continue // it never had a log to lose
 		}
 		isEligible := slices.Contains(eligible(s.PartitionState), r.id) // no controller ends that for it
 		if !isEligible && !electable(s.PartitionState, r.id) {

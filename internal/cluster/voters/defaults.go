@@ -32,7 +32,7 @@ func (s *Service) publishDefaults(ctx context.Context) {
 	for {
 		delay := leaderPoll
 		if s.Waiting() == "" {
-			err := s.writeDefaults(ctx, own)
+			err := errors.Join(s.writeDefaults(ctx, own), s.withdrawBrokerRole(ctx))
 			if err == nil || ctx.Err() != nil {
 				return
 			}
@@ -100,6 +100,23 @@ func (s *Service) writeDefaults(ctx context.Context, own znode.TopicDefaults) er
 			return err
 		}
 	}
+}
+
+// withdrawBrokerRole keeps new topics off a voter that used to be a broker too.
+func (s *Service) withdrawBrokerRole(ctx context.Context) error {
+	path := znode.BrokerVoterPath(s.o.Config.ID())
+	if !s.o.Config.ControllerOnly() || len(s.local.Data(path)) == 0 {
+		return nil
+	}
+	zk, err := s.LocalClient()
+	if err != nil {
+		return err
+	}
+	defer zk.Close()
+	if err := zk.Start(ctx); err != nil {
+		return err
+	}
+	return zk.Delete(ctx, path, zookeeper.AnyVersion)
 }
 
 // LocalClient returns a client of the server in this process. It is not started.

@@ -5,6 +5,7 @@ package safeguards
 import (
 	"bytes"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -98,6 +99,10 @@ func TestLeftoverLogThatMissedTombstonesIsCopiedAgain(t *testing.T) {
 			c.untilISR("state", 2, 1)
 			c.brokers[2].Stop()
 			c.brokers[2].Restart(t)
+			if version == "3.9" { // without the record, as under a Kafka controller, the log is not deleted
+				forget := exec.Command(real.Binary(t), "zookeeper-shell", c.zookeeper, "deleteall", "/admin/barnabas_deleted_replicas/3")
+				real.Run(t, time.Minute, forget)
+			}
 			c.brokers[3].Restart(t)
 			c.wantDeletedOnBroker3()
 		})

@@ -1,0 +1,70 @@
+package replica
+
+import (
+	"errors"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/storage"
+)
+
+// ErrInUse reports that a Leftover may be a replica, so nothing was done to it.
+var ErrInUse = errors.New("the log may be in use")
+
+// Leftover is what this broker had of a partition at one moment. A caller takes it before it
+// reads the assignment, so that a replica which is assigned after that read is left alone.
+type Leftover struct {
+	Log  *storage.Log // nil if there was none
+	view *View        // nil if the partition had no role
+}
+
+// Leftover returns the log of a partition, if it belongs to the topic with this id.
+func (m *Manager) Leftover(tp wire.TopicPartition, id wire.UUID) Leftover {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	l := m.leftoverLocked(tp)
+	if l.Log == nil || l.Log.CorrectedTopicID(id) != id {
+		return Leftover{}
+	}
+	return l
+}
+
+func (m *Manager) leftoverLocked(tp wire.TopicPartition) (l Leftover) {
+	l.Log, _ = m.o.Storage.Log(tp)
+	if p := m.Partition(tp); p != nil {
+		l.view = p.View()
+	}
+	return l
+}
+
+// DeleteLeftover deletes the log as StopReplica would. The caller makes that durable.
+func (m *Manager) DeleteLeftover(l Leftover) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	tp := l.Log.Partition()
+	if m.leftoverLocked(tp) != l {
+		return ErrInUse
+	}
+	return m.stopLocked(tp, leaderEpochOfDelete, true).Err()
+}
+
+// SetAsideLeftover renames the log to a stray directory.
+func (m *Manager) SetAsideLeftover(l Leftover) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	tp := l.Log.Partition()
+	if m.leftoverLocked(tp) != l {
+		return ErrInUse
+	}
+	if p := m.Partition(tp); p != nil {
+		m.table.remove(p)
+		p.end(Gone)
+	}
+	dir, err := m.o.Storage.SetAsideLog(l.Log)
+	if err != nil {
+		return err
+	}
+	m.forgetLostLocked(tp)
+	m.events.Warn("set aside the log of a removed replica; its partition is offline or may have lost records",
+		"partition", tp.String(), "dir", dir)
+	return nil
+}
