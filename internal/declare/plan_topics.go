@@ -46,9 +46,9 @@ func describeTopic(topic spec.Topic) string {
 }
 
 func (p *planner) checkBrokers(topic spec.Topic) {
-	if topic.Factor > p.state.brokers {
-		p.faults.Addf(topic.At, "topic %s: %w for a replication factor of %d: the cluster has %d running",
-			topic.Name, ErrTooFewBrokers, topic.Factor, p.state.brokers)
+	if topic.Factor > p.state.brokers && !p.state.absent.creatable[topic.Name] {
+		p.faults.Addf(topic.At, "topic %s: %w for a replication factor of %d: the cluster has %d running%s",
+			topic.Name, ErrTooFewBrokers, topic.Factor, p.state.brokers, p.state.absent.hint())
 	}
 }
 

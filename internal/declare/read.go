@@ -19,7 +19,7 @@ import (
 func (c Cluster) read(ctx context.Context, s *spec.Spec, policy Policy) (*state, error) {
 	current := &state{}
 	readers := []func(context.Context, *spec.Spec, Policy, *state) error{
-		c.readTopics, c.readDefaults, c.readGroups, c.readAccess, c.readRegistry,
+		c.readTopics, c.readAbsence, c.readDefaults, c.readGroups, c.readAccess, c.readRegistry,
 	}
 	for _, read := range readers {
 		if err := read(ctx, s, policy, current); err != nil {

@@ -6,6 +6,7 @@ import "barnabas/internal/declare/spec"
 type state struct {
 	brokers   int
 	anyBroker string // an id, if there are brokers
+	absent    absence
 	hasTopics bool
 	// restorePaused is whether a restore has paused the retention of any topic.
 	restorePaused bool

@@ -111,6 +111,11 @@ func (s *state) whyTooFew(p *part, want int) string {
 		}
 	}
 	if brokers < want {
+		for _, n := range s.nodes {
+			if !n.Alive && !n.leaving {
+				advice += fmt.Sprintf("; broker %d is down", n.ID)
+			}
+		}
 		return fmt.Sprintf("replication factor %d needs %d brokers, but only %d would be available%s", want, want, brokers, advice)
 	}
 	return ""

@@ -109,6 +109,12 @@ func orNull(s *string) string {
 	return *s
 }
 
+// isDown reports whether the cluster responds, and does not list a broker.
+func isDown(c *cli.Call, admin *kadm.Client, id int32) bool {
+	live, err := admin.ListBrokers(c.Context)
+	return err == nil && !slices.Contains(live.NodeIDs(), id)
+}
+
 // fetchConfigs returns the whole configuration of a topic, group or broker.
 func fetchConfigs(c *cli.Call, client *kgo.Client, e entity) (all []kadm.Config, err error) {
 	admin := kadm.NewClient(client)
@@ -123,6 +129,9 @@ func fetchConfigs(c *cli.Call, client *kgo.Client, e entity) (all []kadm.Config,
 	case e.kind == "brokers":
 		id, _ := cli.Atoi(e.name) // checkEntity has parsed it
 		resources, err = admin.DescribeBrokerConfigs(c.Context, id)
+		if err != nil && !c.Script && isDown(c, admin, id) {
+			return nil, cli.Terse("broker %d is down or does not exist; only it can report its configuration", id)
+		}
 	default:
 		return nil, cli.Terse("barnabas cannot show %s", e.kind)
 	}
