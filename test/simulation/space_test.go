@@ -45,7 +45,7 @@ func (w *world) checkSpace() {
 
 // waste describes what the serving brokers store against the settings.
 func (w *world) waste() (all []string) {
-	all = w.remote.waste(w)
+	all = append(w.remote.waste(w), w.unappliedRemovals()...)
 	assigned := map[string]partition{}
 	for _, p := range w.tree.partitions() {
 		assigned[p.String()] = p

@@ -102,7 +102,9 @@ func simulate(seed uint64, allowed []fault, h *history, totals *totals) {
 	if c.eventually(c.healthy) && c.eventually(c.createTopics) {
 		awaitBalance := c.startBalancing(allowed)
 		stopProbes := w.startProbes(rng.fork())
+		stopCreating := w.startCreating(seed)
 		w.runWorkload(rng.fork())
+		stopCreating()
 		w.heal()
 		stopProbes()
 		awaitBalance()
@@ -253,6 +255,9 @@ func (w *world) znodeChanged(name string, n *jute.GetDataResponse) {
 		w.history.add("zookeeper", "%s = %s", name, n.Data)
 		if parent == znode.Losses {
 			w.lossReported(n.Data)
+		}
+		if path.Dir(parent) == znode.DeletedReplicas {
+			w.removalRecorded(name)
 		}
 		if name == znode.TopicPath(scratchTopic) {
 			topic, _ := znode.DecodeTopic(n.Data) // the controller wrote it
