@@ -71,10 +71,12 @@ func (b *Broker) openStorage(ctx context.Context) error {
 				return true
 			}
 		},
-		HoldsSetAside:   b.holdsSetAside,
-		CompactionLimit: b.mirrors.CleanupLimit,
-		MaxOpenFiles:    b.descriptors.Files,
-		Logger:          b.log.With("part", "storage"),
+		HoldsSetAside: b.holdsSetAside,
+
+		LeaderIsComplete: b.leaderIsComplete,
+		CompactionLimit:  b.mirrors.CleanupLimit,
+		MaxOpenFiles:     b.descriptors.Files,
+		Logger:           b.log.With("part", "storage"),
 	})
 	if err != nil {
 		return err

@@ -82,6 +82,14 @@ func (b *Broker) holdsSetAside(l *storage.Log, offset int64) bool {
 	return ok && !entry.Unclean && l.EpochForOffset(offset) < entry.LeaderEpoch
 }
 
+// leaderIsComplete reports whether the partition has had no possible loss since an offset was written.
+// Kafka records none, so nothing is known of its leaders.
+func (b *Broker) leaderIsComplete(l *storage.Log, offset int64) bool {
+	entry, ok := b.member.Losses().Of(l.Partition(), l.TopicID())
+	lostSince := ok && l.EpochForOffset(offset) < entry.LeaderEpoch
+	return !lostSince && !b.peers.AnyRunsKafka()
+}
+
 func (b *Broker) acknowledgeLoss(ctx context.Context, r loss.AcknowledgeRequest) (done loss.Acknowledged, err error) {
 	done.Partitions, err = b.member.Losses().Acknowledge(ctx, r.Topic)
 	if err != nil {

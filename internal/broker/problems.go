@@ -27,7 +27,7 @@ func (b *Broker) attachProblems(moves *balancer.Service) {
 	b.problems.Attach(diagnosis.Broker{
 		Release: b.release, API: b.api, Balancer: moves, Health: b.health, Peers: b.peers, Pool: pool,
 		Mirrors: b.mirrors, Voters: b.voters, Clock: b.clock, Backup: b.backup.Load(),
-		ControllerEpoch: b.controller.Epoch,
+		ControllerEpoch: b.controller.Epoch, Losses: b.member.Losses(),
 		Certificates: func() map[string][]*x509.Certificate {
 			byListener := b.security.Certificates()
 			if b.voters != nil {

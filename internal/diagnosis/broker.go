@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/balancer"
 	"barnabas/internal/cluster/health"
+	"barnabas/internal/cluster/loss"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/cluster/retention"
 	"barnabas/internal/cluster/voters"
@@ -25,6 +26,7 @@ type Broker struct {
 	Balancer *balancer.Service
 	Clock    *retention.Clock
 	Health   *health.Monitor
+	Losses   *loss.Ledger
 	Peers    *interbroker.Client
 	Pool     *interbroker.Pool
 	Mirrors  *mirror.Service

@@ -5,14 +5,16 @@ import (
 	"fmt"
 
 	"barnabas/internal/protocol/problem"
+	"barnabas/internal/storage/layout"
 )
 
 var (
 	setAsideFiles = problem.Define(problem.Definition{
 		Code: "set-aside-files", Severity: problem.Warning,
-		Meaning: "A follower has truncated its log and [set the records aside](../operate/set-aside.md). That is normal " +
-			"after a failover, but after an unclean election the files may hold acknowledged records.",
-		Remedy: "Restore what is needed with `barnabas restore-records`. Then delete the files, or let them expire.",
+		Meaning: "A follower has truncated its log and [set aside](../operate/set-aside.md) records that may have been committed: " +
+			"after an unclean election or a possible loss, or under a release before 0.6.0. " +
+			"The uncommitted records that a clean change of leader leaves are not reported.",
+		Remedy: "Read the files, and restore only what the topic lacks with `barnabas restore-records`. Then delete them, or let them expire.",
 	})
 	heldFiles = problem.Define(problem.Definition{
 		Code: "held-files", Severity: problem.Warning,
@@ -39,12 +41,29 @@ func (b *Broker) checkKeptFiles(context.Context) ([]problem.Problem, error) {
 			remedy := problem.Remedy{Loss: "They may be the only copy of their records.", Text: advice}
 			problems = append(problems, d.New(problem.Node(b.API.ID), cause, remedy))
 		}
-		add(setAsideFiles, kept.SetAside, "files of truncated records",
-			"Restore what is needed with barnabas restore-records. Then delete the files set-aside.*, or let them expire.")
+		add(setAsideFiles, kept.SetAside+b.countInDoubt(kept.Uncommitted), "files of truncated records",
+			"Read the files set-aside.* with barnabas dump-log. Restore only what the topic lacks, with barnabas restore-records: "+
+				"producers may have sent the records again. Then delete the files, or let them expire.")
 		add(heldFiles, kept.Held, "quarantined files",
 			"Inspect the files *.held.cut with barnabas dump-log, and then delete them. Most are in partition directories.")
 		add(strayLogs, kept.Stray, "logs of earlier topics",
 			"Inspect the directories *stray* with barnabas dump-log, and then remove them while the broker is stopped.")
 	}
 	return problems, nil
+}
+
+// countInDoubt counts the files whose partition reports a possible loss. A leader serves before its
+// loss is in ZooKeeper, so a follower may have marked them as uncommitted without knowing of it.
+func (b *Broker) countInDoubt(uncommitted []layout.SetAsideFile) int {
+	count := 0
+	for _, f := range uncommitted {
+		entry, lost := b.Losses.Latest(f.Partition)
+		if !lost || entry.Acknowledged {
+			continue
+		}
+		if topic := b.API.Metadata.Topic(entry.Topic); topic != nil && topic.ID.String() == entry.TopicID {
+			count++
+		}
+	}
+	return count
 }

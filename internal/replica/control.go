@@ -121,6 +121,7 @@ func (m *Manager) changeRoleLocked(p *Partition, tp wire.TopicPartition, id wire
 		Replicas: slices.Clone(s.Replicas), ISR: slices.Clone(s.ISR),
 		Adding: slices.Clone(s.AddingReplicas), Removing: slices.Clone(s.RemovingReplicas),
 		Eligible: wire.Int32sIn(&s.UnknownTags, wire.EligibleTag),
+		unclean:  s.LeaderRecoveryState != 0,
 	}
 	if s.Leader == m.o.BrokerID {
 		v.Role = Leader

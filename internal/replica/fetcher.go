@@ -548,7 +548,7 @@ func (f *fetcher) diverged(c *followed, leader storage.EpochEnd) (done bool) {
 		f.retry(c, fmt.Errorf("leader reports divergence from its own records at offset %d: %s", target, olderZooKeeper))
 		return true
 	}
-	at, err := c.p.truncateTo(c.epoch, target, "log diverged from the leader")
+	at, err := c.p.truncateTo(c.epoch, target, reasonDiverged)
 	if err == nil && compacted {
 		at, err = c.p.dropCompacted(c.epoch)
 	}

@@ -135,11 +135,20 @@ func wholeBatches(set []byte) ([]byte, error) {
 	return set[:s.Whole()], nil
 }
 
+// reasonDiverged is the only reason for a truncation that a clean change of leader gives.
+const reasonDiverged = "log diverged from the leader"
+
 // truncateTo truncates the log; storage sets the records aside.
 func (p *Partition) truncateTo(epoch int32, target int64, reason string) (at position, err error) {
 	err = p.following(epoch, func(log *storage.Log) error {
 		end := log.EndOffset()
-		if err := log.TruncateTo(target); err != nil { // may remove only epochs without records
+		truncate := log.TruncateTo
+		// No election explains that a leader lacks records of its own epoch.
+		elected := log.LatestEpoch() < epoch
+		if reason == reasonDiverged && elected && !p.view.Load().unclean {
+			truncate = log.TruncateAfterCleanElection
+		}
+		if err := truncate(target); err != nil { // may remove only epochs without records
 			return err
 		}
 		at = positionOf(log)

@@ -36,7 +36,8 @@ type View struct {
 	Adding          []int32
 	Removing        []int32
 
-	solo bool // no other replicas, so the high watermark is the log end offset
+	solo    bool // no other replicas, so the high watermark is the log end offset
+	unclean bool // the state has Kafka's mark of an unclean election
 }
 
 // notLeaderCode returns the error code for clients of a partition that is not led

@@ -211,6 +211,7 @@ func (m *Manager) cleanup(now time.Time) {
 			d.hashQueued()
 		}
 	}
+	m.relieveTightDirs(now)
 	if !due(&m.due.retention, now, m.config.Load().Duration("log.retention.check.interval.ms")) || !m.confirmConfig() {
 		return
 	}

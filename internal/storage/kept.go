@@ -11,14 +11,17 @@ import (
 	"time"
 
 	"barnabas/internal/storage/layout"
+	"barnabas/internal/storage/setaside"
 )
 
 // KeptFiles counts what has left the logs of a log directory, and is kept for an operator.
 type KeptFiles struct {
 	Dir      string
-	SetAside int // files of truncated records
+	SetAside int // files of truncated records, without those in Uncommitted
 	Held     int // quarantined files that never expire
 	Stray    int // directories of earlier topics
+	// Uncommitted has the set-aside files whose records are marked as never committed.
+	Uncommitted []layout.SetAsideFile
 }
 
 // heldFiles remembers the held files inside partition directories, so that each directory is
@@ -92,6 +95,10 @@ func (d *logDir) keptFiles(deadline time.Time) KeptFiles {
 	if err != nil {
 		return kept // whatever uses the directory reports its failure
 	}
+	present := map[string]bool{}
+	for _, e := range entries {
+		present[e.Name()] = true
+	}
 	var partitionDirs []string
 	for _, e := range entries {
 		name := e.Name()
@@ -103,7 +110,10 @@ func (d *logDir) keptFiles(deadline time.Time) KeptFiles {
 		case isHeld(name):
 			kept.Held++
 		default:
-			if _, ok := layout.ParseSetAsideName(name); ok {
+			f, isSetAside := layout.ParseSetAsideName(filepath.Join(d.path, name))
+			if isSetAside && present[setaside.MarkerOf(name)] {
+				kept.Uncommitted = append(kept.Uncommitted, f)
+			} else if isSetAside {
 				kept.SetAside++
 			}
 		}

@@ -84,7 +84,7 @@ func (l *Log) keepDurable(point int64) error {
 	case point < segs[0].Base:
 		return l.restartAt(point, point)
 	default:
-		return l.truncateHeld(segs, point)
+		return l.truncateHeld(segs, point, unexplained)
 	}
 }
 

@@ -96,7 +96,8 @@ type logDir struct {
 	recheck  throttle.Allowance
 	scrub    scrubCounters
 
-	holdsSetAside func(*Log, int64) bool // see Options
+	holdsSetAside    func(*Log, int64) bool // see Options
+	leaderIsComplete func(*Log, int64) bool // see Options
 
 	expectRepairs func() // closes Manager.repairsExpected
 

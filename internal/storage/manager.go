@@ -75,7 +75,7 @@ type Manager struct {
 // schedule holds when each background task is next due. Each field is owned by the
 // goroutine that runs the task.
 type schedule struct {
-	highWatermarks, recoveryPoints, starts, lagging, retention, producers time.Time
+	highWatermarks, recoveryPoints, starts, lagging, retention, urgentRetention, producers time.Time
 }
 
 func (o *Options) fill() {
@@ -143,11 +143,12 @@ func Open(o Options) (*Manager, error) {
 			logs: m.everyLog, left: map[wire.TopicPartition]bool{}, wake: make(chan struct{}, 1), grew: make(chan struct{}, 1),
 			soon: make(chan struct{}, 1), begun: make(chan struct{}, 1), quiet: make(chan struct{}, 1),
 			becameLow: m.unconfirmed.wake, policy: o.Retention, holdsSetAside: o.HoldsSetAside,
-			compactionLimit: o.CompactionLimit,
-			expectRepairs:   expectRepairs,
-			unsynced:        map[*Log]struct{}{},
-			measure:         make(chan struct{}, 1),
-			newIDs:          make(chan struct{}, 1),
+			leaderIsComplete: o.LeaderIsComplete,
+			compactionLimit:  o.CompactionLimit,
+			expectRepairs:    expectRepairs,
+			unsynced:         map[*Log]struct{}{},
+			measure:          make(chan struct{}, 1),
+			newIDs:           make(chan struct{}, 1),
 		}
 		d.volume = segment.Volume{Cache: cache, Fail: d.fail}
 		d.logsChanged()
@@ -167,8 +168,12 @@ func Open(o Options) (*Manager, error) {
 	}
 	m.resumeMoves()
 	now := o.Now()
-	m.due = schedule{now, now, now, now.Add(10 * time.Minute), now.Add(o.Config.Duration("log.initial.task.delay.ms")),
-		now.Add(o.Config.Duration("producer.id.expiration.check.interval.ms"))}
+	firstRetention := now.Add(o.Config.Duration("log.initial.task.delay.ms"))
+	m.due = schedule{
+		highWatermarks: now, recoveryPoints: now, starts: now, lagging: now.Add(10 * time.Minute),
+		retention: firstRetention, urgentRetention: firstRetention,
+		producers: now.Add(o.Config.Duration("producer.id.expiration.check.interval.ms")),
+	}
 	if !o.Manual {
 		m.start()
 	}

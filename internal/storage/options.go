@@ -53,6 +53,9 @@ type Options struct {
 	// HoldsSetAside reports whether the records that are truncated from an offset on must be
 	// kept until an operator releases them. Optional.
 	HoldsSetAside func(l *Log, offset int64) bool
+	// LeaderIsComplete reports whether no possible loss explains that the leader lacks the records from
+	// an offset on. Without it, no set-aside file is marked as uncommitted.
+	LeaderIsComplete func(l *Log, offset int64) bool
 	// Retention limits what expires. Optional.
 	Retention RetentionPolicy
 	// BootID is the machine's boot id; "" means the host's.

@@ -43,7 +43,7 @@ type setAsidePlan struct {
 // prepareSetAside plans to keep the records from offset on, which start at pos of
 // segs[0]. With pos -1 that segment leaves the log as a whole, like the others.
 // Whatever cannot be renamed is copied now. The log is not changed.
-func (l *Log) prepareSetAside(segs []*segment.Segment, offset, pos int64) (setAsidePlan, error) {
+func (l *Log) prepareSetAside(segs []*segment.Segment, offset, pos int64, cause truncationCause) (setAsidePlan, error) {
 	plan := setAsidePlan{segments: segs, highWatermark: l.hw.Load()}
 	if l.copying { // the original has the records
 		return plan, nil
@@ -85,10 +85,31 @@ func (l *Log) prepareSetAside(segs []*segment.Segment, offset, pos int64) (setAs
 			return plan, fmt.Errorf("%w: %w", errSetAside, err)
 		}
 	}
+	if cause == cleanElection && !held {
+		l.markUncommitted(plan)
+	}
 	if toCopy > 0 {
 		return plan, d.syncDir(d.path)
 	}
 	return plan, nil
+}
+
+// markUncommitted marks all files of a truncation or none: a leader that lacks one committed record
+// may also lack those that were committed after this replica last learned the high watermark.
+func (l *Log) markUncommitted(plan setAsidePlan) {
+	d := l.dir()
+	if len(plan.parts) == 0 || d.leaderIsComplete == nil {
+		return
+	}
+	first := plan.parts[0].First
+	if first < plan.highWatermark || !d.leaderIsComplete(l, first) {
+		return
+	}
+	for _, p := range plan.parts {
+		if err := setaside.MarkUncommitted(d.fs, p.Path); err != nil {
+			d.events.Warn("failed to mark set-aside records as uncommitted; status will report them", "file", p.Path, "err", err)
+		}
+	}
 }
 
 // persistSetAside makes a part's bytes durable: in place if it will be renamed,

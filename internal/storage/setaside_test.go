@@ -184,3 +184,44 @@ func TestTimestampInMicrosecondsIsReported(t *testing.T) {
 		must(t, m.Close())
 	}
 }
+
+func TestOnlyAnUncommittedTailAfterACleanElectionIsMarked(t *testing.T) {
+	for name, tc := range map[string]struct {
+		cause            truncationCause
+		offset           int64
+		complete, marked bool
+	}{
+		"at the high watermark":    {cleanElection, 106, true, true},
+		"below the high watermark": {cleanElection, 105, true, false},
+		"after a possible loss":    {cleanElection, 106, false, false},
+		"for another cause":        {unexplained, 106, true, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			mem := vfs.NewMem()
+			c := newClock()
+			o := options(t, mem, c)
+			o.LeaderIsComplete = func(*Log, int64) bool { return tc.complete }
+			m := open(t, o)
+			must(t, tenRecords(t, m).truncateFor(tc.cause, tc.offset))
+			crashed := mem.CrashClone(vfs.LoseUnsynced, nil)
+			must(t, m.Close())
+
+			m = open(t, options(t, crashed, c))
+			defer m.Close()
+			m.Tick(c.advance(time.Hour))
+			kept := m.KeptFiles()[0]
+			if (len(kept.Uncommitted) > 0) != tc.marked || (kept.SetAside > 0) == tc.marked {
+				t.Errorf("after a power loss: %+v", kept)
+			}
+			if s := m.SetAsideStats(); s.Records != 110-tc.offset {
+				t.Errorf("not all records are counted: %+v", s)
+			}
+			m.Tick(c.advance(8 * 24 * time.Hour))
+			for file := range list(t, crashed, "/d") {
+				if strings.Contains(file, "uncommitted") || strings.Contains(file, "set-aside") {
+					t.Errorf("%s has not expired", file)
+				}
+			}
+		})
+	}
+}

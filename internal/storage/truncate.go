@@ -15,7 +15,23 @@ import (
 // TruncateTo sets aside all batches that reach offset or beyond; the end becomes
 // offset, or the start of the batch that contains offset. If there is no disk space
 // to keep them, it fails and leaves the log unchanged.
-func (l *Log) TruncateTo(offset int64) error {
+func (l *Log) TruncateTo(offset int64) error { return l.truncateFor(unexplained, offset) }
+
+// TruncateAfterCleanElection is TruncateTo for records that a leader from the ISR lacks. If they lie
+// above the high watermark and Options.LeaderIsComplete agrees, their files are marked as uncommitted.
+func (l *Log) TruncateAfterCleanElection(offset int64) error {
+	return l.truncateFor(cleanElection, offset)
+}
+
+// truncationCause is what is known about why records are truncated.
+type truncationCause int
+
+const (
+	unexplained truncationCause = iota
+	cleanElection
+)
+
+func (l *Log) truncateFor(cause truncationCause, offset int64) error {
 	if err := l.ready(); err != nil {
 		return err
 	}
@@ -27,7 +43,7 @@ func (l *Log) TruncateTo(offset int64) error {
 	}
 	l.truncateCopy(offset)
 	cleaned := l.cleaned.Load()
-	err := l.exclusive(func() error { return l.truncate(offset) })
+	err := l.exclusive(func() error { return l.truncate(offset, cause) })
 	if err == nil && l.cleaned.Load() != cleaned {
 		err = l.dir().saveCleaned(true) // a stale offset would hide a torn tail
 	}
@@ -65,7 +81,7 @@ func (l *Log) exclusive(f func() error) error {
 }
 
 // truncate truncates the log at an offset; it runs under exclusive.
-func (l *Log) truncate(offset int64) error {
+func (l *Log) truncate(offset int64, cause truncationCause) error {
 	if offset < 0 {
 		return fmt.Errorf("%w: truncate to %d", ErrOffsetOutOfRange, offset)
 	}
@@ -80,7 +96,7 @@ func (l *Log) truncate(offset int64) error {
 		if err := l.unlistFrom(-1, -1); err != nil {
 			return err
 		}
-		plan, err := l.prepareSetAside(segs, offset, -1)
+		plan, err := l.prepareSetAside(segs, offset, -1, cause)
 		if err != nil {
 			return err
 		}
@@ -90,7 +106,7 @@ func (l *Log) truncate(offset int64) error {
 		}
 		return l.restartHeld(offset, offset)
 	}
-	err := l.truncateHeld(segs, offset)
+	err := l.truncateHeld(segs, offset, cause)
 	var damage *CorruptionError
 	if err != nil && !errors.As(err, &damage) && !errors.Is(err, errSetAside) { // those two leave the log unchanged
 		l.dir().fail(err)
@@ -100,7 +116,7 @@ func (l *Log) truncate(offset int64) error {
 
 // truncateHeld truncates within the log's segments, with maintenance held and appends
 // blocked. After a CorruptionError nothing has changed.
-func (l *Log) truncateHeld(segs []*segment.Segment, offset int64) error {
+func (l *Log) truncateHeld(segs []*segment.Segment, offset int64, cause truncationCause) error {
 	n := segment.Floor(segs, offset) + 1
 	affected, gone, segs := segs[n-1:], segs[n:], segs[:n:n]
 	active := segs[n-1]
@@ -112,7 +128,7 @@ func (l *Log) truncateHeld(segs []*segment.Segment, offset int64) error {
 	if ok {
 		size, whole = at.Pos, min(offset, at.Base)
 	}
-	plan, err := l.prepareSetAside(affected, whole, size)
+	plan, err := l.prepareSetAside(affected, whole, size, cause)
 	if err != nil {
 		return err
 	}

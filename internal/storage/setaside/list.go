@@ -87,10 +87,15 @@ func (l *List) Add(f layout.SetAsideFile, highWatermark int64) (committed int64)
 	return committed
 }
 
-// Load registers the files that earlier runs left, before the list is shared. It returns the
-// unfinished copies, whose records are still in their logs.
-func (l *List) Load(dir string, entries []fs.DirEntry) (unfinished []string) {
+// Load registers the files that earlier runs left, before the list is shared. It returns what can be
+// removed: unfinished copies, whose records are still in their logs, and markers without a file.
+func (l *List) Load(dir string, entries []fs.DirEntry) (leftovers []string) {
+	var markers []string
+	needed := map[string]bool{}
 	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), markerPrefix) {
+			markers = append(markers, filepath.Join(dir, e.Name()))
+		}
 		if e.IsDir() || !strings.HasPrefix(e.Name(), prefix) {
 			continue
 		}
@@ -100,15 +105,17 @@ func (l *List) Load(dir string, entries []fs.DirEntry) (unfinished []string) {
 			continue
 		}
 		if temporary {
-			unfinished = append(unfinished, path+layout.TmpSuffix)
+			leftovers = append(leftovers, path+layout.TmpSuffix)
 			continue
 		}
 		if info, err := e.Info(); err == nil {
 			f.Size = info.Size()
 		}
 		l.mu.files = append(l.mu.files, f)
+		needed[MarkerOf(path)] = true
 	}
-	return unfinished
+	orphans := slices.DeleteFunc(markers, func(marker string) bool { return needed[marker] })
+	return append(leftovers, orphans...)
 }
 
 // Expire deletes files older than retentionMs, unless that is negative or they are held, and
@@ -132,6 +139,11 @@ func (l *List) Expire(fsys vfs.FS, log *logburst.Logger, now time.Time, retentio
 		}
 		gone[f.Path] = true
 		log.Info("deleted set-aside records", "file", f.Path, "reason", "log.set.aside.retention.ms exceeded", "records", f.Records())
+	}
+	for _, f := range files {
+		if gone[f.Path] {
+			_ = fsys.Remove(MarkerOf(f.Path)) // it may have none, and the next startup removes a leftover
+		}
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -112,8 +112,7 @@ func TestNodesCertificatesAndPasswordsChangeUnderLoad(t *testing.T) {
 	awaitLogin(t, admin, c.Nodes...)
 
 	writes.Finish()
-	// A leader that stops under load may set unacknowledged records aside, which is a warning.
-	fixture.Lacks(t, admin.Await("status", "The cluster is healthy: 4 brokers"), "certificate")
+	fixture.Lacks(t, admin.Await("status", "The cluster is healthy: 4 brokers"), "certificate", "set-aside-files")
 }
 
 // awaitHealthy waits until there is not even a warning.

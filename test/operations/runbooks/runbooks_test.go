@@ -41,8 +41,7 @@ func TestAFullDisk(t *testing.T) {
 		fixture.Check(t, err)
 		fixture.Check(t, os.Mkdir(target, 0o700))
 	}
-	r := newReader(t, 1, onDisk, fixture.With("log.retention.check.interval.ms=200", "log.initial.task.delay.ms=0",
-		"log.segment.delete.delay.ms=0", "log.index.size.max.bytes=4096"))
+	r := newReader(t, 1, onDisk, fixture.With("log.initial.task.delay.ms=0", "log.index.size.max.bytes=4096"))
 	r.Run("topics create --topic clicks")
 	producer := r.Client()
 	for range 128 { // the client retries those that do not fit until it is closed
