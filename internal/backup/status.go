@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/cut"
 	"barnabas/internal/protocol/wire"
 )
 
@@ -34,6 +35,8 @@ type Status struct {
 	Missed      int64    `json:"missed_records"`     // removed before they were copied
 	Problems    []string `json:"problems,omitempty"` // of the latest round
 	Losses      []string `json:"losses,omitempty"`   // records that only earlier snapshots have
+	// Purged is the part of Missed that Kafka Streams had processed, and then deleted from its repartition topics.
+	Purged int64 `json:"purged_records,omitempty"`
 	// Corrupt has objects that cannot be copied again, because their records have left the logs.
 	Corrupt []BadObject `json:"corrupt_objects,omitempty"`
 	// Paused counts the restored topics whose retention is paused. It does not need Enabled.
@@ -42,6 +45,8 @@ type Status struct {
 	since     time.Time // when the backup was enabled
 	attempted time.Time // when the latest finished round began
 	failed    bool      // that round wrote no snapshot
+
+	purges map[partitionID]int64 // the parts of Purged; replaced, never changed
 }
 
 // Late reports whether the backup is older than backup.max.lag.ms.
@@ -67,7 +72,44 @@ func (s *Status) describe(last *snapshot) {
 		}
 	}
 	slices.Sort(s.Losses)
+	s.countPurges(last)
 }
+
+// countPurges keeps what it has counted before, since a snapshot without a cut may have read a group's
+// offsets before the latest purge.
+func (s *Status) countPurges(last *snapshot) {
+	earlier := s.purges
+	s.purges = map[partitionID]int64{}
+	s.Purged = 0
+	for topicID, t := range last.Topics {
+		for i, p := range t.Partitions {
+			if p.Missed == 0 || t.deleted() {
+				continue
+			}
+			id := partitionID{topicID, i}
+			s.purges[id] = min(earlier[id], p.Missed)
+			if cut.IsPurge(t.Name, p.Copy.Start, t.committedIn(int32(i))) {
+				s.purges[id] = p.Missed
+			}
+			s.Purged += s.purges[id]
+		}
+	}
+}
+
+// committedIn returns a lookup of the consumer groups' offsets in a partition.
+func (t *topic) committedIn(partition int32) func(name string) (int64, bool) {
+	return func(name string) (int64, bool) {
+		for _, o := range t.Offsets {
+			if o.group == (group{name, consumerGroup}) && o.Partition == partition {
+				return o.Offset, true
+			}
+		}
+		return 0, false
+	}
+}
+
+// Unprocessed counts the missed records that an application may still have needed.
+func (s *Status) Unprocessed() int64 { return s.Missed - s.Purged }
 
 // Status returns the backup's state. Only the controller knows more than the settings.
 func (s *Service) Status() (status Status, known bool) {
@@ -127,8 +169,8 @@ func (s *Service) publishRound(began time.Time, written *snapshot, problems []st
 	if len(after.Losses) > len(before.Losses) {
 		s.o.Logger.Warn("a log lost records that earlier snapshots have; see barnabas backup status")
 	}
-	if after.Missed > before.Missed {
-		s.o.Logger.Warn("records were removed before the backup copied them", "records", after.Missed-before.Missed)
+	if missed := after.Unprocessed() - before.Unprocessed(); missed > 0 {
+		s.o.Logger.Warn("records were removed before the backup copied them", "records", missed)
 	}
 }
 

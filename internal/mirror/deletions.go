@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"barnabas/internal/cut"
 	"barnabas/internal/protocol/wire"
 )
 
@@ -98,4 +99,24 @@ func (s *Service) serveRelease(_ context.Context, limits []Offset) ([]struct{}, 
 		}
 	}
 	return nil, nil
+}
+
+// purged returns PartitionStatus.Purged. Only the controller has the source's offsets, which decide it.
+func (s *Service) purged(r report) int64 {
+	if r.GapEnd == 0 { // also from a leader of 0.5.0
+		return 0
+	}
+	runner := s.runner(s.state().topics[r.Topic].LinkID)
+	if runner == nil {
+		return 0
+	}
+	offsets := runner.findings.Load().offsets.queue.latest
+	committed := func(group string) (int64, bool) {
+		o, ok := offsets[groupPartition{group, wire.TopicPartition{Topic: r.Topic, Partition: r.Partition}}]
+		return o.offset, ok
+	}
+	if !cut.IsPurge(r.Topic, r.GapEnd, committed) {
+		return 0
+	}
+	return r.Expired
 }

@@ -84,7 +84,7 @@ func (s *Service) failOverTopics(next *state, topics []string, reports reports) 
 		for index := range s.partitionCount(name, t) {
 			p := describePartition(next.topics[name], wire.TopicPartition{Topic: name, Partition: index}, reports)
 			t.Failover = append(t.Failover, shortfall{SourceEnd: p.SourceEnd, Lag: p.Lag, LagSeconds: p.LagSeconds,
-				OpenTransaction: p.OpenTransaction, Expired: p.Expired})
+				OpenTransaction: p.OpenTransaction, Expired: p.Expired, Purged: p.Purged})
 		}
 		t.State = Finishing
 		next.topics[name] = t

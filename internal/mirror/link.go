@@ -191,6 +191,8 @@ type PartitionStatus struct {
 	OpenTransaction bool   `json:"open_transaction,omitempty"`
 	Stopped         bool   `json:"stopped,omitempty"`
 	Problem         string `json:"problem,omitempty"`
+	// Purged is the part of Expired that Kafka Streams had processed, and then deleted from a repartition topic.
+	Purged int64 `json:"purged,omitempty"`
 	// SetAside counts the offsets after the cut that were known when a failover went back to it.
 	SetAside int64 `json:"set_aside,omitempty"`
 	// MissedCut means that a failover began to go back to a cut, but the partition may not be at it.

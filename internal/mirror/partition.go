@@ -75,6 +75,7 @@ type progress struct {
 	since     time.Time // when this leader took over
 	initial   bool      // this leader began with an empty log, and has not caught up yet
 	expired   int64
+	gapEnd    int64 // the expired offsets are below it
 
 	epoch       int32 // of the source's leader that is being read
 	sourceStart int64
@@ -219,6 +220,7 @@ func (c *partitionCopy) noteGap(first, end int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.expired += end - first
+	c.mu.gapEnd = end
 }
 
 func (c *partitionCopy) append(set []byte, end, sourceEnd int64, now time.Time) error {

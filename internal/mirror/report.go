@@ -58,6 +58,7 @@ type report struct {
 	SourceEpoch   int32 `json:",omitempty"`
 	SourceStart   int64 `json:",omitempty"`
 	SourceCleaned int64 `json:",omitempty"`
+	GapEnd        int64 `json:",omitempty"`
 }
 
 type reports map[wire.TopicPartition]report
@@ -75,6 +76,7 @@ func (s *Service) fromLeaders(list []report) reports {
 	for _, r := range list {
 		p := s.o.Broker.Metadata.Partition(r.Topic, r.Partition)
 		if p != nil && r.Epoch >= p.LeaderEpoch && r.TopicID == s.state().topics[r.Topic].ID {
+			r.Purged = s.purged(r)
 			all[wire.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = r
 		}
 	}
@@ -132,6 +134,7 @@ func (s *Service) reportOn(p replica.Mirror, t topicNode) report {
 			r.SourceEpoch = c.mu.epoch
 			r.SourceStart = c.mu.sourceStart
 			r.SourceCleaned = c.mu.sourceCleaned
+			r.GapEnd = c.mu.gapEnd
 			r.Deletable = c.deletable.Load()
 			c.mu.Unlock()
 		}

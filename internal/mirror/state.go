@@ -79,6 +79,7 @@ type shortfall struct {
 	LagSeconds      float64 `json:"seconds"`
 	OpenTransaction bool    `json:"open,omitempty"`
 	Expired         int64   `json:"expired,omitempty"`
+	Purged          int64   `json:"purged,omitempty"`
 	SetAside        int64   `json:"set_aside,omitempty"`
 	MissedCut       bool    `json:"missed_cut,omitempty"`
 }

@@ -118,6 +118,9 @@ func (s *Service) describeLink(ctx context.Context, link linkNode, f *findings) 
 			if topic.State == Paused && p.Problem == comparing { // it waits for the resume, as after a restore
 				p.Problem = ""
 			}
+			if !link.Once && slices.Contains(f.deleted, name) {
+				p = settledIfDeleted(p)
+			}
 			topic.add(p)
 		}
 		if topic.State == Mirroring && slices.Contains(f.deleted, name) {
@@ -147,8 +150,20 @@ func describePartition(t topicNode, tp wire.TopicPartition, reports reports) Par
 		f := t.Failover[i]
 		p.SourceEnd, p.Lag, p.LagSeconds, p.OpenTransaction = f.SourceEnd, f.Lag, f.LagSeconds, f.OpenTransaction
 		p.Expired = f.Expired
+		p.Purged = f.Purged
 		p.SetAside = f.SetAside
 		p.MissedCut = f.MissedCut
+	}
+	return p
+}
+
+// settledIfDeleted clears the problem and the lag of a partition that the source no longer has. Deleting a
+// topic is routine: nothing is left to copy, nothing waits for it, and the link's omissions name it.
+func settledIfDeleted(p PartitionStatus) PartitionStatus {
+	if p.Problem == errNoSourceTopic.Error() {
+		p.Problem = ""
+		p.Lag = 0
+		p.LagSeconds = 0
 	}
 	return p
 }
@@ -181,7 +196,7 @@ func (s *Service) Stats() (list []LinkStats) {
 		for _, name := range current.topicsOf(r.link.ID, Mirroring, Paused) {
 			topic := TopicStatus{Name: name}
 			for _, p := range s.led(name, current.topics[name]) {
-				topic.add(s.reportOn(p, current.topics[name]).PartitionStatus)
+				topic.add(settledIfDeleted(s.reportOn(p, current.topics[name]).PartitionStatus))
 			}
 			if len(topic.Partitions) > 0 {
 				stats.Topics = append(stats.Topics, topic)

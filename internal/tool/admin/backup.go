@@ -152,8 +152,8 @@ func printBackup(c *cli.Call, s *backup.Status) {
 	for _, problem := range s.Problems {
 		c.Printf("  %s\n", completeTakeover(problem, connectionOf(c)))
 	}
-	if s.Missed > 0 {
-		c.Printf("  %d records were removed before they were copied\n", s.Missed)
+	if s.Unprocessed() > 0 {
+		c.Printf("  %d records were removed before they were copied\n", s.Unprocessed())
 	}
 	printSome(c, "Corrupt, and no longer in the logs", s.Corrupt, mostListed, backup.BadObject.String)
 	printSome(c, "Only in earlier snapshots", s.Losses, mostListed, func(loss string) string { return loss })

@@ -164,8 +164,8 @@ func (m *mirrorCall) printNotes(l mirror.LinkStatus) {
 			if p.Stopped {
 				stopped = append(stopped, regexp.QuoteMeta(t.Name))
 			}
-			if p.Expired > 0 {
-				expired = append(expired, fmt.Sprintf("%s-%d: %s", t.Name, p.Partition, cli.Counted(int(p.Expired), "offset")))
+			if missed := p.Expired - p.Purged; missed > 0 {
+				expired = append(expired, fmt.Sprintf("%s-%d: %s", t.Name, p.Partition, cli.Counted(int(missed), "offset")))
 			}
 			if t.State == mirror.Finished && !t.Promoted {
 				line := fmt.Sprintf("%s-%d: %s", t.Name, p.Partition, describeShortfall(p))

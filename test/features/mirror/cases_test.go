@@ -170,7 +170,7 @@ func aRecreatedTopicStops(name string, from, to *cluster) {
 	to.link(name, from)
 	to.has(name, "a b")
 	from.run("topics --delete --topic " + name)
-	to.shows("mirror status --name "+name, "no longer exists at the source", name+" source-deleted")
+	to.shows("mirror status --name "+name, "the source has deleted it; the copy stays", name+" source-deleted")
 	from.create(name, 1)
 	from.produce(name, "w x", "y z")
 	from.must(from.trim(name, 1))
