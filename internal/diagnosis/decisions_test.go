@@ -118,11 +118,11 @@ func TestATrustedCertificateCountsUnlessItIsRenewedOrUnused(t *testing.T) {
 		return c
 	}
 	trusted := []*x509.Certificate{authority("renewed", 1), authority("renewed", 200), authority("clients", 29)}
-	problems := certificateProblems(1, "listener SSL", security.NeededCertificates(nil, trusted, true), now)
+	problems := certificateProblems(1, "listener SSL", security.NeededCertificates(nil, trusted, true), false, now)
 	if len(problems) != 1 || !strings.Contains(problems[0].Cause, `"CN=clients" of listener SSL on broker 1 expires`) {
 		t.Errorf("with client authentication: %+v", problems)
 	}
-	expectCauses(t, certificateProblems(1, "listener SSL", security.NeededCertificates(nil, trusted, false), now))
+	expectCauses(t, certificateProblems(1, "listener SSL", security.NeededCertificates(nil, trusted, false), false, now))
 }
 
 func TestAControllerPortIsOpenBeyondLoopback(t *testing.T) {

@@ -1,11 +1,13 @@
 package diagnosis
 
 import (
+	"bytes"
 	"context"
 	"crypto/x509"
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"barnabas/internal/config"
@@ -36,14 +38,20 @@ const certificateNotice = 30 * 24 * time.Hour
 
 func (b *Broker) checkSecurity(context.Context) ([]problem.Problem, error) {
 	problems := controllerPortProblems(b.API.Config.Load())
-	for use, certificates := range b.Certificates() {
-		problems = append(problems, certificateProblems(b.API.ID, use, certificates, time.Now())...)
+	byUse := b.Certificates()
+	fromInit := false
+	for _, certificates := range byUse {
+		fromInit = fromInit || slices.ContainsFunc(certificates, issuedByInit)
+	}
+	for use, certificates := range byUse {
+		problems = append(problems, certificateProblems(b.API.ID, use, certificates, fromInit, time.Now())...)
 	}
 	return problems, nil
 }
 
 // certificateProblems takes the result of security.NeededCertificates, which begins with the broker's own.
-func certificateProblems(broker int32, use string, certificates []*x509.Certificate, now time.Time) []problem.Problem {
+// fromInit means that barnabas init made the cluster.
+func certificateProblems(broker int32, use string, certificates []*x509.Certificate, fromInit bool, now time.Time) []problem.Problem {
 	var problems []problem.Problem
 	for i, c := range certificates {
 		if c.NotAfter.Sub(now) > certificateNotice {
@@ -60,12 +68,47 @@ func certificateProblems(broker int32, use string, certificates []*x509.Certific
 		}
 		cause := fmt.Sprintf("the certificate %q of %s on broker %d %s at %s",
 			c.Subject.String(), use, broker, verb, c.NotAfter.UTC().Format(time.RFC3339))
-		problems = append(problems, definition.New(problem.Node(broker), cause, problem.Remedy{
-			Text: "Renew it, with barnabas init --renew if init made the cluster. If the CA expires too, change the CAs. " +
-				"docs/recover/expired-certificate.md has the steps.",
-		}))
+		remedy := problem.Remedy{Text: renewal(use, firstToRenew(c, certificates, now), fromInit)}
+		problems = append(problems, definition.New(problem.Node(broker), cause, remedy))
 	}
 	return problems
+}
+
+// issuedByInit recognizes the CAs of barnabas init, and their certificates. It only chooses the advice.
+func issuedByInit(c *x509.Certificate) bool {
+	return strings.HasPrefix(c.Issuer.CommonName, "Barnabas CA for ")
+}
+
+// firstToRenew returns the issuer of a certificate if that expires too, since renewing it alone would gain nothing.
+func firstToRenew(c *x509.Certificate, all []*x509.Certificate, now time.Time) *x509.Certificate {
+	for _, issuer := range all {
+		if bytes.Equal(issuer.RawSubject, c.RawIssuer) && issuer.NotAfter.Sub(now) <= certificateNotice {
+			return issuer
+		}
+	}
+	return c
+}
+
+// renewal says how to replace a certificate, which depends on who has issued it.
+func renewal(use string, c *x509.Certificate, fromInit bool) string {
+	const copyFiles = " Then copy each node's .pem files to its machine."
+	isRoot := c.IsCA && bytes.Equal(c.RawSubject, c.RawIssuer)
+	initManages := fromInit && use == "listener CLIENT"
+	switch {
+	case issuedByInit(c) && isRoot:
+		return "Change the CAs with barnabas init --rotate-ca, since no certificate outlasts its CA."
+	case issuedByInit(c):
+		return "Issue new certificates with barnabas init --renew." + copyFiles
+	case initManages && isRoot:
+		return "Move clients to your new CA with barnabas init --rotate-ca, --client-ca and --client-cert."
+	case initManages:
+		return "Get a new chain from your own CA, and pass it to barnabas init with --client-cert and --client-key." + copyFiles
+	case !strings.HasPrefix(use, "listener "):
+		return "Get a new chain from its issuer, replace the file, and restart the broker."
+	case isRoot:
+		return "Trust a new CA, replace the certificates that this one has issued, and remove it from the trust store."
+	}
+	return "Get a new chain from its issuer, and replace the listener's key store file."
 }
 
 // controllerPortProblems names no node, because all voters share the listener's security.

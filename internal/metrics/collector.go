@@ -163,7 +163,7 @@ func (s *scrape) security() {
 		denials = a.Denials()
 	}
 	s.out.Counter("barnabas_authorization_denials_total", "Operations denied by ACLs.").Sample(float64(denials))
-	s.out.Gauge("barnabas_certificate_expiry_timestamp_seconds", "When a TLS listener's certificate expires.")
+	s.out.Gauge("barnabas_certificate_expiry_timestamp_seconds", "When the first certificate in a TLS listener's chain expires.")
 	expiry := s.Security.CertificateExpiry()
 	for _, listener := range slices.Sorted(maps.Keys(expiry)) {
 		s.out.Sample(float64(expiry[listener].Unix()), "listener", listener)

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"slices"
+	"time"
 )
 
 // Certificates returns the result of NeededCertificates for each TLS listener.
@@ -42,4 +43,15 @@ func NeededCertificates(pairs []tls.Certificate, trusted []*x509.Certificate, ve
 		}
 	}
 	return needed
+}
+
+// chainExpiry returns the earliest expiry among the key pairs, of which there is at least one, and their issuers.
+func chainExpiry(pairs []tls.Certificate, trusted []*x509.Certificate) time.Time {
+	earliest := pairs[0].Leaf.NotAfter
+	for _, c := range NeededCertificates(pairs, trusted, false) {
+		if c.NotAfter.Before(earliest) {
+			earliest = c.NotAfter
+		}
+	}
+	return earliest
 }

@@ -116,7 +116,7 @@ func (m *Manager) load(c *config.Broker, r *report) {
 // result follows later updates.
 func (m *Manager) Listener(name string) *Listener { return (*m.listeners.Load())[name] }
 
-// CertificateExpiry returns when the certificate of each TLS listener expires.
+// CertificateExpiry returns when the first certificate in the chain of each TLS listener expires.
 func (m *Manager) CertificateExpiry() map[string]time.Time {
 	expiry := map[string]time.Time{}
 	for name, l := range *m.listeners.Load() {

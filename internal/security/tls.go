@@ -17,7 +17,7 @@ type tlsSettings struct {
 	server *tls.Config
 	client *tls.Config // towards the same listener of other brokers
 	rules  certificateRules
-	expiry time.Time           // of the certificate that expires first
+	expiry time.Time           // see chainExpiry
 	needed []*x509.Certificate // see NeededCertificates
 
 	trusted []*x509.Certificate // the entries of the trust store
@@ -72,7 +72,7 @@ func (b *builder) tls() *tlsSettings {
 	t.client = loaded.Client()
 	t.trusted = loaded.Trusted
 	t.needed = NeededCertificates(loaded.KeyPairs, loaded.Trusted, auth != tls.NoClientCert)
-	t.expiry = slices.MinFunc(loaded.KeyPairs, func(a, b tls.Certificate) int { return a.Leaf.NotAfter.Compare(b.Leaf.NotAfter) }).Leaf.NotAfter
+	t.expiry = chainExpiry(loaded.KeyPairs, loaded.Trusted)
 	if t.expiry.Before(time.Now()) {
 		b.warn("the certificate expired at " + t.expiry.Format(time.RFC3339))
 	}

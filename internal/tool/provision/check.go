@@ -127,7 +127,7 @@ func (k *checker) compareListener(n node, r role, loaded security.LoadedStores) 
 		if err != nil {
 			return fmt.Errorf("cannot be compared with its files: %w", err)
 		}
-		current = bytes.Equal(pair.Certificate[0], loaded.Chain[0])
+		current = sameCertificates(pair.Certificate, loaded.Chain) // an intermediate may be all that was renewed
 	}
 	if !current {
 		return fmt.Errorf("has not loaded %s", path(r.keyFile))

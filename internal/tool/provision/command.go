@@ -34,7 +34,7 @@ func Command() *cli.Command {
 				Text: "Change the CAs in three runs: trust, reissue, drop. Each checks that every node has loaded the one before."},
 			{Name: "ca", Arg: "nodes or clients", Values: []string{nodesCA, clientsCA}, Text: "With --rotate-ca: change only this CA."},
 			{Name: "skip-check", Text: "With --rotate-ca: do not ask the nodes. Only for a cluster that is stopped."},
-			{Name: "check", Text: "Change nothing, and check that every node has loaded its certificates."},
+			{Name: "check", Text: "Change nothing, and check that every node has loaded its certificates, and that none has expired."},
 			{Name: "client-cert", Arg: "file",
 				Text: "Your own PEM certificate chain, which clients see on the nodes that it names. May be repeated."},
 			{Name: "client-key", Arg: "file", Text: "Its PEM private key, if that is a separate file."},
@@ -96,6 +96,13 @@ func runCheck(c *cli.Call, out string) error {
 	}
 	if existing == nil {
 		return fmt.Errorf("%s has no cluster: check --out", out)
+	}
+	warnings, err := (&directory{path: out}).checkExpiry(existing, time.Now())
+	if err != nil {
+		return err
+	}
+	for _, warning := range warnings {
+		fmt.Fprintf(c.Err, "Warning: %s.\n", warning)
 	}
 	if err := checkLoaded(c.Context, out, existing, true); err != nil {
 		return fmt.Errorf("not every node runs with the certificates in %s:\n%w", out, err)
