@@ -56,7 +56,7 @@ func (a *Autopilot) Decide(now time.Time, c *Cluster, grace time.Duration) Decis
 		return Decision{Waiting: fmt.Sprintf("%d of %d brokers are missing", len(missing), len(c.Brokers))}
 	}
 	var d Decision
-	overdue := func(since map[int32]time.Time, ids []int32, problem string) (due []int32) {
+	overdue := func(since map[int32]time.Time, ids []int32, describe func(id int32) string) (due []int32) {
 		maps.DeleteFunc(since, func(id int32, _ time.Time) bool { return !slices.Contains(ids, id) })
 		for _, id := range ids {
 			if _, ok := since[id]; !ok {
@@ -65,18 +65,55 @@ func (a *Autopilot) Decide(now time.Time, c *Cluster, grace time.Duration) Decis
 			if left := since[id].Add(grace).Sub(now); left <= 0 {
 				due = append(due, id)
 			} else if d.Recheck == 0 || left < d.Recheck {
-				d.Recheck, d.Waiting = left, fmt.Sprintf("broker %d %s; its replicas are rebuilt after %v", id, problem, grace)
+				d.Recheck = left
+				d.Waiting = describe(id)
 			}
 		}
 		return due
 	}
-	d.Goal.Remove = overdue(a.missing, missing, "is missing")
-	d.Goal.Rebuild = overdue(a.failed, withFailedReplicas(c), "has a failed log directory")
+	d.Goal.Remove = overdue(a.missing, missing, func(id int32) string { return describeMissing(c, id, grace) })
+	d.Goal.Rebuild = overdue(a.failed, withFailedReplicas(c), func(id int32) string { return describeFailed(c, id, grace) })
 	if left := a.changed.Add(min(grace, longestSettling)).Sub(now); d.Waiting == "" && left > 0 {
 		d.Recheck, d.Waiting = left, "the set of live brokers changed recently"
 	}
 	d.Goal.Balance = d.Waiting == ""
 	return d
+}
+
+func describeMissing(c *Cluster, id int32, grace time.Duration) string {
+	return fmt.Sprintf("broker %d is missing; %s", id, prospects(c, id, grace))
+}
+
+func describeFailed(c *Cluster, id int32, grace time.Duration) string {
+	b := c.Broker(id)
+	if b.CanRebuild && slices.ContainsFunc(b.Dirs, func(d Dir) bool { return !d.Offline && !d.Cordoned }) {
+		return fmt.Sprintf("broker %d has a failed log directory; its replicas are rebuilt after %v", id, grace)
+	}
+	return fmt.Sprintf("broker %d has a failed log directory; %s", id, prospects(c, id, grace))
+}
+
+// prospects says which of a broker's replicas can be rebuilt elsewhere. That takes a leader to copy
+// from, and a broker that lacks the partition.
+func prospects(c *Cluster, id int32, grace time.Duration) string {
+	var all, movable int
+	for i := range c.Partitions {
+		p := &c.Partitions[i]
+		if !p.On(id) {
+			continue
+		}
+		all++
+		canTake := func(b Broker) bool { return b.Alive && !b.Cordoned && !p.On(b.ID) }
+		if p.Leader >= 0 && slices.ContainsFunc(c.Brokers, canTake) {
+			movable++
+		}
+	}
+	switch movable {
+	case all:
+		return fmt.Sprintf("its replicas are rebuilt after %v", grace)
+	case 0:
+		return "no other broker can take its replicas"
+	}
+	return fmt.Sprintf("%d of its %d replicas are rebuilt after %v, and no other broker can take the rest", movable, all, grace)
 }
 
 // withFailedReplicas returns the live brokers that have replicas in a failed directory.
