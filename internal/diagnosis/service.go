@@ -32,6 +32,9 @@ type listResponse struct {
 	Findings   []Finding `json:"findings"`
 	// Silenced is for the warnings that Fetch derives itself.
 	Silenced []string `json:"silenced,omitempty"`
+	// HidesTopics means that the caller may not describe some topic. It is nil before 0.6.0, and without
+	// Describe on the cluster, with which DescribeLogDirs shows as much.
+	HidesTopics *bool `json:"hides_topics,omitempty"`
 }
 
 const (
@@ -129,5 +132,8 @@ func (s *Service) serve(ctx context.Context, caller command.Caller, in listReque
 	}
 	out.Findings = merge(out.Findings) // hidden ones have become equal
 	out.Silenced = view.silences(s.silenced())
+	if view.mayDescribe(problem.Cluster()) {
+		out.HidesTopics = new(len(view.hiddenTopics) > 0)
+	}
 	return out, nil
 }

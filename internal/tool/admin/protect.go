@@ -90,6 +90,9 @@ func (p *protector) run(intent mover.Intent) error {
 	if err != nil {
 		return err
 	}
+	if err := checkSeesAllTopics(p.Context, p.client, cluster); err != nil {
+		return err
+	}
 	balancer, err := p.client.Status(p.Context)
 	if err != nil {
 		return err
@@ -199,6 +202,9 @@ func (p *protector) planMinISR(c *balance.Cluster, factors map[string]int) error
 	topics := replicationOf(c)
 	names := slices.Sorted(maps.Keys(topics))
 	minISR, err := p.report.MinISR(p.Context, p.client.Kafka, names)
+	if mover.Denied(err) {
+		return cli.Errorf("this principal may not read %s: it needs DescribeConfigs on all topics", minISRKey)
+	}
 	if err != nil {
 		return err
 	}
@@ -262,6 +268,10 @@ func (p *protector) execute(intent mover.Intent) error {
 		if err := runIntent(p.Call, p.client, intent); err != nil {
 			return err
 		}
+		if _, err := verifyGoal(p.Call, p.client, intent.Goal); err != nil {
+			return err
+		}
+		printAllFinished(p.Call, p.result.Plan)
 	}
 	// What counts is the ISR now, not what the plan expected.
 	cluster, err := mover.Snapshot(p.Context, p.client)
@@ -273,7 +283,10 @@ func (p *protector) execute(intent mover.Intent) error {
 	}
 	change := map[string]string{minISRKey: strconv.Itoa(diagnosis.SafeMinISR)}
 	for _, topic := range p.result.MinISR {
-		if err := p.client.SetConfig(p.Context, mover.TopicResource(topic), change); err != nil {
+		err := p.client.SetConfig(p.Context, mover.TopicResource(topic), change)
+		if mover.Denied(err) {
+			p.result.Skipped[topic] = fmt.Sprintf("setting %s needs AlterConfigs on the topic", minISRKey)
+		} else if err != nil {
 			p.result.Skipped[topic] = fmt.Sprintf("setting %s failed: %v", minISRKey, err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/mover"
+	"barnabas/internal/diagnosis"
 	"barnabas/internal/tool/cli"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -147,6 +148,11 @@ func PlanMoves(ctx context.Context, k *kgo.Client, goal balance.Goal) (*balance.
 }
 
 func planFor(ctx context.Context, client mover.Client, c *balance.Cluster, goal balance.Goal) (*balance.Plan, error) {
+	if goal.Balance || len(goal.Remove) > 0 {
+		if err := checkSeesAllTopics(ctx, client, c); err != nil {
+			return nil, err
+		}
+	}
 	status, err := client.Status(ctx)
 	if err != nil {
 		return nil, err
@@ -181,6 +187,16 @@ func snapshotAfterElections(ctx context.Context, client mover.Client) (*balance.
 			return cluster, err
 		}
 	}
+}
+
+// checkSeesAllTopics keeps a plan for the whole cluster from leaving out the topics that ACLs hide.
+func checkSeesAllTopics(ctx context.Context, client mover.Client, c *balance.Cluster) error {
+	hidden, err := diagnosis.HidesTopics(ctx, client.Kafka, c)
+	if err == nil && hidden {
+		return cli.Errorf("this principal may not describe some topics, so the plan would leave them out; nothing was changed. " +
+			"It needs Describe on all topics: grant that with barnabas acls --add --operation Describe --topic '*'")
+	}
+	return err
 }
 
 // checkBrokersExist keeps a mistyped id from being reported as safe to turn off.
@@ -222,9 +238,7 @@ func planAndMove(c *cli.Call, k *kgo.Client, intent mover.Intent, execute bool) 
 		if result.Brokers, err = verifyGoal(c, client, intent.Goal); err != nil {
 			return err
 		}
-		if moves := len(plan.Moves) + len(plan.LogMoves); moves > 0 {
-			fmt.Fprintf(c.Err, "%d of %[1]d moves finished.\n", moves) // the last progress line may be seconds old
-		}
+		printAllFinished(c, plan)
 		c.Printf("Finished.\n")
 	} else if c.DryRun() {
 		c.Printf("Dry run: nothing was changed.\n")
@@ -241,6 +255,13 @@ func planAndMove(c *cli.Call, k *kgo.Client, intent mover.Intent, execute bool) 
 		return &cli.ExitError{Code: exitDegraded}
 	}
 	return err
+}
+
+// printAllFinished follows the last progress line, which may be seconds old.
+func printAllFinished(c *cli.Call, plan *balance.Plan) {
+	if moves := len(plan.Moves) + len(plan.LogMoves); moves > 0 {
+		fmt.Fprintf(c.Err, "%d of %[1]d moves finished.\n", moves)
+	}
 }
 
 func printPlan(c *cli.Call, plan *balance.Plan) {

@@ -60,6 +60,11 @@ func TestHiddenProblemsCountButAreNotNamed(t *testing.T) {
 		t.Errorf("the topic is named:\n%s%s", output, json)
 	}
 
+	for _, line := range []string{"protect --execute", "rebalance", "decommission --broker 3"} {
+		viewer.Fails(line, "needs Describe on all topics")
+	}
+
 	c.Run("acls add --allow-principal User:viewer --topic salaries --operation Describe")
 	viewer.Await("status", "accept-loss --topic salaries --partition 0 --offsets 1-1 --bootstrap-server "+sasl+" --command-config /")
+	viewer.Fails("protect", "needs DescribeConfigs on all topics")
 }

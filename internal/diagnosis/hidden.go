@@ -1,0 +1,55 @@
+package diagnosis
+
+import (
+	"context"
+	"slices"
+
+	"barnabas/internal/cluster/balance"
+	"barnabas/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// HidesTopics reports whether a snapshot lacks topics because the caller may not describe them. Under Kafka
+// and earlier releases, it misses a topic all of whose brokers are down.
+func HidesTopics(ctx context.Context, k *kgo.Client, c *balance.Cluster) (bool, error) {
+	if c.Alive(c.Controller) {
+		if hides := ask(ctx, k, &Node{ID: c.Controller}, brokerTimeout).HidesTopics; hides != nil {
+			return *hides, nil
+		}
+	}
+	for _, b := range c.Brokers {
+		if b.Unlisted == 0 {
+			continue
+		}
+		if hides, err := storesHiddenTopic(ctx, k.Broker(int(b.ID))); hides || err != nil {
+			return hides, err
+		}
+	}
+	return false, nil
+}
+
+// storesHiddenTopic asks for the metadata of a broker's logs by name, which distinguishes a topic that
+// is denied from one that is being deleted.
+func storesHiddenTopic(ctx context.Context, broker kmsg.Requestor) (bool, error) {
+	logs, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, broker)
+	if err != nil {
+		return false, err
+	}
+	request := kmsg.NewPtrMetadataRequest()
+	request.AllowAutoTopicCreation = false
+	for _, dir := range logs.Dirs {
+		for _, t := range dir.Topics {
+			request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &t.Topic})
+		}
+	}
+	response, err := request.RequestWith(ctx, broker)
+	if err != nil {
+		return false, err
+	}
+	denied := func(t kmsg.MetadataResponseTopic) bool {
+		return wire.Code(t.ErrorCode) == wire.TopicAuthorizationFailed
+	}
+	return slices.ContainsFunc(response.Topics, denied), nil
+}
