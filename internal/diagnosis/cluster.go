@@ -52,7 +52,7 @@ var (
 	voterDown = problem.Define(problem.Definition{
 		Code: "voter-down", Severity: problem.Degraded,
 		Meaning: "The quorum's leader has not heard from a voter for ten seconds. This covers nodes that are only controllers.",
-		Remedy:  "Start the node, on an empty disk if need be, or [remove it](../operate/quorum.md#adding-and-removing-voters).",
+		Remedy:  "Start the node. If it is gone for good, [replace the machine](../recover/lost-machine.md).",
 	})
 )
 
@@ -140,7 +140,7 @@ func quorumProblems(c *balance.Cluster, q *mover.Quorum, err error) []problem.Pr
 	if len(q.Lagging) > 0 {
 		cause := fmt.Sprintf("voters %v are out of contact with the quorum's leader", q.Lagging)
 		problems = append(problems, voterDown.New(problem.Cluster(), cause, problem.Remedy{
-			Text: "Start them, on an empty disk if need be. Remove one that is gone for good with barnabas metadata-quorum.",
+			Text: "Start them. If one is gone for good, start its configuration on an empty disk.",
 		}))
 	}
 	return problems

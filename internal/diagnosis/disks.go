@@ -71,7 +71,8 @@ func storageProblems(b *balance.Broker, diskLimit int) []problem.Problem {
 			add(dirOffline, where+" is offline", "Read the I/O error in the broker's log, replace the disk, and restart the broker.")
 		} else if d.UsedPercent() > diskLimit {
 			add(diskAboveLimit, fmt.Sprintf("%s is %d%% full", where, d.UsedPercent()),
-				"Grow the disk, move replicas with barnabas rebalance, or remove other files from it.")
+				"Grow the disk, or remove files from it that are not logs. If neither is possible, lower a topic's retention, "+
+					"which deletes records at the next check (log.retention.check.interval.ms).")
 		}
 		if d.Damaged > 0 {
 			add(replicasDamaged,
@@ -100,7 +101,7 @@ func (b *Broker) checkDisks(context.Context) ([]problem.Problem, error) {
 			cause := fmt.Sprintf("%s on broker %d rejects writes, because its disk is full", d.Path, own.ID)
 			remedy := problem.Remedy{
 				Text: "Grow the disk, or remove files from it that are not logs. Writes then resume. " +
-					"If neither is possible, lower a topic's retention, which deletes records (docs/recover/full-disk.md).",
+					"If neither is possible, lower a topic's retention, which deletes records and frees their space within seconds.",
 			}
 			problems = append(problems, diskFull.New(problem.Node(own.ID), cause, remedy))
 		}

@@ -17,4 +17,6 @@
 //     its resource. No text names a topic that the caller may not describe.
 //  4. Only warnings can be silenced, so that silencing never changes the verdict.
 //  5. On a voter, or with Apache ZooKeeper, a healthy cluster's sources do not use ZooKeeper.
+//  6. Folding a finding under its cause changes neither the list nor the verdict. While the quorum works,
+//     a partition's problem is folded only under a fault of the nodes that it waits for.
 package diagnosis

@@ -59,7 +59,8 @@ func FetchWithin(ctx context.Context, k *kgo.Client, timeout time.Duration) (*Re
 		derived := derive(ctx, k, r, timeout, controllerListed)
 		r.Findings = append(r.Findings, newFindings(derived, silenced)...)
 	}
-	r.Findings = deferToQuorum(merge(r.Findings))
+	r.Findings = merge(r.Findings)
+	r.attribute(ctx, k, timeout)
 	return r, ctx.Err()
 }
 

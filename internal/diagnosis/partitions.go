@@ -24,7 +24,7 @@ var (
 	underMinISR = problem.Define(problem.Definition{
 		Code: "partition-under-min-isr", Severity: problem.Unavailable,
 		Meaning: "Partitions have fewer in-sync replicas than `min.insync.replicas`, so they reject writes with `acks=all`.",
-		Remedy:  "Stop any rolling restart, and bring the followers back.",
+		Remedy:  "Bring the followers back, and restart no other broker meanwhile. `barnabas status` names a broker that is down or full as the cause.",
 	})
 	underReplicated = problem.Define(problem.Definition{
 		Code: "partition-under-replicated", Severity: problem.Degraded,
@@ -74,10 +74,10 @@ func partitionProblems(partitions []balance.Partition, minISR map[string]int) []
 			Text: "Start the brokers that have the replicas. The command barnabas why names them for a topic.",
 		}),
 		byState["under-min-isr"].problems(underMinISR, "fewer in-sync replicas than min.insync.replicas", problem.Remedy{
-			Text: "Stop any rolling restart, and bring the followers back. The command barnabas why names them for a topic.",
+			Text: "Restart no broker until the followers have caught up. If they do not, barnabas why gives the reason for a topic.",
 		}),
 		byState["under-replicated"].problems(underReplicated, "a replica that is out of sync", problem.Remedy{
-			Text: "If a broker is down or its disk is full, remedy that first. Otherwise barnabas why gives the reason for a topic.",
+			Text: "A replica that has just returned catches up by itself. If it does not, barnabas why gives the reason for a topic.",
 		}),
 	)
 }

@@ -19,6 +19,8 @@ type Finding struct {
 	Hidden bool `json:"hidden,omitempty"`
 	// Silenced marks a warning that an operator has accepted.
 	Silenced bool `json:"silenced,omitempty"`
+	// CausedBy is the code of the finding whose remedy also ends this one. Only Fetch sets it.
+	CausedBy problem.Code `json:"caused_by,omitempty"`
 }
 
 // Node is a registered broker.
@@ -82,6 +84,7 @@ func (r *Report) Active() []Finding {
 // AddFailure records that a tool could not learn something about the cluster (invariant 2).
 func (r *Report) AddFailure(cause string) {
 	r.Findings = merge(append(r.Findings, Finding{Problem: failedCheck(problem.Cluster(), cause)}))
+	r.Findings = deferToQuorum(r.Findings)
 }
 
 // merge sorts findings, and drops those that several brokers have reported.
@@ -96,9 +99,20 @@ func compareFindings(a, b Finding) int {
 		cmp.Compare(rank(b), rank(a)),
 		cmp.Compare(a.Code, b.Code),
 		cmp.Compare(a.Resource.Kind, b.Resource.Kind),
-		cmp.Compare(a.Resource.Name, b.Resource.Name),
+		CompareTopics(a.Resource.Name, b.Resource.Name),
 		cmp.Compare(a.Cause, b.Cause),
 	)
+}
+
+// CompareTopics orders by name, but puts users' topics before internal ones, which begin with an underscore.
+func CompareTopics(a, b string) int {
+	internal := func(topic string) int {
+		if strings.HasPrefix(topic, "_") {
+			return 1
+		}
+		return 0
+	}
+	return cmp.Or(cmp.Compare(internal(a), internal(b)), cmp.Compare(a, b))
 }
 
 func rank(f Finding) int {

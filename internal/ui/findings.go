@@ -30,6 +30,9 @@ type findingGroup struct {
 	Count    int               `json:"count"`
 	Advice   string            `json:"advice"`
 	Command  string            `json:"command"`
+	Runbook  string            `json:"runbook"`
+	// Consequence means that the group follows from the last one before it that is none.
+	Consequence bool `json:"consequence"`
 }
 
 type backupAge struct {
@@ -42,27 +45,40 @@ func (r *request) verdict() (verdict, *diagnosis.Report, error) {
 		return verdict{}, nil, err
 	}
 	active := report.Active()
-	groups := diagnosis.Groups(active)
+	causes := diagnosis.Causes(active)
 	v := verdict{
-		State: report.State(), Problems: []findingGroup{}, ProblemsTotal: len(groups),
+		State: report.State(), Problems: []findingGroup{},
 		Silenced: len(report.Findings) - len(active), Backup: r.backupAge(report),
 	}
 	connection := reported.Connection{BootstrapServer: r.server.options.Bootstrap, CommandConfig: r.server.options.CommandConfig}
 	if r.session != nil {
 		connection = reported.Connection{Profile: "YOUR_PROFILE"} // the UI's own file does not log the person in
 	}
-	for _, group := range groups[:min(len(groups), mostRemedies)] {
-		first := group[0]
-		row := findingGroup{
-			Code: first.Code, Severity: first.Severity, Count: len(group),
-			Advice: first.Remedy.Advice(), Command: first.Remedy.CommandLine(connection),
+	for i, cause := range causes {
+		v.ProblemsTotal += 1 + len(cause.Consequences)
+		if i >= mostRemedies {
+			continue
 		}
-		for _, f := range group[:min(len(group), mostCauses)] {
-			row.Causes = append(row.Causes, f.Cause)
+		v.Problems = append(v.Problems, newFindingGroup(cause.Group, connection))
+		for _, group := range cause.Consequences {
+			row := newFindingGroup(group, connection)
+			row.Consequence = true
+			v.Problems = append(v.Problems, row)
 		}
-		v.Problems = append(v.Problems, row)
 	}
 	return v, report, nil
+}
+
+func newFindingGroup(group diagnosis.Group, connection reported.Connection) findingGroup {
+	first := group[0]
+	row := findingGroup{
+		Code: first.Code, Severity: first.Severity, Count: len(group),
+		Advice: first.Remedy.Advice(), Command: first.Remedy.CommandLine(connection), Runbook: diagnosis.Runbook(first.Code),
+	}
+	for _, f := range group[:min(len(group), mostCauses)] {
+		row.Causes = append(row.Causes, f.Cause)
+	}
+	return row
 }
 
 // backupAge returns nil without a backup, or if the controller does not say. A backup that fails

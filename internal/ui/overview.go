@@ -112,6 +112,9 @@ func getOverview(r *request) (any, error) {
 	if verdictErr != nil {
 		return nil, verdictErr
 	}
+	if !report.Node(o.Controller).Responds { // brokers remember it for as long as no other can be elected
+		o.Controller = -1
+	}
 	if cause := report.QuorumOutage(); cause != "" { // asking again would wait for a leader again
 		o.Quorum = &quorumState{Members: []voters.Member{}, Problem: cause}
 	} else if i := slices.IndexFunc(o.Brokers, func(b *brokerRow) bool { return b.State == "Up" }); i >= 0 {

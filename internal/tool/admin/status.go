@@ -41,10 +41,14 @@ func StatusCommand() *cli.Command {
 			"and 3 if a partition is offline or below min.insync.replicas, or the quorum has no leader. " +
 			"Degraded means that clients fail or redundancy is lost, as when a broker is down or the backup is late. " +
 			"Warnings are risks, and leave the cluster healthy, as does skew. The tool needs no controller.",
-		Example: []string{"barnabas status --bootstrap-server localhost:9092", "barnabas status --output json", "barnabas status --strict"},
+		Example: []string{
+			"barnabas status --bootstrap-server localhost:9092", "barnabas status --output json",
+			"barnabas status --strict", "barnabas status --wait=10m",
+		},
 		Options: []cli.Option{
 			cli.Bootstrap, cli.CommandConfig,
 			{Name: "strict", Text: "Exit with 4 if a healthy cluster has warnings that are not in the brokers' warnings.silenced."},
+			waitOption,
 		},
 		Run: runStatus,
 	}
@@ -257,12 +261,15 @@ func (s *ClusterStatus) addPartitions(ctx context.Context, k *kgo.Client, c *bal
 		s.Unhealthy = append(s.Unhealthy, UnhealthyPartition{p.Topic, p.Partition, state, diagnosis.SettledReplicas(p), p.ISR})
 	}
 	// By name, the worst state comes first.
-	slices.SortStableFunc(s.Unhealthy, func(a, b UnhealthyPartition) int { return strings.Compare(a.Problem, b.Problem) })
+	slices.SortStableFunc(s.Unhealthy, func(a, b UnhealthyPartition) int {
+		return cmp.Or(strings.Compare(a.Problem, b.Problem), diagnosis.CompareTopics(a.Topic, b.Topic))
+	})
 	for _, e := range exposures {
 		if least := max(minISR[e.Topic], 1); diagnosis.StopsWithoutRack(e, least) {
 			s.Exposed = append(s.Exposed, ExposedPartition{e.Topic, e.Partition.Partition, e.Replicas, e.Rack, e.Survivors, least})
 		}
 	}
+	slices.SortStableFunc(s.Exposed, func(a, b ExposedPartition) int { return diagnosis.CompareTopics(a.Topic, b.Topic) })
 	return err
 }
 
@@ -270,8 +277,12 @@ func runStatus(c *cli.Call) error {
 	if len(c.Args.Rest) > 0 {
 		return cli.Usage("Unexpected argument %q.", c.Args.Rest[0])
 	}
+	timeout, err := parseWait(c.Args)
+	if err != nil {
+		return err
+	}
 	return c.WithAdmin(func(_ *kadm.Client, k *kgo.Client) error {
-		s, err := DescribeStatus(c.Context, k)
+		s, err := awaitHealthy(c, k, timeout)
 		if s == nil || mover.Denied(err) || c.Context.Err() != nil {
 			return cmp.Or(err, c.Context.Err())
 		}
@@ -301,11 +312,14 @@ func (s *ClusterStatus) exitCode(strict bool) int {
 }
 
 func (s *ClusterStatus) print(c *cli.Call) error {
-	c.Printf("The cluster is %s: %s, %s, controller %d.\n",
-		s.State, cli.Counted(len(s.Brokers), "broker"), cli.Counted(s.Partitions, "partition"), s.Controller)
-	for _, line := range s.Problems {
-		c.Printf("  %s\n", completeTakeover(line, connectionOf(c)))
+	// Brokers remember the last controller for as long as no other can be elected.
+	controller := "no working controller"
+	if s.Report.HasWorkingController() {
+		controller = fmt.Sprint("controller ", s.Controller)
 	}
+	c.Printf("The cluster is %s: %s, %s, %s.\n",
+		s.State, cli.Counted(len(s.Brokers), "broker"), cli.Counted(s.Partitions, "partition"), controller)
+	s.printCauses(c)
 	if s.Quorum != nil {
 		c.Printf("Quorum: leader %d, voters %v.\n", s.Quorum.Leader, s.Quorum.Voters)
 	}

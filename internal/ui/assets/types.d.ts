@@ -182,7 +182,16 @@ interface Endpoints {
   session: { bootstrap: string; writes: boolean; token: boolean; zookeeper: boolean; user: string };
   overview: Health & {
     state: string;
-    problems: { code: string; severity: string; causes: string[]; count: number; advice: string; command: string }[];
+    problems: {
+      code: string;
+      severity: string;
+      causes: string[];
+      count: number;
+      advice: string;
+      command: string;
+      runbook: string;
+      consequence: boolean;
+    }[];
     problemsTotal: number;
     silenced: number;
     backup: { ageMs: number } | null;

@@ -267,7 +267,7 @@ func findLeader(self peer, others []probe, problems []string, listed int) verdic
 		problems = append(problems, "this node, which can join only through a leader")
 	}
 	if 2*empty >= listed {
-		problems = append(problems, "if their data is lost for good, see metadata-quorum recover in docs/operate/quorum.md")
+		problems = append(problems, "if their data is lost for good, see metadata-quorum recover in docs/recover/lost-majority.md")
 	}
 	if len(problems) == 0 {
 		return waitFor("the voters are electing a leader")

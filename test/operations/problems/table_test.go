@@ -80,6 +80,9 @@ func TestEachProblemOfAClusterShowsEverywhereAndClears(t *testing.T) {
 			checked := real.Run(t, patience, checkConfig(t, o.Node(1)))
 			fixture.Contains(t, checked, "status: healthy", "topic-single-copy (warning)", "can be replaced now")
 		},
+		cure: func(o observer) {
+			fixture.Contains(t, o.Output("protect --execute"), "Finished.", "3 of 3 moves finished.")
+		},
 	}, {
 		codes: []string{"partition-depends-on-rack"}, state: "degraded",
 		cause: func(o observer) {
@@ -99,7 +102,13 @@ func TestEachProblemOfAClusterShowsEverywhereAndClears(t *testing.T) {
 			o.Run(fmt.Sprint("topics create --topic alone --replica-assignment ", stopped[0].ID))
 			stopped[0].Stop()
 		},
-		check: func(_ observer, s status) {
+		check: func(o observer, s status) {
+			text := o.Await("status", "What to do: broker-down")
+			fixture.Contains(t, text, "Consequences: partition-offline", "Runbook: docs/recover/lost-machine.md")
+			fixture.Lacks(t, text, "voter-down (", "partition-offline (")
+			if strings.Index(text, "__share_group_state-0 is") < strings.Index(text, "single-0 is") {
+				t.Errorf("an internal topic comes first:\n%s", text)
+			}
 			fixture.Contains(t, strings.Join(s.Problems, "\n"), fmt.Sprintf("broker %d is down", stopped[0].ID), "6 partitions are unhealthy")
 		},
 		cure: func(o observer) { o.Start(stopped...) },
@@ -111,7 +120,9 @@ func TestEachProblemOfAClusterShowsEverywhereAndClears(t *testing.T) {
 				n.Kill()
 			}
 		},
-		check: func(_ observer, s status) {
+		check: func(o observer, s status) {
+			text := o.Await("status", "no working controller. the metadata quorum is unavailable")
+			fixture.Lacks(t, text, "broker-down (", "zookeeper-disconnected (")
 			for _, n := range stopped {
 				fixture.Contains(t, strings.Join(s.Problems, "\n"), fmt.Sprintf("broker %d is down", n.ID))
 			}

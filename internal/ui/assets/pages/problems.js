@@ -4,6 +4,7 @@ import { count, plural } from "../format.js";
 import { badge, bullets, card, code, inline, muted, notice } from "../widgets.js";
 
 const CAUSES_IN_VERDICT = 3;
+const COUNTED = ["partition-offline", "partition-under-min-isr", "partition-under-replicated"];
 
 /** @type {Record<string, Tone>} */
 const TONES = { unavailable: "bad", degraded: "warn", warning: "info" };
@@ -29,8 +30,8 @@ const summary = ({ problems, offline, underMinIsr, underReplicated }) => {
     underReplicated > 0 && `${plural(underReplicated, "partition")} under-replicated.`,
   ].filter(Boolean);
   const causes = problems
-    .filter((p) => p.severity !== "warning" && !(p.code in OUTAGES && counts.length > 0))
-    .filter((p) => p.code !== "partition-under-replicated" || counts.length === 0)
+    .filter((p) => p.severity !== "warning" && !p.consequence)
+    .filter((p) => !COUNTED.includes(p.code) || counts.length === 0)
     .flatMap((p) => p.causes);
   return [...causes.slice(0, CAUSES_IN_VERDICT).map(sentence), ...counts].join(" ");
 };
@@ -38,8 +39,8 @@ const summary = ({ problems, offline, underMinIsr, underReplicated }) => {
 /** @param {Endpoints["overview"]} cluster */
 export const verdict = (cluster) => {
   const { state, problems, stuckTotal } = cluster;
-  if (state === "unavailable")
-    return notice("bad", OUTAGES[problems[0]?.code ?? ""] ?? "The cluster is unavailable", summary(cluster));
+  const outage = problems.map((p) => OUTAGES[p.code]).find(Boolean);
+  if (state === "unavailable") return notice("bad", outage ?? "The cluster is unavailable", summary(cluster));
   if (state !== "healthy") return notice("warn", "The cluster is degraded", summary(cluster));
   if (stuckTotal > 0)
     return notice("info", "Changes are in progress", `${plural(stuckTotal, "topic")} being reassigned or deleted.`);
@@ -47,8 +48,16 @@ export const verdict = (cluster) => {
   return notice("good", "The cluster is healthy", `All brokers respond, and none reports a fault.${risks}`);
 };
 
-/** @param {Endpoints["overview"]["problems"][number]} problem */
-const problemRow = (problem) =>
+/** @typedef {Endpoints["overview"]["problems"][number]} FindingGroup */
+
+/** @param {FindingGroup} problem */
+const consequenceLine = (problem) => {
+  const more = problem.count > 1 ? ` And ${count(problem.count - 1)} more.` : "";
+  return h("p.consequence", {}, code(problem.code), " ", muted(sentence(problem.causes[0] ?? "") + more));
+};
+
+/** @type {(problem: FindingGroup, consequences: FindingGroup[]) => Tag} */
+const problemRow = (problem, consequences) =>
   h(
     "div.finding",
     {},
@@ -58,10 +67,23 @@ const problemRow = (problem) =>
       {},
       bullets(problem.causes.map(sentence)),
       problem.count > problem.causes.length && h("p", {}, `And ${count(problem.count - problem.causes.length)} more.`),
-      h("p", {}, muted(problem.advice)),
+      consequences.map(consequenceLine),
+      h("p", {}, problem.advice),
       problem.command !== "" && h("pre", {}, problem.command),
+      h("p", {}, muted(`Runbook: ${problem.runbook}`)),
     ),
   );
+
+/** @param {FindingGroup[]} problems each cause, followed by its consequences */
+const causeRows = (problems) => {
+  /** @type {{ cause: FindingGroup, consequences: FindingGroup[] }[]} */
+  const rows = [];
+  for (const problem of problems) {
+    if (problem.consequence) rows.at(-1)?.consequences.push(problem);
+    else rows.push({ cause: problem, consequences: [] });
+  }
+  return rows.map(({ cause, consequences }) => problemRow(cause, consequences));
+};
 
 /** @param {Endpoints["overview"]} cluster */
 export const problemList = ({ problems, problemsTotal, silenced }) => {
@@ -71,6 +93,6 @@ export const problemList = ({ problems, problemsTotal, silenced }) => {
   ].filter(Boolean);
   return (
     problems.length + silenced > 0 &&
-    card("Problems", problems.map(problemRow), notes.length > 0 && h("footer", {}, muted(notes.join(" "))))
+    card("Problems", causeRows(problems), notes.length > 0 && h("footer", {}, muted(notes.join(" "))))
   );
 };

@@ -162,6 +162,7 @@ await step("a killed broker shows without a reload", async () => {
   await see(".finding", "broker-down", "on an empty disk");
   command("configs --alter --topic payments --add-config min.insync.replicas=3");
   await see(".notice", "reject writes", "2 partitions below");
+  await see(".finding", "broker-down", "partition-under-min-isr", "docs/recover/lost-machine.md");
   await see(".stuck", "orders", "6 under-replicated", "Partitions 0, 1, 2, 3, 4, 5: replica 3");
   await checkLayout("degraded");
   await follow("orders");
