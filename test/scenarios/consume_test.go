@@ -48,7 +48,7 @@ func TestConsumeAndProduce(t *testing.T) {
 
 	headers := []kgo.RecordHeader{{Key: "h"}, {Key: "h", Value: []byte{}}, {Key: "\xff", Value: []byte("\x00\xfe")}, {Value: []byte("é")}}
 	originals := []*kgo.Record{
-		{},
+		{Timestamp: time.Now().Add(-24 * time.Hour)},
 		{Key: []byte{}, Value: []byte{}},
 		{Key: []byte("null"), Value: []byte("{ \"a\": 1.0 }\r\n\u2028\x1a")},
 		{Key: []byte("\xff"), Value: bytes.Repeat([]byte("\x00\x80"), 100_000), Headers: headers},
@@ -67,6 +67,8 @@ func TestConsumeAndProduce(t *testing.T) {
 			t.Errorf("record %d became %.300s", i, fmt.Sprintf("%#v", content(got)))
 		}
 	}
+
+	fixture.Equal(t, strings.Fields(u.Run("consume copy --until 90m")), "null")
 
 	oversized := strings.Repeat("x", 2<<20)
 	for _, x := range []struct {

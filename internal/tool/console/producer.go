@@ -204,13 +204,14 @@ func produceLines(c *cli.Call, p *client.Producer, reader *lineReader) (sent int
 			bad = err
 			break
 		}
-		if c.Args.Has("sync") {
-			if _, err := p.SendSync(ctx, r); err != nil {
-				bad = err
-			}
-			continue
+		switch {
+		case c.Args.Has("sync"):
+			_, bad = p.SendSync(ctx, r)
+		case c.Args.Has("keep-timestamps"):
+			bad = sendDated(ctx, p, r, done)
+		default:
+			bad = p.SendAsync(ctx, r, done)
 		}
-		bad = p.SendAsync(ctx, r, done)
 	}
 	if err := p.Close(ctx); err != nil && bad == nil {
 		bad = err
