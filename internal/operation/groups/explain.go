@@ -58,7 +58,7 @@ func (m movement) isBehind() bool {
 	return m.after.next() < readable && !m.after.onlyMarkers
 }
 
-// causes returns what holds a partition back. isSettled is whether the group has members and no rebalance.
+// causes returns what holds a partition back. isSettled is false if the whole group has a reason.
 func (m movement) causes(isSettled bool) (causes []Cause) {
 	now := m.after
 	if !now.available || !m.before.available {
@@ -99,9 +99,11 @@ func compare(before, after sample) Explanation {
 		}
 	}
 	// Consumers that assign partitions to themselves, as Flink's do, commit without being members.
-	isStandalone := len(after.report.Members) == 0 && slices.ContainsFunc(movements, movement.committed)
-	isDeparted := len(before.report.Members) > 0
-	e.Reasons = append(e.Reasons, groupReasons(before.report, after.report, isStandalone && !isDeparted)...)
+	hasMembers := len(before.report.Members)+len(after.report.Members) > 0
+	keepsCommitting := e.Backlog == 0 || slices.ContainsFunc(movements, movement.committed)
+	if hasMembers || !keepsCommitting {
+		e.Reasons = append(e.Reasons, groupReasons(before.report, after.report)...)
+	}
 	isSettled := len(e.Reasons) == 0
 
 	type key struct {
@@ -134,10 +136,8 @@ func compare(before, after sample) Explanation {
 	return e
 }
 
-func groupReasons(before, after Report, isStandalone bool) []Reason {
+func groupReasons(before, after Report) []Reason {
 	switch {
-	case isStandalone:
-		return nil
 	case len(after.Members) == 0 && !isRebalancing(after.State):
 		return []Reason{{Cause: NoMembers, Text: "The group has no members. Start its consumers, or read their logs."}}
 	case after.State == "NotReady":

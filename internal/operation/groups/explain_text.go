@@ -61,7 +61,7 @@ func describeCause(cause Cause, movements []movement, elapsed time.Duration) str
 	case OpenTransaction:
 		return fmt.Sprintf("an open transaction holds back read_committed consumers, and accounts for a lag of %d.", held)
 	case Unassigned:
-		return fmt.Sprintf("assigned to no member, and no commit, with a lag of %d. "+
+		return fmt.Sprintf("not assigned to any member, with a lag of %d. "+
 			"If the group has stopped reading the topic, delete these offsets.", lag)
 	case Slow:
 		return fmt.Sprintf("the group is slower than its producers. %s, with a lag of %d.", rates, lag)

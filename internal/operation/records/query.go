@@ -119,7 +119,7 @@ func (r *run) sendLast(ctx context.Context, spans []Span) error {
 			return err
 		}
 		r.read += span.To - span.From // the rest is not needed
-		newest = Merge(newest, found, func(x, y Record) bool { return x.Timestamp.After(y.Timestamp) })
+		newest = Merge(newest, found, r.isNewer)
 		newest = newest[:min(len(newest), *r.Last)]
 	}
 	for _, record := range slices.Backward(newest) {
@@ -128,6 +128,15 @@ func (r *run) sendLast(ctx context.Context, spans []Span) error {
 		}
 	}
 	return nil
+}
+
+// isNewer orders records of different partitions. A burst has one timestamp, and its last records
+// are then most likely those nearest to the ends.
+func (r *run) isNewer(x, y Record) bool {
+	if x.Timestamp.Equal(y.Timestamp) {
+		return r.next[x.Partition]-x.Offset < r.next[y.Partition]-y.Offset
+	}
+	return x.Timestamp.After(y.Timestamp)
 }
 
 // follow polls the ends of the partitions, and so finds new partitions and leaders too.

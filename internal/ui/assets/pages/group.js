@@ -5,7 +5,21 @@ import { openDialog } from "../dialog.js";
 import { h } from "../dom.js";
 import { count } from "../format.js";
 import { pagedTable, paginate, table } from "../table.js";
-import { bar, button, card, code, empty, heading, input, link, loaded, muted, notice, select, stats } from "../widgets.js";
+import {
+  bar,
+  button,
+  card,
+  code,
+  empty,
+  heading,
+  input,
+  link,
+  loaded,
+  muted,
+  notice,
+  select,
+  stats,
+} from "../widgets.js";
 import { stateBadge } from "./groups.js";
 
 const TARGETS = {
