@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/config"
 	"barnabas/internal/declare/spec"
+	"barnabas/internal/operation"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -66,7 +67,8 @@ func (c Cluster) exportDefaults(ctx context.Context, s *spec.Spec) error {
 
 func (c Cluster) exportTopics(ctx context.Context, s *spec.Spec) error {
 	topics, err := c.topicsAfterMoves(ctx, nil)
-	onlyTopics := isDenied(err) // the principal may not describe the cluster
+	// The principal may not describe the cluster, or a hosted service hides its reassignments.
+	onlyTopics := isDenied(err) || operation.LacksAPI(err)
 	if onlyTopics {
 		var metadata *kmsg.MetadataResponse
 		metadata, err = c.metadata(ctx, nil)

@@ -118,9 +118,11 @@ func withAWSKeys(_ testing.TB, n *fixture.Node) {
 func TestFromMSKWithIAM(t *testing.T) {
 	t.Parallel()
 	from, source := single(t)
+	// kgo takes an API for missing only if the broker lists Produce.
+	apis := map[kmsg.Key]int16{kmsg.Produce: 9, kmsg.Metadata: 12, kmsg.Fetch: 15, kmsg.SASLHandshake: 1, kmsg.SASLAuthenticate: 1}
 	msk := startFront(t, vendor{
 		iam:       true,
-		versions:  oldAPIs(map[kmsg.Key]int16{kmsg.Metadata: 12, kmsg.Fetch: 15, kmsg.SASLHandshake: 1, kmsg.SASLAuthenticate: 1}),
+		versions:  oldAPIs(apis),
 		defaults:  settings("cleanup.policy=delete retention.ms=604800000 retention.bytes=268435456000"),
 		overrides: settings("remote.storage.enable=true remote.log.msk.disable.policy=Delete"),
 	}, source.Addr)
