@@ -100,7 +100,8 @@ type Member struct {
 	generations generations
 	restored    atomic.Bool
 
-	retry <-chan time.Time // owned by Run: when to retry a rejected registration
+	retry     <-chan time.Time // owned by Run: when to retry a rejected registration
+	saveAgain <-chan time.Time // owned by Join, then by Run: when to retry saveSession
 }
 
 // Connect closes the session of the previous run and opens a new one. It
@@ -189,6 +190,8 @@ func (m *Member) Run(ctx context.Context, h Hooks) error {
 			return nil
 		case <-m.retry:
 			m.watchRegistration(ctx, h)
+		case <-m.saveAgain:
+			m.saveSession()
 		case <-checkLost:
 			m.checkLostLogs(ctx)
 			checkLost = m.lost.nextCheck()

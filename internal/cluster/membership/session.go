@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/sys/vfs"
@@ -83,11 +84,19 @@ func (m *Member) readSession() (s savedSession, ok bool) {
 func (m *Member) saveSession() {
 	text := fmt.Sprintf("connect=%s\nid=%s\npassword=%x\norigin=%s\n",
 		m.o.Config.String("zookeeper.connect"), sessionName(m.zk.SessionID()), m.zk.Password(), m.origin())
-	if err := vfs.WriteFileAtomic(m.o.FS, m.sessionPath(), []byte(text), 0o600, true); err != nil {
-		m.log.Warn("saving the ZooKeeper session failed; a restart after a crash will wait for it to expire", "err", err)
+	repeated := m.saveAgain != nil
+	m.saveAgain = nil
+	err := vfs.WriteFileAtomic(m.o.FS, m.sessionPath(), []byte(text), 0o600, true)
+	if err == nil {
+		m.saved.Store(true)
 		return
 	}
-	m.saved.Store(true)
+	if vfs.NoSpace(err) { // or a crash long after the disk was full would be reported as a loss
+		m.saveAgain = time.After(retryBackoff)
+	}
+	if !repeated {
+		m.log.Warn("saving the ZooKeeper session failed; a restart after a crash will wait for it to expire", "err", err)
+	}
 }
 
 // markSessionAbandoned lets the next run close the session even after a reboot. The
