@@ -10,20 +10,31 @@ import (
 
 // tasks are the sections of --help.
 var tasks = []struct{ title, commands string }{
-	{"Run a broker", "init start check-config storage import-kraft health chart-hook ui zookeeper " +
+	{"Daily work", "status why topics configs consume produce consumer-groups schemas users apply profile ui"},
+	{"Run a broker", "init start check-config storage import-kraft health chart-hook zookeeper " +
 		"server-start server-stop zookeeper-server-start zookeeper-server-stop"},
-	{"Write and read records", "console-producer console-consumer console-share-consumer schemas get-offsets delete-records"},
-	{"Manage topics, groups and transactions", "topics configs apply export groups consumer-groups share-groups streams-groups consumer-offset-checker transactions"},
-	{"Operate a cluster", "status why debug-bundle rebalance decommission protect mirror metadata-quorum reassign-partitions " +
+	{"Write and read records", "console-producer console-consumer console-share-consumer get-offsets delete-records"},
+	{"Manage topics, groups and transactions", "export groups share-groups streams-groups consumer-offset-checker transactions"},
+	{"Operate a cluster", "debug-bundle rebalance decommission protect mirror metadata-quorum reassign-partitions " +
 		"leader-election preferred-replica-election log-dirs features cluster broker-api-versions zookeeper-shell"},
-	{"Control access", "users profile acls delegation-tokens"},
+	{"Control access", "acls delegation-tokens"},
 	{"Inspect and recover data", "backup restore rebuild-metadata dump-log check-log restore-records accept-loss acknowledge-loss replica-verification"},
 	{"Measure", "producer-perf-test consumer-perf-test"},
 }
 
+// dailyExamples end the help, where they stay on the screen.
+const dailyExamples = `
+Examples:
+  barnabas consume orders --last 10 --profile prod
+  barnabas consume orders --since yesterday --until today --where 'status = failed' --profile prod
+  barnabas why --group billing --profile prod
+  barnabas consumer-groups reset-offsets billing --all-topics --by-duration 90m --execute --profile prod
+  barnabas topics delete orders --dry-run --profile prod
+`
+
 // synonyms are what users type for a command. They take precedence over similar names.
 var synonyms = map[string]string{
-	"produce": "console-producer", "consume": "console-consumer", "producer": "console-producer", "consumer": "console-consumer",
+	"producer": "produce", "consumer": "consume", "tail": "consume", "search": "consume", "lag": "why or consumer-groups",
 	"queue": "console-share-consumer or share-groups", "queues": "console-share-consumer or share-groups",
 }
 
@@ -38,6 +49,17 @@ func groupByTask(root *cobra.Command) {
 			}
 		}
 	}
+}
+
+// addExamples appends dailyExamples to the help of the root command only.
+func addExamples(root *cobra.Command) {
+	help := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		help(cmd, args)
+		if cmd == root {
+			fmt.Fprint(cmd.OutOrStdout(), dailyExamples)
+		}
+	})
 }
 
 func versionCommand() *cobra.Command {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -10,6 +11,14 @@ func TestEveryCommandIsListedUnderATask(t *testing.T) {
 		if c.GroupID == "" && c.Name() != "version" && c.Name() != "install-links" {
 			t.Errorf("add %s to tasks", c.Name())
 		}
+	}
+}
+
+func TestHelpOpensWithDailyWork(t *testing.T) {
+	help, err := run("--help")
+	firstSection := regexp.MustCompile(`\[command\]\n\nDaily work:\n(  .*\n){12}\n`)
+	if err != nil || !firstSection.MatchString(help) || !strings.HasSuffix(help, dailyExamples) {
+		t.Errorf("%v\n%s", err, help)
 	}
 }
 
@@ -28,7 +37,7 @@ func TestVersionAndSynonyms(t *testing.T) {
 		t.Errorf("version prints %q, --version %q", got, want)
 	}
 	for _, verb := range []string{"produce", "consume"} {
-		if got := run(verb); !strings.HasSuffix(got, "did you mean console-"+verb+"r?") {
+		if got := run(verb + "r"); !strings.HasSuffix(got, "did you mean "+verb+"?") {
 			t.Errorf("%s: %s", verb, got)
 		}
 	}

@@ -75,6 +75,7 @@ func root() *cobra.Command {
 	cmd.AddCommand(importKRaftCommand(), chartHookCommand(), rebuildMetadataCommand())
 	addTools(cmd, os.Args)
 	groupByTask(cmd)
+	addExamples(cmd)
 	return cmd
 }
 

@@ -1,10 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
+
+	"barnabas/internal/tool"
 
 	"github.com/spf13/cobra"
 )
@@ -30,13 +34,39 @@ func TestPagesEqualTheHelp(t *testing.T) {
 		for _, sub := range c.Commands() {
 			page += help("\n##", sub, c.Name(), sub.Name())
 		}
-		if *update {
-			if err := os.WriteFile(file, []byte(page), 0o644); err != nil {
-				t.Fatal(err)
+		checkPage(t, file, page)
+	}
+}
+
+func TestPagesHaveAnIndex(t *testing.T) {
+	var page strings.Builder
+	page.WriteString("# Commands\n\nThis page is generated from the table of commands. " +
+		"[Daily work](../../operate/daily-work.md) has the conventions that they share.\n")
+	program := root()
+	for _, group := range append(program.Groups(), &cobra.Group{}) {
+		fmt.Fprintf(&page, "\n## %s\n\n| Command | Purpose | Kafka's script |\n|---|---|---|\n", cmp.Or(group.ID, "Others"))
+		for _, c := range program.Commands() {
+			if c.GroupID != group.ID {
+				continue
 			}
+			script := ""
+			if definition := tool.Find(c.Name()); definition != nil && definition.Script != "" {
+				script = "`" + definition.Script + "`"
+			}
+			fmt.Fprintf(&page, "| [%s](%[1]s.md) | %s | %s |\n", c.Name(), c.Short, script)
 		}
-		if data, err := os.ReadFile(file); err != nil || string(data) != page {
-			t.Errorf("%s is outdated; run go generate ./cmd/barnabas (%v)", file, err)
+	}
+	checkPage(t, "../../docs/reference/commands/README.md", page.String())
+}
+
+func checkPage(t *testing.T, file, page string) {
+	t.Helper()
+	if *update {
+		if err := os.WriteFile(file, []byte(page), 0o644); err != nil {
+			t.Fatal(err)
 		}
+	}
+	if data, err := os.ReadFile(file); err != nil || string(data) != page {
+		t.Errorf("%s is outdated; run go generate ./cmd/barnabas (%v)", file, err)
 	}
 }

@@ -177,7 +177,7 @@ func installLinksCommand() *cobra.Command {
 		Short: "Create links with the names of Kafka's scripts",
 		Long: `Create links with the names of Kafka's scripts in a directory.
 
-Called as kafka-topics, the program behaves as "barnabas topics" does; with
+Called as kafka-topics, the program behaves as that script of Kafka does; with
 --sh the links end with .sh, as in Kafka's bin directory.`,
 		Example: "  barnabas install-links ~/bin",
 		Args: func(_ *cobra.Command, args []string) error {
