@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"barnabas/internal/tool/cli"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 )
 
@@ -309,6 +310,13 @@ func TestThePageOnDamage(t *testing.T) {
 			}
 		}
 	}
+	g.follow()
+}
+
+func TestThePageOnDailyWork(t *testing.T) {
+	g := newGuide(t, "docs/operate/daily-work.md")
+	g.env = append(g.env, "XDG_CONFIG_HOME="+t.TempDir(), cli.ServerVariable+"=")
+	g.ports = strings.NewReplacer("localhost:9092", fixture.Start(t, 1).Bootstrap)
 	g.follow()
 }
 
