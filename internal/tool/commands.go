@@ -5,14 +5,23 @@ import (
 	"strings"
 	"sync"
 
+	"barnabas/internal/tool/acls"
 	"barnabas/internal/tool/admin"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/cluster"
+	"barnabas/internal/tool/configs"
 	"barnabas/internal/tool/console"
+	"barnabas/internal/tool/dataloss"
 	"barnabas/internal/tool/format"
 	"barnabas/internal/tool/group"
 	"barnabas/internal/tool/logfile"
+	"barnabas/internal/tool/partition"
+	"barnabas/internal/tool/profile"
 	"barnabas/internal/tool/provision"
 	"barnabas/internal/tool/service"
+	"barnabas/internal/tool/token"
+	"barnabas/internal/tool/topic"
+	"barnabas/internal/tool/transaction"
 	"barnabas/internal/tool/users"
 	"barnabas/internal/tool/zkshell"
 )
@@ -22,32 +31,32 @@ import (
 // Commands returns all commands, in the order of the help.
 var Commands = sync.OnceValue(func() []*cli.Command {
 	all := append([]*cli.Command{
-		admin.TopicsCommand(),
-		admin.GetOffsetsCommand(),
+		topic.TopicsCommand(),
+		topic.GetOffsetsCommand(),
 		console.ConsumeCommand(),
 		console.ProduceCommand(),
 		console.ConsoleProducerCommand(),
 		console.ConsoleConsumerCommand(),
-		admin.ConfigsCommand(),
-		admin.ACLsCommand(),
+		configs.ConfigsCommand(),
+		acls.ACLsCommand(),
 		users.Command(),
 		group.ConsumerGroupsCommand(),
 		group.ShareGroupsCommand(),
 		group.StreamsGroupsCommand(),
 		console.ConsoleShareConsumerCommand(),
 		group.GroupsCommand(),
-		admin.TransactionsCommand(),
-		admin.DelegationTokensCommand(),
-		admin.DeleteRecordsCommand(),
-		admin.LeaderElectionCommand(),
-		admin.PreferredElectionCommand(),
-		admin.BrokerAPIVersionsCommand(),
-		admin.LogDirsCommand(),
-		admin.ClusterCommand(),
-		admin.FeaturesCommand(),
-		admin.MetadataQuorumCommand(),
-		admin.ReplicaVerificationCommand(),
-		admin.ReassignPartitionsCommand(),
+		transaction.TransactionsCommand(),
+		token.DelegationTokensCommand(),
+		topic.DeleteRecordsCommand(),
+		partition.LeaderElectionCommand(),
+		partition.PreferredElectionCommand(),
+		cluster.BrokerAPIVersionsCommand(),
+		partition.LogDirsCommand(),
+		cluster.ClusterCommand(),
+		cluster.FeaturesCommand(),
+		cluster.MetadataQuorumCommand(),
+		partition.ReplicaVerificationCommand(),
+		partition.ReassignPartitionsCommand(),
 		console.ProducerPerfCommand(),
 		console.ConsumerPerfCommand(),
 		zkshell.Command(),
@@ -66,9 +75,9 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		admin.BackupCommand(),
 		admin.RestoreCommand(),
 		group.ExtendWhy(admin.WhyCommand()),
-		admin.DebugBundleCommand(),
-		admin.AcceptLossCommand(),
-		admin.AcknowledgeLossCommand(),
+		cluster.DebugBundleCommand(),
+		dataloss.AcceptLossCommand(),
+		dataloss.AcknowledgeLossCommand(),
 		provision.Command(),
 		format.Command(),
 	}, service.Commands()...)
@@ -79,7 +88,7 @@ var Commands = sync.OnceValue(func() []*cli.Command {
 		addUnits(c)
 		c.AddConnectionOptions()
 	}
-	return append(all, admin.ProfileCommand()) // it takes connection options, but is no client
+	return append(all, profile.ProfileCommand()) // it takes connection options, but is no client
 })
 
 // Find returns the command of a name: the subcommand's, or a script's with or

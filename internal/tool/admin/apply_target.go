@@ -112,5 +112,5 @@ func (t *applyTarget) restorePaused(ctx context.Context) (bool, error) {
 // setFactors is topics --alter --replication-factor, with the plan of the moves on standard error.
 func (t *applyTarget) setFactors(ctx context.Context, factors map[string]int) error {
 	progress := &cli.Call{Context: ctx, Args: t.call.Args, Command: t.call.Command, Out: t.call.Err, Err: t.call.Err}
-	return planAndMove(progress, t.kafka, mover.Intent{Goal: balance.Goal{Factors: factors}}, true)
+	return PlanAndMove(progress, t.kafka, mover.Intent{Goal: balance.Goal{Factors: factors}}, true)
 }

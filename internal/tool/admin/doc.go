@@ -1,4 +1,3 @@
-// Package admin implements the commands that inspect and change a cluster:
-// topics, configs, groups, transactions, elections and reassignments. They are
-// ordinary clients of the brokers or, with --zookeeper, of ZooKeeper.
+// Package admin implements the commands that Kafka lacks for running a cluster: its status, the
+// moves of replicas, backups, mirrors, schemas and declared files. The web UI shares some of its reports.
 package admin

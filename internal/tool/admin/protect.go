@@ -32,7 +32,7 @@ func ProtectCommand() *cli.Command {
 			"barnabas protect --bootstrap-server localhost:9092 --execute",
 		},
 		Options: []cli.Option{
-			cli.Bootstrap, cli.CommandConfig, throttleOption, diskLimitOption, cli.DryRun,
+			cli.Bootstrap, cli.CommandConfig, ThrottleOption, diskLimitOption, cli.DryRun,
 			{Name: "execute", Text: "Run the plan to the end."},
 		},
 		Run: runProtect,
@@ -67,7 +67,7 @@ func runProtect(c *cli.Call) error {
 	if err := c.Args.Require("bootstrap-server"); err != nil {
 		return err
 	}
-	throttle, err := parseThrottle(c)
+	throttle, err := ParseThrottle(c)
 	if err != nil {
 		return err
 	}

@@ -24,14 +24,15 @@ const mostPlanned = 30
 const movesHelp = "Under a Barnabas controller the moves continue if this command is interrupted. " +
 	"If any broker is Apache Kafka, this command drives them: after an interruption, run it again or with --cancel."
 
-var throttleOption = cli.Option{Name: "throttle", Arg: "Long: bytes per second", Ours: true,
+// ThrottleOption limits the rate of moves.
+var ThrottleOption = cli.Option{Name: "throttle", Arg: "Long: bytes per second", Ours: true,
 	Text: "The rate at which each broker sends, and receives, moving replicas. The default is the controller's balance.throttle.bytes.per.second, or 32 MiB/s. A replication throttle that is already set takes precedence."}
 
 var diskLimitOption = cli.Option{Name: "disk-limit", Arg: "Integer: percent",
 	Text: "How full a disk may be. The default is the controller's balance.disk.limit.percent, or 80."}
 
 var moveOptions = []cli.Option{
-	cli.Bootstrap, cli.CommandConfig, throttleOption,
+	cli.Bootstrap, cli.CommandConfig, ThrottleOption,
 	{Name: "execute", Text: "Run the plan to the end and elect the preferred leaders."},
 	{Name: "cancel", Text: "Stop all moves of rebalance, decommission and topics --replication-factor. Finished moves stay."},
 	diskLimitOption, cli.DryRun,
@@ -95,7 +96,8 @@ type removal struct {
 	Note   string `json:"note"`
 }
 
-func parseThrottle(c *cli.Call) (int64, error) {
+// ParseThrottle returns 0 without the option.
+func ParseThrottle(c *cli.Call) (int64, error) {
 	throttle, given, err := c.Args.Integer("throttle", 63)
 	if err == nil && given && throttle < 1 {
 		err = cli.Usage("--throttle must be at least 1 byte per second.")
@@ -122,7 +124,7 @@ func runMoves(c *cli.Call, intent mover.Intent) (err error) {
 	if err := c.Args.Exclude("cancel", "execute", "throttle", "disk-limit"); err != nil {
 		return err
 	}
-	if intent.Throttle, err = parseThrottle(c); err != nil {
+	if intent.Throttle, err = ParseThrottle(c); err != nil {
 		return err
 	}
 	if intent.Goal.DiskLimit, err = parseDiskLimit(c); err != nil {
@@ -133,7 +135,7 @@ func runMoves(c *cli.Call, intent mover.Intent) (err error) {
 		if intent.Cancel {
 			return cancelIntent(c, mover.Client{Kafka: k}, intent)
 		}
-		return planAndMove(c, k, intent, c.Args.Has("execute") && !c.DryRun())
+		return PlanAndMove(c, k, intent, c.Args.Has("execute") && !c.DryRun())
 	})
 }
 
@@ -215,7 +217,8 @@ func checkBrokersExist(cluster *balance.Cluster, ids []int32) error {
 	return nil
 }
 
-func planAndMove(c *cli.Call, k *kgo.Client, intent mover.Intent, execute bool) error {
+// PlanAndMove prints the plan for an intent, and runs it to its end if execute is set.
+func PlanAndMove(c *cli.Call, k *kgo.Client, intent mover.Intent, execute bool) error {
 	client := mover.Client{Kafka: k}
 	cluster, err := snapshotAfterElections(c.Context, client)
 	if err != nil {
@@ -278,29 +281,6 @@ func printPlan(c *cli.Call, plan *balance.Plan) {
 		c.Printf("The plan copies %s, %s in all.\n",
 			cli.Counted(plan.Copies+len(plan.LogMoves), "replica"), balance.FormatBytes(plan.Bytes))
 	}
-}
-
-// changeReplicationFactor is topics --alter --replication-factor.
-func changeReplicationFactor(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
-	factor, _, err := c.Args.Integer("replication-factor", 32)
-	if err != nil {
-		return err
-	}
-	if factor < 1 || factor > 32767 {
-		return cli.Errorf("The replication factor must be between 1 and 32767 inclusive")
-	}
-	intent := mover.Intent{Goal: balance.Goal{Factors: map[string]int{}}}
-	if intent.Throttle, err = parseThrottle(c); err != nil {
-		return err
-	}
-	names, _, err := topicsNamed(c, admin)
-	if err != nil || len(names) == 0 {
-		return err
-	}
-	for _, name := range names {
-		intent.Goal.Factors[name] = int(factor)
-	}
-	return planAndMove(c, k, intent, !c.DryRun())
 }
 
 // checkMinISR rejects a plan that shrinks a partition below min.insync.replicas.

@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/topic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -176,6 +177,8 @@ func TestAnErrorIsNeverTakenForAnEmptyPartitionOrGroup(t *testing.T) {
 		{ConsumerGroupsCommand(), "--group g --describe", faults{committedOffset: wire.UnknownServerError}, true, "t-1", 10},
 		{ConsumerGroupsCommand(), "--group g --describe --totals", faults{}, false, "g (all) 180", 10},
 		{ConsumerGroupsCommand(), "--group g --describe --totals", faults{endOffset: wire.KafkaStorageError}, false, "g t - g (all) -", 10},
+		{topic.GetOffsetsCommand(), "--topic t --time 5", faults{failedSearches: 2}, false, "t:0:40 t:1:40", 10},
+		{topic.GetOffsetsCommand(), "--topic t --time 5", faults{failedSearches: 99}, true, "t:0:40 Skip getting offsets", 10},
 	} {
 		t.Run(c.args, func(t *testing.T) {
 			t.Parallel()

@@ -1,0 +1,259 @@
+package acls
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"barnabas/internal/security/acl"
+	"barnabas/internal/tool/cli"
+)
+
+// ACLsCommand is kafka-acls (kafka.admin.AclCommand).
+func ACLsCommand() *cli.Command {
+	return &cli.Command{
+		Name: "acls", Script: "kafka-acls", Short: "List, add and remove ACLs",
+		Purpose: "This tool helps to manage ACLs on Kafka.",
+		Long: "Options that name resources, principals, hosts and operations can be repeated. " +
+			"With --authorizer-properties the command works directly on ZooKeeper and needs no running broker.",
+		Example: []string{
+			"barnabas acls --bootstrap-server localhost:9092 --add --allow-principal User:alice --producer --topic orders",
+			"barnabas acls --bootstrap-server localhost:9092 --list --topic orders --resource-pattern-type match",
+		},
+		Options: []cli.Option{
+			{Name: "add", Text: "Add ACLs."},
+			{Name: "allow-host", Arg: "String: allow-host", Text: "IP address from which the principals of --allow-principal are allowed. The default is *, any host."},
+			{Name: "allow-principal", Arg: "String: allow-principal", Text: "Principal to allow, as type:name. User:* means everyone."},
+			{Name: "authorizer", Arg: "String: authorizer", Text: "Authorizer class for --authorizer-properties. Only Kafka's own are supported."},
+			{Name: "authorizer-properties", Arg: "String: authorizer-properties", Text: "A key=value setting for direct access to ZooKeeper, such as zookeeper.connect=localhost:2181 or zookeeper.set.acl=true."},
+			{Name: "bootstrap-server", Arg: "String: server to connect to", Text: "The brokers to connect to."},
+			{Name: "cluster", Text: "Select the cluster resource."},
+			cli.CommandConfig,
+			{Name: "consumer", Text: "The ACLs of a consumer: Read and Describe on the topics, Read on the groups."},
+			{Name: "delegation-token", Arg: "String: delegation-token", Text: "Select a delegation token by id, or all with *."},
+			{Name: "deny-host", Arg: "String: deny-host", Text: "IP address from which the principals of --deny-principal are denied. The default is *, any host."},
+			{Name: "deny-principal", Arg: "String: deny-principal", Text: "Principal to deny, as type:name. Deny takes precedence over Allow."},
+			{Name: "force", Text: "Remove without asking for confirmation."},
+			{Name: "group", Arg: "String: group", Group: true, Text: "Select a consumer group, or all with *."},
+			{Name: "idempotent", Text: "With --producer, include IdempotentWrite on the cluster."},
+			{Name: "list", Text: "List the ACLs of the selected resources, or all ACLs."},
+			{Name: "operation", Arg: "String", Default: "All", Values: operationNames(-1), Text: "Operation to allow or deny: " + strings.Join(operationNames(-1), ", ") + "."},
+			{Name: "principal", Arg: "String: principal", Optional: true, Text: "With --list, show only the ACLs of this principal."},
+			{Name: "producer", Text: "The ACLs of a producer: Write, Describe and Create on the topics, Write and Describe on the transactional ids."},
+			{Name: "remove", Text: "Remove ACLs. Without a principal, remove all ACLs of the selected resources."},
+			{Name: "resource-pattern-type", Arg: "ANY, MATCH, LITERAL or PREFIXED", Default: "LITERAL", Values: []string{"any", "match", "literal", "prefixed"},
+				Text: "How names are matched. --add takes literal or prefixed. any selects both; match selects every pattern that applies to the name, wildcards included."},
+			{Name: "topic", Arg: "String: topic", Topic: true, Text: "Select a topic, or all with *."},
+			{Name: "transactional-id", Arg: "String: transactional-id", Text: "Select a transactional id, or all with *."},
+			{Name: "user-principal", Arg: "String: user-principal", Text: "Select a user as the resource of CreateTokens and DescribeTokens."},
+			{Name: "zk-tls-config-file", Arg: "String: Authorizer ZooKeeper TLS configuration", Text: "Properties file with zookeeper.ssl.* settings for --authorizer-properties."},
+			cli.DryRun, cli.Yes.OutsideScript(),
+		},
+		Run: runACLs,
+	}
+}
+
+func runACLs(c *cli.Call) error {
+	if err := checkACLOptions(c.Args); err != nil {
+		return err
+	}
+	selection, err := selectACLs(c)
+	if err != nil {
+		return err
+	}
+	action := listACLs
+	if c.Args.Has("add") {
+		action = addACLs
+	} else if c.Args.Has("remove") {
+		action = removeACLs
+	}
+	err = withACLStore(c, func(store aclStore) error {
+		affected, err := action(c, store, selection)
+		if err == nil && c.DryRun() && !c.Args.Has("list") {
+			return previewACLs(c, affected)
+		}
+		if err != nil || !c.JSON {
+			return err
+		}
+		return printACLsJSON(c, affected)
+	})
+	if _, usage := errors.AsType[*cli.UsageError](err); err == nil || usage {
+		return err
+	}
+	return cli.Wrapf(err, "Error while executing ACL command: %s", c.Cause(err))
+}
+
+// aclSet holds entries by pattern. In a selection, patterns may be filters.
+type aclSet map[acl.Pattern][]acl.Entry
+
+func (s aclSet) patterns() []acl.Pattern { return slices.SortedFunc(maps.Keys(s), acl.Pattern.Compare) }
+
+func (s aclSet) add(bindings ...acl.Binding) {
+	for _, b := range bindings {
+		s[b.Pattern] = append(s[b.Pattern], b.Entry)
+	}
+}
+
+// previewACLs prints the ACLs that a dry run would add or remove.
+func previewACLs(c *cli.Call, affected aclSet) error {
+	verb := "add"
+	if c.Args.Has("remove") {
+		verb = "remove"
+	}
+	for _, p := range affected.patterns() {
+		for _, e := range acl.Unique(affected[p]) {
+			c.Would("%s the ACL %s %s on %s for %s from host %s", verb, e.Permission, e.Operation, p, e.Principal, e.Host)
+		}
+	}
+	return c.EndDryRun(nil)
+}
+
+func addACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
+	if c.DryRun() {
+		// The request fails without a broker or an authorizer, as the real one would.
+		for p := range selection {
+			if _, err := store.find(c.Context, aclFilter(p)); err != nil {
+				return nil, err
+			}
+		}
+		return selection, nil
+	}
+	for _, p := range selection.patterns() {
+		if !c.JSON {
+			fmt.Fprintf(c.Out, "Adding ACLs for resource `%s`: %s\n", formatPattern(p), formatEntries(selection[p]))
+		}
+		var bindings []acl.Binding
+		for _, e := range selection[p] {
+			bindings = append(bindings, acl.Binding{Pattern: p, Entry: e})
+		}
+		if err := store.create(c.Context, bindings); err != nil {
+			return nil, err
+		}
+	}
+	return selection, nil
+}
+
+func removeACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
+	removed, input, prompt := aclSet{}, bufio.NewScanner(c.In), c.Out
+	if c.JSON {
+		prompt = c.Err
+	}
+	for _, p := range selection.patterns() {
+		what, filters := "delete all ACLs for", []acl.Filter{aclFilter(p)}
+		if len(selection[p]) > 0 {
+			what, filters = "remove ACLs: "+formatEntries(selection[p])+" from", nil
+		}
+		for _, e := range selection[p] {
+			f := aclFilter(p)
+			f.Principal, f.Host, f.Operation, f.Permission = &e.Principal, &e.Host, e.Operation, e.Permission
+			filters = append(filters, f)
+		}
+		if c.DryRun() {
+			for _, f := range filters {
+				matching, err := store.find(c.Context, f)
+				if err != nil {
+					return nil, err
+				}
+				removed.add(matching...)
+			}
+			continue
+		}
+		if c.Args.Count("force", "yes") == 0 {
+			fmt.Fprintf(prompt, "Are you sure you want to %s resource filter `%s`? (y/n)\n", what, formatPattern(p))
+			if !input.Scan() {
+				return nil, errors.New("no confirmation on standard input; use --force in scripts")
+			}
+			if !strings.EqualFold(strings.TrimSpace(input.Text()), "y") {
+				continue
+			}
+		}
+		deleted, err := store.delete(c.Context, filters)
+		if err != nil {
+			return nil, err
+		}
+		if removed.add(deleted...); len(deleted) == 0 {
+			fmt.Fprintf(c.Err, "Warning: no ACL of %s matched.\n", p)
+		}
+	}
+	return removed, nil
+}
+
+func listACLs(c *cli.Call, store aclStore, selection aclSet) (aclSet, error) {
+	var filters []acl.Filter
+	for _, p := range selection.patterns() {
+		filters = append(filters, aclFilter(p))
+	}
+	if filters == nil {
+		filters = []acl.Filter{{Resource: acl.AnyResource, Type: acl.AnyPattern, Operation: acl.AnyOperation, Permission: acl.AnyPermission}}
+	}
+	principals := c.Args.Trimmed("principal")
+	if principals == nil {
+		principals = []string{""}
+	}
+	all := aclSet{}
+	for _, principal := range principals {
+		found := aclSet{}
+		for _, f := range filters {
+			if principal != "" {
+				f.Principal = &principal
+			}
+			bindings, err := store.find(c.Context, f)
+			if err != nil {
+				return nil, err
+			}
+			found.add(bindings...)
+			all.add(bindings...)
+		}
+		if c.JSON {
+			continue
+		}
+		if principal != "" {
+			fmt.Fprintf(c.Out, "ACLs for principal `%s`\n", principal)
+		}
+		for _, p := range found.patterns() {
+			fmt.Fprintf(c.Out, "Current ACLs for resource `%s`: %s\n", formatPattern(p), formatEntries(found[p]))
+		}
+	}
+	return all, nil
+}
+
+func aclFilter(p acl.Pattern) acl.Filter {
+	return acl.Filter{Resource: p.Resource, Type: p.Type, Name: &p.Name, Operation: acl.AnyOperation, Permission: acl.AnyPermission}
+}
+
+var wordBoundary = regexp.MustCompile(`([a-z])([A-Z])`)
+
+// enumName spells a value as Java's enums do: DESCRIBE_CONFIGS.
+func enumName(v fmt.Stringer) string {
+	return strings.ToUpper(wordBoundary.ReplaceAllString(v.String(), "${1}_$2"))
+}
+
+func formatPattern(p acl.Pattern) string {
+	return fmt.Sprintf("ResourcePattern(resourceType=%s, name=%s, patternType=%s)", enumName(p.Resource), p.Name, p.Type)
+}
+
+// formatEntries keeps the stray spaces of Kafka's output, which scripts parse.
+func formatEntries(entries []acl.Entry) string {
+	var lines []string
+	for _, e := range acl.Unique(entries) {
+		lines = append(lines, fmt.Sprintf("\t(principal=%s, host=%s, operation=%s, permissionType=%s)",
+			e.Principal, e.Host, enumName(e.Operation), enumName(e.Permission)))
+	}
+	slices.Sort(lines)
+	return "\n " + strings.Join(lines, "\n") + " \n"
+}
+
+func printACLsJSON(c *cli.Call, s aclSet) error {
+	list := []map[string]string{}
+	for _, p := range s.patterns() {
+		for _, e := range acl.Unique(s[p]) {
+			list = append(list, map[string]string{"resourceType": enumName(p.Resource), "name": p.Name, "patternType": p.Type.String(),
+				"principal": e.Principal, "host": e.Host, "operation": enumName(e.Operation), "permissionType": enumName(e.Permission)})
+		}
+	}
+	return c.PrintJSON(map[string]any{"acls": list})
+}

@@ -1,0 +1,183 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+var featureActions = []string{"describe", "upgrade", "downgrade", "disable"}
+
+// FeaturesCommand is kafka-features (org.apache.kafka.tools.FeatureCommand).
+func FeaturesCommand() *cli.Command {
+	return &cli.Command{
+		Name: "features", Script: "kafka-features", Short: "Show and change feature levels",
+		Purpose: "This tool manages feature flags in Kafka.",
+		Long: "describe lists the features and their levels. upgrade and downgrade set levels, and disable sets them to 0. " +
+			"Only transaction.version can be set; the others follow group.coordinator.rebalance.protocols.",
+		Example: []string{
+			"barnabas features --bootstrap-server localhost:9092 describe",
+			"barnabas features --bootstrap-server localhost:9092 upgrade --feature transaction.version=2",
+		},
+		Options: []cli.Option{
+			{Name: "bootstrap-server", Arg: "String: host:port", Required: true, Text: "The Kafka server to connect to."},
+			{Name: "command-config", Arg: "String: config file", Text: "Client properties file."},
+			{Name: "dry-run", Text: "Validate the change without making it."},
+			{Name: "feature", Arg: "String: feature=level", Text: "A feature and its new level, or only its name for disable. May be repeated."},
+			{Name: "unsafe", Text: "Allow a downgrade that loses metadata, on a KRaft cluster."},
+		},
+		Words: func(context.Context, *cli.Command, []string) []string { return featureActions },
+		Run:   runFeatures,
+	}
+}
+
+func runFeatures(c *cli.Call) error {
+	action := strings.Join(c.Args.Rest, " ")
+	switch {
+	case !slices.Contains(featureActions, action):
+		return cli.Usage("invalid choice: '%s' (choose from 'describe', 'upgrade', 'downgrade', 'disable')", action)
+	case !c.Args.Has("bootstrap-server"):
+		return cli.Usage("argument --bootstrap-server is required")
+	case c.Args.Has("feature") == (action == "describe"):
+		return cli.Usage("argument --feature is required for upgrade, downgrade and disable, and not allowed for describe")
+	}
+	updates, err := featureUpdates(c.Args, action)
+	if err != nil {
+		return err
+	}
+	return c.WithAdmin(func(_ *kadm.Client, k *kgo.Client) error {
+		if action == "describe" {
+			return describeFeatures(c, k)
+		}
+		return updateFeatures(c, k, action, updates)
+	})
+}
+
+func featureUpdates(a *cli.Args, action string) (updates []kmsg.UpdateFeaturesRequestFeatureUpdate, err error) {
+	for _, arg := range a.All("feature") {
+		name, value, hasLevel := strings.Cut(arg, "=")
+		u := kmsg.UpdateFeaturesRequestFeatureUpdate{Feature: strings.TrimSpace(name), UpgradeType: 1}
+		if action != "upgrade" {
+			if u.AllowDowngrade, u.UpgradeType = true, 2; a.Has("unsafe") {
+				u.UpgradeType = 3
+			}
+		}
+		level, err := strconv.ParseInt(strings.TrimSpace(value), 10, 16)
+		switch {
+		case action == "disable" && hasLevel:
+			return nil, cli.Terse("disable takes the name of a feature without a level, not %s", arg)
+		case action != "disable" && !hasLevel:
+			return nil, cli.Terse("Can't parse feature=level string %s: equals sign not found.", arg)
+		case action != "disable" && err != nil:
+			return nil, cli.Terse("Can't parse feature=level string %s: unable to parse %s as a short.", arg, value)
+		case slices.ContainsFunc(updates, func(other kmsg.UpdateFeaturesRequestFeatureUpdate) bool { return other.Feature == u.Feature }):
+			return nil, cli.Terse("Feature %s was specified more than once.", u.Feature)
+		}
+		u.MaxVersionLevel = int16(level)
+		updates = append(updates, u)
+	}
+	return updates, nil
+}
+
+func describeFeatures(c *cli.Call, k *kgo.Client) error {
+	request := kmsg.NewPtrApiVersionsRequest()
+	request.ClientSoftwareName, request.ClientSoftwareVersion = "barnabas-features", "1"
+	r, err := request.RequestWith(c.Context, k)
+	if err == nil {
+		err = cli.ResponseError(r.ErrorCode, nil)
+	}
+	if err != nil {
+		return err
+	}
+	type described struct {
+		Feature string `json:"feature"`
+		Min     int16  `json:"supportedMinVersion"`
+		Max     int16  `json:"supportedMaxVersion"`
+		Level   int16  `json:"finalizedVersionLevel"`
+		Epoch   int64  `json:"epoch"`
+	}
+	all := []described{}
+	for _, f := range r.SupportedFeatures {
+		d := described{Feature: f.Name, Min: f.MinVersion, Max: f.MaxVersion, Epoch: r.FinalizedFeaturesEpoch}
+		for _, finalized := range r.FinalizedFeatures {
+			if finalized.Name == f.Name {
+				d.Level = finalized.MaxVersionLevel
+			}
+		}
+		all = append(all, d)
+	}
+	slices.SortFunc(all, func(a, b described) int { return cmp.Compare(a.Feature, b.Feature) })
+	if c.JSON {
+		return c.PrintJSON(all)
+	}
+	for _, d := range all {
+		c.Printf("Feature: %-40s  SupportedMinVersion: %-15d  SupportedMaxVersion: %-15d  FinalizedVersionLevel: %-15d  Epoch: %d\n",
+			d.Feature, d.Min, d.Max, d.Level, d.Epoch)
+	}
+	return nil
+}
+
+func updateFeatures(c *cli.Call, k *kgo.Client, action string, updates []kmsg.UpdateFeaturesRequestFeatureUpdate) error {
+	request := kmsg.NewPtrUpdateFeaturesRequest()
+	request.FeatureUpdates, request.ValidateOnly = updates, c.Args.Has("dry-run")
+	r, err := request.RequestWith(c.Context, k)
+	if err != nil {
+		return err
+	}
+	type outcome struct {
+		Feature string `json:"feature"`
+		Level   int16  `json:"level"`
+		Error   string `json:"error,omitempty"`
+	}
+	var outcomes []outcome
+	failed := 0
+	for _, u := range updates {
+		code, message := r.ErrorCode, r.ErrorMessage
+		for _, result := range r.Results {
+			if code == 0 && result.Feature == u.Feature {
+				code, message = result.ErrorCode, result.ErrorMessage
+			}
+		}
+		o, target := outcome{Feature: u.Feature, Level: u.MaxVersionLevel}, ""
+		if action != "disable" {
+			target = fmt.Sprintf(" to %d", u.MaxVersionLevel)
+		}
+		switch err := cli.ResponseError(code, message); {
+		case err != nil:
+			if o.Error = err.Error(); message != nil {
+				o.Error = *message
+			}
+			failed++
+			if c.JSON || !c.Merged {
+				c.Notef("%s: %s", u.Feature, o.Error)
+			}
+			helper := "Could not"
+			if request.ValidateOnly {
+				helper = "Can not"
+			}
+			c.Printf("%s %s %s%s. %s\n", helper, action, u.Feature, target, o.Error)
+		case request.ValidateOnly:
+			c.Printf("%s can be %sd%s.\n", u.Feature, action, target)
+		default:
+			c.Printf("%s was %sd%s.\n", u.Feature, action, target)
+		}
+		outcomes = append(outcomes, o)
+	}
+	if c.JSON {
+		err = c.PrintJSON(outcomes)
+	}
+	if failed > 0 {
+		err = errors.Join(err, cli.Terse("%d out of %d operation(s) failed.", failed, len(updates)))
+	}
+	return err
+}

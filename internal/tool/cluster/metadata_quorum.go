@@ -1,0 +1,288 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/internal/cluster/voters"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+var quorumActions = []string{"describe", "add-controller", "remove-controller", "inspect", "recover"}
+
+// MetadataQuorumCommand is kafka-metadata-quorum (org.apache.kafka.tools.MetadataQuorumCommand).
+func MetadataQuorumCommand() *cli.Command {
+	return &cli.Command{
+		Name: "metadata-quorum", Script: "kafka-metadata-quorum", Short: "Describe the quorum of voters, change it, or recover it",
+		Purpose: "This tool describes kraft metadata quorum status.",
+		Long: "describe shows the leader, the voters and their lag. add-controller makes a running controller a voter, and remove-controller removes one.\n\n" +
+			"inspect and recover work on the directory of a stopped voter. After the permanent loss of a majority, inspect every survivor and recover the one " +
+			"with the highest term, then the highest index: it becomes the sole voter of a new quorum. See docs/operate/quorum.md.",
+		Example: []string{
+			"barnabas metadata-quorum --bootstrap-server localhost:9092 describe --status",
+			"barnabas metadata-quorum --bootstrap-controller localhost:9093 describe --replication",
+			"barnabas metadata-quorum --bootstrap-server localhost:9092 add-controller --controller-id 4",
+			"barnabas metadata-quorum inspect --dir /var/lib/barnabas/logs/barnabas.keeper",
+		},
+		Options: []cli.Option{
+			{Name: "bootstrap-server", Arg: "String: host:port", Text: "The brokers to connect to."},
+			{Name: "bootstrap-controller", Arg: "String: host:port", Text: "The controller listeners to connect to. They respond without a quorum too."},
+			{Name: "command-config", Arg: "String: config file", Text: "Client properties file. For add-controller it may also have the new voter's node.id and listeners."},
+			{Name: "status", Text: "With describe: a summary of the quorum."},
+			{Name: "replication", Text: "With describe: the progress of each member."},
+			{Name: "human-readable", Text: "With --replication: times relative to now."},
+			{Name: "controller-id", Short: "i", Arg: "Integer: node id", Text: "The node to add or remove."},
+			{Name: "controller-directory-id", Short: "d", Arg: "String: directory id", Text: "Remove the node only if it has this directory id."},
+			{Name: "dry-run", Text: "Print the change without making it."},
+			{Name: "dir", Arg: "String: directory", Text: "For inspect and recover: keeper.dir, or the directory that contains it.", Ours: true},
+			{Name: "yes", Text: "Recover without asking.", Ours: true},
+		},
+		Words: func(context.Context, *cli.Command, []string) []string { return quorumActions },
+		Run:   runMetadataQuorum,
+	}
+}
+
+// quorumTool is one run of the command against a cluster.
+type quorumTool struct {
+	*cli.Call
+	props map[string]string
+	node  *kgo.Broker // the first bootstrap address that responds
+}
+
+func runMetadataQuorum(c *cli.Call) error {
+	a, action := c.Args, strings.Join(c.Args.Rest, " ")
+	switch {
+	case !slices.Contains(quorumActions, action):
+		return cli.Usage("invalid choice: '%s' (choose from '%s')", action, strings.Join(quorumActions, "', '"))
+	case action == "inspect" || action == "recover":
+		return runOfflineQuorum(c, action)
+	case a.Count("bootstrap-server", "bootstrap-controller") != 1:
+		return cli.Usage("one of the arguments --bootstrap-server --bootstrap-controller is required")
+	case action == "describe" && a.Count("status", "replication") == 2:
+		return cli.Terse("Only one of --status or --replication should be specified with describe sub-command")
+	case action == "describe" && a.Count("status", "replication") == 0:
+		return cli.Terse("One of --status or --replication must be specified with describe sub-command")
+	case a.Has("status") && a.Has("human-readable"):
+		return cli.Terse("The option --human-readable is only supported along with --replication")
+	}
+	props, err := cli.ReadProperties(a.Text("command-config"))
+	if err != nil {
+		return err
+	}
+	k, err := c.Connect(a.Text("bootstrap-server")+a.Text("bootstrap-controller"), props, kgo.RequestTimeoutOverhead(cli.RequestTimeout))
+	if err != nil {
+		return err
+	}
+	defer k.Close()
+	t := quorumTool{Call: c, props: props}
+	if t.node, err = quorumNode(c, k); err != nil {
+		return err
+	}
+	quorum, err := t.describe()
+	switch {
+	case err != nil:
+		return err
+	case action != "describe":
+		return t.change(quorum, action == "add-controller")
+	case a.Has("status"):
+		return t.printStatus(quorum)
+	}
+	return t.printReplication(quorum)
+}
+
+// quorumNode avoids Metadata, which a controller listener does not serve.
+func quorumNode(c *cli.Call, k *kgo.Client) (_ *kgo.Broker, err error) {
+	for _, seed := range k.SeedBrokers() {
+		ctx, cancel := context.WithTimeout(c.Context, 10*time.Second)
+		var r *kmsg.ApiVersionsResponse
+		request := kmsg.NewPtrApiVersionsRequest() // its defaults name no destination
+		request.ClientSoftwareName, request.ClientSoftwareVersion = wire.SoftwareName, "tool"
+		r, err = request.RequestWith(ctx, seed)
+		if cancel(); err == nil {
+			err = cli.ResponseError(r.ErrorCode, nil)
+		}
+		if err != nil {
+			continue
+		}
+		if !slices.ContainsFunc(r.ApiKeys, func(a kmsg.ApiVersionsResponseApiKey) bool { return a.ApiKey == int16(kmsg.DescribeQuorum) }) {
+			return nil, errors.New("the cluster has no quorum of voters: it runs on Apache ZooKeeper, or on one broker without process.roles")
+		}
+		return seed, nil
+	}
+	return nil, err
+}
+
+func (t quorumTool) describe() (*voters.Summary, error) {
+	r, err := voters.DescribeRequest().RequestWith(t.Context, t.node)
+	if err != nil {
+		return nil, err
+	}
+	return voters.Summarize(r)
+}
+
+func (t quorumTool) clusterID() (string, error) {
+	request := kmsg.NewPtrDescribeClusterRequest()
+	if t.Args.Has("bootstrap-controller") {
+		request.EndpointType = 2
+	}
+	r, err := request.RequestWith(t.Context, t.node)
+	if err != nil {
+		return "", err
+	}
+	return r.ClusterID, cli.ResponseError(r.ErrorCode, r.ErrorMessage)
+}
+
+func (t quorumTool) printStatus(q *voters.Summary) error {
+	id, err := t.clusterID()
+	if err != nil {
+		return err
+	}
+	if t.JSON {
+		return t.PrintJSON(struct {
+			ClusterID string `json:"clusterId"`
+			*voters.Summary
+		}{id, q})
+	}
+	var leader voters.Member
+	var lag, lagMillis int64
+	var members [2][]string // voters, observers
+	for _, m := range q.Members {
+		if m.Role == voters.Leader {
+			leader = m
+		}
+	}
+	for _, m := range q.Members {
+		if m.Role == voters.Observer {
+			members[1] = append(members[1], memberText(m))
+			continue
+		}
+		members[0] = append(members[0], memberText(m))
+		if m.Lag > lag {
+			if lag, lagMillis = m.Lag, leader.LastCaughtUp-m.LastCaughtUp; m.LastCaughtUp < 0 {
+				lagMillis = -1
+			}
+		}
+	}
+	row := func(label string, value any) { t.Printf("%-24s%v\n", label+":", value) }
+	row("ClusterId", id)
+	row("LeaderId", q.Leader)
+	row("LeaderEpoch", q.Epoch)
+	row("HighWatermark", q.HighWatermark)
+	row("MaxFollowerLag", lag)
+	row("MaxFollowerLagTimeMs", lagMillis)
+	row("CurrentVoters", "["+strings.Join(members[0], ", ")+"]")
+	row("CurrentObservers", "["+strings.Join(members[1], ", ")+"]")
+	return nil
+}
+
+func memberText(m voters.Member) string {
+	directory := strconv.Quote(m.DirectoryID)
+	if m.DirectoryID == (wire.UUID{}).String() {
+		directory = "null"
+	}
+	text := fmt.Sprintf(`{"id": %d, "directoryId": %s`, m.ID, directory)
+	if len(m.Endpoints) > 0 {
+		text += `, "endpoints": ["` + strings.Join(m.Endpoints, `", "`) + `"]`
+	}
+	return text + "}"
+}
+
+func (t quorumTool) printReplication(q *voters.Summary) error {
+	if t.JSON {
+		return t.PrintJSON(q)
+	}
+	when := func(millis int64) string {
+		if millis >= 0 && t.Args.Has("human-readable") {
+			return fmt.Sprintf("%d ms ago", max(0, time.Now().UnixMilli()-millis))
+		}
+		return strconv.FormatInt(millis, 10)
+	}
+	rows := [][]string{{"NodeId", "DirectoryId", "LogEndOffset", "Lag", "LastFetchTimestamp", "LastCaughtUpTimestamp", "Status"}}
+	for _, role := range []string{voters.Leader, voters.Follower, voters.Observer} {
+		for _, m := range q.Members {
+			if m.Role == role {
+				rows = append(rows, []string{cli.Itoa(m.ID), m.DirectoryID, fmt.Sprint(m.LogEndOffset), fmt.Sprint(m.Lag), when(m.LastFetch), when(m.LastCaughtUp), role})
+			}
+		}
+	}
+	widths := make([]int, len(rows[0]))
+	for _, row := range rows {
+		for i, cell := range row {
+			widths[i] = max(widths[i], len(cell))
+		}
+	}
+	for _, row := range rows {
+		for i, cell := range row {
+			t.Printf("%-*s\t", widths[i], cell)
+		}
+		t.Printf("\n")
+	}
+	return nil
+}
+
+// change adds or removes a voter. The quorum knows the directory and the address of a
+// running node, so its id is enough.
+func (t quorumTool) change(q *voters.Summary, add bool) error {
+	text := t.Args.Text("controller-id")
+	if add && text == "" {
+		text = strings.TrimSpace(t.props["node.id"])
+	}
+	id, err := cli.Atoi(text)
+	if err != nil || id < 0 {
+		return cli.Usage("argument --controller-id/-i is required, and must be a node id")
+	}
+	i := slices.IndexFunc(q.Members, func(m voters.Member) bool { return m.ID == id })
+	switch {
+	case i < 0 && add:
+		return fmt.Errorf("node %d has not joined the quorum as an observer: start it first, with the role controller and the present voters", id)
+	case i < 0:
+		return fmt.Errorf("node %d is not a member of the quorum: %s", id, q)
+	}
+	m, dryRun := q.Members[i], t.Args.Has("dry-run")
+	if !add && t.Args.Has("controller-directory-id") {
+		m.DirectoryID = t.Args.Text("controller-directory-id")
+	}
+	directory, err := wire.ParseUUID(m.DirectoryID)
+	if err != nil {
+		return cli.Terse("Failed to parse --controller-directory-id: %v", err)
+	}
+	if !dryRun {
+		if err := t.sendChange(m, directory, add); err != nil {
+			return err
+		}
+	}
+	switch {
+	case t.JSON:
+		return t.PrintJSON(map[string]any{"id": id, "directoryId": m.DirectoryID, "voter": add, "dryRun": dryRun})
+	case add:
+		t.Printf("%s controller %d with directory id %s and endpoints: %s\n",
+			map[bool]string{true: "DRY RUN of adding", false: "Added"}[dryRun], id, m.DirectoryID, strings.Join(m.Endpoints, ", "))
+	default:
+		t.Printf("%s KRaft controller %d with directory id %s\n", map[bool]string{true: "DRY RUN of removing ", false: "Removed "}[dryRun], id, m.DirectoryID)
+	}
+	return nil
+}
+
+func (t quorumTool) sendChange(m voters.Member, directory wire.UUID, add bool) error {
+	if add {
+		r, err := (&kmsg.AddRaftVoterRequest{VoterID: m.ID, VoterDirectoryID: directory, TimeoutMillis: int32(cli.RequestTimeout.Milliseconds())}).RequestWith(t.Context, t.node)
+		if err != nil {
+			return err
+		}
+		return cli.ResponseError(r.ErrorCode, r.ErrorMessage)
+	}
+	r, err := (&kmsg.RemoveRaftVoterRequest{VoterID: m.ID, VoterDirectoryID: directory}).RequestWith(t.Context, t.node)
+	if err != nil {
+		return err
+	}
+	return cli.ResponseError(r.ErrorCode, r.ErrorMessage)
+}

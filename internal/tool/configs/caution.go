@@ -1,0 +1,79 @@
+package configs
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"barnabas/internal/config"
+	"barnabas/internal/operation/topics"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// lookupTimeout bounds the requests behind a warning. Operators shorten retention when a disk is
+// full, so partitions may be offline.
+const lookupTimeout = 5 * time.Second
+
+// cautionOfChanges warns of a change that deletes records or looks mistyped, and asks on a terminal.
+func cautionOfChanges(c *cli.Call, k *kgo.Client, e entity, change topics.ConfigChange) error {
+	if c.Script {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(c.Context, lookupTimeout)
+	defer cancel()
+	warnings := topics.SuspectUnits(change.Set)
+	switch e.kind {
+	case "topics":
+		SuggestTopicKeys(c, change.Set)
+		for _, key := range topics.Endangering(ctx, k, e.name, change, time.Now()) {
+			warnings = append(warnings, fmt.Sprintf("The new %s may delete records that topic %s has now.", key, e.name))
+		}
+	case "brokers":
+		for _, key := range change.Tightened() {
+			warnings = append(warnings, fmt.Sprintf("The new %s may delete records of every topic that does not override it.", key))
+		}
+	case "groups":
+		// A group is often configured before its first use, so only a near miss is suspect.
+		groups, _ := kadm.NewClient(k).ListGroups(ctx)
+		if question := cli.DidYouMean(e.name, groups.Groups()); question != "" {
+			warnings = append(warnings, fmt.Sprintf("group %q does not exist.%s", e.name, question))
+		}
+	}
+	return Caution(c, warnings)
+}
+
+// Caution asks once for all warnings, if there are any.
+func Caution(c *cli.Call, warnings []string) error {
+	if len(warnings) == 0 {
+		return nil
+	}
+	return c.Caution("%s", strings.Join(warnings, " "))
+}
+
+// SuggestTopicKeys names the topic config that each misspelled one is nearest to.
+func SuggestTopicKeys(c *cli.Call, configs map[string]string) {
+	names := strings.Fields(TopicKeys())
+	for _, key := range cli.SortedKeys(configs) {
+		if question := cli.DidYouMean(key, names); question != "" {
+			c.Warnf("%q is not a topic config.%s", key, question)
+		}
+	}
+}
+
+// PreviewChanges prints the steps of a dry run, without secrets.
+func PreviewChanges(c *cli.Call, subject string, add map[string]string, remove []string) {
+	for _, key := range cli.SortedKeys(add) {
+		value := add[key]
+		if config.IsPassword(key) {
+			value = "[hidden]"
+		}
+		c.Would("set %s for %s", withoutSecrets([]string{key + "=" + value}), subject)
+	}
+	for _, key := range remove {
+		c.Would("remove %s from %s", key, subject)
+	}
+}

@@ -1,0 +1,29 @@
+package configs
+
+import (
+	"testing"
+)
+
+func TestConfigsAreCutOutsideOfBrackets(t *testing.T) {
+	got, err := parseConfigs("a=1, b=[x,y] ,c=")
+	if err != nil || got["a"] != "1" || got["b"] != "x,y" || got["c"] != "" || len(got) != 3 {
+		t.Error(got, err)
+	}
+	if _, err := parseConfigs("a"); err == nil {
+		t.Error("a key without value")
+	}
+}
+
+func TestFailedConfigCommandHidesSecrets(t *testing.T) {
+	for arg, want := range map[string]string{
+		"retention.ms=1": "retention.ms=1",
+		"SCRAM-SHA-256=[iterations=8192,password=s3cret]":       "SCRAM-SHA-256=[hidden]",
+		"--add-config=a=1,listener.name.a.ssl.key.password=s,3": "--add-config=a=1,listener.name.a.ssl.key.password=[hidden]",
+		"listener.name.a.ssl.keystore.key=-----BEGIN\ns3cret":   "listener.name.a.ssl.keystore.key=[hidden]",
+		`listener.name.a.plain.sasl.jaas.config=M user_a="s";`:  "listener.name.a.plain.sasl.jaas.config=[hidden]",
+	} {
+		if got := withoutSecrets([]string{"--alter", arg}); got != "--alter "+want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

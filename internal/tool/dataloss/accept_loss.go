@@ -1,0 +1,171 @@
+package dataloss
+
+import (
+	"errors"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"barnabas/internal/api"
+	"barnabas/internal/operation"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// The command asks again while replicas are dropping records, to learn whether one needs
+// --transactions. A drop that takes longer continues without it.
+const (
+	lossPolls        = 30
+	lossPollInterval = 100 * time.Millisecond
+)
+
+var outcomes = map[string]wire.Outcome{"abort": wire.OutcomeAbort, "commit": wire.OutcomeCommit}
+
+// AcceptLossCommand gives up on damaged records. Kafka has no equivalent.
+func AcceptLossCommand() *cli.Command {
+	return &cli.Command{
+		Name: "accept-loss", Short: "Drop damaged records that no replica can repair",
+		Purpose: "This tool lets the replicas of a partition drop missing or corrupt records of which no running replica has an intact copy, so that consumers and coordinators can read past them.",
+		Long:    "barnabas why prints the command with the damaged offsets. Intact records in the range are kept, and so are the corrupt bytes, for 7 days. It needs the Delete permission on the topic.",
+		Example: []string{"barnabas accept-loss --bootstrap-server localhost:9092 --topic orders --partition 0 --offsets 300-399"},
+		Options: []cli.Option{
+			{Name: "bootstrap-server", Arg: "String: server to connect to", Default: "localhost:9092", Text: "The Kafka server to connect to."},
+			cli.CommandConfig,
+			{Name: "topic", Arg: "String: topic", Topic: true, Required: true, Text: "The topic."},
+			{Name: "partition", Arg: "Integer: partition", Required: true, Text: "The partition."},
+			{Name: "offsets", Arg: "String: FIRST-LAST", Required: true, Text: "The first and last offset that may be dropped."},
+			{Name: "transactions", Arg: "String: abort or commit", Values: []string{"abort", "commit"}, Text: "How to end the transactions whose outcome is lost with these offsets. Without it, a replica that has any drops nothing, and names them."},
+			cli.DryRun,
+		},
+		Run: runAcceptLoss,
+	}
+}
+
+func runAcceptLoss(c *cli.Call) error {
+	if err := c.Args.Require("topic", "partition", "offsets"); err != nil {
+		return err
+	}
+	topic, topicErr := c.Args.One("topic")
+	text, textErr := c.Args.One("offsets")
+	partition, _, partitionErr := c.Args.Integer("partition", 32)
+	if err := errors.Join(topicErr, textErr, partitionErr); err != nil {
+		return err
+	}
+	from, to, _ := strings.Cut(text, "-")
+	first, firstErr := strconv.ParseInt(from, 10, 64)
+	last, lastErr := strconv.ParseInt(to, 10, 64)
+	if firstErr != nil || lastErr != nil || first > last || last == math.MaxInt64 {
+		return cli.Usage("--offsets must be FIRST-LAST, such as 300-399, not %q.", text)
+	}
+	loss := wire.Loss{First: first, End: last + 1}
+	if c.Args.Has("transactions") {
+		outcome, err := c.Args.One("transactions")
+		if err != nil {
+			return err
+		}
+		if loss.Outcome = outcomes[outcome]; loss.Outcome == wire.OutcomeUndecided {
+			return cli.Usage("--transactions must be abort or commit, not %q.", outcome)
+		}
+	}
+	tp := wire.TopicPartition{Topic: topic, Partition: int32(partition)}
+	return c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error {
+		meta, err := admin.Metadata(c.Context, topic)
+		if err != nil {
+			return err
+		}
+		if err := meta.Topics[topic].Err; err != nil {
+			return cli.Wrapf(err, "cannot describe topic %s: %v", topic, cli.ErrorText(err))
+		}
+		p, ok := meta.Topics[topic].Partitions[tp.Partition]
+		if !ok {
+			return cli.Errorf("topic %s has no partition %d", topic, partition)
+		}
+		if c.DryRun() {
+			c.Would("let brokers %v drop whichever records in offsets %s of %s are damaged", p.Replicas, text, tp)
+			return c.EndDryRun(nil)
+		}
+		accepted, undecided, failure := acceptLossOnAll(c, k, p.Replicas, tp, loss)
+		dropping := accepted
+		for n := 0; n < lossPolls && len(dropping) > 0 && c.Context.Err() == nil; n++ {
+			time.Sleep(lossPollInterval)
+			dropping, undecided, _ = acceptLossOnAll(c, k, dropping, tp, loss)
+		}
+		if undecided != nil {
+			return errors.Join(undecided, failure)
+		}
+		switch {
+		case len(accepted) == 0 && failure == nil:
+			return cli.Errorf("no replica of %s has known damage in offsets %s; nothing was changed", tp, text)
+		case len(accepted) == 0:
+		case c.JSON:
+			return errors.Join(failure, c.PrintJSON(map[string][]int32{"brokers": accepted}))
+		default:
+			c.Printf("Brokers %v are dropping the damaged records in offsets %s of %s.\n", accepted, text, tp)
+			if len(dropping) > 0 {
+				c.Printf("Brokers %v have not finished. They drop only whole batches; barnabas why %s names the offsets that are still damaged.\n", dropping, topic)
+			}
+		}
+		return failure
+	})
+}
+
+// acceptLossOnAll returns the brokers whose replicas have damage in the range.
+func acceptLossOnAll(c *cli.Call, k *kgo.Client, brokers []int32, tp wire.TopicPartition, loss wire.Loss) (damaged []int32, undecided, failure error) {
+	for _, id := range brokers {
+		response, err := acceptLossOn(c, k.Broker(int(id)), tp, loss)
+		switch message := response.Undecided; {
+		case err != nil:
+			failure = cli.Wrapf(err, "broker %d did not accept the loss: %v", id, cli.ErrorText(err))
+		case response.Damaged:
+			if damaged = append(damaged, id); message != "" {
+				undecided = cli.Errorf("broker %d has dropped nothing: %s. Repeat the command with --transactions abort, which hides their records from "+
+					"read_committed consumers, or --transactions commit", id, message)
+			}
+		}
+	}
+	return damaged, undecided, failure
+}
+
+func acceptLossOn(c *cli.Call, broker *kgo.Broker, tp wire.TopicPartition, loss wire.Loss) (api.LossResponse, error) {
+	var response api.LossResponse
+	err := command.Call(c.Context, broker.Request, api.AcceptLossCommand, api.NewLossRequest(tp, loss), &response)
+	if !errors.Is(err, command.ErrUnsupported) && !operation.LacksAPI(err) {
+		return response, err
+	}
+	status, err := acceptLossByTag(c, broker, tp, loss)
+	response.Undecided, response.Damaged = strings.CutPrefix(status, "\x01")
+	return response, err
+}
+
+// acceptLossByTag is for 0.4.0. It returns the value of the response's wire.LossTag field, if it has one.
+func acceptLossByTag(c *cli.Call, broker *kgo.Broker, tp wire.TopicPartition, loss wire.Loss) (status string, err error) {
+	part := kmsg.DeleteRecordsRequestTopicPartition{Partition: tp.Partition}
+	part.UnknownTags.Set(wire.LossTag, loss.Encode())
+	request := kmsg.NewPtrDeleteRecordsRequest()
+	request.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: tp.Topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{part}}}
+	response, err := request.RequestWith(c.Context, broker)
+	if err != nil {
+		return "", err
+	}
+	for _, t := range response.Topics {
+		for _, p := range t.Partitions {
+			// Other errors come from brokers that do not know the field, and report no damage.
+			if wire.Code(p.ErrorCode) == wire.TopicAuthorizationFailed {
+				return "", kerr.TopicAuthorizationFailed
+			}
+			p.UnknownTags.Each(func(tag uint32, value []byte) {
+				if tag == wire.LossTag {
+					status = string(value)
+				}
+			})
+		}
+	}
+	return status, nil
+}

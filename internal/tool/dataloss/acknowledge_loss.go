@@ -1,0 +1,97 @@
+package dataloss
+
+import (
+	"cmp"
+	"errors"
+
+	"barnabas/internal/cluster/loss"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// AcknowledgeLossCommand ends the report of a possible loss. Kafka has no equivalent.
+func AcknowledgeLossCommand() *cli.Command {
+	return &cli.Command{
+		Name: "acknowledge-loss", Short: "End the report of a possible loss of records",
+		Purpose: "This tool ends the reports that a topic may have lost acknowledged records, and of the transactions that were aborted because of it.",
+		Long: "The records that late replicas have set aside then expire after log.set.aside.retention.ms, counted from their truncation, " +
+			"so restore what you need first. A broker that is down keeps its files, and reports them when it is back. " +
+			"It needs the Alter permission on the cluster.",
+		Example: []string{"barnabas acknowledge-loss --bootstrap-server localhost:9092 --topic orders"},
+		Options: []cli.Option{
+			{Name: "bootstrap-server", Arg: "String: server to connect to", Default: "localhost:9092", Text: "The Kafka server to connect to."},
+			cli.CommandConfig,
+			{Name: "topic", Arg: "String: topic", Topic: true, Text: "The topic."},
+			{Name: "all-topics", Text: "Acknowledge the losses of all topics, including the internal ones."},
+			cli.DryRun,
+		},
+		Run: runAcknowledgeLoss,
+	}
+}
+
+func runAcknowledgeLoss(c *cli.Call) error {
+	if c.Args.Count("topic", "all-topics") != 1 {
+		return cli.Usage("Specify either --topic or --all-topics.")
+	}
+	var request loss.AcknowledgeRequest
+	if c.Args.Has("topic") {
+		topic, err := c.Args.One("topic")
+		if err != nil {
+			return err
+		}
+		if topic == "" {
+			return cli.Usage("--topic must not be empty.")
+		}
+		request.Topic = topic
+	}
+	return c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error {
+		cluster, err := admin.BrokerMetadata(c.Context)
+		if err != nil {
+			return err
+		}
+		if c.DryRun() {
+			c.Would("end any reports of a possible loss in %s, and let the records that are set aside expire", cmp.Or(request.Topic, "all topics"))
+			return c.EndDryRun(nil)
+		}
+		total, err := acknowledgeOnAll(c, k, cluster.Brokers.NodeIDs(), request)
+		switch {
+		case err != nil:
+			return err
+		case c.JSON:
+			return c.PrintJSON(total)
+		case total == loss.Acknowledged{}:
+			c.Printf("There is nothing to acknowledge.\n")
+		default:
+			c.Printf("Acknowledged: %d partitions, %d aborted transactions, %d set-aside files.\n",
+				total.Partitions, total.Transactions, total.Files)
+		}
+		return nil
+	})
+}
+
+// acknowledgeOnAll skips brokers that run Kafka or an earlier release, unless all do.
+func acknowledgeOnAll(c *cli.Call, k *kgo.Client, brokers []int32, request loss.AcknowledgeRequest) (loss.Acknowledged, error) {
+	var total loss.Acknowledged
+	var failures []error
+	unsupported := 0
+	for _, id := range brokers {
+		var done loss.Acknowledged
+		err := command.Call(c.Context, k.Broker(int(id)).Request, loss.AcknowledgeCommand, request, &done)
+		switch {
+		case errors.Is(err, command.ErrUnsupported):
+			unsupported++
+		case err != nil:
+			failures = append(failures, cli.Wrapf(err, "broker %d: %v", id, cli.ErrorText(err)))
+		}
+		total.Partitions += done.Partitions
+		total.Transactions += done.Transactions
+		total.Files += done.Files
+	}
+	if unsupported == len(brokers) {
+		return total, command.ErrUnsupported
+	}
+	return total, errors.Join(failures...)
+}

@@ -1,0 +1,77 @@
+package partition
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/input"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// This file has the formats of the commands' input files. Each is read and
+// checked completely before a command changes anything.
+
+// readElection reads --path-to-json-file. subject begins Kafka's messages about it.
+func readElection(c *cli.Call, file, subject string) (kadm.TopicsSet, error) {
+	set := kadm.TopicsSet{}
+	err := input.ReadPartitionList(c, file, subject+" contains duplicate partitions", nil, func(tp wire.TopicPartition, _ []input.Value) {
+		set.Add(tp.Topic, tp.Partition)
+	})
+	if err == nil && len(set) == 0 {
+		err = &input.Error{File: file, Cause: subject + " is empty"}
+	}
+	return set, err
+}
+
+// readPlan reads --reassignment-json-file.
+func readPlan(c *cli.Call, file string) (moves []move, err error) {
+	err = input.ReadPartitionList(c, file, "Partition reassignment contains duplicate topic partitions", []string{"replicas", "log_dirs"}, func(tp wire.TopicPartition, more []input.Value) {
+		m, replicas, dirs := move{Topic: tp.Topic, Partition: tp.Partition}, more[0], more[1]
+		for replica := range replicas.Items() {
+			id := int32(replica.Int(0, math.MaxInt32))
+			if slices.Contains(m.Replicas, id) {
+				replica.Fail("Partition replica lists may not contain duplicate entries: %s contains multiple entries for %d", m, id)
+			}
+			if m.Replicas = append(m.Replicas, id); len(m.Replicas) > math.MaxInt16 {
+				replica.Fail("a partition has at most %d replicas", math.MaxInt16)
+			}
+		}
+		if len(m.Replicas) == 0 {
+			replicas.Fail("Partition replica list cannot be empty")
+		}
+		if dirs.Present() {
+			for dir := range dirs.Items() {
+				name := dir.Text()
+				if name != "any" && !strings.HasPrefix(name, "/") {
+					dir.Fail(`a log directory must be "any" or an absolute path, found %.80q`, name)
+				}
+				m.LogDirs = append(m.LogDirs, name)
+			}
+		}
+		if len(m.LogDirs) != 0 && len(m.LogDirs) != len(m.Replicas) {
+			dirs.Fail("Size of replicas list [%s] is different from size of log dirs list [%s] for partition %s", cli.JoinInts(m.Replicas, ", "), strings.Join(m.LogDirs, ", "), m)
+		}
+		moves = append(moves, m)
+	})
+	if err == nil && len(moves) == 0 {
+		err = &input.Error{File: file, Cause: "Partition reassignment list cannot be empty"}
+	}
+	return moves, err
+}
+
+// readTopicsToMove reads --topics-to-move-json-file.
+func readTopicsToMove(c *cli.Call, file string) (topics []string, err error) {
+	seen := map[string]bool{}
+	err = input.ReadList(c, file, "topics", func(entry input.Value) {
+		topic := entry.Fields("topic")[0].Text()
+		if seen[topic] {
+			entry.Fail("List of topics to reassign contains duplicate entries: [%s]", topic)
+		}
+		seen[topic], topics = true, append(topics, topic)
+	})
+	return topics, err
+}

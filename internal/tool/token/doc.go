@@ -1,0 +1,2 @@
+// Package token implements the command that creates, renews, expires and describes delegation tokens.
+package token

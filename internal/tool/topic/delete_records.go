@@ -1,0 +1,132 @@
+package topic
+
+import (
+	"errors"
+	"fmt"
+
+	"barnabas/internal/operation/topics"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/input"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// DeleteRecordsCommand is kafka-delete-records
+// (org.apache.kafka.tools.DeleteRecordsCommand).
+func DeleteRecordsCommand() *cli.Command {
+	return &cli.Command{
+		Name: "delete-records", Script: "kafka-delete-records", Short: "Delete the records of partitions below an offset",
+		Purpose: "This tool helps to delete records of the given partitions down to the specified offset.",
+		Long:    "To delete all records of a topic, \"barnabas topics --empty\" needs no file.",
+		Example: []string{"barnabas delete-records --bootstrap-server localhost:9092 --offset-json-file offsets.json"},
+		Options: []cli.Option{
+			{Name: "bootstrap-server", Arg: "String: server(s) to use for bootstrapping", Required: true, Text: "The server to connect to."},
+			cli.CommandConfig,
+			{Name: "offset-json-file", Arg: "String: Offset json file path", Required: true, Text: "The JSON file with offset per partition. The format to use is:\n{\"partitions\": [{\"topic\": \"foo\", \"partition\": 1, \"offset\": 1}], \"version\":1}"},
+			cli.Yes, cli.DryRun,
+		},
+		Run: runDeleteRecords,
+	}
+}
+
+func runDeleteRecords(c *cli.Call) error {
+	if err := c.Args.Require("bootstrap-server", "offset-json-file"); err != nil {
+		return err
+	}
+	offsets, err := input.ReadOffsets(c, c.Args.Text("offset-json-file"))
+	if err != nil {
+		return err
+	}
+	if err := c.Confirm("This deletes records."); err != nil {
+		return err
+	}
+	return c.WithAdmin(func(admin *kadm.Client, k *kgo.Client) error {
+		if c.DryRun() {
+			return previewDeletion(c, k, offsets)
+		}
+		c.Printf("Executing records delete operation\n")
+		results, err := topics.DeleteRecords(c.Context, k, offsets)
+		if err != nil {
+			return err
+		}
+		for _, r := range results {
+			if hint := schemasGuardHint(r); hint != "" {
+				fmt.Fprintln(c.Err, hint)
+			}
+		}
+		if err := printDeleted(c, results); err != nil || c.Script {
+			return err
+		}
+		return c.Fail(deletionFailure(c, admin, results))
+	})
+}
+
+// deletionFailure names the partitions that still have their records. One that does not exist has
+// none, and gets only a warning.
+func deletionFailure(c *cli.Call, admin *kadm.Client, results []kadm.DeleteRecordsResponse) error {
+	var failures []error
+	for _, r := range results {
+		switch {
+		case r.Err == nil:
+		case errors.Is(r.Err, kerr.UnknownTopicOrPartition) && isAbsent(c, admin, r.Topic, r.Partition):
+			c.Warnf("partition %s-%d does not exist.", r.Topic, r.Partition)
+		default:
+			failures = append(failures, cli.Wrapf(r.Err, "Deleting records of %s-%d failed: %s", r.Topic, r.Partition, cli.ErrorText(r.Err)))
+		}
+	}
+	return errors.Join(failures...)
+}
+
+// isAbsent tells a partition that does not exist from one that has just left a broker.
+func isAbsent(c *cli.Call, admin *kadm.Client, topic string, partition int32) bool {
+	details, err := admin.ListTopicsWithInternal(c.Context, topic)
+	_, exists := details[topic].Partitions[partition]
+	return err == nil && !exists
+}
+
+func previewDeletion(c *cli.Call, k *kgo.Client, below kadm.Offsets) error {
+	ranges, err := topics.PlanDeletion(c.Context, k, below)
+	if err != nil {
+		return err
+	}
+	for _, r := range ranges {
+		if r.Start < r.End {
+			c.Would("delete offsets %d to %d of %s-%d", r.Start, r.End-1, r.Topic, r.Partition)
+		} else {
+			c.Would("delete nothing from %s-%d", r.Topic, r.Partition)
+		}
+	}
+	return c.EndDryRun(map[string]any{"wouldDelete": ranges})
+}
+
+func printDeleted(c *cli.Call, results []kadm.DeleteRecordsResponse) error {
+	c.Printf("Records delete operation completed:\n")
+	list := []map[string]any{}
+	for _, r := range results {
+		one := map[string]any{"topic": r.Topic, "partition": r.Partition}
+		if r.Err == nil {
+			one["lowWatermark"] = r.LowWatermark
+			c.Printf("partition: %s-%d\tlow_watermark: %d\n", r.Topic, r.Partition, r.LowWatermark)
+		} else {
+			one["error"] = cli.ErrorText(r.Err)
+			c.Printf("partition: %s-%d\terror: %s\n", r.Topic, r.Partition, c.Cause(r.Err))
+		}
+		list = append(list, one)
+	}
+	if !c.JSON {
+		return nil
+	}
+	return c.PrintJSON(map[string]any{"partitions": list})
+}
+
+// schemasGuardHint supplies the message that a DeleteRecords response cannot carry, or returns "".
+func schemasGuardHint(r kadm.DeleteRecordsResponse) string {
+	if r.Topic != wire.SchemasTopic || !errors.Is(r.Err, kerr.PolicyViolation) {
+		return ""
+	}
+	return "Records cannot be deleted from " + wire.SchemasTopic + " while it is compacted, mirrored, or owned by the " +
+		"schema registry. The broker setting " + wire.SchemasGuardProperty + "=false lifts the registry's guard."
+}

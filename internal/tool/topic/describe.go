@@ -1,0 +1,208 @@
+package topic
+
+import (
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// uuid writes an id as Kafka's Uuid does.
+func uuid(id [16]byte) string { return base64.RawURLEncoding.EncodeToString(id[:]) }
+
+// topicReport is the --describe output for a topic.
+type topicReport struct {
+	Name       string            `json:"name"`
+	ID         string            `json:"topicId,omitempty"`
+	Count      int               `json:"partitionCount"`
+	Replicas   int               `json:"replicationFactor"`
+	Configs    map[string]string `json:"configs"`
+	Partitions []partitionReport `json:"partitions,omitempty"`
+
+	order   []string // of configs
+	minISR  int
+	showTop bool
+}
+
+type partitionReport struct {
+	Partition int32   `json:"partition"`
+	Leader    *int32  `json:"leader"`
+	Replicas  []int32 `json:"replicas"`
+	ISR       []int32 `json:"isr"`
+	Offline   []int32 `json:"offline,omitempty"`
+	Adding    []int32 `json:"addingReplicas,omitempty"`
+	Removing  []int32 `json:"removingReplicas,omitempty"`
+
+	ELR          []int32 `json:"elr,omitempty"`
+	LastKnownELR []int32 `json:"lastKnownElr,omitempty"`
+}
+
+func describeTopics(c *cli.Call, admin *kadm.Client, k *kgo.Client) error {
+	a := c.Args
+	var names []string
+	var all kadm.TopicDetails
+	var err error
+	if a.Has("topic-id") {
+		names, all, err = topicOfID(c, admin)
+	} else {
+		names, all, err = topicsNamed(c, admin)
+	}
+	if err != nil {
+		return err
+	}
+	var reports []topicReport
+	if len(names) > 0 {
+		configs, err := admin.DescribeTopicConfigs(c.Context, names...)
+		if err != nil {
+			return err
+		}
+		moving := reassignments(c, admin, all, names)
+		live := map[int32]bool{}
+		brokers, err := admin.ListBrokers(c.Context)
+		if err != nil {
+			return err
+		}
+		for _, b := range brokers {
+			live[b.NodeID] = true
+		}
+		for _, name := range names {
+			if r, ok := reportTopic(c, all[name], configs, moving, live); ok {
+				reports = append(reports, r)
+			}
+		}
+	}
+	addEligible(c.Context, k, reports)
+	if c.JSON {
+		return c.PrintJSON(map[string]any{"topics": append([]topicReport{}, reports...)})
+	}
+	for _, r := range reports {
+		r.print(c)
+	}
+	return nil
+}
+
+func topicOfID(c *cli.Call, admin *kadm.Client) ([]string, kadm.TopicDetails, error) {
+	want := c.Args.Text("topic-id")
+	all, err := admin.ListTopicsWithInternal(c.Context)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, t := range all {
+		if uuid(t.ID) == want {
+			return []string{t.Topic}, all, nil
+		}
+	}
+	if c.Args.Has("if-exists") {
+		return nil, all, nil
+	}
+	return nil, nil, cli.Wrapf(kerr.UnknownTopicOrPartition, "TopicId '%s' does not exist as expected", want)
+}
+
+// reassignments returns those in progress, or none if the request fails.
+func reassignments(c *cli.Call, admin *kadm.Client, all kadm.TopicDetails, names []string) kadm.ListPartitionReassignmentsResponses {
+	set := kadm.TopicsSet{}
+	for _, n := range names {
+		for p := range all[n].Partitions {
+			set.Add(n, p)
+		}
+	}
+	moving, err := admin.ListPartitionReassignments(c.Context, set)
+	if err != nil {
+		return nil
+	}
+	return moving
+}
+
+func reportTopic(c *cli.Call, t kadm.TopicDetail, configs kadm.ResourceConfigs, moving kadm.ListPartitionReassignmentsResponses, live map[int32]bool) (topicReport, bool) {
+	a := c.Args
+	r := topicReport{Name: t.Topic, Count: len(t.Partitions), Configs: map[string]string{}, minISR: 1}
+	if t.ID != [16]byte{} {
+		r.ID = uuid(t.ID)
+	}
+	entries := 0
+	for _, rc := range configs {
+		if rc.Name != t.Topic {
+			continue
+		}
+		if rc.Err != nil {
+			c.Warnf("the configs of topic %s are not shown: %s", t.Topic, cli.ErrorText(rc.Err))
+		}
+		entries = len(rc.Configs)
+		for _, e := range rc.Configs {
+			if e.Key == "min.insync.replicas" {
+				r.minISR, _ = strconv.Atoi(e.MaybeValue()) // the broker's own number
+			}
+			if e.Source != 5 && e.Source != 0 {
+				r.Configs[e.Key] = e.MaybeValue()
+				r.order = append(r.order, e.Key)
+			}
+		}
+	}
+	cli.HashOrder(r.order, entries)
+	report := a.Count("under-replicated-partitions", "under-min-isr-partitions", "at-min-isr-partitions", "unavailable-partitions") > 0
+	r.showTop = !report
+	if a.Has("topics-with-overrides") && len(r.Configs) == 0 {
+		return r, false
+	}
+	for i, p := range t.Partitions.Sorted() {
+		one := partitionReport{Partition: p.Partition, Replicas: p.Replicas, ISR: p.ISR, Offline: p.OfflineReplicas}
+		if p.Leader >= 0 {
+			one.Leader = &p.Leader
+		}
+		if m, ok := moving[t.Topic][p.Partition]; ok {
+			one.Adding, one.Removing = m.AddingReplicas, m.RemovingReplicas
+		}
+		target := len(p.Replicas) - len(one.Removing)
+		if i == 0 {
+			r.Replicas = target
+		}
+		show := !report ||
+			a.Has("under-replicated-partitions") && len(p.ISR) < target ||
+			a.Has("under-min-isr-partitions") && len(p.ISR) < r.minISR ||
+			a.Has("at-min-isr-partitions") && len(p.ISR) == r.minISR ||
+			a.Has("unavailable-partitions") && (one.Leader == nil || !live[p.Leader])
+		if show && !a.Has("topics-with-overrides") {
+			r.Partitions = append(r.Partitions, one)
+		}
+	}
+	return r, r.showTop || len(r.Partitions) > 0
+}
+
+func (r topicReport) print(c *cli.Call) {
+	if r.showTop {
+		var configs []string
+		for _, k := range r.order {
+			configs = append(configs, k+"="+r.Configs[k])
+		}
+		fmt.Fprintf(c.Out, "Topic: %s", r.Name)
+		if r.ID != "" {
+			fmt.Fprintf(c.Out, "\tTopicId: %s", r.ID)
+		}
+		fmt.Fprintf(c.Out, "\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: %s\n", r.Count, r.Replicas, strings.Join(configs, ","))
+	}
+	for _, p := range r.Partitions {
+		leader := "none"
+		if p.Leader != nil {
+			leader = cli.Itoa(*p.Leader)
+		}
+		fmt.Fprintf(c.Out, "\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s", r.Name, p.Partition, leader, cli.JoinInts(p.Replicas, ","), cli.JoinInts(p.ISR, ","))
+		if len(p.Adding)+len(p.Removing) > 0 {
+			slices.Sort(p.Adding)
+			fmt.Fprintf(c.Out, "\tAdding Replicas: %s\tRemoving Replicas: %s", cli.JoinInts(p.Adding, ","), cli.JoinInts(p.Removing, ","))
+		}
+		// Without any, scripts expect N/A, which Kafka prints for a ZooKeeper cluster.
+		if len(p.ELR)+len(p.LastKnownELR) > 0 {
+			fmt.Fprintf(c.Out, "\tElr: %s\tLastKnownElr: %s", cli.JoinInts(p.ELR, ","), cli.JoinInts(p.LastKnownELR, ","))
+		} else if !c.Args.Has("zookeeper") { // Kafka 2.8 did not print them
+			fmt.Fprint(c.Out, "\tElr: N/A\tLastKnownElr: N/A")
+		}
+		fmt.Fprintln(c.Out)
+	}
+}

@@ -1,0 +1,34 @@
+package topic
+
+import (
+	"barnabas/internal/cluster/balance"
+	"barnabas/internal/cluster/mover"
+	"barnabas/internal/tool/admin"
+	"barnabas/internal/tool/cli"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// changeReplicationFactor is topics --alter --replication-factor.
+func changeReplicationFactor(c *cli.Call, k *kgo.Client) error {
+	factor, _, err := c.Args.Integer("replication-factor", 32)
+	if err != nil {
+		return err
+	}
+	if factor < 1 || factor > 32767 {
+		return cli.Errorf("The replication factor must be between 1 and 32767 inclusive")
+	}
+	intent := mover.Intent{Goal: balance.Goal{Factors: map[string]int{}}}
+	if intent.Throttle, err = admin.ParseThrottle(c); err != nil {
+		return err
+	}
+	names, _, err := topicsNamed(c, kadm.NewClient(k))
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	for _, name := range names {
+		intent.Goal.Factors[name] = int(factor)
+	}
+	return admin.PlanAndMove(c, k, intent, !c.DryRun())
+}

@@ -1,0 +1,340 @@
+package topic
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/tool/cli"
+	"barnabas/internal/tool/configs"
+	"barnabas/internal/tool/zkadmin"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// checkTopicsOld are the rules that --zookeeper has of its own (TopicCommand of
+// 2.8).
+func checkTopicsOld(a *cli.Args) error {
+	switch {
+	case a.Has("bootstrap-server"):
+		return cli.Usage("Only one of --bootstrap-server or --zookeeper must be specified")
+	case a.Has("create") && !a.Has("replica-assignment"):
+		if err := a.Require("partitions", "replication-factor"); err != nil {
+			return err
+		}
+	}
+	for _, name := range []string{"under-min-isr-partitions", "at-min-isr-partitions", "topic-id", "empty"} {
+		if err := a.Exclude(name, "zookeeper"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// topicsOld is kafka-topics up to Kafka 2.8: it reads and writes znodes, and the
+// controller acts on them.
+func topicsOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
+	if c.Args.Has("create") {
+		return createOld(ctx, c, zk)
+	}
+	all, err := zkadmin.Topics(ctx, zk)
+	if err != nil {
+		return err
+	}
+	names, err := cli.MatchingTopics(all, c.Args.TopicPattern(), c.Args.Has("exclude-internal"))
+	if err != nil {
+		return err
+	}
+	if len(names) == 0 && c.Args.Has("topic") && !c.Args.Has("if-exists") && !c.Args.Has("list") {
+		return cli.Wrapf(kerr.UnknownTopicOrPartition, "Topic '%s' does not exist as expected", c.Args.Text("topic"))
+	}
+	switch {
+	case c.Args.Has("list"):
+		return listOld(ctx, c, zk, names)
+	case c.Args.Has("describe"):
+		return describeOld(ctx, c, zk, all, names)
+	case c.Args.Has("delete"):
+		return deleteOld(ctx, c, zk, names)
+	}
+	for _, name := range names {
+		if err := alterOld(ctx, c, zk, name, all[name]); err != nil {
+			return err
+		}
+	}
+	if c.DryRun() {
+		return c.EndDryRun(nil)
+	}
+	return nil
+}
+
+var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]*$`)
+
+func createOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) error {
+	name := c.Args.Text("topic")
+	if cli.Collides(name) && !c.JSON {
+		fmt.Fprintln(c.Out, "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To avoid issues it is best to use either, but not both.")
+	}
+	lists, err := placeOld(ctx, c, zk)
+	if err != nil {
+		return err
+	}
+	if _, exists, err := zk.Exists(ctx, znode.TopicPath(name)); err != nil || exists && c.Args.Has("if-not-exists") {
+		return err
+	} else if exists {
+		return cli.Errorf("Topic '%s' already exists.", name)
+	}
+	switch {
+	case !topicName.MatchString(name):
+		return cli.Errorf("Topic name \"%s\" is illegal, it contains a character other than ASCII alphanumerics, '.', '_' and '-'", name)
+	case name == "" || name == "." || name == ".." || len(name) > 249:
+		return cli.Errorf("Topic name is illegal, it can't be empty, \".\" or \"..\", or longer than 249 characters")
+	}
+	values, err := topicConfigs(c)
+	if err != nil {
+		return err
+	}
+	if c.DryRun() {
+		c.Would("create topic %s", name)
+		return c.EndDryRun(nil)
+	}
+	t := znode.Topic{Version: 2, Partitions: map[int32]znode.Assignment{}} // the controller gives it an id
+	for i, list := range lists {
+		t.Partitions[int32(i)] = znode.Assignment{Replicas: list}
+	}
+	maps.DeleteFunc(values, config.IsFixedTopicDefault)
+	if err := zkadmin.WriteNode(ctx, zk, znode.TopicConfig(name).Path(), znode.EncodeConfig(values)); err != nil {
+		return err
+	}
+	if _, _, err := zk.CreateRecursive(ctx, znode.TopicPath(name), t.Encode(), zookeeper.Persistent); err != nil {
+		return err
+	}
+	if c.JSON {
+		return c.PrintJSON(map[string]any{"created": name})
+	}
+	fmt.Fprintf(c.Out, "Created topic %s.\n", name)
+	return nil
+}
+
+// placeOld returns the replicas of a new topic's partitions.
+func placeOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client) ([][]int32, error) {
+	if c.Args.Has("replica-assignment") {
+		return parseAssignment(c.Args.Text("replica-assignment"))
+	}
+	partitions, _, err := c.Args.Integer("partitions", 32)
+	if err != nil {
+		return nil, err
+	}
+	factor, _, err := c.Args.Integer("replication-factor", 32)
+	if err != nil {
+		return nil, err
+	}
+	brokers, err := zkadmin.Brokers(ctx, zk)
+	switch {
+	case err != nil:
+		return nil, err
+	case partitions < 1:
+		return nil, cli.Errorf("Number of partitions must be larger than 0.")
+	case factor < 1:
+		return nil, cli.Errorf("Replication factor must be larger than 0.")
+	case int(factor) > len(brokers):
+		return nil, cli.Errorf("Replication factor: %d larger than available brokers: %d.", factor, len(brokers))
+	}
+	return controller.AssignReplicas(brokers, controller.Placement{Partitions: int(partitions), ReplicationFactor: int(factor),
+		Start: rand.IntN(len(brokers)), Shift: rand.IntN(len(brokers))})
+}
+
+func listOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, names []string) error {
+	if c.JSON {
+		return c.PrintJSON(map[string]any{"topics": append([]string{}, names...)})
+	}
+	for _, name := range names {
+		_, doomed, err := zk.Exists(ctx, znode.DeleteTopicPath(name))
+		if err != nil {
+			return err
+		}
+		if doomed {
+			name += " - marked for deletion"
+		}
+		fmt.Fprintln(c.Out, name)
+	}
+	return nil
+}
+
+func describeOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, all kadm.TopicDetails, names []string) error {
+	brokers, err := zkadmin.Brokers(ctx, zk)
+	if err != nil {
+		return err
+	}
+	live := map[int32]bool{}
+	for _, b := range brokers {
+		live[b.ID] = true
+	}
+	reports := []topicReport{}
+	for _, name := range names {
+		props, err := zkadmin.ReadConfig(ctx, zk, znode.TopicConfig(name))
+		if err != nil {
+			return err
+		}
+		rc := kadm.ResourceConfig{Name: name}
+		for _, key := range slices.Sorted(maps.Keys(props)) {
+			rc.Configs = append(rc.Configs, kadm.Config{Key: key, Value: kadm.StringPtr(props[key]), Source: kmsg.ConfigSourceDynamicTopicConfig})
+		}
+		if r, ok := reportTopic(c, all[name], kadm.ResourceConfigs{rc}, nil, live); ok {
+			reports = append(reports, r)
+		}
+	}
+	if c.JSON {
+		return c.PrintJSON(map[string]any{"topics": reports})
+	}
+	for _, r := range reports {
+		r.print(c)
+	}
+	return nil
+}
+
+func alterOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, name string, t kadm.TopicDetail) error {
+	if c.Args.Has("config") || c.Args.Has("delete-config") {
+		if err := alterConfigOld(ctx, c, zk, name); err != nil {
+			return err
+		}
+	}
+	if !c.Args.Has("partitions") {
+		return nil
+	}
+	if err := zkadmin.CheckSchemasNotOwned(ctx, zk, name); err != nil {
+		return err
+	}
+	if reason := wire.FixedPartitionsReason(name); reason != "" {
+		return cli.Errorf("%s", reason)
+	}
+	if !c.JSON {
+		fmt.Fprintln(c.Out, "WARNING: If partitions are increased for a topic that has a key, the partition logic or ordering of the messages will be affected")
+	}
+	count, _, err := c.Args.Integer("partitions", 32)
+	if err != nil {
+		return err
+	}
+	have := len(t.Partitions)
+	if int(count) <= have {
+		return cli.Errorf("The number of partitions for a topic can only be increased. Topic %s currently has %d partitions, %d would not be an increase.", name, have, count)
+	}
+	first := t.Partitions[0].Replicas
+	brokers, err := zkadmin.Brokers(ctx, zk)
+	if err != nil {
+		return err
+	}
+	lists, err := controller.AssignReplicas(brokers, controller.Placement{Partitions: int(count) - have, ReplicationFactor: len(first), FirstPartition: have,
+		Start: max(0, slices.IndexFunc(brokers, func(b controller.BrokerRack) bool { return len(first) > 0 && b.ID >= first[0] }))})
+	if err != nil {
+		return err
+	}
+	if c.Args.Has("replica-assignment") {
+		if lists, err = parseAssignment(c.Args.Text("replica-assignment")); err != nil {
+			return err
+		}
+		lists = lists[min(have, len(lists)):]
+	}
+	if c.DryRun() {
+		c.Would("grow topic %s from %d to %d partitions", name, have, count)
+		return nil
+	}
+	data, stat, err := zk.Get(ctx, znode.TopicPath(name))
+	if err != nil {
+		return err
+	}
+	node, err := znode.DecodeTopic(data)
+	if err != nil {
+		return err
+	}
+	for i, list := range lists {
+		node.Partitions[int32(have+i)] = znode.Assignment{Replicas: list}
+	}
+	if _, err := zk.Set(ctx, znode.TopicPath(name), node.Encode(), stat.Version); err != nil {
+		return err
+	}
+	if c.JSON {
+		return c.PrintJSON(map[string]any{"altered": []string{name}, "partitions": count})
+	}
+	fmt.Fprintln(c.Out, "Adding partitions succeeded!")
+	return nil
+}
+
+func alterConfigOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, name string) error {
+	if !c.JSON {
+		fmt.Fprint(c.Out, "WARNING: Altering topic configuration from this script has been deprecated and may be removed in future releases.\n"+
+			"         Going forward, please use kafka-configs.sh for this functionality\n")
+	}
+	add, err := topicConfigs(c)
+	if err != nil {
+		return err
+	}
+	e := znode.TopicConfig(name)
+	props, err := zkadmin.ReadConfig(ctx, zk, e)
+	if err != nil {
+		return err
+	}
+	maps.Copy(props, add)
+	for _, key := range c.Args.All("delete-config") {
+		delete(props, strings.TrimSpace(key))
+	}
+	if err := zkadmin.WriteConfig(ctx, zk, e, props, c.DryRun()); err != nil {
+		return err
+	}
+	if c.DryRun() {
+		configs.PreviewChanges(c, "topic "+name, add, c.Args.All("delete-config"))
+	} else if !c.JSON {
+		fmt.Fprintf(c.Out, "Updated config for topic %s.\n", name)
+	}
+	return nil
+}
+
+func deleteOld(ctx context.Context, c *cli.Call, zk *zookeeper.Client, names []string) error {
+	if err := c.Confirm(fmt.Sprintf("This deletes %s and all records.", cli.Named("topic", names))); err != nil {
+		return err
+	}
+	for _, name := range names {
+		if cli.IsInternal(name) {
+			return cli.Errorf("Topic %s is a kafka internal topic and is not allowed to be marked as deletion.", name)
+		}
+		if err := zkadmin.CheckSchemasNotOwned(ctx, zk, name); err != nil {
+			return err
+		}
+		if c.DryRun() {
+			c.Would("delete topic %s", name)
+			continue
+		}
+		_, _, err := zk.CreateRecursive(ctx, znode.DeleteTopicPath(name), nil, zookeeper.Persistent)
+		switch {
+		case errors.Is(err, jute.ErrNodeExists):
+			err = nil
+			if !c.JSON {
+				fmt.Fprintf(c.Out, "Topic %s is already marked for deletion.\n", name)
+			}
+		case err == nil && !c.JSON:
+			fmt.Fprintf(c.Out, "Topic %s is marked for deletion.\nNote: This will have no impact if delete.topic.enable is not set to true.\n", name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if c.DryRun() {
+		return c.EndDryRun(map[string]any{"wouldDelete": append([]string{}, names...)})
+	}
+	if c.JSON {
+		return c.PrintJSON(map[string]any{"deleted": append([]string{}, names...)})
+	}
+	return nil
+}

@@ -1,0 +1,65 @@
+package zkadmin
+
+import (
+	"context"
+	"errors"
+	"maps"
+
+	"barnabas/internal/config"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+	"barnabas/internal/zk/zookeeper"
+)
+
+// ReadConfig reads an entity's configuration; without a node there is none.
+func ReadConfig(ctx context.Context, zk *zookeeper.Client, e znode.ConfigEntity) (map[string]string, error) {
+	data, _, err := zk.Get(ctx, e.Path())
+	if errors.Is(err, jute.ErrNoNode) {
+		return map[string]string{}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return znode.DecodeConfig(data)
+}
+
+// WriteConfig writes an entity's configuration and tells every broker.
+func WriteConfig(ctx context.Context, zk *zookeeper.Client, e znode.ConfigEntity, props map[string]string, validateOnly bool) error {
+	if err := validateConfig(e, props); err != nil {
+		return err
+	}
+	if e.Type == znode.TopicEntity && props["cleanup.policy"] != "compact" {
+		if err := CheckSchemasNotOwned(ctx, zk, e.Name); err != nil {
+			return err
+		}
+	}
+	if validateOnly {
+		return nil
+	}
+	if e.Type == znode.TopicEntity {
+		maps.DeleteFunc(props, config.IsFixedTopicDefault)
+	}
+	if err := WriteNode(ctx, zk, e.Path(), znode.EncodeConfig(props)); err != nil {
+		return err
+	}
+	_, _, err := zk.CreateRecursive(ctx, znode.ConfigChanges+"/"+znode.ConfigChangePrefix, znode.EncodeConfigChange(e), zookeeper.PersistentSequential)
+	return err
+}
+
+func validateConfig(e znode.ConfigEntity, props map[string]string) error {
+	switch {
+	case e.Type == znode.TopicEntity:
+		broker, err := config.NewBroker(nil)
+		if err != nil {
+			return err
+		}
+		return broker.ValidateTopic(props)
+	case e.Type == znode.UserEntity && !e.HasClient:
+		return config.ValidateEntity(config.Users, props)
+	case e.Type == znode.IPEntity:
+		return config.ValidateEntity(config.IPs, props)
+	case e.Type != znode.BrokerEntity:
+		return config.ValidateEntity(config.Clients, props)
+	}
+	return nil
+}
