@@ -250,7 +250,8 @@ func stateOf(t *testing.T, cluster *fixture.Cluster, c commands, zk *zookeeper.C
 	ctx := cluster.Context()
 	for pending := []string{"/"}; len(pending) > 0; pending = pending[1:] {
 		at := pending[0]
-		if strings.HasSuffix(at, "_notification") { // the controller removes these in its own time
+		// The controller changes these in its own time.
+		if strings.HasSuffix(at, "_notification") || at == "/barnabas_backup" {
 			continue
 		}
 		data, _, err := zk.Get(ctx, at)

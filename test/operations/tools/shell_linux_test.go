@@ -48,7 +48,7 @@ func TestTheShellMatchesZooKeepersBelowAChroot(t *testing.T) {
 // A rejected identity ends the session.
 func TestTheShellSaysThatASessionIsOver(t *testing.T) {
 	for name, server := range map[string]string{"zookeeper": real.ZooKeeper(t), "barnabas": real.Barnabas(t, 1).Keeper} {
-		cmd := exec.Command(real.Binary(t), "zookeeper-shell", server)
+		cmd := asScript(t, []string{"zookeeper-shell", server})
 		cmd.Stdin = strings.NewReader("addauth foo bar\nsync /\nsync /\nls /\n")
 		out := real.Run(t, time.Minute, cmd)
 		out = strings.ReplaceAll(out, "\nWATCHER::\n\nWatchedEvent state:AuthFailed type:None path:null\n", "") // it comes when it likes
