@@ -52,10 +52,20 @@ func Command() *cli.Command {
 // usersCall is one run of the command.
 type usersCall struct {
 	*cli.Call
-	name   string // of the user; empty for list
-	props  map[string]string
-	kafka  *kgo.Client
-	caller users.Caller
+	name    string // of the user; empty for list
+	props   map[string]string
+	kafka   *kgo.Client
+	caller  users.Caller
+	revokes bool
+}
+
+func (u *usersCall) connect(props map[string]string) (*kgo.Client, error) {
+	servers := u.Args.Text("bootstrap-server")
+	kafka, err := u.Connect(servers, props)
+	if err == nil && u.revokes {
+		keepFastestSeed(u.Context, kafka, u.Servers(servers, props))
+	}
+	return kafka, err
 }
 
 func runUsers(c *cli.Call) error {
@@ -82,11 +92,11 @@ func runUsers(c *cli.Call) error {
 	if err != nil {
 		return err
 	}
-	u := &usersCall{Call: c, name: strings.Join(names, "")}
+	u := &usersCall{Call: c, name: strings.Join(names, ""), revokes: action == "delete" || a.Has("revoke")}
 	if u.props, err = cli.ReadProperties(a.Text("command-config")); err != nil {
 		return err
 	}
-	if u.kafka, err = c.Connect(a.Text("bootstrap-server"), u.props); err != nil {
+	if u.kafka, err = u.connect(u.props); err != nil {
 		return err
 	}
 	defer u.kafka.Close()

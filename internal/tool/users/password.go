@@ -51,7 +51,10 @@ func (u *usersCall) setPassword() error {
 	} else {
 		incomplete = u.revoke(revocation, settings)
 	}
-	u.awaitLogin(settings)
+	// An unreachable broker has been named, and the others have confirmed the password.
+	if settings.Revoked == nil || len(settings.Revoked.Unreachable) == 0 {
+		u.awaitLogin(settings)
+	}
 	return errors.Join(incomplete, settings.print(u.Call, "Changed the password of "+u.name+"."))
 }
 
@@ -71,7 +74,7 @@ func (u *usersCall) previewPassword() error {
 func (u *usersCall) revoke(revocation *users.Revocation, settings *clientSettings) (err error) {
 	client := u.kafka
 	if u.caller.Is(u.name) { // the revocation closes this command's connections too
-		client, err = u.Connect(u.Args.Text("bootstrap-server"), cli.WithLogin(u.props, u.caller.Mechanism, u.name, settings.Password))
+		client, err = u.connect(cli.WithLogin(u.props, u.caller.Mechanism, u.name, settings.Password))
 		if err != nil {
 			return err
 		}

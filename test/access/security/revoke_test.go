@@ -176,7 +176,7 @@ func TestAnUnreachableNodeRevokesWhenItReturns(t *testing.T) {
 			return err == nil && len(cluster.Brokers) == 2 && (cluster.ControllerID == 1 || cluster.ControllerID == 2)
 		})
 	}
-	output, status := c.At(c.Node(1).Addr).Try("users delete app")
+	output, status := c.At(c.Node(3).Addr + "," + c.Node(1).Addr).Try("users delete app")
 	if status != 0 || !strings.Contains(output, "broker 3 is unreachable") {
 		t.Errorf("exit status %d:\n%s", status, output)
 	}
