@@ -193,7 +193,7 @@ func TestABrokerThatIsDecommissionedWhileDownKeepsAndGetsNoReplica(t *testing.T)
 	u := c.At(c.Node(1).Addr)
 	u.AwaitLiveBrokers(2)
 	u.Fails("decommission --broker 3 --execute", "voter")
-	u.Fails("topics create --topic wide --replication-factor 3", "Brokers 3 are down, and cordoned")
+	u.Fails("topics create --topic wide --replication-factor 3", "Brokers 3 are down, and cordoned", "shows the brokers that are down")
 
 	logs := func() int {
 		found, err := filepath.Glob(filepath.Join(c.Node(3).Dir, "orders*"))

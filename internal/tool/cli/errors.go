@@ -161,6 +161,8 @@ func (c *Call) Hint(err error) {
 		next = "Is that a broker's port, not ZooKeeper's, and does security.protocol in --command-config match it?"
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		next = c.suggest("topics --list") + " lists the topics."
+	case errors.Is(err, kerr.InvalidReplicationFactor) && strings.Contains(err.Error(), " are down"):
+		next = c.suggest("status") + " shows the brokers that are down."
 	case errors.Is(err, kerr.InvalidReplicationFactor):
 		next = "A topic has at most as many replicas as there are brokers; --replication-factor sets how many."
 	case errors.Is(err, kerr.TopicAlreadyExists):
