@@ -238,8 +238,8 @@ func createStreamsGroup(t *testing.T, cluster *fixture.Cluster, group, topic str
 	cluster.Commit(group, topic, 0, 1)
 }
 
-// stateOf returns the znodes, the voters, the profiles, and the bounds of all logs. Those include
-// the logs of groups and schemas.
+// stateOf returns the znodes that commands change, the voters, the profiles, and the bounds of all
+// logs. Those include the logs of groups and schemas.
 func stateOf(t *testing.T, cluster *fixture.Cluster, c commands, zk *zookeeper.Client) map[string]string {
 	state := map[string]string{
 		"the profiles":      c.run("profile list", ""),
@@ -248,12 +248,13 @@ func stateOf(t *testing.T, cluster *fixture.Cluster, c commands, zk *zookeeper.C
 		"the voters":        regexp.MustCompile(`CurrentVoters.*`).FindString(cluster.Run("metadata-quorum describe --status")),
 	}
 	ctx := cluster.Context()
-	for pending := []string{"/"}; len(pending) > 0; pending = pending[1:] {
+	// Brokers write other znodes in their own time.
+	pending := []string{
+		"/admin", "/brokers/topics", "/config", "/consumers", "/kafka-acl",
+		"/barnabas_features", "/barnabas_mirror/links", "/barnabas_restore",
+	}
+	for ; len(pending) > 0; pending = pending[1:] {
 		at := pending[0]
-		// The controller changes these in its own time.
-		if strings.HasSuffix(at, "_notification") || at == "/barnabas_backup" {
-			continue
-		}
 		data, _, err := zk.Get(ctx, at)
 		fixture.Check(t, err)
 		state[at] = "data: " + string(data)
