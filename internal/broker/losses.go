@@ -22,7 +22,7 @@ func (b *Broker) newReconciler() {
 	pool := b.peers.NewPool("reconcile")
 	b.onClose("reconciliation", func() error { pool.Close(); return nil })
 	b.reconciler = reconcile.New(reconcile.Options{
-		BrokerID: b.info.ID, Losses: b.member.Losses(), Replicas: b.replicas, Metadata: b.metadata,
+		BrokerID: b.info.ID, Losses: b.member.Losses().Transactions(), Replicas: b.replicas, Metadata: b.metadata,
 		Coordinators: b.transactions, ZooKeeper: b.zk, Request: pool.Request, RunsKafka: b.peers.RunsKafka,
 		WriteMarker: func(m coordinator.Marker, p wire.TopicPartition, done func(wire.Code)) { b.api.WriteMarker(m, p, done) },
 		Logger:      b.log.With("part", "transactions"),

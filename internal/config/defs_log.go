@@ -44,6 +44,8 @@ var logDefinitions = []Definition{
 		"Maximum time between an append and its fsync."),
 	def("log.flush.visible.topics", TypeString, "", anything, Low, ReadOnly,
 		"Comma-separated names or regular expressions of topics whose records are acknowledged and visible only after fsync.").ours(),
+	def("log.flush.transactions", TypeBoolean, "false", anything, Medium, ReadOnly,
+		"Whether transactional records, their markers and __transaction_state count as replicated only after fsync, so that a power loss aborts no transaction.").ours(),
 	def("log.scrub.bytes.per.second", TypeLong, "8388608", atLeast(0), Low, ReadOnly,
 		"Rate at which each log directory is read to find corrupt and missing segments, and up to which reads of recently verified bytes are verified again; 0 disables both.").ours(),
 	def("log.scrub.interval.ms", TypeLong, "604800000", atLeast(1), Low, ReadOnly,

@@ -57,8 +57,8 @@ func (b *Broker) checkKeptFiles(context.Context) ([]problem.Problem, error) {
 func (b *Broker) countInDoubt(uncommitted []layout.SetAsideFile) int {
 	count := 0
 	for _, f := range uncommitted {
-		entry, lost := b.Losses.Latest(f.Partition)
-		if !lost || entry.Acknowledged {
+		entry, lost := b.Losses.Reported(f.Partition)
+		if !lost {
 			continue
 		}
 		if topic := b.API.Metadata.Topic(entry.Topic); topic != nil && topic.ID.String() == entry.TopicID {

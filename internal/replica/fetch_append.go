@@ -17,6 +17,9 @@ const (
 	appendGrace = 2 * time.Millisecond
 	// sharedGrace applies instead if all partitions fsync each append, and would all step out.
 	sharedGrace = 50 * time.Millisecond
+	// plainRecently is how long after an append without a wait the fsyncs of transactions get no grace.
+	// They come with every batch, and would add to the latency of topics that need none.
+	plainRecently = time.Second
 	// slowAppend is the duration after which a partition's next append is expected to wait too.
 	slowAppend = 100 * time.Millisecond
 	// maxSyncedAppends is how many appends of a lane are in progress.
@@ -29,6 +32,8 @@ type waitingAppends struct {
 	out     []*waitingAppend // their partitions have stepped out
 	changed time.Time        // when a partition last stepped out or came back
 	lanes   map[laneKey]*lane
+
+	plainAt time.Time // when an append last needed no wait
 
 	allSync   bool // every partition fsyncs each append
 	allSyncAt time.Time
@@ -50,6 +55,7 @@ type laneKey struct {
 type waitingAppend struct {
 	c      *followed
 	lane   *lane
+	wait   storage.Wait
 	buffer *[]byte // of data.set
 	data   partitionData
 	done   chan struct{}
@@ -75,13 +81,14 @@ func (f *fetcher) appendData(c *followed, d *partitionData) {
 		return
 	}
 	began := time.Now()
+	f.waiting.plainAt = began
 	at, err := c.p.appendFetched(c.epoch, d)
 	c.slow = time.Since(began) >= slowAppend
 	f.appended(c, d, at, err)
 }
 
 func (f *fetcher) beginAppend(c *followed, d *partitionData, wait storage.Wait) {
-	a := &waitingAppend{c: c, lane: f.waiting.lane(laneKey{c.p.log.Dir(), wait}), data: *d, done: make(chan struct{})}
+	a := &waitingAppend{c: c, lane: f.waiting.lane(laneKey{c.p.log.Dir(), wait}), wait: wait, data: *d, done: make(chan struct{})}
 	if a.lane.outBytes >= int(f.responseBudget()) {
 		f.backOff(c) // the records are fetched again
 		return
@@ -121,8 +128,10 @@ func (f *fetcher) awaitAppends() {
 	grace := time.NewTimer(f.grace())
 	defer grace.Stop()
 	expired := false
+	besidePlain := time.Since(w.plainAt) < plainRecently
 	for _, a := range w.begun {
-		if !expired {
+		yields := besidePlain && a.wait == storage.WaitForTransaction
+		if !expired && !yields {
 			select {
 			case <-a.done:
 			case <-grace.C:

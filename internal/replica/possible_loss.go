@@ -18,6 +18,8 @@ type IncompleteLeader struct {
 	// Repeated is set if the election may be one from before the restart: Kafka's mark of an unclean
 	// election is all that shows it, and that mark lasts until the ISR changes.
 	Repeated bool
+	// TransactionsEnd is that of the state before the election, or nil.
+	TransactionsEnd *wire.TransactionsEnd
 }
 
 // candidacy is what the controller's requests have shown about a replica's claim to lead.
@@ -29,6 +31,8 @@ type candidacy struct {
 	leaderless bool
 	incomplete bool // valid if leaderless
 	sawLeader  bool
+
+	transactionsEnd *wire.TransactionsEnd // nil unless leaderless
 }
 
 // next returns the candidacy of a broker in a new leader epoch, and whether it is elected in
@@ -40,6 +44,7 @@ func (c candidacy) next(broker int32, s *kmsg.LeaderAndISRRequestTopicPartition)
 		inSync := slices.Contains(s.ISR, broker) && !wire.HasTag(&s.UnknownTags, wire.ExtensionTag)
 		eligible := slices.Contains(wire.Int32sIn(&s.UnknownTags, wire.EligibleTag), broker)
 		next.incomplete = !inSync && !eligible
+		next.transactionsEnd = wire.TransactionsEndIn(&s.UnknownTags)
 	}
 	switch {
 	case !next.leads, c.leads, s.IsNew:
@@ -62,6 +67,8 @@ func (m *Manager) noteElectionLocked(p *Partition, s *kmsg.LeaderAndISRRequestTo
 			Unclean:     s.LeaderRecoveryState != 0,
 			Restarted:   !before.sawLeader,
 			Repeated:    !before.sawLeader && !before.leaderless,
+
+			TransactionsEnd: before.transactionsEnd,
 		})
 	}
 }

@@ -245,6 +245,9 @@ func (l *Log) writeLocked(set []byte, sum segment.Summary) error {
 	if !seg.Dirty.Load() {
 		seg.Dirty.Store(true)
 	}
+	if l.syncsBatch(sum.Transactional) {
+		l.syncDue.Store(sum.Last + 1) // before the end offset is published; see CommitEnd
+	}
 	seg.Spans.Add(set)
 	at := pos
 	for s := record.Split(set); s.Next(); {
@@ -354,13 +357,13 @@ func (l *Log) applyLocked(b record.Batch, m producerstate.Marker) {
 }
 
 // afterAppend schedules a background flush once enough is unsynced, and waits for an
-// fsync if flush.messages requires it.
+// fsync if flush.messages or a transaction requires it.
 func (l *Log) afterAppend(info AppendInfo, bytes int) error {
 	if info.Duplicate { // the original may not be synced yet
 		if l.flushFirst(l.config.Load()) {
 			return l.flushTo(info.LastOffset + 1)
 		}
-		return nil
+		return l.syncTransactions(info.LastOffset + 1)
 	}
 	l.dir().appended(bytes)
 	n := l.unflushed.Add(info.LastOffset - info.FirstOffset + 1)
@@ -377,7 +380,7 @@ func (l *Log) afterAppend(info AppendInfo, bytes int) error {
 	if l.unsynced.Load() >= syncBytes || l.needsMark(c.SegmentBytes) {
 		l.dir().enqueueSoon(l)
 	}
-	return nil
+	return l.syncTransactions(info.LastOffset + 1)
 }
 
 // syncWithin schedules the fsync that flush.ms requires for records unsynced since the

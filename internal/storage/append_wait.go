@@ -14,6 +14,8 @@ const (
 	WaitForFsync
 	// WaitForTopicID is the fsync that precedes the first record of a new partition.
 	WaitForTopicID
+	// WaitForTransaction is the fsync that log.flush.transactions requires.
+	WaitForTransaction
 )
 
 // FollowerWait predicts what AppendFollower would wait for, and does no I/O. A caller that serves
@@ -31,6 +33,9 @@ func (l *Log) FollowerWait(set []byte) Wait {
 	c := l.config.Load()
 	if l.visible || l.unflushed.Load()+sum.Last-sum.First+1 >= c.FlushMessages {
 		return WaitForFsync
+	}
+	if l.syncsBatch(sum.Transactional) {
+		return WaitForTransaction
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

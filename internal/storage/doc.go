@@ -35,7 +35,7 @@
 // Log.maintenance (loading, fsync, truncation, deletion), Manager.changing (creating
 // and deleting logs) and logDir.checkpoints (checkpoint files) serialize slow work and
 // are held over its I/O. Appends to and reads of a loaded log do not take them, except
-// for the fsyncs of flush.messages and of a new topic id. A roll waits for an fsync only in
+// for the fsyncs of flush.messages, of transactions and of a new topic id. A roll waits for an fsync only in
 // a replicated log that has no mark yet, or over a gap (unsynced.go). Manager.mu guards
 // the table of logs and is never held over I/O.
 //
@@ -105,4 +105,8 @@
 //  29. Only retention, compaction and DeleteRecords delete records; see quarantine.go.
 //  30. Beside a journal, the manifest's file lists no segment that was removed or replaced,
 //     and no damage is saved to a journal. Release 0.4.0 reads only that file.
+//  31. With log.flush.transactions, CommitEnd passes a transactional batch, a marker or a batch of
+//     __transaction_state only once it is fsynced, and no append returns before that.
+//  32. A directory has the record of that setting only while invariant 31 holds for all that it
+//     has served or inherited.
 package storage

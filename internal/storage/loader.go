@@ -73,6 +73,7 @@ func (ld *loader) run() (*loadedLog, error) {
 		l.dir().log.Warn("log ends before its manifest does", "partition", l.tp.String(), "log_end_offset", end, "expected", plan.ListedEnd())
 		l.tailDropped.Store(true)
 		l.tailCorrupt.Store(true)
+		l.tailDamaged.Store(true)
 	}
 	if segs, end, err = ld.applyStart(segs, end); err != nil {
 		return nil, err

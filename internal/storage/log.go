@@ -45,6 +45,7 @@ type Log struct {
 	hw       atomic.Int64 // high watermark
 	recovery atomic.Int64 // recovery point
 	flushed  atomic.Int64 // records are durable up to here
+	syncDue  atomic.Int64 // and must be up to here to count as replicated; see transactions_sync.go
 	unstable atomic.Int64 // first unstable offset, or -1
 	epochs   leaderepoch.Cache
 
@@ -61,6 +62,7 @@ type Log struct {
 	idUnsynced      atomic.Bool  // so does partition.metadata
 	tailDropped     atomic.Bool  // recovery has removed batches, which may have been acknowledged
 	tailCorrupt     atomic.Bool  // and they were more than a write that a crash cut short
+	tailDamaged     atomic.Bool  // and a power loss does not explain them either
 	corrected       atomic.Bool  // loading found another end offset than EndOffset had reported
 	endAtShutdown   atomic.Int64 // if loading found another; -1 after ForgetShortened
 	startRaised     atomic.Bool  // DeleteRecords moved start above the first segment
@@ -290,13 +292,18 @@ func (l *Log) EndOffset() int64 {
 }
 
 // CommitEnd returns the offset up to which this replica's records may count as
-// replicated: the log end offset, or the flushed offset with flush.messages=1 and for
-// log.flush.visible.topics.
+// replicated: the log end offset, or the flushed offset with flush.messages=1, for
+// log.flush.visible.topics, and while a transactional batch waits for its fsync.
 func (l *Log) CommitEnd() int64 {
 	if l.flushFirst(l.config.Load()) && l.ready() == nil {
 		return l.flushed.Load()
 	}
-	return l.EndOffset()
+	end := l.EndOffset() // first, so that syncDue covers every batch below it
+	due := l.syncDue.Load()
+	if flushed := l.flushed.Load(); flushed < due {
+		return min(flushed, end)
+	}
+	return end
 }
 
 // SyncsEachAppend reports whether each append waits for its fsync.

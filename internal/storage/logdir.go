@@ -44,6 +44,8 @@ type logDir struct {
 	links     bool       // a partition directory may be on another file system
 	logs      func() []*Log
 
+	syncsTransactions bool // log.flush.transactions; constant once the directory is open
+
 	compactionLimit func(*Log) int64 // Options.CompactionLimit
 
 	// syncingWhole is held over a sync of whole. The kernel reports a failed write to one caller only.

@@ -151,6 +151,7 @@ func Open(o Options) (*Manager, error) {
 			newIDs:           make(chan struct{}, 1),
 		}
 		d.volume = segment.Volume{Cache: cache, Fail: d.fail}
+		d.syncsTransactions = o.Config.Bool("log.flush.transactions")
 		d.logsChanged()
 		m.dirs = append(m.dirs, d)
 	}
@@ -162,6 +163,7 @@ func Open(o Options) (*Manager, error) {
 	m.good = true
 	for _, d := range m.dirs {
 		d.saveBootID(o.BootID)
+		d.recordSyncedTransactions()
 		if d.online() {
 			d.checkSpace()
 		}
@@ -217,6 +219,7 @@ func (m *Manager) openDir(d *logDir) error {
 	if err != nil {
 		return err
 	}
+	d.voidSyncedTransactions()
 	for _, tp := range f.partitions {
 		l := m.foundLog(&f, tp, d.home(tp.String()))
 		if other, ok := m.mu.logs[tp]; ok {

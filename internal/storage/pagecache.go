@@ -26,10 +26,24 @@ func samePageCache(fsys vfs.FS, dir, boot string) (bool, error) {
 	return boot != "" && strings.TrimSpace(string(last)) == pageCacheID(fsys, dir, boot), err
 }
 
+// onlyMountIDChanged reports whether a page cache id differs in nothing that shows a lost page cache:
+// the boot is the same, and the superblock cannot be identified.
+func onlyMountIDChanged(fsys vfs.FS, dir, boot string) bool {
+	last, err := vfs.ReadFile(fsys, filepath.Join(dir, layout.BootFile), 4096)
+	if err != nil || boot == "" {
+		return false
+	}
+	mount, sameBoot := strings.CutPrefix(string(last), boot+" ")
+	return sameBoot && (vfs.IsBareMountID(mount) || vfs.IsBareMountID(fsys.MountID(dir)))
+}
+
 // saveBootID allows the next startup with this page cache to skip most checksums. So it
 // is written only once every log has passed recovery (invariant 19).
 func (d *logDir) saveBootID(boot string) {
-	if d.sameCache || boot == "" || !d.online() {
+	if d.sameCache || !d.online() {
+		return
+	}
+	if boot == "" && !d.syncsTransactions {
 		return
 	}
 	for _, l := range d.logs() {
@@ -37,7 +51,16 @@ func (d *logDir) saveBootID(boot string) {
 			return
 		}
 	}
-	if err := vfs.WriteFile(d.fs, filepath.Join(d.path, layout.BootFile), []byte(pageCacheID(d.fs, d.path, boot)+"\n"), 0o644); err != nil {
+	name := filepath.Join(d.path, layout.BootFile)
+	id := []byte(pageCacheID(d.fs, d.path, boot) + "\n")
+	var err error
+	if d.syncsTransactions {
+		// A missing file announces a restore, which aborts transactions. No power loss may look like one.
+		err = vfs.WriteFileAtomic(d.fs, name, id, 0o644, true)
+	} else {
+		err = vfs.WriteFile(d.fs, name, id, 0o644)
+	}
+	if err != nil {
 		d.failUnlessFull(err) // without the file, the next startup verifies more
 	}
 }

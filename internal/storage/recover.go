@@ -60,7 +60,7 @@ func syncRecovered(logs []*Log) {
 	loose := map[*logDir][]*Log{}
 	for _, l := range logs {
 		d := l.dir()
-		if l.flushFirst(l.config.Load()) && l.flushed.Load() < l.tail.End.Load() && l.isOn(vfs.Device(d.fs, d.path)) {
+		if l.state.Load() == loaded && l.CommitEnd() < l.EndOffset() && l.isOn(vfs.Device(d.fs, d.path)) {
 			loose[d] = append(loose[d], l)
 		}
 	}
@@ -275,6 +275,9 @@ func (w *walk) upTo(size int64, emit func(segment.HeaderEpoch)) error {
 			w.gapless = segment.MaxOffset // the preceding batches were not scanned
 		}
 		w.end = sc.Header.NextOffset()
+		if l.syncsBatch(sc.Header.Transactional()) {
+			l.syncDue.Store(w.end) // the previous run may have ended before its fsync
+		}
 		batches.Add(segment.HeaderEpochOf(sc.Header))
 		ix.Add(s.Base, sc.Header, sc.Pos, sc.Size)
 	}
@@ -311,8 +314,14 @@ func (ld *loader) truncateCorrupt(s *segment.Segment, good, end int64, cause err
 	if err != nil {
 		return err
 	}
-	if zeros := aside == ""; held || cause != segment.ErrTorn && !zeros {
+	zeros := aside == ""
+	garbled := cause != segment.ErrTorn && !zeros
+	if held || garbled {
 		l.tailCorrupt.Store(true)
+	}
+	// A power loss also tears batches below the high watermark, if those needed no fsync.
+	if garbled || end < l.found.recovery {
+		l.tailDamaged.Store(true)
 	}
 	l.dir().log.Warn("truncated log at first corrupt batch", "partition", l.tp.String(), "segment", s.Base,
 		"position", good, "bytes", size-good, "log_end_offset", end, "below_recovery_point", end < l.found.recovery, "saved_to", aside, "cause", cause)
@@ -349,6 +358,7 @@ func (ld *loader) quarantineFrom(segs []*segment.Segment, i int, end int64, held
 	l.tailDropped.Store(true)
 	if held {
 		l.tailCorrupt.Store(true)
+		l.tailDamaged.Store(true)
 	}
 	for _, s := range backward(segs[i:]) {
 		if err := ld.quarantineSegment(s, held, cause); err != nil {

@@ -25,7 +25,13 @@ type Survey struct {
 	// synced has the content of syncedFile for the directories whose only sign of loss is
 	// that their page cache is gone.
 	synced map[string]map[wire.TopicPartition]int64
+	// syncedTransactions has the directories that fsynced their transactions, and show no sign of
+	// loss but a lost page cache.
+	syncedTransactions map[string]bool
 }
+
+// newMountID is the reason to distrust a directory whose page cache has most likely survived.
+const newMountID = "the volume has a new mount id after an unclean shutdown, as in a restarted container"
 
 // Loss describes records that a log held, or may have held, before a restart.
 type Loss struct {
@@ -35,7 +41,14 @@ type Loss struct {
 	Reboot bool
 	// Unacknowledged means that no acknowledged record can be missing, although there is a sign.
 	Unacknowledged bool
+	// KeptTransactions means that no acknowledged transactional batch or marker can be missing: they
+	// were fsynced, and a reboot explains all signs.
+	KeptTransactions bool
 }
+
+// OnlyNewMount reports whether the only sign is a new mount id of a file system whose superblock
+// cannot be identified, within one boot.
+func (l Loss) OnlyNewMount() bool { return l.Reboot && l.Reason == newMountID }
 
 // MayBeAcknowledged reports whether the log may lack a record that was acknowledged.
 func (l Loss) MayBeAcknowledged() bool { return l.Reason != "" && !l.Unacknowledged }
@@ -48,6 +61,8 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 		ends:       map[wire.TopicPartition]int64{},
 		fsynced:    map[wire.TopicPartition]int64{},
 		synced:     map[string]map[wire.TopicPartition]int64{},
+
+		syncedTransactions: map[string]bool{},
 	}
 	for _, dir := range dirs {
 		if err := layout.CheckUnused(fsys, dir); err != nil {
@@ -58,14 +73,21 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 		s.crashed = s.crashed || !clean
 		if same, _ := samePageCache(fsys, dir, bootID); !clean && !same {
 			s.noMountID = s.noMountID || hasOnlyBootID(fsys, dir, bootID)
-			s.Distrust(dir, "the machine restarted without a clean shutdown, or the volume failed or was remounted")
+			reason := "the machine restarted without a clean shutdown, or the volume failed or was remounted"
+			if onlyMountIDChanged(fsys, dir, bootID) {
+				reason = newMountID
+			}
+			s.Distrust(dir, reason)
 			if abs, err := filepath.Abs(dir); err == nil {
 				s.synced[abs] = readSynced(fsys, dir)
 			}
 		}
-		for _, name := range []string{layout.RecoveryPointFile, layout.HighWatermarkFile} {
+		for _, name := range []string{layout.HighWatermarkFile, layout.RecoveryPointFile} {
 			file := checkpoint.NewOffsetFile(fsys, filepath.Join(dir, name))
 			offsets, err := file.Read()
+			if file.SyncsTransactions() {
+				s.trustTransactions(fsys, dir)
+			}
 			if err != nil {
 				s.Distrust(dir, name+" is unreadable")
 			}
@@ -78,6 +100,24 @@ func TakeSurvey(fsys vfs.FS, dirs []string, bootID string) (Survey, error) {
 		}
 	}
 	return s, nil
+}
+
+// trustTransactions accepts a directory's record of log.flush.transactions, unless the boot id is missing.
+// Operators remove that file to announce a restore, and the broker does after an I/O error.
+func (s Survey) trustTransactions(fsys vfs.FS, dir string) {
+	hasBootID, _ := vfs.Exists(fsys, filepath.Join(dir, layout.BootFile))
+	if abs, err := filepath.Abs(dir); err == nil && hasBootID {
+		s.syncedTransactions[abs] = true
+	}
+}
+
+// DistrustTransactions voids every directory's record of log.flush.transactions.
+func (s Survey) DistrustTransactions() { clear(s.syncedTransactions) }
+
+// SyncedTransactions reports whether a directory has kept its transactions, unless opening a log shows otherwise.
+func (s Survey) SyncedTransactions(dir string) bool {
+	abs, _ := filepath.Abs(dir) // if that fails, so does Open
+	return s.syncedTransactions[abs]
 }
 
 func hasOnlyBootID(fsys vfs.FS, dir, bootID string) bool {
@@ -94,6 +134,7 @@ func (s Survey) Distrust(dir, reason string) {
 	if abs, err := filepath.Abs(dir); err == nil { // otherwise Open fails
 		s.distrusted[abs] = reason
 		delete(s.synced, abs)
+		delete(s.syncedTransactions, abs)
 	}
 }
 
@@ -141,15 +182,46 @@ func (s Survey) Loss(m *Manager, tp wire.TopicPartition, topicID wire.UUID) Loss
 	if l.state.Load() == broken || !l.dir().online() {
 		return Loss{Reason: "the log is unreadable"}
 	}
+	loss := s.signsIn(l)
+	loss.KeptTransactions = s.keptTransactions(l, loss)
+	return loss
+}
+
+// keptTransactions decides on Loss.KeptTransactions.
+func (s Survey) keptTransactions(l *Log, signs Loss) bool {
+	if !s.syncedTransactions[l.Dir()] || !l.dir().syncsTransactions {
+		return false
+	}
+	if b := l.unconfirmedBatch(); b != nil && b.implausible {
+		return false
+	}
+	if signs.Reason == "" || signs.Reboot {
+		return true
+	}
+	// What is left is a batch that was torn below the high watermark. If the log acknowledges some
+	// batches without an fsync, a power loss does that to them.
 	syncedLogs, rebooted := s.synced[l.Dir()]
-	_, synced := syncedLogs[tp]
+	_, listed := syncedLogs[l.tp]
+	syncedAll := listed || l.tp.Topic == wire.TransactionsTopic
+	fsyncedIntact := !l.tailDamaged.Load() && l.EndOffset() >= s.fsynced[l.tp]
+	return rebooted && !syncedAll && fsyncedIntact
+}
+
+// signsIn compares a readable log of the right topic with the survey.
+func (s Survey) signsIn(l *Log) Loss {
+	tp := l.tp
+	syncedLogs, rebooted := s.synced[l.Dir()]
+	_, listed := syncedLogs[tp]
+	onlyTransactions := tp.Topic == wire.TransactionsTopic && s.syncedTransactions[l.Dir()]
+	synced := listed || onlyTransactions
 	if end := l.EndOffset(); end < s.ends[tp] {
 		// The high watermark's checkpoint usually reaches the disk before the records below it.
 		onlyUnsynced := rebooted && !synced && end >= s.fsynced[tp] && !l.tailCorrupt.Load()
 		reason := fmt.Sprintf("the log ends at offset %d but had reached %d", end, s.ends[tp])
 		return Loss{Certain: true, Reason: reason, Reboot: onlyUnsynced}
 	}
-	keptAcknowledged := s.distrusted[l.Dir()] == "" || synced && l.flushFirst(l.config.Load())
+	stillListed := listed && l.flushFirst(l.config.Load())
+	keptAcknowledged := s.distrusted[l.Dir()] == "" || stillListed || onlyTransactions
 	if l.tailDropped.Load() { // the checkpoints lag
 		torn := !l.tailCorrupt.Load()
 		return Loss{

@@ -1,7 +1,8 @@
 // Package loss keeps the cluster's list of partitions whose leader may lack acknowledged records.
 //
 // One rule applies to such a log: it begins a new leader epoch, its open transactions are
-// reconciled (package reconcile), and the loss is reported. The list is in ZooKeeper, because
+// reconciled (package reconcile) unless they were all fsynced, and the loss is reported.
+// The list is in ZooKeeper, because
 // that work must survive a crash and a change of leader, under any controller. An entry comes
 // from a starting broker that leaves no complete replica (package membership), or from a replica
 // that is elected although it was not complete.
@@ -15,4 +16,5 @@
 //  2. Acknowledging an entry ends only its report.
 //  3. An entry is deleted only after its retention, and once every replica is in sync. So a
 //     replica that returns late still learns that the records it truncates may have been acknowledged.
+//  4. An entry that spares transactions, or is not reported, hides no earlier one.
 package loss

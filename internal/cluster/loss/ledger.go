@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,15 +26,19 @@ const (
 	pruneInterval  = 10 * time.Minute
 )
 
+// parents are the znodes that have the lists.
+var parents = []string{znode.Losses, znode.PlainLosses}
+
 // Ledger is one broker's view of the possible losses. It is safe for concurrent use.
 type Ledger struct {
 	zk     *zookeeper.Client
 	broker int32
 	log    *slog.Logger
 
-	nonEmpty atomic.Bool   // spares the transaction path the lock
-	noted    chan struct{} // capacity 1; wakes Run
-	changed  chan struct{} // capacity 1; see Changed
+	affectsTransactions atomic.Bool // lets the transaction path skip the lock
+
+	noted   chan struct{} // capacity 1; wakes Run
+	changed chan struct{} // capacity 1; see Transactions.Changed
 
 	syncing struct {
 		sync.Mutex
@@ -41,80 +46,57 @@ type Ledger struct {
 	}
 	mu struct {
 		sync.RWMutex
-		unsaved []znode.Loss
-		latest  map[wire.TopicPartition]znode.Loss
+		unsaved map[string][]znode.Loss // by parent
+		index   index
 	}
 }
 
 // New returns an empty Ledger. Sync fills it.
 func New(zk *zookeeper.Client, broker int32, log *slog.Logger) *Ledger {
 	l := &Ledger{zk: zk, broker: broker, log: log, noted: make(chan struct{}, 1), changed: make(chan struct{}, 1)}
-	l.mu.latest = map[wire.TopicPartition]znode.Loss{}
+	l.mu.unsaved = map[string][]znode.Loss{}
+	l.mu.index = newIndex()
 	return l
 }
 
-// Empty reports whether no partition has a loss.
-func (l *Ledger) Empty() bool { return !l.nonEmpty.Load() }
-
-// Changed is signaled when the losses have changed. It has one receiver.
-func (l *Ledger) Changed() <-chan struct{} { return l.changed }
-
-// Latest returns the latest loss of a partition, which may be that of a deleted topic.
-func (l *Ledger) Latest(tp wire.TopicPartition) (znode.Loss, bool) {
-	if l.Empty() {
-		return znode.Loss{}, false
-	}
+// Of returns the latest loss of a partition of the topic with this id.
+func (l *Ledger) Of(tp wire.TopicPartition, id wire.UUID) (znode.Loss, bool) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	entry, ok := l.mu.latest[tp]
-	return entry, ok
-}
-
-// Of is Latest for the topic with this id.
-func (l *Ledger) Of(tp wire.TopicPartition, id wire.UUID) (znode.Loss, bool) {
-	entry, ok := l.Latest(tp)
+	entry, ok := l.mu.index.all[tp]
 	return entry, ok && entry.TopicID == id.String()
 }
 
-// HasTopic reports whether any partition of a topic has a loss.
-func (l *Ledger) HasTopic(topic string) bool {
+// Reported returns a partition's latest loss that is not acknowledged, which may be that of a deleted topic.
+func (l *Ledger) Reported(tp wire.TopicPartition) (znode.Loss, bool) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	for tp := range l.mu.latest {
-		if tp.Topic == topic {
-			return true
-		}
-	}
-	return false
+	entry, ok := l.mu.index.reported[tp]
+	return entry, ok
+}
+
+// Cause says why a partition may have lost records. znode.Loss describes the fields.
+type Cause struct {
+	Reason             string
+	Unclean            bool
+	NewMount           bool
+	SparesTransactions bool
 }
 
 // Note adds a loss that this broker has found. It does not block: Sync or Run saves it.
-func (l *Ledger) Note(tp wire.TopicPartition, id wire.UUID, leaderEpoch int32, reason string, unclean bool) {
+func (l *Ledger) Note(tp wire.TopicPartition, id wire.UUID, leaderEpoch int32, cause Cause) {
 	entry := znode.Loss{
 		Topic: tp.Topic, TopicID: id.String(), Partition: tp.Partition, LeaderEpoch: leaderEpoch,
-		Broker: l.broker, Timestamp: time.Now().UnixMilli(), Reason: reason, Unclean: unclean,
+		Broker: l.broker, Timestamp: time.Now().UnixMilli(), Reason: cause.Reason, Unclean: cause.Unclean,
+		NewMount: cause.NewMount, Acknowledged: cause.NewMount, SparesTransactions: cause.SparesTransactions,
 	}
 	l.mu.Lock()
-	l.mu.unsaved = append(l.mu.unsaved, entry)
-	index(l.mu.latest, entry)
-	l.nonEmpty.Store(true)
+	l.mu.unsaved[entry.Parent()] = append(l.mu.unsaved[entry.Parent()], entry)
+	l.mu.index.add(entry)
+	l.affectsTransactions.Store(len(l.mu.index.transactions) > 0)
 	l.mu.Unlock()
 	signal(l.noted)
 	signal(l.changed)
-}
-
-// index adds an entry that is newer than all before it. Acknowledging gives a znode a new sequence
-// number, so the epoch decides within one topic, and the time between topics of the same name.
-func index(latest map[wire.TopicPartition]znode.Loss, entry znode.Loss) {
-	tp := wire.TopicPartition{Topic: entry.Topic, Partition: entry.Partition}
-	old, exists := latest[tp]
-	superseded := old.LeaderEpoch > entry.LeaderEpoch
-	if old.TopicID != entry.TopicID {
-		superseded = old.Timestamp > entry.Timestamp
-	}
-	if !exists || !superseded {
-		latest[tp] = entry
-	}
 }
 
 func signal(c chan<- struct{}) {
@@ -133,55 +115,68 @@ func (l *Ledger) Sync(ctx context.Context) error {
 
 func (l *Ledger) syncLocked(ctx context.Context) error {
 	return l.zk.Retry(ctx, func() error {
-		if err := l.saveLocked(ctx); err != nil {
-			return err
+		for _, parent := range parents {
+			if err := l.saveLocked(ctx, parent); err != nil {
+				return err
+			}
 		}
 		return l.readLocked(ctx)
 	})
 }
 
 // saveLocked may save an entry twice after a connection loss, which changes nothing.
-func (l *Ledger) saveLocked(ctx context.Context) error {
+func (l *Ledger) saveLocked(ctx context.Context, parent string) error {
 	for {
 		l.mu.RLock()
-		batch := slices.Clone(l.mu.unsaved[:min(len(l.mu.unsaved), entriesPerNode)])
+		unsaved := l.mu.unsaved[parent]
+		batch := slices.Clone(unsaved[:min(len(unsaved), entriesPerNode)])
 		l.mu.RUnlock()
 		if len(batch) == 0 {
 			return nil
 		}
-		_, _, err := l.zk.CreateRecursive(ctx, znode.LossPrefix, znode.EncodeLosses(batch), zookeeper.PersistentSequential)
+		_, _, err := l.zk.CreateRecursive(ctx, znode.LossPrefix(parent), znode.EncodeLosses(batch), zookeeper.PersistentSequential)
 		if err != nil {
 			return err
 		}
 		first := wire.TopicPartition{Topic: batch[0].Topic, Partition: batch[0].Partition}
 		l.log.Warn("partitions may have lost acknowledged records",
-			"partitions", len(batch), "example", first.String(), "reason", batch[0].Reason)
+			"partitions", len(batch), "example", first.String(), "reason", batch[0].Reason, "transactions_intact", batch[0].SparesTransactions)
 		l.mu.Lock()
-		l.mu.unsaved = l.mu.unsaved[len(batch):]
+		l.mu.unsaved[parent] = l.mu.unsaved[parent][len(batch):]
 		l.mu.Unlock()
 	}
 }
 
-func (l *Ledger) readLocked(ctx context.Context) error {
-	_, exists, err := l.zk.ExistsW(ctx, znode.Losses)
-	var names []string
-	if exists {
-		names, _, err = l.zk.ChildrenW(ctx, znode.Losses)
+// watchPaths returns the paths of all lists, each parent's in the order of their creation.
+func (l *Ledger) watchPaths(ctx context.Context) (paths []string, err error) {
+	for _, parent := range parents {
+		_, exists, err := l.zk.ExistsW(ctx, parent)
+		var names []string
+		if exists {
+			names, _, err = l.zk.ChildrenW(ctx, parent)
+		}
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range names {
+			paths = append(paths, parent+"/"+name)
+		}
 	}
+	slices.Sort(paths)
+	return paths, nil
+}
+
+func (l *Ledger) readLocked(ctx context.Context) error {
+	paths, err := l.watchPaths(ctx)
 	if err != nil {
 		return err
 	}
-	paths := make([]string, len(names))
-	for i, name := range names {
-		paths[i] = znode.Losses + "/" + name
-	}
-	slices.Sort(paths)
 	reads, err := l.zk.GetMany(ctx, paths, false)
 	if err != nil {
 		return err
 	}
 	nodes := map[string][]znode.Loss{}
-	latest := map[wire.TopicPartition]znode.Loss{}
+	next := newIndex()
 	for i, read := range reads {
 		if errors.Is(read.Err, jute.ErrNoNode) {
 			return l.readLocked(ctx) // it was replaced, and its entries must not seem gone meanwhile
@@ -192,24 +187,28 @@ func (l *Ledger) readLocked(ctx context.Context) error {
 			continue
 		}
 		nodes[paths[i]] = entries
-		for _, entry := range entries {
-			index(latest, entry)
+		for j := range entries {
+			entries[j].SparesTransactions = strings.HasPrefix(paths[i], znode.PlainLosses)
+			next.add(entries[j])
 		}
 	}
 	l.syncing.nodes = nodes
-	l.publish(latest)
+	l.publish(next)
 	return nil
 }
 
-func (l *Ledger) publish(latest map[wire.TopicPartition]znode.Loss) {
+func (l *Ledger) publish(next index) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, entry := range l.mu.unsaved {
-		index(latest, entry)
+	for _, parent := range parents {
+		for _, entry := range l.mu.unsaved[parent] {
+			next.add(entry)
+		}
 	}
-	if !maps.Equal(latest, l.mu.latest) {
-		l.mu.latest = latest
-		l.nonEmpty.Store(len(latest) > 0)
+	changed := !maps.Equal(next.transactions, l.mu.index.transactions)
+	l.mu.index = next
+	l.affectsTransactions.Store(len(next.transactions) > 0)
+	if changed {
 		signal(l.changed)
 	}
 }
@@ -219,6 +218,8 @@ func (l *Ledger) publish(latest map[wire.TopicPartition]znode.Loss) {
 func (l *Ledger) Run(ctx context.Context, settled func(znode.Loss) bool) {
 	wake, cancel := l.zk.Subscribe(znode.Losses)
 	defer cancel()
+	wakePlain, cancelPlain := l.zk.Subscribe(znode.PlainLosses)
+	defer cancelPlain()
 	prune := time.NewTicker(pruneInterval)
 	defer prune.Stop()
 	for failing := false; ; {
@@ -233,6 +234,7 @@ func (l *Ledger) Run(ctx context.Context, settled func(znode.Loss) bool) {
 		failing = err != nil
 		select {
 		case <-wake:
+		case <-wakePlain:
 		case <-l.noted:
 		case <-retry:
 		case now := <-prune.C:
@@ -284,7 +286,7 @@ func (l *Ledger) Acknowledge(ctx context.Context, topic string) (int, error) {
 		}
 		_, err := l.zk.Multi(ctx,
 			zookeeper.DeleteOp(path, zookeeper.AnyVersion),
-			zookeeper.CreateOp(znode.LossPrefix, znode.EncodeLosses(entries), zookeeper.PersistentSequential))
+			zookeeper.CreateOp(znode.LossPrefix(entries[0].Parent()), znode.EncodeLosses(entries), zookeeper.PersistentSequential))
 		if err != nil {
 			return 0, err
 		}

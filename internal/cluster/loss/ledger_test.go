@@ -36,14 +36,16 @@ func TestALossIsSharedAcknowledgedAndPruned(t *testing.T) {
 	id := wire.NewUUID()
 	small := wire.TopicPartition{Topic: "small"}
 
-	finder.Note(small, id, 7, "a reason", false)
+	finder.Note(small, id, 7, Cause{Reason: "a reason"})
 	if _, ok := finder.Of(small, id); !ok {
 		t.Fatal("a loss does not apply before it is saved")
 	}
 	for partition := range int32(entriesPerNode + 1) {
-		finder.Note(wire.TopicPartition{Topic: "large", Partition: partition}, id, 3, "a reboot", false)
+		finder.Note(wire.TopicPartition{Topic: "large", Partition: partition}, id, 3, Cause{Reason: "a reboot"})
 	}
-	finder.Note(small, id, 9, "a later reason", false)
+	finder.Note(small, id, 9, Cause{Reason: "a later reason"})
+	// A milder loss hides neither the report of an earlier one nor its effect on transactions.
+	finder.Note(small, id, 11, Cause{Reason: "a container's restart", NewMount: true, SparesTransactions: true})
 	must(finder.Sync(t.Context()))
 	must(other.Sync(t.Context()))
 	problems := other.Problems(time.Now(), always)
@@ -61,7 +63,10 @@ func TestALossIsSharedAcknowledgedAndPruned(t *testing.T) {
 	if partitions != 1 || len(problems) != 1 || problems[0].Resource.Name != "large" {
 		t.Fatalf("%d partitions were acknowledged, which leaves %+v", partitions, problems)
 	}
-	if entry, _ := finder.Of(small, id); entry.LeaderEpoch != 9 {
+	if entry, _ := other.Of(small, id); entry.LeaderEpoch != 11 || !entry.SparesTransactions {
+		t.Errorf("the latest entry of any kind is %+v", entry)
+	}
+	if entry, _ := finder.Transactions().Of(small, id); entry.LeaderEpoch != 9 {
 		t.Errorf("after the acknowledgement, the latest entry is %+v", entry)
 	}
 
@@ -69,12 +74,12 @@ func TestALossIsSharedAcknowledgedAndPruned(t *testing.T) {
 	finder.prune(t.Context(), time.Now(), always)
 	finder.prune(t.Context(), later, func(znode.Loss) bool { return false })
 	must(finder.Sync(t.Context()))
-	if !finder.HasTopic("small") || len(finder.Problems(later, always)) > 0 {
+	if !finder.Transactions().HasTopic("small") || len(finder.Problems(later, always)) > 0 {
 		t.Error("an old loss must be kept for a replica that is out of sync, but not reported")
 	}
 	finder.prune(t.Context(), later, always)
 	must(finder.Sync(t.Context()))
-	if !finder.Empty() {
+	if !finder.Transactions().Empty() {
 		t.Error("an old loss of a partition in sync was kept")
 	}
 }

@@ -57,18 +57,19 @@ func Acknowledgement(topic string) []string { return []string{"acknowledge-loss"
 // reports whether the topic of an entry does.
 func (l *Ledger) Problems(now time.Time, exists func(znode.Loss) bool) []problem.Problem {
 	l.mu.RLock()
-	entries := slices.Collect(maps.Values(l.mu.latest))
+	entries := slices.Collect(maps.Values(l.mu.index.reported))
 	l.mu.RUnlock()
 	byTopic := map[string][]znode.Loss{}
 	for _, entry := range entries {
-		if !entry.Acknowledged && !expired(entry, now) && exists(entry) {
+		if !expired(entry, now) && exists(entry) {
 			byTopic[entry.Topic] = append(byTopic[entry.Topic], entry)
 		}
 	}
 	var problems []problem.Problem
 	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
 		problems = append(problems, possibleLoss.New(problem.Topic(topic), describe(byTopic[topic]), problem.Remedy{
-			Text:    "Check what the applications wrote last. The command then ends this report.",
+			Text: "Check what the applications wrote last, and rewind any group that had committed an offset in the lost records: " +
+				"it can skip new records up to there. The command then ends this report.",
 			Command: Acknowledgement(topic),
 		}))
 	}

@@ -21,15 +21,18 @@ import (
 // Without evidence the file holds noEvidence, and needs no fsync. With evidence it is durable, and
 // has a header and then the partitions that have kept all acknowledged records. Those are intact if
 // opening the logs has shown no sign of loss in any. Otherwise an interruption leaves them
-// unverified, but invents no loss.
+// unverified, but invents no loss. The partitions that have kept only their transactions follow
+// keptTransactions, which no topic's name begins with.
 const rejoiningFile = ".barnabas_rejoining"
 
 const (
-	noEvidence         = "*\n"
-	noEvidenceSparse   = "\x00\x00" // the same on a full disk
-	keptUnverified     = "unverified:"
-	keptIntact         = "intact:"
-	startupInterrupted = "the previous startup did not complete"
+	noEvidence          = "*\n"
+	noEvidenceSparse    = "\x00\x00" // the same on a full disk
+	keptUnverified      = "unverified:"
+	keptIntact          = "intact:"
+	keptTransactions    = "transactions:"
+	keptAllTransactions = keptTransactions + "*"
+	startupInterrupted  = "the previous startup did not complete"
 )
 
 // startupMarker is the content of one log directory's rejoiningFile. It judges only that directory's logs.
@@ -43,6 +46,22 @@ type startupMarker struct {
 // vouchesFor reports whether the earlier startups have found no loss of a partition's acknowledged records.
 func (s startupMarker) vouchesFor(partition string) bool {
 	return s.kept == nil || s.kept[partition]
+}
+
+// vouchesForTransactions is vouchesFor for a partition's transactional batches and markers.
+func (s startupMarker) vouchesForTransactions(partition string) bool {
+	return s.vouchesFor(partition) || s.kept[keptAllTransactions] || s.kept[keptTransactions+partition]
+}
+
+// transactionLines returns the lines that keep vouchesForTransactions as it is, and vouch for nothing else.
+func (s startupMarker) transactionLines() (lines []string) {
+	if s.kept == nil {
+		return []string{keptAllTransactions}
+	}
+	for _, line := range slices.Sorted(maps.Keys(s.kept)) {
+		lines = append(lines, keptTransactions+strings.TrimPrefix(line, keptTransactions))
+	}
+	return lines
 }
 
 // parseStartupMarker takes an empty file for one that a power loss has emptied only after a
@@ -82,7 +101,11 @@ func (m *Member) markStartup(dirs []string) {
 		switch {
 		case m.survey.Distrusted():
 			lost := func(partition string) bool { return !marker.vouchesFor(partition) }
-			m.writeEvidence(dir, keptUnverified, slices.DeleteFunc(slices.Clone(synced), lost))
+			kept := slices.DeleteFunc(slices.Clone(synced), lost)
+			if m.survey.SyncedTransactions(dir) {
+				kept = append(kept, marker.transactionLines()...)
+			}
+			m.writeEvidence(dir, keptUnverified, kept)
 		case marker.kept != nil:
 			m.writeEvidence(dir, keptUnverified, slices.Collect(maps.Keys(marker.kept)))
 		case !found:
@@ -120,6 +143,9 @@ func (m *Member) updateStartupMarkers() {
 	for _, l := range logs {
 		loss := m.surveyedLoss(l.Partition(), wire.UUID{})
 		if loss.MayBeAcknowledged() {
+			if loss.KeptTransactions {
+				kept = append(kept, keptTransactions+l.Partition().String())
+			}
 			continue
 		}
 		kept = append(kept, l.Partition().String())
@@ -167,12 +193,16 @@ func (m *Member) warnOfMarker(err error) {
 func (m *Member) surveyedLoss(tp wire.TopicPartition, topicID wire.UUID) storage.Loss {
 	loss := m.survey.Loss(m.logs, tp, topicID)
 	if log, exists := m.logs.Log(tp); exists {
-		switch marker, found := m.interrupted[log.Dir()]; {
-		case !marker.vouchesFor(tp.String()):
+		marker, found := m.interrupted[log.Dir()]
+		transactionsKept := loss.KeptTransactions && marker.vouchesForTransactions(tp.String())
+		allKept := marker.vouchesFor(tp.String()) || transactionsKept && tp.Topic == wire.TransactionsTopic
+		switch {
+		case !allKept:
 			loss = storage.Loss{Reason: cmp.Or(loss.Reason, startupInterrupted), Certain: loss.Certain}
 		case found && !marker.intact && loss.Reason == "":
 			loss = storage.Loss{Reason: startupInterrupted, Reboot: true, Unacknowledged: true}
 		}
+		loss.KeptTransactions = transactionsKept
 	}
 	if m.inherited && loss.Reboot && !loss.Certain {
 		loss.Unacknowledged = true // as Kafka would assume

@@ -5,10 +5,12 @@ import (
 	"path/filepath"
 	"slices"
 
+	"barnabas/internal/cluster/loss"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/storage/layout"
 	"barnabas/internal/sys/vfs"
+	"barnabas/internal/zk/znode"
 )
 
 // This file finds the logs that lead although they may have lost acknowledged records
@@ -63,7 +65,11 @@ func (m *Member) hasRunIn(dir string) bool {
 // noteLoss is called for a fence that is written.
 func (r *rejoin) noteLoss(f fence) {
 	if f.last && f.loss.MayBeAcknowledged() {
-		r.losses.Note(f.TopicPartition, f.topicID, f.state.LeaderEpoch, f.loss.Reason, false)
+		r.losses.Note(f.TopicPartition, f.topicID, f.state.LeaderEpoch, loss.Cause{
+			Reason:             f.loss.Reason,
+			NewMount:           f.loss.OnlyNewMount(),
+			SparesTransactions: r.sparesTransactions(f),
+		})
 	}
 }
 
@@ -80,17 +86,37 @@ func (m *Member) ElectedIncomplete(p *replica.Partition, e replica.IncompleteLea
 		return
 	}
 	id := p.Log().TopicID()
+	if known, ok := m.losses.Of(p.TopicPartition, id); e.Repeated && ok && m.notedUnclean(known) {
+		return
+	}
+	// A reboot since the election may have added a later entry.
+	if known, ok := m.losses.Transactions().Of(p.TopicPartition, id); e.Repeated && ok && m.notedUnclean(known) {
+		return
+	}
+	cause := loss.Cause{
+		Reason:             "the most complete log was elected, since no complete replica was available",
+		Unclean:            e.Unclean,
+		SparesTransactions: electedSparesTransactions(p.Log(), e),
+	}
 	known, ok := m.losses.Of(p.TopicPartition, id)
-	if e.Repeated && ok && known.Unclean && known.Broker == m.id {
-		return
-	}
-	sameOutage := ok && !known.Acknowledged && known.LeaderEpoch > p.Log().LatestEpoch()
-	if sameOutage && known.Unclean == e.Unclean {
-		return
-	}
-	reason := "the most complete log was elected, since no complete replica was available"
+	sameOutage := ok && known.LeaderEpoch > p.Log().LatestEpoch()
 	if e.Unclean {
-		reason = "a replica that was out of sync was elected uncleanly"
+		cause.Reason = "a replica that was out of sync was elected uncleanly"
+	} else {
+		ownMount := e.Restarted && m.onlyNewMount[p.TopicPartition]
+		cause.NewMount = ownMount || sameOutage && known.NewMount
 	}
-	m.losses.Note(p.TopicPartition, id, e.LeaderEpoch, reason, e.Unclean)
+	if sameOutage && covers(known, cause) {
+		return
+	}
+	m.losses.Note(p.TopicPartition, id, e.LeaderEpoch, cause)
+}
+
+func (m *Member) notedUnclean(known znode.Loss) bool { return known.Unclean && known.Broker == m.id }
+
+// covers reports whether an entry has all consequences that one for a cause would have.
+func covers(known znode.Loss, cause loss.Cause) bool {
+	reported := !known.Acknowledged || cause.NewMount
+	reconciled := !known.SparesTransactions || cause.SparesTransactions
+	return reported && reconciled && known.Unclean == cause.Unclean
 }

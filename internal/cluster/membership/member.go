@@ -80,6 +80,8 @@ type Member struct {
 	// keptAcknowledged is true for the replicas that were complete, and are unverified only for a sign that
 	// no acknowledged record can explain. Join writes it, before any partition has a role.
 	keptAcknowledged map[wire.TopicPartition]bool
+	// onlyNewMount is the same for storage.Loss.OnlyNewMount.
+	onlyNewMount map[wire.TopicPartition]bool
 
 	registered atomic.Bool
 	unverified atomic.Bool // a replica may have lost records before this run
@@ -111,6 +113,7 @@ func Connect(ctx context.Context, o Options) (*Member, error) {
 	m := &Member{o: o, log: o.Logger, lost: newLostLogs(), lineages: newLineages(), absentLock: make(chan struct{}, 1)}
 	m.absent.Store(&absences{})
 	m.keptAcknowledged = map[wire.TopicPartition]bool{}
+	m.onlyNewMount = map[wire.TopicPartition]bool{}
 	m.minISRChanged = make(chan struct{}, 1)
 	if key := "zookeeper.connection.timeout.ms"; o.Config.Has(key) && !o.Config.EmbeddedKeeper() {
 		timeout := o.Config.Duration(key)

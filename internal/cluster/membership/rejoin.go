@@ -34,6 +34,11 @@ func (m *Member) Survey() (err error) {
 		return err
 	}
 	m.inherited = !slices.ContainsFunc(dirs, m.hasRunIn) || m.survey.MountUnknown()
+	// An earlier release drops the directories' record only with its first checkpoint, a second
+	// after its start. But it replaces the session file before it serves.
+	if previous, found := m.readSession(); found && !previous.syncsTransactions {
+		m.survey.DistrustTransactions()
+	}
 	m.markStartup(dirs)
 	return nil
 }
@@ -240,8 +245,12 @@ func (r *rejoin) round(ctx context.Context, replicas []assignment, waited time.D
 			}
 			kept := hadAll && loss.Unacknowledged
 			r.keptAcknowledged[rep.TopicPartition] = kept
+			r.onlyNewMount[rep.TopicPartition] = hadAll && loss.OnlyNewMount()
 			// Under a leader, the replica falls behind.
 			f.state.Lossless = withMember(s.Lossless, r.id, kept && f.state.Leader == znode.NoLeader)
+			if f.state.Leader == znode.NoLeader {
+				f.state.TransactionsEnd = r.transactionsEnd(rep, s.PartitionState, wasComplete)
+			}
 			fences = append(fences, f)
 		}
 	}

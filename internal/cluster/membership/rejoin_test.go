@@ -48,7 +48,8 @@ func (b *loneBroker) must(err error) {
 func startLoneBroker(t *testing.T, topicConfigs map[string]string) *loneBroker {
 	b := &loneBroker{t: t, disk: vfs.NewMem(), bootID: "boot"}
 	var err error
-	b.config, err = config.NewBroker(map[string]string{"broker.id": "1", "log.dirs": "/d", "zookeeper.connect": "unused:1"})
+	b.config, err = config.NewBroker(map[string]string{"broker.id": "1", "log.dirs": "/d", "zookeeper.connect": "unused:1",
+		"log.flush.transactions": "true"})
 	b.must(err)
 	b.topic, err = b.config.Topic(topicConfigs)
 	b.must(err)
@@ -73,6 +74,13 @@ func startLoneBroker(t *testing.T, topicConfigs map[string]string) *loneBroker {
 
 func (b *loneBroker) start() {
 	b.t.Helper()
+	b.openLogs()
+	b.must(b.member.Join(b.t.Context(), b.logs))
+}
+
+// openLogs is the first part of a startup.
+func (b *loneBroker) openLogs() {
+	b.t.Helper()
 	ctx := b.t.Context()
 	log := slog.New(slog.DiscardHandler)
 	dial := func(ctx context.Context, _ string) (net.Conn, error) { return b.keeper.Dial(ctx) }
@@ -91,7 +99,6 @@ func (b *loneBroker) start() {
 		BootID: b.bootID, Topic: func(string) *config.Topic { return b.topic }, Manual: true, Logger: log,
 	})
 	b.must(err)
-	b.must(b.member.Join(ctx, b.logs))
 }
 
 func (b *loneBroker) stop() {

@@ -25,6 +25,7 @@ import (
 //	id=0x10000abcd0001
 //	password=32 hex digits
 //	origin=BOOT_ID/DEVICE/INODE
+//	fsync.transactions=true log.flush.transactions; releases before 0.6.0 omit it
 //	abandoned=true          only if the broker exited while ZooKeeper was unreachable
 const sessionFile = ".barnabas_session"
 
@@ -35,6 +36,8 @@ type savedSession struct {
 	origin   string // empty in files of the first release
 	// abandoned means that the owner has exited, even if this is a copy of its directory.
 	abandoned bool
+
+	syncsTransactions bool
 }
 
 func (m *Member) sessionDir() string  { return m.o.Config.LogDirs()[0] }
@@ -69,6 +72,8 @@ func (m *Member) readSession() (s savedSession, ok bool) {
 			s.password, err = hex.DecodeString(value)
 		case "origin":
 			s.origin = value
+		case "fsync.transactions":
+			s.syncsTransactions = value == "true"
 		case "abandoned":
 			s.abandoned = value == "true"
 		}
@@ -82,8 +87,9 @@ func (m *Member) readSession() (s savedSession, ok bool) {
 // saveSession fsyncs the file. After a power loss, the next run would otherwise take its own
 // registration for that of another directory, and distrust even the logs that fsync each record.
 func (m *Member) saveSession() {
-	text := fmt.Sprintf("connect=%s\nid=%s\npassword=%x\norigin=%s\n",
-		m.o.Config.String("zookeeper.connect"), sessionName(m.zk.SessionID()), m.zk.Password(), m.origin())
+	text := fmt.Sprintf("connect=%s\nid=%s\npassword=%x\norigin=%s\nfsync.transactions=%t\n",
+		m.o.Config.String("zookeeper.connect"), sessionName(m.zk.SessionID()), m.zk.Password(), m.origin(),
+		m.o.Config.Bool("log.flush.transactions"))
 	repeated := m.saveAgain != nil
 	m.saveAgain = nil
 	err := vfs.WriteFileAtomic(m.o.FS, m.sessionPath(), []byte(text), 0o600, true)

@@ -30,7 +30,7 @@ const (
 // Options configure a Reconciler. All fields are required.
 type Options struct {
 	BrokerID     int32
-	Losses       *loss.Ledger
+	Losses       loss.Transactions
 	Replicas     *replica.Manager
 	Metadata     *metadata.Cache
 	Coordinators *coordinator.Runtime[*txn.Machine]

@@ -8,10 +8,13 @@ func FixedPartitionsReason(topic string) string {
 	switch topic {
 	case "__consumer_offsets":
 		return prefix + topic + " cannot be changed: groups would map to other partitions and lose their committed offsets."
-	case "__transaction_state":
+	case TransactionsTopic:
 		return prefix + topic + " cannot be changed: transactional ids would map to other partitions and lose their state."
 	case "__share_group_state":
 		return prefix + topic + " cannot be changed: share partitions would map to other partitions and lose their state."
 	}
 	return ""
 }
+
+// TransactionsTopic holds the state of the transaction coordinators.
+const TransactionsTopic = "__transaction_state"

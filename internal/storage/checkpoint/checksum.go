@@ -46,6 +46,9 @@ func (c *OffsetFile) format(entries []Entry) []byte {
 	if c.checksummed && len(entries) > 0 {
 		entries = append([]Entry{{checksumEntry, checksum(entries)}}, entries...)
 	}
+	if c.syncsTransactions {
+		entries = append(entries, Entry{Partition: transactionsEntry})
+	}
 	return FormatOffsets(entries)
 }
 

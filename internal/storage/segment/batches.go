@@ -9,16 +9,17 @@ import (
 
 // Summary holds the totals of a record set.
 type Summary struct {
-	First, Last int64 // offsets; from 0 in a leader's set
-	MaxTs       int64
-	MaxTsLast   int64 // last offset of the batch with the largest timestamp
-	Epoch       int32 // the last batch's
-	batches     int
-	Producer    bool // a batch has a producer id
-	Control     bool
-	Old         bool // the first batch is of format v0 or v1
-	Gaps        bool // offsets are missing between the batches
-	OverGap     bool // the set may leave a gap, see appendOverGap
+	First, Last   int64 // offsets; from 0 in a leader's set
+	MaxTs         int64
+	MaxTsLast     int64 // last offset of the batch with the largest timestamp
+	Epoch         int32 // the last batch's
+	batches       int
+	Producer      bool // a batch has a producer id
+	Control       bool
+	Transactional bool // a batch belongs to a transaction, or is its marker
+	Old           bool // the first batch is of format v0 or v1
+	Gaps          bool // offsets are missing between the batches
+	OverGap       bool // the set may leave a gap, see appendOverGap
 }
 
 // Summarize scans a record set. A leader's set must be v2 throughout.
@@ -56,6 +57,7 @@ func Summarize(set []byte, leader bool) (Summary, error) {
 		sum.Epoch = b.LeaderEpoch()
 		sum.Producer = sum.Producer || b.HasProducerID()
 		sum.Control = sum.Control || b.Control()
+		sum.Transactional = sum.Transactional || b.Transactional()
 		sum.batches++
 	}
 	if err := s.Err(); err != nil {

@@ -20,7 +20,7 @@ func mountID(dir string) string {
 		return id
 	}
 	// Before Linux 6.8 mount ids are reused, so a remount can go unnoticed.
-	return fmt.Sprintf("mount:%d:%d:%d", st.Dev_major, st.Dev_minor, st.Mnt_id)
+	return bareMountPrefix + fmt.Sprintf("%d:%d:%d", st.Dev_major, st.Dev_minor, st.Mnt_id)
 }
 
 // superblockID returns the inode number of the sysfs directory that a file system

@@ -9,8 +9,12 @@ import (
 // everything. Each lists partitions whose leader may lack acknowledged records.
 const Losses = "/brokers/barnabas_losses"
 
-// LossPrefix is the path of a child of Losses, without its sequence number.
-const LossPrefix = Losses + "/loss_"
+// PlainLosses is like Losses, for those that spare transactions. They have a parent of their own
+// because release 0.5.0 aborts transactions for every entry under Losses.
+const PlainLosses = "/brokers/barnabas_plain_losses"
+
+// LossPrefix returns the path of a child of Losses or PlainLosses, without its sequence number.
+func LossPrefix(parent string) string { return parent + "/loss_" }
 
 // Loss says that a partition may have lost acknowledged records before a leader epoch.
 type Loss struct {
@@ -24,6 +28,19 @@ type Loss struct {
 	Reason       string `json:"reason"`
 	Unclean      bool   `json:"unclean,omitempty"` // the cause is an unclean leader election
 	Acknowledged bool   `json:"acknowledged,omitempty"`
+	// NewMount says that the only sign is a new mount id, which each start of a container brings.
+	// Such an entry is acknowledged from the beginning.
+	NewMount bool `json:"new_mount,omitempty"`
+	// SparesTransactions says that no transactional batch or marker is lost. The parent stores it.
+	SparesTransactions bool `json:"-"`
+}
+
+// Parent returns the znode under which the entry is listed.
+func (l Loss) Parent() string {
+	if l.SparesTransactions {
+		return PlainLosses
+	}
+	return Losses
 }
 
 type lossList struct {

@@ -1,5 +1,7 @@
 package znode
 
+import "barnabas/internal/protocol/wire"
+
 // Values of PartitionState.RecoveryState (KIP-704).
 const (
 	Recovered  int8 = 0
@@ -36,6 +38,9 @@ type PartitionState struct {
 	// Absent are the replicas whose brokers were down when the partition was created, and that no
 	// controller has told of a leader since. They hold no records. The key is our own.
 	Absent []int32
+	// TransactionsEnd comes from a replica that was complete, fsynced its transactions, and has only
+	// rebooted since. It is nil without one. The key is our own, and lasts like Unverified.
+	TransactionsEnd *wire.TransactionsEnd
 }
 
 // Encode writes version 1.
@@ -68,6 +73,11 @@ func (s PartitionState) AppendTo(dst []byte) []byte {
 	if len(s.Absent) > 0 {
 		dst = appendInt32s(append(dst, `,"absent_replicas":`...), s.Absent)
 	}
+	if end := s.TransactionsEnd; end != nil {
+		dst = appendInt(append(dst, `,"transactions_end":{"epoch":`...), int64(end.Epoch))
+		dst = appendInt(append(dst, `,"offset":`...), end.Offset)
+		dst = append(dst, '}')
+	}
 	return append(dst, '}')
 }
 
@@ -97,6 +107,8 @@ func DecodePartitionState(data []byte) (PartitionState, error) {
 			s.Lossless = p.int32s()
 		case "absent_replicas":
 			s.Absent = p.int32s()
+		case "transactions_end":
+			s.TransactionsEnd = p.transactionsEnd()
 		case "min_isr":
 			s.MinISR = p.int32()
 		case "leader_recovery_state":
@@ -117,4 +129,26 @@ func DecodePartitionState(data []byte) (PartitionState, error) {
 		return PartitionState{}, p.err
 	}
 	return s, nil
+}
+
+// transactionsEnd returns nil for an incomplete value, which proves nothing.
+func (p *parser) transactionsEnd() *wire.TransactionsEnd {
+	var end wire.TransactionsEnd
+	var hasEpoch, hasOffset bool
+	for key := range p.fields() {
+		switch string(key) {
+		case "epoch":
+			end.Epoch = p.int32()
+			hasEpoch = true
+		case "offset":
+			end.Offset = p.int64()
+			hasOffset = true
+		default:
+			p.skip()
+		}
+	}
+	if !hasEpoch || !hasOffset {
+		return nil
+	}
+	return &end
 }

@@ -124,6 +124,9 @@ func (m *Machine) sendLeaderAndISR(b *broker, parts map[*partition]bool) {
 		s.Replicas, s.AddingReplicas, s.RemovingReplicas = p.replicas, p.adding, p.removing
 		s.IsNew, s.LeaderRecoveryState = parts[p], p.lead.RecoveryState
 		wire.SetInt32s(&s.UnknownTags, wire.EligibleTag, m.eligibility.Eligible(p.lead, m.epoch)...)
+		if end := p.lead.TransactionsEnd; end != nil {
+			end.SetIn(&s.UnknownTags)
+		}
 		if p.wantsReport(b.id) {
 			s.UnknownTags.Set(wire.ExtensionTag, nil)
 		}

@@ -47,6 +47,7 @@ func (m *Machine) updateRound(parts []*partition, c change, updated []*partition
 		if s = m.withEligible(p, s, m.minISR(p, s.Leader)); s.Leader != znode.NoLeader {
 			s.Unverified = nil
 			s.Lossless = nil
+			s.TransactionsEnd = nil
 		}
 		s = m.withFormerISR(p, s)
 		s = m.withAbsent(p, s)
