@@ -37,6 +37,7 @@ type Options struct {
 	// Protocol is the transaction protocol, 1 or 2 (KIP-890). With 0, the branches alternate.
 	Protocol int
 	NoQueue  bool // leaves out the share group
+	Sink     bool // adds the two-phase sink, which cannot move to another cluster
 
 	// Patience bounds each wait for the cluster; 2 minutes.
 	Patience time.Duration
@@ -53,6 +54,7 @@ const (
 	Teller   Job = "teller"
 	Notifier Job = "notifier"
 	Reviewer Job = "reviewer"
+	Sink     Job = "sink"
 	Checker  Job = "checker"
 )
 
@@ -61,19 +63,22 @@ type Topic string
 
 // The topics.
 const (
-	Transfers Topic = "transfers" // the input
-	Entries   Topic = "entries"   // the teller's output
-	Balances  Topic = "balances"  // the teller's state, compacted
-	Receipts  Topic = "receipts"  // the notifier's output
-	Reviews   Topic = "reviews"   // the reviewer's output
+	Transfers  Topic = "transfers"  // the input
+	Entries    Topic = "entries"    // the teller's output
+	Balances   Topic = "balances"   // the teller's state, compacted
+	Receipts   Topic = "receipts"   // the notifier's output
+	Reviews    Topic = "reviews"    // the reviewer's output
+	Statements Topic = "statements" // the sink's output
 )
-
-var topics = []Topic{Transfers, Entries, Balances, Receipts, Reviews}
 
 // Bank is the application, with its memory of all runs.
 type Bank struct {
 	o       Options
 	journal *journal
+
+	// These have an element for each branch, which belongs to its running sink or teller.
+	sinks          []sinkState
+	mayFenceItself []bool // an InitProducerId of the teller got no response, and may still be executed
 }
 
 // New returns a bank that has done nothing yet.
@@ -87,7 +92,12 @@ func New(o Options) *Bank {
 	if o.Logf == nil {
 		o.Logf = func(string, ...any) {}
 	}
-	return &Bank{o: o, journal: newJournal()}
+	return &Bank{
+		o:              o,
+		journal:        newJournal(),
+		sinks:          make([]sinkState, o.Partitions),
+		mayFenceItself: make([]bool, o.Partitions),
+	}
 }
 
 // Topic returns a topic's full name, such as bank-transfers.
@@ -114,6 +124,10 @@ func (b *Bank) Create(ctx context.Context, cluster Cluster) error {
 	defer cancel()
 	c := newClient(ctx, cluster, b.o.Name+"-setup", func(error) {})
 	defer c.close()
+	topics := []Topic{Transfers, Entries, Balances, Receipts, Reviews}
+	if b.o.Sink {
+		topics = append(topics, Statements)
+	}
 	for _, topic := range topics {
 		if err := c.retry(func() error { return b.createTopic(c, topic) }); err != nil {
 			return fmt.Errorf("creating %s: %w", b.Topic(topic), err)

@@ -8,8 +8,9 @@ import (
 
 // snapshot is what a cluster shows to read_committed.
 type snapshot struct {
-	branches []branch
-	entries  []entry // of all partitions
+	branches   []branch
+	entries    []entry         // of all partitions
+	statements []statementLine // of all partitions
 	// schemas has the text for each id that was looked up, or "" if the registry has none.
 	schemas map[int32]string
 }
@@ -30,6 +31,7 @@ func check(h history, s snapshot) Findings {
 	checkInput(&f, h, s)
 	checkTransactions(&f, h, s)
 	checkEntries(&f, s)
+	checkStatements(&f, h, s)
 	for i, b := range s.branches {
 		checkOffsets(&f, i, b)
 		checkBalances(&f, i, b)
@@ -120,6 +122,32 @@ func checkEntries(f *Findings, s snapshot) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(unexplained)) {
 		f.add(Orphaned, Teller, "transfer %d", id)
+	}
+}
+
+// checkStatements checks that the sinks' output is exactly what their checkpoints cover.
+func checkStatements(f *Findings, h history, s snapshot) {
+	seen := map[statementLine]bool{}
+	lines := map[int64]int{} // by transaction
+	for _, line := range s.statements {
+		if seen[line] {
+			f.add(Doubled, Sink, "line %d of transaction %d", line.Line, line.Transaction)
+			continue
+		}
+		seen[line] = true
+		lines[line.Transaction]++
+	}
+	for _, number := range h.checkpoints {
+		switch {
+		case lines[number] == 0:
+			f.add(Lost, Sink, "transaction %d", number)
+		case lines[number] < statementLines:
+			f.add(Torn, Sink, "transaction %d shows %d of its %d lines", number, lines[number], statementLines)
+		}
+		delete(lines, number)
+	}
+	for _, number := range slices.Sorted(maps.Keys(lines)) {
+		f.add(Uncommitted, Sink, "transaction %d is visible without a checkpoint", number)
 	}
 }
 

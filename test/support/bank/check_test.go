@@ -100,6 +100,20 @@ func TestTheCheckerFindsEachKindOfFault(t *testing.T) {
 		{"an unfinished transaction shows", func(h *history, _ *snapshot, _ *branch) {
 			delete(h.transactions, 12)
 		}, []string{of(Teller, Uncommitted)}},
+		{"a checkpoint is committed", func(h *history, s *snapshot, _ *branch) {
+			h.checkpoints = []int64{20}
+			s.statements = []statementLine{{20, 0}, {20, 2}, {20, 1}, {20, 3}}
+		}, nil},
+		{"a checkpoint is aborted", func(h *history, _ *snapshot, _ *branch) {
+			h.checkpoints = []int64{20}
+		}, []string{of(Sink, Lost)}},
+		{"a line of a statement takes the place of another", func(h *history, s *snapshot, _ *branch) {
+			h.checkpoints = []int64{20}
+			s.statements = []statementLine{{20, 0}, {20, 2}, {20, 1}, {20, 1}}
+		}, []string{of(Sink, Doubled), of(Sink, Torn)}},
+		{"a statement shows without a checkpoint", func(_ *history, s *snapshot, _ *branch) {
+			s.statements = []statementLine{{20, 0}}
+		}, []string{of(Sink, Uncommitted)}},
 		{"a balance is stale", func(_ *history, _ *snapshot, b *branch) {
 			b.balances = slices.Delete(b.balances, 2, 3)
 		}, []string{of(Teller, WrongState)}},

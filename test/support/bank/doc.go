@@ -21,6 +21,10 @@
 //   - The notifier is at-least-once. It writes a receipt, and then commits its offset.
 //   - The reviewer is a member of a share group. It writes a review, and then accepts the record.
 //
+// On request, each branch also has a two-phase sink that behaves like Flink's. It writes a statement,
+// takes a checkpoint, and then commits. It cannot write a checkpointed transaction again, and repeats
+// its commit at each restore. So an abort that the teller would make good loses the sink's records.
+//
 // The jobs retry, detect truncation and reset their offsets as the Java client does with
 // auto.offset.reset=earliest. They send plain requests, because a client library holds mutexes
 // while it waits, which stops the virtual time of testing/synctest.

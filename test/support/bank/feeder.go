@@ -45,7 +45,7 @@ func (f *feeder) step() (done bool, err error) {
 
 func (f *feeder) prepare() (err error) {
 	if f.producer == nil {
-		f.producer, err = f.client.newProducer(nil, 0)
+		f.producer, err = f.client.newProducer(nil, 0, transactionTimeout)
 		if err != nil {
 			return err
 		}

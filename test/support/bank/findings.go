@@ -27,11 +27,15 @@ const (
 	WrongState Kind = "wrong state"
 	// WrongSchema is a transfer whose schema id leads to another schema, or to none.
 	WrongSchema Kind = "wrong schema"
-	// Lost is an acknowledged transfer or commit that is wholly gone. A restore or a failover may
-	// lose the newest, and still leave the application consistent.
+	// Lost is an acknowledged transfer, commit or checkpoint that is wholly gone. A restore or a
+	// failover may lose the newest, and still leave the application consistent.
 	Lost Kind = "lost after its acknowledgement"
 	// Stalled is a job that does not get on, or a cluster that the checker cannot read.
 	Stalled Kind = "stalled"
+	// Fenced is a transactional producer whose id, epoch or transaction the cluster has ended.
+	Fenced Kind = "fenced"
+	// OutOfSequence is a transactional batch whose predecessor its partition has forgotten.
+	OutOfSequence Kind = "out of sequence"
 )
 
 // Finding is one kind of fault in one job.
@@ -57,6 +61,21 @@ func (fs Findings) Without(tolerated ...Kind) Findings {
 // Only returns the findings of these kinds.
 func (fs Findings) Only(kinds ...Kind) Findings {
 	return slices.DeleteFunc(slices.Clone(fs), func(f Finding) bool { return !slices.Contains(kinds, f.Kind) })
+}
+
+// Of returns the findings of these jobs.
+func (fs Findings) Of(jobs ...Job) Findings {
+	return slices.DeleteFunc(slices.Clone(fs), func(f Finding) bool { return !slices.Contains(jobs, f.Job) })
+}
+
+// DespitePlainLoss returns the findings that the loss of records outside transactions cannot explain.
+func (fs Findings) DespitePlainLoss() Findings {
+	return slices.Concat(
+		fs.Of(Sink, Checker),
+		// The teller may have booked a transfer that was then lost, and perhaps retried by the feeder.
+		fs.Of(Teller).Without(Orphaned, WrongState, Doubled),
+		fs.Of(Feeder, Notifier, Reviewer).Only(Stalled),
+	)
 }
 
 // Err returns an error with a line for each finding, or nil if there is none.

@@ -2,6 +2,7 @@ package bank
 
 import (
 	"maps"
+	"slices"
 	"sync"
 )
 
@@ -25,6 +26,7 @@ type transaction struct {
 type history struct {
 	acknowledged map[int64]bool        // by the id of a transfer
 	transactions map[int64]transaction // by number
+	checkpoints  []int64               // the numbers of the transactions that the sinks must commit
 }
 
 // journal is the history while the jobs add to it.
@@ -32,7 +34,8 @@ type journal struct {
 	mu struct {
 		sync.Mutex
 		history
-		last int64
+		last       int64
+		rejections Findings
 	}
 }
 
@@ -64,10 +67,20 @@ func (j *journal) record(number int64, t transaction) {
 	j.mu.transactions[number] = t
 }
 
+func (j *journal) noteCheckpoint(number int64) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.mu.checkpoints = append(j.mu.checkpoints, number)
+}
+
 func (j *journal) copy() history {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return history{acknowledged: maps.Clone(j.mu.acknowledged), transactions: maps.Clone(j.mu.transactions)}
+	return history{
+		acknowledged: maps.Clone(j.mu.acknowledged),
+		transactions: maps.Clone(j.mu.transactions),
+		checkpoints:  slices.Clone(j.mu.checkpoints),
+	}
 }
 
 // Acknowledged returns how many transfers and commits were acknowledged in all runs.

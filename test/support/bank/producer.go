@@ -23,10 +23,10 @@ type producer struct {
 	sequences map[wire.TopicPartition]int32
 }
 
-func (c *client) newProducer(transactionalID *string, protocol int) (*producer, error) {
+func (c *client) newProducer(transactionalID *string, protocol int, timeout time.Duration) (*producer, error) {
 	request := &kmsg.InitProducerIDRequest{
 		Version: 4, TransactionalID: transactionalID, ProducerID: -1, ProducerEpoch: -1,
-		TransactionTimeoutMillis: int32(transactionTimeout.Milliseconds()),
+		TransactionTimeoutMillis: int32(timeout.Milliseconds()),
 	}
 	var response *kmsg.InitProducerIDResponse
 	var err error

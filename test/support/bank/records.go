@@ -89,12 +89,23 @@ type note struct {
 	Transfer int64
 }
 
-func encodeJSON[T entry | balance | note](key int64, v T) message {
+// statementLine is one record of a sink's transaction.
+type statementLine struct {
+	Transaction int64
+	Line        int
+}
+
+// jsonRecord is the value of any record but a transfer.
+type jsonRecord interface {
+	entry | balance | note | statementLine
+}
+
+func encodeJSON[T jsonRecord](key int64, v T) message {
 	value, _ := json.Marshal(v) // numbers and booleans cannot fail
 	return message{key: strconv.AppendInt(nil, key, 10), value: value}
 }
 
-func decodeJSON[T entry | balance | note](messages []message) ([]T, error) {
+func decodeJSON[T jsonRecord](messages []message) ([]T, error) {
 	values := make([]T, len(messages))
 	for i, m := range messages {
 		if err := json.Unmarshal(m.value, &values[i]); err != nil {

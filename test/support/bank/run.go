@@ -25,7 +25,7 @@ type Run struct {
 	paused    atomic.Bool
 	finishing atomic.Bool
 	ends      atomic.Pointer[[]int64]       // of each branch's input, once the feeder is done
-	hold      atomic.Pointer[chan struct{}] // closed to release the tellers
+	hold      atomic.Pointer[chan struct{}] // closed to release the tellers and sinks
 
 	mu struct {
 		sync.Mutex
@@ -62,6 +62,9 @@ func (b *Bank) Start(ctx context.Context, cluster Cluster) *Run {
 		for _, job := range b.readers() {
 			r.start(ctx, job, branch)
 		}
+		if b.o.Sink {
+			r.start(ctx, Sink, branch)
+		}
 	}
 	return r
 }
@@ -81,6 +84,8 @@ func (r *Run) start(ctx context.Context, job Job, branch int) {
 		step = (&feeder{worker: w}).step
 	case Teller:
 		step = (&teller{worker: w}).step
+	case Sink:
+		step = (&sink{worker: w, state: &r.bank.sinks[branch]}).step
 	case Notifier:
 		step = (&notifier{worker: w}).step
 	case Reviewer:
@@ -105,6 +110,26 @@ func (w *worker) repeat(step func() (done bool, err error)) {
 		default:
 			backoff = firstBackoff
 		}
+	}
+}
+
+func (w *worker) protocol() int {
+	if w.bank.o.Protocol != 0 {
+		return w.bank.o.Protocol
+	}
+	return 1 + w.branch%2
+}
+
+// keepOpen waits with the transaction open, so that a fault often meets one.
+func (w *worker) keepOpen() {
+	wait(w.client.ctx, w.bank.o.Interval/4)
+	if release := w.run.hold.Load(); release != nil {
+		w.update(func(s *status) { s.holding = true })
+		select {
+		case <-*release:
+		case <-w.client.ctx.Done():
+		}
+		w.update(func(s *status) { s.holding = false })
 	}
 }
 
@@ -176,11 +201,14 @@ func (r *Run) Await(n int) error {
 	return r.await(func(i int, s status) bool { return s.rounds >= before[i].rounds+n }).Err()
 }
 
-// Hold waits until each teller has written the records and the offset of a transaction, which it
-// then keeps open until Release, Finish or Stop. The other jobs go on.
+// Hold waits until each teller has written the records and the offset of a transaction, and each sink
+// has taken a checkpoint. They keep these transactions open until Release, Finish or Stop. The other jobs go on.
 func (r *Run) Hold() error {
 	r.hold.CompareAndSwap(nil, new(make(chan struct{})))
-	return r.await(func(_ int, s status) bool { return s.job != Teller || s.holding }).Err()
+	return r.await(func(_ int, s status) bool {
+		transactional := s.job == Teller || s.job == Sink
+		return !transactional || s.holding
+	}).Err()
 }
 
 // Release ends a Hold.

@@ -52,6 +52,13 @@ func (b *Bank) read(c *client) (snapshot, error) {
 			return s, err
 		}
 		s.entries = slices.Concat(s.entries, entries)
+		if b.o.Sink {
+			lines, err := readJSON[statementLine](c, b.partition(Statements, i))
+			if err != nil {
+				return s, err
+			}
+			s.statements = slices.Concat(s.statements, lines)
+		}
 		if err := readSchemas(c, br.transfers, s.schemas); err != nil {
 			return s, err
 		}
@@ -98,7 +105,7 @@ func (b *Bank) offsetOf(c *client, job Job, input wire.TopicPartition) (int64, e
 	return at.offset, err
 }
 
-func readJSON[T entry | balance | note](c *client, tp wire.TopicPartition) ([]T, error) {
+func readJSON[T jsonRecord](c *client, tp wire.TopicPartition) ([]T, error) {
 	messages, _, err := c.newConsumer(tp, nowhere).readAll()
 	if err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package bank
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"barnabas/internal/protocol/wire"
 )
@@ -28,16 +29,13 @@ type batch struct {
 	messages []message
 }
 
-func (t *teller) protocol() int {
-	if t.bank.o.Protocol != 0 {
-		return t.bank.o.Protocol
-	}
-	return 1 + t.branch%2
-}
-
 // begin ends what the transactional id has left open, and takes up the committed offset and state.
 func (t *teller) begin() error {
-	producer, err := t.client.newProducer(&t.client.name, t.protocol())
+	strays := t.client.strays
+	producer, err := t.client.newProducer(&t.client.name, t.protocol(), transactionTimeout)
+	if t.client.strays != strays {
+		t.bank.mayFenceItself[t.branch] = true
+	}
 	if err != nil {
 		return err
 	}
@@ -73,7 +71,12 @@ func (t *teller) step() (done bool, err error) {
 			return false, err
 		}
 	}
+	began := time.Now()
 	if err := t.process(); err != nil {
+		fencingIsFair := t.bank.mayFenceItself[t.branch] || time.Since(began) >= transactionTimeout
+		if rejectionOf(err) != Fenced || !fencingIsFair {
+			t.bank.journal.noteRejection(Teller, err)
+		}
 		t.producer = nil
 		return false, err
 	}
@@ -166,19 +169,6 @@ func (t *teller) write(batches []batch) error {
 		return err
 	}
 	return t.offsetSource.confirm(t.client, t.client.coordinators[ofGroup(group)])
-}
-
-// keepOpen waits with the transaction open, so that a fault often meets one.
-func (t *teller) keepOpen() {
-	wait(t.client.ctx, t.bank.o.Interval/4)
-	if release := t.run.hold.Load(); release != nil {
-		t.update(func(s *status) { s.holding = true })
-		select {
-		case <-*release:
-		case <-t.client.ctx.Done():
-		}
-		t.update(func(s *status) { s.holding = false })
-	}
 }
 
 func (t *teller) end(number int64, entries int, commit bool) error {
