@@ -36,6 +36,7 @@ func simulateBackup(seed uint64, allowed []fault, h *history, totals *totals) {
 	store := &backups{memory.New(), map[string]string{
 		"backup.max.lag.ms":   pick(rng, "3000", "9000"),
 		"backup.retention.ms": pick(rng, "4000", "4000", "20000", "3600000"),
+		flushTransactions:     fmt.Sprint(seed/2%2 == 1),
 	}}
 	h.add("setup", "seed %d: a backup with %v", seed, store.properties)
 	b := bank.New(bank.Options{

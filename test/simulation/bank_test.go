@@ -30,11 +30,16 @@ var bankFaults = []string{
 	"session-expiry", "lost-response", "stale-reads",
 }
 
+// bankMode is what the brokers of a seed fsync, and how they go down.
+type bankMode struct {
+	fsync             bool // every topic
+	fsyncTransactions bool
+	fsyncInput        bool // the transfers
+	faults            []string
+}
+
 // bankModes take turns, so that three seeds in a row have each of them.
-var bankModes = []struct {
-	fsync  bool
-	faults []string
-}{
+var bankModes = []bankMode{
 	{fsync: true, faults: []string{"power-loss", "cluster-power-loss"}},
 	{fsync: false, faults: []string{"power-loss"}},
 	{fsync: false, faults: []string{"cluster-power-loss"}},
@@ -42,10 +47,13 @@ var bankModes = []struct {
 
 // TestBank runs the application of package bank through power losses and other faults.
 func TestBank(t *testing.T) {
+	modes := slices.Concat(bankModes, transactionModes)
 	s := readSettings(t)
-	s.simulate = simulateBank
+	s.simulate = func(seed uint64, allowed []fault, h *history, totals *totals) {
+		simulateBank(seed, modes[seed%uint64(len(modes))], allowed, h, totals)
+	}
 	if s.limit == 0 && os.Getenv("BARNABAS_SIMULATION_SEEDS") == "" {
-		s.seeds = len(bankModes)
+		s.seeds = len(modes)
 	}
 	if os.Getenv("BARNABAS_SIMULATION_FAULTS") == "" {
 		s.faults = faultsNamed(bankFaults)
@@ -54,13 +62,12 @@ func TestBank(t *testing.T) {
 }
 
 func faultsNamed(names []string) []fault {
-	return slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return !slices.Contains(names, f.name) })
+	return slices.DeleteFunc(slices.Concat(faults, reboots), func(f fault) bool { return !slices.Contains(names, f.name) })
 }
 
-func simulateBank(seed uint64, allowed []fault, h *history, totals *totals) {
+func simulateBank(seed uint64, mode bankMode, allowed []fault, h *history, totals *totals) {
 	ctx, cancel := context.WithCancel(context.Background())
 	rng := newRandom(seed)
-	mode := bankModes[seed%uint64(len(bankModes))]
 	h.start = time.Now()
 	w := &world{
 		ctx: ctx, history: h, totals: totals, ledger: newLedger(),
@@ -75,20 +82,25 @@ func simulateBank(seed uint64, allowed []fault, h *history, totals *totals) {
 		w.faults = append(w.faults, pick(rng, allowed...))
 	}
 	w.zk = startEnsemble(w)
-	cluster := w.startBankBrokers(rng.fork(), mode.fsync)
+	cluster := w.startBankBrokers(rng.fork(), mode)
 
 	c := w.newClient(ctx, "check", rng.fork())
 	defer c.close()
 	cluster.Dial = c.net.Dial
+	protocol := rng.IntN(3)
+	featureOn := seed/4%2 == 1
+	if mode.fsyncTransactions && !featureOn {
+		protocol = 1 // as clients choose it
+	}
 	b := bank.New(bank.Options{
-		Protocol: rng.IntN(3), Rate: 4, Interval: time.Second, Patience: 2 * recoveryTimeout,
+		Protocol: protocol, Rate: 4, Interval: time.Second, Patience: 2 * recoveryTimeout, Sink: true,
 		Logf: func(format string, args ...any) { h.detail("bank", "%s", fmt.Sprintf(format, args...)) },
 	})
 	if !c.eventually(c.healthy) || !c.eventually(func() error { return b.Create(ctx, cluster) }) {
 		return
 	}
 	// Coordinators record that a commit had an epoch of its own only once the feature is on.
-	if seed/4%2 == 1 && !c.eventually(c.enableTransactionsV2) {
+	if featureOn && !c.eventually(c.enableTransactionsV2) {
 		return
 	}
 	run := b.Start(ctx, cluster)
@@ -110,22 +122,34 @@ func simulateBank(seed uint64, allowed []fault, h *history, totals *totals) {
 	}
 	actors.Wait()
 	w.heal()
-	if c.eventually(c.healthy) {
+	// A job whose position is beyond the input's lost tail would think itself done, so each first gets on.
+	if c.eventually(c.healthy) && c.eventually(func() error { return run.Await(1) }) {
 		findings := run.Finish()
-		c.judgeBank(findings, w.reportsLoss(mode.fsync))
+		rejections := b.Rejections()
+		if protocol != 1 && !featureOn {
+			// Without that record, a new coordinator takes a repeated EndTxn for that of a fenced producer.
+			rejections = rejections.Without(bank.Fenced)
+		}
+		c.judgeTransactions(mode, findings, rejections)
 	}
 	transfers, transactions := b.Acknowledged()
 	totals.records.Add(int64(transfers))
 	totals.transactions.Add(int64(transactions))
 }
 
-func (w *world) startBankBrokers(rng *random, fsync bool) bank.Cluster {
+func (w *world) startBankBrokers(rng *random, mode bankMode) bank.Cluster {
 	chosen := map[string]string{
 		"replica.lag.time.max.ms":              pick(rng, "4000", "10000"),
 		"auto.leader.rebalance.enable":         pick(rng, "true", "false"),
 		"transaction.state.log.num.partitions": pick(rng, "1", "2"),
 	}
-	if fsync {
+	if mode.fsyncTransactions {
+		chosen[flushTransactions] = "true"
+	}
+	if mode.fsyncInput {
+		chosen["log.flush.visible.topics"] = ".*-" + string(bank.Transfers)
+	}
+	if mode.fsync {
 		chosen["log.flush.visible.topics"] = ".*"
 	}
 	w.chooseReplication(rng, chosen)
@@ -222,5 +246,6 @@ func (w *world) reportsLoss(fsync bool) bool {
 		}
 	}
 	w.mu.Unlock()
-	return !fsync && cachesLost > 1 && len(w.tree.children(znode.Losses)) > 0
+	reports := len(w.tree.children(znode.Losses)) + len(w.tree.children(znode.PlainLosses))
+	return !fsync && cachesLost > 1 && reports > 0
 }

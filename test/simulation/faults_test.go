@@ -279,6 +279,7 @@ func fillDisk(m *machine, rng *random, d time.Duration) {
 
 func ioError(m *machine, rng *random, _ time.Duration) {
 	m.setTrap(rng, &trap{reads: rng.chance(0.5), spring: func(op vfs.Op, name string) {
+		m.ioFailed.Store(true)
 		m.w.history.add("fault", "I/O error on %s: %s %s", m.name, op, name)
 	}})
 }

@@ -18,7 +18,9 @@ var (
 // or compaction has removed them.
 func (l *ledger) owedLocked(p partitionID) []placement {
 	a := l.accountLocked(p)
-	owed := slices.DeleteFunc(slices.Collect(maps.Keys(a.promised)), func(at placement) bool { return at.id == 0 || a.excused(at) })
+	owed := slices.DeleteFunc(slices.Collect(maps.Keys(a.promised)), func(at placement) bool {
+		return at.id == 0 || a.excused(at) && !l.isDurable(l.messages[at.id-1].txn)
+	})
 	slices.SortFunc(owed, func(a, b placement) int { return cmp.Compare(a.offset, b.offset) })
 	return owed
 }
@@ -68,8 +70,10 @@ func (a audit) atomic(tp wire.TopicPartition) bool {
 func (a audit) checkView(v view) {
 	a.checkOrder(v)
 	a.checkDurability(v)
-	if a.atomic(v.TopicPartition) {
+	if a.atomic(v.TopicPartition) || a.durableTransactions {
 		a.checkVisibility(v)
+	}
+	if a.atomic(v.TopicPartition) {
 		a.checkTombstones(v)
 	}
 }
@@ -186,7 +190,8 @@ func (a audit) checkAgreement(leader, replica view) {
 // checkOffset checks that a group's offset is not older than an acknowledged one.
 func (a audit) checkOffset(of groupPartition, value int64) {
 	commits := a.commits[of]
-	if a.damaged(offsetsPartition) || commits[0].txn != nil && !a.atomic(offsetsPartition) {
+	mayBeLost := a.damaged(offsetsPartition) || commits[0].txn != nil && !a.atomic(offsetsPartition)
+	if mayBeLost && !a.isDurable(commits[0].txn) {
 		return
 	}
 	if value >= int64(len(commits)) || value >= 0 && commits[value].txn != nil && commits[value].txn.outcome == aborted {

@@ -102,6 +102,9 @@ type groupPartition struct {
 // ledger records what clients sent and were told, and what faults destroyed.
 // Transactions and offset commits belong to their clients until those have ended.
 type ledger struct {
+	// durableTransactions says that no fault of the seed excuses harm to a transaction. It is set before the brokers start.
+	durableTransactions bool
+
 	mu       sync.Mutex
 	messages []*message // by id-1
 	accounts map[partitionID]*account

@@ -11,13 +11,16 @@ import (
 	"barnabas/internal/zk/znode"
 )
 
-// After a possible loss the cluster aborts each open transaction that it cannot prove committed
-// (docs/internals/rejoining.md). It cannot know whether any record is gone, so it also does that
+// Unless transactions were fsynced, a possible loss aborts each open one that is not provably committed
+// (docs/internals/rejoining.md). The cluster cannot know whether any record is gone, so it also does that
 // when none is. This file finds the records to which that may happen: they are "in doubt".
 
 // lossReported handles a new child of znode.Losses. A partition's loss concerns the transactions
 // that are open in it, and a coordinator's loss concerns those of every partition.
 func (w *world) lossReported(data []byte) {
+	if w.ledger.durableTransactions {
+		return
+	}
 	losses, err := znode.DecodeLosses(data)
 	w.must(err)
 	lost := map[wire.TopicPartition]bool{}

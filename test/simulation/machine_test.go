@@ -34,6 +34,8 @@ type machine struct {
 	// volumeFailed is set once an I/O error has taken a log directory offline. The kernel may drop
 	// pages then, so the broker must treat it as a power loss.
 	volumeFailed atomic.Bool
+	// ioFailed is set by any I/O error. One may have kept a broker from recording what it fsyncs, or its session.
+	ioFailed atomic.Bool
 
 	// Guarded by world.mu.
 	disk        *vfs.Mem

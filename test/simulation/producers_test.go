@@ -100,6 +100,9 @@ func (c *client) handle(broker int32, a *produceAttempt, r *kmsg.ProduceResponse
 	if r != nil {
 		code = wire.Code(r.Topics[0].Partitions[0].ErrorCode)
 	}
+	if code == wire.OutOfOrderSequenceNumber && c.w.ledger.isDurable(a.messages[0].txn) {
+		c.w.history.violate(ordering, "broker %d rejects the transactional messages %d-%d to %v: %v", broker, first, last, a.to, code)
+	}
 	if code != wire.None {
 		c.w.history.detail(c.name, "messages %d-%d to %v on broker %d: %v", first, last, a.to, broker, code)
 		return code

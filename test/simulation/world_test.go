@@ -68,6 +68,8 @@ type world struct {
 	changes  chan struct{}                 // signals a change in ZooKeeper, if somebody waits
 	alarm    atomic.Pointer[chan struct{}] // closed and replaced to wake idle clients
 
+	flushTransactions bool // log.flush.transactions on every broker
+
 	impairments impairments
 	assignments sync.Map // the latest znode.Assignment of each scratchTopic, by its id as text
 
@@ -94,6 +96,8 @@ func simulate(seed uint64, allowed []fault, h *history, totals *totals) {
 		w.faults, names = append(w.faults, f), append(names, f.name)
 	}
 	h.add("setup", "seed %d: latency up to %v, faults %v", seed, w.net.latency, names)
+	w.flushTransactions = seed%3 == 1
+	w.ledger.durableTransactions = w.flushTransactions && w.keepsFsyncedData()
 	w.zk = startEnsemble(w)
 	w.startBrokers(rng.fork())
 
@@ -127,6 +131,9 @@ func (w *world) startBrokers(rng *random) {
 		"auto.leader.rebalance.enable":  pick(rng, "true", "false"),
 		"log.flush.interval.ms":         pick(rng, "1000", "10000", "3600000"),
 		"log.roll.ms":                   pick(rng, "5000", "3600000"),
+	}
+	if w.flushTransactions {
+		chosen[flushTransactions] = "true"
 	}
 	if w.corruptsRecords() {
 		chosen["log.scrub.interval.ms"] = fmt.Sprint((scrubInterval / 2).Milliseconds())
