@@ -15,7 +15,10 @@ import (
 
 func TestMain(m *testing.M) { real.Main(m) }
 
-const diskMegabytes = 512
+const (
+	diskMegabytes        = 512
+	unsyncedTransactions = "log.flush.transactions=false"
+)
 
 func rounds() int {
 	if load.Soak() {
@@ -72,7 +75,7 @@ func TestWithFsyncTheApplicationIsExactThroughAnyPowerLoss(t *testing.T) {
 }
 
 func TestWithoutFsyncOnlyAPowerLossOfAllNodesLosesAnything(t *testing.T) {
-	c := threeNodes(t)
+	c := threeNodes(t, unsyncedTransactions)
 	b := bank.New(bank.Options{})
 	run := c.StartBank(b)
 	fixture.Check(t, run.Await(2))
@@ -105,7 +108,7 @@ func TestWithoutFsyncOnlyAPowerLossOfAllNodesLosesAnything(t *testing.T) {
 func TestATransactionThatItsCoordinatorForgotIsAborted(t *testing.T) {
 	for _, protocol := range []int{1, 2} {
 		t.Run(fmt.Sprint("protocol ", protocol), func(t *testing.T) {
-			c := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes))
+			c := fixture.Start(t, 1, fixture.OnDisks(diskMegabytes), fixture.With(unsyncedTransactions))
 			b := bank.New(bank.Options{Replicas: 1, Protocol: protocol, NoQueue: true})
 			run := c.StartBank(b)
 			fixture.Check(t, run.Await(1))

@@ -22,6 +22,9 @@ import (
 // shortSessions shortens the wait of a rebooted node for its old session.
 var shortSessions = fixture.With("zookeeper.session.timeout.ms=6000", real.PatientPeers)
 
+// unsyncedTransactions lets a power loss take markers and the coordinator's records.
+var unsyncedTransactions = fixture.With("log.flush.transactions=false")
+
 func numbered(prefix string, n int) (pairs []string) {
 	for i := range n {
 		pairs = append(pairs, fmt.Sprintf("%s=%d", prefix, i))
@@ -170,7 +173,7 @@ func committedKeys(c *fixture.Cluster, topic string) (keys []string) {
 
 func TestTransactionsThatTheirCoordinatorForgotAreAborted(t *testing.T) {
 	t.Parallel()
-	c := fixture.Start(t, 1, fixture.OnDisks(64), fixture.With("transaction.state.log.num.partitions=1"))
+	c := fixture.Start(t, 1, fixture.OnDisks(64), unsyncedTransactions, fixture.With("transaction.state.log.num.partitions=1"))
 	node := c.Node(1)
 	producers := map[string]*transactor{}
 	for topic, protocol := range map[string]int{"v1": 1, "v2": 2} {
@@ -259,7 +262,7 @@ func placeTransactions(c *fixture.Cluster, topics ...string) {
 
 func TestLostMarkersAreWrittenAgainOnceTheCoordinatorResponds(t *testing.T) {
 	t.Parallel()
-	c := fixture.Start(t, 3, fixture.OnDisks(128), shortSessions)
+	c := fixture.Start(t, 3, fixture.OnDisks(128), shortSessions, unsyncedTransactions)
 	placeTransactions(c, "aborted", "v1", "v2")
 	loseMarkers(t, c, map[*transactor]kgo.TransactionEndTry{
 		newTransactor(t, c, "aborted", 1): kgo.TryAbort,
@@ -308,6 +311,7 @@ func TestALossDuringARollingUpgradeIsReconciledWhenItEnds(t *testing.T) {
 	t.Parallel()
 	c := fixture.New(t, 3, fixture.OnDisks(128), shortSessions, fixture.OfRelease(real.FourthRelease))
 	c.Node(1).Binary = ""
+	unsyncedTransactions(t, c.Node(1))
 	c.Start(c.Nodes...)
 	placeTransactions(c, "t")
 	loseMarkers(t, c, map[*transactor]kgo.TransactionEndTry{newTransactor(t, c, "t", 2): kgo.TryCommit})

@@ -17,6 +17,9 @@ import (
 // shortSessions shortens the wait of a rebooted node for its old session.
 const shortSessions = "zookeeper.session.timeout.ms=6000"
 
+// unsyncedTransactions lets a power loss take markers and the coordinator's records.
+var unsyncedTransactions = fixture.With("log.flush.transactions=false")
+
 func sizeOf(t *testing.T, path string) int64 { return int64(len(read(t, path))) }
 
 // begin opens a transaction with one record. The topic is also its transactional id.
@@ -73,7 +76,8 @@ func TestEachProblemOfAPowerLossShowsEverywhereAndClears(t *testing.T) {
 
 func TestATransactionThatItsCoordinatorForgotShowsEverywhereAndClears(t *testing.T) {
 	t.Parallel()
-	o := observe(t, 1, fixture.OnDisks(64), fixture.With(roomyDisk, shortSessions, "transaction.state.log.num.partitions=1"))
+	o := observe(t, 1, fixture.OnDisks(64), unsyncedTransactions,
+		fixture.With(roomyDisk, shortSessions, "transaction.state.log.num.partitions=1"))
 	n := o.Node(1)
 	o.run([]problemCase{{
 		codes: []string{"transaction-aborted"}, state: "healthy",

@@ -18,7 +18,7 @@ import (
 
 func TestAnUnreconciledTransactionShowsEverywhereAndClears(t *testing.T) {
 	t.Parallel()
-	o := observe(t, 3, fixture.OnDisks(128), fixture.With(roomyDisk, real.PatientPeers, shortSessions))
+	o := observe(t, 3, fixture.OnDisks(128), unsyncedTransactions, fixture.With(roomyDisk, real.PatientPeers, shortSessions))
 	leader := o.Node(1)
 	o.run([]problemCase{{
 		codes: []string{"producer-unreconciled"}, state: "unavailable", after: "unavailable",

@@ -1,0 +1,104 @@
+//go:build interop
+
+package power
+
+import (
+	"fmt"
+	"testing"
+
+	"barnabas/test/support/bank"
+	"barnabas/test/support/fixture"
+	"barnabas/test/support/load"
+	"barnabas/test/support/real"
+)
+
+// A directory's record that it fsyncs transactions must not outlive a run that does not.
+func TestUpgradeRollbackPowerLossAndUpgrade(t *testing.T) {
+	for name, rollBack := range map[string]fixture.Option{
+		"0.5.0":        fixture.OfRelease(real.FifthRelease),
+		"property off": fixture.With(unsyncedTransactions),
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := fixture.New(t, 1, fixture.OnDisks(diskMegabytes), fixture.With("transaction.state.log.num.partitions=1"))
+			node := c.Node(1)
+			defaults := node.Properties
+			startOld := func() {
+				rollBack(t, node)
+				c.Start(node)
+			}
+			startNew := func() {
+				node.Binary = ""
+				node.Properties = defaults
+				c.Start(node)
+			}
+
+			// The upgrade fsyncs the transaction that it inherits, so the first power loss spares it.
+			// The rollback finds that possible loss, and must not abort for it either.
+			startOld()
+			inherited := newScript(t, c, 1, commit, leaveOpen)
+			inherited.run()
+			node.Kill()
+			startNew()
+			c.LosePower(node)
+			startNew()
+			node.Stop()
+			startOld()
+			inherited.resume()
+
+			c.Run("topics create --topic orders --config flush.messages=1")
+			forgotten := c.Transactor("orders", 1)
+			node.Disk.Sync()
+			dropTail := markTail(t, node, "__transaction_state")
+			fixture.Check(t, forgotten.Write("orders", 1, "forgotten"))
+			c.LosePower(node)
+			dropTail()
+			startNew()
+			// If this loss were spared too, the next commit would cover the forgotten record.
+			next := c.Transactor("orders", 1)
+			fixture.Check(t, next.Write("orders", 1, "next"))
+			fixture.Check(t, next.End(true))
+			fixture.Equal(t, committedKeys(c, "orders", 0), "next")
+			c.Await("status", "__transaction_state-0 may have lost")
+
+			later := newScript(t, c, 2, commit, leaveOpen)
+			later.run()
+			c.LosePower(node)
+			startNew()
+			later.resume()
+		})
+	}
+}
+
+func TestAMixedClusterKeepsThePromisesOfTheEarlierRelease(t *testing.T) {
+	counts := []int{1}
+	if load.Soak() {
+		counts = append(counts, 2)
+	}
+	for _, upgraded := range counts {
+		t.Run(fmt.Sprint(upgraded, " upgraded"), func(t *testing.T) {
+			c := fixture.New(t, 3, fixture.OnDisks(diskMegabytes), fixture.OfRelease(real.FifthRelease),
+				fixture.With("min.insync.replicas=2"))
+			for _, n := range c.Nodes[:upgraded] {
+				n.Binary = ""
+			}
+			c.Start(c.Nodes...)
+			b := bank.New(bank.Options{Sink: true, NoQueue: true})
+			run := c.StartBank(b)
+			fixture.Check(t, run.Await(2))
+			for _, n := range []*fixture.Node{c.Node(1), c.Node(3)} {
+				fixture.Check(t, run.Hold())
+				outage(t, c, run, n)
+			}
+			fixture.Check(t, run.Finish().Err())
+			fixture.Check(t, b.Rejections().Err())
+
+			fsyncEntriesAlone(c, b)
+			run = c.StartBank(b)
+			fixture.Check(t, run.Await(2))
+			fixture.Check(t, run.Hold())
+			outage(t, c, run, c.Nodes...)
+			survives(t, run.Finish())
+			c.Await("status", b.Topic(bank.Transfers)+" may have lost acknowledged records")
+		})
+	}
+}
