@@ -24,7 +24,7 @@ type worker struct {
 	rest string // host:port
 }
 
-func startWorker(t *testing.T, classPath, bootstrap string) *worker {
+func startWorker(t *testing.T, classPath, bootstrap string, overrides ...string) *worker {
 	t.Helper()
 	dir, port := t.TempDir(), real.FreePort(t)
 	w := &worker{rest: "127.0.0.1:" + port}
@@ -36,6 +36,7 @@ func startWorker(t *testing.T, classPath, bootstrap string) *worker {
 		"key.converter=org.apache.kafka.connect.storage.StringConverter", "value.converter=org.apache.kafka.connect.storage.StringConverter",
 		"session.timeout.ms=6000", "heartbeat.interval.ms=500", "scheduled.rebalance.max.delay.ms=1000",
 	}
+	properties = append(properties, overrides...)
 	file := filepath.Join(dir, "worker.properties")
 	if err := os.WriteFile(file, []byte(strings.Join(properties, "\n")+"\n"), 0o644); err != nil {
 		t.Fatal(err)

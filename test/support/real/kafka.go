@@ -123,8 +123,12 @@ func Kafka(t testing.TB, version string, id int, zookeeper string, properties ..
 // script, and the compiler that a server runs with: for measuring.
 func KafkaFullSize(t testing.TB, version string, id int, zookeeper string, properties ...string) *KafkaBroker {
 	t.Helper()
-	return kafka(t, []string{"-Xmx1G", "-Xms1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
-		"-XX:+ExplicitGCInvokesConcurrent"}, version, id, zookeeper, properties...)
+	return kafka(t, fullSizeJVM, version, id, zookeeper, properties...)
+}
+
+var fullSizeJVM = []string{
+	"-Xmx1G", "-Xms1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
+	"-XX:+ExplicitGCInvokesConcurrent",
 }
 
 // ShortSession are the properties that a Kafka broker with a short session needs on a busy machine. By
@@ -194,6 +198,13 @@ func Streams44(t testing.TB) string {
 	t.Helper()
 	need(t, "Kafka Streams 4.4", filepath.Join(Cache(), "streams-4.4", ".complete"))
 	return filepath.Join(Cache(), "streams-4.4", "*")
+}
+
+// Flink returns the class path of Apache Flink with its Kafka connector.
+func Flink(t testing.TB) string {
+	t.Helper()
+	need(t, "Apache Flink", filepath.Join(Cache(), "flink", ".complete"))
+	return filepath.Join(Cache(), "flink", "*")
 }
 
 // Avro returns the class path of Java Avro.
