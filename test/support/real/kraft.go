@@ -14,10 +14,21 @@ const kraftVersion = "4.4.0"
 // it responds. Properties are as for Kafka.
 func KRaft(t testing.TB, properties ...string) *KafkaBroker {
 	t.Helper()
+	return kraft(t, quickJVM(kraftVersion, "512m"), properties)
+}
+
+// KRaftFullSize is KRaft with the JVM of KafkaFullSize.
+func KRaftFullSize(t testing.TB, properties ...string) *KafkaBroker {
+	t.Helper()
+	return kraft(t, fullSizeJVM, properties)
+}
+
+func kraft(t testing.TB, jvm, properties []string) *KafkaBroker {
+	t.Helper()
 	dir, controller := t.TempDir(), "127.0.0.1:"+FreePort(t)
 	b := &KafkaBroker{
 		Addr: "127.0.0.1:" + FreePort(t), Dir: filepath.Join(dir, "data"), version: kraftVersion, name: "kafka-" + kraftVersion,
-		jvm: quickJVM(kraftVersion, "512m"), file: filepath.Join(dir, "server.properties"),
+		jvm: jvm, file: filepath.Join(dir, "server.properties"),
 	}
 	properties, b.ready = withAddr(b.Addr, properties)
 	lines := append([]string{"node.id=1", "process.roles=broker,controller", "controller.quorum.voters=1@" + controller,
