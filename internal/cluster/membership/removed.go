@@ -210,13 +210,15 @@ type lostPartition struct {
 // readPossibleLosses returns the partitions with a loss that no operator has acknowledged. It reads
 // ZooKeeper, because the ledger may be older than the barrier.
 func (m *Member) readPossibleLosses(ctx context.Context) (map[lostPartition]bool, error) {
-	names, err := m.children(ctx, znode.Losses)
-	if err != nil && !errors.Is(err, jute.ErrNoNode) {
-		return nil, err
-	}
-	paths := make([]string, len(names))
-	for i, name := range names {
-		paths[i] = znode.Losses + "/" + name
+	var paths []string
+	for _, parent := range []string{znode.Losses, znode.PlainLosses} {
+		names, err := m.children(ctx, parent)
+		if err != nil && !errors.Is(err, jute.ErrNoNode) {
+			return nil, err
+		}
+		for _, name := range names {
+			paths = append(paths, parent+"/"+name)
+		}
 	}
 	nodes, err := m.readExisting(ctx, paths)
 	if err != nil {
