@@ -117,7 +117,7 @@ func NewRegistryVia(props map[string]string, connect dialFunc) (*Registry, error
 	}
 	dialer := registryDialer{connect, current}
 	options := []sr.ClientOpt{sr.URLs(addresses...), sr.UserAgent("barnabas"), sr.HTTPClient(&http.Client{
-		Transport: limitedTransport{&http.Transport{DialContext: dialer.dial, DialTLSContext: dialer.dialTLS, DisableKeepAlives: true}},
+		Transport:     limitedTransport{&http.Transport{DialContext: dialer.dial, DialTLSContext: dialer.dialTLS, DisableKeepAlives: true}},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return errors.New("redirects are not followed") },
 	})}
 	if user, password, ok := strings.Cut(userInfo, ":"); ok {
