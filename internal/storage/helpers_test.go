@@ -53,9 +53,10 @@ func (c *clock) advance(d time.Duration) time.Time {
 
 func quiet() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }
 
+// broker leaves transactions unsynced, so that the tests of recovery can lose their batches too.
 func broker(t testing.TB) *config.Broker {
 	t.Helper()
-	b, err := config.NewBroker(map[string]string{"broker.id": "1"})
+	b, err := config.NewBroker(map[string]string{"broker.id": "1", "log.flush.transactions": "false"})
 	must(t, err)
 	return b
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/storage/layout"
@@ -14,7 +15,9 @@ import (
 
 func openSyncingTransactions(t *testing.T, fsys vfs.FS, setting, bootID string) *Manager {
 	o := options(t, fsys, newClock())
-	o.Config = brokerWith(t, "log.flush.transactions", setting)
+	var err error
+	o.Config, err = config.NewBroker(map[string]string{"broker.id": "1", "log.flush.transactions": setting})
+	must(t, err)
 	o.BootID = bootID
 	m := open(t, o)
 	t.Cleanup(func() { must(t, m.Close()) })
