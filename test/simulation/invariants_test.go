@@ -67,10 +67,16 @@ func (a audit) atomic(tp wire.TopicPartition) bool {
 	return !a.damaged(tp) && !a.damaged(transactionsPartition)
 }
 
+// keepsTransactions reports whether a partition must show each transaction's outcome to read_committed.
+// Fsynced transactions outlast a loss of plain records.
+func (a audit) keepsTransactions(tp wire.TopicPartition) bool {
+	return a.atomic(tp) || a.durableTransactions
+}
+
 func (a audit) checkView(v view) {
 	a.checkOrder(v)
 	a.checkDurability(v)
-	if a.atomic(v.TopicPartition) || a.durableTransactions {
+	if a.keepsTransactions(v.TopicPartition) {
 		a.checkVisibility(v)
 	}
 	if a.atomic(v.TopicPartition) {

@@ -184,7 +184,7 @@ func (c *client) verify() {
 	}
 	w.shares.verify(c)
 	var stable bool
-	w.audit(func(a audit) { stable = a.atomic(offsetsPartition) })
+	w.audit(func(a audit) { stable = a.keepsTransactions(offsetsPartition) })
 	for of := range w.ledger.commits {
 		if !c.eventually(func() error {
 			value := c.fetchOffset(of, stable)
@@ -213,7 +213,7 @@ func (c *client) verifyPartition(id partitionID) error {
 	}
 	isolation := readUncommitted
 	w.audit(func(a audit) {
-		if a.atomic(id.TopicPartition) {
+		if a.keepsTransactions(id.TopicPartition) {
 			isolation = readCommitted
 		}
 	})
