@@ -34,7 +34,11 @@ func (b *Broker) openHTTP() error {
 // attachMetrics is the last step of startup, and so the first to be undone.
 func (b *Broker) attachMetrics(context.Context) error {
 	b.metrics.Attach(&metrics.Sources{
-		API: b.api, Server: b.server, Controller: b.controller, ZooKeeper: b.zk,
+		ID: b.info.ID, ClusterID: b.info.ClusterID, Config: b.config, Metadata: b.metadata,
+		Replicas: b.replicas, Storage: b.storage, Tier: b.tier, Fetches: b.api.Fetches,
+		Groups: b.groups, Transactions: b.transactions, ShareStates: b.shareStates, Delivery: b.api.Shares.Delivery,
+		Quotas: b.quotas, Authorizer: b.authorizer,
+		Server: b.server, Controller: b.controller, ZooKeeper: b.zk,
 		Configs: b.configs, Security: b.security, Peers: b.peers, Health: b.health, Registered: b.member.Registered, Admission: b.admission,
 		Registry: b.registry, Backup: b.backup.Load(), Mirrors: b.mirrors, Problems: &b.problems,
 	})

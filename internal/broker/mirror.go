@@ -24,7 +24,11 @@ func (b *Broker) startMirrors() {
 	}
 	pool := b.peers.NewPool("mirror")
 	b.mirrors.Attach(b.ctx, mirror.Options{
-		Broker: b.api, Controller: b.controller, Cuts: b.cuts, SchemaCopy: b.schemas.CopyState,
+		Broker: &mirror.Broker{
+			ID: b.info.ID, ClusterID: b.info.ClusterID, Config: b.config, Metadata: b.metadata, Replicas: b.replicas,
+			Authorizer: b.authorizer, ZooKeeper: b.api.ZooKeeper, Commands: b.api.Commands, Handlers: b.api, TopicPlanner: b.api,
+		},
+		Controller: b.controller, Cuts: b.cuts, SchemaCopy: b.schemas.CopyState,
 		Send: func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
 			if broker == b.info.ID {
 				return b.api.Local(ctx, r)

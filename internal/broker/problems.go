@@ -25,7 +25,9 @@ func (b *Broker) attachProblems(moves *balancer.Service) {
 	fixed := b.fixedCertificates()
 	b.attachStores()
 	b.problems.Attach(diagnosis.Broker{
-		Release: b.release, API: b.api, Balancer: moves, Health: b.health, Peers: b.peers, Pool: pool,
+		ID: b.info.ID, Config: b.config, Metadata: b.metadata, Replicas: b.replicas, Storage: b.storage, Dirs: b.api,
+		ZooKeeper: b.api.ZooKeeper, Controller: b.controller, Quorum: b.quorum(), Commands: b.api.Commands, WallClock: b.now,
+		Release: b.release, Balancer: moves, Health: b.health, Peers: b.peers, Pool: pool,
 		Mirrors: b.mirrors, Voters: b.voters, Clock: b.clock, Backup: b.backup.Load(),
 		ControllerEpoch: b.controller.Epoch, Losses: b.member.Losses(),
 		Certificates: func() map[string][]*x509.Certificate {

@@ -46,7 +46,7 @@ func (b *Broker) checkBackup(ctx context.Context) ([]problem.Problem, error) {
 	status, known := b.Backup.Status()
 	if !known {
 		// The command waits until a new controller has read the store.
-		if _, err := b.API.Commands[backup.StatusCommand](ctx, command.Caller{}, []byte("{}")); err != nil {
+		if _, err := b.Commands[backup.StatusCommand](ctx, command.Caller{}, []byte("{}")); err != nil {
 			return nil, err
 		}
 		status, _ = b.Backup.Status()

@@ -3,8 +3,8 @@ package diagnosis
 import (
 	"context"
 	"crypto/x509"
+	"time"
 
-	"barnabas/internal/api"
 	"barnabas/internal/backup"
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/balancer"
@@ -13,16 +13,33 @@ import (
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/cluster/retention"
 	"barnabas/internal/cluster/voters"
+	"barnabas/internal/config"
 	"barnabas/internal/interbroker"
 	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/problem"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/replica"
+	"barnabas/internal/storage"
+	"barnabas/internal/zk/jute"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Broker is the components that this package's own sources read.
 type Broker struct {
-	Release  string // such as "0.5.0"
-	API      *api.Broker
+	Release    string // such as "0.5.0"
+	ID         int32
+	Config     *config.Dynamic
+	Metadata   *metadata.Cache
+	Replicas   *replica.Manager
+	Storage    *storage.Manager
+	Dirs       LogDirs
+	ZooKeeper  ZooKeeper
+	Controller Controller
+	Quorum     Quorum           // nil without process.roles
+	Commands   command.Handlers // Attach adds those of this package
+
 	Balancer *balancer.Service
 	Clock    *retention.Clock
 	Health   *health.Monitor
@@ -32,10 +49,34 @@ type Broker struct {
 	Mirrors  *mirror.Service
 	Voters   *voters.Service // nil with Apache ZooKeeper
 	Backup   *backup.Service // nil if there is none
+	// WallClock is the clock of retention.
+	WallClock func() time.Time
 	// ControllerEpoch returns 0 unless this broker is the controller.
 	ControllerEpoch func() int32
 	// Certificates returns those that handshakes need, by what uses them, such as "listener SSL".
 	Certificates func() map[string][]*x509.Certificate
+}
+
+// LogDirs describes the damage in a log directory.
+type LogDirs interface {
+	Integrity(dir string) wire.Integrity
+}
+
+// ZooKeeper is a read-only view of the broker's client.
+type ZooKeeper interface {
+	Connected() bool
+	Get(ctx context.Context, path string) ([]byte, jute.Stat, error)
+	Children(ctx context.Context, path string) ([]string, error)
+}
+
+// Controller is this broker's own controller.
+type Controller interface {
+	IsActive() bool
+}
+
+// Quorum responds to requests about the voters.
+type Quorum interface {
+	Respond(context.Context, kmsg.Request) kmsg.Response
 }
 
 func (b *Broker) addSources(s *Service) {
@@ -58,7 +99,7 @@ func (b *Broker) addSources(s *Service) {
 
 func (b *Broker) onController(check problem.Source) problem.Source {
 	return func(ctx context.Context) ([]problem.Problem, error) {
-		if !b.API.Controller.IsActive() {
+		if !b.Controller.IsActive() {
 			return nil, nil
 		}
 		return check(ctx)
@@ -67,7 +108,7 @@ func (b *Broker) onController(check problem.Source) problem.Source {
 
 // brokers returns the registered brokers, without partitions.
 func (b *Broker) brokers() *balance.Cluster {
-	view := b.API.Metadata.Cluster()
+	view := b.Metadata.Cluster()
 	c := &balance.Cluster{Controller: view.ControllerID}
 	for _, broker := range view.Brokers {
 		live := balance.Broker{ID: broker.ID, Alive: true}
@@ -82,7 +123,7 @@ func (b *Broker) brokers() *balance.Cluster {
 // snapshot returns this broker's metadata, with the partitions that keep accepts.
 func (b *Broker) snapshot(keep func(*metadata.Partition) bool) *balance.Cluster {
 	c := b.brokers()
-	for _, t := range b.API.Metadata.Topics() {
+	for _, t := range b.Metadata.Topics() {
 		for _, p := range t.Partitions {
 			if len(p.Replicas) == 0 || !keep(p) {
 				continue

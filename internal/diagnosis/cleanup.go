@@ -56,20 +56,20 @@ func (b *Broker) checkCleanup(context.Context) ([]problem.Problem, error) {
 	suspended := map[string]string{}
 	future := partitionSet{}
 	overdue := map[storage.CompactionDelay]partitionSet{}
-	now := b.API.WallClock()
-	for _, log := range b.API.Storage.Logs() {
+	now := b.WallClock()
+	for _, log := range b.Storage.Logs() {
 		tp := log.Partition()
 		if reason := log.Config().CleanupSuspended; reason != "" && !storage.IsStrayTopic(tp.Topic) {
 			suspended[tp.Topic] = strings.TrimSuffix(reason, ".")
 		}
 		// Followers have the same records, and would only repeat the rest.
-		if p := b.API.Replicas.Partition(tp); p == nil || p.View().Role != replica.Leader {
+		if p := b.Replicas.Partition(tp); p == nil || p.View().Role != replica.Leader {
 			continue
 		}
 		if log.FutureTimestamp() != nil {
 			future.add(tp.Topic, tp.Partition)
 		}
-		if delay := b.API.Storage.CompactionDelay(log, now); delay != storage.NotDelayed {
+		if delay := b.Storage.CompactionDelay(log, now); delay != storage.NotDelayed {
 			if overdue[delay] == nil {
 				overdue[delay] = partitionSet{}
 			}
@@ -81,7 +81,7 @@ func (b *Broker) checkCleanup(context.Context) ([]problem.Problem, error) {
 		Text: "Fix the producer. The command barnabas why names the segment, and the way past it.",
 	})
 	for topic, reason := range suspended {
-		cause := fmt.Sprintf("retention and compaction of %s are suspended on broker %d: %s", topic, b.API.ID, reason)
+		cause := fmt.Sprintf("retention and compaction of %s are suspended on broker %d: %s", topic, b.ID, reason)
 		problems = append(problems, cleanupSuspended.New(problem.Topic(topic), cause, problem.Remedy{
 			Text: "Correct the topic's configuration with barnabas configs, or remove its logs if the topic is gone.",
 		}))
@@ -96,11 +96,11 @@ func (b *Broker) checkCleanup(context.Context) ([]problem.Problem, error) {
 
 func (b *Broker) cleanerProblems() []problem.Problem {
 	var problems []problem.Problem
-	stats, _ := b.API.Storage.CleanerStats()
+	stats, _ := b.Storage.CleanerStats()
 	for _, d := range stats.Uncleanable {
 		if d.Partitions > 0 {
-			cause := fmt.Sprintf("compaction has failed for %d partitions in %s on broker %d", d.Partitions, d.Dir, b.API.ID)
-			problems = append(problems, compactionFailed.New(problem.Node(b.API.ID), cause, problem.Remedy{
+			cause := fmt.Sprintf("compaction has failed for %d partitions in %s on broker %d", d.Partitions, d.Dir, b.ID)
+			problems = append(problems, compactionFailed.New(problem.Node(b.ID), cause, problem.Remedy{
 				Text: "Remove the cause that the broker's log gives after \"compaction failed\", and restart the broker.",
 			}))
 		}

@@ -15,10 +15,10 @@ var clockAhead = problem.Define(problem.Definition{
 })
 
 func (b *Broker) checkClock(context.Context) ([]problem.Problem, error) {
-	if !b.Clock.Ahead(b.API.WallClock()) {
+	if !b.Clock.Ahead(b.WallClock()) {
 		return nil, nil
 	}
-	cause := fmt.Sprintf("the clock of broker %d is ahead of most others, so it deletes nothing by time", b.API.ID)
+	cause := fmt.Sprintf("the clock of broker %d is ahead of most others, so it deletes nothing by time", b.ID)
 	remedy := problem.Remedy{Text: "Correct the machine's clock. Cleanup then resumes by itself."}
-	return []problem.Problem{clockAhead.New(problem.Node(b.API.ID), cause, remedy)}, nil
+	return []problem.Problem{clockAhead.New(problem.Node(b.ID), cause, remedy)}, nil
 }

@@ -101,22 +101,22 @@ func (b *Broker) checkCluster(context.Context) ([]problem.Problem, error) {
 }
 
 func (b *Broker) checkZooKeeper(context.Context) ([]problem.Problem, error) {
-	if b.API.ZooKeeper.Connected() {
+	if b.ZooKeeper.Connected() {
 		return nil, nil
 	}
-	cause := fmt.Sprintf("broker %d is not connected to ZooKeeper", b.API.ID)
-	if b.API.Quorum != nil {
-		cause = fmt.Sprintf("broker %d is not connected to the metadata quorum", b.API.ID)
+	cause := fmt.Sprintf("broker %d is not connected to ZooKeeper", b.ID)
+	if b.Quorum != nil {
+		cause = fmt.Sprintf("broker %d is not connected to the metadata quorum", b.ID)
 	}
 	remedy := problem.Remedy{Text: "Check that a majority of the servers is running, and that this broker reaches them."}
-	return []problem.Problem{zooKeeperDisconnected.New(problem.Node(b.API.ID), cause, remedy)}, nil
+	return []problem.Problem{zooKeeperDisconnected.New(problem.Node(b.ID), cause, remedy)}, nil
 }
 
 func (b *Broker) checkQuorum(ctx context.Context) ([]problem.Problem, error) {
-	if b.API.Quorum == nil {
+	if b.Quorum == nil {
 		return nil, nil
 	}
-	response := b.API.Quorum.Respond(ctx, voters.DescribeRequest())
+	response := b.Quorum.Respond(ctx, voters.DescribeRequest())
 	q, err := mover.QuorumIn(response.(*kmsg.DescribeQuorumResponse))
 	return quorumProblems(b.brokers(), q, err), nil
 }

@@ -86,9 +86,9 @@ func storageProblems(b *balance.Broker, diskLimit int) []problem.Problem {
 
 func (b *Broker) checkDisks(context.Context) ([]problem.Problem, error) {
 	var problems []problem.Problem
-	own := &balance.Broker{ID: b.API.ID}
-	for _, d := range b.API.Storage.DirStats() {
-		integrity := b.API.Integrity(d.Path)
+	own := &balance.Broker{ID: b.ID}
+	for _, d := range b.Storage.DirStats() {
+		integrity := b.Dirs.Integrity(d.Path)
 		own.TierProblem = integrity.TierProblem
 		own.StuckLetters = integrity.StuckLetters
 		dir := balance.Dir{Path: d.Path, Offline: d.Offline, Damaged: integrity.Damaged, DamagedTopics: integrity.DamagedTopics}
@@ -106,16 +106,16 @@ func (b *Broker) checkDisks(context.Context) ([]problem.Problem, error) {
 			problems = append(problems, diskFull.New(problem.Node(own.ID), cause, remedy))
 		}
 	}
-	limit := b.API.Config.Load().Int("balance.disk.limit.percent")
+	limit := b.Config.Load().Int("balance.disk.limit.percent")
 	return append(problems, storageProblems(own, limit)...), nil
 }
 
 // checkDamage reports the ranges whose repair has failed, with the command that gives each up.
 func (b *Broker) checkDamage(context.Context) ([]problem.Problem, error) {
 	var problems []problem.Problem
-	for _, log := range b.API.Storage.DamagedLogs() {
+	for _, log := range b.Storage.DamagedLogs() {
 		tp := log.Partition()
-		p := b.API.Replicas.Partition(tp)
+		p := b.Replicas.Partition(tp)
 		if p == nil {
 			continue
 		}
@@ -129,7 +129,7 @@ func (b *Broker) checkDamage(context.Context) ([]problem.Problem, error) {
 				continue
 			}
 			offsets := fmt.Sprintf("%d-%d", d.First, d.End-1)
-			cause := fmt.Sprintf("broker %d cannot repair offsets %s of %s: %v", b.API.ID, offsets, tp, failure)
+			cause := fmt.Sprintf("broker %d cannot repair offsets %s of %s: %v", b.ID, offsets, tp, failure)
 			remedy := problem.Remedy{
 				Loss:    fmt.Sprintf("The command gives up offsets %s for good.", offsets),
 				Text:    "First start any replica that is down, or restore the file from a backup.",

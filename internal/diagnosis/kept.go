@@ -32,14 +32,14 @@ var (
 
 func (b *Broker) checkKeptFiles(context.Context) ([]problem.Problem, error) {
 	var problems []problem.Problem
-	for _, kept := range b.API.Storage.KeptFiles() {
+	for _, kept := range b.Storage.KeptFiles() {
 		add := func(d problem.Definition, count int, what, advice string) {
 			if count == 0 {
 				return
 			}
-			cause := fmt.Sprintf("%s on broker %d keeps %s (%d)", kept.Dir, b.API.ID, what, count)
+			cause := fmt.Sprintf("%s on broker %d keeps %s (%d)", kept.Dir, b.ID, what, count)
 			remedy := problem.Remedy{Loss: "They may be the only copy of their records.", Text: advice}
-			problems = append(problems, d.New(problem.Node(b.API.ID), cause, remedy))
+			problems = append(problems, d.New(problem.Node(b.ID), cause, remedy))
 		}
 		add(setAsideFiles, kept.SetAside+b.countInDoubt(kept.Uncommitted), "files of truncated records",
 			"Read the files set-aside.* with barnabas dump-log. Restore only what the topic lacks, with barnabas restore-records: "+
@@ -61,7 +61,7 @@ func (b *Broker) countInDoubt(uncommitted []layout.SetAsideFile) int {
 		if !lost {
 			continue
 		}
-		if topic := b.API.Metadata.Topic(entry.Topic); topic != nil && topic.ID.String() == entry.TopicID {
+		if topic := b.Metadata.Topic(entry.Topic); topic != nil && topic.ID.String() == entry.TopicID {
 			count++
 		}
 	}

@@ -84,11 +84,11 @@ func partitionProblems(partitions []balance.Partition, minISR map[string]int) []
 
 // checkLedPartitions is done by leaders, because only a broker with a replica has the topic's configuration.
 func (b *Broker) checkLedPartitions(ctx context.Context) ([]problem.Problem, error) {
-	c := b.snapshot(func(p *metadata.Partition) bool { return p.Leader == b.API.ID })
+	c := b.snapshot(func(p *metadata.Partition) bool { return p.Leader == b.ID })
 	minISR := map[string]int{}
 	for i := range c.Partitions {
 		p := &c.Partitions[i]
-		local := b.API.Replicas.Partition(p.TopicPartition)
+		local := b.Replicas.Partition(p.TopicPartition)
 		if local == nil {
 			continue
 		}

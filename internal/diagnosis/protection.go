@@ -107,16 +107,16 @@ func minISRProblems(partitions []balance.Partition, minISR map[string]int) []pro
 }
 
 func (b *Broker) checkDefaults(ctx context.Context) ([]problem.Problem, error) {
-	live := b.API.Metadata.Cluster()
+	live := b.Metadata.Cluster()
 	brokers := len(live.Brokers)
 	if brokers < SafeReplicas {
-		brokers += len(b.API.Metadata.Fenced(live)) // the advice must not change while one is down
+		brokers += len(b.Metadata.Fenced(live)) // the advice must not change while one is down
 	}
 	if brokers < 2 {
 		return nil, nil
 	}
 	var problems []problem.Problem
-	if brokers >= SafeReplicas && b.API.Config.Load().Int("min.insync.replicas") < SafeMinISR {
+	if brokers >= SafeReplicas && b.Config.Load().Int("min.insync.replicas") < SafeMinISR {
 		const cause = "the default of min.insync.replicas is 1, so acks=all may keep a single copy"
 		problems = append(problems, defaultLowMinISR.New(problem.Cluster(), cause, protectRemedy))
 	}
@@ -133,8 +133,8 @@ func (b *Broker) checkDefaults(ctx context.Context) ([]problem.Problem, error) {
 // defaultReplicationFactor is the voters' for a broker that sets none, as when it creates a topic.
 func (b *Broker) defaultReplicationFactor(ctx context.Context) (int32, error) {
 	const key = "default.replication.factor"
-	c := b.API.Config.Load()
-	if c.IsSet(key) || b.API.Quorum == nil {
+	c := b.Config.Load()
+	if c.IsSet(key) || b.Quorum == nil {
 		return c.Int32(key), nil
 	}
 	data, err := b.publishedDefaults(ctx)
@@ -149,10 +149,10 @@ func (b *Broker) publishedDefaults(ctx context.Context) ([]byte, error) {
 	if local := b.Voters.Local(); local != nil {
 		return local.Data(znode.TopicDefaultsPath), nil
 	}
-	if !b.API.ZooKeeper.Connected() {
+	if !b.ZooKeeper.Connected() {
 		return nil, errors.New("not connected to the quorum")
 	}
-	data, _, err := b.API.ZooKeeper.Get(ctx, znode.TopicDefaultsPath)
+	data, _, err := b.ZooKeeper.Get(ctx, znode.TopicDefaultsPath)
 	if errors.Is(err, jute.ErrNoNode) {
 		return nil, nil
 	}

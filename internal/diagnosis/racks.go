@@ -51,10 +51,10 @@ func rackProblems(c *balance.Cluster, minISR map[string]int) []problem.Problem {
 // checkRacks reads the cordons only if they matter: a cordoned broker is no better place for a replica.
 func (b *Broker) checkRacks(ctx context.Context, c *balance.Cluster, minISR map[string]int) ([]problem.Problem, error) {
 	problems := rackProblems(c, minISR)
-	if len(problems) == 0 || !b.API.ZooKeeper.Connected() {
+	if len(problems) == 0 || !b.ZooKeeper.Connected() {
 		return problems, nil
 	}
-	names, err := b.API.ZooKeeper.Children(ctx, znode.Cordons)
+	names, err := b.ZooKeeper.Children(ctx, znode.Cordons)
 	if err != nil && !errors.Is(err, jute.ErrNoNode) {
 		return nil, err
 	}

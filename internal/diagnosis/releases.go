@@ -85,7 +85,7 @@ type knownRelease struct {
 func (r *releases) check(ctx context.Context) ([]problem.Problem, error) {
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
-	cluster := r.b.API.Metadata.Cluster()
+	cluster := r.b.Metadata.Cluster()
 	nodes := make([]Node, len(cluster.Brokers))
 	var asked sync.WaitGroup
 	for i, broker := range cluster.Brokers {
@@ -116,7 +116,7 @@ func (r *releases) of(ctx context.Context, broker *metadata.Broker, controllerEp
 
 func (r *releases) ask(ctx context.Context, id int32) string {
 	switch ours, identified := r.b.Peers.IsBarnabas(id); {
-	case id == r.b.API.ID:
+	case id == r.b.ID:
 		return r.b.releaseName()
 	case !identified:
 		return ""

@@ -37,14 +37,14 @@ var (
 const certificateNotice = 30 * 24 * time.Hour
 
 func (b *Broker) checkSecurity(context.Context) ([]problem.Problem, error) {
-	problems := controllerPortProblems(b.API.Config.Load())
+	problems := controllerPortProblems(b.Config.Load())
 	byUse := b.Certificates()
 	fromInit := false
 	for _, certificates := range byUse {
 		fromInit = fromInit || slices.ContainsFunc(certificates, issuedByInit)
 	}
 	for use, certificates := range byUse {
-		problems = append(problems, certificateProblems(b.API.ID, use, certificates, fromInit, time.Now())...)
+		problems = append(problems, certificateProblems(b.ID, use, certificates, fromInit, time.Now())...)
 	}
 	return problems, nil
 }

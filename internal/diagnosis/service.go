@@ -65,8 +65,8 @@ func (s *Service) Add(name string, check problem.Source) {
 func (s *Service) Attach(b Broker) {
 	s.b = b
 	s.b.addSources(s)
-	command.HandleWithCaller(b.API.Commands, problemsCommand, s.serve)
-	command.Handle(b.API.Commands, releaseCommand, func(context.Context, struct{}) (string, error) {
+	command.HandleWithCaller(b.Commands, problemsCommand, s.serve)
+	command.Handle(b.Commands, releaseCommand, func(context.Context, struct{}) (string, error) {
 		return b.releaseName(), nil
 	})
 }
@@ -93,8 +93,8 @@ func (s *Service) list(ctx context.Context, timeoutFails func(*source) bool) (fi
 			late[i] = errors.Is(err, errCheckTimeout) || errors.Is(err, context.DeadlineExceeded)
 			excused := late[i] && !timeoutFails(source)
 			if err != nil && !excused {
-				cause := fmt.Sprintf("broker %d could not check %s: %v", s.b.API.ID, source.name, err)
-				found = append(slices.Clip(found), failedCheck(problem.Node(s.b.API.ID), cause))
+				cause := fmt.Sprintf("broker %d could not check %s: %v", s.b.ID, source.name, err)
+				found = append(slices.Clip(found), failedCheck(problem.Node(s.b.ID), cause))
 			}
 			lists[i] = found
 		})
@@ -103,7 +103,7 @@ func (s *Service) list(ctx context.Context, timeoutFails func(*source) bool) (fi
 	return merge(newFindings(slices.Concat(lists...), s.silenced())), !slices.Contains(late, true)
 }
 
-func (s *Service) silenced() []string { return s.b.API.Config.Load().List(config.SilencedWarnings) }
+func (s *Service) silenced() []string { return s.b.Config.Load().List(config.SilencedWarnings) }
 
 // inOneTerm runs check, and reports whether this broker was the controller throughout. Otherwise
 // the sources that only the controller runs may have returned nothing.
@@ -126,7 +126,7 @@ func (s *Service) serve(ctx context.Context, caller command.Caller, in listReque
 	out.Controller = inOneTerm(s.b.ControllerEpoch, func() {
 		findings, _ = s.list(ctx, func(*source) bool { return true })
 	})
-	view := newView(caller, s.b.API.Metadata.Names)
+	view := newView(caller, s.b.Metadata.Names)
 	for _, f := range findings {
 		out.Findings = append(out.Findings, view.of(f))
 	}

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"barnabas/internal/api"
 	"barnabas/internal/cluster/balance"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/command"
@@ -65,7 +64,7 @@ func TestAScrapeTellsASlowSourceFromOneThatHangs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := Service{b: Broker{API: &api.Broker{Config: config.NewDynamic(c)}}}
+		s := Service{b: Broker{Config: config.NewDynamic(c)}}
 		s.Add("a disk", func(context.Context) ([]problem.Problem, error) {
 			<-release
 			return nil, nil

@@ -35,7 +35,7 @@ func (s *scrape) uncommittedBacklog(entries []lagEntry) {
 // uncommitted yields the partitions for which an entry has no commit, with their leaders.
 func (s *scrape) uncommitted(e lagEntry) iter.Seq2[wire.TopicPartition, int32] {
 	return func(yield func(wire.TopicPartition, int32) bool) {
-		topic := s.API.Metadata.Topic(e.topic)
+		topic := s.Metadata.Topic(e.topic)
 		if topic == nil {
 			return
 		}
@@ -56,11 +56,11 @@ func (s *scrape) logLengths(leaders map[wire.TopicPartition]int32) map[wire.Topi
 	lengths := map[wire.TopicPartition]int64{}
 	remote := map[int32][]wire.TopicPartition{}
 	for tp, leader := range leaders {
-		local := s.API.Replicas.Partition(tp)
+		local := s.Replicas.Partition(tp)
 		switch {
 		case local != nil && local.View().Role == replica.Leader && local.Log() != nil:
 			lengths[tp] = max(0, local.HighWatermark()-local.Records().StartOffset())
-		case leader >= 0 && leader != s.API.ID:
+		case leader >= 0 && leader != s.ID:
 			remote[leader] = append(remote[leader], tp)
 		}
 	}

@@ -3,7 +3,7 @@ package metrics
 // cleaner lists the gauges that show whether compaction keeps up.
 func (s *scrape) cleaner() {
 	const manager = "kafka.log:type=LogCleanerManager"
-	c, running := s.API.Storage.CleanerStats()
+	c, running := s.Storage.CleanerStats()
 	if !running {
 		return
 	}

@@ -100,11 +100,11 @@ const kafkaVersion = "3.9.1"
 
 func (s *scrape) identity() {
 	const appInfo = "kafka.server:type=app-info"
-	id := strconv.Itoa(int(s.API.ID))
-	s.page.Bean(kafkaServer, "name", "ClusterId").Text("Value", s.API.ClusterID)
+	id := strconv.Itoa(int(s.ID))
+	s.page.Bean(kafkaServer, "name", "ClusterId").Text("Value", s.ClusterID)
 	s.page.Bean(appInfo).Text("version", kafkaVersion).Text("commit-id", "barnabas").Int("start-time-ms", s.started.UnixMilli())
 	s.page.Bean(appInfo, "id", id).Text("Version", kafkaVersion).Text("CommitId", "barnabas").Int("StartTimeMs", s.started.UnixMilli())
-	s.out.Gauge("barnabas_broker_info", "The broker's identity, as labels.").Sample(1, "broker_id", id, "cluster_id", s.API.ClusterID)
+	s.out.Gauge("barnabas_broker_info", "The broker's identity, as labels.").Sample(1, "broker_id", id, "cluster_id", s.ClusterID)
 }
 
 func (s *scrape) controller() {
@@ -159,7 +159,7 @@ func (s *scrape) keeper(u keeper.Usage) {
 
 func (s *scrape) security() {
 	var denials int64
-	if a := s.API.Authorizer; a != nil {
+	if a := s.Authorizer; a != nil {
 		denials = a.Denials()
 	}
 	s.out.Counter("barnabas_authorization_denials_total", "Operations denied by ACLs.").Sample(float64(denials))

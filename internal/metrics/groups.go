@@ -17,12 +17,12 @@ import (
 )
 
 func (s *scrape) coordinators() {
-	s.loadTimes("kafka.server:type=group-coordinator-metrics", s.API.Groups.LoadTimes())
-	s.loadTimes("kafka.server:type=transaction-coordinator-metrics", s.API.Transactions.LoadTimes())
+	s.loadTimes("kafka.server:type=group-coordinator-metrics", s.Groups.LoadTimes())
+	s.loadTimes("kafka.server:type=transaction-coordinator-metrics", s.Transactions.LoadTimes())
 
 	ctx, cancel := context.WithTimeout(context.Background(), componentTimeout)
 	defer cancel()
-	groups := slices.Concat(coordinator.Inspect(ctx, s.API.Groups, (*group.Machine).Stats)...)
+	groups := slices.Concat(coordinator.Inspect(ctx, s.Groups, (*group.Machine).Stats)...)
 	s.streamsGroups(ctx, groups)
 	s.incomplete = s.incomplete || ctx.Err() != nil
 	byState, offsets, members := map[string]int{}, 0, 0
@@ -94,8 +94,8 @@ func boundedID(id string) string {
 }
 
 func (s *scrape) consumerLag(groups []group.Stats) {
-	limit := s.API.Config.Load().Int("metrics.consumer.lag.max.entries")
-	entries, omitted := selectEntries(groups, limit, func(topic string) bool { return s.API.Metadata.Topic(topic) != nil })
+	limit := s.Config.Load().Int("metrics.consumer.lag.max.entries")
+	entries, omitted := selectEntries(groups, limit, func(topic string) bool { return s.Metadata.Topic(topic) != nil })
 	ends, unknown := s.highWatermarks(entries)
 	for i := range entries {
 		e := &entries[i]
@@ -142,12 +142,12 @@ func (s *scrape) highWatermarks(entries []lagEntry) (ends map[wire.TopicPartitio
 		}
 	}
 	for tp := range wanted {
-		if local := s.API.Replicas.Partition(tp); local != nil {
+		if local := s.Replicas.Partition(tp); local != nil {
 			if role := local.View().Role; role == replica.Leader || role == replica.Follower {
 				ends[tp] = local.HighWatermark()
 			}
 		}
-		if p := s.API.Metadata.Partition(tp.Topic, tp.Partition); p != nil && p.Leader >= 0 && p.Leader != s.API.ID {
+		if p := s.Metadata.Partition(tp.Topic, tp.Partition); p != nil && p.Leader >= 0 && p.Leader != s.ID {
 			remote[p.Leader] = append(remote[p.Leader], tp)
 		}
 	}

@@ -60,7 +60,7 @@ func (s *scrape) requests() {
 	s.idleness(busySeconds)
 
 	const cache = "kafka.server:type=FetchSessionCache"
-	sessions := s.API.Fetches.Stats()
+	sessions := s.Fetches.Stats()
 	s.gauge(cache, "NumIncrementalFetchSessions", sessions.Sessions)
 	s.gauge(cache, "NumIncrementalFetchPartitionsCached", sessions.Partitions)
 	s.meter(cache, "IncrementalFetchSessionEvictionsPerSec", sessions.Evictions, "evictions")

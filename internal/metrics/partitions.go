@@ -46,7 +46,7 @@ type replicaTotals struct {
 }
 
 func (s *scrape) replicas() {
-	m := s.API.Replicas
+	m := s.Replicas
 	c := m.Counters()
 	s.traffic("", &c.Traffic)
 	s.meter(brokerTopics, "ReplicationBytesInPerSec", c.ReplicationBytesIn.Load(), "bytes")
@@ -126,7 +126,7 @@ func (s *scrape) partition(p *replica.Partition, total *replicaTotals) {
 
 func (s *scrape) logDirs() {
 	const logManager = "kafka.log:type=LogManager"
-	dirs, offline := s.API.Storage.DirStats(), 0
+	dirs, offline := s.Storage.DirStats(), 0
 	var flushes stats.Snapshot
 	s.out.Histogram("barnabas_log_flush_duration_seconds", "Time to fsync a log.")
 	for _, d := range dirs {
@@ -155,7 +155,7 @@ func (s *scrape) logDirs() {
 	s.damage()
 	s.tier()
 
-	aside := s.API.Storage.SetAsideStats()
+	aside := s.Storage.SetAsideStats()
 	s.out.Gauge("barnabas_set_aside_records", "Truncated records that are kept on disk.").Sample(float64(aside.Records))
 	s.out.Gauge("barnabas_set_aside_bytes", "Size of the truncated records that are kept on disk.").Sample(float64(aside.Bytes))
 	s.out.Counter("barnabas_truncated_records_total", "Records set aside because the leader did not have them.").Sample(float64(aside.TotalRecords))

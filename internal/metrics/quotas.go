@@ -16,10 +16,10 @@ var quotaRates = [...]string{quota.Produce: "byte-rate", quota.Fetch: "byte-rate
 
 // quotas lists the quotas in use, preferring those closest to their limits.
 func (s *scrape) quotas() {
-	if !s.API.Quotas.Enabled() {
+	if !s.Quotas.Enabled() {
 		return
 	}
-	all := s.API.Quotas.Usage(s.now)
+	all := s.Quotas.Usage(s.now)
 	slices.SortFunc(all, func(a, b quota.Usage) int {
 		return cmp.Or(cmp.Compare(b.Throttle, a.Throttle), cmp.Compare(b.Rate/b.Limit, a.Rate/a.Limit))
 	})

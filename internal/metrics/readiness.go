@@ -44,7 +44,7 @@ func (s *Service) ready(inSync bool) error {
 		return api.ErrExcluded
 	case !src.Registered():
 		return errors.New("not registered in ZooKeeper")
-	case src.API.Metadata.Cluster().Broker(src.API.ID) == nil:
+	case src.Metadata.Cluster().Broker(src.ID) == nil:
 		return errors.New("waiting for metadata from the controller")
 	case !inSync:
 		return nil
@@ -52,7 +52,7 @@ func (s *Service) ready(inSync bool) error {
 		return errors.New("disconnected from ZooKeeper, so the ISRs are unknown")
 	}
 	const listed = 10
-	if lagging := outOfSync(src.API); len(lagging) > 0 {
+	if lagging := outOfSync(src); len(lagging) > 0 {
 		return fmt.Errorf("out of the ISR of, or repairing, %d partitions, including %s", len(lagging), strings.Join(lagging[:min(len(lagging), listed)], ", "))
 	}
 	return nil
@@ -60,7 +60,7 @@ func (s *Service) ready(inSync bool) error {
 
 // outOfSync names the broker's replicas that are not serving, not in the ISR or being repaired,
 // except for those that a reassignment is still adding.
-func outOfSync(b *api.Broker) (names []string) {
+func outOfSync(b *Sources) (names []string) {
 	b.Metadata.Changed() // waits for an update in progress, which publishes brokers before topics
 	for _, t := range b.Metadata.Topics() {
 		for _, p := range t.Partitions {

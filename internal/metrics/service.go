@@ -16,19 +16,30 @@ import (
 
 	"barnabas/internal/api"
 	"barnabas/internal/backup"
+	"barnabas/internal/cluster/authorizer"
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/cluster/health"
+	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/cluster/voters"
 	"barnabas/internal/config"
+	"barnabas/internal/coordinator"
+	"barnabas/internal/coordinator/group"
+	"barnabas/internal/coordinator/share"
+	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/diagnosis"
 	"barnabas/internal/interbroker"
 	"barnabas/internal/metrics/exposition"
 	"barnabas/internal/mirror"
 	"barnabas/internal/registry"
+	"barnabas/internal/replica"
+	"barnabas/internal/replica/delivery"
 	"barnabas/internal/security"
+	"barnabas/internal/security/quota"
 	"barnabas/internal/server"
+	"barnabas/internal/storage"
 	"barnabas/internal/sys/admission"
+	"barnabas/internal/tier"
 	"barnabas/internal/zk/zookeeper"
 )
 
@@ -46,7 +57,21 @@ const (
 
 // Sources are the components of a running broker.
 type Sources struct {
-	API        *api.Broker // leads to replicas, storage, coordinators and metadata
+	ID           int32
+	ClusterID    string
+	Config       *config.Dynamic
+	Metadata     *metadata.Cache
+	Replicas     *replica.Manager
+	Storage      *storage.Manager
+	Tier         *tier.Manager
+	Groups       *coordinator.Runtime[*group.Machine]
+	Transactions *coordinator.Runtime[*txn.Machine]
+	ShareStates  *coordinator.Runtime[*share.Machine]
+	Delivery     *delivery.Manager
+	Fetches      *api.FetchSessions
+	Quotas       *quota.Manager
+	Authorizer   *authorizer.Authorizer // nil if none is configured
+
 	Server     *server.Server
 	Controller *controller.Controller
 	ZooKeeper  *zookeeper.Client

@@ -12,10 +12,10 @@ import (
 )
 
 func (s *scrape) shares() {
-	if !s.API.Config.Load().Shares() {
+	if !s.Config.Load().Shares() {
 		return
 	}
-	d := s.API.Shares.Delivery.Stats()
+	d := s.Delivery.Stats()
 	s.out.Gauge("barnabas_share_sessions", "Open share sessions.").Sample(float64(d.Sessions))
 	s.out.Gauge("barnabas_share_partitions", "Loaded pairs of share group and partition.").Sample(float64(d.Partitions))
 	s.out.Gauge("barnabas_share_locked_records", "Records that are delivered and not yet acknowledged.").Sample(float64(d.Acquired))
@@ -38,15 +38,15 @@ func (s *scrape) shares() {
 func (s *scrape) shareLag() {
 	ctx, cancel := context.WithTimeout(context.Background(), componentTimeout)
 	defer cancel()
-	positions := slices.Concat(coordinator.Inspect(ctx, s.API.Shares.States, (*share.Machine).Positions)...)
+	positions := slices.Concat(coordinator.Inspect(ctx, s.ShareStates, (*share.Machine).Positions)...)
 	s.incomplete = s.incomplete || ctx.Err() != nil
 	slices.SortFunc(positions, func(a, b share.Position) int {
 		return cmp.Or(cmp.Compare(a.Key.Group, b.Key.Group), slices.Compare(a.Key.Topic[:], b.Key.Topic[:]))
 	})
 	var entries []lagEntry
-	limit := s.API.Config.Load().Int("metrics.consumer.lag.max.entries")
+	limit := s.Config.Load().Int("metrics.consumer.lag.max.entries")
 	for _, p := range positions {
-		topic, id := s.API.Metadata.TopicByID(p.Key.Topic), boundedID(p.Key.Group)
+		topic, id := s.Metadata.TopicByID(p.Key.Topic), boundedID(p.Key.Group)
 		if topic == nil {
 			continue
 		}

@@ -13,7 +13,7 @@ var streamsStates = []string{"Empty", "NotReady", "Assigning", "Reconciling", "S
 // streamsGroups reports the streams groups among those that this broker coordinates. The built-in
 // rules pass over Kafka 4's MBeans, so the numbers also have series of our own.
 func (s *scrape) streamsGroups(ctx context.Context, groups []group.Stats) {
-	if !s.API.Config.Load().Streams() {
+	if !s.Config.Load().Streams() {
 		return
 	}
 	const bean = "kafka.server:type=group-coordinator-metrics"
@@ -31,7 +31,7 @@ func (s *scrape) streamsGroups(ctx context.Context, groups []group.Stats) {
 		s.out.Sample(float64(byState[state]), "state", state)
 		s.page.Bean(bean, "state", state).Int("streams-group-count", byState[state])
 	}
-	for _, n := range coordinator.Inspect(ctx, s.API.Groups, (*group.Machine).StreamsRebalances) {
+	for _, n := range coordinator.Inspect(ctx, s.Groups, (*group.Machine).StreamsRebalances) {
 		rebalances += n
 	}
 	s.out.Counter("barnabas_streams_rebalances_total", "Rebalances of the streams groups that this broker coordinates.").

@@ -2,7 +2,7 @@ package metrics
 
 // tier writes the series of tiered storage.
 func (s *scrape) tier() {
-	t := s.API.Tier.Stats()
+	t := s.Tier.Stats()
 	gauge := func(name, help string, value int64) { s.out.Gauge(name, help).Sample(float64(value)) }
 	counter := func(name, help string, value int64) { s.out.Counter(name, help).Sample(float64(value)) }
 	gauge("barnabas_tier_problems", "An unusable store, and replicas whose transfers fail or lag.", int64(t.Problems))

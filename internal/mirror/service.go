@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"barnabas/internal/api"
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cut"
 	"barnabas/internal/protocol/command"
@@ -28,7 +27,7 @@ const (
 
 // Options are the arguments of [Service.Attach].
 type Options struct {
-	Broker     *api.Broker
+	Broker     *Broker
 	Controller *controller.Controller
 	Cuts       *cut.Service
 	// Send reaches any broker of this cluster, this one included.

@@ -1,0 +1,52 @@
+package mirror
+
+import (
+	"context"
+
+	"barnabas/internal/cluster/authorizer"
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/cluster/metadata"
+	"barnabas/internal/config"
+	"barnabas/internal/coordinator/group"
+	"barnabas/internal/protocol/command"
+	"barnabas/internal/replica"
+	"barnabas/internal/zk/jute"
+	"barnabas/internal/zk/znode"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Broker is what links use of the broker that runs them.
+type Broker struct {
+	ID         int32
+	ClusterID  string
+	Config     *config.Dynamic
+	Metadata   *metadata.Cache
+	Replicas   *replica.Manager
+	Authorizer *authorizer.Authorizer // nil if none is configured
+	ZooKeeper  ZooKeeper
+	Commands   command.Handlers // Attach adds those of links
+	Handlers
+	TopicPlanner
+}
+
+// ZooKeeper reaches the znodes that are not this package's own (dynconfig.Store).
+type ZooKeeper interface {
+	Get(ctx context.Context, path string) ([]byte, jute.Stat, error)
+	Set(ctx context.Context, path string, data []byte, version int32) (jute.Stat, error)
+	Config(ctx context.Context, e znode.ConfigEntity) (dynconfig.Config, error)
+	UpdateConfig(ctx context.Context, e znode.ConfigEntity, change func(dynconfig.Config) (map[string]string, error)) error
+}
+
+// Handlers serves this broker's own requests, without ACLs or quotas.
+type Handlers interface {
+	Local(ctx context.Context, r kmsg.Request) (kmsg.Response, error)
+	// EditOffsets changes the offsets of a group that this broker coordinates.
+	EditOffsets(ctx context.Context, groupID string, edit group.OffsetEditor) error
+}
+
+// TopicPlanner validates and places a topic that will be a copy of one with this many replicas.
+type TopicPlanner interface {
+	PlanCopy(ctx context.Context, name string, partitions, replicas, factor int, configs map[string]string) (controller.NewTopic, error)
+}
