@@ -20,7 +20,7 @@ type Admin struct {
 }
 
 // NewAdmin returns a client that ends with the test.
-func NewAdmin(t *testing.T, seeds []string) *Admin {
+func NewAdmin(t testing.TB, seeds []string) *Admin {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.MetadataMinAge(10*time.Millisecond), kgo.AlwaysRetryEOF())
 	if err != nil {
@@ -34,7 +34,7 @@ func NewAdmin(t *testing.T, seeds []string) *Admin {
 func Text(s string) *string { return &s }
 
 // CreateTopic makes a topic with an assignment that rotates over the brokers.
-func CreateTopic(t *testing.T, a *Admin, topic string, partitions int, brokers []int32, configs map[string]*string) {
+func CreateTopic(t testing.TB, a *Admin, topic string, partitions int, brokers []int32, configs map[string]*string) {
 	t.Helper()
 	r := kmsg.NewPtrCreateTopicsRequest()
 	want := kmsg.NewCreateTopicsRequestTopic()
@@ -71,7 +71,7 @@ func CreateTopic(t *testing.T, a *Admin, topic string, partitions int, brokers [
 }
 
 // Describe returns what a broker says of a topic, nil while it knows none.
-func Describe(t *testing.T, a *Admin, topic string) map[int32]kadm.PartitionDetail {
+func Describe(t testing.TB, a *Admin, topic string) map[int32]kadm.PartitionDetail {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	m, err := a.Metadata(ctx, topic)
@@ -83,7 +83,7 @@ func Describe(t *testing.T, a *Admin, topic string) map[int32]kadm.PartitionDeta
 
 // UntilInSync waits until each partition of a topic has n replicas in sync and a
 // leader.
-func UntilInSync(t *testing.T, a *Admin, topic string, partitions, n int) {
+func UntilInSync(t testing.TB, a *Admin, topic string, partitions, n int) {
 	t.Helper()
 	var seen map[int32]kadm.PartitionDetail
 	defer func() {
@@ -104,7 +104,7 @@ func UntilInSync(t *testing.T, a *Admin, topic string, partitions, n int) {
 
 // UntilEach waits until something holds for each partition of a topic, as the
 // broker at one of the client's seeds sees it.
-func UntilEach(t *testing.T, a *Admin, seed int, topic string, partitions int, what string, ok func(kmsg.MetadataResponseTopicPartition) bool) {
+func UntilEach(t testing.TB, a *Admin, seed int, topic string, partitions int, what string, ok func(kmsg.MetadataResponseTopicPartition) bool) {
 	t.Helper()
 	var seen string
 	defer func() {

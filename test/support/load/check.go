@@ -157,7 +157,7 @@ func endOffsets(ctx context.Context, client *kgo.Client, topic string) (kadm.Lis
 
 // UntilEqual waits until all log directories have the same bytes of each
 // partition.
-func UntilEqual(t *testing.T, dirs []string, topic string, partitions int) {
+func UntilEqual(t testing.TB, dirs []string, topic string, partitions int) {
 	t.Helper()
 	var differs string
 	defer func() {
@@ -181,7 +181,7 @@ func UntilEqual(t *testing.T, dirs []string, topic string, partitions int) {
 }
 
 // records returns the bytes of all segments of a partition.
-func records(t *testing.T, directory string) []byte {
+func records(t testing.TB, directory string) []byte {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(directory, "*.log"))
 	if err != nil {

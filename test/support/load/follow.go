@@ -16,7 +16,7 @@ import (
 
 // Follower is a consumer that runs beside a load.
 type Follower struct {
-	t    *testing.T
+	t    testing.TB
 	stop context.CancelFunc
 	done sync.WaitGroup
 
@@ -26,7 +26,7 @@ type Follower struct {
 }
 
 // Follow begins to read a topic from its start; the test ends it with Finish.
-func Follow(t *testing.T, topic string, partitions int, seeds []string, opts ...kgo.Opt) *Follower {
+func Follow(t testing.TB, topic string, partitions int, seeds []string, opts ...kgo.Opt) *Follower {
 	t.Helper()
 	offsets := map[int32]kgo.Offset{}
 	for p := range partitions {

@@ -19,7 +19,7 @@ import (
 // poll by poll. It holds each record against what the group had before: none is
 // left out, and none comes again that was committed.
 type Group struct {
-	t     *testing.T
+	t     testing.TB
 	topic string
 	stop  context.CancelFunc
 	done  sync.WaitGroup
@@ -38,7 +38,7 @@ type Group struct {
 }
 
 // StartGroup starts the members of a group. The test ends it with Finish.
-func StartGroup(t *testing.T, topic string, members int, seeds []string, opts ...kgo.Opt) *Group {
+func StartGroup(t testing.TB, topic string, members int, seeds []string, opts ...kgo.Opt) *Group {
 	t.Helper()
 	g := &Group{t: t, topic: topic}
 	g.mu.next, g.mu.committed, g.mu.numbers = map[int32]int64{}, map[int32]int64{}, map[int32]map[int64]string{}

@@ -34,7 +34,7 @@ func pacer(width int) (wait func()) {
 // Load sends numbered records with acks=all and remembers each that was
 // acknowledged.
 type Load struct {
-	t          *testing.T
+	t          testing.TB
 	seeds      []string
 	topic      string
 	partitions int
@@ -54,13 +54,13 @@ type Load struct {
 }
 
 // Start begins to send; the test ends it with Finish.
-func Start(t *testing.T, topic string, partitions int, seeds []string, opts ...kgo.Opt) *Load {
+func Start(t testing.TB, topic string, partitions int, seeds []string, opts ...kgo.Opt) *Load {
 	t.Helper()
 	return StartSome(t, topic, partitions, seeds, math.MaxInt, opts...)
 }
 
 // StartSome is Start for a number of records.
-func StartSome(t *testing.T, topic string, partitions int, seeds []string, most int, opts ...kgo.Opt) *Load {
+func StartSome(t testing.TB, topic string, partitions int, seeds []string, most int, opts ...kgo.Opt) *Load {
 	t.Helper()
 	l := &Load{t: t, seeds: seeds, topic: topic, partitions: partitions, acked: map[int32]map[int64]int{}, last: time.Now()}
 	client, err := kgo.NewClient(append([]kgo.Opt{
@@ -107,7 +107,7 @@ func StartSome(t *testing.T, topic string, partitions int, seeds []string, most 
 
 // closer returns a function that closes client. The end of the test closes it too,
 // because an idempotent producer retries a record for as long as its broker hangs.
-func closer(t *testing.T, client *kgo.Client) func() {
+func closer(t testing.TB, client *kgo.Client) func() {
 	once := sync.OnceFunc(client.Close)
 	stop := context.AfterFunc(t.Context(), once)
 	return func() { stop(); once() }
@@ -156,7 +156,7 @@ func (l *Load) MoreWithin(n int, most time.Duration) {
 
 // Noise writes n records, a batch each, that nobody asks for: the leader alone
 // has to take them, and it is no loss when they go.
-func Noise(t *testing.T, topic string, partition int32, leader string, n int) {
+func Noise(t testing.TB, topic string, partition int32, leader string, n int) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(leader), kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0),
 		kgo.MaxProduceRequestsInflightPerBroker(32), kgo.ProducerBatchMaxBytes(1024), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordPartitioner(kgo.ManualPartitioner()))

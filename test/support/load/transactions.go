@@ -17,7 +17,7 @@ import (
 // Transactions are producers that write one transaction after the other, each
 // with a record for every partition, and abort every fourth.
 type Transactions struct {
-	t          *testing.T
+	t          testing.TB
 	topic      string
 	partitions int
 	seeds      []string
@@ -42,7 +42,7 @@ const (
 
 // StartTransactions begins to write under n transactional ids; the test ends it
 // with Finish.
-func StartTransactions(t *testing.T, topic string, partitions, n int, seeds []string) *Transactions {
+func StartTransactions(t testing.TB, topic string, partitions, n int, seeds []string) *Transactions {
 	t.Helper()
 	x := &Transactions{t: t, topic: topic, partitions: partitions, seeds: seeds}
 	x.mu.outcome = map[string]outcome{}

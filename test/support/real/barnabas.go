@@ -93,7 +93,7 @@ func BarnabasFrom(t testing.TB, binary string, id int, properties ...string) *Ba
 		defaults = append(defaults, "keeper.listen="+b.Keeper, "keeper.dir="+filepath.Join(dir, "keeper"))
 	}
 	b.args = []string{"start"}
-	properties, b.ready = withAddr(b.Addr, properties)
+	properties, b.ready = WithAddr(b.Addr, properties)
 	for _, p := range append(defaults, properties...) {
 		b.args = append(b.args, "--override", p)
 	}

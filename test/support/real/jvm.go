@@ -40,7 +40,7 @@ func startSharedJVM(t testing.TB, version, heap, class, source string) *sharedJV
 	defer stdout.Close()
 
 	args := []string{"-Dlog4j.configuration=file:" + log4j, "-cp", classPath, class, dir}
-	cmd := exec.Command("java", slices.Concat(quickJVM(version, heap), args)...)
+	cmd := exec.Command("java", slices.Concat(QuickJVM(version, heap), args)...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, log
 	check(t, cmd.Start())
 	check(t, cmd.Process.Release()) // the next request reports an early exit

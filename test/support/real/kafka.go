@@ -26,14 +26,14 @@ func Jars(t testing.TB, version string) string {
 // class it takes a .java file with a class of that name.
 func Java(t testing.TB, version, class string, args ...string) *exec.Cmd {
 	t.Helper()
-	small := quickJVM(version, "192m")
+	small := QuickJVM(version, "192m")
 	for i, a := range args {
 		if a == "--" {
 			small, args = append(small, args[:i]...), args[i+1:]
 			break
 		}
 	}
-	return java(t, small, version, class, args...)
+	return JavaWith(t, small, version, class, args...)
 }
 
 // QuickJava returns a command that runs a JVM that starts with little CPU time.
@@ -47,8 +47,8 @@ func quickFlags(heap string) []string {
 		"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"}
 }
 
-// quickJVM is quickFlags, with the class archive of a Kafka release.
-func quickJVM(version, heap string) []string {
+// QuickJVM is quickFlags, with the class archive of a Kafka release.
+func QuickJVM(version, heap string) []string {
 	flags := quickFlags(heap)
 	archive := filepath.Join(Cache(), "kafka", version, "classes.jsa")
 	if _, err := os.Stat(archive); err == nil {
@@ -58,7 +58,8 @@ func quickJVM(version, heap string) []string {
 	return flags
 }
 
-func java(t testing.TB, jvm []string, version, class string, args ...string) *exec.Cmd {
+// JavaWith is Java with these flags of the JVM, and no others.
+func JavaWith(t testing.TB, jvm []string, version, class string, args ...string) *exec.Cmd {
 	t.Helper()
 	classPath := Jars(t, version) + "/*"
 	if strings.HasSuffix(class, ".java") {
@@ -82,6 +83,9 @@ func Log4j(t testing.TB) string {
 	return "-Dlog4j.configuration=file:" + file
 }
 
+// KafkaStarted is what a Kafka broker in ZooKeeper mode logs once it is registered.
+const KafkaStarted = "started (kafka.server.KafkaServer)"
+
 // KafkaBroker is a running Apache Kafka broker.
 type KafkaBroker struct {
 	*Process
@@ -97,7 +101,7 @@ type KafkaBroker struct {
 // nothing.
 func (b *KafkaBroker) Launch(t testing.TB) {
 	t.Helper()
-	b.Process = Start(t, b.name, java(t, b.jvm, b.version, "kafka.Kafka", b.file))
+	b.Process = Start(t, b.name, JavaWith(t, b.jvm, b.version, "kafka.Kafka", b.file))
 }
 
 // Restart is Launch, and waits until the broker is registered and responds.
@@ -106,7 +110,7 @@ func (b *KafkaBroker) Restart(t testing.TB) {
 	b.Launch(t)
 	b.UntilRunning(5*time.Minute, "started", func() bool {
 		// A KRaft node has no logging library here, and responds only once it is registered.
-		return (b.version == kraftVersion || strings.Contains(b.Output(), "started (kafka.server.KafkaServer)")) && b.ready(b.Addr)
+		return (b.version == kraftVersion || strings.Contains(b.Output(), KafkaStarted)) && b.ready(b.Addr)
 	})
 }
 
@@ -116,17 +120,18 @@ func (b *KafkaBroker) Restart(t testing.TB) {
 // stands for Addr.
 func Kafka(t testing.TB, version string, id int, zookeeper string, properties ...string) *KafkaBroker {
 	t.Helper()
-	return kafka(t, quickJVM(version, "512m"), version, id, zookeeper, properties...)
+	return kafka(t, QuickJVM(version, "512m"), version, id, zookeeper, properties...)
 }
 
 // KafkaFullSize is Kafka with the heap and collector of Kafka's own start
 // script, and the compiler that a server runs with: for measuring.
 func KafkaFullSize(t testing.TB, version string, id int, zookeeper string, properties ...string) *KafkaBroker {
 	t.Helper()
-	return kafka(t, fullSizeJVM, version, id, zookeeper, properties...)
+	return kafka(t, FullSizeJVM, version, id, zookeeper, properties...)
 }
 
-var fullSizeJVM = []string{
+// FullSizeJVM are the flags of Kafka's own start script.
+var FullSizeJVM = []string{
 	"-Xmx1G", "-Xms1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
 	"-XX:+ExplicitGCInvokesConcurrent",
 }
@@ -142,21 +147,27 @@ func kafka(t testing.TB, jvm []string, version string, id int, zookeeper string,
 	port := FreePort(t)
 	b := &KafkaBroker{Addr: "127.0.0.1:" + port, Dir: filepath.Join(dir, "data"), jvm: jvm, version: version,
 		name: fmt.Sprintf("kafka-%s-%d", version, id), file: filepath.Join(dir, "server.properties")}
-	properties, b.ready = withAddr(b.Addr, properties)
-	if slices.ContainsFunc(properties, func(p string) bool { return strings.HasPrefix(p, "zookeeper.session.timeout.ms=") }) {
-		properties = slices.Concat(ShortSession, properties)
-	}
+	properties, b.ready = WithAddr(b.Addr, properties)
 	writeFile(t, b.file, serverProperties(id, b.Addr, b.Dir, zookeeper, properties))
 	b.Restart(t)
 	return b
 }
 
 func serverProperties(id int, addr, dir, zookeeper string, properties []string) string {
-	defaults := []string{fmt.Sprintf("broker.id=%d", id), "listeners=PLAINTEXT://" + addr, "log.dirs=" + dir,
-		"zookeeper.connect=" + zookeeper, "inter.broker.protocol.version=2.8", "offsets.topic.replication.factor=1",
+	identity := []string{fmt.Sprintf("broker.id=%d", id), "listeners=PLAINTEXT://" + addr, "log.dirs=" + dir,
+		"zookeeper.connect=" + zookeeper}
+	return strings.Join(append(identity, KafkaProperties(properties...)...), "\n") + "\n"
+}
+
+// KafkaProperties returns the defaults of a test's Kafka broker in ZooKeeper mode, followed by properties.
+func KafkaProperties(properties ...string) []string {
+	defaults := []string{"inter.broker.protocol.version=2.8", "offsets.topic.replication.factor=1",
 		"transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
 		"group.initial.rebalance.delay.ms=0"}
-	return strings.Join(append(defaults, properties...), "\n") + "\n"
+	if slices.ContainsFunc(properties, func(p string) bool { return strings.HasPrefix(p, "zookeeper.session.timeout.ms=") }) {
+		properties = slices.Concat(ShortSession, properties)
+	}
+	return append(defaults, properties...)
 }
 
 // Kcat returns a kcat command.

@@ -14,13 +14,13 @@ const kraftVersion = "4.4.0"
 // it responds. Properties are as for Kafka.
 func KRaft(t testing.TB, properties ...string) *KafkaBroker {
 	t.Helper()
-	return kraft(t, quickJVM(kraftVersion, "512m"), properties)
+	return kraft(t, QuickJVM(kraftVersion, "512m"), properties)
 }
 
 // KRaftFullSize is KRaft with the JVM of KafkaFullSize.
 func KRaftFullSize(t testing.TB, properties ...string) *KafkaBroker {
 	t.Helper()
-	return kraft(t, fullSizeJVM, properties)
+	return kraft(t, FullSizeJVM, properties)
 }
 
 func kraft(t testing.TB, jvm, properties []string) *KafkaBroker {
@@ -30,7 +30,7 @@ func kraft(t testing.TB, jvm, properties []string) *KafkaBroker {
 		Addr: "127.0.0.1:" + FreePort(t), Dir: filepath.Join(dir, "data"), version: kraftVersion, name: "kafka-" + kraftVersion,
 		jvm: jvm, file: filepath.Join(dir, "server.properties"),
 	}
-	properties, b.ready = withAddr(b.Addr, properties)
+	properties, b.ready = WithAddr(b.Addr, properties)
 	lines := append([]string{"node.id=1", "process.roles=broker,controller", "controller.quorum.voters=1@" + controller,
 		"controller.listener.names=CONTROLLER", "listeners=PLAINTEXT://" + b.Addr + ",CONTROLLER://" + controller, "log.dirs=" + b.Dir,
 		"offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",

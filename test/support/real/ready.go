@@ -49,9 +49,9 @@ func Responds(addr string) bool {
 	return err == nil && n > 8
 }
 
-// withAddr puts addr in the place of {addr}, and returns what tells that the
+// WithAddr puts addr in the place of {addr}, and returns what tells that the
 // listener there serves: Metadata, unless it wants authentication.
-func withAddr(addr string, properties []string) ([]string, func(addr string) bool) {
+func WithAddr(addr string, properties []string) ([]string, func(addr string) bool) {
 	ready := Ready
 	out := make([]string, len(properties))
 	for i, p := range properties {

@@ -46,7 +46,7 @@ func sharedZooKeeper(t testing.TB, kafkaVersion string) string {
 func SharedKafka(t testing.TB, version string, properties ...string) (broker, zookeeper string) {
 	t.Helper()
 	broker, zookeeper = "127.0.0.1:"+FreePort(t), sharedZooKeeper(t, version)
-	properties, ready := withAddr(broker, properties)
+	properties, ready := WithAddr(broker, properties)
 	startServer(t, version, "kafka", func(dir string) string {
 		return serverProperties(1, broker, filepath.Join(dir, "data"), zookeeper, properties)
 	})
