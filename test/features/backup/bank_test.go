@@ -39,14 +39,14 @@ func startDisaster(t *testing.T, s3 *real.S3, options ...fixture.Option) *disast
 	if s3 == nil {
 		for _, n := range d.Nodes {
 			mount := filepath.Join(t.TempDir(), "mount")
-			check(t, os.Symlink(root, mount))
+			fixture.Check(t, os.Symlink(root, mount))
 			d.mounts = append(d.mounts, mount)
 			n.Properties = append(n.Properties, "backup.storage.root="+mount)
 		}
 	}
 	d.Start(d.Nodes...)
 	d.run = d.StartBank(d.bank)
-	check(t, d.run.Await(3))
+	fixture.Check(t, d.run.Await(3))
 	d.Await("backup now", "complete up to")
 	return d
 }
@@ -54,15 +54,15 @@ func startDisaster(t *testing.T, s3 *real.S3, options ...fixture.Option) *disast
 // stallOneLeader takes the store away from a leader of the bank's output, while the others go on.
 func (d *disaster) stallOneLeader() {
 	described, err := d.Admin().Metadata(d.Context(), d.bank.Topic(bank.Entries))
-	check(d.t, err)
+	fixture.Check(d.t, err)
 	for _, p := range described.Topics[d.bank.Topic(bank.Entries)].Partitions {
 		if p.Leader > 0 && p.Leader != described.Controller {
-			check(d.t, os.Remove(d.mounts[p.Leader-1]))
+			fixture.Check(d.t, os.Remove(d.mounts[p.Leader-1]))
 			break
 		}
 	}
 	d.Await("status", "older than backup.max.lag.ms")
-	check(d.t, d.run.Await(10))
+	fixture.Check(d.t, d.run.Await(10))
 }
 
 // restore destroys the cluster, and returns the faults of the bank once it has resumed on a new one.
@@ -70,10 +70,10 @@ func (d *disaster) restore(options ...fixture.Option) (output string, faults ban
 	d.Destroy(d.Nodes...)
 	d.run.Stop()
 	restored := fixture.Start(d.t, 1, append(options, fixture.WithRegistry())...)
-	restore := "restore --from " + propertiesFile(d.t, d.store...)
+	restore := "restore --from " + fixture.PropertiesFile(d.t, d.store...)
 	output, status := restored.Try(restore)
 	if status != 0 {
-		contains(d.t, output, "nothing was changed", "--latest")
+		fixture.Contains(d.t, output, "nothing was changed", "--latest")
 		fixture.Lacks(d.t, restored.Run("topics list"), "bank")
 		output = restored.Run(restore + " " + regexp.MustCompile(`--time=\S+`).FindString(output))
 	}
@@ -82,8 +82,8 @@ func (d *disaster) restore(options ...fixture.Option) (output string, faults ban
 
 func (d *disaster) expectExactRestore() {
 	output, faults := d.restore()
-	check(d.t, faults.Err())
-	contains(d.t, output, "It is a consistent cut")
+	fixture.Check(d.t, faults.Err())
+	fixture.Contains(d.t, output, "It is a consistent cut")
 }
 
 func TestBankIsExactAfterOneLeaderLostTheStore(t *testing.T) {
@@ -127,7 +127,7 @@ func TestBankIsExactWheneverItsClusterIsDestroyed(t *testing.T) {
 			case "store":
 				s3.Kill()
 			}
-			check(t, d.run.Await(batches))
+			fixture.Check(t, d.run.Await(batches))
 			if outage == "store" {
 				d.Destroy(d.Nodes...)
 				s3.Start()

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/raw"
 	"barnabas/test/support/real"
 
@@ -17,12 +18,12 @@ import (
 
 func TestCopyOfACompactedTopicShrinks(t *testing.T) {
 	c, _, root := single(t, "backup.max.lag.ms=1000", "backup.retention.ms=1000")
-	c.run("topics create --topic t --config cleanup.policy=compact --config segment.ms=1 --config min.cleanable.dirty.ratio=0")
-	c.produce("t", "a=superseded", "b=untouched")
-	c.snapshot()
-	c.produce("t", "a=current")
-	c.snapshot()
-	c.produce("t", "roll=1")
+	c.Run("topics create --topic t --config cleanup.policy=compact --config segment.ms=1 --config min.cleanable.dirty.ratio=0")
+	c.Produce("t", "a=superseded", "b=untouched")
+	takeSnapshot(c.User)
+	c.Produce("t", "a=current")
+	takeSnapshot(c.User)
+	c.Produce("t", "roll=1")
 	real.Until(t, time.Minute, "a copy without the old value", func() bool {
 		var all string
 		for _, file := range chunks(root) {
@@ -41,31 +42,31 @@ func TestTieredTopicIsRestoredWithoutItsRemoteStore(t *testing.T) {
 	}
 	// The backup's directory appears only when the first records have left the broker's disk.
 	remote, root := t.TempDir(), filepath.Join(t.TempDir(), "later")
-	b := real.Barnabas(t, 1, append(tiering(remote), secret, "backup.storage.root="+root)...)
-	old := cluster{t, b.Addr}
-	old.run("topics create --topic t --config remote.storage.enable=true --config local.retention.bytes=1 --config segment.bytes=100")
+	old := fixture.Single(t, append(tiering(remote), secret, "backup.storage.root="+root)...)
+	b := old.Node(1)
+	old.Run("topics create --topic t --config remote.storage.enable=true --config local.retention.bytes=1 --config segment.bytes=100")
 	for range 3 {
-		old.produce("t", "a=1")
+		old.Produce("t", "a=1")
 	}
-	old.await("get-offsets --topic t --time earliest-local", "t:0:2")
+	old.Await("get-offsets --topic t --time earliest-local", "t:0:2")
 	raw.Ask[kmsg.Response](t, b.Addr, &kmsg.OffsetCommitRequest{Group: "in-zookeeper", Topics: []kmsg.OffsetCommitRequestTopic{
 		{Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 2}}},
 	}})
-	check(t, os.Mkdir(root, 0o700))
-	old.snapshot()
+	fixture.Check(t, os.Mkdir(root, 0o700))
+	takeSnapshot(old.User)
 	b.Kill()
-	check(t, os.RemoveAll(remote))
+	fixture.Check(t, os.RemoveAll(remote))
 
 	unmounted := filepath.Join(t.TempDir(), "later")
-	c := cluster{t, real.Barnabas(t, 1, tiering(unmounted)...).Addr}
-	contains(t, c.output("restore --from "+propertiesFile(t, secret, "backup.storage.root="+root)), "cannot be tiered now")
-	c.fails("restore resume-retention", "not tiering")
-	check(t, os.Mkdir(unmounted, 0o700))
-	c.run("restore resume-retention")
-	c.produce("t", "b=2")
-	c.await("get-offsets --topic t --time earliest-local", "t:0:3")
-	equal(t, c.read("t", 0), []string{"0:a=1", "1:a=1", "2:a=1", "3:b=2"})
-	fetched := raw.Ask[*kmsg.OffsetFetchResponse](t, c.addr, &kmsg.OffsetFetchRequest{
+	c := fixture.Single(t, tiering(unmounted)...)
+	fixture.Contains(t, c.Output("restore --from "+fixture.PropertiesFile(t, secret, "backup.storage.root="+root)), "cannot be tiered now")
+	c.Fails("restore resume-retention", "not tiering")
+	fixture.Check(t, os.Mkdir(unmounted, 0o700))
+	c.Run("restore resume-retention")
+	c.Produce("t", "b=2")
+	c.Await("get-offsets --topic t --time earliest-local", "t:0:3")
+	fixture.Equal(t, c.Read("t", 0), "0:a=1", "1:a=1", "2:a=1", "3:b=2")
+	fetched := raw.Ask[*kmsg.OffsetFetchResponse](t, c.Bootstrap, &kmsg.OffsetFetchRequest{
 		Group: "in-zookeeper", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{0}}},
 	})
 	if offset := fetched.Topics[0].Partitions[0].Offset; offset != 2 {

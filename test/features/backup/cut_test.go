@@ -30,13 +30,13 @@ func TestCleanupDoesNotOvertakeAPendingCut(t *testing.T) {
 		"log.cleaner.backoff.ms": "20", "log.retention.check.interval.ms": "20", "log.initial.task.delay.ms": "0",
 		"backup.max.lag.ms": "3600000",
 	})
-	check(t, err)
+	fixture.Check(t, err)
 	b, err := broker.Start(t.Context(), broker.Options{
 		Config: properties, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
 		Backup: &backup.Settings{Store: store, Location: "memory", Secret: secret},
 	})
-	check(t, err)
-	defer func() { check(t, b.Stop()) }()
+	fixture.Check(t, err)
+	defer func() { fixture.Check(t, b.Stop()) }()
 	u := fixture.UserOf(t, addr)
 	u.Run("backup now")
 	small := fmt.Sprint(" --config segment.bytes=100 --partitions ", partitions)
@@ -63,7 +63,7 @@ func TestCleanupDoesNotOvertakeAPendingCut(t *testing.T) {
 		return memory.Fault{}
 	})
 	var asked backup.NowResponse
-	check(t, command.CallController(u.Context(), k, backup.NowCommand, time.Time{}, &asked))
+	fixture.Check(t, command.CallController(u.Context(), k, backup.NowCommand, time.Time{}, &asked))
 	<-uploading
 	write("later")
 	write("last")
@@ -81,7 +81,7 @@ func TestCleanupDoesNotOvertakeAPendingCut(t *testing.T) {
 
 	var status backup.Status
 	real.Until(t, time.Minute, "the cut", func() bool {
-		check(t, command.CallController(u.Context(), k, backup.StatusCommand, struct{}{}, &status))
+		fixture.Check(t, command.CallController(u.Context(), k, backup.StatusCommand, struct{}{}, &status))
 		return !status.CompleteAt.Before(asked.Since)
 	})
 	u.Run("topics delete --topic in-repartition")
@@ -136,7 +136,7 @@ func TestBackupContinuesThroughAnUpgradeAndARollback(t *testing.T) {
 	fixture.Equal(t, c.Read("upgraded", 1), all[:3]...)
 	c.Destroy(c.Nodes...)
 
-	restore := "restore --from " + propertiesFile(t, store...)
+	restore := "restore --from " + fixture.PropertiesFile(t, store...)
 	fresh := fixture.Start(t, 1)
 	fixture.Contains(t, fresh.Run(restore+" --time "+upgraded), "It is a consistent cut")
 	fixture.Equal(t, fresh.Read("t", 2), all[:3]...)

@@ -16,44 +16,44 @@ import (
 
 func flipByte(t *testing.T, file string) {
 	data, err := os.ReadFile(file)
-	check(t, err)
+	fixture.Check(t, err)
 	data[len(data)-1] ^= 1
-	check(t, os.WriteFile(file, data, 0o600))
+	fixture.Check(t, os.WriteFile(file, data, 0o600))
 }
 
 func TestBadObjectsCostOnlyTheirRecordsOnRequest(t *testing.T) {
 	c, b, root := single(t, "backup.verify.bytes.per.day=0")
 	store := []string{secret, "backup.storage.root=" + root}
-	from := " --from " + propertiesFile(t, store...)
-	c.run("topics create --topic t")
-	k := c.client(kgo.TransactionalID("tx"), kgo.TransactionTimeout(10*time.Minute))
-	c.produce("t", "a=oldest", "b=oldest")
-	c.snapshot()
-	c.produce("t", "c=kept")
-	check(t, k.BeginTransaction())
-	c.send(k, "t", 0, "d=aborted")
-	c.snapshot()
-	check(t, k.EndTransaction(c.context(), kgo.TryAbort)) // the next commit must not pass for this marker
-	c.read("t", 0)
-	c.produce("t", "e=lost")
-	c.snapshot()
-	check(t, k.BeginTransaction())
-	c.send(k, "t", 0, "f=committed")
-	check(t, k.EndTransaction(c.context(), kgo.TryCommit))
-	c.read("t", 0)
-	c.snapshot()
-	c.produce("t", "g=newest")
-	c.snapshot()
+	from := " --from " + fixture.PropertiesFile(t, store...)
+	c.Run("topics create --topic t")
+	k := c.Client(kgo.TransactionalID("tx"), kgo.TransactionTimeout(10*time.Minute))
+	c.Produce("t", "a=oldest", "b=oldest")
+	takeSnapshot(c.User)
+	c.Produce("t", "c=kept")
+	fixture.Check(t, k.BeginTransaction())
+	c.Send(k, "t", 0, "d=aborted")
+	takeSnapshot(c.User)
+	fixture.Check(t, k.EndTransaction(c.Context(), kgo.TryAbort)) // the next commit must not pass for this marker
+	c.Read("t", 0)
+	c.Produce("t", "e=lost")
+	takeSnapshot(c.User)
+	fixture.Check(t, k.BeginTransaction())
+	c.Send(k, "t", 0, "f=committed")
+	fixture.Check(t, k.EndTransaction(c.Context(), kgo.TryCommit))
+	c.Read("t", 0)
+	takeSnapshot(c.User)
+	c.Produce("t", "g=newest")
+	takeSnapshot(c.User)
 	b.Kill()
-	contains(t, c.run("backup verify"+from), "is intact")
+	fixture.Contains(t, c.Run("backup verify"+from), "is intact")
 	objects := chunks(root)
 	if len(objects) != 5 {
 		t.Fatal(objects)
 	}
 	flipByte(t, objects[0])
-	check(t, os.Remove(objects[2]))
+	fixture.Check(t, os.Remove(objects[2]))
 	flipByte(t, objects[4])
-	c.fails("backup verify"+from, "3 bad objects", "t-0, offsets 0 to 1", "offsets 4 to 5: the object is missing")
+	c.Fails("backup verify"+from, "3 bad objects", "t-0, offsets 0 to 1", "offsets 4 to 5: the object is missing")
 
 	// A drill gets stuck, and its own backup must not be taken for the original's.
 	drill := fixture.Start(t, 1, fixture.With(store...))
@@ -80,14 +80,14 @@ func TestBadObjectsCostOnlyTheirRecordsOnRequest(t *testing.T) {
 
 func TestCorruptObjectIsFoundAndCopiedAgain(t *testing.T) {
 	c, b, root := single(t)
-	verify := "backup verify --from " + propertiesFile(t, secret, "backup.storage.root="+root)
-	c.run("topics create --topic t")
-	c.produce("t", "a=1")
-	c.snapshot()
+	verify := "backup verify --from " + fixture.PropertiesFile(t, secret, "backup.storage.root="+root)
+	c.Run("topics create --topic t")
+	c.Produce("t", "a=1")
+	takeSnapshot(c.User)
 	b.Stop()
 	flipByte(t, chunks(root)[0])
 	b.Restart(t) // a new controller sweeps at once
-	c.await(verify, "is intact")
-	c.run("restore --topic t --as u")
-	equal(t, c.read("u", 0), []string{"0:a=1"})
+	c.Await(verify, "is intact")
+	c.Run("restore --topic t --as u")
+	fixture.Equal(t, c.Read("u", 0), "0:a=1")
 }

@@ -21,13 +21,15 @@ import (
 	"barnabas/internal/bucket/memory"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/command"
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 	"barnabas/test/support/testseed"
 )
 
 func TestStoreThatFailsDelaysAndRepeats(t *testing.T) {
 	t.Parallel()
-	store, c := memory.New(), cluster{t, "127.0.0.1:" + real.FreePort(t)}
+	store := memory.New()
+	c := fixture.UserOf(t, "127.0.0.1:"+real.FreePort(t))
 	var mu sync.Mutex
 	rng, failure := rand.New(rand.NewPCG(testseed.New(t), 0)), errors.New("injected")
 	faults := [20]memory.Fault{
@@ -40,70 +42,70 @@ func TestStoreThatFailsDelaysAndRepeats(t *testing.T) {
 		return faults[rng.IntN(len(faults))]
 	})
 	properties, err := config.NewBroker(map[string]string{
-		"listeners": "PLAINTEXT://" + c.addr, "log.dirs": t.TempDir(), "keeper.dir": t.TempDir(),
+		"listeners": "PLAINTEXT://" + c.Bootstrap, "log.dirs": t.TempDir(), "keeper.dir": t.TempDir(),
 		"keeper.listen": "127.0.0.1:" + real.FreePort(t),
 	})
-	check(t, err)
+	fixture.Check(t, err)
 	b, err := broker.Start(t.Context(), broker.Options{
 		Config: properties, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
 		Backup: &backup.Settings{Store: store, Location: "memory", Secret: secret},
 	})
-	check(t, err)
-	defer func() { check(t, b.Stop()) }()
-	c.run("topics create --topic t --config segment.bytes=1000000")
-	k := c.client()
+	fixture.Check(t, err)
+	defer func() { fixture.Check(t, b.Stop()) }()
+	c.Run("topics create --topic t --config segment.bytes=1000000")
+	k := c.Client()
 	for i := range 100 {
-		c.send(k, "t", 0, fmt.Sprint(i, "=", strings.Repeat("x", i*2000)))
-		check(t, command.CallController(c.context(), k, backup.NowCommand, time.Time{}, new(backup.NowResponse)))
+		c.Send(k, "t", 0, fmt.Sprint(i, "=", strings.Repeat("x", i*2000)))
+		fixture.Check(t, command.CallController(c.Context(), k, backup.NowCommand, time.Time{}, new(backup.NowResponse)))
 	}
 	store.SetFaults(nil)
-	c.snapshot()
+	takeSnapshot(c)
 
 	// The deletion takes a snapshot of its own.
-	c.send(k, "t", 0, "last=1")
-	want := c.read("t", 0)
-	c.run("topics delete --topic t")
-	c.snapshot()
+	c.Send(k, "t", 0, "last=1")
+	want := c.Read("t", 0)
+	c.Run("topics delete --topic t")
+	takeSnapshot(c)
 	snapshots := slices.DeleteFunc(store.Keys(), func(key string) bool { return !strings.Contains(key, "/snapshots/") })
 	store.Corrupt(slices.Max(snapshots))
-	contains(t, c.run("restore --topic t"), "newest snapshot is corrupt")
-	equal(t, c.read("t", 0), want)
+	fixture.Contains(t, c.Run("restore --topic t"), "newest snapshot is corrupt")
+	equalAndNotEmpty(t, c.Read("t", 0), want)
 }
 
 func TestStoreThatGoesBackInTime(t *testing.T) {
 	c, _, root := single(t)
-	c.run("topics create --topic t")
-	c.produce("t", "a=1")
-	c.snapshot()
+	c.Run("topics create --topic t")
+	c.Produce("t", "a=1")
+	takeSnapshot(c.User)
 	saved := t.TempDir()
-	check(t, os.CopyFS(saved, os.DirFS(root)))
-	c.produce("t", "b=2")
+	fixture.Check(t, os.CopyFS(saved, os.DirFS(root)))
+	c.Produce("t", "b=2")
 	newest := func() string {
-		c.snapshot()
+		takeSnapshot(c.User)
 		all, err := filepath.Glob(root + "/barnabas-backup/*/snapshots/*")
-		check(t, err)
+		fixture.Check(t, err)
 		return slices.Max(all)
 	}
 	for range 4 {
-		c.snapshot()
+		takeSnapshot(c.User)
 	}
 	before := newest()
-	check(t, os.Rename(root, filepath.Join(t.TempDir(), "lost")))
-	check(t, os.Rename(saved, root))
-	c.produce("t", "c=3")
+	fixture.Check(t, os.Rename(root, filepath.Join(t.TempDir(), "lost")))
+	fixture.Check(t, os.Rename(saved, root))
+	c.Produce("t", "c=3")
 	if after := newest(); after < before {
 		t.Errorf("the newest snapshot went from %s to %s", before, after)
 	}
-	c.fails("restore --topic t --as restored --time 1d", "no snapshot from")
-	c.run("restore --topic t --as restored")
-	equal(t, c.read("restored", 0), []string{"0:a=1", "1:b=2", "2:c=3"})
+	c.Fails("restore --topic t --as restored --time 1d", "no snapshot from")
+	c.Run("restore --topic t --as restored")
+	fixture.Equal(t, c.Read("restored", 0), "0:a=1", "1:b=2", "2:c=3")
 }
 
 func TestCheckConfigWarnsOfAnUnsuitableDirectory(t *testing.T) {
 	dir := t.TempDir()
-	file := propertiesFile(t, secret, "log.dirs="+dir, "backup.storage.root="+dir+"/backup", "keeper.dir="+t.TempDir(),
+	file := fixture.PropertiesFile(t, secret, "log.dirs="+dir, "backup.storage.root="+dir+"/backup", "keeper.dir="+t.TempDir(),
 		"keeper.listen=", "listeners=PLAINTEXT://127.0.0.1:"+real.FreePort(t))
 	out, errOut, err := real.Try(t, time.Minute, exec.Command(real.Binary(t), "check-config", file))
-	check(t, err)
-	contains(t, out+errOut, "create or mount", "within log.dirs")
+	fixture.Check(t, err)
+	fixture.Contains(t, out+errOut, "create or mount", "within log.dirs")
 }

@@ -16,12 +16,12 @@ import (
 
 func TestRestoreDoesNotSucceedWhileAGroupHasMembers(t *testing.T) {
 	old, b, root := single(t)
-	old.run("topics create --topic t")
-	old.produce("t", "a=1", "b=2")
-	old.commit("app", "t", 1)
-	old.snapshot()
+	old.Run("topics create --topic t")
+	old.Produce("t", "a=1", "b=2")
+	old.Commit("app", "t", 0, 1)
+	takeSnapshot(old.User)
 	b.Kill()
-	restore := "restore --from " + propertiesFile(t, secret, "backup.storage.root="+root)
+	restore := "restore --from " + fixture.PropertiesFile(t, secret, "backup.storage.root="+root)
 
 	c := fixture.Start(t, 1)
 	c.Admin().FindGroupCoordinators(c.Context(), "app") // creates the only topic that an empty cluster may have
@@ -38,12 +38,12 @@ func TestRestoreDoesNotSucceedWhileAGroupHasMembers(t *testing.T) {
 	// A corrupt object keeps the restore waiting until the group has a member again.
 	object := chunks(root)[0]
 	intact, err := os.ReadFile(object)
-	check(t, err)
+	fixture.Check(t, err)
 	flipByte(t, object)
 	p := real.Start(t, "restore", c.Command(restore))
 	p.UntilRunning(time.Minute, "the problem", func() bool { return strings.Contains(p.Output(), "is corrupt") })
 	p.Kill()
 	join()
-	check(t, os.WriteFile(object, intact, 0o600))
+	fixture.Check(t, os.WriteFile(object, intact, 0o600))
 	fixture.Lacks(t, c.Fails(restore, "may skip or repeat work", "new cluster: app"), "It is a consistent cut")
 }

@@ -34,7 +34,7 @@ func sendToAll(t *testing.T, u fixture.User, topic, value string) {
 	for p := range int32(quiet) {
 		records = append(records, &kgo.Record{Topic: topic, Partition: p, Key: fmt.Append(nil, p), Value: []byte(value)})
 	}
-	check(t, k.ProduceSync(u.Context(), records...).FirstErr())
+	fixture.Check(t, k.ProduceSync(u.Context(), records...).FirstErr())
 }
 
 func completeUpTo(u fixture.User) string {
@@ -50,7 +50,7 @@ func TestQuietPartitionsShareObjects(t *testing.T) {
 		"listeners": "PLAINTEXT://" + addr, "log.dirs": t.TempDir(), "keeper.dir": t.TempDir(),
 		"keeper.listen": "127.0.0.1:" + real.FreePort(t), "backup.max.lag.ms": "3600000",
 	})
-	check(t, err)
+	fixture.Check(t, err)
 	var mu sync.Mutex
 	requests := map[memory.Op]int{}
 	swept := make(chan struct{})
@@ -68,8 +68,8 @@ func TestQuietPartitionsShareObjects(t *testing.T) {
 		Config: properties, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
 		Backup: &backup.Settings{Store: store, Location: "memory", Secret: secret},
 	})
-	check(t, err)
-	defer func() { check(t, b.Stop()) }()
+	fixture.Check(t, err)
+	defer func() { fixture.Check(t, b.Stop()) }()
 	u := fixture.UserOf(t, addr)
 	<-swept
 	u.Run(fmt.Sprint("topics create --topic t --partitions ", quiet))
@@ -134,7 +134,7 @@ func TestExcludedTopicLeavesTheBackupAndComesBack(t *testing.T) {
 	completeUpTo(c.User)
 	c.Destroy(c.Nodes...)
 	fresh := fixture.Start(t, 1)
-	fresh.Run("restore --from " + propertiesFile(t, secret, "backup.storage.root="+root))
+	fresh.Run("restore --from " + fixture.PropertiesFile(t, secret, "backup.storage.root="+root))
 	fixture.Equal(t, fresh.Read("private", 3), "0:3=the value in private")
 	fixture.Equal(t, fresh.Read("kept", 3), "0:3=the value in kept")
 }
@@ -172,8 +172,8 @@ func TestRollbackKeepsWhatPackedSnapshotsNeed(t *testing.T) {
 	node.Stop()
 	upgraded := time.Now()
 	orphan := filepath.Join(chunks(root)[0], "../../../../~/0/run/00000000000000000000-1-1-00000000")
-	check(t, os.MkdirAll(filepath.Dir(orphan), 0o700))
-	check(t, os.WriteFile(orphan, nil, 0o600))
+	fixture.Check(t, os.MkdirAll(filepath.Dir(orphan), 0o700))
+	fixture.Check(t, os.WriteFile(orphan, nil, 0o600))
 	real.Until(t, time.Minute, "the end of the retention", func() bool { return time.Since(upgraded) > time.Second })
 	node.Binary = released
 	node.Properties = append(node.Properties, "backup.retention.ms=1000")
@@ -190,7 +190,7 @@ func TestRollbackKeepsWhatPackedSnapshotsNeed(t *testing.T) {
 	fixture.Equal(t, c.Read("back", 0), want...)
 	c.Destroy(c.Nodes...)
 	fresh := fixture.Start(t, 1)
-	restore := "restore --time " + upgraded.UTC().Format(backup.TimeFormat) + " --from " + propertiesFile(t, store...)
+	restore := "restore --time " + upgraded.UTC().Format(backup.TimeFormat) + " --from " + fixture.PropertiesFile(t, store...)
 	fixture.Contains(t, fresh.Run(restore), "It is a consistent cut")
 	fixture.Equal(t, fresh.Read("t", 0), want...)
 	fixture.Equal(t, fresh.Read("t", 7), "0:7=packed")

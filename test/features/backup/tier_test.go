@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"barnabas/test/support/fixture"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -15,28 +17,28 @@ func TestTransactionsKeepTheirOutcomeWhenALogResumesAfterItsRemoteRecords(t *tes
 	c, b, _ := single(t, "remote.log.storage.system.enable=true", "rsm.config.storage.root="+t.TempDir(),
 		"remote.log.manager.task.interval.ms=100")
 	transact := func(topic, value string) {
-		k := c.client(kgo.TransactionalID(topic))
-		check(t, k.BeginTransaction())
-		c.send(k, topic, 0, "a="+value)
-		check(t, k.EndTransaction(c.context(), value == "committed"))
+		k := c.Client(kgo.TransactionalID(topic))
+		fixture.Check(t, k.BeginTransaction())
+		c.Send(k, topic, 0, "a="+value)
+		fixture.Check(t, k.EndTransaction(c.Context(), value == "committed"))
 	}
 	opposite := map[string]string{"aborted": "committed", "committed": "aborted"}
 	for topic := range opposite {
-		c.run("topics create --config remote.storage.enable=true --config segment.bytes=100 --topic " + topic)
+		c.Run("topics create --config remote.storage.enable=true --config segment.bytes=100 --topic " + topic)
 		transact(topic, topic)
-		c.await("get-offsets --time latest-tiered --topic "+topic, topic+":0:0")
+		c.Await("get-offsets --time latest-tiered --topic "+topic, topic+":0:0")
 	}
 	b.Stop()
 	for topic := range opposite {
-		check(t, os.RemoveAll(filepath.Join(b.Dir, topic+"-0")))
+		fixture.Check(t, os.RemoveAll(filepath.Join(b.Dir, topic+"-0")))
 	}
 	b.Restart(t)
 	for topic, next := range opposite {
 		transact(topic, next)
-		want := c.read(topic, 0)
-		c.snapshot()
-		c.run("restore --topic " + topic + " --as restored-" + topic)
-		if equal(t, c.read("restored-"+topic, 0), want); len(want) != 1 {
+		want := c.Read(topic, 0)
+		takeSnapshot(c.User)
+		c.Run("restore --topic " + topic + " --as restored-" + topic)
+		if equalAndNotEmpty(t, c.Read("restored-"+topic, 0), want); len(want) != 1 {
 			t.Errorf("%s has the committed records %v", topic, want)
 		}
 	}

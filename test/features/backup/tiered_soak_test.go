@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/real"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -21,25 +22,23 @@ func TestTieredTopicIsRestoredOntoASmallDiskFromAzure(t *testing.T) {
 	const records, size, segment = 120, 500_000, 2_000_000
 	server := real.StartAzurite(t)
 	from := append(server.Properties("backup."), secret)
-	old := real.Barnabas(t, 1, slices.Concat(from, server.Properties("rsm.config."), small(
+	original := fixture.Single(t, slices.Concat(from, server.Properties("rsm.config."), small(
 		"remote.log.storage.system.enable=true", "log.local.retention.bytes=1"))...)
-	original := cluster{t, old.Addr}
-	original.run(fmt.Sprint("topics create --topic t --config remote.storage.enable=true --config segment.bytes=", segment))
-	client := original.client(kgo.ProducerBatchCompression(kgo.NoCompression()))
+	original.Run(fmt.Sprint("topics create --topic t --config remote.storage.enable=true --config segment.bytes=", segment))
+	client := original.Client(kgo.ProducerBatchCompression(kgo.NoCompression()))
 	for i := range records {
-		original.send(client, "t", 0, fmt.Sprint(i, "=", strings.Repeat("x", size)))
+		original.Send(client, "t", 0, fmt.Sprint(i, "=", strings.Repeat("x", size)))
 	}
-	original.run("delete-records --offset-json-file " +
-		propertiesFile(t, `{"version":1,"partitions":[{"topic":"t","partition":0,"offset":3}]}`))
-	want := original.read("t", 0)
-	original.snapshot()
-	old.Kill()
+	original.Run("delete-records --offset-json-file " +
+		fixture.PropertiesFile(t, `{"version":1,"partitions":[{"topic":"t","partition":0,"offset":3}]}`))
+	want := original.Read("t", 0)
+	takeSnapshot(original.User)
+	original.Node(1).Kill()
 
 	// Uploads are slower than the restore, and the default interval is longer than it.
-	b := real.Barnabas(t, 1, append(server.Properties("rsm.config."), small("remote.log.storage.system.enable=true",
+	c := fixture.Single(t, append(server.Properties("rsm.config."), small("remote.log.storage.system.enable=true",
 		"rsm.config.key.prefix=new/", "remote.log.manager.copy.max.bytes.per.second=20000000")...)...)
-	c := cluster{t, b.Addr}
-	restore := real.Start(t, "restore", c.command("restore --from "+propertiesFile(t, from...)))
+	restore := real.Start(t, "restore", c.Command("restore --from "+fixture.PropertiesFile(t, from...)))
 	var peak int64
 	deadline := time.After(3 * time.Minute)
 	for running := true; running; {
@@ -47,7 +46,7 @@ func TestTieredTopicIsRestoredOntoASmallDiskFromAzure(t *testing.T) {
 		case <-restore.Done():
 			running = false
 		case <-time.After(20 * time.Millisecond):
-			peak = max(peak, segmentBytes(filepath.Join(b.Dir, "t-0")))
+			peak = max(peak, segmentBytes(filepath.Join(c.Node(1).Dir, "t-0")))
 		case <-deadline:
 			t.Fatal("the restore does not end:", restore.Output())
 		}
@@ -56,9 +55,9 @@ func TestTieredTopicIsRestoredOntoASmallDiskFromAzure(t *testing.T) {
 		t.Fatalf("exit status %d, with up to %d of %d bytes on disk:\n%s", status, peak, records*size, restore.Output())
 	}
 	t.Logf("up to %d of %d bytes were on disk", peak, records*size)
-	equal(t, c.read("t", 0), want)
-	c.run("restore resume-retention")
-	contains(t, c.run("configs --describe --topic t"), "remote.storage.enable=true", "local.retention.bytes=1")
+	equalAndNotEmpty(t, c.Read("t", 0), want)
+	c.Run("restore resume-retention")
+	fixture.Contains(t, c.Run("configs --describe --topic t"), "remote.storage.enable=true", "local.retention.bytes=1")
 }
 
 // segmentBytes returns the size of a partition's files of records, including those that await their removal.

@@ -53,7 +53,7 @@ func TestAPausedConsistentLinkIsAProblem(t *testing.T) {
 	standby.Await("mirror status", "The recovery point is")
 	standby.Run("mirror pause --name t")
 	standby.Await("status", "mirror-recovery-point")
-	exitsWith(t, standby, 2, "mirror status", "the link is paused")
+	standby.Exits(2, "mirror status", "the link is paused")
 	standby.Run("mirror resume --name t")
 	standby.AwaitGone("mirror status", "Problems")
 }

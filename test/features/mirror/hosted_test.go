@@ -83,27 +83,27 @@ func TestFromHostedSources(t *testing.T) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			from, to := from.in(t), to.in(t)
-			from.create(name, 1)
-			from.produce(name, "a=1", "b=2", "c=3")
-			from.must(from.trim(name, 1))
-			member := from.client(kgo.ConsumerGroup(name+"-reader"), kgo.ConsumeTopics(name))
-			from.must(member.PollFetches(from.ctx()).Err())
-			from.commit(name, name, 2)
-			to.run(fmt.Sprintf("mirror create --name %s --topics %[1]s --source %s", name, fronts[name].address), c.notes...)
-			to.shows("topics --describe --topic "+name, c.configs...)
-			to.shows("mirror promote --quiet-period 1ms --timeout 1ms --name "+name, "still consumes "+name)
+			from, to := from.In(t), to.In(t)
+			from.CreateTopic(name, 1)
+			writeBatches(from, name, "a=1", "b=2", "c=3")
+			fixture.Check(t, trim(from, name, 1))
+			member := from.Client(kgo.ConsumerGroup(name+"-reader"), kgo.ConsumeTopics(name))
+			fixture.Check(t, member.PollFetches(from.Context()).Err())
+			commit(from, name, name, 2)
+			to.Succeeds(fmt.Sprintf("mirror create --name %s --topics %[1]s --source %s", name, fronts[name].address), c.notes...)
+			to.Await("topics --describe --topic "+name, c.configs...)
+			to.Await("mirror promote --quiet-period 1ms --timeout 1ms --name "+name, "still consumes "+name)
 			member.Close()
-			to.promote(name)
-			to.has(name, "b=2 c=3")
-			to.hasOffset(name, name, 2)
+			promoteLink(to, name)
+			awaitValues(to, name, "b=2 c=3")
+			to.AwaitCommitted(name, name, 2)
 		})
 	}
-	from.create("groupless", 1)
-	from.produce("groupless", "a")
-	to.run("mirror create --name groupless --topics groupless --source "+withoutGroups.address.String(), "the link sees none")
-	to.promote("groupless")
-	to.has("groupless", "a")
+	from.CreateTopic("groupless", 1)
+	writeBatches(from, "groupless", "a")
+	to.Succeeds("mirror create --name groupless --topics groupless --source "+withoutGroups.address.String(), "the link sees none")
+	promoteLink(to, "groupless")
+	awaitValues(to, "groupless", "a")
 }
 
 // withAWSKeys gives a node the front's keys in its environment. It thus never asks for those of a role.
@@ -127,7 +127,7 @@ func TestFromMSKWithIAM(t *testing.T) {
 		overrides: settings("remote.storage.enable=true remote.log.msk.disable.policy=Delete"),
 	}, source.Addr)
 	standby := fixture.Start(t, 1, withAWSKeys)
-	to := connect(t, []string{standby.Bootstrap})
+	to := connect(t, standby.Bootstrap)
 	create := func(name, options string) string {
 		file := fixture.PropertiesFile(t, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=AWS_MSK_IAM",
 			"sasl.client.callback.handler.class=software.amazon.msk.auth.iam.IAMClientCallbackHandler",
@@ -138,13 +138,13 @@ func TestFromMSKWithIAM(t *testing.T) {
 		return fmt.Sprintf("awsAccessKeyId=%q awsSecretAccessKey=%q", accessKey, secret)
 	}
 	for _, name := range []string{"keys", "role"} {
-		from.create(name, 1)
-		from.produce(name, "a")
+		from.CreateTopic(name, 1)
+		writeBatches(from, name, "a")
 	}
-	to.fails(create("role", ""), "mirror.aws.role.enable")
-	to.fails(create("role", `awsRoleArn="other"`), "cannot use the option awsRoleArn")
-	to.fails(create("keys", keys("wrong")), "Access denied")
-	to.must(expect("logins", msk.logins.Load(), 0))
+	to.Fails(create("role", ""), "mirror.aws.role.enable")
+	to.Fails(create("role", `awsRoleArn="other"`), "cannot use the option awsRoleArn")
+	to.Fails(create("keys", keys("wrong")), "Access denied")
+	fixture.Check(t, expect("logins", msk.logins.Load(), 0))
 
 	for _, options := range []string{keys(secretKey), ""} {
 		export := fixture.UserOf(t, msk.address.String()).As([]string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=AWS_MSK_IAM",
@@ -156,18 +156,18 @@ func TestFromMSKWithIAM(t *testing.T) {
 		fixture.Contains(t, real.Run(t, time.Minute, export), "name: keys")
 	}
 
-	to.run(create("keys", keys(secretKey)), "remote.log.msk.disable.policy is not copied")
-	to.has("keys", "a")
+	to.Succeeds(create("keys", keys(secretKey)), "remote.log.msk.disable.policy is not copied")
+	awaitValues(to, "keys", "a")
 	first := msk.logins.Load()
-	to.eventually(func() error { return expect("sessions have expired", msk.logins.Load() > first+6, true) })
-	from.produce("keys", "b")
-	to.promote("keys")
-	to.has("keys", "a b")
+	to.Eventually(func() error { return expect("sessions have expired", msk.logins.Load() > first+6, true) })
+	writeBatches(from, "keys", "b")
+	promoteLink(to, "keys")
+	awaitValues(to, "keys", "a b")
 
 	node := standby.Node(1)
 	node.Stop()
 	node.Properties = append(node.Properties, "mirror.aws.role.enable=true")
 	standby.Start(node)
-	fixture.Lacks(t, to.run(create("role", "")), "clear text")
-	to.has("role", "a")
+	fixture.Lacks(t, to.Succeeds(create("role", "")), "clear text")
+	awaitValues(to, "role", "a")
 }

@@ -25,13 +25,13 @@ func TestAnIdleLinkCostsLittle(t *testing.T) {
 	for i := range topics {
 		names = append(names, fmt.Sprint("topic-", i))
 	}
-	created, err := from.admin.CreateTopics(from.ctx(), 1, 1, nil, names...)
+	created, err := from.SharedAdmin().CreateTopics(from.Context(), 1, 1, nil, names...)
 	fixture.Check(t, err)
 	fixture.Check(t, created.Error())
 	for i := range groups {
-		from.commit(fmt.Sprint("group-", i), names[i], 0)
+		commit(from, fmt.Sprint("group-", i), names[i], 0)
 	}
-	served, err := kmsg.NewPtrApiVersionsRequest().RequestWith(from.ctx(), from.kafka)
+	served, err := kmsg.NewPtrApiVersionsRequest().RequestWith(from.Context(), from.SharedAdmin().Raw)
 	fixture.Check(t, err)
 	versions := map[kmsg.Key]int16{}
 	for _, api := range served.ApiKeys {
@@ -41,12 +41,9 @@ func TestAnIdleLinkCostsLittle(t *testing.T) {
 	}
 	counter := startFront(t, vendor{versions: versions, ownConfigs: true}, broker.Addr)
 	to, _ := single(t)
-	to.run("mirror create --name idle --topics .* --source " + counter.address.String())
-	to.hasOffset(fmt.Sprint("group-", groups-1), names[groups-1], 0)
-	to.eventually(func() error {
-		_, err := to.try("mirror status")
-		return err
-	})
+	to.Succeeds("mirror create --name idle --topics .* --source " + counter.address.String())
+	to.AwaitCommitted(fmt.Sprint("group-", groups-1), names[groups-1], 0)
+	awaitSuccess(to, "mirror status")
 
 	requests := counter.requests.Load()
 	bytes := counter.bytes.Load()
@@ -57,5 +54,5 @@ func TestAnIdleLinkCostsLittle(t *testing.T) {
 	if perSecond >= 10 || gigabytesPerDay >= 2 {
 		t.Error("the goal is under 10 requests a second and 2 GB a day")
 	}
-	to.run("mirror status", fmt.Sprint(topics, " topics"))
+	to.Succeeds("mirror status", fmt.Sprint(topics, " topics"))
 }

@@ -21,14 +21,14 @@ func TestFromThreeKafkaNodes(t *testing.T) {
 	first := node("listeners=PLAINTEXT://{addr},CONTROLLER://" + controller)
 	second := node("node.id=2", "process.roles=broker", "listeners=PLAINTEXT://{addr}")
 	third := node("node.id=3", "process.roles=broker", "listeners=PLAINTEXT://{addr}")
-	from := connect(t, []string{first.Addr, second.Addr, third.Addr})
+	from := connect(t, first.Addr, second.Addr, third.Addr)
 	survivesKills(t, from, func(meanwhile func()) {
-		from.run("topics --describe --topic loaded", "Leader: 2")
+		from.Succeeds("topics --describe --topic loaded", "Leader: 2")
 		second.Kill()
 		meanwhile()
-		from.eventually(func() error {
-			out, err := from.try("topics --describe --topic loaded")
-			return errors.Join(err, expect(out, strings.Contains(out, "Leader: 2"), false))
+		from.Eventually(func() error {
+			out, status := from.Try("topics --describe --topic loaded")
+			return errors.Join(expect(out, status, 0), expect(out, strings.Contains(out, "Leader: 2"), false))
 		})
 		second.Restart(t)
 	})
@@ -37,17 +37,17 @@ func TestFromThreeKafkaNodes(t *testing.T) {
 func TestFromTheOldestKafka(t *testing.T) {
 	// Before 3.1 a tombstone stays for as long as the cleaner merges new records into its segment.
 	kafka := real.Kafka(t, "2.8.2", 1, real.ZooKeeper(t), with("log.segment.bytes=1024")...)
-	from := connect(t, []string{kafka.Addr})
+	from := connect(t, kafka.Addr)
 	to, _ := single(t)
 	for name, run := range cases {
 		if name != "shares" {
-			t.Run(name, func(t *testing.T) { run(name, from.in(t), to.in(t)) })
+			t.Run(name, func(t *testing.T) { run(name, from.In(t), to.In(t)) })
 		}
 	}
-	from.options = []kgo.Opt{kgo.DisableIdempotentWrite()}
-	from.create("old", 1, "message.format.version=0.10.2", "compression.type=gzip")
-	from.produce("old", "a b", "c")
-	to.link("old", from)
-	to.promote("old")
-	to.has("old", "a b c")
+	from = from.Using(kgo.DisableIdempotentWrite())
+	from.CreateTopic("old", 1, "message.format.version=0.10.2", "compression.type=gzip")
+	writeBatches(from, "old", "a b", "c")
+	createLink(to, "old", from)
+	promoteLink(to, "old")
+	awaitValues(to, "old", "a b c")
 }

@@ -17,7 +17,7 @@ import (
 func TestFromKafka(t *testing.T) {
 	t.Parallel()
 	kafka := real.KRaft(t, small...)
-	from := connect(t, []string{kafka.Addr})
+	from := connect(t, kafka.Addr)
 	t.Run("cases", func(t *testing.T) {
 		to, _ := three(t, real.PatientPeers)
 		runCases(t, from, to)
@@ -26,7 +26,7 @@ func TestFromKafka(t *testing.T) {
 		t.Run(fmt.Sprint("failover-", round), func(t *testing.T) { drillAndFailoverFromKafka(t, kafka.Addr, round) })
 	}
 	t.Run("kills", func(t *testing.T) {
-		survivesKills(t, from.in(t), func(meanwhile func()) {
+		survivesKills(t, from.In(t), func(meanwhile func()) {
 			kafka.Kill()
 			meanwhile()
 			kafka.Restart(t)
@@ -35,46 +35,46 @@ func TestFromKafka(t *testing.T) {
 }
 
 // survivesKills mirrors a transactional load. killSource kills a leader and restarts it.
-func survivesKills(t *testing.T, from *cluster, killSource func(meanwhile func())) {
+func survivesKills(t *testing.T, from fixture.User, killSource func(meanwhile func())) {
 	const topic, partitions = "loaded", 3
-	to, nodes := three(t)
-	from.create(topic, partitions)
-	transactions := load.StartTransactions(t, topic, partitions, 2, from.addrs)
+	to, quorum := three(t)
+	from.CreateTopic(topic, partitions)
+	transactions := load.StartTransactions(t, topic, partitions, 2, from.Seeds())
 	transactions.More(5)
-	to.link(topic, from)
-	to.shows("mirror promote --timeout 1s --quiet-period 10m --name "+topic, "changed nothing", "still gets writes")
-	for i, n := range nodes { // each leads a partition, and one is the controller
+	createLink(to, topic, from)
+	to.Await("mirror promote --timeout 1s --quiet-period 10m --name "+topic, "changed nothing", "still gets writes")
+	for i, n := range quorum.Nodes { // each leads a partition, and one is the controller
 		if i == 1 {
 			killSource(n.Kill)
 		} else {
 			n.Kill()
 		}
 		transactions.More(10)
-		real.StartNodes(t, n)
+		quorum.Start(n)
 	}
 	// A killed Kafka can serve a transaction that franz-go reported as aborted. The copy must equal it either way.
 	transactions.Stop()
-	from.produce(topic, "read", "unread")
-	to.equals(from, topic, partitions) // from offset 0: no leader change trims the copy (redpanda#30785)
-	load.UntilEqual(t, []string{nodes[0].Dir, nodes[1].Dir, nodes[2].Dir}, topic, partitions)
+	writeBatches(from, topic, "read", "unread")
+	awaitEqual(to, from, topic, partitions) // from offset 0: no leader change trims the copy (redpanda#30785)
+	load.UntilEqual(t, quorum.Dirs(), topic, partitions)
 	first := kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}})
-	to.must(expect("committed records", to.consume("unread", first), from.consume("unread", first)))
+	fixture.Check(t, expect("committed records", consumeUntil(to, "unread", first), consumeUntil(from, "unread", first)))
 
-	reader := from.client(first)
+	reader := from.Client(first)
 	for offset := int64(0); offset == 0; {
-		fetches := reader.PollFetches(from.ctx())
-		from.must(fetches.Err0())
+		fetches := reader.PollFetches(from.Context())
+		fixture.Check(t, fetches.Err0())
 		fetches.EachRecord(func(r *kgo.Record) {
 			if string(r.Value) == "unread" {
 				offset = r.Offset
-				from.commit(topic, topic, offset)
+				commit(from, topic, topic, offset)
 			}
 		})
 	}
-	to.promote(topic)
-	to.produce(topic, "new")
+	promoteLink(to, topic)
+	writeBatches(to, topic, "new")
 	group := []kgo.Opt{kgo.ConsumerGroup(topic), kgo.ConsumeTopics(topic), kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd())}
-	to.must(expect("the group's records", to.consume("new", group...), "[unread new]"))
+	fixture.Check(t, expect("the group's records", consumeUntil(to, "new", group...), "[unread new]"))
 }
 
 func drillAndFailoverFromKafka(t *testing.T, address string, round int) {

@@ -11,37 +11,37 @@ import (
 
 func TestEveryCommandListsWhatWillNotCarryOver(t *testing.T) {
 	t.Parallel()
-	secured := func() (c *cluster, addr string) {
+	secured := func() (c fixture.User, addr string) {
 		addr = "127.0.0.1:" + real.FreePort(t)
 		c, _ = single(t, append(authorizer, "listeners=PLAINTEXT://{addr},SASL_PLAINTEXT://"+addr, "sasl.enabled.mechanisms=PLAIN",
 			"listener.name.sasl_plaintext.plain.sasl.jaas.config="+plainModule+`user_link="secret";`)...)
 		return c, addr
 	}
-	login := writeFile(t, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN",
+	login := fixture.PropertiesFile(t, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN",
 		"sasl.jaas.config="+plainModule+`username="link" password="secret";`)
 	const allow = "acls --add --allow-principal User:"
 	from, sourceAddr := secured()
 	to, addr := secured()
 	for _, topic := range []string{"t-first", "t-second", "t-taken", "t-unreadable", "other", "_schemas"} {
-		from.create(topic, 1)
+		from.CreateTopic(topic, 1)
 	}
-	to.create("t-taken", 1)
-	from.produce("t-first", "a b")
-	from.commit("g", "t-first", 1)
-	from.run(allow + "link --operation Read --operation DescribeConfigs --topic *")
-	from.run("acls --add --deny-principal User:link --operation DescribeConfigs --topic t-unreadable")
-	from.run(allow + "admin --operation Alter --cluster")
-	from.run(allow + "app --operation Write --topic future- --resource-pattern-type prefixed")
-	from.run("configs --alter --add-config SCRAM-SHA-256=[password=secret] --entity-type users --entity-name alice")
+	to.CreateTopic("t-taken", 1)
+	writeBatches(from, "t-first", "a b")
+	commit(from, "g", "t-first", 1)
+	from.Succeeds(allow + "link --operation Read --operation DescribeConfigs --topic *")
+	from.Succeeds("acls --add --deny-principal User:link --operation DescribeConfigs --topic t-unreadable")
+	from.Succeeds(allow + "admin --operation Alter --cluster")
+	from.Succeeds(allow + "app --operation Write --topic future- --resource-pattern-type prefixed")
+	from.Succeeds("configs --alter --add-config SCRAM-SHA-256=[password=secret] --entity-type users --entity-name alice")
 
 	// Without Describe on groups or on the cluster, the source responds as if it had no groups.
 	create := "mirror create --name t --topics t-.* --source " + sourceAddr + " --source-config " + login
-	to.run("mirror create --name blind --topics other --source "+sourceAddr+" --source-config "+login, "in clear text")
-	to.must(contains(to.promote("blind"), "groups: the link sees none", "users: they could not be compared",
+	to.Succeeds("mirror create --name blind --topics other --source "+sourceAddr+" --source-config "+login, "in clear text")
+	fixture.Check(t, contains(promoteLink(to, "blind"), "groups: the link sees none", "users: they could not be compared",
 		"ACLs: they could not be compared"))
 
-	from.run(allow + "link --operation Describe --cluster --group *")
-	from.create("another", 1)
+	from.Succeeds(allow + "link --operation Describe --cluster --group *")
+	from.CreateTopic("another", 1)
 	list := []string{
 		"Groups whose offsets are copied (1):\n  g\n",
 		"topic t-taken: it already exists",
@@ -52,20 +52,20 @@ func TestEveryCommandListsWhatWillNotCarryOver(t *testing.T) {
 		"TOPIC:PREFIXED:future-: it covers no mirrored topic",
 		"user alice: ",
 	}
-	to.run(create+" --acls", list...)
-	to.fails("mirror status --name t", append(list, "topic t-taken is not mirrored", "delete it here")...)
-	to.fails("status --output json", `"mirror-topic-skipped"`, `"mirror-topic"`, `"mirror-secrets-unencrypted"`,
+	to.Succeeds(create+" --acls", list...)
+	to.Fails("mirror status --name t", append(list, "topic t-taken is not mirrored", "delete it here")...)
+	to.Fails("status --output json", `"mirror-topic-skipped"`, `"mirror-topic"`, `"mirror-secrets-unencrypted"`,
 		"barnabas topics --delete --topic t-taken")
-	to.must(contains(to.promote("t", "--topics t-first"), list...))
-	to.hasOffset("g", "t-first", 1)
+	fixture.Check(t, contains(promoteLink(to, "t", "--topics t-first"), list...))
+	to.AwaitCommitted("g", "t-first", 1)
 
 	// This user may describe the cluster and, by the copied ACL, any topic but these.
-	to.run(allow + "link --operation Describe --cluster")
-	to.run("acls --add --deny-principal User:link --operation Describe --topic t-second --topic t-taken --topic t-unreadable")
-	out, _ := (&cluster{t: t, addrs: []string{addr}, args: []string{"--command-config", login}}).try("mirror status --name t --output json")
+	to.Succeeds(allow + "link --operation Describe --cluster")
+	to.Succeeds("acls --add --deny-principal User:link --operation Describe --topic t-second --topic t-taken --topic t-unreadable")
+	out := to.At(addr).Output("mirror status --name t --output json --command-config " + login)
 	fixture.Contains(t, out, "t-first", "that you may not describe has a problem")
 	fixture.Lacks(t, out, `"t-second"`, `"t-taken"`, `"t-unreadable"`, "topic t-taken", "of t-unreadable")
 
-	to.run("mirror failover --name t", list[1:]...)
-	to.run("mirror status --name t", list[1:]...)
+	to.Succeeds("mirror failover --name t", list[1:]...)
+	to.Succeeds("mirror status --name t", list[1:]...)
 }

@@ -39,15 +39,6 @@ func copyBeyondTheCut(primary, standby *fixture.Cluster, topics ...string) {
 	}
 }
 
-func exitsWith(t *testing.T, c *fixture.Cluster, want int, line string, parts ...string) {
-	t.Helper()
-	output, status := c.Try(line)
-	if status != want {
-		t.Fatalf("%s exits with %d, want %d:\n%s", line, status, want, output)
-	}
-	fixture.Contains(t, output, parts...)
-}
-
 func TestAFailoverGivesUpGoingBack(t *testing.T) {
 	t.Parallel()
 	root := filepath.Join(t.TempDir(), "bucket")
@@ -59,18 +50,18 @@ func TestAFailoverGivesUpGoingBack(t *testing.T) {
 
 	fixture.Check(t, os.Rename(root, root+".away"))
 	for _, name := range []string{"first", "second"} {
-		exitsWith(t, standby, 1, "mirror failover --timeout 1s --name "+name, "not writable yet", "--latest gives that up")
+		standby.Exits(1, "mirror failover --timeout 1s --name "+name, "not writable yet", "--latest gives that up")
 		standby.Await("mirror status --name "+name, "it cannot go back to the cut yet")
-		exitsWith(t, standby, 2, "mirror status --name "+name)
+		standby.Exits(2, "mirror status --name "+name)
 	}
-	exitsWith(t, standby, 0, "mirror failover --latest --name first", "did not reach the cut", "first-0")
-	exitsWith(t, standby, 1, "mirror failover --name first", "exactly-once processing has ended")
+	standby.Exits(0, "mirror failover --latest --name first", "did not reach the cut", "first-0")
+	standby.Exits(1, "mirror failover --name first", "exactly-once processing has ended")
 	standby.Produce("first", "k=writable")
 
 	// Each node has a partition of __consumer_offsets to itself, whose groups cannot be reviewed without it.
 	standby.Node(3).Stop()
 	for _, command := range []string{"failover --latest", "failover --latest", "delete"} {
-		exitsWith(t, standby, 1, "mirror "+command+" --name second", "groups may skip records", "beyond the end")
+		standby.Exits(1, "mirror "+command+" --name second", "groups may skip records", "beyond the end")
 	}
 	standby.Produce("second", "k=writable")
 }
@@ -88,7 +79,7 @@ func TestAStandbyThatIsLowOnSpaceTiersBeyondItsCut(t *testing.T) {
 	fixture.Check(t, os.WriteFile(filepath.Join(disk, "ballast"), ballast, 0o600))
 	standby.Await("get-offsets --time earliest-local --topic t", "t:0:2")
 
-	exitsWith(t, standby, 1, "mirror failover --name t", "changed nothing", "only in tiered storage", "--latest")
-	exitsWith(t, standby, 0, "mirror failover --name t --latest", "Topics that keep all that had arrived")
+	standby.Exits(1, "mirror failover --name t", "changed nothing", "only in tiered storage", "--latest")
+	standby.Exits(0, "mirror failover --name t --latest", "Topics that keep all that had arrived")
 	fixture.Equal(t, standby.Read("t", 0), primary.Read("t", 0)...)
 }

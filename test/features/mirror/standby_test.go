@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"barnabas/test/support/fixture"
 	"barnabas/test/support/load"
 	"barnabas/test/support/real"
 
@@ -17,105 +18,104 @@ import (
 
 func TestFailoverAndReversal(t *testing.T) {
 	t.Parallel()
-	primary, nodes := three(t, real.PatientPeers)
+	primary, quorum := three(t, real.PatientPeers)
+	nodes := quorum.Nodes
 	standby, broker := single(t)
-	primary.create("t", 1)
-	primary.produce("t", "a b", "c")
-	open := primary.client(kgo.TransactionalID("open"), kgo.TransactionTimeout(5*patience))
-	primary.must(open.BeginTransaction())
-	primary.must(open.ProduceSync(primary.ctx(), &kgo.Record{Topic: "t", Value: []byte("aborted")}).FirstErr())
-	standby.link("t", primary)
-	standby.equals(primary, "t", 1)
-	standby.run("mirror pause --name t")
-	primary.produce("t", "lost1", "lost2")
-	primary.commit("g", "t", 6)
-	standby.shows("mirror status", "t paused 1 2 ")
+	primary.CreateTopic("t", 1)
+	writeBatches(primary, "t", "a b", "c")
+	open := primary.Client(kgo.TransactionalID("open"), kgo.TransactionTimeout(5*patience))
+	fixture.Check(t, open.BeginTransaction())
+	fixture.Check(t, open.ProduceSync(primary.Context(), &kgo.Record{Topic: "t", Value: []byte("aborted")}).FirstErr())
+	createLink(standby, "t", primary)
+	awaitEqual(standby, primary, "t", 1)
+	standby.Succeeds("mirror pause --name t")
+	writeBatches(primary, "t", "lost1", "lost2")
+	commit(primary, "g", "t", 6)
+	standby.Await("mirror status", "t paused 1 2 ")
 	reverse := "mirror create --reverse --name back --topics t --source " + broker.Addr
-	primary.fails(reverse, "still mirrors t")
+	primary.Fails(reverse, "still mirrors t")
 
-	for _, n := range nodes {
-		n.Kill()
-	}
-	standby.run("mirror failover --name t", "2 records up to offset 6", "open transactions were aborted")
+	quorum.Kill(nodes...)
+	standby.Succeeds("mirror failover --name t", "2 records up to offset 6", "open transactions were aborted")
 	broker.Kill()
 	broker.Restart(t)
-	standby.produce("t", "d", "e f")
-	standby.must(expect("records", standby.consume("f", kgo.ConsumeTopics("t")), "[a b c d e f]"))
-	standby.run("mirror delete --name t")
+	writeBatches(standby, "t", "d", "e f")
+	fixture.Check(t, expect("records", consumeUntil(standby, "f", kgo.ConsumeTopics("t")), "[a b c d e f]"))
+	standby.Succeeds("mirror delete --name t")
 
-	real.StartNodes(t, nodes...)
-	primary.shows(reverse, "changed nothing", "(t: up to 2)")
-	primary.run(reverse + " --truncate")
-	primary.equals(standby, "t", 1)
-	primary.hasOffset("g", "t", 4) // where the logs diverged
-	primary.isReadOnly("t")
-	load.UntilEqual(t, []string{nodes[0].Dir, nodes[1].Dir, nodes[2].Dir}, "t", 1)
+	quorum.Start(nodes...)
+	primary.Await(reverse, "changed nothing", "(t: up to 2)")
+	primary.Succeeds(reverse + " --truncate")
+	awaitEqual(primary, standby, "t", 1)
+	primary.AwaitCommitted("g", "t", 4) // where the logs diverged
+	expectReadOnly(primary, "t")
+	load.UntilEqual(t, quorum.Dirs(), "t", 1)
 	logs := nodes[0].Output() + nodes[1].Output() + nodes[2].Output()
-	primary.must(contains(logs, "old_log_end_offset=6 log_end_offset=4"))
+	fixture.Check(t, contains(logs, "old_log_end_offset=6 log_end_offset=4"))
 
-	primary.promote("back")
-	primary.produce("t", "g")
-	standby.link("t", primary, "--reverse")
-	standby.equals(primary, "t", 1)
-	standby.must(expect("records", standby.consume("g", kgo.ConsumeTopics("t")), "[a b c d e f g]"))
+	promoteLink(primary, "back")
+	writeBatches(primary, "t", "g")
+	createLink(standby, "t", primary, "--reverse")
+	awaitEqual(standby, primary, "t", 1)
+	fixture.Check(t, expect("records", consumeUntil(standby, "g", kgo.ConsumeTopics("t")), "[a b c d e f g]"))
 }
 
 func TestADrillDoesNotTruncateThePrimary(t *testing.T) {
 	t.Parallel()
 	primary, _ := single(t)
 	standby, _ := single(t)
-	standby.create("own", 1)
-	standby.produce("own", "a") // so the failover appends a marker, and both logs end at offset 2
-	primary.create("t", 1)
-	primary.produce("t", "a")
-	standby.link("t", primary)
-	standby.has("t", "a")
-	standby.run("mirror failover --name t")
-	primary.produce("t", "b")
-	primary.fails("mirror create --reverse --name t --topics t --source "+standby.addrs[0],
+	standby.CreateTopic("own", 1)
+	writeBatches(standby, "own", "a") // so the failover appends a marker, and both logs end at offset 2
+	primary.CreateTopic("t", 1)
+	writeBatches(primary, "t", "a")
+	createLink(standby, "t", primary)
+	awaitValues(standby, "t", "a")
+	standby.Succeeds("mirror failover --name t")
+	writeBatches(primary, "t", "b")
+	primary.Fails("mirror create --reverse --name t --topics t --source "+standby.Bootstrap,
 		"(t: up to 1)", "--truncate", "drill")
-	primary.fails("mirror create --name t --topics t --source "+standby.addrs[0], "add --reverse")
-	primary.run("mirror status", "no links")
-	primary.produce("t", "c")
+	primary.Fails("mirror create --name t --topics t --source "+standby.Bootstrap, "add --reverse")
+	primary.Succeeds("mirror status", "no links")
+	writeBatches(primary, "t", "c")
 
-	standby.run("mirror delete --name t")
-	standby.run("topics --delete --topic t")
-	standby.link("t", primary)
-	standby.has("t", "a b c")
+	standby.Succeeds("mirror delete --name t")
+	standby.Succeeds("topics --delete --topic t")
+	createLink(standby, "t", primary)
+	awaitValues(standby, "t", "a b c")
 }
 
 func TestAReversalKeepsOtherRecordsAtCopiedOffsets(t *testing.T) {
 	t.Parallel()
 	primary, broker := single(t)
 	standby, _ := single(t)
-	primary.create("t", 1)
-	primary.produce("t", "a")
-	rollBack := primary.snapshot(broker)
-	primary.produce("t", "b", "c")
-	standby.link("t", primary)
-	standby.has("t", "a b c")
-	standby.run("mirror failover --name t")
+	primary.CreateTopic("t", 1)
+	writeBatches(primary, "t", "a")
+	rollBack := copyDisk(primary, broker)
+	writeBatches(primary, "t", "b", "c")
+	createLink(standby, "t", primary)
+	awaitValues(standby, "t", "a b c")
+	standby.Succeeds("mirror failover --name t")
 	rollBack()
-	primary.produce("t", "x")
+	writeBatches(primary, "t", "x")
 
-	primary.link("t", standby, "--reverse")
-	primary.shows("mirror status", "t stopped", "up to offset 1 that the source did not copy", "--truncate")
-	primary.has("t", "a x")
-	primary.run("mirror resume --name t --truncate")
-	primary.has("t", "a b c")
+	createLink(primary, "t", standby, "--reverse")
+	primary.Await("mirror status", "t stopped", "up to offset 1 that the source did not copy", "--truncate")
+	awaitValues(primary, "t", "a x")
+	primary.Succeeds("mirror resume --name t --truncate")
+	awaitValues(primary, "t", "a b c")
 }
 
-// snapshot copies a broker's disk. After rollBack its leader epochs repeat too.
-func (c *cluster) snapshot(b *real.BarnabasBroker) (rollBack func()) {
+// copyDisk copies a broker's disk. After rollBack its leader epochs repeat too.
+func copyDisk(c fixture.User, b *fixture.Node) (rollBack func()) {
 	b.Stop()
-	dir, saved := filepath.Dir(b.Dir), c.t.TempDir()
-	c.must(os.CopyFS(saved, os.DirFS(dir)))
-	b.Restart(c.t)
+	dir, saved := filepath.Dir(b.Dir), c.T().TempDir()
+	fixture.Check(c.T(), os.CopyFS(saved, os.DirFS(dir)))
+	b.Restart(c.T())
 	return func() {
 		b.Stop()
-		c.must(os.RemoveAll(dir))
-		c.must(os.CopyFS(dir, os.DirFS(saved)))
-		b.Restart(c.t)
+		fixture.Check(c.T(), os.RemoveAll(dir))
+		fixture.Check(c.T(), os.CopyFS(dir, os.DirFS(saved)))
+		b.Restart(c.T())
 	}
 }
 
@@ -136,58 +136,58 @@ func TestATruncatedSourceStopsThePartition(t *testing.T) {
 	to, destination := single(t, "http.listen="+metrics)
 	topics := []string{"t-rewritten", "t-shorter"}
 	for _, topic := range topics {
-		from.create(topic, 1)
-		from.produce(topic, "a", "b")
+		from.CreateTopic(topic, 1)
+		writeBatches(from, topic, "a", "b")
 	}
-	rollBack := from.snapshot(source)
-	to.link("t", from)
+	rollBack := copyDisk(from, source)
+	createLink(to, "t", from)
 	for _, topic := range topics {
-		from.produce(topic, "c", "d")
-		to.has(topic, "a b c d")
+		writeBatches(from, topic, "c", "d")
+		awaitValues(to, topic, "a b c d")
 	}
 
 	destination.Stop()
 	rollBack()
-	from.produce("t-rewritten", "x", "y", "z")
+	writeBatches(from, "t-rewritten", "x", "y", "z")
 	destination.Restart(t)
-	to.shows("mirror status", "t-rewritten stopped", "t-shorter stopped", "truncated to offset 2")
-	to.fails("status", "link t: ")
+	to.Await("mirror status", "t-rewritten stopped", "t-shorter stopped", "truncated to offset 2")
+	to.Fails("status", "link t: ")
 	series := page(metrics, "/metrics")
-	to.must(contains(series, `barnabas_mirror_stopped_partitions{link="t",topic="t-shorter"} 1`))
-	to.has("t-rewritten", "a b c d")
+	fixture.Check(t, contains(series, `barnabas_mirror_stopped_partitions{link="t",topic="t-shorter"} 1`))
+	awaitValues(to, "t-rewritten", "a b c d")
 
-	to.run("mirror failover --name t --topics t-shorter")
-	to.run("mirror resume --name t --truncate")
-	to.has("t-rewritten", "a b x y z")
-	to.produce("t-shorter", "e")
-	to.has("t-shorter", "a b c d e")
+	to.Succeeds("mirror failover --name t --topics t-shorter")
+	to.Succeeds("mirror resume --name t --truncate")
+	awaitValues(to, "t-rewritten", "a b x y z")
+	writeBatches(to, "t-shorter", "e")
+	awaitValues(to, "t-shorter", "a b c d e")
 }
 
 // Each cluster has a producer with id 0, whose first batch has sequence 0 (KIP-1279).
 func TestProducerIDsDoNotCollideInAChain(t *testing.T) {
 	t.Parallel()
-	var clusters [3]*cluster
-	var brokers [3]*real.BarnabasBroker
+	var clusters [3]fixture.User
+	var brokers [3]*fixture.Node
 	var producers [3]*kgo.Client
 	for i := range clusters {
 		clusters[i], brokers[i] = single(t)
-		producers[i] = clusters[i].client()
-		id, _, err := producers[i].ProducerID(clusters[i].ctx())
-		clusters[i].must(err)
-		clusters[i].must(expect("producer id", id, 0))
+		producers[i] = clusters[i].Client()
+		id, _, err := producers[i].ProducerID(clusters[i].Context())
+		fixture.Check(t, err)
+		fixture.Check(t, expect("producer id", id, 0))
 	}
-	clusters[0].create("t", 1)
-	clusters[1].link("t", clusters[0])
-	clusters[2].link("t", clusters[1])
+	clusters[0].CreateTopic("t", 1)
+	createLink(clusters[1], "t", clusters[0])
+	createLink(clusters[2], "t", clusters[1])
 	for i, c := range clusters {
 		if i > 0 {
-			c.promote("t")
+			promoteLink(c, "t")
 			brokers[i].Kill() // recovery must not bring the source's producers back
 			brokers[i].Restart(t)
 		}
-		c.must(producers[i].ProduceSync(c.ctx(), &kgo.Record{Topic: "t", Value: []byte{"abc"[i]}}).FirstErr())
+		fixture.Check(t, producers[i].ProduceSync(c.Context(), &kgo.Record{Topic: "t", Value: []byte{"abc"[i]}}).FirstErr())
 	}
-	clusters[2].has("t", "a b c")
+	awaitValues(clusters[2], "t", "a b c")
 }
 
 // A copy must not lose what its source still has (redpanda#30785).
@@ -195,16 +195,16 @@ func TestRetentionWaitsForPromotion(t *testing.T) {
 	t.Parallel()
 	from, _ := single(t, "log.retention.check.interval.ms=3600000", "log.initial.task.delay.ms=3600000")
 	to, _ := single(t, "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0")
-	from.create("t", 1, "retention.ms=1")
-	from.produce("t", "a b")
-	to.link("t", from)
-	to.has("t", "a b")
-	to.create("own", 1, "retention.ms=1")
+	from.CreateTopic("t", 1, "retention.ms=1")
+	writeBatches(from, "t", "a b")
+	createLink(to, "t", from)
+	awaitValues(to, "t", "a b")
+	to.CreateTopic("own", 1, "retention.ms=1")
 	for range 2 { // a whole retention check passes
-		to.produce("own", "a")
-		to.has("own", "")
+		writeBatches(to, "own", "a")
+		awaitValues(to, "own", "")
 	}
-	to.has("t", "a b")
-	to.promote("t")
-	to.has("t", "")
+	awaitValues(to, "t", "a b")
+	promoteLink(to, "t")
+	awaitValues(to, "t", "")
 }
