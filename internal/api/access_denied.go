@@ -3,6 +3,7 @@ package api
 import (
 	"slices"
 
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,7 +22,7 @@ func denyLeaderAndISR(in *kmsg.LeaderAndISRRequest) kmsg.Response {
 		r.Partitions = append(r.Partitions, kmsg.LeaderAndISRResponseTopicPartition{Topic: p.Topic, Partition: p.Partition, ErrorCode: clusterDenied})
 	}
 	for _, t := range in.TopicStates {
-		if len(t.Topic) > maxTopicName {
+		if len(t.Topic) > topicname.MaxLength {
 			continue // the response repeats the name for each partition
 		}
 		topic := kmsg.LeaderAndISRResponseTopic{TopicID: t.TopicID}
@@ -36,7 +37,7 @@ func denyLeaderAndISR(in *kmsg.LeaderAndISRRequest) kmsg.Response {
 func denyStopReplica(in *kmsg.StopReplicaRequest) kmsg.Response {
 	r := &kmsg.StopReplicaResponse{ErrorCode: clusterDenied}
 	for _, t := range in.Topics {
-		if len(t.Topic) > maxTopicName {
+		if len(t.Topic) > topicname.MaxLength {
 			continue // the response repeats the name for each partition
 		}
 		partitions := t.Partitions

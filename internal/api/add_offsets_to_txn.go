@@ -6,8 +6,10 @@ import (
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/transactions"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -44,18 +46,18 @@ func handleAddOffsetsToTxn(b *Broker, q *Request) {
 		reply(wire.GroupAuthorizationFailed)
 		return
 	}
-	partition, ok := b.groupPartition(in.Group)
+	partition, ok := b.Coordinators.GroupPartition(in.Group)
 	if !ok {
 		// A producer looks up the group's coordinator only after this request, so nothing else may create the topic.
 		b.background(q, func(ctx context.Context) {
-			b.createAutomatically(ctx, []string{OffsetsTopic})
+			b.Creator.CreateAutomatically(ctx, []string{topicname.Offsets})
 			reply(wire.CoordinatorNotAvailable)
 		})
 		return
 	}
 	c := laterCall(q, func(result any) { reply(result.(wire.Code)) }, reply)
-	b.atTransaction(in.TransactionalID, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {
+	b.Coordinators.AtTransaction(in.TransactionalID, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {
 		m.Add(in.TransactionalID, coordinator.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch},
-			[]wire.TopicPartition{{Topic: OffsetsTopic, Partition: partition}}, clientAddWait, c, now, out)
+			[]wire.TopicPartition{{Topic: topicname.Offsets, Partition: partition}}, transactions.ClientAddWait, c, now, out)
 	})
 }

@@ -5,8 +5,10 @@ import (
 
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/txn"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/transactions"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -26,15 +28,6 @@ var _ = register(API{
 		and(acl.ClusterAction, acl.Cluster).note("v4+"),
 	Handle: handleAddPartitionsToTxn,
 })
-
-// An addition waits for the markers of the previous transaction. Kafka returns
-// CONCURRENT_TRANSACTIONS at once, after which a client backs off much longer than the
-// markers take. A broker's request holds up other producers, so it waits less and is
-// repeated.
-const (
-	clientAddWait = time.Second
-	brokerAddWait = 25 * time.Millisecond
-)
 
 // txnAddition is the part of a request that concerns one transaction.
 type txnAddition struct {
@@ -100,7 +93,7 @@ func (b *Broker) addPartitions(g *gather, a *txnAddition, version int16) {
 		}
 	}, setAll)
 	if a.verify {
-		b.atTransaction(a.id, c, func(m *txn.Machine, _ time.Time, out *coordinator.Effects) {
+		b.Coordinators.AtTransaction(a.id, c, func(m *txn.Machine, _ time.Time, out *coordinator.Effects) {
 			m.Verify(a.id, a.producer, a.partitions, c, out)
 		})
 		return
@@ -110,14 +103,14 @@ func (b *Broker) addPartitions(g *gather, a *txnAddition, version int16) {
 		c.Respond(wire.TransactionalIDAuthorizationFailed)
 		return
 	}
-	if b.awaitsTopics() {
+	if b.Partitions.AwaitsTopics() {
 		c.Respond(wire.CoordinatorLoadInProgress)
 		return
 	}
 	codes, valid := make([]wire.Code, len(a.partitions)), 0
 	for i, p := range a.partitions {
 		switch {
-		case fromClient && (internalTopic(p.Topic) || !b.allows(g.q, acl.Write, acl.Topic, p.Topic)):
+		case fromClient && (topicname.IsInternal(p.Topic) || !b.allows(g.q, acl.Write, acl.Topic, p.Topic)):
 			codes[i] = wire.TopicAuthorizationFailed
 		case b.Metadata.Partition(p.Topic, p.Partition) == nil:
 			codes[i] = wire.UnknownTopicOrPartition
@@ -130,11 +123,11 @@ func (b *Broker) addPartitions(g *gather, a *txnAddition, version int16) {
 		c.Respond(codes)
 		return
 	}
-	wait := brokerAddWait
+	wait := transactions.BrokerAddWait
 	if fromClient {
-		wait = clientAddWait
+		wait = transactions.ClientAddWait
 	}
-	b.atTransaction(a.id, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {
+	b.Coordinators.AtTransaction(a.id, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {
 		m.Add(a.id, a.producer, a.partitions, wait, c, now, out)
 	})
 }

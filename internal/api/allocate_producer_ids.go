@@ -22,7 +22,7 @@ func handleAllocateProducerIDs(b *Broker, q *Request) {
 	}
 	b.background(q, func(ctx context.Context) {
 		r := kmsg.NewPtrAllocateProducerIDsResponse()
-		start, count, err := b.Services.AllocateProducerIDs(ctx, in.BrokerID, in.BrokerEpoch)
+		start, count, err := b.Controller.AllocateProducerIDs(ctx, in.BrokerID, in.BrokerEpoch)
 		if rejected := b.toError("allocating producer ids", err); rejected != nil {
 			r.ErrorCode = int16(rejected.Code)
 		} else {

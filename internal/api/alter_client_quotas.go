@@ -82,7 +82,7 @@ func (b *Broker) alterQuotas(ctx context.Context, e quotaEntity, ops []kmsg.Alte
 	if err := e.check(); err != nil {
 		return err
 	}
-	return b.updateConfig(ctx, e.node(), validateOnly, func(stored dynconfig.Config) (map[string]string, error) {
+	return b.Configs.Update(ctx, e.node(), validateOnly, func(stored dynconfig.Config) (map[string]string, error) {
 		return stored.Props, applyQuotaOps(stored.Props, e, ops)
 	})
 }

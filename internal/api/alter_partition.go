@@ -25,5 +25,5 @@ func handleAlterPartition(b *Broker, q *Request) {
 	if !q.Decode(in) {
 		return
 	}
-	b.background(q, func(ctx context.Context) { q.Reply(b.Services.AlterPartition(ctx, in)) })
+	b.background(q, func(ctx context.Context) { q.Reply(b.Controller.AlterPartition(ctx, in)) })
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/cluster/balance"
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
@@ -57,7 +58,7 @@ func (b *Broker) reassign(ctx context.Context, requested []controller.Reassignme
 		r.ErrorCode, r.ErrorMessage = int16(rejected.Code), &message
 		outcomes = outcomes[:0]
 		for _, w := range requested {
-			outcomes = append(outcomes, controller.PartitionError{TopicPartition: w.TopicPartition, Err: &Error{rejected.Code, message}})
+			outcomes = append(outcomes, controller.PartitionError{TopicPartition: w.TopicPartition, Err: reject(rejected.Code, message)})
 		}
 	}
 	var by byTopic[kmsg.AlterPartitionAssignmentsResponseTopicPartition]
@@ -80,7 +81,7 @@ func (b *Broker) reassign(ctx context.Context, requested []controller.Reassignme
 // reassignKeepingFactor rejects the reassignments that would change a replication
 // factor, and starts the others. A moving partition's factor is that of its target.
 func (b *Broker) reassignKeepingFactor(ctx context.Context, requested []controller.Reassignment) ([]controller.PartitionError, error) {
-	ongoing, err := b.Services.ListReassignments(ctx, nil)
+	ongoing, err := b.Controller.ListReassignments(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -109,5 +110,24 @@ func (b *Broker) reassignKeepingFactor(ctx context.Context, requested []controll
 		rejected = append(rejected, controller.PartitionError{TopicPartition: w.TopicPartition, Err: e})
 	}
 	outcomes, err := b.reassignUncordoned(ctx, kept)
+	return append(outcomes, rejected...), err
+}
+
+// reassignUncordoned is Controller.Reassign, but rejects new replicas on cordoned brokers.
+func (b *Broker) reassignUncordoned(ctx context.Context, requested []controller.Reassignment) ([]controller.PartitionError, error) {
+	c := b.Placer.Cordons(ctx)
+	var rejected []controller.PartitionError
+	allowed := slices.DeleteFunc(slices.Clone(requested), func(r controller.Reassignment) bool {
+		p := b.Metadata.Partition(r.Topic, r.Partition)
+		if p == nil {
+			return false
+		}
+		err := c.Check(balance.Without(r.Replicas, p.Replicas))
+		if err != nil {
+			rejected = append(rejected, controller.PartitionError{TopicPartition: r.TopicPartition, Err: err})
+		}
+		return err != nil
+	})
+	outcomes, err := b.Controller.Reassign(ctx, allowed)
 	return append(outcomes, rejected...), err
 }

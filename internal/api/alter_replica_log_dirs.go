@@ -73,7 +73,7 @@ func (b *Broker) moveReplica(tp wire.TopicPartition, dir string, rebuild bool) w
 		if p != nil {
 			return wire.KafkaStorageError
 		}
-		if code := b.missing([]byte(tp.Topic), tp.Partition); code != wire.NotLeaderOrFollower {
+		if code := b.Partitions.Missing([]byte(tp.Topic), tp.Partition); code != wire.NotLeaderOrFollower {
 			return code
 		}
 		return wire.ReplicaNotAvailable // kept for compatibility, as in Kafka

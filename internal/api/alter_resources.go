@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/tiering"
 	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -76,30 +77,30 @@ func (b *Broker) alterConfig(ctx context.Context, key resourceKey, validateOnly 
 	if err := b.alterableTopic(ctx, key.name); err != nil {
 		return err
 	}
-	return b.updateConfig(ctx, znode.TopicConfig(key.name), validateOnly, func(stored dynconfig.Config) (map[string]string, error) {
+	return b.Configs.Update(ctx, znode.TopicConfig(key.name), validateOnly, func(stored dynconfig.Config) (map[string]string, error) {
 		props, err := a.apply(stored, config.TopicDefinitions())
 		if err != nil {
 			return nil, err
 		}
 		props = b.Config.Load().StorableTopic(props)
 		b.dropTierLeftovers(props, a)
-		if err := b.validateTopicConfig(key.name, props, stored.Props); err != nil {
+		if err := b.Configs.ValidateTopic(key.name, props, stored.Props); err != nil {
 			return nil, err
 		}
 		if err := b.guardSchemasConfig(ctx, key.name, stored.Props, props); err != nil {
 			return nil, err
 		}
-		change := tierChange{topic: key.name, stored: stored.Props, next: props, validateOnly: validateOnly}
-		return props, b.prepareTiering(ctx, change)
+		change := tiering.Change{Topic: key.name, Stored: stored.Props, Next: props, ValidateOnly: validateOnly}
+		return props, b.Tiering.Prepare(ctx, change)
 	})
 }
 
 func (b *Broker) alterBrokerConfig(ctx context.Context, name string, validateOnly bool, a alteration) error {
-	e, err := b.brokerEntity(name)
+	e, err := b.Configs.BrokerEntity(name)
 	if err != nil {
 		return err
 	}
-	return b.updateConfig(ctx, e, validateOnly, func(stored dynconfig.Config) (map[string]string, error) {
+	return b.Configs.Update(ctx, e, validateOnly, func(stored dynconfig.Config) (map[string]string, error) {
 		c, valid := b.Config.Load(), stored
 		valid.Props, _ = c.Stored(stored.Props, !e.Default)
 		// Dropping an invalid key restores its static value, which may be a revoked password.
@@ -112,7 +113,7 @@ func (b *Broker) alterBrokerConfig(ctx context.Context, name string, validateOnl
 		if err != nil {
 			return nil, err
 		}
-		if props, err = b.encodeBrokerConfig(ctx, e, props, validateOnly); err != nil {
+		if props, err = b.Configs.EncodeBroker(ctx, e, props, validateOnly); err != nil {
 			return nil, err
 		}
 		// An invalid cleanup default suspends cleanup until it is corrected. An
@@ -131,7 +132,7 @@ func (b *Broker) alterableTopic(ctx context.Context, name string) error {
 	if name == "" {
 		return reject(wire.InvalidRequest, "Default topic resources are not allowed.")
 	}
-	known, err := b.topicKnown(ctx, name)
+	known, err := b.Configs.TopicExists(ctx, name)
 	if err == nil && !known {
 		return reject(wire.UnknownTopicOrPartition, "The topic '"+name+"' does not exist.")
 	}

@@ -9,6 +9,8 @@ import (
 
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/security"
+	"barnabas/internal/service/configstore"
+	"barnabas/internal/service/tiering"
 	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -45,7 +47,10 @@ func alterableSASLBroker(t *testing.T) (secrets string, alter func(configChange)
 		jaasKey: `PlainLoginModule required user_a="revoked";`, "password.encoder.secret": "x",
 		"config.providers": "file", "config.providers.file.class": "org.apache.kafka.common.config.provider.FileConfigProvider",
 	})
-	b.ZooKeeper, b.CheckConfig = &brokerZnode{props: map[string]string{}}, security.NewManager(security.Options{}).CheckChange
+	b.Configs = configstore.New(configstore.Options{
+		BrokerID: b.ID, Config: b.Config, ZooKeeper: &brokerZnode{props: map[string]string{}}, Logger: b.Log,
+		Tiering: tiering.New(tiering.Options{}), CheckConfig: security.NewManager(security.Options{}).CheckChange,
+	})
 	return secrets, func(c configChange) error {
 		return b.alterBrokerConfig(t.Context(), "1", false, alteration{changes: []configChange{c}})
 	}

@@ -34,7 +34,7 @@ func handleAlterShareGroupOffsets(b *Broker, q *Request) {
 	}
 	b.background(q, func(ctx context.Context) {
 		r, changes := b.checkShareOffsets(q, in)
-		w, err := b.administerShares(ctx, in.GroupID, func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
+		w, err := b.Shares.Administer(ctx, in.GroupID, func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
 			m.AlterShareOffsets(in.GroupID, changes, c, now, out)
 		})
 		if err != nil {

@@ -123,7 +123,7 @@ func scramChanges(in *kmsg.AlterUserSCRAMCredentialsRequest) (map[string][]crede
 }
 
 func (b *Broker) alterCredentials(ctx context.Context, user string, changes []credentialChange) error {
-	return b.updateConfig(ctx, znode.UserConfig(znode.EntityName{Name: user}), false, func(stored dynconfig.Config) (map[string]string, error) {
+	return b.Configs.Update(ctx, znode.UserConfig(znode.EntityName{Name: user}), false, func(stored dynconfig.Config) (map[string]string, error) {
 		return stored.Props, applyCredentialChanges(stored.Props, changes)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/sys/audit"
 
@@ -224,7 +225,7 @@ func (t *trail) record() {
 
 // partitionName is a partition as Kafka prints it.
 func partitionName(topic string, index int32) string {
-	return fmt.Sprintf("%.*s-%d", maxTopicName, topic, index)
+	return fmt.Sprintf("%.*s-%d", topicname.MaxLength, topic, index)
 }
 
 // orEmpty returns the value of a nullable string.

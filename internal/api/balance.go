@@ -44,9 +44,7 @@ func (b *Broker) serveIntent(ctx context.Context, intent mover.Intent) (mover.St
 
 func (b *Broker) serveBalanceStatus(ctx context.Context, _ struct{}) (mover.Status, error) {
 	status, err := b.Balancer.Status(ctx)
-	if b.Problems != nil {
-		status.Problems = b.Problems()
-	}
+	status.Problems = b.Health.Verdict().Problems()
 	return status, b.balanceError(err)
 }
 

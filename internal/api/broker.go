@@ -10,17 +10,27 @@ import (
 	"time"
 
 	"barnabas/internal/cluster/authorizer"
-	"barnabas/internal/cluster/controller"
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/cluster/health"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
 	"barnabas/internal/coordinator/producers"
-	"barnabas/internal/coordinator/reconcile"
 	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
+	"barnabas/internal/replica/delivery"
 	"barnabas/internal/security/quota"
+	"barnabas/internal/service"
+	"barnabas/internal/service/configstore"
+	"barnabas/internal/service/creation"
+	"barnabas/internal/service/fetchsession"
+	"barnabas/internal/service/limits"
+	"barnabas/internal/service/placement"
+	"barnabas/internal/service/routing"
+	"barnabas/internal/service/shares"
+	"barnabas/internal/service/tiering"
+	"barnabas/internal/service/transactions"
+	"barnabas/internal/service/why"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/audit"
 	"barnabas/internal/sys/logburst"
@@ -52,132 +62,117 @@ type ZooKeeper interface {
 // Controller is the handlers' view of this broker's controller
 // (*controller.Controller).
 type Controller interface {
+	ControllerServices
 	IsActive() bool
-	CreateTopics(ctx context.Context, topics []controller.NewTopic) []error
 	CreatePartitions(ctx context.Context, topic string, from int, added [][]int32) error
 	DeleteTopics(ctx context.Context, topics []string) []error
 }
 
-// Broker holds the handlers' dependencies. Package broker sets the exported fields
-// before the first connection is served.
-type Broker struct {
-	ID        int32
-	ClusterID string
-	Config    *config.Dynamic
-	Metadata  *metadata.Cache
-	// Replicas are the partitions of this broker.
-	Replicas *replica.Manager
-	// Storage manages the log directories.
-	Storage *storage.Manager
-	// Tier, optional, holds the tiered logs. BrokersWithoutTier is required if it is enabled.
-	Tier               *tier.Manager
-	BrokersWithoutTier func() (without, unknown []int32)
-	// AllTierCopies, required with it, reports whether every broker can tier a mirrored topic.
-	AllTierCopies func() bool
-	// Groups coordinates the consumer groups of the partitions of
-	// __consumer_offsets that this broker leads.
-	Groups *Groups
-	// Transactions coordinates the transactional ids of the partitions of
-	// __transaction_state that this broker leads.
-	Transactions *Transactions
-	// OpenTransactions indexes the ongoing transactions of Transactions.
-	OpenTransactions *producers.OpenTransactions
-	// Reconciler knows the producer ids that wait after a possible loss. Optional.
-	Reconciler *reconcile.Reconciler
-	// VerifyTransaction asks a transaction's coordinator on another broker, and returns a
-	// code for each partition. It returns ErrNotVerified if that broker does not support
-	// verification.
-	VerifyTransaction func(ctx context.Context, broker int32, v Verification) ([]wire.Code, error)
-	// Shares serves share groups.
-	Shares Shares
-	// Authorizer holds the ACLs. If it is nil, everything is allowed.
-	Authorizer *authorizer.Authorizer
-	// Tokens stores delegation tokens. It is nil if they are disabled.
-	Tokens *dynconfig.Tokens
-	// ApplyRevocations returns once all stored revocations show in the sessions. Tokens need it.
-	ApplyRevocations func(context.Context) error
-	// Quotas holds the client quotas. If it is nil, nobody is throttled.
-	Quotas *quota.Manager
-	// Fetches holds the fetch sessions.
-	Fetches   *FetchSessions
-	ZooKeeper ZooKeeper
-	// Controller is this broker's own, active or not.
-	Controller Controller
-	// Services are the same controller's, for other brokers and administrators.
-	Services ControllerServices
-	// Balancer moves replicas while this broker is the active controller.
-	Balancer Balancer
-	// BeforeDeletion, if not nil, is called before topics or their records are deleted. It may block.
-	BeforeDeletion func(ctx context.Context, topics []string)
-	// Commands are the requests that Kafka's protocol lacks, by name.
-	Commands command.Handlers
-	// Audit, optional, records administrative changes.
-	Audit *audit.Log
-	// ReadOnly, optional, reports whether a topic is being mirrored or restored.
-	ReadOnly func(topic string) bool
-	// Controlled applies the active controller's requests.
-	Controlled Controlled
-	// Quorum serves the requests about the voters. It is nil without process.roles.
-	Quorum Quorum
-	// StartedWithTopics is whether ZooKeeper had any topic when this broker started.
-	StartedWithTopics bool
-	// ProducerIDs assigns producer ids.
-	ProducerIDs *producers.IDs
-	// RackAware reports whether consumers are sent to a replica in their rack
-	// (replica.selector.class).
-	RackAware bool
-	// AllOurs reports whether every live broker has identified itself as Barnabas. It is
+// Peers knows what the live brokers run (*interbroker.Client).
+type Peers interface {
+	// AllBarnabas reports whether every live broker has identified itself as Barnabas. It is
 	// briefly false after a broker registers.
-	AllOurs func() bool
+	AllBarnabas() bool
 	// AnyRunsKafka reports whether a live broker is known not to be Barnabas.
-	AnyRunsKafka func() bool
+	AnyRunsKafka() bool
 	// AnyLacksAPI reports whether another live broker is known not to serve an API.
-	AnyLacksAPI func(key int16) bool
-	// Problems, optional, returns the findings of the failure detector.
-	Problems func() []string
-	// Standing, optional, returns whether the broker is cut off from its cluster.
-	Standing func() health.Standing
-	// Features holds the feature levels that are stored in ZooKeeper. If it is nil,
-	// ApiVersions lists no features.
-	Features Features
-	// AllServeTransactionsV2 reports whether every live broker does.
-	AllServeTransactionsV2 func() bool
-	// RegistryURL returns the address of this broker's schema registry. It is nil without one.
-	RegistryURL func() string
-	// Schemas, optional, guards the schema registry's topic.
-	Schemas SchemasGuard
-	// CheckConfig, optional, rejects per-broker dynamic values that cannot be applied.
-	CheckConfig func(next *config.Broker) error
-	Limits      Limits // optional
-	Log         *slog.Logger
-	// LogLevel is the level of Log; nil if it can't change.
-	LogLevel *slog.LevelVar
+	AnyLacksAPI(key int16) bool
+	AllServeTransactionsV2() bool
+}
+
+// Mirrors knows which topics are being mirrored or restored (*mirror.Service).
+type Mirrors interface {
+	Copied(topic string) (filling bool, finishedAt []int64)
+}
+
+// Backup is the handlers' view of the backup (*backup.Service).
+type Backup interface {
+	// BeforeDeletion is called before topics or their records are deleted. It may block.
+	BeforeDeletion(ctx context.Context, topics []string)
+}
+
+// Registry is the handlers' view of this broker's schema registry (*registry.Registry).
+type Registry interface {
+	URL() string
+}
+
+// Revocations ends the sessions of revoked credentials (*revocation.Service).
+type Revocations interface {
+	// CatchUp returns once all stored revocations show in the sessions.
+	CatchUp(context.Context) error
+}
+
+// Services do the work that needs no request. See package service.
+type Services struct {
+	Tasks        *service.Tasks // once it is closed, requests that need a goroutine close their connections
+	Limits       limits.Limits
+	Fetches      *fetchsession.Cache
+	Partitions   *routing.Partitions
+	Coordinators *routing.Coordinators
+	Placer       *placement.Placer
+	Creator      *creation.Creator
+	Tiering      *tiering.Policy
+	Configs      *configstore.Store
+	Verifier     *transactions.Verifier
+	Markers      *transactions.Appender
+	ProducerIDs  *producers.IDs
+	Shares       *shares.Service
+	Delivery     *delivery.Manager
+	Explainer    *why.Explainer
+}
+
+// Broker holds the handlers' dependencies. Package broker sets the exported fields in one
+// literal, and they never change.
+type Broker struct {
+	Services
+
+	ID           int32
+	ClusterID    string
+	Config       *config.Dynamic
+	GroupConfigs *dynconfig.Groups
+	RackAware    bool             // consumers are sent to a replica in their rack (replica.selector.class)
+	Commands     command.Handlers // the requests that Kafka's protocol lacks, by name
+
+	// What this broker stores and coordinates.
+	Replicas     *replica.Manager
+	Storage      *storage.Manager
+	Tier         *tier.Manager
+	Groups       *Groups
+	Transactions *Transactions
+
+	// The cluster.
+	Metadata   *metadata.Cache
+	ZooKeeper  ZooKeeper
+	Controller Controller // this broker's own, active or not
+	Controlled Controlled // applies the active controller's requests
+	Balancer   Balancer   // moves replicas while this broker is the active controller
+	Quorum     Quorum     // nil without process.roles
+	Peers      Peers
+	Health     *health.Monitor // if it is nil, the broker is never cut off from its cluster
+	Features   Features        // if it is nil, ApiVersions lists no features
+
+	// Access control.
+	Authorizer  *authorizer.Authorizer // if it is nil, everything is allowed
+	Tokens      *dynconfig.Tokens      // nil if delegation tokens are disabled
+	Revocations Revocations
+	Quotas      *quota.Manager // if it is nil, nobody is throttled
+	Audit       *audit.Log     // nil if it is turned off
+
+	// Features beside the core.
+	Mirrors  Mirrors
+	Backup   Backup       // nil if there is none
+	Registry Registry     // nil if there is none
+	Schemas  SchemasGuard // optional
+
+	Log      *slog.Logger
+	LogLevel *slog.LevelVar // nil if it can't change
 	Now      func() time.Time
 	// WallClock, optional, is the clock of retention, which other brokers compare with theirs.
 	WallClock func() time.Time
 
-	// mixedSince is when a broker that is not Barnabas was first seen (ms), or 0.
-	mixedSince atomic.Int64
-
-	work struct {
-		sync.Mutex // guards what follows
-		closed     bool
-		running    sync.WaitGroup
-	}
-	lifetime struct {
-		once   sync.Once // sets what follows
-		ctx    context.Context
-		cancel context.CancelFunc
-	}
-	advertised sync.Map // listener names whose address has been logged
-	creating   sync.Map // topics that are being created automatically
-
-	noStoredTopics  atomic.Bool // ZooKeeper had no topic after startup, so none is to be loaded
-	waitedForTopics atomic.Bool // the wait for the first topics is over
-
-	creationWarnings logburst.Limiter[wire.Code] // clients retry a failed automatic creation
-	recordErrors     logburst.Limiter[string]    // by message; clients retry these too
-	loads            brokerLoads
+	mixedSince   atomic.Int64             // when a broker that is not Barnabas was first seen (ms), or 0
+	advertised   sync.Map                 // listener names whose address has been logged
+	recordErrors logburst.Limiter[string] // by message, since clients retry
 }
 
 // logRecordError logs why records were rejected, which old clients do not learn. The cause
@@ -188,49 +183,18 @@ func (b *Broker) logRecordError(q *Request, message string, tp wire.TopicPartiti
 	}
 }
 
-// Go runs f on a new goroutine, which Close waits for. Close cancels ctx. After Close,
-// Go returns false and does not run f.
-func (b *Broker) Go(f func(ctx context.Context)) bool {
-	b.work.Lock()
-	defer b.work.Unlock()
-	if b.work.closed {
-		return false
-	}
-	ctx := b.untilClose()
-	b.work.running.Go(func() { f(ctx) })
-	return true
-}
-
-// untilClose returns the context that Close cancels. A handler that waits on its
-// connection's goroutine must watch it, because shutdown waits for that goroutine.
-func (b *Broker) untilClose() context.Context {
-	b.lifetime.once.Do(func() { b.lifetime.ctx, b.lifetime.cancel = context.WithCancel(context.Background()) })
-	return b.lifetime.ctx
-}
-
-// Close ends the handlers' waits, cancels their goroutines and waits for those. Later
-// requests close their connections.
-func (b *Broker) Close() {
-	b.work.Lock()
-	b.work.closed = true
-	b.work.Unlock()
-	b.untilClose()
-	b.lifetime.cancel()
-	b.work.running.Wait()
-}
-
 // zooKeeperTimeout bounds a request's wait for ZooKeeper. It matches the clients'
 // default.api.timeout.ms, after which they have given up.
 const zooKeeperTimeout = 60 * time.Second
 
 // background runs the rest of a request on a new goroutine, with a context that is
-// canceled by Close or after zooKeeperTimeout. f must end the request. The background
+// canceled at shutdown or after zooKeeperTimeout. f must end the request. The background
 // requests of one connection run in order, so that DescribeConfigs sees the preceding
 // AlterConfigs.
 func (b *Broker) background(q *Request, f func(ctx context.Context)) {
 	before, done := q.Conn.background, make(chan struct{})
 	q.Conn.background = done
-	ok := b.Go(func(ctx context.Context) {
+	ok := b.Tasks.Go(func(ctx context.Context) {
 		defer close(done)
 		if before != nil {
 			<-before

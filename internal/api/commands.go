@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/cluster/mover"
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 
@@ -59,10 +60,10 @@ func (b *Broker) serveWhy(ctx context.Context, caller command.Caller, topic stri
 	if !caller.MayDescribe(command.Topic, topic) {
 		return nil, wire.TopicAuthorizationFailed
 	}
-	if badTopicName(topic) != "" {
+	if topicname.WhyInvalid(topic) != "" {
 		return nil, wire.InvalidTopicException
 	}
-	return b.explainTopic(ctx, topic), nil
+	return b.Explainer.Topic(ctx, topic), nil
 }
 
 // HandleCommands adds the commands of this package to Commands.

@@ -58,7 +58,7 @@ func handleConsumerGroupDescribe(b *Broker, q *Request) {
 			c.Fail(wire.GroupAuthorizationFailed)
 			continue
 		}
-		b.atGroup(id, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) { m.ConsumerDescribe(id, c, out) })
+		b.Coordinators.AtGroup(id, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) { m.ConsumerDescribe(id, c, out) })
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/routing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -27,7 +28,7 @@ func handleConsumerGroupHeartbeat(b *Broker, q *Request) {
 		return
 	}
 	fail := func(code wire.Code) {
-		q.Reply(groups.ConsumerHeartbeatError(timeoutAs(code, wire.CoordinatorNotAvailable), ""))
+		q.Reply(groups.ConsumerHeartbeatError(routing.TimeoutAs(code, wire.CoordinatorNotAvailable), ""))
 	}
 	if code := b.consumerProtocol(in.MemberEpoch == 0); code != wire.None {
 		fail(code)
@@ -44,7 +45,7 @@ func handleConsumerGroupHeartbeat(b *Broker, q *Request) {
 		}
 	}
 	clientID, host, view := q.ClientID, clientHost(q), b.topicView(q)
-	partition, ok := b.groupPartition(in.Group)
+	partition, ok := b.Coordinators.GroupPartition(in.Group)
 	if !ok {
 		fail(wire.NotCoordinator)
 		return
@@ -87,13 +88,13 @@ func (b *Broker) consumerProtocol(joins bool) wire.Code {
 
 // onlyBarnabas returns NONE if every live broker is Barnabas.
 func (b *Broker) onlyBarnabas(joins bool) wire.Code {
-	if b.AllOurs() {
+	if b.Peers.AllBarnabas() {
 		b.mixedSince.Store(0)
 		return wire.None
 	}
 	// A broker that has not identified itself may merely be unreachable, and UNSUPPORTED_VERSION
 	// would end the application.
-	if !b.AnyRunsKafka() {
+	if !b.Peers.AnyRunsKafka() {
 		b.mixedSince.Store(0)
 		return wire.CoordinatorNotAvailable
 	}

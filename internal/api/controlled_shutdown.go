@@ -31,7 +31,7 @@ func handleControlledShutdown(b *Broker, q *Request) {
 	b.background(q, func(ctx context.Context) {
 		r := kmsg.NewPtrControlledShutdownResponse()
 		r.PartitionsRemaining = []kmsg.ControlledShutdownResponsePartitionsRemaining{}
-		rest, err := b.Services.ControlledShutdown(ctx, in.BrokerID, in.BrokerEpoch)
+		rest, err := b.Controller.ControlledShutdown(ctx, in.BrokerID, in.BrokerEpoch)
 		if rejected := b.toError("controlled shutdown", err); rejected != nil {
 			if r.ErrorCode = int16(rejected.Code); rejected.Code == wire.NotController {
 				r.ErrorCode = int16(wire.StaleControllerEpoch) // ControllerMovedException in Kafka

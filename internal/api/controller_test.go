@@ -4,19 +4,15 @@ import (
 	"context"
 	"testing"
 
-	"barnabas/internal/cluster/controller"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // inactive is the controller of a broker that is not the active one.
-type inactive struct{}
+type inactive struct{ ControllerServices }
 
 func (inactive) IsActive() bool { return false }
-func (inactive) CreateTopics(context.Context, []controller.NewTopic) []error {
-	panic("not the controller")
-}
 func (inactive) CreatePartitions(context.Context, string, int, [][]int32) error {
 	panic("not the controller")
 }

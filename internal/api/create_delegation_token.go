@@ -73,7 +73,7 @@ func handleCreateDelegationToken(b *Broker, q *Request) {
 // deleteIfRevoked keeps a revoked password from getting a token before its connection is closed.
 // The revocation itself deletes only the tokens that are older.
 func (b *Broker) deleteIfRevoked(ctx context.Context, requester *Conn, tokenID string) error {
-	err := b.ApplyRevocations(ctx)
+	err := b.Revocations.CatchUp(ctx)
 	if err == nil && requester.SASL.Revoked() {
 		err = wire.DelegationTokenRequestNotAllowed
 	}

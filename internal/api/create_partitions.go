@@ -4,10 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
-	"barnabas/internal/cluster/controller"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/zk/jute"
@@ -80,7 +79,7 @@ func (b *Broker) growTopics(ctx, waiting context.Context, q *Request, in *kmsg.C
 	}
 	done := map[string]bool{}
 	if in.TimeoutMillis > 0 {
-		done = b.waitForLeaders(waiting, time.Duration(in.TimeoutMillis)*time.Millisecond, grown)
+		done = b.Creator.WaitForLeaders(waiting, time.Duration(in.TimeoutMillis)*time.Millisecond, grown)
 	}
 	r := kmsg.NewPtrCreatePartitionsResponse()
 	var twice []kmsg.CreatePartitionsResponseTopic
@@ -103,10 +102,10 @@ func (b *Broker) growTopics(ctx, waiting context.Context, q *Request, in *kmsg.C
 // growTopic adds partitions, checked as in ZkAdminManager.createPartitions.
 func (b *Broker) growTopic(ctx context.Context, q *Request, t kmsg.CreatePartitionsRequestTopic, validateOnly bool) error {
 	unknown := reject(wire.UnknownTopicOrPartition, "The topic '"+t.Topic+"' does not exist.")
-	if badTopicName(t.Topic) != "" {
+	if topicname.WhyInvalid(t.Topic) != "" {
 		return unknown
 	}
-	if b.ReadOnly != nil && b.ReadOnly(t.Topic) && !q.Conn.local {
+	if b.readOnly(t.Topic) && !q.Conn.local {
 		return reject(wire.PolicyViolation, readOnlyTopic.Message)
 	}
 	if err := b.guardSchemas(ctx, t.Topic, "it must keep its one partition"); err != nil {
@@ -136,7 +135,7 @@ func (b *Broker) growTopic(ctx context.Context, q *Request, t kmsg.CreatePartiti
 			return reject(wire.ReassignmentInProgress, "A partition reassignment is in progress for the topic '"+t.Topic+"'.")
 		}
 	}
-	added, err := b.planGrowth(ctx, t, topic, b.readCordons(ctx))
+	added, err := b.Placer.PlaceGrowth(ctx, t, topic)
 	if err != nil || validateOnly {
 		return err
 	}
@@ -150,87 +149,8 @@ func (b *Broker) growTopic(ctx context.Context, q *Request, t kmsg.CreatePartiti
 	return nil
 }
 
-func (b *Broker) planGrowth(ctx context.Context, t kmsg.CreatePartitionsRequestTopic, topic znode.Topic,
-	cordons cordons) ([][]int32, error) {
-	old := len(topic.Partitions)
-	grow := int(t.Count) - old
-	switch {
-	case grow < 0:
-		return nil, reject(wire.InvalidPartitions, fmt.Sprintf("Topic currently has %d partitions, which is higher than the requested %d.", old, t.Count))
-	case grow == 0:
-		return nil, reject(wire.InvalidPartitions, fmt.Sprintf("Topic already has %d partitions.", old))
-	case wire.FixedPartitionsReason(t.Topic) != "":
-		return nil, reject(wire.InvalidPartitions, wire.FixedPartitionsReason(t.Topic))
-	case t.Count > maxPartitions:
-		return nil, reject(wire.InvalidPartitions, fmt.Sprintf("Number of partitions must not be larger than %d.", maxPartitions))
-	}
-	first, ok := topic.Partitions[0]
-	if !ok || len(first.Replicas) == 0 {
-		return nil, reject(wire.UnknownServerError, "Unexpected existing replica assignment for topic '"+t.Topic+"', partition id 0 is missing.")
-	}
-	factor := len(first.Replicas)
-	if t.Assignment == nil {
-		live, absent, err := b.candidates(ctx, cordons, factor)
-		if err != nil {
-			return nil, err
-		}
-		start := controller.StartForGrowth(live, first.Replicas[0])
-		added, err := controller.AssignReplicas(live, controller.Placement{
-			Partitions: grow, ReplicationFactor: min(factor, len(live)), FirstPartition: old, Start: start, Shift: start,
-		})
-		controller.AddAbsent(added, live, absent, factor)
-		return added, err
-	}
-	cluster := b.Metadata.Cluster()
-	down, err := b.readAbsentBrokers(ctx, cluster)
-	if err != nil {
-		return nil, err
-	}
-	added, err := checkGrowth(t.Assignment, slices.Concat(brokerRacks(cluster.Brokers), down.usable()), old, grow, factor)
-	if err != nil {
-		return nil, err
-	}
-	for i, replicas := range added {
-		if !slices.ContainsFunc(replicas, func(id int32) bool { return cluster.Broker(id) != nil }) {
-			return nil, reject(wire.InvalidReplicaAssignment, fmt.Sprintf("All brokers of partition %d are down: %s.", old+i, joinIDs(replicas)))
-		}
-	}
-	return added, cordons.check(added...)
-}
-
-func checkGrowth(list []kmsg.CreatePartitionsRequestTopicAssignment, brokers []controller.BrokerRack, old, grow, factor int) ([][]int32, error) {
-	bad := func(format string, args ...any) ([][]int32, error) {
-		return nil, reject(wire.InvalidReplicaAssignment, fmt.Sprintf(format, args...))
-	}
-	var unknown []int32
-	for _, a := range list {
-		for _, id := range a.Replicas {
-			known := slices.ContainsFunc(brokers, func(b controller.BrokerRack) bool { return b.ID == id })
-			if !known && !slices.Contains(unknown, id) {
-				unknown = append(unknown, id)
-			}
-		}
-	}
-	if len(unknown) > 0 {
-		return bad("Unknown broker(s) in replica assignment: %s.", joinIDs(unknown))
-	}
-	if len(list) != grow {
-		return bad("Increasing the number of partitions by %d but %d assignments provided.", grow, len(list))
-	}
-	added := make([][]int32, len(list))
-	for i, a := range list {
-		switch {
-		case len(a.Replicas) == 0:
-			return bad("Cannot have replication factor of 0 for partition id %d.", old+i)
-		case duplicates(a.Replicas):
-			return bad("Duplicate brokers not allowed in replica assignment: %s for partition id %d.", joinIDs(a.Replicas), old+i)
-		}
-		added[i] = a.Replicas
-	}
-	for i, replicas := range added {
-		if len(replicas) != factor {
-			return bad("Inconsistent replication factor between partitions, partition 0 has %d while partition %d has %d.", factor, old+i, len(replicas))
-		}
-	}
-	return added, nil
+// readOnly reports whether a topic is being mirrored or restored.
+func (b *Broker) readOnly(topic string) bool {
+	filling, _ := b.Mirrors.Copied(topic)
+	return filling
 }

@@ -7,8 +7,11 @@ import (
 
 	"barnabas/internal/cluster/controller"
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/creation"
+	"barnabas/internal/service/tiering"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -69,7 +72,7 @@ func (b *Broker) createRequested(ctx, waiting context.Context, q *Request, in *k
 	times map[string]int, strictSince int16) {
 	var topics []controller.NewTopic
 	var at []int
-	names := b.topicNames(ctx)
+	names := b.Creator.StoredNames(ctx)
 	for i := range in.Topics {
 		want, result := &in.Topics[i], &r.Topics[i]
 		t, err := b.planRequested(ctx, q, want, times[want.Topic], names)
@@ -77,7 +80,7 @@ func (b *Broker) createRequested(ctx, waiting context.Context, q *Request, in *k
 			err = errThrottled
 		}
 		if err == nil {
-			err = b.prepareTiering(ctx, tierChange{topic: t.Name, id: t.ID, next: t.Config, validateOnly: in.ValidateOnly})
+			err = b.Tiering.Prepare(ctx, tiering.Change{Topic: t.Name, ID: t.ID, Next: t.Config, ValidateOnly: in.ValidateOnly})
 		}
 		if err != nil {
 			b.failTopic(result, err)
@@ -92,7 +95,7 @@ func (b *Broker) createRequested(ctx, waiting context.Context, q *Request, in *k
 		return
 	}
 	made := map[string]int{}
-	for i, err := range b.createTopics(ctx, topics) {
+	for i, err := range b.Creator.Create(ctx, topics) {
 		result := &r.Topics[at[i]]
 		if err != nil {
 			b.failTopic(result, err)
@@ -103,7 +106,7 @@ func (b *Broker) createRequested(ctx, waiting context.Context, q *Request, in *k
 	}
 	done := map[string]bool{}
 	if in.TimeoutMillis > 0 {
-		done = b.waitForLeaders(waiting, time.Duration(in.TimeoutMillis)*time.Millisecond, made)
+		done = b.Creator.WaitForLeaders(waiting, time.Duration(in.TimeoutMillis)*time.Millisecond, made)
 	}
 	for i := range topics {
 		result := &r.Topics[at[i]]
@@ -140,21 +143,21 @@ func (b *Broker) planRequested(ctx context.Context, q *Request, t *kmsg.CreateTo
 	switch {
 	case times > 1:
 		return none, reject(wire.InvalidRequest, "Found multiple entries for this topic.")
-	case t.Topic == raftTopic:
-		return none, reject(wire.InvalidRequest, "Creation of internal topic "+raftTopic+" is prohibited.")
+	case t.Topic == topicname.ClusterMetadata:
+		return none, reject(wire.InvalidRequest, "Creation of internal topic "+topicname.ClusterMetadata+" is prohibited.")
 	case !b.allowsCreating(q, t.Topic):
 		return none, reject(wire.TopicAuthorizationFailed, "Authorization failed.")
 	case b.Metadata.Topic(t.Topic) != nil:
-		return none, topicExists(t.Topic)
+		return none, creation.AlreadyExists(t.Topic)
 	}
-	w := topicRequest{name: t.Topic, partitions: t.NumPartitions, factor: int32(t.ReplicationFactor), configs: map[string]string{}}
+	w := creation.Request{Name: t.Topic, Partitions: t.NumPartitions, Factor: int32(t.ReplicationFactor), Configs: map[string]string{}}
 	var nulls []string
 	for _, c := range t.Configs {
 		if c.Value == nil {
 			nulls = append(nulls, c.Name)
 			continue
 		}
-		w.configs[c.Name] = *c.Value
+		w.Configs[c.Name] = *c.Value
 	}
 	if len(nulls) > 0 {
 		return none, reject(wire.InvalidConfig, "Null value not supported for topic configs: "+strings.Join(nulls, ","))
@@ -163,12 +166,12 @@ func (b *Broker) planRequested(ctx context.Context, q *Request, t *kmsg.CreateTo
 		if t.NumPartitions != -1 || t.ReplicationFactor != -1 {
 			return none, reject(wire.InvalidRequest, "Both numPartitions or replicationFactor and replicasAssignments were set. Both cannot be used at the same time.")
 		}
-		w.assignment = map[int32][]int32{}
+		w.Assignment = map[int32][]int32{}
 		for _, a := range t.ReplicaAssignment {
-			w.assignment[a.Partition] = a.Replicas
+			w.Assignment[a.Partition] = a.Replicas
 		}
 	}
-	return b.planTopic(ctx, w, names)
+	return b.Creator.Plan(ctx, w, names)
 }
 
 func createdConfigs(entries []config.Entry) []kmsg.CreateTopicsResponseTopicConfig {

@@ -1,8 +1,13 @@
 package api
 
 import (
+	"time"
+
+	"barnabas/internal/coordinator"
+	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/routing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -41,4 +46,25 @@ func handleDeleteGroups(b *Broker, q *Request) {
 		}
 		b.deleteGroup(id, c)
 	}
+}
+
+// deleteGroup deletes a group of any type. c gets a wire.Code.
+func (b *Broker) deleteGroup(id string, c coordinator.Caller) {
+	first := &routing.Callback{OnFailure: c.Fail, OnResponse: func(r any) {
+		switch r := r.(type) {
+		case *groups.ShareWork:
+			b.Shares.Perform(r, c)
+		case groups.ShareRejection:
+			c.Respond(r.Code)
+		default:
+			c.Respond(r)
+		}
+	}}
+	b.Coordinators.AtGroup(id, first, func(m *groups.Machine, now time.Time, out *coordinator.Effects) {
+		if m.HasShareGroup(id) {
+			m.DeleteShareGroup(id, first, now, out)
+		} else {
+			m.Delete(id, first, out)
+		}
+	})
 }

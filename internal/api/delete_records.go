@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/security/acl"
@@ -82,9 +83,9 @@ func (b *Broker) deleteRecords(waiting context.Context, q *Request, in *kmsg.Del
 func (b *Broker) deleteBelow(ctx context.Context, q *Request, topic string, index int32,
 	offset int64) (*replica.Partition, int64, wire.Code) {
 	if b.Metadata.Partition(topic, index) == nil {
-		return nil, -1, b.missing([]byte(topic), index)
+		return nil, -1, b.Partitions.Missing([]byte(topic), index)
 	}
-	if internalTopic(topic) {
+	if topicname.IsInternal(topic) {
 		return nil, -1, wire.InvalidTopicException
 	}
 	if e := b.guardSchemasRemoval(ctx, topic); e != nil {
@@ -93,7 +94,7 @@ func (b *Broker) deleteBelow(ctx context.Context, q *Request, topic string, inde
 	tp := wire.TopicPartition{Topic: topic, Partition: index}
 	p := b.Replicas.Partition(tp)
 	if p == nil {
-		return nil, -1, b.missing([]byte(topic), index)
+		return nil, -1, b.Partitions.Missing([]byte(topic), index)
 	}
 	log, code := p.Leading(-1)
 	if code != wire.None {

@@ -34,7 +34,7 @@ func handleDeleteShareGroupOffsets(b *Broker, q *Request) {
 		for _, t := range in.Topics {
 			allowed[t.Topic] = b.allows(q, acl.Read, acl.Topic, t.Topic)
 		}
-		w, err := b.administerShares(ctx, in.GroupID, func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
+		w, err := b.Shares.Administer(ctx, in.GroupID, func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
 			m.DeleteShareOffsets(in.GroupID, allowed, c, now, out)
 		})
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/zk/znode"
@@ -83,7 +84,7 @@ func (b *Broker) voterForbidsDeletion(ctx context.Context) (bool, error) {
 	if b.Quorum == nil || b.Config.Load().OwnsKeeper() {
 		return false, nil
 	}
-	defaults, err := b.voterDefaults(ctx)
+	defaults, err := b.Creator.VoterDefaults(ctx)
 	return defaults != nil && len(defaults.NoDeletion) > 0, err
 }
 
@@ -149,7 +150,7 @@ func (b *Broker) deletable(ctx context.Context, name string) wire.Code {
 	if b.Metadata.Topic(name) != nil {
 		return wire.None
 	}
-	if badTopicName(name) != "" {
+	if topicname.WhyInvalid(name) != "" {
 		return wire.UnknownTopicOrPartition
 	}
 	_, there, err := b.ZooKeeper.Exists(ctx, znode.TopicPath(name))

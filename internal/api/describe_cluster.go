@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 
@@ -69,8 +70,8 @@ func handleDescribeCluster(b *Broker, q *Request) {
 		}
 	}
 	in.UnknownTags.Each(func(tag uint32, _ []byte) {
-		if tag == wire.RegistryTag && b.RegistryURL != nil {
-			r.UnknownTags.Set(tag, []byte(b.RegistryURL()))
+		if tag == wire.RegistryTag && b.Registry != nil {
+			r.UnknownTags.Set(tag, []byte(b.Registry.URL()))
 		}
 	})
 	if topic, asked := asksWhy(&in.UnknownTags); asked {
@@ -84,11 +85,23 @@ func handleDescribeCluster(b *Broker, q *Request) {
 			return
 		}
 		b.background(q, func(ctx context.Context) {
-			reasons, _ := json.Marshal(b.explainTopic(ctx, topic)) // of strings
+			reasons, _ := json.Marshal(b.Explainer.Topic(ctx, topic)) // of strings
 			r.UnknownTags.Set(wire.ExtensionTag, reasons)
 			q.Reply(r)
 		})
 		return
 	}
 	q.Reply(r)
+}
+
+// asksWhy reads the released encoding of WhyCommand: the topic, in a tagged field of
+// DescribeCluster. The response then has the same field with the reasons, a JSON list
+// of strings.
+func asksWhy(tags *kmsg.Tags) (topic string, asked bool) {
+	tags.Each(func(tag uint32, value []byte) {
+		if tag == wire.ExtensionTag && topicname.WhyInvalid(string(value)) == "" {
+			topic, asked = string(value), true
+		}
+	})
+	return topic, asked
 }

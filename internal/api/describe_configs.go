@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 
@@ -88,17 +89,17 @@ func (b *Broker) describe(ctx context.Context, res kmsg.DescribeConfigsRequestRe
 	name, keys, c := res.ResourceName, res.ConfigNames, b.Config.Load()
 	switch res.ResourceType {
 	case topicResource:
-		if bad := badTopicName(name); bad != "" {
+		if bad := topicname.WhyInvalid(name); bad != "" {
 			return nil, reject(wire.InvalidTopicException, bad)
 		}
-		known, err := b.topicKnown(ctx, name)
+		known, err := b.Configs.TopicExists(ctx, name)
 		if err != nil {
 			return nil, err
 		}
 		if !known {
 			return nil, reject(wire.UnknownTopicOrPartition, "")
 		}
-		overrides, err := b.topicConfig(ctx, name)
+		overrides, err := b.Configs.ReadTopic(ctx, name)
 		if err != nil {
 			return nil, err
 		}

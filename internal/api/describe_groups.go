@@ -57,6 +57,6 @@ func handleDescribeGroups(b *Broker, q *Request) {
 			c.Fail(wire.GroupAuthorizationFailed)
 			continue
 		}
-		b.atGroup(id, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) { m.Describe(id, c, out) })
+		b.Coordinators.AtGroup(id, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) { m.Describe(id, c, out) })
 	}
 }

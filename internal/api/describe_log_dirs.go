@@ -72,7 +72,7 @@ func handleDescribeLogDirs(b *Broker, q *Request) {
 			}
 		}
 		if wire.HasTag(&in.UnknownTags, wire.IntegrityTag) {
-			dir.UnknownTags.Set(wire.IntegrityTag, b.Integrity(info.Path).Encode())
+			dir.UnknownTags.Set(wire.IntegrityTag, b.Explainer.Integrity(info.Path).Encode())
 		}
 		r.Dirs = append(r.Dirs, dir)
 	}

@@ -53,7 +53,7 @@ func (b *Broker) activeProducers(topic string, index int32, result *kmsg.Describ
 	}
 	part := b.Replicas.Partition(wire.TopicPartition{Topic: topic, Partition: index})
 	if part == nil {
-		fail(b.missing([]byte(topic), index))
+		fail(b.Partitions.Missing([]byte(topic), index))
 		return nil
 	}
 	log, code := part.Serving(-1) // followers too: their state is compared to find hanging transactions

@@ -8,9 +8,12 @@ import (
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/coordinator/share"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica/delivery"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service"
+	"barnabas/internal/service/routing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -53,8 +56,8 @@ func handleDescribeShareGroupOffsets(b *Broker, q *Request) {
 
 // sharedTopics returns the partitions that a group has offsets of and the sender may see.
 func (b *Broker) sharedTopics(ctx context.Context, q *Request, id string) (all []kmsg.DescribeShareGroupOffsetsRequestGroupTopic, code wire.Code) {
-	r, code := await(ctx, func(c coordinator.Caller) {
-		b.atGroup(id, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) { m.ShareTopics(id, c, out) })
+	r, code := routing.Await(ctx, func(c coordinator.Caller) {
+		b.Coordinators.AtGroup(id, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) { m.ShareTopics(id, c, out) })
 	})
 	topics, _ := r.([]groups.ShareTopic)
 	for _, t := range topics {
@@ -79,7 +82,7 @@ func (b *Broker) describeShareOffsets(ctx context.Context, q *Request, g kmsg.De
 			p.Partition, p.StartOffset, p.Lag = index, -1, -1
 			if !allowed {
 				p.ErrorCode = int16(wire.TopicAuthorizationFailed)
-			} else if topic != nil && topic.Partition(index) != nil && b.Metadata.Topic(ShareStateTopic) != nil {
+			} else if topic != nil && topic.Partition(index) != nil && b.Metadata.Topic(topicname.ShareState) != nil {
 				lookups = append(lookups, func() {
 					b.describeShareOffset(ctx, t.Topic, delivery.Key{Group: g.GroupID, Topic: topic.ID, Partition: index}, p)
 				})
@@ -87,40 +90,19 @@ func (b *Broker) describeShareOffsets(ctx context.Context, q *Request, g kmsg.De
 		}
 		topics = append(topics, out)
 	}
-	eachAtOnce(len(lookups), func(i int) { lookups[i]() })
+	service.InParallel(len(lookups), func(i int) { lookups[i]() })
 	return topics
 }
 
 func (b *Broker) describeShareOffset(ctx context.Context, topic string, k delivery.Key, p *kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition) {
-	s := b.shareOp(ctx, &share.Op{Kind: share.Summarize, Key: k})
+	s := b.Shares.Apply(ctx, &share.Op{Kind: share.Summarize, Key: k})
 	if p.ErrorCode = int16(s.Code); s.Code != wire.None {
 		return
 	}
 	if p.StartOffset, p.LeaderEpoch = s.Start, s.LeaderEpoch; s.Start < 0 {
 		return
 	}
-	if end, ok := b.highWatermark(ctx, wire.TopicPartition{Topic: topic, Partition: k.Partition}); ok {
+	if end, ok := b.Shares.HighWatermark(ctx, wire.TopicPartition{Topic: topic, Partition: k.Partition}); ok {
 		p.Lag = share.Position{Start: s.Start, Complete: s.Complete}.Lag(end)
 	}
-}
-
-// highWatermark asks a partition's leader.
-func (b *Broker) highWatermark(ctx context.Context, tp wire.TopicPartition) (int64, bool) {
-	leader, _ := b.currentLeader(tp.Topic, tp.Partition)
-	if p := b.Replicas.Partition(tp); p != nil && leader == b.ID {
-		return p.HighWatermark(), true
-	}
-	const consumer, latest = -1, -1
-	response, err := b.Shares.Send(ctx, leader, &kmsg.ListOffsetsRequest{Version: 2, ReplicaID: consumer, Topics: []kmsg.ListOffsetsRequestTopic{
-		{Topic: tp.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: tp.Partition, Timestamp: latest}}},
-	}})
-	if err != nil {
-		return 0, false
-	}
-	for _, t := range response.(*kmsg.ListOffsetsResponse).Topics {
-		if len(t.Partitions) == 1 {
-			return t.Partitions[0].Offset, t.Partitions[0].ErrorCode == 0
-		}
-	}
-	return 0, false
 }

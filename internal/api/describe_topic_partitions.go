@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"barnabas/internal/cluster/metadata"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 
@@ -24,7 +25,7 @@ func handleDescribeTopicPartitions(b *Broker, q *Request) {
 }
 
 func describeTopicPartitions(b *Broker, q *Request) {
-	loaded := b.topicsLoaded()
+	loaded := b.Partitions.TopicsLoaded()
 	in := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	if !q.Decode(in) {
 		return
@@ -33,7 +34,7 @@ func describeTopicPartitions(b *Broker, q *Request) {
 	fail := func(name string, code wire.Code) {
 		r.Topics = append(r.Topics, kmsg.DescribeTopicPartitionsResponseTopic{
 			Topic: &name, ErrorCode: int16(code), AuthorizedOperations: noOperations,
-			IsInternal: code == wire.UnknownTopicOrPartition && internalTopic(name),
+			IsInternal: code == wire.UnknownTopicOrPartition && topicname.IsInternal(name),
 		})
 	}
 	all := len(in.Topics) == 0
@@ -65,7 +66,7 @@ func describeTopicPartitions(b *Broker, q *Request) {
 			r.NextCursor = &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: name}
 		case !b.allows(q, acl.Describe, acl.Topic, name):
 			fail(name, wire.TopicAuthorizationFailed)
-		case t == nil && badTopicName(name) != "":
+		case t == nil && topicname.WhyInvalid(name) != "":
 			fail(name, wire.InvalidTopicException)
 		case t == nil && !loaded:
 			fail(name, wire.LeaderNotAvailable)
@@ -91,7 +92,7 @@ func describeTopicPartitions(b *Broker, q *Request) {
 
 func (b *Broker) describedPartitions(q *Request, t *metadata.Topic, parts []*metadata.Partition) kmsg.DescribeTopicPartitionsResponseTopic {
 	d := kmsg.DescribeTopicPartitionsResponseTopic{
-		Topic: &t.Name, TopicID: t.ID, IsInternal: internalTopic(t.Name), AuthorizedOperations: b.operations(q, acl.Topic, t.Name),
+		Topic: &t.Name, TopicID: t.ID, IsInternal: topicname.IsInternal(t.Name), AuthorizedOperations: b.operations(q, acl.Topic, t.Name),
 	}
 	cluster := b.Metadata.Cluster()
 	for _, p := range parts {

@@ -46,6 +46,6 @@ func handleDescribeTransactions(b *Broker, q *Request) {
 			c.Fail(wire.TransactionalIDAuthorizationFailed)
 			continue
 		}
-		b.atTransaction(id, c, func(m *txn.Machine, _ time.Time, out *coordinator.Effects) { m.Describe(id, c, out) })
+		b.Coordinators.AtTransaction(id, c, func(m *txn.Machine, _ time.Time, out *coordinator.Effects) { m.Describe(id, c, out) })
 	}
 }

@@ -6,7 +6,7 @@
 // Handlers run on the connection's reading goroutine and must not block. A request
 // that must wait (acks=all, a fetch's max wait) is parked and completed from another
 // goroutine. One that needs ZooKeeper runs in the background, on a goroutine that
-// Broker owns. State lives in the lower packages: a handler validates its input, calls
+// Services.Tasks owns. State lives in the lower packages: a handler validates its input, calls
 // them, and writes the response. Produce is the exception: to keep a connection's batches
 // in order, it blocks while it verifies a transaction or awaits a restarted leader.
 //
@@ -17,8 +17,9 @@
 // It writes the znodes that Kafka's brokers write: /config with /config/changes, and
 // /consumers for the offsets of version 0. The controller writes topics.
 //
-// Locks: Broker.work guards the lifetime of background goroutines. It is not held
-// across I/O.
+// Work that needs no Request belongs in a package below internal/service. The files that
+// register no API are the parts of a long handler, or what handlers share: decoding,
+// authorization, quotas and auditing.
 //
 // Invariants:
 //  1. Each request ends in exactly one of Request.Done, Skip or Fail.

@@ -56,7 +56,7 @@ func (b *Broker) electLeaders(ctx context.Context, in *kmsg.ElectLeadersRequest)
 			parts = append(parts, wire.TopicPartition{Topic: t.Topic, Partition: p})
 		}
 	}
-	outcomes, err := b.Services.ElectLeaders(ctx, kind, parts)
+	outcomes, err := b.Controller.ElectLeaders(ctx, kind, parts)
 	if err != nil {
 		outcomes = outcomes[:0]
 		for _, tp := range parts {

@@ -54,7 +54,7 @@ func handleEndTxn(b *Broker, q *Request) {
 		return
 	}
 	c := laterCall(q, func(result any) { onlyCode(result.(wire.Code)) }, onlyCode)
-	b.atTransaction(in.TransactionalID, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {
+	b.Coordinators.AtTransaction(in.TransactionalID, c, func(m *txn.Machine, now time.Time, out *coordinator.Effects) {
 		m.EndTxn(in.TransactionalID, producer, in.Commit, c, now, out)
 	})
 }

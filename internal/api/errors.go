@@ -1,55 +1,17 @@
 package api
 
 import (
-	"context"
-	"errors"
-
-	"barnabas/internal/cluster/controller"
 	"barnabas/internal/protocol/wire"
-	"barnabas/internal/zk/jute"
+	"barnabas/internal/service"
 )
 
 // Error is a rejection: an error code and the message for the response.
-type Error struct {
-	Code    wire.Code
-	Message string // "" becomes the code's own text where the response needs one
-}
+type Error = service.Error
 
-// Error returns the message, or the code's name.
-func (e *Error) Error() string {
-	if e.Message != "" {
-		return e.Message
-	}
-	return e.Code.String()
-}
+func reject(code wire.Code, message string) *Error { return service.Reject(code, message) }
 
-// Unwrap returns the code.
-func (e *Error) Unwrap() error { return e.Code }
-
-func reject(code wire.Code, message string) *Error { return &Error{code, message} }
-
-// toError converts a handler's error into the one for the client; nil stays nil. An
-// unexpected error is logged, and its text is not sent.
-func (b *Broker) toError(what string, err error) *Error {
-	var own *Error
-	var controllers *controller.Error
-	var code wire.Code
-	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, &own):
-		return own
-	case errors.As(err, &controllers):
-		return &Error{controllers.Code, controllers.Message}
-	case errors.As(err, &code):
-		return &Error{code, ""}
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, jute.ErrConnectionLoss), errors.Is(err, jute.ErrSessionExpired):
-		return &Error{wire.RequestTimedOut, "Timed out waiting for ZooKeeper."}
-	default:
-		b.Log.Error("request failed", "action", what, "err", err)
-		return &Error{wire.UnknownServerError, ""}
-	}
-}
+// toError converts a handler's error into the one for the client; nil stays nil.
+func (b *Broker) toError(what string, err error) *Error { return service.ToError(b.Log, what, err) }
 
 // text returns s as a nullable string of a response: "" is null.
 func text(s string) *string {

@@ -50,7 +50,7 @@ func (b *Broker) describeFeatures(r *kmsg.ApiVersionsResponse) {
 	stored := b.Features.Load()
 	r.FinalizedFeaturesEpoch = 2 * stored.Changes
 	if stored.Transactions >= 2 {
-		if b.AllServeTransactionsV2() {
+		if b.Peers.AllServeTransactionsV2() {
 			r.FinalizedFeaturesEpoch++
 		} else {
 			stored.Transactions = 0

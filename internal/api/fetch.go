@@ -261,17 +261,17 @@ func (f *fetching) begin(r wire.Reader) {
 		f.mode = wire.FetchUntagged
 	}
 	if f.incremental {
-		f.b.Fetches.enter(f, r)
+		f.enterSession(r)
 		return
 	}
 	if f.sessionID != 0 {
-		f.b.Fetches.end(f.sessionID)
+		f.b.Fetches.End(f.sessionID)
 		f.sessionID = 0
 	}
 	f.set = &f.own
 	f.readAll(&r, &f.own)
 	if f.epoch == fullFetch && !f.overQuota {
-		f.b.Fetches.create(f)
+		f.createSession()
 	}
 	f.tryComplete()
 }

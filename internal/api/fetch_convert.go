@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/service/limits"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/admission"
 )
@@ -21,7 +22,7 @@ var errConversionChanged = errors.New("segment changed while its records were be
 // converted once in advance. The result is kept only if memory is free, and is
 // otherwise recomputed: no request ever waits for a slow reader's memory.
 type Conversion struct {
-	limits  *Limits
+	limits  *limits.Limits
 	slice   storage.Slice // borrowed from the fetched or Insert that holds c
 	options record.ConvertOptions
 	chunks  []chunk // the unsent ones
@@ -93,8 +94,8 @@ func (f *fetching) convert(d *fetched, log *storage.Log) wire.Code {
 // measure divides the slice into chunks and finds their converted sizes. It stops
 // at a batch that cannot be converted, which is an error only if it comes first.
 func (c *Conversion) measure(enabled bool) wire.Code {
-	c.limits.conversions.Enter()
-	defer c.limits.conversions.Leave()
+	c.limits.Conversions.Enter()
+	defer c.limits.Conversions.Leave()
 	var set []byte
 	for pos := 0; pos < c.slice.Len; pos += len(set) {
 		var err error
@@ -159,7 +160,7 @@ func (c *Conversion) read(buf []byte, pos, length int) ([]byte, error) {
 // keep stores a converted chunk if memory is free. Chunks converted in advance
 // leave half of it to those being sent, which are recomputed for every write.
 func (c *Conversion) keep(k *chunk, converted []byte, inAdvance bool) {
-	m := c.limits.converted
+	m := c.limits.Converted
 	if m == nil {
 		return
 	}
@@ -182,8 +183,8 @@ func (c *Conversion) Read(p []byte) (int, error) {
 	k := &c.chunks[0]
 	converted := k.converted
 	if converted == nil {
-		c.limits.conversions.Enter()
-		defer c.limits.conversions.Leave()
+		c.limits.Conversions.Enter()
+		defer c.limits.Conversions.Leave()
 		set, err := c.read(nil, k.pos, k.length)
 		if err != nil {
 			return 0, err

@@ -18,7 +18,7 @@ const noCursor = -1
 
 // arriveAhead handles a pipelined request before it is queued.
 func (f *fetching) arriveAhead(s *fetchSession, r wire.Reader) {
-	s.asked.nano.Store(s.all.now().UnixNano())
+	s.RecordActivity()
 	for range r.Array(true, 3) {
 		t, _ := f.findTopic(f.readTopic(&r))
 		for range r.Array(true, 16) {
@@ -41,7 +41,7 @@ func (f *fetching) arriveAhead(s *fetchSession, r wire.Reader) {
 // Errors are left to the request's turn.
 func (f *fetching) acknowledge(s *fetchSession, p *fetchPartition) {
 	at := f.position(p)
-	at.Session = s.asked
+	at.Session = s.Activity()
 	log, code := p.part.Leading(p.leaderEpoch)
 	if code != wire.None || p.leaderEpoch < 0 || p.part.Follows(&at) != wire.None {
 		return

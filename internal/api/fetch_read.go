@@ -37,7 +37,7 @@ func (f *fetching) read() {
 		f.urgent = f.urgent || d.urgent()
 		f.results = append(f.results, d)
 	}
-	if f.set.standing {
+	if f.set.persistent {
 		for i := range f.results { // queue them behind the partitions that were not read
 			if d := &f.results[i]; d.again() {
 				f.set.mark(d.of)
@@ -78,15 +78,15 @@ func (f *fetching) find(p *fetchPartition) wire.Code {
 	p.part, p.next, p.reported = nil, noCursor, false
 	t, topic := f.findTopic([]byte(p.topic), p.id)
 	if f.q.Version >= 13 && topic == "" {
-		return f.b.missingID(p.id)
+		return f.b.Partitions.MissingID(p.id)
 	}
 	if p.topic = topic; t != nil {
 		p.part = t.Partition(p.index)
 	}
 	if p.part == nil {
-		return f.b.missing([]byte(topic), p.index)
+		return f.b.Partitions.Missing([]byte(topic), p.index)
 	}
-	if f.set.standing {
+	if f.set.persistent {
 		p.sub.Follower = f.replica >= 0
 		p.part.Subscribe(&p.sub)
 	}
@@ -117,7 +117,7 @@ func (f *fetching) readPartitionOf(d *fetched, left int, minOne bool) {
 		code = wire.NotLeaderOrFollower // old clients don't know it, and must look for another leader
 	}
 	if code == wire.None && d.slice.Len > 0 {
-		d.disk = f.b.Limits.disks.Reads(log.Dir())
+		d.disk = f.b.Limits.Disks.Reads(log.Dir())
 	}
 	if d.code = code; code != wire.None {
 		d.release()
@@ -156,7 +156,7 @@ func (f *fetching) readForFollower(d *fetched, log *storage.Log, left int, minOn
 	p := d.of
 	at := f.position(p)
 	if f.session != nil {
-		at.Session = f.session.asked
+		at.Session = f.session.Activity()
 	}
 	if code := p.part.Follows(&at); code != wire.None {
 		return code

@@ -1,197 +1,65 @@
 package api
 
 import (
-	"math/rand/v2"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
+	"barnabas/internal/service/fetchsession"
 )
 
-// FetchSessions is the broker's fetch session cache (KIP-227, Kafka's
-// FetchSessionCache). A session holds a client's partitions, so that a request lists
-// only changes and its cost is proportional to them.
-//
-// Locks: FetchSessions.mu guards the table, fetchSession.mu a session's request queue.
-// Neither is held while the other is taken, nor while a partition is read. An
-// incremental fetch does not take the former.
-type FetchSessions struct {
-	slots    int           // max.incremental.fetch.session.cache.slots
-	eviction time.Duration // min.incremental.fetch.session.eviction.ms: 120 s
-	now      func() time.Time
-	lookup   sync.Map // mu.byID, for reading without the lock
-
-	mu struct {
-		sync.Mutex
-		byID      map[int32]*fetchSession
-		evictions int64
-	}
-}
-
-// fetchEviction is how long a new or recently used session is protected from eviction
-// (KafkaConfig.MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS).
-const fetchEviction = 120 * time.Second
-
-// NewFetchSessions returns a cache of at most that many sessions. now is nil
-// for time.Now.
-func NewFetchSessions(slots int, now func() time.Time) *FetchSessions {
-	if now == nil {
-		now = time.Now
-	}
-	s := &FetchSessions{slots: slots, eviction: fetchEviction, now: now}
-	s.mu.byID = make(map[int32]*fetchSession)
-	return s
-}
-
-// Len returns how many sessions there are.
-func (s *FetchSessions) Len() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.mu.byID)
-}
-
-// fetchSession is one session. Its active request owns the unguarded fields.
+// fetchSession holds a client's partitions (KIP-227), so that a request lists only changes and
+// its cost is proportional to them. Its active request owns the unguarded fields.
 type fetchSession struct {
-	id         int32
-	all        *FetchSessions
-	usesIDs    bool
-	set        fetchSet
-	byName     map[string]map[int32]*fetchPartition
-	byID       map[wire.UUID]map[int32]*fetchPartition
-	created    time.Time
-	asked      *lastAsked // of a follower; nil: a consumer's session
-	privileged bool       // a follower's
-	epoch      int32      // that the next request must have
-
-	// For eviction.
-	used atomic.Int64 // the time of the last request, as a duration since created
-	size atomic.Int64 // partitions
+	fetchsession.Session
+	set    fetchSet
+	byName map[string]map[int32]*fetchPartition
+	byID   map[wire.UUID]map[int32]*fetchPartition
 
 	mu struct {
-		sync.Mutex
-		busy  bool
-		queue []*fetching // requests waiting for the active one to complete
-		gone  bool        // ended or evicted
+		sync.Mutex // not held while the cache is called or a partition is read
+		busy       bool
+		queue      []*fetching // requests waiting for the active one to complete
+		gone       bool        // ended or evicted
 	}
 }
 
-// lastAsked is when a follower's session last asked (replica.FollowerSession).
-type lastAsked struct{ nano atomic.Int64 }
-
-// LastFetch returns the time of the session's last request.
-func (l *lastAsked) LastFetch() time.Time { return time.Unix(0, l.nano.Load()) }
-
-// create makes a session of a full fetch's partitions, with f as its active request.
+// createSession makes a session of a full fetch's partitions, with f as its active request.
 // If the cache is full, f continues without a session.
-func (s *FetchSessions) create(f *fetching) {
-	now := s.now()
-	session := &fetchSession{all: s, usesIDs: f.q.Version >= 13, created: now, epoch: 1, privileged: f.fromFollower(),
-		byName: make(map[string]map[int32]*fetchPartition), byID: make(map[wire.UUID]map[int32]*fetchPartition)}
-	session.mu.busy = true
-	session.size.Store(int64(len(f.own.list)))
-	if session.privileged {
-		session.asked = new(lastAsked)
-		session.asked.nano.Store(now.UnixNano())
-		s.endAbandoned(now)
+func (f *fetching) createSession() {
+	session := &fetchSession{
+		byName: make(map[string]map[int32]*fetchPartition),
+		byID:   make(map[wire.UUID]map[int32]*fetchPartition),
 	}
-	if !s.enterNew(session, now) {
+	session.mu.busy = true
+	added := f.b.Fetches.Add(&session.Session, fetchsession.Options{
+		Contents: session, Partitions: len(f.own.list), UsesIDs: f.q.Version >= 13, Follower: f.fromFollower(),
+	})
+	if !added {
 		return
 	}
-	session.set.list, f.own.list = f.own.list, nil
-	session.set.standing = true
+	session.set.list = f.own.list
+	f.own.list = nil
+	session.set.persistent = true
 	for _, p := range session.set.list {
 		p.set = &session.set
 		session.index(p)
 	}
 	session.set.subscribe()
-	f.session, f.set, f.sessionID = session, &session.set, session.id
+	f.session = session
+	f.set = &session.set
+	f.sessionID = session.ID()
 }
 
-func (s *FetchSessions) enterNew(session *fetchSession, now time.Time) bool {
-	s.mu.Lock()
-	var victim *fetchSession
-	if len(s.mu.byID) >= s.slots {
-		if victim = s.victimLocked(session, now); victim == nil {
-			s.mu.Unlock()
-			return false
-		}
-		delete(s.mu.byID, victim.id)
-		s.lookup.Delete(victim.id)
-		s.mu.evictions++
-	}
-	for session.id == 0 || s.mu.byID[session.id] != nil {
-		session.id = rand.Int32N(1<<31-1) + 1
-	}
-	s.mu.byID[session.id] = session
-	s.lookup.Store(session.id, session)
-	s.mu.Unlock()
-	if victim != nil {
-		victim.retire()
-	}
-	return true
-}
-
-// victimLocked chooses the session to evict for a new one: a stale session, else the
-// smallest evictable session that is smaller or less privileged.
-func (s *FetchSessions) victimLocked(session *fetchSession, now time.Time) *fetchSession {
-	var oldest, least *fetchSession
-	for _, other := range s.mu.byID {
-		if oldest == nil || other.lastUsed().Before(oldest.lastUsed()) {
-			oldest = other
-		}
-		evictable := now.Sub(other.created) > s.eviction || session.privileged && !other.privileged
-		if evictable && (least == nil || other.lessThan(least)) {
-			least = other
-		}
-	}
-	if oldest != nil && now.Sub(oldest.lastUsed()) > s.eviction {
-		return oldest
-	}
-	if least != nil && least.lessThan(session) {
-		return least
-	}
-	return nil
-}
-
-func (s *fetchSession) lastUsed() time.Time { return s.created.Add(time.Duration(s.used.Load())) }
-
-func (s *fetchSession) lessThan(other *fetchSession) bool {
-	if s.privileged != other.privileged {
-		return other.privileged
-	}
-	return s.size.Load() < other.size.Load()
-}
-
-// end removes a session that its client no longer needs.
-func (s *FetchSessions) end(id int32) {
-	s.mu.Lock()
-	session := s.mu.byID[id]
-	delete(s.mu.byID, id)
-	s.lookup.Delete(id)
-	s.mu.Unlock()
-	if session != nil {
-		session.retire()
-	}
-}
-
-// find returns the session of an id, or nil.
-func (s *FetchSessions) find(id int32) *fetchSession {
-	found, _ := s.lookup.Load(id)
-	session, _ := found.(*fetchSession)
-	return session
-}
-
-// enter makes f the active request of its session, now or when the preceding request
+// enterSession makes f the active request of its session, now or when the preceding request
 // completes.
-func (s *FetchSessions) enter(f *fetching, body wire.Reader) {
-	session := s.find(f.sessionID)
-	if session == nil {
+func (f *fetching) enterSession(body wire.Reader) {
+	session, found := f.b.Fetches.Find(f.sessionID).(*fetchSession)
+	if !found {
 		f.reject(wire.FetchSessionIDNotFound)
 		return
 	}
-	if f.mode.Pipelined() && session.privileged {
+	if f.mode.Pipelined() && session.OfFollower() {
 		f.arriveAhead(session, body)
 	}
 	f.session, f.body = session, body
@@ -216,7 +84,8 @@ func (s *FetchSessions) enter(f *fetching, body wire.Reader) {
 // turn starts a request that has become its session's active one.
 func (f *fetching) turn() {
 	s := f.session
-	code := s.admit(f)
+	activity := s.OfFollower() && !f.mode.Pipelined() && f.fromFollower() // a pipelined request counted on arrival
+	code := s.Advance(f.epoch, f.q.Version >= 13, activity)
 	if code != wire.None {
 		f.session = nil
 		s.leave()
@@ -237,31 +106,10 @@ func (f *fetching) turn() {
 	}
 	s.mu.Unlock()
 	if s.set.empty() { // as in Kafka, an empty session ends and the request completes at once
-		s.all.end(s.id)
+		f.b.Fetches.End(s.ID())
 		f.sessionID = 0
 	}
 	f.tryComplete()
-}
-
-// admit checks the request's epoch and advances the session's.
-func (s *fetchSession) admit(f *fetching) wire.Code {
-	switch {
-	case s.all.find(s.id) != s:
-		return wire.FetchSessionIDNotFound
-	case s.epoch != f.epoch:
-		return wire.InvalidFetchSessionEpoch
-	case s.usesIDs != (f.q.Version >= 13):
-		return wire.FetchSessionTopicIDError
-	}
-	if s.epoch++; s.epoch <= 0 {
-		s.epoch = 1
-	}
-	now := s.all.now()
-	s.used.Store(int64(now.Sub(s.created)))
-	if s.asked != nil && f.fromFollower() && !f.mode.Pipelined() { // which counted on arrival
-		s.asked.nano.Store(now.UnixNano())
-	}
-	return wire.None
 }
 
 // update adds and changes the partitions that the request names, and removes
@@ -317,18 +165,18 @@ func (s *fetchSession) update(f *fetching) {
 	if len(s.set.list) < size {
 		s.set.dropRemoved()
 	}
-	s.size.Store(int64(len(s.set.list)))
+	s.SetSize(len(s.set.list))
 }
 
 func (s *fetchSession) find(name []byte, id wire.UUID, index int32) *fetchPartition {
-	if s.usesIDs {
+	if s.UsesIDs() {
 		return s.byID[id][index]
 	}
 	return s.byName[string(name)][index]
 }
 
 func (s *fetchSession) index(p *fetchPartition) {
-	if s.usesIDs {
+	if s.UsesIDs() {
 		indexIn(s.byID, p.id, p)
 	} else {
 		indexIn(s.byName, p.topic, p)
@@ -346,7 +194,7 @@ func indexIn[K comparable](m map[K]map[int32]*fetchPartition, key K, p *fetchPar
 
 func (s *fetchSession) forget(p *fetchPartition) {
 	s.set.remove(p)
-	if s.usesIDs {
+	if s.UsesIDs() {
 		forgetIn(s.byID, p.id, p.index)
 	} else {
 		forgetIn(s.byName, p.topic, p.index)
@@ -390,9 +238,9 @@ func (s *fetchSession) leave() {
 	}
 }
 
-// retire ends a session that was removed from the table. Its active request completes;
+// Retire ends a session that was removed from the cache. Its active request completes;
 // queued ones get FETCH_SESSION_ID_NOT_FOUND.
-func (s *fetchSession) retire() {
+func (s *fetchSession) Retire() {
 	s.mu.Lock()
 	s.mu.gone = true
 	busy := s.mu.busy

@@ -11,11 +11,11 @@ import (
 // fetchSet holds the partitions of a request, or of a session, whose subscriptions
 // persist. It tracks which of them may have changed.
 type fetchSet struct {
-	list     []*fetchPartition // in the order that the client named them
-	free     []*fetchPartition // for reuse
-	taken    []*fetchPartition // the last result of take, whose memory is reused
-	access   fetchAccess       // what the partitions were last authorized for
-	standing bool              // the partitions stay subscribed
+	list       []*fetchPartition // in the order that the client named them
+	free       []*fetchPartition // for reuse
+	taken      []*fetchPartition // the last result of take, whose memory is reused
+	access     fetchAccess       // what the partitions were last authorized for
+	persistent bool              // the partitions stay subscribed
 
 	uncounted int64 // requests since counted; see countRequest
 	counted   time.Time

@@ -30,7 +30,7 @@ func (f *fetching) park() {
 			f.q.ReleaseFrame()
 		}
 		f.wait.timer = time.AfterFunc(f.waitLimit(), f.expire)
-		if !f.set.standing {
+		if !f.set.persistent {
 			f.set.subscribe()
 			f.read() // changes from before the subscription are not signaled
 		}

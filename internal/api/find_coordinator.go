@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 
@@ -70,8 +71,8 @@ func handleFindCoordinator(b *Broker, q *Request) {
 		return
 	}
 	b.background(q, func(ctx context.Context) {
-		name := [...]string{groupCoordinator: OffsetsTopic, transactionCoordinator: TransactionsTopic, shareCoordinator: ShareStateTopic}[in.CoordinatorType]
-		b.createAutomatically(ctx, []string{name})
+		name := [...]string{groupCoordinator: topicname.Offsets, transactionCoordinator: topicname.Transactions, shareCoordinator: topicname.ShareState}[in.CoordinatorType]
+		b.Creator.CreateAutomatically(ctx, []string{name})
 		replyCoordinators(q, keys, results)
 	})
 }
@@ -79,7 +80,7 @@ func handleFindCoordinator(b *Broker, q *Request) {
 // findCoordinator returns the result for one key, and whether the coordinator's topic
 // must be created.
 func (b *Broker) findCoordinator(q *Request, kind int8, key string) (a coordinatorResult, missing bool) {
-	name := OffsetsTopic
+	name := topicname.Offsets
 	switch kind {
 	case groupCoordinator:
 		if !b.allows(q, acl.Describe, acl.Group, key) {
@@ -89,7 +90,7 @@ func (b *Broker) findCoordinator(q *Request, kind int8, key string) (a coordinat
 		if !b.allows(q, acl.Describe, acl.TransactionalID, key) {
 			return noCoordinator(wire.TransactionalIDAuthorizationFailed, ""), false
 		}
-		name = TransactionsTopic
+		name = topicname.Transactions
 	case shareCoordinator:
 		if q.Version < 6 {
 			return noCoordinator(wire.InvalidRequest, ""), false
@@ -103,7 +104,7 @@ func (b *Broker) findCoordinator(q *Request, kind int8, key string) (a coordinat
 		if !isShareKey(key) {
 			return noCoordinator(wire.InvalidRequest, ""), false
 		}
-		name = ShareStateTopic
+		name = topicname.ShareState
 	default:
 		return noCoordinator(wire.InvalidRequest, explain(wire.InvalidRequest)), false
 	}
@@ -111,7 +112,7 @@ func (b *Broker) findCoordinator(q *Request, kind int8, key string) (a coordinat
 	if topic == nil {
 		return noCoordinator(wire.CoordinatorNotAvailable, ""), true
 	}
-	p := topic.Partition(b.coordinatorPartition(topic, key))
+	p := topic.Partition(b.Coordinators.PartitionOf(topic, key))
 	if p == nil || p.Leader < 0 {
 		return noCoordinator(wire.CoordinatorNotAvailable, ""), false
 	}

@@ -5,6 +5,7 @@ import (
 
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/zk/znode"
 
@@ -37,7 +38,7 @@ func (b *Broker) describeGroupConfig(ctx context.Context, id string, keys []stri
 	if err != nil {
 		return nil, err
 	}
-	overrides, err := b.entityConfig(ctx, e)
+	overrides, err := b.Configs.Read(ctx, e)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +50,7 @@ func (b *Broker) alterGroupConfig(ctx context.Context, id string, validateOnly b
 	if err != nil {
 		return err
 	}
-	return b.updateConfig(ctx, e, validateOnly, func(stored dynconfig.Config) (map[string]string, error) {
+	return b.Configs.Update(ctx, e, validateOnly, func(stored dynconfig.Config) (map[string]string, error) {
 		props, err := a.apply(stored, config.GroupDefinitions())
 		if err != nil {
 			return nil, err
@@ -59,7 +60,7 @@ func (b *Broker) alterGroupConfig(ctx context.Context, id string, validateOnly b
 		if err != nil {
 			return nil, reject(wire.InvalidConfig, config.First(err).Text)
 		}
-		if bad := badTopicName(g.DeadLetterTopic); g.DeadLetterTopic != "" && bad != "" {
+		if bad := topicname.WhyInvalid(g.DeadLetterTopic); g.DeadLetterTopic != "" && bad != "" {
 			return nil, reject(wire.InvalidConfig, "errors.deadletterqueue.topic.name: "+bad)
 		}
 		return props, nil

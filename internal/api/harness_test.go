@@ -8,6 +8,8 @@ import (
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/service"
+	"barnabas/internal/service/routing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/goleak"
@@ -19,14 +21,34 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // the controller.
 func handlersBroker(t testing.TB, properties map[string]string) *Broker {
 	t.Helper()
+	return brokerOn(t, nil, properties)
+}
+
+// brokerOn is handlersBroker with a ZooKeeper.
+func brokerOn(t testing.TB, zk ZooKeeper, properties map[string]string) *Broker {
+	t.Helper()
 	c, err := config.NewBroker(properties)
 	if err != nil {
 		t.Fatal(err)
 	}
 	b := &Broker{ID: 1, ClusterID: "AAAAAAAAAAAAAAAAAAAAAA", Config: config.NewDynamic(c), Metadata: metadata.New(), Log: slog.New(slog.DiscardHandler)}
-	t.Cleanup(b.Close)
+	b.ZooKeeper = zk
+	b.Tasks = service.NewTasks()
+	b.Partitions = routing.NewPartitions(routing.PartitionOptions{Metadata: b.Metadata, ZooKeeper: zk, StartedWithTopics: true})
+	b.Coordinators = routing.NewCoordinators(routing.CoordinatorOptions{Config: b.Config, Metadata: b.Metadata})
+	t.Cleanup(b.Tasks.Close)
 	return b
 }
+
+// knownPeers is what a broker knows of the others.
+type knownPeers struct {
+	Peers
+	allBarnabas, kafka, lackAPI bool
+}
+
+func (p knownPeers) AllBarnabas() bool      { return p.allBarnabas }
+func (p knownPeers) AnyRunsKafka() bool     { return p.kafka }
+func (p knownPeers) AnyLacksAPI(int16) bool { return p.lackAPI }
 
 // ask hands a body to a handler and returns the request once it has ended.
 func ask(b *Broker, key, version int16, body []byte) *Request {

@@ -7,6 +7,7 @@ import (
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/routing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -48,7 +49,7 @@ func handleJoinGroup(b *Broker, q *Request) {
 	b.askGroup(q, in.Group,
 		func(r any) { q.Reply(r.(*kmsg.JoinGroupResponse)) },
 		func(code wire.Code) {
-			q.Reply(groups.JoinError(in.MemberID, timeoutAs(code, wire.RebalanceInProgress)))
+			q.Reply(groups.JoinError(in.MemberID, routing.TimeoutAs(code, wire.RebalanceInProgress)))
 		},
 		func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects) {
 			m.Join(in, clientID, host, c, now, out)

@@ -7,6 +7,7 @@ import (
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/routing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -40,7 +41,7 @@ func handleLeaveGroup(b *Broker, q *Request) {
 		func(r any) { q.Reply(r.(*kmsg.LeaveGroupResponse)) },
 		func(code wire.Code) {
 			r := kmsg.NewPtrLeaveGroupResponse()
-			r.ErrorCode = int16(timeoutAs(code, wire.CoordinatorNotAvailable))
+			r.ErrorCode = int16(routing.TimeoutAs(code, wire.CoordinatorNotAvailable))
 			q.Reply(r)
 		},
 		func(m *groups.Machine, c coordinator.Caller, now time.Time, out *coordinator.Effects) {

@@ -251,7 +251,7 @@ func (l *listing) find(ctx context.Context, p *replica.Partition, name []byte, i
 		return none, wire.UnsupportedVersion
 	}
 	if p == nil {
-		return none, l.b.missing(name, index)
+		return none, l.b.Partitions.Missing(name, index)
 	}
 	log, code := p.Leading(epoch)
 	if code != wire.None {
@@ -323,7 +323,7 @@ func (l *listing) findOld(p *replica.Partition, name []byte, index int32, timest
 		return nil, wire.UnsupportedVersion
 	}
 	if p == nil {
-		return nil, l.b.missing(name, index)
+		return nil, l.b.Partitions.Missing(name, index)
 	}
 	log, code := p.Leading(-1)
 	if code != wire.None {

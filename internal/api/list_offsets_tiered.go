@@ -41,7 +41,7 @@ func (l *listing) mayWaitForStore(p *replica.Partition, timestamp int64) bool {
 // the wait, because they need only catalogs, which all load at the same time.
 func (l *listing) waitForStore() (context.Context, context.CancelFunc) {
 	l.q.Conn.quota.exempt = true // waiting is not processing time
-	return context.WithDeadline(l.b.untilClose(), l.q.Received.Add(tier.MaxWait))
+	return context.WithDeadline(l.b.Tasks.Context(), l.q.Received.Add(tier.MaxWait))
 }
 
 // finishTiered runs the postponed lookups and fills in their results.
@@ -54,7 +54,7 @@ func (l *listing) finishTiered(timeoutMillis int32) {
 	if timeoutMillis > 0 {
 		timeout = min(timeout, time.Duration(timeoutMillis)*time.Millisecond)
 	}
-	ctx, cancel := context.WithDeadline(l.b.untilClose(), l.q.Received.Add(timeout))
+	ctx, cancel := context.WithDeadline(l.b.Tasks.Context(), l.q.Received.Add(timeout))
 	defer cancel()
 	results := make([]listed, len(l.postponed))
 	whileProgressing(ctx, len(results), func(ctx context.Context, i int) {

@@ -39,7 +39,7 @@ func (b *Broker) listReassignments(ctx context.Context, parts []wire.TopicPartit
 	r := kmsg.NewPtrListPartitionReassignmentsResponse()
 	r.ErrorMessage = new(string) // Kafka's is empty, not null
 	r.Topics = []kmsg.ListPartitionReassignmentsResponseTopic{}
-	ongoing, err := b.Services.ListReassignments(ctx, parts)
+	ongoing, err := b.Controller.ListReassignments(ctx, parts)
 	if rejected := b.toError("listing reassignments", err); rejected != nil {
 		message := rejected.Message
 		if message == "" {

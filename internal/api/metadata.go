@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/cluster/health"
 	"barnabas/internal/cluster/metadata"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 )
@@ -116,7 +117,7 @@ func serveMetadata(b *Broker, q *Request) {
 		b.rejectMetadata(q, &in)
 		return
 	}
-	loaded := b.topicsLoaded() // before the lookups, which the topics may overtake
+	loaded := b.Partitions.TopicsLoaded() // before the lookups, which the topics may overtake
 	results, missing := b.metadataResults(q, &in)
 	create := in.allowCreate && b.Config.Load().Bool("auto.create.topics.enable")
 	var wanted []string
@@ -125,9 +126,9 @@ func serveMetadata(b *Broker, q *Request) {
 		switch {
 		case create && !b.allowsCreating(q, name):
 			code = wire.TopicAuthorizationFailed
-		case badTopicName(name) != "":
+		case topicname.WhyInvalid(name) != "":
 			code = wire.InvalidTopicException
-		case q.standing == health.Excluded: // it may have been created since
+		case q.connectivity == health.Excluded: // it may have been created since
 			code = wire.LeaderNotAvailable
 		case create:
 			wanted = append(wanted, name)
@@ -143,7 +144,7 @@ func serveMetadata(b *Broker, q *Request) {
 	}
 	in.topics = nil // they alias the frame
 	b.background(q, func(ctx context.Context) {
-		codes := b.createAutomatically(ctx, wanted)
+		codes := b.Creator.CreateAutomatically(ctx, wanted)
 		b.chargeAutoCreation(q, wanted, codes)
 		for i := range wanted {
 			results = append(results, metadataResult{code: codes[i], name: &wanted[i]})
@@ -322,7 +323,7 @@ func (w *metadataWriter) topic(a *metadataResult) {
 		w.UUID(a.id)
 	}
 	if w.version >= 1 {
-		w.Bool(a.name != nil && !a.hidden && internalTopic(*a.name))
+		w.Bool(a.name != nil && !a.hidden && topicname.IsInternal(*a.name))
 	}
 	if a.topic == nil {
 		w.Length(w.flexible, 0)

@@ -125,7 +125,7 @@ func TestMetadataWaitsForTheFirstUpdateMetadata(t *testing.T) {
 		if r = call[*kmsg.MetadataResponse](t, b, 5, kmsg.NewPtrMetadataRequest()); len(r.Brokers) != 1 {
 			t.Errorf("%+v", r)
 		}
-		b.Close()
+		b.Tasks.Close()
 	})
 }
 
@@ -142,9 +142,8 @@ func (s storedTopics) Exists(context.Context, string) (jute.Stat, bool, error) {
 func TestAWaitingMetadataRequestGetsTheTopicsThatFollowTheBrokers(t *testing.T) {
 	for stored, wait := range map[int32]time.Duration{0: time.Second, 1: 2 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			b := handlersBroker(t, nil)
-			defer b.Close()
-			b.ZooKeeper = storedTopics{n: stored}
+			b := brokerOn(t, storedTopics{n: stored}, nil)
+			defer b.Tasks.Close()
 			brokers := &kmsg.UpdateMetadataRequest{LiveBrokers: []kmsg.UpdateMetadataRequestLiveBroker{{ID: 1}}}
 			time.AfterFunc(time.Second, func() { b.Metadata.Update(brokers) })
 			time.AfterFunc(2*time.Second, func() { cluster(b.Metadata, wire.UUID{}) })
@@ -168,15 +167,14 @@ func TestNoTopicIsUnknownBetweenTheBrokersAndTheTopics(t *testing.T) {
 		return wire.Code(call[*kmsg.DescribeTopicPartitionsResponse](t, b, 0, in).Topics[0].ErrorCode)
 	}
 	started := func(t *testing.T) *Broker {
-		b := handlersBroker(t, nil)
-		b.ZooKeeper = storedTopics{n: 1}
+		b := brokerOn(t, storedTopics{n: 1}, nil)
 		b.Metadata.Update(&kmsg.UpdateMetadataRequest{LiveBrokers: []kmsg.UpdateMetadataRequestLiveBroker{{ID: 1}}})
 		return b
 	}
 	for _, code := range []func(*testing.T, *Broker, string) wire.Code{metadataCode, describeCode} {
 		synctest.Test(t, func(t *testing.T) {
 			b := started(t)
-			defer b.Close()
+			defer b.Tasks.Close()
 			time.AfterFunc(time.Second, func() { cluster(b.Metadata, wire.UUID{}) })
 			if got := code(t, b, "t"); got != wire.None {
 				t.Errorf("before the topics arrive: %v", got)
@@ -187,7 +185,7 @@ func TestNoTopicIsUnknownBetweenTheBrokersAndTheTopics(t *testing.T) {
 		})
 		synctest.Test(t, func(t *testing.T) {
 			b := started(t)
-			defer b.Close()
+			defer b.Tasks.Close()
 			began := time.Now()
 			for range 2 {
 				if got := code(t, b, "t"); got != wire.LeaderNotAvailable || time.Since(began) != firstMetadata {
@@ -198,7 +196,7 @@ func TestNoTopicIsUnknownBetweenTheBrokersAndTheTopics(t *testing.T) {
 	}
 
 	b := started(t)
-	defer b.Close()
+	defer b.Tasks.Close()
 	commit := &kmsg.OffsetCommitRequest{Group: "g", Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{
 		{Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 1}}},
 	}}
@@ -256,7 +254,8 @@ func TestDescribeClusterNamesTheListenersBrokers(t *testing.T) {
 }
 
 func BenchmarkMetadataOfAllTopics(b *testing.B) {
-	c := metadata.New()
+	broker := handlersBroker(b, nil)
+	c := broker.Metadata
 	var topics []kmsg.UpdateMetadataRequestTopicState
 	for i := range 5000 {
 		topics = append(topics, kmsg.UpdateMetadataRequestTopicState{Topic: "topic-" + strconv.Itoa(i), TopicID: wire.NewUUID(),
@@ -264,8 +263,6 @@ func BenchmarkMetadataOfAllTopics(b *testing.B) {
 	}
 	c.Update(&kmsg.UpdateMetadataRequest{Version: 8, ControllerID: 1, TopicStates: topics, LiveBrokers: []kmsg.UpdateMetadataRequestLiveBroker{
 		{ID: 1, Endpoints: []kmsg.UpdateMetadataRequestLiveBrokerEndpoint{{ListenerName: "PLAINTEXT", Host: "h", Port: 9092}}}}})
-	broker := handlersBroker(b, nil)
-	broker.Metadata = c
 	b.ReportAllocs()
 	for b.Loop() {
 		ask(broker, 3, 12, []byte{0, 0, 0, 0})

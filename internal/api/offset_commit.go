@@ -52,7 +52,7 @@ func handleOffsetCommit(b *Broker, q *Request) {
 		b.commitToZooKeeper(q, in, denied)
 		return
 	}
-	if denied == wire.None && !b.topicsLoaded() {
+	if denied == wire.None && !b.Partitions.TopicsLoaded() {
 		denied = wire.CoordinatorLoadInProgress // consumers do not retry a commit to an unknown topic
 	}
 	c := &groups.Commit{Group: in.Group, Member: in.MemberID, Instance: in.InstanceID, Generation: in.Generation, Version: q.Version}

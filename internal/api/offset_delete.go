@@ -7,6 +7,7 @@ import (
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/routing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -48,7 +49,7 @@ func handleOffsetDelete(b *Broker, q *Request) {
 		func(r any) { q.Reply(r.(*kmsg.OffsetDeleteResponse)) },
 		func(code wire.Code) {
 			r := kmsg.NewPtrOffsetDeleteResponse()
-			r.ErrorCode = int16(timeoutAs(code, wire.CoordinatorNotAvailable))
+			r.ErrorCode = int16(routing.TimeoutAs(code, wire.CoordinatorNotAvailable))
 			q.Reply(r)
 		},
 		func(m *groups.Machine, c coordinator.Caller, _ time.Time, out *coordinator.Effects) {

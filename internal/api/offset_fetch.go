@@ -79,7 +79,7 @@ func handleOffsetFetch(b *Broker, q *Request) {
 			c.Fail(wire.GroupAuthorizationFailed)
 			continue
 		}
-		b.atGroup(g.Group, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) {
+		b.Coordinators.AtGroup(g.Group, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) {
 			m.Fetch(g, in.RequireStable, c, out)
 		})
 	}

@@ -129,7 +129,7 @@ func leaderLog(b *Broker, name []byte, t *replica.Topic, index, current int32) (
 		p = t.Partition(index)
 	}
 	if p == nil {
-		return nil, b.missing(name, index)
+		return nil, b.Partitions.Missing(name, index)
 	}
 	return p.Leading(current)
 }

@@ -11,7 +11,6 @@ func TestOnlyAKnownKafkaBrokerEndsAJoiningMember(t *testing.T) {
 	b := handlersBroker(t, nil)
 	now := time.UnixMilli(1 << 40)
 	b.Now = func() time.Time { return now }
-	b.AllOurs = func() bool { return false }
 	for _, step := range []struct {
 		name  string
 		kafka bool
@@ -23,7 +22,7 @@ func TestOnlyAKnownKafkaBrokerEndsAJoiningMember(t *testing.T) {
 		{"it stays", true, wire.UnsupportedVersion},
 		{"it is replaced by an unknown one", false, wire.CoordinatorNotAvailable},
 	} {
-		b.AnyRunsKafka = func() bool { return step.kafka }
+		b.Peers = knownPeers{kafka: step.kafka}
 		if code := b.onlyBarnabas(true); code != step.want {
 			t.Errorf("%s: %v, want %v", step.name, code, step.want)
 		}

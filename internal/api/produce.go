@@ -5,12 +5,13 @@ import (
 	"unsafe"
 
 	"barnabas/internal/cluster/metadata"
-	"barnabas/internal/config"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/security/quota"
+	"barnabas/internal/service/limits"
 	"barnabas/internal/storage"
 )
 
@@ -181,7 +182,7 @@ func (p *producing) topic(r *wire.Reader) {
 	name, t := p.b.producedTopic(p.q, topic)
 	switch {
 	case p.q.Version >= 13 && name == nil:
-		p.topicError = p.b.missingID(wire.UUID(topic))
+		p.topicError = p.b.Partitions.MissingID(wire.UUID(topic))
 	case p.rejection.code == wire.None && !p.b.allowsTopic(p.q, acl.Write, name):
 		p.topicError = wire.TopicAuthorizationFailed
 	default:
@@ -266,7 +267,7 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 		d.code = p.topicError
 		return
 	case d.part == nil:
-		d.code = p.b.missing(name, index)
+		d.code = p.b.Partitions.Missing(name, index)
 		return
 	case p.acks < -1 || p.acks > 1:
 		d.code = wire.InvalidRequiredAcks
@@ -301,12 +302,12 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 			return
 		}
 	}
-	checked, err := p.b.Limits.validate(records, validateOptions(log.Config(), p.q.Version, p.now))
+	checked, err := p.b.Limits.Validate(records, log.Config(), p.q.Version, p.now)
 	switch {
 	case err != nil:
 		d.code = record.CodeOf(err)
 		p.b.logRecordError(p.q, "rejected a produced batch", d.part.TopicPartition, err)
-		if d.invalid = rejectedRecords(err); d.invalid != nil || d.code == wire.InvalidRecord && oneBatch(records) {
+		if d.invalid = rejectedRecords(err); d.invalid != nil || d.code == wire.InvalidRecord && limits.OneBatch(records) {
 			d.info.LogStartOffset = log.StartOffset() // Kafka detects these errors during the append
 		}
 		return
@@ -320,12 +321,12 @@ func (p *producing) append(d *produced, name []byte, t *replica.Topic, index int
 	request := storage.AppendRequest{Records: checked.Set, LogAppendTime: checked.LogAppendTime, EndOffset: end}
 	if checked.Transactional {
 		v := p.transaction.of(name, index)
-		if d.code = v.code; d.code != wire.None {
+		if d.code = v.Code; d.code != wire.None {
 			return
 		}
-		request.Verified = v.since
+		request.Verified = v.Since
 	}
-	d.info, err = p.b.Limits.append(p.q, d.part, request, p.acks)
+	d.info, err = p.b.Limits.Append(d.part, request, p.acks, p.q.Claim, len(p.q.Body))
 	if err != nil {
 		d.info = storage.AppendInfo{FirstOffset: -1, LastOffset: -1, LogAppendTime: -1, LogStartOffset: -1}
 		if d.code = storage.Code(err); includesLogStart(d.code) {
@@ -343,12 +344,6 @@ func rejectedRecords(err error) *record.Error {
 	return nil
 }
 
-// oneBatch reports whether a set is exactly one batch of format v2.
-func oneBatch(set []byte) bool {
-	n, err := record.EntrySize(set)
-	return err == nil && n > 0 && n == len(set) && record.Batch(set).Magic() == 2
-}
-
 // includesLogStart reports whether Kafka gives the log start offset with an error of
 // an append (ReplicaManager.appendToLocalLog).
 func includesLogStart(code wire.Code) bool {
@@ -358,19 +353,6 @@ func includesLogStart(code wire.Code) bool {
 		return false
 	}
 	return true
-}
-
-func validateOptions(c *config.Topic, version int16, now int64) record.ValidateOptions {
-	o := record.ValidateOptions{
-		Version: version, Now: now,
-		Codec: record.Codec(c.Compression), Level: c.CompressionLevel,
-		BeforeMaxMs: c.TimestampBeforeMaxMs, AfterMaxMs: c.TimestampAfterMaxMs,
-		Compacted: c.Compact, MaxBatchBytes: max(1, int(c.MaxMessageBytes)), // 0 lets no batch in
-	}
-	if c.LogAppendTime {
-		o.TimestampType = record.LogAppendTime
-	}
-	return o
 }
 
 // respond writes a partition's response and returns the position of its error code.
@@ -420,17 +402,9 @@ func (p *producing) rejected(d *produced) {
 
 func putCode(b []byte, code wire.Code) { b[0], b[1] = byte(uint16(code)>>8), byte(code) }
 
-// missing is the error for a partition that has no replica on this broker.
-func (b *Broker) missing(topic []byte, index int32) wire.Code {
-	if b.awaitsTopics() || b.Metadata.Partition(string(topic), index) != nil {
-		return wire.NotLeaderOrFollower
-	}
-	return wire.UnknownTopicOrPartition
-}
-
 // internalName reports whether only coordinators write to a topic.
 func internalName(name []byte) bool {
-	return string(name) == "__consumer_offsets" || string(name) == "__transaction_state" || string(name) == ShareStateTopic
+	return string(name) == "__consumer_offsets" || string(name) == "__transaction_state" || string(name) == topicname.ShareState
 }
 
 // leaderEndpoints collects the addresses of the leaders that a response names
@@ -448,7 +422,7 @@ type leaderNode struct {
 // appendCurrentLeader writes tagged fields that hold only the current leader
 // and epoch of a partition.
 func (e *leaderEndpoints) appendCurrentLeader(w *wire.Writer, tag uint32, b *Broker, listener, topic string, index int32) {
-	leader, epoch := b.currentLeader(topic, index)
+	leader, epoch := b.Partitions.Leader(topic, index)
 	w.Uvarint(1)
 	w.Uvarint(tag)
 	w.Uvarint(9)
@@ -459,19 +433,6 @@ func (e *leaderEndpoints) appendCurrentLeader(w *wire.Writer, tag uint32, b *Bro
 		return
 	}
 	e.add(b, listener, leader)
-}
-
-// currentLeader returns a partition's leader according to the local replica, or else
-// the metadata; -1 if none or unknown.
-func (b *Broker) currentLeader(topic string, index int32) (leader, epoch int32) {
-	if t := b.Replicas.Topic([]byte(topic)); t != nil && t.Partition(index) != nil {
-		v := t.Partition(index).View()
-		return v.LeaderID, v.LeaderEpoch
-	}
-	if p := b.Metadata.Partition(topic, index); p != nil {
-		return p.Leader, p.LeaderEpoch
-	}
-	return -1, -1
 }
 
 func (e *leaderEndpoints) add(b *Broker, listener string, leader int32) {
@@ -505,4 +466,8 @@ func (e *leaderEndpoints) append(w *wire.Writer, tag uint32) {
 	w.Uvarint(tag)
 	w.Uvarint(uint32(len(value.B)))
 	w.B = append(w.B, value.B...)
+}
+
+var readOnlyTopic = &record.Error{
+	Message: "The topic is read-only while it is mirrored or restored; see `barnabas mirror status`.",
 }

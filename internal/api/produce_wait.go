@@ -108,7 +108,7 @@ func (d *delayedProduce) nameLeaders(q *Request) {
 		}
 		for j := range r.Topics[i].Partitions {
 			if p := &r.Topics[i].Partitions[j]; wire.Code(p.ErrorCode) == wire.NotLeaderOrFollower {
-				p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = d.b.currentLeader(r.Topics[i].Topic, p.Partition)
+				p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = d.b.Partitions.Leader(r.Topics[i].Topic, p.Partition)
 				endpoints.add(d.b, q.Conn.Listener, p.CurrentLeader.LeaderID)
 			}
 		}

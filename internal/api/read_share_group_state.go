@@ -6,6 +6,7 @@ import (
 	"barnabas/internal/coordinator/share"
 	"barnabas/internal/replica/delivery"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/shares"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -28,7 +29,7 @@ func handleReadShareGroupState(b *Broker, q *Request) {
 			topic := kmsg.ReadShareGroupStateResponseTopic{TopicID: t.TopicID}
 			for _, p := range t.Partitions {
 				op := &share.Op{Kind: share.Read, Key: delivery.Key{Group: in.GroupID, Topic: t.TopicID, Partition: p.Partition}}
-				op.Stored = delivery.Stored{LeaderEpoch: p.LeaderEpoch, Epochs: logEpochs(&p.UnknownTags)}
+				op.Stored = delivery.Stored{LeaderEpoch: p.LeaderEpoch, Epochs: shares.LogEpochs(&p.UnknownTags)}
 				result := apply(op)
 				out := kmsg.ReadShareGroupStateResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(result.Code), ErrorMessage: text(result.Message)}
 				out.StateEpoch, out.StartOffset = result.StateEpoch, result.Start

@@ -12,7 +12,10 @@ import (
 	"barnabas/internal/coordinator/memlog"
 	"barnabas/internal/coordinator/producers"
 	"barnabas/internal/coordinator/txn"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/service/routing"
+	"barnabas/internal/service/transactions"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -33,10 +36,10 @@ func newCoordinators(t *testing.T) *coordinators {
 			{Leader: 1, ISR: []int32{1}, Replicas: []int32{1}}}}
 	}
 	c.Metadata.Update(&kmsg.UpdateMetadataRequest{Version: 8, ControllerID: 1,
-		TopicStates: []kmsg.UpdateMetadataRequestTopicState{topic("t"), topic(OffsetsTopic), topic(TransactionsTopic)}})
-	c.AllOurs = func() bool { return true }
+		TopicStates: []kmsg.UpdateMetadataRequestTopicState{topic("t"), topic(topicname.Offsets), topic(topicname.Transactions)}})
+	c.Peers = knownPeers{allBarnabas: true}
 	c.Groups = coordinator.New(coordinator.Options[*groups.Machine]{
-		Topic: OffsetsTopic, Logger: slog.New(slog.DiscardHandler),
+		Topic: topicname.Offsets, Logger: slog.New(slog.DiscardHandler),
 		New: func(int32, int32) *groups.Machine {
 			return groups.New(groups.Config{
 				MaxSession: time.Hour, MaxSize: 1000, ConsumerMaxSize: 1000, MaxMetadata: 100, MaxRecord: func() int { return 10000 }, Retention: time.Hour, CheckInterval: time.Hour,
@@ -47,12 +50,16 @@ func newCoordinators(t *testing.T) *coordinators {
 	})
 	t.Cleanup(c.Groups.Close)
 	c.Transactions = coordinator.New(coordinator.Options[*txn.Machine]{
-		Topic: TransactionsTopic, Logger: slog.New(slog.DiscardHandler), Perform: func(int32, any) {},
+		Topic: topicname.Transactions, Logger: slog.New(slog.DiscardHandler), Perform: func(int32, any) {},
 		New: func(_, epoch int32) *txn.Machine {
 			return txn.New(txn.Config{IDExpiration: time.Hour, IDCheck: time.Hour}, epoch)
 		},
 	})
 	t.Cleanup(c.Transactions.Close)
+	c.Coordinators = routing.NewCoordinators(routing.CoordinatorOptions{
+		Config: c.Config, Metadata: c.Metadata, Groups: c.Groups, Transactions: c.Transactions,
+	})
+	c.Verifier = transactions.NewVerifier(transactions.VerifierOptions{Config: c.Config})
 	c.Groups.Elected(0, c.offsets.Lead())
 	c.Transactions.Elected(0, c.transactions.Lead())
 	synctest.Wait()
@@ -95,7 +102,7 @@ func TestReplicationTimeoutsReturnKafkasCodes(t *testing.T) {
 	const timeoutAs, unavailable, rebalance = int16(wire.RequestTimedOut), int16(wire.CoordinatorNotAvailable), int16(wire.RebalanceInProgress)
 	synctest.Test(t, func(t *testing.T) {
 		c := newCoordinators(t)
-		c.ProducerIDs = producers.NewIDs(producers.IDOptions{Go: c.Go, Allocate: func(context.Context) (int64, int32, error) { return 1, 1000, nil }})
+		c.ProducerIDs = producers.NewIDs(producers.IDOptions{Go: c.Tasks.Go, Allocate: func(context.Context) (int64, int32, error) { return 1, 1000, nil }})
 		producer, code := c.initProducer(t)
 		joined := c.staticJoin(t)
 		if code != 0 || joined.ErrorCode != 0 || c.sync(t, joined) != 0 || c.commit(t, "empty") != 0 {

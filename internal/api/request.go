@@ -104,7 +104,7 @@ type Request struct {
 	Throttle time.Duration // how long the sender is muted for exceeding a quota
 	quotas   *quota.Client // nil if no quota applies
 
-	standing health.Standing // of the broker, when the request arrived
+	connectivity health.Connectivity // of the broker, when the request arrived
 
 	auditor  *Broker                     // set if the API has an Audit
 	describe func(*trail, kmsg.Response) // set from Decode until the events are recorded, if there are any

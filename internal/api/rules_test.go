@@ -6,48 +6,10 @@ import (
 	"testing"
 
 	"barnabas/internal/config"
-	"barnabas/internal/coordinator"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-func TestTopicNames(t *testing.T) {
-	for name, ok := range map[string]bool{
-		"a": true, "A.b_c-9": true, strings.Repeat("x", 249): true, "...": true,
-		"": false, ".": false, "..": false, strings.Repeat("x", 250): false, "a/b": false, "a b": false, "ä": false, "a\x00": false,
-	} {
-		if (badTopicName(name) == "") != ok {
-			t.Errorf("%q: %q", name, badTopicName(name))
-		}
-	}
-	if !collide("a.b", "a_b") || collide("a.b", "a.b") || collide("a.b", "a-b") || mayCollide("ab-c") {
-		t.Error("'.' and '_' collide, nothing else does")
-	}
-}
-
-func TestAssignments(t *testing.T) {
-	for _, c := range []struct {
-		m  map[int32][]int32
-		ok bool
-	}{
-		{map[int32][]int32{0: {1, 2}, 1: {2, 1}}, true}, {map[int32][]int32{0: {1}, 2: {1}}, false}, {map[int32][]int32{-1: {1}}, false},
-		{map[int32][]int32{0: {1}, 1: {1, 2}}, false}, {map[int32][]int32{0: {1, 1}}, false}, {map[int32][]int32{0: {}}, false}, {map[int32][]int32{0: {-3}}, false},
-	} {
-		if _, err := checkAssignment(c.m); (err == nil) != c.ok {
-			t.Errorf("%v: %v", c.m, err)
-		}
-	}
-}
-
-// The hashes are those of Java's String.hashCode, made positive by Utils.abs.
-func TestCoordinatorHash(t *testing.T) {
-	for key, want := range map[string]uint32{"": 0, "a": 97, "gr5": 102570, "polygenelubricants": 0, "my-group": 1906497762, "é😀": 1996812} {
-		if got := uint32(coordinator.PartitionOf(key, math.MaxInt32)); got != want {
-			t.Errorf("%q: %d, want %d", key, got, want)
-		}
-	}
-}
 
 func TestQuotaValuesAsKafkaWritesThem(t *testing.T) {
 	for v, want := range map[float64]string{

@@ -20,7 +20,7 @@ func scramByNumber(n int8) *security.SCRAM {
 
 // userConfig is the config of a user, where the credentials are.
 func (b *Broker) userConfig(ctx context.Context, user string) (map[string]string, error) {
-	return b.entityConfig(ctx, znode.UserConfig(znode.EntityName{Name: user}))
+	return b.Configs.Read(ctx, znode.UserConfig(znode.EntityName{Name: user}))
 }
 
 // scramUsers returns the users that have nodes, in order. The default user has

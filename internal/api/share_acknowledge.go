@@ -77,7 +77,7 @@ func (s *sharing) result(id wire.UUID, index int32) *shareResult {
 	s.byKey[k], s.results = r, append(s.results, r)
 	topic := s.b.Metadata.TopicByID(id)
 	if topic == nil {
-		r.code = s.b.missingID(id)
+		r.code = s.b.Partitions.MissingID(id)
 		return r
 	}
 	r.topic = topic.Name
@@ -89,7 +89,7 @@ func (s *sharing) result(id wire.UUID, index int32) *shareResult {
 	case !s.b.allows(s.q, acl.Read, acl.Topic, topic.Name):
 		r.code = wire.TopicAuthorizationFailed
 	case p == nil:
-		r.code = s.b.missing([]byte(topic.Name), index)
+		r.code = s.b.Partitions.Missing([]byte(topic.Name), index)
 	default:
 		if _, r.code = p.Leading(-1); r.code == wire.None {
 			r.replica = p
@@ -125,7 +125,7 @@ func (s *sharing) acknowledge() {
 		case r.code != wire.None:
 			err = &delivery.Error{Code: r.code}
 		default:
-			r.commit, err = s.b.Shares.Delivery.Acknowledge(r.key, s.member, r.acks)
+			r.commit, err = s.b.Delivery.Acknowledge(r.key, s.member, r.acks)
 		}
 		if r.acks = nil; err != nil {
 			r.ackErr = *err
@@ -147,7 +147,7 @@ func (s *sharing) finish(f func(ctx context.Context)) {
 	waiting, cancel := context.WithCancel(context.Background())
 	s.q.Cancel = cancel
 	s.q.ReleaseFrame()
-	started := s.b.Go(func(ctx context.Context) {
+	started := s.b.Tasks.Go(func(ctx context.Context) {
 		defer cancel()
 		defer context.AfterFunc(ctx, cancel)()
 		defer s.b.recoverPanic(s.q)
@@ -159,7 +159,7 @@ func (s *sharing) finish(f func(ctx context.Context)) {
 }
 
 func (s *sharing) lockMillis() int32 {
-	return int32(s.b.Shares.Config(s.group).LockDuration.Milliseconds())
+	return int32(s.b.GroupConfigs.Of(s.group).LockDuration.Milliseconds())
 }
 
 // resultsByTopic groups results by topic, keeping their order within each.
@@ -180,7 +180,7 @@ func (s *sharing) leader(r *shareResult, endpoints *leaderEndpoints) (id, epoch 
 	if r.code != wire.NotLeaderOrFollower && r.ackErr.Code != wire.NotLeaderOrFollower {
 		return 0, 0
 	}
-	id, epoch = s.b.currentLeader(r.topic, r.key.Partition)
+	id, epoch = s.b.Partitions.Leader(r.topic, r.key.Partition)
 	endpoints.add(s.b, s.q.Conn.Listener, id)
 	return id, epoch
 }
@@ -195,7 +195,7 @@ func handleShareAcknowledge(b *Broker, q *Request) {
 	if code == wire.None && in.ShareSessionEpoch == delivery.OpenEpoch {
 		code = wire.InvalidShareSessionEpoch
 	} else if code == wire.None {
-		s.session, code = b.Shares.Delivery.Continue(s.group, s.member, in.ShareSessionEpoch)
+		s.session, code = b.Delivery.Continue(s.group, s.member, in.ShareSessionEpoch)
 	}
 	if code != wire.None {
 		q.Reply(&kmsg.ShareAcknowledgeResponse{ErrorCode: int16(code)})

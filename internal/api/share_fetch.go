@@ -89,9 +89,9 @@ func (f *shareFetch) begin(in *kmsg.ShareFetchRequest) (code wire.Code) {
 		}
 	}
 	if in.ShareSessionEpoch == delivery.OpenEpoch {
-		f.session, code = f.b.Shares.Delivery.Open(f.group, f.member, f.q.Conn.Done)
+		f.session, code = f.b.Delivery.Open(f.group, f.member, f.q.Conn.Done)
 	} else {
-		f.session, code = f.b.Shares.Delivery.Continue(f.group, f.member, in.ShareSessionEpoch)
+		f.session, code = f.b.Delivery.Continue(f.group, f.member, in.ShareSessionEpoch)
 	}
 	if code != wire.None || in.ShareSessionEpoch == delivery.CloseEpoch {
 		return code
@@ -174,11 +174,11 @@ func (f *shareFetch) fetch(ctx context.Context) {
 	var expired <-chan time.Time
 	for ctx.Err() == nil {
 		over := !time.Now().Before(deadline)
-		standing := delivery.Isolate(f.member, partitions)
-		if !standing.Blocked && (over || f.enough()) && f.acquire(ctx, standing.Idle) || over {
+		isolation := delivery.Isolate(f.member, partitions)
+		if !isolation.Blocked && (over || f.enough()) && f.acquire(ctx, isolation.Idle) || over {
 			return
 		}
-		if standing.Picky && !w.Picky.Swap(true) {
+		if isolation.Picky && !w.Picky.Swap(true) {
 			for _, p := range partitions {
 				p.Changed(nil, 0) // passes the turn on
 			}
@@ -310,7 +310,7 @@ func (f *shareFetch) encodePartition(r *shareResult, endpoints *leaderEndpoints)
 	w.Tags(true)
 	records := r.fetched.Slice
 	if w.Length(true, records.Len); records.Len > 0 {
-		q.Inserts = append(q.Inserts, Insert{At: len(w.B), Slice: records, Disk: f.b.Limits.disks.Reads(r.replica.Log().Dir())})
+		q.Inserts = append(q.Inserts, Insert{At: len(w.B), Slice: records, Disk: f.b.Limits.Disks.Reads(r.replica.Log().Dir())})
 		r.replica.Count(replica.BytesOut, int64(records.Len))
 	}
 	w.Length(true, len(r.fetched.Ranges))

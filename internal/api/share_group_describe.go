@@ -46,7 +46,7 @@ func handleShareGroupDescribe(b *Broker, q *Request) {
 			c.Fail(code)
 			continue
 		}
-		b.atGroup(id, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) { m.ShareDescribe(id, c, out) })
+		b.Coordinators.AtGroup(id, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) { m.ShareDescribe(id, c, out) })
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/routing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -25,7 +26,7 @@ func handleShareGroupHeartbeat(b *Broker, q *Request) {
 		return
 	}
 	fail := func(code wire.Code) {
-		q.Reply(groups.ShareHeartbeatError(timeoutAs(code, wire.CoordinatorNotAvailable), ""))
+		q.Reply(groups.ShareHeartbeatError(routing.TimeoutAs(code, wire.CoordinatorNotAvailable), ""))
 	}
 	if code := b.shareProtocol(in.MemberEpoch == 0); code != wire.None {
 		fail(code)
@@ -63,8 +64,8 @@ func (b *Broker) joinShareGroup(q *Request, in kmsg.ShareGroupHeartbeatRequest, 
 	heartbeat := func(epoch int32) func(context.Context) (any, wire.Code) {
 		r := in
 		r.MemberEpoch = epoch
-		return startCall(func(c coordinator.Caller) {
-			b.atGroup(r.GroupID, c, func(m *groups.Machine, now time.Time, out *coordinator.Effects) {
+		return routing.Start(func(c coordinator.Caller) {
+			b.Coordinators.AtGroup(r.GroupID, c, func(m *groups.Machine, now time.Time, out *coordinator.Effects) {
 				m.ShareHeartbeat(&r, clientID, host, c, now, out)
 			})
 		})

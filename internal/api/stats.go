@@ -160,20 +160,3 @@ func convertedRecords(set []byte, o record.ConvertOptions) (n int64) {
 	}
 	return n
 }
-
-// FetchSessionStats describes the fetch session cache.
-type FetchSessionStats struct {
-	Sessions, Partitions int
-	Evictions            int64
-}
-
-// Stats returns the current values.
-func (s *FetchSessions) Stats() FetchSessionStats {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	all := FetchSessionStats{Sessions: len(s.mu.byID), Evictions: s.mu.evictions}
-	for _, session := range s.mu.byID {
-		all.Partitions += int(session.size.Load())
-	}
-	return all
-}

@@ -64,7 +64,7 @@ func handleStreamsGroupDescribe(b *Broker, q *Request) {
 		case !b.allows(q, acl.Describe, acl.Group, id):
 			c.Fail(wire.GroupAuthorizationFailed)
 		default:
-			b.atGroup(id, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) { m.StreamsDescribe(id, c, out) })
+			b.Coordinators.AtGroup(id, c, func(m *groups.Machine, _ time.Time, out *coordinator.Effects) { m.StreamsDescribe(id, c, out) })
 		}
 	}
 }

@@ -7,8 +7,10 @@ import (
 
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/routing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -41,9 +43,9 @@ func handleStreamsGroupHeartbeat(b *Broker, q *Request) {
 		return
 	}
 	fail := func(code wire.Code) {
-		q.Reply(groups.StreamsHeartbeatError(timeoutAs(code, wire.CoordinatorNotAvailable), ""))
+		q.Reply(groups.StreamsHeartbeatError(routing.TimeoutAs(code, wire.CoordinatorNotAvailable), ""))
 	}
-	partition, ok := b.groupPartition(in.Group)
+	partition, ok := b.Coordinators.GroupPartition(in.Group)
 	if !ok {
 		fail(wire.NotCoordinator)
 		return
@@ -78,11 +80,11 @@ func (b *Broker) checkStreamsHeartbeat(q *Request, in *kmsg.StreamsGroupHeartbea
 	those := func(match func(string) bool) []string {
 		return slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return !match(name) })
 	}
-	if names := those(internalTopic); len(names) > 0 {
+	if names := those(topicname.IsInternal); len(names) > 0 {
 		return reject(wire.StreamsInvalidTopology,
 			"Use of Kafka internal topics "+strings.Join(names, ",")+" in a Kafka Streams topology is prohibited.")
 	}
-	if names := those(func(name string) bool { return badTopicName(name) != "" }); len(names) > 0 {
+	if names := those(func(name string) bool { return topicname.WhyInvalid(name) != "" }); len(names) > 0 {
 		list := strings.Join(names, ",")
 		return reject(wire.StreamsInvalidTopology, "Topic names "+list[:min(len(list), maxListedNames)]+" are not valid topic names.")
 	}
@@ -103,13 +105,13 @@ func (b *Broker) streamsProtocol(joins bool) *Error {
 	if !b.Config.Load().Streams() {
 		return reject(wire.UnsupportedVersion, "")
 	}
-	if joins && b.AnyLacksAPI(int16(kmsg.StreamsGroupHeartbeat)) {
+	if joins && b.Peers.AnyLacksAPI(int16(kmsg.StreamsGroupHeartbeat)) {
 		return reject(wire.UnsupportedVersion,
 			"Streams groups need every broker to be Barnabas 0.5.0 or later, with streams in group.coordinator.rebalance.protocols.")
 	}
 	// A broker that has not identified itself may merely be unreachable, and UNSUPPORTED_VERSION
 	// would end the application.
-	if !b.AllOurs() {
+	if !b.Peers.AllBarnabas() {
 		return reject(wire.CoordinatorNotAvailable, "")
 	}
 	return nil

@@ -11,15 +11,14 @@ func TestAnUnreachableBrokerDoesNotEndAStreamsApplication(t *testing.T) {
 	b := handlersBroker(t, map[string]string{"group.coordinator.rebalance.protocols": "classic,consumer,streams"})
 	now := time.UnixMilli(1 << 40)
 	b.Now = func() time.Time { return now }
-	b.AllOurs = func() bool { return false }
-	b.AnyLacksAPI = func(int16) bool { return false }
+	b.Peers = knownPeers{}
 	for range 2 {
 		if code := b.streamsProtocol(true).Code; code != wire.CoordinatorNotAvailable {
 			t.Fatalf("while a broker has not identified itself: %v", code)
 		}
 		now = now.Add(time.Hour)
 	}
-	b.AnyLacksAPI = func(int16) bool { return true }
+	b.Peers = knownPeers{lackAPI: true}
 	if code := b.streamsProtocol(true).Code; code != wire.UnsupportedVersion {
 		t.Fatalf("while a broker is known to lack the API: %v", code)
 	}

@@ -8,6 +8,7 @@ import (
 
 	groups "barnabas/internal/coordinator/group"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/service/creation"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -19,9 +20,9 @@ func (b *Broker) replyToStreamsMember(q *Request, result *groups.StreamsResult) 
 		q.Reply(result.Response)
 		return
 	}
-	started := b.Go(func(ctx context.Context) {
+	started := b.Tasks.Go(func(ctx context.Context) {
 		defer b.recoverPanic(q)
-		ctx, cancel := context.WithTimeout(ctx, autoCreateTimeout)
+		ctx, cancel := context.WithTimeout(ctx, creation.AutomaticTimeout)
 		defer cancel()
 		b.createStreamsTopics(ctx, q, result)
 		q.Reply(result.Response)
@@ -34,7 +35,7 @@ func (b *Broker) replyToStreamsMember(q *Request, result *groups.StreamsResult) 
 // createStreamsTopics does what a CreateTopics request of the same sender would do, with its ACLs and quota.
 func (b *Broker) createStreamsTopics(ctx context.Context, q *Request, result *groups.StreamsResult) {
 	in := kmsg.NewPtrCreateTopicsRequest()
-	in.TimeoutMillis = int32(autoCreateTimeout.Milliseconds())
+	in.TimeoutMillis = int32(creation.AutomaticTimeout.Milliseconds())
 	out := kmsg.NewPtrCreateTopicsResponse()
 	var denied []string
 	for _, info := range result.Missing {
@@ -42,10 +43,10 @@ func (b *Broker) createStreamsTopics(ctx context.Context, q *Request, result *gr
 			denied = append(denied, info.Topic)
 			continue
 		}
-		if _, busy := b.creating.LoadOrStore(info.Topic, true); busy {
+		if !b.Creator.Reserve(info.Topic) {
 			continue // another member's heartbeat is creating it
 		}
-		defer b.creating.Delete(info.Topic)
+		defer b.Creator.Release(info.Topic)
 		in.Topics = append(in.Topics, requestedTopic(info))
 		out.Topics = append(out.Topics, kmsg.CreateTopicsResponseTopic{Topic: info.Topic})
 	}

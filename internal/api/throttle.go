@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
 	"barnabas/internal/security/quota"
@@ -108,7 +109,7 @@ func (q *Request) admitMutation(partitions int, strictSince int16) bool {
 func (b *Broker) chargeAutoCreation(q *Request, topics []string, codes []wire.Code) {
 	meter := q.quotas.Meter(quota.Mutation)
 	for i, topic := range topics {
-		if meter != nil && codes[i] == wire.LeaderNotAvailable && !internalTopic(topic) {
+		if meter != nil && codes[i] == wire.LeaderNotAvailable && !topicname.IsInternal(topic) {
 			meter.Record(float64(b.Config.Load().Int("num.partitions")), time.Now())
 		}
 	}

@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -13,65 +12,6 @@ import (
 	"barnabas/internal/storage"
 	"barnabas/internal/tier"
 )
-
-// tierChange is a topic's creation, or a change of its overrides.
-type tierChange struct {
-	topic        string
-	id           wire.UUID // of a topic that is being created
-	stored, next map[string]string
-	validateOnly bool
-}
-
-// prepareTiering checks a valid config that turns tiered storage on or off, and records what must
-// precede it.
-func (b *Broker) prepareTiering(ctx context.Context, c tierChange) error {
-	was, will := config.Tiered(c.stored), config.Tiered(c.next)
-	if was && !will && !config.DeletesRemote(c.next) {
-		return reject(wire.InvalidConfig, "Turning off remote.storage.enable deletes the remote records: confirm it with "+
-			"remote.log.delete.on.disable=true. To keep them and stop uploading, set remote.log.copy.disable=true instead.")
-	}
-	if config.DeletesRemote(c.stored) && b.Tier != nil && !c.validateOnly {
-		if err := b.Tier.EndGeneration(ctx, c.topic); err != nil {
-			return err
-		}
-	}
-	if was || !will {
-		return nil
-	}
-	if internalTopic(c.topic) {
-		return reject(wire.InvalidConfig, "Internal topics cannot be tiered.")
-	}
-	if err := b.checkAllTier(ctx); err != nil {
-		return err
-	}
-	if b.ReadOnly != nil && b.ReadOnly(c.topic) && !b.AllTierCopies() {
-		return reject(wire.InvalidConfig, errCannotTierCopies.Error())
-	}
-	if c.validateOnly {
-		return nil
-	}
-	if err := b.Tier.Claim(ctx); err != nil {
-		return reject(wire.InvalidConfig, "The remote store cannot be used: "+err.Error())
-	}
-	return b.Tier.Register(ctx, c.topic, c.id)
-}
-
-var errCannotTierCopies = errors.New("a topic can be tiered while it is mirrored or restored " +
-	"only once all brokers run Barnabas 0.5.0 or later")
-
-// CheckTieredCopies returns why a restore cannot tier its topics while it fills them, or nil.
-func (b *Broker) CheckTieredCopies(ctx context.Context) error {
-	if err := b.Tier.CheckWritable(ctx); err != nil {
-		return err
-	}
-	if err := b.checkAllTier(ctx); err != nil {
-		return err
-	}
-	if !b.AllTierCopies() {
-		return errCannotTierCopies
-	}
-	return nil
-}
 
 // dropTierLeftovers removes the keys with which tiering was turned off, once the broker's properties are
 // gone too. They are invalid then, and would block every other change.
@@ -84,63 +24,6 @@ func (b *Broker) dropTierLeftovers(overrides map[string]string, a alteration) {
 			delete(overrides, key)
 		}
 	}
-}
-
-// checkTierDefaults rejects compaction as a new default while a tiered topic would inherit it.
-func (b *Broker) checkTierDefaults(ctx context.Context, next *config.Broker) error {
-	compacts := func(c *config.Broker) bool { return slices.Contains(c.List("log.cleanup.policy"), "compact") }
-	if !b.Tier.Enabled() || !compacts(next) || compacts(b.Config.Load()) {
-		return nil
-	}
-	topic, err := b.Tier.FindTopic(ctx, func(overrides map[string]string) bool { return overrides["cleanup.policy"] == "" })
-	if topic == "" {
-		return err
-	}
-	return reject(wire.InvalidRequest, "The tiered topic "+topic+" cannot be compacted: first give it cleanup.policy=delete.")
-}
-
-// checkAllTier fails unless every live broker has tiered storage enabled. It waits for those that
-// have just registered.
-func (b *Broker) checkAllTier(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, defaultRequestTimeout)
-	defer cancel()
-	for {
-		switch without, unknown := b.BrokersWithoutTier(); {
-		case len(without) > 0:
-			return reject(wire.InvalidConfig, describeWithoutTier(without))
-		case len(unknown) == 0:
-			return nil
-		case ctx.Err() != nil:
-			return reject(wire.RequestTimedOut, fmt.Sprintf("Brokers %v have not said whether they have tiered storage.", unknown))
-		}
-		time.Sleep(comparisonPoll)
-	}
-}
-
-func describeWithoutTier(brokers []int32) string {
-	return fmt.Sprintf("Tiered storage needs Barnabas 0.4.0 or later with %s=true on every broker, which brokers %v lack.",
-		config.TierEnable, brokers)
-}
-
-// tierProblem summarizes this broker's problems with tiered storage, or returns "".
-func (b *Broker) tierProblem() string {
-	switch count, first := b.Tier.Problems(); count {
-	case 0:
-		return ""
-	case 1:
-		return first.Error()
-	default:
-		return fmt.Sprintf("%v (and %d more)", first, count-1)
-	}
-}
-
-func (b *Broker) whyTier(p *replica.Partition) []string {
-	if t := b.Tier.Log(p); t != nil {
-		if err := t.Problem(); err != nil {
-			return []string{fmt.Sprintf("Partition %d: tiered storage on broker %d: %v.", p.Index, b.ID, err)}
-		}
-	}
-	return nil
 }
 
 // resumesSoon reports whether tier.Log.MayResume is worth waiting out.

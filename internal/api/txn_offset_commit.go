@@ -5,8 +5,10 @@ import (
 
 	"barnabas/internal/coordinator"
 	groups "barnabas/internal/coordinator/group"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/transactions"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -40,7 +42,7 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 		denied = wire.TransactionalIDAuthorizationFailed
 	} else if !b.allows(q, acl.Read, acl.Group, in.Group) {
 		denied = wire.GroupAuthorizationFailed
-	} else if b.awaitsTopics() {
+	} else if b.Partitions.AwaitsTopics() {
 		denied = wire.CoordinatorLoadInProgress
 	}
 	valid := false
@@ -84,16 +86,16 @@ func handleTxnOffsetCommit(b *Broker, q *Request) {
 		c.Fail(code)
 		reply()
 	})
-	if partition, ok := b.groupPartition(in.Group); ok {
-		v := []verdict{{TopicPartition: wire.TopicPartition{Topic: OffsetsTopic, Partition: partition}}}
-		b.verify(in.TransactionalID, *c.Producer, v, q.Version >= 5)
-		if code := codeForCommitter(v[0].code, q.Version >= 4); code != wire.None {
+	if partition, ok := b.Coordinators.GroupPartition(in.Group); ok {
+		v := []transactions.Verdict{{TopicPartition: wire.TopicPartition{Topic: topicname.Offsets, Partition: partition}}}
+		b.Verifier.Verify(in.TransactionalID, *c.Producer, v, q.Version >= 5)
+		if code := codeForCommitter(v[0].Code, q.Version >= 4); code != wire.None {
 			from.Fail(code)
 			return
 		}
-		c.Verified = v[0].since
+		c.Verified = v[0].Since
 	}
-	b.atGroup(in.Group, from, func(m *groups.Machine, now time.Time, out *coordinator.Effects) { m.Commit(c, from, now, out) })
+	b.Coordinators.AtGroup(in.Group, from, func(m *groups.Machine, now time.Time, out *coordinator.Effects) { m.Commit(c, from, now, out) })
 }
 
 // codeForCommitter adapts a verification error for TxnOffsetCommit

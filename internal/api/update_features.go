@@ -113,7 +113,7 @@ func (b *Broker) checkFeatureUpdate(version int16, known []feature, u *kmsg.Upda
 		reason = "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade."
 	case level > known[i].level && kind != upgradeFeature:
 		reason = "Can't downgrade to a newer version."
-	case level >= 2 && !b.AllServeTransactionsV2():
+	case level >= 2 && !b.Peers.AllServeTransactionsV2():
 		reason = "A live broker is Kafka or an older Barnabas, or has not responded yet."
 	}
 	if reason == "" {

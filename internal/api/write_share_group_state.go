@@ -6,6 +6,7 @@ import (
 	"barnabas/internal/coordinator/share"
 	"barnabas/internal/replica/delivery"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/service/shares"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -29,7 +30,7 @@ func handleWriteShareGroupState(b *Broker, q *Request) {
 			for _, p := range t.Partitions {
 				op := &share.Op{Kind: share.Write, Key: delivery.Key{Group: in.GroupID, Topic: t.TopicID, Partition: p.Partition}}
 				op.Stored = delivery.Stored{StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, Start: p.StartOffset, Complete: p.DeliveryCompleteCount}
-				op.Epochs = logEpochs(&p.UnknownTags)
+				op.Epochs = shares.LogEpochs(&p.UnknownTags)
 				for _, s := range p.StateBatches {
 					op.Ranges = append(op.Ranges, delivery.Range{First: s.FirstOffset, Last: s.LastOffset, State: delivery.State(s.DeliveryState), Deliveries: s.DeliveryCount})
 				}

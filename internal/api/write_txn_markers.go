@@ -41,7 +41,7 @@ func handleWriteTxnMarkers(b *Broker, q *Request) {
 		}
 		ends = append(ends, e)
 	}
-	b.WriteMarkers(ends, func(codes [][]wire.Code) {
+	b.Markers.WriteMarkers(ends, func(codes [][]wire.Code) {
 		q.Later(func(*Request) {
 			q.Reply(markersResponse(in, func(marker, partition int) wire.Code { return codes[marker][partition] }))
 		})

@@ -7,6 +7,8 @@ import (
 	"barnabas/internal/api"
 	"barnabas/internal/backup"
 	"barnabas/internal/cut"
+	"barnabas/internal/protocol/topicname"
+	"barnabas/internal/registry"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -26,8 +28,8 @@ func (b *Broker) restoreDestination() backup.Destination {
 	}
 }
 
-// attachBackup registers the commands, since every broker can restore.
-func (b *Broker) attachBackup() {
+// newBackup runs without backup settings too, since every broker can restore.
+func (b *Broker) newBackup(services api.Services, schemas *registry.Topic) (*backup.Service, *cut.Service) {
 	pool := b.peers.NewPool("backup")
 	b.onClose("backup connections", func() error { pool.Close(); return nil })
 	send := func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
@@ -41,19 +43,21 @@ func (b *Broker) attachBackup() {
 		Reconciler: b.reconciler,
 	})
 	b.onClose("cuts", func() error { cuts.Close(); return nil })
-	cuts.AddCommands(b.api.Commands)
-	b.cuts = cuts
 	s := backup.New(backup.Options{
 		Destination: b.restoreDestination(), BrokerID: b.info.ID, ClusterID: b.info.ClusterID,
 		Mirrors: b.mirrors, Logger: b.log.With("part", "backup"),
 		IsController: b.controller.IsActive, TrustsClock: b.clock.Trusted, Origin: b.origin,
-		BadTopicName: api.BadTopicName, CatchUp: b.configs.CatchUp, RestoreSchemas: b.schemas.Restore,
-		Cuts: cuts, Send: send, CheckTiering: b.api.CheckTieredCopies, CountBrokers: b.api.CountBrokers,
+		BadTopicName: topicname.WhyInvalid, CatchUp: b.configs.CatchUp, RestoreSchemas: schemas.Restore,
+		Cuts: cuts, Send: send, CheckTiering: services.Tiering.CheckCopies, CountBrokers: services.Placer.CountBrokers,
 	})
+	return s, cuts
+}
+
+// attachBackup registers the commands and problems of backups and restores.
+func (b *Broker) attachBackup(s *backup.Service) {
 	maps.Copy(b.api.Commands, s.Commands())
 	b.ReportProblems("the backup's objects and restores", s.Problems)
 	if b.backupSettings != nil {
-		b.api.BeforeDeletion = s.BeforeDeletion
 		b.backup.Store(s)
 	}
 }

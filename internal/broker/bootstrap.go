@@ -7,21 +7,21 @@ import (
 	"fmt"
 	"time"
 
-	"barnabas/internal/api"
 	"barnabas/internal/cluster/bootstrap"
 	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/declare/spec"
 	"barnabas/internal/security"
+	"barnabas/internal/service/creation"
 	"barnabas/internal/zk/znode"
 )
 
 // Bootstrap is cluster state that a broker creates at startup, as container
 // images do. All fields are optional.
 type Bootstrap struct {
-	ClusterID string            // used if the cluster has no id yet
-	Users     map[string]string // SCRAM passwords by user; they replace stored ones
-	Topics    []api.TopicSpec   // created unless they exist
-	Declared  *spec.Spec        // of which all that is missing is created
+	ClusterID string               // used if the cluster has no id yet
+	Users     map[string]string    // SCRAM passwords by user; they replace stored ones
+	Topics    []creation.TopicSpec // created unless they exist
+	Declared  *spec.Spec           // of which all that is missing is created
 
 	Credentials bootstrap.Credentials // stored once per cluster
 }
@@ -83,7 +83,7 @@ func (b *Broker) createUsers(ctx context.Context) error {
 func (b *Broker) createTopics(ctx context.Context) error {
 	for _, topic := range b.bootstrap.Topics {
 		create := func(ctx context.Context) {
-			if err := b.api.EnsureTopic(ctx, topic); err != nil && ctx.Err() == nil {
+			if err := b.api.Creator.EnsureTopic(ctx, topic); err != nil && ctx.Err() == nil {
 				b.log.Error("topic creation at startup failed", "topic", topic.Name, "err", err)
 			}
 		}
@@ -95,7 +95,7 @@ func (b *Broker) createTopics(ctx context.Context) error {
 			if len(b.metadata.Cluster().Brokers) >= replicas || b.metadata.Topic(topic.Name) != nil {
 				return true
 			}
-			return b.api.CanPlace(ctx, replicas)
+			return b.api.Placer.CanPlace(ctx, replicas)
 		}
 		if ready(ctx) {
 			create(ctx)

@@ -23,10 +23,11 @@ import (
 	"barnabas/internal/cluster/revocation"
 	"barnabas/internal/cluster/voters"
 	"barnabas/internal/config"
+	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/markers"
 	"barnabas/internal/coordinator/producers"
 	"barnabas/internal/coordinator/reconcile"
-	"barnabas/internal/cut"
+	"barnabas/internal/coordinator/share"
 	"barnabas/internal/diagnosis"
 	"barnabas/internal/diagnosis/bundle"
 	"barnabas/internal/interbroker"
@@ -176,9 +177,8 @@ type Broker struct {
 	problems diagnosis.Service
 
 	groupConfigs *dynconfig.Groups
-	shareStates  *api.ShareStates
+	shareStates  *coordinator.Runtime[*share.Machine]
 
-	cuts           *cut.Service
 	backupSettings *backup.Settings // nil without a backup
 	restoreKeys    backup.Credentials
 	backup         atomic.Pointer[backup.Service] // likewise, and until api is built

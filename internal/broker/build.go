@@ -7,13 +7,10 @@ import (
 	"runtime"
 	"time"
 
-	"barnabas/internal/api"
 	"barnabas/internal/cluster/controller"
-	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/cluster/membership"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
-	"barnabas/internal/protocol/command"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 	"barnabas/internal/server"
@@ -205,67 +202,10 @@ const drainTimeout = 2 * time.Second
 
 func (b *Broker) serve(ctx context.Context) error {
 	c := b.config.Load()
-	moves := b.startBalancer()
-	b.api = &api.Broker{
-		ID:                b.info.ID,
-		ClusterID:         b.info.ClusterID,
-		Config:            b.config,
-		Metadata:          b.metadata,
-		ZooKeeper:         dynconfig.NewStore(b.zk),
-		Controller:        b.controller,
-		Services:          b.controller,
-		Balancer:          moves,
-		Commands:          command.Handlers{},
-		Quorum:            b.quorum(),
-		Controlled:        local{b},
-		Replicas:          b.replicas,
-		Groups:            b.groups,
-		Tokens:            b.tokens,
-		ApplyRevocations:  b.revocations.CatchUp,
-		Transactions:      b.transactions,
-		OpenTransactions:  b.open,
-		VerifyTransaction: b.peers.VerifyTransaction,
-		Fetches:           api.NewFetchSessions(c.Int("max.incremental.fetch.session.cache.slots"), time.Now),
-		Storage:           b.storage,
-		Authorizer:        b.authorizer,
-		Quotas:            b.quotas,
-		CheckConfig:       b.checkChange,
-		AllOurs:           b.peers.AllBarnabas,
-		AnyRunsKafka:      b.peers.AnyRunsKafka,
-		AnyLacksAPI:       b.peers.AnyLacksAPI,
-		Log:               b.log.With("part", "api"),
-		LogLevel:          b.level,
-		Now:               time.Now,
-		WallClock:         b.now,
-	}
-	b.api.Features, b.api.AllServeTransactionsV2 = b.features, b.peers.AllServeTransactionsV2
-	b.api.Tier, b.api.BrokersWithoutTier = b.tier, b.peers.BrokersWithoutTier
-	b.api.AllTierCopies = b.peers.AllTierCopies
-	b.api.Audit = b.audit
-	b.api.StartedWithTopics = b.member.FoundTopics()
-	b.api.HandleCommands()
-	b.revocations.Handle(b.api.Commands)
-	b.serveBundle()
-	b.api.Standing = b.health.Standing
-	b.api.Problems = func() []string { return b.health.Verdict().Problems() }
-	b.api.RackAware = c.String("replica.selector.class") == "org.apache.kafka.common.replica.RackAwareReplicaSelector"
-	b.api.ProducerIDs = b.newProducerIDs(c)
 	memoryLimit := admission.MemoryLimit()
-	b.api.Limits = api.NewLimits(b.admission, b.disks, memoryLimit)
-	b.api.Limits.IsolateDirs(b.admission, b.info.LogDirs, requestMemory(c, memoryLimit))
-	b.serveShares(c, memoryLimit)
-	if b.registry != nil {
-		b.api.RegistryURL = b.registry.URL
-	}
-	if err := b.attachSchemasTopic(ctx); err != nil {
+	if err := b.startHandlers(ctx, c, memoryLimit); err != nil {
 		return err
 	}
-	b.serveLosses()
-	b.attachBackup()
-	b.attachProblems(moves)
-	b.startMirrors() // after all other commands are registered
-	b.handlers.Store(b.api)
-	b.onClose("handlers", func() error { b.api.Close(); return nil })
 	b.warnIfFewDescriptors(c)
 	of := server.NewAddressLimits(b.log)
 	of.Refresh(ctx, c)
@@ -287,7 +227,7 @@ func (b *Broker) serve(ctx context.Context) error {
 	b.onClose("server", func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 		defer cancel()
-		defer context.AfterFunc(ctx, b.api.Close)() // the server waits for running handlers
+		defer context.AfterFunc(ctx, b.api.Tasks.Close)() // the server waits for running handlers
 		if err := s.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/group"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
 )
@@ -53,7 +54,7 @@ func (b *Broker) newGroups(c *config.Broker) *api.Groups {
 	conf.Upgrade = policy == "upgrade" || policy == "bidirectional"
 	conf.Downgrade = policy == "downgrade" || policy == "bidirectional"
 	return coordinator.New(coordinator.Options[*group.Machine]{
-		Topic: api.OffsetsTopic,
+		Topic: topicname.Offsets,
 		New: func(partition, _ int32) *group.Machine {
 			conf := conf
 			conf.MaxRecord = func() int { return b.maxGroupRecord(partition) }
@@ -69,7 +70,7 @@ func (b *Broker) newGroups(c *config.Broker) *api.Groups {
 
 // maxGroupRecord returns max.message.bytes of a partition of the offsets topic.
 func (b *Broker) maxGroupRecord(partition int32) int {
-	if p := b.replicas.Partition(wire.TopicPartition{Topic: api.OffsetsTopic, Partition: partition}); p != nil && p.Log() != nil {
+	if p := b.replicas.Partition(wire.TopicPartition{Topic: topicname.Offsets, Partition: partition}); p != nil && p.Log() != nil {
 		return int(p.Log().Config().MaxMessageBytes)
 	}
 	return b.config.Load().Int("message.max.bytes") // the replica was just removed
@@ -96,11 +97,11 @@ func (b *Broker) updateCoordinator(p *replica.Partition, reload bool) {
 		Resigned(int32)
 	}
 	switch p.Topic {
-	case api.OffsetsTopic:
+	case topicname.Offsets:
 		coordinators = b.groups
-	case api.TransactionsTopic:
+	case topicname.Transactions:
 		coordinators = b.transactions
-	case api.ShareStateTopic:
+	case topicname.ShareState:
 		coordinators = b.shareStates
 	default:
 		return

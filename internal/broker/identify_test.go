@@ -12,13 +12,13 @@ import (
 func TestEveryBrokerLearnsThatTheOthersAreBarnabas(t *testing.T) {
 	c := startCluster(t, 3, nil)
 	for _, b := range c.brokers {
-		until(t, "the others are known", func() bool { return len(b.metadata.Cluster().Brokers) == 3 && b.api.AllOurs() })
+		until(t, "the others are known", func() bool { return len(b.metadata.Cluster().Brokers) == 3 && b.peers.AllBarnabas() })
 	}
 	first := c.brokers[0]
 	c.stop(2)
-	until(t, "two are left", func() bool { return len(first.metadata.Cluster().Brokers) == 2 && first.api.AllOurs() })
+	until(t, "two are left", func() bool { return len(first.metadata.Cluster().Brokers) == 2 && first.peers.AllBarnabas() })
 	c.start(2)
-	until(t, "it is back", func() bool { return len(first.metadata.Cluster().Brokers) == 3 && first.api.AllOurs() })
+	until(t, "it is back", func() bool { return len(first.metadata.Cluster().Brokers) == 3 && first.peers.AllBarnabas() })
 }
 
 // A live broker whose ApiVersions response lacks the tagged field is not Barnabas
@@ -26,7 +26,7 @@ func TestEveryBrokerLearnsThatTheOthersAreBarnabas(t *testing.T) {
 func TestBrokerWithoutTheTagIsNotBarnabas(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	b := c.brokers[0]
-	until(t, "alone", b.api.AllOurs)
+	until(t, "alone", b.peers.AllBarnabas)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -56,7 +56,7 @@ func TestBrokerWithoutTheTagIsNotBarnabas(t *testing.T) {
 	}
 	tell(int32(l.Addr().(*net.TCPAddr).Port), 1)
 	<-asked
-	until(t, "the stranger is seen", func() bool { return !b.api.AllOurs() && b.api.AnyRunsKafka() })
+	until(t, "the stranger is seen", func() bool { return !b.peers.AllBarnabas() && b.peers.AnyRunsKafka() })
 	tell(int32(l.Addr().(*net.TCPAddr).Port), 2) // another controller: it may be another broker by now
 	<-asked
 	other := startCluster(t, 0, nil)
@@ -64,7 +64,7 @@ func TestBrokerWithoutTheTagIsNotBarnabas(t *testing.T) {
 	other.start(1)
 	defer other.stop(1)
 	tell(int32(other.ports[1]), 2)
-	until(t, "the broker of the id is another one", b.api.AllOurs)
+	until(t, "the broker of the id is another one", b.peers.AllBarnabas)
 }
 
 // serveVersions responds to one ApiVersions request as Kafka does.

@@ -24,19 +24,24 @@ func (b *Broker) newReconciler() {
 	b.reconciler = reconcile.New(reconcile.Options{
 		BrokerID: b.info.ID, Losses: b.member.Losses().Transactions(), Replicas: b.replicas, Metadata: b.metadata,
 		Coordinators: b.transactions, ZooKeeper: b.zk, Request: pool.Request, RunsKafka: b.peers.RunsKafka,
-		WriteMarker: func(m coordinator.Marker, p wire.TopicPartition, done func(wire.Code)) { b.api.WriteMarker(m, p, done) },
-		Logger:      b.log.With("part", "transactions"),
+		WriteMarker: func(m coordinator.Marker, p wire.TopicPartition, done func(wire.Code)) {
+			b.api.Markers.WriteMarker(m, p, done)
+		},
+		Logger: b.log.With("part", "transactions"),
 	})
 }
 
-// serveLosses starts what follows from a possible loss. It comes before the first request.
-func (b *Broker) serveLosses() {
-	b.api.Reconciler = b.reconciler
+// attachLosses registers the commands and problems of possible losses.
+func (b *Broker) attachLosses() {
 	b.reconciler.Serve(b.api.Commands)
 	command.Handle(b.api.Commands, loss.AcknowledgeCommand, b.acknowledgeLoss)
 	b.ReportProblems("possible losses", b.lossProblems)
 	b.ReportProblems("open transactions", b.reconciler.Problems)
 	b.ReportProblems("elections", b.controller.Problems)
+}
+
+// startLosses starts what follows from a possible loss.
+func (b *Broker) startLosses() {
 	b.running.Go(func() { b.member.Losses().Run(b.ctx, b.lossSettled) })
 	b.running.Go(func() { b.reconciler.Run(b.ctx) })
 }

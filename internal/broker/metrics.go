@@ -36,7 +36,7 @@ func (b *Broker) attachMetrics(context.Context) error {
 	b.metrics.Attach(&metrics.Sources{
 		ID: b.info.ID, ClusterID: b.info.ClusterID, Config: b.config, Metadata: b.metadata,
 		Replicas: b.replicas, Storage: b.storage, Tier: b.tier, Fetches: b.api.Fetches,
-		Groups: b.groups, Transactions: b.transactions, ShareStates: b.shareStates, Delivery: b.api.Shares.Delivery,
+		Groups: b.groups, Transactions: b.transactions, ShareStates: b.shareStates, Delivery: b.api.Delivery,
 		Quotas: b.quotas, Authorizer: b.authorizer,
 		Server: b.server, Controller: b.controller, ZooKeeper: b.zk,
 		Configs: b.configs, Security: b.security, Peers: b.peers, Health: b.health, Registered: b.member.Registered, Admission: b.admission,

@@ -5,6 +5,7 @@ import (
 
 	"barnabas/internal/backup"
 	"barnabas/internal/cluster/membership"
+	"barnabas/internal/cut"
 	"barnabas/internal/mirror"
 	"barnabas/internal/mirror/kafkasource"
 
@@ -16,19 +17,16 @@ func (b *Broker) loadMirrors(ctx context.Context) (err error) {
 	return err
 }
 
-// startMirrors registers the commands of links, and runs the links until shutdown.
-func (b *Broker) startMirrors() {
-	b.api.ReadOnly = func(topic string) bool {
-		filling, _ := b.mirrors.Copied(topic)
-		return filling
-	}
+// attachMirrors registers the commands of links. run runs the links until shutdown.
+func (b *Broker) attachMirrors(cuts *cut.Service) (run func()) {
 	pool := b.peers.NewPool("mirror")
 	b.mirrors.Attach(b.ctx, mirror.Options{
 		Broker: &mirror.Broker{
 			ID: b.info.ID, ClusterID: b.info.ClusterID, Config: b.config, Metadata: b.metadata, Replicas: b.replicas,
-			Authorizer: b.authorizer, ZooKeeper: b.api.ZooKeeper, Commands: b.api.Commands, Handlers: b.api, TopicPlanner: b.api,
+			Authorizer: b.authorizer, ZooKeeper: b.api.ZooKeeper, Commands: b.api.Commands,
+			Handlers: b.api, Groups: b.api.Coordinators, TopicPlanner: b.api.Creator,
 		},
-		Controller: b.controller, Cuts: b.cuts, SchemaCopy: b.schemas.CopyState,
+		Controller: b.controller, Cuts: cuts, SchemaCopy: b.schemas.CopyState,
 		Send: func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
 			if broker == b.info.ID {
 				return b.api.Local(ctx, r)
@@ -40,10 +38,10 @@ func (b *Broker) startMirrors() {
 			mirror.KafkaKind: kafkasource.Opener(b.dial, b.config.Load()),
 		},
 	})
-	b.running.Go(func() {
+	return func() {
 		defer pool.Close()
 		b.mirrors.Run()
-	})
+	}
 }
 
 // topicSettings also reads whether the topics of new replicas are mirrored.

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"maps"
 
+	"barnabas/internal/backup"
 	"barnabas/internal/cluster/balancer"
 	"barnabas/internal/diagnosis"
 	"barnabas/internal/protocol/problem"
@@ -19,16 +20,19 @@ import (
 func (b *Broker) ReportProblems(name string, source problem.Source) { b.problems.Add(name, source) }
 
 // attachProblems registers the commands that list the problems.
-func (b *Broker) attachProblems(moves *balancer.Service) {
+func (b *Broker) attachProblems(moves *balancer.Service, backups *backup.Service) {
+	if b.backupSettings == nil {
+		backups = nil // it only restores
+	}
 	pool := b.peers.NewPool("diagnosis")
 	b.onClose("diagnosis connections", func() error { pool.Close(); return nil })
 	fixed := b.fixedCertificates()
 	b.attachStores()
 	b.problems.Attach(diagnosis.Broker{
-		ID: b.info.ID, Config: b.config, Metadata: b.metadata, Replicas: b.replicas, Storage: b.storage, Dirs: b.api,
+		ID: b.info.ID, Config: b.config, Metadata: b.metadata, Replicas: b.replicas, Storage: b.storage, Dirs: b.api.Explainer,
 		ZooKeeper: b.api.ZooKeeper, Controller: b.controller, Quorum: b.quorum(), Commands: b.api.Commands, WallClock: b.now,
 		Release: b.release, Balancer: moves, Health: b.health, Peers: b.peers, Pool: pool,
-		Mirrors: b.mirrors, Voters: b.voters, Clock: b.clock, Backup: b.backup.Load(),
+		Mirrors: b.mirrors, Voters: b.voters, Clock: b.clock, Backup: backups,
 		ControllerEpoch: b.controller.Epoch, Losses: b.member.Losses(),
 		Certificates: func() map[string][]*x509.Certificate {
 			byListener := b.security.Certificates()

@@ -2,10 +2,10 @@ package broker
 
 import (
 	"context"
-	"maps"
 
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/registry"
+	"barnabas/internal/service/creation"
 	"barnabas/internal/zk/znode"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -30,13 +30,13 @@ func (b *Broker) bindRegistry(context.Context) (err error) {
 	return nil
 }
 
-// attachSchemasTopic runs on every broker, since any may lead the topic or be the controller.
-func (b *Broker) attachSchemasTopic(ctx context.Context) error {
+// openSchemasTopic runs on every broker, since any may lead the topic or be the controller.
+func (b *Broker) openSchemasTopic(ctx context.Context, creator *creation.Creator) (*registry.Topic, error) {
 	pool := b.peers.NewPool("schema-registry")
 	b.onClose("schema registry connections", func() error { pool.Close(); return nil })
 	cluster := registry.Cluster{
 		BrokerID: b.info.ID, Metadata: b.metadata, ZooKeeper: b.zk,
-		TopicExists: b.schemasTopicExists, CreateTopic: b.api.EnsureSchemasTopic,
+		TopicExists: b.schemasTopicExists, CreateTopic: creator.EnsureSchemasTopic,
 		Copied: b.mirrors.Copied, RefreshCopied: b.mirrors.Refresh,
 		Send: func(ctx context.Context, broker int32, r kmsg.Request) (kmsg.Response, error) {
 			if broker == b.info.ID {
@@ -45,13 +45,11 @@ func (b *Broker) attachSchemasTopic(ctx context.Context) error {
 			return pool.Request(ctx, broker, r)
 		},
 	}
-	b.schemas = registry.NewTopic(cluster, b.config, b.log.With("part", "registry"))
-	b.api.Schemas = b.schemas
-	maps.Copy(b.api.Commands, b.schemas.Commands())
+	schemas := registry.NewTopic(cluster, b.config, b.log.With("part", "registry"))
 	if b.authorizer == nil {
-		return nil // every client has the ClusterAction that a write needs
+		return schemas, nil // every client has the ClusterAction that a write needs
 	}
-	return b.schemas.Load(ctx)
+	return schemas, schemas.Load(ctx)
 }
 
 func (b *Broker) serveRegistry(context.Context) error {

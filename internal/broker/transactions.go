@@ -3,9 +3,10 @@ package broker
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
-	"barnabas/internal/api"
+	"barnabas/internal/cluster/dynconfig"
 	"barnabas/internal/config"
 	"barnabas/internal/coordinator"
 	"barnabas/internal/coordinator/markers"
@@ -13,7 +14,9 @@ import (
 	"barnabas/internal/coordinator/txn"
 	"barnabas/internal/interbroker"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/service"
 )
 
 // newTransactions creates the transaction coordinator and its marker writer.
@@ -31,7 +34,7 @@ func (b *Broker) newTransactions(c *config.Broker) {
 		Leader: b.leaderOf, Write: b.writeMarkers, Done: b.markersWritten, Pause: interbroker.MarkerBackoff, Logger: b.log.With("part", "transactions"),
 	})
 	b.transactions = coordinator.New(coordinator.Options[*txn.Machine]{
-		Topic: api.TransactionsTopic,
+		Topic: topicname.Transactions,
 		New: func(partition, epoch int32) *txn.Machine {
 			conf := conf
 			conf.LostBelow = func() int64 { return b.reconciler.LostBelow(partition) }
@@ -90,7 +93,7 @@ func (b *Broker) writeMarkers(ctx context.Context, broker int32, ends []markers.
 		return nil, errNotServing
 	}
 	written := make(chan [][]wire.Code, 1)
-	handlers.WriteMarkers(ends, func(codes [][]wire.Code) { written <- codes })
+	handlers.Markers.WriteMarkers(ends, func(codes [][]wire.Code) { written <- codes })
 	select {
 	case codes := <-written:
 		return codes, nil
@@ -101,8 +104,8 @@ func (b *Broker) writeMarkers(ctx context.Context, broker int32, ends []markers.
 
 // newProducerIDs returns the allocator of producer ids. From inter-broker protocol
 // 3.0 on, its blocks come from the controller (KIP-730).
-func (b *Broker) newProducerIDs(c *config.Broker) *producers.IDs {
-	o := producers.IDOptions{BrokerID: b.info.ID, ZooKeeper: b.api.ZooKeeper, Allocated: b.member.SaveProducerID, Go: b.api.Go, Logger: b.api.Log}
+func (b *Broker) newProducerIDs(c *config.Broker, tasks *service.Tasks, log *slog.Logger) *producers.IDs {
+	o := producers.IDOptions{BrokerID: b.info.ID, ZooKeeper: dynconfig.NewStore(b.zk), Allocated: b.member.SaveProducerID, Go: tasks.Go, Logger: log}
 	if c.IBP() >= config.V3_0IV0 {
 		o.Allocate = b.peers.AllocateProducerIDs
 	}

@@ -4,9 +4,9 @@ import (
 	"context"
 	"sync"
 
-	"barnabas/internal/api"
 	"barnabas/internal/protocol/peer"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/service/transactions"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -34,7 +34,7 @@ type verifierQueue struct {
 
 // verification is one question. What follows done is set before that is closed.
 type verification struct {
-	api.Verification
+	transactions.Verification
 	done  chan struct{}
 	codes []wire.Code
 	err   error
@@ -51,7 +51,7 @@ func newVerifier(c *Client) *verifier {
 
 // VerifyTransaction asks the coordinator on another broker whether a transaction
 // includes the partitions.
-func (c *Client) VerifyTransaction(ctx context.Context, broker int32, question api.Verification) ([]wire.Code, error) {
+func (c *Client) VerifyTransaction(ctx context.Context, broker int32, question transactions.Verification) ([]wire.Code, error) {
 	v := c.verifier
 	q := &verification{Verification: question, done: make(chan struct{})}
 	v.mu.Lock()
@@ -113,7 +113,7 @@ func (v *verifier) send(conn *peer.Conn, all []*verification) {
 	response, err := conn.RequestFor(v.c.ctx, func(versions *peer.Versions) (kmsg.Request, error) {
 		version, err := versions.Best(int16(kmsg.AddPartitionsToTxn), 5)
 		if err == nil && version < verificationVersion {
-			err = api.ErrNotVerified
+			err = transactions.ErrNotVerified
 		}
 		return verificationRequest(version, all), err
 	})

@@ -18,9 +18,9 @@ func TestOnlyServerAndBrokerUseTheHandlersBroker(t *testing.T) {
 		}
 		api := importName(s, "internal/api")
 		eachCall(s.file, func(pkg, name string, at token.Pos) {
-			if pkg == api && (name == "Broker" || name == "Options" || name == "New") {
-				t.Errorf("%s: api.%s outside api, server and broker. Take the components that the package uses, or an interface that it declares",
-					set.Position(at), name)
+			if pkg == api && name == "Broker" {
+				t.Errorf("%s: api.Broker outside api, server and broker. Take the components that the package uses, or an interface that it declares",
+					set.Position(at))
 			}
 		})
 	}

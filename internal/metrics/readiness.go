@@ -40,7 +40,7 @@ func (s *Service) ready(inSync bool) error {
 		return errors.New("recovering logs or waiting to register")
 	case state != Running || src == nil:
 		return errors.New("shutting down")
-	case src.Health.Standing() == health.Excluded:
+	case src.Health.Connectivity() == health.Excluded:
 		return api.ErrExcluded
 	case !src.Registered():
 		return errors.New("not registered in ZooKeeper")

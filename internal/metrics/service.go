@@ -14,7 +14,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"barnabas/internal/api"
 	"barnabas/internal/backup"
 	"barnabas/internal/cluster/authorizer"
 	"barnabas/internal/cluster/controller"
@@ -37,6 +36,7 @@ import (
 	"barnabas/internal/security"
 	"barnabas/internal/security/quota"
 	"barnabas/internal/server"
+	"barnabas/internal/service/fetchsession"
 	"barnabas/internal/storage"
 	"barnabas/internal/sys/admission"
 	"barnabas/internal/tier"
@@ -68,7 +68,7 @@ type Sources struct {
 	Transactions *coordinator.Runtime[*txn.Machine]
 	ShareStates  *coordinator.Runtime[*share.Machine]
 	Delivery     *delivery.Manager
-	Fetches      *api.FetchSessions
+	Fetches      *fetchsession.Cache
 	Quotas       *quota.Manager
 	Authorizer   *authorizer.Authorizer // nil if none is configured
 

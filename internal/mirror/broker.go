@@ -28,6 +28,7 @@ type Broker struct {
 	ZooKeeper  ZooKeeper
 	Commands   command.Handlers // Attach adds those of links
 	Handlers
+	Groups
 	TopicPlanner
 }
 
@@ -42,7 +43,10 @@ type ZooKeeper interface {
 // Handlers serves this broker's own requests, without ACLs or quotas.
 type Handlers interface {
 	Local(ctx context.Context, r kmsg.Request) (kmsg.Response, error)
-	// EditOffsets changes the offsets of a group that this broker coordinates.
+}
+
+// Groups changes the offsets of the groups that this broker coordinates.
+type Groups interface {
 	EditOffsets(ctx context.Context, groupID string, edit group.OffsetEditor) error
 }
 

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/api"
 	"barnabas/internal/java/javaregex"
 	"barnabas/internal/protocol/problem"
+	"barnabas/internal/protocol/topicname"
 )
 
 // The commands of operators. Each takes a Request, goes to the active controller, and returns
@@ -50,7 +50,7 @@ func (l Link) excludes(topic string) bool {
 	if l.Kind == KafkaKind {
 		return strings.HasPrefix(topic, "__")
 	}
-	return topic == api.OffsetsTopic || topic == api.TransactionsTopic || topic == api.ShareStateTopic
+	return topic == topicname.Offsets || topic == topicname.Transactions || topic == topicname.ShareState
 }
 
 // Request is the argument of every command. Most need only Link.Name. Update changes the fields

@@ -8,9 +8,9 @@ import (
 	"maps"
 	"slices"
 
-	"barnabas/internal/api"
 	"barnabas/internal/coordinator/group"
 	"barnabas/internal/protocol/command"
+	"barnabas/internal/protocol/topicname"
 )
 
 // The controller reviews the offsets that a link has left here when the source deletes some, and at a
@@ -91,13 +91,13 @@ func (s *Service) sendEdits(ctx context.Context, edits map[int32][]offsetEdit) e
 
 // checkCoordinators returns an error if a request to all brokers would miss some groups.
 func (s *Service) checkCoordinators() error {
-	topic := s.o.Broker.Metadata.Topic(api.OffsetsTopic)
+	topic := s.o.Broker.Metadata.Topic(topicname.Offsets)
 	if topic == nil {
 		return nil
 	}
 	for _, p := range topic.Partitions {
 		if p.Leader < 0 {
-			return fmt.Errorf("%s-%d has no leader here", api.OffsetsTopic, p.Index)
+			return fmt.Errorf("%s-%d has no leader here", topicname.Offsets, p.Index)
 		}
 	}
 	return nil

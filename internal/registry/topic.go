@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"barnabas/internal/api"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/registry/catalog"
 	"barnabas/internal/zk/zookeeper"
@@ -218,7 +218,7 @@ func (c *Cluster) append(ctx context.Context, l leader, offset int64, records []
 
 // checkGroupEmpty fails while another registry runs on the topic.
 func (c *Cluster) checkGroupEmpty(ctx context.Context, group string) error {
-	if c.Metadata.Topic(api.OffsetsTopic) == nil {
+	if c.Metadata.Topic(topicname.Offsets) == nil {
 		return nil // asking would create it
 	}
 	described, err := c.describeGroup(ctx, group)

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"testing"
 
-	"barnabas/internal/api"
 	"barnabas/internal/cluster/metadata"
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/topicname"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/registry/catalog"
 	"barnabas/internal/zk/keeper"
@@ -46,7 +46,7 @@ func ownedTopic(t *testing.T, properties map[string]string) *Topic {
 	cache := metadata.New()
 	cache.Update(&kmsg.UpdateMetadataRequest{PartitionStates: []kmsg.UpdateMetadataRequestTopicPartition{
 		{Topic: wire.SchemasTopic, Leader: 1},
-		{Topic: api.OffsetsTopic, Leader: 1},
+		{Topic: topicname.Offsets, Leader: 1},
 	}})
 	c, err := config.NewBroker(properties)
 	must(t, err)

@@ -47,8 +47,8 @@ type conn struct {
 	parkState parkState
 
 	accepted  time.Time
-	standing  atomic.Int32
-	probing   bool         // standing rests on probes alone; owned by the reading goroutine
+	priority  atomic.Int32
+	probing   bool         // priority rests on probes alone; owned by the reading goroutine
 	receiving atomic.Bool  // a large frame has begun and is not yet in the queue
 	writes    atomic.Int64 // counts completed writes, to detect a stalled client
 

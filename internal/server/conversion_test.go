@@ -7,16 +7,18 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"barnabas/internal/api"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/service/limits"
 	"barnabas/internal/sys/admission"
 )
 
 func TestStreamedConversionEqualsWholeConversion(t *testing.T) {
 	for name, memory := range map[string]int64{"cached": admission.Unlimited, "partly cached": 8 << 20, "recomputed": 1} {
 		t.Run(name, func(t *testing.T) {
-			limits := admission.New(slog.New(slog.DiscardHandler))
-			h := start(t, func(o *Options) { o.Broker.Limits = api.NewLimits(limits, nil, memory) })
+			budgets := admission.New(slog.New(slog.DiscardHandler))
+			h := start(t, func(o *Options) {
+				o.Broker.Limits = limits.New(limits.Options{Admission: budgets, MemoryLimit: memory})
+			})
 			id, c := h.topic("t", 1), h.dial()
 			random := rand.New(rand.NewPCG(1, 2))
 			for _, records := range []int{3, 500, 8000, 1} { // batches below and above the window
@@ -40,7 +42,7 @@ func TestStreamedConversionEqualsWholeConversion(t *testing.T) {
 				c = h.dial()
 			}
 			eventually(t, "all is released", func() bool {
-				for _, u := range limits.Usage() {
+				for _, u := range budgets.Usage() {
 					if u.Used != 0 {
 						return false
 					}

@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// standing orders connections for eviction, lowest first.
-type standing = int32
+// priority orders connections for eviction, lowest first.
+type priority = int32
 
 const (
-	anonymous standing = iota // no request yet, or not authenticated
+	anonymous priority = iota // no request yet, or not authenticated
 	ordinary
 	interBroker // has carried replication or controller requests
 )
@@ -34,27 +34,27 @@ const (
 	saturationDelay = 3 * time.Second
 )
 
-// promote raises the connection's standing after a request was handled. The
+// promote raises the connection's priority after a request was handled. The
 // reading goroutine calls it.
 func (c *conn) promote(key int16) {
 	control := api.FromController(key) || key == int16(kmsg.AlterPartition)
 	probe := key == int16(kmsg.ApiVersions) && c.clientID == wire.ProbeClientID
-	switch now := c.standing.Load(); {
+	switch now := c.priority.Load(); {
 	case c.in.authenticating():
 	case (control || probe) && !c.mayBeBroker():
 		c.probing = false
-		c.standing.Store(ordinary)
+		c.priority.Store(ordinary)
 	case control:
 		c.probing = false
-		c.standing.Store(interBroker)
+		c.priority.Store(interBroker)
 	case probe:
 		c.probing = c.probing || now != interBroker
-		c.standing.Store(interBroker)
+		c.priority.Store(interBroker)
 	case c.probing: // a broker sends nothing else on that connection
 		c.probing = false
-		c.standing.Store(ordinary)
+		c.priority.Store(ordinary)
 	case now == anonymous:
-		c.standing.CompareAndSwap(anonymous, ordinary)
+		c.priority.CompareAndSwap(anonymous, ordinary)
 	}
 }
 
@@ -91,13 +91,13 @@ func (s *Server) brokersShareListener() bool {
 // that it is no broker, or nil. A broker is known only by its requests, so the accept
 // queue has to pass through the reserve. Older connections are never disturbed.
 func (s *Server) inReserve(now time.Time) *conn {
-	conns := slices.DeleteFunc(s.connections(), func(c *conn) bool { return c.standing.Load() == interBroker })
+	conns := slices.DeleteFunc(s.connections(), func(c *conn) bool { return c.priority.Load() == interBroker })
 	slices.SortFunc(conns, func(a, b *conn) int { return a.accepted.Compare(b.accepted) })
 	for _, c := range conns[max(len(conns)-len(conns)/8-1, 0):] {
 		c.mu.Lock()
 		leaving := c.mu.hungUp || c.mu.closing
 		c.mu.Unlock()
-		if !leaving && c.standing.Load() == ordinary && now.Sub(c.accepted) >= time.Second {
+		if !leaving && c.priority.Load() == ordinary && now.Sub(c.accepted) >= time.Second {
 			return c
 		}
 	}
@@ -109,7 +109,7 @@ func (s *Server) idlest(now time.Time) *conn {
 	var idle [len(evictAfter)]time.Duration
 	conns, unknown := s.connections(), 0
 	for _, c := range conns {
-		rank, since := c.standing.Load(), time.Unix(0, c.active.Load())
+		rank, since := c.priority.Load(), time.Unix(0, c.active.Load())
 		if rank == anonymous {
 			unknown++
 			since = c.accepted // requests before authentication do not extend its time
@@ -134,7 +134,7 @@ func (s *Server) idlest(now time.Time) *conn {
 
 // evictable reports whether closing the connection would interrupt no request of
 // an authenticated client.
-func (c *conn) evictable(rank standing) bool {
+func (c *conn) evictable(rank priority) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.mu.hungUp || c.mu.closing {

@@ -18,6 +18,9 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/replica"
+	"barnabas/internal/service"
+	"barnabas/internal/service/fetchsession"
+	"barnabas/internal/service/routing"
 	"barnabas/internal/storage"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -78,7 +81,12 @@ func startWith(tb testing.TB, more map[string]string, set ...func(*Options)) *ha
 	h.broker = &api.Broker{
 		ID: 1, ClusterID: "c", Config: config.NewDynamic(c), Metadata: metadata.New(), Log: log, Now: time.Now,
 		Replicas: replica.NewManager(replica.Options{BrokerID: 1, Storage: h.storage, Logger: log}),
-		Fetches:  api.NewFetchSessions(1000, nil),
+	}
+	h.broker.Services = api.Services{
+		Tasks:        service.NewTasks(),
+		Fetches:      fetchsession.NewCache(1000, time.Now),
+		Partitions:   routing.NewPartitions(routing.PartitionOptions{Metadata: h.broker.Metadata, Replicas: h.broker.Replicas}),
+		Coordinators: routing.NewCoordinators(routing.CoordinatorOptions{Config: h.broker.Config, Metadata: h.broker.Metadata}),
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -103,7 +111,7 @@ func (h *harness) stop() {
 	if err := h.server.Close(ctx); err != nil {
 		h.tb.Errorf("Close: %v", err)
 	}
-	h.broker.Close()
+	h.broker.Tasks.Close()
 	h.broker.Replicas.Close()
 	if err := h.storage.Close(); err != nil {
 		h.tb.Errorf("storage: %v", err)

@@ -194,8 +194,8 @@ func (c *conn) respond(r *request, closing bool) {
 		r.mark(ResponseQueue)
 	}
 	r.claim.Release() // a client that reads slowly must not hold request memory
-	if r.Stats.FromFollower && c.standing.Load() != interBroker && c.mayBeBroker() {
-		c.standing.Store(interBroker)
+	if r.Stats.FromFollower && c.priority.Load() != interBroker && c.mayBeBroker() {
+		c.priority.Store(interBroker)
 	}
 	if !closing {
 		err = c.put(r)

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/internal/api"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/service/fetchsession"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -174,7 +174,7 @@ func (h *harness) remove(topic string, partitions int32) {
 func TestSessionsGiveWayOnlyWhenOldOrSmaller(t *testing.T) {
 	h := start(t)
 	now := time.Unix(1000, 0)
-	h.broker.Fetches = api.NewFetchSessions(2, func() time.Time { return now })
+	h.broker.Fetches = fetchsession.NewCache(2, func() time.Time { return now })
 	c := h.dial()
 	id := h.topic("t", 3)
 	small := open(c, 12, id, 0).SessionID
@@ -198,7 +198,7 @@ func TestSessionsGiveWayOnlyWhenOldOrSmaller(t *testing.T) {
 func TestAFollowersNewSessionEndsTheAbandonedOnes(t *testing.T) {
 	h := start(t)
 	now := time.Unix(1000, 0)
-	h.broker.Fetches = api.NewFetchSessions(1000, func() time.Time { return now })
+	h.broker.Fetches = fetchsession.NewCache(1000, func() time.Time { return now })
 	c := h.dial()
 	id := h.topic("t", 1)
 	openAsFollower := func() int32 {

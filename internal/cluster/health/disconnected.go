@@ -14,17 +14,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Standing returns this broker's standing. It is cheap enough for every request.
-func (m *Monitor) Standing() Standing {
-	s := Standing(m.standing.Load())
+// Connectivity returns this broker's connectivity. It is cheap enough for every request.
+func (m *Monitor) Connectivity() Connectivity {
+	s := Connectivity(m.connectivity.Load())
 	if s != Connected && m.o.ZooKeeper.Connected() {
 		return Connected // at once, since the controller's requests will follow
 	}
 	return s
 }
 
-// standingLoop turns to the peers whenever ZooKeeper has been unreachable for a timeout.
-func (m *Monitor) standingLoop(ctx context.Context, ticked <-chan struct{}) {
+// connectivityLoop turns to the peers whenever ZooKeeper has been unreachable for a timeout.
+func (m *Monitor) connectivityLoop(ctx context.Context, ticked <-chan struct{}) {
 	for missed := 0; await(ctx, ticked); {
 		if missed++; m.o.ZooKeeper.Connected() {
 			missed = 0
@@ -38,7 +38,7 @@ func (m *Monitor) standingLoop(ctx context.Context, ticked <-chan struct{}) {
 // askPeersUntilConnected learns from the peers what the controller has decided about this
 // broker. That includes those that have left, since it would not hear of their return.
 func (m *Monitor) askPeersUntilConnected(ctx context.Context) {
-	defer m.standing.Store(int32(Connected))
+	defer m.connectivity.Store(int32(Connected))
 	var conns []*peer.Conn
 	for _, b := range m.o.Metadata.Cluster().Others(m.o.BrokerID).Brokers {
 		e := b.Endpoint(m.o.Listeners[0])
@@ -61,10 +61,10 @@ func (m *Monitor) askPeersUntilConnected(ctx context.Context) {
 			asking.Go(func() { replies[i] = m.ask(ctx, conn) })
 		}
 		asking.Wait()
-		before := Standing(m.standing.Load())
+		before := Connectivity(m.connectivity.Load())
 		now := before.next(replies, m.o.Witnessed && m.unanswered.Load() >= ticksPerTimeout)
 		if now != before && disconnected() {
-			m.standing.Store(int32(now))
+			m.connectivity.Store(int32(now))
 			m.o.Logger.Warn("ZooKeeper is unreachable", "standing", now.String(), "serving", now != Excluded)
 		}
 		await(ctx, time.After(2*m.interval))

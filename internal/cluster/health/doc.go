@@ -7,12 +7,12 @@
 // conditional writes, so a wrong verdict costs a leader election and no record
 // that was acknowledged with acks=all.
 //
-// detector.go, verdict.go, links.go and standing.go decide without I/O, clock, lock or goroutine.
+// detector.go, verdict.go, links.go and connectivity.go decide without I/O, clock, lock or goroutine.
 // [Monitor.Run] owns one goroutine that ticks, one that talks to ZooKeeper, one
 // that handles this broker's own demotion, one that ends the wait for failing
 // followers, one that checks its disks, one per peer that probes it and, on a quorum,
 // one that asks it to be the witness and one that yields its leadership. Another keeps the
-// [Standing], with one per peer for each request while ZooKeeper is unreachable.
+// [Connectivity], with one per peer for each request while ZooKeeper is unreachable.
 // Monitor.mu and crawl.mu are leaves, Disk.mu precedes crawl.mu, and none is held over I/O.
 //
 // Invariants:

@@ -55,18 +55,18 @@ type Options struct {
 
 // Monitor is one broker's part of the failure detector.
 type Monitor struct {
-	o          Options
-	interval   time.Duration
-	wake       chan struct{} // capacity 1: there is something to publish or read
-	checkDue   chan struct{} // capacity 1: another broker reports a slow disk, or this one's crawls
-	witnessDue chan struct{} // capacity 1: the only peer is silent
-	stopping   atomic.Bool   // see Leave
-	stopped    chan struct{} // capacity 1: the report says so
-	slowFor    int           // ticks for which DiskSlow stays set; owned by Run
-	standing   atomic.Int32  // a Standing; written by standingLoop
-	unanswered atomic.Int64  // ticks since a probe last succeeded
-	view       atomic.Pointer[View]
-	work       sync.WaitGroup
+	o            Options
+	interval     time.Duration
+	wake         chan struct{} // capacity 1: there is something to publish or read
+	checkDue     chan struct{} // capacity 1: another broker reports a slow disk, or this one's crawls
+	witnessDue   chan struct{} // capacity 1: the only peer is silent
+	stopping     atomic.Bool   // see Leave
+	stopped      chan struct{} // capacity 1: the report says so
+	slowFor      int           // ticks for which DiskSlow stays set; owned by Run
+	connectivity atomic.Int32  // a Connectivity; written by connectivityLoop
+	unanswered   atomic.Int64  // ticks since a probe last succeeded
+	view         atomic.Pointer[View]
+	work         sync.WaitGroup
 
 	mu struct {
 		sync.Mutex
@@ -154,8 +154,8 @@ func (m *Monitor) Run(ctx context.Context) {
 			await(ctx, time.After(ticksPerTimeout/2*m.interval))
 		}
 	})
-	standingDue := make(chan struct{}, 1)
-	m.work.Go(func() { m.standingLoop(ctx, standingDue) })
+	connectivityDue := make(chan struct{}, 1)
+	m.work.Go(func() { m.connectivityLoop(ctx, connectivityDue) })
 	if m.o.Witnessed {
 		m.work.Go(func() { m.witnessLoop(ctx) })
 		m.work.Go(func() { m.yieldLoop(ctx, failing) })
@@ -174,7 +174,7 @@ func (m *Monitor) Run(ctx context.Context) {
 			signal(demoted)
 		}
 		signal(ticked)
-		signal(standingDue)
+		signal(connectivityDue)
 		timer.Reset(m.interval)
 	}
 }

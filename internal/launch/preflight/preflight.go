@@ -16,9 +16,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
-	"barnabas/internal/api"
 	"barnabas/internal/backup"
 	"barnabas/internal/broker"
 	"barnabas/internal/bucket"
@@ -29,10 +26,13 @@ import (
 	"barnabas/internal/metrics"
 	"barnabas/internal/registry"
 	"barnabas/internal/security"
+	"barnabas/internal/service/creation"
 	"barnabas/internal/storage"
 	"barnabas/internal/storage/metafile"
 	"barnabas/internal/sys/vfs"
 	"barnabas/internal/zk/zookeeper"
+
+	"golang.org/x/sys/unix"
 )
 
 // Input names the sources of a configuration.
@@ -116,7 +116,7 @@ func Load(in Input) *Report {
 	checked := l.Check(env.JVM)
 	r.Config, r.Bootstrap = checked.Config, broker.Bootstrap{ClusterID: env.ClusterID, Users: env.Users}
 	for _, topic := range env.Topics {
-		r.Bootstrap.Topics = append(r.Bootstrap.Topics, api.TopicSpec(topic))
+		r.Bootstrap.Topics = append(r.Bootstrap.Topics, creation.TopicSpec(topic))
 	}
 	for _, e := range checked.Errors {
 		r.Errors = append(r.Errors, Finding{e.File, e.Line, e.Key, e.Text})

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/api"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/wire"
+	"barnabas/internal/service/creation"
 	"barnabas/internal/zk/znode"
 )
 
@@ -168,7 +168,7 @@ func (p *Plan) addTopic(name string, replicas []replica, o Options) {
 		count = max(count, int(r.Partition)+1)
 		t.WasCompacted = t.WasCompacted || r.Compacted
 	}
-	configured, configs := api.InternalTopic(o.Config, name)
+	configured, configs := creation.InternalTopic(o.Config, name)
 	if t.Internal = configs != nil; t.Internal && int(configured) != count {
 		p.warn("the logs of %s end with partition %d, but this node is configured to create %d partitions. "+
 			"If it had more, groups or transactions will not find their state", name, count-1, configured)

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"barnabas/internal/api"
 	"barnabas/internal/mirror"
+	"barnabas/internal/protocol/topicname"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -115,10 +115,10 @@ func (s *source) stateOf(ctx context.Context, group string) (string, error) {
 // checkCoordinators fails if some groups are missing from the list because they have no coordinator.
 // That shows only if the link may describe the offsets topic.
 func (s *source) checkCoordinators(ctx context.Context) error {
-	_, topics, err := s.Topics(ctx, []string{api.OffsetsTopic})
-	for index, at := range topics[api.OffsetsTopic].Partitions {
+	_, topics, err := s.Topics(ctx, []string{topicname.Offsets})
+	for index, at := range topics[topicname.Offsets].Partitions {
 		if at.Node < 0 {
-			return fmt.Errorf("%s-%d has no leader at the source", api.OffsetsTopic, index)
+			return fmt.Errorf("%s-%d has no leader at the source", topicname.Offsets, index)
 		}
 	}
 	return err

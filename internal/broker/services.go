@@ -1,0 +1,96 @@
+package broker
+
+import (
+	"time"
+
+	"barnabas/internal/api"
+	"barnabas/internal/cluster/dynconfig"
+	"barnabas/internal/config"
+	"barnabas/internal/service"
+	"barnabas/internal/service/configstore"
+	"barnabas/internal/service/creation"
+	"barnabas/internal/service/deadletter"
+	"barnabas/internal/service/fetchsession"
+	"barnabas/internal/service/limits"
+	"barnabas/internal/service/placement"
+	"barnabas/internal/service/routing"
+	"barnabas/internal/service/shares"
+	"barnabas/internal/service/tiering"
+	"barnabas/internal/service/transactions"
+	"barnabas/internal/service/why"
+)
+
+// newServices builds the services of the handlers. Each is complete once it is constructed.
+func (b *Broker) newServices(c *config.Broker, memoryLimit int64) api.Services {
+	id := b.info.ID
+	log := b.log.With("part", "api")
+	store := dynconfig.NewStore(b.zk)
+	tasks := service.NewTasks()
+	budgets := limits.New(limits.Options{
+		Admission: b.admission, Disks: b.disks, LogDirs: b.info.LogDirs,
+		MemoryLimit: memoryLimit, RequestMemory: requestMemory(c, memoryLimit),
+	})
+	partitions := routing.NewPartitions(routing.PartitionOptions{
+		Metadata: b.metadata, Replicas: b.replicas, ZooKeeper: store, StartedWithTopics: b.member.FoundTopics(),
+	})
+	coordinators := routing.NewCoordinators(routing.CoordinatorOptions{
+		Config: b.config, Metadata: b.metadata, Groups: b.groups, Transactions: b.transactions,
+	})
+
+	placer := placement.New(placement.Options{
+		BrokerID: id, Config: b.config, Metadata: b.metadata, ZooKeeper: store, Quorum: b.quorum(),
+	})
+	tierPolicy := tiering.New(tiering.Options{Config: b.config, Tier: b.tier, Peers: b.peers, Mirrors: b.mirrors})
+	creator := creation.New(creation.Options{
+		Config: b.config, Metadata: b.metadata, ZooKeeper: store, Controller: b.controller,
+		Placer: placer, Tiering: tierPolicy, HasQuorum: c.KRaft(), HasRegistry: b.registry != nil, Logger: log,
+	})
+	configs := configstore.New(configstore.Options{
+		BrokerID: id, Config: b.config, Metadata: b.metadata, ZooKeeper: store,
+		Tiering: tierPolicy, CheckConfig: b.checkChange, Logger: log,
+	})
+
+	verifier := transactions.NewVerifier(transactions.VerifierOptions{
+		BrokerID: id, Config: b.config, Metadata: b.metadata, Replicas: b.replicas,
+		Transactions: b.transactions, OpenTransactions: b.open, Reconciler: b.reconciler,
+		Coordinators: coordinators, Peers: b.peers, Tasks: tasks, Logger: log,
+	})
+	appender := transactions.NewAppender(transactions.AppenderOptions{
+		Replicas: b.replicas, Groups: b.groups, Reconciler: b.reconciler, Partitions: partitions,
+	})
+
+	statePool := b.peers.NewPool("share-state")
+	b.onClose("share state connections", func() error { statePool.Close(); return nil })
+	shareService := shares.New(shares.Options{
+		BrokerID: id, Metadata: b.metadata, Replicas: b.replicas, ZooKeeper: store, Groups: b.groups, States: b.shareStates,
+		Coordinators: coordinators, Partitions: partitions, Creator: creator, Tasks: tasks, Send: statePool.Request, Logger: log,
+	})
+	letterPool := b.peers.NewPool("dead-letters")
+	b.onClose("dead letter connections", func() error { letterPool.Close(); return nil })
+	letters := deadletter.New(deadletter.Options{
+		BrokerID: id, Config: b.config, Metadata: b.metadata, Replicas: b.replicas,
+		Partitions: partitions, Creator: creator, Configs: configs, Limits: budgets, Send: letterPool.Request,
+	})
+	deliveries := b.newDelivery(c, memoryLimit, shareService, letters)
+
+	return api.Services{
+		Tasks:        tasks,
+		Limits:       budgets,
+		Fetches:      fetchsession.NewCache(c.Int("max.incremental.fetch.session.cache.slots"), time.Now),
+		Partitions:   partitions,
+		Coordinators: coordinators,
+		Placer:       placer,
+		Creator:      creator,
+		Tiering:      tierPolicy,
+		Configs:      configs,
+		Verifier:     verifier,
+		Markers:      appender,
+		ProducerIDs:  b.newProducerIDs(c, tasks, log),
+		Shares:       shareService,
+		Delivery:     deliveries,
+		Explainer: why.New(why.Options{
+			BrokerID: id, ZooKeeper: store, Controller: b.controller,
+			Replicas: b.replicas, Storage: b.storage, Tier: b.tier, Delivery: deliveries,
+		}),
+	}
+}

@@ -1,0 +1,79 @@
+package creation
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/protocol/topicname"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/service"
+)
+
+// AutomaticTimeout bounds how long an automatic creation waits for ZooKeeper:
+// the client asks again anyway.
+const AutomaticTimeout = 5 * time.Second
+
+// CreateAutomatically creates topics on first use, as AutoTopicCreationManager does:
+// directly in ZooKeeper, on any broker, without waiting for leaders. It returns the
+// codes for the Metadata response.
+func (cr *Creator) CreateAutomatically(ctx context.Context, names []string) []wire.Code {
+	ctx, cancel := context.WithTimeout(ctx, AutomaticTimeout)
+	defer cancel()
+	codes := make([]wire.Code, len(names))
+	var topics []controller.NewTopic
+	var at []int
+	all := cr.StoredNames(ctx)
+	for i, name := range names {
+		codes[i] = wire.LeaderNotAvailable
+		if len(cr.o.Metadata.Cluster().Brokers) == 0 {
+			continue // the controller has sent no metadata yet, and the topic may well exist
+		}
+		if !cr.Reserve(name) {
+			continue // another request is creating it
+		}
+		defer cr.Release(name)
+		t, err := cr.Plan(ctx, cr.automaticTopic(name), all)
+		if err != nil {
+			codes[i] = cr.automaticCode(name, err)
+			continue
+		}
+		topics = append(topics, t)
+		at = append(at, i)
+	}
+	for i, err := range cr.Create(ctx, topics) {
+		if err != nil {
+			codes[at[i]] = cr.automaticCode(topics[i].Name, err)
+		}
+	}
+	return codes
+}
+
+func (cr *Creator) automaticCode(name string, err error) wire.Code {
+	r := service.ToError(cr.o.Logger, "creating topic "+name+" automatically", err)
+	switch r.Code {
+	case wire.TopicAlreadyExists, wire.RequestTimedOut:
+		return wire.LeaderNotAvailable
+	}
+	suppressed, due := cr.warnings.Allow(r.Code, time.Now())
+	if !due {
+		return r.Code
+	}
+	details := []any{"topic", name, "err", r.Error(), "suppressed", suppressed}
+	if r.Code == wire.InvalidReplicationFactor {
+		internal := map[string]string{topicname.Offsets: "offsets.topic", topicname.Transactions: "transaction.state.log", topicname.ShareState: "share.coordinator.state.topic"}
+		details = append(details, "property", cmp.Or(internal[name], "default")+".replication.factor")
+	}
+	cr.o.Logger.Warn("automatic topic creation failed", details...)
+	return r.Code
+}
+
+// Reserve reports whether no other request is creating a topic automatically. If so, Release must follow.
+func (cr *Creator) Reserve(name string) bool {
+	_, busy := cr.creating.LoadOrStore(name, struct{}{})
+	return !busy
+}
+
+// Release ends a reservation.
+func (cr *Creator) Release(name string) { cr.creating.Delete(name) }

@@ -1,0 +1,104 @@
+// Package creation creates topics: those that clients ask for, those that appear on first use, and
+// the broker's own. [Creator.Plan] validates and places a topic without changing anything, and
+// [Creator.Create] has the controller write it. The package starts no goroutine.
+package creation
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"barnabas/internal/cluster/controller"
+	"barnabas/internal/cluster/metadata"
+	"barnabas/internal/config"
+	"barnabas/internal/protocol/wire"
+	"barnabas/internal/service/placement"
+	"barnabas/internal/service/tiering"
+	"barnabas/internal/sys/logburst"
+	"barnabas/internal/zk/jute"
+)
+
+// ZooKeeper is what this package uses of dynconfig.Store.
+type ZooKeeper interface {
+	Get(ctx context.Context, path string) ([]byte, jute.Stat, error)
+	Exists(ctx context.Context, path string) (jute.Stat, bool, error)
+	Children(ctx context.Context, path string) ([]string, error)
+}
+
+// Controller writes new topics to ZooKeeper, even if it is not the active one (*controller.Controller).
+type Controller interface {
+	CreateTopics(ctx context.Context, topics []controller.NewTopic) []error
+}
+
+// Options are the arguments of [New].
+type Options struct {
+	Config     *config.Dynamic
+	Metadata   *metadata.Cache
+	ZooKeeper  ZooKeeper
+	Controller Controller
+	Placer     *placement.Placer
+	Tiering    *tiering.Policy
+	Logger     *slog.Logger
+
+	HasQuorum   bool // process.roles is set, so the voters' defaults apply
+	HasRegistry bool // this broker runs the schema registry
+}
+
+// Creator is safe for concurrent use.
+type Creator struct {
+	o        Options
+	creating sync.Map                    // the names that are reserved
+	warnings logburst.Limiter[wire.Code] // clients retry a failed automatic creation
+}
+
+// New returns a Creator.
+func New(o Options) *Creator { return &Creator{o: o} }
+
+// Create makes planned topics; the errors are in their order.
+func (cr *Creator) Create(ctx context.Context, topics []controller.NewTopic) []error {
+	if len(topics) == 0 {
+		return nil
+	}
+	errs := cr.o.Controller.CreateTopics(ctx, topics)
+	for i, t := range topics {
+		if errs[i] != nil {
+			continue
+		}
+		cr.o.Logger.Info("created topic", "topic", t.Name, "partitions", len(t.Assignment), "replicas", len(t.Assignment[0]))
+	}
+	return errs
+}
+
+// WaitForLeaders waits until this broker's metadata shows leaders for the first
+// n partitions of each topic, or until the timeout; it returns, for each topic,
+// whether it does.
+func (cr *Creator) WaitForLeaders(ctx context.Context, timeout time.Duration, topics map[string]int) map[string]bool {
+	ready := func(name string, n int) bool {
+		t := cr.o.Metadata.Topic(name)
+		if t == nil {
+			return false
+		}
+		for i := range n {
+			if p := t.Partition(int32(i)); p == nil || p.Leader == metadata.NoLeader {
+				return false
+			}
+		}
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	cr.o.Metadata.WaitFor(func() bool {
+		for name, n := range topics {
+			if !ready(name, n) {
+				return false
+			}
+		}
+		return true
+	}, ctx.Done())
+	done := make(map[string]bool, len(topics))
+	for name, n := range topics {
+		done[name] = ready(name, n)
+	}
+	return done
+}

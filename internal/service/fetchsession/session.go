@@ -1,0 +1,97 @@
+package fetchsession
+
+import (
+	"sync/atomic"
+	"time"
+
+	"barnabas/internal/protocol/wire"
+)
+
+// Contents are what a session holds.
+type Contents interface {
+	// Retire is called when the session has ended or was evicted.
+	Retire()
+}
+
+// Options describe a new session.
+type Options struct {
+	Contents   Contents
+	Partitions int
+	UsesIDs    bool // its requests identify topics by id
+	Follower   bool
+}
+
+// Session is an entry of the cache. Only one request at a time may call Advance.
+type Session struct {
+	id         int32
+	cache      *Cache
+	contents   Contents
+	usesIDs    bool
+	created    time.Time
+	privileged bool      // a follower's
+	activity   *Activity // nil unless privileged
+	epoch      int32     // that the next request must have
+
+	// For eviction.
+	used atomic.Int64 // the time of the last request, as a duration since created
+	size atomic.Int64 // partitions
+}
+
+// Activity is when a follower last used its session (replica.FollowerSession). It is allocated
+// separately, because partitions keep it after the session has ended.
+type Activity struct{ nano atomic.Int64 }
+
+// LastFetch returns the time of the session's last request.
+func (a *Activity) LastFetch() time.Time { return time.Unix(0, a.nano.Load()) }
+
+func (a *Activity) record(now time.Time) { a.nano.Store(now.UnixNano()) }
+
+// ID returns the id by which the client names the session.
+func (s *Session) ID() int32 { return s.id }
+
+// UsesIDs returns Options.UsesIDs.
+func (s *Session) UsesIDs() bool { return s.usesIDs }
+
+// OfFollower returns Options.Follower.
+func (s *Session) OfFollower() bool { return s.privileged }
+
+// Activity returns nil for a consumer's session.
+func (s *Session) Activity() *Activity { return s.activity }
+
+// RecordActivity notes that a follower's request has arrived.
+func (s *Session) RecordActivity() { s.activity.record(s.cache.now()) }
+
+// SetSize records the number of partitions. Small sessions are evicted first.
+func (s *Session) SetSize(partitions int) { s.size.Store(int64(partitions)) }
+
+// Advance checks an incremental request, and moves on to the next epoch. With activity, it also
+// does what RecordActivity does.
+func (s *Session) Advance(epoch int32, usesIDs, activity bool) wire.Code {
+	switch {
+	case s.cache.find(s.id) != s:
+		return wire.FetchSessionIDNotFound
+	case s.epoch != epoch:
+		return wire.InvalidFetchSessionEpoch
+	case s.usesIDs != usesIDs:
+		return wire.FetchSessionTopicIDError
+	}
+	s.epoch++
+	if s.epoch <= 0 { // after an overflow; 0 and -1 mean a full fetch
+		s.epoch = 1
+	}
+	now := s.cache.now()
+	s.used.Store(int64(now.Sub(s.created)))
+	if activity {
+		s.activity.record(now)
+	}
+	return wire.None
+}
+
+func (s *Session) lastUsed() time.Time { return s.created.Add(time.Duration(s.used.Load())) }
+
+func (s *Session) lessThan(other *Session) bool {
+	if s.privileged != other.privileged {
+		return other.privileged
+	}
+	return s.size.Load() < other.size.Load()
+}
